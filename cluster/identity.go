@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"shoal/internal/atomicfile"
+	"shoal/internal/sys/atomicfile"
 )
 
 const (

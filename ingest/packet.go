@@ -1,6 +1,6 @@
 // Package ingest owns the nouns that the ways in share: what an encoder said, before ingest/normalize makes units of it.
 //
-// It starts no goroutine and does no I/O. It never decides who may publish (see internal/broadcast) and never cuts.
+// It starts no goroutine and does no I/O. It never decides who may publish (see internal/live/broadcast) and never cuts.
 package ingest
 
 import (

@@ -14,7 +14,7 @@ import (
 
 	"shoal/cluster/ca"
 	"shoal/cluster/members"
-	"shoal/internal/listen"
+	"shoal/internal/network/listen"
 )
 
 // cutAt is a connection that breaks after so many writes or reads of its end, or so many bytes of the last one.

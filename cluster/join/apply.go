@@ -13,7 +13,7 @@ import (
 	"path/filepath"
 
 	"shoal/cluster/ca"
-	"shoal/internal/atomicfile"
+	"shoal/internal/sys/atomicfile"
 )
 
 // wish is the file with the key for which a node asks to be let in, and the token that it shows.

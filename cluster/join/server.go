@@ -16,7 +16,7 @@ import (
 	"shoal/cluster/ca"
 	"shoal/cluster/members"
 	"shoal/cluster/state"
-	"shoal/internal/listen"
+	"shoal/internal/network/listen"
 )
 
 // again is how long it is waited after an attempt whose outcome is not known.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"shoal/cluster/ca"
-	"shoal/internal/atomicfile"
+	"shoal/internal/sys/atomicfile"
 )
 
 // ErrNoCredentials says that the node is in no cluster yet.

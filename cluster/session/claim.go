@@ -9,7 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"shoal/cluster/state"
-	"shoal/internal/broadcast"
+	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 )
 

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"shoal/internal/broadcast"
+	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 )
 

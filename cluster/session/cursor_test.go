@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"shoal/internal/broadcast"
+	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 )
 

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"shoal/cluster/state"
-	"shoal/internal/broadcast"
+	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
-	"shoal/internal/rendezvous"
+	"shoal/internal/network/rendezvous"
 )
 
 // mourning is how long a shadow must be silent before another node takes its place: one that is restarted has most of the

@@ -14,9 +14,9 @@ import (
 	"github.com/google/uuid"
 
 	"shoal/cluster/state"
-	"shoal/internal/atomicfile"
-	"shoal/internal/broadcast"
+	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
+	"shoal/internal/sys/atomicfile"
 )
 
 // mute is for how long an encoder must have been silent to count for none.

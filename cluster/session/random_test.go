@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"shoal/internal/broadcast"
+	"shoal/internal/live/broadcast"
 )
 
 // TestRandomFaults moves encoders between nodes while links are cut and mended and processes are killed, stopped and started

@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"shoal/internal/broadcast"
 	"shoal/internal/catalog"
+	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 )
 

@@ -20,9 +20,9 @@ import (
 	"shoal/cluster/state"
 	hub "shoal/internal/live"
 
-	"shoal/internal/broadcast"
-	"shoal/internal/broadcast/register"
 	"shoal/internal/catalog"
+	"shoal/internal/live/broadcast"
+	"shoal/internal/live/broadcast/register"
 	"shoal/internal/media"
 )
 

@@ -4,7 +4,7 @@
 //
 // It starts one goroutine, Run's caller's, which writes what cannot wait for the next claim, and, for as long as an encoder
 // waits, one for each node that is asked; the transport's goroutines answer. It never touches media, and it
-// never decides who may claim (see internal/broadcast).
+// never decides who may claim (see internal/live/broadcast).
 package session
 
 import (

@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"shoal/cluster/state"
-	"shoal/internal/broadcast"
+	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/quic-go/quic-go"
 
-	"shoal/internal/listen"
+	"shoal/internal/network/listen"
 )
 
 var errBusy = errors.New("too many connections")

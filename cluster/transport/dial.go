@@ -10,7 +10,7 @@ import (
 
 	"github.com/quic-go/quic-go"
 
-	"shoal/internal/listen"
+	"shoal/internal/network/listen"
 )
 
 // dialed is the outcome for one address.

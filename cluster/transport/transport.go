@@ -15,7 +15,7 @@ import (
 
 	"github.com/quic-go/quic-go"
 
-	"shoal/internal/listen"
+	"shoal/internal/network/listen"
 )
 
 // Transport is a node's end of all connections of its cluster. Its methods may be called from any goroutine.

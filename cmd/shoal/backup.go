@@ -15,9 +15,9 @@ import (
 	"shoal/cluster/members"
 	"shoal/cluster/state"
 	"shoal/federation/follows"
-	"shoal/internal/blob"
 	"shoal/internal/catalog"
-	"shoal/internal/copies"
+	"shoal/internal/storage/blob"
+	"shoal/internal/storage/copies"
 )
 
 // backUp writes a backup into a file, which has its name when it is whole; "-" for the output.

@@ -11,8 +11,8 @@ import (
 	"slices"
 	"testing"
 
-	"shoal/internal/blob"
 	"shoal/internal/catalog"
+	"shoal/internal/storage/blob"
 )
 
 // album is a catalog of videos, the newest first, to which one is added whenever it is looked at; and their pictures.

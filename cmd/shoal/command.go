@@ -15,7 +15,7 @@ import (
 
 	"shoal/cluster/ca"
 	"shoal/internal/config"
-	"shoal/internal/control"
+	"shoal/internal/network/control"
 )
 
 // options are a command's own flags, beside those of the configuration.

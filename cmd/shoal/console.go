@@ -23,8 +23,8 @@ import (
 	"shoal/cluster/join"
 	"shoal/cluster/members"
 	"shoal/cluster/transport"
-	"shoal/internal/atomicfile"
-	"shoal/internal/control"
+	"shoal/internal/network/control"
+	"shoal/internal/sys/atomicfile"
 )
 
 // errRestart says that the node is to start anew, as another than it was.

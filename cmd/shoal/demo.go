@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"shoal/internal/config"
-	"shoal/internal/encoder"
-	"shoal/internal/listen"
-	"shoal/internal/obs"
+	"shoal/internal/live/encoder"
+	"shoal/internal/network/listen"
+	"shoal/internal/sys/obs"
 )
 
 // The lives of the demo: one that plays the embedded clip, one that waits for the visitor's own encoder.

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"shoal/internal/broadcast"
-	"shoal/internal/copies"
+	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
+	"shoal/internal/storage/copies"
 )
 
 // deskService is how a node has another one end a live's broadcast, send its encoder away, or empty itself: a line with what and

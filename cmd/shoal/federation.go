@@ -29,8 +29,8 @@ import (
 	"shoal/federation/site"
 	"shoal/federation/views"
 	"shoal/internal/catalog"
-	"shoal/internal/fetch"
-	"shoal/internal/remarks"
+	"shoal/internal/catalog/remarks"
+	"shoal/internal/network/fetch"
 )
 
 // abroad is what this instance has to do with others.

@@ -25,9 +25,9 @@ import (
 	"shoal/cluster/state"
 	"shoal/cluster/transport"
 	"shoal/internal/config"
-	"shoal/internal/copies"
-	"shoal/internal/listen"
-	"shoal/internal/passon"
+	"shoal/internal/network/listen"
+	"shoal/internal/network/passon"
+	"shoal/internal/storage/copies"
 	"shoal/relay/peer"
 	"shoal/tracker/socket"
 )

@@ -14,8 +14,8 @@ import (
 
 	"shoal/cluster/transport"
 	"shoal/internal/config"
-	"shoal/internal/httpd"
-	"shoal/internal/listen"
+	"shoal/internal/network/httpd"
+	"shoal/internal/network/listen"
 )
 
 // What viewers over HTTP/3 may have of a socket that they share with nodes: the rest is for nodes behind NAT and those that

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"io/fs"
 
-	"shoal/internal/blob"
-	"shoal/internal/broadcast"
-	"shoal/internal/copies"
-	"shoal/internal/library"
+	"shoal/internal/catalog/library"
+	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
-	"shoal/internal/recording"
+	"shoal/internal/storage/blob"
+	"shoal/internal/storage/copies"
+	"shoal/internal/storage/recording"
 	"shoal/relay/hls"
 	"shoal/relay/vod"
 )

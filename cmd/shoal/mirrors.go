@@ -9,7 +9,7 @@ import (
 	"shoal/federation/actors"
 	"shoal/federation/mirrors"
 	"shoal/federation/publish"
-	"shoal/internal/fetch"
+	"shoal/internal/network/fetch"
 	"shoal/relay/edge"
 )
 

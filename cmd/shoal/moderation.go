@@ -8,7 +8,7 @@ import (
 	"shoal/federation/follows"
 	"shoal/federation/moderation"
 	"shoal/federation/rest"
-	"shoal/internal/remarks"
+	"shoal/internal/catalog/remarks"
 )
 
 // quiet are follows without the instances that this one blocks: nothing is told to those.

@@ -10,16 +10,16 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"shoal/internal/blob"
-	"shoal/internal/broadcast"
 	"shoal/internal/catalog"
 	"shoal/internal/config"
-	"shoal/internal/copies"
-	"shoal/internal/gallery"
 	"shoal/internal/live"
+	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
-	"shoal/internal/objects"
-	"shoal/internal/recording"
+	"shoal/internal/storage/blob"
+	"shoal/internal/storage/copies"
+	"shoal/internal/storage/gallery"
+	"shoal/internal/storage/objects"
+	"shoal/internal/storage/recording"
 	"shoal/segmenter/recorder"
 )
 

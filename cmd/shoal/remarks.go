@@ -11,7 +11,7 @@ import (
 	"shoal/federation/publish"
 	"shoal/federation/rest"
 	"shoal/internal/catalog"
-	"shoal/internal/remarks"
+	"shoal/internal/catalog/remarks"
 )
 
 // remarks is what is said of videos; others are told, if there are any.

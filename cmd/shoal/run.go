@@ -6,8 +6,8 @@ import (
 	"net"
 
 	"shoal/cluster/discover"
-	"shoal/internal/control"
-	"shoal/internal/listen"
+	"shoal/internal/network/control"
+	"shoal/internal/network/listen"
 )
 
 // abandon gives back what a node holds that does not run.

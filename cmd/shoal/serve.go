@@ -10,8 +10,8 @@ import (
 	"syscall"
 
 	"shoal/internal/config"
-	"shoal/internal/listen"
-	"shoal/internal/obs"
+	"shoal/internal/network/listen"
+	"shoal/internal/sys/obs"
 )
 
 // door is where people reach a listener: a board has no browser of its own, so that the loopback address is the last resort.

@@ -4,7 +4,7 @@ import (
 	"net"
 	"testing"
 
-	"shoal/internal/listen"
+	"shoal/internal/network/listen"
 )
 
 // TestDoor has the address that is printed at the first start be one for other devices, where the node listens for them.

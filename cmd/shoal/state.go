@@ -12,10 +12,10 @@ import (
 
 	"shoal/cluster"
 	"shoal/cluster/session"
-	"shoal/internal/auth"
-	"shoal/internal/blob"
 	"shoal/internal/catalog"
-	"shoal/internal/faces"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/faces"
+	"shoal/internal/storage/blob"
 )
 
 // openState opens what the node has on disk, and makes what an instance must have.

@@ -7,8 +7,8 @@ import (
 	"shoal/federation/flows"
 	"shoal/federation/follows"
 	"shoal/federation/interest"
-	"shoal/internal/playlists"
-	"shoal/internal/subscriptions"
+	"shoal/internal/catalog/playlists"
+	"shoal/internal/catalog/subscriptions"
 )
 
 // subscriptions are which channels users follow.

@@ -8,7 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/internal/catalog"
-	"shoal/internal/rendezvous"
+	"shoal/internal/network/rendezvous"
 	"shoal/tracker/socket"
 )
 

@@ -8,8 +8,8 @@ import (
 	"shoal/federation/moderation"
 	"shoal/federation/publish"
 	"shoal/federation/views"
-	"shoal/internal/fetch"
-	"shoal/internal/nodes"
+	"shoal/internal/network/fetch"
+	"shoal/internal/network/nodes"
 )
 
 // countAbroad makes what tells other instances who watches their videos here, and hears of them who watches ours.

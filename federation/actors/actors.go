@@ -10,7 +10,7 @@ import (
 
 	"shoal/federation/activitypub"
 	"shoal/federation/httpsig"
-	"shoal/internal/fetch"
+	"shoal/internal/network/fetch"
 )
 
 // Errors beside those of fetch, which says of each whether it makes sense to ask again (fetch.Temporary, fetch.Gone).

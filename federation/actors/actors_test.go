@@ -17,7 +17,7 @@ import (
 	"shoal/federation/actors"
 	"shoal/federation/actors/actorstest"
 	"shoal/federation/httpsig"
-	"shoal/internal/fetch"
+	"shoal/internal/network/fetch"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"shoal/federation/activitypub"
-	"shoal/internal/fetch"
+	"shoal/internal/network/fetch"
 )
 
 // maxLinks bounds the answers that say where an actor is.

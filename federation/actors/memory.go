@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"shoal/internal/fetch"
+	"shoal/internal/network/fetch"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"shoal/federation/activitypub"
-	"shoal/internal/fetch"
+	"shoal/internal/network/fetch"
 )
 
 // Object asks for the object of an id. What comes is what the id's host gives out under the id that the object says it has: if that

@@ -15,8 +15,8 @@ import (
 	"sync"
 	"time"
 
-	"shoal/internal/captions"
-	"shoal/internal/fetch"
+	"shoal/internal/media/captions"
+	"shoal/internal/network/fetch"
 )
 
 const (

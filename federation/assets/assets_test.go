@@ -12,7 +12,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"shoal/internal/fetch"
+	"shoal/internal/network/fetch"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

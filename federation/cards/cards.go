@@ -9,7 +9,7 @@ import (
 
 	"shoal/federation/links"
 	"shoal/internal/catalog"
-	"shoal/internal/faces"
+	"shoal/internal/catalog/faces"
 )
 
 // Facts is what is read of the instance's facts. catalog.Catalog is one.

@@ -17,7 +17,7 @@ import (
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
-	"shoal/internal/faces"
+	"shoal/internal/catalog/faces"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

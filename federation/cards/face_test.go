@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"shoal/internal/faces"
+	"shoal/internal/catalog/faces"
 )
 
 // TestFace: the page of a channel shows its picture where somebody pastes its address.

@@ -12,7 +12,7 @@ import (
 
 	"shoal/federation/links"
 	"shoal/internal/catalog"
-	"shoal/internal/httpd"
+	"shoal/internal/network/httpd"
 )
 
 // OEmbed is where a Cards is to be mounted: https://oembed.com, as PeerTube has it.

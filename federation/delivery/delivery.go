@@ -13,7 +13,7 @@ import (
 	"shoal/federation/follows"
 	"shoal/federation/publish"
 	"shoal/internal/catalog"
-	"shoal/internal/fetch"
+	"shoal/internal/network/fetch"
 )
 
 // maxURL is how long an address may be, as in the field's validators.

@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"shoal/internal/fetch"
+	"shoal/internal/network/fetch"
 )
 
 // TestNews has an inbox be told of what comes after it follows, within a second, and of each subject the latest.

@@ -22,7 +22,7 @@ import (
 	"shoal/federation/follows"
 	"shoal/federation/publish"
 	"shoal/internal/catalog"
-	"shoal/internal/fetch"
+	"shoal/internal/network/fetch"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"shoal/federation/httpsig"
-	"shoal/internal/fetch"
+	"shoal/internal/network/fetch"
 )
 
 // instances are others, with HTTPS, each on a port of its own.

@@ -15,7 +15,7 @@ import (
 	"shoal/federation/activitypub"
 	"shoal/federation/publish"
 	"shoal/internal/catalog"
-	"shoal/internal/fetch"
+	"shoal/internal/network/fetch"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"shoal/internal/fetch"
+	"shoal/internal/network/fetch"
 )
 
 // shelf is what another instance knows: videos, each as of some news, and the last letter.

@@ -15,8 +15,8 @@ import (
 	"shoal/federation/httpsig"
 	"shoal/federation/publish"
 	"shoal/internal/catalog"
-	"shoal/internal/faces"
-	"shoal/internal/playlists"
+	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/playlists"
 )
 
 // TestWhole has another instance follow a live's life, from the catalog to its inbox.

@@ -11,7 +11,7 @@ import (
 	"shoal/federation/ldsig"
 	"shoal/federation/publish"
 	"shoal/internal/catalog"
-	"shoal/internal/remarks"
+	"shoal/internal/catalog/remarks"
 )
 
 // Videos knows what is spoken of. catalog.Catalog is one.

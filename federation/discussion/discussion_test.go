@@ -9,7 +9,7 @@ import (
 
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
-	"shoal/internal/remarks"
+	"shoal/internal/catalog/remarks"
 )
 
 // comment makes one by an actor of the other instance.

@@ -9,7 +9,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
-	"shoal/internal/remarks"
+	"shoal/internal/catalog/remarks"
 )
 
 // errFar refuses what could not be told to the instance that it is for.

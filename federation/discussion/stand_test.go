@@ -19,7 +19,7 @@ import (
 	"shoal/federation/activitypub"
 	"shoal/federation/ldsig"
 	"shoal/internal/catalog"
-	"shoal/internal/remarks"
+	"shoal/internal/catalog/remarks"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -8,7 +8,7 @@ import (
 
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
-	"shoal/internal/remarks"
+	"shoal/internal/catalog/remarks"
 )
 
 // Take does what an activity says of a video, and says whether it was about that at all. Its actor has said it; bearer is who brought

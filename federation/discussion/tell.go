@@ -9,7 +9,7 @@ import (
 	"shoal/federation/activitypub"
 	"shoal/federation/publish"
 	"shoal/internal/catalog"
-	"shoal/internal/remarks"
+	"shoal/internal/catalog/remarks"
 )
 
 // note makes the object of a comment by an account here.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"shoal/internal/faces"
+	"shoal/internal/catalog/faces"
 )
 
 // TestFace: a channel's feed has its picture.

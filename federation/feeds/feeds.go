@@ -9,8 +9,8 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
-	"shoal/internal/faces"
-	"shoal/internal/httpd"
+	"shoal/internal/catalog/faces"
+	"shoal/internal/network/httpd"
 )
 
 // Pattern is what a Handler is to be mounted at.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
-	"shoal/internal/subscriptions"
+	"shoal/internal/catalog/subscriptions"
 )
 
 func TestRSS(t *testing.T) {

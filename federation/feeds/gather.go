@@ -9,7 +9,7 @@ import (
 
 	"shoal/federation/links"
 	"shoal/internal/catalog"
-	"shoal/internal/faces"
+	"shoal/internal/catalog/faces"
 )
 
 // feed is what all formats say.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"shoal/internal/catalog"
-	"shoal/internal/httpd"
+	"shoal/internal/network/httpd"
 )
 
 // query is what a feed is asked to have, with PeerTube's names.

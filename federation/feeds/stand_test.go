@@ -14,8 +14,8 @@ import (
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
-	"shoal/internal/faces"
-	"shoal/internal/subscriptions"
+	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/subscriptions"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

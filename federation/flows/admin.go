@@ -14,8 +14,8 @@ import (
 	"shoal/federation/activitypub"
 	"shoal/federation/actors"
 	"shoal/federation/follows"
-	"shoal/internal/fetch"
-	"shoal/internal/httpd"
+	"shoal/internal/network/fetch"
+	"shoal/internal/network/httpd"
 )
 
 // ErrHost is a host that cannot be followed. The text of the error says why, and what to do.

@@ -10,7 +10,7 @@ import (
 	"shoal/federation/activitypub"
 	"shoal/federation/follows"
 	"shoal/internal/catalog"
-	"shoal/internal/fetch"
+	"shoal/internal/network/fetch"
 )
 
 // Actors knows other instances' actors; *actors.Actors does.

@@ -16,7 +16,7 @@ import (
 	"shoal/federation/follows"
 	"shoal/federation/httpsig"
 	"shoal/federation/inbox"
-	"shoal/internal/fetch"
+	"shoal/internal/network/fetch"
 )
 
 // node is an instance of ours, with its way in, whose letters go out at once.

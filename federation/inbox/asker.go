@@ -9,7 +9,7 @@ import (
 	"net/netip"
 
 	"shoal/federation/httpsig"
-	"shoal/internal/listen"
+	"shoal/internal/network/listen"
 )
 
 // asker is the Keys as one request may use them.

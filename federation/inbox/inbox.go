@@ -15,8 +15,8 @@ import (
 
 	"shoal/federation/activitypub"
 	"shoal/federation/httpsig"
-	"shoal/internal/httpd"
-	"shoal/internal/listen"
+	"shoal/internal/network/httpd"
+	"shoal/internal/network/listen"
 )
 
 // maxBody bounds an activity, in bytes. PeerTube's largest, the Update of a video with ten resolutions, has 60 kB.

@@ -9,7 +9,7 @@ import (
 	"shoal/federation/activitypub"
 	"shoal/federation/httpsig"
 	"shoal/federation/ldsig"
-	"shoal/internal/fetch"
+	"shoal/internal/network/fetch"
 )
 
 // errActor is an activity that its actor has not said, as far as one can see.

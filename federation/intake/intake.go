@@ -12,7 +12,7 @@ import (
 
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
-	"shoal/internal/fetch"
+	"shoal/internal/network/fetch"
 )
 
 // ErrRefused is a video that is not taken: something in it does not hold.

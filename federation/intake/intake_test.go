@@ -19,7 +19,7 @@ import (
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
-	"shoal/internal/fetch"
+	"shoal/internal/network/fetch"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -8,8 +8,8 @@ import (
 
 	"shoal/federation/activitypub"
 	"shoal/federation/follows"
-	"shoal/internal/fetch"
-	"shoal/internal/subscriptions"
+	"shoal/internal/catalog/subscriptions"
+	"shoal/internal/network/fetch"
 )
 
 // Subscriptions knows the channels that somebody here has subscribed to. subscriptions.Subscriptions is one.

@@ -16,7 +16,7 @@ import (
 
 	"shoal/federation/activitypub"
 	"shoal/federation/follows"
-	"shoal/internal/subscriptions"
+	"shoal/internal/catalog/subscriptions"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -9,7 +9,7 @@ import (
 	"strconv"
 
 	"shoal/internal/catalog"
-	"shoal/internal/faces"
+	"shoal/internal/catalog/faces"
 )
 
 // What paths begin with.

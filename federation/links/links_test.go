@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"shoal/internal/catalog"
-	"shoal/internal/faces"
+	"shoal/internal/catalog/faces"
 )
 
 func TestPaths(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"shoal/cluster/state"
-	"shoal/internal/httpd"
+	"shoal/internal/network/httpd"
 )
 
 // Accept says from whom mirrors are taken. The words are PeerTube's (remote_redundancy.videos.accept_from), but for Chosen.

@@ -15,8 +15,8 @@ import (
 	"shoal/federation/follows"
 	"shoal/federation/moderation"
 	"shoal/internal/catalog"
-	"shoal/internal/remarks"
-	"shoal/internal/subscriptions"
+	"shoal/internal/catalog/remarks"
+	"shoal/internal/catalog/subscriptions"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -8,7 +8,7 @@ import (
 
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
-	"shoal/internal/faces"
+	"shoal/internal/catalog/faces"
 )
 
 // quiet is how long an actor or a playlist must be as it is before that is told: a name, a text and two pictures are often changed one
@@ -39,7 +39,7 @@ func (p *Publisher) calm(ctx context.Context, n *catalog.News, changed time.Time
 }
 
 // introduce tells how one of our actors is now: its name, its texts, its pictures. The news have the path of its id (see
-// internal/faces). Whoever follows the instance has its videos, and hears of it, too.
+// internal/catalog/faces). Whoever follows the instance has its videos, and hears of it, too.
 func (p *Publisher) introduce(ctx context.Context, n catalog.News) ([]Message, error) {
 	changed, err := p.changed(ctx, n)
 	if err != nil {

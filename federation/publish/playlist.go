@@ -8,7 +8,7 @@ import (
 	"shoal/federation/activitypub"
 	"shoal/federation/links"
 	"shoal/internal/catalog"
-	"shoal/internal/playlists"
+	"shoal/internal/catalog/playlists"
 )
 
 // tellPlaylist tells of a public playlist, which others fetch from here, or of its end. Whoever fills one is left alone until it is as it

@@ -8,7 +8,7 @@ import (
 
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
-	"shoal/internal/playlists"
+	"shoal/internal/catalog/playlists"
 )
 
 // TestPlaylist tells of a playlist from its beginning to its end.

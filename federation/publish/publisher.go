@@ -11,8 +11,8 @@ import (
 	"shoal/federation/httpsig"
 	"shoal/federation/links"
 	"shoal/internal/catalog"
-	"shoal/internal/faces"
-	"shoal/internal/playlists"
+	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/playlists"
 )
 
 // Facts is what is read of the instance's facts. catalog.Catalog is one.

@@ -12,8 +12,8 @@ import (
 	"shoal/cluster/state"
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
-	"shoal/internal/faces"
-	"shoal/internal/playlists"
+	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/playlists"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -9,7 +9,7 @@ import (
 	"shoal/federation/activitypub"
 	"shoal/federation/links"
 	"shoal/internal/catalog"
-	"shoal/internal/playlists"
+	"shoal/internal/catalog/playlists"
 )
 
 // Message is an activity, ready to be sent.

@@ -16,7 +16,7 @@ import (
 
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
-	"shoal/internal/faces"
+	"shoal/internal/catalog/faces"
 )
 
 // told gives what an inbox is told of news: type, actor, what it is about, and who is to hear it.

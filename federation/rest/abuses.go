@@ -8,9 +8,9 @@ import (
 
 	"shoal/federation/moderation"
 	"shoal/federation/rest/shape"
-	"shoal/internal/auth"
 	"shoal/internal/catalog"
-	"shoal/internal/remarks"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/remarks"
 )
 
 func (a *API) abuseCalls() []operation {

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"shoal/internal/auth"
 	"shoal/internal/catalog"
-	"shoal/internal/m3u8"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/live/m3u8"
 )
 
 // authenticate finds who is asking. A bearer token that is void is refused, as PeerTube does; a page whose cookie has run

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"shoal/internal/audience"
-	"shoal/internal/auth"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/live/audience"
 )
 
 // API answers the instance's calls. Safe for concurrent use.

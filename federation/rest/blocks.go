@@ -8,7 +8,7 @@ import (
 	"shoal/federation/moderation"
 	"shoal/federation/rest/shape"
 	"shoal/internal/catalog"
-	"shoal/internal/httpd"
+	"shoal/internal/network/httpd"
 )
 
 func (a *API) blockCalls() []operation {

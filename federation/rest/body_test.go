@@ -19,7 +19,7 @@ import (
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/federation/rest/schema"
 	"shoal/federation/rest/shape"
-	"shoal/internal/httpd"
+	"shoal/internal/network/httpd"
 )
 
 // FuzzMultipart reads foreign forms.

@@ -14,11 +14,11 @@ import (
 	"time"
 
 	"shoal/federation/moderation"
-	"shoal/internal/auth"
 	"shoal/internal/catalog"
-	"shoal/internal/faces"
-	"shoal/internal/playlists"
-	"shoal/internal/remarks"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/playlists"
+	"shoal/internal/catalog/remarks"
 )
 
 // call is one request at work.

@@ -10,9 +10,9 @@ import (
 
 	"shoal/federation/links"
 	"shoal/federation/rest/shape"
-	"shoal/internal/auth"
-	"shoal/internal/captions"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/media/captions"
 )
 
 const typeVTT = "text/vtt"

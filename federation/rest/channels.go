@@ -3,8 +3,8 @@ package rest
 import (
 	"shoal/federation/rest/schema"
 	"shoal/federation/rest/shape"
-	"shoal/internal/auth"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/auth"
 )
 
 func (a *API) channelCalls() []operation {

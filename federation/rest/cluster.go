@@ -14,7 +14,7 @@ import (
 
 	"shoal/federation/rest/shape"
 	"shoal/internal/catalog"
-	"shoal/internal/nodes"
+	"shoal/internal/network/nodes"
 )
 
 // Nodes knows how the nodes are. nodes.Board is one.

@@ -16,7 +16,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
-	"shoal/internal/nodes"
+	"shoal/internal/network/nodes"
 )
 
 // fakeCluster has the nodes n1, which is this one, n2 and n3.

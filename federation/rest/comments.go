@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"shoal/federation/rest/shape"
-	"shoal/internal/auth"
 	"shoal/internal/catalog"
-	"shoal/internal/remarks"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/remarks"
 )
 
 // Remarks are comments and ratings. remarks.Remarks keeps them, discussion.Discussion tells others, too.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
-	"shoal/internal/remarks"
+	"shoal/internal/catalog/remarks"
 )
 
 type text map[string]any

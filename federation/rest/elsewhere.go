@@ -6,8 +6,8 @@ import (
 
 	"shoal/federation/links"
 	"shoal/federation/rest/shape"
-	"shoal/internal/broadcast"
 	"shoal/internal/catalog"
+	"shoal/internal/live/broadcast"
 )
 
 // look says that the caller looks at a video: one of another instance may have to be asked for anew.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"shoal/federation/links"
-	"shoal/internal/audience"
 	"shoal/internal/catalog"
+	"shoal/internal/live/audience"
 )
 
 // away is what is known of other instances.

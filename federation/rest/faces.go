@@ -14,8 +14,8 @@ import (
 	"shoal/federation/rest/schema"
 	"shoal/federation/rest/shape"
 	"shoal/internal/catalog"
-	"shoal/internal/faces"
-	"shoal/internal/poster"
+	"shoal/internal/catalog/faces"
+	"shoal/internal/media/poster"
 )
 
 // avatarBody and bannerBody are what PeerTube's clients send.

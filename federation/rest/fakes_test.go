@@ -12,11 +12,11 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/blob"
-	"shoal/internal/broadcast"
 	"shoal/internal/catalog"
+	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
-	"shoal/internal/poster"
+	"shoal/internal/media/poster"
+	"shoal/internal/storage/blob"
 )
 
 // fakeLives are lives on the air as the tests say.

@@ -13,14 +13,14 @@ import (
 	"shoal/cluster/state"
 	"shoal/federation/rest/schema"
 	"shoal/federation/rest/shape"
-	"shoal/internal/auth"
 	"shoal/internal/catalog"
-	"shoal/internal/faces"
-	"shoal/internal/httpd"
-	"shoal/internal/playlists"
-	"shoal/internal/remarks"
-	"shoal/internal/subscriptions"
-	"shoal/internal/uploads"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/playlists"
+	"shoal/internal/catalog/remarks"
+	"shoal/internal/catalog/subscriptions"
+	"shoal/internal/network/httpd"
+	"shoal/internal/storage/uploads"
 )
 
 // Codes of problems: PeerTube's (packages/models/src/server/server-error-code.enum.ts) and OAuth's (RFC 6749, section 5.2;

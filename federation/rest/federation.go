@@ -12,7 +12,7 @@ import (
 	"shoal/federation/activitypub"
 	"shoal/federation/follows"
 	"shoal/federation/rest/shape"
-	"shoal/internal/auth"
+	"shoal/internal/catalog/auth"
 )
 
 func (a *API) followCalls() []operation {

@@ -6,11 +6,11 @@ import (
 	"shoal/federation/activitypub"
 	"shoal/federation/moderation"
 	"shoal/federation/rest/shape"
-	"shoal/internal/audience"
-	"shoal/internal/captions"
 	"shoal/internal/catalog"
-	"shoal/internal/faces"
-	"shoal/internal/playlists"
+	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/playlists"
+	"shoal/internal/live/audience"
+	"shoal/internal/media/captions"
 )
 
 func (a *API) instanceCalls() []operation {

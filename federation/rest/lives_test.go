@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"shoal/internal/broadcast"
 	"shoal/internal/catalog"
+	"shoal/internal/live/broadcast"
 )
 
 // permanent makes a permanent live of alice's with three broadcasts, two of them with a replay.

@@ -5,8 +5,8 @@ import (
 	"net/http"
 
 	"shoal/federation/rest/shape"
-	"shoal/internal/auth"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/auth"
 )
 
 func (a *API) meCalls() []operation {

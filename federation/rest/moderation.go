@@ -11,8 +11,8 @@ import (
 	"shoal/federation/follows"
 	"shoal/federation/moderation"
 	"shoal/federation/rest/shape"
-	"shoal/internal/auth"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/auth"
 )
 
 // Moderator is what moderators work with.

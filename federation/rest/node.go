@@ -7,9 +7,9 @@ import (
 
 	"shoal/federation/links"
 	"shoal/federation/rest/shape"
-	"shoal/internal/broadcast"
 	"shoal/internal/catalog"
-	"shoal/internal/faces"
+	"shoal/internal/catalog/faces"
+	"shoal/internal/live/broadcast"
 )
 
 func (a *API) nodeCalls() []operation {

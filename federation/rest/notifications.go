@@ -11,9 +11,9 @@ import (
 	"shoal/federation/moderation"
 	"shoal/federation/notices"
 	"shoal/federation/rest/shape"
-	"shoal/internal/auth"
 	"shoal/internal/catalog"
-	"shoal/internal/remarks"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/remarks"
 )
 
 func (a *API) notificationCalls() []operation {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"shoal/federation/rest/shape"
-	"shoal/internal/auth"
+	"shoal/internal/catalog/auth"
 )
 
 func (a *API) oauthCalls() []operation {

@@ -11,7 +11,7 @@ import (
 
 	"shoal/federation/rest/schema"
 	"shoal/federation/rest/shape"
-	"shoal/internal/m3u8"
+	"shoal/internal/live/m3u8"
 )
 
 // describe writes the OpenAPI 3.1 document of operations. The same operations give the same bytes.

@@ -9,15 +9,15 @@ import (
 	"shoal/federation/follows"
 	"shoal/federation/mirrors"
 	"shoal/federation/notices"
-	"shoal/internal/audience"
-	"shoal/internal/auth"
-	"shoal/internal/blob"
-	"shoal/internal/broadcast"
 	"shoal/internal/catalog"
-	"shoal/internal/faces"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/playlists"
+	"shoal/internal/catalog/subscriptions"
+	"shoal/internal/live/audience"
+	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
-	"shoal/internal/playlists"
-	"shoal/internal/subscriptions"
+	"shoal/internal/storage/blob"
 )
 
 // Options are what an API is made of. All must be given but those that say otherwise.

@@ -8,7 +8,7 @@ import (
 	"net/url"
 	"strings"
 
-	"shoal/internal/httpd"
+	"shoal/internal/network/httpd"
 )
 
 // origin is where a client reaches this instance. It is made for each answer and never kept: a client may name any host.

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"shoal/internal/auth"
+	"shoal/internal/catalog/auth"
 )
 
 // pace bounds how often each user may do something: some at once, then one after another. What is done goes to every node.

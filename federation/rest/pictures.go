@@ -10,9 +10,9 @@ import (
 
 	"shoal/federation/links"
 	"shoal/federation/rest/shape"
-	"shoal/internal/auth"
 	"shoal/internal/catalog"
-	"shoal/internal/poster"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/media/poster"
 )
 
 func (a *API) pictureCalls() []operation {

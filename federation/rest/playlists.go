@@ -9,9 +9,9 @@ import (
 	"shoal/federation/links"
 	"shoal/federation/rest/schema"
 	"shoal/federation/rest/shape"
-	"shoal/internal/auth"
 	"shoal/internal/catalog"
-	"shoal/internal/playlists"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/playlists"
 )
 
 func (a *API) playlistCalls() []operation {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
-	"shoal/internal/playlists"
+	"shoal/internal/catalog/playlists"
 )
 
 // playlist gives the UUID of one of root's that others may see.

@@ -9,9 +9,9 @@ import (
 
 	"shoal/federation/moderation"
 	"shoal/federation/rest/shape"
-	"shoal/internal/auth"
 	"shoal/internal/catalog"
-	"shoal/internal/listen"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/network/listen"
 )
 
 func (a *API) registrationCalls() []operation {

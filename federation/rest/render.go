@@ -9,7 +9,7 @@ import (
 	"shoal/federation/links"
 	"shoal/federation/rest/shape"
 	"shoal/internal/catalog"
-	"shoal/internal/faces"
+	"shoal/internal/catalog/faces"
 )
 
 // truncated is how many characters of a description stand in lists, as PeerTube has it.

@@ -8,10 +8,10 @@ import (
 
 	"shoal/federation/links"
 	"shoal/federation/rest/shape"
-	"shoal/internal/auth"
-	"shoal/internal/broadcast"
 	"shoal/internal/catalog"
-	"shoal/internal/m3u8"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/live/broadcast"
+	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
 )
 

@@ -7,9 +7,9 @@ import (
 	"net/http"
 
 	"shoal/federation/rest/shape"
-	"shoal/internal/auth"
 	"shoal/internal/catalog"
-	"shoal/internal/faces"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/faces"
 )
 
 func (a *API) sessionCalls() []operation {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"shoal/internal/broadcast"
+	"shoal/internal/live/broadcast"
 )
 
 // TestShapes holds answers against what PeerTube 6.3 answers: testdata/shapes has the keys of each reply and their types,

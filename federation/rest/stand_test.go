@@ -29,15 +29,15 @@ import (
 	"shoal/federation/mirrors"
 	"shoal/federation/moderation"
 	"shoal/federation/notices"
-	"shoal/internal/audience"
-	"shoal/internal/auth"
-	"shoal/internal/broadcast"
 	"shoal/internal/catalog"
-	"shoal/internal/faces"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/playlists"
+	"shoal/internal/catalog/remarks"
+	"shoal/internal/catalog/subscriptions"
+	"shoal/internal/live/audience"
+	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
-	"shoal/internal/playlists"
-	"shoal/internal/remarks"
-	"shoal/internal/subscriptions"
 )
 
 func TestMain(m *testing.M) {

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"shoal/federation/rest/shape"
-	"shoal/internal/broadcast"
-	"shoal/internal/vitals"
+	"shoal/internal/live/broadcast"
+	"shoal/internal/live/vitals"
 )
 
 func (a *API) studioCalls() []operation {

@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/broadcast"
 	"shoal/internal/live"
+	"shoal/internal/live/broadcast"
+	"shoal/internal/live/vitals"
 	"shoal/internal/media"
-	"shoal/internal/vitals"
 )
 
 func testStudio(t *testing.T, s *stand) {

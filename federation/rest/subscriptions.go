@@ -11,8 +11,8 @@ import (
 	"shoal/federation/follows"
 	"shoal/federation/rest/shape"
 	"shoal/internal/catalog"
-	"shoal/internal/fetch"
-	"shoal/internal/subscriptions"
+	"shoal/internal/catalog/subscriptions"
+	"shoal/internal/network/fetch"
 )
 
 func (a *API) subscriptionCalls() []operation {

@@ -9,7 +9,7 @@ import (
 	"shoal/federation/follows"
 	"shoal/federation/moderation"
 	"shoal/internal/catalog"
-	"shoal/internal/fetch"
+	"shoal/internal/network/fetch"
 )
 
 const mine = "/api/v1/users/me/subscriptions"

@@ -16,7 +16,7 @@ import (
 	"shoal/federation/rest/schema"
 	"shoal/federation/rest/shape"
 	"shoal/internal/catalog"
-	"shoal/internal/uploads"
+	"shoal/internal/storage/uploads"
 )
 
 // Where files are sent.

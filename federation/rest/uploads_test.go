@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
-	"shoal/internal/uploads"
+	"shoal/internal/storage/uploads"
 )
 
 // fakeUploads has room for one file of a user.

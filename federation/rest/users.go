@@ -4,9 +4,9 @@ import (
 	"net/http"
 
 	"shoal/federation/rest/shape"
-	"shoal/internal/auth"
 	"shoal/internal/catalog"
-	"shoal/internal/playlists"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/playlists"
 )
 
 func (a *API) userCalls() []operation {

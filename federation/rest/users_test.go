@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"shoal/internal/broadcast"
+	"shoal/internal/live/broadcast"
 )
 
 func TestUsers(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"shoal/federation/rest/shape"
-	"shoal/internal/auth"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/auth"
 )
 
 // page is the part of a list that is asked for.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"shoal/federation/rest/shape"
-	"shoal/internal/audience"
-	"shoal/internal/auth"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/live/audience"
 )
 
 // forAnHour is for lists of labels.

@@ -12,7 +12,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
-	"shoal/internal/httpd"
+	"shoal/internal/network/httpd"
 )
 
 func testUpdateVideo(t *testing.T, s *stand) {

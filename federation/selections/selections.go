@@ -15,7 +15,7 @@ import (
 
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
-	"shoal/internal/playlists"
+	"shoal/internal/catalog/playlists"
 )
 
 const (

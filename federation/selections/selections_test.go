@@ -16,7 +16,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
-	"shoal/internal/playlists"
+	"shoal/internal/catalog/playlists"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

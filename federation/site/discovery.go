@@ -6,7 +6,7 @@ import (
 
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
-	"shoal/internal/httpd"
+	"shoal/internal/network/httpd"
 )
 
 // Where others begin.

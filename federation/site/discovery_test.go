@@ -11,7 +11,7 @@ import (
 
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
-	"shoal/internal/remarks"
+	"shoal/internal/catalog/remarks"
 )
 
 // TestFoundByHost goes the way of an admin elsewhere who types our host: from NodeInfo to the instance's actor.

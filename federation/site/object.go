@@ -9,8 +9,8 @@ import (
 
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
-	"shoal/internal/httpd"
-	"shoal/internal/playlists"
+	"shoal/internal/catalog/playlists"
+	"shoal/internal/network/httpd"
 )
 
 const (

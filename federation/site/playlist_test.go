@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"shoal/internal/catalog"
-	"shoal/internal/playlists"
+	"shoal/internal/catalog/playlists"
 )
 
 // TestPlaylists reads a playlist as another instance does, from the account's to the videos in it.

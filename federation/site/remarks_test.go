@@ -6,7 +6,7 @@ import (
 
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
-	"shoal/internal/remarks"
+	"shoal/internal/catalog/remarks"
 )
 
 // TestComments: the comments on a video are told by their ids, and what was written here is there.

@@ -11,8 +11,8 @@ import (
 	"shoal/federation/activitypub"
 	"shoal/federation/publish"
 	"shoal/internal/catalog"
-	"shoal/internal/httpd"
-	"shoal/internal/remarks"
+	"shoal/internal/catalog/remarks"
+	"shoal/internal/network/httpd"
 )
 
 // Patterns are what a Handler is to be mounted at. Inboxes are below some of them: "POST /accounts/{name}/inbox" goes before.

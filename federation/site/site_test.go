@@ -11,8 +11,8 @@ import (
 	"shoal/federation/activitypub"
 	"shoal/federation/publish"
 	"shoal/internal/catalog"
-	"shoal/internal/faces"
-	"shoal/internal/playlists"
+	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/playlists"
 )
 
 // failing is a catalog that cannot be read.

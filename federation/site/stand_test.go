@@ -18,9 +18,9 @@ import (
 	"shoal/federation/discussion"
 	"shoal/federation/publish"
 	"shoal/internal/catalog"
-	"shoal/internal/faces"
-	"shoal/internal/playlists"
-	"shoal/internal/remarks"
+	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/playlists"
+	"shoal/internal/catalog/remarks"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -5,7 +5,7 @@
 // first has place 1, whoever that is. A few places are told one by one, since that is what PeerTube counts; the first of them says for
 // how many more it stands, which Shoal understands. So a crowd costs no more messages than a dozen.
 //
-// Whatever others say is bounded by who says it. It is in memory alone, and the nodes tell each other (internal/nodes); views
+// Whatever others say is bounded by who says it. It is in memory alone, and the nodes tell each other (internal/network/nodes); views
 // that are to be kept go to who counts those of our own pages.
 //
 // Run is a goroutine, the caller's, on every node: each tells of its own viewers. It starts one for each host that it talks to, a

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"shoal/internal/nodes"
+	"shoal/internal/network/nodes"
 )
 
 const (

@@ -10,9 +10,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/federation/activitypub"
-	"shoal/internal/audience"
 	"shoal/internal/catalog"
-	"shoal/internal/fetch"
+	"shoal/internal/live/audience"
+	"shoal/internal/network/fetch"
 )
 
 // Videos knows what is watched. catalog.Catalog is one.

@@ -18,9 +18,9 @@ import (
 
 	"shoal/federation/activitypub"
 	"shoal/federation/ldsig"
-	"shoal/internal/audience"
 	"shoal/internal/catalog"
-	"shoal/internal/fetch"
+	"shoal/internal/live/audience"
+	"shoal/internal/network/fetch"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

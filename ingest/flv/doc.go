@@ -6,5 +6,5 @@
 // recognized and refused by name.
 //
 // The package is pure: it starts no goroutine, does no I/O and keeps only the parameters of the stream that it reads.
-// It never looks inside an access unit (see internal/codec) and never changes a timestamp (see ingest/normalize).
+// It never looks inside an access unit (see internal/media/codec) and never changes a timestamp (see ingest/normalize).
 package flv

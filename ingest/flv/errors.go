@@ -29,7 +29,7 @@ func (e *UnsupportedError) Error() string {
 	return fmt.Sprintf("the encoder sends %s as %s, which is not supported: set it to %s", e.Kind, e.Codec, want)
 }
 
-// ParametersError says that the decoder parameters of an encoder cannot be used. It wraps the error of internal/codec.
+// ParametersError says that the decoder parameters of an encoder cannot be used. It wraps the error of internal/media/codec.
 type ParametersError struct {
 	Kind media.Kind
 	Err  error
@@ -39,7 +39,7 @@ func (e *ParametersError) Error() string {
 	return fmt.Sprintf("the %s parameters of the encoder cannot be used: %v", e.Kind, e.Err)
 }
 
-// Unwrap returns the error of internal/codec.
+// Unwrap returns the error of internal/media/codec.
 func (e *ParametersError) Unwrap() error { return e.Err }
 
 func malformed(what string) error { return fmt.Errorf("%w: %s", ErrMalformed, what) }

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"shoal/ingest"
-	"shoal/internal/amf0"
-	"shoal/internal/codec"
 	"shoal/internal/media"
+	"shoal/internal/media/amf0"
+	"shoal/internal/media/codec"
 )
 
 const (

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"shoal/ingest"
-	"shoal/internal/codec"
 	"shoal/internal/media"
+	"shoal/internal/media/codec"
 )
 
 // Parser reads the tags of one encoder, in order. The zero value is ready. It is used by one goroutine.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/amf0"
+	"shoal/internal/media/amf0"
 )
 
 // cpu is the processor time that the process has used.

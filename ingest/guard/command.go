@@ -5,7 +5,7 @@ import (
 	"math"
 	"strconv"
 
-	"shoal/internal/amf0"
+	"shoal/internal/media/amf0"
 )
 
 // controlStream is the message stream of commands that concern the connection (RTMP, section 7.2.1).

@@ -13,7 +13,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"shoal/internal/amf0"
+	"shoal/internal/media/amf0"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"shoal/internal/amf0"
+	"shoal/internal/media/amf0"
 )
 
 const (

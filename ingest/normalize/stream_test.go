@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"shoal/ingest"
-	"shoal/internal/codec"
 	"shoal/internal/media"
+	"shoal/internal/media/codec"
 )
 
 // Parameters that x264 and ffmpeg made.

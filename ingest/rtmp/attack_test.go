@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/amf0"
-	"shoal/internal/broadcast"
+	"shoal/internal/live/broadcast"
+	"shoal/internal/media/amf0"
 )
 
 // connectWith is a connect command whose object has one more property, of raw bytes.

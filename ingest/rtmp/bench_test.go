@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"shoal/ingest"
-	"shoal/internal/broadcast"
+	"shoal/internal/live/broadcast"
 )
 
 // The benchmark's publisher is a process of its own, so that its processor time is not the server's: this binary, run

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/amf0"
+	"shoal/internal/media/amf0"
 )
 
 // patience is how long a test waits for what must happen.

@@ -13,7 +13,7 @@ import (
 	"shoal/ingest"
 	"shoal/ingest/flv"
 	"shoal/ingest/guard"
-	"shoal/internal/broadcast"
+	"shoal/internal/live/broadcast"
 )
 
 // maxEncoder is how much of an encoder's name is kept, in bytes.

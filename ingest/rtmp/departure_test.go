@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"shoal/ingest"
-	"shoal/internal/broadcast"
+	"shoal/internal/live/broadcast"
 )
 
 func TestDepartures(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/ingest"
-	"shoal/internal/broadcast"
+	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 )
 

@@ -8,7 +8,7 @@ import (
 	"io"
 
 	"shoal/ingest/guard"
-	"shoal/internal/amf0"
+	"shoal/internal/media/amf0"
 )
 
 // plain is the conversation without a library, for boards on which the library does not compile. It relies on what the

@@ -4,7 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/ingest/guard"
-	"shoal/internal/broadcast"
+	"shoal/internal/live/broadcast"
 )
 
 // metrics are the counters of a server. All have the label protocol="rtmp", so that other ways in can have the same.

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"testing"
 
-	"shoal/internal/amf0"
-	"shoal/internal/broadcast"
+	"shoal/internal/live/broadcast"
+	"shoal/internal/media/amf0"
 )
 
 // TestQuirks publishes with what encoders are known to do, or are allowed to, and expects its media as if they did not.

@@ -6,7 +6,7 @@ import (
 
 	"shoal/ingest/flv"
 	"shoal/ingest/guard"
-	"shoal/internal/broadcast"
+	"shoal/internal/live/broadcast"
 )
 
 // Status codes that encoders know. OBS and others do not try again after BadName, Denied and Rejected.

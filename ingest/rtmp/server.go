@@ -12,7 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"shoal/internal/broadcast"
+	"shoal/internal/live/broadcast"
 )
 
 // Server takes RTMP encoders.

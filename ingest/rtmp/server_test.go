@@ -15,7 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"shoal/ingest"
-	"shoal/internal/broadcast"
+	"shoal/internal/live/broadcast"
 )
 
 func TestMain(m *testing.M) {

@@ -4,14 +4,14 @@ import (
 	"context"
 
 	"shoal/ingest"
-	"shoal/internal/broadcast"
+	"shoal/internal/live/broadcast"
 )
 
 // Open asks for a session. It is called when an encoder wants to publish, and answered to the encoder when it returns.
 // The context ends when Open has returned, when the encoder's time to publish is over, or when the server shuts down.
-// The errors of internal/broadcast are told to the encoder as what they are; any other as a failure.
+// The errors of internal/live/broadcast are told to the encoder as what they are; any other as a failure.
 //
-// cmd/shoal joins the gate of internal/broadcast and a normalizer of ingest/normalize to one.
+// cmd/shoal joins the gate of internal/live/broadcast and a normalizer of ingest/normalize to one.
 type Open func(ctx context.Context, r broadcast.Request) (Session, error)
 
 // Session takes what an encoder sends. All methods but Done are called from one goroutine, the connection's own, which

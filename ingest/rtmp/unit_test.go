@@ -16,8 +16,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"shoal/ingest/guard"
-	"shoal/internal/broadcast"
-	"shoal/internal/listen"
+	"shoal/internal/live/broadcast"
+	"shoal/internal/network/listen"
 )
 
 func TestConfig(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"time"
 
-	"shoal/internal/listen"
+	"shoal/internal/network/listen"
 )
 
 // standing is how far a connection got.

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"shoal/internal/encoder"
+	"shoal/internal/live/encoder"
 )
 
 // recipe says how ffmpeg makes a clip. Times are in seconds, so that lengths are whole numbers of frames of both tracks.

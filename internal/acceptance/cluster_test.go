@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/control"
+	"shoal/internal/network/control"
 	"shoal/internal/testkit/node"
 )
 

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/encoder"
-	"shoal/internal/encoder/rtmp"
+	"shoal/internal/live/encoder"
+	"shoal/internal/live/encoder/rtmp"
 	"shoal/internal/testkit/node"
 )
 

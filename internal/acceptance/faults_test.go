@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/encoder"
+	"shoal/internal/live/encoder"
 	"shoal/internal/testkit/hlscheck"
 	"shoal/internal/testkit/node"
 )

@@ -28,8 +28,8 @@ import (
 	"github.com/quic-go/quic-go"
 	"github.com/quic-go/quic-go/http3"
 
-	"shoal/internal/encoder"
-	"shoal/internal/listen"
+	"shoal/internal/live/encoder"
+	"shoal/internal/network/listen"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/browser/paint"
 	"shoal/internal/testkit/node"

@@ -3,7 +3,7 @@ package acceptance
 import (
 	"time"
 
-	"shoal/internal/encoder"
+	"shoal/internal/live/encoder"
 )
 
 // look is how a live is seen by its pages, once it runs.

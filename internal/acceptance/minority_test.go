@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/encoder"
-	"shoal/internal/encoder/rtmp"
+	"shoal/internal/live/encoder"
+	"shoal/internal/live/encoder/rtmp"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/node"
 )

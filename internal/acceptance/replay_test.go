@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/encoder"
-	"shoal/internal/encoder/rtmp"
+	"shoal/internal/live/encoder"
+	"shoal/internal/live/encoder/rtmp"
 	"shoal/internal/testkit/judges"
 	"shoal/internal/testkit/node"
 )

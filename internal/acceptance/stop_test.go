@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/encoder"
+	"shoal/internal/live/encoder"
 	"shoal/internal/testkit/node"
 )
 

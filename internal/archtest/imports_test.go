@@ -14,9 +14,9 @@ var leaves = []string{"tracker/wire", "cluster/state"}
 
 // only holds the packages that may import nothing of ours but what is listed.
 var only = map[string][]string{
-	"internal/media": {},
-	"internal/obs":   {},
-	"internal/live":  {"internal/media"},
+	"internal/media":   {},
+	"internal/sys/obs": {},
+	"internal/live":    {"internal/media"},
 }
 
 // under says whether a path is a folder or in it.
@@ -107,9 +107,9 @@ func TestObjections(t *testing.T) {
 		{"internal/config", "relay/hls", true, true},
 		{"internal/web", "relay/hls", false, false},
 		{"internal/web", "internal/live", true, true},
-		{"internal/media", "internal/obs", false, true},
+		{"internal/media", "internal/sys/obs", false, true},
 		{"internal/live", "internal/media", true, true},
-		{"internal/live", "internal/obs", false, true},
+		{"internal/live", "internal/sys/obs", false, true},
 		{"internal/live", "internal/testkit", false, true},
 		{"internal/testkit", "relay/hls", true, true},
 		{"internal/web", "cmd/shoal", false, false},

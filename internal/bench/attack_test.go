@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"shoal/internal/amf0"
+	"shoal/internal/media/amf0"
 )
 
 func TestAssaults(t *testing.T) {

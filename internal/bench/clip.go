@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"shoal/internal/encoder"
+	"shoal/internal/live/encoder"
 )
 
 // The bit rates of the clips' video, in kbit/s. With 96 kbit/s of audio they have the 2 Mbit/s of a viewer and the

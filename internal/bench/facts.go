@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"shoal/internal/encoder"
+	"shoal/internal/live/encoder"
 )
 
 const day = 24 * time.Hour

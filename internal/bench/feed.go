@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"shoal/internal/encoder"
+	"shoal/internal/live/encoder"
 )
 
 // feed is a publisher that runs.

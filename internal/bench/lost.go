@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"shoal/internal/encoder"
+	"shoal/internal/live/encoder"
 )
 
 const (

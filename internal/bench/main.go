@@ -22,7 +22,7 @@ import (
 	"syscall"
 	"time"
 
-	"shoal/internal/encoder"
+	"shoal/internal/live/encoder"
 )
 
 // options are what the flags say.

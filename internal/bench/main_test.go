@@ -157,7 +157,7 @@ func TestMeasuresANode(t *testing.T) {
 	json := filepath.Join(t.TempDir(), "figures.jsonl")
 	var out strings.Builder
 	args := []string{
-		"-sections", "first,delay", "-window", "1s", "-viewers", "3", "-clip", "internal/encoder/demo.flv",
+		"-sections", "first,delay", "-window", "1s", "-viewers", "3", "-clip", "internal/live/encoder/demo.flv",
 		"-json", json, "-server-cpu", "-1", "-load-cpu", "-1",
 	}
 	if got := run(t.Context(), args, &out, t.Output()); got != 0 {

@@ -16,7 +16,7 @@ import (
 	"github.com/google/uuid"
 
 	"shoal/internal/bench/proc"
-	"shoal/internal/listen"
+	"shoal/internal/network/listen"
 )
 
 // build builds the node as it is shipped and returns the binary's path.

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"shoal/internal/encoder/stamp"
+	"shoal/internal/live/encoder/stamp"
 )
 
 // onlooker notes when one viewer had which frames, by the marks in them.

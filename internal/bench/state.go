@@ -21,8 +21,8 @@ import (
 	"shoal/cluster"
 	"shoal/cluster/session"
 	"shoal/cluster/state"
-	"shoal/internal/auth"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/auth"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"shoal/internal/bench/proc"
-	"shoal/internal/control"
+	"shoal/internal/network/control"
 )
 
 // trio is nodes that are one instance, all with a vote; three, mostly. They share the CPUs, unpinned: each would have its own

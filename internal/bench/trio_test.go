@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/control"
-	"shoal/internal/encoder/stamp"
+	"shoal/internal/live/encoder/stamp"
+	"shoal/internal/network/control"
 )
 
 func TestQuantile(t *testing.T) {
@@ -190,7 +190,7 @@ func TestMeasuresACluster(t *testing.T) {
 	}
 	t.Chdir("../..")
 	var out strings.Builder
-	args := []string{"-sections", "idle", "-idle", "1s", "-clip", "internal/encoder/demo.flv", "-server-cpu", "-1", "-load-cpu", "-1"}
+	args := []string{"-sections", "idle", "-idle", "1s", "-clip", "internal/live/encoder/demo.flv", "-server-cpu", "-1", "-load-cpu", "-1"}
 	if got := run(t.Context(), args, &out, t.Output()); got != 0 {
 		t.Fatalf("ends with %d", got)
 	}

@@ -101,7 +101,7 @@ type Account struct {
 	Created     time.Time
 	Updated     time.Time
 	URL         string `json:",omitempty"` // its id, for one of another instance
-	Avatar      string `json:",omitempty"` // likewise, where its picture is; see internal/faces for ours
+	Avatar      string `json:",omitempty"` // likewise, where its picture is; see internal/catalog/faces for ours
 }
 
 // Channel is where an account's videos are. Every account has at least one. Its name is as an account's.

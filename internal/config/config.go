@@ -4,13 +4,13 @@ import (
 	"net/netip"
 
 	"shoal/ingest/rtmp"
-	"shoal/internal/auth"
-	"shoal/internal/blob"
-	"shoal/internal/broadcast"
-	"shoal/internal/copies"
-	"shoal/internal/listen"
+	"shoal/internal/catalog/auth"
 	"shoal/internal/live"
-	"shoal/internal/obs"
+	"shoal/internal/live/broadcast"
+	"shoal/internal/network/listen"
+	"shoal/internal/storage/blob"
+	"shoal/internal/storage/copies"
+	"shoal/internal/sys/obs"
 	"shoal/relay/hls"
 )
 

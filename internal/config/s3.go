@@ -1,6 +1,6 @@
 package config
 
-import "shoal/internal/objects"
+import "shoal/internal/storage/objects"
 
 // S3 says where the bucket is that has a copy of every recording.
 type S3 struct {

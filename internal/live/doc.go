@@ -5,5 +5,5 @@
 // The writer never waits for a reader. A Stream does not know who feeds it.
 //
 // It starts no goroutine. It never looks inside a chunk, never decides where a part of the main rendition or a segment
-// ends (the chunks' numbers say it), and never writes a playlist (see internal/m3u8 and relay/hls).
+// ends (the chunks' numbers say it), and never writes a playlist (see internal/live/m3u8 and relay/hls).
 package live

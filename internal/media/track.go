@@ -23,7 +23,7 @@ func (k Kind) String() string {
 }
 
 // Codec is all that the live path knows of a codec's parameters. A value is immutable. Implementations are in
-// internal/codec; another codec is another implementation there and one more case where its bytes come in.
+// internal/media/codec; another codec is another implementation there and one more case where its bytes come in.
 type Codec interface {
 	Kind() Kind
 	// Name is for people and metrics: "H.264", "AAC".

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"shoal/internal/httpd"
+	"shoal/internal/network/httpd"
 )
 
 // policy is the Content-Security-Policy of every answer, with the origins of other nodes: nothing that this node did not send itself, nothing inline.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/encoder"
+	"shoal/internal/live/encoder"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/browser/paint"
 )

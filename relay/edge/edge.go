@@ -10,8 +10,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"shoal/internal/fetch"
-	"shoal/internal/httpd"
+	"shoal/internal/network/fetch"
+	"shoal/internal/network/httpd"
 )
 
 const (

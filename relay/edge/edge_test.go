@@ -20,7 +20,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"go.uber.org/goleak"
 
-	"shoal/internal/fetch"
+	"shoal/internal/network/fetch"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"shoal/internal/httpd"
+	"shoal/internal/network/httpd"
 )
 
 // Prefix is where files are served: the UUID of the video and a file's name follow. It is PeerTube's.

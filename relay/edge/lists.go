@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"shoal/internal/fetch"
+	"shoal/internal/network/fetch"
 )
 
 // maxFiles is how many files of a video are known at once. A live has some hundred; a recording is a file for each resolution.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"shoal/internal/fetch"
+	"shoal/internal/network/fetch"
 )
 
 const (

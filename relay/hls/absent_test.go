@@ -12,7 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/internal/live"
-	"shoal/internal/m3u8"
+	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
 )
 

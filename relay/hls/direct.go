@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"shoal/internal/httpd"
+	"shoal/internal/network/httpd"
 )
 
 // AnswerDirect makes the server one that httpd asks without net/http. It declines what the archive is to answer.

@@ -12,9 +12,9 @@ import (
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4/seekablebuffer"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"shoal/internal/codec"
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/media/codec"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strings"
 
-	"shoal/internal/m3u8"
+	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
 )
 

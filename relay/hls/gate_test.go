@@ -16,9 +16,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"shoal/internal/httpd"
-	"shoal/internal/m3u8"
+	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
+	"shoal/internal/network/httpd"
 )
 
 const (

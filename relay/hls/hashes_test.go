@@ -13,7 +13,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"shoal/internal/m3u8"
+	"shoal/internal/live/m3u8"
 )
 
 // hashesOf reads the list of a server.

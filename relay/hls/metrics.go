@@ -7,7 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"shoal/internal/m3u8"
+	"shoal/internal/live/m3u8"
 )
 
 // kind is what a request asks for, in metrics.

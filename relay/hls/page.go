@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"shoal/internal/live"
-	"shoal/internal/m3u8"
+	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
 )
 

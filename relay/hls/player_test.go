@@ -15,9 +15,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"shoal/internal/codec"
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/media/codec"
 	"shoal/internal/testkit/browser"
 )
 

@@ -4,7 +4,7 @@ import (
 	"math"
 	"strings"
 
-	"shoal/internal/m3u8"
+	"shoal/internal/live/m3u8"
 )
 
 // What a Range header says.

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"shoal/internal/httpd"
+	"shoal/internal/network/httpd"
 )
 
 // refusal is an answer that gives nothing but a reason. Its text is safe to show and says what to do.

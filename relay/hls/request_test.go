@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"testing"
 
-	"shoal/internal/m3u8"
+	"shoal/internal/live/m3u8"
 )
 
 func FuzzRequest(f *testing.F) {

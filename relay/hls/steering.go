@@ -9,9 +9,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"shoal/internal/httpd"
-	"shoal/internal/m3u8"
+	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
+	"shoal/internal/network/httpd"
 )
 
 // Pathway is a node that serves the same lives and recordings (draft-pantos-hls-rfc8216bis, section 7).

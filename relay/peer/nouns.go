@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"shoal/internal/codec"
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/media/codec"
 )
 
 type cursor = live.Cursor

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"shoal/internal/media"
-	"shoal/internal/rendezvous"
+	"shoal/internal/network/rendezvous"
 )
 
 // Node is one that a live can be taken from.

@@ -9,7 +9,7 @@ import (
 	"math"
 	"time"
 
-	"shoal/internal/m3u8"
+	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
 )
 

@@ -18,10 +18,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/goleak"
 
-	"shoal/internal/codec"
 	"shoal/internal/live"
-	"shoal/internal/m3u8"
+	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
+	"shoal/internal/media/codec"
 	"shoal/relay/hls"
 )
 

@@ -4,9 +4,9 @@ import (
 	"math"
 	"strings"
 
-	"shoal/internal/m3u8"
+	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
-	"shoal/internal/recording"
+	"shoal/internal/storage/recording"
 	"shoal/relay/hls"
 )
 

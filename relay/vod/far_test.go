@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"shoal/internal/recording"
+	"shoal/internal/storage/recording"
 )
 
 // distant is a library whose recordings have nothing but their indexes here.

@@ -19,10 +19,10 @@ import (
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4/seekablebuffer"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"shoal/internal/codec"
 	"shoal/internal/live"
 	"shoal/internal/media"
-	"shoal/internal/recording"
+	"shoal/internal/media/codec"
+	"shoal/internal/storage/recording"
 	"shoal/relay/hls"
 )
 

@@ -10,9 +10,9 @@ import (
 	"slices"
 	"time"
 
-	"shoal/internal/httpd"
 	"shoal/internal/media"
-	"shoal/internal/recording"
+	"shoal/internal/network/httpd"
+	"shoal/internal/storage/recording"
 )
 
 // What caches are told of media.

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"shoal/internal/recording"
+	"shoal/internal/storage/recording"
 )
 
 // hashesAtOnce is how many segments of an index are read at once for a list of hashes: some 30 KB of text.

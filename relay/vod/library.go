@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"time"
 
-	"shoal/internal/recording"
+	"shoal/internal/storage/recording"
 )
 
 // ErrAway says that a recording is where it cannot be had from just now.

@@ -10,10 +10,10 @@ import (
 	"time"
 	"weak"
 
-	"shoal/internal/httpd"
 	"shoal/internal/live"
-	"shoal/internal/m3u8"
+	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
+	"shoal/internal/network/httpd"
 	"shoal/relay/hls"
 )
 

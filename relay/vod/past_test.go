@@ -17,7 +17,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"shoal/internal/httpd"
+	"shoal/internal/network/httpd"
 	"shoal/internal/testkit/judges"
 	"shoal/relay/hls"
 )

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"shoal/internal/m3u8"
+	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
-	"shoal/internal/recording"
+	"shoal/internal/storage/recording"
 	"shoal/relay/hls"
 )
 

@@ -11,9 +11,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"shoal/internal/httpd"
 	"shoal/internal/media"
-	"shoal/internal/recording"
+	"shoal/internal/network/httpd"
+	"shoal/internal/storage/recording"
 	"shoal/relay/hls"
 )
 

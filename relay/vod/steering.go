@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"slices"
 
-	"shoal/internal/m3u8"
+	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
-	"shoal/internal/passon"
+	"shoal/internal/network/passon"
 	"shoal/relay/hls"
 )
 

@@ -17,8 +17,8 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 
-	"shoal/internal/m3u8"
-	"shoal/internal/passon"
+	"shoal/internal/live/m3u8"
+	"shoal/internal/network/passon"
 	"shoal/internal/testkit/judges"
 	"shoal/relay/hls"
 )

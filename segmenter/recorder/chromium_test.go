@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
-	"shoal/internal/recording"
+	"shoal/internal/storage/recording"
 	"shoal/internal/testkit/browser"
 )
 

@@ -14,9 +14,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"shoal/internal/encoder"
+	"shoal/internal/live/encoder"
 	"shoal/internal/media"
-	"shoal/internal/recording"
+	"shoal/internal/storage/recording"
 	"shoal/internal/testkit/judges"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
-	"shoal/internal/recording"
+	"shoal/internal/storage/recording"
 )
 
 // TestFull records onto a disk that becomes full, and has room again.

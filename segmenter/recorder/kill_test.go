@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
-	"shoal/internal/recording"
+	"shoal/internal/storage/recording"
 )
 
 var soak = flag.Int("soak", 0, "kill a recorder so often, instead of four times")

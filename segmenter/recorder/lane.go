@@ -8,7 +8,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
-	"shoal/internal/recording"
+	"shoal/internal/storage/recording"
 )
 
 // ErrNoRoom says that the disk is as full as it may get.

@@ -10,7 +10,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
-	"shoal/internal/recording"
+	"shoal/internal/storage/recording"
 )
 
 // Progress is how a recording stands.

@@ -16,7 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"shoal/internal/media"
-	"shoal/internal/recording"
+	"shoal/internal/storage/recording"
 )
 
 func TestMain(m *testing.M) {

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/codec"
-	"shoal/internal/encoder"
 	"shoal/internal/live"
+	"shoal/internal/live/encoder"
 	"shoal/internal/media"
+	"shoal/internal/media/codec"
 	"shoal/segmenter/cutter"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
-	"shoal/internal/recording"
+	"shoal/internal/storage/recording"
 )
 
 // Tape records what is cut from a file, as fast as it is cut: nobody watches, and nothing may be lost. It is a cutter's output, for

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
-	"shoal/internal/recording"
+	"shoal/internal/storage/recording"
 	"shoal/segmenter/cutter"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/gorilla/websocket"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"shoal/internal/httpd"
+	"shoal/internal/network/httpd"
 	"shoal/tracker/swarm"
 	"shoal/tracker/wire"
 )

@@ -20,7 +20,7 @@ import (
 
 	"shoal/federation/activitypub"
 	"shoal/federation/httpsig"
-	"shoal/internal/fetch"
+	"shoal/internal/network/fetch"
 )
 
 // Key is the key of all actors; Other is one that belongs to nobody.

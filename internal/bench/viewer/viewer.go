@@ -2,7 +2,7 @@
 // connection each, with a simulated player behind, and count what they see.
 //
 // It starts no goroutine: the caller gives each Run one. A viewer reads frames' send times from the marks in their bytes
-// (internal/encoder/stamp) and never decodes anything.
+// (internal/live/encoder/stamp) and never decodes anything.
 package viewer
 
 import (
@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"shoal/internal/bench/wire"
-	"shoal/internal/encoder/stamp"
+	"shoal/internal/live/encoder/stamp"
 )
 
 // Options say what a viewer does.

@@ -15,7 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"shoal/internal/bench/wire"
-	"shoal/internal/encoder/stamp"
+	"shoal/internal/live/encoder/stamp"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

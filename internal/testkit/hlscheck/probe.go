@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"strings"
 
-	"shoal/internal/m3u8"
+	"shoal/internal/live/m3u8"
 )
 
 // probe asks for what must be refused, and for what is answered at once whatever it names.

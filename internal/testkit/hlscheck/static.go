@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"shoal/internal/m3u8"
+	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
 )
 

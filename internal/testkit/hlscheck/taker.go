@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"shoal/internal/m3u8"
+	"shoal/internal/live/m3u8"
 )
 
 // taker fetches what a rendition lists, in order, and checks the media. One goroutine uses it.

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/control"
+	"shoal/internal/network/control"
 )
 
 // Shoal runs a command of the program on the node's data folder, and gives what it prints.

@@ -17,7 +17,7 @@ import (
 	"github.com/google/uuid"
 
 	"shoal/internal/config"
-	"shoal/internal/listen"
+	"shoal/internal/network/listen"
 )
 
 const (

@@ -32,7 +32,7 @@ import (
 	"shoal/federation/actors/actorstest"
 	"shoal/federation/httpsig"
 	"shoal/federation/ldsig"
-	"shoal/internal/fetch"
+	"shoal/internal/network/fetch"
 )
 
 // picture is where films have theirs, and jpeg how one begins.

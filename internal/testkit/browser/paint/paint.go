@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/encoder"
+	"shoal/internal/live/encoder"
 	"shoal/internal/testkit/browser"
 )
 

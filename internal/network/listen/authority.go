@@ -1,0 +1,210 @@
+package listen
+
+import (
+	"bytes"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"shoal/internal/sys/atomicfile"
+)
+
+const (
+	leafLife = 180 * 24 * time.Hour // browsers refuse more than 825 days even from an authority that the user added
+	skew     = time.Hour            // how far the clock of a viewer's device may be behind
+)
+
+// AuthorityFile is, in the data folder, the certificate that viewers' devices must trust, if the node has a local authority.
+const AuthorityFile = "tls/ca.pem"
+
+// The life of an authority, and the earliest moment that a board without a clock can believe in after power-on.
+var (
+	epoch  = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
+	caEnds = epoch.AddDate(20, 0, 0)
+)
+
+// Shared gives the text that all nodes of the instance know by a name. It is made, if none of them knows any yet.
+type Shared func(name, made string) (string, error)
+
+// authority is a certificate authority, which the nodes of an instance share, and the certificate that it gives this one. A folder has
+// what people and the next start need of it:
+//
+//	ca.pem      to be trusted on viewers' devices, once
+//	server.pem  the node's certificate
+//	server-key.pem  mode 0600
+//
+// The authority is bound by name constraints (RFC 5280, section 4.2.1.10) to local networks and to the configured
+// hosts: whoever trusts it does not put other sites into the hands of whoever steals its key.
+type authority struct {
+	dir    string
+	hosts  []string
+	shared Shared
+	now    func() time.Time
+	addrs  func() ([]net.Addr, error)
+	log    *slog.Logger
+}
+
+func (a *authority) path(name string) string { return filepath.Join(a.dir, name) }
+
+// time is the clock's, but never before the authority's own beginning.
+func (a *authority) time() time.Time {
+	if now := a.now(); now.After(epoch) {
+		return now
+	}
+	return epoch.Add(skew)
+}
+
+// load gives the node's certificate from the folder, or a new one where that is missing, past half its life, or lacks a
+// name or an address that the node has now.
+func (a *authority) load() (*loaded, error) {
+	if err := os.MkdirAll(a.dir, 0o700); err != nil {
+		return nil, fmt.Errorf("make the folder of the local CA: %w", err)
+	}
+	ca, shared, err := a.authority()
+	if err != nil {
+		return nil, err
+	}
+	wanted, err := a.names()
+	if err != nil {
+		return nil, err
+	}
+	if leaf := a.stored(ca.Leaf, wanted); leaf != nil {
+		return a.serve(leaf, shared), nil
+	}
+	leaf, err := a.issue(ca, wanted)
+	if err != nil {
+		return nil, fmt.Errorf("make a certificate from the local CA: %w", err)
+	}
+	return a.serve(leaf, shared), nil
+}
+
+func (a *authority) serve(leaf *tls.Certificate, shared bool) *loaded {
+	return &loaded{cert: leaf, stale: func() bool {
+		wanted, err := a.names()
+		return err == nil && (!shared || !a.good(leaf.Leaf, wanted))
+	}}
+}
+
+// good says whether a certificate names all that is wanted and is in the first half of its life.
+func (a *authority) good(leaf *x509.Certificate, wanted names) bool {
+	half := leaf.NotBefore.Add(leaf.NotAfter.Sub(leaf.NotBefore) / 2)
+	return wanted.within(leaf) && a.time().Before(half)
+}
+
+// stored gives the certificate in the folder, nil if it is not there or not good: another one is made at no cost.
+func (a *authority) stored(ca *x509.Certificate, wanted names) *tls.Certificate {
+	leaf, err := tls.LoadX509KeyPair(a.path("server.pem"), a.path("server-key.pem"))
+	if err != nil || leaf.Leaf.CheckSignatureFrom(ca) != nil || !a.good(leaf.Leaf, wanted) {
+		return nil
+	}
+	return &leaf
+}
+
+// authority gives the authority for the hosts: for others, which it may not vouch for, there is another one. While the nodes cannot agree on
+// one, it is one for the moment, which is not shared: better a warning in the browser than no node.
+func (a *authority) authority() (_ *tls.Certificate, shared bool, _ error) {
+	made, err := a.found()
+	if err != nil {
+		return nil, false, fmt.Errorf("make the local CA: %w", err)
+	}
+	hosts := slices.Compact(slices.Sorted(slices.Values(a.hosts)))
+	text, err := a.shared(strings.Join(append([]string{"tls.ca"}, hosts...), " "), made)
+	if err != nil {
+		a.log.Warn("the local CA is this node's alone until it can be shared with the others: browsers may not trust it", "error", err)
+		text = made
+	}
+	shared = err == nil
+	ca, err := tls.X509KeyPair([]byte(text), []byte(text))
+	if err != nil {
+		return nil, false, fmt.Errorf("read the local CA: %w", err)
+	}
+	if !shared {
+		return &ca, false, nil
+	}
+	public := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.Certificate[0]})
+	if known, err := os.ReadFile(a.path("ca.pem")); err == nil && bytes.Equal(known, public) {
+		return &ca, true, nil
+	}
+	if err := atomicfile.Write(a.path("ca.pem"), public, 0o644); err != nil {
+		return nil, false, fmt.Errorf("write the local CA's certificate: %w", err)
+	}
+	a.log.Info("viewers' devices must trust the local CA once", "file", a.path("ca.pem"))
+	return &ca, true, nil
+}
+
+// found makes an authority: its certificate and its key.
+func (a *authority) found() (string, error) {
+	dns, ips := constraints(a.hosts)
+	cert, key, err := certify(&x509.Certificate{
+		Subject:                     pkix.Name{Organization: []string{"Shoal"}, CommonName: "Shoal local CA"},
+		NotBefore:                   epoch,
+		NotAfter:                    caEnds,
+		IsCA:                        true,
+		BasicConstraintsValid:       true,
+		MaxPathLenZero:              true,
+		KeyUsage:                    x509.KeyUsageCertSign,
+		ExtKeyUsage:                 []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
+		PermittedDNSDomainsCritical: true,
+		PermittedDNSDomains:         dns,
+		PermittedIPRanges:           ips,
+	}, nil)
+	return string(cert) + string(key), err
+}
+
+func (a *authority) issue(ca *tls.Certificate, wanted names) (*tls.Certificate, error) {
+	now := a.time()
+	cert, key, err := certify(&x509.Certificate{
+		Subject:               pkix.Name{Organization: []string{"Shoal"}},
+		NotBefore:             now.Add(-skew),
+		NotAfter:              now.Add(leafLife),
+		BasicConstraintsValid: true,
+		KeyUsage:              x509.KeyUsageDigitalSignature,
+		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
+		DNSNames:              wanted.dns,
+		IPAddresses:           wanted.ips,
+	}, ca)
+	if err != nil {
+		return nil, err
+	}
+	if err := atomicfile.Write(a.path("server-key.pem"), key, 0o600); err != nil {
+		return nil, err
+	}
+	if err := atomicfile.Write(a.path("server.pem"), cert, 0o644); err != nil {
+		return nil, err
+	}
+	leaf, err := tls.X509KeyPair(cert, key)
+	return &leaf, err
+}
+
+// certify makes a key and a certificate for it, signed by ca or, when that is nil, by itself, both in PEM.
+func certify(template *x509.Certificate, ca *tls.Certificate) (cert, key []byte, err error) {
+	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, nil, err
+	}
+	var parent, signer any = template, private
+	if ca != nil {
+		parent, signer = ca.Leaf, ca.PrivateKey
+	}
+	der, err := x509.CreateCertificate(rand.Reader, template, parent.(*x509.Certificate), private.Public(), signer)
+	if err != nil {
+		return nil, nil, err
+	}
+	secret, err := x509.MarshalPKCS8PrivateKey(private)
+	if err != nil {
+		return nil, nil, err
+	}
+	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret}), nil
+}

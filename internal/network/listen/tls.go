@@ -1,0 +1,88 @@
+package listen
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/netip"
+	"net/url"
+	"path/filepath"
+	"time"
+)
+
+// TLSConfig says where the node's certificate comes from: files, or a local authority that the node makes for itself.
+type TLSConfig struct {
+	Cert    string   `yaml:"cert"`     // file: certificate chain in PEM, leaf first
+	Key     string   `yaml:"key"`      // file: the leaf's private key in PEM
+	LocalCA bool     `yaml:"local_ca"` // have a CA of the instance make certificates, instead of files
+	Hosts   []string `yaml:"hosts"`    // with local_ca or acme: names (and, with local_ca, addresses) by which viewers know the node
+	ACME    bool     `yaml:"acme"`     // have a public authority certify the hosts, which must lead here on ports 80 and 443
+	// Directory is the authority's, a URL (RFC 8555, section 7.1.1); "" for Let's Encrypt's.
+	Directory string `yaml:"acme_directory"`
+	Email     string `yaml:"acme_email"` // whom the authority may write to
+	Roots     string `yaml:"acme_roots"` // file: what an authority of one's own is checked with, in PEM
+}
+
+// Validate reports all mistakes at once.
+func (c TLSConfig) Validate() error {
+	var errs []error
+	files := c.Cert != "" || c.Key != ""
+	if files && c.LocalCA {
+		errs = append(errs, errors.New("local_ca is set beside cert and key: give one or the other, not both"))
+	}
+	if c.Cert == "" && c.Key != "" {
+		errs = append(errs, errors.New("cert is missing beside key: give the file with the certificate chain"))
+	}
+	if c.Key == "" && c.Cert != "" {
+		errs = append(errs, errors.New("key is missing beside cert: give the file with the private key"))
+	}
+	if c.ACME && (files || c.LocalCA) {
+		errs = append(errs, errors.New("acme is set beside local_ca or cert and key: give one of them"))
+	}
+	if c.ACME && len(c.Hosts) == 0 {
+		errs = append(errs, errors.New("hosts is empty beside acme: give the names that the authority is to certify"))
+	}
+	if u, err := url.Parse(c.Directory); c.Directory != "" && (err != nil || u.Scheme != "https" || u.Host == "") {
+		errs = append(errs, fmt.Errorf("acme_directory is %q: give a URL that begins with https://", c.Directory))
+	}
+	for _, h := range c.Hosts {
+		if _, err := netip.ParseAddr(h); err == nil && c.ACME {
+			errs = append(errs, fmt.Errorf("hosts has the address %s beside acme: give names", h))
+		}
+		if err := checkHost(h); err != nil {
+			errs = append(errs, err)
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// Enabled says whether there is a certificate to serve with.
+func (c TLSConfig) Enabled() bool { return c.LocalCA || c.ACME || c.Cert != "" }
+
+// ServerTLS makes the configuration of a TLS listener: TLS 1.2 and later, HTTP/2 before HTTP/1.1. Certificates are looked
+// at again while the node runs: files when they change, those of the local authority when they are half through their
+// life or the machine's addresses change. data is the node's data folder; shared is for the local
+// authority alone. Not for ACME, whose certificates are in the state
+// (see internal/network/acme).
+func (c TLSConfig) ServerTLS(data string, shared Shared, log *slog.Logger) (*tls.Config, error) {
+	if err := c.Validate(); err != nil {
+		return nil, err
+	}
+	var source interface{ load() (*loaded, error) }
+	if c.LocalCA {
+		source = &authority{dir: filepath.Join(data, "tls"), hosts: c.Hosts, shared: shared, now: time.Now, addrs: net.InterfaceAddrs, log: log}
+	} else {
+		source = &files{cert: c.Cert, key: c.Key}
+	}
+	certs, err := newCertificates(source.load, time.Now, log)
+	if err != nil {
+		return nil, err
+	}
+	return &tls.Config{
+		MinVersion:     tls.VersionTLS12,
+		NextProtos:     []string{"h2", "http/1.1"},
+		GetCertificate: certs.get,
+	}, nil
+}

@@ -1,0 +1,113 @@
+package copies
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"shoal/internal/storage/recording"
+)
+
+// catching is how long one attempt to catch up may take. What is there is gone on with.
+const catching = time.Hour
+
+// errEarly says that there is nothing yet that the beginning could be added to.
+var errEarly = errors.New("nothing of the recording is here yet")
+
+// Catch adds to a recording that is being written here what another node that writes it, too, has of it from before the segment
+// with which it began here: so that the broadcast is whole here although this node came late. What is here stays as it is; what
+// is fetched are files of their own. It may be tried again, and goes on where it was.
+func (c *Copies) Catch(ctx context.Context, session, node string, before uint64) error {
+	release, ok := c.hold(session)
+	if !ok {
+		return errEarly // somebody is at it
+	}
+	defer release()
+	ours, err := c.listings(session)
+	if err != nil {
+		return fmt.Errorf("read recording %s: %w", session, err)
+	}
+	limit, ok := begun(ours, before)
+	if !ok {
+		return errEarly
+	}
+	p, err := c.dial(ctx, node)
+	if err != nil {
+		return err
+	}
+	defer p.close()
+	theirs, err := p.listingsOf(request{Ask: askOutline, Session: session, Growing: true}, ours)
+	if err != nil {
+		return err
+	}
+	m := earlier(ours, theirs, limit)
+	if free, ok := c.store.Free(); !ok || free < m.Bytes()+spare {
+		return errNoRoom
+	}
+	dir, err1 := c.store.Recording(session)
+	beside, err2 := c.store.Beside(session)
+	if err := errors.Join(err1, err2); err != nil {
+		return err
+	}
+	until := c.now().Add(catching)
+	for i := range m.Pieces {
+		if err := c.piece(ctx, p, session, dir, beside, &m.Pieces[i], until); err != nil {
+			return fmt.Errorf("fetch the beginning of recording %s: %w", session, err)
+		}
+	}
+	if m.Empty() {
+		return nil
+	}
+	c.metrics.merged.Inc()
+	c.log.Info("the beginning of a recording that is being written was fetched from another node", "session", session, "bytes", m.Bytes())
+	return c.store.Clear(session)
+}
+
+// hold keeps others from adding to a recording until release. False if somebody does already.
+func (c *Copies) hold(session string) (release func(), ok bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.catches[session] {
+		return nil, false
+	}
+	c.catches[session] = true
+	return func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		delete(c.catches, session)
+	}, true
+}
+
+// growing says whether a recording is being written, or added to while it was.
+func (c *Copies) growing(session string) bool {
+	c.mu.Lock()
+	catches := c.catches[session]
+	c.mu.Unlock()
+	return catches || c.store.Growing(session)
+}
+
+// begun finds the first segment that is here of what began with a number.
+func begun(ours []recording.Listing, before uint64) (first uint64, ok bool) {
+	first = math.MaxUint64
+	for i := range ours {
+		l := &ours[i]
+		if n := l.Run.First + uint64(l.Len()); l.Len() > 0 && n > before {
+			first, ok = min(first, max(l.Run.First, before)), true
+		}
+	}
+	return first, ok
+}
+
+// earlier is what is lacking from before a segment. Nothing that is here is touched.
+func earlier(ours, theirs []recording.Listing, limit uint64) recording.Merge {
+	m := recording.Missing(ours, theirs)
+	var pieces []recording.Piece
+	for i := range m.Pieces {
+		if p := &m.Pieces[i]; p.Run.First+uint64(p.Len()) <= limit {
+			pieces = append(pieces, *p)
+		}
+	}
+	return recording.Merge{Pieces: pieces}
+}

@@ -1,0 +1,165 @@
+package copies
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"shoal/internal/catalog"
+	"shoal/internal/network/rendezvous"
+	"shoal/internal/storage/recording"
+)
+
+// ErrAlone says that there is nobody to take a node's recordings and pictures.
+var ErrAlone = errors.New("no other node can take the recordings and pictures: add a node that keeps media, then drain this one")
+
+// again is how often Drain looks.
+const again = 2 * time.Second
+
+// Left is what a node that is being drained has still to give away.
+type Left struct {
+	Recordings int
+	Bytes      int64 // of recordings
+	Pictures   int   // of videos
+}
+
+// Drain waits until every recording here is whole on a living node that stays, or in the bucket, and gives others the pictures of
+// videos; the node must have been marked as draining before, so that the others make their copies. progress, if not nil, is told
+// how much is left, whenever that was counted.
+// Recordings that no video shows are not waited for: those that are unknown, and those of broadcasts that came to nothing.
+// One that is being written is waited for. ErrAlone, or the context's error.
+func (c *Copies) Drain(ctx context.Context, progress func(Left)) error {
+	safe, given := map[string]bool{}, map[picture]bool{}
+	tick := time.NewTicker(again)
+	defer tick.Stop()
+	for {
+		left, err := c.left(ctx, safe, given)
+		if err != nil {
+			return fmt.Errorf("drain: %w", err)
+		}
+		if progress != nil {
+			progress(left)
+		}
+		if left.Recordings == 0 && left.Pictures == 0 {
+			return nil
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return fmt.Errorf("drain: %d recordings and %d pictures are only here yet: %w", left.Recordings, left.Pictures, ctx.Err())
+		}
+	}
+}
+
+// left counts what is not safe yet.
+func (c *Copies) left(ctx context.Context, safe map[string]bool, given map[picture]bool) (left Left, err error) {
+	members, err := c.nodes(ctx)
+	if err != nil {
+		return left, fmt.Errorf("read the members: %w", err)
+	}
+	takers := map[string]bool{}
+	for _, m := range members {
+		if m.ID != c.self && m.Media && !m.Draining {
+			takers[m.ID] = true
+		}
+	}
+	sessions, err := c.held(ctx)
+	if err != nil {
+		return left, err
+	}
+	for session, bytes := range sessions {
+		if safe[session] {
+			continue
+		}
+		if len(takers) == 0 {
+			return left, ErrAlone
+		}
+		if safe[session] = c.elsewhere(ctx, session, takers); !safe[session] {
+			left.Recordings++
+			left.Bytes += bytes
+		}
+	}
+	left.Pictures, err = c.handOver(ctx, takers, given)
+	return left, err
+}
+
+// handOver has a node that stays take each picture that is here and was not given yet, and counts those that nobody has taken.
+func (c *Copies) handOver(ctx context.Context, takers map[string]bool, given map[picture]bool) (left int, err error) {
+	all, err := c.shown(ctx)
+	if err != nil {
+		return 0, err
+	}
+	for _, p := range all {
+		if given[p] {
+			continue
+		}
+		if len(takers) == 0 {
+			return 0, ErrAlone
+		}
+		for _, node := range rendezvous.Rank(p.video, slices.Collect(maps.Keys(takers))) {
+			if c.network.Alive(node) && c.give(ctx, node, p) == nil {
+				given[p] = true
+				break
+			}
+		}
+		if !given[p] {
+			left++
+		}
+	}
+	return left, nil
+}
+
+// held are the recordings here that videos show, or will, with their sizes.
+func (c *Copies) held(ctx context.Context) (map[string]int64, error) {
+	found := map[string]int64{}
+	here, err := c.store.Sessions()
+	if err != nil {
+		return nil, err
+	}
+	for _, session := range here {
+		r, err := c.catalog.Recording(ctx, session)
+		if errors.Is(err, catalog.ErrNotFound) {
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		found[session] = r.Bytes
+	}
+	growing, err := c.store.Writing()
+	if err != nil {
+		return nil, err
+	}
+	for _, session := range growing {
+		found[session] = 0
+	}
+	return found, nil
+}
+
+// elsewhere says whether a node that stays, or the bucket, has all that is here of a recording.
+func (c *Copies) elsewhere(ctx context.Context, session string, takers map[string]bool) bool {
+	if c.store.Growing(session) {
+		return false
+	}
+	for _, o := range c.copiesOf(session) {
+		bucket := o.Node == Archive && c.archive != nil
+		if !o.Whole || !bucket && (!takers[o.Node] || !c.network.Alive(o.Node)) {
+			continue
+		}
+		ours, err := c.listings(session)
+		if err != nil {
+			return false
+		}
+		there, err := c.offered(ctx, session, ours, o.Node)
+		if err != nil {
+			continue
+		}
+		if m := recording.Missing(there, ours); m.Empty() {
+			return true
+		}
+	}
+	return false
+}

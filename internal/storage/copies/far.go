@@ -1,0 +1,277 @@
+package copies
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"shoal/internal/storage/blob"
+	"shoal/internal/storage/recording"
+)
+
+const (
+	// mostOpened is how many recordings are played from the bucket at once; one takes its indexes on the disk, some 100 KB an
+	// hour.
+	mostOpened = 32
+	// mostBlocks is how many blocks are kept in memory for the viewers of one recording to share, and mostReading how many come
+	// at once.
+	mostBlocks  = 16
+	mostReading = 8
+	// openFarFor and blockFor bound how long a viewer waits for the bucket.
+	openFarFor = 10 * time.Second
+	blockFor   = 30 * time.Second
+	// failedFor is how long a recording that could not be opened is not tried again.
+	failedFor = 5 * time.Second
+)
+
+// ErrUnreachable says that a recording is in the bucket alone, which does not answer.
+var ErrUnreachable = errors.New("the S3 bucket, which has the recording, cannot be reached")
+
+// Open opens a recording for reading: the one that is here; or, if no living node has all of it, the bucket's, whose media is
+// read from there, range by range, as it is asked for. blob.ErrNotFound if it is in neither, ErrUnreachable if the bucket cannot
+// be asked.
+func (c *Copies) Open(session string) (*recording.Recording, error) {
+	at, ok := c.onlyInBucket(session)
+	if !ok {
+		return c.store.Open(session)
+	}
+	far, err := c.archive.open(session, at)
+	if err == nil {
+		return far, nil
+	}
+	if here, err := c.store.Open(session); err == nil {
+		return here, nil // a part of it is better than nothing
+	}
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, errBroken) || errors.Is(err, recording.ErrDamaged) {
+		return nil, fmt.Errorf("%w, and the bucket's copy cannot be opened: %w", blob.ErrNotFound, err)
+	}
+	return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
+}
+
+// onlyInBucket says whether the bucket has a recording and no living node has all of it. at tells one note of the bucket's
+// from the next.
+func (c *Copies) onlyInBucket(session string) (at time.Time, ok bool) {
+	if c.archive == nil {
+		return at, false
+	}
+	for _, o := range c.copiesOf(session) {
+		switch {
+		case !o.Whole:
+		case o.Node == Archive:
+			at, ok = o.At, true
+		case o.Node == c.self:
+			if _, err := c.store.Open(session); err == nil {
+				return at, false
+			} // its files are gone; Run has not noticed yet
+		case c.network.Alive(o.Node):
+			return at, false
+		}
+	}
+	return at, ok
+}
+
+// opened are the recordings that are played from the bucket.
+type opened struct {
+	all  map[string]*far
+	last int // counts uses
+}
+
+// far is a recording in the bucket.
+type far struct {
+	archive *archive
+	session string
+	at      time.Time // of the note that it was opened for
+	used    int
+	ready   chan struct{} // closed when the rest is there
+	failed  time.Time
+	err     error
+	stock   *manifest
+	rec     *recording.Recording
+}
+
+// open opens a recording in the bucket once, for all who ask.
+func (a *archive) open(session string, at time.Time) (*recording.Recording, error) {
+	a.mu.Lock()
+	f := a.opened.all[session]
+	if f != nil && (!f.at.Equal(at) || !f.failed.IsZero() && a.now().Sub(f.failed) > failedFor) {
+		f = nil
+	}
+	mine, old := f == nil, ""
+	if mine {
+		f = &far{archive: a, session: session, at: at, ready: make(chan struct{})}
+		old = a.opened.add(f)
+	}
+	a.opened.last++
+	f.used = a.opened.last
+	a.mu.Unlock()
+	if old != "" {
+		_ = os.RemoveAll(filepath.Join(a.folder, old)) // what is read of it just now ends early
+	}
+	if mine {
+		ctx, cancel := context.WithTimeout(a.life, openFarFor)
+		err := f.load(ctx, filepath.Join(a.folder, session))
+		cancel()
+		a.mu.Lock()
+		if f.err = err; err != nil {
+			f.failed = a.now()
+		}
+		a.mu.Unlock()
+		close(f.ready)
+		if err != nil && !errors.Is(err, errResting) {
+			a.log.Warn("a recording could not be opened in the S3 bucket", "session", session, "error", err)
+		}
+	}
+	<-f.ready
+	return f.rec, f.err
+}
+
+// add takes one more, and says which one went for it, "" for none. The caller has the lock.
+func (o *opened) add(f *far) (oldest string) {
+	if _, again := o.all[f.session]; !again && len(o.all) >= mostOpened {
+		least := o.last + 1
+		for session, other := range o.all {
+			if other.used < least {
+				oldest, least = session, other.used
+			}
+		}
+		delete(o.all, oldest)
+	}
+	o.all[f.session] = f
+	return oldest
+}
+
+// load brings the indexes here.
+func (f *far) load(ctx context.Context, dir string) error {
+	s := &stock{ctx: ctx, archive: f.archive}
+	all, err := s.listings(f.session, nil)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o750)); err != nil {
+		return fmt.Errorf("make a folder for indexes: %w", err)
+	}
+	for i := range all {
+		b, err := all[i].Append(nil)
+		if err != nil {
+			return err
+		}
+		if err := os.WriteFile(filepath.Join(dir, all[i].Run.Name+".idx"), b, 0o640); err != nil {
+			return fmt.Errorf("keep an index: %w", err)
+		}
+	}
+	f.stock = s.known
+	f.rec, err = recording.OpenFar(dir, f)
+	return err
+}
+
+// Open implements recording.Far.
+func (f *far) Open(run string) (recording.Media, error) {
+	r, ok := f.stock.named(run)
+	if !ok {
+		return nil, fmt.Errorf("run %s in the bucket: %w", run, os.ErrNotExist)
+	}
+	return &farFile{f, r}, nil
+}
+
+// farFile is the file of a run in the bucket.
+type farFile struct {
+	*far
+	run *inventory
+}
+
+func (f *farFile) Close() error { return nil }
+
+// ReadAt implements io.ReaderAt.
+func (f *farFile) ReadAt(p []byte, at int64) (n int, err error) {
+	if at < 0 {
+		return 0, os.ErrInvalid
+	}
+	for n < len(p) {
+		if at >= f.run.Bytes {
+			return n, io.EOF
+		}
+		i := at / blockSize
+		b, err := f.archive.shared(f.session, f.run, i)
+		if err != nil {
+			return n, fmt.Errorf("read recording %s from the bucket: %w", f.session, err)
+		}
+		k := copy(p[n:], b[at-i*blockSize:])
+		n, at = n+k, at+int64(k)
+	}
+	return n, nil
+}
+
+// blocks are those that were read last. The archive's mutex guards them.
+type blocks struct {
+	all  map[blockID]*loaded
+	last int // counts uses
+}
+
+// blockID names a block of a run; the sum is that of the run's index.
+type blockID struct {
+	session, run string
+	sum          uint32
+	i            int64
+}
+
+// loaded is one that is there or comes.
+type loaded struct {
+	once sync.Once
+	used int
+	data []byte // immutable
+	err  error
+}
+
+// shared reads a block once, for all who ask.
+func (a *archive) shared(session string, r *inventory, i int64) ([]byte, error) {
+	id := blockID{session, r.Run, r.Sum, i}
+	a.mu.Lock()
+	b := a.blocks.all[id]
+	if b == nil {
+		b = &loaded{}
+		a.blocks.add(id, b)
+	}
+	a.blocks.last++
+	b.used = a.blocks.last
+	a.mu.Unlock()
+	b.once.Do(func() {
+		ctx, cancel := context.WithTimeout(a.life, blockFor)
+		defer cancel()
+		select {
+		case a.reading <- struct{}{}:
+			defer func() { <-a.reading }()
+			b.data, b.err = a.block(ctx, session, r, i)
+		case <-ctx.Done():
+			b.err = ctx.Err()
+		}
+	})
+	if b.err != nil {
+		a.mu.Lock()
+		if a.blocks.all[id] == b {
+			delete(a.blocks.all, id) // the next one tries again
+		}
+		a.mu.Unlock()
+	}
+	return b.data, b.err
+}
+
+// add makes room for one more: the one that was asked for least lately goes. The caller has the lock.
+func (s *blocks) add(id blockID, b *loaded) {
+	if len(s.all) >= mostBlocks {
+		var oldest blockID
+		least := s.last + 1
+		for id, other := range s.all {
+			if other.used < least {
+				oldest, least = id, other.used
+			}
+		}
+		delete(s.all, oldest)
+	}
+	s.all[id] = b
+}

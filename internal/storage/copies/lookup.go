@@ -1,0 +1,186 @@
+package copies
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"shoal/internal/network/rendezvous"
+	"shoal/internal/storage/recording"
+)
+
+const (
+	// lookFor bounds a look-up for a request of media.
+	lookFor = 2 * time.Second
+	// tries is how many nodes a request is passed on to, one after the other.
+	tries = 3
+	// mostKnown is how many sessions' copies are remembered between two changes of the state; one takes some 200 bytes.
+	mostKnown = 4096
+)
+
+// known are copies that were looked up; they stay right while the state is the same.
+type known struct {
+	mu     sync.Mutex
+	index  uint64
+	copies map[string][]Copy
+}
+
+// copiesOf is of, from memory.
+func (c *Copies) copiesOf(session string) []Copy {
+	index := c.facts.Index() // before the read, which sees this change or a later one
+	c.known.mu.Lock()
+	all, ok := c.known.copies[session]
+	fresh := c.known.index == index
+	c.known.mu.Unlock()
+	if ok && fresh {
+		return all
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), lookFor)
+	defer cancel()
+	all, err := c.of(ctx, session)
+	if err != nil {
+		c.log.Error("it could not be looked up which nodes have a recording", "session", session, "error", err)
+		return nil
+	}
+	c.known.mu.Lock()
+	defer c.known.mu.Unlock()
+	if c.known.index > index {
+		return all
+	}
+	if c.known.copies == nil || c.known.index < index || len(c.known.copies) >= mostKnown {
+		c.known.index, c.known.copies = index, map[string][]Copy{}
+	}
+	c.known.copies[session] = all
+	return all
+}
+
+// Better says whether a living node has more of a recording than this one, as far as is known.
+func (c *Copies) Better(session string) bool {
+	better := false
+	for _, o := range c.copiesOf(session) {
+		if !o.Whole {
+			continue
+		}
+		if o.Node == c.self {
+			return false
+		}
+		better = better || c.network.Alive(o.Node)
+	}
+	return better
+}
+
+// Holders names the living nodes but this one that have all of some recordings, the best first; of a broadcast that is on
+// the air, those that record it.
+func (c *Copies) Holders(sessions []string) []string {
+	type holder struct {
+		whole, has int
+	}
+	if len(sessions) == 0 {
+		return nil
+	}
+	found := map[string]holder{}
+	for _, session := range sessions {
+		copies := c.copiesOf(session)
+		if len(copies) == 0 && c.running != nil {
+			for i, node := range c.running(session) {
+				copies = append(copies, Copy{Session: session, Node: node, Whole: i == 0})
+			}
+		}
+		for _, o := range copies {
+			h := found[o.Node]
+			h.has++
+			if o.Whole {
+				h.whole++
+			}
+			found[o.Node] = h
+		}
+	}
+	var ids []string
+	for id, h := range found {
+		if h.has == len(sessions) && id != c.self && c.network.Alive(id) {
+			ids = append(ids, id)
+		}
+	}
+	// Everybody asks the same node for a recording, as long as it lives: there its index is in memory.
+	ids = rendezvous.Rank(sessions[0], ids)
+	slices.SortStableFunc(ids, func(a, b string) int { return found[b].whole - found[a].whole })
+	return ids
+}
+
+// Pass has another node that has some recordings answer a request for them. False if none can, or if the request was passed
+// on to here: then nothing was written.
+func (c *Copies) Pass(w http.ResponseWriter, r *http.Request, sessions []string) bool {
+	if c.passer == nil || len(sessions) == 0 {
+		return false
+	}
+	for i, node := range c.Holders(sessions) {
+		if i == tries || r.Context().Err() != nil {
+			break
+		}
+		err := c.passer.Pass(w, r, node)
+		if err == nil {
+			return true
+		}
+		c.log.Debug("a request could not be passed on", "node", node, "error", err)
+	}
+	return false
+}
+
+// Best asks all living nodes, with this one, what they have of a recording, and gives the longest: for the end of a
+// broadcast whose node died. False if nobody has anything. It takes as long as the slowest answer, 3 s at most.
+func (c *Copies) Best(ctx context.Context, session string) (node string, best recording.Summary, ok bool) {
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	take := func(id string, s recording.Summary) {
+		if s.Duration > best.Duration || s.Duration == best.Duration && s.Duration > 0 && id == c.self {
+			node, best, ok = id, s, true
+		}
+	}
+	if rec, err := c.store.Open(session); err == nil {
+		take(c.self, rec.Summary())
+	}
+	members, err := c.nodes(ctx)
+	if err != nil {
+		c.log.Warn("other nodes could not be asked for a recording", "session", session, "error", err)
+		return node, best, ok
+	}
+	type found struct {
+		node string
+		s    recording.Summary
+		err  error
+	}
+	answers := make(chan found, len(members))
+	n := 0
+	for _, m := range members {
+		if m.ID == c.self || !m.Media || !c.network.Alive(m.ID) {
+			continue
+		}
+		n++
+		go func() {
+			s, err := c.summary(ctx, m.ID, session)
+			answers <- found{m.ID, s, err}
+		}()
+	}
+	for range n { // they end with ctx
+		a := <-answers
+		switch {
+		case a.err == nil:
+			take(a.node, a.s)
+		case !errors.Is(a.err, errNotHere):
+			c.log.Warn("another node could not be asked for a recording", "session", session, "error", a.err)
+		}
+	}
+	return node, best, ok
+}
+
+func (c *Copies) summary(ctx context.Context, node, session string) (recording.Summary, error) {
+	p, err := c.dial(ctx, node)
+	if err != nil {
+		return recording.Summary{}, err
+	}
+	defer p.close()
+	return value[recording.Summary](p, request{Ask: askSummary, Session: session}, maxAnswer)
+}

@@ -1,0 +1,198 @@
+package copies
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"shoal/internal/catalog"
+	"shoal/internal/network/rendezvous"
+	"shoal/internal/storage/blob"
+)
+
+const (
+	// maxAsked bounds the pictures that are fetched at once: a list of videos shows some dozens.
+	maxAsked = 4
+	// fetchFor bounds how long a viewer waits for a picture.
+	fetchFor = 2 * time.Second
+	// missingFor is how long a picture that nobody has is not asked for again, and mostMissing how many of those are
+	// remembered.
+	missingFor  = 30 * time.Second
+	mostMissing = 1024
+)
+
+// picture is a size of a version of a video's picture.
+type picture struct {
+	video   string
+	version int64
+	size    blob.PosterSize
+}
+
+// Poster is the path of a picture. One that is only on another node is fetched, and kept like one of this node's.
+// blob.ErrNotFound if no living node has it.
+func (c *Copies) Poster(video string, version int64, size blob.PosterSize) (string, error) {
+	path, err := c.store.Poster(video, version, size)
+	if err == nil || version < 1 {
+		return path, err
+	}
+	p := picture{video, version, size}
+	if !c.worthAsking(p) {
+		return "", err
+	}
+	select {
+	case c.asking <- struct{}{}:
+		defer func() { <-c.asking }()
+	default:
+		return "", err // a drawn card will do until the next time
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), fetchFor)
+	defer cancel()
+	if !c.fetchPicture(ctx, p) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if len(c.missing) >= mostMissing {
+			clear(c.missing)
+		}
+		c.missing[p] = c.now()
+		return "", err
+	}
+	return c.store.Poster(video, version, size)
+}
+
+// PutPoster keeps a picture here, and has other nodes keep it too, so that there are as many copies as of a recording: one that
+// somebody has chosen cannot be made again. A node that does not take it at once fetches it when somebody asks there.
+func (c *Copies) PutPoster(video string, version int64, size blob.PosterSize, jpeg []byte) error {
+	if err := c.store.PutPoster(video, version, size, jpeg); err != nil {
+		return err
+	}
+	c.archive.add(picture{video, version, ""})
+	c.spread(picture{video, version, size})
+	return nil
+}
+
+// spread has others take a picture from here.
+func (c *Copies) spread(p picture) {
+	ctx, cancel := context.WithTimeout(context.Background(), fetchFor)
+	defer cancel()
+	members, err := c.nodes(ctx)
+	if err != nil {
+		return
+	}
+	var others []string
+	for _, m := range members {
+		if m.ID != c.self && m.Media && !m.Draining && c.network.Alive(m.ID) {
+			others = append(others, m.ID)
+		}
+	}
+	more := c.cfg.Copies - 1
+	for _, node := range rendezvous.Rank(p.video, others) {
+		if more <= 0 || ctx.Err() != nil {
+			return
+		}
+		if err := c.give(ctx, node, p); err != nil {
+			c.log.Debug("another node does not take a picture", "node", node, "video", p.video, "error", err)
+			continue
+		}
+		more--
+	}
+}
+
+// give has a node take a picture.
+func (c *Copies) give(ctx context.Context, node string, p picture) error {
+	s, err := c.dial(ctx, node)
+	if err != nil {
+		return err
+	}
+	defer s.close()
+	_, err = s.all(request{Ask: askTake, Video: p.video, Version: p.version, Picture: string(p.size)}, 0)
+	return err
+}
+
+// shown finds the pictures here that videos have.
+func (c *Copies) shown(ctx context.Context) (all []picture, err error) {
+	here, err := c.store.Illustrated()
+	if err != nil {
+		return nil, err
+	}
+	for _, video := range here {
+		v, err := c.catalog.Video(ctx, video)
+		if errors.Is(err, catalog.ErrNotFound) {
+			continue // it was deleted
+		}
+		if err != nil {
+			return nil, fmt.Errorf("read a video: %w", err)
+		}
+		for _, size := range sizes {
+			if _, err := c.store.Poster(video, v.Poster, size); err == nil {
+				all = append(all, picture{video, v.Poster, size})
+			}
+		}
+	}
+	return all, nil
+}
+
+// accompany fetches the picture of a recording's replay to where the recording is: they are to be on as many nodes. It is done as
+// far as it can be; what does not come now comes when somebody asks for it.
+func (c *Copies) accompany(ctx context.Context, session string) {
+	s, err := c.catalog.Session(ctx, session)
+	if err != nil || s.Replay == "" {
+		return
+	}
+	v, err := c.catalog.Video(ctx, s.Replay)
+	if err != nil {
+		return
+	}
+	for _, size := range sizes {
+		_, _ = c.Poster(v.UUID, v.Poster, size)
+	}
+}
+
+func (c *Copies) worthAsking(p picture) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	at, ok := c.missing[p]
+	return !ok || c.now().Sub(at) >= missingFor
+}
+
+func (c *Copies) fetchPicture(ctx context.Context, p picture) bool {
+	if _, ok := c.store.Free(); !ok {
+		return false
+	}
+	members, err := c.nodes(ctx)
+	if err != nil {
+		return false
+	}
+	for _, m := range members {
+		if m.ID == c.self || !m.Media || !c.network.Alive(m.ID) {
+			continue
+		}
+		jpeg, err := c.pictureFrom(ctx, m.ID, p)
+		if err != nil {
+			continue
+		}
+		return c.keepPicture(p, jpeg)
+	}
+	if c.archive == nil {
+		return false
+	}
+	jpeg, err := c.archive.read(ctx, p.name(), maxPicture)
+	return err == nil && c.keepPicture(p, jpeg)
+}
+
+func (c *Copies) keepPicture(p picture, jpeg []byte) bool {
+	if err := c.store.PutPoster(p.video, p.version, p.size, jpeg); err != nil {
+		c.log.Warn("a picture from elsewhere could not be kept", "video", p.video, "error", err)
+		return false
+	}
+	return true
+}
+
+func (c *Copies) pictureFrom(ctx context.Context, node string, p picture) ([]byte, error) {
+	s, err := c.dial(ctx, node)
+	if err != nil {
+		return nil, err
+	}
+	defer s.close()
+	return s.all(request{Ask: askPicture, Video: p.video, Version: p.version, Picture: string(p.size)}, maxPicture)
+}

@@ -1,0 +1,166 @@
+package copies
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"io"
+	"net"
+	"os"
+	"time"
+
+	"shoal/internal/storage/blob"
+	"shoal/internal/storage/recording"
+)
+
+// maxServed bounds the streams of other nodes that are served at once: each takes some 150 KB, and a small cluster has
+// less than that many nodes.
+const maxServed = 16
+
+// Handle answers what another node asks over a stream of Service, and closes it: to be given to the transport.
+func (c *Copies) Handle(_ string, conn net.Conn) {
+	defer conn.Close()
+	read := bufio.NewReaderSize(conn, maxLine)
+	for {
+		if conn.SetReadDeadline(time.Now().Add(idleFor)) != nil {
+			return
+		}
+		var r request
+		if line(read, &r) != nil || c.serve(conn, &r) != nil {
+			return // the other side is gone, or is none of ours
+		}
+	}
+}
+
+// serve answers a request. The error is the connection's.
+func (c *Copies) serve(conn net.Conn, r *request) error {
+	select {
+	case c.serving <- struct{}{}:
+		defer func() { <-c.serving }()
+	default:
+		return c.answer(conn, nil, 0, errBusy)
+	}
+	if r.Ask == askBytes {
+		f, err := c.file(r)
+		if err != nil {
+			return c.answer(conn, nil, 0, err)
+		}
+		defer f.Close()
+		return c.answer(conn, io.NewSectionReader(f, r.Offset, r.Size), r.Size, nil)
+	}
+	b, err := c.short(r)
+	return c.answer(conn, bytes.NewReader(b), int64(len(b)), err)
+}
+
+func (c *Copies) answer(conn net.Conn, body io.Reader, size int64, err error) error {
+	a := answer{Size: size}
+	switch {
+	case err == nil:
+	case errors.Is(err, errBusy):
+		a = answer{Error: busy}
+	case errors.Is(err, errGrows):
+		a = answer{Error: grows}
+	case errors.Is(err, blob.ErrNotFound), errors.Is(err, blob.ErrName), errors.Is(err, os.ErrNotExist):
+		a = answer{Error: notHere}
+	default:
+		a = answer{Error: "it cannot be read"}
+		c.log.Warn("a recording cannot be handed to another node", "error", err)
+	}
+	if err := conn.SetWriteDeadline(time.Now().Add(stallFor)); err != nil {
+		return err
+	}
+	if err := say(conn, a); err != nil || body == nil || a.Error != "" {
+		return err
+	}
+	n, err := send(conn, body, size)
+	c.metrics.sent.Add(float64(n))
+	return err
+}
+
+// file opens the file of a run.
+func (c *Copies) file(r *request) (*os.File, error) {
+	rec, err := c.store.Open(r.Session)
+	if err != nil {
+		return nil, err
+	}
+	run, ok := rec.Run(r.Run)
+	if !ok {
+		return nil, os.ErrNotExist
+	}
+	f, err := rec.File(run)
+	if err != nil {
+		return nil, err
+	}
+	info, err := f.Stat()
+	if err == nil && (r.Offset < 0 || r.Size < 0 || r.Size > maxRead || r.Offset > info.Size()-r.Size) {
+		err = errBroken
+	}
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
+// short makes an answer that is not media.
+func (c *Copies) short(r *request) ([]byte, error) {
+	switch r.Ask {
+	case askAble:
+		return json.Marshal(c.able(r.Session, r.Size))
+	case askPicture:
+		path, err := c.store.Poster(r.Video, r.Version, blob.PosterSize(r.Picture))
+		if err != nil {
+			return nil, err
+		}
+		return os.ReadFile(path)
+	}
+	if r.Ask == askTake {
+		_, err := c.Poster(r.Video, r.Version, blob.PosterSize(r.Picture))
+		return nil, err
+	}
+	rec, err := c.store.Open(r.Session)
+	if err != nil {
+		return nil, err
+	}
+	switch r.Ask {
+	case askMovie, askClip:
+		return show(rec, r.Ask)
+	case askSummary:
+		return json.Marshal(rec.Summary())
+	case askOutline:
+		if c.store.Growing(r.Session) && !r.Growing {
+			return nil, errGrows
+		}
+		all, _, err := rec.Listings()
+		if err != nil {
+			return nil, err
+		}
+		return json.Marshal(outlineOf(all))
+	case askIndex:
+		l, err := rec.Listing(r.Run)
+		if err != nil {
+			return nil, err
+		}
+		return l.Append(nil)
+	}
+	return nil, errBroken
+}
+
+// listings reads what is here of a session; none if there is no recording.
+func (c *Copies) listings(session string) ([]recording.Listing, error) {
+	rec, err := c.store.Open(session)
+	if errors.Is(err, blob.ErrNotFound) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	all, damaged, err := rec.Listings()
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, nil // it was removed meanwhile
+	}
+	if damaged > 0 {
+		c.log.Warn("some of a recording cannot be read; other nodes are asked for it", "session", session, "files", damaged)
+	}
+	return all, err
+}

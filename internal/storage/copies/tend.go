@@ -1,0 +1,414 @@
+package copies
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"shoal/internal/catalog"
+	"shoal/internal/network/rendezvous"
+	"shoal/internal/storage/blob"
+)
+
+// auditEvery is how often the whole bucket is listed and compared with the facts: a request for a thousand objects.
+const auditEvery = 24 * time.Hour
+
+// RunArchive keeps the bucket's copies until ctx ends: it puts recordings of which this node has all, and of which it is this
+// node's turn, and, on one node of the cluster, removes what was deleted. It is one goroutine, the caller's, beside Run, so
+// that a slow bucket holds up no node.
+func (c *Copies) RunArchive(ctx context.Context) error {
+	a := c.archive
+	if a == nil {
+		<-ctx.Done()
+		return nil
+	}
+	defer a.end()
+	tick := time.NewTicker(every)
+	defer tick.Stop()
+	failing := false
+	for {
+		err := c.tend(ctx)
+		if ctx.Err() != nil {
+			return nil
+		}
+		if err != nil && !failing && !a.resting() {
+			a.log.Warn("the S3 bucket's copies of recordings could not be looked after; trying again", "error", err)
+		}
+		failing = err != nil
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-a.wake:
+		case <-tick.C:
+		}
+	}
+}
+
+// tend looks once, and does what there is to do.
+func (c *Copies) tend(ctx context.Context) error {
+	a := c.archive
+	if a.resting() {
+		return nil
+	}
+	if !a.checked {
+		if err := a.do(ctx, a.bucket.Check); err != nil {
+			return err
+		}
+		a.checked = true
+	}
+	nodes, err := c.keepers(ctx)
+	if err != nil {
+		return err
+	}
+	if len(nodes) == 0 || rendezvous.Rank(Archive, nodes)[0] != c.self {
+		a.audited = time.Time{}
+	} else if a.audited.IsZero() || c.now().Sub(a.audited) >= auditEvery {
+		if err := c.audit(ctx); err != nil {
+			return err
+		}
+	}
+	if err := c.sweep(ctx); err != nil {
+		return err
+	}
+	if err := c.hang(ctx); err != nil {
+		return err
+	}
+	return c.putAll(ctx, nodes)
+}
+
+// keepers are the living nodes that keep recordings and stay.
+func (c *Copies) keepers(ctx context.Context) (ids []string, err error) {
+	members, err := c.members(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, n := range members {
+		if n.Media && !n.Draining && (n.ID == c.self || c.network.Alive(n.ID)) {
+			ids = append(ids, n.ID)
+		}
+	}
+	return ids, nil
+}
+
+// sweep removes what was deleted since the last time, where it is this node's turn.
+func (c *Copies) sweep(ctx context.Context) error {
+	a := c.archive
+	index := c.facts.Index()
+	if a.audited.IsZero() || index == a.swept {
+		return nil
+	}
+	all, last, err := c.goneSince(ctx, a.told)
+	if err != nil {
+		return err
+	}
+	for _, uuid := range all {
+		if a.cleared[uuid] {
+			continue
+		}
+		if err := c.clear(ctx, uuid); err != nil {
+			return err
+		}
+	}
+	if last != a.told {
+		a.told, a.cleared = last, map[string]bool{}
+	}
+	for _, uuid := range all {
+		a.cleared[uuid] = true
+	}
+	a.swept = index
+	return nil
+}
+
+// clear removes what the bucket has under a UUID, unless something shows it.
+func (c *Copies) clear(ctx context.Context, uuid string) error {
+	if _, err := c.catalog.Recording(ctx, uuid); errors.Is(err, catalog.ErrNotFound) {
+		if err := c.archive.remove(ctx, folderOf(uuid)); err != nil {
+			return err
+		}
+	}
+	if _, err := c.catalog.Video(ctx, uuid); errors.Is(err, catalog.ErrNotFound) {
+		return c.archive.remove(ctx, postersIn+uuid+"/")
+	}
+	return nil
+}
+
+// hang puts the pictures that wait.
+func (c *Copies) hang(ctx context.Context) error {
+	a := c.archive
+	for len(a.adds) > 0 {
+		a.pictures[<-a.adds] = true
+	}
+	for p := range a.pictures {
+		err := c.illustrate(ctx, p)
+		if err != nil && (a.resting() || errors.Is(err, errResting) || ctx.Err() != nil) {
+			return err
+		}
+		if delete(a.pictures, p); err != nil {
+			a.log.Warn("a picture could not be put into the S3 bucket", "video", p.video, "error", err)
+		}
+	}
+	return nil
+}
+
+// putAll puts the recordings whose turn it is here. One that cannot be read is left alone for a while; a bucket that fails
+// ends it.
+func (c *Copies) putAll(ctx context.Context, nodes []string) error {
+	a := c.archive
+	g := glance{index: c.facts.Index(), nodes: strings.Join(nodes, " "), at: c.now()}
+	if l := a.last; l.idle && l.index == g.index && l.nodes == g.nodes && g.at.Sub(l.at) < anyway {
+		return nil
+	}
+	a.last = glance{}
+	turns, err := c.turns(ctx, nodes)
+	if err != nil {
+		return err
+	}
+	g.idle = len(turns) == 0
+	for i, session := range turns {
+		a.metrics.waiting.Set(float64(len(turns) - i))
+		t := a.trouble[session]
+		if c.now().Before(t.until) {
+			continue
+		}
+		err := c.mirror(ctx, session)
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if err == nil {
+			delete(a.trouble, session)
+			c.Wake() // there may be a copy too many now
+			continue
+		}
+		if a.resting() || errors.Is(err, errResting) {
+			return err
+		}
+		if t.pause = min(max(2*t.pause, firstPause), lastPause); t.pause == firstPause {
+			a.log.Warn("a recording could not be put into the S3 bucket; trying again", "session", session, "error", err)
+		}
+		t.until = c.now().Add(t.pause)
+		a.trouble[session] = t
+	}
+	if g.idle {
+		a.metrics.waiting.Set(0)
+		clear(a.trouble)
+		a.last = g
+	}
+	return nil
+}
+
+// turns lists the recordings of which the bucket lacks something, and of those nodes that have all of it this one is first.
+func (c *Copies) turns(ctx context.Context, nodes []string) (turns []string, err error) {
+	for after := ""; ; {
+		some, err := c.catalog.Recordings(ctx, after, batch)
+		if err != nil {
+			return nil, fmt.Errorf("read the recordings: %w", err)
+		}
+		if len(some) == 0 {
+			return turns, nil
+		}
+		first := some[0].Session
+		after = some[len(some)-1].Session
+		facts, err := c.between(ctx, first, after)
+		if err != nil {
+			return nil, err
+		}
+		for i := range some {
+			if session := some[i].Session; c.ourTurn(session, facts[session], nodes) {
+				turns = append(turns, session)
+			}
+		}
+	}
+}
+
+func (c *Copies) ourTurn(session string, copies []Copy, nodes []string) bool {
+	var whole []string
+	var newest, there Copy
+	alive := map[string]bool{}
+	for _, n := range nodes {
+		alive[n] = true
+	}
+	for _, o := range copies {
+		switch {
+		case o.Node == Archive:
+			there = o
+		case o.Whole && alive[o.Node]:
+			whole = append(whole, o.Node)
+			if o.At.After(newest.At) {
+				newest = o
+			}
+		}
+	}
+	if len(whole) == 0 || rendezvous.Rank(session, whole)[0] != c.self || c.store.Growing(session) {
+		return false
+	}
+	return !there.Whole || newest.At.After(there.At) && newest.Bytes != there.Bytes
+}
+
+// audit lists the bucket and compares it with the facts: a copy that is not there, or not all of it, is struck out, so that
+// it is put again; what was deleted while nobody could reach the bucket goes; pictures that are not there are put. What the
+// facts do not speak of stays: a catalog that came from a backup knows less than the bucket.
+func (c *Copies) audit(ctx context.Context) error {
+	a := c.archive
+	_, told, err := c.goneSince(ctx, 0)
+	if err != nil {
+		return err
+	}
+	stored := map[string]*holding{}
+	err = a.list(ctx, recordingsIn, func(name string, size int64) error {
+		session, file, ok := strings.Cut(strings.TrimPrefix(name, recordingsIn), "/")
+		if !ok {
+			return nil
+		}
+		h := stored[session]
+		if h == nil {
+			h = &holding{}
+			stored[session] = h
+		}
+		if file == manifestName {
+			h.manifest = true
+		} else {
+			h.bytes += size
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	drawn := map[string]int64{}
+	err = a.list(ctx, postersIn, func(name string, _ int64) error {
+		if p, ok := parsePicture(name); ok {
+			drawn[p.video] = max(drawn[p.video], p.version)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	if err := c.compare(ctx, stored); err != nil {
+		return err
+	}
+	for video := range drawn {
+		if err := c.unwanted(ctx, video); err != nil {
+			return err
+		}
+	}
+	if err := c.undrawn(ctx, drawn); err != nil {
+		return err
+	}
+	a.audited, a.told, a.cleared, a.swept = c.now(), told, map[string]bool{}, 0
+	return nil
+}
+
+// holding is what the bucket has of a recording.
+type holding struct {
+	bytes    int64
+	manifest bool
+}
+
+// compare holds the facts against what is stored.
+func (c *Copies) compare(ctx context.Context, stored map[string]*holding) error {
+	noted := map[string]int64{}
+	err := c.copies(ctx, func(o Copy) { noted[o.Session] = o.Bytes }, `WHERE node = ? ORDER BY session`, Archive)
+	if err != nil {
+		return err
+	}
+	for session, bytes := range noted {
+		if h := stored[session]; h != nil && h.manifest && h.bytes == bytes {
+			continue
+		}
+		if err := c.distrust(ctx, session); err != nil {
+			return err
+		}
+	}
+	for session := range stored {
+		if _, ok := noted[session]; ok {
+			continue
+		}
+		if err := c.unwanted(ctx, session); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// distrust has the bucket's copy of a recording put again. If no node has one, what there is of it is all that there is.
+func (c *Copies) distrust(ctx context.Context, session string) error {
+	all, err := c.of(ctx, session)
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(all, func(o Copy) bool { return o.Node != Archive && o.Whole }) {
+		c.archive.log.Error("the S3 bucket's copy of a recording is not what it was, and no node has another", "session", session)
+		return nil
+	}
+	c.archive.log.Warn("the S3 bucket's copy of a recording is not what it was: it is put again", "session", session)
+	if err := c.archive.remove(ctx, folderOf(session)+manifestName); err != nil {
+		return err
+	}
+	if _, err := c.propose.Propose(ctx, dropCopy{Session: session, Node: Archive}); err != nil {
+		return fmt.Errorf("strike out the bucket's copy: %w", err)
+	}
+	return nil
+}
+
+// unwanted removes what was deleted.
+func (c *Copies) unwanted(ctx context.Context, uuid string) error {
+	gone, err := c.gone(ctx, uuid)
+	if err != nil || !gone {
+		return err
+	}
+	return c.clear(ctx, uuid)
+}
+
+// undrawn finds the pictures of replays that the bucket lacks.
+func (c *Copies) undrawn(ctx context.Context, drawn map[string]int64) error {
+	for after := ""; ; {
+		some, err := c.catalog.Recordings(ctx, after, batch)
+		if err != nil {
+			return fmt.Errorf("read the recordings: %w", err)
+		}
+		if len(some) == 0 {
+			return nil
+		}
+		after = some[len(some)-1].Session
+		for i := range some {
+			s, err := c.catalog.Session(ctx, some[i].Session)
+			if err != nil || s.Replay == "" {
+				continue
+			}
+			v, err := c.catalog.Video(ctx, s.Replay)
+			if err != nil || v.Poster < 1 || drawn[v.UUID] >= v.Poster {
+				continue
+			}
+			for _, size := range sizes {
+				if _, err := c.Poster(v.UUID, v.Poster, size); err == nil { // another node's is here now
+					c.archive.pictures[picture{v.UUID, v.Poster, ""}] = true
+				}
+			}
+		}
+	}
+}
+
+// parsePicture reads the name of a picture in the bucket.
+func parsePicture(name string) (p picture, ok bool) {
+	dir, file := path.Split(name)
+	video := path.Base(dir)
+	number, rest, ok := strings.Cut(file, "-")
+	version, err := strconv.ParseInt(number, 10, 64)
+	p = picture{video, version, blob.PosterSize(strings.TrimSuffix(rest, ".jpg"))}
+	return p, ok && err == nil && version > 0 && p.name() == name
+}
+
+func jsonOf(v any) ([]byte, error) {
+	b, err := json.Marshal(v)
+	if err != nil {
+		return nil, fmt.Errorf("write a manifest: %w", err)
+	}
+	return b, nil
+}

@@ -1,0 +1,228 @@
+package uploads
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"os/exec"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"shoal/internal/sys/sandbox"
+)
+
+// Bounds of what is made a video.
+const (
+	// lookFor is how long it may take to see what is in a file.
+	lookFor = time.Minute
+	// maxLength is how long it may be.
+	maxLength = 24 * time.Hour
+	// maxPixels bounds its pictures, which a decoder keeps a dozen of: 8K.
+	maxPixels = 8192 * 4352
+	// copyHeight is up to which height, or width of an upright one, pictures are taken as they are.
+	copyHeight, copyWidth = 2160, 4096
+)
+
+// installed says whether there is what makes videos.
+func installed() bool {
+	_, err1 := exec.LookPath("ffmpeg")
+	_, err2 := exec.LookPath("ffprobe")
+	return err1 == nil && err2 == nil
+}
+
+// source is what a file has, as ffprobe says.
+type source struct {
+	Streams []stream `json:"streams"`
+	Format  struct {
+		Duration string `json:"duration"`
+	} `json:"format"`
+	Packets []struct {
+		Stream int    `json:"stream_index"`
+		Flags  string `json:"flags"`
+	} `json:"packets"` // the first ones
+
+	anew bool          // nothing of it is taken as it is
+	end  time.Duration // of an uneven film, until which its last picture stays; else 0
+}
+
+type stream struct {
+	Index       int    `json:"index"`
+	Kind        string `json:"codec_type"`
+	Codec       string `json:"codec_name"`
+	Profile     string `json:"profile"`
+	Pixels      string `json:"pix_fmt"`
+	Width       int    `json:"width"`
+	Height      int    `json:"height"`
+	Order       string `json:"field_order"`
+	Aspect      string `json:"sample_aspect_ratio"`
+	Channels    int    `json:"channels"`
+	Rate        string `json:"sample_rate"`
+	Disposition struct {
+		Attached int `json:"attached_pic"`
+	} `json:"disposition"`
+	Tags struct {
+		Rotate string `json:"rotate"`
+	} `json:"tags"`
+	Side []struct {
+		Rotation float64 `json:"rotation"`
+	} `json:"side_data_list"`
+}
+
+// input says what a file is, and that nothing else may be opened, whatever stands in it: see "-protocol_whitelist" and the options
+// of the MOV demuxer in ffmpeg's documentation.
+func input(kind string) []string {
+	args := []string{"-protocol_whitelist", "file,pipe", "-f", kind}
+	if kind == "mov" {
+		args = append(args, "-enable_drefs", "0", "-use_absolute_path", "0")
+	}
+	return append(args, "-i", "file:"+sandbox.Path(0))
+}
+
+// errSource says that nothing can be made of a file. Its text is for its owner.
+type errSource string
+
+func (e errSource) Error() string { return string(e) }
+
+// inspect asks ffprobe what is in a file.
+func (u *Uploads) inspect(ctx context.Context, kind string, file *os.File) (*source, error) {
+	ctx, cancel := context.WithTimeout(ctx, lookFor)
+	defer cancel()
+	args := append([]string{"-v", "error", "-show_streams", "-show_format", "-show_entries", "packet=stream_index,flags", "-read_intervals", "%+#200", "-of", "json"}, input(kind)...)
+	out, err := u.ask(ctx, file, "ffprobe", args)
+	if err != nil {
+		if ended := (*exec.ExitError)(nil); ctx.Err() == nil && errors.As(err, &ended) && ended.Exited() {
+			err = errors.Join(errSource("The file cannot be read: it is damaged, or not what its name says."), err)
+		}
+		return nil, err
+	}
+	var s source
+	if err := json.Unmarshal(out, &s); err != nil {
+		return nil, fmt.Errorf("read what ffprobe says: %w", err)
+	}
+	return &s, nil
+}
+
+// find gives the first stream of a kind; nil if there is none. The picture of a song's cover is no video.
+func (s *source) find(kind string) *stream {
+	i := slices.IndexFunc(s.Streams, func(t stream) bool { return t.Kind == kind && t.Disposition.Attached == 0 && t.Codec != "" })
+	if i < 0 {
+		return nil
+	}
+	return &s.Streams[i]
+}
+
+// length is what the file says of itself.
+func (s *source) length() time.Duration {
+	seconds, err := strconv.ParseFloat(s.Format.Duration, 64)
+	if err != nil || !(seconds > 0) {
+		return 0
+	}
+	return time.Duration(min(seconds, math.MaxInt32) * float64(time.Second))
+}
+
+// plain says whether pictures can be taken as they are: browsers show them, FLV does not lose which side is up, and pixels are square.
+func (t *stream) plain() bool {
+	turned := t.Tags.Rotate != "" && t.Tags.Rotate != "0"
+	for _, s := range t.Side {
+		turned = turned || s.Rotation != 0
+	}
+	profiles := []string{"Constrained Baseline", "Baseline", "Main", "High"}
+	return t.Codec == "h264" && !turned && slices.Contains(profiles, t.Profile) && slices.Contains([]string{"yuv420p", "yuvj420p"}, t.Pixels) &&
+		slices.Contains([]string{"", "unknown", "progressive"}, t.Order) && slices.Contains([]string{"", "0:1", "1:1"}, t.Aspect) && min(t.Width, t.Height) <= copyHeight && max(t.Width, t.Height) <= copyWidth
+}
+
+// taken says whether a file's pictures are taken as they are.
+func (s *source) taken(t *stream) bool { return !s.anew && t.plain() && !s.cut(t) }
+
+// cut says whether a stream begins with what its owner has cut away: phones leave it in the file, and say from where on to show it.
+func (s *source) cut(t *stream) bool {
+	for _, p := range s.Packets {
+		if p.Stream == t.Index {
+			return strings.Contains(p.Flags, "D")
+		}
+	}
+	return false
+}
+
+// fields is a filter that makes whole pictures of an interlaced film's halves.
+func (t *stream) fields() string {
+	if slices.Contains([]string{"tt", "bb", "tb", "bt"}, t.Order) {
+		return "yadif,"
+	}
+	return ""
+}
+
+// simple says the same of sound.
+func (t *stream) simple() bool {
+	return t.Codec == "aac" && t.Profile == "LC" && t.Channels <= 2 && slices.Contains([]string{"44100", "48000"}, t.Rate)
+}
+
+// recipe gives ffmpeg's arguments for a file. copied says whether some of it is not transcoded.
+func (s *source) recipe(kind string) (args []string, copied bool, err error) {
+	video, audio := s.find("video"), s.find("audio")
+	switch {
+	case video == nil && audio == nil:
+		return nil, false, errSource("There is neither picture nor sound in the file.")
+	case s.length() > maxLength:
+		return nil, false, errSource("The file is longer than a day: cut it into pieces.")
+	case video != nil && video.Width*video.Height > maxPixels:
+		return nil, false, errSource("The pictures are larger than 8K: make them smaller.")
+	}
+	args = append([]string{"-hide_banner", "-nostdin", "-v", "error", "-threads", threads}, input(kind)...)
+	from := "0:"
+	if video != nil && audio != nil && !s.taken(video) {
+		args, from = append(args, input(kind)...), "1:" // read by itself, sound need not wait in memory for a picture that comes in an hour
+	}
+	length, filters := maxLength, shape+steady
+	if s.end > 0 {
+		length, filters = s.end, filters+stay
+	}
+	args = append(args, "-t", strconv.FormatFloat(length.Seconds(), 'f', 3, 64), "-sn", "-dn", "-map_metadata", "-1", "-map_chapters", "-1")
+	if video != nil {
+		args = append(args, "-map", "0:"+strconv.Itoa(video.Index))
+		if copied = s.taken(video); copied {
+			args = append(args, "-c:v", "copy")
+		} else {
+			args = append(args, strings.Fields(x264)...)
+			args = append(args, "-threads", threads)
+			args = append(args, "-vf", video.fields()+filters)
+		}
+	}
+	if audio != nil {
+		args = append(args, "-map", from+strconv.Itoa(audio.Index))
+		if audio.simple() && !s.anew {
+			args, copied = append(args, "-c:a", "copy"), true
+		} else {
+			args = append(args, strings.Fields("-c:a aac -b:a 160k -ac 2 -ar 48000")...)
+			if video == nil {
+				args = append(args, "-af", "asetpts=N/SR/TB") // what is missing in a song is left out
+			}
+		}
+	}
+	return append(args, "-flvflags", "no_duration_filesize", "-f", "flv", "pipe:1"), copied, nil
+}
+
+// threads leaves half of a board's processors to its lives.
+var threads = strconv.Itoa(max(1, runtime.NumCPU()/2))
+
+// x264 makes what every browser plays, with a picture to start at every 2 s; shape gives even sides, square pixels and 1080 lines at
+// most: a board takes about as long for a film as that lasts.
+const (
+	x264 = "-c:v libx264 -preset veryfast -crf 23 -maxrate 6M -bufsize 12M -profile:v high -pix_fmt yuv420p " +
+		"-force_key_frames expr:gte(t,n_forced*2) -sc_threshold 0"
+	shape = "scale='max(2,iw*sar)':ih,setsar=1,scale='if(gte(iw,ih),min(1920,iw),min(1080,iw))':'if(gte(iw,ih),min(1080,ih),min(1920,ih))':" +
+		"force_original_aspect_ratio=decrease:force_divisible_by=2,setsar=1"
+)
+
+// Players stop where no picture comes, though in what was recorded of a screen one may stay for minutes: steady repeats it until the next
+// one, and stay the last one for ever.
+const (
+	steady = ",fps=fps='if(lt(source_fps,20),30,min(source_fps,60))':start_time=0"
+	stay   = ",tpad=stop=-1:stop_mode=clone"
+)
