@@ -5,6 +5,9 @@ SHELL := bash
 .DEFAULT_GOAL := help
 MAKEFLAGS += --no-print-directory
 
+# Without source paths, every clone and every step shares one build cache.
+export GOFLAGS += -trimpath
+
 # Linters, at fixed versions: deps.sh installs them there.
 STATICCHECK := build/tools/staticcheck@v0.7.0
 GOFUMPT := build/tools/gofumpt@v0.12.0

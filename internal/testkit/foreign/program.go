@@ -15,16 +15,17 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/testenv"
 )
 
-// tools is where make puts programs, from this package's folder.
-const tools = "../../../build/tools"
+// tools is where make puts programs.
+const tools = "build/tools/"
 
 // Tool is the path of one of them, or of a folder with one.
 func Tool(tb testing.TB, name string) string {
 	tb.Helper()
-	_, file, _, _ := runtime.Caller(0)
-	path := filepath.Join(filepath.Dir(file), tools, name)
+	path := testenv.Path(tools + name)
 	if _, err := os.Stat(path); err != nil {
 		tb.Fatalf("%v; \"make deps\" installs what tests need, \"make soak\" what only long ones do", err)
 	}

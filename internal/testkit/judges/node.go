@@ -10,7 +10,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
+
+	"shoal/internal/testkit/testenv"
 )
 
 // Playlist is a playlist to be judged.
@@ -115,6 +116,5 @@ func Ask(ctx context.Context, playlists []Playlist, movies []Movie) (*Verdicts, 
 
 // home is the folder of this file: tests run where the sources are.
 func home() string {
-	_, file, _, _ := runtime.Caller(0)
-	return filepath.Dir(file)
+	return testenv.Path("internal/testkit/judges")
 }

@@ -1,0 +1,102 @@
+// Package testenv tells a test which suite it runs in and where its prerequisites are.
+//
+// The environment variable SHOAL_SUITE selects the suite. When it is unset (make test), scenarios
+// are short, seeds are fixed and speed is not asserted. "soak" enables long runs and random
+// seeds. "bench" enforces wall-clock limits.
+package testenv
+
+import (
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"testing"
+	"time"
+)
+
+// Soak reports whether long runs and random seeds are enabled.
+func Soak() bool { return os.Getenv("SHOAL_SUITE") == "soak" }
+
+// Bench reports whether wall-clock limits are enforced.
+func Bench() bool { return os.Getenv("SHOAL_SUITE") == "bench" }
+
+// SoakOnly skips the test outside the soak suite.
+func SoakOnly(tb testing.TB) {
+	tb.Helper()
+	if !Soak() {
+		tb.Skip("runs in make soak")
+	}
+}
+
+// Scale returns long in the soak suite and short otherwise.
+func Scale[T any](short, long T) T {
+	if Soak() {
+		return long
+	}
+	return short
+}
+
+// Seed returns and logs the seed for a randomized test: SHOAL_SEED if it is set, a random seed in
+// the soak suite, and fixed otherwise.
+func Seed(tb testing.TB, fixed uint64) uint64 {
+	tb.Helper()
+	seed := Scale(fixed, rand.Uint64())
+	if text := os.Getenv("SHOAL_SEED"); text != "" {
+		var err error
+		if seed, err = strconv.ParseUint(text, 10, 64); err != nil {
+			tb.Fatalf("invalid SHOAL_SEED: %v", err)
+		}
+	}
+	tb.Logf("repeat with SHOAL_SEED=%d", seed)
+	return seed
+}
+
+// Within logs how long something took. Exceeding limit fails the test only in the bench suite,
+// which has the machine to itself.
+func Within(tb testing.TB, what string, took, limit time.Duration) {
+	tb.Helper()
+	report := tb.Logf
+	if Bench() && took > limit {
+		report = tb.Errorf
+	}
+	report("%s took %v (limit %v)", what, took, limit)
+}
+
+// Missing ends a test whose prerequisite is unavailable. The test fails if CI=true and is skipped
+// otherwise.
+func Missing(tb testing.TB, format string, args ...any) {
+	tb.Helper()
+	end := tb.Skipf
+	if os.Getenv("CI") == "true" {
+		end = tb.Fatalf
+	}
+	end("missing prerequisite: "+format, args...)
+}
+
+// Program returns the path of a program in PATH, or calls Missing.
+func Program(tb testing.TB, name string) string {
+	tb.Helper()
+	path, err := exec.LookPath(name)
+	if err != nil {
+		Missing(tb, "%s is not installed; run make deps", name)
+	}
+	return path
+}
+
+// root is resolved before any test can change the working directory. Source paths cannot be used,
+// because tests are built with -trimpath.
+var root = findRoot()
+
+func findRoot() string {
+	dir, _ := os.Getwd()
+	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
+			break
+		}
+	}
+	return dir
+}
+
+// Path returns the absolute path of a file, given its slash-separated path in the repository.
+func Path(name string) string { return filepath.Join(root, filepath.FromSlash(name)) }
