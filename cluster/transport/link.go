@@ -250,7 +250,9 @@ func (l *link) serve(c *stream) {
 		c.abort(streamHeader)
 		return
 	}
+	l.t.servicesMu.RLock()
 	f := l.t.services[service]
+	l.t.servicesMu.RUnlock()
 	if f == nil {
 		c.abort(streamService)
 		return

@@ -24,8 +24,10 @@ type Transport struct {
 	instance           uint64
 	quic               *quic.Transport
 	accepting, dialing *quic.Config
-	guests             *quic.Config                             // of who comes from an address that is not a member's
-	services           map[string]func(node string, c net.Conn) // not changed once Run runs
+	guests             *quic.Config // of who comes from an address that is not a member's
+
+	servicesMu sync.RWMutex
+	services   map[string]func(node string, c net.Conn)
 
 	soft   atomic.Pointer[softState]
 	public listen.Census
@@ -97,8 +99,11 @@ func New(o Options) (*Transport, error) {
 }
 
 // Handle offers a service to the peers: f is called in a goroutine for each stream that a peer opens, owns c and closes
-// it. A service's name has 1 to 64 bytes; Handle may not be called once Run was.
+// it. A service's name has 1 to 64 bytes; Handle may be called at any time. Until then, peers that open the
+// service read ErrService.
 func (t *Transport) Handle(service string, f func(node string, c net.Conn)) {
+	t.servicesMu.Lock()
+	defer t.servicesMu.Unlock()
 	t.services[service] = f
 }
 
