@@ -27,7 +27,7 @@ func Tool(tb testing.TB, name string) string {
 	tb.Helper()
 	path := testenv.Path(tools + name)
 	if _, err := os.Stat(path); err != nil {
-		tb.Fatalf("%v; \"make deps\" installs what tests need, \"make soak\" what only long ones do", err)
+		testenv.Missing(tb, "%v; run make deps, or make soak for a soak test", err)
 	}
 	return path
 }
@@ -86,7 +86,7 @@ func Start(tb testing.TB, c *exec.Cmd, up func() bool, within time.Duration) *Pr
 	tb.Cleanup(func() {
 		p.Kill()
 		if tb.Failed() {
-			tb.Logf("%s said:\n%s", filepath.Base(c.Path), p.Log())
+			tb.Logf("output of %s:\n%s", filepath.Base(c.Path), p.Log())
 		}
 	})
 	look := time.NewTicker(20 * time.Millisecond)
@@ -96,9 +96,9 @@ func Start(tb testing.TB, c *exec.Cmd, up func() bool, within time.Duration) *Pr
 		select {
 		case <-look.C:
 		case <-p.ended:
-			tb.Fatalf("%s has ended", filepath.Base(c.Path))
+			tb.Fatalf("%s exited during start-up", filepath.Base(c.Path))
 		case <-late:
-			tb.Fatalf("%s is not up after %v", filepath.Base(c.Path), within)
+			tb.Fatalf("%s is not ready after %v", filepath.Base(c.Path), within)
 		}
 	}
 	return p

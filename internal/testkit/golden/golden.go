@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "write testdata/*.golden anew")
+var update = flag.Bool("update", false, "rewrite testdata/*.golden")
 
 // Lines compares lines with a file of the package's testdata. Advice says what it means that they differ, and what to do.
 func Lines(t testing.TB, name string, lines []string, advice string) {
@@ -18,12 +18,7 @@ func Lines(t testing.TB, name string, lines []string, advice string) {
 	path := filepath.Join("testdata", name)
 	text := strings.Join(lines, "\n") + "\n"
 	if *update {
-		if err := os.MkdirAll("testdata", 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		write(t, path, text)
 	}
 	want, err := os.ReadFile(path)
 	if err != nil {
@@ -38,12 +33,22 @@ func Lines(t testing.TB, name string, lines []string, advice string) {
 	}
 	for _, line := range lines {
 		if !had[line] {
-			t.Errorf("new: %s", line)
+			t.Errorf("added: %s", line)
 		}
 		delete(had, line)
 	}
 	for line := range had {
-		t.Errorf("gone: %s", line)
+		t.Errorf("removed: %s", line)
 	}
-	t.Errorf("%s is not what it was: %s", path, advice)
+	t.Errorf("%s is out of date: %s", path, advice)
+}
+
+func write(t testing.TB, path, text string) {
+	t.Helper()
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
+		t.Fatal(err)
+	}
 }

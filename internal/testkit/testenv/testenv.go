@@ -1,6 +1,6 @@
 // Package testenv tells a test which suite it runs in and where its prerequisites are.
 //
-// The environment variable SHOAL_SUITE selects the suite. When it is unset (make test), scenarios
+// The environment variable TEST_SUITE selects the suite. When it is unset (make test), scenarios
 // are short, seeds are fixed and speed is not asserted. "soak" enables long runs and random
 // seeds. "bench" enforces wall-clock limits.
 package testenv
@@ -16,10 +16,10 @@ import (
 )
 
 // Soak reports whether long runs and random seeds are enabled.
-func Soak() bool { return os.Getenv("SHOAL_SUITE") == "soak" }
+func Soak() bool { return os.Getenv("TEST_SUITE") == "soak" }
 
 // Bench reports whether wall-clock limits are enforced.
-func Bench() bool { return os.Getenv("SHOAL_SUITE") == "bench" }
+func Bench() bool { return os.Getenv("TEST_SUITE") == "bench" }
 
 // SoakOnly skips the test outside the soak suite.
 func SoakOnly(tb testing.TB) {
@@ -37,18 +37,18 @@ func Scale[T any](short, long T) T {
 	return short
 }
 
-// Seed returns and logs the seed for a randomized test: SHOAL_SEED if it is set, a random seed in
+// Seed returns and logs the seed for a randomized test: TEST_SEED if it is set, a random seed in
 // the soak suite, and fixed otherwise.
 func Seed(tb testing.TB, fixed uint64) uint64 {
 	tb.Helper()
 	seed := Scale(fixed, rand.Uint64())
-	if text := os.Getenv("SHOAL_SEED"); text != "" {
+	if text := os.Getenv("TEST_SEED"); text != "" {
 		var err error
 		if seed, err = strconv.ParseUint(text, 10, 64); err != nil {
-			tb.Fatalf("invalid SHOAL_SEED: %v", err)
+			tb.Fatalf("invalid TEST_SEED: %v", err)
 		}
 	}
-	tb.Logf("repeat with SHOAL_SEED=%d", seed)
+	tb.Logf("repeat with TEST_SEED=%d", seed)
 	return seed
 }
 
