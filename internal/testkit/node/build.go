@@ -1,59 +1,90 @@
 package node
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
+
+	"shoal/internal/testkit/testenv"
 )
 
 // raced builds the node with the race detector: it then takes several times the processor time and memory, so that
 // figures mean nothing.
 var raced = flag.Bool("node.race", false, "build the node under test with the race detector")
 
-// bin is the binary of this test process.
-var bin struct {
+// raceFlags must match the flags that the Makefile gives the package tests, or every package is
+// compiled a second time.
+var raceFlags = []string{
+	"-race", "-gcflags=modernc.org/sqlite/lib=-race=false", "-gcflags=modernc.org/libc/...=-race=false",
+}
+
+// sharedBinary is built at most once per test process.
+type sharedBinary struct {
+	race bool
 	once sync.Once
 	dir  string
-	path string
 	err  error
 }
+
+var plainBinary, raceBinary = &sharedBinary{}, &sharedBinary{race: true}
 
 // Main runs the tests of a package that starts nodes; its TestMain calls it. What was built for them is removed.
 func Main(m *testing.M) int {
 	defer func() {
-		if bin.dir != "" {
-			_ = os.RemoveAll(bin.dir)
-		}
+		_ = os.RemoveAll(plainBinary.dir)
+		_ = os.RemoveAll(raceBinary.dir)
 	}()
 	return m.Run()
 }
 
-// Binary is the path of cmd/shoal, built when it is first asked for. The package's TestMain must call Main.
+// Binary returns the path of cmd/shoal: $TEST_BINARY if it is set, and otherwise a binary built on
+// first use. The package's TestMain must call Main.
 func Binary(tb testing.TB) string {
 	tb.Helper()
-	bin.once.Do(func() { bin.err = build() })
-	if bin.err != nil {
-		tb.Fatalf("build the node: %v", bin.err)
+	if *raced {
+		return RaceBinary(tb)
 	}
-	return bin.path
+	if path := os.Getenv("TEST_BINARY"); path != "" {
+		return path
+	}
+	return plainBinary.path(tb)
 }
 
-func build() (err error) {
-	if bin.dir, err = os.MkdirTemp("", "shoal-node-"); err != nil {
-		return err
+// RaceBinary returns the path of cmd/shoal built with the race detector.
+func RaceBinary(tb testing.TB) string {
+	tb.Helper()
+	return raceBinary.path(tb)
+}
+
+func (b *sharedBinary) path(tb testing.TB) string {
+	tb.Helper()
+	b.once.Do(func() {
+		if b.dir, b.err = os.MkdirTemp("", "shoal-node-"); b.err == nil {
+			b.err = build(filepath.Join(b.dir, "shoal"), b.race, "")
+		}
+	})
+	if b.err != nil {
+		tb.Fatalf("build the node: %v", b.err)
 	}
-	bin.path = filepath.Join(bin.dir, "shoal")
-	args := []string{"build", "-o", bin.path}
-	if *raced {
-		args = append(args, "-race")
+	return filepath.Join(b.dir, "shoal")
+}
+
+// build compiles cmd/shoal with the same compiler settings as make, to share its build cache.
+func build(output string, race bool, ldflags string, flags ...string) error {
+	args := []string{"build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w " + ldflags, "-o", output}
+	cgo := "CGO_ENABLED=0"
+	if race {
+		args, cgo = append(args, raceFlags...), "CGO_ENABLED=1"
 	}
-	if out, err := exec.Command("go", append(args, "shoal/cmd/shoal")...).CombinedOutput(); err != nil {
-		return errors.Join(err, fmt.Errorf("%s", out))
+	cmd := exec.Command("go", slices.Concat(args, flags, []string{"./cmd/shoal"})...)
+	cmd.Dir, cmd.Env = testenv.Path("."), append(os.Environ(), cgo)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("%w\n%s", err, out)
 	}
 	return nil
 }

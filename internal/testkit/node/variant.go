@@ -3,10 +3,11 @@ package node
 import (
 	"encoding/json"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/testenv"
 )
 
 // Edit makes another source of one: it is "" for a file that is not there. Paths in the module, with slashes, lead to edits.
@@ -27,14 +28,10 @@ func Instead(old, by string) Edit {
 // itself is not touched: the compiler is shown the edited files in its place (go help build, -overlay).
 func Variant(tb testing.TB, version string, edits map[string]Edit) string {
 	tb.Helper()
-	mod, err := exec.Command("go", "env", "GOMOD").Output()
-	if err != nil {
-		tb.Fatalf("find the module: %v", err)
-	}
-	root, folder := filepath.Dir(strings.TrimSpace(string(mod))), tb.TempDir()
+	folder := tb.TempDir()
 	replace := map[string]string{}
 	for path, edit := range edits {
-		at := filepath.Join(root, filepath.FromSlash(path))
+		at := testenv.Path(path)
 		source, err := os.ReadFile(at)
 		if err != nil && !os.IsNotExist(err) {
 			tb.Fatal(err)
@@ -53,12 +50,8 @@ func Variant(tb testing.TB, version string, edits map[string]Edit) string {
 		tb.Fatal(err)
 	}
 	binary := filepath.Join(folder, "shoal")
-	args := []string{"build", "-overlay", list, "-ldflags", "-X main.version=" + version, "-o", binary}
-	if *raced {
-		args = append(args, "-race")
-	}
-	if out, err := exec.Command("go", append(args, "shoal/cmd/shoal")...).CombinedOutput(); err != nil {
-		tb.Fatalf("build version %s of the node: %v\n%s", version, err, out)
+	if err := build(binary, *raced, "-X main.version="+version, "-overlay", list); err != nil {
+		tb.Fatalf("build version %s of the node: %v", version, err)
 	}
 	return binary
 }
