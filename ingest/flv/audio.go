@@ -30,7 +30,7 @@ const (
 // readAudio reads the header of an audio tag.
 func readAudio(b []byte) (tag, error) {
 	if len(b) < 1 {
-		return tag{}, malformed("an audio tag is empty")
+		return tag{}, malformed("empty audio tag")
 	}
 	format := b[0] >> 4
 	if format == soundEnhanced {
@@ -44,7 +44,7 @@ func readAudio(b []byte) (tag, error) {
 		return tag{}, &UnsupportedError{media.Audio, name}
 	}
 	if len(b) < 2 {
-		return tag{}, malformed("an AAC tag ends within its header")
+		return tag{}, malformed("truncated AAC tag header")
 	}
 	switch b[1] { // AACPacketType
 	case 0:
@@ -52,7 +52,7 @@ func readAudio(b []byte) (tag, error) {
 	case 1:
 		return tag{content: frameTag, data: b[2:]}, nil
 	}
-	return tag{}, malformed("an AAC tag has an unknown packet type")
+	return tag{}, malformed("unknown AAC packet type")
 }
 
 func readEnhancedAudio(b []byte) (tag, error) {
@@ -61,7 +61,7 @@ func readEnhancedAudio(b []byte) (tag, error) {
 		return tag{}, err
 	}
 	if kind == exMultitrackA {
-		return tag{}, &UnsupportedError{media.Audio, "several tracks"}
+		return tag{}, &UnsupportedError{media.Audio, "multiple tracks"}
 	}
 	id, b, err := fourCCOf(b)
 	if err != nil {
@@ -78,5 +78,5 @@ func readEnhancedAudio(b []byte) (tag, error) {
 	case exSequenceEnd, exMultichannel:
 		return tag{}, nil
 	}
-	return tag{}, malformed("an enhanced AAC tag has an unknown packet type")
+	return tag{}, malformed("unknown enhanced AAC packet type")
 }

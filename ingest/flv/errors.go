@@ -9,10 +9,10 @@ import (
 
 // ErrMalformed says that a tag does not follow the specification. It is wrapped with what was wrong. One such tag can
 // be left out; the next may be right.
-var ErrMalformed = errors.New("the FLV tag is malformed")
+var ErrMalformed = errors.New("malformed FLV tag")
 
 // ErrNoParameters says that media came before the parameters that are needed to decode it. The tag can be left out.
-var ErrNoParameters = errors.New("media came before its decoder parameters")
+var ErrNoParameters = errors.New("media received before its sequence header")
 
 // UnsupportedError says that an encoder sends a codec, or a form of one, that Shoal does not take. It will not get
 // better: whoever receives it closes the encoder.
@@ -26,7 +26,7 @@ func (e *UnsupportedError) Error() string {
 	if e.Kind == media.Audio {
 		want = "AAC"
 	}
-	return fmt.Sprintf("the encoder sends %s as %s, which is not supported: set it to %s", e.Kind, e.Codec, want)
+	return fmt.Sprintf("unsupported %s format (%s): set the encoder to %s", e.Kind, e.Codec, want)
 }
 
 // ParametersError says that the decoder parameters of an encoder cannot be used. It wraps the error of internal/media/codec.
@@ -36,7 +36,7 @@ type ParametersError struct {
 }
 
 func (e *ParametersError) Error() string {
-	return fmt.Sprintf("the %s parameters of the encoder cannot be used: %v", e.Kind, e.Err)
+	return fmt.Sprintf("unusable %s sequence header: %v", e.Kind, e.Err)
 }
 
 // Unwrap returns the error of internal/media/codec.

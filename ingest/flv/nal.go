@@ -16,7 +16,7 @@ func lengthsOf4(b []byte, size int) ([]byte, error) {
 	for rest := b; len(rest) > 0; units++ {
 		n, ok := unitLength(rest, size)
 		if !ok || units == maxUnits {
-			return nil, malformed("NAL units do not fit their access unit")
+			return nil, malformed("invalid NAL unit length or too many NAL units")
 		}
 		rest = rest[size+n:]
 	}

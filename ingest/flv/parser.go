@@ -85,7 +85,7 @@ func (p *Parser) setVideo(record []byte) error {
 		return nil
 	}
 	if len(record) < 5 {
-		return malformed("an AVC sequence header is too short")
+		return malformed("truncated AVC sequence header")
 	}
 	mine := bytes.Clone(record)
 	mine[4] |= 3 // units are handed on with lengths of 4 bytes, whatever they came in with

@@ -21,7 +21,7 @@ type fourCC [4]byte
 
 func fourCCOf(b []byte) (fourCC, []byte, error) {
 	if len(b) < 4 {
-		return fourCC{}, nil, malformed("an enhanced tag ends within its FourCC")
+		return fourCC{}, nil, malformed("truncated FourCC in enhanced tag")
 	}
 	return fourCC(b), b[4:], nil
 }
@@ -58,19 +58,19 @@ const (
 func skipModEx(kind byte, b []byte) (byte, []byte, error) {
 	for kind == exModEx {
 		if len(b) < 1 {
-			return 0, nil, malformed("an enhanced tag ends within a modifier")
+			return 0, nil, malformed("truncated modifier in enhanced tag")
 		}
 		size := int(b[0]) + 1
 		b = b[1:]
 		if size == 256 {
 			if len(b) < 2 {
-				return 0, nil, malformed("an enhanced tag ends within a modifier")
+				return 0, nil, malformed("truncated modifier in enhanced tag")
 			}
 			size = (int(b[0])<<8 | int(b[1])) + 1
 			b = b[2:]
 		}
 		if len(b) < size+1 {
-			return 0, nil, malformed("an enhanced tag ends within a modifier")
+			return 0, nil, malformed("truncated modifier in enhanced tag")
 		}
 		kind = b[size] & 0x0f
 		b = b[size+1:]

@@ -30,7 +30,7 @@ const (
 // readVideo reads the header of a video tag.
 func readVideo(b []byte) (tag, error) {
 	if len(b) < 1 {
-		return tag{}, malformed("a video tag is empty")
+		return tag{}, malformed("empty video tag")
 	}
 	if b[0]&0x80 != 0 {
 		return readEnhancedVideo(b)
@@ -46,7 +46,7 @@ func readVideo(b []byte) (tag, error) {
 		return tag{}, &UnsupportedError{media.Video, name}
 	}
 	if len(b) < 5 {
-		return tag{}, malformed("an AVC tag ends within its header")
+		return tag{}, malformed("truncated AVC tag header")
 	}
 	switch b[1] { // AVCPacketType
 	case 0:
@@ -56,7 +56,7 @@ func readVideo(b []byte) (tag, error) {
 	case 2: // end of sequence
 		return tag{}, nil
 	}
-	return tag{}, malformed("an AVC tag has an unknown packet type")
+	return tag{}, malformed("unknown AVC packet type")
 }
 
 func readEnhancedVideo(b []byte) (tag, error) {
@@ -69,7 +69,7 @@ func readEnhancedVideo(b []byte) (tag, error) {
 		return tag{}, nil
 	}
 	if kind == exMultitrackV {
-		return tag{}, &UnsupportedError{media.Video, "several tracks"}
+		return tag{}, &UnsupportedError{media.Video, "multiple tracks"}
 	}
 	id, b, err := fourCCOf(b)
 	if err != nil {
@@ -86,7 +86,7 @@ func readEnhancedVideo(b []byte) (tag, error) {
 		return tag{content: parametersTag, data: b}, nil
 	case exCodedFrames:
 		if len(b) < 3 {
-			return tag{}, malformed("an enhanced AVC tag ends within its composition time")
+			return tag{}, malformed("truncated composition time in enhanced AVC tag")
 		}
 		return tag{content: frameTag, offset: int24(b), data: b[3:]}, nil
 	case exFramesX:
@@ -94,5 +94,5 @@ func readEnhancedVideo(b []byte) (tag, error) {
 	case exSequenceEnd, exMPEG2TS:
 		return tag{}, nil
 	}
-	return tag{}, malformed("an enhanced AVC tag has an unknown packet type")
+	return tag{}, malformed("unknown enhanced AVC packet type")
 }

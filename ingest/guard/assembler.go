@@ -228,7 +228,7 @@ func (a *assembler) payload(s *chunkStream, n int) error {
 func (a *assembler) enlarge(s *chunkStream) error {
 	size := min(s.length, max(2*cap(s.buf), a.limits.atFirst))
 	if a.memory += size - cap(s.buf); a.memory > a.limits.total {
-		return broken(ReasonMemory, "unfinished messages need more than %d bytes", a.limits.total)
+		return broken(ReasonMemory, "incomplete messages exceed the memory limit of %d bytes", a.limits.total)
 	}
 	buf := make([]byte, s.got, size)
 	copy(buf, s.buf)

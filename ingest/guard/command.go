@@ -46,7 +46,7 @@ func (a arguments) transaction() float64 {
 func (c *Conn) command(stream uint32, b []byte) error {
 	values, err := amf0.Decode(b)
 	if err != nil {
-		return &Error{ReasonAMF, "a command cannot be decoded", err}
+		return &Error{ReasonAMF, "invalid AMF command", err}
 	}
 	a := arguments(values)
 	name, _ := a.at(0).(string)
@@ -71,9 +71,9 @@ func (c *Conn) command(stream uint32, b []byte) error {
 			c.emit(controlStream, name, a.transaction(), nil)
 		}
 	case "play", "play2":
-		c.status(stream, "NetStream.Play.Failed", "playing over RTMP is not offered here; watch by HLS")
+		c.status(stream, "NetStream.Play.Failed", "RTMP playback is not supported; use HLS")
 		c.sealed.Store(true)
-		return broken(ReasonPlay, "the client wants to play over RTMP, which is not offered")
+		return broken(ReasonPlay, "client requested RTMP playback, which is not supported")
 	default: // among them _result and _error, which would end the library
 		c.watch.Dropped(DropCommand)
 	}
@@ -85,11 +85,11 @@ func (c *Conn) command(stream uint32, b []byte) error {
 func (c *Conn) wantsToPublish(stream uint32, a arguments) error {
 	if c.publish != 0 {
 		c.watch.Dropped(DropPublish)
-		c.status(stream, "NetStream.Publish.BadName", "this connection has published already; open another one")
+		c.status(stream, "NetStream.Publish.BadName", "this connection has already published; open a new connection")
 		return nil
 	}
 	if stream == controlStream {
-		return broken(ReasonCommand, "publish was said on the control stream; createStream comes first")
+		return broken(ReasonCommand, "publish sent on the control stream; send createStream first")
 	}
 	c.publish = stream
 	c.emit(stream, "publish", a.transaction(), nil, a.text(3), "live")

@@ -220,7 +220,7 @@ func (c *Conn) linger() {
 // received is called after each read of the socket.
 func (c *Conn) received(n int) error {
 	if !c.accepted && c.wire.total > maxPreamble {
-		return broken(ReasonPreamble, "more than %d bytes came before anything was published", maxPreamble)
+		return broken(ReasonPreamble, "received more than %d bytes before publishing started", maxPreamble)
 	}
 	if err := c.watch.Received(n, c.wire.at); err != nil {
 		return err

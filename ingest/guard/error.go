@@ -45,24 +45,24 @@ func broken(r Reason, format string, args ...any) error {
 }
 
 func tooLate(limit time.Duration) error {
-	return broken(ReasonDeadline, "nothing was published within %v of connecting", limit)
+	return broken(ReasonDeadline, "publishing did not start within %v of connecting", limit)
 }
 
 func silent(limit time.Duration) error {
-	return broken(ReasonIdle, "no media came for %v", limit)
+	return broken(ReasonIdle, "no media received for %v", limit)
 }
 
 // notRTMP says what a first byte other than RTMP's version (RTMP, section 5.2.2) probably means.
 func notRTMP(c0 byte) error {
 	switch {
 	case c0 == 6:
-		return broken(ReasonProtocol, "the encoder speaks encrypted RTMPE: set it to rtmp://")
+		return broken(ReasonProtocol, "RTMPE is not supported: use an rtmp:// URL")
 	case c0 == 0x16:
-		return broken(ReasonProtocol, "the encoder speaks TLS (rtmps://) to a port for plain rtmp://")
+		return broken(ReasonProtocol, "received TLS (rtmps://) on a plain rtmp:// port")
 	case c0 >= 'A' && c0 <= 'Z':
-		return broken(ReasonProtocol, "this is a port for RTMP, and the client speaks another text protocol such as HTTP")
+		return broken(ReasonProtocol, "received HTTP or another text protocol on the RTMP port")
 	}
-	return broken(ReasonProtocol, "the first byte is %d; RTMP starts with 3", c0)
+	return broken(ReasonProtocol, "invalid RTMP version %d, expected 3", c0)
 }
 
 // Drop says why a message was left out: a label for metrics.

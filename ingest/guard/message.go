@@ -83,7 +83,7 @@ func (c *Conn) control(kind byte, value uint32) error {
 	case typeSetChunkSize:
 		size := value & 0x7fffffff
 		if size == 0 {
-			return broken(ReasonChunk, "a chunk size of 0")
+			return broken(ReasonChunk, "invalid chunk size 0")
 		}
 		c.chunks.chunk = int(min(size, maxChunk))
 	case typeAbort:

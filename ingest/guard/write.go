@@ -25,7 +25,7 @@ const (
 func (c *Conn) Write(p []byte) (int, error) {
 	if !c.sealed.Load() {
 		if _, err := c.write(p); err != nil {
-			c.Abort(fmt.Errorf("answer the encoder: %w", err))
+			c.Abort(fmt.Errorf("write to encoder: %w", err))
 		}
 	}
 	return len(p), nil

@@ -22,13 +22,13 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		reg.MustRegister(c)
 		return c
 	}
-	units := counter("units_total", "Access units handed on, by kind of track; silence included.", "kind")
-	clamped := counter("clamped_units_total", "Access units whose decode time went back a little and was moved forward.", "kind")
-	dropped := counter("dropped_units_total", "Access units left out, by kind of track and reason.", "kind", "reason")
-	silence := counter("silent_frames_total", "Frames of silence that filled in for audio.")
+	units := counter("units_total", "Access units forwarded, by track kind, including inserted silence.", "kind")
+	clamped := counter("clamped_units_total", "Access units whose slightly non-monotonic decode timestamp was corrected.", "kind")
+	dropped := counter("dropped_units_total", "Access units dropped, by track kind and reason.", "kind", "reason")
+	silence := counter("silent_frames_total", "Silent frames inserted to fill audio gaps.")
 	m := &Metrics{
 		silence: silence.WithLabelValues(),
-		runs:    counter("runs_total", "Runs of units begun, by reason: start, clock, late, parameters, track.", "reason"),
+		runs:    counter("runs_total", "Continuous media runs started, by reason: start, clock, late, parameters, track.", "reason"),
 	}
 	// The children are looked up once: what happens per frame must not search a map.
 	for i, k := range []media.Kind{media.Video, media.Audio} {

@@ -105,25 +105,25 @@ func (n *Normalizer) Notes() []Note {
 	}
 	s := &n.stats
 	if s.KeyInterval > longInterval {
-		add("keyframes", "Keyframes come every %.1f s: viewers wait that long for a picture. Set the encoder's keyframe interval to 2 s.", s.KeyInterval.Seconds())
+		add("keyframes", "The keyframe interval is %.1f s, which delays the start of playback. Set the encoder's keyframe interval to 2 s.", s.KeyInterval.Seconds())
 	}
 	if r := n.announced.FrameRate; r >= minRate && r <= maxRate && s.FrameRate > 0 && (s.FrameRate < r*0.9 || s.FrameRate > r*1.1) {
-		add("framerate", "The encoder announces %.4g frames per second but sends %.4g: it may be overloaded.", r, s.FrameRate)
+		add("framerate", "The encoder is set to %.4g fps but sends %.4g fps. It may be overloaded.", r, s.FrameRate)
 	}
 	switch lag := s.AudioLag; {
 	case lag > time.Second:
-		add("interleaving", "Audio comes %.1f s later than the video of the same time, so viewers get both that late. Check the encoder's audio delay.", lag.Seconds())
+		add("interleaving", "Audio arrives %.1f s behind video, which adds latency. Check the encoder's audio delay.", lag.Seconds())
 	case lag < -time.Second:
-		add("interleaving", "Video comes %.1f s later than the audio of the same time, so viewers get both that late. Check the encoder's video delay.", -lag.Seconds())
+		add("interleaving", "Video arrives %.1f s behind audio, which adds latency. Check the encoder's video delay.", -lag.Seconds())
 	}
 	if s.Silent > 0 {
-		add("silence", "Audio paused; %d frames of silence filled in.", s.Silent)
+		add("silence", "Audio was interrupted; %d silent frames were inserted.", s.Silent)
 	}
 	if d := s.Video.Dropped[DropDamaged] + s.Audio.Dropped[DropDamaged]; d > 0 {
-		add("damaged", "%d frames were damaged and left out. Restart the encoder if it goes on.", d)
+		add("damaged", "%d corrupt frames were dropped. Restart the encoder if this continues.", d)
 	}
 	if s.Shifts > 0 {
-		add("clocks", "Audio and video do not have the same clock (%d times): sound and picture may be apart. Restart the encoder if they are.", s.Shifts)
+		add("clocks", "Audio and video timestamps diverged %d times. Restart the encoder if audio is out of sync.", s.Shifts)
 	}
 	return notes
 }

@@ -48,12 +48,12 @@ func (c Config) Validate() error {
 	var errs []error
 	atLeast := func(name string, value, least int) {
 		if value < least {
-			errs = append(errs, fmt.Errorf("%s is %d; it must be at least %d", name, value, least))
+			errs = append(errs, fmt.Errorf("%s is %d: must be at least %d", name, value, least))
 		}
 	}
 	within := func(name string, value, least, most time.Duration) {
 		if value < least || value > most {
-			errs = append(errs, fmt.Errorf("%s is %v; it must be from %v to %v", name, value, least, most))
+			errs = append(errs, fmt.Errorf("%s is %v: must be between %v and %v", name, value, least, most))
 		}
 	}
 	atLeast("max_connections", c.MaxConnections, 1)

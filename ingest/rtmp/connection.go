@@ -87,7 +87,7 @@ func (c *connection) publish(name string) (err error) {
 	c.guard.Accept()
 	c.server.published(c)
 	c.server.metrics.sessions.Inc()
-	c.server.log.Info("encoder publishes", "remote", c.remote, "encoder", c.encoder)
+	c.server.log.Info("encoder started publishing", "remote", c.remote, "encoder", c.encoder)
 	c.watch()
 	return nil
 }
@@ -133,7 +133,7 @@ func (c *connection) closing() {
 	if c.session != nil {
 		c.leave(departure, cause)
 	} else if reason != "" {
-		c.server.quiet.warn("encoder refused", "reason", reason, "why", cause, "remote", c.remote, "encoder", c.encoder)
+		c.server.quiet.warn("encoder rejected", "reason", reason, "why", cause, "remote", c.remote, "encoder", c.encoder)
 	}
 	if !c.guard.Refused() {
 		c.guard.Abort(cause)
@@ -153,13 +153,13 @@ func (c *connection) leave(d broadcast.Departure, cause error) {
 	c.server.metrics.departures.WithLabelValues(d.String()).Inc()
 	log := c.server.log.With("departure", d.String(), "remote", c.remote, "encoder", c.encoder)
 	if errors.Is(cause, broadcast.ErrStopping) {
-		log.Info("encoder sent away", "why", cause)
+		log.Info("encoder disconnected for shutdown", "why", cause)
 	} else if reason := reasonOf(cause); reason != "" {
-		log.Warn("encoder expelled", "reason", reason, "why", cause)
+		log.Warn("encoder disconnected by server", "reason", reason, "why", cause)
 	} else if cause != nil && !errors.Is(cause, io.EOF) {
-		log.Info("encoder gone", "why", cause)
+		log.Info("encoder connection lost", "why", cause)
 	} else {
-		log.Info("encoder gone")
+		log.Info("encoder connection lost")
 	}
 }
 
@@ -187,7 +187,7 @@ func (c *connection) drop(why string) { c.server.metrics.dropped.WithLabelValues
 // rescue turns a panic of ours into an error of one encoder's. The library does so too, but only its log would say so.
 func (c *connection) rescue(err *error) {
 	if p := recover(); p != nil {
-		c.server.log.Error("a connection failed", "panic", p, "stack", string(debug.Stack()), "encoder", c.encoder)
+		c.server.log.Error("panic in RTMP connection", "panic", p, "stack", string(debug.Stack()), "encoder", c.encoder)
 		*err = c.refuse(&refusal{"panic", codeFailed, errPanic})
 	}
 }

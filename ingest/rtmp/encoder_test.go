@@ -152,7 +152,7 @@ func TestFFmpegRefused(t *testing.T) {
 		t.Errorf("wrong application: ffmpeg ended with %d:\n%s", code, out)
 	}
 	out, code = run(t, "ffmpeg", "-hide_banner", "-loglevel", "error", "-i", h.url(goodKey), "-f", "null", "-").wait(t)
-	if code == 0 || !strings.Contains(out, "not offered") {
+	if code == 0 || !strings.Contains(out, "playback is not supported") {
 		t.Errorf("play: ffmpeg ended with %d:\n%s", code, out)
 	}
 	h.refused(t, "play", 1)

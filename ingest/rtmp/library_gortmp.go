@@ -141,7 +141,7 @@ func (hook) Levels() []logrus.Level { return logrus.AllLevels }
 
 // Fire is called with each line.
 func (h hook) Fire(e *logrus.Entry) error {
-	h.log.Debug("the RTMP library says", "message", e.Message)
+	h.log.Debug("RTMP library message", "message", e.Message)
 	return nil
 }
 

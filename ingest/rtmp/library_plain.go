@@ -50,7 +50,7 @@ type talk struct {
 
 func (t *talk) run() error {
 	if err := t.handshake(); err != nil {
-		return fmt.Errorf("shake hands: %w", err)
+		return fmt.Errorf("handshake: %w", err)
 	}
 	for {
 		if err := t.command(); err != nil {
@@ -92,10 +92,10 @@ func (t *talk) command() error {
 	}
 	values, err := amf0.Decode(body)
 	if err != nil {
-		return fmt.Errorf("read a command: %w", err)
+		return fmt.Errorf("read command: %w", err)
 	}
 	if len(values) < 3 {
-		return fmt.Errorf("a command has %d values", len(values))
+		return fmt.Errorf("command has only %d values", len(values))
 	}
 	transaction := values[1]
 	switch values[0] {

@@ -22,20 +22,20 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	const ns, part = "shoal", "ingest"
 	packets := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Namespace: ns, Subsystem: part, Name: "packets_total",
-		Help: "Access units, parameters and announcements taken from encoders.",
+		Help: "Access units, sequence headers and metadata messages received from encoders.",
 	}, []string{"kind"})
 	m := &metrics{
 		connections: prometheus.NewGauge(prometheus.GaugeOpts{
 			Namespace: ns, Subsystem: part, Name: "connections",
-			Help: "Open connections, published or not.",
+			Help: "Open RTMP connections, whether or not they are publishing.",
 		}),
 		sessions: prometheus.NewGauge(prometheus.GaugeOpts{
 			Namespace: ns, Subsystem: part, Name: "sessions",
-			Help: "Encoders that are publishing.",
+			Help: "Encoders currently publishing.",
 		}),
 		bytes: prometheus.NewCounter(prometheus.CounterOpts{
 			Namespace: ns, Subsystem: part, Name: "received_bytes_total",
-			Help: "Bytes received, strangers' and dropped ones included.",
+			Help: "Bytes received, including unauthenticated and dropped data.",
 		}),
 		packets: map[guard.Kind]prometheus.Counter{
 			guard.Audio: packets.WithLabelValues("audio"),
@@ -44,15 +44,15 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		},
 		refused: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Namespace: ns, Subsystem: part, Name: "refused_total",
-			Help: "Connections that were turned away or closed by us, by the rule that they broke.",
+			Help: "Connections rejected or closed by the server, by reason.",
 		}, []string{"reason"}),
 		dropped: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Namespace: ns, Subsystem: part, Name: "dropped_total",
-			Help: "Messages that were left out while their connection went on.",
+			Help: "Messages dropped without closing the connection.",
 		}, []string{"reason"}),
 		departures: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Namespace: ns, Subsystem: part, Name: "departures_total",
-			Help: "Sessions that ended, by how: goodbye, lost, expelled.",
+			Help: "Publishing sessions ended, by outcome: goodbye (clean stop), lost (connection lost), expelled (closed by the server).",
 		}, []string{"departure"}),
 	}
 	for _, d := range []broadcast.Departure{broadcast.Goodbye, broadcast.Lost, broadcast.Expelled} {

@@ -31,24 +31,24 @@ func (r *refusal) Unwrap() error { return r.err }
 // description is for whoever runs the encoder. What failed inside of the server is not told to strangers.
 func (r *refusal) description() string {
 	if r.code == codeFailed && !errors.Is(r.err, broadcast.ErrStopping) && !errors.Is(r.err, errSuperseded) {
-		return "the server failed; its log says why"
+		return "internal server error; see the server log"
 	}
 	return r.Error()
 }
 
 // Texts of refusals that are ours.
 var (
-	errApplication = errors.New("the address must be rtmp://HOST/live/KEY")
-	errBitRate     = errors.New("the encoder sent more than the allowed bit rate for too long: lower its bit rate")
-	errSuperseded  = errors.New("the session is over: another encoder took over, or it was ended here")
-	errEvicted     = errors.New("too many connections that publish nothing; the oldest made room")
-	errMalformed   = errors.New("too many malformed FLV tags in a row")
-	errPanic       = errors.New("the connection failed here; it is a mistake of the server")
+	errApplication = errors.New("the URL must be rtmp://HOST/live/KEY")
+	errBitRate     = errors.New("bit rate limit exceeded: lower the encoder's bit rate")
+	errSuperseded  = errors.New("session ended: another encoder took over or the stream was stopped on the server")
+	errEvicted     = errors.New("too many connections are not publishing; the oldest was closed")
+	errMalformed   = errors.New("too many consecutive malformed FLV tags")
+	errPanic       = errors.New("internal server error")
 )
 
 // errConversation is why a connection ended when nobody else said why: the library found something wrong with it, or
 // could not write. Its log says what.
-var errConversation = errors.New("the RTMP conversation failed")
+var errConversation = errors.New("RTMP protocol error")
 
 // refusedKey says how a failed Open is refused.
 func refusedKey(err error) *refusal {
@@ -88,7 +88,7 @@ func refusedPacket(err error) *refusal {
 	case errors.Is(err, broadcast.ErrRestless):
 		return &refusal{"live_restless", codeRejected, broadcast.ErrRestless}
 	}
-	return &refusal{"session", codeFailed, fmt.Errorf("take a packet: %w", err)}
+	return &refusal{"session", codeFailed, fmt.Errorf("process packet: %w", err)}
 }
 
 // reasonOf is the label of why a connection ended, "" if it was not us who ended it.

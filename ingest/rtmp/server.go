@@ -75,9 +75,9 @@ func (s *Server) Serve(l net.Listener) error {
 		case s.ctx.Err() != nil:
 			return nil
 		case errors.Is(err, net.ErrClosed):
-			return fmt.Errorf("take RTMP connections: %w", err)
+			return fmt.Errorf("accept RTMP connections: %w", err)
 		default:
-			s.quiet.warn("an RTMP connection could not be taken; trying again", "err", err, "pause", pause)
+			s.quiet.warn("failed to accept RTMP connection; retrying", "err", err, "pause", pause)
 			timer := time.NewTimer(pause)
 			select {
 			case <-s.ctx.Done():
@@ -117,7 +117,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	case <-done:
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("wait for RTMP connections to end: %w", ctx.Err())
+		return fmt.Errorf("wait for RTMP connections to close: %w", ctx.Err())
 	}
 }
 
@@ -158,7 +158,7 @@ func (s *Server) take(conn net.Conn) {
 	if reason != "" {
 		_ = conn.Close()
 		s.metrics.refused.WithLabelValues(reason).Inc()
-		s.quiet.warn("RTMP connection refused", "reason", reason, "remote", remote)
+		s.quiet.warn("RTMP connection rejected", "reason", reason, "remote", remote)
 		return
 	}
 	s.metrics.connections.Inc()

@@ -194,7 +194,7 @@ func TestSharedRegistry(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	newMetrics(reg)
 	other := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "shoal_ingest_refused_total", Help: "Connections that were turned away or closed by us, by the rule that they broke.",
+		Name: "shoal_ingest_refused_total", Help: "Connections rejected or closed by the server, by reason.",
 	}, []string{"reason"})
 	if err := prometheus.WrapRegistererWith(prometheus.Labels{"protocol": "rtsp"}, reg).Register(other); err != nil {
 		t.Error(err)

@@ -15,7 +15,7 @@ import (
 type LiveID string
 
 // ErrLiveID says that a text is not such a UUID.
-var ErrLiveID = errors.New("not a UUID of version 4 such as 7b1f3a52-9c1d-4e0a-8f5e-2f6a1c0d9e11")
+var ErrLiveID = errors.New("invalid stream ID: expected a version 4 UUID such as 7b1f3a52-9c1d-4e0a-8f5e-2f6a1c0d9e11")
 
 // ParseLiveID accepts a UUID of version 4 in the 36-character form, in either case.
 func ParseLiveID(s string) (LiveID, error) {

@@ -137,11 +137,11 @@ func (e *Edge) Close() {
 
 // Why there is nothing. The texts are for people.
 var (
-	errMissing  = errors.New("the video has no such file")
-	errLate     = errors.New("the other instance has not answered in time")
-	errBusy     = errors.New("too many wait here")
-	errGone     = errors.New("the video has been forgotten meanwhile")
-	errStopping = errors.New("this node stops")
+	errMissing  = errors.New("video file not found")
+	errLate     = errors.New("remote instance timed out")
+	errBusy     = errors.New("too many pending requests")
+	errGone     = errors.New("video was evicted from the cache")
+	errStopping = errors.New("server is shutting down")
 )
 
 // Path is where viewers of this instance find a video's playlist here; "" if it is not carried, or if it is better had from its own

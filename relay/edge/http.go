@@ -19,9 +19,9 @@ const methods = "GET, HEAD, OPTIONS"
 
 // What is refused.
 var (
-	noFile    = &httpd.Error{Status: http.StatusNotFound, Message: "there is no such file here: play the video from its own instance", MaxAge: time.Second}
-	badMethod = &httpd.Error{Status: http.StatusMethodNotAllowed, Message: "files are only read: use GET, HEAD or OPTIONS"}
-	notNow    = &httpd.Error{Status: http.StatusServiceUnavailable, Message: "this cannot be had here now: play the video from its own instance"}
+	noFile    = &httpd.Error{Status: http.StatusNotFound, Message: "file not found on this mirror: play the video from its origin instance", MaxAge: time.Second}
+	badMethod = &httpd.Error{Status: http.StatusMethodNotAllowed, Message: "method not allowed: use GET, HEAD or OPTIONS"}
+	notNow    = &httpd.Error{Status: http.StatusServiceUnavailable, Message: "mirror temporarily unavailable: play the video from its origin instance"}
 )
 
 // ServeHTTP answers requests under Prefix.

@@ -27,23 +27,23 @@ func newMetrics(reg prometheus.Registerer, kept func() int64) (*metrics, error) 
 		return prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
 	}
 	requests := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "shoal_edge_requests_total", Help: "Requests for files of other instances' videos that this one helps to carry, by what came of them.",
+		Name: "shoal_edge_requests_total", Help: "Requests for files of mirrored remote videos, by result.",
 	}, []string{"result"})
 	m := &metrics{
-		sent:     counter("shoal_edge_sent_bytes_total", "Bytes of such files that viewers got."),
-		fetched:  counter("shoal_edge_fetched_bytes_total", "Bytes that the other instances were asked for."),
-		failures: counter("shoal_edge_failures_total", "Requests to the other instances that failed."),
+		sent:     counter("shoal_edge_sent_bytes_total", "Bytes of mirrored videos sent to viewers."),
+		fetched:  counter("shoal_edge_fetched_bytes_total", "Bytes of mirrored videos fetched from remote instances."),
+		failures: counter("shoal_edge_failures_total", "Failed requests to remote instances for mirrored videos."),
 	}
 	for i, r := range results {
 		m.requests[i] = requests.WithLabelValues(r)
 	}
-	memory := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "shoal_edge_kept_bytes", Help: "Memory that such files take."}, func() float64 { return float64(kept()) })
+	memory := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "shoal_edge_kept_bytes", Help: "Memory used by cached files of mirrored videos."}, func() float64 { return float64(kept()) })
 	var errs []error
 	for _, c := range []prometheus.Collector{requests, m.sent, m.fetched, m.failures, memory} {
 		errs = append(errs, reg.Register(c))
 	}
 	if err := errors.Join(errs...); err != nil {
-		return nil, fmt.Errorf("register the metrics of videos that are carried: %w", err)
+		return nil, fmt.Errorf("register mirror metrics: %w", err)
 	}
 	return m, nil
 }

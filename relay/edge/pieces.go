@@ -144,7 +144,7 @@ func (e *Edge) fetch(v *video, name string, f *file, n int64, p *piece) {
 
 // What is wrong with an answer.
 var (
-	errRange   = errors.New("the answer is not the part that was asked for")
+	errRange   = errors.New("response does not match the requested range")
 	errChanged = errors.New("the file has changed")
 )
 

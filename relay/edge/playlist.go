@@ -34,7 +34,7 @@ type playlist struct {
 	lists []string // likewise: further playlists
 }
 
-var errPlaylist = errors.New("this is no playlist")
+var errPlaylist = errors.New("invalid playlist")
 
 // quoted finds the address in an attribute list (EXT-X-MAP, EXT-X-MEDIA).
 var quoted = regexp.MustCompile(`([:,]URI=")([^"]*)"`)

@@ -25,10 +25,10 @@ func DefaultConfig() Config {
 func (c Config) Validate() error {
 	var errs []error
 	if c.PartTarget < 100*time.Millisecond || c.PartTarget > time.Second {
-		errs = append(errs, fmt.Errorf("part_target is %v: give 100ms to 1s", c.PartTarget))
+		errs = append(errs, fmt.Errorf("part_target is %v: must be between 100ms and 1s", c.PartTarget))
 	}
 	if c.AudioPartTarget < 200*time.Millisecond || c.AudioPartTarget > 2*time.Second {
-		errs = append(errs, fmt.Errorf("audio_part_target is %v: give 200ms to 2s", c.AudioPartTarget))
+		errs = append(errs, fmt.Errorf("audio_part_target is %v: must be between 200ms and 2s", c.AudioPartTarget))
 	}
 	return errors.Join(errs...)
 }

@@ -18,11 +18,11 @@ type Output interface {
 
 // Mistakes of the caller.
 var (
-	ErrNotBegun = errors.New("a unit came before the begin of its run")
-	ErrClosed   = errors.New("the cutter is closed")
-	ErrTracks   = errors.New("a run has one video track, one audio track, or one of each, with IDs that differ")
-	ErrTrack    = errors.New("the unit is of no track of its run")
-	ErrEmpty    = errors.New("the unit is empty")
+	ErrNotBegun = errors.New("access unit received before the start of its run")
+	ErrClosed   = errors.New("segmenter is closed")
+	ErrTracks   = errors.New("expected one video track, one audio track, or one of each with distinct IDs")
+	ErrTrack    = errors.New("access unit belongs to an unknown track")
+	ErrEmpty    = errors.New("empty access unit")
 )
 
 // Cutter cuts one epoch of a live. It is not safe for concurrent use: its owner is the goroutine of the encoder's
@@ -122,7 +122,7 @@ func sort(tracks []media.Track) (video, audio *media.Track, err error) {
 		case k == media.Audio && audio == nil:
 			audio = t
 		default:
-			return nil, nil, fmt.Errorf("a second %v track: %w", k, ErrTracks)
+			return nil, nil, fmt.Errorf("duplicate %v track: %w", k, ErrTracks)
 		}
 	}
 	if len(tracks) == 0 || video != nil && audio != nil && video.ID == audio.ID {

@@ -12,7 +12,7 @@ import (
 )
 
 // ErrNoRoom says that the disk is as full as it may get.
-var ErrNoRoom = errors.New("the disk is full: delete recordings to make room; the live goes on, and the recording with it as soon as there is room")
+var ErrNoRoom = errors.New("the disk is full: delete recordings to free up space; the stream continues, and recording resumes when space is available")
 
 // lane records one rendition. Only its recorder's goroutine uses it.
 type lane struct {

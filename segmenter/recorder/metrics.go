@@ -23,19 +23,19 @@ func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
 			Name: "shoal_recorder_written_bytes_total", Help: "Bytes of media and index written to recordings.",
 		}),
 		lost: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "shoal_recorder_lost_seconds_total", Help: "Media of the main renditions that could not be recorded.",
+			Name: "shoal_recorder_lost_seconds_total", Help: "Seconds of main-rendition media that could not be recorded.",
 		}),
 		faults: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "shoal_recorder_faults_total", Help: "How often a recording stopped since it could not be written.",
+			Name: "shoal_recorder_faults_total", Help: "Recording interruptions caused by write failures.",
 		}),
 		running: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "shoal_recorder_running_recordings", Help: "Recordings that run.",
+			Name: "shoal_recorder_running_recordings", Help: "Recordings in progress.",
 		}),
 		write: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "shoal_recorder_write_seconds", Help: "Time to hand a batch of media to the system.", Buckets: buckets,
+			Name: "shoal_recorder_write_seconds", Help: "Time taken to write a batch of media.", Buckets: buckets,
 		}),
 		sync: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "shoal_recorder_sync_seconds", Help: "Time to bring what was written to the disk.", Buckets: buckets,
+			Name: "shoal_recorder_sync_seconds", Help: "Time taken to sync written media to disk.", Buckets: buckets,
 		}),
 	}
 	var errs []error
@@ -43,7 +43,7 @@ func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
 		errs = append(errs, reg.Register(c))
 	}
 	if err := errors.Join(errs...); err != nil {
-		return nil, fmt.Errorf("register the metrics of recordings: %w", err)
+		return nil, fmt.Errorf("register recorder metrics: %w", err)
 	}
 	return m, nil
 }

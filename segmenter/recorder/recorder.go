@@ -58,7 +58,7 @@ type Recorder struct {
 // when that is over. It is called from the recorder's goroutine and must not block.
 func Record(stream *live.Stream, dir string, cfg Config, faults func(error)) (*Recorder, error) {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
-		return nil, fmt.Errorf("make the recording's folder: %w", err)
+		return nil, fmt.Errorf("create recording directory: %w", err)
 	}
 	before, err := recording.Open(dir)
 	if err != nil {

@@ -31,7 +31,7 @@ var errLost = errors.New("a segment was lost")
 // NewTape makes a tape in a folder, which must not be there, or be empty.
 func NewTape(dir string, epoch media.Epoch, cfg Config) (*Tape, error) {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
-		return nil, fmt.Errorf("make the recording's folder: %w", err)
+		return nil, fmt.Errorf("create recording directory: %w", err)
 	}
 	t := &Tape{epoch: epoch, dir: dir, cfg: cfg}
 	kept := live.DefaultConfig()

@@ -50,8 +50,8 @@ func (r *room) take(bytes int) bool {
 func (r *room) give(bytes int) { r.taken.Add(int64(-bytes)) }
 
 var (
-	errKind = errors.New("a player sent what is no text")
-	errLong = errors.New("too many players say too much")
+	errKind = errors.New("received a non-text WebSocket message")
+	errLong = errors.New("too many large messages in progress")
 )
 
 // client is a player's connection.

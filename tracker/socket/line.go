@@ -40,7 +40,7 @@ type frame struct {
 // top is what stands before a frame's text: its length (4 bytes), the number, the place.
 const top = 4 + 4*8 + 1
 
-var errFrame = errors.New("another node's tracker sends what none sends")
+var errFrame = errors.New("invalid tracker frame from cluster node")
 
 func (f *frame) append(b []byte) []byte {
 	be := binary.BigEndian

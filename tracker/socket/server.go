@@ -88,14 +88,14 @@ func New(o Options) (*Server, error) {
 		ReadBufferSize: 512, WriteBufferSize: 4 << 10, WriteBufferPool: &sync.Pool{},
 		CheckOrigin: func(*http.Request) bool { return true }, // players of other instances come too, and nobody is known by a cookie
 		Error: func(w http.ResponseWriter, _ *http.Request, status int, reason error) {
-			httpd.WriteError(w, &httpd.Error{Status: status, Message: "this is the tracker, for players: " + reason.Error()})
+			httpd.WriteError(w, &httpd.Error{Status: status, Message: "the P2P tracker requires a WebSocket connection: " + reason.Error()})
 		},
 	}
 	s.passed = prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "shoal_tracker_passed_total", Help: "Offers and answers that viewers were given of others.",
+		Name: "shoal_tracker_passed_total", Help: "WebRTC offers and answers relayed between viewers.",
 	})
 	s.refused = prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "shoal_tracker_refused_total", Help: "Players and messages that were turned away: too many, or nothing that a player says.",
+		Name: "shoal_tracker_refused_total", Help: "Connections and messages rejected as invalid or over a limit.",
 	})
 	gauge := func(name, help string, value func() int) prometheus.Collector {
 		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 { return float64(value()) })
@@ -103,8 +103,8 @@ func New(o Options) (*Server, error) {
 	err := errors.Join(
 		o.Metrics.Register(s.passed),
 		o.Metrics.Register(s.refused),
-		o.Metrics.Register(gauge("shoal_tracker_sockets", "Players that are connected to this node's tracker.", s.sockets)),
-		o.Metrics.Register(gauge("shoal_tracker_peers", "Viewers that meet at this node, in all swarms.", func() int {
+		o.Metrics.Register(gauge("shoal_tracker_sockets", "Players connected to this node's tracker.", s.sockets)),
+		o.Metrics.Register(gauge("shoal_tracker_peers", "Peers in all swarms hosted on this node.", func() int {
 			s.hall.Lock()
 			defer s.hall.Unlock()
 			_, peers := s.swarms.Len()
@@ -112,7 +112,7 @@ func New(o Options) (*Server, error) {
 		})),
 	)
 	if err != nil {
-		return nil, fmt.Errorf("register the metrics of the tracker: %w", err)
+		return nil, fmt.Errorf("register tracker metrics: %w", err)
 	}
 	return s, nil
 }
@@ -124,7 +124,7 @@ func (s *Server) sockets() int {
 }
 
 var (
-	noTracker = &httpd.Error{Status: http.StatusNotFound, Message: "this instance has no tracker: its viewers do not share what they watch"}
+	noTracker = &httpd.Error{Status: http.StatusNotFound, Message: "P2P is disabled on this instance"}
 	full      = &httpd.Error{Status: http.StatusServiceUnavailable, Message: "too many players are connected: try again in a minute"}
 )
 

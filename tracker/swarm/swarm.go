@@ -139,14 +139,14 @@ func (s *Swarms) peer(now time.Time, from Socket, place Place, m *wire.Message) 
 	switch {
 	case p != nil && p.socket != from:
 		// Everybody learns the identifiers of others: nobody gets answers by giving another's for his own.
-		return nil, "another connection has this peer_id: make a new one, or try again in a minute"
+		return nil, "peer_id is in use by another connection: generate a new one or try again in a minute"
 	case p != nil:
 		p.seen = now
 		return p, ""
 	case m.Gone || m.Answer != nil:
 		return nil, ""
 	case s.peers >= maxPeers || len(s.sockets[from]) >= maxOfSocket:
-		return nil, "too many viewers meet here: try again in a minute"
+		return nil, "too many peers: try again in a minute"
 	}
 	if w == nil {
 		if len(s.all) >= maxSwarms {

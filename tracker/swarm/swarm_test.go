@@ -166,7 +166,7 @@ func TestAPeerBelongsToItsConnection(t *testing.T) {
 	c := newCrowd(t)
 	c.come(1, "10.0.0.1", 0)
 	m := &wire.Message{Swarm: id("s"), Peer: id("p1")}
-	refused := string(wire.AppendFailure(nil, &m.Swarm, "another connection has this peer_id: make a new one, or try again in a minute"))
+	refused := string(wire.AppendFailure(nil, &m.Swarm, "peer_id is in use by another connection: generate a new one or try again in a minute"))
 	if l := c.all.Hear(c.now, c.socket(2), Place{}, m, false); len(l) != 1 || string(l[0].Text) != refused {
 		t.Errorf("got %s", l[0].Text)
 	}

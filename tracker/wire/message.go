@@ -19,7 +19,7 @@ const (
 )
 
 // ErrMessage says that a message is none that a player sends. Its text can be shown.
-var ErrMessage = errors.New("this is no message of a WebTorrent client")
+var ErrMessage = errors.New("invalid WebTorrent tracker message")
 
 // ID is the name of a swarm (its info_hash), a peer or an offer: 20 bytes.
 type ID [idLength]byte
@@ -43,12 +43,12 @@ func (id *ID) UnmarshalJSON(b []byte) error {
 		return err
 	}
 	if utf8.RuneCountInString(text) != len(id) {
-		return fmt.Errorf("%w: an identifier has not 20 bytes", ErrMessage)
+		return fmt.Errorf("%w: identifier must be 20 bytes", ErrMessage)
 	}
 	i := 0
 	for _, r := range text {
 		if r > 0xff {
-			return fmt.Errorf("%w: an identifier is no binary string", ErrMessage)
+			return fmt.Errorf("%w: identifier must be a binary string", ErrMessage)
 		}
 		id[i] = byte(r)
 		i++
@@ -100,13 +100,13 @@ type text struct {
 func Parse(b []byte) (*Message, error) {
 	var t text
 	if len(b) > MaxMessage {
-		return nil, fmt.Errorf("%w: it is too long", ErrMessage)
+		return nil, fmt.Errorf("%w: message too long", ErrMessage)
 	}
 	if err := json.Unmarshal(b, &t); err != nil {
 		if errors.Is(err, ErrMessage) {
 			return nil, err
 		}
-		return nil, fmt.Errorf("%w: its JSON cannot be read", ErrMessage)
+		return nil, fmt.Errorf("%w: malformed JSON", ErrMessage)
 	}
 	switch t.Action {
 	case "announce":
@@ -114,7 +114,7 @@ func Parse(b []byte) (*Message, error) {
 	case "scrape":
 		return t.scrape()
 	}
-	return nil, fmt.Errorf("%w: its action is neither announce nor scrape", ErrMessage)
+	return nil, fmt.Errorf("%w: action must be announce or scrape", ErrMessage)
 }
 
 func (t *text) announce() (*Message, error) {
@@ -124,18 +124,18 @@ func (t *text) announce() (*Message, error) {
 	}
 	m.Peer = *t.Peer
 	if len(t.Offers) > MaxOffers {
-		return nil, fmt.Errorf("%w: it has more than %d offers", ErrMessage, MaxOffers)
+		return nil, fmt.Errorf("%w: more than %d offers", ErrMessage, MaxOffers)
 	}
 	for i := range t.Offers {
 		if !t.Offers[i].Offer.is("offer") {
-			return nil, fmt.Errorf("%w: an offer is none", ErrMessage)
+			return nil, fmt.Errorf("%w: invalid offer", ErrMessage)
 		}
 	}
 	if t.Answer == nil {
 		return m, nil
 	}
 	if t.To == nil || t.Offer == nil || !t.Answer.is("answer") {
-		return nil, fmt.Errorf("%w: an answer is none, or does not say to what", ErrMessage)
+		return nil, fmt.Errorf("%w: invalid answer, or missing to_peer_id or offer_id", ErrMessage)
 	}
 	m.Answer, m.To, m.OfferID, m.Offers = t.Answer, *t.To, *t.Offer, nil
 	return m, nil
@@ -152,7 +152,7 @@ func (t *text) scrape() (*Message, error) {
 		return m, nil
 	}
 	if err := json.Unmarshal(t.Hash, &m.Scrape); err != nil || len(m.Scrape) == 0 || len(m.Scrape) > maxScrape {
-		return nil, fmt.Errorf("%w: it does not name 1 to %d swarms", ErrMessage, maxScrape)
+		return nil, fmt.Errorf("%w: scrape must list 1 to %d info hashes", ErrMessage, maxScrape)
 	}
 	return m, nil
 }

@@ -45,13 +45,13 @@ func New(cfg Config, reg prometheus.Registerer) *Audience {
 		seed: maphash.MakeSeed(),
 		refused: prometheus.NewCounter(prometheus.CounterOpts{
 			Namespace: "shoal", Subsystem: "audience", Name: "refused_signs_total",
-			Help: "Signs of viewers that were not counted: too many from one address, or too many viewers.",
+			Help: "Viewer heartbeats ignored because the per-address or total viewer limit was reached.",
 		}),
 		views: map[string]int64{},
 	}
 	a.viewers.reset()
 	reg.MustRegister(a.refused, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Namespace: "shoal", Subsystem: "audience", Name: "viewers", Help: "Viewers now, of all videos.",
+		Namespace: "shoal", Subsystem: "audience", Name: "viewers", Help: "Current viewers across all videos.",
 	}, func() float64 { return float64(a.Total(time.Now())) }))
 	return a
 }

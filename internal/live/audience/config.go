@@ -38,10 +38,10 @@ func DefaultConfig() Config { return Config{MaxViewers: 100_000, MaxPerAddress: 
 func (c Config) Validate() error {
 	var errs []error
 	if c.MaxViewers < 1 || c.MaxViewers > 10_000_000 {
-		errs = append(errs, fmt.Errorf("max_viewers is %d: give 1 to 10,000,000", c.MaxViewers))
+		errs = append(errs, fmt.Errorf("max_viewers is %d: must be between 1 and 10,000,000", c.MaxViewers))
 	}
 	if c.MaxPerAddress < 1 || c.MaxPerAddress > 1_000_000 {
-		errs = append(errs, fmt.Errorf("max_per_address is %d: give 1 to 1,000,000", c.MaxPerAddress))
+		errs = append(errs, fmt.Errorf("max_per_address is %d: must be between 1 and 1,000,000", c.MaxPerAddress))
 	}
 	return errors.Join(errs...)
 }

@@ -35,7 +35,7 @@ func (a *Audience) Run(ctx context.Context, b Book, log *slog.Logger) error {
 		}
 		write, cancel := context.WithTimeout(context.WithoutCancel(ctx), handing)
 		if err := b.AddViews(write, views); err != nil {
-			log.Warn("views could not be written down; trying again", "videos", len(views), "error", err)
+			log.Warn("failed to save view counts; retrying", "videos", len(views), "error", err)
 			a.GiveBack(views)
 		}
 		cancel()

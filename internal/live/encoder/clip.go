@@ -48,7 +48,7 @@ func LoadFLV(r io.Reader) (*Clip, error) {
 		}
 	}
 	if len(c.Frames) == 0 {
-		return nil, fmt.Errorf("%w: no frame in it", ErrFLV)
+		return nil, fmt.Errorf("%w: no frames", ErrFLV)
 	}
 	c.settle()
 	return c, nil

@@ -17,7 +17,7 @@ type marker struct {
 func newMarker() *marker { return &marker{lengthSize: 4, seq: map[Type]uint32{}} }
 
 // errNAL says that a video tag's NAL units do not fill it.
-var errNAL = errors.New("NAL units do not fit the tag")
+var errNAL = errors.New("NAL unit length exceeds the tag size")
 
 // mark returns the tag with a mark in its access unit. What is not a frame of H.264 or AAC comes back as it is.
 func (m *marker) mark(t Tag, now time.Time) (Tag, error) {
@@ -30,7 +30,7 @@ func (m *marker) mark(t Tag, now time.Time) (Tag, error) {
 	case t.isH264() && t.Frame():
 		at, err := firstSlice(t.Data, m.lengthSize)
 		if err != nil {
-			return t, fmt.Errorf("mark a frame: %w", err)
+			return t, fmt.Errorf("timestamp frame: %w", err)
 		}
 		b := append(make([]byte, 0, len(t.Data)+m.lengthSize+stamp.SEILen), t.Data[:at]...)
 		for i := m.lengthSize - 1; i >= 0; i-- {

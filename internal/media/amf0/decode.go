@@ -18,9 +18,9 @@ const (
 
 // Reasons for Decode to refuse bytes. MarkerError is another one.
 var (
-	ErrShort  = errors.New("AMF0 value ends early")
+	ErrShort  = errors.New("truncated AMF0 value")
 	ErrDepth  = fmt.Errorf("AMF0 values are nested deeper than %d", MaxDepth)
-	ErrSize   = fmt.Errorf("AMF0 array has more than %d elements or message more than %d values", MaxElements, MaxValues)
+	ErrSize   = fmt.Errorf("AMF0 data exceeds %d elements per array or %d values per message", MaxElements, MaxValues)
 	ErrObject = errors.New("AMF0 object does not end with an object-end marker")
 )
 
@@ -28,7 +28,7 @@ var (
 type MarkerError byte
 
 func (e MarkerError) Error() string {
-	return fmt.Sprintf("AMF0 value has marker 0x%02x, which is not supported", byte(e))
+	return fmt.Sprintf("unsupported AMF0 marker 0x%02x", byte(e))
 }
 
 // Decode reads all values of b. Numbers become float64, strings (long ones too) string with invalid UTF-8 replaced,

@@ -29,7 +29,7 @@ const (
 )
 
 // ErrFormat says that a text holds no captions. Its text is for people.
-var ErrFormat = errors.New("these are no captions: send a WebVTT (.vtt) or SubRip (.srt) file")
+var ErrFormat = errors.New("invalid caption file: upload a WebVTT (.vtt) or SubRip (.srt) file")
 
 // timing is the line before a cue's text: WebVTT 1 (W3C), section 4.1, where hours may be missing; SubRip has a comma.
 var timing = regexp.MustCompile(`^\s*(?:(\d{1,3}):)?(\d{1,2}):(\d{2})[.,](\d{1,3})\s*-->\s*(?:(\d{1,3}):)?(\d{1,2}):(\d{2})[.,](\d{1,3})(\s.*)?$`)
@@ -40,7 +40,7 @@ var setting = regexp.MustCompile(`^(?:line|position|size|align):[a-z0-9.,%-]{1,3
 // Clean gives captions as WebVTT. ErrFormat if there is no cue in them, or too much.
 func Clean(text []byte) ([]byte, error) {
 	if len(text) > MaxText {
-		return nil, fmt.Errorf("%d bytes of captions: %w", len(text), ErrFormat)
+		return nil, fmt.Errorf("file too large (%d bytes): %w", len(text), ErrFormat)
 	}
 	lines := strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(decode(text)), "\n")
 	out := bytes.NewBufferString("WEBVTT\n")
@@ -163,7 +163,7 @@ func Pack(text []byte) ([]byte, error) {
 		err = errors.Join(err, w.Close())
 	}
 	if err != nil {
-		return nil, fmt.Errorf("pack captions: %w", err)
+		return nil, fmt.Errorf("compress captions: %w", err)
 	}
 	return out.Bytes(), nil
 }
@@ -176,7 +176,7 @@ func Unpack(packed []byte) ([]byte, error) {
 		err = ErrFormat
 	}
 	if err != nil {
-		return nil, fmt.Errorf("unpack captions: %w", err)
+		return nil, fmt.Errorf("decompress captions: %w", err)
 	}
 	return text, nil
 }

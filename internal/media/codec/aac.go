@@ -24,9 +24,9 @@ const (
 // Errors of AAC. They are wrapped with what was wrong.
 var (
 	// ErrAACConfig says that an AudioSpecificConfig cannot be used.
-	ErrAACConfig = errors.New("the AAC parameters of the encoder cannot be used")
+	ErrAACConfig = errors.New("invalid AAC configuration")
 	// ErrAACUnit says that an audio frame is damaged.
-	ErrAACUnit = errors.New("the AAC frame is damaged")
+	ErrAACUnit = errors.New("corrupt AAC frame")
 )
 
 // AAC is a set of AAC parameters (ISO/IEC 14496-3): AAC-LC, HE-AAC, HE-AAC v2. It is immutable.
@@ -47,16 +47,16 @@ func ParseAAC(asc []byte) (*AAC, error) {
 		return nil, fmt.Errorf("%w: read the AudioSpecificConfig: %w", ErrAACConfig, err)
 	}
 	if c.asc.SampleRate < minSampleRate || c.asc.SampleRate > maxSampleRate {
-		return nil, fmt.Errorf("%w: a sample rate of %d Hz makes no sense", ErrAACConfig, c.asc.SampleRate)
+		return nil, fmt.Errorf("%w: sample rate %d Hz is out of range", ErrAACConfig, c.asc.SampleRate)
 	}
 	if c.asc.ChannelConfig == 0 {
-		return nil, fmt.Errorf("%w: its channels are arranged in an order of its own; set the encoder to mono or stereo", ErrAACConfig)
+		return nil, fmt.Errorf("%w: custom channel layouts are not supported; set the encoder to mono or stereo", ErrAACConfig)
 	}
 	if c.asc.ExtensionType == 0 {
 		c.readExtension(asc)
 	}
 	if c.asc.ExtensionType != 0 && (c.asc.ExtensionSampleRate < minSampleRate || c.asc.ExtensionSampleRate > maxSampleRate) {
-		return nil, fmt.Errorf("%w: an output rate of %d Hz makes no sense", ErrAACConfig, c.asc.ExtensionSampleRate)
+		return nil, fmt.Errorf("%w: output sample rate %d Hz is out of range", ErrAACConfig, c.asc.ExtensionSampleRate)
 	}
 	var err error
 	if c.config, err = c.asc.Marshal(); err != nil {
@@ -139,7 +139,7 @@ func (c *AAC) FrameTicks(timescale uint32) int64 {
 // Access reads a raw frame. The payload is data; the error wraps ErrAACUnit.
 func (c *AAC) Access(data []byte) (media.Access, error) {
 	if len(data) > maxAACFrame {
-		return media.Access{}, fmt.Errorf("%w: it has %d bytes, a frame has at most %d", ErrAACUnit, len(data), maxAACFrame)
+		return media.Access{}, fmt.Errorf("%w: %d bytes exceeds the maximum of %d", ErrAACUnit, len(data), maxAACFrame)
 	}
 	return media.Access{Payload: data, Key: len(data) > 0}, nil
 }

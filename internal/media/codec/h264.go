@@ -30,9 +30,9 @@ const (
 // Errors of H.264 parameters. They are wrapped with what was wrong.
 var (
 	// ErrH264Config says that an avcC record or the parameter sets in it cannot be used.
-	ErrH264Config = errors.New("the H.264 parameters of the encoder cannot be used")
+	ErrH264Config = errors.New("invalid H.264 configuration")
 	// ErrH264Unit says that an access unit is damaged.
-	ErrH264Unit = errors.New("the H.264 access unit is damaged")
+	ErrH264Unit = errors.New("corrupt H.264 access unit")
 )
 
 // H264 is a set of H.264 parameters (ITU-T H.264, ISO/IEC 14496-15). It is immutable.
@@ -55,21 +55,21 @@ var _ media.Codec = (*H264)(nil)
 // ErrH264Config.
 func ParseH264(avcC []byte) (*H264, error) {
 	if len(avcC) < 6 {
-		return nil, fmt.Errorf("%w: a record of %d bytes is too short", ErrH264Config, len(avcC))
+		return nil, fmt.Errorf("%w: avcC record too short (%d bytes)", ErrH264Config, len(avcC))
 	}
 	if avcC[0] != 1 {
-		return nil, fmt.Errorf("%w: version %d of the record is unknown", ErrH264Config, avcC[0])
+		return nil, fmt.Errorf("%w: unknown avcC version %d", ErrH264Config, avcC[0])
 	}
 	if avcC[4]&3 == 2 {
 		return nil, fmt.Errorf("%w: NAL unit lengths of 3 bytes are not allowed", ErrH264Config)
 	}
 	sps, rest, ok := readSets(avcC[6:], int(avcC[5]&31))
 	if !ok || len(rest) == 0 {
-		return nil, fmt.Errorf("%w: the record ends within its sequence parameter sets", ErrH264Config)
+		return nil, fmt.Errorf("%w: truncated SPS", ErrH264Config)
 	}
 	pps, _, ok := readSets(rest[1:], int(rest[0]))
 	if !ok {
-		return nil, fmt.Errorf("%w: the record ends within its picture parameter sets", ErrH264Config)
+		return nil, fmt.Errorf("%w: truncated PPS", ErrH264Config)
 	}
 	return H264FromParameterSets(sps, pps)
 }
@@ -79,40 +79,40 @@ func ParseH264(avcC []byte) (*H264, error) {
 // ErrH264Config.
 func H264FromParameterSets(sps, pps [][]byte) (*H264, error) {
 	if len(sps) == 0 || len(pps) == 0 {
-		return nil, fmt.Errorf("%w: they need a sequence and a picture parameter set", ErrH264Config)
+		return nil, fmt.Errorf("%w: missing SPS or PPS", ErrH264Config)
 	}
 	if len(sps) > maxSPS || len(pps) > maxPPS {
-		return nil, fmt.Errorf("%w: %d sequence and %d picture parameter sets are too many", ErrH264Config, len(sps), len(pps))
+		return nil, fmt.Errorf("%w: too many parameter sets (%d SPS, %d PPS)", ErrH264Config, len(sps), len(pps))
 	}
 	total := 0
 	for _, s := range sps {
 		total += len(s)
 		if _, ok := spsID(s); nalType(s) != nalSPS || !ok {
-			return nil, fmt.Errorf("%w: a NAL unit of type %d is not a sequence parameter set", ErrH264Config, nalType(s))
+			return nil, fmt.Errorf("%w: invalid SPS (NAL unit type %d)", ErrH264Config, nalType(s))
 		}
 	}
 	for _, p := range pps {
 		total += len(p)
 		if _, _, ok := ppsIDs(p); nalType(p) != nalPPS || !ok {
-			return nil, fmt.Errorf("%w: a NAL unit of type %d is not a picture parameter set", ErrH264Config, nalType(p))
+			return nil, fmt.Errorf("%w: invalid PPS (NAL unit type %d)", ErrH264Config, nalType(p))
 		}
 	}
 	if total > maxParameterSets {
-		return nil, fmt.Errorf("%w: %d bytes of parameter sets are too many", ErrH264Config, total)
+		return nil, fmt.Errorf("%w: parameter sets too large (%d bytes)", ErrH264Config, total)
 	}
 	c := &H264{sps: cloneAll(sps), pps: cloneAll(pps)}
 	if err := c.info.Unmarshal(c.sps[0]); err != nil {
-		return nil, fmt.Errorf("%w: read the sequence parameter set: %w", ErrH264Config, err)
+		return nil, fmt.Errorf("%w: parse SPS: %w", ErrH264Config, err)
 	}
 	if c.info.PicWidthInMbsMinus1 >= maxMacroblocks || c.info.PicHeightInMapUnitsMinus1 >= maxMacroblocks {
-		return nil, fmt.Errorf("%w: the picture is larger than 16,384 pixels", ErrH264Config)
+		return nil, fmt.Errorf("%w: width or height exceeds 16,384 pixels", ErrH264Config)
 	}
 	if c.info.ChromaFormatIdc > 3 || c.info.BitDepthLumaMinus8 > 6 || c.info.BitDepthChromaMinus8 > 6 {
-		return nil, fmt.Errorf("%w: its colour format is not one of the standard's", ErrH264Config)
+		return nil, fmt.Errorf("%w: invalid chroma format or bit depth", ErrH264Config)
 	}
 	c.width, c.height = c.info.Width(), c.info.Height()
 	if c.width <= 0 || c.height <= 0 || c.width > 16*maxMacroblocks || c.height > 32*maxMacroblocks {
-		return nil, fmt.Errorf("%w: a picture cropped to %dx%d makes no sense", ErrH264Config, c.width, c.height)
+		return nil, fmt.Errorf("%w: invalid cropped resolution %dx%d", ErrH264Config, c.width, c.height)
 	}
 	if f := c.info.FPS(); f >= minFrameRate && f <= maxFrameRate {
 		c.frameRate = f
@@ -205,14 +205,14 @@ func (c *H264) ParameterSets() (sps, pps [][]byte) { return c.sps, c.pps }
 
 // Warning tells the organizer in plain words why many viewers will see nothing, and what to set; "" if all is well.
 func (c *H264) Warning() string {
-	const remedy = ": most browsers cannot play it. Set the encoder to 8 bits 4:2:0 (pixel format yuv420p or NV12)."
+	const remedy = ", which most browsers cannot play. Set the encoder to 8-bit 4:2:0 (pixel format yuv420p or NV12)."
 	switch {
 	case c.info.ChromaFormatIdc == 0:
-		return "The video is without colour (4:0:0)" + remedy
+		return "The video is monochrome (4:0:0)" + remedy
 	case c.info.ChromaFormatIdc == 2:
-		return "The colours of the video are in 4:2:2" + remedy
+		return "The video uses 4:2:2 chroma" + remedy
 	case c.info.ChromaFormatIdc == 3:
-		return "The colours of the video are in 4:4:4" + remedy
+		return "The video uses 4:4:4 chroma" + remedy
 	case c.info.BitDepthLumaMinus8 > 0 || c.info.BitDepthChromaMinus8 > 0:
 		return fmt.Sprintf("The video has %d bits per sample", 8+max(c.info.BitDepthLumaMinus8, c.info.BitDepthChromaMinus8)) + remedy
 	}

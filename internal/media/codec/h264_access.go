@@ -71,7 +71,7 @@ func (c *H264) Access(data []byte) (media.Access, error) {
 			sets.pps = append(sets.pps, nal)
 		}
 		if len(sets.sps) > maxSPS || len(sets.pps) > maxPPS {
-			return media.Access{}, fmt.Errorf("%w: it has too many parameter sets", ErrH264Unit)
+			return media.Access{}, fmt.Errorf("%w: too many parameter sets", ErrH264Unit)
 		}
 		if stays(nal) {
 			if size == 0 {
@@ -117,11 +117,11 @@ func stays(nal []byte) bool {
 func nalAt(data []byte, pos int) (nal []byte, end int, err error) {
 	rest := data[pos:]
 	if len(rest) < 4 {
-		return nil, 0, fmt.Errorf("%w: it ends within a length", ErrH264Unit)
+		return nil, 0, fmt.Errorf("%w: truncated NAL unit length", ErrH264Unit)
 	}
 	n := uint64(binary.BigEndian.Uint32(rest))
 	if rest = rest[4:]; n > uint64(len(rest)) {
-		return nil, 0, fmt.Errorf("%w: a NAL unit of %d bytes is said to have %d", ErrH264Unit, len(rest), n)
+		return nil, 0, fmt.Errorf("%w: NAL unit has %d bytes but declares %d", ErrH264Unit, len(rest), n)
 	}
 	return rest[:n:n], pos + 4 + int(n), nil
 }

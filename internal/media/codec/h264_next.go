@@ -28,7 +28,7 @@ func (c *H264) next(data []byte, changed sets) (*H264, error) {
 	for _, p := range changed.pps {
 		id, _, ok := ppsIDs(p)
 		if !ok {
-			return nil, fmt.Errorf("%w: a picture parameter set ends within its identifiers", ErrH264Config)
+			return nil, fmt.Errorf("%w: truncated PPS identifiers", ErrH264Config)
 		}
 		if lastPPS(pps, id) == nil {
 			pps = append(pps, lastPPS(changed.pps, id))

@@ -30,7 +30,7 @@ func Fill(r io.Reader, fits ...Fit) ([][]byte, error) {
 	defer func() { <-turn }()
 	src, err := decode(b)
 	if err != nil {
-		return nil, fmt.Errorf("read picture: %w", err)
+		return nil, fmt.Errorf("read image: %w", err)
 	}
 	all := make([][]byte, len(fits))
 	for i, f := range fits {
@@ -51,7 +51,7 @@ func (f Fit) fill(src image.Image) (file []byte, made image.Image, err error) {
 	for _, q := range qualities {
 		out.Reset()
 		if err := jpeg.Encode(&out, to, &jpeg.Options{Quality: q}); err != nil {
-			return nil, nil, fmt.Errorf("write picture: %w", err)
+			return nil, nil, fmt.Errorf("encode image: %w", err)
 		}
 		if out.Len() <= f.Most {
 			break

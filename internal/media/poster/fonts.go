@@ -31,7 +31,7 @@ var loadFonts = sync.OnceValues(func() (*fonts, error) {
 func (f *fonts) face(of *sfnt.Font, points float64) (font.Face, error) {
 	face, err := opentype.NewFace(of, &opentype.FaceOptions{Size: points, DPI: 72, Hinting: font.HintingNone})
 	if err != nil {
-		return nil, fmt.Errorf("size font: %w", err)
+		return nil, fmt.Errorf("create font face: %w", err)
 	}
 	return face, nil
 }

@@ -29,8 +29,8 @@ const (
 
 // Errors that are the sender's to mend.
 var (
-	ErrFormat = errors.New("the picture is no JPEG, PNG, WebP or GIF that can be read: send another")
-	ErrSize   = fmt.Errorf("the picture must be at most 8 MB and 8 megapixels large, and at least %d pixels wide and high: send another", minSide)
+	ErrFormat = errors.New("unsupported or corrupt image: upload a JPEG, PNG, WebP or GIF file")
+	ErrSize   = fmt.Errorf("the image must be at most 8 MB and 8 megapixels, and at least %d pixels wide and high", minSide)
 )
 
 // FromImage makes a set of a JPEG, PNG, WebP or GIF image. What it says beside the picture (place, time, camera) is dropped; only how
@@ -44,7 +44,7 @@ func FromImage(r io.Reader) (Set, error) {
 	defer func() { <-turn }()
 	src, err := decode(b)
 	if err != nil {
-		return Set{}, fmt.Errorf("read picture: %w", err)
+		return Set{}, fmt.Errorf("read image: %w", err)
 	}
 	return encode(frame(src))
 }
@@ -53,10 +53,10 @@ func FromImage(r io.Reader) (Set, error) {
 func readAll(r io.Reader) ([]byte, error) {
 	b, err := io.ReadAll(io.LimitReader(r, MaxBytes+1))
 	if err != nil {
-		return nil, fmt.Errorf("read picture: %w", err)
+		return nil, fmt.Errorf("read image: %w", err)
 	}
 	if len(b) > MaxBytes {
-		return nil, fmt.Errorf("read picture: more than %d bytes: %w", MaxBytes, ErrSize)
+		return nil, fmt.Errorf("read image: more than %d bytes: %w", MaxBytes, ErrSize)
 	}
 	return b, nil
 }

@@ -35,7 +35,7 @@ func FromSegment(ctx context.Context, box *sandbox.Sandbox, init, segment []byte
 		return Set{}, ErrNoDecoder
 	}
 	if len(init)+len(segment) > maxSegment {
-		return Set{}, fmt.Errorf("decode keyframe: %d bytes are too many: %w", len(init)+len(segment), ErrSize)
+		return Set{}, fmt.Errorf("decode keyframe: segment too large (%d bytes): %w", len(init)+len(segment), ErrSize)
 	}
 	select {
 	case turn <- struct{}{}:
@@ -97,7 +97,7 @@ func decodeFrame(ctx context.Context, box *sandbox.Sandbox, path string, init, s
 	case ended != nil:
 		return nil, fmt.Errorf("ffmpeg: %w: %s", ended, strings.TrimSpace(said.String()))
 	case out.Len() == 0:
-		return nil, errors.New("ffmpeg found no picture")
+		return nil, errors.New("ffmpeg decoded no frame")
 	}
 	return out.Bytes(), nil
 }
@@ -110,7 +110,7 @@ type bounded struct {
 
 func (b *bounded) Write(p []byte) (int, error) {
 	if b.Len()+len(p) > b.limit {
-		return 0, errors.New("ffmpeg says too much")
+		return 0, errors.New("ffmpeg output too large")
 	}
 	return b.Buffer.Write(p)
 }
@@ -120,11 +120,11 @@ func parsePPM(b []byte) (image.Image, error) {
 	var w, h, n int
 	head := b[:min(len(b), 40)]
 	if got, err := fmt.Sscanf(string(head), "P6\n%d %d\n255\n", &w, &h); err != nil || got != 2 {
-		return nil, fmt.Errorf("no picture in what ffmpeg gives: %q", head)
+		return nil, fmt.Errorf("invalid image header from ffmpeg: %q", head)
 	}
 	n = len(fmt.Sprintf("P6\n%d %d\n255\n", w, h))
 	if w < 1 || h < 1 || w > maxSide || h > maxSide || len(b) != n+3*w*h {
-		return nil, fmt.Errorf("a picture of %d x %d in %d bytes", w, h, len(b))
+		return nil, fmt.Errorf("invalid image from ffmpeg: %d x %d pixels in %d bytes", w, h, len(b))
 	}
 	i := image.NewRGBA(image.Rect(0, 0, w, h))
 	for from, to := b[n:], i.Pix; len(from) > 0; from, to = from[3:], to[4:] {

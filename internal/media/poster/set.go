@@ -49,7 +49,7 @@ func encode(preview *image.RGBA) (Set, error) {
 	}{{&s.Miniature, miniature}, {&s.Preview, preview}} {
 		var b bytes.Buffer
 		if err := jpeg.Encode(&b, one.image, &jpeg.Options{Quality: quality}); err != nil {
-			return Set{}, fmt.Errorf("write poster: %w", err)
+			return Set{}, fmt.Errorf("encode thumbnail: %w", err)
 		}
 		*one.to = b.Bytes()
 	}

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/image/vp8l"
 )
 
-var errCanvas = errors.New("the canvas of the WebP is not the size of its picture")
+var errCanvas = errors.New("WebP canvas size does not match the image size")
 
 // webpConfig reads how large the picture of a WebP is. webp.DecodeConfig gives the size of the canvas instead, and webp.Decode does not
 // compare the two: in one of 16 x 16 pixels may lie a gigabyte.

@@ -24,7 +24,7 @@ func (s *Store) Clear(session string) error {
 		return err
 	}
 	if err := os.RemoveAll(dir); err != nil {
-		return fmt.Errorf("remove what a recording lacked: %w", err)
+		return fmt.Errorf("remove staged recording data: %w", err)
 	}
 	return nil
 }
@@ -59,7 +59,7 @@ func (s *Store) folders(prefix string) ([]string, error) { return folders(s.reco
 func folders(dir, prefix string) ([]string, error) {
 	files, err := os.ReadDir(dir)
 	if err != nil {
-		return nil, fmt.Errorf("list what is kept: %w", err)
+		return nil, fmt.Errorf("list stored files: %w", err)
 	}
 	var all []string
 	for _, f := range files {

@@ -20,10 +20,10 @@ func DefaultConfig() Config { return Config{Reserve: 256 << 20, ReservePercent: 
 func (c Config) Validate() error {
 	var errs []error
 	if c.Reserve < 0 || c.Reserve > 1<<50 {
-		errs = append(errs, fmt.Errorf("reserve_bytes is %d: give 0 to %d bytes", c.Reserve, int64(1)<<50))
+		errs = append(errs, fmt.Errorf("reserve_bytes is %d: must be between 0 and %d", c.Reserve, int64(1)<<50))
 	}
 	if !(c.ReservePercent >= 0 && c.ReservePercent <= 90) {
-		errs = append(errs, fmt.Errorf("reserve_percent is %v: give 0 to 90", c.ReservePercent))
+		errs = append(errs, fmt.Errorf("reserve_percent is %v: must be between 0 and 90", c.ReservePercent))
 	}
 	return errors.Join(errs...)
 }

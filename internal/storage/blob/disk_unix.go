@@ -12,7 +12,7 @@ import (
 func statfs(dir string) (free, total int64, err error) {
 	var s unix.Statfs_t
 	if err := unix.Statfs(dir, &s); err != nil {
-		return 0, 0, fmt.Errorf("ask for free space of %s: %w", dir, err)
+		return 0, 0, fmt.Errorf("get free disk space of %s: %w", dir, err)
 	}
 	size := int64(s.Bsize)
 	return int64(s.Bavail) * size, int64(s.Blocks) * size, nil

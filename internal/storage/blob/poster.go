@@ -33,7 +33,7 @@ const (
 )
 
 // ErrPoster says that a poster cannot be kept.
-var ErrPoster = errors.New("a poster is a JPEG of at most 4 MiB, a thumbnail or a preview, with a version of 1 or more")
+var ErrPoster = errors.New("invalid thumbnail: expected a JPEG of at most 4 MiB, in thumbnail or preview size, with a version of at least 1")
 
 func (p PosterSize) valid() bool { return p == Thumbnail || p == Preview }
 
@@ -67,10 +67,10 @@ func (s *Store) PutPoster(video string, version int64, size PosterSize, jpeg []b
 	defer s.writing.Unlock()
 	dir := filepath.Join(s.posters, video)
 	if err := os.MkdirAll(dir, 0o750); err != nil {
-		return fmt.Errorf("make the poster's folder: %w", err)
+		return fmt.Errorf("create thumbnail directory: %w", err)
 	}
 	if err := atomicfile.Write(filepath.Join(dir, posterName(version, size)), jpeg, 0o640); err != nil {
-		return fmt.Errorf("write poster: %w", err)
+		return fmt.Errorf("write thumbnail: %w", err)
 	}
 	return dropPosters(dir)
 }
@@ -79,7 +79,7 @@ func (s *Store) PutPoster(video string, version int64, size PosterSize, jpeg []b
 func dropPosters(dir string) error {
 	files, err := os.ReadDir(dir)
 	if err != nil {
-		return fmt.Errorf("list posters: %w", err)
+		return fmt.Errorf("list thumbnails: %w", err)
 	}
 	var versions []int64
 	for _, f := range files {
@@ -109,10 +109,10 @@ func (s *Store) Poster(video string, version int64, size PosterSize) (string, er
 	path := filepath.Join(s.posters, video, posterName(version, size))
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && !info.Mode().IsRegular() {
-		return "", fmt.Errorf("poster of %s: %w", video, ErrNotFound)
+		return "", fmt.Errorf("thumbnail of %s: %w", video, ErrNotFound)
 	}
 	if err != nil {
-		return "", fmt.Errorf("look for poster: %w", err)
+		return "", fmt.Errorf("stat thumbnail: %w", err)
 	}
 	return path, nil
 }
@@ -125,7 +125,7 @@ func (s *Store) RemovePosters(video string) error {
 	s.writing.Lock()
 	defer s.writing.Unlock()
 	if err := os.RemoveAll(filepath.Join(s.posters, video)); err != nil {
-		return fmt.Errorf("delete posters: %w", err)
+		return fmt.Errorf("delete thumbnails: %w", err)
 	}
 	return nil
 }

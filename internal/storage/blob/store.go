@@ -21,9 +21,9 @@ import (
 // Errors of a Store.
 var (
 	// ErrName says that what should be a UUID is none.
-	ErrName = errors.New("not a UUID in its canonical form")
+	ErrName = errors.New("not a canonical UUID")
 	// ErrNotFound says that there is no such recording or poster.
-	ErrNotFound = errors.New("there is no such file on this node")
+	ErrNotFound = errors.New("file not found on this node")
 )
 
 // How much is remembered.
@@ -72,14 +72,14 @@ func Open(data string, cfg Config, log *slog.Logger, reg prometheus.Registerer) 
 	}
 	for _, dir := range [...]string{s.recordings, s.posters} {
 		if err := os.MkdirAll(dir, 0o750); err != nil {
-			return nil, fmt.Errorf("make folder for recordings and posters: %w", err)
+			return nil, fmt.Errorf("create media directory: %w", err)
 		}
 	}
 	if err := s.measure(); err != nil {
 		return nil, err
 	}
 	if err := s.register(reg); err != nil {
-		return nil, fmt.Errorf("register the metrics of the store: %w", err)
+		return nil, fmt.Errorf("register storage metrics: %w", err)
 	}
 	return s, nil
 }
@@ -88,13 +88,13 @@ func Open(data string, cfg Config, log *slog.Logger, reg prometheus.Registerer) 
 func (s *Store) measure() error {
 	files, err := os.ReadDir(s.recordings)
 	if err != nil {
-		return fmt.Errorf("measure recordings: %w", err)
+		return fmt.Errorf("calculate size of recordings: %w", err)
 	}
 	for _, f := range files {
 		path := filepath.Join(s.recordings, f.Name())
 		if strings.HasPrefix(f.Name(), trash) {
 			if err := os.RemoveAll(path); err != nil {
-				s.log.Warn("a deleted recording could not be removed from the disk", "error", err)
+				s.log.Warn("failed to remove deleted recording from disk", "error", err)
 			}
 			continue
 		}
@@ -113,9 +113,9 @@ func (s *Store) register(reg prometheus.Registerer) error {
 		return reg.Register(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 { return float64(value()) }))
 	}
 	return errors.Join(
-		gauge("shoal_blob_recordings_bytes", "What recordings take on the disk.", s.Usage),
-		gauge("shoal_blob_free_bytes", "Free space on the disk of the recordings.", func() int64 { return s.Disk().Free }),
-		gauge("shoal_blob_reserve_bytes", "How much of the free space recordings leave alone.", func() int64 { return s.Disk().Reserve }),
+		gauge("shoal_blob_recordings_bytes", "Disk space used by recordings.", s.Usage),
+		gauge("shoal_blob_free_bytes", "Free space on the recordings disk.", func() int64 { return s.Disk().Free }),
+		gauge("shoal_blob_reserve_bytes", "Reserved disk space that recordings may not use.", func() int64 { return s.Disk().Reserve }),
 	)
 }
 

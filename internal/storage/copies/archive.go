@@ -51,7 +51,7 @@ func (p picture) name() string {
 var sizes = [...]blob.PosterSize{blob.Preview, blob.Thumbnail}
 
 // errResting says that the bucket failed a moment ago.
-var errResting = errors.New("the S3 bucket cannot be used now")
+var errResting = errors.New("S3 bucket temporarily unavailable")
 
 // morePictures bounds the pictures that wait to be put. One too many is found by the next audit.
 const morePictures = 256
@@ -116,7 +116,7 @@ func (a *archive) do(ctx context.Context, f func(context.Context) error) error {
 }
 
 // errLocal marks what went wrong on this node's disk.
-var errLocal = errors.New("this node's copy cannot be read")
+var errLocal = errors.New("local replica is unreadable")
 
 // result notes how the bucket does: it is told of once, when it begins to fail and when it works again.
 func (a *archive) result(err error) {
@@ -134,14 +134,14 @@ func (a *archive) result(err error) {
 	if ok {
 		a.metrics.working.Set(1)
 		if before {
-			a.log.Info("the S3 bucket can be used again")
+			a.log.Info("S3 bucket is available again")
 		}
 		return
 	}
 	a.metrics.working.Set(0)
 	a.metrics.failed.Inc()
 	if !before {
-		a.log.Error("the S3 bucket cannot be used: recordings stay where they are, and it is tried again", "error", err)
+		a.log.Error("S3 bucket unavailable; keeping recordings on disk and retrying", "error", err)
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 const catching = time.Hour
 
 // errEarly says that there is nothing yet that the beginning could be added to.
-var errEarly = errors.New("nothing of the recording is here yet")
+var errEarly = errors.New("no local data for the recording yet")
 
 // Catch adds to a recording that is being written here what another node that writes it, too, has of it from before the segment
 // with which it began here: so that the broadcast is whole here although this node came late. What is here stays as it is; what
@@ -61,7 +61,7 @@ func (c *Copies) Catch(ctx context.Context, session, node string, before uint64)
 		return nil
 	}
 	c.metrics.merged.Inc()
-	c.log.Info("the beginning of a recording that is being written was fetched from another node", "session", session, "bytes", m.Bytes())
+	c.log.Info("fetched start of active recording from another node", "session", session, "bytes", m.Bytes())
 	return c.store.Clear(session)
 }
 

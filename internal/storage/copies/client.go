@@ -30,7 +30,7 @@ func (c *Copies) dial(ctx context.Context, node string) (*peer, error) {
 	defer done()
 	conn, err := c.network.Open(opening, node, Service)
 	if err != nil {
-		return nil, fmt.Errorf("ask node %s for recordings: %w", node, err)
+		return nil, fmt.Errorf("connect to node %s for recordings: %w", node, err)
 	}
 	p := &peer{node: node, conn: conn, read: bufio.NewReaderSize(conn, maxLine)}
 	p.stop = context.AfterFunc(ctx, func() { _ = conn.Close() })
@@ -45,7 +45,7 @@ func (p *peer) close() {
 // ask sends a request and takes the answer, piece by piece. An answer longer than limit is refused.
 func (p *peer) ask(r request, limit int64, take func([]byte) error) error {
 	if err := p.exchange(r, limit, take); err != nil {
-		return fmt.Errorf("ask node %s for the %s: %w", p.node, r.Ask, err)
+		return fmt.Errorf("node %s: %s request: %w", p.node, r.Ask, err)
 	}
 	return nil
 }
@@ -65,7 +65,7 @@ func (p *peer) exchange(r request, limit int64, take func([]byte) error) error {
 		return err
 	}
 	if a.Size < 0 || a.Size > limit {
-		return fmt.Errorf("%d bytes: %w", a.Size, errBroken)
+		return fmt.Errorf("invalid size %d: %w", a.Size, errBroken)
 	}
 	if p.buf == nil {
 		p.buf = make([]byte, maxBlock)
@@ -99,7 +99,7 @@ func value[T any](p *peer, r request, limit int64) (v T, err error) {
 		return v, err
 	}
 	if err := json.Unmarshal(b, &v); err != nil {
-		return v, fmt.Errorf("the %s from node %s: %w: %w", r.Ask, p.node, errBroken, err)
+		return v, fmt.Errorf("%s response from node %s: %w: %w", r.Ask, p.node, errBroken, err)
 	}
 	return v, nil
 }
@@ -117,7 +117,7 @@ func (p *peer) listingsOf(r request, ours []recording.Listing) ([]recording.List
 		return nil, err
 	}
 	if len(there) > maxRuns {
-		return nil, fmt.Errorf("%d runs from node %s: %w", len(there), p.node, errBroken)
+		return nil, fmt.Errorf("too many runs (%d) from node %s: %w", len(there), p.node, errBroken)
 	}
 	here := outlineOf(ours)
 	all := make([]recording.Listing, 0, len(there))

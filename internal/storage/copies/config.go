@@ -20,10 +20,10 @@ func DefaultConfig() Config { return Config{Copies: 2, Rate: 4 << 20} }
 func (c Config) Validate() error {
 	var errs []error
 	if c.Copies < 1 || c.Copies > 8 {
-		errs = append(errs, fmt.Errorf("copies is %d: give 1 to 8", c.Copies))
+		errs = append(errs, fmt.Errorf("copies is %d: must be between 1 and 8", c.Copies))
 	}
 	if c.Rate < 16<<10 || c.Rate > 1<<30 {
-		errs = append(errs, fmt.Errorf("copy_rate is %d: give %d to %d bytes/s", c.Rate, 16<<10, 1<<30))
+		errs = append(errs, fmt.Errorf("copy_rate is %d: must be between %d and %d bytes/s", c.Rate, 16<<10, 1<<30))
 	}
 	return errors.Join(errs...)
 }

@@ -147,7 +147,7 @@ func New(o Options) (*Copies, error) {
 		return c, nil
 	}
 	if err := os.RemoveAll(o.Indexes); err != nil {
-		return nil, fmt.Errorf("empty the folder of indexes: %w", err)
+		return nil, fmt.Errorf("clear index cache directory: %w", err)
 	}
 	c.archive = newArchive(o)
 	if c.archive.metrics, err = newArchiveMetrics(o.Metrics); err != nil {
@@ -169,7 +169,7 @@ func (c *Copies) Wake() {
 func (c *Copies) members(ctx context.Context) ([]Node, error) {
 	all, err := c.nodes(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("read the members: %w", err)
+		return nil, fmt.Errorf("list cluster members: %w", err)
 	}
 	if len(all) == 0 && c.archive != nil {
 		all = []Node{{ID: c.self, Media: true}}
@@ -181,7 +181,7 @@ func (c *Copies) members(ctx context.Context) ([]Node, error) {
 func (c *Copies) alone(ctx context.Context) (bool, error) {
 	nodes, err := c.nodes(ctx)
 	if err != nil {
-		return false, fmt.Errorf("read the members: %w", err)
+		return false, fmt.Errorf("list cluster members: %w", err)
 	}
 	return len(nodes) < 2, nil
 }
@@ -207,7 +207,7 @@ func (c *Copies) forget(uuid string) error {
 		return err
 	}
 	if _, err := c.propose.Propose(ctx, forget{[]string{uuid}}); err != nil {
-		return fmt.Errorf("have it deleted everywhere: %w", err)
+		return fmt.Errorf("delete replicas: %w", err)
 	}
 	return nil
 }
@@ -218,7 +218,7 @@ func (c *Copies) Forget(ctx context.Context, node string) error { return Forget(
 // Forget is Copies.Forget for who has no Copies: a cluster that is made of a backup.
 func Forget(ctx context.Context, p state.Proposer, node string) error {
 	if _, err := p.Propose(ctx, forgetNode{node}); err != nil {
-		return fmt.Errorf("strike out the copies of a node: %w", err)
+		return fmt.Errorf("unregister node's replicas: %w", err)
 	}
 	return nil
 }

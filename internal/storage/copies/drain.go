@@ -14,7 +14,7 @@ import (
 )
 
 // ErrAlone says that there is nobody to take a node's recordings and pictures.
-var ErrAlone = errors.New("no other node can take the recordings and pictures: add a node that keeps media, then drain this one")
+var ErrAlone = errors.New("no other node can store the recordings and thumbnails: add a node that stores media, then drain this one")
 
 // again is how often Drain looks.
 const again = 2 * time.Second
@@ -49,7 +49,7 @@ func (c *Copies) Drain(ctx context.Context, progress func(Left)) error {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return fmt.Errorf("drain: %d recordings and %d pictures are only here yet: %w", left.Recordings, left.Pictures, ctx.Err())
+			return fmt.Errorf("drain: %d recordings and %d thumbnails are not yet replicated: %w", left.Recordings, left.Pictures, ctx.Err())
 		}
 	}
 }
@@ -58,7 +58,7 @@ func (c *Copies) Drain(ctx context.Context, progress func(Left)) error {
 func (c *Copies) left(ctx context.Context, safe map[string]bool, given map[picture]bool) (left Left, err error) {
 	members, err := c.nodes(ctx)
 	if err != nil {
-		return left, fmt.Errorf("read the members: %w", err)
+		return left, fmt.Errorf("list cluster members: %w", err)
 	}
 	takers := map[string]bool{}
 	for _, m := range members {

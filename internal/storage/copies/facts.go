@@ -15,7 +15,7 @@ var (
 	// ErrGone says that a recording was deleted: a copy of it is not to be kept.
 	ErrGone = &state.Refusal{Code: "copy_gone", Text: "This recording was deleted."}
 	// ErrNeeded says that a copy cannot be given up: another one went meanwhile.
-	ErrNeeded = &state.Refusal{Code: "copy_needed", Text: "This copy of the recording is needed: there are not enough others."}
+	ErrNeeded = &state.Refusal{Code: "copy_needed", Text: "This replica cannot be removed because the recording has too few others."}
 )
 
 // remembered is how long it is remembered that a recording was deleted, for nodes that were away. One that was away for
@@ -91,7 +91,7 @@ func (d dropCopy) Apply(tx *state.Tx) (any, error) {
 		var whole bool
 		err := tx.QueryRow(`SELECT whole FROM copy WHERE session = ? AND node = ?`, d.Session, node).Scan(&whole)
 		if err != nil && !errors.Is(err, sql.ErrNoRows) {
-			return nil, fmt.Errorf("read a copy: %w", err)
+			return nil, fmt.Errorf("read replica: %w", err)
 		}
 		if !whole || node == d.Node {
 			return nil, ErrNeeded
@@ -138,7 +138,7 @@ func (f forgetNode) Apply(tx *state.Tx) (any, error) {
 
 func isGone(ctx context.Context, q state.Querier, uuid string) (gone bool, err error) {
 	if err := q.QueryRowContext(ctx, `SELECT EXISTS (SELECT 1 FROM copy_gone WHERE uuid = ?)`, uuid).Scan(&gone); err != nil {
-		return false, fmt.Errorf("read what was deleted: %w", err)
+		return false, fmt.Errorf("read deletion records: %w", err)
 	}
 	return gone, nil
 }
@@ -158,18 +158,18 @@ func (c *Copies) goneSince(ctx context.Context, since int64) (all []string, last
 	err = c.facts.Read(ctx, func(q state.Querier) error {
 		rows, err := q.QueryContext(ctx, `SELECT uuid, at FROM copy_gone WHERE at >= ? ORDER BY at, uuid`, since)
 		if err != nil {
-			return fmt.Errorf("read what was deleted: %w", err)
+			return fmt.Errorf("read deletion records: %w", err)
 		}
 		defer rows.Close()
 		for rows.Next() {
 			var uuid string
 			if err := rows.Scan(&uuid, &last); err != nil {
-				return fmt.Errorf("read what was deleted: %w", err)
+				return fmt.Errorf("read deletion records: %w", err)
 			}
 			all = append(all, uuid)
 		}
 		if err := rows.Err(); err != nil {
-			return fmt.Errorf("read what was deleted: %w", err)
+			return fmt.Errorf("read deletion records: %w", err)
 		}
 		return nil
 	})
@@ -200,20 +200,20 @@ func (c *Copies) copies(ctx context.Context, each func(Copy), where string, args
 	return c.facts.Read(ctx, func(q state.Querier) error {
 		rows, err := q.QueryContext(ctx, `SELECT session, node, bytes, whole, at FROM copy `+where, args...)
 		if err != nil {
-			return fmt.Errorf("read the copies: %w", err)
+			return fmt.Errorf("list replicas: %w", err)
 		}
 		defer rows.Close()
 		for rows.Next() {
 			var one Copy
 			var at int64
 			if err := rows.Scan(&one.Session, &one.Node, &one.Bytes, &one.Whole, &at); err != nil {
-				return fmt.Errorf("read the copies: %w", err)
+				return fmt.Errorf("list replicas: %w", err)
 			}
 			one.At = time.UnixMilli(at).UTC()
 			each(one)
 		}
 		if err := rows.Err(); err != nil {
-			return fmt.Errorf("read the copies: %w", err)
+			return fmt.Errorf("list replicas: %w", err)
 		}
 		return nil
 	})

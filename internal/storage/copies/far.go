@@ -31,7 +31,7 @@ const (
 )
 
 // ErrUnreachable says that a recording is in the bucket alone, which does not answer.
-var ErrUnreachable = errors.New("the S3 bucket, which has the recording, cannot be reached")
+var ErrUnreachable = errors.New("the S3 bucket that stores the recording is unreachable")
 
 // Open opens a recording for reading: the one that is here; or, if no living node has all of it, the bucket's, whose media is
 // read from there, range by range, as it is asked for. blob.ErrNotFound if it is in neither, ErrUnreachable if the bucket cannot
@@ -49,7 +49,7 @@ func (c *Copies) Open(session string) (*recording.Recording, error) {
 		return here, nil // a part of it is better than nothing
 	}
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, errBroken) || errors.Is(err, recording.ErrDamaged) {
-		return nil, fmt.Errorf("%w, and the bucket's copy cannot be opened: %w", blob.ErrNotFound, err)
+		return nil, fmt.Errorf("%w; open S3 replica: %w", blob.ErrNotFound, err)
 	}
 	return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
 }
@@ -124,7 +124,7 @@ func (a *archive) open(session string, at time.Time) (*recording.Recording, erro
 		a.mu.Unlock()
 		close(f.ready)
 		if err != nil && !errors.Is(err, errResting) {
-			a.log.Warn("a recording could not be opened in the S3 bucket", "session", session, "error", err)
+			a.log.Warn("failed to open recording in S3", "session", session, "error", err)
 		}
 	}
 	<-f.ready
@@ -154,7 +154,7 @@ func (f *far) load(ctx context.Context, dir string) error {
 		return err
 	}
 	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o750)); err != nil {
-		return fmt.Errorf("make a folder for indexes: %w", err)
+		return fmt.Errorf("create index cache directory: %w", err)
 	}
 	for i := range all {
 		b, err := all[i].Append(nil)
@@ -162,7 +162,7 @@ func (f *far) load(ctx context.Context, dir string) error {
 			return err
 		}
 		if err := os.WriteFile(filepath.Join(dir, all[i].Run.Name+".idx"), b, 0o640); err != nil {
-			return fmt.Errorf("keep an index: %w", err)
+			return fmt.Errorf("cache index: %w", err)
 		}
 	}
 	f.stock = s.known

@@ -20,10 +20,10 @@ const (
 )
 
 // errLater says that a fetch goes on in the next slice.
-var errLater = errors.New("there is more to fetch")
+var errLater = errors.New("replication is incomplete")
 
 // errNoRoom says that the disk has no room for what is to be fetched.
-var errNoRoom = errors.New("there is no room on the disk for a copy of a recording: delete what is not needed, or add a node")
+var errNoRoom = errors.New("not enough disk space for a recording replica: delete videos or add a node")
 
 // offer is what another node has of a recording.
 type offer struct {
@@ -54,7 +54,7 @@ func (c *Copies) gather(ctx context.Context, v *view, s *step) error {
 	}
 	offers, failed := c.offers(ctx, v.session, ours, from, must)
 	if c.needless(v, ours, offers) {
-		c.log.Info("a copy of a recording is removed: enough other nodes have it", "session", v.session)
+		c.log.Info("removing surplus recording replica", "session", v.session)
 		c.metrics.removed.Inc()
 		return c.store.Remove(v.session)
 	}
@@ -80,7 +80,7 @@ func (c *Copies) gather(ctx context.Context, v *view, s *step) error {
 		return failed
 	}
 	if len(ours) == 0 {
-		return fmt.Errorf("no node that can be reached has recording %s", v.session)
+		return fmt.Errorf("no reachable node has recording %s", v.session)
 	}
 	if changed && failed == nil {
 		c.accompany(ctx, v.session)
@@ -102,7 +102,7 @@ func (c *Copies) mend(session string) error {
 		return err
 	}
 	if !report.Clean() {
-		c.log.Warn("a recording was mended", "session", session, "segments", report.Segments, "bytes_cut", report.Cut, "damaged", report.Damaged)
+		c.log.Warn("recording repaired", "session", session, "segments", report.Segments, "bytes_cut", report.Cut, "damaged", report.Damaged)
 	}
 	c.mended[session] = true
 	return nil
@@ -228,11 +228,11 @@ func (c *Copies) note(ctx context.Context, v *view, ours []recording.Listing, of
 				c.metrics.removed.Inc()
 				return c.store.Remove(v.session)
 			}
-			return fmt.Errorf("note the copy of recording %s: %w", v.session, err)
+			return fmt.Errorf("register replica of recording %s: %w", v.session, err)
 		}
 	}
 	if failed == nil && !whole && !v.node(c.self).Draining {
-		failed = fmt.Errorf("recording %s is not whole yet", v.session)
+		failed = fmt.Errorf("recording %s is still incomplete", v.session)
 	}
 	if failed != nil {
 		return failed
@@ -253,11 +253,11 @@ func (c *Copies) note(ctx context.Context, v *view, ours []recording.Listing, of
 		HasVideo: sum.HasVideo, HasAudio: sum.HasAudio,
 	})
 	if err != nil {
-		return fmt.Errorf("note that recording %s is longer: %w", v.session, err)
+		return fmt.Errorf("update duration of recording %s: %w", v.session, err)
 	}
 	if changed {
 		c.metrics.corrected.Inc()
-		c.log.Info("a recording is longer than was known: other nodes had pieces of it", "session", v.session,
+		c.log.Info("recording extended with segments from other nodes", "session", v.session,
 			"before_s", int(known.Duration.Seconds()), "now_s", int(sum.Duration.Seconds()))
 	}
 	return nil
@@ -277,13 +277,13 @@ func (c *Copies) giveUp(ctx context.Context, v *view, s *step) error {
 		if m := recording.Missing(there, ours); !m.Empty() {
 			// They look at whatever was noted after they looked.
 			_, err := c.propose.Propose(ctx, putCopy{v.session, c.self, recording.SummaryOf(ours).Bytes, true})
-			return errors.Join(fmt.Errorf("node %s lacks some of recording %s that is here", node, v.session), err)
+			return errors.Join(fmt.Errorf("node %s has an incomplete replica of recording %s", node, v.session), err)
 		}
 	}
 	if _, err := c.propose.Propose(ctx, dropCopy{v.session, c.self, s.keep}); err != nil {
-		return fmt.Errorf("give up the copy of recording %s: %w", v.session, err)
+		return fmt.Errorf("unregister replica of recording %s: %w", v.session, err)
 	}
-	c.log.Info("a copy of a recording is removed: enough other nodes have it", "session", v.session)
+	c.log.Info("removing surplus recording replica", "session", v.session)
 	c.metrics.removed.Inc()
 	return c.store.Remove(v.session)
 }

@@ -11,14 +11,14 @@ import (
 )
 
 // errWritten says that a recording is being written.
-var errWritten = errors.New("it is being written")
+var errWritten = errors.New("recording is in progress")
 
 // Join adds what this node has recorded of a broadcast to its recording of another, and removes the first: one was made while
 // no majority of the nodes was in reach, so that two broadcasts became of one. It does nothing if there is nothing to add. An
 // error leaves both as they are.
 func (c *Copies) Join(ctx context.Context, from, into string) error {
 	if c.growing(from) || c.growing(into) {
-		return fmt.Errorf("add recording %s to %s: %w", from, into, errWritten)
+		return fmt.Errorf("append recording %s to %s: %w", from, into, errWritten)
 	}
 	theirs, err := c.listings(from)
 	if err != nil || len(theirs) == 0 {
@@ -39,7 +39,7 @@ func (c *Copies) Join(ctx context.Context, from, into string) error {
 	}
 	for i := range m.Pieces {
 		if err := c.graft(ctx, from, dir, beside, &m.Pieces[i]); err != nil {
-			return fmt.Errorf("add recording %s to %s: %w", from, into, err)
+			return fmt.Errorf("append recording %s to %s: %w", from, into, err)
 		}
 	}
 	if err := m.Apply(dir); err != nil {

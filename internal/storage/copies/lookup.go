@@ -42,7 +42,7 @@ func (c *Copies) copiesOf(session string) []Copy {
 	defer cancel()
 	all, err := c.of(ctx, session)
 	if err != nil {
-		c.log.Error("it could not be looked up which nodes have a recording", "session", session, "error", err)
+		c.log.Error("failed to look up recording replicas", "session", session, "error", err)
 		return nil
 	}
 	c.known.mu.Lock()
@@ -124,7 +124,7 @@ func (c *Copies) Pass(w http.ResponseWriter, r *http.Request, sessions []string)
 		if err == nil {
 			return true
 		}
-		c.log.Debug("a request could not be passed on", "node", node, "error", err)
+		c.log.Debug("failed to forward request", "node", node, "error", err)
 	}
 	return false
 }
@@ -144,7 +144,7 @@ func (c *Copies) Best(ctx context.Context, session string) (node string, best re
 	}
 	members, err := c.nodes(ctx)
 	if err != nil {
-		c.log.Warn("other nodes could not be asked for a recording", "session", session, "error", err)
+		c.log.Warn("failed to query nodes for recording", "session", session, "error", err)
 		return node, best, ok
 	}
 	type found struct {
@@ -170,7 +170,7 @@ func (c *Copies) Best(ctx context.Context, session string) (node string, best re
 		case a.err == nil:
 			take(a.node, a.s)
 		case !errors.Is(a.err, errNotHere):
-			c.log.Warn("another node could not be asked for a recording", "session", session, "error", a.err)
+			c.log.Warn("failed to query node for recording", "session", session, "error", a.err)
 		}
 	}
 	return node, best, ok

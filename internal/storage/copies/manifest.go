@@ -36,15 +36,15 @@ type inventory struct {
 func parseManifest(session string, b []byte) (*manifest, error) {
 	var m manifest
 	if err := json.Unmarshal(b, &m); err != nil {
-		return nil, fmt.Errorf("the manifest of recording %s: %w: %w", session, errBroken, err)
+		return nil, fmt.Errorf("parse manifest of recording %s: %w: %w", session, errBroken, err)
 	}
 	if m.Version != 1 || m.Session != session || m.Block != blockSize || len(m.Runs) > maxRuns {
-		return nil, fmt.Errorf("the manifest of recording %s is of version %d: %w", session, m.Version, errBroken)
+		return nil, fmt.Errorf("invalid manifest of recording %s (version %d): %w", session, m.Version, errBroken)
 	}
 	for i := range m.Runs {
 		r := &m.Runs[i]
 		if _, ok := recording.ParseName(r.Run); !ok || r.Bytes < 0 || r.Bytes/blockSize > maxManifest || int64(len(r.Sums)) != 4*r.blocks() {
-			return nil, fmt.Errorf("the manifest of recording %s, run %d: %w", session, i, errBroken)
+			return nil, fmt.Errorf("manifest of recording %s, run %d: %w", session, i, errBroken)
 		}
 	}
 	return &m, nil
@@ -55,7 +55,7 @@ func (r *inventory) blocks() int64 { return (r.Bytes + blockSize - 1) / blockSiz
 // check looks whether the bytes of a block are what was put.
 func (r *inventory) check(i int64, b []byte) error {
 	if crc32.Checksum(b, castagnoli) != binary.BigEndian.Uint32(r.Sums[4*i:]) {
-		return fmt.Errorf("block %d of run %s in the bucket is damaged: %w", i, r.Run, recording.ErrDamaged)
+		return fmt.Errorf("checksum mismatch in block %d of run %s in S3: %w", i, r.Run, recording.ErrDamaged)
 	}
 	return nil
 }

@@ -18,14 +18,14 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 		return prometheus.NewCounter(prometheus.CounterOpts{Name: "shoal_copies_" + name + "_total", Help: help})
 	}
 	m := &metrics{
-		received:  counter("received_bytes", "Bytes of recordings that came from other nodes."),
-		sent:      counter("sent_bytes", "Bytes of recordings that went to other nodes."),
-		merged:    counter("merged_recordings", "Recordings to which what they lacked was added."),
-		removed:   counter("removed_recordings", "Recordings that were removed here: deleted elsewhere, or on enough other nodes."),
-		failed:    counter("failures", "Attempts to fetch, compare or give up a recording that failed; they are made again."),
-		corrected: counter("corrected_recordings", "Recordings that turned out to be longer than the catalog knew."),
+		received:  counter("received_bytes", "Recording bytes received from other nodes."),
+		sent:      counter("sent_bytes", "Recording bytes sent to other nodes."),
+		merged:    counter("merged_recordings", "Recordings into which missing segments were merged."),
+		removed:   counter("removed_recordings", "Local replicas removed because the recording was deleted or has enough other replicas."),
+		failed:    counter("failures", "Failed attempts to fetch, compare or remove a replica. Failures are retried."),
+		corrected: counter("corrected_recordings", "Recordings found to be longer than their duration in the catalog."),
 		lacking: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "shoal_copies_lacking_recordings", Help: "Recordings that have fewer whole copies on living nodes than they should.",
+			Name: "shoal_copies_lacking_recordings", Help: "Recordings with too few complete replicas on reachable nodes.",
 		}),
 	}
 	var errs []error
@@ -33,7 +33,7 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 		errs = append(errs, reg.Register(one))
 	}
 	if err := errors.Join(errs...); err != nil {
-		return nil, fmt.Errorf("register the metrics of copies: %w", err)
+		return nil, fmt.Errorf("register replication metrics: %w", err)
 	}
 	return m, nil
 }
@@ -52,17 +52,17 @@ func newArchiveMetrics(reg prometheus.Registerer) (*archiveMetrics, error) {
 		return prometheus.NewCounter(prometheus.CounterOpts{Name: "shoal_copies_bucket_" + name + "_total", Help: help})
 	}
 	m := &archiveMetrics{
-		working: gauge("working", "Whether the S3 bucket did what it was asked for last: 1, else 0."),
-		waiting: gauge("waiting_recordings", "Recordings that this node has yet to put into the S3 bucket."),
-		put:     counter("put_recordings", "Recordings that were put into the S3 bucket, or completed there."),
-		failed:  counter("failures", "Requests to the S3 bucket that failed; they are made again."),
+		working: gauge("working", "Whether the last S3 request succeeded (1) or failed (0)."),
+		waiting: gauge("waiting_recordings", "Recordings waiting to be uploaded to S3 by this node."),
+		put:     counter("put_recordings", "Recordings uploaded to S3 or completed there."),
+		failed:  counter("failures", "Failed S3 requests. Failures are retried."),
 	}
 	var errs []error
 	for _, one := range []prometheus.Collector{m.working, m.waiting, m.put, m.failed} {
 		errs = append(errs, reg.Register(one))
 	}
 	if err := errors.Join(errs...); err != nil {
-		return nil, fmt.Errorf("register the metrics of the bucket's copies: %w", err)
+		return nil, fmt.Errorf("register S3 replication metrics: %w", err)
 	}
 	return m, nil
 }

@@ -53,13 +53,13 @@ func (c *Copies) mirror(ctx context.Context, session string) error {
 	}
 	again, err := c.listings(session)
 	if err != nil || !slices.Equal(outlineOf(again), outlineOf(ours)) {
-		return errors.Join(fmt.Errorf("recording %s changed while it was put into the bucket", session), err)
+		return errors.Join(fmt.Errorf("recording %s changed during upload to S3", session), err)
 	}
 	if _, err := c.propose.Propose(ctx, putCopy{session, Archive, recording.SummaryOf(ours).Bytes, true}); err != nil {
 		if errors.Is(err, ErrGone) {
 			return c.archive.remove(ctx, folderOf(session))
 		}
-		return fmt.Errorf("note the bucket's copy of recording %s: %w", session, err)
+		return fmt.Errorf("register S3 replica of recording %s: %w", session, err)
 	}
 	c.archive.metrics.put.Inc()
 	return nil
@@ -78,7 +78,7 @@ func (c *Copies) stocked(ctx context.Context, session string, ours []recording.L
 	}
 	if m := recording.Missing(ours, theirs); !m.Empty() {
 		_, err := c.propose.Propose(ctx, putCopy{session, c.self, recording.SummaryOf(ours).Bytes, false})
-		return nil, errors.Join(fmt.Errorf("the bucket has more of recording %s than this node", session), err)
+		return nil, errors.Join(fmt.Errorf("S3 replica of recording %s has segments that are missing locally", session), err)
 	}
 	return s.known, nil
 }

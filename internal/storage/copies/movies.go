@@ -69,7 +69,7 @@ func (m *Movies) Size(session string) int64 {
 		if there, err = m.c.movieOn(ctx, node, session); err == nil && there > 0 {
 			break
 		}
-		m.c.log.Debug("the size of a download could not be asked for", "node", node, "session", session, "error", err)
+		m.c.log.Debug("failed to get download size from node", "node", node, "session", session, "error", err)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -112,7 +112,7 @@ func movieSize(rec *recording.Recording) (int64, error) {
 func (m *Movies) Clip(ctx context.Context, session string) (init, segment []byte, err error) {
 	node, _, ok := m.c.Best(ctx, session)
 	if !ok {
-		return nil, nil, fmt.Errorf("take a clip of recording %s: no node in reach has it: %w", session, blob.ErrNotFound)
+		return nil, nil, fmt.Errorf("read clip of recording %s: no reachable replica: %w", session, blob.ErrNotFound)
 	}
 	if node == m.c.self {
 		rec, err := m.c.store.Open(session)
@@ -154,7 +154,7 @@ func joinClip(init, segment []byte) ([]byte, error) {
 		return nil, nil
 	}
 	if 4+int64(len(init))+int64(len(segment)) > maxClip {
-		return nil, errors.New("a segment is too long for a picture to be taken of it")
+		return nil, errors.New("segment too large for thumbnail extraction")
 	}
 	b := binary.BigEndian.AppendUint32(make([]byte, 0, 4+len(init)+len(segment)), uint32(len(init)))
 	return append(append(b, init...), segment...), nil

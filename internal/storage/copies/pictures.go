@@ -91,7 +91,7 @@ func (c *Copies) spread(p picture) {
 			return
 		}
 		if err := c.give(ctx, node, p); err != nil {
-			c.log.Debug("another node does not take a picture", "node", node, "video", p.video, "error", err)
+			c.log.Debug("failed to replicate thumbnail", "node", node, "video", p.video, "error", err)
 			continue
 		}
 		more--
@@ -121,7 +121,7 @@ func (c *Copies) shown(ctx context.Context) (all []picture, err error) {
 			continue // it was deleted
 		}
 		if err != nil {
-			return nil, fmt.Errorf("read a video: %w", err)
+			return nil, fmt.Errorf("read video: %w", err)
 		}
 		for _, size := range sizes {
 			if _, err := c.store.Poster(video, v.Poster, size); err == nil {
@@ -182,7 +182,7 @@ func (c *Copies) fetchPicture(ctx context.Context, p picture) bool {
 
 func (c *Copies) keepPicture(p picture, jpeg []byte) bool {
 	if err := c.store.PutPoster(p.video, p.version, p.size, jpeg); err != nil {
-		c.log.Warn("a picture from elsewhere could not be kept", "video", p.video, "error", err)
+		c.log.Warn("failed to store replicated thumbnail", "video", p.video, "error", err)
 		return false
 	}
 	return true

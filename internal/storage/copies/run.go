@@ -60,7 +60,7 @@ func (c *Copies) Run(ctx context.Context) error {
 			return nil
 		}
 		if err != nil && !c.failing {
-			c.log.Warn("the copies of recordings could not be looked after; trying again", "error", err)
+			c.log.Warn("failed to reconcile recording replicas; retrying", "error", err)
 		}
 		c.failing = err != nil
 		if more && err == nil {
@@ -176,7 +176,7 @@ func (c *Copies) look(ctx context.Context, nodes []standing, here []string) (ste
 	for after := ""; ; {
 		some, err := c.catalog.Recordings(ctx, after, batch)
 		if err != nil {
-			return nil, false, fmt.Errorf("read the recordings: %w", err)
+			return nil, false, fmt.Errorf("list recordings: %w", err)
 		}
 		if len(some) == 0 {
 			break
@@ -318,7 +318,7 @@ func (c *Copies) tidy(ctx context.Context, noted []string) error {
 	for _, session := range noted {
 		if _, err := c.catalog.Recording(ctx, session); errors.Is(err, catalog.ErrNotFound) {
 			if _, err := c.propose.Propose(ctx, dropCopy{Session: session, Node: c.self}); err != nil {
-				return fmt.Errorf("strike out a copy: %w", err)
+				return fmt.Errorf("unregister replica: %w", err)
 			}
 		}
 	}
@@ -360,9 +360,9 @@ func (c *Copies) work(ctx context.Context, steps []todo) (more bool, err error) 
 func (c *Copies) do(ctx context.Context, t *todo) error {
 	switch t.act {
 	case lost:
-		c.log.Warn("a copy of a recording is lost: its files are gone", "session", t.view.session)
+		c.log.Warn("recording replica lost: files are missing", "session", t.view.session)
 		if _, err := c.propose.Propose(ctx, dropCopy{Session: t.view.session, Node: c.self}); err != nil {
-			return fmt.Errorf("strike out a copy: %w", err)
+			return fmt.Errorf("unregister replica: %w", err)
 		}
 		return nil
 	case surplus:
@@ -409,7 +409,7 @@ func (c *Copies) result(session string, err error) {
 	}
 	c.metrics.failed.Inc()
 	if t.pause == firstPause {
-		c.log.Warn("a recording could not be copied; trying again", "session", session, "error", err)
+		c.log.Warn("failed to replicate recording; retrying", "session", session, "error", err)
 	}
 }
 

@@ -64,8 +64,8 @@ func (c *Copies) answer(conn net.Conn, body io.Reader, size int64, err error) er
 	case errors.Is(err, blob.ErrNotFound), errors.Is(err, blob.ErrName), errors.Is(err, os.ErrNotExist):
 		a = answer{Error: notHere}
 	default:
-		a = answer{Error: "it cannot be read"}
-		c.log.Warn("a recording cannot be handed to another node", "error", err)
+		a = answer{Error: "read failed"}
+		c.log.Warn("failed to send recording to node", "error", err)
 	}
 	if err := conn.SetWriteDeadline(time.Now().Add(stallFor)); err != nil {
 		return err
@@ -160,7 +160,7 @@ func (c *Copies) listings(session string) ([]recording.Listing, error) {
 		return nil, nil // it was removed meanwhile
 	}
 	if damaged > 0 {
-		c.log.Warn("some of a recording cannot be read; other nodes are asked for it", "session", session, "files", damaged)
+		c.log.Warn("recording is partly unreadable; restoring from other nodes", "session", session, "files", damaged)
 	}
 	return all, err
 }

@@ -70,7 +70,7 @@ func (s *stock) listings(session string, ours []recording.Listing) ([]recording.
 	for i := range m.Runs {
 		l, err := s.listing(session, &m.Runs[i], ours, here)
 		if err != nil {
-			return nil, fmt.Errorf("from the bucket: %w", err)
+			return nil, fmt.Errorf("read from S3: %w", err)
 		}
 		all = append(all, l)
 	}
@@ -89,7 +89,7 @@ func (s *stock) listing(session string, r *inventory, ours []recording.Listing, 
 	}
 	l, err := recording.ParseListing(r.Run, b)
 	if err == nil && (l.Sum() != r.Sum || l.Bytes() != r.Bytes) {
-		err = fmt.Errorf("the index of run %s is not what the manifest says: %w", r.Run, recording.ErrDamaged)
+		err = fmt.Errorf("index of run %s does not match the manifest: %w", r.Run, recording.ErrDamaged)
 	}
 	return l, err
 }

@@ -38,7 +38,7 @@ func (c *Copies) RunArchive(ctx context.Context) error {
 			return nil
 		}
 		if err != nil && !failing && !a.resting() {
-			a.log.Warn("the S3 bucket's copies of recordings could not be looked after; trying again", "error", err)
+			a.log.Warn("failed to reconcile S3 replicas; retrying", "error", err)
 		}
 		failing = err != nil
 		select {
@@ -150,7 +150,7 @@ func (c *Copies) hang(ctx context.Context) error {
 			return err
 		}
 		if delete(a.pictures, p); err != nil {
-			a.log.Warn("a picture could not be put into the S3 bucket", "video", p.video, "error", err)
+			a.log.Warn("failed to upload thumbnail to S3", "video", p.video, "error", err)
 		}
 	}
 	return nil
@@ -189,7 +189,7 @@ func (c *Copies) putAll(ctx context.Context, nodes []string) error {
 			return err
 		}
 		if t.pause = min(max(2*t.pause, firstPause), lastPause); t.pause == firstPause {
-			a.log.Warn("a recording could not be put into the S3 bucket; trying again", "session", session, "error", err)
+			a.log.Warn("failed to upload recording to S3; retrying", "session", session, "error", err)
 		}
 		t.until = c.now().Add(t.pause)
 		a.trouble[session] = t
@@ -207,7 +207,7 @@ func (c *Copies) turns(ctx context.Context, nodes []string) (turns []string, err
 	for after := ""; ; {
 		some, err := c.catalog.Recordings(ctx, after, batch)
 		if err != nil {
-			return nil, fmt.Errorf("read the recordings: %w", err)
+			return nil, fmt.Errorf("list recordings: %w", err)
 		}
 		if len(some) == 0 {
 			return turns, nil
@@ -344,15 +344,15 @@ func (c *Copies) distrust(ctx context.Context, session string) error {
 		return err
 	}
 	if !slices.ContainsFunc(all, func(o Copy) bool { return o.Node != Archive && o.Whole }) {
-		c.archive.log.Error("the S3 bucket's copy of a recording is not what it was, and no node has another", "session", session)
+		c.archive.log.Error("S3 replica is missing or corrupt and no node has a complete replica", "session", session)
 		return nil
 	}
-	c.archive.log.Warn("the S3 bucket's copy of a recording is not what it was: it is put again", "session", session)
+	c.archive.log.Warn("S3 replica is missing or corrupt; uploading it again", "session", session)
 	if err := c.archive.remove(ctx, folderOf(session)+manifestName); err != nil {
 		return err
 	}
 	if _, err := c.propose.Propose(ctx, dropCopy{Session: session, Node: Archive}); err != nil {
-		return fmt.Errorf("strike out the bucket's copy: %w", err)
+		return fmt.Errorf("unregister S3 replica: %w", err)
 	}
 	return nil
 }
@@ -371,7 +371,7 @@ func (c *Copies) undrawn(ctx context.Context, drawn map[string]int64) error {
 	for after := ""; ; {
 		some, err := c.catalog.Recordings(ctx, after, batch)
 		if err != nil {
-			return fmt.Errorf("read the recordings: %w", err)
+			return fmt.Errorf("list recordings: %w", err)
 		}
 		if len(some) == 0 {
 			return nil
@@ -408,7 +408,7 @@ func parsePicture(name string) (p picture, ok bool) {
 func jsonOf(v any) ([]byte, error) {
 	b, err := json.Marshal(v)
 	if err != nil {
-		return nil, fmt.Errorf("write a manifest: %w", err)
+		return nil, fmt.Errorf("encode manifest: %w", err)
 	}
 	return b, nil
 }

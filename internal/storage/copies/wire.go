@@ -71,10 +71,10 @@ const (
 )
 
 var (
-	errNotHere = errors.New("the other node does not have it")
-	errGrows   = errors.New("the other node is writing it")
-	errBusy    = errors.New("the other node has too much to do")
-	errBroken  = errors.New("the other node's answer is not what it should be")
+	errNotHere = errors.New("not found on the remote node")
+	errGrows   = errors.New("remote node is still recording")
+	errBusy    = errors.New("remote node is busy")
+	errBroken  = errors.New("invalid response")
 )
 
 func (a *answer) err() error {
@@ -88,7 +88,7 @@ func (a *answer) err() error {
 	case busy:
 		return errBusy
 	}
-	return fmt.Errorf("the other node says: %s", a.Error)
+	return fmt.Errorf("remote node error: %s", a.Error)
 }
 
 // outline tells a run from others, without its index.
@@ -112,7 +112,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 func line(r *bufio.Reader, into any) error {
 	b, err := r.ReadSlice('\n')
 	if errors.Is(err, bufio.ErrBufferFull) {
-		return fmt.Errorf("a line of more than %d bytes: %w", maxLine, errBroken)
+		return fmt.Errorf("line exceeds %d bytes: %w", maxLine, errBroken)
 	}
 	if err != nil {
 		return err
@@ -141,14 +141,14 @@ func block(r io.Reader, buf []byte, left int64) ([]byte, error) {
 	}
 	n := binary.BigEndian.Uint32(head[:])
 	if n == 0 || n > maxBlock || int64(n) > left {
-		return nil, fmt.Errorf("a block of %d bytes: %w", n, errBroken)
+		return nil, fmt.Errorf("invalid block size %d: %w", n, errBroken)
 	}
 	b := buf[:n]
 	if _, err := io.ReadFull(r, b); err != nil {
 		return nil, err
 	}
 	if crc32.Checksum(b, castagnoli) != binary.BigEndian.Uint32(head[4:]) {
-		return nil, fmt.Errorf("wrong checksum of a block: %w", errBroken)
+		return nil, fmt.Errorf("block checksum mismatch: %w", errBroken)
 	}
 	return b, nil
 }

@@ -37,11 +37,11 @@ type Bucket struct {
 // Open makes a Bucket. It asks the server nothing: Check does. Metrics are registered on reg.
 func Open(cfg Config, reg prometheus.Registerer) (*Bucket, error) {
 	if err := cfg.Validate(); err != nil {
-		return nil, fmt.Errorf("open the bucket: s3.%w", err)
+		return nil, fmt.Errorf("open S3 bucket: s3.%w", err)
 	}
 	u, err := url.Parse(cfg.Endpoint)
 	if err != nil {
-		return nil, errors.New("open the bucket: s3.endpoint is no URL")
+		return nil, errors.New("open S3 bucket: s3.endpoint is not a valid URL")
 	}
 	b := &Bucket{bucket: cfg.Bucket, prefix: cfg.Prefix, secure: u.Scheme == "https", part: partSize}
 	b.transport = &http.Transport{
@@ -60,12 +60,12 @@ func Open(cfg Config, reg prometheus.Registerer) (*Bucket, error) {
 		Transport: here{b.transport, u.Hostname()}, MaxRetries: 1,
 	})
 	if err != nil {
-		return nil, fmt.Errorf("open the bucket: %w", err)
+		return nil, fmt.Errorf("open S3 bucket: %w", err)
 	}
-	b.sent = prometheus.NewCounter(prometheus.CounterOpts{Name: "shoal_objects_sent_bytes_total", Help: "Bytes that went to the S3 bucket."})
-	b.received = prometheus.NewCounter(prometheus.CounterOpts{Name: "shoal_objects_received_bytes_total", Help: "Bytes that came from the S3 bucket."})
+	b.sent = prometheus.NewCounter(prometheus.CounterOpts{Name: "shoal_objects_sent_bytes_total", Help: "Bytes uploaded to the S3 bucket."})
+	b.received = prometheus.NewCounter(prometheus.CounterOpts{Name: "shoal_objects_received_bytes_total", Help: "Bytes downloaded from the S3 bucket."})
 	if err := errors.Join(reg.Register(b.sent), reg.Register(b.received)); err != nil {
-		return nil, fmt.Errorf("register the metrics of the bucket: %w", err)
+		return nil, fmt.Errorf("register S3 metrics: %w", err)
 	}
 	return b, nil
 }
@@ -124,7 +124,7 @@ func (b *Bucket) Check(ctx context.Context) error {
 	// Not by HEAD, whose answer cannot say what is missing.
 	for o := range b.core.ListObjectsIter(r, b.bucket, minio.ListObjectsOptions{Prefix: b.prefix, MaxKeys: 1}) {
 		if o.Err != nil {
-			return fmt.Errorf("look at the bucket: %w", explain(r, o.Err))
+			return fmt.Errorf("check S3 bucket: %w", explain(r, o.Err))
 		}
 		break
 	}
@@ -138,7 +138,7 @@ func (b *Bucket) Get(ctx context.Context, name string, offset, size int64) ([]by
 	defer r.end()
 	data, err := b.get(r, name, offset, size)
 	if err != nil {
-		return nil, fmt.Errorf("read from the bucket: %w", explain(r, err))
+		return nil, fmt.Errorf("read S3 object: %w", explain(r, err))
 	}
 	return data, nil
 }
@@ -154,7 +154,7 @@ func (b *Bucket) get(r *request, name string, offset, size int64) ([]byte, error
 	}
 	defer body.Close()
 	if info.Size >= 0 && info.Size != size {
-		return nil, fmt.Errorf("%d bytes where %d were asked for: %w", info.Size, size, io.ErrUnexpectedEOF)
+		return nil, fmt.Errorf("received %d bytes, expected %d: %w", info.Size, size, io.ErrUnexpectedEOF)
 	}
 	data := make([]byte, size)
 	for at := 0; at < len(data); {
@@ -175,7 +175,7 @@ func (b *Bucket) Read(ctx context.Context, name string, limit int64) ([]byte, er
 	defer r.end()
 	data, err := b.read(r, name, limit)
 	if err != nil {
-		return nil, fmt.Errorf("read from the bucket: %w", explain(r, err))
+		return nil, fmt.Errorf("read S3 object: %w", explain(r, err))
 	}
 	return data, nil
 }
@@ -187,7 +187,7 @@ func (b *Bucket) read(r *request, name string, limit int64) ([]byte, error) {
 	}
 	defer body.Close()
 	if info.Size > limit {
-		return nil, fmt.Errorf("an object of %d bytes where %d are most: %w", info.Size, limit, ErrDamaged)
+		return nil, fmt.Errorf("object size %d exceeds the limit of %d bytes: %w", info.Size, limit, ErrDamaged)
 	}
 	data, err := io.ReadAll(&moving{Reader: io.LimitReader(body, limit), request: r})
 	b.received.Add(float64(len(data)))
@@ -216,7 +216,7 @@ func (b *Bucket) List(ctx context.Context, prefix string, each func(name string,
 	defer r.end()
 	for o := range b.core.ListObjectsIter(r, b.bucket, minio.ListObjectsOptions{Prefix: b.prefix + prefix, Recursive: true}) {
 		if o.Err != nil {
-			return fmt.Errorf("list the bucket: %w", explain(r, o.Err))
+			return fmt.Errorf("list S3 objects: %w", explain(r, o.Err))
 		}
 		r.moves()
 		if strings.HasSuffix(o.Key, "/") {
@@ -227,7 +227,7 @@ func (b *Bucket) List(ctx context.Context, prefix string, each func(name string,
 		}
 	}
 	if err := r.Err(); err != nil {
-		return fmt.Errorf("list the bucket: %w", explain(r, err))
+		return fmt.Errorf("list S3 objects: %w", explain(r, err))
 	}
 	return nil
 }
@@ -247,17 +247,17 @@ func (b *Bucket) Remove(ctx context.Context, prefix string) error {
 	defer r.end()
 	for _, name := range names {
 		if err := b.core.RemoveObject(r, b.bucket, b.prefix+name, minio.RemoveObjectOptions{}); err != nil {
-			return fmt.Errorf("remove from the bucket: %w", explain(r, err))
+			return fmt.Errorf("delete S3 object: %w", explain(r, err))
 		}
 		r.moves()
 	}
 	uploads, err := b.uploads(r, b.prefix+prefix)
 	if err != nil {
-		return fmt.Errorf("look for broken uploads: %w", explain(r, err))
+		return fmt.Errorf("list incomplete multipart uploads: %w", explain(r, err))
 	}
 	for _, u := range uploads {
 		if err := b.core.AbortMultipartUpload(r, b.bucket, u.Key, u.UploadID); err != nil && !errors.Is(explain(r, err), ErrNotFound) {
-			return fmt.Errorf("give up an upload: %w", explain(r, err))
+			return fmt.Errorf("abort multipart upload: %w", explain(r, err))
 		}
 	}
 	return nil

@@ -24,27 +24,27 @@ type Config struct {
 func (c Config) Validate() error {
 	if c.Endpoint == "" {
 		if c.Bucket != "" || c.AccessKey != "" || c.SecretKey != "" {
-			return errors.New("endpoint is not set although other keys of s3 are: give the server's URL, such as https://s3.example.org")
+			return errors.New("endpoint is required when other s3 options are set: use the server's URL, such as https://s3.example.org")
 		}
 		return nil
 	}
 	var errs []error
 	u, err := url.Parse(c.Endpoint)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "" {
-		errs = append(errs, errors.New("endpoint is no URL of scheme and host alone: give one such as https://s3.example.org"))
+		errs = append(errs, errors.New("endpoint must be a URL with only a scheme and host, such as https://s3.example.org"))
 	}
 	if err := s3utils.CheckValidBucketName(c.Bucket); err != nil {
-		errs = append(errs, fmt.Errorf("bucket is %q, which is no bucket's name: give 3 to 63 lower-case letters, digits, dots and dashes", c.Bucket))
+		errs = append(errs, fmt.Errorf("bucket is %q: must be 3 to 63 lowercase letters, digits, dots and hyphens", c.Bucket))
 	}
 	if c.AccessKey == "" {
-		errs = append(errs, errors.New("access_key is missing: give the one that may read, write, list and delete in the bucket"))
+		errs = append(errs, errors.New("access_key is required: use a key with read, write, list and delete permissions on the bucket"))
 	}
 	if c.SecretKey == "" {
-		errs = append(errs, errors.New("secret_key is missing: give the one that belongs to s3.access_key"))
+		errs = append(errs, errors.New("secret_key is required: use the secret for s3.access_key"))
 	}
 	if c.Prefix != "" && (!strings.HasSuffix(c.Prefix, "/") || strings.HasPrefix(c.Prefix, "/") || strings.Contains(c.Prefix, "//") ||
 		strings.Contains("/"+c.Prefix, "/../") || strings.Contains("/"+c.Prefix, "/./") || len(c.Prefix) > 512 || strings.ContainsFunc(c.Prefix, func(r rune) bool { return r < ' ' || r > '~' })) {
-		errs = append(errs, fmt.Errorf("prefix is %q: give nothing, or names of printable ASCII that each end in a slash, such as shoal/", c.Prefix))
+		errs = append(errs, fmt.Errorf("prefix is %q: must be empty or a printable ASCII path ending in a slash, such as shoal/", c.Prefix))
 	}
 	return errors.Join(errs...)
 }

@@ -13,19 +13,19 @@ import (
 // Errors of a Bucket. Each says what to do.
 var (
 	// ErrNotFound says that there is no such object. It is an fs.ErrNotExist.
-	ErrNotFound = fmt.Errorf("there is no such object in the bucket: %w", fs.ErrNotExist)
+	ErrNotFound = fmt.Errorf("S3 object not found: %w", fs.ErrNotExist)
 	// ErrNoBucket says that the configured bucket is not there.
-	ErrNoBucket = errors.New("the S3 server has no such bucket: make it, or set s3.bucket to one that is there")
+	ErrNoBucket = errors.New("S3 bucket not found: create it or correct s3.bucket")
 	// ErrDenied says that the keys are wrong, or may not do what was asked.
-	ErrDenied = errors.New("the S3 server refuses these keys: check s3.access_key, s3.secret_key, s3.region and what the keys may do in the bucket")
+	ErrDenied = errors.New("S3 access denied: check s3.access_key, s3.secret_key, s3.region and the key's permissions on the bucket")
 	// ErrFull says that the server has no room.
-	ErrFull = errors.New("the S3 server has no room: make some, or raise the quota of the bucket")
+	ErrFull = errors.New("S3 storage is full: free up space or raise the bucket's quota")
 	// ErrElsewhere says that the server pointed to another one.
-	ErrElsewhere = errors.New("the S3 server sends requests elsewhere, which is not followed: set s3.endpoint and s3.region to where the bucket is")
+	ErrElsewhere = errors.New("S3 server returned a redirect, which is not followed: set s3.endpoint and s3.region to the bucket's location")
 	// ErrStalled says that nothing moved for a while.
-	ErrStalled = errors.New("the S3 server does not go on")
+	ErrStalled = errors.New("S3 request stalled")
 	// ErrDamaged says that what the server has is not what it was sent.
-	ErrDamaged = errors.New("the S3 server does not have what it was sent")
+	ErrDamaged = errors.New("S3 object does not match the uploaded data")
 )
 
 // explain makes one of the errors above of what the client library says, where it is one.
@@ -64,7 +64,7 @@ func explain(ctx context.Context, err error) error {
 		return ErrElsewhere
 	}
 	// The library's text may name the request: code and message are enough.
-	return fmt.Errorf("the S3 server says: %s (%s, status %d)", clean(r.Message), clean(r.Code), r.StatusCode)
+	return fmt.Errorf("S3 error: %s (%s, status %d)", clean(r.Message), clean(r.Code), r.StatusCode)
 }
 
 // clean bounds what a server says.

@@ -39,10 +39,10 @@ func (b *Bucket) Put(ctx context.Context, name string, from io.ReaderAt, size in
 		err = p.verify(tag)
 	}
 	if p.failed != nil {
-		return fmt.Errorf("put into the bucket: %w", p.failed)
+		return fmt.Errorf("upload to S3: %w", p.failed)
 	}
 	if err != nil {
-		return fmt.Errorf("put into the bucket: %w", explain(p.request, err))
+		return fmt.Errorf("upload to S3: %w", explain(p.request, err))
 	}
 	return nil
 }
@@ -117,7 +117,7 @@ func (p *put) digest(at, size int64) ([]byte, error) {
 		err = io.ErrUnexpectedEOF
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read what is to be put: %w", err)
+		return nil, fmt.Errorf("read upload source: %w", err)
 	}
 	return h.Sum(nil), nil
 }
@@ -204,11 +204,11 @@ func (p *put) verify(tag string) error {
 		return err
 	}
 	if o.Size != p.size {
-		return fmt.Errorf("%w: %d bytes of %d", ErrDamaged, o.Size, p.size)
+		return fmt.Errorf("%w: size is %d, expected %d", ErrDamaged, o.Size, p.size)
 	}
 	sealed := strings.HasPrefix(o.Metadata.Get("X-Amz-Server-Side-Encryption"), "aws:kms") || o.Metadata.Get("X-Amz-Server-Side-Encryption-Customer-Algorithm") != ""
 	if known(o.ETag, tag) && o.ETag != tag && !sealed {
-		return fmt.Errorf("%w: its sum is another one", ErrDamaged)
+		return fmt.Errorf("%w: checksum mismatch", ErrDamaged)
 	}
 	return nil
 }

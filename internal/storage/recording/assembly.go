@@ -67,7 +67,7 @@ func (a *assembly) read(s *scanner, p *piece, e *entry) error {
 		}
 		found = found.plus(tally{payload: c.payload, samples: int64(c.samples), chunks: 1})
 		if found.chunks > e.own.chunks || found.samples > e.own.samples {
-			return fmt.Errorf("more chunks than the index tells of: %w", ErrDamaged)
+			return fmt.Errorf("more chunks than the index lists: %w", ErrDamaged)
 		}
 		key, err := a.take(&c, at+c.moof+boxHeader, len(p.sets) > 0)
 		if err != nil {
@@ -79,7 +79,7 @@ func (a *assembly) read(s *scanner, p *piece, e *entry) error {
 		at += c.size
 	}
 	if found.filled = 1; found != e.own {
-		return fmt.Errorf("not the chunks that the index tells of: %w", ErrDamaged)
+		return fmt.Errorf("chunks do not match the index: %w", ErrDamaged)
 	}
 	a.size = assemblySize(found, len(a.tracks), len(p.sets))
 	return a.write(p, e)
@@ -118,7 +118,7 @@ func (a *assembly) take(c *scanned, src int64, sets bool) (key bool, err error) 
 		t.chunks = append(t.chunks, chunk)
 		return key, nil
 	}
-	return false, fmt.Errorf("a chunk of track %d, which the init does not have: %w", c.track, ErrDamaged)
+	return false, fmt.Errorf("chunk refers to track %d, which is not in the init segment: %w", c.track, ErrDamaged)
 }
 
 // write writes the head, and places the chunks.
@@ -147,7 +147,7 @@ func (a *assembly) write(p *piece, e *entry) error {
 		}
 	}
 	if at != a.size {
-		return fmt.Errorf("%d bytes come of it, not %d: %w", at, a.size, ErrDamaged)
+		return fmt.Errorf("assembled %d bytes, expected %d: %w", at, a.size, ErrDamaged)
 	}
 	a.head = openBox(b, a.size-moof, "mdat")
 	return nil
@@ -165,7 +165,7 @@ func (t *assembled) traf(b []byte, p *piece, at int64) ([]byte, error) {
 	time := func(dts int64) int64 { return scale(dts, t.place.timescale, to.timescale) + shift }
 	written := time(t.samples[0].dts)
 	if written < 0 {
-		return nil, fmt.Errorf("a decode time before the start: %w", ErrDamaged)
+		return nil, fmt.Errorf("negative decode time: %w", ErrDamaged)
 	}
 	list := int64(len(t.samples)) * trunEach
 	b = openBox(b, trafBytes+list, "traf")

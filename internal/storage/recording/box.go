@@ -25,7 +25,7 @@ func boxes(b []byte) ([]box, error) {
 			return nil, err
 		}
 		if n > int64(len(b)) {
-			return nil, fmt.Errorf("a box %q of %d bytes in %d: %w", name, n, len(b), ErrDamaged)
+			return nil, fmt.Errorf("box %q declares %d bytes but only %d remain: %w", name, n, len(b), ErrDamaged)
 		}
 		all = append(all, box{name, b[:n]})
 		b = b[n:]
@@ -36,11 +36,11 @@ func boxes(b []byte) ([]box, error) {
 // boxTop reads the header of a box: its size with the header, and its name.
 func boxTop(b []byte) (size int64, name string, err error) {
 	if len(b) < boxHeader {
-		return 0, "", fmt.Errorf("%d bytes where a box should begin: %w", len(b), ErrDamaged)
+		return 0, "", fmt.Errorf("truncated box header (%d bytes): %w", len(b), ErrDamaged)
 	}
 	size, name = int64(binary.BigEndian.Uint32(b)), string(b[4:boxHeader])
 	if size < boxHeader {
-		return 0, "", fmt.Errorf("a box %q of %d bytes: %w", name, size, ErrDamaged)
+		return 0, "", fmt.Errorf("box %q has invalid size %d: %w", name, size, ErrDamaged)
 	}
 	return size, name, nil
 }
@@ -52,7 +52,7 @@ func child(all []box, name string) (box, error) {
 			return b, nil
 		}
 	}
-	return box{}, fmt.Errorf("no box %q: %w", name, ErrDamaged)
+	return box{}, fmt.Errorf("missing box %q: %w", name, ErrDamaged)
 }
 
 // descend finds a box by the names on the way to it.

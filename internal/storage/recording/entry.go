@@ -99,7 +99,7 @@ func checksum(b []byte, i int) uint32 {
 func parseEntry(b []byte, i int, r *Run) (entry, error) {
 	le := binary.LittleEndian
 	if len(b) < entrySize || le.Uint32(b[entryCRC:]) != checksum(b, i) {
-		return entry{}, fmt.Errorf("index of %s: wrong checksum of entry %d: %w", r.Name, i, ErrDamaged)
+		return entry{}, fmt.Errorf("index of %s: checksum mismatch in entry %d: %w", r.Name, i, ErrDamaged)
 	}
 	word := func(n int) int64 { return int64(le.Uint64(b[8*n:])) }
 	half := func(n int) int64 { return int64(le.Uint32(b[80+4*n:])) }
@@ -119,7 +119,7 @@ func parseEntry(b []byte, i int, r *Run) (entry, error) {
 	}
 	copy(e.SHA256[:], b[entryHash:])
 	if e.Number != r.First+uint64(i) || !e.possible() || i == 0 && (e.Offset != r.InitSize || e.past != tally{}) || e.Offset < r.InitSize {
-		return entry{}, fmt.Errorf("index of %s: entry %d cannot be: %w", r.Name, i, ErrDamaged)
+		return entry{}, fmt.Errorf("index of %s: invalid entry %d: %w", r.Name, i, ErrDamaged)
 	}
 	return e, nil
 }

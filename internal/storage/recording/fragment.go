@@ -54,7 +54,7 @@ type fragmentSample struct {
 	offset                int32 // presentation time minus decode time
 }
 
-var errLayout = fmt.Errorf("it is not laid out as chunks are: %w", ErrDamaged)
+var errLayout = fmt.Errorf("unexpected chunk layout: %w", ErrDamaged)
 
 // parseFragment reads a moof. What it returns shares the memory of b. The error wraps ErrDamaged.
 func parseFragment(b []byte) (f fragment, err error) {

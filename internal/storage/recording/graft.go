@@ -21,11 +21,11 @@ type Graft struct {
 // OpenGraft begins a piece in a folder, which is made if it is not there, or goes on with it.
 func OpenGraft(beside string, p *Piece) (*Graft, error) {
 	if err := os.MkdirAll(beside, 0o750); err != nil {
-		return nil, fmt.Errorf("make a folder for what a recording lacks: %w", err)
+		return nil, fmt.Errorf("create recording staging directory: %w", err)
 	}
 	f, err := os.OpenFile(filepath.Join(beside, p.Run.Name+mediaExt), os.O_RDWR|os.O_CREATE, 0o640)
 	if err != nil {
-		return nil, fmt.Errorf("begin a piece of a recording: %w", err)
+		return nil, fmt.Errorf("create recording piece: %w", err)
 	}
 	g := &Graft{piece: p, beside: beside, f: f}
 	info, err := f.Stat()
@@ -36,7 +36,7 @@ func OpenGraft(beside string, p *Piece) (*Graft, error) {
 		}
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("go on with a piece of a recording: %w", err), f.Close())
+		return nil, errors.Join(fmt.Errorf("resume recording piece: %w", err), f.Close())
 	}
 	return g, nil
 }
@@ -47,12 +47,12 @@ func (g *Graft) At() int64 { return g.at }
 // Write takes the bytes that follow. It fails if they are more than the piece has.
 func (g *Graft) Write(b []byte) (int, error) {
 	if int64(len(b)) > g.piece.Bytes()-g.at {
-		return 0, fmt.Errorf("piece %s: more bytes than it has: %w", g.piece.Run.Name, ErrDamaged)
+		return 0, fmt.Errorf("piece %s: data exceeds the declared size: %w", g.piece.Run.Name, ErrDamaged)
 	}
 	n, err := g.f.WriteAt(b, g.at)
 	g.at += int64(n)
 	if err != nil {
-		err = fmt.Errorf("write a piece of a recording: %w", err)
+		err = fmt.Errorf("write recording piece: %w", err)
 	}
 	return n, err
 }
@@ -81,7 +81,7 @@ func (g *Graft) Finish(dir string) error {
 		err = errors.Join(err, remove(path+mediaExt), remove(path+indexExt))
 	}
 	if err != nil {
-		return fmt.Errorf("take over piece %s of a recording: %w", name, err)
+		return fmt.Errorf("commit recording piece %s: %w", name, err)
 	}
 	return nil
 }
@@ -98,7 +98,7 @@ func remove(path string) error {
 func (g *Graft) index(path string) (err error) {
 	p := g.piece
 	if g.at != p.Bytes() {
-		return fmt.Errorf("%d of %d bytes are there: %w", g.at, p.Bytes(), ErrDamaged)
+		return fmt.Errorf("received %d of %d bytes: %w", g.at, p.Bytes(), ErrDamaged)
 	}
 	if err := checkInit(g.f, p.Run.InitSize); err != nil {
 		return err
@@ -164,7 +164,7 @@ func checkInit(f *os.File, size int64) error {
 		_, err = child(all, "moov")
 	}
 	if err != nil {
-		return fmt.Errorf("an init segment: %w", err)
+		return fmt.Errorf("init segment: %w", err)
 	}
 	return nil
 }
@@ -173,7 +173,7 @@ func checkInit(f *os.File, size int64) error {
 func (m *Merge) Apply(dir string) error {
 	for _, c := range m.Cuts {
 		if err := cut(dir, &c.Run, c.N); err != nil {
-			return fmt.Errorf("cut run %s of a recording: %w", c.Run.Name, err)
+			return fmt.Errorf("truncate recording run %s: %w", c.Run.Name, err)
 		}
 	}
 	return nil

@@ -10,7 +10,7 @@ import (
 )
 
 // ErrDamaged says that a file of a recording does not hold what it should.
-var ErrDamaged = errors.New("the recording is damaged")
+var ErrDamaged = errors.New("corrupt recording")
 
 // The index begins with a header of one block, so that entries are appended to a page of their own:
 //
@@ -33,10 +33,10 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 func appendHeader(dst []byte, r *Run) ([]byte, error) {
 	text, err := json.Marshal(r)
 	if err != nil {
-		return nil, fmt.Errorf("describe run %s: %w", r.Name, err)
+		return nil, fmt.Errorf("encode header of run %s: %w", r.Name, err)
 	}
 	if len(text) > headerSize-headerTop {
-		return nil, fmt.Errorf("describe run %s: %d bytes are too many", r.Name, len(text))
+		return nil, fmt.Errorf("header of run %s is too large (%d bytes)", r.Name, len(text))
 	}
 	at := len(dst)
 	dst = append(dst, magic...)
@@ -50,21 +50,21 @@ func appendHeader(dst []byte, r *Run) ([]byte, error) {
 func parseHeader(b []byte, name Name) (Run, error) {
 	var r Run
 	if len(b) < headerSize || string(b[:8]) != magic {
-		return r, fmt.Errorf("index of %v: no header: %w", name, ErrDamaged)
+		return r, fmt.Errorf("index of %v: missing header: %w", name, ErrDamaged)
 	}
 	n := binary.LittleEndian.Uint32(b[8:])
 	if n > headerSize-headerTop {
-		return r, fmt.Errorf("index of %v: header of %d bytes: %w", name, n, ErrDamaged)
+		return r, fmt.Errorf("index of %v: invalid header size %d: %w", name, n, ErrDamaged)
 	}
 	text := b[headerTop : headerTop+n]
 	if crc32.Checksum(text, castagnoli) != binary.LittleEndian.Uint32(b[12:]) {
-		return r, fmt.Errorf("index of %v: wrong checksum of the header: %w", name, ErrDamaged)
+		return r, fmt.Errorf("index of %v: header checksum mismatch: %w", name, ErrDamaged)
 	}
 	if err := json.Unmarshal(text, &r); err != nil {
 		return r, fmt.Errorf("index of %v: %w: %w", name, ErrDamaged, err)
 	}
 	if r.name() != name {
-		return r, fmt.Errorf("index of %v: it is that of %v: %w", name, r.name(), ErrDamaged)
+		return r, fmt.Errorf("index of %v: header belongs to %v: %w", name, r.name(), ErrDamaged)
 	}
 	if err := r.check(); err != nil {
 		return r, fmt.Errorf("index of %v: %w: %w", name, err, ErrDamaged)
@@ -76,21 +76,21 @@ func parseHeader(b []byte, name Name) (Run, error) {
 // check says what cannot be in a run's description.
 func (r *Run) check() error {
 	if r.InitSize < 16 || r.InitSize > maxInit {
-		return fmt.Errorf("init of %d bytes", r.InitSize)
+		return fmt.Errorf("invalid init segment size %d", r.InitSize)
 	}
 	if r.First > math.MaxInt64 {
-		return fmt.Errorf("first segment %d", r.First)
+		return fmt.Errorf("invalid first segment number %d", r.First)
 	}
 	if len(r.Tracks) == 0 || len(r.Tracks) > 8 {
-		return fmt.Errorf("%d tracks", len(r.Tracks))
+		return fmt.Errorf("invalid track count %d", len(r.Tracks))
 	}
 	for i, t := range r.Tracks {
 		if t.ID == 0 || t.Timescale == 0 || t.Kind != "video" && t.Kind != "audio" {
-			return fmt.Errorf("track %d: ID %d, timescale %d, kind %q", i, t.ID, t.Timescale, t.Kind)
+			return fmt.Errorf("invalid track %d: ID %d, timescale %d, kind %q", i, t.ID, t.Timescale, t.Kind)
 		}
 		for _, o := range r.Tracks[:i] {
 			if o.ID == t.ID || o.Kind == t.Kind {
-				return fmt.Errorf("two tracks of ID %d or kind %q", t.ID, t.Kind)
+				return fmt.Errorf("duplicate track ID %d or kind %q", t.ID, t.Kind)
 			}
 		}
 	}

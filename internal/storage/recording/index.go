@@ -23,7 +23,7 @@ func readHeader(f io.ReaderAt, name Name) (Run, error) {
 	if n, err := f.ReadAt(b, 0); err != nil && !errors.Is(err, io.EOF) {
 		return Run{}, fmt.Errorf("read index of %v: %w", name, err)
 	} else if n < len(b) {
-		return Run{}, fmt.Errorf("index of %v: it ends after %d bytes: %w", name, n, ErrDamaged)
+		return Run{}, fmt.Errorf("index of %v: truncated at %d bytes: %w", name, n, ErrDamaged)
 	}
 	return parseHeader(b, name)
 }
@@ -47,7 +47,7 @@ func (x *index) close() { _ = x.f.Close() }
 func (x *index) count() error {
 	info, err := x.f.Stat()
 	if err != nil {
-		return fmt.Errorf("look at index: %w", err)
+		return fmt.Errorf("stat index: %w", err)
 	}
 	x.n = entries(info)
 	if x.n == 0 {
@@ -97,7 +97,7 @@ func (x *index) slice(from, to int) ([]entry, error) {
 			return nil, err
 		}
 		if i > 0 && e.Offset != all[i-1].end() {
-			return nil, fmt.Errorf("index of %s: entry %d does not follow: %w", x.run.Name, from+i, ErrDamaged)
+			return nil, fmt.Errorf("index of %s: entry %d is not contiguous: %w", x.run.Name, from+i, ErrDamaged)
 		}
 		all[i] = e
 	}

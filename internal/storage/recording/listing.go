@@ -64,7 +64,7 @@ func (r *Recording) listing(run Run) (Listing, error) {
 func ParseListing(name string, b []byte) (Listing, error) {
 	n, ok := ParseName(name)
 	if !ok || len(b) > MaxListing {
-		return Listing{}, fmt.Errorf("index of %q with %d bytes: %w", name, len(b), ErrDamaged)
+		return Listing{}, fmt.Errorf("index of %q (%d bytes): invalid name or size: %w", name, len(b), ErrDamaged)
 	}
 	run, err := parseHeader(b, n)
 	if err != nil {
@@ -73,7 +73,7 @@ func ParseListing(name string, b []byte) (Listing, error) {
 	l := Listing{Run: run}
 	rest := b[headerSize:]
 	if len(rest)%entrySize != 0 {
-		return Listing{}, fmt.Errorf("index of %s: it ends within an entry: %w", name, ErrDamaged)
+		return Listing{}, fmt.Errorf("index of %s: truncated entry: %w", name, ErrDamaged)
 	}
 	for i := range len(rest) / entrySize {
 		e, err := parseEntry(rest[i*entrySize:], i, &run)
@@ -81,7 +81,7 @@ func ParseListing(name string, b []byte) (Listing, error) {
 			return Listing{}, err
 		}
 		if i > 0 && e.Offset != l.entries[i-1].end() {
-			return Listing{}, fmt.Errorf("index of %s: entry %d does not follow: %w", name, i, ErrDamaged)
+			return Listing{}, fmt.Errorf("index of %s: entry %d is not contiguous: %w", name, i, ErrDamaged)
 		}
 		l.entries = append(l.entries, e)
 	}

@@ -106,7 +106,7 @@ func trackID(tkhd box) (at int, err error) {
 		at = 28
 	}
 	if len(tkhd.all) < at+4 {
-		return 0, fmt.Errorf("a short tkhd: %w", ErrDamaged)
+		return 0, fmt.Errorf("truncated tkhd: %w", ErrDamaged)
 	}
 	return at, nil
 }
@@ -134,7 +134,7 @@ func parseTrak(b box) (t trackInit, err error) {
 		return t, err
 	}
 	if len(hdlr.all) < 20 {
-		return t, fmt.Errorf("a short hdlr: %w", ErrDamaged)
+		return t, fmt.Errorf("truncated hdlr: %w", ErrDamaged)
 	}
 	t.handler = string(hdlr.all[16:20])
 	stsd, err := descend(b.body(), "mdia", "minf", "stbl", "stsd")
@@ -142,7 +142,7 @@ func parseTrak(b box) (t trackInit, err error) {
 		return t, err
 	}
 	if len(stsd.all) < 16 {
-		return t, fmt.Errorf("a short stsd: %w", ErrDamaged)
+		return t, fmt.Errorf("truncated stsd: %w", ErrDamaged)
 	}
 	entries, err := boxes(stsd.all[16:])
 	if err != nil {
@@ -167,7 +167,7 @@ func trexOf(mvex box, id uint32) ([]byte, error) {
 			return b.all, nil
 		}
 	}
-	return nil, fmt.Errorf("no trex of track %d: %w", id, ErrDamaged)
+	return nil, fmt.Errorf("missing trex for track %d: %w", id, ErrDamaged)
 }
 
 // outTrack is a track of a download.
@@ -240,7 +240,7 @@ func parameterSets(entry []byte) ([]byte, error) {
 		return nil, err
 	}
 	b := avcC.body()
-	short := fmt.Errorf("a short avcC: %w", ErrDamaged)
+	short := fmt.Errorf("truncated avcC: %w", ErrDamaged)
 	if len(b) < 6 {
 		return nil, short
 	}

@@ -125,7 +125,7 @@ func (m *MP4) place() (media int64, err error) {
 		media += p.size
 		m.duration = max(m.duration, p.end)
 		if p.size < 0 || media > math.MaxInt64/4 || m.duration > math.MaxInt64/4 || seq > math.MaxInt64/4 {
-			return 0, fmt.Errorf("index of %s: sums that cannot be: %w", p.run.Name, ErrDamaged)
+			return 0, fmt.Errorf("index of %s: totals out of range: %w", p.run.Name, ErrDamaged)
 		}
 		if at := p.last.Date.Add(p.last.Duration); at.After(m.modified) {
 			m.modified = at

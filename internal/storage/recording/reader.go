@@ -206,7 +206,7 @@ func (r *Reader) find(at int64) error {
 		r.i, r.chunk = i, 0
 		return nil
 	}
-	return fmt.Errorf("index of %s: no segment has byte %d: %w", p.run.Name, at, ErrDamaged)
+	return fmt.Errorf("index of %s: no segment contains offset %d: %w", p.run.Name, at, ErrDamaged)
 }
 
 // fill sees to it that the window has a byte of a chunk: with the rest of the chunk, and those that follow in the file

@@ -299,7 +299,7 @@ func Size(dir string) (int64, error) {
 		if errors.Is(err, fs.ErrNotExist) {
 			return 0, nil
 		}
-		return 0, fmt.Errorf("measure recording: %w", err)
+		return 0, fmt.Errorf("calculate recording size: %w", err)
 	}
 	var sum int64
 	for _, f := range files {

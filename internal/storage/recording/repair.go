@@ -303,7 +303,7 @@ func (w *Writer) chunk(s *scanner, at, limit int64) (known, error) {
 			return known{c, media.Ticks(c.dts, t.Timescale), media.Ticks(c.duration, t.Timescale), t.Kind == media.Video.String()}, nil
 		}
 	}
-	return known{}, fmt.Errorf("a chunk of track %d: %w", c.track, ErrDamaged)
+	return known{}, fmt.Errorf("chunk of unknown track %d: %w", c.track, ErrDamaged)
 }
 
 // tally counts one chunk.
@@ -327,7 +327,7 @@ func (w *Writer) check(s *scanner, e *entry) error {
 		at += c.size
 	}
 	if found != e.own {
-		return fmt.Errorf("segment %d has %+v, not %+v: %w", e.Number, found, e.own, ErrDamaged)
+		return fmt.Errorf("segment %d has %+v, expected %+v: %w", e.Number, found, e.own, ErrDamaged)
 	}
 	return nil
 }

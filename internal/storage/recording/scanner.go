@@ -27,7 +27,7 @@ func (s *scanner) chunk(at, limit int64) (scanned, error) {
 		s.buffer = make([]byte, first, maxMoof+boxHeader)
 	}
 	if limit-at < minChunk {
-		return none, fmt.Errorf("%d bytes where a chunk should begin: %w", limit-at, ErrDamaged)
+		return none, fmt.Errorf("truncated chunk (%d bytes): %w", limit-at, ErrDamaged)
 	}
 	b := s.buffer[:min(first, limit-at)]
 	if err := s.read(b, at); err != nil {
@@ -38,7 +38,7 @@ func (s *scanner) chunk(at, limit int64) (scanned, error) {
 		return none, err
 	}
 	if moof > maxMoof || moof+boxHeader > limit-at {
-		return none, fmt.Errorf("a moof of %d bytes: %w", moof, ErrDamaged)
+		return none, fmt.Errorf("invalid moof size %d: %w", moof, ErrDamaged)
 	}
 	if need := moof + boxHeader; need > int64(len(b)) {
 		b = s.buffer[:need]
@@ -51,14 +51,14 @@ func (s *scanner) chunk(at, limit int64) (scanned, error) {
 		return none, err
 	}
 	if name != "mdat" || moof+mdat > limit-at {
-		return none, fmt.Errorf("a box %q of %d bytes behind a moof: %w", name, mdat, ErrDamaged)
+		return none, fmt.Errorf("unexpected box %q (%d bytes) after moof: %w", name, mdat, ErrDamaged)
 	}
 	f, err := parseFragment(b[:moof])
 	if err != nil {
 		return none, err
 	}
 	if f.payload != mdat-boxHeader {
-		return none, fmt.Errorf("samples of %d bytes in an mdat of %d: %w", f.payload, mdat, ErrDamaged)
+		return none, fmt.Errorf("sample data size %d does not match mdat size %d: %w", f.payload, mdat, ErrDamaged)
 	}
 	return scanned{f, moof, moof + mdat}, nil
 }

@@ -125,7 +125,7 @@ func (s *sidx) reference(dst []byte, p *piece, x *index, i, from, to int) ([]byt
 	}
 	length := max(0, s.ticks(end)-s.ticks(start))
 	if size < 0 || size >= 1<<31 || length >= 1<<32 {
-		return nil, fmt.Errorf("index of %s: segment %d cannot be referred to: %w", p.run.Name, e.Number, ErrDamaged)
+		return nil, fmt.Errorf("index of %s: segment %d does not fit a sidx reference: %w", p.run.Name, e.Number, ErrDamaged)
 	}
 	sap := uint32(0)
 	if e.Independent {

@@ -13,7 +13,7 @@ import (
 )
 
 // ErrOrder says that a segment does not follow the one before it.
-var ErrOrder = errors.New("the segment does not follow the one before")
+var ErrOrder = errors.New("segment out of order")
 
 // Writer writes one run. It is not safe for concurrent use. After an error of Flush or End the same call may be tried
 // again, or Back called.
@@ -44,7 +44,7 @@ func Create(dir string, run Run, init []byte) (*Writer, error) {
 		return nil, fmt.Errorf("begin run %s: %w", run.Name, err)
 	}
 	if err := os.MkdirAll(dir, 0o750); err != nil {
-		return nil, fmt.Errorf("make the recording's folder: %w", err)
+		return nil, fmt.Errorf("create recording directory: %w", err)
 	}
 	w := &Writer{run: run, hash: sha256.New()}
 	if err := w.create(dir); err != nil {
@@ -173,7 +173,7 @@ func (w *Writer) count(c *media.Chunk) error {
 	return nil
 }
 
-var errCrowded = errors.New("the segment has thousands of pictures or sounds: the encoder's clock hardly moves")
+var errCrowded = errors.New("too many frames in one segment: the encoder's timestamps are barely advancing")
 
 // Flush writes what was taken.
 func (w *Writer) Flush() error {
@@ -219,7 +219,7 @@ func (w *Writer) forget() {
 // too many chunks for a segment.
 func (w *Writer) End(s *media.Segment) error {
 	if s.Number != w.Next() || int64(s.Size) != w.open.Size {
-		return fmt.Errorf("record segment %d of %d bytes when %d with %d is open: %w", s.Number, s.Size, w.Next(), w.open.Size, ErrOrder)
+		return fmt.Errorf("record segment %d (%d bytes): expected segment %d (%d bytes): %w", s.Number, s.Size, w.Next(), w.open.Size, ErrOrder)
 	}
 	if w.strange != nil {
 		return fmt.Errorf("record segment %d: %w", s.Number, w.strange)
@@ -268,7 +268,7 @@ func (w *Writer) Back() error {
 	}
 	w.dirty = true
 	if err := errors.Join(w.media.Truncate(w.end), w.index.Truncate(headerSize+int64(w.n)*entrySize)); err != nil {
-		return fmt.Errorf("cut recording: %w", err)
+		return fmt.Errorf("truncate recording: %w", err)
 	}
 	return nil
 }
@@ -279,7 +279,7 @@ func (w *Writer) Sync() error {
 		return nil
 	}
 	if err := errors.Join(syncData(w.media), syncData(w.index)); err != nil {
-		return fmt.Errorf("bring recording to disk: %w", err)
+		return fmt.Errorf("sync recording: %w", err)
 	}
 	w.dirty = false
 	return nil

@@ -56,14 +56,14 @@ func (k *Keeper) Discard(session string) {
 	select {
 	case k.unwanted <- session:
 	default:
-		k.log.Warn("a recording that nobody needs stays: too many at once", "session", session)
+		k.log.Warn("deletion queue is full; unused recording left on disk", "session", session)
 	}
 }
 
 // Run works until ctx ends; what was discarded by then is removed.
 func (k *Keeper) Run(ctx context.Context) error {
 	if err := k.Sweep(ctx); err != nil && ctx.Err() == nil {
-		k.log.Error("the recordings on the disk could not be compared with the catalog", "error", err)
+		k.log.Error("failed to reconcile recordings on disk with the catalog", "error", err)
 	}
 	tick := time.NewTicker(every)
 	defer tick.Stop()
@@ -84,7 +84,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 			k.remove(session)
 		case now := <-tick.C:
 			if err := k.Trim(ctx, now); err != nil && ctx.Err() == nil {
-				k.log.Error("old recordings could not be removed; trying again in a minute", "error", err)
+				k.log.Error("failed to delete old recordings; retrying in one minute", "error", err)
 			}
 		}
 	}
@@ -111,7 +111,7 @@ func (k *Keeper) Sweep(ctx context.Context) error {
 		return s.End.IsZero() || s.Replay != "" || s.Error != ""
 	})
 	if err := errors.Join(err, failed); err != nil {
-		return fmt.Errorf("look for recordings that nobody needs: %w", err)
+		return fmt.Errorf("find unused recordings: %w", err)
 	}
 	for _, o := range found {
 		if _, err := k.catalog.Session(ctx, o.Session); err != nil {
@@ -121,7 +121,7 @@ func (k *Keeper) Sweep(ctx context.Context) error {
 		k.remove(o.Session)
 	}
 	if strangers > 0 {
-		k.log.Warn("there are recordings that no video has: look at them in the folder recordings, and remove what nobody needs",
+		k.log.Warn("found recordings that belong to no video; review the recordings directory and delete any you do not need",
 			"recordings", strangers, "bytes", bytes)
 	}
 	return nil
@@ -130,7 +130,7 @@ func (k *Keeper) Sweep(ctx context.Context) error {
 func (k *Keeper) remove(session string) bool {
 	err := k.store.Remove(session)
 	if err != nil {
-		k.log.Error("a recording could not be removed", "session", session, "error", err)
+		k.log.Error("failed to delete recording", "session", session, "error", err)
 	}
 	return err == nil
 }
@@ -148,7 +148,7 @@ func (k *Keeper) Trim(ctx context.Context, now time.Time) error {
 	for {
 		bytes, oldest, err := k.catalog.Stored(ctx)
 		if err != nil {
-			return fmt.Errorf("look for old recordings: %w", err)
+			return fmt.Errorf("find old recordings: %w", err)
 		}
 		gone := 0
 		for i := range oldest {
@@ -158,7 +158,7 @@ func (k *Keeper) Trim(ctx context.Context, now time.Time) error {
 			case age > 0 && now.Sub(v.Published) > age:
 				why = fmt.Sprintf("the replay was older than %v", age)
 			case most != catalog.Unlimited && bytes > most:
-				why = "the replays of this instance took more room than they may"
+				why = "replays exceeded this instance's storage limit"
 			}
 			if why == "" {
 				continue
@@ -181,14 +181,14 @@ func (k *Keeper) Trim(ctx context.Context, now time.Time) error {
 func (k *Keeper) drop(ctx context.Context, v *catalog.Video, why string) error {
 	err := k.catalog.DropRecording(ctx, v.UUID, why)
 	if err != nil && !errors.Is(err, catalog.ErrNotFound) {
-		return fmt.Errorf("drop the recordings of a video: %w", err)
+		return fmt.Errorf("delete video's recordings: %w", err)
 	}
-	k.log.Info("a replay was removed", "video", v.UUID, "why", why)
+	k.log.Info("replay deleted", "video", v.UUID, "why", why)
 	for _, r := range v.Recordings {
 		k.remove(r.Session)
 	}
 	if err := k.store.RemovePosters(v.UUID); err != nil {
-		k.log.Error("the pictures of a video could not be removed", "video", v.UUID, "error", err)
+		k.log.Error("failed to delete video thumbnails", "video", v.UUID, "error", err)
 	}
 	return nil
 }

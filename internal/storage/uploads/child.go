@@ -56,7 +56,7 @@ func (u *Uploads) ask(ctx context.Context, file *os.File, name string, args []st
 		return nil, fmt.Errorf("%s: %w: %s", name, err, c.complaint.text())
 	}
 	if out.cut {
-		return nil, errSource("There is too much in the file.")
+		return nil, errSource("The file contains too many tracks or too much metadata.")
 	}
 	return out.Bytes(), nil
 }

@@ -57,7 +57,7 @@ func (u *Uploads) lend(ctx context.Context) {
 		if ctx.Err() != nil || errors.Is(err, errGone) {
 			return
 		}
-		u.Log.Debug("another node takes no double of an upload", "node", node, "error", err)
+		u.Log.Debug("failed to replicate upload", "node", node, "error", err)
 	}
 	f.sure = u.Now() // others come first now
 }
@@ -79,7 +79,7 @@ func (u *Uploads) lonely() (f *file, n Note) {
 func (u *Uploads) give(ctx context.Context, node string, f *file, n Note) error {
 	from, err := os.Open(f.path + fileExt)
 	if err != nil {
-		return fmt.Errorf("open an upload: %w", err)
+		return fmt.Errorf("open upload: %w", err)
 	}
 	defer from.Close()
 	c, err := u.Open(ctx, node)
@@ -91,7 +91,7 @@ func (u *Uploads) give(ctx context.Context, node string, f *file, n Note) error 
 	n.Of = u.Self
 	text, err := json.Marshal(&n)
 	if err != nil {
-		return fmt.Errorf("give an upload: %w", err)
+		return fmt.Errorf("send upload: %w", err)
 	}
 	answers := bufio.NewReader(c)
 	if said, err := ask(c, answers, append(text, '\n')); err != nil || said == hasIt {
@@ -109,7 +109,7 @@ func (u *Uploads) give(ctx context.Context, node string, f *file, n Note) error 
 		}
 		some := b[:min(piece, n.Size-sent)]
 		if _, err := io.ReadFull(from, some); err != nil {
-			return fmt.Errorf("read an upload: %w", err)
+			return fmt.Errorf("read upload: %w", err)
 		}
 		if err := c.SetDeadline(time.Now().Add(stuck)); err != nil {
 			return err
@@ -146,7 +146,7 @@ func (u *Uploads) Handle(_ string, c net.Conn) {
 	defer c.Close()
 	said := hasIt
 	if err := u.take(c); err != nil {
-		u.Log.Debug("the double of an upload was not taken", "error", err)
+		u.Log.Debug("failed to receive upload replica", "error", err)
 		said = err.Error()
 	}
 	_ = c.SetDeadline(time.Now().Add(stuck))
@@ -160,11 +160,11 @@ func (u *Uploads) take(c net.Conn) error {
 	from := bufio.NewReaderSize(c, maxNote)
 	text, err := from.ReadSlice('\n')
 	if err != nil {
-		return fmt.Errorf("read a note: %w", err)
+		return fmt.Errorf("read upload metadata: %w", err)
 	}
 	var n Note
 	if err := json.Unmarshal(text, &n); err != nil {
-		return fmt.Errorf("read a note: %w", err)
+		return fmt.Errorf("read upload metadata: %w", err)
 	}
 	if err := n.Video.Check(); err != nil {
 		return err
@@ -192,7 +192,7 @@ func (u *Uploads) take(c net.Conn) error {
 	f := &file{Note: n, path: filepath.Join(u.Folder, n.Video.UUID), have: n.Size, last: u.Now()}
 	to, err := os.OpenFile(f.path+fileExt, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
-		return fmt.Errorf("take a double: %w", err) // it is coming already
+		return fmt.Errorf("receive upload replica: %w", err) // it is coming already
 	}
 	for left := n.Size; left > 0 && err == nil; left -= piece {
 		if err = c.SetDeadline(time.Now().Add(stuck)); err == nil {
@@ -204,7 +204,7 @@ func (u *Uploads) take(c net.Conn) error {
 	}
 	if err != nil {
 		f.remove()
-		return fmt.Errorf("take a double: %w", err)
+		return fmt.Errorf("receive upload replica: %w", err)
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -245,7 +245,7 @@ func (u *Uploads) inheritOne(ctx context.Context, f *file) error {
 	case err != nil || of.Node != u.Self:
 		return err
 	}
-	u.Log.Info("an upload of a node that is lost goes on here", "video", n.Video.UUID, "node", n.Of)
+	u.Log.Info("taking over upload from unreachable node", "video", n.Video.UUID, "node", n.Of)
 	n.Of, n.Video.Node, n.Video.Session = "", u.Self, of.Session
 	if err := write(f.path, &n); err != nil {
 		return err // in a minute it is seen that it is ours

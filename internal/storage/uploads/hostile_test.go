@@ -78,7 +78,7 @@ func (w *world) makes(t *testing.T, u *Uploads, file []byte) string {
 func TestSwollen(t *testing.T) {
 	t.Parallel()
 	file := swollen(t, 20_000)
-	for want, quota := range map[string]int64{catalog.ErrQuota.Text: 40 << 20, "small one": 1 << 60} {
+	for want, quota := range map[string]int64{catalog.ErrQuota.Text: 40 << 20, "far larger": 1 << 60} {
 		w, most := newWorld(t), int64(0)
 		w.quota = quota
 		u := w.open(t)

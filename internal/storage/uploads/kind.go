@@ -62,7 +62,7 @@ func kindOfFile(f *os.File) (string, error) {
 	head := make([]byte, headSize)
 	n, err := f.ReadAt(head, 0)
 	if err != nil && !errors.Is(err, io.EOF) {
-		return "", fmt.Errorf("read an upload: %w", err)
+		return "", fmt.Errorf("read upload: %w", err)
 	}
 	if kind := kindOf(head[:n]); kind != "" {
 		return kind, nil

@@ -45,14 +45,14 @@ func (u *Uploads) Run(ctx context.Context) error {
 			films.Go(func() {
 				defer u.free(f, l)
 				if err := u.work(ctx, f, l); err != nil && ctx.Err() == nil {
-					u.Log.Error("an upload waits: what became of it cannot be written down now", "error", err)
+					u.Log.Error("failed to save upload status; retrying", "error", err)
 					pause(ctx, again)
 				}
 			})
 		}
 		if mourn {
 			if err := errors.Join(u.inherit(ctx), u.mourn(ctx)); err != nil && ctx.Err() == nil {
-				u.Log.Warn("it could not be looked for lost uploads; trying again in a minute", "error", err)
+				u.Log.Warn("failed to check for lost uploads; retrying in one minute", "error", err)
 			}
 			mourn = false
 			if !lending.Swap(true) {
@@ -141,10 +141,10 @@ func (u *Uploads) mourn(ctx context.Context) error {
 			_, here := u.files[one.Video]
 			u.mu.Unlock()
 			if !here {
-				why = "The node has lost the file: upload it again."
+				why = "The uploaded file is missing from the server. Upload it again."
 			}
 		} else if u.lost(one.Node) {
-			why = fmt.Sprintf("The node %s, which has the file, is away. It goes on when that is back; else upload the file again.", u.NameOf(one.Node))
+			why = fmt.Sprintf("The server that stores this file (%s) is offline. Processing will resume when it returns, or you can upload the file again.", u.NameOf(one.Node))
 		}
 		if why == "" {
 			continue
@@ -230,7 +230,7 @@ func (u *Uploads) work(ctx context.Context, f *file, l lane) error {
 		return nil
 	}
 	u.Made(video)
-	u.Log.Info("an upload has become a video", "video", video, "length", note.Film.Duration.Round(time.Second), "took", u.Now().Sub(came).Round(time.Second))
+	u.Log.Info("upload processed", "video", video, "length", note.Film.Duration.Round(time.Second), "took", u.Now().Sub(came).Round(time.Second))
 	return nil
 }
 
@@ -256,7 +256,7 @@ func (u *Uploads) make(ctx context.Context, f *file, l lane, note *Note) (err er
 	case errors.Is(err, errAnew):
 		return u.Store.Remove(note.Video.Session)
 	case err == nil && sum.Duration == 0:
-		err = errSource("There is nothing to play in the file.")
+		err = errSource("The file contains no playable media.")
 	}
 	if err != nil {
 		return u.fail(ctx, f, note, err)
@@ -291,7 +291,7 @@ func (u *Uploads) wanted(ctx context.Context, video string) (wanted context.Cont
 
 // fail tells the owner why nothing comes of a file. It is kept for another try, if it is not the file's own fault.
 func (u *Uploads) fail(ctx context.Context, f *file, n *Note, why error) error {
-	text := "The file could not be made into a video: something went wrong on the node. Try again; if that does not help, ask an admin, who finds the reason in the node's log."
+	text := "Processing failed because of a server error. Try again. If it still fails, ask an administrator to check the server log."
 	known, refusal := errSource(""), (*state.Refusal)(nil)
 	final := errors.As(why, &known)
 	if final {
@@ -300,7 +300,7 @@ func (u *Uploads) fail(ctx context.Context, f *file, n *Note, why error) error {
 		text = refusal.Text
 		final = errors.Is(why, ErrKind)
 	}
-	u.Log.Warn("no video could be made of an upload", "video", n.Video.UUID, "error", why)
+	u.Log.Warn("failed to process upload", "video", n.Video.UUID, "error", why)
 	if err := u.Store.Remove(n.Video.Session); err != nil {
 		return err
 	}
@@ -317,14 +317,14 @@ func (u *Uploads) fail(ctx context.Context, f *file, n *Note, why error) error {
 // open opens a file that has come, and says what it is.
 func (f *file) open() (file *os.File, kind string, err error) {
 	if file, err = os.Open(f.path + fileExt); err != nil {
-		return nil, "", fmt.Errorf("open an upload: %w", err)
+		return nil, "", fmt.Errorf("open upload: %w", err)
 	}
 	err = file.Chmod(0o644) // see sandbox.Path; the folder is the node's alone
 	if err == nil {
 		kind, err = kindOfFile(file)
 	}
 	if err != nil {
-		return nil, "", errors.Join(fmt.Errorf("open an upload: %w", err), file.Close())
+		return nil, "", errors.Join(fmt.Errorf("open upload: %w", err), file.Close())
 	}
 	return file, kind, nil
 }
@@ -354,12 +354,12 @@ type Uneven struct {
 	End time.Duration // of the film
 }
 
-func (*Uneven) Error() string { return "the film is uneven" }
+func (*Uneven) Error() string { return "irregular timestamps" }
 
 var (
 	// errAnew says that a film must be made in another way, for which it waits with others of that kind.
-	errAnew   = errors.New("the film must be made anew")
-	errUneven = errSource("The times in the file are broken, and players would stop: convert it with another program, to a constant frame rate.")
+	errAnew   = errors.New("transcoding required")
+	errUneven = errSource("The file has invalid timestamps. Convert it to a constant frame rate and upload it again.")
 )
 
 // film makes the recording: without transcoding what need not be, and all anew if that does not go well.
@@ -386,7 +386,7 @@ func (u *Uploads) film(ctx context.Context, f *file, n *Note) (sum recording.Sum
 	case !copied:
 		return sum, err
 	}
-	u.Log.Info("an upload is transcoded, since it cannot be taken as it is", "error", err)
+	u.Log.Info("upload cannot be remuxed; transcoding", "error", err)
 	f.source.anew = true
 	u.mu.Lock()
 	f.lane = f.source.lane()
@@ -414,13 +414,13 @@ func (u *Uploads) record(ctx context.Context, f *file, file *os.File, args []str
 		return err
 	})
 	if err != nil {
-		return sum, fmt.Errorf("make a recording: %w", err)
+		return sum, fmt.Errorf("create recording: %w", err)
 	}
 	return sum, u.Store.Settle(session)
 }
 
 // errGone says that the video was deleted while it was made.
-var errGone = errors.New("the video is gone")
+var errGone = errors.New("video was deleted")
 
 // growing is a film that is being made: it ends where its owner has no more room, or where it is out of all proportion to its file.
 type growing struct {
@@ -434,7 +434,7 @@ type growing struct {
 func (g *growing) Read(p []byte) (int, error) {
 	if g.has >= g.next {
 		if g.has > swellsFrom+swells*g.of.Size {
-			return 0, errSource("The file is a small one that says it is a huge film: send it in another form.")
+			return 0, errSource("The processed video would be far larger than the uploaded file. Convert it to another format and upload it again.")
 		}
 		if _, err := g.u.Catalog.Video(g.ctx, g.of.Video.UUID); errors.Is(err, catalog.ErrNotFound) {
 			return 0, errGone

@@ -97,13 +97,13 @@ func (u *Uploads) inspect(ctx context.Context, kind string, file *os.File) (*sou
 	out, err := u.ask(ctx, file, "ffprobe", args)
 	if err != nil {
 		if ended := (*exec.ExitError)(nil); ctx.Err() == nil && errors.As(err, &ended) && ended.Exited() {
-			err = errors.Join(errSource("The file cannot be read: it is damaged, or not what its name says."), err)
+			err = errors.Join(errSource("The file cannot be read. It is corrupt or in an unsupported format."), err)
 		}
 		return nil, err
 	}
 	var s source
 	if err := json.Unmarshal(out, &s); err != nil {
-		return nil, fmt.Errorf("read what ffprobe says: %w", err)
+		return nil, fmt.Errorf("parse ffprobe output: %w", err)
 	}
 	return &s, nil
 }
@@ -168,11 +168,11 @@ func (s *source) recipe(kind string) (args []string, copied bool, err error) {
 	video, audio := s.find("video"), s.find("audio")
 	switch {
 	case video == nil && audio == nil:
-		return nil, false, errSource("There is neither picture nor sound in the file.")
+		return nil, false, errSource("The file contains no video or audio.")
 	case s.length() > maxLength:
-		return nil, false, errSource("The file is longer than a day: cut it into pieces.")
+		return nil, false, errSource("The file is longer than 24 hours. Split it into shorter files.")
 	case video != nil && video.Width*video.Height > maxPixels:
-		return nil, false, errSource("The pictures are larger than 8K: make them smaller.")
+		return nil, false, errSource("The resolution is higher than 8K. Reduce it and upload the file again.")
 	}
 	args = append([]string{"-hide_banner", "-nostdin", "-v", "error", "-threads", threads}, input(kind)...)
 	from := "0:"

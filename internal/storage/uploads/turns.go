@@ -69,8 +69,8 @@ type shifts struct {
 }
 
 var (
-	errSlow  = errSource("It takes too long to make a video of this file: send it in another form.")
-	errStuck = errors.New("ffmpeg has made nothing for ten minutes")
+	errSlow  = errSource("Processing took too long. Convert the file to another format and upload it again.")
+	errStuck = errors.New("ffmpeg produced no output for ten minutes")
 )
 
 // patience is how long ffmpeg may work without giving anything.

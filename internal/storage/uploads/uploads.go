@@ -145,11 +145,11 @@ type Note struct {
 func New(o Options) (*Uploads, error) {
 	u := &Uploads{Options: o, wake: make(chan struct{}, 1), silent: map[string]time.Time{}, served: map[int64]int64{}, files: map[string]*file{}, doubles: map[string]*file{}}
 	if err := os.MkdirAll(o.Folder, 0o700); err != nil {
-		return nil, fmt.Errorf("make the folder for uploads: %w", err)
+		return nil, fmt.Errorf("create uploads directory: %w", err)
 	}
 	all, err := os.ReadDir(o.Folder)
 	if err != nil {
-		return nil, fmt.Errorf("look for uploads: %w", err)
+		return nil, fmt.Errorf("list uploads: %w", err)
 	}
 	for _, e := range all {
 		if id, ok := strings.CutSuffix(e.Name(), fileExt); ok {
@@ -169,7 +169,7 @@ func New(o Options) (*Uploads, error) {
 		}
 		info, statErr := os.Stat(f.path + fileExt)
 		if err = errors.Join(err, statErr); err != nil || f.Video.UUID != id {
-			o.Log.Warn("an upload is of no use after the restart, and is removed", "error", err)
+			o.Log.Warn("removing upload that cannot be resumed after restart", "error", err)
 			f.remove()
 			continue
 		}
@@ -195,7 +195,7 @@ func write(path string, n *Note) error {
 		err = atomicfile.Write(path+noteExt, text, 0o600)
 	}
 	if err != nil {
-		return fmt.Errorf("note an upload: %w", err)
+		return fmt.Errorf("save upload metadata: %w", err)
 	}
 	return nil
 }
@@ -232,7 +232,7 @@ func (u *Uploads) Begin(ctx context.Context, user, size int64, v catalog.NewUplo
 	}
 	if err != nil {
 		u.forget(f)
-		return "", fmt.Errorf("begin an upload: %w", err)
+		return "", fmt.Errorf("start upload: %w", err)
 	}
 	return v.UUID, nil
 }
@@ -356,7 +356,7 @@ func (u *Uploads) Write(ctx context.Context, user int64, id string, at int64, r 
 	}
 	to, err := os.OpenFile(f.path+fileExt, os.O_RDWR, 0)
 	if err != nil {
-		return have, fmt.Errorf("take an upload: %w", err)
+		return have, fmt.Errorf("receive upload: %w", err)
 	}
 	defer func() { err = errors.Join(err, to.Close()) }()
 	b := make([]byte, piece)
@@ -381,7 +381,7 @@ func (u *Uploads) Write(ctx context.Context, user int64, id string, at int64, r 
 			return have, nil
 		}
 		if readErr != nil {
-			return have, fmt.Errorf("take an upload: %w", readErr)
+			return have, fmt.Errorf("receive upload: %w", readErr)
 		}
 	}
 }
@@ -489,7 +489,7 @@ func settle(path string) error {
 		err = errors.Join(f.Sync(), f.Close())
 	}
 	if err != nil {
-		return fmt.Errorf("bring an upload to the disk: %w", err)
+		return fmt.Errorf("sync upload: %w", err)
 	}
 	return nil
 }
@@ -544,7 +544,7 @@ func (u *Uploads) waiting() []*file {
 	}
 	u.mu.Unlock()
 	for _, f := range old {
-		u.Log.Info("an upload that nobody went on with was removed", "bytes", f.have)
+		u.Log.Info("abandoned upload removed", "bytes", f.have)
 		u.forget(f)
 	}
 	return whole

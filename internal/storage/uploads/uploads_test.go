@@ -288,7 +288,7 @@ func TestLost(t *testing.T) {
 	if err := u.mourn(ctx); err != nil {
 		t.Fatal(err)
 	}
-	if why := <-w.made; !strings.Contains(why, "upload it again") || w.uploads["of n2"].Error != "" {
+	if why := <-w.made; !strings.Contains(why, "Upload it again") || w.uploads["of n2"].Error != "" {
 		t.Errorf("%q, %+v", why, w.uploads)
 	}
 	w.now = w.now.Add(waited)

@@ -43,7 +43,7 @@ func Dial(ctx context.Context, address string, opt Options) (*Client, error) {
 	defer cancel()
 	conn, err := opt.Dialer.DialContext(ctx, "tcp", target.Addr)
 	if err != nil {
-		return nil, fmt.Errorf("reach the RTMP server: %w", err)
+		return nil, fmt.Errorf("connect to RTMP server: %w", err)
 	}
 	c := &Client{opt: opt, target: target, conn: conn, in: newReader(conn), out: newWriter(opt), done: make(chan struct{})}
 	// A context that ends early or too late breaks the exchange by the deadline.
@@ -98,7 +98,7 @@ func (c *Client) open() error {
 	}
 	id, ok := values[len(values)-1].(float64)
 	if !ok || id < 0 || id > 1<<32-1 {
-		return fmt.Errorf("%w: createStream gave no stream", ErrProtocol)
+		return fmt.Errorf("%w: createStream returned no stream ID", ErrProtocol)
 	}
 	c.stream = uint32(id)
 	if err := c.command(c.stream, "publish", 5, nil, c.target.Key, "live"); err != nil {
@@ -198,7 +198,7 @@ func (c *Client) nextCommand() (name string, transaction float64, values []any, 
 			return "", 0, nil, fmt.Errorf("%w: %w", ErrProtocol, err)
 		}
 		if len(values) < 2 {
-			return "", 0, nil, fmt.Errorf("%w: a command without a transaction", ErrProtocol)
+			return "", 0, nil, fmt.Errorf("%w: command has no transaction ID", ErrProtocol)
 		}
 		name, _ = values[0].(string)
 		transaction, _ = values[1].(float64)
@@ -256,7 +256,7 @@ func statusError(body []byte) error {
 func (c *Client) Send(t Type, ms uint32, body []byte) error {
 	select {
 	case <-c.done:
-		return fmt.Errorf("the server ended the connection: %w", c.err)
+		return fmt.Errorf("server closed the connection: %w", c.err)
 	default:
 	}
 	return c.write(message{typ: t, stream: c.stream, time: ms, body: body})

@@ -57,11 +57,11 @@ type Refused struct {
 
 // Error names the command, the code and the description.
 func (r *Refused) Error() string {
-	return fmt.Sprintf("the server refused %s: %s %q", r.Command, r.Code, r.Description)
+	return fmt.Sprintf("server rejected %s: %s %q", r.Command, r.Code, r.Description)
 }
 
 // ErrURL says that an address is not rtmp://HOST[:PORT]/APP/KEY.
-var ErrURL = errors.New("not an address such as rtmp://127.0.0.1:1935/live/key")
+var ErrURL = errors.New("invalid RTMP URL: expected the form rtmp://127.0.0.1:1935/live/key")
 
 // Target is where to publish.
 type Target struct {

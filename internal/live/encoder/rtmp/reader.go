@@ -9,7 +9,7 @@ import (
 )
 
 // ErrProtocol says that the server broke the protocol, or used more of it than a publisher has to bear.
-var ErrProtocol = errors.New("the server broke the RTMP protocol")
+var ErrProtocol = errors.New("RTMP protocol violation by server")
 
 // What a server has to say to a publisher is small: answers and status messages.
 const (
@@ -57,7 +57,7 @@ func (r *reader) next() (message, error) {
 		p.body = nil
 		if m.typ == SetChunkSize {
 			if len(m.body) < 4 {
-				return message{}, fmt.Errorf("%w: chunk size without a size", ErrProtocol)
+				return message{}, fmt.Errorf("%w: truncated Set Chunk Size message", ErrProtocol)
 			}
 			if r.chunkSize = int(binary.BigEndian.Uint32(m.body) & 0x7fffffff); r.chunkSize == 0 {
 				return message{}, fmt.Errorf("%w: chunk size 0", ErrProtocol)
@@ -110,7 +110,7 @@ func (r *reader) chunk() (*partial, error) {
 		}
 	}
 	if p.length > maxMessage {
-		return nil, fmt.Errorf("%w: a message of %d bytes", ErrProtocol, p.length)
+		return nil, fmt.Errorf("%w: message too large (%d bytes)", ErrProtocol, p.length)
 	}
 	if p.extended {
 		if err := r.read(b[:4]); err != nil {
