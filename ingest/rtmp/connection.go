@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"shoal/ingest"
 	"shoal/ingest/flv"
 	"shoal/ingest/guard"
@@ -32,7 +34,7 @@ type connection struct {
 
 	app, encoder string
 	parser       flv.Parser
-	meter        meter
+	meter        *rate.Limiter
 	malformed    int // tags in a row
 	ended        error
 
@@ -83,7 +85,7 @@ func (c *connection) publish(name string) (err error) {
 		return c.refuse(refusedKey(err))
 	}
 	c.session = session
-	c.meter = meter{rate: float64(c.server.cfg.MaxBitRate) / 8, at: time.Now()}
+	c.meter = newMeter(c.server.cfg.MaxBitRate)
 	c.guard.Accept()
 	c.server.published(c)
 	c.server.metrics.sessions.Inc()
@@ -173,7 +175,7 @@ func (c *connection) refuse(r *refusal) error {
 // Received is called by the guard after each read of the socket.
 func (c *connection) Received(n int, at time.Time) error {
 	c.server.metrics.bytes.Add(float64(n))
-	if c.over != nil && !c.meter.add(float64(n), at) {
+	if c.over != nil && !c.meter.AllowN(at, n) {
 		return c.refuse(&refusal{"bit_rate", codeRejected, errBitRate})
 	}
 	return nil

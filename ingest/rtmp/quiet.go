@@ -2,8 +2,10 @@ package rtmp
 
 import (
 	"log/slog"
-	"sync"
+	"sync/atomic"
 	"time"
+
+	"golang.org/x/time/rate"
 )
 
 const (
@@ -14,37 +16,22 @@ const (
 // quiet logs what strangers cause, but no more than a line per second in the long run: a port scan must not fill a card.
 // What is left out is counted in the next line; the metrics count all.
 type quiet struct {
-	log *slog.Logger
-
-	mu      sync.Mutex
-	credit  float64
-	at      time.Time
-	skipped int
+	log     *slog.Logger
+	limiter *rate.Limiter
+	skipped atomic.Int64
 }
 
 func newQuiet(log *slog.Logger) *quiet {
-	return &quiet{log: log, credit: logBurst, at: time.Now()}
+	return &quiet{log: log, limiter: rate.NewLimiter(rate.Every(logEvery), logBurst)}
 }
 
 func (q *quiet) warn(message string, args ...any) {
-	if skipped, ok := q.allow(time.Now()); ok {
-		if skipped > 0 {
-			args = append(args, "not_logged", skipped)
-		}
-		q.log.Warn(message, args...)
+	if !q.limiter.Allow() {
+		q.skipped.Add(1)
+		return
 	}
-}
-
-func (q *quiet) allow(now time.Time) (skipped int, ok bool) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.credit = min(logBurst, q.credit+now.Sub(q.at).Seconds()/logEvery.Seconds())
-	q.at = now
-	if q.credit < 1 {
-		q.skipped++
-		return 0, false
+	if skipped := q.skipped.Swap(0); skipped > 0 {
+		args = append(args, "not_logged", skipped)
 	}
-	q.credit--
-	skipped, q.skipped = q.skipped, 0
-	return skipped, true
+	q.log.Warn(message, args...)
 }

@@ -85,10 +85,10 @@ func TestMeter(t *testing.T) {
 		{"ten times", 10_000, 1.2},
 	}
 	for _, tt := range tests {
-		m := meter{rate: 1000, at: start}
+		m := newMeter(8000)
 		got := 0.0
 		for n := 1; n <= 2000 && got == 0; n++ {
-			if !m.add(tt.rate/10, at(float64(n)/10)) {
+			if !m.AllowN(at(float64(n)/10), int(tt.rate/10)) {
 				got = float64(n) / 10
 			}
 		}
@@ -96,8 +96,8 @@ func TestMeter(t *testing.T) {
 			t.Errorf("%s: too much after %v s; want %v", tt.name, got, tt.want)
 		}
 	}
-	m := meter{rate: 1000, at: start}
-	if !m.add(10_000, at(0)) || m.add(1, at(0)) || !m.add(1, at(1)) {
+	m := newMeter(8000)
+	if !m.AllowN(at(0), 10_000) || m.AllowN(at(0), 1) || !m.AllowN(at(1), 1) {
 		t.Error("a burst of what 10 s give is not forgiven, or more is")
 	}
 }

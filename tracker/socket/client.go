@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gorilla/websocket"
+	"golang.org/x/time/rate"
 
 	"shoal/tracker/swarm"
 	"shoal/tracker/wire"
@@ -21,11 +22,11 @@ const (
 	// queued is how many messages may wait for a player: the offers of a swarm that has just begun. What is more is lost, and
 	// made up for by the next announcements.
 	queued = 32
-	// A player may say burst bytes at once, and then rate a second: some swarms' announcements, and an answer to each offer. A short
+	// A player may say burst bytes at once, and then refill a second: some swarms' announcements, and an answer to each offer. A short
 	// message counts for least. It goes by connection, since all viewers of a venue may have one address.
-	burst = 256 << 10
-	rate  = 8 << 10
-	least = 1 << 10
+	burst  = 256 << 10
+	refill = 8 << 10
+	least  = 1 << 10
 	// usual is how long announcements are at most: ten offers have some 8 KB. Who says more must have room for it (see Server.long), and
 	// sayFor to do so.
 	usual  = 16 << 10
@@ -61,9 +62,6 @@ type client struct {
 	number uint64
 	place  swarm.Place
 
-	tokens float64 // bytes that it may say; with filled, the reader's
-	filled time.Time
-
 	mu      sync.Mutex
 	queue   [][]byte
 	writing bool // a goroutine writes what is in the queue
@@ -84,13 +82,18 @@ func (c *client) read() {
 		c.server.leave(c)
 	}()
 	c.conn.SetReadLimit(wire.MaxMessage)
-	for c.pace() {
+	limiter := rate.NewLimiter(refill, burst)
+	for {
 		text, err := c.message()
 		if err != nil {
 			return
 		}
-		c.tokens -= float64(max(len(text), least))
 		c.server.hear(c, text)
+		// A player over its limit is read more slowly. No message is larger than the burst, so
+		// WaitN fails only when the server stops.
+		if limiter.WaitN(c.server.stopping, max(len(text), least)) != nil {
+			return
+		}
 	}
 }
 
@@ -115,24 +118,6 @@ func (c *client) message() ([]byte, error) {
 	defer c.server.long.give(wire.MaxMessage)
 	rest, err := io.ReadAll(r)
 	return append(text, rest...), err
-}
-
-// pace waits until the player may say something: who says too much is heard more slowly. False if the node stops.
-func (c *client) pace() bool {
-	now := time.Now()
-	c.tokens = min(burst, c.tokens+rate*now.Sub(c.filled).Seconds())
-	c.filled = now
-	if c.tokens >= 0 {
-		return true
-	}
-	t := time.NewTimer(time.Duration(-c.tokens * float64(time.Second) / rate))
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-c.server.stopping.Done():
-		return false
-	}
 }
 
 // send has something written, and does not wait for it. What waits must have room, which players who do not read may have filled: one

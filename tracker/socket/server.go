@@ -143,7 +143,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		return // who asked has been told
 	}
-	c := &client{server: s, conn: conn, place: placeOf(r), tokens: burst, filled: time.Now()}
+	c := &client{server: s, conn: conn, place: placeOf(r)}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed || len(s.clients) >= maxSockets { // others came at the same time

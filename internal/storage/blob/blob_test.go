@@ -169,8 +169,8 @@ func TestManyOpen(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if len(s.open.at) != openRecordings || s.open.order.Len() != openRecordings || s.open.get(name(0)) == nil || s.open.get(name(5)) != nil {
-		t.Errorf("%d are kept", len(s.open.at))
+	if s.open.Len() != openRecordings || !s.open.Contains(name(0)) || s.open.Contains(name(5)) {
+		t.Errorf("%d are kept", s.open.Len())
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hashicorp/golang-lru/v2/simplelru"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/internal/media"
@@ -54,7 +55,7 @@ type Store struct {
 	sizes   map[string]int64 // of recordings, by session
 	growing map[string]bool  // of which a recorder writes
 	grown   time.Time        // when those were measured
-	open    cache
+	open    *simplelru.LRU[string, *recording.Recording]
 	removed int // for names of trash
 	disk    Disk
 	looked  time.Time // when disk was asked for
@@ -65,10 +66,11 @@ type Store struct {
 // Open opens the store in a data folder, makes its folders, finishes deletions that a crash cut off, and measures what is
 // there.
 func Open(data string, cfg Config, log *slog.Logger, reg prometheus.Registerer) (*Store, error) {
+	open, _ := simplelru.NewLRU[string, *recording.Recording](openRecordings, nil) // fails only if the size is not positive
 	s := &Store{
 		recordings: filepath.Join(data, "recordings"), posters: filepath.Join(data, "posters"),
 		cfg: cfg, log: log, now: time.Now, statfs: statfs,
-		sizes: map[string]int64{}, growing: map[string]bool{}, open: newCache(openRecordings),
+		sizes: map[string]int64{}, growing: map[string]bool{}, open: open,
 	}
 	for _, dir := range [...]string{s.recordings, s.posters} {
 		if err := os.MkdirAll(dir, 0o750); err != nil {
@@ -173,9 +175,9 @@ func (s *Store) Open(session string) (*recording.Recording, error) {
 		return nil, err
 	}
 	s.mu.Lock()
-	r := s.open.get(session)
+	r, ok := s.open.Get(session)
 	s.mu.Unlock()
-	if r != nil {
+	if ok {
 		return r, nil
 	}
 	r, err = recording.Open(dir)
@@ -187,7 +189,7 @@ func (s *Store) Open(session string) (*recording.Recording, error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.open.put(session, r)
+	s.open.Add(session, r)
 	return r, nil
 }
 
@@ -205,7 +207,7 @@ func (s *Store) Remove(session string) error {
 	if err == nil || errors.Is(err, fs.ErrNotExist) {
 		delete(s.sizes, session)
 		delete(s.growing, session)
-		s.open.drop(session)
+		s.open.Remove(session)
 	}
 	s.looked = time.Time{} // there is more room
 	s.mu.Unlock()

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hashicorp/golang-lru/v2/simplelru"
+
 	"shoal/internal/storage/blob"
 )
 
@@ -84,16 +86,19 @@ type archive struct {
 	pause   time.Duration
 	until   time.Time
 	failing bool
-	opened  opened
-	blocks  blocks
+	opened  *simplelru.LRU[string, *far] // recordings played from the bucket, by session
+	blocks  *simplelru.LRU[blockID, *loaded]
 }
 
 func newArchive(o Options) *archive {
+	// NewLRU fails only if the size is not positive.
+	opened, _ := simplelru.NewLRU[string, *far](mostOpened, nil)
+	blocks, _ := simplelru.NewLRU[blockID, *loaded](mostBlocks, nil)
 	a := &archive{
 		bucket: o.Bucket, folder: o.Indexes, log: o.Log, now: time.Now, pace: newPace(o.Config.Rate),
 		wake: make(chan struct{}, 1), adds: make(chan picture, morePictures), reading: make(chan struct{}, mostReading),
 		cleared: map[string]bool{}, trouble: map[string]trouble{}, pictures: map[picture]bool{},
-		opened: opened{all: map[string]*far{}}, blocks: blocks{all: map[blockID]*loaded{}},
+		opened: opened, blocks: blocks,
 	}
 	a.life, a.end = context.WithCancel(context.Background())
 	return a

@@ -76,18 +76,11 @@ func (c *Copies) onlyInBucket(session string) (at time.Time, ok bool) {
 	return at, ok
 }
 
-// opened are the recordings that are played from the bucket.
-type opened struct {
-	all  map[string]*far
-	last int // counts uses
-}
-
 // far is a recording in the bucket.
 type far struct {
 	archive *archive
 	session string
-	at      time.Time // of the note that it was opened for
-	used    int
+	at      time.Time     // of the note that it was opened for
 	ready   chan struct{} // closed when the rest is there
 	failed  time.Time
 	err     error
@@ -98,17 +91,18 @@ type far struct {
 // open opens a recording in the bucket once, for all who ask.
 func (a *archive) open(session string, at time.Time) (*recording.Recording, error) {
 	a.mu.Lock()
-	f := a.opened.all[session]
-	if f != nil && (!f.at.Equal(at) || !f.failed.IsZero() && a.now().Sub(f.failed) > failedFor) {
+	f, cached := a.opened.Get(session)
+	if cached && (!f.at.Equal(at) || !f.failed.IsZero() && a.now().Sub(f.failed) > failedFor) {
 		f = nil
 	}
 	mine, old := f == nil, ""
 	if mine {
 		f = &far{archive: a, session: session, at: at, ready: make(chan struct{})}
-		old = a.opened.add(f)
+		if !cached && a.opened.Len() == mostOpened {
+			old, _, _ = a.opened.RemoveOldest()
+		}
+		a.opened.Add(session, f)
 	}
-	a.opened.last++
-	f.used = a.opened.last
 	a.mu.Unlock()
 	if old != "" {
 		_ = os.RemoveAll(filepath.Join(a.folder, old)) // what is read of it just now ends early
@@ -129,21 +123,6 @@ func (a *archive) open(session string, at time.Time) (*recording.Recording, erro
 	}
 	<-f.ready
 	return f.rec, f.err
-}
-
-// add takes one more, and says which one went for it, "" for none. The caller has the lock.
-func (o *opened) add(f *far) (oldest string) {
-	if _, again := o.all[f.session]; !again && len(o.all) >= mostOpened {
-		least := o.last + 1
-		for session, other := range o.all {
-			if other.used < least {
-				oldest, least = session, other.used
-			}
-		}
-		delete(o.all, oldest)
-	}
-	o.all[f.session] = f
-	return oldest
 }
 
 // load brings the indexes here.
@@ -207,12 +186,6 @@ func (f *farFile) ReadAt(p []byte, at int64) (n int, err error) {
 	return n, nil
 }
 
-// blocks are those that were read last. The archive's mutex guards them.
-type blocks struct {
-	all  map[blockID]*loaded
-	last int // counts uses
-}
-
 // blockID names a block of a run; the sum is that of the run's index.
 type blockID struct {
 	session, run string
@@ -223,7 +196,6 @@ type blockID struct {
 // loaded is one that is there or comes.
 type loaded struct {
 	once sync.Once
-	used int
 	data []byte // immutable
 	err  error
 }
@@ -232,13 +204,11 @@ type loaded struct {
 func (a *archive) shared(session string, r *inventory, i int64) ([]byte, error) {
 	id := blockID{session, r.Run, r.Sum, i}
 	a.mu.Lock()
-	b := a.blocks.all[id]
-	if b == nil {
+	b, ok := a.blocks.Get(id)
+	if !ok {
 		b = &loaded{}
-		a.blocks.add(id, b)
+		a.blocks.Add(id, b)
 	}
-	a.blocks.last++
-	b.used = a.blocks.last
 	a.mu.Unlock()
 	b.once.Do(func() {
 		ctx, cancel := context.WithTimeout(a.life, blockFor)
@@ -253,25 +223,10 @@ func (a *archive) shared(session string, r *inventory, i int64) ([]byte, error) 
 	})
 	if b.err != nil {
 		a.mu.Lock()
-		if a.blocks.all[id] == b {
-			delete(a.blocks.all, id) // the next one tries again
+		if cached, _ := a.blocks.Peek(id); cached == b {
+			a.blocks.Remove(id) // the next one tries again
 		}
 		a.mu.Unlock()
 	}
 	return b.data, b.err
-}
-
-// add makes room for one more: the one that was asked for least lately goes. The caller has the lock.
-func (s *blocks) add(id blockID, b *loaded) {
-	if len(s.all) >= mostBlocks {
-		var oldest blockID
-		least := s.last + 1
-		for id, other := range s.all {
-			if other.used < least {
-				oldest, least = id, other.used
-			}
-		}
-		delete(s.all, oldest)
-	}
-	s.all[id] = b
 }

@@ -2,32 +2,30 @@ package copies
 
 import (
 	"context"
-	"sync"
 	"time"
+
+	"golang.org/x/time/rate"
 )
 
 // burst is how far ahead of its rate a transfer may be: less would only cost wake-ups.
 const burst = 200 * time.Millisecond
 
 // pace holds transfers to a rate, that of all together. Safe for concurrent use.
-type pace struct {
-	rate int64 // bytes/s
-	mu   sync.Mutex
-	paid time.Time
-}
+type pace struct{ limiter *rate.Limiter }
 
-func newPace(rate int64) *pace { return &pace{rate: rate} }
+func newPace(bytesPerSecond int64) *pace {
+	limit := float64(bytesPerSecond)
+	return &pace{rate.NewLimiter(rate.Limit(limit), max(1, int(limit*burst.Seconds())))}
+}
 
 // wait waits until n bytes more fit into the rate. The error is the context's.
 func (p *pace) wait(ctx context.Context, n int) error {
-	now := time.Now()
-	p.mu.Lock()
-	if p.paid.Before(now) {
-		p.paid = now // what was not used is not saved up
+	// WaitN does not fit: it rejects blocks larger than the burst, and it fails ahead of a
+	// deadline with an error that callers would mistake for a failed transfer.
+	var ahead time.Duration
+	for step := p.limiter.Burst(); n > 0; n -= step {
+		ahead = p.limiter.ReserveN(time.Now(), min(n, step)).Delay()
 	}
-	p.paid = p.paid.Add(time.Duration(float64(n) / float64(p.rate) * float64(time.Second)))
-	ahead := p.paid.Sub(now) - burst
-	p.mu.Unlock()
 	if ahead <= 0 {
 		return ctx.Err()
 	}
