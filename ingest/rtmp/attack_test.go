@@ -158,7 +158,7 @@ func TestNotRTMP(t *testing.T) {
 		c.closed()
 		h.refused(t, "protocol", float64(n+1))
 	}
-	for _, text := range []string{"RTMPE", "TLS", "HTTP", "the first byte is 0"} {
+	for _, text := range []string{"RTMPE", "TLS", "HTTP", "invalid RTMP version 0"} {
 		if !strings.Contains(h.log.String(), text) {
 			t.Errorf("the log does not tell of %s", text)
 		}

@@ -52,19 +52,19 @@ func TestText(t *testing.T) {
 	}{
 		{
 			Finding{Code: KeyframeDistance, Values: map[string]float64{"seconds": 9.96}},
-			"Keyframes come every 10.0 s: new viewers wait that long for a picture. Set the encoder's keyframe interval to 2 s.",
+			"The keyframe interval is 10.0 s, which delays the start of playback. Set the encoder's keyframe interval to 2 s.",
 		},
 		{
 			Finding{Code: BitRateOverLimit, Values: map[string]float64{"actual": 12_345_678, "limit": 8_000_000}},
-			"The stream has 12 Mbit/s, more than the 8.0 Mbit/s that are allowed: it will be ended if it goes on. Lower the bit rate in the encoder.",
+			"The bit rate is 12 Mbit/s, above the limit of 8.0 Mbit/s. The stream will be disconnected if this continues. Lower the encoder's bit rate.",
 		},
 		{
 			Finding{Code: BitRateCollapsed, Values: map[string]float64{"actual": 412_300, "usual": 2_500_000, "late": 0}},
-			"The bit rate has fallen to 412 kbit/s (it was 2.5 Mbit/s). That is all right if the picture stands still; if it looks blurred, the network is too weak: use a cable or come closer to the access point.",
+			"The bit rate has dropped from 2.5 Mbit/s to 412 kbit/s. This is normal for a static scene. If the video looks blurry, the connection is too slow: use a wired connection or move closer to the access point.",
 		},
 		{
 			Finding{Code: FramesMissing, Values: map[string]float64{"count": 31, "percent": 10.33}},
-			"31 frames of the last 10 s are missing (10 %). If the encoder says that it is overloaded, choose a faster preset, a smaller picture or fewer frames; if it says that it drops frames, lower the bit rate or use a better network.",
+			"31 frames were dropped in the last 10 s (10 %). If the encoder reports overload, use a faster preset, a lower resolution or a lower frame rate. If it reports dropped frames, lower the bit rate or use a better connection.",
 		},
 		{Finding{Code: "from_a_newer_node"}, "from_a_newer_node"},
 	} {
