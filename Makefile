@@ -1,106 +1,155 @@
-# Shoal. "make run" and "make test" do all their own set-up; "make help" lists the rest.
+# "make run" and "make test" install their own prerequisites. "make help" lists the other targets.
 
 SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
 MAKEFLAGS += --no-print-directory
 
-# Without source paths, every clone and every step shares one build cache.
-export GOFLAGS += -trimpath
+# Builds, linters and tests use the same settings, so each package is compiled once per
+# architecture, plus once for the race detector. With -trimpath, all clones share the caches.
+export GOFLAGS := $(filter-out -trimpath,$(GOFLAGS)) -trimpath
+export CGO_ENABLED := 0
 
-# Linters, at fixed versions: deps.sh installs them there.
+# deps.sh installs these. build/tools is a link to a cache outside the clone.
 STATICCHECK := build/tools/staticcheck@v0.7.0
 GOFUMPT := build/tools/gofumpt@v0.12.0
+BIOME := internal/tools/biome/node_modules/.bin/biome
 
 BUILD := internal/tools/build.sh
 DEPS := internal/tools/deps.sh
-INSTALL := internal/tools/install.sh
 GOFILES := find . \( -name node_modules -o -path ./build \) -prune -o -name '*.go' -print
-
-.PHONY: help
-help: ## this list
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-8s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
-
-.PHONY: run
-run: build ## build, and run a scratch node with a live to look at (ARGS="--http :9000" adds flags)
-	exec build/shoal demo $(ARGS)
-
-.PHONY: build
-build: ## build/shoal for this machine
-	@$(DEPS) build
-	$(BUILD) here build/shoal
+CORES = $(shell getconf _NPROCESSORS_ONLN)
 
 PROGRAM := build/shoal
+PKG := ./...
+FUZZTIME := 10s
 
-.PHONY: install
-install: ## what was built, as a service of this machine; as root (PROGRAM=build/shoal-linux-arm64, PREFIX, DESTDIR)
-	PREFIX=$(PREFIX) DESTDIR=$(DESTDIR) $(INSTALL) $(PROGRAM)
+.PHONY: help
+help: ## list these targets
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-.PHONY: test
-test: deps lint cross test-web test-go ## install what tests need, and run all of them
+# stage-TARGET makes TARGET and prints its duration. An earlier stage has made its prerequisites.
+stage-%:
+	@TIMEFORMAT='==> $* took %0R s (CPU: %0U s user, %0S s system)'; \
+		time $(MAKE) $(addprefix -o ,$(filter-out $*,deps test-binaries)) $*
 
-.PHONY: deps
-deps: ## install what tests need: it says what, and skips what is there
-	@$(DEPS) test
+# Building
 
-.PHONY: lint
-lint: deps ## vet, staticcheck, gofumpt, who imports whom, and whether the pages' bundle is current
+.PHONY: run build install
+run: build ## build and run a temporary server with a demo stream (ARGS="--http :9000" adds flags)
+	exec build/shoal demo $(ARGS)
+
+build: deps-go ## build build/shoal for this machine
+	$(BUILD) here build/shoal
+
+install: ## install the built binary as a systemd service, as root (PROGRAM, PREFIX, DESTDIR)
+	PREFIX=$(PREFIX) DESTDIR=$(DESTDIR) internal/tools/install.sh $(PROGRAM)
+
+CROSS := cross-amd64 cross-arm64 cross-armv7 cross-armv6
+
+.PHONY: cross $(CROSS)
+cross: $(CROSS) ## build build/shoal-linux-* for amd64, arm64, armv7 and armv6
+
+$(CROSS): cross-%:
+	$(BUILD) $* build/shoal-linux-$*
+
+# Testing
+
+# -count=1 bypasses the test cache. Linking is faster without debug information.
+GOTEST := TEST_BINARY="$(CURDIR)/build/test/shoal" TEST_CROSS_DIR="$(CURDIR)/build/test" \
+	go test -count=1 -vet=off -ldflags='-s -w'
+
+# SQLite is C translated to Go. The race detector finds nothing in it and makes it four times slower.
+RACE := -race -gcflags=modernc.org/sqlite/lib=-race=false -gcflags=modernc.org/libc/...=-race=false
+
+# The slowest packages start first, so that none of them runs alone at the end.
+SLOWEST := ./internal/web ./relay/hls ./cluster
+PACKAGES = $$(go list $(if $(filter ./...,$(PKG)),$(SLOWEST)) $(PKG) | grep -v /internal/acceptance)
+
+.PHONY: test test-stages test-binaries test-web test-go test-acceptance
+test: stage-test-stages ## install the prerequisites, then run the linters and all tests
+
+test-stages:
+	@$(MAKE) stage-deps
+	@$(MAKE) -j2 --output-sync=recurse stage-test-binaries stage-lint-web stage-test-web
+	@$(MAKE) -j1 stage-lint-go stage-test-go stage-test-acceptance
+
+test-binaries:
+	go build -ldflags='-s -w' -o build/test/shoal ./cmd/shoal
+	VERSION=v0-test $(BUILD) arm64 build/test/shoal-linux-arm64
+	VERSION=v0-test $(BUILD) armv6 build/test/shoal-linux-armv6
+
+test-web: deps ## run the web UI's unit tests
+	cd internal/web && npm test
+
+# Many tests mostly wait, so more packages run at once than there are cores. By default, the race
+# detector sleeps for a second when a process exits.
+test-go: deps test-binaries ## run the Go package tests with the race detector (PKG=./relay/...)
+	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GOTEST) $(RACE) -shuffle=on -p $$(($(CORES) + 2)) -timeout 15m $(PACKAGES)
+
+test-acceptance: deps test-binaries ## run the end-to-end tests with real servers and clients
+	$(GOTEST) -parallel 5 -timeout 30m ./internal/acceptance
+
+.PHONY: soak fuzz
+soak: deps test-binaries ## run the long form of every test, with random seeds (PKG, ARGS="-run NAME")
+	@$(DEPS) soak
+	TEST_SUITE=soak $(GOTEST) -p 1 -parallel 5 -timeout 4h $(PKG) $(ARGS)
+
+fuzz: deps-go ## run each fuzz target in turn (FUZZTIME=10s, PKG)
+	@internal/tools/fuzz.sh $(FUZZTIME) $(PKG)
+
+# Benchmarks
+
+.PHONY: bench bench-compare bench-limits bench-go bench-figures
+bench: deps test-binaries ## run the four bench-* targets; needs an otherwise idle machine
+	@$(MAKE) -j1 --keep-going stage-bench-compare stage-bench-limits stage-bench-go stage-bench-figures
+
+bench-compare: deps-bench ## compare this tree with the last release (BASELINE=revision, ROUNDS=5)
+	go run ./internal/bench -compare $(BASELINE:%=-baseline %) $(ROUNDS:%=-rounds %)
+
+bench-limits: deps test-binaries ## run the tests serially and enforce their time limits (PKG)
+	TEST_SUITE=bench $(GOTEST) -p 1 -parallel 1 -timeout 2h $(PKG)
+
+bench-go: deps-go ## run the Go benchmarks (PKG)
+	go test -vet=off -p 1 -run '^$$' -bench . -benchmem $(PKG)
+
+bench-figures: deps-bench ## measure the published figures in half an hour (ARGS="-sections cost")
+	go run ./internal/bench $(ARGS)
+
+# Linting and maintenance
+
+.PHONY: lint lint-go lint-web fmt
+lint: lint-go lint-web ## run all linters, and check the import rules and generated files
+	$(GOTEST) -skip TestBoardBinary ./internal/archtest ./internal/tools/notices
+
+lint-go: deps
 	go vet ./...
 	$(STATICCHECK) ./...
 	@unformatted=$$($(GOFILES) | xargs $(GOFUMPT) -l); \
-		[ -z "$$unformatted" ] || { printf 'not formatted with gofumpt:\n%s\n' "$$unformatted"; exit 1; }
-	go test -run 'Imports|Objections|Modules|PackageComments|Notices' ./internal/archtest ./internal/tools/notices
+		[ -z "$$unformatted" ] || { printf 'Run "make fmt" to format these files:\n%s\n' "$$unformatted"; exit 1; }
+
+lint-web: deps
+	$(BIOME) check --error-on-warnings
 	cd internal/web && npm run check
 
-.PHONY: test-web
-test-web: deps ## the pages' own tests
-	cd internal/web && npm test
+fmt: deps-tools deps-npm ## format Go, TypeScript and JavaScript files
+	@$(GOFILES) | xargs $(GOFUMPT) -w
+	@$(BIOME) check --write --linter-enabled=false
 
-# SQLite is C in the form of Go: the race detector finds nothing in it, and makes it four times as slow.
-UNWATCHED := -gcflags=modernc.org/sqlite/lib=-race=false -gcflags=modernc.org/libc/...=-race=false
+.PHONY: deps web notices clean
+deps: ## install the test prerequisites that are missing
+	@$(MAKE) -j3 deps-apt deps-tools deps-npm
 
-# The linters have vetted the code, and nobody opens a test in a debugger. One package more than there are cores, since many mostly wait, and those
-# that take minutes first.
-.PHONY: test-go
-test-go: ## the Go tests, with the race detector; then a real node with real clients, alone, since delays are measured
-	go test -race $(UNWATCHED) -vet=off -ldflags=-w -shuffle=on -p $$(($$(nproc) + 1)) -timeout 15m $$(go list ./internal/web ./relay/hls ./... | grep -v /internal/acceptance)
-	go test -vet=off -timeout 40m -parallel 5 ./internal/acceptance
+deps-%:
+	@$(DEPS) $*
 
-CROSS := amd64 arm64 armv7 armv6
-
-.PHONY: cross
-cross: $(CROSS:%=cross-%) ## build/shoal-linux-* for amd64, arm64, armv7 and armv6
-
-.PHONY: $(CROSS:%=cross-%)
-$(CROSS:%=cross-%): cross-%:
-	$(BUILD) $* build/shoal-linux-$*
-
-.PHONY: bench
-bench: ## the figures of docs/figures.md, beside nginx in the same run; takes half an hour (ARGS="-sections cost" picks)
-	@$(DEPS) bench
-	go test -run '^$$' -bench . -benchmem ./...
-	go run ./internal/bench $(ARGS)
-
-.PHONY: soak
-soak: ## the long tests: every kind of encoder, OBS among them
-	@$(DEPS) soak
-	go test -timeout 4h -v -parallel 5 ./internal/acceptance -soak
-
-.PHONY: web
-web: ## build the pages' bundle anew, after a change in internal/web/ui
-	@$(DEPS) npm
+web: deps-npm ## rebuild the web UI bundle after a change in internal/web/ui
 	cd internal/web && npm run build
 
-.PHONY: notices
-notices: ## write THIRD_PARTY_NOTICES.md anew, after a change of dependencies
+notices: ## regenerate THIRD_PARTY_NOTICES.md after a dependency change
 	@mkdir -p build
 	go run ./internal/tools/notices > build/notices.md
 	mv build/notices.md THIRD_PARTY_NOTICES.md
 
-.PHONY: fmt
-fmt: deps ## format the Go code
-	@$(GOFILES) | xargs $(GOFUMPT) -w
-
-.PHONY: clean
-clean: ## remove what was built, but for the linters
-	rm -rf build/shoal* build/go-rtmp-*
+clean: ## remove build/ (the tools stay cached in ~/.cache/shoal)
+	rm -rf build

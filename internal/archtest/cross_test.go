@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/testenv"
 )
 
 // startsWithin bounds a start under emulation on a busy machine; on a board it is a fraction of a second.
@@ -23,20 +25,30 @@ const startsWithin = 2 * time.Minute
 // is another. The one with 32 bits is there because half of its mistakes (lengths, alignment of atomics) show nowhere else.
 func TestBoardBinary(t *testing.T) {
 	if runtime.GOOS != "linux" {
-		t.Skip("QEMU's user mode runs on Linux only")
+		testenv.Missing(t, "QEMU's user mode runs on Linux only")
 	}
 	t.Run("arm64", func(t *testing.T) { testBinary(t, "arm64", emulator(t, "aarch64", "arm64")) })
 	t.Run("armv6", func(t *testing.T) { testBinary(t, "armv6", emulator(t, "arm", "arm")) })
 }
 
-// testBinary builds for one kind of board; run is the command that runs its programs here.
-func testBinary(t *testing.T, board string, run []string) {
+// crossBinary returns the binary for a board. make test has built it in $TEST_CROSS_DIR.
+func crossBinary(t *testing.T, board string) string {
+	t.Helper()
+	if dir := os.Getenv("TEST_CROSS_DIR"); dir != "" {
+		return filepath.Join(dir, "shoal-linux-"+board)
+	}
 	binary := filepath.Join(t.TempDir(), "shoal")
-	build := exec.CommandContext(t.Context(), filepath.Join(root, "internal", "tools", "build.sh"), board, binary)
+	build := exec.CommandContext(t.Context(), testenv.Path("internal/tools/build.sh"), board, binary)
 	build.Env = append(os.Environ(), "VERSION=v0-test")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build.sh %s: %v\n%s", board, err, out)
 	}
+	return binary
+}
+
+// testBinary tests one kind of board; run is the command that runs its programs here.
+func testBinary(t *testing.T, board string, run []string) {
+	binary := crossBinary(t, board)
 	command := func(args ...string) *exec.Cmd {
 		cmd := exec.CommandContext(t.Context(), run[0], append(append(run[1:len(run):len(run)], binary), args...)...)
 		cmd.Env = []string{"PATH=/nowhere", "HOME=/nowhere"} // no tool and no setting of this machine
@@ -110,7 +122,7 @@ func emulator(t *testing.T, qemu, goarch string) []string {
 			return []string{path}
 		}
 	}
-	t.Skipf("there is no qemu-%s-static here; make deps installs it", qemu)
+	testenv.Missing(t, "qemu-%s-static is not installed; run make deps", qemu)
 	return nil
 }
 

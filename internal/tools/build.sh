@@ -16,7 +16,7 @@ here) ;;
 amd64 | arm64) export GOOS=linux GOARCH="$1" ;;
 armv7 | armv6) export GOOS=linux GOARCH=arm GOARM="${1#armv}" ;;
 *)
-	echo "build.sh: there is no board of the kind $1" >&2
+	echo "build.sh: unknown target $1; use here, amd64, arm64, armv7 or armv6" >&2
 	exit 1
 	;;
 esac

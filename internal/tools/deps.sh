@@ -2,7 +2,7 @@
 # Installs what building, testing or measuring Shoal needs, on Debian and its kin. It says what it installs, skips what is
 # there, and needs no network when all is there.
 #
-#   deps.sh build | test | npm | bench | soak
+#   deps.sh go | apt | tools | npm | bench | soak
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
@@ -22,21 +22,34 @@ fail() {
 }
 
 need_go() {
-	command -v go >/dev/null || fail "Go is missing: install the version that go.mod names, or a later one"
+	command -v go >/dev/null || fail "Go is not installed: install the version in go.mod or later"
 	go mod download
+}
+
+# link_cache points build/tools at a cache that all clones share. There is one cache per Go version,
+# because staticcheck must be built with the toolchain that compiles the code it checks.
+link_cache() {
+	cache=${XDG_CACHE_HOME:-$HOME/.cache}/shoal/tools-$(go env GOVERSION)-$(go env GOHOSTARCH)
+	mkdir -p build "$cache"
+	[ ! build/tools -ef "$cache" ] || return 0
+	rm -rf build/tools
+	ln -s "$cache" build/tools
 }
 
 # tools puts linters, and the certificate authority and the S3 server of the tests, where they are looked for:
 # "go run" at a version would ask the network each time.
 tools() {
-	local module name
+	local module name staging
 	for module in honnef.co/go/tools/cmd/staticcheck@v0.7.0 mvdan.cc/gofumpt@v0.12.0 github.com/letsencrypt/pebble/v2/cmd/pebble@v2.10.0 \
 		github.com/versity/versitygw/cmd/versitygw@v1.8.0; do
 		name=${module##*/}
 		[ ! -x "build/tools/$name" ] || continue
 		say "installing $name"
-		GOBIN=$PWD/build/tools go install "$module"
-		mv "build/tools/${name%@*}" "build/tools/$name"
+		# The rename is atomic, so another clone never runs a partly written tool.
+		staging=$(mktemp -d "$cache/staging.XXXXXX")
+		GOBIN=$staging CGO_ENABLED=0 go install -trimpath -ldflags='-s -w' "$module"
+		mv "$staging/${name%@*}" "$cache/$name"
+		rmdir "$staging"
 	done
 }
 
@@ -45,7 +58,7 @@ gotosocial() {
 	local module=github.com/superseriousbusiness/gotosocial@v0.18.3
 	local at=build/tools/${module##*/}
 	[ ! -x "$at/gotosocial" ] || return 0
-	say "building ${module##*/}: this takes some minutes"
+	say "building ${module##*/}: this takes a few minutes"
 	rm -rf "$at"
 	mkdir -p "$at/source"
 	go mod download "$module"
@@ -57,7 +70,7 @@ gotosocial() {
 }
 
 need_node() {
-	command -v npm >/dev/null || fail "Node.js is missing: install version 20 or later, with npm"
+	command -v npm >/dev/null || fail "Node.js is not installed: install version 20 or later, with npm"
 	local major
 	major=$(node -p 'process.versions.node.split(".")[0]')
 	[ "$major" -ge 20 ] || fail "Node.js $major is too old: install version 20 or later"
@@ -67,7 +80,7 @@ need_node() {
 packages() {
 	local missing=() p
 	command -v dpkg-query >/dev/null || {
-		say "this is no Debian: install what stands for these packages yourself: $*"
+		say "not a Debian-based system; install the equivalents of these packages manually: $*"
 		return
 	}
 	for p in "$@"; do
@@ -99,23 +112,25 @@ modules() {
 		dir=$(dirname "$lock")
 		sum=$(sha256sum "$lock" | cut -d ' ' -f 1)
 		[ "$(cat "$dir/node_modules/.installed" 2>/dev/null)" != "$sum" ] || continue
-		say "installing the npm packages of ${dir#./}"
-		(cd "$dir" && npm ci --no-audit --no-fund --loglevel=error)
+		say "installing the npm packages in ${dir#./}"
+		(cd "$dir" && npm ci --prefer-offline --no-audit --no-fund --loglevel=error)
 		printf '%s\n' "$sum" >"$dir/node_modules/.installed"
-	done < <(find . -name node_modules -prune -o -name package-lock.json -print | sort)
+	done < <(find . \( -name node_modules -o -name .git -o -path ./build \) -prune -o -name package-lock.json -print | sort)
 }
 
 case "${1:-}" in
-build)
+go)
 	need_go
+	;;
+apt)
+	packages "${compile[@]}" "${clients[@]}" "${boards[@]}" nginx-light
+	;;
+tools)
+	need_go
+	link_cache
+	tools
 	;;
 npm)
-	modules
-	;;
-test)
-	need_go
-	packages "${compile[@]}" "${clients[@]}" "${boards[@]}" nginx-light
-	tools
 	modules
 	;;
 bench)
@@ -124,11 +139,11 @@ bench)
 	;;
 soak)
 	need_go
-	packages "${clients[@]}" obs-studio xvfb xauth libgl1-mesa-dri
+	packages obs-studio xvfb xauth libgl1-mesa-dri
+	link_cache
 	gotosocial
-	modules
 	;;
 *)
-	fail "usage: deps.sh build | test | npm | bench | soak"
+	fail "usage: deps.sh go | apt | tools | npm | bench | soak"
 	;;
 esac
