@@ -63,7 +63,7 @@ async function thirdParty(inputs) {
     const licences = await Promise.all(files.map((f) => readFile(join(here, f), "utf8")));
     parts.push(`${name} ${version}\nLicence: ${license}\n\n${licences.map((l) => l.trimEnd()).join("\n\n")}\n`);
   }
-  return "The pages of Shoal contain the following works of others.\n\n" + parts.join(`\n${"-".repeat(78)}\n\n`);
+  return "Shoal's web UI includes the following third-party software.\n\n" + parts.join(`\n${"-".repeat(78)}\n\n`);
 }
 
 /** A page's HTML with its partial files in it. */
@@ -99,7 +99,7 @@ async function checkWords(inputs) {
       else if (/^ui\/.*\.ts$/.test(path)) source += await readFile(join(here, path), "utf8");
     }
     for (const key of Object.keys(en)) {
-      if (source.includes(`"${key}"`) && !Object.hasOwn(brought, key)) throw new Error(`the page "${page}" uses "${key}" without importing its words`);
+      if (source.includes(`"${key}"`) && !Object.hasOwn(brought, key)) throw new Error(`the page "${page}" uses "${key}" without importing its translations`);
     }
   }
 }
@@ -164,10 +164,10 @@ const built = await make();
 const differ = differences(built, await existing());
 if (process.argv.includes("--check")) {
   if (differ.length > 0) {
-    console.error(`dist does not belong to ui: ${differ.join(", ")}\nRun "npm ci && npm run build" in internal/web and commit dist.`);
+    console.error(`dist is out of date: ${differ.join(", ")}\nRun "npm ci && npm run build" in internal/web and commit dist.`);
     process.exit(1);
   }
-  console.log(`dist belongs to ui: ${built.size} files`);
+  console.log(`dist is up to date: ${built.size} files`);
 } else if (differ.length > 0) {
   await rm(dist, { recursive: true, force: true });
   for (const [name, content] of built) {

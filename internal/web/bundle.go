@@ -71,12 +71,12 @@ func openBundle(fsys fs.FS) (*bundle, error) {
 		return nil
 	})
 	if err != nil {
-		return nil, fmt.Errorf("read the pages' bundle: %w", err)
+		return nil, fmt.Errorf("read web UI bundle: %w", err)
 	}
 	for _, lang := range b.languages {
 		for _, p := range pageNames {
 			if b.pages[lang+"/"+p] == nil {
-				return nil, fmt.Errorf("the pages' bundle has no %s/%s.html: run \"npm ci && npm run build\" in internal/web", lang, p)
+				return nil, fmt.Errorf("web UI bundle is missing %s/%s.html: run \"npm ci && npm run build\" in internal/web", lang, p)
 			}
 		}
 	}
@@ -87,7 +87,7 @@ func openFile(fsys fs.FS, name string) (*file, error) {
 	plain, ok := strings.CutSuffix(name, ".gz")
 	kind := kinds[path.Ext(plain)]
 	if !ok || kind == "" {
-		return nil, fmt.Errorf("%s is not a file that the build makes: run \"npm ci && npm run build\" in internal/web", name)
+		return nil, fmt.Errorf("unexpected file %s in web UI bundle: run \"npm ci && npm run build\" in internal/web", name)
 	}
 	src, err := fsys.Open(name)
 	if err != nil {

@@ -30,7 +30,7 @@ func TestComments(t *testing.T) {
 		if n := browser.Eval[int](p, `document.querySelectorAll('.comments :is(img, script, textarea), .comment-actions button').length`); n != 0 {
 			t.Errorf("%d things are there that should not be", n)
 		}
-		p.Do(`[...document.querySelectorAll('.threads button')].find((b) => b.textContent === 'Show 2 answers').click()`)
+		p.Do(`[...document.querySelectorAll('.threads button')].find((b) => b.textContent === 'View 2 replies').click()`)
 		p.Wait(soon, `document.querySelector('#comment-3') && document.activeElement.id === 'comment-2'`)
 		if browser.Eval[bool](p, `document.documentElement.scrollWidth > innerWidth || document.title.includes('taken')`) {
 			t.Error("the page is too wide, or somebody else's")

@@ -32,7 +32,7 @@ func (h *Handler) sendDescribed(w http.ResponseWriter, r *http.Request, f *file,
 	}
 	page, err := f.described(head)
 	if err != nil {
-		h.log.ErrorContext(r.Context(), "a page cannot be described", "page", f.name, "error", err)
+		h.log.ErrorContext(r.Context(), "failed to add page metadata", "page", f.name, "error", err)
 		w.Header().Del("ETag")
 		h.send(w, r, f, http.StatusOK)
 		return
@@ -69,7 +69,7 @@ func (f *file) described(head string) ([]byte, error) {
 	before, rest, ok := bytes.Cut(page, []byte("<title"))
 	_, after, closed := bytes.Cut(rest, []byte("</title>\n"))
 	if !ok || !closed {
-		return nil, fmt.Errorf("%s has no title", f.name)
+		return nil, fmt.Errorf("%s has no <title> element", f.name)
 	}
 	return bytes.Join([][]byte{before, []byte(head), after}, nil), nil
 }

@@ -102,13 +102,13 @@ func TestFaces(t *testing.T) {
 	p.Wait(soon, `document.querySelector('#picture .face-place span.face') && document.querySelector('#channels details')`)
 	form := "#picture form"
 	submit(p, form)
-	p.Wait(soon, outcome(form, "Please fill in this field."))
+	p.Wait(soon, outcome(form, "This field is required."))
 	pick(p, "#account-picture", "")
-	p.Wait(soon, outcome(form, "Your browser cannot read this file as a picture. Choose a JPEG or PNG."))
+	p.Wait(soon, outcome(form, "Unsupported image format. Choose a JPEG or PNG file."))
 	submit(p, form)
-	p.Wait(soon, outcome(form, "Your browser cannot read this file as a picture. Choose a JPEG or PNG.")+` && document.activeElement.id === 'account-picture'`)
+	p.Wait(soon, outcome(form, "Unsupported image format. Choose a JPEG or PNG file.")+` && document.activeElement.id === 'account-picture'`)
 	pick(p, "#account-picture", "teal")
-	p.Wait(soon, outcome(form, "This is how it will look. It is not sent yet.")+` && document.querySelector('#picture canvas.face').width === 600`)
+	p.Wait(soon, outcome(form, "Preview. The image has not been uploaded yet.")+` && document.querySelector('#picture canvas.face').width === 600`)
 	w.locked(func() {
 		if a := w.user("root").Avatar; a != "" {
 			t.Errorf("sent before it was wanted: %s", a)
@@ -116,15 +116,15 @@ func TestFaces(t *testing.T) {
 	})
 	show("face-preview")
 	submit(p, form)
-	p.Wait(soon, outcome(form, "The picture is in its place.")+` && document.querySelector('#user-menu img.face').src.includes('/lazy-static/avatars/')`)
+	p.Wait(soon, outcome(form, "Image updated.")+` && document.querySelector('#user-menu img.face').src.includes('/lazy-static/avatars/')`)
 
 	p.Do(`document.querySelector('#channels details').open = true`)
 	for _, kind := range []string{"avatar", "banner"} {
 		of := "#channels form:has(#channel-1-" + kind + ")"
 		pick(p, "#channel-1-"+kind, "orange")
-		p.Wait(soon, outcome(of, "This is how it will look. It is not sent yet."))
+		p.Wait(soon, outcome(of, "Preview. The image has not been uploaded yet."))
 		submit(p, of)
-		p.Wait(soon, outcome(of, "The picture is in its place.")+` && document.querySelector('#channels summary img.face')`)
+		p.Wait(soon, outcome(of, "Image updated.")+` && document.querySelector('#channels summary img.face')`)
 	}
 	show("face-account")
 	p.Goto(s.URL + "/c/town")
@@ -138,9 +138,9 @@ func TestFaces(t *testing.T) {
 		of := "#pictures form:has(#instance-" + kind + ")"
 		p.Wait(soon, `document.querySelector('#instance-`+kind+`')`)
 		pick(p, "#instance-"+kind, "purple")
-		p.Wait(soon, outcome(of, "This is how it will look. It is not sent yet."))
+		p.Wait(soon, outcome(of, "Preview. The image has not been uploaded yet."))
 		submit(p, of)
-		p.Wait(soon, outcome(of, "The picture is in its place."))
+		p.Wait(soon, outcome(of, "Image updated."))
 	}
 	show("face-instance")
 	p.Goto(s.URL + "/about")
@@ -152,7 +152,7 @@ func TestFaces(t *testing.T) {
 	p.Goto(s.URL + "/my/account")
 	p.Wait(soon, `document.querySelector('#picture .face-place img.face')`)
 	p.Do(`document.querySelector('#picture .danger').click()`)
-	p.Wait(soon, outcome(form, "The picture is gone.")+` && document.querySelector('#picture .danger').hidden && document.activeElement.id === 'account-picture' && document.querySelector('#user-menu span.face')`)
+	p.Wait(soon, outcome(form, "Image removed.")+` && document.querySelector('#picture .danger').hidden && document.activeElement.id === 'account-picture' && document.querySelector('#user-menu span.face')`)
 	for _, url := range p.Requests() {
 		if !strings.HasPrefix(url, s.URL) && !strings.HasPrefix(url, "data:") && !strings.HasPrefix(url, "blob:") {
 			t.Errorf("asked for %s", url)

@@ -34,14 +34,14 @@ func TestFederationPage(t *testing.T) {
 	row := func(handle string) string { return `[data-handle="` + handle + `"]` }
 	const island, spam = "tube.island.example,Accepted,reject,remove", "spam.example,Rejected,accept,remove"
 	const ada = "ada@social.example,Accepted,Follows town,reject,remove"
-	const long, closed = "a-very-long-name-of-an-instance.somewhere-far-away.example,Has not answered yet,unfollow", "closed.example,Has refused,unfollow"
+	const long, closed = "a-very-long-name-of-an-instance.somewhere-far-away.example,Pending,unfollow", "closed.example,Rejected,unfollow"
 
-	wait("followers", "videos.lighthouse.example,Waits for your answer,accept,reject,remove|"+island+"|"+ada+"|"+spam)
-	wait("following", long+"|tube.island.example,Followed,help,unfollow|"+closed)
+	wait("followers", "videos.lighthouse.example,Pending approval,accept,reject,remove|"+island+"|"+ada+"|"+spam)
+	wait("following", long+"|tube.island.example,Accepted,help,unfollow|"+closed)
 	if got := browser.Eval[string](p, `document.querySelector('#host code').textContent`); got != ourHost {
 		t.Errorf("others follow %q", got)
 	}
-	if got := browser.Eval[int](p, `[...document.querySelectorAll('.row .outcome')].filter((o) => o.checkVisibility() && /^Cannot be reached since .*, 12 attempts: connection refused$/.test(o.textContent)).length`); got != 2 {
+	if got := browser.Eval[int](p, `[...document.querySelectorAll('.row .outcome')].filter((o) => o.checkVisibility() && /^Unreachable since .* \(12 attempts\): connection refused$/.test(o.textContent)).length`); got != 2 {
 		t.Errorf("%d rows tell of the trouble", got)
 	}
 
@@ -59,50 +59,50 @@ func TestFederationPage(t *testing.T) {
 	t.Run("accepted by keys", func(t *testing.T) {
 		p.Do(`document.querySelector('` + row("peertube@videos.lighthouse.example") + ` [data-action=accept]').focus()`)
 		p.Press(kb.Enter)
-		said("followers", "videos.lighthouse.example may follow.")
+		said("followers", "Accepted videos.lighthouse.example.")
 		p.Wait(soon, `document.activeElement.matches('`+row("peertube@videos.lighthouse.example")+` [data-action=reject]')`)
 	})
 	t.Run("rejected and removed", func(t *testing.T) {
 		p.Click(row("ada@social.example") + ` [data-action=reject]`)
 		p.Click("#confirm-yes")
-		said("followers", "ada@social.example is rejected.")
+		said("followers", "Rejected ada@social.example.")
 		p.Click(row("peertube@spam.example") + ` [data-action=remove]`)
 		p.Click("#confirm-yes")
-		said("followers", "spam.example is removed.")
+		said("followers", "Removed spam.example.")
 		wait("followers", "videos.lighthouse.example,Accepted,reject,remove|"+island+"|ada@social.example,Rejected,Follows town,accept,remove")
 	})
 	t.Run("helped", func(t *testing.T) {
 		p.Do(`document.querySelector('#following ` + row("peertube@tube.island.example") + ` [data-action=help]').focus()`)
 		p.Press(kb.Enter)
-		said("following", "The lives and newest videos of tube.island.example are now served from here, too.")
-		wait("following", long+"|tube.island.example,Followed,Helped,leave,unfollow|"+closed)
+		said("following", "Now mirroring live streams and the latest videos from tube.island.example.")
+		wait("following", long+"|tube.island.example,Accepted,Mirrored,leave,unfollow|"+closed)
 		p.Wait(soon, `document.activeElement.dataset.action === 'leave'`)
 		look(t, p, "federation-helped")
 		p.Press(kb.Enter)
-		said("following", "The videos of tube.island.example are served from here no more.")
+		said("following", "Stopped mirroring tube.island.example.")
 	})
 	t.Run("unfollowed", func(t *testing.T) {
 		p.Click(`#following ` + row("peertube@tube.island.example") + ` [data-action=unfollow]`)
 		p.Click("#confirm-yes")
-		said("following", "tube.island.example is followed no more.")
+		said("following", "Unfollowed tube.island.example.")
 		wait("following", long+"|"+closed)
 	})
 	t.Run("several are followed", func(t *testing.T) {
 		submit(p, "#follow-form")
-		p.Wait(soon, outcome("#follow-form", "Please fill in this field."))
+		p.Wait(soon, outcome("#follow-form", "This field is required."))
 		p.Do(fill("#follow-form", map[string]string{"hosts": "one.example, nowhere.invalid\n two.example\nelsewhere.invalid"}))
 		submit(p, "#follow-form")
-		p.Wait(soon, outcome("#follow-form", "The node refused this: nowhere.invalid does not answer. elsewhere.invalid does not answer."))
+		p.Wait(soon, outcome("#follow-form", "Request failed: nowhere.invalid does not answer. elsewhere.invalid does not answer."))
 		p.Wait(soon, `document.querySelector('#follow-hosts').value === 'nowhere.invalid\nelsewhere.invalid' && document.querySelectorAll('#following .row').length === 4`)
 		p.Do(fill("#follow-form", map[string]string{"hosts": "three.example boats@four.example"}))
 		submit(p, "#follow-form")
-		p.Wait(soon, outcome("#follow-form", "They are asked. Most answer within a minute.")+` && document.querySelector('#follow-hosts').value === '' && document.querySelector('[data-handle="boats@four.example"]')`)
+		p.Wait(soon, outcome("#follow-form", "Follow requests sent. Most instances respond within a minute.")+` && document.querySelector('#follow-hosts').value === '' && document.querySelector('[data-handle="boats@four.example"]')`)
 	})
 	t.Run("copies elsewhere", func(t *testing.T) {
 		p.Wait(soon, `document.querySelector('#mirrors-accept').value === 'nobody' && !document.querySelector('#mirrors-hosts').checkVisibility()`)
 		p.Do(fill("#mirrors-form", map[string]string{"accept": "chosen"}))
 		submit(p, "#mirrors-form")
-		p.Wait(soon, outcome("#mirrors-form", "Please fill in this field."))
+		p.Wait(soon, outcome("#mirrors-form", "This field is required."))
 		p.Do(fill("#mirrors-form", map[string]string{"hosts": "one.example, two.example"}))
 		submit(p, "#mirrors-form")
 		p.Wait(soon, outcome("#mirrors-form", "Saved."))

@@ -96,10 +96,10 @@ func TestMaking(t *testing.T) {
 		}
 	}
 	p.Goto(s.URL + "/my/videos/" + replayUUID)
-	p.Wait(soon, `document.querySelector('#making-said').textContent === 'No video could be made: The disk has no room for this file.' && document.querySelector('#watch').hidden`)
+	p.Wait(soon, `document.querySelector('#making-said').textContent === 'Processing failed: The disk has no room for this file.' && document.querySelector('#watch').hidden`)
 	passes("making-failed")
 	p.Click("#making-again")
-	p.Wait(soon, `document.querySelector('#making-said').textContent === 'The video is being made.' && document.querySelector('#making-bar').value === 25
+	p.Wait(soon, `document.querySelector('#making-said').textContent === 'Processing the video…' && document.querySelector('#making-bar').value === 25
 		&& document.querySelector('#making-more').textContent === '25% done, about 1 min 30 sec left' && document.querySelector('#making-again').hidden`)
 	passes("making")
 	p.Goto(s.URL + "/my/videos")
@@ -129,7 +129,7 @@ func TestMaking(t *testing.T) {
 		p.Wait(soon, `document.querySelector('#told').textContent === `+quote(words))
 	}
 	takes := func() { w.locked(func() { w.sent.refuse = 0 }) }
-	const lost, there = "The connection is lost. The upload goes on as soon as the node answers.", "The file is there. You may leave this page."
+	const lost, there = "Connection lost. The upload will resume automatically.", "Upload complete. You can leave this page."
 	t.Run("a piece that stalls is sent again", func(t *testing.T) {
 		sends("stalled", http.StatusRequestTimeout)
 		told(lost)
@@ -138,7 +138,7 @@ func TestMaking(t *testing.T) {
 	})
 	t.Run("what was refused goes on later", func(t *testing.T) {
 		sends("refused", http.StatusRequestEntityTooLarge)
-		told("The node says: Not now.")
+		told("Upload failed: Not now.")
 		sends("refused", 0)
 		told(there)
 	})
@@ -147,7 +147,7 @@ func TestMaking(t *testing.T) {
 		told(lost)
 		p.Click("#stop")
 		takes()
-		told("The upload was cancelled.")
+		told("Upload cancelled.")
 	})
 	t.Run("cancelled when it is a video already", func(t *testing.T) {
 		w.locked(func() { w.sent.lost = true })
@@ -155,7 +155,7 @@ func TestMaking(t *testing.T) {
 		told(lost)
 		takes()
 		p.Click("#stop")
-		told("The upload was cancelled.")
+		told("Upload cancelled.")
 	})
 	w.locked(func() {
 		if got := strings.Join(w.sent.came, ","); got != "1,2,4" || w.live(replayUUID) != nil {

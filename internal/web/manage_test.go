@@ -28,7 +28,7 @@ func TestMyVideo(t *testing.T) {
 	t.Run("edit", func(t *testing.T) {
 		p.Do(fill("#video-form", map[string]string{"name": "Regatta", "description": "Now with\n\nwind.", "tags": "sailing, sea, sailing ,", "privacy": "5"}))
 		submit(p, "#video-form")
-		p.Wait(soon, outcome("#video-form", "Please fill in this field.")+` && document.activeElement.id === 'video-passwords'`)
+		p.Wait(soon, outcome("#video-form", "This field is required.")+` && document.activeElement.id === 'video-passwords'`)
 		p.Do(fill("#video-form", map[string]string{"passwords": "ahoy"}))
 		p.Do(`document.querySelector('#video-download').click()`)
 		submit(p, "#video-form")
@@ -46,7 +46,7 @@ func TestMyVideo(t *testing.T) {
 	})
 	t.Run("poster", func(t *testing.T) {
 		submit(p, "#poster-form")
-		p.Wait(soon, outcome("#poster-form", "Please fill in this field."))
+		p.Wait(soon, outcome("#poster-form", "This field is required."))
 		// A picture that the page itself draws stands for one from the disk.
 		give := func(file string) {
 			p.Do(`new Promise((done) => ` + file + `).then((blob) => {
@@ -57,9 +57,9 @@ func TestMyVideo(t *testing.T) {
 			submit(p, "#poster-form")
 		}
 		give(`done(new Blob(['no picture'], { type: 'image/png' }))`)
-		p.Wait(soon, outcome("#poster-form", "Your browser cannot read this file as a picture. Choose a JPEG or PNG."))
+		p.Wait(soon, outcome("#poster-form", "Unsupported image format. Choose a JPEG or PNG file."))
 		give(`{ const c = document.createElement('canvas'); c.width = 2400; c.height = 1350; c.getContext('2d').fillRect(0, 0, 99, 99); c.toBlob(done, 'image/png'); }`)
-		p.Wait(soon, outcome("#poster-form", "The poster is in its place.")+` && document.querySelector('#poster img').src.endsWith('-4.jpg')`)
+		p.Wait(soon, outcome("#poster-form", "Thumbnail updated.")+` && document.querySelector('#poster img').src.endsWith('-4.jpg')`)
 		w.locked(func() {
 			if data := w.posters[replayUUID]; len(data) < 1000 || string(data[:3]) != "\xff\xd8\xff" {
 				t.Errorf("%d bytes that are no JPEG", len(data))
@@ -94,19 +94,19 @@ func TestMyAccount(t *testing.T) {
 
 	p.Do(fill("#password-form", map[string]string{"current": "something else", "new": "a new password"}))
 	submit(p, "#password-form")
-	p.Wait(soon, outcome("#password-form", "The present password is another one. Check it and try again."))
+	p.Wait(soon, outcome("#password-form", "Current password is incorrect."))
 	p.Do(fill("#password-form", map[string]string{"current": rootPassword}))
 	submit(p, "#password-form")
-	p.Wait(soon, outcome("#password-form", "The new password is in force."))
+	p.Wait(soon, outcome("#password-form", "Password changed."))
 
 	p.Do(`document.querySelector('#channel-add').open = true`)
 	p.Do(fill("#channel-form", map[string]string{"displayName": "Lighthouse Été"}))
 	p.Wait(soon, `document.querySelector('#channel-name').value === 'lighthouse_ete'`)
 	submit(p, "#channel-form")
-	p.Wait(soon, outcome("#channel-form", "The channel is there.")+` && document.querySelectorAll('#channels li').length === 2`)
+	p.Wait(soon, outcome("#channel-form", "Channel created.")+` && document.querySelectorAll('#channels li').length === 2`)
 	p.Do(fill("#channel-form", map[string]string{"displayName": "Lighthouse été"}))
 	submit(p, "#channel-form")
-	p.Wait(soon, outcome("#channel-form", "The node refused this: This name is taken: choose another."))
+	p.Wait(soon, outcome("#channel-form", "Request failed: This name is taken: choose another."))
 
 	channel := `[data-channel=lighthouse_ete]`
 	p.Do(`document.querySelector('` + channel + ` details').open = true`)
@@ -135,10 +135,10 @@ func TestUsers(t *testing.T) {
 	p.Wait(soon, `document.querySelectorAll('#users li').length === 1 && document.querySelector('#user-role').options.length === 3`)
 	p.Do(fill("#user-form", map[string]string{"username": "Ada!", "password": "a first password", "quota": "2.5", "role": "1"}))
 	submit(p, "#user-form")
-	p.Wait(soon, outcome("#user-form", "Use small letters, digits, dots and underscores here, with a letter or digit first."))
+	p.Wait(soon, outcome("#user-form", "Use lowercase letters, digits, dots and underscores, starting with a letter or digit."))
 	p.Do(fill("#user-form", map[string]string{"username": "ada"}))
 	submit(p, "#user-form")
-	p.Wait(soon, outcome("#user-form", "The user is there, and can log in.")+` && document.querySelectorAll('#users li').length === 2`)
+	p.Wait(soon, outcome("#user-form", "User created.")+` && document.querySelectorAll('#users li').length === 2`)
 
 	ada := `[data-user=ada]`
 	p.Do(`document.querySelector('` + ada + ` details').open = true`)
@@ -182,7 +182,7 @@ func TestAdministration(t *testing.T) {
 		p.Wait(soon, `document.querySelector('#max-lives').value === '20' && document.querySelector('#max-bytes').value === '50' && document.querySelector('#max-age').value === '30' && document.querySelector('#dvr').value === '30'`)
 		p.Do(fill("#limits-form", map[string]string{"maxLives": "-1"}))
 		submit(p, "#limits-form")
-		p.Wait(soon, outcome("#limits-form", "Use 0 or more here."))
+		p.Wait(soon, outcome("#limits-form", "The value must be at least 0."))
 		p.Do(fill("#limits-form", map[string]string{"maxLives": "", "maxUser": "2", "maxDuration": "1.5", "maxBitRate": "8", "maxAge": "", "dvr": "10", "quota": "100"}))
 		p.Do(`document.querySelector('#replays-allowed').click(); document.querySelector('#sharing').value = 'on'`)
 		submit(p, "#limits-form")

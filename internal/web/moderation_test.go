@@ -26,13 +26,13 @@ func TestReport(t *testing.T) {
 		t.Error(f)
 	}
 	submit(p, "#report-form")
-	p.Wait(soon, outcome("#report-form", "Please fill in this field."))
+	p.Wait(soon, outcome("#report-form", "This field is required."))
 	p.Do(`document.querySelector('#report-rights').click(); document.querySelector('#report-here').click()`)
 	p.Do(fill("#report-form", map[string]string{"reason": "The music is ours"}))
 	submit(p, "#report-form")
-	p.Wait(soon, outcome("#report-form", "Thank you. The moderators have it; your account’s page shows what comes of it."))
+	p.Wait(soon, outcome("#report-form", "Report sent. You can track it under My account > My reports."))
 	p.Click("#report-mute")
-	p.Wait(soon, `document.querySelector('#report-form').textContent.includes('You see no more of this account')`)
+	p.Wait(soon, `document.querySelector('#report-form').textContent.includes('Account muted.')`)
 	w.locked(func() {
 		got := quote(w.moderated.said)
 		if want := `[{"predefinedReasons":["rights"],"reason":"The music is ours","video":{"id":4,"startAt":0}}]`; got != want {
@@ -68,10 +68,10 @@ func TestModerators(t *testing.T) {
 	p.Do(fill(first+" .more form", map[string]string{"message": "Thank you"}))
 	submit(p, first+" .more form")
 	p.Wait(soon, `document.querySelector('`+first+` .more .row').textContent.includes('Thank you')`)
-	press(second, "Pass on to boats-and-more-boats.example")
-	p.Wait(soon, `document.querySelector('`+second+` dl').textContent.includes('Passed on')`)
+	press(second, "Forward to boats-and-more-boats.example")
+	p.Wait(soon, `document.querySelector('`+second+` dl').textContent.includes('Forwarded')`)
 	p.Do(fill(first+" .more form", map[string]string{"message": "One more thing"}))
-	press(second, "Block, and remove all")
+	press(second, "Block and remove content")
 	p.Click("#confirm-yes")
 	p.Wait(soon, `document.querySelectorAll('#reports > li').length === 1 && document.querySelector('#reports-said').textContent === 'Accepted: Very cheap boats'`)
 	if !browser.Eval[bool](p, `document.querySelector('`+first+` .more [name=message]').value === 'One more thing' && document.activeElement.matches('`+first+` summary')`) {
@@ -87,9 +87,9 @@ func TestModerators(t *testing.T) {
 	p.Do(fill("#block-form", map[string]string{"name": "eve@tube.example", "reason": "Spam"}))
 	submit(p, "#block-form")
 	p.Wait(soon, `document.querySelectorAll('#accounts li').length === 2`)
-	press("#servers", "Take back")
+	press("#servers", "Unblock")
 	p.Wait(soon, `!document.querySelector('#servers-none').hidden && document.activeElement.id === 'servers-heading'`)
-	press("#waiting", "Show its videos")
+	press("#waiting", "Approve")
 	p.Wait(soon, `!document.querySelector('#waiting-none').hidden`)
 
 	p.Goto(s.URL + "/moderation/registrations")
@@ -141,7 +141,7 @@ func TestRegister(t *testing.T) {
 	}
 	p.Do(fill("#register-form", map[string]string{"username": "root", "password": "a good password", "reason": "I film boats"}))
 	submit(p, "#register-form")
-	p.Wait(soon, outcome("#register-form", "Somebody has this name already: choose another one."))
+	p.Wait(soon, outcome("#register-form", "This username is already taken."))
 	p.Do(fill("#register-form", map[string]string{"username": "dave"}))
 	submit(p, "#register-form")
 	p.Wait(soon, `!document.querySelector('#register-asked').hidden`)

@@ -83,7 +83,7 @@ func TestNode(t *testing.T) {
 	clip := paint.Clip(t, 20*time.Second, 25, 50)
 	p := browser.Start(t).Open(t, browser.Look{})
 	p.Goto("http://" + n.http + "/w/" + liveUUID)
-	p.Wait(soon, status("This live has not started yet"))
+	p.Wait(soon, status("This stream has not started yet"))
 
 	stop := n.publish(t, encoder.Publisher{Source: clip.Loop(), Rude: true})
 	p.Wait(soon, playing)
@@ -101,7 +101,7 @@ func TestNode(t *testing.T) {
 	})
 	t.Run("lost and back", func(t *testing.T) {
 		stop()
-		p.Wait(soon, status("The stream is interrupted"))
+		p.Wait(soon, status("Stream interrupted"))
 		stop = n.publish(t, encoder.Publisher{Source: clip.Loop(), Rude: true})
 		p.Wait(soon, playing)
 		advances(t, p, 2)
@@ -124,7 +124,7 @@ func TestNode(t *testing.T) {
 	})
 	t.Run("goodbye", func(t *testing.T) {
 		stop()
-		p.Wait(soon, status("The live has ended"))
+		p.Wait(soon, status("This stream has ended"))
 	})
 	t.Run("begun again", func(t *testing.T) {
 		stop = n.publish(t, encoder.Publisher{Source: clip.Loop()})

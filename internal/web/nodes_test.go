@@ -42,14 +42,14 @@ func TestNodesPage(t *testing.T) {
 			t.Errorf("the nodes are %s", got)
 		}
 		for id, want := range map[string]string{
-			hallID: "Running,Media,Voter,This node", stageID: "Running,Media,Voter,Leader", officeID: "Running,Witness,Standby", atticID: "Does not answer,Media,Voter,Draining",
+			hallID: "Online,Media,Voter,This node", stageID: "Online,Media,Voter,Leader", officeID: "Online,Witness,Standby", atticID: "Unreachable,Media,Voter,Draining",
 		} {
 			if got := browser.Eval[string](p, `[...document.querySelectorAll('`+card(id)+` .badge')].map((b) => b.textContent).join()`); got != want {
 				t.Errorf("%s is %s; want %s", id, got, want)
 			}
 		}
 		for words, want := range map[string]string{
-			"Load": "87%", "Temperature": "61 °C", "Memory free": "2.9 GB of 4.1 GB", "Disk free": "9.1 GB of 62.0 GB", "Viewers": "34", "Lives": "1 own, 2 followed",
+			"Load": "87%", "Temperature": "61 °C", "Free memory": "2.9 GB of 4.1 GB", "Free disk space": "9.1 GB of 62.0 GB", "Viewers": "34", "Streams": "1 owned, 2 relayed",
 			"Version": "0.2.0", "Site": "harbour", "Address": "https://stage.harbour.example",
 		} {
 			if got := figure(p, stageID, words); got != want {
@@ -58,24 +58,24 @@ func TestNodesPage(t *testing.T) {
 		}
 		since := time.Since(started)
 		near := func(d time.Duration) string { return fmt.Sprintf("%d min", int((since + d).Minutes())) }
-		if got := figure(p, stageID, "Running for"); got != near(-30*time.Second) && got != near(0) && got != near(30*time.Second) {
+		if got := figure(p, stageID, "Uptime"); got != near(-30*time.Second) && got != near(0) && got != near(30*time.Second) {
 			t.Errorf("running for %q, it was started %v ago", got, since)
 		}
 		if got := figure(p, officeID, "Temperature"); got != "–" {
 			t.Errorf("without a sensor: %q", got)
 		}
-		for id, want := range map[string]string{hallID: "Drain", stageID: "Drain,Remove", officeID: "Promote,Remove", atticID: "Use again,Remove"} {
+		for id, want := range map[string]string{hallID: "Drain", stageID: "Drain,Remove", officeID: "Promote,Remove", atticID: "Return to service,Remove"} {
 			if got := buttons(p, id); got != want {
 				t.Errorf("%s offers %q; want %q", id, got, want)
 			}
 		}
-		if got := browser.Eval[string](p, `document.querySelector('#links [data-link="`+stageID+`"]').innerText.replace(/\s+/g, ' ')`); !strings.Contains(got, "stage Running") || !strings.Contains(got, "1.2 ms") || !strings.Contains(got, "3.3 Mbit/s") || !strings.Contains(got, "15 kbit/s") {
+		if got := browser.Eval[string](p, `document.querySelector('#links [data-link="`+stageID+`"]').innerText.replace(/\s+/g, ' ')`); !strings.Contains(got, "stage Online") || !strings.Contains(got, "1.2 ms") || !strings.Contains(got, "3.3 Mbit/s") || !strings.Contains(got, "15 kbit/s") {
 			t.Errorf("the link: %s", got)
 		}
-		if got := browser.Eval[string](p, `[...document.querySelectorAll('#where .facts')].map((f) => [...f.children].map((c) => c.textContent).join()).join('|')`); got != "Owner: hall,Shadow: stage,46 viewers|No encoder,No shadow,0 viewers" {
+		if got := browser.Eval[string](p, `[...document.querySelectorAll('#where .facts')].map((f) => [...f.children].map((c) => c.textContent).join()).join('|')`); got != "Owner: hall,Backup: stage,46 viewers|No encoder,No backup node,0 viewers" {
 			t.Errorf("the lives: %s", got)
 		}
-		if got := browser.Eval[string](p, `[...document.querySelectorAll('#where .holders li')].map((h) => h.textContent).join('|')`); got != "hall: 12 viewers|attic, from stage: 0 viewers|stage, from hall: 34 viewers" {
+		if got := browser.Eval[string](p, `[...document.querySelectorAll('#where .holders li')].map((h) => h.textContent).join('|')`); got != "hall: 12 viewers|attic (via stage): 0 viewers|stage (via hall): 34 viewers" {
 			t.Errorf("who relays what: %s", got)
 		}
 	})
@@ -102,36 +102,36 @@ func TestNodesPage(t *testing.T) {
 		p.Press(kb.Enter)
 		p.Press(kb.Tab)
 		p.Press(kb.Enter)
-		p.Wait(soon, nodesSay("stage is being drained.")+` && document.activeElement.matches('`+card(stageID)+` [data-action=undrain]')`)
+		p.Wait(soon, nodesSay("Draining stage.")+` && document.activeElement.matches('`+card(stageID)+` [data-action=undrain]')`)
 		p.Press(kb.Enter)
-		p.Wait(soon, nodesSay("stage is used again.")+` && document.activeElement.matches('`+card(stageID)+` [data-action=drain]')`)
+		p.Wait(soon, nodesSay("stage is back in service.")+` && document.activeElement.matches('`+card(stageID)+` [data-action=drain]')`)
 	})
 	t.Run("promoted", func(t *testing.T) {
 		p.Click(card(officeID) + ` [data-action=promote]`)
 		p.Click("#confirm-yes")
-		p.Wait(soon, nodesSay("Node 2da074b2 is getting a vote.")+` && document.querySelector('`+card(officeID)+` [data-action=promote]').hidden`)
+		p.Wait(soon, nodesSay("Promoting Node 2da074b2 to voter.")+` && document.querySelector('`+card(officeID)+` [data-action=promote]').hidden`)
 	})
 	t.Run("refused", func(t *testing.T) {
 		w.locked(func() { w.cluster.refuse = "It is the last one." })
 		p.Click(card(atticID) + ` [data-action=remove]`)
 		p.Click("#confirm-yes")
-		p.Wait(soon, nodesSay("The node refused this: It is the last one."))
+		p.Wait(soon, nodesSay("Request failed: It is the last one."))
 		w.locked(func() { w.cluster.refuse = "" })
 	})
 	t.Run("removed", func(t *testing.T) {
 		p.Click(card(atticID) + ` [data-action=remove]`)
 		p.Click("#confirm-yes")
-		p.Wait(soon, nodesSay("attic is removed.")+` && document.querySelectorAll('#nodes .node-card').length === 3 && document.activeElement.id === 'nodes-heading'`)
+		p.Wait(soon, nodesSay("Removed attic.")+` && document.querySelectorAll('#nodes .node-card').length === 3 && document.activeElement.id === 'nodes-heading'`)
 	})
 	t.Run("a token", func(t *testing.T) {
 		p.Do(fill("#token-form", map[string]string{"uses": "65"}))
 		submit(p, "#token-form")
-		p.Wait(soon, outcome("#token-form", "Use 64 or less here."))
+		p.Wait(soon, outcome("#token-form", "The value must be at most 64."))
 		p.Do(fill("#token-form", map[string]string{"role": "witness", "ttl": "86400", "uses": "3"}))
 		submit(p, "#token-form")
-		p.Wait(soon, outcome("#token-form", "The token is made. It is shown this once.")+` && document.querySelectorAll('#token-list .row').length === 2`)
-		p.Wait(soon, `document.querySelector('.token-code').naturalWidth === 40 && document.querySelector('.token-code').getAttribute('aria-label') === 'The token as a QR code'`)
-		if got := browser.Eval[string](p, `document.querySelector('[data-token=NNSWC5DB] .facts').innerText`); !strings.HasPrefix(got, "Witness") || !strings.Contains(got, "Good for 3 nodes") {
+		p.Wait(soon, outcome("#token-form", "Token created. Copy it now: it will not be shown again.")+` && document.querySelectorAll('#token-list .row').length === 2`)
+		p.Wait(soon, `document.querySelector('.token-code').naturalWidth === 40 && document.querySelector('.token-code').getAttribute('aria-label') === 'QR code of the join token'`)
+		if got := browser.Eval[string](p, `document.querySelector('[data-token=NNSWC5DB] .facts').innerText`); !strings.HasPrefix(got, "Witness") || !strings.Contains(got, "3 uses left") {
 			t.Errorf("the token is %q", got)
 		}
 		for _, f := range browser.Eval[[]string](p, audit) {
@@ -144,7 +144,7 @@ func TestNodesPage(t *testing.T) {
 		p.Wait(soon, `window.copied?.startsWith('SHOAL1-') && window.copied === document.querySelector('#token code').textContent`)
 		p.Click("[data-token=MFRGGZDF] button")
 		p.Click("#confirm-yes")
-		p.Wait(soon, `document.querySelectorAll('#token-list .row').length === 1 && document.querySelector('#tokens-said').textContent === 'The token is void.'`)
+		p.Wait(soon, `document.querySelectorAll('#token-list .row').length === 1 && document.querySelector('#tokens-said').textContent === 'Token revoked.'`)
 	})
 	t.Run("alone", func(t *testing.T) {
 		w.locked(func() {

@@ -22,7 +22,7 @@ func TestNotifications(t *testing.T) {
 	bell := func(words string) string {
 		return `document.querySelector('#bell').getAttribute('aria-label') === ` + quote(words)
 	}
-	p.Wait(soon, bell("Notifications: 17 are new"))
+	p.Wait(soon, bell("Notifications: 17 unread"))
 	arrives(t, p, s.URL+"/my/notifications", func() { p.Click("#bell") })
 	p.Wait(soon, `document.querySelectorAll('#notifications li').length === 17`)
 	if said := browser.Eval[string](p, `document.querySelector('.bell-place [role=status]').textContent`); said != "" {
@@ -32,12 +32,12 @@ func TestNotifications(t *testing.T) {
 	const first = `[data-notification="34"]`
 	p.Do(`document.querySelector('` + first + ` button').focus()`)
 	p.Press("\r")
-	p.Wait(soon, bell("Notifications: 16 are new")+` && document.activeElement.id === 'notification-34' && !document.querySelector('`+first+` .badge')`)
+	p.Wait(soon, bell("Notifications: 16 unread")+` && document.activeElement.id === 'notification-34' && !document.querySelector('`+first+` .badge')`)
 
 	// A comment is shown in its thread, and has been read with that.
 	arrives(t, p, s.URL+"/w/"+replayUUID, func() { p.Do(`document.querySelector('a[href$="#comment-1-3"]').click()`) })
 	p.Wait(soon, `document.activeElement.id === 'comment-3' && document.querySelector('#comment-2')`)
-	p.Wait(soon, bell("Notifications: 15 are new"))
+	p.Wait(soon, bell("Notifications: 15 unread"))
 
 	// So is one that was reported, from the report that the notification leads to.
 	p.Goto(s.URL + "/my/notifications")

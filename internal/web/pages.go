@@ -67,6 +67,6 @@ func (h *Handler) asset(w http.ResponseWriter, r *http.Request) {
 
 func (h *Handler) send(w http.ResponseWriter, r *http.Request, f *file, status int) {
 	if err := f.send(w, r, status); err != nil {
-		h.log.DebugContext(r.Context(), "a page was not sent to its end", "path", r.URL.Path, "error", err)
+		h.log.DebugContext(r.Context(), "failed to write response", "path", r.URL.Path, "error", err)
 	}
 }

@@ -89,7 +89,7 @@ func TestPlayer(t *testing.T) {
 		p.Click(`.control[aria-controls=player-panel]`)
 		p.Wait(soon, `[...document.querySelectorAll('.panel dt')].length >= 9 && document.querySelector('.delay-line').getAttribute('points')`)
 		figures := browser.Eval[map[string]string](p, `Object.fromEntries([...document.querySelectorAll('.panel dl > div')].map(d => [d.firstChild.textContent, d.lastChild.textContent]))`)
-		for name, like := range map[string]string{"Delay": " s", "Buffer": " s", "Stalls": "", "Dropped frames": " of ", "Speed": "×", "Picture": "640 × 360", "Bit rate": "Mbit/s", "Codecs": "H.264 · AAC", "Way": "HLS"} {
+		for name, like := range map[string]string{"Latency": " s", "Buffer": " s", "Stalls": "", "Dropped frames": " of ", "Speed": "×", "Resolution": "640 × 360", "Bitrate": "Mbit/s", "Codecs": "H.264 · AAC", "Playback mode": "HLS"} {
 			if !strings.Contains(figures[name], like) || figures[name] == "" {
 				t.Errorf("%s: %q, want something like %q", name, figures[name], like)
 			}
@@ -122,7 +122,7 @@ func TestPlayerOutlives(t *testing.T) {
 	s.set(liveUUID, "waiting")
 	p := browser.Start(t).Open(t, browser.Look{})
 	p.Goto(s.URL + "/w/" + liveUUID)
-	p.Wait(soon, status("This live has not started yet"))
+	p.Wait(soon, status("This stream has not started yet"))
 
 	stop := s.publish(t)
 	s.set(liveUUID, "live")
@@ -133,7 +133,7 @@ func TestPlayerOutlives(t *testing.T) {
 		dir := s.media.dir
 		s.set(liveUUID, "interrupted")
 		s.media.set(dir, true)
-		p.Wait(soon, status("The stream is interrupted"))
+		p.Wait(soon, status("Stream interrupted"))
 		look(t, p, "interrupted")
 		if !browser.Eval[bool](p, `document.querySelector('.player').classList.contains('pictured')`) {
 			t.Error("the last picture is gone")
@@ -147,7 +147,7 @@ func TestPlayerOutlives(t *testing.T) {
 		dir := s.media.dir
 		p.Do(`window.trueFetch = fetch; window.fetch = () => Promise.reject(new Error('away'))`)
 		s.media.set(dir, true)
-		p.Wait(soon, status("The node does not answer"))
+		p.Wait(soon, status("Cannot reach the server"))
 		p.Do(`window.fetch = trueFetch`)
 		s.media.set(dir, false)
 		p.Wait(soon, playing)
@@ -156,7 +156,7 @@ func TestPlayerOutlives(t *testing.T) {
 	t.Run("ended and begun again", func(t *testing.T) {
 		stop()
 		s.set(liveUUID, "ended")
-		p.Wait(soon, status("The live has ended"))
+		p.Wait(soon, status("This stream has ended"))
 		look(t, p, "ended")
 		s.publish(t)
 		s.set(liveUUID, "live")
@@ -166,7 +166,7 @@ func TestPlayerOutlives(t *testing.T) {
 	t.Run("taken away", func(t *testing.T) {
 		s.locked(func() { s.lives = nil })
 		s.media.set("", true)
-		p.Wait(soon, status("This live is no longer here"))
+		p.Wait(soon, status("This stream is no longer available"))
 	})
 }
 

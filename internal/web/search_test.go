@@ -54,7 +54,7 @@ func TestSearchPage(t *testing.T) {
 	p.Wait(soon, `document.querySelector("#channels a").href === "https://tube.example/video-channels/new" && document.querySelector("#subscribe").checkVisibility()`)
 	look(t, p, "search-stranger")
 	p.Goto(s.URL + "/search?search=unheard-of")
-	p.Wait(soon, `document.querySelector("#found").textContent.startsWith("Nothing was found.")`)
+	p.Wait(soon, `document.querySelector("#found").textContent.startsWith("No results.")`)
 	for _, c := range p.Complaints() {
 		t.Errorf("the browser complains: %s", c)
 	}

@@ -21,10 +21,10 @@ func TestLogIn(t *testing.T) {
 		arrives(t, p, s.URL+"/login?next=%2Fmy%2Fvideos%3Fsearch%3Dharbour", func() { p.Goto(s.URL + "/my/videos?search=harbour") })
 		p.Wait(soon, `document.querySelector('.reveal')`)
 		submit(p, "#login-form")
-		p.Wait(soon, outcome("#login-form", "Please fill in this field.")+` && document.activeElement.id === 'username' && document.activeElement.getAttribute('aria-invalid') === 'true'`)
+		p.Wait(soon, outcome("#login-form", "This field is required.")+` && document.activeElement.id === 'username' && document.activeElement.getAttribute('aria-invalid') === 'true'`)
 		p.Do(fill("#login-form", map[string]string{"username": "root", "password": "wrong"}))
 		submit(p, "#login-form")
-		p.Wait(soon, outcome("#login-form", "User name and password do not belong together. Check both and try again."))
+		p.Wait(soon, outcome("#login-form", "Incorrect username or password."))
 		look(t, p, "login-wrong")
 		s.locked(func() { s.fail["/api/v1/shoal/session"] = http.StatusTooManyRequests })
 		submit(p, "#login-form")
@@ -112,10 +112,10 @@ func TestFailures(t *testing.T) {
 		status int
 		words  string
 	}{
-		{http.StatusForbidden, "You may not do this. Ask an administrator of this node."},
-		{http.StatusNotFound, "This is no longer here. Go back and look at the list."},
+		{http.StatusForbidden, "You don’t have permission to do this. Contact an administrator."},
+		{http.StatusNotFound, "This item was not found. It may have been deleted."},
 		{http.StatusTooManyRequests, "Too many attempts. Try again in 7 s."},
-		{http.StatusInternalServerError, "Something went wrong in the node. Try again; if it goes on, its log says why."},
+		{http.StatusInternalServerError, "Server error. Try again. If the problem persists, ask an administrator to check the log."},
 	} {
 		s.locked(func() { s.fail["/api/v1/users/me/videos"] = c.status })
 		p.Goto(s.URL + "/my/videos")
@@ -161,7 +161,7 @@ func TestSetUp(t *testing.T) {
 	s := newStand(t, w)
 	p := browser.Start(t).Open(t, browser.Look{Width: 360, Height: 740, Phone: true})
 	p.Goto(s.URL + "/")
-	p.Wait(soon, `document.querySelector('#none-text').textContent.startsWith('This node is new.')`)
+	p.Wait(soon, `document.querySelector('#none-text').textContent.startsWith('This instance has not been set up yet.')`)
 	look(t, p, "home-new")
 	arrives(t, p, s.URL+"/login?next=/setup", func() { p.Click("#none-do") })
 	p.Wait(soon, `!document.querySelector('#login-first').hidden`)
@@ -175,7 +175,7 @@ func TestSetUp(t *testing.T) {
 	}
 	p.Do(fill("#setup-form", map[string]string{"password": "short"}))
 	submit(p, "#setup-form")
-	p.Wait(soon, outcome("#setup-form", "Use at least 8 characters here.")+` && document.activeElement.id === 'new-password'`)
+	p.Wait(soon, outcome("#setup-form", "Enter at least 8 characters.")+` && document.activeElement.id === 'new-password'`)
 	p.Do(fill("#setup-form", map[string]string{
 		"password": "a password of my own", "instanceName": "Pier TV", "short": "The pier, live", "channelDisplay": "Fête du port", "channelName": "",
 	}))

@@ -50,8 +50,8 @@ func TestSubscribe(t *testing.T) {
 	p.Goto(s.URL + "/my/subscriptions")
 	p.Wait(soon, `!document.querySelector('#news-none').hidden`)
 	for _, at := range []struct{ page, said, follows string }{
-		{"/a/root", "What is new from Harbour master is now on your page Subscriptions.", "town"},
-		{"/w/" + tubeLiveUUID, "What is new from Boats is now on your page Subscriptions.", "boats@tube.example"},
+		{"/a/root", "Subscribed to Harbour master. New videos will appear under Subscriptions.", "town"},
+		{"/w/" + tubeLiveUUID, "Subscribed to Boats. New videos will appear under Subscriptions.", "boats@tube.example"},
 	} {
 		p.Goto(s.URL + at.page)
 		p.Wait(soon, says("Subscribe"))
@@ -91,10 +91,10 @@ func TestSubscriptionsPage(t *testing.T) {
 		p.Wait(soon, outcome("#subscribe-form", says))
 	}
 	add("", "Please fill in this field.")
-	add("nobody", "There is no such channel. Look whether the name is right.")
-	add("cheap@spam.example", "The node refused this: This instance takes nothing of spam.example.")
-	add(" boats@tube.example ", "You follow it.")
-	p.Wait(soon, news("4")+` && document.querySelector('[data-handle="boats@tube.example"] .badge').textContent === 'Has not answered yet'`)
+	add("nobody", "Channel not found. Check the handle or URL.")
+	add("cheap@spam.example", "Request failed: This instance takes nothing of spam.example.")
+	add(" boats@tube.example ", "Subscribed.")
+	p.Wait(soon, news("4")+` && document.querySelector('[data-handle="boats@tube.example"] .badge').textContent === 'Pending'`)
 	p.Click("#feed-details summary")
 	address := func(token string) string {
 		return `document.querySelector('#feed code')?.textContent === ` + quote(s.URL+"/feeds/subscriptions.xml?accountId=1&token="+token)

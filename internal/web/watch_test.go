@@ -105,7 +105,7 @@ func TestReplayAfterLive(t *testing.T) {
 
 	r.becomesReplay(s, liveUUID)
 	p.Wait(soon, `document.querySelector('.player[data-phase=offered]') && document.querySelector('.begin:not([hidden])') && document.querySelector('#download')`)
-	p.Wait(soon, status("The live has ended"))
+	p.Wait(soon, status("This stream has ended"))
 	look(t, p, "offered")
 	if n := r.requests("vod.m3u8"); n != 0 {
 		t.Error("the replay is loaded before anybody wants it")
@@ -221,10 +221,10 @@ func TestGate(t *testing.T) {
 			t.Errorf("media is asked for: %d times", n)
 		}
 		submit(p, "#gate-form")
-		p.Wait(soon, outcome("#gate-form", "Please fill in this field."))
+		p.Wait(soon, outcome("#gate-form", "This field is required."))
 		p.Do(fill("#gate-form", map[string]string{"password": "open pumpkin"}))
 		submit(p, "#gate-form")
-		p.Wait(soon, outcome("#gate-form", "That is not the password. Check it and try again."))
+		p.Wait(soon, outcome("#gate-form", "Incorrect password."))
 		p.Do(fill("#gate-form", map[string]string{"password": "open sesame"}))
 		submit(p, "#gate-form")
 		p.Wait(soon, playing+` && document.querySelector('#gate').hidden && document.querySelector('#name').textContent === 'Harbour festival'`)

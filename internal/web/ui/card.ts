@@ -3,7 +3,7 @@ import { isPoster, type Live } from "./api/lives.ts";
 import { el, find, refill } from "./dom.ts";
 import { figures } from "./duration.ts";
 import { face } from "./face.ts";
-import { count, day, language, number, say, time } from "./i18n.ts";
+import { count, day, fps, language, say, time } from "./i18n.ts";
 import { icon } from "./icons.ts";
 import { keyed, type Kept } from "./keyed.ts";
 import { school } from "./school.ts";
@@ -81,7 +81,7 @@ function quality(live: Shown): HTMLElement | undefined {
   if (live.state !== "live") return undefined;
   const node = el("span");
   const { height = 0, frameRate = 0 } = live;
-  if (height > 0) node.textContent = `${height}p${frameRate > 0 ? ` · ${number(Math.round(frameRate))}/s` : ""}`;
+  if (height > 0) node.textContent = `${height}p${frameRate > 0 ? ` · ${fps(Math.round(frameRate))}` : ""}`;
   else if (live.audioCodec && !live.videoCodec) say(node, "card.audio");
   else return undefined;
   return node;

@@ -29,7 +29,7 @@ export function svg(tag: string, attributes: Record<string, string> = {}, ...chi
 /** Finds what the page's HTML is known to have. */
 export function find<T extends Element = HTMLElement>(selector: string, root: ParentNode = document): T {
   const node = root.querySelector<T>(selector);
-  if (!node) throw new Error(`the page has no ${selector}`);
+  if (!node) throw new Error(`element not found: ${selector}`);
   return node;
 }
 

@@ -202,6 +202,11 @@ export function bitRate(n: number): string {
   return `${number(n / 1e3)} kbit/s`;
 }
 
+/** Formats a frame rate. */
+export function fps(n: number, digits = 0): string {
+  return t("unit.fps", { n: number(n, digits) });
+}
+
 /** A span of time in its two largest units: "1 hr 2 min", "45 sec". */
 export function span(seconds: number): string {
   const s = Math.max(0, Math.round(seconds));

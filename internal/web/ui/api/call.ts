@@ -60,7 +60,7 @@ export async function call<T>(method: string, path: string, asking: Asking = {})
   try {
     return (text === "" ? undefined : JSON.parse(text)) as T;
   } catch {
-    throw new Failure(answer.status, "The answer is not JSON.", "", 0);
+    throw new Failure(answer.status, "The response is not valid JSON.", "", 0);
   }
 }
 

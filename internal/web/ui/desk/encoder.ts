@@ -48,7 +48,7 @@ export class Encoder {
       ...servers.slice(0, 3).map((server, i) => copyField(i === 0 ? "live.server" : "live.server.also", server)),
       this.keyField(),
     ]);
-    const command = `ffmpeg -re -i film.mp4 -c:v libx264 -preset veryfast -tune zerolatency -g 60 -c:a aac -f flv ${servers[0] ?? ""}/`;
+    const command = `ffmpeg -re -i video.mp4 -c:v libx264 -pix_fmt yuv420p -preset veryfast -tune zerolatency -g 60 -c:a aac -f flv ${servers[0] ?? ""}/`;
     refill(find("#ffmpeg"), [command], () => {
       const code = el("code", { class: "field-text", tabindex: "0" }, command, this.placeholder());
       return [el("div", { class: "field" }, code, copyButton(() => command + this.key, "copy.button", "live.ffmpeg"))];

@@ -3,13 +3,13 @@ import type { Studio } from "../api/studio.ts";
 import { Chart } from "../chart.ts";
 import { el, find, refill } from "../dom.ts";
 import { findingItem, wordsOf } from "../findings.ts";
-import { bitRate, number, say, type Key } from "../i18n.ts";
+import { bitRate, fps, number, say, type Key } from "../i18n.ts";
 
 const span = 120_000; // ms that the lines show
 
 export class Health {
   private readonly rate = new Chart("live.chart.rate", "live.chart.rate.summary", bitRate, span);
-  private readonly frames = new Chart("live.chart.frames", "live.chart.frames.summary", (n) => `${number(n)}/s`, span);
+  private readonly frames = new Chart("live.chart.frames", "live.chart.frames.summary", (n) => fps(n), span);
   private known: string[] | undefined;
 
   /** @param announce tells those who do not see the page */
@@ -50,7 +50,7 @@ export class Health {
       ? [
           ["live.figure.encoder", [s.encoder, s.protocol].filter(Boolean).join(" · ")],
           ["live.figure.picture", live.width > 0 ? `${live.width} × ${live.height}` : ""],
-          ["live.figure.frames", s.frameRate > 0 ? `${number(s.frameRate, s.frameRate % 1 > 0.05 ? 2 : 0)}/s` : ""],
+          ["live.figure.frames", s.frameRate > 0 ? fps(s.frameRate, s.frameRate % 1 > 0.05 ? 2 : 0) : ""],
           ["live.figure.keys", s.keyInterval > 0 ? `${number(s.keyInterval, 1)} s` : ""],
           ["live.figure.codecs", [live.videoCodec, live.audioCodec].filter(Boolean).join(" · ")],
         ]

@@ -34,7 +34,7 @@ export async function showBlocks(whose: Whose): Promise<void> {
 function row(whose: Whose, what: "accounts" | "servers", b: Block): HTMLElement {
   const said = outcome();
   const { name, reason } = b.shoal;
-  const back = button("blocks.back", "", said, async () => {
+  const back = button(whose === "server" ? "blocks.back" : "mutes.undo", "", said, async () => {
     await unblock(whose, what, name);
     await showBlocks(whose);
     find(`#${what}-heading`).focus(); // the button is gone

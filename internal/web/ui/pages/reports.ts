@@ -31,6 +31,7 @@ async function look(): Promise<void> {
   try {
     const filter = { start: (page - 1) * size, count: size, id, ...(search ? { search } : {}), ...(all || id ? {} : { state: standing.pending }) };
     const { total, data } = await getReports(filter);
+    say(find("#reports-none"), all || id || search ? "reports.none.found" : "reports.none");
     find("#reports-none").hidden = total > 0;
     show(data);
     showPager(find("#pager"), page, size, total);

@@ -1,7 +1,7 @@
 // Panel shows delay and buffer as figures and as a line, for those who ask. It costs nothing while it is closed.
 import { el, svg } from "../dom.ts";
 import { icon } from "../icons.ts";
-import { label, number, say, type Args, type Key } from "../i18n.ts";
+import { fps, label, number, say, type Args, type Key } from "../i18n.ts";
 import type { Player } from "./player.ts";
 
 const every = 500; // ms between two readings
@@ -69,7 +69,7 @@ export class Panel {
     this.text("stats.rate", `× ${number(video.playbackRate, 2)}`);
     this.text("stats.stalls", number(player.stalls));
     if (frames) this.set("stats.dropped", "stats.of", { n: number(frames.droppedVideoFrames), total: number(frames.totalVideoFrames) });
-    if (video.videoWidth > 0) this.text("stats.picture", `${video.videoWidth} × ${video.videoHeight}${live?.frameRate ? ` · ${number(live.frameRate, live.frameRate % 1 ? 2 : 0)}/s` : ""}`);
+    if (video.videoWidth > 0) this.text("stats.picture", `${video.videoWidth} × ${video.videoHeight}${live?.frameRate ? ` · ${fps(live.frameRate, live.frameRate % 1 ? 2 : 0)}` : ""}`);
     const rate = player.meter.rate() || live?.bitrate || 0;
     if (rate > 0) this.text("stats.bitrate", `${number(rate / 1e6, 2)} Mbit/s`);
     if (live) this.text("stats.codecs", [live.videoCodec, live.audioCodec].filter(Boolean).join(" · "));

@@ -48,7 +48,7 @@ export class Remote {
       getPlaybackRates: () => (player.replaying ? speeds : [1]),
       getPlaybackRate: () => (player.replaying ? player.speed : 1),
       setPlaybackRate: (to) => {
-        if (!speeds.includes(finite(to))) throw new Error(`the rates are ${speeds.join(", ")}`);
+        if (!speeds.includes(finite(to))) throw new Error(`playback rate must be one of ${speeds.join(", ")}`);
         player.setSpeed(finite(to));
       },
       getCaptions: () => this.captions().map((t) => ({ id: t.srclang, label: t.label, src: t.src, mode: t.track.mode })),
@@ -134,7 +134,7 @@ export class Remote {
     if (id === undefined) return; // a notice: there is none for us
     const call = Object.hasOwn(this.calls, name) ? this.calls[name] : undefined;
     if (!call) {
-      this.post({ id, error: "method_not_found", message: `there is no call ${name}` });
+      this.post({ id, error: "method_not_found", message: `unknown method ${name}` });
       return;
     }
     try {
@@ -168,6 +168,6 @@ function parse(text: string): Message | undefined {
 }
 
 function finite(value: unknown): number {
-  if (typeof value !== "number" || !Number.isFinite(value)) throw new Error("a number is needed");
+  if (typeof value !== "number" || !Number.isFinite(value)) throw new Error("expected a number");
   return value;
 }
