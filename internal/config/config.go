@@ -49,7 +49,11 @@ type Config struct {
 	Promote bool `yaml:"-"`
 
 	origins origins
+	file    string
 }
+
+// File returns the path of the configuration file that Load read, or "" if it read none.
+func (c *Config) File() string { return c.file }
 
 // Listen says what the sockets take, and from whom.
 type Listen struct {

@@ -338,20 +338,28 @@ func TestPrintCanBeLoaded(t *testing.T) {
 	if len(r.mistakes) > 0 {
 		t.Fatal(r.mistakes)
 	}
-	c.origins = nil
+	c.origins, c.file = nil, ""
 	if !reflect.DeepEqual(again, c) {
 		t.Errorf("printed and read again:\n%+v\nwas\n%+v", again, c)
 	}
 }
 
-func TestUsage(t *testing.T) {
-	var out bytes.Buffer
-	if err := Usage(&out); err != nil {
-		t.Fatal(err)
-	}
-	for _, k := range Default().keys() {
-		if !strings.Contains(out.String(), k.flag()+" ") || !strings.Contains(out.String(), k.env()+" ") {
-			t.Errorf("no %s or %s", k.flag(), k.env())
+func TestFile(t *testing.T) {
+	one, two := write(t, ""), write(t, "")
+	for _, tc := range []struct {
+		args, environ []string
+		want          string
+	}{
+		{nil, nil, ""},
+		{nil, []string{"SHOAL_CONFIG=" + one}, one},
+		{[]string{"--config", two}, []string{"SHOAL_CONFIG=" + one}, two},
+	} {
+		c, err := load(t, "", tc.args, tc.environ)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := c.File(); got != tc.want {
+			t.Errorf("%v %v: File() = %q, want %q", tc.args, tc.environ, got, tc.want)
 		}
 	}
 }

@@ -53,6 +53,7 @@ func Load(args, environ []string) (c *Config, rest []string, err error) {
 		if err != nil {
 			return nil, nil, err
 		}
+		c.file = file
 		r.parseFile(text, filepath.Base(file), c)
 	}
 	r.applyEnv(env, byEnv)

@@ -3,7 +3,6 @@ package config
 import (
 	"fmt"
 	"io"
-	"text/tabwriter"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -42,22 +41,4 @@ func (c *Config) annotate(n *yaml.Node, prefix string) {
 			value.LineComment = source
 		}
 	}
-}
-
-// Usage writes every flag with its name in the environment and its default.
-func Usage(w io.Writer) error {
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(t, "%s FILE\t%s\tno file\n", configFlag, configEnv)
-	for _, k := range Default().keys() {
-		def := fmt.Sprint(k.value.Interface())
-		switch def {
-		case "", "[]":
-			def = "-"
-		}
-		if k.path == "data" {
-			def = "/var/lib/shoal for root, else ~/.local/share/shoal"
-		}
-		fmt.Fprintf(t, "%s\t%s\t%s\n", k.flag(), k.env(), def)
-	}
-	return t.Flush()
 }
