@@ -1,50 +1,64 @@
-# The configuration of a Shoal node: every key, with its default. A node needs none of them; keep the lines you change.
+# Shoal configuration. This file lists every key with its default value. All keys are optional, so
+# you only need to keep the ones you change. Unknown keys are rejected.
 #
-# Read it with --config FILE or SHOAL_CONFIG=FILE. Every key is also a variable and a flag: log.level is SHOAL_LOG_LEVEL
-# and --log.level. Flags win over the environment, the environment wins over this file. A key that Shoal does not know is
-# refused. "shoal config check" looks for mistakes, "shoal config print" shows what is in force and where it was set.
+# Load the file with --config FILE or SHOAL_CONFIG=FILE. Every key is also an environment variable
+# and a flag: log.level is SHOAL_LOG_LEVEL and --log.level. Flags override environment variables,
+# which override this file.
 #
-# Durations are written 90s or 1m30s. Keys that end in "bytes" take sizes: 500000, 500kB, 12MiB.
+#   shoal config check --config FILE    validates the configuration
+#   shoal config print --config FILE    shows the effective values and where each was set
+#
+# Write durations as 90s or 1m30s. Keys that end in "bytes" accept sizes: 500000, 500kB, 12MiB.
 
-# The folder for everything that must survive a restart. Empty: /var/lib/shoal for root, otherwise shoal in $XDG_DATA_HOME
-# or ~/.local/share. The running node writes its addresses to addresses.json in it.
+# Data directory for the database, recordings and certificates. If empty: /var/lib/shoal for root,
+# otherwise $XDG_DATA_HOME/shoal or ~/.local/share/shoal. A running node writes its listen
+# addresses to addresses.json in this directory.
 data: ""
 
-# Where to listen, as host:port. An empty host means every address of the machine, port 0 any port that is free.
-http: ":8080" # pages, playlists and media, /healthz, /readyz, /metrics
-https: ""     # the same over TLS, with HTTP/2; empty: off. Needs tls below
-# The same over HTTP/3, for whoever came over https first: at the UDP address of cluster.listen, or, where that is empty, of
-# https. It costs three to four times the processor time. Browsers go from a port below 1024 only to another one, so that
-# with https on :443 cluster.listen must be, too; and only with a certificate of a public authority.
-http3: false
-rtmp: ":1935" # encoders: rtmp://HOST:1935/live/KEY
+# Listen addresses, as host:port. An empty host means all interfaces. Port 0 picks a free port.
+http: ":8080" # web UI, API, playlists, media, /healthz, /readyz and /metrics
+https: ""     # the same over TLS, with HTTP/2; requires the tls section; empty disables it
+rtmp: ":1935" # encoders publish to rtmp://HOST:1935/live/KEY
 
-# The address under which the world knows the instance, scheme and host alone: https://live.example.org. Empty: links are
-# written for the address that each visitor has asked for.
+# Offer HTTP/3 to HTTPS clients, on the UDP address of cluster.listen (or of https, if
+# cluster.listen is empty). HTTP/3 uses three to four times as much CPU. Browsers use it only with
+# a publicly trusted certificate. If the https port is below 1024, the UDP port must be too.
+http3: false
+
+# Public URL of the instance, without a path, such as https://live.example.org. If empty, links use
+# the host of each request.
 public_url: ""
 
-# The password of the user root, set when the node makes that user at its first start. Empty: one is made and printed
-# once, where the node was started. Give it as SHOAL_ROOT_PASSWORD rather than here.
+# Initial password of the root user, used only on first start. If empty, Shoal generates a password
+# and prints it once. Prefer SHOAL_ROOT_PASSWORD to storing it in this file.
 root_password: ""
 
+# Certificates for HTTPS. Choose one of the three options.
 tls:
-  # A certificate chain and its key, PEM. The files are read again, without a restart, when they change.
+  # Option 1: your own certificate chain and private key, as PEM files. Shoal reloads the files
+  # when they change.
   cert: ""
   key: ""
-  # Or a certificate authority of the instance's own, which all nodes share. Viewers' devices trust http://HOST:8080/ca.pem
-  # once; it can vouch for local addresses and for the hosts below only. Certificates are renewed by themselves.
+  # Option 2: a local certificate authority (CA), shared by all nodes. Install
+  # http://HOST:8080/ca.pem once on each viewer's device. The CA is valid only for local addresses
+  # and the hosts below. Certificates are renewed automatically.
   local_ca: false
-  hosts: [] # names and addresses by which viewers know the node, besides localhost, NAME.local and local addresses
-  # Or a public authority's, for all hosts: their port 80 must lead to http here, or 443 to https. All nodes share them.
+  # Option 3: automatic certificates (ACME) for the hosts below, shared by all nodes. On each host,
+  # port 80 must reach the http listener, or port 443 the https listener.
   acme: false
-  acme_directory: "" # of another authority than Let's Encrypt
-  acme_email: ""     # whom the authority may write to
-  acme_roots: ""     # file: what an authority of one's own is checked with, in PEM
+  acme_directory: "" # ACME directory URL; Let's Encrypt if empty
+  acme_email: ""     # contact address of the ACME account
+  acme_roots: ""     # PEM file with the root certificates of a private ACME server
+  # Hostnames for options 2 and 3. The local CA also accepts IP addresses, and always includes
+  # localhost, HOSTNAME.local and the machine's local addresses.
+  hosts: []
 
 listen:
-  max_connections: 10000 # open at once over HTTP, again over HTTPS, and (256 at most, 96 of an address) over HTTP/3; one more is closed at once
-  # The networks of proxies in front of the node. What they say in X-Forwarded-For is believed: who is throttled, then, is the
-  # visitor and not the proxy.
+  # Maximum open connections, counted separately for HTTP, HTTPS and HTTP/3. HTTP/3 is also capped
+  # at 256 in total and 96 per client address. Excess connections are closed immediately.
+  max_connections: 10000
+  # Networks of trusted reverse proxies. Shoal reads the client address from their X-Forwarded-For
+  # header, so that rate limits apply to each client and not to the proxy.
   proxies: [127.0.0.0/8, "::1/128"]
 
 log:
@@ -52,81 +66,91 @@ log:
   format: text # text or json
 
 metrics:
-  # The networks that may read /metrics. Requests that came through a proxy are refused.
+  # Networks allowed to read /metrics. Proxied requests are always rejected.
   allow: [127.0.0.0/8, "::1/128", 10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, "fc00::/7", "fe80::/10"]
 
+# Limits for encoders, such as OBS.
 ingest:
-  max_connections: 256        # encoders' connections, publishing or not
-  max_pending: 64             # of them, those that have not published yet
-  max_pending_per_address: 24 # and those from one address (IPv6: one /64)
-  publish_timeout: 10s        # from connecting to publishing: 100ms to 1m
-  idle_timeout: 30s           # without media: 100ms to 10m
-  max_bit_rate: 10000000      # of one encoder, bit/s in the long run; 10 s of it may come ahead of time
+  max_connections: 256        # all encoder connections
+  max_pending: 64             # connections that are not publishing yet
+  max_pending_per_address: 24 # pending connections per IPv4 address or IPv6 /64
+  publish_timeout: 10s        # time allowed between connecting and publishing (100ms to 1m)
+  idle_timeout: 30s           # disconnect after this long without media (100ms to 10m)
+  max_bit_rate: 10000000      # sustained bit/s per encoder; a burst may run 10 s ahead
 
 broadcast:
-  grace: 1m0s  # how long a live waits for an encoder that was lost, before it ends: 0s to 1h
-  takeover: 3s # how long an encoder may be silent before another one with the same key takes its place: 1s to 1m
+  # How long a stream waits for its encoder to reconnect before it ends (0s to 1h).
+  grace: 1m0s
+  # How long an encoder must be idle before another one with the same stream key can replace it
+  # (1s to 1m).
+  takeover: 3s
 
+# The in-memory buffer of each live stream.
 live:
-  # What is kept of each live in memory: until either is reached, but never less than the floor.
-  window: 1m0s
-  bytes: 12582912
-  floor: 20s
-  listed: 30s # how much of it playlists show; half of what is kept where that is less
+  window: 1m0s    # maximum duration
+  bytes: 12582912 # maximum size (12 MiB)
+  floor: 20s      # minimum duration, even if that exceeds the maximum size
+  listed: 30s     # duration listed in playlists, at most half of the buffer
 
 hls:
-  part_hold_back: 3       # how far from the end players stay, in parts of 0.21 s: 3 to 30. More is smoother and later
-  max_held: 10000         # requests that wait for the next part, in all
-  max_held_per_live: 5000 # and for one live
+  # Distance of players from the live edge, in parts of 0.21 s (3 to 30). Higher values reduce
+  # stalls and add latency.
+  part_hold_back: 3
+  max_held: 10000         # maximum blocking requests (waiting for the next part) on this node
+  max_held_per_live: 5000 # the same limit per stream
 
 auth:
-  access: 24h0m0s   # how long a log-in is good until it is renewed: 1m to 8760h
-  refresh: 336h0m0s # how long a log-in that is not used can be renewed: access to 8760h
-  media: 4h0m0s     # how long a link to media that is not public is good: 5m to 168h
+  access: 24h0m0s   # lifetime of access tokens (1m to 8760h)
+  refresh: 336h0m0s # lifetime of refresh tokens, and so of an idle login (auth.access to 8760h)
+  media: 4h0m0s     # lifetime of links to non-public media (5m to 168h)
 
 storage:
-  # What recordings leave free on their disk, so that there is always room for the instance's state: whichever is more.
-  reserve_bytes: 268435456
+  # Disk space that recordings leave free for the database. The larger of the two applies.
+  reserve_bytes: 268435456 # 256 MiB
   reserve_percent: 2
 
 recordings:
-  copies: 2          # on how many nodes a recording is kept, if there are so many: 1 to 8
-  copy_rate: 4194304 # what this node fetches from others for that, and again what it puts into the bucket, in bytes per second
+  copies: 2          # replicas of each recording, if the cluster has enough nodes (1 to 8)
+  copy_rate: 4194304 # bytes/s for fetching replicas, and separately for uploading to S3
 
-# A bucket of an S3-compatible server, which has a copy of every finished recording and of its pictures: one of the copies of
-# above. The same on every node. Viewers never reach it: nodes read it for them.
+# Optional S3-compatible object storage. The bucket stores every finished recording and its
+# thumbnails, and counts as one of recordings.copies. Use the same settings on every node. Nodes
+# proxy all reads, so viewers never connect to the bucket.
 s3:
-  endpoint: ""     # such as https://s3.example.org; leave it empty for no bucket
-  bucket: ""       # it must be there
-  region: ""       # the server is asked for it where it is left out
-  access_key: ""   # may list, read, write and delete in the bucket
-  secret_key: ""   # better in the environment: SHOAL_S3_SECRET_KEY
-  prefix: ""       # in front of all names, such as shoal/
-  path_style: true # the bucket is named in the path of addresses; false: in their host names, as some servers want
+  endpoint: ""     # such as https://s3.example.org; empty disables S3
+  bucket: ""       # must already exist
+  region: ""       # detected if empty
+  access_key: ""   # needs list, read, write and delete permissions
+  secret_key: ""   # prefer SHOAL_S3_SECRET_KEY to storing it in this file
+  prefix: ""       # prefix for object keys, such as shoal/
+  path_style: true # set to false if the server requires virtual-hosted-style URLs
 
-# How this node meets others; see docs/cluster.md. Nothing is sent before the node has made or joined a cluster.
+# See docs/cluster.md. A node sends no cluster traffic until it creates or joins a cluster.
 cluster:
-  listen: ":4433" # UDP; leave it empty for a node that will always be alone
-  name: ""        # what people call the node; the machine's name where it is left out
-  site: ""        # nodes that name the same site share a local network: one copy of a live enters it
-  timing: lan     # how patient nodes are with each other: lan, wifi or wan
-  advertise: []   # host:port under which other nodes reach this one; the machine's own addresses where it is left out
-  url: ""         # where viewers reach this very node, such as https://node1.example.org
-  rtmp: ""        # where encoders reach this very node, host:port
+  listen: ":4433" # UDP address for traffic between nodes; empty disables clustering
+  name: ""        # display name of this node; the hostname if empty
+  site: ""        # name of this node's local network; each stream is sent to a site only once
+  timing: lan     # heartbeat and election timeouts: lan, wifi or wan
+  advertise: []   # host:port addresses that other nodes connect to; detected if empty
+  url: ""         # URL at which viewers reach this node directly, such as https://node1.example.org
+  rtmp: ""        # host:port at which encoders reach this node directly
 
-# Other instances of the fediverse (PeerTube, Mastodon, other Shoals): they can follow this one, and it them, where public_url is an
-# https address with a name of its own. The same on every node. That name is the instance's identity, and cannot be changed later.
+# Federation lets this instance follow, and be followed by, PeerTube, Mastodon and other Shoal
+# instances. It requires an https public_url with a domain name. That domain identifies the instance
+# and cannot be changed later. Use the same settings on every node.
 federation:
   enabled: true
-  private: [] # networks, such as 192.168.1.0/24, in which other instances may be; internal addresses are never asked otherwise
-  roots: ""   # PEM file with the authorities of such instances' certificates; the system's where it is left out
+  # Private networks in which remote instances may be contacted, such as 192.168.1.0/24. Requests to
+  # all other private addresses are blocked.
+  private: []
+  # PEM file with the root certificates for verifying remote instances; the system roots if empty.
+  roots: ""
 
-# Lives that exist by configuration. The name stands in links (/w/NAME). The key is the secret that the encoder gives; take
-# a long one. The title is for viewers.
+# Predefined live streams. You can also create streams in the web UI.
 #
 # lives:
-#   - name: main-stage
-#     key: a-long-secret-of-your-own
-#     title: Main stage
-#     replay: true # each broadcast leaves a replay of its own
+#   - name: main-stage               # used in the watch URL: /w/main-stage
+#     key: a-long-secret-of-your-own # stream key for the encoder; use at least 12 characters
+#     title: Main stage              # shown to viewers
+#     replay: true                   # save a replay of each broadcast
 lives: []
