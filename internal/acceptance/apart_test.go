@@ -87,7 +87,7 @@ func (a *apart) elected(but int) (leader int) {
 // TestNodesApart cuts nodes off from each other, in both directions and in one, and holds one for a while: the others go on,
 // and all are of one mind when it is back.
 func TestNodesApart(t *testing.T) {
-	t.Parallel()
+	parallel(t, 20*time.Second)
 	n := testnet.New(t, 1)
 	a := spread(t, n, node.Options{}, n.Host(t, "n0"), n.Host(t, "n1"), n.Host(t, "n2"))
 	n.All(testnet.Rule{Delay: 3 * time.Millisecond, Jitter: 2 * time.Millisecond, Loss: 0.01, Duplicate: 0.01})
@@ -132,7 +132,7 @@ func TestNodesApart(t *testing.T) {
 
 // TestANodeBehindNAT has a vote like all others, though nobody can dial it.
 func TestANodeBehindNAT(t *testing.T) {
-	t.Parallel()
+	parallel(t, 10*time.Second)
 	n := testnet.New(t, 2)
 	a := spread(t, n, node.Options{}, n.Host(t, "n0"), n.Host(t, "n1"), n.NAT(t, "n2"))
 	a.change(2, 10*time.Second)

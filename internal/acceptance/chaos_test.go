@@ -2,7 +2,6 @@ package acceptance
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"syscall"
@@ -13,30 +12,18 @@ import (
 	"shoal/internal/live/encoder/rtmp"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
 )
 
-var (
-	chaosSeed = flag.Uint64("chaos.seed", 0, "seed of what goes wrong in TestFaults; 0 for another one each time")
-	chaosFor  = flag.Duration("chaos.for", 0, "how long it goes on; 0 for a quarter of a minute, and five minutes with -soak")
-)
+// faultKinds is the number of different faults that mishap can inject.
+const faultKinds = 6
 
-// anythingHappens has one thing after another go wrong with three nodes, in a random order: killed and started again, held, cut off,
+// TestFaultsChaos has one thing after another go wrong with three nodes, in a random order: killed and started again, held, cut off,
 // deaf in one direction, on a bad line. They are written to by way of all, an encoder goes from one to the next when it is sent
 // away, and somebody watches on each. In the end all must be as if nothing had been.
-func anythingHappens(t *testing.T) {
-	t.Parallel()
-	seed, length := *chaosSeed, *chaosFor
-	if seed == 0 {
-		seed = rand.Uint64()
-	}
-	switch {
-	case length > 0:
-	case *soaking:
-		length = 5 * time.Minute
-	default:
-		length = 15 * time.Second
-	}
-	t.Logf("-chaos.seed=%d -chaos.for=%v", seed, length)
+func TestFaultsChaos(t *testing.T) {
+	parallel(t, 50*time.Second)
+	seed := testenv.Seed(t, 1)
 	n := testnet.New(t, seed)
 	a := spread(t, n, node.Options{Lives: []string{"stage"}, Replay: true}, n.Host(t, "n0"), n.Host(t, "n1"), n.Host(t, "n2"))
 	line := testnet.Rule{Delay: 3 * time.Millisecond, Jitter: 2 * time.Millisecond}
@@ -50,8 +37,8 @@ func anythingHappens(t *testing.T) {
 	}
 	a.reach("all see it", 30*time.Second, func(top uint64, _ string) bool { return top >= 2 }, all...)
 	dice := rand.New(rand.NewPCG(seed, 1))
-	for until := time.Now().Add(length); time.Now().Before(until); {
-		a.mishap(r, dice, line)
+	for _, k := range dice.Perm(faultKinds * testenv.Scale(1, 10)) {
+		a.mishap(r, k%faultKinds, dice, line)
 		pause(t.Context(), time.Duration(dice.IntN(3000))*time.Millisecond)
 		if t.Failed() {
 			break
@@ -70,13 +57,13 @@ func anythingHappens(t *testing.T) {
 }
 
 // mishap has one thing go wrong for some seconds, and mends it.
-func (a *apart) mishap(r *trial, dice *rand.Rand, line testnet.Rule) {
+func (a *apart) mishap(r *trial, kind int, dice *rand.Rand, line testnet.Rule) {
 	i := dice.IntN(len(a.nodes))
 	j := (i + 1 + dice.IntN(len(a.nodes)-1)) % len(a.nodes)
-	lasts := time.Second + time.Duration(dice.IntN(5000))*time.Millisecond
+	lasts := time.Second + time.Duration(dice.IntN(testenv.Scale(3000, 5000)))*time.Millisecond
 	what := ""
 	mend := func() {}
-	switch dice.IntN(6) {
+	switch kind {
 	case 0:
 		i = dice.IntN(len(a.nodes) - 1) // the last one is never killed: it is measured in the end
 		what = fmt.Sprintf("n%d is killed", i)

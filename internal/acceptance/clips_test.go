@@ -72,7 +72,7 @@ func (r recipe) make() (*encoder.Clip, error) {
 		audio = "-ac 2 -ar 48000 -b:a 64k"
 	}
 	args := strings.Fields(fmt.Sprintf("-v error -f lavfi -i testsrc2=size=%s:rate=%s -f lavfi -i sine=frequency=440:beep_factor=4:sample_rate=48000 -t %s"+
-		" -c:v libx264 -preset ultrafast -pix_fmt yuv420p -b:v 300k -maxrate 400k -bufsize 400k -threads 1 -g %d -keyint_min %d -sc_threshold 0 %s -c:a aac %s -f flv -",
+		" -c:v libx264 -preset ultrafast -pix_fmt yuv420p -b:v 300k -maxrate 400k -bufsize 400k -threads 1 -g %d -keyint_min %d -sc_threshold 0 %s -c:a aac -aac_coder fast %s -f flv -",
 		size, r.rate, r.length, r.gop, r.gop, r.video, audio))
 	cmd := exec.Command("ffmpeg", args...)
 	var out, complaint bytes.Buffer

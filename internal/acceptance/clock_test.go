@@ -1,9 +1,7 @@
 package acceptance
 
 import (
-	"encoding/json"
 	"errors"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -11,12 +9,13 @@ import (
 	"time"
 
 	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
 )
 
 // TestAClockOf1970 has a board without a clock join: its program is built with a package time that believes it is 1970. All of
 // the standard library is built for that, so that it takes some minutes.
 func TestAClockOf1970(t *testing.T) {
-	soak(t)
+	testenv.SoakOnly(t)
 	slow := withoutClock(t)
 	c := several(t, 1, node.Options{Lives: []string{"stage"}, Replay: true})
 	board := node.Start(t, node.Options{Binary: slow, Args: []string{"--cluster.name", "n2"}})
@@ -68,26 +67,8 @@ func withoutClock(t *testing.T) (path string) {
 		t.Fatal(err)
 	}
 	original := filepath.Join(strings.TrimSpace(string(root)), "src", "time", "time.go")
-	text, err := os.ReadFile(original)
-	if err != nil {
-		t.Fatal(err)
-	}
-	const asks = "sec, nsec, mono := runtimeNow()\n"
-	if strings.Count(string(text), asks) != 1 {
-		t.Fatalf("%s asks for the time in another way than it did", original)
-	}
-	folder := t.TempDir()
-	late := filepath.Join(folder, "time.go")
-	const behind = asks + "\tsec %= 365 * 24 * 60 * 60\n" // the same text each time, so that what was built is found again
-	list, err := json.Marshal(map[string]any{"Replace": map[string]string{original: late}})
-	err = errors.Join(err, os.WriteFile(late, []byte(strings.Replace(string(text), asks, behind, 1)), 0o600),
-		os.WriteFile(filepath.Join(folder, "overlay.json"), list, 0o600))
-	if err != nil {
-		t.Fatal(err)
-	}
-	path = filepath.Join(folder, "shoal")
-	if out, err := exec.Command("go", "build", "-overlay", filepath.Join(folder, "overlay.json"), "-o", path, "shoal/cmd/shoal").CombinedOutput(); err != nil {
-		t.Fatalf("build with a clock of 1970: %v\n%s", err, out)
-	}
-	return path
+	const now = "sec, nsec, mono := runtimeNow()\n"
+	return node.Variant(t, "development", map[string]node.Edit{
+		original: node.Instead(now, now+"\tsec %= 365 * 24 * 60 * 60\n"),
+	})
 }

@@ -2,6 +2,7 @@ package acceptance
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -13,14 +14,15 @@ import (
 	"shoal/internal/testkit/node"
 )
 
-// cluster is a few nodes that are one instance. Its tests run alone: a dozen nodes at once would be a test of the machine.
+// cluster is a few nodes that are one instance.
 type cluster struct {
 	t     *testing.T
 	nodes []*node.Node // nil for one that is gone
 	data  []string
 	ids   map[string]string // of the first node's lives, by name
 	keys  map[string]string
-	first node.Options // with the lives
+	first node.Options  // with the lives
+	root  *node.Account // see rootAt
 }
 
 // several starts n nodes; the first has the lives. All of three or five get a vote.
@@ -30,7 +32,7 @@ func several(t *testing.T, n int, o node.Options) *cluster {
 	lives := o.Lives
 	for i := range n {
 		if i > 0 {
-			o = node.Options{}
+			o = node.Options{Binary: o.Binary}
 		}
 		o.Args = append(o.Args, "--cluster.name", fmt.Sprint("n", i))
 		c.nodes = append(c.nodes, node.Start(t, o))
@@ -65,8 +67,10 @@ func (c *cluster) votes(ctx context.Context, by, i int) {
 	})
 }
 
+// within returns a context that expires after d in the bench suite. Elsewhere it only guards
+// against a hang.
 func (c *cluster) within(d time.Duration) context.Context {
-	ctx, cancel := context.WithTimeout(c.t.Context(), d)
+	ctx, cancel := context.WithTimeout(c.t.Context(), benchOr(d, d+patience))
 	c.t.Cleanup(cancel)
 	return ctx
 }
@@ -151,7 +155,7 @@ func (c *cluster) back(i int, args ...string) {
 
 // again are the options of a node that goes on with what it has left, and with its configuration.
 func (c *cluster) again(i int, args ...string) node.Options {
-	o := node.Options{Data: c.data[i], Args: args}
+	o := node.Options{Data: c.data[i], Args: args, Binary: c.first.Binary}
 	if i == 0 {
 		o.Lives, o.Replay = c.first.Lives, c.first.Replay
 	}
@@ -174,6 +178,17 @@ func (c *cluster) same() {
 		}
 		return nil
 	})
+}
+
+// rootAt returns root's session at node i. It logs in once, because hashing a password is too
+// expensive to repeat while polling.
+func (c *cluster) rootAt(ctx context.Context, i int) (_ *node.Account, err error) {
+	if c.root == nil {
+		if c.root, err = c.nodes[i].LogIn(ctx, "root", node.RootPassword); err != nil {
+			return nil, err
+		}
+	}
+	return c.root.At(c.nodes[i]), nil
 }
 
 // renames makes a change through a node.
@@ -206,7 +221,7 @@ func (c *cluster) called(i int) string {
 
 // TestThreeNodes has three nodes be one instance: what one is told, all know, whichever is lost.
 func TestThreeNodes(t *testing.T) {
-	t.Parallel()
+	parallel(t, 10*time.Second)
 	c := several(t, 3, node.Options{})
 	for i := range c.nodes {
 		name := fmt.Sprint("root by way of n", i)
@@ -218,6 +233,11 @@ func TestThreeNodes(t *testing.T) {
 		}
 	}
 	c.same()
+	var printed control.Status
+	out, err := c.nodes[1].Shoal(soon(t), "cluster", "status", "--json", "--hash")
+	if err := errors.Join(err, json.Unmarshal([]byte(out), &printed)); err != nil || len(printed.Nodes) != 3 || printed.Hash == "" {
+		t.Errorf("cluster status --json --hash printed %s (%v)", out, err)
+	}
 	for _, lost := range []string{"leader", "follower"} {
 		i := c.leader()
 		if lost == "follower" {
@@ -241,10 +261,9 @@ func TestThreeNodes(t *testing.T) {
 
 // TestRefusedToJoin tries what must not work, and what it says then.
 func TestRefusedToJoin(t *testing.T) {
-	t.Parallel()
+	parallel(t, 10*time.Second)
 	a, b := node.Start(t, node.Options{}), node.Start(t, node.Options{Lives: []string{"mine"}})
-	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
-	defer cancel()
+	ctx := long(t)
 	token := func(args ...string) string {
 		out, err := a.Shoal(ctx, append([]string{"cluster", "token"}, args...)...)
 		if err != nil {
@@ -302,10 +321,9 @@ func TestRefusedToJoin(t *testing.T) {
 
 // TestStandby has the only voter of two be lost: the other is made to go on by hand, and the old one is left behind.
 func TestStandby(t *testing.T) {
-	t.Parallel()
+	parallel(t, 10*time.Second)
 	a, b := node.Start(t, node.Options{}), node.Start(t, node.Options{})
-	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
-	defer cancel()
+	ctx := long(t)
 	b.Joins(ctx, a, "media")
 	c := &cluster{t: t, nodes: []*node.Node{a, b}, data: []string{a.Data, b.Data}}
 	if err := c.renames(1, "before"); err != nil {

@@ -9,12 +9,14 @@ import (
 	"time"
 
 	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
 )
 
 // TestIdleCluster has three nodes with nothing to do: they write nothing, and say little.
 func TestIdleCluster(t *testing.T) {
+	parallel(t, 25*time.Second)
 	length := 15 * time.Second
-	if *soaking {
+	if testenv.Soak() {
 		length = 10 * time.Minute
 	}
 	c := several(t, 3, node.Options{})
@@ -65,7 +67,7 @@ func TestIdleCluster(t *testing.T) {
 
 // TestRollingRestart stops and starts every node of three in turn while a live is on: it goes on, in the same broadcast.
 func TestRollingRestart(t *testing.T) {
-	t.Parallel()
+	parallel(t, 30*time.Second)
 	c := several(t, 3, node.Options{Lives: []string{"stage"}, Args: []string{"--broadcast.grace", "20s"}})
 	at := 1
 	stop := c.encode(at, "stage")
@@ -104,7 +106,7 @@ func TestRollingRestart(t *testing.T) {
 
 // TestDrain empties a node: it takes no encoder any more, and what it has recorded is elsewhere when the command returns.
 func TestDrain(t *testing.T) {
-	t.Parallel()
+	parallel(t, 25*time.Second)
 	c := several(t, 3, node.Options{Lives: []string{"stage"}, Replay: true, Args: []string{"--broadcast.grace", "1s"}})
 	stop := c.encode(0, "stage")
 	v := c.watch(0, "stage")
@@ -156,7 +158,7 @@ func TestDrain(t *testing.T) {
 
 // TestBackup takes a backup of a node that is in use, and makes a new cluster of it.
 func TestBackup(t *testing.T) {
-	t.Parallel()
+	parallel(t, 10*time.Second)
 	a := node.Start(t, node.Options{})
 	c := &cluster{t: t, nodes: []*node.Node{a}, data: []string{a.Data}}
 	ctx := c.within(90 * time.Second)

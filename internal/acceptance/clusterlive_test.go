@@ -14,6 +14,7 @@ import (
 	"shoal/internal/live/encoder"
 	"shoal/internal/media"
 	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
 )
 
 func (c *cluster) id(live string) string { return c.ids[live] }
@@ -89,16 +90,20 @@ func (c *cluster) watchAt(i int, live string, at func() *node.Node) *viewer {
 			if status != http.StatusOK {
 				query = ""
 				select {
-				case <-time.After(50 * time.Millisecond):
+				case <-time.After(100 * time.Millisecond):
 				case <-ctx.Done():
 				}
 				continue
 			}
+			previous := query
 			query = v.read(text, func(name string) {
 				if status := insist(ctx, get, name); status != http.StatusOK && status != 0 {
 					v.wrong(fmt.Sprintf("%s: %d", name, status))
 				}
 			})
+			if query == previous { // an ended playlist does not block
+				pause(ctx, 200*time.Millisecond)
+			}
 		}
 	})
 	c.t.Cleanup(func() { cancel(); wg.Wait() })
@@ -216,7 +221,7 @@ func (c *cluster) oneReplay(live string) {
 	c.await(c.within(40*time.Second), "there is one replay everywhere", func() error {
 		for _, i := range c.living() {
 			ctx := c.within(10 * time.Second)
-			root, err := c.nodes[i].LogIn(ctx, "root", node.RootPassword)
+			root, err := c.rootAt(ctx, i)
 			if err != nil {
 				return err
 			}
@@ -244,7 +249,7 @@ func (c *cluster) oneReplay(live string) {
 // TestALiveOnThreeNodes has an encoder at one node and viewers at all of them; then that node is killed, and the encoder comes
 // to another one: who watches elsewhere stalls for some seconds and sees numbers go on; there is one broadcast and one replay.
 func TestALiveOnThreeNodes(t *testing.T) {
-	t.Parallel()
+	parallel(t, 30*time.Second)
 	c := several(t, 3, node.Options{Lives: []string{"stage"}, Replay: true, Args: []string{"--broadcast.grace", "10s"}})
 	stop := c.encode(1, "stage")
 	a, b, d := c.watch(0, "stage"), c.watch(1, "stage"), c.watch(2, "stage")
@@ -263,10 +268,7 @@ func TestALiveOnThreeNodes(t *testing.T) {
 	c.reach("they see it go on", 20*time.Second, func(top uint64, epoch string) bool { return top >= began+3 && epoch != "1" }, a, d)
 	for _, v := range []*viewer{a, d} {
 		v.mu.Lock()
-		t.Logf("n%d stalled for %v", v.node, v.stall.Round(10*time.Millisecond))
-		if v.stall > 8*time.Second {
-			t.Errorf("n%d stalled for %v", v.node, v.stall)
-		}
+		testenv.Within(t, fmt.Sprintf("the longest stall on n%d", v.node), v.stall, 8*time.Second)
 		v.mu.Unlock()
 	}
 	c.back(1)

@@ -12,7 +12,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -123,7 +122,7 @@ type object struct {
 // TestConformance holds an instance against what PeerTube expects of one, with a model of PeerTube that takes nothing else. What
 // packages show by themselves, such as the arithmetic of signatures, is left to them.
 func TestConformance(t *testing.T) {
-	t.Parallel() // it mostly waits
+	parallel(t, 30*time.Second)
 	clip(t, "25")
 	s := newMeeting(t)
 	s.viewersShare()
@@ -307,7 +306,7 @@ func (s *meeting) goesLive() {
 	for _, v := range []video{short, plain, steady} {
 		s.hears("it is announced", "Announce", id(v), func(tube.Heard) bool { return true })
 	}
-	programs := []*program{s.sends(short, inShort, "25", 8), s.sends(plain, inPlain, "25", 8), s.sends(steady, inSteady, "25", 0)}
+	programs := []*program{s.sends(short, inShort, "25", 0), s.sends(plain, inPlain, "25", 0), s.sends(steady, inSteady, "25", 0)}
 	var level string
 	for _, v := range []video{short, plain, steady} {
 		told := s.hears("it is on", "Update", id(v), func(h tube.Heard) bool { return h.Video.State == published })
@@ -326,11 +325,9 @@ func (s *meeting) goesLive() {
 	s.says(us, s.far.ViewViewer(id(steady), "1", "somebody", time.Now().Add(time.Minute), s.base+"/accounts/root"), http.StatusNoContent)
 	s.knows(steady.UUID, "somebody watches it there", func(v video) bool { return v.Viewers == 1 })
 	s.hears("it tells of that", "View", id(steady), func(h tube.Heard) bool { return h.Result != nil && h.Result.Count == 1 })
-	if err := programs[2].stop(syscall.SIGINT); err != nil {
-		s.Error(err)
-	}
-	for _, p := range programs[:2] {
-		s.over(p)
+	s.awaitSegments(steady.UUID, 1)
+	for _, p := range programs {
+		s.stopEncoder(p)
 	}
 	s.hears("the one without a replay has ended", "Update", id(plain), func(h tube.Heard) bool { return h.Video.State == liveEnded && h.Video.HLS() == nil })
 	s.until("its playlist ends", func() bool {

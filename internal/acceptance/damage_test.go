@@ -16,10 +16,10 @@ import (
 	"shoal/internal/testkit/node"
 )
 
-// bitsFlip flips a bit that is used in a file of one of three nodes: it does not start, says what to do, and when that is
+// TestFaultsBits flips a bit that is used in a file of one of three nodes: it does not start, says what to do, and when that is
 // done, it is one of them again under another name. The others go on.
-func bitsFlip(t *testing.T) {
-	t.Parallel()
+func TestFaultsBits(t *testing.T) {
+	parallel(t, 10*time.Second)
 	c := several(t, 3, node.Options{})
 	for _, tt := range []struct {
 		file string

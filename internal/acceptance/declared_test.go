@@ -10,7 +10,7 @@ import (
 
 // TestLiveThatIsDeclaredNoMore has the last live go from the configuration of a node among others: then it is like any other.
 func TestLiveThatIsDeclaredNoMore(t *testing.T) {
-	t.Parallel()
+	parallel(t, 10*time.Second)
 	c := &cluster{t: t}
 	ctx := c.within(60 * time.Second)
 	a, b := node.Start(t, node.Options{Lives: []string{"stage"}}), node.Start(t, node.Options{})

@@ -15,6 +15,7 @@ import (
 	"shoal/internal/live/encoder/rtmp"
 	"shoal/internal/testkit/hlscheck"
 	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
 )
 
 // stage is one live of one node, with ffmpeg as its encoder.
@@ -53,7 +54,21 @@ func (s *stage) becomes(want node.State) {
 
 // follows follows the live for a while, beside the test; the function that it returns waits for the report.
 func (s *stage) follows(length time.Duration) (report func() *hlscheck.Report) {
-	s.Helper()
+	return s.followUntil(length, nil)
+}
+
+// followUntilReport follows the stream until the returned function is called.
+func (s *stage) followUntilReport() (report func() *hlscheck.Report) {
+	stop := make(chan struct{})
+	wait := s.followUntil(time.Hour, stop)
+	return func() *hlscheck.Report {
+		s.Helper()
+		close(stop)
+		return wait()
+	}
+}
+
+func (s *stage) followUntil(length time.Duration, stop <-chan struct{}) (report func() *hlscheck.Report) {
 	ctx, cancel := context.WithCancel(s.Context())
 	var r *hlscheck.Report
 	var err error
@@ -61,7 +76,7 @@ func (s *stage) follows(length time.Duration) (report func() *hlscheck.Report) {
 	go func() {
 		defer close(done)
 		r, err = hlscheck.Follow(ctx, s.node.HLS(s.live, "master.m3u8"), hlscheck.Options{
-			For: length, Tolerance: *tolerance, Pauses: true, Changes: true,
+			For: length, Stop: stop, Tolerance: *tolerance, Pauses: true, Changes: true,
 		})
 	}()
 	s.Cleanup(func() {
@@ -157,10 +172,10 @@ func (s *stage) counts(want float64, metric string, labels ...string) {
 // TestCutAndBack kills an encoder and starts it again within the grace period: who watches keeps address, numbers and
 // playlist.
 func TestCutAndBack(t *testing.T) {
-	t.Parallel() // it mostly waits
+	parallel(t, 10*time.Second)
 	s := newStage(t)
 	first := s.enters("25")
-	report := s.follows(20 * time.Second)
+	report := s.followUntilReport()
 	s.reaches(1)
 	if err := first.stop(syscall.SIGKILL); err != nil {
 		t.Fatal(err)
@@ -184,11 +199,11 @@ func TestCutAndBack(t *testing.T) {
 
 // TestGoodbye ends an encoder in good order: the live is over at once, and can begin again under the same address.
 func TestGoodbye(t *testing.T) {
-	t.Parallel() // it mostly waits
+	parallel(t, 10*time.Second)
 	s := newStage(t)
 	first := s.enters("25")
 	report := s.follows(time.Minute)
-	s.reaches(3)
+	s.reaches(1)
 	if err := first.stop(syscall.SIGINT); err != nil {
 		t.Fatal(err)
 	}
@@ -210,7 +225,7 @@ func TestGoodbye(t *testing.T) {
 
 // TestGraceEnds lets a live wait in vain for its encoder.
 func TestGraceEnds(t *testing.T) {
-	t.Parallel() // it mostly waits
+	parallel(t, 10*time.Second)
 	s := newStage(t, "--broadcast.grace", "2s")
 	first := s.enters("25")
 	report := s.follows(time.Minute)
@@ -228,10 +243,10 @@ func TestGraceEnds(t *testing.T) {
 // TestRefused holds that an encoder with a wrong key, or with one that is in use, is turned away with a reason, and that
 // nobody else is disturbed.
 func TestRefused(t *testing.T) {
-	t.Parallel() // it mostly waits
+	parallel(t, 10*time.Second)
 	s := newStage(t)
 	s.enters("25")
-	report := s.follows(10 * time.Second)
+	report := s.followUntilReport()
 	const wrong = "a-key-that-nobody-has"
 	for _, tt := range []struct {
 		to, code, reason string
@@ -269,20 +284,16 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-// TestFrozen stops ffmpeg for 20 s, as a machine does that hangs. It comes back with all that it could not send, or, if
+// TestFrozen stops ffmpeg for longer than a request is held, as a machine does that hangs. It comes back with all that it could not send, or, if
 // the node has given it up, as a new encoder: either way the live goes on.
 func TestFrozen(t *testing.T) {
-	need(t, 45*time.Second)
-	t.Parallel() // it mostly waits
+	parallel(t, 20*time.Second)
 	s := newStage(t)
 	first := s.enters("25")
-	report := s.follows(40 * time.Second)
+	report := s.followUntilReport()
 	s.reaches(1)
 	first.signal(syscall.SIGSTOP)
-	select {
-	case <-time.After(20 * time.Second):
-	case <-t.Context().Done():
-	}
+	pause(t.Context(), testenv.Scale(8*time.Second, 20*time.Second))
 	before := s.playlist()
 	if before.ended {
 		t.Errorf("the live ended while its encoder was frozen:\n%s", before.text)

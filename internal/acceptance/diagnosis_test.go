@@ -31,8 +31,7 @@ func atRate(name, rate string) publish {
 // TestDiagnosis sends streams that are wrong in one way each, and one that is right: the studio says what it is, and nothing
 // else that would need somebody.
 func TestDiagnosis(t *testing.T) {
-	need(t, time.Minute)
-	t.Parallel() // it mostly waits
+	parallel(t, 40*time.Second)
 	patients := []struct {
 		name    string
 		publish publish
@@ -52,7 +51,7 @@ func TestDiagnosis(t *testing.T) {
 	for _, p := range patients {
 		names = append(names, p.name)
 	}
-	for name := range recipes { // before any clock runs
+	for _, name := range []string{"25", "30 10s"} { // before any clock runs
 		clip(t, name)
 	}
 	h := newHouse(t, node.Options{Lives: names})
@@ -99,7 +98,9 @@ func TestDiagnosis(t *testing.T) {
 				t.Errorf("%s: the studio finds %q, not %q\n%s", p.name, seen, p.codes, h.node.Log())
 				break
 			}
-			h.passes(500 * time.Millisecond)
+			if !said {
+				h.passes(500 * time.Millisecond)
+			}
 		}
 	}
 	for _, p := range patients {

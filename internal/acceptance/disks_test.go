@@ -31,10 +31,10 @@ func onDisks(t *testing.T, o node.Options) (*cluster, []*node.Disk) {
 	return c, disks
 }
 
-// disksFail has the leader's disk hang, and then the disk of a follower and of the leader be full, while a live is on: the
+// TestFaultsDisks has the leader's disk hang, and then the disk of a follower and of the leader be full, while a live is on: the
 // others go on, and the node is one of them again without being started anew.
-func disksFail(t *testing.T) {
-	t.Parallel()
+func TestFaultsDisks(t *testing.T) {
+	parallel(t, 50*time.Second)
 	c, disks := onDisks(t, node.Options{Lives: []string{"stage"}, Replay: true})
 	r := c.tried("stage")
 	sick := c.leader()
@@ -56,7 +56,7 @@ func disksFail(t *testing.T) {
 	if status, _, err := c.nodes[sick].Get(c.within(2*time.Second), c.nodes[sick].URL("/api/v1/videos")); err != nil || status != http.StatusOK {
 		t.Errorf("a node whose disk hangs answers with %d (%v)", status, err)
 	}
-	time.Sleep(time.Second)
+	c.awaitProgress("the stream continues while the disk hangs", all...)
 	disks[sick].Thaw()
 	thawed := time.Now()
 	t.Logf("it answers again: the next change by way of the node after %v", r.next(thawed, 10*time.Second, sick))
@@ -84,6 +84,7 @@ func disksFail(t *testing.T) {
 			t.Error(err) // none of its writes has met the end of the disk
 		}
 		r.next(time.Now(), 5*time.Second, others...)
+		c.awaitProgress("the stream continues while the disk is full", all...)
 		disks[sick].Relieve()
 		t.Logf("it has room again: the next change by way of the node after %v", r.next(time.Now(), 10*time.Second, sick))
 		r.stalled("disk full", 4*time.Second, all...)

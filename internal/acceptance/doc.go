@@ -2,9 +2,9 @@
 // binary, start it as an operator does, publish to it with ffmpeg, GStreamer, OBS and our own encoder, and watch with
 // ffmpeg, Chromium, other people's parsers (internal/testkit/judges) and our validator (internal/testkit/hlscheck).
 //
-// The tests start processes and goroutines, and end all of them. They never look inside a node, and they hold promises of
-// time only where that is what they are for: a busy machine must not fail them.
+// The tests start processes and goroutines, and end all of them. They never look inside a node.
 //
-// What they need is installed by make test. "go test -short" leaves out what takes more than half a minute; -soak adds
-// what takes long (make soak).
+// make test installs their prerequisites and runs a short, fixed-seed form of each scenario, which
+// must pass on a busy machine. make soak runs the long forms, and make bench enforces the limits on
+// speed (see package testenv). Top-level tests call parallel or parallelHeavy, not t.Parallel.
 package acceptance

@@ -8,23 +8,13 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"testing"
 	"time"
 
 	"shoal/internal/live/encoder"
 	"shoal/internal/testkit/hlscheck"
 	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
 )
-
-// TestFaults has things go wrong with three nodes and shows what it costs. They mostly wait, so that they do it beside each
-// other; beside tests that measure delays they would be too many.
-func TestFaults(t *testing.T) {
-	clip(t, "25") // before any clock runs
-	t.Run("ingest", ingestNodesAreLost)
-	t.Run("disks", disksFail)
-	t.Run("bits", bitsFlip)
-	t.Run("chaos", anythingHappens)
-}
 
 // trial is a cluster that something is done to while it is written to, by way of every node, and while a live is on. It knows
 // what must hold afterwards.
@@ -204,9 +194,7 @@ func (r *trial) next(after time.Time, limit time.Duration, nodes ...int) (took t
 		}
 		return nil
 	})
-	if took > limit {
-		r.t.Errorf("the next change after %v, that is over %v", took, limit)
-	}
+	testenv.Within(r.t, "the next write", took, limit)
 	return took.Round(10 * time.Millisecond)
 }
 
@@ -226,11 +214,19 @@ func (r *trial) stalled(what string, limit time.Duration, all ...*viewer) {
 		v.mu.Lock()
 		longest := max(v.stall, time.Since(v.last)).Round(10 * time.Millisecond)
 		v.mu.Unlock()
-		r.t.Logf("%s: who watches on n%d stalled for %v", what, v.node, longest)
-		if longest > limit {
-			r.t.Errorf("%s: who watches on n%d stalled for %v, that is over %v", what, v.node, longest, limit)
-		}
+		testenv.Within(r.t, fmt.Sprintf("%s: the longest stall on n%d", what, v.node), longest, limit)
 	}
+}
+
+// awaitProgress waits until every viewer has reached a segment that none of them has seen yet.
+func (c *cluster) awaitProgress(what string, all ...*viewer) {
+	c.t.Helper()
+	var newest uint64
+	for _, v := range all {
+		top, _, _ := v.seen()
+		newest = max(newest, top)
+	}
+	c.reach(what, 20*time.Second, func(top uint64, _ string) bool { return top > newest }, all...)
 }
 
 // over ends the writers, and holds what must be true of the cluster when the live has ended: all nodes are of one mind, no

@@ -167,7 +167,7 @@ func (i *instance) subscribes(to *instance, before video) {
 	}
 	i.knows(before.UUID, "what the channel has stays", func(video) bool { return true })
 	live, in := to.makes("A live for subscribers", nil)
-	p := to.sends(live, in, "25", 5)
+	p := to.sends(live, in, "25", 0)
 	var list struct {
 		Data []video `json:"data"`
 	}
@@ -194,7 +194,8 @@ func (i *instance) subscribes(to *instance, before video) {
 	if !strings.Contains(string(feed), live.Name) {
 		i.Errorf("it is not in the feed: %s", feed)
 	}
-	to.over(p)
+	to.awaitSegments(live.UUID, 1)
+	to.stopEncoder(p)
 	i.knows(live.UUID, "its replay is there", replayed)
 	i.does(http.MethodDelete, mine+"/"+channel, nil, nil)
 	i.forgets(live.UUID)
@@ -241,7 +242,7 @@ func (h *house) listsIn(name string, v video) (wait func(there *instance)) {
 // TestFederation has one instance follow another: lives of the one are seen on the other when they are made, start and end, play
 // from where they are, become replays, and go when they are deleted, or when nobody follows them any more.
 func TestFederation(t *testing.T) {
-	t.Parallel() // it mostly waits
+	parallel(t, 30*time.Second)
 	clip(t, "25")
 	a, b := instances(t)
 	before, _ := a.makes("Made before anybody followed", nil)
@@ -263,7 +264,7 @@ func TestFederation(t *testing.T) {
 	v, in := a.makes("A live for others", nil)
 	_, took := b.knows(v.UUID, "a new live is known", func(v video) bool { return v.IsLive && v.State.ID == waiting })
 	t.Logf("a new live was known elsewhere after %v", took.Round(time.Millisecond))
-	p := a.sends(v, in, "25", 8)
+	p := a.sends(v, in, "25", 0)
 	there, took := b.knows(v.UUID, "the live is on", onAir)
 	t.Logf("a live that began was seen elsewhere after %v", took.Round(time.Millisecond))
 	at := there.StreamingPlaylists[0].PlaylistURL
@@ -277,11 +278,12 @@ func TestFederation(t *testing.T) {
 		t.Errorf("its picture has %d bytes and is none", len(picture))
 	}
 	a.isWatched(b, v.UUID)
-	a.over(p)
+	a.awaitSegments(v.UUID, 2)
+	a.stopEncoder(p)
 	replay, took := b.knows(v.UUID, "the replay is there", replayed)
 	t.Logf("the replay was seen elsewhere %v after the encoder's end", took.Round(time.Millisecond))
-	if replay.Duration < 7 || replay.Duration > 9 {
-		t.Errorf("the replay lasts %d s there", replay.Duration)
+	if want := a.video(v.UUID).Duration; replay.Duration != want || want < 4 {
+		t.Errorf("the replay lasts %d s there and %d s at its origin", replay.Duration, want)
 	}
 	a.does(http.MethodPut, "/api/v1/videos/"+v.UUID, map[string]any{"name": "Another name"}, nil)
 	b.knows(v.UUID, "the new name is known", func(v video) bool { return v.Name == "Another name" })

@@ -15,6 +15,7 @@ import (
 
 	"shoal/internal/testkit/judges"
 	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
 )
 
 // What files are made of: pictures, sound, and how those are mostly packed.
@@ -83,7 +84,7 @@ func specimens(t *testing.T) map[string]specimen {
 
 // TestFiles sends files as people have them: each becomes a video that plays, or its owner is told what to do.
 func TestFiles(t *testing.T) {
-	t.Parallel()
+	parallelHeavy(t, 30*time.Second)
 	h := newHouse(t, node.Options{})
 	for name, s := range specimens(t) {
 		res, text := h.continues(h.begins(name, len(s.file)), s.file, 0, len(s.file))
@@ -145,7 +146,7 @@ func (h *house) shows(v video, s *specimen) {
 
 // TestKilled pulls a node's plug while it makes a video: it begins anew, and leaves nothing half-done.
 func TestKilled(t *testing.T) {
-	t.Parallel()
+	parallelHeavy(t, 5*time.Second)
 	h := newHouse(t, node.Options{})
 	piece := makes(t, "piece.mkv", nil, "-f lavfi -i testsrc2=size=426x240:rate=25 -t 2 -c:v mpeg4 -q:v 8")
 	file := makes(t, "film.mkv", piece, "-stream_loop 29 -i FROM -c copy")
@@ -204,8 +205,8 @@ func files(t *testing.T, data, folder string) (names []string) {
 
 // TestTakenOver loses a node for good while it makes a video: another one, which has got a double of the file, goes on with it.
 func TestTakenOver(t *testing.T) {
-	soak(t)
-	t.Parallel() // it mostly waits
+	testenv.SoakOnly(t)
+	parallel(t, 600*time.Second)
 	h, second, witness := newHouse(t, node.Options{}), node.Start(t, node.Options{}), node.Start(t, node.Options{})
 	second.Joins(soon(t), h.node, "media")
 	witness.Joins(soon(t), h.node, "witness")

@@ -10,6 +10,7 @@ import (
 
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
 )
 
 // lan is a local network on which nodes find each other.
@@ -42,8 +43,7 @@ func (l *lan) token(n *node.Node) string {
 // TestFinding has nodes join by a token alone on a network with two clusters and a node of none: the token decides which
 // cluster it is. Where none answers, it says within seconds what to do.
 func TestFinding(t *testing.T) {
-	t.Parallel()
-	need(t, 25*time.Second)
+	parallel(t, 10*time.Second)
 	l := &lan{&cluster{t: t}, testnet.New(t, 5)}
 	alone := l.node("alone") // it answers whoever looks for nodes, too
 	joins := func(n *node.Node, token string) (time.Duration, error) {
@@ -55,9 +55,10 @@ func TestFinding(t *testing.T) {
 	ofRed := l.token(red)
 	elsewhere := &lan{l.cluster, testnet.New(t, 6)}
 	took, err := joins(elsewhere.node("far"), ofRed)
-	if err == nil || !strings.Contains(err.Error(), "give the address, host:port") || took > 5*time.Second {
+	if err == nil || !strings.Contains(err.Error(), "give the address, host:port") {
 		t.Errorf("nobody is on its network, which it says after %v: %v", took, err)
 	}
+	testenv.Within(t, "reporting an empty network", took, 5*time.Second)
 
 	ofBlue := l.token(blue)
 	joined := map[string]*node.Node{}
@@ -87,10 +88,10 @@ func TestFinding(t *testing.T) {
 	blue.Kill()
 	joined["two"].Kill()
 	took, err = joins(alone, ofBlue)
-	if err == nil || !strings.Contains(err.Error(), "none is of the cluster that made this token") || took > 10*time.Second {
+	if err == nil || !strings.Contains(err.Error(), "none is of the cluster that made this token") {
 		t.Errorf("nobody of its cluster is there, which it says after %v: %v", took, err)
 	}
-	t.Logf("that nobody of its cluster is there it says after %v", took)
+	testenv.Within(t, "reporting that the cluster is gone", took, 10*time.Second)
 	if got := l.names(red); got != "red three" {
 		t.Errorf("the other cluster has become %q", got)
 	}

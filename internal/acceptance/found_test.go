@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 )
 
 // linked finds what the head of a page links to, by the type.
@@ -24,7 +25,7 @@ func linked(page, kind string) string {
 // TestFound has others find a live that begins later: a program that reads its page, a podcast app, and somebody on an instance that
 // does not follow this one.
 func TestFound(t *testing.T) {
-	t.Parallel() // it mostly waits
+	parallel(t, 10*time.Second)
 	a, b := instances(t)
 	v, _ := a.makes(`Boats & "more"`, nil)
 	at := "https://" + a.host + "/w/" + v.ShortUUID

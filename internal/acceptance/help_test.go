@@ -77,7 +77,7 @@ func (s *meeting) helps() {
 
 // TestHelp has one instance help another whose live many watch: they get it from there, and the other sends it once.
 func TestHelp(t *testing.T) {
-	t.Parallel() // it mostly waits
+	parallel(t, 25*time.Second)
 	clip(t, "25")
 	a, b := instances(t)
 	a.does(http.MethodPut, "/api/v1/shoal/federation/mirrors", map[string]any{"accept": "anybody", "hosts": []string{}}, nil)

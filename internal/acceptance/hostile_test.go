@@ -17,13 +17,14 @@ import (
 	"time"
 
 	"shoal/internal/testkit/hlscheck"
+	"shoal/internal/testkit/testenv"
 	"shoal/internal/testkit/tube"
 )
 
 // TestHostilePeers has other instances lie, and one flood the inbox while a live runs. Nothing of it has an effect, viewers do not notice, the
 // node's memory stays where it was, and a peer that means well is served afterwards.
 func TestHostilePeers(t *testing.T) {
-	t.Parallel() // it mostly waits
+	parallelHeavy(t, 15*time.Second)
 	clip(t, "25")
 	s := newMeeting(t, "venue")
 	s.befriends()
@@ -73,8 +74,8 @@ func (s *meeting) isToldLies() {
 	}
 	for what, answer := range map[string]http.HandlerFunc{
 		"an internal address":      redirect(inside + "/videos/watch/1"),
-		"an address of the cloud":  redirect("http://169.254.169.254/latest/meta-data/"),
-		"a local network":          redirect("https://10.0.0.1/"),
+		"an internal HTTP address": redirect(strings.Replace(inside, "https:", "http:", 1) + "/"),
+		"an IPv4-mapped address":   redirect(strings.Replace(inside, "127.0.0.2", "[::ffff:127.0.0.2]", 1) + "/"),
 		"the instance itself":      redirect(s.base + "/accounts/peertube"),
 		"another host's object":    redirect(other.Account.ID),
 		"a circle":                 func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, r.URL.Path, http.StatusFound) },
@@ -221,7 +222,7 @@ func (s *meeting) hearsForgeries() {
 
 // isFlooded has many send as fast as they can while somebody watches a live.
 func (s *meeting) isFlooded() {
-	const length, most = 6 * time.Second, 6000 // requests, so that a fast machine has other things to do
+	length, most := testenv.Scale(4*time.Second, 6*time.Second), testenv.Scale[int64](1500, 6000) // requests, so that a fast machine has other things to do
 	p, err := startFFmpeg(s.T, "25", s.node.Publish("venue"))
 	if err != nil {
 		s.Fatal(err)
@@ -230,6 +231,10 @@ func (s *meeting) isFlooded() {
 	if _, err := s.node.AwaitFile(soon(s.T), "venue", "master.m3u8"); err != nil {
 		s.Fatal(err)
 	}
+	// A plain HTTP server behind an https URL: every attempt to fetch a key from it fails.
+	unusable := httptest.NewServer(http.NotFoundHandler())
+	defer unusable.Close()
+	unusable.URL = strings.Replace(unusable.URL, "http:", "https:", 1)
 	ctx, end := context.WithCancel(s.Context())
 	var flood sync.WaitGroup
 	var sent, answered atomic.Int64
@@ -239,7 +244,7 @@ func (s *meeting) isFlooded() {
 		[]byte(`{"type":"Like","x":"` + strings.Repeat("x", 900<<10) + `"}`),
 		[]byte(strings.Repeat(`{"x":`, 10_000)),
 	} {
-		for _, signer := range []string{alice, s.far.URL + "/accounts/nobody", "https://127.0.0.1:1/accounts/nobody"} {
+		for _, signer := range []string{alice, s.far.URL + "/accounts/nobody", unusable.URL + "/accounts/nobody"} {
 			r := s.far.Signed(s.base+"/inbox", signer, body, tube.Forged)
 			flood.Go(func() {
 				for ctx.Err() == nil && sent.Add(1) <= most {

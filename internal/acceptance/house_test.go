@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -193,7 +194,7 @@ func (h *house) becomes(uuid, what string, is func(video) bool) (video, time.Dur
 			return v, time.Since(began)
 		}
 		select {
-		case <-time.After(20 * time.Millisecond):
+		case <-time.After(50 * time.Millisecond):
 		case <-ctx.Done():
 			h.Fatalf("the video never is %s: %+v\n%s", what, v, h.node.Log())
 		}
@@ -234,7 +235,7 @@ func (h *house) watchable(uuid string) {
 			return
 		}
 		select {
-		case <-time.After(20 * time.Millisecond):
+		case <-time.After(50 * time.Millisecond):
 		case <-ctx.Done():
 			h.Fatalf("there is nothing to watch of %s: status %d, %v\n%s", uuid, status, err, h.node.Log())
 		}
@@ -252,6 +253,30 @@ func (h *house) over(p *program) {
 	case <-time.After(2 * patience):
 		h.Fatalf("the encoder does not end: %s", p.output())
 	}
+}
+
+// stopEncoder ends an encoder cleanly.
+func (h *house) stopEncoder(p *program) {
+	h.Helper()
+	select {
+	case <-p.ended:
+		h.Errorf("the encoder ended early with %v: %s", p.err, p.output())
+	default:
+		if err := p.stop(syscall.SIGINT); err != nil {
+			h.Error(err)
+		}
+	}
+}
+
+// awaitSegments waits until a running public stream lists n segments after its last discontinuity.
+func (h *house) awaitSegments(uuid string, n int) {
+	h.Helper()
+	h.until(fmt.Sprintf("%d segments are complete", n), func() bool {
+		_, body, _ := h.node.Get(h.Context(), h.node.URL("/static/streaming-playlists/hls/"+uuid+"/main.m3u8"))
+		runs := strings.Split(string(body), "#EXT-X-DISCONTINUITY\n")
+		last := runs[len(runs)-1]
+		return strings.Count(last, "#EXTINF") >= n && !strings.Contains(last, "#EXT-X-ENDLIST")
+	})
 }
 
 // passes waits for a while of the real world: what happens in it is what is tested.

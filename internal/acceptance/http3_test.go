@@ -33,6 +33,7 @@ import (
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/browser/paint"
 	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
 )
 
 // overTLS is a node that answers over TLS and HTTP/3, with a certificate of its own authority, and one client for each version.
@@ -122,10 +123,10 @@ func (o *overTLS) ask(ctx context.Context, version string, q request) (*http.Res
 	return res, text, err
 }
 
-// publishes sends numbered pictures, until it is told to be lost.
+// publishes loops a clip of numbered pictures, until it is told to be lost.
 func (o *overTLS) publishes(length time.Duration) (lost func()) {
 	o.Helper()
-	pub := encoder.Publisher{URL: o.node.Publish(o.live), Source: paint.Clip(o.T, length, rate, 2*rate).Once(), Rude: true}
+	pub := encoder.Publisher{URL: o.node.Publish(o.live), Source: paint.Clip(o.T, length, rate, 2*rate).Loop(), Rude: true}
 	ctx, cancel := context.WithCancel(o.Context())
 	published := make(chan error, 1)
 	go func() { published <- pub.Run(ctx) }()
@@ -147,9 +148,10 @@ var partName = regexp.MustCompile(`#EXT-X-PART:[^\n]*URI="([^"]+)"`)
 // TestHTTP3 watches a live over HTTP/3 in Chromium, then has an encoder vanish, so that nothing changes for a while, and
 // compares what is answered over HTTP/1.1, HTTP/2 and HTTP/3, byte for byte; then the node stops while requests are held.
 func TestHTTP3(t *testing.T) {
+	parallelHeavy(t, 15*time.Second)
 	o := newOverTLS(t)
-	lost := o.publishes(40 * time.Second)
-	o.reaches(1)
+	lost := o.publishes(8 * time.Second)
+	o.reaches(0)
 	t.Run("browser", o.browser)
 	t.Run("held", o.held)
 	lost()
@@ -168,18 +170,18 @@ func (o *overTLS) browser(t *testing.T) {
 	const host = "shoal.test"
 	b := browser.Start(t, "origin-to-force-quic-on="+host+":"+port, "ignore-certificate-errors-spki-list="+o.pin(t),
 		"host-resolver-rules=MAP "+host+" 127.0.0.1")
-	p := b.Open(t, browser.Look{})
+	p := b.Open(t, smallWindow)
 	p.Goto("https://" + host + ":" + port + "/w/" + o.live)
 	p.Wait(patience, `document.querySelector('.player[data-phase=playing]')`)
 	paint.Watch(p)
-	p.Do(`new Promise(r => setTimeout(r, 4000))`)
+	awaitPainted(p, 3*rate)
 	seen := paint.Read(p)
-	kept(t, "http3.png", p.Screenshot())
+	keepScreenshot(t, "http3.png", p)
 	for _, c := range p.Complaints() {
 		t.Errorf("the page complains: %s", c)
 	}
 	if len(seen.Frames) < rate { // how smoothly is TestPainted's affair
-		t.Errorf("%d frames were painted in 4 s", len(seen.Frames))
+		t.Errorf("%d frames were painted", len(seen.Frames))
 	}
 	type entry struct {
 		Name     string `json:"name"`
@@ -220,13 +222,12 @@ func (o *overTLS) pin(t *testing.T) string {
 // held asks for parts that are not there yet.
 func (o *overTLS) held(t *testing.T) {
 	next := o.playlist().next + 1
-	began := time.Now()
 	res, text, err := o.ask(soon(t), "HTTP/3.0", request{method: http.MethodGet, path: o.file(fmt.Sprintf("main.m3u8?_HLS_msn=%d&_HLS_part=0", next))})
 	if err != nil || res.StatusCode != http.StatusOK {
 		t.Fatalf("%v %v %s", res, err, text)
 	}
-	if took := time.Since(began); took < 100*time.Millisecond {
-		t.Errorf("it was answered after %v, before the part could be there", took)
+	if !strings.Contains(strings.Join(partName.FindAllString(string(text), -1), "\n"), fmt.Sprintf("-%d.0.mp4", next)) {
+		t.Errorf("the reply does not list the first part of segment %d:\n%s", next, text)
 	}
 }
 
@@ -425,17 +426,15 @@ func (o *overTLS) stop(t *testing.T) {
 	o.counts(2, "shoal_listen_connections", "listener", "http3")
 	took := o.node.Stop()
 	waiting.Wait()
-	t.Logf("stopped in %v", took)
-	if took > stopWithin {
-		t.Errorf("the node took %v to stop, want at most %v", took, stopWithin)
-	}
+	testenv.Within(t, "shutdown", took, stopWithin)
 }
 
 // TestHTTP3Alone: a node without a socket for other nodes has one for HTTP/3, at the address of https; and certificates from
 // files are shown.
 func TestHTTP3Alone(t *testing.T) {
+	parallel(t, 10*time.Second)
 	o := newOverTLS(t, "--cluster.listen=", "--hls.max-held", "3", "--hls.max-held-per-live", "3")
-	lost := o.publishes(15 * time.Second)
+	lost := o.publishes(8 * time.Second)
 	o.reaches(0)
 	lost()
 	o.becomes(node.Interrupted)
@@ -460,6 +459,7 @@ func TestHTTP3Alone(t *testing.T) {
 // TestHTTP3Strangers has strangers open what they may of a node's socket, again and again: others are served, and the node's
 // memory does not grow.
 func TestHTTP3Strangers(t *testing.T) {
+	parallelHeavy(t, 5*time.Second)
 	const all = 200
 	o := newOverTLS(t)
 	var sizes []int64

@@ -9,10 +9,10 @@ import (
 	"shoal/internal/testkit/node"
 )
 
-// ingestNodesAreLost takes a live's node away twice: first it is killed, while it leads the cluster, too; then the next
+// TestFaultsIngest takes a live's node away twice: first it is killed, while it leads the cluster, too; then the next
 // one is held for ten seconds and let go, with its encoder, so that two believe that the live is theirs.
-func ingestNodesAreLost(t *testing.T) {
-	t.Parallel()
+func TestFaultsIngest(t *testing.T) {
+	parallel(t, 50*time.Second)
 	c := several(t, 3, node.Options{Lives: []string{"stage"}, Replay: true, Args: []string{"--broadcast.grace", "20s"}})
 	r := c.tried("stage")
 	lost := c.leader()
@@ -56,7 +56,7 @@ func ingestNodesAreLost(t *testing.T) {
 	c.nodes[held].Signal(syscall.SIGCONT)
 	select {
 	case <-over:
-	case <-time.After(10 * time.Second):
+	case <-c.within(10 * time.Second).Done():
 		t.Error("the encoder of the node that was held is not sent away")
 	}
 	c.reach("all see the new one", 20*time.Second, newer(second), near, far, again)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"shoal/internal/live/encoder"
+	"shoal/internal/testkit/testenv"
 )
 
 // look is how a live is seen by its pages, once it runs.
@@ -42,6 +43,12 @@ var (
 	at25   = look{320, 180, 25, true}
 	at30   = look{320, 180, 30, true}
 	silent = look{320, 180, 25, false}
+)
+
+// A freeze outlasts both a held request and the 6 s for which parts are listed.
+var (
+	freezeAt  = testenv.Scale(4*time.Second, 10*time.Second)
+	freezeFor = testenv.Scale(10*time.Second, 18*time.Second)
 )
 
 // inputs are the lives that are followed all at once. An input without events must go through without any discontinuity.
@@ -93,12 +100,12 @@ var inputs = []input{
 		look: look{320, 180, 50, true}, events: 14 * time.Second, breaks: 1, pauses: true, change: true, blind: oneInit,
 	},
 	{
-		name: "frozen-clock-ran", publish: looped("25", encoder.Freeze(10*time.Second, 18*time.Second, encoder.ClockRan)),
-		look: at25, events: 32 * time.Second, breaks: 1, pauses: true,
+		name: "frozen-clock-ran", publish: looped("25", encoder.Freeze(freezeAt, freezeFor, encoder.ClockRan)),
+		look: at25, events: freezeAt + freezeFor + 4*time.Second, breaks: 1, pauses: true,
 	},
 	{
-		name: "frozen-backlog", publish: looped("25", encoder.Freeze(10*time.Second, 18*time.Second, encoder.Backlog)),
-		look: at25, events: 32 * time.Second, pauses: true, burst: true,
+		name: "frozen-backlog", publish: looped("25", encoder.Freeze(freezeAt, freezeFor, encoder.Backlog)),
+		look: at25, events: freezeAt + freezeFor + 4*time.Second, pauses: true, burst: true,
 	},
 }
 

@@ -49,8 +49,8 @@ func judge(t *testing.T, n *node.Node, all []input) {
 	for i, m := range movies {
 		footage(t, cases[i].in, m, v.MP4Box[i])
 	}
-	// ffprobe and ffmpeg take some of a core each: two at a time.
-	few := semaphore.NewWeighted(2)
+	// ffprobe and ffmpeg take some of a core each: a few at a time.
+	few := semaphore.NewWeighted(3)
 	var playing sync.WaitGroup
 	for _, e := range cases {
 		playing.Go(func() {

@@ -12,15 +12,14 @@ import (
 
 	"shoal/internal/testkit/hlscheck"
 	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
 )
 
 // TestLives publishes every kind of input to one node at once, follows all of them, and has what comes out judged by
 // other people's programs while it runs.
 func TestLives(t *testing.T) {
+	parallelHeavy(t, 45*time.Second)
 	length := *following
-	if testing.Short() {
-		length /= 4
-	}
 	var all []input
 	var names []string
 	some := regexp.MustCompile(*only)
@@ -29,13 +28,14 @@ func TestLives(t *testing.T) {
 			all, names = append(all, in), append(names, in.name)
 		}
 	}
-	if len(all) < 20 && *only == "" {
+	if len(all) < len(inputs) && *only == "" {
 		t.Fatalf("%d lives at once are too few: -follow must be longer than %v", len(all), length)
 	}
 	for name := range recipes { // before the clock runs: it takes a while
 		clip(t, name)
 	}
-	n := node.Start(t, node.Options{Lives: names})
+	// The playlist must fill up and start to slide while it is followed.
+	n := node.Start(t, node.Options{Lives: names, Args: testenv.Scale([]string{"--live.listed", "16s"}, nil)})
 	idle := memory(t, n)
 
 	encoders, leave := context.WithCancel(t.Context())
@@ -121,6 +121,7 @@ func (in input) holds(t *testing.T, n *node.Node, r *hlscheck.Report, length tim
 	if in.look.width == 0 {
 		target = 1050 * time.Millisecond
 	}
+	length = benchOr(length, length-*tolerance) // the last parts may be late
 	// A tenth less, and two parts at either end: parts are 95 to 99 % full, and the first may have been listed before.
 	if least := int(length/target)*9/10 - 4; !in.pauses && main.Parts < least {
 		t.Errorf("%d parts in %v, want at least %d", main.Parts, length, least)

@@ -12,21 +12,40 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
 )
 
 var (
-	following = flag.Duration("follow", 60*time.Second, "how long each live is followed; a quarter of it with -short")
-	tolerance = flag.Duration("tolerance", time.Second, "how much later than due answers may come")
-	soaking   = flag.Bool("soak", false, "run what takes long, too")
+	following = flag.Duration("follow", testenv.Scale(20*time.Second, time.Minute), "how long TestLives follows each stream")
+	// Outside the bench suite the tolerance only tells a prompt reply from one that was held until
+	// the server's 6 s timeout.
+	tolerance = flag.Duration("tolerance", benchOr(time.Second, 5*time.Second), "how late an HLS reply may be")
+	soaking   = new(testenv.Soak())
 	only      = flag.String("only", "", "regular expression: the inputs that TestLives takes; all of them if empty")
 	keep      = flag.String("keep", "", "folder for screenshots and reports")
 )
 
-func TestMain(m *testing.M) { os.Exit(node.Main(m)) }
+func TestMain(m *testing.M) {
+	flag.Parse()
+	// Tests that are queued in a testPool count as running.
+	if err := flag.Set("test.parallel", "1000"); err != nil {
+		panic(err)
+	}
+	os.Exit(node.Main(m))
+}
+
+// benchOr returns strict in the bench suite and lenient otherwise.
+func benchOr(strict, lenient time.Duration) time.Duration {
+	if testenv.Bench() {
+		return strict
+	}
+	return lenient
+}
 
 // patience bounds what should take a moment, on a machine that has other things to do.
-const patience = 30 * time.Second
+const patience = time.Minute
 
 // soon is a context for such things.
 func soon(t *testing.T) context.Context {
@@ -34,22 +53,6 @@ func soon(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	t.Cleanup(cancel)
 	return ctx
-}
-
-// need skips a long test with -short.
-func need(t *testing.T, length time.Duration) {
-	t.Helper()
-	if testing.Short() && length > 30*time.Second {
-		t.Skipf("it takes %v", length)
-	}
-}
-
-// soak skips a test that only make soak runs.
-func soak(t *testing.T) {
-	t.Helper()
-	if !*soaking {
-		t.Skip("only with -soak (make soak)")
-	}
 }
 
 // kept writes a file for people into the folder that -keep names.
@@ -63,6 +66,14 @@ func kept(t *testing.T, name string, content []byte) {
 		t.Error(err)
 	}
 	t.Logf("see %s", path)
+}
+
+// keepScreenshot saves a screenshot if -keep is set.
+func keepScreenshot(t *testing.T, name string, p *browser.Page) {
+	t.Helper()
+	if *keep != "" {
+		kept(t, name, p.Screenshot())
+	}
 }
 
 // program is a foreign encoder's process.

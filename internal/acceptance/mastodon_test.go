@@ -10,6 +10,7 @@ import (
 
 	"shoal/internal/testkit/gotosocial"
 	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
 )
 
 // post is what Mastodon's interface says of one.
@@ -23,7 +24,7 @@ type post struct {
 
 // TestMastodon has somebody on a server that is not ours follow a channel, hear that it is live, like that, say something and take it back.
 func TestMastodon(t *testing.T) {
-	soak(t)
+	testenv.SoakOnly(t)
 	clip(t, "25")
 	cert, key, client := certificate(t)
 	a := newInstance(t, cert, key, client)

@@ -12,6 +12,7 @@ import (
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/judges"
 	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
 )
 
 // unhurried is how long players may take for something: they start and stop with the machine's other work.
@@ -56,7 +57,7 @@ func (s *swarm) opens(v video, old bool) watcher {
 	if old {
 		query.Set("old", "")
 	}
-	w := watcher{s.browser.Open(s.T, browser.Look{})}
+	w := watcher{s.browser.Open(s.T, smallWindow)}
 	w.Goto(s.pages + "/?" + query.Encode())
 	return w
 }
@@ -97,8 +98,7 @@ func (h *house) viewersShare() {
 // TestViewersShare has viewers on pages of another instance, with the players of PeerTube up to 7 and since 8, give each other a live and
 // its replay; and one of them, what it is not, which the other does not take.
 func TestViewersShare(t *testing.T) {
-	t.Parallel() // it mostly waits
-	need(t, 3*time.Minute)
+	parallelHeavy(t, 60*time.Second)
 	clip(t, "25")
 	pages, err := judges.Players()
 	if err != nil {
@@ -121,7 +121,7 @@ func TestViewersShare(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			in := *h
 			in.T = t
-			(&swarm{&in, b, elsewhere.URL}).shares(v, old, 20*time.Second)
+			(&swarm{&in, b, elsewhere.URL}).shares(v, old, testenv.Scale(0, 20*time.Second))
 		})
 	}
 	run("live, PeerTube 7", v, true)

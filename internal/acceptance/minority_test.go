@@ -71,7 +71,7 @@ var mapped = regexp.MustCompile(`#EXT-X-MAP:URI="[^"]*main-(\d+(?:\.\d+\.[0-9a-f
 // epochs names those that the replay of a live's only broadcast is made of, as a node has it.
 func (a *apart) epochs(i int, live string) (all []string, err error) {
 	ctx := a.within(10 * time.Second)
-	root, err := a.nodes[i].LogIn(ctx, "root", node.RootPassword)
+	root, err := a.rootAt(ctx, i)
 	if err != nil {
 		return nil, err
 	}
@@ -146,7 +146,7 @@ func (a *apart) right(all ...*viewer) {
 // TestWithoutAMajority has encoders come to a node that is cut off from the others. What it shows, it shows to those who are with
 // it; when the cable is back, all is one broadcast with one replay.
 func TestWithoutAMajority(t *testing.T) {
-	t.Parallel()
+	parallel(t, 60*time.Second)
 	clip(t, "25")
 	n := testnet.New(t, 7)
 	o := node.Options{Lives: []string{"stage", "hall", "yard"}, Replay: true, Args: []string{"--broadcast.grace", "5s"}}
@@ -177,7 +177,7 @@ func TestWithoutAMajority(t *testing.T) {
 	n.Heal()
 	select {
 	case <-lost.gone:
-	case <-time.After(15 * time.Second):
+	case <-a.within(15 * time.Second).Done():
 		t.Fatalf("two encoders feed the live\n%s", a.nodes[0].Log())
 	}
 	top, _, _ = one.seen()

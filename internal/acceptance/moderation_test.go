@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"testing"
+	"time"
 
 	"shoal/internal/testkit/node"
 )
@@ -26,7 +27,7 @@ func (i *instance) until(what string, holds func() bool) {
 // TestModeration has two instances follow each other. A report on the one reaches the moderators of the other, who block the one: its
 // videos go from there, and it follows no more.
 func TestModeration(t *testing.T) {
-	t.Parallel() // it mostly waits
+	parallel(t, 10*time.Second)
 	a, b := instances(t)
 	song, _ := a.makes("A song", nil)
 	speech, _ := b.makes("A speech", nil)

@@ -13,7 +13,7 @@ import (
 // TestNameOfTheInstance has one node of two be told by what name the world knows them: the other goes by it, too, though it was there
 // before.
 func TestNameOfTheInstance(t *testing.T) {
-	t.Parallel()
+	parallel(t, 10*time.Second)
 	c := &cluster{t: t}
 	ctx := c.within(60 * time.Second)
 	at := []string{"--cluster.listen", foreign.Free(t)} // where the other finds it again

@@ -15,9 +15,13 @@ import (
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/browser/paint"
 	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
 )
 
-var painting = flag.Duration("painting", 60*time.Second, "how long to look at a browser; 0 leaves it out")
+var painting = flag.Duration("painting", time.Minute, "how long TestPainted measures in the bench and soak suites")
+
+// smallWindow saves CPU time where the layout does not matter: Chromium scales video in software.
+var smallWindow = browser.Look{Width: 400, Height: 400}
 
 // What is promised of frames painted, on a machine that has nothing else to do.
 const (
@@ -33,10 +37,9 @@ const rate = 25
 // TestPainted publishes pictures that carry their number, and reads the numbers off what Chromium paints of the watch
 // page: how long after its sending each picture was on the screen, and how often the show stood still.
 func TestPainted(t *testing.T) {
-	if *painting == 0 {
-		t.Skip("-painting is 0")
+	if !testenv.Bench() && !testenv.Soak() {
+		t.Skip("runs in make bench and make soak; TestFirstViewer is the short form")
 	}
-	need(t, *painting+30*time.Second)
 	s, sent := show(t, *painting+40*time.Second)
 	s.reaches(2)
 
@@ -46,7 +49,7 @@ func TestPainted(t *testing.T) {
 	p.Do(`new Promise(r => setTimeout(r, ` + browser.Milliseconds(*painting) + `))`)
 	seen := paint.Read(p)
 	spent := browser.Eval[[]sample](p, `window.budgetSeen`)
-	kept(t, "painted.png", p.Screenshot())
+	keepScreenshot(t, "painted.png", p)
 	if text, err := json.Marshal(spent); err == nil {
 		kept(t, "painted.json", text)
 	}
@@ -60,14 +63,16 @@ func TestPainted(t *testing.T) {
 	t.Logf("%d frames painted, %d unreadable; delay p50 %v p95 %v p99 %v; %d stalls, %d times still for more than %v (longest %v)",
 		len(delays), seen.Wrong, ms(p50), ms(p95), ms(paint.Percentile(delays, 99)), seen.Stalls, frozen, frozenBeyond, ms(longest))
 	t.Logf("the player: %s", summary(spent))
+	if len(delays) == 0 {
+		t.Fatal("no frames were painted")
+	}
+	testenv.Within(t, "painting a frame (median)", p50, paintedP50)
+	testenv.Within(t, "painting a frame (95th percentile)", p95, paintedP95)
+	if !testenv.Bench() {
+		return
+	}
 	if least := int(painting.Seconds() * rate * 9 / 10); len(delays) < least {
 		t.Errorf("%d frames were painted, want at least %d", len(delays), least)
-	}
-	if p50 > paintedP50 {
-		t.Errorf("from frame sent to frame painted the median is %v, want at most %v", ms(p50), paintedP50)
-	}
-	if p95 > paintedP95 {
-		t.Errorf("from frame sent to frame painted the 95th percentile is %v, want at most %v", ms(p95), paintedP95)
 	}
 	most := mostStalls * max(1, int(painting.Round(time.Minute)/time.Minute))
 	if seen.Stalls > most || frozen > most {
@@ -78,12 +83,19 @@ func TestPainted(t *testing.T) {
 // TestFirstViewer opens the watch page when a live has just begun, and no segment is complete yet: the page must not load
 // the same parts again and again.
 func TestFirstViewer(t *testing.T) {
-	b := browser.Start(t)
-	s, _ := show(t, 20*time.Second)
-	p := b.Open(t, browser.Look{})
+	parallelHeavy(t, 10*time.Second)
+	p := browser.Start(t).Open(t, smallWindow)
+	s, _ := show(t, 8*time.Second)
 	s.opens(p)
-	s.reaches(3)
-	kept(t, "first-viewer.png", p.Screenshot())
+	s.reaches(2)
+	awaitPainted(p, 2*rate)
+	if seen := paint.Read(p); len(seen.Frames) < rate {
+		t.Errorf("%d painted frames were readable and %d were not", len(seen.Frames), seen.Wrong)
+	}
+	for _, c := range p.Complaints() {
+		t.Errorf("the page complains: %s", c)
+	}
+	keepScreenshot(t, "first-viewer.png", p)
 	kept(t, "first-viewer-requests.txt", []byte(strings.Join(p.Requests(), "\n")))
 	count := map[string]int{}
 	for _, url := range p.Requests() {
@@ -101,13 +113,18 @@ func TestFirstViewer(t *testing.T) {
 	}
 }
 
-// show publishes numbered pictures for a while, and waits until there is something to watch.
+// awaitPainted waits until the page has painted n frames since paint.Watch.
+func awaitPainted(p *browser.Page, n int) {
+	p.Wait(patience, fmt.Sprint("paintSeen.frames.length >= ", n))
+}
+
+// show loops a clip of numbered pictures, and waits until there is something to watch.
 func show(t *testing.T, length time.Duration) (*stage, *sendTimes) {
 	t.Helper()
 	pictures := paint.Clip(t, length, rate, 2*rate)
 	s := &stage{t, node.Start(t, node.Options{Lives: []string{"stage"}}), "stage"}
 	sent := &sendTimes{at: map[int]time.Time{}}
-	pub := encoder.Publisher{URL: s.node.Publish(s.live), Source: pictures.Once(), Sent: sent.note}
+	pub := encoder.Publisher{URL: s.node.Publish(s.live), Source: pictures.Loop(), Sent: sent.note}
 	ctx, cancel := context.WithCancel(t.Context())
 	published := make(chan error, 1)
 	go func() { published <- pub.Run(ctx) }()

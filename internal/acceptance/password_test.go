@@ -3,13 +3,14 @@ package acceptance
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"shoal/internal/testkit/node"
 )
 
 // TestLostPassword has whoever runs the node give root another password.
 func TestLostPassword(t *testing.T) {
-	t.Parallel()
+	parallel(t, 10*time.Second)
 	n, ctx := node.Start(t, node.Options{}), soon(t)
 	made, err := n.Shoal(ctx, "password", "root")
 	if err != nil {

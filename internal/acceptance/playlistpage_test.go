@@ -11,67 +11,66 @@ import (
 
 // TestPlaylistPages keeps videos for later and in a playlist by the pages, on a phone, puts them in order, and shows them to others.
 func TestPlaylistPages(t *testing.T) {
-	t.Parallel() // it mostly waits
+	parallelHeavy(t, 10*time.Second)
 	n := node.Start(t, node.Options{Lives: []string{"harbour", "council"}})
 	p := browser.Start(t).Open(t, browser.Look{Width: 360, Height: 800, Phone: true})
-	const soonEnough = 20 * time.Second
 	p.Goto(n.URL("/login?next=/my/playlists"))
-	p.Wait(soonEnough, `document.querySelector("#login-form button")`)
+	p.Wait(patience, `document.querySelector("#login-form button")`)
 	for field, text := range map[string]string{"#username": "root", "#password": node.RootPassword} {
 		p.Click(field)
 		p.Press(text)
 	}
 	p.Click("#login-form button[type=submit]")
-	p.Wait(soonEnough, `location.pathname !== "/login" && !document.querySelector("#content")?.hidden`)
+	p.Wait(patience, `location.pathname !== "/login" && !document.querySelector("#content")?.hidden`)
 
 	saves := func(live string) {
 		t.Helper()
 		p.Goto(n.URL("/w/" + n.ID(live)))
-		p.Wait(soonEnough, `document.querySelector("#name").textContent`)
+		p.Wait(patience, `document.querySelector("#name").textContent`)
 		p.Click("#save-button")
-		p.Wait(soonEnough, `document.querySelector("#save-dialog input[type=checkbox]") === document.activeElement`)
+		p.Wait(patience, `document.querySelector("#save-dialog input[type=checkbox]") === document.activeElement`)
 	}
 	saves("harbour")
 	p.Press(" ")
-	p.Wait(soonEnough, `document.querySelector("#save-dialog .outcome").textContent === "Saved."`)
+	p.Wait(patience, `document.querySelector("#save-dialog .outcome").textContent === "Saved."`)
 	p.Click("#save-name")
 	p.Press("Boats")
 	p.Click("#save-form button")
-	p.Wait(soonEnough, `document.querySelectorAll("#save-dialog .save-list input:checked").length === 2 && document.querySelector("#save-form .outcome").textContent === "Saved."`)
-	kept(t, "playlist-save.png", p.Screenshot())
+	p.Wait(patience, `document.querySelectorAll("#save-dialog .save-list input:checked").length === 2 && document.querySelector("#save-form .outcome").textContent === "Saved."`)
+	keepScreenshot(t, "playlist-save.png", p)
 	saves("council")
 	p.Do(`[...document.querySelectorAll("#save-dialog label")].find((l) => l.textContent === "Boats").click()`)
-	p.Wait(soonEnough, `document.querySelector("#save-dialog .outcome").textContent === "Saved."`)
+	p.Wait(patience, `document.querySelector("#save-dialog .outcome").textContent === "Saved."`)
 
 	p.Goto(n.URL("/my/playlists"))
-	p.Wait(soonEnough, `[...document.querySelectorAll("#playlists .row-name")].map((a) => a.textContent).join() === "Watch later,Boats"`)
-	kept(t, "playlists.png", p.Screenshot())
+	p.Wait(patience, `[...document.querySelectorAll("#playlists .row-name")].map((a) => a.textContent).join() === "Watch later,Boats"`)
+	keepScreenshot(t, "playlists.png", p)
 	p.Do(`document.querySelectorAll("#playlists .row-name")[1].click()`)
 	names := `[...document.querySelectorAll("#videos .row-name")].map((a) => a.pathname.slice(3)).join()`
 	harbour, council := n.ID("harbour"), n.ID("council")
-	p.Wait(soonEnough, names+` === "`+harbour+","+council+`"`)
+	p.Wait(patience, names+` === "`+harbour+","+council+`"`)
 	p.Click(`[data-move="playlists.down"]`)
-	p.Wait(soonEnough, names+` === "`+council+","+harbour+`" && document.activeElement.closest("[data-element]")?.textContent`)
+	p.Wait(patience, names+` === "`+council+","+harbour+`" && document.activeElement.closest("[data-element]")?.textContent`)
 	p.Do(`document.querySelector("#change").open = true`)
 	p.Do(`{ const who = document.querySelector("#playlist-privacy"); who.value = "1"; who.dispatchEvent(new Event("change")); }`)
-	p.Wait(soonEnough, `document.querySelector("#playlist-channel").checkVisibility()`)
+	p.Wait(patience, `document.querySelector("#playlist-channel").checkVisibility()`)
 	p.Click("#playlist-form button[type=submit]")
-	p.Wait(soonEnough, `document.querySelector("#playlist-form .outcome").textContent === "Saved."`)
-	kept(t, "playlist.png", p.Screenshot())
+	p.Wait(patience, `document.querySelector("#playlist-form .outcome").textContent === "Saved."`)
+	keepScreenshot(t, "playlist.png", p)
 	at := browser.Eval[string](p, `location.pathname`)
 
 	visitor := browser.Start(t).Open(t, browser.Look{Language: "fr"})
 	visitor.Goto(n.URL(at))
-	visitor.Wait(soonEnough, names+` === "`+council+","+harbour+`" && document.querySelector("#change").hidden && !document.querySelector("#videos button")`)
-	kept(t, "playlist-visitor.png", visitor.Screenshot())
+	visitor.Wait(patience, names+` === "`+council+","+harbour+`" && document.querySelector("#change").hidden && !document.querySelector("#videos button")`)
+	keepScreenshot(t, "playlist-visitor.png", visitor)
 	visitor.Click("#play")
-	visitor.Wait(soonEnough, `document.querySelector("#queue")?.textContent.startsWith("Boats1 sur 2")`)
+	visitor.Wait(patience, `document.querySelector("#queue")?.textContent.startsWith("Boats1 sur 2")`)
 	visitor.Click("#queue a.button")
-	visitor.Wait(soonEnough, `location.pathname === "/w/`+harbour+`" && document.querySelector("#queue").textContent.startsWith("Boats2 sur 2")`)
+	visitor.Wait(patience, `location.pathname === "/w/`+harbour+`" && document.querySelector("#queue").textContent.startsWith("Boats2 sur 2")`)
 	visitor.Goto(n.URL(strings.Replace(at, "/w/p/", "/video-playlists/embed/", 1) + "?muted=1"))
-	visitor.Wait(soonEnough, `location.pathname === "/videos/embed/`+council+`" && location.search.includes("at=1&muted=1") && document.querySelector(".player")`)
+	visitor.Wait(patience, `location.pathname === "/videos/embed/`+council+`" && location.search.includes("at=1&muted=1") && document.querySelector(".player")`)
 	visitor.Goto(n.URL("/c/root_channel"))
-	visitor.Wait(soonEnough, `document.querySelector("#owner-playlists a")?.textContent === "Boats (2)"`)
+	visitor.Wait(patience, `document.querySelector("#owner-playlists a")?.textContent === "Boats (2)"`)
 	for _, page := range []*browser.Page{p, visitor} {
 		for _, c := range page.Complaints() {
 			if !strings.Contains(c, "master.m3u8") {
@@ -82,5 +81,5 @@ func TestPlaylistPages(t *testing.T) {
 
 	p.Click("#playlist-form .danger")
 	p.Click("#confirm-yes")
-	p.Wait(soonEnough, `location.pathname === "/my/playlists" && document.querySelectorAll("#playlists .row").length === 1`)
+	p.Wait(patience, `location.pathname === "/my/playlists" && document.querySelectorAll("#playlists .row").length === 1`)
 }

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/gorilla/websocket"
 
@@ -43,7 +44,7 @@ func nginx(t *testing.T, at, to, cert, key string) {
 
 // TestBehindNginx has another instance, an upload and a viewer who shares come through nginx.
 func TestBehindNginx(t *testing.T) {
-	t.Parallel()
+	parallel(t, 10*time.Second)
 	cert, key, client := certificate(t)
 	at := foreign.Free(t)
 	a := &instance{newHouse(t, node.Options{Args: []string{"--public-url", "https://" + at, "--federation.private", "127.0.0.0/8", "--federation.roots", cert}}), at}

@@ -6,14 +6,16 @@ import (
 	"time"
 
 	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
 	"shoal/internal/testkit/tube"
 )
 
 // TestQueuedDeliveries kills the node that leads while it tells others of new lives: whoever leads next tells the rest, and nobody misses
-// anything. With -soak it is 50,000 deliveries.
+// anything. In the soak suite it is 50,000 deliveries.
 func TestQueuedDeliveries(t *testing.T) {
+	parallel(t, 10*time.Second)
 	hosts, each, lives, within := 4, 5, 10, 2*time.Minute
-	if *soaking {
+	if testenv.Soak() {
 		hosts, each, lives, within = 10, 50, 100, 20*time.Minute
 	}
 	const us = "shoal.test"
@@ -38,6 +40,7 @@ func TestQueuedDeliveries(t *testing.T) {
 	}
 	c.await(c.within(within), "all follow", reached("Accept", all))
 
+	crowd.StallAfter(all * lives / 4)
 	h := enter(t, c.nodes[leads])
 	for i := range lives {
 		h.makes(fmt.Sprint("Live number ", i), nil)
@@ -46,8 +49,9 @@ func TestQueuedDeliveries(t *testing.T) {
 	c.kill(leads)
 	before, _ := crowd.Got("Announce")
 	if before == all*lives {
-		t.Log("all had been told before the node was killed: nothing was tested")
+		t.Fatal("no deliveries were pending when the leader was killed")
 	}
+	crowd.Resume()
 	c.await(c.within(within), "everybody has been told of everything", reached("Announce", all*lives))
 	_, repeats := crowd.Got("Announce")
 	t.Logf("%d of %d deliveries had been made when the leader was killed; all have arrived, and %d came again", before, all*lives, repeats)

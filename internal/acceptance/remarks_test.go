@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"shoal/internal/testkit/node"
 )
@@ -105,7 +106,7 @@ func (i *instance) told() string {
 
 // TestRemarks has somebody on one instance comment a video of another, be answered, like it, and take it all back.
 func TestRemarks(t *testing.T) {
-	t.Parallel() // it mostly waits
+	parallel(t, 10*time.Second)
 	a, b := instances(t)
 	b.does(http.MethodPost, "/api/v1/server/following", map[string]any{"hosts": []string{a.host}}, nil)
 	v, _ := a.makes("Spoken of", nil)

@@ -19,7 +19,7 @@ import (
 // TestPlaysWhatPeerTubeMakes has Chromium play another instance's media in the forms that PeerTube gives it, none of which is ours. All of it
 // is at a third host, as where PeerTube has object storage.
 func TestPlaysWhatPeerTubeMakes(t *testing.T) {
-	t.Parallel() // it mostly waits
+	parallelHeavy(t, 15*time.Second)
 	s, dir := newMeeting(t), t.TempDir()
 	s.befriends()
 	bucket := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -50,7 +50,7 @@ func TestPlaysWhatPeerTubeMakes(t *testing.T) {
 		s.says(s.far.Account.ID, update, http.StatusNoContent)
 		s.knows(v.UUID, "it is known", func(video) bool { return true })
 	}
-	p := browser.Start(t).Open(t, browser.Look{})
+	p := browser.Start(t).Open(t, smallWindow)
 	const (
 		player       = `document.querySelector("#player video")`
 		seenAndHeard = player + `.getVideoPlaybackQuality().totalVideoFrames > 50 && ` + player + `.webkitAudioDecodedByteCount > 0`
@@ -72,7 +72,7 @@ func TestPlaysWhatPeerTubeMakes(t *testing.T) {
 	p.Wait(patience, `document.querySelector("#captions-choice option[value=fr]")`)
 	p.Do(`(() => { const c = document.querySelector("#captions-choice"); c.value = "fr"; c.dispatchEvent(new Event("change")); })()`)
 	p.Wait(patience, seenAndHeard+` && `+player+`.textTracks[0].activeCues[0].text === "Bonjour"`)
-	kept(t, "remote-captions.png", p.Screenshot())
+	keepScreenshot(t, "remote-captions.png", p)
 
 	t.Log("a video that is not transcoded, as PeerTube 8 may tell of it")
 	v = s.far.Film("A file")

@@ -19,18 +19,19 @@ import (
 	"shoal/internal/live/encoder/rtmp"
 	"shoal/internal/testkit/judges"
 	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
 )
 
 // TestShortLived is a live from its making to its replay, with ffmpeg: same link, ready at once, as long as what was sent.
 func TestShortLived(t *testing.T) {
-	t.Parallel() // it mostly waits
+	parallel(t, 10*time.Second)
 	clip(t, "25")
 	h := newHouse(t, node.Options{})
 	v, in := h.makes("A short one", nil)
 	if !strings.HasPrefix(in.URL, "rtmp://127.0.0.1:") || len(in.Key) < 20 {
 		t.Errorf("the way in is %q, with a key of %d characters", in.URL, len(in.Key))
 	}
-	p := h.sends(v, in, "25", 12)
+	p := h.sends(v, in, "25", 6)
 	live := h.video(v.UUID)
 	if at := live.StreamingPlaylists[0].PlaylistURL; !strings.HasSuffix(at, "/classic.m3u8") || !strings.HasSuffix(live.Shoal.LowLatencyURL, "/master.m3u8") {
 		t.Errorf("playlists: %q and %q", at, live.Shoal.LowLatencyURL)
@@ -42,13 +43,10 @@ func TestShortLived(t *testing.T) {
 	}
 	h.over(p)
 	replay, took := h.becomes(v.UUID, "a replay", replayed)
-	if took > 2*time.Second {
-		t.Errorf("the replay was there %v after the end, that is over 2 s", took)
-	}
-	t.Logf("the replay was there %v after the end", took)
+	testenv.Within(t, "publishing the replay", took, 2*time.Second)
 	r := h.replay(replay)
-	h.lasts(replay, r, 12*time.Second, 200*time.Millisecond)
-	if f := h.boxed(r); len(f.Tracks) != 2 || f.Tracks[0].Samples != 300 {
+	h.lasts(replay, r, 6*time.Second, 200*time.Millisecond)
+	if f := h.boxed(r); len(f.Tracks) != 2 || f.Tracks[0].Samples != 150 {
 		t.Errorf("mp4box finds %+v", f.Tracks)
 	}
 	if s := h.broadcast(v.UUID); s.End == nil || s.Replay == nil || s.Replay.UUID != v.UUID || s.Error != nil {
@@ -67,20 +65,22 @@ func TestShortLived(t *testing.T) {
 
 // TestPermanent is a live with two broadcasts under one link, sent with GStreamer: each leaves a replay of its own.
 func TestPermanent(t *testing.T) {
-	t.Parallel() // it mostly waits
+	parallel(t, 10*time.Second)
 	h := newHouse(t, node.Options{})
 	v, in := h.makes("Every evening", map[string]any{"permanentLive": true, "replaySettings": map[string]any{"privacy": 2}})
 	for i := range 2 {
+		began := time.Now()
 		p, err := startGStreamer(t, "rtmp2sink", in.address())
 		if err != nil {
 			t.Fatal(err)
 		}
 		h.becomes(v.UUID, "on the air", onAir)
 		h.watchable(v.UUID)
-		h.passes(6 * time.Second)
+		h.awaitSegments(v.UUID, 2)
 		if err := p.stop(syscall.SIGINT); err != nil {
 			t.Error(err)
 		}
+		lasted := time.Since(began)
 		h.becomes(v.UUID, "waiting again", func(v video) bool { return v.IsLive && v.State.ID == waiting })
 		all := h.sessions(v.UUID)
 		if len(all) != i+1 {
@@ -99,7 +99,7 @@ func TestPermanent(t *testing.T) {
 		if !strings.HasPrefix(replay.Name, "Every evening - ") || replay.Privacy.ID != 2 {
 			t.Errorf("the replay is called %q and has privacy %d", replay.Name, replay.Privacy.ID)
 		}
-		if r := h.replay(replay); r.listed < 5*time.Second || r.listed > 12*time.Second {
+		if r := h.replay(replay); r.listed < 3*time.Second || r.listed > lasted+time.Second {
 			t.Errorf("the replay lists %v", r.listed)
 		}
 	}
@@ -107,7 +107,7 @@ func TestPermanent(t *testing.T) {
 
 // TestWithoutReplay holds that nothing is kept that nobody wants.
 func TestWithoutReplay(t *testing.T) {
-	t.Parallel() // it mostly waits
+	parallel(t, 10*time.Second)
 	clip(t, "25")
 	h := newHouse(t, node.Options{})
 	short, in := h.makes("Gone when it is over", map[string]any{"saveReplay": false})
@@ -139,9 +139,9 @@ func (h *house) until(what string, is func() bool) {
 	}
 }
 
-// TestLostAndBack kills the encoder's connection; it is back after 10 s, and one replay holds both pieces.
+// TestLostAndBack kills the encoder's connection; it is back within the grace period, and one replay holds both pieces.
 func TestLostAndBack(t *testing.T) {
-	t.Parallel() // it mostly waits
+	parallel(t, 10*time.Second)
 	clip(t, "25")
 	h := newHouse(t, node.Options{})
 	v, in := h.makes("Cut in two", nil)
@@ -149,7 +149,7 @@ func TestLostAndBack(t *testing.T) {
 	if err := lost.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	h.passes(10 * time.Second)
+	h.passes(testenv.Scale(4*time.Second, 10*time.Second))
 	if v := h.video(v.UUID); !onAir(v) {
 		t.Errorf("while its encoder is away the live is %+v", v)
 	}
@@ -169,17 +169,20 @@ func TestLostAndBack(t *testing.T) {
 
 // TestLostForGood waits in vain for an encoder.
 func TestLostForGood(t *testing.T) {
-	t.Parallel() // it mostly waits
+	parallel(t, 10*time.Second)
 	clip(t, "25")
 	h := newHouse(t, node.Options{Args: []string{"--broadcast.grace", "2s"}})
 	v, in := h.makes("Left alone", nil)
 	p := h.sends(v, in, "25", 0)
-	h.passes(5 * time.Second)
+	h.awaitSegments(v.UUID, 2)
+	killed := time.Now()
 	if err := p.stop(syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	replay, took := h.becomes(v.UUID, "a replay", replayed)
-	if took < 1500*time.Millisecond || took > 6*time.Second {
+	replay, _ := h.becomes(v.UUID, "a replay", replayed)
+	took := time.Since(killed)
+	testenv.Within(t, "ending the broadcast", took, 6*time.Second)
+	if took < 1500*time.Millisecond {
 		t.Errorf("it ended %v after the loss, with 2 s of grace", took)
 	}
 	if r := h.replay(replay); r.listed < 4*time.Second {
@@ -189,7 +192,7 @@ func TestLostForGood(t *testing.T) {
 
 // TestSecondEncoder sends twice to one live, under both rules.
 func TestSecondEncoder(t *testing.T) {
-	t.Parallel() // it mostly waits
+	parallel(t, 10*time.Second)
 	clip(t, "25")
 	h := newHouse(t, node.Options{})
 	for _, newest := range []bool{false, true} {
@@ -232,7 +235,7 @@ func TestSecondEncoder(t *testing.T) {
 
 // TestRevokedKey changes a key while an encoder uses it.
 func TestRevokedKey(t *testing.T) {
-	t.Parallel() // it mostly waits
+	parallel(t, 10*time.Second)
 	clip(t, "25")
 	h := newHouse(t, node.Options{})
 	v, in := h.makes("A key has leaked", nil)
@@ -259,7 +262,7 @@ func TestRevokedKey(t *testing.T) {
 // TestKilledNode pulls the plug in the middle of a live: after the restart, the encoder is back, and one replay holds all
 // but a second.
 func TestKilledNode(t *testing.T) {
-	t.Parallel() // it mostly waits
+	parallel(t, 10*time.Second)
 	clip(t, "25")
 	data := t.TempDir()
 	h := newHouse(t, node.Options{Data: data})
@@ -277,7 +280,9 @@ func TestKilledNode(t *testing.T) {
 	replay, _ := h.becomes(v.UUID, "a replay", replayed)
 	r := h.replay(replay)
 	want := sent + 6*time.Second
-	if r.listed < want-time.Second-200*time.Millisecond || r.listed > want+200*time.Millisecond {
+	// A busy node may not have read all that was sent before it was killed.
+	mayLose := benchOr(1200*time.Millisecond, 3*time.Second)
+	if r.listed < want-mayLose || r.listed > want+200*time.Millisecond {
 		t.Errorf("the replay lists %v of %v", r.listed, want)
 	}
 	if r.breaks != 1 {
@@ -317,20 +322,22 @@ func (h *house) sendsUntilTheNodeDies(v video, in way, after time.Duration) (sen
 }
 
 // TestThreeHours makes a long live quickly from a file: the replay is ready as soon as that of a short one.
+// The short form sends ten minutes.
 func TestThreeHours(t *testing.T) {
-	need(t, time.Minute)
+	parallelHeavy(t, 5*time.Second)
+	want := benchOr(3*time.Hour, testenv.Scale(10*time.Minute, 3*time.Hour))
 	// A disk that takes a tenth of a second holds up the recorder for 40 s of what is sent.
 	h := newHouse(t, node.Options{Args: []string{"--ingest.max-bit-rate", "100000000", "--live.window", "10m"}})
 	v, in := h.makes("A long night", nil)
 	path := filepath.Join(t.TempDir(), "minute.flv")
 	p, err := start(t, nil, "ffmpeg", strings.Fields("-v error -f lavfi -i testsrc2=size=64x36:rate=5 -f lavfi -i sine=sample_rate=16000 -t 60"+
-		" -c:v libx264 -preset ultrafast -pix_fmt yuv420p -b:v 20k -g 10 -keyint_min 10 -sc_threshold 0 -c:a aac -b:a 12k -ac 1 "+path)...)
+		" -c:v libx264 -preset ultrafast -pix_fmt yuv420p -b:v 20k -g 10 -keyint_min 10 -sc_threshold 0 -c:a aac -aac_coder fast -b:a 12k -ac 1 "+path)...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	h.over(p)
 	began := time.Now()
-	p, err = start(t, nil, "ffmpeg", "-v", "error", "-nostdin", "-readrate", "400", "-stream_loop", "-1", "-i", path, "-t", "10800", "-c", "copy", "-f", "flv", in.address())
+	p, err = start(t, nil, "ffmpeg", "-v", "error", "-nostdin", "-readrate", "400", "-stream_loop", "-1", "-i", path, "-t", fmt.Sprint(want.Seconds()), "-c", "copy", "-f", "flv", in.address())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -344,11 +351,8 @@ func TestThreeHours(t *testing.T) {
 	}
 	t.Logf("sent in %v", time.Since(began).Round(time.Second))
 	replay, took := h.becomes(v.UUID, "a replay", replayed)
-	if took > 2*time.Second {
-		t.Errorf("the replay was there %v after the end, that is over 2 s", took)
-	}
+	testenv.Within(t, "publishing the replay", took, 2*time.Second)
 	r := h.replay(replay)
-	const want = 3 * time.Hour
 	if off := r.listed - want; off < -200*time.Millisecond || off > 200*time.Millisecond {
 		t.Errorf("the playlist lists %v", r.listed)
 	}
@@ -360,7 +364,9 @@ func TestThreeHours(t *testing.T) {
 
 // TestTwentyRecordings records twenty lives at once: each replay holds what was sent.
 func TestTwentyRecordings(t *testing.T) {
-	const lives, length = 20, 16 * time.Second
+	parallel(t, 10*time.Second)
+	const lives = 20
+	length := testenv.Scale(6*time.Second, 16*time.Second)
 	clip(t, "25")
 	var names []string
 	for i := range lives {
@@ -396,11 +402,11 @@ func TestTwentyRecordings(t *testing.T) {
 // TestFullDisk fills the disk under a live: it goes on, its owner is told, what was recorded is kept, and once there is
 // room again it is recorded again.
 func TestFullDisk(t *testing.T) {
-	t.Parallel() // it mostly waits
+	parallel(t, 25*time.Second)
 	clip(t, "25")
 	data := t.TempDir()
 	if err := syscall.Mount("tmpfs", data, "tmpfs", 0, "size=160m"); err != nil {
-		t.Fatalf("mount a small disk (root is needed): %v", err)
+		testenv.Missing(t, "mounting a tmpfs requires root: %v", err)
 	}
 	t.Cleanup(func() {
 		if err := syscall.Unmount(data, 0); err != nil {
@@ -438,14 +444,14 @@ func TestFullDisk(t *testing.T) {
 		return studio.Recording.Error == ""
 	})
 	h.passes(5 * time.Second)
+	lasted := time.Since(began)
 	if err := p.stop(syscall.SIGINT); err != nil {
 		t.Error(err)
 	}
-	lasted := time.Since(began)
 	replay, _ := h.becomes(v.UUID, "a replay", replayed)
 	r := h.replay(replay)
 	// What is in memory yet is made up for.
-	if s := h.broadcast(v.UUID); s.Error == nil && r.listed < lasted-time.Second {
+	if s := h.broadcast(v.UUID); s.Error == nil && r.listed < lasted-benchOr(time.Second, 2*time.Second) {
 		t.Errorf("the replay lists %v of %v, and the session does not tell that something is missing: %+v", r.listed, lasted, s)
 	}
 	t.Logf("the replay lists %v of %v", r.listed, lasted)

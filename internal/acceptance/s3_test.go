@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/s3"
@@ -19,7 +20,7 @@ import (
 // TestBucket loses a node's recordings, of which a bucket has copies: the replay plays all the same, from the bucket and by
 // ranges, as one file too, and comes back. Then it is deleted, there too.
 func TestBucket(t *testing.T) {
-	t.Parallel() // it mostly waits
+	parallel(t, 10*time.Second)
 	clip(t, "25")
 	server := s3.Start(t)
 	data := t.TempDir()

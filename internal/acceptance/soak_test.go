@@ -14,6 +14,7 @@ import (
 	"shoal/internal/live/encoder"
 	"shoal/internal/testkit/hlscheck"
 	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
 )
 
 var longRun = flag.Duration("soak.for", time.Hour, "how long the long run of make soak is")
@@ -30,7 +31,7 @@ var settings = map[string]string{
 
 // TestOBS streams from a real OBS, on a screen that nobody sees.
 func TestOBS(t *testing.T) {
-	soak(t)
+	testenv.SoakOnly(t)
 	s := &stage{t, node.Start(t, node.Options{Lives: []string{"stage"}}), "stage"}
 	home := t.TempDir()
 	for name, text := range settings {
@@ -77,7 +78,7 @@ func TestOBS(t *testing.T) {
 
 // TestLongRun follows one live for long, across the end of RTMP's 32-bit clock: the node's memory must not grow.
 func TestLongRun(t *testing.T) {
-	soak(t)
+	testenv.SoakOnly(t)
 	half := longRun.Milliseconds() / 2
 	n := node.Start(t, node.Options{Lives: []string{"stage"}})
 	s := &stage{t, n, "stage"}

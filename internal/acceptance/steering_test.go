@@ -15,6 +15,7 @@ import (
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
 )
 
 // addressed is a cluster of three nodes that viewers reach each by an address of its own.
@@ -142,11 +143,11 @@ const mostStill = 4 * time.Second
 // TestANodeDiesUnderAReplay kills the node from which viewers watch a replay, on the page and with a player of their own, and go
 // back in a live: all go on from another node.
 func TestANodeDiesUnderAReplay(t *testing.T) {
-	need(t, 40*time.Second)
+	parallelHeavy(t, 35*time.Second)
 	c := addressed(t, "stage", "hall")
 	path := filepath.Join(t.TempDir(), "minute.flv")
 	made, err := start(t, nil, "ffmpeg", strings.Fields("-v error -f lavfi -i testsrc2=size=160x90:rate=10 -f lavfi -i sine=sample_rate=48000 -t 80"+
-		" -c:v libx264 -preset ultrafast -pix_fmt yuv420p -b:v 60k -g 20 -keyint_min 20 -sc_threshold 0 -c:a aac -b:a 48k "+path)...)
+		" -c:v libx264 -preset ultrafast -pix_fmt yuv420p -b:v 60k -g 20 -keyint_min 20 -sc_threshold 0 -c:a aac -aac_coder fast -b:a 48k "+path)...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -199,15 +200,6 @@ func TestANodeDiesUnderAReplay(t *testing.T) {
 	t.Logf("nodes %v have the replay; n%d is to die", order[:2], at)
 	stop := c.encode(at, "hall")
 	c.reach("the live is on", 20*time.Second, func(top uint64, _ string) bool { return top >= 1 }, c.watch(order[1], "hall"))
-
-	b := browser.Start(t)
-	place := players(t)
-	origin := "http://" + c.nodes[at].HTTP
-	replay, back, page := b.Open(t, browser.Look{}), b.Open(t, browser.Look{}), b.Open(t, browser.Look{})
-	page.Goto(c.nodes[at].URL("/w/" + uuid))
-	replay.Goto(place)
-	replay.Do(`start("` + origin + prefix + uuid + "/" + uuid + `-master.m3u8")`)
-	page.Wait(patience, `document.querySelector('.player[data-phase=playing]')`)
 	c.await(c.within(20*time.Second), "there is something to go back to", func() error {
 		status, text, err := c.nodes[at].Get(c.within(5*time.Second), c.nodes[at].URL(prefix+c.id("hall")+"/dvr-main.m3u8"))
 		if err != nil || status != http.StatusOK || strings.Count(string(text), "#EXTINF") < 6 {
@@ -215,6 +207,15 @@ func TestANodeDiesUnderAReplay(t *testing.T) {
 		}
 		return nil
 	})
+
+	b := browser.Start(t)
+	place := players(t)
+	origin := "http://" + c.nodes[at].HTTP
+	replay, back, page := b.Open(t, smallWindow), b.Open(t, smallWindow), b.Open(t, smallWindow)
+	page.Goto(c.nodes[at].URL("/w/" + uuid))
+	replay.Goto(place)
+	replay.Do(`start("` + origin + prefix + uuid + "/" + uuid + `-master.m3u8")`)
+	page.Wait(patience, `document.querySelector('.player[data-phase=playing]')`)
 	back.Goto(place)
 	back.Do(`start("` + origin + prefix + c.id("hall") + `/dvr.m3u8")`)
 	both := map[string]*browser.Page{"the replay": replay, "the live's past": back}
@@ -232,9 +233,9 @@ func TestANodeDiesUnderAReplay(t *testing.T) {
 		p.Wait(patience, `video.currentTime > was + 8`)
 		still := time.Duration(browser.Eval[float64](p, `still`) * float64(time.Millisecond)).Round(time.Millisecond)
 		from := browser.Eval[map[string]float64](p, `seen`)
-		t.Logf("%s stood still for %v at most, and came from %d nodes", what, still, len(from))
-		if still > mostStill || len(from) < 2 {
-			t.Errorf("%s stood still for %v; it came from %v", what, still, from)
+		testenv.Within(t, "the longest stall of "+what, still, mostStill)
+		if len(from) < 2 {
+			t.Errorf("%s came only from %v", what, from)
 		}
 		if gone := browser.Eval[[]string](p, `fatal`); len(gone) > 0 {
 			t.Errorf("the player of %s gave up: %q", what, gone)
@@ -244,9 +245,7 @@ func TestANodeDiesUnderAReplay(t *testing.T) {
 	page.Do(`(() => { const v = document.querySelector('video'); v.currentTime = 60; })()`)
 	began := time.Now()
 	page.Wait(patience, `document.querySelector('video').currentTime > 62`)
-	if took := time.Since(began); took > 2*time.Second+mostStill {
-		t.Errorf("after a jump the page needed %v for 2 s", took)
-	}
+	testenv.Within(t, "playing 2 s after a seek", time.Since(began), 2*time.Second+mostStill)
 	if !slices.ContainsFunc(page.Requests(), func(r string) bool {
 		return strings.HasPrefix(r, "http://") && !strings.HasPrefix(r, origin) && strings.Contains(r, prefix)
 	}) {
@@ -262,6 +261,7 @@ func (c *cluster) hasReplay(i int) bool {
 
 // TestPagesByHTTPS has the instance be known by https: pages get nodes that have such an address, and no others.
 func TestPagesByHTTPS(t *testing.T) {
+	parallel(t, 10*time.Second)
 	c := &cluster{t: t, ids: map[string]string{}, keys: map[string]string{}}
 	for i, url := range []string{"", "https://n1.example.org", "http://n2.example.org"} {
 		o := node.Options{Args: []string{"--cluster.name", fmt.Sprint("n", i), "--public-url", "https://live.example.org"}}

@@ -2,7 +2,7 @@ package acceptance
 
 import (
 	"context"
-	"io"
+	"fmt"
 	"net/http"
 	"sync"
 	"testing"
@@ -10,6 +10,7 @@ import (
 
 	"shoal/internal/live/encoder"
 	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
 )
 
 // stopWithin bounds the stop of a node that has work: encoders and viewers are told to go, nobody is waited for.
@@ -18,6 +19,7 @@ const stopWithin = 5 * time.Second
 // TestStopUnderLoad ends a node by SIGTERM while encoders send and viewers' requests are held, and starts it again on the
 // same folder: it stops in time, the lives are interrupted and not ended, and numbers go on above those that were seen.
 func TestStopUnderLoad(t *testing.T) {
+	parallel(t, 10*time.Second)
 	live := "stage"
 	names := []string{live, "second", "third", "fourth"}
 	clip(t, "25")
@@ -33,15 +35,11 @@ func TestStopUnderLoad(t *testing.T) {
 	before := s.reaches(1)
 	var held sync.WaitGroup
 	for range 20 {
-		held.Go(func() { holds(t.Context(), n, live) })
+		held.Go(func() { holds(t.Context(), n, live, before.next+1) })
 	}
 	s.counts(20, "shoal_hls_held_requests")
 
-	took := n.Stop()
-	t.Logf("stopped in %v", took)
-	if took > stopWithin {
-		t.Errorf("the node took %v to stop, want at most %v", took, stopWithin)
-	}
+	testenv.Within(t, "shutdown", n.Stop(), stopWithin)
 	held.Wait()
 	for range names {
 		select {
@@ -86,15 +84,12 @@ func broadcasts(t *testing.T, n *node.Node, names []string) (gone <-chan struct{
 	return over
 }
 
-// holds asks for a part of the far future (of a segment that is allowed to be named), and waits as long as the node does.
-func holds(ctx context.Context, n *node.Node, live string) {
-	q, err := http.NewRequestWithContext(ctx, http.MethodGet, n.HLS(live, "main.m3u8?_HLS_msn=3&_HLS_part=0"), nil)
-	if err != nil {
-		return
-	}
-	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	if res, err := client.Do(q); err == nil { // how it ends is not what matters, but that it does
-		_, _ = io.Copy(io.Discard, res.Body)
-		_ = res.Body.Close()
+// holds keeps a blocking playlist request open, for one segment after another, until the node stops.
+func holds(ctx context.Context, n *node.Node, live string, segment uint64) {
+	for ; ; segment++ {
+		status, _, err := n.Get(ctx, n.HLS(live, fmt.Sprintf("main.m3u8?_HLS_msn=%d&_HLS_part=0", segment)))
+		if err != nil || status != http.StatusOK {
+			return
+		}
 	}
 }

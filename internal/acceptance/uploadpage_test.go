@@ -12,20 +12,19 @@ import (
 
 // TestUploadPage sends a file as people do, follows it until it can be watched, and watches it to its end, though its last picture stays for long.
 func TestUploadPage(t *testing.T) {
-	t.Parallel() // it mostly waits
+	parallelHeavy(t, 10*time.Second)
 	h := newHouse(t, node.Options{})
 	p := browser.Start(t).Open(t, browser.Look{})
-	const soonEnough = 20 * time.Second
 	p.Goto(h.node.URL("/my/upload"))
-	p.Wait(soonEnough, `document.querySelector("#login-form button")`)
+	p.Wait(patience, `document.querySelector("#login-form button")`)
 	for field, text := range map[string]string{"#username": "root", "#password": node.RootPassword} {
 		p.Click(field)
 		p.Press(text)
 	}
 	p.Click("#login-form button[type=submit]")
-	p.Wait(soonEnough, `location.pathname === "/setup" && !document.querySelector("#content").hidden`) // it is a new node
+	p.Wait(patience, `location.pathname === "/setup" && !document.querySelector("#content").hidden`) // it is a new node
 	p.Goto(h.node.URL("/my/upload"))
-	p.Wait(soonEnough, `document.querySelector("#upload-privacy")?.value`)
+	p.Wait(patience, `document.querySelector("#upload-privacy")?.value`)
 	p.Do(fmt.Sprintf(`(() => {
 		const files = new DataTransfer();
 		files.items.add(new File([Uint8Array.from(atob(%q), (c) => c.charCodeAt(0))], "summer_fair.mp4"));
@@ -34,9 +33,9 @@ func TestUploadPage(t *testing.T) {
 	})()`, base64.StdEncoding.EncodeToString(makes(t, "fair.mp4", nil, short+sound+x264+"-t 12 -c:a aac"))))
 	p.Click("#upload-form button[type=submit]")
 	p.Wait(2*time.Minute, `document.querySelector("#making-said").textContent === "The video is ready." && document.querySelector("#see").pathname.startsWith("/w/")`)
-	kept(t, "uploaded.png", p.Screenshot())
+	keepScreenshot(t, "uploaded.png", p)
 	p.Click("#see")
-	p.Wait(soonEnough, `document.querySelector("#player video")?.duration > 3 && document.title.startsWith("summer fair")`)
+	p.Wait(patience, `document.querySelector("#player video")?.duration > 3 && document.title.startsWith("summer fair")`)
 	p.Do(`(() => { const v = document.querySelector("#player video"); v.muted = true; v.playbackRate = 4; v.play(); })()`)
-	p.Wait(soonEnough, `document.querySelector("#player video").ended`)
+	p.Wait(patience, `document.querySelector("#player video").ended`)
 }

@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"shoal/internal/testkit/judges"
 	"shoal/internal/testkit/node"
@@ -138,7 +139,7 @@ func (h *house) plays(v video) {
 // TestUploads uploads a film with a break in the middle, after which it goes on over another node; one that browsers do not play, and
 // what is none.
 func TestUploads(t *testing.T) {
-	t.Parallel() // it mostly waits
+	parallelHeavy(t, 10*time.Second)
 	h, second := newHouse(t, node.Options{}), node.Start(t, node.Options{})
 	second.Joins(soon(t), h.node, "media")
 	there := &house{T: t, Account: h.At(second), node: second, channel: h.channel}
@@ -193,7 +194,11 @@ func TestUploads(t *testing.T) {
 	h.plays(h.turns(h.created(text).UUID, published))
 
 	// What claims to be a film, and what only begins like one.
-	playlist := []byte("#EXTM3U\n#EXT-X-TARGETDURATION:10\n#EXTINF:10,\nfile:///etc/passwd\n#EXT-X-ENDLIST\n")
+	local := filepath.Join(t.TempDir(), "local.mp4")
+	if err := os.WriteFile(local, file, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	playlist := []byte("#EXTM3U\n#EXT-X-TARGETDURATION:10\n#EXTINF:10,\nfile://" + local + "\n#EXT-X-ENDLIST\n")
 	if res, text := h.continues(h.begins("No film", len(playlist)), playlist, 0, len(playlist)); res.StatusCode != http.StatusUnsupportedMediaType {
 		t.Errorf("a playlist: %d %s", res.StatusCode, text)
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
 )
 
 // writer changes its own user's name again and again by way of one node, to a number that only grows: an acknowledged change
@@ -40,7 +41,7 @@ func (w *writer) run(ctx context.Context) {
 			w.write(ctx, n)
 		}
 		w.quiet.RUnlock()
-		pause(ctx, 100*time.Millisecond)
+		pause(ctx, benchOr(100*time.Millisecond, testenv.Scale(300*time.Millisecond, 100*time.Millisecond)))
 	}
 }
 

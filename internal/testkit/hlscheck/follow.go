@@ -16,6 +16,8 @@ type Options struct {
 	Client *http.Client
 	// For is how long to follow; 0 means a minute. It ends earlier when the live does.
 	For time.Duration
+	// Stop, if closed, ends the following early. Unlike cancellation, it lets the final checks run.
+	Stop <-chan struct{}
 	// Tolerance is how much later than due an answer may come; 0 means 50 ms. On a busy machine, give more.
 	Tolerance time.Duration
 	// Pauses says that the encoder is known to stop for a while: parts may be late then, and requests be held in vain.

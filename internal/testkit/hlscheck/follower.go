@@ -116,7 +116,7 @@ func (f *follower) reload(ctx context.Context, deadline time.Time, versions chan
 			f.afterEnd(ctx)
 			return errOver
 		}
-		if !time.Now().Before(deadline) {
+		if f.expired(deadline) {
 			return nil
 		}
 		if p.hint != "" && pending == nil {
@@ -125,6 +125,16 @@ func (f *follower) reload(ctx context.Context, deadline time.Time, versions chan
 		if p, res, err = f.next(ctx, deadline); err != nil {
 			return err
 		}
+	}
+}
+
+// expired reports whether the deadline has passed or Options.Stop is closed.
+func (f *follower) expired(deadline time.Time) bool {
+	select {
+	case <-f.opts.Stop:
+		return true
+	default:
+		return !time.Now().Before(deadline)
 	}
 }
 
@@ -163,7 +173,7 @@ func (f *follower) next(ctx context.Context, deadline time.Time) (*playlist, *re
 		switch {
 		case res.status == http.StatusServiceUnavailable:
 			f.pause(res)
-			if !time.Now().Before(deadline) {
+			if f.expired(deadline) {
 				return nil, nil, errOver
 			}
 			f.breathe(ctx)
@@ -197,7 +207,9 @@ func (f *follower) breathe(ctx context.Context) {
 
 func (f *follower) pause(res *response) {
 	f.stats.Pauses++
-	if took := res.took(); took < 3*targetDuration-f.opts.Tolerance || took > 3*targetDuration+f.opts.Tolerance {
+	// A busy machine cannot make an answer early, so a large tolerance applies only to lateness.
+	earliest := 3*targetDuration - min(f.opts.Tolerance, time.Second)
+	if took := res.took(); took < earliest || took > 3*targetDuration+f.opts.Tolerance {
 		f.fault(ruleBlocking, "", "given up after %v, not after three target durations", took)
 	}
 	if !f.opts.Pauses {

@@ -44,7 +44,7 @@ func Decode(ctx context.Context, url string, seconds float64) (d Decoded, compla
 	// line, behind comments: "0, dts, pts, duration, size, hash". One stream of each kind is taken, as a player does: ffmpeg
 	// corrects time for all of its input at once, so that two renditions whose time goes back at different moments would push
 	// it to and fro without end.
-	out, complaint, err := run(ctx, "ffmpeg", "-v", "error", "-nostdin", "-dts_delta_threshold", "1", "-i", url, "-t", strconv.FormatFloat(seconds, 'f', -1, 64),
+	out, complaint, err := run(ctx, "ffmpeg", "-v", "error", "-nostdin", "-threads", "1", "-dts_delta_threshold", "1", "-i", url, "-t", strconv.FormatFloat(seconds, 'f', -1, 64),
 		"-map", "0:v:0?", "-map", "0:a:0?", "-fps_mode", "passthrough", "-f", "framecrc", "-")
 	if err != nil {
 		return d, complaint, err

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/testenv"
 )
 
 // Network is a switch with hosts. Safe for concurrent use.
@@ -35,7 +37,7 @@ type Network struct {
 func New(tb testing.TB, seed uint64) *Network {
 	tb.Helper()
 	if os.Geteuid() != 0 {
-		tb.Skip("a network of namespaces needs root")
+		testenv.Missing(tb, "network namespaces require root")
 	}
 	n := &Network{
 		seed: seed, stop: make(chan struct{}), wake: make(chan struct{}, 1),

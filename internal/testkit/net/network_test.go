@@ -21,6 +21,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"shoal/internal/testkit/testenv"
 )
 
 // role is the variable that makes this binary one of the programs that tests run in hosts.
@@ -137,16 +139,16 @@ func TestDelayOfEachDirection(t *testing.T) {
 		}
 		return there, back
 	}
-	if there, back := best(); there > 20*time.Millisecond || back > 20*time.Millisecond {
-		t.Errorf("without a rule: %v there, %v back", there, back)
-	}
+	there, back := best()
+	testenv.Within(t, "delivery without a rule", max(there, back), 20*time.Millisecond)
 	n.Set(a, b, Rule{Delay: 60 * time.Millisecond})
 	n.Set(b, a, Rule{Delay: 30 * time.Millisecond})
-	there, back := best()
-	if there < 60*time.Millisecond || there > 80*time.Millisecond || back < 30*time.Millisecond || back > 50*time.Millisecond {
+	there, back = best()
+	if there < 60*time.Millisecond || back < 30*time.Millisecond {
 		t.Errorf("%v there, %v back", there, back)
 	}
-	t.Logf("60 ms there are %v, 30 ms back are %v", there, back)
+	testenv.Within(t, "delivery with a 60 ms delay", there, 80*time.Millisecond)
+	testenv.Within(t, "delivery with a 30 ms delay", back, 50*time.Millisecond)
 }
 
 func TestOneWayCut(t *testing.T) {
@@ -456,7 +458,7 @@ func TestNothingIsLeft(t *testing.T) {
 // TestAKilledRun leaves nothing: neither the programs in its hosts nor, with them, the namespaces.
 func TestAKilledRun(t *testing.T) {
 	if os.Geteuid() != 0 {
-		t.Skip("a network of namespaces needs root")
+		testenv.Missing(t, "network namespaces require root")
 	}
 	self, err := os.Executable()
 	if err != nil {

@@ -3,7 +3,6 @@ package node
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os/exec"
@@ -27,13 +26,10 @@ func (n *Node) Shoal(ctx context.Context, args ...string) (string, error) {
 	return out.String(), nil
 }
 
-// ClusterStatus is "shoal cluster status --json --hash".
-func (n *Node) ClusterStatus(ctx context.Context) (s control.Status, err error) {
-	out, err := n.Shoal(ctx, "cluster", "status", "--json", "--hash")
-	if err != nil {
-		return s, err
-	}
-	return s, json.Unmarshal([]byte(out), &s)
+// ClusterStatus returns what "shoal cluster status --json --hash" prints. Tests poll it, so it uses
+// the control socket instead of starting a process.
+func (n *Node) ClusterStatus(ctx context.Context) (control.Status, error) {
+	return control.Dial(n.Data).Status(ctx, true)
 }
 
 // Joins has the node join the cluster of another one, as an operator does, and waits until it listens again.
@@ -67,14 +63,14 @@ func (n *Node) again(began time.Time) {
 // Await asks until something holds.
 func Await(ctx context.Context, what string, holds func() error) error {
 	var last error
-	for {
+	for delay := 20 * time.Millisecond; ; delay = min(delay*3/2, 250*time.Millisecond) {
 		if last = holds(); last == nil {
 			return nil
 		}
 		select {
 		case <-ctx.Done():
 			return errors.Join(fmt.Errorf("wait until %s: %w", what, ctx.Err()), last)
-		case <-time.After(50 * time.Millisecond):
+		case <-time.After(delay):
 		}
 	}
 }

@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"shoal/internal/testkit/testenv"
 )
 
 // Disk is a disk of its own for a node's data folder, with ext4 on it: a file behind a loop device. It takes no more room than
@@ -30,11 +32,11 @@ type Disk struct {
 const guard = `cat; fsfreeze -u "$1"; umount "$1" || umount -l "$1"`
 
 // NewDisk makes a disk of so many bytes (some 30 MB at least) until the test ends. Nodes on it are started afterwards, so that
-// they end before it does. The test is skipped if it does not run as root.
+// they end before it does. It requires root.
 func NewDisk(tb testing.TB, bytes int64) *Disk {
 	tb.Helper()
 	if os.Geteuid() != 0 {
-		tb.Skip("a disk of its own needs root")
+		testenv.Missing(tb, "mounting a loop device requires root")
 	}
 	image := filepath.Join(tb.TempDir(), "disk.ext4")
 	d := &Disk{tb: tb, root: tb.TempDir()}

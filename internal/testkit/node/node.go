@@ -203,6 +203,7 @@ func (n *Node) Kill() {
 	n.over = true
 	_ = n.cmd.Process.Kill()
 	<-n.ended
+	n.noPanics()
 }
 
 // finish ends what a test has left running.

@@ -10,7 +10,8 @@ import (
 	"shoal/internal/testkit/testenv"
 )
 
-// Edit makes another source of one: it is "" for a file that is not there. Paths in the module, with slashes, lead to edits.
+// Edit makes another source of one: it is "" for a file that is not there. Edits are keyed by
+// slash-separated paths in the module, or by absolute paths.
 type Edit func(tb testing.TB, source string) string
 
 // Instead replaces a text that must be in the source once.
@@ -31,7 +32,10 @@ func Variant(tb testing.TB, version string, edits map[string]Edit) string {
 	folder := tb.TempDir()
 	replace := map[string]string{}
 	for path, edit := range edits {
-		at := testenv.Path(path)
+		at := path
+		if !filepath.IsAbs(path) {
+			at = testenv.Path(path)
+		}
 		source, err := os.ReadFile(at)
 		if err != nil && !os.IsNotExist(err) {
 			tb.Fatal(err)

@@ -17,7 +17,7 @@ import (
 const program = "versitygw@v1.8.0"
 
 // startsWithin bounds a start on a busy machine.
-const startsWithin = 15 * time.Second
+const startsWithin = time.Minute
 
 // Keys and names of every server that is started here.
 const (

@@ -18,8 +18,9 @@ type Crowd struct {
 	tb   testing.TB
 	fans []fan
 
-	mu  sync.Mutex
-	got map[string]map[string]int // how often, by inbox and by type and object
+	mu    sync.Mutex
+	got   map[string]map[string]int // how often, by inbox and by type and object
+	quota int                       // deliveries still to be accepted; negative means unlimited
 }
 
 type fan struct {
@@ -30,7 +31,7 @@ type fan struct {
 // NewCrowd starts some instances with so many accounts each.
 func NewCrowd(tb testing.TB, hosts, each int) *Crowd {
 	tb.Helper()
-	c := &Crowd{tb: tb, got: map[string]map[string]int{}}
+	c := &Crowd{tb: tb, quota: -1, got: map[string]map[string]int{}}
 	for range hosts {
 		of := actorstest.New(tb)
 		for i := range each {
@@ -55,11 +56,34 @@ func (c *Crowd) take(w http.ResponseWriter, r *http.Request, inbox string) {
 		w.WriteHeader(http.StatusBadRequest)
 		return
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.got[inbox][a.Type+" "+a.Object.ID()]++
+	if !c.record(inbox, a) {
+		<-r.Context().Done()
+		return
+	}
 	w.WriteHeader(http.StatusNoContent)
 }
+
+// record counts a delivery and reports whether the quota allowed it.
+func (c *Crowd) record(inbox string, a *activitypub.Activity) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.quota == 0 {
+		return false
+	}
+	c.quota--
+	c.got[inbox][a.Type+" "+a.Object.ID()]++
+	return true
+}
+
+// StallAfter accepts n more deliveries. Later ones are neither counted nor answered.
+func (c *Crowd) StallAfter(n int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.quota = n
+}
+
+// Resume accepts new deliveries again. Requests that are already stalled stay unanswered.
+func (c *Crowd) Resume() { c.StallAfter(-1) }
 
 // Follow has all of them follow an actor, whose instance is asked at an address of a node's.
 func (c *Crowd) Follow(node, actor string) {
