@@ -1,0 +1,164 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"shoal/cluster"
+	"shoal/cluster/autopilot"
+	"shoal/cluster/members"
+	"shoal/internal/network/control"
+	"shoal/internal/sys/atomicfile"
+)
+
+// Status returns this node's view of the cluster. With hash set, it also computes a checksum of
+// the whole replicated state.
+func (a *Agent) Status(ctx context.Context, hash bool) (control.Status, error) {
+	s := a.node.Status()
+	out := control.Status{
+		Node: s.ID, Leader: s.Leader, Quorum: s.Quorum, Term: s.Term, Applied: s.Applied, Generation: s.Generation,
+		Commands: a.node.Versions().Commands,
+	}
+	switch {
+	case s.Err != nil:
+		out.Error = s.Err.Error()
+	case s.Severed:
+		out.Error = "This node's disk is not responding, so the node has disconnected from the cluster."
+	case s.Removed:
+		out.Error = "This node was removed from the cluster. Empty its data directory to use it again."
+	case s.DiskFull:
+		out.Error = "The disk is full: changes are rejected until space is freed."
+	}
+	if hash {
+		var err error
+		if out.Hash, _, err = a.node.Hash(ctx); err != nil {
+			return out, err
+		}
+	}
+	if a.Standalone() {
+		out.Nodes = []control.Member{{ID: s.ID, Name: a.Name(), Role: string(members.Media), Voter: true, Alive: true, Version: a.o.Registry.Program, Commands: a.node.Can().Commands}}
+		return out, nil
+	}
+	all, err := a.members.Nodes(ctx)
+	if err != nil {
+		return out, err
+	}
+	if len(all) == 0 {
+		all = []members.Node{a.self()}
+	}
+	links := a.links()
+	for _, n := range all {
+		l := links[n.ID]
+		m := control.Member{
+			ID: n.ID, Name: n.Name, Role: string(n.Role), Alive: l.Alive || n.ID == s.ID, Draining: n.Draining, Version: n.Version,
+			Site: n.Site, URL: n.URL, RTMP: n.RTMP, Address: l.Address, RTT: l.RTT.Seconds() * 1000, Expected: n.Expected && !l.Alive,
+			Voter: slices.Contains(s.Servers, cluster.Server{ID: n.ID, Voter: true}), Commands: n.Can().Commands,
+		}
+		out.Nodes = append(out.Nodes, m)
+	}
+	seen, err := pilotSeat{a}.Members(ctx)
+	out.Advice = autopilot.Advice(seen, pilotSeat{a}.Servers())
+	return out, err
+}
+
+// Promote makes a node a voter.
+func (a *Agent) Promote(ctx context.Context, id string) error {
+	if a.Standalone() {
+		return ErrStandalone
+	}
+	seat := pilotSeat{a}
+	all, err := seat.Members(ctx)
+	if err != nil {
+		return err
+	}
+	nodes, why := autopilot.Promotion(id, all, seat.Servers())
+	if why != "" {
+		return errors.New(why)
+	}
+	for _, n := range nodes {
+		if err := a.node.Promote(ctx, n); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// PromoteAlone makes this node the only voter at the next Open. It is refused while the cluster
+// has a quorum.
+func (a *Agent) PromoteAlone() error {
+	switch {
+	case a.Standalone():
+		return ErrStandalone
+	case a.node.Quorum():
+		return errors.New("the cluster has a quorum, so --force is not needed: use \"shoal cluster promote NODE\"")
+	}
+	if err := atomicfile.Write(filepath.Join(a.o.Data, promoteFile), nil, 0o600); err != nil {
+		return fmt.Errorf("prepare forced promotion: %w", err)
+	}
+	return nil
+}
+
+// Remove removes a node from the cluster and returns the IDs of the remaining nodes.
+func (a *Agent) Remove(ctx context.Context, id string) (remaining []string, err error) {
+	if a.Standalone() {
+		return nil, ErrStandalone
+	}
+	all, err := a.members.Nodes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if len(all) < 2 {
+		return nil, errors.New("cannot remove the only node")
+	}
+	if err := a.members.Remove(ctx, id); err != nil {
+		return nil, err
+	}
+	for _, n := range all {
+		if n.ID != id {
+			remaining = append(remaining, n.ID)
+		}
+	}
+	return remaining, nil
+}
+
+// SetDraining sets whether a node is draining. It does not wait for the node's streams to end.
+func (a *Agent) SetDraining(ctx context.Context, id string, on bool) error {
+	if a.Standalone() {
+		return ErrStandalone
+	}
+	return a.members.Drain(ctx, id, on)
+}
+
+// Token creates a join token. The first token also creates the cluster's certificate authority.
+func (a *Agent) Token(ctx context.Context, q control.TokenRequest) (control.Token, error) {
+	if a.Standalone() {
+		return control.Token{}, ErrStandalone
+	}
+	s := a.server
+	if err := s.Found(ctx, a.self()); err != nil {
+		return control.Token{}, err
+	}
+	t, until, err := s.Token(ctx, members.Role(cmp.Or(q.Role, string(members.Media))), cmp.Or(q.TTL, time.Hour), cmp.Or(q.Uses, 1))
+	if err != nil {
+		return control.Token{}, err
+	}
+	return control.Token{Token: t.String(), Expires: until, Addresses: a.addresses()}, nil
+}
+
+// Tokens lists the join tokens that are still valid.
+func (a *Agent) Tokens(ctx context.Context) ([]members.Token, error) {
+	if a.Standalone() {
+		return nil, ErrStandalone
+	}
+	return a.members.Tokens(ctx, a.creds.Now())
+}
+
+// RevokeToken invalidates a join token.
+func (a *Agent) RevokeToken(ctx context.Context, id string) error {
+	return a.members.RevokeToken(ctx, id)
+}

@@ -1,0 +1,170 @@
+// Package agent manages a node's membership of a cluster. It opens the replicated state and the
+// node-to-node transport, renews certificates, and implements join, promote, drain and remove.
+//
+// A node with clustering disabled has an agent too, with no socket and no peers.
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/errgroup"
+
+	"shoal/cluster"
+	"shoal/cluster/autopilot"
+	"shoal/cluster/discover"
+	"shoal/cluster/join"
+	"shoal/cluster/members"
+	"shoal/cluster/state"
+	"shoal/cluster/transport"
+)
+
+// ErrStandalone is returned by operations that need other nodes when clustering is disabled.
+var ErrStandalone = errors.New("clustering is disabled on this node: set cluster.listen and restart it")
+
+// Options configures an Agent.
+type Options struct {
+	Data   string // data directory; it must exist, and the caller must hold its lock
+	Listen string // UDP host:port for other nodes; "" disables clustering
+	Timing cluster.Timing
+	// Registry holds the commands and schemas of the replicated state, and the program's version.
+	Registry *state.Registry
+
+	Name string // display name; "" for the host name
+	Site string // name of the node's local network
+	URL  string // where viewers reach this node
+	// Advertise lists where other nodes reach this one. It defaults to the socket's addresses.
+	Advertise []string
+	// RTMP, if set, returns where encoders currently reach this node.
+	RTMP func() []string
+
+	// ShareSocket, if set, can add public QUIC protocols such as HTTP/3 to the cluster's socket.
+	ShareSocket func(*transport.Options)
+
+	Log     *slog.Logger
+	Metrics prometheus.Registerer
+}
+
+// Agent manages one node's membership of a cluster. It is safe for concurrent use.
+type Agent struct {
+	o       Options
+	log     *slog.Logger
+	id      string
+	node    *cluster.Node
+	members *members.Members
+	seen    atomic.Pointer[[]members.Node]
+	left    atomic.Uint64 // the generation in which this node was left behind
+
+	// These are nil on a standalone node.
+	udp         *net.UDPConn
+	creds       *join.Store
+	network     *transport.Transport
+	server      *join.Server
+	stopNetwork func() error
+}
+
+// Open completes a pending join or forced promotion, opens the replicated state and connects to
+// the other nodes. The caller runs Node().Run and Run, and calls Close after both have returned.
+func Open(ctx context.Context, o Options) (_ *Agent, err error) {
+	a := &Agent{o: o, log: o.Log}
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, a.Close())
+		}
+	}()
+	c := cluster.Config{Data: o.Data, Timing: o.Timing}
+	if c.Promote, err = become(o.Data); err != nil {
+		return nil, err
+	}
+	if !a.Standalone() {
+		if err := a.listen(ctx); err != nil {
+			return nil, err
+		}
+		c.Link, c.Joined = raftLink{a, a.network.RaftLayer()}, a.Credentials().Joined
+	}
+	if a.node, err = cluster.Open(c, o.Registry, o.Log, o.Metrics); err != nil {
+		return nil, err
+	}
+	if c.Promote {
+		if err := os.Remove(filepath.Join(o.Data, promoteFile)); err != nil {
+			return nil, fmt.Errorf("complete forced promotion: %w", err)
+		}
+	}
+	a.id, a.members = a.node.Status().ID, members.New(a.node, a.node)
+	if !a.Standalone() {
+		a.connect()
+	}
+	return a, nil
+}
+
+// Run tracks the members, renews the node's certificate, answers discovery requests and, on the
+// leader, adjusts the set of voters. It returns nil when ctx ends.
+func (a *Agent) Run(ctx context.Context) error {
+	if a.Standalone() {
+		<-ctx.Done()
+		return nil
+	}
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return a.trackMembers(ctx) })
+	g.Go(func() error { return autopilot.New(pilotSeat{a}, autopilot.Patience, a.log).Run(ctx) })
+	if interfaces, ok := discover.Reach(a.Addr().IP); ok {
+		self := func() discover.Node {
+			return discover.Node{ID: a.id, Cluster: a.Credentials().Cluster, Port: a.Addr().Port}
+		}
+		g.Go(func() error { return discover.New(self, interfaces, a.log).Run(ctx) })
+	}
+	return g.Wait()
+}
+
+// Close closes the replicated state and then the connections to other nodes.
+func (a *Agent) Close() (err error) {
+	if a.node != nil {
+		err = a.node.Close()
+	}
+	if a.stopNetwork != nil {
+		err = errors.Join(err, a.stopNetwork())
+	}
+	if a.udp != nil {
+		if closeErr := a.udp.Close(); !errors.Is(closeErr, net.ErrClosed) {
+			err = errors.Join(err, closeErr)
+		}
+	}
+	return err
+}
+
+// ID returns the node's ID.
+func (a *Agent) ID() string { return a.id }
+
+// Node returns the replicated state.
+func (a *Agent) Node() *cluster.Node { return a.node }
+
+// Standalone reports whether clustering is disabled.
+func (a *Agent) Standalone() bool { return a.o.Listen == "" }
+
+// Credentials returns the node's credentials. They are zero until it founds or joins a cluster.
+func (a *Agent) Credentials() (c join.Credentials) {
+	if !a.Standalone() {
+		c, _ = a.creds.Have()
+	}
+	return c
+}
+
+// Now returns the current time, but no earlier than the replicated state and the node's
+// certificate imply. A board without a real-time clock can boot in 1970.
+func (a *Agent) Now() time.Time {
+	now := a.node.Now()
+	if !a.Standalone() {
+		if t := a.creds.Now(); t.After(now) {
+			return t
+		}
+	}
+	return now
+}

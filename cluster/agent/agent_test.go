@@ -1,0 +1,152 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/errgroup"
+
+	"shoal/cluster/members"
+	"shoal/cluster/state"
+	"shoal/internal/network/control"
+)
+
+const loopback = "127.0.0.1:0"
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// start runs an agent until stop is called or the test ends, and waits until it has a leader.
+func start(t *testing.T, name, data, address string) (a *Agent, stop func()) {
+	t.Helper()
+	reg := state.NewRegistry()
+	reg.Program = "test"
+	members.Register(reg)
+	a, err := Open(t.Context(), Options{
+		Data: data, Listen: address, Name: name, Registry: reg,
+		Log: slog.New(slog.NewTextHandler(t.Output(), nil)), Metrics: prometheus.NewRegistry(),
+	})
+	must(t, err)
+	ctx, cancel := context.WithCancel(context.Background())
+	var g errgroup.Group
+	g.Go(func() error { return a.Node().Run(ctx) })
+	g.Go(func() error { return a.Run(ctx) })
+	stop = sync.OnceFunc(func() {
+		cancel()
+		if err := errors.Join(g.Wait(), a.Close()); err != nil {
+			t.Error(err)
+		}
+	})
+	t.Cleanup(stop)
+	ready, done := context.WithTimeout(ctx, time.Minute)
+	defer done()
+	must(t, a.Node().Ready(ready))
+	return a, stop
+}
+
+func eventually(t *testing.T, what string, condition func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(time.Minute); !condition(); time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatalf("timed out waiting until %s", what)
+		}
+	}
+}
+
+// addNode joins a node that has a recording of its own to the cluster of first.
+func addNode(t *testing.T, first *Agent, data string) (*Agent, func()) {
+	t.Helper()
+	must(t, os.MkdirAll(filepath.Join(data, "recordings", "old"), 0o700))
+	token, err := first.Token(t.Context(), control.TokenRequest{})
+	must(t, err)
+	a, stop := start(t, "second", data, loopback)
+	request := control.Join{Token: token.Token, Addresses: token.Addresses}
+	if err := a.Join(t.Context(), request, true); err == nil || !strings.Contains(err.Error(), "--discard") {
+		t.Fatalf("joining with data: got %v, want advice to use --discard", err)
+	}
+	request.Discard = true
+	must(t, a.Join(t.Context(), request, true))
+	stop()
+	return start(t, "second", data, loopback)
+}
+
+func TestStandalone(t *testing.T) {
+	t.Parallel()
+	a, _ := start(t, "", t.TempDir(), "")
+	ctx := t.Context()
+	if s, err := a.Status(ctx, false); err != nil || len(s.Nodes) != 1 || s.Leader != a.ID() {
+		t.Errorf("status: %+v, %v", s, err)
+	}
+	if a.Addr() != nil || a.Several() || a.RefusesEncoders() || a.Alive("other") || !a.Alive(a.ID()) {
+		t.Error("a standalone node must have no socket and no peers, and accept encoders")
+	}
+	_, openErr := a.Open(ctx, "other", "service")
+	_, tokenErr := a.Token(ctx, control.TokenRequest{})
+	_, removeErr := a.Remove(ctx, "other")
+	for name, err := range map[string]error{
+		"Open": openErr, "Token": tokenErr, "Remove": removeErr, "Join": a.Join(ctx, control.Join{}, false),
+		"Promote": a.Promote(ctx, "other"), "PromoteAlone": a.PromoteAlone(), "SetDraining": a.SetDraining(ctx, "other", true),
+	} {
+		if !errors.Is(err, ErrStandalone) {
+			t.Errorf("%s returned %v, want ErrStandalone", name, err)
+		}
+	}
+}
+
+func TestJoinDrainRemove(t *testing.T) {
+	t.Parallel()
+	first, _ := start(t, "first", t.TempDir(), loopback)
+	data := t.TempDir()
+	second, _ := addNode(t, first, data)
+	if kept, _ := filepath.Glob(filepath.Join(data, "discarded-*", "recordings", "old")); len(kept) != 1 {
+		t.Error("the joining node's recording was not kept")
+	}
+	eventually(t, "both nodes are online", func() bool { online, _ := second.MediaNodes(); return len(online) == 2 })
+	must(t, second.renew(t.Context()))
+
+	must(t, first.SetDraining(t.Context(), second.ID(), true))
+	eventually(t, "the drained node gets no streams", func() bool { return second.RefusesEncoders() && len(first.Nodes()) == 0 })
+
+	if remaining, err := first.Remove(t.Context(), second.ID()); err != nil || !slices.Equal(remaining, []string{first.ID()}) {
+		t.Fatalf("Remove returned %v, %v", remaining, err)
+	}
+	eventually(t, "the node has left Raft", func() bool { return !first.Several() })
+	if _, err := first.Remove(t.Context(), first.ID()); err == nil {
+		t.Error("the only node was removed")
+	}
+}
+
+func TestForcedPromotion(t *testing.T) {
+	t.Parallel()
+	first, stopFirst := start(t, "first", t.TempDir(), loopback)
+	data := t.TempDir()
+	standby, stopStandby := addNode(t, first, data)
+	if err := first.PromoteAlone(); err == nil {
+		t.Error("promotion was forced despite a quorum")
+	}
+	generation := standby.Node().Generation()
+	stopFirst()
+	eventually(t, "the quorum is lost", func() bool { return !standby.Node().Quorum() })
+	must(t, standby.PromoteAlone())
+	stopStandby()
+	for range 2 { // the second start must not promote again
+		a, stop := start(t, "second", data, loopback)
+		if got := a.Node().Generation(); !a.Node().Leads() || got != generation+1 {
+			t.Errorf("leader: %v, generation %d; want the leader of generation %d", a.Node().Leads(), got, generation+1)
+		}
+		stop()
+	}
+}

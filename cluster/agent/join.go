@@ -1,0 +1,167 @@
+package agent
+
+import (
+	"context"
+	"crypto/ecdsa"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"shoal/cluster"
+	"shoal/cluster/ca"
+	"shoal/cluster/discover"
+	"shoal/cluster/join"
+	"shoal/cluster/transport"
+	"shoal/internal/network/control"
+)
+
+// These entries in the data directory record a join or a promotion for the next Open to complete.
+const (
+	joiningFolder = "joining"
+	promoteFile   = "promote"
+)
+
+// Join obtains credentials from another cluster and stores them. The node becomes a member at the
+// next Open, which moves its previous data aside. If hasData is set, j.Discard must be set too.
+func (a *Agent) Join(ctx context.Context, j control.Join, hasData bool) error {
+	if a.Standalone() {
+		return ErrStandalone
+	}
+	t, err := ca.ParseToken(j.Token)
+	if err != nil {
+		return err
+	}
+	if have, ok := a.creds.Have(); ok {
+		if all, err := a.members.Nodes(ctx); err != nil || len(all) > 1 || have.Joined {
+			return fmt.Errorf("this node is already in a cluster (%.8s): remove it from that cluster and empty its data directory first", have.Cluster)
+		}
+	}
+	if hasData && !j.Discard {
+		return errors.New("this node has its own videos, users or recordings, which the cluster would not include; " +
+			"use --discard to move them to discarded-* in the data directory")
+	}
+	strangers := len(j.Addresses) == 0
+	if strangers {
+		if j.Addresses, err = a.nearby(ctx); err != nil {
+			return err
+		}
+	}
+	beside := filepath.Join(a.o.Data, joiningFolder)
+	// Who has asked by this token before, and did not hear the answer, asks for the same place again.
+	if !join.Asked(filepath.Join(beside, "cluster"), t) {
+		if err := errors.Join(os.RemoveAll(beside), os.Mkdir(beside, 0o700)); err != nil {
+			return fmt.Errorf("prepare join directory: %w", err)
+		}
+	}
+	id, _, err := cluster.Identity(beside)
+	if err != nil {
+		return err
+	}
+	creds, err := join.Open(filepath.Join(beside, "cluster"))
+	if err != nil {
+		return err
+	}
+	key, err := join.Apply(filepath.Join(beside, "cluster"), t)
+	if err != nil {
+		return err
+	}
+	self := a.self()
+	got, err := knock(ctx, t, j.Addresses, strangers, key, join.Self{
+		ID: id, Name: self.Name, Addresses: self.Addresses, Site: self.Site, URL: self.URL, RTMP: self.RTMP,
+		Version: self.Version, Wire: self.Wire, Command: self.Command, Schemas: self.Schemas,
+	})
+	if err != nil {
+		return err
+	}
+	return errors.Join(cluster.Enlist(beside, got.Generation), creds.Save(got))
+}
+
+// nearby looks for nodes of clusters on the local networks.
+func (a *Agent) nearby(ctx context.Context) (all []string, err error) {
+	on, ok := discover.Reach(a.Addr().IP)
+	if !ok {
+		return nil, errors.New("cannot discover nodes from the address in cluster.listen: pass the host:port printed by \"shoal cluster token\"")
+	}
+	found, err := discover.Find(ctx, on...)
+	if err != nil {
+		return nil, fmt.Errorf("discover nodes on the local network: %w", err)
+	}
+	for _, f := range found {
+		if f.Cluster != "" {
+			all = append(all, f.Address)
+		}
+	}
+	if len(all) == 0 {
+		return nil, errors.New("no cluster found on the local network: pass the host:port printed by \"shoal cluster token\"")
+	}
+	return all, nil
+}
+
+// knock shows a token at each address until somebody answers. Among strangers those of other clusters are passed by.
+func knock(ctx context.Context, t ca.Token, addresses []string, strangers bool, key *ecdsa.PrivateKey, self join.Self) (join.Credentials, error) {
+	var all []error
+	for _, a := range addresses {
+		got, err := knockAt(ctx, t, a, key, self)
+		var no *join.RefusedError
+		other := errors.Is(err, join.ErrOtherCluster)
+		switch {
+		case err == nil || errors.As(err, &no):
+			return got, err
+		case other && !strangers:
+			return got, fmt.Errorf("%s: %w", a, join.ErrOtherCluster)
+		case !other:
+			all = append(all, fmt.Errorf("%s: %w", a, err))
+		}
+	}
+	if strangers {
+		return join.Credentials{}, errors.Join(fmt.Errorf("none of the %d node addresses on the local network belongs to the cluster that issued this token: "+
+			"start one of its nodes, or pass the host:port printed by \"shoal cluster token\"", len(addresses)), errors.Join(all...))
+	}
+	return join.Credentials{}, fmt.Errorf("no cluster node responded: %w", errors.Join(all...))
+}
+
+func knockAt(ctx context.Context, t ca.Token, address string, key *ecdsa.PrivateKey, self join.Self) (join.Credentials, error) {
+	pc, err := net.ListenPacket("udp", ":0")
+	if err != nil {
+		return join.Credentials{}, err
+	}
+	defer func() { _ = pc.Close() }()
+	dialing, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	conn, err := transport.DialJoin(dialing, pc, address, join.Verify(t))
+	if err != nil {
+		return join.Credentials{}, err
+	}
+	defer func() { _ = conn.Close() }()
+	return join.Ask(ctx, conn, t, key, self)
+}
+
+// become makes a node, before it starts, what its last run has prepared: part of another cluster, or the only voter.
+func become(data string) (promote bool, err error) {
+	if _, err := os.Stat(filepath.Join(data, promoteFile)); err == nil {
+		promote = true
+	}
+	prepared := filepath.Join(data, joiningFolder, "cluster")
+	if _, err := os.Stat(filepath.Join(prepared, "joined.json")); errors.Is(err, fs.ErrNotExist) {
+		return promote, nil
+	}
+	// What was there is put aside, never deleted. A crash in between is gone on with at the next start.
+	aside := filepath.Join(data, "discarded-"+strings.ReplaceAll(time.Now().UTC().Format("20060102-150405.000"), ".", "-"))
+	if err := os.Mkdir(aside, 0o700); err != nil {
+		return false, fmt.Errorf("move old data aside: %w", err)
+	}
+	for _, name := range []string{"cluster", "recordings", "posters"} {
+		if err := os.Rename(filepath.Join(data, name), filepath.Join(aside, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return false, fmt.Errorf("move old data aside: %w", err)
+		}
+	}
+	if err := os.Rename(prepared, filepath.Join(data, "cluster")); err != nil {
+		return false, fmt.Errorf("complete join: %w", err)
+	}
+	return promote, os.RemoveAll(filepath.Join(data, joiningFolder))
+}

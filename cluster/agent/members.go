@@ -1,0 +1,153 @@
+package agent
+
+import (
+	"context"
+	"time"
+
+	"shoal/cluster/members"
+	"shoal/cluster/transport"
+)
+
+const (
+	membershipPollInterval = time.Second
+	// A node republishes its addresses and versions every announceInterval. Failures are retried
+	// sooner because a rolling upgrade waits for this.
+	announceInterval   = time.Minute
+	announceRetryDelay = 5 * time.Second
+)
+
+// Members reads the cluster's members from the replicated state. A standalone node has none.
+func (a *Agent) Members(ctx context.Context) ([]members.Node, error) {
+	if a.Standalone() {
+		return nil, nil
+	}
+	return a.members.Nodes(ctx)
+}
+
+// Several reports whether the cluster has other nodes, including witnesses.
+func (a *Agent) Several() bool { return !a.Standalone() && len(a.node.Servers()) > 1 }
+
+// MediaNodes returns the members that carry media, split by whether they are reachable.
+func (a *Agent) MediaNodes() (online, offline []members.Node) {
+	for _, n := range a.known() {
+		switch {
+		case n.Role != members.Media:
+		case a.Alive(n.ID):
+			online = append(online, n)
+		default:
+			offline = append(offline, n)
+		}
+	}
+	return online, offline
+}
+
+// RefusesEncoders reports whether this node is draining or is a witness.
+func (a *Agent) RefusesEncoders() bool {
+	me, _ := a.me()
+	return me.Draining || !a.Carries()
+}
+
+// Nodes implements session.Peers.
+func (a *Agent) Nodes() (all []string) {
+	for _, n := range a.known() {
+		if n.ID != a.id && n.Role == members.Media && !n.Draining {
+			all = append(all, n.ID)
+		}
+	}
+	return all
+}
+
+// Carries implements session.Peers.
+func (a *Agent) Carries() bool {
+	me, known := a.me()
+	return !known || me.Role == members.Media
+}
+
+// me is this node as the others know it.
+func (a *Agent) me() (members.Node, bool) {
+	for _, n := range a.known() {
+		if n.ID == a.id {
+			return n, true
+		}
+	}
+	return members.Node{}, false
+}
+
+// known are the members as they were a moment ago.
+func (a *Agent) known() []members.Node {
+	if p := a.seen.Load(); p != nil {
+		return *p
+	}
+	return nil
+}
+
+// meet tells the transport who the others are: the members, or, before this node has the state, those that it was told of when
+// it joined.
+func (a *Agent) meet(ctx context.Context) {
+	have, _ := a.creds.Have()
+	all, err := a.members.Nodes(ctx)
+	if err != nil && a.node.Index() > 0 { // a state without tables is one that has not come yet
+		a.log.Warn("failed to read cluster members", "error", err)
+		return
+	}
+	a.seen.Store(&all)
+	var peers []transport.Peer
+	for _, n := range all {
+		if n.ID != a.id {
+			peers = append(peers, transport.Peer{ID: n.ID, Addresses: n.Addresses})
+		}
+	}
+	if len(all) == 0 {
+		for _, p := range have.Peers {
+			peers = append(peers, transport.Peer{ID: p.ID, Addresses: p.Addresses})
+		}
+	}
+	a.network.SetPeers(peers)
+}
+
+// trackMembers follows the members, says what this node is, and keeps its certificate fresh.
+func (a *Agent) trackMembers(ctx context.Context) error {
+	t := time.NewTicker(membershipPollInterval)
+	defer t.Stop()
+	var seen uint64
+	var told time.Time
+	for {
+		if now := a.node.Index(); now != seen {
+			seen = now
+			a.meet(ctx)
+		}
+		if _, ok := a.creds.Have(); ok && time.Since(told) > announceInterval && a.node.Quorum() {
+			told = time.Now()
+			if err := a.members.Update(ctx, a.self()); err != nil && ctx.Err() == nil {
+				told = told.Add(announceRetryDelay - announceInterval)
+				a.log.Warn("failed to announce this node to the cluster; retrying", "error", err)
+			}
+			a.dismiss(ctx)
+		}
+		if a.creds.Due() {
+			if err := a.renew(ctx); err != nil && ctx.Err() == nil {
+				a.log.Warn("failed to renew node certificate; retrying", "error", err)
+			}
+		}
+		select {
+		case <-t.C:
+		case <-a.node.Changed():
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// dismiss takes nodes out that were let in long ago and never came: what let them in may have been lost on its way.
+func (a *Agent) dismiss(ctx context.Context) {
+	if !a.node.Leads() {
+		return
+	}
+	gone, err := a.members.RemoveAbsent(ctx, a.creds.Now())
+	if err != nil && ctx.Err() == nil {
+		a.log.Warn("failed to remove nodes that never connected; retrying", "error", err)
+	}
+	if len(gone) > 0 {
+		a.log.Info("removed nodes that did not connect within a day of joining", "nodes", gone)
+	}
+}

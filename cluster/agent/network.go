@@ -1,0 +1,138 @@
+package agent
+
+import (
+	"context"
+	"net"
+	"path/filepath"
+	"sync"
+
+	"github.com/hashicorp/raft"
+
+	"shoal/cluster"
+	"shoal/cluster/join"
+	"shoal/cluster/transport"
+	"shoal/internal/network/listen"
+)
+
+// renewalService is the node-to-node service that renews certificates.
+const renewalService = "renew"
+
+// listen opens the socket and prepares the transport. Its callbacks run only after connect.
+func (a *Agent) listen(ctx context.Context) error {
+	id, generation, err := cluster.Identity(a.o.Data)
+	if err != nil {
+		return err
+	}
+	if a.creds, err = join.Open(filepath.Join(a.o.Data, "cluster")); err != nil {
+		return err
+	}
+	if a.udp, err = listen.ListenUDP(ctx, "other nodes", a.o.Listen); err != nil {
+		return err
+	}
+	o := transport.Options{
+		ID: id, Conn: a.udp, Credentials: a.creds, Log: a.log, Metrics: a.o.Metrics,
+		Generation: func() uint64 {
+			if a.node != nil {
+				return a.node.Generation()
+			}
+			return generation
+		},
+		Behind: a.behind,
+		Join:   func(c transport.JoinConn) { a.server.Serve(c) },
+	}
+	if a.o.ShareSocket != nil {
+		a.o.ShareSocket(&o)
+	}
+	a.network, err = transport.New(o)
+	return err
+}
+
+// connect runs the transport until Close. It cannot wait for Run, because a starting node needs a
+// leader before it can build its other parts.
+func (a *Agent) connect() {
+	a.server = join.NewServer(a.members, a.creds, a.node.Generation, a.log)
+	a.network.Handle(renewalService, a.server.ServeRenewal)
+	ctx, cancel := context.WithCancel(context.Background())
+	a.meet(ctx)
+	done := make(chan error, 1)
+	go func() { done <- a.network.Run(ctx) }()
+	a.stopNetwork = sync.OnceValue(func() error {
+		cancel()
+		return <-done
+	})
+}
+
+// behind says, once for each generation, that the cluster has gone on without this node.
+func (a *Agent) behind(generation uint64) {
+	if a.left.Swap(generation) == generation {
+		return
+	}
+	a.log.Error("a standby was promoted while this node was offline; empty its data directory and join it again", "generation", generation)
+}
+
+// renew asks another node for a certificate, or signs its own where none is in reach.
+func (a *Agent) renew(ctx context.Context) error {
+	for _, p := range a.network.Status() {
+		if !p.Alive {
+			continue
+		}
+		c, err := a.network.Open(ctx, p.ID, renewalService)
+		if err != nil {
+			continue
+		}
+		err = a.creds.Renew(ctx, c)
+		_ = c.Close()
+		return err
+	}
+	return a.server.RenewSelf(ctx, a.id)
+}
+
+// links are the transport's, by node.
+func (a *Agent) links() map[string]transport.PeerStatus {
+	all := map[string]transport.PeerStatus{}
+	for _, s := range a.network.Status() {
+		all[s.ID] = s
+	}
+	return all
+}
+
+// Addr returns the address of the cluster's socket, or nil on a standalone node.
+func (a *Agent) Addr() *net.UDPAddr {
+	if a.Standalone() {
+		return nil
+	}
+	return a.udp.LocalAddr().(*net.UDPAddr)
+}
+
+// Transport returns the node-to-node transport, or nil on a standalone node.
+func (a *Agent) Transport() *transport.Transport { return a.network }
+
+// Open opens a stream to a service of another node.
+func (a *Agent) Open(ctx context.Context, node, service string) (net.Conn, error) {
+	if a.Standalone() {
+		return nil, ErrStandalone
+	}
+	return a.network.Open(ctx, node, service)
+}
+
+// Handle registers a service for other nodes. The handler must close the stream.
+func (a *Agent) Handle(service string, handler func(node string, c net.Conn)) {
+	if !a.Standalone() {
+		a.network.Handle(service, handler)
+	}
+}
+
+// Alive reports whether node is this node or a connected peer.
+func (a *Agent) Alive(node string) bool {
+	return node == a.id || !a.Standalone() && a.network.Alive(node)
+}
+
+// raftLink implements cluster.Link.
+type raftLink struct {
+	*Agent
+	layer *transport.Layer
+}
+
+func (l raftLink) RaftLayer() raft.StreamLayer { return l.layer }
+func (l raftLink) Sever()                      { l.layer.Sever() }
+func (l raftLink) Restore()                    { l.layer.Restore() }

@@ -1,0 +1,54 @@
+package agent
+
+import (
+	"os"
+
+	"shoal/cluster/members"
+	"shoal/cluster/state"
+	"shoal/cluster/transport"
+	"shoal/internal/network/listen"
+)
+
+// commandMin is the oldest command set version that this program can work with.
+const commandMin = 1
+
+// WithVersions returns n with the program, wire, command and schema versions of this build.
+func WithVersions(n members.Node, reg *state.Registry) members.Node {
+	supported := reg.Versions()
+	n.Version, n.Wire = reg.Program, [2]int{transport.WireMin, transport.WireMax}
+	n.Command, n.Schemas = [2]int{commandMin, supported.Commands}, supported.Schemas
+	return n
+}
+
+// Name returns the node's display name.
+func (a *Agent) Name() string {
+	if a.Standalone() {
+		return "this node"
+	}
+	if a.o.Name != "" {
+		return a.o.Name
+	}
+	if h, err := os.Hostname(); err == nil && len(h) > 0 && len(h) < 64 {
+		return h
+	}
+	return a.id[:8]
+}
+
+// self returns the record that this node announces to the cluster.
+func (a *Agent) self() members.Node {
+	n := members.Node{
+		ID: a.id, Name: a.Name(), Role: members.Media, Addresses: a.addresses(), Site: a.o.Site, URL: a.o.URL,
+	}
+	if a.o.RTMP != nil {
+		n.RTMP = a.o.RTMP()
+	}
+	return WithVersions(n, a.o.Registry)
+}
+
+// addresses returns where other nodes reach this one.
+func (a *Agent) addresses() []string {
+	if len(a.o.Advertise) > 0 {
+		return a.o.Advertise
+	}
+	return listen.Reachable(a.Addr().IP, a.Addr().Port)
+}
