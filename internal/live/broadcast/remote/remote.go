@@ -1,0 +1,198 @@
+// Package remote controls broadcasts on any node of a cluster.
+//
+// A request is one line: "end UUID", "expel UUID" or "empty". The reply is one line: "done",
+// "none" if the stream was not live, or an error message.
+package remote
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"time"
+
+	"shoal/internal/live/broadcast"
+	"shoal/internal/media"
+)
+
+// Service is the name of the node-to-node service.
+const Service = "desk"
+
+// requestTimeout bounds an end or expel request. Ending a broadcast includes saving its replay.
+const requestTimeout = 20 * time.Second
+
+// Lives is the part of *broadcast.Lives that a Controller extends to the whole cluster.
+type Lives interface {
+	End(context.Context, media.LiveID) error
+	Expel(context.Context, media.LiveID) error
+	Get(media.LiveID) (broadcast.Status, bool)
+	Running() []broadcast.Status
+	Pending() int
+}
+
+// Options configures a Controller.
+type Options struct {
+	Self string // this node's ID
+	// Open opens a stream to a service of another node.
+	Open func(ctx context.Context, node, service string) (net.Conn, error)
+	// Draining reports whether this node has stopped accepting encoders.
+	Draining func() bool
+	// DrainRecordings waits until other nodes hold all of this node's recordings.
+	DrainRecordings func(context.Context) error
+}
+
+// Controller ends broadcasts and disconnects encoders, forwarding the request when another node
+// owns the stream.
+type Controller struct {
+	Lives
+	o Options
+}
+
+// New returns a Controller for a node's broadcasts.
+func New(lives Lives, o Options) *Controller { return &Controller{lives, o} }
+
+// End ends a stream's broadcast. It returns broadcast.ErrNotRunning if there is none.
+func (ctl *Controller) End(ctx context.Context, id media.LiveID) error {
+	return ctl.elsewhere(ctx, "end", id, ctl.Lives.End(ctx, id))
+}
+
+// Expel disconnects a stream's encoder after its key was revoked.
+func (ctl *Controller) Expel(id media.LiveID) {
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+	defer cancel()
+	// A node that cannot be asked finds out by itself: the key is void in the state.
+	_ = ctl.elsewhere(ctx, "expel", id, ctl.Lives.Expel(ctx, id))
+}
+
+// elsewhere asks the node that has the live, if that is another one.
+func (ctl *Controller) elsewhere(ctx context.Context, what string, id media.LiveID, err error) error {
+	var away broadcast.ErrElsewhere
+	if !errors.As(err, &away) {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	return ctl.ask(ctx, away.Node, what+" "+string(id))
+}
+
+// ask has another node do something, and waits until it has.
+func (ctl *Controller) ask(ctx context.Context, node, what string) error {
+	c, err := ctl.o.Open(ctx, node, Service)
+	if err != nil {
+		return fmt.Errorf("request to node %.8s: %w", node, err)
+	}
+	defer func() { _ = c.Close() }()
+	defer context.AfterFunc(ctx, func() { _ = c.SetDeadline(time.Unix(1, 0)) })()
+	if _, err := fmt.Fprintln(c, what); err != nil {
+		return fmt.Errorf("request to node %.8s: %w", node, err)
+	}
+	switch said, err := line(c); {
+	case err != nil:
+		return fmt.Errorf("request to node %.8s: %w", node, errors.Join(ctx.Err(), err))
+	case said == "done":
+		return nil
+	case said == "none":
+		return broadcast.ErrNotRunning
+	default:
+		return errors.New(said)
+	}
+}
+
+// Drain waits until a draining node has no broadcasts and no unreplicated recordings.
+func (ctl *Controller) Drain(ctx context.Context, node string) error {
+	if node != ctl.o.Self {
+		return ctl.ask(ctx, node, "empty")
+	}
+	if err := ctl.closed(ctx); err != nil {
+		return err
+	}
+	for left := 1; left > 0; {
+		left = ctl.Pending()
+		for _, s := range ctl.Running() {
+			if s.Node == node {
+				left++
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("wait for the node's streams to end: %w", ctx.Err())
+		case <-time.After(200 * time.Millisecond):
+		}
+	}
+	return ctl.o.DrainRecordings(ctx)
+}
+
+// closed waits until this node knows that it is to be emptied: whoever asks may have heard of it sooner.
+func (ctl *Controller) closed(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	tick := time.NewTicker(20 * time.Millisecond)
+	defer tick.Stop()
+	for !ctl.o.Draining() {
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return fmt.Errorf("wait for the node to start draining: %w", ctx.Err())
+		}
+	}
+	return nil
+}
+
+// line reads one of at most a kilobyte.
+func line(c net.Conn) (string, error) {
+	s, err := bufio.NewReader(io.LimitReader(c, 1<<10)).ReadString('\n')
+	return strings.TrimSuffix(s, "\n"), err
+}
+
+// Serve handles one request from another node. It does not forward the request again.
+func (ctl *Controller) Serve(_ string, c net.Conn) {
+	defer func() { _ = c.Close() }()
+	_ = c.SetReadDeadline(time.Now().Add(requestTimeout))
+	said, err := line(c)
+	if err != nil {
+		return
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	what, whose, _ := strings.Cut(said, " ")
+	if what == "empty" { // which may take hours: until whoever asks is gone
+		_ = c.SetReadDeadline(time.Time{})
+		gone := make(chan struct{})
+		go func() {
+			defer close(gone)
+			_, _ = c.Read(make([]byte, 1)) // nothing more is said
+			cancel()
+		}()
+		defer func() { _ = c.Close(); <-gone }()
+		err = ctl.Drain(ctx, ctl.o.Self)
+	} else {
+		time.AfterFunc(requestTimeout, cancel)
+		err = ctl.does(ctx, what, whose)
+	}
+	answer := "done"
+	switch {
+	case errors.Is(err, broadcast.ErrNotRunning):
+		answer = "none"
+	case err != nil:
+		answer = strings.ReplaceAll(err.Error(), "\n", "; ")
+	}
+	_ = c.SetWriteDeadline(time.Now().Add(requestTimeout))
+	_, _ = fmt.Fprintln(c, answer)
+}
+
+// does what is asked of a live here.
+func (ctl *Controller) does(ctx context.Context, what, whose string) error {
+	id, err := media.ParseLiveID(whose)
+	switch {
+	case err != nil:
+		return err
+	case what == "end":
+		return ctl.Lives.End(ctx, id)
+	case what == "expel":
+		return ctl.Lives.Expel(ctx, id)
+	}
+	return errors.New("request not supported by this version of Shoal")
+}

@@ -1,0 +1,129 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"shoal/internal/live/broadcast"
+	"shoal/internal/media"
+)
+
+const stream = media.LiveID("6f1c1c0e-5b0a-4c57-9d53-0e1f2a3b4c5d")
+
+// scriptedLives answers End and Expel with err.
+type scriptedLives struct {
+	Lives
+	err     error
+	calls   []string
+	pending atomic.Int32
+}
+
+func (l *scriptedLives) End(_ context.Context, id media.LiveID) error {
+	l.calls = append(l.calls, "end "+string(id))
+	return l.err
+}
+
+func (l *scriptedLives) Expel(_ context.Context, id media.LiveID) error {
+	l.calls = append(l.calls, "expel "+string(id))
+	return l.err
+}
+
+func (l *scriptedLives) Running() []broadcast.Status { return nil }
+func (l *scriptedLives) Pending() int                { return int(l.pending.Load()) }
+
+func dial(server *Controller) net.Conn {
+	near, far := net.Pipe()
+	go server.Serve("a", far)
+	return near
+}
+
+// clientOf returns the controller of node a, whose streams are all owned by server.
+func clientOf(server *Controller) *Controller {
+	return New(&scriptedLives{err: broadcast.ErrElsewhere{Node: "b"}}, Options{
+		Self: "a",
+		Open: func(context.Context, string, string) (net.Conn, error) { return dial(server), nil },
+	})
+}
+
+func exchange(t *testing.T, server *Controller, request string) string {
+	c := dial(server)
+	defer c.Close()
+	go fmt.Fprintln(c, request)
+	reply, err := io.ReadAll(c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(reply)
+}
+
+// Nodes of different releases exchange these lines.
+func TestWireFormat(t *testing.T) {
+	for _, tc := range []struct {
+		request string
+		err     error
+		reply   string
+	}{
+		{"end", nil, "done\n"},
+		{"expel", nil, "done\n"},
+		{"end", broadcast.ErrNotRunning, "none\n"},
+		{"end", errors.New("two\nlines"), "two; lines\n"},
+		{"pause", nil, "request not supported by this version of Shoal\n"},
+	} {
+		server := New(&scriptedLives{err: tc.err}, Options{Self: "b"})
+		if got := exchange(t, server, tc.request+" "+string(stream)); got != tc.reply {
+			t.Errorf("%s with error %v: got %q, want %q", tc.request, tc.err, got, tc.reply)
+		}
+	}
+}
+
+func TestForwardsToOwner(t *testing.T) {
+	owner := &scriptedLives{err: broadcast.ErrNotRunning}
+	client := clientOf(New(owner, Options{Self: "b"}))
+	if err := client.End(t.Context(), stream); !errors.Is(err, broadcast.ErrNotRunning) {
+		t.Errorf("End returned %v, want ErrNotRunning", err)
+	}
+	client.Expel(stream)
+	if want := []string{"end " + string(stream), "expel " + string(stream)}; !slices.Equal(owner.calls, want) {
+		t.Errorf("the owner received %q, want %q", owner.calls, want)
+	}
+}
+
+func TestDrainWaitsForBroadcasts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var owner scriptedLives
+		owner.pending.Store(1)
+		deadline := time.Now().Add(3 * requestTimeout)
+		time.AfterFunc(time.Until(deadline), func() { owner.pending.Store(0) })
+		var drained time.Time
+		server := New(&owner, Options{
+			Self: "b", Draining: func() bool { return true },
+			DrainRecordings: func(context.Context) error { drained = time.Now(); return nil },
+		})
+		if err := clientOf(server).Drain(t.Context(), "b"); err != nil || drained.Before(deadline) {
+			t.Errorf("recordings drained at %v (%v), want after %v", drained, err, deadline)
+		}
+	})
+}
+
+func FuzzServe(f *testing.F) {
+	for _, seed := range []string{"", "end", "end x", "expel " + string(stream), "empty", strings.Repeat("x", 2000)} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, request string) {
+		synctest.Test(t, func(t *testing.T) {
+			server := New(&scriptedLives{}, Options{Self: "b", Draining: func() bool { return false }})
+			if reply := exchange(t, server, request); strings.Count(reply, "\n") > 1 {
+				t.Errorf("reply has several lines: %q", reply)
+			}
+		})
+	})
+}
