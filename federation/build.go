@@ -1,0 +1,126 @@
+package federation
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"net/http"
+	"time"
+
+	"shoal/federation/activitypub"
+	"shoal/federation/actors"
+	"shoal/federation/delivery"
+	"shoal/federation/discussion"
+	"shoal/federation/flows"
+	"shoal/federation/follows"
+	"shoal/federation/httpsig"
+	"shoal/federation/inbox"
+	"shoal/federation/intake"
+	"shoal/federation/interest"
+	"shoal/federation/mirrors"
+	"shoal/federation/moderation"
+	"shoal/federation/publish"
+	"shoal/federation/selections"
+	"shoal/federation/views"
+	"shoal/internal/network/fetch"
+)
+
+// buildIdentity records the instance's domain and sets up signing and actor lookup.
+func (s *Service) buildIdentity(ctx context.Context) (err error) {
+	o := s.o
+	if s.at, err = activitypub.NewAddresses(o.BaseURL); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
+	defer cancel()
+	// Other errors mean that there is no quorum, which must not keep the node from starting.
+	if err := s.follows.Settle(ctx, s.at.Host()); errors.Is(err, follows.ErrDomain) {
+		s.stranded = err.Error()
+		o.Log.Error("federation is suspended", "error", err)
+	}
+	client := fetch.Options{UserAgent: "Shoal/" + o.Version + " (+" + o.BaseURL + ")", Roots: o.Roots, Private: o.Private}
+	s.client, s.edgeClient = fetch.New(client), fetch.New(client)
+	s.rules = activitypub.Rules{Local: len(o.Private) > 0}
+	s.publisher = publish.New(s.at, o.Catalog, o.Faces, s.playlists, o.State.Now)
+	s.actors = actors.New(actors.Options{
+		Client: s.client, At: s.at, Rules: s.rules, Now: time.Now,
+		Sign: func(r *http.Request) error { return s.publisher.Sign(r, nil, s.at.Instance()) },
+	})
+	return nil
+}
+
+// buildOutbound builds the parts that send activities and serve mirrored videos.
+func (s *Service) buildOutbound() (err error) {
+	o, p := s.o, s.publisher
+	s.discussion = discussion.New(discussion.Options{
+		At: s.at, Rules: s.rules, Remarks: s.remarks, Videos: o.Catalog, Actors: s.actors,
+		Letters: outbox{s}, Teller: p, Key: p.Key, Now: o.State.Now, Log: o.Log,
+	})
+	mirrored := mirrors.New(o.State, o.State, o.State.Now)
+	p.Copied = mirrored.Wanted
+	s.mirrors = mirrors.NewExchange(mirrors.Options{
+		At: s.at, Rules: s.rules, Mirrors: mirrored, Videos: o.Catalog, Actors: s.actors, Teller: s.discussion, Log: o.Log,
+	})
+	s.herald = mirrors.NewHerald(mirrors.HeraldOptions{
+		At: s.at, Mirrors: mirrored, Leader: o.State, Letters: outbox{s}, Key: p.Key, Sane: s.clockIsSet, Log: o.Log,
+		Folder: func(uuid string) string { return s.at.Base() + o.EdgePrefix + uuid },
+	})
+	s.views = views.New(views.Options{
+		At: s.at, Videos: o.Catalog, Actors: s.actors, Client: s.client, Sign: p.Sign, Key: p.Key,
+		Add: o.AddViews, Muted: heard(s.moderation), Now: time.Now, Sane: s.clockIsSet, Log: o.Log,
+	})
+	s.delivery, err = delivery.New(delivery.Options{
+		Proposer: o.State, Facts: o.State, Leader: o.State, Catalog: o.Catalog,
+		Follows: quiet{s.follows, s.moderation}, Teller: s.mirrors, Client: s.client, Sign: p.Sign,
+		Now: o.State.Now, Sane: s.clockIsSet, Random: rand.Float64, Viewers: o.Viewers, Busy: o.Busy,
+		At: s.at, Log: o.Log, Metrics: o.Metrics,
+	})
+	if err != nil {
+		return err
+	}
+	edge, err := o.NewEdge(s.edgeClient, mirrored)
+	if err != nil {
+		return err
+	}
+	s.edge = edge
+	return nil
+}
+
+// buildInbound builds the parts that receive activities and fetch remote content.
+func (s *Service) buildInbound() {
+	o, wanted := s.o, followed{s.follows, s.subscriptions}
+	s.intake = intake.New(intake.Options{
+		World: s.actors, Shelf: o.Catalog, Follows: wanted, Finger: s.actors.Finger, Rounds: s.rounds(o.State),
+		Rules: s.rules, Admits: s.moderation.Admits, Now: time.Now, Log: o.Log,
+	})
+	s.selections = selections.New(selections.Options{
+		At: s.at, Rules: s.rules, World: s.actors, Videos: o.Catalog, Shelf: s.playlists, Log: o.Log,
+	})
+	s.flows = flows.New(flows.Options{
+		At: s.at, Rules: s.rules, Actors: s.actors, Playlists: s.selections, Follows: wanted, Letters: outbox{s},
+		Videos: s.intake, Remarks: s.discussion, Mirrors: s.mirrors, Views: s.views, Names: o.Catalog,
+		Reports: &moderation.Flags{At: s.at, Moderation: s.moderation, Facts: o.Catalog, Comments: spoken{s.remarks, s.at}},
+		Muted:   s.moderation.Muted, Policy: policy(o.Catalog), Now: time.Now, Log: o.Log,
+	})
+	s.interest = interest.New(interest.Options{
+		Subscriptions: s.subscriptions, Follows: s.follows, Flows: s.flows, Leader: o.State,
+		Admits: s.moderation.Admits, Now: o.State.Now, Log: o.Log,
+	})
+	s.inbox = inbox.New(inbox.Options{
+		Keys: s.actors, Taker: s.flows, Host: s.at.Host(), Muted: heard(s.moderation), Related: s.follows.Related,
+		Now: time.Now, Log: o.Log, Metrics: o.Metrics,
+	})
+}
+
+// clockIsSet reports whether remote instances would accept signatures dated by the system clock.
+func (s *Service) clockIsSet() bool { return time.Until(s.o.EarliestTime()) < httpsig.Skew/2 }
+
+// outbox queues activities for delivery, or drops them while federation is suspended.
+type outbox struct{ s *Service }
+
+func (o outbox) Post(ctx context.Context, inbox, actor string, body []byte) error {
+	if o.s.stranded != "" {
+		return nil
+	}
+	return o.s.delivery.Post(ctx, inbox, actor, body)
+}

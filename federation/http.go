@@ -1,0 +1,85 @@
+package federation
+
+import (
+	"context"
+	"net/http"
+
+	"shoal/federation/assets"
+	"shoal/federation/delivery"
+	"shoal/federation/feeds"
+	"shoal/federation/inbox"
+	"shoal/federation/moderation"
+	"shoal/federation/notices"
+	"shoal/federation/rest"
+	"shoal/federation/site"
+	"shoal/internal/catalog"
+)
+
+// Mux registers HTTP handlers. *http.ServeMux implements it.
+type Mux interface {
+	Handle(pattern string, handler http.Handler)
+}
+
+// ConfigureAPI fills in the REST API's options for comments, subscriptions, playlists, moderation,
+// notifications and remote instances.
+func (s *Service) ConfigureAPI(o *rest.Options) {
+	o.Remarks, o.Subscriptions, o.Playlists = s.remarks, s.subscriptions, s.playlists
+	o.Notices = notices.New(s.o.State, s.o.State, s.o.State.Now)
+	comments := spoken{Remarks: s.remarks}
+	o.Moderator = rest.Moderator{
+		Moderation: s.moderation, Comments: comments,
+		Flags: &moderation.Flags{Moderation: s.moderation, Facts: s.o.Catalog, Comments: comments},
+	}
+	if !s.enabled() {
+		return
+	}
+	o.Remarks, o.Stranded = s.discussion, s.stranded
+	o.Follows, o.Flows, o.Deliveries = s.follows, s.flows, deliveries{s.delivery}
+	o.Elsewhere, o.Finder, o.Assets = s.intake, s.intake, assets.New(s.client)
+	o.Views, o.Mirrors, o.Carried = s.views, s.mirrors.Mirrors, s.edge.Path
+	o.Moderator.Office = &moderation.Office{
+		At: s.at, Moderation: s.moderation, Follows: s.follows, Flows: s.flows, Videos: s.intake,
+		Shelf: s.o.Catalog, Actors: s.actors, Letters: outbox{s},
+	}
+}
+
+// Mount registers the feeds and, if federation is active, the ActivityPub and mirror routes. It
+// returns pages wrapped so that a request for ActivityPub at a page's URL gets the object.
+func (s *Service) Mount(mux Mux, api *rest.API, pages http.Handler) http.Handler {
+	mux.Handle(feeds.Pattern, feeds.New(feeds.Options{
+		Facts: s.o.Catalog, Subscriptions: s.subscriptions, Faces: s.o.Faces.All,
+		Origin: api.Origin, Size: api.Downloads.Size, Version: s.o.Version,
+		Mutes: func(ctx context.Context, user int64) (catalog.Muted, error) {
+			accounts, hosts, err := s.moderation.Mutes(ctx, user)
+			return catalog.Muted{Accounts: accounts, Hosts: hosts}, err
+		},
+	}))
+	if !s.enabled() || s.stranded != "" {
+		return pages
+	}
+	mux.Handle(s.o.EdgePrefix, s.edge)
+	for _, pattern := range inbox.Patterns {
+		mux.Handle(pattern, s.inbox)
+	}
+	objects := site.New(site.Options{
+		Publisher: s.publisher, Remarks: s.discussion, Facts: s.o.Catalog, Follows: s.follows,
+		Open: s.moderation.Registers, Version: s.o.Version,
+	})
+	for _, pattern := range site.Patterns {
+		mux.Handle(pattern, objects)
+	}
+	return objects.Pages(pages)
+}
+
+// deliveries shows whom the instance cannot reach.
+type deliveries struct{ *delivery.Delivery }
+
+// Health implements rest.Deliveries.
+func (d deliveries) Health(ctx context.Context) ([]rest.Inbox, error) {
+	all, err := d.Delivery.Health(ctx)
+	out := make([]rest.Inbox, len(all))
+	for i, in := range all {
+		out[i] = rest.Inbox{Host: in.Host, Failures: in.Failures, Since: in.Since, Next: in.Next, Error: in.Error}
+	}
+	return out, err
+}

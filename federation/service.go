@@ -1,0 +1,183 @@
+// Package federation assembles and runs the packages below it, which make an instance a
+// PeerTube-compatible member of the fediverse.
+package federation
+
+import (
+	"context"
+	"crypto/x509"
+	"log/slog"
+	"net/http"
+	"net/netip"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/errgroup"
+
+	"shoal/cluster/state"
+	"shoal/federation/activitypub"
+	"shoal/federation/actors"
+	"shoal/federation/delivery"
+	"shoal/federation/discussion"
+	"shoal/federation/flows"
+	"shoal/federation/follows"
+	"shoal/federation/inbox"
+	"shoal/federation/intake"
+	"shoal/federation/interest"
+	"shoal/federation/mirrors"
+	"shoal/federation/moderation"
+	"shoal/federation/publish"
+	"shoal/federation/selections"
+	"shoal/federation/views"
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/playlists"
+	"shoal/internal/catalog/remarks"
+	"shoal/internal/catalog/subscriptions"
+	"shoal/internal/network/fetch"
+	"shoal/internal/network/nodes"
+)
+
+// settleTimeout bounds the attempt to record the instance's domain at start-up.
+const settleTimeout = 5 * time.Second
+
+// State is the replicated state and its leadership. *cluster.Node implements it.
+type State interface {
+	state.Proposer
+	state.Reader
+	delivery.Leader
+	Now() time.Time
+}
+
+// Edge serves mirrored videos of remote instances. *edge.Edge implements it.
+type Edge interface {
+	http.Handler
+	// Path returns the local playlist path of a mirrored video, or "".
+	Path(uuid string) string
+	Close()
+}
+
+// Options configures a Service.
+type Options struct {
+	// BaseURL is the instance's public https URL. If it is empty, the Service contacts no remote
+	// instance and provides only local comments, subscriptions, playlists and moderation.
+	BaseURL string
+	Version string
+	Roots   *x509.CertPool // nil for the system's roots
+	Private []netip.Prefix // private networks in which remote instances may be contacted
+
+	State   State
+	Catalog *catalog.Catalog
+	Faces   *faces.Faces
+
+	// EarliestTime returns a lower bound for the true time. Nothing is signed while the system
+	// clock is far behind it.
+	EarliestTime func() time.Time
+	// Busy reports whether the node is serving live streams, in which case deliveries slow down.
+	Busy func() bool
+	// Viewers counts a stream's current viewers on all nodes and remote instances.
+	Viewers func(video string) int
+	// AddViews records views that a remote instance reported.
+	AddViews func(video string, n int64)
+
+	// NewEdge creates the server for mirrored videos, which is mounted at EdgePrefix.
+	NewEdge    func(*fetch.Client, *mirrors.Mirrors) (Edge, error)
+	EdgePrefix string
+
+	Log     *slog.Logger
+	Metrics prometheus.Registerer
+}
+
+// Service is an instance's federation.
+type Service struct {
+	o             Options
+	remarks       *remarks.Remarks
+	moderation    *moderation.Moderation
+	subscriptions *subscriptions.Subscriptions
+	playlists     *playlists.Playlists
+	follows       *follows.Follows
+
+	// stranded explains why federation is suspended, or is "". That happens when followers know
+	// the instance by another domain, until an admin restores it or removes all follows.
+	stranded string
+
+	// The remaining fields are zero if federation is disabled.
+	at         activitypub.Addresses
+	rules      activitypub.Rules
+	client     *fetch.Client
+	edgeClient *fetch.Client // separate, so that a slow segment cannot delay deliveries
+	publisher  *publish.Publisher
+	actors     *actors.Actors
+	discussion *discussion.Discussion
+	mirrors    *mirrors.Exchange
+	delivery   *delivery.Delivery
+	herald     *mirrors.Herald
+	views      *views.Views
+	intake     *intake.Intake
+	selections *selections.Selections
+	flows      *flows.Flows
+	interest   *interest.Interest
+	inbox      *inbox.Inbox
+	edge       Edge
+}
+
+// New builds a Service. The caller runs Run and calls Close after it has returned.
+func New(ctx context.Context, o Options) (*Service, error) {
+	s := &Service{
+		o:             o,
+		remarks:       remarks.New(o.State, o.State),
+		moderation:    moderation.New(o.State, o.State),
+		subscriptions: subscriptions.New(o.State, o.State),
+		playlists:     playlists.New(o.State, o.State),
+		follows:       follows.New(o.State, o.State),
+	}
+	if !s.enabled() {
+		return s, nil
+	}
+	if err := s.buildIdentity(ctx); err != nil {
+		return nil, err
+	}
+	if err := s.buildOutbound(); err != nil {
+		s.Close()
+		return nil, err
+	}
+	s.buildInbound()
+	return s, nil
+}
+
+func (s *Service) enabled() bool { return s.o.BaseURL != "" }
+
+// Run delivers activities and refreshes remote content. It returns nil when ctx ends.
+func (s *Service) Run(ctx context.Context) error {
+	if !s.enabled() {
+		<-ctx.Done()
+		return nil
+	}
+	loops := []func(context.Context) error{s.intake.Run}
+	if s.stranded == "" {
+		loops = append(loops, s.views.Run, s.delivery.Run, s.selections.Run, s.interest.Run, s.herald.Run)
+	}
+	g, ctx := errgroup.WithContext(ctx)
+	for _, loop := range loops {
+		g.Go(func() error { return loop(ctx) })
+	}
+	return g.Wait()
+}
+
+// Close closes the connections to remote instances.
+func (s *Service) Close() {
+	if s.edge != nil {
+		s.edge.Close()
+	}
+	if s.enabled() {
+		s.client.Close()
+		s.edgeClient.Close()
+	}
+}
+
+// RemoteViewers returns the viewer counts that remote instances have reported to this node.
+func (s *Service) RemoteViewers() []nodes.Told {
+	if !s.enabled() {
+		return nil
+	}
+	return s.views.Told()
+}
