@@ -1,0 +1,71 @@
+// Package file ingests a media file through the same pipeline as a live encoder.
+package file
+
+import (
+	"context"
+	"io"
+	"time"
+
+	"shoal/ingest/flv"
+	"shoal/ingest/normalize"
+	"shoal/internal/live/encoder"
+	"shoal/internal/media"
+)
+
+// UnevenError reports a file that must be transcoded before it plays smoothly: its timestamps jump,
+// its codec parameters change, or its video ends well before its audio.
+type UnevenError struct {
+	End time.Duration // timestamp of the last sample
+}
+
+func (*UnevenError) Error() string { return "file has discontinuous timestamps" }
+
+// still is how long the last picture of a film may stay while its sound goes on: players stop less than a second before such an end.
+const still = 3 * time.Second
+
+// Play feeds an FLV file to a normalizer as fast as it can be read, with the arrival times of a
+// live stream, and calls at with each timestamp. An uneven file is still read to its end, so that
+// the *UnevenError can report its duration.
+func Play(ctx context.Context, file io.Reader, at func(time.Duration), to *normalize.Normalizer) error {
+	var parser flv.Parser
+	var picture, sound time.Duration // the last ones
+	began, uneven := time.Now(), false
+	err := encoder.ReadFLV(file, func(t encoder.Tag) error {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		now := time.Duration(t.Time) * time.Millisecond
+		at(now)
+		read := parser.Audio
+		switch t.Type {
+		case encoder.Script:
+			if said, ok, err := flv.Metadata(t.Data); err == nil && ok {
+				to.Announce(said)
+			}
+			return nil
+		case encoder.Video:
+			read = parser.Video
+		}
+		p, ok, err := read(t.Data, uint32(t.Time), began.Add(now))
+		if err != nil || !ok {
+			return err
+		}
+		switch {
+		case p.Codec != nil:
+		case p.Kind == media.Video:
+			picture = now
+		default:
+			sound = now
+		}
+		if uneven {
+			return nil
+		}
+		err = to.Packet(p)
+		uneven = to.Stats().Runs > 1
+		return err
+	})
+	if stays := to.Stats().Video.Units > 0 && sound-picture > still; err == nil && (uneven || stays) {
+		err = &UnevenError{End: max(picture, sound)}
+	}
+	return err
+}
