@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"shoal/internal/app"
 	"shoal/internal/config"
 	"shoal/internal/live/encoder"
 	"shoal/internal/network/listen"
@@ -49,16 +50,16 @@ func demo(ctx context.Context, cfg *config.Config, stdout, stderr io.Writer) err
 		return fmt.Errorf("set up the demo: %w", err)
 	}
 	password := ""
-	n, err := demoNode(ctx, cfg, log, show{open: ownLive, root: func(_ net.Addr, made string) { password = made }})
+	n, err := demoNode(ctx, cfg, app.Options{Log: log, DemoStream: ownLive, OnRootCreated: func(_ net.Addr, made string) { password = made }})
 	if err != nil {
 		return err
 	}
 	clip, err := encoder.Demo()
 	if err != nil {
-		n.abandon()
+		n.Close()
 		return fmt.Errorf("load the demo clip: %w", err)
 	}
-	server := "rtmp://" + listen.Usable(n.rtmpAt.Addr()) + "/live"
+	server := "rtmp://" + listen.Usable(n.Addr("rtmp")) + "/live"
 	p := &encoder.Publisher{URL: server + "/" + keys[demoLive], Source: clip.Loop()}
 	p.Accepted = func() { greet(stdout, n, server, keys[ownLive], password) }
 
@@ -66,16 +67,16 @@ func demo(ctx context.Context, cfg *config.Config, stdout, stderr io.Writer) err
 	defer cancel()
 	published := make(chan error, 1)
 	go func() { published <- keepPublishing(ctx, p, log) }()
-	err = n.run(ctx)
+	err = n.Run(ctx)
 	cancel()
 	return errors.Join(err, <-published)
 }
 
 // demoNode listens on the usual ports or, where they are taken and nobody asked for them, on others: a demo must come up.
-func demoNode(ctx context.Context, cfg *config.Config, log *slog.Logger, s show) (*node, error) {
+func demoNode(ctx context.Context, cfg *config.Config, o app.Options) (*app.Node, error) {
 	usual := config.Default()
 	for {
-		n, err := newNode(ctx, cfg, log, s)
+		n, err := newNode(ctx, cfg, o)
 		if !errors.Is(err, syscall.EADDRINUSE) {
 			return n, err
 		}
@@ -118,8 +119,8 @@ func keepPublishing(ctx context.Context, p *encoder.Publisher, log *slog.Logger)
 }
 
 // greet says where to look and where to send.
-func greet(w io.Writer, n *node, server, key, password string) {
-	at := n.httpAt.Addr()
+func greet(w io.Writer, n *app.Node, server, key, password string) {
+	at := n.Addr("http")
 	fmt.Fprintf(w, "\nA live is on:  http://%s/w/%s\n", listen.Usable(at), demoLive)
 	if from := door(at); from != listen.Usable(at) {
 		fmt.Fprintf(w, "From a phone:  http://%s/w/%s\n", from, demoLive)

@@ -7,17 +7,34 @@ import (
 	"io"
 	"net"
 	"os"
+	"runtime/debug"
 	"syscall"
 
+	"shoal/internal/app"
 	"shoal/internal/config"
 	"shoal/internal/network/listen"
 	"shoal/internal/sys/obs"
 )
 
+// gcPercent makes the collector work at half of Go's default growth: most of the heap is media without pointers, which
+// costs it nothing to mark, and a board's memory is scarcer than the little CPU.
+const gcPercent = 50
+
+// sourceURL is where the source of this version is offered to those who use it over a network (AGPL-3.0, section 13).
+// It is set by the linker where a build is published: -ldflags "-X main.sourceURL=https://...".
+var sourceURL = ""
+
+// newNode builds the one node of this process.
+func newNode(ctx context.Context, cfg *config.Config, o app.Options) (*app.Node, error) {
+	debug.SetGCPercent(gcPercent)
+	o.Version, o.SourceURL = version, sourceURL
+	return app.New(ctx, cfg, o)
+}
+
 // door is where people reach a listener: a board has no browser of its own, so that the loopback address is the last resort.
 func door(at net.Addr) string {
 	tcp := at.(*net.TCPAddr)
-	if all := reachable(tcp.IP, tcp.Port); len(all) > 0 {
+	if all := listen.Reachable(tcp.IP, tcp.Port); len(all) > 0 {
 		return all[0]
 	}
 	return listen.Usable(at)
@@ -32,7 +49,7 @@ func serve(ctx context.Context, cfg *config.Config, stdout, stderr io.Writer) er
 	for _, w := range cfg.Warnings() {
 		log.Warn(w)
 	}
-	n, err := newNode(ctx, cfg, log, show{root: func(http net.Addr, password string) {
+	n, err := newNode(ctx, cfg, app.Options{Log: log, OnRootCreated: func(http net.Addr, password string) {
 		// Not in the log, which others may read and which is kept.
 		fmt.Fprintf(stdout, "\nThe first user was made. Log in at http://%s/login\n  user      root\n  password  %s\nThis is shown only once.\n\n",
 			door(http), password)
@@ -43,7 +60,7 @@ func serve(ctx context.Context, cfg *config.Config, stdout, stderr io.Writer) er
 	if err != nil {
 		return err
 	}
-	if err = n.run(ctx); !errors.Is(err, errRestart) {
+	if err = n.Run(ctx); !errors.Is(err, app.ErrRestart) {
 		return err
 	}
 	log.Info("the node starts anew")

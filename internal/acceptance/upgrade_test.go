@@ -25,10 +25,9 @@ func nextProgram(t *testing.T) string {
 		t.Fatal(err)
 	}
 	binary := node.Variant(t, nextVersion, map[string]node.Edit{
-		"cmd/shoal/trial.go":    func(testing.TB, string) string { return string(more) },
-		"cmd/shoal/instance.go": node.Instead("\treturn reg\n", "\tregisterTrial(reg)\n\treturn reg\n"),
-		"cmd/shoal/node.go": node.Instead("\tmux.HandleFunc(\"/healthz\", n.health.HandleAlive)\n",
-			"\tmux.HandleFunc(\"/healthz\", n.health.HandleAlive)\n\tmux.Handle(\"/trial\", n.trial())\n"),
+		"internal/app/trial.go":        func(testing.TB, string) string { return string(more) },
+		"internal/app/commands.go":     node.Instead("\treturn reg\n", "\tregisterTrial(reg)\n\treturn reg\n"),
+		"internal/app/protocol.go":     node.Instead("\tlistenHTTP,\n", "\twithoutSocket(attachTrial),\n\tlistenHTTP,\n"),
 		"cluster/transport/options.go": node.Instead("\tWireMax = 1\n", "\tWireMax = 2\n"),
 	})
 	t.Logf("the next version is built in %v", time.Since(began).Round(100*time.Millisecond))

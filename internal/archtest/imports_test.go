@@ -35,8 +35,20 @@ func part(path string) string {
 // objection says why a package may not import another, "" if it may. Paths are relative to the module; inTest is for
 // imports of _test.go files.
 func objection(from, to string, inTest bool) string {
+	if under(to, "internal/app/apptest") && !inTest {
+		return "apptest is for tests"
+	}
+	if under(to, "internal/app") {
+		if inTest || under(from, "cmd") || under(from, "internal/app") || under(from, "internal/testkit") {
+			return ""
+		}
+		return "only commands and tests may import internal/app"
+	}
+	if !inTest && breaksLayers(from, to) {
+		return "a layer may import only its own folder, lower layers and cluster/state"
+	}
 	// internal/bench is a program, too: it fills a node's state before it measures it.
-	if (under(from, "cmd") || from == "internal/bench") && !under(to, "internal/testkit") {
+	if (under(from, "cmd") || under(from, "internal/app") || from == "internal/bench") && !under(to, "internal/testkit") {
 		return ""
 	}
 	if list, ok := only[from]; ok && !inTest && !slices.Contains(list, to) {
@@ -50,13 +62,13 @@ func objection(from, to string, inTest bool) string {
 	case slices.Contains(leaves, to), under(from, "internal/testkit"):
 		return ""
 	case part(to) != "" && part(from) != "" && part(from) != part(to) && !(inTest && under(to, "cluster/fsm")):
-		return "parts do not import each other: declare the interface that you need, cmd/shoal hands it in"
+		return "parts do not import each other: declare the interface that you need, internal/app hands it in"
 	case inTest && under(to, "cluster/fsm"):
 		return "" // a state without a log, for the tests of whoever has facts to keep
 	case part(to) != "" && under(from, "internal") && from != "internal/config":
 		return "internal packages do not import parts: what both need is a noun and lives in internal"
 	case part(from) != "" && (under(to, "internal/web") || under(to, "internal/config")):
-		return "parts know neither pages nor the whole configuration: cmd/shoal hands them what they need"
+		return "parts know neither pages nor the whole configuration: internal/app hands them what they need"
 	}
 	return ""
 }
@@ -113,6 +125,18 @@ func TestObjections(t *testing.T) {
 		{"internal/live", "internal/testkit", false, true},
 		{"internal/testkit", "relay/hls", true, true},
 		{"internal/web", "cmd/shoal", false, false},
+		{"internal/storage/blob", "internal/live", true, true},
+		{"internal/live/broadcast", "internal/storage/blob", false, true},
+		{"internal/catalog/auth", "internal/catalog", true, true},
+		{"internal/catalog", "internal/config", false, true},
+		{"internal/network/httpd", "internal/media", false, true},
+		{"internal/sys/sandbox", "internal/network/listen", false, true},
+		{"internal/app", "relay/hls", true, true},
+		{"internal/app", "internal/testkit/node", false, true},
+		{"internal/web", "internal/app", false, true},
+		{"relay/hls", "internal/app", false, true},
+		{"cmd/shoal", "internal/app", true, true},
+		{"cmd/shoal", "internal/app/apptest", false, true},
 		{"cmd/shoal", "relay/hls", true, true},
 		{"cmd/shoal", "internal/web", true, true},
 	} {

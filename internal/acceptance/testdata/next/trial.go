@@ -1,4 +1,4 @@
-package main
+package app
 
 import (
 	"errors"
@@ -34,8 +34,13 @@ func registerTrial(reg *state.Registry) {
 	}})
 }
 
+func attachTrial(n *Node) error {
+	n.mux.Handle("/trial", n.trial())
+	return nil
+}
+
 // trial takes a note by POST, and lists them by GET, a line each.
-func (n *node) trial() http.Handler {
+func (n *Node) trial() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		err := n.answerTrial(w, r)
 		var no *state.Refusal
@@ -48,7 +53,7 @@ func (n *node) trial() http.Handler {
 	})
 }
 
-func (n *node) answerTrial(w http.ResponseWriter, r *http.Request) error {
+func (n *Node) answerTrial(w http.ResponseWriter, r *http.Request) error {
 	if r.Method == http.MethodPost {
 		text, err := io.ReadAll(io.LimitReader(r.Body, 1<<10))
 		if err != nil {

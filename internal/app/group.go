@@ -1,4 +1,4 @@
-package main
+package app
 
 import (
 	"context"
@@ -50,7 +50,7 @@ func (g *group) run(ctx context.Context, patience time.Duration) error {
 	case r := <-ended:
 		note(r)
 		if r.err == nil {
-			errs = append(errs, fmt.Errorf("%s ended by itself", g.actors[r.i].name))
+			errs = append(errs, fmt.Errorf("%s stopped unexpectedly", g.actors[r.i].name))
 		}
 	}
 	for i := len(g.actors) - 1; i >= 0; i-- {
@@ -78,4 +78,13 @@ func (g *group) run(ctx context.Context, patience time.Duration) error {
 func untilCanceled(name string, run func(context.Context) error) actor {
 	ctx, cancel := context.WithCancel(context.Background())
 	return actor{name, func() error { return run(ctx) }, func(context.Context) error { cancel(); return nil }}
+}
+
+// onStop makes an actor that only calls f when its turn to stop comes.
+func onStop(name string, f func()) actor {
+	return untilCanceled(name, func(ctx context.Context) error {
+		<-ctx.Done()
+		f()
+		return nil
+	})
 }

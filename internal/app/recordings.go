@@ -1,4 +1,4 @@
-package main
+package app
 
 import (
 	"context"
@@ -6,19 +6,13 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"path/filepath"
 
-	"github.com/prometheus/client_golang/prometheus"
-
-	"shoal/internal/catalog"
-	"shoal/internal/config"
+	"shoal/cluster/agent"
 	"shoal/internal/live"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/copies"
-	"shoal/internal/storage/gallery"
-	"shoal/internal/storage/objects"
 	"shoal/internal/storage/recording"
 	"shoal/segmenter/recorder"
 )
@@ -27,12 +21,20 @@ import (
 type recordings struct {
 	store   *blob.Store
 	copies  *copies.Copies
-	fleet   *fleet // nil for a node that is set up to be alone
+	agent   *agent.Agent
 	metrics *recorder.Metrics
 	log     *slog.Logger
 }
 
-var _ broadcast.Joiner = recordings{}
+var (
+	_ broadcast.Joiner  = recordings{}
+	_ broadcast.Catcher = recordings{}
+)
+
+// Catch implements broadcast.Catcher.
+func (r recordings) Catch(ctx context.Context, session, node string, before uint64) error {
+	return r.copies.Catch(ctx, session, node, before)
+}
 
 // Join implements broadcast.Joiner.
 func (r recordings) Join(ctx context.Context, from, into string) error {
@@ -62,10 +64,10 @@ func (r recordings) Record(_ context.Context, stream *live.Stream, l *broadcast.
 func (r recordings) faults(live string) func(error) {
 	return func(err error) {
 		if err != nil {
-			r.log.Error("the live goes on, but is not recorded now", "live", live, "error", err)
+			r.log.Error("recording interrupted; the stream continues", "live", live, "error", err)
 			return
 		}
-		r.log.Info("the live is recorded again", "live", live)
+		r.log.Info("recording resumed", "live", live)
 	}
 }
 
@@ -77,7 +79,7 @@ func (r recordings) repair(session string) (report recording.Report, err error) 
 	}
 	report, err = recording.Repair(dir)
 	if err == nil && !report.Clean() {
-		r.log.Warn("a recording was mended", "session", session, "segments", report.Segments, "bytes_cut", report.Cut, "damaged", report.Damaged)
+		r.log.Warn("recording repaired", "session", session, "segments", report.Segments, "bytes_cut", report.Cut, "damaged", report.Damaged)
 	}
 	return report, err
 }
@@ -88,9 +90,9 @@ func (r recordings) Recover(ctx context.Context, session string) (*broadcast.Rec
 	if _, best, ok := r.copies.Best(ctx, session); ok && (here == nil || best.Duration > here.Duration) {
 		return recorded(best), nil
 	}
-	if here == nil && err == nil && r.fleet != nil && r.fleet.lacks() {
+	if _, offline := r.agent.MediaNodes(); here == nil && err == nil && len(offline) > 0 {
 		// A broadcast that ends without a recording has none for good.
-		return nil, errors.New("no node that is in reach has the recording, and one that may have it is away")
+		return nil, errors.New("no reachable node has the recording, but an offline node may")
 	}
 	return here, err
 }
@@ -114,7 +116,7 @@ func (r recordings) here(session string) (*broadcast.Recorded, error) {
 	}
 	s := recorded(rec.Summary())
 	if s == nil && (len(report.Damaged) > 0 || len(rec.Runs(media.Main)) > 0) {
-		return nil, fmt.Errorf("nothing can be read of the recording in %s; it is kept there", dir)
+		return nil, fmt.Errorf("recording in %s is unreadable; its files were kept", dir)
 	}
 	return s, nil
 }
@@ -129,19 +131,6 @@ func recorded(s recording.Summary) *broadcast.Recorded {
 	}
 }
 
-// archived adds the bucket that has a copy of every recording, if one is configured.
-func archived(o *copies.Options, cfg *config.Config, reg prometheus.Registerer) error {
-	if cfg.S3.Endpoint == "" {
-		return nil
-	}
-	b, err := objects.Open(cfg.S3.Objects(), reg)
-	if err != nil {
-		return err
-	}
-	o.Bucket, o.Indexes = b, filepath.Join(cfg.Data, "cache", "s3")
-	return nil
-}
-
 // taping is a recording that runs.
 type taping struct {
 	*recorder.Recorder
@@ -153,7 +142,7 @@ type taping struct {
 func (t taping) Finish(ctx context.Context) (*broadcast.Recorded, error) {
 	s, err := t.Recorder.Finish(ctx)
 	if err := t.of.store.Settle(t.session); err != nil {
-		t.of.log.Error("a recording's size could not be measured", "session", t.session, "error", err)
+		t.of.log.Error("failed to measure recording size", "session", t.session, "error", err)
 	}
 	t.of.copies.Wake()
 	r := recorded(s.Summary)
@@ -167,30 +156,4 @@ func (t taping) Finish(ctx context.Context) (*broadcast.Recorded, error) {
 func (t taping) Progress() broadcast.Progress {
 	p := t.Recorder.Progress()
 	return broadcast.Progress{Bytes: p.Bytes, Duration: p.Duration, Err: p.Err}
-}
-
-// downloads tells the interface how large the files of replays are: a look at their indexes, here or on the node that would
-// send them.
-type downloads struct{ movies *copies.Movies }
-
-// Size implements rest.Downloads.
-func (d downloads) Size(v *catalog.Video) int64 {
-	if len(v.Recordings) != 1 {
-		return 0
-	}
-	return d.movies.Size(v.Recordings[0].Session)
-}
-
-// clips takes pictures of replays for the gallery.
-type clips struct{ movies *copies.Movies }
-
-// Clip implements gallery.Clips: a segment of the first recording that shows something.
-func (c clips) Clip(ctx context.Context, v *catalog.Video) (gallery.Clip, error) {
-	for _, of := range v.Recordings {
-		init, segment, err := c.movies.Clip(ctx, of.Session)
-		if err != nil || segment != nil {
-			return gallery.Clip{Init: init, Segment: segment}, err
-		}
-	}
-	return gallery.Clip{}, nil
 }

@@ -1,19 +1,16 @@
-package main
+package app
 
 import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"net"
 	"sync/atomic"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/quic-go/quic-go"
 
 	"shoal/cluster/transport"
-	"shoal/internal/config"
 	"shoal/internal/network/httpd"
 	"shoal/internal/network/listen"
 )
@@ -31,41 +28,46 @@ type http3 struct {
 	tls    atomic.Pointer[tls.Config]   // nil while nobody is let in
 	server atomic.Pointer[httpd.Server] // set before tls is
 
-	udp     *net.UDPConn // of its own; nil where the nodes' is used, like the next
-	network *transport.Transport
+	network *transport.Transport // nil if the cluster's socket is shared
 }
 
 // newHTTP3 opens a socket if there is none for the nodes, or gives nil if HTTP/3 is off.
-func newHTTP3(ctx context.Context, cfg *config.Config, m *listen.Metrics, reg prometheus.Registerer) (h *http3, err error) {
-	if !cfg.HTTP3 {
+func newHTTP3(ctx context.Context, n *Node) (*http3, error) {
+	if !n.cfg.HTTP3 {
 		return nil, nil
 	}
-	most := cfg.Listen.MaxConnections
-	h = &http3{places: m.Places("http3", min(most, http3All), min(most, http3Each))}
-	if cfg.Cluster.Listen != "" {
+	most := n.cfg.Listen.MaxConnections
+	h := &http3{places: n.listenMetrics.Places("http3", min(most, http3All), min(most, http3Each))}
+	if n.cfg.Cluster.Listen != "" {
+		n.shareSocket = h.offer
 		return h, nil
 	}
-	if h.udp, err = listen.ListenUDP(ctx, "http3", cfg.HTTPS); err != nil {
+	udp, err := n.listenUDP(ctx, "http3", n.cfg.HTTPS)
+	if err != nil {
 		return nil, err
 	}
-	o := transport.Options{ID: "alone", Conn: h.udp, Credentials: stranger{}, Metrics: reg}
+	o := transport.Options{ID: "alone", Conn: udp, Credentials: stranger{}, Metrics: n.metrics}
 	h.offer(&o)
-	if h.network, err = transport.New(o); err != nil {
-		return nil, errors.Join(err, h.udp.Close())
+	h.network, err = transport.New(o)
+	return h, err
+}
+
+// attach runs the dedicated socket, or records the address of the shared one.
+func (h *http3) attach(n *Node) {
+	if h.network == nil {
+		n.addrs["http3"] = n.agent.Addr()
+		return
 	}
-	return h, nil
+	n.serve(untilCanceled("http3 socket", h.network.Run))
 }
 
 // offer has a transport let clients of HTTP/3 in.
 func (h *http3) offer(o *transport.Options) {
-	if h == nil {
-		return
-	}
 	o.Public = &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
 		if c := h.tls.Load(); c != nil {
 			return c, nil
 		}
-		return nil, errors.New("HTTP/3 is not served now")
+		return nil, errors.New("HTTP/3 is unavailable")
 	}}
 	o.ServePublic = func(conn *quic.Conn) {
 		leave, ok := h.places.Take(conn.RemoteAddr())
@@ -85,25 +87,6 @@ func (h *http3) serve(ctx context.Context, s *httpd.Server, c *tls.Config) error
 	<-ctx.Done()
 	h.tls.Store(nil)
 	return nil
-}
-
-// addr is where clients come in; nil if HTTP/3 is off.
-func (h *http3) addr(f *fleet) *net.UDPAddr {
-	switch {
-	case h == nil:
-		return nil
-	case h.udp != nil:
-		return h.udp.LocalAddr().(*net.UDPAddr)
-	}
-	return f.udp.LocalAddr().(*net.UDPAddr)
-}
-
-// port is that of addr, 0 if HTTP/3 is off.
-func (h *http3) port(f *fleet) uint16 {
-	if a := h.addr(f); a != nil {
-		return uint16(a.Port)
-	}
-	return 0
 }
 
 // stranger is who has no part in a cluster.

@@ -1,30 +1,25 @@
-package main
+package app
 
 import (
 	"context"
-	"net/http"
 	"time"
-
-	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/internal/catalog"
 	"shoal/internal/network/rendezvous"
 	"shoal/tracker/socket"
 )
 
-// makeTracker makes where viewers meet who share what they watch, as far as the admin lets them.
-func (n *node) makeTracker(mux *http.ServeMux, reg prometheus.Registerer) (err error) {
-	o := socket.Options{Self: n.cluster.Status().ID, Mode: sharing(n.catalog), Metrics: reg}
-	if n.fleet != nil {
-		o.Home, o.Network = n.fleet.tracker, n.fleet
-	}
-	if n.tracker, err = socket.New(o); err != nil {
+// attachTracker serves the WebSocket tracker through which viewers find peers.
+func attachTracker(n *Node) error {
+	tracker, err := socket.New(socket.Options{
+		Self: n.agent.ID(), Mode: sharing(n.catalog), Home: n.trackerNode, Network: n.agent, Metrics: n.metrics,
+	})
+	if err != nil {
 		return err
 	}
-	if n.fleet != nil {
-		n.fleet.Handle(socket.Service, n.tracker.Handle)
-	}
-	mux.Handle(socket.Path, n.tracker)
+	n.agent.Handle(socket.Service, tracker.Handle)
+	n.mux.Handle(socket.Path, tracker)
+	n.serve(untilCanceled("tracker", tracker.Run))
 	return nil
 }
 
@@ -42,11 +37,11 @@ func sharing(c *catalog.Catalog) func() socket.Mode {
 	}
 }
 
-// tracker is the node at which all viewers meet.
-func (f *fleet) tracker() string {
-	living := f.living()
+// trackerNode is the node at which all viewers meet.
+func (n *Node) trackerNode() string {
+	living, _ := n.agent.MediaNodes()
 	if len(living) == 0 {
-		return f.id
+		return n.agent.ID()
 	}
 	ids := make([]string, len(living))
 	for i, n := range living {

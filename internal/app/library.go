@@ -1,10 +1,13 @@
-package main
+package app
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"time"
 
+	"shoal/internal/catalog"
 	"shoal/internal/catalog/library"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
@@ -69,4 +72,17 @@ func (s shelf) Open(session string) (*recording.Recording, error) {
 		err = fmt.Errorf("%w: %w", vod.ErrAway, err)
 	}
 	return r, err
+}
+
+// back says how far back viewers of a live may go.
+type back struct{ catalog *catalog.Catalog }
+
+func (b back) far() time.Duration {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	set, err := b.catalog.Settings(ctx)
+	if err != nil {
+		return 0
+	}
+	return set.Replays.DVR
 }

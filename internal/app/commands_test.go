@@ -1,4 +1,4 @@
-package main
+package app
 
 import (
 	"cmp"
@@ -14,7 +14,7 @@ import (
 // TestCommands compares what the replicated state consists of with what it consisted of: once a version is released, a command is
 // never changed, what is new is of a version of the set that no release had (see package state), and a schema's steps stay.
 func TestCommands(t *testing.T) {
-	reg := commands()
+	reg := commands("test")
 	var lines []string
 	for _, s := range reg.Schemas() {
 		for i, step := range s.Steps {
@@ -28,7 +28,7 @@ func TestCommands(t *testing.T) {
 		}
 		lines = append(lines, fmt.Sprintf("command %s since %d: %s", kind, reg.Since(kind), form(reflect.Indirect(reflect.ValueOf(c)).Type())))
 	}
-	golden.Lines(t, "commands.golden", lines, "if no release has had it, write the list anew: go test ./cmd/shoal -run TestCommands -update. "+
+	golden.Lines(t, "commands.golden", lines, "if no release has had it, write the list anew: go test ./internal/app -run TestCommands -update. "+
 		"Else it stays, and what is new is registered with AddSince")
 }
 

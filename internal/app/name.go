@@ -1,4 +1,4 @@
-package main
+package app
 
 import (
 	"context"
@@ -10,31 +10,31 @@ import (
 // takeName gives a node whose configuration does not name the instance the name that the others have settled. One that was always
 // alone goes by its configuration, and so do those of a restored backup: it may be a copy, to be tried out, and must not speak for the
 // instance.
-func (n *node) takeName(ctx context.Context) error {
+func (n *Node) takeName(ctx context.Context) error {
 	if n.named = n.cfg.PublicURL != ""; n.named {
 		return nil
 	}
 	host, doubtful, err := follows.New(n.cluster, n.cluster).Domain(ctx)
-	if host != "" && !doubtful && n.fleet != nil && (n.fleet.joined() || n.fleet.Several()) {
+	if host != "" && !doubtful && (n.agent.Credentials().Joined || n.agent.Several()) {
 		n.cfg.PublicURL = "https://" + host
 	}
 	return err
 }
 
 // silent says so where other instances know this one, and this node does not speak with them though it is not told to be silent.
-func (n *node) silent(ctx context.Context) error {
+func (n *Node) silent(ctx context.Context) error {
 	host, _, err := follows.New(n.cluster, n.cluster).Domain(ctx)
 	if host != "" && n.cfg.Federation.Enabled {
-		n.log.Warn("other instances know this one, and hear nothing of this node: set public_url, and federation.private if the name is one of a private network",
+		n.log.Warn("instance was federated, but this node is not; set public_url, and federation.private if the domain is on a private network",
 			"name", host)
 	}
 	return err
 }
 
 // followName has a node that goes by the others' name start anew when they settle another one, as soon as no live is on it.
-func (n *node) followName(ctx context.Context) error {
+func (n *Node) followName(ctx context.Context) error {
 	known := follows.New(n.cluster, n.cluster)
-	t := time.NewTicker(attend)
+	t := time.NewTicker(time.Second)
 	defer t.Stop()
 	for seen := uint64(0); ; {
 		select {
@@ -48,9 +48,9 @@ func (n *node) followName(ctx context.Context) error {
 		}
 		seen = now
 		host, doubtful, err := known.Domain(ctx)
-		if err == nil && host != "" && !doubtful && "https://"+host != n.cfg.PublicURL && n.fleet.Several() {
-			n.log.Info("the instance has another name now: this node starts anew to go by it", "name", host)
-			return errRestart
+		if err == nil && host != "" && !doubtful && "https://"+host != n.cfg.PublicURL && n.agent.Several() {
+			n.log.Info("instance domain changed; restarting", "name", host)
+			return ErrRestart
 		}
 	}
 }

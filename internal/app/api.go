@@ -1,0 +1,82 @@
+package app
+
+import (
+	"time"
+
+	"shoal/cluster"
+	"shoal/federation/rest"
+	"shoal/internal/config"
+	"shoal/internal/media"
+	"shoal/internal/network/listen"
+	"shoal/internal/network/nodes"
+	"shoal/internal/storage/copies"
+)
+
+// mountAPI builds the REST API and registers its routes.
+func (n *Node) mountAPI() (*rest.API, error) {
+	o := rest.Options{
+		Catalog: n.catalog, Auth: n.auth, Faces: n.faces, Audience: n.audience, Lives: n.controller,
+		Posters: n.gallery, Storage: storage{n.store, n.copies}, Uploads: n.uploads,
+		Downloads: downloads{copies.NewMovies(n.copies)},
+		Node:      nodeStatus{n.cluster, n.started}, Nodes: n.board, Ways: ways(n.board),
+		Version: n.opts.Version, Source: n.opts.SourceURL, PublicURL: n.cfg.PublicURL,
+		RTMPPort: int(n.port("rtmp")), Hosts: listen.Hosts, Declared: declared(n.cfg), Log: n.log,
+	}
+	for _, l := range n.cfg.Lives {
+		if l.Name == n.opts.DemoStream {
+			o.Encoders = []rest.Encoder{{Live: l.ID(), Key: string(l.Key)}}
+		}
+	}
+	if !n.agent.Standalone() {
+		o.Cluster = office{console{n}}
+	}
+	n.federation.ConfigureAPI(&o)
+	api, err := rest.New(o)
+	if err != nil {
+		return nil, err
+	}
+	for _, prefix := range rest.Prefixes {
+		n.mux.Handle(prefix, api)
+	}
+	n.mux.Handle(rest.ResumablePath, n.homeward(api))
+	n.mux.Handle(rest.MakingPath, n.homeward(api))
+	return api, nil
+}
+
+// declared are the lives of the configuration.
+func declared(cfg *config.Config) []media.LiveID {
+	all := make([]media.LiveID, len(cfg.Lives))
+	for i, l := range cfg.Lives {
+		all[i] = l.ID()
+	}
+	return all
+}
+
+// nodeStatus shows the cluster's node to the interface.
+type nodeStatus struct {
+	node    *cluster.Node
+	started time.Time
+}
+
+// Status implements rest.Node.
+func (n nodeStatus) Status() rest.NodeStatus {
+	s := n.node.Status()
+	out := rest.NodeStatus{Node: s.ID, Leader: s.Leader, Term: s.Term, Applied: s.Applied, DiskFull: s.DiskFull, Started: n.started}
+	if s.Err != nil {
+		out.Error = s.Err.Error()
+	}
+	return out
+}
+
+// ways are the nodes that encoders may reach.
+func ways(board *nodes.Board) func() []rest.Way {
+	return func() []rest.Way {
+		var all []rest.Way
+		for _, w := range board.Ways() {
+			if w.Alive && !w.Draining {
+				all = append(all, rest.Way{Node: w.Node, Self: w.Self, Site: w.Site, URL: w.URL, RTMP: w.RTMP})
+			}
+		}
+		return all
+	}
+}

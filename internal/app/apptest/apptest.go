@@ -1,0 +1,64 @@
+// Package apptest runs a real node inside a test process.
+package apptest
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"sync"
+	"testing"
+
+	"shoal/internal/app"
+	"shoal/internal/config"
+)
+
+// RootPassword is the password of the user root on nodes configured by Config.
+const RootPassword = "correct horse battery"
+
+// Config returns the configuration of a standalone node with a temporary data directory and free
+// loopback ports. The flags are those of shoal serve, and override these defaults.
+func Config(tb testing.TB, flags ...string) *config.Config {
+	tb.Helper()
+	defaults := []string{"--data", tb.TempDir(), "--http", "127.0.0.1:0", "--rtmp", "127.0.0.1:0", "--cluster.listen="}
+	cfg, _, err := config.Load(append(defaults, flags...), []string{"SHOAL_ROOT_PASSWORD=" + RootPassword})
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return cfg
+}
+
+// Node is a running node.
+type Node struct {
+	*app.Node
+	URL string // http://host:port
+	// Stop stops the node and waits for it. It also runs when the test ends.
+	Stop func()
+}
+
+// Start runs a node that logs to the test's output, and returns once it serves requests.
+func Start(tb testing.TB, cfg *config.Config) *Node {
+	tb.Helper()
+	log := slog.New(slog.NewTextHandler(tb.Output(), nil))
+	node, err := app.New(tb.Context(), cfg, app.Options{Version: "test", Log: log})
+	if err != nil {
+		tb.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	done := make(chan error, 1)
+	go func() { done <- node.Run(ctx) }()
+	n := &Node{Node: node, URL: "http://" + node.Addr("http").String()}
+	n.Stop = sync.OnceFunc(func() {
+		cancel()
+		if err := <-done; err != nil {
+			tb.Errorf("run node: %v", err)
+		}
+	})
+	tb.Cleanup(n.Stop)
+	// The socket already listens, so this request waits until the node accepts it.
+	res, err := http.Head(n.URL + "/healthz")
+	if err != nil {
+		tb.Fatal(err)
+	}
+	_ = res.Body.Close()
+	return n
+}

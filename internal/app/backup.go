@@ -1,0 +1,123 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"iter"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"time"
+
+	"shoal/cluster/agent"
+	"shoal/cluster/backup"
+	"shoal/cluster/members"
+	"shoal/cluster/state"
+	"shoal/federation/follows"
+	"shoal/internal/catalog"
+	"shoal/internal/config"
+	"shoal/internal/storage/blob"
+	"shoal/internal/storage/copies"
+)
+
+// Backup implements control.Node.
+func (c console) Backup(ctx context.Context, w io.Writer, recordings bool) error {
+	s := backup.Source{
+		Generation: c.cluster.Generation(), Program: c.opts.Version, Now: time.Now(), State: c.cluster.WriteCopy,
+		Pictures:   albumOf(ctx, c.catalog, c.copies),
+		Recordings: os.DirFS(filepath.Join(c.cfg.Data, "recordings")), Include: recordings,
+	}
+	have := c.agent.Credentials()
+	s.Cluster, s.Secret = have.Cluster, have.Secret
+	_, err := backup.Write(ctx, w, s)
+	return err
+}
+
+// Restore fills the empty data directory of cfg from a backup, as a new cluster of one node.
+func Restore(ctx context.Context, cfg *config.Config, version string, r io.Reader) (backup.Restored, error) {
+	reg := commands(version)
+	self := members.Node{Name: cmp.Or(cfg.Cluster.Name, filepath.Base(cfg.Data)), Role: members.Media}
+	return backup.Restore(ctx, r, backup.Target{
+		Data: cfg.Data, Recordings: "recordings", Pictures: posters, Registry: reg, Adopt: adopt,
+		Self: agent.WithVersions(self, reg), Log: slog.New(slog.DiscardHandler),
+	})
+}
+
+// adopt forgets what nodes of the old cluster had, and doubts the instance's name.
+func adopt(ctx context.Context, p state.Proposer, r state.Reader, gone []members.Node) error {
+	for _, n := range gone {
+		if err := copies.Forget(ctx, p, n.ID); err != nil {
+			return err
+		}
+	}
+	return follows.New(p, r).Doubt(ctx)
+}
+
+// posters is the folder of the data folder in which the pictures of videos are.
+const posters = "posters"
+
+// shown lists videos.
+type shown interface {
+	Videos(ctx context.Context, f catalog.VideoFilter) ([]catalog.Video, int, error)
+}
+
+// illustrations finds pictures, also on other nodes. copies.Copies does.
+type illustrations interface {
+	Poster(video string, version int64, size blob.PosterSize) (path string, err error)
+}
+
+// albumOf gives the pictures that the videos have now, the newest videos' first.
+func albumOf(ctx context.Context, videos shown, from illustrations) iter.Seq2[backup.Picture, error] {
+	return func(yield func(backup.Picture, error) bool) {
+		seen := map[string]bool{} // a video that comes meanwhile moves others to the next page
+		f := catalog.VideoFilter{
+			Viewer: catalog.Viewer{LoggedIn: true, Role: catalog.Admin}, Sort: "-createdAt", Count: 100,
+			States:    []catalog.VideoState{catalog.Published, catalog.WaitingForLive, catalog.LiveEnded},
+			Privacies: []catalog.Privacy{catalog.Public, catalog.Unlisted, catalog.Private, catalog.Internal, catalog.Protected},
+		}
+		for {
+			page, _, err := videos.Videos(ctx, f)
+			if err != nil {
+				yield(backup.Picture{}, fmt.Errorf("list the videos: %w", err))
+				return
+			}
+			for i := range page {
+				v := &page[i]
+				if v.Poster == 0 || seen[v.UUID] {
+					continue
+				}
+				seen[v.UUID] = true
+				for _, size := range []blob.PosterSize{blob.Thumbnail, blob.Preview} {
+					if !yield(picture(from, v, size), nil) {
+						return
+					}
+				}
+			}
+			if len(page) < f.Count {
+				return
+			}
+			f.Start += len(page)
+		}
+	}
+}
+
+func picture(from illustrations, v *catalog.Video, size blob.PosterSize) backup.Picture {
+	uuid, version := v.UUID, v.Poster
+	return backup.Picture{
+		Name: uuid + "/" + fmt.Sprintf("%d-%s.jpg", version, size),
+		Open: func() (io.ReadCloser, error) {
+			path, err := from.Poster(uuid, version, size)
+			if errors.Is(err, blob.ErrNotFound) {
+				return nil, fmt.Errorf("%w: %w", fs.ErrNotExist, err)
+			}
+			if err != nil {
+				return nil, err
+			}
+			return os.Open(path)
+		},
+	}
+}

@@ -1,0 +1,148 @@
+package app
+
+import (
+	"context"
+	"path/filepath"
+	"sync"
+
+	"shoal/ingest"
+	"shoal/ingest/normalize"
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/library"
+	"shoal/internal/live/audience"
+	"shoal/internal/live/broadcast"
+	"shoal/internal/live/broadcast/register"
+	"shoal/internal/live/broadcast/remote"
+	"shoal/internal/media"
+	"shoal/internal/storage/copies"
+	"shoal/internal/storage/gallery"
+	"shoal/relay/hls"
+	"shoal/relay/peer"
+	"shoal/segmenter/cutter"
+	"shoal/segmenter/recorder"
+)
+
+// setUpBroadcasts builds the live path between sources and outputs, and recovers the broadcasts
+// that were running when the node last stopped.
+func (n *Node) setUpBroadcasts(ctx context.Context) error {
+	n.audience = audience.New(audience.DefaultConfig(), n.metrics)
+	n.library = library.New(n.catalog, n.auth, n.log)
+	n.streams, n.gate = n.hub, gate{n.library}
+	recorded, err := recorder.NewMetrics(n.metrics)
+	if err != nil {
+		return err
+	}
+	o := broadcast.Options{
+		Config: n.cfg.Broadcast, Hub: n.hub, Claims: n.claims, Cut: cut,
+		Register: register.New(illustrated{n.catalog, n.gallery}, n.keeper.Discard),
+		Recorder: recordings{n.store, n.copies, n.agent, recorded, n.log},
+		OnAir:    onAir(n.gallery),
+		Log:      n.log, Metrics: n.metrics,
+	}
+	if !n.agent.Standalone() {
+		n.relay = n.newRelay()
+		n.streams = n.relay
+		o.Cluster, o.Provisional, o.Draining = n.claims, true, n.agent.RefusesEncoders
+		o.Shadows, o.Held, o.Folder = n.relay, n.relay.Follows, filepath.Join(n.cfg.Data, "cluster")
+	}
+	n.lives = broadcast.New(o)
+	n.closeBroadcasts = sync.OnceFunc(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
+		defer cancel()
+		n.lives.Close(ctx)
+	})
+	n.onClose(n.closeBroadcasts)
+	if !n.agent.Standalone() {
+		// Both services read n.lives, and other nodes may need them to finish their own recovery.
+		n.agent.Handle(copies.Service, n.copies.Handle)
+		n.agent.Handle(peer.Service, n.relay.Serve)
+	}
+	n.claims.Attend(n.lives)
+	if err := n.lives.Recover(ctx); err != nil {
+		return err
+	}
+	n.publish = opener(n.lives, normalize.NewMetrics(n.metrics))
+	n.controller = remote.New(n.lives, remote.Options{
+		Self: n.agent.ID(), Open: n.agent.Open, Draining: n.agent.RefusesEncoders,
+		DrainRecordings: func(ctx context.Context) error { return n.copies.Drain(ctx, nil) },
+	})
+	n.agent.Handle(remote.Service, n.controller.Serve)
+	return nil
+}
+
+// closeBroadcastsOnStop flushes the broadcasts after the sources stop and before the outputs do.
+func closeBroadcastsOnStop(n *Node) error {
+	n.serve(onStop("running broadcasts", n.closeBroadcasts))
+	return nil
+}
+
+var _ hls.Follower = (*peer.Relay)(nil)
+
+// newRelay returns the relay that pulls streams from other nodes.
+func (n *Node) newRelay() *peer.Relay {
+	router := &peer.Router{
+		Self: n.agent.ID(), Index: n.cluster.Index,
+		Owners: func() map[media.LiveID]string {
+			owners := map[media.LiveID]string{}
+			for _, s := range n.lives.Running() {
+				if s.Node != "" {
+					owners[s.ID] = s.Node
+				}
+			}
+			return owners
+		},
+		Online: func() (all []peer.Node) {
+			online, _ := n.agent.MediaNodes()
+			for _, m := range online {
+				all = append(all, peer.Node{ID: m.ID, Site: m.Site})
+			}
+			return all
+		},
+	}
+	return peer.New(peer.Options{
+		Self: n.agent.ID(), Network: n.agent, Hub: n.hub, Source: router.Source, Others: router.Others,
+		Log: n.log, Metrics: n.metrics,
+	})
+}
+
+// cut joins broadcast and segmenter.
+func cut(id media.LiveID, e media.Epoch, at media.Position, out broadcast.Output) broadcast.Cutter {
+	return cutter.New(id, e, at, out, cutter.DefaultConfig())
+}
+
+// opener joins the ways in, normalize and broadcast.
+func opener(lives *broadcast.Lives, m *normalize.Metrics) ingest.Open {
+	return func(ctx context.Context, r broadcast.Request) (ingest.Session, error) {
+		s, err := lives.Publish(ctx, r)
+		if err != nil {
+			return nil, err
+		}
+		return encoderSession{s, normalize.New(s, normalize.Config{Metrics: m})}, nil
+	}
+}
+
+// encoderSession is a session of broadcast behind its normalizer.
+type encoderSession struct {
+	*broadcast.Session
+	*normalize.Normalizer
+}
+
+// illustrated asks for pictures of replays as they appear.
+type illustrated struct {
+	*catalog.Catalog
+	gallery *gallery.Gallery
+}
+
+// EndSession ends a broadcast in the catalog.
+func (i illustrated) EndSession(ctx context.Context, e catalog.EndSession) (*catalog.Video, error) {
+	v, err := i.Catalog.EndSession(ctx, e)
+	if err == nil && v != nil {
+		i.gallery.Want(v.UUID)
+	}
+	return v, err
+}
+
+// onAir asks for a picture of a live that begins.
+func onAir(g *gallery.Gallery) func(broadcast.Status) {
+	return func(s broadcast.Status) { g.Want(string(s.ID)) }
+}

@@ -1,0 +1,16 @@
+package app
+
+import (
+	"slices"
+)
+
+// Patterns returns the patterns of all mounted routes.
+func (n *Node) Patterns() []string { return slices.Sorted(slices.Values(n.mux.patterns)) }
+
+// StopOrder returns the names of the protocols' servers in the order in which they stop.
+func (n *Node) StopOrder() (names []string) {
+	for _, a := range slices.Backward(n.servers) {
+		names = append(names, a.name)
+	}
+	return names
+}

@@ -1,0 +1,46 @@
+package app
+
+import (
+	"context"
+	"time"
+
+	"shoal/federation"
+	"shoal/federation/mirrors"
+	"shoal/internal/network/fetch"
+	"shoal/relay/edge"
+)
+
+func (n *Node) setUpFederation(ctx context.Context) (err error) {
+	o := federation.Options{
+		BaseURL: n.cfg.Federated(), Version: n.opts.Version, Private: n.cfg.Federation.Private,
+		State: n.cluster, Catalog: n.catalog, Faces: n.faces, EarliestTime: n.agent.Now,
+		Busy:    func() bool { return len(n.hub.Streams()) > 0 },
+		Viewers: n.watching, AddViews: n.audience.Add, NewEdge: n.newEdge, EdgePrefix: edge.Prefix,
+		Log: n.log, Metrics: n.metrics,
+	}
+	if o.BaseURL == "" {
+		err = n.silent(ctx)
+	} else {
+		o.Roots, err = n.cfg.Federation.Pool()
+	}
+	if err != nil {
+		return err
+	}
+	if n.federation, err = federation.New(ctx, o); err != nil {
+		return err
+	}
+	n.onClose(n.federation.Close)
+	return nil
+}
+
+func (n *Node) newEdge(client *fetch.Client, m *mirrors.Mirrors) (federation.Edge, error) {
+	return edge.New(edge.Options{Client: client, Metrics: n.metrics, Video: func(uuid string) (edge.Video, bool) {
+		v, ok := m.Carried(uuid)
+		return edge.Video{Playlist: v.Playlist, Live: v.Live, Since: v.Since.UnixMilli()}, ok
+	}})
+}
+
+// watching is how many watch a live, on all nodes and elsewhere.
+func (n *Node) watching(live string) int {
+	return n.board.Watching(live, n.audience.Count(live, time.Now()))
+}

@@ -1,0 +1,65 @@
+package app
+
+import (
+	"context"
+	"net/http"
+
+	"shoal/federation/rest"
+	"shoal/internal/network/httpd"
+	"shoal/internal/network/listen"
+	"shoal/internal/sys/obs"
+	"shoal/relay/hls"
+)
+
+// listenHTTP serves n.mux over HTTP and, if configured, HTTPS and HTTP/3.
+func listenHTTP(ctx context.Context, n *Node) (func() error, error) {
+	plain, err := n.listenTCP(ctx, "http", n.cfg.HTTP, n.cfg.Listen.MaxConnections)
+	if err != nil {
+		return nil, err
+	}
+	var secure *listen.TCP
+	if n.cfg.HTTPS != "" {
+		if secure, err = n.listenTCP(ctx, "https", n.cfg.HTTPS, n.cfg.Listen.MaxConnections); err != nil {
+			return nil, err
+		}
+	}
+	h3, err := newHTTP3(ctx, n)
+	if err != nil {
+		return nil, err
+	}
+	return func() error {
+		n.mux.Handle("/healthz", http.HandlerFunc(n.health.HandleAlive))
+		n.mux.Handle("/readyz", http.HandlerFunc(n.health.HandleReady))
+		n.mux.Handle("/metrics", httpd.Private(n.cfg.Metrics.Allow, obs.MetricsHandler(n.metrics, n.log)))
+		if h3 != nil {
+			h3.attach(n)
+		}
+		server := httpd.New(httpd.Options{
+			Handler: n.handler(), Log: n.log, Metrics: n.metrics, Direct: n.hls, DirectPrefix: hls.Prefix,
+			MaxBody: rest.MaxBody, Long: rest.IsUpload, HTTP3Port: n.port("http3"), Proxies: n.cfg.Listen.Proxies,
+		})
+		shutdown := func(ctx context.Context) error {
+			n.hls.Close() // releases blocked playlist requests
+			return server.Shutdown(ctx)
+		}
+		n.serve(actor{"http", func() error { return server.Serve(plain) }, shutdown})
+		if secure != nil {
+			n.serve(actor{"https", func() error { return server.ServeTLS(secure, n.tls) }, shutdown})
+		}
+		if h3 != nil {
+			n.serve(untilCanceled("http3", func(ctx context.Context) error { return h3.serve(ctx, server, n.tls) }))
+		}
+		if n.acme != nil {
+			n.serve(untilCanceled("certificates", n.manageCertificates))
+		}
+		return nil
+	}, nil
+}
+
+// handler returns the handler for all HTTP requests, including those forwarded by other nodes.
+func (n *Node) handler() http.Handler {
+	if n.acme != nil {
+		return n.acme.Challenges(&n.mux.handler)
+	}
+	return &n.mux.handler
+}

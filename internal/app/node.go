@@ -1,0 +1,182 @@
+// Package app builds a Shoal node from its configuration, runs it and stops it in order.
+//
+// It only connects parts that cannot import each other. Each protocol has one file here and an
+// entry in the list in protocol.go.
+package app
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/cluster"
+	"shoal/cluster/agent"
+	"shoal/cluster/session"
+	"shoal/cluster/transport"
+	"shoal/federation"
+	"shoal/ingest"
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/library"
+	"shoal/internal/config"
+	"shoal/internal/live"
+	"shoal/internal/live/audience"
+	"shoal/internal/live/broadcast"
+	"shoal/internal/live/broadcast/remote"
+	"shoal/internal/network/acme"
+	"shoal/internal/network/listen"
+	"shoal/internal/network/nodes"
+	"shoal/internal/network/passon"
+	"shoal/internal/storage/blob"
+	"shoal/internal/storage/copies"
+	"shoal/internal/storage/gallery"
+	"shoal/internal/storage/retention"
+	"shoal/internal/storage/uploads"
+	"shoal/internal/sys/obs"
+	"shoal/internal/sys/sandbox"
+	"shoal/relay/hls"
+	"shoal/relay/peer"
+)
+
+// stopTimeout is how long each part has to stop gracefully.
+const stopTimeout = 5 * time.Second
+
+// ErrRestart is returned by Run when the node must be started again: after joining a cluster, a
+// forced promotion or a change of the instance's domain.
+var ErrRestart = errors.New("restart required")
+
+// Options holds what a node needs besides its configuration.
+type Options struct {
+	Version string
+	// SourceURL is where users can get this build's source code (AGPL-3.0, section 13).
+	SourceURL string
+	Log       *slog.Logger
+	// OnRootCreated, if set, receives the password generated for root on the first start. The
+	// password cannot be retrieved later, so this is called even if New then fails.
+	OnRootCreated func(http net.Addr, password string)
+	// DemoStream names a configured stream whose key is shown on the home page.
+	DemoStream string
+}
+
+// Node is one Shoal node. Its fields are the parts that protocols share.
+type Node struct {
+	cfg     *config.Config
+	opts    Options
+	log     *slog.Logger
+	metrics *prometheus.Registry
+	health  *obs.Health
+	started time.Time
+	restart chan struct{}
+	named   bool // public_url is configured, not inherited from the cluster
+
+	mux           routes
+	addrs         map[string]net.Addr // by listener name
+	listenMetrics *listen.Metrics
+	servers       []actor // of the protocols, in start order
+	closers       []func()
+	shareSocket   func(*transport.Options) // adds public QUIC protocols to the cluster's socket
+	tls           *tls.Config              // nil if HTTPS is off
+	acme          *acme.Manager            // nil unless certificates come from ACME
+
+	agent      *agent.Agent
+	cluster    *cluster.Node
+	claims     *session.Store
+	board      *nodes.Board
+	catalog    *catalog.Catalog
+	faces      *faces.Faces
+	auth       *auth.Auth
+	library    *library.Library
+	federation *federation.Service
+
+	store   *blob.Store
+	copies  *copies.Copies
+	proxy   *passon.Proxy // nil on a standalone node
+	keeper  *retention.Keeper
+	sandbox *sandbox.Sandbox
+	gallery *gallery.Gallery
+	uploads *uploads.Uploads
+
+	hub             *live.Hub
+	relay           *peer.Relay // nil on a standalone node
+	lives           *broadcast.Lives
+	closeBroadcasts func() // idempotent
+	controller      *remote.Controller
+	audience        *audience.Audience
+	publish         ingest.Open // where sources hand in a stream
+	streams         hls.Hub     // where outputs find a stream, on any node
+	gate            hls.Gate    // where outputs check a viewer's access
+	hls             *hls.Server
+}
+
+// New opens a node's sockets and data directory and builds its parts. The caller must call Run or
+// Close. If New fails, nothing stays open.
+func New(ctx context.Context, cfg *config.Config, o Options) (_ *Node, err error) {
+	n := &Node{
+		cfg: cfg, opts: o, log: o.Log, metrics: obs.NewRegistry(o.Version), health: obs.NewHealth(),
+		started: time.Now(), restart: make(chan struct{}, 1), addrs: map[string]net.Addr{},
+		hub: live.NewHub(cfg.Live),
+	}
+	n.listenMetrics = listen.NewMetrics(n.metrics)
+	defer func() {
+		if err != nil {
+			n.Close()
+		}
+	}()
+	if err := n.lockData(); err != nil {
+		return nil, err
+	}
+	attach, err := n.openProtocols(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, step := range []func(context.Context) error{
+		n.openState, n.takeName, n.setUpTLS, n.setUpStorage,
+		n.setUpBroadcasts, n.setUpFederation, n.setUpBoard, n.setUpUploads,
+	} {
+		if err := step(ctx); err != nil {
+			return nil, err
+		}
+	}
+	for _, step := range attach {
+		if err := step(); err != nil {
+			return nil, err
+		}
+	}
+	return n, nil
+}
+
+// lockData comes first, because another node may be using the directory.
+func (n *Node) lockData() error {
+	if err := os.MkdirAll(n.cfg.Data, 0o700); err != nil {
+		return fmt.Errorf("create data directory: %w; choose another with --data", err)
+	}
+	unlock, err := session.Lock(n.cfg.Data)
+	if err != nil {
+		return err
+	}
+	n.onClose(unlock)
+	return listen.RemoveAddresses(n.cfg.Data)
+}
+
+// Addr returns the address of a listener such as "http" or "rtmp", or nil if it is off.
+func (n *Node) Addr(name string) net.Addr { return n.addrs[name] }
+
+// Close releases the sockets and files of a node that is not running.
+func (n *Node) Close() {
+	for _, f := range slices.Backward(n.closers) {
+		f()
+	}
+	n.closers = nil
+}
+
+// onClose registers a cleanup. Cleanups run in reverse order.
+func (n *Node) onClose(f func()) { n.closers = append(n.closers, f) }

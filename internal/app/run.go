@@ -1,0 +1,98 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+
+	"shoal/internal/network/control"
+	"shoal/internal/network/listen"
+	"shoal/internal/network/passon"
+)
+
+// Run serves until ctx ends or a part fails, then stops the parts and closes the node. Protocols
+// stop first, and the replicated state last, when nothing writes to it any more.
+func (n *Node) Run(ctx context.Context) error {
+	defer n.Close()
+	socket, err := control.Listen(n.cfg.Data)
+	if err != nil {
+		return err
+	}
+	cli := control.NewServer(console{n}, n.log)
+
+	g := group{log: n.log}
+	g.add(untilCanceled("replicated state", n.cluster.Run))
+	g.add(untilCanceled("cluster membership", n.agent.Run))
+	g.add(actor{"control socket", func() error { return cli.Serve(socket) }, func(ctx context.Context) error {
+		return cli.Close(ctx, n.cfg.Data)
+	}})
+	g.add(untilCanceled("restart", n.awaitRestart))
+	if !n.agent.Standalone() && !n.named {
+		g.add(untilCanceled("domain", n.followName))
+	}
+	g.add(untilCanceled("stream ownership", func(ctx context.Context) error { return n.claims.Run(ctx, n.log) }))
+	g.add(untilCanceled("node status", func(ctx context.Context) error {
+		_ = n.board.Run(ctx) // returns only the context's error
+		return nil
+	}))
+	g.add(untilCanceled("recording replication", n.copies.Run))
+	g.add(untilCanceled("S3 archive", n.copies.RunArchive))
+	if !n.agent.Standalone() {
+		forwarded := passon.NewServer(n.handler(), n.log)
+		n.agent.Handle(passon.Service, forwarded.Handle)
+		g.add(untilCanceled("forwarded requests", forwarded.Serve))
+		g.add(onStop("stream relay", n.relay.Close))
+	}
+	g.add(untilCanceled("broadcasts", n.lives.Run))
+	g.add(untilCanceled("view counts", func(ctx context.Context) error { return n.audience.Run(ctx, n.catalog, n.log) }))
+	g.add(untilCanceled("retention", n.keeper.Run))
+	g.add(untilCanceled("thumbnails", n.gallery.Run))
+	g.add(untilCanceled("uploads", n.uploads.Run))
+	for _, server := range n.servers {
+		g.add(server)
+	}
+	g.add(n.announcer())
+	return g.run(ctx, stopTimeout)
+}
+
+// announcer marks the node ready and keeps addresses.json for as long as the node accepts clients.
+func (n *Node) announcer() actor {
+	var ready atomic.Bool
+	n.health.Ready("listeners", func(context.Context) error {
+		if !ready.Load() {
+			return errors.New("listeners are starting")
+		}
+		return nil
+	})
+	return untilCanceled("addresses", func(ctx context.Context) error {
+		ready.Store(true) // first: a client waiting for the file may connect as soon as it exists
+		if err := listen.WriteAddresses(n.cfg.Data, n.addrs); err != nil {
+			return err
+		}
+		attrs := []any{"version", n.opts.Version, "data", n.cfg.Data}
+		for name, a := range n.addrs {
+			attrs = append(attrs, name, a.String())
+		}
+		n.log.Info("listening", attrs...)
+		<-ctx.Done()
+		n.log.Info("stopping")
+		return listen.RemoveAddresses(n.cfg.Data)
+	})
+}
+
+// requestRestart makes Run return ErrRestart.
+func (n *Node) requestRestart() {
+	select {
+	case n.restart <- struct{}{}:
+	default:
+	}
+}
+
+func (n *Node) awaitRestart(ctx context.Context) error {
+	select {
+	case <-n.restart:
+		return ErrRestart
+	case <-ctx.Done():
+		return nil
+	}
+}

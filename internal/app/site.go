@@ -1,0 +1,79 @@
+package app
+
+import (
+	"context"
+	"net/http"
+
+	"shoal/federation/cards"
+	"shoal/internal/catalog"
+	"shoal/internal/network/nodes"
+	"shoal/internal/web"
+)
+
+// attachSite serves the web pages, the REST API, link previews and the federation's routes.
+func attachSite(n *Node) error {
+	api, err := n.mountAPI()
+	if err != nil {
+		return err
+	}
+	pages, err := web.New(known{n.catalog}, n.log)
+	if err != nil {
+		return err
+	}
+	pages.AllowMediaFrom(places(n.board))
+	pages.AllowMediaOf(known{n.catalog}.mediaOf)
+	previews := cards.New(n.catalog, n.faces, api.Origin)
+	pages.DescribeWith(func(r *http.Request, kind web.Kind, ref string) string {
+		switch kind {
+		case web.Video:
+			return previews.Video(r, ref)
+		case web.Channel:
+			return previews.Channel(r, ref)
+		}
+		return previews.Account(r, ref)
+	})
+	n.mux.Handle(cards.OEmbed, previews)
+	n.mux.Handle("GET "+web.PlaylistFrames, pages)
+	n.mux.Handle("/", n.redirectToHTTPS(n.federation.Mount(&n.mux, api, pages)))
+	n.serve(untilCanceled("federation", n.federation.Run))
+	return nil
+}
+
+// known tells the pages what there is.
+type known struct{ catalog *catalog.Catalog }
+
+// mediaOf says where the media of another instance's video is: it may begin there before its playlist is known.
+func (k known) mediaOf(ctx context.Context, ref string) []string {
+	v, err := k.catalog.Video(ctx, ref)
+	if err != nil || v.Remote == nil {
+		return nil
+	}
+	return []string{v.Remote.URL, v.Remote.Playlist, v.Remote.File.URL}
+}
+
+// Exists implements web.Pages.
+func (k known) Exists(ctx context.Context, kind web.Kind, ref string) bool {
+	var err error
+	switch kind {
+	case web.Video:
+		_, err = k.catalog.Video(ctx, ref)
+	case web.Channel:
+		_, err = k.catalog.Channel(ctx, ref)
+	case web.Account:
+		_, err = k.catalog.Account(ctx, ref)
+	}
+	return err == nil
+}
+
+// places are where pages may have media from: the nodes.
+func places(board *nodes.Board) func() []string {
+	return func() []string {
+		var all []string
+		for _, w := range board.Ways() {
+			if w.URL != "" {
+				all = append(all, w.URL)
+			}
+		}
+		return all
+	}
+}

@@ -1,0 +1,120 @@
+package app
+
+import (
+	"context"
+	"path/filepath"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/cluster/members"
+	"shoal/internal/catalog"
+	"shoal/internal/config"
+	"shoal/internal/network/passon"
+	"shoal/internal/storage/blob"
+	"shoal/internal/storage/copies"
+	"shoal/internal/storage/gallery"
+	"shoal/internal/storage/objects"
+	"shoal/internal/storage/retention"
+	"shoal/internal/sys/sandbox"
+)
+
+// setUpStorage builds the parts that store, replicate and expire recordings and thumbnails.
+func (n *Node) setUpStorage(context.Context) (err error) {
+	if n.store, err = blob.Open(n.cfg.Data, n.cfg.Storage, n.log, n.metrics); err != nil {
+		return err
+	}
+	o := copies.Options{
+		Self: n.agent.ID(), Config: n.cfg.Copies, Proposer: n.cluster, Facts: n.cluster, Catalog: n.catalog,
+		Store: n.store, Nodes: n.shelves, Network: n.agent, Running: n.recordingNodes, Log: n.log, Metrics: n.metrics,
+	}
+	if !n.agent.Standalone() {
+		if n.proxy, err = passon.New(n.agent.Open, n.metrics); err != nil {
+			return err
+		}
+		o.Passer = n.proxy
+	}
+	if err := archived(&o, n.cfg, n.metrics); err != nil {
+		return err
+	}
+	if n.copies, err = copies.New(o); err != nil {
+		return err
+	}
+	n.keeper = retention.New(n.catalog, storage{n.store, n.copies}, n.log)
+	n.sandbox = sandbox.New(n.log)
+	n.gallery = gallery.New(n.catalog, n.copies, n.hub, clips{copies.NewMovies(n.copies)}, n.sandbox, n.log)
+	return nil
+}
+
+// recordingNodes returns the nodes that are recording a running broadcast.
+func (n *Node) recordingNodes(session string) []string {
+	for _, s := range n.lives.Running() {
+		if s.Session == session {
+			return []string{s.Node, s.Shadow}
+		}
+	}
+	return nil
+}
+
+// shelves are the nodes that keep recordings.
+func (n *Node) shelves(ctx context.Context) ([]copies.Node, error) {
+	all, err := n.agent.Members(ctx)
+	if err != nil {
+		return nil, err
+	}
+	out := make([]copies.Node, len(all))
+	for i, n := range all {
+		out[i] = copies.Node{ID: n.ID, Media: n.Role == members.Media, Draining: n.Draining}
+	}
+	return out, nil
+}
+
+// storage deletes on all nodes.
+type storage struct {
+	*blob.Store
+	copies *copies.Copies
+}
+
+// Remove implements rest.Storage.
+func (s storage) Remove(session string) error { return s.copies.Remove(session) }
+
+// RemovePosters implements rest.Storage.
+func (s storage) RemovePosters(video string) error { return s.copies.RemovePosters(video) }
+
+// archived adds the bucket that has a copy of every recording, if one is configured.
+func archived(o *copies.Options, cfg *config.Config, reg prometheus.Registerer) error {
+	if cfg.S3.Endpoint == "" {
+		return nil
+	}
+	b, err := objects.Open(cfg.S3.Objects(), reg)
+	if err != nil {
+		return err
+	}
+	o.Bucket, o.Indexes = b, filepath.Join(cfg.Data, "cache", "s3")
+	return nil
+}
+
+// downloads tells the interface how large the files of replays are: a look at their indexes, here or on the node that would
+// send them.
+type downloads struct{ movies *copies.Movies }
+
+// Size implements rest.Downloads.
+func (d downloads) Size(v *catalog.Video) int64 {
+	if len(v.Recordings) != 1 {
+		return 0
+	}
+	return d.movies.Size(v.Recordings[0].Session)
+}
+
+// clips takes pictures of replays for the gallery.
+type clips struct{ movies *copies.Movies }
+
+// Clip implements gallery.Clips: a segment of the first recording that shows something.
+func (c clips) Clip(ctx context.Context, v *catalog.Video) (gallery.Clip, error) {
+	for _, of := range v.Recordings {
+		init, segment, err := c.movies.Clip(ctx, of.Session)
+		if err != nil || segment != nil {
+			return gallery.Clip{Init: init, Segment: segment}, err
+		}
+	}
+	return gallery.Clip{}, nil
+}

@@ -1,0 +1,66 @@
+package app
+
+import (
+	"context"
+	"net/http"
+	"path/filepath"
+	"time"
+
+	"shoal/internal/network/acme"
+	"shoal/internal/network/httpd"
+	"shoal/internal/network/listen"
+)
+
+// setUpTLS loads certificates from files, the instance's own certificate authority or ACME.
+func (n *Node) setUpTLS(context.Context) (err error) {
+	c := n.cfg.TLS
+	if c.LocalCA {
+		n.mux.Handle("GET /ca.pem", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Content-Type", "application/x-x509-ca-cert") // makes devices offer to trust it
+			http.ServeFile(w, r, filepath.Join(n.cfg.Data, listen.AuthorityFile))
+		}))
+	}
+	switch {
+	case n.cfg.HTTPS == "":
+		return nil
+	case !c.ACME:
+		n.tls, err = c.ServerTLS(n.cfg.Data, n.shared, n.log)
+		return err
+	}
+	n.acme, err = acme.New(acme.Config{
+		Directory: c.Directory, Email: c.Email, Roots: c.Roots, Hosts: c.Hosts,
+		HTTPPort: int(n.port("http")), HTTPSPort: int(n.port("https")),
+	}, n.cluster, n.cluster, n.log)
+	if err != nil {
+		return err
+	}
+	n.onClose(n.acme.Close)
+	n.tls = n.acme.TLS()
+	return nil
+}
+
+func (n *Node) manageCertificates(ctx context.Context) error {
+	if err := n.acme.Manage(ctx); err != nil {
+		return err
+	}
+	<-ctx.Done()
+	return nil
+}
+
+// redirectToHTTPS redirects plain HTTP requests for the public host once it has a certificate.
+func (n *Node) redirectToHTTPS(next http.Handler) http.Handler {
+	switch {
+	case n.acme != nil:
+		return httpd.Secure(n.cfg.PublicURL, n.acme.Has, next)
+	case n.tls != nil:
+		return httpd.Secure(n.cfg.PublicURL, nil, next)
+	}
+	return next
+}
+
+// shared gives the secret that all nodes know by a name, or has them know the one that was made.
+func (n *Node) shared(name, made string) (string, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	defer cancel()
+	return n.catalog.Secret(ctx, name, func() string { return made })
+}

@@ -1,0 +1,41 @@
+package archtest
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+// layers ranks the folders of internal/. Folders of equal rank do not import each other.
+var layers = map[string]int{"sys": 1, "network": 2, "media": 2, "catalog": 3, "live": 4, "storage": 5}
+
+// aboveLayers lists the remaining folders of internal/, which no layer may import.
+var aboveLayers = []string{"app", "config", "web", "testkit", "acceptance", "archtest", "bench", "tools"}
+
+// internalFolder returns the folder of internal/ that contains a package, or "".
+func internalFolder(path string) string {
+	rest, ok := strings.CutPrefix(path, "internal/")
+	if !ok {
+		return ""
+	}
+	folder, _, _ := strings.Cut(rest, "/")
+	return folder
+}
+
+// breaksLayers reports whether an import by non-test code violates the order of the layers.
+func breaksLayers(from, to string) bool {
+	importer, imported := internalFolder(from), internalFolder(to)
+	if layers[importer] == 0 || importer == imported || to == "cluster/state" {
+		return false
+	}
+	return layers[imported] == 0 || layers[imported] >= layers[importer]
+}
+
+func TestEveryInternalPackageHasALayer(t *testing.T) {
+	for _, p := range packages(t) {
+		folder := internalFolder(strings.TrimPrefix(p.ImportPath, module+"/"))
+		if folder != "" && layers[folder] == 0 && !slices.Contains(aboveLayers, folder) {
+			t.Errorf("%s is in no layer: move it into an existing folder of internal/", p.ImportPath)
+		}
+	}
+}
