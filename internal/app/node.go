@@ -170,6 +170,9 @@ func (n *Node) lockData() error {
 // Addr returns the address of a listener such as "http" or "rtmp", or nil if it is off.
 func (n *Node) Addr(name string) net.Addr { return n.addrs[name] }
 
+// Metrics returns the registry that /metrics serves.
+func (n *Node) Metrics() *prometheus.Registry { return n.metrics }
+
 // Close releases the sockets and files of a node that is not running.
 func (n *Node) Close() {
 	for _, f := range slices.Backward(n.closers) {
