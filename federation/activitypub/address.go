@@ -24,7 +24,7 @@ func NewAddresses(base string) (Addresses, error) {
 	u, err := url.Parse(base)
 	if err != nil || (u.Scheme != "https" && u.Scheme != "http") || u.Host == "" || u.User != nil ||
 		strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "" {
-		return Addresses{}, fmt.Errorf("the instance's address %q must be like https://example.org", base)
+		return Addresses{}, fmt.Errorf("invalid instance URL %q: expected a URL such as https://example.org", base)
 	}
 	host := strings.ToLower(u.Host)
 	return Addresses{base: u.Scheme + "://" + host, host: host}, nil

@@ -93,7 +93,7 @@ func (b Builder) about(kind, id, actor string, o Object) (*Activity, error) {
 		lift(&inner.Context, everybody, followers)
 		a.Object = Whole(&inner)
 	default:
-		return nil, fmt.Errorf("describe a %s: a %s is not sent", kind, o.ObjectType())
+		return nil, fmt.Errorf("build %s activity: unsupported object type %s", kind, o.ObjectType())
 	}
 	return a, nil
 }

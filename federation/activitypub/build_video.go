@@ -48,7 +48,7 @@ func (b Builder) Video(f VideoFacts) (*Video, error) {
 	if playable != nil {
 		hls, err := playable.link(f.UUID)
 		if err != nil {
-			return nil, fmt.Errorf("describe video %s: %w", f.UUID, err)
+			return nil, fmt.Errorf("build video object %s: %w", f.UUID, err)
 		}
 		v.URL = append(v.URL, hls)
 	}
@@ -94,7 +94,7 @@ func (h *HLSFacts) link(uuid string) (Link, error) {
 	}
 	for _, f := range h.Files {
 		if !strings.Contains(path.Base(f.URL), uuid) {
-			return l, fmt.Errorf("file %s: its name must hold the uuid, since it must be unique on other instances", path.Base(f.URL))
+			return l, fmt.Errorf("file name %s must contain the video UUID to be unique across instances", path.Base(f.URL))
 		}
 		l.Tag = append(l.Tag, Link{
 			Type: TypeLink, MediaType: MediaMP4, Href: f.URL, Height: f.Height, Width: f.Width, Size: f.Size, FPS: f.FPS,

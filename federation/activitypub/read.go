@@ -22,7 +22,7 @@ const (
 )
 
 // ErrMalformed is a document that is no JSON object with a type, or is beyond the bounds.
-var ErrMalformed = errors.New("the document cannot be read")
+var ErrMalformed = errors.New("malformed document")
 
 // node is a JSON object that is being read. A key is what it is: encoding/json would take "ID" for "id".
 type node map[string]any
@@ -36,10 +36,10 @@ func parse(text []byte) (node, error) {
 	dec.UseNumber()
 	var n node
 	if err := dec.Decode(&n); err != nil || n == nil {
-		return nil, fmt.Errorf("%w: it is no JSON object", ErrMalformed)
+		return nil, fmt.Errorf("%w: not a JSON object", ErrMalformed)
 	}
 	if _, err := dec.Token(); err != io.EOF {
-		return nil, fmt.Errorf("%w: something follows the object", ErrMalformed)
+		return nil, fmt.Errorf("%w: trailing data after the object", ErrMalformed)
 	}
 	return n, nil
 }
@@ -70,7 +70,7 @@ func scan(text []byte) error {
 			values++
 		}
 		if depth > MaxDepth || values > MaxValues {
-			return fmt.Errorf("%w: it is nested deeper than %d or has more than %d values", ErrMalformed, MaxDepth, MaxValues)
+			return fmt.Errorf("%w: more than %d nesting levels or %d values", ErrMalformed, MaxDepth, MaxValues)
 		}
 	}
 	return nil

@@ -11,7 +11,7 @@ func Decode(text []byte) (Object, error) {
 		return nil, err
 	}
 	if n.kind() == "" {
-		return nil, fmt.Errorf("%w: it has no type", ErrMalformed)
+		return nil, fmt.Errorf("%w: missing type", ErrMalformed)
 	}
 	return n.object(0), nil
 }
@@ -24,7 +24,7 @@ func DecodeActivity(text []byte) (*Activity, error) {
 		return nil, err
 	}
 	if n.kind() == "" {
-		return nil, fmt.Errorf("%w: it has no type", ErrMalformed)
+		return nil, fmt.Errorf("%w: missing type", ErrMalformed)
 	}
 	return n.activity(0), nil
 }

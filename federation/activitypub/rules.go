@@ -13,7 +13,7 @@ import (
 )
 
 // ErrRefused is a document that PeerTube would not take, or that we do not. Its text names each field that is wrong.
-var ErrRefused = errors.New("the object is refused")
+var ErrRefused = errors.New("object rejected")
 
 // Rules are the conditions under which a document is taken: those of PeerTube 6.3 and 8 (its
 // custom-validators/activitypub), with hosts compared more strictly. The same rules hold for what we send.

@@ -15,9 +15,9 @@ func (r Rules) Activity(a *Activity) error {
 	v.must(activities[a.Type], "type")
 	v.must(r.url(a.ID), "id")
 	v.must(r.url(a.Actor), "actor")
-	v.must(SameHost(a.ID, a.Actor), "id (it is of another host than the actor)")
+	v.must(SameHost(a.ID, a.Actor), "id (host differs from the actor's)")
 	v.must(!a.badTo, "to or cc")
-	v.must(len(a.Object.IDs) == 1 || a.Type == TypeFlag, "object (it must be one)")
+	v.must(len(a.Object.IDs) == 1 || a.Type == TypeFlag, "object (must be a single object)")
 	for _, id := range a.Object.IDs {
 		v.must(r.url(id), "object")
 	}
@@ -28,13 +28,13 @@ func (r Rules) Activity(a *Activity) error {
 	case TypeFollow, TypeAnnounce, TypeLike, TypeDislike:
 		// a URL, or an object with an id: the id is taken
 	case TypeAccept, TypeReject:
-		v.must(a.Object.Object == nil || a.Object.Type() == TypeFollow, "object (it must be a Follow)")
+		v.must(a.Object.Object == nil || a.Object.Type() == TypeFollow, "object (must be a Follow)")
 	case TypeUndo:
 		r.undo(a, &v)
 	case TypeCreate, TypeUpdate:
 		return r.whole(a)
 	case TypeDelete:
-		v.must(SameHost(a.Object.ID(), a.Actor), "object (it is of another host)")
+		v.must(SameHost(a.Object.ID(), a.Actor), "object (host differs from the actor's)")
 	case TypeView:
 		c := a.Result
 		v.must(c == nil || c.Type == typeCounter && (c.InteractionType == watching && c.Count >= 0 && a.Expires != nil || c.InteractionType == together && c.Count > 0), "result")
@@ -52,7 +52,7 @@ func (r Rules) Activity(a *Activity) error {
 func (r Rules) undo(a *Activity, v *verdict) {
 	done, ok := a.Object.Object.(*Activity)
 	if !ok {
-		v.must(false, "object (it must be what is undone)")
+		v.must(false, "object (must be the activity to undo)")
 		return
 	}
 	v.must(r.url(done.ID) && SameHost(done.ID, a.Actor), "object.id")
@@ -63,7 +63,7 @@ func (r Rules) undo(a *Activity, v *verdict) {
 // whole judges what is created or changed.
 func (r Rules) whole(a *Activity) error {
 	var v verdict
-	v.must(SameHost(a.Object.ID(), a.Actor), "object (it is of another host)")
+	v.must(SameHost(a.Object.ID(), a.Actor), "object (host differs from the actor's)")
 	if err := v.err(a); err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ func (r Rules) whole(a *Activity) error {
 		}
 		return r.Post(o)
 	case *Actor:
-		v.must(a.Type == TypeUpdate && o.ID == a.Actor, "object (an actor changes itself)")
+		v.must(a.Type == TypeUpdate && o.ID == a.Actor, "object (an actor can only update itself)")
 		if err := v.err(a); err != nil {
 			return err
 		}
@@ -89,6 +89,6 @@ func (r Rules) whole(a *Activity) error {
 	case *WatchAction:
 		return r.WatchAction(o)
 	}
-	v.must(false, "object (its type)")
+	v.must(false, "object (unsupported type)")
 	return v.err(a)
 }

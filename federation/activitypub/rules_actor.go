@@ -24,7 +24,7 @@ func (r Rules) Actor(a *Actor, asked string) error {
 		v.must(false, "type")
 	}
 	v.must(r.url(a.ID), "id")
-	v.must(asked == "" || SameHost(a.ID, asked), "id (it is of another host)")
+	v.must(asked == "" || SameHost(a.ID, asked), "id (host differs from the requested URL)")
 	v.must(r.url(a.Inbox) && SameHost(a.ID, a.Inbox), "inbox")
 	v.must(username.MatchString(a.PreferredUsername) && len(a.PreferredUsername) <= 120, "preferredUsername")
 	v.must(r.optional(a.URL), "url")
@@ -39,7 +39,7 @@ func (r Rules) Actor(a *Actor, asked string) error {
 		v.must(r.optional(u), field)
 	}
 	if a.Type == TypeGroup {
-		v.must(r.owner(a), "attributedTo (it must hold a Person of the same host)")
+		v.must(r.owner(a), "attributedTo (must include a Person on the same host)")
 	}
 	if err := v.err(a); err != nil {
 		return err

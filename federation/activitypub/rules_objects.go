@@ -25,7 +25,7 @@ func (r Rules) note(o *Note, v *verdict) {
 	v.must(!o.Published.IsZero(), "published")
 	v.must(r.optional(o.URL), "url")
 	v.must(r.url(o.AttributedTo) && SameHost(o.ID, o.AttributedTo), "attributedTo")
-	v.must(public(o.To) || public(o.Cc), "to (it must be public)")
+	v.must(public(o.To) || public(o.Cc), "to (must be public)")
 }
 
 // CacheFile judges a copy of a video that an instance offers. Its files must be of its own host.
@@ -62,7 +62,7 @@ func (r Rules) Playlist(o *Playlist, host string) error {
 	var v verdict
 	v.must(o.Type == TypePlaylist, "type")
 	v.must(r.url(o.ID), "id")
-	v.must(host == "" || SameHost(o.ID, host), "id (it is of another host)")
+	v.must(host == "" || SameHost(o.ID, host), "id (host differs from the requested URL)")
 	v.must(within(o.Name, 1, 120), "name")
 	v.must(isUUID(o.UUID), "uuid")
 	v.must(o.TotalItems >= 0, "totalItems")

@@ -20,7 +20,7 @@ func (r Rules) Video(o *Video, host string) error {
 	var v verdict
 	v.must(o.Type == TypeVideo, "type")
 	v.must(r.url(o.ID), "id")
-	v.must(host == "" || SameHost(o.ID, host), "id (it is of another host)")
+	v.must(host == "" || SameHost(o.ID, host), "id (host differs from the requested URL)")
 	v.must(within(o.Name, 3, 120), "name")
 	v.must(isUUID(o.UUID), "uuid")
 	v.must(isDuration(o.Duration), "duration")
@@ -36,9 +36,9 @@ func (r Rules) Video(o *Video, host string) error {
 	v.must(o.Category == nil || isNumber(o.Category.ID), "category")
 	v.must(o.Licence == nil || o.Licence.ID != "", "licence")
 	v.must(o.Language == nil || o.Language.ID != "", "language")
-	v.must(r.channel(o), "attributedTo (it must hold a Group of the same host)")
+	v.must(r.channel(o), "attributedTo (must include a Group on the same host)")
 	o.Icon = slices.DeleteFunc(r.pictures(o.Icon), func(p Image) bool { return p.Width <= 0 || p.Height <= 0 })
-	v.must(len(o.Icon) > 0, "icon (it must hold a picture with its size)") // ours are JPEGs, since PeerTube 6 takes no other
+	v.must(len(o.Icon) > 0, "icon (must include an image with its dimensions)") // ours are JPEGs, since PeerTube 6 takes no other
 	if err := v.err(o); err != nil {
 		return err
 	}

@@ -16,11 +16,11 @@ import (
 // Errors beside those of fetch, which says of each whether it makes sense to ask again (fetch.Temporary, fetch.Gone).
 var (
 	// ErrOurs is an address of this instance, which asks nobody about itself.
-	ErrOurs error = final("this is an address of this instance")
+	ErrOurs error = final("URL belongs to this instance")
 	// ErrRefused is an answer that does not hold: an object of another host, or under another id, or no actor.
-	ErrRefused error = final("the answer does not hold")
+	ErrRefused error = final("invalid remote response")
 	// ErrNoInstance is a host that is no instance, or hides it.
-	ErrNoInstance error = final("the host is no instance of the fediverse")
+	ErrNoInstance error = final("host is not a fediverse instance")
 )
 
 // final is an error that will be the same when one asks again.
@@ -89,7 +89,7 @@ func (a *Actors) fetch(ctx context.Context, id string) (actor, int, error) {
 	}
 	got, ok := o.(*activitypub.Actor)
 	if !ok {
-		return actor{}, 0, fmt.Errorf("%w: %.200s is no actor but a %.40s", ErrRefused, id, o.ObjectType())
+		return actor{}, 0, fmt.Errorf("%w: %.200s has type %.40s, expected an actor", ErrRefused, id, o.ObjectType())
 	}
 	if err := a.o.Rules.Actor(got, id); err != nil {
 		return actor{}, 0, fmt.Errorf("%w: %w", ErrRefused, err)

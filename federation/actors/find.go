@@ -18,7 +18,7 @@ const maxLinks = 64 << 10
 func (a *Actors) Finger(ctx context.Context, handle string) (*activitypub.Actor, error) {
 	name, host, ok := activitypub.ParseHandle(handle)
 	if !ok {
-		return nil, fmt.Errorf("%w: %.200q is no handle such as name@example.org", ErrRefused, handle)
+		return nil, fmt.Errorf("%w: invalid handle %.200q, expected name@example.org", ErrRefused, handle)
 	}
 	id, err := a.finger(ctx, "acct:"+name+"@"+host, false)
 	if err != nil {
@@ -38,7 +38,7 @@ func (a *Actors) finger(ctx context.Context, account string, fresh bool) (string
 func (a *Actors) askFinger(ctx context.Context, account string) (string, error) {
 	name, host, ok := activitypub.ParseHandle(account)
 	if !ok {
-		return "", fmt.Errorf("%w: %.200q is no account", ErrRefused, account)
+		return "", fmt.Errorf("%w: invalid account %.200q", ErrRefused, account)
 	}
 	at := a.base(host) + "/.well-known/webfinger?resource=" + url.QueryEscape("acct:"+name+"@"+host)
 	links, err := a.links(ctx, host, at, "application/jrd+json, application/json")
@@ -71,7 +71,7 @@ func (a *Actors) Instance(ctx context.Context, host string) (*activitypub.Actor,
 		return nil, err
 	}
 	if at := activitypub.HostOf(found.ID); at != host {
-		return nil, fmt.Errorf("%w: it says that it is %.200s", ErrNoInstance, at)
+		return nil, fmt.Errorf("%w: host identifies itself as %.200s", ErrNoInstance, at)
 	}
 	return found, nil
 }

@@ -28,13 +28,13 @@ func (a *Actors) object(ctx context.Context, id string, limit int64) (activitypu
 	}
 	claimed := o.ObjectID()
 	if !activitypub.SameHost(claimed, id) {
-		return nil, 0, fmt.Errorf("%w: %.200s says that it is %.200q", ErrRefused, id, claimed)
+		return nil, 0, fmt.Errorf("%w: %.200s has mismatched id %.200q", ErrRefused, id, claimed)
 	}
 	if o, bytes, err = a.document(ctx, claimed, limit); err != nil {
 		return nil, 0, err
 	}
 	if o.ObjectID() != claimed {
-		return nil, 0, fmt.Errorf("%w: %.200s says that it is %.200q", ErrRefused, claimed, o.ObjectID())
+		return nil, 0, fmt.Errorf("%w: %.200s has mismatched id %.200q", ErrRefused, claimed, o.ObjectID())
 	}
 	return o, bytes, nil
 }
@@ -48,7 +48,7 @@ func (a *Actors) ask(ctx context.Context, host string, r fetch.Request) (*fetch.
 	}
 	links, down := a.links(ctx, host, a.base(host)+"/.well-known/nodeinfo", "application/json")
 	if down != nil || links.Link(activitypub.RelApplication) == r.URL {
-		return nil, fmt.Errorf("%.200s does not answer as an instance: %v", host, err) // not %w: it is no word of the instance's
+		return nil, fmt.Errorf("instance discovery failed for %.200s: %v", host, err) // not %w: it is no word of the instance's
 	}
 	return a.o.Client.Do(ctx, r)
 }
@@ -64,13 +64,13 @@ func (a *Actors) document(ctx context.Context, url string, limit int64) (activit
 		return nil, 0, err
 	}
 	if from := strings.ToLower(answer.URL.Host); from != host {
-		return nil, 0, fmt.Errorf("%w: %.200s leads to %.200s", ErrRefused, url, from)
+		return nil, 0, fmt.Errorf("%w: %.200s redirects to %.200s", ErrRefused, url, from)
 	}
 	// A host may also give out files that its users have put there: these do not speak for it.
 	switch kind, _, _ := mime.ParseMediaType(answer.Header.Get("Content-Type")); kind {
 	case "application/activity+json", "application/ld+json":
 	default:
-		return nil, 0, fmt.Errorf("%w: %.200s is a %.80q", ErrRefused, url, kind)
+		return nil, 0, fmt.Errorf("%w: %.200s has unexpected content type %.80q", ErrRefused, url, kind)
 	}
 	o, err := activitypub.Decode(answer.Body)
 	if err != nil {

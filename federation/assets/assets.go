@@ -36,7 +36,7 @@ const (
 )
 
 // ErrNone says that there is no file, or none that is shown.
-var ErrNone = errors.New("there is no such file")
+var ErrNone = errors.New("remote file unavailable")
 
 // class is what a file is wanted as.
 type class struct {

@@ -44,10 +44,10 @@ type embedding struct {
 
 var (
 	errFormat = &httpd.Error{Status: http.StatusNotImplemented, Message: "format must be json"}
-	errURL    = &httpd.Error{Status: http.StatusBadRequest, Message: "url must be the address of a video's page on this instance"}
-	errSize   = &httpd.Error{Status: http.StatusBadRequest, Message: "maxwidth and maxheight are numbers from 1 on"}
-	errHidden = &httpd.Error{Status: http.StatusUnauthorized, Message: "this video is not for everybody: it cannot be embedded so"}
-	errNone   = &httpd.Error{Status: http.StatusNotFound, Message: "there is no such video here"}
+	errURL    = &httpd.Error{Status: http.StatusBadRequest, Message: "url must be the URL of a video page on this instance"}
+	errSize   = &httpd.Error{Status: http.StatusBadRequest, Message: "maxwidth and maxheight must be positive integers"}
+	errHidden = &httpd.Error{Status: http.StatusUnauthorized, Message: "oEmbed is unavailable because this video is not public"}
+	errNone   = &httpd.Error{Status: http.StatusNotFound, Message: "video not found"}
 )
 
 // ServeHTTP answers oEmbed's requests.
@@ -56,11 +56,11 @@ func (c *Cards) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Access-Control-Allow-Origin", "*")
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {
 			w.Header().Set("Allow", "GET, HEAD")
-			return &httpd.Error{Status: http.StatusMethodNotAllowed, Message: "this can only be read"}
+			return &httpd.Error{Status: http.StatusMethodNotAllowed, Message: "method not allowed: use GET or HEAD"}
 		}
 		at, err := c.origin(r)
 		if err != nil {
-			return &httpd.Error{Status: http.StatusBadRequest, Message: "the Host header is missing, or no host", Cause: err}
+			return &httpd.Error{Status: http.StatusBadRequest, Message: "missing or invalid Host header", Cause: err}
 		}
 		q := r.URL.Query()
 		if f := q.Get("format"); f != "" && f != "json" {

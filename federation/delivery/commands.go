@@ -15,8 +15,8 @@ const (
 
 // What posting a letter refuses.
 var (
-	ErrInvalid = &state.Refusal{Code: "letter_invalid", Text: "This message cannot be sent: its inbox is no address of the web, or it is too long."}
-	ErrFull    = &state.Refusal{Code: "letter_full", Text: "Too many messages wait for this instance already. Try again later."}
+	ErrInvalid = &state.Refusal{Code: "letter_invalid", Text: "The activity cannot be sent because it is too large or its inbox URL is invalid."}
+	ErrFull    = &state.Refusal{Code: "letter_full", Text: "The delivery queue for this instance is full. Try again later."}
 )
 
 // Register adds the tables and commands of delivery.
@@ -65,7 +65,7 @@ func (p post) Apply(tx *state.Tx) (any, error) {
 	err := tx.QueryRow(`SELECT (SELECT count(*) FROM delivery_letter WHERE host = ?), (SELECT count(*) FROM delivery_letter)`, p.Host).Scan(&there, &all)
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("count the letters: %w", err)
+		return nil, fmt.Errorf("count queued activities: %w", err)
 	case there >= hostLetters:
 		return nil, ErrFull
 	case all >= allLetters:

@@ -282,7 +282,7 @@ func TestPauses(t *testing.T) {
 			}
 		}
 		h, err := d.Health(t.Context())
-		if err != nil || len(h) != 1 || h[0].Failures != 6 || h[0].Error != "the connection broke" || h[0].Lost || h[0].Next.Sub(all[5].at).Round(time.Second) != 16*time.Minute {
+		if err != nil || len(h) != 1 || h[0].Failures != 6 || h[0].Error != "connection failed" || h[0].Lost || h[0].Next.Sub(all[5].at).Round(time.Second) != 16*time.Minute {
 			t.Errorf("%+v, %v", h, err)
 		}
 		down.Store(false)

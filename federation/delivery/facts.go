@@ -68,7 +68,7 @@ func (d *Delivery) open(ctx context.Context, id int64) (actor string, body []byt
 	case errors.Is(err, sql.ErrNoRows):
 		return "", nil, false, nil
 	case err != nil:
-		return "", nil, false, fmt.Errorf("read a letter: %w", err)
+		return "", nil, false, fmt.Errorf("read queued activity: %w", err)
 	}
 	return actor, body, true, nil
 }
@@ -118,7 +118,7 @@ func (d *Delivery) Health(ctx context.Context) ([]Inbox, error) {
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("read the deliveries: %w", err)
+		return nil, fmt.Errorf("read delivery state: %w", err)
 	}
 	now := d.o.Now()
 	all := make([]Inbox, 0, len(found))
@@ -128,7 +128,7 @@ func (d *Delivery) Health(ctx context.Context) ([]Inbox, error) {
 			t, bad = troubles[in.URL]
 		}
 		if bad {
-			in.Failures, in.Since, in.Next, in.Error, in.Lost = t.failures, t.since, t.next, t.error, now.Sub(t.since) >= patience
+			in.Failures, in.Since, in.Next, in.Error, in.Lost = t.failures, t.since, t.next, failureText.Replace(t.error), now.Sub(t.since) >= patience
 		}
 		all = append(all, *in)
 	}

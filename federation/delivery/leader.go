@@ -90,7 +90,7 @@ func (d *Delivery) lead(ctx context.Context) {
 func (l *leader) attend(ctx context.Context) {
 	if err := l.look(ctx); err != nil != l.failing && ctx.Err() == nil {
 		if l.failing = err != nil; l.failing {
-			l.o.Log.Warn("it cannot be read what other instances are to be told; trying again", "error", err)
+			l.o.Log.Warn("failed to read the delivery queue; retrying", "error", err)
 		}
 	}
 	waiting, failing := l.book.line(l.o.Now())
@@ -98,7 +98,7 @@ func (l *leader) attend(ctx context.Context) {
 	l.metrics.failing.Set(float64(failing))
 	if sane := l.o.Sane(); sane || waiting > 0 {
 		if !sane && !l.waiting {
-			l.o.Log.Warn("other instances are told nothing until the clock is right: they would not take it")
+			l.o.Log.Warn("federation delivery paused until the system clock is set")
 		}
 		l.waiting = !sane
 	}
@@ -134,12 +134,12 @@ func (l *leader) look(ctx context.Context) error {
 		return err
 	})
 	if err != nil {
-		return fmt.Errorf("read the deliveries: %w", err)
+		return fmt.Errorf("read delivery state: %w", err)
 	}
 	// The audience last: whoever a letter says yes to is in it, and begins with news that came before.
 	last, err := l.o.Catalog.LastNews(ctx)
 	if err != nil {
-		return fmt.Errorf("read the last news: %w", err)
+		return fmt.Errorf("read latest outbox position: %w", err)
 	}
 	begun := time.Now()
 	if l.looked && len(letters) == 0 && begun.Sub(l.listed) < share*l.cost {
@@ -148,7 +148,7 @@ func (l *leader) look(ctx context.Context) error {
 	}
 	audience, err := l.o.Follows.Audience(ctx)
 	if err != nil {
-		return fmt.Errorf("read who follows: %w", err)
+		return fmt.Errorf("read followers: %w", err)
 	}
 	l.listed, l.cost = begun, time.Since(begun)
 	l.book.refresh(audience, letters, last, now)
@@ -210,11 +210,11 @@ func (l *leader) talk(ctx context.Context, h *host) {
 		}
 		lost, over := l.book.settle(h, i, r, l.o.Now())
 		if lost {
-			l.o.Log.Info("another instance has not taken anything for a week; it is tried once a day from now on", "host", h.name, "error", r.error)
+			l.o.Log.Info("deliveries to remote instance have failed for a week; retrying daily", "host", h.name, "error", failureText.Replace(r.error))
 		}
 		if over {
 			if err := l.forget(ctx, i.inbox); err != nil && ctx.Err() == nil {
-				l.o.Log.Warn("followers whose inbox is gone could not be forgotten; trying again in a day", "inbox", i.inbox, "error", err)
+				l.o.Log.Warn("failed to remove followers of deleted inbox; retrying in a day", "inbox", i.inbox, "error", err)
 			}
 		}
 	}
@@ -252,7 +252,7 @@ func (l *leader) keep(ctx context.Context) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if err != nil && ctx.Err() == nil && !l.unwritten {
-			l.o.Log.Warn("it could not be written down what other instances were told; trying again", "error", err)
+			l.o.Log.Warn("failed to save delivery progress; retrying", "error", err)
 		}
 		l.writing, l.unwritten = false, err != nil
 		l.stir()

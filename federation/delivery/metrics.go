@@ -19,21 +19,21 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	}
 	m := &metrics{
 		messages: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_delivery_messages_total", Help: "Messages to other instances, by what became of them: taken, refused for good, failed (they are sent again).",
+			Name: "shoal_delivery_messages_total", Help: "Activity deliveries to remote instances, by result: taken (accepted), refused (permanently rejected) or failed (will be retried).",
 		}, []string{"result"}),
 		seconds: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "shoal_delivery_request_seconds", Help: "How long another instance took to answer a message.",
+			Name: "shoal_delivery_request_seconds", Help: "Duration of activity delivery requests in seconds.",
 			Buckets: []float64{.01, .03, .1, .3, 1, 3, 10},
 		}),
-		waiting: gauge("waiting", "Inboxes of other instances for which this node, which leads, has something."),
-		failing: gauge("failing", "Inboxes of other instances that cannot be reached now."),
+		waiting: gauge("waiting", "Number of remote inboxes with pending activities. Reported by the leader."),
+		failing: gauge("failing", "Number of remote inboxes that are currently unreachable."),
 	}
 	var errs []error
 	for _, one := range []prometheus.Collector{m.messages, m.seconds, m.waiting, m.failing} {
 		errs = append(errs, reg.Register(one))
 	}
 	if err := errors.Join(errs...); err != nil {
-		return nil, fmt.Errorf("register the metrics of deliveries: %w", err)
+		return nil, fmt.Errorf("register delivery metrics: %w", err)
 	}
 	return m, nil
 }

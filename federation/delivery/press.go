@@ -23,7 +23,7 @@ const (
 )
 
 // errUnready says that somebody is making it.
-var errUnready = errors.New("the messages are not ready")
+var errUnready = errors.New("activities are still being rendered")
 
 // press makes messages once for all who get the same ones. Safe for concurrent use.
 type press struct {
@@ -111,7 +111,7 @@ func (p *press) spoil(e edition, n catalog.News, err error) error {
 	case p.spoilt[e] < tries:
 		return err
 	case p.spoilt[e] == tries:
-		p.log.Error("other instances are not told of a video: the message cannot be made", "video", n.Video, "error", err)
+		p.log.Error("failed to render activity; video update not federated", "video", n.Video, "error", err)
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -121,7 +122,7 @@ func (l *leader) fault(ctx context.Context, err error) result {
 		return result{fate: ours, wait: beat}
 	}
 	if ctx.Err() == nil && !l.faulty.Swap(true) {
-		l.o.Log.Warn("a message to another instance could not be made; trying again", "error", err)
+		l.o.Log.Warn("failed to render activity; retrying", "error", err)
 	}
 	return result{fate: ours, wait: rest}
 }
@@ -244,3 +245,13 @@ func words(err error) string {
 	}
 	return "the connection broke"
 }
+
+// failureText maps the failure reasons stored in replicated state to their display text.
+var failureText = strings.NewReplacer(
+	"the name is not known", "host not found",
+	"the name cannot be looked up", "DNS lookup failed",
+	"its certificate is not valid", "invalid TLS certificate",
+	"no answer in time", "request timed out",
+	"nobody listens there", "connection refused",
+	"the connection broke", "connection failed",
+)

@@ -105,7 +105,7 @@ func (d *Discussion) courtesy(ctx context.Context, actor string, a *activitypub.
 		err = d.post(ctx, inbox, a)
 	}
 	if err != nil {
-		d.o.Log.Info("somebody elsewhere is not told of a comment", "host", activitypub.HostOf(actor), "error", err)
+		d.o.Log.Info("failed to notify remote actor of comment", "host", activitypub.HostOf(actor), "error", err)
 	}
 }
 

@@ -16,7 +16,7 @@ const (
 )
 
 // errPace puts off what comes beyond.
-var errPace = errors.New("too many comments and ratings come from this instance: send the rest later")
+var errPace = errors.New("too many comments and ratings from this instance; retry later")
 
 // pace counts what hosts bring. Safe for concurrent use.
 type pace struct {

@@ -15,7 +15,7 @@ import (
 // errFar refuses what could not be told to the instance that it is for.
 func errFar(v *catalog.Video, err error) error {
 	return fmt.Errorf("%w: %w", &state.Refusal{
-		Code: "instance_unreachable", Text: "The video's instance, " + v.Remote.Host + ", cannot be reached now. Try again later.",
+		Code: "instance_unreachable", Text: "The video's instance, " + v.Remote.Host + ", is unreachable. Try again later.",
 	}, err)
 }
 

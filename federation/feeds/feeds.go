@@ -106,11 +106,11 @@ func formatOf(p string) (f format, of content, ok bool) {
 }
 
 var (
-	errNoFeed  = &httpd.Error{Status: http.StatusNotFound, Message: "there is no such feed: /feeds/videos.xml, .atom and .json are, /feeds/subscriptions.xml likewise, and /feeds/podcast/videos.xml?videoChannelId="}
-	errNobody  = &httpd.Error{Status: http.StatusNotFound, Message: "there is no such account or channel here"}
-	errChannel = &httpd.Error{Status: http.StatusBadRequest, Message: "a podcast is that of a channel of this instance: name it by videoChannelId or videoChannelName"}
-	errNoToken = &httpd.Error{Status: http.StatusBadRequest, Message: "a feed of subscriptions needs accountId and token: its whole address is on the page of your subscriptions"}
-	errToken   = &httpd.Error{Status: http.StatusForbidden, Message: "this token is not, or no more, that of the account: the feed's address as it is now is on the page of your subscriptions"}
+	errNoFeed  = &httpd.Error{Status: http.StatusNotFound, Message: "feed not found: use /feeds/videos or /feeds/subscriptions with .xml, .atom or .json, or /feeds/podcast/videos.xml?videoChannelId=ID"}
+	errNobody  = &httpd.Error{Status: http.StatusNotFound, Message: "account or channel not found"}
+	errChannel = &httpd.Error{Status: http.StatusBadRequest, Message: "a podcast feed requires the videoChannelId or videoChannelName of a local channel"}
+	errNoToken = &httpd.Error{Status: http.StatusBadRequest, Message: "accountId and token are required: copy the full feed URL from your Subscriptions page"}
+	errToken   = &httpd.Error{Status: http.StatusForbidden, Message: "invalid or revoked feed token: copy the current feed URL from your Subscriptions page"}
 )
 
 // ServeHTTP implements http.Handler.
@@ -123,11 +123,11 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {
 			w.Header().Set("Allow", "GET, HEAD")
-			return &httpd.Error{Status: http.StatusMethodNotAllowed, Message: "a feed can only be read"}
+			return &httpd.Error{Status: http.StatusMethodNotAllowed, Message: "method not allowed: use GET or HEAD"}
 		}
 		at, err := h.Origin(r)
 		if err != nil {
-			return &httpd.Error{Status: http.StatusBadRequest, Message: "the Host header is missing, or no host", Cause: err}
+			return &httpd.Error{Status: http.StatusBadRequest, Message: "missing or invalid Host header", Cause: err}
 		}
 		q, err := read(r.URL.Query(), of)
 		if err != nil {
@@ -160,7 +160,7 @@ func fault(err error) error {
 	case errors.Is(err, catalog.ErrNotFound):
 		return errNobody
 	case errors.Is(err, state.ErrUnavailable), errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
-		return &httpd.Error{Status: http.StatusServiceUnavailable, Message: "the node cannot answer now: try again in a moment", Cause: err}
+		return &httpd.Error{Status: http.StatusServiceUnavailable, Message: "server temporarily unavailable: try again in a moment", Cause: err}
 	case errors.As(err, &refusal):
 		return &httpd.Error{Status: http.StatusBadRequest, Message: refusal.Text, Cause: err}
 	}

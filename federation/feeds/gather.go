@@ -139,7 +139,7 @@ func (h *Handler) subscribed(ctx context.Context, f *feed, filter *catalog.Video
 	if filter.Without, err = h.Mutes(ctx, user); err != nil {
 		return err
 	}
-	f.name("Subscriptions of "+account.DisplayName, "", "/my/subscriptions", account.Updated)
+	f.name("Subscriptions for "+account.DisplayName, "", "/my/subscriptions", account.Updated)
 	f.author, f.person = account.DisplayName, f.at+"/a/"+url.PathEscape(account.Name)
 	return nil
 }

@@ -20,7 +20,7 @@ type query struct {
 }
 
 // errLong refuses what is no name of anything.
-var errLong = &httpd.Error{Status: http.StatusBadRequest, Message: "a value of the query is too long"}
+var errLong = &httpd.Error{Status: http.StatusBadRequest, Message: "query parameter is too long"}
 
 // read takes a query apart. What it does not know does not matter, as in PeerTube.
 func read(v url.Values, of content) (q query, err error) {
@@ -60,7 +60,7 @@ func number(text string) (int64, error) {
 	}
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || n <= 0 {
-		return 0, &httpd.Error{Status: http.StatusBadRequest, Message: "accountId and videoChannelId are numbers from 1 on"}
+		return 0, &httpd.Error{Status: http.StatusBadRequest, Message: "accountId and videoChannelId must be positive integers"}
 	}
 	return n, nil
 }

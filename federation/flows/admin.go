@@ -34,19 +34,19 @@ func (f *Flows) FollowHost(ctx context.Context, host string) (follows.Follow, er
 	if muted, err := f.muted(ctx, host); err != nil {
 		return follows.Follow{}, err
 	} else if muted {
-		return follows.Follow{}, refuse("%s is muted: take that back first, then follow it.", host)
+		return follows.Follow{}, refuse("%s is blocked. Unblock it before following it.", host)
 	}
 	by, err := f.o.Actors.Instance(ctx, host)
 	switch {
 	case errors.Is(err, actors.ErrNoInstance):
-		return follows.Follow{}, refuse("%s is no instance that can be followed: give the host of a PeerTube instance, such as peertube.example.org.", host)
+		return follows.Follow{}, refuse("%s is not a compatible instance. Enter the hostname of a PeerTube instance, such as peertube.example.org.", host)
 	case errors.Is(err, actors.ErrOurs):
-		return follows.Follow{}, refuse("%s is another name of this instance: give the host of another one.", host)
+		return follows.Follow{}, refuse("%s is an alias of this instance. Enter the hostname of a remote instance.", host)
 	case errors.Is(err, fetch.ErrForbidden):
-		return follows.Follow{}, refuse("%s leads into an internal network: only instances on the Internet can be followed.", host)
+		return follows.Follow{}, refuse("%s resolves to a private network address. Only public instances can be followed.", host)
 	case err != nil && ctx.Err() == nil:
-		f.o.Log.Info("an instance that is to be followed does not answer", "host", host, "error", err)
-		return follows.Follow{}, refuse("%s does not answer as it should: look whether the name is right and its pages open, then try again in a minute.", host)
+		f.o.Log.Info("failed to contact instance to follow", "host", host, "error", err)
+		return follows.Follow{}, refuse("%s did not respond correctly. Check the hostname and that the site is online, then try again in a minute.", host)
 	case err != nil:
 		return follows.Follow{}, err
 	}
@@ -57,7 +57,7 @@ func (f *Flows) FollowHost(ctx context.Context, host string) (follows.Follow, er
 func (f *Flows) FollowActor(ctx context.Context, handle string) (follows.Follow, error) {
 	name, host, ok := activitypub.ParseHandle(strings.TrimSpace(handle))
 	if !ok {
-		return follows.Follow{}, refuse("%.100q is no account or channel: give its name and its host, such as concerts@peertube.example.org.", handle)
+		return follows.Follow{}, refuse("%.100q is not a valid handle. Use name@host, such as concerts@peertube.example.org.", handle)
 	}
 	host, err := f.host(host)
 	if err != nil {
@@ -67,19 +67,19 @@ func (f *Flows) FollowActor(ctx context.Context, handle string) (follows.Follow,
 	if muted, err := f.muted(ctx, host, handle); err != nil {
 		return follows.Follow{}, err
 	} else if muted {
-		return follows.Follow{}, refuse("%s is muted: take that back first, then follow it.", handle)
+		return follows.Follow{}, refuse("%s is blocked. Unblock it before following it.", handle)
 	}
 	by, err := f.o.Actors.Finger(ctx, handle)
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return follows.Follow{}, err
 	case errors.Is(err, fetch.ErrForbidden):
-		return follows.Follow{}, refuse("%s leads into an internal network: only instances on the Internet can be followed.", host)
+		return follows.Follow{}, refuse("%s resolves to a private network address. Only public instances can be followed.", host)
 	case fetch.Gone(err):
-		return follows.Follow{}, refuse("%s knows no %s: look whether the name is right.", host, name)
+		return follows.Follow{}, refuse("%s has no account or channel named %s. Check the spelling.", host, name)
 	case err != nil:
-		f.o.Log.Info("an actor that is to be followed was not had", "handle", handle, "error", err)
-		return follows.Follow{}, refuse("%s was not found: look whether the name is right and the pages of %s open, then try again in a minute.", handle, host)
+		f.o.Log.Info("failed to fetch actor to follow", "handle", handle, "error", err)
+		return follows.Follow{}, refuse("%s was not found. Check the spelling and that %s is online, then try again in a minute.", handle, host)
 	}
 	return f.ask(ctx, by, f.o.Follows.Follow)
 }
@@ -115,17 +115,17 @@ func (f *Flows) host(text string) (string, error) {
 	last := labels[len(labels)-1]
 	switch {
 	case host == "":
-		return "", refuse("Give the host of an instance, such as peertube.example.org.")
+		return "", refuse("Enter the hostname of an instance, such as peertube.example.org.")
 	case host == f.o.At.Host():
-		return "", refuse("%s is this instance: give the host of another one.", host)
+		return "", refuse("%s is this instance. Enter the hostname of a remote instance.", host)
 	case !sound && ip != nil:
-		return "", refuse("%.100q is no host: give a name such as peertube.example.org, without spaces; one with other than Latin letters as it is in the DNS (xn--...).", text)
+		return "", refuse("%.100q is not a valid hostname. Enter a name such as peertube.example.org, using Punycode (xn--...) for international names.", text)
 	case f.o.Rules.Local:
 		return host, nil
 	case ip == nil:
-		return "", refuse("%s is an address: give the instance's name, such as peertube.example.org.", host)
+		return "", refuse("%s is an IP address. Enter the instance's hostname, such as peertube.example.org.", host)
 	case len(labels) < 2 || strings.Trim(last, "0123456789") == "" || slices.Contains(internal, last):
-		return "", refuse("%s is a name of an internal network: only instances on the Internet can be followed.", host)
+		return "", refuse("%s is a private network hostname. Only public instances can be followed.", host)
 	}
 	return host, nil
 }

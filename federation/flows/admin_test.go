@@ -76,7 +76,7 @@ func TestFollowActor(t *testing.T) {
 	if notes := s.noted(); !strings.HasSuffix(notes, "; forget the videos by "+strings.Replace(channel.ID, s.far.URL, "far", 1)) {
 		t.Error(notes)
 	}
-	for handle, want := range map[string]string{"": "is no account or channel", "venue": "is no account or channel", "venue@shoal.example": "is this instance", "nobody@" + s.far.Host(): "knows no nobody"} {
+	for handle, want := range map[string]string{"": "is not a valid handle", "venue": "is not a valid handle", "venue@shoal.example": "is this instance", "nobody@" + s.far.Host(): "no account or channel named nobody"} {
 		if _, err := s.FollowActor(t.Context(), handle); !errors.Is(err, ErrHost) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v", handle, err)
 		}
@@ -87,23 +87,24 @@ func TestFollowActor(t *testing.T) {
 func TestNoHost(t *testing.T) {
 	s := start(t)
 	for host, want := range map[string]string{
-		"": "Give the host", "shoal.example": "is this instance", "HTTPS://Shoal.example/": "is this instance", "a b": "is no host",
-		"bücher.example": "xn--", "user@host.org": "is no host",
+		"": "Enter the hostname", "shoal.example": "is this instance", "HTTPS://Shoal.example/": "is this instance", "a b": "is not a valid hostname",
+		"bücher.example": "xn--", "user@host.org": "is not a valid hostname",
 	} {
 		if _, err := s.FollowHost(t.Context(), host); !errors.Is(err, ErrHost) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v", host, err)
 		}
 	}
 	s.far.Status("/.well-known/nodeinfo", http.StatusBadGateway)
-	if _, err := s.FollowHost(t.Context(), s.far.Host()); !errors.Is(err, ErrHost) || !strings.Contains(err.Error(), "does not answer") {
+	if _, err := s.FollowHost(t.Context(), s.far.Host()); !errors.Is(err, ErrHost) || !strings.Contains(err.Error(), "did not respond") {
 		t.Error(err)
 	}
 	s.far.Status("/.well-known/nodeinfo", http.StatusNotFound)
 	s.far.Status("/.well-known/webfinger", http.StatusNotFound)
-	if _, err := s.FollowHost(t.Context(), s.far.Host()); !errors.Is(err, ErrHost) || !strings.Contains(err.Error(), "is no instance") {
+	if _, err := s.FollowHost(t.Context(), s.far.Host()); !errors.Is(err, ErrHost) || !strings.Contains(err.Error(), "is not a compatible instance") {
 		t.Error(err)
 	}
 	s.o.Rules.Local = false
+	s.o.Actors = nil // These hosts must be rejected without a request.
 	for _, host := range []string{
 		"127.0.0.1", "10.0.0.1:9000", "[::1]", "::1", "[2001:db8::1]:443", "8.8.8.8", "localhost", "node", "node.local", "tube.lan", "2130706433", "0x7f.1",
 		"router.home.arpa", "127.1",

@@ -70,7 +70,7 @@ func (f *Flows) Take(ctx context.Context, bearer string, a *activitypub.Activity
 	if err == nil || passes(err) {
 		return err
 	}
-	f.o.Log.Debug("an activity has no effect", "type", a.Type, "actor", a.Actor, "reason", err)
+	f.o.Log.Debug("activity ignored", "type", a.Type, "actor", a.Actor, "reason", err)
 	return nil
 }
 

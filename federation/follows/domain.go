@@ -67,8 +67,8 @@ func (s settleDomain) Apply(tx *state.Tx) (any, error) {
 	case err != nil:
 		return nil, err
 	case known && was != "" && was != s.Host:
-		return nil, &state.Refusal{Code: ErrDomain.Code, Text: fmt.Sprintf("Other instances know this one as %[1]s, and would not find it as %[2]s: "+
-			"its videos and followers there belong to the old name. Set public_url back to https://%[1]s, or first remove all followers and follows.", was, s.Host)}
+		return nil, &state.Refusal{Code: ErrDomain.Code, Text: fmt.Sprintf("This instance already federates as %[1]s. Changing its hostname to %[2]s would break its remote videos "+
+			"and followers. Set public_url back to https://%[1]s, or first remove all followers and follows.", was, s.Host)}
 	}
 	_, err = tx.Exec(`INSERT INTO follow_domain (one, host, doubtful) VALUES (1, ?, 0) ON CONFLICT (one) DO UPDATE SET host = excluded.host, doubtful = 0`, s.Host)
 	return was, err

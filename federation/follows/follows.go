@@ -25,12 +25,12 @@ const (
 
 // What is refused. errors.Is compares their codes.
 var (
-	ErrNotFound = &state.Refusal{Code: "not_found", Text: "There is no such follow (any more). Load the list again."}
-	ErrInvalid  = &state.Refusal{Code: "invalid", Text: "The other instance says something of itself that is not usable here."}
-	ErrFull     = &state.Refusal{Code: "follows_full", Text: "There are as many follows as there can be: remove some first."}
+	ErrNotFound = &state.Refusal{Code: "not_found", Text: "Follow not found. Reload the list."}
+	ErrInvalid  = &state.Refusal{Code: "invalid", Text: "The remote instance sent invalid actor information."}
+	ErrFull     = &state.Refusal{Code: "follows_full", Text: "The follow limit has been reached. Remove some follows first."}
 	// ErrUndone refuses a follow that was taken back before it came.
-	ErrUndone = &state.Refusal{Code: "follow_undone", Text: "This follow was taken back already."}
-	ErrDomain = &state.Refusal{Code: "domain_known", Text: "Other instances know this one under another name."}
+	ErrUndone = &state.Refusal{Code: "follow_undone", Text: "This follow has already been canceled."}
+	ErrDomain = &state.Refusal{Code: "domain_known", Text: "This instance already federates under a different hostname."}
 )
 
 // State is how far a follow has come.

@@ -99,7 +99,7 @@ func (f *Follows) Count(ctx context.Context, local string) (followers, following
 		const query = `SELECT (SELECT count(*) FROM follow WHERE ours = 0 AND local = ?1 AND state = ?2),
 			(SELECT count(*) FROM follow WHERE ours = 1 AND local = ?1 AND state = ?2 AND quiet = 0)`
 		if err := q.QueryRowContext(ctx, query, local, Accepted).Scan(&followers, &following); err != nil {
-			return fmt.Errorf("count the follows: %w", err)
+			return fmt.Errorf("count follows: %w", err)
 		}
 		return nil
 	})
@@ -263,19 +263,19 @@ func one(ctx context.Context, q state.Querier, where string, args ...any) (Follo
 	case errors.Is(err, sql.ErrNoRows):
 		return Follow{}, ErrNotFound
 	case err != nil:
-		return Follow{}, fmt.Errorf("read a follow: %w", err)
+		return Follow{}, fmt.Errorf("read follow: %w", err)
 	}
 	return f, nil
 }
 
 func many[T any](ctx context.Context, q state.Querier, scan func(scanner) (T, error), query string, args ...any) ([]T, error) {
-	return state.List(ctx, q, "the follows", scan, query, args...)
+	return state.List(ctx, q, "follows", scan, query, args...)
 }
 
 // value reads one value.
 func value[T any](ctx context.Context, q state.Querier, query string, args ...any) (v T, err error) {
 	if err = q.QueryRowContext(ctx, query, args...).Scan(&v); err != nil {
-		err = fmt.Errorf("read the follows: %w", err)
+		err = fmt.Errorf("read follows: %w", err)
 	}
 	return v, err
 }

@@ -18,14 +18,14 @@ func Digest(body []byte) string {
 // SHA-256, and each must be right.
 func checkDigest(header string, body []byte) error {
 	if header == "" {
-		return fmt.Errorf("%w: it has no Digest header", ErrUnsigned)
+		return fmt.Errorf("%w: missing Digest header", ErrUnsigned)
 	}
 	_, want, _ := strings.Cut(Digest(body), "=")
 	found := false
 	for part := range strings.SplitSeq(header, ",") {
 		name, value, ok := strings.Cut(strings.TrimSpace(part), "=")
 		if !ok {
-			return fmt.Errorf("%w: the Digest header has no value", ErrMalformed)
+			return fmt.Errorf("%w: Digest header has no value", ErrMalformed)
 		}
 		if !strings.EqualFold(name, "SHA-256") {
 			continue
@@ -36,7 +36,7 @@ func checkDigest(header string, body []byte) error {
 		found = true
 	}
 	if !found {
-		return fmt.Errorf("%w: the Digest header has no SHA-256", ErrUnsigned)
+		return fmt.Errorf("%w: Digest header has no SHA-256 value", ErrUnsigned)
 	}
 	return nil
 }

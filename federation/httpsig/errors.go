@@ -8,23 +8,23 @@ import (
 // What may be wrong with a request, for errors.Is. Each has one answer, see Status.
 var (
 	// ErrMalformed is a header that cannot be read: Signature, Digest or Date.
-	ErrMalformed = errors.New("the signature cannot be read")
+	ErrMalformed = errors.New("malformed signature")
 	// ErrUnsigned is a request without a signature, or whose signature leaves out what it must cover.
-	ErrUnsigned = errors.New("the request is not signed as it must be")
+	ErrUnsigned = errors.New("missing or incomplete request signature")
 	// ErrAlgorithm is an algorithm other than rsa-sha256 and hs2019.
-	ErrAlgorithm = errors.New("the signature's algorithm is not supported, use rsa-sha256")
+	ErrAlgorithm = errors.New("unsupported signature algorithm, use rsa-sha256")
 	// ErrSkew is a date too far from now, or a signature whose time is over.
-	ErrSkew = errors.New("the signature's date is too far from now, set the clock")
+	ErrSkew = errors.New("signature date is out of range, check the system clock")
 	// ErrDigest is a body that is not the one that was signed.
-	ErrDigest = errors.New("the body does not match its digest")
+	ErrDigest = errors.New("body does not match its digest")
 	// ErrHost is a request that was signed for another host.
-	ErrHost = errors.New("the request was made for another host")
+	ErrHost = errors.New("request was signed for another host")
 	// ErrKey is a key that may not be used: no RSA key, too short, too long, or somebody else's.
-	ErrKey = errors.New("the key cannot be used")
+	ErrKey = errors.New("invalid key")
 	// ErrKeyUnavailable is a key that could not be had now.
-	ErrKeyUnavailable = errors.New("the signer's key is not available now")
+	ErrKeyUnavailable = errors.New("signer's key is temporarily unavailable")
 	// ErrSignature is a signature that the key did not make over this request.
-	ErrSignature = errors.New("the signature is wrong")
+	ErrSignature = errors.New("invalid signature")
 )
 
 // Status gives the HTTP status for an error of this package: 400 for what cannot be read, 401 for what is missing or too

@@ -34,7 +34,7 @@ type Header struct {
 func ParseHeader(s string) (Header, error) {
 	var h Header
 	if len(s) > maxHeader {
-		return h, fmt.Errorf("%w: it is longer than %d bytes", ErrMalformed, maxHeader)
+		return h, fmt.Errorf("%w: longer than %d bytes", ErrMalformed, maxHeader)
 	}
 	s = strings.TrimSpace(s)
 	if len(s) > 10 && strings.EqualFold(s[:9], "Signature") && (s[9] == ' ' || s[9] == '\t') {
@@ -43,14 +43,14 @@ func ParseHeader(s string) (Header, error) {
 	seen := make(map[string]string, 6)
 	for n := 0; s != ""; n++ {
 		if n == maxParams {
-			return h, fmt.Errorf("%w: it has more than %d parameters", ErrMalformed, maxParams)
+			return h, fmt.Errorf("%w: more than %d parameters", ErrMalformed, maxParams)
 		}
 		name, value, rest, err := parameter(s)
 		if err != nil {
 			return h, err
 		}
 		if _, twice := seen[name]; twice {
-			return h, fmt.Errorf("%w: parameter %q comes twice", ErrMalformed, name)
+			return h, fmt.Errorf("%w: duplicate parameter %q", ErrMalformed, name)
 		}
 		seen[name], s = value, rest
 	}
@@ -62,7 +62,7 @@ func parameter(s string) (name, value, rest string, err error) {
 	name, rest, ok := strings.Cut(s, "=")
 	name = strings.TrimSpace(name)
 	if !ok || name == "" || strings.ContainsAny(name, " \t\",") {
-		return "", "", "", fmt.Errorf("%w: a parameter has no name or no value", ErrMalformed)
+		return "", "", "", fmt.Errorf("%w: missing parameter name or value", ErrMalformed)
 	}
 	rest = strings.TrimLeft(rest, " \t")
 	if quoted, is := strings.CutPrefix(rest, `"`); is {
@@ -86,7 +86,7 @@ func parameter(s string) (name, value, rest string, err error) {
 	}
 	rest, ok = strings.CutPrefix(rest, ",")
 	if rest = strings.TrimSpace(rest); !ok || rest == "" {
-		return "", "", "", fmt.Errorf("%w: parameter %q is not followed by a comma and another", ErrMalformed, name)
+		return "", "", "", fmt.Errorf("%w: expected a comma and another parameter after %q", ErrMalformed, name)
 	}
 	return name, value, rest, nil
 }
@@ -103,19 +103,19 @@ func unquote(s string) (value, rest string, err error) {
 			return b.String(), s[i+1:], nil
 		case '\\':
 			if i++; i == len(s) {
-				return "", "", fmt.Errorf("%w: a quoted string has no end", ErrMalformed)
+				return "", "", fmt.Errorf("%w: unterminated quoted string", ErrMalformed)
 			}
 		}
 		b.WriteByte(s[i])
 	}
-	return "", "", fmt.Errorf("%w: a quoted string has no end", ErrMalformed)
+	return "", "", fmt.Errorf("%w: unterminated quoted string", ErrMalformed)
 }
 
 // fill takes what is known of the parameters.
 func (h *Header) fill(p map[string]string) error {
 	h.KeyID = p["keyId"]
 	if h.KeyID == "" || len(h.KeyID) > maxKeyID {
-		return fmt.Errorf("%w: it has no keyId of at most %d bytes", ErrMalformed, maxKeyID)
+		return fmt.Errorf("%w: keyId is missing or longer than %d bytes", ErrMalformed, maxKeyID)
 	}
 	h.Algorithm = strings.ToLower(p["algorithm"])
 	names, said := p["headers"]
@@ -124,18 +124,18 @@ func (h *Header) fill(p map[string]string) error {
 	}
 	h.Names = strings.Fields(strings.ToLower(names))
 	if len(h.Names) == 0 || len(h.Names) > maxNames {
-		return fmt.Errorf("%w: it names no headers, or more than %d", ErrMalformed, maxNames)
+		return fmt.Errorf("%w: headers must list 1 to %d names", ErrMalformed, maxNames)
 	}
 	for i, name := range h.Names {
 		for _, before := range h.Names[:i] {
 			if name == before {
-				return fmt.Errorf("%w: header %q comes twice", ErrMalformed, name)
+				return fmt.Errorf("%w: duplicate header %q", ErrMalformed, name)
 			}
 		}
 	}
 	var err error
 	if h.Value, err = base64.StdEncoding.DecodeString(p["signature"]); err != nil || len(h.Value) == 0 || len(h.Value) > maxSigned {
-		return fmt.Errorf("%w: the signature is no base64 of at most %d bytes", ErrMalformed, maxSigned)
+		return fmt.Errorf("%w: signature must be base64 of at most %d bytes", ErrMalformed, maxSigned)
 	}
 	h.created, h.expires = p["created"], p["expires"]
 	if h.Created, err = seconds(h.created, false); err != nil {
@@ -156,7 +156,7 @@ func seconds(s string, fraction bool) (time.Time, error) {
 	}
 	n, err := strconv.ParseInt(whole, 10, 64)
 	if err != nil || n < 0 || n > maxSeconds {
-		return time.Time{}, fmt.Errorf("%w: %q is no time in seconds", ErrMalformed, s)
+		return time.Time{}, fmt.Errorf("%w: invalid Unix timestamp %q", ErrMalformed, s)
 	}
 	return time.Unix(n, 0), nil
 }

@@ -25,15 +25,15 @@ const pemType = "PUBLIC KEY"
 // as PeerTube refuses it. The key's size is judged when it is used. Errors are ErrKey.
 func ParsePublicKey(text string) (*rsa.PublicKey, error) {
 	if len(text) < minPEM || len(text) > maxPEM {
-		return nil, fmt.Errorf("%w: its PEM has %d characters", ErrKey, len(text))
+		return nil, fmt.Errorf("%w: invalid PEM length %d", ErrKey, len(text))
 	}
 	text = strings.TrimSpace(text)
 	if !strings.HasPrefix(text, "-----BEGIN "+pemType+"-----") {
-		return nil, fmt.Errorf("%w: it is not a PEM block %q (SubjectPublicKeyInfo)", ErrKey, pemType)
+		return nil, fmt.Errorf("%w: expected a PEM block of type %q (SubjectPublicKeyInfo)", ErrKey, pemType)
 	}
 	block, _ := pem.Decode([]byte(text + "\n"))
 	if block == nil || block.Type != pemType {
-		return nil, fmt.Errorf("%w: its PEM is damaged", ErrKey)
+		return nil, fmt.Errorf("%w: malformed PEM", ErrKey)
 	}
 	any, err := x509.ParsePKIXPublicKey(block.Bytes)
 	if err != nil {
@@ -41,7 +41,7 @@ func ParsePublicKey(text string) (*rsa.PublicKey, error) {
 	}
 	key, ok := any.(*rsa.PublicKey)
 	if !ok {
-		return nil, fmt.Errorf("%w: it is not an RSA key", ErrKey)
+		return nil, fmt.Errorf("%w: not an RSA key", ErrKey)
 	}
 	return key, nil
 }
@@ -50,7 +50,7 @@ func ParsePublicKey(text string) (*rsa.PublicKey, error) {
 func MarshalPublicKey(key *rsa.PublicKey) (string, error) {
 	der, err := x509.MarshalPKIXPublicKey(key)
 	if err != nil {
-		return "", fmt.Errorf("write the public key: %w", err)
+		return "", fmt.Errorf("encode public key: %w", err)
 	}
 	return string(pem.EncodeToMemory(&pem.Block{Type: pemType, Bytes: der})), nil
 }
@@ -61,10 +61,10 @@ func CheckSize(key *rsa.PublicKey, least int) error {
 		least = MinBits
 	}
 	if bits := key.N.BitLen(); bits < least || bits > MaxBits {
-		return fmt.Errorf("%w: it has %d bits, allowed are %d to %d", ErrKey, bits, least, MaxBits)
+		return fmt.Errorf("%w: size is %d bits, expected %d to %d", ErrKey, bits, least, MaxBits)
 	}
 	if key.E < 3 || key.E%2 == 0 {
-		return fmt.Errorf("%w: its exponent is %d", ErrKey, key.E)
+		return fmt.Errorf("%w: unsupported exponent %d", ErrKey, key.E)
 	}
 	return nil
 }
@@ -76,14 +76,14 @@ func KeyName(keyID string) (name, host string, err error) {
 	if rest, is := strings.CutPrefix(keyID, "acct:"); is {
 		user, host, ok := strings.Cut(rest, "@")
 		if !ok || user == "" || host == "" || strings.ContainsAny(rest, " \t/?#") || strings.Contains(host, "@") {
-			return "", "", fmt.Errorf("%w: keyId %.100q is no account", ErrMalformed, keyID)
+			return "", "", fmt.Errorf("%w: keyId %.100q is not a valid account", ErrMalformed, keyID)
 		}
 		host = strings.ToLower(host)
 		return "acct:" + user + "@" + host, host, nil
 	}
 	u, err := url.Parse(keyID)
 	if err != nil || (u.Scheme != "https" && u.Scheme != "http") || u.Host == "" || u.User != nil {
-		return "", "", fmt.Errorf("%w: keyId %.100q is no URL", ErrMalformed, keyID)
+		return "", "", fmt.Errorf("%w: keyId %.100q is not a valid URL", ErrMalformed, keyID)
 	}
 	name, _, _ = strings.Cut(keyID, "#")
 	return name, strings.ToLower(u.Host), nil

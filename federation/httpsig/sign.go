@@ -18,14 +18,14 @@ import (
 // looks keys up by it (models/keypair.rb), and PeerTube takes it as it takes the actor's bare URL.
 func Sign(r *http.Request, body []byte, keyID string, key *rsa.PrivateKey, now time.Time) error {
 	if strings.ContainsAny(keyID, "\"\\\r\n") || keyID == "" {
-		return fmt.Errorf("sign for key %q: it cannot stand in a header", keyID)
+		return fmt.Errorf("sign request: key ID %q is not valid in a header", keyID)
 	}
 	host := r.Host
 	if host == "" {
 		host = r.URL.Host
 	}
 	if host == "" {
-		return errors.New("sign a request: it has no host")
+		return errors.New("sign request: missing host")
 	}
 	target, _, _ := strings.Cut(r.URL.RequestURI(), "?")
 	lines := []string{"(request-target): " + strings.ToLower(method(r)) + " " + target, "host: " + host}
@@ -42,7 +42,7 @@ func Sign(r *http.Request, body []byte, keyID string, key *rsa.PrivateKey, now t
 	sum := sha256.Sum256([]byte(strings.Join(lines, "\n")))
 	value, err := rsa.SignPKCS1v15(nil, key, crypto.SHA256, sum[:])
 	if err != nil {
-		return fmt.Errorf("sign for %s: %w", keyID, err)
+		return fmt.Errorf("sign request with key %s: %w", keyID, err)
 	}
 	r.Header.Set("Signature", `keyId="`+keyID+`",algorithm="rsa-sha256",headers="`+names+`",signature="`+
 		base64.StdEncoding.EncodeToString(value)+`"`)

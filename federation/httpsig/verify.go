@@ -69,7 +69,7 @@ func (v *Verifier) Verify(ctx context.Context, r *http.Request, body []byte) (Si
 			return Signer{}, err
 		}
 		if key.Equal(old) || !fits(key, sums, h.Value) {
-			return Signer{}, fmt.Errorf("%w: key %s does not fit", ErrSignature, name)
+			return Signer{}, fmt.Errorf("%w: verification failed with key %s", ErrSignature, name)
 		}
 	}
 	return Signer{Owner: owner, KeyID: h.KeyID}, nil
@@ -85,17 +85,17 @@ func (v *Verifier) header(r *http.Request) (Header, error) {
 	}
 	switch len(values) {
 	case 0:
-		return Header{}, fmt.Errorf("%w: it has no Signature header", ErrUnsigned)
+		return Header{}, fmt.Errorf("%w: missing Signature header", ErrUnsigned)
 	case 1:
 		return ParseHeader(values[0])
 	}
-	return Header{}, fmt.Errorf("%w: there are %d", ErrMalformed, len(values))
+	return Header{}, fmt.Errorf("%w: found %d signatures, expected one", ErrMalformed, len(values))
 }
 
 // judge says whether what is signed is enough, recent, and about this body.
 func (v *Verifier) judge(h Header, r *http.Request, body []byte) error {
 	if h.Algorithm != "" && h.Algorithm != "rsa-sha256" && h.Algorithm != "hs2019" {
-		return fmt.Errorf("%w (this one: %.40q)", ErrAlgorithm, h.Algorithm)
+		return fmt.Errorf("%w (got %.40q)", ErrAlgorithm, h.Algorithm)
 	}
 	must := []string{"(request-target)", "host"}
 	if carriesBody(r) {
@@ -131,7 +131,7 @@ func (v *Verifier) recent(h Header, r *http.Request) error {
 	if dated {
 		t, err := http.ParseTime(r.Header.Get("Date"))
 		if err != nil {
-			return fmt.Errorf("%w: its Date is no date", ErrMalformed)
+			return fmt.Errorf("%w: invalid Date header", ErrMalformed)
 		}
 		if err := near(t); err != nil {
 			return err
@@ -139,11 +139,11 @@ func (v *Verifier) recent(h Header, r *http.Request) error {
 	}
 	created := slices.Contains(h.Names, "(created)")
 	if created && h.Created.IsZero() || slices.Contains(h.Names, "(expires)") && h.Expires.IsZero() {
-		return fmt.Errorf("%w: (created) or (expires) is covered and not given", ErrMalformed)
+		return fmt.Errorf("%w: (created) or (expires) is signed but missing", ErrMalformed)
 	}
 	if (created || slices.Contains(h.Names, "(expires)")) && strings.HasPrefix(h.Algorithm, "rsa") {
 		// Section 2.3: with these algorithms both are an error.
-		return fmt.Errorf("%w: (created) and (expires) need the algorithm hs2019", ErrMalformed)
+		return fmt.Errorf("%w: (created) and (expires) require the hs2019 algorithm", ErrMalformed)
 	}
 	if created {
 		if err := near(h.Created); err != nil {
@@ -154,7 +154,7 @@ func (v *Verifier) recent(h Header, r *http.Request) error {
 		return fmt.Errorf("%w: the signature covers neither date nor (created)", ErrUnsigned)
 	}
 	if !h.Expires.IsZero() && now.After(h.Expires) {
-		return fmt.Errorf("%w: it ended at %s", ErrSkew, h.Expires.UTC().Format(time.RFC3339))
+		return fmt.Errorf("%w: expired at %s", ErrSkew, h.Expires.UTC().Format(time.RFC3339))
 	}
 	return nil
 }
@@ -203,7 +203,7 @@ func (h Header) text(r *http.Request, target string) (string, error) {
 		default:
 			values := r.Header.Values(name)
 			if len(values) == 0 {
-				return "", fmt.Errorf("%w: header %.40q is covered and not there", ErrUnsigned, name)
+				return "", fmt.Errorf("%w: signed header %.40q is missing", ErrUnsigned, name)
 			}
 			for j, value := range values {
 				if j > 0 {
@@ -226,7 +226,7 @@ func (v *Verifier) key(ctx context.Context, name, host string, fresh bool) (stri
 	case err != nil:
 		return "", nil, err
 	case key == nil:
-		return "", nil, fmt.Errorf("%w: %s has none", ErrKey, name)
+		return "", nil, fmt.Errorf("%w: %s has no public key", ErrKey, name)
 	}
 	_, at, err := KeyName(owner)
 	if err != nil || at != host && !strings.HasPrefix(name, "acct:") {

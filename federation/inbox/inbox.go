@@ -83,7 +83,7 @@ func New(o Options) *Inbox {
 		names: queues{width: 1}, hosts: queues{width: atOnce}, subjects: queues{width: 1}, repeats: repeats{done: map[uint64]deed{}},
 		activities: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "shoal_inbox_activities_total",
-			Help: "Activities that other instances have sent, by what came of them: taken, repeated, refused, later.",
+			Help: "Activities received from remote instances, by outcome: taken (accepted), repeated (duplicate), refused (rejected) or later (sender asked to retry).",
 		}, []string{"outcome"}),
 	}
 	o.Metrics.MustRegister(in.activities)
@@ -102,7 +102,7 @@ func (in *Inbox) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if e := (*httpd.Error)(nil); errors.As(err, &e) && (e.Status == http.StatusServiceUnavailable || e.Status == http.StatusTooManyRequests) {
 		w.Header().Set("Retry-After", strconv.Itoa(int(later/time.Second)))
 	}
-	in.o.Log.Debug("an activity was not taken", "error", err)
+	in.o.Log.Debug("incoming activity rejected", "error", err)
 	httpd.WriteError(w, err)
 }
 
@@ -124,32 +124,32 @@ func refuse(status int, message string, cause error) (string, error) {
 func (in *Inbox) answer(r *http.Request) (outcome string, _ error) {
 	from := in.origin(r)
 	if in.visits.count(from, in.o.Now()) > 0 {
-		return refuse(http.StatusTooManyRequests, "too many activities come from this address: send the rest later", nil)
+		return refuse(http.StatusTooManyRequests, "too many activities from this IP address; retry later", nil)
 	}
 	leave, ok := in.bodies.take(from, bodiesAtOnce)
 	if !ok {
-		return refuse(http.StatusTooManyRequests, "too many activities come from this address at once: send the rest later", nil)
+		return refuse(http.StatusTooManyRequests, "too many concurrent requests from this IP address; retry later", nil)
 	}
 	defer leave()
 	if r.ContentLength < 0 || r.ContentLength > small {
 		leave, ok := takeAll(&in.bodies, place{from + 1, largeOfAddress}, place{0, largeAltogether})
 		if !ok {
-			return refuse(http.StatusServiceUnavailable, "too many long activities come at once: send this one later", nil)
+			return refuse(http.StatusServiceUnavailable, "too many concurrent large activities; retry later", nil)
 		}
 		defer leave()
 	}
 	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxBody))
 	if tooLarge := (*http.MaxBytesError)(nil); errors.As(err, &tooLarge) {
-		return refuse(http.StatusRequestEntityTooLarge, "an activity has 1 MiB at most", err)
+		return refuse(http.StatusRequestEntityTooLarge, "activity exceeds the 1 MiB limit", err)
 	} else if err != nil {
-		return refuse(http.StatusBadRequest, "the activity did not arrive whole", err)
+		return refuse(http.StatusBadRequest, "incomplete request body", err)
 	}
 	a, err := activitypub.DecodeActivity(body)
 	if err != nil {
 		return refuse(http.StatusBadRequest, err.Error(), nil)
 	}
 	if muted, err := in.muted(r.Context(), a); err != nil {
-		return refuse(http.StatusServiceUnavailable, "the instance cannot take this now: send it later", err)
+		return refuse(http.StatusServiceUnavailable, "server temporarily unavailable; retry later", err)
 	} else if muted {
 		return refused, nil
 	}
@@ -176,10 +176,10 @@ func (in *Inbox) work(r *http.Request, body []byte, a *activitypub.Activity, bea
 	// The bearer is in it, so that nobody takes the place of what the actor itself will bring.
 	about, host := in.hash("about", bearer, a.Actor, subject(a)), in.hash("host", activitypub.HostOf(bearer))
 	if now := in.o.Now(); isLetter(a) && (in.letters.count(in.origin(r), now) > 0 || in.letters.count(host, now) > 0) {
-		return refuse(http.StatusServiceUnavailable, "too many follows and reports come from this instance: send the rest later", nil)
+		return refuse(http.StatusServiceUnavailable, "too many follows and reports from this instance; retry later", nil)
 	}
 	if isRemark(a) && in.remarks.count(in.origin(r), in.o.Now()) > 0 {
-		return refuse(http.StatusServiceUnavailable, "too many comments and ratings come from this address: send the rest later", nil)
+		return refuse(http.StatusServiceUnavailable, "too many comments and ratings from this IP address; retry later", nil)
 	}
 	for _, queue := range []struct {
 		of  *queues
@@ -187,7 +187,7 @@ func (in *Inbox) work(r *http.Request, body []byte, a *activitypub.Activity, bea
 	}{{&in.subjects, about}, {&in.hosts, host}} {
 		leave, err := queue.of.enter(r.Context(), queue.key)
 		if err != nil {
-			return refuse(http.StatusServiceUnavailable, "too many activities of this instance wait here: send this one later", err)
+			return refuse(http.StatusServiceUnavailable, "too many queued activities from this instance; retry later", err)
 		}
 		defer leave()
 	}
@@ -196,7 +196,7 @@ func (in *Inbox) work(r *http.Request, body []byte, a *activitypub.Activity, bea
 	})
 	switch {
 	case err != nil:
-		return refuse(http.StatusServiceUnavailable, "the instance cannot take this now: send it later", err)
+		return refuse(http.StatusServiceUnavailable, "server temporarily unavailable; retry later", err)
 	case again:
 		return repeated, nil
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // errActor is an activity that its actor has not said, as far as one can see.
-var errActor = errors.New("the activity's actor is not who signed it")
+var errActor = errors.New("activity was not signed by its actor")
 
 // judge finds out who brings an activity, and whether its actor has said it: bearer is "" if there is nothing to do about one that is
 // answered all the same.
@@ -55,7 +55,7 @@ func (in *Inbox) vouched(ctx context.Context, body []byte, actor string, keys as
 		return fmt.Errorf("%w: %w", errActor, err)
 	}
 	if !doc.Expires.IsZero() && doc.Expires.Before(in.o.Now()) {
-		return fmt.Errorf("%w: its signature held until %v", errActor, doc.Expires)
+		return fmt.Errorf("%w: signature expired at %v", errActor, doc.Expires)
 	}
 	name, _, err := httpsig.KeyName(doc.Creator)
 	if err != nil {
@@ -69,7 +69,7 @@ func (in *Inbox) vouched(ctx context.Context, body []byte, actor string, keys as
 		case err != nil:
 			return fmt.Errorf("%w: %w", errActor, err)
 		case owner != actor:
-			return fmt.Errorf("%w: it is signed by %.200s", errActor, owner)
+			return fmt.Errorf("%w: signed by %.200s", errActor, owner)
 		}
 		err = doc.Verify(key, in.o.MinBits)
 		if err == nil {

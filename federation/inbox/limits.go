@@ -132,7 +132,7 @@ func takeAll(of *places, all ...place) (leave func(), ok bool) {
 }
 
 // errBusy says that too many were there before.
-var errBusy = errors.New("too much of this at once")
+var errBusy = errors.New("too many concurrent requests")
 
 // queues let so many of each key in at once, and others wait in the order in which they came. Safe for concurrent use.
 type queues struct {

@@ -45,9 +45,9 @@ func (i *Intake) through(ctx context.Context, by *activitypub.Actor) {
 	switch {
 	case ctx.Err() != nil:
 	case err != nil:
-		i.o.Log.Warn("the videos of an instance that is followed were not all had", "actor", by.ID, "videos", n, "error", err)
+		i.o.Log.Warn("failed to fetch all videos of followed instance", "actor", by.ID, "videos", n, "error", err)
 	default:
-		i.o.Log.Info("the videos of an instance that is followed are here", "actor", by.ID, "videos", n)
+		i.o.Log.Info("fetched videos of followed instance", "actor", by.ID, "videos", n)
 	}
 }
 
@@ -70,7 +70,7 @@ func (i *Intake) rounds(ctx context.Context) {
 		}
 		ids, err := i.o.Rounds(ctx)
 		if err != nil {
-			i.o.Log.Warn("whom we follow could not be read", "error", err)
+			i.o.Log.Warn("failed to list followed actors", "error", err)
 		}
 		for _, id := range ids {
 			by, err := i.o.World.Get(ctx, id, false)
@@ -78,7 +78,7 @@ func (i *Intake) rounds(ctx context.Context) {
 				err = i.Followed(ctx, by)
 			}
 			if err != nil && ctx.Err() == nil {
-				i.o.Log.Debug("an instance that is followed was not asked what it has", "actor", id, "error", err)
+				i.o.Log.Debug("failed to crawl followed instance", "actor", id, "error", err)
 			}
 		}
 	}
@@ -104,11 +104,11 @@ func (i *Intake) walk(ctx context.Context, by *activitypub.Actor) (n int, err er
 		seen[next] = true
 		o, err := i.o.World.Object(ctx, next)
 		if err != nil {
-			return n, fmt.Errorf("fetch a page: %w", err)
+			return n, fmt.Errorf("fetch collection page: %w", err)
 		}
 		page, ok := o.(*activitypub.Collection)
 		if !ok {
-			return n, fmt.Errorf("%w: it is no collection but a %.40s", ErrRefused, o.ObjectType())
+			return n, fmt.Errorf("%w: got type %.40s, expected a collection", ErrRefused, o.ObjectType())
 		}
 		if next = page.Next; len(page.Items) == 0 && next == "" {
 			next = page.First

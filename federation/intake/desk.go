@@ -149,7 +149,7 @@ func (i *Intake) write(ctx context.Context) {
 		if err != nil {
 			signal(i.desk.news)
 			if !failing {
-				i.o.Log.Warn("what other instances tell could not be written; trying again", "error", err)
+				i.o.Log.Warn("failed to save remote video updates; retrying", "error", err)
 			}
 		}
 		failing = err != nil
@@ -172,7 +172,7 @@ func (i *Intake) store(ctx context.Context, videos []catalog.Video, gone []strin
 	}
 	left, err := i.o.Shelf.PutElsewhere(ctx, videos)
 	if len(left) > 0 {
-		i.o.Log.Debug("videos of other instances were left out", "videos", left)
+		i.o.Log.Debug("skipped remote videos", "videos", left)
 	}
 	return err
 }

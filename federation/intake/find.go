@@ -52,11 +52,11 @@ func (i *Intake) fetchFor(ctx context.Context, address string) (uuid string, err
 	}
 	o, err := i.o.World.Object(ctx, address)
 	if err != nil {
-		return "", fmt.Errorf("fetch the video %.200s: %w", address, err)
+		return "", fmt.Errorf("fetch video %.200s: %w", address, err)
 	}
 	got, ok := o.(*activitypub.Video)
 	if !ok {
-		return "", fmt.Errorf("%w: %.200s is no video but a %.40s", ErrRefused, address, o.ObjectType())
+		return "", fmt.Errorf("%w: %.200s has type %.40s, expected a video", ErrRefused, address, o.ObjectType())
 	}
 	if err := i.o.Rules.Video(got, address); err != nil {
 		return "", fmt.Errorf("%w: %w", ErrRefused, err)
@@ -81,7 +81,7 @@ func (i *Intake) fetchFor(ctx context.Context, address string) (uuid string, err
 	}
 	v.Remote.Found = !followed
 	if left, err := i.o.Shelf.PutElsewhere(ctx, []catalog.Video{v}); err != nil || len(left) > 0 {
-		return "", errors.Join(err, fmt.Errorf("%w: %.200s has no place here", ErrRefused, address))
+		return "", errors.Join(err, fmt.Errorf("%w: %.200s was not stored", ErrRefused, address))
 	}
 	return v.UUID, nil
 }
@@ -90,7 +90,7 @@ func (i *Intake) fetchFor(ctx context.Context, address string) (uuid string, err
 func (i *Intake) wanted(ctx context.Context, host string, accounts ...string) error {
 	ok, err := i.admits(ctx, host, accounts...)
 	if err == nil && !ok {
-		err = fmt.Errorf("%w: nothing of %.200s is wanted here", ErrRefused, host)
+		err = fmt.Errorf("%w: content from %.200s is not allowed on this instance", ErrRefused, host)
 	}
 	return err
 }
@@ -108,7 +108,7 @@ func (i *Intake) FindChannel(ctx context.Context, text string) (channel *activit
 			return err
 		}
 		if channel.Type != activitypub.TypeGroup {
-			return fmt.Errorf("%w: %.200s is no channel but a %.40s", ErrRefused, text, channel.Type)
+			return fmt.Errorf("%w: %.200s has type %.40s, expected a channel", ErrRefused, text, channel.Type)
 		}
 		return i.sample(ctx, channel)
 	})
@@ -124,11 +124,11 @@ func (i *Intake) sample(ctx context.Context, by *activitypub.Actor) error {
 		}
 		o, err := i.o.World.Object(ctx, next)
 		if err != nil {
-			return fmt.Errorf("fetch what %.200s has: %w", by.ID, err)
+			return fmt.Errorf("fetch outbox of %.200s: %w", by.ID, err)
 		}
 		page, ok := o.(*activitypub.Collection)
 		if !ok {
-			return fmt.Errorf("%w: it is no collection but a %.40s", ErrRefused, o.ObjectType())
+			return fmt.Errorf("%w: got type %.40s, expected a collection", ErrRefused, o.ObjectType())
 		}
 		for _, item := range page.Items[:min(len(page.Items), maxFound)] {
 			id := told(item)
@@ -139,7 +139,7 @@ func (i *Intake) sample(ctx context.Context, by *activitypub.Actor) error {
 				continue
 			}
 			if _, err := i.fetchFor(ctx, id); err != nil {
-				i.o.Log.Debug("a video of a channel that somebody looks for was passed over", "video", id, "error", err)
+				i.o.Log.Debug("skipped video during remote channel lookup", "video", id, "error", err)
 			}
 		}
 		if len(page.Items) > 0 {

@@ -16,7 +16,7 @@ import (
 )
 
 // ErrRefused is a video that is not taken: something in it does not hold.
-var ErrRefused = fmt.Errorf("the video is not taken: %w", activitypub.ErrRefused)
+var ErrRefused = fmt.Errorf("video not imported: %w", activitypub.ErrRefused)
 
 // World is where other instances' objects are had from. actors.Actors is one.
 type World interface {
@@ -129,7 +129,7 @@ func (i *Intake) take(ctx context.Context, id string, wanted bool) error {
 		return i.desk.drop(ctx, id)
 	}
 	if err != nil {
-		return fmt.Errorf("fetch the video %.200s: %w", id, err)
+		return fmt.Errorf("fetch video %.200s: %w", id, err)
 	}
 	switch o := o.(type) {
 	case *activitypub.Video:
@@ -137,7 +137,7 @@ func (i *Intake) take(ctx context.Context, id string, wanted bool) error {
 	case *activitypub.Tombstone:
 		return i.desk.drop(ctx, id)
 	}
-	return fmt.Errorf("%w: %.200s is no video but a %.40s", ErrRefused, id, o.ObjectType())
+	return fmt.Errorf("%w: %.200s has type %.40s, expected a video", ErrRefused, id, o.ObjectType())
 }
 
 // keep judges a video that came from a URL of its host, and hands it to who writes. One that is not public any more goes, and so does
@@ -176,7 +176,7 @@ func (i *Intake) keep(ctx context.Context, from string, o *activitypub.Video, wa
 // Updated takes a video as its host tells of it now. One that is not here is taken if we follow whose it is.
 func (i *Intake) Updated(ctx context.Context, signer string, v *activitypub.Video) error {
 	if !activitypub.SameHost(signer, v.ID) {
-		return fmt.Errorf("%w: %.200s is not of the host of %.200s", ErrRefused, v.ID, signer)
+		return fmt.Errorf("%w: %.200s is not on the same host as %.200s", ErrRefused, v.ID, signer)
 	}
 	known, err := i.here(ctx, v.ID)
 	if err != nil {
@@ -238,7 +238,7 @@ func (i *Intake) Renamed(ctx context.Context, by *activitypub.Actor) error {
 // Of another one's word nothing is believed, but that it may be time to ask: PeerTube lets a video change hands without a word.
 func (i *Intake) Deleted(ctx context.Context, signer, id string) error {
 	if !activitypub.SameHost(signer, id) {
-		return fmt.Errorf("%w: %.200s is not of the host of %.200s", ErrRefused, id, signer)
+		return fmt.Errorf("%w: %.200s is not on the same host as %.200s", ErrRefused, id, signer)
 	}
 	if signer == id {
 		_, err := i.o.Shelf.ForgetActorElsewhere(ctx, id)
@@ -365,7 +365,7 @@ func (i *Intake) refresh(ctx context.Context) {
 			return
 		case id := <-i.looks:
 			if err := i.take(ctx, id, true); err != nil && ctx.Err() == nil {
-				i.o.Log.Debug("a video of another instance could not be asked for anew", "video", id, "error", err)
+				i.o.Log.Debug("failed to refresh remote video", "video", id, "error", err)
 			}
 		}
 	}

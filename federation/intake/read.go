@@ -44,9 +44,9 @@ func (i *Intake) one(ctx context.Context, video string, all []activitypub.Attrib
 		}
 	}
 	if failed != nil {
-		return nil, fmt.Errorf("fetch the %s of %.200s: %w", kind, video, failed)
+		return nil, fmt.Errorf("fetch %s of %.200s: %w", kind, video, failed)
 	}
-	return nil, fmt.Errorf("%w: %.200s has no %s of its host", ErrRefused, video, kind)
+	return nil, fmt.Errorf("%w: %.200s has no %s on the same host", ErrRefused, video, kind)
 }
 
 // states are those of PeerTube that are shown here.
@@ -64,7 +64,7 @@ var spoken = regexp.MustCompile(`^[a-zA-Z0-9-]{1,10}$`)
 func (i *Intake) read(o *activitypub.Video, channel, account *activitypub.Actor) (catalog.Video, error) {
 	state, ok := states[o.State]
 	if !ok {
-		return catalog.Video{}, fmt.Errorf("%w: %.200s is not there to be watched", ErrRefused, o.ID)
+		return catalog.Video{}, fmt.Errorf("%w: %.200s is not available for playback", ErrRefused, o.ID)
 	}
 	host := activitypub.HostOf(o.ID)
 	v := catalog.Video{

@@ -42,7 +42,7 @@ func (w *walks) add(by *activitypub.Actor) error {
 		return nil
 	}
 	if len(w.waiting) >= walksWaiting {
-		return errors.New("too many instances wait until it is gone through their videos: follow this one later")
+		return errors.New("too many instances are queued for crawling; follow this one later")
 	}
 	w.waiting = append(w.waiting, by)
 	signal(w.news)

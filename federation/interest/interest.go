@@ -117,7 +117,7 @@ func (i *Interest) lead(ctx context.Context) {
 		if (index != seen || !i.o.Now().Before(next)) && !begun.Before(free) {
 			cost, err := l.tend(ctx)
 			if err != nil && !failing && ctx.Err() == nil {
-				i.o.Log.Warn("the channels that users have subscribed to could not all be followed; trying again", "error", err)
+				i.o.Log.Warn("failed to follow some subscribed channels; retrying", "error", err)
 			}
 			if failing = err != nil; !failing {
 				seen = index
@@ -235,11 +235,11 @@ func (l *leader) ask(ctx context.Context, host string, ids []string) {
 			return
 		case err == nil:
 		case fetch.Temporary(err):
-			l.o.Log.Info("an instance on which users have subscribed to channels does not answer; trying again", "host", host, "error", err)
+			l.o.Log.Info("instance with subscribed channels is unreachable; retrying", "host", host, "error", err)
 			l.rest(ids[n:]...)
 			return
 		default:
-			l.o.Log.Info("a channel that users have subscribed to cannot be followed", "channel", id, "error", err)
+			l.o.Log.Info("failed to follow subscribed channel", "channel", id, "error", err)
 			l.rest(id)
 		}
 	}

@@ -29,13 +29,13 @@ func canonical(doc map[string]any) (sum [sha256.Size]byte, err error) {
 	defer func() {
 		// The library is given what strangers wrote.
 		if r := recover(); r != nil {
-			err = fmt.Errorf("%w: making it canonical panicked: %v", ErrMalformed, r)
+			err = fmt.Errorf("%w: panic during canonicalization: %v", ErrMalformed, r)
 		}
 	}()
 	k := ours()
 	local, ok := doc["@context"]
 	if !ok {
-		return sum, fmt.Errorf("%w: there is none", ErrContext)
+		return sum, fmt.Errorf("%w: missing @context", ErrContext)
 	}
 	active, err := k.context(local)
 	if err != nil {
@@ -56,7 +56,7 @@ func canonical(doc map[string]any) (sum [sha256.Size]byte, err error) {
 		return sum, fmt.Errorf("%w: %w", ErrUndefined, err)
 	}
 	if _, ok := expanded.(map[string]any); !ok {
-		return sum, fmt.Errorf("%w: the document says nothing", ErrMalformed)
+		return sum, fmt.Errorf("%w: no RDF statements", ErrMalformed)
 	}
 	if err := covered(expanded, map[string]bool{}); err != nil {
 		return sum, err
@@ -79,7 +79,7 @@ func canonical(doc map[string]any) (sum [sha256.Size]byte, err error) {
 // lists in lists. It holds the bounds on the way; left is how many values may still come.
 func names(v any, depth int, left *int) error {
 	if *left--; depth > maxDepth || *left < 0 {
-		return fmt.Errorf("%w: it is deeper than %d or has more than %d values", ErrTooLarge, maxDepth, maxValues)
+		return fmt.Errorf("%w: more than %d nesting levels or %d values", ErrTooLarge, maxDepth, maxValues)
 	}
 	switch v := v.(type) {
 	case []any:
@@ -88,7 +88,7 @@ func names(v any, depth int, left *int) error {
 		}
 		for _, item := range v {
 			if _, is := item.([]any); is {
-				return fmt.Errorf("%w: a list in a list is not accepted", ErrContext)
+				return fmt.Errorf("%w: nested lists are not supported", ErrContext)
 			}
 			if err := names(item, depth+1, left); err != nil {
 				return err
@@ -97,10 +97,10 @@ func names(v any, depth int, left *int) error {
 	case map[string]any:
 		for key, value := range v {
 			if key == "" || key[0] == '@' || strings.ContainsRune(key, ':') {
-				return fmt.Errorf("%w: the name %.80q is not accepted", ErrContext, key)
+				return fmt.Errorf("%w: property name %.80q is not allowed", ErrContext, key)
 			}
 			if _, texts := value.(map[string]any); !texts && (key == "contentMap" || key == "nameMap" || key == "summaryMap") {
-				return fmt.Errorf("%w: %q without languages is not accepted", ErrContext, key) // it would be another name for a text
+				return fmt.Errorf("%w: %q requires a language map", ErrContext, key) // it would be another name for a text
 			}
 			if err := names(value, depth+1, left); err != nil {
 				return err
@@ -130,7 +130,7 @@ func covered(v any, described map[string]bool) error {
 		}
 		if id, _ := v["@id"].(string); id != "" && len(v) > 1 {
 			if described[id] {
-				return fmt.Errorf("%w: %.200q is described twice", ErrMalformed, id)
+				return fmt.Errorf("%w: duplicate node %.200q", ErrMalformed, id)
 			}
 			described[id] = true
 		}
@@ -164,7 +164,7 @@ func coveredValue(v map[string]any) error {
 			switch value.(type) {
 			case string, bool, float64:
 			default:
-				return fmt.Errorf("a value: %w", ErrUndefined)
+				return fmt.Errorf("value: %w", ErrUndefined)
 			}
 		case "@type":
 			if !absolute(text) {
@@ -204,7 +204,7 @@ func bounded(set *ld.RDFDataset) error {
 		}
 	}
 	if len(of) > maxBlank {
-		return fmt.Errorf("%w: it has %d nodes without an id", ErrTooLarge, len(of))
+		return fmt.Errorf("%w: %d blank nodes", ErrTooLarge, len(of))
 	}
 	looks := map[string][]string{} // how a node looks to its neighbours: the nodes that do
 	for id, quads := range of {
@@ -232,7 +232,7 @@ func bounded(set *ld.RDFDataset) error {
 		}
 	}
 	if tangled > maxTangled {
-		return fmt.Errorf("%w: %d of its nodes look alike", ErrTooLarge, tangled)
+		return fmt.Errorf("%w: %d indistinguishable blank nodes", ErrTooLarge, tangled)
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ type loader map[string]any
 func (l loader) LoadDocument(u string) (*ld.RemoteDocument, error) {
 	doc, ok := l[u]
 	if !ok {
-		return nil, fmt.Errorf("%w: %.200q is not known here", ErrContext, u)
+		return nil, fmt.Errorf("%w: unknown context %.200q", ErrContext, u)
 	}
 	return &ld.RemoteDocument{DocumentURL: u, Document: doc}, nil
 }
@@ -112,7 +112,7 @@ func (k *known) context(local any) (*ld.Context, error) {
 		list = []any{local}
 	}
 	if len(list) == 0 || len(list) > maxContexts {
-		return nil, fmt.Errorf("%w: it has %d entries", ErrContext, len(list))
+		return nil, fmt.Errorf("%w: %d entries", ErrContext, len(list))
 	}
 	var terms []string
 	for _, entry := range list {
@@ -130,7 +130,7 @@ func (k *known) context(local any) (*ld.Context, error) {
 		}
 	}
 	if len(terms) > maxTerms {
-		return nil, fmt.Errorf("%w: it defines %d terms", ErrContext, len(terms))
+		return nil, fmt.Errorf("%w: too many terms (%d)", ErrContext, len(terms))
 	}
 	start := k.empty
 	if list[0] == ActivityStreams {
@@ -165,9 +165,9 @@ func (k *known) agree(active *ld.Context, term string) error {
 				return nil
 			}
 		}
-		return fmt.Errorf("%w: %q means something else", ErrContext, term)
+		return fmt.Errorf("%w: term %q is redefined", ErrContext, term)
 	case k.taken[iri] || ld.IsKeyword(iri):
-		return fmt.Errorf("%w: %q is another name for %q", ErrContext, term, iri)
+		return fmt.Errorf("%w: %q is an alias of %q", ErrContext, term, iri)
 	}
 	return nil
 }
@@ -184,7 +184,7 @@ var schemes = map[string]bool{
 func plain(term string, definition any) error {
 	bad := func(why string) error { return fmt.Errorf("%w: %.80q %s", ErrContext, term, why) }
 	if !name.MatchString(strings.TrimPrefix(term, "_")) || schemes[strings.ToLower(term)] { // Mastodon defines _misskey_quote
-		return bad("may not be defined")
+		return bad("is not an allowed term")
 	}
 	iri := definition
 	if d, ok := definition.(map[string]any); ok {
@@ -195,22 +195,22 @@ func plain(term string, definition any) error {
 			case "@id":
 			case "@type":
 				if byVocabulary := term == "proofPurpose" && text == "@vocab"; text != "@id" && !byVocabulary && (text == "" || text[0] == '@') {
-					return bad("has a type that is not accepted")
+					return bad("has an unsupported type")
 				}
 			case "@container":
 				if text != "@list" && text != "@set" && text != "@language" {
-					return bad("has a container that is not accepted")
+					return bad("has an unsupported container")
 				}
 				if _, isKnown := ours().means[term]; isKnown {
-					return bad("has a container of its own")
+					return bad("has a custom container")
 				}
 			default:
-				return bad("has a definition that is not accepted")
+				return bad("has an unsupported definition")
 			}
 		}
 	}
 	if text, _ := iri.(string); text == "" || text[0] == '@' {
-		return bad("stands for nothing")
+		return bad("has no valid IRI mapping")
 	}
 	return nil
 }

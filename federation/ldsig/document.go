@@ -52,7 +52,7 @@ func Read(text []byte) (*Document, error) {
 		switch key {
 		case "type", "id", "creator", "created", "expires", "signatureValue":
 		default:
-			return nil, fmt.Errorf("%w: its signature has %.40q", ErrMalformed, key)
+			return nil, fmt.Errorf("%w: unexpected signature field %.40q", ErrMalformed, key)
 		}
 	}
 	creator, _ := sig["creator"].(string)
@@ -60,17 +60,17 @@ func Read(text []byte) (*Document, error) {
 	encoded, _ := sig["signatureValue"].(string)
 	d := &Document{Creator: creator, content: content}
 	if d.Created, err = time.Parse(time.RFC3339, created); err != nil || !dateTime.MatchString(created) {
-		return nil, fmt.Errorf("%w: its signature was made at %.40q", ErrMalformed, created)
+		return nil, fmt.Errorf("%w: invalid signature creation time %.40q", ErrMalformed, created)
 	}
 	expires, _ := sig["expires"].(string)
 	if d.Expires, err = time.Parse(time.RFC3339, expires); sig["expires"] != nil && (err != nil || !dateTime.MatchString(expires)) {
-		return nil, fmt.Errorf("%w: its signature holds until %.40q", ErrMalformed, expires)
+		return nil, fmt.Errorf("%w: invalid signature expiry time %.40q", ErrMalformed, expires)
 	}
 	if _, _, err := httpsig.KeyName(creator); err != nil || !absolute(creator) {
-		return nil, fmt.Errorf("%w: its signature is by %.100q", ErrMalformed, creator)
+		return nil, fmt.Errorf("%w: invalid signature creator %.100q", ErrMalformed, creator)
 	}
 	if d.value, err = base64.StdEncoding.DecodeString(encoded); err != nil || len(d.value) == 0 || len(d.value) > httpsig.MaxBits/8 {
-		return nil, fmt.Errorf("%w: its signature is no base64", ErrMalformed)
+		return nil, fmt.Errorf("%w: signature is not valid base64", ErrMalformed)
 	}
 	d.options = options(creator, created, expires)
 	delete(content, "signature")
@@ -103,27 +103,27 @@ func (d *Document) Verify(key *rsa.PublicKey, least int) error {
 func Sign(doc any, creator string, key *rsa.PrivateKey, now time.Time) ([]byte, error) {
 	text, err := marshal(doc)
 	if err != nil {
-		return nil, fmt.Errorf("sign a document: %w", err)
+		return nil, fmt.Errorf("sign document: %w", err)
 	}
 	content, err := object(text)
 	if err != nil {
-		return nil, fmt.Errorf("sign a document: %w", err)
+		return nil, fmt.Errorf("sign document: %w", err)
 	}
 	if _, has := content["signature"]; has {
-		return nil, fmt.Errorf("sign a document: %w: it has a signature", ErrMalformed)
+		return nil, fmt.Errorf("sign document: %w: already signed", ErrMalformed)
 	}
 	if _, _, err := httpsig.KeyName(creator); err != nil || !absolute(creator) {
-		return nil, fmt.Errorf("sign a document: %q is no actor", creator)
+		return nil, fmt.Errorf("sign document: invalid creator %q", creator)
 	}
 	sum, err := canonical(content)
 	if err != nil {
-		return nil, fmt.Errorf("sign a document: %w", err)
+		return nil, fmt.Errorf("sign document: %w", err)
 	}
 	created := now.UTC().Format("2006-01-02T15:04:05.000Z")
 	sum = signed(options(creator, created, ""), sum)
 	value, err := rsa.SignPKCS1v15(nil, key, crypto.SHA256, sum[:])
 	if err != nil {
-		return nil, fmt.Errorf("sign a document for %s: %w", creator, err)
+		return nil, fmt.Errorf("sign document for %s: %w", creator, err)
 	}
 	sig, err := marshal(struct {
 		Type    string `json:"type"`
@@ -132,7 +132,7 @@ func Sign(doc any, creator string, key *rsa.PrivateKey, now time.Time) ([]byte, 
 		Value   string `json:"signatureValue"`
 	}{signatureType, creator, created, base64.StdEncoding.EncodeToString(value)})
 	if err != nil {
-		return nil, fmt.Errorf("sign a document: %w", err)
+		return nil, fmt.Errorf("sign document: %w", err)
 	}
 	out := append(bytes.TrimSuffix(bytes.TrimSpace(text), []byte("}")), `,"signature":`...)
 	out = append(out, sig...)
@@ -159,15 +159,15 @@ func signed(options string, content [sha256.Size]byte) [sha256.Size]byte {
 // object reads a JSON object within the bounds.
 func object(text []byte) (map[string]any, error) {
 	if len(text) > MaxSize {
-		return nil, fmt.Errorf("%w: it has %d bytes", ErrTooLarge, len(text))
+		return nil, fmt.Errorf("%w: %d bytes", ErrTooLarge, len(text))
 	}
 	dec := json.NewDecoder(bytes.NewReader(text))
 	var content map[string]any
 	if err := dec.Decode(&content); err != nil || content == nil {
-		return nil, fmt.Errorf("%w: it is no JSON object", ErrMalformed)
+		return nil, fmt.Errorf("%w: not a JSON object", ErrMalformed)
 	}
 	if _, err := dec.Token(); err != io.EOF {
-		return nil, fmt.Errorf("%w: something follows the object", ErrMalformed)
+		return nil, fmt.Errorf("%w: trailing data after the object", ErrMalformed)
 	}
 	return content, nil
 }

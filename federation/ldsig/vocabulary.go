@@ -99,7 +99,7 @@ func Context(terms ...string) json.RawMessage {
 		for i, term := range slices.Concat([]string{"pt", "sc"}, terms) {
 			definition, ok := vocabulary[term]
 			if !ok {
-				panic("ldsig: no term " + term)
+				panic("ldsig: unknown term " + term)
 			}
 			if i > 0 {
 				b.WriteByte(',')

@@ -97,7 +97,7 @@ func keep(tx *state.Tx, video, url, host string, letter []byte) error {
 				(SELECT min(place) FROM mirror_letter WHERE video = ?2 AND url NOT IN (SELECT url FROM mirror)), 0)`, mostOfVideo, video)
 	}
 	if err != nil {
-		return fmt.Errorf("find a place for a letter: %w", err)
+		return fmt.Errorf("allocate outbox slot for mirror activity: %w", err)
 	}
 	if place == 0 {
 		return nil // others have not heard of it, and do without
@@ -148,7 +148,7 @@ func (m *Mirrors) letter(ctx context.Context, video string, place int) (body []b
 		err := q.QueryRowContext(ctx, `SELECT body, host FROM mirror_letter l WHERE video = ? AND place = ?
 			AND (undone = 1 OR EXISTS (SELECT 1 FROM mirror m WHERE m.url = l.url AND (m.expires = 0 OR m.expires > ?)))`, video, place, m.now().UnixMilli()).Scan(&body, &host)
 		if err != nil && !errors.Is(err, sql.ErrNoRows) {
-			return fmt.Errorf("read a letter about a mirror: %w", err)
+			return fmt.Errorf("read mirror activity: %w", err)
 		}
 		return nil
 	})

@@ -71,7 +71,7 @@ func (h *Herald) Run(ctx context.Context) error {
 		case ctx.Err() != nil:
 			return nil
 		case err != nil:
-			h.Log.Warn("other instances could not be told which of their videos are carried here; trying again", "error", err)
+			h.Log.Warn("failed to announce mirrors to origin instances; retrying", "error", err)
 			done, again = h.Mirrors.reader.Index(), time.Now().Add(rest)
 		case !changed:
 			done, again = index, time.Now().Add(time.Hour)
@@ -175,7 +175,7 @@ func (h *Herald) tell(ctx context.Context, o offer, on bool) error {
 			return err
 		}
 		if err := h.Letters.Post(ctx, o.Inbox, us, body); err != nil {
-			return fmt.Errorf("tell %s: %w", activitypub.HostOf(o.Inbox), err)
+			return fmt.Errorf("notify %s: %w", activitypub.HostOf(o.Inbox), err)
 		}
 	}
 	return nil

@@ -26,11 +26,11 @@ const (
 
 // What is refused. errors.Is compares their codes.
 var (
-	ErrNotFound = &state.Refusal{Code: "mirror_not_found", Text: "There is no such mirror (any more)."}
-	ErrInvalid  = &state.Refusal{Code: "mirror_invalid", Text: "A mirror needs an address of its own on its instance."}
-	ErrFull     = &state.Refusal{Code: "mirrors_full", Text: "There are as many mirrors as there can be."}
-	ErrVideo    = &state.Refusal{Code: "mirror_video", Text: "There is nothing to mirror: the video is not there, or not on the air."}
-	ErrRules    = &state.Refusal{Code: "mirror_rules", Text: fmt.Sprintf("Name the hosts of up to %d instances, such as peertube.example.org.", mostHosts)}
+	ErrNotFound = &state.Refusal{Code: "mirror_not_found", Text: "Mirror not found."}
+	ErrInvalid  = &state.Refusal{Code: "mirror_invalid", Text: "A mirror must have a unique URL on its own instance."}
+	ErrFull     = &state.Refusal{Code: "mirrors_full", Text: "The mirror limit has been reached."}
+	ErrVideo    = &state.Refusal{Code: "mirror_video", Text: "The video cannot be mirrored because it does not exist or the stream is offline."}
+	ErrRules    = &state.Refusal{Code: "mirror_rules", Text: fmt.Sprintf("Enter up to %d valid hostnames, such as peertube.example.org.", mostHosts)}
 )
 
 // Mirror is a copy of a video's files on another instance.
@@ -102,7 +102,7 @@ func (m *Mirrors) read(ctx context.Context, do func(state.Querier) error) error 
 // value reads one value.
 func value[T any](ctx context.Context, q state.Querier, query string, args ...any) (v T, err error) {
 	if err = q.QueryRowContext(ctx, query, args...).Scan(&v); err != nil {
-		err = fmt.Errorf("read the mirrors: %w", err)
+		err = fmt.Errorf("read mirrors: %w", err)
 	}
 	return v, err
 }
@@ -121,7 +121,7 @@ func scan(r state.Row) (m Mirror, err error) {
 // Of lists the folders where a video's files are, too, by its UUID.
 func (m *Mirrors) Of(ctx context.Context, video string) (bases []string, err error) {
 	err = m.read(ctx, func(q state.Querier) (err error) {
-		bases, err = state.List(ctx, q, "the mirrors", func(r state.Row) (base string, err error) {
+		bases, err = state.List(ctx, q, "mirrors", func(r state.Row) (base string, err error) {
 			err = r.Scan(&base)
 			return base, err
 		}, `SELECT base FROM mirror WHERE video = ? AND (expires = 0 OR expires > ?) ORDER BY url`, video, m.now().UnixMilli())

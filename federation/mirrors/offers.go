@@ -23,8 +23,8 @@ const (
 
 // What is refused when an admin wants to help.
 var (
-	ErrStranger = &state.Refusal{Code: "host_not_followed", Text: "This instance does not follow that one: follow it first, and wait until it has accepted."}
-	ErrHelps    = &state.Refusal{Code: "helps_enough", Text: "This instance helps as many others as it can: stop helping one of them first."}
+	ErrStranger = &state.Refusal{Code: "host_not_followed", Text: "To mirror an instance, follow it first and wait for it to accept."}
+	ErrHelps    = &state.Refusal{Code: "helps_enough", Text: "The limit on mirrored instances has been reached. Stop mirroring another instance first."}
 )
 
 // Carried is a video of another instance that this one serves, too.
@@ -37,7 +37,7 @@ type Carried struct {
 // Helped lists the hosts whose videos are carried.
 func (m *Mirrors) Helped(ctx context.Context) (hosts []string, err error) {
 	err = m.readOffers(ctx, func(q state.Querier) (err error) {
-		hosts, err = state.List(ctx, q, "whom this instance helps", func(r state.Row) (host string, err error) {
+		hosts, err = state.List(ctx, q, "mirrored instances", func(r state.Row) (host string, err error) {
 			err = r.Scan(&host)
 			return host, err
 		}, `SELECT host FROM mirror_helped ORDER BY host`)
@@ -108,7 +108,7 @@ func scanOffer(r state.Row) (o offer, err error) {
 // offers lists those that there are.
 func (m *Mirrors) offers(ctx context.Context) (all []offer, err error) {
 	err = m.readOffers(ctx, func(q state.Querier) (err error) {
-		all, err = state.List(ctx, q, "what this instance carries", scanOffer, `SELECT `+offerColumns+` FROM mirror_offer ORDER BY url`)
+		all, err = state.List(ctx, q, "mirrored videos", scanOffer, `SELECT `+offerColumns+` FROM mirror_offer ORDER BY url`)
 		return err
 	})
 	return all, err
@@ -122,7 +122,7 @@ func (m *Mirrors) wanted(ctx context.Context) (all []offer, err error) {
 	}
 	err = m.readOffers(ctx, func(q state.Querier) error {
 		for _, host := range hosts {
-			some, err := state.List(ctx, q, "what is to be carried", scanOffer, `SELECT '', uuid, url, account,
+			some, err := state.List(ctx, q, "videos to mirror", scanOffer, `SELECT '', uuid, url, account,
 					(SELECT CASE shared WHEN '' THEN inbox ELSE shared END FROM follow WHERE ours = 1 AND state = 1 AND type = 'Application' AND host = ?1 LIMIT 1),
 					playlist, is_live, published, 0
 				FROM (SELECT v.uuid, e.url, a.url AS account, e.playlist, v.is_live, e.published FROM elsewhere_video e CROSS JOIN video v ON v.id = e.video_id

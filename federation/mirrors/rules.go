@@ -47,10 +47,10 @@ func readRules(ctx context.Context, q state.Querier, r *Rules) error {
 	var hosts string
 	if err := q.QueryRowContext(ctx, `SELECT coalesce((SELECT accept FROM mirror_rules), ?), coalesce((SELECT hosts FROM mirror_rules), '[]')`, Nobody).
 		Scan(&r.Accept, &hosts); err != nil {
-		return fmt.Errorf("read the rules of mirrors: %w", err)
+		return fmt.Errorf("read mirror policy: %w", err)
 	}
 	if err := json.Unmarshal([]byte(hosts), &r.Hosts); err != nil {
-		return fmt.Errorf("read the rules of mirrors: %w", err)
+		return fmt.Errorf("read mirror policy: %w", err)
 	}
 	return nil
 }
@@ -91,7 +91,7 @@ func (m *Mirrors) SetRules(ctx context.Context, r Rules) error {
 	slices.Sort(hosts)
 	text, err := json.Marshal(slices.Compact(hosts))
 	if err != nil {
-		return fmt.Errorf("encode the rules of mirrors: %w", err)
+		return fmt.Errorf("encode mirror policy: %w", err)
 	}
 	_, err = propose[bool](ctx, m, setRules{r.Accept, string(text)})
 	return err

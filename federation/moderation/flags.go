@@ -50,7 +50,7 @@ const mostObjects = 10
 // reported by them: catalog.ErrNotFound. A channel reports nothing.
 func (f *Flags) Reported(ctx context.Context, by *activitypub.Actor, a *activitypub.Activity) error {
 	if by.Type == activitypub.TypeGroup {
-		return fmt.Errorf("%w: a channel reports nothing", activitypub.ErrRefused)
+		return fmt.Errorf("%w: a channel cannot submit reports", activitypub.ErrRefused)
 	}
 	about, err := f.subject(ctx, a.Object.IDs)
 	if err != nil {

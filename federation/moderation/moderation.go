@@ -15,10 +15,10 @@ import (
 
 // What is refused. errors.Is compares their codes.
 var (
-	ErrNotFound = &state.Refusal{Code: "not_found", Text: "There is no such thing here (any more). Load the list again."}
-	ErrInvalid  = &state.Refusal{Code: "invalid", Text: "A text is missing or too long."}
-	ErrFull     = &state.Refusal{Code: "moderation_full", Text: "There are as many of these as there can be: wait until the moderators have gone through some."}
-	ErrTaken    = &state.Refusal{Code: "name_taken", Text: "Somebody has asked for this name already: choose another one."}
+	ErrNotFound = &state.Refusal{Code: "not_found", Text: "Item not found. Reload the list."}
+	ErrInvalid  = &state.Refusal{Code: "invalid", Text: "A required field is empty or too long."}
+	ErrFull     = &state.Refusal{Code: "moderation_full", Text: "The limit for these entries has been reached. Try again after a moderator has cleared some."}
+	ErrTaken    = &state.Refusal{Code: "name_taken", Text: "This username has already been requested. Choose another one."}
 )
 
 // State is how far a report, a wish to register or a host has come, with the numbers of PeerTube's API
@@ -186,7 +186,7 @@ type scanner = state.Row
 // value reads one value.
 func value[T any](ctx context.Context, q state.Querier, query string, args ...any) (v T, err error) {
 	if err = q.QueryRowContext(ctx, query, args...).Scan(&v); err != nil {
-		err = fmt.Errorf("read what is moderated: %w", err)
+		err = fmt.Errorf("read moderation data: %w", err)
 	}
 	return v, err
 }
@@ -198,13 +198,13 @@ func one[T any](ctx context.Context, q state.Querier, scan func(scanner) (T, err
 	case errors.Is(err, sql.ErrNoRows):
 		return v, ErrNotFound
 	case err != nil:
-		return v, fmt.Errorf("read what is moderated: %w", err)
+		return v, fmt.Errorf("read moderation data: %w", err)
 	}
 	return v, nil
 }
 
 func many[T any](ctx context.Context, q state.Querier, scan func(scanner) (T, error), query string, args ...any) ([]T, error) {
-	return state.List(ctx, q, "what is moderated", scan, query, args...)
+	return state.List(ctx, q, "moderation records", scan, query, args...)
 }
 
 // Part is the part of a list that is asked for.

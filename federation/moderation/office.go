@@ -51,7 +51,7 @@ type Letters interface {
 }
 
 // ErrOurs refuses to pass on what is about this instance.
-var ErrOurs = &state.Refusal{Code: "report_ours", Text: "This is about something of this instance: there is nobody else to tell."}
+var ErrOurs = &state.Refusal{Code: "report_ours", Text: "This report is about local content and cannot be forwarded."}
 
 // Office does what follows from a decision, where it concerns other instances. Each call can be made again if it failed half-way. Safe for
 // concurrent use.

@@ -278,7 +278,7 @@ func (m *Moderation) Counts(ctx context.Context, r *Report) (n Counts, err error
 		if err := q.QueryRowContext(ctx, `SELECT count(*) FILTER (WHERE kind = ?1 AND ref = ?2), count(*) FILTER (WHERE kind = ?1 AND ref = ?2 AND id <= ?3),
 			count(*) FILTER (WHERE reporter = ?4), count(*) FILTER (WHERE account = ?5) FROM moderation_report`,
 			r.About.Kind, r.About.Ref, r.ID, r.Reporter, r.About.Account).Scan(&n.Same, &n.Nth, &n.Reporter, &n.Account); err != nil {
-			return fmt.Errorf("count the reports: %w", err)
+			return fmt.Errorf("count reports: %w", err)
 		}
 		return nil
 	})

@@ -45,7 +45,7 @@ func (m *Moderation) Rules(ctx context.Context) (Rules, error) {
 			return err
 		}
 		if err := json.Unmarshal([]byte(body), &rules); err != nil {
-			return fmt.Errorf("read the rules of moderation: %w", err)
+			return fmt.Errorf("read moderation policy: %w", err)
 		}
 		return nil
 	})
@@ -66,7 +66,7 @@ func (m *Moderation) SetRules(ctx context.Context, r Rules) error {
 	}
 	body, err := json.Marshal(r)
 	if err != nil {
-		return fmt.Errorf("encode the rules of moderation: %w", err)
+		return fmt.Errorf("encode moderation policy: %w", err)
 	}
 	_, err = propose[bool](ctx, m, setRules{string(body)})
 	return err

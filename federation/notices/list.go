@@ -62,7 +62,7 @@ func (n *Notices) all(ctx context.Context, to Reader) (all []Notice, err error) 
 }
 
 func list(ctx context.Context, q state.Querier, query string, args ...any) ([]Notice, error) {
-	return state.List(ctx, q, "the notices", func(r state.Row) (o Notice, err error) {
+	return state.List(ctx, q, "notifications", func(r state.Row) (o Notice, err error) {
 		var at int64
 		err = r.Scan(&o.ID, &o.Kind, &o.Read, &at, &o.Who, &o.Ref, &o.State, &o.Video, &o.Thread, &o.Name)
 		o.At = time.UnixMilli(at).UTC()

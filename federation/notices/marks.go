@@ -76,7 +76,7 @@ func (m markAll) Apply(tx *state.Tx) (any, error) {
 // Unwanted lists the kinds that a user does not want to be told of.
 func (n *Notices) Unwanted(ctx context.Context, user int64) (all []Kind, err error) {
 	err = n.read(ctx, func(q state.Querier) (err error) {
-		all, err = state.List(ctx, q, "the kinds of notices", func(r state.Row) (k Kind, err error) {
+		all, err = state.List(ctx, q, "notification types", func(r state.Row) (k Kind, err error) {
 			err = r.Scan(&k)
 			return k, err
 		}, `SELECT kind FROM notice_unwanted WHERE user = ? ORDER BY kind`, user)

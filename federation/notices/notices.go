@@ -100,7 +100,7 @@ func (n *Notices) read(ctx context.Context, do func(state.Querier) error) error 
 // value reads one value.
 func value[T any](ctx context.Context, q state.Querier, query string, args ...any) (v T, err error) {
 	if err = q.QueryRowContext(ctx, query, args...).Scan(&v); err != nil {
-		err = fmt.Errorf("read the notices: %w", err)
+		err = fmt.Errorf("read notifications: %w", err)
 	}
 	return v, err
 }

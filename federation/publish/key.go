@@ -40,11 +40,11 @@ func (p *Publisher) Key(ctx context.Context) (*rsa.PrivateKey, error) {
 	}
 	text, err := p.facts.Secret(ctx, keyName, newKey)
 	if err != nil {
-		return nil, fmt.Errorf("get the instance's key: %w", err)
+		return nil, fmt.Errorf("load instance key: %w", err)
 	}
 	key, err := parseKey(text)
 	if err != nil {
-		return nil, fmt.Errorf("read the instance's key: %w", err)
+		return nil, fmt.Errorf("parse instance key: %w", err)
 	}
 	p.key.Store(key)
 	return key, nil
@@ -63,11 +63,11 @@ func (p *Publisher) Sign(r *http.Request, body []byte, actor string) error {
 func newKey() string {
 	key, err := rsa.GenerateKey(rand.Reader, keyBits)
 	if err != nil {
-		panic("publish: make a key: " + err.Error())
+		panic("publish: generate key: " + err.Error())
 	}
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
-		panic("publish: write a key: " + err.Error())
+		panic("publish: encode key: " + err.Error())
 	}
 	return string(pem.EncodeToMemory(&pem.Block{Type: keyType, Bytes: der}))
 }
@@ -75,7 +75,7 @@ func newKey() string {
 func parseKey(text string) (*rsa.PrivateKey, error) {
 	block, _ := pem.Decode([]byte(text))
 	if block == nil || block.Type != keyType {
-		return nil, errors.New("it is no PEM of PKCS #8")
+		return nil, errors.New("not a PKCS #8 PEM block")
 	}
 	parsed, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 	if err != nil {
@@ -83,7 +83,7 @@ func parseKey(text string) (*rsa.PrivateKey, error) {
 	}
 	key, ok := parsed.(*rsa.PrivateKey)
 	if !ok {
-		return nil, fmt.Errorf("it is a %T, not one of RSA", parsed)
+		return nil, fmt.Errorf("got %T, expected an RSA key", parsed)
 	}
 	return key, nil
 }

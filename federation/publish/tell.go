@@ -153,7 +153,7 @@ func (t *telling) add(a *activitypub.Activity, err error, locals ...string) {
 		return
 	}
 	if err != nil {
-		t.err = fmt.Errorf("tell of a video: %w", err)
+		t.err = fmt.Errorf("build video activity: %w", err)
 		return
 	}
 	body, err := activitypub.Encode(a)

@@ -15,21 +15,21 @@ import (
 
 func (a *API) abuseCalls() []operation {
 	return []operation{
-		answered(operation{id: "listAbuses", method: "GET", path: "/abuses", access: moderator, summary: "List what was reported."}, a.getAbuses),
+		answered(operation{id: "listAbuses", method: "GET", path: "/abuses", access: moderator, summary: "List abuse reports."}, a.getAbuses),
 		answered(operation{id: "reportAbuse", method: "POST", path: "/abuses", access: user, summary: "Report a video, a comment or an account to the moderators."}, a.postAbuse),
-		answered(operation{id: "updateAbuse", method: "PUT", path: "/abuses/{id}", of: ofReport, access: moderator, summary: "Judge a report."}, a.putAbuse),
+		answered(operation{id: "updateAbuse", method: "PUT", path: "/abuses/{id}", of: ofReport, access: moderator, summary: "Update a report's state or moderation comment."}, a.putAbuse),
 		answered(operation{id: "deleteAbuse", method: "DELETE", path: "/abuses/{id}", of: ofReport, access: moderator, summary: "Delete a report."}, a.deleteAbuse),
-		answered(operation{id: "listAbuseMessages", method: "GET", path: "/abuses/{id}/messages", of: ofReport, access: user, summary: "List what the reporter and the moderators said about a report."}, a.getMessages),
-		answered(operation{id: "addAbuseMessage", method: "POST", path: "/abuses/{id}/messages", of: ofReport, access: user, summary: "Say something about a report."}, a.postMessage),
-		answered(operation{id: "deleteAbuseMessage", method: "DELETE", path: "/abuses/{id}/messages/{message}", of: ofReport, access: user, summary: "Delete one's own message; moderators may delete any."}, a.deleteMessage),
-		answered(operation{id: "listMyAbuses", method: "GET", path: "/users/me/abuses", access: user, summary: "List what one has reported."}, a.getMyAbuses),
+		answered(operation{id: "listAbuseMessages", method: "GET", path: "/abuses/{id}/messages", of: ofReport, access: user, summary: "List the messages between the reporter and the moderators."}, a.getMessages),
+		answered(operation{id: "addAbuseMessage", method: "POST", path: "/abuses/{id}/messages", of: ofReport, access: user, summary: "Add a message to a report."}, a.postMessage),
+		answered(operation{id: "deleteAbuseMessage", method: "DELETE", path: "/abuses/{id}/messages/{message}", of: ofReport, access: user, summary: "Delete your own message. Moderators can delete any message."}, a.deleteMessage),
+		answered(operation{id: "listMyAbuses", method: "GET", path: "/users/me/abuses", access: user, summary: "List your reports."}, a.getMyAbuses),
 	}
 }
 
 // abusesQuery is PeerTube's of reports.
 type abusesQuery struct {
 	page
-	Sort             string `json:"sort" rule:"line,max=40" doc:"Taken, but the newest always come first."`
+	Sort             string `json:"sort" rule:"line,max=40" doc:"Ignored. Results are always sorted newest first."`
 	ID               int64  `json:"id" rule:"min=0" default:"0"`
 	Search           string `json:"search" rule:"line,max=255"`
 	State            int64  `json:"state" rule:"min=0,max=3" default:"0" doc:"1 pending, 2 rejected, 3 accepted."`
@@ -193,7 +193,7 @@ func (a *API) postAbuse(c *call, _ *none, b *shape.NewAbuse) (reply shape.Create
 		}
 		r.About = moderation.Subject{Kind: moderation.OfAccount, Ref: account.Name, Title: account.DisplayName, Account: account.Name, URL: account.URL}
 	default:
-		return reply, mistake("video", "must be there, or comment, or account: one of them")
+		return reply, mistake("video", "is required unless comment or account is set; specify exactly one of the three")
 	}
 	if err := a.saying.take(c.user.ID, c.now); err != nil {
 		return reply, err
@@ -246,7 +246,8 @@ func (a *API) getMessages(c *call, _ *none, _ *none) (shape.Page[shape.AbuseMess
 
 func (a *API) postMessage(c *call, _ *none, b *shape.NewAbuseMessage) (reply shape.CreatedAbuseMessage, err error) {
 	if host := c.report.Host(); host != "" {
-		return reply, refuse(http.StatusConflict, "Who has reported this is on %s, and would not see the message.", host)
+		return reply, refuseAs(http.StatusConflict, codeReporterRemote,
+			"The reporter is on the remote instance %s and cannot receive messages.", host)
 	}
 	if err := a.saying.take(c.user.ID, c.now); err != nil {
 		return reply, err
@@ -268,7 +269,7 @@ func (a *API) deleteMessage(c *call, _ *none, _ *none) (none, error) {
 			continue
 		}
 		if m.Writer != c.user.Name && !auth.CanModerate(*c.user) {
-			return none{}, refuse(http.StatusForbidden, "This belongs to another user.")
+			return none{}, refuse(http.StatusForbidden, "You don't have permission to manage another user's content.")
 		}
 		return none{}, a.Moderator.Moderation.DropMessage(c.ctx(), c.report.ID, m.ID)
 	}

@@ -36,7 +36,7 @@ func (c *call) authenticate() error {
 }
 
 func invalidToken() error {
-	return refuseAs(http.StatusUnauthorized, codeInvalidToken, "Token is invalid: log in again.")
+	return refuseAs(http.StatusUnauthorized, codeInvalidToken, "Your access token is invalid or has expired. Log in again.")
 }
 
 // admit looks whether the caller may make the call at all.
@@ -45,13 +45,13 @@ func (c *call) admit() error {
 		return nil
 	}
 	if c.user == nil {
-		return refuseAs(http.StatusUnauthorized, codeUnauthorized, "Log in first.")
+		return refuseAs(http.StatusUnauthorized, codeUnauthorized, "You must be logged in.")
 	}
 	switch {
 	case c.op.access == admin && !auth.CanAdminister(*c.user):
-		return refuse(http.StatusForbidden, "Only an admin may do this.")
+		return refuseAs(http.StatusForbidden, codeAdminRequired, "This action requires the administrator role.")
 	case c.op.access == moderator && !auth.CanModerate(*c.user):
-		return refuse(http.StatusForbidden, "Only a moderator or an admin may do this.")
+		return refuse(http.StatusForbidden, "This action requires the moderator or administrator role.")
 	}
 	return nil
 }
@@ -107,12 +107,12 @@ func (c *call) resolve() (err error) {
 			return missing(err, "User not found")
 		}
 		if !auth.CanManage(c.who(), c.subject) {
-			return refuse(http.StatusForbidden, "Only an admin may do this to a moderator or an admin.")
+			return refuseAs(http.StatusForbidden, codeAdminRequired, "Only administrators can manage moderators and other administrators.")
 		}
 		return nil
 	}
 	if c.op.access == owner && !mine {
-		return refuse(http.StatusForbidden, "This belongs to another user.")
+		return refuse(http.StatusForbidden, "You don't have permission to manage another user's content.")
 	}
 	return nil
 }
@@ -173,9 +173,9 @@ func (c *call) maySee(v *catalog.Video, ref string) error {
 		}
 		return err
 	case c.user == nil:
-		return refuseAs(http.StatusUnauthorized, codeUnauthorized, "This video is not public: log in to see it.")
+		return refuseAs(http.StatusUnauthorized, codeUnauthorized, "This video is not public. Log in to watch it.")
 	}
-	return refuse(http.StatusForbidden, "Cannot fetch information of private/internal/blocked video.")
+	return refuse(http.StatusForbidden, "You don't have permission to view this video.")
 }
 
 // tokenShown is the media token that came with the call, good or not; "" if none did.

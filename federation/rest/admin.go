@@ -13,10 +13,10 @@ import (
 func (a *API) adminCalls() []operation {
 	return []operation{
 		answered(operation{id: "getSettings", method: "GET", path: "/settings", access: admin, summary: "Get the instance's settings."}, a.getSettings),
-		answered(operation{id: "updateSettings", method: "PUT", path: "/settings", access: admin, summary: "Set the instance's settings, all of them."}, a.putSettings),
-		answered(operation{id: "setUp", method: "PUT", path: "/setup", access: admin, summary: "Set up a new instance."}, a.putSetUp),
-		answered(operation{id: "getStorage", method: "GET", path: "/storage", access: admin, summary: "Get how the disk stands."}, a.getStorage),
-		answered(operation{id: "getStatus", method: "GET", path: "/status", access: admin, summary: "Get how the node's state stands."}, a.getStatus),
+		answered(operation{id: "updateSettings", method: "PUT", path: "/settings", access: admin, summary: "Replace all instance settings."}, a.putSettings),
+		answered(operation{id: "setUp", method: "PUT", path: "/setup", access: admin, summary: "Complete the initial setup."}, a.putSetUp),
+		answered(operation{id: "getStorage", method: "GET", path: "/storage", access: admin, summary: "Get disk usage."}, a.getStorage),
+		answered(operation{id: "getStatus", method: "GET", path: "/status", access: admin, summary: "Get the status of the node and its replicated state."}, a.getStatus),
 	}
 }
 
@@ -72,7 +72,7 @@ func (a *API) putSetUp(c *call, _ *none, b *shape.SetUp) (none, error) {
 		return none{}, err
 	}
 	if s.SetUp {
-		return none{}, refuse(http.StatusConflict, "The instance has been set up. What was set there can be changed in the settings.")
+		return none{}, refuseAs(http.StatusConflict, codeAlreadySetUp, "Setup is already complete. Make further changes in the settings.")
 	}
 	if b.Channel != nil {
 		if err := a.firstChannel(c, b.Channel); err != nil {
@@ -107,7 +107,7 @@ func (a *API) firstChannel(c *call, ch *shape.SetUpChannel) error {
 func (a *API) getStorage(c *call, _ *none, _ *none) (shape.Storage, error) {
 	disk := a.Storage.Disk()
 	if disk.Err != nil {
-		return shape.Storage{}, fmt.Errorf("look at the disk: %w", disk.Err)
+		return shape.Storage{}, fmt.Errorf("read disk usage: %w", disk.Err)
 	}
 	_, oldest, err := a.catalog.Stored(c.ctx())
 	if err != nil {

@@ -54,8 +54,8 @@ func New(o Options) (*API, error) {
 		now:       time.Now,
 		mux:       http.NewServeMux(),
 		lives:     http.NewServeMux(),
-		images:    newSlots(imageSlots, "Other pictures are being sent: try again in a moment."),
-		passwords: newSlots(passwordSlots, "Other videos are being given passwords: try again in a moment."),
+		images:    newSlots(imageSlots, "The server is busy processing other images. Try again in a moment."),
+		passwords: newSlots(passwordSlots, "The server is busy processing other video passwords. Try again in a moment."),
 		saying:    newPace(remarksAtOnce, remarkEach), finding: newPace(findsAtOnce, findEach), posing: newPace(facesAtOnce, faceEach), making: newPace(madeAtOnce, madeEach),
 	}
 	if o.PublicURL != "" {
@@ -116,7 +116,7 @@ func (a *API) handler(op *operation) http.HandlerFunc {
 func (a *API) fail(w http.ResponseWriter, r *http.Request, id string, err error) {
 	f := toFault(err)
 	if f.status >= http.StatusInternalServerError && f.status != http.StatusServiceUnavailable {
-		a.log.ErrorContext(r.Context(), "a call failed", "call", id, "status", f.status, "error", cmp.Or(f.cause, err))
+		a.log.ErrorContext(r.Context(), "API request failed", "call", id, "status", f.status, "error", cmp.Or(f.cause, err))
 	}
 	f.write(w)
 }
@@ -146,7 +146,7 @@ func (a *API) noSuchCall(w http.ResponseWriter, r *http.Request) {
 	}
 	switch {
 	case len(allowed) == 0:
-		a.fail(w, r, "", refuse(http.StatusNotFound, "There is no such call. GET /api/v1/shoal/openapi.json lists those that are."))
+		a.fail(w, r, "", refuse(http.StatusNotFound, "Unknown API endpoint. See /api/v1/shoal/openapi.json for the available endpoints."))
 	case r.Method == http.MethodOptions:
 		w.Header().Set("Allow", strings.Join(allowed, ", "))
 		if open {
@@ -158,6 +158,6 @@ func (a *API) noSuchCall(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusNoContent)
 	default:
 		w.Header().Set("Allow", strings.Join(allowed, ", "))
-		a.fail(w, r, "", refuse(http.StatusMethodNotAllowed, "This call takes %s only.", strings.Join(allowed, " and ")))
+		a.fail(w, r, "", refuse(http.StatusMethodNotAllowed, "This endpoint only supports %s.", strings.Join(allowed, " and ")))
 	}
 }

@@ -13,25 +13,25 @@ import (
 
 func (a *API) blockCalls() []operation {
 	return []operation{
-		answered(operation{id: "listAccountBlocks", method: "GET", path: "/server/blocklist/accounts", access: moderator, summary: "List the accounts that the instance blocks."}, a.getAccountBlocks(false)),
-		answered(operation{id: "blockAccount", method: "POST", path: "/server/blocklist/accounts", access: moderator, summary: "Block an account of another instance: its videos go, and nothing is heard of it."}, a.postAccountBlock(false)),
-		answered(operation{id: "unblockAccount", method: "DELETE", path: "/server/blocklist/accounts/{id}", of: ofBlocked, access: moderator, summary: "Block an account no more."}, a.deleteBlock(false, false)),
-		answered(operation{id: "listServerBlocks", method: "GET", path: "/server/blocklist/servers", access: moderator, summary: "List the instances that this one blocks."}, a.getServerBlocks(false)),
-		answered(operation{id: "blockServer", method: "POST", path: "/server/blocklist/servers", access: moderator, summary: "Block an instance: its videos go, it follows no more, and nothing is heard of it."}, a.postServerBlock(false)),
-		answered(operation{id: "unblockServer", method: "DELETE", path: "/server/blocklist/servers/{id}", of: ofHost, access: moderator, summary: "Block an instance no more. To follow it is to be asked for anew."}, a.deleteBlock(false, true)),
-		answered(operation{id: "listMutedAccounts", method: "GET", path: "/users/me/blocklist/accounts", access: user, summary: "List the accounts that one mutes."}, a.getAccountBlocks(true)),
-		answered(operation{id: "muteAccount", method: "POST", path: "/users/me/blocklist/accounts", access: user, summary: "Mute an account: its videos are not listed for oneself."}, a.postAccountBlock(true)),
-		answered(operation{id: "unmuteAccount", method: "DELETE", path: "/users/me/blocklist/accounts/{id}", of: ofBlocked, access: user, summary: "Mute an account no more."}, a.deleteBlock(true, false)),
-		answered(operation{id: "listMutedServers", method: "GET", path: "/users/me/blocklist/servers", access: user, summary: "List the instances that one mutes."}, a.getServerBlocks(true)),
-		answered(operation{id: "muteServer", method: "POST", path: "/users/me/blocklist/servers", access: user, summary: "Mute an instance: its videos are not listed for oneself."}, a.postServerBlock(true)),
-		answered(operation{id: "unmuteServer", method: "DELETE", path: "/users/me/blocklist/servers/{id}", of: ofHost, access: user, summary: "Mute an instance no more."}, a.deleteBlock(true, true)),
+		answered(operation{id: "listAccountBlocks", method: "GET", path: "/server/blocklist/accounts", access: moderator, summary: "List blocked accounts."}, a.getAccountBlocks(false)),
+		answered(operation{id: "blockAccount", method: "POST", path: "/server/blocklist/accounts", access: moderator, summary: "Block a remote account, removing its videos and ignoring its activities."}, a.postAccountBlock(false)),
+		answered(operation{id: "unblockAccount", method: "DELETE", path: "/server/blocklist/accounts/{id}", of: ofBlocked, access: moderator, summary: "Unblock an account."}, a.deleteBlock(false, false)),
+		answered(operation{id: "listServerBlocks", method: "GET", path: "/server/blocklist/servers", access: moderator, summary: "List blocked instances."}, a.getServerBlocks(false)),
+		answered(operation{id: "blockServer", method: "POST", path: "/server/blocklist/servers", access: moderator, summary: "Block an instance, removing its videos and follows and ignoring its activities."}, a.postServerBlock(false)),
+		answered(operation{id: "unblockServer", method: "DELETE", path: "/server/blocklist/servers/{id}", of: ofHost, access: moderator, summary: "Unblock an instance. Previous follows are not restored."}, a.deleteBlock(false, true)),
+		answered(operation{id: "listMutedAccounts", method: "GET", path: "/users/me/blocklist/accounts", access: user, summary: "List your muted accounts."}, a.getAccountBlocks(true)),
+		answered(operation{id: "muteAccount", method: "POST", path: "/users/me/blocklist/accounts", access: user, summary: "Mute an account, hiding its videos from your lists."}, a.postAccountBlock(true)),
+		answered(operation{id: "unmuteAccount", method: "DELETE", path: "/users/me/blocklist/accounts/{id}", of: ofBlocked, access: user, summary: "Unmute an account."}, a.deleteBlock(true, false)),
+		answered(operation{id: "listMutedServers", method: "GET", path: "/users/me/blocklist/servers", access: user, summary: "List your muted instances."}, a.getServerBlocks(true)),
+		answered(operation{id: "muteServer", method: "POST", path: "/users/me/blocklist/servers", access: user, summary: "Mute an instance, hiding its videos from your lists."}, a.postServerBlock(true)),
+		answered(operation{id: "unmuteServer", method: "DELETE", path: "/users/me/blocklist/servers/{id}", of: ofHost, access: user, summary: "Unmute an instance."}, a.deleteBlock(true, true)),
 	}
 }
 
 // blocksQuery is PeerTube's of blocks.
 type blocksQuery struct {
 	page
-	Sort   string `json:"sort" rule:"line,max=40" doc:"Taken, but the newest always come first."`
+	Sort   string `json:"sort" rule:"line,max=40" doc:"Ignored. Results are always sorted newest first."`
 	Search string `json:"search" rule:"line,max=255"`
 }
 
@@ -88,16 +88,16 @@ func (a *API) postAccountBlock(mine bool) func(*call, *none, *shape.NewAccountBl
 			account, err := a.catalog.Account(c.ctx(), name)
 			switch {
 			case errors.Is(err, catalog.ErrNotFound):
-				return none{}, mistake("accountName", "names nobody here: give name@host for somebody on another instance")
+				return none{}, mistake("accountName", "does not match a local account; use name@host for a remote account")
 			case err != nil:
 				return none{}, err
 			case !mine:
-				return none{}, refuse(http.StatusConflict, "%s is a user of this instance: block the user.", name)
+				return none{}, refuseAs(http.StatusConflict, codeBlockLocalUser, "%s is a local user. Block them from the user list instead.", name)
 			case account.ID == c.user.Account.ID:
-				return none{}, refuse(http.StatusConflict, "You cannot mute yourself.")
+				return none{}, refuseAs(http.StatusConflict, codeMuteSelf, "You cannot mute yourself.")
 			}
 		} else if !httpd.IsHost(host) {
-			return none{}, mistake("accountName", "must be a name, or name@host")
+			return none{}, mistake("accountName", "must have the form name or name@host")
 		}
 		return c.block(moderation.Block{Account: name, Reason: b.Reason}, mine)
 	}
@@ -108,9 +108,9 @@ func (a *API) postServerBlock(mine bool) func(*call, *none, *shape.NewServerBloc
 		host := strings.ToLower(strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(b.Host), "https://"), "/"))
 		switch {
 		case !httpd.IsHost(host):
-			return none{}, mistake("host", "must be the name of an instance, such as peertube.example.org")
+			return none{}, mistake("host", "must be a hostname, such as peertube.example.org")
 		case host == c.at.host:
-			return none{}, refuse(http.StatusConflict, "This is the instance itself.")
+			return none{}, refuseAs(http.StatusConflict, codeBlockOwnInstance, "You cannot block or mute your own instance.")
 		}
 		return c.block(moderation.Block{Host: host, Reason: b.Reason}, mine)
 	}

@@ -31,7 +31,7 @@ func (c *call) readQuery(q any) error {
 	}
 	values, err := url.ParseQuery(c.r.URL.RawQuery)
 	if err != nil {
-		return refuse(http.StatusBadRequest, "The query cannot be read.")
+		return refuse(http.StatusBadRequest, "The query string is malformed.")
 	}
 	tree, err := schema.FromValues(values)
 	if err == nil {
@@ -96,7 +96,7 @@ func (c *call) readWithin(d time.Duration) {
 }
 
 func (c *call) wrongType() error {
-	return refuse(http.StatusUnsupportedMediaType, "The body must be of the type %s.", strings.Join(c.op.bodyTypes, " or "))
+	return refuse(http.StatusUnsupportedMediaType, "Content-Type must be %s.", strings.Join(c.op.bodyTypes, " or "))
 }
 
 func (c *call) decodeBody(kind, boundary string, b any) error {
@@ -158,7 +158,7 @@ func unread(err error) error {
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		status = http.StatusRequestTimeout
 	}
-	return &fault{status: status, detail: "The body did not come whole.", cause: err}
+	return &fault{status: status, detail: "The request body is incomplete.", cause: err}
 }
 
 func readForm(r io.Reader, limit int64) (any, error) {
@@ -168,7 +168,7 @@ func readForm(r io.Reader, limit int64) (any, error) {
 	}
 	values, err := url.ParseQuery(string(data))
 	if err != nil {
-		return nil, refuse(http.StatusBadRequest, "The form cannot be read.")
+		return nil, refuse(http.StatusBadRequest, "The form data is malformed.")
 	}
 	return schema.FromValues(values)
 }
@@ -191,7 +191,7 @@ func readMultipart(r *multipart.Reader, limit int64, images bool) (any, error) {
 		}
 		name := part.FormName()
 		if name == "" {
-			return nil, refuse(http.StatusBadRequest, "A part of the form has no name.")
+			return nil, refuse(http.StatusBadRequest, "Every part of a multipart form must have a name.")
 		}
 		if part.FileName() == "" {
 			data, err := readAtMost(part, limit-text)

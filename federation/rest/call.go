@@ -95,7 +95,7 @@ func (c *call) answer(reply any) error {
 	e := json.NewEncoder(&body)
 	e.SetEscapeHTML(false)
 	if err := e.Encode(reply); err != nil {
-		return fmt.Errorf("write the answer of %s: %w", c.op.id, err)
+		return fmt.Errorf("encode %s response: %w", c.op.id, err)
 	}
 	cache := "private, no-store"
 	if c.r.Method == http.MethodGet || c.r.Method == http.MethodHead {

@@ -22,10 +22,10 @@ func (a *API) captionCalls() []operation {
 		answered(operation{id: "listCaptions", method: "GET", path: "/videos/{id}/captions", of: ofVideo, summary: "List a video's captions."}, a.getCaptions),
 		{
 			id: "putCaption", method: "PUT", path: "/videos/{id}/captions/{language}", of: ofVideo, access: owner, status: http.StatusNoContent,
-			summary: "Give a video captions in a language: WebVTT or SubRip, as captionfile of a multipart form or as the body itself.",
+			summary: "Add or replace captions for a language. Send WebVTT or SubRip as the multipart field captionfile or as the request body.",
 			run:     a.putCaption,
 		},
-		answered(operation{id: "deleteCaption", method: "DELETE", path: "/videos/{id}/captions/{language}", of: ofVideo, access: owner, summary: "Take a video's captions in a language away."}, a.deleteCaption),
+		answered(operation{id: "deleteCaption", method: "DELETE", path: "/videos/{id}/captions/{language}", of: ofVideo, access: owner, summary: "Delete a video's captions for a language."}, a.deleteCaption),
 	}
 }
 
@@ -70,7 +70,7 @@ func (a *API) putCaption(c *call) error {
 	}
 	clean, err := captions.Clean(text)
 	if errors.Is(err, captions.ErrFormat) {
-		return mistake("captionfile", "is no good: "+captions.ErrFormat.Error())
+		return mistake("captionfile", "is invalid: "+captions.ErrFormat.Error())
 	}
 	if err != nil {
 		return err
@@ -107,7 +107,7 @@ func (c *call) captionText() ([]byte, error) {
 			return readAtMost(part, captions.MaxText)
 		}
 	}
-	return nil, mistake("captionfile", "is missing")
+	return nil, mistake("captionfile", "is required")
 }
 
 func (a *API) deleteCaption(c *call, _ *none, _ *none) (none, error) {

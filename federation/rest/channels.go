@@ -10,10 +10,10 @@ import (
 func (a *API) channelCalls() []operation {
 	return []operation{
 		answered(operation{id: "listChannels", method: "GET", path: "/video-channels", summary: "List channels."}, a.getChannels),
-		answered(operation{id: "createChannel", method: "POST", path: "/video-channels", access: user, summary: "Make a channel."}, a.postChannel),
+		answered(operation{id: "createChannel", method: "POST", path: "/video-channels", access: user, summary: "Create a channel."}, a.postChannel),
 		answered(operation{id: "getChannel", method: "GET", path: "/video-channels/{id}", of: ofChannel, summary: "Get a channel."}, a.getChannel),
-		answered(operation{id: "updateChannel", method: "PUT", path: "/video-channels/{id}", of: ofChannel, access: owner, summary: "Change a channel."}, a.putChannel),
-		answered(operation{id: "deleteChannel", method: "DELETE", path: "/video-channels/{id}", of: ofChannel, access: owner, summary: "Delete a channel with all its videos."}, a.deleteChannel),
+		answered(operation{id: "updateChannel", method: "PUT", path: "/video-channels/{id}", of: ofChannel, access: owner, summary: "Update a channel."}, a.putChannel),
+		answered(operation{id: "deleteChannel", method: "DELETE", path: "/video-channels/{id}", of: ofChannel, access: owner, summary: "Delete a channel and all its videos."}, a.deleteChannel),
 		answered(operation{id: "listChannelVideos", method: "GET", path: "/video-channels/{id}/videos", of: ofChannel, summary: "List a channel's videos."}, a.getChannelVideos),
 	}
 }
@@ -94,12 +94,12 @@ func (a *API) deleteChannel(c *call, _ *none, _ *none) (none, error) {
 func (a *API) remove(gone catalog.Removed) {
 	for _, session := range gone.Recordings {
 		if err := a.Storage.Remove(session); err != nil {
-			a.log.Warn("a recording of a deleted video stays on the disk", "session", session, "error", err)
+			a.log.Warn("failed to remove recording of deleted video", "session", session, "error", err)
 		}
 	}
 	for _, video := range gone.Videos {
 		if err := a.Storage.RemovePosters(video); err != nil {
-			a.log.Warn("the pictures of a deleted video stay on the disk", "video", video, "error", err)
+			a.log.Warn("failed to remove thumbnails of deleted video", "video", video, "error", err)
 		}
 	}
 }

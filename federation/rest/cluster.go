@@ -59,18 +59,19 @@ const (
 
 func (a *API) clusterCalls() []operation {
 	return []operation{
-		answered(operation{id: "listNodes", method: "GET", path: "/nodes", access: admin, summary: "Get how the nodes are, what is between them, and whose lives are where."}, a.getNodes),
-		answered(operation{id: "promoteNode", method: "POST", path: "/nodes/{id}/promote", of: ofNode, access: admin, summary: "Give a node a vote."}, a.postPromote),
-		answered(operation{id: "drainNode", method: "POST", path: "/nodes/{id}/drain", of: ofNode, access: admin, summary: "Empty a node: encoders, viewers and recordings go to others."}, a.postDrain),
-		answered(operation{id: "undrainNode", method: "POST", path: "/nodes/{id}/undrain", of: ofNode, access: admin, summary: "Use a node again."}, a.postUndrain),
-		answered(operation{id: "removeNode", method: "DELETE", path: "/nodes/{id}", of: ofNode, access: admin, summary: "Take a node out of the cluster for good."}, a.deleteNode),
-		answered(operation{id: "createJoinToken", method: "POST", path: "/cluster/tokens", access: admin, summary: "Make a token that lets nodes into the cluster."}, a.postJoinToken),
-		answered(operation{id: "revokeJoinToken", method: "DELETE", path: "/cluster/tokens/{id}", of: ofToken, access: admin, summary: "Make a token void."}, a.deleteJoinToken),
+		answered(operation{id: "listNodes", method: "GET", path: "/nodes", access: admin, summary: "Get the cluster's nodes, their connections and the streams they serve."}, a.getNodes),
+		answered(operation{id: "promoteNode", method: "POST", path: "/nodes/{id}/promote", of: ofNode, access: admin, summary: "Promote a node to voter."}, a.postPromote),
+		answered(operation{id: "drainNode", method: "POST", path: "/nodes/{id}/drain", of: ofNode, access: admin, summary: "Drain a node, moving its encoders, viewers and recordings to other nodes."}, a.postDrain),
+		answered(operation{id: "undrainNode", method: "POST", path: "/nodes/{id}/undrain", of: ofNode, access: admin, summary: "Return a drained node to service."}, a.postUndrain),
+		answered(operation{id: "removeNode", method: "DELETE", path: "/nodes/{id}", of: ofNode, access: admin, summary: "Permanently remove a node from the cluster."}, a.deleteNode),
+		answered(operation{id: "createJoinToken", method: "POST", path: "/cluster/tokens", access: admin, summary: "Create a cluster join token."}, a.postJoinToken),
+		answered(operation{id: "revokeJoinToken", method: "DELETE", path: "/cluster/tokens/{id}", of: ofToken, access: admin, summary: "Revoke a join token."}, a.deleteJoinToken),
 	}
 }
 
 // errAlone refuses what needs a cluster.
-var errAlone = refuse(http.StatusConflict, "This node is set up to be alone. Let it listen for other nodes in its configuration, and start it again.")
+var errAlone = refuseAs(http.StatusConflict, codeClusterDisabled,
+	"Clustering is disabled on this node. Set cluster.listen in its configuration and restart it.")
 
 // clusterPicture is how the nodes are; of a node that knows of no others, itself.
 func (a *API) clusterPicture(ctx context.Context) (nodes.Picture, error) {
@@ -184,7 +185,7 @@ func (a *API) postJoinToken(c *call, _ *none, b *shape.NewJoinToken) (shape.Crea
 	}
 	code, err := qrcode.Encode(t.Text, qrcode.Medium, qrSize)
 	if err != nil {
-		return shape.CreatedJoinToken{}, fmt.Errorf("draw a token as a QR code: %w", err)
+		return shape.CreatedJoinToken{}, fmt.Errorf("encode join token as QR code: %w", err)
 	}
 	return shape.CreatedJoinToken{
 		JoinToken: tokenOf(&t), Token: t.Text, QR: "data:" + typePNG + ";base64," + base64.StdEncoding.EncodeToString(code),
@@ -210,7 +211,7 @@ func (a *API) postUndrain(c *call, _ *none, _ *none) (none, error) {
 func (a *API) deleteNode(c *call, _ *none, _ *none) (none, error) {
 	return a.manage(c, func(cl Cluster, id string) error {
 		if id == a.Node.Status().Node {
-			return refuse(http.StatusConflict, "A node cannot remove itself. Do it on the page of another node.")
+			return refuseAs(http.StatusConflict, codeRemoveOwnNode, "A node cannot remove itself. Remove it from another node's admin page.")
 		}
 		return cl.Remove(c.ctx(), id)
 	})

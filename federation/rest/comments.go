@@ -44,16 +44,16 @@ const (
 
 func (a *API) commentCalls() []operation {
 	return []operation{
-		answered(operation{id: "listThreads", method: "GET", path: "/videos/{id}/comment-threads", of: ofVideo, summary: "List the comments on a video, without their answers."}, a.getThreads),
+		answered(operation{id: "listThreads", method: "GET", path: "/videos/{id}/comment-threads", of: ofVideo, summary: "List a video's comment threads, without replies."}, a.getThreads),
 		answered(operation{id: "createThread", method: "POST", path: "/videos/{id}/comment-threads", of: ofVideo, access: user, status: http.StatusOK, summary: "Comment on a video."}, a.postThread),
-		answered(operation{id: "getThread", method: "GET", path: "/videos/{id}/comment-threads/{comment}", of: ofVideo, summary: "Get a comment with its answers."}, a.getThread),
-		answered(operation{id: "answerComment", method: "POST", path: "/videos/{id}/comments/{comment}", of: ofVideo, access: user, summary: "Answer a comment."}, a.postAnswer),
-		answered(operation{id: "deleteComment", method: "DELETE", path: "/videos/{id}/comments/{comment}", of: ofVideo, access: user, summary: "Delete a comment: one's own, or any on one's own video."}, a.deleteComment),
-		answered(operation{id: "approveComment", method: "POST", path: "/videos/{id}/comments/{comment}/approve", of: ofVideo, access: user, summary: "Show a comment that waits for it."}, a.postApprove),
+		answered(operation{id: "getThread", method: "GET", path: "/videos/{id}/comment-threads/{comment}", of: ofVideo, summary: "Get a comment and its replies."}, a.getThread),
+		answered(operation{id: "answerComment", method: "POST", path: "/videos/{id}/comments/{comment}", of: ofVideo, access: user, summary: "Reply to a comment."}, a.postAnswer),
+		answered(operation{id: "deleteComment", method: "DELETE", path: "/videos/{id}/comments/{comment}", of: ofVideo, access: user, summary: "Delete your own comment, or a comment on one of your videos."}, a.deleteComment),
+		answered(operation{id: "approveComment", method: "POST", path: "/videos/{id}/comments/{comment}/approve", of: ofVideo, access: user, summary: "Approve a comment that is held for review."}, a.postApprove),
 		answered(operation{id: "listComments", method: "GET", path: "/videos/comments", access: moderator, summary: "List comments on all videos."}, a.getComments),
-		answered(operation{id: "listMyComments", method: "GET", path: "/users/me/videos/comments", access: user, summary: "List the comments on one's own videos."}, a.getMyComments),
-		answered(operation{id: "rateVideo", method: "PUT", path: "/videos/{id}/rate", of: ofVideo, access: user, summary: "Say whether one likes a video."}, a.putRate),
-		answered(operation{id: "getMyRating", method: "GET", path: "/users/me/videos/{id}/rating", of: ofVideo, access: user, summary: "Get whether one likes a video."}, a.getRating),
+		answered(operation{id: "listMyComments", method: "GET", path: "/users/me/videos/comments", access: user, summary: "List the comments on your videos."}, a.getMyComments),
+		answered(operation{id: "rateVideo", method: "PUT", path: "/videos/{id}/rate", of: ofVideo, access: user, summary: "Like or dislike a video, or clear your rating."}, a.putRate),
+		answered(operation{id: "getMyRating", method: "GET", path: "/users/me/videos/{id}/rating", of: ofVideo, access: user, summary: "Get your rating of a video."}, a.getRating),
 	}
 }
 
@@ -72,7 +72,7 @@ func (c *call) reader() remarks.Viewer {
 // threadsQuery is the part of the comments that is asked for.
 type threadsQuery struct {
 	page
-	Sort string `json:"sort" rule:"line,max=40" default:"-createdAt" doc:"createdAt or totalReplies; with - before it for descending."`
+	Sort string `json:"sort" rule:"line,max=40" default:"-createdAt" doc:"createdAt or totalReplies. Prefix with - for descending order."`
 }
 
 func (a *API) getThreads(c *call, q *threadsQuery, _ *none) (shape.Threads, error) {
@@ -212,7 +212,8 @@ func (a *API) postAnswer(c *call, _ *none, b *shape.NewComment) (shape.CreatedCo
 		return shape.CreatedComment{}, err
 	}
 	if to.State != remarks.Seen {
-		return shape.CreatedComment{}, refuse(http.StatusConflict, "This comment cannot be answered: it is deleted, or waits for approval.")
+		return shape.CreatedComment{}, refuseAs(http.StatusConflict, codeCommentNotRepliable,
+			"You cannot reply to a comment that is deleted or awaiting approval.")
 	}
 	return c.say(b.Text, to.ID)
 }
@@ -220,7 +221,7 @@ func (a *API) postAnswer(c *call, _ *none, b *shape.NewComment) (shape.CreatedCo
 // say writes a comment of the caller.
 func (c *call) say(text string, to int64) (reply shape.CreatedComment, err error) {
 	if c.video.Comments == commentsOff {
-		return reply, refuse(http.StatusConflict, "Comments are off for this video.")
+		return reply, refuseAs(http.StatusConflict, codeCommentsDisabled, "Comments are disabled for this video.")
 	}
 	if text = remarks.Tidy(text); text == "" {
 		return reply, mistake("text", "must not be empty")
@@ -247,7 +248,7 @@ func (a *API) deleteComment(c *call, _ *none, _ *none) (none, error) {
 		return none{}, nil
 	}
 	if !c.mayDelete(&r, &c.video) {
-		return none{}, refuse(http.StatusForbidden, "Only its author, the video's owner or a moderator may delete a comment.")
+		return none{}, refuse(http.StatusForbidden, "Only the author, the video's owner or a moderator can delete this comment.")
 	}
 	c.judges(&r)
 	_, err = a.Remarks.Delete(c.ctx(), r.ID)
@@ -260,7 +261,7 @@ func (a *API) postApprove(c *call, _ *none, _ *none) (none, error) {
 		return none{}, err
 	}
 	if !c.manages(&c.video) {
-		return none{}, refuse(http.StatusForbidden, "Only the video's owner or a moderator may approve a comment.")
+		return none{}, refuse(http.StatusForbidden, "Only the video's owner or a moderator can approve this comment.")
 	}
 	if r.State != remarks.Held {
 		return none{}, nil
@@ -273,11 +274,11 @@ func (a *API) postApprove(c *call, _ *none, _ *none) (none, error) {
 // commentsQuery is PeerTube's of comments on several videos (packages/models/src/videos/comment/video-comment.model.ts).
 type commentsQuery struct {
 	page
-	Sort          string `json:"sort" rule:"line,max=40" default:"-createdAt" doc:"createdAt; with - before it for descending."`
-	Search        string `json:"search" rule:"line,max=255" doc:"In the text, and in the names of who wrote it and of the video."`
+	Sort          string `json:"sort" rule:"line,max=40" default:"-createdAt" doc:"createdAt. Prefix with - for descending order."`
+	Search        string `json:"search" rule:"line,max=255" doc:"Matches the comment text, author name or video title."`
 	SearchAccount string `json:"searchAccount" rule:"line,max=255"`
 	SearchVideo   string `json:"searchVideo" rule:"line,max=255"`
-	IsLocal       *bool  `json:"isLocal" doc:"Whether it was written here."`
+	IsLocal       *bool  `json:"isLocal" doc:"Whether the comment was posted on this instance."`
 	OnLocalVideo  *bool  `json:"onLocalVideo"`
 	IsHeld        *bool  `json:"isHeldForReview"`
 }

@@ -83,7 +83,7 @@ func (a *API) pictureElsewhere(c *call, v *catalog.Video, preview bool, cache st
 	}
 	data, err := a.Posters.Get(v, 0, preview)
 	if err != nil {
-		return raw{}, fmt.Errorf("draw a picture for %s: %w", v.UUID, err)
+		return raw{}, fmt.Errorf("generate placeholder thumbnail for %s: %w", v.UUID, err)
 	}
 	return raw{data: data, cache: "public, max-age=60"}, nil
 }

@@ -20,11 +20,11 @@ import (
 
 // avatarBody and bannerBody are what PeerTube's clients send.
 type avatarBody struct {
-	File *schema.File `json:"avatarfile" rule:"required" doc:"A JPEG or PNG of at most 4 MB, in a multipart body. Its middle becomes a square."`
+	File *schema.File `json:"avatarfile" rule:"required" doc:"A JPEG or PNG of at most 4 MB, in a multipart body. Cropped to a centered square."`
 }
 
 type bannerBody struct {
-	File *schema.File `json:"bannerfile" rule:"required" doc:"A JPEG or PNG of at most 4 MB, in a multipart body. Its middle becomes six times as wide as high."`
+	File *schema.File `json:"bannerfile" rule:"required" doc:"A JPEG or PNG of at most 4 MB, in a multipart body. Center-cropped to a 6:1 aspect ratio."`
 }
 
 func (a *API) faceCalls() []operation {
@@ -38,23 +38,23 @@ func (a *API) faceCalls() []operation {
 		return func(*call) faces.Place { return faces.Place{Kind: k} }
 	}
 	return []operation{
-		answered(operation{id: "pickMyAvatar", method: "POST", path: "/users/me/avatar/pick", access: user, images: true, summary: "Give one's own account a picture."}, pickAvatar(account)),
-		answered(operation{id: "deleteMyAvatar", method: "DELETE", path: "/users/me/avatar", access: user, summary: "Take the picture of one's own account away."}, dropFace(account)),
-		answered(operation{id: "pickChannelAvatar", method: "POST", path: "/video-channels/{id}/avatar/pick", of: ofChannel, access: owner, images: true, summary: "Give a channel a picture."}, pickAvatar(channel(faces.Avatar))),
-		answered(operation{id: "deleteChannelAvatar", method: "DELETE", path: "/video-channels/{id}/avatar", of: ofChannel, access: owner, summary: "Take a channel's picture away."}, dropFace(channel(faces.Avatar))),
-		answered(operation{id: "pickChannelBanner", method: "POST", path: "/video-channels/{id}/banner/pick", of: ofChannel, access: owner, images: true, summary: "Give a channel's page a wide picture."}, pickBanner(channel(faces.Banner))),
-		answered(operation{id: "deleteChannelBanner", method: "DELETE", path: "/video-channels/{id}/banner", of: ofChannel, access: owner, summary: "Take the wide picture of a channel's page away."}, dropFace(channel(faces.Banner))),
-		answered(operation{id: "pickInstanceAvatar", method: "POST", path: "/config/instance-avatar/pick", access: admin, images: true, summary: "Give the instance a picture."}, silently(pickAvatar(instance(faces.Avatar)))),
-		answered(operation{id: "deleteInstanceAvatar", method: "DELETE", path: "/config/instance-avatar", access: admin, summary: "Take the instance's picture away."}, dropFace(instance(faces.Avatar))),
-		answered(operation{id: "pickInstanceBanner", method: "POST", path: "/config/instance-banner/pick", access: admin, images: true, summary: "Give the instance a wide picture."}, silently(pickBanner(instance(faces.Banner)))),
-		answered(operation{id: "deleteInstanceBanner", method: "DELETE", path: "/config/instance-banner", access: admin, summary: "Take the instance's wide picture away."}, dropFace(instance(faces.Banner))),
+		answered(operation{id: "pickMyAvatar", method: "POST", path: "/users/me/avatar/pick", access: user, images: true, summary: "Set your avatar."}, pickAvatar(account)),
+		answered(operation{id: "deleteMyAvatar", method: "DELETE", path: "/users/me/avatar", access: user, summary: "Delete your avatar."}, dropFace(account)),
+		answered(operation{id: "pickChannelAvatar", method: "POST", path: "/video-channels/{id}/avatar/pick", of: ofChannel, access: owner, images: true, summary: "Set a channel's avatar."}, pickAvatar(channel(faces.Avatar))),
+		answered(operation{id: "deleteChannelAvatar", method: "DELETE", path: "/video-channels/{id}/avatar", of: ofChannel, access: owner, summary: "Delete a channel's avatar."}, dropFace(channel(faces.Avatar))),
+		answered(operation{id: "pickChannelBanner", method: "POST", path: "/video-channels/{id}/banner/pick", of: ofChannel, access: owner, images: true, summary: "Set a channel's banner."}, pickBanner(channel(faces.Banner))),
+		answered(operation{id: "deleteChannelBanner", method: "DELETE", path: "/video-channels/{id}/banner", of: ofChannel, access: owner, summary: "Delete a channel's banner."}, dropFace(channel(faces.Banner))),
+		answered(operation{id: "pickInstanceAvatar", method: "POST", path: "/config/instance-avatar/pick", access: admin, images: true, summary: "Set the instance's avatar."}, silently(pickAvatar(instance(faces.Avatar)))),
+		answered(operation{id: "deleteInstanceAvatar", method: "DELETE", path: "/config/instance-avatar", access: admin, summary: "Delete the instance's avatar."}, dropFace(instance(faces.Avatar))),
+		answered(operation{id: "pickInstanceBanner", method: "POST", path: "/config/instance-banner/pick", access: admin, images: true, summary: "Set the instance's banner."}, silently(pickBanner(instance(faces.Banner)))),
+		answered(operation{id: "deleteInstanceBanner", method: "DELETE", path: "/config/instance-banner", access: admin, summary: "Delete the instance's banner."}, dropFace(instance(faces.Banner))),
 	}
 }
 
 func (a *API) faceFileCalls() []operation {
 	return []operation{
-		answered(operation{id: "getAvatar", method: "GET", path: links.Avatars + "{file}", open: true, replyType: typeJPEG, summary: "Get the picture of an account, a channel or the instance."}, a.faceFile(faces.Avatar)),
-		answered(operation{id: "getBanner", method: "GET", path: links.Banners + "{file}", open: true, replyType: typeJPEG, summary: "Get the wide picture of a channel or the instance."}, a.faceFile(faces.Banner)),
+		answered(operation{id: "getAvatar", method: "GET", path: links.Avatars + "{file}", open: true, replyType: typeJPEG, summary: "Get the avatar of an account, a channel or the instance."}, a.faceFile(faces.Avatar)),
+		answered(operation{id: "getBanner", method: "GET", path: links.Banners + "{file}", open: true, replyType: typeJPEG, summary: "Get the banner of a channel or the instance."}, a.faceFile(faces.Banner)),
 	}
 }
 
@@ -98,7 +98,7 @@ func (c *call) putFace(at faces.Place, file *schema.File, field string) ([]shape
 	face, err := c.api.Faces.Put(c.ctx(), at, bytes.NewReader(file.Data))
 	for _, wrong := range []error{poster.ErrFormat, poster.ErrSize} {
 		if errors.Is(err, wrong) {
-			return nil, mistake(field, "is no good: "+wrong.Error())
+			return nil, mistake(field, "is invalid: "+wrong.Error())
 		}
 	}
 	if err != nil {
@@ -135,7 +135,7 @@ func (c *call) known() map[faces.Place]faces.Face {
 	if c.faces == nil {
 		all, err := c.api.Faces.All(c.ctx())
 		if err != nil {
-			c.api.log.WarnContext(c.ctx(), "an answer lacks the pictures of accounts", "error", err)
+			c.api.log.WarnContext(c.ctx(), "failed to load avatars for API response", "error", err)
 			all = map[faces.Place]faces.Face{}
 		}
 		c.faces = all
@@ -177,7 +177,7 @@ var (
 
 // faceFile answers with pictures of a kind.
 func (a *API) faceFile(k faces.Kind) func(*call, *none, *none) (raw, error) {
-	nothing := refuse(http.StatusNotFound, "Picture not found")
+	nothing := refuse(http.StatusNotFound, "Image not found")
 	return func(c *call, _ *none, _ *none) (raw, error) {
 		name := c.r.PathValue("file")
 		if m := foreignName.FindStringSubmatch(name); m != nil {
@@ -204,7 +204,7 @@ const forEver = "public, max-age=31536000, immutable"
 
 // foreignFile answers with a picture of another instance's account or channel, as it is now.
 func (c *call) foreignFile(k faces.Kind, whose, number string) (raw, error) {
-	nothing := refuse(http.StatusNotFound, "Picture not found")
+	nothing := refuse(http.StatusNotFound, "Image not found")
 	id, err := strconv.ParseInt(number, 10, 64)
 	if err != nil || c.api.Assets == nil {
 		return raw{}, nothing

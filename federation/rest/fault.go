@@ -43,7 +43,7 @@ const (
 	documentationOfErrors  = "https://docs.joinpeertube.org/api-rest-reference.html#section/Errors/"
 	unavailableRetryAfter  = 2 * time.Second
 	unreachableRetryAfter  = 2 * time.Minute
-	messageOfInternalFault = "the node failed to answer; its log says why"
+	messageOfInternalFault = "Internal server error. See the server log for details."
 )
 
 // fault is why a call cannot be answered.
@@ -77,8 +77,10 @@ func refuse(status int, detail string, args ...any) *fault {
 }
 
 // refuseAs makes a fault with a code.
-func refuseAs(status int, code, detail string) *fault {
-	return &fault{status: status, code: code, detail: detail}
+func refuseAs(status int, code, detail string, args ...any) *fault {
+	f := refuse(status, detail, args...)
+	f.code = code
+	return f
 }
 
 // mistaken makes a fault of what is wrong with a query or a body.
@@ -120,7 +122,7 @@ var statuses = map[string]int{
 	playlists.ErrFull.Code:         http.StatusForbidden,
 	playlists.ErrLater.Code:        http.StatusForbidden,
 	playlists.ErrChannel.Code:      http.StatusBadRequest,
-	"instance_unreachable":         http.StatusServiceUnavailable,
+	codeInstanceUnreachable:        http.StatusServiceUnavailable,
 	subscriptions.ErrChannel.Code:  http.StatusNotFound,
 	subscriptions.ErrFull.Code:     http.StatusForbidden,
 	subscriptions.ErrFullHere.Code: http.StatusForbidden,
@@ -154,7 +156,7 @@ func toFault(err error) *fault {
 	case errors.As(err, &throttle):
 		return &fault{
 			status: http.StatusTooManyRequests, code: codeTooManyRequests, retry: throttle.RetryAfter,
-			detail: "Too many attempts: wait, then try again.",
+			detail: "Too many attempts. Try again later.",
 		}
 	case errors.As(err, &refusal):
 		f = refuseAs(http.StatusBadRequest, refusal.Code, refusal.Text)
@@ -167,20 +169,20 @@ func toFault(err error) *fault {
 		return f
 	case errors.Is(err, state.ErrUnavailable):
 		return &fault{
-			status: http.StatusServiceUnavailable, retry: unavailableRetryAfter, cause: err,
-			detail: "The node cannot take changes now; try again in a moment. If that goes on, an admin finds the reason under Status.",
+			status: http.StatusServiceUnavailable, code: codeUnavailable, retry: unavailableRetryAfter, cause: err,
+			detail: "The server cannot save changes right now. Try again in a moment. If the problem persists, ask an administrator to check the Status page.",
 		}
 	case errors.Is(err, state.ErrUnknownOutcome):
 		return &fault{
-			status: http.StatusServiceUnavailable, cause: err,
-			detail: "It is not known whether the change was made: look first, then try again.",
+			status: http.StatusServiceUnavailable, code: codeUnknownOutcome, cause: err,
+			detail: "The server could not confirm the change. Check whether it was saved before trying again.",
 		}
 	case errors.As(err, &tooLarge):
-		return refuse(http.StatusRequestEntityTooLarge, "The body is too large: at most %d bytes are taken here.", tooLarge.Limit)
+		return refuse(http.StatusRequestEntityTooLarge, "The request body is too large. The limit is %d bytes.", tooLarge.Limit)
 	case errors.As(err, &known):
 		return &fault{status: known.Status, detail: known.Message, cause: known.Cause}
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
-		return &fault{status: http.StatusServiceUnavailable, detail: "The call was given up.", cause: err}
+		return &fault{status: http.StatusServiceUnavailable, detail: "The request was canceled or timed out.", cause: err}
 	}
 	return &fault{status: http.StatusInternalServerError, detail: messageOfInternalFault, cause: err}
 }

@@ -17,30 +17,31 @@ import (
 
 func (a *API) followCalls() []operation {
 	return []operation{
-		answered(operation{id: "listFollowing", method: "GET", path: "/server/following", summary: "List whom this instance follows, but for what only subscribers want."}, a.getFollowing),
-		answered(operation{id: "followInstances", method: "POST", path: "/server/following", access: admin, summary: "Follow instances, and single accounts and channels. Of several, those that can be are followed."}, a.postFollowing),
-		answered(operation{id: "unfollowInstance", method: "DELETE", path: "/server/following/{id}", of: ofFollow, access: admin, summary: "Follow an instance no more: its videos go from here."}, a.deleteFollowing),
-		answered(operation{id: "listFollowers", method: "GET", path: "/server/followers", summary: "List who follows this instance; for admins, who follows its accounts and channels, too."}, a.getFollowers),
-		answered(operation{id: "acceptFollower", method: "POST", path: "/server/followers/{id}/accept", of: ofFollow, access: admin, summary: "Let somebody follow."}, a.postAccept),
-		answered(operation{id: "rejectFollower", method: "POST", path: "/server/followers/{id}/reject", of: ofFollow, access: admin, summary: "Let somebody follow no more, nor again."}, a.postReject),
-		answered(operation{id: "removeFollower", method: "DELETE", path: "/server/followers/{id}", of: ofFollow, access: admin, summary: "End that somebody follows, who may ask again."}, a.deleteFollower),
+		answered(operation{id: "listFollowing", method: "GET", path: "/server/following", summary: "List the actors this instance follows, excluding channels followed only for user subscriptions."}, a.getFollowing),
+		answered(operation{id: "followInstances", method: "POST", path: "/server/following", access: admin, summary: "Follow instances, accounts or channels. If some fail, the rest are still followed."}, a.postFollowing),
+		answered(operation{id: "unfollowInstance", method: "DELETE", path: "/server/following/{id}", of: ofFollow, access: admin, summary: "Unfollow an instance and remove its videos from this one."}, a.deleteFollowing),
+		answered(operation{id: "listFollowers", method: "GET", path: "/server/followers", summary: "List this instance's followers. Administrators also see followers of its accounts and channels."}, a.getFollowers),
+		answered(operation{id: "acceptFollower", method: "POST", path: "/server/followers/{id}/accept", of: ofFollow, access: admin, summary: "Accept a follower."}, a.postAccept),
+		answered(operation{id: "rejectFollower", method: "POST", path: "/server/followers/{id}/reject", of: ofFollow, access: admin, summary: "Reject a follower, including future requests."}, a.postReject),
+		answered(operation{id: "removeFollower", method: "DELETE", path: "/server/followers/{id}", of: ofFollow, access: admin, summary: "Remove a follower. They can send a new follow request."}, a.deleteFollower),
 	}
 }
 
 func (a *API) federationCalls() []operation {
 	return []operation{
-		answered(operation{id: "getFederation", method: "GET", path: "/federation", access: admin, summary: "Get how the instance stands with others, and which of them it cannot reach."}, a.getFederation),
+		answered(operation{id: "getFederation", method: "GET", path: "/federation", access: admin, summary: "Get the federation status and the list of unreachable inboxes."}, a.getFederation),
 	}
 }
 
 // errNotFederated refuses what needs other instances.
-var errNotFederated = refuse(http.StatusConflict, "This instance is not in the fediverse: set public_url in its configuration to the https address under which everybody reaches it, and start it again.")
+var errNotFederated = refuseAs(http.StatusConflict, codeFederationDisabled,
+	"Federation is disabled. Set public_url to this instance's public HTTPS URL and restart the server.")
 
 // followsQuery is PeerTube's of follows (packages/models/src/actors/follow.model.ts).
 type followsQuery struct {
 	page
-	Sort      string `json:"sort" rule:"line,max=40" default:"-createdAt" doc:"By time, whatever it names; with - before it the newest first."`
-	Search    string `json:"search" rule:"line,max=255" doc:"A part of name@host."`
+	Sort      string `json:"sort" rule:"line,max=40" default:"-createdAt" doc:"Any value sorts by creation time. Prefix with - for newest first."`
+	Search    string `json:"search" rule:"line,max=255" doc:"A substring of name@host."`
 	State     string `json:"state" enum:",pending,accepted,rejected"`
 	ActorType string `json:"actorType" enum:",Person,Application,Group,Service,Organization"`
 }
@@ -118,7 +119,7 @@ func (a *API) postFollowing(c *call, _ *none, b *shape.NewFollows) (none, error)
 	case a.Flows == nil:
 		return none{}, errNotFederated
 	case len(b.Hosts)+len(b.Handles) == 0:
-		return none{}, mistake("hosts", "must name at least one instance, or handles an account or a channel")
+		return none{}, mistake("hosts", "must list at least one instance when handles is empty")
 	}
 	c.tells("instance "+strings.Join(slices.Concat(b.Hosts, b.Handles), ", "), "")
 	var refused []string

@@ -15,9 +15,9 @@ import (
 
 func (a *API) instanceCalls() []operation {
 	return []operation{
-		answered(operation{id: "getConfig", method: "GET", path: "/config", summary: "Get what this instance can do."}, a.getConfig),
-		answered(operation{id: "getAbout", method: "GET", path: "/config/about", summary: "Get what this instance says of itself."}, a.getAbout),
-		answered(operation{id: "getStats", method: "GET", path: "/server/stats", summary: "Get numbers of this instance."}, a.getStats),
+		answered(operation{id: "getConfig", method: "GET", path: "/config", summary: "Get the instance's public configuration."}, a.getConfig),
+		answered(operation{id: "getAbout", method: "GET", path: "/config/about", summary: "Get the instance's description and terms."}, a.getAbout),
+		answered(operation{id: "getStats", method: "GET", path: "/server/stats", summary: "Get instance statistics."}, a.getStats),
 	}
 }
 

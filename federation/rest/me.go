@@ -11,10 +11,10 @@ import (
 
 func (a *API) meCalls() []operation {
 	return []operation{
-		answered(operation{id: "getMe", method: "GET", path: "/users/me", access: user, summary: "Get who is logged in."}, a.getMe),
-		answered(operation{id: "updateMe", method: "PUT", path: "/users/me", access: user, summary: "Change one's own account. A new password ends all other log-ins."}, a.putMe),
-		answered(operation{id: "listMyVideos", method: "GET", path: "/users/me/videos", access: user, summary: "List one's own videos and lives, whoever may see them."}, a.getMyVideos),
-		answered(operation{id: "getMyQuota", method: "GET", path: "/users/me/video-quota-used", access: user, summary: "Get what one's own recordings take."}, a.getMyQuota),
+		answered(operation{id: "getMe", method: "GET", path: "/users/me", access: user, summary: "Get the current user."}, a.getMe),
+		answered(operation{id: "updateMe", method: "PUT", path: "/users/me", access: user, summary: "Update your account. Changing the password logs out all other sessions."}, a.putMe),
+		answered(operation{id: "listMyVideos", method: "GET", path: "/users/me/videos", access: user, summary: "List your videos and live streams, regardless of privacy."}, a.getMyVideos),
+		answered(operation{id: "getMyQuota", method: "GET", path: "/users/me/video-quota-used", access: user, summary: "Get your video quota usage."}, a.getMyQuota),
 	}
 }
 
@@ -31,7 +31,7 @@ func (a *API) putMe(c *call, _ *none, b *shape.MeChange) (none, error) {
 		b.Email = nil
 	}
 	if (b.Password != nil || b.Email != nil) && b.CurrentPassword == nil {
-		return none{}, mistake("currentPassword", "is missing")
+		return none{}, mistake("currentPassword", "is required")
 	}
 	if b.Password != nil {
 		if err := c.changePassword(*b.CurrentPassword, *b.Password, "password"); err != nil {
@@ -54,7 +54,7 @@ func (a *API) putMe(c *call, _ *none, b *shape.MeChange) (none, error) {
 // unauthorized gives a wrong password the status that PeerTube's clients expect here.
 func unauthorized(err error) error {
 	if errors.Is(err, auth.ErrWrong) {
-		return refuseAs(http.StatusUnauthorized, codeInvalidGrant, "currentPassword is invalid.")
+		return refuseAs(http.StatusUnauthorized, codeInvalidGrant, "Current password is incorrect.")
 	}
 	return err
 }
@@ -81,7 +81,7 @@ func (c *call) confirm(password string) error {
 // myVideosQuery is the part of one's own videos that is asked for.
 type myVideosQuery struct {
 	page
-	Sort      string `json:"sort" rule:"line,max=40" doc:"As of all lists of videos."`
+	Sort      string `json:"sort" rule:"line,max=40" doc:"Accepts the same values as other video lists."`
 	Search    string `json:"search" rule:"line,max=255"`
 	IsLive    *bool  `json:"isLive"`
 	ChannelID *int64 `json:"channelId" rule:"min=1"`

@@ -12,14 +12,14 @@ import (
 
 func (a *API) mirrorCalls() []operation {
 	return []operation{
-		answered(operation{id: "getMirrorRules", method: "GET", path: "/federation/mirrors", access: admin, summary: "Get which instances may serve copies of this one's videos."}, a.getMirrorRules),
-		answered(operation{id: "setMirrorRules", method: "PUT", path: "/federation/mirrors", access: admin, summary: "Set which instances may serve copies of this one's videos. Copies on others are used no more."}, a.putMirrorRules),
+		answered(operation{id: "getMirrorRules", method: "GET", path: "/federation/mirrors", access: admin, summary: "Get the policy for which instances can mirror local videos."}, a.getMirrorRules),
+		answered(operation{id: "setMirrorRules", method: "PUT", path: "/federation/mirrors", access: admin, summary: "Set which instances can mirror local videos. Mirrors on any other instance are no longer used."}, a.putMirrorRules),
 	}
 }
 
 func (a *API) helpCalls() []operation {
 	return []operation{
-		answered(operation{id: "updateRedundancy", method: "PUT", path: "/server/redundancy/{id}", of: ofFollow, access: admin, summary: "Say whether this instance helps to carry the lives and newest videos of one that it follows."}, a.putRedundancy),
+		answered(operation{id: "updateRedundancy", method: "PUT", path: "/server/redundancy/{id}", of: ofFollow, access: admin, summary: "Enable or disable mirroring of a followed instance's live streams and newest videos."}, a.putRedundancy),
 	}
 }
 
@@ -32,7 +32,7 @@ func (a *API) putRedundancy(c *call, _ *none, b *shape.RedundancyChange) (none, 
 		return none{}, err
 	}
 	if b.Allowed == nil {
-		return none{}, mistake("redundancyAllowed", "must be given")
+		return none{}, mistake("redundancyAllowed", "is required")
 	}
 	host, what := all[0].Remote.Host, "its videos are carried here"
 	if !*b.Allowed {

@@ -36,14 +36,14 @@ type Office interface {
 
 func (a *API) moderationCalls() []operation {
 	return []operation{
-		answered(operation{id: "passAbuse", method: "POST", path: "/abuses/{id}/pass", of: ofReport, access: moderator, summary: "Tell the instance of what was reported. It learns who passes it on, not who has reported."}, a.postPass),
-		answered(operation{id: "purgeAccount", method: "POST", path: "/purge/{id}", of: ofBlocked, access: moderator, summary: "Remove all that an account has left here, and block it if so wished."}, a.postPurge),
-		answered(operation{id: "getModerationRules", method: "GET", path: "/moderation/rules", access: moderator, summary: "Get who may register, and whose videos wait."}, a.getRules),
-		answered(operation{id: "setModerationRules", method: "PUT", path: "/moderation/rules", access: admin, summary: "Set who may register, and whose videos wait."}, a.putRules),
-		answered(operation{id: "listWaitingHosts", method: "GET", path: "/moderation/hosts", access: moderator, summary: "List the instances whose videos wait."}, a.getWaiting),
-		answered(operation{id: "acceptHost", method: "POST", path: "/moderation/hosts/{id}/accept", of: ofHost, access: moderator, summary: "Show an instance's videos."}, a.acceptHost),
-		answered(operation{id: "rejectHost", method: "POST", path: "/moderation/hosts/{id}/reject", of: ofHost, access: moderator, summary: "Do not show an instance's videos."}, a.rejectHost),
-		answered(operation{id: "listDeeds", method: "GET", path: "/moderation/log", access: moderator, summary: "List what moderators and admins did. Nobody can change that."}, a.getDeeds),
+		answered(operation{id: "passAbuse", method: "POST", path: "/abuses/{id}/pass", of: ofReport, access: moderator, summary: "Forward a report to the content's origin instance. The original reporter is not disclosed."}, a.postPass),
+		answered(operation{id: "purgeAccount", method: "POST", path: "/purge/{id}", of: ofBlocked, access: moderator, summary: "Remove all of an account's content from this instance, and optionally block the account."}, a.postPurge),
+		answered(operation{id: "getModerationRules", method: "GET", path: "/moderation/rules", access: moderator, summary: "Get the registration and instance approval policies."}, a.getRules),
+		answered(operation{id: "setModerationRules", method: "PUT", path: "/moderation/rules", access: admin, summary: "Set the registration and instance approval policies."}, a.putRules),
+		answered(operation{id: "listWaitingHosts", method: "GET", path: "/moderation/hosts", access: moderator, summary: "List the instances awaiting approval."}, a.getWaiting),
+		answered(operation{id: "acceptHost", method: "POST", path: "/moderation/hosts/{id}/accept", of: ofHost, access: moderator, summary: "Approve an instance and show its videos."}, a.acceptHost),
+		answered(operation{id: "rejectHost", method: "POST", path: "/moderation/hosts/{id}/reject", of: ofHost, access: moderator, summary: "Reject an instance and keep its videos hidden."}, a.rejectHost),
+		answered(operation{id: "listDeeds", method: "GET", path: "/moderation/log", access: moderator, summary: "List the entries of the read-only moderation log."}, a.getDeeds),
 	}
 }
 
@@ -73,7 +73,10 @@ func (c *call) note() error {
 	}
 	// It is done: that the caller has gone does not undo it.
 	if err := c.api.Moderator.Moderation.Note(context.WithoutCancel(c.ctx()), d); err != nil {
-		return &fault{status: http.StatusServiceUnavailable, detail: "It was done, but could not be written into the log of moderation.", cause: err}
+		return &fault{
+			status: http.StatusServiceUnavailable, code: codeModerationLogFailed, cause: err,
+			detail: "The action succeeded but could not be recorded in the moderation log.",
+		}
 	}
 	return nil
 }
@@ -116,7 +119,7 @@ func (c *call) moderated() error {
 		return err
 	}
 	if !auth.CanModerate(c.who()) && c.report.Reporter != c.who().Name {
-		return refuse(http.StatusForbidden, "This belongs to another user.")
+		return refuse(http.StatusForbidden, "You don't have permission to manage another user's content.")
 	}
 	return nil
 }
@@ -168,7 +171,8 @@ func (a *API) purge(c *call, ctx context.Context, of *catalog.Account, b *shape.
 		return 0, err
 	}
 	if !auth.CanManage(*c.user, c.subject) || c.subject.ID == c.user.ID {
-		return 0, refuse(http.StatusForbidden, "Only an admin may do this to a moderator or an admin, and nobody to themselves.")
+		return 0, refuseAs(http.StatusForbidden, codePurgeForbidden,
+			"You cannot purge your own account, and only administrators can purge moderators or other administrators.")
 	}
 	if b.Block {
 		if _, err := a.blockUser(c, nil, &shape.Block{Reason: b.Reason}); err != nil {
@@ -267,8 +271,8 @@ func (c *call) judgeHost(s moderation.State) (none, error) {
 // deedsQuery is the part of the log that is asked for.
 type deedsQuery struct {
 	page
-	Who    string `json:"who" rule:"line,max=50" doc:"A user's name."`
-	About  string `json:"about" rule:"line,max=250" doc:"As it stands in the log: report 7."`
+	Who    string `json:"who" rule:"line,max=50" doc:"Username of the moderator or administrator."`
+	About  string `json:"about" rule:"line,max=250" doc:"The target as it appears in the log, such as 'report 7'."`
 	Search string `json:"search" rule:"line,max=255"`
 }
 
@@ -277,6 +281,24 @@ func (a *API) getDeeds(c *call, q *deedsQuery, _ *none) (shape.Page[shape.Deed],
 	f.Start, f.Count = q.cut()
 	all, total, err := a.Moderator.Moderation.Deeds(c.ctx(), f)
 	return paged(&q.page, false, total, all, func(d *moderation.Deed) shape.Deed {
-		return shape.Deed{ID: d.ID, At: d.At, Who: d.Who, Deed: d.Deed, About: d.About, Text: d.Text}
+		return shape.Deed{ID: d.ID, At: d.At, Who: d.Who, Deed: d.Deed, About: d.About, Text: logEntryText(d)}
 	}), err
+}
+
+// logPhrases maps the phrases stored for policy changes to their display text.
+var logPhrases = strings.NewReplacer(
+	"its videos are carried here no more", "mirroring disabled",
+	"its videos are carried here", "mirroring enabled",
+	"copies are taken from", "accept mirrors from:",
+	"new instances wait", "new instances require approval",
+)
+
+// logEntryText returns the display text of a moderation log entry. Text written by users is
+// returned unchanged.
+func logEntryText(d *moderation.Deed) string {
+	switch d.Deed {
+	case "updateRedundancy", "setMirrorRules", "setModerationRules":
+		return logPhrases.Replace(d.Text)
+	}
+	return d.Text
 }

@@ -14,8 +14,8 @@ import (
 
 func (a *API) nodeCalls() []operation {
 	return []operation{
-		answered(operation{id: "getNode", method: "GET", path: "/node", summary: "Get what a page needs to know of the node."}, a.getNode),
-		answered(operation{id: "getOpenAPI", method: "GET", path: "/openapi.json", open: true, summary: "Get this document."}, a.getDocument),
+		answered(operation{id: "getNode", method: "GET", path: "/node", summary: "Get the server information used by the web UI."}, a.getNode),
+		answered(operation{id: "getOpenAPI", method: "GET", path: "/openapi.json", open: true, summary: "Get this OpenAPI document."}, a.getDocument),
 	}
 }
 
@@ -50,9 +50,9 @@ func (a *API) getDocument(*call, *none, *none) (raw, error) {
 
 func (a *API) pageCalls() []operation {
 	return []operation{
-		answered(operation{id: "listShownLives", method: "GET", path: "/lives", open: true, summary: "List the lives on the air, and those of the node's configuration."}, a.getLives),
-		answered(operation{id: "getShownLive", method: "GET", path: "/lives/{id}", of: ofVideo, open: true, summary: "Get a live or a replay as the pages show it."}, a.getShown),
-		answered(operation{id: "unlockLive", method: "POST", path: "/lives/{id}/unlock", of: ofVideo, unlocks: true, open: true, summary: "Get a media token for a video's password."}, a.postUnlock),
+		answered(operation{id: "listShownLives", method: "GET", path: "/lives", open: true, summary: "List the streams that are live or defined in the configuration file."}, a.getLives),
+		answered(operation{id: "getShownLive", method: "GET", path: "/lives/{id}", of: ofVideo, open: true, summary: "Get the playback details of a live stream or replay."}, a.getShown),
+		answered(operation{id: "unlockLive", method: "POST", path: "/lives/{id}/unlock", of: ofVideo, unlocks: true, open: true, summary: "Exchange a video password for a media token."}, a.postUnlock),
 	}
 }
 

@@ -18,17 +18,17 @@ import (
 
 func (a *API) notificationCalls() []operation {
 	return []operation{
-		answered(operation{id: "listNotifications", method: "GET", path: "/users/me/notifications", access: user, summary: "List what has happened that concerns one."}, a.getNotifications),
-		answered(operation{id: "readNotifications", method: "POST", path: "/users/me/notifications/read", access: user, summary: "Say which notifications one has read."}, a.postRead),
-		answered(operation{id: "readAllNotifications", method: "POST", path: "/users/me/notifications/read-all", access: user, summary: "Say that one has read all notifications."}, a.postReadAll),
-		answered(operation{id: "updateNotificationSettings", method: "PUT", path: "/users/me/notification-settings", access: user, summary: "Choose what one is told of, on the pages: no mail is sent."}, a.putNotificationSettings),
+		answered(operation{id: "listNotifications", method: "GET", path: "/users/me/notifications", access: user, summary: "List your notifications."}, a.getNotifications),
+		answered(operation{id: "readNotifications", method: "POST", path: "/users/me/notifications/read", access: user, summary: "Mark notifications as read."}, a.postRead),
+		answered(operation{id: "readAllNotifications", method: "POST", path: "/users/me/notifications/read-all", access: user, summary: "Mark all notifications as read."}, a.postReadAll),
+		answered(operation{id: "updateNotificationSettings", method: "PUT", path: "/users/me/notification-settings", access: user, summary: "Update your web notification settings. Email notifications are not supported."}, a.putNotificationSettings),
 	}
 }
 
 // notificationsQuery is PeerTube's of notifications.
 type notificationsQuery struct {
 	page
-	Sort      string  `json:"sort" rule:"line,max=40" default:"-createdAt" doc:"By time, whatever it names; with - before it the newest first."`
+	Sort      string  `json:"sort" rule:"line,max=40" default:"-createdAt" doc:"Any value sorts by creation time. Prefix with - for newest first."`
 	Unread    *bool   `json:"unread"`
 	TypeOneOf []int64 `json:"typeOneOf" rule:"max=50"`
 }
@@ -253,7 +253,7 @@ func (a *API) putNotificationSettings(c *call, _ *none, b *shape.NotificationsCh
 			continue
 		}
 		if *value&byMail != 0 {
-			return none{}, mistake(one.name, "must be 0 or 1: this instance sends no mail")
+			return none{}, mistake(one.name, "must be 0 or 1 because email notifications are not supported")
 		}
 		unwanted = slices.DeleteFunc(unwanted, func(k notices.Kind) bool { return slices.Contains(one.kinds, k) })
 		if *value == 0 {

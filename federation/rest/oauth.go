@@ -15,8 +15,8 @@ import (
 
 func (a *API) oauthCalls() []operation {
 	return []operation{
-		answered(operation{id: "getOAuthClient", method: "GET", path: "/oauth-clients/local", summary: "Get what a client names itself by when it logs in.", cache: "no-store"}, a.getOAuthClient),
-		answered(operation{id: "createToken", method: "POST", path: "/users/token", logsIn: true, summary: "Log in, or refresh a log-in."}, a.postToken),
+		answered(operation{id: "getOAuthClient", method: "GET", path: "/oauth-clients/local", summary: "Get the OAuth client credentials needed to log in.", cache: "no-store"}, a.getOAuthClient),
+		answered(operation{id: "createToken", method: "POST", path: "/users/token", logsIn: true, summary: "Log in or refresh an access token."}, a.postToken),
 		answered(operation{id: "revokeToken", method: "POST", path: "/users/revoke-token", access: user, summary: "Log out."}, a.postRevoke),
 	}
 }

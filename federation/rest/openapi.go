@@ -33,8 +33,8 @@ func describe(ops []operation, version string) ([]byte, error) {
 		"info": schema.Object{
 			"title":   "Shoal",
 			"version": version,
-			"description": "The API of a Shoal instance: PeerTube's calls, as its clients know them, and Shoal's own under /api/v1/shoal. " +
-				"A call for owners may be made by moderators and admins, too.",
+			"description": "Shoal's REST API: PeerTube-compatible endpoints, plus Shoal's own under /api/v1/shoal. " +
+				"Moderators and administrators can also use endpoints that are restricted to a resource's owner.",
 			"license": schema.Object{"name": "AGPL-3.0-or-later", "identifier": "AGPL-3.0-or-later"},
 		},
 		"servers": []any{schema.Object{"url": "/"}},
@@ -43,24 +43,24 @@ func describe(ops []operation, version string) ([]byte, error) {
 			"schemas":         book.Entries(),
 			"securitySchemes": securitySchemes(),
 			"responses": schema.Object{"Problem": schema.Object{
-				"description": "Why the call cannot be answered.",
+				"description": "Error response.",
 				"content":     schema.Object{typeProblem: schema.Object{"schema": problem}},
 			}},
 		},
 	}
 	out, err := json.MarshalIndent(doc, "", " ")
 	if err != nil {
-		return nil, fmt.Errorf("write the API's document: %w", err)
+		return nil, fmt.Errorf("encode OpenAPI document: %w", err)
 	}
 	return append(out, '\n'), nil
 }
 
 func securitySchemes() schema.Object {
 	return schema.Object{
-		"bearer": schema.Object{"type": "http", "scheme": "bearer", "description": "The access token of /api/v1/users/token."},
+		"bearer": schema.Object{"type": "http", "scheme": "bearer", "description": "An access token from POST /api/v1/users/token."},
 		"cookie": schema.Object{
 			"type": "apiKey", "in": "cookie", "name": "shoal_access",
-			"description": "The pages' own, from POST /api/v1/shoal/session. To change something, it must come from a page of this node.",
+			"description": "The web UI's session cookie, from POST /api/v1/shoal/session. Requests that modify data must be same-origin.",
 		},
 		"oauth": schema.Object{"type": "oauth2", "flows": schema.Object{"password": schema.Object{
 			"tokenUrl": "/api/v1/users/token", "refreshUrl": "/api/v1/users/token", "scopes": schema.Object{},
@@ -117,19 +117,19 @@ var wildcard = regexp.MustCompile(`\{(\w+)\}`)
 
 // ids say what {id} is.
 var ids = map[subject]string{
-	ofVideo:        "A video's number, UUID, short UUID or alias.",
-	ofLive:         "A live's number, UUID, short UUID or alias.",
-	ofChannel:      "A channel's name, perhaps with @ and the instance's host.",
-	ofAccount:      "An account's name, perhaps with @ and the instance's host.",
-	ofUser:         "A user's number.",
-	ofNode:         "A node's ID.",
-	ofToken:        "A token's ID.",
-	ofFollow:       "Who it is on another instance, as name@host; of instances that are followed, the host will do.",
-	ofReport:       "A report's number.",
-	ofRequest:      "The number of somebody's wish to register.",
-	ofBlocked:      "An account, as name, or as name@host.",
-	ofSubscription: "A channel, as name, or as name@host.",
-	ofHost:         "An instance's host.",
+	ofVideo:        "Video ID, UUID, short UUID or alias.",
+	ofLive:         "Live stream ID, UUID, short UUID or alias.",
+	ofChannel:      "Channel handle: name or name@host.",
+	ofAccount:      "Account handle: name or name@host.",
+	ofUser:         "User ID.",
+	ofNode:         "Node ID.",
+	ofToken:        "Join token ID.",
+	ofFollow:       "Remote actor handle (name@host), or the hostname of a followed instance.",
+	ofReport:       "Report ID.",
+	ofRequest:      "Registration request ID.",
+	ofBlocked:      "Account handle: name or name@host.",
+	ofSubscription: "Channel handle: name or name@host.",
+	ofHost:         "Instance hostname.",
 }
 
 func describeParameters(o *operation, book *schema.Book) []any {
@@ -146,9 +146,9 @@ func describeParameters(o *operation, book *schema.Book) []any {
 	}
 	if o.of == ofVideo || o.of == ofLive {
 		all = append(all, schema.Object{
-			"name": headerVideoPassword, "in": "header", "schema": schema.Object{"type": "string"}, "description": "Of a video with privacy 5.",
+			"name": headerVideoPassword, "in": "header", "schema": schema.Object{"type": "string"}, "description": "The password of a password-protected video (privacy 5).",
 		}, schema.Object{
-			"name": m3u8.TokenKey, "in": "query", "schema": schema.Object{"type": "string"}, "description": "A media token, in place of a log-in or a password.",
+			"name": m3u8.TokenKey, "in": "query", "schema": schema.Object{"type": "string"}, "description": "A media token, used instead of a login or video password.",
 		})
 	}
 	return all
@@ -189,7 +189,7 @@ func describeResponses(o *operation, book *schema.Book) schema.Object {
 		}
 	}
 	if o.also != 0 {
-		all[strconv.Itoa(o.also)] = schema.Object{"description": "There is more to send."}
+		all[strconv.Itoa(o.also)] = schema.Object{"description": "The upload is incomplete. Send the next chunk."}
 	}
 	all["default"] = problem
 	return all

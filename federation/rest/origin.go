@@ -32,7 +32,7 @@ func (o origin) name() string {
 func parsePublicURL(text string) (origin, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || !httpd.IsHost(u.Host) || u.User != nil || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" {
-		return origin{}, fmt.Errorf("the public URL is %q: give one such as https://live.example.org, without a path", text)
+		return origin{}, fmt.Errorf("invalid public URL %q: expected a URL without a path, such as https://live.example.org", text)
 	}
 	return origin{u.Scheme, strings.ToLower(u.Host)}, nil
 }
@@ -49,7 +49,7 @@ func (a *API) originOf(r *http.Request) (origin, error) {
 		return a.public, nil
 	}
 	if !httpd.IsHost(r.Host) {
-		return origin{}, refuse(http.StatusBadRequest, "The Host header is missing, or no host.")
+		return origin{}, refuse(http.StatusBadRequest, "The Host header is missing or invalid.")
 	}
 	o := origin{"http", strings.ToLower(r.Host)}
 	if r.TLS != nil {

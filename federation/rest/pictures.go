@@ -17,8 +17,8 @@ import (
 
 func (a *API) pictureCalls() []operation {
 	return []operation{
-		answered(operation{id: "getThumbnail", method: "GET", path: links.Thumbnails + "{file}", open: true, replyType: typeJPEG, summary: "Get a video's picture, 280 x 157."}, a.picture(false)),
-		answered(operation{id: "getPreview", method: "GET", path: links.Previews + "{file}", open: true, replyType: typeJPEG, summary: "Get a video's picture, 850 x 480."}, a.picture(true)),
+		answered(operation{id: "getThumbnail", method: "GET", path: links.Thumbnails + "{file}", open: true, replyType: typeJPEG, summary: "Get a video's thumbnail (280 x 157)."}, a.picture(false)),
+		answered(operation{id: "getPreview", method: "GET", path: links.Previews + "{file}", open: true, replyType: typeJPEG, summary: "Get a video's preview image (850 x 480)."}, a.picture(true)),
 	}
 }
 
@@ -51,21 +51,21 @@ func (a *API) picture(preview bool) func(*call, *none, *none) (raw, error) {
 	return func(c *call, _ *none, _ *none) (raw, error) {
 		m := pictureName.FindStringSubmatch(c.r.PathValue("file"))
 		if m == nil {
-			return raw{}, refuse(http.StatusNotFound, "Picture not found")
+			return raw{}, refuse(http.StatusNotFound, "Image not found")
 		}
 		v, err := a.catalog.Video(c.ctx(), m[1])
 		if err != nil {
-			return raw{}, missing(err, "Picture not found")
+			return raw{}, missing(err, "Image not found")
 		}
 		switch ok, err := c.mayHavePicture(&v); {
 		case err != nil:
 			return raw{}, err
 		case !ok: // as if there were no such video
-			return raw{}, refuse(http.StatusNotFound, "Picture not found")
+			return raw{}, refuse(http.StatusNotFound, "Image not found")
 		}
 		version, err := strconv.ParseInt(m[2], 10, 64)
 		if err != nil {
-			return raw{}, refuse(http.StatusNotFound, "Picture not found")
+			return raw{}, refuse(http.StatusNotFound, "Image not found")
 		}
 		// Of a version that is gone or has not come yet here, the present one is shown, and not kept.
 		cache := "public, max-age=31536000, immutable"
@@ -80,7 +80,7 @@ func (a *API) picture(preview bool) func(*call, *none, *none) (raw, error) {
 		}
 		data, err := a.Posters.Get(&v, version, preview)
 		if err != nil {
-			return raw{}, fmt.Errorf("get the picture of %s: %w", v.UUID, err)
+			return raw{}, fmt.Errorf("load thumbnail of %s: %w", v.UUID, err)
 		}
 		return raw{data: data, cache: cache}, nil
 	}
@@ -88,7 +88,7 @@ func (a *API) picture(preview bool) func(*call, *none, *none) (raw, error) {
 
 // posterQuery says when a picture is to be taken.
 type posterQuery struct {
-	Auto bool `json:"auto" default:"false" doc:"Only if there is none yet."`
+	Auto bool `json:"auto" default:"false" doc:"Set the thumbnail only if the video has none."`
 }
 
 func (a *API) putPoster(c *call, q *posterQuery, b *imageBody) (shape.Poster, error) {
@@ -113,13 +113,13 @@ func (c *call) keepPicture(video string, picture []byte, field string) (version 
 		switch {
 		case !errors.Is(err, wrong):
 		case field == "":
-			return 0, refuse(http.StatusBadRequest, "Bad picture: "+wrong.Error()+".")
+			return 0, refuseAs(http.StatusBadRequest, codeInvalidImage, "Invalid image: "+wrong.Error()+".")
 		default:
-			return 0, mistake(field, "is no good: "+wrong.Error())
+			return 0, mistake(field, "is invalid: "+wrong.Error())
 		}
 	}
 	if err != nil {
-		return 0, fmt.Errorf("keep a picture of %s: %w", video, err)
+		return 0, fmt.Errorf("save thumbnail of %s: %w", video, err)
 	}
 	return version, nil
 }

@@ -18,19 +18,19 @@ func (a *API) playlistCalls() []operation {
 	const at = "/video-playlists"
 	return []operation{
 		answered(operation{id: "listPlaylists", method: "GET", path: at, summary: "List the public playlists."}, a.getPlaylists),
-		answered(operation{id: "listPlaylistPrivacies", method: "GET", path: at + "/privacies", summary: "List who may see a playlist.", cache: forAnHour}, labels(shape.PlaylistPrivacies)),
-		answered(operation{id: "createPlaylist", method: "POST", path: at, access: user, status: http.StatusOK, summary: "Make a playlist."}, a.postPlaylist),
+		answered(operation{id: "listPlaylistPrivacies", method: "GET", path: at + "/privacies", summary: "List playlist privacy levels.", cache: forAnHour}, labels(shape.PlaylistPrivacies)),
+		answered(operation{id: "createPlaylist", method: "POST", path: at, access: user, status: http.StatusOK, summary: "Create a playlist."}, a.postPlaylist),
 		answered(operation{id: "getPlaylist", method: "GET", path: at + "/{id}", of: ofPlaylist, summary: "Get a playlist."}, a.getPlaylist),
-		answered(operation{id: "updatePlaylist", method: "PUT", path: at + "/{id}", of: ofPlaylist, access: owner, summary: "Change a playlist."}, a.putPlaylist),
-		answered(operation{id: "deletePlaylist", method: "DELETE", path: at + "/{id}", of: ofPlaylist, access: owner, summary: "Delete a playlist. Its videos stay."}, a.deletePlaylist),
-		answered(operation{id: "listPlaylistVideos", method: "GET", path: at + "/{id}/videos", of: ofPlaylist, summary: "List the videos of a playlist, in its order."}, a.getPlaylistVideos),
-		answered(operation{id: "addToPlaylist", method: "POST", path: at + "/{id}/videos", of: ofPlaylist, access: owner, status: http.StatusOK, summary: "Put a video at the end of a playlist."}, a.postPlaylistVideo),
-		answered(operation{id: "reorderPlaylist", method: "POST", path: at + "/{id}/videos/reorder", of: ofPlaylist, access: owner, status: http.StatusNoContent, summary: "Put videos of a playlist elsewhere in it."}, a.postPlaylistOrder),
-		answered(operation{id: "updatePlaylistElement", method: "PUT", path: at + "/{id}/videos/{element}", of: ofPlaylist, access: owner, summary: "Say from where to where a video of a playlist is played."}, a.putPlaylistVideo),
-		answered(operation{id: "removeFromPlaylist", method: "DELETE", path: at + "/{id}/videos/{element}", of: ofPlaylist, access: owner, summary: "Take a video out of a playlist."}, a.deletePlaylistVideo),
-		answered(operation{id: "listAccountPlaylists", method: "GET", path: "/accounts/{id}/video-playlists", of: ofAccount, summary: "List an account's playlists: all of them, for who has it."}, a.getAccountPlaylists),
+		answered(operation{id: "updatePlaylist", method: "PUT", path: at + "/{id}", of: ofPlaylist, access: owner, summary: "Update a playlist."}, a.putPlaylist),
+		answered(operation{id: "deletePlaylist", method: "DELETE", path: at + "/{id}", of: ofPlaylist, access: owner, summary: "Delete a playlist without deleting its videos."}, a.deletePlaylist),
+		answered(operation{id: "listPlaylistVideos", method: "GET", path: at + "/{id}/videos", of: ofPlaylist, summary: "List a playlist's videos in order."}, a.getPlaylistVideos),
+		answered(operation{id: "addToPlaylist", method: "POST", path: at + "/{id}/videos", of: ofPlaylist, access: owner, status: http.StatusOK, summary: "Append a video to a playlist."}, a.postPlaylistVideo),
+		answered(operation{id: "reorderPlaylist", method: "POST", path: at + "/{id}/videos/reorder", of: ofPlaylist, access: owner, status: http.StatusNoContent, summary: "Reorder a playlist."}, a.postPlaylistOrder),
+		answered(operation{id: "updatePlaylistElement", method: "PUT", path: at + "/{id}/videos/{element}", of: ofPlaylist, access: owner, summary: "Set the start and stop times of a playlist element."}, a.putPlaylistVideo),
+		answered(operation{id: "removeFromPlaylist", method: "DELETE", path: at + "/{id}/videos/{element}", of: ofPlaylist, access: owner, summary: "Remove a video from a playlist."}, a.deletePlaylistVideo),
+		answered(operation{id: "listAccountPlaylists", method: "GET", path: "/accounts/{id}/video-playlists", of: ofAccount, summary: "List an account's playlists. The owner also sees non-public playlists."}, a.getAccountPlaylists),
 		answered(operation{id: "listChannelPlaylists", method: "GET", path: "/video-channels/{id}/video-playlists", of: ofChannel, summary: "List a channel's playlists."}, a.getChannelPlaylists),
-		answered(operation{id: "knowsPlaylistVideos", method: "GET", path: "/users/me/video-playlists/videos-exist", access: user, summary: "Say in which of one's playlists some videos are."}, a.getPlaylistPlaces),
+		answered(operation{id: "knowsPlaylistVideos", method: "GET", path: "/users/me/video-playlists/videos-exist", access: user, summary: "Check which of your playlists contain the given videos."}, a.getPlaylistPlaces),
 	}
 }
 
@@ -39,7 +39,7 @@ type playlistsQuery struct {
 	page
 	Sort   string `json:"sort" rule:"line,max=40" enum:"createdAt,-createdAt,updatedAt,-updatedAt,name,-name,displayName,-displayName,match,-match" default:"-createdAt"`
 	Search string `json:"search" rule:"line,max=255"`
-	Type   int    `json:"playlistType" enum:"1,2" doc:"1 those that were made, 2 “Watch later”."`
+	Type   int    `json:"playlistType" enum:"1,2" doc:"1 regular, 2 Watch later."`
 }
 
 // newPlaylist is what PeerTube's clients send; they send a picture, too, which is not kept: the first video's is shown.
@@ -47,7 +47,7 @@ type newPlaylist struct {
 	DisplayName string `json:"displayName" rule:"required,line,min=1,max=120"`
 	Description string `json:"description" rule:"max=1000"`
 	Privacy     int64  `json:"privacy" enum:"1,2,3" default:"3"`
-	ChannelID   *int64 `json:"videoChannelId" rule:"min=1" doc:"Needed for a public one."`
+	ChannelID   *int64 `json:"videoChannelId" rule:"min=1" doc:"Required for a public playlist."`
 }
 
 type playlistChange struct {
@@ -67,12 +67,12 @@ func (c *call) findPlaylist(ref string) error {
 	mine := c.user != nil && (c.user.Account.ID == p.Account || auth.CanModerate(*c.user) && !p.Later)
 	switch {
 	case p.URL != "" && c.op.access == owner:
-		return refuse(http.StatusForbidden, "This belongs to another instance.")
+		return refuse(http.StatusForbidden, "Playlists from remote instances cannot be modified.")
 	case mine:
 	case p.Privacy == catalog.Private, p.Privacy == catalog.Unlisted && isNumber(ref): // numbers can be guessed
 		return playlists.ErrNotFound
 	case c.op.access == owner:
-		return refuse(http.StatusForbidden, "This belongs to another user.")
+		return refuse(http.StatusForbidden, "You don't have permission to manage another user's content.")
 	}
 	return nil
 }

@@ -16,12 +16,12 @@ import (
 
 func (a *API) registrationCalls() []operation {
 	return []operation{
-		answered(operation{id: "register", method: "POST", path: "/users/register", summary: "Make oneself an account, where everybody may."}, a.postRegister),
-		answered(operation{id: "requestRegistration", method: "POST", path: "/users/registrations/request", summary: "Ask for an account, where moderators decide."}, a.postRequest),
-		answered(operation{id: "listRegistrations", method: "GET", path: "/users/registrations", access: moderator, summary: "List who has asked for an account."}, a.getRegistrations),
-		answered(operation{id: "acceptRegistration", method: "POST", path: "/users/registrations/{id}/accept", of: ofRequest, access: moderator, summary: "Give somebody the account that was asked for."}, a.acceptRegistration),
-		answered(operation{id: "rejectRegistration", method: "POST", path: "/users/registrations/{id}/reject", of: ofRequest, access: moderator, summary: "Refuse somebody an account."}, a.rejectRegistration),
-		answered(operation{id: "deleteRegistration", method: "DELETE", path: "/users/registrations/{id}", of: ofRequest, access: moderator, summary: "Delete that somebody has asked for an account."}, a.deleteRegistration),
+		answered(operation{id: "register", method: "POST", path: "/users/register", summary: "Register an account when registration is open."}, a.postRegister),
+		answered(operation{id: "requestRegistration", method: "POST", path: "/users/registrations/request", summary: "Request an account when registration requires approval."}, a.postRequest),
+		answered(operation{id: "listRegistrations", method: "GET", path: "/users/registrations", access: moderator, summary: "List registration requests."}, a.getRegistrations),
+		answered(operation{id: "acceptRegistration", method: "POST", path: "/users/registrations/{id}/accept", of: ofRequest, access: moderator, summary: "Accept a registration request and create the account."}, a.acceptRegistration),
+		answered(operation{id: "rejectRegistration", method: "POST", path: "/users/registrations/{id}/reject", of: ofRequest, access: moderator, summary: "Reject a registration request."}, a.rejectRegistration),
+		answered(operation{id: "deleteRegistration", method: "DELETE", path: "/users/registrations/{id}", of: ofRequest, access: moderator, summary: "Delete a registration request."}, a.deleteRegistration),
 	}
 }
 
@@ -39,11 +39,11 @@ func (c *call) mayRegister(way moderation.Registration) error {
 	case err != nil:
 		return err
 	case rules.Registration == moderation.Closed || full:
-		return refuseAs(http.StatusForbidden, codeClosed, "Nobody can register here now.")
+		return refuseAs(http.StatusForbidden, codeClosed, "Registration is closed on this instance.")
 	case rules.Registration != way && way == moderation.Open:
-		return refuseAs(http.StatusForbidden, codeClosed, "The moderators decide who gets an account here: ask for one.")
+		return refuseAs(http.StatusForbidden, codeClosed, "Registration requires approval. Submit a registration request instead.")
 	case rules.Registration != way:
-		return refuseAs(http.StatusForbidden, codeClosed, "Everybody may register here: there is no need to ask.")
+		return refuseAs(http.StatusForbidden, codeClosed, "Registration does not require approval. Register directly instead.")
 	}
 	return nil
 }
@@ -73,7 +73,7 @@ func (c *call) newcomer(b *shape.Register) (n catalog.NewUser, err error) {
 		return n, err
 	}
 	if !c.api.newcomers.enters(remoteAddr(c.r), c.now) {
-		return n, &fault{status: http.StatusTooManyRequests, code: codeTooManyRequests, retry: newcomersIn, detail: "Too many have registered from this address: wait an hour, then try again."}
+		return n, &fault{status: http.StatusTooManyRequests, code: codeTooManyRequests, retry: newcomersIn, detail: "Too many registrations from this IP address. Try again in an hour."}
 	}
 	n.PasswordHash, err = c.api.auth.Hash(c.ctx(), b.Password)
 	return n, err
@@ -138,7 +138,7 @@ func registrationOf(r *moderation.Request) shape.Registration {
 // registrationsQuery is PeerTube's of wishes to register.
 type registrationsQuery struct {
 	page
-	Sort   string `json:"sort" rule:"line,max=40" doc:"Taken, but the newest always come first."`
+	Sort   string `json:"sort" rule:"line,max=40" doc:"Ignored. Results are always sorted newest first."`
 	Search string `json:"search" rule:"line,max=255"`
 	State  int64  `json:"state" rule:"min=0,max=3" default:"0" doc:"1 pending, 2 rejected, 3 accepted."`
 }

@@ -28,8 +28,8 @@ const (
 
 func (a *API) searchCalls() []operation {
 	return []operation{
-		answered(operation{id: "searchVideos", method: "GET", path: "/search/videos", summary: "Search videos. For who is logged in, the address of a video of another instance brings it here."}, a.searchVideos),
-		answered(operation{id: "searchChannels", method: "GET", path: "/search/video-channels", summary: "Search channels, those of other instances too. For who is logged in, the address of one, or name@host, brings it here."}, a.searchChannels),
+		answered(operation{id: "searchVideos", method: "GET", path: "/search/videos", summary: "Search videos. Logged-in users can fetch a remote video by searching for its URL."}, a.searchVideos),
+		answered(operation{id: "searchChannels", method: "GET", path: "/search/video-channels", summary: "Search local and remote channels. Logged-in users can fetch a remote channel by searching for its URL or name@host."}, a.searchChannels),
 		answered(operation{id: "searchPlaylists", method: "GET", path: "/search/video-playlists", summary: "Search the public playlists of this instance."}, a.getPlaylists),
 	}
 }
@@ -37,8 +37,8 @@ func (a *API) searchCalls() []operation {
 // searchQuery is PeerTube's (packages/models/src/search/videos-search-query.model.ts).
 type searchQuery struct {
 	videosQuery
-	SearchTarget  string     `json:"searchTarget" enum:",local,search-index" doc:"There is no other index: all is local."`
-	StartDate     *time.Time `json:"startDate" doc:"Published from then on."`
+	SearchTarget  string     `json:"searchTarget" enum:",local,search-index" doc:"Ignored. Only the local index is searched."`
+	StartDate     *time.Time `json:"startDate" doc:"Earliest publication date."`
 	EndDate       *time.Time `json:"endDate"`
 	OriginalStart *time.Time `json:"originallyPublishedStartDate"`
 	OriginalEnd   *time.Time `json:"originallyPublishedEndDate"`
@@ -105,7 +105,7 @@ func (c *call) videoAt(text string) (string, error) {
 	}
 	uuid, err := c.api.Finder.FindVideo(c.ctx(), text)
 	if err != nil {
-		c.api.log.Debug("what somebody looks for was not had", "address", text, "error", err)
+		c.api.log.Debug("remote search lookup failed", "address", text, "error", err)
 		return nobodys, nil
 	}
 	return uuid, nil
@@ -171,7 +171,7 @@ func (c *call) channelAt(text string) (catalog.Channel, error) {
 	}
 	found, err := c.api.Finder.FindChannel(c.ctx(), text)
 	if found == nil || found.Type != activitypub.TypeGroup {
-		c.api.log.Debug("what somebody looks for was not had", "channel", text, "error", err)
+		c.api.log.Debug("remote search lookup failed", "channel", text, "error", err)
 		return catalog.Channel{}, catalog.ErrNotFound
 	}
 	name = found.PreferredUsername + "@" + activitypub.HostOf(found.ID)

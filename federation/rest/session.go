@@ -14,11 +14,11 @@ import (
 
 func (a *API) sessionCalls() []operation {
 	return []operation{
-		answered(operation{id: "logIn", method: "POST", path: "/session", logsIn: true, summary: "Log a page in: its tokens come as cookies that no script can read."}, a.postSession),
-		answered(operation{id: "refreshSession", method: "POST", path: "/session/refresh", logsIn: true, summary: "Refresh a page's log-in by its cookie."}, a.postRefresh),
-		answered(operation{id: "getSession", method: "GET", path: "/session", access: user, summary: "Get who is logged in."}, a.getSession),
+		answered(operation{id: "logIn", method: "POST", path: "/session", logsIn: true, summary: "Log in from a browser. Tokens are returned as HttpOnly cookies."}, a.postSession),
+		answered(operation{id: "refreshSession", method: "POST", path: "/session/refresh", logsIn: true, summary: "Refresh a browser session using its cookie."}, a.postRefresh),
+		answered(operation{id: "getSession", method: "GET", path: "/session", access: user, summary: "Get the current user."}, a.getSession),
 		answered(operation{id: "logOut", method: "DELETE", path: "/session", logsIn: true, summary: "Log out."}, a.deleteSession),
-		answered(operation{id: "changePassword", method: "PUT", path: "/password", access: user, summary: "Change one's own password. All other log-ins end."}, a.putPassword),
+		answered(operation{id: "changePassword", method: "PUT", path: "/password", access: user, summary: "Change your password and log out all other sessions."}, a.putPassword),
 	}
 }
 
@@ -84,7 +84,7 @@ func (a *API) putPassword(c *call, _ *none, b *shape.Password) (none, error) {
 	err := c.changePassword(b.Current, b.New, "new")
 	if errors.Is(err, auth.ErrWrong) {
 		// Not 401: the page's log-in is good.
-		err = refuseAs(http.StatusForbidden, codeInvalidGrant, "The present password is wrong.")
+		err = refuseAs(http.StatusForbidden, codeInvalidGrant, "Current password is incorrect.")
 	}
 	return none{}, err
 }

@@ -48,7 +48,7 @@ func (s *slots) take(ctx context.Context, user int64) (done func(), err error) {
 		case <-patience.C:
 			return func() {}, &fault{
 				status: http.StatusServiceUnavailable, retry: 5 * time.Second,
-				detail: s.full, cause: errors.New("no place became free"),
+				code: codeServerBusy, detail: s.full, cause: errors.New("timed out waiting for a processing slot"),
 			}
 		}
 	}

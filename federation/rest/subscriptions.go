@@ -18,22 +18,22 @@ import (
 func (a *API) subscriptionCalls() []operation {
 	const at = "/users/me/subscriptions"
 	return []operation{
-		answered(operation{id: "listSubscriptions", method: "GET", path: at, access: user, summary: "List the channels that one follows."}, a.getSubscriptions),
-		answered(operation{id: "subscribe", method: "POST", path: at, access: user, summary: "Follow a channel, here or on another instance."}, a.postSubscription),
-		answered(operation{id: "knowsSubscriptions", method: "GET", path: at + "/exist", access: user, summary: "Say which of some channels one follows."}, a.getSubscribed),
-		answered(operation{id: "listSubscriptionVideos", method: "GET", path: at + "/videos", access: user, summary: "List the videos of the channels that one follows."}, a.getSubscriptionVideos),
-		answered(operation{id: "getSubscription", method: "GET", path: at + "/{id}", of: ofSubscription, access: user, summary: "Get a channel that one follows."}, a.getSubscription),
-		answered(operation{id: "unsubscribe", method: "DELETE", path: at + "/{id}", of: ofSubscription, access: user, summary: "Follow a channel no more."}, a.deleteSubscription),
+		answered(operation{id: "listSubscriptions", method: "GET", path: at, access: user, summary: "List your subscriptions."}, a.getSubscriptions),
+		answered(operation{id: "subscribe", method: "POST", path: at, access: user, summary: "Subscribe to a local or remote channel."}, a.postSubscription),
+		answered(operation{id: "knowsSubscriptions", method: "GET", path: at + "/exist", access: user, summary: "Check whether you are subscribed to the given channels."}, a.getSubscribed),
+		answered(operation{id: "listSubscriptionVideos", method: "GET", path: at + "/videos", access: user, summary: "List videos from your subscriptions."}, a.getSubscriptionVideos),
+		answered(operation{id: "getSubscription", method: "GET", path: at + "/{id}", of: ofSubscription, access: user, summary: "Get a subscription."}, a.getSubscription),
+		answered(operation{id: "unsubscribe", method: "DELETE", path: at + "/{id}", of: ofSubscription, access: user, summary: "Unsubscribe from a channel."}, a.deleteSubscription),
 		answered(operation{id: "getFeedToken", method: "GET", path: "/users/me/scoped-tokens", access: user, summary: "Get the token for /feeds/subscriptions.xml, .atom and .json."}, a.getFeedToken),
-		answered(operation{id: "renewFeedToken", method: "POST", path: "/users/me/scoped-tokens", access: user, status: http.StatusOK, summary: "Get another token for the feed: the former one is void."}, a.postFeedToken),
+		answered(operation{id: "renewFeedToken", method: "POST", path: "/users/me/scoped-tokens", access: user, status: http.StatusOK, summary: "Generate a new feed token and revoke the previous one."}, a.postFeedToken),
 	}
 }
 
 // subscriptionsQuery is the part of the subscriptions that is asked for.
 type subscriptionsQuery struct {
 	page
-	Sort   string `json:"sort" rule:"line,max=40" default:"-createdAt" doc:"By when one began to follow, whatever it names; with - before it the latest first."`
-	Search string `json:"search" rule:"line,max=255" doc:"A part of the channel's name."`
+	Sort   string `json:"sort" rule:"line,max=40" default:"-createdAt" doc:"Any value sorts by subscription time. Prefix with - for newest first."`
+	Search string `json:"search" rule:"line,max=255" doc:"A substring of the channel's name."`
 }
 
 func (a *API) getSubscriptions(c *call, q *subscriptionsQuery, _ *none) (shape.Page[shape.Subscription], error) {
@@ -149,10 +149,12 @@ func (c *call) channelToFollow(text string) (found subscriptions.Channel, err er
 	case c.ctx().Err() != nil:
 		return found, err
 	case errors.Is(err, activitypub.ErrRefused) || !fetch.Temporary(err) && !errors.Is(err, context.DeadlineExceeded):
-		return found, refuse(http.StatusNotFound, "There is no channel %s on %s: look whether the name is right.", name, host)
+		return found, refuseAs(http.StatusNotFound, subscriptions.ErrChannel.Code,
+			"Channel %s was not found on %s. Check the spelling.", name, host)
 	}
-	c.api.log.Debug("a channel that somebody wants to follow was not had", "channel", text, "error", err)
-	f := refuse(http.StatusServiceUnavailable, "%s does not answer, so that its channel cannot be followed now: try again in a few minutes.", host)
+	c.api.log.Debug("failed to fetch remote channel for subscription", "channel", text, "error", err)
+	f := refuseAs(http.StatusServiceUnavailable, codeInstanceUnreachable,
+		"Could not subscribe because %s is not responding. Try again in a few minutes.", host)
 	f.retry = unreachableRetryAfter
 	return found, f
 }
@@ -165,11 +167,11 @@ func (c *call) admits(host, channel string) error {
 		return err
 	}
 	if muted {
-		return refuse(http.StatusForbidden, "This instance takes nothing of %s.", host)
+		return refuseAs(http.StatusForbidden, codeInstanceBlocked, "This instance blocks content from %s.", host)
 	}
 	ok, err := judges.Admits(c.ctx(), host, channel)
 	if err == nil && !ok {
-		err = refuse(http.StatusForbidden, "%s is new here, and waits for a moderator: try again when one has let it in.", host)
+		err = refuseAs(http.StatusForbidden, codeInstancePending, "%s is awaiting moderator approval. Try again once it has been approved.", host)
 	}
 	return err
 }
@@ -195,7 +197,7 @@ func (a *API) getSubscriptionVideos(c *call, q *videosQuery, _ *none) (shape.Pag
 	return c.listVideos(q, func(f *catalog.VideoFilter) { f.Channels = names })
 }
 
-var errNotSubscribed = refuse(http.StatusNotFound, "You do not follow this channel.")
+var errNotSubscribed = refuse(http.StatusNotFound, "You are not subscribed to this channel.")
 
 func (a *API) getSubscription(c *call, _ *none, _ *none) (shape.Subscription, error) {
 	all, err := a.Subscriptions.Of(c.ctx(), c.user.ID)

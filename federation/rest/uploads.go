@@ -50,21 +50,22 @@ func (a *API) uploadCalls() []operation {
 	return []operation{
 		answered(operation{
 			id: "beginUpload", method: "POST", path: "/videos/upload-resumable", access: user, status: http.StatusCreated,
-			summary: "Begin to upload a video. X-Upload-Content-Length says how large the file is; the answer's Location is where it goes.",
+			summary: "Start a resumable upload. Set X-Upload-Content-Length to the file size. The Location response header is the upload URL.",
 		}, a.postUpload),
 		{
 			id: "continueUpload", method: "PUT", path: "/videos/upload-resumable", access: user, query: typeOf[uploadQuery](), reply: created, replyType: typeJSON, status: http.StatusOK, also: http.StatusPermanentRedirect,
-			summary: "Send the next piece of a file, which Content-Range names. While some is missing the answer is 308, and its Range says what has come; so it is to bytes */SIZE.",
-			run:     a.putUpload,
+			summary: "Upload the chunk specified by Content-Range, or query progress with bytes */SIZE. " +
+				"An incomplete upload returns 308 with the received bytes in the Range header.",
+			run: a.putUpload,
 		},
-		answered(operation{id: "cancelUpload", method: "DELETE", path: "/videos/upload-resumable", access: user, summary: "Give an upload up."}, a.cancelUpload),
+		answered(operation{id: "cancelUpload", method: "DELETE", path: "/videos/upload-resumable", access: user, summary: "Cancel an upload."}, a.cancelUpload),
 		{
 			id: "uploadVideo", method: "POST", path: "/videos/upload", access: user, reply: created, replyType: typeJSON, status: http.StatusOK,
-			summary: "Upload a video at once: a multipart form with the fields of beginUpload and the file as videofile.",
+			summary: "Upload a video in one request: a multipart form with the fields of beginUpload and the file in videofile.",
 			run:     a.postWhole,
 		},
-		answered(operation{id: "getTranscoding", method: "GET", path: "/videos/{id}/transcoding", of: ofVideo, access: owner, summary: "Say how it goes with the making of an uploaded video: how much is done, how long it will take, or which node is awaited."}, a.getTranscoding),
-		answered(operation{id: "createTranscoding", method: "POST", path: "/videos/{id}/transcoding", of: ofVideo, access: owner, summary: "Try again to make a video of a file of which nothing came. It is kept for a day, where there is room."}, a.postTranscoding),
+		answered(operation{id: "getTranscoding", method: "GET", path: "/videos/{id}/transcoding", of: ofVideo, access: owner, summary: "Get an upload's processing stage, progress, estimated time remaining and node."}, a.getTranscoding),
+		answered(operation{id: "createTranscoding", method: "POST", path: "/videos/{id}/transcoding", of: ofVideo, access: owner, summary: "Retry processing a failed upload. The source file is kept for one day if disk space allows."}, a.postTranscoding),
 	}
 }
 
@@ -76,7 +77,7 @@ type uploadQuery struct {
 // noUploads refuses where no files are taken.
 func (a *API) noUploads() error {
 	if a.Uploads == nil {
-		return refuse(http.StatusForbidden, "This instance takes no uploads.")
+		return refuseAs(http.StatusForbidden, codeUploadsDisabled, "Uploads are disabled on this instance.")
 	}
 	return nil
 }
@@ -108,7 +109,7 @@ func (a *API) postUpload(c *call, _ *none, b *shape.NewUpload) (none, error) {
 	}
 	size, err := strconv.ParseInt(c.r.Header.Get("X-Upload-Content-Length"), 10, 64)
 	if err != nil || size < 1 {
-		return none{}, refuse(http.StatusBadRequest, "The header X-Upload-Content-Length is to say how many bytes the file has.")
+		return none{}, refuse(http.StatusBadRequest, "The X-Upload-Content-Length header must specify the file size in bytes.")
 	}
 	n, err := c.newUpload(b)
 	if err != nil {
@@ -171,7 +172,7 @@ func (a *API) putUpload(c *call) error {
 	if text := c.r.Header.Get("Content-Range"); text != "" {
 		m := contentRange.FindStringSubmatch(text)
 		if m == nil {
-			return refuse(http.StatusBadRequest, "Content-Range is to be as bytes 0-1023/4096, or bytes */4096 to ask.")
+			return refuse(http.StatusBadRequest, "Invalid Content-Range header. Use the form bytes 0-1023/4096, or bytes */4096 to query progress.")
 		}
 		asks = m[1] == ""
 		at, _ = strconv.ParseInt(m[1], 10, 64) // digits, or nothing
@@ -233,11 +234,11 @@ func (a *API) postWhole(c *call) error {
 	}
 	kind, params, err := mime.ParseMediaType(c.r.Header.Get("Content-Type"))
 	if err != nil || kind != typeMultipart || params["boundary"] == "" {
-		return refuse(http.StatusUnsupportedMediaType, "The body must be of the type %s.", typeMultipart)
+		return refuse(http.StatusUnsupportedMediaType, "Content-Type must be %s.", typeMultipart)
 	}
 	size := c.r.ContentLength
 	if size < 0 {
-		return refuse(http.StatusLengthRequired, "Say how long the body is, or upload in pieces.")
+		return refuse(http.StatusLengthRequired, "Set the Content-Length header or use a resumable upload.")
 	}
 	id, values := "", url.Values{}
 	defer func() {
@@ -286,7 +287,7 @@ func (a *API) postWhole(c *call) error {
 		return misread(err, "body")
 	}
 	if id == "" {
-		return mistake("videofile", "is missing")
+		return mistake("videofile", "is required")
 	}
 	video, err := c.newUpload(&b)
 	if err != nil {

@@ -12,12 +12,12 @@ import (
 func (a *API) userCalls() []operation {
 	return []operation{
 		answered(operation{id: "listUsers", method: "GET", path: "/users", access: moderator, summary: "List users."}, a.getUsers),
-		answered(operation{id: "createUser", method: "POST", path: "/users", access: moderator, summary: "Make a user, who is to change the password."}, a.postUser),
+		answered(operation{id: "createUser", method: "POST", path: "/users", access: moderator, summary: "Create a user with a temporary password."}, a.postUser),
 		answered(operation{id: "getUser", method: "GET", path: "/users/{id}", of: ofUser, access: moderator, summary: "Get a user."}, a.getUser),
-		answered(operation{id: "updateUser", method: "PUT", path: "/users/{id}", of: ofUser, access: moderator, summary: "Change a user. A new password or role ends the user's log-ins."}, a.putUser),
-		answered(operation{id: "deleteUser", method: "DELETE", path: "/users/{id}", of: ofUser, access: moderator, summary: "Delete a user with all channels and videos."}, a.deleteUser),
-		answered(operation{id: "blockUser", method: "POST", path: "/users/{id}/block", of: ofUser, access: moderator, summary: "Shut a user out; lives on the air are ended."}, a.blockUser),
-		answered(operation{id: "unblockUser", method: "POST", path: "/users/{id}/unblock", of: ofUser, access: moderator, summary: "Let a user in again."}, a.unblockUser),
+		answered(operation{id: "updateUser", method: "PUT", path: "/users/{id}", of: ofUser, access: moderator, summary: "Update a user. Changing the password or role logs out the user's sessions."}, a.putUser),
+		answered(operation{id: "deleteUser", method: "DELETE", path: "/users/{id}", of: ofUser, access: moderator, summary: "Delete a user and all their channels and videos."}, a.deleteUser),
+		answered(operation{id: "blockUser", method: "POST", path: "/users/{id}/block", of: ofUser, access: moderator, summary: "Block a user and end their broadcasts."}, a.blockUser),
+		answered(operation{id: "unblockUser", method: "POST", path: "/users/{id}/unblock", of: ofUser, access: moderator, summary: "Unblock a user."}, a.unblockUser),
 	}
 }
 
@@ -85,7 +85,7 @@ func (a *API) postUser(c *call, _ *none, b *shape.NewUser) (reply shape.CreatedU
 		role = catalog.Role(*b.Role)
 	}
 	if !auth.CanGrant(*c.user, role) {
-		return reply, refuse(http.StatusForbidden, "Only an admin may make moderators and admins.")
+		return reply, refuseAs(http.StatusForbidden, codeAdminRequired, "Only administrators can create moderators and administrators.")
 	}
 	settings, err := a.catalog.Settings(c.ctx())
 	if err != nil {
@@ -114,7 +114,7 @@ func (a *API) putUser(c *call, _ *none, b *shape.UserChange) (none, error) {
 	if b.Role != nil {
 		role := catalog.Role(*b.Role)
 		if !auth.CanGrant(*c.user, role) {
-			return none{}, refuse(http.StatusForbidden, "Only an admin may make moderators and admins.")
+			return none{}, refuseAs(http.StatusForbidden, codeAdminRequired, "Only administrators can create moderators and administrators.")
 		}
 		change.Role = &role
 	}
@@ -132,7 +132,7 @@ func (a *API) putUser(c *call, _ *none, b *shape.UserChange) (none, error) {
 
 func (a *API) deleteUser(c *call, _ *none, _ *none) (none, error) {
 	if c.subject.ID == c.user.ID {
-		return none{}, refuse(http.StatusBadRequest, "You cannot delete yourself: let another admin do it.")
+		return none{}, refuseAs(http.StatusBadRequest, codeDeleteSelf, "You cannot delete your own account. Ask another administrator.")
 	}
 	ctx, cancel := c.toTheEnd()
 	defer cancel()
@@ -146,7 +146,7 @@ func (a *API) deleteUser(c *call, _ *none, _ *none) (none, error) {
 
 func (a *API) blockUser(c *call, _ *none, b *shape.Block) (none, error) {
 	if c.subject.ID == c.user.ID {
-		return none{}, refuse(http.StatusBadRequest, "You cannot block yourself.")
+		return none{}, refuseAs(http.StatusBadRequest, codeBlockSelf, "You cannot block yourself.")
 	}
 	c.tells("", b.Reason)
 	blocked := true

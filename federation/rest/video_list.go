@@ -11,7 +11,7 @@ import (
 
 // page is the part of a list that is asked for.
 type page struct {
-	Start int `json:"start" rule:"min=0,max=10000000" default:"0" doc:"How many to leave out."`
+	Start int `json:"start" rule:"min=0,max=10000000" default:"0" doc:"Number of results to skip."`
 	Count int `json:"count" rule:"min=0,max=100" default:"15"`
 }
 
@@ -36,7 +36,7 @@ func paged[T, S any](p *page, skipCount bool, total int, list []T, each func(*T)
 // videosQuery is PeerTube's of lists of videos (packages/models/src/search/videos-common-query.model.ts).
 type videosQuery struct {
 	page
-	Sort             string   `json:"sort" rule:"line,max=40" doc:"publishedAt, createdAt, name, duration, views, trending, ...; with - before it for descending."`
+	Sort             string   `json:"sort" rule:"line,max=40" doc:"Sort field, such as publishedAt, createdAt, name, duration, views or trending. Prefix with - for descending order."`
 	SkipCount        bool     `json:"skipCount"`
 	NSFW             string   `json:"nsfw" enum:"true,false,both" default:"both"`
 	IsLive           *bool    `json:"isLive"`
@@ -50,8 +50,8 @@ type videosQuery struct {
 	TagsAllOf        []string `json:"tagsAllOf" rule:"max=50" item:"line,max=30"`
 	HasHLSFiles      *bool    `json:"hasHLSFiles"`
 	HasWebVideoFiles *bool    `json:"hasWebVideoFiles"`
-	Include          int64    `json:"include" rule:"min=0,max=1023" default:"0" doc:"For moderators. Bits: 1 adds videos that cannot be watched yet or any more."`
-	PrivacyOneOf     []int64  `json:"privacyOneOf" rule:"max=5" enum:"1,2,3,4,5" doc:"For moderators."`
+	Include          int64    `json:"include" rule:"min=0,max=1023" default:"0" doc:"Moderators only. Bit mask: 1 includes videos that are not in the published state."`
+	PrivacyOneOf     []int64  `json:"privacyOneOf" rule:"max=5" enum:"1,2,3,4,5" doc:"Moderators only."`
 }
 
 // notPublished is the bit of include that adds waiting and ended lives (packages/models/src/videos/video-include.enum.ts).

@@ -19,19 +19,19 @@ const forAnHour = "public, max-age=3600"
 func (a *API) videoCalls() []operation {
 	return []operation{
 		answered(operation{id: "listVideos", method: "GET", path: "/videos", summary: "List videos."}, a.getVideos),
-		answered(operation{id: "listCategories", method: "GET", path: "/videos/categories", summary: "List the topics a video can have.", cache: forAnHour}, labels(shape.Categories)),
-		answered(operation{id: "listLicences", method: "GET", path: "/videos/licences", summary: "List the licences a video can have.", cache: forAnHour}, labels(shape.Licences)),
-		answered(operation{id: "listPrivacies", method: "GET", path: "/videos/privacies", summary: "List who may see a video.", cache: forAnHour}, labels(shape.Privacies)),
-		answered(operation{id: "listLanguages", method: "GET", path: "/videos/languages", summary: "List the languages a video can have.", cache: forAnHour}, a.getLanguages),
-		answered(operation{id: "getVideo", method: "GET", path: "/videos/{id}", of: ofVideo, summary: "Get a video, a live or a replay."}, a.getVideo),
-		answered(operation{id: "updateVideo", method: "PUT", path: "/videos/{id}", of: ofVideo, access: owner, images: true, summary: "Change a video."}, a.putVideo),
-		answered(operation{id: "deleteVideo", method: "DELETE", path: "/videos/{id}", of: ofVideo, access: owner, summary: "Delete a video; a live on the air is ended."}, a.deleteVideo),
-		answered(operation{id: "getVideoDescription", method: "GET", path: "/videos/{id}/description", of: ofVideo, summary: "Get a video's whole description."}, a.getDescription),
-		answered(operation{id: "listChapters", method: "GET", path: "/videos/{id}/chapters", of: ofVideo, summary: "List the parts of a recording that its description names."}, a.getChapters),
-		answered(operation{id: "listStoryboards", method: "GET", path: "/videos/{id}/storyboards", of: ofVideo, summary: "List a video's storyboards, of which there are none."}, a.getStoryboards),
-		answered(operation{id: "createVideoToken", method: "POST", path: "/videos/{id}/token", of: ofVideo, unlocks: true, summary: "Get a token that opens a video's media."}, a.postVideoToken),
-		answered(operation{id: "addView", method: "POST", path: "/videos/{id}/views", of: ofVideo, summary: "Say that somebody watches; every 5 seconds."}, a.postView),
-		answered(operation{id: "getReplaySession", method: "GET", path: "/videos/{id}/live-session", of: ofVideo, summary: "Get the broadcast that a replay shows."}, a.getLiveSession),
+		answered(operation{id: "listCategories", method: "GET", path: "/videos/categories", summary: "List video categories.", cache: forAnHour}, labels(shape.Categories)),
+		answered(operation{id: "listLicences", method: "GET", path: "/videos/licences", summary: "List video licences.", cache: forAnHour}, labels(shape.Licences)),
+		answered(operation{id: "listPrivacies", method: "GET", path: "/videos/privacies", summary: "List video privacy levels.", cache: forAnHour}, labels(shape.Privacies)),
+		answered(operation{id: "listLanguages", method: "GET", path: "/videos/languages", summary: "List video languages.", cache: forAnHour}, a.getLanguages),
+		answered(operation{id: "getVideo", method: "GET", path: "/videos/{id}", of: ofVideo, summary: "Get a video, live stream or replay."}, a.getVideo),
+		answered(operation{id: "updateVideo", method: "PUT", path: "/videos/{id}", of: ofVideo, access: owner, images: true, summary: "Update a video."}, a.putVideo),
+		answered(operation{id: "deleteVideo", method: "DELETE", path: "/videos/{id}", of: ofVideo, access: owner, summary: "Delete a video, ending its broadcast if it is live."}, a.deleteVideo),
+		answered(operation{id: "getVideoDescription", method: "GET", path: "/videos/{id}/description", of: ofVideo, summary: "Get a video's full description."}, a.getDescription),
+		answered(operation{id: "listChapters", method: "GET", path: "/videos/{id}/chapters", of: ofVideo, summary: "List the chapters defined in a video's description."}, a.getChapters),
+		answered(operation{id: "listStoryboards", method: "GET", path: "/videos/{id}/storyboards", of: ofVideo, summary: "List a video's storyboards (always empty)."}, a.getStoryboards),
+		answered(operation{id: "createVideoToken", method: "POST", path: "/videos/{id}/token", of: ofVideo, unlocks: true, summary: "Get a token that grants access to a video's media."}, a.postVideoToken),
+		answered(operation{id: "addView", method: "POST", path: "/videos/{id}/views", of: ofVideo, summary: "Report that a viewer is watching. Send every 5 seconds."}, a.postView),
+		answered(operation{id: "getReplaySession", method: "GET", path: "/videos/{id}/live-session", of: ofVideo, summary: "Get the live session that a replay was recorded from."}, a.getLiveSession),
 	}
 }
 
@@ -128,7 +128,7 @@ func commentsOf(t *shape.VideoText) int {
 func (c *call) mayPublish(id int64) error {
 	ch, err := c.channelNamed(id)
 	if err == nil && !auth.CanPublish(c.who(), &ch) {
-		err = mistake("channelId", "names a channel of another user")
+		err = mistake("channelId", "belongs to another user")
 	}
 	return err
 }
@@ -138,7 +138,7 @@ func (c *call) mayPublish(id int64) error {
 func (c *call) mayMove(id int64) error {
 	ch, err := c.channelNamed(id)
 	if err == nil && ch.Account.ID != c.video.Channel.Account.ID {
-		err = mistake("channelId", "names a channel of another user")
+		err = mistake("channelId", "belongs to another user")
 	}
 	return err
 }
@@ -147,7 +147,7 @@ func (c *call) mayMove(id int64) error {
 func (c *call) channelNamed(id int64) (catalog.Channel, error) {
 	ch, err := c.api.catalog.ChannelByID(c.ctx(), id)
 	if errors.Is(err, catalog.ErrNotFound) {
-		err = mistake("channelId", "names no channel of this instance")
+		err = mistake("channelId", "does not match a local channel")
 	}
 	return ch, err
 }
@@ -163,7 +163,7 @@ func (c *call) passwords(change *catalog.VideoChange, given *[]string, was catal
 	}
 	if given == nil || len(*given) == 0 {
 		if was != catalog.Protected {
-			return mistake("videoPasswords", "is missing: a video with privacy 5 needs a password")
+			return mistake("videoPasswords", "is required for a password-protected video (privacy 5)")
 		}
 		return nil
 	}

@@ -130,7 +130,7 @@ func (s *Selections) Run(ctx context.Context) error {
 		next, wait := s.next(time.Now())
 		if next != nil {
 			if err := s.take(ctx, next); err != nil && ctx.Err() == nil {
-				s.o.Log.Debug("a playlist of another instance was not had", "playlist", next.list.ID, "error", err)
+				s.o.Log.Debug("failed to fetch remote playlist", "playlist", next.list.ID, "error", err)
 			}
 			continue
 		}
@@ -209,11 +209,11 @@ func (s *Selections) videos(ctx context.Context, p *activitypub.Playlist) (all [
 		seen[next] = true
 		o, err := s.o.World.Object(ctx, next)
 		if err != nil {
-			return nil, fmt.Errorf("fetch a page: %w", err)
+			return nil, fmt.Errorf("fetch collection page: %w", err)
 		}
 		page, ok := o.(*activitypub.Collection)
 		if !ok {
-			return nil, fmt.Errorf("%w: it is no collection but a %.40s", activitypub.ErrRefused, o.ObjectType())
+			return nil, fmt.Errorf("%w: got type %.40s, expected a collection", activitypub.ErrRefused, o.ObjectType())
 		}
 		for _, item := range page.Items {
 			if n++; n > mostVideos {
@@ -239,7 +239,7 @@ func (s *Selections) element(ctx context.Context, id, playlist string) (*playlis
 	}
 	o, err := s.o.World.Object(ctx, id)
 	if err != nil {
-		return nil, fmt.Errorf("fetch an element: %w", err)
+		return nil, fmt.Errorf("fetch playlist element: %w", err)
 	}
 	e, ok := o.(*activitypub.Element)
 	if !ok || s.o.Rules.Element(e) != nil {

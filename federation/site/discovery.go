@@ -59,7 +59,7 @@ func (h *Handler) nodeInfo(w http.ResponseWriter, r *http.Request) error {
 func (h *Handler) finger(w http.ResponseWriter, r *http.Request) error {
 	resource := r.URL.Query().Get("resource")
 	if resource == "" {
-		return &httpd.Error{Status: http.StatusBadRequest, Message: "say who is looked for: ?resource=acct:name@" + h.at.Host()}
+		return &httpd.Error{Status: http.StatusBadRequest, Message: "missing or invalid resource parameter: use ?resource=acct:name@" + h.at.Host()}
 	}
 	a, err := h.whom(r, resource)
 	if err != nil {

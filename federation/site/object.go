@@ -121,7 +121,7 @@ func (h *Handler) actor(w http.ResponseWriter, r *http.Request, p activitypub.Pl
 		}))
 	case "inbox":
 		w.Header().Set("Allow", "POST")
-		return &httpd.Error{Status: http.StatusMethodNotAllowed, Message: "this is for others to write to: use POST"}
+		return &httpd.Error{Status: http.StatusMethodNotAllowed, Message: "method not allowed: use POST"}
 	}
 	return errNothing
 }

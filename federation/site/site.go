@@ -139,7 +139,7 @@ func open(w http.ResponseWriter, r *http.Request) (done bool, err error) {
 		return true, nil
 	}
 	w.Header().Set("Allow", methods)
-	return true, &httpd.Error{Status: http.StatusMethodNotAllowed, Message: "this can only be read: use GET, HEAD or OPTIONS"}
+	return true, &httpd.Error{Status: http.StatusMethodNotAllowed, Message: "method not allowed: use GET, HEAD or OPTIONS"}
 }
 
 const methods = "GET, HEAD, OPTIONS"
@@ -148,8 +148,8 @@ const methods = "GET, HEAD, OPTIONS"
 func allowOrigins(head http.Header) { head.Set("Access-Control-Allow-Origin", "*") }
 
 var (
-	errNothing = &httpd.Error{Status: http.StatusNotFound, Message: "there is no such thing here"}
-	errPage    = &httpd.Error{Status: http.StatusBadRequest, Message: "the page must be a number from 1 on"}
+	errNothing = &httpd.Error{Status: http.StatusNotFound, Message: "not found"}
+	errPage    = &httpd.Error{Status: http.StatusBadRequest, Message: "page must be a positive integer"}
 )
 
 // passing are errors that go away by themselves.
@@ -164,7 +164,7 @@ func fault(err error) error {
 	case errors.Is(err, catalog.ErrNotFound):
 		return errNothing
 	case slices.ContainsFunc(passing, func(e error) bool { return errors.Is(err, e) }):
-		return &httpd.Error{Status: http.StatusServiceUnavailable, Message: "the node cannot answer now: try again in a moment", Cause: err}
+		return &httpd.Error{Status: http.StatusServiceUnavailable, Message: "server temporarily unavailable: try again in a moment", Cause: err}
 	}
 	return err
 }

@@ -147,7 +147,7 @@ func (v *Views) leave(host string, err error, now time.Time) {
 		clear(v.rests)
 	}
 	v.rests[host] = now.Add(rest)
-	v.o.Log.Debug("an instance is not told who watches its videos here", "host", host, "error", err)
+	v.o.Log.Debug("failed to report viewers to origin instance", "host", host, "error", err)
 }
 
 // letters makes what is to be told of a video.

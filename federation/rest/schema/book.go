@@ -92,7 +92,7 @@ func (b *Book) schema(t reflect.Type, body bool) Object {
 	case reflect.Int, reflect.Int64, reflect.Int32, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
 		return Object{"type": "integer"}
 	}
-	panic(fmt.Sprintf("schema: a %s cannot be described", t))
+	panic(fmt.Sprintf("schema: cannot describe type %s", t))
 }
 
 // nullable lets a value be null, too.
@@ -122,7 +122,7 @@ func (b *Book) reference(t reflect.Type, body bool) Object {
 			return ref
 		}
 		if other := b.object(t, body); !equal(other, e.schema) {
-			panic(fmt.Sprintf("schema: %s is sent otherwise than it is answered", t))
+			panic(fmt.Sprintf("schema: %s has different request and response schemas", t))
 		}
 		return ref
 	}
@@ -224,7 +224,7 @@ func typed(text, typ string) any {
 	case "boolean":
 		v, err := strconv.ParseBool(text)
 		if err != nil {
-			panic("schema: " + text + " is neither true nor false")
+			panic("schema: " + text + " is not a boolean")
 		}
 		return v
 	}

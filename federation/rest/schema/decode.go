@@ -78,7 +78,7 @@ func (d *decoder) object(path string, in map[string]any, out reflect.Value) {
 	}
 	slices.Sort(unknown)
 	for _, name := range unknown {
-		d.wrong(join(path, shorten(name)), "is not known here")
+		d.wrong(join(path, shorten(name)), "is not a known field")
 	}
 }
 
@@ -113,7 +113,7 @@ func (d *decoder) field(path string, in any, there bool, out reflect.Value, f *f
 	if in == nil {
 		switch {
 		case f.rule.required:
-			d.wrong(path, "is missing")
+			d.wrong(path, "is required")
 		case there && !d.Lenient && out.Kind() != reflect.Pointer:
 			d.wrong(path, "must not be null")
 		}
@@ -167,7 +167,7 @@ func (d *decoder) value(path string, in any, out reflect.Value, f *field) {
 	case reflect.Float64:
 		d.number(path, in, out, &f.rule)
 	default:
-		panic(fmt.Sprintf("schema: a %s cannot be read", t))
+		panic(fmt.Sprintf("schema: cannot decode type %s", t))
 	}
 }
 
@@ -175,7 +175,7 @@ func (d *decoder) list(path string, in any, out reflect.Value, f *field) {
 	items, ok := in.([]any)
 	if !ok {
 		if !d.Lenient {
-			d.wrong(path, "must be a list")
+			d.wrong(path, "must be an array")
 			return
 		}
 		items = []any{in}
@@ -205,13 +205,13 @@ func (d *decoder) text(path string, in any, out reflect.Value, r *rule) {
 	s, ok := in.(string)
 	switch {
 	case !ok:
-		d.wrong(path, "must be one text")
+		d.wrong(path, "must be a string")
 		return
 	case !bounded(float64(utf8.RuneCountInString(s)), r):
 		d.wrong(path, "must have %s", span(r, "character", "characters"))
 		return
 	case strings.ContainsFunc(s, func(c rune) bool { return forbidden(c, r.line) }):
-		d.wrong(path, "must not have control characters")
+		d.wrong(path, "must not contain control characters")
 		return
 	}
 	if d.allowed(path, s, r) {
@@ -265,7 +265,7 @@ func (d *decoder) integer(path string, in any, out reflect.Value, r *rule) {
 	s, ok := d.spelled(in)
 	n, err := strconv.ParseInt(s, 10, 64)
 	if !ok || err != nil || tooLarge(out, n) {
-		d.wrong(path, "must be a whole number")
+		d.wrong(path, "must be an integer")
 		return
 	}
 	if !bounded(float64(n), r) {
@@ -311,7 +311,7 @@ func (d *decoder) time(path string, in any, out reflect.Value) {
 			return
 		}
 	}
-	d.wrong(path, "must be a time such as 2026-01-31T20:00:00Z")
+	d.wrong(path, "must be a timestamp such as 2026-01-31T20:00:00Z")
 }
 
 // bounded says whether a number is within a rule's bounds.

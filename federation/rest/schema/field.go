@@ -48,7 +48,7 @@ func fieldsOf(t reflect.Type) []field {
 	all := flatten(nil, t, nil)
 	for i := range all {
 		if slices.ContainsFunc(all[:i], func(f field) bool { return f.name == all[i].name }) {
-			panic(fmt.Sprintf("schema: %s has %s twice", t, all[i].name))
+			panic(fmt.Sprintf("schema: %s has duplicate field %s", t, all[i].name))
 		}
 	}
 	fieldCache.Store(t, all)
@@ -69,7 +69,7 @@ func flatten(all []field, t reflect.Type, at []int) []field {
 		case name == "-":
 			continue
 		case !sf.IsExported() || name == "":
-			panic(fmt.Sprintf("schema: %s.%s has no name in JSON", t, sf.Name))
+			panic(fmt.Sprintf("schema: %s.%s has no JSON name", t, sf.Name))
 		}
 		f := field{
 			name: name, index: index, typ: sf.Type,
@@ -96,7 +96,7 @@ func parseRule(t reflect.Type, sf reflect.StructField, tag string) (r rule) {
 		if bound {
 			var err error
 			if n, err = strconv.ParseFloat(value, 64); err != nil {
-				panic(fmt.Sprintf("schema: %s.%s: %q is no bound", t, sf.Name, word))
+				panic(fmt.Sprintf("schema: %s.%s: invalid bound %q", t, sf.Name, word))
 			}
 		}
 		switch {
@@ -109,7 +109,7 @@ func parseRule(t reflect.Type, sf reflect.StructField, tag string) (r rule) {
 		case name == "max" && bound:
 			r.max = &n
 		default:
-			panic(fmt.Sprintf("schema: %s.%s: there is no rule %q", t, sf.Name, word))
+			panic(fmt.Sprintf("schema: %s.%s: unknown rule %q", t, sf.Name, word))
 		}
 	}
 	return r

@@ -25,7 +25,7 @@ const (
 func FromJSON(data []byte) (any, error) {
 	deepest, marks := measure(data)
 	if deepest > maxDepth {
-		return nil, wrong("must not nest deeper than %d", maxDepth)
+		return nil, wrong("must not be nested more than %d levels deep", maxDepth)
 	}
 	if marks > maxMarks {
 		return nil, wrong("must not have more than %d values", maxMarks)
@@ -34,10 +34,10 @@ func FromJSON(data []byte) (any, error) {
 	d.UseNumber()
 	var tree any
 	if err := d.Decode(&tree); err != nil {
-		return nil, wrong("must be JSON")
+		return nil, wrong("must be valid JSON")
 	}
 	if _, err := d.Token(); err != io.EOF {
-		return nil, wrong("must be one JSON text, with nothing behind it")
+		return nil, wrong("must be a single JSON value with no trailing data")
 	}
 	return tree, nil
 }
@@ -78,7 +78,7 @@ func FromValues(values url.Values) (any, error) {
 		}
 		path, ok := splitName(name)
 		if !ok {
-			return nil, Mistakes{{Field: shorten(name), Text: "is not a name that can be read"}}
+			return nil, Mistakes{{Field: shorten(name), Text: "is not a valid field name"}}
 		}
 		at := &root
 		for _, step := range path {

@@ -61,7 +61,7 @@ type Channel struct {
 
 // NewChannel makes a channel.
 type NewChannel struct {
-	Name        string `json:"name" rule:"required,line,min=1,max=50" doc:"Unique among accounts and channels; stands in links."`
+	Name        string `json:"name" rule:"required,line,min=1,max=50" doc:"The handle used in URLs. Unique across accounts and channels."`
 	DisplayName string `json:"displayName" rule:"required,line,min=1,max=120"`
 	Description string `json:"description" rule:"max=1000"`
 	Support     string `json:"support" rule:"max=1000"`

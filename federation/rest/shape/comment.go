@@ -6,7 +6,7 @@ import "time"
 type Comment struct {
 	ID             int64      `json:"id"`
 	URL            string     `json:"url" format:"uri"`
-	Text           string     `json:"text" doc:"As it was typed: no HTML, whatever it looks like. Empty if it is deleted."`
+	Text           string     `json:"text" doc:"Plain text that must not be rendered as HTML. Empty for a deleted comment."`
 	ThreadID       int64      `json:"threadId"`
 	InReplyTo      *int64     `json:"inReplyToCommentId"`
 	VideoID        int64      `json:"videoId"`
@@ -14,14 +14,14 @@ type Comment struct {
 	UpdatedAt      time.Time  `json:"updatedAt"`
 	DeletedAt      *time.Time `json:"deletedAt"`
 	IsDeleted      bool       `json:"isDeleted"`
-	Held           bool       `json:"heldForReview" doc:"Only its author sees it, and who may approve it."`
+	Held           bool       `json:"heldForReview" doc:"Whether the comment is held for review, and visible only to its author and users who can approve it."`
 	AuthorReplies  int        `json:"totalRepliesFromVideoAuthor"`
-	Replies        int        `json:"totalReplies" doc:"Of a thread, in all."`
-	Account        *Actor     `json:"account" doc:"null if it is deleted."`
-	MayDelete      bool       `json:"shoalMayDelete" doc:"Whether the caller may delete it."`
-	MayApprove     bool       `json:"shoalMayApprove" doc:"Whether the caller may approve it, if it is held."`
+	Replies        int        `json:"totalReplies" doc:"Total number of replies in the thread."`
+	Account        *Actor     `json:"account" doc:"The author; null for a deleted comment."`
+	MayDelete      bool       `json:"shoalMayDelete" doc:"Whether the caller can delete the comment."`
+	MayApprove     bool       `json:"shoalMayApprove" doc:"Whether the caller can approve the comment if it is held for review."`
 	AutomaticTags  []string   `json:"automaticTags"`
-	CommentOnVideo *VideoName `json:"video,omitempty" doc:"In lists of comments on several videos."`
+	CommentOnVideo *VideoName `json:"video,omitempty" doc:"Present only in lists that span several videos."`
 }
 
 // VideoName is a video as it stands with a comment.
@@ -34,7 +34,7 @@ type VideoName struct {
 // Threads is a piece of the list of comments that began a thread.
 type Threads struct {
 	Total      int       `json:"total"`
-	NotDeleted int       `json:"totalNotDeletedComments" doc:"All comments that can be seen, answers too."`
+	NotDeleted int       `json:"totalNotDeletedComments" doc:"Number of visible comments, including replies."`
 	Data       []Comment `json:"data"`
 }
 

@@ -113,7 +113,7 @@ type Config struct {
 	} `json:"theme"`
 	Email         Enabled `json:"email"`
 	ContactForm   Enabled `json:"contactForm"`
-	ServerVersion string  `json:"serverVersion" doc:"The version of PeerTube whose API this is; shoal.version is the program's own."`
+	ServerVersion string  `json:"serverVersion" doc:"The PeerTube API version implemented. See shoal.version for Shoal's version."`
 	ServerCommit  *string `json:"serverCommit"`
 	Transcoding   struct {
 		Runners
@@ -125,7 +125,7 @@ type Config struct {
 		Enabled
 		AllowReplay      bool    `json:"allowReplay"`
 		LatencySetting   Enabled `json:"latencySetting"`
-		MaxDuration      int64   `json:"maxDuration" doc:"Milliseconds of a broadcast; -1 for no limit."`
+		MaxDuration      int64   `json:"maxDuration" doc:"Maximum broadcast duration in milliseconds; -1 for no limit."`
 		MaxInstanceLives int     `json:"maxInstanceLives"`
 		MaxUserLives     int     `json:"maxUserLives"`
 		Transcoding      struct {
@@ -210,7 +210,7 @@ type Config struct {
 	Views struct {
 		Videos struct {
 			WatchingInterval struct {
-				Anonymous int64 `json:"anonymous" doc:"Milliseconds between two views that a page reports."`
+				Anonymous int64 `json:"anonymous" doc:"Interval between a player's view reports, in milliseconds."`
 				Users     int64 `json:"users"`
 			} `json:"watchingInterval"`
 		} `json:"videos"`
@@ -229,7 +229,7 @@ type Config struct {
 // ConfigExtra is what Shoal tells of the instance beside.
 type ConfigExtra struct {
 	Version    string `json:"version"`
-	DVRSeconds int64  `json:"dvrSeconds" doc:"How far back viewers of a live may go."`
+	DVRSeconds int64  `json:"dvrSeconds" doc:"Rewind (DVR) window in seconds."`
 	Language   string `json:"language"`
 }
 

@@ -30,22 +30,22 @@ type FollowActor struct {
 // NewFollows are instances, accounts and channels to be followed.
 type NewFollows struct {
 	Hosts   []string `json:"hosts" rule:"max=50" item:"line,min=1,max=255"`
-	Handles []string `json:"handles" rule:"max=50" item:"line,min=1,max=255" doc:"Single accounts and channels, as name@host."`
+	Handles []string `json:"handles" rule:"max=50" item:"line,min=1,max=255" doc:"Account or channel handles (name@host)."`
 }
 
 // Federation is how the instance stands with others.
 type Federation struct {
-	On      bool    `json:"on" doc:"Others can follow this instance, and it can follow them."`
-	Host    string  `json:"host" doc:"What they follow; empty while it is off."`
-	Trouble string  `json:"trouble" doc:"Why others are told nothing though it is on; empty if they are."`
-	Inboxes []Inbox `json:"inboxes" doc:"Those that cannot be reached, at most 1,000. What is for them waits."`
+	On      bool    `json:"on" doc:"Whether federation is enabled."`
+	Host    string  `json:"host" doc:"The hostname that remote instances follow; empty if federation is disabled."`
+	Trouble string  `json:"trouble" doc:"The reason outgoing delivery is paused; empty if it is running."`
+	Inboxes []Inbox `json:"inboxes" doc:"Up to 1,000 unreachable inboxes. Their activities remain queued."`
 }
 
 // Inbox is where another instance takes what it is told.
 type Inbox struct {
 	Host     string     `json:"host"`
-	Failures int        `json:"failures" doc:"Attempts since it was reached last."`
+	Failures int        `json:"failures" doc:"Number of consecutive failed attempts."`
 	Since    *time.Time `json:"since"`
-	Next     *time.Time `json:"next" doc:"When it is tried again."`
+	Next     *time.Time `json:"next" doc:"Time of the next attempt."`
 	Error    string     `json:"error"`
 }

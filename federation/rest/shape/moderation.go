@@ -54,10 +54,10 @@ type AbuseComment struct {
 // AbuseExtra is what Shoal tells of a report beside.
 type AbuseExtra struct {
 	Kind    string     `json:"kind" enum:"video,comment,account"`
-	Title   string     `json:"title" doc:"The name, or the beginning of the text, when it was reported."`
-	Account string     `json:"account" doc:"Whose it is: name, or name@host."`
-	URL     string     `json:"url" doc:"Of what belongs to another instance; empty for ours."`
-	Passed  *time.Time `json:"passed" doc:"When that instance was told."`
+	Title   string     `json:"title" doc:"The title or text excerpt at the time of the report."`
+	Account string     `json:"account" doc:"The owner's handle: name or name@host."`
+	URL     string     `json:"url" doc:"URL of remote content; empty for local content."`
+	Passed  *time.Time `json:"passed" doc:"When the report was forwarded to the origin instance."`
 }
 
 // NewAbuse reports one thing.
@@ -87,7 +87,7 @@ type CreatedAbuse struct {
 // AbuseChange is what moderators say about a report.
 type AbuseChange struct {
 	State             *int64  `json:"state" enum:"1,2,3" doc:"1 pending, 2 rejected, 3 accepted."`
-	ModerationComment *string `json:"moderationComment" rule:"max=3000" doc:"Only moderators see it."`
+	ModerationComment *string `json:"moderationComment" rule:"max=3000" doc:"Visible only to moderators."`
 }
 
 // AbuseMessage is what the reporter or a moderator says about a report.
@@ -131,13 +131,13 @@ type ServerBlock struct {
 
 // BlockExtra is what Shoal tells of a block beside.
 type BlockExtra struct {
-	Name   string `json:"name" doc:"What the call that takes it back wants: name, name@host, or host."`
+	Name   string `json:"name" doc:"The identifier used to unblock or unmute: name, name@host or host."`
 	Reason string `json:"reason"`
 }
 
 // NewAccountBlock blocks or mutes an account.
 type NewAccountBlock struct {
-	AccountName string `json:"accountName" rule:"required,line,min=1,max=320" doc:"name, or name@host."`
+	AccountName string `json:"accountName" rule:"required,line,min=1,max=320" doc:"Account handle: name or name@host."`
 	Reason      string `json:"reason" rule:"line,max=250"`
 }
 
@@ -165,7 +165,7 @@ type Register struct {
 	Password           string `json:"password" rule:"required,min=6,max=255"`
 	Email              string `json:"email" rule:"line,max=320" format:"email"`
 	DisplayName        string `json:"displayName" rule:"line,max=120"`
-	RegistrationReason string `json:"registrationReason" rule:"max=3000" doc:"For the moderators, where they decide."`
+	RegistrationReason string `json:"registrationReason" rule:"max=3000" doc:"Shown to moderators when registration requires approval."`
 }
 
 // Registration is somebody's wish to have an account here.
@@ -191,9 +191,9 @@ type Decision struct {
 
 // ModerationRules are what an admin sets about moderation.
 type ModerationRules struct {
-	Registration string `json:"registration" rule:"required" enum:"closed,approval,open" doc:"Who may have an account: nobody, whom a moderator accepts, everybody."`
-	MostUsers    int    `json:"mostUsers" rule:"required,min=0,max=1000000" doc:"Beyond so many users nobody can register."`
-	NewHosts     bool   `json:"newHosts" rule:"required" doc:"Videos from instances that are new wait for a moderator."`
+	Registration string `json:"registration" rule:"required" enum:"closed,approval,open" doc:"Registration policy: closed, approval required, or open."`
+	MostUsers    int    `json:"mostUsers" rule:"required,min=0,max=1000000" doc:"Registration closes when the instance reaches this number of users."`
+	NewHosts     bool   `json:"newHosts" rule:"required" doc:"Whether videos from new instances require a moderator's approval."`
 }
 
 // WaitingHost is an instance whose videos wait for a moderator, or did.
@@ -208,7 +208,7 @@ type Deed struct {
 	ID    int64     `json:"id"`
 	At    time.Time `json:"at"`
 	Who   string    `json:"who"`
-	Deed  string    `json:"deed" doc:"The name of the call, as in this document."`
+	Deed  string    `json:"deed" doc:"The action's operationId in this document."`
 	About string    `json:"about"`
 	Text  string    `json:"text"`
 }

@@ -5,16 +5,16 @@ import "time"
 // Notification says that something has happened that concerns the caller. What it is about is in the part that belongs to its type.
 type Notification struct {
 	ID             int64                 `json:"id"`
-	Type           int64                 `json:"type" doc:"PeerTube's number. 100 is Shoal's own: the videos of an instance that is new wait."`
+	Type           int64                 `json:"type" doc:"PeerTube notification type. Type 100 is specific to Shoal: a new instance is awaiting approval."`
 	Read           bool                  `json:"read"`
 	Video          *NoticedVideo         `json:"video,omitempty"`
-	VideoImport    *NoticedImport        `json:"videoImport,omitempty" doc:"An upload or a replay of which nothing came."`
-	VideoBlacklist *NoticedRemoval       `json:"videoBlacklist,omitempty" doc:"A video of the caller's that a moderator has deleted: it is as it was."`
+	VideoImport    *NoticedImport        `json:"videoImport,omitempty" doc:"An upload or replay that failed to process."`
+	VideoBlacklist *NoticedRemoval       `json:"videoBlacklist,omitempty" doc:"The caller's video as it was before a moderator deleted it."`
 	Comment        *NoticedComment       `json:"comment,omitempty"`
 	Abuse          *NoticedAbuse         `json:"abuse,omitempty"`
 	ActorFollow    *NoticedFollow        `json:"actorFollow,omitempty"`
 	Registration   *NoticedRegistration  `json:"registration,omitempty"`
-	Account        *Actor                `json:"account,omitempty" doc:"Who has registered."`
+	Account        *Actor                `json:"account,omitempty" doc:"The newly registered account."`
 	Shoal          *NotificationInstance `json:"shoal,omitempty"`
 	CreatedAt      time.Time             `json:"createdAt"`
 	UpdatedAt      time.Time             `json:"updatedAt"`
@@ -34,7 +34,7 @@ type NoticedVideo struct {
 type NoticedImport struct {
 	ID        int64         `json:"id"`
 	Video     *NoticedVideo `json:"video,omitempty"`
-	TargetURL string        `json:"targetUrl" doc:"The video's name: it came from no URL."`
+	TargetURL string        `json:"targetUrl" doc:"The video's title, because uploads and replays have no source URL."`
 }
 
 // NoticedRemoval is that a video is gone.
@@ -49,7 +49,7 @@ type NoticedComment struct {
 	ThreadID int64        `json:"threadId"`
 	Account  Actor        `json:"account"`
 	Video    NoticedVideo `json:"video"`
-	Held     bool         `json:"heldForReview" doc:"It waits for the caller to approve it."`
+	Held     bool         `json:"heldForReview" doc:"Whether the comment is awaiting the caller's approval."`
 }
 
 // NoticedAbuse is a report in a notification, with what is left of what it is about.
@@ -104,12 +104,12 @@ type Notifications struct {
 	NewCommentOnMyVideo           *int64 `json:"newCommentOnMyVideo" rule:"min=0,max=3"`
 	NewVideoFromSubscription      *int64 `json:"newVideoFromSubscription" rule:"min=0,max=3"`
 	AbuseAsModerator              *int64 `json:"abuseAsModerator" rule:"min=0,max=3"`
-	VideoAutoBlacklistAsModerator *int64 `json:"videoAutoBlacklistAsModerator" rule:"min=0,max=3" doc:"Videos of instances that are new wait."`
-	BlacklistOnMyVideo            *int64 `json:"blacklistOnMyVideo" rule:"min=0,max=3" doc:"A moderator deletes a video."`
+	VideoAutoBlacklistAsModerator *int64 `json:"videoAutoBlacklistAsModerator" rule:"min=0,max=3" doc:"Videos from a new instance are awaiting approval."`
+	BlacklistOnMyVideo            *int64 `json:"blacklistOnMyVideo" rule:"min=0,max=3" doc:"A moderator deleted one of your videos."`
 	MyVideoPublished              *int64 `json:"myVideoPublished" rule:"min=0,max=3"`
-	MyVideoImportFinished         *int64 `json:"myVideoImportFinished" rule:"min=0,max=3" doc:"Nothing came of an upload or a replay."`
+	MyVideoImportFinished         *int64 `json:"myVideoImportFinished" rule:"min=0,max=3" doc:"An upload or replay failed to process."`
 	NewUserRegistration           *int64 `json:"newUserRegistration" rule:"min=0,max=3"`
-	CommentMention                *int64 `json:"commentMention" rule:"min=0,max=3" doc:"Somebody answers a comment of one's, or names one."`
+	CommentMention                *int64 `json:"commentMention" rule:"min=0,max=3" doc:"Someone replied to your comment or mentioned you."`
 	NewFollow                     *int64 `json:"newFollow" rule:"min=0,max=3"`
 	NewInstanceFollower           *int64 `json:"newInstanceFollower" rule:"min=0,max=3"`
 	AutoInstanceFollowing         *int64 `json:"autoInstanceFollowing" rule:"min=0,max=3"`

@@ -4,19 +4,19 @@ import "time"
 
 // Node is what a page needs to know of the node itself.
 type Node struct {
-	Name     string    `json:"name" doc:"Of the instance."`
-	Short    string    `json:"short" doc:"One sentence about it."`
+	Name     string    `json:"name" doc:"The instance's name."`
+	Short    string    `json:"short" doc:"A short description of the instance."`
 	Version  string    `json:"version"`
-	Source   string    `json:"source,omitempty" doc:"Where the source of this very version is (AGPL-3.0, section 13)."`
+	Source   string    `json:"source,omitempty" doc:"URL of the source code of the running version (AGPL-3.0, section 13)."`
 	RTMPPort int       `json:"rtmpPort,omitempty"`
 	Language string    `json:"language"`
-	SetUp    bool      `json:"setUp" doc:"Somebody has gone through the first set-up."`
-	Avatar   string    `json:"avatar,omitempty" doc:"The path of the instance's picture, a square."`
-	Banner   string    `json:"banner,omitempty" doc:"Likewise, a wide one."`
-	Sharing  string    `json:"sharing,omitempty" enum:"local,on" doc:"Which viewers may give each other what they watch, and learn each other's address: those of one network, or all."`
-	Encoder  []Encoder `json:"encoder,omitempty" doc:"The way in, keys and all: only on a node that is there to be tried out."`
-	Host     string    `json:"host,omitempty" doc:"By which other instances know this one; none while it is not in the fediverse."`
-	Hosts    []string  `json:"hosts,omitempty" doc:"Addresses under which other devices reach the node: only for a page that was opened on the node itself."`
+	SetUp    bool      `json:"setUp" doc:"Whether the initial setup is complete."`
+	Avatar   string    `json:"avatar,omitempty" doc:"Path of the instance's avatar."`
+	Banner   string    `json:"banner,omitempty" doc:"Path of the instance's banner."`
+	Sharing  string    `json:"sharing,omitempty" enum:"local,on" doc:"Scope of peer-to-peer sharing: the same network or all viewers. Peers can see each other's IP addresses."`
+	Encoder  []Encoder `json:"encoder,omitempty" doc:"Encoder settings, including stream keys. Present only in demo mode."`
+	Host     string    `json:"host,omitempty" doc:"The instance's federation hostname; absent if federation is disabled."`
+	Hosts    []string  `json:"hosts,omitempty" doc:"Addresses at which other devices can reach the server. Present only for requests from the server itself."`
 }
 
 // Encoder is the way in for one live.
@@ -38,44 +38,44 @@ type Live struct {
 	Name        string     `json:"name"`
 	Description string     `json:"description"`
 	Channel     ChannelRef `json:"channel"`
-	Privacy     int64      `json:"privacy" enum:"1,2,3,4,5" doc:"1 public, 2 unlisted, 3 private, 4 internal, 5 by password."`
+	Privacy     int64      `json:"privacy" enum:"1,2,3,4,5" doc:"1 public, 2 unlisted, 3 private, 4 internal, 5 password protected."`
 	Tags        []string   `json:"tags"`
 	NSFW        bool       `json:"nsfw"`
 	State       string     `json:"state" enum:"waiting,live,interrupted,ended,replay"`
 	IsLive      bool       `json:"isLive"`
 	Permanent   bool       `json:"permanent"`
-	StartedAt   *time.Time `json:"startedAt" doc:"Of the broadcast that runs or ran last, or when the replay was published; null before the first."`
+	StartedAt   *time.Time `json:"startedAt" doc:"Start of the current or last broadcast, or a replay's publication time; null before the first broadcast."`
 	Viewers     int        `json:"viewers"`
 	Views       int64      `json:"views"`
-	Uploaded    bool       `json:"uploaded,omitempty" doc:"It was sent as a file, and never was a live. Only said of one that is asked for by itself."`
-	Host        string     `json:"host,omitempty" doc:"Of another instance's video: where it is from. Its playlists are there, and whole URLs."`
-	URL         string     `json:"url,omitempty" doc:"Likewise: its page there."`
-	Poster      string     `json:"poster" doc:"The path of a picture, 850 x 480."`
-	Duration    float64    `json:"duration" doc:"Seconds of a replay; 0 for a live."`
+	Uploaded    bool       `json:"uploaded,omitempty" doc:"Whether the video was uploaded rather than streamed. Not set in lists."`
+	Host        string     `json:"host,omitempty" doc:"Origin hostname of a remote video. Its playlists are absolute URLs on that instance."`
+	URL         string     `json:"url,omitempty" doc:"URL of a remote video's page on its origin instance."`
+	Poster      string     `json:"poster" doc:"Path of the preview image (850 x 480)."`
+	Duration    float64    `json:"duration" doc:"Duration in seconds; 0 for a live stream."`
 
-	LowLatencyURL string `json:"lowLatencyUrl" doc:"Paths of playlists and files; empty for none. With a token where one is needed."`
+	LowLatencyURL string `json:"lowLatencyUrl" doc:"Path of the low-latency playlist. Media paths are empty if unavailable and include a token if required."`
 	ClassicURL    string `json:"classicUrl"`
 	AudioURL      string `json:"audioUrl"`
 	DVRURL        string `json:"dvrUrl"`
-	DVRSeconds    int64  `json:"dvrSeconds" doc:"How far the DVR playlist goes back; 0 for none."`
-	NextRef       string `json:"nextRef,omitempty" doc:"Of a permanent live that is not on the air: the replay of its last broadcast, if the caller may see it."`
+	DVRSeconds    int64  `json:"dvrSeconds" doc:"Rewind (DVR) window in seconds; 0 if unavailable."`
+	NextRef       string `json:"nextRef,omitempty" doc:"The latest replay of an offline permanent stream, if the caller can view it."`
 	VODURL        string `json:"vodUrl"`
-	FileURL       string `json:"fileUrl,omitempty" doc:"What is played of another instance's video that has no playlist."`
+	FileURL       string `json:"fileUrl,omitempty" doc:"File URL of a remote video that has no HLS playlist."`
 	DownloadURL   string `json:"downloadUrl"`
 
-	Width      int     `json:"width" doc:"Pixels; 0 if unknown or without video."`
+	Width      int     `json:"width" doc:"Pixels; 0 if unknown or audio-only."`
 	Height     int     `json:"height"`
 	FrameRate  float64 `json:"frameRate"`
 	VideoCodec string  `json:"videoCodec"`
 	AudioCodec string  `json:"audioCodec"`
-	Bitrate    int     `json:"bitrate" doc:"Average of the main rendition in bit/s; 0 if unknown."`
+	Bitrate    int     `json:"bitrate" doc:"Average bit rate of the main rendition in bit/s; 0 if unknown."`
 }
 
 // ChannelRef is how a channel, or an account, is known.
 type ChannelRef struct {
 	Name        string `json:"name"`
 	DisplayName string `json:"displayName"`
-	Avatar      string `json:"avatar,omitempty" doc:"The path of its picture, a square."`
+	Avatar      string `json:"avatar,omitempty" doc:"Path of the avatar."`
 }
 
 // Unlock asks for a media token with a video's password.
@@ -98,9 +98,9 @@ type Me struct {
 	Account    MyAccount   `json:"account"`
 	Channels   []MyChannel `json:"channels"`
 	Quota      int64       `json:"quota" doc:"Bytes; -1 for no limit."`
-	DailyQuota int64       `json:"dailyQuota" doc:"Bytes in 24 hours; -1 for no limit."`
+	DailyQuota int64       `json:"dailyQuota" doc:"Bytes per 24 hours; -1 for no limit."`
 	Used       int64       `json:"used" doc:"Bytes."`
-	UsedToday  int64       `json:"usedToday" doc:"Bytes of the last 24 hours."`
+	UsedToday  int64       `json:"usedToday" doc:"Bytes used in the last 24 hours."`
 }
 
 // MyAccount is the account of who is logged in.
@@ -113,7 +113,7 @@ type MyAccount struct {
 type MyChannel struct {
 	ID int64 `json:"id"`
 	ChannelRef
-	Banner      string `json:"banner,omitempty" doc:"The path of the picture above its page."`
+	Banner      string `json:"banner,omitempty" doc:"Path of the banner."`
 	Description string `json:"description"`
 }
 
@@ -128,8 +128,8 @@ type SetUp struct {
 	InstanceName string        `json:"instanceName" rule:"required,line,min=1,max=50"`
 	Short        string        `json:"short" rule:"line,max=250"`
 	Channel      *SetUpChannel `json:"channel"`
-	Password     *string       `json:"password" rule:"min=6,max=255" doc:"A new one for who sets up."`
-	Replays      bool          `json:"replays" doc:"Whether replays of lives are kept."`
+	Password     *string       `json:"password" rule:"min=6,max=255" doc:"A new password for the administrator who runs the setup."`
+	Replays      bool          `json:"replays" doc:"Whether to save replays of live streams."`
 }
 
 // SetUpChannel names the first channel.
@@ -140,6 +140,6 @@ type SetUpChannel struct {
 
 // Poster says which picture a video has now.
 type Poster struct {
-	Poster  string `json:"poster" doc:"Its path."`
-	Changed bool   `json:"changed" doc:"false, if there was one and auto was asked for."`
+	Poster  string `json:"poster" doc:"Path of the thumbnail."`
+	Changed bool   `json:"changed" doc:"false if auto was set and the video already had a thumbnail."`
 }

@@ -4,7 +4,7 @@ import "time"
 
 // Page is a piece of a list.
 type Page[T any] struct {
-	Total *int `json:"total,omitempty" doc:"How many there are in the whole list; not there with skipCount."`
+	Total *int `json:"total,omitempty" doc:"Total number of results. Omitted when skipCount is set."`
 	Data  []T  `json:"data"`
 }
 

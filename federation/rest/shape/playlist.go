@@ -17,7 +17,7 @@ type Playlist struct {
 	Privacy       Constant  `json:"privacy"`
 	Type          Constant  `json:"type"`
 	VideosLength  int       `json:"videosLength"`
-	ThumbnailPath *string   `json:"thumbnailPath" doc:"The first video's picture."`
+	ThumbnailPath *string   `json:"thumbnailPath" doc:"Path of the first video's thumbnail."`
 	ThumbnailURL  *string   `json:"thumbnailUrl"`
 	EmbedPath     string    `json:"embedPath"`
 	OwnerAccount  Actor     `json:"ownerAccount"`
@@ -33,7 +33,7 @@ type PlaylistElement struct {
 	Position int    `json:"position"`
 	Start    *int64 `json:"startTimestamp" doc:"Seconds."`
 	Stop     *int64 `json:"stopTimestamp"`
-	Type     int    `json:"type" doc:"0 a video, 2 one that is private, 3 one that the caller does not want to see."`
+	Type     int    `json:"type" doc:"0 available, 2 private, 3 hidden by the caller's preferences."`
 	Video    *Video `json:"video"`
 }
 
@@ -48,7 +48,7 @@ type CreatedPlaylist struct {
 
 // NewPlaylistElement puts a video into a playlist.
 type NewPlaylistElement struct {
-	VideoID schema.Ref `json:"videoId" rule:"required,line,min=1,max=50" doc:"Its number, UUID or short UUID; an unlisted video is not found by its number."`
+	VideoID schema.Ref `json:"videoId" rule:"required,line,min=1,max=50" doc:"Video ID, UUID or short UUID. Unlisted videos require a UUID or short UUID."`
 	Start   *int64     `json:"startTimestamp" rule:"min=0,max=10000000"`
 	Stop    *int64     `json:"stopTimestamp" rule:"min=0,max=10000000"`
 }
@@ -68,8 +68,8 @@ type CreatedPlaylistElement struct {
 
 // PlaylistOrder moves videos of a playlist.
 type PlaylistOrder struct {
-	From  int  `json:"startPosition" rule:"required,min=1,max=1000000" doc:"The first that moves; positions count from 1."`
-	After *int `json:"insertAfterPosition" rule:"required,min=0,max=1000000" doc:"Behind which they go; 0 for the beginning."`
+	From  int  `json:"startPosition" rule:"required,min=1,max=1000000" doc:"Position of the first element to move, starting at 1."`
+	After *int `json:"insertAfterPosition" rule:"required,min=0,max=1000000" doc:"Position after which to insert the elements; 0 moves them to the start."`
 	Count int  `json:"reorderLength" rule:"min=1,max=1000000" default:"1"`
 }
 

@@ -2,12 +2,12 @@ package shape
 
 // Problem says why a call cannot be answered (RFC 9457), with PeerTube's additions.
 type Problem struct {
-	Type   string `json:"type" doc:"about:blank, or an address that names the code."`
+	Type   string `json:"type" doc:"A URL that identifies the error code, or about:blank."`
 	Title  string `json:"title"`
 	Detail string `json:"detail"`
 	Status int    `json:"status"`
-	Error  string `json:"error" doc:"The detail, as older clients read it."`
-	Code   string `json:"code,omitempty" doc:"For programs: what went wrong."`
+	Error  string `json:"error" doc:"Same as detail, for older clients."`
+	Code   string `json:"code,omitempty" doc:"Machine-readable error code."`
 	// InvalidParams tells by field what is wrong with a query or a body.
 	InvalidParams map[string]InvalidParam `json:"invalid-params,omitempty"`
 }

@@ -7,7 +7,7 @@ type NewUpload struct {
 	VideoText
 	Name      string  `json:"name" rule:"required,line,min=3,max=120"`
 	ChannelID int64   `json:"channelId" rule:"required,min=1"`
-	Filename  *string `json:"filename" rule:"line,max=255" doc:"It is not kept: what the file is says the file."`
+	Filename  *string `json:"filename" rule:"line,max=255" doc:"Ignored. The format is detected from the file's contents."`
 }
 
 // Caption is a video's text in a language.

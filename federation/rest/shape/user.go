@@ -54,7 +54,7 @@ type User struct {
 	VideoLanguages            *[]string         `json:"videoLanguages"`
 	Role                      Constant          `json:"role"`
 	VideoQuota                int64             `json:"videoQuota" doc:"Bytes; -1 for no limit."`
-	VideoQuotaDaily           int64             `json:"videoQuotaDaily" doc:"Bytes in 24 hours; -1 for no limit."`
+	VideoQuotaDaily           int64             `json:"videoQuotaDaily" doc:"Bytes per 24 hours; -1 for no limit."`
 	VideoQuotaUsed            *int64            `json:"videoQuotaUsed,omitempty"`
 	VideoQuotaUsedDaily       *int64            `json:"videoQuotaUsedDaily,omitempty"`
 	NoInstanceConfigWarning   bool              `json:"noInstanceConfigWarningModal"`
@@ -67,7 +67,7 @@ type User struct {
 	VideoChannels             []Channel         `json:"videoChannels"`
 	CreatedAt                 time.Time         `json:"createdAt"`
 	PluginAuth                *string           `json:"pluginAuth"`
-	LastLoginDate             *time.Time        `json:"lastLoginDate" doc:"Not kept."`
+	LastLoginDate             *time.Time        `json:"lastLoginDate" doc:"Not recorded."`
 	TwoFactorEnabled          bool              `json:"twoFactorEnabled"`
 	AdminFlags                int               `json:"adminFlags"`
 	SpecialPlaylists          []SpecialPlaylist `json:"specialPlaylists"`
@@ -76,7 +76,7 @@ type User struct {
 
 // UserExtra is what Shoal tells of a user beside.
 type UserExtra struct {
-	MustChange bool `json:"mustChange" doc:"The password was set by somebody else and is to be changed."`
+	MustChange bool `json:"mustChange" doc:"Whether the user must change a password that someone else set."`
 }
 
 // SpecialPlaylist is a playlist that a user has from the start.
@@ -89,7 +89,7 @@ type SpecialPlaylist struct {
 // QuotaUsed is what a user's recordings take.
 type QuotaUsed struct {
 	VideoQuotaUsed      int64 `json:"videoQuotaUsed" doc:"Bytes."`
-	VideoQuotaUsedDaily int64 `json:"videoQuotaUsedDaily" doc:"Bytes of the last 24 hours."`
+	VideoQuotaUsedDaily int64 `json:"videoQuotaUsedDaily" doc:"Bytes used in the last 24 hours."`
 }
 
 // NewUser makes a user.
@@ -97,7 +97,7 @@ type NewUser struct {
 	Username        string  `json:"username" rule:"required,line,min=1,max=50"`
 	Password        string  `json:"password" rule:"required,min=6,max=255"`
 	Email           string  `json:"email" rule:"line,max=320" format:"email"`
-	Role            *int64  `json:"role" enum:"0,1,2" doc:"0 admin, 1 moderator, 2 user; a user, if it does not come."`
+	Role            *int64  `json:"role" enum:"0,1,2" doc:"0 admin, 1 moderator, 2 user (default)."`
 	VideoQuota      *int64  `json:"videoQuota" rule:"min=-1"`
 	VideoQuotaDaily *int64  `json:"videoQuotaDaily" rule:"min=-1"`
 	ChannelName     *string `json:"channelName" rule:"line,min=1,max=50"`
@@ -126,8 +126,8 @@ type UserChange struct {
 type MeChange struct {
 	DisplayName     *string                  `json:"displayName" rule:"line,min=1,max=120"`
 	Description     schema.Clearable[string] `json:"description" rule:"max=1000"`
-	Email           *string                  `json:"email" rule:"line,max=320" format:"email" doc:"Needs currentPassword."`
-	Password        *string                  `json:"password" rule:"min=6,max=255" doc:"Needs currentPassword."`
+	Email           *string                  `json:"email" rule:"line,max=320" format:"email" doc:"Requires currentPassword."`
+	Password        *string                  `json:"password" rule:"min=6,max=255" doc:"Requires currentPassword."`
 	CurrentPassword *string                  `json:"currentPassword" rule:"max=255"`
 }
 

@@ -21,13 +21,13 @@ type VideoBase struct {
 	TruncatedDescription  *string    `json:"truncatedDescription" doc:"The first 250 characters."`
 	Description           *string    `json:"description"`
 	IsLocal               bool       `json:"isLocal"`
-	Duration              int64      `json:"duration" doc:"Whole seconds; 0 for a live."`
+	Duration              int64      `json:"duration" doc:"Duration in whole seconds; 0 for a live stream."`
 	AspectRatio           *float64   `json:"aspectRatio"`
 	Views                 int64      `json:"views"`
-	Viewers               int        `json:"viewers" doc:"Who watches now."`
+	Viewers               int        `json:"viewers" doc:"Current number of viewers."`
 	Likes                 int        `json:"likes"`
 	Dislikes              int        `json:"dislikes"`
-	Comments              int        `json:"comments" doc:"Those that can be seen."`
+	Comments              int        `json:"comments" doc:"Number of visible comments."`
 	ThumbnailPath         string     `json:"thumbnailPath"`
 	PreviewPath           string     `json:"previewPath"`
 	EmbedPath             string     `json:"embedPath"`
@@ -56,7 +56,7 @@ type VideoDetails struct {
 	Channel            Channel             `json:"channel"`
 	Blacklisted        bool                `json:"blacklisted"`
 	BlacklistedReason  *string             `json:"blacklistedReason"`
-	StreamingPlaylists []StreamingPlaylist `json:"streamingPlaylists" doc:"Empty while a live is not on the air."`
+	StreamingPlaylists []StreamingPlaylist `json:"streamingPlaylists" doc:"Empty while a live stream is offline."`
 	Files              []VideoFile         `json:"files"`
 	Support            *string             `json:"support"`
 	DescriptionPath    string              `json:"descriptionPath"`
@@ -73,27 +73,27 @@ type VideoDetails struct {
 
 // VideoExtra is what Shoal tells of a video beside.
 type VideoExtra struct {
-	Alias         string `json:"alias" doc:"A short name for links; empty for none."`
-	LowLatencyURL string `json:"lowLatencyUrl" doc:"The low-latency playlist of a live that is on the air; else empty. With a token where one is needed."`
-	DVRURL        string `json:"dvrUrl" doc:"The playlist of a live that goes back in time; empty for none."`
-	AudioURL      string `json:"audioUrl" doc:"The playlist of a live's audio alone; empty for none."`
-	Unmade        string `json:"unmade,omitempty" doc:"Why nothing came of an upload, for who may manage it."`
+	Alias         string `json:"alias" doc:"A short name for use in URLs; empty if not set."`
+	LowLatencyURL string `json:"lowLatencyUrl" doc:"The low-latency playlist, with a token if required. Empty unless the stream is live."`
+	DVRURL        string `json:"dvrUrl" doc:"The stream's rewind (DVR) playlist; empty if unavailable."`
+	AudioURL      string `json:"audioUrl" doc:"The stream's audio-only playlist; empty if unavailable."`
+	Unmade        string `json:"unmade,omitempty" doc:"The reason processing failed. Visible only to users who can manage the video."`
 }
 
 // NewTranscoding asks that a video be made of its file once more. PeerTube's two kinds are one here.
 type NewTranscoding struct {
 	Kind  string `json:"transcodingType" rule:"required" enum:"hls,web-video"`
-	Force bool   `json:"forceTranscoding" doc:"Taken, and of no effect."`
+	Force bool   `json:"forceTranscoding" doc:"Ignored."`
 }
 
 // UploadProgress is how it goes with a file on its way to a video.
 type UploadProgress struct {
-	Stage       string     `json:"stage" enum:"waiting,working,resting,failed,away,made" doc:"waiting: for other files; resting: lives need the processor; away: the node that has the file cannot be reached."`
-	Percent     int        `json:"percent" doc:"How much is done; 0 if it is not known."`
-	SecondsLeft int64      `json:"secondsLeft" doc:"About; 0 if it is not known."`
-	Node        string     `json:"node" doc:"The node that has the file."`
-	Reason      string     `json:"reason" doc:"Why nothing came of it."`
-	RetryUntil  *time.Time `json:"retryUntil" doc:"Until when it can be tried again."`
+	Stage       string     `json:"stage" enum:"waiting,working,resting,failed,away,made" doc:"waiting: queued behind other files; resting: paused while live streams need the CPU; away: the node that stores the file is unreachable."`
+	Percent     int        `json:"percent" doc:"Progress in percent; 0 if unknown."`
+	SecondsLeft int64      `json:"secondsLeft" doc:"Estimated time remaining in seconds; 0 if unknown."`
+	Node        string     `json:"node" doc:"The node that stores the file."`
+	Reason      string     `json:"reason" doc:"The reason processing failed."`
+	RetryUntil  *time.Time `json:"retryUntil" doc:"Deadline for retrying."`
 }
 
 // StreamingPlaylist is an HLS playlist.
@@ -127,7 +127,7 @@ type VideoFile struct {
 	MetadataURL        *string  `json:"metadataUrl"`
 	HasAudio           bool     `json:"hasAudio"`
 	HasVideo           bool     `json:"hasVideo"`
-	Storage            int      `json:"storage" doc:"0: the node's own disk."`
+	Storage            int      `json:"storage" doc:"0: local file system."`
 }
 
 // VideoText is what stands about a video in a change of it or of a live that is made.
@@ -139,14 +139,14 @@ type VideoText struct {
 	Support         schema.Clearable[string]    `json:"support" rule:"max=1000"`
 	Tags            schema.Clearable[[]string]  `json:"tags" rule:"max=5" item:"line,min=2,max=30"`
 	NSFW            *bool                       `json:"nsfw"`
-	Privacy         *int64                      `json:"privacy" enum:"1,2,3,4,5" doc:"1 public, 2 unlisted, 3 private, 4 internal, 5 by password."`
-	VideoPasswords  *[]string                   `json:"videoPasswords" rule:"max=20" item:"line,min=1,max=255" doc:"For privacy 5."`
+	Privacy         *int64                      `json:"privacy" enum:"1,2,3,4,5" doc:"1 public, 2 unlisted, 3 private, 4 internal, 5 password protected."`
+	VideoPasswords  *[]string                   `json:"videoPasswords" rule:"max=20" item:"line,min=1,max=255" doc:"Passwords of a password-protected video (privacy 5)."`
 	CommentsPolicy  *int64                      `json:"commentsPolicy" enum:"1,2,3"`
-	CommentsEnabled *bool                       `json:"commentsEnabled" doc:"An older form of commentsPolicy."`
+	CommentsEnabled *bool                       `json:"commentsEnabled" doc:"Legacy form of commentsPolicy."`
 	DownloadEnabled *bool                       `json:"downloadEnabled"`
 	OriginallyAt    schema.Clearable[time.Time] `json:"originallyPublishedAt"`
 	Thumbnail       *schema.File                `json:"thumbnailfile" doc:"A JPEG or PNG of at most 4 MB, in a multipart body."`
-	Preview         *schema.File                `json:"previewfile" doc:"The same; it wins over thumbnailfile."`
+	Preview         *schema.File                `json:"previewfile" doc:"Same format as thumbnailfile, and takes precedence over it."`
 }
 
 // VideoChange is a change of a video.
@@ -163,7 +163,7 @@ type Description struct {
 
 // TokenRequest asks for a media token.
 type TokenRequest struct {
-	Password *string `json:"password" rule:"max=255" doc:"Of a video with privacy 5; the header x-peertube-video-password does, too."`
+	Password *string `json:"password" rule:"max=255" doc:"The password of a password-protected video (privacy 5). Can also be sent in the x-peertube-video-password header."`
 }
 
 // VideoToken opens a video's media: "?videoFileToken=" behind their addresses.
@@ -180,8 +180,8 @@ type Token struct {
 // View says that somebody watches.
 type View struct {
 	CurrentTime float64 `json:"currentTime" rule:"required,min=0,max=100000000" doc:"Seconds."`
-	ViewEvent   *string `json:"viewEvent" rule:"line,max=20" doc:"\"seek\", if the viewer has jumped."`
-	SessionID   *string `json:"sessionId" rule:"line,max=128" doc:"A random text that the page makes; nothing of the viewer."`
+	ViewEvent   *string `json:"viewEvent" rule:"line,max=20" doc:"\"seek\" if the viewer changed the playback position."`
+	SessionID   *string `json:"sessionId" rule:"line,max=128" doc:"A random string generated by the player. It does not identify the viewer."`
 	Device      *string `json:"device" rule:"max=255"`
 }
 
@@ -198,5 +198,5 @@ type Chapter struct {
 
 // Storyboards are pictures of a video by which players show what is where.
 type Storyboards struct {
-	Storyboards []struct{} `json:"storyboards" doc:"None are made: there is always an empty list."`
+	Storyboards []struct{} `json:"storyboards" doc:"Always empty. Shoal does not generate storyboards."`
 }

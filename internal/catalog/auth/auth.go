@@ -69,11 +69,11 @@ func newMetrics(reg prometheus.Registerer) metrics {
 	m := metrics{
 		attempts: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Namespace: "shoal", Subsystem: "auth", Name: "attempts_total",
-			Help: "Passwords that were tried, by what for (login, video) and result (right, wrong, throttled, failed).",
+			Help: "Password attempts, by purpose (login, video) and result (right, wrong, throttled, failed).",
 		}, []string{"for", "result"}),
 		hash: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Namespace: "shoal", Subsystem: "auth", Name: "hash_seconds",
-			Help: "Time that a password's hash took, without waiting.", Buckets: []float64{0.025, 0.05, 0.1, 0.2, 0.4, 0.8, 1.6},
+			Help: "Password hashing time in seconds, excluding time in the queue.", Buckets: []float64{0.025, 0.05, 0.1, 0.2, 0.4, 0.8, 1.6},
 		}),
 	}
 	reg.MustRegister(m.attempts, m.hash)

@@ -64,7 +64,7 @@ func (a *Auth) Check(ctx context.Context, access string) (catalog.User, error) {
 			return catalog.User{}, ErrToken
 		}
 		if err != nil {
-			return catalog.User{}, fmt.Errorf("look for the log-in: %w", err)
+			return catalog.User{}, fmt.Errorf("look up session: %w", err)
 		}
 		a.checked.put(index, d, t)
 	}

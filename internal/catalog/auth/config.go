@@ -23,7 +23,7 @@ func (c Config) Validate() error {
 	var errs []error
 	check := func(name string, d, least, most time.Duration) {
 		if d < least || d > most {
-			errs = append(errs, fmt.Errorf("%s is %v: give %v to %v", name, d, least, most))
+			errs = append(errs, fmt.Errorf("%s is %v: must be between %v and %v", name, d, least, most))
 		}
 	}
 	const year = 365 * 24 * time.Hour

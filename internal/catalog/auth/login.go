@@ -39,7 +39,7 @@ func (a *Auth) authenticate(ctx context.Context, name, password string, from net
 	unknown := errors.Is(err, catalog.ErrNotFound)
 	if err != nil && !unknown {
 		try.withdrawn()
-		return catalog.User{}, a.counted("login", fmt.Errorf("look for the user: %w", err))
+		return catalog.User{}, a.counted("login", fmt.Errorf("look up user: %w", err))
 	}
 	// A name that nobody has takes as long as a wrong password.
 	right, err := a.Verify(ctx, password, hash)
@@ -88,7 +88,7 @@ func (a *Auth) Refresh(ctx context.Context, refresh string) (Pair, error) {
 	case errors.Is(err, ErrBlocked):
 		return Pair{}, ErrBlocked
 	case err != nil:
-		return Pair{}, fmt.Errorf("refresh the log-in: %w", err)
+		return Pair{}, fmt.Errorf("refresh session: %w", err)
 	}
 	p.User = t.User
 	return p, nil
@@ -127,7 +127,7 @@ func (a *Auth) ChangePassword(ctx context.Context, access, current, next string,
 	no := false
 	u, err = a.cat.UpdateUser(ctx, u.ID, catalog.UserChange{PasswordHash: &hash, MustChange: &no, KeepToken: d.String()})
 	if err != nil {
-		return catalog.User{}, fmt.Errorf("set the password: %w", err)
+		return catalog.User{}, fmt.Errorf("set password: %w", err)
 	}
 	return u, nil
 }
@@ -137,7 +137,7 @@ func (a *Auth) issue(ctx context.Context, u catalog.User) (Pair, error) {
 	p, n := a.pair()
 	p.User, n.UserID = u, u.ID
 	if err := a.cat.Issue(ctx, n); err != nil {
-		return Pair{}, fmt.Errorf("keep the log-in: %w", err)
+		return Pair{}, fmt.Errorf("save session: %w", err)
 	}
 	return p, nil
 }

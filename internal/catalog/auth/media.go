@@ -103,7 +103,7 @@ func (a *Auth) mediaSecret(ctx context.Context) ([]byte, error) {
 	}
 	text, err := a.cat.Secret(ctx, "media.token", newToken)
 	if err != nil {
-		return nil, fmt.Errorf("look for the secret of media tokens: %w", err)
+		return nil, fmt.Errorf("load media token secret: %w", err)
 	}
 	secret := []byte(text)
 	a.media.Store(&secret)

@@ -25,7 +25,7 @@ func (a *Auth) Root(ctx context.Context, password string) (printed string, err e
 	}
 	if total > 0 {
 		if password != "" {
-			a.log.Warn(`root_password is not used: it is for the first start, and there are users; "shoal password root" sets another one`)
+			a.log.Warn(`root_password ignored because users already exist; run "shoal password root" to reset the password`)
 		}
 		return "", nil
 	}
@@ -47,11 +47,11 @@ func (a *Auth) Root(ctx context.Context, password string) (printed string, err e
 	case errors.Is(err, catalog.ErrNameTaken):
 		return "", nil // another node was first
 	case errors.Is(err, state.ErrUnknownOutcome):
-		return printed, fmt.Errorf("make the user root: %w", err)
+		return printed, fmt.Errorf("create root user: %w", err)
 	case err != nil:
-		return "", fmt.Errorf("make the user root: %w", err)
+		return "", fmt.Errorf("create root user: %w", err)
 	}
-	a.log.Info("the user root was made", "password_printed", printed != "")
+	a.log.Info("root user created", "password_printed", printed != "")
 	return printed, nil
 }
 
@@ -59,8 +59,11 @@ func (a *Auth) Root(ctx context.Context, password string) (printed string, err e
 // returned and must be changed at the first log-in. catalog.ErrNotFound, ErrPassword.
 func (a *Auth) Reset(ctx context.Context, name, password string) (made string, err error) {
 	u, _, err := a.cat.UserByName(ctx, name)
+	if errors.Is(err, catalog.ErrNotFound) {
+		return "", &state.Refusal{Code: catalog.ErrNotFound.Code, Text: fmt.Sprintf("user %q not found", name)}
+	}
 	if err != nil {
-		return "", fmt.Errorf("find the user: %w", err)
+		return "", fmt.Errorf("look up user: %w", err)
 	}
 	if password == "" {
 		made = newPassword()
@@ -74,7 +77,7 @@ func (a *Auth) Reset(ctx context.Context, name, password string) (made string, e
 	}
 	change := made != ""
 	if _, err := a.cat.UpdateUser(ctx, u.ID, catalog.UserChange{PasswordHash: &hash, MustChange: &change}); err != nil {
-		return "", fmt.Errorf("set the password: %w", err)
+		return "", fmt.Errorf("set password: %w", err)
 	}
 	return made, nil
 }

@@ -17,7 +17,7 @@ func (a *Auth) Unlock(ctx context.Context, v *catalog.Video, password string, fr
 	hashes, err := a.cat.PasswordHashes(ctx, v.UUID)
 	if err != nil {
 		try.withdrawn()
-		return a.counted("video", fmt.Errorf("look for the video's passwords: %w", err))
+		return a.counted("video", fmt.Errorf("load video passwords: %w", err))
 	}
 	right, err := a.Verify(ctx, password, hashes...)
 	switch {

@@ -35,7 +35,7 @@ func (p put) Apply(tx *state.Tx) (any, error) {
 	if table != "" {
 		var there bool
 		if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM `+table+` WHERE id = ? AND instr(name, '@') = 0)`, p.Owner).Scan(&there); err != nil {
-			return nil, fmt.Errorf("look for who is to have a picture: %w", err)
+			return nil, fmt.Errorf("look up image owner: %w", err)
 		}
 		if !there {
 			return nil, ErrNotFound

@@ -58,7 +58,7 @@ type Face struct {
 }
 
 // ErrNotFound says that there is no such picture, or nobody here to have one.
-var ErrNotFound = &state.Refusal{Code: "face_not_found", Text: "There is no such account, channel or picture here (any more)."}
+var ErrNotFound = &state.Refusal{Code: "face_not_found", Text: "Account, channel or image not found."}
 
 // Faces changes and reads them. It is safe for concurrent use.
 type Faces struct {
@@ -137,7 +137,7 @@ func (f *Faces) All(ctx context.Context) (map[Place]Face, error) {
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("read which avatars there are: %w", err)
+		return nil, fmt.Errorf("list avatars: %w", err)
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -149,7 +149,7 @@ func (f *Faces) All(ctx context.Context) (map[Place]Face, error) {
 
 func readAll(ctx context.Context, q state.Querier) (map[Place]Face, error) {
 	known := map[Place]Face{}
-	_, err := state.List(ctx, q, "the avatars", func(r state.Row) (none struct{}, err error) {
+	_, err := state.List(ctx, q, "avatars", func(r state.Row) (none struct{}, err error) {
 		var at Place
 		var face Face
 		var updated int64

@@ -19,11 +19,11 @@ const (
 
 // What is refused. errors.Is compares their codes.
 var (
-	ErrNotFound = &state.Refusal{Code: "playlist_not_found", Text: "There is no such playlist, or no such video in it (any more)."}
-	ErrLater    = &state.Refusal{Code: "playlist_later", Text: "“Watch later” stays as it is: only the videos in it change."}
-	ErrChannel  = &state.Refusal{Code: "playlist_channel", Text: "A public playlist needs one of your channels, in which it appears."}
+	ErrNotFound = &state.Refusal{Code: "playlist_not_found", Text: "Playlist or playlist entry not found."}
+	ErrLater    = &state.Refusal{Code: "playlist_later", Text: "The “Watch later” playlist cannot be edited or deleted. You can only change its videos."}
+	ErrChannel  = &state.Refusal{Code: "playlist_channel", Text: "A public playlist must be assigned to one of your channels."}
 	ErrFull     = &state.Refusal{
-		Code: "playlist_full", Text: fmt.Sprintf("There is no more room: an account has up to %d playlists, each with up to %d videos.", mostOfAccount, mostVideos),
+		Code: "playlist_full", Text: fmt.Sprintf("Playlist limit reached. An account can have up to %d playlists with up to %d videos each.", mostOfAccount, mostVideos),
 	}
 )
 
@@ -43,7 +43,7 @@ func (c create) Apply(tx *state.Tx) (any, error) {
 	var there, full bool
 	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM account WHERE id = ?1 AND user_id IS NOT NULL), (SELECT count(*) FROM playlist WHERE account = ?1) >= ?2`,
 		c.Account, mostOfAccount).Scan(&there, &full); err != nil {
-		return nil, fmt.Errorf("count the playlists: %w", err)
+		return nil, fmt.Errorf("count playlists: %w", err)
 	}
 	switch {
 	case !there:
@@ -68,7 +68,7 @@ func (c create) Apply(tx *state.Tx) (any, error) {
 func appears(tx *state.Tx, account, channel int64, privacy catalog.Privacy) error {
 	var own bool
 	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM channel WHERE id = ? AND account_id = ?)`, channel, account).Scan(&own); err != nil {
-		return fmt.Errorf("look for the playlist's channel: %w", err)
+		return fmt.Errorf("look up playlist channel: %w", err)
 	}
 	if channel != 0 && !own || channel == 0 && privacy == catalog.Public {
 		return ErrChannel
@@ -148,7 +148,7 @@ func (a add) Apply(tx *state.Tx) (any, error) {
 	var there, full bool
 	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM playlist WHERE id = ?1) AND EXISTS (SELECT 1 FROM video WHERE id = ?2),
 		(SELECT count(*) FROM playlist_video WHERE playlist = ?1) >= ?3`, a.Playlist, a.Video, mostVideos).Scan(&there, &full); err != nil {
-		return nil, fmt.Errorf("count the playlist's videos: %w", err)
+		return nil, fmt.Errorf("count playlist videos: %w", err)
 	}
 	switch {
 	case !there:
@@ -217,7 +217,7 @@ type move struct {
 func (move) Kind() string { return "playlists.video.move/1" }
 
 func (m move) Apply(tx *state.Tx) (any, error) {
-	all, err := state.List(context.Background(), tx, "the playlist's order", func(r state.Row) (id int64, err error) {
+	all, err := state.List(context.Background(), tx, "playlist order", func(r state.Row) (id int64, err error) {
 		err = r.Scan(&id)
 		return id, err
 	}, `SELECT id FROM playlist_video WHERE playlist = ? ORDER BY place`, m.Playlist)

@@ -44,13 +44,13 @@ func (p putElsewhere) Apply(tx *state.Tx) (any, error) {
 	var id int64
 	err := tx.QueryRow(`SELECT playlist FROM playlist_elsewhere WHERE url = ?`, p.URL).Scan(&id)
 	if err != nil && !errors.Is(err, sql.ErrNoRows) {
-		return nil, fmt.Errorf("look for a playlist of another instance: %w", err)
+		return nil, fmt.Errorf("look up remote playlist: %w", err)
 	}
 	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM account WHERE id = ?1 AND instr(name, '@') > 0) AND (?2 = 0 OR EXISTS (SELECT 1 FROM channel WHERE id = ?2 AND account_id = ?1)),
 		EXISTS (SELECT 1 FROM playlist WHERE uuid = ?3 AND id <> ?4),
 		?4 = 0 AND ((SELECT count(*) FROM playlist WHERE account = ?1) >= ?5 OR (SELECT count(*) FROM playlist_elsewhere) >= ?6)`,
 		p.Account, p.Channel, p.UUID, id, mostOfAccount, mostElsewhere).Scan(&theirs, &taken, &full); err != nil {
-		return nil, fmt.Errorf("look whose a playlist is: %w", err)
+		return nil, fmt.Errorf("look up playlist owner: %w", err)
 	}
 	switch {
 	case !theirs || taken:

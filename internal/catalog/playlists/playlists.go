@@ -192,9 +192,9 @@ func (p *Playlists) List(ctx context.Context, f Filter) (all []Playlist, total i
 	condition := strings.Join(where, " AND ")
 	err = p.read(ctx, func(q state.Querier) (err error) {
 		if err = q.QueryRowContext(ctx, `SELECT count(*) FROM playlist p WHERE `+condition, args...).Scan(&total); err != nil {
-			return fmt.Errorf("count the playlists: %w", err)
+			return fmt.Errorf("count playlists: %w", err)
 		}
-		all, err = state.List(ctx, q, "the playlists", scan, `SELECT `+columns+` FROM playlist p WHERE `+condition+` ORDER BY `+order+`, p.id DESC LIMIT ? OFFSET ?`,
+		all, err = state.List(ctx, q, "playlists", scan, `SELECT `+columns+` FROM playlist p WHERE `+condition+` ORDER BY `+order+`, p.id DESC LIMIT ? OFFSET ?`,
 			append(args, f.Count, f.Start)...)
 		return err
 	})
@@ -204,7 +204,7 @@ func (p *Playlists) List(ctx context.Context, f Filter) (all []Playlist, total i
 // Videos lists what is in a playlist, in its order.
 func (p *Playlists) Videos(ctx context.Context, playlist int64, start, count int) (all []Element, err error) {
 	err = p.read(ctx, func(q state.Querier) (err error) {
-		all, err = state.List(ctx, q, "the videos of a playlist", func(r state.Row) (e Element, err error) {
+		all, err = state.List(ctx, q, "playlist videos", func(r state.Row) (e Element, err error) {
 			err = r.Scan(&e.ID, &e.Video, &e.Start, &e.Stop)
 			return e, err
 		}, `SELECT id, video, start, stop FROM playlist_video WHERE playlist = ? ORDER BY place LIMIT ? OFFSET ?`, playlist, count, start)
@@ -228,7 +228,7 @@ func (p *Playlists) Having(ctx context.Context, account int64, videos ...int64) 
 	all := make(map[int64][]Place, len(videos))
 	err := p.read(ctx, func(q state.Querier) error {
 		for _, v := range videos {
-			places, err := state.List(ctx, q, "where a video is", func(r state.Row) (at Place, err error) {
+			places, err := state.List(ctx, q, "playlists containing video", func(r state.Row) (at Place, err error) {
 				err = r.Scan(&at.Playlist.ID, &at.Playlist.UUID, &at.Playlist.Name, &at.Element, &at.Start, &at.Stop)
 				return at, err
 			}, `SELECT p.id, p.uuid, p.name, v.id, v.start, v.stop FROM playlist_video v JOIN playlist p ON p.id = v.playlist

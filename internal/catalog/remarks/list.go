@@ -176,7 +176,7 @@ func (r *Remarks) Letter(ctx context.Context, id int64) (body []byte, err error)
 	err = r.read(ctx, func(q state.Querier) error {
 		err := q.QueryRowContext(ctx, `SELECT body FROM remark_letter WHERE remark = ?`, id).Scan(&body)
 		if err != nil && !errors.Is(err, sql.ErrNoRows) {
-			return fmt.Errorf("read a comment's activity: %w", err)
+			return fmt.Errorf("read comment activity: %w", err)
 		}
 		return nil
 	})
@@ -215,7 +215,7 @@ func commentOf(ctx context.Context, q state.Querier, where string, args ...any) 
 	case errors.Is(err, sql.ErrNoRows):
 		return Comment{}, ErrNotFound
 	case err != nil:
-		return Comment{}, fmt.Errorf("read a comment: %w", err)
+		return Comment{}, fmt.Errorf("read comment: %w", err)
 	}
 	return c, nil
 }
@@ -225,13 +225,13 @@ func many(ctx context.Context, q state.Querier, query string, args ...any) ([]Co
 }
 
 func rows[T any](ctx context.Context, q state.Querier, scan func(scanner) (T, error), query string, args ...any) ([]T, error) {
-	return state.List(ctx, q, "the comments", scan, query, args...)
+	return state.List(ctx, q, "comments", scan, query, args...)
 }
 
 // value reads one value.
 func value[T any](ctx context.Context, q state.Querier, query string, args ...any) (v T, err error) {
 	if err = q.QueryRowContext(ctx, query, args...).Scan(&v); err != nil {
-		err = fmt.Errorf("read the remarks: %w", err)
+		err = fmt.Errorf("read comments and ratings: %w", err)
 	}
 	return v, err
 }

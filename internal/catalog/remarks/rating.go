@@ -111,7 +111,7 @@ func (r *Remarks) RatingOf(ctx context.Context, video string, by Author) (found 
 func ratingOf(ctx context.Context, q state.Querier, video, who string) (found Rating, err error) {
 	err = q.QueryRowContext(ctx, `SELECT id, value FROM remark_rating WHERE video = ? AND who = ?`, video, who).Scan(&found.ID, &found.Value)
 	if err != nil && !errors.Is(err, sql.ErrNoRows) {
-		return Rating{}, fmt.Errorf("read a rating: %w", err)
+		return Rating{}, fmt.Errorf("read rating: %w", err)
 	}
 	return found, nil
 }
@@ -138,7 +138,7 @@ func (r *Remarks) Tallies(ctx context.Context, videos ...string) (map[string]Tal
 				continue
 			}
 			if err != nil {
-				return fmt.Errorf("count the remarks on a video: %w", err)
+				return fmt.Errorf("count comments and ratings: %w", err)
 			}
 			all[v] = t
 		}

@@ -43,12 +43,12 @@ const (
 
 // What is refused. errors.Is compares their codes.
 var (
-	ErrNotFound = &state.Refusal{Code: "comment_not_found", Text: "There is no such comment (any more). Load the page again."}
-	ErrInvalid  = &state.Refusal{Code: "comment_invalid", Text: fmt.Sprintf("A comment has 1 to %d characters.", MaxText)}
-	ErrFull     = &state.Refusal{Code: "comments_full", Text: "There are as many comments as there can be: remove some first."}
+	ErrNotFound = &state.Refusal{Code: "comment_not_found", Text: "Comment not found. Reload the page."}
+	ErrInvalid  = &state.Refusal{Code: "comment_invalid", Text: fmt.Sprintf("A comment must be 1 to %d characters long.", MaxText)}
+	ErrFull     = &state.Refusal{Code: "comments_full", Text: "The comment limit has been reached. Delete some comments first."}
 	// ErrUndone refuses what was taken back before it came.
-	ErrUndone = &state.Refusal{Code: "comment_undone", Text: "This comment was taken back already."}
-	ErrVideo  = &state.Refusal{Code: "comment_video", Text: "The video is not there any more."}
+	ErrUndone = &state.Refusal{Code: "comment_undone", Text: "This comment has already been deleted."}
+	ErrVideo  = &state.Refusal{Code: "comment_video", Text: "This video no longer exists."}
 )
 
 // State is how a comment stands.

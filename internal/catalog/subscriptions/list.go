@@ -18,7 +18,7 @@ type Subscription struct {
 // Of lists what a user follows, by the channels' names.
 func (s *Subscriptions) Of(ctx context.Context, user int64) (all []Subscription, err error) {
 	err = s.read(ctx, func(q state.Querier) (err error) {
-		all, err = state.List(ctx, q, "the subscriptions", func(r state.Row) (one Subscription, err error) {
+		all, err = state.List(ctx, q, "subscriptions", func(r state.Row) (one Subscription, err error) {
 			var since int64
 			err = r.Scan(&one.Name, &one.URL, &since)
 			one.Since = time.UnixMilli(since).UTC()
@@ -34,7 +34,7 @@ func (s *Subscriptions) Of(ctx context.Context, user int64) (all []Subscription,
 func (s *Subscriptions) Names(ctx context.Context, user int64) ([]string, error) {
 	names := []string{}
 	err := s.read(ctx, func(q state.Querier) error {
-		all, err := state.List(ctx, q, "the subscriptions", func(r state.Row) (name string, err error) {
+		all, err := state.List(ctx, q, "subscriptions", func(r state.Row) (name string, err error) {
 			err = r.Scan(&name)
 			return name, err
 		}, `SELECT channel FROM subscription WHERE user = ? ORDER BY channel`, user)
@@ -74,7 +74,7 @@ func ask[T any](ctx context.Context, s *Subscriptions, channels []string, query 
 // Elsewhere lists the channels of other instances that somebody here follows, by their names.
 func (s *Subscriptions) Elsewhere(ctx context.Context) (all []Channel, err error) {
 	err = s.read(ctx, func(q state.Querier) (err error) {
-		all, err = state.List(ctx, q, "the channels of other instances", func(r state.Row) (c Channel, err error) {
+		all, err = state.List(ctx, q, "remote channels", func(r state.Row) (c Channel, err error) {
 			err = r.Scan(&c.Name, &c.URL)
 			return c, err
 		}, `SELECT channel, url FROM subscription_elsewhere ORDER BY channel`)
@@ -87,7 +87,7 @@ func (s *Subscriptions) Elsewhere(ctx context.Context) (all []Channel, err error
 func (s *Subscriptions) Wanted(ctx context.Context, urls ...string) (yes bool, err error) {
 	list, err := json.Marshal(urls)
 	if err != nil {
-		return false, fmt.Errorf("look for subscriptions: %w", err)
+		return false, fmt.Errorf("look up subscriptions: %w", err)
 	}
 	err = s.read(ctx, func(q state.Querier) (err error) {
 		yes, err = value[bool](ctx, q, `SELECT EXISTS (SELECT 1 FROM subscription_elsewhere WHERE url IN (SELECT value FROM json_each(?)))`, string(list))

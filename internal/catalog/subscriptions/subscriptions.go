@@ -22,12 +22,12 @@ const (
 
 // What is refused. errors.Is compares their codes.
 var (
-	ErrChannel = &state.Refusal{Code: "channel_not_found", Text: "There is no such channel (any more)."}
+	ErrChannel = &state.Refusal{Code: "channel_not_found", Text: "Channel not found."}
 	ErrFull    = &state.Refusal{
 		Code: "subscriptions_full",
-		Text: fmt.Sprintf("You follow as many channels as you can, which are %d: leave one first.", mostOfUser),
+		Text: fmt.Sprintf("You have reached the limit of %d subscriptions. Unsubscribe from a channel first.", mostOfUser),
 	}
-	ErrFullHere = &state.Refusal{Code: "subscriptions_full_here", Text: "This instance has as many subscriptions as it can keep: ask its admins."}
+	ErrFullHere = &state.Refusal{Code: "subscriptions_full_here", Text: "This instance has reached its subscription limit. Contact an administrator."}
 )
 
 // Channel is one that can be followed.
@@ -91,7 +91,7 @@ func (p putSubscription) room(tx *state.Tx) error {
 		(SELECT count(*) FROM subscription) >= ?5 OR ?3 <> '' AND NOT EXISTS (SELECT 1 FROM subscription_elsewhere WHERE channel = ?2)
 			AND (SELECT count(*) FROM subscription_elsewhere) >= ?6`,
 		p.User, p.Channel, p.URL, mostOfUser, most, mostElsewhere).Scan(&here, &known, &full, &fullHere); err != nil {
-		return fmt.Errorf("count the subscriptions: %w", err)
+		return fmt.Errorf("count subscriptions: %w", err)
 	}
 	switch {
 	case !here:
@@ -173,7 +173,7 @@ func (s *Subscriptions) read(ctx context.Context, do func(state.Querier) error) 
 // value reads one value; its zero value if there is no row.
 func value[T any](ctx context.Context, q state.Querier, query string, args ...any) (v T, err error) {
 	if err = q.QueryRowContext(ctx, query, args...).Scan(&v); err != nil && !errors.Is(err, sql.ErrNoRows) {
-		return v, fmt.Errorf("read the subscriptions: %w", err)
+		return v, fmt.Errorf("read subscriptions: %w", err)
 	}
 	return v, nil
 }
