@@ -1,10 +1,11 @@
 package actors
 
 import (
-	"container/list"
 	"context"
 	"sync"
 	"time"
+
+	"github.com/hashicorp/golang-lru/v2/simplelru"
 
 	"shoal/internal/network/fetch"
 )
@@ -29,11 +30,10 @@ type memory[V any] struct {
 	now func() time.Time
 
 	mu     sync.Mutex
-	names  map[string]*list.Element // of *entry[V]
-	recent list.List                // those with a value; what was used last is in front
-	failed list.List                // likewise the others
-	bytes  int                      // of recent
-	asked  map[string]chan struct{} // closed when the answer has come
+	recent *simplelru.LRU[string, *entry[V]] // those with a value
+	failed *simplelru.LRU[string, *entry[V]] // the others
+	bytes  int                               // of recent
+	asked  map[string]chan struct{}          // closed when the answer has come
 }
 
 // entry is what is known of a name.
@@ -49,7 +49,11 @@ type entry[V any] struct {
 }
 
 func newMemory[V any](now func() time.Time) *memory[V] {
-	return &memory[V]{now: now, names: map[string]*list.Element{}, asked: map[string]chan struct{}{}}
+	m := &memory[V]{now: now, asked: map[string]chan struct{}{}}
+	// NewLRU fails only if the size is not positive.
+	m.recent, _ = simplelru.NewLRU(maxNames, func(_ string, e *entry[V]) { m.bytes -= e.size() })
+	m.failed, _ = simplelru.NewLRU[string, *entry[V]](maxFailed, nil)
+	return m
 }
 
 // get gives what is known of a name, or asks. fresh wants to have it asked, though there is an answer. ask says how many bytes its
@@ -107,17 +111,16 @@ func (m *memory[V]) near(name string, fresh bool) (value V, ok bool) {
 
 // known gives what holds of a name; ok is false if it is time to ask. The caller holds mu.
 func (m *memory[V]) known(name string, fresh bool) (value V, _ error, ok bool) {
-	at := m.names[name]
-	if at == nil {
+	e := m.peek(name)
+	if e == nil {
 		return value, nil, false
 	}
-	e := at.Value.(*entry[V])
 	now := m.now()
 	wanted := fresh || e.stale || !e.has || now.Sub(e.at) >= keep
 	if wanted && now.Sub(e.tried) >= e.pause() {
 		return value, nil, false
 	}
-	m.shelf(e).MoveToFront(at)
+	m.shelf(e).Get(name) // mark as recently used
 	if e.err != nil && (fresh || !e.has) {
 		return value, e.err, true
 	}
@@ -141,41 +144,37 @@ func (m *memory[V]) put(name string, value V, bytes int) {
 // learn keeps an answer. One that may be another later leaves in force what was known. The caller holds mu.
 func (m *memory[V]) learn(name string, value V, bytes int, err error) {
 	e := &entry[V]{name: name}
-	if at := m.names[name]; at != nil {
-		e = m.take(at)
+	if old := m.peek(name); old != nil {
+		m.shelf(old).Remove(name)
+		e = old
 	}
 	now := m.now()
 	e.tried, e.err = now, err
 	if err == nil || !fetch.Temporary(err) {
 		e.value, e.has, e.bytes, e.at, e.stale = value, err == nil, bytes, now, false
 	}
-	m.names[name] = m.shelf(e).PushFront(e)
+	m.shelf(e).Add(name, e)
 	if e.has {
 		m.bytes += e.size()
 	}
-	for m.recent.Len() > maxNames || m.bytes > maxBytes {
-		m.take(m.recent.Back())
-	}
-	for m.failed.Len() > maxFailed {
-		m.take(m.failed.Back())
+	for m.bytes > maxBytes {
+		m.recent.RemoveOldest()
 	}
 }
 
-// shelf is the list that an entry is in.
-func (m *memory[V]) shelf(e *entry[V]) *list.List {
+// shelf is the cache that an entry is in.
+func (m *memory[V]) shelf(e *entry[V]) *simplelru.LRU[string, *entry[V]] {
 	if e.has {
-		return &m.recent
+		return m.recent
 	}
-	return &m.failed
+	return m.failed
 }
 
-// take takes an entry out. The caller holds mu.
-func (m *memory[V]) take(at *list.Element) *entry[V] {
-	e := at.Value.(*entry[V])
-	m.shelf(e).Remove(at)
-	delete(m.names, e.name)
-	if e.has {
-		m.bytes -= e.size()
+// peek returns the entry for name, or nil, without marking it as used. The caller must hold mu.
+func (m *memory[V]) peek(name string) *entry[V] {
+	e, ok := m.recent.Peek(name)
+	if !ok {
+		e, _ = m.failed.Peek(name)
 	}
 	return e
 }
@@ -186,11 +185,10 @@ func (e *entry[V]) size() int { return e.bytes + overhead + len(e.name) }
 func (m *memory[V]) last(name string) (value V, ok bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	at := m.names[name]
-	if at == nil {
+	e := m.peek(name)
+	if e == nil {
 		return value, false
 	}
-	e := at.Value.(*entry[V])
 	return e.value, e.has && !e.stale
 }
 
@@ -198,7 +196,7 @@ func (m *memory[V]) last(name string) (value V, ok bool) {
 func (m *memory[V]) outdate(name string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if at := m.names[name]; at != nil {
-		at.Value.(*entry[V]).stale = true
+	if e := m.peek(name); e != nil {
+		e.stale = true
 	}
 }

@@ -16,12 +16,11 @@ func TestBounds(t *testing.T) {
 		_, _ = m.get(t.Context(), strconv.Itoa(i), false, ask)
 		_, _ = m.get(t.Context(), "0", false, func(context.Context) (int, int, error) { t.Error("what is used is forgotten"); return 0, 0, nil })
 	}
-	if len(m.names) != m.recent.Len() || m.bytes > maxBytes || len(m.names) < maxBytes/5000 {
-		t.Errorf("%d names, %d in order, %d bytes", len(m.names), m.recent.Len(), m.bytes)
+	if m.failed.Len() != 0 || m.bytes > maxBytes || m.recent.Len() < maxBytes/5000 {
+		t.Errorf("%d names, %d failed, %d bytes", m.recent.Len(), m.failed.Len(), m.bytes)
 	}
 	sum := 0
-	for at := m.recent.Front(); at != nil; at = at.Next() {
-		e := at.Value.(*entry[int])
+	for _, e := range m.recent.Values() {
 		sum += e.size()
 	}
 	if sum != m.bytes {
@@ -42,7 +41,7 @@ func TestFailures(t *testing.T) {
 	if v, ok := m.near("quiet", false); !ok || v != 1 {
 		t.Error("who was known is forgotten")
 	}
-	if len(m.names) != maxFailed+1 || m.failed.Len() != maxFailed {
-		t.Errorf("%d names, %d of them failed", len(m.names), m.failed.Len())
+	if m.recent.Len() != 1 || m.failed.Len() != maxFailed {
+		t.Errorf("%d names, %d failed", m.recent.Len(), m.failed.Len())
 	}
 }

@@ -6,14 +6,16 @@
 package assets
 
 import (
-	"container/list"
 	"context"
 	"errors"
 	"hash/maphash"
+	"math"
 	"net/http"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/hashicorp/golang-lru/v2/simplelru"
 
 	"shoal/internal/media/captions"
 	"shoal/internal/network/fetch"
@@ -81,8 +83,7 @@ type Assets struct {
 	hosts  [64]chan struct{} // places for hosts, by a sum of their names
 
 	mu    sync.Mutex
-	known map[name]*list.Element // of *copied
-	order *list.List             // the one that was asked for last in front
+	known *simplelru.LRU[name, *copied]
 	bytes int
 }
 
@@ -97,7 +98,9 @@ type copied struct {
 
 // New makes an Assets without any.
 func New(c Client) *Assets {
-	a := &Assets{client: c, slots: make(chan struct{}, atOnce), seed: maphash.MakeSeed(), known: map[name]*list.Element{}, order: list.New()}
+	a := &Assets{client: c, slots: make(chan struct{}, atOnce), seed: maphash.MakeSeed()}
+	// The cache is bounded by bytes, not by entries. NewLRU fails only if the size is not positive.
+	a.known, _ = simplelru.NewLRU(math.MaxInt, func(_ name, c *copied) { a.bytes -= entry + len(c.data) })
 	for i := range a.hosts {
 		a.hosts[i] = make(chan struct{}, ofHost)
 	}
@@ -159,25 +162,16 @@ func (a *Assets) get(ctx context.Context, n name) (data []byte, kind string, err
 func (a *Assets) find(n name) (c *copied, mine bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if e := a.known[n]; e != nil {
-		c = e.Value.(*copied)
+	if c, ok := a.known.Get(n); ok {
 		if c.until.IsZero() || time.Now().Before(c.until) {
-			a.order.MoveToFront(e)
 			return c, false
 		}
-		a.remove(e)
+		a.known.Remove(n)
 	}
 	c = &copied{name: n, done: make(chan struct{})}
-	a.known[n] = a.order.PushFront(c)
+	a.known.Add(n, c)
 	a.bytes += entry
 	return c, true
-}
-
-// remove forgets one. The lock is held.
-func (a *Assets) remove(e *list.Element) {
-	c := a.order.Remove(e).(*copied)
-	delete(a.known, c.name)
-	a.bytes -= entry + len(c.data)
 }
 
 func (a *Assets) fetch(ctx context.Context, c *copied) {
@@ -198,12 +192,11 @@ func (a *Assets) fetch(ctx context.Context, c *copied) {
 		c.until = time.Now().Add(life)
 	}
 	close(c.done)
-	e := a.known[c.name]
-	if e == nil || e.Value != c {
+	if cached, _ := a.known.Peek(c.name); cached != c {
 		return
 	}
 	a.bytes += len(data)
 	for a.bytes > maxBytes {
-		a.remove(a.order.Back())
+		a.known.RemoveOldest()
 	}
 }

@@ -88,16 +88,20 @@ func TestBounded(t *testing.T) {
 			if _, _, err := p.Picture(t.Context(), url); err != nil {
 				t.Fatal(err)
 			}
-			if p.bytes > maxBytes || len(p.known) != p.order.Len() {
-				t.Fatalf("%d bytes, %d of %d", p.bytes, len(p.known), p.order.Len())
+			size := 0
+			for _, c := range p.known.Values() {
+				size += entry + len(c.data)
+			}
+			if p.bytes > maxBytes || p.bytes != size {
+				t.Fatalf("counted %d bytes, cached %d", p.bytes, size)
 			}
 		}
 		for n := range 40 {
 			get(n)
 			get(0)
 		}
-		if h.asked["0"] != 1 || len(p.known) > 16 {
-			t.Errorf("the one that is always asked for was fetched %d times; %d are kept", h.asked["0"], len(p.known))
+		if h.asked["0"] != 1 || p.known.Len() > 16 {
+			t.Errorf("the one that is always asked for was fetched %d times; %d are kept", h.asked["0"], p.known.Len())
 		}
 	})
 }

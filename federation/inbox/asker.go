@@ -69,7 +69,7 @@ func (a asker) ask(ctx context.Context, name string) (leave func(), _ error) {
 	if !ok {
 		return nil, fmt.Errorf("%w: %w", httpsig.ErrKeyUnavailable, errBusy)
 	}
-	if a.in.asksByAddress.count(a.from, now) > 0 || a.in.asksBySite.count(a.site, now) > 0 || a.in.asksByHost.count(to, now) > 0 {
+	if !a.in.asksByAddress.allow(a.from, now) || !a.in.asksBySite.allow(a.site, now) || !a.in.asksByHost.allow(to, now) {
 		leave()
 		return nil, fmt.Errorf("%w: %w", httpsig.ErrKeyUnavailable, errBusy)
 	}

@@ -123,7 +123,7 @@ func refuse(status int, message string, cause error) (string, error) {
 
 func (in *Inbox) answer(r *http.Request) (outcome string, _ error) {
 	from := in.origin(r)
-	if in.visits.count(from, in.o.Now()) > 0 {
+	if !in.visits.allow(from, in.o.Now()) {
 		return refuse(http.StatusTooManyRequests, "too many activities from this IP address; retry later", nil)
 	}
 	leave, ok := in.bodies.take(from, bodiesAtOnce)
@@ -175,10 +175,10 @@ func (in *Inbox) muted(ctx context.Context, a *activitypub.Activity) (bool, erro
 func (in *Inbox) work(r *http.Request, body []byte, a *activitypub.Activity, bearer string) (outcome string, _ error) {
 	// The bearer is in it, so that nobody takes the place of what the actor itself will bring.
 	about, host := in.hash("about", bearer, a.Actor, subject(a)), in.hash("host", activitypub.HostOf(bearer))
-	if now := in.o.Now(); isLetter(a) && (in.letters.count(in.origin(r), now) > 0 || in.letters.count(host, now) > 0) {
+	if now := in.o.Now(); isLetter(a) && (!in.letters.allow(in.origin(r), now) || !in.letters.allow(host, now)) {
 		return refuse(http.StatusServiceUnavailable, "too many follows and reports from this instance; retry later", nil)
 	}
-	if isRemark(a) && in.remarks.count(in.origin(r), in.o.Now()) > 0 {
+	if isRemark(a) && !in.remarks.allow(in.origin(r), in.o.Now()) {
 		return refuse(http.StatusServiceUnavailable, "too many comments and ratings from this IP address; retry later", nil)
 	}
 	for _, queue := range []struct {

@@ -6,6 +6,8 @@ import (
 	"hash/maphash"
 	"sync"
 	"time"
+
+	"golang.org/x/time/rate"
 )
 
 const (
@@ -33,7 +35,7 @@ const (
 	// by one, too. That of a host is bounded by who takes them.
 	remarks, remarksIn = 600, time.Minute
 
-	// remembered bounds each table, at some 50 bytes an entry.
+	// remembered bounds each table, at 50 to 120 bytes an entry.
 	remembered = 16384
 )
 
@@ -50,34 +52,27 @@ func put[K comparable, V any](table map[K]V, key K, value V) {
 
 // meter bounds how often something happens to each key. Safe for concurrent use.
 type meter struct {
-	most float64
+	most int
 	in   time.Duration
 
 	mu    sync.Mutex
-	known map[uint64]tally
-}
-
-// tally counts, and forgets slowly.
-type tally struct {
-	level float64
-	last  time.Time
+	known map[uint64]*rate.Limiter
 }
 
 func newMeter(most int, in time.Duration) *meter {
-	return &meter{most: float64(most), in: in, known: map[uint64]tally{}}
+	return &meter{most: most, in: in, known: map[uint64]*rate.Limiter{}}
 }
 
-// count lets it happen once more, or says how long to wait.
-func (m *meter) count(key uint64, now time.Time) (wait time.Duration) {
+// allow reports whether key is within its rate limit, and if so counts one event.
+func (m *meter) allow(key uint64, now time.Time) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	t := m.known[key]
-	level := max(0, t.level-m.most*max(0, now.Sub(t.last).Seconds())/m.in.Seconds())
-	if level+1 > m.most {
-		return max(time.Second, time.Duration((level+1-m.most)/m.most*float64(m.in)))
+	l := m.known[key]
+	if l == nil {
+		l = rate.NewLimiter(rate.Limit(float64(m.most)/m.in.Seconds()), m.most)
+		put(m.known, key, l)
 	}
-	put(m.known, key, tally{level + 1, now})
-	return 0
+	return l.AllowN(now, 1)
 }
 
 // places bounds how many are somewhere at once. Nobody waits. Safe for concurrent use.

@@ -18,18 +18,18 @@ import (
 func TestMeter(t *testing.T) {
 	m, now := newMeter(10, 10*time.Second), time.Unix(1e9, 0)
 	for i := range 10 {
-		if m.count(1, now) != 0 {
+		if !m.allow(1, now) {
 			t.Errorf("%d is too many", i)
 		}
 	}
-	if wait := m.count(1, now); wait != time.Second {
-		t.Errorf("wait %v", wait)
+	if m.allow(1, now.Add(time.Second-time.Millisecond)) {
+		t.Error("allowed an event before a token was refilled")
 	}
-	if m.count(2, now) != 0 || m.count(1, now.Add(time.Second)) != 0 || m.count(1, now.Add(time.Second)) == 0 {
+	if !m.allow(2, now) || !m.allow(1, now.Add(time.Second)) || m.allow(1, now.Add(time.Second)) {
 		t.Error("another one is held up, or nothing is forgotten")
 	}
 	for i := range 3 * remembered {
-		m.count(uint64(i), now)
+		m.allow(uint64(i), now)
 	}
 	if len(m.known) != remembered {
 		t.Errorf("%d are remembered", len(m.known))
@@ -131,7 +131,7 @@ func TestRemarks(t *testing.T) {
 	like := s.request(t, s.far.Account.ID, s.far.Like(s.far.Account.ID, us+"/videos/watch/1", us+"/accounts/alice", "1"))
 	like.RemoteAddr = "198.51.100.1:1"
 	for range remarks {
-		s.remarks.count(s.origin(like), s.now())
+		s.remarks.allow(s.origin(like), s.now())
 	}
 	if w := s.send(like); w.Code != http.StatusServiceUnavailable {
 		t.Errorf("one more: %d", w.Code)

@@ -114,12 +114,15 @@ func TestPace(t *testing.T) {
 	if fmt.Sprint(got) != "[3 3 2 3]" {
 		t.Error(got)
 	}
+	if wait := toFault(p.take(1, now.Add(time.Second/4))).retry; wait != 750*time.Millisecond {
+		t.Errorf("retry after %v, want 750ms", wait)
+	}
 	for u := range int64(3 * mostPaced) {
 		now = now.Add(time.Second)
 		_ = p.take(u, now)
 	}
-	if len(p.free) > mostPaced {
-		t.Error(len(p.free))
+	if len(p.limiters) > mostPaced {
+		t.Error(len(p.limiters))
 	}
 }
 

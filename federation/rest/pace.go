@@ -1,8 +1,11 @@
 package rest
 
 import (
+	"maps"
 	"sync"
 	"time"
+
+	"golang.org/x/time/rate"
 
 	"shoal/internal/catalog/auth"
 )
@@ -12,8 +15,8 @@ type pace struct {
 	burst int
 	each  time.Duration
 
-	mu   sync.Mutex
-	free map[int64]time.Time // when a user has all of burst again
+	mu       sync.Mutex
+	limiters map[int64]*rate.Limiter // by user ID
 }
 
 // All nodes keep what users make, and what is public leaves a line in the news for ever, even if it is deleted: a user may make
@@ -27,28 +30,25 @@ const (
 const mostPaced = 1000
 
 func newPace(burst int, each time.Duration) *pace {
-	return &pace{burst: burst, each: each, free: map[int64]time.Time{}}
+	return &pace{burst: burst, each: each, limiters: map[int64]*rate.Limiter{}}
 }
 
 // take counts one more; an *auth.ErrThrottled says how long to wait.
 func (p *pace) take(user int64, now time.Time) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.free) >= mostPaced {
-		for u, at := range p.free {
-			if !at.After(now) {
-				delete(p.free, u)
-			}
-		}
+	if len(p.limiters) >= mostPaced {
+		maps.DeleteFunc(p.limiters, func(_ int64, l *rate.Limiter) bool {
+			return l.TokensAt(now) >= float64(p.burst)
+		})
 	}
-	at := p.free[user]
-	if at.Before(now) {
-		at = now
+	l := p.limiters[user]
+	if l == nil {
+		l = rate.NewLimiter(rate.Every(p.each), p.burst)
+		p.limiters[user] = l
 	}
-	at = at.Add(p.each)
-	if wait := at.Sub(now) - time.Duration(p.burst)*p.each; wait > 0 {
-		return &auth.ErrThrottled{RetryAfter: wait}
+	if !l.AllowN(now, 1) {
+		return &auth.ErrThrottled{RetryAfter: time.Duration((1 - l.TokensAt(now)) * float64(p.each))}
 	}
-	p.free[user] = at
 	return nil
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/hashicorp/golang-lru/v2/simplelru"
+
 	"shoal/internal/catalog"
 )
 
@@ -16,7 +18,7 @@ const maxSessions = 1024
 type sessions struct {
 	mu    sync.Mutex
 	index uint64
-	known *lru[digest, catalog.Token]
+	known *simplelru.LRU[digest, catalog.Token]
 }
 
 func (s *sessions) init() { s.known = newLRU[digest, catalog.Token](maxSessions) }
@@ -25,8 +27,8 @@ func (s *sessions) init() { s.known = newLRU[digest, catalog.Token](maxSessions)
 func (s *sessions) at(index uint64) bool {
 	if index > s.index {
 		s.index = index
-		if s.known.len() > 0 {
-			s.known.clear()
+		if s.known.Len() > 0 {
+			s.known.Purge()
 		}
 	}
 	return index == s.index
@@ -38,14 +40,14 @@ func (s *sessions) get(index uint64, d digest) (t catalog.Token, ok bool) {
 	if !s.at(index) {
 		return t, false
 	}
-	return s.known.get(d)
+	return s.known.Get(d)
 }
 
 func (s *sessions) put(index uint64, d digest, t catalog.Token) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.at(index) {
-		s.known.put(d, t)
+		s.known.Add(d, t)
 	}
 }
 

@@ -193,7 +193,7 @@ func TestCheckRemembers(t *testing.T) {
 		d, _ := digestOf(newToken())
 		s.checked.put(s.cat.Index(), d, catalog.Token{})
 	}
-	if n := s.checked.known.len(); n != maxSessions {
+	if n := s.checked.known.Len(); n != maxSessions {
 		t.Errorf("%d log-ins are remembered", n)
 	}
 	// What was read before a change that another has seen already is not remembered.

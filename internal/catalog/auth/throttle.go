@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hashicorp/golang-lru/v2/simplelru"
+
 	"shoal/internal/network/listen"
 )
 
@@ -68,10 +70,10 @@ type throttle struct {
 	seed maphash.Seed
 
 	mu        sync.Mutex
-	pairs     *lru[uint64, tally]
-	addresses *lru[uint64, tally]
-	sites     *lru[uint64, tally]
-	names     *lru[uint64, tally]
+	pairs     *simplelru.LRU[uint64, tally]
+	addresses *simplelru.LRU[uint64, tally]
+	sites     *simplelru.LRU[uint64, tally]
+	names     *simplelru.LRU[uint64, tally]
 }
 
 func newThrottle() *throttle {
@@ -104,10 +106,10 @@ func (t *throttle) begin(name string, from netip.Addr, at time.Time) (attempt, t
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	pair, _ := t.pairs.get(a.pair)
-	one, _ := t.addresses.get(a.address)
-	site, _ := t.sites.get(a.site)
-	all, _ := t.names.get(a.name)
+	pair, _ := t.pairs.Get(a.pair)
+	one, _ := t.addresses.Get(a.address)
+	site, _ := t.sites.Get(a.site)
+	all, _ := t.names.Get(a.name)
 
 	p := pairPace
 	if all.now(at, wary)-pair.now(at, pairPace) >= attacked {
@@ -116,10 +118,10 @@ func (t *throttle) begin(name string, from netip.Addr, at time.Time) (attempt, t
 	if wait := max(pair.wait(at, p), one.wait(at, addressPace), site.wait(at, sitePace)); wait > 0 {
 		return attempt{}, max(wait, time.Second)
 	}
-	t.pairs.put(a.pair, tally{pair.now(at, pairPace) + 1, at})
-	t.addresses.put(a.address, tally{one.now(at, addressPace) + 1, at})
-	t.sites.put(a.site, tally{site.now(at, sitePace) + 1, at})
-	t.names.put(a.name, tally{all.now(at, wary) + 1, at})
+	t.pairs.Add(a.pair, tally{pair.now(at, pairPace) + 1, at})
+	t.addresses.Add(a.address, tally{one.now(at, addressPace) + 1, at})
+	t.sites.Add(a.site, tally{site.now(at, sitePace) + 1, at})
+	t.names.Add(a.name, tally{all.now(at, wary) + 1, at})
 	return a, 0
 }
 
@@ -129,7 +131,7 @@ func (a attempt) succeeded() {
 	t := a.throttle
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.pairs.remove(a.pair)
+	t.pairs.Remove(a.pair)
 	t.less(t.addresses, a.address)
 	t.less(t.sites, a.site)
 	t.less(t.names, a.name)
@@ -146,9 +148,9 @@ func (a attempt) withdrawn() {
 	t.less(t.names, a.name)
 }
 
-func (t *throttle) less(of *lru[uint64, tally], key uint64) {
-	if n, ok := of.get(key); ok {
+func (t *throttle) less(of *simplelru.LRU[uint64, tally], key uint64) {
+	if n, ok := of.Get(key); ok {
 		n.level = max(0, n.level-1)
-		of.put(key, n)
+		of.Add(key, n)
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/golang-lru/v2/simplelru"
+
 	"shoal/internal/catalog"
 )
 
@@ -183,9 +185,9 @@ func TestThrottleIsBounded(t *testing.T) {
 	for i := range 5 * remembered {
 		th.begin(fmt.Sprint(i), netip.AddrFrom4([4]byte{198, byte(i >> 16), byte(i >> 8), byte(i)}), time.Unix(int64(i), 0))
 	}
-	for _, table := range []*lru[uint64, tally]{th.pairs, th.addresses, th.sites, th.names} {
-		if table.len() != remembered {
-			t.Errorf("a table has %d entries", table.len())
+	for _, table := range []*simplelru.LRU[uint64, tally]{th.pairs, th.addresses, th.sites, th.names} {
+		if table.Len() != remembered {
+			t.Errorf("a table has %d entries", table.Len())
 		}
 	}
 }
