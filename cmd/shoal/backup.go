@@ -14,7 +14,7 @@ import (
 // backUp writes a backup into a file, which has its name when it is whole; "-" for the output.
 func backUp(ctx context.Context, c *call) error {
 	if len(c.args) != 1 {
-		return fmt.Errorf("%w: name the file to write, or - for the output", errUsage)
+		return fmt.Errorf("%w: expected a file name, or - for standard output", errUsage)
 	}
 	recordings := c.opts["recordings"] == "true"
 	if c.args[0] == "-" {
@@ -34,9 +34,9 @@ func backUp(ctx context.Context, c *call) error {
 	}
 	missing := ""
 	if sum.Missing > 0 {
-		missing = fmt.Sprintf(" (%d are missing: no node in reach has them, or they are too many)", sum.Missing)
+		missing = fmt.Sprintf(" (%d omitted: on unreachable nodes or over the limit)", sum.Missing)
 	}
-	_, err = fmt.Fprintf(c.out, "%s holds the state up to change %d, %d pictures of videos%s, and %d of %d files of recordings on this node. It lets whoever has it in: keep it as you keep passwords.\n",
+	_, err = fmt.Fprintf(c.out, "Wrote %s: state at index %d, %d thumbnails%s, %d of %d recording files on this node.\nThe backup contains keys and password hashes. Keep it private.\n",
 		c.args[0], sum.Index, sum.Pictures, missing, sum.Included, len(sum.Recordings))
 	return err
 }
@@ -58,7 +58,7 @@ func filled(ctx context.Context, f *os.File, fill func() error) (sum backup.Summ
 // restore makes an empty data folder what a backup holds. No node may run on it.
 func restore(ctx context.Context, c *call) error {
 	if len(c.args) != 1 {
-		return fmt.Errorf("%w: name the file of the backup, or - for the input", errUsage)
+		return fmt.Errorf("%w: expected a backup file, or - for standard input", errUsage)
 	}
 	in := io.Reader(os.Stdin)
 	if c.args[0] != "-" {
@@ -73,7 +73,7 @@ func restore(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(c.out, "The state up to change %d, made %s, is in %s, as a new cluster of one node. Start it, and let others join.\n",
+	_, err = fmt.Fprintf(c.out, "Restored the state at index %d (backed up %s) to %s as a new single-node cluster.\nStart the node, then join any other nodes to it.\n",
 		done.Index, done.Made.Local().Format("2006-01-02 15:04"), c.cfg.Data)
 	return err
 }

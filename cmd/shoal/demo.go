@@ -26,7 +26,8 @@ const (
 )
 
 // demo runs a scratch node with a live to look at, until ctx ends. Nothing of it stays.
-func demo(ctx context.Context, cfg *config.Config, stdout, stderr io.Writer) error {
+func demo(ctx context.Context, c *call) error {
+	cfg, stdout, stderr := c.cfg, c.out, c.errOut
 	// The demo is read by a person, who is told what matters: what goes well needs no log.
 	if cfg.Log == obs.DefaultLogConfig() {
 		cfg.Log.Level = "warn"
@@ -37,7 +38,7 @@ func demo(ctx context.Context, cfg *config.Config, stdout, stderr io.Writer) err
 	}
 	scratch, err := os.MkdirTemp("", "shoal-demo-")
 	if err != nil {
-		return fmt.Errorf("make a folder for the demo: %w", err)
+		return fmt.Errorf("create demo directory: %w", err)
 	}
 	defer os.RemoveAll(scratch)
 	cfg.Data = scratch
@@ -109,7 +110,7 @@ func keepPublishing(ctx context.Context, p *encoder.Publisher, log *slog.Logger)
 		if ctx.Err() != nil {
 			return nil
 		}
-		log.Warn("the demo's encoder was cut off; it comes back", "error", err)
+		log.Warn("demo encoder disconnected; reconnecting", "error", err)
 		select {
 		case <-ctx.Done():
 			return nil
@@ -121,11 +122,11 @@ func keepPublishing(ctx context.Context, p *encoder.Publisher, log *slog.Logger)
 // greet says where to look and where to send.
 func greet(w io.Writer, n *app.Node, server, key, password string) {
 	at := n.Addr("http")
-	fmt.Fprintf(w, "\nA live is on:  http://%s/w/%s\n", listen.Usable(at), demoLive)
+	fmt.Fprintf(w, "\nDemo stream:   http://%s/w/%s\n", listen.Usable(at), demoLive)
 	if from := door(at); from != listen.Usable(at) {
 		fmt.Fprintf(w, "From a phone:  http://%s/w/%s\n", from, demoLive)
 	}
-	fmt.Fprintf(w, "\nYour own encoder (OBS: Settings, Stream, Service \"Custom\"):\n  Server      %s\n  Stream key  %s\n  Watch it    http://%s/w/%s\n",
+	fmt.Fprintf(w, "\nYour own encoder (OBS: Settings > Stream > Service \"Custom\"):\n  Server      %s\n  Stream key  %s\n  Watch at    http://%s/w/%s\n",
 		server, key, listen.Usable(at), ownLive)
-	fmt.Fprintf(w, "\nThe studio:    http://%s/login\n  User        root\n  Password    %s\n\nCtrl-C ends the demo.\n", listen.Usable(at), password)
+	fmt.Fprintf(w, "\nStudio:        http://%s/login\n  User        root\n  Password    %s\n\nPress Ctrl-C to stop the demo.\n", listen.Usable(at), password)
 }

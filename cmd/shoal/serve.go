@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"os"
 	"runtime/debug"
@@ -41,7 +40,8 @@ func door(at net.Addr) string {
 }
 
 // serve runs a node until ctx ends.
-func serve(ctx context.Context, cfg *config.Config, stdout, stderr io.Writer) error {
+func serve(ctx context.Context, c *call) error {
+	cfg, stdout, stderr := c.cfg, c.out, c.errOut
 	log, err := obs.NewLogger(stderr, cfg.Log)
 	if err != nil {
 		return err
@@ -51,7 +51,7 @@ func serve(ctx context.Context, cfg *config.Config, stdout, stderr io.Writer) er
 	}
 	n, err := newNode(ctx, cfg, app.Options{Log: log, OnRootCreated: func(http net.Addr, password string) {
 		// Not in the log, which others may read and which is kept.
-		fmt.Fprintf(stdout, "\nThe first user was made. Log in at http://%s/login\n  user      root\n  password  %s\nThis is shown only once.\n\n",
+		fmt.Fprintf(stdout, "\nCreated the admin account. Log in at http://%s/login\n  user      root\n  password  %s\nThe password is shown only once.\n\n",
 			door(http), password)
 	}})
 	if err != nil && ctx.Err() != nil {
@@ -63,11 +63,11 @@ func serve(ctx context.Context, cfg *config.Config, stdout, stderr io.Writer) er
 	if err = n.Run(ctx); !errors.Is(err, app.ErrRestart) {
 		return err
 	}
-	log.Info("the node starts anew")
+	log.Info("restarting")
 	self, err := os.Executable()
 	if err != nil {
-		return fmt.Errorf("start anew: %w", err)
+		return fmt.Errorf("restart: %w", err)
 	}
 	// The same process, so that whoever watches over it need not know.
-	return fmt.Errorf("start anew: %w", syscall.Exec(self, os.Args, os.Environ()))
+	return fmt.Errorf("restart: %w", syscall.Exec(self, os.Args, os.Environ()))
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
 )
 
 // nextVersion is what the next version of the program calls itself.
@@ -40,16 +41,17 @@ type upgrading struct {
 	next string // its path
 	done []int  // who has it
 	on   int    // where the encoder is
+	base int    // command set version before the upgrade
 	stop func() // ends the encoder
 }
 
 // TestUpgrade has three nodes get the next version of the program, while an encoder sends, viewers watch and everybody writes: the
-// leader last, and with -soak in every order. What is new is not used before the last of them has it, and then it is, by itself.
+// leader last, and in the soak suite in every order. What is new is not used before the last of them has it, and then it is, by itself.
 func TestUpgrade(t *testing.T) {
-	t.Parallel()
+	parallel(t, 40*time.Second)
 	next := nextProgram(t)
 	orders := [][]int{{2, 1, 0}}
-	if *soaking {
+	if testenv.Soak() {
 		orders = [][]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}}
 	}
 	for _, order := range orders {
@@ -60,7 +62,7 @@ func TestUpgrade(t *testing.T) {
 func upgradeInTurn(t *testing.T, next string, order []int) {
 	began := time.Now()
 	c := several(t, 3, node.Options{Lives: []string{"stage"}, Replay: true, Args: []string{"--broadcast.grace", "20s"}})
-	u := &upgrading{trial: c.tried("stage"), next: next, on: 1}
+	u := &upgrading{trial: c.tried("stage"), next: next, on: 1, base: c.status(0).Commands}
 	_, u.stop = u.sends(u.on)
 	for i := range c.nodes {
 		u.watch(i)
@@ -71,7 +73,7 @@ func upgradeInTurn(t *testing.T, next string, order []int) {
 		u.mixed()
 	}
 	last := time.Now()
-	c.await(c.within(20*time.Second), "what is new is in force on all nodes", func() error { return u.inForce(2) })
+	c.await(c.within(20*time.Second), "what is new is in force on all nodes", func() error { return u.inForce(u.base + 1) })
 	t.Logf("in force %v after the last node was started", time.Since(last).Round(10*time.Millisecond))
 	var want string
 	for i, n := range c.nodes {
@@ -156,7 +158,7 @@ func (u *upgrading) mixed() {
 	if len(u.done) == len(u.nodes) {
 		return
 	}
-	if err := u.inForce(1); err != nil {
+	if err := u.inForce(u.base); err != nil {
 		u.t.Error(err)
 	}
 	for _, i := range u.done {
@@ -169,7 +171,7 @@ func (u *upgrading) mixed() {
 	u.await(u.within(10*time.Second), "the nodes' versions are known", func() error {
 		var seen []int
 		for _, m := range u.status(u.living()[0]).Nodes {
-			if m.Commands == 2 && m.Version == nextVersion {
+			if m.Commands == u.base+1 && m.Version == nextVersion {
 				var i int
 				if _, err := fmt.Sscanf(m.Name, "n%d", &i); err != nil {
 					return err
@@ -183,13 +185,13 @@ func (u *upgrading) mixed() {
 		return nil
 	})
 	out, err := u.nodes[u.done[0]].Shoal(u.within(10*time.Second), "cluster", "status")
-	if err != nil || !strings.Contains(out, "Commands of version 1 are in force. Some nodes know 2") {
+	if err != nil || !strings.Contains(out, fmt.Sprintf("Cluster version %d is active. To activate version %d", u.base, u.base+1)) {
 		u.t.Errorf("an operator is shown %s (%v)", out, err)
 	}
 	var list struct {
 		Commands int `json:"commands"`
 	}
-	if err := u.nodes[u.done[0]].Root(soon(u.t)).Call(soon(u.t), http.MethodGet, "/api/v1/shoal/nodes", nil, &list); err != nil || list.Commands != 1 {
+	if err := u.nodes[u.done[0]].Root(soon(u.t)).Call(soon(u.t), http.MethodGet, "/api/v1/shoal/nodes", nil, &list); err != nil || list.Commands != u.base {
 		u.t.Errorf("an admin is shown commands of version %d (%v)", list.Commands, err)
 	}
 }
@@ -226,7 +228,7 @@ func (u *upgrading) tooOld() {
 		if got := u.called(i); got != "after the old program" {
 			return errors.New(got)
 		}
-		return u.inForce(2)
+		return u.inForce(u.base + 1)
 	})
 	u.same()
 }

@@ -9,7 +9,7 @@ import (
 	"shoal/cluster/state"
 )
 
-// note is a command that came with the second version of the set, and keeps a text in a table that came with it. TestUpgrade
+// note is a command that came with the next version of the set, and keeps a text in a table that came with it. TestUpgrade
 // builds a program with this file: it is the next version of the one under test.
 type note struct {
 	Text string `json:"text"`
@@ -28,7 +28,7 @@ func (n note) Apply(tx *state.Tx) (any, error) {
 
 // registerTrial makes the command and its table known.
 func registerTrial(reg *state.Registry) {
-	reg.AddSince(2, note{})
+	reg.AddSince(reg.Versions().Commands+1, note{})
 	reg.AddSchema(state.Schema{Package: "trial", Steps: []string{
 		`CREATE TABLE trial_note (id INTEGER PRIMARY KEY, text TEXT NOT NULL, at INTEGER NOT NULL) STRICT`,
 	}})

@@ -1,0 +1,188 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"shoal/cluster/ca"
+	"shoal/internal/network/control"
+)
+
+// onNode does something to the node that is named.
+func (c *call) onNode(ctx context.Context, do func(context.Context, string) error, done string) error {
+	if len(c.args) != 1 {
+		return fmt.Errorf("%w: expected one node name or ID prefix; \"shoal cluster status\" lists them", errUsage)
+	}
+	s, err := c.node.Status(ctx, false)
+	if err != nil {
+		return err
+	}
+	m, err := find(s.Nodes, c.args[0])
+	if err != nil {
+		return err
+	}
+	if err := do(ctx, m.ID); err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(c.out, "%s: %s\n", m.Name, done)
+	return err
+}
+
+func (c *call) drain(on bool) func(context.Context, string) error {
+	return func(ctx context.Context, node string) error { return c.node.Drain(ctx, node, on) }
+}
+
+// find finds a node by its name or the beginning of its ID.
+func find(all []control.Member, name string) (control.Member, error) {
+	var found []control.Member
+	for _, m := range all {
+		if m.Name == name || name != "" && strings.HasPrefix(m.ID, name) {
+			found = append(found, m)
+		}
+	}
+	switch len(found) {
+	case 1:
+		return found[0], nil
+	case 0:
+		return control.Member{}, fmt.Errorf("node %q not found; \"shoal cluster status\" lists the nodes", name)
+	}
+	return control.Member{}, fmt.Errorf("%q matches several nodes; use a longer ID prefix", name)
+}
+
+func clusterToken(ctx context.Context, c *call) error {
+	q := control.TokenRequest{Role: c.opts["role"]}
+	var err error
+	if s, ok := c.opts["ttl"]; ok {
+		if q.TTL, err = time.ParseDuration(s); err != nil || q.TTL <= 0 {
+			return fmt.Errorf("%w: --ttl must be a positive duration such as 1h, not %q", errUsage, s)
+		}
+	}
+	if s, ok := c.opts["uses"]; ok {
+		if q.Uses, err = strconv.Atoi(s); err != nil || q.Uses < 1 {
+			return fmt.Errorf("%w: --uses must be 1 or more, not %q", errUsage, s)
+		}
+	}
+	t, err := c.node.Token(ctx, q)
+	if err != nil {
+		return err
+	}
+	qr, err := ca.QR(t.Token)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(c.errOut, "%s\nOn the new node:  shoal cluster join %s %s\nValid until %s. Keep it secret: anyone who has it can join the cluster.\n",
+		qr, t.Token, strings.Join(t.Addresses, " "), t.Expires.Local().Format(time.DateTime))
+	_, err = fmt.Fprintln(c.out, t.Token)
+	return err
+}
+
+func clusterJoin(ctx context.Context, c *call) error {
+	if len(c.args) == 0 {
+		return fmt.Errorf("%w: expected a token; create one with \"shoal cluster token\" on a cluster node", errUsage)
+	}
+	if err := c.node.Join(ctx, control.Join{Token: c.args[0], Addresses: c.args[1:], Discard: c.opts["discard"] == "true"}); err != nil {
+		return err
+	}
+	_, err := fmt.Fprintln(c.out, "The node has joined. It is restarting to download the cluster state.")
+	return err
+}
+
+func clusterStatus(ctx context.Context, c *call) error {
+	s, err := c.node.Status(ctx, c.opts["hash"] == "true")
+	if err != nil {
+		return err
+	}
+	if c.opts["json"] == "true" {
+		e := json.NewEncoder(c.out)
+		e.SetIndent("", "  ")
+		return e.Encode(s)
+	}
+	w := tabwriter.NewWriter(c.out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "NODE\tID\tROLE\tVOTE\tLINK\tVERSION")
+	for _, m := range s.Nodes {
+		vote, link := "no", "offline"
+		switch {
+		case m.ID == s.Leader:
+			vote = "leader"
+		case m.Voter:
+			vote = "yes"
+		}
+		switch {
+		case m.ID == s.Node:
+			link = "this node"
+		case m.Alive:
+			link = fmt.Sprintf("%s, %.1f ms", m.Address, m.RTT)
+		case m.Expected:
+			link = "joined, not connected yet"
+		}
+		if m.Draining {
+			link += ", draining"
+		}
+		fmt.Fprintf(w, "%s\t%.8s\t%s\t%s\t%s\t%s\n", m.Name, m.ID, m.Role, vote, link, m.Version)
+	}
+	if err := w.Flush(); err != nil {
+		return err
+	}
+	if line := upgrading(s); line != "" {
+		fmt.Fprintln(c.out, line)
+	}
+	if !s.Quorum {
+		fmt.Fprintln(c.out, "No quorum: live streams continue, but changes are rejected until a majority of the voters is reachable.")
+	}
+	for _, line := range []string{s.Error, s.Advice} {
+		if line != "" {
+			fmt.Fprintln(c.out, line)
+		}
+	}
+	return nil
+}
+
+// upgrading says for whom the cluster waits before it uses what some nodes' programs know already; "" if for nobody.
+func upgrading(s control.Status) string {
+	newest, behind := s.Commands, []string(nil)
+	for _, m := range s.Nodes {
+		newest = max(newest, m.Commands)
+	}
+	for _, m := range s.Nodes {
+		if m.Commands < newest {
+			behind = append(behind, m.Name)
+		}
+	}
+	switch {
+	case newest == s.Commands:
+		return ""
+	case behind == nil:
+		return fmt.Sprintf("Cluster version %d is active; version %d will be activated shortly.", s.Commands, newest)
+	}
+	return fmt.Sprintf("Cluster version %d is active. To activate version %d, upgrade or remove these nodes: %s.",
+		s.Commands, newest, strings.Join(behind, ", "))
+}
+
+func clusterPromote(ctx context.Context, c *call) error {
+	if c.opts["force"] == "true" {
+		if len(c.args) > 0 {
+			return fmt.Errorf("%w: --force applies to the local node; omit NODE", errUsage)
+		}
+		if err := c.node.PromoteAlone(ctx); err != nil {
+			return err
+		}
+		_, err := fmt.Fprintln(c.out, "The node is restarting as the only voter. To add the old nodes back, empty their data directories and join them again.")
+		return err
+	}
+	return c.onNode(ctx, c.node.Promote, "promoted to voter")
+}
+
+func clusterDrain(ctx context.Context, c *call) error { return c.onNode(ctx, c.drain(true), "drained") }
+
+func clusterUndrain(ctx context.Context, c *call) error {
+	return c.onNode(ctx, c.drain(false), "accepting streams again")
+}
+
+func clusterRemove(ctx context.Context, c *call) error {
+	return c.onNode(ctx, c.node.Remove, "removed from the cluster")
+}

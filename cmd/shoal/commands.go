@@ -1,0 +1,117 @@
+package main
+
+import (
+	"context"
+	"fmt"
+)
+
+var root = command{
+	name: "shoal", args: "COMMAND",
+	summary: "Shoal is a live-streaming server for small boards",
+	example: "shoal demo",
+	subcommands: []command{{
+		name: "shoal serve", run: serve, config: wholeConfig,
+		summary: "Run a node",
+		details: "The first start creates the user root and prints its password once.",
+		example: "shoal serve --data /var/lib/shoal --http :8080",
+	}, {
+		name: "shoal demo", run: demo, config: wholeConfig,
+		summary: "Run a temporary node with a sample live stream",
+		details: "The demo uses a temporary data directory and deletes it on exit.",
+		example: "shoal demo --http :9000",
+	}, clusterCommand, configCommand, {
+		name: "shoal password", args: "USER [-]", run: password,
+		summary: "Reset a user's password",
+		details: "Prints a temporary password. With -, reads the new password from standard input instead.\nThe node must be running.",
+		example: "shoal password root",
+	}, {
+		name: "shoal backup", args: "FILE", run: backUp,
+		summary: "Back up accounts, settings, video metadata and thumbnails",
+		details: "Use - for standard output. The node must be running. A backup contains keys: keep it private.",
+		example: "shoal backup shoal.backup --recordings",
+		flags:   []option{{"recordings", "", "include the recordings stored on this node"}},
+	}, {
+		name: "shoal restore", args: "FILE", run: restore,
+		summary: "Restore a backup as a new single-node cluster",
+		details: "Use - for standard input. The data directory must be empty, with no node running on it.",
+		example: "shoal restore shoal.backup --data /var/lib/shoal",
+	}, {
+		name: "shoal version", run: printVersion, config: noConfig,
+		summary: "Print the version",
+		example: "shoal version",
+	}},
+}
+
+var configCommand = command{
+	name: "shoal config", args: "COMMAND",
+	summary: "Check or print the configuration",
+	example: "shoal config check --config " + installedConfig,
+	subcommands: []command{{
+		name: "shoal config check", run: configCheck, config: wholeConfig,
+		summary: "Validate the configuration without starting a node",
+		example: "shoal config check --config " + installedConfig,
+	}, {
+		name: "shoal config print", run: configPrint, config: wholeConfig,
+		summary: "Print the effective configuration as YAML",
+		example: "shoal config print --config " + installedConfig,
+	}},
+}
+
+const nodeArgument = `NODE is a name or an ID prefix from "shoal cluster status".`
+
+var clusterCommand = command{
+	name: "shoal cluster", args: "COMMAND",
+	summary: "Add, inspect and remove cluster nodes",
+	details: "These commands talk to the running node on this machine, selected with --data.",
+	example: "shoal cluster status",
+	subcommands: []command{{
+		name: "shoal cluster token", run: clusterToken,
+		summary: "Create a token that lets another node join",
+		example: "shoal cluster token --uses 2",
+		flags: []option{
+			{"role", "ROLE", "media, or witness for a node that only votes (default media)"},
+			{"ttl", "DURATION", "how long the token is valid (default 1h)"},
+			{"uses", "N", "how many nodes can join with it (default 1)"},
+		},
+	}, {
+		name: "shoal cluster join", args: "TOKEN [HOST:PORT...]", run: clusterJoin,
+		summary: "Join this node to the cluster that issued a token",
+		details: "Without an address, the node looks for the cluster on the local network.",
+		example: "shoal cluster join TOKEN 192.168.1.10:4433",
+		flags:   []option{{"discard", "", "move this node's existing data to discarded-* in the data directory"}},
+	}, {
+		name: "shoal cluster status", run: clusterStatus,
+		summary: "List the nodes and their connections",
+		example: "shoal cluster status --json --hash",
+		flags: []option{
+			{"json", "", "print JSON"},
+			{"hash", "", "with --json, add a checksum of the replicated state, for comparing nodes"},
+		},
+	}, {
+		name: "shoal cluster promote", args: "[NODE]", run: clusterPromote,
+		summary: "Make a node a voter",
+		details: nodeArgument,
+		example: "shoal cluster promote stage-left",
+		flags:   []option{{"force", "", "make this node the only voter after a permanent loss of quorum; omit NODE"}},
+	}, {
+		name: "shoal cluster drain", args: "NODE", run: clusterDrain,
+		summary: "Prepare a node for shutdown or removal",
+		details: "The node stops accepting encoders. The command waits until its streams have ended and\nother nodes hold its recordings. " + nodeArgument,
+		example: "shoal cluster drain stage-left",
+	}, {
+		name: "shoal cluster undrain", args: "NODE", run: clusterUndrain,
+		summary: "Let a drained node accept streams again",
+		details: nodeArgument,
+		example: "shoal cluster undrain stage-left",
+	}, {
+		name: "shoal cluster remove", args: "NODE", run: clusterRemove,
+		summary: "Remove a node from the cluster",
+		details: "Drain the node first, or recordings stored only there are lost.\n" + nodeArgument,
+		example: "shoal cluster remove stage-left",
+	}},
+}
+
+func printVersion(_ context.Context, c *call) error {
+	_, err := fmt.Fprintln(c.out, "shoal", version)
+	return err
+}

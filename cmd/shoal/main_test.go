@@ -1,0 +1,105 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"shoal/internal/app/apptest"
+	"shoal/internal/testkit/golden"
+)
+
+func shoal(t *testing.T, args ...string) (status int, stdout, stderr string) {
+	var out, errOut strings.Builder
+	status = run(t.Context(), args, []string{"HOME=" + t.TempDir()}, &out, &errOut)
+	return status, out.String(), errOut.String()
+}
+
+func allCommands(c command) []command {
+	all := []command{c}
+	for _, sub := range c.subcommands {
+		all = append(all, allCommands(sub)...)
+	}
+	return all
+}
+
+func TestCommandsAndFlagsOnlyGrow(t *testing.T) {
+	var lines []string
+	for _, c := range allCommands(root) {
+		lines = append(lines, c.name)
+		for _, f := range c.flags {
+			lines = append(lines, c.name+" --"+f.name)
+		}
+	}
+	golden.Grows(t, "commands.golden", lines)
+}
+
+func TestHelp(t *testing.T) {
+	for _, c := range allCommands(root) {
+		want := []string{"Usage:\n  " + c.name, "Example:\n  " + c.name}
+		for _, f := range c.flags {
+			want = append(want, "--"+f.name, f.help)
+		}
+		if c.run != nil && c.config != noConfig {
+			want = append(want, "--data DIR")
+		}
+		words := strings.TrimPrefix(c.name, "shoal")
+		for _, line := range []string{words + " --help", words + " -h", "help" + words} {
+			status, out, errOut := shoal(t, strings.Fields(line)...)
+			for _, text := range want {
+				if status != 0 || !strings.Contains(out, text) {
+					t.Errorf("shoal %s: status %d, want 0 and %q in:\n%s%s", line, status, text, out, errOut)
+				}
+			}
+		}
+	}
+}
+
+func TestExitStatus(t *testing.T) {
+	cfg := apptest.Config(t)
+	apptest.Start(t, cfg)
+	for _, tc := range []struct {
+		line   string
+		status int
+		want   string
+	}{
+		{"--version", 0, "shoal development"},
+		{"cluster status", 0, "leader"},
+		{"cluster token", 1, "clustering is disabled"},
+		{"cluster drain nobody", 1, `node "nobody" not found`},
+		{"password nobody", 1, `user "nobody" not found`},
+		{"server", 2, `unknown command "server"`},
+		{"cluster list", 2, `Run "shoal cluster --help"`},
+		{"cluster token --ttl soon", 2, "--ttl must be a positive duration"},
+		{"serve now", 2, `unexpected argument "now"`},
+		{"serve --htpp :80", 2, "did you mean --http"},
+		{"backup", 2, "expected a file name"},
+	} {
+		status, out, errOut := shoal(t, append(strings.Fields(tc.line), "--data", cfg.Data)...)
+		if status != 0 {
+			out = errOut
+		}
+		if status != tc.status || !strings.Contains(out, tc.want) {
+			t.Errorf("shoal %s: got %d, %q; want %d, %q", tc.line, status, out, tc.status, tc.want)
+		}
+	}
+}
+
+func TestConfigCheckNamesItsFile(t *testing.T) {
+	defer func(path string) { installedConfig = path }(installedConfig)
+	installedConfig = filepath.Join(t.TempDir(), "shoal.yaml")
+	const none = "No configuration file was read"
+	if _, out, _ := shoal(t, "config", "check"); !strings.Contains(out, none) || strings.Contains(out, installedConfig) {
+		t.Errorf("with nothing installed: %q", out)
+	}
+	if err := os.WriteFile(installedConfig, []byte("http: :80\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, out, _ := shoal(t, "config", "check"); !strings.Contains(out, none) || !strings.Contains(out, "--config "+installedConfig) {
+		t.Errorf("with an installed file: %q", out)
+	}
+	if _, out, _ := shoal(t, "config", "check", "--config", installedConfig); out != installedConfig+": configuration is valid\n" {
+		t.Errorf("with --config: %q", out)
+	}
+}
