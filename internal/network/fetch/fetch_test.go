@@ -18,7 +18,14 @@ import (
 	"go.uber.org/goleak"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	// Resolve names from the hosts file only, so that no test sends a DNS query.
+	net.DefaultResolver.PreferGo = true
+	net.DefaultResolver.Dial = func(context.Context, string, string) (net.Conn, error) {
+		return nil, errors.New("DNS is disabled in tests")
+	}
+	goleak.VerifyTestMain(m)
+}
 
 var loopback = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}
 
@@ -81,8 +88,8 @@ func TestForbidden(t *testing.T) {
 	port := s.URL[strings.LastIndexByte(s.URL, ':'):]
 	c := client(t, Options{Roots: roots})
 	for _, u := range []string{
-		s.URL, plainServer.URL, "https://localhost" + port, "https://[::1]" + port, "https://[::ffff:127.0.0.1]" + port, "https://0.0.0.0" + port,
-		"https://2130706433" + port, "https://0x7f.1" + port, "http://192.0.2.1",
+		s.URL, plainServer.URL, "https://localhost" + port, "https://[::ffff:127.0.0.1]" + port, "https://0.0.0.0" + port,
+		"https://2130706433" + port, "https://0x7f.1" + port,
 	} {
 		_, err := c.Do(t.Context(), Request{URL: u, Timeout: 2 * time.Second})
 		if err == nil {
@@ -92,7 +99,12 @@ func TestForbidden(t *testing.T) {
 			t.Errorf("%s: %v", u, err)
 		}
 	}
-	for _, u := range []string{"", "/path", "ftp://example.org", "https:///x", "https://user:pw@example.org", "https://:443", "file:///etc/passwd", "https://example.org/" + strings.Repeat("a", maxAddress), "javascript:1"} {
+	for address, plain := range map[string]bool{"[::1]:443": false, "10.0.0.1:443": false, "192.0.2.1:80": true} {
+		if err := c.judge(address, plain); !errors.Is(err, ErrForbidden) {
+			t.Errorf("%s: %v", address, err)
+		}
+	}
+	for _, u := range []string{"", "/path", "ftp://127.0.0.1" + port, "https:///x", "https://user:pw@127.0.0.1" + port, "https://" + port, "file://" + t.TempDir(), s.URL + "/" + strings.Repeat("a", maxAddress), "javascript:1"} {
 		if _, err := c.Do(t.Context(), Request{URL: u}); !errors.Is(err, ErrAddress) {
 			t.Errorf("%.40q: %v", u, err)
 		}
@@ -103,6 +115,11 @@ func TestForbidden(t *testing.T) {
 }
 
 func TestAnswers(t *testing.T) {
+	forbidden, err := net.Listen("tcp", "127.0.0.2:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer forbidden.Close()
 	s, roots := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/ok":
@@ -126,9 +143,9 @@ func TestAnswers(t *testing.T) {
 		case "/round":
 			http.Redirect(w, r, "/round", http.StatusFound)
 		case "/inside":
-			http.Redirect(w, r, "https://10.0.0.1/", http.StatusFound)
+			http.Redirect(w, r, "https://"+forbidden.Addr().String(), http.StatusFound)
 		case "/clear":
-			http.Redirect(w, r, "http://127.0.0.1:1/", http.StatusFound)
+			http.Redirect(w, r, "http://"+r.Host, http.StatusFound)
 		case "/busy":
 			w.Header().Set("Retry-After", "7")
 			w.WriteHeader(http.StatusTooManyRequests)
@@ -140,7 +157,7 @@ func TestAnswers(t *testing.T) {
 			w.WriteHeader(http.StatusBadRequest)
 		}
 	})
-	c := client(t, Options{Roots: roots, Private: loopback})
+	c := client(t, Options{Roots: roots, Private: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}})
 	signed := 0
 	sign := func(r *http.Request) error {
 		signed++
