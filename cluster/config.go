@@ -45,19 +45,19 @@ type Config struct {
 func (c Config) Validate() error {
 	var all []error
 	if c.Data == "" {
-		all = append(all, errors.New("no data folder"))
+		all = append(all, errors.New("data directory is required"))
 	}
 	if c.Reserve < 0 {
-		all = append(all, fmt.Errorf("a reserve of %d bytes", c.Reserve))
+		all = append(all, fmt.Errorf("invalid disk reserve of %d bytes", c.Reserve))
 	}
 	if c.Timing != "" && timeouts[c.Timing].heartbeat == 0 {
-		all = append(all, fmt.Errorf("a timing of %q", c.Timing))
+		all = append(all, fmt.Errorf("unknown timing profile %q", c.Timing))
 	}
 	if c.Stall < 0 {
-		all = append(all, fmt.Errorf("a stall of %v", c.Stall))
+		all = append(all, fmt.Errorf("invalid disk stall timeout %v", c.Stall))
 	}
 	if c.CopyRate < 0 {
-		all = append(all, fmt.Errorf("a rate of %d bytes per second for copies", c.CopyRate))
+		all = append(all, fmt.Errorf("invalid snapshot transfer rate of %d bytes per second", c.CopyRate))
 	}
 	return errors.Join(all...)
 }

@@ -27,7 +27,7 @@ func (n *Node) Consistent(ctx context.Context) error {
 		case err == nil:
 			return nil
 		case ctx.Err() != nil, errors.Is(err, errClosing):
-			return unavailable(fmt.Errorf("read what is certain: %w", err))
+			return unavailable(fmt.Errorf("consistent read: %w", err))
 		}
 		n.pause(ctx)
 	}

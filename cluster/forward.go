@@ -13,9 +13,9 @@ import (
 
 var (
 	// errNever says that an entry is in no log, or void.
-	errNever = errors.New("the leader was lost before it had taken the change")
+	errNever = errors.New("leader was lost before it accepted the change")
 	// errCopied says that an entry's result was made on another node.
-	errCopied = errors.New("the change is in a copy of the state that has come from another node")
+	errCopied = errors.New("result is unavailable because a snapshot from another node replaced the log entry")
 )
 
 // commitSaid is how soon raft's leader says by itself what it has committed: twice raft's CommitTimeout.
@@ -145,7 +145,7 @@ func (n *Node) applyFor(ctx context.Context, s stamp, entry []byte) (index uint6
 	}
 	// What nobody can read would stop every node's state.
 	if _, _, err := n.reg.Decode(entry); err != nil {
-		return 0, unavailable(fmt.Errorf("the node that leads cannot read the change: %w", err))
+		return 0, unavailable(fmt.Errorf("leader cannot decode the command: %w", err))
 	}
 	type applied struct {
 		index uint64

@@ -19,7 +19,7 @@ func TestChangesAreRefusedBeforeTheDiskIsFull(t *testing.T) {
 		set(t, n, "a", "1")
 		relief := smalldisk.Fill(t, folder)
 		_, err := n.Propose(t.Context(), put{"a", "2"})
-		if !errors.Is(err, state.ErrUnavailable) || !errors.Is(err, ErrDiskFull) || !strings.Contains(err.Error(), "Free some room") {
+		if !errors.Is(err, state.ErrUnavailable) || !errors.Is(err, ErrDiskFull) || !strings.Contains(err.Error(), "Free up disk space") {
 			t.Errorf("got %v", err)
 		}
 		if !n.Status().DiskFull || n.Err() != nil {
@@ -131,7 +131,7 @@ func TestAStartOnAFullDisk(t *testing.T) {
 		relief := smalldisk.Fill(t, folder)
 		for range 2 {
 			_, err := Open(Config{Data: folder}, registry(), slog.New(slog.DiscardHandler), nil)
-			if err == nil || !strings.Contains(err.Error(), "Make room") {
+			if err == nil || !strings.Contains(err.Error(), "Free up space") {
 				t.Errorf("got %v", err)
 			}
 		}

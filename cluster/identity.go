@@ -38,23 +38,23 @@ func loadIdentity(folder string, fresh bool) (form, error) {
 	raw, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		if !fresh {
-			return form{}, fmt.Errorf("%s is missing, but the log of a node is there. Put it back from a backup of the whole folder", path)
+			return form{}, fmt.Errorf("%s is missing, but a Raft log exists. Restore the whole data directory from a backup", path)
 		}
 		i := identity{Version: identityVersion, ID: uuid.NewString()}
 		return form{identity: i}, i.save(folder)
 	}
 	if err != nil {
-		return form{}, fmt.Errorf("read the node's name: %w", err)
+		return form{}, fmt.Errorf("read node identity: %w", err)
 	}
 	var f form
 	if err := json.Unmarshal(raw, &f); err != nil {
-		return form{}, fmt.Errorf("read %s: %w. Put it back from a backup of the whole folder", path, err)
+		return form{}, fmt.Errorf("read %s: %w. Restore the whole data directory from a backup", path, err)
 	}
 	if f.Version != identityVersion {
-		return form{}, fmt.Errorf("read %s: version %d, this program knows %d. Install a newer version of the program", path, f.Version, identityVersion)
+		return form{}, fmt.Errorf("read %s: format version is %d, but this binary supports %d. Install a newer version of Shoal", path, f.Version, identityVersion)
 	}
 	if err := uuid.Validate(f.ID); err != nil {
-		return form{}, fmt.Errorf("read %s: the id: %w. Put it back from a backup of the whole folder", path, err)
+		return form{}, fmt.Errorf("read %s: invalid node ID: %w. Restore the whole data directory from a backup", path, err)
 	}
 	return f, nil
 }
@@ -71,7 +71,7 @@ func (f form) save(folder string) error {
 		err = atomicfile.Write(filepath.Join(folder, identityFile), append(raw, '\n'), 0o600)
 	}
 	if err != nil {
-		return fmt.Errorf("name the node: %w", err)
+		return fmt.Errorf("write node identity: %w", err)
 	}
 	return nil
 }
@@ -85,7 +85,7 @@ func (i identity) begin(folder string) error { return form{i, true}.save(folder)
 func Identity(data string) (id string, generation uint64, err error) {
 	folder := filepath.Join(data, folderName)
 	if err := os.Mkdir(folder, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
-		return "", 0, fmt.Errorf("open the cluster: %w", err)
+		return "", 0, fmt.Errorf("open cluster: %w", err)
 	}
 	_, err = os.Stat(filepath.Join(folder, logFile))
 	i, err := loadIdentity(folder, errors.Is(err, fs.ErrNotExist))

@@ -94,13 +94,13 @@ func (w *wire) TimeoutNow(id raft.ServerID, to raft.ServerAddress, q *raft.Timeo
 	select {
 	case w.rpcs <- raft.RPC{Command: q, RespChan: answer}:
 	case <-time.After(roundTrip):
-		return errors.New("raft does not listen")
+		return errors.New("timed out delivering a request to Raft")
 	}
 	select {
 	case r := <-answer:
 		return r.Error
 	case <-time.After(roundTrip):
-		return errors.New("raft does not answer")
+		return errors.New("timed out waiting for a Raft response")
 	}
 }
 

@@ -19,23 +19,23 @@ type meters struct {
 func newMeters(r prometheus.Registerer, n *Node) meters {
 	m := meters{
 		propose: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "shoal_cluster_propose_seconds", Help: "Time until a change was on disk and in the state.",
+			Name: "shoal_cluster_propose_seconds", Help: "Time to commit and apply a Raft proposal, in seconds.",
 			Buckets: prometheus.ExponentialBuckets(0.001, 2, 14),
 		}),
 		proposals: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_cluster_proposals_total", Help: "Changes proposed, by result: applied, refused (it does not hold), unavailable (not made), unknown, failed.",
+			Name: "shoal_cluster_proposals_total", Help: "Raft proposals by result: applied, refused (failed validation), unavailable (not applied), unknown or failed.",
 		}, []string{"result"}),
 		stalls: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_cluster_disk_stalls_total", Help: "Writes that took more than two seconds, by what was written.",
+			Name: "shoal_cluster_disk_stalls_total", Help: "Disk writes that took longer than two seconds, by target (log or state).",
 		}, []string{"writing"}),
 	}
 	if r != nil {
 		r.MustRegister(m.propose, m.proposals, m.stalls,
 			prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-				Name: "shoal_cluster_applied_index", Help: "Index of the last change in the state.",
+				Name: "shoal_cluster_applied_index", Help: "Index of the last Raft log entry applied to the database.",
 			}, func() float64 { return float64(n.Index()) }),
 			prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-				Name: "shoal_cluster_disk_full", Help: "1 while changes are refused because the disk is full.",
+				Name: "shoal_cluster_disk_full", Help: "1 if changes are being rejected because the disk is full, otherwise 0.",
 			}, func() float64 {
 				if n.room() != nil {
 					return 1

@@ -109,7 +109,7 @@ func Open(cfg Config, reg *state.Registry, log *slog.Logger, metrics prometheus.
 // open is Open with raft's settings in the hands of tests.
 func open(cfg Config, reg *state.Registry, log *slog.Logger, metrics prometheus.Registerer, tune func(*raft.Config)) (*Node, error) {
 	if err := cfg.Validate(); err != nil {
-		return nil, fmt.Errorf("open the cluster: %w", err)
+		return nil, fmt.Errorf("open cluster: %w", err)
 	}
 	if cfg.Reserve == 0 {
 		cfg.Reserve = DefaultReserve
@@ -125,7 +125,7 @@ func open(cfg Config, reg *state.Registry, log *slog.Logger, metrics prometheus.
 		broken: make(chan struct{}), stop: make(chan struct{}),
 	}
 	if err := os.Mkdir(n.folder, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
-		return nil, fmt.Errorf("open the cluster: %w", err)
+		return nil, fmt.Errorf("open cluster: %w", err)
 	}
 	if err := n.openStores(); err != nil {
 		return nil, errors.Join(n.remedy(err), n.closeStores())
@@ -153,7 +153,7 @@ func (n *Node) openStores() error {
 	}
 	n.id, n.generation = id.ID, id.Generation
 	if fresh && id.Begun {
-		return fmt.Errorf("%w: %s is missing, and the node had one. Put back a backup of the whole folder", logstore.ErrDamaged, logPath)
+		return fmt.Errorf("%w: %s is missing from an initialized node. Restore the whole data directory from a backup", logstore.ErrDamaged, logPath)
 	}
 	var g errgroup.Group
 	g.Go(func() (err error) {
@@ -179,8 +179,8 @@ func (n *Node) remedy(err error) error {
 	}
 	for _, is := range []error{logstore.ErrDamaged, fsm.ErrDamaged, fsm.ErrBehind, fsm.ErrDiverged} {
 		if errors.Is(err, is) {
-			return fmt.Errorf("%w. But this node is one of several, and must not forget what it has promised the others: do not put back a backup. "+
-				"Remove the node with another one, empty its data folder, and let it join again", err)
+			return fmt.Errorf("%w. However, this node belongs to a multi-node cluster, where rolling it back could lose committed changes: do not restore a backup. "+
+				"Instead, run \"shoal cluster remove\" on another node, empty this node's data directory and rejoin the cluster", err)
 		}
 	}
 	return err
@@ -219,7 +219,7 @@ func (n *Node) Run(ctx context.Context) error {
 	case <-n.broken:
 	case <-n.machine.Failed():
 	}
-	n.log.Error("changes are refused until the node is started again: what runs goes on, but nobody can log in or start a live", "err", n.Err())
+	n.log.Error("changes are rejected until the node restarts; running streams continue, but logins and new streams will fail", "err", n.Err())
 	<-ctx.Done()
 	return nil
 }
@@ -248,10 +248,10 @@ func (n *Node) full(what *atomic.Bool, err error) {
 	case is == what.Load():
 	case is:
 		what.Store(true)
-		n.log.Error("the disk is full: changes are refused until there is room", "folder", n.folder, "err", err)
+		n.log.Error("disk is full; changes are rejected until space is freed", "folder", n.folder, "err", err)
 	default:
 		what.Store(false)
-		n.log.Info("the disk has room again: changes go on")
+		n.log.Info("disk space is available again; changes resumed")
 	}
 }
 

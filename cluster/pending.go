@@ -42,7 +42,7 @@ func void(l *raft.Log) bool {
 // mostPending is how many proposals may wait at once: each has a caller, and some are about other people's videos, 100 KB long.
 const mostPending = 1024
 
-var errBusy = errors.New("the node has too many changes on their way")
+var errBusy = errors.New("too many pending changes")
 
 // pending are the proposals of a node of several: their results come from this node's own state, when it has got so far,
 // whoever leads. So they have the command's type, and whoever proposes reads what it wrote.

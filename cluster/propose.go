@@ -24,13 +24,13 @@ const (
 // Causes of a state.ErrUnavailable.
 var (
 	// ErrDiskFull says that there is less room than Config.Reserve.
-	ErrDiskFull = errors.New("the disk is full")
+	ErrDiskFull = errors.New("disk is full")
 	// ErrRemoved says that the node was taken out of the cluster.
 	ErrRemoved = errors.New("this node was removed from the cluster")
 
-	errClosing  = errors.New("the node is stopping")
-	errNoLeader = errors.New("the cluster has no leader yet")
-	errSevered  = errors.New("the disk of this node does not answer, so it has cut itself off from the others")
+	errClosing  = errors.New("node is shutting down")
+	errNoLeader = errors.New("cluster has no leader yet")
+	errSevered  = errors.New("node disconnected from the cluster because its disk is not responding")
 )
 
 // unavailable says that a command was surely not applied.
@@ -72,7 +72,7 @@ func (n *Node) propose(ctx context.Context, c state.Command) (any, error) {
 		return nil, err
 	}
 	if len(data) > largest {
-		return nil, fmt.Errorf("propose %s: it has %d bytes, at most %d are allowed", c.Kind(), len(data), largest)
+		return nil, fmt.Errorf("propose %s: command of %d bytes exceeds the limit of %d", c.Kind(), len(data), largest)
 	}
 	if err := n.takesChanges(); err != nil {
 		return nil, err
@@ -94,7 +94,7 @@ func (n *Node) apart() error {
 	case n.severed.Load():
 		return unavailable(errSevered)
 	case n.removed.Load():
-		return unavailable(fmt.Errorf("%w: empty its data folder to use it again", ErrRemoved))
+		return unavailable(fmt.Errorf("%w: empty its data directory to reuse it", ErrRemoved))
 	}
 	return nil
 }
@@ -134,7 +134,7 @@ func (n *Node) apply(ctx context.Context, data []byte) (any, error) {
 		if err := n.room(); err != nil {
 			return nil, unknown(err)
 		}
-		return nil, unknown(errors.New("the disk does not answer"))
+		return nil, unknown(errors.New("disk is not responding"))
 	}
 }
 
@@ -148,7 +148,7 @@ func (o outcome) value() (any, error) {
 	}
 	r, ok := o.result.(fsm.Result)
 	if !ok {
-		return nil, unknown(fmt.Errorf("the state answered with %T", o.result))
+		return nil, unknown(fmt.Errorf("unexpected state machine result of type %T", o.result))
 	}
 	return r.Value, r.Err
 }
@@ -161,14 +161,14 @@ func notApplied(err error) bool {
 // room is nil, or an ErrDiskFull.
 func (n *Node) room() error {
 	if n.logFull.Load() || n.stateFull.Load() {
-		return fmt.Errorf("%w: free some room on the disk of %s", ErrDiskFull, n.folder)
+		return fmt.Errorf("%w: free up space in %s", ErrDiskFull, n.folder)
 	}
 	var s unix.Statfs_t
 	if err := unix.Statfs(n.folder, &s); err != nil {
-		return fmt.Errorf("look at the disk of %s: %w", n.folder, err)
+		return fmt.Errorf("check free space in %s: %w", n.folder, err)
 	}
 	if free := int64(s.Bavail) * int64(s.Bsize); free < n.reserve {
-		return fmt.Errorf("%w: %d MiB are free on the disk of %s, and %d must be. Free some room", ErrDiskFull, free>>20, n.folder, (n.reserve+1<<20-1)>>20)
+		return fmt.Errorf("%w: %d MiB free in %s, but %d MiB required. Free up disk space", ErrDiskFull, free>>20, n.folder, (n.reserve+1<<20-1)>>20)
 	}
 	return nil
 }

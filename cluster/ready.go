@@ -33,23 +33,23 @@ func (n *Node) Ready(ctx context.Context) error {
 			err = n.Err()
 		}
 		if err != nil {
-			return fmt.Errorf("wait for the cluster: %w", err)
+			return fmt.Errorf("wait for cluster: %w", err)
 		}
 		break
 	}
 	if !n.alone() {
 		s := n.Status()
-		n.log.Info("the state is that of the cluster", "node", s.ID, "leader", s.Leader, "term", s.Term, "index", s.LastLog)
+		n.log.Info("state synchronized with the cluster", "node", s.ID, "leader", s.Leader, "term", s.Term, "index", s.LastLog)
 		return nil
 	}
 	// Members that are gone, or on their way, may not be able to; then it goes on as it is, and the autopilot asks again.
 	if err := n.Raise(ctx); err != nil && !isRefusal(err) {
 		return err
 	} else if err != nil {
-		n.log.Warn("the state stays at the version that it has", "reason", err)
+		n.log.Warn("schema migration postponed", "reason", err)
 	}
 	s := n.Status()
-	n.log.Info("the state is ready", "node", s.ID, "leader", s.Leader, "term", s.Term, "index", s.LastLog)
+	n.log.Info("cluster state ready", "node", s.ID, "leader", s.Leader, "term", s.Term, "index", s.LastLog)
 	return nil
 }
 
@@ -87,9 +87,9 @@ func (n *Node) Raise(ctx context.Context, others ...state.Versions) error {
 		return nil
 	}
 	if _, err := n.Propose(ctx, u); err != nil {
-		return fmt.Errorf("raise the versions in force: %w", err)
+		return fmt.Errorf("migrate schema: %w", err)
 	}
-	n.log.Info("the versions in force were raised", "commands", u.Commands, "schemas", u.Schemas, "program", u.Program)
+	n.log.Info("schema migrated", "commands", u.Commands, "schemas", u.Schemas, "program", u.Program)
 	return nil
 }
 

@@ -65,7 +65,7 @@ func receive(c io.Reader, limit int) ([]byte, error) {
 	}
 	n := binary.BigEndian.Uint32(head[:])
 	if n == 0 || int64(n) > int64(limit) {
-		return nil, fmt.Errorf("a message of %d bytes", n)
+		return nil, fmt.Errorf("invalid message length %d", n)
 	}
 	b := make([]byte, n)
 	_, err := io.ReadFull(c, b)
@@ -138,7 +138,7 @@ func (n *Node) serve(_ string, c net.Conn) {
 		defer func() { <-n.asked }()
 	default:
 		_ = c.SetDeadline(time.Now().Add(time.Second))
-		_ = send(c, []byte{saidNotNow}, []byte("the node has too much to do"))
+		_ = send(c, []byte{saidNotNow}, []byte("node is overloaded"))
 		return
 	}
 	_ = c.SetDeadline(time.Now().Add(answerIn))
@@ -173,7 +173,7 @@ func (n *Node) answer(ctx context.Context, q []byte) (said answer, err error) {
 	case q[0] == askRoom:
 		return said, n.takesChanges()
 	}
-	return said, unavailable(errors.New("this version of the program does not know the question"))
+	return said, unavailable(errors.New("request is not supported by this version of Shoal"))
 }
 
 // short is an error's text as it fits into an answer.

@@ -18,7 +18,7 @@ import (
 )
 
 // ErrNotEmpty says that a folder has a node already.
-var ErrNotEmpty = errors.New("the folder has a node already")
+var ErrNotEmpty = errors.New("directory already contains a node's data")
 
 // firstTerm is the term of a log that begins with a copy of a state: whatever terms the cluster had that the copy comes from,
 // its nodes are none of the new one.
@@ -41,13 +41,13 @@ func (n *Node) WriteCopy(w io.Writer) (index uint64, err error) { return n.machi
 func Restore(data, path string, generation uint64, reg *state.Registry) (id string, index uint64, err error) {
 	folder := filepath.Join(data, folderName)
 	if err := os.Mkdir(folder, 0o700); errors.Is(err, os.ErrExist) {
-		return "", 0, fmt.Errorf("restore the state: %w: %s", ErrNotEmpty, folder)
+		return "", 0, fmt.Errorf("restore database: %w: %s", ErrNotEmpty, folder)
 	} else if err != nil {
-		return "", 0, fmt.Errorf("restore the state: %w", err)
+		return "", 0, fmt.Errorf("restore database: %w", err)
 	}
 	file := filepath.Join(folder, stateName)
 	if err := errors.Join(os.Rename(path, file), syncFile(file)); err != nil {
-		return "", 0, fmt.Errorf("restore the state: %w", err)
+		return "", 0, fmt.Errorf("restore database: %w", err)
 	}
 	index, reference, err := inspectCopy(file, reg)
 	if err != nil {
@@ -58,7 +58,7 @@ func Restore(data, path string, generation uint64, reg *state.Registry) (id stri
 		return "", 0, err
 	}
 	if err := beginBehind(filepath.Join(folder, logFile), i.ID, index, reference); err != nil {
-		return "", 0, fmt.Errorf("begin a log: %w", err)
+		return "", 0, fmt.Errorf("initialize raft log: %w", err)
 	}
 	return i.ID, index, nil
 }
@@ -85,10 +85,10 @@ func inspectCopy(path string, reg *state.Registry) (index uint64, reference []by
 	}
 	index = m.Applied()
 	if err == nil && index == 0 {
-		err = fmt.Errorf("%w: the copy of the state is empty", fsm.ErrDamaged)
+		err = fmt.Errorf("%w: database copy is empty", fsm.ErrDamaged)
 	}
 	if err := errors.Join(err, m.Close()); err != nil {
-		return 0, nil, fmt.Errorf("restore the state: %w", err)
+		return 0, nil, fmt.Errorf("restore database: %w", err)
 	}
 	return index, into.Bytes(), nil
 }

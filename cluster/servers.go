@@ -131,10 +131,10 @@ func (n *Node) lookAtServers() {
 		return
 	}
 	if gone {
-		n.log.Warn("this node was removed from the cluster: empty its data folder to use it again", "node", n.id)
+		n.log.Warn("this node was removed from the cluster; empty its data directory to reuse it", "node", n.id)
 		return
 	}
-	n.log.Info("this node is part of the cluster", "node", n.id)
+	n.log.Info("this node is a cluster member", "node", n.id)
 }
 
 // AddNonvoter makes raft send a node everything, without giving it a vote. All of these go to the leader, whichever node is
@@ -201,7 +201,7 @@ func (n *Node) changeServer(ctx context.Context, what byte, id string) error {
 			}
 			return n.raft.LeadershipTransferToServer(raft.ServerID(id), at)
 		}
-		return refusedFuture{fmt.Errorf("this version of the program does not know the change %q", what)}
+		return refusedFuture{fmt.Errorf("membership change %q is not supported by this version of Shoal", what)}
 	})
 	switch {
 	case err == nil:

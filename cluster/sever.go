@@ -27,15 +27,15 @@ func (n *Node) cutOff() {
 	switch {
 	case broken:
 		n.severed.Store(true)
-		n.log.Error("this node cannot go on, and cuts itself off from the others, which choose another leader; lives go on", "err", n.Err())
+		n.log.Error("unrecoverable error; disconnecting from Raft so that another node can lead; live streams continue", "err", n.Err())
 		n.link.Sever()
 	case stalled:
 		n.severed.Store(true)
-		n.log.Error("the disk does not answer: the node cuts itself off from the others, which choose another leader; lives go on")
+		n.log.Error("disk is not responding; disconnecting from Raft so that another node can lead; live streams continue")
 		n.link.Sever()
 	default:
 		n.severed.Store(false)
-		n.log.Info("the disk answers again: the node is back among the others")
+		n.log.Info("disk recovered; reconnected to Raft")
 		n.link.Restore()
 	}
 	n.noteChange()
@@ -57,7 +57,7 @@ func (n *Node) yield(why error) {
 	n.begin(func() {
 		for _, s := range n.Servers() {
 			if s.ID != n.id && s.Voter && !n.closing() && n.yieldTo(s.ID) {
-				n.log.Warn("another node leads now, since this one has no room", "node", s.ID, "err", why)
+				n.log.Warn("leadership transferred because the disk is full", "node", s.ID, "err", why)
 				return
 			}
 		}
@@ -83,7 +83,7 @@ func (n *Node) leaveWell() {
 	go func() { // raft answers at the latest when it ends
 		defer close(done)
 		if err := n.raft.LeadershipTransfer().Error(); err == nil {
-			n.log.Info("another node leads now, since this one stops")
+			n.log.Info("leadership transferred before shutdown")
 		}
 	}()
 	t := time.NewTimer(2 * timeouts[n.timing].heartbeat)

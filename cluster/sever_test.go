@@ -206,7 +206,7 @@ func TestAMinorityThatIsDamaged(t *testing.T) {
 			c.stop(i)
 			harm(t, filepath.Join(c.data[i], folderName))
 			for range 2 {
-				if _, err := c.open(i); err == nil || !strings.Contains(err.Error(), "let it join again") || !strings.Contains(err.Error(), "do not put back a backup") {
+				if _, err := c.open(i); err == nil || !strings.Contains(err.Error(), "rejoin the cluster") || !strings.Contains(err.Error(), "do not restore a backup") {
 					t.Fatalf("got %v", err)
 				}
 			}

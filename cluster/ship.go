@@ -40,14 +40,14 @@ func (s snapshots) ship(k *kept) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	defer c.mu.Unlock()
 	if c.path == "" || c.index < k.Meta.Index {
 		if err := c.make(s.n); err != nil {
-			return nil, nil, fmt.Errorf("copy the state: %w", err)
+			return nil, nil, fmt.Errorf("create snapshot for transfer: %w", err)
 		}
-		s.n.log.Info("a copy of the state is made for another node", "index", c.index, "bytes", c.size)
+		s.n.log.Info("snapshot created for another node", "index", c.index, "bytes", c.size)
 	}
 	f, err := os.Open(c.path)
 	if err != nil {
 		c.drop()
-		return nil, nil, fmt.Errorf("copy the state: %w", err)
+		return nil, nil, fmt.Errorf("create snapshot for transfer: %w", err)
 	}
 	c.end.Reset(copyKept)
 	meta := k.Meta
@@ -169,10 +169,10 @@ func (o *outgoing) WriteTo(w io.Writer) (int64, error) { return io.Copy(w, struc
 // spill goes on with a snapshot in a file.
 func (s *sink) spill() (err error) {
 	if s.file, err = os.OpenFile(filepath.Join(s.n.folder, incomingFile), os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o600); err != nil {
-		return fmt.Errorf("take a copy of the state: %w", err)
+		return fmt.Errorf("receive snapshot: %w", err)
 	}
 	if _, err = s.file.Write(s.buf.Bytes()); err != nil {
-		return fmt.Errorf("take a copy of the state: %w", err)
+		return fmt.Errorf("receive snapshot: %w", err)
 	}
 	return nil
 }
@@ -181,10 +181,10 @@ func (s *sink) spill() (err error) {
 func (s *sink) arrive() error {
 	size, err := s.file.Seek(0, io.SeekCurrent)
 	if err = errors.Join(err, s.file.Sync(), s.file.Close()); err != nil {
-		return fmt.Errorf("take a copy of the state: %w", err)
+		return fmt.Errorf("receive snapshot: %w", err)
 	}
 	s.meta.Size = size
-	s.n.log.Info("a copy of the state has come from the leader", "bytes", size)
+	s.n.log.Info("snapshot received from the leader", "bytes", size)
 	return s.keep(incomingKey, kept{Meta: s.meta})
 }
 
@@ -210,7 +210,7 @@ func (s snapshots) installed() error {
 	}
 	if last < k.Meta.Index && last > 0 {
 		if err := s.n.store.DeleteRange(first, last); err != nil {
-			return fmt.Errorf("begin the log anew: %w", err)
+			return fmt.Errorf("reset raft log: %w", err)
 		}
 	}
 	return s.dropIncoming()
@@ -218,10 +218,10 @@ func (s snapshots) installed() error {
 
 func (s snapshots) dropIncoming() error {
 	if err := s.n.store.Set(incomingKey, nil); err != nil {
-		return fmt.Errorf("keep a snapshot: %w", err)
+		return fmt.Errorf("save snapshot: %w", err)
 	}
 	if err := os.Remove(filepath.Join(s.n.folder, incomingFile)); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("keep a snapshot: %w", err)
+		return fmt.Errorf("save snapshot: %w", err)
 	}
 	return nil
 }
@@ -235,7 +235,7 @@ func (s snapshots) finish() error {
 	}
 	for _, path := range left {
 		if err := os.Remove(path); err != nil {
-			return fmt.Errorf("remove what is left of a copy: %w", err)
+			return fmt.Errorf("remove leftover snapshot file: %w", err)
 		}
 	}
 	k, err := s.read(incomingKey)

@@ -43,7 +43,7 @@ func (s snapshots) read(key []byte) (*kept, error) {
 	}
 	k := new(kept)
 	if err := json.Unmarshal(raw, k); err != nil {
-		return nil, fmt.Errorf("read the snapshot: %w", err)
+		return nil, fmt.Errorf("read snapshot: %w", err)
 	}
 	return k, nil
 }
@@ -71,11 +71,11 @@ func (s snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	} else if k != nil && k.Meta.ID == id {
 		f, err := os.Open(filepath.Join(s.n.folder, incomingFile))
 		if err != nil {
-			return nil, nil, fmt.Errorf("open a copy of the state: %w", err)
+			return nil, nil, fmt.Errorf("open snapshot file: %w", err)
 		}
 		copied, err := unpack(f)
 		if err != nil {
-			return nil, nil, fmt.Errorf("open a copy of the state: %w", err)
+			return nil, nil, fmt.Errorf("open snapshot file: %w", err)
 		}
 		return &k.Meta, copied, nil
 	}
@@ -84,7 +84,7 @@ func (s snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 		return nil, nil, err
 	}
 	if k == nil || k.Meta.ID != id {
-		return nil, nil, fmt.Errorf("there is no snapshot %q", id)
+		return nil, nil, fmt.Errorf("snapshot %q not found", id)
 	}
 	if !s.n.started.Load() {
 		return &k.Meta, io.NopCloser(bytes.NewReader(k.Reference)), nil
@@ -150,7 +150,7 @@ func (s snapshots) keep(key []byte, k kept) error {
 		err = s.n.store.Set(key, raw)
 	}
 	if err != nil {
-		return fmt.Errorf("keep a snapshot: %w", err)
+		return fmt.Errorf("save snapshot: %w", err)
 	}
 	return nil
 }

@@ -57,7 +57,7 @@ func (n *Node) start(tune func(*raft.Config)) (err error) {
 	known := n.servers()
 	in := slices.ContainsFunc(known, func(s raft.Server) bool { return string(s.ID) == n.id })
 	if n.link == nil && len(known) > 0 && !in {
-		return errors.Join(fmt.Errorf("the log in %s is not that of the node %s: node.json belongs to another one. Put back a backup of the whole folder",
+		return errors.Join(fmt.Errorf("raft log in %s does not belong to node %s: node.json comes from another node. Restore the whole data directory from a backup",
 			n.folder, n.id), n.raft.Shutdown().Error())
 	}
 	n.member.Store(len(known) > 0)
@@ -77,9 +77,9 @@ func (n *Node) promoteAlone(c *raft.Config, machine raft.FSM, log *guardedLog, s
 	alone := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(n.id), Address: raft.ServerAddress(n.id)}}}
 	switch has, err := raft.HasExistingState(log, log, s); {
 	case err != nil:
-		return fmt.Errorf("make this node the only voter: %w", err)
+		return fmt.Errorf("promote node to sole voter: %w", err)
 	case !has:
-		return errors.New("make this node the only voter: it has nothing of the cluster's state yet. Promote another node, or put back a backup")
+		return errors.New("promote node to sole voter: it has not received any cluster state yet. Promote another node, or restore a backup")
 	}
 	// The generation first: if this is cut off, the node is refused by the others and promotes again.
 	n.generation++
@@ -87,9 +87,9 @@ func (n *Node) promoteAlone(c *raft.Config, machine raft.FSM, log *guardedLog, s
 		return err
 	}
 	if err := raft.RecoverCluster(c, machine, log, log, s, t, alone); err != nil {
-		return fmt.Errorf("make this node the only voter: %w", err)
+		return fmt.Errorf("promote node to sole voter: %w", err)
 	}
-	n.log.Warn("this node is the only voter now, in a new generation of the cluster: nodes of the old one have to join again", "generation", n.generation)
+	n.log.Warn("node promoted to sole voter of a new cluster generation; all other nodes must rejoin", "generation", n.generation)
 	return nil
 }
 
@@ -171,10 +171,10 @@ func (n *Node) agree(s snapshots) error {
 	}
 	switch applied := n.machine.Applied(); {
 	case applied > max(last, through), last != 0 && last < snapshot:
-		return fmt.Errorf("%w: %s has lost its end: it goes up to %d, but the state holds the changes up to %d, and the snapshot those up to %d. "+
-			"Nothing was changed. Put back a backup of the whole folder", logstore.ErrDamaged, filepath.Join(n.folder, "log.db"), last, applied, snapshot)
+		return fmt.Errorf("%w: %s is truncated: it ends at index %d, but the database is at index %d and the snapshot at index %d. "+
+			"Nothing was changed. Restore the whole data directory from a backup", logstore.ErrDamaged, filepath.Join(n.folder, "log.db"), last, applied, snapshot)
 	case first > snapshot+1:
-		return fmt.Errorf("%w: %s begins with the entry %d, and the changes before it are nowhere. Nothing was changed. Put back a backup of the whole folder",
+		return fmt.Errorf("%w: %s starts at index %d, and no snapshot covers the earlier entries. Nothing was changed. Restore the whole data directory from a backup",
 			logstore.ErrDamaged, filepath.Join(n.folder, "log.db"), first)
 	}
 	return nil
@@ -197,7 +197,7 @@ func (n *Node) bootstrap(c *raft.Config, log *guardedLog, s snapshots, t raft.Tr
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("begin a cluster: %w", err)
+		return fmt.Errorf("bootstrap cluster: %w", err)
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ func (w *watchdog) watch(what string) (done func()) {
 		}
 		late.Store(true)
 		w.stalls.WithLabelValues(what).Inc()
-		w.log.Warn("the disk does not answer: changes wait for it", "writing", what, "since", start)
+		w.log.Warn("disk is not responding; changes are paused", "writing", what, "since", start)
 	})
 	stall := time.AfterFunc(w.patience, func() {
 		if w.excused() || !stalled.CompareAndSwap(false, true) {
@@ -56,7 +56,7 @@ func (w *watchdog) watch(what string) (done func()) {
 			w.changed()
 		}
 		if late.Load() {
-			w.log.Info("the disk answers again", "writing", what, "after", time.Since(start))
+			w.log.Info("disk is responding again", "writing", what, "after", time.Since(start))
 		}
 	}
 }

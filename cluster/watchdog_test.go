@@ -20,7 +20,7 @@ func TestTheWatchdogTellsOfADiskThatStalls(t *testing.T) {
 		says    []string
 	}{
 		"quick":        {took: stallTime - time.Millisecond},
-		"slow":         {took: 5 * time.Second, stalls: 1, says: []string{"does not answer", "answers again", "after=5s"}},
+		"slow":         {took: 5 * time.Second, stalls: 1, says: []string{"not responding", "responding again", "after=5s"}},
 		"without room": {took: 5 * time.Second, excused: true},
 	} {
 		t.Run(name, func(t *testing.T) {

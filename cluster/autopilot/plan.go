@@ -175,16 +175,16 @@ func Advice(all []Member, servers []Server) string {
 	}
 	switch media := len(all); {
 	case voters >= 3 && len(gone) > 0 && voters-len(gone) == voters/2+1:
-		return fmt.Sprintf("Of %d voters %d cannot be reached (%s): when one more is lost, nothing can be changed. Bring it back. If it is lost for good, let "+
-			"another node join, which takes its place, and remove it (shoal cluster remove).", voters, len(gone), strings.Join(gone, ", "))
+		return fmt.Sprintf("The cluster has %d voters and cannot reach %d (%s). One more failure will break quorum and block all changes. Bring unreachable nodes back online. "+
+			"To replace a node permanently, join a new node, then remove the old one (shoal cluster remove).", voters, len(gone), strings.Join(gone, ", "))
 	case media <= 1:
 		return ""
 	case media == 2 && voters < 3:
-		return "Two nodes: one votes, the other is its standby. If the voter is lost, lives go on, and nothing else can be changed until " +
-			"\"shoal cluster promote --force\" is called on the standby. Two voters would be worse: both would be needed. Add a third node; " +
-			"a small one as a witness will do (shoal cluster token --role witness)."
+		return "This cluster has one voter and one standby. If the voter fails, live streams continue, but changes are blocked until you run " +
+			"\"shoal cluster promote --force\" on the standby. A second voter would not help, because quorum would need both. Add a third node for automatic failover; " +
+			"a small witness node is enough (shoal cluster token --role witness)."
 	case voters < 3:
-		return fmt.Sprintf("One node votes, and %d others are on the way: votes are given when two others have been in reach for half a minute.", media-1)
+		return fmt.Sprintf("The cluster has one voter and %d nodes awaiting promotion. Promotion starts once two of them have been reachable for 30 seconds.", media-1)
 	}
 	return ""
 }
@@ -204,7 +204,7 @@ func Promotion(node string, all []Member, servers []Server) (nodes []string, why
 		case s.Voter:
 			voters++
 		case s.ID == node && m.Healthy == 0:
-			return nil, "The node is not in reach."
+			return nil, "The node is unreachable."
 		case s.ID == node:
 			nodes = append(nodes, node)
 		case m.Healthy > 0 && !m.Draining:
@@ -213,14 +213,14 @@ func Promotion(node string, all []Member, servers []Server) (nodes []string, why
 	}
 	switch {
 	case len(nodes) == 0:
-		return nil, "The node is not counted yet: it has just joined, or its connection is missing. Try again in some seconds."
+		return nil, "The node is not in the Raft configuration yet: it has just joined or is not connected. Try again in a few seconds."
 	case voters >= mostVoters:
-		return nil, "Five nodes vote already: more make every change slower and survive little more."
+		return nil, "The cluster already has the maximum of five voters. More voters would slow down every change."
 	case voters%2 == 0:
 		return nodes, ""
 	case len(others) == 0:
-		return nil, fmt.Sprintf("%d voters are refused: one more than an odd number adds a way to stop and survives nothing. Let one more node join "+
-			"(a small one as a witness will do), then both get a vote.", voters+1)
+		return nil, fmt.Sprintf("Cannot have %d voters: an even number needs a larger quorum and tolerates no more failures. Add one more node "+
+			"(a small witness node is enough), and both will be promoted.", voters+1)
 	}
 	return append(nodes, others[0]), ""
 }

@@ -210,7 +210,7 @@ func (w *world) do(s Step) {
 
 func TestAdvice(t *testing.T) {
 	for nodes, want := range map[string]string{
-		"A+": "", "A+ b+": "standby", "A+ b+ c~": "on the way", "A+ B+ C+": "", "A+ B+ C-": "Of 3 voters 1 cannot be reached (c)",
+		"A+": "", "A+ b+": "standby", "A+ b+ c~": "awaiting promotion", "A+ B+ C+": "", "A+ B+ C-": "3 voters and cannot reach 1 (c)",
 		"A+ B+ C- D+ E+": "", "A+ B- C- D+ E+": "(b, c)",
 	} {
 		all, servers := parse(nodes)
@@ -222,14 +222,14 @@ func TestAdvice(t *testing.T) {
 
 func TestPromotion(t *testing.T) {
 	for _, c := range []struct{ nodes, node, want, why string }{
-		{"A b+", "b", "", "2 voters are refused"},
+		{"A b+", "b", "", "Cannot have 2 voters"},
 		{"A b~ c~", "b", "b c", ""},
-		{"A b- c~", "b", "", "not in reach"},
+		{"A b- c~", "b", "", "unreachable"},
 		{"A B+ c~", "c", "c", ""},
 		{"A B+ C+", "c", "", ""},
-		{"A B+ C+ d+", "d", "", "4 voters are refused"},
-		{"A B+ C+ D+ E+ f+", "f", "", "Five"},
-		{"A b*", "b", "", "not counted yet"},
+		{"A B+ C+ d+", "d", "", "Cannot have 4 voters"},
+		{"A B+ C+ D+ E+ f+", "f", "", "five voters"},
+		{"A b*", "b", "", "not in the Raft configuration"},
 	} {
 		all, servers := parse(c.nodes)
 		nodes, why := Promotion(c.node, all, servers)

@@ -78,21 +78,21 @@ func (p *Pilot) look(ctx context.Context, checked uint64) uint64 {
 	defer cancel()
 	all, err := p.cluster.Members(ctx)
 	if err != nil {
-		p.log.Warn("the members cannot be read", "error", err)
+		p.log.Warn("failed to list cluster members", "error", err)
 		return checked
 	}
 	p.miss(all, time.Now())
 	s := Plan(p.cluster.Self(), all, p.cluster.Servers(), p.patience)
 	if s.Act != Nothing {
 		if err := p.cluster.Do(ctx, s); err != nil {
-			p.log.Warn("a change of the voters did not work; it is tried again", "act", string(s.Act), "node", s.Node, "error", err)
+			p.log.Warn("failed to change cluster membership; will retry", "act", string(s.Act), "node", s.Node, "error", err)
 		} else {
-			p.log.Info("the voters have changed", "act", string(s.Act), "node", s.Node)
+			p.log.Info("cluster membership changed", "act", string(s.Act), "node", s.Node)
 		}
 		return checked
 	}
 	if err := p.cluster.Raise(ctx); err != nil {
-		p.log.Warn("the versions in force could not be raised; it is tried again", "error", err)
+		p.log.Warn("schema migration failed; will retry", "error", err)
 	}
 	now := p.cluster.Applied()
 	switch {
@@ -102,7 +102,7 @@ func (p *Pilot) look(ctx context.Context, checked uint64) uint64 {
 		return checked
 	}
 	if err := p.cluster.Check(ctx); err != nil {
-		p.log.Warn("the states could not be compared; it is tried again", "error", err)
+		p.log.Warn("state consistency check failed; will retry", "error", err)
 		return checked
 	}
 	return now

@@ -68,23 +68,23 @@ func Write(ctx context.Context, to io.Writer, s Source) (sum Summary, err error)
 		return e, err
 	})
 	if err != nil {
-		return sum, fmt.Errorf("back up the state: %w", err)
+		return sum, fmt.Errorf("back up database: %w", err)
 	}
 	sum.Index, sum.State = end.Index, end.Bytes
 	if s.Secret != nil {
 		sum.Secret = true
 		if err := b.bytes(section{What: secretSection}, s.Secret); err != nil {
-			return sum, fmt.Errorf("back up the secret: %w", err)
+			return sum, fmt.Errorf("back up cluster secret: %w", err)
 		}
 	}
 	if s.Pictures != nil {
 		if err := b.pictures(s, &sum); err != nil {
-			return sum, fmt.Errorf("back up the pictures: %w", err)
+			return sum, fmt.Errorf("back up images: %w", err)
 		}
 	}
 	if s.Recordings != nil {
 		if err := b.recordings(s, &sum); err != nil {
-			return sum, fmt.Errorf("back up the recordings: %w", err)
+			return sum, fmt.Errorf("back up recordings: %w", err)
 		}
 	}
 	return sum, b.last()
@@ -176,9 +176,9 @@ func read(ctx context.Context, r io.Reader, open func(section) (io.WriteCloser, 
 		rank := slices.Index(order, s.What)
 		switch {
 		case rank < 0:
-			return nil, damaged("a section is %q", s.What)
+			return nil, damaged("unknown section %q", s.What)
 		case at < 0 && rank != 0, at >= 0 && rank < at, rank == at && s.What != fileSection && s.What != pictureSection:
-			return nil, damaged("a section, %q, is not where it belongs", s.What)
+			return nil, damaged("section %q is out of order", s.What)
 		}
 		at = rank
 		switch s.What {
@@ -203,7 +203,7 @@ func read(ctx context.Context, r io.Reader, open func(section) (io.WriteCloser, 
 		}}, err
 	})
 	if err == nil && at < 0 {
-		err = damaged("it has no state")
+		err = damaged("missing database")
 	}
 	return sum, err
 }
@@ -234,7 +234,7 @@ type lister struct {
 // Write takes a piece.
 func (l *lister) Write(p []byte) (int, error) {
 	if l.text.Len()+len(p) > longestList {
-		return 0, damaged("the list of recordings is too long")
+		return 0, damaged("recording list is too large")
 	}
 	return l.text.Write(p)
 }
@@ -248,12 +248,12 @@ func (l *lister) Close() error {
 		}
 		var r Recording
 		if err := json.Unmarshal(lines.Bytes(), &r); err != nil {
-			return damaged("the list of recordings: %v", err)
+			return damaged("invalid recording list: %v", err)
 		}
 		*l.all = append(*l.all, r)
 	}
 	if err := lines.Err(); err != nil {
-		return damaged("the list of recordings: %v", err)
+		return damaged("invalid recording list: %v", err)
 	}
 	return nil
 }

@@ -17,9 +17,9 @@ import (
 
 // Errors of reading a backup. Their texts say what to do.
 var (
-	ErrNotBackup = errors.New("this is no backup of Shoal")
-	ErrDamaged   = errors.New("the backup is damaged, or was cut off; use another one")
-	ErrTooNew    = errors.New("a newer version of the program has made the backup; use that version or a later one")
+	ErrNotBackup = errors.New("not a Shoal backup")
+	ErrDamaged   = errors.New("backup is corrupt or truncated; use another backup")
+	ErrTooNew    = errors.New("backup was created by a newer version of Shoal; upgrade to that version or later")
 )
 
 const (
@@ -104,7 +104,7 @@ func (b *writer) write(p []byte) error {
 	}
 	b.sum.Write(p)
 	if _, err := b.w.Write(p); err != nil {
-		return fmt.Errorf("write the backup: %w", err)
+		return fmt.Errorf("write backup: %w", err)
 	}
 	return nil
 }
@@ -120,7 +120,7 @@ func (b *writer) record(kind byte, content []byte) error {
 func (b *writer) json(kind byte, content any) error {
 	raw, err := json.Marshal(content)
 	if err != nil {
-		return fmt.Errorf("write the backup: %w", err)
+		return fmt.Errorf("write backup: %w", err)
 	}
 	return b.record(kind, raw)
 }
@@ -180,7 +180,7 @@ func newReader(ctx context.Context, r io.Reader) (*reader, Header, error) {
 	var h Header
 	begin := make([]byte, len(magic))
 	if _, err := io.ReadFull(b.r, begin); err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
-		return nil, h, fmt.Errorf("read the backup: %w", err)
+		return nil, h, fmt.Errorf("read backup: %w", err)
 	}
 	if string(begin) != magic {
 		return nil, h, ErrNotBackup
@@ -191,20 +191,20 @@ func newReader(ctx context.Context, r io.Reader) (*reader, Header, error) {
 	case err != nil:
 		return nil, h, err
 	case kind != isHeader:
-		return nil, h, damaged("it has no header")
+		return nil, h, damaged("missing header")
 	}
 	// What a newer program writes may look otherwise, but for this field.
 	var version struct {
 		Format int `json:"format"`
 	}
 	if err := json.Unmarshal(content, &version); err != nil {
-		return nil, h, damaged("its header: %v", err)
+		return nil, h, damaged("invalid header: %v", err)
 	}
 	if version.Format > format {
-		return nil, h, fmt.Errorf("%w (form %d; this program knows %d)", ErrTooNew, version.Format, format)
+		return nil, h, fmt.Errorf("%w (format %d; this version supports up to %d)", ErrTooNew, version.Format, format)
 	}
 	if err := json.Unmarshal(content, &h); err != nil || h.Format < 1 {
-		return nil, h, damaged("its header makes no sense")
+		return nil, h, damaged("invalid header")
 	}
 	return b, h, nil
 }
@@ -228,7 +228,7 @@ func (b *reader) next() (kind byte, content []byte, err error) {
 		most = pieceRecord
 	}
 	if length > most {
-		return 0, nil, damaged("a record is too long")
+		return 0, nil, damaged("record is too large")
 	}
 	if uint32(cap(b.buffer)) < length {
 		b.buffer = make([]byte, max(length, smallRecord))
@@ -238,11 +238,11 @@ func (b *reader) next() (kind byte, content []byte, err error) {
 		return 0, nil, err
 	}
 	if head(kind, content) != h {
-		return 0, nil, damaged("a checksum is wrong")
+		return 0, nil, damaged("record checksum mismatch")
 	}
 	if kind == isLast {
 		if string(content) != string(b.sum.Sum(nil)) {
-			return 0, nil, damaged("something is missing in the middle")
+			return 0, nil, damaged("file checksum mismatch")
 		}
 		return kind, nil, nil
 	}
@@ -254,9 +254,9 @@ func (b *reader) next() (kind byte, content []byte, err error) {
 func (b *reader) full(p []byte) error {
 	switch _, err := io.ReadFull(b.r, p); {
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return damaged("it ends too early")
+		return damaged("unexpected end of file")
 	case err != nil:
-		return fmt.Errorf("read the backup: %w", err)
+		return fmt.Errorf("read backup: %w", err)
 	}
 	return nil
 }
@@ -274,18 +274,18 @@ func (b *reader) walk(open func(section) (io.WriteCloser, error)) error {
 			case errors.Is(err, io.EOF):
 				return nil
 			case err != nil:
-				return fmt.Errorf("read the backup: %w", err)
+				return fmt.Errorf("read backup: %w", err)
 			}
-			return damaged("something follows its end")
+			return damaged("unexpected trailing data")
 		case kind != isSection:
-			return damaged("a section is expected")
+			return damaged("expected a section header")
 		}
 		var s section
 		if err := json.Unmarshal(content, &s); err != nil {
-			return damaged("the beginning of a section: %v", err)
+			return damaged("invalid section header: %v", err)
 		}
 		if (s.What == fileSection || s.What == pictureSection) && (!fs.ValidPath(s.Name) || s.Name == ".") {
-			return damaged("a file is named %q", s.Name)
+			return damaged("invalid file name %q", s.Name)
 		}
 		w, err := open(s)
 		if err != nil {
@@ -313,14 +313,14 @@ func (b *reader) fill(w io.Writer) error {
 		case kind == isEnd:
 			var end sectionEnd
 			if err := json.Unmarshal(content, &end); err != nil || end.Bytes != bytes {
-				return damaged("the end of a section makes no sense")
+				return damaged("invalid section trailer")
 			}
 			if e, ok := w.(interface{ end(sectionEnd) }); ok {
 				e.end(end)
 			}
 			return nil
 		default:
-			return damaged("a section has no end")
+			return damaged("missing section trailer")
 		}
 	}
 }

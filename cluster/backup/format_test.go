@@ -60,20 +60,20 @@ func TestForm(t *testing.T) {
 			return whole(w, state, secret, picture, section{pictureSection, "b/2.jpg"}, pictures, list, file("c"))
 		}, nil, ""},
 		"pictures too late":    {func(w *writer) error { return whole(w, state, list, picture) }, ErrDamaged, "picture"},
-		"a picture of no name": {func(w *writer) error { return whole(w, state, section{What: pictureSection}) }, ErrDamaged, "named"},
+		"a picture of no name": {func(w *writer) error { return whole(w, state, section{What: pictureSection}) }, ErrDamaged, "invalid file name"},
 		"a picture upwards":    {func(w *writer) error { return whole(w, state, section{pictureSection, "a/../../b"}) }, ErrDamaged, "../b"},
 		"too much is said of pictures": {func(w *writer) error {
 			return errors.Join(header(w), w.bytes(state, nil), w.bytes(pictures, make([]byte, smallRecord+1)), w.last())
-		}, ErrDamaged, "too long"},
+		}, ErrDamaged, "too large"},
 		"nonsense is said of pictures": {func(w *writer) error {
 			return errors.Join(header(w), w.bytes(state, nil), w.bytes(pictures, []byte("{\"missing\":-1}")), w.last())
-		}, ErrDamaged, "makes no sense"},
+		}, ErrDamaged, "invalid image summary"},
 		"the first form": {func(w *writer) error {
 			return errors.Join(w.json(isHeader, Header{Format: 1}), w.bytes(state, nil), w.bytes(list, nil), w.last())
 		}, nil, ""},
 		"the state only":   {func(w *writer) error { return whole(w, state) }, nil, ""},
-		"no header":        {func(w *writer) error { return w.last() }, ErrDamaged, "no header"},
-		"no state":         {func(w *writer) error { return whole(w) }, ErrDamaged, "no state"},
+		"no header":        {func(w *writer) error { return w.last() }, ErrDamaged, "missing header"},
+		"no state":         {func(w *writer) error { return whole(w) }, ErrDamaged, "missing database"},
 		"another order":    {func(w *writer) error { return whole(w, state, list, secret) }, ErrDamaged, "secret"},
 		"the state last":   {func(w *writer) error { return whole(w, secret, state) }, ErrDamaged, "secret"},
 		"two states":       {func(w *writer) error { return whole(w, state, state) }, ErrDamaged, "state"},
@@ -83,16 +83,16 @@ func TestForm(t *testing.T) {
 		"no section":       {func(w *writer) error { return errors.Join(header(w), w.record(isData, []byte("x"))) }, ErrDamaged, "expected"},
 		"no end of a section": {func(w *writer) error {
 			return errors.Join(header(w), w.json(isSection, state), w.last())
-		}, ErrDamaged, "no end"},
+		}, ErrDamaged, "missing section trailer"},
 		"another length": {func(w *writer) error {
 			return errors.Join(header(w), w.json(isSection, state), w.record(isData, []byte("x")), w.json(isEnd, sectionEnd{Bytes: 2}), w.last())
-		}, ErrDamaged, "end of a section"},
+		}, ErrDamaged, "invalid section trailer"},
 		"a header that is none": {func(w *writer) error { return w.record(isHeader, []byte("[1]")) }, ErrDamaged, "header"},
 		"a header of no form":   {func(w *writer) error { return w.json(isHeader, Header{}) }, ErrDamaged, "header"},
 		"a newer form": {func(w *writer) error {
 			return w.json(isHeader, map[string]any{"format": format + 1, "cluster": map[string]int{"new": 1}})
-		}, ErrTooNew, "form 3"},
-		"a long header": {func(w *writer) error { return w.record(isHeader, make([]byte, smallRecord+1)) }, ErrDamaged, "too long"},
+		}, ErrTooNew, "format 3"},
+		"a long header": {func(w *writer) error { return w.record(isHeader, make([]byte, smallRecord+1)) }, ErrDamaged, "too large"},
 		"a list that is none": {func(w *writer) error {
 			return errors.Join(header(w), w.bytes(state, nil), w.bytes(list, []byte("x")), w.last())
 		}, ErrDamaged, "list"},
@@ -128,7 +128,7 @@ func TestAPieceIsMissing(t *testing.T) {
 	if _, err := Check(t.Context(), bytes.NewReader(whole)); err != nil {
 		t.Errorf("whole: %v", err)
 	}
-	if _, err := Check(t.Context(), &b); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "missing in the middle") {
+	if _, err := Check(t.Context(), &b); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "file checksum mismatch") {
 		t.Errorf("got %v", err)
 	}
 }

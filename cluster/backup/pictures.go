@@ -75,7 +75,7 @@ type teller struct {
 // Write takes a piece.
 func (t *teller) Write(p []byte) (int, error) {
 	if t.text.Len()+len(p) > smallRecord {
-		return 0, damaged("what it says of pictures is too long")
+		return 0, damaged("image summary is too large")
 	}
 	return t.text.Write(p)
 }
@@ -84,7 +84,7 @@ func (t *teller) Write(p []byte) (int, error) {
 func (t *teller) Close() error {
 	var s said
 	if err := json.Unmarshal(t.text.Bytes(), &s); err != nil || s.Missing < 0 {
-		return damaged("what it says of pictures makes no sense")
+		return damaged("invalid image summary")
 	}
 	*t.missing = s.Missing
 	return nil

@@ -98,7 +98,7 @@ func TestPicturesFail(t *testing.T) {
 	}
 	to := target(t.TempDir())
 	to.Pictures = "posters"
-	if _, err := Restore(t.Context(), &b, to); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "twice") {
+	if _, err := Restore(t.Context(), &b, to); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "duplicate entry") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -24,7 +24,7 @@ import (
 )
 
 // ErrNotEmpty says that the folder to restore into has something in it.
-var ErrNotEmpty = errors.New("a backup is restored into an empty data folder only")
+var ErrNotEmpty = errors.New("restore requires an empty data directory")
 
 // Target is what a backup becomes.
 type Target struct {
@@ -62,7 +62,7 @@ const startLimit = 10 * time.Minute
 // the file system; what was begun is removed then, so that it can be tried again.
 func Restore(ctx context.Context, from io.Reader, t Target) (done Restored, err error) {
 	if err := os.MkdirAll(t.Data, 0o700); err != nil {
-		return done, fmt.Errorf("restore a backup: %w", err)
+		return done, fmt.Errorf("restore backup: %w", err)
 	}
 	unlock, err := session.Lock(t.Data)
 	if err != nil {
@@ -75,11 +75,11 @@ func Restore(ctx context.Context, from io.Reader, t Target) (done Restored, err 
 	stage := filepath.Join(t.Data, staging)
 	// What is there is what a process before this one has not finished.
 	if err := errors.Join(os.RemoveAll(stage), os.Mkdir(stage, 0o700)); err != nil {
-		return done, fmt.Errorf("restore a backup: %w", err)
+		return done, fmt.Errorf("restore backup: %w", err)
 	}
 	defer func() {
 		if rerr := os.RemoveAll(stage); rerr != nil {
-			err = errors.Join(err, fmt.Errorf("restore a backup: %w", rerr))
+			err = errors.Join(err, fmt.Errorf("restore backup: %w", rerr))
 		}
 	}()
 	u := unpacker{stage: stage, media: t.Recordings != "", pictures: t.Pictures != ""}
@@ -100,13 +100,13 @@ func Restore(ctx context.Context, from io.Reader, t Target) (done Restored, err 
 func empty(folder string) error {
 	all, err := os.ReadDir(folder)
 	if err != nil {
-		return fmt.Errorf("restore a backup: %w", err)
+		return fmt.Errorf("restore backup: %w", err)
 	}
 	for _, f := range all {
 		switch f.Name() {
 		case "lost+found", "lock", staging:
 		default:
-			return fmt.Errorf("%w; %s has %s in it. Stop the node and move that elsewhere, or give another folder with --data", ErrNotEmpty, folder, f.Name())
+			return fmt.Errorf("%w; %s contains %s. Stop the node and move its contents, or choose another directory with --data", ErrNotEmpty, folder, f.Name())
 		}
 	}
 	return nil
@@ -143,15 +143,15 @@ func (u *unpacker) open(s section) (io.WriteCloser, error) {
 		}
 		path = filepath.Join(u.stage, folder, filepath.FromSlash(s.Name))
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-			return nil, fmt.Errorf("restore a backup: %w", err)
+			return nil, fmt.Errorf("restore backup: %w", err)
 		}
 	}
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, fs.ErrExist) {
-		return nil, damaged("%s is in it twice", s.Name)
+		return nil, damaged("duplicate entry %s", s.Name)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("restore a backup: %w", err)
+		return nil, fmt.Errorf("restore backup: %w", err)
 	}
 	if s.What == pictureSection {
 		return f, nil // there may be very many: move has the disk write them all
@@ -174,7 +174,7 @@ type secret struct{ bytes.Buffer }
 // Write takes a piece.
 func (s *secret) Write(p []byte) (int, error) {
 	if s.Len()+len(p) > longestSecret {
-		return 0, damaged("the secret is too long")
+		return 0, damaged("cluster secret is too large")
 	}
 	return s.Buffer.Write(p)
 }
@@ -204,7 +204,7 @@ func (t Target) settle(ctx context.Context, stage string, done Restored, secret 
 	}
 	for _, old := range gone {
 		if err := m.Remove(ctx, old.ID); err != nil {
-			return nil, fmt.Errorf("take %s out of the cluster: %w", old.ID, err)
+			return nil, fmt.Errorf("remove node %s from the cluster: %w", old.ID, err)
 		}
 	}
 	// They may have kept the state from going on to what this program knows.
@@ -217,7 +217,7 @@ func (t Target) settle(ctx context.Context, stage string, done Restored, secret 
 	}
 	for _, k := range tokens {
 		if err := m.RevokeToken(ctx, k.ID); err != nil {
-			return nil, fmt.Errorf("revoke a token: %w", err)
+			return nil, fmt.Errorf("revoke join token: %w", err)
 		}
 	}
 	if t.Adopt != nil {
@@ -230,7 +230,7 @@ func (t Target) settle(ctx context.Context, stage string, done Restored, secret 
 	case err != nil:
 		return nil, err
 	case ok && len(secret) == 0:
-		return nil, damaged("it has a cluster's authority, and not the secret that opens it")
+		return nil, damaged("missing the secret that decrypts the cluster CA key")
 	case ok:
 		err = t.enter(ctx, m, a, filepath.Join(stage, "cluster"), done, secret)
 	}
@@ -269,13 +269,13 @@ func (t Target) enter(ctx context.Context, m *members.Members, a members.Authori
 	self.ID, self.Name = done.Node, cmp.Or(self.Name, done.Node[:8])
 	k := ca.NewToken(ca.Digest(authority.Certificate))
 	if _, err := m.CreateToken(ctx, k.ID, k.Key(), members.Media, time.Hour, 1); err != nil {
-		return fmt.Errorf("make the node a member: %w", err)
+		return fmt.Errorf("register node as a cluster member: %w", err)
 	}
 	if err := m.Admit(ctx, k.ID, k.Key(), request, self); err != nil {
-		return fmt.Errorf("make the node a member: %w", err)
+		return fmt.Errorf("register node as a cluster member: %w", err)
 	}
 	if err := m.Update(ctx, self); err != nil { // it is there already
-		return fmt.Errorf("make the node a member: %w", err)
+		return fmt.Errorf("register node as a cluster member: %w", err)
 	}
 	return nil
 }
@@ -296,14 +296,14 @@ func (t Target) move(stage string) error {
 			continue
 		}
 		if err := errors.Join(os.MkdirAll(filepath.Dir(into), 0o700), os.Rename(from, into)); err != nil {
-			return fmt.Errorf("restore the %s: %w", folder, err)
+			return fmt.Errorf("restore %s: %w", folder, err)
 		}
 	}
 	if err := sync(t.Data); err != nil {
 		return err
 	}
 	if err := os.Rename(filepath.Join(stage, "cluster"), filepath.Join(t.Data, "cluster")); err != nil {
-		return fmt.Errorf("restore a backup: %w", err)
+		return fmt.Errorf("restore backup: %w", err)
 	}
 	return sync(t.Data)
 }
@@ -315,7 +315,7 @@ func sync(folder string) error {
 		err = errors.Join(unix.Syncfs(int(f.Fd())), f.Close())
 	}
 	if err != nil {
-		return fmt.Errorf("write %s to the disk: %w", folder, err)
+		return fmt.Errorf("sync %s: %w", folder, err)
 	}
 	return nil
 }

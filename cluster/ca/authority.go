@@ -31,7 +31,7 @@ const (
 const SecretSize = chacha20poly1305.KeySize
 
 // ErrSealed says that the key cannot be unsealed: the secret is another cluster's, or the seal is damaged.
-var ErrSealed = errors.New("the key of the cluster's authority cannot be unsealed with this node's secret")
+var ErrSealed = errors.New("cannot decrypt the cluster CA key with this node's secret")
 
 // Authority signs the certificates of a cluster's nodes. Immutable.
 type Authority struct {
@@ -43,7 +43,7 @@ type Authority struct {
 func New(cluster string, now time.Time) (*Authority, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("make the cluster's authority: %w", err)
+		return nil, fmt.Errorf("create cluster CA: %w", err)
 	}
 	c := &x509.Certificate{
 		SerialNumber: serial(), Subject: pkix.Name{CommonName: "Shoal cluster " + cluster},
@@ -52,7 +52,7 @@ func New(cluster string, now time.Time) (*Authority, error) {
 	}
 	der, err := x509.CreateCertificate(rand.Reader, c, c, &key.PublicKey, key)
 	if err != nil {
-		return nil, fmt.Errorf("make the cluster's authority: %w", err)
+		return nil, fmt.Errorf("create cluster CA: %w", err)
 	}
 	return load(der, key)
 }
@@ -60,7 +60,7 @@ func New(cluster string, now time.Time) (*Authority, error) {
 func load(der []byte, key *ecdsa.PrivateKey) (*Authority, error) {
 	c, err := x509.ParseCertificate(der)
 	if err != nil {
-		return nil, fmt.Errorf("read the cluster's authority: %w", err)
+		return nil, fmt.Errorf("read cluster CA: %w", err)
 	}
 	return &Authority{c, key}, nil
 }
@@ -75,7 +75,7 @@ func serial() *big.Int {
 // Request makes a key, and the request (PKCS #10) for a node's certificate.
 func Request() (key *ecdsa.PrivateKey, csr []byte, err error) {
 	if key, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader); err != nil {
-		return nil, nil, fmt.Errorf("make a key: %w", err)
+		return nil, nil, fmt.Errorf("generate private key: %w", err)
 	}
 	csr, err = RequestFor(key)
 	return key, csr, err
@@ -84,7 +84,7 @@ func Request() (key *ecdsa.PrivateKey, csr []byte, err error) {
 // RequestFor makes the request for a certificate of a key.
 func RequestFor(key *ecdsa.PrivateKey) (csr []byte, err error) {
 	if csr, err = x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{}, key); err != nil {
-		return nil, fmt.Errorf("ask for a certificate: %w", err)
+		return nil, fmt.Errorf("create certificate request: %w", err)
 	}
 	return csr, nil
 }
@@ -94,7 +94,7 @@ func RequestFor(key *ecdsa.PrivateKey) (csr []byte, err error) {
 func RequestKey(csr []byte) ([]byte, error) {
 	r, err := x509.ParseCertificateRequest(csr)
 	if err != nil {
-		return nil, fmt.Errorf("read a request for a certificate: %w", err)
+		return nil, fmt.Errorf("parse certificate request: %w", err)
 	}
 	h := sha256.Sum256(r.RawSubjectPublicKeyInfo)
 	return h[:], nil
@@ -108,14 +108,14 @@ func RequestKey(csr []byte) ([]byte, error) {
 func (a *Authority) Issue(csr []byte, node string, now time.Time) (der []byte, err error) {
 	r, err := x509.ParseCertificateRequest(csr)
 	if err != nil {
-		return nil, fmt.Errorf("read a request for a certificate: %w", err)
+		return nil, fmt.Errorf("parse certificate request: %w", err)
 	}
 	if err := r.CheckSignature(); err != nil {
-		return nil, fmt.Errorf("check a request for a certificate: %w", err)
+		return nil, fmt.Errorf("verify certificate request: %w", err)
 	}
 	k, ok := r.PublicKey.(*ecdsa.PublicKey)
 	if !ok || k.Curve != elliptic.P256() {
-		return nil, errors.New("check a request for a certificate: its key is no ECDSA P-256")
+		return nil, errors.New("verify certificate request: key must be ECDSA P-256")
 	}
 	until := now.Add(NodeLife)
 	if end := a.Certificate.NotAfter; until.After(end) {
@@ -127,7 +127,7 @@ func (a *Authority) Issue(csr []byte, node string, now time.Time) (der []byte, e
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
 	if der, err = x509.CreateCertificate(rand.Reader, c, a.Certificate, k, a.key); err != nil {
-		return nil, fmt.Errorf("sign a node's certificate: %w", err)
+		return nil, fmt.Errorf("sign node certificate: %w", err)
 	}
 	return der, nil
 }
@@ -136,11 +136,11 @@ func (a *Authority) Issue(csr []byte, node string, now time.Time) (der []byte, e
 func (a *Authority) Seal(secret []byte) ([]byte, error) {
 	box, err := chacha20poly1305.NewX(secret)
 	if err != nil {
-		return nil, fmt.Errorf("seal the authority's key: %w", err)
+		return nil, fmt.Errorf("encrypt cluster CA key: %w", err)
 	}
 	raw, err := x509.MarshalECPrivateKey(a.key)
 	if err != nil {
-		return nil, fmt.Errorf("seal the authority's key: %w", err)
+		return nil, fmt.Errorf("encrypt cluster CA key: %w", err)
 	}
 	nonce := make([]byte, box.NonceSize())
 	_, _ = rand.Read(nonce)

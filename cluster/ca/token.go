@@ -18,7 +18,7 @@ const (
 )
 
 // ErrToken says that a text is no token.
-var ErrToken = errors.New("that is no token: one begins with SHOAL1- and has four parts; copy it whole from \"shoal cluster token\"")
+var ErrToken = errors.New("invalid join token: expected four parts starting with SHOAL1-; copy the full token from \"shoal cluster token\"")
 
 // Token lets a node into a cluster: it says which (by the authority's digest), and proves that somebody there wants it.
 type Token struct {
@@ -73,7 +73,7 @@ func (t Token) Key() []byte {
 func QR(text string) (string, error) {
 	c, err := qrcode.New(text, qrcode.Low)
 	if err != nil {
-		return "", fmt.Errorf("draw a QR code: %w", err)
+		return "", fmt.Errorf("generate QR code: %w", err)
 	}
 	return c.ToSmallString(false), nil
 }

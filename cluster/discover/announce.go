@@ -32,13 +32,13 @@ type Node struct {
 func (n Node) check() error {
 	var all []error
 	if n.ID == "" || len(n.ID) > 63 || strings.Contains(n.ID, ".") {
-		all = append(all, fmt.Errorf("the node's ID %q is no name in DNS", n.ID))
+		all = append(all, fmt.Errorf("node ID %q is not a valid DNS label", n.ID))
 	}
 	if len(n.Cluster) > 63 {
-		all = append(all, fmt.Errorf("the cluster's ID %q is too long", n.Cluster))
+		all = append(all, fmt.Errorf("cluster ID %q is too long", n.Cluster))
 	}
 	if n.Port < 1 || n.Port > 65535 {
-		all = append(all, fmt.Errorf("port %d", n.Port))
+		all = append(all, fmt.Errorf("invalid port %d", n.Port))
 	}
 	return errors.Join(all...)
 }
@@ -80,7 +80,7 @@ func only(names []string) func() ([]net.Interface, error) {
 // does not work is looked at again.
 func (a *Announcer) Run(ctx context.Context) error {
 	if err := a.node().check(); err != nil {
-		return fmt.Errorf("announce the node: %w", err)
+		return fmt.Errorf("announce node over mDNS: %w", err)
 	}
 	defer a.stop()
 	t := time.NewTicker(look)
@@ -99,7 +99,7 @@ func (a *Announcer) Run(ctx context.Context) error {
 func (a *Announcer) refresh() {
 	all, err := a.interfaces()
 	if err != nil {
-		a.log.Warn("the network's interfaces cannot be listed; the node is not found on new ones", "error", err)
+		a.log.Warn("failed to list network interfaces; node will not be discoverable on new interfaces", "error", err)
 		return
 	}
 	there := map[int]bool{}
@@ -115,7 +115,7 @@ func (a *Announcer) refresh() {
 			delete(a.refused, i.Index)
 		case !a.refused[i.Index]:
 			a.refused[i.Index] = true
-			a.log.Warn("other nodes cannot find this one on an interface; an address still works", "interface", i.Name, "error", err)
+			a.log.Warn("mDNS discovery unavailable on interface; joining by address still works", "interface", i.Name, "error", err)
 		}
 	}
 	for index, s := range a.servers {

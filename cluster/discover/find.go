@@ -41,10 +41,10 @@ type Found struct {
 func Find(ctx context.Context, names ...string) ([]Found, error) {
 	on, err := only(names)()
 	if err != nil {
-		return nil, fmt.Errorf("look for other nodes: %w", err)
+		return nil, fmt.Errorf("discover nodes: %w", err)
 	}
 	if len(on) == 0 {
-		return nil, fmt.Errorf("look for other nodes: %w", errNoNetwork)
+		return nil, fmt.Errorf("discover nodes: %w", errNoNetwork)
 	}
 	return find(ctx, on, ask)
 }
@@ -79,9 +79,9 @@ func find(ctx context.Context, on []net.Interface, wait time.Duration) ([]Found,
 	wg.Wait()
 	switch {
 	case ctx.Err() != nil && len(all) == 0:
-		return nil, fmt.Errorf("look for other nodes: %w", ctx.Err())
+		return nil, fmt.Errorf("discover nodes: %w", ctx.Err())
 	case !reached:
-		return nil, fmt.Errorf("look for other nodes: %w", errors.Join(failures...))
+		return nil, fmt.Errorf("discover nodes: %w", errors.Join(failures...))
 	}
 	slices.SortFunc(all, order)
 	return slices.Compact(all), nil

@@ -15,7 +15,7 @@ const (
 )
 
 // errNoNetwork says that there is no interface to ask on.
-var errNoNetwork = errors.New("no network that carries multicast is up: connect the node, or give the other's address")
+var errNoNetwork = errors.New("no multicast-capable network interface is up: connect this node to a network, or specify the other node's address")
 
 // interfaces lists those that are up and carry multicast, but for loopback.
 func interfaces() ([]net.Interface, error) {

@@ -37,7 +37,7 @@ type entry struct {
 }
 
 // errReplayed is the result of entries that were applied before.
-var errReplayed = errors.New("the entry is in the state already")
+var errReplayed = errors.New("log entry already applied")
 
 // Apply applies one entry; see ApplyBatch.
 func (m *Machine) Apply(l *raft.Log) any { return m.ApplyBatch([]*raft.Log{l})[0] }
@@ -94,7 +94,7 @@ func (m *Machine) persist(entries []entry, results []any) error {
 		if err != nil && passes(err, m.path) {
 			if !full {
 				full = true
-				m.log.Warn("changes wait: the state cannot be written", "err", err)
+				m.log.Warn("cannot write to the database; changes are paused", "err", err)
 				m.full(err)
 			}
 			select {
@@ -105,7 +105,7 @@ func (m *Machine) persist(entries []entry, results []any) error {
 			}
 		}
 		if full {
-			m.log.Info("changes go on: the state can be written")
+			m.log.Info("database is writable again; changes resumed")
 			m.full(nil)
 		}
 		if isCorrupt(err) {
@@ -134,7 +134,7 @@ func (m *Machine) attempt(entries []entry, results []any) error {
 		// Whether a commit that failed took place, only the database knows.
 		now, e := m.load()
 		if e != nil {
-			return fmt.Errorf("%v; read the state after it: %v", err, e) // neither is a reason to try again
+			return fmt.Errorf("%v; reload state after the failure: %v", err, e) // neither is a reason to try again
 		}
 		if now.applied == b.applied {
 			m.now.Store(now)
@@ -162,7 +162,7 @@ type batch struct {
 func (b *batch) run(entries []entry, results []any) (err error) {
 	b.layout = b.w.layout
 	if b.tx, err = b.w.conn.BeginTx(context.Background(), nil); err != nil {
-		return fmt.Errorf("begin a batch: %w", err)
+		return fmt.Errorf("begin batch: %w", err)
 	}
 	defer b.tx.Rollback() //nolint:errcheck // it has been committed, or the error is on its way
 	for _, e := range entries {
@@ -180,11 +180,11 @@ func (b *batch) run(entries []entry, results []any) (err error) {
 		return nil
 	}
 	if _, err := b.tx.Exec(`UPDATE meta SET applied = ?, time = ?, sum = ?, seal = ?`, int64(b.applied), b.time, b.sum.bytes(), b.seal()); err != nil {
-		return fmt.Errorf("write the index of a batch: %w", err)
+		return fmt.Errorf("write applied index: %w", err)
 	}
 	b.committing = true
 	if err := b.tx.Commit(); err != nil {
-		return fmt.Errorf("commit a batch: %w", err)
+		return fmt.Errorf("commit batch: %w", err)
 	}
 	return nil
 }
@@ -192,7 +192,7 @@ func (b *batch) run(entries []entry, results []any) (err error) {
 // one applies an entry. An error ends the transaction; an entry that stops the machine is undone and sets stopped.
 func (b *batch) one(e entry) (Result, error) {
 	if e.err != nil {
-		b.stopped = fmt.Errorf("entry %d of the log: %w", e.index, e.err)
+		b.stopped = fmt.Errorf("log entry %d: %w", e.index, e.err)
 		if errors.Is(e.err, state.ErrUnknownKind) {
 			b.stopped = fmt.Errorf("%w. %s", b.stopped, install(""))
 		}
@@ -213,19 +213,19 @@ func (b *batch) one(e entry) (Result, error) {
 
 	refusal, isRefusal := errors.AsType[*state.Refusal](err)
 	if err != nil && !isRefusal && isConstraint(err) {
-		refusal, isRefusal = &state.Refusal{Code: "constraint", Text: "This change does not go with what is there. Load the page again and look."}, true
+		refusal, isRefusal = &state.Refusal{Code: "constraint", Text: "This change conflicts with existing data. Reload the page and try again."}, true
 	}
 	if err == nil {
 		next.sum = b.w.sum
 	} else {
 		if _, err := b.tx.Exec(`ROLLBACK TO command`); err != nil {
-			return Result{}, fmt.Errorf("undo entry %d: %w", e.index, err)
+			return Result{}, fmt.Errorf("roll back entry %d: %w", e.index, err)
 		}
 		next.sum = b.sum
 		b.w.sum, b.w.layout, b.w.err, b.versions = b.sum, layout, nil, versions
 	}
 	if _, err := b.tx.Exec(`RELEASE command`); err != nil {
-		return Result{}, fmt.Errorf("end entry %d: %w", e.index, err)
+		return Result{}, fmt.Errorf("release savepoint of entry %d: %w", e.index, err)
 	}
 	switch {
 	case err == nil:
@@ -235,7 +235,7 @@ func (b *batch) one(e entry) (Result, error) {
 		b.point = next
 		return Result{Err: refusal}, nil
 	default:
-		b.stopped = fmt.Errorf("entry %d of the log, %s: %w", e.index, e.command.Kind(), err)
+		b.stopped = fmt.Errorf("log entry %d (%s): %w", e.index, e.command.Kind(), err)
 		return Result{}, nil
 	}
 }
@@ -245,8 +245,8 @@ func (b *batch) execute(e entry, at point) (value any, err error) {
 	defer func() {
 		b.w.rights = anything
 		if r := recover(); r != nil {
-			b.m.log.Error("a command panicked", "kind", e.command.Kind(), "panic", r, "stack", string(debug.Stack()))
-			value, err = nil, fmt.Errorf("it panicked: %v", r)
+			b.m.log.Error("Raft command panicked", "kind", e.command.Kind(), "panic", r, "stack", string(debug.Stack()))
+			value, err = nil, fmt.Errorf("panic: %v", r)
 		}
 	}()
 	tx := state.NewTx(b.tx, e.index, time.UnixMilli(at.time).UTC(), b.versions)

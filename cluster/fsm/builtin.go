@@ -34,7 +34,7 @@ func (Check) Kind() string { return "fsm.state.check/1" }
 // Apply is never called: hashes of the past are known to a Machine only.
 func (Check) Apply(*state.Tx) (any, error) { return nil, errNotHere }
 
-var errNotHere = errors.New("only a machine applies this command")
+var errNotHere = errors.New("built-in command must be applied by the state machine")
 
 // Upgrade is the command that brings the versions of the state up: tables by the steps that the program has for them, in the
 // order given, then the set of commands. What is there already stays, and nothing goes down. Guards have a say before; a
@@ -68,7 +68,7 @@ func Register(r *state.Registry) { r.Add(Raise{}, Check{}, Upgrade{}) }
 func (b *batch) raise(c Raise) (any, error) {
 	before := b.versions.Schemas[c.Package]
 	if have := b.m.reg.Versions(); c.Version > have.Schemas[c.Package] {
-		return nil, fmt.Errorf("version %d of the tables of %s: %w", c.Version, c.Package, tooOld(""))
+		return nil, fmt.Errorf("schema version %d of %s: %w", c.Version, c.Package, tooOld(""))
 	}
 	if c.Version <= before {
 		return before, nil
@@ -95,7 +95,7 @@ func (b *batch) upgrade(c Upgrade, tx *state.Tx) (any, error) {
 	}
 	b.w.rights = anything
 	if !b.m.reg.Versions().Covers(to) {
-		return nil, fmt.Errorf("the cluster has gone on to commands of version %d: %w", c.Commands, tooOld(c.Program))
+		return nil, fmt.Errorf("cluster was upgraded to command version %d: %w", c.Commands, tooOld(c.Program))
 	}
 	for _, r := range c.Schemas {
 		if err := b.steps(r); err != nil {
@@ -108,7 +108,7 @@ func (b *batch) upgrade(c Upgrade, tx *state.Tx) (any, error) {
 			ON CONFLICT (one) DO UPDATE SET commands = excluded.commands, program = excluded.program`, raised.Commands, raised.Program)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("write the versions in force: %w", err)
+		return nil, fmt.Errorf("write active versions: %w", err)
 	}
 	b.versions = raised
 	return true, b.addUp()
@@ -131,7 +131,7 @@ func (b *batch) steps(c Raise) error {
 		_, err := b.tx.Exec(step)
 		b.w.rights = anything
 		if err != nil {
-			return fmt.Errorf("step %d of the tables of %s: %w", before+i+1, c.Package, err)
+			return fmt.Errorf("migration step %d of schema %s: %w", before+i+1, c.Package, err)
 		}
 	}
 	b.versions = b.versions.Raised(state.Versions{Program: b.versions.Program, Schemas: map[string]int{c.Package: c.Version}})
@@ -158,25 +158,25 @@ func (b *batch) record(s state.Schema, version int) error {
 	_, err := b.tx.Exec(`INSERT INTO schema (package, version) VALUES (?, ?)
 		ON CONFLICT (package) DO UPDATE SET version = excluded.version`, s.Package, version)
 	if err != nil {
-		return fmt.Errorf("write the version of a schema: %w", err)
+		return fmt.Errorf("write schema version: %w", err)
 	}
 	for _, name := range s.Derived {
 		if _, err := b.tx.Exec(`INSERT OR IGNORE INTO derived (name) SELECT name FROM sqlite_schema WHERE type = 'table' AND name = ?`, name); err != nil {
-			return fmt.Errorf("write the name of a derived table: %w", err)
+			return fmt.Errorf("register derived table: %w", err)
 		}
 	}
 	var wrong string
 	err = b.tx.QueryRow(`SELECT coalesce(
 		(SELECT 'AUTOINCREMENT is used: Tx.NextID is there for that' FROM sqlite_schema WHERE name = 'sqlite_sequence'),
-		(SELECT name || ' defers a foreign key: its violation would show too late' FROM sqlite_schema
+		(SELECT name || ' defers a foreign key: violations would be detected only at commit' FROM sqlite_schema
 			WHERE sql LIKE '%INITIALLY DEFERRED%' ORDER BY name LIMIT 1),
-		(SELECT 'the virtual table ' || name || ' is not named as derived' FROM pragma_table_list
+		(SELECT 'the virtual table ' || name || ' is not declared as derived' FROM pragma_table_list
 			WHERE schema = 'main' AND type = 'virtual' AND name NOT IN (SELECT name FROM derived) ORDER BY name LIMIT 1), '')`).Scan(&wrong)
 	if err != nil {
-		return fmt.Errorf("look at the new tables: %w", err)
+		return fmt.Errorf("inspect migrated tables: %w", err)
 	}
 	if wrong != "" {
-		return fmt.Errorf("the tables of %s: %s", s.Package, wrong)
+		return fmt.Errorf("invalid schema %s: %s", s.Package, wrong)
 	}
 	return nil
 }
@@ -196,7 +196,7 @@ func (b *batch) check(c Check) (any, error) {
 
 func compare(c Check, hash string) (any, error) {
 	if hash != c.Hash {
-		return nil, fmt.Errorf("%w: after entry %d it is %s, there %s. Stop this node, give it an empty data folder and let it join again",
+		return nil, fmt.Errorf("%w: hash after entry %d is %s, but the leader has %s. Stop this node, empty its data directory and rejoin the cluster",
 			ErrDiverged, c.Index, hash, c.Hash)
 	}
 	return true, nil

@@ -28,7 +28,7 @@ const (
 func (m *Machine) WriteCopy(w io.Writer) (index uint64, err error) {
 	f, err := os.CreateTemp(filepath.Dir(m.path), filepath.Base(m.path)+outgoing+"*")
 	if err != nil {
-		return 0, fmt.Errorf("copy the state: %w", err)
+		return 0, fmt.Errorf("copy database: %w", err)
 	}
 	defer os.Remove(f.Name())
 	defer f.Close()
@@ -37,10 +37,10 @@ func (m *Machine) WriteCopy(w io.Writer) (index uint64, err error) {
 	}
 	p, err := pointOf(f.Name())
 	if err != nil {
-		return 0, fmt.Errorf("copy the state: %w", err)
+		return 0, fmt.Errorf("copy database: %w", err)
 	}
 	if _, err := io.Copy(w, f); err != nil {
-		return 0, fmt.Errorf("copy the state: %w", err)
+		return 0, fmt.Errorf("copy database: %w", err)
 	}
 	return p.applied, nil
 }
@@ -56,7 +56,7 @@ func (m *Machine) copyInto(path string) error {
 	db := pool(1, &sqlite.Driver{}, dsn(m.path, copierPragmas, owned))
 	_, err := db.Exec(`VACUUM INTO ?`, path)
 	if err := errors.Join(err, db.Close()); err != nil {
-		return fmt.Errorf("copy the state: %w", err)
+		return fmt.Errorf("copy database: %w", err)
 	}
 	return nil
 }
@@ -76,7 +76,7 @@ func lookInto(path string, f func(state.Querier) error) error {
 	defer db.Close()
 	tx, err := db.BeginTx(context.Background(), &sql.TxOptions{ReadOnly: true})
 	if err != nil {
-		return explain(path, "look into a copy of the state", err)
+		return explain(path, "inspect database copy", err)
 	}
 	defer tx.Rollback() //nolint:errcheck // it only reads
 	return f(tx)
@@ -93,11 +93,11 @@ func (m *Machine) restoreCopy(r io.Reader) error {
 	m.open.Lock()
 	defer m.open.Unlock()
 	if err := errors.Join(os.Rename(m.path+incoming, m.path+ready), syncFolder(filepath.Dir(m.path))); err != nil {
-		return fmt.Errorf("restore a copy: %w", err)
+		return fmt.Errorf("restore database copy: %w", err)
 	}
 	// From here on there is no way back: after a crash, Open goes on where this was.
 	if err := m.disconnect(); err != nil {
-		m.log.Warn("the old state did not close well", "err", err)
+		m.log.Warn("failed to close the previous database", "err", err)
 	}
 	if err := finishRestore(m.path); err != nil {
 		return m.gone(err)
@@ -120,7 +120,7 @@ func (m *Machine) receive(r io.Reader) (err error) {
 	path := m.path + incoming
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
-		return fmt.Errorf("restore a copy: %w", err)
+		return fmt.Errorf("restore database copy: %w", err)
 	}
 	defer func() {
 		if err != nil {
@@ -132,10 +132,10 @@ func (m *Machine) receive(r io.Reader) (err error) {
 		err = f.Sync()
 	}
 	if err := errors.Join(err, f.Close()); err != nil {
-		return fmt.Errorf("restore a copy: %w", err)
+		return fmt.Errorf("restore database copy: %w", err)
 	}
 	if fresh, err := header(path); err != nil || fresh {
-		return errors.Join(err, errors.New("restore a copy: nothing came"))
+		return errors.Join(err, errors.New("restore database copy: no data received"))
 	}
 	return lookInto(path, func(q state.Querier) error { return whole(context.Background(), q, path, m.reg) })
 }
@@ -145,7 +145,7 @@ func finishRestore(path string) error {
 	folder := filepath.Dir(path)
 	files, err := os.ReadDir(folder)
 	if err != nil {
-		return fmt.Errorf("look for copies of the state: %w", err)
+		return fmt.Errorf("list temporary database copies: %w", err)
 	}
 	for _, f := range files {
 		rest, ours := strings.CutPrefix(f.Name(), filepath.Base(path))
@@ -153,25 +153,25 @@ func finishRestore(path string) error {
 			continue
 		}
 		if err := os.Remove(filepath.Join(folder, f.Name())); err != nil {
-			return fmt.Errorf("remove a copy of the state: %w", err)
+			return fmt.Errorf("remove temporary database copy: %w", err)
 		}
 	}
 	if _, err := os.Stat(path + ready); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	} else if err != nil {
-		return fmt.Errorf("look for copies of the state: %w", err)
+		return fmt.Errorf("list temporary database copies: %w", err)
 	}
 	// The old WAL must be gone for good before the new file has the name: it would be written into it.
 	for _, p := range []string{path + "-wal", path + "-shm"} {
 		if err := os.Remove(p); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("restore a copy: %w", err)
+			return fmt.Errorf("restore database copy: %w", err)
 		}
 	}
 	if err := syncFolder(folder); err != nil {
 		return err
 	}
 	if err := os.Rename(path+ready, path); err != nil {
-		return fmt.Errorf("restore a copy: %w", err)
+		return fmt.Errorf("restore database copy: %w", err)
 	}
 	return syncFolder(folder)
 }

@@ -17,30 +17,30 @@ import (
 // Errors of Open, Restore, Hash and Err.
 var (
 	// ErrDamaged says that the database is not what the machine wrote. Nothing was changed.
-	ErrDamaged = errors.New("the state is damaged")
+	ErrDamaged = errors.New("database is corrupt")
 	// ErrTooNew says that a newer program has written the database.
-	ErrTooNew = errors.New("the state was written by a newer version of the program")
+	ErrTooNew = errors.New("database was written by a newer version of Shoal")
 	// ErrBehind says that the database is older than the snapshot that refers to it.
-	ErrBehind = errors.New("the state is older than its snapshot")
+	ErrBehind = errors.New("database is older than its Raft snapshot")
 	// ErrDiverged says that this node's state is not that of the node which asked for a comparison.
-	ErrDiverged = errors.New("this node's state differs from that of the node which leads")
+	ErrDiverged = errors.New("this node's state has diverged from the leader's")
 	// ErrClosed is the cause when a machine is used after Close.
-	ErrClosed = errors.New("the state is closed")
+	ErrClosed = errors.New("database is closed")
 )
 
 // damaged makes an ErrDamaged for the person who reads the log.
 func damaged(path, what string) error {
 	if strings.HasSuffix(path, incoming) {
-		return fmt.Errorf("%w: the copy that came from another node: %s. It was not taken", ErrDamaged, what)
+		return fmt.Errorf("%w: snapshot received from another node: %s. The snapshot was rejected", ErrDamaged, what)
 	}
-	return fmt.Errorf("%w: %s: %s. Nothing was changed. Keep a copy of the folder %s, then put back a backup of the whole folder; "+
+	return fmt.Errorf("%w: %s: %s. Nothing was changed. Save a copy of %s, then restore the whole data directory from a backup; "+
 		"if the disk is failing, replace it first", ErrDamaged, path, what, filepath.Dir(path))
 }
 
 // tooNew makes an ErrTooNew for the person who reads the log; program is the version that can go on, if it is known.
 func tooNew(path, what, program string) error {
 	if strings.HasSuffix(path, incoming) {
-		path = "the copy that came from another node"
+		path = "snapshot received from another node"
 	}
 	return fmt.Errorf("%w: %s: %s. %s", ErrTooNew, path, what, install(program))
 }
@@ -52,11 +52,11 @@ func tooOld(program string) error {
 
 // install says what to do on a node whose program is too old.
 func install(program string) string {
-	what := "the version of Shoal that the other nodes have, or that ran here before,"
+	what := "the Shoal version that the other nodes run (or that last ran here)"
 	if program != "" {
 		what = "Shoal " + program
 	}
-	return "Install " + what + " or a later one on this node, and start it again: nothing is lost. There is no way back to an older version"
+	return "Install " + what + " or later on this node and restart it. No data was lost. Downgrades are not supported"
 }
 
 // refused is what readers get from a machine that has stopped.
@@ -130,11 +130,11 @@ func passes(err error, path string) bool {
 func syncFolder(folder string) error {
 	d, err := os.Open(folder)
 	if err != nil {
-		return fmt.Errorf("open the folder of the state: %w", err)
+		return fmt.Errorf("open database directory: %w", err)
 	}
 	defer d.Close()
 	if err := d.Sync(); err != nil {
-		return fmt.Errorf("sync the folder of the state: %w", err)
+		return fmt.Errorf("sync database directory: %w", err)
 	}
 	return nil
 }

@@ -140,7 +140,7 @@ func TestFullDisk(t *testing.T) {
 	if m, err := Open(k.path, zooRegistry(), Options{}); err == nil {
 		t.Log("it opens on a full disk")
 		m.Close()
-	} else if t.Log(err); errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "Make room") {
+	} else if t.Log(err); errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "Free up space") {
 		t.Errorf("to open it on a full disk gave %v", err)
 	}
 	empty()

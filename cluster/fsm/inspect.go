@@ -46,7 +46,7 @@ func inspect(path string, reg *state.Registry) error {
 		return nil
 	}
 	if err != nil {
-		return explain(path, "inspect the state", err)
+		return explain(path, "inspect database", err)
 	}
 	return nil
 }
@@ -60,12 +60,12 @@ func header(path string) (fresh bool, err error) {
 	f, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		if _, err := os.Stat(path + "-wal"); err == nil {
-			return false, damaged(path, "the file is gone, though its companion "+path+"-wal is there")
+			return false, damaged(path, "file is missing, but its write-ahead log "+path+"-wal exists")
 		}
 		return true, nil
 	}
 	if err != nil {
-		return false, fmt.Errorf("open the state: %w", err)
+		return false, fmt.Errorf("open database: %w", err)
 	}
 	defer f.Close()
 	b := make([]byte, smallest)
@@ -74,9 +74,9 @@ func header(path string) (fresh bool, err error) {
 	case n == 0 && errors.Is(err, io.EOF):
 		return true, nil
 	case err != nil && !errors.Is(err, io.ErrUnexpectedEOF):
-		return false, fmt.Errorf("read the state: %w", err)
+		return false, fmt.Errorf("read database: %w", err)
 	case n < smallest || !bytes.HasPrefix(b, []byte(magic)):
-		return false, damaged(path, "it does not begin as a database does")
+		return false, damaged(path, "invalid SQLite header")
 	}
 	return false, nil
 }
@@ -88,41 +88,41 @@ func whole(ctx context.Context, q state.Querier, path string, reg *state.Registr
 		Scan(&tables, &id, &version)
 	switch {
 	case err != nil:
-		return explain(path, "inspect the state", err)
+		return explain(path, "inspect database", err)
 	case tables == 0 && id == 0:
 		return nil // the power went while it was made
 	case id != applicationID:
-		return damaged(path, "it is a database, but not of this program")
+		return damaged(path, "not a Shoal database")
 	case version > baseVersion:
-		return tooNew(path, fmt.Sprintf("its form is number %d, this program knows %d", version, baseVersion), "")
+		return tooNew(path, fmt.Sprintf("format version is %d, but this binary supports up to %d", version, baseVersion), "")
 	}
 	if err := integrity(ctx, q, path); err != nil {
 		return err
 	}
 	p, err := readPoint(ctx, q)
 	if err != nil {
-		return explain(path, "inspect the state", err)
+		return explain(path, "inspect database", err)
 	}
 	if err := verify(ctx, q, path, p); err != nil {
 		return err
 	}
 	versions, err := readVersions(ctx, q)
 	if err != nil {
-		return explain(path, "inspect the state", err)
+		return explain(path, "inspect database", err)
 	}
 	have := reg.Versions()
 	if have.Covers(versions) {
 		return nil
 	}
 	if versions.Commands > have.Commands {
-		return tooNew(path, fmt.Sprintf("its commands are of version %d, this program knows %d", versions.Commands, have.Commands), versions.Program)
+		return tooNew(path, fmt.Sprintf("command version is %d, but this binary supports up to %d", versions.Commands, have.Commands), versions.Program)
 	}
 	for _, name := range slices.Sorted(maps.Keys(versions.Schemas)) {
 		switch n, known := versions.Schemas[name], have.Schemas[name]; {
 		case known == 0:
-			return tooNew(path, "this program knows nothing of the tables of "+name, versions.Program)
+			return tooNew(path, "unknown schema "+name, versions.Program)
 		case n > known:
-			return tooNew(path, fmt.Sprintf("the tables of %s have version %d, this program knows %d", name, n, known), versions.Program)
+			return tooNew(path, fmt.Sprintf("schema %s has version %d, but this binary supports up to %d", name, n, known), versions.Program)
 		}
 	}
 	return nil
@@ -132,21 +132,21 @@ func whole(ctx context.Context, q state.Querier, path string, reg *state.Registr
 func integrity(ctx context.Context, q state.Querier, path string) error {
 	rows, err := q.QueryContext(ctx, `PRAGMA integrity_check(3)`)
 	if err != nil {
-		return explain(path, "inspect the state", err)
+		return explain(path, "inspect database", err)
 	}
 	defer rows.Close()
 	var found []string
 	for rows.Next() {
 		var s string
 		if err := rows.Scan(&s); err != nil {
-			return explain(path, "inspect the state", err)
+			return explain(path, "inspect database", err)
 		}
 		if s != "ok" {
 			found = append(found, s)
 		}
 	}
 	if err := rows.Err(); err != nil {
-		return explain(path, "inspect the state", err)
+		return explain(path, "inspect database", err)
 	}
 	if found != nil {
 		return damaged(path, strings.Join(found, "; "))
@@ -158,20 +158,20 @@ func integrity(ctx context.Context, q state.Querier, path string) error {
 func verify(ctx context.Context, q state.Querier, path string, p point) error {
 	l, err := readLayout(ctx, q)
 	if err != nil {
-		return explain(path, "inspect the state", err)
+		return explain(path, "inspect database", err)
 	}
 	s, err := l.scan(ctx, q)
 	if err != nil {
-		return explain(path, "inspect the state", err)
+		return explain(path, "inspect database", err)
 	}
 	if s != p.sum {
-		return damaged(path, "a value is not the one that was written")
+		return damaged(path, "data checksum mismatch")
 	}
 	return nil
 }
 
 // errSeal says that the machine's own values are not those it wrote.
-var errSeal = errors.New("the index of the last change is not the one that was written")
+var errSeal = errors.New("applied index does not match its checksum")
 
 // readPoint reads the machine's own values.
 func readPoint(ctx context.Context, q state.Querier) (p point, err error) {
@@ -182,7 +182,7 @@ func readPoint(ctx context.Context, q state.Querier) (p point, err error) {
 	case errors.Is(err, sql.ErrNoRows):
 		return p, errSeal
 	case err != nil:
-		return p, fmt.Errorf("read meta: %w", err)
+		return p, fmt.Errorf("read metadata: %w", err)
 	}
 	p.applied = uint64(applied)
 	if p.sum, err = parseSum(s); err != nil || !p.sealed(seal) {
@@ -196,19 +196,19 @@ func readVersions(ctx context.Context, q state.Querier) (v state.Versions, err e
 	v = state.Versions{Commands: 1, Schemas: map[string]int{}}
 	rows, err := q.QueryContext(ctx, `SELECT package, version FROM schema ORDER BY package`)
 	if err != nil {
-		return v, fmt.Errorf("read the versions of the schemas: %w", err)
+		return v, fmt.Errorf("read schema versions: %w", err)
 	}
 	defer rows.Close()
 	for rows.Next() {
 		var name string
 		var version int
 		if err := rows.Scan(&name, &version); err != nil {
-			return v, fmt.Errorf("read the versions of the schemas: %w", err)
+			return v, fmt.Errorf("read schema versions: %w", err)
 		}
 		v.Schemas[name] = version
 	}
 	if err := rows.Err(); err != nil {
-		return v, fmt.Errorf("read the versions of the schemas: %w", err)
+		return v, fmt.Errorf("read schema versions: %w", err)
 	}
 	var raised bool
 	err = q.QueryRowContext(ctx, `SELECT count(*) > 0 FROM sqlite_schema WHERE type = 'table' AND name = 'active'`).Scan(&raised)
@@ -216,7 +216,7 @@ func readVersions(ctx context.Context, q state.Querier) (v state.Versions, err e
 		err = q.QueryRowContext(ctx, `SELECT commands, program FROM active`).Scan(&v.Commands, &v.Program)
 	}
 	if err != nil {
-		return v, fmt.Errorf("read the versions in force: %w", err)
+		return v, fmt.Errorf("read active versions: %w", err)
 	}
 	return v, nil
 }
@@ -229,7 +229,7 @@ func explain(path, doing string, err error) error {
 	case isCorrupt(err), isMissing(err), errors.Is(err, errSeal):
 		return damaged(path, err.Error())
 	case passes(err, path):
-		return fmt.Errorf("%s: %w. Make room on the disk of %s, end other programs that have it open, and start again", doing, err, path)
+		return fmt.Errorf("%s: %w. Free up space on the disk that holds %s, stop any other process using the file, and restart", doing, err, path)
 	}
 	return fmt.Errorf("%s: %w", doing, err)
 }

@@ -44,7 +44,7 @@ func readLayout(ctx context.Context, q state.Querier) (layout, error) {
 		WHERE t.schema = 'main' AND t.type = 'table' AND c.hidden = 0 AND t.name <> 'meta' AND t.name NOT LIKE 'sqlite\_%' ESCAPE '\'
 		AND t.name NOT IN (SELECT name FROM derived) ORDER BY t.name, c.cid`)
 	if err != nil {
-		return nil, fmt.Errorf("read the list of tables: %w", err)
+		return nil, fmt.Errorf("list tables: %w", err)
 	}
 	defer rows.Close()
 	l := layout{}
@@ -52,7 +52,7 @@ func readLayout(ctx context.Context, q state.Querier) (layout, error) {
 		var name, column string
 		var cid int
 		if err := rows.Scan(&name, &cid, &column); err != nil {
-			return nil, fmt.Errorf("read the list of tables: %w", err)
+			return nil, fmt.Errorf("list tables: %w", err)
 		}
 		if l[name] == nil {
 			l[name] = &table{name: name}
@@ -62,7 +62,7 @@ func readLayout(ctx context.Context, q state.Querier) (layout, error) {
 		l[name].query += ", +" + quote(column)
 	}
 	if err := rows.Err(); err != nil {
-		return nil, fmt.Errorf("read the list of tables: %w", err)
+		return nil, fmt.Errorf("list tables: %w", err)
 	}
 	for _, t := range l {
 		t.query = "SELECT " + strings.TrimPrefix(t.query, ", ") + " FROM " + quote(t.name)
@@ -105,12 +105,12 @@ func (h *hasher) row(table string, values []any) (hash [sha256.Size]byte, err er
 func (h *hasher) scan(ctx context.Context, q state.Querier, s *sum, name, query string) error {
 	rows, err := q.QueryContext(ctx, query)
 	if err != nil {
-		return fmt.Errorf("read all of %s: %w", name, err)
+		return fmt.Errorf("scan table %s: %w", name, err)
 	}
 	defer rows.Close()
 	columns, err := rows.Columns()
 	if err != nil {
-		return fmt.Errorf("read all of %s: %w", name, err)
+		return fmt.Errorf("scan table %s: %w", name, err)
 	}
 	values, into := make([]any, len(columns)), make([]any, len(columns))
 	for i := range values {
@@ -118,7 +118,7 @@ func (h *hasher) scan(ctx context.Context, q state.Querier, s *sum, name, query 
 	}
 	for rows.Next() {
 		if err := rows.Scan(into...); err != nil {
-			return fmt.Errorf("read all of %s: %w", name, err)
+			return fmt.Errorf("scan table %s: %w", name, err)
 		}
 		hash, err := h.row(name, values)
 		if err != nil {
@@ -127,7 +127,7 @@ func (h *hasher) scan(ctx context.Context, q state.Querier, s *sum, name, query 
 		s.add(hash)
 	}
 	if err := rows.Err(); err != nil {
-		return fmt.Errorf("read all of %s: %w", name, err)
+		return fmt.Errorf("scan table %s: %w", name, err)
 	}
 	return nil
 }

@@ -70,7 +70,7 @@ var (
 func Open(path string, reg *state.Registry, o Options) (*Machine, error) {
 	path, err := filepath.Abs(path)
 	if err != nil {
-		return nil, fmt.Errorf("open the state: %w", err)
+		return nil, fmt.Errorf("open database: %w", err)
 	}
 	m := &Machine{path: path, reg: reg, log: o.Log, full: o.Full, closing: make(chan struct{}), failed: make(chan struct{})}
 	if m.log == nil {
@@ -95,12 +95,12 @@ func Open(path string, reg *state.Registry, o Options) (*Machine, error) {
 func (m *Machine) connect() error {
 	w, err := openWriter(m.path)
 	if err != nil {
-		return explain(m.path, "open the state", err)
+		return explain(m.path, "open database", err)
 	}
 	m.w = w
 	if err := m.create(); err != nil {
 		_ = w.close()
-		return explain(m.path, "make the state", err)
+		return explain(m.path, "create database", err)
 	}
 	now, err := m.load()
 	if err != nil {
@@ -153,15 +153,15 @@ func (m *Machine) load() (*standing, error) {
 	ctx := context.Background()
 	p, err := readPoint(ctx, m.w.conn)
 	if err != nil {
-		return nil, explain(m.path, "read where the state stands", err)
+		return nil, explain(m.path, "read database metadata", err)
 	}
 	l, err := readLayout(ctx, m.w.conn)
 	if err != nil {
-		return nil, explain(m.path, "read where the state stands", err)
+		return nil, explain(m.path, "read database metadata", err)
 	}
 	versions, err := readVersions(ctx, m.w.conn)
 	if err != nil {
-		return nil, explain(m.path, "read where the state stands", err)
+		return nil, explain(m.path, "read database metadata", err)
 	}
 	m.w.layout, m.w.sum, m.w.err = l, p.sum, nil
 	return &standing{p, versions}, nil
@@ -253,7 +253,7 @@ func (m *Machine) Close() error {
 	}
 	m.closed = true
 	if err := m.disconnect(); err != nil {
-		return fmt.Errorf("close the state: %w", err)
+		return fmt.Errorf("close database: %w", err)
 	}
 	return nil
 }

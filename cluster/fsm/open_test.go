@@ -77,20 +77,20 @@ func TestRefuseToOpen(t *testing.T) {
 		is    error
 		says  string
 	}{
-		"newer tables":          {"", older, ErrTooNew, "the tables of zoo have version 2, this program knows 1"},
-		"unknown package":       {"", func(*state.Registry) {}, ErrTooNew, "knows nothing of the tables of zoo"},
-		"newer form":            {"PRAGMA user_version = 9", zoo, ErrTooNew, "number 9"},
-		"another program":       {"PRAGMA application_id = 1", zoo, ErrDamaged, "not of this program"},
+		"newer tables":          {"", older, ErrTooNew, "schema zoo has version 2, but this binary supports up to 1"},
+		"unknown package":       {"", func(*state.Registry) {}, ErrTooNew, "unknown schema zoo"},
+		"newer form":            {"PRAGMA user_version = 9", zoo, ErrTooNew, "format version is 9"},
+		"another program":       {"PRAGMA application_id = 1", zoo, ErrDamaged, "not a Shoal database"},
 		"no index":              {"DELETE FROM meta", zoo, ErrDamaged, "index"},
 		"another index":         {"UPDATE meta SET applied = applied + 1", zoo, ErrDamaged, "index"},
 		"another clock":         {"UPDATE meta SET time = time + 1", zoo, ErrDamaged, "index"},
 		"no table":              {"DROP TABLE meta", zoo, ErrDamaged, "meta"},
-		"another value":         {"UPDATE item SET title = 'changed behind its back'", zoo, ErrDamaged, "a value"},
-		"a lost row":            {"DELETE FROM item", zoo, ErrDamaged, "a value"},
-		"another number":        {"UPDATE counter SET last = 1 + last", zoo, ErrDamaged, "a value"},
-		"another version":       {"UPDATE schema SET version = 1", zoo, ErrDamaged, "a value"},
-		"another index's":       {"DROP INDEX item_at", zoo, ErrDamaged, "a value"},
-		"another trigger":       {"DROP TRIGGER item_u", zoo, ErrDamaged, "a value"},
+		"another value":         {"UPDATE item SET title = 'changed behind its back'", zoo, ErrDamaged, "data checksum"},
+		"a lost row":            {"DELETE FROM item", zoo, ErrDamaged, "data checksum"},
+		"another number":        {"UPDATE counter SET last = 1 + last", zoo, ErrDamaged, "data checksum"},
+		"another version":       {"UPDATE schema SET version = 1", zoo, ErrDamaged, "data checksum"},
+		"another index's":       {"DROP INDEX item_at", zoo, ErrDamaged, "data checksum"},
+		"another trigger":       {"DROP TRIGGER item_u", zoo, ErrDamaged, "data checksum"},
 		"nothing the sum minds": {"DELETE FROM cached", zoo, nil, ""},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -20,7 +20,7 @@ func (m *Machine) Read(ctx context.Context, f func(state.Querier) error) error {
 	}
 	tx, err := m.pool.BeginTx(ctx, &sql.TxOptions{ReadOnly: true})
 	if err != nil {
-		return fmt.Errorf("read the state: %w", err)
+		return fmt.Errorf("read database: %w", err)
 	}
 	defer tx.Rollback() //nolint:errcheck // it only reads
 	if err := f(tx); err != nil {
@@ -40,7 +40,7 @@ func (m *Machine) Hash(ctx context.Context) (hash string, index uint64, err erro
 	err = m.Read(ctx, func(q state.Querier) error {
 		p, err := readPoint(ctx, q)
 		if err != nil {
-			return explain(m.path, "hash the state", err)
+			return explain(m.path, "hash database", err)
 		}
 		if err := verify(ctx, q, m.path, p); err != nil {
 			return err

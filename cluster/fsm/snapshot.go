@@ -21,7 +21,7 @@ func formatReference(index uint64) string { return fmt.Sprintf("%s%d\n", referen
 func parseReference(text string) (index uint64, err error) {
 	digits, _ := strings.CutPrefix(strings.TrimSuffix(text, "\n"), reference)
 	if index, err = strconv.ParseUint(digits, 10, 64); err != nil || formatReference(index) != text {
-		return 0, fmt.Errorf("%q is no reference", text)
+		return 0, fmt.Errorf("invalid snapshot reference %q", text)
 	}
 	return index, nil
 }
@@ -32,10 +32,10 @@ type snapshot uint64
 // Persist writes the reference.
 func (s snapshot) Persist(sink raft.SnapshotSink) error {
 	if _, err := io.WriteString(sink, formatReference(uint64(s))); err != nil {
-		return errors.Join(fmt.Errorf("write a snapshot: %w", err), sink.Cancel())
+		return errors.Join(fmt.Errorf("write snapshot: %w", err), sink.Cancel())
 	}
 	if err := sink.Close(); err != nil {
-		return fmt.Errorf("write a snapshot: %w", err)
+		return fmt.Errorf("write snapshot: %w", err)
 	}
 	return nil
 }
@@ -49,7 +49,7 @@ func (m *Machine) Snapshot() (raft.FSMSnapshot, error) {
 	m.work.Lock()
 	defer m.work.Unlock()
 	if err := m.usable(); err != nil {
-		return nil, fmt.Errorf("snapshot the state: %w", err)
+		return nil, fmt.Errorf("create snapshot: %w", err)
 	}
 	if err := m.sync(context.Background()); err != nil {
 		if isStorage(err) && !passes(err, m.path) {
@@ -78,13 +78,13 @@ func (m *Machine) sync(ctx context.Context) (err error) {
 	}
 	var busy, inLog, back int
 	if err := m.w.conn.QueryRowContext(ctx, `PRAGMA wal_checkpoint(truncate)`).Scan(&busy, &inLog, &back); err != nil {
-		return fmt.Errorf("write the WAL back: %w", err)
+		return fmt.Errorf("checkpoint WAL: %w", err)
 	}
 	if busy == 0 {
 		return nil
 	}
 	if _, err := m.w.conn.ExecContext(ctx, `UPDATE meta SET synced = applied`); err != nil {
-		return fmt.Errorf("sync the WAL: %w", err)
+		return fmt.Errorf("sync WAL: %w", err)
 	}
 	return nil
 }
@@ -96,27 +96,27 @@ func (m *Machine) Restore(rc io.ReadCloser) error {
 	m.work.Lock()
 	defer m.work.Unlock()
 	if err := m.usable(); err != nil {
-		return fmt.Errorf("restore a snapshot: %w", err)
+		return fmt.Errorf("restore snapshot: %w", err)
 	}
 	r := bufio.NewReader(rc)
 	head, err := r.Peek(len(reference))
 	if err != nil {
-		return fmt.Errorf("read a snapshot: %w", err)
+		return fmt.Errorf("read snapshot: %w", err)
 	}
 	if string(head) != reference {
 		return m.restoreCopy(r)
 	}
 	text, err := io.ReadAll(io.LimitReader(r, 64))
 	if err != nil {
-		return fmt.Errorf("read a snapshot: %w", err)
+		return fmt.Errorf("read snapshot: %w", err)
 	}
 	index, err := parseReference(string(text))
 	if err != nil {
-		return fmt.Errorf("read a snapshot: %w", err)
+		return fmt.Errorf("read snapshot: %w", err)
 	}
 	if have := m.Applied(); have < index {
-		return fmt.Errorf("%w: %s holds the changes up to %d, the snapshot those up to %d. Put back a backup of the whole folder; "+
-			"in a cluster, give the node an empty data folder and let it join again", ErrBehind, m.path, have, index)
+		return fmt.Errorf("%w: %s is at index %d, but the snapshot is at index %d. Restore the whole data directory from a backup; "+
+			"in a cluster, empty this node's data directory and rejoin instead", ErrBehind, m.path, have, index)
 	}
 	return nil
 }

@@ -43,7 +43,7 @@ func (s sum) bytes() []byte {
 // parseSum reads what bytes has made.
 func parseSum(b []byte) (s sum, err error) {
 	if len(b) != sha256.Size {
-		return s, fmt.Errorf("a sum of %d bytes", len(b))
+		return s, fmt.Errorf("invalid checksum length %d", len(b))
 	}
 	s.add([sha256.Size]byte(b))
 	return s, nil
@@ -99,7 +99,7 @@ func appendRow(b []byte, table string, values []any) ([]byte, error) {
 			b = binary.AppendUvarint(append(b, 'b'), uint64(len(v)))
 			b = append(b, v...)
 		default:
-			return nil, fmt.Errorf("a row of %s holds a %T", table, v)
+			return nil, fmt.Errorf("table %s contains a value of unsupported type %T", table, v)
 		}
 	}
 	return b, nil

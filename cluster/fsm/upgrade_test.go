@@ -149,7 +149,7 @@ func TestUpgrade(t *testing.T) {
 
 	was := folder(t, path)
 	_, err := Open(path, program(1), Options{})
-	if !errors.Is(err, ErrTooNew) || !strings.Contains(err.Error(), "Install Shoal v2.0 or a later one") {
+	if !errors.Is(err, ErrTooNew) || !strings.Contains(err.Error(), "Install Shoal v2.0 or later") {
 		t.Errorf("the old program says %v", err)
 	}
 	if now := folder(t, path); now != was {
@@ -164,10 +164,10 @@ func TestTooNewForThis(t *testing.T) {
 		entry state.Command
 		says  string
 	}{
-		"the upgrade":       {second, "Install Shoal v2.0 or a later one"},
-		"of commands alone": {Upgrade{Program: "v2.0", Commands: 2}, "Install Shoal v2.0 or a later one"},
-		"of tables alone":   {Upgrade{Commands: 1, Schemas: []Raise{{"zoo", 2}}}, "that the other nodes have"},
-		"a command":         {grow{1}, "that the other nodes have"},
+		"the upgrade":       {second, "Install Shoal v2.0 or later"},
+		"of commands alone": {Upgrade{Program: "v2.0", Commands: 2}, "Install Shoal v2.0 or later"},
+		"of tables alone":   {Upgrade{Commands: 1, Schemas: []Raise{{"zoo", 2}}}, "that the other nodes run"},
+		"a command":         {grow{1}, "that the other nodes run"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			logs := script(t, first, item, c.entry, do{What: "new", N: 2, Text: "late"})

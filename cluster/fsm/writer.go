@@ -98,7 +98,7 @@ func openWriter(path string) (*writer, error) {
 		h, ok := c.(sqlite.HookRegisterer)
 		a, ok2 := c.(sqlite.AuthorizerRegisterer)
 		if !ok || !ok2 {
-			return errors.New("this build of SQLite has no hooks")
+			return errors.New("this SQLite build does not support hooks")
 		}
 		h.RegisterPreUpdateHook(w.changing)
 		return a.RegisterAuthorizer(w.authorize)
@@ -130,7 +130,7 @@ func (w *writer) count(t *table, d *sqlite.SQLitePreUpdateData) error {
 	w.old, w.new = slices.Grow(w.old[:0], n)[:n], slices.Grow(w.new[:0], n)[:n]
 	if d.Op != sqlite3.SQLITE_INSERT {
 		if err := d.Old(w.old...); err != nil {
-			return fmt.Errorf("sum up %s: %w", t.name, err)
+			return fmt.Errorf("checksum table %s: %w", t.name, err)
 		}
 		hash, err := w.hasher.row(t.name, t.pick(w.old))
 		if err != nil {
@@ -140,7 +140,7 @@ func (w *writer) count(t *table, d *sqlite.SQLitePreUpdateData) error {
 	}
 	if d.Op != sqlite3.SQLITE_DELETE {
 		if err := d.New(w.new...); err != nil {
-			return fmt.Errorf("sum up %s: %w", t.name, err)
+			return fmt.Errorf("checksum table %s: %w", t.name, err)
 		}
 		hash, err := w.hasher.row(t.name, t.pick(w.new))
 		if err != nil {

@@ -98,7 +98,7 @@ func TestALostAnswer(t *testing.T) {
 			if err != nil || len(all) != 2 {
 				t.Errorf("%d members (%v)", len(all), err)
 			}
-			if _, err := h.ask(k, Self{ID: uuid.NewString(), Name: "three"}); err == nil || !strings.Contains(err.Error(), "used as often") {
+			if _, err := h.ask(k, Self{ID: uuid.NewString(), Name: "three"}); err == nil || !strings.Contains(err.Error(), "usage limit") {
 				t.Errorf("another node by the same token: %v", err)
 			}
 			if _, err := h.ask(k, Self{ID: id, Name: "thief"}); err == nil || !strings.Contains(err.Error(), "already") {

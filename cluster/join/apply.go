@@ -36,18 +36,18 @@ func Apply(dir string, t ca.Token) (*ecdsa.PrivateKey, error) {
 	case err == nil && token == t.ID:
 		return key, nil
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
-		return nil, fmt.Errorf("read the key for which the node has asked: %s: %w. Remove the file to ask for another", filepath.Join(dir, wish), err)
+		return nil, fmt.Errorf("read key of pending join request: %s: %w. Delete the file to generate a new key", filepath.Join(dir, wish), err)
 	}
 	if key, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader); err != nil {
-		return nil, fmt.Errorf("make a key: %w", err)
+		return nil, fmt.Errorf("generate private key: %w", err)
 	}
 	raw, err := x509.MarshalECPrivateKey(key)
 	if err != nil {
-		return nil, fmt.Errorf("keep the key for which the node asks: %w", err)
+		return nil, fmt.Errorf("save key of pending join request: %w", err)
 	}
 	text := pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Headers: map[string]string{tokenHeader: t.ID}, Bytes: raw})
 	if err := atomicfile.Write(filepath.Join(dir, wish), text, 0o600); err != nil {
-		return nil, fmt.Errorf("keep the key for which the node asks: %w", err)
+		return nil, fmt.Errorf("save key of pending join request: %w", err)
 	}
 	return key, nil
 }
@@ -59,7 +59,7 @@ func readWish(dir string) (key *ecdsa.PrivateKey, token string, err error) {
 	}
 	b, _ := pem.Decode(raw)
 	if b == nil {
-		return nil, "", errors.New("it holds no key")
+		return nil, "", errors.New("no private key found")
 	}
 	key, err = x509.ParseECPrivateKey(b.Bytes)
 	return key, b.Headers[tokenHeader], err

@@ -13,7 +13,7 @@ import (
 )
 
 // ErrOtherCluster says that whoever answers is not of the cluster that the token is for.
-var ErrOtherCluster = errors.New("the node that answers there is not of the cluster that made this token")
+var ErrOtherCluster = errors.New("the node at this address does not belong to the cluster that issued the token")
 
 // RefusedError is why a cluster did not let a node in, in its own words.
 type RefusedError struct{ Text string }
@@ -29,7 +29,7 @@ func Verify(t ca.Token) func(raw [][]byte) error {
 		for _, r := range raw {
 			c, err := x509.ParseCertificate(r)
 			if err != nil {
-				return fmt.Errorf("read the certificate of the node that answers: %w", err)
+				return fmt.Errorf("parse peer certificate: %w", err)
 			}
 			chain = append(chain, c)
 		}
@@ -58,11 +58,11 @@ func Ask(ctx context.Context, c Conn, t ca.Token, key *ecdsa.PrivateKey, self Se
 		return Credentials{}, err
 	}
 	if err := send(c, q); err != nil {
-		return Credentials{}, fmt.Errorf("ask to be let in: %w", errors.Join(ctx.Err(), err))
+		return Credentials{}, fmt.Errorf("send join request: %w", errors.Join(ctx.Err(), err))
 	}
 	var a answer
 	if err := receive(c, &a, largest); err != nil {
-		return Credentials{}, fmt.Errorf("wait to be let in: %w", errors.Join(ctx.Err(), err))
+		return Credentials{}, fmt.Errorf("read join response: %w", errors.Join(ctx.Err(), err))
 	}
 	if a.Error != "" {
 		return Credentials{}, &RefusedError{a.Error}
@@ -88,11 +88,11 @@ func (s *Store) Renew(ctx context.Context, c net.Conn) error {
 		return err
 	}
 	if err := send(c, question{CSR: csr}); err != nil {
-		return fmt.Errorf("ask for another certificate: %w", err)
+		return fmt.Errorf("send certificate renewal request: %w", err)
 	}
 	var a answer
 	if err := receive(c, &a, largest); err != nil {
-		return fmt.Errorf("wait for another certificate: %w", err)
+		return fmt.Errorf("read certificate renewal response: %w", err)
 	}
 	if a.Error != "" {
 		return &RefusedError{a.Error}

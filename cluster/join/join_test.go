@@ -211,13 +211,13 @@ func TestRefusals(t *testing.T) {
 	}
 	forged := k
 	forged.Secret = make([]byte, len(k.Secret))
-	refused("a wrong secret", ask(forged, uuid.NewString()), "does not know this token")
-	refused("no UUID", ask(k, "../../etc"), "not usable")
+	refused("a wrong secret", ask(forged, uuid.NewString()), "token is unknown")
+	refused("no UUID", ask(k, "../../etc"), "invalid")
 	id := uuid.NewString()
 	if err := ask(k, id); err != nil {
 		t.Fatal(err)
 	}
-	refused("used", ask(k, uuid.NewString()), "used as often")
+	refused("used", ask(k, uuid.NewString()), "usage limit")
 	refused("twice", ask(h.token(1), id), "already")
 	late := h.token(1)
 	h.state.Advance(2 * time.Hour)
@@ -254,7 +254,7 @@ func TestAReplay(t *testing.T) {
 		t.Fatal(err)
 	}
 	var a answer
-	if err := receive(again, &a, largest); err != nil || !strings.Contains(a.Error, "does not know") {
+	if err := receive(again, &a, largest); err != nil || !strings.Contains(a.Error, "token is unknown") {
 		t.Errorf("%+v, %v", a, err)
 	}
 }

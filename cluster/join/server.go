@@ -40,7 +40,7 @@ func NewServer(m *members.Members, s *Store, generation func() uint64, log *slog
 }
 
 // errNoState says that the node knows its cluster, and not yet what that knows.
-var errNoState = &RefusedError{"The node has joined a cluster and does not have its state yet. Try again in a moment, or ask another node."}
+var errNoState = &RefusedError{"The node has just joined a cluster and is still synchronizing. Try again in a moment, or use another node."}
 
 // Found makes a cluster of this node: an authority, and this node's own credentials. It does nothing if the node is in one.
 // An attempt whose outcome is not known may be made again: it founds the same cluster.
@@ -59,7 +59,7 @@ func (s *Server) Found(ctx context.Context, self members.Node) error {
 	case founded && ok:
 		return nil
 	case founded:
-		return fmt.Errorf("the state knows the cluster %s, and this node's credentials for it are gone. Put the folder back from a backup", old.Cluster)
+		return fmt.Errorf("database belongs to cluster %s, but this node's cluster credentials are missing. Restore the data directory from a backup", old.Cluster)
 	case ok && have.Joined:
 		return errNoState
 	case !ok || len(have.Sealed) == 0:
@@ -134,7 +134,7 @@ func (s *Server) Serve(c Conn) {
 	a, err := s.admit(ctx, c)
 	if err != nil {
 		if more, ok := s.wrong.tell(time.Now()); ok {
-			s.log.Warn("a node was not let in", "error", err, "more", more)
+			s.log.Warn("join request rejected", "error", err, "more", more)
 		}
 		a = &answer{Error: text(err)}
 	}
@@ -151,14 +151,14 @@ func text(err error) string {
 	case errors.As(err, &plain):
 		return plain.Text
 	case errors.Is(err, state.ErrUnavailable), errors.Is(err, state.ErrUnknownOutcome):
-		return "The cluster takes no changes now, since no majority of its nodes is in reach. Try again later."
+		return "The cluster has no quorum and cannot accept changes. Try again later."
 	}
-	return "The node that was asked cannot let anybody in now; its log says why."
+	return "The contacted node cannot accept join requests right now. Check its log for details."
 }
 
-var errRequest = &RefusedError{"The request for a certificate is not usable."}
+var errRequest = &RefusedError{"The certificate request is invalid."}
 
-var errTries = &RefusedError{"Too many wrong tokens came from this address. Wait a minute."}
+var errTries = &RefusedError{"Too many invalid tokens from this address. Wait a minute and try again."}
 
 func (s *Server) admit(ctx context.Context, c Conn) (*answer, error) {
 	from := listen.Network(listen.HostOf(c.RemoteAddr()), listen.Machine)
@@ -169,7 +169,7 @@ func (s *Server) admit(ctx context.Context, c Conn) (*answer, error) {
 	// A stranger must not hold one of few connections by saying nothing.
 	_ = c.SetReadDeadline(time.Now().Add(asking))
 	if err := receive(c, &q, asked); err != nil {
-		return nil, fmt.Errorf("read what a node asks: %w", err)
+		return nil, fmt.Errorf("read join request: %w", err)
 	}
 	if err := uuid.Validate(q.Self.ID); err != nil || len(q.CSR) > 4<<10 || len(q.Token) > 64 {
 		return nil, members.ErrInvalid
@@ -201,7 +201,7 @@ func (s *Server) admit(ctx context.Context, c Conn) (*answer, error) {
 	if err := s.enter(ctx, q.Token, key, request, n); err != nil {
 		return nil, err
 	}
-	s.log.Info("a node was let in", "node", n.ID, "name", n.Name)
+	s.log.Info("node joined the cluster", "node", n.ID, "name", n.Name)
 	all, err := s.members.Nodes(ctx)
 	if err != nil {
 		return nil, err
@@ -254,7 +254,7 @@ func (s *Server) ServeRenewal(node string, c net.Conn) {
 	defer cancel()
 	a, err := s.renewal(ctx, node, c)
 	if err != nil {
-		s.log.Warn("a node's certificate was not renewed", "node", node, "error", err)
+		s.log.Warn("failed to renew node certificate", "node", node, "error", err)
 		a = &answer{Error: text(err)}
 	}
 	_ = send(c, a)
@@ -263,7 +263,7 @@ func (s *Server) ServeRenewal(node string, c net.Conn) {
 func (s *Server) renewal(ctx context.Context, node string, c net.Conn) (*answer, error) {
 	var q question
 	if err := receive(c, &q, asked); err != nil {
-		return nil, fmt.Errorf("read what a node asks: %w", err)
+		return nil, fmt.Errorf("read join request: %w", err)
 	}
 	all, err := s.members.Nodes(ctx)
 	if err != nil {

@@ -19,7 +19,7 @@ import (
 )
 
 // ErrNoCredentials says that the node is in no cluster yet.
-var ErrNoCredentials = errors.New("the node is in no cluster yet")
+var ErrNoCredentials = errors.New("node has not joined a cluster yet")
 
 // built is a time that every true clock is past: certificates must be judged on a board that believes it is 1970.
 var built = time.Date(2026, 11, 1, 0, 0, 0, 0, time.UTC)
@@ -65,7 +65,7 @@ func Open(dir string) (*Store, error) {
 		return s, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the node's credentials: %w", err)
+		return nil, fmt.Errorf("read node credentials: %w", err)
 	}
 	c := new(Credentials)
 	if err := json.Unmarshal(raw, c); err != nil {
@@ -95,7 +95,7 @@ func Open(dir string) (*Store, error) {
 }
 
 func (s *Store) damaged(name string, err error) error {
-	return fmt.Errorf("read the node's credentials: %s: %w. Put the folder back from a backup, or remove the node from the cluster, empty its data folder and let it join again",
+	return fmt.Errorf("read node credentials: %s: %w. Restore the data directory from a backup, or remove the node from the cluster, empty its data directory and rejoin",
 		filepath.Join(s.dir, name), err)
 }
 
@@ -108,7 +108,7 @@ func readPEM(path, kind string) ([]byte, error) {
 	for {
 		var b *pem.Block
 		if b, raw = pem.Decode(raw); b == nil {
-			return nil, fmt.Errorf("it holds no %s", kind)
+			return nil, fmt.Errorf("no %s block found", kind)
 		}
 		if b.Type == kind {
 			return b.Bytes, nil
@@ -127,10 +127,10 @@ func (s *Store) prepare(c *Credentials) (use func(), err error) {
 		return nil, err
 	}
 	if k, ok := leaf.PublicKey.(*ecdsa.PublicKey); !ok || c.Key == nil || !k.Equal(&c.Key.PublicKey) {
-		return nil, errors.New("the certificate is not that of the key")
+		return nil, errors.New("certificate does not match the private key")
 	}
 	if err := leaf.CheckSignatureFrom(authority); err != nil {
-		return nil, fmt.Errorf("the certificate is not the authority's: %w", err)
+		return nil, fmt.Errorf("certificate is not signed by the cluster CA: %w", err)
 	}
 	roots := x509.NewCertPool()
 	roots.AddCert(authority)
@@ -148,15 +148,15 @@ func (s *Store) prepare(c *Credentials) (use func(), err error) {
 func (s *Store) Save(c Credentials) error {
 	use, err := s.prepare(&c)
 	if err != nil {
-		return fmt.Errorf("keep the node's credentials: %w", err)
+		return fmt.Errorf("save node credentials: %w", err)
 	}
 	key, err := x509.MarshalECPrivateKey(c.Key)
 	if err != nil {
-		return fmt.Errorf("keep the node's credentials: %w", err)
+		return fmt.Errorf("save node credentials: %w", err)
 	}
 	list, err := json.Marshal(c)
 	if err != nil {
-		return fmt.Errorf("keep the node's credentials: %w", err)
+		return fmt.Errorf("save node credentials: %w", err)
 	}
 	for _, f := range []struct {
 		name string
@@ -170,11 +170,11 @@ func (s *Store) Save(c Credentials) error {
 		{"joined.json", append(list, '\n')},
 	} {
 		if err := atomicfile.Write(filepath.Join(s.dir, f.name), f.text, 0o600); err != nil {
-			return fmt.Errorf("keep the node's credentials: %w", err)
+			return fmt.Errorf("save node credentials: %w", err)
 		}
 	}
 	if err := os.Remove(filepath.Join(s.dir, wish)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("forget that the node has asked to be let in: %w", err)
+		return fmt.Errorf("remove pending join request: %w", err)
 	}
 	use()
 	return nil

@@ -71,7 +71,7 @@ type answer struct {
 func proof(key []byte, c Conn, q *question) ([]byte, error) {
 	binding, err := c.Export(label, exported)
 	if err != nil {
-		return nil, fmt.Errorf("bind the token to the connection: %w", err)
+		return nil, fmt.Errorf("bind token to connection: %w", err)
 	}
 	self, err := json.Marshal(q.Self)
 	if err != nil {
@@ -91,7 +91,7 @@ func send(w io.Writer, v any) error {
 		return err
 	}
 	if len(text) > largest {
-		return fmt.Errorf("a message of %d bytes", len(text))
+		return fmt.Errorf("message is too large (%d bytes)", len(text))
 	}
 	_, err = w.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(text))), text...))
 	return err
@@ -105,7 +105,7 @@ func receive(r io.Reader, v any, most uint32) error {
 	}
 	n := binary.BigEndian.Uint32(head[:])
 	if n > most {
-		return errors.New("the message is too long")
+		return errors.New("message is too large")
 	}
 	text := make([]byte, n)
 	if _, err := io.ReadFull(r, text); err != nil {

@@ -34,7 +34,7 @@ func check(r io.ReaderAt, size int64) (contents, error) {
 		return c, err
 	}
 	if len(buckets) != 2 || !bytes.Equal(buckets[0].key, logBucket) || !bytes.Equal(buckets[1].key, stableBucket) {
-		return c, fmt.Errorf("it has not the buckets of a log")
+		return c, fmt.Errorf("missing or unexpected buckets")
 	}
 	if err := t.bucket(buckets[0], c.add); err != nil {
 		return c, err

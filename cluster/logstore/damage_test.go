@@ -138,7 +138,7 @@ func TestFlippedBits(t *testing.T) {
 		}
 		s, err := Open(path)
 		if err != nil {
-			if !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "put back a backup") {
+			if !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "from a backup") {
 				t.Errorf("%s, page %d, bit %d: %v", kind, page, bit, err)
 			}
 			return

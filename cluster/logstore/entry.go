@@ -23,7 +23,7 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-var errChecksum = errors.New("the checksum does not match")
+var errChecksum = errors.New("checksum mismatch")
 
 // entryKey is the key of an entry.
 func entryKey(index uint64) []byte { return binary.BigEndian.AppendUint64(nil, index) }
@@ -31,7 +31,7 @@ func entryKey(index uint64) []byte { return binary.BigEndian.AppendUint64(nil, i
 // entryIndex is the index that a key stands for.
 func entryIndex(key []byte) (uint64, error) {
 	if len(key) != 8 {
-		return 0, fmt.Errorf("a key of %d bytes", len(key))
+		return 0, fmt.Errorf("invalid key length %d", len(key))
 	}
 	return binary.BigEndian.Uint64(key), nil
 }
@@ -65,17 +65,17 @@ func decodeEntry(key, value []byte, l *raft.Log) error {
 		return err
 	}
 	if len(value) < entryHeader {
-		return fmt.Errorf("entry %d has %d bytes", index, len(value))
+		return fmt.Errorf("entry %d is truncated (%d bytes)", index, len(value))
 	}
 	if binary.LittleEndian.Uint32(value) != checksum(key, value[4:]) {
 		return fmt.Errorf("entry %d: %w", index, errChecksum)
 	}
 	if value[4] != entryFormat {
-		return fmt.Errorf("entry %d has format %d, this program knows %d", index, value[4], entryFormat)
+		return fmt.Errorf("entry %d has format %d, but this binary supports %d", index, value[4], entryFormat)
 	}
 	rest, extensions := value[entryHeader:], uint64(binary.LittleEndian.Uint32(value[22:]))
 	if extensions > uint64(len(rest)) {
-		return fmt.Errorf("entry %d: extensions of %d bytes", index, extensions)
+		return fmt.Errorf("entry %d: invalid extensions length %d", index, extensions)
 	}
 	*l = raft.Log{Index: index, Type: raft.LogType(value[5]), Term: binary.LittleEndian.Uint64(value[6:]), Data: rest[extensions:]}
 	if extensions > 0 {
@@ -95,7 +95,7 @@ func encodeStable(key, value []byte) []byte {
 // decodeStable reads a stable value; it points into what it was read from.
 func decodeStable(key, kept []byte) ([]byte, error) {
 	if len(kept) < 4 {
-		return nil, fmt.Errorf("value %q has %d bytes", key, len(kept))
+		return nil, fmt.Errorf("value %q is truncated (%d bytes)", key, len(kept))
 	}
 	if binary.LittleEndian.Uint32(kept) != checksum(key, kept[4:]) {
 		return nil, fmt.Errorf("value %q: %w", key, errChecksum)

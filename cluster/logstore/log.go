@@ -129,7 +129,7 @@ func (s *Store) DeleteRange(low, high uint64) error {
 	}
 	low, high = max(low, first), min(high, last)
 	if low > first && high < last {
-		return fmt.Errorf("%w: the entries from %d to %d are in the middle", ErrGap, low, high)
+		return fmt.Errorf("%w: cannot delete entries %d to %d from the middle", ErrGap, low, high)
 	}
 	if err := s.write(0, func(tx *bbolt.Tx) error {
 		b := tx.Bucket(logBucket)

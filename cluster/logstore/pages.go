@@ -79,7 +79,7 @@ func openTree(r io.ReaderAt, size int64) (*tree, error) {
 		}
 		var ok bool
 		if metas[i], ok = mendMeta(b); !ok {
-			return nil, fmt.Errorf("page %d, which refers to the others, is not valid", i)
+			return nil, fmt.Errorf("invalid meta page %d", i)
 		}
 	}
 	newest := 0
@@ -89,11 +89,11 @@ func openTree(r io.ReaderAt, size int64) (*tree, error) {
 	m := metas[newest]
 	switch {
 	case !valid[newest]: // the older one is the next to be replaced, and of no use
-		return nil, fmt.Errorf("page %d, which refers to the others, is not valid", newest)
+		return nil, fmt.Errorf("invalid meta page %d", newest)
 	case metas[1-newest].tx+1 != m.tx || m.tx%2 != uint64(newest):
-		return nil, fmt.Errorf("pages 0 and 1 are of the changes %d and %d", metas[0].tx, metas[1].tx)
+		return nil, fmt.Errorf("meta pages have inconsistent transaction IDs %d and %d", metas[0].tx, metas[1].tx)
 	case m.pages < 4 || m.pages > uint64(size)/pageSize:
-		return nil, fmt.Errorf("it should have %d pages and has %d bytes", m.pages, size)
+		return nil, fmt.Errorf("invalid page count %d for a file of %d bytes", m.pages, size)
 	}
 	t := &tree{r: r, meta: m, used: make([]bool, m.pages)}
 	t.used[0], t.used[1] = true, true
@@ -103,7 +103,7 @@ func openTree(r io.ReaderAt, size int64) (*tree, error) {
 // use notes that a page is used. It must not be used already.
 func (t *tree) use(id uint64) error {
 	if id >= uint64(len(t.used)) {
-		return fmt.Errorf("page %d is beyond the end", id)
+		return fmt.Errorf("page %d is out of range", id)
 	}
 	if t.used[id] {
 		return fmt.Errorf("page %d is used twice", id)
@@ -115,18 +115,18 @@ func (t *tree) use(id uint64) error {
 // page reads a page, with those that continue it, and notes that they are used.
 func (t *tree) page(id uint64) ([]byte, error) {
 	if id < 2 || id >= t.meta.pages {
-		return nil, fmt.Errorf("there is no page %d", id)
+		return nil, fmt.Errorf("page %d does not exist", id)
 	}
 	b := make([]byte, pageSize)
 	if _, err := t.r.ReadAt(b, int64(id)*pageSize); err != nil {
 		return nil, fmt.Errorf("read page %d: %w", id, err)
 	}
 	if self := binary.LittleEndian.Uint64(b); self != id {
-		return nil, fmt.Errorf("page %d says that it is page %d", id, self)
+		return nil, fmt.Errorf("page %d has ID %d in its header", id, self)
 	}
 	more := uint64(binary.LittleEndian.Uint32(b[12:]))
 	if more >= t.meta.pages-id {
-		return nil, fmt.Errorf("page %d goes on beyond the end", id)
+		return nil, fmt.Errorf("page %d extends past the end of the file", id)
 	}
 	for i := range more + 1 {
 		if err := t.use(id + i); err != nil {
@@ -155,12 +155,12 @@ func elements(b []byte) (kind uint16, all []element, err error) {
 	le := binary.LittleEndian
 	kind = le.Uint16(b[8:])
 	if kind != branchPage && kind != leafPage {
-		return 0, nil, fmt.Errorf("a page of kind %#x in a tree", kind)
+		return 0, nil, fmt.Errorf("unexpected page type %#x in tree", kind)
 	}
 	n := int(le.Uint16(b[10:]))
 	end := pageHeader + n*elementSize
 	if end > len(b) {
-		return 0, nil, fmt.Errorf("%d elements in a page", n)
+		return 0, nil, fmt.Errorf("invalid element count %d", n)
 	}
 	all = make([]element, n)
 	for i := range all {
@@ -172,18 +172,18 @@ func elements(b []byte) (kind uint16, all []element, err error) {
 		} else {
 			flags := le.Uint32(b[at:])
 			if flags > bucketElement {
-				return 0, nil, fmt.Errorf("an element with flags %#x", flags)
+				return 0, nil, fmt.Errorf("invalid element flags %#x", flags)
 			}
 			e.bucket = flags == bucketElement
 			position, key, value = uint64(le.Uint32(b[at+4:])), uint64(le.Uint32(b[at+8:])), uint64(le.Uint32(b[at+12:]))
 		}
 		if uint64(at)+position != uint64(end) || key+value > uint64(len(b)-end) {
-			return 0, nil, fmt.Errorf("element %d is not where it should be", i)
+			return 0, nil, fmt.Errorf("element %d has an invalid offset or length", i)
 		}
 		e.key, e.value = b[end:end+int(key)], b[end+int(key):end+int(key+value)]
 		end += int(key + value)
 		if len(e.key) == 0 || i > 0 && string(all[i-1].key) >= string(e.key) {
-			return 0, nil, fmt.Errorf("the keys do not ascend")
+			return 0, nil, fmt.Errorf("keys are out of order")
 		}
 		all[i] = e
 	}
@@ -194,7 +194,7 @@ func elements(b []byte) (kind uint16, all []element, err error) {
 // that is not nil.
 func (t *tree) walk(id uint64, low, high []byte, depth int, visit func(element) error) error {
 	if depth == deepest {
-		return fmt.Errorf("page %d is too deep", id)
+		return fmt.Errorf("page %d exceeds the maximum tree depth", id)
 	}
 	b, err := t.page(id)
 	if err != nil {
@@ -209,7 +209,7 @@ func (t *tree) walk(id uint64, low, high []byte, depth int, visit func(element) 
 		return fmt.Errorf("page %d is empty", id)
 	}
 	if string(all[0].key) < string(low) || high != nil && string(all[n-1].key) >= string(high) {
-		return fmt.Errorf("page %d: its keys belong elsewhere", id)
+		return fmt.Errorf("page %d: keys are outside the parent's range", id)
 	}
 	for i, e := range all {
 		if kind == leafPage {
@@ -233,17 +233,17 @@ func (t *tree) walk(id uint64, low, high []byte, depth int, visit func(element) 
 func (t *tree) bucket(e element, visit func(element) error) error {
 	le := binary.LittleEndian
 	if !e.bucket || len(e.value) < bucketHeader || le.Uint64(e.value[8:]) != 0 {
-		return fmt.Errorf("%q is no bucket of the log", e.key)
+		return fmt.Errorf("invalid bucket %q", e.key)
 	}
 	if root := le.Uint64(e.value); root != 0 {
 		if len(e.value) != bucketHeader {
-			return fmt.Errorf("bucket %q is here and elsewhere", e.key)
+			return fmt.Errorf("bucket %q has both inline data and a root page", e.key)
 		}
 		return t.walk(root, nil, nil, 0, visit)
 	}
 	b := e.value[bucketHeader:]
 	if len(b) < pageHeader || le.Uint64(b) != 0 || le.Uint32(b[12:]) != 0 {
-		return fmt.Errorf("bucket %q does not begin as it should", e.key)
+		return fmt.Errorf("bucket %q has an invalid header", e.key)
 	}
 	kind, all, err := elements(b)
 	if err != nil {
@@ -254,7 +254,7 @@ func (t *tree) bucket(e element, visit func(element) error) error {
 		size += elementSize + len(e.key) + len(e.value)
 	}
 	if kind != leafPage || size != len(b) {
-		return fmt.Errorf("bucket %q is no leaf of %d bytes", e.key, len(b))
+		return fmt.Errorf("bucket %q is not a leaf page of %d bytes", e.key, len(b))
 	}
 	for _, e := range all {
 		if err := visit(e); err != nil {
@@ -272,18 +272,18 @@ func (t *tree) free() error {
 		return err
 	}
 	if kind := le.Uint16(b[8:]); kind != freelistPage {
-		return fmt.Errorf("page %d is no list of free pages", t.meta.freelist)
+		return fmt.Errorf("page %d is not a freelist page", t.meta.freelist)
 	}
 	n, ids := uint64(le.Uint16(b[10:])), b[pageHeader:]
 	if n == 0xffff {
 		n, ids = le.Uint64(ids), ids[8:]
 	}
 	if n > uint64(len(ids)/8) {
-		return fmt.Errorf("a list of %d free pages in %d bytes", n, len(b))
+		return fmt.Errorf("freelist of %d pages does not fit in %d bytes", n, len(b))
 	}
 	for i := range n {
 		if err := t.use(le.Uint64(ids[8*i:])); err != nil {
-			return fmt.Errorf("the list of free pages: %w", err)
+			return fmt.Errorf("freelist: %w", err)
 		}
 	}
 	for id, used := range t.used {

@@ -33,7 +33,7 @@ func (s *Store) Stage(key, value []byte) error {
 // put writes a value.
 func put(tx *bbolt.Tx, key, value []byte) error {
 	if err := tx.Bucket(stableBucket).Put(key, encodeStable(key, value)); err != nil {
-		return fmt.Errorf("keep %q: %w", key, err)
+		return fmt.Errorf("store %q: %w", key, err)
 	}
 	return nil
 }
@@ -78,7 +78,7 @@ func (s *Store) GetUint64(key []byte) (uint64, error) {
 	case err != nil || value == nil:
 		return 0, err
 	case len(value) != 8:
-		return 0, fmt.Errorf("%q is no number", key)
+		return 0, fmt.Errorf("value %q is not a 64-bit integer", key)
 	}
 	return binary.BigEndian.Uint64(value), nil
 }

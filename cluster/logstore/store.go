@@ -56,11 +56,11 @@ var (
 func Open(path string) (*Store, error) {
 	path, err := filepath.Abs(path)
 	if err != nil {
-		return nil, fmt.Errorf("open the log: %w", err)
+		return nil, fmt.Errorf("open raft log: %w", err)
 	}
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 		if err := create(path); err != nil {
-			return nil, fmt.Errorf("make the log: %w", err)
+			return nil, fmt.Errorf("create raft log: %w", err)
 		}
 	}
 	found, err := inspect(path)
@@ -80,17 +80,17 @@ func Open(path string) (*Store, error) {
 func inspect(path string) (contents, error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return contents{}, fmt.Errorf("open the log: %w", err)
+		return contents{}, fmt.Errorf("open raft log: %w", err)
 	}
 	defer f.Close()
 	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); errors.Is(err, unix.EWOULDBLOCK) {
 		return contents{}, fmt.Errorf("%w: %s", ErrLocked, path)
 	} else if err != nil {
-		return contents{}, fmt.Errorf("lock the log: %w", err)
+		return contents{}, fmt.Errorf("lock raft log: %w", err)
 	}
 	i, err := f.Stat()
 	if err != nil {
-		return contents{}, fmt.Errorf("open the log: %w", err)
+		return contents{}, fmt.Errorf("open raft log: %w", err)
 	}
 	// The pages are not in order, and a card reads slowly: have them read ahead.
 	_ = unix.Fadvise(int(f.Fd()), 0, i.Size(), unix.FADV_WILLNEED)
@@ -212,7 +212,7 @@ func (s *Store) write(size int, f func(*bbolt.Tx) error) error {
 		err := s.db.Update(func(tx *bbolt.Tx) error {
 			// What adds nothing mostly finds its pages in the file.
 			if err := s.allocate(tx.Size() + 2*int64(size) + step/4); err != nil && (size > 0 || !IsFull(err)) {
-				return fmt.Errorf("make room for the log: %w", err)
+				return fmt.Errorf("allocate space for raft log: %w", err)
 			}
 			for key, value := range s.staged {
 				if err := put(tx, []byte(key), value); err != nil {
@@ -232,9 +232,9 @@ func (s *Store) write(size int, f func(*bbolt.Tx) error) error {
 		case !committing:
 			return err
 		case IsFull(err):
-			return fmt.Errorf("write the log: %w", err)
+			return fmt.Errorf("write raft log: %w", err)
 		default:
-			return s.fail(fmt.Errorf("the disk refuses to keep the log: write %s: %w. Look at the disk, then start again", s.path, err))
+			return s.fail(fmt.Errorf("cannot persist the raft log: write %s: %w. Check the disk, then restart the node", s.path, err))
 		}
 	})
 }
@@ -272,7 +272,7 @@ func (s *Store) Close() error {
 		return nil
 	}
 	if err := s.db.Close(); err != nil {
-		return fmt.Errorf("close the log: %w", err)
+		return fmt.Errorf("close raft log: %w", err)
 	}
 	return nil
 }

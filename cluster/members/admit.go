@@ -91,7 +91,7 @@ func (a admit) Apply(tx *state.Tx) (any, error) {
 	}
 	var all int
 	if err := tx.QueryRow(`SELECT count(*) FROM member`).Scan(&all); err != nil {
-		return nil, fmt.Errorf("count the nodes: %w", err)
+		return nil, fmt.Errorf("count nodes: %w", err)
 	}
 	if all >= most {
 		return nil, ErrFull
@@ -112,7 +112,7 @@ func (a admit) shown(tx *state.Tx) (role string, uses int64, err error) {
 	case errors.Is(err, sql.ErrNoRows):
 		return "", 0, ErrNoToken
 	case err != nil:
-		return "", 0, fmt.Errorf("read a token: %w", err)
+		return "", 0, fmt.Errorf("read join token: %w", err)
 	case subtle.ConstantTimeCompare(key, a.Key) != 1:
 		return "", 0, ErrNoToken
 	case expires <= tx.Now().UnixMilli():
@@ -129,11 +129,11 @@ func (a admit) there(tx *state.Tx) (there, again bool, err error) {
 	case errors.Is(err, sql.ErrNoRows):
 		return false, false, nil
 	case err != nil:
-		return false, false, fmt.Errorf("look for a node: %w", err)
+		return false, false, fmt.Errorf("look up node: %w", err)
 	}
 	var was entry
 	if err := json.Unmarshal([]byte(text), &was); err != nil {
-		return false, false, fmt.Errorf("read what a node says of itself: %w", err)
+		return false, false, fmt.Errorf("decode node metadata: %w", err)
 	}
 	return true, was.Token == a.Token && bytes.Equal(was.Request, a.Request), nil
 }
@@ -160,24 +160,24 @@ func (removeAbsent) Apply(tx *state.Tx) (any, error) {
 func absent(tx *state.Tx) (all []string, err error) {
 	rows, err := tx.Query(`SELECT id, facts FROM member WHERE joined <= ? ORDER BY id`, tx.Now().Add(-absence).UnixMilli())
 	if err != nil {
-		return nil, fmt.Errorf("look for nodes that never came: %w", err)
+		return nil, fmt.Errorf("find nodes that never finished joining: %w", err)
 	}
 	defer func() { _ = rows.Close() }()
 	for rows.Next() {
 		var id, text string
 		var e entry
 		if err := rows.Scan(&id, &text); err != nil {
-			return nil, fmt.Errorf("look for nodes that never came: %w", err)
+			return nil, fmt.Errorf("find nodes that never finished joining: %w", err)
 		}
 		if err := json.Unmarshal([]byte(text), &e); err != nil {
-			return nil, fmt.Errorf("read what a node says of itself: %w", err)
+			return nil, fmt.Errorf("decode node metadata: %w", err)
 		}
 		if e.Token != "" {
 			all = append(all, id)
 		}
 	}
 	if err := rows.Err(); err != nil {
-		return nil, fmt.Errorf("look for nodes that never came: %w", err)
+		return nil, fmt.Errorf("find nodes that never finished joining: %w", err)
 	}
 	return all, nil
 }

@@ -9,16 +9,16 @@ import (
 
 // Refusals. Their texts are for whoever runs the nodes.
 var (
-	ErrFounded      = &state.Refusal{Code: "founded", Text: "The cluster has an authority already."}
-	ErrNoToken      = &state.Refusal{Code: "token_unknown", Text: "The cluster does not know this token, or it was revoked. Make another one: shoal cluster token."}
-	ErrTokenExpired = &state.Refusal{Code: "token_expired", Text: "The token has expired. Make another one: shoal cluster token."}
-	ErrTokenUsed    = &state.Refusal{Code: "token_used", Text: "The token has been used as often as it may be. Make another one: shoal cluster token."}
-	ErrMember       = &state.Refusal{Code: "member", Text: "A node with this ID is in the cluster already. If this one was copied from it, give it an empty data folder."}
-	ErrNoMember     = &state.Refusal{Code: "member_unknown", Text: "There is no such node in the cluster."}
-	ErrInvalid      = &state.Refusal{Code: "invalid", Text: "What the node says of itself is not usable."}
-	ErrTooOld       = &state.Refusal{Code: "too_old", Text: "The node's program is too old for the cluster: update it and try again."}
-	ErrTooNew       = &state.Refusal{Code: "too_new", Text: "The node's program is too new for the cluster: update the cluster's nodes first, or install their version on this one."}
-	ErrFull         = &state.Refusal{Code: "full", Text: "The cluster has as many nodes as it may: 64. Remove one first."}
+	ErrFounded      = &state.Refusal{Code: "founded", Text: "The cluster already has a certificate authority."}
+	ErrNoToken      = &state.Refusal{Code: "token_unknown", Text: "The join token is unknown or has been revoked. Create a new one with \"shoal cluster token\"."}
+	ErrTokenExpired = &state.Refusal{Code: "token_expired", Text: "The join token has expired. Create a new one with \"shoal cluster token\"."}
+	ErrTokenUsed    = &state.Refusal{Code: "token_used", Text: "The join token has reached its usage limit. Create a new one with \"shoal cluster token\"."}
+	ErrMember       = &state.Refusal{Code: "member", Text: "A node with this ID is already in the cluster. If this node was cloned from it, start this node with an empty data directory."}
+	ErrNoMember     = &state.Refusal{Code: "member_unknown", Text: "Node not found in the cluster."}
+	ErrInvalid      = &state.Refusal{Code: "invalid", Text: "The node's metadata is invalid."}
+	ErrTooOld       = &state.Refusal{Code: "too_old", Text: "The node's Shoal version is too old for the cluster. Upgrade the node and try again."}
+	ErrTooNew       = &state.Refusal{Code: "too_new", Text: "The node's Shoal version is too new for the cluster. Upgrade the cluster first, or install the cluster's version on this node."}
+	ErrFull         = &state.Refusal{Code: "full", Text: "The cluster has reached its limit of 64 nodes. Remove a node first."}
 )
 
 // most is how many nodes a cluster may have.
@@ -34,7 +34,7 @@ func tooOld(program string) *state.Refusal {
 	}
 	return &state.Refusal{
 		Code: ErrTooOld.Code,
-		Text: fmt.Sprintf("The node's program is too old for the cluster: install Shoal %s or a later version on it, and try again.", program),
+		Text: fmt.Sprintf("The node's Shoal version is too old for the cluster. Install Shoal %s or later on the node and try again.", program),
 	}
 }
 
@@ -100,17 +100,17 @@ func (f facts) fits(tx *state.Tx) error {
 	}
 	rows, err := tx.Query(`SELECT facts FROM member ORDER BY id`)
 	if err != nil {
-		return fmt.Errorf("read the nodes' versions: %w", err)
+		return fmt.Errorf("read node versions: %w", err)
 	}
 	defer func() { _ = rows.Close() }()
 	for rows.Next() {
 		var text string
 		var of facts
 		if err := rows.Scan(&text); err != nil {
-			return fmt.Errorf("read a node's versions: %w", err)
+			return fmt.Errorf("read node versions: %w", err)
 		}
 		if err := json.Unmarshal([]byte(text), &of); err != nil {
-			return fmt.Errorf("read a node's versions: %w", err)
+			return fmt.Errorf("read node versions: %w", err)
 		}
 		switch {
 		case f.Wire[1] < of.Wire[0] || f.Command[1] < of.Command[0]:
@@ -120,7 +120,7 @@ func (f facts) fits(tx *state.Tx) error {
 		}
 	}
 	if err := rows.Err(); err != nil {
-		return fmt.Errorf("read the nodes' versions: %w", err)
+		return fmt.Errorf("read node versions: %w", err)
 	}
 	return nil
 }

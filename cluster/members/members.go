@@ -105,7 +105,7 @@ func (m *Members) Nodes(ctx context.Context) (all []Node, err error) {
 		return rows.Err()
 	})
 	if err != nil {
-		return nil, fmt.Errorf("list the nodes: %w", err)
+		return nil, fmt.Errorf("list nodes: %w", err)
 	}
 	return all, nil
 }
@@ -119,7 +119,7 @@ func (m *Members) Authority(ctx context.Context) (a Authority, ok bool, err erro
 	case errors.Is(err, sql.ErrNoRows):
 		return a, false, nil
 	case err != nil:
-		return a, false, fmt.Errorf("read the cluster's authority: %w", err)
+		return a, false, fmt.Errorf("read cluster CA: %w", err)
 	}
 	return a, true, nil
 }
@@ -134,11 +134,11 @@ func (m *Members) Found(ctx context.Context, a Authority, self Node) error {
 func (m *Members) CreateToken(ctx context.Context, id string, key []byte, role Role, ttl time.Duration, uses int) (time.Time, error) {
 	switch {
 	case role != Media && role != Witness:
-		return time.Time{}, &state.Refusal{Code: "role", Text: "A node is for media or a witness."}
+		return time.Time{}, &state.Refusal{Code: "role", Text: "The role must be \"media\" or \"witness\"."}
 	case ttl < time.Minute || ttl > 30*24*time.Hour:
-		return time.Time{}, &state.Refusal{Code: "ttl", Text: "A token is good for 1m to 720h."}
+		return time.Time{}, &state.Refusal{Code: "ttl", Text: "The token lifetime must be between 1m and 720h."}
 	case uses < 1 || uses > most:
-		return time.Time{}, &state.Refusal{Code: "uses", Text: "A token can be used 1 to 64 times."}
+		return time.Time{}, &state.Refusal{Code: "uses", Text: "The number of token uses must be between 1 and 64."}
 	}
 	return state.Do[time.Time](ctx, m.proposer, createToken{id, key, string(role), ttl.Milliseconds(), uses})
 }
@@ -170,7 +170,7 @@ func (m *Members) Tokens(ctx context.Context, now time.Time) (all []Token, err e
 		return rows.Err()
 	})
 	if err != nil {
-		return nil, fmt.Errorf("list the tokens: %w", err)
+		return nil, fmt.Errorf("list join tokens: %w", err)
 	}
 	return all, nil
 }
@@ -184,7 +184,7 @@ func (m *Members) Key(ctx context.Context, id string) (key []byte, err error) {
 	case errors.Is(err, sql.ErrNoRows):
 		return nil, ErrNoToken
 	case err != nil:
-		return nil, fmt.Errorf("read a token: %w", err)
+		return nil, fmt.Errorf("read join token: %w", err)
 	}
 	return key, nil
 }

@@ -10,7 +10,7 @@ import (
 // ErrBehind refuses to raise the versions of the state while a member's program cannot go on then.
 var ErrBehind = &state.Refusal{
 	Code: "behind",
-	Text: "Some nodes have a program that does not know what is to be raised. Upgrade them, or remove those that are gone for good (shoal cluster remove).",
+	Text: "Some nodes run a Shoal version that does not support this migration. Upgrade them, or remove any that are permanently offline (shoal cluster remove).",
 }
 
 // can is how far a node's program can go, in its own words. One that does not say knows what was there from the beginning.
@@ -26,24 +26,24 @@ func guard(tx *state.Tx, to state.Versions, by string) error {
 	}
 	rows, err := tx.Query(`SELECT facts FROM member WHERE id <> ? ORDER BY id`, by)
 	if err != nil {
-		return fmt.Errorf("read the nodes' versions: %w", err)
+		return fmt.Errorf("read node versions: %w", err)
 	}
 	defer func() { _ = rows.Close() }()
 	for rows.Next() {
 		var text string
 		var f facts
 		if err := rows.Scan(&text); err != nil {
-			return fmt.Errorf("read a node's versions: %w", err)
+			return fmt.Errorf("read node versions: %w", err)
 		}
 		if err := json.Unmarshal([]byte(text), &f); err != nil {
-			return fmt.Errorf("read a node's versions: %w", err)
+			return fmt.Errorf("read node versions: %w", err)
 		}
 		if !f.can().Covers(to) {
 			return ErrBehind
 		}
 	}
 	if err := rows.Err(); err != nil {
-		return fmt.Errorf("read the nodes' versions: %w", err)
+		return fmt.Errorf("read node versions: %w", err)
 	}
 	return nil
 }

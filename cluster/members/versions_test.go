@@ -90,7 +90,7 @@ func TestRaisedWhenAllCan(t *testing.T) {
 	for name, n := range map[string]Node{"commands": of("4", 1, known, 1), "tables": of("4", 2, known, 0), "both": of("4", 1, known-1, 0), "who says nothing": self("4")} {
 		err := enter(n)
 		refused(t, err, ErrTooOld)
-		if err == nil || !strings.Contains(err.Error(), "install Shoal v9 or a later") {
+		if err == nil || !strings.Contains(err.Error(), "Install Shoal v9 or later") {
 			t.Errorf("%s: it is told %v", name, err)
 		}
 	}

@@ -144,7 +144,7 @@ func (s *Store) insist(ctx context.Context, c take) (media.Epoch, media.Position
 func (s *Store) propose(ctx context.Context, c take) (media.Epoch, media.Position, error) {
 	m, err := state.Do[mark](ctx, s.proposer, c)
 	if err != nil {
-		return media.Epoch{}, media.Position{}, fmt.Errorf("claim live: %w", err)
+		return media.Epoch{}, media.Position{}, fmt.Errorf("claim stream: %w", err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -73,7 +73,7 @@ func load(tx *state.Tx, live media.LiveID) (mark, error) {
 		return mark{Live: live, Segment: firstSegment}, nil
 	}
 	if err != nil {
-		return mark{}, fmt.Errorf("read the claim on %s: %w", live, err)
+		return mark{}, fmt.Errorf("read claim on stream %s: %w", live, err)
 	}
 	return m, nil
 }

@@ -72,7 +72,7 @@ type answer struct {
 func (a *answer) epoch() media.Epoch { return media.Epoch{N: a.N, P: a.P, Node: a.By} }
 
 // errMessage says that what came is no question or answer.
-var errMessage = errors.New("not a message about a live's cursor")
+var errMessage = errors.New("invalid stream cursor message")
 
 // parseQuestion reads what another node sent.
 func parseQuestion(line []byte) (question, error) {
@@ -109,7 +109,7 @@ func (s *Store) serve(_ string, c net.Conn) {
 	}
 	q, err := parseQuestion(line)
 	if err != nil {
-		s.log.Warn("another node asked what this one does not understand", "error", err)
+		s.log.Warn("invalid stream cursor request from another node", "error", err)
 		return
 	}
 	if text, err := json.Marshal(s.reply(q)); err == nil {

@@ -23,7 +23,7 @@ import (
 const mute = 3 * time.Second
 
 // errSettled says that there is nothing to settle.
-var errSettled = errors.New("the epoch is settled")
+var errSettled = errors.New("epoch is already committed")
 
 // Provisional implements broadcast.Cluster. The epoch and its numbers are in the book when it returns, so that they are not
 // given again after a restart. The epoch is a settled one if a claim whose outcome was not known has turned out to be made.
@@ -159,7 +159,7 @@ func (s *Store) vacant(ctx context.Context, r *row, v *survey) error {
 	case r.owner == "" || r.owner == s.self || v.answered[r.owner]:
 		return nil
 	case s.Alive(r.owner):
-		return fmt.Errorf("%w: the node that has claimed the live does not answer", state.ErrUnavailable)
+		return fmt.Errorf("%w: the node that owns the stream is not responding", state.ErrUnavailable)
 	case !s.Dead(ctx, r.owner):
 		return broadcast.ErrSuperseded
 	}
@@ -237,7 +237,7 @@ func (b *book) write(p page) error {
 		return err
 	}
 	if err := atomicfile.Write(b.path(), text, 0o600); err != nil {
-		return fmt.Errorf("keep a provisional claim: %w", err)
+		return fmt.Errorf("save provisional claim: %w", err)
 	}
 	return nil
 }

@@ -160,9 +160,9 @@ func (s *Store) Run(ctx context.Context, log *slog.Logger) error {
 		if failed := err != nil; failed != failing {
 			failing = failed
 			if failed {
-				log.Error("the claims cannot be written; trying again, but a crash now could use numbers twice", "error", err)
+				log.Error("failed to save stream claims; will retry, but a crash now could reuse sequence numbers", "error", err)
 			} else {
-				log.Info("the claims can be written again")
+				log.Info("saving stream claims works again")
 			}
 		}
 		if err == nil {
@@ -186,7 +186,7 @@ func (s *Store) reserve(ctx context.Context) error {
 		return nil
 	}
 	if _, err := s.proposer.Propose(ctx, reserve{marks, spare}); err != nil {
-		return fmt.Errorf("reserve numbers: %w", errors.Join(err, s.keep(marks)))
+		return fmt.Errorf("reserve sequence numbers: %w", errors.Join(err, s.keep(marks)))
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -212,11 +212,11 @@ func (s *Store) release(ctx context.Context) error {
 	}
 	if err != nil && !s.Alone() {
 		// The others may have been stopped, too. Whoever claims next goes on behind what was reserved.
-		s.log.Warn("lives could not be given back: no majority of the nodes is in reach", "error", err)
+		s.log.Warn("failed to release stream claims: no quorum", "error", err)
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("give back numbers: %w", err)
+		return fmt.Errorf("release sequence numbers: %w", err)
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ func read(ctx context.Context, q state.Querier, live media.LiveID) (row, error) 
 		return row{mark: mark{Live: live, Segment: firstSegment}}, nil
 	}
 	if err != nil {
-		return row{}, fmt.Errorf("read the claim on %s: %w", live, err)
+		return row{}, fmt.Errorf("read claim on stream %s: %w", live, err)
 	}
 	return r, nil
 }

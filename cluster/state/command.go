@@ -57,10 +57,10 @@ func (t *Tx) Versions() Versions { return t.versions }
 func (t *Tx) Exec(query string, args ...any) (rows int64, err error) {
 	r, err := t.tx.Exec(query, args...)
 	if err != nil {
-		return 0, fmt.Errorf("change the state: %w", err)
+		return 0, fmt.Errorf("update database: %w", err)
 	}
 	if rows, err = r.RowsAffected(); err != nil {
-		return 0, fmt.Errorf("change the state: %w", err)
+		return 0, fmt.Errorf("update database: %w", err)
 	}
 	return rows, nil
 }
@@ -88,7 +88,7 @@ func (t *Tx) NextID(series string) (int64, error) {
 	err := t.tx.QueryRow(`INSERT INTO counter (series, last) VALUES (?, 1)
 		ON CONFLICT (series) DO UPDATE SET last = last + 1 RETURNING last`, series).Scan(&id)
 	if err != nil {
-		return 0, fmt.Errorf("count %s: %w", series, err)
+		return 0, fmt.Errorf("increment counter %s: %w", series, err)
 	}
 	return id, nil
 }

@@ -32,7 +32,7 @@ func List[T any](ctx context.Context, q Querier, what string, scan func(Row) (T,
 // HasTable says whether a table is there: in a cluster that is upgraded it comes when all nodes know it.
 func HasTable(ctx context.Context, q Querier, name string) (there bool, err error) {
 	if err := q.QueryRowContext(ctx, `SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name = ?)`, name).Scan(&there); err != nil {
-		return false, fmt.Errorf("look for the table %s: %w", name, err)
+		return false, fmt.Errorf("look up table %s: %w", name, err)
 	}
 	return there, nil
 }

@@ -13,7 +13,7 @@ import (
 
 // ErrUnknownKind says that a log holds a command that this program does not know, or knows less of: a newer version has
 // written it. Applying what follows without it would fork the state.
-var ErrUnknownKind = errors.New("a newer version of the program has written this command")
+var ErrUnknownKind = errors.New("command was written by a newer version of Shoal")
 
 // Schema is the tables of one package, as the steps that made them.
 type Schema struct {
@@ -53,7 +53,7 @@ func (r *Registry) Add(prototypes ...Command) { r.AddSince(1, prototypes...) }
 // than 1: a mistake of the program.
 func (r *Registry) AddSince(set int, prototypes ...Command) {
 	if set < 1 {
-		panic(fmt.Sprintf("state: a set of commands of version %d", set))
+		panic(fmt.Sprintf("state: invalid command set version %d", set))
 	}
 	for _, p := range prototypes {
 		kind := p.Kind()
@@ -76,7 +76,7 @@ func (r *Registry) AddSince(set int, prototypes ...Command) {
 func (r *Registry) AddSchema(s Schema) {
 	for _, o := range r.schemas {
 		if o.Package == s.Package {
-			panic("state: " + s.Package + " has a schema already")
+			panic("state: " + s.Package + " already has a schema")
 		}
 	}
 	r.schemas = append(r.schemas, s)
@@ -126,7 +126,7 @@ type entry struct {
 // Encode gives a command the form in which it stands in a log.
 func (r *Registry) Encode(c Command, now time.Time) ([]byte, error) {
 	if r.Since(c.Kind()) == 0 {
-		return nil, fmt.Errorf("encode a command: %s is not registered", c.Kind())
+		return nil, fmt.Errorf("encode command: %s is not registered", c.Kind())
 	}
 	body, err := json.Marshal(c)
 	if err != nil {
@@ -140,7 +140,7 @@ func (r *Registry) Encode(c Command, now time.Time) ([]byte, error) {
 func (r *Registry) Decode(data []byte) (Command, time.Time, error) {
 	var e entry
 	if err := json.Unmarshal(data, &e); err != nil {
-		return nil, time.Time{}, fmt.Errorf("decode a command: %w", err)
+		return nil, time.Time{}, fmt.Errorf("decode command: %w", err)
 	}
 	k, ok := r.kinds[e.Kind]
 	if !ok {

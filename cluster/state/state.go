@@ -11,9 +11,9 @@ import (
 var (
 	// ErrUnavailable says that the command was surely not applied, and will not be: no leader, no room on the disk, or the
 	// node is stopping. It may be proposed again.
-	ErrUnavailable = errors.New("the node cannot take changes now")
+	ErrUnavailable = errors.New("node cannot accept changes right now")
 	// ErrUnknownOutcome says that the command may have been applied, or may be later.
-	ErrUnknownOutcome = errors.New("it is not known whether the change was made")
+	ErrUnknownOutcome = errors.New("the change may or may not have been applied")
 )
 
 // Proposer brings commands into the log. cluster.Node is one. Safe for concurrent use.
@@ -32,7 +32,7 @@ func Do[R any](ctx context.Context, p Proposer, c Command) (R, error) {
 	}
 	r, ok := v.(R)
 	if !ok {
-		return none, fmt.Errorf("%s gave %T, not %T", c.Kind(), v, none)
+		return none, fmt.Errorf("%s returned %T, expected %T", c.Kind(), v, none)
 	}
 	return r, nil
 }

@@ -58,7 +58,7 @@ type Guard func(tx *Tx, to Versions, by string) error
 // know it. Nothing was changed, and it may be proposed again when the version was raised.
 var ErrNotYet = &Refusal{
 	Code: "not_yet",
-	Text: "This needs a newer version of Shoal than some nodes of the cluster have. Upgrade all of them; \"shoal cluster status\" lists their versions.",
+	Text: "This action requires a newer version of Shoal on every node. Upgrade all nodes; \"shoal cluster status\" lists their versions.",
 }
 
 // Newest proposes the first of several forms of a command that is in force: the newest first, the last one of a version that

@@ -77,7 +77,7 @@ func (t *Transport) serveMember(ctx context.Context, conn *quic.Conn, k kind) {
 	if err != nil {
 		_ = conn.CloseWithError(t.farewell(err))
 		t.meters.refused.WithLabelValues(reason(err)).Inc()
-		t.o.Log.Debug("a connection to the cluster was refused", "reason", reason(err), "error", err)
+		t.o.Log.Debug("cluster connection rejected", "reason", reason(err), "error", err)
 		return
 	}
 	p.run(ctx, l)

@@ -96,7 +96,7 @@ func worst(failures []error) error {
 		}
 	}
 	if len(failures) == 0 {
-		return errors.New("no address")
+		return errors.New("no known address")
 	}
 	return failures[0]
 }
@@ -133,7 +133,7 @@ func resolve(ctx context.Context, pc net.PacketConn, names []string) ([]net.Addr
 		}
 	}
 	if len(addrs) == 0 {
-		return nil, fmt.Errorf("find an address of %v: %w", names, errors.Join(failures...))
+		return nil, fmt.Errorf("resolve %v: %w", names, errors.Join(failures...))
 	}
 	return addrs, nil
 }

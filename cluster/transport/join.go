@@ -39,14 +39,14 @@ func (c *joinConn) Export(label string, n int) ([]byte, error) {
 	state := c.conn.ConnectionState().TLS
 	key, err := state.ExportKeyingMaterial(label, nil, n)
 	if err != nil {
-		return nil, fmt.Errorf("export a key of the session: %w", err)
+		return nil, fmt.Errorf("export TLS keying material: %w", err)
 	}
 	return key, nil
 }
 
 func (c *joinConn) Read(b []byte) (int, error) {
 	if c.left <= 0 {
-		return 0, fmt.Errorf("the other side says more than %d bytes", joinBytes)
+		return 0, fmt.Errorf("peer sent more than %d bytes", joinBytes)
 	}
 	n, err := c.Stream.Read(b[:min(int64(len(b)), c.left)])
 	c.left -= int64(n)
@@ -125,7 +125,7 @@ func DialJoin(ctx context.Context, pc net.PacketConn, addr string, verify func(r
 		failures = append(failures, err)
 	}
 	_ = transport.Close() // nothing was made with it
-	return nil, fmt.Errorf("reach the node at %s: %w", addr, errors.Join(failures...))
+	return nil, fmt.Errorf("connect to node at %s: %w", addr, errors.Join(failures...))
 }
 
 func dialJoin(ctx context.Context, transport *quic.Transport, addr net.Addr, conf *tls.Config) (JoinConn, error) {

@@ -126,5 +126,5 @@ func (p *peer) fail(err error) {
 	}
 	p.note(err)
 	p.t.meters.failed.Inc()
-	p.t.o.Log.Debug("a node could not be dialed", "node", p.id, "error", err)
+	p.t.o.Log.Debug("failed to connect to node", "node", p.id, "error", err)
 }

@@ -14,8 +14,8 @@ import (
 )
 
 var (
-	errPeerOld = errors.New("the other node is of an older generation")
-	errHello   = errors.New("the other node did not say hello")
+	errPeerOld = errors.New("peer belongs to an older cluster generation")
+	errHello   = errors.New("peer did not send a valid hello message")
 )
 
 // codeNewGeneration answers a node that knows of a newer generation than this one.

@@ -11,10 +11,10 @@ type meters struct {
 func newMeters(r prometheus.Registerer, t *Transport) meters {
 	m := meters{
 		refused: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_transport_refused_total", Help: "Connections refused, by reason: busy, not_member, generation, version, severed, protocol.",
+			Name: "shoal_transport_refused_total", Help: "Rejected cluster connections by reason: busy, not_member, generation, version, severed or protocol.",
 		}, []string{"reason"}),
 		failed: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "shoal_transport_dial_failures_total", Help: "Attempts to connect to a node, over all its addresses, that failed.",
+			Name: "shoal_transport_dial_failures_total", Help: "Connection attempts that failed on all addresses of a node.",
 		}),
 	}
 	if r != nil {
@@ -24,11 +24,11 @@ func newMeters(r prometheus.Registerer, t *Transport) meters {
 }
 
 var (
-	descAlive    = prometheus.NewDesc("shoal_transport_peer_alive", "1 while a node's heartbeats come.", []string{"node"}, nil)
+	descAlive    = prometheus.NewDesc("shoal_transport_peer_alive", "1 if heartbeats from the node are arriving, otherwise 0.", []string{"node"}, nil)
 	descRTT      = prometheus.NewDesc("shoal_transport_peer_rtt_seconds", "Smoothed round-trip time to a node.", []string{"node"}, nil)
 	descSent     = prometheus.NewDesc("shoal_transport_peer_sent_bytes_total", "Bytes of QUIC packets sent to a node.", []string{"node"}, nil)
 	descReceived = prometheus.NewDesc("shoal_transport_peer_received_bytes_total", "Bytes of QUIC packets received from a node.", []string{"node"}, nil)
-	descGSO      = prometheus.NewDesc("shoal_transport_peer_gso_enabled", "1 where the kernel cuts large sends into packets.", []string{"node"}, nil)
+	descGSO      = prometheus.NewDesc("shoal_transport_peer_gso_enabled", "1 if UDP generic segmentation offload (GSO) is enabled for the connection, otherwise 0.", []string{"node"}, nil)
 )
 
 // collector reads the peers when it is asked.

@@ -88,22 +88,22 @@ const (
 
 var (
 	// ErrUnreachable is returned by Open and Layer.Dial when there is no living connection to the node.
-	ErrUnreachable = errors.New("the node is not connected")
+	ErrUnreachable = errors.New("node is not connected")
 	// ErrOldGeneration is why a peer refuses this node: the cluster went on without it, in a newer generation.
-	ErrOldGeneration = errors.New("the cluster has a newer generation than this node: let the node join anew")
+	ErrOldGeneration = errors.New("this node belongs to an older cluster generation and must rejoin the cluster")
 	// ErrNotMember is why a peer refuses this node: it does not count it among the members.
-	ErrNotMember = errors.New("the other node does not know this one as a member")
+	ErrNotMember = errors.New("peer does not recognize this node as a cluster member")
 	// ErrVersion is why two nodes cannot speak: their programs' versions are too far apart.
-	ErrVersion = errors.New("the nodes' versions have no protocol in common: update the older one")
+	ErrVersion = errors.New("nodes have no protocol version in common: upgrade the older node")
 	// ErrSevered is returned by Layer.Dial and Layer.Accept between Sever and Restore.
-	ErrSevered = errors.New("raft is severed from the network")
+	ErrSevered = errors.New("raft traffic is suspended on this node")
 	// ErrService is what a stream's opener reads when the other node has no such service.
-	ErrService = errors.New("the other node does not offer this service")
+	ErrService = errors.New("peer does not support this service")
 	// ErrNotReady is returned where a certificate is needed by a node that has no cluster yet.
-	ErrNotReady = errors.New("the node has no certificate of a cluster")
+	ErrNotReady = errors.New("node has no cluster certificate")
 
-	errStranger = errors.New("the certificate is not of the node expected")
-	errAlive    = errors.New("the node connected meanwhile")
+	errStranger = errors.New("certificate belongs to an unexpected node")
+	errAlive    = errors.New("node is already connected")
 )
 
 // Credentials are the node's part in the cluster's public key infrastructure. They are asked for every handshake, from

@@ -169,7 +169,7 @@ func (p *peer) tell(changed bool) {
 	if !changed {
 		return
 	}
-	p.t.o.Log.Info("a node's heartbeats changed", "node", p.id, "alive", p.isAlive())
+	p.t.o.Log.Info("node reachability changed", "node", p.id, "alive", p.isAlive())
 	p.kick()
 	p.t.announce()
 }

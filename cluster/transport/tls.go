@@ -19,7 +19,7 @@ func nodeID(cert *x509.Certificate) (string, error) {
 			return id, nil
 		}
 	}
-	return "", fmt.Errorf("the certificate names no node (URI SAN %s<id>)", nodeURI)
+	return "", fmt.Errorf("certificate has no node ID (URI SAN %s<id>)", nodeURI)
 }
 
 // serverTLS chooses the configuration by what the ClientHello offers.
@@ -40,7 +40,7 @@ func (t *Transport) serverTLS() *tls.Config {
 				}
 				return t.o.Public, nil
 			}
-			return nil, errors.New("nothing is served under the protocols offered")
+			return nil, errors.New("no supported ALPN protocol offered")
 		},
 	}
 }
@@ -70,7 +70,7 @@ func (t *Transport) memberTLS(protocols ...string) (*tls.Config, error) {
 // joinTLS shows the node's certificate and asks for none.
 func (t *Transport) joinTLS() (*tls.Config, error) {
 	if t.o.Join == nil {
-		return nil, errors.New("nobody can join here")
+		return nil, errors.New("this node does not accept join requests")
 	}
 	cert, err := t.certificate()
 	if err != nil {
@@ -85,7 +85,7 @@ func (t *Transport) joinTLS() (*tls.Config, error) {
 func (t *Transport) certificate() (*tls.Certificate, error) {
 	cert, err := t.o.Credentials.Certificate()
 	if err != nil {
-		return nil, fmt.Errorf("take the node's certificate: %w", err)
+		return nil, fmt.Errorf("load node certificate: %w", err)
 	}
 	if cert == nil {
 		return nil, ErrNotReady
@@ -96,7 +96,7 @@ func (t *Transport) certificate() (*tls.Certificate, error) {
 // identify verifies the other end's certificate against the cluster's roots, and gives the node that it names.
 func (t *Transport) identify(cs tls.ConnectionState) (string, error) {
 	if len(cs.PeerCertificates) == 0 {
-		return "", errors.New("the other node shows no certificate")
+		return "", errors.New("peer presented no certificate")
 	}
 	roots := t.o.Credentials.Roots()
 	if roots == nil { // nil would mean the system's roots
@@ -110,7 +110,7 @@ func (t *Transport) identify(cs tls.ConnectionState) (string, error) {
 		Roots: roots, Intermediates: middle, CurrentTime: t.o.Credentials.Now(),
 		KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}); err != nil {
-		return "", fmt.Errorf("verify the other node's certificate: %w", err)
+		return "", fmt.Errorf("verify peer certificate: %w", err)
 	}
 	return nodeID(cs.PeerCertificates[0])
 }

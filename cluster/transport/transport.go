@@ -54,7 +54,7 @@ type softState struct {
 // New prepares a transport: nothing is read or sent before Run.
 func New(o Options) (*Transport, error) {
 	if o.ID == "" || o.Conn == nil || o.Credentials == nil {
-		return nil, errors.New("make a transport: the node's ID, its socket and its credentials are needed")
+		return nil, errors.New("create transport: node ID, socket and credentials are required")
 	}
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
@@ -116,7 +116,7 @@ func (t *Transport) Run(ctx context.Context) error {
 	listening.GetConfigForClient = t.configure
 	listener, err := t.quic.Listen(t.serverTLS(), listening)
 	if err != nil {
-		return fmt.Errorf("listen for the cluster on %s: %w", t.o.Conn.LocalAddr(), err)
+		return fmt.Errorf("listen for cluster connections on %s: %w", t.o.Conn.LocalAddr(), err)
 	}
 	t.mu.Lock()
 	t.ctx = ctx
@@ -142,10 +142,10 @@ func (t *Transport) Run(ctx context.Context) error {
 	closed := t.quic.Close()
 	t.wg.Wait()
 	if err != nil {
-		return fmt.Errorf("accept connections of the cluster: %w", err)
+		return fmt.Errorf("accept cluster connection: %w", err)
 	}
 	if closed != nil {
-		return fmt.Errorf("close the cluster's connections: %w", closed)
+		return fmt.Errorf("close cluster connections: %w", closed)
 	}
 	return nil
 }
@@ -280,7 +280,7 @@ func (t *Transport) behind(generation uint64) {
 // when it changes. What is too large is logged, and what was set before stays. b may be reused.
 func (t *Transport) SetSoft(b []byte) {
 	if len(b) > MaxSoft {
-		t.o.Log.Error("soft state is too large, peers keep the last one", "bytes", len(b), "most", MaxSoft)
+		t.o.Log.Error("node status is too large to send; peers keep the previous status", "bytes", len(b), "most", MaxSoft)
 		return
 	}
 	for {

@@ -54,16 +54,16 @@ func parseHello(b []byte) (hello, error) {
 	for _, field := range []*uint64{&h.wireMin, &h.wireMax, &h.generation} {
 		v, n := binary.Uvarint(b)
 		if n <= 0 {
-			return hello{}, errors.New("hello is cut short")
+			return hello{}, errors.New("truncated hello message")
 		}
 		*field, b = v, b[n:]
 	}
 	if len(b) < 8 {
-		return hello{}, errors.New("hello is cut short")
+		return hello{}, errors.New("truncated hello message")
 	}
 	h.instance = binary.BigEndian.Uint64(b)
 	if h.wireMin == 0 || h.wireMin > h.wireMax {
-		return hello{}, fmt.Errorf("hello has no versions: %d to %d", h.wireMin, h.wireMax)
+		return hello{}, fmt.Errorf("invalid version range in hello message: %d to %d", h.wireMin, h.wireMax)
 	}
 	return h, nil
 }
@@ -83,7 +83,7 @@ func readFrame(r *bufio.Reader) (kind byte, body []byte, err error) {
 		limit = maxHello
 	}
 	if n > limit {
-		return 0, nil, fmt.Errorf("frame %d has %d bytes, at most %d are allowed", kind, n, limit)
+		return 0, nil, fmt.Errorf("frame of type %d has %d bytes, exceeding the limit of %d", kind, n, limit)
 	}
 	body = make([]byte, n)
 	if _, err := io.ReadFull(r, body); err != nil {
@@ -102,7 +102,7 @@ func appendSoft(b, soft []byte) []byte {
 // appendService writes the head of a service's stream.
 func appendService(b []byte, service string) ([]byte, error) {
 	if len(service) == 0 || len(service) > maxService {
-		return nil, fmt.Errorf("a service's name has 1 to %d bytes, not %d", maxService, len(service))
+		return nil, fmt.Errorf("service name must be 1 to %d bytes long, got %d", maxService, len(service))
 	}
 	return append(append(b, byte(len(service))), service...), nil
 }
@@ -115,7 +115,7 @@ func readService(r io.Reader) (string, error) {
 	}
 	n := int(b[0])
 	if n == 0 || n > maxService {
-		return "", fmt.Errorf("a service's name has 1 to %d bytes, not %d", maxService, n)
+		return "", fmt.Errorf("service name must be 1 to %d bytes long, got %d", maxService, n)
 	}
 	if _, err := io.ReadFull(r, b[:n]); err != nil {
 		return "", unexpected(err)

@@ -23,7 +23,7 @@ var fieldNames = []string{
 	"LeaderCommitIndex", "LastLog", "Success", "NoRetryBackoff",
 }
 
-var errWord = errors.New("raft's stream has a word that is not known")
+var errWord = errors.New("unknown message type on raft stream")
 
 // words are those of one pair of nodes; the same on both sides. They do not change.
 type words struct {

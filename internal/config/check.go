@@ -29,26 +29,26 @@ func (c *Config) check(known Mistakes) (found Mistakes) {
 	}
 
 	if c.Data == "" {
-		mistake("data", "is not known, since neither HOME nor XDG_DATA_HOME is set: name a folder with --data")
+		mistake("data", "has no default because neither HOME nor XDG_DATA_HOME is set: choose a directory with --data")
 	}
 	c.checkAddresses(mistake)
 	if n := c.Listen.MaxConnections; n < 1 || n > 1_000_000 {
-		mistake("listen.max_connections", "is %d: give 1 to 1,000,000", n)
+		mistake("listen.max_connections", "is %d: must be between 1 and 1000000", n)
 	}
 	if c.HTTPS != "" && !c.TLS.Enabled() {
-		mistake("https", "is %q without a certificate: set tls.acme, tls.cert and tls.key, or tls.local_ca", c.HTTPS)
+		mistake("https", "is %q, but no certificate is configured: set tls.acme, tls.local_ca, or both tls.cert and tls.key", c.HTTPS)
 	}
 	if c.HTTPS == "" && c.TLS.Enabled() {
-		mistake("https", "is off, so that nothing uses the certificate that tls sets: give an address, such as :8443")
+		mistake("https", "is required when tls is configured: set a listen address, such as :8443")
 	}
 	if c.HTTP3 && c.HTTPS == "" {
-		mistake("http3", "is true without https: browsers learn of HTTP/3 there and use its certificate, so give https an address, such as :8443, and a certificate")
+		mistake("http3", "requires https: set https to a listen address, such as :8443, and configure a certificate")
 	}
 	if u, err := url.Parse(c.PublicURL); c.PublicURL != "" && (err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "") {
-		mistake("public_url", "is %q: give scheme and host alone, such as https://live.example.org", c.PublicURL)
+		mistake("public_url", "is %q: must be an http or https URL without a path, such as https://live.example.org", c.PublicURL)
 	}
 	if n := len([]rune(string(c.RootPassword))); n > 0 && n < shortPassword {
-		mistake("root_password", "has %d characters: give at least %d", n, shortPassword)
+		mistake("root_password", "has %d characters: must have at least %d", n, shortPassword)
 	}
 	checkLives(c.Lives, mistake)
 
@@ -77,11 +77,11 @@ func (c *Config) checkAddresses(mistake func(key, format string, args ...any)) {
 		_, port, err := net.SplitHostPort(a.address)
 		n, perr := strconv.ParseUint(port, 10, 16)
 		if err != nil || perr != nil {
-			mistake(a.key, "is %q: give host:port or :port, with a port of 0 (any that is free) to 65535", cut(a.address))
+			mistake(a.key, "is %q: must be host:port or :port, with a port from 0 (any free port) to 65535", cut(a.address))
 			continue
 		}
 		if other, twice := taken[a.address]; twice && n != 0 {
-			mistake(a.key, "is %s like %s: give each its own port", a.address, other)
+			mistake(a.key, "is %s, which %s already uses: choose a different port", a.address, other)
 		}
 		taken[a.address] = a.key
 	}
@@ -96,7 +96,7 @@ func (c *Config) about(section, complaint string) (key, text string) {
 			return k.path, text
 		}
 	}
-	return section, "is not usable: " + complaint
+	return section, "is invalid: " + complaint
 }
 
 // split undoes errors.Join.

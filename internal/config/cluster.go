@@ -29,18 +29,18 @@ func (c Cluster) Validate() error {
 	if c.Listen != "" {
 		_, port, err := net.SplitHostPort(c.Listen)
 		if _, perr := strconv.ParseUint(port, 10, 16); err != nil || perr != nil {
-			errs = append(errs, fmt.Errorf("listen is %q: give host:port or :port of UDP, or nothing for a node that stays alone", cut(c.Listen)))
+			errs = append(errs, fmt.Errorf("listen is %q: must be a UDP address (host:port or :port), or empty to disable clustering", cut(c.Listen)))
 		}
 	}
 	for _, n := range []struct{ key, value string }{{"name", c.Name}, {"site", c.Site}} {
 		if len(n.value) > 63 || strings.ContainsFunc(n.value, func(r rune) bool { return r < ' ' || r == 0x7f }) {
-			errs = append(errs, fmt.Errorf("%s is %q: give at most 63 bytes without control characters", n.key, cut(n.value)))
+			errs = append(errs, fmt.Errorf("%s is %q: must be at most 63 bytes, without control characters", n.key, cut(n.value)))
 		}
 	}
 	switch c.Timing {
 	case "lan", "wifi", "wan":
 	default:
-		errs = append(errs, fmt.Errorf("timing is %q: give lan, wifi or wan", cut(c.Timing)))
+		errs = append(errs, fmt.Errorf("timing is %q: must be lan, wifi or wan", cut(c.Timing)))
 	}
 	for _, a := range append([]string{c.RTMP}, c.Advertise...) {
 		if a == "" {
@@ -48,15 +48,15 @@ func (c Cluster) Validate() error {
 		}
 		host, port, err := net.SplitHostPort(a)
 		if n, perr := strconv.ParseUint(port, 10, 16); err != nil || perr != nil || n == 0 || host == "" {
-			key := "advertise has"
+			key := "advertise contains"
 			if a == c.RTMP {
 				key = "rtmp is"
 			}
-			errs = append(errs, fmt.Errorf("%s %q: give host:port", key, cut(a)))
+			errs = append(errs, fmt.Errorf("%s %q: must be host:port", key, cut(a)))
 		}
 	}
 	if u, err := url.Parse(c.URL); c.URL != "" && (err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "") {
-		errs = append(errs, fmt.Errorf("url is %q: give scheme and host alone, such as https://node1.example.org", cut(c.URL)))
+		errs = append(errs, fmt.Errorf("url is %q: must be an http or https URL without a path, such as https://node1.example.org", cut(c.URL)))
 	}
 	return errors.Join(errs...)
 }

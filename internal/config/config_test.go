@@ -423,7 +423,7 @@ func TestHTTP3Warnings(t *testing.T) {
 		{":443", "", true, nil},
 		{":8443", ":4433", true, nil},
 		{"0.0.0.0:8443", "[::]:4433", true, nil},
-		{":8443", "10.0.0.1:4433", true, []string{"http3 is answered where cluster.listen is, at 10.0.0.1 alone"}},
+		{":8443", "10.0.0.1:4433", true, []string{"HTTP/3 is served only on 10.0.0.1"}},
 		{"10.0.0.1:443", "10.0.0.1:4433", true, []string{"https is on port 443"}},
 	} {
 		c := Default()

@@ -36,7 +36,7 @@ func (f Federation) Pool() (*x509.CertPool, error) {
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("roots is %s, which has no certificate in it: give a PEM file", f.Roots)
+		return nil, fmt.Errorf("roots is %s: must be a PEM file with at least one certificate", f.Roots)
 	}
 	return pool, nil
 }

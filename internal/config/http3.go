@@ -19,11 +19,11 @@ func (c *Config) http3Warnings() (w []string) {
 	udpHost, udpPort := place(c.Cluster.Listen)
 	// Chromium takes what listens above for somebody else's than what listens below.
 	if 0 < httpsPort && httpsPort < lowPort && udpPort >= lowPort {
-		w = append(w, fmt.Sprintf("https is on port %d and cluster.listen, where http3 is answered, on %d: Chromium goes from a port below %d "+
-			"to another such one only; set cluster.listen to :%d", httpsPort, udpPort, lowPort, httpsPort))
+		w = append(w, fmt.Sprintf("https is on port %d and cluster.listen, which serves HTTP/3, is on port %d: Chromium does not switch from a port below %d "+
+			"to an unprivileged port; set cluster.listen to :%d", httpsPort, udpPort, lowPort, httpsPort))
 	}
 	if udpHost != "" && udpHost != httpsHost {
-		w = append(w, fmt.Sprintf("http3 is answered where cluster.listen is, at %s alone: viewers who come to https at other addresses do not reach it", udpHost))
+		w = append(w, fmt.Sprintf("HTTP/3 is served only on %s, the address of cluster.listen: viewers who connect to other addresses cannot use it", udpHost))
 	}
 	return w
 }

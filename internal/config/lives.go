@@ -53,22 +53,22 @@ func checkLives(lives []Live, mistake func(key, format string, args ...any)) {
 		at := func(field string) string { return fmt.Sprintf("lives[%d].%s", i, field) }
 		first, sameName := names[l.Name]
 		if !liveName.MatchString(l.Name) {
-			mistake(at("name"), "is %q: give 1 to 63 of a-z, 0-9 and -, not beginning with -", l.Name)
+			mistake(at("name"), "is %q: must be 1 to 63 lowercase letters, digits or hyphens, and cannot start with a hyphen", l.Name)
 		} else if sameName {
-			mistake(at("name"), "is %q like that of lives[%d]: give each live its own", l.Name, first)
+			mistake(at("name"), "is %q, which lives[%d] already uses: names must be unique", l.Name, first)
 		}
 		if !streamKey.MatchString(string(l.Key)) {
-			mistake(at("key"), "is empty or has other characters than letters, digits and . _ ~ -, or more than 128: encoders put it into an address")
+			mistake(at("key"), "must be 1 to 128 characters long and contain only letters, digits and . _ ~ -")
 		} else if first, twice := keys[l.Key]; twice {
-			mistake(at("key"), "is that of lives[%d]: give each live its own, it says which live an encoder means", first)
+			mistake(at("key"), "is already used by lives[%d]: stream keys must be unique", first)
 		}
 		if _, err := media.ParseLiveID(l.UUID); err != nil && l.UUID != "" {
-			mistake(at("uuid"), "is %q, %v; leave it out to have one made", l.UUID, err)
+			mistake(at("uuid"), "is %q: %v; omit it to generate one", l.UUID, err)
 		} else if first, twice := ids[l.ID()]; twice && l.UUID != "" && !sameName {
-			mistake(at("uuid"), "is %s like that of lives[%d]: give each live its own", l.ID(), first)
+			mistake(at("uuid"), "is %s, which lives[%d] already uses: UUIDs must be unique", l.ID(), first)
 		}
 		if len([]rune(l.Title)) > 200 {
-			mistake(at("title"), "has %d characters: give at most 200", len([]rune(l.Title)))
+			mistake(at("title"), "has %d characters: must have at most 200", len([]rune(l.Title)))
 		}
 		note(names, l.Name, i)
 		note(keys, l.Key, i)
@@ -88,7 +88,7 @@ func (c *Config) Warnings() []string {
 	var w []string
 	for _, l := range c.Lives {
 		if n := len(l.Key); n < shortKey {
-			w = append(w, fmt.Sprintf("the stream key of live %q has %d characters, which can be guessed: give it at least %d", l.Name, n, shortKey))
+			w = append(w, fmt.Sprintf("the stream key of %q has %d characters and is easy to guess: use at least %d", l.Name, n, shortKey))
 		}
 	}
 	return append(w, c.http3Warnings()...)

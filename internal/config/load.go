@@ -16,7 +16,7 @@ import (
 )
 
 // ErrHelp is returned when the arguments ask for help: see Usage.
-var ErrHelp = errors.New("help was asked for")
+var ErrHelp = errors.New("help requested")
 
 const (
 	configFlag = "--config"
@@ -70,7 +70,7 @@ func Load(args, environ []string) (c *Config, rest []string, err error) {
 		return nil, nil, r.mistakes
 	}
 	if c.Data, err = filepath.Abs(c.Data); err != nil {
-		return nil, nil, fmt.Errorf("find the data folder: %w", err)
+		return nil, nil, fmt.Errorf("resolve data directory: %w", err)
 	}
 	return c, rest, nil
 }
@@ -124,13 +124,13 @@ func (r *reader) parseArgs(args []string, known map[string]key) (flags []argumen
 		k, ok := known[name]
 		switch {
 		case !ok && name != configFlag:
-			r.mistake("", "", "%s is not a flag%s", cut(name), didYouMean(name, sorted(known, configFlag)))
+			r.mistake("", "", "unknown flag %s%s", cut(name), didYouMean(name, sorted(known, configFlag)))
 			continue
 		case inline:
 		case ok && k.value.Kind() == reflect.Bool:
 			value = "true"
 		case len(args) == 0 || strings.HasPrefix(args[0], "--"):
-			r.mistake("", "", "%s needs a value", name)
+			r.mistake("", "", "%s requires a value", name)
 			continue
 		default:
 			value, args = args[0], args[1:]
@@ -157,7 +157,7 @@ func (r *reader) applyEnv(env map[string]string, known map[string]key) {
 		case ok:
 			r.setText(k, env[name], name)
 		case name != configEnv:
-			r.mistake("", "", "%s in the environment is not a key%s", cut(name), didYouMean(name, sorted(known, configEnv)))
+			r.mistake("", "", "unknown environment variable %s%s", cut(name), didYouMean(name, sorted(known, configEnv)))
 		}
 	}
 }
@@ -172,15 +172,15 @@ func sorted[V any](m map[string]V, others ...string) []string {
 func readFile(name string) ([]byte, error) {
 	f, err := os.Open(name)
 	if err != nil {
-		return nil, fmt.Errorf("read the configuration: %w", err)
+		return nil, fmt.Errorf("read configuration: %w", err)
 	}
 	defer f.Close()
 	text, err := io.ReadAll(io.LimitReader(f, maxFile+1))
 	if err != nil {
-		return nil, fmt.Errorf("read the configuration: %w", err)
+		return nil, fmt.Errorf("read configuration: %w", err)
 	}
 	if len(text) > maxFile {
-		return nil, fmt.Errorf("read the configuration: %s is larger than a configuration can be (%d bytes)", name, maxFile)
+		return nil, fmt.Errorf("read configuration: %s exceeds the size limit of %d bytes", name, maxFile)
 	}
 	return text, nil
 }
@@ -194,11 +194,11 @@ func (r *reader) parseFile(text []byte, name string, c *Config) {
 	case errors.Is(err, io.EOF):
 		return
 	case err != nil:
-		r.mistake(name, "", "the file is not YAML: %v", strings.TrimPrefix(err.Error(), "yaml: "))
+		r.mistake(name, "", "invalid YAML: %v", strings.TrimPrefix(err.Error(), "yaml: "))
 		return
 	}
 	if err := dec.Decode(&second); !errors.Is(err, io.EOF) {
-		r.mistake(name, "", "the file holds more than one YAML document: keep one")
+		r.mistake(name, "", "the file must contain only one YAML document")
 		return
 	}
 	if root := doc.Content[0]; root.Kind != yaml.ScalarNode || root.ShortTag() != "!!null" {

@@ -28,10 +28,10 @@ type Mistakes []Mistake
 
 func (m Mistakes) Error() string {
 	if len(m) == 1 {
-		return "the configuration has a mistake: " + m[0].String()
+		return "invalid configuration: " + m[0].String()
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "the configuration has %d mistakes:", len(m))
+	fmt.Fprintf(&b, "invalid configuration (%d errors):", len(m))
 	for _, one := range m {
 		b.WriteString("\n  " + one.String())
 	}

@@ -12,13 +12,13 @@ import (
 func (c *Config) Print(w io.Writer) error {
 	var doc yaml.Node
 	if err := doc.Encode(c); err != nil {
-		return fmt.Errorf("print the configuration: %w", err)
+		return fmt.Errorf("print configuration: %w", err)
 	}
 	c.annotate(&doc, "")
 	enc := yaml.NewEncoder(w)
 	enc.SetIndent(2)
 	if err := enc.Encode(&doc); err != nil {
-		return fmt.Errorf("print the configuration: %w", err)
+		return fmt.Errorf("print configuration: %w", err)
 	}
 	return enc.Close()
 }

@@ -37,7 +37,7 @@ func (r *reader) setText(k key, text, source string) {
 	case section(t.Elem()) || strings.HasPrefix(strings.TrimSpace(text), "["):
 		var doc yaml.Node
 		if err := yaml.Unmarshal([]byte(text), &doc); err != nil || len(doc.Content) == 0 {
-			r.mistake(source, k.path, "is %s: give a list in YAML, such as [%s]", r.quote(k.path, text), example(t.Elem()))
+			r.mistake(source, k.path, "is %s: must be a YAML list, such as [%s]", r.quote(k.path, text), example(t.Elem()))
 			return
 		}
 		r.set(doc.Content[0], k.value, k.path, at)
@@ -78,15 +78,15 @@ func (r *reader) set(n *yaml.Node, v reflect.Value, path string, source func(lin
 	}
 	r.origins[path] = source(n.Line)
 	if n.Kind != yaml.ScalarNode {
-		r.mistake(source(n.Line), path, "is a %s: give %s", kind(n), expected(v.Type(), path))
+		r.mistake(source(n.Line), path, "is a %s: must be %s", kind(n), expected(v.Type(), path))
 		return
 	}
 	if v.Type() == reflect.TypeFor[Secret]() && n.Value == redacted {
-		r.mistake(source(n.Line), path, `is what "shoal config print" shows in place of a secret, so that everybody knows it: give the secret itself`)
+		r.mistake(source(n.Line), path, `is the placeholder that "shoal config print" shows for secrets: replace it with the real value`)
 		return
 	}
 	if err := setScalar(n, v, path); err != nil {
-		r.mistake(source(n.Line), path, "is %s: give %s", r.quote(path, n.Value), expected(v.Type(), path))
+		r.mistake(source(n.Line), path, "is %s: must be %s", r.quote(path, n.Value), expected(v.Type(), path))
 	}
 }
 
@@ -96,7 +96,7 @@ func (r *reader) setSection(n *yaml.Node, v reflect.Value, path string, source f
 		if path == "" {
 			what = "the file is"
 		}
-		r.mistake(source(n.Line), path, "%s a %s: give keys and values", what, kind(n))
+		r.mistake(source(n.Line), path, "%s a %s: must be a mapping of keys to values", what, kind(n))
 		return
 	}
 	prefix := path
@@ -117,9 +117,9 @@ func (r *reader) setSection(n *yaml.Node, v reflect.Value, path string, source f
 		}
 		switch {
 		case !to.IsValid():
-			r.mistake(source(name.Line), "", "%s is not a key%s", cut(prefix+name.Value), meant(name.Value, prefix, known))
+			r.mistake(source(name.Line), "", "unknown key %q%s", cut(prefix+name.Value), meant(name.Value, prefix, known))
 		case seen[name.Value]:
-			r.mistake(source(name.Line), prefix+name.Value, "stands twice: keep one")
+			r.mistake(source(name.Line), prefix+name.Value, "is a duplicate key: remove one occurrence")
 		default:
 			seen[name.Value] = true
 			r.set(value, to, prefix+name.Value, source)
@@ -142,7 +142,7 @@ func meant(word, prefix string, known []string) string {
 
 func (r *reader) setList(n *yaml.Node, v reflect.Value, path string, source func(line int) string) {
 	if n.Kind != yaml.SequenceNode {
-		r.mistake(source(n.Line), path, "is a %s: give a list, such as [%s]", kind(n), example(v.Type().Elem()))
+		r.mistake(source(n.Line), path, "is a %s: must be a list, such as [%s]", kind(n), example(v.Type().Elem()))
 		return
 	}
 	r.origins.forget(path)
@@ -216,7 +216,7 @@ func expected(t reflect.Type, path string) string {
 	case t == reflect.TypeFor[time.Duration]():
 		return "a duration, such as 90s or 1m30s"
 	case t == reflect.TypeFor[netip.Prefix]():
-		return "a network, such as 192.0.2.0/24"
+		return "a network in CIDR notation, such as 192.0.2.0/24"
 	case t.Kind() == reflect.Bool:
 		return "true or false"
 	case t.Kind() == reflect.Float64 || t.Kind() == reflect.Float32:
@@ -224,9 +224,9 @@ func expected(t reflect.Type, path string) string {
 	case reflect.Zero(t).CanInt() && isBytes(path):
 		return "a size, such as 12MB"
 	case reflect.Zero(t).CanInt() || reflect.Zero(t).CanUint():
-		return "a whole number"
+		return "an integer"
 	}
-	return "a text"
+	return "a string"
 }
 
 // example is an item for a list.
@@ -243,7 +243,7 @@ func example(t reflect.Type) string {
 func kind(n *yaml.Node) string {
 	switch n.Kind {
 	case yaml.MappingNode:
-		return "section"
+		return "mapping"
 	case yaml.SequenceNode:
 		return "list"
 	}
@@ -253,7 +253,7 @@ func kind(n *yaml.Node) string {
 // quote shows a text in a mistake, unless it may hold stream keys.
 func (r *reader) quote(path, text string) string {
 	if strings.HasPrefix(path, "lives") {
-		return "not as it should be"
+		return "invalid"
 	}
 	return fmt.Sprintf("%q", cut(text))
 }

@@ -79,7 +79,7 @@ func (t take) Apply(tx *state.Tx) (any, error) {
 	switch {
 	case errors.Is(err, sql.ErrNoRows):
 	case err != nil:
-		return nil, fmt.Errorf("read a lock: %w", err)
+		return nil, fmt.Errorf("read lock: %w", err)
 	case owner != t.Owner && expires > now:
 		return false, nil
 	}

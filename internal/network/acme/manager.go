@@ -41,10 +41,10 @@ func New(cfg Config, p state.Proposer, r state.Reader, log *slog.Logger) (*Manag
 	if cfg.Roots != "" {
 		text, err := os.ReadFile(cfg.Roots)
 		if err != nil {
-			return nil, fmt.Errorf("read the roots of the certificate authority: %w", err)
+			return nil, fmt.Errorf("read ACME root certificates: %w", err)
 		}
 		if roots = x509.NewCertPool(); !roots.AppendCertsFromPEM(text) {
-			return nil, fmt.Errorf("read the roots of the certificate authority: %s has no certificate in PEM", cfg.Roots)
+			return nil, fmt.Errorf("read ACME root certificates: no PEM certificate found in %s", cfg.Roots)
 		}
 	}
 	zlog := zap.New(core{log.With("by", "acme")})
@@ -71,7 +71,7 @@ func New(cfg Config, p state.Proposer, r state.Reader, log *slog.Logger) (*Manag
 // in the state already is served at once.
 func (m *Manager) Manage(ctx context.Context) error {
 	if err := m.magic.ManageAsync(ctx, m.hosts); err != nil {
-		return fmt.Errorf("look after the certificates of %v: %w", m.hosts, err)
+		return fmt.Errorf("manage certificates for %v: %w", m.hosts, err)
 	}
 	return nil
 }

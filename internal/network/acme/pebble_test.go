@@ -201,7 +201,7 @@ func TestRootsThatAreNone(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, roots := range []string{path, path + "x"} {
-		if _, err := New(Config{Roots: roots}, nil, nil, slog.New(slog.DiscardHandler)); err == nil || !strings.Contains(err.Error(), "roots") {
+		if _, err := New(Config{Roots: roots}, nil, nil, slog.New(slog.DiscardHandler)); err == nil || !strings.Contains(err.Error(), "root certificates") {
 			t.Errorf("%s: %v", roots, err)
 		}
 	}

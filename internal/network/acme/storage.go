@@ -40,10 +40,10 @@ func newStorage(p state.Proposer, r state.Reader) *storage {
 // Store keeps a file.
 func (s *storage) Store(ctx context.Context, key string, value []byte) error {
 	if len(value) > largest {
-		return fmt.Errorf("keep %s: it has %d bytes, at most %d are allowed", key, len(value), largest)
+		return fmt.Errorf("store %s: value of %d bytes exceeds the limit of %d", key, len(value), largest)
 	}
 	if _, err := s.proposer.Propose(ctx, put{key, value}); err != nil {
-		return fmt.Errorf("keep %s: %w", key, err)
+		return fmt.Errorf("store %s: %w", key, err)
 	}
 	return nil
 }
@@ -172,11 +172,11 @@ func (s *storage) Lock(ctx context.Context, name string) error {
 			s.mu.Unlock()
 			return nil
 		case err != nil && !errors.Is(err, state.ErrUnknownOutcome):
-			return fmt.Errorf("take the lock %s: %w", name, err)
+			return fmt.Errorf("acquire lock %s: %w", name, err)
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("wait for the lock %s: %w", name, ctx.Err())
+			return fmt.Errorf("wait for lock %s: %w", name, ctx.Err())
 		case <-time.After(again):
 		}
 	}
@@ -187,7 +187,7 @@ func (s *storage) owner(name string) (string, error) {
 	defer s.mu.Unlock()
 	o, ok := s.owners[name]
 	if !ok {
-		return "", fmt.Errorf("the lock %s is not held here", name)
+		return "", fmt.Errorf("lock %s is not held by this node", name)
 	}
 	return o, nil
 }
@@ -200,10 +200,10 @@ func (s *storage) RenewLockLease(ctx context.Context, name string, d time.Durati
 	}
 	got, err := state.Do[bool](ctx, s.proposer, take{name, owner, max(d, lease).Milliseconds()})
 	if err == nil && !got {
-		err = errors.New("another node has it now")
+		err = errors.New("lock is now held by another node")
 	}
 	if err != nil {
-		return fmt.Errorf("keep the lock %s: %w", name, err)
+		return fmt.Errorf("renew lock %s: %w", name, err)
 	}
 	return nil
 }
@@ -215,7 +215,7 @@ func (s *storage) Unlock(ctx context.Context, name string) error {
 		return err
 	}
 	if _, err := s.proposer.Propose(ctx, release{name, owner}); err != nil {
-		return fmt.Errorf("give back the lock %s: %w", name, err)
+		return fmt.Errorf("release lock %s: %w", name, err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

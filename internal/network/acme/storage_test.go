@@ -98,7 +98,7 @@ func TestFiles(t *testing.T) {
 	if err := s.Delete(ctx, "a"); err != nil || s.Exists(ctx, "a") || !s.Exists(ctx, "ab") {
 		t.Errorf("delete of a folder: %v", err)
 	}
-	if err := s.Store(ctx, "big", make([]byte, largest+1)); err == nil || !strings.Contains(err.Error(), "at most") {
+	if err := s.Store(ctx, "big", make([]byte, largest+1)); err == nil || !strings.Contains(err.Error(), "exceeds the limit") {
 		t.Errorf("a file that is too large: %v", err)
 	}
 }

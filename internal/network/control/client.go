@@ -15,7 +15,7 @@ import (
 )
 
 // ErrNoNode says that no node runs on the data folder.
-var ErrNoNode = errors.New("no node runs on this data folder; start it, or name its folder with --data")
+var ErrNoNode = errors.New("no node is running in this data directory; start the node, or specify its directory with --data")
 
 // Client asks the node that runs on a data folder. It implements Node.
 type Client struct {
@@ -60,16 +60,16 @@ func (c *Client) ask(ctx context.Context, method, path string, body any) (*http.
 	res, err := c.http.Do(r)
 	switch {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ECONNREFUSED):
-		return nil, fmt.Errorf("%w (it is %s)", ErrNoNode, c.data)
+		return nil, fmt.Errorf("%w (checked %s)", ErrNoNode, c.data)
 	case err != nil:
-		return nil, fmt.Errorf("ask the node: %w", err)
+		return nil, fmt.Errorf("contact node: %w", err)
 	case res.StatusCode == http.StatusOK:
 		return res, nil
 	}
 	defer func() { _ = res.Body.Close() }()
 	var f failure
 	if err := json.NewDecoder(io.LimitReader(res.Body, maxRequest)).Decode(&f); err != nil || f.Error == "" {
-		return nil, fmt.Errorf("ask the node: it answered %s", res.Status)
+		return nil, fmt.Errorf("contact node: unexpected status %s", res.Status)
 	}
 	return nil, errors.New(f.Error)
 }
@@ -84,7 +84,7 @@ func (c *Client) call(ctx context.Context, method, path string, body, reply any)
 		return nil
 	}
 	if err := json.NewDecoder(res.Body).Decode(reply); err != nil {
-		return fmt.Errorf("read the node's answer: %w", err)
+		return fmt.Errorf("read node response: %w", err)
 	}
 	return nil
 }
@@ -140,7 +140,7 @@ func (c *Client) Backup(ctx context.Context, w io.Writer, recordings bool) error
 	}
 	defer func() { _ = res.Body.Close() }()
 	if _, err := io.Copy(w, res.Body); err != nil {
-		return fmt.Errorf("the backup was cut off: %w; what there is of it is no backup", err)
+		return fmt.Errorf("backup interrupted: %w; the partial output cannot be restored", err)
 	}
 	return nil
 }

@@ -116,7 +116,7 @@ func TestEveryQuestion(t *testing.T) {
 	if err := c.Backup(ctx, &b, false); err != nil || b.String() != "all of it" {
 		t.Errorf("backup: %q, %v", b.String(), err)
 	}
-	if err := c.Backup(ctx, &b, true); err == nil || !strings.Contains(err.Error(), "no backup") {
+	if err := c.Backup(ctx, &b, true); err == nil || !strings.Contains(err.Error(), "cannot be restored") {
 		t.Errorf("half a backup: %v", err)
 	}
 	if got, want := strings.Join(f.asked, ", "), "status, token, password of root, join T, promote b/c, remove b, drain b, undrain b, alone, backup"; got != want {

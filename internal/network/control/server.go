@@ -50,17 +50,17 @@ func Listen(data string) (net.Listener, error) {
 	}
 	defer done()
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("listen for the command line: %w", err)
+		return nil, fmt.Errorf("listen on control socket: %w", err)
 	}
 	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: path, Net: "unix"})
 	if err != nil {
-		return nil, fmt.Errorf("listen for the command line: %w", err)
+		return nil, fmt.Errorf("listen on control socket: %w", err)
 	}
 	// The name is gone with the folder's descriptor: Close would not find it.
 	l.SetUnlinkOnClose(false)
 	if err := os.Chmod(path, 0o600); err != nil {
 		_ = l.Close()
-		return nil, fmt.Errorf("listen for the command line: %w", err)
+		return nil, fmt.Errorf("listen on control socket: %w", err)
 	}
 	return l, nil
 }
@@ -74,7 +74,7 @@ func short(data string) (path string, done func(), err error) {
 	}
 	d, err := os.Open(data)
 	if err != nil {
-		return "", nil, fmt.Errorf("open the data folder: %w", err)
+		return "", nil, fmt.Errorf("open data directory: %w", err)
 	}
 	return fmt.Sprintf("/proc/self/fd/%d/%s", d.Fd(), File), func() { _ = d.Close() }, nil
 }
@@ -82,7 +82,7 @@ func short(data string) (path string, done func(), err error) {
 // Serve answers until Close.
 func (s *Server) Serve(l net.Listener) error {
 	if err := s.http.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-		return fmt.Errorf("answer the command line: %w", err)
+		return fmt.Errorf("serve control socket: %w", err)
 	}
 	return nil
 }
@@ -121,7 +121,7 @@ func read(w http.ResponseWriter, r *http.Request, v any) bool {
 	d := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequest))
 	d.DisallowUnknownFields()
 	if err := d.Decode(v); err != nil {
-		answer(w, nil, fmt.Errorf("read the request: %w; the command and the node may be of different versions", err))
+		answer(w, nil, fmt.Errorf("read request: %w; the CLI and the running node may be different versions", err))
 		return false
 	}
 	return true
@@ -171,7 +171,7 @@ func (s *Server) act(w http.ResponseWriter, r *http.Request) {
 	case "undrain":
 		err = s.node.Drain(r.Context(), node, false)
 	default:
-		err = fmt.Errorf("this version of the program cannot %q; start the node again after an upgrade", act)
+		err = fmt.Errorf("the running node does not support %q; restart it if you have upgraded Shoal", act)
 	}
 	answer(w, nil, err)
 }
@@ -186,7 +186,7 @@ func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
 	case !begun.yes:
 		answer(w, nil, err)
 	default:
-		s.log.Error("a backup was cut off", "error", err)
+		s.log.Error("backup interrupted", "error", err)
 		panic(http.ErrAbortHandler)
 	}
 }

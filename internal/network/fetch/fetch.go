@@ -31,9 +31,9 @@ const (
 
 // Errors of Do, beside ErrForbidden, *StatusError and the network's own.
 var (
-	ErrTooLarge = errors.New("the answer is too large")
-	ErrRedirect = errors.New("the answer leads elsewhere")
-	ErrAddress  = errors.New("this is no address of the web")
+	ErrTooLarge = errors.New("response is too large")
+	ErrRedirect = errors.New("redirect not allowed")
+	ErrAddress  = errors.New("invalid HTTP URL")
 )
 
 // StatusError is an answer other than 2xx.
@@ -44,7 +44,7 @@ type StatusError struct {
 
 // Error names the status.
 func (e *StatusError) Error() string {
-	return fmt.Sprintf("the answer is %d %s", e.Status, http.StatusText(e.Status))
+	return fmt.Sprintf("unexpected status %d %s", e.Status, http.StatusText(e.Status))
 }
 
 // Gone says whether an error is the host's word that there is nothing (404, 410).
@@ -187,7 +187,7 @@ func (c *Client) address(s string) (*url.URL, error) {
 	case u.Scheme == "https", u.Scheme == "http" && len(c.o.Private) > 0:
 		return u, nil
 	case u.Scheme == "http":
-		return nil, fmt.Errorf("%w: %s is reached by https alone", ErrForbidden, u.Host)
+		return nil, fmt.Errorf("%w: HTTPS is required for %s", ErrForbidden, u.Host)
 	}
 	return nil, ErrAddress
 }
@@ -242,7 +242,7 @@ func (c *Client) once(ctx context.Context, r *Request, u *url.URL, limit int64) 
 			return nil, nil, err
 		}
 		if u.Scheme == "https" && to.Scheme != "https" {
-			return nil, nil, fmt.Errorf("%w: out of TLS", ErrRedirect)
+			return nil, nil, fmt.Errorf("%w: downgrade from HTTPS to HTTP", ErrRedirect)
 		}
 		return to, nil, nil
 	}
@@ -254,7 +254,7 @@ func (c *Client) once(ctx context.Context, r *Request, u *url.URL, limit int64) 
 	}
 	data, err := io.ReadAll(io.LimitReader(resp.Body, limit+1))
 	if err = cmp.Or(err, ctx.Err()); err != nil { // an answer that was cut off may seem to end
-		return nil, nil, fmt.Errorf("read the answer: %w", err)
+		return nil, nil, fmt.Errorf("read response: %w", err)
 	}
 	if int64(len(data)) > limit {
 		return nil, nil, ErrTooLarge

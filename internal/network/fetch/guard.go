@@ -9,7 +9,7 @@ import (
 )
 
 // ErrForbidden says that an address is none that may be reached: it is internal, or the request would go there in the clear.
-var ErrForbidden = errors.New("this address is not reached from here")
+var ErrForbidden = errors.New("destination not allowed")
 
 // special are networks that are not the public Internet, beside those that netip knows (IANA's special-purpose address
 // registries; RFC 6890).
@@ -68,16 +68,16 @@ func beside(ip netip.Addr, own []net.Addr) bool {
 func (c *Client) judge(address string, plain bool) error {
 	a, err := netip.ParseAddrPort(address)
 	if err != nil {
-		return fmt.Errorf("%w: %q is no address", ErrForbidden, address)
+		return fmt.Errorf("%w: invalid address %q", ErrForbidden, address)
 	}
 	ip := a.Addr().Unmap().WithZone("")
 	switch private := within(c.o.Private, ip); {
 	case private:
 		return nil
 	case internal(ip) || ip.Is6() && beside(ip, addresses()):
-		return fmt.Errorf("%w: %s is internal", ErrForbidden, ip)
+		return fmt.Errorf("%w: %s is a private or internal address", ErrForbidden, ip)
 	case plain:
-		return fmt.Errorf("%w: %s is reached by https alone", ErrForbidden, ip)
+		return fmt.Errorf("%w: HTTPS is required for %s", ErrForbidden, ip)
 	}
 	return nil
 }

@@ -50,7 +50,7 @@ type problem struct {
 // said in headers of the answer that is not given (its type, length, coding, validators, caching) is taken back; others,
 // such as those of CORS, stay. It does nothing if the answer has begun.
 func WriteError(w http.ResponseWriter, err error) {
-	answer := &Error{Status: http.StatusInternalServerError, Message: "the node failed to answer; its log says why"}
+	answer := &Error{Status: http.StatusInternalServerError, Message: "internal server error; see the server log for details"}
 	if e := (*Error)(nil); errors.As(err, &e) {
 		answer = e
 	}

@@ -18,7 +18,7 @@ func TestWriteError(t *testing.T) {
 		status        int
 		detail, cache string
 	}{
-		{"plain", secret, 500, "the node failed to answer; its log says why", "no-store"},
+		{"plain", secret, 500, "internal server error; see the server log for details", "no-store"},
 		{"not found", &Error{Status: 404, Message: "no such live"}, 404, "no such live", "no-store"},
 		{"cached", &Error{Status: 404, Message: "no such part", MaxAge: time.Second}, 404, "no such part", "public, max-age=1"},
 		{"less than a second is none", &Error{Status: 400, Message: "m", MaxAge: 999 * time.Millisecond}, 400, "m", "no-store"},

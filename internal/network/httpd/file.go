@@ -32,10 +32,10 @@ func (r *FileRange) Seek(offset int64, whence int) (int64, error) {
 		offset += r.size
 	}
 	if offset < 0 {
-		return 0, fmt.Errorf("seek in a file's range: %w", os.ErrInvalid)
+		return 0, fmt.Errorf("seek in file range: %w", os.ErrInvalid)
 	}
 	if _, err := r.file.Seek(r.from+offset, io.SeekStart); err != nil {
-		return 0, fmt.Errorf("seek in a file's range: %w", err)
+		return 0, fmt.Errorf("seek in file range: %w", err)
 	}
 	r.at = offset
 	return offset, nil

@@ -191,7 +191,7 @@ func (c *frontConn) serve() (handOver bool) {
 	defer func() {
 		if p := recover(); p != nil {
 			c.front.metrics.panics.Inc()
-			c.front.log.Error("a handler panicked", "route", c.front.prefix, "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
+			c.front.log.Error("HTTP handler panicked", "route", c.front.prefix, "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
 		}
 	}()
 	c.buf = make([]byte, headBuffer)

@@ -334,7 +334,7 @@ func TestFrontSurvivesAPanic(t *testing.T) {
 	if err := stop(t.Context()); err != nil {
 		t.Error(err)
 	}
-	want := fmt.Sprintf("# HELP shoal_httpd_requests_total Requests answered, by the mux's pattern, method and status.\n"+
+	want := fmt.Sprintf("# HELP shoal_httpd_requests_total HTTP requests by route, method and status.\n"+
 		"# TYPE shoal_httpd_requests_total counter\nshoal_httpd_requests_total{code=\"200\",method=\"GET\",route=%q} 1\n", mediaPrefix)
 	if err := testutil.GatherAndCompare(reg, strings.NewReader(want), "shoal_httpd_requests_total"); err != nil {
 		t.Error(err)

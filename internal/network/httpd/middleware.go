@@ -37,19 +37,19 @@ func newMiddleware(o Options) *middleware {
 		writeTimeout: o.WriteTimeout, bodyTimeout: o.BodyTimeout, maxBody: o.MaxBody, long: o.Long, proxies: o.Proxies,
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "shoal_httpd_requests_total",
-			Help: "Requests answered, by the mux's pattern, method and status.",
+			Help: "HTTP requests by route, method and status.",
 		}, []string{"route", "method", "code"}),
 		bytes: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "shoal_httpd_response_bytes_total",
-			Help: "Bytes of response bodies.",
+			Help: "Bytes sent in HTTP response bodies.",
 		}),
 		inFlight: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "shoal_httpd_requests_in_flight",
-			Help: "Requests that are being answered or held.",
+			Help: "HTTP requests in flight, including blocking requests.",
 		}),
 		panics: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "shoal_httpd_panics_total",
-			Help: "Handlers that panicked; the log has their stacks.",
+			Help: "Panics in HTTP handlers. Stack traces are logged.",
 		}),
 	}
 	if o.HTTP3Port != 0 {
@@ -120,11 +120,11 @@ func (m *middleware) recovered(w *response, r *http.Request, p any) (broken bool
 		return true
 	}
 	m.panics.Inc()
-	m.log.Error("a handler panicked", "route", route(r), "method", method(r), "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
+	m.log.Error("HTTP handler panicked", "route", route(r), "method", method(r), "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
 	if w.status != 0 {
 		return true
 	}
-	WriteError(w, &Error{Status: http.StatusInternalServerError, Message: "the node failed to answer; its log says why"})
+	WriteError(w, &Error{Status: http.StatusInternalServerError, Message: "internal server error; see the server log for details"})
 	w.cause = nil // it is in the log already
 	return false
 }
@@ -138,7 +138,7 @@ func (m *middleware) account(w *response, r *http.Request) {
 	m.bytes.Add(float64(w.bytes))
 	// 503 is how a held request ends when nothing came: it is an answer, not a fault.
 	if w.cause != nil && status >= 500 && status != http.StatusServiceUnavailable {
-		m.log.Error("a request failed", "route", route(r), "method", method(r), "status", status, "error", w.cause)
+		m.log.Error("HTTP request failed", "route", route(r), "method", method(r), "status", status, "error", w.cause)
 	}
 }
 

@@ -12,7 +12,7 @@ func Private(networks []netip.Prefix, h http.Handler) http.Handler {
 		if !within(networks, r.RemoteAddr) || proxied(r.Header) {
 			return &Error{
 				Status:  http.StatusForbidden,
-				Message: "only the networks in the node's configuration (metrics.allow) may read this, and not through a proxy",
+				Message: "access is restricted to direct (not proxied) requests from the networks in metrics.allow",
 			}
 		}
 		h.ServeHTTP(w, r)

@@ -91,7 +91,7 @@ func New(o Options) *Server {
 	}
 	faults := prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "shoal_httpd_connection_faults_total",
-		Help: "Connections that broke the protocol, such as failed TLS handshakes.",
+		Help: "Connections with protocol errors, such as failed TLS handshakes.",
 	})
 	o.Metrics.MustRegister(faults)
 
@@ -161,7 +161,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	}
 	s.cancel()
 	if err != nil {
-		err = fmt.Errorf("wait for HTTP requests to end: %w", err)
+		err = fmt.Errorf("wait for HTTP requests to finish: %w", err)
 		return errors.Join(err, s.http.Close())
 	}
 	return nil
@@ -205,7 +205,7 @@ type complaints struct {
 
 func (c *complaints) Write(line []byte) (int, error) {
 	if bytes.Contains(line, []byte("Accept error")) {
-		c.log.Warn("a connection could not be taken; trying again", "error", string(bytes.TrimSpace(line)))
+		c.log.Warn("failed to accept connection; will retry", "error", string(bytes.TrimSpace(line)))
 	} else {
 		c.faults.Inc()
 	}

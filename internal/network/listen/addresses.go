@@ -24,10 +24,10 @@ func WriteAddresses(data string, listeners map[string]net.Addr) error {
 	}
 	text, err := json.Marshal(named)
 	if err != nil {
-		return fmt.Errorf("write the node's addresses: %w", err)
+		return fmt.Errorf("write addresses file: %w", err)
 	}
 	if err := atomicfile.Write(filepath.Join(data, AddressesFile), append(text, '\n'), 0o644); err != nil {
-		return fmt.Errorf("write the node's addresses: %w", err)
+		return fmt.Errorf("write addresses file: %w", err)
 	}
 	return nil
 }
@@ -35,7 +35,7 @@ func WriteAddresses(data string, listeners map[string]net.Addr) error {
 // RemoveAddresses takes addresses.json away, when the node stops or before it listens; it may be gone already.
 func RemoveAddresses(data string) error {
 	if err := os.Remove(filepath.Join(data, AddressesFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("remove the node's addresses: %w", err)
+		return fmt.Errorf("remove addresses file: %w", err)
 	}
 	return nil
 }

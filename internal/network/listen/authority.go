@@ -70,7 +70,7 @@ func (a *authority) time() time.Time {
 // name or an address that the node has now.
 func (a *authority) load() (*loaded, error) {
 	if err := os.MkdirAll(a.dir, 0o700); err != nil {
-		return nil, fmt.Errorf("make the folder of the local CA: %w", err)
+		return nil, fmt.Errorf("create local CA directory: %w", err)
 	}
 	ca, shared, err := a.authority()
 	if err != nil {
@@ -85,7 +85,7 @@ func (a *authority) load() (*loaded, error) {
 	}
 	leaf, err := a.issue(ca, wanted)
 	if err != nil {
-		return nil, fmt.Errorf("make a certificate from the local CA: %w", err)
+		return nil, fmt.Errorf("issue certificate from local CA: %w", err)
 	}
 	return a.serve(leaf, shared), nil
 }
@@ -117,18 +117,18 @@ func (a *authority) stored(ca *x509.Certificate, wanted names) *tls.Certificate 
 func (a *authority) authority() (_ *tls.Certificate, shared bool, _ error) {
 	made, err := a.found()
 	if err != nil {
-		return nil, false, fmt.Errorf("make the local CA: %w", err)
+		return nil, false, fmt.Errorf("create local CA: %w", err)
 	}
 	hosts := slices.Compact(slices.Sorted(slices.Values(a.hosts)))
 	text, err := a.shared(strings.Join(append([]string{"tls.ca"}, hosts...), " "), made)
 	if err != nil {
-		a.log.Warn("the local CA is this node's alone until it can be shared with the others: browsers may not trust it", "error", err)
+		a.log.Warn("cannot share the local CA with the cluster yet; using this node's own CA, which browsers may not trust", "error", err)
 		text = made
 	}
 	shared = err == nil
 	ca, err := tls.X509KeyPair([]byte(text), []byte(text))
 	if err != nil {
-		return nil, false, fmt.Errorf("read the local CA: %w", err)
+		return nil, false, fmt.Errorf("read local CA: %w", err)
 	}
 	if !shared {
 		return &ca, false, nil
@@ -138,9 +138,9 @@ func (a *authority) authority() (_ *tls.Certificate, shared bool, _ error) {
 		return &ca, true, nil
 	}
 	if err := atomicfile.Write(a.path("ca.pem"), public, 0o644); err != nil {
-		return nil, false, fmt.Errorf("write the local CA's certificate: %w", err)
+		return nil, false, fmt.Errorf("write local CA certificate: %w", err)
 	}
-	a.log.Info("viewers' devices must trust the local CA once", "file", a.path("ca.pem"))
+	a.log.Info("install the local CA certificate on viewers' devices", "file", a.path("ca.pem"))
 	return &ca, true, nil
 }
 

@@ -287,12 +287,12 @@ func TestValidate(t *testing.T) {
 		{"off", TLSConfig{}, nil},
 		{"files", TLSConfig{Cert: "c", Key: "k"}, nil},
 		{"local", TLSConfig{LocalCA: true, Hosts: []string{"a-b.example", "x", "10.0.0.1", "2001:db8::1"}}, nil},
-		{"both", TLSConfig{LocalCA: true, Cert: "c", Key: "k"}, []string{"not both"}},
-		{"half", TLSConfig{Cert: "c"}, []string{"key is missing"}},
+		{"both", TLSConfig{LocalCA: true, Cert: "c", Key: "k"}, []string{"cannot be combined"}},
+		{"half", TLSConfig{Cert: "c"}, []string{"key is required"}},
 		{
 			"other half",
 			TLSConfig{Key: "k", Hosts: []string{"https://x", "A.example", "a..b", "-a", "x:80", "fe80::1%eth0", "*.x", ""}},
-			[]string{"cert is missing", `"https://x"`, `"A.example"`, `"a..b"`, `"-a"`, `"x:80"`, `"fe80::1%eth0"`, `"*.x"`, `""`},
+			[]string{"cert is required", `"https://x"`, `"A.example"`, `"a..b"`, `"-a"`, `"x:80"`, `"fe80::1%eth0"`, `"*.x"`, `""`},
 		},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

@@ -53,11 +53,11 @@ func (c *certificates) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	fresh, err := c.load()
 	if err != nil {
 		// Half-written files are usual while somebody copies new ones: the old certificate still serves.
-		c.log.Warn("the new TLS certificate cannot be used; the old one stays", "error", err)
+		c.log.Warn("failed to load new TLS certificate; keeping the current one", "error", err)
 		return current.cert, nil
 	}
 	c.current.Store(fresh)
-	c.log.Info("a new TLS certificate is served", "until", fresh.cert.Leaf.NotAfter)
+	c.log.Info("TLS certificate reloaded", "until", fresh.cert.Leaf.NotAfter)
 	return fresh.cert, nil
 }
 
@@ -73,11 +73,11 @@ type state struct {
 func (f *files) load() (*loaded, error) {
 	before, err := f.states()
 	if err != nil {
-		return nil, fmt.Errorf("read the TLS certificate: %w", err)
+		return nil, fmt.Errorf("read TLS certificate: %w", err)
 	}
 	cert, err := tls.LoadX509KeyPair(f.cert, f.key)
 	if err != nil {
-		return nil, fmt.Errorf("read the TLS certificate from %s and %s: %w", f.cert, f.key, err)
+		return nil, fmt.Errorf("load TLS certificate from %s and %s: %w", f.cert, f.key, err)
 	}
 	return &loaded{cert: &cert, stale: func() bool {
 		after, err := f.states()

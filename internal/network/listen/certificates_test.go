@@ -91,7 +91,7 @@ func TestFilesAreReadAgain(t *testing.T) {
 	}
 	c.pass(lookAgain)
 	expect("with a broken file", second)
-	if !strings.Contains(out.String(), "the old one stays") {
+	if !strings.Contains(out.String(), "keeping the current one") {
 		t.Errorf("the log does not say it: %s", out.String())
 	}
 	if err := os.Remove(f.key); err != nil {

@@ -36,7 +36,7 @@ func checkHost(h string) error {
 		return nil
 	}
 	if len(h) > 253 || !dnsName.MatchString(h) {
-		return fmt.Errorf("hosts has %q: give host names in lower case or IP addresses, without scheme and port", h)
+		return fmt.Errorf("hosts contains %q: must be a lowercase hostname or an IP address, without scheme or port", h)
 	}
 	return nil
 }
@@ -51,7 +51,7 @@ type names struct {
 func (a *authority) names() (names, error) {
 	host, err := os.Hostname()
 	if err != nil {
-		return names{}, fmt.Errorf("look up the machine's name: %w", err)
+		return names{}, fmt.Errorf("get hostname: %w", err)
 	}
 	n := names{dns: []string{"localhost"}}
 	if host, _, _ = strings.Cut(strings.ToLower(host), "."); checkHost(host+".local") == nil {
@@ -66,7 +66,7 @@ func (a *authority) names() (names, error) {
 	}
 	addrs, err := a.addrs()
 	if err != nil {
-		return names{}, fmt.Errorf("look up the machine's addresses: %w", err)
+		return names{}, fmt.Errorf("list interface addresses: %w", err)
 	}
 	for _, addr := range addrs {
 		p, err := netip.ParsePrefix(addr.String())

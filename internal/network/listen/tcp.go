@@ -37,10 +37,10 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 			Name: "shoal_listen_connections", Help: "Open connections.",
 		}, label),
 		accepted: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_listen_accepted_connections_total", Help: "Connections taken.",
+			Name: "shoal_listen_accepted_connections_total", Help: "Accepted connections.",
 		}, label),
 		refused: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_listen_refused_connections_total", Help: "Connections closed at once because the limit was reached.",
+			Name: "shoal_listen_refused_connections_total", Help: "Connections rejected because the connection limit was reached.",
 		}, label),
 	}
 	reg.MustRegister(m.open, m.accepted, m.refused)
@@ -62,7 +62,7 @@ type TCP struct {
 // peer knows at once and need not wait in the kernel's queue.
 func ListenTCP(ctx context.Context, name, address string, limit int, m *Metrics) (*TCP, error) {
 	if limit < 1 {
-		return nil, fmt.Errorf("listen for %s: a limit of %d connections lets nobody in", name, limit)
+		return nil, fmt.Errorf("listen for %s: connection limit must be at least 1, got %d", name, limit)
 	}
 	lc := net.ListenConfig{
 		Control: control,
@@ -73,9 +73,9 @@ func ListenTCP(ctx context.Context, name, address string, limit int, m *Metrics)
 	inner, err := lc.Listen(ctx, "tcp", address)
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return nil, fmt.Errorf("listen for %s: another program uses %s; stop it or configure another address: %w", name, address, err)
+		return nil, fmt.Errorf("listen for %s: another process is using %s; stop it or configure a different address: %w", name, address, err)
 	case errors.Is(err, syscall.EACCES):
-		return nil, fmt.Errorf("listen for %s: %s needs the right to use low ports; use a port above 1023 or grant CAP_NET_BIND_SERVICE: %w", name, address, err)
+		return nil, fmt.Errorf("listen for %s: %s is a privileged port; use a port above 1023 or grant CAP_NET_BIND_SERVICE: %w", name, address, err)
 	case err != nil:
 		return nil, fmt.Errorf("listen for %s: %w", name, err)
 	}

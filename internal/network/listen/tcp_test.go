@@ -79,10 +79,10 @@ func TestListenErrors(t *testing.T) {
 		limit   int
 		want    string
 	}{
-		{taken.Addr().String(), 1, "another program uses " + taken.Addr().String()},
+		{taken.Addr().String(), 1, "another process is using " + taken.Addr().String()},
 		{"127.0.0.1:99999", 1, "invalid port"},
 		{"127.0.0.1", 1, "missing port"},
-		{"127.0.0.1:0", 0, "lets nobody in"},
+		{"127.0.0.1:0", 0, "must be at least 1"},
 	} {
 		l, err := ListenTCP(t.Context(), "rtmp", tc.address, tc.limit, m)
 		if err == nil {

@@ -30,26 +30,26 @@ func (c TLSConfig) Validate() error {
 	var errs []error
 	files := c.Cert != "" || c.Key != ""
 	if files && c.LocalCA {
-		errs = append(errs, errors.New("local_ca is set beside cert and key: give one or the other, not both"))
+		errs = append(errs, errors.New("local_ca cannot be combined with cert and key: choose one certificate source"))
 	}
 	if c.Cert == "" && c.Key != "" {
-		errs = append(errs, errors.New("cert is missing beside key: give the file with the certificate chain"))
+		errs = append(errs, errors.New("cert is required when key is set: specify the certificate chain file"))
 	}
 	if c.Key == "" && c.Cert != "" {
-		errs = append(errs, errors.New("key is missing beside cert: give the file with the private key"))
+		errs = append(errs, errors.New("key is required when cert is set: specify the private key file"))
 	}
 	if c.ACME && (files || c.LocalCA) {
-		errs = append(errs, errors.New("acme is set beside local_ca or cert and key: give one of them"))
+		errs = append(errs, errors.New("acme cannot be combined with local_ca or with cert and key: choose one certificate source"))
 	}
 	if c.ACME && len(c.Hosts) == 0 {
-		errs = append(errs, errors.New("hosts is empty beside acme: give the names that the authority is to certify"))
+		errs = append(errs, errors.New("hosts is required when acme is enabled: list the hostnames to obtain certificates for"))
 	}
 	if u, err := url.Parse(c.Directory); c.Directory != "" && (err != nil || u.Scheme != "https" || u.Host == "") {
-		errs = append(errs, fmt.Errorf("acme_directory is %q: give a URL that begins with https://", c.Directory))
+		errs = append(errs, fmt.Errorf("acme_directory is %q: must be an https:// URL", c.Directory))
 	}
 	for _, h := range c.Hosts {
 		if _, err := netip.ParseAddr(h); err == nil && c.ACME {
-			errs = append(errs, fmt.Errorf("hosts has the address %s beside acme: give names", h))
+			errs = append(errs, fmt.Errorf("hosts contains the IP address %s: acme requires hostnames", h))
 		}
 		if err := checkHost(h); err != nil {
 			errs = append(errs, err)

@@ -21,7 +21,7 @@ func TestListenUDP(t *testing.T) {
 		t.Errorf("usable is %s", u)
 	}
 	_, err = ListenUDP(t.Context(), "nodes", c.LocalAddr().String())
-	if !errors.Is(err, syscall.EADDRINUSE) || !strings.Contains(err.Error(), "another program") {
+	if !errors.Is(err, syscall.EADDRINUSE) || !strings.Contains(err.Error(), "another process") {
 		t.Errorf("a second one: %v", err)
 	}
 }

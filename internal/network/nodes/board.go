@@ -163,7 +163,7 @@ func (b *Board) look(ctx context.Context) {
 		b.mute = false
 	case !b.mute && !errors.Is(err, context.Canceled):
 		b.mute = true
-		b.o.Log.WarnContext(ctx, "the nodes of the cluster cannot be listed: the last list stays", "error", err)
+		b.o.Log.WarnContext(ctx, "failed to list cluster nodes; keeping the previous list", "error", err)
 	}
 }
 

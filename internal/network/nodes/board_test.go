@@ -251,7 +251,7 @@ func TestRun(t *testing.T) {
 		if err := <-ended; !errors.Is(err, context.Canceled) {
 			t.Errorf("ended with %v", err)
 		}
-		if n := strings.Count(log.String(), "cannot be listed"); n != 1 {
+		if n := strings.Count(log.String(), "failed to list cluster nodes"); n != 1 {
 			t.Errorf("logged %d times: %s", n, log.String())
 		}
 		if _, err := New(o).Picture(t.Context()); err == nil {

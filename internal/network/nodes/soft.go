@@ -27,7 +27,7 @@ const maxSources = 16
 const maxVersion = 64
 
 // ErrSoft says that what came as a node's soft state is none.
-var ErrSoft = errors.New("what the node tells of itself cannot be read: the programs' versions may be too far apart")
+var ErrSoft = errors.New("cannot decode node status: the nodes may be running incompatible versions")
 
 // Soft is what a node tells of itself twice a second at most. What is not known is zero, but for Temperature.
 type Soft struct {

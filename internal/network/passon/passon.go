@@ -34,9 +34,9 @@ const (
 // Errors of Pass. Nothing was written to the viewer.
 var (
 	// ErrLoop says that the request was passed on to here: it goes no further.
-	ErrLoop = errors.New("the request was passed on already")
+	ErrLoop = errors.New("request was already forwarded")
 	// ErrNoAnswer says that the other node could not be asked or gave no answer.
-	ErrNoAnswer = errors.New("the other node did not answer")
+	ErrNoAnswer = errors.New("no response from the other node")
 )
 
 // Open opens a stream to a node: the cluster's transport does.
@@ -54,14 +54,14 @@ func New(open Open, reg prometheus.Registerer) (*Proxy, error) {
 	p := &Proxy{
 		open: open,
 		passed: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_passon_requests_total", Help: "Requests passed on to another node, by what came of it.",
+			Name: "shoal_passon_requests_total", Help: "Requests forwarded to another node, by result.",
 		}, []string{"result"}),
 		bytes: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "shoal_passon_answers_bytes_total", Help: "Bytes of answers from other nodes that viewers were given.",
+			Name: "shoal_passon_answers_bytes_total", Help: "Response bytes proxied from other nodes to clients.",
 		}),
 	}
 	if err := errors.Join(reg.Register(p.passed), reg.Register(p.bytes)); err != nil {
-		return nil, fmt.Errorf("register the metrics of requests that are passed on: %w", err)
+		return nil, fmt.Errorf("register request forwarding metrics: %w", err)
 	}
 	return p, nil
 }
@@ -122,7 +122,7 @@ func (p *Proxy) ask(ctx context.Context, r *http.Request, node string) (*http.Re
 	c, err := p.open(opening, node, Service)
 	opened()
 	if err != nil {
-		return nil, fmt.Errorf("%w: open a stream: %w", ErrNoAnswer, err)
+		return nil, fmt.Errorf("%w: open stream: %w", ErrNoAnswer, err)
 	}
 	s := &stream{Conn: c}
 	s.stop = context.AfterFunc(ctx, func() { _ = c.Close() })
@@ -167,13 +167,13 @@ func (s *stream) ask(r *http.Request) (*http.Response, error) {
 	head := &io.LimitedReader{R: s.Conn, N: maxHeader}
 	answer, err := http.ReadResponse(bufio.NewReader(head), out)
 	if err != nil && unsent != nil {
-		return nil, fmt.Errorf("send the request: %w", unsent)
+		return nil, fmt.Errorf("send request: %w", unsent)
 	}
 	if err == nil && answer.StatusCode < 200 { // nothing was asked that has one
-		err = errors.Join(errors.New("an interim answer"), answer.Body.Close())
+		err = errors.Join(errors.New("unexpected 1xx response"), answer.Body.Close())
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the answer: %w", err)
+		return nil, fmt.Errorf("read response: %w", err)
 	}
 	head.N = 1<<63 - 1
 	_ = s.SetDeadline(time.Time{}) // see Read

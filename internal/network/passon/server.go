@@ -114,4 +114,4 @@ func (s *streams) Addr() net.Addr { return address{} }
 type address struct{}
 
 func (address) Network() string { return Service }
-func (address) String() string  { return "a node of the cluster" }
+func (address) String() string  { return "cluster node" }

@@ -26,7 +26,7 @@ func (c LogConfig) Validate() error {
 // NewLogger makes a logger that writes lines to w. It fails on a configuration that Validate refuses.
 func NewLogger(w io.Writer, c LogConfig) (*slog.Logger, error) {
 	if err := c.Validate(); err != nil {
-		return nil, fmt.Errorf("make the logger: %w", err)
+		return nil, fmt.Errorf("create logger: %w", err)
 	}
 	level, _ := parseLevel(c.Level)
 	opts := &slog.HandlerOptions{Level: level}
@@ -48,12 +48,12 @@ func parseLevel(s string) (slog.Level, error) {
 	case "error":
 		return slog.LevelError, nil
 	}
-	return 0, fmt.Errorf("level is %q: give debug, info, warn or error", s)
+	return 0, fmt.Errorf("level is %q: must be debug, info, warn or error", s)
 }
 
 func checkFormat(s string) error {
 	if s != "text" && s != "json" {
-		return fmt.Errorf("format is %q: give text or json", s)
+		return fmt.Errorf("format is %q: must be text or json", s)
 	}
 	return nil
 }

@@ -19,7 +19,7 @@ func NewRegistry(version string) *prometheus.Registry {
 	reg := prometheus.NewRegistry()
 	info := prometheus.NewGauge(prometheus.GaugeOpts{
 		Name: "shoal_build_info",
-		Help: "1, with what this binary was built from as labels.",
+		Help: "Build information in labels. The value is always 1.",
 		ConstLabels: prometheus.Labels{
 			"version": version, "goversion": runtime.Version(), "goos": runtime.GOOS, "goarch": runtime.GOARCH,
 		},
@@ -50,9 +50,9 @@ type scrapeLog struct{ log *slog.Logger }
 func (l scrapeLog) Println(v ...any) {
 	for _, x := range v {
 		if err, ok := x.(error); ok {
-			l.log.Warn("a metric could not be read", "error", err)
+			l.log.Warn("failed to collect metric", "error", err)
 			return
 		}
 	}
-	l.log.Warn("a metric could not be read", "what", v)
+	l.log.Warn("failed to collect metric", "what", v)
 }

@@ -52,7 +52,7 @@ func sift() error {
 	err := unix.Prctl(unix.PR_SET_SECCOMP, unix.SECCOMP_MODE_FILTER, uintptr(unsafe.Pointer(&program)), 0, 0)
 	runtime.KeepAlive(p)
 	if err != nil {
-		return fmt.Errorf("filter system calls: %w", err)
+		return fmt.Errorf("install seccomp filter: %w", err)
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ const (
 func lock(cmd *exec.Cmd) error {
 	version, _, errno := unix.Syscall(unix.SYS_LANDLOCK_CREATE_RULESET, 0, 0, unix.LANDLOCK_CREATE_RULESET_VERSION)
 	if errno != 0 {
-		return fmt.Errorf("ask for Landlock: %w", errno)
+		return fmt.Errorf("query Landlock version: %w", errno)
 	}
 	rules := unix.LandlockRulesetAttr{Handled_access_fs: unix.LANDLOCK_ACCESS_FS_REFER - 1} // what the first version knows
 	for _, more := range []struct {
@@ -46,14 +46,14 @@ func lock(cmd *exec.Cmd) error {
 	}
 	fd, _, errno := unix.Syscall(unix.SYS_LANDLOCK_CREATE_RULESET, uintptr(unsafe.Pointer(&rules)), unsafe.Sizeof(rules), 0)
 	if errno != 0 {
-		return fmt.Errorf("make rules of Landlock: %w", errno)
+		return fmt.Errorf("create Landlock ruleset: %w", errno)
 	}
 	set := os.NewFile(fd, "rules")
 	defer set.Close()
 	// The program may lie elsewhere, with its libraries beside.
 	program, err := filepath.EvalSymlinks(cmd.Path)
 	if err != nil {
-		return fmt.Errorf("find a program: %w", err)
+		return fmt.Errorf("locate executable: %w", err)
 	}
 	home := filepath.Dir(program)
 	err = errors.Join(
@@ -73,7 +73,7 @@ func lock(cmd *exec.Cmd) error {
 		return err
 	}
 	if _, _, errno := unix.Syscall(unix.SYS_LANDLOCK_RESTRICT_SELF, fd, 0, 0); errno != 0 {
-		return fmt.Errorf("restrict by Landlock: %w", errno)
+		return fmt.Errorf("enforce Landlock ruleset: %w", errno)
 	}
 	return nil
 }
@@ -91,7 +91,7 @@ func allow(rules uintptr, path string, access uint64) error {
 func allowFile(rules uintptr, fd int, access uint64) error {
 	rule := unix.LandlockPathBeneathAttr{Allowed_access: access, Parent_fd: int32(fd)}
 	if _, _, errno := unix.Syscall6(unix.SYS_LANDLOCK_ADD_RULE, rules, unix.LANDLOCK_RULE_PATH_BENEATH, uintptr(unsafe.Pointer(&rule)), 0, 0, 0); errno != 0 {
-		return fmt.Errorf("add a rule to Landlock: %w", errno)
+		return fmt.Errorf("add Landlock rule: %w", errno)
 	}
 	return nil
 }

@@ -44,7 +44,7 @@ const (
 )
 
 // names are for the log.
-var names = [all]string{"a user of its own", "a network of its own", "Landlock", "a filter of system calls", "limits from its first moment"}
+var names = [all]string{"user isolation", "network namespace", "Landlock", "seccomp filter", "resource limits at startup"}
 
 func (w wall) String() string {
 	var s []string
@@ -118,12 +118,12 @@ func (s *Sandbox) try(ctx context.Context, path string) (wall, error) {
 			}
 		}
 		if ctx.Err() != nil {
-			return 0, fmt.Errorf("try %s: %w", path, ctx.Err())
+			return 0, fmt.Errorf("probe sandbox with %s: %w", path, ctx.Err())
 		}
 	}
 	s.tried[path] = walls
 	if missing := wall(1<<all-1) &^ walls; missing != 0 {
-		s.log.Warn("a program that reads strangers' files is not as far from the node as it could be: this system does not allow all of it",
+		s.log.Warn("sandbox for untrusted media is incomplete; some isolation features are unavailable on this system",
 			"program", path, "missing", missing.String(), "system", runtime.GOOS)
 	}
 	return walls, nil
