@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"sync"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/klauspost/compress/zstd"
+	"golang.org/x/time/rate"
 )
 
 var (
@@ -52,7 +54,7 @@ func (s snapshots) ship(k *kept) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	c.end.Reset(copyKept)
 	meta := k.Meta
 	meta.Size = c.size
-	return &meta, &outgoing{File: f, rate: s.n.copyRate}, nil
+	return &meta, newOutgoing(f, s.n.copyRate), nil
 }
 
 // make writes a copy in the place of the one before; whoever reads that one reads on.
@@ -142,24 +144,21 @@ func (u *unpacked) Close() error {
 // outgoing is a copy on its way, no faster than its rate.
 type outgoing struct {
 	*os.File
-	rate int64     // bytes per second
-	due  time.Time // when the next bytes may go
+	limiter *rate.Limiter // one token per byte
 }
 
 // burst is how far a copy that was held up may hurry to make up for it.
 const burst = 250 * time.Millisecond
 
+func newOutgoing(f *os.File, bytesPerSecond int64) *outgoing {
+	size := min(max(1, float64(bytesPerSecond)*burst.Seconds()), math.MaxInt32)
+	return &outgoing{File: f, limiter: rate.NewLimiter(rate.Limit(bytesPerSecond), int(size))}
+}
+
 // Read reads on.
 func (o *outgoing) Read(p []byte) (int, error) {
-	now := time.Now()
-	if wait := o.due.Sub(now); wait > 0 {
-		time.Sleep(wait)
-	}
-	n, err := o.File.Read(p[:min(len(p), 64<<10)])
-	if earliest := now.Add(-burst); o.due.Before(earliest) {
-		o.due = earliest
-	}
-	o.due = o.due.Add(time.Duration(int64(n) * int64(time.Second) / o.rate))
+	n, err := o.File.Read(p[:min(len(p), 64<<10, o.limiter.Burst())])
+	time.Sleep(o.limiter.ReserveN(time.Now(), n).Delay())
 	return n, err
 }
 

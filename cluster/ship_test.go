@@ -140,7 +140,7 @@ func TestACopyKeepsToItsRate(t *testing.T) {
 		t.Fatal(err)
 	}
 	synctest.Test(t, func(t *testing.T) {
-		o := &outgoing{File: f, rate: 1 << 20}
+		o := newOutgoing(f, 1<<20)
 		began := time.Now()
 		if _, err := io.CopyN(io.Discard, o, 2<<20); err != nil {
 			t.Fatal(err)

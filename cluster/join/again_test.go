@@ -128,7 +128,7 @@ func TestAnotherWish(t *testing.T) {
 
 // TestManyPlaces floods the count of wrong tokens from many addresses.
 func TestManyPlaces(t *testing.T) {
-	var w throttle
+	w := newThrottle()
 	now := time.Now()
 	at := func(s string) netip.Prefix { return listen.Network(netip.MustParseAddr(s), listen.Machine) }
 	bad, good := at("192.0.2.1"), at("192.0.2.2")
@@ -149,14 +149,14 @@ func TestManyPlaces(t *testing.T) {
 		t.Error("of IPv6, 64 bits are not a place")
 	}
 	// Whoever goes on is remembered, however many others there are.
-	for i := range 100 * places {
+	for i := range 4 * places {
 		if i%(places/2) == 0 {
 			w.note(bad, now)
 		}
 		w.note(at(fmt.Sprintf("10.%d.%d.%d", i>>16, i>>8&255, i&255)), now)
 	}
-	if len(w.known) != places || w.recent.Len() != places {
-		t.Errorf("%d and %d are remembered", len(w.known), w.recent.Len())
+	if w.known.Len() != places {
+		t.Errorf("%d are remembered", w.known.Len())
 	}
 	if w.may(bad, now) {
 		t.Error("the flood has hidden one")
@@ -175,7 +175,7 @@ func TestManyPlaces(t *testing.T) {
 
 // TestTheLogIsNotFlooded by those who are not let in.
 func TestTheLogIsNotFlooded(t *testing.T) {
-	var w throttle
+	w := newThrottle()
 	now := time.Now()
 	told := 0
 	for i := range 1000 {

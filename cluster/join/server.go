@@ -31,12 +31,12 @@ type Server struct {
 
 	founding chan struct{} // whoever founds sends: of two attempts at once only one may make an authority
 
-	wrong throttle
+	wrong *throttle
 }
 
 // NewServer makes a server for a member.
 func NewServer(m *members.Members, s *Store, generation func() uint64, log *slog.Logger) *Server {
-	return &Server{members: m, store: s, generation: generation, log: log, founding: make(chan struct{}, 1)}
+	return &Server{members: m, store: s, generation: generation, log: log, founding: make(chan struct{}, 1), wrong: newThrottle()}
 }
 
 // errNoState says that the node knows its cluster, and not yet what that knows.

@@ -1,10 +1,12 @@
 package join
 
 import (
-	"container/list"
 	"net/netip"
 	"sync"
 	"time"
+
+	"github.com/hashicorp/golang-lru/v2/simplelru"
+	"golang.org/x/time/rate"
 )
 
 // Wrong tokens that may come from one place within a while.
@@ -19,19 +21,22 @@ const (
 )
 
 // throttle counts wrong tokens by where they come from. Of too many places the one is forgotten that was heard of for the
-// longest time, so that a flood lets nobody try more often who does not come from more places, and keeps out nobody else. The
-// zero value is ready. Safe for concurrent use.
+// longest time, so that a flood lets nobody try more often who does not come from more places, and keeps out nobody else.
+// Safe for concurrent use.
 type throttle struct {
 	mu     sync.Mutex
-	known  map[netip.Prefix]*list.Element
-	recent list.List // of *place, the last that did something wrong first
-	told   time.Time
+	known  *simplelru.LRU[netip.Prefix, place]
+	logs   *rate.Limiter
 	untold int
+}
+
+func newThrottle() *throttle {
+	known, _ := simplelru.NewLRU[netip.Prefix, place](places, nil) // fails only for a size below 1
+	return &throttle{known: known, logs: rate.NewLimiter(rate.Every(telling), 1)}
 }
 
 // place is where wrong tokens came from.
 type place struct {
-	at    netip.Prefix
 	since time.Time // of the first that counts
 	wrong int
 }
@@ -40,11 +45,7 @@ type place struct {
 func (t *throttle) may(from netip.Prefix, now time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	e := t.known[from]
-	if e == nil {
-		return true
-	}
-	p := e.Value.(*place)
+	p, _ := t.known.Peek(from)
 	return p.wrong < tries || now.Sub(p.since) >= within
 }
 
@@ -52,33 +53,22 @@ func (t *throttle) may(from netip.Prefix, now time.Time) bool {
 func (t *throttle) note(from netip.Prefix, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.known == nil {
-		t.known = map[netip.Prefix]*list.Element{}
-	}
-	e := t.known[from]
-	if e == nil {
-		if len(t.known) >= places {
-			delete(t.known, t.recent.Remove(t.recent.Back()).(*place).at)
-		}
-		e = t.recent.PushFront(&place{at: from, since: now})
-		t.known[from] = e
-	}
-	t.recent.MoveToFront(e)
-	p := e.Value.(*place)
-	if now.Sub(p.since) >= within {
-		p.since, p.wrong = now, 0
+	p, ok := t.known.Peek(from)
+	if !ok || now.Sub(p.since) >= within {
+		p = place{since: now}
 	}
 	p.wrong++
+	t.known.Add(from, p)
 }
 
 // tell says whether the log is to be told of a node that was not let in, and of how many it was not told since.
 func (t *throttle) tell(now time.Time) (more int, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !t.told.IsZero() && now.Sub(t.told) < telling {
+	if !t.logs.AllowN(now, 1) {
 		t.untold++
 		return 0, false
 	}
-	more, t.untold, t.told = t.untold, 0, now
+	more, t.untold = t.untold, 0
 	return more, true
 }

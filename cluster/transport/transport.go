@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/quic-go/quic-go"
+	"golang.org/x/time/rate"
 
 	"shoal/internal/network/listen"
 )
@@ -32,7 +33,7 @@ type Transport struct {
 	soft   atomic.Pointer[softState]
 	public listen.Census
 	joins  listen.Census
-	fresh  bucket
+	fresh  *rate.Limiter
 	meters meters
 
 	mu      sync.Mutex      // may be held when a peer's is taken, never the other way round
@@ -77,7 +78,7 @@ func New(o Options) (*Transport, error) {
 		services: make(map[string]func(string, net.Conn)),
 		public:   listen.Census{Each: connsEach, All: connsAll},
 		joins:    listen.Census{Each: joinsEach, All: joinsAll},
-		fresh:    bucket{rate: unproven},
+		fresh:    rate.NewLimiter(unproven, unproven),
 		peers:    make(map[string]*peer),
 		members:  make(map[netip.Addr]bool),
 		changed:  make(chan struct{}),
@@ -91,7 +92,7 @@ func New(o Options) (*Transport, error) {
 	t.dialing.KeepAlivePeriod = keepAlive
 	t.quic = &quic.Transport{
 		Conn:                o.Conn,
-		VerifySourceAddress: func(net.Addr) bool { return !t.fresh.take(time.Now()) },
+		VerifySourceAddress: func(net.Addr) bool { return !t.fresh.Allow() },
 		ConnContext:         t.admit,
 	}
 	t.meters = newMeters(o.Metrics, t)
