@@ -42,7 +42,7 @@ func (b *bench) attack(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		with := fmt.Sprintf("%d attackers made %d connections and sent %.0f MB; node %.0f %% of a core, others %.0f %%",
+		with := fmt.Sprintf("%d attackers made %d connections and sent %.0f MB; node %.0f %% of a core, other programs %.0f %%",
 			attackers, m.connections.Load(), mb(m.bytes.Load()), 100*storm.server.Cores(), 100*storm.server.Foreign)
 		if m.connections.Load() == 0 {
 			return errors.New("no attacker reached the node")
@@ -50,10 +50,10 @@ func (b *bench) attack(ctx context.Context) error {
 		return b.addAll(
 			figure{"attack", "growth of RssAnon", mb(storm.server.AnonPeak - calm.server.AnonPeak), "MB", 16, with},
 			figure{
-				"attack", "a bystander's latest frame, later by", storm.frame.Max - calm.frame.Max, "ms", 100,
-				fmt.Sprintf("%d viewers; longest %.0f ms before, %.0f ms in the attack", bystanders, calm.frame.Max, storm.frame.Max),
+				"attack", "added viewer latency, max", storm.frame.Max - calm.frame.Max, "ms", 100,
+				fmt.Sprintf("%d viewers; max %.0f ms before the attack, %.0f ms during it", bystanders, calm.frame.Max, storm.frame.Max),
 			},
-			figure{"attack", "the same, p99", storm.frame.P99 - calm.frame.P99, "ms", 0, storm.stalls()})
+			figure{"attack", "added viewer latency, p99", storm.frame.P99 - calm.frame.P99, "ms", 0, storm.stalls()})
 	})
 }
 

@@ -30,7 +30,7 @@ func (s *seen) perThousand() float64 {
 // note says under what circumstances something was measured.
 func (s *seen) note() string {
 	wall := s.server.Wall.Seconds()
-	text := fmt.Sprintf("%.0f requests/s, %.0f Mbit/s, node %.0f %% of a core, load %.0f %%, others %.0f %%",
+	text := fmt.Sprintf("%.0f requests/s, %.0f Mbit/s, node %.0f %% of a core, load generator %.0f %%, other programs %.0f %%",
 		float64(s.counts.Requests.Load())/wall, float64(s.counts.Bytes.Load())*8/1e6/wall,
 		100*s.server.Cores(), 100*s.load.Cores(), 100*s.server.Foreign)
 	if n := s.counts.Errors.Load(); n > 0 {

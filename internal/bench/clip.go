@@ -37,14 +37,14 @@ func (b *bench) loadClip(ctx context.Context, kbit int) (*encoder.Clip, error) {
 		sum := sha256.Sum256([]byte(strings.Join(args, " ")))
 		path = filepath.Join(os.TempDir(), fmt.Sprintf("shoal-bench-clip-%x.flv", sum[:6]))
 		if _, err := os.Stat(path); err != nil {
-			b.progress("making a clip with ffmpeg; it is kept as %s", path)
+			b.progress("generating %s with ffmpeg", path)
 			unfinished := filepath.Join(b.dir, "clip.flv")
 			out, err := exec.CommandContext(ctx, "ffmpeg", append(args, unfinished)...).CombinedOutput()
 			if err != nil {
-				return nil, fmt.Errorf("make a clip with ffmpeg: %w\n%s", err, out)
+				return nil, fmt.Errorf("generate clip with ffmpeg: %w\n%s", err, out)
 			}
 			if err := os.Rename(unfinished, path); err != nil {
-				return nil, fmt.Errorf("keep the clip: %w", err)
+				return nil, fmt.Errorf("cache the clip: %w", err)
 			}
 		}
 	}

@@ -35,17 +35,17 @@ func (b *bench) facts(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		with := fmt.Sprintf("a node without media; begin %s, %v on the air %s, end %s; a day is one begin, one end, and the rest at that rate",
+		with := fmt.Sprintf("witness node; start: %s; %v of streaming: %s; end: %s; extrapolated to 24 hours",
 			l.begin, b.opt.onAir, l.during, l.end)
 		if b.opt.onAir < reserving {
-			with += fmt.Sprintf(" with one entry more every %v", reserving)
+			with += fmt.Sprintf(", plus one entry every %v", reserving)
 		}
 		if now != terms {
-			with += fmt.Sprintf("; with terms of leaders that began meanwhile: %d", now-terms)
+			with += fmt.Sprintf("; %d new Raft terms", now-terms)
 		}
 		return b.addAll(
-			figure{"facts", "log and state on disk for a live of a day", l.perDay(b.opt.onAir) / 1e6, "MB", 8, with},
-			figure{"facts", "log and state on disk for an entry", l.perEntry() / 1000, "KB", 0, "one after the other, on average"})
+			figure{"facts", "log and state writes for a 24-hour stream", l.perDay(b.opt.onAir) / 1e6, "MB", 8, with},
+			figure{"facts", "log and state writes per entry", l.perEntry() / 1000, "KB", 0, "mean of sequential entries"})
 	})
 }
 
@@ -118,7 +118,7 @@ func (c *trio) observe(ctx context.Context, clip *encoder.Clip) (l life, err err
 		return l, err
 	}
 	if l.begin.entries == 0 || l.begin.bytes == 0 || l.end.entries == 0 {
-		return l, fmt.Errorf("a live that leaves no facts: begin %s, end %s", l.begin, l.end)
+		return l, fmt.Errorf("the stream wrote no replicated state: start %s, end %s", l.begin, l.end)
 	}
 	return l, nil
 }

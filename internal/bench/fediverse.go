@@ -83,7 +83,7 @@ func (b *bench) discover(ctx context.Context, data string) error {
 	for some := range slices.Chunk(all, 1000) {
 		writing.Go(func() error {
 			if left, err := cat.PutElsewhere(stop, some); err != nil || len(left) > 0 {
-				return fmt.Errorf("keep other instances' videos: %d are left out, %w", len(left), err)
+				return fmt.Errorf("store remote videos (%d rejected): %w", len(left), err)
 			}
 			return nil
 		})
@@ -91,7 +91,7 @@ func (b *bench) discover(ctx context.Context, data string) error {
 	if err := writing.Wait(); err != nil {
 		return err
 	}
-	b.progress("took in %d videos of other instances in %v", b.opt.shelf, time.Since(began).Round(time.Second))
+	b.progress("stored %d remote videos in %v", b.opt.shelf, time.Since(began).Round(time.Second))
 	return nil
 }
 
@@ -137,7 +137,7 @@ func (b *bench) search(ctx context.Context, n *node, _ *peers) error {
 	if err != nil {
 		return err
 	}
-	with := fmt.Sprintf("%d videos of other instances", b.opt.shelf)
+	with := fmt.Sprintf("%d remote videos", b.opt.shelf)
 	return b.addAll(
 		figure{"fediverse", "search, p95", quantile(took, 0.95), "ms", 50, with + fmt.Sprintf(", over HTTP; median %s ms", number(quantile(took, 0.5)))},
 		figure{"fediverse", "RssAnon", anon, "MB", 120, with + ", after the searches"})
@@ -166,8 +166,8 @@ func (b *bench) tell(ctx context.Context, n *node, p *peers) error {
 		late = append(late, d.Seconds()*1000)
 	}
 	return b.addAll(figure{
-		"fediverse", "a live's change to its Update at a follower, median", quantile(late, 0.5), "ms", 1000,
-		fmt.Sprintf("%d changes, longest %s ms", len(late), number(slices.Max(late))),
+		"fediverse", "stream change to Update received by a follower, median", quantile(late, 0.5), "ms", 1000,
+		fmt.Sprintf("%d changes, max %s ms", len(late), number(slices.Max(late))),
 	})
 }
 
@@ -199,8 +199,8 @@ func (b *bench) verify(ctx context.Context, n *node, p *peers) error {
 		return err
 	}
 	return b.addAll(figure{
-		"fediverse", "CPU of 1,000 verified activities", u.CPU.Seconds() / verified * 1000, "s", 5,
-		fmt.Sprintf("%d instances; %.0f a second, node %.0f %% of a core", len(p.hosts), verified/u.Wall.Seconds(), 100*u.Cores()),
+		"fediverse", "CPU per 1,000 verified activities", u.CPU.Seconds() / verified * 1000, "s", 5,
+		fmt.Sprintf("%d instances; %.0f per second, node %.0f %% of a core", len(p.hosts), verified/u.Wall.Seconds(), 100*u.Cores()),
 	})
 }
 
@@ -249,11 +249,11 @@ func (b *bench) deliver(ctx context.Context, n *node, p *peers) (err error) {
 	took := time.Since(began)
 	return b.addAll(
 		figure{
-			"fediverse", "all are told of all new lives", took.Seconds(), "s", 300,
-			fmt.Sprintf("%d deliveries to %d hosts; node %.0f %% of a core, others %.0f %%", lives*len(p.hosts), len(p.hosts), 100*storm.server.Cores(), 100*storm.server.Foreign),
+			"fediverse", "time to deliver all new streams to all followers", took.Seconds(), "s", 300,
+			fmt.Sprintf("%d deliveries to %d hosts; node %.0f %% of a core, other programs %.0f %%", lives*len(p.hosts), len(p.hosts), 100*storm.server.Cores(), 100*storm.server.Foreign),
 		},
 		figure{
-			"fediverse", "a live's frames come later meanwhile by, p95", storm.frame.P95 - calm.frame.P95, "ms", 20,
-			fmt.Sprintf("%d viewers; %.0f ms before; %d deliveries were made until the window ended", bystanders, calm.frame.P95, meanwhile),
+			"fediverse", "added frame latency during delivery, p95", storm.frame.P95 - calm.frame.P95, "ms", 20,
+			fmt.Sprintf("%d viewers; %.0f ms before; %d deliveries by the end of the measurement", bystanders, calm.frame.P95, meanwhile),
 		})
 }

@@ -51,7 +51,7 @@ func (f *feed) stop() error {
 	f.cancel()
 	<-f.done
 	if early && f.err == nil {
-		return fmt.Errorf("a publisher ended too early")
+		return fmt.Errorf("publisher stopped early")
 	}
 	return f.err
 }

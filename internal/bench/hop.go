@@ -52,12 +52,12 @@ func (c *trio) follow(ctx context.Context) (err error) {
 		later = append(later, o.behind(a.all[0])...)
 	}
 	if len(later) == 0 {
-		return errors.New("no part was seen at two nodes")
+		return errors.New("no part was received from two nodes")
 	}
-	with := fmt.Sprintf("%d parts of 210 ms at two nodes beside the first, whole and over HTTP; others %.0f %%", len(later), 100*foreign)
+	with := fmt.Sprintf("%d complete 210 ms parts fetched over HTTP from two relay nodes; other programs %.0f %%", len(later), 100*foreign)
 	return b.addAll(
-		figure{"hop", "a part seen at another node, later by: p50", quantile(later, 0.5), "ms", 10, with},
-		figure{"hop", "the same, p99", quantile(later, 0.99), "ms", 60, fmt.Sprintf("longest %.1f ms", slices.Max(later))})
+		figure{"hop", "added relay latency, p50", quantile(later, 0.5), "ms", 10, with},
+		figure{"hop", "added relay latency, p99", quantile(later, 0.99), "ms", 60, fmt.Sprintf("max %.1f ms", slices.Max(later))})
 }
 
 // changes makes changes through all nodes, without media and then with it.
@@ -102,11 +102,11 @@ func (c *trio) changes(ctx context.Context) (err error) {
 		return err
 	}
 	mbit := float64(sent()-before) * 8 / 1e6 / time.Since(began).Seconds()
-	with := fmt.Sprintf("%d changes in turn through all nodes, %d lives with %.1f Mbit/s in all, each recorded on two; others %.0f %%",
+	with := fmt.Sprintf("%d writes spread over all nodes; %d streams, %.1f Mbit/s in total, each recorded on two nodes; other programs %.0f %%",
 		len(took), inflows, mbit, 100*foreign)
 	return b.addAll(
-		figure{"hop", "change acknowledged under media, over HTTP, p50", quantile(took, 0.5), "ms", 15, with},
-		figure{"hop", "the same, p95", quantile(took, 0.95), "ms", 0, fmt.Sprintf("without media p50 %s ms, p95 %s ms",
+		figure{"hop", "HTTP write latency during ingest, p50", quantile(took, 0.5), "ms", 15, with},
+		figure{"hop", "HTTP write latency during ingest, p95", quantile(took, 0.95), "ms", 0, fmt.Sprintf("without ingest: p50 %s ms, p95 %s ms",
 			number(quantile(calm, 0.5)), number(quantile(calm, 0.95)))})
 }
 

@@ -59,16 +59,16 @@ func (b *bench) idle(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		with := fmt.Sprintf("in %v; no file of the three nodes has changed", b.opt.idle)
+		with := fmt.Sprintf("in %v; no file changed", b.opt.idle)
 		if newest.After(files) {
-			with = fmt.Sprintf("in %v; a file has changed after %v", b.opt.idle, newest.Sub(began).Round(time.Millisecond))
+			with = fmt.Sprintf("in %v; a file changed after %v", b.opt.idle, newest.Sub(began).Round(time.Millisecond))
 		}
 		if now != terms {
-			with += fmt.Sprintf("; terms of leaders that began meanwhile: %d", now-terms)
+			with += fmt.Sprintf("; %d new Raft terms", now-terms)
 		}
 		return b.addAll(
-			figure{"idle", "written to disks by three idle nodes", float64(sum(after) - sum(before)), "B", none, with},
-			figure{"idle", "said by three idle nodes, all together", rate, "KB/s", 20, fmt.Sprintf("payload of UDP, in %v; others %.0f %%", b.opt.idle, 100*foreign)})
+			figure{"idle", "disk writes of three idle nodes", float64(sum(after) - sum(before)), "B", none, with},
+			figure{"idle", "total traffic of three idle nodes", rate, "KB/s", 20, fmt.Sprintf("UDP payload, over %v; other programs %.0f %%", b.opt.idle, 100*foreign)})
 	})
 }
 
@@ -89,7 +89,7 @@ func (c *trio) quiet(ctx context.Context) error {
 			last, since = newest, time.Now()
 		}
 		if err := rest(ctx, time.Second); err != nil {
-			return fmt.Errorf("wait until nothing is written any more: %w", err)
+			return fmt.Errorf("wait for disk writes to stop: %w", err)
 		}
 	}
 	return nil

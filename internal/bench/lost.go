@@ -40,23 +40,23 @@ func (b *bench) lost(ctx context.Context) error {
 			}
 			took = append(took, ms/1000)
 		}
-		with := fmt.Sprintf("%d rounds of SIGKILL, over HTTP through a node that is left", losses)
+		with := fmt.Sprintf("%d rounds of SIGKILL, over HTTP through a surviving node", losses)
 		if err := b.addAll(
-			figure{"lost", "leader killed to next change acknowledged, p50", quantile(took, 0.5), "s", 1.5, with},
-			figure{"lost", "the same, longest", slices.Max(took), "s", 3, each("rounds", took)}); err != nil {
+			figure{"lost", "leader killed to next write acknowledged, p50", quantile(took, 0.5), "s", 1.5, with},
+			figure{"lost", "leader killed to next write acknowledged, max", slices.Max(took), "s", 3, each("rounds", took)}); err != nil {
 			return err
 		}
 		var stalls []float64
 		for i := range ingests {
 			all, err := c.loseIngest(ctx, i, clip)
 			if err != nil {
-				return fmt.Errorf("kill the node where a live comes in: %w", err)
+				return fmt.Errorf("kill the ingest node: %w", err)
 			}
 			stalls = append(stalls, all...)
 		}
 		return b.addAll(figure{
-			"lost", "node with the encoder killed: nothing new for viewers elsewhere, longest", slices.Max(stalls), "s", 4,
-			fmt.Sprintf("encoder at another node after %v, keyframes every 2 s; %s", backAfter, each("viewers of 2 nodes, every second time it leads", stalls)),
+			"lost", "ingest node killed: media gap on other nodes, max", slices.Max(stalls), "s", 4,
+			fmt.Sprintf("encoder reconnects to another node after %v, keyframes every 2 s; %s", backAfter, each("viewers on 2 nodes; the killed node is the leader in every other round", stalls)),
 		})
 	})
 }
@@ -82,7 +82,7 @@ func (c *trio) loseLeader(ctx context.Context, people []*client, round int) (flo
 		return 0, err
 	}
 	name := fmt.Sprintf("root, round %d", round)
-	if err := c.await(ctx, "a change is taken", func(ctx context.Context) error { return left.rename(ctx, name) }); err != nil {
+	if err := c.await(ctx, "a write is accepted", func(ctx context.Context) error { return left.rename(ctx, name) }); err != nil {
 		return 0, err
 	}
 	took := time.Since(began)

@@ -46,18 +46,18 @@ type options struct {
 }
 
 func (o *options) register(fs *flag.FlagSet) {
-	fs.StringVar(&o.sections, "sections", "", "what to measure, comma-separated; all of "+names()+" if empty")
-	fs.DurationVar(&o.window, "window", 15*time.Second, "how long each section measures")
-	fs.IntVar(&o.viewers, "viewers", 0, "viewers of the sections delay, cost and static, instead of 50, 200 and 400")
-	fs.IntVar(&o.crowd, "crowd", 1000, "viewers of the section crowd")
-	fs.IntVar(&o.shelf, "shelf", 100_000, "videos of the sections state, fediverse and shelf")
-	fs.IntVar(&o.peers, "peers", 500, "instances that follow the node in the section fediverse")
-	fs.IntVar(&o.told, "told", 10_000, "how often one of them is told of a new live there")
-	fs.DurationVar(&o.idle, "idle", 30*time.Second, "how long the section idle looks on; 10m is what is promised")
-	fs.DurationVar(&o.onAir, "on-air", time.Minute, "how long the live of the section facts is on the air")
+	fs.StringVar(&o.sections, "sections", "", "comma-separated sections to run (default "+names()+")")
+	fs.DurationVar(&o.window, "window", 15*time.Second, "duration of each measurement")
+	fs.IntVar(&o.viewers, "viewers", 0, "number of viewers (default: delay 50, cost and -compare 200, static 400)")
+	fs.IntVar(&o.crowd, "crowd", 1000, "number of viewers in the crowd section")
+	fs.IntVar(&o.shelf, "shelf", 100_000, "number of videos in the state, fediverse and shelf sections")
+	fs.IntVar(&o.peers, "peers", 500, "number of follower instances in the fediverse section")
+	fs.IntVar(&o.told, "told", 10_000, "total number of deliveries in the fediverse section")
+	fs.DurationVar(&o.idle, "idle", 30*time.Second, "duration of the idle section; its target applies to 10m")
+	fs.DurationVar(&o.onAir, "on-air", time.Minute, "duration of the stream in the facts section")
 	fs.BoolVar(&o.hint, "hint", false, "viewers fetch the preload hint instead of waiting for the part to be listed")
-	fs.StringVar(&o.clip, "clip", "", "FLV file to publish; one of 2 Mbit/s is made with ffmpeg, and kept, if empty")
-	fs.StringVar(&o.bin, "bin", "", "shoal binary to measure; ./cmd/shoal is built if empty")
+	fs.StringVar(&o.clip, "clip", "", "FLV file to publish (default: a cached 2 Mbit/s clip generated with ffmpeg)")
+	fs.StringVar(&o.bin, "bin", "", "shoal binary to measure (default: build ./cmd/shoal)")
 	fs.StringVar(&o.json, "json", "", "append each figure as a line of JSON to this file")
 	fs.BoolVar(&o.logs, "logs", false, "show the logs of the nodes")
 	fs.IntVar(&o.serverCPU, "server-cpu", 0, "the CPU that servers are pinned to; -1 for any")
@@ -82,21 +82,21 @@ type section struct {
 
 // sections are in an order that shows early whether the node works at all.
 var sections = []section{
-	{"start", "time from exec to listening, memory of an idle node", (*bench).start},
+	{"start", "start-up time and idle memory", (*bench).start},
 	{"first", "time from the first keyframe to the first part listed", (*bench).first},
-	{"delay", "time from a frame's sending to its arrival, few viewers", (*bench).delay},
-	{"cost", "CPU time of requests", (*bench).cost},
-	{"static", "the same beside nginx with the same bytes as files", (*bench).static},
-	{"crowd", "as many viewers as one core must bear", (*bench).crowded},
-	{"inputs", "CPU time of taking and cutting lives", (*bench).inputs},
-	{"memory", "memory of a node with one live whose window is full", (*bench).memory},
-	{"state", "lists and changes among 100,000 videos", (*bench).state},
-	{"fediverse", "100,000 videos of other instances, 500 instances that follow", (*bench).fediverse},
+	{"delay", "frame latency with few viewers", (*bench).delay},
+	{"cost", "CPU time per request", (*bench).cost},
+	{"static", "CPU time per request, compared with nginx serving the same bytes", (*bench).static},
+	{"crowd", "latency and memory at the target viewer count for one core", (*bench).crowded},
+	{"inputs", "CPU time of ingesting and segmenting streams", (*bench).inputs},
+	{"memory", "memory with one stream and a full live window", (*bench).memory},
+	{"state", "reads and writes with 100,000 videos", (*bench).state},
+	{"fediverse", "100,000 remote videos and 500 follower instances", (*bench).fediverse},
 	{"attack", "a hundred attackers at once", (*bench).attack},
-	{"lost", "three nodes: the leader is killed, then the node where a live comes in", (*bench).lost},
-	{"hop", "three nodes: what the way to another node adds; changes while lives come in", (*bench).hop},
-	{"idle", "three nodes that do nothing: bytes to disk, traffic", (*bench).idle},
-	{"facts", "three nodes: what a live has written to the log and the state", (*bench).facts},
+	{"lost", "three nodes: failover of the leader, then of the ingest node", (*bench).lost},
+	{"hop", "three nodes: relay latency, and write latency during ingest", (*bench).hop},
+	{"idle", "three idle nodes: disk writes and network traffic", (*bench).idle},
+	{"facts", "three nodes: Raft log and state writes per stream", (*bench).facts},
 	{"shelf", "three nodes with 100,000 videos: a snapshot, a wiped node", (*bench).shelved},
 }
 
@@ -131,7 +131,7 @@ func run(ctx context.Context, args []string, out, errOut io.Writer) int {
 	}
 	chosen, err := choose(o.sections)
 	if err != nil || fs.NArg() > 0 || o.window <= 0 || o.viewers < 0 || o.crowd < 1 || o.shelf < 20 || o.peers < 1 || o.peers > 10_000 || o.told < 1 || o.idle <= 0 || o.onAir <= 0 {
-		fmt.Fprintln(errOut, "bench: wrong flags; -h lists them.", errorText(err))
+		fmt.Fprintln(errOut, "bench: invalid arguments; use -h to list the flags.", errorText(err))
 		return 2
 	}
 	err = measure(ctx, o, chosen, out, errOut)
@@ -170,7 +170,7 @@ func choose(list string) ([]section, error) {
 		}
 	}
 	for name := range wanted {
-		return nil, fmt.Errorf("there is no section %q, only %s", name, names())
+		return nil, fmt.Errorf("unknown section %q; choose from %s", name, names())
 	}
 	return out, nil
 }
@@ -179,7 +179,7 @@ func choose(list string) ([]section, error) {
 func measure(ctx context.Context, o options, chosen []section, out, errOut io.Writer) (err error) {
 	dir, err := os.MkdirTemp("", "shoal-bench-")
 	if err != nil {
-		return fmt.Errorf("make a scratch folder: %w", err)
+		return fmt.Errorf("create temporary directory: %w", err)
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	b := &bench{opt: o, dir: dir, bin: o.bin, errOut: errOut, report: &report{jsonFile: o.json}}

@@ -43,7 +43,7 @@ http {
 func (b *bench) nginx(ctx context.Context, root string, f func(addr string, pid int) error) (err error) {
 	dir, err := os.MkdirTemp(b.dir, "nginx-")
 	if err != nil {
-		return fmt.Errorf("make a folder for nginx: %w", err)
+		return fmt.Errorf("create nginx directory: %w", err)
 	}
 	// nginx cannot be given a socket: the kernel chooses a port that is free now.
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -75,7 +75,7 @@ func (b *bench) nginx(ctx context.Context, root string, f func(addr string, pid 
 	for deadline := time.Now().Add(patience); !dial(addr); {
 		if time.Now().After(deadline) {
 			text, _ := os.ReadFile(filepath.Join(dir, "error.log"))
-			return fmt.Errorf("nginx does not listen: %s", text)
+			return fmt.Errorf("nginx is not listening: %s", text)
 		}
 		if err := rest(ctx, 5*time.Millisecond); err != nil {
 			return err
@@ -117,7 +117,7 @@ func (b *bench) replay(ctx context.Context, t *tape, clients int, ours *seen) (s
 		return err
 	})
 	if err == nil && (s.counts.Requests.Load() == 0 || s.counts.Errors.Load() > 0) {
-		err = fmt.Errorf("nginx answered %d requests well and %d not: %v", s.counts.Requests.Load(), s.counts.Errors.Load(), s.counts.Causes())
+		err = fmt.Errorf("nginx: %d requests succeeded, %d failed: %v", s.counts.Requests.Load(), s.counts.Errors.Load(), s.counts.Causes())
 	}
 	return s, err
 }

@@ -81,7 +81,7 @@ func (b *bench) launchOn(ctx context.Context, lives int, prepare func(data strin
 func (b *bench) newNode(lives int, replay bool, prepare func(data string) error) (*node, error) {
 	dir, err := os.MkdirTemp(b.dir, "node-")
 	if err != nil {
-		return nil, fmt.Errorf("make a folder for a node: %w", err)
+		return nil, fmt.Errorf("create node directory: %w", err)
 	}
 	n := &node{dir: dir, data: filepath.Join(dir, "data"), log: filepath.Join(dir, "log")}
 	var config strings.Builder
@@ -95,7 +95,7 @@ func (b *bench) newNode(lives int, replay bool, prepare func(data string) error)
 		return nil, fmt.Errorf("write a node's configuration: %w", err)
 	}
 	if err := os.Mkdir(n.data, 0o700); err != nil {
-		return nil, fmt.Errorf("make a node's data folder: %w", err)
+		return nil, fmt.Errorf("create data directory: %w", err)
 	}
 	if err := prepare(n.data); err != nil {
 		return nil, fmt.Errorf("prepare a node: %w", err)
@@ -169,13 +169,13 @@ func (n *node) listening(ctx context.Context, before string, limit time.Duration
 		}
 		select {
 		case <-n.done:
-			return fmt.Errorf("the node ended: %w", n.err)
+			return fmt.Errorf("node exited: %w", n.err)
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-time.After(time.Millisecond):
 		}
 		if time.Since(began) > limit {
-			return fmt.Errorf("the node does not listen after %v", limit)
+			return fmt.Errorf("node is not listening after %v", limit)
 		}
 	}
 }
@@ -204,7 +204,7 @@ func (n *node) stop() error {
 	_ = os.RemoveAll(n.data)
 	var exit *exec.ExitError
 	if errors.As(n.err, &exit) && exit.ExitCode() != 0 && !n.killed {
-		return fmt.Errorf("the node did not end well: %w", n.err)
+		return fmt.Errorf("node did not shut down cleanly: %w", n.err)
 	}
 	return nil
 }

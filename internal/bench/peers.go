@@ -62,7 +62,7 @@ func newPeers(dir string, count int) (*peers, error) {
 			for _, l := range all {
 				_ = l.Close()
 			}
-			return nil, fmt.Errorf("start an instance beside the node: %w", err)
+			return nil, fmt.Errorf("start a remote instance: %w", err)
 		}
 		_, port, _ = net.SplitHostPort(l.Addr().String())
 		all, p.hosts = append(all, l), append(p.hosts, l.Addr().String())
@@ -175,7 +175,7 @@ func (p *peers) hear(ctx context.Context, what string, times int, limit time.Dur
 	defer cancel()
 	for p.heard(what) < times {
 		if err := rest(ctx, 10*time.Millisecond); err != nil {
-			return fmt.Errorf("%q was told %d times, not %d: %w", what, p.heard(what), times, err)
+			return fmt.Errorf("%q was delivered %d times, want %d: %w", what, p.heard(what), times, err)
 		}
 	}
 	return nil

@@ -19,7 +19,7 @@ func (b *bench) pinnable(cpu int) bool {
 // other's way.
 func (b *bench) pinSelf(ctx context.Context) error {
 	if !b.pinnable(b.opt.loadCPU) {
-		b.progress("the load is not pinned to a CPU: delays will be less even")
+		b.progress("the load generator is not pinned to a CPU, so latencies will vary more")
 		return nil
 	}
 	out, err := exec.CommandContext(ctx, "taskset", "-acp", strconv.Itoa(b.opt.loadCPU), strconv.Itoa(os.Getpid())).CombinedOutput()

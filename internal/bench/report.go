@@ -82,7 +82,7 @@ func (r *report) add(f figure) error {
 
 // markdown writes the table of all figures.
 func (r *report) markdown(w io.Writer) error {
-	text := "| section | figure | measured | promised | verdict | with |\n|---|---|---:|---:|---|---|\n"
+	text := "| section | figure | measured | target | verdict | conditions |\n|---|---|---:|---:|---|---|\n"
 	for _, f := range r.figures {
 		promise := ""
 		if f.Promise != 0 {
@@ -91,7 +91,7 @@ func (r *report) markdown(w io.Writer) error {
 		text += fmt.Sprintf("| %s | %s | %s %s | %s | %s | %s |\n", f.Section, f.Name, number(f.Value), f.Unit, promise, f.verdict(), f.Note)
 	}
 	if r.others > disturbed {
-		text += fmt.Sprintf("\nOther programs took up to %.0f %% of a core meanwhile: alone, a node does better.\n", 100*r.others)
+		text += fmt.Sprintf("\nOther programs used up to %.0f %% of a core during the run, which makes these figures worse.\n", 100*r.others)
 	}
 	if _, err := io.WriteString(w, text); err != nil {
 		return fmt.Errorf("write the report: %w", err)

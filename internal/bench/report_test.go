@@ -24,14 +24,14 @@ func TestReport(t *testing.T) {
 		}
 	}
 	r.others = 1.3
-	want := `| section | figure | measured | promised | verdict | with |
+	want := `| section | figure | measured | target | verdict | conditions |
 |---|---|---:|---:|---|---|
 | delay | p50 | 80.9 ms | <= 130 ms | ok | 50 viewers |
 | static | ratio | 1.97 times | <= 1.50 times | miss |  |
 | start | RSS | 14.3 MB |  |  |  |
 | attack | later | -12.6 ms | <= 100 ms | ok |  |
 
-Other programs took up to 130 % of a core meanwhile: alone, a node does better.
+Other programs used up to 130 % of a core during the run, which makes these figures worse.
 `
 	var got strings.Builder
 	if err := r.markdown(&got); err != nil || got.String() != want {

@@ -40,7 +40,7 @@ func (b *bench) start(ctx context.Context) error {
 			return err
 		}
 	}
-	err := b.addAll(figure{"start", "exec to listening", median(listening), "ms", 300, fmt.Sprintf("median of %d", tries)})
+	err := b.addAll(figure{"start", "start-up time", median(listening), "ms", 300, fmt.Sprintf("median of %d", tries)})
 	if err != nil {
 		return err
 	}
@@ -53,8 +53,8 @@ func (b *bench) start(ctx context.Context) error {
 			return err
 		}
 		return b.addAll(
-			figure{"start", "RssAnon, idle", anon, "MB", 25, "5 s after the start"},
-			figure{"start", "RSS, idle", rss, "MB", 0, "with the binary's pages"})
+			figure{"start", "RssAnon, idle", anon, "MB", 25, "5 s after start-up"},
+			figure{"start", "RSS, idle", rss, "MB", 0, "including the mapped binary"})
 	})
 }
 
@@ -101,14 +101,14 @@ func (b *bench) delay(ctx context.Context) error {
 		with := fmt.Sprintf("%d viewers, %s", viewers, s.note())
 		return b.addAll(
 			figure{"delay", "frame sent to part received, p50", s.frame.P50, "ms", 130, with},
-			figure{"delay", "the same, p95", s.frame.P95, "ms", 250, fmt.Sprintf("%d frames looked at", s.frame.N)},
-			figure{"delay", "the same, p99", s.frame.P99, "ms", 0, fmt.Sprintf("longest %.0f ms", s.frame.Max)},
-			figure{"delay", "simulated player behind the encoder, p50", s.player.P50, "ms", 0, s.stalls()})
+			figure{"delay", "frame sent to part received, p95", s.frame.P95, "ms", 250, fmt.Sprintf("%d frames sampled", s.frame.N)},
+			figure{"delay", "frame sent to part received, p99", s.frame.P99, "ms", 0, fmt.Sprintf("max %.0f ms", s.frame.Max)},
+			figure{"delay", "simulated player latency, p50", s.player.P50, "ms", 0, s.stalls()})
 	})
 }
 
 func (s *seen) stalls() string {
-	return fmt.Sprintf("%d stalls, %v in all, %d skips", s.counts.Stalls.Load(),
+	return fmt.Sprintf("%d stalls totalling %v, %d skips", s.counts.Stalls.Load(),
 		time.Duration(s.counts.Stalled.Load()).Round(time.Millisecond), s.counts.Skips.Load())
 }
 
@@ -117,7 +117,7 @@ func (b *bench) cost(ctx context.Context) error {
 	viewers := b.or(200)
 	return b.withAudience(ctx, viewers, nil, func(s *seen) error {
 		return b.addAll(
-			figure{"cost", "CPU of 1,000 requests", s.perThousand(), "s", 0.08, fmt.Sprintf("%d viewers, %s", viewers, s.note())},
+			figure{"cost", "CPU per 1,000 requests", s.perThousand(), "s", 0.08, fmt.Sprintf("%d viewers, %s", viewers, s.note())},
 			figure{"cost", "frame sent to part received, p95", s.frame.P95, "ms", 0, s.stalls()})
 	})
 }
@@ -142,9 +142,9 @@ func (b *bench) static(ctx context.Context) error {
 		return err
 	}
 	return b.addAll(
-		figure{"static", "CPU of 1,000 requests, node", ours.perThousand(), "s", 0, fmt.Sprintf("%d viewers, %s", viewers, ours.note())},
-		figure{"static", "CPU of 1,000 requests, nginx", theirs.perThousand(), "s", 0, fmt.Sprintf("%d clients, %s", viewers, theirs.note())},
-		figure{"static", "node divided by nginx", ours.perThousand() / theirs.perThousand(), "times", 1.5, "same bytes, clients and request rate, one run"})
+		figure{"static", "CPU per 1,000 requests, node", ours.perThousand(), "s", 0, fmt.Sprintf("%d viewers, %s", viewers, ours.note())},
+		figure{"static", "CPU per 1,000 requests, nginx", theirs.perThousand(), "s", 0, fmt.Sprintf("%d clients, %s", viewers, theirs.note())},
+		figure{"static", "ratio of node to nginx", ours.perThousand() / theirs.perThousand(), "times", 1.5, "same bytes, clients and request rate, one run"})
 }
 
 // crowded measures the delay when the core is full.
@@ -153,8 +153,8 @@ func (b *bench) crowded(ctx context.Context) error {
 		with := fmt.Sprintf("%d viewers of %.1f Mbit/s, %s", b.opt.crowd, b.clipMbit(), s.note())
 		return b.addAll(
 			figure{"crowd", "frame sent to part received, p95", s.frame.P95, "ms", 350, with},
-			figure{"crowd", "the same, p50", s.frame.P50, "ms", 0, s.stalls()},
-			figure{"crowd", "RssAnon at most", mb(s.server.AnonPeak), "MB", 0, ""})
+			figure{"crowd", "frame sent to part received, p50", s.frame.P50, "ms", 0, s.stalls()},
+			figure{"crowd", "peak RssAnon", mb(s.server.AnonPeak), "MB", 0, ""})
 	})
 }
 
@@ -201,10 +201,10 @@ func (b *bench) inputs(ctx context.Context) error {
 		mbit := float64(sent()-before) * 8 / 1e6 / server.Wall.Seconds()
 		return b.addAll(
 			figure{
-				"inputs", "CPU of an input of 2.5 Mbit/s", 100 * server.Cores() / mbit * 2.5, "% of a core", 0.5,
-				fmt.Sprintf("%d lives, %.1f Mbit/s in all, load %.0f %%, others %.0f %%", publishers, mbit, 100*load.Cores(), 100*server.Foreign),
+				"inputs", "CPU per 2.5 Mbit/s input", 100 * server.Cores() / mbit * 2.5, "% of a core", 0.5,
+				fmt.Sprintf("%d streams, %.1f Mbit/s in total, load generator %.0f %%, other programs %.0f %%", publishers, mbit, 100*load.Cores(), 100*server.Foreign),
 			},
-			figure{"inputs", "RssAnon at most", mb(server.AnonPeak), "MB", 0, fmt.Sprintf("%d lives", publishers)})
+			figure{"inputs", "peak RssAnon", mb(server.AnonPeak), "MB", 0, fmt.Sprintf("%d streams", publishers)})
 	})
 }
 
@@ -227,7 +227,7 @@ func (b *bench) memory(ctx context.Context) error {
 			return err
 		}
 		return b.addAll(
-			figure{"memory", "RssAnon, one live", anon, "MB", 40, fmt.Sprintf("after %v; at most %.1f MB, on average %.1f MB", fullWindow, mb(u.AnonPeak), mb(u.AnonMean))},
-			figure{"memory", "RSS, one live", rss, "MB", 0, "with the binary's pages"})
+			figure{"memory", "RssAnon, one stream", anon, "MB", 40, fmt.Sprintf("after %v; peak %.1f MB, mean %.1f MB", fullWindow, mb(u.AnonPeak), mb(u.AnonMean))},
+			figure{"memory", "RSS, one stream", rss, "MB", 0, "including the mapped binary"})
 	})
 }

@@ -69,10 +69,10 @@ func (c *trio) comeBack(ctx context.Context) error {
 	}
 	return c.b.addAll(
 		figure{
-			"shelf", "a wiped node is back", joined.Seconds(), "s", 10,
-			fmt.Sprintf("%d videos; from exec until it has its copy of the state and listens; others %.0f %%", c.b.opt.shelf, 100*foreign),
+			"shelf", "recovery time of a wiped node", joined.Seconds(), "s", 10,
+			fmt.Sprintf("%d videos; from exec until the node has replicated the state and is listening; other programs %.0f %%", c.b.opt.shelf, 100*foreign),
 		},
-		figure{"shelf", "and all rows of all nodes were summed up, and are equal", took.Seconds(), "s", 0, "from exec"})
+		figure{"shelf", "time until all state checksums match", took.Seconds(), "s", 0, "from exec"})
 }
 
 // snapshot makes changes through the leader until it has made a snapshot.
@@ -131,16 +131,16 @@ func (c *trio) snapshot(ctx context.Context) error {
 		return err
 	}
 	if len(taken) == 0 {
-		return fmt.Errorf("the node has made no snapshot within %v", snapshotted)
+		return fmt.Errorf("the node took no snapshot within %v", snapshotted)
 	}
 	changes := slices.Concat(all[:]...)
 	during, otherwise := pauses(changes, taken[0])
 	return c.b.addAll(
 		figure{
-			"shelf", "no change acknowledged while a snapshot is made, longest", during.Seconds() * 1000, "ms", 100,
-			fmt.Sprintf("%d videos, %d writers at the leader made %d changes over HTTP; others %.0f %%", c.b.opt.shelf, writers, len(changes), 100*foreign),
+			"shelf", "write pause during a snapshot, max", during.Seconds() * 1000, "ms", 100,
+			fmt.Sprintf("%d videos, %d writers at the leader made %d changes over HTTP; other programs %.0f %%", c.b.opt.shelf, writers, len(changes), 100*foreign),
 		},
-		figure{"shelf", "the same at other times", otherwise.Seconds() * 1000, "ms", 0, fmt.Sprintf("in %v", time.Since(began).Round(time.Second))})
+		figure{"shelf", "write pause outside snapshots, max", otherwise.Seconds() * 1000, "ms", 0, fmt.Sprintf("in %v", time.Since(began).Round(time.Second))})
 }
 
 // change is a time in which something was done.

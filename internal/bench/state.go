@@ -97,9 +97,9 @@ func (b *bench) fill(ctx context.Context, data string) error {
 		all.Go(func() error { return put(ctx, cat, channels[0].ID, i) })
 	}
 	if err := all.Wait(); err != nil {
-		return fmt.Errorf("make %d videos: %w", b.opt.shelf, err)
+		return fmt.Errorf("create %d videos: %w", b.opt.shelf, err)
 	}
-	b.progress("made %d videos in %v", b.opt.shelf, time.Since(began).Round(time.Second))
+	b.progress("created %d videos in %v", b.opt.shelf, time.Since(began).Round(time.Second))
 	return ctx.Err()
 }
 
@@ -165,9 +165,9 @@ func (b *bench) question(ctx context.Context, n *node) error {
 	with := fmt.Sprintf("%d videos", b.opt.shelf)
 	return b.addAll(
 		figure{"state", "list of 20, first page, median", median(first), "ms", 10, with + ", over HTTP"},
-		figure{"state", "list of 20, a page of 200 apart, median", median(far), "ms", 10, "pages from 0 to 20,000"},
+		figure{"state", "list of 20, offsets in steps of 200, median", median(far), "ms", 10, "offsets from 0 to 20,000"},
 		figure{"state", "write acknowledged, median", median(write), "ms", 15, "over HTTP, on disk"},
-		figure{"state", "exec to listening", n.startup.Seconds() * 1000, "ms", 0, with},
+		figure{"state", "start-up time", n.startup.Seconds() * 1000, "ms", 0, with},
 		figure{"state", "RssAnon", anon, "MB", 60, with})
 }
 

@@ -17,7 +17,7 @@ type tape struct {
 func newTape(parent string) (*tape, error) {
 	dir, err := os.MkdirTemp(parent, "tape-")
 	if err != nil {
-		return nil, fmt.Errorf("make a folder for what viewers fetch: %w", err)
+		return nil, fmt.Errorf("create directory for recorded responses: %w", err)
 	}
 	return &tape{dir: dir}, nil
 }
@@ -34,7 +34,7 @@ func (t *tape) keep(playlist bool, body []byte) {
 	}
 	t.n++
 	if err := os.WriteFile(filepath.Join(t.dir, name), body, 0o644); err != nil && t.err == nil {
-		t.err = fmt.Errorf("keep what a viewer fetched: %w", err)
+		t.err = fmt.Errorf("record response: %w", err)
 	}
 	last := &t.turns[len(t.turns)-1]
 	*last = append(*last, name)

@@ -98,7 +98,7 @@ func (c *trio) join(ctx context.Context, n *node, role string) error {
 
 // vote gives all nodes a vote: two together, since two voters are refused.
 func (c *trio) vote(ctx context.Context) error {
-	return c.await(ctx, "all nodes have a vote", func(ctx context.Context) error {
+	return c.await(ctx, "all nodes are voters", func(ctx context.Context) error {
 		s, err := c.nodes[0].control().Status(ctx, false)
 		if err != nil {
 			return err
@@ -112,7 +112,7 @@ func (c *trio) vote(ctx context.Context) error {
 			}
 		}
 		if voters != len(c.nodes) {
-			return fmt.Errorf("%d of %d do", voters, len(c.nodes))
+			return fmt.Errorf("%d of %d nodes are voters", voters, len(c.nodes))
 		}
 		return nil
 	})
@@ -135,14 +135,14 @@ func (c *trio) await(ctx context.Context, what string, holds func(context.Contex
 
 // leader gives the number of the node that leads.
 func (c *trio) leader(ctx context.Context) (at int, err error) {
-	err = c.await(ctx, "a node leads", func(ctx context.Context) error {
+	err = c.await(ctx, "a leader is elected", func(ctx context.Context) error {
 		for i, n := range c.nodes {
 			if s, err := n.control().Status(ctx, false); err == nil && s.Leader == s.Node {
 				at = i
 				return nil
 			}
 		}
-		return errors.New("none does")
+		return errors.New("no leader")
 	})
 	return at, err
 }
@@ -175,7 +175,7 @@ func same(all []control.Status) error {
 		case s.Error != "":
 			return errors.New(s.Error)
 		case s.Applied != first.Applied || s.Hash != first.Hash:
-			return fmt.Errorf("one is at %d with %.8s, another at %d with %.8s", s.Applied, s.Hash, first.Applied, first.Hash)
+			return fmt.Errorf("states differ: index %d with checksum %.8s, index %d with checksum %.8s", s.Applied, s.Hash, first.Applied, first.Hash)
 		}
 	}
 	return nil

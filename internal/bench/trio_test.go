@@ -144,7 +144,7 @@ time=2026-01-01T10:03:00.000Z level=DEBUG msg="starting snapshot up to" by=raft 
 func TestSame(t *testing.T) {
 	a, b := control.Status{Applied: 5, Hash: "x"}, control.Status{Applied: 6, Hash: "x"}
 	broken := control.Status{Applied: 5, Hash: "x", Error: "the disk broke"}
-	for want, all := range map[string][]control.Status{"": {a, a, a}, "one is at 6": {a, a, b}, "the disk broke": {a, broken}} {
+	for want, all := range map[string][]control.Status{"": {a, a, a}, "differ: index 6": {a, a, b}, "the disk broke": {a, broken}} {
 		err := same(all)
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%v: %v, want %q", all, err, want)
@@ -194,7 +194,7 @@ func TestMeasuresACluster(t *testing.T) {
 	if got := run(t.Context(), args, &out, t.Output()); got != 0 {
 		t.Fatalf("ends with %d", got)
 	}
-	for _, want := range []string{"| idle | written to disks by three idle nodes |", "| idle | said by three idle nodes, all together |"} {
+	for _, want := range []string{"| idle | disk writes of three idle nodes |", "| idle | total traffic of three idle nodes |"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("no %q in\n%s", want, out.String())
 		}

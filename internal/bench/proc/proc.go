@@ -55,7 +55,7 @@ func parseMemory(status []byte) (m Memory) {
 func ReadWritten(pid int) (int64, error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", pid))
 	if err != nil {
-		return 0, fmt.Errorf("read what process %d has written: %w", pid, err)
+		return 0, fmt.Errorf("read I/O counters of process %d: %w", pid, err)
 	}
 	return parseWritten(b)
 }
@@ -65,12 +65,12 @@ func parseWritten(io []byte) (int64, error) {
 		if rest, ok := strings.CutPrefix(line, "write_bytes:"); ok {
 			n, err := strconv.ParseInt(strings.TrimSpace(rest), 10, 64)
 			if err != nil {
-				return 0, fmt.Errorf("read what a process has written: %w", err)
+				return 0, fmt.Errorf("parse write_bytes: %w", err)
 			}
 			return n, nil
 		}
 	}
-	return 0, errors.New("read what a process has written: the kernel does not count it")
+	return 0, errors.New("the kernel does not report write_bytes")
 }
 
 // cpu is the user and system time of a process and all its threads, 0 if it has ended.

@@ -116,7 +116,7 @@ func (v *Viewer) follow(ctx context.Context) error {
 }
 
 var (
-	errEmpty = errors.New("less is listed than a player needs to start")
+	errEmpty = errors.New("playlist is too short to start playback")
 	errBlock = errors.New("the playlist cannot be followed part by part")
 	// errStatus is an answer with another status than 200.
 	errStatus = errors.New("unexpected status")
@@ -326,7 +326,7 @@ func Await(ctx context.Context, addr, playlist string) (time.Time, error) {
 		}
 		select {
 		case <-ctx.Done():
-			return time.Time{}, fmt.Errorf("wait for a live: %w", ctx.Err())
+			return time.Time{}, fmt.Errorf("wait for stream: %w", ctx.Err())
 		case <-t.C:
 		}
 	}

@@ -20,7 +20,7 @@ import (
 // Errors of answers and addresses.
 var (
 	ErrLoopback = errors.New("not a loopback address")
-	ErrHTTP     = errors.New("not an HTTP answer")
+	ErrHTTP     = errors.New("malformed HTTP response")
 )
 
 // Response is an answer whose body has gone to the sink.
@@ -86,7 +86,7 @@ func (c *Client) dial(deadline time.Time) error {
 	d := net.Dialer{Deadline: deadline}
 	conn, err := d.DialContext(c.ctx, "tcp", c.addr)
 	if err != nil {
-		return fmt.Errorf("reach the server: %w", err)
+		return fmt.Errorf("connect to server: %w", err)
 	}
 	c.conn = conn
 	c.release = context.AfterFunc(c.ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })
@@ -154,10 +154,10 @@ func readHead(r *bufio.Reader) (head, error) {
 		return h, err
 	}
 	if len(line) < len("HTTP/1.1 200\n") || !bytes.HasPrefix(line, []byte("HTTP/1.")) {
-		return h, fmt.Errorf("%w: it begins with %.40q", ErrHTTP, line)
+		return h, fmt.Errorf("%w: invalid status line %.40q", ErrHTTP, line)
 	}
 	if h.status, err = strconv.Atoi(string(line[9:12])); err != nil || h.status < 100 {
-		return h, fmt.Errorf("%w: it begins with %.40q", ErrHTTP, line)
+		return h, fmt.Errorf("%w: invalid status line %.40q", ErrHTTP, line)
 	}
 	h.closing = line[7] == '0'
 	for {
@@ -173,7 +173,7 @@ func readHead(r *bufio.Reader) (head, error) {
 		switch {
 		case bytes.EqualFold(key, []byte("Content-Length")):
 			if h.length, err = strconv.ParseInt(string(value), 10, 64); err != nil || h.length < 0 {
-				return h, fmt.Errorf("%w: a length of %.20q", ErrHTTP, value)
+				return h, fmt.Errorf("%w: invalid Content-Length %.20q", ErrHTTP, value)
 			}
 		case bytes.EqualFold(key, []byte("Transfer-Encoding")):
 			h.chunked = bytes.EqualFold(value, []byte("chunked"))
@@ -210,7 +210,7 @@ func chunks(r *bufio.Reader, res *Response, sink func([]byte)) error {
 		size, _, _ := bytes.Cut(bytes.TrimSpace(line), []byte(";"))
 		n, err := strconv.ParseInt(string(size), 16, 64)
 		if err != nil || n < 0 {
-			return fmt.Errorf("%w: a chunk of size %.20q", ErrHTTP, size)
+			return fmt.Errorf("%w: invalid chunk size %.20q", ErrHTTP, size)
 		}
 		if err := copyBody(r, res, sink, n); err != nil {
 			return err
