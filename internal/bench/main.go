@@ -2,11 +2,12 @@
 // it in a scratch folder, publishes to it, watches from it, attacks it, and serves the same bytes with nginx beside it. Then
 // it makes clusters of three, and kills nodes of them.
 // Run it in the root of the repository: go run ./internal/bench, or make bench.
+// With -compare, it measures this tree against an earlier revision instead.
 //
 // It owns the order of the sections and the processes that it starts (nodes, nginx, ffmpeg once for the clip): all of
 // them, and the scratch folder, are gone when it ends, also by a signal. Its goroutines are viewers, publishers and
 // attackers; a section waits for those it started. It never speaks to anything but loopback addresses that it has just
-// made, and never measures a build that it did not make, unless -bin names one.
+// made, and never measures a build that it did not make, unless -bin or -baseline-bin names one.
 package main
 
 import (
@@ -43,6 +44,11 @@ type options struct {
 	logs      bool
 	serverCPU int
 	loadCPU   int
+
+	compare     bool
+	baseline    string
+	baselineBin string
+	rounds      int
 }
 
 func (o *options) register(fs *flag.FlagSet) {
@@ -62,6 +68,10 @@ func (o *options) register(fs *flag.FlagSet) {
 	fs.BoolVar(&o.logs, "logs", false, "show the logs of the nodes")
 	fs.IntVar(&o.serverCPU, "server-cpu", 0, "the CPU that servers are pinned to; -1 for any")
 	fs.IntVar(&o.loadCPU, "load-cpu", 1, "the CPU that viewers and publishers are pinned to; -1 for any")
+	fs.BoolVar(&o.compare, "compare", false, "compare with a baseline instead of running sections; a regression exits with status 1")
+	fs.StringVar(&o.baseline, "baseline", "", "git revision for -compare (default: the last release)")
+	fs.StringVar(&o.baselineBin, "baseline-bin", "", "shoal binary for -compare, instead of building -baseline")
+	fs.IntVar(&o.rounds, "rounds", 5, "number of times that -compare measures each binary")
 }
 
 // bench is one run.
@@ -117,7 +127,7 @@ func main() {
 }
 
 // run is main with everything it touches given. It returns the exit status: 0 if all was measured, kept promise or not;
-// 1 if something could not be; 2 for a wrong call.
+// 1 if something could not be, or if -compare found a regression; 2 for a wrong call.
 func run(ctx context.Context, args []string, out, errOut io.Writer) int {
 	fs := flag.NewFlagSet("bench", flag.ContinueOnError)
 	fs.SetOutput(errOut)
@@ -130,8 +140,12 @@ func run(ctx context.Context, args []string, out, errOut io.Writer) int {
 		return 2
 	}
 	chosen, err := choose(o.sections)
-	if err != nil || fs.NArg() > 0 || o.window <= 0 || o.viewers < 0 || o.crowd < 1 || o.shelf < 20 || o.peers < 1 || o.peers > 10_000 || o.told < 1 || o.idle <= 0 || o.onAir <= 0 {
+	if err != nil || fs.NArg() > 0 || o.window <= 0 || o.viewers < 0 || o.crowd < 1 || o.shelf < 20 || o.peers < 1 || o.peers > 10_000 || o.told < 1 || o.idle <= 0 || o.onAir <= 0 || o.rounds < 1 {
 		fmt.Fprintln(errOut, "bench: invalid arguments; use -h to list the flags.", errorText(err))
+		return 2
+	}
+	if o.compare && o.sections+o.json != "" || !o.compare && o.baseline+o.baselineBin != "" {
+		fmt.Fprintln(errOut, "bench: a baseline requires -compare, which cannot be combined with -sections or -json")
 		return 2
 	}
 	err = measure(ctx, o, chosen, out, errOut)
@@ -194,6 +208,9 @@ func measure(ctx context.Context, o options, chosen []section, out, errOut io.Wr
 		if b.bin, err = build(ctx, dir); err != nil {
 			return err
 		}
+	}
+	if o.compare {
+		return b.compare(ctx, out)
 	}
 	var failures []error
 	for _, s := range chosen {

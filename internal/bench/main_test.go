@@ -7,7 +7,6 @@ import (
 	"flag"
 	"net"
 	"os"
-	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"runtime"
@@ -17,13 +16,31 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	testnode "shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
 )
 
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "serve" {
 		os.Exit(standIn(os.Args[2:]))
 	}
-	goleak.VerifyTestMain(m)
+	goleak.VerifyTestMain(nodeMain{m})
+}
+
+// nodeMain lets goleak run the tests through testnode.Main.
+type nodeMain struct{ m *testing.M }
+
+func (n nodeMain) Run() int { return testnode.Main(n.m) }
+
+// realNodeArgs adds the flags that measure the shared test binary, unpinned, with a small clip.
+func realNodeArgs(t *testing.T, args ...string) []string {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("runs real nodes")
+	}
+	return append(args, "-bin", testnode.Binary(t), "-clip", testenv.Path("internal/live/encoder/demo.flv"),
+		"-server-cpu", "-1", "-load-cpu", "-1")
 }
 
 // standIn does what a node does at its ends, when this binary is started as one.
@@ -135,7 +152,16 @@ func TestChoose(t *testing.T) {
 }
 
 func TestWrongCalls(t *testing.T) {
-	for _, args := range [][]string{{"-no-such-flag"}, {"-sections", "x"}, {"-window", "0s"}, {"-crowd", "0"}, {"extra"}} {
+	for _, args := range [][]string{
+		{"-no-such-flag"},
+		{"-sections", "x"},
+		{"-window", "0s"},
+		{"-crowd", "0"},
+		{"extra"},
+		{"-compare", "-rounds", "0"},
+		{"-compare", "-sections", "cost"},
+		{"-baseline", "HEAD"},
+	} {
 		if got := run(t.Context(), args, t.Output(), t.Output()); got != 2 {
 			t.Errorf("%v ends with %d, want 2", args, got)
 		}
@@ -148,18 +174,12 @@ func TestWrongCalls(t *testing.T) {
 	}
 }
 
-// TestMeasuresANode runs the real thing, small: a real node is built, published to and watched.
+// TestMeasuresANode runs the real thing, small: a real node is started, published to and watched.
 func TestMeasuresANode(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds and runs a node")
-	}
-	t.Chdir("../..")
+	t.Parallel()
 	json := filepath.Join(t.TempDir(), "figures.jsonl")
 	var out strings.Builder
-	args := []string{
-		"-sections", "first,delay", "-window", "1s", "-viewers", "3", "-clip", "internal/live/encoder/demo.flv",
-		"-json", json, "-server-cpu", "-1", "-load-cpu", "-1",
-	}
+	args := realNodeArgs(t, "-sections", "first,delay", "-window", "1s", "-viewers", "3", "-json", json)
 	if got := run(t.Context(), args, &out, t.Output()); got != 0 {
 		t.Fatalf("ends with %d", got)
 	}
@@ -179,8 +199,9 @@ func TestPinning(t *testing.T) {
 	if got := b.server(t.Context(), "true", "x").Args; strings.Join(got, " ") != "true x" {
 		t.Errorf("unpinned: %v", got)
 	}
-	if _, err := exec.LookPath("taskset"); err != nil || runtime.NumCPU() < 2 {
-		t.Skip("nothing to pin with, or to")
+	testenv.Program(t, "taskset")
+	if runtime.NumCPU() < 2 {
+		testenv.Missing(t, "pinning needs two CPUs")
 	}
 	b.opt.serverCPU = 1
 	if got := b.server(t.Context(), "true", "x").Args; strings.Join(got, " ") != "taskset -c 1 true x" {

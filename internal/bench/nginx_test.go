@@ -2,7 +2,6 @@ package main
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -10,6 +9,7 @@ import (
 
 	"shoal/internal/bench/proc"
 	"shoal/internal/bench/viewer"
+	"shoal/internal/testkit/testenv"
 )
 
 func TestTape(t *testing.T) {
@@ -39,9 +39,7 @@ func TestTape(t *testing.T) {
 }
 
 func TestReplay(t *testing.T) {
-	if _, err := exec.LookPath("nginx"); err != nil {
-		t.Skip("nginx is not installed")
-	}
+	testenv.Program(t, "nginx")
 	b := testBench(t)
 	tape, err := newTape(b.dir)
 	if err != nil {

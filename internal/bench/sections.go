@@ -28,8 +28,8 @@ func (b *bench) addAll(figures ...figure) error {
 	return nil
 }
 
-// start measures nodes that do nothing.
-func (b *bench) start(ctx context.Context) error {
+// medianStartup returns the time from exec until a new node listens, in milliseconds.
+func (b *bench) medianStartup(ctx context.Context) (float64, error) {
 	var listening []float64
 	for range tries {
 		err := b.with(ctx, 1, func(n *node) error {
@@ -37,10 +37,19 @@ func (b *bench) start(ctx context.Context) error {
 			return nil
 		})
 		if err != nil {
-			return err
+			return 0, err
 		}
 	}
-	err := b.addAll(figure{"start", "start-up time", median(listening), "ms", 300, fmt.Sprintf("median of %d", tries)})
+	return median(listening), nil
+}
+
+// start measures nodes that do nothing.
+func (b *bench) start(ctx context.Context) error {
+	startup, err := b.medianStartup(ctx)
+	if err != nil {
+		return err
+	}
+	err = b.addAll(figure{"start", "start-up time", startup, "ms", 300, fmt.Sprintf("median of %d", tries)})
 	if err != nil {
 		return err
 	}

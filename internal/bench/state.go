@@ -165,7 +165,7 @@ func (b *bench) question(ctx context.Context, n *node) error {
 	with := fmt.Sprintf("%d videos", b.opt.shelf)
 	return b.addAll(
 		figure{"state", "list of 20, first page, median", median(first), "ms", 10, with + ", over HTTP"},
-		figure{"state", "list of 20, offsets in steps of 200, median", median(far), "ms", 10, "offsets from 0 to 20,000"},
+		figure{"state", "list of 20, 200 different pages, median", median(far), "ms", 10, "offsets from 0 to 20,000"},
 		figure{"state", "write acknowledged, median", median(write), "ms", 15, "over HTTP, on disk"},
 		figure{"state", "start-up time", n.startup.Seconds() * 1000, "ms", 0, with},
 		figure{"state", "RssAnon", anon, "MB", 60, with})

@@ -185,12 +185,9 @@ func TestANodeThatIsKilledComesBack(t *testing.T) {
 
 // TestMeasuresACluster runs the real thing, as short as it can be.
 func TestMeasuresACluster(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds and runs nodes")
-	}
-	t.Chdir("../..")
+	t.Parallel()
 	var out strings.Builder
-	args := []string{"-sections", "idle", "-idle", "1s", "-clip", "internal/live/encoder/demo.flv", "-server-cpu", "-1", "-load-cpu", "-1"}
+	args := realNodeArgs(t, "-sections", "idle", "-idle", "1s")
 	if got := run(t.Context(), args, &out, t.Output()); got != 0 {
 		t.Fatalf("ends with %d", got)
 	}
