@@ -9,6 +9,7 @@ import (
 
 	"shoal/federation/rest/shape"
 	"shoal/internal/catalog"
+	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 )
 
@@ -86,6 +87,9 @@ func (c *call) newLive(b *shape.NewLive, settings *catalog.Settings) (n catalog.
 
 // replayPrivacy is what a replay's privacy is to be; 0 if nothing is said of it.
 func replayPrivacy(b *shape.LiveChange, ofLive catalog.Privacy) (catalog.Privacy, error) {
+	if f := b.ReplayFollowsStream; f != nil && *f != (b.ReplaySettings == nil) {
+		return 0, mistake("replayFollowsStream", "must be false with replaySettings and true without it")
+	}
 	if b.ReplaySettings == nil {
 		return 0, nil
 	}
@@ -94,6 +98,28 @@ func replayPrivacy(b *shape.LiveChange, ofLive catalog.Privacy) (catalog.Privacy
 		return 0, mistake("replaySettings.privacy", "may be 5 only if the live has a password itself")
 	}
 	return p, nil
+}
+
+func replayStatus(v *catalog.Video) shape.ReplayStatus {
+	return shape.ReplayStatus{ReplayFollowsStream: !v.Live.ReplayExplicit, ReplayMorePublic: v.ReplayMorePublic()}
+}
+
+// endBeforeLoosening ends the broadcast of a permanent stream whose encoder has disconnected, if
+// next is more public than the stream. The owner considers that broadcast over, but until its end
+// is committed, its media and its replay would take on the new privacy.
+func (c *call) endBeforeLoosening(next *catalog.Privacy) error {
+	v := &c.video
+	if next == nil || v.Live == nil || !v.Live.Permanent || !next.MorePublicThan(v.Privacy) {
+		return nil
+	}
+	s, ok := c.api.Lives.Get(v.LiveID())
+	if !ok || s.State == broadcast.Running {
+		return nil
+	}
+	if err := c.api.Lives.End(c.ctx(), v.LiveID()); !errors.Is(err, broadcast.ErrNotRunning) {
+		return err
+	}
+	return nil
 }
 
 // is says whether a switch was given and is on.
@@ -116,7 +142,7 @@ func (a *API) getLive(c *call, _ *none, _ *none) (shape.LiveVideo, error) {
 	}
 	s := shape.LiveVideo{
 		PermanentLive: l.Permanent, SaveReplay: l.SaveReplay, LatencyMode: int64(l.Latency),
-		Shoal: shape.LiveExtra{RTMPURLs: []string{}, Takeover: int64(l.Takeover), Declared: l.Declared},
+		Shoal: shape.LiveExtra{RTMPURLs: []string{}, Takeover: int64(l.Takeover), Declared: l.Declared, ReplayStatus: replayStatus(&c.video)},
 	}
 	if l.SaveReplay {
 		s.ReplaySettings = &shape.ReplaySettings{Privacy: int64(l.ReplayPrivacy)}
@@ -163,7 +189,7 @@ func (a *API) putLive(c *call, _ *none, b *shape.LiveChange) (none, error) {
 	if err != nil {
 		return none{}, err
 	}
-	if p != 0 {
+	if p != 0 || is(b.ReplayFollowsStream) {
 		change.ReplayPrivacy = &p
 	}
 	if b.LatencyMode != nil {

@@ -182,6 +182,23 @@ func testUpdateLive(t *testing.T, s *stand) {
 		"saveReplay", true, "replaySettings.privacy", 2, "permanentLive", true, "latencyMode", 2, "shoal.takeover", 1)
 	s.begin(live)
 	s.do("alice", "PUT", path, map[string]any{"permanentLive": false}).wantProblem(http.StatusBadRequest, "live_running")
+
+	wantReplay := func(privacy int, follows, morePublic bool) {
+		t.Helper()
+		s.do("alice", "GET", path, nil).want(200).is(
+			"replaySettings.privacy", privacy, "shoal.replayFollowsStream", follows, "shoal.replayMorePublic", morePublic)
+		s.do("alice", "GET", "/api/v1/shoal/studio/"+live.UUID, nil).want(200).is(
+			"replayPrivacy", privacy, "replayFollowsStream", follows, "replayMorePublic", morePublic)
+	}
+	public := map[string]any{"privacy": 1}
+	s.do("alice", "PUT", "/api/v1/videos/"+live.UUID, map[string]any{"privacy": 3}).want(http.StatusNoContent)
+	wantReplay(3, false, false)
+	s.do("alice", "PUT", path, map[string]any{"replaySettings": public}).want(http.StatusNoContent)
+	s.do("alice", "PUT", path, map[string]any{"replayFollowsStream": true, "replaySettings": public}).want(http.StatusBadRequest)
+	s.do("alice", "PUT", path, map[string]any{"replayFollowsStream": false}).want(http.StatusBadRequest)
+	wantReplay(1, false, true)
+	s.do("alice", "PUT", path, map[string]any{"replayFollowsStream": true}).want(http.StatusNoContent)
+	wantReplay(3, true, false)
 }
 
 func testSessions(t *testing.T, s *stand) {

@@ -31,7 +31,7 @@ func (a *API) getStudio(c *call, _ *none, _ *none) (shape.Studio, error) {
 		State: live.State, Viewers: live.Viewers,
 		Samples: []shape.StudioSample{}, Findings: []shape.Finding{},
 		Takeover: int64(v.Live.Takeover), Permanent: v.Live.Permanent, SaveReplay: v.Live.SaveReplay,
-		ReplayPrivacy: int64(v.Live.ReplayPrivacy), Declared: v.Live.Declared,
+		ReplayPrivacy: int64(v.Live.ReplayPrivacy), Declared: v.Live.Declared, ReplayStatus: replayStatus(v),
 	}
 	s.RTMPURL = s.RTMPURLs[0]
 	if c.holdsKey(v) {

@@ -101,7 +101,7 @@ func TestInvalid(t *testing.T) {
 		"live takeover":       {newLive(NewLive{Takeover: 2}), "second encoder"},
 		"live without secret": {newLive(NewLive{Privacy: Protected}), "at least one password"},
 		"change latency":      {second(c.UpdateLive(ctx, live.UUID, LiveChange{Latency: ptr(Latency(0))})), "latency"},
-		"change replay":       {second(c.UpdateLive(ctx, live.UUID, LiveChange{ReplayPrivacy: ptr(Privacy(0))})), "privacy of the replay"},
+		"change replay":       {second(c.UpdateLive(ctx, live.UUID, LiveChange{ReplayPrivacy: ptr(Privacy(9))})), "privacy of the replay"},
 		"change takeover":     {second(c.UpdateLive(ctx, live.UUID, LiveChange{Takeover: ptr(Takeover(-1))})), "second encoder"},
 
 		"session UUID": {second(c.BeginSession(ctx, NewSession{UUID: "x", Video: live.UUID})), "UUID"},

@@ -20,6 +20,7 @@ func TestCorpus(t *testing.T) {
 		fsmtest.Script{Name: "news-1", Run: news},
 		fsmtest.Script{Name: "uploads-1", Run: uploads},
 		fsmtest.Script{Name: "files-1", Run: files},
+		fsmtest.Script{Name: "privacy-2", Run: cutoffScript},
 	)
 }
 

@@ -44,7 +44,7 @@ type NewLive struct {
 type LiveChange struct {
 	Permanent     *bool
 	SaveReplay    *bool
-	ReplayPrivacy *Privacy
+	ReplayPrivacy *Privacy // may be FollowStream
 	Latency       *Latency
 	Takeover      *Takeover
 }
@@ -147,7 +147,7 @@ func (n createLive) Apply(tx *state.Tx) (any, error) {
 		UUID: n.UUID, Name: n.Name, Description: n.Description, Support: n.Support, Category: n.Category, Licence: n.Licence,
 		Language: n.Language, Tags: n.Tags, NSFW: n.NSFW, Privacy: n.Privacy, Comments: n.Comments, Download: n.Download,
 		Channel: channel,
-		Live:    &Live{n.Key, n.Permanent, n.SaveReplay, n.ReplayPrivacy, n.Latency, n.Takeover, false},
+		Live:    &Live{n.Key, n.Permanent, n.SaveReplay, n.ReplayPrivacy, n.Latency, n.Takeover, false, n.ReplayPrivacy != FollowStream},
 	}
 	if err := insertLive(tx, &v); err != nil {
 		return nil, err
@@ -239,7 +239,9 @@ func (updateLive) Kind() string { return "catalog.live.update/1" }
 // configuration says, ErrQuota as CreateLive.
 func (c *Catalog) UpdateLive(ctx context.Context, uuid string, u LiveChange) (Video, error) {
 	var check checker
-	check.privacy("privacy of the replay", u.ReplayPrivacy)
+	if u.ReplayPrivacy != nil && *u.ReplayPrivacy != FollowStream {
+		check.privacy("privacy of the replay", u.ReplayPrivacy)
+	}
 	check.latency(u.Latency)
 	check.takeover(u.Takeover)
 	if err := check.err(); err != nil {

@@ -35,7 +35,7 @@ func TestCreateLive(t *testing.T) {
 	want = Video{
 		ID: 2, UUID: full.UUID, Name: "Full", Description: "d", Support: "s", Category: 1, Licence: 2, Language: "en", Tags: []string{"tt"}, NSFW: true,
 		Privacy: Protected, Comments: 3, State: WaitingForLive, IsLive: true, Channel: ch,
-		Live:    &Live{"My.Key~1", true, true, Private, SmallLatency, NewestWins, false},
+		Live:    &Live{"My.Key~1", true, true, Private, SmallLatency, NewestWins, false, true},
 		Created: got.Created, Updated: got.Created, Published: got.Created,
 	}
 	if !reflect.DeepEqual(got, want) {
@@ -108,7 +108,7 @@ func TestUpdateLive(t *testing.T) {
 		t.Errorf("%+v, %v", got.Live, err)
 	}
 	got, err := c.UpdateLive(ctx, v.UUID, LiveChange{ptr(true), ptr(true), ptr(Public), ptr(HighLatency), ptr(NewestWins)})
-	if want := (Live{v.Live.Key, true, true, Public, HighLatency, NewestWins, false}); err != nil || *got.Live != want {
+	if want := (Live{v.Live.Key, true, true, Public, HighLatency, NewestWins, false, true}); err != nil || *got.Live != want {
 		t.Errorf("%+v, %v; want %+v", got.Live, err, want)
 	}
 	refused(t, "no live", second(c.UpdateLive(ctx, newUUID(), LiveChange{})), ErrNotFound)

@@ -4,7 +4,7 @@ import "shoal/cluster/state"
 
 // Register adds the catalog's commands and tables.
 func Register(reg *state.Registry) {
-	reg.AddSchema(state.Schema{Package: "catalog", Steps: []string{tables, newsTables, elsewhereTables, uploadTables, textTables, departedTables, foundTables, filesTables, viewsTables}, Derived: []string{"video_text"}})
+	reg.AddSchema(state.Schema{Package: "catalog", Steps: []string{tables, newsTables, elsewhereTables, uploadTables, textTables, departedTables, foundTables, filesTables, viewsTables, cutoffTables}, Derived: []string{"video_text"}})
 	reg.Add(
 		createUser{}, updateUser{}, deleteUser{},
 		issueToken{}, refreshToken{}, revokeToken{}, revokeUser{}, createSecret{},
@@ -16,6 +16,7 @@ func Register(reg *state.Registry) {
 		putElsewhere{}, dropElsewhere{}, forgetElsewhere{},
 		createUpload{}, finishUpload{}, failUpload{}, takeUpload{}, putCaption{}, dropCaption{},
 	)
+	reg.AddSince(2, updateVideoV2{}, endSessionV2{})
 }
 
 // tables are version 1. Times are Unix milliseconds, durations nanoseconds, 0 is none.

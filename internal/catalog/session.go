@@ -2,10 +2,12 @@ package catalog
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"shoal/cluster/state"
+	"shoal/internal/media"
 )
 
 // NewSession is a broadcast that begins.
@@ -27,6 +29,8 @@ type EndSession struct {
 	// ReplayUUID and ReplayName are those of a permanent live's replay; "" for a new UUID, and the live's name with the date.
 	ReplayUUID string
 	ReplayName string
+	// Epoch is the broadcast's last epoch. It is zero if no node can still have its media in memory.
+	Epoch media.Epoch
 }
 
 // beginSession opens a broadcast.
@@ -153,7 +157,11 @@ func (c *Catalog) EndSession(ctx context.Context, e EndSession) (replay *Video, 
 	if r := e.Recording; r != nil {
 		end.Recording = &recorded{int64(r.Duration), r.Bytes, r.Width, r.Height, r.Rate, r.HasVideo, r.HasAudio}
 	}
-	return state.Do[*Video](ctx, c.proposer, end)
+	replay, err = state.Do[*Video](ctx, c.proposer, endSessionV2{end, e.Epoch.N, e.Epoch.P})
+	if errors.Is(err, state.ErrNotYet) {
+		return state.Do[*Video](ctx, c.proposer, end)
+	}
+	return replay, err
 }
 
 func (e endSession) Apply(tx *state.Tx) (any, error) {

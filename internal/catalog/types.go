@@ -171,6 +171,9 @@ type Live struct {
 	Takeover      Takeover
 	// Declared says that the configuration sets the live up: only the configuration changes it.
 	Declared bool
+	// ReplayExplicit is true if the owner chose ReplayPrivacy, and false if the replay follows the
+	// stream. It is not encoded, because the results of released commands must not change.
+	ReplayExplicit bool `json:"-"`
 }
 
 // Remote is what a video of another instance has beside what every video has.

@@ -56,7 +56,7 @@ type updateVideo struct {
 func (updateVideo) Kind() string { return "catalog.video.update/1" }
 
 // UpdateVideo changes a video. ErrNotFound for the video or the channel, ErrInvalid, ErrDeclared for another name of a live
-// that the configuration sets up, ErrElsewhere.
+// that the configuration sets up, ErrElsewhere. Tightening a stream's privacy also tightens its pending replay.
 func (c *Catalog) UpdateVideo(ctx context.Context, uuid string, u VideoChange) (Video, error) {
 	var check checker
 	check.line("name", u.Name, minVideoName, maxVideoName)
@@ -83,7 +83,7 @@ func (c *Catalog) UpdateVideo(ctx context.Context, uuid string, u VideoChange) (
 		ms := millis(*u.Original)
 		original = &ms
 	}
-	return state.Do[Video](ctx, c.proposer, updateVideo{
+	return c.proposeVideoUpdate(ctx, updateVideo{
 		UUID: uuid, Name: u.Name, Description: u.Description, Support: u.Support, Category: u.Category, Licence: u.Licence,
 		Language: u.Language, Tags: u.Tags, NSFW: u.NSFW, Privacy: u.Privacy, Comments: u.Comments, Download: u.Download,
 		Channel: u.ChannelID, Original: original, Aspect: u.Aspect, Poster: u.Poster, Passwords: u.PasswordHashes,

@@ -46,7 +46,7 @@ func scanVideo(s scanner) (v Video, err error) {
 		}
 	}
 	if key != nil {
-		v.Live = &Live{*key, *permanent, *saveReplay, *replayPrivacy, *latency, *takeover, *declared}
+		v.Live = &Live{*key, *permanent, *saveReplay, *replayPrivacy, *latency, *takeover, *declared, *replayPrivacy != FollowStream}
 		if v.Live.ReplayPrivacy == 0 {
 			v.Live.ReplayPrivacy = v.Privacy
 		}

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"strings"
 
+	"shoal/internal/live"
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
 )
@@ -12,6 +13,23 @@ import (
 type Gate interface {
 	// Admit judges a request by its query, as it came.
 	Admit(id media.LiveID, query string) Verdict
+}
+
+// WindowGate is a Gate that can withhold an earlier broadcast that is still in memory.
+type WindowGate interface {
+	// AdmitEpoch reports whether a stream's media of the given epoch may be served to a request that
+	// Admit has accepted. ended is true if this node has seen the broadcast end.
+	AdmitEpoch(id media.LiveID, epoch media.Epoch, ended bool) bool
+}
+
+// AdmittedWindow returns the newest window of a rendition, or nil if there is none or the gate
+// withholds it. The gate may be nil.
+func AdmittedWindow(gate Gate, s *live.Stream, r media.RenditionID) *live.Window {
+	w := s.Window(r)
+	if g, ok := gate.(WindowGate); ok && w != nil && !g.AdmitEpoch(s.ID(), w.Last().Init.Epoch, w.Ended) {
+		return nil
+	}
+	return w
 }
 
 // Verdict is what a Gate says.

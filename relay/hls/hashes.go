@@ -30,7 +30,7 @@ func (s *Server) hashes(ctx context.Context, t *target) Answer {
 	b = append(b, '{')
 	var lacking []lack
 	for _, r := range bothRenditions {
-		w := stream.Window(r)
+		w := AdmittedWindow(s.gate, stream, r)
 		if w == nil {
 			continue
 		}

@@ -27,6 +27,12 @@ func (s *Server) hold(ctx context.Context, t *target, r *room, changed <-chan st
 			a.gone = true
 			return a
 		}
+		// The stream may have been made private while an anonymous request was waiting.
+		if s.gate != nil && t.token == "" {
+			if _, refused := s.admit(t.live, ""); refused != nil {
+				return refused.answer(t.kind)
+			}
+		}
 		var a Answer
 		if a, _, changed = s.resolve(t); changed == nil {
 			return s.fetch(ctx, t, a)

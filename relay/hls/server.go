@@ -158,7 +158,7 @@ func (s *Server) resolve(t *target) (a Answer, r *room, changed <-chan struct{})
 	if !ok {
 		return away(noLive, t), nil, nil
 	}
-	w := stream.Window(t.rendition)
+	w := AdmittedWindow(s.gate, stream, t.rendition)
 	if w == nil {
 		a = nothingYet.answer(t.kind)
 		a.elsewhere = t.kind == initKind || t.kind == segmentKind // of an epoch that another node or process cut

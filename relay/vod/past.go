@@ -22,7 +22,8 @@ type past struct {
 	// stream is weak: the live's memory must not be kept for it.
 	stream weak.Pointer[live.Stream]
 	Live
-	said bool // that the recording cannot be read
+	epoch media.Epoch // of the stream at that time; a later one may belong to another broadcast
+	said  bool        // that the recording cannot be read
 }
 
 // pasts are those of all lives that somebody asked for. When a broadcast ends, the library forgets that its live was on
@@ -33,19 +34,19 @@ type pasts struct {
 }
 
 // of finds what is recorded of a stream's broadcast.
-func (p *pasts) of(s *live.Stream, library Library) (Live, bool) {
+func (p *pasts) of(s *live.Stream, epoch media.Epoch, library Library) (Live, bool) {
 	now, running := library.Live(string(s.ID()))
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if running {
-		if old, ok := p.all[s.ID()]; !ok || old.Live != now || old.stream.Value() != s {
+		if old, ok := p.all[s.ID()]; !ok || old.Live != now || old.epoch != epoch || old.stream.Value() != s {
 			maps.DeleteFunc(p.all, func(_ media.LiveID, old past) bool { return old.stream.Value() == nil })
-			p.all[s.ID()] = past{stream: weak.Make(s), Live: now}
+			p.all[s.ID()] = past{stream: weak.Make(s), Live: now, epoch: epoch}
 		}
 		return now, now.Back > 0
 	}
 	old, ok := p.all[s.ID()]
-	return old.Live, ok && old.stream.Value() == s && old.Back > 0
+	return old.Live, ok && old.stream.Value() == s && old.epoch == epoch && old.Back > 0
 }
 
 // complain says whether to log that a live's recording cannot be read: once for a broadcast, not for every segment.
@@ -70,11 +71,15 @@ func (s *Server) running(a *address, r media.RenditionID) (*live.Stream, *live.W
 	if !ok {
 		return nil, nil, Live{}, noPast
 	}
-	l, ok := s.pasts.of(stream, s.library)
+	w := hls.AdmittedWindow(s.gate, stream, r)
+	var epoch media.Epoch
+	if w != nil {
+		epoch = w.Last().Init.Epoch
+	}
+	l, ok := s.pasts.of(stream, epoch, s.library)
 	if !ok {
 		return nil, nil, Live{}, noPast
 	}
-	w := stream.Window(r)
 	if w == nil {
 		return nil, nil, Live{}, nothingYet
 	}

@@ -17,11 +17,12 @@ type NewLive struct {
 
 // LiveChange is a change of what a live has beside every video.
 type LiveChange struct {
-	SaveReplay     *bool           `json:"saveReplay"`
-	PermanentLive  *bool           `json:"permanentLive"`
-	ReplaySettings *ReplaySettings `json:"replaySettings"`
-	LatencyMode    *int64          `json:"latencyMode" enum:"1,2,3"`
-	Takeover       *int64          `json:"takeover" enum:"0,1" doc:"Shoal's own: 0 refuses a second encoder with the same key while the first sends; 1 sends the first away."`
+	SaveReplay          *bool           `json:"saveReplay"`
+	PermanentLive       *bool           `json:"permanentLive"`
+	ReplaySettings      *ReplaySettings `json:"replaySettings"`
+	ReplayFollowsStream *bool           `json:"replayFollowsStream" doc:"Shoal extension: true gives the replay the privacy and passwords of the stream, which is the default for a new stream. False requires replaySettings; true excludes it."`
+	LatencyMode         *int64          `json:"latencyMode" enum:"1,2,3"`
+	Takeover            *int64          `json:"takeover" enum:"0,1" doc:"Shoal's own: 0 refuses a second encoder with the same key while the first sends; 1 sends the first away."`
 }
 
 // CreatedVideo says which video was made.
@@ -53,6 +54,13 @@ type LiveExtra struct {
 	RTMPURLs []string `json:"rtmpUrls" doc:"All addresses under which an encoder may reach a node, the best first: those of the node that was asked, then those of the others; empty for who may not manage the live."`
 	Takeover int64    `json:"takeover"`
 	Declared bool     `json:"declared" doc:"The node's configuration sets the live up: only there it can be changed."`
+	ReplayStatus
+}
+
+// ReplayStatus relates the privacy of the next replay to that of its stream.
+type ReplayStatus struct {
+	ReplayFollowsStream bool `json:"replayFollowsStream" doc:"The replay gets the privacy and passwords that the stream has when the broadcast ends."`
+	ReplayMorePublic    bool `json:"replayMorePublic" doc:"The replay will be more public than the stream. Clients should warn the owner."`
 }
 
 // LiveSession is one broadcast of a live.

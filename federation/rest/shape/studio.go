@@ -25,6 +25,7 @@ type Studio struct {
 	SaveReplay    bool            `json:"saveReplay"`
 	ReplayPrivacy int64           `json:"replayPrivacy"`
 	Declared      bool            `json:"declared"`
+	ReplayStatus
 }
 
 // StudioSession is the broadcast that runs or ran last.

@@ -27,6 +27,7 @@ const (
 type Catalog interface {
 	Index() uint64
 	Video(ctx context.Context, ref string) (catalog.Video, error)
+	Cutoff(ctx context.Context, uuid string) (catalog.Cutoff, error)
 }
 
 // Tokens checks media tokens.
@@ -42,16 +43,30 @@ type Library struct {
 
 	mu    sync.RWMutex
 	index uint64 // of the state that known was read from
-	known map[string]*catalog.Video
+	known map[string]*entry
+}
+
+// entry is the cached state of one video.
+type entry struct {
+	catalog.Video
+	cutoff catalog.Cutoff
 }
 
 // New makes a library.
 func New(c Catalog, t Tokens, log *slog.Logger) *Library {
-	return &Library{catalog: c, tokens: t, log: log, known: map[string]*catalog.Video{}}
+	return &Library{catalog: c, tokens: t, log: log, known: map[string]*entry{}}
 }
 
 // Video finds a video by its UUID. What it points to is shared: it must not be changed.
 func (l *Library) Video(uuid string) (*catalog.Video, bool) {
+	e, ok := l.lookup(uuid)
+	if !ok {
+		return nil, false
+	}
+	return &e.Video, true
+}
+
+func (l *Library) lookup(uuid string) (*entry, bool) {
 	index := l.catalog.Index()
 	l.mu.RLock()
 	v := l.known[uuid]
@@ -62,21 +77,26 @@ func (l *Library) Video(uuid string) (*catalog.Video, bool) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	found, err := l.catalog.Video(ctx, uuid)
+	v = new(entry)
+	var err error
+	// The cutoff is read second, so that it is never older than the privacy it is used with.
+	if v.Video, err = l.catalog.Video(ctx, uuid); err == nil {
+		v.cutoff, err = l.catalog.Cutoff(ctx, v.UUID)
+	}
 	if err != nil {
 		if !errors.Is(err, catalog.ErrNotFound) {
-			l.log.Error("a video could not be looked up", "video", uuid, "error", err)
+			l.log.Error("video lookup failed", "video", uuid, "error", err)
 		}
 		return nil, false
 	}
-	if found.UUID != uuid { // an address has one spelling, so that caches hold a file once
+	if v.UUID != uuid { // an address has one spelling, so that caches hold a file once
 		return nil, false
 	}
-	l.remember(index, &found)
-	return &found, true
+	l.remember(index, v)
+	return v, true
 }
 
-func (l *Library) remember(index uint64, v *catalog.Video) {
+func (l *Library) remember(index uint64, v *entry) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
@@ -112,4 +132,11 @@ func (l *Library) Admit(id media.LiveID, token string) Access {
 		return Forbidden
 	}
 	return Admitted
+}
+
+// AdmitEpoch reports whether a stream's buffered media of the given epoch may be served (see
+// catalog.Cutoff). Every output protocol must call it after Admit.
+func (l *Library) AdmitEpoch(id media.LiveID, epoch media.Epoch, ended bool) bool {
+	e, ok := l.lookup(string(id))
+	return ok && e.cutoff.Allows(epoch, ended)
 }

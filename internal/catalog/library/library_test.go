@@ -22,6 +22,8 @@ type shelf struct {
 
 func (s *shelf) Index() uint64 { return s.index }
 
+func (s *shelf) Cutoff(context.Context, string) (catalog.Cutoff, error) { return catalog.Cutoff{}, nil }
+
 func (s *shelf) Video(_ context.Context, ref string) (catalog.Video, error) {
 	s.asked++
 	if ref != s.video.UUID && ref != s.video.Alias {

@@ -146,6 +146,9 @@ func (a *actor) publish(ctx context.Context, d *Live, r Request) (*Session, erro
 		}
 	}
 	stream, from := a.open(ctx, at)
+	if from.Discontinuity && (open.created || stream.Info().Ended) {
+		from = a.dropPreviousBroadcast(ctx, stream, from)
+	}
 	s := newSession(a, stream, epoch, r, d.Limits)
 	s.cutter = a.lives.Cut(a.id, epoch, from, output{s})
 	a.record(ctx, &open, stream)
@@ -235,6 +238,17 @@ func (a *actor) open(ctx context.Context, at media.Position) (*live.Stream, medi
 		stream.Skip(at)
 	}
 	return stream, ahead(stream.Position(), at)
+}
+
+// dropPreviousBroadcast discards the stream's buffered media and returns the position at which the
+// new broadcast starts. It skips one media sequence number. A playlist cannot span a gap, so every
+// node that relays the stream discards its copy too, even if it missed the end of the previous
+// broadcast or runs an older version.
+func (a *actor) dropPreviousBroadcast(ctx context.Context, stream *live.Stream, from media.Position) media.Position {
+	a.lives.abandon(ctx, a.id)
+	from.Segment++
+	stream.Skip(from)
+	return from
 }
 
 // record begins a recording if there is to be one and none is made. Better a live without a recording than none.

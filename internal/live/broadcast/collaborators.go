@@ -54,6 +54,8 @@ type Open struct {
 	Live    Live
 	Start   time.Time
 	Ended   bool // it has ended since: Begin was told its UUID again
+
+	created bool // the connecting encoder starts this broadcast instead of resuming it
 }
 
 // Outcome is how a broadcast ended.
@@ -61,6 +63,8 @@ type Outcome struct {
 	At       time.Time
 	Recorded *Recorded // nil if nothing was recorded
 	Error    string    // what went wrong, for its owner; "" if nothing did
+	// Epoch is the last epoch of the broadcast. The journal stores it separately.
+	Epoch media.Epoch `json:"-"`
 }
 
 // Recorder keeps what is broadcast. Safe for concurrent use.

@@ -134,6 +134,9 @@ func (a *actor) writeEnd(ctx context.Context, session string, at time.Time) erro
 			return nil
 		}
 		if err == nil {
+			a.mu.Lock()
+			o.Epoch = a.epoch
+			a.mu.Unlock()
 			err = a.lives.Register.End(ctx, a.name(), o)
 		}
 		if err == nil || ctx.Err() != nil {

@@ -29,15 +29,19 @@ func TestOneBroadcastOverALoss(t *testing.T) {
 		if len(f.recorder.began) != 1 || f.recorder.finished != 1 || len(f.book.ended) != 1 {
 			t.Errorf("recordings %v, finished %d, ends %d", f.recorder.began, f.recorder.finished, len(f.book.ended))
 		}
-		if o := f.book.ended[0]; o.Recorded == nil || o.Recorded.Duration != time.Minute || o.Error != "" {
+		if o := f.book.ended[0]; o.Recorded == nil || o.Recorded.Duration != time.Minute || o.Error != "" || o.Epoch.N != 2 {
 			t.Errorf("outcome: %+v", o)
 		}
 		s = f.publish()
 		if next, _ := f.lives.Get(id); next.Session == first.Session {
 			t.Error("a new broadcast has the old one's name")
 		}
-		if from := f.recorder.began[1]; from != 2 {
-			t.Errorf("the second recording begins at %d, which belongs to the first", from)
+		if from := f.recorder.began[1]; from != 3 {
+			t.Errorf("the second recording begins at %d, want 3", from)
+		}
+		stream, _ := f.hub.Stream(id)
+		if w := stream.Window(media.Main); w.First().Number != 3 || w.Segment(0) != nil || w.Segment(1) != nil {
+			t.Error("the second broadcast still has segments of the first")
 		}
 		s.Close(Lost)
 		f.close()

@@ -77,6 +77,7 @@ func (l *Lives) settle(ctx context.Context, id media.LiveID) error {
 
 // write writes down a broadcast that has ended. into is not empty if it is a part of that broadcast.
 func (l *Lives) write(ctx context.Context, p *pending) (into string, err error) {
+	p.Outcome.Epoch = p.Epoch
 	c := l.cluster()
 	if c != nil {
 		short, cancel := context.WithTimeout(ctx, vigil)

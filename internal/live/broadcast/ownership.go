@@ -77,6 +77,7 @@ func sleep(ctx context.Context, d time.Duration) bool {
 // later.
 func (l *Lives) begin(ctx context.Context, d *Live, now time.Time) (open Open, unopened bool, err error) {
 	name := uuid.NewString()
+	defer func() { open.created = open.Session == name }()
 	if l.cluster() == nil || !l.Provisional {
 		if err := l.settle(ctx, d.ID); err != nil {
 			return Open{}, false, err

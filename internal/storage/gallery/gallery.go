@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"os"
 	"sync"
 	"time"
@@ -30,11 +31,14 @@ const (
 	patience = 15 * time.Second
 	// cards is how many drawn cards are kept, of some 40 KB each: several pages of a list.
 	cards = 128
+	// recheckInterval is how often running streams that are not public are checked for a change.
+	recheckInterval = 2 * time.Second
 )
 
 // Catalog is what the gallery needs of the catalog.
 type Catalog interface {
 	Video(ctx context.Context, ref string) (catalog.Video, error)
+	Cutoff(ctx context.Context, uuid string) (catalog.Cutoff, error)
 	UpdateVideo(ctx context.Context, uuid string, c catalog.VideoChange) (catalog.Video, error)
 }
 
@@ -87,26 +91,47 @@ func (g *Gallery) Want(uuid string) {
 	select {
 	case g.wanted <- uuid:
 	default:
-		g.log.Warn("a video gets no picture: too many at once", "video", uuid)
+		g.log.Warn("thumbnail skipped: queue is full", "video", uuid)
 	}
 }
 
 // Run makes pictures until ctx ends.
 func (g *Gallery) Run(ctx context.Context) error {
+	postponed := map[string]bool{}
+	var recheck <-chan time.Time
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case uuid := <-g.wanted:
-			switch err := g.make(ctx, uuid); {
-			case err == nil, ctx.Err() != nil, errors.Is(err, catalog.ErrNotFound):
-			case errors.Is(err, poster.ErrNoDecoder):
-				g.log.Debug("ffmpeg is not installed: pictures come from the studio's preview", "video", uuid)
-			default:
-				g.log.Warn("a picture could not be made", "video", uuid, "error", err)
+			if !g.capture(ctx, uuid) {
+				postponed[uuid] = true
 			}
+		case <-recheck:
+			recheck = nil
+			maps.DeleteFunc(postponed, func(uuid string, _ bool) bool { return g.capture(ctx, uuid) })
+		}
+		if recheck == nil && len(postponed) > 0 {
+			recheck = time.After(recheckInterval)
 		}
 	}
+}
+
+// errNotPublic postpones the thumbnail of a running stream until the stream is public.
+var errNotPublic = errors.New("stream is not public")
+
+// capture generates a thumbnail and logs failures. It returns false if it must be called again.
+func (g *Gallery) capture(ctx context.Context, uuid string) (done bool) {
+	switch err := g.make(ctx, uuid); {
+	case err == nil, ctx.Err() != nil, errors.Is(err, catalog.ErrNotFound):
+	case errors.Is(err, errNotPublic):
+		return false
+	case errors.Is(err, poster.ErrNoDecoder):
+		g.log.Debug("ffmpeg is not installed; thumbnails come from the studio preview", "video", uuid)
+	default:
+		g.log.Warn("thumbnail generation failed", "video", uuid, "error", err)
+	}
+	return true
 }
 
 func (g *Gallery) make(ctx context.Context, uuid string) error {
@@ -114,9 +139,15 @@ func (g *Gallery) make(ctx context.Context, uuid string) error {
 	if err != nil || v.Poster != 0 {
 		return err
 	}
+	if !v.AllowsFrameCapture() {
+		if v.State == catalog.Published {
+			return errNotPublic
+		}
+		return nil
+	}
 	var c Clip
 	if v.IsLive {
-		c, err = g.first(ctx, v.LiveID())
+		c, err = g.first(ctx, v.LiveID(), v.State == catalog.Published)
 	} else {
 		c, err = g.clips.Clip(ctx, &v)
 	}
@@ -130,9 +161,13 @@ func (g *Gallery) make(ctx context.Context, uuid string) error {
 	if err != nil {
 		return err
 	}
+	access := v.Access
 	// Somebody may have chosen one meanwhile.
 	if v, err = g.catalog.Video(ctx, uuid); err != nil || v.Poster != 0 {
 		return err
+	}
+	if v.IsLive && v.Access != access {
+		return errNotPublic // the frame may have been broadcast under another privacy
 	}
 	version, err := g.put(uuid, set)
 	if err != nil {
@@ -146,21 +181,29 @@ func (g *Gallery) make(ctx context.Context, uuid string) error {
 }
 
 // first waits for the first whole segment of a live that begins with a keyframe.
-func (g *Gallery) first(ctx context.Context, id media.LiveID) (Clip, error) {
+func (g *Gallery) first(ctx context.Context, id media.LiveID, running bool) (Clip, error) {
+	cutoff, err := g.catalog.Cutoff(ctx, string(id))
+	if err != nil {
+		return Clip{}, err
+	}
 	late := time.NewTimer(patience)
 	defer late.Stop()
 	look := time.NewTicker(500 * time.Millisecond)
 	defer look.Stop()
 	for {
 		if s, ok := g.streams.Stream(id); ok {
-			if c, done := clipOf(s.Window(media.Main)); done {
+			w := s.Window(media.Main)
+			switch c, done := clipOf(w); {
+			case done && cutoff.Allows(w.Last().Init.Epoch, w.Ended):
 				return c, nil
+			case s.Info().Ended && !running:
+				return Clip{}, nil
 			}
 		}
 		select {
 		case <-look.C:
 		case <-late.C:
-			return Clip{}, fmt.Errorf("take a picture of a live: nothing to see for %v", patience)
+			return Clip{}, fmt.Errorf("capture thumbnail: no complete video segment within %v", patience)
 		case <-ctx.Done():
 			return Clip{}, ctx.Err()
 		}
@@ -207,7 +250,7 @@ func (g *Gallery) put(uuid string, set poster.Set) (version int64, err error) {
 		g.store.PutPoster(uuid, version, blob.Preview, set.Preview),
 	)
 	if err != nil {
-		return 0, fmt.Errorf("keep a picture: %w", err)
+		return 0, fmt.Errorf("store thumbnail: %w", err)
 	}
 	return version, nil
 }
@@ -254,7 +297,7 @@ func (g *Gallery) card(name, channel string) (poster.Set, error) {
 	}
 	set, err := poster.Card(name, channel)
 	if err != nil {
-		return poster.Set{}, fmt.Errorf("draw a card: %w", err)
+		return poster.Set{}, fmt.Errorf("draw placeholder thumbnail: %w", err)
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()

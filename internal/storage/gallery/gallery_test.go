@@ -27,6 +27,8 @@ type shelf struct {
 	meet  func() // called between the making of a picture and its keeping
 }
 
+func (s *shelf) Cutoff(context.Context, string) (catalog.Cutoff, error) { return catalog.Cutoff{}, nil }
+
 func (s *shelf) Video(context.Context, string) (catalog.Video, error) {
 	v := s.video
 	if s.meet != nil {

@@ -136,7 +136,7 @@ func opened(s *catalog.Session, l broadcast.Live, set *catalog.Settings) broadca
 
 // End implements broadcast.Register.
 func (r *Register) End(ctx context.Context, session string, o broadcast.Outcome) error {
-	e := catalog.EndSession{UUID: session, At: o.At, Error: o.Error, ReplayUUID: uuid.NewString()}
+	e := catalog.EndSession{UUID: session, At: o.At, Error: o.Error, ReplayUUID: uuid.NewString(), Epoch: o.Epoch}
 	if k := o.Recorded; k != nil && k.Duration > 0 {
 		e.Recording = &catalog.Recording{
 			Session: session, Duration: k.Duration, Bytes: k.Bytes,

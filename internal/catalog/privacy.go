@@ -1,0 +1,95 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+
+	"shoal/cluster/state"
+)
+
+// FollowStream is the replay privacy setting that gives a replay the privacy and passwords that its
+// stream has when the broadcast ends.
+const FollowStream Privacy = 0
+
+// MorePublicThan reports whether p reaches viewers that other excludes. The order is Public,
+// Unlisted, Internal and Protected, Private. Internal and Protected admit different viewers, so
+// each is more public than the other.
+func (p Privacy) MorePublicThan(other Privacy) bool {
+	switch {
+	case p == other, p == Private, other == Public:
+		return false
+	case other == Unlisted:
+		return p == Public
+	}
+	return true
+}
+
+// ReplayMorePublic reports whether v is a stream whose next replay will be more public than v.
+func (v *Video) ReplayMorePublic() bool {
+	// A Protected replay shares the stream's passwords, or is Private if the stream has none.
+	l := v.Live
+	return l != nil && l.SaveReplay && l.ReplayPrivacy != Protected && l.ReplayPrivacy.MorePublicThan(v.Privacy)
+}
+
+// AllowsFrameCapture reports whether a frame of v may become its thumbnail automatically. A
+// stream's thumbnail outlives the broadcast and becomes visible if the stream is made public later.
+func (v *Video) AllowsFrameCapture() bool { return !v.IsLive || v.Privacy == Public }
+
+// tightenReplay returns the command that restricts v's pending replay when v's privacy changes to
+// next, and whether one is needed. The new setting is never more public than the owner's choice,
+// whatever privacy the stream gets later.
+func tightenReplay(v *Video, next Privacy) (updateLive, bool) {
+	l := v.Live
+	if l == nil || !l.ReplayExplicit || !v.Privacy.MorePublicThan(next) || !l.ReplayPrivacy.MorePublicThan(next) {
+		return updateLive{}, false
+	}
+	setting := next
+	switch {
+	case l.ReplayPrivacy == Public:
+		setting = FollowStream
+	case next.MorePublicThan(l.ReplayPrivacy):
+		setting = Private
+	}
+	return updateLive{UUID: v.UUID, ReplayPrivacy: &setting}, true
+}
+
+// updateVideoV2 is updateVideo, and tightens a stream's pending replay in the same transaction.
+type updateVideoV2 struct{ updateVideo }
+
+func (updateVideoV2) Kind() string { return "catalog.video.update/2" }
+
+func (u updateVideoV2) Apply(tx *state.Tx) (any, error) {
+	v, err := ownVideo(tx, u.UUID)
+	if err != nil {
+		return nil, err
+	}
+	next := v.Privacy
+	set(&next, u.Privacy)
+	if tighten, ok := tightenReplay(&v, next); ok {
+		if _, err := tighten.Apply(tx); err != nil {
+			return nil, err
+		}
+	}
+	return u.updateVideo.Apply(tx)
+}
+
+// proposeVideoUpdate applies u and tightens the pending replay. During a rolling upgrade that takes
+// two commands. The replay goes first, so that a failure in between exposes nothing.
+func (c *Catalog) proposeVideoUpdate(ctx context.Context, u updateVideo) (Video, error) {
+	v, err := state.Do[Video](ctx, c.proposer, updateVideoV2{u})
+	if !errors.Is(err, state.ErrNotYet) {
+		return v, err
+	}
+	if u.Privacy != nil {
+		if v, err = c.Video(ctx, u.UUID); err != nil {
+			return Video{}, err
+		}
+		if tighten, ok := tightenReplay(&v, *u.Privacy); ok {
+			// ErrNotFound means that the stream has just become its replay, which u then updates.
+			if _, err := c.proposer.Propose(ctx, tighten); err != nil && !isNotFound(err) {
+				return Video{}, err
+			}
+		}
+	}
+	return state.Do[Video](ctx, c.proposer, u)
+}
