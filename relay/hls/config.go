@@ -32,13 +32,13 @@ func DefaultConfig() Config {
 func (c Config) Validate() error {
 	var errs []error
 	if !(c.PartHoldBack >= 3 && c.PartHoldBack <= 30) {
-		errs = append(errs, fmt.Errorf("part_hold_back is %v: give 3 to 30 part targets", c.PartHoldBack))
+		errs = append(errs, fmt.Errorf("part_hold_back is %v: must be between 3 and 30 part targets", c.PartHoldBack))
 	}
 	if c.MaxHeld < 1 || c.MaxHeld > 1_000_000 {
-		errs = append(errs, fmt.Errorf("max_held is %d: give 1 to 1,000,000 requests", c.MaxHeld))
+		errs = append(errs, fmt.Errorf("max_held is %d: must be between 1 and 1,000,000", c.MaxHeld))
 	}
 	if c.MaxHeldPerLive < 1 || c.MaxHeldPerLive > c.MaxHeld {
-		errs = append(errs, fmt.Errorf("max_held_per_live is %d: give 1 to max_held (%d) requests", c.MaxHeldPerLive, c.MaxHeld))
+		errs = append(errs, fmt.Errorf("max_held_per_live is %d: must be between 1 and max_held (%d)", c.MaxHeldPerLive, c.MaxHeld))
 	}
 	return errors.Join(errs...)
 }

@@ -74,7 +74,7 @@ func (s *Server) admit(id media.LiveID, query string) (token string, refused *re
 }
 
 // NotPublic is what somebody is told who asks for media that is not public.
-const NotPublic = "this video is not public: watch it on its page, or ask for its addresses again (each carries a " +
-	m3u8.TokenKey + " that is good for some hours)"
+const NotPublic = "this video is not public: watch it on its page, or request new playback URLs (each includes a " +
+	m3u8.TokenKey + " that expires after a few hours)"
 
 var notPublic = newProblem(http.StatusForbidden, NotPublic)

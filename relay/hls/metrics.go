@@ -56,21 +56,21 @@ type metrics struct {
 
 func newMetrics(reg prometheus.Registerer, held func() int64) (*metrics, error) {
 	requests := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "shoal_hls_requests_total", Help: "Requests for lives by HLS, by what was asked for and class of the answer.",
+		Name: "shoal_hls_requests_total", Help: "Live HLS requests, by resource type and response class.",
 	}, []string{"kind", "class"})
 	bytes := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "shoal_hls_sent_bytes_total", Help: "Bytes of content sent by HLS.",
+		Name: "shoal_hls_sent_bytes_total", Help: "Content bytes sent over HLS.",
 	}, []string{"kind"})
 	waiting := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "shoal_hls_held_requests", Help: "Requests that wait for what they asked for.",
+		Name: "shoal_hls_held_requests", Help: "Blocking requests waiting for a playlist update or part.",
 	}, func() float64 { return float64(held()) })
 	buckets := prometheus.ExponentialBuckets(10e-6, 2, 12) // 10 µs to 20 ms
 	m := &metrics{
 		render: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "shoal_hls_render_seconds", Help: "Time to write a playlist.", Buckets: buckets,
+			Name: "shoal_hls_render_seconds", Help: "Time taken to render a playlist.", Buckets: buckets,
 		}),
 		compress: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "shoal_hls_compress_seconds", Help: "Time to compress a playlist.", Buckets: buckets,
+			Name: "shoal_hls_compress_seconds", Help: "Time taken to compress a playlist.", Buckets: buckets,
 		}),
 	}
 	var errs []error
@@ -78,7 +78,7 @@ func newMetrics(reg prometheus.Registerer, held func() int64) (*metrics, error) 
 		errs = append(errs, reg.Register(c))
 	}
 	if err := errors.Join(errs...); err != nil {
-		return nil, fmt.Errorf("register the metrics of HLS: %w", err)
+		return nil, fmt.Errorf("register HLS metrics: %w", err)
 	}
 	for k, kind := range kindNames {
 		m.bytes[k] = bytes.WithLabelValues(kind)

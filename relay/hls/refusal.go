@@ -35,19 +35,19 @@ func (r *refusal) answer(k kind) Answer {
 }
 
 var (
-	badMethod = newRefusal(http.StatusMethodNotAllowed, "A live is only read: use GET, HEAD or OPTIONS.", "Allow", methods)
+	badMethod = newRefusal(http.StatusMethodNotAllowed, "Method not allowed: use GET, HEAD or OPTIONS.", "Allow", methods)
 
-	noFile       = newRefusal(http.StatusNotFound, "There is no such file in a live: start from its master.m3u8.")
-	noLive       = newRefusal(http.StatusNotFound, "No live with this address is on air here: look for it on the instance's pages.")
-	nothingYet   = newRefusal(http.StatusNotFound, "The live has nothing to show yet: ask again in a second.")
-	notHere      = newRefusal(http.StatusNotFound, "The live does not have this file, or no longer, or another came in its place: reload the playlist.")
-	badNumber    = newRefusal(http.StatusBadRequest, "_HLS_msn and _HLS_part are whole numbers from 0 on.")
-	partAlone    = newRefusal(http.StatusBadRequest, "_HLS_part needs _HLS_msn beside it.")
-	tooFarAhead  = newRefusal(http.StatusBadRequest, "_HLS_msn is more than two segments ahead of the live: reload the playlist without it.")
-	outOfRange   = newRefusal(http.StatusRequestedRangeNotSatisfiable, "The file does not have this range of bytes: ask for less.", "Accept-Ranges", "bytes")
-	notCome      = newRefusal(http.StatusServiceUnavailable, "The node that has this file cannot be reached: ask again in a second, or ask another node.", "Retry-After", "1")
-	overdue      = newRefusal(http.StatusServiceUnavailable, "Nothing new came for six seconds, the live is interrupted: ask again.", "Retry-After", "1")
-	tooManyHeld  = newRefusal(http.StatusServiceUnavailable, "Too many requests wait for the live here: ask again in a second, or ask another node.", "Retry-After", "1")
-	nodeStops    = newRefusal(http.StatusServiceUnavailable, "The node is stopping: ask again in a second, or ask another node.", "Retry-After", "1")
+	noFile       = newRefusal(http.StatusNotFound, "File not found: start from the stream's master.m3u8.")
+	noLive       = newRefusal(http.StatusNotFound, "Stream not found or offline: check the URL on the stream's page.")
+	nothingYet   = newRefusal(http.StatusNotFound, "The stream has no media yet: try again in a second.")
+	notHere      = newRefusal(http.StatusNotFound, "File not found, expired or replaced: reload the playlist.")
+	badNumber    = newRefusal(http.StatusBadRequest, "_HLS_msn and _HLS_part must be non-negative integers.")
+	partAlone    = newRefusal(http.StatusBadRequest, "_HLS_part requires _HLS_msn.")
+	tooFarAhead  = newRefusal(http.StatusBadRequest, "_HLS_msn is more than two segments ahead of the live edge: reload the playlist without it.")
+	outOfRange   = newRefusal(http.StatusRequestedRangeNotSatisfiable, "Range not satisfiable: request a byte range within the file.", "Accept-Ranges", "bytes")
+	notCome      = newRefusal(http.StatusServiceUnavailable, "The server that stores this file is unreachable: try again in a second or use another server.", "Retry-After", "1")
+	overdue      = newRefusal(http.StatusServiceUnavailable, "The stream is interrupted (no new media for six seconds): try again.", "Retry-After", "1")
+	tooManyHeld  = newRefusal(http.StatusServiceUnavailable, "Too many pending requests: try again in a second or use another server.", "Retry-After", "1")
+	nodeStops    = newRefusal(http.StatusServiceUnavailable, "The server is shutting down: try again in a second or use another server.", "Retry-After", "1")
 	preflightAll = Answer{Status: http.StatusNoContent, Fields: preflightFields, kind: otherKind}
 )

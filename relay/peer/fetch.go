@@ -26,7 +26,7 @@ const (
 )
 
 // ErrAbsent says that bytes could not be had from any node.
-var ErrAbsent = errors.New("no node that is in reach has it")
+var ErrAbsent = errors.New("not found on any reachable node")
 
 // key names a part.
 type key struct {
@@ -205,7 +205,7 @@ func (r *Relay) requested(a *asked, node string, err error) {
 		return
 	}
 	r.metrics.fetches.WithLabelValues("failed").Inc()
-	r.Log.Debug("parts of a live could not be fetched", "live", a.live, "node", node, "segment", a.segment, "error", err)
+	r.Log.Debug("failed to fetch stream parts", "live", a.live, "node", node, "segment", a.segment, "error", err)
 }
 
 // arrival is a part that has come, or word that something of it has.
@@ -242,7 +242,7 @@ func (r *Relay) request(ctx context.Context, node string, s *live.Stream, a *ask
 	for range a.parts {
 		kind, body, err := readFrame(br)
 		if err != nil {
-			return fmt.Errorf("read a part: %w", err)
+			return fmt.Errorf("read part: %w", err)
 		}
 		if kind != partFrame {
 			return ErrAbsent
@@ -253,7 +253,7 @@ func (r *Relay) request(ctx context.Context, node string, s *live.Stream, a *ask
 			return err
 		}
 		if !slices.Contains(a.parts, n) || int64(n) >= int64(len(g.Parts)) {
-			return fmt.Errorf("%w: part %d was not asked for", errFrame, n)
+			return fmt.Errorf("%w: part %d was not requested", errFrame, n)
 		}
 		chunks, err := r.readPart(br, a, g.Parts[n], int(count), func() error { return say(arrival{number: n}) })
 		if err != nil {
@@ -277,10 +277,10 @@ func (r *Relay) readPart(br *bufio.Reader, a *asked, p *media.Part, count int, s
 	for range count {
 		kind, body, err := readFrame(br)
 		if err != nil {
-			return nil, fmt.Errorf("read a part: %w", err)
+			return nil, fmt.Errorf("read part: %w", err)
 		}
 		if kind != chunkFrame {
-			return nil, fmt.Errorf("%w: a frame %q in a part", errFrame, kind)
+			return nil, fmt.Errorf("%w: unexpected frame %q in part", errFrame, kind)
 		}
 		c, err := readChunk(a.live, a.epoch, body)
 		if err != nil {
@@ -288,7 +288,7 @@ func (r *Relay) readPart(br *bufio.Reader, a *asked, p *media.Part, count int, s
 		}
 		size += len(c.Data)
 		if c.Elsewhere > 0 || size > p.Size || c.Segment != a.segment {
-			return nil, fmt.Errorf("%w: a chunk of another part", errFrame)
+			return nil, fmt.Errorf("%w: chunk does not belong to the part", errFrame)
 		}
 		chunks = append(chunks, c)
 		if err := some(); err != nil {
@@ -296,7 +296,7 @@ func (r *Relay) readPart(br *bufio.Reader, a *asked, p *media.Part, count int, s
 		}
 	}
 	if size != p.Size || size == 0 {
-		return nil, fmt.Errorf("%w: %d bytes for a part of %d", errFrame, size, p.Size)
+		return nil, fmt.Errorf("%w: part has %d bytes, expected %d", errFrame, size, p.Size)
 	}
 	r.metrics.received.Add(float64(size))
 	return chunks, nil

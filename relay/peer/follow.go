@@ -39,10 +39,10 @@ type follow struct {
 
 // Reasons to let go of a source.
 var (
-	errMine   = errors.New("this node feeds the live")
-	errMoved  = errors.New("the live is to be taken from another node")
-	errNone   = errors.New("the node does not have the live")
-	errCircle = errors.New("the live would go in a circle")
+	errMine   = errors.New("this node is the stream's origin")
+	errMoved  = errors.New("stream source moved to another node")
+	errNone   = errors.New("stream not found on the node")
+	errCircle = errors.New("relay loop detected")
 )
 
 func newFollow(r *Relay, id media.LiveID) *follow {
@@ -82,7 +82,7 @@ func (f *follow) asks(nodes []string) (came bool) {
 		began := time.Now()
 		got, err := f.take(n)
 		if !errors.Is(err, errNone) {
-			f.relay.Log.Debug("a live is not taken from a node any more", "live", f.id, "node", n, "error", err)
+			f.relay.Log.Debug("stopped relaying stream from node", "live", f.id, "node", n, "error", err)
 		}
 		if got {
 			f.gone = time.Now()

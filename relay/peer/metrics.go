@@ -14,20 +14,20 @@ func newMetrics(r *Relay) *metrics {
 		return prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
 	}
 	m := &metrics{
-		received: counter("shoal_peer_received_bytes_total", "Bytes of media that came from other nodes."),
-		sent:     counter("shoal_peer_sent_bytes_total", "Bytes of media that went to other nodes."),
-		restarts: counter("shoal_peer_restarts_total", "Times that a live had to be followed anew: its source was gone, or another node feeds it."),
-		skips:    counter("shoal_peer_skips_total", "Times that a link to another node was so slow that bytes were skipped up to the next keyframe."),
+		received: counter("shoal_peer_received_bytes_total", "Media bytes received from other nodes."),
+		sent:     counter("shoal_peer_sent_bytes_total", "Media bytes sent to other nodes."),
+		restarts: counter("shoal_peer_restarts_total", "Relay restarts caused by a lost or changed source node."),
+		skips:    counter("shoal_peer_skips_total", "Skips to the next keyframe caused by a slow link to another node."),
 		fetches: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_peer_fetches_total", Help: "Fetches of parts that were not here, by how they went.",
+			Name: "shoal_peer_fetches_total", Help: "Fetches of missing parts from other nodes, by result.",
 		}, []string{"result"}),
 		followers: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "shoal_peer_followers_count", Help: "Nodes that take a live from here, counted once for each live.",
+			Name: "shoal_peer_followers_count", Help: "Nodes relaying from this node, counted once per stream.",
 		}),
 	}
 	if r.Metrics != nil {
 		r.Metrics.MustRegister(m.received, m.sent, m.restarts, m.skips, m.fetches, m.followers, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "shoal_peer_followed_lives", Help: "Lives that this node follows.",
+			Name: "shoal_peer_followed_lives", Help: "Streams that this node relays from other nodes.",
 		}, func() float64 { return float64(len(r.Following())) }))
 	}
 	return m

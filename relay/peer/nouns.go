@@ -387,7 +387,7 @@ func readRoute(b []byte) ([]string, error) {
 		return nil, err
 	}
 	if len(hops) == 0 {
-		return nil, fmt.Errorf("%w: a route over no node", errFrame)
+		return nil, fmt.Errorf("%w: empty route", errFrame)
 	}
 	return hops, nil
 }

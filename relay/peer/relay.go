@@ -29,7 +29,7 @@ const (
 )
 
 // ErrNowhere says that no node feeds the live, or none that is in reach.
-var ErrNowhere = errors.New("no node that is in reach feeds the live")
+var ErrNowhere = errors.New("stream has no reachable origin node")
 
 // Network leads to the other nodes. transport.Transport is one.
 type Network interface {

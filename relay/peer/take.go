@@ -52,7 +52,7 @@ func (r *Relay) dial(ctx context.Context, node string, kind byte, question func(
 	defer cancel()
 	c, err := r.Network.Open(open, node, Service)
 	if err != nil {
-		return nil, fmt.Errorf("open a stream to node %s: %w", node, err)
+		return nil, fmt.Errorf("connect to node %s: %w", node, err)
 	}
 	l := &line{Conn: c, w: newWriter(c)}
 	l.r = bufio.NewReaderSize(l, 32<<10)
@@ -60,7 +60,7 @@ func (r *Relay) dial(ctx context.Context, node string, kind byte, question func(
 	_ = l.w.frame(kind, question, nil) // the writer keeps its error
 	if err := l.w.Flush(); err != nil {
 		_ = c.Close()
-		return nil, fmt.Errorf("ask node %s: %w", node, err)
+		return nil, fmt.Errorf("send request to node %s: %w", node, err)
 	}
 	return l, nil
 }
@@ -71,7 +71,7 @@ func (l *line) route(self string) ([]string, error) {
 		kind, body, err := l.next()
 		switch {
 		case err != nil:
-			return nil, fmt.Errorf("read an answer: %w", err)
+			return nil, fmt.Errorf("read response: %w", err)
 		case kind == beatFrame:
 			continue
 		case kind != routeFrame:
@@ -220,13 +220,13 @@ func (f *feeder) event(kind byte, body []byte) error {
 		}
 		return nil
 	}
-	return fmt.Errorf("%w: a frame %q", errFrame, kind)
+	return fmt.Errorf("%w: unexpected frame %q", errFrame, kind)
 }
 
 func (f *feeder) chunk(s *live.Stream, body []byte) error {
 	at, ok := s.Cursor()
 	if !f.known {
-		return fmt.Errorf("%w: a chunk before an init", errFrame)
+		return fmt.Errorf("%w: chunk received before init segment", errFrame)
 	}
 	c, err := readChunk(f.id, f.epoch, body)
 	if err != nil {

@@ -45,7 +45,7 @@ const (
 )
 
 // errFrame says that a peer sends what no peer of this version does.
-var errFrame = errors.New("the other node does not speak this protocol")
+var errFrame = errors.New("relay protocol error")
 
 // writer writes frames. It keeps its first error.
 type writer struct {
@@ -64,7 +64,7 @@ func (w *writer) frame(kind byte, add func([]byte) []byte, data []byte) error {
 	}
 	n := len(w.buf) - headSize + 1 + len(data)
 	if n > largest {
-		return fmt.Errorf("a frame %q of %d bytes is too large", kind, n)
+		return fmt.Errorf("frame %q too large (%d bytes)", kind, n)
 	}
 	binary.BigEndian.PutUint32(w.buf, uint32(n))
 	w.sent += uint64(len(w.buf) + len(data))
@@ -91,7 +91,7 @@ func readFrame(r *bufio.Reader) (kind byte, body []byte, err error) {
 	}
 	n := int64(binary.BigEndian.Uint32(head[:])) - 1
 	if n < 0 || n > int64(limit) {
-		return 0, nil, fmt.Errorf("%w: a frame %q of %d bytes", errFrame, kind, n)
+		return 0, nil, fmt.Errorf("%w: frame %q has invalid size %d", errFrame, kind, n)
 	}
 	body = make([]byte, n)
 	_, err = io.ReadFull(r, body)
@@ -132,13 +132,13 @@ func (q *question) append(b []byte) []byte {
 func readQuestion(b []byte) (*question, error) {
 	r := &reader{b: b}
 	if r.byte() != version {
-		return nil, fmt.Errorf("%w: another version", errFrame)
+		return nil, fmt.Errorf("%w: unsupported version", errFrame)
 	}
 	q := &question{live: r.live(), path: r.texts(mostHops)}
 	if r.flag() {
 		q.from = &cursor{Epoch: r.epoch(), Init: uint32(r.number(math.MaxUint32)), Chunk: r.number(math.MaxInt64)}
 	}
-	return q, r.end("question")
+	return q, r.end("request")
 }
 
 func (a *asked) append(b []byte) []byte {
@@ -157,13 +157,13 @@ func (a *asked) append(b []byte) []byte {
 func readAsked(b []byte) (*asked, error) {
 	r := &reader{b: b}
 	if r.byte() != version {
-		return nil, fmt.Errorf("%w: another version", errFrame)
+		return nil, fmt.Errorf("%w: unsupported version", errFrame)
 	}
 	a := &asked{live: r.live(), rendition: r.rendition(), epoch: r.epoch(), segment: r.number(math.MaxInt64), hops: r.number(mostHops)}
 	for range r.count(mostParts) {
 		a.parts = append(a.parts, uint32(r.number(math.MaxUint32)))
 	}
-	return a, r.end("question for parts")
+	return a, r.end("parts request")
 }
 
 // reader takes a frame's body apart. Once it is bad, all it gives is zero.
@@ -177,7 +177,7 @@ func (r *reader) fail() { r.b, r.bad = nil, true }
 // end says whether all was there, and nothing more.
 func (r *reader) end(what string) error {
 	if r.bad || len(r.b) > 0 {
-		return fmt.Errorf("%w: a %s", errFrame, what)
+		return fmt.Errorf("%w: malformed %s", errFrame, what)
 	}
 	return nil
 }

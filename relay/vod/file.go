@@ -114,7 +114,7 @@ func (v *visit) run(rec *recorded, run recording.Run, name string, from, size in
 	defer f.Close()
 	info, err := f.Stat()
 	if err != nil {
-		return fmt.Errorf("look at run %s of session %s: %w", run.Name, rec.session, err)
+		return fmt.Errorf("stat run %s of session %s: %w", run.Name, rec.session, err)
 	}
 	content, err := content(f, from, size)
 	if err != nil {
@@ -135,7 +135,7 @@ func (v *visit) far(rec *recorded, run recording.Run, name string, from, size in
 	if size < 0 {
 		extent, err := rec.ExtentOf(run)
 		if err != nil {
-			return fmt.Errorf("look at run %s of session %s: %w", run.Name, rec.session, err)
+			return fmt.Errorf("stat run %s of session %s: %w", run.Name, rec.session, err)
 		}
 		name, size = run.Name, extent.Bytes
 	}
@@ -225,7 +225,7 @@ func (s *Server) movie(v *visit, a *address) error {
 		tag: recs[0].session + "-" + string(r) + "-" + decimal(m.Size()), modified: m.Modified(),
 	})
 	if content.err != nil {
-		s.log.Error("a download broke off: the recording cannot be read", "video", a.uuid, "session", recs[0].session, "error", content.err)
+		s.log.Error("download aborted: failed to read recording", "video", a.uuid, "session", recs[0].session, "error", content.err)
 	}
 	return nil
 }

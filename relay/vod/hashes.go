@@ -67,7 +67,7 @@ func (s *Server) hashesOf(v *visit, rec *recorded, run recording.Run, b []byte) 
 	for from, n := 0, rec.Len(run); from < n; from += hashesAtOnce {
 		segments, err := rec.Segments(run, from, min(n, from+hashesAtOnce))
 		if err != nil {
-			s.log.Error("a recorded file cannot be read and is left out of its video's hashes", "session", rec.session, "error", err)
+			s.log.Error("omitting unreadable recording file from segment hashes", "session", rec.session, "error", err)
 			return b, nil
 		}
 		for i := range segments {

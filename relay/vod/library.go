@@ -9,7 +9,7 @@ import (
 )
 
 // ErrAway says that a recording is where it cannot be had from just now.
-var ErrAway = errors.New("the recording cannot be reached now")
+var ErrAway = errors.New("recording temporarily unavailable")
 
 // Library knows what was recorded. It is asked for every request, so it should answer from memory.
 type Library interface {

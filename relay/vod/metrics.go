@@ -45,23 +45,23 @@ type metrics struct {
 
 func newMetrics(reg prometheus.Registerer, kept func() int64) (*metrics, error) {
 	requests := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "shoal_vod_requests_total", Help: "Requests for recordings, by what was asked for and what came of it.",
+		Name: "shoal_vod_requests_total", Help: "Requests for recordings, by resource type and result.",
 	}, []string{"kind", "result"})
 	m := &metrics{
 		render: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "shoal_vod_render_seconds", Help: "Time to write and compress a playlist of a recording.",
+			Name: "shoal_vod_render_seconds", Help: "Time taken to render and compress a recording's playlist.",
 			Buckets: prometheus.ExponentialBuckets(250e-6, 2, 12), // 250 µs to 0.5 s
 		}),
 	}
 	shelf := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "shoal_vod_playlists_bytes", Help: "Memory of the compressed playlists of recordings.",
+		Name: "shoal_vod_playlists_bytes", Help: "Memory used by cached playlists of recordings.",
 	}, func() float64 { return float64(kept()) })
 	var errs []error
 	for _, c := range []prometheus.Collector{requests, m.render, shelf} {
 		errs = append(errs, reg.Register(c))
 	}
 	if err := errors.Join(errs...); err != nil {
-		return nil, fmt.Errorf("register the metrics of recordings: %w", err)
+		return nil, fmt.Errorf("register VOD metrics: %w", err)
 	}
 	for k, kind := range kindNames {
 		for r, result := range resultNames {

@@ -62,7 +62,7 @@ func (p *pasts) complain(uuid string) bool {
 	return true
 }
 
-var nothingYet = &httpd.Error{Status: http.StatusNotFound, Message: "the live has nothing to show yet: ask again in a second", MaxAge: time.Second}
+var nothingYet = &httpd.Error{Status: http.StatusNotFound, Message: "the stream has no media yet: try again in a second", MaxAge: time.Second}
 
 // running finds the stream and the window of a live that is in memory yet, and how far back its viewers may go. Afterwards
 // its recording is another video's, which may be for others.
@@ -163,7 +163,7 @@ func (s *Server) look(uuid string, w *live.Window, l Live) *m3u8.Past {
 	}
 	// Whatever is wrong with the recording, the live itself goes on. One that is not there has just begun.
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && s.pasts.complain(uuid) {
-		s.log.Error("a running live's recording cannot be read: its viewers cannot go back", "live", uuid, "session", l.Session, "error", err)
+		s.log.Error("failed to read live stream recording; rewind is unavailable", "live", uuid, "session", l.Session, "error", err)
 	}
 	slices.Reverse(b.found)
 	return &m3u8.Past{Rendition: w.Rendition, Segments: b.found, Discontinuities: b.sequence, Ended: w.Ended}

@@ -19,7 +19,7 @@ func (s *Server) playlist(v *visit, a *address) error {
 	}
 	t, err := s.shelf.find(title{a.kind, a.uuid, string(a.rendition)}, editionOf(recs, a.rendition), func() ([]byte, error) {
 		if len(recs) < len(video.Recordings) {
-			s.log.Warn("some of a video's recordings are not in the store; the rest is shown", "video", a.uuid, "missing", len(video.Recordings)-len(recs))
+			s.log.Warn("some of the video's recordings are missing; serving the rest", "video", a.uuid, "missing", len(video.Recordings)-len(recs))
 		}
 		var files []m3u8.File
 		for _, rec := range recs {
@@ -66,7 +66,7 @@ func (s *Server) files(all []m3u8.File, a *address, rec *recorded) []m3u8.File {
 	for _, run := range rec.Runs(a.rendition) {
 		segments, err := rec.Segments(run, 0, rec.Len(run))
 		if err != nil {
-			s.log.Error("a recorded file cannot be read and is left out of its video", "video", a.uuid, "session", rec.session, "error", err)
+			s.log.Error("omitting unreadable recording file from playlist", "video", a.uuid, "session", rec.session, "error", err)
 			continue
 		}
 		f := m3u8.File{URI: runFile(a.uuid, &run), InitSize: run.InitSize, Segments: make([]m3u8.Span, len(segments))}

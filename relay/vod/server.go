@@ -54,20 +54,20 @@ func (s *Server) PassOn(e Elsewhere) { s.away = e }
 func (s *Server) Steer(pathways func() []hls.Pathway) { s.steer = hls.NewSteering(pathways) }
 
 // errPassed says that another node has answered.
-var errPassed = errors.New("another node has answered")
+var errPassed = errors.New("request was forwarded to another node")
 
 // What is refused, and what to do then.
 var (
-	noAddress = refusal(http.StatusNotFound, "there is no such file: start from the playlist that the video's page names")
-	noVideo   = refusal(http.StatusNotFound, "there is no such video here, or it has no recording: look for it on the instance's pages")
-	noPast    = refusal(http.StatusNotFound, "this live cannot be taken back: play its master.m3u8 or classic.m3u8")
-	noSegment = refusal(http.StatusNotFound, "neither the live nor its recording has this file: reload the playlist")
-	noMovie   = refusal(http.StatusNotFound, "the video has no file of this height: the video's page names those that it has")
-	several   = refusal(http.StatusNotFound, "this video shows several broadcasts and is not one file: play it from its playlist")
-	notToKeep = &httpd.Error{Status: http.StatusForbidden, Message: "the video's owner does not offer it for download: it can be played on its page"}
+	noAddress = refusal(http.StatusNotFound, "file not found: start from the video's playlist")
+	noVideo   = refusal(http.StatusNotFound, "video not found or has no recording: check the URL on the video's page")
+	noPast    = refusal(http.StatusNotFound, "rewind (DVR) is not available for this stream: use master.m3u8 or classic.m3u8")
+	noSegment = refusal(http.StatusNotFound, "segment not found in the stream or its recording: reload the playlist")
+	noMovie   = refusal(http.StatusNotFound, "resolution not available: see the video's page for available downloads")
+	several   = refusal(http.StatusNotFound, "this video contains several broadcasts and cannot be downloaded as one file: use its playlist")
+	notToKeep = &httpd.Error{Status: http.StatusForbidden, Message: "downloads are disabled for this video: watch it on its page"}
 	notPublic = &httpd.Error{Status: http.StatusForbidden, Message: hls.NotPublic}
-	notNow    = &httpd.Error{Status: http.StatusServiceUnavailable, Message: "this recording cannot be reached now: try again in a few seconds", Cause: ErrAway}
-	badMethod = &httpd.Error{Status: http.StatusMethodNotAllowed, Message: "recordings are only read: use GET, HEAD or OPTIONS"}
+	notNow    = &httpd.Error{Status: http.StatusServiceUnavailable, Message: "the recording is temporarily unavailable: try again in a few seconds", Cause: ErrAway}
+	badMethod = &httpd.Error{Status: http.StatusMethodNotAllowed, Message: "method not allowed: use GET, HEAD or OPTIONS"}
 )
 
 // refusal may be kept for a moment: players ask again at once.

@@ -142,11 +142,11 @@ func (s *shelf) bytes() int64 {
 func (t *text) plain() ([]byte, error) {
 	z, err := gzip.NewReader(bytes.NewReader(t.zipped))
 	if err != nil {
-		return nil, fmt.Errorf("read a playlist that was kept: %w", err)
+		return nil, fmt.Errorf("decompress cached playlist: %w", err)
 	}
 	b := make([]byte, t.length)
 	if _, err := io.ReadFull(z, b); err != nil {
-		return nil, fmt.Errorf("read a playlist that was kept: %w", err)
+		return nil, fmt.Errorf("decompress cached playlist: %w", err)
 	}
 	return b, nil
 }

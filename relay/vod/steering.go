@@ -86,7 +86,7 @@ func (s *Server) masterElsewhere(v *visit, show *hls.Show, sessions []string) (d
 }
 
 // otherSays is what is answered when the node that has a recording does not give its playlist.
-var otherSays = refusal(http.StatusServiceUnavailable, "the node that has this recording cannot show it now: ask again in a second")
+var otherSays = refusal(http.StatusServiceUnavailable, "the server that stores this recording is unavailable: try again in a second")
 
 // manifest answers a player that asks from which node to take a recording. Every node does.
 func (s *Server) manifest(v *visit, a *address) error {

@@ -75,7 +75,7 @@ func TestUsage(t *testing.T) {
 		if n := s.Usage(); n != 1630 {
 			t.Errorf("%d bytes when nothing grows", n)
 		}
-		want := "# HELP shoal_blob_recordings_bytes What recordings take on the disk.\n# TYPE shoal_blob_recordings_bytes gauge\nshoal_blob_recordings_bytes 1630\n"
+		want := "# HELP shoal_blob_recordings_bytes Disk space used by recordings.\n# TYPE shoal_blob_recordings_bytes gauge\nshoal_blob_recordings_bytes 1630\n"
 		if err := testutil.GatherAndCompare(reg, strings.NewReader(want), "shoal_blob_recordings_bytes"); err != nil {
 			t.Error(err)
 		}

@@ -60,8 +60,8 @@ func (s *said) count(message string) int {
 }
 
 const (
-	cannotBeUsed = "ERROR the S3 bucket cannot be used: recordings stay where they are, and it is tried again"
-	usedAgain    = "INFO the S3 bucket can be used again"
+	cannotBeUsed = "ERROR S3 bucket unavailable; keeping recordings on disk and retrying"
+	usedAgain    = "INFO S3 bucket is available again"
 )
 
 func newArchived(t *testing.T, ids ...string) *archived {

@@ -295,7 +295,7 @@ func TestLost(t *testing.T) {
 	if err := u.mourn(ctx); err != nil {
 		t.Fatal(err)
 	}
-	if why := <-w.made; !strings.Contains(why, "The node N2, which has the file, is away") {
+	if why := <-w.made; !strings.Contains(why, "(N2) is offline") {
 		t.Errorf("%q", why)
 	}
 }
@@ -400,7 +400,7 @@ func TestMaking(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if why := <-w.made; !strings.Contains(why, "damaged") {
+	if why := <-w.made; !strings.Contains(why, "corrupt") {
 		t.Errorf("%q", why)
 	}
 }
