@@ -2,7 +2,6 @@ package vod
 
 import (
 	"bytes"
-	"container/list"
 	"fmt"
 	"hash/crc32"
 	"io"
@@ -10,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hashicorp/golang-lru/v2/simplelru"
 	"github.com/klauspost/compress/gzip"
 
 	"shoal/relay/hls"
@@ -42,13 +42,15 @@ type shelf struct {
 	wrote func(began time.Time) // told of every text that was written and compressed
 
 	mu    sync.Mutex
-	books map[title]*list.Element // of *book
-	order *list.List              // the last that was asked for is first
-	size  int64                   // bytes of all
+	books *simplelru.LRU[title, *book]
+	size  int64 // bytes of all
 }
 
 func newShelf(wrote func(began time.Time)) *shelf {
-	return &shelf{wrote: wrote, books: map[title]*list.Element{}, order: list.New()}
+	s := &shelf{wrote: wrote}
+	// NewLRU fails only if the size is not positive.
+	s.books, _ = simplelru.NewLRU(maxPlaylists, func(_ title, b *book) { s.size -= b.size })
+	return s
 }
 
 // book is a place on a shelf.
@@ -99,12 +101,11 @@ func (s *shelf) newText(plain []byte) *text {
 func (s *shelf) book(t title) *book {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if e := s.books[t]; e != nil {
-		s.order.MoveToFront(e)
-		return e.Value.(*book)
+	if b, ok := s.books.Get(t); ok {
+		return b
 	}
 	b := &book{title: t}
-	s.books[t] = s.order.PushFront(b)
+	s.books.Add(t, b)
 	s.shrink()
 	return b
 }
@@ -113,7 +114,7 @@ func (s *shelf) book(t title) *book {
 func (s *shelf) keep(b *book, size int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if e := s.books[b.title]; e == nil || e.Value != any(b) {
+	if cached, _ := s.books.Peek(b.title); cached != b {
 		return
 	}
 	s.size += size - b.size
@@ -123,11 +124,8 @@ func (s *shelf) keep(b *book, size int64) {
 
 // shrink gives up what was not asked for for the longest time, but for the last that was. The caller has the lock.
 func (s *shelf) shrink() {
-	for s.order.Len() > 1 && (s.size > maxShelfBytes || s.order.Len() > maxPlaylists) {
-		last := s.order.Back()
-		b := s.order.Remove(last).(*book)
-		delete(s.books, b.title)
-		s.size -= b.size
+	for s.books.Len() > 1 && s.size > maxShelfBytes {
+		s.books.RemoveOldest()
 	}
 }
 

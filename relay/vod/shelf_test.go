@@ -61,8 +61,8 @@ func TestShelfIsBounded(t *testing.T) {
 		if _, err := s.find(title{uuid: uuid}, edition{}, func() ([]byte, error) { return noise(n), nil }); err != nil {
 			t.Fatal(err)
 		}
-		if s.bytes() > maxShelfBytes && len(s.books) > 1 || len(s.books) > maxPlaylists || len(s.books) != s.order.Len() {
-			t.Fatalf("%d playlists, %d bytes", len(s.books), s.bytes())
+		if s.bytes() > maxShelfBytes && s.books.Len() > 1 || s.books.Len() > maxPlaylists {
+			t.Fatalf("%d playlists, %d bytes", s.books.Len(), s.bytes())
 		}
 	}
 	put("kept", 1000)
@@ -77,12 +77,12 @@ func TestShelfIsBounded(t *testing.T) {
 		put(decimal(int64(-i)), maxShelfBytes/4)
 	}
 	put("huge", 2*maxShelfBytes)
-	if len(s.books) != 1 || s.bytes() < maxShelfBytes {
-		t.Errorf("%d playlists, %d bytes", len(s.books), s.bytes())
+	if s.books.Len() != 1 || s.bytes() < maxShelfBytes {
+		t.Errorf("%d playlists, %d bytes", s.books.Len(), s.bytes())
 	}
 	put("small", 100)
-	if s.bytes() > 1000 || s.books[title{uuid: "small"}] == nil {
-		t.Errorf("%d playlists, %d bytes", len(s.books), s.bytes())
+	if s.bytes() > 1000 || !s.books.Contains(title{uuid: "small"}) {
+		t.Errorf("%d playlists, %d bytes", s.books.Len(), s.bytes())
 	}
 }
 
