@@ -88,12 +88,12 @@ test-go: deps test-binaries ## run the Go package tests with the race detector (
 	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GOTEST) $(RACE) -shuffle=on -p $$(($(CORES) + 2)) -timeout 15m $(PACKAGES)
 
 test-acceptance: deps test-binaries ## run the end-to-end tests with real servers and clients
-	$(GOTEST) -parallel 5 -timeout 30m ./internal/acceptance
+	$(GOTEST) -timeout 30m ./internal/acceptance
 
 .PHONY: soak fuzz
 soak: deps test-binaries ## run the long form of every test, with random seeds (PKG, ARGS="-run NAME")
 	@$(DEPS) soak
-	TEST_SUITE=soak $(GOTEST) -p 1 -parallel 5 -timeout 4h $(PKG) $(ARGS)
+	TEST_SUITE=soak $(GOTEST) -p 1 -timeout 4h $(PKG) $(ARGS)
 
 fuzz: deps-go ## run each fuzz target in turn (FUZZTIME=10s, PKG)
 	@internal/tools/fuzz.sh $(FUZZTIME) $(PKG)

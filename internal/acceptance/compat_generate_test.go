@@ -1,0 +1,252 @@
+package acceptance
+
+import (
+	"archive/zip"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"mime/multipart"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
+)
+
+var fixtureRevision = flag.String("fixture", "", "git revision whose binary TestCompatGenerate writes a fixture with")
+
+// fixtureStreams names one stream per privacy, in the order of PeerTube's privacy IDs.
+var fixtureStreams = []string{"public", "unlisted", "private", "internal", "password"}
+
+// fixtureMedia holds ffmpeg's arguments for three seconds of very small video and audio.
+const fixtureMedia = "-f lavfi -i testsrc2=size=160x90:rate=10 -f lavfi -i sine=sample_rate=48000 -t 3 " +
+	"-c:v libx264 -pix_fmt yuv420p -g 10 -bf 0 -b:v 30k -c:a aac -b:a 16k "
+
+// TestCompatGenerate fills a node of a released revision, and saves its data directory, its backup
+// and its responses in testdata/compat/REVISION:
+//
+//	go test ./internal/acceptance -run TestCompatGenerate -fixture f75c5aa
+//
+// The recorded responses leave out what expires: tokens, notifications and daily quotas. The node
+// never forms a cluster, so it has no certificates.
+func TestCompatGenerate(t *testing.T) {
+	if *fixtureRevision == "" {
+		t.Skip("writes a fixture only with -fixture REVISION")
+	}
+	binary, dir := buildRevision(t, *fixtureRevision), t.TempDir()
+	f := startFixture(t, binary, filepath.Join(dir, "data"), map[string]string{})
+	f.addAccounts()
+	f.addVideos()
+	f.addInteractions()
+	f.node.Stop()
+
+	// After a restart, the responses depend on stored data alone.
+	f = startFixture(t, binary, f.node.Data, f.ids)
+	manifest := f.manifest()
+	runCommand(t, binary, "backup", filepath.Join(dir, "backup"), "--recordings", "--data", f.node.Data)
+	f.node.Stop()
+
+	var files bytes.Buffer
+	archive := zip.NewWriter(&files)
+	out := filepath.Join("testdata", "compat", *fixtureRevision)
+	fatalIf(t, errors.Join(archive.AddFS(os.DirFS(dir)), archive.Close(), os.MkdirAll(out, 0o755)))
+	fatalIf(t, os.WriteFile(filepath.Join(out, "files.zip"), files.Bytes(), 0o644))
+	fatalIf(t, os.WriteFile(filepath.Join(out, "manifest.json"), manifest, 0o644))
+}
+
+// buildRevision builds a revision from git history, or the last release if revision is empty.
+func buildRevision(t *testing.T, revision string) string {
+	t.Helper()
+	binary := filepath.Join(t.TempDir(), "shoal")
+	runCommand(t, testenv.Path("internal/tools/baseline.sh"), binary, revision)
+	return binary
+}
+
+func runCommand(t *testing.T, name string, args ...string) []byte {
+	t.Helper()
+	out, err := exec.CommandContext(t.Context(), name, args...).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s %v: %v\n%s", name, args, err, out)
+	}
+	return out
+}
+
+// createdObject identifies the object in a response such as {"video": {"id": 1, "uuid": "..."}}.
+type createdObject struct {
+	ID   json.Number
+	UUID string
+}
+
+// call makes an API call that must succeed. A string body is JSON with placeholders.
+func (f *fixtureNode) call(user, route string, body any) {
+	f.Helper()
+	if text, ok := body.(string); ok {
+		body = json.RawMessage(f.expand(text))
+	}
+	method, path, _ := strings.Cut(f.expand(route), " ")
+	fatalIf(f.T, f.account(user).Call(soon(f.T), method, path, body, nil))
+}
+
+// create posts an object as fixtureUser, and defines the placeholders {name} and {name.id}.
+func (f *fixtureNode) create(name, path, body string) {
+	f.Helper()
+	var reply map[string]createdObject
+	fatalIf(f.T, f.account(fixtureUser).Call(soon(f.T), http.MethodPost, f.expand(path), json.RawMessage(f.expand(body)), &reply))
+	for _, object := range reply {
+		f.ids[name], f.ids[name+".id"] = object.UUID, object.ID.String()
+	}
+}
+
+func (f *fixtureNode) addAccounts() {
+	var settings map[string]any
+	f.does(http.MethodGet, "/api/v1/shoal/settings", nil, &settings)
+	settings["name"], settings["terms"], settings["language"] = "Théâtre", "Terms of use", "fr"
+	settings["live"].(map[string]any)["maxUser"] = 9
+	f.call("root", "PUT /api/v1/shoal/settings", settings)
+	for i, name := range []string{"moderator", fixtureUser, "muted"} {
+		f.call("root", "POST /api/v1/users", map[string]any{
+			"username": name, "email": name + "@example.org", "password": fixturePassword,
+			"role": min(i+1, 2), "videoQuota": 1 << 30,
+		})
+	}
+	f.call(fixtureUser, "POST /api/v1/users/me/blocklist/accounts", `{"accountName": "muted"}`)
+	f.call("root", "POST /api/v1/server/blocklist/servers", `{"host": "blocked.test"}`)
+	f.create("channel", "/api/v1/video-channels", `{"name": "concerts", "displayName": "Concerts", "description": "Music"}`)
+}
+
+func (f *fixtureNode) addVideos() {
+	for i, name := range fixtureStreams {
+		passwords := ""
+		if name == "password" {
+			passwords = `, "videoPasswords": ["` + fixturePassword + `"]`
+		}
+		f.create(name, "/api/v1/videos/live", fmt.Sprintf(`{"name": "Stream (%s)", "channelId": {channel.id},
+			"privacy": %d, "tags": ["music"], "permanentLive": true, "saveReplay": true,
+			"replaySettings": {"privacy": %d}%s}`, name, i+1, min(i+1, 3), passwords))
+	}
+	f.ids["replay"], f.ids["private-replay"] = f.recordReplay("public"), f.recordReplay("private")
+
+	f.upload(makes(f.T, "upload.mp4", nil, fixtureMedia))
+	image := makes(f.T, "image.png", nil, "-f lavfi -i color=teal:size=320x180 -frames:v 1")
+	f.call(fixtureUser, "PUT /api/v1/shoal/videos/{upload}/poster", image)
+	f.call(fixtureUser, "POST /api/v1/video-channels/concerts/avatar/pick", node.Files{"avatarfile": image})
+	f.call(fixtureUser, "PUT /api/v1/videos/{upload}/captions/fr", []byte("WEBVTT\n\n00:00.000 --> 00:02.000\nBonsoir\n"))
+}
+
+// recordReplay broadcasts on a stream and returns the UUID of the new replay.
+func (f *fixtureNode) recordReplay(stream string) (replay string) {
+	f.Helper()
+	id := f.ids[stream]
+	earlier := len(f.sessions(id))
+	runCommand(f.T, testenv.Program(f.T, "ffmpeg"),
+		strings.Fields(fixtureMedia+"-f flv "+f.node.Server()+"/"+f.wayIn(id).Key)...)
+	fatalIf(f.T, node.Await(soon(f.T), "the replay is published", func() error {
+		sessions := f.sessions(id)
+		slices.SortFunc(sessions, func(a, b session) int { return a.Start.Compare(b.Start) })
+		if len(sessions) == earlier || sessions[earlier].Replay == nil {
+			return fmt.Errorf("sessions: %+v", sessions)
+		}
+		replay = sessions[earlier].Replay.UUID
+		return nil
+	}))
+	f.awaitPublished(replay)
+	return replay
+}
+
+func (f *fixtureNode) awaitPublished(id string) {
+	f.Helper()
+	f.becomes(id, "published", func(v video) bool { return v.State.ID == published && v.Duration > 0 })
+}
+
+func (f *fixtureNode) upload(file []byte) {
+	var form bytes.Buffer
+	w := multipart.NewWriter(&form)
+	part, err := w.CreateFormFile("videofile", "upload.mp4")
+	fatalIf(f.T, err)
+	_, err = part.Write(file)
+	fatalIf(f.T, errors.Join(err, w.WriteField("name", "Rehearsal"), w.WriteField("privacy", "1"),
+		w.WriteField("channelId", f.ids["channel.id"]), w.Close()))
+	res, err := f.account(fixtureUser).Send(soon(f.T), http.MethodPost, "/api/v1/videos/upload",
+		http.Header{"Content-Type": {w.FormDataContentType()}}, &form, int64(form.Len()))
+	fatalIf(f.T, err)
+	defer res.Body.Close()
+	var reply struct{ Video createdObject }
+	if err := json.NewDecoder(res.Body).Decode(&reply); err != nil || res.StatusCode != http.StatusOK {
+		f.Fatalf("upload: %s, %v", res.Status, err)
+	}
+	f.ids["upload"], f.ids["upload.id"] = reply.Video.UUID, reply.Video.ID.String()
+	f.awaitPublished(reply.Video.UUID)
+}
+
+func (f *fixtureNode) addInteractions() {
+	f.create("comment", "/api/v1/videos/{upload}/comment-threads", `{"text": "A comment"}`)
+	f.call("root", "POST /api/v1/videos/{upload}/comments/{comment.id}", `{"text": "A reply"}`)
+	f.call("root", "PUT /api/v1/videos/{upload}/rate", `{"rating": "like"}`)
+	f.call("root", "POST /api/v1/users/me/subscriptions", `{"uri": "concerts@`+fixtureHost+`"}`)
+	f.call("root", "POST /api/v1/abuses", `{"reason": "A report", "video": {"id": {upload.id}}}`)
+	f.create("playlist", "/api/v1/video-playlists", `{"displayName": "Season", "privacy": 1, "videoChannelId": {channel.id}}`)
+	f.create("element", "/api/v1/video-playlists/{playlist}/videos", `{"videoId": "{upload}", "startTimestamp": 1}`)
+	f.call(fixtureUser, "POST /api/v1/video-playlists/{playlist}/videos", `{"videoId": "{replay}"}`)
+}
+
+// fixtureRequests lists the requests that read back what the fixture stores.
+func fixtureRequests() (requests []fixtureRequest) {
+	add := func(user, accept, prefix, paths string) {
+		for path := range strings.FieldsSeq(paths) {
+			requests = append(requests, fixtureRequest{Path: prefix + path, User: user, Accept: accept})
+		}
+	}
+	add("root", "", "/api/v1/", `shoal/settings users abuses server/blocklist/servers
+		users/me/subscriptions users/me/videos/{upload}/rating`)
+	add("", "", "/api/v1/", `videos accounts video-channels search/videos?search=rehearsal videos/{upload}/captions
+		videos/{upload}/comment-threads/{comment.id} video-playlists/{playlist} video-playlists/{playlist}/videos`)
+	add(fixtureUser, "", "/api/v1/", "users/me/blocklist/accounts")
+	add("", activityJSON, "/", "accounts/peertube accounts/streamer video-channels/concerts") // with their public keys
+	for _, name := range fixtureStreams {
+		add(fixtureUser, "", "/api/v1/videos/live/", "{"+name+"} {"+name+"}/sessions")
+	}
+	for _, name := range append([]string{"replay", "private-replay", "upload"}, fixtureStreams...) {
+		add(fixtureUser, "", "/api/v1/videos/", "{"+name+"}")
+		add("", "", "/api/v1/videos/", "{"+name+"}/description") // shows whether anonymous users have access
+	}
+	return requests
+}
+
+var fileLink = regexp.MustCompile(`/(static|lazy-static|download)/[^"?]+`)
+
+// manifest records the responses to fixtureRequests and the files they link to, one per line.
+func (f *fixtureNode) manifest() []byte {
+	var lines []string
+	requests := fixtureRequests()
+	for i := 0; i < len(requests); i++ {
+		response := f.fetch(requests[i])
+		if response.Status != http.StatusOK && response.User+response.TokenFor != "" {
+			f.Fatalf("%s: status %d", response.Path, response.Status)
+		}
+		if response.Status == http.StatusForbidden && strings.HasSuffix(response.Path, ".mp4") {
+			requests = append(requests, fixtureRequest{Path: response.Path, TokenFor: "private-replay"})
+		}
+		line, err := json.Marshal(response)
+		fatalIf(f.T, err)
+		lines = append(lines, string(line))
+		for _, path := range fileLink.FindAllString(string(line), -1) {
+			if strings.HasSuffix(path, "-0.jpg") {
+				continue // a placeholder thumbnail, which is rendered on request
+			}
+			if r := (fixtureRequest{Path: path}); !slices.Contains(requests, r) {
+				requests = append(requests, r)
+			}
+		}
+	}
+	ids, err := json.Marshal(f.ids)
+	fatalIf(f.T, err)
+	return fmt.Appendf(nil, "{\"IDs\":%s,\"Responses\":[\n%s\n]}\n", ids, strings.Join(lines, ",\n"))
+}

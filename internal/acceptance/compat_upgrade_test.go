@@ -1,0 +1,52 @@
+package acceptance
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
+)
+
+// TestCompatRollingUpgrade upgrades a cluster of the last release node by node while an encoder
+// publishes and every node has a viewer and a writer. Playback must continue, no acknowledged write
+// may be lost, and the broadcast must leave one replay.
+func TestCompatRollingUpgrade(t *testing.T) {
+	testenv.SoakOnly(t)
+	released := buildRevision(t, "")
+	// Node 0 leads at first and node 1 ingests, so each version gets to relay to the other.
+	t.Run("leader first", func(t *testing.T) { upgradeFromRelease(t, released, 0, 1, 2) })
+	t.Run("leader last", func(t *testing.T) { upgradeFromRelease(t, released, 2, 1, 0) })
+}
+
+func upgradeFromRelease(t *testing.T, released string, order ...int) {
+	c := several(t, 3, node.Options{
+		Binary: released, Lives: []string{"stage"}, Replay: true, Args: []string{"--broadcast.grace", "20s"},
+	})
+	before := c.status(0)
+	u := &upgrading{trial: c.tried("stage"), next: node.Binary(t), on: 1}
+	_, u.stop = u.sends(u.on)
+	for i := range c.nodes {
+		u.watch(i)
+	}
+	u.goesOn()
+	for _, i := range order {
+		// The released command set stays active while any released node remains.
+		c.await(soon(t), "the cluster is healthy", func() error { return u.inForce(before.Commands) })
+		u.upgrade(i)
+	}
+	c.await(c.within(90*time.Second), "the upgrade is complete", func() error {
+		members := c.status(0).Nodes
+		for _, m := range members {
+			if m.Version == before.Nodes[0].Version {
+				return fmt.Errorf("%s still reports version %s", m.Name, m.Version)
+			}
+		}
+		return u.inForce(members[0].Commands)
+	})
+	t.Logf("upgraded from %s: command set %d to %d", before.Nodes[0].Version, before.Commands, c.status(0).Commands)
+	u.goesOn()
+	u.stop()
+	u.over()
+}
