@@ -15,10 +15,10 @@ import (
 
 func (a *API) liveCalls() []operation {
 	return []operation{
-		answered(operation{id: "createLive", method: "POST", path: "/videos/live", access: user, images: true, summary: "Make a live."}, a.postLive),
-		answered(operation{id: "getLive", method: "GET", path: "/videos/live/{id}", of: ofLive, summary: "Get a live's settings; who may manage it gets its address, too, its owner and admins its key."}, a.getLive),
-		answered(operation{id: "updateLive", method: "PUT", path: "/videos/live/{id}", of: ofLive, access: owner, summary: "Change a live's settings, while it is not on the air."}, a.putLive),
-		answered(operation{id: "listLiveSessions", method: "GET", path: "/videos/live/{id}/sessions", of: ofLive, access: owner, summary: "List a live's broadcasts."}, a.getSessions),
+		answered(operation{id: "createLive", method: "POST", path: "/videos/live", access: user, images: true, summary: "Create a live stream."}, a.postLive),
+		answered(operation{id: "getLive", method: "GET", path: "/videos/live/{id}", of: ofLive, summary: "Get a stream's settings. Users who can manage it also get its RTMP URL; its owner and administrators get its stream key."}, a.getLive),
+		answered(operation{id: "updateLive", method: "PUT", path: "/videos/live/{id}", of: ofLive, access: owner, summary: "Update a stream's settings. saveReplay and permanentLive cannot change during a broadcast."}, a.putLive),
+		answered(operation{id: "listLiveSessions", method: "GET", path: "/videos/live/{id}/sessions", of: ofLive, access: owner, summary: "List a stream's broadcasts."}, a.getSessions),
 	}
 }
 
@@ -56,7 +56,7 @@ func (a *API) postLive(c *call, _ *none, b *shape.NewLive) (shape.CreatedVideo, 
 // newLive checks what a new live is to be against the instance's settings.
 func (c *call) newLive(b *shape.NewLive, settings *catalog.Settings) (n catalog.NewLive, err error) {
 	if !settings.Live.Enabled {
-		return n, refuseAs(http.StatusForbidden, codeLivesOff, "Live is not enabled on this instance.")
+		return n, refuseAs(http.StatusForbidden, codeLivesOff, "Live streaming is disabled on this instance.")
 	}
 	if err := c.mayPublish(b.ChannelID); err != nil {
 		return n, err
@@ -73,7 +73,7 @@ func (c *call) newLive(b *shape.NewLive, settings *catalog.Settings) (n catalog.
 		return n, err
 	}
 	if n.SaveReplay && !settings.Replays.Allowed {
-		return n, refuseAs(http.StatusForbidden, codeReplaysOff, "Saving live replay is not enabled on this instance.")
+		return n, refuseAs(http.StatusForbidden, codeReplaysOff, "Replays are disabled on this instance.")
 	}
 	change := catalog.VideoChange{Privacy: &n.Privacy}
 	if err := c.passwords(&change, b.VideoPasswords, catalog.Public); err != nil {
@@ -95,7 +95,7 @@ func replayPrivacy(b *shape.LiveChange, ofLive catalog.Privacy) (catalog.Privacy
 	}
 	p := catalog.Privacy(b.ReplaySettings.Privacy)
 	if p == catalog.Protected && ofLive != catalog.Protected {
-		return 0, mistake("replaySettings.privacy", "may be 5 only if the live has a password itself")
+		return 0, mistake("replaySettings.privacy", "can be 5 only if the stream is password protected")
 	}
 	return p, nil
 }
@@ -182,7 +182,7 @@ func (a *API) putLive(c *call, _ *none, b *shape.LiveChange) (none, error) {
 		return none{}, err
 	}
 	if is(b.SaveReplay) && !settings.Replays.Allowed {
-		return none{}, refuseAs(http.StatusForbidden, codeReplaysOff, "Saving live replay is not enabled on this instance.")
+		return none{}, refuseAs(http.StatusForbidden, codeReplaysOff, "Replays are disabled on this instance.")
 	}
 	change := catalog.LiveChange{SaveReplay: b.SaveReplay, Permanent: b.PermanentLive}
 	p, err := replayPrivacy(b, c.video.Privacy)
@@ -206,7 +206,7 @@ func (a *API) putLive(c *call, _ *none, b *shape.LiveChange) (none, error) {
 
 // sessionsQuery is the part of a live's broadcasts that is asked for.
 type sessionsQuery struct {
-	Start int `json:"start" rule:"min=0,max=10000000" default:"0" doc:"How many to leave out."`
+	Start int `json:"start" rule:"min=0,max=10000000" default:"0" doc:"Number of items to skip."`
 	Count int `json:"count" rule:"min=1,max=100" default:"100"`
 }
 
@@ -259,7 +259,7 @@ const sessionError = 4
 func sessionOf(s *catalog.Session, replay *shape.VideoID) shape.LiveSession {
 	l := shape.LiveSession{
 		ID: s.ID, StartDate: s.Start, EndDate: shape.Time(s.End), EndingProcessed: !s.End.IsZero(), SaveReplay: s.SaveReplay,
-		ReplayVideo: replay, Shoal: shape.SessionExtra{Error: shape.Text(s.Error)},
+		ReplayVideo: replay, Shoal: shape.SessionExtra{Error: shape.Text(s.ErrorMessage())},
 	}
 	if s.SaveReplay {
 		l.ReplaySettings = &shape.ReplaySettings{Privacy: int64(s.ReplayPrivacy)}

@@ -10,12 +10,14 @@ import (
 	"shoal/internal/live/vitals"
 )
 
+const codeLiveNotRunning = "live_not_running"
+
 func (a *API) studioCalls() []operation {
 	return []operation{
-		answered(operation{id: "getStudio", method: "GET", path: "/studio/{id}", of: ofLive, access: owner, summary: "Get all that the organizer of a live sees."}, a.getStudio),
-		answered(operation{id: "endLive", method: "POST", path: "/studio/{id}/end", of: ofLive, access: owner, summary: "End a live's broadcast: its encoder is sent away."}, a.postEnd),
-		answered(operation{id: "rotateKey", method: "POST", path: "/studio/{id}/key", of: ofLive, access: owner, summary: "Give a live a new stream key; whoever publishes with the old one is sent away."}, a.postKey),
-		answered(operation{id: "putPoster", method: "PUT", path: "/videos/{id}/poster", of: ofVideo, access: owner, images: true, summary: "Give a video a picture."}, a.putPoster),
+		answered(operation{id: "getStudio", method: "GET", path: "/studio/{id}", of: ofLive, access: owner, summary: "Get a stream's status, health and settings for the studio."}, a.getStudio),
+		answered(operation{id: "endLive", method: "POST", path: "/studio/{id}/end", of: ofLive, access: owner, summary: "End the current broadcast and disconnect its encoder."}, a.postEnd),
+		answered(operation{id: "rotateKey", method: "POST", path: "/studio/{id}/key", of: ofLive, access: owner, summary: "Regenerate the stream key and disconnect any encoder that uses the old one."}, a.postKey),
+		answered(operation{id: "putPoster", method: "PUT", path: "/videos/{id}/poster", of: ofVideo, access: owner, images: true, summary: "Set a video's thumbnail."}, a.putPoster),
 	}
 }
 
@@ -73,14 +75,14 @@ func (c *call) broadcast(s *shape.Studio, b *broadcast.Status) {
 func (a *API) postEnd(c *call, _ *none, _ *none) (none, error) {
 	err := a.Lives.End(c.ctx(), c.video.LiveID())
 	if errors.Is(err, broadcast.ErrNotRunning) {
-		return none{}, refuse(http.StatusConflict, "The live is not on the air.")
+		return none{}, refuseAs(http.StatusConflict, codeLiveNotRunning, "The stream is not live.")
 	}
 	return none{}, err
 }
 
 func (a *API) postKey(c *call, _ *none, _ *none) (shape.StreamKey, error) {
 	if !c.holdsKey(&c.video) {
-		return shape.StreamKey{}, refuse(http.StatusForbidden, "Only the live's owner or an admin may change its stream key.")
+		return shape.StreamKey{}, refuse(http.StatusForbidden, "Only the stream's owner or an administrator can change its stream key.")
 	}
 	v, err := a.catalog.RotateKey(c.ctx(), c.video.UUID)
 	if err != nil {

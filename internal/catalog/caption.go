@@ -39,10 +39,10 @@ func (c *Catalog) PutCaption(ctx context.Context, uuid, language string, body []
 	var check checker
 	check.language(&language)
 	if language == "" {
-		check.fail("Captions need a language.")
+		check.fail("Select a language for the captions.")
 	}
 	if len(body) > MaxCaption {
-		check.fail("The captions are too long: shorten them.")
+		check.fail("The caption file is too large. Upload a smaller one.")
 	}
 	if err := check.err(); err != nil {
 		return err
@@ -63,13 +63,13 @@ func (p putCaption) Apply(tx *state.Tx) (any, error) {
 	if err := tx.QueryRow(`SELECT count(*) FILTER (WHERE p.video_id = ?1), COALESCE(SUM(length(p.body)), 0)
 		FROM video v JOIN caption p ON p.video_id = v.id WHERE v.account_id = ?2 AND (p.video_id <> ?1 OR p.language <> ?3)`,
 		v.ID, v.Channel.Account.ID, p.Language).Scan(&others, &bytes); err != nil {
-		return nil, fmt.Errorf("look at the account's captions: %w", err)
+		return nil, fmt.Errorf("check caption usage: %w", err)
 	}
 	switch {
 	case others >= maxCaptions:
-		return nil, invalid("A video has captions in %d languages at most: delete some first.", maxCaptions)
+		return nil, invalid("A video can have captions in at most %d languages. Delete one first.", maxCaptions)
 	case bytes+len(p.Body) > maxCaptionBytes:
-		return nil, invalid("The captions of your videos take as much room as an account has for them: delete some first.")
+		return nil, invalid("You have reached your storage limit for captions. Delete some captions first.")
 	}
 	if _, err := tx.Exec(`DELETE FROM caption WHERE video_id = ? AND language = ?`, v.ID, p.Language); err != nil {
 		return nil, err

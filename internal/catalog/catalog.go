@@ -101,7 +101,7 @@ func order(sort, otherwise string, columns map[string]string, unique string) (st
 	}
 	column, ok := columns[name]
 	if !ok {
-		return "", invalid("A list cannot be sorted by %q here.", name)
+		return "", invalid("This list cannot be sorted by %q.", name)
 	}
 	return " ORDER BY " + column + direction + ", " + unique + direction, nil
 }

@@ -95,7 +95,7 @@ func (n createChannel) Apply(tx *state.Tx) (any, error) {
 	var channels int
 	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM account WHERE id = ?1 AND `+ours("name")+`), (SELECT count(*) FROM channel WHERE account_id = ?1)`,
 		n.Account).Scan(&known, &channels); err != nil {
-		return nil, fmt.Errorf("look at the account: %w", err)
+		return nil, fmt.Errorf("look up account: %w", err)
 	}
 	if !known {
 		return nil, ErrNotFound
@@ -181,7 +181,7 @@ func (d deleteChannel) Apply(tx *state.Tx) (any, error) {
 	}
 	var others bool
 	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM channel WHERE account_id = ? AND id <> ?)`, ch.Account.ID, ch.ID).Scan(&others); err != nil {
-		return nil, fmt.Errorf("look for other channels: %w", err)
+		return nil, fmt.Errorf("check for other channels: %w", err)
 	}
 	if !others {
 		return nil, ErrLastChannel

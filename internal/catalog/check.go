@@ -96,7 +96,7 @@ func (c *checker) text(what string, text *string, least, most int) {
 	*text = strings.TrimSpace(strings.ReplaceAll(*text, "\r\n", "\n"))
 	c.characters(what, *text, "\n\t")
 	if n := units(*text); n < least {
-		c.fail("The %s is too short: give at least %d characters.", what, least)
+		c.fail("The %s is too short: enter at least %d characters.", what, least)
 	} else if n > most {
 		c.fail("The %s has %d characters: shorten it to %d.", what, n, most)
 	}
@@ -110,7 +110,7 @@ func (c *checker) line(what string, text *string, least, most int) {
 	c.text(what, text, least, most)
 	c.characters(what, *text, "")
 	if strings.ContainsFunc(*text, turns) {
-		c.fail("The %s has an invisible character that turns what stands beside it around: remove it.", what)
+		c.fail("The %s contains an invisible text-direction control character: remove it.", what)
 	}
 }
 
@@ -125,7 +125,7 @@ func (c *checker) characters(what, text, allowed string) {
 	}
 	for _, r := range text {
 		if unicode.IsControl(r) && !strings.ContainsRune(allowed, r) {
-			c.fail("The %s has a character that cannot be shown (%U): remove it.", what, r)
+			c.fail("The %s contains a control character (%U): remove it.", what, r)
 		}
 	}
 }
@@ -143,7 +143,7 @@ func plain(text string) string {
 // user checks a user's name.
 func (c *checker) user(name string) {
 	if !userName.MatchString(name) {
-		c.fail("The user name is not allowed: use 1 to 50 of the characters a-z, 0-9, dot and underscore.")
+		c.fail("Invalid username: use 1 to 50 characters from a-z, 0-9, dot and underscore.")
 	}
 	c.unreserved(name)
 }
@@ -151,7 +151,7 @@ func (c *checker) user(name string) {
 // channel checks a channel's name.
 func (c *checker) channel(name string) {
 	if !channelName.MatchString(name) {
-		c.fail("The channel's short name is not allowed: use 1 to 50 of the characters a-z, A-Z, 0-9, dot, underscore, hyphen and colon.")
+		c.fail("Invalid channel handle: use 1 to 50 characters from a-z, A-Z, 0-9, dot, underscore, hyphen and colon.")
 	}
 	c.unreserved(name)
 }
@@ -160,7 +160,7 @@ func (c *checker) channel(name string) {
 func (c *checker) unreserved(name string) {
 	for _, r := range reserved {
 		if strings.EqualFold(name, r) {
-			c.fail("The name %q is the instance's own: choose another one.", r)
+			c.fail("The name %q is reserved: choose another one.", r)
 		}
 	}
 }
@@ -175,63 +175,63 @@ func (c *checker) email(address *string) {
 		return
 	}
 	if a, err := mail.ParseAddress(*address); err != nil || a.Address != *address {
-		c.fail("The email address is not one: give it as name@example.org, or leave it out.")
+		c.fail("Invalid email address: use the form name@example.org, or leave it empty.")
 	}
 }
 
 // role checks a role.
 func (c *checker) role(r *Role) {
 	if r != nil && (*r < Admin || *r > Ordinary) {
-		c.fail("There is no role %d: give 0 for an admin, 1 for a moderator, 2 for an ordinary user.", *r)
+		c.fail("Invalid role %d: use 0 (administrator), 1 (moderator) or 2 (user).", *r)
 	}
 }
 
 // quota checks a number of bytes that may be Unlimited.
 func (c *checker) quota(what string, n *int64) {
 	if n != nil && *n < Unlimited {
-		c.fail("The %s is negative: give a number of bytes, or -1 for no limit.", what)
+		c.fail("Invalid %s: enter a number of bytes, or -1 for no limit.", what)
 	}
 }
 
 // privacy checks a privacy.
 func (c *checker) privacy(what string, p *Privacy) {
 	if p != nil && (*p < Public || *p > Protected) {
-		c.fail("There is no %s %d: give 1 (public), 2 (unlisted), 3 (private), 4 (internal) or 5 (with a password).", what, *p)
+		c.fail("Invalid %s %d: use 1 (public), 2 (unlisted), 3 (private), 4 (internal) or 5 (password protected).", what, *p)
 	}
 }
 
 // latency checks a latency mode.
 func (c *checker) latency(l *Latency) {
 	if l != nil && (*l < DefaultLatency || *l > SmallLatency) {
-		c.fail("There is no latency mode %d: give 1 (default), 2 (high) or 3 (small).", *l)
+		c.fail("Invalid latency mode %d: use 1 (default), 2 (high) or 3 (low).", *l)
 	}
 }
 
 // takeover checks a rule of takeover.
 func (c *checker) takeover(t *Takeover) {
 	if t != nil && *t != RefuseSecond && *t != NewestWins {
-		c.fail("There is no rule %d for a second encoder: give 0 (refuse it) or 1 (the newest wins).", *t)
+		c.fail("Invalid takeover policy %d: use 0 (reject a second encoder) or 1 (replace the current encoder).", *t)
 	}
 }
 
 // comments checks a comments policy.
 func (c *checker) comments(n *int) {
 	if n != nil && (*n < 1 || *n > 3) {
-		c.fail("There is no comments policy %d: give 1 (on), 2 (off) or 3 (with approval).", *n)
+		c.fail("Invalid comments policy %d: use 1 (enabled), 2 (disabled) or 3 (requires approval).", *n)
 	}
 }
 
 // number checks one of PeerTube's numbers of a category or licence; 0 is none.
 func (c *checker) number(what string, n *int64) {
 	if n != nil && (*n < 0 || *n > maxUnits) {
-		c.fail("The %s %d is not one: give its number, or 0 for none.", what, *n)
+		c.fail("Invalid %s %d: use its numeric value, or 0 for none.", what, *n)
 	}
 }
 
 // language checks a language code; "" is none.
 func (c *checker) language(code *string) {
 	if code != nil && *code != "" && !language.MatchString(*code) {
-		c.fail("The language %q is not one: give a code such as en or fr.", *code)
+		c.fail("Invalid language %q: use a code such as en or fr.", *code)
 	}
 }
 
@@ -244,12 +244,12 @@ func (c *checker) tags(tags []string) []string {
 			continue
 		}
 		if units(t) < minTag {
-			c.fail("The tag %q is too short: give at least %d characters.", t, minTag)
+			c.fail("The tag %q is too short: enter at least %d characters.", t, minTag)
 		}
 		tidy = append(tidy, t)
 	}
 	if len(tidy) > maxTags {
-		c.fail("There are %d tags: give at most %d.", len(tidy), maxTags)
+		c.fail("Too many tags (%d): use at most %d.", len(tidy), maxTags)
 	}
 	return tidy
 }
@@ -281,7 +281,7 @@ func (c *checker) uuid(text string) string {
 	}
 	id, err := media.ParseLiveID(text)
 	if err != nil {
-		c.fail("%q is %v: leave it out to have one made.", text, err)
+		c.fail("Invalid UUID %q (%v): omit it to generate one.", text, err)
 	}
 	return string(id)
 }
@@ -289,21 +289,21 @@ func (c *checker) uuid(text string) string {
 // key checks a stream key.
 func (c *checker) key(key string) {
 	if !streamKey.MatchString(key) {
-		c.fail("The stream key is not allowed: use 1 to 128 letters, digits and the characters . _ ~ and -; encoders put it into an address.")
+		c.fail("Invalid stream key: use 1 to 128 letters, digits or the URL-safe characters . _ ~ and -.")
 	}
 }
 
 // alias checks an alias; "" is none.
 func (c *checker) alias(name string) {
 	if name != "" && !aliasName.MatchString(name) {
-		c.fail("The short name %q is not allowed: use 1 to 63 of the characters a-z, 0-9 and hyphen, not beginning with a hyphen.", name)
+		c.fail("Invalid stream name %q: use 1 to 63 characters from a-z, 0-9 and hyphen, not starting with a hyphen.", name)
 	}
 }
 
 // passwords checks how many passwords there are.
 func (c *checker) passwords(hashes []string) {
 	if len(hashes) > maxPasswords {
-		c.fail("There are %d passwords: give at most %d.", len(hashes), maxPasswords)
+		c.fail("Too many passwords (%d): use at most %d.", len(hashes), maxPasswords)
 	}
 }
 

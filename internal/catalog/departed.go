@@ -56,7 +56,7 @@ func (c *Catalog) HasDeparted(ctx context.Context, name string) (bool, error) {
 		if ok, err := hasNews(ctx, q); err != nil || !ok {
 			return false, err
 		}
-		return one(ctx, q, "the news of an actor", value[bool], `SELECT EXISTS (SELECT 1 FROM news WHERE video = ? || lower(?) AND gone <> 0)`, departed, name)
+		return one(ctx, q, "actor activities", value[bool], `SELECT EXISTS (SELECT 1 FROM news WHERE video = ? || lower(?) AND gone <> 0)`, departed, name)
 	})
 }
 
@@ -66,6 +66,6 @@ func (c *Catalog) WithdrawnBroadcasts(ctx context.Context, uuid string) ([]strin
 		if ok, err := state.HasTable(ctx, q, "withdrawn_broadcast"); err != nil || !ok {
 			return nil, err
 		}
-		return list(ctx, q, "the broadcasts of a video that is gone", value[string], `SELECT session FROM withdrawn_broadcast WHERE video = ? ORDER BY session`, uuid)
+		return list(ctx, q, "broadcasts of deleted video", value[string], `SELECT session FROM withdrawn_broadcast WHERE video = ? ORDER BY session`, uuid)
 	})
 }

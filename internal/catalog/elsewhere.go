@@ -81,7 +81,7 @@ func ownChannel(tx *state.Tx, id int64) (Channel, error) {
 
 // yield takes away a video of another instance that has the UUID of a new one of ours: nobody elsewhere can keep a UUID from us.
 func yield(tx *state.Tx, uuid string) error {
-	id, err := one(context.Background(), tx, "whose UUID it is", value[int64], `SELECT id FROM video WHERE uuid = ? AND privacy = ?`, uuid, Elsewhere)
+	id, err := one(context.Background(), tx, "owner of UUID", value[int64], `SELECT id FROM video WHERE uuid = ? AND privacy = ?`, uuid, Elsewhere)
 	if isNotFound(err) {
 		return nil
 	}
@@ -120,7 +120,7 @@ func locate(ctx context.Context, q state.Querier, videos []Video) error {
 			numbers = append(numbers, videos[i].ID)
 		}
 	}
-	_, err := list(ctx, q, "where videos are", func(s scanner) (none struct{}, err error) {
+	_, err := list(ctx, q, "remote video URLs", func(s scanner) (none struct{}, err error) {
 		var id, fetched int64
 		var r Remote
 		var account, channel elsewhereActor
@@ -178,7 +178,7 @@ func locateAccount(ctx context.Context, q state.Querier, a *Account) error {
 
 // elsewhereByID gives where an "account" or a "channel" of another instance is, and its pictures.
 func elsewhereByID(ctx context.Context, q state.Querier, kind string, id int64) (elsewhereActor, error) {
-	return one(ctx, q, "where a "+kind+" is", func(s scanner) (a elsewhereActor, err error) {
+	return one(ctx, q, "remote "+kind, func(s scanner) (a elsewhereActor, err error) {
 		err = s.Scan(&a.URL, &a.Avatar, &a.Banner)
 		return a, err
 	}, `SELECT url, avatar, banner FROM elsewhere_`+kind+` WHERE `+kind+`_id = ?`, id)
@@ -214,7 +214,7 @@ func (c *Catalog) VideoOfElsewhere(ctx context.Context, actor string) (Video, er
 
 // anyElsewhere says whether there are videos of other instances: before that, the tables may be missing.
 func anyElsewhere(ctx context.Context, q state.Querier) (some bool, err error) {
-	return one(ctx, q, "the numbers of videos", value[bool], `SELECT EXISTS (SELECT 1 FROM tally WHERE kind = 0 AND of = 0 AND class >= ?)`, Elsewhere*256)
+	return one(ctx, q, "video IDs", value[bool], `SELECT EXISTS (SELECT 1 FROM tally WHERE kind = 0 AND of = 0 AND class >= ?)`, Elsewhere*256)
 }
 
 func elsewhereByURL(ctx context.Context, q state.Querier, url string) (Video, error) {

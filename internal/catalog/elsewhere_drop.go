@@ -15,7 +15,7 @@ func removeElsewhere(tx *state.Tx, ids ...int64) error {
 	}
 	in := ` WHERE id IN (` + marks(len(ids)) + `)`
 	type owner struct{ channel, account int64 }
-	owners, err := list(context.Background(), tx, "whose videos go", func(s scanner) (o owner, err error) {
+	owners, err := list(context.Background(), tx, "owners of videos to delete", func(s scanner) (o owner, err error) {
 		err = s.Scan(&o.channel, &o.account)
 		return o, err
 	}, `SELECT DISTINCT channel_id, account_id FROM video`+in+` ORDER BY channel_id, account_id`, anys(ids)...)
@@ -84,7 +84,7 @@ func (d dropElsewhere) Apply(tx *state.Tx) (any, error) {
 	if len(d.URLs) == 0 {
 		return 0, nil
 	}
-	ids, err := list(context.Background(), tx, "the videos that go", value[int64],
+	ids, err := list(context.Background(), tx, "videos to delete", value[int64],
 		`SELECT video_id FROM elsewhere_video WHERE url IN (`+marks(len(d.URLs))+`) ORDER BY video_id`, anys(d.URLs)...)
 	if err != nil {
 		return nil, err
@@ -117,7 +117,7 @@ func (f forgetElsewhere) which(ctx context.Context, q state.Querier) ([]int64, e
 	}
 	last := len(args) - 1
 	args = slices.Concat(args[:last], anys(f.But), anys(f.But), args[last:])
-	return list(ctx, q, "the videos that go", value[int64], query, args...)
+	return list(ctx, q, "videos to delete", value[int64], query, args...)
 }
 
 func (forgetElsewhere) Kind() string { return "catalog.elsewhere.forget/1" }

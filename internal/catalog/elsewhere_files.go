@@ -83,7 +83,7 @@ func readFiles(ctx context.Context, q state.Querier, videos map[int64]*Video, nu
 	if ok, err := state.HasTable(ctx, q, "elsewhere_files"); err != nil || !ok {
 		return err
 	}
-	_, err := list(ctx, q, "the files of videos", func(s scanner) (none struct{}, err error) {
+	_, err := list(ctx, q, "video files", func(s scanner) (none struct{}, err error) {
 		var id int64
 		var text []byte
 		if err := s.Scan(&id, &text); err != nil {

@@ -112,16 +112,16 @@ func elsewhereOf(v *Video) elsewhereVideo {
 // elsewhere checks a video of another instance: what cannot be tidied is a mistake of the program that read it.
 func (c *checker) elsewhere(e *elsewhereVideo) {
 	if e.Host == "" || e.URL == "" || e.UUID == "" {
-		c.fail("A video of another instance needs an id, a host and a UUID.")
+		c.fail("A remote video requires an ID, a host and a UUID.")
 	}
 	e.UUID = c.uuid(e.UUID)
 	for _, a := range []elsewhereActor{e.Account, e.Channel} {
 		if name, host, _ := strings.Cut(a.Name, "@"); name == "" || host != e.Host || a.URL == "" || units(a.Name) > 2*maxReason {
-			c.fail("%q is no name of an account or a channel at %s.", a.Name, e.Host)
+			c.fail("%q is not a valid account or channel name on %s.", a.Name, e.Host)
 		}
 	}
 	if e.State != Published && e.State != WaitingForLive && e.State != LiveEnded {
-		c.fail("A video of another instance has no state %d here.", e.State)
+		c.fail("Unsupported state %d for a remote video.", e.State)
 	}
 	c.line("name", &e.Name, 1, maxVideoName)
 	c.number("category", &e.Category)
@@ -290,7 +290,7 @@ func (e elsewhereVideo) room(tx *state.Tx) (bool, error) {
 	}
 	if err := tx.QueryRow(`SELECT video_id, published FROM elsewhere_video WHERE host = ? ORDER BY published, video_id LIMIT 1`, e.Host).
 		Scan(&oldest, &published); err != nil {
-		return false, fmt.Errorf("look for the oldest video of a host: %w", err)
+		return false, fmt.Errorf("find oldest video of host: %w", err)
 	}
 	if published >= e.Published {
 		return false, nil

@@ -24,7 +24,7 @@ func isFound(ctx context.Context, q state.Querier, id int64) (bool, error) {
 	if ok, err := state.HasTable(ctx, q, "elsewhere_found"); err != nil || !ok {
 		return false, err
 	}
-	return one(ctx, q, "why a video is here", value[bool], `SELECT EXISTS (SELECT 1 FROM elsewhere_found WHERE video_id = ?)`, id)
+	return one(ctx, q, "source of remote video", value[bool], `SELECT EXISTS (SELECT 1 FROM elsewhere_found WHERE video_id = ?)`, id)
 }
 
 // find notes why a video is here. One that is followed, too, stays for that; of those that are not the oldest goes, if there are too many.
@@ -42,7 +42,7 @@ func (e *elsewhereVideo) find(tx *state.Tx, id int64, isNew bool) error {
 	if _, err := tx.Exec(`INSERT INTO elsewhere_found (video_id) VALUES (?)`, id); err != nil {
 		return err
 	}
-	old, err := list(context.Background(), tx, "what was found long ago", value[int64],
+	old, err := list(context.Background(), tx, "expired search results", value[int64],
 		`SELECT video_id FROM elsewhere_found ORDER BY video_id DESC LIMIT -1 OFFSET ?`, maxFound)
 	if err != nil {
 		return err

@@ -142,7 +142,7 @@ func (c *Catalog) Videos(ctx context.Context, f VideoFilter) (videos []Video, to
 	}
 	by, ok := videoSorts[name]
 	if !ok {
-		return nil, 0, invalid("A list of videos cannot be sorted by %q here.", name)
+		return nil, 0, invalid("Videos cannot be sorted by %q.", name)
 	}
 	videos, err = read(ctx, c, func(q state.Querier) ([]Video, error) {
 		l := lister{ctx: ctx, q: q, filter: f, by: by, direction: direction}
@@ -219,7 +219,7 @@ func (l *lister) scope() (where *scope, own bool, err error) {
 		args = append(args, f.OwnedBy)
 	}
 	var user int64
-	found, err := list(l.ctx, l.q, "whose videos are listed", func(r scanner) (s scope, err error) {
+	found, err := list(l.ctx, l.q, "owner of video list", func(r scanner) (s scope, err error) {
 		err = r.Scan(&s.kind, &s.id, &user)
 		return s, err
 	}, columns+from, args...)
@@ -237,9 +237,9 @@ func (l *lister) channels() (where *scope, own bool, err error) {
 	}
 	names, err := json.Marshal(l.filter.Channels)
 	if err != nil {
-		return nil, false, fmt.Errorf("whose videos are listed: %w", err)
+		return nil, false, fmt.Errorf("look up owner of video list: %w", err)
 	}
-	some, err := list(l.ctx, l.q, "whose videos are listed", value[int64],
+	some, err := list(l.ctx, l.q, "owner of video list", value[int64],
 		`SELECT id FROM channel WHERE name IN (SELECT value FROM json_each(?)) AND account_id NOT IN (`+numbers(muted)+`) ORDER BY id`, string(names))
 	if err != nil || len(some) == 0 {
 		return nil, false, err
@@ -270,7 +270,7 @@ func (l *lister) classes(where scope, own bool) ([]class, error) {
 	if of == nil {
 		of = []int64{where.id}
 	}
-	all, err := list(l.ctx, l.q, "the numbers of videos", func(s scanner) (c class, err error) {
+	all, err := list(l.ctx, l.q, "video IDs", func(s scanner) (c class, err error) {
 		err = s.Scan(&c.id, &c.n)
 		return c, err
 	}, `SELECT class, SUM(n) FROM tally WHERE kind = ? AND of IN (`+numbers(of)+`) GROUP BY class ORDER BY class`, where.kind)
@@ -306,7 +306,7 @@ func (l *lister) mutes() ([]int64, error) {
 		query += ` UNION SELECT v.account_id FROM elsewhere_video e CROSS JOIN video v ON v.id = e.video_id WHERE e.host IN (` + marks(len(m.Hosts)) + `)`
 		args = append(args, anys(m.Hosts)...)
 	}
-	return list(l.ctx, l.q, "who is muted", value[int64], query+` ORDER BY 1`, args...)
+	return list(l.ctx, l.q, "muted accounts", value[int64], query+` ORDER BY 1`, args...)
 }
 
 // unmuted is the condition that leaves out the videos of whom the viewer mutes.
@@ -329,7 +329,7 @@ func (l *lister) all(where scope, classes []class) ([]int64, int, error) {
 		total += int(c.n)
 	}
 	if len(l.muted) > 0 {
-		n, err := one(l.ctx, l.q, "the numbers of videos", value[int], `SELECT COALESCE(SUM(n), 0) FROM tally WHERE kind = ? AND of IN (`+numbers(l.muted)+`)
+		n, err := one(l.ctx, l.q, "video IDs", value[int], `SELECT COALESCE(SUM(n), 0) FROM tally WHERE kind = ? AND of IN (`+numbers(l.muted)+`)
 			AND class IN (`+ids(classes)+`)`, tallyAccount)
 		if err != nil {
 			return nil, 0, err
@@ -380,7 +380,7 @@ func (l *lister) order() string {
 
 // everywhere counts the videos of these classes outside of the scope too.
 func (l *lister) everywhere(classes []class) (n int64, err error) {
-	return one(l.ctx, l.q, "the numbers of videos", value[int64],
+	return one(l.ctx, l.q, "video IDs", value[int64],
 		`SELECT COALESCE(SUM(n), 0) FROM tally WHERE kind = 0 AND of = 0 AND class IN (`+ids(classes)+`)`)
 }
 

@@ -108,7 +108,7 @@ func (c *Catalog) CreateLive(ctx context.Context, n NewLive) (Video, error) {
 	})
 	check.key(n.Key)
 	if n.ReplayPrivacy != 0 {
-		check.privacy("privacy of the replay", &n.ReplayPrivacy)
+		check.privacy("replay privacy", &n.ReplayPrivacy)
 	}
 	check.latency(&n.Latency)
 	check.takeover(&n.Takeover)
@@ -193,7 +193,7 @@ func insertLive(tx *state.Tx, v *Video) error {
 func keyTaken(tx *state.Tx, key string, but int64) (taken bool, err error) {
 	err = tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM live WHERE key_hash = ? AND video_id <> ?)`, keyHash(key), but).Scan(&taken)
 	if err != nil {
-		return false, fmt.Errorf("look for the stream key: %w", err)
+		return false, fmt.Errorf("check stream key: %w", err)
 	}
 	return taken, nil
 }
@@ -203,7 +203,7 @@ func manyWait(tx *state.Tx, account int64) (many bool, err error) {
 	err = tx.QueryRow(`SELECT COALESCE(SUM(n), 0) >= ? FROM tally WHERE kind = ? AND of = ? AND class / 4 % 64 = ?`,
 		maxWaiting, tallyAccount, account, WaitingForLive).Scan(&many)
 	if err != nil {
-		return false, fmt.Errorf("count the lives that wait: %w", err)
+		return false, fmt.Errorf("count waiting streams: %w", err)
 	}
 	return many, nil
 }
@@ -240,7 +240,7 @@ func (updateLive) Kind() string { return "catalog.live.update/1" }
 func (c *Catalog) UpdateLive(ctx context.Context, uuid string, u LiveChange) (Video, error) {
 	var check checker
 	if u.ReplayPrivacy != nil && *u.ReplayPrivacy != FollowStream {
-		check.privacy("privacy of the replay", u.ReplayPrivacy)
+		check.privacy("replay privacy", u.ReplayPrivacy)
 	}
 	check.latency(u.Latency)
 	check.takeover(u.Takeover)
@@ -339,7 +339,7 @@ func (c *Catalog) LiveByKey(ctx context.Context, key string) (Video, error) {
 	}
 	// A key that is wrong costs little this way, and one that is right finds the live where Video left it.
 	uuid, err := read(ctx, c, func(q state.Querier) (string, error) {
-		return one(ctx, q, "the live of a stream key", value[string],
+		return one(ctx, q, "stream by key", value[string],
 			`SELECT v.uuid FROM live l JOIN video v ON v.id = l.video_id WHERE l.key_hash = ?`, keyHash(key))
 	})
 	if err != nil {

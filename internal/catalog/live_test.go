@@ -147,13 +147,13 @@ func TestQuota(t *testing.T) {
 		refused(t, when+", a replay of another", second(c.UpdateLive(ctx, plain.UUID, LiveChange{SaveReplay: ptr(true)})), ErrQuota)
 		// The live runs all the same.
 		session := begin(t, c, live.UUID, s.Now())
-		if session.SaveReplay || session.Error != ErrQuota.Text {
+		if session.SaveReplay || session.Error != storedQuotaError {
 			t.Errorf("%s: %+v", when, session)
 		}
 		if replay := end(t, c, session.UUID, s.Now(), 1); replay != nil {
 			t.Errorf("%s: %+v", when, replay)
 		}
-		if got, err := c.Session(ctx, session.UUID); err != nil || got.Error != ErrQuota.Text || got.End.IsZero() {
+		if got, err := c.Session(ctx, session.UUID); err != nil || got.ErrorMessage() != ErrQuota.Text || got.End.IsZero() {
 			t.Errorf("%s: %+v, %v", when, got, err)
 		}
 	}

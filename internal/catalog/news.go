@@ -97,7 +97,7 @@ func (c *Catalog) News(ctx context.Context, after int64, limit int) ([]News, err
 		if ok, err := hasNews(ctx, q); err != nil || !ok {
 			return nil, err
 		}
-		return list(ctx, q, "the news", scanNews, `SELECT seq, video, CASE gone WHEN 0 THEN since ELSE first END, gone, account, channel, first
+		return list(ctx, q, "video activities", scanNews, `SELECT seq, video, CASE gone WHEN 0 THEN since ELSE first END, gone, account, channel, first
 			FROM news WHERE seq > ? ORDER BY seq LIMIT ?`, after, limit)
 	})
 }
@@ -113,7 +113,7 @@ func (c *Catalog) LastNews(ctx context.Context) (int64, error) {
 		if ok, err := hasNews(ctx, q); err != nil || !ok {
 			return 0, err
 		}
-		return one(ctx, q, "the latest news", value[int64], `SELECT coalesce(max(seq), 0) FROM news`)
+		return one(ctx, q, "latest video activity", value[int64], `SELECT coalesce(max(seq), 0) FROM news`)
 	})
 }
 
@@ -127,6 +127,6 @@ func (c *Catalog) Withdrawn(ctx context.Context, uuid string) (bool, error) {
 		if ok, err := hasNews(ctx, q); err != nil || !ok {
 			return false, err
 		}
-		return one(ctx, q, "the news of a video", value[bool], `SELECT EXISTS (SELECT 1 FROM news WHERE video = ? AND gone <> 0)`, uuid)
+		return one(ctx, q, "video activity", value[bool], `SELECT EXISTS (SELECT 1 FROM news WHERE video = ? AND gone <> 0)`, uuid)
 	})
 }

@@ -51,14 +51,14 @@ func (c *Catalog) Provision(ctx context.Context, node string, lives []Declared) 
 		if d.Title == "" {
 			d.Title = d.Name
 		}
-		check.line("title of a live", &d.Title, 1, 4*maxVideoName)
+		check.line("stream title", &d.Title, 1, 4*maxVideoName)
 		if units(d.Title) < minVideoName {
 			d.Title = "Live " + d.Title
 		}
 		check.alias(d.Name)
 		check.key(d.Key)
 		if d.UUID == "" {
-			check.fail("A live of the configuration has no UUID.")
+			check.fail("A stream in the configuration file has no UUID.")
 		}
 		want = append(want, declared{check.uuid(d.UUID), d.Name, fit(d.Title, maxVideoName), d.Key, d.Permanent, d.SaveReplay})
 	}
@@ -76,7 +76,7 @@ func (c *Catalog) Provision(ctx context.Context, node string, lives []Declared) 
 // Release lets go of the lives that others than these nodes have declared, which are no more: they stay as they are, as anybody's.
 func (c *Catalog) Release(ctx context.Context, nodes []string) error {
 	none, err := read(ctx, c, func(q state.Querier) (bool, error) {
-		return one(ctx, q, "the lives of other nodes", value[bool], `SELECT NOT EXISTS (SELECT 1 FROM live WHERE `+elsewhereDeclared(nodes)+`)`, anys(nodes)...)
+		return one(ctx, q, "streams configured on other nodes", value[bool], `SELECT NOT EXISTS (SELECT 1 FROM live WHERE `+elsewhereDeclared(nodes)+`)`, anys(nodes)...)
 	})
 	if err != nil || none {
 		return err
@@ -120,7 +120,7 @@ func stands(ctx context.Context, q state.Querier, node string, want []declared) 
 		err = r.Scan(&s.id, &s.UUID, &s.Alias, &s.Name, &s.Key, &s.Permanent, &s.SaveReplay, &s.isLive, &s.by, &s.systems)
 		return s, err
 	}
-	all, err := list(ctx, q, "the lives of the configuration", scan, `SELECT v.id, v.uuid, v.alias, v.name, COALESCE(l.key, ''), COALESCE(l.permanent, 0),
+	all, err := list(ctx, q, "configured streams", scan, `SELECT v.id, v.uuid, v.alias, v.name, COALESCE(l.key, ''), COALESCE(l.permanent, 0),
 		COALESCE(l.save_replay, 0), l.video_id IS NOT NULL, COALESCE(l.declared, ''), a.user_id IS NULL
 		FROM video v JOIN account a ON a.id = v.account_id LEFT JOIN live l ON l.video_id = v.id
 		WHERE v.uuid IN (`+marks(len(uuids))+`) AND v.privacy <> `+strconv.Itoa(int(Elsewhere))+` OR v.id IN (SELECT video_id FROM live WHERE declared <> '' AND (declared = ? OR key IN (`+marks(len(keys))+`))) ORDER BY v.id`,

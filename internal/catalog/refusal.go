@@ -10,27 +10,27 @@ import (
 // What commands and queries refuse. errors.Is compares their codes, so that an error with another text, such as every one
 // that invalid makes, is the same as the one here.
 var (
-	ErrNotFound = &state.Refusal{Code: "not_found", Text: "There is no such thing here (any more)."}
-	ErrInvalid  = &state.Refusal{Code: "invalid", Text: "A value is not allowed."}
+	ErrNotFound = &state.Refusal{Code: "not_found", Text: "The requested item was not found."}
+	ErrInvalid  = &state.Refusal{Code: "invalid", Text: "Invalid value."}
 	// ErrNameUsed refuses a name that somebody had who is gone: others would take whoever has it next for the same.
-	ErrNameUsed    = &state.Refusal{Code: "name_used", Text: "This name was somebody else's, whom others may remember: choose another one, or ask an admin."}
-	ErrNameTaken   = &state.Refusal{Code: "name_taken", Text: "An account or a channel has this name already: choose another one."}
-	ErrEmailTaken  = &state.Refusal{Code: "email_taken", Text: "Another user has this email address: give another one, or none."}
-	ErrUUIDTaken   = &state.Refusal{Code: "uuid_taken", Text: "Another video has this UUID: leave it out to have one made."}
-	ErrKeyTaken    = &state.Refusal{Code: "key_taken", Text: "Another live has this stream key: choose another key."}
-	ErrLiveRunning = &state.Refusal{Code: "live_running", Text: "The live is on the air: end it first, then try again."}
-	ErrLiveEnded   = &state.Refusal{Code: "live_ended", Text: "This live has ended: make a new one, or a permanent one that can be used again."}
-	ErrDeclared    = &state.Refusal{Code: "declared", Text: "The configuration of a node sets this live up: change it there and restart that node."}
-	ErrLastChannel = &state.Refusal{Code: "last_channel", Text: "An account needs a channel: make another one before you delete this one."}
-	ErrLastAdmin   = &state.Refusal{Code: "last_admin", Text: "The instance needs an admin: make somebody else an admin first."}
-	ErrElsewhere   = &state.Refusal{Code: "elsewhere", Text: "This belongs to another instance: it can only be changed there."}
-	ErrBlocked     = &state.Refusal{Code: "blocked", Text: "This user is blocked: ask an admin."}
-	ErrQuota       = &state.Refusal{Code: "quota", Text: "The quota is used up: delete replays that are not needed, switch replays off, or ask an admin for more."}
+	ErrNameUsed    = &state.Refusal{Code: "name_used", Text: "This name belonged to a deleted account or channel. Choose another name or ask an administrator."}
+	ErrNameTaken   = &state.Refusal{Code: "name_taken", Text: "An account or channel with this name already exists. Choose another name."}
+	ErrEmailTaken  = &state.Refusal{Code: "email_taken", Text: "This email address is already in use. Enter another one or leave it empty."}
+	ErrUUIDTaken   = &state.Refusal{Code: "uuid_taken", Text: "A video with this UUID already exists. Omit the UUID to generate one."}
+	ErrKeyTaken    = &state.Refusal{Code: "key_taken", Text: "This stream key is already used by another stream. Choose another key."}
+	ErrLiveRunning = &state.Refusal{Code: "live_running", Text: "The stream is live. End it and try again."}
+	ErrLiveEnded   = &state.Refusal{Code: "live_ended", Text: "This stream has ended. Create a new stream, or a permanent one to reuse its stream key."}
+	ErrDeclared    = &state.Refusal{Code: "declared", Text: "This stream is defined in a node's configuration file. Change it there and restart that node."}
+	ErrLastChannel = &state.Refusal{Code: "last_channel", Text: "You cannot delete an account's only channel. Create another channel first."}
+	ErrLastAdmin   = &state.Refusal{Code: "last_admin", Text: "The instance needs at least one administrator. Make another user an administrator first."}
+	ErrElsewhere   = &state.Refusal{Code: "elsewhere", Text: "This item belongs to a remote instance and can only be changed there."}
+	ErrBlocked     = &state.Refusal{Code: "blocked", Text: "This account is blocked. Contact an administrator."}
+	ErrQuota       = &state.Refusal{Code: "quota", Text: "Video quota exceeded. Delete some videos, turn off replays, or ask an administrator for a larger quota."}
 	// ErrLimitLives and the others that begin with ErrLimit say which limit of the instance is reached.
-	ErrLimitLives     = &state.Refusal{Code: "limit_lives", Text: "As many lives as the instance allows are on the air: wait until one ends, or ask an admin."}
-	ErrLimitUserLives = &state.Refusal{Code: "limit_user_lives", Text: "As many of your lives as the instance allows are on the air: end one first, or ask an admin."}
-	ErrLimitWaiting   = &state.Refusal{Code: "limit_waiting", Text: "An account has 300 lives at most that wait for their beginning: delete one first."}
-	ErrLimitChannels  = &state.Refusal{Code: "limit_channels", Text: "An account has 20 channels at most: delete one first."}
+	ErrLimitLives     = &state.Refusal{Code: "limit_lives", Text: "This instance has reached its limit of simultaneous live streams. Wait for one to end or contact an administrator."}
+	ErrLimitUserLives = &state.Refusal{Code: "limit_user_lives", Text: "You have reached your limit of simultaneous live streams. End one or contact an administrator."}
+	ErrLimitWaiting   = &state.Refusal{Code: "limit_waiting", Text: "You have reached the limit of 300 waiting streams. Delete one first."}
+	ErrLimitChannels  = &state.Refusal{Code: "limit_channels", Text: "You have reached the limit of 20 channels. Delete one first."}
 )
 
 // invalid is an ErrInvalid with a text of its own: what is wrong, and what to give instead.

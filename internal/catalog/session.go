@@ -33,6 +33,17 @@ type EndSession struct {
 	Epoch media.Epoch
 }
 
+// storedQuotaError is written to the replicated state by a released command, so it must not change.
+const storedQuotaError = "The quota is used up: delete replays that are not needed, switch replays off, or ask an admin for more."
+
+// ErrorMessage returns s.Error as it is shown to users.
+func (s *Session) ErrorMessage() string {
+	if s.Error == storedQuotaError {
+		return ErrQuota.Text
+	}
+	return s.Error
+}
+
 // beginSession opens a broadcast.
 type beginSession struct {
 	UUID     string `json:"uuid"`
@@ -81,7 +92,7 @@ func (n beginSession) Apply(tx *state.Tx) (any, error) {
 			return nil, err
 		}
 		if full {
-			saveReplay, reason = false, ErrQuota.Text
+			saveReplay, reason = false, storedQuotaError
 		}
 	}
 	id, err := tx.NextID("session")
@@ -105,7 +116,7 @@ func (n beginSession) allowed(tx *state.Tx, v *Video) error {
 	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM user WHERE id = ?1 AND blocked <> 0), (SELECT count(*) FROM session WHERE end_at = 0),
 		(SELECT count(*)`+openSessions+` AND v.account_id = ?2)`,
 		v.Channel.Account.UserID, v.Channel.Account.ID).Scan(&blocked, &all, &users); err != nil {
-		return fmt.Errorf("count the lives on the air: %w", err)
+		return fmt.Errorf("count running streams: %w", err)
 	}
 	switch {
 	case blocked && !v.Live.Declared: // whoever writes the configuration may
@@ -288,7 +299,7 @@ func passwordsFor(tx *state.Tx, replay *Video, live int64) ([]string, error) {
 	if replay.Privacy != Protected {
 		return nil, nil
 	}
-	hashes, err := list(context.Background(), tx, "the passwords of a live", value[string],
+	hashes, err := list(context.Background(), tx, "stream passwords", value[string],
 		`SELECT hash FROM video_password WHERE video_id = ? ORDER BY position`, live)
 	if len(hashes) == 0 {
 		replay.Privacy = Private

@@ -46,7 +46,7 @@ func (c *Catalog) SessionOf(ctx context.Context, replayOrLiveUUID string) (Sessi
 // Sessions lists the broadcasts of a live, the last first, and counts them all.
 func (c *Catalog) Sessions(ctx context.Context, videoUUID string, p Page) (sessions []Session, total int, err error) {
 	limit, offset := p.limits()
-	return pages(ctx, c, "the broadcasts of a live", scanSession, sessionColumns, sessionTables+` WHERE v.uuid = ?`, []any{videoUUID},
+	return pages(ctx, c, "broadcasts of stream", scanSession, sessionColumns, sessionTables+` WHERE v.uuid = ?`, []any{videoUUID},
 		` ORDER BY s.start_at DESC, s.id DESC`, limit, offset)
 }
 

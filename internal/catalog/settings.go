@@ -51,17 +51,17 @@ func (c *Catalog) Settings(ctx context.Context) (Settings, error) {
 // UpdateSettings replaces the settings. ErrInvalid.
 func (c *Catalog) UpdateSettings(ctx context.Context, s Settings) error {
 	var check checker
-	check.line("name of the instance", &s.Name, 1, maxInstanceName)
+	check.line("instance name", &s.Name, 1, maxInstanceName)
 	check.line("short description", &s.Short, 0, maxShort)
 	check.text("description", &s.Description, 0, maxLong)
 	check.text("terms", &s.Terms, 0, maxLong)
 	check.language(&s.Language)
-	check.quota("quota of new users", &s.Users.Quota)
-	check.quota("daily quota of new users", &s.Users.DailyQuota)
-	check.quota("space for recordings", &s.Replays.MaxBytes)
+	check.quota("default user quota", &s.Users.Quota)
+	check.quota("default daily user quota", &s.Users.DailyQuota)
+	check.quota("replay storage limit", &s.Replays.MaxBytes)
 	check.limits(s)
 	if s.Sharing != NobodyShares && s.Sharing != NeighboursShare && s.Sharing != EverybodyShares {
-		check.fail("Who may share what they watch is %q: give off, local or on.", string(s.Sharing))
+		check.fail("Invalid P2P sharing mode %q: use off, local or on.", string(s.Sharing))
 	}
 	if err := check.err(); err != nil {
 		return err
@@ -77,16 +77,16 @@ func (c *Catalog) UpdateSettings(ctx context.Context, s Settings) error {
 // limits checks the settings' numbers.
 func (c *checker) limits(s Settings) {
 	if s.Live.MaxLives < Unlimited || s.Live.MaxUser < Unlimited {
-		c.fail("The number of lives at once is negative: give a number, or -1 for no limit.")
+		c.fail("Invalid limit of simultaneous live streams: enter a number, or -1 for no limit.")
 	}
 	if s.Live.MaxBitRate < 0 {
-		c.fail("The bit rate is negative: give bits per second, or 0 for the configuration's.")
+		c.fail("Invalid bit rate limit: enter bits per second, or 0 to use the value in the configuration file.")
 	}
 	for what, d := range map[string]time.Duration{
-		"longest live": s.Live.MaxDuration, "age of replays": s.Replays.MaxAge, "time that viewers may go back": s.Replays.DVR,
+		"maximum stream duration": s.Live.MaxDuration, "maximum replay age": s.Replays.MaxAge, "rewind (DVR) window": s.Replays.DVR,
 	} {
 		if d < 0 {
-			c.fail("The %s is negative: give a duration, or 0 for none.", what)
+			c.fail("The %s cannot be negative: enter a duration, or 0 for none.", what)
 		}
 	}
 }
@@ -115,7 +115,7 @@ func (c *Catalog) Stats(ctx context.Context) (Stats, error) {
 		return s, err
 	}
 	return remember(ctx, c, &c.stats, struct{}{}, func(q state.Querier) (Stats, error) {
-		return one(ctx, q, "the numbers of the instance", scan, `SELECT
+		return one(ctx, q, "instance statistics", scan, `SELECT
 			(SELECT count(*) FROM user), (SELECT count(*) FROM user WHERE role = ?), (SELECT count(*) FROM user WHERE role = ?),
 			(SELECT COALESCE(SUM(n), 0) FROM tally WHERE kind = 0 AND class >> 8 = ? AND (class >> 2) & 63 = ?), (SELECT count(*) FROM channel WHERE `+ours("name")+`),
 			(SELECT COALESCE(SUM(views), 0) FROM video WHERE class BETWEEN 256 * ?5 AND 256 * ?5 + 255),

@@ -43,7 +43,7 @@ const mostFound = 5000
 
 // hasTexts says whether the index has all that textTables give it: in a cluster that is upgraded it comes when all nodes know it.
 func hasTexts(ctx context.Context, q state.Querier) (bool, error) {
-	return one(ctx, q, "the index of texts", value[bool], `SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE type = 'trigger' AND name = 'video_rewritten')`)
+	return one(ctx, q, "search index", value[bool], `SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE type = 'trigger' AND name = 'video_rewritten')`)
 }
 
 // search adds what a person looks for. Words are found by their beginnings in the index of texts; in writing without spaces

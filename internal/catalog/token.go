@@ -89,7 +89,7 @@ func (refreshToken) Kind() string { return "catalog.token.refresh/1" }
 func (c *Catalog) Refresh(ctx context.Context, oldRefreshHash string, n NewToken) (Token, error) {
 	// Whoever tries tokens out must not make the node write. (The new one may be there: the call may come again.)
 	_, err := read(ctx, c, func(q state.Querier) (Token, error) {
-		return one(ctx, q, "the log-in", scanToken, `SELECT `+tokenColumns+tokenTables+` WHERE t.refresh IN (?, ?) LIMIT 1`, oldRefreshHash, n.RefreshHash)
+		return one(ctx, q, "login session", scanToken, `SELECT `+tokenColumns+tokenTables+` WHERE t.refresh IN (?, ?) LIMIT 1`, oldRefreshHash, n.RefreshHash)
 	})
 	if err != nil {
 		return Token{}, err
@@ -99,9 +99,9 @@ func (c *Catalog) Refresh(ctx context.Context, oldRefreshHash string, n NewToken
 
 func (r refreshToken) Apply(tx *state.Tx) (any, error) {
 	ctx := context.Background()
-	old, err := one(ctx, tx, "the log-in", scanToken, `SELECT `+tokenColumns+tokenTables+` WHERE t.refresh = ?`, r.Old)
+	old, err := one(ctx, tx, "login session", scanToken, `SELECT `+tokenColumns+tokenTables+` WHERE t.refresh = ?`, r.Old)
 	if isNotFound(err) { // or this command comes again
-		return one(ctx, tx, "the log-in", scanToken, `SELECT `+tokenColumns+tokenTables+` WHERE t.access = ? AND t.refresh = ?`, r.New.Access, r.New.Refresh)
+		return one(ctx, tx, "login session", scanToken, `SELECT `+tokenColumns+tokenTables+` WHERE t.access = ? AND t.refresh = ?`, r.New.Access, r.New.Refresh)
 	}
 	if err != nil {
 		return nil, err
@@ -178,7 +178,7 @@ func scanToken(s scanner) (t Token, err error) {
 }
 
 func tokenByAccess(ctx context.Context, q state.Querier, hash string) (Token, error) {
-	return one(ctx, q, "the log-in", scanToken, `SELECT `+tokenColumns+tokenTables+` WHERE t.access = ?`, hash)
+	return one(ctx, q, "login session", scanToken, `SELECT `+tokenColumns+tokenTables+` WHERE t.access = ?`, hash)
 }
 
 // TokenByAccess reads a log-in by its access hash. It judges neither its time nor whether the user is blocked. ErrNotFound.

@@ -181,7 +181,7 @@ func noRoomFor(ctx context.Context, q state.Querier, userID, bytes int64, now ti
 	if ok, err := state.HasTable(ctx, q, "upload"); err != nil {
 		return false, err
 	} else if ok {
-		making, err := one(ctx, q, "what is in the making", value[int64], `SELECT COALESCE(SUM(u.bytes), 0) FROM upload u JOIN video v ON v.id = u.video_id
+		making, err := one(ctx, q, "uploads being processed", value[int64], `SELECT COALESCE(SUM(u.bytes), 0) FROM upload u JOIN video v ON v.id = u.video_id
 			JOIN account a ON a.id = v.account_id WHERE u.made = 0 AND u.error = '' AND a.user_id = ?`, userID)
 		if err != nil {
 			return false, err

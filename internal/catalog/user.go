@@ -133,7 +133,7 @@ func insertAccount(tx *state.Tx, name, display string, user *int64) (channel int
 func nameTaken(tx *state.Tx, name string) (taken bool, err error) {
 	err = tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM account WHERE name = ?1) OR EXISTS (SELECT 1 FROM channel WHERE name = ?1)`, name).Scan(&taken)
 	if err != nil {
-		return false, fmt.Errorf("look for the name: %w", err)
+		return false, fmt.Errorf("check name: %w", err)
 	}
 	return taken, nil
 }
@@ -142,7 +142,7 @@ func nameTaken(tx *state.Tx, name string) (taken bool, err error) {
 func emailTaken(tx *state.Tx, email string, but int64) (taken bool, err error) {
 	err = tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM user WHERE email = ?1 AND email <> '' AND id <> ?2)`, email, but).Scan(&taken)
 	if err != nil {
-		return false, fmt.Errorf("look for the email address: %w", err)
+		return false, fmt.Errorf("check email address: %w", err)
 	}
 	return taken, nil
 }
@@ -253,7 +253,7 @@ func lastAdmin(tx *state.Tx, u User) (bool, error) {
 	var others bool
 	err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM user WHERE role = ? AND blocked = 0 AND id <> ?)`, Admin, u.ID).Scan(&others)
 	if err != nil {
-		return false, fmt.Errorf("look for other admins: %w", err)
+		return false, fmt.Errorf("check for other administrators: %w", err)
 	}
 	return !others, nil
 }
@@ -294,7 +294,7 @@ func leaving(tx *state.Tx, column string, id int64) (gone Removed, err error) {
 		EXISTS (SELECT 1`+openSessions+` AND v.`+column+` = ?1),
 		EXISTS (SELECT 1 FROM live l INDEXED BY live_declared CROSS JOIN video v ON v.id = l.video_id WHERE l.declared <> '' AND v.`+column+` = ?1)`, id).
 		Scan(&running, &declared); err != nil {
-		return gone, fmt.Errorf("look for lives that stay: %w", err)
+		return gone, fmt.Errorf("check for running or configured streams: %w", err)
 	}
 	if running {
 		return gone, ErrLiveRunning
@@ -303,10 +303,10 @@ func leaving(tx *state.Tx, column string, id int64) (gone Removed, err error) {
 		return gone, ErrDeclared
 	}
 	ctx := context.Background()
-	if gone.Videos, err = list(ctx, tx, "the videos that go", value[string], `SELECT uuid FROM video WHERE `+column+` = ? ORDER BY id`, id); err != nil {
+	if gone.Videos, err = list(ctx, tx, "videos to delete", value[string], `SELECT uuid FROM video WHERE `+column+` = ? ORDER BY id`, id); err != nil {
 		return gone, err
 	}
-	gone.Recordings, err = list(ctx, tx, "the recordings that go", value[string],
+	gone.Recordings, err = list(ctx, tx, "recordings to delete", value[string],
 		`SELECT r.session FROM recording r JOIN video v ON v.id = r.video_id WHERE v.`+column+` = ? ORDER BY v.id, r.position`, id)
 	return gone, err
 }

@@ -167,7 +167,7 @@ func (u updateVideo) passwords(tx *state.Tx, v *Video) (changed bool, err error)
 }
 
 // noPassword refuses to protect a video by no password.
-const noPassword = "A video that is protected by a password needs one: give at least one password, or choose another privacy."
+const noPassword = "A password-protected video needs at least one password. Enter one or choose another privacy setting."
 
 // writePasswords replaces a video's passwords.
 func writePasswords(tx *state.Tx, video int64, hashes []string) error {
@@ -264,7 +264,7 @@ func (d deleteVideo) Apply(tx *state.Tx) (any, error) {
 func isRunning(tx *state.Tx, video int64) (running bool, err error) {
 	err = tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM session WHERE video_id = ? AND end_at = 0)`, video).Scan(&running)
 	if err != nil {
-		return false, fmt.Errorf("look whether the live runs: %w", err)
+		return false, fmt.Errorf("check whether stream is live: %w", err)
 	}
 	return running, nil
 }

@@ -179,7 +179,7 @@ func usedBytes(ctx context.Context, q state.Querier, userID int64, now time.Time
 	err = q.QueryRowContext(ctx, `SELECT COALESCE(SUM(r.bytes), 0), COALESCE(SUM(CASE WHEN r.made > ? THEN r.bytes ELSE 0 END), 0)
 		FROM account a JOIN recording r ON r.account_id = a.id WHERE a.user_id = ?`, now.Add(-24*time.Hour).UnixMilli(), userID).Scan(&total, &today)
 	if err != nil {
-		return 0, 0, fmt.Errorf("count the bytes of a user: %w", err)
+		return 0, 0, fmt.Errorf("compute quota usage: %w", err)
 	}
 	return total, today, nil
 }

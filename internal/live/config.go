@@ -31,7 +31,7 @@ func (c Config) Validate() error {
 	var errs []error
 	between := func(key string, v, lo, hi time.Duration) {
 		if v < lo || v > hi {
-			errs = append(errs, fmt.Errorf("%s is %v: give %v to %v", key, v, lo, hi))
+			errs = append(errs, fmt.Errorf("%s is %v: must be between %v and %v", key, v, lo, hi))
 		}
 	}
 	between("floor", c.Floor, 12*time.Second, 10*time.Minute)
@@ -40,7 +40,7 @@ func (c Config) Validate() error {
 	// needs more than CAN-SKIP-UNTIL, which is six.
 	between("listed", c.Listed, 6*TargetDuration, max(c.Window, 6*TargetDuration))
 	if c.Bytes < 1<<20 || c.Bytes > 1<<30 {
-		errs = append(errs, fmt.Errorf("bytes is %d: give 1 MiB (%d) to 1 GiB (%d)", c.Bytes, 1<<20, 1<<30))
+		errs = append(errs, fmt.Errorf("bytes is %d: must be between 1 MiB (%d) and 1 GiB (%d)", c.Bytes, 1<<20, 1<<30))
 	}
 	return errors.Join(errs...)
 }

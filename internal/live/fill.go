@@ -9,7 +9,7 @@ import (
 )
 
 // ErrNoPart says that a stream does not have a part to fill, or no longer, or another one.
-var ErrNoPart = errors.New("there is no such part")
+var ErrNoPart = errors.New("part not found")
 
 // Fill gives an absent part its bytes. Readers of windows find them in the next that they take; nobody is woken, since
 // what is listed is the same. ErrNoPart if there is no such part, or if the chunks are not its; nothing happens if it is

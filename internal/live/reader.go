@@ -26,9 +26,9 @@ const (
 // Errors that end a Reader.
 var (
 	// ErrBehind says that a reader took nothing for too long.
-	ErrBehind = errors.New("the reader took nothing for too long")
+	ErrBehind = errors.New("reader stalled for too long")
 	// ErrSkipped says that the live goes on where the stream has not been (see Stream.Skip): a new reader begins there.
-	ErrSkipped = errors.New("the live goes on elsewhere")
+	ErrSkipped = errors.New("stream skipped to a later position")
 	// ErrReaderClosed says that Close was called.
 	ErrReaderClosed = errors.New("the reader is closed")
 )

@@ -12,11 +12,11 @@ import (
 // Errors of the writer's side of a Stream.
 var (
 	// ErrEpoch says that a writer's epoch is not the highest that the stream has seen: it must stop.
-	ErrEpoch = errors.New("a newer epoch owns the live")
+	ErrEpoch = errors.New("a newer epoch owns the stream")
 	// ErrOrder says that an init or a chunk does not follow the one before it.
 	ErrOrder = errors.New("out of order")
 	// ErrTooLarge says that a segment has more bytes than a live may keep: the encoder's clock hardly moves.
-	ErrTooLarge = errors.New("the segment is too large; its encoder's clock hardly moves")
+	ErrTooLarge = errors.New("segment too large: the encoder's timestamps are barely advancing")
 )
 
 // Info is what can be said of a live beside its windows.

@@ -4,7 +4,7 @@ import "time"
 
 // ReplaySettings are what a live's replay gets.
 type ReplaySettings struct {
-	Privacy int64 `json:"privacy" rule:"required" enum:"1,2,3,4,5" doc:"5, by password, only if the live has a password itself."`
+	Privacy int64 `json:"privacy" rule:"required" enum:"1,2,3,4,5" doc:"5 (password protected) requires a password-protected stream."`
 }
 
 // NewLive makes a live.
@@ -22,7 +22,7 @@ type LiveChange struct {
 	ReplaySettings      *ReplaySettings `json:"replaySettings"`
 	ReplayFollowsStream *bool           `json:"replayFollowsStream" doc:"Shoal extension: true gives the replay the privacy and passwords of the stream, which is the default for a new stream. False requires replaySettings; true excludes it."`
 	LatencyMode         *int64          `json:"latencyMode" enum:"1,2,3"`
-	Takeover            *int64          `json:"takeover" enum:"0,1" doc:"Shoal's own: 0 refuses a second encoder with the same key while the first sends; 1 sends the first away."`
+	Takeover            *int64          `json:"takeover" enum:"0,1" doc:"Shoal extension: 0 rejects a second encoder with the same stream key while the first is sending; 1 disconnects the first."`
 }
 
 // CreatedVideo says which video was made.
@@ -39,8 +39,8 @@ type VideoID struct {
 
 // LiveVideo is what a live has beside every video. Who may not manage it gets null for its addresses.
 type LiveVideo struct {
-	StreamKey      *string         `json:"streamKey" doc:"Whoever has it can publish; null for all but the live's owner and admins."`
-	RTMPURL        *string         `json:"rtmpUrl" doc:"The server to give to an encoder."`
+	StreamKey      *string         `json:"streamKey" doc:"Secret that allows publishing. Null except for the stream's owner and administrators."`
+	RTMPURL        *string         `json:"rtmpUrl" doc:"Server URL to enter in the encoder."`
 	RTMPSURL       *string         `json:"rtmpsUrl"`
 	PermanentLive  bool            `json:"permanentLive"`
 	SaveReplay     bool            `json:"saveReplay"`
@@ -51,9 +51,9 @@ type LiveVideo struct {
 
 // LiveExtra is what Shoal tells of a live beside.
 type LiveExtra struct {
-	RTMPURLs []string `json:"rtmpUrls" doc:"All addresses under which an encoder may reach a node, the best first: those of the node that was asked, then those of the others; empty for who may not manage the live."`
+	RTMPURLs []string `json:"rtmpUrls" doc:"All RTMP URLs of the cluster in order of preference, starting with this node's. Empty unless the user can manage the stream."`
 	Takeover int64    `json:"takeover"`
-	Declared bool     `json:"declared" doc:"The node's configuration sets the live up: only there it can be changed."`
+	Declared bool     `json:"declared" doc:"The stream is defined in a node's configuration file and can only be changed there."`
 	ReplayStatus
 }
 
@@ -72,7 +72,7 @@ type LiveSession struct {
 	SaveReplay      bool            `json:"saveReplay"`
 	ReplaySettings  *ReplaySettings `json:"replaySettings,omitempty"`
 	ReplayVideo     *VideoID        `json:"replayVideo"`
-	Error           *int64          `json:"error" doc:"4 if something went wrong: shoal.error says what."`
+	Error           *int64          `json:"error" doc:"4 if an error occurred; see shoal.error for details."`
 	Shoal           SessionExtra    `json:"shoal"`
 }
 

@@ -7,15 +7,15 @@ type Studio struct {
 	Live          Live            `json:"live"`
 	RTMPURL       string          `json:"rtmpUrl"`
 	RTMPURLs      []string        `json:"rtmpUrls"`
-	StreamKey     string          `json:"streamKey" doc:"Empty for a moderator: only the live's owner and admins see it."`
+	StreamKey     string          `json:"streamKey" doc:"Empty except for the stream's owner and administrators."`
 	State         string          `json:"state" enum:"waiting,live,interrupted,ended,replay"`
-	Since         *time.Time      `json:"since" doc:"Of the state; null if it is not known."`
-	Encoder       string          `json:"encoder" doc:"What it calls itself; empty while none is there."`
+	Since         *time.Time      `json:"since" doc:"Time of the last state change; null if unknown."`
+	Encoder       string          `json:"encoder" doc:"Name reported by the encoder; empty if none is connected."`
 	Protocol      string          `json:"protocol"`
 	Session       *StudioSession  `json:"session"`
 	Recording     StudioRecording `json:"recording"`
 	Viewers       int             `json:"viewers"`
-	BitRate       int             `json:"bitRate" doc:"Bit/s of the last second."`
+	BitRate       int             `json:"bitRate" doc:"Bit rate over the last second, in bit/s."`
 	FrameRate     float64         `json:"frameRate"`
 	KeyInterval   float64         `json:"keyInterval" doc:"Seconds between keyframes; 0 if unknown."`
 	Samples       []StudioSample  `json:"samples"`
@@ -31,7 +31,7 @@ type Studio struct {
 // StudioSession is the broadcast that runs or ran last.
 type StudioSession struct {
 	Start   time.Time `json:"start"`
-	Seconds float64   `json:"seconds" doc:"Since its start."`
+	Seconds float64   `json:"seconds" doc:"Seconds since the broadcast started."`
 }
 
 // StudioRecording is how the recording stands.
@@ -39,7 +39,7 @@ type StudioRecording struct {
 	On      bool    `json:"on"`
 	Bytes   int64   `json:"bytes"`
 	Seconds float64 `json:"seconds"`
-	Error   string  `json:"error" doc:"Why nothing is written now; empty if all is well."`
+	Error   string  `json:"error" doc:"Error that currently prevents recording; empty if there is none."`
 }
 
 // StudioSample is one second of what came in.
@@ -55,7 +55,7 @@ type Finding struct {
 	Severity string             `json:"severity" enum:"info,warning,error"`
 	Since    time.Time          `json:"since"`
 	Values   map[string]float64 `json:"values"`
-	Text     string             `json:"text" doc:"What it is and what to do, in English."`
+	Text     string             `json:"text" doc:"Description of the problem and its remedy, in English."`
 }
 
 // StreamKey is a live's new key.

@@ -23,7 +23,7 @@ const (
 )
 
 // errForgotten says that an actor was dropped between finding and using it.
-var errForgotten = errors.New("the actor was forgotten")
+var errForgotten = errors.New("stream state was released")
 
 // actor is the one owner of what becomes of a live. All changes of its state go through its lock; none of them waits
 // for a disk or a network.
@@ -165,7 +165,7 @@ func (a *actor) publish(ctx context.Context, d *Live, r Request) (*Session, erro
 	a.vitals.Connected(now, d.Limits.BitRate)
 	a.become(Running)
 	a.endLater()
-	a.lives.Log.Info("encoder is live", "live", d.Name, "epoch", epoch.String(), "protocol", r.Protocol, "encoder", r.Encoder)
+	a.lives.Log.Info("encoder connected", "live", d.Name, "epoch", epoch.String(), "protocol", r.Protocol, "encoder", r.Encoder)
 	if fresh && a.lives.OnAir != nil {
 		a.lives.OnAir(Status{Live: a.live, State: Running, Since: a.since, Session: a.broadcast, Started: a.started})
 	}
@@ -190,7 +190,7 @@ func (a *actor) clearTheWay(ctx context.Context, d *Live) error {
 	case !settled():
 		return ErrKeyInUse
 	case old != nil:
-		a.lives.Log.Warn("an encoder is replaced by another", "live", d.Name, "silent", old.silent().Round(time.Second))
+		a.lives.Log.Warn("encoder replaced by a new connection", "live", d.Name, "silent", old.silent().Round(time.Second))
 		old.expel()
 		old.wait(ctx, leaving) // what it has not cut yet belongs before us
 	}
@@ -263,7 +263,7 @@ func (a *actor) record(ctx context.Context, o *Open, stream *live.Stream) {
 	if r == nil {
 		var err error
 		if r, err = a.lives.Recorder.Record(ctx, stream, &o.Live, o.Session, stream.Position().Segment); err != nil {
-			a.lives.Log.Error("the live is not recorded", "live", o.Live.Name, "error", err)
+			a.lives.Log.Error("failed to start recording", "live", o.Live.Name, "error", err)
 			return
 		}
 	}
@@ -283,7 +283,7 @@ func (a *actor) left(s *Session, d Departure) {
 	now := time.Now()
 	a.session = nil
 	a.vitals.Departed(now, d != Lost)
-	a.lives.Log.Info("encoder is gone", "live", a.live.Name, "epoch", s.epoch.String(), "departure", d.String(),
+	a.lives.Log.Info("encoder disconnected", "live", a.live.Name, "epoch", s.epoch.String(), "departure", d.String(),
 		"lasted", now.Sub(a.since).Round(time.Second))
 	s.stream.Interrupt(s.epoch)
 	a.become(Interrupted)
@@ -334,7 +334,7 @@ func (a *actor) recover(o *Open) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.wait(o)
-	a.lives.Log.Info("a broadcast was left open; it waits for its encoder", "live", a.live.Name, "grace", a.lives.Config.Grace)
+	a.lives.Log.Info("recovered open broadcast; waiting for the encoder to reconnect", "live", a.live.Name, "grace", a.lives.Config.Grace)
 }
 
 // wait takes up a broadcast as if its encoder had been lost now. The caller has the lock.

@@ -64,7 +64,7 @@ type Owner struct {
 }
 
 // ErrSuperseded says that another node has claimed the live.
-var ErrSuperseded = errors.New("another node has the live now")
+var ErrSuperseded = errors.New("another node has taken over the stream")
 
 // ErrElsewhere says that another node has the live: what was asked for is to be asked there.
 type ErrElsewhere struct{ Node string }
@@ -90,4 +90,4 @@ type Catcher interface {
 }
 
 // Error is for logs.
-func (e ErrElsewhere) Error() string { return "the live is on node " + e.Node + "; ask there" }
+func (e ErrElsewhere) Error() string { return "the stream is running on node " + e.Node + "; send the request to that node" }

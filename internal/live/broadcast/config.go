@@ -22,10 +22,10 @@ func DefaultConfig() Config { return Config{Grace: time.Minute, Takeover: 3 * ti
 func (c Config) Validate() error {
 	var errs []error
 	if c.Grace < 0 || c.Grace > time.Hour {
-		errs = append(errs, fmt.Errorf("grace is %v: give 0s to 1h", c.Grace))
+		errs = append(errs, fmt.Errorf("grace is %v: must be between 0s and 1h", c.Grace))
 	}
 	if c.Takeover < time.Second || c.Takeover > time.Minute {
-		errs = append(errs, fmt.Errorf("takeover is %v: give 1s to 1m", c.Takeover))
+		errs = append(errs, fmt.Errorf("takeover is %v: must be between 1s and 1m", c.Takeover))
 	}
 	return errors.Join(errs...)
 }

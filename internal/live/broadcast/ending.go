@@ -50,7 +50,7 @@ func (a *actor) stopTimer() {
 func (a *actor) endSoon(d time.Duration, reason string) {
 	a.after(d, func() {
 		if err := a.end(a.lives.working, reason); err != nil && !errors.Is(err, ErrNotRunning) {
-			a.lives.Log.Error("a broadcast could not be ended; the next start will", "live", a.live.Name, "error", err)
+			a.lives.Log.Error("failed to end broadcast; will retry at next startup", "live", a.live.Name, "error", err)
 		}
 	})
 }
@@ -102,7 +102,7 @@ func (a *actor) end(ctx context.Context, reason string) error {
 	session, at := a.broadcast, a.since
 	a.mu.Unlock()
 	a.lives.ended.WithLabelValues(reason).Inc()
-	a.lives.Log.Info("broadcast has ended", "live", a.live.Name, "reason", reason, "lasted", at.Sub(a.started).Round(time.Second))
+	a.lives.Log.Info("broadcast ended", "live", a.live.Name, "reason", reason, "lasted", at.Sub(a.started).Round(time.Second))
 
 	err := a.writeEnd(ctx, session, at)
 	a.mu.Lock()
@@ -124,7 +124,7 @@ func (a *actor) writeEnd(ctx context.Context, session string, at time.Time) erro
 	for pause := firstPause; ; pause = min(2*pause, lastPause) {
 		err := a.owns(ctx)
 		if errors.Is(err, ErrSuperseded) {
-			a.lives.Log.Info("a broadcast goes on at another node; its end here is none", "live", a.live.Name)
+			a.lives.Log.Info("broadcast continues on another node; not ending it", "live", a.live.Name)
 			a.mu.Lock()
 			unopened := a.unopened
 			a.mu.Unlock()
@@ -143,10 +143,10 @@ func (a *actor) writeEnd(ctx context.Context, session string, at time.Time) erro
 			return err
 		}
 		if unavailable(err) && a.lives.cluster() != nil && time.Since(began) > vigil && a.park(o) == nil {
-			a.lives.Log.Warn("the end of a broadcast cannot be written down without a majority of the nodes; it is when there is one", "live", a.live.Name)
+			a.lives.Log.Warn("no quorum; end of broadcast will be committed when quorum returns", "live", a.live.Name)
 			return nil
 		}
-		a.lives.Log.Warn("the end of a broadcast cannot be written down; trying again", "live", a.live.Name, "error", err)
+		a.lives.Log.Warn("failed to commit end of broadcast; retrying", "live", a.live.Name, "error", err)
 		if !a.lives.sleep(pause) {
 			return err
 		}
@@ -164,11 +164,11 @@ func (a *actor) outcome(ctx context.Context, session string, at time.Time) (Outc
 			return o, nil
 		}
 		if o.Recorded != nil || time.Now().After(until) {
-			a.lives.Log.Error("a recording could not be finished; what there is of it is kept", "live", a.live.Name, "session", session, "error", err)
-			o.Error = "The recording could not be finished: " + err.Error()
+			a.lives.Log.Error("failed to finalize recording; keeping partial recording", "live", a.live.Name, "session", session, "error", err)
+			o.Error = "The recording could not be finalized: " + err.Error()
 			return o, nil
 		}
-		a.lives.Log.Warn("a recording cannot be finished; trying again", "live", a.live.Name, "error", err)
+		a.lives.Log.Warn("failed to finalize recording; retrying", "live", a.live.Name, "error", err)
 		if !a.lives.sleep(pause) {
 			return o, err // the next start does it
 		}
@@ -208,7 +208,7 @@ func (a *actor) finish(ctx context.Context) {
 		return
 	}
 	if _, err := r.Finish(ctx); err != nil {
-		a.lives.Log.Error("a recording could not be finished; what there is of it is kept", "live", name, "error", err)
+		a.lives.Log.Error("failed to finalize recording; keeping partial recording", "live", name, "error", err)
 	}
 }
 

@@ -57,7 +57,7 @@ func (j *journal) load() error {
 		err = json.Unmarshal(text, &all)
 	}
 	if err != nil {
-		return fmt.Errorf("read the broadcasts that the cluster was not told of: %w. Put %s aside to start without them: their recordings stay", err, j.path)
+		return fmt.Errorf("read journal of uncommitted broadcasts: %w. Move %s away to start without them; their recordings are kept", err, j.path)
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -96,7 +96,7 @@ func (j *journal) change(f func([]pending) []pending) error {
 			err = atomicfile.Write(j.path, text, 0o600)
 		}
 		if err != nil {
-			return fmt.Errorf("note a broadcast that the cluster is to be told of: %w", err)
+			return fmt.Errorf("write journal of uncommitted broadcasts: %w", err)
 		}
 	}
 	j.mu.Lock()

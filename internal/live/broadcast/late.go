@@ -29,7 +29,7 @@ func (w *watch) late(now time.Time) {
 		err := w.settle(short, "")
 		cancel()
 		if err != nil && !unavailable(err) && ctx.Err() == nil {
-			w.Log.Warn("a broadcast cannot be written down; trying again", "error", err)
+			w.Log.Warn("failed to commit broadcast; retrying", "error", err)
 		}
 		for _, p := range w.journal.over("") {
 			if p.Into == "" {
@@ -37,7 +37,7 @@ func (w *watch) late(now time.Time) {
 			}
 			if err := w.join(ctx, &p); err != nil && ctx.Err() == nil {
 				// Such as while the other one is recorded here, too.
-				w.Log.Debug("a recording cannot be added to another yet", "session", p.Session, "into", p.Into, "error", err)
+				w.Log.Debug("cannot merge recordings yet", "session", p.Session, "into", p.Into, "error", err)
 			}
 		}
 	})
@@ -95,7 +95,7 @@ func (l *Lives) write(ctx context.Context, p *pending) (into string, err error) 
 			return "", err
 		}
 		if o.Node != c.Self() && o.Epoch.Compare(p.Epoch) > 0 {
-			l.Log.Info("a broadcast went on at another node; its end here is none", "live", p.Live.Name)
+			l.Log.Info("broadcast continued on another node; not ending it", "live", p.Live.Name)
 			return "", nil
 		}
 	}
@@ -120,7 +120,7 @@ func (l *Lives) openAndEnd(ctx context.Context, p *pending) (into string, err er
 	case errors.As(err, &no) && no.Reason == unknown:
 		return "", l.Register.End(ctx, p.Session, p.Outcome) // which has the recording be deleted, too
 	case errors.As(err, &no):
-		l.Log.Error("a broadcast that was held without a majority of the nodes is refused by it; its recording is kept, and nothing shows it",
+		l.Log.Error("cluster rejected a broadcast made without quorum; its recording is kept on disk but has no replay",
 			"live", p.Live.Name, "session", p.Session, "reason", no.Reason)
 		return "", nil
 	case err != nil:
@@ -163,14 +163,14 @@ func (l *Lives) join(ctx context.Context, p *pending) error {
 		if err := j.Join(ctx, p.Session, p.Into); err != nil {
 			return err
 		}
-		l.Log.Info("what was recorded without a majority of the nodes is a part of the recording now", "live", p.Live.Name,
+		l.Log.Info("merged recording made without quorum", "live", p.Live.Name,
 			"session", p.Session, "into", p.Into)
 	}
 	return l.journal.drop(p.Session)
 }
 
 // errOver refuses an encoder of a live whose only broadcast has ended, though the register was not told yet.
-var errOver = &Refusal{Reason: "ended", Text: "this live is over; make a new one, or a permanent one, for the next broadcast"}
+var errOver = &Refusal{Reason: "ended", Text: "this stream has ended; create a new stream, or a permanent one to reuse its stream key"}
 
 // apart begins a broadcast without a majority, or goes on with one that is open.
 func (l *Lives) apart(ctx context.Context, d *Live, session string, now time.Time) (open Open, unopened bool, err error) {
@@ -197,7 +197,7 @@ func (a *actor) resume(p *pending) {
 	a.guarding, a.owner, a.epoch = a.lives.cluster() != nil, "", media.Epoch{N: p.Epoch.N}
 	a.unopened = true
 	a.wait(&p.Open)
-	a.lives.Log.Info("a broadcast that the cluster does not know of was left open; it waits for its encoder", "live", a.live.Name)
+	a.lives.Log.Info("recovered uncommitted broadcast; waiting for the encoder to reconnect", "live", a.live.Name)
 }
 
 // noteUnopened notes that the register is to be told of a broadcast. The caller has the turn.
@@ -240,7 +240,7 @@ func (a *actor) surrender(ctx context.Context) {
 	a.recording = nil
 	a.mu.Unlock()
 	if err != nil { // the next start finds it in the journal
-		a.lives.Log.Error("what was recorded without a majority of the nodes could not be handed over; the next start tries again",
+		a.lives.Log.Error("failed to hand over recording made without quorum; will retry at next startup",
 			"session", session, "error", err)
 	}
 }

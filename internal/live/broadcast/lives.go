@@ -72,17 +72,17 @@ func New(o Options) *Lives {
 	l := &Lives{
 		Options: o,
 		count: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_broadcast_sessions_total", Help: "Encoders that were let in, by how they went away.",
+			Name: "shoal_broadcast_sessions_total", Help: "Finished encoder sessions, by type of disconnect.",
 		}, []string{"departure"}),
 		ended: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_broadcast_ends_total", Help: "Broadcasts that have ended, by why.",
+			Name: "shoal_broadcast_ends_total", Help: "Ended broadcasts, by reason.",
 		}, []string{"reason"}),
 		journal: newJournal(o.Folder), settling: make(chan struct{}, 1), joining: make(chan struct{}, 1),
 		actors: map[media.LiveID]*actor{}, follows: map[media.LiveID]*follow{}, orphans: map[media.LiveID]time.Time{},
 	}
 	l.working, l.giveUp = context.WithCancel(context.Background())
 	o.Metrics.MustRegister(l.count, l.ended, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "shoal_broadcast_lives", Help: "Lives that an encoder feeds now.",
+		Name: "shoal_broadcast_lives", Help: "Streams on this node that are live or waiting for their encoder to reconnect.",
 	}, func() float64 { return float64(len(l.here())) }))
 	return l
 }
@@ -92,7 +92,7 @@ func New(o Options) *Lives {
 func (l *Lives) Recover(ctx context.Context) error {
 	left, err := l.Register.Left(ctx)
 	if err != nil {
-		return fmt.Errorf("look for broadcasts that were left open: %w", err)
+		return fmt.Errorf("recover open broadcasts: %w", err)
 	}
 	if err := l.journal.load(); err != nil {
 		return err
@@ -110,7 +110,7 @@ func (l *Lives) Recover(ctx context.Context) error {
 		var owner Owner
 		if c != nil {
 			if owner, err = c.Owner(ctx, left[i].Live.ID); err != nil {
-				return fmt.Errorf("look whose broadcasts were left open: %w", err)
+				return fmt.Errorf("look up owner of open broadcast: %w", err)
 			}
 			if !responsible(c, owner) {
 				continue

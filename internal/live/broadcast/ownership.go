@@ -55,7 +55,7 @@ func (a *actor) claim(ctx context.Context, d *Live) (media.Epoch, media.Position
 		e, at, err = c.Take(ctx, a.id, Terms{May: may})
 	}
 	if err != nil && unavailable(err) && ctx.Err() == nil && a.lives.Provisional {
-		a.lives.Log.Warn("the live is taken without a majority of the nodes; who owns it is settled later", "live", d.Name, "error", err)
+		a.lives.Log.Warn("no quorum; accepting stream provisionally", "live", d.Name, "error", err)
 		return c.Provisional(ctx, a.id)
 	}
 	return e, at, err
@@ -120,7 +120,7 @@ func (a *actor) guard(ctx context.Context) error {
 		if errors.Is(err, errAlive) || errors.Is(err, ErrSuperseded) {
 			return ErrNotRunning
 		}
-		return fmt.Errorf("claim the live %s of a node that is lost: %w", name, err)
+		return fmt.Errorf("claim stream %s from unreachable node: %w", name, err)
 	}
 	a.mu.Lock()
 	a.epoch, a.guarding = last, false
@@ -132,7 +132,7 @@ func (a *actor) guard(ctx context.Context) error {
 }
 
 // errAlive says that a live is not this node's to end.
-var errAlive = errors.New("the live's owner is there")
+var errAlive = errors.New("the node that owns the stream is still reachable")
 
 // nobody is for claims that must not take the live from an encoder.
 func nobody(others []Encoder) error {
@@ -219,7 +219,7 @@ func (a *actor) openLate(ctx context.Context) error {
 	var no *Refusal
 	switch {
 	case errors.As(err, &no):
-		a.lives.Log.Error("a broadcast that began without a majority of the nodes is refused by it", "live", o.Live.Name, "reason", no.Reason)
+		a.lives.Log.Error("cluster rejected a broadcast started without quorum", "live", o.Live.Name, "reason", no.Reason)
 		return ErrSuperseded
 	case err != nil:
 		return err
@@ -285,7 +285,7 @@ func (a *actor) letGo(why string) {
 	a.stopTimer()
 	s, name := a.session, a.live.Name
 	a.mu.Unlock()
-	a.lives.Log.Info("the live goes on elsewhere", "live", name, "reason", why)
+	a.lives.Log.Info("stream released by this node", "live", name, "reason", why)
 	if s != nil {
 		s.expel()
 	}

@@ -31,9 +31,9 @@ type Request struct {
 
 // Reasons to refuse a Request. Their text is safe to show to whoever sends.
 var (
-	ErrUnknownKey = errors.New("the stream key is not known here")
+	ErrUnknownKey = errors.New("invalid stream key")
 	ErrKeyInUse   = errors.New("the stream key is in use by another encoder")
-	ErrStopping   = errors.New("the node is stopping")
+	ErrStopping   = errors.New("the server is shutting down")
 )
 
 // Refusal is another reason to refuse a Request: a limit, a live that is over.
@@ -46,7 +46,7 @@ type Refusal struct {
 func (r *Refusal) Error() string { return r.Text }
 
 // errDraining asks to go elsewhere.
-var errDraining = &Refusal{Reason: "draining", Text: "this node is being emptied and takes no new encoder; send to another node of the cluster"}
+var errDraining = &Refusal{Reason: "draining", Text: "this node is draining and accepts no new streams; publish to another node in the cluster"}
 
 // ErrNotRunning says that there is no broadcast to end.
-var ErrNotRunning = errors.New("the live is not on the air")
+var ErrNotRunning = errors.New("the stream is not live")

@@ -13,13 +13,13 @@ import (
 )
 
 // ErrExpelled says that the session is over: another encoder has the live, or the node stops.
-var ErrExpelled = errors.New("the session is over")
+var ErrExpelled = errors.New("the encoder session has ended")
 
 // ErrBitRate says that an encoder has sent more than its live may.
-var ErrBitRate = errors.New("the bit rate is over this instance's limit: set the encoder to less")
+var ErrBitRate = errors.New("the bit rate exceeds this instance's limit: lower it in the encoder")
 
 // ErrRestless says that an encoder's media begin anew all the time.
-var ErrRestless = errors.New("the encoder's clock or settings change all the time: restart it, and send one stream with this key")
+var ErrRestless = errors.New("the encoder's timestamps or settings change too often: restart it and send only one stream with this stream key")
 
 // Departure is how an encoder went away.
 type Departure uint8
@@ -93,10 +93,10 @@ func (s *Session) Begin(b media.Begin) error {
 		return err
 	}
 	if s.begun && !s.actor.mayBegin(time.Now()) {
-		return fmt.Errorf("more than %d runs in %v: %w", maxRuns, runsSpan, ErrRestless)
+		return fmt.Errorf("more than %d discontinuities in %v: %w", maxRuns, runsSpan, ErrRestless)
 	}
 	s.begun = true
-	s.actor.lives.Log.Info("media begins", "live", s.Name(), "epoch", s.epoch.String(), "reason", b.Reason, "tracks", len(b.Tracks))
+	s.actor.lives.Log.Info("media started", "live", s.Name(), "epoch", s.epoch.String(), "reason", b.Reason, "tracks", len(b.Tracks))
 	s.actor.vitals.Begin(b, time.Now())
 	s.run, s.shift = b, 0
 	if n := s.next.Load(); n != nil {
@@ -105,7 +105,7 @@ func (s *Session) Begin(b media.Begin) error {
 		}
 	}
 	if err := s.cutter.Begin(b); err != nil {
-		return fmt.Errorf("begin to cut: %w", err)
+		return fmt.Errorf("start segmenter: %w", err)
 	}
 	return nil
 }
@@ -130,7 +130,7 @@ func (s *Session) Unit(u media.Unit) error {
 		return nil
 	}
 	if err := s.cutter.Unit(u); err != nil {
-		return fmt.Errorf("cut: %w", err)
+		return fmt.Errorf("segment media: %w", err)
 	}
 	return nil
 }
@@ -145,7 +145,7 @@ func (s *Session) Close(d Departure) {
 		d = Expelled
 	}
 	if err := s.cutter.Close(); err != nil && !errors.Is(err, live.ErrEpoch) {
-		s.actor.lives.Log.Error("the end of a session could not be cut", "live", s.Name(), "err", err)
+		s.actor.lives.Log.Error("failed to flush final segment", "live", s.Name(), "err", err)
 	}
 	s.actor.left(s, d)
 	close(s.left)

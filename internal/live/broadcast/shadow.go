@@ -55,7 +55,7 @@ func (l *Lives) shadow(ctx context.Context, o *Open, owner string) {
 	from := stream.Position().Segment
 	r, err := l.Recorder.Record(ctx, stream, &o.Live, o.Session, from)
 	if err != nil {
-		l.Log.Error("a live of another node is not recorded here", "live", o.Live.Name, "error", err)
+		l.Log.Error("failed to start backup recording of another node's stream", "live", o.Live.Name, "error", err)
 	}
 	l.mu.Lock()
 	f.session, f.stream, f.recording = o.Session, stream, r
@@ -80,7 +80,7 @@ func (l *Lives) catchUp(f *follow, session, owner string) {
 	l.aside(func(ctx context.Context) {
 		err := k.Catch(ctx, session, owner, from)
 		if err != nil && ctx.Err() == nil {
-			l.Log.Debug("the beginning of a broadcast cannot be fetched yet", "session", session, "node", owner, "error", err)
+			l.Log.Debug("cannot fetch start of recording yet", "session", session, "node", owner, "error", err)
 		}
 		l.mu.Lock()
 		defer l.mu.Unlock()
@@ -174,7 +174,7 @@ func (l *Lives) end(ctx context.Context, f *follow) {
 	ctx, cancel := context.WithTimeout(ctx, vigil) // the watch must not wait for a disk that hangs
 	defer cancel()
 	if _, err := f.recording.Finish(ctx); err != nil {
-		l.Log.Error("a recording could not be finished; what there is of it is kept", "session", f.session, "error", err)
+		l.Log.Error("failed to finalize recording; keeping partial recording", "session", f.session, "error", err)
 	}
 }
 

@@ -21,11 +21,11 @@ type succession struct {
 func (s *Session) succeed(n *succession) error {
 	s.next.CompareAndSwap(n, nil)
 	if err := s.cutter.Close(); err != nil {
-		return fmt.Errorf("cut the end of an epoch: %w", err)
+		return fmt.Errorf("flush final segment of epoch: %w", err)
 	}
 	s.epoch = n.epoch
 	s.cutter = s.actor.lives.Cut(s.actor.id, n.epoch, ahead(s.stream.Position(), n.at), output{s})
-	s.actor.lives.Log.Info("the live goes on in a settled epoch", "live", s.Name(), "epoch", n.epoch.String())
+	s.actor.lives.Log.Info("provisional stream confirmed by quorum", "live", s.Name(), "epoch", n.epoch.String())
 	return nil
 }
 
@@ -58,7 +58,7 @@ func (s *Session) turn(u *media.Unit, n *succession) error {
 	b := s.run
 	b.Reason = "settled"
 	if err := s.cutter.Begin(b); err != nil {
-		return fmt.Errorf("begin to cut: %w", err)
+		return fmt.Errorf("start segmenter: %w", err)
 	}
 	return nil
 }

@@ -79,7 +79,7 @@ func (w *watch) look(ctx context.Context, c Cluster, now time.Time) time.Duratio
 		}
 		if err := w.round(ctx, c, going, due); err != nil != w.failing && ctx.Err() == nil {
 			if w.failing = err != nil; w.failing {
-				w.Log.Error("the lives of the other nodes cannot be looked after; trying again", "error", err)
+				w.Log.Error("failed to monitor streams on other nodes; retrying", "error", err)
 			}
 		}
 	}
@@ -191,7 +191,7 @@ func (w *watch) recheck(ctx context.Context, a *actor) {
 	_, err := w.Register.ByKey(ctx, s.key)
 	var no *Refusal
 	if errors.Is(err, ErrUnknownKey) || errors.As(err, &no) && no.Reason == blocked {
-		w.Log.Warn("an encoder is sent away: its key is void, or its owner is blocked", "live", name)
+		w.Log.Warn("disconnecting encoder: stream key revoked or owner blocked", "live", name)
 		s.expel()
 	}
 }
@@ -202,7 +202,7 @@ func (w *watch) attend(o *Open, owner Owner, c Cluster) {
 	a := w.find(o.Live.ID)
 	switch {
 	case a != nil && a.guards() && !mine:
-		a.letGo("its owner is back, or another node guards it")
+		a.letGo("ingest node is back or another node is standing in")
 	case !mine, a != nil && a.going():
 	default:
 		if a, ok := w.actor(&o.Live); ok {
@@ -257,7 +257,7 @@ func (a *actor) takeUp(o *Open, owner Owner, guarding bool) {
 	}
 	a.recording = a.lives.shadowed(a.id, o.Session)
 	a.wait(o)
-	a.lives.Log.Info("a broadcast has lost its node; it waits here for its encoder", "live", a.live.Name, "node", owner.Node)
+	a.lives.Log.Info("ingest node lost; waiting for the encoder to reconnect", "live", a.live.Name, "node", owner.Node)
 }
 
 // mend brings the state and a broadcast that goes on here together again: a claim without a majority is settled, a broadcast
@@ -275,7 +275,7 @@ func (a *actor) mend(ctx context.Context, c Cluster, open map[string]bool, due b
 	a.mu.Unlock()
 	switch {
 	case over:
-		a.letGo("it has ended")
+		a.letGo("broadcast ended")
 	case repair:
 		a.lives.aside(func(ctx context.Context) { a.repair(ctx, c) })
 	case tend:
@@ -287,7 +287,7 @@ func (a *actor) mend(ctx context.Context, c Cluster, open map[string]bool, due b
 			ctx, cancel := context.WithTimeout(ctx, vigil)
 			defer cancel()
 			if err := c.Tend(ctx, a.id); err != nil && !unavailable(err) {
-				a.lives.Log.Warn("a live has no shadow", "error", err)
+				a.lives.Log.Warn("failed to assign backup node for stream", "error", err)
 			}
 		})
 	}
@@ -328,9 +328,9 @@ func (a *actor) repair(ctx context.Context, c Cluster) {
 	}
 	switch {
 	case errors.Is(err, ErrSuperseded):
-		a.letGo("settled for another node")
+		a.letGo("quorum assigned the stream to another node")
 	case err != nil && !unavailable(err) && ctx.Err() == nil:
-		a.lives.Log.Error("a live that began without a majority of the nodes could not be settled; trying again", "live", a.live.Name, "error", err)
+		a.lives.Log.Error("failed to confirm stream started without quorum; retrying", "live", a.live.Name, "error", err)
 	}
 }
 

@@ -41,9 +41,9 @@ func New(c Catalog, discard func(session string)) *Register { return &Register{c
 
 // Refusals, beside limits, which the catalog words.
 var (
-	errEnded    = &broadcast.Refusal{Reason: "ended", Text: "this live is over; make a new one, or a permanent one, for the next broadcast"}
-	errDisabled = &broadcast.Refusal{Reason: "disabled", Text: "lives are switched off on this instance"}
-	errBlocked  = &broadcast.Refusal{Reason: "blocked", Text: "the live's owner is blocked on this instance"}
+	errEnded    = &broadcast.Refusal{Reason: "ended", Text: "this stream has ended; create a new stream, or a permanent one to reuse its stream key"}
+	errDisabled = &broadcast.Refusal{Reason: "disabled", Text: "live streaming is disabled on this instance"}
+	errBlocked  = &broadcast.Refusal{Reason: "blocked", Text: "the stream's owner is blocked on this instance"}
 )
 
 // ByKey implements broadcast.Register.
@@ -71,7 +71,7 @@ func (r *Register) ByKey(ctx context.Context, key string) (broadcast.Live, error
 	u, err := r.catalog.User(ctx, l.Owner)
 	switch {
 	case err != nil:
-		return broadcast.Live{}, fmt.Errorf("look up the owner of a live: %w", err)
+		return broadcast.Live{}, fmt.Errorf("look up stream owner: %w", err)
 	case u.Blocked:
 		return broadcast.Live{}, errBlocked
 	}
@@ -143,7 +143,7 @@ func (r *Register) End(ctx context.Context, session string, o broadcast.Outcome)
 			Width: k.Width, Height: k.Height, Rate: k.FrameRate, HasVideo: k.Video, HasAudio: k.Audio,
 		}
 		if k.Lost > 0 && e.Error == "" {
-			e.Error = fmt.Sprintf("%v of the broadcast could not be written to the disk and are not in the replay", k.Lost.Round(time.Second))
+			e.Error = fmt.Sprintf("%v of the broadcast could not be written to disk and is missing from the replay", k.Lost.Round(time.Second))
 		}
 	}
 	replay, err := r.catalog.EndSession(ctx, e)
@@ -167,7 +167,7 @@ const lately = 50
 func (r *Register) Around(ctx context.Context, l *broadcast.Live, from, to time.Time) (session string, err error) {
 	all, _, err := r.catalog.Sessions(ctx, string(l.ID), catalog.Page{Count: lately})
 	if err != nil {
-		return "", fmt.Errorf("read the broadcasts of a live: %w", err)
+		return "", fmt.Errorf("list broadcasts of stream: %w", err)
 	}
 	for i := range all {
 		s := &all[i]
@@ -199,7 +199,7 @@ func (r *Register) Left(ctx context.Context) ([]broadcast.Open, error) {
 		case errors.Is(err, catalog.ErrNotFound), err == nil && v.Live == nil:
 			continue // nothing can come of it
 		case err != nil:
-			return nil, fmt.Errorf("read the live of an open broadcast: %w", err)
+			return nil, fmt.Errorf("look up stream of open broadcast: %w", err)
 		}
 		l, set, err := r.live(ctx, &v)
 		if err != nil {
