@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"strings"
 	"sync"
@@ -18,6 +19,7 @@ import (
 	"shoal/federation/actors/actorstest"
 	"shoal/federation/httpsig"
 	"shoal/internal/network/fetch"
+	"shoal/internal/testkit/testenv"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -282,8 +284,13 @@ func TestObjectHost(t *testing.T) {
 	other.Give("/note", note(other.URL+"/note"))
 	far.Document("/upload", "application/json", note(far.URL+"/upload"))
 	far.Give("/nothing", map[string]string{"id": far.URL + "/nothing"})
+	forbidden, err := net.Listen("tcp", "127.0.0.2:0") // The client only allows 127.0.0.1.
+	if err != nil {
+		testenv.Missing(t, "second loopback address: %v", err)
+	}
+	defer forbidden.Close()
 	for path, to := range map[string]string{
-		"/moved": "/note", "/away": other.URL + "/note", "/inside": "https://10.0.0.1/", "/loopback": "https://localhost:1/",
+		"/moved": "/note", "/away": other.URL + "/note", "/inside": "https://" + forbidden.Addr().String(),
 	} {
 		far.Handle(path, func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, to, http.StatusFound) })
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"shoal/internal/network/fetch"
+	"shoal/internal/testkit/testenv"
 )
 
 // shelf is what another instance knows: videos, each as of some news, and the last letter.
@@ -49,12 +50,10 @@ func (s shelf) take(body string) error {
 // TestSimulation has videos come, change and go while instances are away, answers are lost and leaders change. When it is quiet,
 // everybody knows everything as it is.
 func TestSimulation(t *testing.T) {
-	runs := 6
-	if testing.Short() {
-		runs = 2
-	}
-	for seed := range runs {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { synctest.Test(t, func(t *testing.T) { simulate(t, uint64(seed)) }) })
+	first := testenv.Seed(t, 0)
+	for i := range testenv.Scale[uint64](1, 20) {
+		seed := first + i
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { synctest.Test(t, func(t *testing.T) { simulate(t, seed) }) })
 	}
 }
 

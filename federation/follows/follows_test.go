@@ -339,9 +339,6 @@ func (f fill) Apply(tx *state.Tx) (any, error) {
 }
 
 func TestBounds(t *testing.T) {
-	if fsmtest.RaceDetector {
-		t.Skip("it takes minutes to fill a state with the race detector, and shows nothing more")
-	}
 	state := fsmtest.New(t, func(r *state.Registry) { Register(r); r.Add(fill{}) })
 	s, ctx := stand{t, New(state, state)}, t.Context()
 	full := func(f fill) {

@@ -215,6 +215,8 @@ func TestPassedOn(t *testing.T) {
 func TestSignedForOthers(t *testing.T) {
 	s := start(t)
 	alice, video := s.far.Account.ID, us+"/videos/watch/1"
+	down := actorstest.New(t)
+	down.Status("/accounts/alice", http.StatusBadGateway)
 	var creator string
 	s.hold = func(a *activitypub.Activity) { creator = a.Creator }
 	for i, tc := range []struct {
@@ -226,7 +228,7 @@ func TestSignedForOthers(t *testing.T) {
 		{"its own, by the key's name", alice + "#main-key", actorstest.Key(), true},
 		{"junk", alice, actorstest.Other(), false},
 		{"of another actor", s.far.Instance.ID, actorstest.Key(), false},
-		{"of a host that is not there", "https://127.0.0.1:1/x", actorstest.Key(), false},
+		{"of a host that is not there", down.Account.ID, actorstest.Key(), false},
 	} {
 		id := s.far.URL + "/" + strconv.Itoa(i)
 		for _, what := range []activitypub.Object{

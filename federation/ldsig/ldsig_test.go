@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"github.com/piprate/json-gold/ld"
+
+	"shoal/internal/testkit/testenv"
 )
 
 const creator = "https://shoal.example/accounts/peertube"
@@ -365,9 +367,7 @@ func TestBounds(t *testing.T) {
 		if err := verify(doc(object)); !errors.Is(err, ErrTooLarge) {
 			t.Errorf("%s: %v", name, err)
 		}
-		if took := time.Since(start); took > 5*time.Second {
-			t.Errorf("%s: refused after %s", name, took)
-		}
+		testenv.Within(t, name, time.Since(start), 5*time.Second)
 	}
 	// The most that is let through: twins with five below each.
 	most := `{"attachment":[` + strings.Repeat(`{"tag":[`+strings.Repeat(`{"type":"Note"},`, 4)+`{"type":"Note"}]},`, 2) + `{"type":"Link"}]}`
@@ -375,9 +375,7 @@ func TestBounds(t *testing.T) {
 	if err := verify(doc(most)); !errors.Is(err, ErrSignature) {
 		t.Errorf("most: %v", err)
 	}
-	if took := time.Since(start); took > 5*time.Second {
-		t.Errorf("most: %s", took)
-	}
+	testenv.Within(t, "largest accepted document", time.Since(start), 5*time.Second)
 	// What PeerTube sends: the same three properties at each of many files, which differ.
 	var files strings.Builder
 	for i := range 12 {

@@ -181,7 +181,7 @@ func Client(t testing.TB, any *Instance) *fetch.Client {
 	t.Helper()
 	roots := x509.NewCertPool()
 	roots.AddCert(any.Certificate()) // all have the same
-	c := fetch.New(fetch.Options{UserAgent: "test", Roots: roots, Private: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}})
+	c := fetch.New(fetch.Options{UserAgent: "test", Roots: roots, Private: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}})
 	t.Cleanup(c.Close)
 	return c
 }

@@ -343,9 +343,6 @@ func TestSwept(t *testing.T) {
 
 // TestForeignBounds has very many say something elsewhere: what comes from other instances has an end in all.
 func TestForeignBounds(t *testing.T) {
-	if fsmtest.RaceDetector {
-		t.Skip("fills a table")
-	}
 	s := start(t)
 	put := func(n string) error {
 		_, err := s.Put(t.Context(), NewComment{Video: s.video, Author: bea, Text: "More", URL: "https://far.example/" + n})
