@@ -88,11 +88,11 @@ func (a *API) picture(preview bool) func(*call, *none, *none) (raw, error) {
 
 // posterQuery says when a picture is to be taken.
 type posterQuery struct {
-	Auto bool `json:"auto" default:"false" doc:"Set the thumbnail only if the video has none."`
+	Auto bool `json:"auto" default:"false" doc:"Marks an automatically captured frame. It is ignored if the video has a thumbnail or is a stream that is not public."`
 }
 
 func (a *API) putPoster(c *call, q *posterQuery, b *imageBody) (shape.Poster, error) {
-	if q.Auto && c.video.Poster != 0 {
+	if q.Auto && (c.video.Poster != 0 || !c.video.AllowsFrameCapture()) {
 		return shape.Poster{Poster: links.Picture(&c.video, true)}, nil
 	}
 	version, err := c.keepPicture(c.video.UUID, *b, "")

@@ -91,6 +91,9 @@ func (a *API) putVideo(c *call, _ *none, b *shape.VideoChange) (none, error) {
 	if err := c.poster(&change, &b.VideoText, c.video.UUID); err != nil {
 		return none{}, err
 	}
+	if err := c.endBeforeLoosening(change.Privacy); err != nil {
+		return none{}, err
+	}
 	_, err := a.catalog.UpdateVideo(c.ctx(), c.video.UUID, change)
 	return none{}, err
 }

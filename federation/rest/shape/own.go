@@ -141,5 +141,5 @@ type SetUpChannel struct {
 // Poster says which picture a video has now.
 type Poster struct {
 	Poster  string `json:"poster" doc:"Path of the thumbnail."`
-	Changed bool   `json:"changed" doc:"false if auto was set and the video already had a thumbnail."`
+	Changed bool   `json:"changed" doc:"false if auto was set and the frame was ignored."`
 }
