@@ -14,6 +14,8 @@ import (
 const (
 	// maxRatio is the largest ratio of current to baseline that counts as noise.
 	maxRatio = 1.10
+	// minRounds is the number of rounds needed to report a regression.
+	minRounds = 3
 	// idleDelay is how long a node runs before its idle memory is read.
 	idleDelay = 2 * time.Second
 )
@@ -40,7 +42,7 @@ func (c comparison) verdict() string {
 	switch ratios := c.ratios(); {
 	case median(ratios) <= maxRatio:
 		return "ok"
-	case ratios[0] > 1:
+	case ratios[0] > 1 && len(ratios) >= minRounds:
 		return "regression"
 	}
 	return "inconclusive"

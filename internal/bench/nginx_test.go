@@ -39,6 +39,7 @@ func TestTape(t *testing.T) {
 }
 
 func TestReplay(t *testing.T) {
+	t.Parallel()
 	testenv.Program(t, "nginx")
 	b := testBench(t)
 	tape, err := newTape(b.dir)

@@ -183,23 +183,23 @@ func group(works []work) []grouped {
 func pageNotices(root string) ([]byte, error) {
 	names, err := filepath.Glob(filepath.Join(root, "internal", "web", "dist", "assets", "third-party-*.txt.gz"))
 	if err != nil {
-		return nil, fmt.Errorf("look for the pages' notices: %w", err)
+		return nil, fmt.Errorf("find the web UI's notices: %w", err)
 	}
 	if len(names) != 1 {
-		return nil, fmt.Errorf("look for the pages' notices: found %d files, want one; make web builds it", len(names))
+		return nil, fmt.Errorf("find the web UI's notices: found %d files, want one; run make web", len(names))
 	}
 	f, err := os.Open(names[0])
 	if err != nil {
-		return nil, fmt.Errorf("read the pages' notices: %w", err)
+		return nil, fmt.Errorf("read the web UI's notices: %w", err)
 	}
 	defer f.Close()
 	z, err := gzip.NewReader(f)
 	if err != nil {
-		return nil, fmt.Errorf("read the pages' notices: %w", err)
+		return nil, fmt.Errorf("read the web UI's notices: %w", err)
 	}
 	text, err := io.ReadAll(z)
 	if err != nil {
-		return nil, fmt.Errorf("read the pages' notices: %w", err)
+		return nil, fmt.Errorf("read the web UI's notices: %w", err)
 	}
 	return text, nil
 }

@@ -21,7 +21,7 @@ func TestNoticesAreCurrent(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(got, want) {
-		t.Error("THIRD_PARTY_NOTICES.md is not what the binary is made of: run make notices")
+		t.Error("THIRD_PARTY_NOTICES.md is out of date: run make notices")
 	}
 	for _, s := range []string{"the Go standard library and runtime", "github.com/prometheus/client_golang ", "hls.js "} {
 		if !bytes.Contains(want, []byte(s)) {
