@@ -50,7 +50,7 @@ func TestSetUp(t *testing.T) {
 	s.do("root", "PUT", path, body).wantProblem(http.StatusConflict, "name_taken")
 	body["channel"].(map[string]any)["name"] = "hall"
 	s.do("root", "PUT", path, body).want(204)
-	s.do("root", "PUT", path, body).wantProblem(http.StatusConflict, "")
+	s.do("root", "PUT", path, body).wantProblem(http.StatusConflict, "already_set_up")
 	s.do("", "GET", "/api/v1/shoal/node", nil).want(200).is("setUp", true, "name", "The hall")
 	s.do("", "GET", "/api/v1/config", nil).want(200).is("live.allowReplay", false)
 	s.do("", "GET", "/api/v1/video-channels/hall", nil).want(200).is("displayName", "The hall", "ownerAccount.name", "root")

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"shoal/internal/catalog"
@@ -24,9 +25,9 @@ type API struct {
 	now      func() time.Time
 
 	operations []operation
-	mux        *http.ServeMux // all but what follows
-	lives      *http.ServeMux // calls below livesPrefix
-	document   []byte         // OpenAPI
+	mux        *http.ServeMux         // all but what follows
+	lives      *http.ServeMux         // calls below livesPrefix
+	document   func() ([]byte, error) // the OpenAPI document, built on first use
 
 	images    slots
 	passwords slots // of videos
@@ -72,9 +73,8 @@ func New(o Options) (*API, error) {
 	for _, m := range []*http.ServeMux{a.mux, a.lives} {
 		m.HandleFunc("/", a.noSuchCall)
 	}
-	var err error
-	a.document, err = describe(a.operations, o.Version)
-	return a, err
+	a.document = sync.OnceValues(func() ([]byte, error) { return describe(a.operations, o.Version) })
+	return a, nil
 }
 
 // table lists all operations, in the order of the document.

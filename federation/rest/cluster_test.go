@@ -125,9 +125,9 @@ func TestAloneNode(t *testing.T) {
 	s.do("root", "GET", "/api/v1/shoal/nodes", nil).want(200).is(
 		"self", "n1", "leader", "n1", "quorum", true, "clustered", false, "nodes.0.id", "n1", "nodes.0.vote", "voter", "nodes.0.leader", true,
 		"nodes.0.version", "1.2.3", "nodes.0.load", nil, "nodes.1", nil, "links.0", nil, "lives.0", nil, "tokens.0", nil)
-	s.do("root", "POST", "/api/v1/shoal/cluster/tokens", map[string]any{"role": "media", "ttl": 3600}).wantProblem(http.StatusConflict, "")
-	s.do("root", "DELETE", "/api/v1/shoal/cluster/tokens/TOKEN1", nil).wantProblem(http.StatusConflict, "")
-	s.do("root", "POST", "/api/v1/shoal/nodes/n1/drain", nil).wantProblem(http.StatusConflict, "")
+	s.do("root", "POST", "/api/v1/shoal/cluster/tokens", map[string]any{"role": "media", "ttl": 3600}).wantProblem(http.StatusConflict, "cluster_disabled")
+	s.do("root", "DELETE", "/api/v1/shoal/cluster/tokens/TOKEN1", nil).wantProblem(http.StatusConflict, "cluster_disabled")
+	s.do("root", "POST", "/api/v1/shoal/nodes/n1/drain", nil).wantProblem(http.StatusConflict, "cluster_disabled")
 }
 
 func TestManageNodes(t *testing.T) {
@@ -138,7 +138,7 @@ func TestManageNodes(t *testing.T) {
 	s.do("root", "POST", at+"n2/drain", nil).want(204)
 	s.do("root", "POST", at+"n2/undrain", nil).want(204)
 	s.do("root", "DELETE", at+"n2", nil).want(204)
-	s.do("root", "DELETE", at+"n1", nil).wantProblem(http.StatusConflict, "") // it would take away what answers
+	s.do("root", "DELETE", at+"n1", nil).wantProblem(http.StatusConflict, "remove_own_node") // it would take away what answers
 	s.do("root", "DELETE", at+"n9", nil).wantProblem(http.StatusNotFound, "member_unknown")
 	if want := []string{"promote n3", "drain true n2", "drain false n2", "remove n2"}; !slices.Equal(s.cluster.done, want) {
 		t.Errorf("done: %q; want %q", s.cluster.done, want)

@@ -63,7 +63,7 @@ func TestHeldComments(t *testing.T) {
 	s.do("alice", "POST", base+"/comment-threads", text{"text": "My own"}).want(200).is("comment.heldForReview", false)
 
 	s.do("alice", "PUT", base, text{"commentsPolicy": commentsOff}).want(204)
-	s.do("bob", "POST", base+"/comment-threads", text{"text": "Hello"}).wantProblem(http.StatusConflict, "")
+	s.do("bob", "POST", base+"/comment-threads", text{"text": "Hello"}).wantProblem(http.StatusConflict, "comments_disabled")
 	s.do("bob", "GET", base+"/comment-threads", nil).want(200).is("total", 0)
 	s.do("bob", "GET", base+"/comment-threads/1", nil).wantProblem(http.StatusNotFound, "")
 }

@@ -34,18 +34,21 @@ type document struct {
 	} `json:"components"`
 }
 
-var parsedDocuments sync.Map // of *API to *document
-
-func (s *stand) document() *document {
-	if d, ok := parsedDocuments.Load(s.api); ok {
-		return d.(*document)
+// parsedDocument is shared by all tests: the document does not depend on an API's state.
+var parsedDocument = sync.OnceValues(func() (*document, error) {
+	text, err := describe(new(API).table(), "1.2.3")
+	if err != nil {
+		return nil, err
 	}
 	d := &document{}
-	if err := json.Unmarshal(s.api.document, d); err != nil {
+	return d, json.Unmarshal(text, d)
+})
+
+func (s *stand) document() *document {
+	d, err := parsedDocument()
+	if err != nil {
 		s.t.Fatal(err)
 	}
-	parsedDocuments.Store(s.api, d)
-	s.t.Cleanup(func() { parsedDocuments.Delete(s.api) })
 	return d
 }
 
@@ -188,8 +191,9 @@ func isWhole(v any) bool {
 
 // testDocument holds the document against the table, and the table against the golden list of calls.
 func testDocument(t *testing.T, s *stand) {
+	served := s.do("", "GET", "/api/v1/shoal/openapi.json", nil).want(http.StatusOK).Body.Bytes()
 	again, err := describe(s.api.operations, "1.2.3")
-	if err != nil || !bytes.Equal(again, s.api.document) {
+	if err != nil || !bytes.Equal(again, served) {
 		t.Fatalf("the same table makes another document: %v", err)
 	}
 	d := s.document()
@@ -216,7 +220,7 @@ func testDocument(t *testing.T, s *stand) {
 		}
 		list.WriteByte('\n')
 	}
-	for _, ref := range references(string(s.api.document)) {
+	for _, ref := range references(string(served)) {
 		name, kind := ref[strings.LastIndexByte(ref, '/')+1:], strings.Contains(ref, "/schemas/")
 		if kind && d.Components.Schemas[name] == nil || !kind && d.Components.Responses[name] == nil {
 			t.Errorf("%s is not in the document", ref)

@@ -157,9 +157,9 @@ func TestNotFederated(t *testing.T) {
 	s.do("root", "GET", "/api/v1/shoal/federation", nil).want(200).is("on", false, "host", "", "inboxes.0", nil)
 	for _, list := range []string{"following", "followers"} {
 		s.do("", "GET", "/api/v1/server/"+list, nil).want(200).is("total", 0, "data.0", nil)
-		s.do("root", "DELETE", "/api/v1/server/"+list+"/peertube@a.example", nil).wantProblem(http.StatusConflict, "")
+		s.do("root", "DELETE", "/api/v1/server/"+list+"/peertube@a.example", nil).wantProblem(http.StatusConflict, "federation_disabled")
 	}
-	s.do("root", "POST", "/api/v1/server/following", map[string]any{"hosts": []string{"a.example"}}).wantProblem(http.StatusConflict, "")
-	s.do("root", "POST", "/api/v1/server/followers/peertube@a.example/accept", nil).wantProblem(http.StatusConflict, "")
-	s.do("root", "POST", "/api/v1/server/followers/peertube@a.example/reject", nil).wantProblem(http.StatusConflict, "")
+	s.do("root", "POST", "/api/v1/server/following", map[string]any{"hosts": []string{"a.example"}}).wantProblem(http.StatusConflict, "federation_disabled")
+	s.do("root", "POST", "/api/v1/server/followers/peertube@a.example/accept", nil).wantProblem(http.StatusConflict, "federation_disabled")
+	s.do("root", "POST", "/api/v1/server/followers/peertube@a.example/reject", nil).wantProblem(http.StatusConflict, "federation_disabled")
 }

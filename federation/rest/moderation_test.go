@@ -120,7 +120,7 @@ func TestAbuses(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.do("mod", "POST", fmt.Sprint(abuses, "/", far.ID, "/messages"), map[string]any{"message": "Hello"}).wantProblem(http.StatusConflict, "")
+	s.do("mod", "POST", fmt.Sprint(abuses, "/", far.ID, "/messages"), map[string]any{"message": "Hello"}).wantProblem(http.StatusConflict, "reporter_remote")
 
 	s.do("mod", "POST", fmt.Sprint("/api/v1/shoal", strings.TrimPrefix(at, "/api/v1"), "/pass"), nil).want(204)
 	s.do("bob", "DELETE", "/api/v1/videos/"+live.UUID, nil).want(204)
@@ -166,9 +166,9 @@ func TestBlocklists(t *testing.T) {
 	const server, mine = "/api/v1/server/blocklist/", "/api/v1/users/me/blocklist/"
 	s.do("mod", "POST", server+"servers", map[string]any{"host": "https://Bad.example/", "reason": "Spam"}).want(204)
 	s.do("mod", "POST", server+"servers", map[string]any{"host": "a b"}).wantMistake("host")
-	s.do("mod", "POST", server+"servers", map[string]any{"host": s.host}).wantProblem(http.StatusConflict, "")
+	s.do("mod", "POST", server+"servers", map[string]any{"host": s.host}).wantProblem(http.StatusConflict, "block_own_instance")
 	s.do("mod", "POST", server+"accounts", map[string]any{"accountName": "eve@a.example"}).want(204)
-	s.do("mod", "POST", server+"accounts", map[string]any{"accountName": "bob"}).wantProblem(http.StatusConflict, "")
+	s.do("mod", "POST", server+"accounts", map[string]any{"accountName": "bob"}).wantProblem(http.StatusConflict, "block_local_user")
 	s.do("mod", "GET", server+"servers", nil).want(200).is("total", 1, "data.0.blockedServer.host", "bad.example", "data.0.byAccount.name", "mod", "data.0.shoal.reason", "Spam")
 	s.do("mod", "GET", server+"accounts", nil).want(200).is("total", 1, "data.0.blockedAccount.name", "eve", "data.0.blockedAccount.host", "a.example", "data.0.shoal.name", "eve@a.example")
 	s.do("mod", "DELETE", server+"accounts/eve@a.example", nil).want(204)
@@ -180,7 +180,7 @@ func TestBlocklists(t *testing.T) {
 	s.begin(video)
 	s.begin(other)
 	s.do("alice", "POST", mine+"accounts", map[string]any{"accountName": "nobody"}).wantMistake("accountName")
-	s.do("alice", "POST", mine+"accounts", map[string]any{"accountName": "alice"}).wantProblem(http.StatusConflict, "")
+	s.do("alice", "POST", mine+"accounts", map[string]any{"accountName": "alice"}).wantProblem(http.StatusConflict, "mute_self")
 	s.do("alice", "POST", mine+"accounts", map[string]any{"accountName": "bob@" + s.host}).want(204)
 	s.do("alice", "POST", mine+"servers", map[string]any{"host": "b.example"}).want(204)
 	s.do("alice", "GET", mine+"accounts", nil).want(200).is("total", 1, "data.0.blockedAccount.name", "bob")

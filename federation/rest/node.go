@@ -45,7 +45,8 @@ func (a *API) getNode(c *call, _ *none, _ *none) (shape.Node, error) {
 }
 
 func (a *API) getDocument(*call, *none, *none) (raw, error) {
-	return raw{data: a.document, cache: "no-cache"}, nil
+	data, err := a.document()
+	return raw{data: data, cache: "no-cache"}, err
 }
 
 func (a *API) pageCalls() []operation {

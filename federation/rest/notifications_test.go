@@ -87,7 +87,7 @@ func TestNotificationSettings(t *testing.T) {
 	s.do("alice", "PUT", path, text{"newVideoFromSubscription": 1, "abuseAsModerator": 0}).want(204)
 	told(0, 1, 0)
 	s.do("alice", "PUT", path, text{"newCommentOnMyVideo": 3}).wantMistake("newCommentOnMyVideo")
-	if p := s.do("alice", "PUT", path, text{"newFollow": 2}).wantProblem(http.StatusBadRequest, ""); !strings.Contains(p["detail"].(string), "no mail") {
+	if p := s.do("alice", "PUT", path, text{"newFollow": 2}).wantProblem(http.StatusBadRequest, ""); !strings.Contains(p["detail"].(string), "email notifications are not supported") {
 		t.Errorf("refused: %v", p)
 	}
 	told(0, 1, 0)

@@ -15,8 +15,16 @@ func (s *stand) path(o *operation, live catalog.Video) string {
 	id := map[subject]string{
 		ofVideo: live.UUID, ofLive: live.UUID, ofChannel: "alice_channel", ofAccount: "alice",
 		ofUser: fmt.Sprint(s.users["alice"].ID), ofNode: "n2", ofToken: "TOKEN1", ofFollow: "peertube@a.example",
-		ofReport: fmt.Sprint(s.report().ID), ofRequest: fmt.Sprint(s.newcomer().ID), ofBlocked: "eve@a.example", ofHost: "a.example", ofSubscription: "boats@a.example", ofPlaylist: s.playlist(),
+		ofBlocked: "eve@a.example", ofHost: "a.example", ofSubscription: "boats@a.example",
 	}[o.of]
+	switch o.of {
+	case ofReport:
+		id = fmt.Sprint(s.report().ID)
+	case ofRequest:
+		id = fmt.Sprint(s.newcomer().ID)
+	case ofPlaylist:
+		id = s.playlist()
+	}
 	p := strings.NewReplacer("{id}", id, "{message}", "1", "{file}", live.UUID+"-0.jpg").Replace(o.path)
 	return p
 }
@@ -66,6 +74,7 @@ func testNothingThere(t *testing.T, s *stand) {
 
 // testWrongBodies sends every call that takes a body others than it takes.
 func testWrongBodies(t *testing.T, s *stand) {
+	oversized := `{"a":"` + strings.Repeat("x", maxText) + `"}`
 	live := s.live("root")
 	for i := range s.api.operations {
 		o := &s.api.operations[i]
@@ -88,7 +97,7 @@ func testWrongBodies(t *testing.T, s *stand) {
 			send(typeJSON, `[]`).wantProblem(http.StatusBadRequest, "")
 			send(typeJSON, `{} {}`).wantProblem(http.StatusBadRequest, "")
 			send(typeJSON, strings.Repeat(`{"a":`, 100)+"1"+strings.Repeat("}", 100)).wantProblem(http.StatusBadRequest, "")
-			send(typeJSON, `{"a":"`+strings.Repeat("x", maxText)+`"}`).wantProblem(http.StatusRequestEntityTooLarge, "")
+			send(typeJSON, oversized).wantProblem(http.StatusRequestEntityTooLarge, "")
 			send("text/plain", "hello").wantProblem(http.StatusUnsupportedMediaType, "")
 			field, name := firstField(o.body)
 			wrong := map[reflect.Kind]string{

@@ -21,7 +21,7 @@ func testStudio(t *testing.T, s *stand) {
 	s.do("alice", "GET", path, nil).want(200).is(
 		"state", "waiting", "since", nil, "session", nil, "streamKey", v.Live.Key, "rtmpUrl", "rtmp://live.example:1935/live",
 		"recording.on", false, "saveReplay", true, "replayPrivacy", 1, "live.uuid", v.UUID, "encoder", "", "declared", false)
-	s.do("alice", "POST", path+"/end", nil).wantProblem(http.StatusConflict, "")
+	s.do("alice", "POST", path+"/end", nil).wantProblem(http.StatusConflict, "live_not_running")
 
 	s.begin(v)
 	since := time.Date(2026, 3, 4, 5, 6, 7, 0, time.UTC)
