@@ -14,6 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"shoal/internal/media/amf0"
+	"shoal/internal/testkit/testenv"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -440,12 +441,12 @@ func TestChunks(t *testing.T) {
 	}
 	for _, tt := range tests {
 		for _, how := range []string{"at once", "byte by byte"} {
+			if how != "at once" && len(tt.in) > 1<<20 && !testenv.Soak() {
+				continue
+			}
 			t.Run(tt.name+", "+how, func(t *testing.T) {
 				var in io.Reader = bytes.NewReader(tt.in)
 				if how != "at once" {
-					if len(tt.in) > 1<<20 {
-						t.Skip("slow")
-					}
 					in = iotestOneByte{in}
 				}
 				r, c, err := through(nil, in)

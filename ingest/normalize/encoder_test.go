@@ -13,15 +13,13 @@ import (
 	"shoal/ingest"
 	"shoal/ingest/flv"
 	"shoal/internal/media"
+	"shoal/internal/testkit/testenv"
 )
 
 // encode lets ffmpeg make an FLV file of 4 s, and gives what an encoder would have said.
 func encode(t *testing.T, args string) (ingest.Announcement, []ingest.Packet) {
 	t.Helper()
-	ffmpeg, err := exec.LookPath("ffmpeg")
-	if err != nil {
-		t.Skip("ffmpeg is not installed: make test installs it")
-	}
+	ffmpeg := testenv.Program(t, "ffmpeg")
 	dir := t.TempDir()
 	file := filepath.Join(dir, "x.flv")
 	common := "-nostdin -v error -y -threads 1 "

@@ -9,11 +9,13 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media/amf0"
+	"shoal/internal/testkit/testenv"
 )
 
 // connectWith is a connect command whose object has one more property, of raw bytes.
@@ -183,20 +185,31 @@ func TestSlow(t *testing.T) {
 			}
 		}},
 	}
+	// The timeout also applies to the well-behaved encoder, so it must be long enough for a busy
+	// machine. The cases wait for it concurrently.
+	const timeout = 2 * time.Second
+	h := start(t, func(c *Config) { c.PublishTimeout, c.MaxPendingPerAddress = timeout, len(tests)+1 })
+	var cases sync.WaitGroup
+	var dialed atomic.Int32
 	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			h := start(t, func(c *Config) { c.PublishTimeout = 400 * time.Millisecond })
-			c := dial(t, h.addr)
-			began := time.Now()
-			tt.do(c)
-			c.closed()
-			if d := time.Since(began); d < 300*time.Millisecond || d > 10*time.Second {
-				t.Errorf("closed after %v", d)
-			}
-			h.refused(t, "deadline", 1)
-			h.works(t)
+		cases.Go(func() {
+			t.Run(tt.name, func(t *testing.T) {
+				began := time.Now()
+				c := dial(t, h.addr)
+				dialed.Add(1)
+				tt.do(c)
+				c.closed()
+				took := time.Since(began)
+				if took < timeout {
+					t.Errorf("closed after %v, before the timeout", took)
+				}
+				testenv.Within(t, "closing the connection", took, 10*time.Second)
+			})
 		})
 	}
+	cases.Wait()
+	h.refused(t, "deadline", float64(dialed.Load()))
+	h.works(t)
 }
 
 // TestAbruptEnds ends connections at every stage, often.
@@ -317,9 +330,7 @@ func TestHundredAttackers(t *testing.T) {
 	if peak-before > 16_000_000 {
 		t.Errorf("memory grew by %d bytes", peak-before)
 	}
-	if d := delays[n*9/10]; d > 100*time.Millisecond { // the slowest ones are the scheduler's on a loaded machine
-		t.Errorf("a tenth of the bystander's packets took more than %v", d)
-	}
+	testenv.Within(t, "delivering a packet (90th percentile)", delays[n*9/10], 100*time.Millisecond)
 	flat(t, before)
 	runtime.KeepAlive(payloads)
 	bystander.conn.Close()

@@ -95,7 +95,11 @@ func TestDepartures(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			h := start(t, func(c *Config) { c.IdleTimeout = 300 * time.Millisecond })
+			h := start(t, func(c *Config) {
+				if tt.name == "silence" { // the other cases must not race against the timeout
+					c.IdleTimeout = 300 * time.Millisecond
+				}
+			})
 			c := dial(t, h.addr)
 			c.publish(goodKey)
 			s := h.session(t)

@@ -10,6 +10,7 @@ import (
 
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
+	"shoal/internal/testkit/testenv"
 )
 
 // encoder runs a real encoder, which is killed when the test ends.
@@ -21,10 +22,7 @@ type encoder struct {
 
 func run(t *testing.T, name string, args ...string) *encoder {
 	t.Helper()
-	if _, err := exec.LookPath(name); err != nil {
-		t.Skipf("%s is not installed", name)
-	}
-	e := &encoder{cmd: exec.Command(name, args...), ended: make(chan error, 1)}
+	e := &encoder{cmd: exec.Command(testenv.Program(t, name), args...), ended: make(chan error, 1)}
 	e.cmd.Stdout, e.cmd.Stderr = &e.output, &e.output
 	if err := e.cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -181,7 +179,7 @@ func TestGStreamer(t *testing.T) {
 	for _, sink := range []string{"rtmpsink", "rtmp2sink"} {
 		t.Run(sink, func(t *testing.T) {
 			if err := exec.Command("gst-inspect-1.0", sink).Run(); err != nil {
-				t.Skipf("GStreamer has no %s", sink)
+				testenv.Missing(t, "GStreamer has no %s", sink)
 			}
 			h := start(t, nil)
 			e := run(t, "gst-launch-1.0", strings.Fields("-q flvmux name=m streamable=true ! "+sink+" location="+h.url(goodKey)+

@@ -14,6 +14,7 @@ import (
 	"shoal/ingest"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
+	"shoal/internal/testkit/testenv"
 )
 
 const goodKey = "good-key"
@@ -179,7 +180,7 @@ func startAt(t testing.TB, addr string, change func(*Config)) *harness {
 	t.Helper()
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
-		t.Skipf("cannot listen on %s: %v", addr, err)
+		testenv.Missing(t, "cannot listen on %s: %v", addr, err)
 	}
 	return serve(t, l, change)
 }

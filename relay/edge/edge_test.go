@@ -148,10 +148,12 @@ func (w *world) get(uuid, name, head string) *httptest.ResponseRecorder {
 // want asks for a file, and holds the answer against the original.
 func (w *world) want(uuid, name string) {
 	w.t.Helper()
-	rec := w.get(uuid, name, "")
 	w.mu.Lock()
 	original := w.files[strings.TrimSuffix(w.videos[uuid].Playlist, "master.m3u8")+name]
 	w.mu.Unlock()
+	rec := httptest.NewRecorder()
+	rec.Body.Grow(len(original)) // repeated growth is slow under the race detector
+	w.ServeHTTP(rec, httptest.NewRequestWithContext(w.t.Context(), http.MethodGet, Prefix+uuid+"/"+name, nil))
 	if rec.Code != http.StatusOK || !bytes.Equal(rec.Body.Bytes(), original) {
 		w.t.Errorf("%s: status %d, %d bytes; want %d", name, rec.Code, rec.Body.Len(), len(original))
 	}
@@ -404,9 +406,9 @@ func TestMemory(t *testing.T) {
 			names = append(names, fmt.Sprintf("0-%d.ts", i))
 		}
 		w.lists(concert, names...)
-		segment := strings.Repeat("x", livePiece)
+		segment := bytes.Repeat([]byte("x"), livePiece)
 		for _, name := range names {
-			w.put("https://far.example/hls/concert/"+name, segment)
+			w.files["https://far.example/hls/concert/"+name] = segment // shared, because put would copy it
 		}
 		v, err := w.video(concert)
 		if err != nil {
@@ -428,8 +430,8 @@ func TestMemory(t *testing.T) {
 		w.lists(other, "0-1.ts")
 		w.want(other, "0-1.ts")
 		for _, r := range held {
-			if data, err := io.ReadAll(r); err != nil || len(data) != livePiece {
-				t.Errorf("%d bytes, %v", len(data), err)
+			if n, err := io.Copy(io.Discard, r); err != nil || n != livePiece {
+				t.Errorf("%d bytes, %v", n, err)
 			}
 			r.close()
 		}

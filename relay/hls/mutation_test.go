@@ -2,7 +2,6 @@ package hls
 
 import (
 	"bytes"
-	"compress/gzip"
 	"encoding/binary"
 	"maps"
 	"net/http"
@@ -31,6 +30,7 @@ type spoiler func(serve func(*http.Request) *answer, q *http.Request) *answer
 
 // spoilt is a server whose answers are spoilt, playlists before they are compressed.
 func spoilt(s *Server, spoil spoiler) http.Handler {
+	var zip Compressor
 	serve := func(q *http.Request) *answer {
 		plain := q.Clone(q.Context())
 		plain.Header.Del("Accept-Encoding")
@@ -42,11 +42,7 @@ func spoilt(s *Server, spoil spoiler) http.Handler {
 		a := spoil(serve, q)
 		length := a.header.Get("Content-Length") // of a HEAD, what a GET would get
 		if strings.HasSuffix(q.URL.Path, ".m3u8") && a.status == 200 && q.Header.Get("Accept-Encoding") == "gzip" && a.header.Get("X-Plain") == "" {
-			var b bytes.Buffer
-			z, _ := gzip.NewWriterLevel(&b, gzip.HuffmanOnly) // whose encoder is small
-			_, _ = z.Write(a.body)
-			_ = z.Close()
-			a.body = b.Bytes()
+			a.body = zip.Compress(a.body)
 			a.header.Set("Content-Encoding", "gzip")
 		}
 		a.header.Del("X-Plain")

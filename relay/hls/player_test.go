@@ -19,6 +19,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
 	"shoal/internal/testkit/browser"
+	"shoal/internal/testkit/testenv"
 )
 
 // hlsjs is what the pages play with. It is there once npm ci has run in internal/web, as make deps does.
@@ -34,12 +35,12 @@ type footage struct {
 func newFootage(t *testing.T) footage {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "footage.mp4")
-	cmd := exec.CommandContext(t.Context(), "ffmpeg", "-v", "error", "-nostdin", "-f", "lavfi", "-i", "testsrc2=size=160x90:rate=25", "-t", "40",
+	cmd := exec.CommandContext(t.Context(), testenv.Program(t, "ffmpeg"), "-v", "error", "-nostdin", "-f", "lavfi", "-i", "testsrc2=size=160x90:rate=25", "-t", "40",
 		"-c:v", "libx264", "-preset", "ultrafast", "-tune", "zerolatency", "-g", "25", "-bf", "0", "-b:v", "100k", "-pix_fmt", "yuv420p",
 		"-video_track_timescale", "90000", "-movflags", "frag_every_frame+empty_moov+default_base_moof", path)
 	cmd.Stderr = t.Output()
 	if err := cmd.Run(); err != nil {
-		t.Fatalf("ffmpeg is needed: on Debian, apt-get install ffmpeg: %v", err)
+		t.Fatalf("ffmpeg: %v", err)
 	}
 	data, err := os.ReadFile(path)
 	if err != nil {
@@ -202,12 +203,9 @@ const start = (url) => { hls.loadSource(url); hls.attachMedia(video); video.play
 // TestPlayerLeavesADeadNode plays in a browser from one node, takes that away, and sees the picture go on from another:
 // at once if the node refuses connections, and after the player's patience if it says nothing any more.
 func TestPlayerLeavesADeadNode(t *testing.T) {
-	if testing.Short() {
-		t.Skip("plays in real time")
-	}
 	code, err := os.ReadFile(hlsjs)
 	if err != nil {
-		t.Fatalf("run npm ci in internal/web (make deps does): %v", err)
+		testenv.Missing(t, "run npm ci in internal/web (make deps does): %v", err)
 	}
 	footage := newFootage(t)
 	pages := http.NewServeMux()
@@ -232,13 +230,14 @@ func TestPlayerLeavesADeadNode(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			// The footage is finite, so it starts only once the page has loaded.
+			p := b.Open(t, browser.Look{})
+			p.Goto(elsewhere.URL)
 			hub := live.NewHub(live.DefaultConfig())
 			stop := make(chan struct{})
 			ended := footage.play(t, hub, stop)
 			defer func() { close(stop); <-ended }()
 			all := sites(t, hub, 2)
-			p := b.Open(t, browser.Look{})
-			p.Goto(elsewhere.URL)
 			const long = 30 * time.Second
 			p.Do(`start("` + all[0].URL + base + `master.m3u8")`)
 			p.Wait(long, `video.currentTime > 0 && !video.paused && Object.keys(seen).length === 1`)
@@ -253,10 +252,8 @@ func TestPlayerLeavesADeadNode(t *testing.T) {
 			p.Wait(long, fmt.Sprintf(`video.currentTime > %g`, at+4.5))
 			took := time.Duration(browser.Eval[float64](p, `seen["`+all[1].URL+`"] - killed`) * float64(time.Millisecond))
 			stalls := browser.Eval[int](p, `waits.length`)
-			t.Logf("media from the other node after %v, %d stalls", took.Round(time.Millisecond), stalls)
-			if took > tc.most {
-				t.Errorf("it took %v to leave a node; at most %v", took, tc.most)
-			}
+			t.Logf("%d stalls", stalls)
+			testenv.Within(t, "switching to the other node", took, tc.most)
 			if fatal := browser.Eval[[]string](p, `fatal`); len(fatal) != 0 {
 				t.Errorf("the player gave up: %q", fatal)
 			}

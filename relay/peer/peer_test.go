@@ -17,6 +17,7 @@ import (
 	"shoal/internal/live"
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
+	"shoal/internal/testkit/testenv"
 )
 
 var one, two = media.Epoch{N: 1}, media.Epoch{N: 2}
@@ -695,7 +696,8 @@ func TestASlowLink(t *testing.T) {
 
 // TestRandomFaults cuts, kills and moves at random; in the end all is the same everywhere, and numbers never went back.
 func TestRandomFaults(t *testing.T) {
-	for seed := range uint64(8) {
+	first := testenv.Seed(t, 0)
+	for seed := first; seed < first+testenv.Scale[uint64](3, 50); seed++ {
 		synctest.Test(t, func(t *testing.T) {
 			rnd := rand.New(rand.NewPCG(seed, 7))
 			w := newWorld(t)

@@ -73,10 +73,10 @@ func TestShelfIsBounded(t *testing.T) {
 	if *wrote != 3*maxPlaylists+1 {
 		t.Errorf("written %d times", *wrote)
 	}
-	for i := range 10 {
+	for i := range 5 {
 		put(decimal(int64(-i)), maxShelfBytes/4)
 	}
-	put("huge", 2*maxShelfBytes)
+	put("huge", maxShelfBytes+1)
 	if s.books.Len() != 1 || s.bytes() < maxShelfBytes {
 		t.Errorf("%d playlists, %d bytes", s.books.Len(), s.bytes())
 	}

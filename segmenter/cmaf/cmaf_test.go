@@ -17,6 +17,7 @@ import (
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/mp4/codecs"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/testenv"
 )
 
 // testCodec is a codec of which only the init segment matters.
@@ -184,10 +185,7 @@ func byMp4ff(t *testing.T, b []byte, seq, track uint32, dts int64, want []Sample
 // TestFFprobe lets ffprobe read what the other two did: an init and one chunk after the other. The times of decoding say
 // how long samples last.
 func TestFFprobe(t *testing.T) {
-	ffprobe, err := exec.LookPath("ffprobe")
-	if err != nil {
-		t.Skip("ffprobe is not installed")
-	}
+	ffprobe := testenv.Program(t, "ffprobe")
 	file, err := Init(tracks())
 	if err != nil {
 		t.Fatal(err)

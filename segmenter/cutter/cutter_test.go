@@ -12,6 +12,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/testkit/testenv"
 )
 
 // judge cuts runs twice, holds all rules over the result, and that both times gave the same.
@@ -215,7 +216,7 @@ func TestAudioChunks(t *testing.T) {
 // by less than the longest gaps for that, and only until pictures have come whose time takes it up.
 func TestVariableRate(t *testing.T) {
 	for _, rate := range []float64{25, 30, 60} {
-		for seed := range uint64(6) {
+		for seed := range testenv.Scale[uint64](1, 6) {
 			rng := rand.New(rand.NewPCG(seed, 2))
 			p := slices.DeleteFunc(pictures(rate, 40, 2), func(f picture) bool { return !f.key && rng.IntN(2) == 0 })
 			gap := 0.0

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/testenv"
 )
 
 // random makes runs of units out of bytes: steps in time of any size and direction that a unit can have, wrong
@@ -94,7 +95,8 @@ func holds(t *testing.T, data []byte) {
 }
 
 func TestRandom(t *testing.T) {
-	for seed := range uint64(60) {
+	first := testenv.Seed(t, 0)
+	for seed := first; seed < first+testenv.Scale[uint64](20, 600); seed++ {
 		rng := rand.New(rand.NewPCG(seed, 3))
 		data := make([]byte, rng.IntN(2000))
 		mask := byte(rng.IntN(256)) // some kinds of trouble at a time

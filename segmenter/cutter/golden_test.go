@@ -18,6 +18,7 @@ import (
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/testenv"
 )
 
 var update = flag.Bool("update", false, "write the golden files anew")
@@ -119,10 +120,7 @@ func TestClip(t *testing.T) {
 
 // TestClipDecodes hands what was cut to ffmpeg: every rendition, as it was emitted and as parts put it in order.
 func TestClipDecodes(t *testing.T) {
-	ffmpeg, err := exec.LookPath("ffmpeg")
-	if err != nil {
-		t.Skip("ffmpeg is not installed")
-	}
+	ffmpeg := testenv.Program(t, "ffmpeg")
 	r := readClip(t)
 	o := cut(t, media.Position{}, r)
 	units := map[uint32]int{}

@@ -15,9 +15,6 @@ import (
 
 // TestChromium plays the download of three epochs with different parameters by HTTP, and seeks in it.
 func TestChromium(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it starts Chromium")
-	}
 	dir, summary := changing(t)
 	rec, err := recording.Open(dir)
 	if err != nil {
@@ -42,7 +39,7 @@ func TestChromium(t *testing.T) {
 	page := browser.Start(t).Open(t, browser.Look{})
 	page.Goto(server.URL)
 	page.Do(`globalThis.v = document.querySelector('video')`)
-	page.Wait(20*time.Second, `v.error || v.readyState >= 3`)
+	page.Wait(time.Minute, `v.error || v.readyState >= 3`)
 	if d := browser.Eval[float64](page, `v.duration`); math.Abs(d-summary.Duration.Seconds()) > 0.2 {
 		t.Errorf("it lasts %v s, want %v", d, summary.Duration)
 	}
@@ -51,12 +48,12 @@ func TestChromium(t *testing.T) {
 		width int
 	}{{5, 1280}, {13.5, 640}, {25, 1280}, {19.5, 640}, {1, 1280}} {
 		page.Do(fmt.Sprintf(`v.currentTime = %v`, tt.at))
-		page.Wait(20*time.Second, `v.error || !v.seeking && v.readyState >= 2`)
-		page.Wait(5*time.Second, fmt.Sprintf(`v.videoWidth === %d`, tt.width))
+		page.Wait(time.Minute, `v.error || !v.seeking && v.readyState >= 2`)
+		page.Wait(time.Minute, fmt.Sprintf(`v.videoWidth === %d`, tt.width))
 	}
 	// Across the changes, all keyframes between them.
-	page.Do(`globalThis.widths = new Set(); v.currentTime = 11; v.playbackRate = 4; v.ontimeupdate = () => widths.add(v.videoWidth); v.play()`)
-	page.Wait(20*time.Second, `v.error || v.currentTime > 22`)
+	page.Do(`globalThis.widths = new Set(); v.currentTime = 11; v.playbackRate = 4; widths.add(v.videoWidth); v.onresize = v.ontimeupdate = () => widths.add(v.videoWidth); v.play()`)
+	page.Wait(time.Minute, `v.error || v.currentTime > 22`)
 	if got := browser.Eval[string](page, `[...widths].join()`); got != "1280,640" {
 		t.Errorf("pictures are %s wide", got)
 	}

@@ -13,13 +13,14 @@ import (
 
 	"shoal/internal/media"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/testenv"
 )
 
 // TestFull records onto a disk that becomes full, and has room again.
 func TestFull(t *testing.T) {
 	disk := t.TempDir()
 	if err := syscall.Mount("tmpfs", disk, "tmpfs", 0, "size=8m"); errors.Is(err, syscall.EPERM) {
-		t.Skip("only root may mount a small disk")
+		testenv.Missing(t, "mounting a tmpfs requires CAP_SYS_ADMIN")
 	} else if err != nil {
 		t.Fatal(err)
 	}

@@ -3,7 +3,6 @@ package recorder
 import (
 	"bufio"
 	"bytes"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -11,13 +10,13 @@ import (
 	"path/filepath"
 	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"shoal/internal/media"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/testenv"
 )
-
-var soak = flag.Int("soak", 0, "kill a recorder so often, instead of four times")
 
 const (
 	childDir = "SHOAL_RECORDER_TEST_DIR"
@@ -55,15 +54,12 @@ func TestKill(t *testing.T) {
 			v.look(expect.stream)
 		}
 	}
-	times := 4
-	if *soak > 0 {
-		times = *soak
-	}
-	for n := range times {
+	random := rand.New(rand.NewPCG(testenv.Seed(t, 1), 0))
+	for n := range testenv.Scale(2, 100) {
+		after := 500*time.Millisecond + time.Duration(random.Int64N(int64(5*time.Second)))
 		t.Run(strconv.Itoa(n), func(t *testing.T) {
 			t.Parallel()
 			dir := filepath.Join(dir, strconv.Itoa(n))
-			after := 500*time.Millisecond + rand.N(5*time.Second)
 			listed := killed(t, dir, after)
 			report, err := recording.Repair(dir)
 			if err != nil || len(report.Damaged) > 0 {
@@ -89,12 +85,42 @@ func TestKill(t *testing.T) {
 					whole(t, rec, run, v)
 				}
 			}
-			if got := rec.Duration(media.Main); got < listed-lost {
-				t.Errorf("killed after %v: %v were listed, %v are recorded", after, listed, got)
-			}
+			t.Logf("killed after %v", after)
+			testenv.Within(t, "writing listed media to disk", listed-rec.Duration(media.Main), lost)
 			goesOn(t, dir, rec.Duration(media.Main))
 		})
 	}
+}
+
+// TestCrashLoss checks on a fake clock that a crash loses at most a second of listed media. A copy
+// of the directory contains what a killed process would leave.
+func TestCrashLoss(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir, k := tempDir(t), newCutting(t)
+		r := start(t, k, dir, Config{}, nil)
+		defer finish(t, r)
+		k.begin(demoClip(t))
+		for k.now < 6*time.Second {
+			k.feed(k.now+450*time.Millisecond, true)
+			synctest.Wait()
+			crashed := tempDir(t)
+			if err := os.CopyFS(crashed, os.DirFS(dir)); err != nil {
+				t.Fatal(err)
+			}
+			if report, err := recording.Repair(crashed); err != nil || len(report.Damaged) > 0 {
+				t.Fatalf("Repair: %+v, %v", report, err)
+			}
+			rec, err := recording.Open(crashed)
+			if err != nil {
+				t.Fatal(err)
+			}
+			last := k.stream.Window(media.Main).Last()
+			if got, listed := rec.Duration(media.Main), last.Start+last.Duration; got < listed-time.Second {
+				t.Errorf("recorded %v of %v", got, listed)
+			}
+		}
+		k.ends()
+	})
 }
 
 // killed runs TestChild for a while and gives what it has listed.

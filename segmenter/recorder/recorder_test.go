@@ -17,6 +17,7 @@ import (
 
 	"shoal/internal/media"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/testenv"
 )
 
 func TestMain(m *testing.M) {
@@ -213,7 +214,8 @@ func TestFast(t *testing.T) {
 		r := start(t, k, dir, Config{}, func(err error) { t.Errorf("a fault: %v", err) })
 		time.Sleep(time.Minute) // nobody knows when it begins
 		k.begin(demoClip(t))
-		for k.now < 10*time.Minute {
+		length := testenv.Scale(4*time.Minute, 10*time.Minute)
+		for k.now < length {
 			k.feed(k.now+2*time.Second, false)
 			for _, v := range viewers {
 				v.look(k.stream)
@@ -221,7 +223,7 @@ func TestFast(t *testing.T) {
 			time.Sleep(4 * time.Millisecond)
 		}
 		k.ends()
-		if s := finish(t, r); s.Lost != 0 || s.Duration < 10*time.Minute-time.Second {
+		if s := finish(t, r); s.Lost != 0 || s.Duration < length-time.Second {
 			t.Errorf("%+v", s)
 		}
 		for _, v := range viewers {
@@ -416,11 +418,11 @@ func TestAgain(t *testing.T) {
 	})
 }
 
-// TestThreeHours makes them quickly.
+// TestThreeHours records a long stream on a fake clock. The short form lasts 20 minutes.
 func TestThreeHours(t *testing.T) {
-	length := 3 * time.Hour
-	if testing.Short() {
-		length = 20 * time.Minute
+	length := 20 * time.Minute
+	if testenv.Soak() || testenv.Bench() {
+		length = 3 * time.Hour
 	}
 	dir := tempDir(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -456,11 +458,7 @@ func TestThreeHours(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if took := time.Since(began); took > 100*time.Millisecond {
-		t.Errorf("it took %v to the first bytes of the start, the middle and the end", took)
-	} else {
-		t.Logf("%v: %d bytes, first bytes of the start, the middle and the end after %v", m.Duration(), m.Size(), took)
-	}
+	testenv.Within(t, "reading the start, middle and end of the download", time.Since(began), 100*time.Millisecond)
 }
 
 // thinClip is the demo with ten pictures a second that hold nothing, and no sound: only times and numbers count.

@@ -19,6 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/goleak"
 
+	"shoal/internal/testkit/testenv"
 	"shoal/tracker/wire"
 )
 
@@ -239,13 +240,14 @@ func memory() uint64 {
 	return m.HeapInuse + m.StackInuse
 }
 
-// TestCrowd has 10,000 players come: as many get in as there is room for, and the others are told. It holds what one costs.
+// TestCrowd has too many players come: as many get in as there is room for, and the others are told. It holds what one costs.
 func TestCrowd(t *testing.T) {
 	s := newSite(t, "a")
 	at := strings.TrimPrefix(s.urls["a"], "ws://")
 	before, refused := memory(), 0
 	var last net.Conn
-	for i := range 10_000 {
+	players := testenv.Scale(maxSockets+20, 10_000)
+	for i := range players {
 		c, status := raw(t, at, i)
 		switch {
 		case status == http.StatusServiceUnavailable:
@@ -256,7 +258,7 @@ func TestCrowd(t *testing.T) {
 			last = c
 		}
 	}
-	if refused != 10_000-maxSockets {
+	if refused != players-maxSockets {
 		t.Errorf("%d are refused", refused)
 	}
 	each := (memory() - before) / maxSockets
@@ -274,18 +276,51 @@ func TestCrowd(t *testing.T) {
 	t.Error("nobody gets the place of who is gone")
 }
 
+// TestQueueLimits checks the memory that players who read nothing can occupy, alone and together.
+func TestQueueLimits(t *testing.T) {
+	srv := newSite(t, "a").nodes["a"]
+	message := make([]byte, wire.MaxMessage)
+	total := 0
+	for range 200 {
+		c := &client{server: srv, writing: true} // its writer is blocked
+		for range 2 * queued {
+			c.send(message)
+		}
+		if len(c.queue) > queued {
+			t.Fatalf("%d messages are queued for one player, want at most %d", len(c.queue), queued)
+		}
+		total += len(c.queue) * len(message)
+	}
+	if total != maxQueued {
+		t.Errorf("%d bytes are queued, want %d", total, maxQueued)
+	}
+}
+
+// TestRateLimit checks that messages beyond the burst are delayed but still answered.
+func TestRateLimit(t *testing.T) {
+	p := newSite(t, "a").join("a", "x", nil)
+	began := time.Now()
+	for range (burst+refill)/least + 1 {
+		p.says("")
+		p.hears()
+	}
+	if took := time.Since(began); took < time.Second {
+		t.Errorf("the burst plus one second's allowance took only %v", took)
+	}
+}
+
 // TestFlood has players say as much as they may, and more, and read nothing: others meet all the same.
 func TestFlood(t *testing.T) {
 	s := newSite(t, "a")
 	at, before := strings.TrimPrefix(s.urls["a"], "ws://"), memory()
 	one := fmt.Sprintf(`{"offer_id":"offer678901234567890","offer":{"type":"offer","sdp":"%s"}}`, strings.Repeat("a", 6000))
-	conns := make([]net.Conn, 200)
+	conns := make([]net.Conn, testenv.Scale(8, 200))
 	for i := range conns {
 		conns[i], _ = raw(t, at, i)
 	}
 	var floods sync.WaitGroup
 	for i, c := range conns {
-		text := fmt.Sprintf(`{"action":"announce","info_hash":"%-20d","peer_id":"%-20d","offers":[%s]}`, i%4, i, strings.TrimSuffix(strings.Repeat(one+",", wire.MaxOffers), ","))
+		text := fmt.Sprintf(`{"action":"announce","info_hash":"%-20d","peer_id":"%-20d","offers":[%s]}`, i%testenv.Scale(1, 4), i, strings.TrimSuffix(strings.Repeat(one+",", wire.MaxOffers), ","))
 		message := append([]byte{0x81, 0x80 | 127, 0, 0, 0, 0, 0, 0, byte(len(text) >> 8), byte(len(text)), 0, 0, 0, 0}, text...)
 		floods.Go(func() {
 			for err := error(nil); err == nil; {

@@ -288,7 +288,7 @@ func TestMetrics(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	a := New(DefaultConfig(), reg)
 	a.Watch(Sign{Video: concert, Session: "x"}, time.Now())
-	want := "# HELP shoal_audience_viewers Viewers now, of all videos.\n# TYPE shoal_audience_viewers gauge\nshoal_audience_viewers 1\n"
+	want := "# HELP shoal_audience_viewers Current viewers across all videos.\n# TYPE shoal_audience_viewers gauge\nshoal_audience_viewers 1\n"
 	if err := testutil.GatherAndCompare(reg, strings.NewReader(want), "shoal_audience_viewers"); err != nil {
 		t.Error(err)
 	}

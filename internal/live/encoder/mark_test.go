@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"shoal/internal/live/encoder/stamp"
+	"shoal/internal/testkit/testenv"
 )
 
 func TestMarkEveryFrame(t *testing.T) {
@@ -51,10 +52,7 @@ func TestMarkEveryFrame(t *testing.T) {
 // TestMarksDoNotDisturbDecoders lets ffmpeg decode the clip with and without marks: the pictures and the sound are the
 // same.
 func TestMarksDoNotDisturbDecoders(t *testing.T) {
-	ffmpeg, err := exec.LookPath("ffmpeg")
-	if err != nil {
-		t.Skip("ffmpeg is not installed")
-	}
+	ffmpeg := testenv.Program(t, "ffmpeg")
 	c := demo(t)
 	short := &Clip{Head: c.Head, Frames: c.Frames[:200]}
 	marked := &Clip{}

@@ -16,6 +16,7 @@ import (
 
 	"shoal/internal/live/encoder/rtmp"
 	"shoal/internal/live/encoder/stamp"
+	"shoal/internal/testkit/testenv"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -239,10 +240,7 @@ func TestRunSaysWhyItFailed(t *testing.T) {
 
 // TestDemoDecodesOverItsSeam lets ffmpeg decode two loops, and complain about anything it does not like.
 func TestDemoDecodesOverItsSeam(t *testing.T) {
-	ffmpeg, err := exec.LookPath("ffmpeg")
-	if err != nil {
-		t.Skip("ffmpeg is not installed")
-	}
+	ffmpeg := testenv.Program(t, "ffmpeg")
 	c := demo(t)
 	long := &Clip{Head: c.Head}
 	for p := range Apply(c.Loop(), Until(18*time.Second)) {

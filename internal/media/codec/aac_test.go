@@ -12,6 +12,7 @@ import (
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/mp4/codecs"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/testenv"
 )
 
 var configs = []struct {
@@ -104,10 +105,7 @@ func TestSilence(t *testing.T) {
 // TestSilenceDecodes lets ffmpeg judge: frames of silence are read without a complaint, and not one sample of what
 // comes out is other than zero.
 func TestSilenceDecodes(t *testing.T) {
-	ffmpeg, err := exec.LookPath("ffmpeg")
-	if err != nil {
-		t.Skip("ffmpeg is not installed: make test installs it")
-	}
+	ffmpeg := testenv.Program(t, "ffmpeg")
 	for _, tc := range configs {
 		if tc.ticks != 1024 {
 			continue // ffmpeg does not decode frames of 960 samples

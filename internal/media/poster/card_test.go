@@ -8,10 +8,11 @@ import (
 )
 
 // light counts the pixels of a picture that are as light as letters.
-func light(i image.Image, r image.Rectangle) (n int) {
+func light(i *image.RGBA, r image.Rectangle) (n int) {
 	for y := r.Min.Y; y < r.Max.Y; y++ {
 		for x := r.Min.X; x < r.Max.X; x++ {
-			if near(i.At(x, y), ink) {
+			// Testing one channel first skips the dark background cheaply.
+			if i.Pix[i.PixOffset(x, y)] > 0x80 && near(i.At(x, y), ink) {
 				n++
 			}
 		}

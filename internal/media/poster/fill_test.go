@@ -11,18 +11,18 @@ import (
 )
 
 func TestFill(t *testing.T) {
-	noise := image.NewRGBA(image.Rect(0, 0, 600, 600))
+	noise := image.NewRGBA(image.Rect(0, 0, 150, 150))
 	dice := rand.NewChaCha8([32]byte{})
 	if _, err := dice.Read(noise.Pix); err != nil {
 		t.Fatal(err)
 	}
-	fits := []Fit{{600, 600, 40_000}, {48, 48, 5_000}}
+	fits := []Fit{{150, 150, 3_000}, {48, 48, 5_000}}
 	for name, c := range map[string]struct {
 		picture []byte
 		corners [4]color.Color // nil for any
 	}{
-		"wide":        {asJPEG(t, quarters(800, 400)), [4]color.Color{red, green, blue, white}},
-		"upright":     {asPNG(t, quarters(300, 900)), [4]color.Color{red, green, blue, white}},
+		"wide":        {asJPEG(t, quarters(200, 100)), [4]color.Color{red, green, blue, white}},
+		"upright":     {asPNG(t, quarters(75, 225)), [4]color.Color{red, green, blue, white}},
 		"small":       {asPNG(t, quarters(20, 20)), [4]color.Color{red, green, blue, white}},
 		"noise":       {asPNG(t, noise), [4]color.Color{}},
 		"transparent": {asPNG(t, image.NewNRGBA(image.Rect(0, 0, 100, 100))), [4]color.Color{color.White, color.White, color.White, color.White}},

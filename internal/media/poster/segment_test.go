@@ -14,7 +14,13 @@ import (
 	"time"
 
 	"shoal/internal/sys/sandbox"
+	"shoal/internal/testkit/testenv"
 )
+
+func TestMain(m *testing.M) {
+	limits.Nice = 0 // at low priority, ffmpeg would starve and time out on a busy machine
+	m.Run()
+}
 
 // movie is a second of pictures in four colours, as an encoder's would be: its init, and a segment.
 var movie = sync.OnceValues(func() ([2][]byte, error) {
@@ -90,16 +96,17 @@ func TestFromSegmentRefuses(t *testing.T) {
 func TestFromSegmentEnds(t *testing.T) {
 	dir := t.TempDir()
 	// It reads nothing, and lasts longer than anybody waits for it.
-	if err := os.WriteFile(dir+"/ffmpeg", []byte("#!/bin/sh\nexec /bin/sleep 60\n"), 0o700); err != nil {
+	if err := os.WriteFile(dir+"/ffmpeg", []byte("#!/bin/sh\nexec /bin/sleep 3600\n"), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	t.Setenv("PATH", dir)
 	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 	defer cancel()
 	began := time.Now()
-	if _, err := FromSegment(ctx, box, nil, make([]byte, 1<<20)); !errors.Is(err, context.DeadlineExceeded) || time.Since(began) > 20*time.Second {
+	if _, err := FromSegment(ctx, box, nil, make([]byte, 1<<20)); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("after %v: %v", time.Since(began), err)
 	}
+	testenv.Within(t, "stopping the decoder", time.Since(began), 20*time.Second)
 	if len(turn) != 0 {
 		t.Error("it still has its turn")
 	}

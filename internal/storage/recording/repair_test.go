@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/testenv"
 )
 
 // boundaries are where chunks end in a run's file, its init included.
@@ -82,13 +83,13 @@ func TestRepairEveryCut(t *testing.T) {
 			}
 		}
 	}
-	random := rand.New(rand.NewPCG(3, 4))
+	random := rand.New(rand.NewPCG(testenv.Seed(t, 3), 4))
 	var cuts []int64
-	for range 40 {
+	for range testenv.Scale(15, 200) {
 		b := bounds[random.IntN(len(bounds))]
 		cuts = append(cuts, b, b+1, b-1)
 	}
-	for range 40 {
+	for range testenv.Scale(15, 200) {
 		cuts = append(cuts, random.Int64N(int64(len(file))+1))
 	}
 	cuts = append(cuts, 0, 1, int64(initSize)-1, int64(initSize), int64(initSize)+1)
