@@ -278,14 +278,14 @@ func TestRefusedToJoin(t *testing.T) {
 		}
 	}
 	k := token()
-	refused("no token", "SHOAL1-NONSENSE", a.Cluster)
-	refused("data of its own", k, a.Cluster)
+	refused("invalid join token", "SHOAL1-NONSENSE", a.Cluster)
+	refused("has its own videos", k, a.Cluster)
 	other := []byte(k)
 	other[10] = 'A' + (other[10]-'A'+1)%26
-	refused("not of the cluster", string(other), a.Cluster, "--discard")
+	refused("does not belong to the cluster", string(other), a.Cluster, "--discard")
 	wrong := []byte(k)
 	wrong[len(wrong)-5] = 'A' + (wrong[len(wrong)-5]-'A'+1)%26
-	refused("does not know this token", string(wrong), a.Cluster, "--discard")
+	refused("token is unknown", string(wrong), a.Cluster, "--discard")
 	refused("host:port", k, "--discard")
 	if _, err := a.Shoal(ctx, "cluster", "promote", "nobody"); err == nil || !strings.Contains(err.Error(), "status") {
 		t.Errorf("promote nobody: %v", err)
@@ -294,7 +294,7 @@ func TestRefusedToJoin(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := node.Start(t, node.Options{})
-	if _, err := c.Shoal(ctx, "cluster", "join", k, a.Cluster); err == nil || !strings.Contains(err.Error(), "used") {
+	if _, err := c.Shoal(ctx, "cluster", "join", k, a.Cluster); err == nil || !strings.Contains(err.Error(), "usage limit") {
 		t.Errorf("a used token: %v", err)
 	}
 	// Two voters are refused, and it says why.
@@ -305,7 +305,7 @@ func TestRefusedToJoin(t *testing.T) {
 		}
 		for _, m := range s.Nodes {
 			if m.ID != s.Node {
-				if _, err := a.Shoal(ctx, "cluster", "promote", m.ID); err == nil || !strings.Contains(err.Error(), "2 voters are refused") {
+				if _, err := a.Shoal(ctx, "cluster", "promote", m.ID); err == nil || !strings.Contains(err.Error(), "Cannot have 2 voters") {
 					return fmt.Errorf("got %w", err)
 				}
 			}
@@ -330,7 +330,7 @@ func TestStandby(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.same()
-	if _, err := b.Shoal(ctx, "cluster", "promote", "--force"); err == nil || !strings.Contains(err.Error(), "majority") {
+	if _, err := b.Shoal(ctx, "cluster", "promote", "--force"); err == nil || !strings.Contains(err.Error(), "has a quorum") {
 		t.Errorf("forced while all is well: %v", err)
 	}
 	was := a.Cluster
@@ -365,7 +365,7 @@ func TestStandby(t *testing.T) {
 		t.Errorf("it says %q", got)
 	}
 	c.await(ctx, "the old node is left behind", func() error {
-		if !strings.Contains(c.nodes[0].Log(), "left behind") {
+		if !strings.Contains(c.nodes[0].Log(), "a standby was promoted") {
 			return errors.New("it does not say so")
 		}
 		return nil

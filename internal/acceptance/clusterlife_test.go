@@ -119,7 +119,7 @@ func TestDrain(t *testing.T) {
 		return nil
 	})
 	ctx := c.within(100 * time.Second)
-	if out, err := c.nodes[1].Shoal(ctx, "cluster", "drain", "n0"); err != nil || !strings.Contains(out, "nothing is left") {
+	if out, err := c.nodes[1].Shoal(ctx, "cluster", "drain", "n0"); err != nil || !strings.Contains(out, "drained") {
 		t.Fatalf("%s, %v", out, err)
 	}
 	elsewhere := 0
@@ -170,7 +170,7 @@ func TestBackup(t *testing.T) {
 	}
 	file := filepath.Join(t.TempDir(), "instance.shoal")
 	out, err := a.Shoal(ctx, "backup", file)
-	if err != nil || !strings.Contains(out, "passwords") {
+	if err != nil || !strings.Contains(out, "password hashes") {
 		t.Fatalf("%s, %v", out, err)
 	}
 	if i, err := os.Stat(file); err != nil || i.Mode().Perm() != 0o600 {
@@ -191,7 +191,7 @@ func TestBackup(t *testing.T) {
 		t.Fatal(err)
 	}
 	fresh := node.Unborn(t)
-	if _, err := fresh.Shoal(ctx, "restore", file+".bad"); err == nil || !strings.Contains(err.Error(), "damaged") {
+	if _, err := fresh.Shoal(ctx, "restore", file+".bad"); err == nil || !strings.Contains(err.Error(), "corrupt") {
 		t.Errorf("a damaged backup: %v", err)
 	}
 	if _, err := fresh.Shoal(ctx, "restore", file); err != nil {

@@ -44,7 +44,7 @@ func TestFaultsBits(t *testing.T) {
 		}
 		for range 2 {
 			said := node.Refused(t, node.Options{Data: c.data[i], Args: []string{"--cluster.name", fmt.Sprint("n", i)}})
-			for _, want := range []string{"damaged", "Remove the node with another one, empty its data folder, and let it join again"} {
+			for _, want := range []string{"corrupt", "empty this node's data directory and rejoin the cluster"} {
 				if !strings.Contains(said, want) {
 					t.Errorf("%s: it does not say %q:\n%s", tt.file, want, said)
 				}

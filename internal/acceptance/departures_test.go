@@ -217,8 +217,8 @@ func TestGoodbye(t *testing.T) {
 	}
 	s.enters("50")
 	after := s.reaches(before.next)
-	if after.ended || after.breaks != 1 {
-		t.Errorf("the live does not begin again:\n%s", after.text)
+	if after.ended || after.first < before.next {
+		t.Errorf("the live does not begin again without the previous broadcast:\n%s", after.text)
 	}
 	s.counts(1, "shoal_ingest_departures_total", "departure", "goodbye")
 }

@@ -80,7 +80,7 @@ func TestFaultsDisks(t *testing.T) {
 			}
 			return nil
 		})
-		if _, err := c.nodes[sick].AwaitLog(c.within(20*time.Second), "the disk is full"); err != nil {
+		if _, err := c.nodes[sick].AwaitLog(c.within(20*time.Second), "disk is full"); err != nil {
 			t.Error(err) // none of its writes has met the end of the disk
 		}
 		r.next(time.Now(), 5*time.Second, others...)

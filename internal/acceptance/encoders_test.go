@@ -107,8 +107,14 @@ func takenOver(first, second string, after, silence time.Duration) publish {
 			case <-moment:
 			}
 		}
-		b := &encoder.Publisher{URL: n.Publish(live), Source: clip(t, second).Loop()}
-		return b.Run(ctx)
+		// On a busy machine the first encoder may not have been silent for long enough yet.
+		for deadline := time.Now().Add(benchOr(0, 10*time.Second)); ; pause(ctx, 250*time.Millisecond) {
+			b := &encoder.Publisher{URL: n.Publish(live), Source: clip(t, second).Loop()}
+			var refused *rtmp.Refused
+			if err := b.Run(ctx); !errors.As(err, &refused) || time.Now().After(deadline) {
+				return err
+			}
+		}
 	}
 }
 

@@ -143,7 +143,7 @@ func (r *trial) checks(i int) (report func()) {
 		// A live that was taken while nobody led is settled in an epoch above all numbers that anybody may have given, and its
 		// list begins anew there.
 		for j := range r.nodes {
-			if strings.Contains(r.nodes[j].Log(), "taken without a majority") && err == nil && found.Ended {
+			if strings.Contains(r.nodes[j].Log(), "accepting stream provisionally") && err == nil && found.Ended {
 				r.t.Logf("the live as n%d shows it, after it was taken without a majority: %v", i, found)
 				return
 			}

@@ -77,8 +77,8 @@ func specimens(t *testing.T) map[string]specimen {
 		"FLAC":                 {file: makes(t, "song.flac", nil, sound+"-t 4"), lasts: 4},
 		"the end is missing":   {file: starts[:len(starts)*3/4], lasts: 3, width: 192, height: 108},
 		"a WebM's, too":        {file: webm[:len(webm)*3/4], lasts: 3, width: 192, height: 108},
-		"the index is missing": {file: plain[:len(plain)*3/4], unmade: "damaged"},
-		"nothing in it":        {file: makes(t, "subtitles.mkv", []byte("1\n00:00:00,000 --> 00:00:04,000\nHello\n"), "-f srt -i FROM"), unmade: "neither picture nor sound"},
+		"the index is missing": {file: plain[:len(plain)*3/4], unmade: "corrupt"},
+		"nothing in it":        {file: makes(t, "subtitles.mkv", []byte("1\n00:00:00,000 --> 00:00:04,000\nHello\n"), "-f srt -i FROM"), unmade: "no video or audio"},
 	}
 }
 
@@ -101,7 +101,7 @@ func TestFiles(t *testing.T) {
 		}
 	}
 	for name, file := range map[string][]byte{"text.mp4": []byte("Dear diary, this is no film, whatever its name says.\n"), "short.mp4": []byte("x")} {
-		if res, text := h.continues(h.begins(name, len(file)), file, 0, len(file)); res.StatusCode != http.StatusUnsupportedMediaType || !bytes.Contains(text, []byte("send MP4")) {
+		if res, text := h.continues(h.begins(name, len(file)), file, 0, len(file)); res.StatusCode != http.StatusUnsupportedMediaType || !bytes.Contains(text, []byte("Unsupported file format")) {
 			t.Errorf("%s: %d %s", name, res.StatusCode, text)
 		}
 	}

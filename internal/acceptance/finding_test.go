@@ -55,7 +55,7 @@ func TestFinding(t *testing.T) {
 	ofRed := l.token(red)
 	elsewhere := &lan{l.cluster, testnet.New(t, 6)}
 	took, err := joins(elsewhere.node("far"), ofRed)
-	if err == nil || !strings.Contains(err.Error(), "give the address, host:port") {
+	if err == nil || !strings.Contains(err.Error(), "no cluster found on the local network: pass the host:port") {
 		t.Errorf("nobody is on its network, which it says after %v: %v", took, err)
 	}
 	testenv.Within(t, "reporting an empty network", took, 5*time.Second)
@@ -88,7 +88,7 @@ func TestFinding(t *testing.T) {
 	blue.Kill()
 	joined["two"].Kill()
 	took, err = joins(alone, ofBlue)
-	if err == nil || !strings.Contains(err.Error(), "none is of the cluster that made this token") {
+	if err == nil || !strings.Contains(err.Error(), "belongs to the cluster that issued this token") {
 		t.Errorf("nobody of its cluster is there, which it says after %v: %v", took, err)
 	}
 	testenv.Within(t, "reporting that the cluster is gone", took, 10*time.Second)

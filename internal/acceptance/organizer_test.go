@@ -109,7 +109,7 @@ func TestOrganizer(t *testing.T) {
 
 	// The organizer is told, and has read it by following the link.
 	p.Goto(h.node.URL("/studio"))
-	p.Wait(patience, `document.querySelector("#bell")?.getAttribute("aria-label") === "Notifications: 1 is new"`)
+	p.Wait(patience, `document.querySelector("#bell")?.getAttribute("aria-label") === "Notifications: 1 unread"`)
 	p.Click("#bell")
 	p.Wait(patience, `document.querySelector("#notifications a")?.textContent === "“Spring concert” is ready to watch"`)
 	keepScreenshot(t, "notifications.png", p)

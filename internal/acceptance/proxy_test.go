@@ -25,7 +25,7 @@ func nginx(t *testing.T, at, to, cert, key string) {
 		t.Fatal(err)
 	}
 	_, text, _ := strings.Cut(string(page), "\n    map $http_upgrade")
-	text, _, ok := strings.Cut(text, "\n    }\n\nAny other proxy")
+	text, _, ok := strings.Cut(text, "\n        }\n    }\n")
 	if !ok {
 		t.Fatal("docs/http.md has no set-up for nginx where it is looked for")
 	}
@@ -33,7 +33,7 @@ func nginx(t *testing.T, at, to, cert, key string) {
 	text = strings.NewReplacer(
 		"listen 443", "listen "+at, "http://127.0.0.1:8080", "http://"+to,
 		"/etc/letsencrypt/live/live.example.org/fullchain.pem", cert, "/etc/letsencrypt/live/live.example.org/privkey.pem", key,
-	).Replace("map $http_upgrade" + text + "\n}")
+	).Replace("map $http_upgrade" + text + "\n}}")
 	conf := filepath.Join(folder, "nginx.conf")
 	text = "daemon off; master_process off; pid nginx.pid; error_log stderr; events {} http { access_log off; client_body_temp_path body; proxy_temp_path proxy; " + text + "\n}\n"
 	if err := os.WriteFile(conf, []byte(text), 0o600); err != nil {

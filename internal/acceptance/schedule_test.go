@@ -30,14 +30,16 @@ var (
 )
 
 // parallel replaces t.Parallel in a top-level test that mostly waits. The estimate of its duration
-// only decides the order.
+// only decides the order. In the bench suite every test runs alone.
 func parallel(t *testing.T, estimate time.Duration) {
 	t.Helper()
-	lightTests.acquire(t, estimate)
+	if !testenv.Bench() {
+		lightTests.acquire(t, estimate)
+	}
 }
 
 // parallelHeavy is parallel for a test that runs a browser, transcodes or generates load. In the
-// bench and soak suites such a test runs alone.
+// soak suite such a test runs alone.
 func parallelHeavy(t *testing.T, estimate time.Duration) {
 	t.Helper()
 	if !testenv.Bench() && !testenv.Soak() {

@@ -133,12 +133,7 @@ func (u *upgrading) begins(i int, binary string) {
 // goesOn waits until every viewer has seen a segment more.
 func (u *upgrading) goesOn() {
 	u.t.Helper()
-	var top uint64
-	for _, v := range u.viewers {
-		now, _, _ := v.seen()
-		top = max(top, now)
-	}
-	u.reach("it goes on", 20*time.Second, func(now uint64, _ string) bool { return now > top }, u.viewers...)
+	u.awaitProgress("the stream continues", u.viewers...)
 }
 
 // inForce holds that a version of the set of commands is in force on all nodes, and that nobody has stopped for it.
@@ -163,7 +158,7 @@ func (u *upgrading) mixed() {
 	}
 	for _, i := range u.done {
 		var status *node.StatusError
-		if err := u.note(i); !errors.As(err, &status) || status.Status != http.StatusConflict || !strings.Contains(status.Body, "Upgrade all of them") {
+		if err := u.note(i); !errors.As(err, &status) || status.Status != http.StatusConflict || !strings.Contains(status.Body, "Upgrade all nodes") {
 			u.t.Errorf("the new command by way of n%d: %v", i, err)
 		}
 	}
@@ -207,7 +202,7 @@ func (u *upgrading) tooOld() {
 	i := u.other(u.leader())
 	u.ends(i)
 	said := node.Refused(u.t, node.Options{Data: u.data[i], Args: []string{"--cluster.name", fmt.Sprint("n", i)}})
-	if !strings.Contains(said, "Install Shoal "+nextVersion+" or a later one") {
+	if !strings.Contains(said, "Install Shoal "+nextVersion+" or later") {
 		u.t.Errorf("the old program says %s", said)
 	}
 	by := u.other(i)
@@ -217,7 +212,7 @@ func (u *upgrading) tooOld() {
 	}
 	stranger := node.Start(u.t, node.Options{Args: []string{"--cluster.name", "old"}})
 	_, err = stranger.Shoal(soon(u.t), "cluster", "join", strings.TrimSpace(token), u.nodes[by].Cluster)
-	if err == nil || !strings.Contains(err.Error(), "install Shoal "+nextVersion+" or a later version") {
+	if err == nil || !strings.Contains(err.Error(), "Install Shoal "+nextVersion+" or later") {
 		u.t.Errorf("an old program that joins is told %v", err)
 	}
 	if err := u.renames(by, "after the old program"); err != nil {
