@@ -45,9 +45,6 @@ type Config struct {
 	// Demo says that the node is there to be tried out: its pages tell everybody how to send to it. No key sets it.
 	Demo bool `yaml:"-"`
 
-	// Promote makes the node the only voter of its cluster when it starts. No key sets it.
-	Promote bool `yaml:"-"`
-
 	origins origins
 	file    string
 }
