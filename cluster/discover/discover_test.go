@@ -82,7 +82,7 @@ func TestTwoNodesAreFound(t *testing.T) {
 	// The node joins a cluster, and the other one stops.
 	cluster.Store("c1")
 	stopTwo()
-	if all, err = find(t.Context(), []net.Interface{loop(t)}, 300*time.Millisecond); err != nil {
+	if all, err = Find(t.Context(), loop(t).Name); err != nil {
 		t.Fatal(err)
 	}
 	want("in a cluster now", Found{"127.0.0.1:4433", "c1", one})

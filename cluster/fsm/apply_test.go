@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"shoal/cluster/state"
+	"shoal/internal/testkit/testenv"
 )
 
 // knownHash is the state after 300 entries of the random log of seed 1, on every processor, for ever.
@@ -28,10 +29,7 @@ func TestKnownHash(t *testing.T) {
 
 // TestBatches applies the same random log in batches of several sizes, and compares the sum that is kept with a scan.
 func TestBatches(t *testing.T) {
-	logs, sizes := randomLog(t, 7, 600), []int{1, 7, 64, 600}
-	if racing {
-		sizes = []int{7, 64}
-	}
+	logs, sizes := randomLog(t, testenv.Seed(t, 7), 600), []int{1, 7, 64, 600}
 	var want string
 	for _, size := range sizes {
 		m := openAt(t, filepath.Join(t.TempDir(), "state.db"))
@@ -156,7 +154,7 @@ func TestStop(t *testing.T) {
 	}{
 		"unknown kind":     {`{"k":"zoo.fly/1","t":0,"c":{}}`, state.ErrUnknownKind, "zoo.fly/1"},
 		"unknown field":    {`{"k":"zoo.do/1","t":0,"c":{"Wings":2}}`, state.ErrUnknownKind, "Wings"},
-		"no command":       {"\x00", nil, "entry 4 of the log"},
+		"no command":       {"\x00", nil, "log entry 4"},
 		"panic":            {`{"k":"zoo.do/1","t":0,"c":{"What":"panic"}}`, nil, "the command's own"},
 		"error":            {`{"k":"zoo.do/1","t":0,"c":{"What":"fail"}}`, nil, "the command's own"},
 		"no such table":    {`{"k":"zoo.do/1","t":0,"c":{"What":"sql","Text":"DELETE FROM nowhere"}}`, nil, "nowhere"},
@@ -272,7 +270,7 @@ func mustLoad(t *testing.T, m *Machine) *standing {
 func TestBadSchemas(t *testing.T) {
 	for name, tc := range map[string]struct{ step, says string }{
 		"autoincrement": {`CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT)`, "Tx.NextID"},
-		"virtual table": {`CREATE VIRTUAL TABLE t USING fts5 (text)`, "not named as derived"},
+		"virtual table": {`CREATE VIRTUAL TABLE t USING fts5 (text)`, "not declared as derived"},
 		"clock":         {`CREATE TABLE t (id INTEGER); INSERT INTO t VALUES (unixepoch())`, "not authorized"},
 		"deferred key":  {`CREATE TABLE t (id INTEGER PRIMARY KEY, of INTEGER REFERENCES t DEFERRABLE INITIALLY DEFERRED)`, "defers"},
 		"transaction":   {`COMMIT; CREATE TABLE t (id INTEGER)`, "not authorized"},

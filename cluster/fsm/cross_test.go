@@ -7,12 +7,14 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/testenv"
 )
 
 // TestKnownHashOnBoards runs TestKnownHash as a board would, under QEMU where the processor is another.
 func TestKnownHashOnBoards(t *testing.T) {
 	if runtime.GOOS != "linux" {
-		t.Skip("QEMU's user mode runs on Linux only")
+		testenv.Missing(t, "QEMU user mode requires Linux")
 	}
 	for goarch, qemu := range map[string]string{"arm64": "qemu-aarch64-static"} {
 		t.Run(goarch, func(t *testing.T) {
@@ -20,11 +22,9 @@ func TestKnownHashOnBoards(t *testing.T) {
 			if runtime.GOARCH == goarch {
 				run = []string{"/usr/bin/env"}
 			}
-			if _, err := exec.LookPath(run[0]); err != nil {
-				t.Skipf("THE STATE'S HASH WAS NOT COMPARED WITH THAT ON %s: there is no %s here; make deps installs it", goarch, run[0])
-			}
+			testenv.Program(t, run[0])
 			binary := filepath.Join(t.TempDir(), "fsm.test")
-			build := exec.CommandContext(t.Context(), "go", "test", "-c", "-o", binary, ".")
+			build := exec.CommandContext(t.Context(), "go", "test", "-c", "-trimpath", "-vet=off", "-ldflags=-s -w", "-o", binary, ".")
 			build.Env = append(os.Environ(), "GOOS=linux", "GOARCH="+goarch, "CGO_ENABLED=0", "GOFLAGS=")
 			if out, err := build.CombinedOutput(); err != nil {
 				t.Fatalf("%v\n%s", err, out)

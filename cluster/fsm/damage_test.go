@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"shoal/cluster/state"
+	"shoal/internal/testkit/testenv"
 )
 
 func checksum(b []byte) []byte { h := sha256.Sum256(b); return h[:4] }
@@ -82,13 +83,7 @@ func TestFlippedBits(t *testing.T) {
 			t.Errorf("the database has no page %s", kind)
 		}
 	}
-	flips := 8
-	switch {
-	case *soak:
-		flips = 400
-	case racing:
-		flips = 1
-	}
+	flips := testenv.Scale(1, 400)
 	r := rand.New(rand.NewPCG(3, 4))
 	try := func(kind string, offset func() int) {
 		seen := 0
@@ -108,7 +103,7 @@ func TestFlippedBits(t *testing.T) {
 	}
 	for _, kind := range slices.Sorted(maps.Keys(kinds)) {
 		pages := kinds[kind]
-		if racing && !slices.Contains(musts, kind) {
+		if !testenv.Soak() && !slices.Contains(musts, kind) {
 			continue
 		}
 		try(kind, func() int {

@@ -2,55 +2,15 @@ package fsm
 
 import (
 	"errors"
-	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/hashicorp/raft"
 
+	"shoal/cluster/internal/smalldisk"
 	"shoal/cluster/state"
 )
-
-// small mounts a disk of so many bytes and gives a function that fills it, and one that makes room again.
-func small(t *testing.T, bytes int) (folder string, fill, empty func()) {
-	t.Helper()
-	if os.Getuid() != 0 {
-		t.Skip("only root may mount a small disk: run the tests as root to see what a full one does")
-	}
-	folder = t.TempDir()
-	if err := syscall.Mount("none", folder, "tmpfs", 0, fmt.Sprintf("size=%d", bytes)); err != nil {
-		t.Skipf("this system does not let root mount a small disk: %v", err)
-	}
-	t.Cleanup(func() {
-		if err := syscall.Unmount(folder, syscall.MNT_DETACH); err != nil {
-			t.Error(err)
-		}
-	})
-	filler := filepath.Join(folder, "filler")
-	fill = func() {
-		t.Helper()
-		f, err := os.Create(filler)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer f.Close()
-		for err == nil {
-			_, err = f.Write(make([]byte, 4096))
-		}
-		if !errors.Is(err, syscall.ENOSPC) {
-			t.Fatal(err)
-		}
-	}
-	return folder, fill, func() {
-		t.Helper()
-		if err := os.Remove(filler); err != nil {
-			t.Fatal(err)
-		}
-	}
-}
 
 // large is a batch that needs room.
 func large(t *testing.T, k *keeper) (logs []*raft.Log) {
@@ -63,8 +23,9 @@ func large(t *testing.T, k *keeper) (logs []*raft.Log) {
 }
 
 // TestFullDisk fills the disk under a machine, and makes room again.
-func TestFullDisk(t *testing.T) {
-	folder, fill, empty := small(t, 4<<20)
+func TestFullDisk(t *testing.T) { smalldisk.Run(t, 4<<20, testFullDisk) }
+
+func testFullDisk(t *testing.T, folder string) {
 	full := make(chan error, 100)
 	k := &keeper{t: t, path: filepath.Join(folder, "state.db"), next: 1}
 	k.open(Options{Full: func(err error) { full <- err }})
@@ -75,7 +36,7 @@ func TestFullDisk(t *testing.T) {
 		k.must(do{What: "sql", Text: `DELETE FROM item WHERE id >= 100`})
 		persisted(t, k.Machine)
 		before, index := k.hash(), k.Applied()
-		fill()
+		empty := smalldisk.Fill(t, folder)
 		logs := large(t, k)
 		done := make(chan []any)
 		go func() { done <- k.ApplyBatch(logs) }()
@@ -102,7 +63,7 @@ func TestFullDisk(t *testing.T) {
 	}
 
 	// Nothing that others do on a full disk ends the machine.
-	fill()
+	empty := smalldisk.Fill(t, folder)
 	if _, err := k.WriteCopy(nil); err == nil {
 		t.Error("there was room for a copy")
 	}

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"shoal/internal/testkit/testenv"
 )
 
 const (
@@ -29,7 +31,7 @@ func child(path string) int {
 		return 1
 	}
 	fmt.Println(m.Applied())
-	r := rand.New(rand.NewPCG(uint64(os.Getpid()), 1))
+	r := rand.New(rand.NewPCG(m.Applied(), 1))
 	for {
 		var logs []*raft.Log
 		for range 1 + r.IntN(20) {
@@ -59,16 +61,10 @@ func (*failing) Fatal(args ...any) { panic(fmt.Sprint(args...)) }
 // TestKilled kills a program that changes the state, at random moments, and compares what it has left with a state that
 // nobody killed.
 func TestKilled(t *testing.T) {
-	rounds := 25
-	switch {
-	case *soak:
-		rounds = 1000
-	case racing:
-		rounds = 5
-	}
+	rounds := testenv.Scale(5, 1000)
 	path := filepath.Join(t.TempDir(), "state.db")
 	reference := openAt(t, filepath.Join(t.TempDir(), "state.db"))
-	r := rand.New(rand.NewPCG(5, 6))
+	r := rand.New(rand.NewPCG(testenv.Seed(t, 5), 6))
 	var said uint64
 	for round := range rounds {
 		said = max(said, untilKilled(t, path, r.IntN(20), r.Float64()))

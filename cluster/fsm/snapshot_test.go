@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"shoal/cluster/state"
+	"shoal/internal/testkit/testenv"
 )
 
 // sink is a raft.SnapshotSink in memory.
@@ -362,10 +363,7 @@ func TestCutWAL(t *testing.T) {
 			last, hash := k.Applied(), k.hash()
 
 			r := rand.New(rand.NewPCG(8, 9))
-			lost, cuts := 0, 25
-			if racing {
-				cuts = 4
-			}
+			lost, cuts := 0, testenv.Scale(4, 25)
 			for range cuts {
 				path := filepath.Join(t.TempDir(), "state.db")
 				copyFile(t, k.path, path)

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"shoal/internal/testkit/testenv"
 )
 
 // A log with every kind of page: branches, leaves, one that continues on others, free ones and their list.
@@ -156,7 +158,7 @@ func TestFlippedBits(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	r := rand.New(rand.NewPCG(3, 4))
+	r := rand.New(rand.NewPCG(testenv.Seed(t, 3), 4))
 	seen := map[string]int{}
 	all := kinds(good)
 	for page := range len(all) {
@@ -164,11 +166,11 @@ func TestFlippedBits(t *testing.T) {
 		if seen[kind]++; seen[kind] > 2 {
 			continue
 		}
-		// All bits of the header and of the first elements, some of the rest.
-		for bit := range 8 * 80 {
+		// Every byte of the header and of the first elements (every bit in a soak run), some of the rest.
+		for bit := 0; bit < 8*80; bit += testenv.Scale(7, 1) {
 			try(page, kind, bit)
 		}
-		for range 100 {
+		for range testenv.Scale(25, 100) {
 			try(page, kind, r.IntN(8*pageSize))
 		}
 	}

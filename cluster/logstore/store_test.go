@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"shoal/internal/testkit/testenv"
 )
 
 func open(t *testing.T, path string) *Store {
@@ -281,15 +283,12 @@ func TestAValueThatIsThereAlreadyCostsNothing(t *testing.T) {
 // TestWhateverIsDoneTheCheckAgrees compares a store with a simple model, and opens it again and again: bbolt makes all
 // kinds of pages, and none may be refused.
 func TestWhateverIsDoneTheCheckAgrees(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 2))
+	r := rand.New(rand.NewPCG(testenv.Seed(t, 1), 2))
 	s := fresh(t)
 	model := map[uint64]raft.Log{}
 	stable := map[string]string{}
 	var first, last uint64
-	rounds := 400
-	if testing.Short() {
-		rounds = 100
-	}
+	rounds := testenv.Scale(100, 400)
 	for range rounds {
 		switch n := r.IntN(10); {
 		case n < 6:

@@ -15,6 +15,7 @@ import (
 	"shoal/cluster"
 	"shoal/cluster/state"
 	"shoal/internal/media"
+	"shoal/internal/testkit/testenv"
 )
 
 // ownerVariable makes the test binary a node that owns a live: it names the data folder.
@@ -64,14 +65,8 @@ func (s *Store) left() uint64 {
 
 // TestAnOwnerThatIsKilledUsesNoNumberTwice kills a node that owns a live, again and again.
 func TestAnOwnerThatIsKilledUsesNoNumberTwice(t *testing.T) {
-	rounds := 8
-	switch {
-	case *soak:
-		rounds = 300
-	case testing.Short():
-		rounds = 3
-	}
-	r := rand.New(rand.NewPCG(8, 9))
+	rounds := testenv.Scale(8, 300)
+	r := rand.New(rand.NewPCG(testenv.Seed(t, 8), 9))
 	data := t.TempDir()
 	var epoch, segment, used uint64
 	for range rounds {

@@ -8,22 +8,18 @@ import (
 	"time"
 
 	"shoal/internal/live/broadcast"
+	"shoal/internal/testkit/testenv"
 )
 
 // TestRandomFaults moves encoders between nodes while links are cut and mended and processes are killed, stopped and started
 // again. While it goes on, no epoch is used by two claims, and no node cuts or lists a number after a higher one; when all is well
 // again and the encoders are gone, all nodes have the same state, and each broadcast has ended once.
 func TestRandomFaults(t *testing.T) {
-	seeds, steps := 2, 50
-	switch {
-	case *soak:
-		seeds, steps = 200, 150
-	case testing.Short():
-		seeds, steps = 2, 30
-	}
+	seeds, steps := testenv.Scale(2, 200), testenv.Scale(50, 150)
+	first := testenv.Seed(t, 0)
 	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { faults(t, uint64(seed), steps) })
+			synctest.Test(t, func(t *testing.T) { faults(t, first+uint64(seed), steps) })
 		})
 	}
 }

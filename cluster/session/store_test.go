@@ -25,10 +25,7 @@ const (
 	other = media.LiveID("1c7d2f7e-52f5-4f3b-a1c0-0f4b7a9d3e22")
 )
 
-var (
-	update = flag.Bool("update", false, "record scripts that have no recording")
-	soak   = flag.Bool("soak", false, "run the long tests in full")
-)
+var update = flag.Bool("update", false, "record scripts that have no recording")
 
 func TestMain(m *testing.M) {
 	flag.Parse()

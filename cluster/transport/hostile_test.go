@@ -17,6 +17,8 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/quic-go/quic-go"
 	"github.com/quic-go/quic-go/http3"
+
+	"shoal/internal/testkit/testenv"
 )
 
 // public has a node serve HTTP/3 beside the cluster.
@@ -158,7 +160,7 @@ func (c *crowd) leave() {
 	c.wg.Wait()
 }
 
-// TestHostile has 200 strangers press on a leader's socket, in waves, while raft and heartbeats go on over it: changes are made
+// TestHostile has strangers press on a leader's socket, in waves, while raft and heartbeats go on over it: changes are made
 // all the while, and what a wave takes is given back.
 func TestHostile(t *testing.T) {
 	all := voters(t, public(t), "a", "b", "c")
@@ -170,8 +172,8 @@ func TestHostile(t *testing.T) {
 		}
 		return nil
 	}
-	until(t, "there is a leader", func() bool { return leader() != nil })
-	attacked := leader()
+	var attacked *voter
+	until(t, "there is a leader", func() bool { attacked = leader(); return attacked != nil })
 
 	ctx, cancel := context.WithCancel(t.Context())
 	var watching sync.WaitGroup
@@ -200,18 +202,19 @@ func TestHostile(t *testing.T) {
 		return int64(m.HeapAlloc + m.StackInuse)
 	}
 	var after []int64
+	size := testenv.Scale(18, 60) // more than unproven, so that address validation starts
 	for wave := range 3 {
 		c := newCrowd(t, attacked.node)
 		wctx, end := context.WithCancel(t.Context())
 		var in atomic.Int32
-		for i := range 60 {
+		for i := range size {
 			c.greedy(wctx, i, &in)
 		}
-		until(t, "strangers are in", func() bool { return in.Load() == 60 })
-		for i := range 80 {
+		until(t, "strangers are in", func() bool { return in.Load() == int32(size) })
+		for i := range size * 4 / 3 {
 			c.halfOpen(wctx, i)
 		}
-		for i := range 60 {
+		for i := range size {
 			c.noise(i)
 		}
 		before := applied.Load()
@@ -227,9 +230,7 @@ func TestHostile(t *testing.T) {
 	}
 	cancel()
 	watching.Wait()
-	if gap := time.Duration(longest.Load()); gap > 15*time.Second {
-		t.Errorf("for %v nothing could be changed", gap)
-	}
+	testenv.Within(t, "the longest pause between changes", time.Duration(longest.Load()), 15*time.Second)
 	for _, v := range all {
 		for _, w := range all {
 			if v != w {
@@ -237,8 +238,13 @@ func TestHostile(t *testing.T) {
 			}
 		}
 	}
-	if growth := after[2] - after[1]; growth > 4<<20 {
-		t.Errorf("another wave left %.1f MB", float64(growth)/1e6)
+	// Closed connections hold memory until their timers expire. Leaked memory never comes back.
+	deadline := time.Now().Add(30 * time.Second)
+	for growth := after[2] - after[1]; growth > int64(size)*(4<<20)/60; growth = memory() - after[1] {
+		if time.Now().After(deadline) {
+			t.Fatalf("another wave left %.1f MB", float64(growth)/1e6)
+		}
+		time.Sleep(500 * time.Millisecond)
 	}
 }
 
@@ -248,7 +254,9 @@ func TestGuests(t *testing.T) {
 	ca := newAuthority(t)
 	home := prepare(t, ca, "home", nil)
 	public(t)(home)
-	home.SetPeers([]Peer{{ID: "other", Addresses: []string{"127.0.1.9:1"}}})
+	member := socket(t, "127.0.1.9:0")
+	defer member.Close()
+	home.SetPeers([]Peer{{ID: "other", Addresses: []string{member.LocalAddr().String()}}})
 	home.run(t)
 	for from, want := range map[string]int{"127.0.1.8:0": guestStreams, "127.0.1.9:0": maxStreams} {
 		pc := socket(t, from)

@@ -47,9 +47,6 @@ func idle(t *testing.T, meters []*meter, d time.Duration) (bytes, packets float6
 func TestIdle(t *testing.T) {
 	t.Parallel()
 	d := 3 * time.Second
-	if testing.Short() {
-		d = 2 * time.Second
-	}
 	measured := func(meters *[]*meter) func(*node) {
 		return func(n *node) {
 			m := &meter{PacketConn: n.pc}

@@ -87,6 +87,7 @@ func TestJoinLimits(t *testing.T) {
 	read := make(chan error, 64)
 	home := prepare(t, ca, "home", func(o *Options) {
 		o.Join = func(c JoinConn) {
+			_, _ = c.Write([]byte("x")) // tells the client that it was admitted
 			_, err := io.Copy(io.Discard, c)
 			read <- err
 			_ = c.Close()
@@ -107,12 +108,11 @@ func TestJoinLimits(t *testing.T) {
 				refused++
 				return
 			}
-			_, _ = c.Write([]byte("x"))                                   // the read says whether it was refused
-			_ = c.SetReadDeadline(time.Now().Add(500 * time.Millisecond)) // who is not refused is not answered
+			_, _ = c.Write([]byte("x")) // the read says whether it was refused
 			_, err = c.Read(make([]byte, 1))
 			mu.Lock()
 			defer mu.Unlock()
-			if isTimeout(err) {
+			if err == nil {
 				open = append(open, c)
 				return
 			}

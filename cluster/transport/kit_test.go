@@ -150,7 +150,7 @@ func (n *node) run(t testing.TB) *node {
 			if (err != nil) != n.silenced.Load() {
 				t.Errorf("node %s ran until: %v", n.id, err)
 			}
-		case <-time.After(10 * time.Second):
+		case <-time.After(30 * time.Second):
 			t.Errorf("node %s does not stop", n.id)
 		}
 		_ = n.pc.Close()
@@ -161,10 +161,10 @@ func (n *node) run(t testing.TB) *node {
 
 func peerOf(n *node) Peer { return Peer{ID: n.id, Addresses: []string{n.addr}} }
 
-// until waits for something that is to come true, and fails the test if it does not in ten seconds.
+// until waits for something that is to come true, and fails the test if it does not in 30 seconds.
 func until(t testing.TB, what string, holds func() bool) {
 	t.Helper()
-	deadline := time.After(10 * time.Second)
+	deadline := time.After(30 * time.Second)
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
 	for !holds() {

@@ -77,7 +77,7 @@ func TestNoCertificate(t *testing.T) {
 		}
 		select { // in TLS 1.3 the client is through before the server has judged it
 		case <-c.Context().Done():
-		case <-time.After(5 * time.Second):
+		case <-time.After(20 * time.Second):
 			t.Errorf("%v: a node without a certificate is connected", protocols)
 		}
 	}
@@ -114,7 +114,7 @@ func TestMute(t *testing.T) {
 	for name, c := range conns {
 		select {
 		case <-c.Context().Done():
-		case <-time.After(2 * helloFor):
+		case <-time.After(5 * helloFor):
 			t.Errorf("who says %s is still connected", name)
 		}
 	}

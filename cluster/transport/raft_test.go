@@ -139,12 +139,12 @@ func leader(t testing.TB, all []*voter, except *voter) *voter {
 func TestRaft(t *testing.T) {
 	t.Parallel()
 	all := voters(t, nil, "a", "b", "c")
-	first := leader(t, all, nil)
-	say := func(v *voter, what string) {
+	// A busy machine can cause an election at any time, so retry with the current leader.
+	say := func(what string, except *voter) {
 		t.Helper()
-		if err := v.raft.Apply([]byte(what), 5*time.Second).Error(); err != nil {
-			t.Fatal(err)
-		}
+		until(t, "a leader commits "+what, func() bool {
+			return leader(t, all, except).raft.Apply([]byte(what), 5*time.Second).Error() == nil
+		})
 	}
 	heard := func(what string, except *voter) {
 		t.Helper()
@@ -154,9 +154,10 @@ func TestRaft(t *testing.T) {
 			}
 		}
 	}
-	say(first, "one")
+	say("one", nil)
 	heard("one", nil)
 
+	first := leader(t, all, nil)
 	start := time.Now()
 	first.layer.Sever()
 	first.layer.Sever() // a second time means nothing
@@ -169,9 +170,9 @@ func TestRaft(t *testing.T) {
 	if _, err := first.layer.Accept(); !errors.Is(err, ErrSevered) {
 		t.Errorf("accepted while severed: %v", err)
 	}
-	second := leader(t, all, first)
+	leader(t, all, first)
 	t.Logf("another leader %v after the first was severed", time.Since(start).Round(time.Millisecond))
-	say(second, "two")
+	say("two", first)
 	heard("two", first)
 	if first.machine.last() == "two" {
 		t.Error("a severed node applied what came later")
@@ -184,8 +185,7 @@ func TestRaft(t *testing.T) {
 	first.layer.Restore()
 	first.layer.Restore()
 	heard("two", nil)
-	now := leader(t, all, nil)
-	say(now, "three")
+	say("three", nil)
 	heard("three", nil)
 }
 

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/testkit/testenv"
 )
 
 // ask opens the echo service and has one word said back.
@@ -111,9 +113,6 @@ func TestDuplicates(t *testing.T) {
 		if dialer == 0 && nodes[1].usable("a", kindPeer).dialed {
 			t.Error("the sides do not prefer the same connection")
 		}
-	}
-	if testing.Short() {
-		return
 	}
 	until(t, "the unused duplicate is closed", func() bool { return count(nodes[0], "b") == 3 && count(nodes[1], "a") == 3 })
 	if _, err := io.WriteString(busy, "still"); err != nil {
@@ -260,10 +259,7 @@ func TestDead(t *testing.T) {
 	if a.Alive("b") {
 		t.Fatal("the dead node is alive")
 	}
-	if took > 2*time.Second {
-		t.Errorf("found dead after %v, want 2 s at most", took)
-	}
-	t.Logf("found dead after %v", took.Round(time.Millisecond))
+	testenv.Within(t, "detecting a dead node", took, 2*time.Second)
 	if _, err := a.Open(t.Context(), "b", "echo"); !errors.Is(err, ErrUnreachable) {
 		t.Errorf("opened: %v", err)
 	}
@@ -339,9 +335,7 @@ func TestSlowReader(t *testing.T) {
 	if err := ask(t, a, "b", "quick"); err != nil {
 		t.Fatal(err)
 	}
-	if took := time.Since(start); took > time.Second {
-		t.Errorf("took %v", took)
-	}
+	testenv.Within(t, "an echo beside stalled streams", time.Since(start), time.Second)
 	if !a.Alive("b") {
 		t.Error("stalled streams stop the heartbeats")
 	}

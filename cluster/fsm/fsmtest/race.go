@@ -2,5 +2,5 @@
 
 package fsmtest
 
-// RaceDetector says that everything takes many times as long: what fills tables to see that they have an end is left out then.
+// RaceDetector reports whether the race detector is enabled.
 const RaceDetector = true

@@ -13,13 +13,15 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"shoal/internal/testkit/testenv"
 )
 
 // variable names the test that a child process runs.
 const variable = "SHOAL_SMALL_DISK_TEST"
 
 // Run calls test, in another process, with the folder where a disk of so many bytes is mounted. It must be called by a
-// function Test..., not by a subtest. The test is skipped where the system does not let it mount.
+// function Test..., not by a subtest. It calls testenv.Missing where the system does not let it mount.
 func Run(t *testing.T, bytes int64, test func(t *testing.T, folder string)) {
 	t.Helper()
 	if os.Getenv(variable) == t.Name() {
@@ -41,7 +43,7 @@ func Run(t *testing.T, bytes int64, test func(t *testing.T, folder string)) {
 	}
 	out, err := c.CombinedOutput()
 	if errors.Is(err, syscall.EPERM) || errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EACCES) {
-		t.Skipf("no mounts here: %v", err)
+		testenv.Missing(t, "permission to create a mount namespace: %v", err)
 	}
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)

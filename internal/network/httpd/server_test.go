@@ -329,7 +329,7 @@ func TestFailuresAreCountedAndLogged(t *testing.T) {
 	srv.Close() // waits for the handlers
 
 	want := `
-# HELP shoal_httpd_requests_total Requests answered, by the mux's pattern, method and status.
+# HELP shoal_httpd_requests_total HTTP requests by route, method and status.
 # TYPE shoal_httpd_requests_total counter
 shoal_httpd_requests_total{code="200",method="GET",route="GET /empty"} 1
 shoal_httpd_requests_total{code="200",method="GET",route="GET /fine/{name}"} 1
@@ -338,10 +338,10 @@ shoal_httpd_requests_total{code="404",method="GET",route="none"} 1
 shoal_httpd_requests_total{code="500",method="GET",route="GET /fails"} 1
 shoal_httpd_requests_total{code="500",method="GET",route="GET /panic"} 1
 shoal_httpd_requests_total{code="503",method="GET",route="GET /busy"} 1
-# HELP shoal_httpd_panics_total Handlers that panicked; the log has their stacks.
+# HELP shoal_httpd_panics_total Panics in HTTP handlers. Stack traces are logged.
 # TYPE shoal_httpd_panics_total counter
 shoal_httpd_panics_total 2
-# HELP shoal_httpd_requests_in_flight Requests that are being answered or held.
+# HELP shoal_httpd_requests_in_flight HTTP requests in flight, including blocking requests.
 # TYPE shoal_httpd_requests_in_flight gauge
 shoal_httpd_requests_in_flight 0
 `

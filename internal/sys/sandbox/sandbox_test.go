@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"shoal/internal/testkit/testenv"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -23,11 +25,7 @@ var limits = Limits{Memory: 1 << 30, Time: time.Minute, Nice: 5}
 // says gives what a program says, and how it ended.
 func says(t *testing.T, walls wall, files []*os.File, name string, args ...string) (string, error) {
 	t.Helper()
-	path, err := exec.LookPath(name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	cmd := exec.CommandContext(t.Context(), path, args...)
+	cmd := exec.CommandContext(t.Context(), testenv.Program(t, name), args...)
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = &out, &out, files
 	p, err := start(cmd, limits, walls)
@@ -40,6 +38,7 @@ func says(t *testing.T, walls wall, files []*os.File, name string, args ...strin
 // walls finds what this system allows, and says what it does not.
 func walls(t *testing.T) wall {
 	t.Helper()
+	testenv.Program(t, "ffmpeg")
 	got, err := found()
 	if err != nil {
 		t.Fatal(err)
@@ -74,8 +73,8 @@ func TestNetwork(t *testing.T) {
 				close(asked)
 				return
 			}
+			asked <- struct{}{} // before Close, which lets ffmpeg exit
 			_ = c.Close()
-			asked <- struct{}{}
 		}
 	}()
 	asks := func(walls wall) bool {
@@ -221,7 +220,7 @@ func TestPause(t *testing.T) {
 
 // TestStrange finds out what a program can live with that lies where nobody expects it, and one that does not run at all.
 func TestStrange(t *testing.T) {
-	t.Parallel()
+	// Not parallel: a concurrent fork would inherit the open script and cause ETXTBSY.
 	dir := open(t)
 	script := func(name, text string) string {
 		path := filepath.Join(dir, name)
