@@ -148,14 +148,16 @@ func (w *world) get(uuid, name, head string) *httptest.ResponseRecorder {
 // want asks for a file, and holds the answer against the original.
 func (w *world) want(uuid, name string) {
 	w.t.Helper()
-	w.mu.Lock()
-	original := w.files[strings.TrimSuffix(w.videos[uuid].Playlist, "master.m3u8")+name]
-	w.mu.Unlock()
+	original := func() []byte { // the file may appear while the request waits
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		return w.files[strings.TrimSuffix(w.videos[uuid].Playlist, "master.m3u8")+name]
+	}
 	rec := httptest.NewRecorder()
-	rec.Body.Grow(len(original)) // repeated growth is slow under the race detector
+	rec.Body.Grow(len(original())) // repeated growth is slow under the race detector
 	w.ServeHTTP(rec, httptest.NewRequestWithContext(w.t.Context(), http.MethodGet, Prefix+uuid+"/"+name, nil))
-	if rec.Code != http.StatusOK || !bytes.Equal(rec.Body.Bytes(), original) {
-		w.t.Errorf("%s: status %d, %d bytes; want %d", name, rec.Code, rec.Body.Len(), len(original))
+	if rec.Code != http.StatusOK || !bytes.Equal(rec.Body.Bytes(), original()) {
+		w.t.Errorf("%s: status %d, %d bytes; want %d", name, rec.Code, rec.Body.Len(), len(original()))
 	}
 }
 
