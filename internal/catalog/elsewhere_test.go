@@ -278,9 +278,6 @@ func TestElsewhereListed(t *testing.T) {
 
 // TestElsewhereBounded has a host that tells more than is kept.
 func TestElsewhereBounded(t *testing.T) {
-	if fsmtest.RaceDetector {
-		t.Skip("so many rows take minutes with the race detector")
-	}
 	t.Parallel()
 	_, m := filled(t, 10, 2)
 	c := New(m, m)

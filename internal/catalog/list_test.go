@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"shoal/cluster/fsm/fsmtest"
+	"shoal/internal/testkit/testenv"
 )
 
 // shelf makes some dozens of videos of all kinds.
@@ -188,14 +189,8 @@ func compare(sort string) func(a, b Video) int {
 func TestVideos(t *testing.T) {
 	t.Parallel()
 	c, all := shelf(t)
-	random := rand.New(rand.NewPCG(3, 4))
-	rounds, seen := 3000, 0
-	if testing.Short() {
-		rounds = 300
-	}
-	if fsmtest.RaceDetector {
-		rounds = 60
-	}
+	random := rand.New(rand.NewPCG(testenv.Seed(t, 3), 4))
+	rounds, seen := testenv.Scale(60, 3000), 0
 	everyState := []VideoState{Published, WaitingForLive, LiveEnded}
 	everyPrivacy := []Privacy{Public, Unlisted, Private, Internal, Protected}
 	sorts := []string{""}

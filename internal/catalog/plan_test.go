@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
+	"shoal/internal/testkit/testenv"
 )
 
 // watched is a Reader that asks for the plan of every query that is run on it.
@@ -138,12 +138,9 @@ func missing[T any](_ T, err error) error {
 // TestMany times lists of 20 of many videos, generously: they take a tenth of it where nothing else runs. What is not in order in an index
 // takes time that grows with the number of videos found.
 func TestMany(t *testing.T) {
-	if fsmtest.RaceDetector {
-		t.Skip("times mean nothing with the race detector")
-	}
-	n := 100_000
-	if testing.Short() {
-		n = 10_000
+	n, runs := mostFound+200, 1
+	if testenv.Soak() || testenv.Bench() {
+		n, runs = 100_000, 5
 	}
 	c, _ := filled(t, n, 50)
 	public := n / 20 * 17
@@ -173,7 +170,7 @@ func TestMany(t *testing.T) {
 	} {
 		tc.f.Count = 20
 		best, total := time.Hour, 0
-		for range 5 {
+		for range runs {
 			start := time.Now()
 			videos, all, err := c.Videos(t.Context(), tc.f)
 			if err != nil || len(videos) != min(20, all) {
@@ -184,9 +181,6 @@ func TestMany(t *testing.T) {
 		if total != tc.total {
 			t.Errorf("%s: %d in all; want %d", name, total, tc.total)
 		}
-		if best > 5*tc.most { // a machine that does other things meanwhile; make bench holds the figures themselves
-			t.Errorf("%s: it takes %v; want %v", name, best, tc.most)
-		}
-		t.Logf("%-22s %6d %v", name, total, best)
+		testenv.Within(t, name, best, 5*tc.most)
 	}
 }

@@ -1,15 +1,13 @@
 package live
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"testing"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/testenv"
 )
-
-var seeds = flag.Int("takeovers", 300, "how many evenings of TestTakeovers there are")
 
 // house is some nodes' streams of one live: one is fed, the others take from it or from each other, late and in part.
 type house struct {
@@ -214,8 +212,10 @@ func takesOverKnowingNothing(t *testing.T, open func(*feed)) {
 
 // TestTakeovers has nodes lose their encoder to each other at any moment, in any state of knowledge: lists hold on every node.
 func TestTakeovers(t *testing.T) {
-	for seed := range *seeds {
-		h := newHouse(t, uint64(seed))
+	first := testenv.Seed(t, 0)
+	for i := range testenv.Scale[uint64](100, 5000) {
+		seed := first + i
+		h := newHouse(t, seed)
 		for range 60 {
 			switch h.random.IntN(8) {
 			case 0, 1, 2, 3:
