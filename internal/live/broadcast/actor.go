@@ -3,6 +3,7 @@ package broadcast
 import (
 	"context"
 	"errors"
+	"math"
 	"sync"
 	"time"
 
@@ -255,11 +256,13 @@ func (a *actor) dropPreviousBroadcast(ctx context.Context, stream *live.Stream, 
 func (a *actor) record(ctx context.Context, o *Open, stream *live.Stream) {
 	a.mu.Lock()
 	running := a.recording != nil
+	limitEpoch(a.recording, math.MaxUint64) // the ingest node ends its recording itself
 	a.mu.Unlock()
 	if running || !o.Live.Record || a.lives.Recorder == nil {
 		return
 	}
 	r := a.lives.shadowed(a.id, o.Session)
+	limitEpoch(r, math.MaxUint64)
 	if r == nil {
 		var err error
 		if r, err = a.lives.Recorder.Record(ctx, stream, &o.Live, o.Session, stream.Position().Segment); err != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"shoal/internal/live"
@@ -140,6 +141,7 @@ type recorder struct {
 	recovered int
 	err       error // of Record
 	lost      int   // so many times Recover fails
+	maxEpoch  atomic.Uint64
 }
 
 func (r *recorder) Record(_ context.Context, _ *live.Stream, _ *Live, _ string, from uint64) (Recording, error) {
@@ -185,3 +187,5 @@ func (r recording) Finish(context.Context) (*Recorded, error) {
 }
 
 func (r recording) Progress() Progress { return Progress{Bytes: 7} }
+
+func (r recording) LimitEpoch(n uint64) { r.r.maxEpoch.Store(n) }

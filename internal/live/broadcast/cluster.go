@@ -82,6 +82,20 @@ type Joiner interface {
 	Join(ctx context.Context, from, into string) error
 }
 
+// EpochLimiter is a Recording that can be kept from running into the next broadcast. A backup node
+// needs that, because it can receive that broadcast's media before it learns that this one ended.
+type EpochLimiter interface {
+	// LimitEpoch defers media of epochs after n until the limit is raised. It must not block.
+	LimitEpoch(n uint64)
+}
+
+// limitEpoch limits r, which may be nil.
+func limitEpoch(r Recording, n uint64) {
+	if l, ok := r.(EpochLimiter); ok {
+		l.LimitEpoch(n)
+	}
+}
+
 // Catcher is a Recorder that can have the beginning of a broadcast that it began to record late.
 type Catcher interface {
 	// Catch adds to a broadcast's recording, which is being made, what another node that records it has from before a media
@@ -90,4 +104,6 @@ type Catcher interface {
 }
 
 // Error is for logs.
-func (e ErrElsewhere) Error() string { return "the stream is running on node " + e.Node + "; send the request to that node" }
+func (e ErrElsewhere) Error() string {
+	return "the stream is running on node " + e.Node + "; send the request to that node"
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"math"
 	"slices"
 	"sync"
 	"testing"
@@ -347,9 +348,17 @@ func TestShadowRecordsAndGoesOn(t *testing.T) {
 		if !slices.Equal(h.notes(), []string{"hold"}) || !slices.Equal(h.recorder.count().began, []uint64{50}) {
 			t.Fatalf("%v, recordings %v", h.notes(), h.recorder.count().began)
 		}
+		h.others.set(func() { h.others.owner.Epoch.N = 20 }) // the encoder has reconnected
+		time.Sleep(2 * time.Second)
+		if got := h.recorder.maxEpoch.Load(); got != 20 {
+			t.Errorf("backup recording is limited to epoch %d, want 20", got)
+		}
 		h.others.set(func() { h.others.dead["b"] = true })
 		time.Sleep(2 * time.Second)
 		s := h.publish()
+		if got := h.recorder.maxEpoch.Load(); got != math.MaxUint64 {
+			t.Errorf("recording is still limited to epoch %d after the takeover", got)
+		}
 		time.Sleep(2 * time.Second)
 		if len(h.recorder.count().began) != 1 || h.recorder.count().finished != 0 || !slices.Equal(h.notes(), []string{"hold", "release"}) {
 			t.Errorf("%v, recordings %v, %d finished", h.notes(), h.recorder.count().began, h.recorder.count().finished)

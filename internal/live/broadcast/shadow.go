@@ -22,7 +22,8 @@ type follow struct {
 }
 
 // shadow takes and records a live of another node, so that its window, its numbers and its recording outlive that.
-func (l *Lives) shadow(ctx context.Context, o *Open, owner string) {
+// epoch is the latest one known to belong to the broadcast, or 0 if that is uncertain.
+func (l *Lives) shadow(ctx context.Context, o *Open, owner string, epoch uint64) {
 	l.mu.Lock()
 	f := l.follows[o.Live.ID]
 	fresh := f == nil && !l.closed
@@ -43,6 +44,9 @@ func (l *Lives) shadow(ctx context.Context, o *Open, owner string) {
 	}
 	l.mu.Lock()
 	old, recording := *f, f.recording != nil && f.session == o.Session && f.stream == stream
+	if recording && epoch > 0 {
+		limitEpoch(f.recording, epoch) // under the lock, so that it cannot follow a handover
+	}
 	l.mu.Unlock()
 	if recording {
 		l.catchUp(f, o.Session, owner)
@@ -57,6 +61,7 @@ func (l *Lives) shadow(ctx context.Context, o *Open, owner string) {
 	if err != nil {
 		l.Log.Error("failed to start backup recording of another node's stream", "live", o.Live.Name, "error", err)
 	}
+	limitEpoch(r, epoch)
 	l.mu.Lock()
 	f.session, f.stream, f.recording = o.Session, stream, r
 	f.from, f.caught, f.asked = from, o.Live.Keep > 0, time.Time{} // of what is not kept, the beginning is not wanted

@@ -161,7 +161,11 @@ func (w *watch) round(ctx context.Context, c Cluster, going []*actor, due bool) 
 		w.attend(o, owner, c)
 		if owner.Shadow == c.Self() && owner.Node != c.Self() {
 			shadowed[o.Live.ID] = true
-			w.shadow(ctx, o, owner.Node)
+			epoch := owner.Epoch.N
+			if c.Index() != w.index {
+				epoch = 0 // the claim may be newer than the list of open broadcasts
+			}
+			w.shadow(ctx, o, owner.Node, epoch)
 		}
 	}
 	w.unshadow(ctx, shadowed)
@@ -256,6 +260,7 @@ func (a *actor) takeUp(o *Open, owner Owner, guarding bool) {
 		a.stream = s
 	}
 	a.recording = a.lives.shadowed(a.id, o.Session)
+	limitEpoch(a.recording, owner.Epoch.N)
 	a.wait(o)
 	a.lives.Log.Info("ingest node lost; waiting for the encoder to reconnect", "live", a.live.Name, "node", owner.Node)
 }
