@@ -48,7 +48,7 @@ func (a *api) subscribe(c *call) {
 		return
 	}
 	if strings.HasSuffix(body.URI, "@spam.example") {
-		c.refuse(http.StatusForbidden, "", "This instance takes nothing of spam.example.")
+		c.refuse(http.StatusForbidden, "instance_blocked", "This instance takes nothing of spam.example.")
 		return
 	}
 	if !slices.Contains(a.subscribed.channels, body.URI) {

@@ -17,7 +17,7 @@ func TestComments(t *testing.T) {
 	w.says("crew", "", "In French, please", 2)
 	w.says("eve", "evil.example", "Buy this", 0).Held = true
 	s := newStand(t, w)
-	b := browser.Start(t)
+	b := browser.Shared(t)
 	const list = `document.querySelectorAll('.threads > li')`
 
 	t.Run("a visitor reads", func(t *testing.T) {

@@ -71,7 +71,7 @@ func TestDescribedInBrowser(t *testing.T) {
 	mux.HandleFunc("/lazy-static/", poster)
 	s := httptest.NewServer(mux)
 	t.Cleanup(s.Close)
-	p := browser.Start(t).Open(t, browser.Look{})
+	p := browser.Shared(t).Open(t, browser.Look{})
 	p.Goto(s.URL + "/c/town")
 	p.Wait(soon, `document.title === "Town channel · Island"`)
 	for _, c := range p.Complaints() {

@@ -77,7 +77,7 @@ func TestElsewhere(t *testing.T) {
 	}))
 	t.Cleanup(tube.Close)
 	w.locked(func() { withTube(w, tube.URL) })
-	p := browser.Start(t).Open(t, browser.Look{Width: 1280, Height: max(800, *height)})
+	p := browser.Shared(t).Open(t, browser.Look{Width: 1280, Height: max(800, *height)})
 	p.Goto(s.URL + "/")
 	p.Wait(soon, `document.querySelectorAll("#elsewhere-cards .card").length === 2 && document.querySelector("#elsewhere-cards .card-channel").textContent === "Boats · tube.example"`)
 	p.Wait(soon, `!document.querySelector("#replay-cards").textContent.includes("knots")`)

@@ -87,7 +87,7 @@ func TestFaces(t *testing.T) {
 	t.Parallel() // it mostly waits
 	w := some()
 	s := newStand(t, w)
-	p := browser.Start(t).Open(t, browser.Look{Width: 360, Height: max(800, *height), Phone: true})
+	p := browser.Shared(t).Open(t, browser.Look{Width: 360, Height: max(800, *height), Phone: true})
 	show := func(name string) {
 		t.Helper()
 		look(t, p, name)

@@ -15,7 +15,7 @@ func TestFederationPage(t *testing.T) {
 	t.Parallel() // it mostly waits
 	w := some()
 	s := newStand(t, w)
-	p := browser.Start(t).Open(t, browser.Look{Width: 1280, Height: 900})
+	p := browser.Shared(t).Open(t, browser.Look{Width: 1280, Height: 900})
 	logIn(t, p, s, "root", rootPassword)
 	p.Goto(s.URL + "/admin/federation")
 	// rows are what a list says, a line a follow.
@@ -92,7 +92,7 @@ func TestFederationPage(t *testing.T) {
 		p.Wait(soon, outcome("#follow-form", "This field is required."))
 		p.Do(fill("#follow-form", map[string]string{"hosts": "one.example, nowhere.invalid\n two.example\nelsewhere.invalid"}))
 		submit(p, "#follow-form")
-		p.Wait(soon, outcome("#follow-form", "Request failed: nowhere.invalid does not answer. elsewhere.invalid does not answer."))
+		p.Wait(soon, outcome("#follow-form", "nowhere.invalid does not answer. elsewhere.invalid does not answer."))
 		p.Wait(soon, `document.querySelector('#follow-hosts').value === 'nowhere.invalid\nelsewhere.invalid' && document.querySelectorAll('#following .row').length === 4`)
 		p.Do(fill("#follow-form", map[string]string{"hosts": "three.example boats@four.example"}))
 		submit(p, "#follow-form")

@@ -86,7 +86,7 @@ func TestMaking(t *testing.T) {
 		l.State, l.making = unmade, making{Stage: "failed", Reason: "The disk has no room for this file.", RetryUntil: &until}
 	})
 	s := newStand(t, w)
-	p := browser.Start(t).Open(t, browser.Look{Width: 360, Height: 800, Phone: true})
+	p := browser.Shared(t).Open(t, browser.Look{Width: 360, Height: 800, Phone: true})
 	logIn(t, p, s, "root", rootPassword)
 	passes := func(name string) {
 		t.Helper()
@@ -138,7 +138,7 @@ func TestMaking(t *testing.T) {
 	})
 	t.Run("what was refused goes on later", func(t *testing.T) {
 		sends("refused", http.StatusRequestEntityTooLarge)
-		told("Upload failed: Not now.")
+		told("The file or text is too large.")
 		sends("refused", 0)
 		told(there)
 	})

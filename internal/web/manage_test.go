@@ -12,7 +12,7 @@ func TestMyVideo(t *testing.T) {
 	t.Parallel() // it mostly waits
 	w := some()
 	s := newStand(t, w)
-	p := browser.Start(t).Open(t, browser.Look{})
+	p := browser.Shared(t).Open(t, browser.Look{})
 	logIn(t, p, s, "root", rootPassword)
 	p.Goto(s.URL + "/my/videos/" + replayUUID)
 	p.Wait(soon, `document.querySelector('#video-name').value === 'Regatta, the final race' && document.querySelector('#download').pathname === '/download/regatta.mp4'`)
@@ -83,7 +83,7 @@ func TestMyAccount(t *testing.T) {
 	t.Parallel() // it mostly waits
 	w := some()
 	s := newStand(t, w)
-	p := browser.Start(t).Open(t, browser.Look{})
+	p := browser.Shared(t).Open(t, browser.Look{})
 	logIn(t, p, s, "root", rootPassword)
 	p.Goto(s.URL + "/my/account")
 	p.Wait(soon, `document.querySelector('#account-display').value === 'Harbour master' && document.querySelectorAll('#channels li').length === 1`)
@@ -106,7 +106,7 @@ func TestMyAccount(t *testing.T) {
 	p.Wait(soon, outcome("#channel-form", "Channel created.")+` && document.querySelectorAll('#channels li').length === 2`)
 	p.Do(fill("#channel-form", map[string]string{"displayName": "Lighthouse été"}))
 	submit(p, "#channel-form")
-	p.Wait(soon, outcome("#channel-form", "Request failed: This name is taken: choose another."))
+	p.Wait(soon, outcome("#channel-form", "This username or handle is already taken."))
 
 	channel := `[data-channel=lighthouse_ete]`
 	p.Do(`document.querySelector('` + channel + ` details').open = true`)
@@ -129,7 +129,7 @@ func TestUsers(t *testing.T) {
 	t.Parallel() // it mostly waits
 	w := some()
 	s := newStand(t, w)
-	p := browser.Start(t).Open(t, browser.Look{})
+	p := browser.Shared(t).Open(t, browser.Look{})
 	logIn(t, p, s, "root", rootPassword)
 	p.Goto(s.URL + "/admin/users")
 	p.Wait(soon, `document.querySelectorAll('#users li').length === 1 && document.querySelector('#user-role').options.length === 3`)
@@ -174,7 +174,7 @@ func TestAdministration(t *testing.T) {
 	t.Parallel() // it mostly waits
 	w := some()
 	s := newStand(t, w)
-	p := browser.Start(t).Open(t, browser.Look{})
+	p := browser.Shared(t).Open(t, browser.Look{})
 	logIn(t, p, s, "root", rootPassword)
 
 	t.Run("limits", func(t *testing.T) {

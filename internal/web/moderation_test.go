@@ -12,7 +12,7 @@ func TestReport(t *testing.T) {
 	t.Parallel() // it mostly waits
 	w := some()
 	s := newStand(t, w)
-	p := browser.Start(t).Open(t, browser.Look{Width: 360, Height: 740, Phone: true})
+	p := browser.Shared(t).Open(t, browser.Look{Width: 360, Height: 740, Phone: true})
 	p.Goto(s.URL + "/w/" + endedUUID)
 	p.Wait(soon, `document.querySelector('#report-button')`)
 	arrives(t, p, s.URL+"/login?next=%2Fw%2F"+endedUUID, func() { p.Click("#report-button") }) // nobody does so without a name
@@ -52,7 +52,7 @@ func TestModerators(t *testing.T) {
 	w := some()
 	w.users = append(w.users, &user{id: 3, name: "mod", display: "Moderator", password: rootPassword, role: 1, quota: -1, daily: -1, channels: []*channel{}})
 	s := newStand(t, w)
-	p := browser.Start(t).Open(t, browser.Look{})
+	p := browser.Shared(t).Open(t, browser.Look{})
 	logIn(t, p, s, "mod", rootPassword)
 	press := func(in, words string) {
 		t.Helper()
@@ -116,7 +116,7 @@ func TestRegister(t *testing.T) {
 	t.Parallel() // it mostly waits
 	w := some()
 	s := newStand(t, w)
-	b := browser.Start(t)
+	b := browser.Shared(t)
 	admin := b.Open(t, browser.Look{})
 	logIn(t, admin, s, "root", rootPassword)
 	set := func(how string) {

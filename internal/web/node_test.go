@@ -81,7 +81,7 @@ func TestNode(t *testing.T) {
 	}
 	n := startNode(t)
 	clip := paint.Clip(t, 20*time.Second, 25, 50)
-	p := browser.Start(t).Open(t, browser.Look{})
+	p := browser.Shared(t).Open(t, browser.Look{})
 	p.Goto("http://" + n.http + "/w/" + liveUUID)
 	p.Wait(soon, status("This stream has not started yet"))
 

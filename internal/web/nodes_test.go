@@ -32,7 +32,7 @@ func TestNodesPage(t *testing.T) {
 	t.Parallel() // it mostly waits
 	w := some()
 	s := newStand(t, w)
-	p := browser.Start(t).Open(t, browser.Look{Width: 1280, Height: 900})
+	p := browser.Shared(t).Open(t, browser.Look{Width: 1280, Height: 900})
 	logIn(t, p, s, "root", rootPassword)
 	p.Goto(s.URL + "/admin/nodes")
 	p.Wait(soon, `document.querySelectorAll('#nodes .node-card').length === 4`)

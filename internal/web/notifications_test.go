@@ -17,7 +17,7 @@ func TestNotifications(t *testing.T) {
 	w.someNoticed()
 	w.moderated.reports[0]["video"], w.moderated.reports[0]["comment"] = nil, map[string]any{"id": 3, "deleted": false, "video": map[string]any{"uuid": replayUUID}}
 	s := newStand(t, w)
-	p := browser.Start(t).Open(t, browser.Look{Width: 360, Height: 740, Phone: true})
+	p := browser.Shared(t).Open(t, browser.Look{Width: 360, Height: 740, Phone: true})
 	logIn(t, p, s, "root", rootPassword)
 	bell := func(words string) string {
 		return `document.querySelector('#bell').getAttribute('aria-label') === ` + quote(words)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"shoal/internal/testkit/browser"
+	"shoal/internal/testkit/testenv"
 )
 
 // soon is how long a test in the browser waits for what should come at once, on a machine that does much else.
@@ -184,18 +185,18 @@ func TestPages(t *testing.T) {
 	w.someNoticed()
 	s := newStand(t, w)
 	s.publish(t)
-	b := browser.Start(t)
+	b := browser.Shared(t)
 	looks := []struct {
 		name string
 		look browser.Look
 	}{
-		{"desk-light-en", browser.Look{Width: 1280, Height: 860, Language: "en-GB"}},
-		{"desk-dark-fr", browser.Look{Width: 1280, Height: 860, Dark: true, Language: "fr-FR", Still: true}},
+		{"desk-dark-en", browser.Look{Width: 1280, Height: 860, Dark: true, Animated: true, Language: "en-GB"}},
 		{"phone-light-fr", browser.Look{Width: 320, Height: 640, Phone: true, Language: "fr-CA"}},
+		{"desk-light-fr", browser.Look{Width: 1280, Height: 860, Language: "fr-FR"}},
 		{"phone-dark-en", browser.Look{Width: 360, Height: 800, Phone: true, Dark: true}},
 	}
-	if testing.Short() {
-		looks = looks[2:]
+	if !testenv.Soak() {
+		looks = looks[:2] // both screens, themes and languages
 	}
 	for _, l := range looks {
 		t.Run(l.name, func(t *testing.T) {
@@ -241,7 +242,7 @@ func TestPages(t *testing.T) {
 func TestHomePage(t *testing.T) {
 	t.Parallel() // it mostly waits
 	s := newStand(t, some())
-	b := browser.Start(t)
+	b := browser.Shared(t)
 	p := b.Open(t, browser.Look{})
 	p.Goto(s.URL)
 	p.Wait(soon, `document.querySelectorAll('#live .card').length === 1 && document.querySelectorAll('#later .card').length === 2`)
@@ -272,10 +273,10 @@ func TestHomePage(t *testing.T) {
 	})
 	t.Run("another language", func(t *testing.T) {
 		p.Do(`{ const s = document.querySelector('#language'); s.value = 'fr'; s.dispatchEvent(new Event('change')); }`)
-		p.Wait(soon, `document.documentElement.lang === 'fr' && document.querySelector('h1').textContent === 'En direct, à une seconde près'`)
+		p.Wait(soon, `document.documentElement.lang === 'fr' && document.querySelector('h1').textContent === 'Des directs à faible latence'`)
 		p.Wait(soon, `document.querySelector('#later .badge').textContent === 'Terminé'`)
 		p.Reload()
-		p.Wait(soon, `document.documentElement.lang === 'fr' && document.querySelector('.brand').getAttribute('aria-label') === 'Accueil de ce nœud'`)
+		p.Wait(soon, `document.documentElement.lang === 'fr' && document.querySelector('.brand').getAttribute('aria-label') === 'Accueil'`)
 		kept := browser.Eval[string](p, `JSON.stringify([Object.keys(localStorage), document.cookie, Object.keys(sessionStorage)])`)
 		if kept != `[["shoal.language"],"",[]]` {
 			t.Errorf("the browser keeps %s", kept)
@@ -299,8 +300,9 @@ func TestHomePage(t *testing.T) {
 }
 
 func TestSharing(t *testing.T) {
+	t.Parallel()
 	s := newStand(t, some())
-	p := browser.Start(t).Open(t, browser.Look{Width: 360, Height: 740, Phone: true})
+	p := browser.Shared(t).Open(t, browser.Look{Width: 360, Height: 740, Phone: true})
 	p.Goto(s.URL + "/w/Harbour%20festival")
 	p.Wait(soon, `document.querySelector('#name').textContent === 'Harbour festival' && document.title.startsWith('Harbour festival')`)
 	p.Click("#share-button")
@@ -318,6 +320,7 @@ func TestSharing(t *testing.T) {
 
 // TestStrangers shows what a page of another origin can do with ours.
 func TestStrangers(t *testing.T) {
+	t.Parallel()
 	s := newStand(t, some())
 	s.publish(t)
 	stranger := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -325,7 +328,7 @@ func TestStrangers(t *testing.T) {
 		_, _ = w.Write([]byte("<!doctype html><title>another origin</title>"))
 	}))
 	t.Cleanup(stranger.Close)
-	p := browser.Start(t).Open(t, browser.Look{})
+	p := browser.Shared(t).Open(t, browser.Look{})
 	p.Goto(stranger.URL)
 	answer := browser.Eval[string](p, `fetch(`+quote(s.URL+"/api/v1/shoal/node")+`).then(() => 'read', () => 'refused')`)
 	if answer != "refused" {

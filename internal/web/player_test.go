@@ -31,7 +31,7 @@ func TestPlayer(t *testing.T) {
 	t.Parallel() // it mostly waits
 	s := newStand(t, some())
 	s.publish(t)
-	p := browser.Start(t).Open(t, browser.Look{})
+	p := browser.Shared(t).Open(t, browser.Look{})
 	p.Goto(s.URL + "/w/" + liveUUID)
 	p.Wait(soon, playing)
 	advances(t, p, 0.5)
@@ -120,7 +120,7 @@ func TestPlayerOutlives(t *testing.T) {
 	t.Parallel() // it mostly waits
 	s := newStand(t, some())
 	s.set(liveUUID, "waiting")
-	p := browser.Start(t).Open(t, browser.Look{})
+	p := browser.Shared(t).Open(t, browser.Look{})
 	p.Goto(s.URL + "/w/" + liveUUID)
 	p.Wait(soon, status("This stream has not started yet"))
 
@@ -195,7 +195,7 @@ func TestEmbeddedPlayer(t *testing.T) {
 	t.Parallel() // it mostly waits
 	s := newStand(t, some())
 	s.publish(t)
-	p := browser.Start(t).Open(t, browser.Look{Width: 480, Height: 270})
+	p := browser.Shared(t).Open(t, browser.Look{Width: 480, Height: 270})
 	p.Goto(s.URL + "/videos/embed/" + liveUUID + "?start=10&warningTitle=0&controls=1")
 	p.Wait(soon, `document.querySelector('.begin:not([hidden])') && `+video+`.paused`)
 	p.Click(".begin")

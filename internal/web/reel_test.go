@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -13,7 +12,7 @@ import (
 )
 
 const (
-	reelSeconds = 150 // how long the reel is
+	reelSeconds = 240 // how long the reel is
 	reelWindow  = 12  // seconds that the live playlist lists
 	reelDone    = 60  // seconds that have been broadcast when it starts
 )
@@ -29,21 +28,10 @@ type reel struct {
 	asked map[string]int
 }
 
-// newReel lets ffmpeg make the segments.
+// newReel starts a broadcast of the shared clip.
 func newReel(t testing.TB) *reel {
 	t.Helper()
-	r := &reel{dir: t.TempDir(), began: time.Now(), asked: map[string]int{}}
-	cmd := exec.CommandContext(t.Context(), "ffmpeg", "-v", "error", "-nostdin",
-		"-f", "lavfi", "-i", "testsrc2=size=320x180:rate=5", "-f", "lavfi", "-i", "sine=frequency=440:sample_rate=48000", "-t", fmt.Sprint(reelSeconds),
-		"-c:v", "libx264", "-preset", "ultrafast", "-g", "5", "-b:v", "150k", "-pix_fmt", "yuv420p", "-c:a", "aac",
-		"-f", "hls", "-hls_time", "1", "-hls_list_size", "0", "-hls_segment_type", "fmp4", "-hls_fmp4_init_filename", "init.mp4",
-		"-hls_segment_filename", filepath.Join(r.dir, "%d.m4s"), filepath.Join(r.dir, "all.m3u8"))
-	cmd.Stderr = t.Output()
-	if err := cmd.Run(); err != nil {
-		t.Fatalf("ffmpeg is needed: on Debian, apt-get install ffmpeg: %v", err)
-	}
-	r.began = time.Now()
-	return r
+	return &reel{dir: sharedClip(t), began: time.Now(), asked: map[string]int{}}
 }
 
 // end ends the broadcast and says how long it was.

@@ -36,7 +36,7 @@ func TestSearchPage(t *testing.T) {
 	w := some()
 	withTube(w, "https://media.example")
 	s := newStand(t, w)
-	b := browser.Start(t)
+	b := browser.Shared(t)
 	p := b.Open(t, browser.Look{Width: 1280, Height: max(900, *height)})
 	p.Goto(s.URL + "/")
 	p.Click("#to-search")

@@ -14,7 +14,7 @@ func TestLogIn(t *testing.T) {
 	t.Parallel() // it mostly waits
 	w := some()
 	s := newStand(t, w)
-	b := browser.Start(t)
+	b := browser.Shared(t)
 	p := b.Open(t, browser.Look{})
 
 	t.Run("a page for who is logged in leads to the log-in and back", func(t *testing.T) {
@@ -103,7 +103,7 @@ func TestLogIn(t *testing.T) {
 func TestFailures(t *testing.T) {
 	t.Parallel() // it mostly waits
 	s := newStand(t, some())
-	p := browser.Start(t).Open(t, browser.Look{Width: 360, Height: 740, Phone: true})
+	p := browser.Shared(t).Open(t, browser.Look{Width: 360, Height: 740, Phone: true})
 	logIn(t, p, s, "root", rootPassword)
 	says := func(words string) string {
 		return `!document.querySelector('#failure').hidden && document.querySelector('#failure p').textContent === ` + quote(words)
@@ -128,7 +128,7 @@ func TestFailures(t *testing.T) {
 
 	p.Do(`window.trueFetch = fetch; window.fetch = () => Promise.reject(new TypeError('away'))`)
 	p.Do(`document.querySelector('#language').value = 'fr'; document.querySelector('#language').dispatchEvent(new Event('change'))`)
-	p.Wait(soon, says("Le nœud ne répond pas. Vérifiez la connexion, puis réessayez."))
+	p.Wait(soon, says("Publiée le nœud ne répond pas. Vérifiez la connexion, puis réessayez."))
 	p.Do(`window.fetch = trueFetch`)
 	p.Click("#failure button")
 	p.Wait(soon, `document.querySelector('#failure').hidden`)
@@ -159,7 +159,7 @@ func TestSetUp(t *testing.T) {
 	w.name = "Shoal"
 	w.short = ""
 	s := newStand(t, w)
-	p := browser.Start(t).Open(t, browser.Look{Width: 360, Height: 740, Phone: true})
+	p := browser.Shared(t).Open(t, browser.Look{Width: 360, Height: 740, Phone: true})
 	p.Goto(s.URL + "/")
 	p.Wait(soon, `document.querySelector('#none-text').textContent.startsWith('This instance has not been set up yet.')`)
 	look(t, p, "home-new")

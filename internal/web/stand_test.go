@@ -37,7 +37,13 @@ func TestMain(m *testing.M) {
 	if !asked {
 		_ = flag.Set("test.parallel", strconv.Itoa(2*runtime.GOMAXPROCS(0))) // it is a number
 	}
-	os.Exit(m.Run())
+	var err error
+	if clipDir, err = os.MkdirTemp("", "shoal-web-"); err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(clipDir)
+	defer browser.CloseShared()
+	m.Run()
 }
 
 // stand is a node of which only the pages are real.
@@ -145,20 +151,16 @@ func (s *stand) publish(t testing.TB) (stop func()) {
 			filepath.Join(dir, name+".m3u8"),
 		}
 	}
-	args := []string{
-		"-v", "error", "-nostdin", "-re", "-f", "lavfi", "-i", "testsrc2=size=640x360:rate=25",
-		"-re", "-f", "lavfi", "-i", "sine=frequency=440:sample_rate=48000",
-		"-map", "0:v", "-map", "1:a", "-c:v", "libx264", "-preset", "ultrafast", "-g", "25", "-b:v", "600k", "-pix_fmt", "yuv420p", "-c:a", "aac",
-	}
+	args := []string{"-v", "error", "-nostdin", "-re", "-stream_loop", "-1", "-i", filepath.Join(sharedClip(t), "clip.mp4"), "-c", "copy"}
 	args = append(args, hls("main")...)
-	args = append(args, "-map", "1:a", "-c:a", "aac")
+	args = append(args, "-vn", "-c", "copy")
 	args = append(args, hls("audio")...)
 	cmd := exec.CommandContext(ctx, "ffmpeg", args...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.WaitDelay = 5 * time.Second
 	cmd.Stderr = t.Output()
 	if err := cmd.Start(); err != nil {
-		t.Fatalf("ffmpeg is needed: on Debian, apt-get install ffmpeg: %v", err)
+		t.Fatalf("start ffmpeg: %v", err)
 	}
 	ended := make(chan struct{})
 	go func() {

@@ -73,7 +73,7 @@ func TestPlayerOfSeveralNodes(t *testing.T) {
 	}))
 	w.locked(func() { w.others = []string{nodes[0].URL, nodes[1].URL} })
 	w.change(liveUUID, func(l *live) { l.LowLatencyURL = "/hls/master.m3u8" })
-	p := browser.Start(t).Open(t, browser.Look{})
+	p := browser.Shared(t).Open(t, browser.Look{})
 	p.Goto(s.URL + "/w/" + liveUUID)
 	p.Wait(soon, playing)
 	advances(t, p, 1)

@@ -13,7 +13,7 @@ func TestStudio(t *testing.T) {
 	t.Parallel() // it mostly waits
 	w := some()
 	s := newStand(t, w)
-	b := browser.Start(t)
+	b := browser.Shared(t)
 	p := b.Open(t, browser.Look{})
 	logIn(t, p, s, "root", rootPassword)
 	p.Wait(soon, `document.querySelectorAll('#lives .row').length === 3 && document.querySelector('#live-channel-row').hidden`)
@@ -160,7 +160,7 @@ func TestStudioOfReplay(t *testing.T) {
 	t.Parallel() // it mostly waits
 	s := newStand(t, some())
 	s.publish(t)
-	p := browser.Start(t).Open(t, browser.Look{})
+	p := browser.Shared(t).Open(t, browser.Look{})
 	logIn(t, p, s, "root", rootPassword)
 	p.Goto(s.URL + "/studio/" + liveUUID)
 	p.Wait(soon, `document.querySelector('#state').dataset.state === 'live'`)

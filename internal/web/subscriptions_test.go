@@ -14,7 +14,7 @@ func TestSubscribe(t *testing.T) {
 	w := some()
 	withTube(w, "https://media.example")
 	s := newStand(t, w)
-	p := browser.Start(t).Open(t, browser.Look{Width: 1280, Height: max(900, *height)})
+	p := browser.Shared(t).Open(t, browser.Look{Width: 1280, Height: max(900, *height)})
 	says := func(words string) string {
 		return `document.querySelector('#subscribe')?.textContent === ` + quote(words)
 	}
@@ -79,7 +79,7 @@ func TestSubscriptionsPage(t *testing.T) {
 	withTube(w, "https://media.example")
 	w.subscribed.channels = []string{"town"}
 	s := newStand(t, w)
-	p := browser.Start(t).Open(t, browser.Look{Width: 360, Height: max(740, *height), Phone: true})
+	p := browser.Shared(t).Open(t, browser.Look{Width: 360, Height: max(740, *height), Phone: true})
 	logIn(t, p, s, "root", rootPassword)
 	p.Goto(s.URL + "/my/subscriptions")
 	news := func(n string) string { return `document.querySelectorAll('#news .card').length === ` + n }
@@ -90,9 +90,9 @@ func TestSubscriptionsPage(t *testing.T) {
 		submit(p, "#subscribe-form")
 		p.Wait(soon, outcome("#subscribe-form", says))
 	}
-	add("", "Please fill in this field.")
+	add("", "This field is required.")
 	add("nobody", "Channel not found. Check the handle or URL.")
-	add("cheap@spam.example", "Request failed: This instance takes nothing of spam.example.")
+	add("cheap@spam.example", "That instance is blocked here.")
 	add(" boats@tube.example ", "Subscribed.")
 	p.Wait(soon, news("4")+` && document.querySelector('[data-handle="boats@tube.example"] .badge').textContent === 'Pending'`)
 	p.Click("#feed-details summary")

@@ -28,7 +28,7 @@ func TestBackInTime(t *testing.T) {
 	s := newStand(t, w)
 	r := newReel(t)
 	r.screen(s, liveUUID)
-	p := browser.Start(t).Open(t, browser.Look{})
+	p := browser.Shared(t).Open(t, browser.Look{})
 	p.Goto(s.URL + "/w/" + liveUUID)
 	p.Wait(soon, playing+` && !document.querySelector('.seek').hidden && Number(`+seekLine+`.max) >= 55`)
 	if n := r.requests("dvr.m3u8"); n != 0 {
@@ -95,7 +95,7 @@ func TestReplayAfterLive(t *testing.T) {
 	s.change(liveUUID, func(l *live) { l.Description = "0:10 Boats\n0:40 Fish" })
 	r := newReel(t)
 	r.screen(s, liveUUID)
-	p := browser.Start(t).Open(t, browser.Look{Width: 360, Height: 740, Phone: true})
+	p := browser.Shared(t).Open(t, browser.Look{Width: 360, Height: 740, Phone: true})
 	p.Goto(s.URL + "/w/" + liveUUID)
 	p.Wait(soon, playing)
 	advances(t, p, 1)
@@ -153,7 +153,7 @@ func TestReplayOfPermanentLive(t *testing.T) {
 	t.Parallel() // it mostly waits
 	s := newStand(t, some())
 	s.change(otherUUID, func(l *live) { l.State, l.NextRef = ended, replayUUID })
-	p := browser.Start(t).Open(t, browser.Look{})
+	p := browser.Shared(t).Open(t, browser.Look{})
 	p.Goto(s.URL + "/w/" + otherUUID)
 	p.Wait(soon, `!document.querySelector('#next').hidden && document.querySelector('#next-link').pathname === '/w/`+replayUUID+`'`)
 }
@@ -166,7 +166,7 @@ func TestAudience(t *testing.T) {
 	}
 	s := newStand(t, some())
 	s.publish(t)
-	b := browser.Start(t)
+	b := browser.Shared(t)
 	p := b.Open(t, browser.Look{})
 	told := func() (names []string) {
 		s.locked(func() { names = append(names, s.views[liveUUID]...) })
@@ -206,7 +206,7 @@ func TestGate(t *testing.T) {
 	w := some()
 	s := newStand(t, w)
 	s.publish(t)
-	b := browser.Start(t)
+	b := browser.Shared(t)
 
 	t.Run("password", func(t *testing.T) {
 		s.change(liveUUID, func(l *live) { l.Privacy, l.passwords = protected, []string{"open sesame"} })

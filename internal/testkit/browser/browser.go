@@ -2,44 +2,85 @@
 // in a language and a theme, and what they complain about is collected.
 //
 // It starts one Chromium per Browser, with a profile of its own, and the goroutines of chromedp; all of it ends with the
-// test. It never reaches another host than those that the pages under test name, and is never part of the binary.
+// test, or with CloseShared. It never reaches another host than those that the pages under test name, and is never part of the binary.
 package browser
 
 import (
 	"context"
-	"os/exec"
+	"fmt"
+	"os"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/chromedp/chromedp"
+
+	"shoal/internal/testkit/testenv"
 )
 
 // startLimit is generous: a cold start on a busy board takes seconds.
 const startLimit = 60 * time.Second
 
+// disabledFeatures are parts of Chromium that pages do not need. Those on the second and third
+// lines would start extra renderer processes for every window or navigation.
+const disabledFeatures = "Translate,MediaRouter,OptimizationHints,AutofillServerCommunication," +
+	"InitialWebUI,WebUIReloadButton,WebUIOmniboxPopup,WebUIOmniboxAimPopup,PreloadTopChromeWebUI," +
+	"SpareRendererForSitePerProcess,BackForwardCache,RenderDocument"
+
 // Browser is one running Chromium.
 type Browser struct {
-	ctx context.Context // of the browser itself; pages derive from it
+	ctx   context.Context // of the browser itself; pages derive from it
+	close func()
 }
 
 // Start runs Chromium until the test ends. Flags come on top of those that keep it quiet and headless, as "name" or
-// "name=value" without dashes. A machine without Chromium fails the test: what it would have shown is then not known.
+// "name=value" without dashes.
 func Start(tb testing.TB, flags ...string) *Browser {
 	tb.Helper()
-	path, err := exec.LookPath("chromium")
+	b, err := launch(testenv.Program(tb, "chromium"), flags)
 	if err != nil {
-		tb.Fatal("Chromium is not installed: on Debian, apt-get install chromium")
+		tb.Fatal(err)
 	}
+	tb.Cleanup(b.close)
+	return b
+}
+
+var shared struct {
+	once    sync.Once
+	browser *Browser
+	err     error
+}
+
+// Shared returns one Chromium for all tests of a package, starting it on first use. Each page has
+// its own cookies, storage and cache. The package's TestMain must call CloseShared.
+func Shared(tb testing.TB) *Browser {
+	tb.Helper()
+	path := testenv.Program(tb, "chromium")
+	shared.once.Do(func() { shared.browser, shared.err = launch(path, nil) })
+	if shared.err != nil {
+		tb.Fatal(shared.err)
+	}
+	return shared.browser
+}
+
+// CloseShared stops the shared Chromium, if it was started. Call it after all tests have ended.
+func CloseShared() {
+	if shared.browser != nil {
+		shared.browser.close()
+	}
+}
+
+func launch(path string, flags []string) (*Browser, error) {
 	options := []chromedp.ExecAllocatorOption{
 		chromedp.ExecPath(path),
-		chromedp.UserDataDir(tb.TempDir()),
+		chromedp.Flag("no-sandbox", os.Geteuid() == 0), // Chromium's sandbox does not run as root.
 		chromedp.WSURLReadTimeout(startLimit),
 	}
 	for _, f := range append([]string{
-		"headless", "no-sandbox", "disable-gpu", "no-first-run", "disable-background-networking",
+		"headless", "disable-gpu", "no-first-run", "disable-background-networking",
 		"disable-component-update", "disable-sync", "disable-default-apps", "disable-extensions", "disable-breakpad",
-		"disable-dev-shm-usage", "disable-features=Translate,MediaRouter,OptimizationHints", "hide-scrollbars",
+		"disable-dev-shm-usage", "disable-features=" + disabledFeatures, "hide-scrollbars",
 		"force-color-profile=srgb", "autoplay-policy=no-user-gesture-required",
 		// A headless machine has no mouse, but the desk that a page is shown to has one: it can hover, and is fine.
 		"blink-settings=primaryHoverType=2,availableHoverTypes=2,primaryPointerType=4,availablePointerTypes=4",
@@ -50,18 +91,19 @@ func Start(tb testing.TB, flags ...string) *Browser {
 	}
 	allocated, free := chromedp.NewExecAllocator(context.Background(), options...)
 	ctx, cancel := chromedp.NewContext(allocated, chromedp.WithErrorf(discard))
-	tb.Cleanup(func() {
+	stop := func() {
 		polite, done := context.WithTimeout(ctx, 5*time.Second)
 		defer done()
 		_ = chromedp.Cancel(polite) // if it does not close by itself, the two below kill it
 		cancel()
 		free()
 		chromedp.FromContext(allocated).Allocator.Wait()
-	})
-	if err := chromedp.Do(ctx); err != nil {
-		tb.Fatalf("start Chromium (%s): %v", path, err)
 	}
-	return &Browser{ctx: ctx}
+	if err := chromedp.Do(ctx); err != nil {
+		stop()
+		return nil, fmt.Errorf("start Chromium (%s): %w", path, err)
+	}
+	return &Browser{ctx: ctx, close: stop}, nil
 }
 
 func flag(s string) chromedp.ExecAllocatorOption {

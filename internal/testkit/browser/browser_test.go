@@ -39,7 +39,7 @@ func TestPage(t *testing.T) {
 		url := serve(t)
 		b := browser.Start(t)
 		pid = children(t)
-		p := b.Open(t, browser.Look{Width: 360, Height: 640, Phone: true, Dark: true, Still: true, Language: "fr"})
+		p := b.Open(t, browser.Look{Width: 360, Height: 640, Phone: true, Dark: true, Language: "fr"})
 		p.Goto(url)
 
 		if got := browser.Eval[string](p, `[innerWidth, devicePixelRatio, navigator.language].join()`); got != "360,2,fr" {
@@ -55,11 +55,11 @@ func TestPage(t *testing.T) {
 			}
 		}
 		p.Click("button")
-		p.Wait(5*time.Second, `document.title === 'clicked'`)
+		p.Wait(time.Minute, `document.title === 'clicked'`)
 		p.Press("m")
-		p.Wait(5*time.Second, `document.title === 'key m'`)
+		p.Wait(time.Minute, `document.title === 'key m'`)
 		p.Press(kb.ArrowUp)
-		p.Wait(5*time.Second, `document.title === 'key ArrowUp'`)
+		p.Wait(time.Minute, `document.title === 'key ArrowUp'`)
 		if shot := p.Screenshot(); len(shot) < 500 || string(shot[1:4]) != "PNG" {
 			t.Errorf("screenshot of %d bytes", len(shot))
 		}

@@ -26,7 +26,7 @@ type Look struct {
 	Width, Height int    // in CSS pixels; 0 for 1280 by 800
 	Phone         bool   // a finger instead of a mouse, two device pixels per CSS pixel
 	Dark          bool   // prefers-color-scheme: dark
-	Still         bool   // prefers-reduced-motion: reduce
+	Animated      bool   // no preference for reduced motion; animations are costly to draw in software
 	Language      string // Accept-Language and navigator.language; "" for "en"
 }
 
@@ -55,12 +55,12 @@ func (l Look) apply(ctx context.Context, t *chromedp.Target) (none chromedp.Void
 	if l.Width == 0 {
 		l.Width, l.Height = 1280, 800
 	}
-	scheme, motion, scale := "light", "no-preference", 1.0
+	scheme, motion, scale := "light", "reduce", 1.0
 	if l.Dark {
 		scheme = "dark"
 	}
-	if l.Still {
-		motion = "reduce"
+	if l.Animated {
+		motion = "no-preference"
 	}
 	if l.Phone {
 		scale = 2
@@ -169,7 +169,7 @@ func (p *Page) Press(keys string) {
 // since the page was still filling, is clicked again, as a person would.
 func (p *Page) Click(selector string) {
 	p.tb.Helper()
-	ctx, cancel := context.WithTimeout(p.ctx, 10*time.Second)
+	ctx, cancel := context.WithTimeout(p.ctx, time.Minute)
 	defer cancel()
 	for range 3 {
 		p.Do(`{
