@@ -62,7 +62,7 @@ export function startCaptions(uuid: string, spoken: string): void {
       await look();
     },
     done: "captions.done",
-    explain: (e) => (e.detail && e.status === 400 ? { key: "upload.refused", args: { detail: e.detail } } : undefined),
+    explain: (e) => (e.detail && !e.code && e.status === 400 ? { key: "upload.refused", args: { detail: e.detail } } : undefined),
   });
   document.addEventListener("shoal:language", show);
   void look();

@@ -2,7 +2,7 @@
 import { Failure } from "./api/call.ts";
 import { logInUrl } from "./api/session.ts";
 import { el } from "./dom.ts";
-import { number, say, type Args, type Key } from "./i18n.ts";
+import { known, number, say, type Args, type Key } from "./i18n.ts";
 import "./words/site.ts";
 
 export interface Explanation {
@@ -19,6 +19,7 @@ export function explain(error: unknown): Explanation {
     return { key: "failure.page", retry: true };
   }
   const { status, detail, code, retryAfter } = error;
+  const translated = `error.${code}`;
   switch (true) {
     case status === 0:
       return { key: "failure.offline", retry: true };
@@ -26,6 +27,8 @@ export function explain(error: unknown): Explanation {
       return { key: "failure.login", retry: false };
     case code === "max_user_lives_limit_reached":
       return { key: "failure.lives", retry: false };
+    case known(translated) && !(code === "too_many_requests" && retryAfter > 0):
+      return { key: translated, args: { detail }, retry: status === 429 || status >= 500 };
     case status === 403:
       return { key: "failure.forbidden", retry: false };
     case status === 404:

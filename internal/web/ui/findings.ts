@@ -59,7 +59,7 @@ export function findingItem(finding: Finding): HTMLElement {
     say(title, words.title, words.args);
     say(cure, words.cure, words.args);
   } else {
-    title.textContent = finding.text;
+    say(title, "finding.unknown", { detail: finding.text });
   }
   const since = el("p", { class: "quiet-text" });
   say(since, "finding.since", { time: time(new Date(finding.since)) });

@@ -4,6 +4,7 @@
 import type about from "./locales/en/about.json";
 import type admin from "./locales/en/admin.json";
 import type channel from "./locales/en/channel.json";
+import type errors from "./locales/en/errors.json";
 import type face from "./locales/en/face.json";
 import type federation from "./locales/en/federation.json";
 import type mirrors from "./locales/en/mirrors.json";
@@ -30,6 +31,7 @@ export type Key =
   | keyof typeof about
   | keyof typeof admin
   | keyof typeof channel
+  | keyof typeof errors
   | keyof typeof face
   | keyof typeof federation
   | keyof typeof comments
@@ -104,6 +106,11 @@ export function t(key: Key, args: Args = {}): string {
 /** Says whether there are words for a key that was put together. */
 export function known(key: string): key is Key {
   return Object.hasOwn(locales.en, key);
+}
+
+/** Returns the key of a loaded English text. */
+export function keyOfEnglish(text: string): Key | undefined {
+  return (Object.keys(locales.en) as Key[]).find((key) => locales.en[key] === text);
 }
 
 /** Writes words into an element, in place of what it holds. */

@@ -26,7 +26,8 @@ test("no text is empty, and both fill in the same values", () => {
   for (const k of keys) {
     assert.notEqual(en[k]!.trim(), "", k);
     assert.notEqual(fr[k]!.trim(), "", k);
-    assert.deepEqual(holes(fr[k]!), holes(en[k]!), k);
+    // {detail} is the server's English message, which translations must leave out.
+    assert.deepEqual(holes(fr[k]!), holes(en[k]!).filter((h) => h !== "detail"), k);
   }
 });
 
@@ -47,6 +48,7 @@ const source = files.map((f) => readFileSync(join(ui, f), "utf8")).join("\n");
 test("every text is used", () => {
   // Keys are also put together: `state.${state}`, `finding.${name}.title`, count(node, "viewers", n).
   const starts = [...source.matchAll(/`([a-z.]+\.)\$\{/g)].map((m) => m[1]!);
+  starts.push("cause."); // looked up by their English text; see errors.test.ts
   for (const k of keys) {
     const counted = k.match(/^(.*)\.(one|other)$/)?.[1];
     const used = source.includes(`"${k}"`) || starts.some((s) => k.startsWith(s)) || (counted !== undefined && source.includes(`"${counted}"`));

@@ -1,10 +1,12 @@
 // How it goes with the making of an uploaded video, and another try where nothing came of it. The page has html/making.html.
 import { failed } from "./api/call.ts";
 import { getMaking, makeAgain, type Making } from "./api/uploads.ts";
+import { translateCause } from "./cause.ts";
 import { find } from "./dom.ts";
 import { explain } from "./failure.ts";
 import { hush, percent, say, span } from "./i18n.ts";
 import { whileSeen } from "./pages/common.ts";
+import "./words/errors.ts";
 import "./words/upload.ts";
 
 /** ms between two looks. */
@@ -24,6 +26,7 @@ export function showMaking(uuid: string, made: () => void): void {
       return !failed(e, 404) && !failed(e, 403); // what is out of reach comes back
     }
   };
+  document.addEventListener("shoal:language", () => void getMaking(uuid).then(show, () => undefined));
   again.onclick = async () => {
     again.disabled = true;
     try {
@@ -41,7 +44,7 @@ export function showMaking(uuid: string, made: () => void): void {
 
 function show({ stage, percent: done, secondsLeft, node, reason, retryUntil }: Making): void {
   find("#making").hidden = false;
-  if (stage === "failed") say(find("#making-said"), "making.failed", { reason });
+  if (stage === "failed") say(find("#making-said"), "making.failed", { reason: translateCause(reason) });
   else say(find("#making-said"), `making.${stage}`, stage === "away" ? { node } : undefined);
   const bar = find<HTMLProgressElement>("#making-bar");
   bar.hidden = stage !== "working" && stage !== "resting";

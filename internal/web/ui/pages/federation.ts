@@ -16,6 +16,7 @@ import {
   type Inbox,
 } from "../api/federation.ts";
 import { copyField } from "../clipboard.ts";
+import { translateCause } from "../cause.ts";
 import { confirmed } from "../confirm.ts";
 import { el, find, refill } from "../dom.ts";
 import { explain, showFailure } from "../failure.ts";
@@ -122,7 +123,7 @@ class Follows {
         trouble.hidden = !inbox;
         if (inbox) {
           const since = inbox.since ? time(new Date(inbox.since)) : "–";
-          say(trouble, plural("federation.trouble", inbox.failures), { since, n: number(inbox.failures), error: inbox.error });
+          say(trouble, plural("federation.trouble", inbox.failures), { since, n: number(inbox.failures), error: translateCause(inbox.error) });
         }
       },
     };
@@ -235,7 +236,7 @@ onSubmit(form, {
       hosts.value = [...refused, ...left].join("\n");
       await look();
     }
-    if (reasons.length > 0) throw new Failure(400, reasons.map((r) => r.detail).join(" "), "", 0);
+    if (reasons.length > 0) throw new Failure(400, reasons.map((r) => r.detail).join(" "), reasons[0]!.code, 0);
   },
   done: "federation.follow.done",
 });

@@ -39,6 +39,6 @@ onSubmit(form, {
     await logIn(username, password);
     location.assign("/studio");
   },
-  explain: (f) => (failed(f, 409) ? { key: "register.taken" } : undefined),
+  explain: (f) => (failed(f, 409) && f.code === "name_taken" ? { key: "register.taken" } : undefined),
 });
 void look();

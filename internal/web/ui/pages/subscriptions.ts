@@ -62,8 +62,7 @@ onSubmit(adder, {
   done: "subscriptions.added",
   explain: (f: Failure) => {
     if (failed(f, 404)) return { key: "subscriptions.unknown" };
-    if (failed(f, 503)) return { key: "subscriptions.away" };
-    return failed(f, 403) && f.detail ? { key: "failure.refused", args: { detail: f.detail } } : undefined;
+    return failed(f, 503) && !f.code ? { key: "subscriptions.away" } : undefined;
   },
 });
 

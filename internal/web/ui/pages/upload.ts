@@ -5,10 +5,12 @@ import { askUpload, beginUpload, cancelUpload, sendPiece, type Sent } from "../a
 import { changeVideo, deleteVideo, type VideoChange } from "../api/videos.ts";
 import { fillChannels, PrivacyChoice } from "../choices.ts";
 import { find } from "../dom.ts";
+import { explain } from "../failure.ts";
 import { field, Mistake, onSubmit } from "../form.ts";
 import { bytes, forget, hush, remember, remembered, say, span } from "../i18n.ts";
 import { showMaking } from "../making.ts";
 import "../words/my.ts";
+import "../words/errors.ts";
 import "../words/upload.ts";
 import { startMyPage } from "./common.ts";
 
@@ -72,13 +74,7 @@ onSubmit(form, {
       });
     });
   },
-  explain: refused,
 });
-
-/** What the node says of a file is what helps. */
-function refused(e: Failure): { key: "upload.refused"; args: { detail: string } } | undefined {
-  return e.detail && e.status !== 401 ? { key: "upload.refused", args: { detail: e.detail } } : undefined;
-}
 
 /** Says whether an upload goes on after a failure: there was no answer, a piece came too slowly, or the node is busy. */
 function passes({ status }: Failure): boolean {
@@ -137,7 +133,8 @@ async function send(file: File, to: string, sent: Sent, stop: AbortSignal): Prom
     show(file.size);
     return sent.uuid;
   } catch (e) {
-    say(told, "upload.refused", { detail: e instanceof Failure ? e.detail : String(e) });
+    const { key, args } = explain(e);
+    say(told, key, args);
     return undefined;
   } finally {
     sending = false;

@@ -1,0 +1,39 @@
+import assert from "node:assert/strict";
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import en from "./locales/en/errors.json";
+import federation from "./locales/en/federation.json";
+import upload from "./locales/en/upload.json";
+import fr from "./locales/fr/errors.json";
+
+const skippedDirs = new Set(["node_modules", "testdata", "testkit", "build", ".git"]);
+
+function readGo(dir: string): string[] {
+  return readdirSync(dir, { withFileTypes: true }).flatMap((entry) => {
+    const path = join(dir, entry.name);
+    if (entry.isDirectory()) return skippedDirs.has(entry.name) ? [] : readGo(path);
+    return /(?<!_test)\.go$/.test(path) ? [readFileSync(path, "utf8")] : [];
+  });
+}
+
+const { SHOAL_UI = "" } = process.env;
+const server = readGo(join(SHOAL_UI, "../../..")).join("\n");
+const findAll = (pattern: RegExp) => [...server.matchAll(pattern)].map((match) => match[1] ?? "");
+
+test("every server error code has an English and a French text", () => {
+  const codes = findAll(/(?:\bCode: +|\bcode[A-Z]\w* += |refuseAs\([^,]*, )"([a-z_]+)"/g);
+  const keys = [...new Set(codes)].map((code) => `error.${code}`).sort();
+  assert.deepEqual(Object.keys(en).sort(), keys);
+  assert.deepEqual(Object.keys(fr).sort(), keys);
+});
+
+test("causes repeat the server's texts exactly", () => {
+  const causes = Object.entries({ ...upload, ...federation })
+    .filter(([key]) => key.startsWith("cause."))
+    .map(([, text]) => text);
+  for (const text of causes) assert.ok(server.includes(`"${text}"`), `the server no longer reports: ${text}`);
+  const rejections = findAll(/errSource\("([^"]+)"\)/g);
+  assert.ok(rejections.length > 0);
+  for (const text of rejections) assert.ok(causes.includes(text), `not translated: ${text}`);
+});
