@@ -65,12 +65,9 @@ func TestComments(t *testing.T) {
 
 		p.Click("#rate-like")
 		p.Wait(soon, `document.querySelector('#rate-like[aria-pressed=true]').textContent === '3'`)
+		w.eventually(t, "the like", func() bool { return w.rating == "like" })
 		p.Click("#rate-dislike")
 		p.Wait(soon, `document.querySelector('#rate-like[aria-pressed=false]').textContent === '2' && document.querySelector('#rate-dislike[aria-pressed=true]')`)
-		s.locked(func() {
-			if w.rating != "dislike" {
-				t.Errorf("the node knows %q", w.rating)
-			}
-		})
+		w.eventually(t, "the dislike", func() bool { return w.rating == "dislike" })
 	})
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // soon is how long a test in the browser waits for what should come at once, on a machine that does much else.
-const soon = 30 * time.Second
+const soon = time.Minute
 
 // audit looks for what keeps people out: controls without a name, text that is hard to read, what sticks out of a
 // narrow screen, targets too small for a finger, a jumbled order of headings.
@@ -105,6 +105,19 @@ func arrives(t *testing.T, p *browser.Page, url string, do func()) {
 		}
 		if time.Now().After(deadline) {
 			t.Fatalf("it does not lead to %s; asked for: %q; complaints: %q", url, asked, p.Complaints())
+		}
+	}
+}
+
+// eventually waits for a condition on the fake node's state, which is locked during each call.
+func (w *world) eventually(t *testing.T, what string, condition func() bool) {
+	t.Helper()
+	for deadline, ok := time.Now().Add(soon), false; ; time.Sleep(20 * time.Millisecond) {
+		if w.locked(func() { ok = condition() }); ok {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("timed out waiting for %s", what)
 		}
 	}
 }

@@ -146,7 +146,7 @@ func (s *stand) publish(t testing.TB) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	hls := func(name string) []string {
 		return []string{
-			"-f", "hls", "-hls_time", "1", "-hls_list_size", "8", "-hls_segment_type", "fmp4", "-hls_flags", "delete_segments+temp_file",
+			"-f", "hls", "-hls_time", "1", "-hls_list_size", "8", "-hls_segment_type", "fmp4", "-hls_flags", "temp_file",
 			"-hls_fmp4_init_filename", name + "-init.mp4", "-hls_segment_filename", filepath.Join(dir, name+"-%d.m4s"),
 			filepath.Join(dir, name+".m3u8"),
 		}

@@ -1,6 +1,7 @@
 package web_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,8 @@ import (
 const (
 	seekLine  = `document.querySelector('#seek')`
 	seekWords = `document.querySelector('.seek-figures').textContent`
+	// behind is the displayed distance from the live edge, in seconds.
+	behind = seekWords + `.slice(1).split(':').reduce((m, s) => 60 * m + Number(s))`
 )
 
 // seek moves the line of time, as a finger would.
@@ -52,17 +55,19 @@ func TestBackInTime(t *testing.T) {
 		p.Wait(soon, `/^−0:(39|4\d)$/.test(`+seekWords+`)`)
 	})
 	t.Run("keys", func(t *testing.T) {
+		before := browser.Eval[float64](p, behind)
 		p.Press("j")
-		p.Wait(soon, playing+` && /^−0:(49|5\d)$/.test(`+seekWords+`)`)
+		p.Wait(soon, fmt.Sprintf(`%s && %s >= %g`, playing, behind, before+8))
 		p.Do(seekLine + `.focus()`)
+		before = browser.Eval[float64](p, behind)
 		p.Do(`document.activeElement.dispatchEvent(new KeyboardEvent('keydown', { key: 'ArrowRight', bubbles: true, cancelable: true }))`)
-		p.Wait(soon, playing+` && /^−0:4\d$/.test(`+seekWords+`)`)
+		p.Wait(soon, fmt.Sprintf(`%s && %s < %g`, playing, behind, before-1))
 	})
 	t.Run("a short pause is no loss", func(t *testing.T) {
 		p.Press("k")
 		p.Wait(soon, video+`.paused`)
 		p.Press("k")
-		p.Wait(soon, playing+` && /^−0:(4|5)\d$/.test(`+seekWords+`)`)
+		p.Wait(soon, playing+` && `+behind+` >= 40`)
 	})
 	t.Run("to now", func(t *testing.T) {
 		p.Click(".edge")

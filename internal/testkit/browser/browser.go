@@ -9,6 +9,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"os/exec"
 	"strings"
 	"sync"
 	"testing"
@@ -56,7 +57,12 @@ var shared struct {
 // its own cookies, storage and cache. The package's TestMain must call CloseShared.
 func Shared(tb testing.TB) *Browser {
 	tb.Helper()
-	path := testenv.Program(tb, "chromium")
+	// The headless shell has no browser UI to build and draw for each page, so it uses less CPU.
+	// Debian's wrapper script in PATH does not exec it, and would leave it running after a crash.
+	path, err := exec.LookPath("/usr/lib/chromium/chromium-headless-shell")
+	if err != nil {
+		path = testenv.Program(tb, "chromium")
+	}
 	shared.once.Do(func() { shared.browser, shared.err = launch(path, nil) })
 	if shared.err != nil {
 		tb.Fatal(shared.err)

@@ -18,6 +18,7 @@ import (
 
 	"shoal/internal/live/encoder"
 	"shoal/internal/testkit/browser"
+	"shoal/internal/testkit/testenv"
 )
 
 // The pictures of a clip, in pixels. The number is a row of square blocks along the upper edge.
@@ -42,7 +43,7 @@ func Clip(tb testing.TB, length time.Duration, rate, keyframeDistance int) *enco
 	if frames >= Most {
 		tb.Fatalf("a clip has at most %d pictures, not %d", Most-1, frames)
 	}
-	cmd := exec.CommandContext(tb.Context(), "ffmpeg", "-v", "error",
+	cmd := exec.CommandContext(tb.Context(), testenv.Program(tb, "ffmpeg"), "-v", "error",
 		"-f", "rawvideo", "-pix_fmt", "gray", "-s", fmt.Sprintf("%dx%d", width, height), "-r", strconv.Itoa(rate), "-i", "-",
 		"-f", "lavfi", "-i", "sine=frequency=330:sample_rate=48000", "-shortest",
 		"-c:v", "libx264", "-preset", "ultrafast", "-tune", "zerolatency", "-pix_fmt", "yuv420p", "-b:v", "1200k",
