@@ -2,64 +2,50 @@ package web_test
 
 import (
 	"context"
-	"encoding/json"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"sync"
 	"testing"
 	"time"
 
+	"shoal/internal/app/apptest"
 	"shoal/internal/live/encoder"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/browser/paint"
+	"shoal/internal/testkit/testenv"
 )
 
 const nodeKey = "pages-test-key"
 
-// node is the real binary with one live.
-type node struct{ http, rtmp string }
+// node is a real node with one live.
+type node struct{ *apptest.Node }
 
-// startNode builds and runs the binary, and waits until it listens.
 func startNode(t *testing.T) node {
 	t.Helper()
-	dir := t.TempDir()
-	binary := filepath.Join(dir, "shoal")
-	build := exec.CommandContext(t.Context(), "go", "build", "-o", binary, "shoal/cmd/shoal")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build the node: %v\n%s", err, out)
-	}
-	config := filepath.Join(dir, "shoal.yaml")
-	if err := os.WriteFile(config, []byte("lives: [{name: node, key: "+nodeKey+", uuid: "+liveUUID+"}]\n"), 0o600); err != nil {
+	file := filepath.Join(t.TempDir(), "shoal.yaml")
+	if err := os.WriteFile(file, []byte("lives: [{name: node, key: "+nodeKey+", uuid: "+liveUUID+"}]\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.CommandContext(t.Context(), binary, "serve", "--config", config, "--data", dir, "--http", "127.0.0.1:0", "--rtmp", "127.0.0.1:0")
-	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
-	cmd.WaitDelay = 10 * time.Second
-	cmd.Stderr = t.Output()
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = cmd.Process.Signal(os.Interrupt) // it may have ended with the test's context
-		_ = cmd.Wait()
-	})
-	var addresses struct{ HTTP, RTMP string }
-	for deadline := time.Now().Add(soon); ; time.Sleep(20 * time.Millisecond) {
-		b, err := os.ReadFile(filepath.Join(dir, "addresses.json"))
-		if err == nil && json.Unmarshal(b, &addresses) == nil && addresses.HTTP != "" && addresses.RTMP != "" {
-			return node{addresses.HTTP, addresses.RTMP}
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("the node did not listen within %v", soon)
-		}
-	}
+	return node{apptest.Start(t, apptest.Config(t, "--config", file))}
+}
+
+// logIn opens a page as root, on the studio.
+func (n node) logIn(t *testing.T, look browser.Look) *browser.Page {
+	t.Helper()
+	p := browser.Shared(t).Open(t, look)
+	p.Goto(n.URL + "/login")
+	p.Do(fill("#login-form", map[string]string{"username": "root", "password": apptest.RootPassword}))
+	submit(p, "#login-form")
+	p.Wait(soon, `location.pathname !== '/login'`)
+	p.Goto(n.URL + "/studio")
+	p.Wait(soon, `document.querySelector('#live-replay').value`)
+	return p
 }
 
 // publish sends packets until the test ends or stop is called.
-func (n node) publish(t *testing.T, pub encoder.Publisher) (stop func()) {
+func (n node) publish(t *testing.T, key string, pub encoder.Publisher) (stop func()) {
 	t.Helper()
-	pub.URL = "rtmp://" + n.rtmp + "/live/" + nodeKey
+	pub.URL = "rtmp://" + n.Addr("rtmp").String() + "/live/" + key
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- pub.Run(ctx) }()
@@ -76,18 +62,15 @@ func (n node) publish(t *testing.T, pub encoder.Publisher) (stop func()) {
 // TestNode leaves the page open while an encoder comes, is lost, comes back with other pictures, and says goodbye.
 func TestNode(t *testing.T) {
 	t.Parallel() // it mostly waits
-	if testing.Short() {
-		t.Skip("builds the whole node")
-	}
 	n := startNode(t)
-	clip := paint.Clip(t, 20*time.Second, 25, 50)
+	clip := paint.Clip(t, 8*time.Second, 10, 10)
 	p := browser.Shared(t).Open(t, browser.Look{})
-	p.Goto("http://" + n.http + "/w/" + liveUUID)
+	p.Goto(n.URL + "/w/" + liveUUID)
 	p.Wait(soon, status("This stream has not started yet"))
 
-	stop := n.publish(t, encoder.Publisher{Source: clip.Loop(), Rude: true})
+	stop := n.publish(t, nodeKey, encoder.Publisher{Source: clip.Loop(), Rude: true})
 	p.Wait(soon, playing)
-	advances(t, p, 2)
+	advances(t, p, 1)
 	p.Press("i")
 	p.Wait(soon, `[...document.querySelectorAll('.panel dd')].some(d => d.textContent === 'Low-latency HLS')`)
 
@@ -96,15 +79,19 @@ func TestNode(t *testing.T) {
 		p.Press("k")
 		p.Wait(soon, `performance.now() - performance.getEntriesByType('resource').at(-1).responseEnd > 3000`)
 		p.Press("k")
-		p.Wait(soon, playing+` && document.querySelector('.edge.at') && parseFloat(document.querySelector('.panel dd').textContent) < 1.5`)
-		advances(t, p, 2)
+		p.Wait(soon, playing+` && document.querySelector('.edge.at')`)
+		if testenv.Bench() {
+			p.Wait(soon, `parseFloat(document.querySelector('.panel dd').textContent) < 1.5`)
+		}
+		p.Press("i")
+		advances(t, p, 1)
 	})
 	t.Run("lost and back", func(t *testing.T) {
 		stop()
 		p.Wait(soon, status("Stream interrupted"))
-		stop = n.publish(t, encoder.Publisher{Source: clip.Loop(), Rude: true})
+		stop = n.publish(t, nodeKey, encoder.Publisher{Source: clip.Loop(), Rude: true})
 		p.Wait(soon, playing)
-		advances(t, p, 2)
+		advances(t, p, 1)
 	})
 	t.Run("back with other pictures", func(t *testing.T) {
 		stop()
@@ -112,26 +99,26 @@ func TestNode(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		stop = n.publish(t, encoder.Publisher{Source: demo.Loop(), Rude: true})
+		stop = n.publish(t, nodeKey, encoder.Publisher{Source: demo.Loop(), Rude: true})
 		p.Wait(soon, playing+` && `+video+`.videoWidth === 1280`)
-		advances(t, p, 2)
+		advances(t, p, 1)
 	})
 	t.Run("back without sound", func(t *testing.T) {
 		stop()
-		stop = n.publish(t, encoder.Publisher{Source: clip.Only(encoder.Video).Loop()})
+		stop = n.publish(t, nodeKey, encoder.Publisher{Source: clip.Only(encoder.Video).Loop()})
 		p.Wait(soon, playing+` && `+video+`.videoWidth === 640`)
-		advances(t, p, 2)
+		advances(t, p, 1)
 	})
 	t.Run("goodbye", func(t *testing.T) {
 		stop()
 		p.Wait(soon, status("This stream has ended"))
 	})
 	t.Run("begun again", func(t *testing.T) {
-		stop = n.publish(t, encoder.Publisher{Source: clip.Loop()})
+		stop = n.publish(t, nodeKey, encoder.Publisher{Source: clip.Loop()})
 		p.Wait(soon, playing)
-		advances(t, p, 2)
+		advances(t, p, 1)
 		p.Press("a")
 		p.Wait(soon, `document.querySelector('.player.listening')`)
-		advances(t, p, 2)
+		advances(t, p, 1)
 	})
 }

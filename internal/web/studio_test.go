@@ -103,6 +103,11 @@ func TestStudio(t *testing.T) {
 			w.locked(func() { data = w.posters[uuid] })
 			return data
 		}
+		p.Wait(soon, video+`.played.end(`+video+`.played.length - 1) - `+video+`.played.start(0) > 11`) // two capture intervals
+		if len(poster()) != 0 {
+			t.Error("a frame of a password-protected stream was uploaded")
+		}
+		s.change(uuid, func(l *live) { l.Privacy = public })
 		for deadline := time.Now().Add(soon); len(poster()) == 0; time.Sleep(20 * time.Millisecond) {
 			if time.Now().After(deadline) {
 				t.Fatal("no poster was sent")

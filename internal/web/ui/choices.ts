@@ -18,7 +18,7 @@ const privacyHints: Record<Privacy, Key> = {
   5: "privacy.protected.hint",
 };
 
-function option(value: string, words: Key): HTMLOptionElement {
+export function option(value: string, words: Key): HTMLOptionElement {
   const node = el("option", { value });
   say(node, words);
   return node;
@@ -99,7 +99,6 @@ export class LiveSettings {
   ) {
     const save = field(form, "save");
     const replay = field<HTMLSelectElement>(form, "replayPrivacy");
-    fillPrivacies(replay, set?.replaySettings.privacy ?? privacy.public, false);
     if (set) {
       find<HTMLInputElement>(`[name=kind][value=${set.permanentLive ? "permanent" : "short"}]`, form).checked = true;
       find<HTMLInputElement>(`[name=takeover][value="${set.takeover}"]`, form).checked = true;
@@ -122,7 +121,6 @@ export class LiveSettings {
     return {
       permanentLive: data.get("kind") === "permanent",
       saveReplay: data.has("save"),
-      replaySettings: { privacy: Number(data.get("replayPrivacy")) as Privacy },
       takeover: Number(data.get("takeover")),
     };
   }

@@ -43,6 +43,8 @@ export interface Studio {
   permanent: boolean;
   saveReplay: boolean;
   replayPrivacy: Privacy;
+  replayFollowsStream: boolean;
+  replayMorePublic: boolean;
   /** Set up by the configuration of the node: only that changes it. */
   declared: boolean;
 }

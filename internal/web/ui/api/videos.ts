@@ -120,7 +120,9 @@ export function putPoster(ref: string, picture: Blob, auto = false): Promise<voi
 export interface LiveSetting {
   permanentLive: boolean;
   saveReplay: boolean;
-  replaySettings: { privacy: Privacy };
+  /** Set at most one of these two. With neither, a new stream's replay follows the stream. */
+  replaySettings?: { privacy: Privacy };
+  replayFollowsStream?: true;
   /** 0: a second encoder is refused, 1: it takes over. */
   takeover: number;
 }
@@ -134,6 +136,10 @@ export interface NewLive extends LiveSetting {
 
 export async function createLive(live: NewLive): Promise<{ uuid: string }> {
   return (await call<{ video: { uuid: string } }>("POST", "/api/v1/videos/live", { json: { ...live, latencyMode: 1 } })).video;
+}
+
+export async function isReplayMorePublic(ref: string): Promise<boolean> {
+  return (await call<{ shoal: { replayMorePublic: boolean } }>("GET", path`/api/v1/videos/live/${ref}`)).shoal.replayMorePublic;
 }
 
 export function changeLive(ref: string, setting: Partial<LiveSetting>): Promise<void> {

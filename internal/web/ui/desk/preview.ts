@@ -1,6 +1,6 @@
 // Preview shows the organizer what viewers see, without sound, and gives the live a poster where nobody else does: a frame
 // of what is played here. It is loaded when there is something to see.
-import { isPoster, type Live } from "../api/lives.ts";
+import { isPoster, privacy, type Live } from "../api/lives.ts";
 import { putPoster } from "../api/videos.ts";
 import { el } from "../dom.ts";
 import { Player } from "../player/player.ts";
@@ -43,6 +43,7 @@ export class Preview {
   private async look(): Promise<void> {
     const { video, live } = this;
     if (!this.wanted || !live || isPoster(live.poster) || video.paused || video.videoWidth === 0 || video.played.length === 0) return;
+    if (live.privacy !== privacy.public) return; // a thumbnail would outlive the restriction
     if (video.played.end(video.played.length - 1) - video.played.start(0) < settled - 1) return;
     const picture = draw(video);
     if (!picture || ++this.tries > mostTries) {

@@ -1,9 +1,9 @@
 // The desk of one live (/studio/UUID): how it goes, what goes into the encoder, and how it ends.
 import { failed } from "../api/call.ts";
-import { getLive } from "../api/lives.ts";
+import { getLive, privacy } from "../api/lives.ts";
 import { endBroadcast, getStudio, type Studio } from "../api/studio.ts";
 import { changeLive } from "../api/videos.ts";
-import { LiveSettings } from "../choices.ts";
+import { LiveSettings, privacyWords } from "../choices.ts";
 import { confirmed } from "../confirm.ts";
 import { Encoder } from "../desk/encoder.ts";
 import { Health } from "../desk/health.ts";
@@ -12,7 +12,8 @@ import { el, find, refill } from "../dom.ts";
 import { figures } from "../duration.ts";
 import { explain, showFailure } from "../failure.ts";
 import { onSubmit } from "../form.ts";
-import { bytes, count, hush, say, span, time, type Args, type Key } from "../i18n.ts";
+import { bytes, count, hush, say, span, t, time, type Args, type Key } from "../i18n.ts";
+import { ReplayPrivacyField } from "../replayprivacy.ts";
 import { showCode } from "../share.ts";
 import "../words/studio.ts";
 import { nameTab, part, startMyPage, whileSeen } from "./common.ts";
@@ -25,6 +26,7 @@ const ref = part(2);
 const announce = find("#announce");
 const encoder = new Encoder(ref);
 const health = new Health((words, args) => tell(words, args));
+const replayPrivacy = new ReplayPrivacyField(find<HTMLFormElement>("#settings-form"));
 let preview: Promise<Preview> | undefined;
 let studio: Studio | undefined;
 let settingsOf = "";
@@ -116,6 +118,7 @@ function show(s: Studio): void {
   health.show(s);
   showRecording(s);
   showSettings(s);
+  showReplayPrivacy(s);
   void showPreview(s);
 }
 
@@ -156,7 +159,7 @@ function showRecording({ recording: r, saveReplay, state }: Studio): void {
 
 function showSettings(s: Studio): void {
   const form = find<HTMLFormElement>("#settings-form");
-  const set = { permanentLive: s.permanent, saveReplay: s.saveReplay, replaySettings: { privacy: s.replayPrivacy }, takeover: s.takeover };
+  const set = { permanentLive: s.permanent, saveReplay: s.saveReplay, takeover: s.takeover };
   const now = JSON.stringify(set);
   if (now !== settingsOf && !form.contains(document.activeElement)) {
     settingsOf = now;
@@ -169,11 +172,29 @@ function showSettings(s: Studio): void {
   say(locked, s.declared ? "live.declared" : "live.settings.running");
   find("#settings").hidden = over;
   for (const field of form.querySelectorAll<HTMLFieldSetElement>("fieldset")) {
-    // While it runs, only what becomes of a second encoder can be changed.
+    // While it runs, only the takeover fieldset can be changed.
     field.disabled = s.declared || (running && field.querySelector("[name=takeover]") === null);
   }
   find("[type=submit]", form).hidden = s.declared;
 }
+
+function showReplayPrivacy(s: Studio): void {
+  replayPrivacy.show(s);
+  find("#replay-warning").hidden = !s.replayMorePublic || s.state === "replay";
+  say(find("#replay-warning p"), "live.replay.warning", { stream: t(privacyWords[s.live.privacy ?? privacy.public]), replay: t(privacyWords[s.replayPrivacy]) });
+}
+
+find("#replay-warning button").addEventListener("click", async () => {
+  try {
+    await changeLive(ref, { replayFollowsStream: true });
+    replayPrivacy.markSaved();
+    find("#name").focus(); // the button is about to be hidden
+    tell("form.saved");
+    await look();
+  } catch (e) {
+    showFailure(find("#failure"), e);
+  }
+});
 
 let settings: LiveSettings | undefined;
 onSubmit(find<HTMLFormElement>("#settings-form"), {
@@ -181,7 +202,9 @@ onSubmit(find<HTMLFormElement>("#settings-form"), {
     if (!settings || !studio) return;
     const { takeover } = settings.value;
     const running = studio.state === "live" || studio.state === "interrupted";
-    await changeLive(ref, running ? { takeover } : settings.value);
+    await changeLive(ref, { ...(running ? { takeover } : settings.value), ...replayPrivacy.change });
+    replayPrivacy.markSaved();
+    await look();
   },
   done: "form.saved",
 });

@@ -2,7 +2,7 @@
 import { getSettings } from "../api/admin.ts";
 import { privacy } from "../api/lives.ts";
 import { role } from "../api/session.ts";
-import { createLive, getMyVideos, type Video } from "../api/videos.ts";
+import { createLive, getMyVideos, isReplayMorePublic, type Video } from "../api/videos.ts";
 import { fillChannels, LiveSettings, PrivacyChoice } from "../choices.ts";
 import { el, find } from "../dom.ts";
 import { showFailure } from "../failure.ts";
@@ -10,6 +10,7 @@ import { field, onSubmit } from "../form.ts";
 import { say } from "../i18n.ts";
 import { keyed } from "../keyed.ts";
 import { pageOf, showPager } from "../pager.ts";
+import { ReplayPrivacyField } from "../replayprivacy.ts";
 import { row } from "../row.ts";
 import "../words/studio.ts";
 import { startMyPage, whileSeen } from "./common.ts";
@@ -23,8 +24,17 @@ const page = pageOf(location.search);
 const show = keyed<Video>(find("#lives"), (v) => v.uuid, (v) => {
   const watch = el("a", { class: "button", href: `/w/${v.uuid}` });
   say(watch, "card.watch");
-  return row(v, `/studio/${v.uuid}`, watch);
+  const item = row(v, `/studio/${v.uuid}`, watch);
+  if (v.privacy.id !== privacy.public) void warnAboutReplay(v.uuid, find(".row-text", item.node));
+  return item;
 });
+
+async function warnAboutReplay(uuid: string, place: HTMLElement): Promise<void> {
+  if (!(await isReplayMorePublic(uuid).catch(() => false))) return;
+  const warning = el("p", { class: "outcome bad" });
+  say(warning, "live.replay.warning.short");
+  place.append(warning);
+}
 
 async function look(): Promise<void> {
   try {
@@ -43,6 +53,7 @@ const form = find<HTMLFormElement>("#create-form");
 fillChannels(field<HTMLSelectElement>(form, "channel"), me.channels);
 const who = new PrivacyChoice(form, privacy.public, false);
 const settings = new LiveSettings(form);
+const replayPrivacy = new ReplayPrivacyField(form);
 if (me.role === role.admin) {
   // Others learn it from the refusal.
   void getSettings()
@@ -62,6 +73,7 @@ onSubmit(form, {
       privacy: who.value,
       ...(passwords ? { videoPasswords: passwords } : {}),
       ...settings.value,
+      ...replayPrivacy.change,
     });
     location.assign(`/studio/${uuid}`);
   },

@@ -1,0 +1,25 @@
+package web_test
+
+import (
+	"testing"
+
+	"shoal/internal/testkit/browser"
+)
+
+func TestServerErrorsAreTranslated(t *testing.T) {
+	t.Parallel()
+	n := startNode(t)
+	p := n.logIn(t, browser.Look{Language: "fr"})
+	p.Goto(n.URL + "/my/mutes")
+	p.Wait(soon, `document.querySelector('#mute-form .outcome')`)
+	for _, tt := range []struct{ name, want string }{
+		{"not a name", "Le serveur a refusé la requête. Vérifiez votre saisie et réessayez."}, // no code
+		{"root", "Vous ne pouvez pas silencer votre propre compte."},
+	} {
+		p.Do(fill("#mute-form", map[string]string{"name": tt.name}))
+		submit(p, "#mute-form")
+		p.Wait(soon, outcome("#mute-form", tt.want))
+	}
+	p.Do(`{ const s = document.querySelector('#language'); s.value = 'en'; s.dispatchEvent(new Event('change')); }`)
+	p.Wait(soon, outcome("#mute-form", "You cannot mute yourself."))
+}

@@ -1,0 +1,76 @@
+package web_test
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"shoal/internal/live/encoder"
+	"shoal/internal/testkit/browser"
+	"shoal/internal/testkit/browser/paint"
+)
+
+func TestReplayPrivacy(t *testing.T) {
+	t.Parallel()
+	const (
+		sameAsStream = `document.querySelector('#live-replay').selectedOptions[0].text === 'Same as the stream'`
+		warning      = `document.querySelector('#replay-warning').checkVisibility()`
+		state        = `document.querySelector('#state').dataset.state`
+	)
+	n := startNode(t)
+	p := n.logIn(t, browser.Look{Width: 360, Height: max(740, *height), Phone: true})
+	save := func(values map[string]string) {
+		t.Helper()
+		p.Do(fill("#settings-form", values))
+		submit(p, "#settings-form")
+		p.Wait(soon, outcome("#settings-form", "Saved."))
+	}
+
+	// A private stream gets a private replay by default.
+	p.Wait(soon, sameAsStream)
+	p.Do(fill("#create-form", map[string]string{"name": "Rehearsal", "privacy": "3"}))
+	submit(p, "#create-form")
+	p.Wait(soon, state+` === 'waiting' && `+sameAsStream+` && !`+warning)
+	uuid := browser.Eval[string](p, `location.pathname.split('/')[2]`)
+	studio := `fetch('/api/v1/shoal/studio/` + uuid + `').then((r) => r.json())`
+	wantPrivateReplay := func() {
+		t.Helper()
+		if got := browser.Eval[int](p, studio+`.then((s) => s.replayPrivacy)`); got != private {
+			t.Fatalf("replay privacy = %d, want %d", got, private)
+		}
+	}
+	wantPrivateReplay()
+
+	// Saving the form does not undo a restriction that was made elsewhere.
+	save(map[string]string{"replayPrivacy": "1"})
+	p.Do(`fetch('/api/v1/videos/live/` + uuid + `', {
+		method: 'PUT', headers: { 'Content-Type': 'application/json' }, body: '{"replayFollowsStream":true}',
+	})`)
+	save(map[string]string{})
+	wantPrivateReplay()
+
+	// A more public replay is flagged in the list and on the stream's page.
+	save(map[string]string{"replayPrivacy": "1"})
+	p.Goto(n.URL + "/studio")
+	p.Wait(soon, outcome(`[data-uuid="`+uuid+`"]`, "The replay will be more public than this stream."))
+	look(t, p, "replay-warning-list")
+	p.Goto(n.URL + "/studio/" + uuid)
+	p.Wait(soon, warning+` && document.querySelector('#replay-warning p').textContent.endsWith('Stream: Private. Replay: Public.')`)
+	look(t, p, "replay-warning")
+	for _, finding := range browser.Eval[[]string](p, audit) {
+		t.Error(finding)
+	}
+
+	// The warning's button works during the broadcast, and the replay ends up private.
+	key := browser.Eval[string](p, studio+`.then((s) => s.streamKey)`)
+	stop := n.publish(t, key, encoder.Publisher{Source: paint.Clip(t, 4*time.Second, 10, 10).Loop()})
+	p.Wait(soon, state+` === 'live' && `+playing)
+	p.Click("#replay-warning button")
+	p.Wait(soon, sameAsStream+` && !`+warning)
+	advances(t, p, 2)
+	stop()
+	p.Wait(soon, state+` === 'replay'`)
+	if got := get(t, n.URL+"/api/v1/videos/"+uuid).StatusCode; got != http.StatusUnauthorized {
+		t.Errorf("anonymous request for the replay: status %d, want 401", got)
+	}
+}
