@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"log/slog"
 	"os"
@@ -17,13 +16,7 @@ import (
 	"shoal/cluster/state"
 )
 
-// raced says whether the race detector watches.
-var raced bool
-
-var soak = flag.Bool("soak", false, "run the long tests in full")
-
 func TestMain(m *testing.M) {
-	flag.Parse()
 	if folder := os.Getenv(writerVariable); folder != "" {
 		os.Exit(writer(folder))
 	}

@@ -8,87 +8,96 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"shoal/cluster/state"
+	"shoal/internal/testkit/testenv"
 )
 
 // TestTheLeaderIsLost measures the time from there to the next change, taken by a node that did not lead.
 func TestTheLeaderIsLost(t *testing.T) {
-	c := several(t, 3, nil)
-	rounds := roundsOf(8, 20)
-	var times []time.Duration
-	for round := range rounds {
-		lost := c.leader()
-		n := c.nodes[c.other(lost)]
-		began := time.Now()
-		var stopped sync.WaitGroup
-		stopped.Go(func() { c.stop(lost) })
-		if _, err := n.Propose(t.Context(), put{"a", fmt.Sprint(round)}); err != nil {
-			t.Fatal(err)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := several(t, 3, nil)
+		rounds := testenv.Scale(8, 20)
+		var times []time.Duration
+		for round := range rounds {
+			lost := c.leader()
+			n := c.nodes[c.other(lost)]
+			began := time.Now()
+			var stopped sync.WaitGroup
+			stopped.Go(func() { c.stop(lost) })
+			if _, err := n.Propose(t.Context(), put{"a", fmt.Sprint(round)}); err != nil {
+				t.Fatal(err)
+			}
+			times = append(times, time.Since(began))
+			stopped.Wait()
+			c.start(lost)
+			ready(t, c.nodes[lost])
+			if v := get(t, c.nodes[lost], "a"); v != fmt.Sprint(round) {
+				t.Errorf("the node that was lost reads %q", v)
+			}
 		}
-		times = append(times, time.Since(began))
-		stopped.Wait()
-		c.start(lost)
-		ready(t, c.nodes[lost])
-		if v := get(t, c.nodes[lost], "a"); v != fmt.Sprint(round) {
-			t.Errorf("the node that was lost reads %q", v)
+		c.same()
+		slices.Sort(times)
+		p50, worst := times[(len(times)-1)/2], times[len(times)-1]
+		t.Logf("from the loss to the next change: p50 %v, at worst %v of %d", p50, worst, len(times))
+		if p50 > 1500*time.Millisecond || worst > 3*time.Second {
+			t.Errorf("from the loss to the next change: %v", times)
 		}
-	}
-	c.same()
-	slices.Sort(times)
-	p50, worst := times[(len(times)-1)/2], times[len(times)-1]
-	t.Logf("from the loss to the next change: p50 %v, at worst %v of %d", p50, worst, len(times))
-	if p50 > 1500*time.Millisecond || worst > 3*time.Second {
-		t.Errorf("from the loss to the next change: %v", times)
-	}
+	})
 }
 
 // TestWritersThroughFaults has writers on all nodes while leaders are cut off, both ways and one: what is acknowledged is there,
 // once.
 func TestWritersThroughFaults(t *testing.T) {
 	t.Parallel()
-	c := several(t, 3, nil)
-	ctx, cancel := context.WithCancel(t.Context())
-	var wg sync.WaitGroup
-	var done, maybe [3]atomic.Int64
-	for i, n := range c.nodes {
-		wg.Go(func() {
-			for ctx.Err() == nil {
-				// Each set adds one to how often the key was set.
-				_, err := n.Propose(context.Background(), put{fmt.Sprint(i), "v"})
-				switch {
-				case err == nil:
-					done[i].Add(1)
-				case errors.Is(err, state.ErrUnknownOutcome):
-					maybe[i].Add(1)
+	synctest.Test(t, func(t *testing.T) {
+		c := several(t, 3, nil)
+		ctx, cancel := context.WithCancel(t.Context())
+		var wg sync.WaitGroup
+		var done, maybe [3]atomic.Int64
+		for i, n := range c.nodes {
+			wg.Go(func() {
+				for ctx.Err() == nil {
+					time.Sleep(time.Millisecond) // lets the fake clock advance
+					// Each set adds one to how often the key was set.
+					_, err := n.Propose(context.Background(), put{fmt.Sprint(i), "v"})
+					switch {
+					case err == nil:
+						done[i].Add(1)
+					case errors.Is(err, state.ErrUnknownOutcome):
+						maybe[i].Add(1)
+					}
 				}
+			})
+		}
+		for round := range testenv.Scale(3, 15) {
+			time.Sleep(30 * time.Millisecond) // until changes are in flight
+			i := c.leader()
+			// A leader that hears nobody steps down; one that nobody hears is replaced.
+			from, to := round%3 != 1, round%3 != 2
+			c.cut(true, i, from, to)
+			before := done[(i+1)%3].Load() + done[(i+2)%3].Load()
+			waitFor(t, func() bool { return done[(i+1)%3].Load()+done[(i+2)%3].Load() > before+5 })
+			c.cut(false, i, true, true)
+			c.leader()
+		}
+		cancel()
+		wg.Wait()
+		c.same()
+		for i := range c.nodes {
+			var times int64
+			if err := c.nodes[0].Read(t.Context(), func(q state.Querier) error {
+				return q.QueryRowContext(t.Context(), `SELECT coalesce(max(times), 0) FROM pair WHERE key = ?`, fmt.Sprint(i)).Scan(&times)
+			}); err != nil {
+				t.Fatal(err)
 			}
-		})
-	}
-	for round := range roundsOf(3, 15) {
-		i := c.leader()
-		// A leader that hears nobody steps down; one that nobody hears is replaced.
-		from, to := round%3 != 1, round%3 != 2
-		c.cut(true, i, from, to)
-		before := done[(i+1)%3].Load() + done[(i+2)%3].Load()
-		waitFor(t, func() bool { return done[(i+1)%3].Load()+done[(i+2)%3].Load() > before+5 })
-		c.cut(false, i, true, true)
-		c.leader()
-	}
-	cancel()
-	wg.Wait()
-	c.same()
-	for i := range c.nodes {
-		var times int64
-		if err := c.nodes[0].Read(t.Context(), func(q state.Querier) error {
-			return q.QueryRowContext(t.Context(), `SELECT coalesce(max(times), 0) FROM pair WHERE key = ?`, fmt.Sprint(i)).Scan(&times)
-		}); err != nil {
-			t.Fatal(err)
+			if lo, hi := done[i].Load(), done[i].Load()+maybe[i].Load(); times < lo || times > hi {
+				t.Errorf("node %d: made %d times, acknowledged %d, unknown %d", i, times, lo, maybe[i].Load())
+			}
+			t.Logf("node %d: acknowledged %d, unknown %d", i, done[i].Load(), maybe[i].Load())
 		}
-		if lo, hi := done[i].Load(), done[i].Load()+maybe[i].Load(); times < lo || times > hi {
-			t.Errorf("node %d: made %d times, acknowledged %d, unknown %d", i, times, lo, maybe[i].Load())
-		}
-		t.Logf("node %d: acknowledged %d, unknown %d", i, done[i].Load(), maybe[i].Load())
-	}
+	})
 }

@@ -7,14 +7,24 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"shoal/cluster/internal/smalldisk"
 	"shoal/cluster/state"
 )
 
+// onSmallDisk runs test on a fake clock, in a process of its own with a disk of the given size.
+func onSmallDisk(t *testing.T, bytes int64, test func(t *testing.T, folder string)) {
+	t.Helper()
+	t.Parallel()
+	smalldisk.Run(t, bytes, func(t *testing.T, folder string) {
+		synctest.Test(t, func(t *testing.T) { test(t, folder) })
+	})
+}
+
 func TestChangesAreRefusedBeforeTheDiskIsFull(t *testing.T) {
-	smalldisk.Run(t, 24<<20, func(t *testing.T, folder string) {
+	onSmallDisk(t, 24<<20, func(t *testing.T, folder string) {
 		n := start(t, folder)
 		set(t, n, "a", "1")
 		relief := smalldisk.Fill(t, folder)
@@ -57,7 +67,7 @@ func fillUp(t *testing.T, n *Node) (acknowledged int) {
 }
 
 func TestWritesGoOnWhenAFullDiskHasRoomAgain(t *testing.T) {
-	smalldisk.Run(t, 24<<20, func(t *testing.T, folder string) {
+	onSmallDisk(t, 24<<20, func(t *testing.T, folder string) {
 		n := start(t, folder)
 		for range 3 {
 			relief := smalldisk.Fill(t, folder)
@@ -104,7 +114,7 @@ func TestWritesGoOnWhenAFullDiskHasRoomAgain(t *testing.T) {
 }
 
 func TestANodeIsClosedWhileTheDiskIsFull(t *testing.T) {
-	smalldisk.Run(t, 24<<20, func(t *testing.T, folder string) {
+	onSmallDisk(t, 24<<20, func(t *testing.T, folder string) {
 		n := start(t, folder)
 		relief := smalldisk.Fill(t, folder)
 		last := fillUp(t, n)
@@ -124,7 +134,7 @@ func TestANodeIsClosedWhileTheDiskIsFull(t *testing.T) {
 
 // TestAStartOnAFullDisk says what to do, and harms nothing.
 func TestAStartOnAFullDisk(t *testing.T) {
-	smalldisk.Run(t, 24<<20, func(t *testing.T, folder string) {
+	onSmallDisk(t, 24<<20, func(t *testing.T, folder string) {
 		n := start(t, folder)
 		set(t, n, "a", "1")
 		closed(t, n)
@@ -146,7 +156,7 @@ func TestAStartOnAFullDisk(t *testing.T) {
 
 // TestAnElectionOnADiskWithoutRoom waits for room, since raft would panic.
 func TestAnElectionOnADiskWithoutRoom(t *testing.T) {
-	smalldisk.Run(t, 24<<20, func(t *testing.T, folder string) {
+	onSmallDisk(t, 24<<20, func(t *testing.T, folder string) {
 		n := start(t, folder)
 		relief := smalldisk.Fill(t, folder)
 		g := &guardedLog{Store: n.store, n: n, later: func() bool { return false }}

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/testenv"
 )
 
 // idlerVariable makes the test a node that has nothing to do: it names the data folder.
@@ -26,13 +28,8 @@ func TestAnIdleNodeWritesNothing(t *testing.T) {
 		idler(t, data)
 		return
 	}
-	idle := 5 * time.Second
-	if *soak {
-		idle = 130 * time.Second
-	}
-	if testing.Short() {
-		idle = time.Second
-	}
+	t.Parallel()
+	idle := testenv.Scale(5*time.Second, 130*time.Second)
 	data := t.TempDir()
 	folder, pid := filepath.Join(data, folderName), startIdler(t, data)
 	files, bytes := look(t, folder), written(t, pid)
@@ -112,7 +109,7 @@ func written(t *testing.T, pid int) string {
 	t.Helper()
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", pid))
 	if err != nil {
-		t.Skip("the kernel does not count what a process writes:", err)
+		testenv.Missing(t, "per-process I/O accounting: %v", err)
 	}
 	for line := range strings.Lines(string(b)) {
 		if strings.HasPrefix(line, "write_bytes") {

@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"shoal/cluster/state"
+	"shoal/internal/testkit/testenv"
 )
 
 // writerVariable makes the test binary a writer: it names the data folder. The round, and whether the log is to be kept
@@ -68,27 +69,16 @@ func writer(data string) int {
 	return 0
 }
 
-// roundsOf says how often a test kills.
-func roundsOf(some, many int) int {
-	switch {
-	case *soak:
-		return many
-	case testing.Short():
-		return some / 3
-	}
-	return some
-}
-
 // TestKilledAtAnyMoment kills a node again and again while it writes. What was acknowledged is there, what is there was
 // proposed, and the log makes the same state again.
 func TestKilledAtAnyMoment(t *testing.T) {
-	rounds := roundsOf(8, 500)
+	rounds := testenv.Scale(8, 500)
 	for name, c := range map[string]struct {
 		whole string
 		tune  func(*raft.Config)
 	}{"whole log": {"1", keepWhole}, "short log": {"", keepShort}} {
 		t.Run(name, func(t *testing.T) {
-			r := rand.New(rand.NewPCG(5, uint64(len(name))))
+			r := rand.New(rand.NewPCG(testenv.Seed(t, 5), uint64(len(name))))
 			data := t.TempDir()
 			acknowledged := map[string]string{}
 			writes, least := 0, 0
@@ -136,12 +126,16 @@ func TestKilledAtAnyMoment(t *testing.T) {
 
 // TestKilledWhileItStartsForTheFirstTime kills nodes that make their files.
 func TestKilledWhileItStartsForTheFirstTime(t *testing.T) {
-	rounds := roundsOf(10, 500)
-	r := rand.New(rand.NewPCG(6, 7))
+	rounds := testenv.Scale(10, 500)
+	r := rand.New(rand.NewPCG(testenv.Seed(t, 6), 7))
+	// Spread the kills over a whole first start, however long that takes on this machine.
+	began := time.Now()
+	killed(t, t.TempDir(), 2, 0, roundVariable+"=1")
+	startup := time.Since(began)
 	opened, acknowledged := 0, 0
 	for range rounds {
 		data := t.TempDir()
-		lines := killed(t, data, 0, time.Duration(r.Int64N(int64(60*time.Millisecond))), roundVariable+"=1")
+		lines := killed(t, data, 0, time.Duration(r.Int64N(int64(startup))), roundVariable+"=1")
 		opened += min(len(lines), 1)
 		n := start(t, data)
 		for _, line := range lines[min(len(lines), 1):] {

@@ -5,15 +5,18 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/anishathalye/porcupine"
 
 	"shoal/cluster/state"
+	"shoal/internal/testkit/testenv"
 )
 
 // change puts a value in the place of another, and says whether that was there.
@@ -75,12 +78,12 @@ var registers = porcupine.Model{
 }
 
 // forever is when an operation of unknown outcome has ended.
-const forever = int64(time.Hour)
+const forever = math.MaxInt64
 
 // history is what clients have done.
 type history struct {
 	mu          sync.Mutex
-	began       time.Time
+	clock       atomic.Int64          // orders events, many of which share one instant of fake time
 	certain     []porcupine.Operation // changes, and linearizable reads
 	stale       []porcupine.Operation // reads of a node's own state, as it is
 	done, dunno int
@@ -92,7 +95,7 @@ func (h *history) client(ctx context.Context, id int, at func(i int) *Node, seed
 	r := rand.New(rand.NewPCG(seed, uint64(id)))
 	last := map[string]string{}
 	for k := 0; ctx.Err() == nil; k++ {
-		time.Sleep(time.Duration(r.IntN(12)) * time.Millisecond)
+		time.Sleep(time.Duration(r.IntN(40)) * time.Millisecond)
 		n := at(r.IntN(3))
 		if n == nil {
 			continue
@@ -100,7 +103,7 @@ func (h *history) client(ctx context.Context, id int, at func(i int) *Node, seed
 		key := fmt.Sprint(r.IntN(5))
 		in := asked{kind: "rwc"[r.IntN(3)], key: key, old: last[key], new: fmt.Sprintf("%d.%d", id, k)}
 		within, stop := context.WithTimeout(context.Background(), 1500*time.Millisecond)
-		called := time.Since(h.began)
+		called := h.clock.Add(1)
 		h.localRead(within, id, n, key)
 		var out came
 		var err error
@@ -116,7 +119,7 @@ func (h *history) client(ctx context.Context, id int, at func(i int) *Node, seed
 			out.changed, err = state.Do[bool](within, n, change{key, in.old, in.new})
 		}
 		stop()
-		returned := int64(time.Since(h.began))
+		returned := h.clock.Add(1)
 		h.mu.Lock()
 		switch {
 		case err == nil:
@@ -133,7 +136,7 @@ func (h *history) client(ctx context.Context, id int, at func(i int) *Node, seed
 			h.refused++ // nothing was done
 		}
 		if err == nil || out.unknown {
-			h.certain = append(h.certain, porcupine.Operation{ClientId: id, Input: in, Call: int64(called), Output: out, Return: returned})
+			h.certain = append(h.certain, porcupine.Operation{ClientId: id, Input: in, Call: called, Output: out, Return: returned})
 		}
 		h.mu.Unlock()
 	}
@@ -141,7 +144,7 @@ func (h *history) client(ctx context.Context, id int, at func(i int) *Node, seed
 
 // localRead notes what a node's own state says.
 func (h *history) localRead(ctx context.Context, id int, n *Node, key string) {
-	called := time.Since(h.began)
+	called := h.clock.Add(1)
 	v, err := valueOf(ctx, n, key)
 	if err != nil {
 		return
@@ -149,7 +152,7 @@ func (h *history) localRead(ctx context.Context, id int, n *Node, key string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.stale = append(h.stale, porcupine.Operation{
-		ClientId: 100 + id, Input: asked{kind: 'r', key: key}, Call: int64(called), Output: came{value: v}, Return: int64(time.Since(h.began)),
+		ClientId: 100 + id, Input: asked{kind: 'r', key: key}, Call: called, Output: came{value: v}, Return: h.clock.Add(1),
 	})
 }
 
@@ -164,66 +167,62 @@ func valueOf(ctx context.Context, n *Node, key string) (v string, err error) {
 // The history must be one of registers; with reads of the nodes' own states it must not, or the test would see nothing.
 func TestReadsAreLinearizable(t *testing.T) {
 	t.Parallel()
-	length := 8 * time.Second
-	if *soak {
-		length = 30 * time.Second
-	}
-	if testing.Short() {
-		length = 4 * time.Second
-	}
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
-	c := several(t, 3, nil)
-	var live [3]atomic.Pointer[Node]
-	for i, n := range c.nodes {
-		live[i].Store(n)
-	}
-	h := &history{began: time.Now()}
-	ctx, cancel := context.WithCancel(t.Context())
-	var clients sync.WaitGroup
-	for id := range 6 {
-		clients.Go(func() { h.client(ctx, id, func(i int) *Node { return live[i].Load() }, seed) })
-	}
-	r := rand.New(rand.NewPCG(seed, 77))
-	var faults []string
-	for end := time.Now().Add(length); time.Now().Before(end); {
-		time.Sleep(time.Duration(200+r.IntN(500)) * time.Millisecond)
-		i := r.IntN(3)
-		if r.IntN(2) == 0 {
-			i = c.leader()
+	h := &history{}
+	synctest.Test(t, func(t *testing.T) {
+		rounds := testenv.Scale(6, 30)
+		seed := testenv.Seed(t, 1)
+		c := several(t, 3, nil)
+		var live [3]atomic.Pointer[Node]
+		for i, n := range c.nodes {
+			live[i].Store(n)
 		}
-		lasts := time.Duration(300+r.IntN(1200)) * time.Millisecond
-		fault := [...]string{"cut", "unheard", "deaf", "kill", "stall", "transfer"}[r.IntN(6)]
-		switch fault {
-		case "cut", "unheard", "deaf":
-			c.cut(true, i, fault != "deaf", fault != "unheard")
-			time.Sleep(lasts)
-			c.cut(false, i, true, true)
-		case "kill":
-			live[i].Store(nil)
-			c.stop(i)
-			time.Sleep(lasts / 2)
-			c.start(i)
-			live[i].Store(c.nodes[i])
-		case "stall":
-			dog := c.nodes[i].dog // as if a write did not come back
-			dog.count.Add(1)
-			dog.changed()
-			time.Sleep(lasts)
-			dog.count.Add(-1)
-			dog.changed()
-		case "transfer":
-			within, stop := context.WithTimeout(ctx, time.Second)
-			_ = c.nodes[i].TransferLeadership(within, "") // there may be no leader
-			stop()
+		ctx, cancel := context.WithCancel(t.Context())
+		var clients sync.WaitGroup
+		for id := range 6 {
+			clients.Go(func() { h.client(ctx, id, func(i int) *Node { return live[i].Load() }, seed) })
 		}
-		faults = append(faults, fault)
-	}
-	time.Sleep(500 * time.Millisecond)
-	cancel()
-	clients.Wait()
-	c.same()
-	t.Logf("%v: %d done, %d unknown, %d refused", faults, h.done, h.dunno, h.refused)
+		r := rand.New(rand.NewPCG(seed, 77))
+		var faults []string
+		order := r.Perm(6) // even the short run injects every kind of fault
+		for round := range rounds {
+			time.Sleep(time.Duration(200+r.IntN(500)) * time.Millisecond)
+			i := r.IntN(3)
+			if r.IntN(2) == 0 {
+				i = c.leader()
+			}
+			lasts := time.Duration(300+r.IntN(1200)) * time.Millisecond
+			fault := [...]string{"cut", "unheard", "deaf", "kill", "stall", "transfer"}[order[round%6]]
+			switch fault {
+			case "cut", "unheard", "deaf":
+				c.cut(true, i, fault != "deaf", fault != "unheard")
+				time.Sleep(lasts)
+				c.cut(false, i, true, true)
+			case "kill":
+				live[i].Store(nil)
+				c.stop(i)
+				time.Sleep(lasts / 2)
+				c.start(i)
+				live[i].Store(c.nodes[i])
+			case "stall":
+				dog := c.nodes[i].dog // as if a write did not come back
+				dog.count.Add(1)
+				dog.changed()
+				time.Sleep(lasts)
+				dog.count.Add(-1)
+				dog.changed()
+			case "transfer":
+				within, stop := context.WithTimeout(ctx, time.Second)
+				_ = c.nodes[i].TransferLeadership(within, "") // there may be no leader
+				stop()
+			}
+			faults = append(faults, fault)
+		}
+		time.Sleep(500 * time.Millisecond)
+		cancel()
+		clients.Wait()
+		c.same()
+		t.Logf("%v: %d done, %d unknown, %d refused", faults, h.done, h.dunno, h.refused)
+	})
 	if h.done < 100 {
 		t.Errorf("only %d operations worked", h.done)
 	}

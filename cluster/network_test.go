@@ -107,6 +107,12 @@ func (p *pipe) SetWriteDeadline(t time.Time) error {
 
 // Write waits while the way is cut.
 func (p *pipe) Write(b []byte) (int, error) {
+	// Without latency, no fault on a fake clock would hit a message in flight.
+	select {
+	case <-time.After(time.Millisecond):
+	case <-p.closed:
+		return 0, net.ErrClosed
+	}
 	for {
 		changed := p.w.way(p.from, p.to)
 		if changed == nil {

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -36,41 +37,43 @@ func apart(t *testing.T, n *Node) {
 // TestADiskThatStalls makes the leader cut itself off, and another one lead, until the write comes back.
 func TestADiskThatStalls(t *testing.T) {
 	t.Parallel()
-	c := several(t, 3, func(c *trio) { c.config.Stall = 2 * time.Second })
-	i := c.leader()
-	n := c.nodes[i]
-	set(t, n, "a", "1")
-	stalled := make(chan struct{})
-	applying.Store(&gate{func() { <-stalled }}) // a commit that takes its time, on all nodes
-	defer applying.Store(nil)
-	maybe := make(chan error, 1)
-	go func() {
-		_, err := n.Propose(context.Background(), slow{})
-		maybe <- err
-	}()
-	waitFor(t, func() bool {
-		return c.nodes[0].Status().Severed && c.nodes[1].Status().Severed && c.nodes[2].Status().Severed
-	})
-	for _, n := range c.nodes {
+	synctest.Test(t, func(t *testing.T) {
+		c := several(t, 3, func(c *trio) { c.config.Stall = 2 * time.Second })
+		i := c.leader()
+		n := c.nodes[i]
+		set(t, n, "a", "1")
+		stalled := make(chan struct{})
+		applying.Store(&gate{func() { <-stalled }}) // a commit that takes its time, on all nodes
+		defer applying.Store(nil)
+		maybe := make(chan error, 1)
+		go func() {
+			_, err := n.Propose(context.Background(), slow{})
+			maybe <- err
+		}()
+		waitFor(t, func() bool {
+			return c.nodes[0].Status().Severed && c.nodes[1].Status().Severed && c.nodes[2].Status().Severed
+		})
+		for _, n := range c.nodes {
+			apart(t, n)
+		}
+		close(stalled)
+		waitFor(t, func() bool { s := n.Status(); return !s.Severed && s.Leader != "" })
+		if err := <-maybe; err != nil {
+			t.Errorf("the change that stalled: %v", err)
+		}
+		set(t, n, "a", "2")
+		// Now only where it leads.
+		i = c.leader()
+		n = c.nodes[i]
+		done := n.dog.watch("log")
+		waitFor(t, func() bool { return n.Status().Severed })
 		apart(t, n)
-	}
-	close(stalled)
-	waitFor(t, func() bool { s := n.Status(); return !s.Severed && s.Leader != "" })
-	if err := <-maybe; err != nil {
-		t.Errorf("the change that stalled: %v", err)
-	}
-	set(t, n, "a", "2")
-	// Now only where it leads.
-	i = c.leader()
-	n = c.nodes[i]
-	done := n.dog.watch("log")
-	waitFor(t, func() bool { return n.Status().Severed })
-	apart(t, n)
-	set(t, c.nodes[c.leader(i)], "a", "3")
-	done()
-	waitFor(t, func() bool { return !n.Status().Severed })
-	set(t, n, "a", "4")
-	c.same()
+		set(t, c.nodes[c.leader(i)], "a", "3")
+		done()
+		waitFor(t, func() bool { return !n.Status().Severed })
+		set(t, n, "a", "4")
+		c.same()
+	})
 }
 
 // TestALeaderThatBreaks gives way to the others for good.
@@ -97,27 +100,29 @@ func TestALeaderThatBreaks(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := several(t, 3, nil)
-			i := c.leader()
-			n := c.nodes[i]
-			set(t, n, "a", "1")
-			c.same()
-			harm(t, n, c.nodes[c.other(i)])
-			waitFor(t, func() bool { return n.Status().Severed && n.Err() != nil })
-			apart(t, n)
-			n.cutOff() // whoever looks again finds the same
-			apart(t, n)
-			j := c.leader(i)
-			set(t, c.nodes[j], "a", "2")
-			c.stop(i)
-			set(t, c.nodes[j], "a", "3")
+			synctest.Test(t, func(t *testing.T) {
+				c := several(t, 3, nil)
+				i := c.leader()
+				n := c.nodes[i]
+				set(t, n, "a", "1")
+				c.same()
+				harm(t, n, c.nodes[c.other(i)])
+				waitFor(t, func() bool { return n.Status().Severed && n.Err() != nil })
+				apart(t, n)
+				n.cutOff() // whoever looks again finds the same
+				apart(t, n)
+				j := c.leader(i)
+				set(t, c.nodes[j], "a", "2")
+				c.stop(i)
+				set(t, c.nodes[j], "a", "3")
+			})
 		})
 	}
 }
 
 // TestALeaderWithoutRoom gives way to a voter that has some, both before the disk is full and when it is.
 func TestALeaderWithoutRoom(t *testing.T) {
-	smalldisk.Run(t, 48<<20, func(t *testing.T, folder string) {
+	onSmallDisk(t, 48<<20, func(t *testing.T, folder string) {
 		small := true
 		c := several(t, 3, func(c *trio) {
 			c.folder = func() string {
@@ -197,31 +202,33 @@ func TestAMinorityThatIsDamaged(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := several(t, 3, nil)
-			for k := range 5 {
-				set(t, c.nodes[0], fmt.Sprint(k), "a value of some length, so that there is something to find")
-			}
-			c.same()
-			i := 1 + c.other(c.leader(), 0)/2 // one that has joined
-			c.stop(i)
-			harm(t, filepath.Join(c.data[i], folderName))
-			for range 2 {
-				if _, err := c.open(i); err == nil || !strings.Contains(err.Error(), "rejoin the cluster") || !strings.Contains(err.Error(), "do not restore a backup") {
-					t.Fatalf("got %v", err)
+			synctest.Test(t, func(t *testing.T) {
+				c := several(t, 3, nil)
+				for k := range 5 {
+					set(t, c.nodes[0], fmt.Sprint(k), "a value of some length, so that there is something to find")
 				}
-			}
-			n := c.nodes[c.leader(i)]
-			set(t, n, "a", "1")
-			if err := errors.Join(n.Remove(t.Context(), c.ids[i]), os.RemoveAll(filepath.Join(c.data[i], folderName))); err != nil {
-				t.Fatal(err)
-			}
-			before := c.ids[i]
-			c.join(i)
-			if c.ids[i] == before {
-				t.Error("it has its old name")
-			}
-			c.vote(i)
-			c.same()
+				c.same()
+				i := 1 + c.other(c.leader(), 0)/2 // one that has joined
+				c.stop(i)
+				harm(t, filepath.Join(c.data[i], folderName))
+				for range 2 {
+					if _, err := c.open(i); err == nil || !strings.Contains(err.Error(), "rejoin the cluster") || !strings.Contains(err.Error(), "do not restore a backup") {
+						t.Fatalf("got %v", err)
+					}
+				}
+				n := c.nodes[c.leader(i)]
+				set(t, n, "a", "1")
+				if err := errors.Join(n.Remove(t.Context(), c.ids[i]), os.RemoveAll(filepath.Join(c.data[i], folderName))); err != nil {
+					t.Fatal(err)
+				}
+				before := c.ids[i]
+				c.join(i)
+				if c.ids[i] == before {
+					t.Error("it has its old name")
+				}
+				c.vote(i)
+				c.same()
+			})
 		})
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -14,167 +15,181 @@ import (
 
 func TestEveryNodeTakesChanges(t *testing.T) {
 	t.Parallel()
-	c := several(t, 3, nil)
-	for i, n := range c.nodes {
-		for j := range 3 {
-			if times := set(t, n, "a", fmt.Sprint(i, j)); times != int64(3*i+j+1) {
-				t.Errorf("node %d: it was set %d times", i, times)
+	synctest.Test(t, func(t *testing.T) {
+		c := several(t, 3, nil)
+		for i, n := range c.nodes {
+			for j := range 3 {
+				if times := set(t, n, "a", fmt.Sprint(i, j)); times != int64(3*i+j+1) {
+					t.Errorf("node %d: it was set %d times", i, times)
+				}
+				if v := get(t, n, "a"); v != fmt.Sprint(i, j) { // whoever writes reads it
+					t.Errorf("node %d reads %q", i, v)
+				}
 			}
-			if v := get(t, n, "a"); v != fmt.Sprint(i, j) { // whoever writes reads it
+			var no *state.Refusal
+			if _, err := n.Propose(t.Context(), put{"a", ""}); !errors.As(err, &no) || no.Code != "empty" {
+				t.Errorf("node %d: %v", i, err)
+			}
+		}
+		for i, n := range c.nodes {
+			if err := n.Consistent(t.Context()); err != nil {
+				t.Error(err)
+			}
+			if v := get(t, n, "a"); v != "2 2" {
 				t.Errorf("node %d reads %q", i, v)
 			}
+			if s := n.Status(); !s.Quorum || len(s.Servers) != 3 || s.Leader == "" {
+				t.Errorf("node %d: %+v", i, s)
+			}
 		}
-		var no *state.Refusal
-		if _, err := n.Propose(t.Context(), put{"a", ""}); !errors.As(err, &no) || no.Code != "empty" {
-			t.Errorf("node %d: %v", i, err)
-		}
-	}
-	for i, n := range c.nodes {
-		if err := n.Consistent(t.Context()); err != nil {
-			t.Error(err)
-		}
-		if v := get(t, n, "a"); v != "2 2" {
-			t.Errorf("node %d reads %q", i, v)
-		}
-		if s := n.Status(); !s.Quorum || len(s.Servers) != 3 || s.Leader == "" {
-			t.Errorf("node %d: %+v", i, s)
-		}
-	}
-	c.same()
+		c.same()
+	})
 }
 
 // TestWhoChangesElsewhereDoesNotWait has raft's leader say only after seconds, by itself, what it has committed: whoever changes
 // something by way of another node sees it at once all the same.
 func TestWhoChangesElsewhereDoesNotWait(t *testing.T) {
 	t.Parallel()
-	c := several(t, 3, func(c *trio) {
-		c.tune = func(r *raft.Config) { r.CommitTimeout = 3 * time.Second }
-	})
-	leader := c.leader()
-	for i, n := range c.nodes {
-		if i == leader {
-			continue
-		}
-		for j := range 3 {
-			began := time.Now()
-			set(t, n, "a", fmt.Sprint(i, j))
-			if took := time.Since(began); took > 2*time.Second {
-				t.Errorf("node %d: a change takes %v", i, took)
+	synctest.Test(t, func(t *testing.T) {
+		c := several(t, 3, func(c *trio) {
+			c.tune = func(r *raft.Config) { r.CommitTimeout = 3 * time.Second }
+		})
+		leader := c.leader()
+		for i, n := range c.nodes {
+			if i == leader {
+				continue
+			}
+			for j := range 3 {
+				began := time.Now()
+				set(t, n, "a", fmt.Sprint(i, j))
+				if took := time.Since(began); took > 2*time.Second {
+					t.Errorf("node %d: a change takes %v", i, took)
+				}
 			}
 		}
-	}
-	c.same()
+		c.same()
+	})
 }
 
 // TestWithoutAMajority has one node of three: it reads, and says that it cannot write.
 func TestWithoutAMajority(t *testing.T) {
 	t.Parallel()
-	c := several(t, 3, nil)
-	set(t, c.nodes[0], "a", "1")
-	c.same()
-	i := c.leader()
-	c.stop(c.other(i))
-	c.stop(c.other(i))
-	n := c.nodes[i]
-	waitFor(t, func() bool { return !n.Quorum() })
-	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
-	defer cancel()
-	if _, err := n.Propose(ctx, put{"a", "2"}); !errors.Is(err, state.ErrUnavailable) {
-		t.Errorf("a change: %v", err)
-	}
-	ctx, cancel = context.WithTimeout(t.Context(), 300*time.Millisecond)
-	defer cancel()
-	if err := n.Consistent(ctx); !errors.Is(err, state.ErrUnavailable) {
-		t.Errorf("what is certain: %v", err)
-	}
-	if v := get(t, n, "a"); v != "1" {
-		t.Errorf("it reads %q", v)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c := several(t, 3, nil)
+		set(t, c.nodes[0], "a", "1")
+		c.same()
+		i := c.leader()
+		c.stop(c.other(i))
+		c.stop(c.other(i))
+		n := c.nodes[i]
+		waitFor(t, func() bool { return !n.Quorum() })
+		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+		defer cancel()
+		if _, err := n.Propose(ctx, put{"a", "2"}); !errors.Is(err, state.ErrUnavailable) {
+			t.Errorf("a change: %v", err)
+		}
+		ctx, cancel = context.WithTimeout(t.Context(), 300*time.Millisecond)
+		defer cancel()
+		if err := n.Consistent(ctx); !errors.Is(err, state.ErrUnavailable) {
+			t.Errorf("what is certain: %v", err)
+		}
+		if v := get(t, n, "a"); v != "1" {
+			t.Errorf("it reads %q", v)
+		}
+	})
 }
 
 // TestLeadershipMoves when it is asked to, and with a removal.
 func TestLeadershipMoves(t *testing.T) {
 	t.Parallel()
-	c := several(t, 3, nil)
-	i := c.leader()
-	follower := c.nodes[c.other(i)]
-	if err := follower.TransferLeadership(t.Context(), ""); err != nil {
-		t.Fatal(err)
-	}
-	j := c.leader(i)
-	if err := c.nodes[i].Demote(t.Context(), c.ids[i]); err != nil {
-		t.Fatal(err)
-	}
-	if err := c.nodes[i].Remove(t.Context(), c.ids[i]); err != nil && !errors.Is(err, state.ErrUnknownOutcome) {
-		t.Fatal(err)
-	}
-	waitFor(t, func() bool { return len(c.nodes[j].Servers()) == 2 })
-	set(t, c.nodes[j], "a", "1")
+	synctest.Test(t, func(t *testing.T) {
+		c := several(t, 3, nil)
+		i := c.leader()
+		follower := c.nodes[c.other(i)]
+		if err := follower.TransferLeadership(t.Context(), ""); err != nil {
+			t.Fatal(err)
+		}
+		j := c.leader(i)
+		if err := c.nodes[i].Demote(t.Context(), c.ids[i]); err != nil {
+			t.Fatal(err)
+		}
+		if err := c.nodes[i].Remove(t.Context(), c.ids[i]); err != nil && !errors.Is(err, state.ErrUnknownOutcome) {
+			t.Fatal(err)
+		}
+		waitFor(t, func() bool { return len(c.nodes[j].Servers()) == 2 })
+		set(t, c.nodes[j], "a", "1")
+	})
 }
 
 // TestARestartDisturbsNobody has a follower start again: the leader stays, in its term.
 func TestARestartDisturbsNobody(t *testing.T) {
 	t.Parallel()
-	c := several(t, 3, nil)
-	i := c.leader()
-	term := c.nodes[i].Status().Term
-	for range 2 {
-		j := c.other(i)
-		c.stop(j)
-		set(t, c.nodes[i], "a", "1")
-		c.start(j)
-		ready(t, c.nodes[j])
-		if v := get(t, c.nodes[j], "a"); v != "1" { // ready means caught up
-			t.Errorf("it reads %q", v)
+	synctest.Test(t, func(t *testing.T) {
+		c := several(t, 3, nil)
+		i := c.leader()
+		term := c.nodes[i].Status().Term
+		for range 2 {
+			j := c.other(i)
+			c.stop(j)
+			set(t, c.nodes[i], "a", "1")
+			c.start(j)
+			ready(t, c.nodes[j])
+			if v := get(t, c.nodes[j], "a"); v != "1" { // ready means caught up
+				t.Errorf("it reads %q", v)
+			}
 		}
-	}
-	if s := c.nodes[i].Status(); s.Leader != s.ID || s.Term != term {
-		t.Errorf("the leader was %s in term %d and the status is %+v", c.ids[i], term, s)
-	}
+		if s := c.nodes[i].Status(); s.Leader != s.ID || s.Term != term {
+			t.Errorf("the leader was %s in term %d and the status is %+v", c.ids[i], term, s)
+		}
+	})
 }
 
 // TestAStopHandsOver has a leader that is closed, rather than lost: the others need not wait until they miss it.
 func TestAStopHandsOver(t *testing.T) {
 	t.Parallel()
-	c := several(t, 3, func(c *trio) { c.config.Timing = WAN }) // which would take them some six seconds
-	i := c.leader()
-	began := time.Now()
-	closed(t, c.nodes[i])
-	c.links[i].close()
-	c.nodes[i] = nil
-	set(t, c.nodes[c.other(i)], "a", "1")
-	if took := time.Since(began); took > 3*time.Second {
-		t.Errorf("the next change took %v", took)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c := several(t, 3, func(c *trio) { c.config.Timing = WAN }) // which would take them some six seconds
+		i := c.leader()
+		began := time.Now()
+		closed(t, c.nodes[i])
+		c.links[i].close()
+		c.nodes[i] = nil
+		set(t, c.nodes[c.other(i)], "a", "1")
+		if took := time.Since(began); took > 3*time.Second {
+			t.Errorf("the next change took %v", took)
+		}
+	})
 }
 
 // TestANodeIsRemoved says so on that node, and takes nothing there any more.
 func TestANodeIsRemoved(t *testing.T) {
 	t.Parallel()
-	c := several(t, 3, nil)
-	i := c.other(c.leader())
-	if err := c.nodes[i].Remove(t.Context(), c.ids[i]); err != nil {
-		t.Fatal(err)
-	}
-	check := func() {
-		t.Helper()
-		waitFor(t, func() bool { return c.nodes[i].Status().Removed })
-		if _, err := c.nodes[i].Propose(t.Context(), put{"a", "1"}); !errors.Is(err, state.ErrUnavailable) || !errors.Is(err, ErrRemoved) {
-			t.Errorf("it takes changes: %v", err)
+	synctest.Test(t, func(t *testing.T) {
+		c := several(t, 3, nil)
+		i := c.other(c.leader())
+		if err := c.nodes[i].Remove(t.Context(), c.ids[i]); err != nil {
+			t.Fatal(err)
 		}
-		if err := c.nodes[i].Consistent(t.Context()); !errors.Is(err, ErrRemoved) {
-			t.Errorf("it reads what is certain: %v", err)
+		check := func() {
+			t.Helper()
+			waitFor(t, func() bool { return c.nodes[i].Status().Removed })
+			if _, err := c.nodes[i].Propose(t.Context(), put{"a", "1"}); !errors.Is(err, state.ErrUnavailable) || !errors.Is(err, ErrRemoved) {
+				t.Errorf("it takes changes: %v", err)
+			}
+			if err := c.nodes[i].Consistent(t.Context()); !errors.Is(err, ErrRemoved) {
+				t.Errorf("it reads what is certain: %v", err)
+			}
 		}
-	}
-	check()
-	c.stop(i)
-	set(t, c.nodes[c.leader()], "a", "2")
-	c.start(i)
-	check()
-	// It is let in again, with what it has.
-	if err := c.nodes[c.leader()].AddNonvoter(t.Context(), c.ids[i]); err != nil {
-		t.Fatal(err)
-	}
-	waitFor(t, func() bool { return !c.nodes[i].Status().Removed })
-	c.same()
+		check()
+		c.stop(i)
+		set(t, c.nodes[c.leader()], "a", "2")
+		c.start(i)
+		check()
+		// It is let in again, with what it has.
+		if err := c.nodes[c.leader()].AddNonvoter(t.Context(), c.ids[i]); err != nil {
+			t.Fatal(err)
+		}
+		waitFor(t, func() bool { return !c.nodes[i].Status().Removed })
+		c.same()
+	})
 }

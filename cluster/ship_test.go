@@ -19,48 +19,50 @@ import (
 // TestAWipedNode gets a copy of the state, since the log does not go back so far.
 func TestAWipedNode(t *testing.T) {
 	t.Parallel()
-	c := several(t, 3, func(c *trio) {
-		c.tune = func(c *raft.Config) {
-			c.TrailingLogs, c.SnapshotThreshold, c.SnapshotInterval = 8, 64, 50*time.Millisecond
+	synctest.Test(t, func(t *testing.T) {
+		c := several(t, 3, func(c *trio) {
+			c.tune = func(c *raft.Config) {
+				c.TrailingLogs, c.SnapshotThreshold, c.SnapshotInterval = 8, 64, 50*time.Millisecond
+			}
+		})
+		i := c.other(c.leader())
+		c.stop(i)
+		n := c.nodes[c.leader()]
+		if _, err := n.Propose(t.Context(), fill{0, 1000}); err != nil {
+			t.Fatal(err)
+		}
+		for k := range 100 {
+			set(t, n, fmt.Sprint("key", k%7), fmt.Sprint(k))
+		}
+		waitFor(t, func() bool { first, err := n.store.FirstIndex(); return err == nil && first > 20 })
+		if err := os.RemoveAll(filepath.Join(c.data[i], folderName)); err != nil {
+			t.Fatal(err)
+		}
+		// A node that has lost its log must not vote as if it had it: it comes under another ID.
+		if err := n.Remove(t.Context(), c.ids[i]); err != nil {
+			t.Fatal(err)
+		}
+		began := time.Now()
+		c.join(i)
+		t.Logf("back after %v", time.Since(began))
+		c.same()
+		fresh := c.nodes[i]
+		if k, err := (snapshots{fresh}).last(); err != nil || k == nil {
+			t.Errorf("it has no snapshot of its own (%v)", err)
+		}
+		c.vote(i)
+		set(t, fresh, "after", "1")
+		// It starts again from what it has.
+		c.stop(i)
+		set(t, n, "after", "2")
+		c.start(i)
+		ready(t, c.nodes[i])
+		c.same()
+		left, err := filepath.Glob(filepath.Join(c.data[i], folderName, "*.copy"))
+		if err != nil || len(left) > 0 {
+			t.Errorf("copies are left: %v %v", left, err)
 		}
 	})
-	i := c.other(c.leader())
-	c.stop(i)
-	n := c.nodes[c.leader()]
-	if _, err := n.Propose(t.Context(), fill{0, 1000}); err != nil {
-		t.Fatal(err)
-	}
-	for k := range 100 {
-		set(t, n, fmt.Sprint("key", k%7), fmt.Sprint(k))
-	}
-	waitFor(t, func() bool { first, err := n.store.FirstIndex(); return err == nil && first > 20 })
-	if err := os.RemoveAll(filepath.Join(c.data[i], folderName)); err != nil {
-		t.Fatal(err)
-	}
-	// A node that has lost its log must not vote as if it had it: it comes under another ID.
-	if err := n.Remove(t.Context(), c.ids[i]); err != nil {
-		t.Fatal(err)
-	}
-	began := time.Now()
-	c.join(i)
-	t.Logf("back after %v", time.Since(began))
-	c.same()
-	fresh := c.nodes[i]
-	if k, err := (snapshots{fresh}).last(); err != nil || k == nil {
-		t.Errorf("it has no snapshot of its own (%v)", err)
-	}
-	c.vote(i)
-	set(t, fresh, "after", "1")
-	// It starts again from what it has.
-	c.stop(i)
-	set(t, n, "after", "2")
-	c.start(i)
-	ready(t, c.nodes[i])
-	c.same()
-	left, err := filepath.Glob(filepath.Join(c.data[i], folderName, "*.copy"))
-	if err != nil || len(left) > 0 {
-		t.Errorf("copies are left: %v %v", left, err)
-	}
 }
 
 // TestACopyOnItsWay holds up nothing: changes and snapshots go on while it is read.
@@ -164,45 +166,47 @@ func TestACopyKeepsToItsRate(t *testing.T) {
 // TestAStandbyIsPromoted by hand when its only voter is gone; the old one is of a generation before.
 func TestAStandbyIsPromoted(t *testing.T) {
 	t.Parallel()
-	c := several(t, 1, nil)
-	i := c.add()
-	standby := c.nodes[i]
-	set(t, standby, "a", "1")
-	// The only voter elects itself at once, though it is not alone.
-	c.stop(0)
-	c.start(0)
-	ready(t, c.nodes[0])
-	set(t, standby, "a", "2")
-	c.stop(0)
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-	defer cancel()
-	if _, err := standby.Propose(ctx, put{"a", "x"}); err == nil {
-		t.Error("a standby alone takes changes")
-	}
-	c.stop(i)
-	c.config.Promote = true
-	c.start(i)
-	c.config.Promote = false
-	standby = c.nodes[i]
-	ready(t, standby)
-	if v := get(t, standby, "a"); v != "2" {
-		t.Errorf("it reads %q", v)
-	}
-	set(t, standby, "a", "3")
-	if _, g, err := Identity(c.data[i]); err != nil || g != 1 || standby.Status().Generation != 1 || standby.Generation() != 1 {
-		t.Errorf("the generation is %d (%v)", g, err)
-	}
-	// It stays so, and takes others in.
-	c.stop(i)
-	c.start(i)
-	ready(t, c.nodes[i])
-	if v := get(t, c.nodes[i], "a"); v != "3" || c.nodes[i].Generation() != 1 {
-		t.Errorf("it reads %q", v)
-	}
-	j := c.add()
-	c.vote(j)
-	set(t, c.nodes[j], "a", "4")
-	c.same()
+	synctest.Test(t, func(t *testing.T) {
+		c := several(t, 1, nil)
+		i := c.add()
+		standby := c.nodes[i]
+		set(t, standby, "a", "1")
+		// The only voter elects itself at once, though it is not alone.
+		c.stop(0)
+		c.start(0)
+		ready(t, c.nodes[0])
+		set(t, standby, "a", "2")
+		c.stop(0)
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		if _, err := standby.Propose(ctx, put{"a", "x"}); err == nil {
+			t.Error("a standby alone takes changes")
+		}
+		c.stop(i)
+		c.config.Promote = true
+		c.start(i)
+		c.config.Promote = false
+		standby = c.nodes[i]
+		ready(t, standby)
+		if v := get(t, standby, "a"); v != "2" {
+			t.Errorf("it reads %q", v)
+		}
+		set(t, standby, "a", "3")
+		if _, g, err := Identity(c.data[i]); err != nil || g != 1 || standby.Status().Generation != 1 || standby.Generation() != 1 {
+			t.Errorf("the generation is %d (%v)", g, err)
+		}
+		// It stays so, and takes others in.
+		c.stop(i)
+		c.start(i)
+		ready(t, c.nodes[i])
+		if v := get(t, c.nodes[i], "a"); v != "3" || c.nodes[i].Generation() != 1 {
+			t.Errorf("it reads %q", v)
+		}
+		j := c.add()
+		c.vote(j)
+		set(t, c.nodes[j], "a", "4")
+		c.same()
+	})
 }
 
 // TestNothingIsPromotedToNothing refuses a node that has heard nothing yet, and leaves its generation.

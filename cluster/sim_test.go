@@ -14,19 +14,14 @@ import (
 	"time"
 
 	"shoal/cluster/state"
+	"shoal/internal/testkit/testenv"
 )
 
-// TestPartitionsInVirtualTime cuts off two hundred leaders of whole nodes, one after the other: both ways, or one. What is
+// TestPartitionsInVirtualTime cuts off leaders of whole nodes, one after the other: both ways, or one. What is
 // acknowledged is there once, on all nodes, and another leader comes within a bound of virtual time.
 func TestPartitionsInVirtualTime(t *testing.T) {
 	t.Parallel()
-	rounds := 200
-	switch {
-	case raced && !*soak: // some ten times slower
-		rounds = 40
-	case testing.Short():
-		rounds = 50
-	}
+	rounds := testenv.Scale(24, 200)
 	base := t.TempDir()
 	if shm, err := os.MkdirTemp("/dev/shm", "shoal-test-*"); err == nil { // syncs cost wall time
 		t.Cleanup(func() { _ = os.RemoveAll(shm) })
@@ -35,7 +30,7 @@ func TestPartitionsInVirtualTime(t *testing.T) {
 	wall := time.Now()
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
-		r := rand.New(rand.NewPCG(8, 15))
+		r := rand.New(rand.NewPCG(testenv.Seed(t, 8), 15))
 		folders := 0
 		c := several(t, 3, func(c *trio) {
 			c.folder = func() string {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"shoal/cluster/fsm"
@@ -119,70 +120,72 @@ func TestUpgradeInEveryOrder(t *testing.T) {
 	for _, order := range [][]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}} {
 		t.Run(fmt.Sprint(order), func(t *testing.T) {
 			t.Parallel()
-			r := newRolling(t, 3)
-			standby := r.add()
-			var mu sync.Mutex // over r.nodes, between the writer and the test
-			w := &writerOfAll{nodes: func() []*Node {
-				mu.Lock()
-				defer mu.Unlock()
-				return slices.DeleteFunc(slices.Clone(r.nodes), func(n *Node) bool { return n == nil })
-			}}
-			ctx, cancel := context.WithCancel(t.Context())
-			var writing sync.WaitGroup
-			writing.Go(func() { w.run(ctx) })
-			t.Cleanup(func() { cancel(); writing.Wait() })
+			synctest.Test(t, func(t *testing.T) {
+				r := newRolling(t, 3)
+				standby := r.add()
+				var mu sync.Mutex // over r.nodes, between the writer and the test
+				w := &writerOfAll{nodes: func() []*Node {
+					mu.Lock()
+					defer mu.Unlock()
+					return slices.DeleteFunc(slices.Clone(r.nodes), func(n *Node) bool { return n == nil })
+				}}
+				ctx, cancel := context.WithCancel(t.Context())
+				var writing sync.WaitGroup
+				writing.Go(func() { w.run(ctx) })
+				t.Cleanup(func() { cancel(); writing.Wait() })
 
-			for step, i := range append([]int{standby}, order...) {
-				mu.Lock()
-				n := r.nodes[i]
-				r.nodes[i] = nil
-				mu.Unlock()
-				closed(t, n)
-				r.links[i].close()
-				r.versions[i] = 2
-				started, err := r.open(i)
-				if err != nil {
-					t.Fatal(err)
+				for step, i := range append([]int{standby}, order...) {
+					mu.Lock()
+					n := r.nodes[i]
+					r.nodes[i] = nil
+					mu.Unlock()
+					closed(t, n)
+					r.links[i].close()
+					r.versions[i] = 2
+					started, err := r.open(i)
+					if err != nil {
+						t.Fatal(err)
+					}
+					mu.Lock()
+					r.nodes[i] = started
+					mu.Unlock()
+					ready(t, started)
+					if step == 3 {
+						break
+					}
+					if err := r.raise(); err != nil {
+						t.Fatal(err)
+					}
+					if _, err := started.Propose(t.Context(), label{"too early"}); !errors.Is(err, state.ErrNotYet) {
+						t.Errorf("after %d nodes the new command gives %v", step+1, err)
+					}
+					if v, err := state.Newest(t.Context(), started, label{"too early"}, put{"instead", fmt.Sprint(step)}); err != nil || v != int64(step+1) {
+						t.Errorf("what it does instead: %v, %v", v, err)
+					}
+					r.healthy(1)
 				}
-				mu.Lock()
-				r.nodes[i] = started
-				mu.Unlock()
-				ready(t, started)
-				if step == 3 {
-					break
-				}
-				if err := r.raise(); err != nil {
-					t.Fatal(err)
-				}
-				if _, err := started.Propose(t.Context(), label{"too early"}); !errors.Is(err, state.ErrNotYet) {
-					t.Errorf("after %d nodes the new command gives %v", step+1, err)
-				}
-				if v, err := state.Newest(t.Context(), started, label{"too early"}, put{"instead", fmt.Sprint(step)}); err != nil || v != int64(step+1) {
-					t.Errorf("what it does instead: %v, %v", v, err)
-				}
-				r.healthy(1)
-			}
-			waitFor(t, func() bool { return r.raise() == nil })
-			for i, n := range r.nodes {
-				waitFor(t, func() bool { return n.Versions().Commands == 2 })
-				if _, err := n.Propose(t.Context(), label{fmt.Sprint(i)}); err != nil {
-					t.Errorf("node %d: %v", i, err)
-				}
-			}
-			cancel()
-			writing.Wait()
-			r.healthy(2)
-			r.same()
-			if len(w.acked) < 5 {
-				t.Errorf("only %d changes were made meanwhile", len(w.acked))
-			}
-			for _, key := range w.acked {
+				waitFor(t, func() bool { return r.raise() == nil })
 				for i, n := range r.nodes {
-					if got := get(t, n, key); got != key {
-						t.Errorf("node %d has %q of what was acknowledged as %s", i, got, key)
+					waitFor(t, func() bool { return n.Versions().Commands == 2 })
+					if _, err := n.Propose(t.Context(), label{fmt.Sprint(i)}); err != nil {
+						t.Errorf("node %d: %v", i, err)
 					}
 				}
-			}
+				cancel()
+				writing.Wait()
+				r.healthy(2)
+				r.same()
+				if len(w.acked) < 5 {
+					t.Errorf("only %d changes were made meanwhile", len(w.acked))
+				}
+				for _, key := range w.acked {
+					for i, n := range r.nodes {
+						if got := get(t, n, key); got != key {
+							t.Errorf("node %d has %q of what was acknowledged as %s", i, got, key)
+						}
+					}
+				}
+			})
 		})
 	}
 }
@@ -194,51 +197,53 @@ func TestAnOldProgramComesBack(t *testing.T) {
 	for _, seen := range []bool{true, false} {
 		t.Run(fmt.Sprint("the node has seen it: ", seen), func(t *testing.T) {
 			t.Parallel()
-			r := newRolling(t, 3)
-			for i := range r.nodes {
-				r.upgrade(i)
-			}
-			i := r.other(r.leader())
-			if !seen {
-				r.stop(i)
-			}
-			if err := r.raise(); err != nil {
-				t.Fatal(err)
-			}
-			if seen {
-				waitFor(t, func() bool { return r.nodes[i].Versions().Commands == 2 })
-				r.stop(i)
-			}
-			r.versions[i] = 1
-			set(t, r.nodes[r.leader()], "meanwhile", "1")
-			n, err := r.open(i)
-			if seen {
-				if !errors.Is(err, fsm.ErrTooNew) || !strings.Contains(err.Error(), "Install Shoal v2.0") {
-					t.Fatalf("it is opened: %v", err)
+			synctest.Test(t, func(t *testing.T) {
+				r := newRolling(t, 3)
+				for i := range r.nodes {
+					r.upgrade(i)
 				}
-			} else {
-				if err != nil {
+				i := r.other(r.leader())
+				if !seen {
+					r.stop(i)
+				}
+				if err := r.raise(); err != nil {
 					t.Fatal(err)
 				}
-				r.nodes[i] = n
-				waitFor(t, func() bool { s := n.Status(); return s.Err != nil && s.Severed })
-				if err := n.Err(); !errors.Is(err, state.ErrUnknownKind) || !strings.Contains(err.Error(), "Install Shoal v2.0") {
-					t.Errorf("it says %v", err)
+				if seen {
+					waitFor(t, func() bool { return r.nodes[i].Versions().Commands == 2 })
+					r.stop(i)
 				}
-				if _, err := n.Propose(t.Context(), put{"a", "1"}); !errors.Is(err, state.ErrUnavailable) {
-					t.Errorf("it takes a change: %v", err)
+				r.versions[i] = 1
+				set(t, r.nodes[r.leader()], "meanwhile", "1")
+				n, err := r.open(i)
+				if seen {
+					if !errors.Is(err, fsm.ErrTooNew) || !strings.Contains(err.Error(), "Install Shoal v2.0") {
+						t.Fatalf("it is opened: %v", err)
+					}
+				} else {
+					if err != nil {
+						t.Fatal(err)
+					}
+					r.nodes[i] = n
+					waitFor(t, func() bool { s := n.Status(); return s.Err != nil && s.Severed })
+					if err := n.Err(); !errors.Is(err, state.ErrUnknownKind) || !strings.Contains(err.Error(), "Install Shoal v2.0") {
+						t.Errorf("it says %v", err)
+					}
+					if _, err := n.Propose(t.Context(), put{"a", "1"}); !errors.Is(err, state.ErrUnavailable) {
+						t.Errorf("it takes a change: %v", err)
+					}
+					r.stop(i)
 				}
-				r.stop(i)
-			}
-			set(t, r.nodes[r.leader()], "meanwhile", "2")
-			r.versions[i] = 2
-			r.start(i)
-			ready(t, r.nodes[i])
-			if got := get(t, r.nodes[i], "meanwhile"); got != "2" {
-				t.Errorf("it has %q", got)
-			}
-			r.healthy(2)
-			r.same()
+				set(t, r.nodes[r.leader()], "meanwhile", "2")
+				r.versions[i] = 2
+				r.start(i)
+				ready(t, r.nodes[i])
+				if got := get(t, r.nodes[i], "meanwhile"); got != "2" {
+					t.Errorf("it has %q", got)
+				}
+				r.healthy(2)
+				r.same()
+			})
 		})
 	}
 }
