@@ -559,7 +559,11 @@ func TestGone(t *testing.T) {
 			}
 			return nil
 		}}
-		d, stop := run(t, options(t, w, o))
+		// Skip the day instead of running the leader's timer through it. TestAnswers checks the delay.
+		var skipped atomic.Int64
+		opts := options(t, w, o)
+		opts.Now = func() time.Time { return time.Now().Add(time.Duration(skipped.Load())) }
+		d, stop := run(t, opts)
 		defer stop()
 		a, b := "https://a.example/users/a/inbox", inboxOf("a.example")
 		w.follow(a, b)
@@ -573,7 +577,8 @@ func TestGone(t *testing.T) {
 			t.Errorf("when it says so first: %+v, %v", h, err)
 		}
 		same(t, "the other inbox", o.at(b), "Announce v1 1")
-		time.Sleep(25 * time.Hour)
+		skipped.Store(int64(25 * time.Hour))
+		time.Sleep(time.Minute)
 		if h, err := d.Health(t.Context()); err != nil || len(h) != 1 || h[0].URL != b {
 			t.Errorf("when it says so again: %+v, %v", h, err)
 		}

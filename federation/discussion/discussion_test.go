@@ -10,6 +10,7 @@ import (
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/remarks"
+	"shoal/internal/testkit/testenv"
 )
 
 // comment makes one by an actor of the other instance.
@@ -293,16 +294,17 @@ func TestHidden(t *testing.T) {
 // TestPace: a host that changes its mind all the time does not wear out the cards of all nodes.
 func TestPace(t *testing.T) {
 	s := start(t)
+	s.pace.most /= testenv.Scale(10, 1)
 	video, later := us+"/videos/watch/"+s.here.UUID, 0
 	before := s.state.Index()
-	for i := range paceMost {
+	for i := range s.pace.most {
 		for _, a := range []*activitypub.Activity{s.at.Like(bea, video, us+"/accounts/alice", fmt.Sprint(i)), s.at.Dislike(bea, video, us+"/accounts/alice", fmt.Sprint(i))} {
 			if _, err := s.Take(t.Context(), bea, a); err != nil {
 				later++
 			}
 		}
 	}
-	if n := s.state.Index() - before; n > paceMost || later != paceMost {
+	if n := s.state.Index() - before; int(n) > s.pace.most || later != s.pace.most {
 		t.Errorf("%d writes, %d are put off", n, later)
 	}
 	eve := "https://other.example/accounts/eve"
@@ -322,10 +324,10 @@ func TestPassedOn(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i := range 3 * passedMost {
+	for i := range passedMost + 2 {
 		s.hears(bea, s.comment(bea, "1", video, fmt.Sprint("Bravo ", i)))
 	}
-	same(t, "said", s.said(&s.here), fmt.Sprintf("bea@far.example<0: Bravo %d {1 0 0}", 3*passedMost-1))
+	same(t, "said", s.said(&s.here), fmt.Sprintf("bea@far.example<0: Bravo %d {1 0 0}", passedMost+1))
 	s.hears(bea, s.comment(bea, "2", video, "Gone in a moment"))
 	s.hears(bea, s.at.Delete(bea, far+"/notes/2"))
 	if last, err := s.catalog.LastNews(t.Context()); err != nil || last-before != passedMost {

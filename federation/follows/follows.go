@@ -11,16 +11,20 @@ import (
 // Bounds. What strangers ask for is kept on every node: rows of some 500 bytes, and of 2,500 at most. The commands count by them,
 // so that other bounds, once these are released, are other commands.
 const (
-	maxURL       = 500     // characters; those in use have some 100
-	maxName      = 255     // characters
-	mostOfLocal  = 20_000  // followers of the instance, of an account, of a channel; see putFollower.room
-	mostOfHost   = 5_000   // followers from one host
-	mostTheirs   = 100_000 // followers of all of ours: there may be many accounts and channels
-	mostOurs     = 2_000   // that an admin has us follow
-	mostQuiet    = 10_000  // that we follow for subscribers
-	mostUndone   = 5_000   // remembered Undos
-	undoneOfHost = 100     // likewise, of one host
+	maxURL       = 500    // characters; those in use have some 100
+	maxName      = 255    // characters
+	mostOurs     = 2_000  // that an admin has us follow
+	mostQuiet    = 10_000 // that we follow for subscribers
+	mostUndone   = 5_000  // remembered Undos
+	undoneOfHost = 100    // likewise, of one host
 	undoneFor    = time.Hour
+)
+
+// Follower limits must be the same on every node. They are variables only so that tests can lower them.
+var (
+	mostOfLocal = 20_000  // followers of the instance, of an account, of a channel; see putFollower.room
+	mostOfHost  = 5_000   // followers from one host
+	mostTheirs  = 100_000 // followers of all of ours: there may be many accounts and channels
 )
 
 // What is refused. errors.Is compares their codes.

@@ -14,6 +14,7 @@ import (
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
 	"shoal/federation/activitypub"
+	"shoal/internal/testkit/testenv"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -339,6 +340,11 @@ func (f fill) Apply(tx *state.Tx) (any, error) {
 }
 
 func TestBounds(t *testing.T) {
+	for _, limit := range []*int{&mostOfLocal, &mostOfHost, &mostTheirs} {
+		original := *limit
+		t.Cleanup(func() { *limit = original })
+		*limit /= testenv.Scale(100, 1)
+	}
 	state := fsmtest.New(t, func(r *state.Registry) { Register(r); r.Add(fill{}) })
 	s, ctx := stand{t, New(state, state)}, t.Context()
 	full := func(f fill) {

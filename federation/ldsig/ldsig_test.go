@@ -105,6 +105,10 @@ func verify(doc []byte) error {
 }
 
 func TestSignAndVerify(t *testing.T) {
+	other, err := rsa.GenerateKey(rand.Reader, 2048)
+	if err != nil {
+		t.Fatal(err)
+	}
 	for name, doc := range map[string]string{"CacheFile": cacheFile, "Mastodon's Note": mastodon} {
 		out := sign(t, doc)
 		if !bytes.HasPrefix(out, []byte(strings.TrimSuffix(doc, "}"))) || !json.Valid(out) {
@@ -122,10 +126,6 @@ func TestSignAndVerify(t *testing.T) {
 		}
 		if err := d.Verify(&key().PublicKey, 0); err != nil {
 			t.Errorf("%s, once more: %v", name, err)
-		}
-		other, err := rsa.GenerateKey(rand.Reader, 2048)
-		if err != nil {
-			t.Fatal(err)
 		}
 		if err := d.Verify(&other.PublicKey, 0); !errors.Is(err, ErrSignature) {
 			t.Errorf("%s, another key: %v", name, err)

@@ -103,7 +103,7 @@ func TestImageSlots(t *testing.T) {
 				}
 				done = append(done, d)
 			}
-			if a := put(); a.wantProblem(http.StatusServiceUnavailable, "") == nil || a.Header().Get("Retry-After") == "" {
+			if a := put(); a.wantProblem(http.StatusServiceUnavailable, "server_busy") == nil || a.Header().Get("Retry-After") == "" {
 				t.Errorf("%s: headers %v", what, a.Header())
 			}
 			go func() {

@@ -184,6 +184,8 @@ func TestWaysIn(t *testing.T) {
 	t.Parallel()
 	here := Way{Node: "n1", Self: true, RTMP: []string{"rtmp://live.example:1935", "rtmp://10.0.0.1:1935"}}
 	there := Way{Node: "n2", RTMP: []string{"rtmp://n2.example:1936"}}
+	var ways []Way
+	s := newStand(t, func(o *Options) { o.Ways = func() []Way { return ways } })
 	for name, tc := range map[string]struct {
 		ways []Way
 		want []any
@@ -194,7 +196,7 @@ func TestWaysIn(t *testing.T) {
 		"left, and no other":  {[]Way{{Node: "n2"}}, []any{"rtmp://live.example:1935/live"}},
 		"more than one shows": {[]Way{here, {Node: "n2", RTMP: slices.Repeat([]string{"rtmp://n2.example:1936"}, 100)}}, []any{"rtmp://live.example:1935/live", "rtmp://10.0.0.1:1935/live", "rtmp://n2.example:1936/live"}},
 	} {
-		s := newStand(t, func(o *Options) { o.Ways = func() []Way { return tc.ways } })
+		ways = tc.ways
 		v := s.live("alice", func(n *catalog.NewLive) { n.Name = name })
 		path := "/api/v1/videos/live/" + v.UUID
 		a := s.do("alice", "GET", path, nil).want(200)

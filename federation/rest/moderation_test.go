@@ -312,6 +312,7 @@ func TestDoors(t *testing.T) {
 func TestAbusesTellNothing(t *testing.T) {
 	t.Parallel()
 	s := newStand(t)
+	s.freezeClock()
 	unlisted := s.live("bob", func(n *catalog.NewLive) { n.Privacy, n.Name = catalog.Unlisted, "A secret" })
 	body := func(v *catalog.Video) map[string]any {
 		return map[string]any{"reason": "What is this?", "video": map[string]any{"id": v.ID}}
@@ -395,4 +396,18 @@ func TestCommentAbusesTellNothing(t *testing.T) {
 		s.do("alice", "GET", "/api/v1/users/me/abuses?search="+search, nil).want(200).is("total", total)
 	}
 	s.do("mod", "GET", abuses+"?search=secret", nil).want(200).is("total", 2, "data.0.comment.text", "A secret")
+}
+
+func TestLogEntryText(t *testing.T) {
+	for _, tc := range []struct{ action, stored, want string }{
+		{"updateRedundancy", "its videos are carried here", "mirroring enabled"},
+		{"updateRedundancy", "its videos are carried here no more", "mirroring disabled"},
+		{"setMirrorRules", "copies are taken from nobody", "accept mirrors from: nobody"},
+		{"setModerationRules", "new instances wait: true", "new instances require approval: true"},
+		{"blockUser", "copies are taken from TV", "copies are taken from TV"},
+	} {
+		if got := logEntryText(&moderation.Deed{Deed: tc.action, Text: tc.stored}); got != tc.want {
+			t.Errorf("%s: got %q, want %q", tc.action, got, tc.want)
+		}
+	}
 }

@@ -126,6 +126,7 @@ func TestExpired(t *testing.T) {
 func TestThrottled(t *testing.T) {
 	t.Parallel()
 	s := newStand(t)
+	s.freezeClock()
 	wrong := url.Values{"grant_type": {"password"}, "username": {"alice"}, "password": {"wrong horse"}}
 	for n := 0; ; n++ {
 		a := s.grant(wrong)

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/playlists"
@@ -29,6 +28,7 @@ func (s *stand) playlist() string {
 func TestPlaylists(t *testing.T) {
 	t.Parallel()
 	s := newStand(t)
+	s.freezeClock()
 	public, hidden := s.live("alice"), s.live("alice")
 	s.begin(public)
 	s.begin(hidden)
@@ -95,7 +95,7 @@ func TestPlaylists(t *testing.T) {
 	s.do("", "GET", at, nil).want(200).is("total", 0)
 	s.do("alice", "DELETE", number, nil).want(204)
 	for range madeAtOnce {
-		s.api.making.take(s.users["alice"].ID, time.Now())
+		s.api.making.take(s.users["alice"].ID, s.api.now())
 	}
 	for path, body := range map[string]any{
 		at: map[string]any{"displayName": "More"}, "/api/v1/videos/live": map[string]any{"name": "More", "channelId": channel},

@@ -109,6 +109,7 @@ func TestPrivacy(t *testing.T) {
 func TestVideoPassword(t *testing.T) {
 	t.Parallel()
 	s := newStand(t)
+	s.freezeClock()
 	a := s.do("alice", "POST", "/api/v1/videos/live", map[string]any{
 		"name": "For friends", "channelId": s.channel("alice"), "privacy": 5, "videoPasswords": []string{"open sesame", "let me in"},
 	}).want(200)

@@ -48,6 +48,7 @@ func TestSearchElsewhere(t *testing.T) {
 	t.Parallel()
 	f := &finder{}
 	s := newStand(t, func(o *Options) { o.Finder = f })
+	s.freezeClock()
 	f.stand = s
 	const video, channel = "/api/v1/search/videos?search=https://tube.example/w/", "/api/v1/search/video-channels?search="
 	if n := s.total("", video+"found") + s.total("", channel+"boats@tube.example"); n != 0 || len(f.asked) > 0 {

@@ -171,6 +171,13 @@ func newStand(t testing.TB, change ...func(*Options)) *stand {
 	return s
 }
 
+// freezeClock stops the clock, so that rate limits do not refill during a slow test run.
+func (s *stand) freezeClock() {
+	now := time.Now()
+	s.api.now = func() time.Time { return now }
+	s.auth.Clock(s.api.now)
+}
+
 // testLog is where the API logs; what it logs is the node's own fault, and no test is to make one unasked.
 type testLog struct{ t testing.TB }
 

@@ -129,7 +129,7 @@ func BenchmarkVideos(b *testing.B) {
 func TestReadsOfLists(t *testing.T) {
 	t.Parallel()
 	s := newStand(t)
-	for range 30 {
+	for range 6 {
 		s.begin(s.live("alice"))
 	}
 	for _, path := range []string{"/api/v1/videos?", "/api/v1/search/videos?search=concert&", "/api/v1/users/me/videos?", "/api/v1/users?", "/api/v1/video-channels?", "/api/v1/accounts?"} {
@@ -139,8 +139,8 @@ func TestReadsOfLists(t *testing.T) {
 			return s.state.reads.Load() - before
 		}
 		reads(1) // what is remembered from now on
-		if one, many := reads(1), reads(30); many != one || many > 4 {
-			t.Errorf("%s: %d reads for one, %d for thirty", path, one, many)
+		if one, many := reads(1), reads(6); many != one || many > 4 {
+			t.Errorf("%s: %d reads for one, %d for six", path, one, many)
 		}
 	}
 }

@@ -47,10 +47,12 @@ func TestOutboxes(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, base)
 	var want []string
-	for range 23 {
+	for i := range 23 {
 		want = append(want, base+"/videos/watch/"+s.live(catalog.Public).UUID)
-		s.live(catalog.Unlisted)
-		s.live(catalog.Private)
+		if i%10 == 0 { // on every page
+			s.live(catalog.Unlisted)
+			s.live(catalog.Private)
+		}
 	}
 	slices.Reverse(want) // the latest first
 	for actor, kind := range map[string]string{

@@ -21,6 +21,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/live/audience"
 	"shoal/internal/network/fetch"
+	"shoal/internal/testkit/testenv"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -167,9 +168,9 @@ func (s *stand) peertube() (n int) {
 
 // TestViewers: who watches here is counted there, once each however long that lasts, at a cost that has a bound.
 func TestViewers(t *testing.T) {
-	for _, n := range []int{1, places, 400} {
+	for _, n := range []int{1, places, testenv.Scale(2*places, 400)} {
 		here, there := pair(t)
-		here.watch(live, n, 10*time.Minute)
+		here.watch(live, n, testenv.Scale(holds+settle+audience.Beat, 10*time.Minute))
 		if got := there.told()[live]; got != n {
 			t.Errorf("%d watch, and %d are counted", n, got)
 		}
@@ -188,7 +189,7 @@ func TestViewers(t *testing.T) {
 
 // TestViews: what was watched there is counted, too.
 func TestViews(t *testing.T) {
-	for _, n := range []int{1, places, 400} {
+	for _, n := range []int{1, places, testenv.Scale(2*places, 400)} {
 		here, there := pair(t)
 		here.watch(film, n, 2*time.Minute)
 		if want := map[string]int64{film: int64(n)}; !maps.Equal(there.added, want) || here.plain != min(n, places) || len(here.ids) > 0 {

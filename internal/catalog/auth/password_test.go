@@ -72,7 +72,7 @@ func TestMemoryIsGivenBack(t *testing.T) {
 	a.hasher.free()
 	before := held()
 	var all sync.WaitGroup
-	for range 8 {
+	for range 2 * atOnce {
 		all.Go(func() {
 			if _, err := a.Hash(t.Context(), secret); err != nil {
 				t.Error(err)

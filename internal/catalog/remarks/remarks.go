@@ -25,7 +25,6 @@ const (
 	mostOfAuthor     = 200   // of one on a video
 	mostOfHostHere   = 1_000 // of one host on a video
 	mostOfHost       = 20_000
-	mostForeign      = 50_000  // from elsewhere, on all videos
 	mostDeleted      = 10_000  // deleted ones, which the others do not count, whose places are kept; beside them those that answers hang on
 	sweepEach        = 1_000   // comments from one sweep of the deleted ones to the next
 	mostRatings      = 100_000 // of a video
@@ -40,6 +39,9 @@ const (
 	mostUndone   = 5_000
 	undoneOfHost = 100
 )
+
+// mostForeign must be the same on every node. It is a variable only so that tests can lower it.
+var mostForeign = 50_000 // from elsewhere, on all videos
 
 // What is refused. errors.Is compares their codes.
 var (

@@ -13,6 +13,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/catalogtest"
+	"shoal/internal/testkit/testenv"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -343,6 +344,9 @@ func TestSwept(t *testing.T) {
 
 // TestForeignBounds has very many say something elsewhere: what comes from other instances has an end in all.
 func TestForeignBounds(t *testing.T) {
+	original := mostForeign
+	t.Cleanup(func() { mostForeign = original })
+	mostForeign /= testenv.Scale(100, 1)
 	s := start(t)
 	put := func(n string) error {
 		_, err := s.Put(t.Context(), NewComment{Video: s.video, Author: bea, Text: "More", URL: "https://far.example/" + n})
