@@ -205,6 +205,9 @@ func (r *Reader) restore(c *media.Chunk) {
 
 // tell gives an event to all readers. The stream's lock is held; it costs nothing where there are none.
 func (s *Stream) tell(e Event, now time.Time) {
+	for _, v := range s.viewers {
+		v.push(s.init, e, now)
+	}
 	if len(s.readers) == 0 {
 		return
 	}

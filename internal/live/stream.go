@@ -54,6 +54,7 @@ type Stream struct {
 	audio   *rendition // nil until the live has audio beside video
 	changed chan struct{}
 	readers []*Reader
+	viewers []*Viewer
 }
 
 func newStream(id media.LiveID, cfg Config, at media.Position) *Stream {

@@ -1,0 +1,188 @@
+package live
+
+import (
+	"cmp"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	"shoal/internal/media"
+)
+
+// Default bounds of a Viewer's queue.
+const (
+	defaultViewerLag   = time.Second
+	defaultViewerBytes = 4 << 20
+)
+
+// ViewerOptions selects what a Viewer receives and how far it may fall behind.
+type ViewerOptions struct {
+	// Rendition selects the tracks. The default is media.Main.
+	Rendition media.RenditionID
+	// MaxLag is how long a chunk may wait in the queue. The default is one second.
+	MaxLag time.Duration
+	// MaxBytes bounds the queue. The default is 4 MiB.
+	MaxBytes int
+}
+
+// Item is a playable chunk with the init that describes it.
+type Item struct {
+	Init  *media.Init
+	Chunk *media.Chunk
+	// Keyframe reports that playback of the selected tracks can start at this chunk.
+	Keyframe bool
+	// Restart is set on the first item, and on the first after a gap or a change of Init. It
+	// implies Keyframe.
+	Restart bool
+}
+
+// Viewer delivers a stream's chunks to one consumer, starting at the latest keyframe. It never
+// blocks the stream: a consumer that falls behind loses its queue and resumes at the next
+// keyframe. It stays subscribed while the encoder reconnects.
+type Viewer struct {
+	stream *Stream
+	opts   ViewerOptions
+	wake   chan struct{}
+
+	mu     sync.Mutex // taken under the stream's lock
+	queue  []queuedItem
+	bytes  int
+	synced bool // false while waiting for a keyframe
+	ended  bool
+	skips  int
+}
+
+type queuedItem struct {
+	Item
+	at time.Time
+}
+
+// Watch subscribes a viewer. The caller must close it.
+func (s *Stream) Watch(o ViewerOptions) *Viewer {
+	o.Rendition = cmp.Or(o.Rendition, media.Main)
+	o.MaxLag = cmp.Or(o.MaxLag, defaultViewerLag)
+	o.MaxBytes = cmp.Or(o.MaxBytes, defaultViewerBytes)
+	v := &Viewer{stream: s, opts: o, wake: make(chan struct{}, 1)}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	v.ended = s.ended
+	now := time.Now()
+	for _, c := range s.sinceKeyframe(o.Rendition) {
+		v.push(s.init, Event{Chunk: c}, now)
+	}
+	s.viewers = append(s.viewers, v)
+	return v
+}
+
+// sinceKeyframe returns the chunks from a rendition's latest keyframe on, or nil if any of them is
+// not in memory.
+func (s *Stream) sinceKeyframe(r media.RenditionID) []*media.Chunk {
+	if s.init == nil || s.closed {
+		return nil
+	}
+	chunks := slices.Clone(s.main.chunks)
+	isKey := func(c *media.Chunk) bool { return startsPlayback(s.init, r, c) }
+	for _, g := range slices.Backward(slices.Concat(s.main.kept, []*media.Segment{s.main.segment})) {
+		if g == nil {
+			continue
+		}
+		if g.Init != s.init || slices.ContainsFunc(chunks, isKey) {
+			break
+		}
+		for _, p := range g.Parts {
+			chunks = append(chunks, p.Chunks...)
+		}
+	}
+	slices.SortFunc(chunks, func(a, b *media.Chunk) int { return cmp.Compare(a.Seq, b.Seq) })
+	for i, c := range slices.Backward(chunks) {
+		if isKey(c) && uint64(len(chunks)-i) == s.chunks-c.Seq {
+			return chunks[i:]
+		}
+	}
+	return nil
+}
+
+// startsPlayback reports whether c is a video keyframe of the rendition or, if the rendition has no
+// video, any of its independent chunks.
+func startsPlayback(init *media.Init, r media.RenditionID, c *media.Chunk) bool {
+	if !c.Independent || !init.Carries(r, c.Track) {
+		return false
+	}
+	for i := range init.Tracks {
+		if t := &init.Tracks[i]; t.Kind() == media.Video && init.Carries(r, t.ID) {
+			return t.ID == c.Track
+		}
+	}
+	return true
+}
+
+// Ready receives a value when Next may have something new to return.
+func (v *Viewer) Ready() <-chan struct{} { return v.wake }
+
+// Next returns the next item without blocking; ok is false if there is none. After the last item of
+// the broadcast, the error is io.EOF.
+func (v *Viewer) Next() (item Item, ok bool, err error) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if len(v.queue) == 0 {
+		if v.ended {
+			err = io.EOF
+		}
+		return Item{}, false, err
+	}
+	item = v.queue[0].Item
+	v.queue = slices.Delete(v.queue, 0, 1)
+	v.bytes -= len(item.Chunk.Data)
+	return item, true, nil
+}
+
+// Skips returns how many times the viewer has lost its queue by falling behind.
+func (v *Viewer) Skips() int {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.skips
+}
+
+// Close unsubscribes the viewer. It may be called more than once.
+func (v *Viewer) Close() {
+	s := v.stream
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.viewers = slices.DeleteFunc(s.viewers, func(other *Viewer) bool { return other == v })
+	v.push(nil, Event{Ended: true}, time.Time{})
+}
+
+func (v *Viewer) push(init *media.Init, e Event, now time.Time) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	switch c := e.Chunk; {
+	case v.ended, c != nil && !init.Carries(v.opts.Rendition, c.Track):
+		return
+	case e.Ended, e.Seed != nil && e.Seed.Ended:
+		v.ended = true
+	case c == nil, c.Data == nil: // a discontinuity, or a chunk that the upstream node skipped
+		v.synced = false
+		return
+	default:
+		v.enqueue(Item{Init: init, Chunk: c, Keyframe: startsPlayback(init, v.opts.Rendition, c)}, now)
+	}
+	select {
+	case v.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (v *Viewer) enqueue(item Item, now time.Time) {
+	size := len(item.Chunk.Data)
+	if len(v.queue) > 0 && (v.bytes+size > v.opts.MaxBytes || now.Sub(v.queue[0].at) > v.opts.MaxLag) {
+		v.queue, v.bytes, v.synced = nil, 0, false
+		v.skips++
+	}
+	if !v.synced && !item.Keyframe {
+		return
+	}
+	item.Restart, v.synced = !v.synced, true
+	v.queue = append(v.queue, queuedItem{item, now})
+	v.bytes += size
+}
