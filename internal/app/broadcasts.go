@@ -27,7 +27,7 @@ import (
 func (n *Node) setUpBroadcasts(ctx context.Context) error {
 	n.audience = audience.New(audience.DefaultConfig(), n.metrics)
 	n.library = library.New(n.catalog, n.auth, n.log)
-	n.streams, n.gate = n.hub, gate{n.library}
+	n.source.Lives, n.source.Gate = n.hub, gate{n.library}
 	recorded, err := recorder.NewMetrics(n.metrics)
 	if err != nil {
 		return err
@@ -41,7 +41,7 @@ func (n *Node) setUpBroadcasts(ctx context.Context) error {
 	}
 	if !n.agent.Standalone() {
 		n.relay = n.newRelay()
-		n.streams = n.relay
+		n.source.Lives = n.relay
 		o.Cluster, o.Provisional, o.Draining = n.claims, true, n.agent.RefusesEncoders
 		o.Shadows, o.Held, o.Folder = n.relay, n.relay.Follows, filepath.Join(n.cfg.Data, "cluster")
 	}

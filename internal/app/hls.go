@@ -9,12 +9,12 @@ import (
 // attachHLS serves live streams, replays and downloads.
 func attachHLS(n *Node) error {
 	recorded := shelf{n.library, n.lives, n.copies, back{n.catalog}, n.agent.ID()}
-	replays, err := vod.New(recorded, n.streams, n.gate, n.log, n.metrics)
+	replays, err := vod.New(recorded, n.source.Lives, n.source.Gate, n.log, n.metrics)
 	if err != nil {
 		return err
 	}
 	replays.PassOn(n.copies)
-	if n.hls, err = hls.New(n.streams, n.gate, replays, n.cfg.HLS, n.metrics); err != nil {
+	if n.hls, err = hls.New(n.source.Lives, n.source.Gate, replays, n.cfg.HLS, n.metrics); err != nil {
 		return err
 	}
 	n.hls.Steer(pathways(n.board, n.cfg.PublicURL))

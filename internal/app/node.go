@@ -43,6 +43,7 @@ import (
 	"shoal/internal/storage/uploads"
 	"shoal/internal/sys/obs"
 	"shoal/internal/sys/sandbox"
+	"shoal/relay"
 	"shoal/relay/hls"
 	"shoal/relay/peer"
 )
@@ -111,9 +112,8 @@ type Node struct {
 	closeBroadcasts func() // idempotent
 	controller      *remote.Controller
 	audience        *audience.Audience
-	publish         ingest.Open // where sources hand in a stream
-	streams         hls.Hub     // where outputs find a stream, on any node
-	gate            hls.Gate    // where outputs check a viewer's access
+	publish         ingest.Open  // where sources hand in a stream
+	source          relay.Source // where outputs find a stream and check access to it
 	hls             *hls.Server
 }
 

@@ -7,20 +7,14 @@ import (
 	"shoal/internal/live"
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
+	"shoal/relay"
 )
 
-// Gate says who may have the media of a live or a video. It is asked for every request, so it must answer from memory.
-type Gate interface {
-	// Admit judges a request by its query, as it came.
-	Admit(id media.LiveID, query string) Verdict
-}
+// Gate is an alias for [relay.Gate].
+type Gate = relay.Gate
 
-// WindowGate is a Gate that can withhold an earlier broadcast that is still in memory.
-type WindowGate interface {
-	// AdmitEpoch reports whether a stream's media of the given epoch may be served to a request that
-	// Admit has accepted. ended is true if this node has seen the broadcast end.
-	AdmitEpoch(id media.LiveID, epoch media.Epoch, ended bool) bool
-}
+// WindowGate is an alias for [relay.WindowGate].
+type WindowGate = relay.WindowGate
 
 // AdmittedWindow returns the newest window of a rendition, or nil if there is none or the gate
 // withholds it. The gate may be nil.
@@ -32,15 +26,15 @@ func AdmittedWindow(gate Gate, s *live.Stream, r media.RenditionID) *live.Window
 	return w
 }
 
-// Verdict is what a Gate says.
-type Verdict uint8
+// Verdict is an alias for [relay.Verdict].
+type Verdict = relay.Verdict
 
 // The verdicts.
 const (
-	Open      Verdict = iota // everybody may have it; all get the same bytes, and caches may keep them
-	Token                    // whoever asks shows a token (m3u8.TokenKey) that admits him
-	Forbidden                // it is not public, and there is no token, or none that is good
-	Unknown                  // there is no such live or video
+	Open      = relay.Open
+	Token     = relay.Token
+	Forbidden = relay.Forbidden
+	Unknown   = relay.Unknown
 )
 
 // TokenOf is the token in a query, as it came; "" if there is none that can stand in a playlist.

@@ -10,18 +10,14 @@ import (
 	"shoal/internal/live"
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
+	"shoal/relay"
 )
 
-// Hub knows the lives that can be watched here.
-type Hub interface {
-	Stream(media.LiveID) (*live.Stream, bool)
-}
+// Hub is an alias for [relay.Lives].
+type Hub = relay.Lives
 
-// Follower is a Hub that can have lives of other nodes come.
-type Follower interface {
-	// Follow waits, some seconds at most, until the first part of a live is there; an error if no node feeds it.
-	Follow(context.Context, media.LiveID) (*live.Stream, error)
-}
+// Follower is an alias for [relay.Follower].
+type Follower = relay.Follower
 
 // Fetcher is a Hub that can have bytes of a stream come that are not here: parts that are Absent.
 type Fetcher interface {

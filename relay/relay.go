@@ -1,0 +1,47 @@
+// Package relay holds what all output protocols share: finding a live stream on any node, checking
+// a viewer's access to it, and subscribing to its chunks.
+package relay
+
+import (
+	"context"
+
+	"shoal/internal/live"
+	"shoal/internal/media"
+)
+
+// Lives finds the streams that this node has in memory.
+type Lives interface {
+	Stream(media.LiveID) (*live.Stream, bool)
+}
+
+// Follower is implemented by Lives that can pull a stream from another node. The stream keeps
+// arriving for as long as Lives.Stream is called for it every few seconds.
+type Follower interface {
+	// Follow waits a few seconds for the stream's first part. It fails if no node has the stream.
+	Follow(context.Context, media.LiveID) (*live.Stream, error)
+}
+
+// Gate decides who may access a video's media. It is called for every request and every pushed
+// chunk, so it must answer from memory.
+type Gate interface {
+	// Admit checks a request by its raw URL query.
+	Admit(id media.LiveID, query string) Verdict
+}
+
+// WindowGate is a Gate that can withhold an earlier broadcast that is still in memory.
+type WindowGate interface {
+	// AdmitEpoch reports whether a stream's media of the given epoch may be served to a request that
+	// Admit has accepted. ended is true if this node has seen the broadcast end.
+	AdmitEpoch(id media.LiveID, epoch media.Epoch, ended bool) bool
+}
+
+// Verdict is the decision of a Gate.
+type Verdict uint8
+
+// The verdicts.
+const (
+	Open      Verdict = iota // the video is public or unlisted, and caches may store it
+	Token                    // the query has a valid token (m3u8.TokenKey)
+	Forbidden                // the token is missing, invalid or expired
+	Unknown                  // the video does not exist
+)

@@ -1,0 +1,158 @@
+package relay
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"sync"
+	"time"
+
+	"shoal/internal/live"
+	"shoal/internal/media"
+)
+
+// refreshInterval is how often a subscription checks its stream and access while no media arrives.
+const refreshInterval = time.Second
+
+// Errors that refuse or end a subscription.
+var (
+	ErrNotLive   = errors.New("stream is not live")
+	ErrForbidden = errors.New("stream is not public and the access token is missing or invalid")
+)
+
+// Request identifies a viewer of a stream.
+type Request struct {
+	Stream media.LiveID
+	Query  string // raw URL query, which carries the access token
+	// Transport names the protocol in viewer counts. Requests without it are not counted.
+	Transport string
+	From      netip.Addr
+}
+
+// Source gives push protocols access to live streams.
+type Source struct {
+	Lives Lives
+	Gate  interface {
+		Gate
+		WindowGate
+	}
+	// OnViewer, if set, is called when a subscription starts, and returns a function to call when
+	// it ends.
+	OnViewer func(Request) (leave func())
+}
+
+// Authorize returns ErrNotLive or ErrForbidden unless the viewer may watch the stream now.
+func (s *Source) Authorize(r Request) error {
+	switch s.Gate.Admit(r.Stream, r.Query) {
+	case Open, Token:
+		return nil
+	case Unknown:
+		return ErrNotLive
+	}
+	return ErrForbidden
+}
+
+// Find authorizes the viewer and returns the running stream, pulling it from another node if
+// necessary. Its Info has an Init.
+func (s *Source) Find(ctx context.Context, r Request) (*live.Stream, error) {
+	if err := s.Authorize(r); err != nil {
+		return nil, err
+	}
+	if f, ok := s.Lives.(Follower); ok {
+		_, _ = f.Follow(ctx, r.Stream) // a failure shows as a missing stream below
+	}
+	stream, ok := s.Lives.Stream(r.Stream)
+	if !ok {
+		return nil, ErrNotLive
+	}
+	if i := stream.Info(); i.Ended || i.Init == nil || !s.Gate.AdmitEpoch(r.Stream, i.Init.Epoch, false) {
+		return nil, ErrNotLive
+	}
+	return stream, nil
+}
+
+// Subscription is a live.Viewer that enforces the stream's privacy on every chunk. It is used by one
+// goroutine.
+type Subscription struct {
+	Stream *live.Stream
+
+	source  *Source
+	request Request
+	viewer  *live.Viewer
+	refresh *time.Ticker
+	leave   func()
+}
+
+// Subscribe is like Find, and subscribes to the stream. The caller must close the subscription.
+func (s *Source) Subscribe(ctx context.Context, r Request, o live.ViewerOptions) (*Subscription, error) {
+	stream, err := s.Find(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	sub := &Subscription{
+		Stream: stream, source: s, request: r, viewer: stream.Watch(o),
+		refresh: time.NewTicker(refreshInterval), leave: func() {},
+	}
+	if s.OnViewer != nil && r.Transport != "" {
+		sub.leave = sync.OnceFunc(s.OnViewer(r))
+	}
+	return sub, nil
+}
+
+// Next waits for the next chunk. It returns io.EOF when the broadcast has ended, and ErrForbidden or
+// ErrNotLive when the viewer has lost access to it.
+func (s *Subscription) Next(ctx context.Context) (live.Item, error) {
+	for ctx.Err() == nil {
+		if item, ok, err := s.Poll(); ok || err != nil {
+			return item, err
+		}
+		select {
+		case <-s.viewer.Ready():
+		case <-ctx.Done():
+		case <-s.refresh.C:
+			if err := s.recheck(); err != nil {
+				return live.Item{}, err
+			}
+		}
+	}
+	return live.Item{}, ctx.Err()
+}
+
+// Poll is like Next, but returns false instead of waiting. Use it to batch writes.
+func (s *Subscription) Poll() (live.Item, bool, error) {
+	item, ok, err := s.viewer.Next()
+	if !ok {
+		return live.Item{}, false, err
+	}
+	select {
+	case <-s.refresh.C:
+		err = s.recheck()
+	default:
+		err = s.source.Authorize(s.request)
+	}
+	if err == nil && !s.source.Gate.AdmitEpoch(s.request.Stream, item.Chunk.Epoch, false) {
+		err = ErrNotLive
+	}
+	if err != nil {
+		return live.Item{}, false, err
+	}
+	return item, true, nil
+}
+
+// recheck also keeps a stream from another node arriving (see Follower).
+func (s *Subscription) recheck() error {
+	if current, _ := s.source.Lives.Stream(s.request.Stream); current != s.Stream {
+		return ErrNotLive
+	}
+	return s.source.Authorize(s.request)
+}
+
+// Skips returns how many times the viewer fell behind and skipped to a keyframe.
+func (s *Subscription) Skips() int { return s.viewer.Skips() }
+
+// Close ends the subscription. It may be called more than once.
+func (s *Subscription) Close() {
+	s.refresh.Stop()
+	s.viewer.Close()
+	s.leave()
+}

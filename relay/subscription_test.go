@@ -1,0 +1,78 @@
+package relay
+
+import (
+	"errors"
+	"io"
+	"testing"
+	"testing/synctest"
+
+	"shoal/internal/live"
+	"shoal/internal/media"
+)
+
+type switchGate struct {
+	verdict  Verdict
+	withheld bool
+}
+
+func (g *switchGate) Admit(media.LiveID, string) Verdict              { return g.verdict }
+func (g *switchGate) AdmitEpoch(media.LiveID, media.Epoch, bool) bool { return !g.withheld }
+
+func TestSubscriptionEnds(t *testing.T) {
+	const id = media.LiveID("stream")
+	epoch := media.Epoch{N: 1}
+	for _, tc := range []struct {
+		name   string
+		change func(*switchGate, *live.Hub, *live.Stream)
+		more   bool // a chunk arrives after the change
+		want   error
+	}{
+		{"made private", func(g *switchGate, _ *live.Hub, _ *live.Stream) { g.verdict = Forbidden }, true, ErrForbidden},
+		{"deleted while idle", func(g *switchGate, _ *live.Hub, _ *live.Stream) { g.verdict = Unknown }, false, ErrNotLive},
+		{"withheld", func(g *switchGate, _ *live.Hub, _ *live.Stream) { g.withheld = true }, true, ErrNotLive},
+		{"dropped from memory", func(_ *switchGate, h *live.Hub, s *live.Stream) { h.Drop(s) }, false, ErrNotLive},
+		{"ended", func(_ *switchGate, _ *live.Hub, s *live.Stream) { s.End(epoch) }, false, io.EOF},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				hub, gate, viewers := live.NewHub(live.DefaultConfig()), &switchGate{}, 0
+				source := Source{Lives: hub, Gate: gate, OnViewer: func(Request) func() {
+					viewers++
+					return func() { viewers-- }
+				}}
+				stream := hub.Open(id, media.Position{})
+				send := func(seq uint64) error {
+					return stream.Append(&media.Chunk{Epoch: epoch, Seq: seq, Track: 1, Independent: true, Data: []byte{1}})
+				}
+				if err := errors.Join(stream.Begin(&media.Init{Epoch: epoch}), send(0)); err != nil {
+					t.Fatal(err)
+				}
+				request := Request{Stream: id, Transport: "test"}
+				sub, err := source.Subscribe(t.Context(), request, live.ViewerOptions{})
+				if err != nil {
+					t.Fatal(err)
+				}
+				if item, err := sub.Next(t.Context()); err != nil || !item.Restart || viewers != 1 {
+					t.Fatalf("first item: %+v, %v, with %d viewers", item, err, viewers)
+				}
+				tc.change(gate, hub, stream)
+				if tc.more {
+					if err := send(1); err != nil {
+						t.Fatal(err)
+					}
+				}
+				if item, err := sub.Next(t.Context()); !errors.Is(err, tc.want) || item.Chunk != nil {
+					t.Errorf("got %+v, %v; want %v", item, err, tc.want)
+				}
+				if _, err := source.Find(t.Context(), request); err == nil {
+					t.Error("a new viewer was accepted")
+				}
+				sub.Close()
+				sub.Close()
+				if viewers != 0 {
+					t.Errorf("%d viewers after Close", viewers)
+				}
+			})
+		})
+	}
+}
