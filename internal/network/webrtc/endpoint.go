@@ -1,0 +1,174 @@
+// Package webrtc runs all of a node's WebRTC connections on one UDP port and one TCP port, and
+// answers STUN binding requests on the UDP port.
+//
+// The node is an ICE-lite agent (RFC 8445, section 2.5). It only answers connectivity checks, so an
+// offer cannot make it send packets to a third party, and it needs no mDNS.
+package webrtc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/pion/ice/v4"
+	"github.com/pion/interceptor"
+	"github.com/pion/logging"
+	"github.com/pion/sdp/v3"
+	pion "github.com/pion/webrtc/v4"
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+const (
+	// socketBuffer holds a keyframe for many viewers. The kernel may grant less.
+	socketBuffer = 4 << 20
+	// tcpWriteBuffer bounds the bytes queued for an ICE-TCP client. Further packets are dropped.
+	tcpWriteBuffer = 1 << 20
+	// tcpBindTimeout is how long a TCP client has to identify its session. Close waits for it.
+	tcpBindTimeout = 3 * time.Second
+	// Clients refresh consent about every 5 s (RFC 7675). A connection fails after both timeouts.
+	disconnectedTimeout, failedTimeout = 8 * time.Second, 7 * time.Second
+	keepAliveInterval                  = 2 * time.Second
+	// dtlsRetransmitInterval lets a handshake survive a lost packet before the player gives up.
+	dtlsRetransmitInterval = 200 * time.Millisecond
+	resolveTimeout         = 500 * time.Millisecond
+)
+
+// Endpoint multiplexes WebRTC connections. It is safe for concurrent use.
+type Endpoint struct {
+	cfg      Config
+	port     uint16
+	udp      ice.UDPMux
+	tcp      ice.TCPMux
+	settings pion.SettingEngine
+}
+
+// New serves on two sockets, which must have the same address, until Close is called.
+func New(udp *net.UDPConn, tcp net.Listener, cfg Config, reg prometheus.Registerer) *Endpoint {
+	_ = udp.SetReadBuffer(socketBuffer)
+	_ = udp.SetWriteBuffer(socketBuffer)
+	// pion's messages contain viewers' addresses, which must not be logged.
+	logs := &logging.DefaultLoggerFactory{Writer: io.Discard, DefaultLogLevel: logging.LogLevelDisabled}
+	local := udp.LocalAddr().(*net.UDPAddr)
+	e := &Endpoint{cfg: cfg, port: uint16(local.Port)}
+	e.udp = udpMux{ice.NewUDPMuxDefault(ice.UDPMuxParams{Logger: logs.NewLogger("udp"), UDPConn: newSTUNConn(udp, reg)}), local}
+	e.tcp = ice.NewTCPMuxDefault(ice.TCPMuxParams{
+		Listener: tcp, Logger: logs.NewLogger("tcp"), ReadBufferSize: 8, WriteBufferSize: tcpWriteBuffer,
+		FirstStunBindTimeout: tcpBindTimeout, AliveDurationForConnFromStun: tcpBindTimeout,
+	})
+	s := &e.settings
+	s.LoggerFactory = logs
+	s.SetLite(true)
+	s.SetICEUDPMux(e.udp)
+	s.SetICETCPMux(e.tcp)
+	s.DisableActiveTCP(true)
+	s.SetICEMulticastDNSMode(ice.MulticastDNSModeDisabled)
+	s.SetNetworkTypes([]pion.NetworkType{pion.NetworkTypeUDP4, pion.NetworkTypeUDP6, pion.NetworkTypeTCP4, pion.NetworkTypeTCP6})
+	s.SetIncludeLoopbackCandidate(true)
+	s.SetIPFilter(func(ip net.IP) bool { return local.IP.IsUnspecified() || local.IP.Equal(ip) })
+	s.SetICETimeouts(disconnectedTimeout, failedTimeout, keepAliveInterval)
+	s.SetDTLSRetransmissionInterval(dtlsRetransmitInterval)
+	return e
+}
+
+// API returns a factory for connections on this endpoint. They have no interceptors, and must be
+// negotiated with Answer.
+func (e *Endpoint) API(codecs *pion.MediaEngine) *pion.API {
+	return pion.NewAPI(pion.WithSettingEngine(e.settings), pion.WithMediaEngine(codecs), pion.WithInterceptorRegistry(&interceptor.Registry{}))
+}
+
+// Advertised returns the configured public addresses as host:port.
+func (e *Endpoint) Advertised() (all []string) {
+	for _, a := range e.cfg.Advertise {
+		host, port, _ := splitAddress(a, e.port)
+		all = append(all, net.JoinHostPort(host, strconv.Itoa(int(port))))
+	}
+	return all
+}
+
+// Answer applies an offer and returns an answer with all candidates. It removes the offer's own
+// candidates: the client's address is learned from its connectivity checks.
+func (e *Endpoint) Answer(ctx context.Context, pc *pion.PeerConnection, offer *sdp.SessionDescription) ([]byte, error) {
+	for _, m := range offer.MediaDescriptions {
+		m.Attributes = slices.DeleteFunc(m.Attributes, sdp.Attribute.IsICECandidate)
+	}
+	text, err := offer.Marshal()
+	if err == nil {
+		err = pc.SetRemoteDescription(pion.SessionDescription{Type: pion.SDPTypeOffer, SDP: string(text)})
+	}
+	if err != nil {
+		return nil, fmt.Errorf("apply offer: %w", err)
+	}
+	gathered := pion.GatheringCompletePromise(pc)
+	local, err := pc.CreateAnswer(nil)
+	if err == nil {
+		err = pc.SetLocalDescription(local)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("create answer: %w", err)
+	}
+	select {
+	case <-gathered:
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	var answer sdp.SessionDescription
+	if err := answer.UnmarshalString(pc.LocalDescription().SDP); err != nil {
+		return nil, fmt.Errorf("parse answer: %w", err)
+	}
+	for _, m := range answer.MediaDescriptions {
+		if i := slices.IndexFunc(m.Attributes, sdp.Attribute.IsICECandidate); i >= 0 {
+			m.Attributes = slices.Insert(m.Attributes, i, e.publicCandidates(ctx)...)
+		}
+	}
+	return answer.Marshal()
+}
+
+// publicCandidates rank below the machine's own addresses, so LAN clients bypass the router.
+func (e *Endpoint) publicCandidates(ctx context.Context) (all []sdp.Attribute) {
+	const udpPriority, tcpPriority = 110<<24 | 255, 80<<24 | 255
+	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
+	defer cancel()
+	for _, a := range e.cfg.Advertise {
+		host, port, _ := splitAddress(a, e.port)
+		ips, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", host) // other candidates may still work
+		for _, ip := range ips {
+			at := fmt.Sprint(ip.Unmap(), " ", port)
+			all = append(all,
+				sdp.NewAttribute("candidate", fmt.Sprintf("%d 1 udp %d %s typ host", len(all)+1, udpPriority, at)),
+				sdp.NewAttribute("candidate", fmt.Sprintf("%d 1 tcp %d %s typ host tcptype passive", len(all)+2, tcpPriority, at)))
+		}
+	}
+	return all
+}
+
+// Close closes both sockets.
+func (e *Endpoint) Close() error { return errors.Join(e.udp.Close(), e.tcp.Close()) }
+
+// udpMux lists the machine's addresses for each connection. pion lists them once, which misses a
+// network that comes up after the node has started.
+type udpMux struct {
+	*ice.UDPMuxDefault
+	local *net.UDPAddr
+}
+
+func (m udpMux) GetListenAddresses() (all []net.Addr) {
+	if !m.local.IP.IsUnspecified() {
+		return []net.Addr{m.local}
+	}
+	addrs, err := net.InterfaceAddrs()
+	if err != nil {
+		return m.UDPMuxDefault.GetListenAddresses()
+	}
+	for _, a := range addrs {
+		if p, err := netip.ParsePrefix(a.String()); err == nil && (p.Addr().Is4() || p.Addr().IsGlobalUnicast()) {
+			all = append(all, &net.UDPAddr{IP: p.Addr().AsSlice(), Port: m.local.Port})
+		}
+	}
+	return all
+}

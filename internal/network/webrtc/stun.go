@@ -1,0 +1,94 @@
+package webrtc
+
+import (
+	"hash/maphash"
+	"net"
+	"net/netip"
+	"time"
+
+	"github.com/pion/ice/v4"
+	"github.com/pion/stun/v4"
+	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/time/rate"
+)
+
+// STUN responses are limited per source, so that forged requests cannot flood a third party.
+// Sources share a fixed number of limiters, which bounds memory and the total rate too.
+const (
+	stunLimiters = 64
+	stunRate     = 50  // responses per second and limiter
+	stunBurst    = 200 // a whole venue may be behind one address
+)
+
+// stunConn answers STUN binding requests (RFC 8489) and passes all other packets to its reader.
+type stunConn struct {
+	*net.UDPConn
+	seed              maphash.Seed
+	limiters          [stunLimiters]*rate.Limiter
+	answered, limited prometheus.Counter
+}
+
+// pion reads through this interface, not through ReadFrom.
+var _ ice.AddrPortReaderWriter = (*stunConn)(nil)
+
+func newSTUNConn(udp *net.UDPConn, reg prometheus.Registerer) *stunConn {
+	requests := prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "shoal_webrtc_stun_requests_total", Help: "STUN binding requests, by result.",
+	}, []string{"result"})
+	reg.MustRegister(requests)
+	c := &stunConn{
+		UDPConn: udp, seed: maphash.MakeSeed(),
+		answered: requests.WithLabelValues("answered"), limited: requests.WithLabelValues("limited"),
+	}
+	for i := range c.limiters {
+		c.limiters[i] = rate.NewLimiter(stunRate, stunBurst)
+	}
+	return c
+}
+
+func (c *stunConn) ReadFromAddrPort(b []byte) (int, netip.AddrPort, error) {
+	for {
+		n, from, err := c.ReadFromUDPAddrPort(b)
+		if err != nil {
+			return 0, from, err
+		}
+		switch response := bindingResponse(b[:n], from); {
+		case response == nil:
+			return n, from, nil
+		case c.allow(from.Addr(), time.Now()):
+			c.answered.Inc()
+			_, _ = c.WriteToUDPAddrPort(response, from) // the client retries
+		default:
+			c.limited.Inc()
+		}
+	}
+}
+
+func (c *stunConn) WriteToAddrPort(b []byte, to netip.AddrPort) (int, error) {
+	return c.WriteToUDPAddrPort(b, to)
+}
+
+// allow limits by IPv4 address or IPv6 /64.
+func (c *stunConn) allow(ip netip.Addr, now time.Time) bool {
+	ip = ip.Unmap()
+	source, _ := ip.Prefix(min(ip.BitLen(), 64))
+	return c.limiters[maphash.Comparable(c.seed, source)%stunLimiters].AllowN(now, 1)
+}
+
+// bindingResponse returns nil unless packet is a binding request without a username. Requests with
+// a username are ICE connectivity checks.
+func bindingResponse(packet []byte, from netip.AddrPort) []byte {
+	if !stun.IsMessage(packet) {
+		return nil
+	}
+	request := stun.Message{Raw: packet}
+	if request.Decode() != nil || request.Type != stun.BindingRequest || request.Contains(stun.AttrUsername) {
+		return nil
+	}
+	response, err := stun.Build(stun.NewTransactionIDSetter(request.TransactionID), stun.BindingSuccess,
+		&stun.XORMappedAddress{IP: from.Addr().Unmap().AsSlice(), Port: int(from.Port())})
+	if err != nil {
+		return nil
+	}
+	return response.Raw
+}
