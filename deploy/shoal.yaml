@@ -20,6 +20,10 @@ http: ":8080" # web UI, API, playlists, media, /healthz, /readyz and /metrics
 https: ""     # the same over TLS, with HTTP/2; requires the tls section; empty disables it
 rtmp: ":1935" # encoders publish to rtmp://HOST:1935/live/KEY
 
+# Listen address for WebRTC playback and STUN, on both UDP and TCP. Empty, the default, disables it.
+# The installer sets ":8189" on a new installation.
+webrtc: ""
+
 # Offer HTTP/3 to HTTPS clients, on the UDP address of cluster.listen (or of https, if
 # cluster.listen is empty). HTTP/3 uses three to four times as much CPU. Browsers use it only with
 # a publicly trusted certificate. If the https port is below 1024, the UDP port must be too.
@@ -98,6 +102,16 @@ hls:
   part_hold_back: 3
   max_held: 10000         # maximum blocking requests (waiting for the next part) on this node
   max_held_per_live: 5000 # the same limit per stream
+
+ice:
+  # Public addresses that are forwarded to the webrtc port, as host or host:port. Set this behind
+  # NAT or in a container. The machine's own addresses are always offered.
+  advertise: []
+
+whep:
+  # Maximum WebRTC viewers on this node. Each costs several times the CPU of an HLS viewer. Further
+  # viewers use HLS. 0 disables WHEP and keeps STUN.
+  max_connections: 20
 
 auth:
   access: 24h0m0s   # lifetime of access tokens (1m to 8760h)

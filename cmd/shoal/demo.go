@@ -42,6 +42,10 @@ func demo(ctx context.Context, c *call) error {
 	}
 	defer os.RemoveAll(scratch)
 	cfg.Data = scratch
+	if !cfg.IsSet("webrtc") {
+		host, _, _ := net.SplitHostPort(cfg.HTTP)
+		cfg.WebRTC = net.JoinHostPort(host, "0")
+	}
 	keys := map[string]string{}
 	for _, name := range []string{demoLive, ownLive} {
 		keys[name] = rand.Text()

@@ -17,6 +17,7 @@ import (
 	"shoal/internal/live/audience"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
+	"shoal/internal/network/nodes"
 	"shoal/internal/storage/blob"
 )
 
@@ -51,6 +52,10 @@ type Options struct {
 	Cluster Cluster
 	// Ways lists the nodes for media that are not to be left. May be nil, and gives none on a node that is alone.
 	Ways func() []Way
+	// WHEP returns the path of a stream's WHEP endpoint, or the reason why it has none. May be nil.
+	WHEP func(media.LiveID) (path, unavailable string)
+	// Delivery returns a stream's viewers by transport, on all nodes. May be nil.
+	Delivery func(media.LiveID) nodes.Delivery
 	// Elsewhere knows more of other instances' videos, Assets has their pictures and captions. May be nil, where there are none.
 	Elsewhere Elsewhere
 	// Views counts who watches those videos here. May be nil.

@@ -30,7 +30,7 @@ func (a *API) getStudio(c *call, _ *none, _ *none) (shape.Studio, error) {
 	}
 	s := shape.Studio{
 		Live: live, RTMPURLs: c.rtmpURLs(),
-		State: live.State, Viewers: live.Viewers,
+		State: live.State, Viewers: live.Viewers, Delivery: c.showDelivery(&live),
 		Samples: []shape.StudioSample{}, Findings: []shape.Finding{},
 		Takeover: int64(v.Live.Takeover), Permanent: v.Live.Permanent, SaveReplay: v.Live.SaveReplay,
 		ReplayPrivacy: int64(v.Live.ReplayPrivacy), Declared: v.Live.Declared, ReplayStatus: replayStatus(v),

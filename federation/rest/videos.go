@@ -237,6 +237,9 @@ func (a *API) postView(c *call, _ *none, b *shape.View) (none, error) {
 		Video: c.video.UUID, Duration: c.video.Duration, From: a.audience.Address(remoteAddr(c.r)),
 		Position: time.Duration(b.CurrentTime * float64(time.Second)),
 	}
+	if b.Transport != nil {
+		s.Transport = audience.ParseTransport(*b.Transport)
+	}
 	if b.SessionID != nil {
 		s.Session = *b.SessionID
 	}

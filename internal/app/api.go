@@ -21,6 +21,7 @@ func (n *Node) mountAPI() (*rest.API, error) {
 		Node:      nodeStatus{n.cluster, n.started}, Nodes: n.board, Ways: ways(n.board),
 		Version: n.opts.Version, Source: n.opts.SourceURL, PublicURL: n.cfg.PublicURL,
 		RTMPPort: int(n.port("rtmp")), Hosts: listen.Hosts, Declared: declared(n.cfg), Log: n.log,
+		WHEP: n.whepEndpoint, Delivery: n.clusterDelivery,
 	}
 	for _, l := range n.cfg.Lives {
 		if l.Name == n.opts.DemoStream {

@@ -18,7 +18,7 @@ func (n *Node) setUpBoard(context.Context) error {
 		Self: n.agent.ID(), Name: n.agent.Name(), Version: n.opts.Version, URL: n.cfg.Cluster.URL, Started: n.started,
 		RTMPPort: n.port("rtmp"), HTTPPort: n.port("http"), HTTPSPort: n.port("https"),
 		Disk:    func() (free, total int64, low bool) { d := n.store.Disk(); return d.Free, d.Total, d.Low },
-		Held:    held(n.hub, n.relay, n.audience),
+		Held:    held(n.hub, n.relay, n.audience, n.delivery),
 		Viewers: func() int { return n.audience.Total(time.Now()) },
 		Told:    n.federation.RemoteViewers,
 		Quorum:  quorum(n.cluster), Log: n.log,
@@ -35,7 +35,7 @@ func (n *Node) setUpBoard(context.Context) error {
 }
 
 // held are the lives in this node's memory.
-func held(h *live.Hub, relay *peer.Relay, watched *audience.Audience) func() []nodes.Held {
+func held(h *live.Hub, relay *peer.Relay, watched *audience.Audience, delivery func(media.LiveID) nodes.Delivery) func() []nodes.Held {
 	return func() []nodes.Held {
 		following := map[media.LiveID]string{}
 		if relay != nil {
@@ -49,6 +49,7 @@ func held(h *live.Hub, relay *peer.Relay, watched *audience.Audience) func() []n
 			}
 			all = append(all, nodes.Held{
 				Live: string(s.ID()), Owned: !follows, Followed: follows, From: from, Viewers: watched.Count(string(s.ID()), time.Now()),
+				Delivery: delivery(s.ID()),
 			})
 		}
 		return all

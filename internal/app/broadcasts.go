@@ -28,6 +28,7 @@ func (n *Node) setUpBroadcasts(ctx context.Context) error {
 	n.audience = audience.New(audience.DefaultConfig(), n.metrics)
 	n.library = library.New(n.catalog, n.auth, n.log)
 	n.source.Lives, n.source.Gate = n.hub, gate{n.library}
+	n.source.OnViewer = n.countViewer
 	recorded, err := recorder.NewMetrics(n.metrics)
 	if err != nil {
 		return err

@@ -36,6 +36,7 @@ import (
 	"shoal/internal/network/listen"
 	"shoal/internal/network/nodes"
 	"shoal/internal/network/passon"
+	"shoal/internal/network/webrtc"
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/copies"
 	"shoal/internal/storage/gallery"
@@ -46,6 +47,7 @@ import (
 	"shoal/relay"
 	"shoal/relay/hls"
 	"shoal/relay/peer"
+	"shoal/relay/whep"
 )
 
 // stopTimeout is how long each part has to stop gracefully.
@@ -87,6 +89,7 @@ type Node struct {
 	shareSocket   func(*transport.Options) // adds public QUIC protocols to the cluster's socket
 	tls           *tls.Config              // nil if HTTPS is off
 	acme          *acme.Manager            // nil unless certificates come from ACME
+	webrtc        *webrtc.Endpoint         // nil if WebRTC is off
 
 	agent      *agent.Agent
 	cluster    *cluster.Node
@@ -115,6 +118,7 @@ type Node struct {
 	publish         ingest.Open  // where sources hand in a stream
 	source          relay.Source // where outputs find a stream and check access to it
 	hls             *hls.Server
+	whep            *whep.Server // nil if WHEP is off
 }
 
 // New opens a node's sockets and data directory and builds its parts. The caller must call Run or

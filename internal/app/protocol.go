@@ -19,8 +19,11 @@ type protocol func(ctx context.Context, n *Node) (attach func() error, err error
 // protocols are attached in this order and stopped in reverse. Sources stop first, so that the
 // media they have received is still segmented, recorded and served.
 var protocols = []protocol{
+	listenWebRTC,
+
 	// Outputs.
 	withoutSocket(attachHLS),
+	withoutSocket(attachWHEP),
 	withoutSocket(attachTracker),
 	withoutSocket(attachSite),
 	listenHTTP,

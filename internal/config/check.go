@@ -70,7 +70,7 @@ func (c *Config) checkAddresses(mistake func(key, format string, args ...any)) {
 	for _, a := range []struct {
 		key, address string
 		off          bool
-	}{{"http", c.HTTP, false}, {"https", c.HTTPS, true}, {"rtmp", c.RTMP, false}} {
+	}{{"http", c.HTTP, false}, {"https", c.HTTPS, true}, {"rtmp", c.RTMP, false}, {"webrtc", c.WebRTC, true}} {
 		if a.address == "" && a.off {
 			continue
 		}

@@ -8,10 +8,12 @@ import (
 	"shoal/internal/live"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/network/listen"
+	"shoal/internal/network/webrtc"
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/copies"
 	"shoal/internal/sys/obs"
 	"shoal/relay/hls"
+	"shoal/relay/whep"
 )
 
 // Config is all that can be configured. deploy/shoal.yaml explains each key.
@@ -21,6 +23,8 @@ type Config struct {
 	HTTPS string `yaml:"https"` // host:port, "" for off
 	HTTP3 bool   `yaml:"http3"` // on the UDP socket of Cluster.Listen, or, where that is "", on HTTPS's address
 	RTMP  string `yaml:"rtmp"`  // host:port
+	// WebRTC is host:port for both UDP and TCP, or "" for off.
+	WebRTC string `yaml:"webrtc"`
 	// PublicURL is the address under which the world knows the instance, "" to take what each visitor asked for.
 	PublicURL string `yaml:"public_url"`
 	// RootPassword is that of the user root when the node makes it, at its first start; "" to have one made and printed.
@@ -34,6 +38,8 @@ type Config struct {
 	Broadcast  broadcast.Config `yaml:"broadcast"`
 	Live       live.Config      `yaml:"live"`
 	HLS        hls.Config       `yaml:"hls"`
+	ICE        webrtc.Config    `yaml:"ice"`
+	WHEP       whep.Config      `yaml:"whep"`
 	Auth       auth.Config      `yaml:"auth"`
 	Storage    blob.Config      `yaml:"storage"`
 	Copies     copies.Config    `yaml:"recordings"`
@@ -51,6 +57,12 @@ type Config struct {
 
 // File returns the path of the configuration file that Load read, or "" if it read none.
 func (c *Config) File() string { return c.file }
+
+// IsSet reports whether a key was set by a flag, an environment variable or the file.
+func (c *Config) IsSet(key string) bool {
+	_, ok := c.origins[key]
+	return ok
+}
 
 // Listen says what the sockets take, and from whom.
 type Listen struct {
@@ -87,6 +99,8 @@ func Default() *Config {
 		Broadcast:  broadcast.DefaultConfig(),
 		Live:       live.DefaultConfig(),
 		HLS:        hls.DefaultConfig(),
+		WHEP:       whep.DefaultConfig(),
+		ICE:        webrtc.Config{Advertise: []string{}},
 		Auth:       auth.DefaultConfig(),
 		Storage:    blob.DefaultConfig(),
 		Copies:     copies.DefaultConfig(),

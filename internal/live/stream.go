@@ -55,6 +55,7 @@ type Stream struct {
 	changed chan struct{}
 	readers []*Reader
 	viewers []*Viewer
+	order   frameOrder
 }
 
 func newStream(id media.LiveID, cfg Config, at media.Position) *Stream {
@@ -208,6 +209,7 @@ func (s *Stream) Append(c *media.Chunk) error {
 		return fmt.Errorf("chunk %d for segment %d: %w", c.Seq, c.Segment, ErrTooLarge)
 	}
 	s.chunks++
+	s.order.observe(s.init, c)
 	s.updated = time.Now()
 	if s.main.open() && c.Segment != s.main.segment.Number {
 		s.endSegment()

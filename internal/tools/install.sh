@@ -16,7 +16,11 @@ install -D -m 755 "$program" "$to$prefix/bin/shoal"
 install -d "$to$prefix/lib/systemd/system"
 sed "s|/usr/local/|$prefix/|" shoal.service >"$to$prefix/lib/systemd/system/shoal.service"
 # It has secrets.
-[ -e "$to/etc/shoal/shoal.yaml" ] || install -D -m 640 shoal.yaml "$to/etc/shoal/shoal.yaml"
+if [ ! -e "$to/etc/shoal/shoal.yaml" ]; then
+	install -D -m 640 shoal.yaml "$to/etc/shoal/shoal.yaml"
+	# WebRTC is off by default, so that an upgrade opens no new port.
+	sed -i 's/^webrtc: ""/webrtc: ":8189"/' "$to/etc/shoal/shoal.yaml"
+fi
 [ -z "$to" ] || exit 0
 
 id shoal >/dev/null 2>&1 ||

@@ -15,6 +15,7 @@ type Studio struct {
 	Session       *StudioSession  `json:"session"`
 	Recording     StudioRecording `json:"recording"`
 	Viewers       int             `json:"viewers"`
+	Delivery      Delivery        `json:"delivery"`
 	BitRate       int             `json:"bitRate" doc:"Bit rate over the last second, in bit/s."`
 	FrameRate     float64         `json:"frameRate"`
 	KeyInterval   float64         `json:"keyInterval" doc:"Seconds between keyframes; 0 if unknown."`
@@ -26,6 +27,15 @@ type Studio struct {
 	ReplayPrivacy int64           `json:"replayPrivacy"`
 	Declared      bool            `json:"declared"`
 	ReplayStatus
+}
+
+// Delivery counts a stream's viewers by transport, on all nodes.
+type Delivery struct {
+	HLS             int    `json:"hls" doc:"Includes viewers on remote instances."`
+	WHEP            int    `json:"whep"`
+	Mesh            int    `json:"mesh"`
+	SavedBitRate    int    `json:"savedBitRate" doc:"Bit/s that viewers receive from each other instead of from a node."`
+	WHEPUnavailable string `json:"whepUnavailable,omitempty" enum:"disabled,b_frames,ffmpeg,codec,full" doc:"Why this node does not offer WHEP to new viewers."`
 }
 
 // StudioSession is the broadcast that runs or ran last.

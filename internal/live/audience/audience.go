@@ -22,6 +22,8 @@ type Sign struct {
 	Session  string
 	From     Address
 	Position time.Duration // in the video: currentTime of PeerTube's API
+
+	Transport Transport
 }
 
 // Audience counts viewers and views. Safe for concurrent use.
@@ -80,11 +82,12 @@ func (a *Audience) Watch(s Sign, at time.Time) (first bool) {
 		return false
 	}
 	if v == nil {
-		a.viewers.add(&viewer{key: key, video: s.Video, last: at, position: s.Position, counted: a.counted.has(key)})
+		a.viewers.add(&viewer{key: key, video: s.Video, last: at, position: s.Position, transport: s.Transport, counted: a.counted.has(key)})
 		return true
 	}
 	v.watch(s.Position, at)
 	a.viewers.renew(v, at)
+	a.viewers.setTransport(v, s.Transport)
 	if !v.counted && v.enough(s.Duration) {
 		v.counted = true
 		a.counted.add(key, at, a.cfg.MaxViewers)

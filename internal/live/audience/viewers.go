@@ -11,6 +11,8 @@ type viewer struct {
 	watched  time.Duration
 	counted  bool // its view is counted, or was a while ago
 
+	transport Transport
+
 	older, newer *viewer
 }
 
@@ -35,11 +37,14 @@ func (v *viewer) enough(duration time.Duration) bool {
 type viewers struct {
 	by             map[uint64]*viewer
 	of             map[string]int // how many, by video
+	using          map[videoTransport]int
 	oldest, newest *viewer
 	most           int // since the maps were made
 }
 
-func (s *viewers) reset() { *s = viewers{by: map[uint64]*viewer{}, of: map[string]int{}} }
+func (s *viewers) reset() {
+	*s = viewers{by: map[uint64]*viewer{}, of: map[string]int{}, using: map[videoTransport]int{}}
+}
 
 func (s *viewers) len() int { return len(s.by) }
 
@@ -48,6 +53,7 @@ func (s *viewers) find(key uint64) *viewer { return s.by[key] }
 func (s *viewers) add(v *viewer) {
 	s.by[v.key] = v
 	s.of[v.video]++
+	s.countTransport(v, 1)
 	s.most = max(s.most, len(s.by))
 	s.append(v)
 }
@@ -65,16 +71,21 @@ func (s *viewers) renew(v *viewer, at time.Time) {
 // forget leaves out whose last sign is older than since.
 func (s *viewers) forget(since time.Time) {
 	for v := s.oldest; v != nil && v.last.Before(since); v = s.oldest {
-		s.cut(v)
-		delete(s.by, v.key)
-		if s.of[v.video]--; s.of[v.video] == 0 {
-			delete(s.of, v.video)
-		}
+		s.remove(v)
 	}
 	// Maps do not shrink: after a great evening they are made anew.
 	if len(s.by) == 0 && s.most > 1000 {
 		s.reset()
 	}
+}
+
+func (s *viewers) remove(v *viewer) {
+	s.cut(v)
+	delete(s.by, v.key)
+	if s.of[v.video]--; s.of[v.video] == 0 {
+		delete(s.of, v.video)
+	}
+	s.countTransport(v, -1)
 }
 
 func (s *viewers) append(v *viewer) {

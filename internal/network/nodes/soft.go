@@ -59,6 +59,7 @@ type Held struct {
 	Followed bool   // it is taken from another node
 	Viewers  int    // who watch through this node
 	From     string // the node from which it is taken, a UUID; "" if it is not, or if that is not known
+	Delivery Delivery
 }
 
 // Told is who watches a video on other instances, as this node has heard.
@@ -89,6 +90,7 @@ const (
 	fieldHeld        = 11 // of each: 16 bytes, flags, viewers
 	fieldSources     = 12 // behind it: how many nodes, 16 bytes of each; then pairs, of a live's place in the list, a node's
 	fieldTold        = 13 // of each: 16 bytes, viewers, Unix seconds or 0
+	fieldDelivery    = 14 // per stream: index in fieldHeld, WHEP viewers, mesh viewers, saved bit/s
 )
 
 const (
@@ -126,8 +128,9 @@ func (s *Soft) Append(dst []byte) []byte {
 	f.bytes(fieldVersion, []byte(shorten(s.Version)))
 	f.numbers(fieldPorts, uint64(s.RTMPPort), uint64(s.HTTPPort), uint64(s.HTTPSPort))
 	f.numbers(fieldViewers, clamp(float64(s.Viewers), maxViewers))
-	f.held(s.Held)
+	held := f.held(s.Held)
 	f.told(s.Told, MaxSoft-(len(f.dst)-len(dst)))
+	f.deliveries(held, MaxSoft-(len(f.dst)-len(dst)))
 	return f.dst
 }
 
@@ -176,7 +179,7 @@ func (f *frame) space(number uint64, s Space) {
 }
 
 // held writes the lives that matter most. One whose UUID is none is left out: it could not be read again.
-func (f *frame) held(all []Held) {
+func (f *frame) held(all []Held) (written []Held) {
 	all = slices.DeleteFunc(slices.Clone(all), func(h Held) bool { _, ok := parseUUID(h.Live); return !ok })
 	if len(all) > MaxHeld {
 		slices.SortFunc(all, func(a, b Held) int {
@@ -193,6 +196,7 @@ func (f *frame) held(all []Held) {
 	}
 	f.bytes(fieldHeld, f.field)
 	f.sources(all)
+	return all
 }
 
 // sources writes from where lives are taken.
@@ -304,6 +308,8 @@ func (s *Soft) read(number uint64, f *reader) {
 		s.Held = f.held()
 	case fieldSources:
 		f.sources(s.Held)
+	case fieldDelivery:
+		f.deliveries(s.Held)
 	case fieldTold:
 		s.Told = f.told()
 	}

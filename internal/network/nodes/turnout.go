@@ -9,6 +9,8 @@ type elsewhere struct {
 	viewers int       // through other nodes, and on other instances
 	all     int       // in all, if the video's own instance has said so,
 	until   time.Time // which it did for so long
+
+	delivery Delivery // on other nodes
 }
 
 // gather adds up what this node and the living others tell.
@@ -22,6 +24,9 @@ func (b *Board) gather() {
 		if m.ID != b.o.Self {
 			for _, h := range s.Held {
 				t.add(Told{Video: h.Live, Viewers: h.Viewers})
+				e := t[h.Live]
+				e.delivery = e.delivery.plus(h.Delivery)
+				t[h.Live] = e
 			}
 		}
 		for _, told := range s.Told {

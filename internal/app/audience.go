@@ -1,0 +1,29 @@
+package app
+
+import (
+	"time"
+
+	"shoal/internal/live/audience"
+	"shoal/internal/media"
+	"shoal/internal/network/nodes"
+	"shoal/relay"
+)
+
+// countViewer implements relay.Source.OnViewer.
+func (n *Node) countViewer(r relay.Request) (leave func()) {
+	return n.audience.Join(string(r.Stream), audience.ParseTransport(r.Transport), r.From)
+}
+
+// delivery returns how this node's viewers receive a stream.
+func (n *Node) delivery(id media.LiveID) nodes.Delivery {
+	now := time.Now()
+	return nodes.Delivery{
+		WHEP: n.audience.CountUsing(string(id), audience.WHEP, now),
+		Mesh: n.audience.CountUsing(string(id), audience.Mesh, now),
+	}
+}
+
+// clusterDelivery is like delivery, for the viewers of all nodes.
+func (n *Node) clusterDelivery(id media.LiveID) nodes.Delivery {
+	return n.board.Delivery(string(id), n.delivery(id))
+}

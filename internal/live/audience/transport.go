@@ -1,0 +1,85 @@
+package audience
+
+import (
+	"crypto/rand"
+	"net/netip"
+	"sync"
+	"time"
+)
+
+// Transport is how a viewer receives a stream.
+type Transport uint8
+
+// The transports.
+const (
+	HLS Transport = iota
+	WHEP
+	Mesh
+)
+
+// ParseTransport returns HLS for any name other than "whep" and "mesh".
+func ParseTransport(name string) Transport {
+	switch name {
+	case "whep":
+		return WHEP
+	case "mesh":
+		return Mesh
+	}
+	return HLS
+}
+
+// CountUsing returns the number of a video's viewers who use a transport.
+func (a *Audience) CountUsing(video string, t Transport, at time.Time) int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.advance(at)
+	return a.viewers.using[videoTransport{video, t}]
+}
+
+// Join counts a viewer whose player sends no heartbeats, until leave is called.
+func (a *Audience) Join(video string, t Transport, from netip.Addr) (leave func()) {
+	sign, joined := Sign{Video: video, Session: rand.Text(), From: a.Address(from), Transport: t}, time.Now()
+	a.Watch(sign, joined)
+	stop := make(chan struct{})
+	var beats sync.WaitGroup
+	beats.Go(func() {
+		for {
+			select {
+			case now := <-time.After(Beat):
+				sign.Position = now.Sub(joined)
+				a.Watch(sign, now)
+			case <-stop:
+				return
+			}
+		}
+	})
+	return func() {
+		close(stop)
+		beats.Wait()
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		if v := a.viewers.find(a.key(sign)); v != nil {
+			a.viewers.remove(v)
+		}
+	}
+}
+
+type videoTransport struct {
+	video     string
+	transport Transport
+}
+
+func (s *viewers) countTransport(v *viewer, delta int) {
+	key := videoTransport{v.video, v.transport}
+	if s.using[key] += delta; s.using[key] == 0 {
+		delete(s.using, key)
+	}
+}
+
+func (s *viewers) setTransport(v *viewer, t Transport) {
+	if v.transport != t {
+		s.countTransport(v, -1)
+		v.transport = t
+		s.countTransport(v, 1)
+	}
+}

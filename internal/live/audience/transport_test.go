@@ -1,0 +1,36 @@
+package audience
+
+import (
+	"net/netip"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+func TestTransports(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := New(DefaultConfig(), prometheus.NewRegistry())
+		expect := func(hls, whep int) {
+			t.Helper()
+			now := time.Now()
+			got := [3]int{a.CountUsing("v", HLS, now), a.CountUsing("v", WHEP, now), a.Count("v", now)}
+			if want := [3]int{hls, whep, hls + whep}; got != want {
+				t.Errorf("HLS, WHEP and total are %v, want %v", got, want)
+			}
+		}
+		leave := a.Join("v", WHEP, netip.IPv6Loopback())
+		a.Watch(Sign{Video: "v", Session: "page", Transport: WHEP}, time.Now())
+		expect(0, 2)
+		a.Watch(Sign{Video: "v", Session: "page"}, time.Now())
+		expect(1, 1)
+		time.Sleep(time.Minute)
+		expect(0, 1)
+		leave()
+		expect(0, 0)
+		if views := a.Take(time.Now())["v"]; views != 1 {
+			t.Errorf("%d views, want 1", views)
+		}
+	})
+}

@@ -1,0 +1,29 @@
+package live
+
+import "shoal/internal/media"
+
+// frameOrder detects B-frames by their timestamps. The parameter sets are no guide, because most
+// encoders allow reordering there even when they do not use it.
+type frameOrder struct {
+	init      *media.Init
+	lastPTS   int64
+	reordered bool
+}
+
+func (o *frameOrder) observe(init *media.Init, c *media.Chunk) {
+	if v := init.Track(media.Video); v == nil || v.ID != c.Track {
+		return
+	}
+	for s := range c.Samples() {
+		o.reordered = o.init == init && (o.reordered || s.PTS < o.lastPTS)
+		o.init, o.lastPTS = init, s.PTS
+	}
+}
+
+// HasBFrames reports whether this node has seen video out of presentation order since the current
+// Init.
+func (s *Stream) HasBFrames() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.order.reordered && s.order.init == s.init
+}

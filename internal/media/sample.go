@@ -1,0 +1,87 @@
+package media
+
+import (
+	"encoding/binary"
+	"iter"
+)
+
+// Sample is a video frame or an audio frame within a chunk. Times are in the chunk's timescale.
+type Sample struct {
+	DTS, PTS int64
+	Payload  []byte // part of the chunk's Data
+}
+
+// Samples iterates over the samples of a chunk that the segmenter wrote, without copying. It stops
+// at the first malformed one.
+func (c *Chunk) Samples() iter.Seq[Sample] {
+	return func(yield func(Sample) bool) {
+		traf, data := childBox(childBox(c.Data, "moof"), "traf"), childBox(c.Data, "mdat")
+
+		// ISO/IEC 14496-12, sections 8.8.7 and 8.8.8.
+		tfhd := fullBox(childBox(traf, "tfhd"))
+		tfhd.next()           // track_ID
+		tfhd.optional(0x2, 0) // sample_description_index
+		defaultDuration := tfhd.optional(0x8, 0)
+
+		trun := fullBox(childBox(traf, "trun"))
+		count := trun.next()
+		trun.optional(0x1, 0) // data_offset, always the start of mdat
+		trun.optional(0x4, 0) // first_sample_flags
+		dts := c.DTS
+		for range count {
+			duration, size := trun.optional(0x100, defaultDuration), trun.optional(0x200, 0)
+			trun.optional(0x400, 0) // sample_flags
+			offset := int32(trun.optional(0x800, 0))
+			if trun.short || size == 0 || int64(size) > int64(len(data)) ||
+				!yield(Sample{DTS: dts, PTS: dts + int64(offset), Payload: data[:size:size]}) {
+				return
+			}
+			dts, data = dts+int64(duration), data[size:]
+		}
+	}
+}
+
+// childBox returns the content of the first box with the given name, or nil.
+func childBox(b []byte, name string) []byte {
+	for len(b) >= 8 {
+		size := int64(binary.BigEndian.Uint32(b))
+		if size < 8 || size > int64(len(b)) {
+			break
+		}
+		if string(b[4:8]) == name {
+			return b[8:size]
+		}
+		b = b[size:]
+	}
+	return nil
+}
+
+// boxReader reads the 32-bit fields of a full box.
+type boxReader struct {
+	rest  []byte
+	flags uint32
+	short bool
+}
+
+func fullBox(b []byte) boxReader {
+	r := boxReader{rest: b}
+	r.flags = r.next()
+	return r
+}
+
+func (r *boxReader) next() uint32 {
+	if len(r.rest) < 4 {
+		r.short = true
+		return 0
+	}
+	v := binary.BigEndian.Uint32(r.rest)
+	r.rest = r.rest[4:]
+	return v
+}
+
+func (r *boxReader) optional(flag, fallback uint32) uint32 {
+	if r.flags&flag == 0 {
+		return fallback
+	}
+	return r.next()
+}

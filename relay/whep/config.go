@@ -1,0 +1,21 @@
+package whep
+
+import "fmt"
+
+// Config limits WHEP playback.
+type Config struct {
+	// MaxConnections bounds the sessions on this node. Zero disables WHEP.
+	MaxConnections int `yaml:"max_connections"`
+}
+
+// DefaultConfig suits a board without AES instructions: every packet is encrypted and sent
+// separately for each viewer.
+func DefaultConfig() Config { return Config{MaxConnections: 20} }
+
+// Validate reports an invalid limit.
+func (c Config) Validate() error {
+	if c.MaxConnections < 0 || c.MaxConnections > 10_000 {
+		return fmt.Errorf("max_connections is %d: must be between 0 and 10000", c.MaxConnections)
+	}
+	return nil
+}

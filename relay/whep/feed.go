@@ -1,0 +1,214 @@
+package whep
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"shoal/internal/live"
+	"shoal/internal/media"
+	"shoal/internal/media/codec"
+	"shoal/relay"
+)
+
+const (
+	// A longer or larger group of pictures is not kept, and new viewers wait for a keyframe.
+	maxGOPDuration = 10 * time.Second
+	maxGOPPackets  = 8 << 20 / maxPayload
+	// restartGap separates the timestamps before and after a discontinuity.
+	restartGap = 40 * time.Millisecond
+)
+
+// frame is a video frame or an Opus packet. It is immutable and shared by all sessions.
+type frame struct {
+	kind     media.Kind
+	at       time.Duration // presentation time on the feed's timeline
+	key      bool
+	epoch    media.Epoch // of video
+	payloads [][]byte
+}
+
+// feed converts one stream to frames. Its timeline continues across encoder reconnects.
+type feed struct {
+	server *Server
+	stream *live.Stream
+	ctx    context.Context // parent of the sessions' contexts
+	cancel context.CancelFunc
+	refs   int // guarded by server.mu
+
+	// Owned by run.
+	init       *media.Init
+	offset     time.Duration // from the stream's clock to the feed's
+	end        time.Duration // of the newest chunk
+	arrived    time.Time     // when the newest chunk arrived
+	transcoder *transcoder
+
+	mu         sync.Mutex
+	sessions   []*session // connected ones; replaced, never modified
+	gop        []*frame   // video since the latest keyframe
+	gopPackets int
+}
+
+func newFeed(s *Server, stream *live.Stream) *feed {
+	f := &feed{server: s, stream: stream}
+	f.ctx, f.cancel = context.WithCancel(s.ctx)
+	return f
+}
+
+// feedGate admits a feed without a token. Each session checks its own viewer's access per frame.
+type feedGate struct{ relay.WindowGate }
+
+func (feedGate) Admit(media.LiveID, string) relay.Verdict { return relay.Open }
+
+func (f *feed) run() {
+	err := f.runInner()
+	f.cancel()
+	f.stopAudio()
+	f.server.opts.Log.Debug("WHEP feed ended", "live", f.stream.ID(), "reason", err)
+}
+
+func (f *feed) runInner() error {
+	source := relay.Source{Lives: f.server.opts.Source.Lives, Gate: feedGate{f.server.opts.Source.Gate}}
+	sub, err := source.Subscribe(f.ctx, relay.Request{Stream: f.stream.ID()}, live.ViewerOptions{MaxBytes: maxGOPPackets * maxPayload})
+	if err != nil {
+		return err
+	}
+	defer sub.Close()
+	for {
+		item, err := sub.Next(f.ctx)
+		if err == nil && item.Init != f.init {
+			err = f.restart(item)
+		}
+		if err != nil {
+			return err
+		}
+		c := item.Chunk
+		f.end, f.arrived = max(f.end, f.offset+c.Start()+c.Length()), time.Now()
+		if t := f.init.Track(media.Video); t != nil && t.ID == c.Track {
+			f.writeVideo(t, c)
+		} else if t := f.init.Track(media.Audio); t != nil && t.ID == c.Track {
+			f.writeAudio(t, c)
+		}
+	}
+}
+
+// restart maps the clock of a new Init onto the feed's timeline.
+func (f *feed) restart(item live.Item) error {
+	start := time.Duration(0)
+	if f.init != nil {
+		if kindsOf(item.Init) != kindsOf(f.init) {
+			return errors.New("a track was added or removed") // WHEP cannot renegotiate
+		}
+		start = f.end + max(restartGap, time.Since(f.arrived))
+	}
+	f.init, f.offset = item.Init, start-item.Chunk.Start()
+	return nil
+}
+
+func (f *feed) writeVideo(t *media.Track, c *media.Chunk) {
+	params, ok := t.Codec.(*codec.H264)
+	if !ok || f.stream.HasBFrames() {
+		f.disconnect(media.Video)
+		return
+	}
+	for s := range c.Samples() {
+		f.publish(&frame{
+			kind: media.Video, at: f.offset + media.Ticks(s.PTS, c.Timescale), key: c.Independent,
+			epoch: c.Epoch, payloads: packetize(params, s.Payload, c.Independent),
+		})
+	}
+}
+
+// writeAudio runs ffmpeg for as long as a connected session receives audio.
+func (f *feed) writeAudio(t *media.Track, c *media.Chunk) {
+	if !slices.ContainsFunc(f.connected(), func(v *session) bool { return v.kinds.audio && v.ctx.Err() == nil }) {
+		f.stopAudio()
+		return
+	}
+	if f.transcoder == nil || !bytes.Equal(f.transcoder.codec.Config(), t.Codec.Config()) {
+		f.stopAudio()
+		f.transcoder = startTranscoder(f.ctx, f.server, t.Codec, f.publish)
+	}
+	if err := f.transcoder.write(c, f.offset); err != nil {
+		// A process that has worked for a while is restarted with the next chunk.
+		if !f.transcoder.worked() && f.ctx.Err() == nil {
+			f.server.audioFailed(f.stream.ID(), err)
+			f.disconnect(media.Audio)
+		}
+		f.stopAudio()
+	}
+}
+
+func (f *feed) stopAudio() {
+	if f.transcoder != nil {
+		f.transcoder.stop()
+		f.transcoder = nil
+	}
+}
+
+// publish never blocks. It disconnects a session whose queue is full.
+func (f *feed) publish(fr *frame) {
+	f.mu.Lock()
+	if fr.kind == media.Video {
+		f.remember(fr)
+	}
+	sessions := f.sessions
+	f.mu.Unlock()
+	for _, v := range sessions {
+		if v.track(fr.kind) == nil {
+			continue
+		}
+		select {
+		case v.frames <- fr:
+		default:
+			v.cancel()
+		}
+	}
+}
+
+func (f *feed) remember(fr *frame) {
+	f.gopPackets += len(fr.payloads)
+	switch {
+	case fr.key:
+		f.gop, f.gopPackets = []*frame{fr}, len(fr.payloads)
+	case f.gop == nil, f.gopPackets > maxGOPPackets, fr.at-f.gop[0].at > maxGOPDuration:
+		f.gop = nil
+	default:
+		f.gop = append(f.gop, fr)
+	}
+}
+
+// join subscribes a session and returns the video that it needs to decode the next frame.
+func (f *feed) join(v *session) []*frame {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.sessions = append(slices.Clip(f.sessions), v)
+	if !v.kinds.video {
+		return nil
+	}
+	return f.gop
+}
+
+func (f *feed) leave(v *session) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.sessions = slices.DeleteFunc(slices.Clone(f.sessions), func(other *session) bool { return other == v })
+}
+
+func (f *feed) connected() []*session {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.sessions
+}
+
+// disconnect ends the sessions that receive a kind of track.
+func (f *feed) disconnect(kind media.Kind) {
+	for _, v := range f.connected() {
+		if v.track(kind) != nil {
+			v.cancel()
+		}
+	}
+}

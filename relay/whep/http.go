@@ -1,0 +1,186 @@
+package whep
+
+import (
+	"crypto/rand"
+	"errors"
+	"io"
+	"mime"
+	"net/http"
+	"net/netip"
+	"strings"
+
+	"shoal/internal/live/m3u8"
+	"shoal/internal/media"
+	"shoal/internal/network/httpd"
+	"shoal/relay"
+)
+
+// Prefix is where a Server is mounted. A stream's endpoint is Prefix followed by its UUID.
+const Prefix = "/whep/"
+
+const (
+	sdpType      = "application/sdp"
+	maxOfferSize = 32 << 10 // browsers send under 10 KiB
+)
+
+// ServeHTTP creates a session on POST /whep/UUID and ends it on DELETE /whep/UUID/SESSION.
+func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	h := w.Header()
+	h.Set("Access-Control-Allow-Origin", "*")
+	h.Set("Access-Control-Expose-Headers", "Location, Retry-After")
+	h.Set("Cache-Control", "no-store")
+	name, session, isSession := strings.Cut(strings.TrimPrefix(r.URL.Path, Prefix), "/")
+	method := http.MethodPost
+	if isSession {
+		method = http.MethodDelete
+	}
+	id, err := media.ParseLiveID(name)
+	switch {
+	case err != nil:
+		err = relay.ErrNotLive
+	case r.Method == http.MethodOptions:
+		h.Set("Access-Control-Allow-Methods", "POST, PATCH, DELETE")
+		h.Set("Access-Control-Allow-Headers", "Authorization, Content-Type, If-Match")
+		h.Set("Accept-Post", sdpType)
+		w.WriteHeader(http.StatusNoContent)
+	case r.Method == http.MethodPatch && isSession:
+		err = s.patch(w, r, id, session)
+	case r.Method != method:
+		h.Set("Allow", "OPTIONS, "+method)
+		err = refuse(http.StatusMethodNotAllowed, "use "+method+" on this URL")
+	case isSession:
+		err = s.delete(id, session)
+	default:
+		if err = s.post(w, r, id); err != nil {
+			s.metrics.refused.Inc()
+		}
+	}
+	if err != nil {
+		writeError(w, err)
+	}
+}
+
+func (s *Server) post(w http.ResponseWriter, r *http.Request, id media.LiveID) error {
+	request := viewerRequest(r, id)
+	if err := s.opts.Source.Authorize(request); err != nil {
+		return err
+	}
+	body, err := readBody(r, sdpType)
+	if err != nil {
+		return err
+	}
+	offer, offered, err := parseOffer(body)
+	if err != nil {
+		return err
+	}
+	stream, err := s.opts.Source.Find(r.Context(), request)
+	if err != nil {
+		return err
+	}
+	init := stream.Info().Init
+	want := offered.and(kindsOf(init))
+	if want == (kinds{}) {
+		return refuse(http.StatusNotAcceptable, "the offer receives none of the stream's tracks")
+	}
+	if reason := s.check(stream, init, want); reason != "" {
+		return reason
+	}
+	v := &session{server: s, id: rand.Text(), request: request, kinds: want, closed: make(chan struct{})}
+	if err := s.admit(v, stream); err != nil {
+		return err
+	}
+	answer, err := v.negotiate(r.Context(), offer)
+	if err != nil {
+		v.close()
+		return refuse(http.StatusBadRequest, "invalid offer: "+err.Error())
+	}
+	go v.run()
+	w.Header().Set("Content-Type", sdpType)
+	w.Header().Set("Location", Prefix+string(id)+"/"+v.id)
+	w.Header().Set("ETag", `"`+v.id+`"`)
+	w.WriteHeader(http.StatusCreated)
+	_, _ = w.Write(answer) // a session that never connects times out
+	return nil
+}
+
+// patch accepts and discards trickled candidates. An ICE-lite server does not need them, but some
+// clients give up if they are refused.
+func (s *Server) patch(w http.ResponseWriter, r *http.Request, id media.LiveID, session string) error {
+	v, err := s.find(id, session)
+	if err != nil {
+		return err
+	}
+	body, err := readBody(r, "application/trickle-ice-sdpfrag")
+	if err != nil {
+		return err
+	}
+	if ufrag := iceUfrag(string(body)); ufrag != "" && !strings.Contains(v.pc.RemoteDescription().SDP, ufrag) {
+		return refuse(http.StatusUnprocessableEntity, "ICE restarts are not supported; create a new session")
+	}
+	w.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+func (s *Server) delete(id media.LiveID, session string) error {
+	v, err := s.find(id, session)
+	if err != nil {
+		return err
+	}
+	v.cancel()
+	<-v.closed
+	return nil
+}
+
+// find needs no token, because only its client knows a session's ID.
+func (s *Server) find(id media.LiveID, session string) (*session, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if v := s.sessions[session]; v != nil && v.request.Stream == id {
+		return v, nil
+	}
+	return nil, refuse(http.StatusNotFound, "session not found")
+}
+
+func viewerRequest(r *http.Request, id media.LiveID) relay.Request {
+	from, _ := netip.ParseAddrPort(r.RemoteAddr)
+	request := relay.Request{Stream: id, Query: r.URL.RawQuery, From: from.Addr()}
+	if token, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer "); ok && m3u8.IsToken(token) {
+		request.Query = m3u8.TokenKey + "=" + token
+	}
+	// Shoal's player is already counted by the heartbeats that it sends to the REST API.
+	if !r.URL.Query().Has("heartbeat") {
+		request.Transport = Transport
+	}
+	return request
+}
+
+func readBody(r *http.Request, contentType string) ([]byte, error) {
+	if t, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); t != contentType {
+		return nil, refuse(http.StatusUnsupportedMediaType, "Content-Type must be "+contentType)
+	}
+	body, err := io.ReadAll(io.LimitReader(r.Body, maxOfferSize+1))
+	if len(body) > maxOfferSize {
+		return nil, refuse(http.StatusRequestEntityTooLarge, "SDP is larger than 32 KiB")
+	}
+	if err != nil {
+		return nil, refuse(http.StatusBadRequest, "request body is incomplete")
+	}
+	return body, nil
+}
+
+func refuse(status int, message string) error { return &httpd.Error{Status: status, Message: message} }
+
+func writeError(w http.ResponseWriter, err error) {
+	switch {
+	case errors.Is(err, relay.ErrNotLive):
+		err = refuse(http.StatusNotFound, err.Error())
+	case errors.Is(err, relay.ErrForbidden):
+		err = refuse(http.StatusForbidden, err.Error())
+	case errors.Is(err, Full):
+		w.Header().Set("Retry-After", "10")
+		err = refuse(http.StatusServiceUnavailable, err.Error())
+	case errors.As(err, new(Reason)):
+		err = refuse(http.StatusConflict, err.Error())
+	}
+	httpd.WriteError(w, err)
+}

@@ -1,0 +1,185 @@
+package whep
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os/exec"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/bluenviron/mediacommon/v2/pkg/codecs/mpeg4audio"
+	"github.com/bluenviron/mediacommon/v2/pkg/formats/mp4/codecs"
+
+	"shoal/internal/media"
+	"shoal/internal/sys/sandbox"
+)
+
+// At a constant bit rate all Opus packets have the same size, so the output needs no container,
+// which would hold packets back. aresample replaces undecodable input with silence, so the number
+// of packets gives the time.
+const (
+	ffmpegArgs = "-v fatal -nostdin -threads 1 -probesize 32 -analyzeduration 0 -f aac -i pipe:0 -map 0:a " +
+		"-filter_threads 1 -af aresample=48000:async=1:min_hard_comp=0.01:first_pts=0 -ac 2 " +
+		"-c:a libopus -b:a 128k -vbr off -application lowdelay -frame_duration 20 -compression_level 3 " +
+		"-flush_packets 1 -f data pipe:1"
+	opusDuration   = 20 * time.Millisecond
+	opusPacketSize = 128_000 / 8 / 50
+)
+
+const (
+	// maxAudioDrift is how far the sample count may differ from the stream's timestamps before the
+	// output is shifted to match.
+	maxAudioDrift = 30 * time.Millisecond
+	// maxAudioLag drops the backlog that builds up while ffmpeg starts. A receiver would take it
+	// for jitter and add latency.
+	maxAudioLag = 160 * time.Millisecond
+	// audioTimeout is how much input ffmpeg may leave unconverted before it counts as stuck.
+	audioTimeout = 15 * time.Second
+	// stableAudio is how much ffmpeg must have converted to be worth restarting after a failure.
+	stableAudio = 2 * time.Second
+)
+
+var ffmpegLimits = sandbox.Limits{Memory: 512 << 20, Time: 24 * time.Hour}
+
+// transcoder converts AAC to Opus in a sandboxed ffmpeg.
+type transcoder struct {
+	codec   media.Codec
+	input   chan []byte
+	samples int64 // written so far
+	cancel  context.CancelFunc
+	done    chan struct{}
+	err     error // set before done is closed
+
+	// Durations. written and converted count from the first sample, which plays at origin.
+	origin, written, converted atomic.Int64
+}
+
+func startTranscoder(ctx context.Context, s *Server, c media.Codec, publish func(*frame)) *transcoder {
+	t := &transcoder{codec: c, input: make(chan []byte, 256), done: make(chan struct{})}
+	ctx, t.cancel = context.WithCancel(ctx)
+	s.metrics.transcoders.Inc()
+	go func() {
+		defer close(t.done)
+		defer s.metrics.transcoders.Dec()
+		t.err = t.run(ctx, s.opts.Sandbox, publish)
+	}()
+	return t
+}
+
+func (t *transcoder) run(ctx context.Context, box *sandbox.Sandbox, publish func(*frame)) error {
+	cmd := exec.CommandContext(ctx, "ffmpeg", strings.Fields(ffmpegArgs)...)
+	if cmd.Err != nil {
+		return cmd.Err
+	}
+	var stderr lastMessage
+	cmd.Stderr, cmd.WaitDelay = &stderr, time.Second
+	in, err := cmd.StdinPipe()
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	out, err := cmd.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	defer out.Close()
+	process, err := box.Start(ctx, cmd, ffmpegLimits)
+	if err != nil {
+		return err
+	}
+	var writer sync.WaitGroup
+	writer.Go(func() {
+		for {
+			select {
+			case b := <-t.input:
+				_, _ = in.Write(b) // if ffmpeg has exited, read reports it
+			case <-ctx.Done():
+				return
+			}
+		}
+	})
+	err = t.read(out, publish)
+	t.cancel()
+	err = cmp.Or(process.Wait(), err)
+	writer.Wait()
+	return fmt.Errorf("ffmpeg: %w: %s", err, stderr)
+}
+
+func (t *transcoder) read(out io.Reader, publish func(*frame)) error {
+	caughtUp := false
+	for at := time.Duration(0); ; at += opusDuration {
+		packet := make([]byte, opusPacketSize)
+		if _, err := io.ReadFull(out, packet); err != nil {
+			return err
+		}
+		t.converted.Store(int64(at))
+		if caughtUp = caughtUp || time.Duration(t.written.Load())-at <= t.maxLag(); caughtUp {
+			publish(&frame{kind: media.Audio, at: time.Duration(t.origin.Load()) + at, key: true, payloads: [][]byte{packet}})
+		}
+	}
+}
+
+// maxLag allows for the long frames of low sample rates.
+func (t *transcoder) maxLag() time.Duration {
+	return max(maxAudioLag, 4*time.Duration(t.codec.FrameTicks(1000))*time.Millisecond)
+}
+
+// write queues a chunk without blocking. offset maps its timestamps to those of the output.
+func (t *transcoder) write(c *media.Chunk, offset time.Duration) error {
+	select {
+	case <-t.done:
+		return t.err
+	default:
+	}
+	if len(t.input) == cap(t.input) || time.Duration(t.written.Load()-t.converted.Load()) > audioTimeout {
+		return errors.New("ffmpeg is not producing audio")
+	}
+	origin := offset + c.Start() - media.Ticks(t.samples, c.Timescale)
+	if t.samples == 0 || (origin-time.Duration(t.origin.Load())).Abs() > maxAudioDrift {
+		t.origin.Store(int64(origin))
+	}
+	var data []byte
+	for s := range c.Samples() {
+		b, err := adts(t.codec, s.Payload)
+		if err != nil {
+			return err
+		}
+		data = append(data, b...)
+		t.samples += mpeg4audio.SamplesPerAccessUnit
+	}
+	t.written.Store(int64(media.Ticks(t.samples, c.Timescale)))
+	t.input <- data
+	return nil
+}
+
+func (t *transcoder) worked() bool { return time.Duration(t.converted.Load()) >= stableAudio }
+
+func (t *transcoder) stop() {
+	t.cancel()
+	<-t.done
+}
+
+// adts adds an ADTS header to an AAC frame. For HE-AAC it describes the AAC-LC core, and the decoder
+// finds the extensions itself.
+func adts(c media.Codec, sample []byte) ([]byte, error) {
+	entry, ok := c.SampleEntry().(*codecs.MPEG4Audio)
+	if !ok || entry.Config.FrameLengthFlag {
+		return nil, Codec
+	}
+	return mpeg4audio.ADTSPackets{{
+		Type: mpeg4audio.ObjectTypeAACLC, SampleRate: entry.Config.SampleRate, ChannelConfig: entry.Config.ChannelConfig, AU: sample,
+	}}.Marshal()
+}
+
+// lastMessage keeps the start of the latest write.
+type lastMessage string
+
+func (m *lastMessage) Write(p []byte) (int, error) {
+	*m = lastMessage(strings.TrimSpace(string(p[:min(len(p), 512)])))
+	return len(p), nil
+}

@@ -1,0 +1,175 @@
+package whep
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/pion/rtcp"
+	"github.com/pion/sdp/v3"
+	pion "github.com/pion/webrtc/v4"
+
+	"shoal/internal/media"
+	"shoal/relay"
+)
+
+const (
+	connectTimeout = 10 * time.Second
+	// reportInterval is short because receivers need two sender reports to synchronize the tracks,
+	// and because the player uses them to tell a paused encoder from a broken connection.
+	reportInterval = 500 * time.Millisecond
+	// queueFrames holds about ten seconds.
+	queueFrames = 1024
+	// catchUpSpeed is how fast a new viewer plays from the latest keyframe to the live edge.
+	catchUpSpeed = 4
+)
+
+// session is one viewer's connection.
+type session struct {
+	server  *Server
+	id      string
+	request relay.Request
+	kinds   kinds
+	feed    *feed
+	ctx     context.Context
+	cancel  context.CancelFunc
+	closed  chan struct{}
+
+	pc           *pion.PeerConnection
+	video, audio *track // nil unless negotiated
+	connected    chan struct{}
+	frames       chan *frame
+	readers      sync.WaitGroup
+
+	// Owned by run. At the time started, the live edge was at edge and playback began at from.
+	started    time.Time
+	from, edge time.Duration
+}
+
+func (v *session) negotiate(ctx context.Context, offer *sdp.SessionDescription) (answer []byte, err error) {
+	if v.pc, err = v.server.api.NewPeerConnection(pion.Configuration{}); err != nil {
+		return nil, err
+	}
+	v.connected, v.frames = make(chan struct{}), make(chan *frame, queueFrames)
+	connected := sync.OnceFunc(func() { close(v.connected) })
+	v.pc.OnConnectionStateChange(func(state pion.PeerConnectionState) {
+		switch state {
+		case pion.PeerConnectionStateConnected:
+			connected()
+		case pion.PeerConnectionStateFailed, pion.PeerConnectionStateClosed:
+			v.cancel()
+		}
+	})
+	if v.kinds.video {
+		if v.video, err = newTrack(v.pc, media.Video, &v.server.metrics); err != nil {
+			return nil, err
+		}
+	}
+	if v.kinds.audio {
+		if v.audio, err = newTrack(v.pc, media.Audio, &v.server.metrics); err != nil {
+			return nil, err
+		}
+	}
+	return v.server.opts.Endpoint.Answer(ctx, v.pc, offer)
+}
+
+func (v *session) track(kind media.Kind) *track {
+	if kind == media.Video {
+		return v.video
+	}
+	return v.audio
+}
+
+func (v *session) run() {
+	defer v.close()
+	select {
+	case <-v.connected:
+	case <-time.After(connectTimeout):
+		return
+	case <-v.ctx.Done():
+		return
+	}
+	if onViewer := v.server.opts.Source.OnViewer; onViewer != nil && v.request.Transport != "" {
+		defer onViewer(v.request)()
+	}
+	for _, t := range []*track{v.video, v.audio} {
+		if t != nil {
+			v.readers.Go(t.readFeedback)
+		}
+	}
+	gop := v.feed.join(v)
+	defer v.feed.leave(v)
+	// The kept video may belong to an earlier, private broadcast.
+	if len(gop) > 0 && v.server.opts.Source.Gate.AdmitEpoch(v.request.Stream, gop[0].epoch, false) {
+		v.started, v.from, v.edge = time.Now(), gop[0].at, gop[len(gop)-1].at
+		for _, f := range gop {
+			v.send(f)
+		}
+	}
+	reports := time.NewTicker(reportInterval)
+	defer reports.Stop()
+	for {
+		select {
+		case f := <-v.frames:
+			v.send(f)
+		case <-reports.C:
+			v.report()
+		case <-v.ctx.Done():
+			return
+		}
+	}
+}
+
+// active ends the session if the viewer has lost access to the stream.
+func (v *session) active() bool {
+	if v.server.opts.Source.Authorize(v.request) != nil {
+		v.cancel()
+	}
+	return v.ctx.Err() == nil
+}
+
+// send writes a frame. Until the session reaches the live edge, it skips audio and speeds up video,
+// both on the wire and in its timestamps, so that the receiver sees no jitter to buffer for.
+func (v *session) send(f *frame) {
+	if v.started.IsZero() {
+		v.started, v.from, v.edge = time.Now(), f.at, f.at
+	}
+	at := f.at
+	if elapsed := (f.at - v.from) / catchUpSpeed; v.edge+elapsed > at {
+		if f.kind == media.Audio {
+			return
+		}
+		at = v.edge + elapsed
+		select {
+		case <-time.After(time.Until(v.started.Add(elapsed))):
+		case <-v.ctx.Done():
+		}
+	}
+	if v.active() {
+		v.track(f.kind).write(f, at)
+	}
+}
+
+// report ties both tracks to one clock (RFC 3550, section 6.4.1).
+func (v *session) report() {
+	if !v.active() || v.started.IsZero() {
+		return
+	}
+	elapsed := time.Since(v.started) // unaffected if the system clock is stepped
+	for _, t := range []*track{v.video, v.audio} {
+		if t != nil {
+			report := t.senderReport(v.started.Add(elapsed), v.edge+elapsed)
+			_ = v.pc.WriteRTCP([]rtcp.Packet{report, rtcp.NewCNAMESourceDescription(report.SSRC, streamID)})
+		}
+	}
+}
+
+func (v *session) close() {
+	v.cancel()
+	if v.pc != nil {
+		_ = v.pc.GracefulClose()
+	}
+	v.readers.Wait()
+	v.server.release(v)
+	close(v.closed)
+}

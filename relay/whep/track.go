@@ -1,0 +1,143 @@
+package whep
+
+import (
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/pion/rtcp"
+	"github.com/pion/rtp"
+	pion "github.com/pion/webrtc/v4"
+
+	"shoal/internal/media"
+)
+
+const (
+	// streamID groups a session's tracks, so that receivers play them in sync.
+	streamID = "shoal"
+	// Packets kept for retransmission: over a second at 8 Mbit/s. Both must divide 65536.
+	videoHistory, audioHistory = 1024, 64
+	// retransmitCost is the number of new packets that earn one retransmission. It bounds the
+	// traffic that a congested or malicious receiver can cause.
+	retransmitCost = 2
+)
+
+type packet struct {
+	payload   []byte
+	timestamp uint32
+	sequence  uint16
+	marker    bool
+}
+
+// track sends one RTP stream and answers NACKs for it (RFC 4585, section 6.2.1).
+type track struct {
+	local     *pion.TrackLocalStaticRTP
+	sender    *pion.RTPSender
+	metrics   *metrics
+	ssrc      uint32
+	clockRate int64
+	base      uint32 // RTP timestamp at the start of the feed's timeline
+
+	// Owned by the session's goroutine.
+	started         bool
+	sequence        uint16
+	packets, octets uint32
+
+	mu      sync.Mutex
+	history []packet
+	credit  int
+}
+
+func newTrack(pc *pion.PeerConnection, kind media.Kind, m *metrics) (*track, error) {
+	capability, history := opusCapability, audioHistory
+	if kind == media.Video {
+		capability, history = h264Capability(h264Profiles[0]), videoHistory
+	}
+	local, err := pion.NewTrackLocalStaticRTP(capability, kind.String(), streamID)
+	if err != nil {
+		return nil, err
+	}
+	sender, err := pc.AddTrack(local)
+	if err != nil {
+		return nil, err
+	}
+	return &track{
+		local: local, sender: sender, metrics: m, ssrc: uint32(sender.GetParameters().Encodings[0].SSRC),
+		clockRate: int64(capability.ClockRate), base: rand.Uint32(), history: make([]packet, history), credit: history,
+		sequence: rand.N[uint16](1 << 15), // SRTP fails if the numbers wrap before a packet has arrived
+	}, nil
+}
+
+func (t *track) timestamp(at time.Duration) uint32 {
+	return t.base + uint32(int64(at/time.Second)*t.clockRate+int64(at%time.Second)*t.clockRate/int64(time.Second))
+}
+
+// write sends a frame with the presentation time at. Frames before the first keyframe are skipped.
+func (t *track) write(f *frame, at time.Duration) {
+	if t.started = t.started || f.key; !t.started {
+		return
+	}
+	timestamp := t.timestamp(at)
+	for i, payload := range f.payloads {
+		p := packet{payload, timestamp, t.sequence, f.kind == media.Video && i == len(f.payloads)-1}
+		t.mu.Lock()
+		t.history[int(p.sequence)%len(t.history)] = p
+		t.credit = min(t.credit+1, len(t.history))
+		t.mu.Unlock()
+		t.send(p)
+		t.sequence++
+		t.packets++
+		t.octets += uint32(len(payload))
+	}
+}
+
+// send treats a write error as packet loss. ICE detects a connection that stays broken.
+func (t *track) send(p packet) {
+	header := rtp.Header{Version: 2, Marker: p.marker, SequenceNumber: p.sequence, Timestamp: p.timestamp}
+	if t.local.WriteRTP(&rtp.Packet{Header: header, Payload: p.payload}) == nil {
+		t.metrics.sentBytes.Add(float64(len(p.payload)))
+	}
+}
+
+// readFeedback returns when the connection is closed.
+func (t *track) readFeedback() {
+	buf := make([]byte, 1500)
+	for {
+		n, _, err := t.sender.Read(buf)
+		if err != nil {
+			return
+		}
+		packets, _ := rtcp.Unmarshal(buf[:n]) // malformed feedback is ignored
+		for _, p := range packets {
+			if nack, ok := p.(*rtcp.TransportLayerNack); ok && nack.MediaSSRC == t.ssrc {
+				for _, pair := range nack.Nacks {
+					for sequence := range pair.Range {
+						t.retransmit(sequence)
+					}
+				}
+			}
+		}
+	}
+}
+
+func (t *track) retransmit(sequence uint16) {
+	t.mu.Lock()
+	p := t.history[int(sequence)%len(t.history)]
+	ok := p.payload != nil && p.sequence == sequence && t.credit >= retransmitCost
+	if ok {
+		t.credit -= retransmitCost
+	}
+	t.mu.Unlock()
+	if ok {
+		t.metrics.retransmitted.Inc()
+		t.send(p)
+	}
+}
+
+func (t *track) senderReport(now time.Time, at time.Duration) *rtcp.SenderReport {
+	const ntpEpochOffset = 2208988800 // seconds from 1900 to 1970
+	return &rtcp.SenderReport{
+		SSRC: t.ssrc, RTPTime: t.timestamp(at), PacketCount: t.packets, OctetCount: t.octets,
+		NTPTime: uint64(now.Unix()+ntpEpochOffset)<<32 | uint64(now.Nanosecond())<<32/uint64(time.Second),
+	}
+}
