@@ -17,7 +17,7 @@ export function countIn(player: Player): void {
     const { live, video, phase } = player;
     if (!live || video.paused || phase !== "playing" || performance.now() - last < every - 500) return;
     last = performance.now();
-    void tellView(live.uuid, name, video.currentTime, player.pass.token).catch(() => undefined); // the next one will do
+    void tellView(live.uuid, name, video.currentTime, player.way, player.pass.token).catch(() => undefined); // the next one will do
   };
   player.onChange(tell);
   setInterval(tell, every);

@@ -31,6 +31,10 @@ export interface Live {
   audioCodec: string;
   bitrate: number;
 
+  /** Absent if the server cannot send the stream over WebRTC now. */
+  whepUrl?: string;
+  /** Other servers where a WebRTC viewer can continue over HLS. */
+  failoverUrls?: string[];
   dvrUrl?: string;
   /** How far back viewers of a live may go. */
   dvrSeconds?: number;
@@ -121,7 +125,7 @@ export function isPoster(path: string | undefined): path is string {
  * Tells the node that somebody watches. The session is a random name for this page, known to nobody else.
  * @param token of unlock, for a live behind a password
  */
-export function tellView(uuid: string, sessionId: string, currentTime: number, token?: string): Promise<void> {
+export function tellView(uuid: string, sessionId: string, currentTime: number, transport?: string, token?: string): Promise<void> {
   const address = path`/api/v1/videos/${uuid}/views` + query({ videoFileToken: token });
-  return call("POST", address, { json: { currentTime: Math.floor(currentTime), sessionId } });
+  return call("POST", address, { json: { currentTime: Math.floor(currentTime), sessionId, transport } });
 }

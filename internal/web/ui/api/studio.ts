@@ -33,6 +33,8 @@ export interface Studio {
   session: { start: string; seconds: number } | null;
   recording: { on: boolean; bytes: number; seconds: number; error: string };
   viewers: number;
+  /** Absent if the response came from a node that has not been upgraded. */
+  delivery?: { hls: number; whep: number; mesh: number; savedBitRate: number; whepUnavailable?: "disabled" | "b_frames" | "ffmpeg" | "codec" | "full" };
   bitRate: number;
   frameRate: number;
   /** Seconds. */

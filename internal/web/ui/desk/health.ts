@@ -32,6 +32,11 @@ export class Health {
     this.frames.draw(samples.map(({ t, frames: value }) => ({ t, value })), last);
     find("#charts").hidden = samples.length === 0;
     this.figures(s);
+
+    const reason = s.state === "live" ? s.delivery?.whepUnavailable : undefined;
+    const hint = find("#whep-unavailable");
+    hint.hidden = !reason;
+    if (reason) say(hint, `live.whep.${reason}`);
   }
 
   /** What is new is said once. */
@@ -44,7 +49,7 @@ export class Health {
   }
 
   private figures(s: Studio): void {
-    const { live } = s;
+    const { live, delivery } = s;
     const on = s.state === "live";
     const list: [Key, string][] = on
       ? [
@@ -55,6 +60,14 @@ export class Health {
           ["live.figure.codecs", [live.videoCodec, live.audioCodec].filter(Boolean).join(" · ")],
         ]
       : [];
+    if (on && delivery) {
+      list.push(
+        ["live.figure.hls", number(delivery.hls)],
+        ["live.figure.whep", delivery.whep > 0 || delivery.whepUnavailable !== "disabled" ? number(delivery.whep) : ""],
+        ["live.figure.mesh", delivery.mesh > 0 ? number(delivery.mesh) : ""],
+        ["live.figure.saved", delivery.savedBitRate > 0 ? bitRate(delivery.savedBitRate) : ""],
+      );
+    }
     const shown = list.filter(([, value]) => value !== "");
     refill(find("#figures"), shown, () =>
       shown.map(([name, value]) => {

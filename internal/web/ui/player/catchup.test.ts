@@ -100,3 +100,13 @@ test("an encoder that was away for long moves nothing", () => {
   c.stalled(20, 15);
   assert.equal(c.target(holdBack), holdBack);
 });
+
+test("at a fixed rate, small drift is tolerated and large drift is jumped", () => {
+  const c = new CatchUp({ fixedRate: true });
+  play(c, holdBack, 10);
+  const small = play(c, holdBack + 0.5, 10, 10);
+  const large = play(c, holdBack + 1.5, 10, 20);
+  assert.deepEqual(new Set([...small.rates, ...large.rates]), new Set([1]));
+  assert.deepEqual([small.jumps.length, large.jumps.length], [0, 1]);
+  assert.ok(Math.abs(large.delay - holdBack) < 0.1);
+});

@@ -59,12 +59,18 @@ const calmEvery = 10;
 /** A longer stall is the encoder's or the network's absence, which no distance would have bridged. */
 const longestStall = 3;
 
+/** At a fixed rate, latency is corrected by a jump once it exceeds the target by this much. */
+const fixedRateJump = 1;
+
 export class CatchUp {
   private extra = 0;
   private calmSince = -Infinity;
   private correcting = false;
   private startedAt: number | undefined;
   private jumpedAt = -Infinity;
+
+  /** With fixedRate, the rate stays 1. */
+  constructor(private readonly options = { fixedRate: false }) {}
 
   /** Distance to the live edge that is aimed at, given the playlist's hold-back. */
   target(holdBack: number): number {
@@ -83,7 +89,7 @@ export class CatchUp {
       this.correcting = false;
       return { rate: 1, jump };
     }
-    return { rate: this.rate(distance, s.buffer), jump: 0 };
+    return { rate: this.options.fixedRate ? 1 : this.rate(distance, s.buffer), jump: 0 };
   }
 
   /** A stall of so many seconds is over. */
@@ -113,7 +119,8 @@ export class CatchUp {
     // Far behind, the jump may leave what is buffered: nothing of it is worth waiting for.
     if (distance >= tooFar - this.extra) return distance;
     const settling = s.now - (this.startedAt ?? s.now) < settlingTime;
-    if (!settling || distance < settlingJump) return 0;
+    const drifted = this.options.fixedRate && distance >= fixedRateJump;
+    if (!drifted && (!settling || distance < settlingJump)) return 0;
     const reach = Math.min(distance, s.buffer - this.target(s.holdBack) / 2);
     return reach >= worthwhile * distance ? reach : 0;
   }

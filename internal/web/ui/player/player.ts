@@ -3,15 +3,14 @@
 import { failed } from "../api/call.ts";
 import type { Live } from "../api/lives.ts";
 import { CatchUp } from "./catchup.ts";
-import { HlsSource } from "./hls.ts";
 import { Meter } from "./meter.ts";
-import { NativeSource } from "./native.ts";
 import { reachable } from "./origins.ts";
 import { Pass, Shut } from "./pass.ts";
 import { asked, recordedAsked, replayAsked, replaySoon, type Phase } from "./phase.ts";
 import { Recovery, type Remedy, type Trouble } from "./recovery.ts";
 import { Rewind } from "./rewind.ts";
 import type { Mode, Position, Source, SourceListener } from "./source.ts";
+import { findPlaylist, prefetchFallback, type Request, transports } from "./transports.ts";
 
 /** ms between two corrections of the speed. */
 const tick = 200;
@@ -24,6 +23,12 @@ const stuckAfter = 8;
 
 /** A stall is mentioned to the node's interface, and to the viewer, only if it lasts. In ms. */
 const lastingStall = 700;
+
+/** A transport that failed is not tried again for this long. In s. */
+const retryTransportAfter = 60;
+
+/** Apple's WebKit, which every iOS browser uses, stalls when playbackRate changes (WebKit bug 208142). */
+const appleWebKit = navigator.vendor === "Apple Computer, Inc.";
 
 /** How fast a replay can be played. */
 export const speeds = [0.5, 0.75, 1, 1.25, 1.5, 2];
@@ -41,11 +46,15 @@ export class Player {
   readonly pass: Pass;
   readonly rewind: Rewind;
 
-  private readonly catchUp = new CatchUp();
+  private readonly catchUp = new CatchUp({ fixedRate: appleWebKit });
   private readonly recovery = new Recovery();
   private readonly listeners = new Set<() => void>();
   private first: Live | undefined;
   private source: Source | undefined;
+  /** Set while a transport's code is loading. */
+  private opening: Request | undefined;
+  private transport = "";
+  private readonly failedAt = new Map<string, number>();
   private mode: Mode = { kind: "live" };
   private pending: Remedy | undefined;
   private wanted: boolean;
@@ -81,6 +90,7 @@ export class Player {
     document.addEventListener("visibilitychange", () => {
       if (document.visibilityState === "visible" && this.phase !== "playing") this.ask(0);
     });
+    prefetchFallback();
     this.ask(0);
   }
 
@@ -92,11 +102,12 @@ export class Player {
   /** Distance to the live edge and what is aimed at; undefined while nothing plays or the browser does not tell. */
   position(): (Position & { target: number }) | undefined {
     const p = this.source?.position();
-    return p && { ...p, target: this.catchUp.target(p.holdBack) };
+    return p && { ...p, target: this.source?.realtime ? p.delay : this.catchUp.target(p.holdBack) };
   }
 
   /** Seconds buffered from the playhead on. */
   buffer(): number {
+    if (this.source?.realtime) return this.source.realtime.buffer;
     const { buffered, currentTime } = this.video;
     for (let i = 0; i < buffered.length; i++) {
       if (buffered.start(i) <= currentTime + 0.05 && buffered.end(i) > currentTime) return buffered.end(i) - currentTime;
@@ -157,8 +168,13 @@ export class Player {
   setAudioOnly(on: boolean): void {
     if (on === this.audioOnly || this.replaying || (on && !this.live?.audioUrl)) return;
     this.audioOnly = on;
-    if (this.source && !this.replaying) this.open({ kind: "live" });
+    if (this.source || this.opening) this.open({ kind: "live" });
     this.changed();
+  }
+
+  /** Selects the transport again, after a change to something that the choice depends on. */
+  reopen(): void {
+    if (this.source || this.opening) this.open(this.here());
   }
 
   goLive(): void {
@@ -217,7 +233,6 @@ export class Player {
     let failure: unknown;
     try {
       live = await this.pass.ask();
-      if (live.host && !live.fileUrl) await HlsSource.loadWhole();
     } catch (e) {
       failure = e;
     }
@@ -248,7 +263,7 @@ export class Player {
     this.live = live;
     switch (live.state) {
       case "live":
-        if (!this.source || this.replaying) {
+        if (!(this.source || this.opening) || this.replaying) {
           this.open({ kind: "live" });
           break;
         }
@@ -302,39 +317,74 @@ export class Player {
   private unheard(failure: unknown): void {
     if (failed(failure, 404)) this.finish("gone");
     else if (failure instanceof Shut) this.finish(failure.barrier);
+    else if (this.source?.realtime && this.pending && this.live?.failoverUrls) this.fallBack("server unreachable");
     else if (!this.moving()) this.enter("unreachable");
   }
 
   // ---- the source
 
-  private open(mode: Mode): void {
+  /** @param servers other servers to play from if this page's does not respond */
+  private open(mode: Mode, servers?: string[]): void {
+    const { live } = this;
     const url = this.addressOf(mode);
-    if (!url) return;
+    if (!live || !url) return;
     this.close();
     this.mode = mode;
     if (mode.kind !== "dvr") this.rewind.release();
     if (this.phase !== "buffering") this.enter("connecting");
-    let current: Source | undefined;
-    const listener: SourceListener = {
-      trouble: (trouble, detail) => {
-        if (current === this.source) this.trouble(trouble, detail);
-      },
-      changed: () => {
-        if (current === this.source) this.open(this.here());
-      },
+    void this.select({ player: this, live, url, mode }, servers);
+  }
+
+  /** Starts the first transport that supports a request, unless the player moves on meanwhile. */
+  private async select(request: Request, servers?: string[]): Promise<void> {
+    this.opening = request;
+    if (servers) request.url = await findPlaylist(request.url, servers);
+    let outcome: Phase = "unsupported";
+    for (const transport of transports) {
+      if (now() - (this.failedAt.get(transport.name) ?? -Infinity) < retryTransportAfter || !transport.supports(request)) continue;
+      try {
+        const open = await transport.load(request);
+        if (this.opening !== request) return;
+        if (!open) continue;
+        let source: Source | undefined;
+        const listener = this.listenerOf(() => source === this.source);
+        source = open(request, listener);
+        this.start(source, transport.name);
+        return;
+      } catch (e) {
+        console.info("player:", transport.name, e);
+        outcome = "unreachable";
+      }
+    }
+    if (this.opening !== request) return;
+    this.opening = undefined;
+    this.enter(outcome);
+  }
+
+  private listenerOf(current: () => boolean): SourceListener {
+    return {
+      trouble: (trouble, detail) => current() && this.trouble(trouble, detail),
+      changed: () => current() && this.reopen(),
+      failed: (reason) => current() && this.fallBack(reason),
+      flowing: (on) => current() && this.played && (on ? this.onPlaying() : this.onWaiting()),
       loaded: (bytes, seconds) => this.meter.add(bytes, seconds),
     };
-    if (url === this.live?.fileUrl) current = new NativeSource(this.video, url, mode, listener);
-    else if (HlsSource.supported) current = new HlsSource(this.video, url, mode, listener);
-    else if (NativeSource.supported(this.video)) current = new NativeSource(this.video, url, mode, listener);
-    else {
-      this.enter("unsupported");
-      return;
-    }
-    this.source = current;
+  }
+
+  private start(source: Source, transport: string): void {
+    this.source = source;
+    this.transport = transport;
+    this.opening = undefined;
     this.troubleSince = now();
-    if (mode.kind === "replay") this.video.playbackRate = this.speed;
+    if (this.replaying) this.video.playbackRate = this.speed;
     if (this.wanted) void this.play();
+    this.changed();
+  }
+
+  private fallBack(reason: string): void {
+    console.info("player:", this.transport, "failed:", reason);
+    this.failedAt.set(this.transport, now());
+    this.open(this.here(), this.played ? this.live?.failoverUrls : undefined);
   }
 
   private addressOf(mode: Mode): string | undefined {
@@ -365,6 +415,7 @@ export class Player {
   private close(): void {
     this.source?.close();
     this.source = undefined;
+    this.opening = undefined;
     this.pending = undefined;
     this.played = false;
     this.suspended = false;
@@ -406,10 +457,11 @@ export class Player {
 
   /** Media moves on, or the viewer holds it. */
   private moving(): boolean {
-    return this.played && this.stalledSince === undefined && (this.video.paused || this.buffer() > 0.05);
+    return this.played && this.stalledSince === undefined && (this.video.paused || (this.source?.realtime?.flowing ?? this.buffer() > 0.05));
   }
 
   private onEnded(): void {
+    if (this.source?.realtime) return; // the connection was closed, but the stream may continue
     if (this.replaying) this.changed(); // it can be played again
     else this.finish();
   }
@@ -422,6 +474,7 @@ export class Player {
   }
 
   private onProgress(): void {
+    if (this.source?.realtime?.flowing === false) return;
     if (this.video.paused || this.video.seeking || this.video.readyState < HTMLMediaElement.HAVE_FUTURE_DATA) return;
     this.recovery.playing(now());
     if (this.phase !== "playing" && this.source) this.onPlaying();
@@ -446,6 +499,7 @@ export class Player {
   }
 
   private onPlay(): void {
+    if (this.source?.realtime) this.wanted = true; // resuming may open a new connection
     clearTimeout(this.pauseTimer);
     this.catchUp.restart();
     if (this.suspended) {
@@ -477,7 +531,7 @@ export class Player {
       if (this.phase !== "interrupted") this.trouble("network", "stuck");
       return;
     }
-    if (!p || !this.played || video.seeking || this.stalledSince !== undefined) return;
+    if (!p || this.source?.realtime || !this.played || video.seeking || this.stalledSince !== undefined) return;
     if (this.rewind.held) {
       if (video.playbackRate !== 1) video.playbackRate = 1;
       return;

@@ -13,6 +13,10 @@ export interface SourceListener {
   trouble(trouble: Trouble, detail: string): void;
   /** What follows cannot be played in this source (a track came or went). */
   changed(): void;
+  /** This transport does not work here, and the next one should be tried. */
+  failed(reason: string): void;
+  /** Media has stopped or started arriving at a realtime source. */
+  flowing(on: boolean): void;
   /** So many bytes of media came, which play for so many seconds. */
   loaded(bytes: number, seconds: number): void;
 }
@@ -24,7 +28,9 @@ export interface SourceListener {
 export type Mode = { kind: "live" } | { kind: "dvr"; start: number } | { kind: "replay"; start: number };
 
 export interface Source {
-  readonly way: "lowLatency" | "classic" | "dvr" | "vod" | "native";
+  readonly way: "lowLatency" | "classic" | "dvr" | "vod" | "native" | "whep";
+  /** Set if media is played as it arrives. The element then reports no buffer (in s) and no stalls. */
+  readonly realtime?: { flowing: boolean; buffer: number };
   /** undefined while it is not known, for a replay, and where the browser keeps it to itself. */
   position(): Position | undefined;
   /** How far behind the edge of a live the playlist begins, in seconds; undefined as above. */
