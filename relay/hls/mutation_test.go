@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"shoal/internal/testkit/hlscheck"
+	"shoal/internal/testkit/testenv"
 )
 
 // answer is one of the server, to be spoilt.
@@ -129,6 +130,15 @@ const (
 	anyList  = `^(main|audio)\.m3u8`
 	part     = `^main-7-[0-9]+\.[0-9]+\.mp4`
 )
+
+const shortFollow = 500 * time.Millisecond
+
+// gradualRules have mutations that take several segments to show. The empty rule is the unmodified
+// server. All other mutations show within shortFollow.
+var gradualRules = []string{
+	"", "blocking reload", "discontinuity sequence", "file cannot be had", "length of the playlist",
+	"no part for six seconds", "numbers go back", "server control", "target durations", "what was listed changed",
+}
 
 // TestMutations holds that hlscheck finds each fault that a server can have. What it must say is the rule, and a word of
 // the detail.
@@ -258,7 +268,11 @@ func TestMutations(t *testing.T) {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
 				synctest.Test(t, func(t *testing.T) {
-					r, err := followSpoilt(t, tt.spoil, false)
+					length := 5 * time.Second
+					if !testenv.Soak() && !slices.Contains(gradualRules, tt.rule) {
+						length = shortFollow
+					}
+					r, err := followSpoilt(t, tt.spoil, length, false)
 					checkFound(t, r, err, tt.rule, tt.detail)
 					mu.Lock()
 					found[tt.rule] = true
@@ -266,10 +280,17 @@ func TestMutations(t *testing.T) {
 				})
 			})
 		}
+		t.Run("nothing, short form", func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				r, err := followSpoilt(t, tests["nothing"].spoil, shortFollow, false)
+				checkFound(t, r, err, "", "")
+			})
+		})
 		t.Run("an end that is taken back", func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				r, err := followSpoilt(t, replace(`^main\.m3u8$`, `^#EXT-X-ENDLIST\n`, ""), true)
+				r, err := followSpoilt(t, replace(`^main\.m3u8$`, `^#EXT-X-ENDLIST\n`, ""), 5*time.Second, true)
 				checkFound(t, r, err, "end", "no EXT-X-ENDLIST")
 				mu.Lock()
 				found["end"] = true
@@ -284,8 +305,8 @@ func TestMutations(t *testing.T) {
 	}
 }
 
-// followSpoilt follows a live of seventeen segments, and 5 s of what comes then.
-func followSpoilt(t *testing.T, spoil spoiler, ends bool) (*hlscheck.Report, error) {
+// followSpoilt follows a live of seventeen segments, and then for the given length of time.
+func followSpoilt(t *testing.T, spoil spoiler, length time.Duration, ends bool) (*hlscheck.Report, error) {
 	f := newFeed(t)
 	f.begin(avcC180, true)
 	f.segments(17)
@@ -300,7 +321,7 @@ func followSpoilt(t *testing.T, spoil spoiler, ends bool) (*hlscheck.Report, err
 			return
 		}
 		f.segments(20)
-	}, hlscheck.Options{For: 5 * time.Second})
+	}, hlscheck.Options{For: length})
 }
 
 func checkFound(t *testing.T, r *hlscheck.Report, err error, rule, detail string) {

@@ -643,7 +643,7 @@ func TestASlowLink(t *testing.T) {
 				w.wrap = wrap
 				sb := follow1(t, b)
 				var delays []time.Duration
-				for n := range 1500 { // a minute
+				for n := range testenv.Scale(750, 1500) { // 30 s or a minute
 					time.Sleep(40 * time.Millisecond)
 					f.frames(1)
 					if n%25 == 0 {

@@ -38,6 +38,8 @@ type client struct {
 	sums map[string][sha256.Size]byte // of immutable files, by URL
 }
 
+var gzipReaders = sync.Pool{New: func() any { return new(gzip.Reader) }}
+
 // get asks for a URL and reads the answer. An error means that there was none.
 func (c *client) get(ctx context.Context, u string, zip bool, header ...string) (*response, error) {
 	return c.do(ctx, http.MethodGet, u, zip, header...)
@@ -63,14 +65,16 @@ func (c *client) do(ctx context.Context, method, u string, zip bool, header ...s
 	defer func() { _ = a.Body.Close() }()
 	r.answered = time.Now()
 	r.status, r.header = a.StatusCode, a.Header
-	raw, err := io.ReadAll(a.Body)
-	if err != nil {
+	buf := bytes.NewBuffer(make([]byte, 0, min(a.ContentLength, 1<<20)+bytes.MinRead))
+	if _, err := buf.ReadFrom(a.Body); err != nil {
 		return nil, fmt.Errorf("read %s: %w", u, err)
 	}
+	raw := buf.Bytes()
 	r.body = raw
 	if a.Header.Get("Content-Encoding") == "gzip" {
-		z, err := gzip.NewReader(bytes.NewReader(raw))
-		if err != nil {
+		z := gzipReaders.Get().(*gzip.Reader)
+		defer gzipReaders.Put(z)
+		if err := z.Reset(bytes.NewReader(raw)); err != nil {
 			return nil, fmt.Errorf("unpack %s: %w", u, err)
 		}
 		if r.body, err = io.ReadAll(z); err != nil {

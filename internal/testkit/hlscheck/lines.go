@@ -37,31 +37,47 @@ func tagLines(text string) ([]string, error) {
 // attributes are those of a tag, by name, as they are written, quotes removed.
 type attributes map[string]string
 
-var attribute = regexp.MustCompile(`^([A-Z0-9-]+)=("[^"]*"|[^",\s]+)(,|$)`)
+// cutAttribute splits the first NAME=value off an attribute list. The value keeps its quotes. A
+// regular expression would dominate the run time under the race detector.
+func cutAttribute(s string) (name, value, rest string, ok bool) {
+	name, s, _ = strings.Cut(s, "=")
+	end := len(s)
+	if strings.HasPrefix(s, `"`) {
+		closing := strings.IndexByte(s[1:], '"')
+		if closing < 0 {
+			return "", "", "", false
+		}
+		end = closing + 2
+	} else if i := strings.IndexAny(s, "\", \t\n\f\r"); i >= 0 {
+		end = i
+	}
+	rest, comma := strings.CutPrefix(s[end:], ",")
+	return name, s[:end], rest, end > 0 && comma == (rest != "")
+}
 
 // parseAttributes reads an attribute list (the draft, section 4.2). Every name must be among the known; those in quoted
 // are strings, the others are not.
 func parseAttributes(s string, quoted, plain []string) (attributes, error) {
 	a := attributes{}
 	for s != "" {
-		m := attribute.FindStringSubmatch(s)
-		if m == nil || m[3] == "," && len(m[0]) == len(s) {
+		name, raw, rest, ok := cutAttribute(s)
+		if !ok {
 			return nil, fmt.Errorf("no attribute list: %q", s)
 		}
-		name, value := m[1], m[2]
+		value := raw
 		inner, isQuoted := strings.CutPrefix(value, `"`)
 		list := plain
 		if isQuoted {
 			value, list = strings.TrimSuffix(inner, `"`), quoted
 		}
 		if !contains(list, name) {
-			return nil, fmt.Errorf("unexpected attribute %s=%s", name, m[2])
+			return nil, fmt.Errorf("unexpected attribute %s=%s", name, raw)
 		}
 		if _, twice := a[name]; twice {
 			return nil, fmt.Errorf("attribute %s stands twice", name)
 		}
 		a[name] = value
-		s = s[len(m[0]):]
+		s = rest
 	}
 	return a, nil
 }
