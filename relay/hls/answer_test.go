@@ -63,7 +63,7 @@ func TestMetrics(t *testing.T) {
 	get(s, base+"main-7-1.99.mp4")
 	get(s, base+"main.m3u8?_HLS_skip=YES")
 	want := `
-# HELP shoal_hls_requests_total Requests for lives by HLS, by what was asked for and class of the answer.
+# HELP shoal_hls_requests_total Live HLS requests, by resource type and response class.
 # TYPE shoal_hls_requests_total counter
 `
 	for _, kind := range []string{"classic", "delta", "hashes", "init", "master", "other", "part", "playlist", "segment", "steering"} {

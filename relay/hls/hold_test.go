@@ -90,7 +90,7 @@ func TestHeld(t *testing.T) {
 		"a hint after a segment, new epoch": {"main-7-4.0.mp4", []func(*feed){takeover}, part, 404, "reload"},
 		"a segment that grows":              {"main-7-3.mp4", []func(*feed){part}, func(f *feed) { f.frames(5, false, true) }, 200, "moof"},
 		"a segment that is cut short":       {"main-7-3.mp4", nil, takeover, 200, "moof"},
-		"the live is forgotten":             {"main.m3u8?_HLS_msn=3&_HLS_part=4", nil, func(f *feed) { f.hub.Remove(liveID); f.parts(1) }, 404, "on air"},
+		"the live is forgotten":             {"main.m3u8?_HLS_msn=3&_HLS_part=4", nil, func(f *feed) { f.hub.Remove(liveID); f.parts(1) }, 404, "offline"},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -241,7 +241,7 @@ func TestLimits(t *testing.T) {
 		}
 		s.Close()
 		s.Close()
-		if e.waits() || e.w.Code != 503 || !strings.Contains(e.w.Body.String(), "stopping") {
+		if e.waits() || e.w.Code != 503 || !strings.Contains(e.w.Body.String(), "shutting down") {
 			t.Errorf("at the end: got %d %s", e.w.Code, e.w.Body)
 		}
 		if w := get(s, base+"main.m3u8"); w.Code != 200 {

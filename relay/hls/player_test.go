@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -124,6 +125,7 @@ type site struct {
 	silent atomic.Bool // takes requests, and never answers
 	asked  atomic.Int64
 	quit   chan struct{}
+	kill   sync.Once
 }
 
 func (s *site) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -171,14 +173,13 @@ func sites(t *testing.T, hub *live.Hub, n int) []*site {
 
 // die cuts all connections and takes no more.
 func (s *site) die() {
-	if s.quit != nil {
+	s.kill.Do(func() {
 		close(s.quit)
-		s.quit = nil
 		s.Listener.Close()
 		s.CloseClientConnections()
 		s.hls.Close()
 		s.Close()
-	}
+	})
 }
 
 // playerPage plays as the pages do (internal/web/ui/player/hls.ts): one try, low latency, and less patience where there are other
