@@ -33,7 +33,9 @@ func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", "1000"); err != nil {
 		panic(err)
 	}
-	os.Exit(node.Main(m))
+	code := node.Main(m)
+	browser.CloseShared()
+	os.Exit(code)
 }
 
 // benchOr returns strict in the bench suite and lenient otherwise.

@@ -19,7 +19,7 @@ func TestOrganizer(t *testing.T) {
 	parallelHeavy(t, 35*time.Second)
 	clip(t, "30 10s")
 	h := newHouse(t, node.Options{})
-	b := browser.Start(t)
+	b := browser.Shared(t)
 	p := b.Open(t, browser.Look{})
 	press := func(selector, text string) {
 		t.Helper()

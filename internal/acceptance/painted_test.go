@@ -43,7 +43,7 @@ func TestPainted(t *testing.T) {
 	s, sent := show(t, *painting+40*time.Second)
 	s.reaches(2)
 
-	p := browser.Start(t).Open(t, browser.Look{})
+	p := browser.Shared(t).Open(t, browser.Look{})
 	s.opens(p)
 	p.Do(budget)
 	p.Do(`new Promise(r => setTimeout(r, ` + browser.Milliseconds(*painting) + `))`)
@@ -84,7 +84,7 @@ func TestPainted(t *testing.T) {
 // the same parts again and again.
 func TestFirstViewer(t *testing.T) {
 	parallelHeavy(t, 10*time.Second)
-	p := browser.Start(t).Open(t, smallWindow)
+	p := browser.Shared(t).Open(t, smallWindow)
 	s, _ := show(t, 8*time.Second)
 	s.opens(p)
 	s.reaches(2)

@@ -50,7 +50,7 @@ func TestPlaysWhatPeerTubeMakes(t *testing.T) {
 		s.says(s.far.Account.ID, update, http.StatusNoContent)
 		s.knows(v.UUID, "it is known", func(video) bool { return true })
 	}
-	p := browser.Start(t).Open(t, smallWindow)
+	p := browser.Shared(t).Open(t, smallWindow)
 	const (
 		player       = `document.querySelector("#player video")`
 		seenAndHeard = player + `.getVideoPlaybackQuality().totalVideoFrames > 50 && ` + player + `.webkitAudioDecodedByteCount > 0`

@@ -208,7 +208,7 @@ func TestANodeDiesUnderAReplay(t *testing.T) {
 		return nil
 	})
 
-	b := browser.Start(t)
+	b := browser.Shared(t)
 	place := players(t)
 	origin := "http://" + c.nodes[at].HTTP
 	replay, back, page := b.Open(t, smallWindow), b.Open(t, smallWindow), b.Open(t, smallWindow)
