@@ -159,7 +159,6 @@ func (a *actor) publish(ctx context.Context, d *Live, r Request) (*Session, erro
 	if a.stopped {
 		return nil, ErrStopping
 	}
-	fresh := a.broadcast != open.Session || a.state == Ended
 	a.live, a.stream, a.epoch, a.session = open.Live, stream, epoch, s
 	a.broadcast, a.started = open.Session, open.Start
 	a.unopened, a.guarding, a.gone = unopened, false, false
@@ -167,7 +166,7 @@ func (a *actor) publish(ctx context.Context, d *Live, r Request) (*Session, erro
 	a.become(Running)
 	a.endLater()
 	a.lives.Log.Info("encoder connected", "live", d.Name, "epoch", epoch.String(), "protocol", r.Protocol, "encoder", r.Encoder)
-	if fresh && a.lives.OnAir != nil {
+	if a.lives.OnAir != nil {
 		a.lives.OnAir(Status{Live: a.live, State: Running, Since: a.since, Session: a.broadcast, Started: a.started})
 	}
 	return s, nil

@@ -23,7 +23,7 @@ type Options struct {
 	Recorder Recorder // nil to record nothing
 	Log      *slog.Logger
 	Metrics  prometheus.Registerer
-	// OnAir is called when a broadcast begins, before its first chunk; it must not block. May be nil.
+	// OnAir is called when a broadcast begins or resumes, before its first chunk; it must not block. May be nil.
 	OnAir func(Status)
 
 	// Cluster knows the other nodes; nil if there are none. Then what follows does not matter.
