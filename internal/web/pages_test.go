@@ -203,7 +203,7 @@ func TestPages(t *testing.T) {
 		name string
 		look browser.Look
 	}{
-		{"desk-dark-en", browser.Look{Width: 1280, Height: 860, Dark: true, Animated: true, Language: "en-GB"}},
+		{"desk-dark-en", browser.Look{Width: 1280, Height: 860, Dark: true, Animated: testenv.Soak(), Language: "en-GB"}},
 		{"phone-light-fr", browser.Look{Width: 320, Height: 640, Phone: true, Language: "fr-CA"}},
 		{"desk-light-fr", browser.Look{Width: 1280, Height: 860, Language: "fr-FR"}},
 		{"phone-dark-en", browser.Look{Width: 360, Height: 800, Phone: true, Dark: true}},
@@ -213,6 +213,7 @@ func TestPages(t *testing.T) {
 	}
 	for _, l := range looks {
 		t.Run(l.name, func(t *testing.T) {
+			t.Parallel()
 			l.look.Height = max(l.look.Height, *height)
 			p := b.Open(t, l.look)
 			walk := func(pages []seen) {

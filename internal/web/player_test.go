@@ -60,14 +60,14 @@ func TestPlayer(t *testing.T) {
 	})
 	t.Run("tab and volume", func(t *testing.T) {
 		p.Do(`document.activeElement.blur()`)
-		for range 40 {
+		for range 10 {
 			p.Press(kb.Tab)
 			if browser.Eval[bool](p, `document.activeElement.matches('.volume')`) {
 				break
 			}
 		}
 		if got := browser.Eval[string](p, `document.activeElement.className`); got != "volume" {
-			t.Fatalf("tabbing led to %q", got)
+			t.Fatalf("ten tabs led to %q", got)
 		}
 		if !browser.Eval[bool](p, `parseFloat(getComputedStyle(document.activeElement).outlineWidth) >= 2`) {
 			t.Error("the focus is not seen")

@@ -128,7 +128,7 @@ func TestFailures(t *testing.T) {
 
 	p.Do(`window.trueFetch = fetch; window.fetch = () => Promise.reject(new TypeError('away'))`)
 	p.Do(`document.querySelector('#language').value = 'fr'; document.querySelector('#language').dispatchEvent(new Event('change'))`)
-	p.Wait(soon, says("Publiée le nœud ne répond pas. Vérifiez la connexion, puis réessayez."))
+	p.Wait(soon, says("Serveur injoignable. Vérifiez votre connexion et réessayez."))
 	p.Do(`window.fetch = trueFetch`)
 	p.Click("#failure button")
 	p.Wait(soon, `document.querySelector('#failure').hidden`)

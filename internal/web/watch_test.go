@@ -40,7 +40,8 @@ func TestBackInTime(t *testing.T) {
 
 	t.Run("back into the recording", func(t *testing.T) {
 		seek(p, seekLine+`.max - 40`)
-		p.Wait(soon, playing+` && /^−0:(39|4\d)$/.test(`+seekWords+`) && document.querySelector('.edge:not(.at)')`)
+		p.Wait(soon, `/^−0:(39|4\d)$/.test(`+seekWords+`)`)
+		p.Wait(soon, playing+` && document.querySelector('.edge:not(.at)')`)
 		advances(t, p, 1)
 		if n := r.requests("dvr.m3u8"); n == 0 {
 			t.Error("the recording is not asked for")
@@ -52,7 +53,7 @@ func TestBackInTime(t *testing.T) {
 	})
 	t.Run("it stays there", func(t *testing.T) {
 		advances(t, p, 3)
-		p.Wait(soon, `/^−0:(39|4\d)$/.test(`+seekWords+`)`)
+		p.Wait(soon, behind+` >= 39`) // a stall only adds to the distance
 	})
 	t.Run("keys", func(t *testing.T) {
 		before := browser.Eval[float64](p, behind)

@@ -47,6 +47,14 @@ func Start(tb testing.TB, flags ...string) *Browser {
 	return b
 }
 
+var sharedFlags = []string{
+	// Fewer processes use less CPU, and pages close too soon for JIT compilation to pay off.
+	"in-process-gpu", "disable-software-rasterizer", "enable-features=NetworkServiceInProcess2", "disable-audio-output",
+	"js-flags=--no-opt --no-maglev --no-sparkplug", "v8-cache-options=none", "disable-smooth-scrolling",
+	// Example hosts in fixtures must not reach a proxy or a DNS server.
+	"no-proxy-server", "host-resolver-rules=MAP *.example ~NOTFOUND",
+}
+
 var shared struct {
 	once    sync.Once
 	browser *Browser
@@ -63,7 +71,7 @@ func Shared(tb testing.TB) *Browser {
 	if err != nil {
 		path = testenv.Program(tb, "chromium")
 	}
-	shared.once.Do(func() { shared.browser, shared.err = launch(path, nil) })
+	shared.once.Do(func() { shared.browser, shared.err = launch(path, sharedFlags) })
 	if shared.err != nil {
 		tb.Fatal(shared.err)
 	}
@@ -114,6 +122,9 @@ func launch(path string, flags []string) (*Browser, error) {
 
 func flag(s string) chromedp.ExecAllocatorOption {
 	if name, value, ok := strings.Cut(s, "="); ok {
+		if name == "disable-features" && value != disabledFeatures {
+			value += "," + disabledFeatures // Chromium reads only one such flag
+		}
 		return chromedp.Flag(name, value)
 	}
 	return chromedp.Flag(s, true)

@@ -66,6 +66,9 @@ func (l Look) apply(ctx context.Context, t *chromedp.Target) (none chromedp.Void
 		scale = 2
 	}
 	version, err := chromedp.CallBrowser(ctx, browser.GetVersion, cdp.Empty{})
+	if l.Phone && err == nil { // disabling touch would also reset the mouse that blink-settings declares
+		err = call(ctx, t, emulation.SetTouchEmulationEnabled, emulation.SetTouchEmulationEnabledParams{Enabled: true})
+	}
 	return none, errors.Join(
 		err,
 		call(ctx, t, network.Enable, network.EnableParams{}),
@@ -74,7 +77,6 @@ func (l Look) apply(ctx context.Context, t *chromedp.Target) (none chromedp.Void
 		call(ctx, t, emulation.SetDeviceMetricsOverride, emulation.SetDeviceMetricsOverrideParams{
 			Width: int64(l.Width), Height: int64(l.Height), DeviceScaleFactor: scale, Mobile: l.Phone,
 		}),
-		call(ctx, t, emulation.SetTouchEmulationEnabled, emulation.SetTouchEmulationEnabledParams{Enabled: l.Phone}),
 		call(ctx, t, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{
 			{Name: "prefers-color-scheme", Value: scheme},
 			{Name: "prefers-reduced-motion", Value: motion},
