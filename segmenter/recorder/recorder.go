@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"shoal/internal/live"
@@ -38,6 +39,8 @@ type Recorder struct {
 	stop     chan struct{} // closed by Finish
 	stopping sync.Once
 	done     chan struct{} // closed when the goroutine has ended
+
+	maxEpoch atomic.Pointer[uint64] // nil means no limit
 
 	// of the goroutine
 	lanes [2]*lane
@@ -117,7 +120,11 @@ func (r *Recorder) run() {
 // look looks at all renditions.
 func (r *Recorder) look(now time.Time, last bool) (took time.Duration) {
 	for _, l := range r.lanes {
-		took = max(took, l.look(r.stream.Window(l.id), now, last))
+		w := r.stream.Window(l.id)
+		if limit := r.maxEpoch.Load(); limit != nil && w != nil && w.Last().Init.Epoch.N > *limit {
+			w = l.window
+		}
+		took = max(took, l.look(w, now, last))
 	}
 	r.note()
 	return took
@@ -150,6 +157,10 @@ func (r *Recorder) note() {
 		r.faults(broken)
 	}
 }
+
+// LimitEpoch pauses recording while the stream is in an epoch after n, which may belong to the next
+// broadcast. If the limit is raised, the recorder catches up from the stream's memory.
+func (r *Recorder) LimitEpoch(n uint64) { r.maxEpoch.Store(&n) }
 
 // Progress is cheap.
 func (r *Recorder) Progress() Progress {
