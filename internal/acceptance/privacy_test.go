@@ -14,11 +14,12 @@ import (
 	"time"
 
 	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
 )
 
 // TestPrivacy holds, for each privacy, who may see a live and its media: on pages, in the interface, and byte by byte.
 func TestPrivacy(t *testing.T) {
-	t.Parallel() // it mostly waits
+	parallel(t, 10*time.Second)
 	clip(t, "25")
 	h := newHouse(t, node.Options{})
 	h.does(http.MethodPost, "/api/v1/users", map[string]any{
@@ -152,11 +153,8 @@ func (h *house) mediaOf(v video, open bool, token string) {
 
 // TestIdle holds that a node that does nothing writes nothing.
 func TestIdle(t *testing.T) {
-	t.Parallel() // it does nothing but wait
-	length := 20 * time.Second
-	if *soaking {
-		length = 10 * time.Minute
-	}
+	length := testenv.Scale(20*time.Second, 10*time.Minute)
+	parallel(t, length+5*time.Second)
 	h := newHouse(t, node.Options{Lives: []string{"stage"}})
 	before, since := written(t, h.node)
 	for range 10 { // what the start has left to write
@@ -199,7 +197,7 @@ func written(t *testing.T, n *node.Node) (bytes int64, newest time.Time) {
 
 // TestPrivateReplay holds the same for what was recorded: playlists, files and the download of a private replay.
 func TestPrivateReplay(t *testing.T) {
-	t.Parallel() // it mostly waits
+	parallel(t, 10*time.Second)
 	clip(t, "25")
 	h := newHouse(t, node.Options{})
 	v, in := h.makes("For the family", map[string]any{"privacy": 3, "replaySettings": map[string]any{"privacy": 3}})

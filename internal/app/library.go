@@ -21,6 +21,8 @@ import (
 // gate lets the library judge requests for media.
 type gate struct{ *library.Library }
 
+var _ hls.WindowGate = gate{}
+
 var verdicts = map[library.Access]hls.Verdict{
 	library.Unknown: hls.Unknown, library.Open: hls.Open, library.Admitted: hls.Token, library.Forbidden: hls.Forbidden,
 }
