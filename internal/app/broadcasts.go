@@ -146,3 +146,5 @@ func (i illustrated) EndSession(ctx context.Context, e catalog.EndSession) (*cat
 func onAir(g *gallery.Gallery) func(broadcast.Status) {
 	return func(s broadcast.Status) { g.Want(string(s.ID)) }
 }
+
+var _ broadcast.EpochLimiter = taping{}
