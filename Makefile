@@ -60,19 +60,23 @@ GOTEST := TEST_BINARY="$(CURDIR)/build/test/shoal" TEST_CROSS_DIR="$(CURDIR)/bui
 	go test -count=1 -vet=off -ldflags='-s -w'
 
 # SQLite is C translated to Go. The race detector finds nothing in it and makes it four times slower.
-RACE := -race -gcflags=modernc.org/sqlite/lib=-race=false -gcflags=modernc.org/libc/...=-race=false
+# The same goes for the image packages. Keep raceFlags in internal/testkit/node in step with this.
+RACE := -race -gcflags=modernc.org/sqlite/lib=-race=false -gcflags=modernc.org/libc/...=-race=false \
+	-gcflags=image/...=-race=false -gcflags=golang.org/x/image/...=-race=false
 
 # The slowest packages start first, so that none of them runs alone at the end.
-SLOWEST := ./internal/web ./relay/hls ./cluster
-PACKAGES = $$(go list $(if $(filter ./...,$(PKG)),$(SLOWEST)) $(PKG) | grep -v /internal/acceptance)
+SLOWEST := ./federation/rest ./relay/hls ./cluster ./segmenter/recorder ./ingest/rtmp ./relay/vod
+PACKAGES = $$(go list $(if $(filter ./...,$(PKG)),$(SLOWEST)) $(PKG) | grep -vxE 'shoal/internal/(acceptance|web)')
 
-.PHONY: test test-stages test-binaries test-web test-go test-acceptance
+.PHONY: test test-stages test-binaries test-web test-go test-browser test-acceptance
 test: stage-test-stages ## install the prerequisites, then run the linters and all tests
 
 test-stages:
 	@$(MAKE) stage-deps
 	@$(MAKE) -j2 --output-sync=recurse stage-test-binaries stage-lint-web stage-test-web
-	@$(MAKE) -j1 stage-lint-go stage-test-go stage-test-acceptance
+	@$(MAKE) stage-lint-go
+	@$(MAKE) -j2 stage-test-browser stage-test-go
+	@$(MAKE) stage-test-acceptance
 
 test-binaries:
 	go build -ldflags='-s -w' -o build/test/shoal ./cmd/shoal
@@ -86,6 +90,10 @@ test-web: deps ## run the web UI's unit tests
 # detector sleeps for a second when a process exits.
 test-go: deps test-binaries ## run the Go package tests with the race detector (PKG=./relay/...)
 	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GOTEST) $(RACE) -shuffle=on -p $$(($(CORES) + 2)) -timeout 15m $(PACKAGES)
+
+# These tests exercise TypeScript, so they run without the race detector.
+test-browser: deps test-binaries ## run the web UI's tests in Chromium
+	$(GOTEST) -shuffle=on -timeout 15m ./internal/web
 
 test-acceptance: deps test-binaries ## run the end-to-end tests with real servers and clients
 	$(GOTEST) -timeout 30m ./internal/acceptance
