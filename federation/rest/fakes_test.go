@@ -75,6 +75,13 @@ func (l *fakeLives) End(ctx context.Context, id media.LiveID) error {
 	return nil
 }
 
+func (l *fakeLives) EndInterrupted(ctx context.Context, id media.LiveID) error {
+	if st, _ := l.Get(id); st.State != broadcast.Interrupted {
+		return nil
+	}
+	return l.End(ctx, id)
+}
+
 func (l *fakeLives) Expel(id media.LiveID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

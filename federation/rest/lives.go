@@ -9,7 +9,6 @@ import (
 
 	"shoal/federation/rest/shape"
 	"shoal/internal/catalog"
-	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 )
 
@@ -112,14 +111,7 @@ func (c *call) endBeforeLoosening(next *catalog.Privacy) error {
 	if next == nil || v.Live == nil || !v.Live.Permanent || !next.MorePublicThan(v.Privacy) {
 		return nil
 	}
-	s, ok := c.api.Lives.Get(v.LiveID())
-	if !ok || s.State == broadcast.Running {
-		return nil
-	}
-	if err := c.api.Lives.End(c.ctx(), v.LiveID()); !errors.Is(err, broadcast.ErrNotRunning) {
-		return err
-	}
-	return nil
+	return c.api.Lives.EndInterrupted(c.ctx(), v.LiveID())
 }
 
 // is says whether a switch was given and is on.

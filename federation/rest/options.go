@@ -94,6 +94,8 @@ type Lives interface {
 	Running() []broadcast.Status
 	// End ends a broadcast and returns when that is written down. broadcast.ErrNotRunning if there is none.
 	End(context.Context, media.LiveID) error
+	// EndInterrupted ends a broadcast if there is one and its encoder has disconnected.
+	EndInterrupted(context.Context, media.LiveID) error
 	// Expel sends an encoder away; the broadcast waits for another.
 	Expel(media.LiveID)
 }

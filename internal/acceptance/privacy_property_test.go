@@ -294,6 +294,7 @@ func (r *privacyRun) crashAndMakePublic(v *modelVideo) {
 		h.does(http.MethodGet, "/api/v1/shoal/studio/"+v.uuid, nil, &studio)
 		return studio.State == node.Interrupted
 	})
+	h = r.at(r.cluster.nodes[(v.running.node+1)%len(r.cluster.nodes)]) // has not seen the disconnection
 	h.does(http.MethodPut, "/api/v1/videos/"+v.uuid, privacyFields(privacyPublic), nil)
 	if onAir(h.video(v.uuid)) {
 		r.t.Errorf("LEAK: the interrupted broadcast of %s became public", v.title)

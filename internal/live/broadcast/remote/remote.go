@@ -1,7 +1,7 @@
 // Package remote controls broadcasts on any node of a cluster.
 //
-// A request is one line: "end UUID", "expel UUID" or "empty". The reply is one line: "done",
-// "none" if the stream was not live, or an error message.
+// A request is one line: "end UUID", "end-interrupted UUID", "expel UUID" or "empty". The reply is
+// one line: "done", "none" if the stream was not live, or an error message.
 package remote
 
 import (
@@ -57,6 +57,28 @@ func New(lives Lives, o Options) *Controller { return &Controller{lives, o} }
 // End ends a stream's broadcast. It returns broadcast.ErrNotRunning if there is none.
 func (ctl *Controller) End(ctx context.Context, id media.LiveID) error {
 	return ctl.elsewhere(ctx, "end", id, ctl.Lives.End(ctx, id))
+}
+
+// EndInterrupted ends a stream's broadcast unless its encoder is connected, which only the ingest
+// node knows for certain. It returns nil if there is nothing to end.
+func (ctl *Controller) EndInterrupted(ctx context.Context, id media.LiveID) error {
+	if s, _ := ctl.Get(id); s.Node != "" && s.Node != ctl.o.Self {
+		if ctl.elsewhere(ctx, "end-interrupted", id, broadcast.ErrElsewhere{Node: s.Node}) == nil {
+			return nil
+		}
+		// The ingest node is unreachable or runs an older release. Use this node's view.
+	}
+	return ctl.endUnlessRunning(ctx, id, ctl.End)
+}
+
+func (ctl *Controller) endUnlessRunning(ctx context.Context, id media.LiveID, end func(context.Context, media.LiveID) error) error {
+	if s, ok := ctl.Get(id); !ok || s.State == broadcast.Running {
+		return nil
+	}
+	if err := end(ctx, id); !errors.Is(err, broadcast.ErrNotRunning) {
+		return err
+	}
+	return nil
 }
 
 // Expel disconnects a stream's encoder after its key was revoked.
@@ -191,6 +213,8 @@ func (ctl *Controller) does(ctx context.Context, what, whose string) error {
 		return err
 	case what == "end":
 		return ctl.Lives.End(ctx, id)
+	case what == "end-interrupted":
+		return ctl.endUnlessRunning(ctx, id, ctl.Lives.End)
 	case what == "expel":
 		return ctl.Lives.Expel(ctx, id)
 	}

@@ -21,7 +21,7 @@ const stream = media.LiveID("6f1c1c0e-5b0a-4c57-9d53-0e1f2a3b4c5d")
 
 // scriptedLives answers End and Expel with err.
 type scriptedLives struct {
-	Lives
+	status  broadcast.Status
 	err     error
 	calls   []string
 	pending atomic.Int32
@@ -37,8 +37,9 @@ func (l *scriptedLives) Expel(_ context.Context, id media.LiveID) error {
 	return l.err
 }
 
-func (l *scriptedLives) Running() []broadcast.Status { return nil }
-func (l *scriptedLives) Pending() int                { return int(l.pending.Load()) }
+func (l *scriptedLives) Get(media.LiveID) (broadcast.Status, bool) { return l.status, true }
+func (l *scriptedLives) Running() []broadcast.Status               { return nil }
+func (l *scriptedLives) Pending() int                              { return int(l.pending.Load()) }
 
 func dial(server *Controller) net.Conn {
 	near, far := net.Pipe()
@@ -48,7 +49,7 @@ func dial(server *Controller) net.Conn {
 
 // clientOf returns the controller of node a, whose streams are all owned by server.
 func clientOf(server *Controller) *Controller {
-	return New(&scriptedLives{err: broadcast.ErrElsewhere{Node: "b"}}, Options{
+	return New(&scriptedLives{err: broadcast.ErrElsewhere{Node: "b"}, status: broadcast.Status{Node: "b"}}, Options{
 		Self: "a",
 		Open: func(context.Context, string, string) (net.Conn, error) { return dial(server), nil },
 	})
@@ -94,6 +95,16 @@ func TestForwardsToOwner(t *testing.T) {
 	client.Expel(stream)
 	if want := []string{"end " + string(stream), "expel " + string(stream)}; !slices.Equal(owner.calls, want) {
 		t.Errorf("the owner received %q, want %q", owner.calls, want)
+	}
+}
+
+func TestOwnerDecidesWhetherInterrupted(t *testing.T) {
+	for state, wantCalls := range map[broadcast.State]int{broadcast.Running: 0, broadcast.Interrupted: 1} {
+		owner := &scriptedLives{status: broadcast.Status{State: state}}
+		err := clientOf(New(owner, Options{Self: "b"})).EndInterrupted(t.Context(), stream)
+		if err != nil || len(owner.calls) != wantCalls {
+			t.Errorf("state %v: the owner received %q (%v), want %d calls", state, owner.calls, err, wantCalls)
+		}
 	}
 }
 
