@@ -115,7 +115,9 @@ func (c *cluster) watchAt(i int, live string, at func() *node.Node) *viewer {
 func insist(ctx context.Context, get func(string) (int, string), name string) int {
 	for late := time.Now().Add(patience / 2); ; {
 		status, _ := get(name)
-		if status != http.StatusServiceUnavailable || time.Now().After(late) {
+		// The parts of a provisional epoch vanish when a quorum settles the stream.
+		superseded := status == http.StatusNotFound && epochOf(named.FindStringSubmatch(name)[1]).P > 0
+		if status != http.StatusServiceUnavailable && !superseded || time.Now().After(late) {
 			return status
 		}
 		if status, text := get("main.m3u8"); status == http.StatusOK && !strings.Contains(text, name) {

@@ -22,7 +22,6 @@ var (
 	// Outside the bench suite the tolerance only tells a prompt reply from one that was held until
 	// the server's 6 s timeout.
 	tolerance = flag.Duration("tolerance", benchOr(time.Second, 5*time.Second), "how late an HLS reply may be")
-	soaking   = new(testenv.Soak())
 	only      = flag.String("only", "", "regular expression: the inputs that TestLives takes; all of them if empty")
 	keep      = flag.String("keep", "", "folder for screenshots and reports")
 )

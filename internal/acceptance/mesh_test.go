@@ -116,7 +116,7 @@ func TestViewersShare(t *testing.T) {
 		return strings.Count(string(text), "#EXTINF") > 5
 	})
 	// Chromium names its local addresses by mDNS, which needs a network that carries multicast: a test's machine may have none.
-	b := browser.Start(t, "disable-features=Translate,MediaRouter,OptimizationHints,WebRtcHideLocalIpsWithMdns")
+	b := browser.Start(t, "disable-features=WebRtcHideLocalIpsWithMdns")
 	run := func(name string, v video, old bool) {
 		t.Run(name, func(t *testing.T) {
 			in := *h

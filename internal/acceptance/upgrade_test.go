@@ -153,9 +153,7 @@ func (u *upgrading) mixed() {
 	if len(u.done) == len(u.nodes) {
 		return
 	}
-	if err := u.inForce(u.base); err != nil {
-		u.t.Error(err)
-	}
+	u.await(u.within(10*time.Second), "all nodes have a quorum at the old version", func() error { return u.inForce(u.base) })
 	for _, i := range u.done {
 		var status *node.StatusError
 		if err := u.note(i); !errors.As(err, &status) || status.Status != http.StatusConflict || !strings.Contains(status.Body, "Upgrade all nodes") {

@@ -39,6 +39,7 @@ func makes(t *testing.T, name string, from []byte, args string) []byte {
 			t.Fatal(err)
 		}
 	}
+	args = strings.ReplaceAll(args, "-c:a aac", "-c:a aac -aac_coder fast")
 	cmd := exec.CommandContext(t.Context(), "ffmpeg", append(strings.Fields("-v error "+strings.ReplaceAll(args, "FROM", source)), path)...)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("make %s: %v: %s", name, err, out)

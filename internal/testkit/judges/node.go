@@ -98,6 +98,7 @@ func Ask(ctx context.Context, playlists []Playlist, movies []Movie) (*Verdicts, 
 		return nil, fmt.Errorf("write the judges' question: %w", err)
 	}
 	cmd := exec.CommandContext(ctx, "node", filepath.Join(dir, "judge.mjs"))
+	cmd.Env = append(os.Environ(), "NODE_EXTRA_CA_CERTS=") // loading them doubles the start-up time
 	cmd.Stdin = bytes.NewReader(question)
 	var answer, complaint bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &answer, &complaint
