@@ -43,7 +43,7 @@ func TestPainted(t *testing.T) {
 	s, sent := show(t, *painting+40*time.Second)
 	s.reaches(2)
 
-	p := browser.Shared(t).Open(t, browser.Look{})
+	p := browser.Start(t).Open(t, browser.Look{})
 	s.opens(p)
 	p.Do(budget)
 	p.Do(`new Promise(r => setTimeout(r, ` + browser.Milliseconds(*painting) + `))`)
