@@ -60,8 +60,9 @@ GOTEST := TEST_BINARY="$(CURDIR)/build/test/shoal" TEST_CROSS_DIR="$(CURDIR)/bui
 	go test -count=1 -vet=off -ldflags='-s -w'
 
 # SQLite is C translated to Go. The race detector finds nothing in it and makes it four times slower.
-# The same goes for the image packages. Keep raceFlags in internal/testkit/node in step with this.
+# The same goes for Argon2 and the image packages. Keep raceFlags in internal/testkit/node in step.
 RACE := -race -gcflags=modernc.org/sqlite/lib=-race=false -gcflags=modernc.org/libc/...=-race=false \
+	-gcflags=modernc.org/memory=-race=false -gcflags=golang.org/x/crypto/argon2=-race=false \
 	-gcflags=image/...=-race=false -gcflags=golang.org/x/image/...=-race=false
 
 # The slowest packages start first, so that none of them runs alone at the end.
