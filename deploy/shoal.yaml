@@ -76,7 +76,7 @@ ingest:
   max_pending_per_address: 24 # pending connections per IPv4 address or IPv6 /64
   publish_timeout: 10s        # time allowed between connecting and publishing (100ms to 1m)
   idle_timeout: 30s           # disconnect after this long without media (100ms to 10m)
-  max_bit_rate: 10000000      # sustained bit/s per encoder; a burst may run 10 s ahead
+  max_bit_rate: 10000000      # sustained bit/s per encoder; allows bursts of 10 s of data
 
 broadcast:
   # How long a stream waits for its encoder to reconnect before it ends (0s to 1h).
@@ -101,7 +101,7 @@ hls:
 
 auth:
   access: 24h0m0s   # lifetime of access tokens (1m to 8760h)
-  refresh: 336h0m0s # lifetime of refresh tokens, and so of an idle login (auth.access to 8760h)
+  refresh: 336h0m0s # refresh token lifetime; idle logins expire after it (auth.access to 8760h)
   media: 4h0m0s     # has no effect: links to non-public media last 8 hours
 
 storage:

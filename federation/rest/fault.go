@@ -170,7 +170,7 @@ func toFault(err error) *fault {
 	case errors.Is(err, state.ErrUnavailable):
 		return &fault{
 			status: http.StatusServiceUnavailable, code: codeUnavailable, retry: unavailableRetryAfter, cause: err,
-			detail: "The server cannot save changes right now. Try again in a moment. If the problem persists, ask an administrator to check the Status page.",
+			detail: "The server cannot save changes right now. Try again in a moment. If the problem persists, ask an administrator to check Admin > Nodes.",
 		}
 	case errors.Is(err, state.ErrUnknownOutcome):
 		return &fault{

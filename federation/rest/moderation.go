@@ -43,7 +43,7 @@ func (a *API) moderationCalls() []operation {
 		answered(operation{id: "listWaitingHosts", method: "GET", path: "/moderation/hosts", access: moderator, summary: "List the instances awaiting approval."}, a.getWaiting),
 		answered(operation{id: "acceptHost", method: "POST", path: "/moderation/hosts/{id}/accept", of: ofHost, access: moderator, summary: "Approve an instance and show its videos."}, a.acceptHost),
 		answered(operation{id: "rejectHost", method: "POST", path: "/moderation/hosts/{id}/reject", of: ofHost, access: moderator, summary: "Reject an instance and keep its videos hidden."}, a.rejectHost),
-		answered(operation{id: "listDeeds", method: "GET", path: "/moderation/log", access: moderator, summary: "List the entries of the read-only moderation log."}, a.getDeeds),
+		answered(operation{id: "listDeeds", method: "GET", path: "/moderation/log", access: moderator, summary: "List the entries of the read-only audit log."}, a.getDeeds),
 	}
 }
 
@@ -75,7 +75,7 @@ func (c *call) note() error {
 	if err := c.api.Moderator.Moderation.Note(context.WithoutCancel(c.ctx()), d); err != nil {
 		return &fault{
 			status: http.StatusServiceUnavailable, code: codeModerationLogFailed, cause: err,
-			detail: "The action succeeded but could not be recorded in the moderation log.",
+			detail: "The action succeeded but could not be recorded in the audit log.",
 		}
 	}
 	return nil

@@ -16,7 +16,7 @@ func (a *API) studioCalls() []operation {
 	return []operation{
 		answered(operation{id: "getStudio", method: "GET", path: "/studio/{id}", of: ofLive, access: owner, summary: "Get a stream's status, health and settings for the studio."}, a.getStudio),
 		answered(operation{id: "endLive", method: "POST", path: "/studio/{id}/end", of: ofLive, access: owner, summary: "End the current broadcast and disconnect its encoder."}, a.postEnd),
-		answered(operation{id: "rotateKey", method: "POST", path: "/studio/{id}/key", of: ofLive, access: owner, summary: "Regenerate the stream key and disconnect any encoder that uses the old one."}, a.postKey),
+		answered(operation{id: "rotateKey", method: "POST", path: "/studio/{id}/key", of: ofLive, access: owner, summary: "Reset the stream key and disconnect any encoder that uses the old one."}, a.postKey),
 		answered(operation{id: "putPoster", method: "PUT", path: "/videos/{id}/poster", of: ofVideo, access: owner, images: true, summary: "Set a video's thumbnail."}, a.putPoster),
 	}
 }

@@ -25,7 +25,7 @@ func (n *Node) takeName(ctx context.Context) error {
 func (n *Node) silent(ctx context.Context) error {
 	host, _, err := follows.New(n.cluster, n.cluster).Domain(ctx)
 	if host != "" && n.cfg.Federation.Enabled {
-		n.log.Warn("instance was federated, but this node is not; set public_url, and federation.private if the domain is on a private network",
+		n.log.Warn("federation is off on this node although the instance has federated before; set public_url, and also federation.private if the domain is on a private network",
 			"name", host)
 	}
 	return err

@@ -49,7 +49,7 @@ func TestNodesPage(t *testing.T) {
 			}
 		}
 		for words, want := range map[string]string{
-			"Load": "87%", "Temperature": "61 °C", "Free memory": "2.9 GB of 4.1 GB", "Free disk space": "9.1 GB of 62.0 GB", "Viewers": "34", "Streams": "1 owned, 2 relayed",
+			"Load": "87%", "Temperature": "61 °C", "Free memory": "2.9 GB of 4.1 GB", "Free disk space": "9.1 GB of 62.0 GB", "Viewers": "34", "Streams": "1 ingested, 2 relayed",
 			"Version": "0.2.0", "Site": "harbour", "Address": "https://stage.harbour.example",
 		} {
 			if got := figure(p, stageID, words); got != want {
@@ -72,7 +72,7 @@ func TestNodesPage(t *testing.T) {
 		if got := browser.Eval[string](p, `document.querySelector('#links [data-link="`+stageID+`"]').innerText.replace(/\s+/g, ' ')`); !strings.Contains(got, "stage Online") || !strings.Contains(got, "1.2 ms") || !strings.Contains(got, "3.3 Mbit/s") || !strings.Contains(got, "15 kbit/s") {
 			t.Errorf("the link: %s", got)
 		}
-		if got := browser.Eval[string](p, `[...document.querySelectorAll('#where .facts')].map((f) => [...f.children].map((c) => c.textContent).join()).join('|')`); got != "Owner: hall,Backup: stage,46 viewers|No encoder,No backup node,0 viewers" {
+		if got := browser.Eval[string](p, `[...document.querySelectorAll('#where .facts')].map((f) => [...f.children].map((c) => c.textContent).join()).join('|')`); got != "Ingest node: hall,Backup: stage,46 viewers|No encoder,No backup node,0 viewers" {
 			t.Errorf("the lives: %s", got)
 		}
 		if got := browser.Eval[string](p, `[...document.querySelectorAll('#where .holders li')].map((h) => h.textContent).join('|')`); got != "hall: 12 viewers|attic (via stage): 0 viewers|stage (via hall): 34 viewers" {

@@ -20,7 +20,7 @@ type LiveChange struct {
 	SaveReplay          *bool           `json:"saveReplay"`
 	PermanentLive       *bool           `json:"permanentLive"`
 	ReplaySettings      *ReplaySettings `json:"replaySettings"`
-	ReplayFollowsStream *bool           `json:"replayFollowsStream" doc:"Shoal extension: true gives the replay the privacy and passwords of the stream, which is the default for a new stream. False requires replaySettings; true excludes it."`
+	ReplayFollowsStream *bool           `json:"replayFollowsStream" doc:"Shoal extension: true gives the replay the privacy and passwords of the stream, which is the default for a new stream. Send replaySettings if false, and omit it if true."`
 	LatencyMode         *int64          `json:"latencyMode" enum:"1,2,3"`
 	Takeover            *int64          `json:"takeover" enum:"0,1" doc:"Shoal extension: 0 rejects a second encoder with the same stream key while the first is sending; 1 disconnects the first."`
 }

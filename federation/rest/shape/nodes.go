@@ -72,7 +72,7 @@ type NodeLive struct {
 	UUID      string   `json:"uuid" format:"uuid"`
 	Name      string   `json:"name" doc:"The stream's title; empty if the stream is unknown or deleted."`
 	Owner     string   `json:"owner" doc:"The node that ingests the stream; empty if there is none."`
-	Shadow    string   `json:"shadow" doc:"The standby node for failover; empty if there is none."`
+	Shadow    string   `json:"shadow" doc:"The backup node that also receives the stream, for failover; empty if there is none."`
 	Followers []string `json:"followers" doc:"Nodes that relay the stream from another node."`
 	Viewers   int      `json:"viewers" doc:"Number of viewers across all nodes."`
 

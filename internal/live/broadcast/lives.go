@@ -72,7 +72,7 @@ func New(o Options) *Lives {
 	l := &Lives{
 		Options: o,
 		count: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_broadcast_sessions_total", Help: "Finished encoder sessions, by type of disconnect.",
+			Name: "shoal_broadcast_sessions_total", Help: "Ended encoder sessions, by departure: goodbye (clean stop), lost (connection lost) or expelled (closed by the server).",
 		}, []string{"departure"}),
 		ended: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "shoal_broadcast_ends_total", Help: "Ended broadcasts, by reason.",

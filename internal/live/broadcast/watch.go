@@ -206,7 +206,7 @@ func (w *watch) attend(o *Open, owner Owner, c Cluster) {
 	a := w.find(o.Live.ID)
 	switch {
 	case a != nil && a.guards() && !mine:
-		a.letGo("ingest node is back or another node is standing in")
+		a.letGo("ingest node is back or another node has taken over")
 	case !mine, a != nil && a.going():
 	default:
 		if a, ok := w.actor(&o.Live); ok {
