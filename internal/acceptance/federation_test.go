@@ -1,6 +1,7 @@
 package acceptance
 
 import (
+	"bytes"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -10,6 +11,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"io"
 	"math/big"
 	"net"
 	"net/http"
@@ -75,10 +77,27 @@ func instances(t *testing.T) (a, b *instance) {
 func newInstance(t *testing.T, cert, key string, client *http.Client) *instance {
 	t.Helper()
 	at := foreign.Free(t)
-	return &instance{newHouse(t, node.Options{HTTP: client, Replay: true, Args: []string{
+	i := &instance{newHouse(t, node.Options{HTTP: client, Replay: true, Args: []string{
 		"--https", at, "--tls.cert", cert, "--tls.key", key, "--public-url", "https://" + at,
 		"--federation.private", "127.0.0.0/8", "--federation.roots", cert,
 	}}), at}
+	i.createSigningKey()
+	return i
+}
+
+// createSigningKey fetches the instance's actor. The key is generated on first use, which on a busy
+// machine takes longer than a remote instance waits.
+func (i *instance) createSigningKey() {
+	i.Helper()
+	i.until("the instance has a signing key", func() bool {
+		res, err := i.Send(i.Context(), http.MethodGet, "/accounts/peertube", http.Header{"Accept": {activityJSON}}, nil, 0)
+		if err != nil {
+			return false
+		}
+		defer res.Body.Close()
+		body, _ := io.ReadAll(res.Body)
+		return bytes.Contains(body, []byte("publicKeyPem"))
+	})
 }
 
 // follow is how a list of PeerTube's shows one.

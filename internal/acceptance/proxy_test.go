@@ -48,6 +48,7 @@ func TestBehindNginx(t *testing.T) {
 	cert, key, client := certificate(t)
 	at := foreign.Free(t)
 	a := &instance{newHouse(t, node.Options{Args: []string{"--public-url", "https://" + at, "--federation.private", "127.0.0.0/8", "--federation.roots", cert}}), at}
+	a.createSigningKey()
 	nginx(t, at, a.node.HTTP, cert, key)
 	b := newInstance(t, cert, key, client)
 

@@ -2,8 +2,12 @@ package acceptance
 
 import (
 	"cmp"
+	"fmt"
+	"os"
+	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,6 +20,10 @@ type testPool struct {
 	mu    sync.Mutex
 	free  int
 	queue []queuedTest
+
+	floor   int32 // tests that run however busy the machine is
+	running atomic.Int32
+	gate    chan struct{} // held by the one test that is waiting for CPU time
 }
 
 type queuedTest struct {
@@ -23,10 +31,10 @@ type queuedTest struct {
 	start    chan struct{}
 }
 
-// The pools are sized for two cores, of which another process may be using one.
+// The pools are sized for two cores.
 var (
-	lightTests = &testPool{free: 7}
-	heavyTests = &testPool{free: 2}
+	lightTests = &testPool{free: 8, floor: 2, gate: make(chan struct{}, 1)}
+	heavyTests = &testPool{free: 2, floor: 1, gate: make(chan struct{}, 1)}
 )
 
 // parallel replaces t.Parallel in a top-level test that mostly waits. The estimate of its duration
@@ -58,9 +66,11 @@ func (p *testPool) acquire(t *testing.T, estimate time.Duration) {
 	t.Parallel() // returns once every top-level test is queued
 	p.dispatch(0)
 	<-start
+	p.awaitCPU()
 	began := time.Now()
 	t.Cleanup(func() {
 		t.Logf("%s ran for %v after leaving the queue", t.Name(), time.Since(began).Round(time.Second))
+		p.running.Add(-1)
 		p.dispatch(1)
 	})
 }
@@ -73,4 +83,33 @@ func (p *testPool) dispatch(released int) {
 		close(p.queue[0].start)
 		p.queue = p.queue[1:]
 	}
+}
+
+// awaitCPU delays a test while the machine is saturated. Starting it would gain no time, and would
+// starve the nodes' low-priority ffmpeg processes until they time out.
+func (p *testPool) awaitCPU() {
+	p.gate <- struct{}{}
+	defer func() { <-p.gate }()
+	for p.running.Load() >= p.floor {
+		if meanRunnable() <= 2*float64(runtime.NumCPU()) {
+			break
+		}
+	}
+	p.running.Add(1)
+}
+
+// meanRunnable samples the number of other runnable threads on the machine for half a second. It
+// returns 0 if /proc does not provide it.
+func meanRunnable() (mean float64) {
+	const samples = 10
+	for range samples {
+		time.Sleep(50 * time.Millisecond)
+		text, _ := os.ReadFile("/proc/loadavg")
+		var load, runnable float64
+		if _, err := fmt.Sscanf(string(text), "%f %f %f %f/", &load, &load, &load, &runnable); err != nil {
+			return 0
+		}
+		mean += (runnable - 1) / samples
+	}
+	return mean
 }
