@@ -9,8 +9,11 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"strconv"
 	"sync"
 	"time"
+
+	"golang.org/x/sync/singleflight"
 
 	"shoal/internal/catalog"
 	"shoal/internal/media"
@@ -20,7 +23,7 @@ const (
 	// most is how many videos are remembered; beyond, all are looked up anew. One takes about a kilobyte.
 	most = 4096
 	// patience bounds a look-up: a request for media waits no longer for the state.
-	patience = 2 * time.Second
+	patience = 10 * time.Second
 )
 
 // Catalog is what the library needs of the catalog.
@@ -40,6 +43,8 @@ type Library struct {
 	catalog Catalog
 	tokens  Tokens
 	log     *slog.Logger
+
+	loads singleflight.Group
 
 	mu    sync.RWMutex
 	index uint64 // of the state that known was read from
@@ -75,9 +80,20 @@ func (l *Library) lookup(uuid string) (*entry, bool) {
 	if fresh && v != nil {
 		return v, true
 	}
+	// Every state change invalidates the cache for all viewers at once, so they share one query. The
+	// index is in the key so that no request gets a result older than the state it has seen.
+	loaded, _, _ := l.loads.Do(uuid+"@"+strconv.FormatUint(index, 10), func() (any, error) {
+		return l.load(uuid, index), nil
+	})
+	v = loaded.(*entry)
+	return v, v != nil
+}
+
+// load reads a video from the catalog and caches it. It returns nil if that fails.
+func (l *Library) load(uuid string, index uint64) *entry {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	v = new(entry)
+	v := new(entry)
 	var err error
 	// The cutoff is read second, so that it is never older than the privacy it is used with.
 	if v.Video, err = l.catalog.Video(ctx, uuid); err == nil {
@@ -87,13 +103,13 @@ func (l *Library) lookup(uuid string) (*entry, bool) {
 		if !errors.Is(err, catalog.ErrNotFound) {
 			l.log.Error("video lookup failed", "video", uuid, "error", err)
 		}
-		return nil, false
+		return nil
 	}
 	if v.UUID != uuid { // an address has one spelling, so that caches hold a file once
-		return nil, false
+		return nil
 	}
 	l.remember(index, v)
-	return v, true
+	return v
 }
 
 func (l *Library) remember(index uint64, v *entry) {
