@@ -159,9 +159,9 @@ func (c *connection) leave(d broadcast.Departure, cause error) {
 	} else if reason := reasonOf(cause); reason != "" {
 		log.Warn("encoder disconnected by server", "reason", reason, "why", cause)
 	} else if cause != nil && !errors.Is(cause, io.EOF) {
-		log.Info("encoder connection lost", "why", cause)
+		log.Info("encoder disconnected", "why", cause)
 	} else {
-		log.Info("encoder connection lost")
+		log.Info("encoder disconnected")
 	}
 }
 
