@@ -21,6 +21,7 @@ var raced = flag.Bool("node.race", false, "build the node under test with the ra
 // compiled a second time.
 var raceFlags = []string{
 	"-race", "-gcflags=modernc.org/sqlite/lib=-race=false", "-gcflags=modernc.org/libc/...=-race=false",
+	"-gcflags=modernc.org/memory=-race=false", "-gcflags=golang.org/x/crypto/argon2=-race=false",
 	"-gcflags=image/...=-race=false", "-gcflags=golang.org/x/image/...=-race=false",
 }
 

@@ -107,13 +107,9 @@ func launch(tb testing.TB, o Options) *Node {
 		tb.Fatal(err)
 	}
 	n.began = time.Now()
-	if err := n.cmd.Start(); err != nil {
+	if err := n.startProcess(); err != nil {
 		tb.Fatalf("start a node: %v", err)
 	}
-	go func() {
-		n.err = n.cmd.Wait()
-		close(n.ended)
-	}()
 	tb.Cleanup(n.finish)
 	return n
 }

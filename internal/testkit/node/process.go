@@ -1,0 +1,42 @@
+package node
+
+import (
+	"os"
+	"os/signal"
+	"sync"
+	"syscall"
+)
+
+// processes holds the *os.Process of every running node.
+var processes sync.Map
+
+// startProcess starts the node in a session of its own. Linux shares the CPU fairly between
+// sessions (see "autogroup" in sched(7)), so a node's low-priority ffmpeg yields only to that
+// node, as it would on a board, and is not starved by other tests.
+func (n *Node) startProcess() error {
+	killOnInterrupt()
+	n.cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	if err := n.cmd.Start(); err != nil {
+		return err
+	}
+	processes.Store(n.cmd.Process, nil)
+	go func() {
+		n.err = n.cmd.Wait()
+		processes.Delete(n.cmd.Process)
+		close(n.ended)
+	}()
+	return nil
+}
+
+// killOnInterrupt makes Ctrl-C end the nodes too, which are detached from the terminal.
+var killOnInterrupt = sync.OnceFunc(func() {
+	interrupted := make(chan os.Signal, 1)
+	signal.Notify(interrupted, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
+	go func() {
+		<-interrupted
+		for p := range processes.Range {
+			_ = p.(*os.Process).Kill() // it may have just exited
+		}
+		os.Exit(1)
+	}()
+})
