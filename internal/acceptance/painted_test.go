@@ -84,7 +84,7 @@ func TestPainted(t *testing.T) {
 // the same parts again and again.
 func TestFirstViewer(t *testing.T) {
 	parallelHeavy(t, 10*time.Second)
-	p := browser.Start(t).Open(t, smallWindow)
+	p := browser.Shared(t).Open(t, smallWindow)
 	s, _ := show(t, 8*time.Second)
 	s.opens(p)
 	s.reaches(2)
