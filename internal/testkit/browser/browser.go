@@ -29,6 +29,9 @@ const disabledFeatures = "Translate,MediaRouter,OptimizationHints,AutofillServer
 	"InitialWebUI,WebUIReloadButton,WebUIOmniboxPopup,WebUIOmniboxAimPopup,PreloadTopChromeWebUI," +
 	"SpareRendererForSitePerProcess,BackForwardCache,RenderDocument"
 
+// WithoutMDNS is a flag for Start that stops WebRTC from announcing itself on the machine's network.
+const WithoutMDNS = "disable-features=WebRtcHideLocalIpsWithMdns," + disabledFeatures
+
 // Browser is one running Chromium.
 type Browser struct {
 	ctx   context.Context // of the browser itself; pages derive from it

@@ -202,3 +202,6 @@ func (n *Node) Hold() error {
 	}
 	return err
 }
+
+// PID returns the ID of the node's process.
+func (n *Node) PID() int { return n.cmd.Process.Pid }

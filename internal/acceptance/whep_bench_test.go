@@ -1,0 +1,185 @@
+package acceptance
+
+import (
+	"bytes"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"shoal/internal/bench/proc"
+	"shoal/internal/live/encoder"
+	"shoal/internal/testkit/browser"
+	"shoal/internal/testkit/browser/paint"
+	"shoal/internal/testkit/foreign"
+	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
+	"shoal/internal/testkit/whepclient"
+)
+
+var whepDuration = flag.Duration("whep", 30*time.Second, "how long each WHEP benchmark measures")
+
+// TestWHEPPainted measures from sending a frame over RTMP to Chromium painting it.
+func TestWHEPPainted(t *testing.T) {
+	if !testenv.Bench() {
+		t.Skip("runs in make bench")
+	}
+	const settle = 8 * time.Second // the browser synchronizes audio and video gradually
+	numbered := paint.Clip(t, *whepDuration+settle+15*time.Second, rate, 2*rate)
+	b := browser.Start(t, browser.WithoutMDNS)
+	for name, clip := range map[string]*encoder.Clip{"with audio": numbered, "video only": numbered.Only(encoder.Video)} {
+		t.Run(name, func(t *testing.T) {
+			h, sent := newHouse(t, whepOptions()), &sendTimes{at: map[int]time.Time{}}
+			runPublisher(t, &encoder.Publisher{URL: h.node.Publish("stage"), Source: clip.Loop(), Sent: sent.note})
+			p := b.Open(t, smallWindow)
+			openWHEP(t, p, h.node.URL("/w/stage"))
+			h.passes(settle)
+			paint.Watch(p)
+			h.passes(*whepDuration)
+			delays := sent.delays(paint.Read(p))
+			if len(delays) == 0 || !browser.Eval[bool](p, `!!(`+playsWHEP+`)`) {
+				t.Fatal("WHEP playback stopped")
+			}
+			t.Logf("%d frames painted, p95 %v; the page shows %q", len(delays), ms(paint.Percentile(delays, 95)),
+				browser.Eval[string](p, `document.querySelector('#delay').textContent`))
+			testenv.Within(t, "sent to painted (median)", paint.Percentile(delays, 50), 200*time.Millisecond)
+		})
+	}
+}
+
+// TestWHEPCost serves 50 viewers of 2 Mbit/s. MediaMTX cannot convert AAC, so the comparison uses
+// video alone.
+func TestWHEPCost(t *testing.T) {
+	if !testenv.Bench() {
+		t.Skip("runs in make bench")
+	}
+	flv, err := exec.CommandContext(t.Context(), testenv.Program(t, "ffmpeg"), strings.Fields("-v error -f lavfi -i testsrc2=s=1280x720:r=30 "+
+		"-f lavfi -i sine=r=48000 -t 4 -c:v libx264 -preset ultrafast -g 60 -b:v 2M -maxrate 2M -bufsize 1M -c:a aac -ac 2 -f flv -")...).Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	clip, err := encoder.LoadFLV(bytes.NewReader(flv))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var ours float64
+	for _, audio := range []bool{true, false} {
+		t.Run(fmt.Sprint("Shoal audio=", audio), func(t *testing.T) {
+			o := whepOptions("--whep.max-connections", "50")
+			o.Replay = false
+			n := node.Start(t, o)
+			time.Sleep(5 * time.Second)
+			idle := anonMemory(t, n.PID())
+			t.Logf("idle RssAnon %.1f MB", idle/1e6)
+			runPublisher(t, &encoder.Publisher{URL: n.Publish("stage"), Source: clip.Loop()})
+			cpu, memory := measureWHEP(t, n.PID(), n.URL("/whep/"+n.ID("stage")), audio)
+			if ours = cpu; idle > 25e6 || memory > 1.5 {
+				t.Error("want at most 25 MB when idle and 1.5 MiB per viewer")
+			}
+		})
+	}
+	t.Run("MediaMTX", func(t *testing.T) {
+		m := startMediaMTX(t, "publisher")
+		runPublisher(t, &encoder.Publisher{URL: "rtmp://" + m.rtmp + "/live/stage", Source: clip.Loop()})
+		if theirs, _ := measureWHEP(t, m.pid, "http://"+m.http+"/live/stage/whep", false); ours > theirs {
+			t.Errorf("Shoal uses %.1f %% of a core, MediaMTX %.1f %%", ours, theirs)
+		}
+	})
+}
+
+func anonMemory(t *testing.T, pid int) float64 {
+	m, err := proc.ReadMemory(pid)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return float64(m.Anon)
+}
+
+// measureWHEP returns the percentage of a core, including child processes, and MiB per viewer.
+func measureWHEP(t *testing.T, pid int, url string, audio bool) (cpu, memory float64) {
+	const viewers = 50
+	time.Sleep(4 * time.Second)
+	before := anonMemory(t, pid)
+	var clients []*whepclient.Client
+	for range viewers {
+		c, err := whepclient.Dial(t.Context(), url, whepclient.Options{NoAudio: !audio, Discard: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		clients = append(clients, c)
+	}
+	time.Sleep(3 * time.Second)
+	for _, c := range clients {
+		c.Video.Bytes.Store(0)
+	}
+	sampler := proc.Start(pid)
+	time.Sleep(*whepDuration)
+	cpu, memory = 100*sampler.Stop().Cores(), (anonMemory(t, pid)-before)/viewers/(1<<20)
+	slowest := clients[0].Video.Bytes.Load()
+	for _, c := range clients {
+		slowest = min(slowest, c.Video.Bytes.Load())
+	}
+	mbits := float64(slowest) * 8 / whepDuration.Seconds() / 1e6
+	t.Logf("%.1f %% of a core, %.2f MiB per viewer, %.2f Mbit/s to the slowest viewer", cpu, memory, mbits)
+	if mbits < 1.8 {
+		t.Error("a viewer did not receive the whole stream")
+	}
+	return cpu, memory
+}
+
+type mediaMTX struct {
+	*foreign.Program
+	pid              int
+	rtmp, rtsp, http string
+}
+
+// startMediaMTX serves the path live/stage from a source, on loopback only.
+func startMediaMTX(t *testing.T, source string) mediaMTX {
+	program, err := exec.LookPath("mediamtx")
+	if err != nil {
+		t.Skip("mediamtx is not in PATH")
+	}
+	m, config := mediaMTX{rtmp: foreign.Free(t), rtsp: foreign.Free(t), http: foreign.Free(t)}, filepath.Join(t.TempDir(), "mediamtx.yml")
+	err = os.WriteFile(config, fmt.Appendf(nil, `hls: false
+srt: false
+rtmpAddress: %s
+rtspAddress: %s
+rtspTransports: [tcp]
+webrtcAddress: %s
+webrtcLocalUDPAddress: %[3]s
+webrtcIPsFromInterfacesList: [lo]
+paths:
+  live/stage:
+    source: %s
+`, m.rtmp, m.rtsp, m.http, source), 0o600)
+	if err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.Command(program, config)
+	m.Program = foreign.Start(t, cmd, foreign.Listens(m.http), patience)
+	m.pid = cmd.Process.Pid
+	return m
+}
+
+// TestWHEPMediaMTX has MediaMTX pull a stream over WHEP, and decodes both tracks from its RTSP output.
+func TestWHEPMediaMTX(t *testing.T) {
+	testenv.SoakOnly(t)
+	h := newHouse(t, whepOptions())
+	id := h.node.ID("stage")
+	runPublisher(t, &encoder.Publisher{URL: h.node.Publish("stage"), Source: clip(t, "25 small").Loop()})
+	h.watchable(id)
+	m := startMediaMTX(t, "whep://"+h.node.HTTP+"/whep/"+id)
+	defer func() { t.Log(m.Log()) }()
+	h.until("MediaMTX has both tracks", func() bool { return strings.Contains(m.Log(), "2 tracks") })
+	awaitDelivery(h, id, 0, 1)
+	out, err := exec.CommandContext(soon(t), "ffmpeg", "-v", "error", "-rtsp_transport", "tcp", "-i", "rtsp://"+m.rtsp+"/live/stage",
+		"-t", "5", "-map", "0:v", "-map", "0:a", "-f", "framecrc", "-").Output()
+	if video, audio := bytes.Count(out, []byte("\n0,")), bytes.Count(out, []byte("\n1,")); err != nil || video < 2*rate || audio < 200 {
+		t.Errorf("decoded %d video and %d audio frames: %v", video, audio, err)
+	}
+}

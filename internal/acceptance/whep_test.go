@@ -1,0 +1,206 @@
+package acceptance
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"sync"
+	"testing"
+	"time"
+
+	"shoal/internal/live/encoder"
+	"shoal/internal/testkit/browser"
+	"shoal/internal/testkit/foreign"
+	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
+)
+
+const (
+	playsAnything = `(document.querySelector('.player[data-phase=playing]') && !document.querySelector('video').paused)`
+	playsWHEP     = playsAnything + ` && !!document.querySelector('video').srcObject`
+	playsHLS      = playsAnything + ` && !document.querySelector('video').srcObject`
+	fallbackLimit = 3 * time.Second
+)
+
+func whepOptions(args ...string) node.Options {
+	return node.Options{Lives: []string{"stage"}, Replay: true, Args: append(args, "--webrtc", "127.0.0.1:0")}
+}
+
+// runPublisher publishes until the test ends or stop is called.
+func runPublisher(t *testing.T, p *encoder.Publisher) (stop func()) {
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	running.Go(func() {
+		if err := p.Run(ctx); err != nil {
+			t.Logf("publish: %v", err)
+		}
+	})
+	t.Cleanup(running.Wait)
+	return func() { cancel(); running.Wait() }
+}
+
+// openWHEP loads a page until it plays over WebRTC. On a busy machine the player may fall back.
+func openWHEP(t *testing.T, p *browser.Page, url string) {
+	t.Helper()
+	for range 10 {
+		p.Goto(url)
+		p.Wait(patience, playsAnything)
+		if browser.Eval[bool](p, `!!(`+playsWHEP+`)`) {
+			return
+		}
+		t.Log("the player fell back; reloading")
+	}
+	t.Fatal("the player never used WHEP")
+}
+
+func awaitFrames(p *browser.Page, n int) {
+	const frames = `document.querySelector('video').getVideoPlaybackQuality().totalVideoFrames`
+	p.Wait(patience, fmt.Sprint(frames, " >= ", browser.Eval[int](p, frames)+n))
+}
+
+func awaitMetric(h *house, name string, holds func(float64) bool) {
+	h.Helper()
+	h.until(name, func() bool {
+		v, err := h.node.Metric(soon(h.T), name)
+		return err == nil && holds(v)
+	})
+}
+
+func awaitDelivery(h *house, id string, hls, whep int) {
+	h.Helper()
+	h.until("viewers are counted by transport", func() bool {
+		var studio struct{ Delivery struct{ HLS, WHEP int } }
+		h.does(http.MethodGet, "/api/v1/shoal/studio/"+id, nil, &studio)
+		return studio.Delivery.HLS == hls && studio.Delivery.WHEP == whep
+	})
+}
+
+// TestWHEPFallback plays the watch page on a plain-HTTP origin over a worsening network.
+func TestWHEPFallback(t *testing.T) {
+	parallelHeavy(t, 15*time.Second)
+	h := newHouse(t, whepOptions())
+	runPublisher(t, &encoder.Publisher{URL: h.node.Publish("stage"), Source: clip(t, "25 small").Loop()})
+	firewall := newICEFirewall(t, h.node)
+	url := "http://shoal.test" + firewall.url[len("http://127.0.0.1"):] + "/w/stage"
+	p := browser.Start(t, browser.WithoutMDNS, "no-proxy-server", "host-resolver-rules=MAP shoal.test 127.0.0.1").Open(t, smallWindow)
+
+	firewall.blockTCP.Store(true)
+	firewall.dropEvery.Store(20)
+	openWHEP(t, p, url)
+	awaitMetric(h, "shoal_whep_retransmitted_packets_total", func(n float64) bool { return n > 0 })
+	awaitFrames(p, rate)
+
+	firewall.blockUDP.Store(true)
+	began := time.Now()
+	p.Wait(patience, playsHLS)
+	testenv.Within(t, "falling back during playback", time.Since(began), fallbackLimit)
+
+	p.Goto(url)
+	began = time.Now()
+	p.Wait(patience, playsHLS)
+	testenv.Within(t, "falling back with UDP and TCP blocked", time.Since(began), fallbackLimit)
+
+	firewall.blockTCP.Store(false)
+	openWHEP(t, p, url)
+}
+
+// TestWHEPControls uses the player's controls and the studio while the encoder comes and goes.
+func TestWHEPControls(t *testing.T) {
+	testenv.SoakOnly(t)
+	h := newHouse(t, whepOptions())
+	id, reordered := h.node.ID("stage"), clip(t, "24 B")
+	publisher := &encoder.Publisher{URL: h.node.Publish("stage"), Source: clip(t, "25").Loop(), Rude: true}
+	drop := runPublisher(t, publisher)
+	p := browser.Start(t, browser.WithoutMDNS).Open(t, browser.Look{Width: 800, Height: 700})
+	openWHEP(t, p, h.node.URL("/w/stage"))
+	awaitDelivery(h, id, 0, 1)
+	p.Do(`{
+		const audio = new AudioContext(), analyser = audio.createAnalyser(), samples = new Float32Array(2048);
+		audio.createMediaStreamSource(document.querySelector('video').srcObject).connect(analyser);
+		window.audible = () => (analyser.getFloatTimeDomainData(samples), Math.max(...samples) > 0.01);
+	}`)
+	p.Wait(patience, `audible()`)
+	press := func(key, then string) {
+		t.Helper()
+		p.Do(`document.querySelector('.player').focus()`)
+		p.Press(key)
+		p.Wait(patience, then)
+	}
+	press("i", `['WebRTC', 'Target latency'].every(s => document.querySelector('#player-panel').textContent.includes(s))`)
+	awaitFrames(p, 2*rate)
+	keepScreenshot(t, "whep-stats.png", p)
+
+	const paused = `document.querySelector('video').paused`
+	press("k", paused)
+	press("k", playsWHEP)
+	press("k", paused)
+	awaitMetric(h, "shoal_whep_sessions", func(n float64) bool { return n == 0 })
+	press("k", playsWHEP)
+	awaitFrames(p, rate)
+	press("a", playsHLS+` && document.querySelector('video').videoWidth === 0`)
+	press("a", playsWHEP+` && !document.querySelector('.seek').hidden`)
+	press("j", playsHLS+` && document.querySelector('#player-panel').textContent.includes('DVR')`)
+	press("l", playsWHEP)
+
+	drop()
+	p.Wait(patience, `document.querySelector('.player[data-phase=interrupted]')`)
+	h.passes(3 * time.Second)
+	drop = runPublisher(t, publisher)
+	p.Wait(patience, playsWHEP)
+	awaitFrames(p, rate)
+	h.does(http.MethodPost, "/api/v1/shoal/studio/"+id+"/end", nil, nil)
+	p.Wait(patience, `document.querySelector('.player[data-phase=ended], .player[data-phase=waiting]')`)
+	drop()
+	h.until("a new broadcast is accepted", func() bool {
+		drop = runPublisher(t, publisher)
+		h.passes(time.Second)
+		return onAir(h.video(id))
+	})
+	p.Wait(patience, playsWHEP)
+
+	drop()
+	runPublisher(t, &encoder.Publisher{URL: publisher.URL, Source: reordered.Loop()})
+	p.Wait(patience, playsHLS)
+	awaitDelivery(h, id, 1, 0)
+
+	p.Goto(h.node.URL("/login"))
+	p.Wait(patience, `document.querySelector('#login-form button')`)
+	p.Click("#username")
+	p.Press("root")
+	p.Click("#password")
+	p.Press(node.RootPassword + "\r")
+	p.Wait(patience, `location.pathname !== '/login'`)
+	p.Goto(h.node.URL("/studio/" + id))
+	p.Wait(patience, `document.querySelector('#whep-unavailable:not([hidden])')?.textContent.includes('B-frames')`)
+	p.Do(`document.querySelector('#whep-unavailable').scrollIntoView({block: 'center'})`)
+	keepScreenshot(t, "whep-studio.png", p)
+}
+
+// TestWHEPNodeLoss watches from a node that is not the encoder's, and then loses that node.
+func TestWHEPNodeLoss(t *testing.T) {
+	testenv.SoakOnly(t)
+	for name, lose := range map[string]func(*node.Node){"killed": (*node.Node).Kill, "stopped": func(n *node.Node) { n.Stop() }} {
+		t.Run(name, func(t *testing.T) {
+			c := &cluster{t: t}
+			for i := range 3 {
+				at := foreign.Free(t)
+				o := whepOptions("--cluster.name", fmt.Sprint("n", i), "--http", at, "--cluster.url", "http://"+at)
+				if i > 0 {
+					o.Lives = nil
+				}
+				c.nodes = append(c.nodes, node.Start(t, o))
+			}
+			c.unite()
+			h := enter(t, c.nodes[0])
+			runPublisher(t, &encoder.Publisher{URL: h.node.Publish("stage"), Source: clip(t, "25 small").Loop()})
+			p := browser.Start(t, browser.WithoutMDNS).Open(t, smallWindow)
+			openWHEP(t, p, c.nodes[2].URL("/w/stage"))
+			awaitDelivery(h, h.node.ID("stage"), 0, 1)
+			began := time.Now()
+			lose(c.nodes[2])
+			p.Wait(patience, playsHLS)
+			t.Logf("playing from another node after %v", ms(time.Since(began)))
+			awaitFrames(p, 4*rate)
+		})
+	}
+}
