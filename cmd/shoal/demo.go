@@ -59,6 +59,10 @@ func demo(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
+	if err := n.EnableSharing(ctx); err != nil {
+		n.Close()
+		return err
+	}
 	clip, err := encoder.Demo()
 	if err != nil {
 		n.Close()

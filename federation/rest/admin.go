@@ -84,6 +84,9 @@ func (a *API) putSetUp(c *call, _ *none, b *shape.SetUp) (none, error) {
 			return none{}, err
 		}
 	}
+	if b.Sharing != nil {
+		s.Sharing = catalog.Sharing(*b.Sharing)
+	}
 	s.Name, s.Short, s.Replays.Allowed, s.SetUp = b.InstanceName, b.Short, b.Replays, true
 	return none{}, a.catalog.UpdateSettings(c.ctx(), s)
 }

@@ -46,12 +46,14 @@ func TestSetUp(t *testing.T) {
 		"instanceName": "The hall", "short": "Concerts.", "channel": map[string]any{"name": "hall", "displayName": "The hall"}, "password": "a new horse", "replays": false,
 	}
 	s.do("root", "PUT", path, map[string]any{"instanceName": "x", "password": "short"}).wantMistake("password")
+	s.do("root", "PUT", path, map[string]any{"instanceName": "x", "sharing": "all"}).wantMistake("sharing")
+	body["sharing"] = "local"
 	body["channel"].(map[string]any)["name"] = "alice"
 	s.do("root", "PUT", path, body).wantProblem(http.StatusConflict, "name_taken")
 	body["channel"].(map[string]any)["name"] = "hall"
 	s.do("root", "PUT", path, body).want(204)
 	s.do("root", "PUT", path, body).wantProblem(http.StatusConflict, "already_set_up")
-	s.do("", "GET", "/api/v1/shoal/node", nil).want(200).is("setUp", true, "name", "The hall")
+	s.do("", "GET", "/api/v1/shoal/node", nil).want(200).is("setUp", true, "name", "The hall", "sharing", "local")
 	s.do("", "GET", "/api/v1/config", nil).want(200).is("live.allowReplay", false)
 	s.do("", "GET", "/api/v1/video-channels/hall", nil).want(200).is("displayName", "The hall", "ownerAccount.name", "root")
 	s.do("root", "GET", "/api/v1/shoal/session", nil).want(200).is("mustChange", false)

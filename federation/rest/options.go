@@ -47,6 +47,8 @@ type Options struct {
 	RTMPPort  int // where encoders connect; 0 if this node takes none
 	// Hosts gives addresses under which other devices reach this node, the best first. May be nil.
 	Hosts func() []string
+	// Mesh may be nil.
+	Mesh Mesh
 	// Nodes tells how the nodes are, Cluster changes which there are. May be nil, on a node that is alone.
 	Nodes   Nodes
 	Cluster Cluster

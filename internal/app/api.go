@@ -18,7 +18,7 @@ func (n *Node) mountAPI() (*rest.API, error) {
 		Catalog: n.catalog, Auth: n.auth, Faces: n.faces, Audience: n.audience, Lives: n.controller,
 		Posters: n.gallery, Storage: storage{n.store, n.copies}, Uploads: n.uploads,
 		Downloads: downloads{copies.NewMovies(n.copies)},
-		Node:      nodeStatus{n.cluster, n.started}, Nodes: n.board, Ways: ways(n.board),
+		Node:      nodeStatus{n.cluster, n.started}, Nodes: n.board, Ways: ways(n.board), Mesh: n.mesh,
 		Version: n.opts.Version, Source: n.opts.SourceURL, PublicURL: n.cfg.PublicURL,
 		RTMPPort: int(n.port("rtmp")), Hosts: listen.Hosts, Declared: declared(n.cfg), Log: n.log,
 		WHEP: n.whepEndpoint, Delivery: n.clusterDelivery,

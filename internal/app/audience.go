@@ -20,6 +20,8 @@ func (n *Node) delivery(id media.LiveID) nodes.Delivery {
 	return nodes.Delivery{
 		WHEP: n.audience.CountUsing(string(id), audience.WHEP, now),
 		Mesh: n.audience.CountUsing(string(id), audience.Mesh, now),
+
+		SavedBitrate: n.savedBitrate(id),
 	}
 }
 

@@ -46,6 +46,7 @@ import (
 	"shoal/internal/sys/sandbox"
 	"shoal/relay"
 	"shoal/relay/hls"
+	"shoal/relay/mesh"
 	"shoal/relay/peer"
 	"shoal/relay/whep"
 )
@@ -119,6 +120,7 @@ type Node struct {
 	source          relay.Source // where outputs find a stream and check access to it
 	hls             *hls.Server
 	whep            *whep.Server // nil if WHEP is off
+	mesh            *mesh.Server
 }
 
 // New opens a node's sockets and data directory and builds its parts. The caller must call Run or

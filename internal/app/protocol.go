@@ -25,6 +25,7 @@ var protocols = []protocol{
 	withoutSocket(attachHLS),
 	withoutSocket(attachWHEP),
 	withoutSocket(attachTracker),
+	withoutSocket(attachMesh),
 	withoutSocket(attachSite),
 	listenHTTP,
 

@@ -66,12 +66,20 @@ type Live struct {
 	FileURL       string `json:"fileUrl,omitempty" doc:"File URL of a remote video that has no HLS playlist."`
 	DownloadURL   string `json:"downloadUrl"`
 
+	Mesh *Mesh `json:"mesh,omitempty" doc:"Set if the caller may share this stream with other viewers. Not set in lists."`
+
 	Width      int     `json:"width" doc:"Pixels; 0 if unknown or audio-only."`
 	Height     int     `json:"height"`
 	FrameRate  float64 `json:"frameRate"`
 	VideoCodec string  `json:"videoCodec"`
 	AudioCodec string  `json:"audioCodec"`
 	Bitrate    int     `json:"bitrate" doc:"Average bit rate of the main rendition in bit/s; 0 if unknown."`
+}
+
+// Mesh describes how to join a stream's viewer mesh.
+type Mesh struct {
+	URL       string `json:"url" doc:"Path of the mesh WebSocket. Append a slash and the rendition."`
+	Preferred bool   `json:"preferred" doc:"Whether to join unless the viewer has chosen otherwise."`
 }
 
 // ChannelRef is how a channel, or an account, is known.
@@ -133,6 +141,7 @@ type SetUp struct {
 	Channel      *SetUpChannel `json:"channel"`
 	Password     *string       `json:"password" rule:"min=6,max=255" doc:"A new password for the administrator who runs the setup."`
 	Replays      bool          `json:"replays" doc:"Whether to save replays of live streams."`
+	Sharing      *string       `json:"sharing" enum:"off,local,on" doc:"Peer-to-peer sharing between viewers. Unchanged if omitted."`
 }
 
 // SetUpChannel names the first channel.

@@ -1,0 +1,115 @@
+package mesh
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/gorilla/websocket"
+	"golang.org/x/time/rate"
+
+	"shoal/relay/mesh/wire"
+)
+
+const (
+	idleTimeout  = 20 * time.Second // peers report every two seconds
+	writeTimeout = 3 * time.Second
+	queueLength  = 64
+	requestRate  = 10 // per second
+	requestBurst = 100
+)
+
+// client is a peer's WebSocket.
+type client struct {
+	location
+	swarm *swarm
+	conn  *websocket.Conn
+	stun  string
+	queue chan []byte
+	ctx   context.Context
+	stop  context.CancelCauseFunc
+
+	// The swarm's goroutine owns these.
+	id        wire.PeerID
+	maySignal map[wire.PeerID]bool // by neighbor; false once a description was relayed
+	credited  int64                // the swarm's announced bytes that this peer can no longer claim
+}
+
+func newClient(w *swarm, conn *websocket.Conn, at location, stun string) *client {
+	c := &client{location: at, swarm: w, conn: conn, stun: stun, queue: make(chan []byte, queueLength)}
+	c.ctx, c.stop = context.WithCancelCause(w.ctx)
+	return c
+}
+
+func (c *client) run() {
+	var writer sync.WaitGroup
+	writer.Go(c.write)
+	c.swarm.do(func() { c.swarm.join(c) })
+	c.stop(c.read())
+	c.swarm.do(func() { c.swarm.leave(c) })
+	writer.Wait()
+}
+
+// read returns the reason to send to the peer, or nil if the connection is gone.
+func (c *client) read() error {
+	limit := rate.NewLimiter(requestRate, requestBurst)
+	for {
+		_ = c.conn.SetReadDeadline(time.Now().Add(idleTimeout))
+		_, r, err := c.conn.NextReader()
+		if err != nil {
+			return nil
+		}
+		data, err := io.ReadAll(io.LimitReader(r, wire.MaxRequest+1))
+		if err != nil {
+			return nil
+		}
+		request, err := wire.ParseRequest(data)
+		if !limit.Allow() {
+			err = errors.New("too many messages")
+		}
+		if err != nil {
+			c.swarm.server.metrics.refused.Inc()
+			return closeError(websocket.ClosePolicyViolation, err.Error())
+		}
+		c.swarm.do(func() { c.swarm.handle(c, request) })
+	}
+}
+
+func (c *client) write() {
+	defer c.conn.Close()
+	for c.ctx.Err() == nil {
+		select {
+		case message := <-c.queue:
+			_ = c.conn.SetWriteDeadline(time.Now().Add(writeTimeout))
+			if c.conn.WriteMessage(websocket.TextMessage, message) != nil {
+				return
+			}
+			c.swarm.server.metrics.sent.Add(float64(len(message)))
+		case <-c.ctx.Done():
+		}
+	}
+	if reason, ok := errors.AsType[*websocket.CloseError](context.Cause(c.ctx)); ok {
+		_ = c.conn.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(reason.Code, reason.Text), time.Now().Add(time.Second))
+	}
+}
+
+// send never blocks. Updates build on each other, so a peer that falls behind is disconnected.
+func (c *client) send(message []byte) {
+	select {
+	case c.queue <- message:
+	default:
+		c.stop(closeError(websocket.CloseTryAgainLater, "connection is too slow"))
+	}
+}
+
+func encode(u wire.Update) []byte {
+	data, _ := json.Marshal(u) // it holds only strings and integers
+	return data
+}
+
+func closeError(code int, reason string) error {
+	return &websocket.CloseError{Code: code, Text: reason}
+}

@@ -1,0 +1,56 @@
+package mesh
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"shoal/internal/live"
+	"shoal/internal/live/m3u8"
+	"shoal/relay/mesh/wire"
+)
+
+// feed turns a rendition's successive windows into playlist patches and part announcements.
+type feed struct {
+	holdBack float64 // in part targets
+	window   *live.Window
+	playlist []string
+	seq      uint32
+	bytes    int64 // of all announced parts
+}
+
+func (f *feed) advance(w *live.Window) wire.Update {
+	text := m3u8.AppendMedia(nil, &m3u8.Media{Window: w, PartHoldBack: time.Duration(f.holdBack * float64(w.PartTarget))})
+	// A hinted part has no hash yet, so only the node could serve it.
+	lines := slices.DeleteFunc(strings.Split(strings.TrimSpace(string(text)), "\n"), func(line string) bool {
+		return strings.HasPrefix(line, "#EXT-X-PRELOAD-HINT:")
+	})
+	u := wire.Update{Playlist: wire.Diff(f.playlist, lines)}
+	if f.window != nil {
+		u.Parts = f.announce(w)
+	}
+	f.window, f.playlist = w, lines
+	return u
+}
+
+// announce returns the new parts that can be shared. Players load any others over HTTP.
+func (f *feed) announce(w *live.Window) (parts []wire.Part) {
+	last := f.window.Last()
+	for _, segment := range w.Segments {
+		for i, p := range segment.Parts {
+			old := segment.Number < last.Number || segment.Number == last.Number && i < len(last.Parts)
+			if old || p.Absent() || p.Size > wire.MaxPartSize {
+				continue
+			}
+			var pieces [][]byte
+			for _, c := range p.Chunks {
+				pieces = append(pieces, c.Data)
+			}
+			name := m3u8.Name{Sort: m3u8.PartFile, Rendition: w.Rendition, Epoch: segment.Init.Epoch, Number: p.Segment, Part: p.Number}
+			parts = append(parts, wire.Part{Seq: f.seq, Name: name.String(), Hash: wire.Hash(pieces...)})
+			f.seq++
+			f.bytes += int64(p.Size)
+		}
+	}
+	return parts
+}

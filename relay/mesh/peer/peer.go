@@ -1,0 +1,188 @@
+// Package peer is a mesh peer in Go, built on pion. It joins the same swarms as browsers.
+package peer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"path"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/gorilla/websocket"
+	"github.com/pion/webrtc/v4"
+
+	"shoal/relay/mesh"
+	"shoal/relay/mesh/scheduler"
+	"shoal/relay/mesh/wire"
+)
+
+const (
+	nodeTimeout = 5 * time.Second
+	maxUpdate   = 1 << 20 // bytes
+)
+
+// Options configures a peer.
+type Options struct {
+	// Playlist is the URL of a rendition's LL-HLS media playlist on a node.
+	Playlist string
+	// Upload allows sending parts to other peers.
+	Upload bool
+	// OnPart receives each verified part once, not necessarily in order. from is zero for the node.
+	// It must not block or modify data.
+	OnPart func(part wire.Part, data []byte, from wire.PeerID)
+	// WebRTC, if set, creates the peer connections.
+	WebRTC *webrtc.API
+	// Dial, if set, opens connections to the node.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// Intercept, if set, wraps the scheduler's I/O, to observe it or to inject faults.
+	Intercept func(scheduler.Host) scheduler.Host
+}
+
+// peer implements scheduler.Host. The goroutine that calls Run owns its state.
+type peer struct {
+	opts      Options
+	playlist  *url.URL
+	http      *http.Client
+	socket    *websocket.Conn
+	scheduler *scheduler.Scheduler
+	welcome   wire.Welcome
+	links     map[wire.PeerID]*link
+	started   time.Time
+
+	ctx     context.Context
+	stop    context.CancelCauseFunc
+	tasks   chan func()
+	workers sync.WaitGroup
+}
+
+// Run takes part in a mesh until ctx ends or the node closes the connection, and returns the cause.
+func Run(ctx context.Context, o Options) error {
+	playlist, err := url.Parse(o.Playlist)
+	if err != nil {
+		return fmt.Errorf("parse playlist URL: %w", err)
+	}
+	dialer := websocket.Dialer{NetDialContext: o.Dial, Subprotocols: []string{wire.Subprotocol}}
+	socket, _, err := dialer.DialContext(ctx, socketURL(playlist), nil)
+	if err != nil {
+		return fmt.Errorf("join mesh: %w", err)
+	}
+	o.WebRTC = cmp.Or(o.WebRTC, webrtc.NewAPI())
+	p := &peer{
+		opts: o, playlist: playlist, socket: socket, links: map[wire.PeerID]*link{}, started: time.Now(), tasks: make(chan func()),
+		http: &http.Client{Transport: &http.Transport{DialContext: o.Dial}, Timeout: nodeTimeout},
+	}
+	p.ctx, p.stop = context.WithCancelCause(ctx)
+	var host scheduler.Host = p
+	if o.Intercept != nil {
+		host = o.Intercept(p)
+	}
+	p.scheduler = scheduler.New(host)
+	p.scheduler.AllowUpload(o.Upload)
+	p.workers.Go(p.read)
+	p.loop()
+
+	_ = socket.Close()
+	for id := range p.links {
+		p.Disconnect(id)
+	}
+	p.workers.Wait()
+	p.http.CloseIdleConnections()
+	return context.Cause(p.ctx)
+}
+
+func socketURL(playlist *url.URL) string {
+	dir, file := path.Split(playlist.Path)
+	scheme := strings.Replace(playlist.Scheme, "http", "ws", 1)
+	return scheme + "://" + playlist.Host + mesh.Prefix + path.Base(dir) + "/" + strings.TrimSuffix(file, ".m3u8")
+}
+
+func (p *peer) loop() {
+	tick := time.Tick(scheduler.TickInterval)
+	for {
+		select {
+		case task := <-p.tasks:
+			task()
+		case <-tick:
+			p.scheduler.Tick(p.now())
+		case <-p.ctx.Done():
+			return
+		}
+	}
+}
+
+func (p *peer) now() time.Duration { return time.Since(p.started) }
+
+// do runs a task on the peer's goroutine. It must be called from another goroutine.
+func (p *peer) do(task func()) {
+	select {
+	case p.tasks <- task:
+	case <-p.ctx.Done():
+	}
+}
+
+func (p *peer) read() {
+	p.socket.SetReadLimit(maxUpdate)
+	for {
+		var u wire.Update
+		if err := p.socket.ReadJSON(&u); err != nil {
+			p.stop(fmt.Errorf("read from node: %w", err))
+			return
+		}
+		p.do(func() { p.update(u) })
+	}
+}
+
+func (p *peer) update(u wire.Update) {
+	if u.Welcome != nil {
+		p.welcome = *u.Welcome
+	}
+	if u.Route != nil {
+		p.scheduler.SetRoute(p.now(), *u.Route)
+	}
+	for _, part := range u.Parts {
+		p.scheduler.Announce(p.now(), part)
+	}
+	if u.Signal != nil && p.links[u.Signal.Peer] != nil {
+		select {
+		case p.links[u.Signal.Peer].remoteSDP <- u.Signal.SDP:
+		default:
+		}
+	}
+}
+
+// Request implements scheduler.Host.
+func (p *peer) Request(r wire.Request) {
+	_ = p.socket.SetWriteDeadline(time.Now().Add(nodeTimeout))
+	if err := p.socket.WriteJSON(r); err != nil {
+		p.stop(fmt.Errorf("write to node: %w", err))
+	}
+}
+
+// Deliver implements scheduler.Host.
+func (p *peer) Deliver(part wire.Part, data []byte, from wire.PeerID) {
+	p.opts.OnPart(part, data, from)
+}
+
+// Fetch implements scheduler.Host. After a failure, the part can still arrive from a peer.
+func (p *peer) Fetch(part wire.Part) {
+	p.workers.Go(func() {
+		req, err := http.NewRequestWithContext(p.ctx, http.MethodGet, p.playlist.JoinPath("..", part.Name).String(), nil)
+		if err != nil {
+			return
+		}
+		res, err := p.http.Do(req)
+		if err != nil {
+			return
+		}
+		defer res.Body.Close()
+		if data, err := io.ReadAll(io.LimitReader(res.Body, wire.MaxPartSize)); err == nil {
+			p.do(func() { p.scheduler.Fetched(p.now(), part.Seq, data) })
+		}
+	})
+}

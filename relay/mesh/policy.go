@@ -1,0 +1,59 @@
+package mesh
+
+import (
+	"net/http"
+	"net/netip"
+
+	"shoal/internal/media"
+	"shoal/relay"
+)
+
+// Scope selects which viewers may be linked, and thus learn each other's addresses.
+type Scope uint8
+
+// The scopes.
+const (
+	Nobody Scope = iota
+	SameNetwork
+	Everybody
+)
+
+// Offer returns the path of a stream's mesh, or "" if the viewer cannot join it. preferred is false
+// on the node's own LAN unless the node is busy, because sharing over one Wi-Fi doubles airtime.
+func (s *Server) Offer(r *http.Request, id media.LiveID) (path string, preferred bool) {
+	at, ok := locate(r, s.opts.Scope())
+	if !ok || !s.public(id) {
+		return "", false
+	}
+	return Prefix + string(id), !at.lan || s.opts.Busy()
+}
+
+// public reports whether a stream needs no token. Other streams are never shared: the node could
+// not stop a peer from forwarding to a viewer whose access was revoked.
+func (s *Server) public(id media.LiveID) bool { return s.opts.Source.Gate.Admit(id, "") == relay.Open }
+
+type location struct {
+	lan     bool
+	network string // only peers of the same network are linked
+	apart   string // see tree.Planner.Join
+}
+
+// locate returns false if the scope allows the viewer no peers.
+func locate(r *http.Request, scope Scope) (location, bool) {
+	remote, err := netip.ParseAddrPort(r.RemoteAddr)
+	addr := remote.Addr().Unmap().WithZone("")
+	proxied := len(r.Header["Forwarded"])+len(r.Header["X-Forwarded-For"])+len(r.Header["X-Real-Ip"]) > 0
+	if err != nil || proxied || addr.IsLoopback() {
+		return location{}, scope == Everybody
+	}
+	at := location{lan: addr.IsPrivate() || addr.IsLinkLocalUnicast()}
+	switch {
+	case scope != SameNetwork:
+	case at.lan:
+		// Viewers with the same private address may be strangers behind a proxy.
+		at.network, at.apart = "lan", addr.String()
+	default:
+		at.network = netip.PrefixFrom(addr, min(64, addr.BitLen())).Masked().String()
+	}
+	return at, scope != Nobody
+}

@@ -1,0 +1,191 @@
+package scheduler
+
+import (
+	"slices"
+	"time"
+
+	"shoal/relay/mesh/wire"
+)
+
+// Limits on what one neighbor may send.
+const (
+	maxEarly    = 16                   // parts ahead of the node's announcements
+	maxBuffered = 2 * wire.MaxPartSize // unverified bytes
+	maxWasted   = 200                  // useless frames per report interval
+)
+
+type link struct {
+	id        wire.PeerID
+	created   time.Duration
+	open      bool
+	strikes   int
+	wasted    int
+	buffered  int
+	transfers map[uint32]*transfer
+}
+
+// transfer is the state of one part on one link. Fragments from different links are never mixed,
+// so a wrong hash identifies the culprit.
+type transfer struct {
+	size      int
+	fragments [][]byte
+	complete  bool // all fragments have arrived
+	asked     bool // a Pull was sent
+	answered  bool // a Pull was received
+	sent      bool
+	sentAt    time.Duration
+	sampled   bool // counted in the upload measurement
+}
+
+func (l *link) transfer(seq uint32) *transfer {
+	t := l.transfers[seq]
+	if t == nil {
+		t = &transfer{}
+		l.transfers[seq] = t
+	}
+	return t
+}
+
+func (l *link) forget(seq uint32) {
+	if t := l.transfers[seq]; t != nil && t.fragments != nil {
+		l.buffered -= t.size
+	}
+	delete(l.transfers, seq)
+}
+
+// Opened records that a link can carry frames.
+func (s *Scheduler) Opened(id wire.PeerID) {
+	if l := s.link(id); l != nil {
+		l.open = true
+	}
+}
+
+// Closed records that a link has failed.
+func (s *Scheduler) Closed(id wire.PeerID) {
+	if l := s.link(id); l != nil {
+		s.drop(l, wire.Unreachable)
+	}
+}
+
+// Receive handles a message from a neighbor, and keeps its memory.
+func (s *Scheduler) Receive(now time.Duration, from wire.PeerID, message []byte) {
+	l := s.link(from)
+	if l == nil {
+		return
+	}
+	f, err := wire.ParseFrame(message)
+	if err != nil {
+		s.drop(l, wire.Malformed)
+	} else if !s.handle(now, l, f) {
+		if l.wasted++; l.wasted > maxWasted {
+			s.drop(l, wire.Flood)
+		}
+	}
+}
+
+// handle reports whether the frame was useful. Each part allows only a few useful frames.
+func (s *Scheduler) handle(now time.Duration, l *link, f wire.Frame) bool {
+	p := s.part(f.Seq)
+	if p == nil && f.Seq-s.next >= maxEarly {
+		return false
+	}
+	switch t := l.transfer(f.Seq); f.Kind {
+	case wire.Data:
+		if !l.assemble(t, f) {
+			return false
+		}
+		if t.complete {
+			s.signal(l, wire.Ack, f.Seq)
+		}
+		if p != nil {
+			s.verify(now, l, p)
+		}
+	case wire.Ack:
+		return s.upload.sample(now, t)
+	case wire.Pull:
+		if t.answered {
+			return false
+		}
+		t.answered = true
+		if p != nil && p.data != nil && s.upload.admitPull() {
+			s.send(now, l, p)
+		} else {
+			s.signal(l, wire.Miss, f.Seq)
+		}
+	case wire.Miss:
+		if p == nil || p.pulling != l {
+			return false
+		}
+		p.pulling = nil
+		s.repair(now, p)
+	}
+	return true
+}
+
+// assemble stores a fragment, unless it is repeated, inconsistent or over the memory limit.
+func (l *link) assemble(t *transfer, f wire.Frame) bool {
+	if t.size == 0 && l.buffered+f.Size <= maxBuffered {
+		t.size, t.fragments = f.Size, make([][]byte, wire.Fragments(f.Size))
+		l.buffered += f.Size
+	}
+	if t.complete || t.size != f.Size || t.fragments[f.Index] != nil {
+		return false
+	}
+	t.fragments[f.Index] = f.Payload
+	t.complete = !slices.ContainsFunc(t.fragments, func(b []byte) bool { return b == nil })
+	return true
+}
+
+// verify checks a part against the node's hash once all its fragments have arrived on a link.
+func (s *Scheduler) verify(now time.Duration, l *link, p *part) {
+	t := l.transfers[p.Seq]
+	if t == nil || !t.complete {
+		return
+	}
+	data := slices.Concat(t.fragments...)
+	t.fragments = nil
+	l.buffered -= t.size
+	if wire.Hash(data) != p.Hash {
+		s.drop(l, wire.Corrupt)
+	} else if p.data == nil {
+		s.accept(now, p, data, l.id)
+	}
+}
+
+func (s *Scheduler) send(now time.Duration, l *link, p *part) {
+	t := l.transfer(p.Seq)
+	if t.sent || !s.upload.allowed {
+		return
+	}
+	t.sent, t.sentAt = true, now
+	for _, frame := range wire.Split(p.Seq, p.data) {
+		s.host.Send(l.id, frame)
+	}
+}
+
+func (s *Scheduler) signal(l *link, kind wire.Kind, seq uint32) {
+	s.host.Send(l.id, wire.Frame{Kind: kind, Seq: seq}.Encode())
+}
+
+func (s *Scheduler) drop(l *link, reason wire.Reason) {
+	if reason != wire.Unreachable && reason != wire.Stalled {
+		s.banned[l.id] = reason
+	}
+	s.host.Request(wire.Request{Drop: &wire.Drop{Peer: l.id, Reason: reason}})
+	s.remove(l)
+}
+
+func (s *Scheduler) remove(l *link) {
+	l.open = false
+	s.links = slices.DeleteFunc(s.links, func(other *link) bool { return other == l })
+	s.host.Disconnect(l.id)
+}
+
+func (s *Scheduler) link(id wire.PeerID) *link {
+	for _, l := range s.links {
+		if l.id == id {
+			return l
+		}
+	}
+	return nil
+}

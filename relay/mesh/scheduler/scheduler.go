@@ -1,0 +1,224 @@
+// Package scheduler decides where a mesh peer gets each part and where it forwards it. It has no
+// I/O, clock or goroutines, so real and simulated peers run the same code.
+//
+// internal/web/ui/mesh/scheduler.ts is the browser's version. Both must pass the vectors in
+// relay/mesh/testdata.
+package scheduler
+
+import (
+	"slices"
+	"time"
+
+	"shoal/relay/mesh/wire"
+)
+
+const (
+	// TickInterval is how often the host calls Tick.
+	TickInterval = 50 * time.Millisecond
+	// PlayoutDelay is how long after its announcement a part should start to play.
+	PlayoutDelay = 2 * time.Second
+
+	// A missing part is fetched from the node after fetchDelay plus hopDelay per level of depth. The
+	// peer just below a failure thus repairs it first, and pushes the part to its whole subtree.
+	fetchDelay = 850 * time.Millisecond
+	hopDelay   = 125 * time.Millisecond
+	pullLead   = 400 * time.Millisecond // neighbors are asked this long before the node
+	pushGrace  = 300 * time.Millisecond // a parent may push this long after the fetch time
+	maxStrikes = 3                      // consecutive parts that a parent may fail to push
+
+	retention      = 4 * time.Second
+	connectTimeout = 8 * time.Second
+	reportInterval = 2 * time.Second
+)
+
+// Host performs a Scheduler's I/O. Its methods must not call the Scheduler.
+type Host interface {
+	// Connect starts to open a link. The host later calls Opened or Closed.
+	Connect(wire.PeerID)
+	Disconnect(wire.PeerID)
+	Send(to wire.PeerID, frame []byte)
+	// Fetch starts to download a part from the node. The host later calls Fetched.
+	Fetch(wire.Part)
+	// Deliver passes on a verified part, once. from is zero if the part came from the node.
+	Deliver(part wire.Part, data []byte, from wire.PeerID)
+	Request(wire.Request)
+}
+
+// Scheduler is one peer's state. Times are measured from its creation. It is not safe for
+// concurrent use.
+type Scheduler struct {
+	host     Host
+	route    wire.Route
+	links    []*link
+	parts    []*part // consecutive, oldest first
+	next     uint32  // sequence number of the next announcement
+	banned   map[wire.PeerID]wire.Reason
+	upload   upload
+	received int
+	reportAt time.Duration
+}
+
+type part struct {
+	wire.Part
+	data      []byte // nil until verified
+	announced time.Duration
+	fetchAt   time.Duration
+	fetching  bool
+	pulling   *link // has not answered a Pull yet
+	parent    *link // is expected to push the part
+}
+
+// New returns a Scheduler that fetches from the node until it has a route.
+func New(host Host) *Scheduler {
+	return &Scheduler{host: host, banned: map[wire.PeerID]wire.Reason{}, upload: upload{slots: initialSlots}}
+}
+
+// AllowUpload sets whether parts may be sent to other peers. The default is false.
+func (s *Scheduler) AllowUpload(allow bool) { s.upload.allowed = allow }
+
+// SetRoute applies a route from the node, opening and closing links to match it.
+func (s *Scheduler) SetRoute(now time.Duration, route wire.Route) {
+	s.route = route
+	neighbors := route.Neighbors()
+	for _, l := range slices.Clone(s.links) {
+		if !slices.Contains(neighbors, l.id) {
+			s.remove(l)
+		}
+	}
+	for _, id := range neighbors {
+		if reason, banned := s.banned[id]; banned {
+			s.host.Request(wire.Request{Drop: &wire.Drop{Peer: id, Reason: reason}})
+		} else if s.link(id) == nil {
+			s.links = append(s.links, &link{id: id, created: now, transfers: map[uint32]*transfer{}})
+			s.host.Connect(id)
+		}
+	}
+}
+
+// Announce records the node's next part.
+func (s *Scheduler) Announce(now time.Duration, announced wire.Part) {
+	p := &part{Part: announced, announced: now, fetchAt: now}
+	position := s.position(p)
+	if position.Parent != 0 && slices.ContainsFunc(s.links, func(l *link) bool { return l.open }) {
+		p.fetchAt += fetchDelay + time.Duration(position.Depth)*hopDelay
+	}
+	if l := s.link(position.Parent); l != nil && l.open {
+		p.parent = l
+	}
+	s.parts, s.next = append(s.parts, p), p.Seq+1
+	for _, l := range slices.Clone(s.links) {
+		s.verify(now, l, p) // a push can overtake its announcement
+	}
+	s.repair(now, p)
+}
+
+// Hurry fetches a missing part from the node now, because playback is about to need it.
+func (s *Scheduler) Hurry(seq uint32) {
+	if p := s.part(seq); p != nil && p.data == nil && !p.fetching {
+		p.fetching = true
+		s.host.Fetch(p.Part)
+	}
+}
+
+// Fetched accepts a part that was downloaded from the node.
+func (s *Scheduler) Fetched(now time.Duration, seq uint32, data []byte) {
+	if p := s.part(seq); p != nil && p.data == nil && wire.Hash(data) == p.Hash {
+		s.accept(now, p, data, 0)
+	}
+}
+
+// Tick runs the timers.
+func (s *Scheduler) Tick(now time.Duration) {
+	for len(s.parts) > 0 && now-s.parts[0].announced >= retention {
+		for _, l := range s.links {
+			l.forget(s.parts[0].Seq)
+		}
+		s.parts = slices.Delete(s.parts, 0, 1)
+	}
+	for _, p := range s.parts {
+		s.checkParent(now, p)
+		s.repair(now, p)
+	}
+	if now >= s.reportAt {
+		s.report(now)
+	}
+}
+
+func (s *Scheduler) report(now time.Duration) {
+	for _, l := range slices.Clone(s.links) {
+		l.wasted = 0
+		if !l.open && now-l.created >= connectTimeout {
+			s.drop(l, wire.Unreachable)
+		}
+		for _, t := range l.transfers {
+			if now-t.sentAt > ackTimeout {
+				s.upload.sample(now, t)
+			}
+		}
+	}
+	used := 0
+	for _, position := range s.route {
+		used += len(position.Children)
+	}
+	s.host.Request(wire.Request{Report: &wire.Report{Slots: s.upload.adjust(now, used), Received: s.received}})
+	s.received, s.reportAt = 0, now+reportInterval
+}
+
+// repair requests an overdue part from one neighbor at a time, and finally from the node.
+func (s *Scheduler) repair(now time.Duration, p *part) {
+	switch {
+	case p.data != nil || p.fetching:
+	case now >= p.fetchAt:
+		s.Hurry(p.Seq)
+	case now >= p.fetchAt-pullLead && (p.pulling == nil || !p.pulling.open):
+		for _, l := range s.links {
+			if !l.open || l == p.parent || slices.Contains(s.position(p).Children, l.id) || l.transfer(p.Seq).asked {
+				continue
+			}
+			p.pulling, l.transfer(p.Seq).asked = l, true
+			s.signal(l, wire.Pull, p.Seq)
+			return
+		}
+	}
+}
+
+// checkParent drops a parent that has stopped pushing. An honest parent pushes even when its own
+// parent fails, because it falls back to the node before its children do.
+func (s *Scheduler) checkParent(now time.Duration, p *part) {
+	l := p.parent
+	if l == nil || now < p.fetchAt+pushGrace {
+		return
+	}
+	p.parent = nil
+	if !l.open || l.id != s.position(p).Parent {
+		return
+	}
+	if t := l.transfer(p.Seq); t.complete || t.sent {
+		l.strikes = 0
+	} else if l.strikes++; l.strikes >= maxStrikes {
+		s.drop(l, wire.Stalled)
+	}
+}
+
+// accept delivers and forwards a part. The caller has checked its hash.
+func (s *Scheduler) accept(now time.Duration, p *part, data []byte, from wire.PeerID) {
+	p.data = data
+	if from != 0 {
+		s.received += len(data)
+	}
+	for _, id := range s.position(p).Children {
+		if l := s.link(id); l != nil && l.open && id != from {
+			s.send(now, l, p)
+		}
+	}
+	s.host.Deliver(p.Part, data, from)
+}
+
+func (s *Scheduler) position(p *part) *wire.Position { return &s.route[p.Seq%wire.Trees] }
+
+func (s *Scheduler) part(seq uint32) *part {
+	if len(s.parts) == 0 || seq-s.parts[0].Seq >= uint32(len(s.parts)) {
+		return nil
+	}
+	return s.parts[seq-s.parts[0].Seq]
+}

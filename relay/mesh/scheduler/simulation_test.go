@@ -1,0 +1,60 @@
+package scheduler
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"shoal/internal/testkit/testenv"
+	"shoal/relay/mesh/wire"
+)
+
+// simulate lets peers join over 20 s and settle for 20 s, then measures a minute in which a tenth of
+// them are replaced. A fifth cannot upload, and a tenth behave as given.
+func simulate(t *testing.T, peers int, tenth behavior, minOffload float64) *network {
+	n := newNetwork(testenv.Seed(t, 1))
+	mix := [10]behavior{0: tenth, 3: downloadOnly, 7: downloadOnly}
+	join := func() { n.join(mix[len(n.peers)%len(mix)]) }
+	for i := range peers {
+		n.after(20*time.Second*time.Duration(i)/time.Duration(peers), join)
+	}
+	n.run(40 * time.Second)
+	n.totals = totals{}
+	for i, victim := range n.random.Perm(peers)[:peers/10] {
+		n.after(time.Minute*time.Duration(i)/time.Duration(peers/10), func() {
+			n.peers[victim].leave()
+			join()
+		})
+	}
+	n.run(time.Minute)
+
+	slices.Sort(n.latencies)
+	p95 := n.latencies[len(n.latencies)*95/100]
+	offload := 100 * (1 - float64(n.nodeBytes)/float64(n.playedBytes))
+	stalled := 100 * n.stalled.Minutes() / float64(peers)
+	t.Logf("simulation of %d peers: offload %.1f%%, latency p95 %v, stalled %.3f%%, dropped links %v", peers, offload, p95, stalled, n.drops)
+	if offload < minOffload || p95 > 4*time.Second || stalled >= 0.5 || n.corrupt > 0 {
+		t.Errorf("want offload >= %v%%, p95 <= 4s, stalled < 0.5%% and no corrupt parts (got %d)", minOffload, n.corrupt)
+	}
+	return n
+}
+
+func TestSimulation(t *testing.T) {
+	if testenv.Bench() || testenv.Soak() {
+		simulate(t, 5000, honest, 90)
+	} else {
+		simulate(t, 100, honest, 88)
+	}
+}
+
+func TestSimulatedFaults(t *testing.T) {
+	for reason, b := range map[wire.Reason]behavior{
+		wire.Corrupt: lying, wire.Stalled: stalling, wire.Flood: flooding, wire.Unreachable: firewalled,
+	} {
+		t.Run(string(reason), func(t *testing.T) {
+			if n := simulate(t, testenv.Scale(30, 500), b, 65); n.drops[reason] == 0 {
+				t.Error("no link was dropped for this reason")
+			}
+		})
+	}
+}

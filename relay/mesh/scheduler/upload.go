@@ -1,0 +1,63 @@
+package scheduler
+
+import (
+	"time"
+
+	"shoal/relay/mesh/wire"
+)
+
+const (
+	initialSlots = wire.Trees
+	ackTimeout   = 400 * time.Millisecond // a slower transfer counts as late
+	minSamples   = 6
+	probeDelay   = 30 * time.Second // after a decrease, before slots may increase again
+	maxPulls     = 6                // served per report interval
+)
+
+// upload measures how many children the uplink can serve, from the time that parts take to be
+// acknowledged. The number grows while transfers are prompt and shrinks when they queue.
+type upload struct {
+	allowed       bool
+	slots         int
+	samples, late int
+	pulls         int
+	probeAt       time.Duration
+}
+
+// sample counts a transfer that was acknowledged or has timed out, unless it was counted before.
+func (u *upload) sample(now time.Duration, t *transfer) bool {
+	if !t.sent || t.sampled {
+		return false
+	}
+	t.sampled = true
+	u.samples++
+	if now-t.sentAt > ackTimeout {
+		u.late++
+	}
+	return true
+}
+
+func (u *upload) admitPull() bool {
+	u.pulls++
+	return u.allowed && u.pulls <= min(u.slots, maxPulls)
+}
+
+// adjust ends a report interval and returns the slots to offer, given the number in use.
+func (u *upload) adjust(now time.Duration, used int) int {
+	u.pulls = 0
+	if !u.allowed {
+		return 0
+	}
+	if u.samples >= minSamples || u.late >= minSamples/2 {
+		if u.late*5 > u.samples*2 {
+			u.slots, u.probeAt = min(u.slots, used)*2/3, now+probeDelay
+		} else if u.late*6 <= u.samples && now >= u.probeAt {
+			u.slots = min(max(u.slots, used+2), wire.MaxSlots)
+		}
+		u.samples, u.late = 0, 0
+	}
+	if now >= u.probeAt {
+		u.slots = max(u.slots, 1)
+	}
+	return u.slots
+}

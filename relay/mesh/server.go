@@ -1,0 +1,189 @@
+// Package mesh coordinates viewers who pass a live stream's LL-HLS parts to each other over WebRTC.
+// Over one WebSocket per viewer, the node publishes the playlist and the hash of each part, assigns
+// parents and children, and relays session descriptions. See docs/design/mesh.md.
+package mesh
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"net"
+	"net/http"
+	"slices"
+	"sync"
+
+	"github.com/gorilla/websocket"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/live"
+	"shoal/internal/media"
+	"shoal/internal/network/httpd"
+	"shoal/relay"
+	"shoal/relay/mesh/wire"
+)
+
+// Prefix starts the path of a mesh, and Pattern is the route to mount a Server on.
+const (
+	Prefix  = "/mesh/"
+	Pattern = Prefix + "{stream}/{rendition}"
+)
+
+const defaultMaxPeers = 5000
+
+// Options configures a Server.
+type Options struct {
+	Source *relay.Source
+	// Scope returns the current sharing setting.
+	Scope func() Scope
+	// Busy reports whether the node needs help even from viewers on its own LAN.
+	Busy func() bool
+	// STUN returns the URI of the node's STUN server for a viewer, or "".
+	STUN func(*http.Request) string
+	// PartHoldBack is that of the HLS playlists, in part targets.
+	PartHoldBack float64
+	// MaxPeers limits connections. The default is 5,000.
+	MaxPeers int
+	Metrics  prometheus.Registerer
+}
+
+// Server hosts a swarm for each rendition that has peers on this node.
+type Server struct {
+	opts     Options
+	upgrader websocket.Upgrader
+	metrics  *metrics
+	running  sync.WaitGroup
+
+	mu     sync.Mutex
+	closed bool
+	peers  int
+	swarms map[swarmKey]*swarm
+}
+
+type swarmKey struct {
+	stream    *live.Stream
+	rendition media.RenditionID
+	scope     Scope
+}
+
+var (
+	errNotShared = &httpd.Error{Status: http.StatusForbidden, Message: "P2P sharing is not available for this stream or network"}
+	errNotLive   = &httpd.Error{Status: http.StatusNotFound, Message: "stream or rendition is not live"}
+	errProtocol  = &httpd.Error{Status: http.StatusBadRequest, Message: "expected a WebSocket with subprotocol " + wire.Subprotocol}
+	errFull      = &httpd.Error{Status: http.StatusServiceUnavailable, Message: "the server is not accepting more peers"}
+)
+
+// New returns a Server. The caller must close it.
+func New(o Options) *Server {
+	o.MaxPeers = cmp.Or(o.MaxPeers, defaultMaxPeers)
+	return &Server{
+		opts: o, metrics: newMetrics(o.Metrics), swarms: map[swarmKey]*swarm{},
+		upgrader: websocket.Upgrader{
+			Subprotocols: []string{wire.Subprotocol}, ReadBufferSize: 512, WriteBufferPool: &sync.Pool{},
+			CheckOrigin: func(*http.Request) bool { return true }, // only public media, and no cookies
+		},
+	}
+}
+
+// ServeHTTP accepts a peer and returns once it is connected.
+func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	swarm, at, err := s.admit(r)
+	if err != nil {
+		s.metrics.refused.Inc()
+		httpd.WriteError(w, err)
+		return
+	}
+	conn, err := s.upgrader.Upgrade(hijacker{w}, r, nil)
+	if err != nil {
+		s.release(swarm) // Upgrade has sent the response
+		return
+	}
+	c := newClient(swarm, conn, at, s.opts.STUN(r))
+	go func() {
+		defer s.release(swarm)
+		c.run()
+	}()
+}
+
+func (s *Server) admit(r *http.Request) (*swarm, location, error) {
+	id, scope := media.LiveID(r.PathValue("stream")), s.opts.Scope()
+	at, ok := locate(r, scope)
+	if !ok || !s.public(id) {
+		return nil, at, errNotShared
+	}
+	if !slices.Contains(websocket.Subprotocols(r), wire.Subprotocol) {
+		return nil, at, errProtocol
+	}
+	rendition := media.RenditionID(r.PathValue("rendition"))
+	stream, err := s.opts.Source.Find(r.Context(), relay.Request{Stream: id})
+	if err != nil || stream.Window(rendition) == nil {
+		return nil, at, errNotLive
+	}
+	swarm, err := s.acquire(swarmKey{stream, rendition, scope})
+	return swarm, at, err
+}
+
+// acquire reserves a place in a swarm, starting the swarm if necessary.
+func (s *Server) acquire(key swarmKey) (*swarm, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed || s.peers >= s.opts.MaxPeers {
+		return nil, errFull
+	}
+	w := s.swarms[key]
+	if w == nil || w.ctx.Err() != nil {
+		w = newSwarm(s, key)
+		s.swarms[key] = w
+		s.running.Go(w.run)
+	}
+	w.refs++
+	s.peers++
+	s.metrics.peers.Inc()
+	s.running.Add(1)
+	return w, nil
+}
+
+func (s *Server) release(w *swarm) {
+	defer s.running.Done()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.peers--
+	s.metrics.peers.Dec()
+	if w.refs--; w.refs == 0 {
+		w.stop(context.Canceled)
+		if s.swarms[w.swarmKey] == w {
+			delete(s.swarms, w.swarmKey)
+		}
+	}
+}
+
+// SavedBitrate returns how many bits per second this node's viewers of a stream receive from each
+// other, according to their reports.
+func (s *Server) SavedBitrate(id media.LiveID) (total int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for key, w := range s.swarms {
+		if key.stream.ID() == id {
+			total += w.savedBitrate.Load()
+		}
+	}
+	return total
+}
+
+// Close disconnects all peers and waits for their goroutines.
+func (s *Server) Close() {
+	s.mu.Lock()
+	s.closed = true
+	for _, w := range s.swarms {
+		w.stop(closeError(websocket.CloseGoingAway, "server is shutting down"))
+	}
+	s.mu.Unlock()
+	s.running.Wait()
+}
+
+// hijacker reaches the connection through wrapped ResponseWriters, which the upgrader does not.
+type hijacker struct{ http.ResponseWriter }
+
+// Hijack implements http.Hijacker.
+func (h hijacker) Hijack() (net.Conn, *bufio.ReadWriter, error) {
+	return http.NewResponseController(h.ResponseWriter).Hijack()
+}

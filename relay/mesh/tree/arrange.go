@@ -1,0 +1,176 @@
+package tree
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"shoal/relay/mesh/wire"
+)
+
+const (
+	// A move costs a new connection, so a peer with a parent moves only for a clear gain.
+	moveInterval = 4 * time.Second
+	minGain      = 2 // levels
+	// maxCandidates bounds the search on each level, which keeps planning linear.
+	maxCandidates = 32
+)
+
+// vertex is a member's place in one tree.
+type vertex struct {
+	*member
+	tree     int
+	parent   *vertex
+	children []*vertex
+	moveAt   time.Duration // earliest time of a voluntary move
+}
+
+// capacity is this tree's share of the member's slots. The ID spreads remainders over the trees.
+func (v *vertex) capacity() int {
+	return (v.slots + (int(v.id%wire.Trees)+v.tree)%wire.Trees) / wire.Trees
+}
+
+func (v *vertex) hasRoom() bool { return len(v.children) < v.capacity() }
+
+// deadEnd returns a child that cannot take children, or nil.
+func (v *vertex) deadEnd() *vertex {
+	for _, child := range v.children {
+		if child.capacity() == 0 {
+			return child
+		}
+	}
+	return nil
+}
+
+func (v *vertex) depth() (n int) {
+	for ; v.parent != nil; v = v.parent {
+		n++
+	}
+	return n
+}
+
+func (v *vertex) height() (n int) {
+	for _, child := range v.children {
+		n = max(n, child.height()+1)
+	}
+	return n
+}
+
+func (v *vertex) detach() {
+	if v.parent != nil {
+		v.parent.children = slices.DeleteFunc(v.parent.children, func(c *vertex) bool { return c == v })
+		v.parent = nil
+	}
+}
+
+// shed detaches all but the oldest children.
+func (v *vertex) shed(keep int) {
+	for len(v.children) > keep {
+		v.children[len(v.children)-1].detach()
+	}
+}
+
+func (v *vertex) mayFollow(parent *vertex) bool {
+	for above := parent; above != nil; above = above.parent {
+		if above == v {
+			return false
+		}
+	}
+	_, dropped := v.drops[parent.id]
+	return !dropped && (v.apart == "" || v.apart != parent.apart)
+}
+
+func (m *member) follows(parent *member) bool {
+	for tree := range m.vertices {
+		if m.vertices[tree].parent == &parent.vertices[tree] {
+			return true
+		}
+	}
+	return false
+}
+
+// arrange gives roots a parent where the depth limit allows, since every root costs the node a
+// copy of the stream, and moves other peers up.
+func arrange(now time.Duration, vertices []*vertex) {
+	for _, v := range vertices {
+		v.shed(v.capacity())
+	}
+	var open vacancies
+	for _, v := range vertices {
+		open.add(v)
+	}
+	// Strong uploaders choose first. Among equals the newest do, so that the oldest remain roots.
+	slices.SortFunc(vertices, func(a, b *vertex) int {
+		return cmp.Or(cmp.Compare(b.capacity(), a.capacity()), cmp.Compare(b.id, a.id))
+	})
+	for _, v := range vertices {
+		if v.parent == nil && len(v.children) == 0 {
+			open.place(now, v, wire.MaxDepth)
+		}
+	}
+	for _, v := range vertices {
+		if v.parent == nil {
+			open.place(now, v, wire.MaxDepth-v.height())
+		} else if now >= v.moveAt {
+			open.place(now, v, v.depth()-minGain)
+		}
+	}
+}
+
+// vacancies lists possible parents by depth. Entries go stale as peers move.
+type vacancies struct {
+	free     [wire.MaxDepth][]*vertex
+	deadEnds [wire.MaxDepth][]*vertex // parents of a dead end
+}
+
+func (o *vacancies) add(v *vertex) {
+	depth := v.depth()
+	if depth < wire.MaxDepth && v.hasRoom() {
+		o.free[depth] = append(o.free[depth], v)
+	}
+	if v.deadEnd() != nil {
+		o.deadEnds[depth] = append(o.deadEnds[depth], v)
+	}
+}
+
+// place moves v to the shallowest vacancy, if there is one at maxDepth or above. A peer that
+// uploads may take the place of one that does not.
+func (o *vacancies) place(now time.Duration, v *vertex, maxDepth int) {
+	for depth := 0; depth < maxDepth && !v.isolated; depth++ {
+		parent := choose(&o.free[depth], v, func(p *vertex) bool { return p.hasRoom() && p.depth() == depth })
+		if parent == nil && v.capacity() > 0 {
+			parent = choose(&o.deadEnds[depth], v, func(p *vertex) bool { return p.deadEnd() != nil && p.depth() == depth })
+		}
+		if parent == nil {
+			continue
+		}
+		if !parent.hasRoom() {
+			parent.deadEnd().detach() // dead ends choose last, so it gets a new place in this pass
+		}
+		v.detach()
+		v.parent, v.moveAt, parent.children = parent, now+moveInterval, append(parent.children, v)
+		o.add(v)
+		return
+	}
+}
+
+// choose returns a parent for v, preferably one that v has in no other tree: its other parents can
+// then repair a failure. It removes stale entries from the list.
+func choose(list *[]*vertex, v *vertex, valid func(*vertex) bool) (found *vertex) {
+	for i := 0; i < min(len(*list), maxCandidates); {
+		p := (*list)[i]
+		if !valid(p) {
+			(*list)[i] = (*list)[0]
+			*list = (*list)[1:]
+			continue
+		}
+		if v.mayFollow(p) {
+			if !v.follows(p.member) {
+				return p
+			}
+			found = cmp.Or(found, p)
+		}
+		i++
+	}
+	return found
+}

@@ -1,0 +1,170 @@
+// Package tree arranges the peers of a swarm into push trees. It has no I/O or clock.
+//
+// The node plans centrally because it already has a connection to every peer: it learns of a
+// departure at once, and can rule out cycles and bound the depth without a distributed protocol.
+package tree
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"shoal/relay/mesh/wire"
+)
+
+const (
+	// PlanInterval is how often the owner calls Plan.
+	PlanInterval = 500 * time.Millisecond
+
+	dropMemory    = time.Minute // how long a dropped link counts
+	maxFailures   = 6           // parents that a peer may lose before it gets no new links
+	maxComplaints = 3           // children that may drop a peer before it loses the others
+)
+
+// Planner holds the trees of one swarm. It is not safe for concurrent use. The zero value is empty.
+type Planner struct {
+	members []*member // oldest first
+	byID    map[wire.PeerID]*member
+}
+
+type member struct {
+	id       wire.PeerID
+	apart    string
+	offered  int  // slots in the last report
+	slots    int  // slots that may be used
+	proven   bool // has received parts from a peer
+	isolated bool
+	drops    map[wire.PeerID]drop
+	vertices [wire.Trees]vertex
+	route    wire.Route // as last returned by Plan
+}
+
+type drop struct {
+	at        time.Duration
+	failure   bool // the other peer was a parent
+	complaint bool // the other peer was a child, and reported the drop
+}
+
+// Change is a new route for a peer.
+type Change struct {
+	Peer  wire.PeerID
+	Route wire.Route
+}
+
+// Join adds a peer as a root of every tree. Peers with the same non-empty apart are never linked.
+func (p *Planner) Join(id wire.PeerID, apart string) {
+	m := &member{id: id, apart: apart, drops: map[wire.PeerID]drop{}}
+	for tree := range m.vertices {
+		m.vertices[tree] = vertex{member: m, tree: tree}
+	}
+	if p.byID == nil {
+		p.byID = map[wire.PeerID]*member{}
+	}
+	p.members, p.byID[id] = append(p.members, m), m
+}
+
+// Leave removes a peer.
+func (p *Planner) Leave(id wire.PeerID) {
+	m := p.byID[id]
+	if m == nil {
+		return
+	}
+	for tree := range m.vertices {
+		m.vertices[tree].detach()
+		m.vertices[tree].shed(0)
+	}
+	delete(p.byID, id)
+	p.members = slices.DeleteFunc(p.members, func(other *member) bool { return other == m })
+}
+
+// Len returns the number of peers.
+func (p *Planner) Len() int { return len(p.members) }
+
+// Report records a peer's status.
+func (p *Planner) Report(id wire.PeerID, r wire.Report) {
+	if m := p.byID[id]; m != nil {
+		m.offered, m.proven = r.Slots, m.proven || r.Received > 0
+	}
+}
+
+// Drop separates two peers at the request of the first, and reports whether they were linked.
+func (p *Planner) Drop(now time.Duration, reporter, other wire.PeerID) bool {
+	a, b := p.byID[reporter], p.byID[other]
+	if a == nil || b == nil {
+		return false
+	}
+	wasChild, wasParent := a.leaveParent(b), b.leaveParent(a)
+	if !wasChild && !wasParent {
+		return false
+	}
+	a.drops[other] = drop{at: now, failure: wasChild}
+	// A peer that can reach nobody is no evidence against its parent.
+	b.drops[reporter] = drop{at: now, failure: wasParent, complaint: wasChild && a.proven}
+	return true
+}
+
+// Plan repairs and improves the trees, and returns the routes that have changed.
+func (p *Planner) Plan(now time.Duration) []Change {
+	for _, m := range p.members {
+		m.review(now)
+	}
+	vertices := make([]*vertex, len(p.members))
+	for tree := range wire.Trees {
+		for i, m := range p.members {
+			vertices[i] = &m.vertices[tree]
+		}
+		arrange(now, vertices)
+	}
+	var changes []Change
+	for _, m := range p.members {
+		if m.updateRoute() {
+			changes = append(changes, Change{m.id, m.route})
+		}
+	}
+	return changes
+}
+
+func (m *member) leaveParent(parent *member) (left bool) {
+	for tree := range m.vertices {
+		if v := &m.vertices[tree]; v.parent == &parent.vertices[tree] {
+			v.detach()
+			left = true
+		}
+	}
+	return left
+}
+
+// review limits a peer according to its recently dropped links.
+func (m *member) review(now time.Duration) {
+	maps.DeleteFunc(m.drops, func(_ wire.PeerID, d drop) bool { return now-d.at >= dropMemory })
+	failures, complaints := 0, 0
+	for _, d := range m.drops {
+		if d.failure {
+			failures++
+		}
+		if d.complaint {
+			complaints++
+		}
+	}
+	m.slots, m.isolated = m.offered, failures >= maxFailures
+	if m.isolated || complaints >= maxComplaints {
+		m.slots = 0
+	}
+}
+
+func (m *member) updateRoute() (changed bool) {
+	for tree := range m.vertices {
+		v, old := &m.vertices[tree], m.route[tree]
+		position := wire.Position{Depth: v.depth()}
+		if v.parent != nil {
+			position.Parent = v.parent.id
+		}
+		for _, child := range v.children {
+			position.Children = append(position.Children, child.id)
+		}
+		if position.Parent != old.Parent || position.Depth != old.Depth || !slices.Equal(position.Children, old.Children) {
+			m.route[tree], changed = position, true
+		}
+	}
+	return changed
+}

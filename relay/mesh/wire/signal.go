@@ -1,0 +1,151 @@
+// Package wire defines the messages of the viewer mesh: JSON between a peer and its node, and
+// binary frames between peers. docs/design/mesh.md describes the protocol.
+package wire
+
+import (
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+)
+
+// Protocol constants.
+const (
+	Subprotocol = "shoal-mesh-1" // of the WebSocket
+	Trees       = 3              // a part travels down tree Seq % Trees
+	MaxDepth    = 6              // hops between a root and its furthest descendant
+	MaxSlots    = 4 * Trees      // a slot is one child in one tree
+	MaxPartSize = 2 << 20        // bytes; larger parts are not shared
+	MaxRequest  = 8 << 10        // bytes
+)
+
+// PeerID identifies a peer within its swarm. Zero stands for the node.
+type PeerID uint32
+
+// Update is a message from the node. Any combination of fields may be set.
+type Update struct {
+	Welcome  *Welcome `json:"welcome,omitempty"`
+	Parts    []Part   `json:"parts,omitempty"`
+	Playlist Patch    `json:"playlist,omitempty"`
+	Route    *Route   `json:"route,omitempty"`
+	Signal   *Signal  `json:"signal,omitempty"`
+}
+
+// Welcome is part of the first Update.
+type Welcome struct {
+	ID   PeerID `json:"id"`
+	STUN string `json:"stun,omitempty"` // URI of the node's STUN server (RFC 7064)
+}
+
+// Part announces an LL-HLS part.
+type Part struct {
+	Seq  uint32 `json:"seq"`  // consecutive within a swarm
+	Name string `json:"name"` // URI in the playlist
+	Hash string `json:"hash"`
+}
+
+// Hash returns the first 144 bits of the SHA-256 of the concatenated pieces, in base64.
+func Hash(pieces ...[]byte) string {
+	h := sha256.New()
+	for _, p := range pieces {
+		h.Write(p)
+	}
+	return base64.StdEncoding.EncodeToString(h.Sum(nil)[:18])
+}
+
+// Route is a peer's position in each tree.
+type Route [Trees]Position
+
+// Position is a place in one tree. A root has no parent and fetches from the node.
+type Position struct {
+	Parent   PeerID   `json:"parent,omitempty"`
+	Depth    int      `json:"depth,omitempty"`
+	Children []PeerID `json:"children,omitempty"`
+}
+
+// Neighbors returns all parents and children, in ascending order.
+func (r *Route) Neighbors() []PeerID {
+	var all []PeerID
+	for _, p := range r {
+		if p.Parent != 0 {
+			all = append(all, p.Parent)
+		}
+		all = append(all, p.Children...)
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// Signal carries a session description with all its ICE candidates. The peer with the higher ID
+// sends the offer. Peer is the recipient in a Request and the sender in an Update.
+type Signal struct {
+	Peer PeerID `json:"peer"`
+	SDP  string `json:"sdp"`
+}
+
+// Request is a message to the node. Exactly one field is set.
+type Request struct {
+	Report *Report `json:"report,omitempty"`
+	Drop   *Drop   `json:"drop,omitempty"`
+	Signal *Signal `json:"signal,omitempty"`
+}
+
+// Report is a peer's periodic status.
+type Report struct {
+	Slots    int `json:"slots"`    // how many slots the peer's upload can serve
+	Received int `json:"received"` // verified bytes from peers since the last report
+}
+
+// Drop reports that a peer has closed a link.
+type Drop struct {
+	Peer   PeerID `json:"peer"`
+	Reason Reason `json:"reason"`
+}
+
+// Reason explains a Drop.
+type Reason string
+
+// The reasons for closing a link.
+const (
+	Unreachable Reason = "unreachable"
+	Stalled     Reason = "stalled"
+	Corrupt     Reason = "corrupt"
+	Malformed   Reason = "malformed"
+	Flood       Reason = "flood"
+)
+
+// Reasons lists every Reason.
+var Reasons = []Reason{Unreachable, Stalled, Corrupt, Malformed, Flood}
+
+// ParseRequest decodes and validates a Request. Its errors fit in a WebSocket close frame.
+func ParseRequest(data []byte) (Request, error) {
+	var r Request
+	if len(data) > MaxRequest {
+		return Request{}, errors.New("message is too large")
+	}
+	if json.Unmarshal(data, &r) != nil {
+		return Request{}, errors.New("message is not a valid JSON request")
+	}
+	switch r {
+	case Request{}:
+		return Request{}, errors.New("message has no report, drop or signal")
+	case Request{Report: r.Report}:
+		if r.Report.Slots < 0 || r.Report.Slots > MaxSlots || r.Report.Received < 0 {
+			return Request{}, errors.New("report is out of range")
+		}
+	case Request{Drop: r.Drop}:
+		if !slices.Contains(Reasons, r.Drop.Reason) {
+			return Request{}, errors.New("unknown drop reason")
+		}
+	case Request{Signal: r.Signal}:
+		sdp := r.Signal.SDP
+		if !strings.HasPrefix(sdp, "v=0") || strings.Count(sdp, "\nm=") != 1 || !strings.Contains(sdp, "\nm=application ") {
+			return Request{}, errors.New("SDP must describe a data channel and no media")
+		}
+	default:
+		return Request{}, errors.New("message has more than one request")
+	}
+	return r, nil
+}
