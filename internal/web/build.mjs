@@ -24,6 +24,7 @@ const pages = [
 
 /** What is bundled, and so has to be named, with the texts of its licence: packages mostly refer to them only. */
 const texts = {
+  "@noble/hashes": ["node_modules/@noble/hashes/LICENSE"],
   "hls.js": ["node_modules/hls.js/LICENSE", "licences/in-hls.js.txt", "licences/apache-2.0.txt"],
   "qrcode-generator": ["licences/qrcode-generator.txt"],
 };

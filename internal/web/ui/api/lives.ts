@@ -36,6 +36,8 @@ export interface Live {
   /** Other servers where a WebRTC viewer can continue over HLS. */
   failoverUrls?: string[];
   dvrUrl?: string;
+  /** Set if this viewer may share the stream. preferred applies until the viewer chooses. */
+  mesh?: { url: string; preferred: boolean };
   /** How far back viewers of a live may go. */
   dvrSeconds?: number;
   channel?: Named;

@@ -95,6 +95,7 @@ export interface SetUp {
   channel: Named;
   password?: string;
   replays: boolean;
+  sharing: string;
 }
 
 export function setUp(setup: SetUp): Promise<void> {

@@ -26,6 +26,7 @@ const node = await getNode().catch(() => undefined);
 find("#setup-again").hidden = node?.setUp !== true;
 form.hidden = node?.setUp === true;
 if (node) field(form, "instanceName").value = node.name;
+field(form, "sharing").value = node?.sharing ?? "off";
 
 onSubmit(form, {
   send: async () => {
@@ -35,6 +36,7 @@ onSubmit(form, {
       channel: { name: name.value, displayName: display.value.trim() },
       ...(me.mustChange ? { password: password.value } : {}),
       replays: field(form, "replays").checked,
+      sharing: field(form, "sharing").value,
     });
     location.assign("/studio");
   },

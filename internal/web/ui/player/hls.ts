@@ -1,5 +1,6 @@
 // HlsSource plays through hls.js: every browser with MediaSource or ManagedMediaSource.
 import Hls, { ErrorTypes, Events, type HlsConfig, type LoadPolicy, type TrackSet } from "hls.js/light";
+import type { Mesh } from "../mesh/loader.ts";
 import type { Trouble } from "./recovery.ts";
 import type { Mode, Position, Source, SourceListener } from "./source.ts";
 import { needsNewPlayer, parseCodecs, type Tracks } from "./tracks.ts";
@@ -78,8 +79,9 @@ export class HlsSource implements Source {
     url: string,
     private readonly mode: Mode,
     private readonly listener: SourceListener,
+    private readonly mesh?: Mesh,
   ) {
-    this.hls = new HlsSource.build(Object.assign({}, configOf(mode), withoutText));
+    this.hls = new HlsSource.build(Object.assign({}, configOf(mode), withoutText, mesh?.config));
     this.hls.on(Events.ERROR, (_, e) => {
       // A token that has run out is no use a second time: the node is asked for new addresses.
       if (e.fatal) this.listener.trouble(e.response?.code === 403 ? "other" : kindOf(e.type), e.details);
@@ -88,6 +90,7 @@ export class HlsSource implements Source {
       if (this.hls.pathways.length > 1) Object.assign(this.hls.config, severalNodes);
     });
     this.hls.on(Events.FRAG_LOADED, (_, { frag, part, payload }) => {
+      if (mesh) mesh.traffic.loaded += payload.byteLength;
       if (frag.sn !== "initSegment" && frag.type !== "audio") this.listener.loaded(payload.byteLength, part ? part.duration : frag.duration);
     });
     this.hls.on(Events.BUFFER_CODECS, (_, set) => this.compare(set as TrackSet));
@@ -96,6 +99,7 @@ export class HlsSource implements Source {
   }
 
   get way(): Source["way"] {
+    if (this.mesh) return "mesh";
     if (this.mode.kind === "dvr") return "dvr";
     if (this.mode.kind === "replay") return "vod";
     return this.hls.latestLevelDetails?.partTarget ? "lowLatency" : "classic";
@@ -111,7 +115,7 @@ export class HlsSource implements Source {
     // The edge moves on with time, but not for ever: an encoder that is away makes nothing to catch up with.
     const edge = details.edge + (details.live ? Math.min(details.age, 2 * step) : 0);
     const holdBack = details.partHoldBack || details.holdBack || 3 * details.targetduration;
-    return { delay: edge - media.currentTime, holdBack };
+    return { delay: edge - media.currentTime, holdBack: Math.max(holdBack, this.mesh?.holdBack ?? 0) };
   }
 
   reach(): number | undefined {
@@ -122,6 +126,7 @@ export class HlsSource implements Source {
 
   suspend(): void {
     this.hls.stopLoad();
+    this.mesh?.leave();
   }
 
   resume(): void {
@@ -134,6 +139,7 @@ export class HlsSource implements Source {
 
   close(): void {
     this.hls.destroy();
+    this.mesh?.leave();
   }
 
   private compare(set: TrackSet): void {

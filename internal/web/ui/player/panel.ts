@@ -74,6 +74,12 @@ export class Panel {
     if (rate > 0) this.text("stats.bitrate", `${number(rate / 1e6, 2)} Mbit/s`);
     if (live) this.text("stats.codecs", [live.videoCodec, live.audioCodec].filter(Boolean).join(" · "));
     if (player.way) this.set("stats.way", `stats.way.${player.way}`);
+    const { peers, loaded, fromPeers, uploaded } = player.sharing.traffic;
+    if (loaded > 0) {
+      this.text("stats.peers", number(peers));
+      this.set("stats.peerShare", "stats.percent", { n: number(Math.round((100 * fromPeers) / loaded)) });
+      this.set("stats.uploaded", "stats.megabytes", { n: number(uploaded / 1e6, 1) });
+    }
     if (p) this.draw(p.delay, p.target);
   }
 

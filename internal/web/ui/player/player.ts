@@ -2,6 +2,7 @@
 // interruptions, back in time, after its end as its replay. It shows nothing itself; who shows it listens.
 import { failed } from "../api/call.ts";
 import type { Live } from "../api/lives.ts";
+import { Sharing } from "../mesh/sharing.ts";
 import { CatchUp } from "./catchup.ts";
 import { Meter } from "./meter.ts";
 import { reachable } from "./origins.ts";
@@ -43,6 +44,7 @@ export class Player {
   /** How fast a replay is played. */
   speed = 1;
   readonly meter = new Meter();
+  readonly sharing = new Sharing();
   readonly pass: Pass;
   readonly rewind: Rewind;
 
@@ -263,7 +265,7 @@ export class Player {
     this.live = live;
     switch (live.state) {
       case "live":
-        if (!(this.source || this.opening) || this.replaying) {
+        if (!(this.source || this.opening) || this.replaying || (this.way === "mesh" && !live.mesh)) {
           this.open({ kind: "live" });
           break;
         }

@@ -3,6 +3,7 @@ import { el, refill, svg } from "../dom.ts";
 import { icon } from "../icons.ts";
 import { picture } from "../card.ts";
 import { hush, label, say } from "../i18n.ts";
+import { sharingSwitch } from "../mesh/switch.ts";
 import { Controls } from "./controls.ts";
 import { Panel } from "./panel.ts";
 import type { Player } from "./player.ts";
@@ -38,7 +39,7 @@ export class Stage {
     const words = el("span");
     say(words, "player.tap");
     this.sound.append(words);
-    root.append(player.video, this.backdrop, this.audioCard, this.statusBox, this.begin, this.sound, this.panel.root, this.controls.root);
+    root.append(player.video, this.backdrop, this.audioCard, this.statusBox, this.begin, this.sound, sharingSwitch(player), this.panel.root, this.controls.root);
 
     this.begin.addEventListener("click", () => void player.play());
     this.sound.addEventListener("click", () => {

@@ -26,6 +26,15 @@ const hasMediaSource = () => "MediaSource" in window || "ManagedMediaSource" in 
 
 export const transports: Transport[] = [
   {
+    name: "mesh",
+    supports: ({ player, live, mode }) => mode.kind === "live" && player.sharing.wanted(live) && hasMediaSource(),
+    async load() {
+      const [{ HlsSource }, { Mesh }] = await Promise.all([import("./hls.ts"), import("../mesh/loader.ts")]);
+      if (!HlsSource.supported) return undefined;
+      return ({ player: { video, sharing }, live, url, mode }, listener) => new HlsSource(video, url, mode, listener, new Mesh(live.mesh?.url ?? "", video, sharing.traffic));
+    },
+  },
+  {
     name: "whep",
     // Audio alone uses HLS, which is cheap for the server and leaves the connection to a viewer.
     supports: ({ player, live, mode }) => mode.kind === "live" && !!live.whepUrl && !!live.videoCodec && !player.audioOnly && "RTCPeerConnection" in window,

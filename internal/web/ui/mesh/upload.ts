@@ -1,0 +1,52 @@
+// Measures how many children the uplink can serve, from the time that parts take to be acknowledged.
+import type { Transfer } from "./link.ts";
+import { maxSlots, trees } from "./wire.ts";
+
+/** A slower transfer counts as late. In ms. */
+export const ackTimeout = 400;
+const minSamples = 6;
+/** After a decrease, before slots may increase again. In ms. */
+const probeDelay = 30_000;
+/** Served per report interval. */
+const maxPulls = 6;
+
+export class Upload {
+  allowed = false;
+  private slots = trees;
+  private samples = 0;
+  private late = 0;
+  private pulls = 0;
+  private probeAt = 0;
+
+  /** Counts a transfer that was acknowledged or has timed out, unless it was counted before. */
+  sample(now: number, transfer: Transfer): boolean {
+    if (transfer.sentAt === undefined || transfer.sampled) return false;
+    transfer.sampled = true;
+    this.samples++;
+    if (now - transfer.sentAt > ackTimeout) this.late++;
+    return true;
+  }
+
+  admitPull(): boolean {
+    this.pulls++;
+    return this.allowed && this.pulls <= Math.min(this.slots, maxPulls);
+  }
+
+  /** Ends a report interval and returns the slots to offer, given the number in use. */
+  adjust(now: number, used: number): number {
+    this.pulls = 0;
+    if (!this.allowed) return 0;
+    if (this.samples >= minSamples || this.late >= minSamples / 2) {
+      if (this.late * 5 > this.samples * 2) {
+        this.slots = Math.floor((Math.min(this.slots, used) * 2) / 3);
+        this.probeAt = now + probeDelay;
+      } else if (this.late * 6 <= this.samples && now >= this.probeAt) {
+        this.slots = Math.min(Math.max(this.slots, used + 2), maxSlots);
+      }
+      this.samples = 0;
+      this.late = 0;
+    }
+    if (now >= this.probeAt) this.slots = Math.max(this.slots, 1);
+    return this.slots;
+  }
+}
