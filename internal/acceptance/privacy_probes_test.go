@@ -37,6 +37,7 @@ var mediaProbes = []mediaProbe{
 	{name: "live hashes", live: true, run: probeIndex("segments-sha256.json")},
 	{name: "parts", live: true, run: probeListed("main.m3u8", partFile)},
 	{name: "audio parts", live: true, run: probeListed("audio.m3u8", partFile)},
+	{name: "WHEP", live: true, run: probeWHEP},
 	{name: "DVR segments", live: true, run: probeListed("dvr-main.m3u8", segmentFile)},
 	{name: "unlisted parts and segments", replay: true, run: probeKnownFiles},
 	{name: "replay playlist", replay: true, run: probeIndex("{uuid}-main.m3u8")},

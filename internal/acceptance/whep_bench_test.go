@@ -23,12 +23,24 @@ import (
 
 var whepDuration = flag.Duration("whep", 30*time.Second, "how long each WHEP benchmark measures")
 
+// watchAudioLag records, in ms, how far audio playout is behind video according to the browser.
+const watchAudioLag = `{
+	window.audioLags = [];
+	const getStats = RTCPeerConnection.prototype.getStats;
+	RTCPeerConnection.prototype.getStats = async function () {
+		const report = await getStats.call(this), at = {};
+		report.forEach(s => { if (s.type === 'inbound-rtp') at[s.kind] = s.estimatedPlayoutTimestamp; });
+		if (at.video && at.audio) audioLags.push(at.video - at.audio);
+		return report;
+	};
+}`
+
 // TestWHEPPainted measures from sending a frame over RTMP to Chromium painting it.
 func TestWHEPPainted(t *testing.T) {
 	if !testenv.Bench() {
 		t.Skip("runs in make bench")
 	}
-	const settle = 8 * time.Second // the browser synchronizes audio and video gradually
+	const settle = 15 * time.Second // the browser synchronizes audio and video gradually
 	numbered := paint.Clip(t, *whepDuration+settle+15*time.Second, rate, 2*rate)
 	b := browser.Start(t, browser.WithoutMDNS)
 	for name, clip := range map[string]*encoder.Clip{"with audio": numbered, "video only": numbered.Only(encoder.Video)} {
@@ -39,6 +51,7 @@ func TestWHEPPainted(t *testing.T) {
 			openWHEP(t, p, h.node.URL("/w/stage"))
 			h.passes(settle)
 			paint.Watch(p)
+			p.Do(watchAudioLag)
 			h.passes(*whepDuration)
 			delays := sent.delays(paint.Read(p))
 			if len(delays) == 0 || !browser.Eval[bool](p, `!!(`+playsWHEP+`)`) {
@@ -46,6 +59,10 @@ func TestWHEPPainted(t *testing.T) {
 			}
 			t.Logf("%d frames painted, p95 %v; the page shows %q", len(delays), ms(paint.Percentile(delays, 95)),
 				browser.Eval[string](p, `document.querySelector('#delay').textContent`))
+			if clip.Has(encoder.Audio) {
+				lag := time.Duration(browser.Eval[float64](p, `audioLags.sort((a, b) => a - b)[audioLags.length >> 1]`)) * time.Millisecond
+				testenv.Within(t, "the offset between audio and video (median)", lag.Abs(), 60*time.Millisecond)
+			}
 			testenv.Within(t, "sent to painted (median)", paint.Percentile(delays, 50), 200*time.Millisecond)
 		})
 	}
@@ -102,8 +119,8 @@ func anonMemory(t *testing.T, pid int) float64 {
 // measureWHEP returns the percentage of a core, including child processes, and MiB per viewer.
 func measureWHEP(t *testing.T, pid int, url string, audio bool) (cpu, memory float64) {
 	const viewers = 50
+	before := anonMemory(t, pid) // the stream has only just started, so its memory counts too
 	time.Sleep(4 * time.Second)
-	before := anonMemory(t, pid)
 	var clients []*whepclient.Client
 	for range viewers {
 		c, err := whepclient.Dial(t.Context(), url, whepclient.Options{NoAudio: !audio, Discard: true})

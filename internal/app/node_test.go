@@ -19,7 +19,7 @@ import (
 // allFeatures turns on clustering, HTTPS, HTTP/3 and federation.
 var allFeatures = []string{
 	"--cluster.listen", "127.0.0.1:0", "--https", "127.0.0.1:0", "--http3", "--tls.local-ca", "--tls.hosts", "127.0.0.1",
-	"--public-url", "https://127.0.0.1:8443", "--federation.private", "127.0.0.0/8",
+	"--public-url", "https://127.0.0.1:8443", "--federation.private", "127.0.0.0/8", "--webrtc", "127.0.0.1:0",
 }
 
 func status(t *testing.T, url string) int {
@@ -37,7 +37,7 @@ func TestNodeWithAllFeatures(t *testing.T) {
 	n := apptest.Start(t, apptest.Config(t, allFeatures...))
 	defer n.Stop()
 	golden.Grows(t, "routes.golden", n.Patterns())
-	want := []string{"rtmp", "running broadcasts", "http3", "https", "http", "federation", "tracker"}
+	want := []string{"rtmp", "running broadcasts", "http3", "https", "http", "federation", "tracker", "whep"}
 	if got := n.StopOrder(); !slices.Equal(got, want) {
 		t.Errorf("stop order is %q, want %q", got, want)
 	}

@@ -122,7 +122,7 @@ function showDelay(): void {
   const p = player.phase === "playing" && !video.paused ? player.position() : undefined;
   const delay = find("#delay");
   delay.hidden = !p || p.delay > 30;
-  if (p) say(delay, "watch.delay", { seconds: number(p.delay, 1) });
+  if (p) say(delay, "watch.delay", { seconds: number(Math.max(0.1, p.delay), 1) });
 }
 
 player.onChange(() => {

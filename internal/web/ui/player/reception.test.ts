@@ -2,12 +2,29 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Counters, interval, Reception } from "./reception.ts";
 
-const healthy = { transportBytes: 1100, mediaBytes: 1000, videoBytes: 900, frames: 8, bufferTime: 0.8, decodeTime: 0.08 };
+const healthy = {
+  transportBytes: 1100,
+  mediaBytes: 1000,
+  videoBytes: 900,
+  frames: 8,
+  bufferTime: 0.8,
+  decodeTime: 0.08,
+};
 
 /** Each phase gives a duration in seconds and the growth of the counters per reading. */
 function receive(...phases: [number, Partial<Counters>][]): Reception {
   const reception = new Reception();
-  const c: Counters = { transportBytes: 0, mediaBytes: 0, videoBytes: 0, frames: 0, bufferTime: 0, decodeTime: 0, frozenTime: 0, nacks: 0, roundTrip: 0.04 };
+  const c: Counters = {
+    transportBytes: 0,
+    mediaBytes: 0,
+    videoBytes: 0,
+    frames: 0,
+    bufferTime: 0,
+    decodeTime: 0,
+    frozenTime: 0,
+    nacks: 0,
+    roundTrip: 0.04,
+  };
   for (const [seconds, growth] of phases) {
     for (let t = 0; t < seconds; t += interval) {
       for (const [name, n] of Object.entries(growth)) c[name as keyof Counters] += n;

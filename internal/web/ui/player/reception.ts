@@ -21,7 +21,7 @@ export interface Counters {
 export const interval = 0.25;
 
 const stallTimeout = 1.25;
-const failureTimeout = 2;
+const failureTimeout = 1.75;
 /** Packet loss may freeze the video for maxFrozen seconds within this many. */
 const history = 15;
 const maxFrozen = 3;
@@ -58,10 +58,12 @@ export class Reception {
 
   /** Why another transport should be used, if it should. */
   get failure(): string | undefined {
-    if (this.idle("transportBytes", failureTimeout) && this.idle("mediaBytes", failureTimeout)) return "connection lost";
+    if (this.idle("transportBytes", failureTimeout) && this.idle("mediaBytes", failureTimeout))
+      return "connection lost";
     if (this.undecoded >= failureTimeout) return "no decodable video";
     // A disconnected encoder freezes the video too, but without a stream of retransmission requests.
-    if (this.growth("frozenTime", history) > maxFrozen && this.growth("nacks", history) > history) return "too much packet loss";
+    if (this.growth("frozenTime", history) > maxFrozen && this.growth("nacks", history) > history)
+      return "too much packet loss";
     return undefined;
   }
 

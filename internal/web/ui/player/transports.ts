@@ -37,7 +37,8 @@ export const transports: Transport[] = [
   {
     name: "whep",
     // Audio alone uses HLS, which is cheap for the server and leaves the connection to a viewer.
-    supports: ({ player, live, mode }) => mode.kind === "live" && !!live.whepUrl && !!live.videoCodec && !player.audioOnly && "RTCPeerConnection" in window,
+    supports: ({ player, live, mode }) =>
+      mode.kind === "live" && !!live.whepUrl && !!live.videoCodec && !player.audioOnly && "RTCPeerConnection" in window,
     async load() {
       const { WhepSource } = await import("./whep.ts");
       return ({ player, live }, listener) => new WhepSource(player.video, live.whepUrl ?? "", listener);
@@ -80,7 +81,10 @@ export async function findPlaylist(path: string, servers: string[]): Promise<str
     if (!(await fetch(url, { signal: done.signal, cache: "no-store" })).ok) throw new Error("playlist unavailable");
     return url;
   };
-  const url = await Promise.any([probe(path, 0), ...servers.map((s) => probe(new URL(path, s).href, ownHeadStart))]).catch(() => path);
+  const url = await Promise.any([
+    probe(path, 0),
+    ...servers.map((s) => probe(new URL(path, s).href, ownHeadStart)),
+  ]).catch(() => path);
   clearTimeout(timer);
   done.abort();
   return url;

@@ -2,11 +2,17 @@
 import { type Counters, interval, Reception } from "./reception.ts";
 import type { Position, Source, SourceListener } from "./source.ts";
 
-/** Leaves HLS a second to start within 3 s. In ms. */
-const connectTimeout = 2000;
+/** Leaves HLS over a second to start within 3 s. In ms. */
+const connectTimeout = 1800;
 
 /** A player that stays paused gives up its connection after this long. In s. */
 const pauseTimeout = 10;
+
+/**
+ * Converted audio plays at least this much later than video could. The browser would find that out
+ * itself, but only after several seconds out of sync. In ms.
+ */
+const audioDelay = 150;
 
 export class WhepSource implements Source {
   readonly way = "whep";
@@ -26,9 +32,13 @@ export class WhepSource implements Source {
   ) {
     const { pc } = this;
     const { signal } = this.closed;
-    const stream = new MediaStream([pc.addTransceiver("video", { direction: "recvonly" }).receiver.track]);
+    const { receiver } = pc.addTransceiver("video", { direction: "recvonly" });
+    const stream = new MediaStream([receiver.track]);
     pc.addTransceiver("audio", { direction: "recvonly" });
-    pc.ontrack = ({ track }) => stream.addTrack(track);
+    pc.ontrack = ({ track }) => {
+      stream.addTrack(track);
+      if (track.kind === "audio") receiver.jitterBufferTarget = audioDelay;
+    };
     pc.onconnectionstatechange = () => {
       if (pc.connectionState !== "connected") return;
       pc.onconnectionstatechange = null;
@@ -56,7 +66,8 @@ export class WhepSource implements Source {
     this.suspended = true;
     clearTimeout(this.timer);
     // Closing an established connection already ends the session on the server.
-    if (this.session && this.pc.onconnectionstatechange) fetch(this.session, { method: "DELETE", keepalive: true }).catch(() => undefined);
+    if (this.session && this.pc.onconnectionstatechange)
+      fetch(this.session, { method: "DELETE", keepalive: true }).catch(() => undefined);
     this.session = undefined;
     this.pc.close();
   }
@@ -114,7 +125,17 @@ export class WhepSource implements Source {
 }
 
 function countersOf(report: RTCStatsReport): Counters {
-  const c: Counters = { transportBytes: 0, mediaBytes: 0, videoBytes: 0, frames: 0, bufferTime: 0, decodeTime: 0, frozenTime: 0, nacks: 0, roundTrip: 0 };
+  const c: Counters = {
+    transportBytes: 0,
+    mediaBytes: 0,
+    videoBytes: 0,
+    frames: 0,
+    bufferTime: 0,
+    decodeTime: 0,
+    frozenTime: 0,
+    nacks: 0,
+    roundTrip: 0,
+  };
   report.forEach((stats: RTCStats) => {
     if (stats.type === "candidate-pair") {
       const pair = stats as RTCIceCandidatePairStats;

@@ -1,0 +1,54 @@
+package acceptance
+
+import (
+	"errors"
+	"net/http"
+	"testing"
+	"time"
+
+	"shoal/internal/live/encoder"
+	"shoal/internal/testkit/whepclient"
+)
+
+func probeWHEP(c *probeClient) (found []*modelBroadcast) {
+	client, err := whepclient.Dial(c.t.Context(), c.node.URL("/whep/"+c.video.uuid+c.query), whepclient.Options{NoAudio: true})
+	if e, ok := errors.AsType[*whepclient.StatusError](err); ok && (e.Status == http.StatusForbidden || e.Status == http.StatusNotFound) {
+		return nil
+	}
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	defer client.Close()
+	// A stream that has lost its encoder accepts the session but may send nothing.
+	for deadline := time.Now().Add(3 * time.Second); len(found) == 0 && !client.Closed() && time.Now().Before(deadline); {
+		time.Sleep(5 * time.Millisecond)
+		found = c.watermarks(client.Video.H264())
+	}
+	return found
+}
+
+// TestWHEPMadePrivate checks that sessions sharing one stream keep their own access rights.
+func TestWHEPMadePrivate(t *testing.T) {
+	parallel(t, 3*time.Second)
+	h := newHouse(t, whepOptions())
+	v, in := h.makes("Rehearsal", nil)
+	runPublisher(t, &encoder.Publisher{URL: in.address(), Source: clip(t, "25 small").Loop()})
+	h.watchable(v.UUID)
+	watch := func(token string) *whepclient.Client {
+		c, err := whepclient.Dial(soon(t), h.node.URL("/whep/"+v.UUID), whepclient.Options{NoAudio: true, Token: token})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(c.Close)
+		h.until("video arrives", func() bool { return c.Video.Bytes.Load() > 0 })
+		return c
+	}
+	anonymous := watch("")
+	h.does(http.MethodPut, "/api/v1/videos/"+v.UUID, map[string]any{"privacy": 3}, nil)
+	var token struct{ Files struct{ Token string } }
+	h.does(http.MethodPost, "/api/v1/videos/"+v.UUID+"/token", nil, &token)
+	owner := watch(token.Files.Token)
+	h.until("the anonymous viewer is disconnected", anonymous.Closed)
+	received := owner.Video.Bytes.Load()
+	h.until("the owner keeps watching", func() bool { return owner.Video.Bytes.Load() > received })
+}
