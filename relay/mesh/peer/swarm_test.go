@@ -80,6 +80,9 @@ func TestSwarm(t *testing.T) {
 		if p.leave(); p.left.IsZero() {
 			p.left = end
 		}
+		if len(p.parts) == 0 {
+			t.Fatal("a peer received nothing")
+		}
 		m.replay(p)
 	}
 
@@ -134,23 +137,24 @@ type measurement struct {
 	latencies []time.Duration
 }
 
-// replay models playback from a peer's arrival times. The player keeps the browser's distance from
-// the live edge, waits for every late part, and never catches up.
+// replay models playback from a peer's arrival times. Like the browser, the player waits for a late
+// part and then plays 10% faster until it is back at its target. A lost part counts as a stall.
 func (m *measurement) replay(p *player) {
 	const partDuration = 200 * time.Millisecond
+	var behind time.Duration
 	due := p.parts[p.first].sent.Add(partDuration + scheduler.PlayoutDelay)
-	for seq := p.first; due.Before(p.left); seq++ {
-		a, arrived := p.parts[seq]
-		if !arrived {
-			a.at = p.left
-		}
-		wait := max(0, a.at.Sub(due))
-		if due = due.Add(wait); due.After(m.from) {
+	for seq := p.first; due.Before(p.left); seq, due = seq+1, due.Add(partDuration) {
+		switch a, arrived := p.parts[seq]; {
+		case due.Before(m.from):
+		case !arrived:
+			m.stalled += partDuration
+		default:
+			wait := max(0, a.at.Sub(due)-behind)
 			m.bytes += int64(a.size)
 			m.stalled += wait
-			m.latencies = append(m.latencies, due.Sub(a.sent))
+			m.latencies = append(m.latencies, due.Sub(a.sent)+behind+wait)
+			behind = max(0, behind+wait-partDuration/11)
 		}
-		due = due.Add(partDuration)
 	}
 }
 
