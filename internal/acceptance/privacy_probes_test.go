@@ -31,6 +31,7 @@ type probeFunc func(*probeClient) []*modelBroadcast
 // plays c.video from c.node without credentials and passes the received frames to c.watermarks.
 var mediaProbes = []mediaProbe{
 	{name: "LL-HLS playlist", live: true, run: probeIndex("main.m3u8")},
+	{name: "mesh", live: true, run: probeMesh},
 	{name: "audio playlist", live: true, run: probeIndex("audio.m3u8")},
 	{name: "classic playlist", live: true, run: probeIndex("classic-main.m3u8")},
 	{name: "DVR playlist", live: true, run: probeIndex("dvr-main.m3u8")},
@@ -137,16 +138,18 @@ func probeListed(playlist string, kind *regexp.Regexp) probeFunc {
 
 // probeIndex finds the broadcasts whose files a playlist or a hash list names.
 func probeIndex(path string) probeFunc {
-	return func(c *probeClient) (found []*modelBroadcast) {
-		for _, m := range fileEpoch.FindAllSubmatch(c.get(path, ""), -1) {
-			for _, b := range c.video.broadcasts {
-				if slices.Contains(b.epochs, string(m[1])) {
-					found = append(found, b)
-				}
+	return func(c *probeClient) []*modelBroadcast { return c.namedIn(c.get(path, "")) }
+}
+
+func (c *probeClient) namedIn(index []byte) (found []*modelBroadcast) {
+	for _, m := range fileEpoch.FindAllSubmatch(index, -1) {
+		for _, b := range c.video.broadcasts {
+			if slices.Contains(b.epochs, string(m[1])) {
+				found = append(found, b)
 			}
 		}
-		return slices.Compact(found)
 	}
+	return slices.Compact(found)
 }
 
 // probeKnownFiles requests files without consulting a playlist: their names are easy to guess.

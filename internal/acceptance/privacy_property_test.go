@@ -66,6 +66,7 @@ func newPrivacyRun(t *testing.T, seed uint64) *privacyRun {
 	}
 	r.cluster.unite()
 	r.owner = enter(t, r.cluster.nodes[0])
+	r.owner.viewersShare()
 	r.cluster.same()
 	return r
 }

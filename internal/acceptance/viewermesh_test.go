@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gorilla/websocket"
+
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/browser/paint"
 	testnet "shoal/internal/testkit/net"
@@ -118,4 +120,17 @@ func TestMeshBrowsers(t *testing.T) {
 	}
 	slices.Sort(delays)
 	testenv.Within(t, "painting a frame (95th percentile)", paint.Percentile(delays, 95), 3*time.Second)
+}
+
+// probeMesh joins a swarm, whose first message holds the playlist.
+func probeMesh(c *probeClient) []*modelBroadcast {
+	dialer := websocket.Dialer{Subprotocols: []string{"shoal-mesh-1"}}
+	conn, _, err := dialer.DialContext(soon(c.t), "ws://"+c.node.HTTP+"/mesh/"+c.video.uuid+"/main"+c.query, nil)
+	if err != nil {
+		return nil
+	}
+	defer conn.Close()
+	_ = conn.SetReadDeadline(time.Now().Add(patience))
+	_, message, _ := conn.ReadMessage()
+	return c.namedIn(message)
 }
