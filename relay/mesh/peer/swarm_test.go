@@ -98,7 +98,7 @@ func TestSwarm(t *testing.T) {
 
 func swarmClip(t *testing.T) *encoder.Clip {
 	flv, err := exec.Command(testenv.Program(t, "ffmpeg"), strings.Fields("-v error -f lavfi -i testsrc2=size=320x180:rate=25 -t 10 "+
-		"-c:v libx264 -preset ultrafast -tune zerolatency -b:v 500k -maxrate 500k -bufsize 500k -g 50 -f flv -")...).Output()
+		"-c:v libx264 -preset ultrafast -tune zerolatency -b:v 400k -maxrate 400k -bufsize 400k -g 50 -f flv -")...).Output()
 	check(t, err)
 	clip, err := encoder.LoadFLV(bytes.NewReader(flv))
 	check(t, err)

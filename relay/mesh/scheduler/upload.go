@@ -10,8 +10,12 @@ const (
 	initialSlots = wire.Trees
 	ackTimeout   = 400 * time.Millisecond // a slower transfer counts as late
 	minSamples   = 6
-	probeDelay   = 30 * time.Second // after a decrease, before slots may increase again
-	maxPulls     = 6                // served per report interval
+	maxPulls     = 6 // served per report interval
+
+	// Slots cannot grow for a while after they shrink. This delay doubles on each failure and halves
+	// on each success.
+	minProbeDelay = 8 * time.Second
+	maxProbeDelay = time.Minute
 )
 
 // upload measures how many children the uplink can serve, from the time that parts take to be
@@ -22,6 +26,7 @@ type upload struct {
 	samples, late int
 	pulls         int
 	probeAt       time.Duration
+	probeDelay    time.Duration
 }
 
 // sample counts a transfer that was acknowledged or has timed out, unless it was counted before.
@@ -50,9 +55,10 @@ func (u *upload) adjust(now time.Duration, used int) int {
 	}
 	if u.samples >= minSamples || u.late >= minSamples/2 {
 		if u.late*5 > u.samples*2 {
-			u.slots, u.probeAt = min(u.slots, used)*2/3, now+probeDelay
+			u.probeDelay = min(max(2*u.probeDelay, minProbeDelay), maxProbeDelay)
+			u.slots, u.probeAt = min(u.slots, used)*2/3, now+u.probeDelay
 		} else if u.late*6 <= u.samples && now >= u.probeAt {
-			u.slots = min(max(u.slots, used+2), wire.MaxSlots)
+			u.slots, u.probeDelay = min(max(u.slots, used+2), wire.MaxSlots), u.probeDelay/2
 		}
 		u.samples, u.late = 0, 0
 	}

@@ -6,7 +6,8 @@ import { maxSlots, trees } from "./wire.ts";
 export const ackTimeout = 400;
 const minSamples = 6;
 /** After a decrease, before slots may increase again. In ms. */
-const probeDelay = 30_000;
+const minProbeDelay = 8000;
+const maxProbeDelay = 60_000;
 /** Served per report interval. */
 const maxPulls = 6;
 
@@ -17,6 +18,7 @@ export class Upload {
   private late = 0;
   private pulls = 0;
   private probeAt = 0;
+  private probeDelay = 0;
 
   /** Counts a transfer that was acknowledged or has timed out, unless it was counted before. */
   sample(now: number, transfer: Transfer): boolean {
@@ -39,9 +41,11 @@ export class Upload {
     if (this.samples >= minSamples || this.late >= minSamples / 2) {
       if (this.late * 5 > this.samples * 2) {
         this.slots = Math.floor((Math.min(this.slots, used) * 2) / 3);
-        this.probeAt = now + probeDelay;
+        this.probeDelay = Math.min(Math.max(2 * this.probeDelay, minProbeDelay), maxProbeDelay);
+        this.probeAt = now + this.probeDelay;
       } else if (this.late * 6 <= this.samples && now >= this.probeAt) {
         this.slots = Math.min(Math.max(this.slots, used + 2), maxSlots);
+        this.probeDelay /= 2;
       }
       this.samples = 0;
       this.late = 0;
