@@ -194,6 +194,7 @@ func TestWHEPNodeLoss(t *testing.T) {
 			h := enter(t, c.nodes[0])
 			runPublisher(t, &encoder.Publisher{URL: h.node.Publish("stage"), Source: clip(t, "25 small").Loop()})
 			p := browser.Start(t, browser.WithoutMDNS).Open(t, smallWindow)
+			h.watchable(h.node.ID("stage"))
 			openWHEP(t, p, c.nodes[2].URL("/w/stage"))
 			awaitDelivery(h, h.node.ID("stage"), 0, 1)
 			began := time.Now()

@@ -72,7 +72,7 @@ export class Panel {
     if (video.videoWidth > 0) this.text("stats.picture", `${video.videoWidth} × ${video.videoHeight}${live?.frameRate ? ` · ${fps(live.frameRate, live.frameRate % 1 ? 2 : 0)}` : ""}`);
     const rate = player.meter.rate() || live?.bitrate || 0;
     if (rate > 0) this.text("stats.bitrate", `${number(rate / 1e6, 2)} Mbit/s`);
-    if (live) this.text("stats.codecs", [live.videoCodec, live.audioCodec].filter(Boolean).join(" · "));
+    if (live) this.text("stats.codecs", [live.videoCodec, live.audioCodec && player.way === "whep" ? "Opus" : live.audioCodec].filter(Boolean).join(" · "));
     if (player.way) this.set("stats.way", `stats.way.${player.way}`);
     const { peers, loaded, fromPeers, uploaded } = player.sharing.traffic;
     if (loaded > 0) {

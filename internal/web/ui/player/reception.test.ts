@@ -47,6 +47,6 @@ test("a disconnected encoder is a stall, not a failure", () => {
 test("a broken connection fails", () => {
   assert.equal(receive([5, healthy], [2, {}]).failure, "connection lost");
   assert.equal(receive([5, healthy], [2, { ...healthy, frames: 0 }]).failure, "no decodable video");
-  assert.equal(receive([2, { transportBytes: 50 }]).failure, "no decodable video");
+  assert.equal(receive([2.5, { transportBytes: 50 }]).failure, "no decodable video");
   assert.equal(receive([10, { ...healthy, frozenTime: 0.1, nacks: 5 }]).failure, "too much packet loss");
 });

@@ -31,14 +31,19 @@ export const transports: Transport[] = [
     async load() {
       const [{ HlsSource }, { Mesh }] = await Promise.all([import("./hls.ts"), import("../mesh/loader.ts")]);
       if (!HlsSource.supported) return undefined;
-      return ({ player: { video, sharing }, live, url, mode }, listener) => new HlsSource(video, url, mode, listener, new Mesh(live.mesh?.url ?? "", video, sharing.traffic));
+      return ({ player: { video, sharing }, live, url, mode }, listener) =>
+        new HlsSource(video, url, mode, listener, new Mesh(live.mesh?.url ?? "", video, sharing.traffic));
     },
   },
   {
     name: "whep",
     // Audio alone uses HLS, which is cheap for the server and leaves the connection to a viewer.
     supports: ({ player, live, mode }) =>
-      mode.kind === "live" && !!live.whepUrl && !!live.videoCodec && !player.audioOnly && "RTCPeerConnection" in window,
+      mode.kind === "live" &&
+      !!live.whepUrl &&
+      (!!live.videoCodec || !live.audioCodec) &&
+      !player.audioOnly &&
+      "RTCPeerConnection" in window,
     async load() {
       const { WhepSource } = await import("./whep.ts");
       return ({ player, live }, listener) => new WhepSource(player.video, live.whepUrl ?? "", listener);
