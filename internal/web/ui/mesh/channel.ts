@@ -32,7 +32,8 @@ export class Channel {
     this.channel.onopen = () => this.listener?.opened();
     this.channel.onclose = () => this.fail();
     // A text message becomes an empty frame, which is malformed.
-    this.channel.onmessage = ({ data }) => this.listener?.received(data instanceof ArrayBuffer ? new Uint8Array(data) : new Uint8Array());
+    this.channel.onmessage = ({ data }) =>
+      this.listener?.received(data instanceof ArrayBuffer ? new Uint8Array(data) : new Uint8Array());
     if (offers) this.describe().catch(() => this.fail());
   }
 

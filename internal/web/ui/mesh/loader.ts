@@ -1,5 +1,14 @@
 // Loaders for hls.js that answer from the mesh where they can, and over HTTP otherwise.
-import type { FragmentLoaderContext, HlsConfig, Loader, LoaderCallbacks, LoaderConfiguration, LoaderContext, LoaderStats, PlaylistLoaderContext } from "hls.js";
+import type {
+  FragmentLoaderContext,
+  HlsConfig,
+  Loader,
+  LoaderCallbacks,
+  LoaderConfiguration,
+  LoaderContext,
+  LoaderStats,
+  PlaylistLoaderContext,
+} from "hls.js";
 import { playoutDelay } from "./scheduler.ts";
 import { Session } from "./session.ts";
 import type { Traffic } from "./sharing.ts";
@@ -10,6 +19,8 @@ const urgent = 0.4;
 const partTimeout = 3000;
 /** Between two attempts to join; up to twice as long at random. In ms. */
 const rejoinDelay = 5000;
+/** A player that loads only whole segments for this long has left the live edge. In ms. */
+const edgeTimeout = 10_000;
 
 type Answer = { data: string | ArrayBuffer } | "wait" | "http";
 
@@ -21,6 +32,7 @@ export class Mesh {
   private session: Session | undefined;
   private rendition = "";
   private joinAt = 0;
+  private lastPartAt = performance.now();
 
   constructor(
     private readonly path: string,
@@ -58,11 +70,19 @@ export class Mesh {
   private playlist({ type, url, deliveryDirectives }: PlaylistLoaderContext): Answer {
     const session = type === "level" ? this.join(url) : undefined;
     if (!session || session.closed || !session.playlist.fresh(performance.now())) return "http";
-    return session.playlist.has(deliveryDirectives?.msn, deliveryDirectives?.part) ? { data: session.playlist.text } : "wait";
+    return session.playlist.has(deliveryDirectives?.msn, deliveryDirectives?.part)
+      ? { data: session.playlist.text }
+      : "wait";
   }
 
-  private part({ url, part }: FragmentLoaderContext, waited: number): Answer {
+  private part({ url, frag, part }: FragmentLoaderContext, waited: number): Answer {
     const { session } = this;
+    const now = performance.now();
+    if (part) this.lastPartAt = now;
+    else if (frag.sn !== "initSegment" && now - this.lastPartAt > edgeTimeout) {
+      session?.close(); // staying would download everything twice
+      this.joinAt = now + rejoinDelay;
+    }
     const entry = session?.parts.get(fileName(url));
     if (!session || !entry || !part) return "http";
     if (entry.data) {
@@ -80,7 +100,12 @@ function fileName(url: string): string {
 }
 
 /** Builds a loader that calls answer again whenever the functions in waiting are called. */
-function loaderClass<C extends LoaderContext>(waiting: Set<() => void>, answer: (context: C, waited: number) => Answer): new (config: HlsConfig) => Loader<C> {
+function loaderClass<C extends LoaderContext>(
+  waiting: Set<() => void>,
+  answer: (context: C, waited: number) => Answer,
+): new (
+  config: HlsConfig,
+) => Loader<C> {
   return class {
     context: C | null = null;
     readonly stats: LoaderStats;

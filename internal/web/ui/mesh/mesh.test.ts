@@ -6,7 +6,8 @@ import { Scheduler } from "./scheduler.ts";
 import { mayUpload } from "./sharing.ts";
 import { applyPatch, type Bytes, encodeFrame, hash, kinds, parseFrame, split } from "./wire.ts";
 
-const vectors = (name: string) => readFileSync(`${process.env["SHOAL_UI"]}/../../../relay/mesh/testdata/${name}`, "utf8");
+const { SHOAL_UI } = process.env;
+const vectors = (name: string) => readFileSync(`${SHOAL_UI}/../../../relay/mesh/testdata/${name}`, "utf8");
 const fromHex = (hex: string) => new Uint8Array(Buffer.from(hex, "hex"));
 const content = (seq: number) => new Uint8Array(20_000).map((_, i) => (i + seq) % 251);
 
@@ -35,7 +36,8 @@ function recorded(log: string[]): Scheduler {
     send: (peer, bytes) => {
       const frame = parseFrame(bytes);
       assert.ok(frame);
-      if (frame.kind !== kinds.data || frame.index === 0) log.push(`${Object.keys(kinds)[frame.kind - 1]} ${peer} ${frame.seq}`);
+      if (frame.kind !== kinds.data || frame.index === 0)
+        log.push(`${Object.keys(kinds)[frame.kind - 1]} ${peer} ${frame.seq}`);
     },
     request: (r) => {
       if ("report" in r) log.push(`report ${r.report.slots} ${r.report.received}`);
@@ -128,6 +130,10 @@ test("possibly metered devices do not upload", () => {
     ["iPhone Mobile", 5, undefined, false],
     ["Macintosh", 5, undefined, false],
   ] as const) {
-    assert.equal(mayUpload({ userAgent, maxTouchPoints, connection }), want, `${userAgent} ${JSON.stringify(connection)}`);
+    assert.equal(
+      mayUpload({ userAgent, maxTouchPoints, connection }),
+      want,
+      `${userAgent} ${JSON.stringify(connection)}`,
+    );
   }
 });

@@ -64,7 +64,9 @@ export class Scheduler {
 
   setRoute(now: number, route: Position[]): void {
     this.route = route;
-    const neighbors = new Set(route.flatMap(({ parent, children = [] }) => (parent ? [parent, ...children] : children)).sort((a, b) => a - b));
+    const neighbors = new Set(
+      route.flatMap(({ parent, children = [] }) => (parent ? [parent, ...children] : children)).sort((a, b) => a - b),
+    );
     for (const link of this.links.values()) if (!neighbors.has(link.id)) this.remove(link);
     for (const peer of neighbors) {
       const reason = this.banned.get(peer);
@@ -135,7 +137,8 @@ export class Scheduler {
     for (const link of this.links.values()) {
       link.wasted = 0;
       if (!link.open && now - link.created >= connectTimeout) this.drop(link, "unreachable");
-      for (const transfer of link.transfers.values()) if (now - (transfer.sentAt ?? now) > ackTimeout) this.upload.sample(now, transfer);
+      for (const transfer of link.transfers.values())
+        if (now - (transfer.sentAt ?? now) > ackTimeout) this.upload.sample(now, transfer);
     }
     const used = this.route.flatMap(({ children = [] }) => children).length;
     this.host.request({ report: { slots: this.upload.adjust(now, used), received: this.received } });
@@ -177,7 +180,9 @@ export class Scheduler {
     if (now >= part.fetchAt) this.hurry(part.seq);
     else if (now >= part.fetchAt - pullLead && !part.pulling?.open) {
       const { children } = this.position(part);
-      const link = [...this.links.values()].find((l) => l.open && l !== part.parent && !children.includes(l.id) && !l.transfer(part.seq).asked);
+      const link = [...this.links.values()].find(
+        (l) => l.open && l !== part.parent && !children.includes(l.id) && !l.transfer(part.seq).asked,
+      );
       if (!link) return;
       part.pulling = link;
       link.transfer(part.seq).asked = true;

@@ -48,7 +48,8 @@ export interface Update {
 
 export type Reason = "unreachable" | "stalled" | "corrupt" | "malformed" | "flood";
 
-export type Request = { report: { slots: number; received: number } } | { drop: { peer: number; reason: Reason } } | { signal: Signal };
+export type Request =
+  { report: { slots: number; received: number } } | { drop: { peer: number; reason: Reason } } | { signal: Signal };
 
 export const kinds = { data: 1, ack: 2, pull: 3, miss: 4 } as const;
 export type ControlKind = (typeof kinds)["ack" | "pull" | "miss"];
@@ -102,9 +103,14 @@ export function parseFrame(bytes: Bytes): Frame | undefined {
   if (bytes.length < headerSize) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset);
   const [kind, seq] = [view.getUint8(0), view.getUint32(1)];
-  if ((kind === kinds.ack || kind === kinds.pull || kind === kinds.miss) && bytes.length === headerSize) return { kind, seq };
+  if ((kind === kinds.ack || kind === kinds.pull || kind === kinds.miss) && bytes.length === headerSize)
+    return { kind, seq };
   if (kind !== kinds.data || bytes.length <= dataHeaderSize) return undefined;
-  const [size, index, payload] = [view.getUint32(headerSize), view.getUint8(dataHeaderSize - 1), bytes.subarray(dataHeaderSize)];
+  const [size, index, payload] = [
+    view.getUint32(headerSize),
+    view.getUint8(dataHeaderSize - 1),
+    bytes.subarray(dataHeaderSize),
+  ];
   if (size > maxPartSize || payload.length !== Math.min(fragmentSize, size - index * fragmentSize)) return undefined;
   return { kind, seq, size, index, payload };
 }
