@@ -64,12 +64,13 @@ func statistic(name string) string {
 func TestMeshTwoTabs(t *testing.T) {
 	parallelHeavy(t, 20*time.Second)
 	m := newMeshSite(t, 4*time.Second)
-	first, second := m.watch(smallWindow), m.watch(browser.Look{Width: 700, Height: 500})
+	first, second := m.watch(smallWindow), m.watch(browser.Look{Width: 640, Height: 400})
 	if browser.Eval[bool](second, `isSecureContext`) {
 		t.Fatal("the origin is secure, so crypto.subtle is available")
 	}
 	second.Click(".control.stats")
 	second.Wait(unhurried, statistic("Received from peers")+" >= 10")
+	second.Do(`document.querySelector(".panel dl").scrollIntoView({block: "end"})`)
 	keepScreenshot(t, "mesh-statistics.png", second)
 	keepScreenshot(t, "mesh-switch.png", first)
 
@@ -89,7 +90,7 @@ func TestMeshBrowsers(t *testing.T) {
 	if !testenv.Bench() && !testenv.Soak() {
 		t.Skip("runs in make bench and make soak; TestMeshTwoTabs is the short form")
 	}
-	m := newMeshSite(t, 150*time.Second)
+	m := newMeshSite(t, 120*time.Second)
 	var pages []*browser.Page
 	for range 8 {
 		pages = append(pages, m.watch(smallWindow))
@@ -97,12 +98,15 @@ func TestMeshBrowsers(t *testing.T) {
 	awaitProgress(pages[7], 10)
 	before := m.nodeBytes.Load()
 	for _, p := range pages {
-		paint.Watch(p)
 		p.Do(`{
+			// Reading every frame of eight pages would saturate two cores, so sample two a second.
+			const video = document.querySelector('video'), request = video.requestVideoFrameCallback.bind(video);
+			video.requestVideoFrameCallback = callback => setTimeout(request, 500, callback);
 			const append = SourceBuffer.prototype.appendBuffer;
 			window.mediaBytes = 0;
 			SourceBuffer.prototype.appendBuffer = function (data) { mediaBytes += data.byteLength; append.call(this, data); };
 		}`)
+		paint.Watch(p)
 	}
 	time.Sleep(30 * time.Second)
 	var played float64
@@ -114,7 +118,7 @@ func TestMeshBrowsers(t *testing.T) {
 		delays, stalls = append(delays, m.sent.delays(seen)...), stalls+seen.Stalls
 	}
 	offload := 100 * (1 - float64(m.nodeBytes.Load()-before)/played)
-	t.Logf("offload %.1f%% of %.1f MB, %d frames painted, %d stalls", offload, played/1e6, len(delays), stalls)
+	t.Logf("offload %.1f%% of %.1f MB, %d frames sampled, %d stalls", offload, played/1e6, len(delays), stalls)
 	if len(delays) == 0 || offload <= 0 || testenv.Bench() && offload < 75 {
 		t.Fatal("want painted frames and an offload of at least 75%")
 	}

@@ -37,7 +37,7 @@ func TestNodeWithAllFeatures(t *testing.T) {
 	n := apptest.Start(t, apptest.Config(t, allFeatures...))
 	defer n.Stop()
 	golden.Grows(t, "routes.golden", n.Patterns())
-	want := []string{"rtmp", "running broadcasts", "http3", "https", "http", "federation", "tracker", "whep"}
+	want := []string{"rtmp", "running broadcasts", "http3", "https", "http", "federation", "mesh", "tracker", "whep"}
 	if got := n.StopOrder(); !slices.Equal(got, want) {
 		t.Errorf("stop order is %q, want %q", got, want)
 	}

@@ -1,0 +1,49 @@
+package peer
+
+import (
+	"testing"
+	"time"
+
+	"shoal/internal/live/encoder"
+	"shoal/internal/testkit/browser"
+	"shoal/internal/testkit/testenv"
+	"shoal/relay/mesh/wire"
+)
+
+// TestBrowser links the watch page with Go peers: a liar, an honest parent, and finally a child.
+func TestBrowser(t *testing.T) {
+	testenv.SoakOnly(t)
+	n := sharingNode(t, "stage")
+	clip, err := encoder.Demo()
+	check(t, err)
+	stop, playlist := publish(t, n, "stage", clip), n.HLS("stage", "main.m3u8")
+
+	liar := watch(t, playlist, true, wire.Corrupt)
+	page := browser.Start(t, browser.WithoutMDNS, "allow-loopback-in-peer-connection").Open(t, browser.Look{Width: 400, Height: 400})
+	page.Goto(n.URL("/w/stage"))
+	await(t, "the browser drops the liar", func() bool {
+		drops, _ := n.Metric(t.Context(), "shoal_mesh_dropped_links_total", "reason", "corrupt")
+		return drops > 0
+	})
+	liar.leave()
+
+	parent := watch(t, playlist, true, "")
+	page.Do(`Object.defineProperty(navigator.connection, 'saveData', {value: true, configurable: true})`)
+	page.Click(".control.stats")
+	page.Wait(time.Minute, `/Received from peers[1-9]/.test(document.querySelector('.panel').textContent)`)
+	parent.leave()
+
+	page.Do(`delete navigator.connection.saveData`)
+	child := watch(t, playlist, false, "")
+	awaitMore(t, "parts from the browser", &child.fromPeers)
+
+	stop()
+	check(t, n.AwaitState(soon(t), "stage", "interrupted"))
+	publish(t, n, "stage", clip)
+	page.Do(`window.playedTo = document.querySelector('video').currentTime`)
+	page.Wait(time.Minute, `document.querySelector('video').currentTime > playedTo + 6`)
+	awaitMore(t, "parts from the browser after the reconnect", &child.fromPeers)
+	for _, c := range page.Complaints() {
+		t.Errorf("page error: %s", c)
+	}
+}
