@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"shoal/cluster/internal/smalldisk"
 	"shoal/cluster/state"
+	"shoal/internal/testkit/smalldisk"
 )
 
 // onSmallDisk runs test on a fake clock, in a process of its own with a disk of the given size.

@@ -15,9 +15,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"shoal/cluster/internal/smalldisk"
 	"shoal/cluster/logstore"
 	"shoal/cluster/state"
+	"shoal/internal/testkit/smalldisk"
 )
 
 // apart checks that a node claims nothing and takes nothing.

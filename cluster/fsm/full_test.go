@@ -8,8 +8,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"shoal/cluster/internal/smalldisk"
 	"shoal/cluster/state"
+	"shoal/internal/testkit/smalldisk"
 )
 
 // large is a batch that needs room.

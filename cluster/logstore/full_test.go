@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"shoal/cluster/internal/smalldisk"
+	"shoal/internal/testkit/smalldisk"
 )
 
 func TestAFullDisk(t *testing.T) {
