@@ -143,6 +143,14 @@ func TestDrain(t *testing.T) {
 	})
 	refused()
 	stop = c.encode(1, "stage")
+	// The first broadcast's parts are withdrawn when the second starts, so the viewer joins after that.
+	c.await(ctx, "the second broadcast is listed", func() error {
+		_, playlist, err := c.nodes[2].Get(ctx, c.nodes[2].URL("/static/streaming-playlists/hls/"+c.id("stage")+"/main.m3u8"))
+		if err == nil && !strings.Contains(string(playlist), "main-2-") {
+			err = fmt.Errorf("playlist:\n%s", playlist)
+		}
+		return err
+	})
 	c.reach("it is seen again", 20*time.Second, func(top uint64, _ string) bool { return top >= 5 }, c.watch(2, "stage"))
 	stop()
 	if _, err := c.nodes[1].Shoal(ctx, "cluster", "remove", "n0"); err != nil {

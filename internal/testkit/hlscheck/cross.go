@@ -52,7 +52,9 @@ func (w *watch) reported(f *follower) {
 			}
 		case n == len(seen):
 			last := seen[n-1]
-			if r.part >= 0 && (r.segment > last.segment+1 || last.at.Sub(r.at) > w.opts.Tolerance) {
+			// The stream continues after the other follower has stopped, by up to a segment a second.
+			unseen := uint64(max(0, r.at.Sub(last.at)/time.Second))
+			if r.part >= 0 && (r.segment > last.segment+1+unseen || last.at.Sub(r.at) > w.opts.Tolerance) {
 				w.rec.fault(ruleReport, where, "it never was; the last was segment %d part %d", last.segment, last.part)
 			}
 			continue
