@@ -209,7 +209,7 @@ func TestMistakes(t *testing.T) {
 	}{
 		"a wrong secret key": {func(c *Config) { c.SecretKey = "another-secret-key" }, func(err error) bool { return errors.Is(err, ErrDenied) }},
 		"a wrong access key": {func(c *Config) { c.AccessKey = "another-access-key" }, func(err error) bool { return errors.Is(err, ErrDenied) }},
-		"bucket not found":     {func(c *Config) { c.Bucket = "another-bucket" }, func(err error) bool { return errors.Is(err, ErrNoBucket) }},
+		"bucket not found":   {func(c *Config) { c.Bucket = "another-bucket" }, func(err error) bool { return errors.Is(err, ErrNoBucket) }},
 		"no server":          {func(c *Config) { c.Endpoint = nobody }, func(err error) bool { return errors.As(err, &away) }},
 	} {
 		t.Run(name, func(t *testing.T) {
