@@ -37,6 +37,7 @@ var plainBinary, raceBinary = &sharedBinary{}, &sharedBinary{race: true}
 
 // Main runs the tests of a package that starts nodes; its TestMain calls it. What was built for them is removed.
 func Main(m *testing.M) int {
+	defer killOnInterrupt()()
 	defer func() {
 		_ = os.RemoveAll(plainBinary.dir)
 		_ = os.RemoveAll(raceBinary.dir)

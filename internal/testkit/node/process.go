@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"os"
 	"os/signal"
 	"sync"
@@ -14,7 +15,6 @@ var processes sync.Map
 // sessions (see "autogroup" in sched(7)), so a node's low-priority ffmpeg yields only to that
 // node, as it would on a board, and is not starved by other tests.
 func (n *Node) startProcess() error {
-	killOnInterrupt()
 	n.cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if err := n.cmd.Start(); err != nil {
 		return err
@@ -29,14 +29,16 @@ func (n *Node) startProcess() error {
 }
 
 // killOnInterrupt makes Ctrl-C end the nodes too, which are detached from the terminal.
-var killOnInterrupt = sync.OnceFunc(func() {
-	interrupted := make(chan os.Signal, 1)
-	signal.Notify(interrupted, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
-	go func() {
-		<-interrupted
+func killOnInterrupt() (stop func()) {
+	ctx, cancel := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
+	disarm := context.AfterFunc(ctx, func() {
 		for p := range processes.Range {
 			_ = p.(*os.Process).Kill() // it may have just exited
 		}
 		os.Exit(1)
-	}()
-})
+	})
+	return func() {
+		disarm()
+		cancel()
+	}
+}
