@@ -67,16 +67,22 @@ RACE := -race -gcflags=modernc.org/sqlite/lib=-race=false -gcflags=modernc.org/l
 
 # The slowest packages start first, so that none of them runs alone at the end.
 SLOWEST := ./federation/rest ./relay/hls ./cluster ./segmenter/recorder ./ingest/rtmp ./relay/vod
-PACKAGES = $$(go list $(if $(filter ./...,$(PKG)),$(SLOWEST)) $(PKG) | grep -vxE 'shoal/internal/(acceptance|web)')
 
-.PHONY: test test-stages test-binaries test-web test-go test-browser test-acceptance
+# These packages compute a lot and share nothing between goroutines. The race detector would only
+# slow them down, so it runs on them only if PKG names them.
+SEQUENTIAL := segmenter/cutter ingest/normalize federation/activitypub tracker/swarm \
+	internal/catalog/playlists internal/catalog/remarks internal/archtest internal/tools/notices
+NOT_RACED := internal/acceptance internal/web $(SEQUENTIAL)
+PACKAGES = $(if $(filter ./...,$(PKG)),$$(go list $(SLOWEST) ./... | grep -vxF $(NOT_RACED:%=-e shoal/%)),$(PKG))
+
+.PHONY: test test-stages test-binaries test-web test-go test-sequential test-browser test-acceptance
 test: stage-test-stages ## install the prerequisites, then run the linters and all tests
 
 test-stages:
 	@$(MAKE) stage-deps
 	@$(MAKE) -j2 --output-sync=recurse stage-test-binaries stage-lint-web stage-test-web
 	@$(MAKE) stage-lint-go
-	@$(MAKE) -j2 stage-test-browser stage-test-go
+	@$(MAKE) -j2 stage-test-browser stage-test-go stage-test-sequential
 	@$(MAKE) stage-test-acceptance
 
 test-binaries:
@@ -91,6 +97,9 @@ test-web: deps ## run the web UI's unit tests
 # detector sleeps for a second when a process exits.
 test-go: deps test-binaries ## run the Go package tests with the race detector (PKG=./relay/...)
 	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GOTEST) $(RACE) -shuffle=on -p $$(($(CORES) + 2)) -timeout 15m $(PACKAGES)
+
+test-sequential: deps test-binaries ## run the Go package tests that need no race detector
+	$(GOTEST) -shuffle=on -p 1 $(SEQUENTIAL:%=./%)
 
 # These tests exercise TypeScript, so they run without the race detector.
 test-browser: deps test-binaries ## run the web UI's tests in Chromium
