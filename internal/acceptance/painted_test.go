@@ -121,7 +121,11 @@ func awaitPainted(p *browser.Page, n int) {
 // show loops a clip of numbered pictures, and waits until there is something to watch.
 func show(t *testing.T, length time.Duration) (*stage, *sendTimes) {
 	t.Helper()
-	pictures := paint.Clip(t, length, rate, 2*rate)
+	return showClip(t, paint.Clip(t, length, rate, 2*rate))
+}
+
+func showClip(t *testing.T, pictures *encoder.Clip) (*stage, *sendTimes) {
+	t.Helper()
 	s := &stage{t, node.Start(t, node.Options{Lives: []string{"stage"}}), "stage"}
 	sent := &sendTimes{at: map[int]time.Time{}}
 	pub := encoder.Publisher{URL: s.node.Publish(s.live), Source: pictures.Loop(), Sent: sent.note}

@@ -29,7 +29,8 @@ func newMeshSite(t *testing.T, length time.Duration) *meshSite {
 	m := &meshSite{}
 	m.browser = browser.Start(t, "host-resolver-rules=MAP shoal.test 127.0.0.1", "no-proxy-server",
 		"allow-loopback-in-peer-connection", browser.WithoutMDNS)
-	m.stage, m.sent = show(t, length)
+	const fps = 10 // even at this rate, eight pages take most of two cores
+	m.stage, m.sent = showClip(t, paint.Clip(t, length, fps, 2*fps))
 	(&house{T: t, node: m.node, Account: m.node.Root(soon(t))}).viewersShare()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
