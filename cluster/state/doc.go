@@ -11,7 +11,7 @@
 // The same commands must make the same state on every node, for ever:
 //
 //   - A Kind, once released, is never changed: another meaning is another Kind with a higher version. The corpus of
-//     cluster/fsm holds every Kind that was ever written to a log, and a test of cmd/shoal lists the form of each.
+//     cluster/fsm holds every Kind that was ever written to a log, and a test of internal/app lists the form of each.
 //   - A Kind that comes after a release is of a new version of the set of commands (Registry.AddSince), and so is a field that
 //     is added to one. Who proposes it has a way to do without while ErrNotYet says so (Newest): in a cluster that is upgraded
 //     node by node, old programs must not meet what they cannot apply. Tables follow in the same way, by themselves: a step
