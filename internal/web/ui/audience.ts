@@ -20,5 +20,6 @@ export function countIn(player: Player): void {
     void tellView(live.uuid, name, video.currentTime, player.way, player.pass.token).catch(() => undefined); // the next one will do
   };
   player.onChange(tell);
-  setInterval(tell, every);
+  // Checked more often than it is sent: the server forgets a viewer after 11 s.
+  setInterval(tell, 1000);
 }
