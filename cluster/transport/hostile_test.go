@@ -203,7 +203,10 @@ func TestHostile(t *testing.T) {
 	}
 	var after []int64
 	size := testenv.Scale(18, 60) // more than unproven, so that address validation starts
-	for wave := range 3 {
+	// A new leader opens connections with about 3 MB of buffers, so the last wave must have no election.
+	var term uint64
+	for wave := 0; wave < 3 || wave < 8 && attacked.raft.CurrentTerm() != term; wave++ {
+		term = attacked.raft.CurrentTerm()
 		c := newCrowd(t, attacked.node)
 		wctx, end := context.WithCancel(t.Context())
 		var in atomic.Int32
@@ -240,7 +243,8 @@ func TestHostile(t *testing.T) {
 	}
 	// Closed connections hold memory until their timers expire. Leaked memory never comes back.
 	deadline := time.Now().Add(30 * time.Second)
-	for growth := after[2] - after[1]; growth > int64(size)*(4<<20)/60; growth = memory() - after[1] {
+	previous, last := after[len(after)-2], after[len(after)-1]
+	for growth := last - previous; growth > int64(size)*(4<<20)/60; growth = memory() - previous {
 		if time.Now().After(deadline) {
 			t.Fatalf("another wave left %.1f MB", float64(growth)/1e6)
 		}
