@@ -73,7 +73,14 @@ func (n *Node) setUpBroadcasts(ctx context.Context) error {
 
 // closeBroadcastsOnStop flushes the broadcasts after the sources stop and before the outputs do.
 func closeBroadcastsOnStop(n *Node) error {
-	n.serve(onStop("running broadcasts", n.closeBroadcasts))
+	// Without quorum this takes all of stopTimeout. That is no failure, because the next start
+	// finishes the work, so it runs in stop, where the group does not time it out.
+	stopped := make(chan struct{})
+	n.serve(actor{"running broadcasts", func() error { <-stopped; return nil }, func(context.Context) error {
+		close(stopped)
+		n.closeBroadcasts()
+		return nil
+	}})
 	return nil
 }
 

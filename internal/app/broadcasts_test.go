@@ -1,0 +1,25 @@
+package app
+
+import (
+	"context"
+	"log/slog"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// Without quorum, closing the broadcasts takes the whole timeout.
+func TestSlowBroadcastsDoNotFailTheStop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := &Node{closeBroadcasts: func() { time.Sleep(stopTimeout + time.Millisecond) }}
+		if err := closeBroadcastsOnStop(n); err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		g := group{log: slog.New(slog.DiscardHandler), actors: n.servers}
+		if err := g.run(ctx, stopTimeout); err != nil {
+			t.Error(err)
+		}
+	})
+}
