@@ -137,10 +137,12 @@ if (new URLSearchParams(location.search).has("playlist")) void import("../queue.
 
 const uuid = () => player.live?.uuid ?? id;
 const here = () => new URL(`/w/${encodeURIComponent(uuid())}`, location.href).href;
-const place = () => el("span", { hidden: true });
-const [share, save, report] = [place(), place(), place()];
-void import("../share.ts").then((s) => share.replaceWith(s.shareButton(uuid)), () => undefined);
-void import("../save.ts").then((s) => save.replaceWith(s.saveButton(uuid)), () => undefined);
 const seen = () => (player.live?.state === "replay" ? video.currentTime : undefined);
-void import("../report.ts").then((r) => report.replaceWith(r.reportButton(uuid, seen)), () => undefined);
-find("#actions").append(copyButton(here, "copy.link"), share, save, report);
+const slot = el("span", { hidden: true });
+find("#actions").append(copyButton(here, "copy.link"), slot);
+// Added together, so that a late button cannot move another from under a finger.
+void Promise.allSettled([
+  import("../share.ts").then((s) => s.shareButton(uuid)),
+  import("../save.ts").then((s) => s.saveButton(uuid)),
+  import("../report.ts").then((r) => r.reportButton(uuid, seen)),
+]).then((all) => slot.replaceWith(...all.flatMap((b) => (b.status === "fulfilled" ? b.value : []))));
