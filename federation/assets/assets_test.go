@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"strings"
 	"sync"
 	"testing"
@@ -121,6 +122,11 @@ func (s slow) Do(ctx context.Context, r fetch.Request) (*fetch.Response, error) 
 func TestSlowHost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := New(slow{&host{asked: map[string]int{}, has: map[string]string{"https://fast.example/1": jpeg}}})
+		// One random seed in 64 puts both hosts in the same bucket.
+		bucket := func(host string) uint64 { return maphash.String(p.seed, host) % uint64(len(p.hosts)) }
+		for bucket("slow.example") == bucket("fast.example") {
+			p.seed = maphash.MakeSeed()
+		}
 		var all sync.WaitGroup
 		begin := time.Now()
 		for n := range 100 {
