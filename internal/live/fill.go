@@ -17,10 +17,8 @@ var ErrNoPart = errors.New("part not found")
 func (s *Stream) Fill(id media.RenditionID, epoch media.Epoch, segment uint64, number uint32, chunks []*media.Chunk) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, r := range s.renditions() {
-		if r.id == id {
-			return r.fill(epoch, segment, number, chunks)
-		}
+	if r := s.find(id); r != nil {
+		return r.fill(epoch, segment, number, chunks)
 	}
 	return ErrNoPart
 }

@@ -55,12 +55,25 @@ func (r *rendition) follows(c *media.Chunk, next uint64) bool {
 	return false
 }
 
-// add takes a chunk whose numbers say where it belongs.
-func (r *rendition) add(c *media.Chunk) {
-	if r.open() && int(c.Part) != len(r.segment.Parts) {
+// add is called with every chunk of the stream, because a chunk of another rendition may end a
+// part. newPart reports that a part of the main rendition ends before c.
+func (r *rendition) add(c *media.Chunk, newPart bool) {
+	if r.init == nil {
+		return
+	}
+	carried := r.init.Carries(r.id, c.Track)
+	if r.id != media.Main && r.video() == nil {
+		if carried {
+			r.addAudio(c)
+		}
+		return
+	}
+	if newPart {
 		r.endPart()
 	}
-	r.take(c)
+	if carried {
+		r.take(c)
+	}
 	if c.EndsPart {
 		r.endPart()
 	}
@@ -142,13 +155,16 @@ func (r *rendition) part(segment uint64, number uint32, length time.Duration) *m
 		}
 	}
 	if !video {
-		p.Independent = r.init.Track(media.Video) == nil || r.id != media.Main
+		p.Independent = r.video() == nil
 	}
 	return p
 }
 
+// video returns the rendition's video track, or nil.
+func (r *rendition) video() *media.Track { return r.init.TrackOf(r.id, media.Video) }
+
 func (r *rendition) isVideo(c *media.Chunk) bool {
-	v := r.init.Track(media.Video)
+	v := r.video()
 	return v != nil && v.ID == c.Track
 }
 
@@ -181,7 +197,7 @@ func (r *rendition) span() (start, length time.Duration) {
 		return r.end, 0
 	}
 	start, length = first.Start(), media.Ticks(sum, first.Timescale)
-	if video || r.id != media.Main || r.init.Track(media.Video) == nil {
+	if video || r.video() == nil {
 		return start, length
 	}
 	if n := start + length - r.end; n > 0 && n <= r.target {
@@ -354,7 +370,7 @@ func (r *rendition) hint(all []*media.Segment) (segment uint64, part uint32) {
 	if s.Complete {
 		return s.Number + 1, 0
 	}
-	if n := len(all); n > 1 && len(r.chunks) == 0 && r.id == media.Main && r.init.Track(media.Video) != nil {
+	if n := len(all); n > 1 && len(r.chunks) == 0 && r.init != nil && r.video() != nil {
 		before := all[n-2]
 		const tolerance = 20 * time.Millisecond // less than a frame at 50/s, more than what milliseconds round
 		// A segment behind a discontinuity follows one that was cut short: its length says nothing.

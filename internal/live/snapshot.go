@@ -71,7 +71,7 @@ func (s *Stream) snapshot() *Snapshot {
 		Live: s.id, Epoch: s.epoch, Init: s.init, Chunks: s.chunks, Position: s.at, Hold: s.main.hold,
 		Interrupted: s.closed, Ended: s.ended,
 	}
-	for _, r := range s.renditions() {
+	for _, r := range s.all {
 		one := RenditionSnapshot{
 			ID: r.id, PartTarget: r.target, Fed: r.init != nil, Fresh: r.fresh, Discontinuity: r.disc, End: r.end,
 			First: r.first, Segments: slices.Clone(r.kept), Pending: slices.Clone(r.chunks),
@@ -208,7 +208,7 @@ func (s *Stream) merging(n *Snapshot, newer bool) merge {
 	m := merge{hold: max(n.Hold, s.main.hold)}
 	var last *media.Segment
 	next := s.from // numbers below it are not free
-	for _, r := range s.renditions() {
+	for _, r := range s.all {
 		if r.window != nil && r.window.Last().Number >= next {
 			last = r.window.Last()
 			next = last.Number + 1
@@ -257,12 +257,13 @@ func (s *Stream) adopt(n *Snapshot, m merge) {
 	before := s.epoch
 	s.epoch, s.chunks, s.at = n.Epoch, n.Chunks, at
 	s.init, s.ended, s.closed = inits.same(n.Init), n.Ended, n.Interrupted
-	if len(n.Renditions) > 1 && s.audio == nil {
-		s.audio = &rendition{id: media.AudioOnly, first: s.from, hold: s.main.hold}
+	for i := range n.Renditions {
+		s.ensure(n.Renditions[i].ID, n.Renditions[i].PartTarget)
 	}
-	for _, r := range s.renditions() {
+	for _, r := range s.all {
 		i := slices.IndexFunc(n.Renditions, func(o RenditionSnapshot) bool { return o.ID == r.id })
 		if i < 0 {
+			r.endSegment()
 			r.init = nil
 			continue
 		}
@@ -426,7 +427,7 @@ func (s *Stream) known() inits {
 		}
 	}
 	add(s.init)
-	for _, r := range s.renditions() {
+	for _, r := range s.all {
 		for _, g := range r.kept {
 			add(g.Init)
 		}

@@ -3,6 +3,7 @@ package live
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -51,7 +52,7 @@ type Stream struct {
 	updated time.Time
 	version uint64
 	main    *rendition
-	audio   *rendition // nil until the live has audio beside video
+	all     []*rendition // main, then the others in order of appearance
 	changed chan struct{}
 	readers []*Reader
 	viewers []*Viewer
@@ -64,6 +65,7 @@ func newStream(id media.LiveID, cfg Config, at media.Position) *Stream {
 		s.from = at.Segment
 	}
 	s.main = &rendition{id: media.Main, first: s.from}
+	s.all = []*rendition{s.main}
 	return s
 }
 
@@ -74,13 +76,22 @@ func (s *Stream) ID() media.LiveID { return s.id }
 func (s *Stream) Window(id media.RenditionID) *Window {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	switch {
-	case id == media.Main:
-		return s.main.window
-	case id == media.AudioOnly && s.audio != nil:
-		return s.audio.window
+	if r := s.find(id); r != nil {
+		return r.window
 	}
 	return nil
+}
+
+// Renditions returns the IDs of all renditions that the stream has had, starting with media.Main.
+// For the current ones, see Info().Init.
+func (s *Stream) Renditions() []media.RenditionID {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	ids := make([]media.RenditionID, len(s.all))
+	for n, r := range s.all {
+		ids[n] = r.id
+	}
+	return ids
 }
 
 // Changed is closed at the next change of any rendition, or of Info.Ended.
@@ -95,7 +106,7 @@ func (s *Stream) Info() Info {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	i := Info{Live: s.id, Init: s.init, Ended: s.ended, Updated: s.updated, Rates: map[media.RenditionID]Rate{}}
-	for _, r := range s.renditions() {
+	for _, r := range s.all {
 		if r.window != nil {
 			i.Rates[r.id] = r.rate()
 		}
@@ -119,7 +130,7 @@ func (s *Stream) Skip(at media.Position) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.close()
-	for _, r := range s.renditions() {
+	for _, r := range s.all {
 		r.forget()
 		r.fresh = false
 	}
@@ -152,7 +163,7 @@ func (s *Stream) Begin(i *media.Init) error {
 		if d == 0 {
 			return fmt.Errorf("init for segment %d when %d is next: %w", i.Segment, s.at.Segment, ErrOrder)
 		}
-		for _, r := range s.renditions() {
+		for _, r := range s.all {
 			r.forget()
 			r.hold = max(r.hold, s.at.Segment)
 		}
@@ -160,7 +171,7 @@ func (s *Stream) Begin(i *media.Init) error {
 	}
 	if i.Segment > s.at.Segment {
 		// Numbers in a playlist must not skip: what was listed before cannot stay.
-		for _, r := range s.renditions() {
+		for _, r := range s.all {
 			r.forget()
 		}
 		s.at.Segment = i.Segment
@@ -175,17 +186,21 @@ func (s *Stream) Begin(i *media.Init) error {
 	s.at.Discontinuity = true
 	s.main.target = s.at.PartTarget
 	s.main.begin(i, s.at.DiscontinuitySequence)
-	switch _, both := i.Data[media.AudioOnly]; {
-	case !both && s.audio != nil:
-		s.audio.init = nil
-	case both && s.audio == nil:
-		s.audio = &rendition{id: media.AudioOnly, first: s.from, target: s.at.AudioPartTarget, hold: s.main.hold}
-		fallthrough
-	case both:
-		if s.audio.init == nil {
-			s.audio.forget() // it was not fed for a while: numbers in a playlist must not skip
+	for _, o := range i.Renditions() {
+		if o.ID == media.AudioOnly {
+			o.PartTarget = s.at.AudioPartTarget
 		}
-		s.audio.begin(i, s.at.DiscontinuitySequence)
+		s.ensure(o.ID, o.PartTarget)
+	}
+	for _, r := range s.all[1:] {
+		if _, ok := i.Rendition(r.id); !ok {
+			r.init = nil
+			continue
+		}
+		if r.init == nil {
+			r.forget() // it was not fed for a while: numbers in a playlist must not skip
+		}
+		r.begin(i, s.at.DiscontinuitySequence)
 	}
 	s.init, s.ended, s.closed = i, false, false
 	s.tell(Event{Init: i}, time.Now())
@@ -205,7 +220,9 @@ func (s *Stream) Append(c *media.Chunk) error {
 		return fmt.Errorf("chunk %d when %d is next: %w", c.Seq, s.chunks, ErrOrder)
 	case !s.main.follows(c, s.at.Segment):
 		return fmt.Errorf("chunk %d for segment %d part %d: %w", c.Seq, c.Segment, c.Part, ErrOrder)
-	case s.main.opened()+c.Size() > s.cfg.Bytes:
+	case !s.init.Carries(media.Main, c.Track) && (!s.main.open() || c.Segment != s.main.segment.Number):
+		return fmt.Errorf("chunk %d opens segment %d ahead of the main rendition: %w", c.Seq, c.Segment, ErrOrder)
+	case slices.ContainsFunc(s.all, func(r *rendition) bool { return r.opened()+c.Size() > s.cfg.Bytes }):
 		return fmt.Errorf("chunk %d for segment %d: %w", c.Seq, c.Segment, ErrTooLarge)
 	}
 	s.chunks++
@@ -214,9 +231,9 @@ func (s *Stream) Append(c *media.Chunk) error {
 	if s.main.open() && c.Segment != s.main.segment.Number {
 		s.endSegment()
 	}
-	s.main.add(c)
-	if s.audio != nil && s.audio.init != nil && s.init.Carries(media.AudioOnly, c.Track) {
-		s.audio.addAudio(c)
+	newPart := s.main.open() && int(c.Part) != len(s.main.segment.Parts)
+	for _, r := range s.all {
+		r.add(c, newPart)
 	}
 	s.at.Segment = c.Segment + 1
 	if c.EndsSegment {
@@ -253,7 +270,7 @@ func (s *Stream) End(e media.Epoch) {
 
 func (s *Stream) end() {
 	s.ended, s.closed = true, true
-	for _, r := range s.renditions() {
+	for _, r := range s.all {
 		r.dirty = true
 	}
 	s.close()
@@ -271,26 +288,38 @@ func (s *Stream) endSegment() {
 	if done == nil {
 		return
 	}
-	if s.audio != nil && s.audio.init != nil {
-		s.audio.endWith(done)
+	for _, r := range s.all[1:] {
+		if r.init != nil {
+			r.endWith(done)
+		}
 	}
 }
 
-func (s *Stream) renditions() []*rendition {
-	if s.audio == nil {
-		return []*rendition{s.main}
+// find returns the rendition with the given ID, or nil.
+func (s *Stream) find(id media.RenditionID) *rendition {
+	for _, r := range s.all {
+		if r.id == id {
+			return r
+		}
 	}
-	return []*rendition{s.main, s.audio}
+	return nil
+}
+
+// ensure adds a rendition unless it exists. Its part target never changes afterwards.
+func (s *Stream) ensure(id media.RenditionID, partTarget time.Duration) {
+	if s.find(id) == nil {
+		s.all = append(s.all, &rendition{id: id, first: s.from, target: partTarget, hold: s.main.hold})
+	}
 }
 
 // publish drops what is too old and gives readers a new window of each rendition that has changed.
 func (s *Stream) publish() {
 	any := false
 	first := s.main.expire(s.cfg)
-	if s.audio != nil {
-		s.audio.drop(first)
+	for _, r := range s.all[1:] {
+		r.drop(first)
 	}
-	for _, r := range s.renditions() {
+	for _, r := range s.all {
 		if !r.dirty {
 			continue
 		}

@@ -81,24 +81,42 @@ func (s *Stream) sinceKeyframe(r media.RenditionID) []*media.Chunk {
 	if s.init == nil || s.closed {
 		return nil
 	}
-	chunks := slices.Clone(s.main.chunks)
+	var chunks []*media.Chunk
+	for _, other := range s.all {
+		chunks = append(chunks, other.chunks...)
+	}
 	isKey := func(c *media.Chunk) bool { return startsPlayback(s.init, r, c) }
-	for _, g := range slices.Backward(slices.Concat(s.main.kept, []*media.Segment{s.main.segment})) {
-		if g == nil {
-			continue
+	for n := s.at.Segment - 1; ; n-- {
+		found := false
+		for _, other := range s.all {
+			if g := other.numbered(n); g != nil && g.Init == s.init {
+				found = true
+				for _, p := range g.Parts {
+					chunks = append(chunks, p.Chunks...)
+				}
+			}
 		}
-		if g.Init != s.init || slices.ContainsFunc(chunks, isKey) {
+		if !found || slices.ContainsFunc(chunks, isKey) {
 			break
-		}
-		for _, p := range g.Parts {
-			chunks = append(chunks, p.Chunks...)
 		}
 	}
 	slices.SortFunc(chunks, func(a, b *media.Chunk) int { return cmp.Compare(a.Seq, b.Seq) })
+	chunks = slices.CompactFunc(chunks, func(a, b *media.Chunk) bool { return a.Seq == b.Seq })
 	for i, c := range slices.Backward(chunks) {
 		if isKey(c) && uint64(len(chunks)-i) == s.chunks-c.Seq {
 			return chunks[i:]
 		}
+	}
+	return nil
+}
+
+// numbered returns segment n, open or complete, or nil if it is not in memory.
+func (r *rendition) numbered(n uint64) *media.Segment {
+	if r.open() && r.segment.Number == n {
+		return r.segment
+	}
+	if i := slices.IndexFunc(r.kept, func(g *media.Segment) bool { return g.Number == n }); i >= 0 {
+		return r.kept[i]
 	}
 	return nil
 }
@@ -109,12 +127,8 @@ func startsPlayback(init *media.Init, r media.RenditionID, c *media.Chunk) bool 
 	if !c.Independent || !init.Carries(r, c.Track) {
 		return false
 	}
-	for i := range init.Tracks {
-		if t := &init.Tracks[i]; t.Kind() == media.Video && init.Carries(r, t.ID) {
-			return t.ID == c.Track
-		}
-	}
-	return true
+	video := init.TrackOf(r, media.Video)
+	return video == nil || video.ID == c.Track
 }
 
 // Ready receives a value when Next may have something new to return.

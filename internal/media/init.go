@@ -10,7 +10,7 @@ type RenditionID string
 
 // The renditions of a live with one video and one audio track.
 const (
-	Main      RenditionID = "main"  // every track, muxed
+	Main      RenditionID = "main"  // the first video and the first audio track, muxed
 	AudioOnly RenditionID = "audio" // the audio track alone, over the same chunks
 )
 
@@ -22,6 +22,10 @@ type Init struct {
 	Index uint32 // number of the init within its epoch, from 0; it stands in file names
 
 	Tracks []Track
+	// Alternates are the renditions other than Main and AudioOnly. They share Main's segment
+	// boundaries and, if they have video, its part boundaries. Nodes of the first release refuse to
+	// relay a stream that has any.
+	Alternates []Rendition
 	// PartTarget is PART-TARGET of the main rendition, AudioPartTarget that of the audio-only one. Fixed for the
 	// life of a live: only the first Init of a live decides.
 	PartTarget, AudioPartTarget time.Duration
@@ -50,15 +54,6 @@ func (i *Init) Track(k Kind) *Track {
 		}
 	}
 	return nil
-}
-
-// Carries says whether a rendition contains a track.
-func (i *Init) Carries(r RenditionID, track uint32) bool {
-	if r == Main {
-		return true
-	}
-	a := i.Track(Audio)
-	return a != nil && a.ID == track
 }
 
 // Codecs is the CODECS attribute of a rendition.

@@ -317,7 +317,7 @@ func (f *follow) backfill(ctx context.Context) {
 		if !ok || !f.isHeld() {
 			continue
 		}
-		for _, id := range []media.RenditionID{media.Main, media.AudioOnly} {
+		for _, id := range s.Renditions() {
 			if a := newestAbsent(f.id, s.Window(id)); a != nil {
 				f.relay.load(ctx, a)
 				break

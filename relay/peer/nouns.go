@@ -48,13 +48,7 @@ func appendInit(b []byte, i *media.Init) []byte {
 	for n := range i.Tracks {
 		b = appendTrack(b, &i.Tracks[n])
 	}
-	b = binary.AppendUvarint(b, uint64(len(i.Data)))
-	for _, r := range []media.RenditionID{media.Main, media.AudioOnly} {
-		if data, ok := i.Data[r]; ok {
-			b = appendBytes(appendText(b, string(r)), data)
-		}
-	}
-	return b
+	return appendRenditionList(b, i)
 }
 
 func appendTrack(b []byte, t *media.Track) []byte {
@@ -87,13 +81,7 @@ func (r *reader) init(id media.LiveID) *media.Init {
 	for range r.count(mostTracks) {
 		i.Tracks = append(i.Tracks, r.track())
 	}
-	for range r.count(2) {
-		id := r.rendition()
-		if id != media.Main && id != media.AudioOnly || i.Data[id] != nil {
-			r.fail()
-		}
-		i.Data[id] = r.bytes(mostInit)
-	}
+	r.renditionList(i)
 	if len(i.Tracks) == 0 || i.PartTarget == 0 || len(i.Data[media.Main]) == 0 || i.Data[media.AudioOnly] != nil && i.Track(media.Audio) == nil {
 		r.fail()
 	}
@@ -285,10 +273,14 @@ func readSeed(id media.LiveID, b []byte) (*live.Snapshot, error) {
 	if r.flag() {
 		n.Init = r.known(inits)
 	}
-	for range r.count(2) {
-		n.Renditions = append(n.Renditions, r.renditionOf(n, inits))
+	for range r.count(maxRenditions) {
+		o := r.renditionOf(n, inits)
+		if slices.ContainsFunc(n.Renditions, func(seen live.RenditionSnapshot) bool { return seen.ID == o.ID }) {
+			r.fail()
+		}
+		n.Renditions = append(n.Renditions, o)
 	}
-	if len(n.Renditions) == 0 || n.Renditions[0].ID != media.Main || len(n.Renditions) == 2 && n.Renditions[1].ID != media.AudioOnly {
+	if len(n.Renditions) == 0 || n.Renditions[0].ID != media.Main {
 		r.fail()
 	}
 	return n, r.end("snapshot")

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -43,10 +44,11 @@ type Recorder struct {
 	maxEpoch atomic.Pointer[uint64] // nil means no limit
 
 	// of the goroutine
-	lanes [2]*lane
-	base  recording.Summary // what was in the folder before
-	fault error             // that was told last, and is not over
-	last  error             // the newest fault, over or not
+	lanes   []*lane             // in the order of Stream.Renditions
+	resumed []media.RenditionID // renditions that the folder already had
+	base    recording.Summary   // what was in the folder before
+	fault   error               // that was told last, and is not over
+	last    error               // the newest fault, over or not
 
 	mu       sync.Mutex
 	progress Progress
@@ -71,9 +73,8 @@ func Record(stream *live.Stream, dir string, cfg Config, faults func(error)) (*R
 		stream: stream, dir: dir, cfg: cfg, faults: faults,
 		stop: make(chan struct{}), done: make(chan struct{}), base: before.Summary(),
 	}
-	for i, id := range [...]media.RenditionID{media.Main, media.AudioOnly} {
-		r.lanes[i] = &lane{id: id, dir: dir, cfg: &r.cfg, gap: len(before.Runs(id)) > 0}
-	}
+	r.resumed = before.Renditions()
+	r.addLanes()
 	r.note()
 	cfg.Metrics.count(1)
 	go r.run()
@@ -117,8 +118,16 @@ func (r *Recorder) run() {
 	}
 }
 
+// addLanes adds a lane for each rendition that has appeared since the last call.
+func (r *Recorder) addLanes() {
+	for _, id := range r.stream.Renditions()[len(r.lanes):] {
+		r.lanes = append(r.lanes, &lane{id: id, dir: r.dir, cfg: &r.cfg, gap: slices.Contains(r.resumed, id)})
+	}
+}
+
 // look looks at all renditions.
 func (r *Recorder) look(now time.Time, last bool) (took time.Duration) {
+	r.addLanes()
 	for _, l := range r.lanes {
 		w := r.stream.Window(l.id)
 		if limit := r.maxEpoch.Load(); limit != nil && w != nil && w.Last().Init.Epoch.N > *limit {

@@ -18,7 +18,7 @@ type Tape struct {
 	epoch  media.Epoch
 	dir    string
 	cfg    Config
-	lanes  [2]*lane
+	lanes  []*lane
 	open   uint64 // media sequence number of the last chunk
 }
 
@@ -37,9 +37,6 @@ func NewTape(dir string, epoch media.Epoch, cfg Config) (*Tape, error) {
 	kept := live.DefaultConfig()
 	kept.Bytes = tapeBytes
 	t.stream = live.NewHub(kept).Open(media.NewLiveID(), media.Position{Segment: 1})
-	for i, id := range [...]media.RenditionID{media.Main, media.AudioOnly} {
-		t.lanes[i] = &lane{id: id, dir: dir, cfg: &t.cfg}
-	}
 	return t, nil
 }
 
@@ -53,6 +50,9 @@ func (t *Tape) Position() media.Position { return t.stream.Position() }
 func (t *Tape) Begin(i *media.Init) error {
 	if err := t.stream.Begin(i); err != nil {
 		return err
+	}
+	for _, id := range t.stream.Renditions()[len(t.lanes):] {
+		t.lanes = append(t.lanes, &lane{id: id, dir: t.dir, cfg: &t.cfg})
 	}
 	return t.look(false)
 }

@@ -1,0 +1,59 @@
+package peer
+
+import (
+	"encoding/binary"
+	"math"
+	"slices"
+
+	"shoal/internal/media"
+)
+
+// maxRenditions bounds the renditions of an init or a snapshot.
+const maxRenditions = 32
+
+// isAlternate reports whether a rendition's part target and tracks follow its init segment on the
+// wire. Those of main and audio are implied, which keeps their encoding readable by every release.
+func isAlternate(id media.RenditionID) bool { return id != media.Main && id != media.AudioOnly }
+
+func appendRenditionList(b []byte, i *media.Init) []byte {
+	all := i.Renditions()
+	b = binary.AppendUvarint(b, uint64(len(all)))
+	for _, r := range all {
+		b = appendBytes(appendText(b, string(r.ID)), i.Data[r.ID])
+		if !isAlternate(r.ID) {
+			continue
+		}
+		b = binary.AppendUvarint(b, uint64(r.PartTarget))
+		b = binary.AppendUvarint(b, uint64(len(r.Tracks)))
+		for _, track := range r.Tracks {
+			b = binary.AppendUvarint(b, uint64(track))
+		}
+	}
+	return b
+}
+
+// renditionList fills in i.Data and i.Alternates. The tracks must have been read.
+func (r *reader) renditionList(i *media.Init) {
+	for range r.count(maxRenditions) {
+		id := r.rendition()
+		if _, duplicate := i.Data[id]; duplicate {
+			r.fail()
+		}
+		i.Data[id] = r.bytes(mostInit)
+		if !isAlternate(id) {
+			continue
+		}
+		alt := media.Rendition{ID: id, PartTarget: r.duration(mostTarget)}
+		for range r.count(mostTracks) {
+			track := uint32(r.number(math.MaxUint32))
+			if !slices.ContainsFunc(i.Tracks, func(t media.Track) bool { return t.ID == track }) {
+				r.fail()
+			}
+			alt.Tracks = append(alt.Tracks, track)
+		}
+		if alt.PartTarget == 0 || len(alt.Tracks) == 0 || len(i.Data[id]) == 0 {
+			r.fail()
+		}
+		i.Alternates = append(i.Alternates, alt)
+	}
+}
