@@ -318,9 +318,7 @@ func TestWHEPChurn(t *testing.T) {
 	goroutines, before := runtime.NumGoroutine(), heap()
 	churn(testenv.Scale(20, 10_000))
 	n.await("goroutines to end", func() bool { return runtime.NumGoroutine() <= goroutines+2 })
-	after := heap()
-	t.Logf("goroutines: %d, then %d; heap: %d KiB, then %d KiB", goroutines, runtime.NumGoroutine(), before>>10, after>>10)
-	if after > before+3<<20 { // the stream's own buffer fills meanwhile
-		t.Error("memory did not return to its baseline")
-	}
+	// One reading may catch a thumbnail being rendered. The stream's own buffer fills meanwhile.
+	n.await("memory to return to its baseline", func() bool { return heap() <= before+3<<20 })
+	t.Logf("goroutines: %d, then %d; heap: %d KiB, then %d KiB", goroutines, runtime.NumGoroutine(), before>>10, heap()>>10)
 }
