@@ -14,6 +14,7 @@ import { gunzipSync, gzipSync } from "node:zlib";
 
 const here = dirname(fileURLToPath(import.meta.url));
 const dist = join(here, "dist");
+const browsers = JSON.parse(await readFile(join(here, "browsers.json"), "utf8"));
 const languages = ["en", "fr"];
 const pages = [
   ...["home", "watch", "embed", "channel", "search", "about", "notfound", "login", "setup"],
@@ -41,8 +42,7 @@ async function bundle() {
     splitting: true,
     format: "esm",
     minify: true,
-    // Chrome 111, Safari 16.4 and Firefox 114 are of 2023.
-    target: ["es2022", "chrome111", "firefox114", "safari16.4"],
+    target: ["es2022", ...["chrome", "firefox", "safari"].map((name) => name + browsers[name])],
     charset: "utf8",
     legalComments: "none", // third-party.txt has them, in full
     metafile: true,

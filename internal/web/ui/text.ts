@@ -47,7 +47,11 @@ function trimmed(address: string): string {
 }
 
 function isAddress(text: string): boolean {
-  return URL.canParse(text) && new URL(text).hostname !== "";
+  try {
+    return new URL(text).hostname !== "";
+  } catch {
+    return false;
+  }
 }
 
 /**

@@ -55,6 +55,7 @@ export class Controls {
     this.fullButton.root.classList.add("always");
     this.statsButton.root.setAttribute("aria-expanded", "false");
     this.statsButton.root.setAttribute("aria-controls", panel.root.id);
+    // compat: Document.pictureInPictureEnabled is undefined where unsupported, which hides the button.
     this.pipButton.root.hidden = !document.pictureInPictureEnabled;
     this.root = el(
       "div",
@@ -115,9 +116,10 @@ export class Controls {
   }
 
   private async pip(): Promise<void> {
+    // compat: Document.pictureInPictureElement is read only if the button is shown.
     try {
-      if (document.pictureInPictureElement) await document.exitPictureInPicture();
-      else await this.player.video.requestPictureInPicture();
+      if (document.pictureInPictureElement) await document.exitPictureInPicture?.();
+      else await this.player.video.requestPictureInPicture?.();
     } catch {
       // Refused by the browser; there is nothing else to try.
     }
