@@ -21,6 +21,7 @@ func TestCorpus(t *testing.T) {
 		fsmtest.Script{Name: "uploads-1", Run: uploads},
 		fsmtest.Script{Name: "files-1", Run: files},
 		fsmtest.Script{Name: "privacy-2", Run: cutoffScript},
+		fsmtest.Script{Name: "empty-broadcast-3", Run: emptyBroadcastScript},
 	)
 }
 

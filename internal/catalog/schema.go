@@ -17,6 +17,7 @@ func Register(reg *state.Registry) {
 		createUpload{}, finishUpload{}, failUpload{}, takeUpload{}, putCaption{}, dropCaption{},
 	)
 	reg.AddSince(2, updateVideoV2{}, endSessionV2{})
+	reg.AddSince(3, endEmptySession{})
 }
 
 // tables are version 1. Times are Unix milliseconds, durations nanoseconds, 0 is none.

@@ -31,6 +31,8 @@ type EndSession struct {
 	ReplayName string
 	// Epoch is the broadcast's last epoch. It is zero if no node can still have its media in memory.
 	Epoch media.Epoch
+	// Empty keeps the stream waiting for an encoder, because the broadcast carried no media.
+	Empty bool
 }
 
 // storedQuotaError is written to the replicated state by a released command, so it must not change.
@@ -154,7 +156,7 @@ func (endSession) Kind() string { return "catalog.session.end/1" }
 
 // EndSession takes a live off the air, and gives the replay, if there is one. With a replay a short-lived live becomes it,
 // under the same UUID; a permanent one waits again, and its replay is a video of its own. A short-lived live without
-// replay has ended. What has ended before is left as it is. ErrNotFound.
+// replay has ended, unless e.Empty. What has ended before is left as it is. ErrNotFound.
 func (c *Catalog) EndSession(ctx context.Context, e EndSession) (replay *Video, err error) {
 	var check checker
 	e.ReplayUUID = check.uuid(e.ReplayUUID)
@@ -168,7 +170,13 @@ func (c *Catalog) EndSession(ctx context.Context, e EndSession) (replay *Video, 
 	if r := e.Recording; r != nil {
 		end.Recording = &recorded{int64(r.Duration), r.Bytes, r.Width, r.Height, r.Rate, r.HasVideo, r.HasAudio}
 	}
-	replay, err = state.Do[*Video](ctx, c.proposer, endSessionV2{end, e.Epoch.N, e.Epoch.P})
+	v2 := endSessionV2{end, e.Epoch.N, e.Epoch.P}
+	if e.Empty {
+		if replay, err = state.Do[*Video](ctx, c.proposer, endEmptySession{v2}); !errors.Is(err, state.ErrNotYet) {
+			return replay, err
+		}
+	}
+	replay, err = state.Do[*Video](ctx, c.proposer, v2)
 	if errors.Is(err, state.ErrNotYet) {
 		return state.Do[*Video](ctx, c.proposer, end)
 	}
