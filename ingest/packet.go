@@ -21,7 +21,8 @@ type Packet struct {
 	// Offset is presentation time minus decode time, in milliseconds.
 	Offset int32
 	// Data is one access unit in the MP4 sample format of its codec: for H.264, NAL units with lengths of 4 bytes;
-	// for AAC, one raw frame. Whoever gives the packet away does not touch it again.
+	// for AAC, one raw frame. Annex B and ADTS are accepted too, and need no Codec if they carry
+	// their parameters. Whoever gives the packet away does not touch it again.
 	Data []byte
 	// Arrival is when its last byte came in.
 	Arrival time.Time

@@ -61,7 +61,7 @@ func readEnhancedAudio(b []byte) (tag, error) {
 		return tag{}, err
 	}
 	if kind == exMultitrackA {
-		return tag{}, &UnsupportedError{media.Audio, "multiple tracks"}
+		return tag{}, &UnsupportedError{media.Audio, multipleTracks}
 	}
 	id, b, err := fourCCOf(b)
 	if err != nil {

@@ -3,6 +3,7 @@ package flv
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"shoal/internal/media"
 )
@@ -12,6 +13,8 @@ import (
 var ErrMalformed = errors.New("malformed FLV tag")
 
 // ErrNoParameters says that media came before the parameters that are needed to decode it. The tag can be left out.
+//
+// Deprecated: Parser passes such media on, and package normalize looks for parameters in it.
 var ErrNoParameters = errors.New("media received before its sequence header")
 
 // UnsupportedError says that an encoder sends a codec, or a form of one, that Shoal does not take. It will not get
@@ -27,6 +30,19 @@ func (e *UnsupportedError) Error() string {
 		want = "AAC"
 	}
 	return fmt.Sprintf("unsupported %s format (%s): set the encoder to %s", e.Kind, e.Codec, want)
+}
+
+const multipleTracks = "multiple tracks"
+
+// Multitrack reports whether the problem is the number of tracks, not their codec.
+func (e *UnsupportedError) Multitrack() bool { return e.Codec == multipleTracks }
+
+// Name returns the codec's name, or "" if Codec is an English description such as "an unknown codec".
+func (e *UnsupportedError) Name() string {
+	if e.Multitrack() || strings.HasPrefix(e.Codec, "a ") || strings.HasPrefix(e.Codec, "an ") {
+		return ""
+	}
+	return e.Codec
 }
 
 // ParametersError says that the decoder parameters of an encoder cannot be used. It wraps the error of internal/media/codec.

@@ -2,6 +2,7 @@ package flv
 
 import (
 	"bytes"
+	"cmp"
 	"time"
 
 	"shoal/ingest"
@@ -24,7 +25,10 @@ type parameters struct {
 
 // Video reads the body of a video tag (FLV, E.4.3; E-RTMP, "Enhanced Video"). The packet shares memory with body, which
 // belongs to it from now on. The result is false if the tag holds nothing to pass on: an end of sequence, a command, an
-// empty frame. The error wraps ErrMalformed or ErrNoParameters, or is an *UnsupportedError or a *ParametersError.
+// empty frame or sequence header. Frames are passed on even without a sequence header, because they
+// may carry their parameters in band.
+//
+// The error wraps ErrMalformed, or is an *UnsupportedError or a *ParametersError.
 func (p *Parser) Video(body []byte, time uint32, arrival time.Time) (ingest.Packet, bool, error) {
 	t, err := readVideo(body)
 	if err != nil {
@@ -33,6 +37,17 @@ func (p *Parser) Video(body []byte, time uint32, arrival time.Time) (ingest.Pack
 	packet := ingest.Packet{Kind: media.Video, Time: time, Offset: t.offset, Arrival: arrival}
 	switch t.content {
 	case parametersTag:
+		if codec.HasStartCode(t.data) { // bare parameter sets instead of a record
+			packet.Data = t.data
+			return packet, true, nil
+		}
+		if len(t.data) >= 6 && t.data[0] == 1 && t.data[5]&31 == 0 { // a record without an SPS
+			p.nal, p.video = int(t.data[4]&3)+1, parameters{}
+			return ingest.Packet{}, false, nil
+		}
+		if isPlaceholder(t.data) {
+			return ingest.Packet{}, false, nil
+		}
 		if err := p.setVideo(t.data); err != nil {
 			return ingest.Packet{}, false, err
 		}
@@ -42,10 +57,7 @@ func (p *Parser) Video(body []byte, time uint32, arrival time.Time) (ingest.Pack
 		if len(t.data) == 0 {
 			return ingest.Packet{}, false, nil
 		}
-		if p.video.codec == nil {
-			return ingest.Packet{}, false, ErrNoParameters
-		}
-		packet.Data, err = lengthsOf4(t.data, p.nal)
+		packet.Data, err = lengthsOf4(t.data, cmp.Or(p.nal, 4))
 		return packet, err == nil, err
 	}
 	return ingest.Packet{}, false, nil
@@ -60,6 +72,9 @@ func (p *Parser) Audio(body []byte, time uint32, arrival time.Time) (ingest.Pack
 	packet := ingest.Packet{Kind: media.Audio, Time: time, Arrival: arrival}
 	switch t.content {
 	case parametersTag:
+		if isPlaceholder(t.data) {
+			return ingest.Packet{}, false, nil
+		}
 		if err := p.setAudio(t.data); err != nil {
 			return ingest.Packet{}, false, err
 		}
@@ -69,14 +84,15 @@ func (p *Parser) Audio(body []byte, time uint32, arrival time.Time) (ingest.Pack
 		if len(t.data) == 0 {
 			return ingest.Packet{}, false, nil
 		}
-		if p.audio.codec == nil {
-			return ingest.Packet{}, false, ErrNoParameters
-		}
 		packet.Data = t.data
 		return packet, true, nil
 	}
 	return ingest.Packet{}, false, nil
 }
+
+// isPlaceholder reports whether a sequence header is empty or all zeros. ffmpeg sends an empty one
+// when it has not seen the stream's parameters yet.
+func isPlaceholder(header []byte) bool { return len(bytes.TrimLeft(header, "\x00")) == 0 }
 
 // setVideo reads an AVCDecoderConfigurationRecord (ISO/IEC 14496-15, section 5.3.3.1). Encoders repeat it: the same
 // bytes give the same codec.
@@ -105,6 +121,9 @@ func (p *Parser) setAudio(config []byte) error {
 	}
 	mine := bytes.Clone(config)
 	c, err := codec.ParseAAC(mine)
+	if codec.IsADTS(mine) {
+		c, err = codec.ADTSParameters(mine, nil)
+	}
 	if err != nil {
 		return &ParametersError{media.Audio, err}
 	}

@@ -69,7 +69,7 @@ func readEnhancedVideo(b []byte) (tag, error) {
 		return tag{}, nil
 	}
 	if kind == exMultitrackV {
-		return tag{}, &UnsupportedError{media.Video, "multiple tracks"}
+		return tag{}, &UnsupportedError{media.Video, multipleTracks}
 	}
 	id, b, err := fourCCOf(b)
 	if err != nil {

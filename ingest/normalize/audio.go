@@ -155,6 +155,9 @@ func (n *Normalizer) judge(s *sample) verdict {
 func (n *Normalizer) audioUnit(s *sample) error {
 	a, rate := &n.audio, int64(n.run.rate)
 	in := ((s.time-n.run.origin)*rate + 500) / 1000
+	if err := n.padStart(in, s.arrival); err != nil {
+		return err
+	}
 	gap := in - a.end
 	if n.run.audio.Silence() != nil && (gap*1000 >= minPatience*rate || a.quiet && gap >= a.frame/2) {
 		// As many whole frames as fit best: what is left, at most half a frame, counts as drift.
@@ -187,5 +190,8 @@ func (n *Normalizer) audioUnit(s *sample) error {
 	a.started, a.quiet = true, false
 	a.dts, a.end, a.lastTime, a.arrival = dts, dts+a.frame, s.time, s.arrival
 	n.punctual(s)
-	return n.emit(s, AudioTrack, dts, dts, a.frame)
+	if err := n.emit(s, AudioTrack, dts, dts, a.frame); err != nil {
+		return err
+	}
+	return n.followAudio(s)
 }

@@ -4,6 +4,6 @@
 // on one clock per run that starts at 0.
 //
 // It starts no goroutine and no timer and never reads a clock: Packet.Arrival is the only time it knows, so the same
-// packets always give the same units. It never cuts, never changes the bytes of a frame (see internal/media/codec) and never
+// packets always give the same units. It never cuts, changes only the framing of a frame (see internal/media/codec) and never
 // makes an epoch: a jump is a new run of the same session. Every queue in it is bounded.
 package normalize

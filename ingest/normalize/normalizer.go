@@ -6,6 +6,7 @@ import (
 
 	"shoal/ingest"
 	"shoal/internal/media"
+	"shoal/internal/media/codec"
 )
 
 // Track numbers: the first video and the first audio track of an encoder.
@@ -30,9 +31,15 @@ type Sink interface {
 	Unit(media.Unit) error
 }
 
-// Config has the collaborators of a Normalizer, all optional.
+// Config has the options and collaborators of a Normalizer, all optional.
 type Config struct {
 	Metrics *Metrics // shared by the normalizers of a node
+	// FillGaps repeats the last frame while video pauses, and pads the tracks where two runs meet.
+	FillGaps bool
+	// Resumed means that the first run follows the media of an earlier session.
+	Resumed bool
+	// OnUnreadable is called for each frame that is corrupt or has no codec parameters.
+	OnUnreadable func(media.Kind)
 }
 
 // Normalizer makes units of the packets of one session. It belongs to one goroutine.
@@ -46,6 +53,8 @@ type Normalizer struct {
 	run       run
 	wait      queue // what came in before the first run
 	stats     Stats
+	framer    codec.H264Framer
+	gap       videoFill
 
 	seen  bool      // a packet came
 	first time.Time // its arrival
@@ -87,6 +96,11 @@ func (n *Normalizer) Packet(p ingest.Packet) error {
 		n.declare(p.Codec)
 		return nil
 	}
+	return n.repair(p, t)
+}
+
+// accessUnit handles a packet that holds one access unit in the MP4 sample format.
+func (n *Normalizer) accessUnit(p ingest.Packet, t int64) error {
 	codec := n.declared(p.Kind)
 	switch {
 	case p.Kind != media.Video && p.Kind != media.Audio:

@@ -21,7 +21,7 @@ type run struct {
 // Interfaces that codecs of a kind have beside media.Codec.
 type (
 	pictured interface {
-		Width() int
+		DisplayWidth() int
 		Height() int
 	}
 	sampled interface {
@@ -32,6 +32,11 @@ type (
 
 // begin opens a run whose time 0 is the given time of the encoder's clock.
 func (n *Normalizer) begin(reason string, origin int64) error {
+	if err := n.Flush(); err != nil {
+		return err
+	}
+	// The new run may continue a GOP, so the decoder's state carries over.
+	n.gap = videoFill{repeater: n.gap.repeater, delay: n.gap.delay, backoff: n.gap.backoff}
 	n.run = run{open: true, origin: origin, video: n.video.codec, audio: n.audio.codec}
 	b := media.Begin{
 		VideoExpected: n.announced.Video || n.video.codec != nil,
@@ -43,7 +48,7 @@ func (n *Normalizer) begin(reason string, origin int64) error {
 			FrameRate: n.declaredRate(), Bitrate: max(n.announced.VideoBitrate, 0),
 		}
 		if p, ok := c.(pictured); ok {
-			t.Width, t.Height = p.Width(), p.Height()
+			t.Width, t.Height = p.DisplayWidth(), p.Height()
 		}
 		b.Tracks = append(b.Tracks, t)
 	}

@@ -47,6 +47,7 @@ type TrackStats struct {
 type Stats struct {
 	Video, Audio TrackStats
 	Silent       uint64 // frames of silence that filled in for audio
+	Repeated     uint64 // video frames inserted to fill pauses
 	Shifts       uint64 // times that audio got a clock of its own and was shifted to that of video
 	Runs         uint64 // times that a run began
 	LastReason   string // why the last one began
@@ -77,6 +78,9 @@ func (n *Normalizer) drop(k media.Kind, why Drop) {
 	}
 	n.stats.of(k).Dropped[why]++
 	n.cfg.Metrics.drop(k, why)
+	if n.cfg.OnUnreadable != nil && (why == DropNoParameters || why == DropDamaged) {
+		n.cfg.OnUnreadable(k)
+	}
 }
 
 func (n *Normalizer) clamped(k media.Kind) {

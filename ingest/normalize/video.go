@@ -92,6 +92,9 @@ func (n *Normalizer) videoSample(s sample) error {
 		n.drop(media.Video, DropNoKey)
 		return nil
 	}
+	if err := n.resumeVideo(&s); err != nil {
+		return err
+	}
 	if reason := n.videoJump(&s); reason != "" {
 		v.hasKey = false
 		if err := n.begin(reason, s.time); err != nil {
@@ -144,9 +147,14 @@ func (n *Normalizer) videoJump(s *sample) string {
 		}
 		return ""
 	}
+	if n.covers(s) {
+		return ""
+	}
 	// What the distance says of the rate is kept even if it is a jump: a stream of one frame per second is regular.
 	expected := v.time + v.duration/(videoTimescale/1000)
-	v.pace.add(s.time - v.time)
+	if !n.gap.repeated {
+		v.pace.add(s.time - v.time)
+	}
 	step := s.time - expected
 	switch {
 	case step < -jump:
@@ -179,7 +187,7 @@ func (n *Normalizer) videoUnit(s *sample) error {
 	v.dts, v.arrival = dts, s.arrival
 	n.keyframe(s)
 	offset := min(max(int64(s.offset), -maxOffset), maxOffset) * (videoTimescale / 1000)
-	return n.emit(s, VideoTrack, dts, dts+offset, v.duration)
+	return n.emit(s, VideoTrack, dts, n.observeVideo(s, dts, dts+offset), v.duration)
 }
 
 // keyframe measures the distance of the pictures that a viewer can start at.

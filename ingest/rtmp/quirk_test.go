@@ -61,9 +61,9 @@ func TestQuirks(t *testing.T) {
 				c.send(4, 0, 8, 7, aacParameters)
 			}
 		}},
-		{"media before parameters", nil, func(c *client) {
-			c.send(4, 0, 8, 1, aacFrame(10))
-			c.send(6, 0, 9, 1, avcFrame(10))
+		{"empty sequence headers", nil, func(c *client) {
+			c.send(4, 0, 8, 1, []byte{0xaf, 0})
+			c.send(6, 0, 9, 1, []byte{0x17, 0, 0, 0, 0})
 		}},
 		{"Abort", nil, func(c *client) {
 			c.write(header(4, 0, 1000, 8, 1)...)

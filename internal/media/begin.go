@@ -10,6 +10,9 @@ type Begin struct {
 	// decides the part target of a live that begins.
 	VideoExpected bool
 	Reason        string // why a run begins: "start", "clock", "late", "parameters", "track"; for logs and metrics
+	// NotBefore is the earliest decode time of the run's chunks. It continues the timeline of an
+	// earlier epoch.
+	NotBefore time.Duration
 }
 
 // Position is where a live goes on when somebody takes it up: the zero value for a live that never was.

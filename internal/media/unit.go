@@ -10,6 +10,7 @@ type Unit struct {
 	Duration int64  // in the track's timescale as declared or predicted by normalize; the cutter writes its own
 	Key      bool   // see Access.Key
 	Recovery bool   // see Access.Recovery
+	Repeat   bool   // inserted by the server to show the previous frame again
 	Payload  []byte // MP4 sample format of the codec; immutable once handed on
 	// Arrival is when the last byte of the unit came in. It dates the stream (EXT-X-PROGRAM-DATE-TIME); no cut
 	// depends on it.

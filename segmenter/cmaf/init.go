@@ -42,5 +42,12 @@ func Init(tracks []media.Track) ([]byte, error) {
 	}
 	theirs := w.Bytes()
 	moov := theirs[binary.BigEndian.Uint32(theirs):] // what follows the library's own ftyp
+	for _, t := range tracks {
+		if c, ok := t.Codec.(anamorphic); ok {
+			if w, h := c.SampleAspectRatio(); w != h {
+				moov = withAspectRatio(moov, c)
+			}
+		}
+	}
 	return append(append(make([]byte, 0, len(ftyp)+len(moov)), ftyp...), moov...), nil
 }

@@ -93,7 +93,7 @@ func (c *Cutter) Begin(b media.Begin) error {
 		return err
 	}
 
-	c.zero = c.reached()
+	c.zero = max(c.reached(), b.NotBefore)
 	c.video, c.audio = nil, nil
 	if video != nil {
 		c.video = newTrack(*video, c.zero)

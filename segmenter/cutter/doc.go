@@ -14,7 +14,7 @@
 // times are contiguous, but where frames last so long that lateness can never be made up for (see track.hole).
 //
 // A run that begins later in the epoch (a discontinuity) goes on from the furthest written clock, so that decode times
-// never go back within an epoch.
+// never go back within an epoch. Begin.NotBefore carries the clock over from the epoch before.
 //
 // # Parts
 //

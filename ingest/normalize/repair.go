@@ -1,0 +1,48 @@
+package normalize
+
+import (
+	"shoal/ingest"
+	"shoal/internal/media"
+	"shoal/internal/media/codec"
+)
+
+// repair converts a packet at time t, in milliseconds, to the MP4 sample format and passes it on.
+// A track without declared parameters is assumed to be H.264 or AAC that carries them in band.
+func (n *Normalizer) repair(p ingest.Packet, t int64) error {
+	declared := n.declared(p.Kind)
+	_, isH264 := declared.(*codec.H264)
+	_, isAAC := declared.(*codec.AAC)
+	switch {
+	case p.Kind == media.Audio && (isAAC || declared == nil) && codec.IsADTS(p.Data):
+		return n.splitADTS(p, t)
+	case p.Kind == media.Video && isH264:
+		p.Data = n.framer.Reframe(p.Data)
+	case p.Kind == media.Video && declared == nil:
+		p.Data = n.framer.Reframe(p.Data)
+		if c := n.framer.Parameters(p.Data); c != nil {
+			n.declare(c)
+		} else if n.video.refused.IsZero() {
+			n.video.refused = p.Arrival // delay the start: the next keyframe should bring them
+		}
+	}
+	return n.accessUnit(p, t)
+}
+
+// splitADTS passes on each frame of a packet without its ADTS header.
+func (n *Normalizer) splitADTS(p ingest.Packet, t int64) error {
+	current, _ := n.audio.codec.(*codec.AAC)
+	c, err := codec.ADTSParameters(p.Data, current)
+	for rest, micros := p.Data, int64(0); err == nil && len(rest) > 0; micros += c.FrameTicks(1e6) {
+		if p.Data, rest, err = codec.CutADTS(rest); err != nil {
+			break
+		}
+		n.declare(c)
+		if err := n.accessUnit(p, t+(micros+500)/1000); err != nil {
+			return err
+		}
+	}
+	if err != nil {
+		n.drop(media.Audio, DropDamaged)
+	}
+	return nil
+}

@@ -1,0 +1,157 @@
+package normalize
+
+import (
+	"time"
+
+	"shoal/internal/media"
+	"shoal/internal/media/codec"
+)
+
+const (
+	ticksPerMilli = videoTimescale / 1000
+
+	// repeatMargin is how far repeated frames stay behind audio, in ms, to leave room for the next
+	// real frame.
+	repeatMargin = 150
+	// maxRepeatDuration keeps a repeated frame shorter than any part, in ticks.
+	maxRepeatDuration = 100 * ticksPerMilli
+	// burstBackoff is how long nothing is repeated after video proved to be late, not missing.
+	burstBackoff = time.Minute
+
+	// A still that is a keyframe is resent, so that viewers can join. The limits bound the bit
+	// rate that this adds to 4 Mbit/s.
+	stillInterval = 2 * time.Second
+	maxStillSize  = 1 << 20
+)
+
+// videoFill is the state for repeating the last frame while video pauses and audio continues.
+// Players stall at the end of either track, and browsers ignore samples that contain no frame.
+type videoFill struct {
+	repeater codec.H264Repeater
+	still    []byte    // the last real frame, if it is a keyframe
+	stillAt  time.Time // when still was last sent
+
+	// In milliseconds on the encoder's clock.
+	realTime int64 // decode time of the last real frame
+	lag      int64 // how far audio was ahead when that frame arrived
+	overdue  int64 // video was found missing up to here; valid while pausing
+
+	pausing  bool // video is overdue
+	repeated bool // frames were inserted since the last real one
+	sparse   bool // frames were inserted before the last real one
+	late     bool // real frames have arrived for the overdue time
+	backoff  time.Time
+
+	// In ticks on the run's clock.
+	delay   int64 // smallest composition offset of a keyframe
+	keyed   bool  // delay is known
+	lastPTS int64 // highest presentation time so far
+	floor   int64 // real frames must not be presented before this; 0 if nothing was inserted
+}
+
+// covers reports whether repeated frames have taken the place of a real frame.
+func (n *Normalizer) covers(s *sample) bool {
+	return n.gap.floor > 0 && s.time >= n.gap.realTime && s.time <= n.video.time
+}
+
+// observeVideo records a real frame and returns its presentation time.
+func (n *Normalizer) observeVideo(s *sample, dts, pts int64) int64 {
+	g := &n.gap
+	c, ok := s.codec.(*codec.H264)
+	if !n.cfg.FillGaps || !ok {
+		return pts
+	}
+	g.repeater.Observe(c, s.payload)
+	g.still = nil
+	if s.key && len(s.payload) <= maxStillSize {
+		g.still, g.stillAt = s.payload, s.arrival
+	}
+	if s.key && (!g.keyed || pts-dts < g.delay) {
+		g.delay, g.keyed = pts-dts, true
+	}
+	if g.floor > 0 {
+		// Frames that an encoder held back during the pause are needed as references. They are
+		// squeezed in after the repeats, a tick apart.
+		sent := (s.time + int64(s.offset) - n.run.origin) * ticksPerMilli
+		if pts = min(pts, max(sent, dts)); pts <= g.floor {
+			pts = g.floor
+			g.floor++
+		}
+	}
+	g.lastPTS = max(g.lastPTS, pts)
+
+	contiguous := s.time-g.realTime <= jump
+	if g.pausing && contiguous && s.time < g.overdue {
+		g.late = true
+	} else {
+		if g.late && contiguous {
+			g.backoff = s.arrival.Add(burstBackoff)
+		}
+		g.pausing, g.late = false, false
+	}
+	g.realTime, g.lag = s.time, 0
+	if n.audio.started {
+		g.lag = max(0, n.audio.lastTime-s.time)
+	}
+	g.sparse, g.repeated = g.repeated && !contiguous, false
+	return pts
+}
+
+// followAudio repeats the last frame if audio has continued without video for too long.
+func (n *Normalizer) followAudio(s *sample) error {
+	g, v := &n.gap, &n.video
+	if !n.cfg.FillGaps || !v.started {
+		return nil
+	}
+	now := s.time - g.lag
+	if !g.sparse && !g.repeated && now-g.realTime-v.duration/ticksPerMilli <= jump {
+		return nil
+	}
+	g.pausing, g.overdue = true, now-repeatMargin
+	if s.arrival.Before(g.backoff) {
+		return nil
+	}
+	return n.repeatUntil(g.overdue, s.arrival)
+}
+
+// resumeVideo fills the rest of a pause before the real frame that ends it.
+func (n *Normalizer) resumeVideo(s *sample) error {
+	if !n.gap.repeated || s.time > n.audio.lastTime+jump {
+		return nil
+	}
+	n.gap.still = nil
+	return n.repeatUntil(s.time, s.arrival)
+}
+
+// repeatUntil extends video to a time on the encoder's clock, in milliseconds.
+func (n *Normalizer) repeatUntil(until int64, arrival time.Time) error {
+	g, v := &n.gap, &n.video
+	if gap := until - v.time - v.duration/ticksPerMilli; gap > apart || gap > 2*jump && !g.repeated {
+		return nil // the segmenter has already continued with audio alone
+	}
+	end := (until - n.run.origin) * ticksPerMilli
+	duration := min(max(v.duration, videoTimescale/60), maxRepeatDuration)
+	for dts := v.dts + v.duration; dts+duration/2 <= end; dts += duration {
+		u := media.Unit{
+			Track: VideoTrack, DTS: dts, PTS: dts + g.delay, Duration: duration,
+			Payload: g.repeater.Frame(), Arrival: arrival, Repeat: true,
+		}
+		if u.Payload == nil {
+			return nil
+		}
+		if u.PTS <= g.lastPTS && g.lastPTS-u.PTS < videoTimescale {
+			u.PTS = g.lastPTS + 1
+		}
+		if g.still != nil && g.repeated && arrival.Sub(g.stillAt) >= stillInterval {
+			u.Payload, u.Key, g.stillAt = g.still, true, arrival
+		}
+		v.dts, v.duration, v.time = dts, duration, n.run.origin+dts/ticksPerMilli
+		g.repeated, g.lastPTS, g.floor = true, max(g.lastPTS, u.PTS), u.PTS+1
+		n.stats.Repeated++
+		n.cfg.Metrics.unit(media.Video)
+		if err := n.sink.Unit(u); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,46 @@
+package codec
+
+import "fmt"
+
+const adtsHeaderSize = 7
+
+// IsADTS reports whether data starts with an ADTS header (ISO/IEC 14496-3, section 1.A.2.2). A raw
+// frame cannot: the sync word would read as its terminating element.
+func IsADTS(data []byte) bool {
+	return len(data) >= adtsHeaderSize && data[0] == 0xff && data[1]&0xf6 == 0xf0
+}
+
+// ADTSParameters returns the parameters in the ADTS header that data starts with. It returns
+// current, which may be nil, if the header agrees with it, because ADTS cannot signal SBR or PS.
+func ADTSParameters(data []byte, current *AAC) (*AAC, error) {
+	if !IsADTS(data) {
+		return nil, fmt.Errorf("%w: missing ADTS header", ErrAACUnit)
+	}
+	objectType, rate, channels := data[2]>>6+1, data[2]>>2&15, data[2]&1<<2|data[3]>>6
+	if current != nil && int(rate) < len(aacRates) &&
+		(aacRates[rate] == current.SampleRate() || aacRates[rate] == current.OutputRate()) &&
+		(channels == current.asc.ChannelConfig || int(channels) == current.Channels()) {
+		return current, nil
+	}
+	return ParseAAC([]byte{objectType<<3 | rate>>1, rate<<7 | channels<<3})
+}
+
+// CutADTS returns the first raw frame of an ADTS stream and the rest of the stream. Unlike
+// mpeg4audio.ADTSPackets it accepts headers with a CRC, which broadcast encoders send.
+func CutADTS(data []byte) (frame, rest []byte, err error) {
+	if !IsADTS(data) {
+		return nil, nil, fmt.Errorf("%w: missing ADTS header", ErrAACUnit)
+	}
+	header := adtsHeaderSize
+	if data[1]&1 == 0 {
+		header += 2 // CRC
+	}
+	size := int(data[3]&3)<<11 | int(data[4])<<3 | int(data[5]>>5)
+	switch {
+	case size <= header || size > len(data):
+		return nil, nil, fmt.Errorf("%w: ADTS frame has %d bytes but declares %d", ErrAACUnit, len(data), size)
+	case data[6]&3 != 0:
+		return nil, nil, fmt.Errorf("%w: ADTS frame has several raw data blocks", ErrAACUnit)
+	}
+	return data[header:size:size], data[size:], nil
+}

@@ -1,0 +1,51 @@
+package codec
+
+// sampleAspectRatios is indexed by aspect_ratio_idc (ITU-T H.264, table E-1).
+var sampleAspectRatios = [...][2]int{
+	{1, 1},
+	{1, 1},
+	{12, 11},
+	{10, 11},
+	{16, 11},
+	{40, 33},
+	{24, 11},
+	{20, 11},
+	{32, 11},
+	{80, 33},
+	{18, 11},
+	{15, 11},
+	{64, 33},
+	{160, 99},
+	{4, 3},
+	{3, 2},
+	{2, 1},
+}
+
+// SampleAspectRatio returns the shape of a pixel. It is 1:1 if the SPS declares none, or one that
+// gives an impossible display width.
+func (c *H264) SampleAspectRatio() (width, height int) {
+	vui := c.info.VUI
+	if vui == nil || !vui.AspectRatioInfoPresentFlag {
+		return 1, 1
+	}
+	width, height = int(vui.SarWidth), int(vui.SarHeight)
+	if i := int(vui.AspectRatioIdc); i < len(sampleAspectRatios) {
+		width, height = sampleAspectRatios[i][0], sampleAspectRatios[i][1]
+	}
+	if height == 0 || c.width*width < height || c.width*width/height > 16*maxMacroblocks {
+		return 1, 1
+	}
+	return width, height
+}
+
+// DisplayWidth returns the width in square pixels that goes with Height.
+func (c *H264) DisplayWidth() int {
+	w, h := c.SampleAspectRatio()
+	return (c.width*w + h/2) / h
+}
+
+// PixelFormat returns the chroma subsampling, such as "4:2:0", and the bits per sample.
+func (c *H264) PixelFormat() (chroma string, depth int) {
+	names := [...]string{"4:0:0", "4:2:0", "4:2:2", "4:4:4"}
+	return names[c.info.ChromaFormatIdc], 8 + int(max(c.info.BitDepthLumaMinus8, c.info.BitDepthChromaMinus8))
+}

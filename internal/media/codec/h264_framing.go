@@ -1,0 +1,123 @@
+package codec
+
+import (
+	"bytes"
+	"encoding/binary"
+	"iter"
+)
+
+var startCode = []byte{0, 0, 1}
+
+// HasStartCode reports whether data begins like an H.264 byte stream (ITU-T H.264, Annex B).
+func HasStartCode(data []byte) bool {
+	rest := bytes.TrimLeft(data, "\x00")
+	return len(data)-len(rest) >= 2 && len(rest) > 1 && rest[0] == 1
+}
+
+// H264Framer converts one stream's access units to NAL units with 4-byte lengths, and collects
+// in-band parameter sets. The zero value is ready to use.
+type H264Framer struct {
+	// A length of 256 to 511 looks like a start code, so earlier access units break the tie.
+	sawAnnexB, sawLengths bool
+
+	sps, pps [][]byte
+}
+
+// Reframe accepts Annex B, length-prefixed NAL units, and Annex B inside a length-prefixed unit.
+// It returns data itself if that needs no repair or is beyond repair.
+func (f *H264Framer) Reframe(data []byte) []byte {
+	valid, nested := checkLengths(data)
+	switch {
+	case !HasStartCode(data):
+		f.sawLengths = f.sawLengths || valid
+	case f.sawLengths && (valid || bytes.HasPrefix(data, startCode)):
+	case f.sawAnnexB || !valid:
+		if out, ok := appendAnnexB(make([]byte, 0, len(data)+16), data); ok {
+			f.sawAnnexB = true
+			return out
+		}
+	}
+	if !valid || !nested {
+		return data
+	}
+	out := make([]byte, 0, len(data)+16)
+	for nal := range nalUnits(data) {
+		if split, ok := appendAnnexB(out, nal); ok {
+			out = split
+		} else {
+			out = appendNAL(out, nal)
+		}
+	}
+	return out
+}
+
+// Parameters collects the parameter sets of a reframed access unit, for a stream that has no
+// sequence header. It returns nil until it has seen a usable SPS and PPS, which may arrive apart.
+func (f *H264Framer) Parameters(data []byte) *H264 {
+	var found sets
+	for nal := range nalUnits(data) {
+		switch t := nalType(nal); {
+		case t == nalSPS && len(found.sps) < maxSPS && !contains(found.sps, nal):
+			found.sps = append(found.sps, nal)
+			f.sps = found.sps
+		case t == nalPPS && len(found.pps) < maxPPS && !contains(found.pps, nal):
+			found.pps = append(found.pps, nal)
+			f.pps = found.pps
+		}
+	}
+	if found.sps == nil && found.pps == nil {
+		return nil
+	}
+	c, err := H264FromParameterSets(f.sps, f.pps)
+	if err != nil {
+		return nil
+	}
+	f.sps, f.pps = nil, nil
+	return c
+}
+
+// checkLengths reports whether data consists of length-prefixed units, and whether any of them
+// contains a start code.
+func checkLengths(data []byte) (valid, nested bool) {
+	size := 0
+	for nal := range nalUnits(data) {
+		size += 4 + len(nal)
+		nested = nested || bytes.Contains(nal, startCode)
+	}
+	return size == len(data), nested
+}
+
+// nalUnits iterates over length-prefixed NAL units and stops at a truncated one.
+func nalUnits(data []byte) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		for pos := 0; pos < len(data); {
+			nal, end, err := nalAt(data, pos)
+			if err != nil || !yield(nal) {
+				return
+			}
+			pos = end
+		}
+	}
+}
+
+// appendAnnexB splits data at its start codes; the first is optional. It reports false if a piece
+// is not a NAL unit.
+func appendAnnexB(dst, data []byte) ([]byte, bool) {
+	if bytes.HasSuffix(data, startCode) {
+		return nil, false
+	}
+	for nal := range bytes.SplitSeq(data, startCode) {
+		if nal = bytes.TrimRight(nal, "\x00"); len(nal) == 0 {
+			continue
+		}
+		if nal[0]&0x80 != 0 || nalType(nal) == 0 {
+			return nil, false
+		}
+		dst = appendNAL(dst, nal)
+	}
+	return dst, true
+}
+
+func appendNAL(dst, nal []byte) []byte {
+	return append(binary.BigEndian.AppendUint32(dst, uint32(len(nal))), nal...)
+}

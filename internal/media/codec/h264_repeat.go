@@ -1,0 +1,173 @@
+package codec
+
+// H264Repeater builds frames that show a stream's latest frame again, without decoding anything.
+//
+// Such a frame is one P slice in which every macroblock is skipped. It is not a reference frame,
+// so the encoder's next frame decodes as if nothing had been inserted. The encoder leaves no room
+// in its numbering, so consecutive repeats share a picture order count. The standard does not
+// allow that, but the alternative is to rewrite every slice up to the next IDR frame.
+//
+// The zero value is ready to use.
+type H264Repeater struct {
+	codec    *H264 // nil if there is nothing to repeat
+	ppsID    uint32
+	frameNum uint32 // of the last reference frame in decoding order
+
+	sourceNum, sourceOrder uint32 // of the last reference frame in presentation order
+	order                  uint32 // highest pic_order_cnt_lsb, modulo its range
+
+	frame []byte // cached result of Frame
+}
+
+// Observe records the next access unit of the stream, as returned by c.Access.
+func (r *H264Repeater) Observe(c *H264, payload []byte) {
+	r.frame = nil
+	for nal := range nalUnits(payload) {
+		if t := nalType(nal); t == nalSlice || t == nalIDR {
+			if !r.readSliceHeader(c, nal) {
+				r.codec = nil
+			}
+			return
+		}
+	}
+}
+
+// readSliceHeader follows ITU-T H.264, section 7.3.3, and reports whether the slice is supported.
+func (r *H264Repeater) readSliceHeader(c *H264, nal []byte) bool {
+	const maxFrameSize = 36864 // macroblocks at level 5.2; bounds the work of Frame
+	sps := &c.info
+	if len(c.sps) > 1 || sps.SeparateColourPlaneFlag || sps.PicOrderCntType == 1 ||
+		sps.Log2MaxFrameNumMinus4 > 12 || sps.Log2MaxPicOrderCntLsbMinus4 > 12 || c.macroblocks() > maxFrameSize {
+		return false
+	}
+	in := syntaxReader{data: rbsp{data: nal[1:]}}
+	in.ue() // first_mb_in_slice
+	in.ue() // slice_type
+	r.ppsID = in.ue()
+	frameNum := in.u(sps.Log2MaxFrameNumMinus4 + 4)
+	if !sps.FrameMbsOnlyFlag && in.flag() { // field_pic_flag
+		return false
+	}
+	if nalType(nal) == nalIDR {
+		in.ue() // idr_pic_id
+		r.codec = nil
+	}
+	order, orderBits := uint32(0), sps.Log2MaxPicOrderCntLsbMinus4+4
+	if sps.PicOrderCntType == 0 {
+		order = in.u(orderBits)
+	}
+	follows := func(other uint32) bool { return r.codec != c || (order-other)>>(orderBits-1)&1 == 0 }
+	if follows(r.order) {
+		r.order = order
+	}
+	if nal[0]&0x60 != 0 { // nal_ref_idc
+		if follows(r.sourceOrder) {
+			r.sourceNum, r.sourceOrder = frameNum, order
+		}
+		r.codec, r.frameNum = c, frameNum
+	}
+	return !in.failed && r.codec == c
+}
+
+// Frame returns an immutable access unit that repeats the latest frame. It returns nil if the
+// stream uses field pictures, slice groups, several SPSs or picture order count type 1.
+func (r *H264Repeater) Frame() []byte {
+	if r.frame != nil || r.codec == nil {
+		return r.frame
+	}
+	pps, ok := parsePPS(lastPPS(r.codec.pps, r.ppsID))
+	if !ok {
+		return nil
+	}
+	w := &syntaxWriter{data: []byte{nalSlice}}
+	r.writeSliceHeader(w, pps)
+	if pps.cabac {
+		writeCABACSkips(w, r.codec.macroblocks(), r.codec.info.MbAdaptiveFrameFieldFlag)
+	} else {
+		w.ue(r.codec.macroblocks()) // mb_skip_run
+		w.u(1, 1)                   // rbsp_stop_one_bit
+	}
+	w.align(0)
+	r.frame = appendNAL(nil, w.data)
+	return r.frame
+}
+
+func (r *H264Repeater) writeSliceHeader(w *syntaxWriter, pps ppsFields) {
+	sps := &r.codec.info
+	frameNumBits := sps.Log2MaxFrameNumMinus4 + 4
+	w.ue(0) // first_mb_in_slice
+	w.ue(5) // slice_type: P
+	w.ue(r.ppsID)
+	w.u(frameNumBits, r.frameNum+1)
+	if !sps.FrameMbsOnlyFlag {
+		w.u(1, 0) // field_pic_flag
+	}
+	if sps.PicOrderCntType == 0 {
+		w.u(sps.Log2MaxPicOrderCntLsbMinus4+4, r.order+1)
+		if pps.bottomFieldOrder {
+			w.se(0) // delta_pic_order_cnt_bottom
+		}
+	}
+	if pps.redundant {
+		w.ue(0) // redundant_pic_cnt
+	}
+	w.u(1, 1) // num_ref_idx_active_override_flag
+	w.ue(0)   // num_ref_idx_l0_active_minus1
+
+	// With a B-pyramid the default reference is not the last frame shown, so name the right one.
+	w.u(1, 1) // ref_pic_list_modification_flag_l0
+	w.ue(0)   // modification_of_pic_nums_idc: subtract
+	w.ue((r.frameNum - r.sourceNum) % (1 << frameNumBits))
+	w.ue(3) // modification_of_pic_nums_idc: end
+
+	switch { // pred_weight_table: zero denominators, no weights
+	case pps.weighted && sps.ChromaFormatIdc == 0:
+		w.u(2, 0b10)
+	case pps.weighted:
+		w.u(4, 0b1100)
+	}
+	if pps.cabac {
+		w.ue(2) // cabac_init_idc
+	}
+	w.se(51 - pps.qp) // slice_qp_delta
+	if pps.deblocking {
+		w.ue(1) // disable_deblocking_filter_idc
+	}
+}
+
+// skipRanges holds rangeTabLPS (ITU-T H.264, table 9-44) for states 44 to 62. With cabac_init_idc 2
+// and QP 51, mb_skip_flag starts in state 44 with 1 as its most probable symbol.
+var skipRanges = [4][19]uint32{
+	{14, 14, 13, 12, 12, 11, 11, 10, 10, 9, 9, 8, 8, 7, 7, 7, 6, 6, 6},
+	{18, 17, 16, 15, 14, 14, 13, 12, 12, 11, 11, 10, 9, 9, 9, 8, 8, 7, 7},
+	{21, 20, 19, 18, 17, 16, 15, 15, 14, 13, 12, 12, 11, 11, 10, 10, 9, 9, 8},
+	{24, 23, 22, 21, 20, 19, 18, 17, 16, 15, 14, 14, 13, 12, 12, 11, 11, 10, 9},
+}
+
+// writeCABACSkips encodes a slice of skipped macroblocks (section 9.3.4). Every symbol before the
+// last is the most probable one, so the interval's lower bound stays 0 and only zeros are written.
+func writeCABACSkips(w *syntaxWriter, macroblocks uint32, pairs bool) {
+	w.align(1)
+	width := uint32(510)
+	narrow := func(by uint32) {
+		if width -= by; width < 256 {
+			width *= 2
+			w.u(1, 0)
+		}
+	}
+	for i := range macroblocks {
+		narrow(skipRanges[width>>6&3][min(i, 18)]) // mb_skip_flag = 1
+		if i < macroblocks-1 && (!pairs || i%2 == 1) {
+			narrow(2) // end_of_slice_flag = 0
+		}
+	}
+	w.u(9, (width-2)|1) // end_of_slice_flag = 1, ending in rbsp_stop_one_bit
+}
+
+func (c *H264) macroblocks() uint32 {
+	n := (c.info.PicWidthInMbsMinus1 + 1) * (c.info.PicHeightInMapUnitsMinus1 + 1)
+	if !c.info.FrameMbsOnlyFlag {
+		n *= 2
+	}
+	return n
+}

@@ -1,0 +1,38 @@
+package cmaf
+
+import (
+	"encoding/binary"
+	"slices"
+)
+
+// anamorphic is a codec whose pixels may not be square.
+type anamorphic interface {
+	SampleAspectRatio() (width, height int)
+	DisplayWidth() int
+}
+
+// withAspectRatio rewrites boxes so that the video track has a pasp box and its display width
+// (ISO/IEC 14496-12, sections 12.1.4 and 8.3.2). Browsers ignore the ratio in the SPS, and the fmp4
+// package writes neither. The boxes are that package's output, so their sizes are not checked.
+func withAspectRatio(boxes []byte, c anamorphic) (out []byte) {
+	for len(boxes) > 0 {
+		size, name := binary.BigEndian.Uint32(boxes), string(boxes[4:boxHeader])
+		body := slices.Clone(boxes[boxHeader:size])
+		switch name {
+		case "moov", "trak", "mdia", "minf", "stbl":
+			body = withAspectRatio(body, c)
+		case "stsd":
+			body = append(body[:8], withAspectRatio(body[8:], c)...)
+		case "avc1":
+			w, h := c.SampleAspectRatio()
+			body = put(box(body, boxHeader+8, "pasp"), uint32(w), uint32(h))
+		case "tkhd":
+			if width := body[len(body)-8:]; binary.BigEndian.Uint32(width) != 0 { // 0 for audio
+				binary.BigEndian.PutUint32(width, uint32(c.DisplayWidth())<<16)
+			}
+		}
+		out = append(box(out, boxHeader+len(body), name), body...)
+		boxes = boxes[size:]
+	}
+	return out
+}
