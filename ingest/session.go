@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"shoal/internal/live/broadcast"
+	"shoal/internal/live/vitals"
 )
 
 // Open asks for a session. It is called when an encoder wants to publish, and answered to the encoder when it returns.
@@ -24,4 +25,10 @@ type Session interface {
 	Close(broadcast.Departure)
 	// Done is closed when the session is over before its encoder is: the encoder is closed then.
 	Done() <-chan struct{}
+}
+
+// Rejecter is a Session that can show the stream's owner why the server disconnects the encoder.
+type Rejecter interface {
+	// Reject is called just before Close.
+	Reject(vitals.Rejection)
 }

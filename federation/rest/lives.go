@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strconv"
 
@@ -155,7 +156,14 @@ const maxRTMPURLs = 8
 // rtmpURLs are the addresses under which an encoder may reach this node: first that by which the organizer does.
 func (c *call) rtmpURLs() []string {
 	names := []string{c.at.name()}
-	if c.api.Hosts != nil {
+	if bound := c.api.RTMPAddr.Unmap(); bound.IsValid() && !bound.IsUnspecified() {
+		// The requested host may reach the listener through NAT or a proxy, but an IP address
+		// other than its own does not reach a loopback listener.
+		if _, err := netip.ParseAddr(names[0]); err == nil && bound.IsLoopback() {
+			names = nil
+		}
+		names = append(names, bound.String())
+	} else if c.api.Hosts != nil {
 		names = append(names, c.api.Hosts()...)
 	}
 	var urls []string

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"log/slog"
+	"net/netip"
 	"time"
 
 	"shoal/federation/follows"
@@ -45,6 +46,8 @@ type Options struct {
 	// PublicURL is the instance's own address, as "https://live.example.org"; "" to go by the Host of each request.
 	PublicURL string
 	RTMPPort  int // where encoders connect; 0 if this node takes none
+	// RTMPAddr is the address that RTMP listens on. It is zero or unspecified for all addresses.
+	RTMPAddr netip.Addr
 	// Hosts gives addresses under which other devices reach this node, the best first. May be nil.
 	Hosts func() []string
 	// Mesh may be nil.

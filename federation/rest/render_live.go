@@ -143,6 +143,9 @@ func stateOf(v *catalog.Video, s *broadcast.Status, known bool) string {
 	switch {
 	case !v.IsLive:
 		return stateReplay
+	case known && s.State == broadcast.Ended && s.Info.Init == nil && v.State != catalog.LiveEnded &&
+		v.Live != nil && !v.Live.Permanent:
+		return broadcast.Waiting.String() // the broadcast carried no media, so the stream is still open
 	case known:
 		return s.State.String()
 	case v.State == catalog.Published:

@@ -68,6 +68,7 @@ func (c *call) broadcast(s *shape.Studio, b *broadcast.Status) {
 	for _, f := range r.Findings {
 		s.Findings = append(s.Findings, shape.Finding{
 			Code: f.Code, Severity: string(f.Severity), Since: f.Since.Round(time.Millisecond), Values: f.Values, Text: vitals.Text(f),
+			Format: f.Format,
 		})
 	}
 }

@@ -80,6 +80,7 @@ func (c *connection) publish(name string) (err error) {
 	defer cancel()
 	session, err := c.server.open(ctx, broadcast.Request{
 		Key: key, Protocol: "rtmp", Remote: c.remote, Encoder: c.encoder,
+		MaxBitRate: int64(c.server.cfg.MaxBitRate),
 	})
 	if err != nil {
 		return c.refuse(refusedKey(err))
@@ -150,6 +151,11 @@ func (c *connection) leave(d broadcast.Departure, cause error) {
 	close(c.over)
 	<-c.watched
 	c.over = nil
+	if s, ok := c.session.(ingest.Rejecter); ok {
+		if r := rejectionOf(cause); r.Code != "" {
+			s.Reject(r)
+		}
+	}
 	c.session.Close(d)
 	c.server.metrics.sessions.Dec()
 	c.server.metrics.departures.WithLabelValues(d.String()).Inc()
@@ -230,10 +236,6 @@ func (c *connection) parse(m guard.Message) (ingest.Packet, bool, error) {
 func (c *connection) leaveOut(err error) error {
 	if r := refusedMedia(err); r != nil {
 		return c.refuse(r)
-	}
-	if errors.Is(err, flv.ErrNoParameters) {
-		c.drop("no_parameters")
-		return nil
 	}
 	c.drop("malformed_tag")
 	if c.malformed++; c.malformed > maxMalformed {

@@ -1,6 +1,10 @@
 package rtmp
 
-import "strings"
+import (
+	"strings"
+
+	"shoal/ingest"
+)
 
 // application is the first part of the path of every address that we give out.
 const application = "live"
@@ -22,9 +26,15 @@ func streamKey(app, name string) (string, bool) {
 	return p[1], true
 }
 
-// pathOf is the path in its parts, empty ones left out.
+// pathOf is the path in its parts, trimmed, empty ones left out.
 func pathOf(app, name string) []string {
 	app, _, _ = strings.Cut(app, "?")
 	name, _, _ = strings.Cut(name, "?")
-	return strings.FieldsFunc(app+"/"+name, func(r rune) bool { return r == '/' })
+	var parts []string
+	for part := range strings.SplitSeq(app+"/"+name, "/") {
+		if part = ingest.TrimKey(part); part != "" {
+			parts = append(parts, part)
+		}
+	}
+	return parts
 }

@@ -1,6 +1,7 @@
 package app
 
 import (
+	"net"
 	"time"
 
 	"shoal/cluster"
@@ -20,6 +21,7 @@ func (n *Node) mountAPI() (*rest.API, error) {
 		Downloads: downloads{copies.NewMovies(n.copies)},
 		Node:      nodeStatus{n.cluster, n.started}, Nodes: n.board, Ways: ways(n.board), Mesh: n.mesh,
 		Version: n.opts.Version, Source: n.opts.SourceURL, PublicURL: n.cfg.PublicURL,
+		RTMPAddr: n.Addr("rtmp").(*net.TCPAddr).AddrPort().Addr(),
 		RTMPPort: int(n.port("rtmp")), Hosts: listen.Hosts, Declared: declared(n.cfg), Log: n.log,
 		WHEP: n.whepEndpoint, Delivery: n.clusterDelivery,
 	}

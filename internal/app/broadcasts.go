@@ -125,7 +125,8 @@ func opener(lives *broadcast.Lives, m *normalize.Metrics) ingest.Open {
 		if err != nil {
 			return nil, err
 		}
-		return encoderSession{s, normalize.New(s, normalize.Config{Metrics: m})}, nil
+		cfg := normalize.Config{Metrics: m, FillGaps: true, Resumed: s.Resumed(), OnUnreadable: s.Unreadable}
+		return encoderSession{s, normalize.New(s, cfg)}, nil
 	}
 }
 
@@ -133,6 +134,16 @@ func opener(lives *broadcast.Lives, m *normalize.Metrics) ingest.Open {
 type encoderSession struct {
 	*broadcast.Session
 	*normalize.Normalizer
+}
+
+var _ ingest.Rejecter = encoderSession{}
+
+// Close ends the session. If the encoder may reconnect, it first pads the tracks to equal length.
+func (s encoderSession) Close(d broadcast.Departure) {
+	if d != broadcast.Goodbye {
+		s.Session.Flush(s.Normalizer.Flush)
+	}
+	s.Session.Close(d)
 }
 
 // illustrated asks for pictures of replays as they appear.

@@ -66,6 +66,7 @@ type Finding struct {
 	Since    time.Time          `json:"since"`
 	Values   map[string]float64 `json:"values"`
 	Text     string             `json:"text" doc:"Description of the problem and its remedy, in English."`
+	Format   string             `json:"format,omitempty" doc:"The codec or pixel format at fault, such as MP3 or 4:4:4."`
 }
 
 // StreamKey is a live's new key.

@@ -50,6 +50,7 @@ type actor struct {
 	timer     *time.Timer  // of what comes next: the end of the grace period, of the longest broadcast, of the memory
 	stopped   bool
 	forgotten bool
+	unused    bool // the stream had carried no media when the last encoder connected
 
 	// of several nodes
 	guarding bool   // the live is another node's, which is lost
@@ -151,6 +152,7 @@ func (a *actor) publish(ctx context.Context, d *Live, r Request) (*Session, erro
 		from = a.dropPreviousBroadcast(ctx, stream, from)
 	}
 	s := newSession(a, stream, epoch, r, d.Limits)
+	s.resumed = !open.created && from.Discontinuity
 	s.cutter = a.lives.Cut(a.id, epoch, from, output{s})
 	a.record(ctx, &open, stream)
 
@@ -162,7 +164,8 @@ func (a *actor) publish(ctx context.Context, d *Live, r Request) (*Session, erro
 	a.live, a.stream, a.epoch, a.session = open.Live, stream, epoch, s
 	a.broadcast, a.started = open.Session, open.Start
 	a.unopened, a.guarding, a.gone = unopened, false, false
-	a.vitals.Connected(now, d.Limits.BitRate)
+	a.unused = from.PartTarget == 0 // set by the first chunk
+	a.vitals.Connected(now, lowerLimit(d.Limits.BitRate, r.MaxBitRate))
 	a.become(Running)
 	a.endLater()
 	a.lives.Log.Info("encoder connected", "live", d.Name, "epoch", epoch.String(), "protocol", r.Protocol, "encoder", r.Encoder)
@@ -341,7 +344,7 @@ func (a *actor) recover(o *Open) {
 
 // wait takes up a broadcast as if its encoder had been lost now. The caller has the lock.
 func (a *actor) wait(o *Open) {
-	a.live = o.Live
+	a.live, a.unused = o.Live, false
 	a.broadcast, a.started = o.Session, o.Start
 	a.become(Interrupted)
 	a.endSoon(a.patience(), lost)

@@ -63,6 +63,10 @@ type Outcome struct {
 	At       time.Time
 	Recorded *Recorded // nil if nothing was recorded
 	Error    string    // what went wrong, for its owner; "" if nothing did
+	// Rejection explains why the server disconnected the last encoder, if it did.
+	Rejection string `json:",omitempty"`
+	// Empty means that the stream has never carried media, so its key must stay valid.
+	Empty bool `json:",omitempty"`
 	// Epoch is the last epoch of the broadcast. The journal stores it separately.
 	Epoch media.Epoch `json:"-"`
 }

@@ -105,11 +105,15 @@ func (a *actor) end(ctx context.Context, reason string) error {
 	a.lives.Log.Info("broadcast ended", "live", a.live.Name, "reason", reason, "lasted", at.Sub(a.started).Round(time.Second))
 
 	err := a.writeEnd(ctx, session, at)
+	keep := linger
+	if a.vitals.RejectionText() != "" && a.neverStarted(&Outcome{}) {
+		keep = rejectionLinger
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.recording = nil
 	if !a.stopped {
-		a.after(linger, a.forget)
+		a.after(keep, a.forget)
 	}
 	return err
 }
@@ -120,6 +124,7 @@ func (a *actor) writeEnd(ctx context.Context, session string, at time.Time) erro
 	if err != nil {
 		return err
 	}
+	o.Rejection, o.Empty = a.vitals.RejectionText(), a.neverStarted(&o)
 	began := time.Now()
 	for pause := firstPause; ; pause = min(2*pause, lastPause) {
 		err := a.owns(ctx)

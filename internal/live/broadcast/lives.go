@@ -213,6 +213,7 @@ func (l *Lives) Publish(ctx context.Context, r Request) (*Session, error) {
 		case err == errForgotten: //nolint:errorlint // it never leaves this package
 			continue
 		case err != nil:
+			a.reportRefusal(err)
 			return nil, fmt.Errorf("publish to %s: %w", d.Name, err)
 		}
 		return s, nil

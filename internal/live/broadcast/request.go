@@ -27,6 +27,8 @@ type Request struct {
 	Protocol string         // "rtmp"
 	Remote   netip.AddrPort // where the encoder is
 	Encoder  string         // what it calls itself, "" if it does not
+	// MaxBitRate is the limit that the protocol's server enforces, in bit/s, or 0.
+	MaxBitRate int64
 }
 
 // Reasons to refuse a Request. Their text is safe to show to whoever sends.
@@ -40,6 +42,7 @@ var (
 type Refusal struct {
 	Reason string // for metrics: "limit_lives", "ended", "disabled", "draining"
 	Text   string // safe to show to whoever sends
+	Limit  bool   // too many streams are live
 }
 
 // Error is the text.

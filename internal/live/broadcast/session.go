@@ -46,18 +46,20 @@ func (d Departure) String() string {
 
 // Session is one encoder's time on a live, in one epoch. Begin, Unit and Close are called from one goroutine.
 type Session struct {
-	actor   *actor
-	stream  *live.Stream
-	cutter  Cutter
-	epoch   media.Epoch
-	request Request // without the key
-	key     string
-	meter   meter
-	segment uint64 // of the last chunk
-	closed  bool
-	begun   bool
-	run     media.Begin   // that is in force
-	shift   time.Duration // of its clock, where the cutter has begun in the middle of it
+	actor    *actor
+	stream   *live.Stream
+	cutter   Cutter
+	epoch    media.Epoch
+	request  Request // without the key
+	key      string
+	meter    meter
+	segment  uint64 // of the last chunk
+	closed   bool
+	begun    bool
+	resumed  bool
+	flushing bool
+	run      media.Begin   // that is in force
+	shift    time.Duration // of its clock, where the cutter has begun in the middle of it
 
 	next    atomic.Pointer[succession]
 	heard   atomic.Int64 // when the last unit came, in Unix nanoseconds
@@ -104,6 +106,9 @@ func (s *Session) Begin(b media.Begin) error {
 			return err
 		}
 	}
+	if s.resumed {
+		b.NotBefore = timelineEnd(s.stream)
+	}
 	if err := s.cutter.Begin(b); err != nil {
 		return fmt.Errorf("start segmenter: %w", err)
 	}
@@ -112,13 +117,15 @@ func (s *Session) Begin(b media.Begin) error {
 
 // Unit takes the next unit.
 func (s *Session) Unit(u media.Unit) error {
-	if err := s.over(); err != nil {
+	if err := s.over(); err != nil && !s.flushing {
 		return err
 	}
 	now := time.Now()
 	s.heard.Store(now.UnixNano())
-	s.actor.vitals.Unit(&u, now)
-	if !s.meter.pass(int64(len(u.Payload))*8, now) {
+	if !s.flushing {
+		s.actor.vitals.Unit(&u, now)
+	}
+	if !s.flushing && !u.Repeat && !s.meter.pass(int64(len(u.Payload))*8, now) {
 		return fmt.Errorf("more than %d bits in %v: %w", s.meter.limit, meterSpan, ErrBitRate)
 	}
 	if n := s.next.Load(); n != nil && s.turns(&u, n, now) {
@@ -179,7 +186,12 @@ func (s *Session) expel() { s.expelMe.Do(func() { close(s.done) }) }
 type output struct{ *Session }
 
 // Begin passes an init on.
-func (o output) Begin(i *media.Init) error { return o.stream.Begin(i) }
+func (o output) Begin(i *media.Init) error {
+	if o.resumed || i.Index > 0 {
+		reuseInit(i, o.stream.Info().Init)
+	}
+	return o.stream.Begin(i)
+}
 
 // Append passes a chunk on, and tells the claims about a new segment.
 func (o output) Append(c *media.Chunk) error {

@@ -5,6 +5,9 @@ import "slices"
 const (
 	// limitSpan is over how many seconds the bit rate is held against the limit, as ingest does.
 	limitSpan = 10
+	// A rate of earlyExcess times the limit is judged after only earlySpan seconds, so that the
+	// warning appears before the encoder is disconnected.
+	earlySpan, earlyExcess = 2, 1.5
 	// usualSpan is how many seconds say what the bit rate usually is, usualLeast how many at least.
 	usualSpan, usualLeast = 60, 20
 	// fallSpan is for how many seconds the bit rate must be low.

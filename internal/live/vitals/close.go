@@ -34,6 +34,7 @@ func (m *Monitor) close() {
 	if !m.connected || s.last < m.first {
 		return
 	}
+	m.checkFormat()
 	m.lookKeys(longest)
 	m.lookPictures()
 	m.lookTracks()
@@ -91,9 +92,14 @@ func (m *Monitor) lookTracks() {
 	if r.open && !video && !r.expected {
 		expected = 0
 	}
-	m.look(noVideo, !r.open || t.frames == 0 && t.audio > 0, expected)
+	badVideo := t.frames == 0 && m.end() < m.format.unreadableVideo
+	badAudio := sound == 0 && m.end() < m.format.unreadableAudio
+	m.look(videoUnreadable, badVideo)
+	m.look(audioUnreadable, badAudio)
+	explained := badVideo || m.conditions[frameRateLow].active
+	m.look(noVideo, !explained && (!r.open || t.frames == 0 && t.audio > 0), expected)
 	quiet := r.open && (audio && t.frames+t.audio > 0 && t.silent >= 3*sound || !audio && t.frames > 0)
-	m.look(noAudio, quiet, truth(audio))
+	m.look(noAudio, quiet && !badAudio, truth(audio))
 	m.look(audioSilent, !quiet && t.audio > 0 && t.sound < int64(silentFrame*t.audio))
 }
 
@@ -123,10 +129,13 @@ func (m *Monitor) lookBits() {
 	}
 
 	limit := float64(m.limit)
-	if m.age() < limitSpan || limit <= 0 {
+	if m.age() < earlySpan || limit <= 0 {
 		return
 	}
-	rate := s.rate(limitSpan, m.run.began)
+	rate := s.rate(min(limitSpan, m.age()), m.run.began)
+	if m.age() < limitSpan && rate < earlyExcess*limit {
+		return
+	}
 	above := func(i index, share float64) bool {
 		if m.conditions[i].active {
 			share -= margin

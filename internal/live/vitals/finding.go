@@ -1,6 +1,10 @@
 package vitals
 
-import "time"
+import (
+	"maps"
+	"slices"
+	"time"
+)
 
 // Severity says how bad a finding is.
 type Severity string
@@ -38,6 +42,11 @@ const (
 	BitRateCollapsed    = "bit_rate_collapsed"   // actual, usual: bit/s; late: 1 if frames are late or missing, too
 	EncoderReconnecting = "encoder_reconnecting" // count: of losses in the last 5 min
 	BFrames             = "b_frames"             // seconds: that frames wait for others
+	PixelFormat         = "pixel_format"         // depth: bits per sample; Format is the chroma subsampling
+	OpenGOP             = "open_gop"             // none
+	FrameRateLow        = "frame_rate_low"       // seconds: between frames
+	VideoUnreadable     = "video_unreadable"     // none
+	AudioUnreadable     = "audio_unreadable"     // none
 )
 
 // Finding is something that the organizer should know.
@@ -46,6 +55,7 @@ type Finding struct {
 	Severity Severity
 	Since    time.Time
 	Values   map[string]float64 // see the codes
+	Format   string             // the codec or pixel format at fault, such as "MP3" or "4:4:4"
 }
 
 // rule says how a code comes and goes.
@@ -78,6 +88,11 @@ const (
 	bitRateCollapsed
 	encoderReconnecting
 	bFrames
+	pixelFormat
+	openGOP
+	frameRateLow
+	videoUnreadable
+	audioUnreadable
 	ruleCount
 )
 
@@ -110,6 +125,11 @@ var rules = [ruleCount]rule{
 	}},
 	encoderReconnecting: {EncoderReconnecting, 1, 1, []string{"count"}, always(Warning)},
 	bFrames:             {BFrames, 5, 10, []string{"seconds"}, always(Info)},
+	pixelFormat:         {PixelFormat, 1, 1, []string{"depth"}, always(Warning)},
+	openGOP:             {OpenGOP, 1, 1, nil, always(Warning)},
+	frameRateLow:        {FrameRateLow, 1, 5, []string{"seconds"}, always(Warning)},
+	videoUnreadable:     {VideoUnreadable, 1, 3, nil, always(Error)},
+	audioUnreadable:     {AudioUnreadable, 1, 3, nil, always(Error)},
 }
 
 // Codes lists all codes.
@@ -118,7 +138,7 @@ func Codes() []string {
 	for _, r := range rules {
 		all = append(all, r.code)
 	}
-	return all
+	return append(all, slices.Sorted(maps.Keys(rejectionTexts))...)
 }
 
 // condition is where a rule stands.

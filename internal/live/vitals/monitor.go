@@ -32,11 +32,14 @@ type Monitor struct {
 	conditions [ruleCount]condition
 	lost       [8]time.Duration // when encoders were lost, the latest first
 	lostCount  int
+	format     format
+	rejection  Finding // no code if there is none
 
-	connected bool
-	limit     int64 // bit/s, 0 for none
-	first     int64 // the first whole second since the encoder connected
-	run       run
+	connected   bool
+	connectedAt time.Duration
+	limit       int64 // bit/s, 0 for none
+	first       int64 // the first whole second since the encoder connected
+	run         run
 }
 
 // run is what one media.Begin opened.
@@ -51,6 +54,9 @@ type run struct {
 	video, audio media.Track // of an ID of 0 if there is none
 	expected     bool        // the encoder announced video
 	silence      []byte      // of the audio track, as ingest fills it in
+
+	recovering  bool  // the last keyframe was not an IDR frame
+	recoveryPTS int64 // its presentation time
 }
 
 // New makes the monitor of a live that nobody has published to yet.
@@ -71,6 +77,7 @@ func (m *Monitor) Connected(at time.Time, bitRateLimit int64) {
 	m.advance(at)
 	m.reset()
 	m.connected, m.limit, m.first = true, bitRateLimit, m.seconds.last+1
+	m.connectedAt, m.rejection = m.now, Finding{}
 }
 
 // Departed ends with an encoder. Whether it said goodbye, or was sent away, counts as a goodbye: only losses are a sign of a
@@ -94,7 +101,7 @@ func (m *Monitor) Departed(at time.Time, goodbye bool) {
 // reset forgets what was measured of an encoder.
 func (m *Monitor) reset() {
 	m.connected = false
-	m.pictures, m.fall, m.run = pictures{}, fall{}, run{}
+	m.pictures, m.fall, m.run, m.format = pictures{}, fall{}, run{}, format{}
 	for i := range m.conditions {
 		if index(i) != encoderReconnecting {
 			m.conditions[i] = condition{}
@@ -136,6 +143,10 @@ func (m *Monitor) Unit(u *media.Unit, at time.Time) {
 		return
 	}
 	m.advance(at)
+	if u.Repeat { // not from the encoder, whose video has paused
+		r.late, m.pictures.follows, m.pictures.keyed = true, false, false
+		return
+	}
 	s := m.seconds.open()
 	s.bytes += uint32(len(u.Payload))
 	switch u.Track {
@@ -154,6 +165,7 @@ func (m *Monitor) Unit(u *media.Unit, at time.Time) {
 
 func (m *Monitor) picture(u *media.Unit, s *second) {
 	r := &m.run
+	m.observeFormat(u)
 	add(&s.frames, 1)
 	if u.Independent() {
 		add(&s.keys, 1)

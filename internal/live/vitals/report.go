@@ -32,13 +32,17 @@ func (m *Monitor) Report(at time.Time) Report {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.base.IsZero() {
-		return Report{}
+		return Report{Findings: m.rejections(at)}
 	}
 	m.advance(at)
-	r := Report{Connected: m.connected, Samples: m.samples()}
+	r := Report{Connected: m.connected, Samples: m.samples(), Findings: m.rejections(at)}
 	for i := range m.conditions {
 		if c := &m.conditions[i]; c.active {
-			r.Findings = append(r.Findings, c.finding(&rules[i], m.base))
+			f := c.finding(&rules[i], m.base)
+			if f.Code == PixelFormat {
+				f.Format = m.format.chroma
+			}
+			r.Findings = append(r.Findings, f)
 		}
 	}
 	slices.SortStableFunc(r.Findings, func(a, b Finding) int {

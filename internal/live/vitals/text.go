@@ -1,6 +1,7 @@
 package vitals
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"strings"
@@ -37,6 +38,11 @@ var texts = []text{
 	{BitRateCollapsed, nil, "The bit rate has dropped from {usual} to {actual}. This is normal for a static scene. If the video looks blurry, the connection is too slow: use a wired connection or move closer to the access point."},
 	{EncoderReconnecting, nil, "The encoder disconnected {count} times in the last 5 minutes. Check its network: use a wired connection, move closer to the access point or lower the bit rate."},
 	{BFrames, nil, "B-frames add {seconds} of latency. Set B-frames to 2 or fewer, or set the tune to zerolatency."},
+	{PixelFormat, nil, "The video is {depth}-bit {format}, which many phones and browsers cannot play. Set the encoder to 8-bit 4:2:0 (NV12 or yuv420p)."},
+	{OpenGOP, nil, "The video uses open GOPs, so viewers may be unable to join or seek. Set the encoder to closed GOPs (x264: open-gop=0)."},
+	{FrameRateLow, nil, "Video frames are {seconds} apart, which can delay or stall playback. Set the encoder to send at least 1 frame per second, even for a still image."},
+	{VideoUnreadable, nil, "Video is arriving, but it is corrupt or lacks its H.264 headers (SPS and PPS). Restart the encoder, and set it to repeat the headers with each keyframe."},
+	{AudioUnreadable, nil, "Audio is arriving, but it is corrupt or lacks its AAC header. Set the encoder to AAC-LC and restart it."},
 }
 
 // forms say how values are written.
@@ -50,6 +56,7 @@ var forms = map[string]func(float64) string{
 	},
 	"rate":   func(v float64) string { return fmt.Sprintf("%.1f", v) },
 	"count":  func(v float64) string { return fmt.Sprintf("%.0f", v) },
+	"depth":  func(v float64) string { return fmt.Sprintf("%.0f", v) },
 	"actual": bitRate,
 	"usual":  bitRate,
 	"limit":  bitRate,
@@ -67,17 +74,18 @@ func bitRate(v float64) string {
 
 // Text says in plain English what a finding means and what to do about it; a code that is not known is its own text.
 func Text(f Finding) string {
+	template := cmp.Or(rejectionTexts[f.Code], f.Code)
 	for _, t := range texts {
-		if t.code != f.Code || t.when != nil && !t.when(f.Values) {
-			continue
+		if t.code == f.Code && (t.when == nil || t.when(f.Values)) {
+			template = t.text
+			break
 		}
-		pairs := make([]string, 0, 2*len(f.Values))
-		for name, v := range f.Values {
-			if form := forms[name]; form != nil {
-				pairs = append(pairs, "{"+name+"}", form(v))
-			}
-		}
-		return strings.NewReplacer(pairs...).Replace(t.text)
 	}
-	return f.Code
+	pairs := []string{"{format}", cmp.Or(f.Format, "unknown")}
+	for name, v := range f.Values {
+		if form := forms[name]; form != nil {
+			pairs = append(pairs, "{"+name+"}", form(v))
+		}
+	}
+	return strings.NewReplacer(pairs...).Replace(template)
 }

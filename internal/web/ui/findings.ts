@@ -1,7 +1,7 @@
 // What is wrong with a stream, in plain words with the cure. The codes and their values are those of the node's vitals.
 import type { Finding, Severity } from "./api/studio.ts";
 import { el } from "./dom.ts";
-import { bitRate, known, number, percent, say, time, type Args, type Key } from "./i18n.ts";
+import { bitRate, known, number, percent, say, t, time, type Args, type Key } from "./i18n.ts";
 import { icon, type IconName } from "./icons.ts";
 import "./words/studio.ts";
 
@@ -37,13 +37,13 @@ export interface Words {
 }
 
 /** The words for a finding; undefined for a code that these pages do not know. */
-export function wordsOf(finding: Pick<Finding, "code" | "values">): Words | undefined {
+export function wordsOf(finding: Pick<Finding, "code" | "values" | "format">): Words | undefined {
   const values = finding.values ?? {};
   const name = variant(finding.code, values);
   const [title, cure] = [`finding.${name}.title`, `finding.${name}.cure`];
   if (!known(title) || !known(cure)) return undefined;
   const args = Object.fromEntries(Object.entries(values).map(([key, v]) => [key, (forms[key] ?? String)(v)]));
-  return { title, cure, args };
+  return { title, cure, args: { ...args, format: finding.format ?? t("finding.format.unknown") } };
 }
 
 const icons: Record<Severity, IconName> = { info: "info", warning: "warning", error: "error" };

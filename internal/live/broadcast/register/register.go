@@ -5,6 +5,7 @@
 package register
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -116,7 +117,8 @@ func (r *Register) Begin(ctx context.Context, l *broadcast.Live, session string,
 	var refused *state.Refusal
 	switch {
 	case errors.As(err, &refused):
-		return broadcast.Open{}, &broadcast.Refusal{Reason: refused.Code, Text: refused.Text}
+		limit := errors.Is(err, catalog.ErrLimitLives) || errors.Is(err, catalog.ErrLimitUserLives)
+		return broadcast.Open{}, &broadcast.Refusal{Reason: refused.Code, Text: refused.Text, Limit: limit}
 	case err != nil:
 		return broadcast.Open{}, fmt.Errorf("open a broadcast: %w", err)
 	}
@@ -146,6 +148,7 @@ func (r *Register) End(ctx context.Context, session string, o broadcast.Outcome)
 			e.Error = fmt.Sprintf("%v of the broadcast could not be written to disk and is missing from the replay", k.Lost.Round(time.Second))
 		}
 	}
+	e.Error, e.Empty = cmp.Or(e.Error, o.Rejection), o.Empty
 	replay, err := r.catalog.EndSession(ctx, e)
 	switch {
 	case errors.Is(err, catalog.ErrNotFound): // the live was deleted while it ran

@@ -9,6 +9,8 @@ export interface Finding {
   severity: Severity;
   since: string;
   values: Record<string, number> | null;
+  /** The codec or pixel format at fault. */
+  format?: string;
   /** What it means and what to do, in English. */
   text: string;
 }

@@ -1,0 +1,56 @@
+package broadcast
+
+import (
+	"errors"
+	"time"
+
+	"shoal/internal/live/vitals"
+	"shoal/internal/media"
+)
+
+// rejectionLinger is how long a stream that never started keeps showing why.
+const rejectionLinger = time.Hour
+
+// Reject records why the server is about to disconnect the encoder, for the stream's owner.
+func (s *Session) Reject(r vitals.Rejection) {
+	if s.over() == nil {
+		s.actor.vitals.Reject(r, time.Now())
+	}
+}
+
+// Unreadable records that a frame was dropped because it is corrupt or lacks codec parameters.
+func (s *Session) Unreadable(k media.Kind) { s.actor.vitals.Unreadable(k, time.Now()) }
+
+// reportRefusal records why an encoder with a valid key was not accepted.
+func (a *actor) reportRefusal(err error) {
+	refusal, _ := errors.AsType[*Refusal](err)
+	switch {
+	case errors.Is(err, ErrKeyInUse):
+		a.vitals.Reject(vitals.Rejection{Code: vitals.RejectedKeyInUse}, time.Now())
+	case refusal != nil && refusal.Limit:
+		a.vitals.Reject(vitals.Rejection{Code: vitals.RejectedStreamLimit}, time.Now())
+	}
+}
+
+// neverStarted reports whether the stream is known not to have carried any media.
+func (a *actor) neverStarted(o *Outcome) bool {
+	if o.Error != "" || o.Recorded != nil && o.Recorded.Duration+o.Recorded.Lost > 0 {
+		return false
+	}
+	a.mu.Lock()
+	stream, unused, records := a.stream, a.unused, a.live.Record
+	a.mu.Unlock()
+	if stream == nil {
+		// After a restart only the recording can tell, and only if no other node could have it.
+		return records && a.lives.Recorder != nil && a.lives.cluster() == nil
+	}
+	return unused && stream.Info().Init == nil
+}
+
+// lowerLimit returns the stricter of two limits, where 0 means none.
+func lowerLimit(a, b int64) int64 {
+	if a == 0 || b == 0 {
+		return max(a, b)
+	}
+	return min(a, b)
+}

@@ -1,0 +1,49 @@
+package broadcast
+
+import (
+	"bytes"
+	"slices"
+	"time"
+
+	"shoal/internal/live"
+	"shoal/internal/media"
+)
+
+// Resumed reports whether the session continues a broadcast that an earlier session started.
+func (s *Session) Resumed() bool { return s.resumed }
+
+// Flush calls flush, which may add the session's last units even if it has been expelled.
+func (s *Session) Flush(flush func() error) {
+	s.flushing = true
+	if err := flush(); err != nil {
+		s.actor.lives.Log.Debug("failed to pad the end of the session", "live", s.Name(), "error", err)
+	}
+	s.flushing = false
+}
+
+// timelineEnd returns the decode time at which a stream's buffered media ends, or 0 if it has none.
+func timelineEnd(stream *live.Stream) time.Duration {
+	w := stream.Window(media.Main)
+	if w == nil || len(w.Segments) == 0 {
+		return 0
+	}
+	last := w.Segments[len(w.Segments)-1]
+	end := last.Start + last.Duration
+	for _, p := range last.Parts {
+		for _, c := range p.Chunks {
+			end = max(end, media.Ticks(c.DTS+c.Duration, c.Timescale))
+		}
+	}
+	return end
+}
+
+// reuseInit gives next the init segments of previous if they configure the same decoders. They
+// could still differ in the declared bit rate, and some players stop at a second init segment.
+func reuseInit(next, previous *media.Init) {
+	if previous != nil && slices.EqualFunc(next.Tracks, previous.Tracks, func(a, b media.Track) bool {
+		return a.ID == b.ID && a.Timescale == b.Timescale && a.Width == b.Width &&
+			bytes.Equal(a.Codec.Config(), b.Codec.Config())
+	}) {
+		next.Data = previous.Data
+	}
+}

@@ -1,0 +1,70 @@
+package vitals
+
+import (
+	"time"
+
+	"shoal/internal/media"
+)
+
+const (
+	// openGOPSpan is how long an open GOP is reported. Encoders mix open and closed ones.
+	openGOPSpan = time.Minute
+	// sparseInterval is the time between frames that counts as less than 1 fps, allowing for jitter.
+	sparseInterval = 1300 * time.Millisecond
+)
+
+// format tracks properties of an encoder's output that players handle badly.
+type format struct {
+	chroma    string
+	intervals [2]time.Duration // between the arrivals of the last three frames
+
+	// Each of these is the time until which the problem is reported.
+	openGOP, unreadableVideo, unreadableAudio time.Duration
+}
+
+// Unreadable records that a frame was dropped because it is corrupt or lacks codec parameters.
+func (m *Monitor) Unreadable(k media.Kind, at time.Time) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.connected {
+		return
+	}
+	m.advance(at)
+	if until := m.now + quietSpan*time.Second; k == media.Video {
+		m.format.unreadableVideo = until
+	} else {
+		m.format.unreadableAudio = until
+	}
+}
+
+func (m *Monitor) observeFormat(u *media.Unit) {
+	f, r := &m.format, &m.run
+	if m.pictures.begun {
+		f.intervals = [2]time.Duration{m.now - r.picture, f.intervals[0]}
+	}
+	// A GOP is open if frames that follow its non-IDR keyframe are presented before it. Intra
+	// refresh has recovery points too, but no such frames.
+	switch {
+	case u.Independent():
+		r.recovering, r.recoveryPTS = !u.Key, u.PTS
+	case r.recovering && u.PTS < r.recoveryPTS:
+		f.openGOP = m.now + openGOPSpan
+	}
+}
+
+func (m *Monitor) checkFormat() {
+	f := &m.format
+	unusual, depth := false, 0
+	if c, ok := m.run.video.Codec.(interface{ PixelFormat() (string, int) }); ok {
+		f.chroma, depth = c.PixelFormat()
+		unusual = f.chroma != "4:2:0" || depth != 8
+	}
+	m.look(pixelFormat, unusual, float64(depth))
+	m.look(openGOP, m.end() < f.openGOP)
+
+	// One long interval is a pause or a network stall. Two in a row, counting the current one, are
+	// a low frame rate.
+	waiting := m.end() - m.run.picture
+	sparse := f.intervals[0] > sparseInterval && max(f.intervals[1], waiting) > sparseInterval
+	m.look(frameRateLow, sparse && waiting < 3*f.intervals[0], f.intervals[0].Seconds())
+}
