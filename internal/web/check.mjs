@@ -45,10 +45,12 @@ const suspects = new Set([...gaps.keys()].map((api) => api.replace(/^.*\.|_stati
 
 const config = ts.parseJsonConfigFileContent(require("./tsconfig.json"), ts.sys, here);
 const files = process.argv.length > 2 ? process.argv.slice(2) : config.fileNames;
-const program = ts.createProgram(files, { ...config.options, allowJs: true });
+const options = { ...config.options, allowJs: true, skipLibCheck: true };
+const host = { ...ts.createCompilerHost(options), jsDocParsingMode: ts.JSDocParsingMode.ParseForTypeErrors };
+const program = ts.createProgram(files, options, host);
 const errors = [...config.errors, ...ts.getPreEmitDiagnostics(program)];
 if (errors.length > 0) {
-  console.error(ts.formatDiagnostics(errors, ts.createCompilerHost(config.options)));
+  console.error(ts.formatDiagnostics(errors, host));
   process.exit(1);
 }
 const checker = program.getTypeChecker();
