@@ -40,7 +40,7 @@ func (n *Node) setUpStorage(context.Context) (err error) {
 		return err
 	}
 	n.keeper = retention.New(n.catalog, storage{n.store, n.copies}, n.log)
-	n.sandbox = sandbox.New(n.log)
+	n.sandbox = sandbox.New(n.log, n.cfg.Data)
 	n.gallery = gallery.New(n.catalog, n.copies, n.hub, clips{copies.NewMovies(n.copies)}, n.sandbox, n.log)
 	return nil
 }

@@ -23,11 +23,40 @@ const (
 	readAll  = readFile | unix.LANDLOCK_ACCESS_FS_READ_DIR | unix.LANDLOCK_ACCESS_FS_EXECUTE
 )
 
-// lock takes all files from this thread but the libraries and the program's ExtraFiles.
-func lock(cmd *exec.Cmd) error {
+func landlockVersion() (uintptr, error) {
 	version, _, errno := unix.Syscall(unix.SYS_LANDLOCK_CREATE_RULESET, 0, 0, unix.LANDLOCK_CREATE_RULESET_VERSION)
 	if errno != 0 {
-		return fmt.Errorf("query Landlock version: %w", errno)
+		return 0, fmt.Errorf("not enabled in this kernel: %w", errno)
+	}
+	return version, nil
+}
+
+// landlockProtects reports whether Landlock alone protects the private directories from a program.
+// It cannot exclude part of an allowed directory, nor deny truncation before version 3 (Linux 6.2).
+func landlockProtects(path string, private []string) (bool, error) {
+	version, err := landlockVersion()
+	if err != nil {
+		return false, err
+	}
+	program, err := filepath.EvalSymlinks(path)
+	if err != nil {
+		return false, err
+	}
+	for _, library := range libraryDirs(program) {
+		for _, dir := range private {
+			if _, ok := beneath(library, dir); ok {
+				return false, nil
+			}
+		}
+	}
+	return version >= 3, nil
+}
+
+// lock takes all files from this thread but the libraries and the program's ExtraFiles.
+func lock(cmd *exec.Cmd) error {
+	version, err := landlockVersion()
+	if err != nil {
+		return err
 	}
 	rules := unix.LandlockRulesetAttr{Handled_access_fs: unix.LANDLOCK_ACCESS_FS_REFER - 1} // what the first version knows
 	for _, more := range []struct {
@@ -55,12 +84,10 @@ func lock(cmd *exec.Cmd) error {
 	if err != nil {
 		return fmt.Errorf("locate executable: %w", err)
 	}
-	home := filepath.Dir(program)
 	err = errors.Join(
 		allow(fd, os.DevNull, readFile|unix.LANDLOCK_ACCESS_FS_WRITE_FILE), allow(fd, program, readFile|unix.LANDLOCK_ACCESS_FS_EXECUTE),
-		allow(fd, filepath.Join(home, "lib"), readAll), allow(fd, filepath.Join(filepath.Dir(home), "lib"), readAll),
 	)
-	for _, path := range libraries {
+	for _, path := range libraryDirs(program) {
 		err = errors.Join(err, allow(fd, path, readAll))
 	}
 	for _, path := range tables {

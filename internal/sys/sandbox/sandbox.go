@@ -2,11 +2,9 @@ package sandbox
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
 	"os/exec"
-	"runtime"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -22,14 +20,24 @@ type Limits struct {
 
 // Sandbox starts programs. Safe for concurrent use.
 type Sandbox struct {
-	log *slog.Logger
+	log     *slog.Logger
+	private []string
 
 	mu    sync.Mutex // held over a trial: who comes meanwhile wants its result
-	tried map[string]wall
+	tried map[string]Report
 }
 
-// New makes a Sandbox.
-func New(log *slog.Logger) *Sandbox { return &Sandbox{log: log, tried: map[string]wall{}} }
+// New returns a Sandbox. The private directories stay hidden even if they are inside a library
+// directory such as /usr.
+func New(log *slog.Logger, private ...string) *Sandbox {
+	s := &Sandbox{log: log, tried: map[string]Report{}}
+	for _, dir := range private {
+		if abs, err := filepath.Abs(dir); err == nil {
+			s.private = append(s.private, abs)
+		}
+	}
+	return s
+}
 
 // wall is a set of what stands between a program and the node.
 type wall uint8
@@ -40,11 +48,12 @@ const (
 	landlock                    // files
 	filter                      // system calls: no sockets, and no look into other processes
 	shell                       // limits are set before the program begins
+	mounts                      // a root directory with only libraries and input files
 	all        = iota
 )
 
 // names are for the log.
-var names = [all]string{"user isolation", "network namespace", "Landlock", "seccomp filter", "resource limits at startup"}
+var names = [all]string{"user isolation", "network namespace", "Landlock", "seccomp filter", "resource limits at startup", "mount namespace"}
 
 func (w wall) String() string {
 	var s []string
@@ -57,7 +66,8 @@ func (w wall) String() string {
 }
 
 // Path is the name by which a program opens the nth of its ExtraFiles. Where the node is root the program is not: others must be
-// allowed to read the file, though its folder keeps them out.
+// allowed to read the file, though its folder keeps them out. The file must not be deleted or
+// renamed while the program starts.
 func Path(n int) string { return "/proc/self/fd/" + strconv.Itoa(3+n) }
 
 // Process is a program that runs.
@@ -70,11 +80,11 @@ type Process struct {
 // Start starts cmd, whose environment and folder it sets. Of files it can open its libraries and its ExtraFiles.
 func (s *Sandbox) Start(ctx context.Context, cmd *exec.Cmd, l Limits) (*Process, error) {
 	cmd.Env, cmd.Dir = []string{"LC_ALL=C"}, "/"
-	walls, err := s.try(ctx, cmd.Path)
+	report, err := s.Protections(ctx, cmd.Path)
 	if err != nil {
 		return nil, err
 	}
-	return start(cmd, l, walls)
+	return start(cmd, l, report.active, s.private...)
 }
 
 // Wait waits for a program's end, as exec.Cmd does.
@@ -87,44 +97,3 @@ func (p *Process) Wait() error {
 
 // trial is how long a program may take to say its version.
 const trial = 20 * time.Second
-
-// try finds out which walls a program can live behind: its libraries may lie where nobody expects them.
-func (s *Sandbox) try(ctx context.Context, path string) (wall, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if walls, ok := s.tried[path]; ok {
-		return walls, nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, trial)
-	defer cancel()
-	runs := func(walls wall) error {
-		cmd := exec.CommandContext(ctx, path, "-version")
-		cmd.Env, cmd.Dir, cmd.WaitDelay = []string{"LC_ALL=C"}, "/", time.Second
-		p, err := start(cmd, Limits{Memory: 1 << 30, Time: trial}, walls)
-		if err == nil {
-			err = p.Wait()
-		}
-		return err
-	}
-	walls := possible
-	if err := runs(walls); err != nil {
-		if open := runs(0); open != nil { // so it says nothing about walls
-			return 0, fmt.Errorf("start %s: %w", path, errors.Join(ctx.Err(), open))
-		}
-		walls = 0
-		for w := wall(1); w < 1<<all; w <<= 1 {
-			if possible&w != 0 && runs(walls|w) == nil {
-				walls |= w
-			}
-		}
-		if ctx.Err() != nil {
-			return 0, fmt.Errorf("probe sandbox with %s: %w", path, ctx.Err())
-		}
-	}
-	s.tried[path] = walls
-	if missing := wall(1<<all-1) &^ walls; missing != 0 {
-		s.log.Warn("sandbox for untrusted media is incomplete; some isolation features are unavailable on this system",
-			"program", path, "missing", missing.String(), "system", runtime.GOOS)
-	}
-	return walls, nil
-}

@@ -43,7 +43,7 @@ func walls(t *testing.T) wall {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if missing := wall(1<<all-1) &^ got; missing != 0 {
+	if missing := wall(1<<all-1) &^ (got | mounts); missing != 0 {
 		t.Logf("this system has not: %v", missing)
 	}
 	return got
@@ -54,7 +54,8 @@ var found = sync.OnceValues(func() (wall, error) {
 	if err != nil {
 		return 0, err
 	}
-	return New(slog.New(slog.DiscardHandler)).try(context.Background(), path)
+	report, err := New(slog.New(slog.DiscardHandler)).Protections(context.Background(), path)
+	return report.active, err
 })
 
 // TestNetwork has ffmpeg ask a server on this host.
@@ -160,7 +161,7 @@ func TestFiles(t *testing.T) {
 func TestLimits(t *testing.T) {
 	t.Parallel()
 	for _, have := range []wall{walls(t), 0} {
-		out, err := says(t, have&^landlock, nil, "cat", "/proc/self/limits", "/proc/self/status", "/proc/self/stat")
+		out, err := says(t, have&^(landlock|mounts), nil, "cat", "/proc/self/limits", "/proc/self/status", "/proc/self/stat")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -233,11 +234,11 @@ func TestStrange(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := New(slog.New(slog.DiscardHandler))
-	got, err := s.try(t.Context(), script("needs", ": < "+dir+"/table\n"))
-	if err != nil || got != walls(t)&^landlock {
+	got, err := s.Protections(t.Context(), script("needs", ": < "+dir+"/table\n"))
+	if err != nil || got.active != walls(t)&^(landlock|mounts) {
 		t.Errorf("%v, %v", got, err)
 	}
-	if _, err := s.try(t.Context(), script("broken", "exit 1\n")); err == nil {
+	if _, err := s.Protections(t.Context(), script("broken", "exit 1\n")); err == nil {
 		t.Error("it runs")
 	}
 }

@@ -25,13 +25,13 @@ const (
 
 // start starts a program behind walls. Most of them are of a thread, and go over to what that starts: so a thread is put behind them, and
 // ends with the program. It must not end before, since the program would, too.
-func start(cmd *exec.Cmd, l Limits, walls wall) (*Process, error) {
+func start(cmd *exec.Cmd, l Limits, walls wall, private ...string) (*Process, error) {
 	p := &Process{cmd: cmd, over: make(chan struct{}), ended: make(chan struct{})}
 	started := make(chan error)
 	go func() {
 		defer close(p.ended)
 		onThread(func() {
-			err := p.begin(l, walls)
+			err := p.begin(l, walls, private)
 			started <- err
 			if err == nil {
 				<-p.over
@@ -64,7 +64,7 @@ func onThread(f func()) {
 	<-done
 }
 
-func (p *Process) begin(l Limits, walls wall) error {
+func (p *Process) begin(l Limits, walls wall, private []string) error {
 	cmd := p.cmd
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	root := os.Geteuid() == 0
@@ -79,17 +79,16 @@ func (p *Process) begin(l Limits, walls wall) error {
 		}
 	}
 	err := errors.Join(unix.Setpriority(unix.PRIO_PROCESS, 0, l.Nice), unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0))
-	if err == nil && walls&landlock != 0 {
-		err = lock(cmd)
-	}
-	if err == nil && walls&filter != 0 {
-		err = sift()
-	}
 	if err != nil {
 		return err
 	}
-	if walls&shell != 0 {
-		limited(cmd, l)
+	if walls&mounts != 0 {
+		err = launcher{Protections: walls, Limits: l, Inputs: len(cmd.ExtraFiles), Private: private}.wrap(cmd)
+	} else {
+		err = restrict(cmd, l, walls)
+	}
+	if err != nil {
+		return err
 	}
 	if err := cmd.Start(); err != nil {
 		return err
@@ -98,6 +97,20 @@ func (p *Process) begin(l Limits, walls wall) error {
 		limit(cmd.Process.Pid, l)
 	}
 	return nil
+}
+
+// restrict applies Landlock and seccomp to the calling thread, and resource limits to cmd.
+func restrict(cmd *exec.Cmd, l Limits, walls wall) (err error) {
+	if walls&landlock != 0 {
+		err = lock(cmd)
+	}
+	if err == nil && walls&filter != 0 {
+		err = sift()
+	}
+	if err == nil && walls&shell != 0 {
+		limited(cmd, l)
+	}
+	return err
 }
 
 // limited has a shell set the limits, and become the program. From outside, root may not set another user's in most containers.

@@ -2,16 +2,21 @@
 
 package sandbox
 
-import "os/exec"
+import (
+	"errors"
+	"os/exec"
+)
 
 // possible is nothing: boards run Linux.
 const possible wall = 0
 
-func start(cmd *exec.Cmd, _ Limits, _ wall) (*Process, error) {
+func start(cmd *exec.Cmd, _ Limits, _ wall, _ ...string) (*Process, error) {
 	p := &Process{cmd: cmd, over: make(chan struct{}), ended: make(chan struct{})}
 	close(p.ended)
 	return p, cmd.Start()
 }
+
+func landlockProtects(string, []string) (bool, error) { return false, errors.ErrUnsupported }
 
 // Pause and Resume do nothing.
 func (p *Process) Pause() error  { return nil }

@@ -1,0 +1,111 @@
+package sandbox
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"runtime"
+	"strings"
+	"time"
+)
+
+// A Report lists the protections that apply to a program.
+type Report struct {
+	Active  []string // such as "Landlock" or "mount namespace"
+	Missing []string // each with its cause, as "name: cause"
+	// DataProtected is false if an exploited program could read or destroy the node's files.
+	DataProtected bool
+
+	active wall
+}
+
+// Protections reports how this process confines a program, such as "ffmpeg". The first call for a
+// program runs it with -version and logs what is missing. The result depends on the calling
+// process's user and on its service manager's restrictions.
+func (s *Sandbox) Protections(ctx context.Context, program string) (Report, error) {
+	path, err := exec.LookPath(program)
+	if err != nil {
+		return Report{}, err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if r, ok := s.tried[path]; ok {
+		return r, nil
+	}
+	r, err := s.probe(ctx, path)
+	if err != nil {
+		return Report{}, err
+	}
+	s.tried[path] = r
+	log := s.log.With("program", path, "active", r.active.String(), "missing", strings.Join(r.Missing, "; "), "system", runtime.GOOS)
+	switch {
+	case !r.DataProtected:
+		log.Warn("neither Landlock nor a mount namespace protects the data directory from malicious media files; " +
+			"allow unprivileged user namespaces, and user and mnt in the service's RestrictNamespaces")
+	case r.active|landlock == possible && len(r.Missing) > 0:
+		log.Info("sandbox for untrusted media uses a mount namespace instead of Landlock")
+	case len(r.Missing) > 0:
+		log.Warn("sandbox for untrusted media is incomplete; some isolation features are unavailable on this system")
+	}
+	return r, nil
+}
+
+// probe finds the protections under which a program still runs. It tries them together, then one
+// by one. The mount namespace costs an extra exec, so it is left out where Landlock is enough.
+func (s *Sandbox) probe(ctx context.Context, path string) (Report, error) {
+	ctx, cancel := context.WithTimeout(ctx, trial)
+	defer cancel()
+	causes := map[wall]error{}
+	wanted := possible
+	enough, err := landlockProtects(path, s.private)
+	if err != nil {
+		wanted, causes[landlock] = wanted&^landlock, err
+	}
+	active := wanted
+	if enough {
+		active &^= mounts
+	}
+	if s.runVersion(ctx, path, active) != nil {
+		if err := s.runVersion(ctx, path, 0); err != nil {
+			return Report{}, fmt.Errorf("start %s: %w", path, errors.Join(ctx.Err(), err))
+		}
+		active = 0
+		for w := wall(1); w < 1<<all; w <<= 1 {
+			if wanted&w == 0 || w == mounts && enough && active&landlock != 0 {
+				continue
+			}
+			if causes[w] = s.runVersion(ctx, path, active|w); causes[w] == nil {
+				active |= w
+			}
+		}
+		if ctx.Err() != nil {
+			return Report{}, fmt.Errorf("probe sandbox with %s: %w", path, ctx.Err())
+		}
+	}
+	otherUser := active&person != 0 && os.Geteuid() == 0
+	r := Report{active: active, DataProtected: active&mounts != 0 || active&landlock != 0 && enough || otherUser}
+	for w := wall(1); w < 1<<all; w <<= 1 {
+		if active&w != 0 {
+			r.Active = append(r.Active, w.String())
+		} else if causes[w] != nil {
+			r.Missing = append(r.Missing, fmt.Sprintf("%v: %v", w, causes[w]))
+		}
+	}
+	return r, nil
+}
+
+func (s *Sandbox) runVersion(ctx context.Context, path string, protections wall) error {
+	var stderr strings.Builder
+	cmd := exec.CommandContext(ctx, path, "-version")
+	cmd.Env, cmd.Dir, cmd.WaitDelay, cmd.Stderr = []string{"LC_ALL=C"}, "/", time.Second, &stderr
+	p, err := start(cmd, Limits{Memory: 1 << 30, Time: trial}, protections, s.private...)
+	if err == nil {
+		err = p.Wait()
+	}
+	if err != nil && stderr.Len() > 0 {
+		return fmt.Errorf("%w: %.200s", err, strings.TrimSpace(stderr.String()))
+	}
+	return err
+}
