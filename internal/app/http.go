@@ -50,7 +50,7 @@ func listenHTTP(ctx context.Context, n *Node) (func() error, error) {
 			n.serve(untilCanceled("http3", func(ctx context.Context) error { return h3.serve(ctx, server, n.tls) }))
 		}
 		if n.acme != nil {
-			n.serve(untilCanceled("certificates", n.manageCertificates))
+			n.serve(untilCanceled("certificates", n.acme.Run))
 		}
 		return nil
 	}, nil

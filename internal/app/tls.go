@@ -35,15 +35,8 @@ func (n *Node) setUpTLS(context.Context) (err error) {
 		return err
 	}
 	n.onClose(n.acme.Close)
+	n.health.Ready("certificates", n.acme.Ready)
 	n.tls = n.acme.TLS()
-	return nil
-}
-
-func (n *Node) manageCertificates(ctx context.Context) error {
-	if err := n.acme.Manage(ctx); err != nil {
-		return err
-	}
-	<-ctx.Done()
 	return nil
 }
 

@@ -4,7 +4,6 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"time"
 
 	"shoal/cluster/state"
 )
@@ -100,7 +99,3 @@ func (r release) Apply(tx *state.Tx) (any, error) {
 	_, err := tx.Exec(`DELETE FROM acme_lock WHERE name = ? AND owner = ?`, r.Name, r.Owner)
 	return nil, err
 }
-
-// lease is how long a lock is good without being prolonged: a node that dies while it asks for a certificate keeps the
-// others out so long.
-const lease = 2 * time.Minute

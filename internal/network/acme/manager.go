@@ -4,14 +4,19 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
 	"os"
 	"slices"
+	"strings"
+	"sync"
+	"time"
 
 	"github.com/caddyserver/certmagic"
 	"go.uber.org/zap"
+	"golang.org/x/net/idna"
 
 	"shoal/cluster/state"
 )
@@ -28,14 +33,16 @@ type Config struct {
 
 // Manager has certificates for the hosts, and keeps them fresh. Safe for concurrent use.
 type Manager struct {
-	hosts  []string
-	cache  *certmagic.Cache
-	magic  *certmagic.Config
-	issuer *certmagic.ACMEIssuer
+	hosts   []string
+	log     *slog.Logger
+	storage *storage
+	cache   *certmagic.Cache
+	magic   *certmagic.Config
+	issuer  *certmagic.ACMEIssuer
 }
 
 // New makes a manager. The commands of Register must be known to whoever takes the proposals. It asks nobody anything before
-// Manage. The caller closes it.
+// Run. The caller closes it.
 func New(cfg Config, p state.Proposer, r state.Reader, log *slog.Logger) (*Manager, error) {
 	var roots *x509.CertPool
 	if cfg.Roots != "" {
@@ -48,13 +55,20 @@ func New(cfg Config, p state.Proposer, r state.Reader, log *slog.Logger) (*Manag
 		}
 	}
 	zlog := zap.New(core{log.With("by", "acme")})
-	m := &Manager{hosts: cfg.Hosts}
+	m := &Manager{log: log, storage: newStorage(p, r)}
+	for _, host := range cfg.Hosts {
+		name, err := idna.ToASCII(strings.ToLower(strings.TrimSpace(host)))
+		if err != nil {
+			return nil, fmt.Errorf("invalid host name %q: %w", host, err)
+		}
+		m.hosts = append(m.hosts, name)
+	}
 	m.cache = certmagic.NewCache(certmagic.CacheOptions{
 		GetConfigForCert: func(certmagic.Certificate) (*certmagic.Config, error) { return m.magic, nil },
 		Logger:           zlog,
 	})
 	m.magic = certmagic.New(m.cache, certmagic.Config{
-		Storage: newStorage(p, r), Logger: zlog,
+		Storage: m.storage, Logger: zlog,
 		DisableStorageCheck: true, // a write for nothing at every start
 		OCSP:                certmagic.OCSPConfig{DisableStapling: true},
 	})
@@ -67,11 +81,66 @@ func New(cfg Config, p state.Proposer, r state.Reader, log *slog.Logger) (*Manag
 	return m, nil
 }
 
-// Manage begins to get and renew certificates, in the background: until the first one is there, handshakes fail. One that is
-// in the state already is served at once.
-func (m *Manager) Manage(ctx context.Context) error {
-	if err := m.magic.ManageAsync(ctx, m.hosts); err != nil {
-		return fmt.Errorf("manage certificates for %v: %w", m.hosts, err)
+// Run loads or obtains a certificate for each host, and returns when ctx ends. Handshakes for a
+// host fail until it has one. From then on, certmagic renews it in the background.
+func (m *Manager) Run(ctx context.Context) error {
+	var hosts sync.WaitGroup
+	for _, host := range m.hosts {
+		hosts.Go(func() { m.obtainWithRetry(ctx, host) })
+	}
+	hosts.Wait()
+	<-ctx.Done()
+	return nil
+}
+
+// obtainWithRetry never gives up. certmagic retries most errors from the certificate authority
+// itself, but only for 30 days, and not errors from storage.
+func (m *Manager) obtainWithRetry(ctx context.Context, host string) {
+	for delay := time.Minute; ; {
+		attempt, cancel := cancelOnLockLoss(ctx)
+		err := m.obtain(attempt, host)
+		cancel(nil)
+		if err == nil || ctx.Err() != nil {
+			return
+		}
+		if errors.Is(context.Cause(attempt), errLockLost) {
+			continue // another node may have the certificate by now
+		}
+		m.log.Error("failed to obtain certificate; retrying", "host", host, "delay", delay, "error", err)
+		if !sleep(ctx, delay) {
+			return
+		}
+		delay = min(2*delay, 6*time.Hour)
+	}
+}
+
+// obtain puts a current certificate into the cache. Despite their names, certmagic's Async methods
+// block; unlike the Sync ones, they never prompt on the terminal.
+func (m *Manager) obtain(ctx context.Context, host string) error {
+	if err := m.magic.ObtainCertAsync(ctx, host); err != nil { // does nothing if one is stored
+		return err
+	}
+	old, err := m.magic.CacheManagedCertificate(ctx, host)
+	if err == nil && !old.NeedsRenewal(m.magic) {
+		return nil
+	}
+	// A node killed during a renewal can leave the new key with the old certificate, which then
+	// fails to load. Renewing repairs that too.
+	if err := m.magic.RenewCertAsync(ctx, host, false); err != nil {
+		return err
+	}
+	renewed, err := m.magic.CacheManagedCertificate(ctx, host)
+	if err == nil && !old.Empty() && renewed.Hash() != old.Hash() {
+		m.cache.Remove([]string{old.Hash()})
+	}
+	return err
+}
+
+// Ready returns an error while no host has a valid certificate. One is enough, so that a retired
+// domain does not take the whole cluster out of a load balancer.
+func (m *Manager) Ready(context.Context) error {
+	if !slices.ContainsFunc(m.hosts, m.Has) {
+		return fmt.Errorf("waiting for a certificate for %s", strings.Join(m.hosts, ", "))
 	}
 	return nil
 }
@@ -94,4 +163,7 @@ func (m *Manager) Has(name string) bool {
 func (m *Manager) Challenges(h http.Handler) http.Handler { return m.issuer.HTTPChallengeHandler(h) }
 
 // Close ends all goroutines.
-func (m *Manager) Close() { m.cache.Stop() }
+func (m *Manager) Close() {
+	m.storage.close()
+	m.cache.Stop()
+}

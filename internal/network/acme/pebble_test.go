@@ -147,13 +147,9 @@ func TestPebble(t *testing.T) {
 					})
 				}
 			}
-			if err := hosts[0].m.Manage(ctx); err != nil {
-				t.Fatal(err)
-			}
+			run(t, hosts[0].m)
 			first := leaf(ctx, t, hosts[0].https.Addr().String())
-			if err := hosts[1].m.Manage(ctx); err != nil {
-				t.Fatal(err)
-			}
+			run(t, hosts[1].m)
 			if second := leaf(ctx, t, hosts[1].https.Addr().String()); !second.Equal(first) {
 				t.Error("the nodes serve different certificates")
 			}

@@ -7,34 +7,24 @@ import (
 	"fmt"
 	"io/fs"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/caddyserver/certmagic"
-	"github.com/google/uuid"
 
 	"shoal/cluster/state"
 )
-
-// again is how long to wait before a lock that somebody else has is asked for again. A certificate takes some seconds.
-const again = time.Second
 
 // storage keeps certmagic's files in the replicated state. Safe for concurrent use.
 type storage struct {
 	proposer state.Proposer
 	reader   state.Reader
-
-	mu     sync.Mutex
-	owners map[string]string // of the locks that this process has, by name
+	*locker
 }
 
-var (
-	_ certmagic.Storage          = (*storage)(nil)
-	_ certmagic.LockLeaseRenewer = (*storage)(nil)
-)
+var _ certmagic.Storage = (*storage)(nil)
 
 func newStorage(p state.Proposer, r state.Reader) *storage {
-	return &storage{proposer: p, reader: r, owners: map[string]string{}}
+	return &storage{proposer: p, reader: r, locker: newLocker(p, r)}
 }
 
 // Store keeps a file.
@@ -158,67 +148,4 @@ func (s *storage) Stat(ctx context.Context, key string) (certmagic.KeyInfo, erro
 	}
 	i.Modified = time.UnixMilli(modified)
 	return i, err
-}
-
-// Lock waits until the lock is this process's.
-func (s *storage) Lock(ctx context.Context, name string) error {
-	owner := uuid.NewString()
-	for {
-		got, err := state.Do[bool](ctx, s.proposer, take{name, owner, lease.Milliseconds()})
-		switch {
-		case err == nil && got:
-			s.mu.Lock()
-			s.owners[name] = owner
-			s.mu.Unlock()
-			return nil
-		case err != nil && !errors.Is(err, state.ErrUnknownOutcome):
-			return fmt.Errorf("acquire lock %s: %w", name, err)
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("wait for lock %s: %w", name, ctx.Err())
-		case <-time.After(again):
-		}
-	}
-}
-
-func (s *storage) owner(name string) (string, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	o, ok := s.owners[name]
-	if !ok {
-		return "", fmt.Errorf("lock %s is not held by this node", name)
-	}
-	return o, nil
-}
-
-// RenewLockLease prolongs a lock, at least by what a node may take to notice that it is gone.
-func (s *storage) RenewLockLease(ctx context.Context, name string, d time.Duration) error {
-	owner, err := s.owner(name)
-	if err != nil {
-		return err
-	}
-	got, err := state.Do[bool](ctx, s.proposer, take{name, owner, max(d, lease).Milliseconds()})
-	if err == nil && !got {
-		err = errors.New("lock is now held by another node")
-	}
-	if err != nil {
-		return fmt.Errorf("renew lock %s: %w", name, err)
-	}
-	return nil
-}
-
-// Unlock gives a lock back.
-func (s *storage) Unlock(ctx context.Context, name string) error {
-	owner, err := s.owner(name)
-	if err != nil {
-		return err
-	}
-	if _, err := s.proposer.Propose(ctx, release{name, owner}); err != nil {
-		return fmt.Errorf("release lock %s: %w", name, err)
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.owners, name)
-	return nil
 }

@@ -1,7 +1,6 @@
 package acme
 
 import (
-	"context"
 	"errors"
 	"flag"
 	"io/fs"
@@ -100,48 +99,5 @@ func TestFiles(t *testing.T) {
 	}
 	if err := s.Store(ctx, "big", make([]byte, largest+1)); err == nil || !strings.Contains(err.Error(), "exceeds the limit") {
 		t.Errorf("a file that is too large: %v", err)
-	}
-}
-
-func TestLocks(t *testing.T) {
-	state := fsmtest.New(t, Register)
-	a, b, ctx := newStorage(state, state), newStorage(state, state), t.Context()
-	if err := a.Lock(ctx, "l"); err != nil {
-		t.Fatal(err)
-	}
-	short, cancel := context.WithTimeout(ctx, 10*time.Millisecond)
-	defer cancel()
-	if err := b.Lock(short, "l"); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("a lock that somebody has: %v", err)
-	}
-	if err := b.Unlock(ctx, "l"); err == nil {
-		t.Error("a lock that is another's was given back")
-	}
-	state.Advance(lease - time.Second)
-	if err := a.RenewLockLease(ctx, "l", time.Second); err != nil {
-		t.Error(err)
-	}
-	state.Advance(lease - time.Second)
-	short, cancel = context.WithTimeout(ctx, 10*time.Millisecond)
-	defer cancel()
-	if err := b.Lock(short, "l"); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("a lock that was prolonged: %v", err)
-	}
-	// Its node died.
-	state.Advance(2 * time.Second)
-	if err := b.Lock(ctx, "l"); err != nil {
-		t.Fatal(err)
-	}
-	if err := a.RenewLockLease(ctx, "l", time.Second); err == nil {
-		t.Error("a lock that was lost is prolonged")
-	}
-	if err := a.Unlock(ctx, "l"); err != nil {
-		t.Error(err)
-	}
-	if err := b.RenewLockLease(ctx, "l", time.Second); err != nil {
-		t.Errorf("the old owner has given it away: %v", err)
-	}
-	if err := b.Unlock(ctx, "l"); err != nil {
-		t.Error(err)
 	}
 }

@@ -1,0 +1,178 @@
+package acme
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/google/uuid"
+
+	"shoal/cluster/state"
+)
+
+const (
+	// lease is how long a dead node's lock blocks the others.
+	lease         = time.Minute
+	renewInterval = lease / 3
+	pollInterval  = time.Second
+	// unlockTimeout keeps a cluster without a leader from delaying shutdown.
+	unlockTimeout = 2 * time.Second
+)
+
+var errLockLost = errors.New("lock lease expired")
+
+// A locker implements certmagic.Locker with leases in the replicated state. It renews them itself
+// instead of implementing certmagic.LockLeaseRenewer, which asks for leases of up to 30 days.
+type locker struct {
+	proposer state.Proposer
+	reader   state.Reader
+	lifetime context.Context
+	close    context.CancelFunc // aborts Lock calls and stops renewals
+
+	mu   sync.Mutex
+	held map[string]*heldLock
+}
+
+type heldLock struct {
+	owner   string
+	stop    context.CancelFunc
+	renewal sync.WaitGroup
+}
+
+func newLocker(p state.Proposer, r state.Reader) *locker {
+	l := &locker{proposer: p, reader: r, held: map[string]*heldLock{}}
+	l.lifetime, l.close = context.WithCancel(context.Background())
+	return l
+}
+
+type lockLossKey struct{}
+
+// cancelOnLockLoss returns a context that ends with errLockLost if a lock acquired with it expires.
+func cancelOnLockLoss(ctx context.Context) (context.Context, context.CancelCauseFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	return context.WithValue(ctx, lockLossKey{}, cancel), cancel
+}
+
+// Lock blocks until it holds the lock, however long the cluster is unavailable.
+func (l *locker) Lock(ctx context.Context, name string) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(l.lifetime, cancel)()
+
+	renewing, stop := context.WithCancel(l.lifetime)
+	h := &heldLock{owner: uuid.NewString(), stop: stop}
+	request := take{name, h.owner, lease.Milliseconds()}
+	for !l.reserve(name, h) {
+		if !sleep(ctx, pollInterval) {
+			stop()
+			return fmt.Errorf("wait for lock %s: %w", name, ctx.Err())
+		}
+	}
+	for {
+		acquired, err := state.Do[bool](ctx, l.proposer, request)
+		if err == nil && acquired {
+			break
+		}
+		if err == nil {
+			l.awaitRelease(ctx, name)
+		}
+		if !sleep(ctx, pollInterval) {
+			l.remove(name)
+			return fmt.Errorf("wait for lock %s: %w", name, errors.Join(ctx.Err(), err))
+		}
+	}
+	abort, _ := ctx.Value(lockLossKey{}).(context.CancelCauseFunc)
+	h.renewal.Go(func() {
+		if err := l.renew(renewing, request); err != nil && abort != nil {
+			abort(err)
+		}
+	})
+	return nil
+}
+
+// reserve admits one goroutine per name, because Unlock identifies a lock only by its name.
+func (l *locker) reserve(name string, h *heldLock) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.held[name] != nil {
+		return false
+	}
+	l.held[name] = h
+	return true
+}
+
+// remove undoes reserve and stops the renewal. It returns nil if the name was not reserved.
+func (l *locker) remove(name string) *heldLock {
+	l.mu.Lock()
+	h := l.held[name]
+	delete(l.held, name)
+	l.mu.Unlock()
+	if h != nil {
+		h.stop()
+		h.renewal.Wait()
+	}
+	return h
+}
+
+// awaitRelease watches another owner's lock without writing to the Raft log. It breaks a lock that
+// goes unrenewed for a whole lease, whatever its expiry time: that may come from a wrong clock, or
+// from an older version of Shoal.
+func (l *locker) awaitRelease(ctx context.Context, name string) {
+	var owner string
+	var expires, previous int64
+	for renewed := time.Now(); time.Since(renewed) < lease; {
+		err := l.reader.Read(ctx, func(q state.Querier) error {
+			return q.QueryRowContext(ctx, `SELECT owner, expires FROM acme_lock WHERE name = ?`, name).Scan(&owner, &expires)
+		})
+		if expires != previous {
+			previous, renewed = expires, time.Now()
+		}
+		if err != nil || !sleep(ctx, pollInterval) {
+			return
+		}
+	}
+	_, _ = l.proposer.Propose(ctx, release{name, owner}) // Lock retries
+}
+
+// renew extends a lease until ctx ends. It returns errLockLost once another node has, or may have
+// had, the lock.
+func (l *locker) renew(ctx context.Context, request take) error {
+	for renewed := time.Now(); sleep(ctx, renewInterval); {
+		attempt, cancel := context.WithTimeout(ctx, renewInterval)
+		held, err := state.Do[bool](attempt, l.proposer, request)
+		cancel()
+		if err == nil && !held || time.Since(renewed) >= lease {
+			return errLockLost
+		}
+		if err == nil {
+			renewed = time.Now()
+		}
+	}
+	return nil
+}
+
+// Unlock releases a lock. If that fails, the lease expires by itself.
+func (l *locker) Unlock(ctx context.Context, name string) error {
+	h := l.remove(name)
+	if h == nil {
+		return fmt.Errorf("lock %s is not held by this node", name)
+	}
+	ctx, cancel := context.WithTimeout(ctx, unlockTimeout)
+	defer cancel()
+	if _, err := l.proposer.Propose(ctx, release{name, h.owner}); err != nil {
+		return fmt.Errorf("release lock %s: %w", name, err)
+	}
+	return nil
+}
+
+// sleep waits for d. It returns false if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}

@@ -1,0 +1,86 @@
+package acme
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/caddyserver/certmagic"
+
+	"shoal/cluster/fsm/fsmtest"
+)
+
+// run runs a manager until the test ends.
+func run(t *testing.T, m *Manager) {
+	var running sync.WaitGroup
+	running.Go(func() { _ = m.Run(t.Context()) })
+	t.Cleanup(running.Wait)
+}
+
+func waitFor(t *testing.T, what string, done func() bool) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Second)
+	defer cancel()
+	for !done() {
+		if !sleep(ctx, 20*time.Millisecond) {
+			t.Fatalf("timed out waiting for %s", what)
+		}
+	}
+}
+
+func TestRecovery(t *testing.T) {
+	const host = "live.example.org"
+	cluster, ctx := &link{State: fsmtest.New(t, Register)}, t.Context()
+	server := httptest.NewUnstartedServer(nil)
+	defer server.Close()
+	port := server.Listener.Addr().(*net.TCPAddr).Port
+	directory, roots := authority(t, port, port)
+	boot := func() *Manager {
+		config := Config{Directory: directory, Roots: roots, Hosts: []string{"Live.Example.org"}, HTTPPort: port}
+		m, err := New(config, cluster, cluster, slog.New(slog.DiscardHandler))
+		check(t, err)
+		t.Cleanup(m.Close)
+		m.issuer.DisableTLSALPNChallenge = true
+		return m
+	}
+
+	m := boot()
+	server.Config.Handler = m.Challenges(http.NotFoundHandler())
+	server.Start()
+	cluster.down.Store(true)
+	run(t, m)
+	waitFor(t, "a failed proposal", func() bool { return cluster.proposals.Load() > 0 })
+	if m.Ready(ctx) == nil {
+		t.Error("ready without a certificate")
+	}
+	cluster.down.Store(false)
+	waitFor(t, "a certificate once there is a leader", func() bool { return m.Ready(ctx) == nil })
+	first := m.cache.AllMatchingCertificates(host)[0].Hash()
+
+	cluster.down.Store(true)
+	m = boot()
+	m.magic.RenewalWindowRatio = 1 // renewal is always due
+	run(t, m)
+	waitFor(t, "the stored certificate without a leader", func() bool { return m.Has(host) })
+	cluster.down.Store(false)
+	waitFor(t, "the renewed certificate to replace it", func() bool {
+		certs := m.cache.AllMatchingCertificates(host)
+		return len(certs) == 1 && certs[0].Hash() != first
+	})
+
+	// A renewal stores the key first. Leave the state as if the node had been killed right then.
+	key, err := certmagic.DefaultKeyGenerator.GenerateKey()
+	check(t, err)
+	encoded, err := certmagic.PEMEncodePrivateKey(key)
+	check(t, err)
+	check(t, m.storage.Store(ctx, certmagic.StorageKeys.SitePrivateKey(m.issuer.IssuerKey(), host), encoded))
+	m = boot()
+	m.magic.RenewalWindowRatio = 1
+	run(t, m)
+	waitFor(t, "a certificate after an interrupted renewal", func() bool { return m.Has(host) })
+}
