@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"io/fs"
 	"log/slog"
 	"path"
 	"strconv"
@@ -14,6 +13,7 @@ import (
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 
 	"shoal/internal/storage/blob"
+	"shoal/internal/storage/objects"
 )
 
 // Archive is the name under which the bucket stands among the holders of copies. No node has it.
@@ -73,19 +73,20 @@ type archive struct {
 	end     context.CancelFunc
 
 	// of RunArchive's goroutine
-	checked  bool
-	audited  time.Time       // zero while another node looks after the bucket
-	told     int64           // up to when deletions are done, Unix milliseconds
-	cleared  map[string]bool // what was deleted at told
-	swept    uint64          // the state's index at the last sweep
-	last     glance
-	trouble  map[string]trouble
-	pictures map[picture]bool
+	checked         bool
+	audited         time.Time       // zero while another node looks after the bucket
+	told            int64           // up to when deletions are done, Unix milliseconds
+	cleared         map[string]bool // what was deleted at told
+	swept           uint64          // the state's index at the last sweep
+	last            glance
+	trouble         map[string]trouble
+	pictures        map[picture]bool
+	rejected        map[string]time.Time // when the bucket last failed to store a recording, by session
+	uploaded        map[string]outline   // media of recordings that have no manifest yet, by object name
+	versionsWarning sync.Once
 
 	mu      sync.Mutex
-	pause   time.Duration
-	until   time.Time
-	failing bool
+	backoff [operations]backoff
 	opened  *simplelru.LRU[string, *far] // recordings played from the bucket, by session
 	blocks  *simplelru.LRU[blockID, *loaded]
 }
@@ -98,63 +99,15 @@ func newArchive(o Options) *archive {
 		bucket: o.Bucket, folder: o.Indexes, log: o.Log, now: time.Now, pace: newPace(o.Config.Rate),
 		wake: make(chan struct{}, 1), adds: make(chan picture, morePictures), reading: make(chan struct{}, mostReading),
 		cleared: map[string]bool{}, trouble: map[string]trouble{}, pictures: map[picture]bool{},
+		rejected: map[string]time.Time{}, uploaded: map[string]outline{},
 		opened: opened, blocks: blocks,
 	}
 	a.life, a.end = context.WithCancel(context.Background())
 	return a
 }
 
-// do asks the bucket for something, unless it rests. What is not there is an answer.
-func (a *archive) do(ctx context.Context, f func(context.Context) error) error {
-	a.mu.Lock()
-	resting := a.now().Before(a.until)
-	a.mu.Unlock()
-	if resting {
-		return errResting
-	}
-	err := f(ctx)
-	if ctx.Err() != nil && !errors.Is(ctx.Err(), context.DeadlineExceeded) || errors.Is(err, ErrGone) || errors.Is(err, errLocal) {
-		return err // it says nothing of the bucket
-	}
-	a.result(err)
-	return err
-}
-
 // errLocal marks what went wrong on this node's disk.
 var errLocal = errors.New("local replica is unreadable")
-
-// result notes how the bucket does: it is told of once, when it begins to fail and when it works again.
-func (a *archive) result(err error) {
-	ok := err == nil || errors.Is(err, fs.ErrNotExist)
-	a.mu.Lock()
-	before := a.failing
-	a.failing = !ok
-	if ok {
-		a.pause, a.until = 0, time.Time{}
-	} else {
-		a.pause = min(max(2*a.pause, firstPause), lastPause)
-		a.until = a.now().Add(a.pause)
-	}
-	a.mu.Unlock()
-	if ok {
-		a.metrics.working.Set(1)
-		if before {
-			a.log.Info("S3 bucket is available again")
-		}
-		return
-	}
-	a.metrics.working.Set(0)
-	a.metrics.failed.Inc()
-	if !before {
-		a.log.Error("S3 bucket unavailable; keeping recordings on disk and retrying", "error", err)
-	}
-}
-
-func (a *archive) resting() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.now().Before(a.until)
-}
 
 // stir has RunArchive look soon. It does not block.
 func (a *archive) stir() {
@@ -180,7 +133,7 @@ func (a *archive) add(p picture) {
 }
 
 func (a *archive) read(ctx context.Context, name string, limit int64) (data []byte, err error) {
-	err = a.do(ctx, func(ctx context.Context) error {
+	err = a.do(ctx, opRead, func(ctx context.Context) error {
 		data, err = a.bucket.Read(ctx, name, limit)
 		return err
 	})
@@ -188,7 +141,7 @@ func (a *archive) read(ctx context.Context, name string, limit int64) (data []by
 }
 
 func (a *archive) put(ctx context.Context, name string, data []byte) error {
-	return a.do(ctx, func(ctx context.Context) error {
+	return a.do(ctx, opWrite, func(ctx context.Context) error {
 		if err := a.pace.wait(ctx, len(data)); err != nil {
 			return err
 		}
@@ -197,9 +150,16 @@ func (a *archive) put(ctx context.Context, name string, data []byte) error {
 }
 
 func (a *archive) remove(ctx context.Context, prefix string) error {
-	return a.do(ctx, func(ctx context.Context) error { return a.bucket.Remove(ctx, prefix) })
+	return a.do(ctx, opDelete, func(ctx context.Context) error {
+		err := a.bucket.Remove(ctx, prefix)
+		if errors.Is(err, objects.ErrVersionsKept) {
+			a.versionsWarning.Do(func() { a.log.Warn("deleted videos may remain in S3 as old versions", "error", err) })
+			return nil
+		}
+		return err
+	})
 }
 
 func (a *archive) list(ctx context.Context, prefix string, each func(name string, size int64) error) error {
-	return a.do(ctx, func(ctx context.Context) error { return a.bucket.List(ctx, prefix, each) })
+	return a.do(ctx, opRead, func(ctx context.Context) error { return a.bucket.List(ctx, prefix, each) })
 }

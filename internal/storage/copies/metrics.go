@@ -52,7 +52,7 @@ func newArchiveMetrics(reg prometheus.Registerer) (*archiveMetrics, error) {
 		return prometheus.NewCounter(prometheus.CounterOpts{Name: "shoal_copies_bucket_" + name + "_total", Help: help})
 	}
 	m := &archiveMetrics{
-		working: gauge("working", "Whether the last S3 request succeeded (1) or failed (0)."),
+		working: gauge("working", "Whether S3 reads, uploads and deletions all work (1) or not (0)."),
 		waiting: gauge("waiting_recordings", "Recordings waiting to be uploaded to S3 by this node."),
 		put:     counter("put_recordings", "Recordings uploaded to S3 or completed there."),
 		failed:  counter("failures", "Failed S3 requests. Failures are retried."),

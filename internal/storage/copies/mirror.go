@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"slices"
@@ -92,6 +93,9 @@ func (c *Copies) commit(ctx context.Context, before, next *manifest) error {
 	if err := c.archive.put(ctx, folderOf(next.Session)+manifestName, b); err != nil {
 		return err
 	}
+	for i := range next.Runs {
+		delete(c.archive.uploaded, mediaOf(next.Session, next.Runs[i].Run))
+	}
 	for i := range before.Runs {
 		run := before.Runs[i].Run
 		if _, ok := next.named(run); ok {
@@ -136,10 +140,7 @@ func (c *Copies) putRun(ctx context.Context, session string, o outline, l *recor
 		}
 		return c.archive.pace.wait(ctx, n)
 	}
-	err = c.archive.do(ctx, func(ctx context.Context) error {
-		return c.archive.bucket.Put(ctx, mediaOf(session, o.Run), f, r.Bytes, pace)
-	})
-	if err != nil {
+	if err := c.archive.putMedia(ctx, mediaOf(session, o.Run), o, f, r.Bytes, pace); err != nil {
 		return nil, err
 	}
 	index, err := l.Append(nil)
@@ -147,6 +148,25 @@ func (c *Copies) putRun(ctx context.Context, session string, o outline, l *recor
 		return nil, err
 	}
 	return &r, c.archive.put(ctx, indexOf(session, o.Run), index)
+}
+
+// putMedia uploads a run's media, unless it is still there from an attempt that failed later on.
+func (a *archive) putMedia(ctx context.Context, name string, o outline, from io.ReaderAt, size int64, pace func(context.Context, int) error) error {
+	if a.uploaded[name] == o {
+		found := false
+		err := a.list(ctx, name, func(listed string, n int64) error {
+			found = found || listed == name && n == size
+			return nil
+		})
+		if err != nil || found {
+			return err
+		}
+	}
+	err := a.do(ctx, opWrite, func(ctx context.Context) error { return a.bucket.Put(ctx, name, from, size, pace) })
+	if err == nil {
+		a.uploaded[name] = o
+	}
+	return err
 }
 
 // illustrate puts the sizes of a picture that are here and not there, and removes those of versions before the last two.

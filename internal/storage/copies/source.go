@@ -129,7 +129,7 @@ func (s *stock) media(session, run string, offset, size int64, take func([]byte)
 // block reads a block of a run and checks it.
 func (a *archive) block(ctx context.Context, session string, r *inventory, i int64) (b []byte, err error) {
 	at := i * blockSize
-	err = a.do(ctx, func(ctx context.Context) error {
+	err = a.do(ctx, opRead, func(ctx context.Context) error {
 		b, err = a.bucket.Get(ctx, mediaOf(session, r.Run), at, min(blockSize, r.Bytes-at))
 		return err
 	})

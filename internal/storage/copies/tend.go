@@ -37,7 +37,7 @@ func (c *Copies) RunArchive(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return nil
 		}
-		if err != nil && !failing && !a.resting() {
+		if err != nil && !failing && !a.resting(opRead, opWrite, opDelete) {
 			a.log.Warn("failed to reconcile S3 replicas; retrying", "error", err)
 		}
 		failing = err != nil
@@ -53,11 +53,11 @@ func (c *Copies) RunArchive(ctx context.Context) error {
 // tend looks once, and does what there is to do.
 func (c *Copies) tend(ctx context.Context) error {
 	a := c.archive
-	if a.resting() {
+	if a.resting(opRead, opDelete) {
 		return nil
 	}
 	if !a.checked {
-		if err := a.do(ctx, a.bucket.Check); err != nil {
+		if err := a.do(ctx, opRead, a.bucket.Check); err != nil {
 			return err
 		}
 		a.checked = true
@@ -79,7 +79,10 @@ func (c *Copies) tend(ctx context.Context) error {
 	if err := c.hang(ctx); err != nil {
 		return err
 	}
-	return c.putAll(ctx, nodes)
+	if err := c.putAll(ctx, nodes); err != nil {
+		return err
+	}
+	return a.confirmRecovery(ctx)
 }
 
 // keepers are the living nodes that keep recordings and stay.
@@ -114,6 +117,7 @@ func (c *Copies) sweep(ctx context.Context) error {
 		if err := c.clear(ctx, uuid); err != nil {
 			return err
 		}
+		a.retryUploads() // there may be room now
 	}
 	if last != a.told {
 		a.told, a.cleared = last, map[string]bool{}
@@ -144,9 +148,12 @@ func (c *Copies) hang(ctx context.Context) error {
 	for len(a.adds) > 0 {
 		a.pictures[<-a.adds] = true
 	}
+	if a.resting(opWrite) {
+		return nil
+	}
 	for p := range a.pictures {
 		err := c.illustrate(ctx, p)
-		if err != nil && (a.resting() || errors.Is(err, errResting) || ctx.Err() != nil) {
+		if err != nil && (a.resting(opRead, opWrite, opDelete) || errors.Is(err, errResting) || ctx.Err() != nil) {
 			return err
 		}
 		if delete(a.pictures, p); err != nil {
@@ -170,8 +177,13 @@ func (c *Copies) putAll(ctx context.Context, nodes []string) error {
 		return err
 	}
 	g.idle = len(turns) == 0
-	for i, session := range turns {
-		a.metrics.waiting.Set(float64(len(turns) - i))
+	a.metrics.waiting.Set(float64(len(turns)))
+	if a.resting(opWrite) {
+		return nil
+	}
+	// A recording that does not fit must not hold up smaller ones.
+	slices.SortStableFunc(turns, func(x, y string) int { return a.rejected[x].Compare(a.rejected[y]) })
+	for _, session := range turns {
 		t := a.trouble[session]
 		if c.now().Before(t.until) {
 			continue
@@ -182,10 +194,12 @@ func (c *Copies) putAll(ctx context.Context, nodes []string) error {
 		}
 		if err == nil {
 			delete(a.trouble, session)
+			a.metrics.waiting.Dec()
 			c.Wake() // there may be a copy too many now
 			continue
 		}
-		if a.resting() || errors.Is(err, errResting) {
+		if a.resting(opRead, opWrite, opDelete) || errors.Is(err, errResting) {
+			a.rejected[session] = c.now()
 			return err
 		}
 		if t.pause = min(max(2*t.pause, firstPause), lastPause); t.pause == firstPause {
@@ -195,7 +209,8 @@ func (c *Copies) putAll(ctx context.Context, nodes []string) error {
 		a.trouble[session] = t
 	}
 	if g.idle {
-		a.metrics.waiting.Set(0)
+		clear(a.rejected)
+		clear(a.uploaded)
 		clear(a.trouble)
 		a.last = g
 	}

@@ -31,6 +31,7 @@ type Bucket struct {
 	secure         bool
 	part           int64 // size of the parts of large objects
 	transport      *http.Transport
+	redactor       *strings.Replacer // removes the keys from server messages
 	sent, received prometheus.Counter
 }
 
@@ -44,6 +45,7 @@ func Open(cfg Config, reg prometheus.Registerer) (*Bucket, error) {
 		return nil, errors.New("open S3 bucket: s3.endpoint is not a valid URL")
 	}
 	b := &Bucket{bucket: cfg.Bucket, prefix: cfg.Prefix, secure: u.Scheme == "https", part: partSize}
+	b.redactor = strings.NewReplacer(cfg.SecretKey, "[secret key]", cfg.AccessKey, "[access key]")
 	b.transport = &http.Transport{
 		Proxy:               http.ProxyFromEnvironment,
 		DialContext:         (&net.Dialer{Timeout: dialFor, KeepAlive: 15 * time.Second}).DialContext,
@@ -124,7 +126,7 @@ func (b *Bucket) Check(ctx context.Context) error {
 	// Not by HEAD, whose answer cannot say what is missing.
 	for o := range b.core.ListObjectsIter(r, b.bucket, minio.ListObjectsOptions{Prefix: b.prefix, MaxKeys: 1}) {
 		if o.Err != nil {
-			return fmt.Errorf("check S3 bucket: %w", explain(r, o.Err))
+			return fmt.Errorf("check S3 bucket: %w", b.explain(r, o.Err))
 		}
 		break
 	}
@@ -138,7 +140,7 @@ func (b *Bucket) Get(ctx context.Context, name string, offset, size int64) ([]by
 	defer r.end()
 	data, err := b.get(r, name, offset, size)
 	if err != nil {
-		return nil, fmt.Errorf("read S3 object: %w", explain(r, err))
+		return nil, fmt.Errorf("read S3 object: %w", b.explain(r, err))
 	}
 	return data, nil
 }
@@ -175,7 +177,7 @@ func (b *Bucket) Read(ctx context.Context, name string, limit int64) ([]byte, er
 	defer r.end()
 	data, err := b.read(r, name, limit)
 	if err != nil {
-		return nil, fmt.Errorf("read S3 object: %w", explain(r, err))
+		return nil, fmt.Errorf("read S3 object: %w", b.explain(r, err))
 	}
 	return data, nil
 }
@@ -216,7 +218,7 @@ func (b *Bucket) List(ctx context.Context, prefix string, each func(name string,
 	defer r.end()
 	for o := range b.core.ListObjectsIter(r, b.bucket, minio.ListObjectsOptions{Prefix: b.prefix + prefix, Recursive: true}) {
 		if o.Err != nil {
-			return fmt.Errorf("list S3 objects: %w", explain(r, o.Err))
+			return fmt.Errorf("list S3 objects: %w", b.explain(r, o.Err))
 		}
 		r.moves()
 		if strings.HasSuffix(o.Key, "/") {
@@ -227,14 +229,18 @@ func (b *Bucket) List(ctx context.Context, prefix string, each func(name string,
 		}
 	}
 	if err := r.Err(); err != nil {
-		return fmt.Errorf("list S3 objects: %w", explain(r, err))
+		return fmt.Errorf("list S3 objects: %w", b.explain(r, err))
 	}
 	return nil
 }
 
 // Remove removes all objects whose names begin with a prefix, and gives up what was being put there. It is no mistake if
-// there are none.
+// there are none. It also deletes their versions, and returns ErrVersionsKept if only that is refused.
 func (b *Bucket) Remove(ctx context.Context, prefix string) error {
+	kept := b.removeVersions(ctx, prefix)
+	if kept != nil && !errors.Is(kept, ErrVersionsKept) {
+		return kept
+	}
 	var names []string
 	err := b.List(ctx, prefix, func(name string, _ int64) error {
 		names = append(names, name)
@@ -247,18 +253,18 @@ func (b *Bucket) Remove(ctx context.Context, prefix string) error {
 	defer r.end()
 	for _, name := range names {
 		if err := b.core.RemoveObject(r, b.bucket, b.prefix+name, minio.RemoveObjectOptions{}); err != nil {
-			return fmt.Errorf("delete S3 object: %w", explain(r, err))
+			return fmt.Errorf("delete S3 object: %w", b.explain(r, err))
 		}
 		r.moves()
 	}
 	uploads, err := b.uploads(r, b.prefix+prefix)
 	if err != nil {
-		return fmt.Errorf("list incomplete multipart uploads: %w", explain(r, err))
+		return fmt.Errorf("list incomplete multipart uploads: %w", b.explain(r, err))
 	}
 	for _, u := range uploads {
-		if err := b.core.AbortMultipartUpload(r, b.bucket, u.Key, u.UploadID); err != nil && !errors.Is(explain(r, err), ErrNotFound) {
-			return fmt.Errorf("abort multipart upload: %w", explain(r, err))
+		if err := b.core.AbortMultipartUpload(r, b.bucket, u.Key, u.UploadID); err != nil && !errors.Is(b.explain(r, err), ErrNotFound) {
+			return fmt.Errorf("abort multipart upload: %w", b.explain(r, err))
 		}
 	}
-	return nil
+	return kept
 }

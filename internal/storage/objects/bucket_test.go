@@ -266,7 +266,7 @@ func TestStalled(t *testing.T) {
 	defer r.end()
 	r.stall.Reset(20 * time.Millisecond)
 	_, err := b.get(r, "x", 0, 1)
-	if err := explain(r, err); !errors.Is(err, ErrStalled) {
+	if err := b.explain(r, err); !errors.Is(err, ErrStalled) {
 		t.Errorf("%v", err)
 	}
 }
@@ -274,6 +274,7 @@ func TestStalled(t *testing.T) {
 // TestExplain says what to do, whatever words the server has for it.
 func TestExplain(t *testing.T) {
 	t.Parallel()
+	b := open(t, Config{Endpoint: "http://127.0.0.1", Bucket: s3.Bucket, AccessKey: s3.AccessKey, SecretKey: s3.SecretKey})
 	for _, tt := range []struct {
 		code   string
 		status int
@@ -289,20 +290,21 @@ func TestExplain(t *testing.T) {
 		{"NoSuchUpload", 404, ErrNotFound},
 		{"XAdminUserNotFound", 404, ErrDenied},
 	} {
-		err := explain(t.Context(), minio.ErrorResponse{Code: tt.code, StatusCode: tt.status})
+		err := b.explain(t.Context(), minio.ErrorResponse{Code: tt.code, StatusCode: tt.status})
 		if !errors.Is(err, tt.want) {
 			t.Errorf("%s, status %d: %v; want %v", tt.code, tt.status, err, tt.want)
 		}
 	}
-	if err := explain(t.Context(), minio.ErrorResponse{StatusCode: 404}); errors.Is(err, fs.ErrNotExist) {
+	if err := b.explain(t.Context(), minio.ErrorResponse{StatusCode: 404}); errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("an answer that may be anything's: %v", err)
 	}
-	err := explain(t.Context(), minio.ErrorResponse{Code: "SlowDown", StatusCode: 503, Message: "go\x1b[31m slower " + strings.Repeat("x", 999)})
+	err := b.explain(t.Context(), minio.ErrorResponse{Code: "SlowDown", StatusCode: 503, Message: "go\x1b[31m slower " + strings.Repeat("x", 999)})
 	if text := fmt.Sprint(err); strings.ContainsRune(text, 0x1b) || len(text) > 400 || !strings.Contains(text, "SlowDown") {
 		t.Errorf("%q", text)
 	}
-	if !known("d41d8cd98f00b204e9800998ecf8427e-3", "x-3") || known("d41d8cd98f00b204e9800998ecf8427e-3", "x-4") || known("", "x") || known("W/abc", "x") {
-		t.Error("tags are known that are not, or the other way round")
+	err = b.explain(t.Context(), minio.ErrorResponse{Code: "AccessDenied", Message: "Forbidden: No such key: " + s3.AccessKey})
+	if text := err.Error(); !strings.Contains(text, "No such key") || strings.Contains(text, s3.AccessKey) {
+		t.Errorf("got %q, want the server's message without the key", text)
 	}
 }
 

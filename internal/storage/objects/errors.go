@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net/http"
+	"regexp"
 
 	"github.com/minio/minio-go/v7"
 )
@@ -26,10 +27,15 @@ var (
 	ErrStalled = errors.New("S3 request stalled")
 	// ErrDamaged says that what the server has is not what it was sent.
 	ErrDamaged = errors.New("S3 object does not match the uploaded data")
+	// ErrVersionsKept means that objects were deleted, but the server refused to list or delete
+	// their versions.
+	ErrVersionsKept = errors.New("cannot delete S3 object versions: if the bucket is versioned, " +
+		"allow s3:ListBucketVersions and s3:DeleteObjectVersion or add a lifecycle rule")
 )
 
-// explain makes one of the errors above of what the client library says, where it is one.
-func explain(ctx context.Context, err error) error {
+// explain translates an error of the client library into one of the errors above, if any applies,
+// and adds the server's message.
+func (b *Bucket) explain(ctx context.Context, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -40,37 +46,52 @@ func explain(ctx context.Context, err error) error {
 	if !errors.As(err, &r) {
 		return err
 	}
+	// Some servers quote the access key in their message.
+	detail := fmt.Sprintf("%s (%s, status %d)", clean(b.redactor.Replace(r.Message)), clean(r.Code), r.StatusCode)
+	if kind := classify(r); kind != nil {
+		return fmt.Errorf("%w; server response: %s", kind, detail)
+	}
+	return fmt.Errorf("S3 error: %s", detail)
+}
+
+// quotaMessage recognizes a full bucket on Garage and Backblaze, whose code for it is AccessDenied.
+var quotaMessage = regexp.MustCompile(`(?i)quota is reached|storage cap exceeded`)
+
+// classify returns the error that matches a response, or nil.
+func classify(r minio.ErrorResponse) error {
+	if quotaMessage.MatchString(r.Message) {
+		return ErrFull
+	}
 	switch r.Code {
-	case minio.NoSuchKey, minio.NoSuchUpload:
+	case minio.NoSuchKey, minio.NoSuchUpload, minio.NoSuchVersion:
 		return ErrNotFound
 	case minio.NoSuchBucket:
 		return ErrNoBucket
 	case minio.AccessDenied, "InvalidAccessKeyId", "SignatureDoesNotMatch", "AuthorizationHeaderMalformed", "InvalidRegion", "AllAccessDisabled",
 		"XAdminUserNotFound": // Versity's word for an unknown access key
-		return fmt.Errorf("%w (%s)", ErrDenied, r.Code)
+		return ErrDenied
 	case "QuotaExceeded", "XMinioStorageFull", "XMinioAdminBucketQuotaExceeded", "EntityTooLarge":
-		return fmt.Errorf("%w (%s)", ErrFull, r.Code)
+		return ErrFull
 	case "PermanentRedirect", "TemporaryRedirect":
 		return ErrElsewhere
 	case minio.BadDigest, "XAmzContentSHA256Mismatch", "XAmzContentChecksumMismatch":
-		return fmt.Errorf("%w (%s)", ErrDamaged, r.Code)
+		return ErrDamaged
 	}
 	switch r.StatusCode {
 	case http.StatusUnauthorized, http.StatusForbidden:
-		return fmt.Errorf("%w (status %d)", ErrDenied, r.StatusCode)
+		return ErrDenied
 	case http.StatusInsufficientStorage:
 		return ErrFull
 	case http.StatusMovedPermanently, http.StatusFound, http.StatusSeeOther, http.StatusTemporaryRedirect, http.StatusPermanentRedirect:
 		return ErrElsewhere
 	}
-	// The library's text may name the request: code and message are enough.
-	return fmt.Errorf("S3 error: %s (%s, status %d)", clean(r.Message), clean(r.Code), r.StatusCode)
+	return nil
 }
 
 // clean bounds what a server says.
 func clean(s string) string {
-	b := make([]byte, 0, min(len(s), 200))
-	for _, r := range []byte(s[:min(len(s), 200)]) {
+	b := make([]byte, 0, min(len(s), 300))
+	for _, r := range []byte(s[:min(len(s), 300)]) {
 		if r < ' ' || r > '~' {
 			r = '.'
 		}

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/minio/minio-go/v7"
@@ -42,7 +41,7 @@ func (b *Bucket) Put(ctx context.Context, name string, from io.ReaderAt, size in
 		return fmt.Errorf("upload to S3: %w", p.failed)
 	}
 	if err != nil {
-		return fmt.Errorf("upload to S3: %w", explain(p.request, err))
+		return fmt.Errorf("upload to S3: %w", p.explain(p.request, err))
 	}
 	return nil
 }
@@ -63,7 +62,9 @@ type put struct {
 	failed  error // of the source or the pace, which the library would wrap beyond recognition
 }
 
-// send sends what is not there, and gives the entity tag that the object should have.
+// send sends what is not there, and gives the entity tag that the object should have. The tag is
+// empty for a multipart upload, because servers compute it in different ways. There, the server
+// checks each part against its Content-MD5.
 func (p *put) send() (tag string, err error) {
 	part := max(p.part, (p.size/mostParts+1<<20)>>20<<20)
 	if p.size <= part {
@@ -83,17 +84,15 @@ func (p *put) send() (tag string, err error) {
 		return "", err
 	}
 	var parts []minio.CompletePart
-	var sums []byte
 	for at := int64(0); at < p.size; at += part {
 		n := min(part, p.size-at)
 		sum, err := p.digest(at, n)
 		if err != nil {
 			return "", err
 		}
-		sums = append(sums, sum...)
 		number := len(parts) + 1
 		there, ok := have[number]
-		if !ok || there.Size != n || strings.Trim(there.ETag, `"`) != hex.EncodeToString(sum) {
+		if !ok || there.Size != n || !strings.EqualFold(strings.Trim(there.ETag, `"`), hex.EncodeToString(sum)) {
 			there, err = p.core.PutObjectPart(p.request, p.bucket, p.key, id, number, p.body(at, n), n, minio.PutObjectPartOptions{
 				Md5Base64: base64.StdEncoding.EncodeToString(sum), DisableContentSha256: p.secure,
 			})
@@ -105,8 +104,7 @@ func (p *put) send() (tag string, err error) {
 	}
 	p.request.stall.Reset(10 * headFor) // putting the parts together may take a while
 	_, err = p.core.CompleteMultipartUpload(p.request, p.bucket, p.key, id, parts, minio.PutObjectOptions{})
-	all := md5.Sum(sums)
-	return hex.EncodeToString(all[:]) + "-" + strconv.Itoa(len(parts)), err
+	return "", err
 }
 
 // digest reads a part of the source and sums it up, so that the server can tell whether it got it.
@@ -165,7 +163,7 @@ func (p *put) broken() (id string, have map[int]minio.ObjectPart, err error) {
 	have = map[int]minio.ObjectPart{}
 	for marker := 0; ; {
 		some, err := p.core.ListObjectParts(p.request, p.bucket, p.key, last.UploadID, marker, 1000)
-		if errors.Is(explain(p.request, err), ErrNotFound) {
+		if errors.Is(p.explain(p.request, err), ErrNotFound) {
 			return "", nil, nil // it was given up just now
 		}
 		if err != nil {
@@ -207,16 +205,14 @@ func (p *put) verify(tag string) error {
 		return fmt.Errorf("%w: size is %d, expected %d", ErrDamaged, o.Size, p.size)
 	}
 	sealed := strings.HasPrefix(o.Metadata.Get("X-Amz-Server-Side-Encryption"), "aws:kms") || o.Metadata.Get("X-Amz-Server-Side-Encryption-Customer-Algorithm") != ""
-	if known(o.ETag, tag) && o.ETag != tag && !sealed {
+	if tag != "" && isMD5(o.ETag) && !strings.EqualFold(o.ETag, tag) && !sealed {
 		return fmt.Errorf("%w: checksum mismatch", ErrDamaged)
 	}
 	return nil
 }
 
-// known says whether an entity tag has the form of ours: an MD5 sum, or one of parts with their number.
-func known(tag, ours string) bool {
-	sum, number, _ := strings.Cut(tag, "-")
-	_, want, _ := strings.Cut(ours, "-")
-	_, err := hex.DecodeString(sum)
-	return err == nil && len(sum) == 2*md5.Size && number == want
+// isMD5 reports whether an entity tag has the form of an MD5 checksum.
+func isMD5(tag string) bool {
+	sum, err := hex.DecodeString(tag)
+	return err == nil && len(sum) == md5.Size
 }

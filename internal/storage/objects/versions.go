@@ -1,0 +1,51 @@
+package objects
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+
+	"github.com/minio/minio-go/v7"
+)
+
+// removeVersions permanently deletes all versions and delete markers under a prefix. In a versioned
+// bucket, a plain delete only hides an object, which still takes up space.
+func (b *Bucket) removeVersions(ctx context.Context, prefix string) error {
+	r := begin(ctx)
+	defer r.end()
+	var versions []minio.ObjectInfo
+	options := minio.ListObjectsOptions{Prefix: b.prefix + prefix, Recursive: true, WithVersions: true}
+	for v := range b.core.ListObjectsIter(r, b.bucket, options) {
+		if v.Err != nil {
+			return b.versionError(r, v.Err)
+		}
+		r.moves()
+		versions = append(versions, v)
+	}
+	// Delete the oldest first, so that an interruption cannot make an old version current.
+	for _, v := range slices.Backward(versions) {
+		err := b.core.RemoveObject(r, b.bucket, v.Key, minio.RemoveObjectOptions{VersionID: v.VersionID})
+		if err != nil && !errors.Is(b.explain(r, err), ErrNotFound) {
+			return b.versionError(r, err)
+		}
+		r.moves()
+	}
+	return context.Cause(r)
+}
+
+// versionError returns nil if the server has no versioning, an ordinary error if a retry may help,
+// and ErrVersionsKept otherwise, as with a missing permission or Object Lock.
+func (b *Bucket) versionError(r *request, err error) error {
+	_, network := errors.AsType[net.Error](err)
+	switch status := minio.ToErrorResponse(err).StatusCode; {
+	case status == http.StatusNotImplemented:
+		return nil
+	case network, r.Err() != nil, errors.Is(err, io.ErrUnexpectedEOF), status >= 500, status == http.StatusTooManyRequests:
+		return fmt.Errorf("delete S3 object versions: %w", b.explain(r, err))
+	}
+	return fmt.Errorf("%w: %w", ErrVersionsKept, b.explain(r, err))
+}
