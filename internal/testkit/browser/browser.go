@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -42,7 +43,18 @@ type Browser struct {
 // "name=value" without dashes.
 func Start(tb testing.TB, flags ...string) *Browser {
 	tb.Helper()
-	b, err := launch(testenv.Program(tb, "chromium"), flags)
+	return start(tb, testenv.Program(tb, "chromium"), flags)
+}
+
+// StartLight is like Start, but uses as little CPU as possible, for tests that play many videos.
+func StartLight(tb testing.TB, flags ...string) *Browser {
+	tb.Helper()
+	return start(tb, headlessShell(tb), slices.Concat(lightFlags, flags))
+}
+
+func start(tb testing.TB, path string, flags []string, options ...chromedp.ExecAllocatorOption) *Browser {
+	tb.Helper()
+	b, err := launch(path, flags, options...)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -50,9 +62,21 @@ func Start(tb testing.TB, flags ...string) *Browser {
 	return b
 }
 
+// headlessShell prefers the Chromium that has no browser UI to build and draw for each page.
+// Debian's wrapper script in PATH does not exec it, and would leave it running after a crash.
+func headlessShell(tb testing.TB) string {
+	tb.Helper()
+	if path, err := exec.LookPath("/usr/lib/chromium/chromium-headless-shell"); err == nil {
+		return path
+	}
+	return testenv.Program(tb, "chromium")
+}
+
+// Fewer processes use less CPU.
+var lightFlags = []string{"in-process-gpu", "disable-software-rasterizer", "enable-features=NetworkServiceInProcess2", "disable-audio-output"}
+
 var sharedFlags = []string{
-	// Fewer processes use less CPU, and pages close too soon for JIT compilation to pay off.
-	"in-process-gpu", "disable-software-rasterizer", "enable-features=NetworkServiceInProcess2", "disable-audio-output",
+	// Pages close too soon for JIT compilation to pay off.
 	"js-flags=--no-opt --no-maglev --no-sparkplug", "v8-cache-options=none", "disable-smooth-scrolling",
 	// Example hosts in fixtures must not reach a proxy or a DNS server.
 	"no-proxy-server", "host-resolver-rules=MAP *.example ~NOTFOUND",
@@ -68,13 +92,8 @@ var shared struct {
 // its own cookies, storage and cache. The package's TestMain must call CloseShared.
 func Shared(tb testing.TB) *Browser {
 	tb.Helper()
-	// The headless shell has no browser UI to build and draw for each page, so it uses less CPU.
-	// Debian's wrapper script in PATH does not exec it, and would leave it running after a crash.
-	path, err := exec.LookPath("/usr/lib/chromium/chromium-headless-shell")
-	if err != nil {
-		path = testenv.Program(tb, "chromium")
-	}
-	shared.once.Do(func() { shared.browser, shared.err = launch(path, sharedFlags) })
+	path := headlessShell(tb)
+	shared.once.Do(func() { shared.browser, shared.err = launch(path, slices.Concat(lightFlags, sharedFlags)) })
 	if shared.err != nil {
 		tb.Fatal(shared.err)
 	}
@@ -88,7 +107,7 @@ func CloseShared() {
 	}
 }
 
-func launch(path string, flags []string) (*Browser, error) {
+func launch(path string, flags []string, extra ...chromedp.ExecAllocatorOption) (*Browser, error) {
 	options := []chromedp.ExecAllocatorOption{
 		chromedp.ExecPath(path),
 		chromedp.Flag("no-sandbox", os.Geteuid() == 0), // Chromium's sandbox does not run as root.
@@ -106,7 +125,7 @@ func launch(path string, flags []string) (*Browser, error) {
 	}, flags...) {
 		options = append(options, flag(f))
 	}
-	allocated, free := chromedp.NewExecAllocator(context.Background(), options...)
+	allocated, free := chromedp.NewExecAllocator(context.Background(), append(options, extra...)...)
 	ctx, cancel := chromedp.NewContext(allocated, chromedp.WithErrorf(discard))
 	stop := func() {
 		polite, done := context.WithTimeout(ctx, 5*time.Second)

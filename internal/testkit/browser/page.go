@@ -32,8 +32,9 @@ type Look struct {
 
 // Page is one tab, with storage of its own. Its methods fail the test that it was opened for.
 type Page struct {
-	tb  testing.TB
-	ctx context.Context
+	tb      testing.TB
+	ctx     context.Context
+	firefox *firefox // nil in Chromium
 
 	mu         sync.Mutex
 	complaints []string
@@ -95,28 +96,50 @@ func call[P any](ctx context.Context, t *chromedp.Target, c cdp.Command[P, cdp.E
 // Goto opens an address and waits until the page has loaded.
 func (p *Page) Goto(url string) {
 	p.tb.Helper()
+	if f := p.firefox; f != nil {
+		f.must("browsingContext.navigate", object{"context": f.tab, "url": url, "wait": "complete"}, nil)
+		return
+	}
 	p.do("open "+url, chromedp.Navigate(url))
 }
 
 // Reload opens the same address again.
 func (p *Page) Reload() {
 	p.tb.Helper()
+	if f := p.firefox; f != nil {
+		f.must("browsingContext.reload", object{"context": f.tab, "wait": "complete"}, nil)
+		return
+	}
 	p.do("reload", chromedp.Reload())
 }
 
 // Eval evaluates an expression of JavaScript, waits for it if it is a promise, and gives its value.
 func Eval[T any](p *Page, expression string) T {
 	p.tb.Helper()
-	v, err := chromedp.Run(p.ctx, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
+	v, err := evaluate[T](p, expression)
 	if err != nil {
 		p.tb.Fatalf("evaluate %s: %v", expression, err)
 	}
 	return v
 }
 
+func evaluate[T any](p *Page, expression string) (v T, err error) {
+	if p.firefox != nil {
+		err = p.firefox.eval(expression, &v)
+		return v, err
+	}
+	return chromedp.Run(p.ctx, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
+}
+
 // Do evaluates an expression of JavaScript for its effect.
 func (p *Page) Do(expression string) {
 	p.tb.Helper()
+	if p.firefox != nil {
+		if _, err := p.firefox.run(expression); err != nil {
+			p.tb.Fatalf("evaluate %s: %v", expression, err)
+		}
+		return
+	}
 	p.do("evaluate "+expression, chromedp.Evaluate[chromedp.Void](expression, chromedp.EvalAwaitPromise))
 }
 
@@ -145,7 +168,7 @@ func (p *Page) Wait(limit time.Duration, condition string) {
 }
 
 func (p *Page) await(limit time.Duration, condition string) (failure string, err error) {
-	return chromedp.Run(p.ctx, chromedp.Evaluate[string](`new Promise((done) => {
+	return evaluate[string](p, `new Promise((done) => {
 		const until = performance.now() + `+Milliseconds(max(limit, 0))+`;
 		const look = () => {
 			let thrown = '';
@@ -158,7 +181,7 @@ func (p *Page) await(limit time.Duration, condition string) (failure string, err
 			setTimeout(look, 50);
 		};
 		look();
-	})`, chromedp.EvalAwaitPromise))
+	})`)
 }
 
 // Press presses and releases keys: characters, or what package kb names.
@@ -171,6 +194,10 @@ func (p *Page) Press(keys string) {
 // since the page was still filling, is clicked again, as a person would.
 func (p *Page) Click(selector string) {
 	p.tb.Helper()
+	if p.firefox != nil {
+		p.firefox.click(selector)
+		return
+	}
 	ctx, cancel := context.WithTimeout(p.ctx, time.Minute)
 	defer cancel()
 	for range 3 {
@@ -192,6 +219,11 @@ func (p *Page) Click(selector string) {
 // Screenshot is what is seen of the page now, as a PNG.
 func (p *Page) Screenshot() []byte {
 	p.tb.Helper()
+	if f := p.firefox; f != nil {
+		var shot struct{ Data []byte }
+		f.must("browsingContext.captureScreenshot", object{"context": f.tab}, &shot)
+		return shot.Data
+	}
 	shot, err := chromedp.Run(p.ctx, chromedp.CaptureScreenshot())
 	if err != nil {
 		p.tb.Fatalf("take a screenshot: %v", err)

@@ -24,7 +24,9 @@ type Host struct {
 	Outside netip.Addr // under which others see it; another one than Addr behind a NAT
 
 	number int
-	nat    *nat // under the network's mu; nil for a host without
+	nat    *nat      // under the network's mu; nil for a host without
+	uplink direction // shared by all that the host sends; under the network's mu
+	noUDP  bool      // under the network's mu
 	tun    *os.File
 	net    *os.File // keeps the namespace, and is what threads enter by
 	rooms  chan func()
@@ -118,6 +120,9 @@ func (h *Host) Do(f func()) error {
 	})
 	return <-done
 }
+
+// Namespace returns a path to the host's network namespace, for nsenter.
+func (h *Host) Namespace() string { return fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), h.net.Fd()) }
 
 // enter brings the thread into the namespace.
 func (h *Host) enter() error {

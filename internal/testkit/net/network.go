@@ -68,7 +68,7 @@ func (n *Network) add(tb testing.TB, name string, behind bool) *Host {
 		tb.Fatalf("host %s: the network is full or closed", name)
 	}
 	h := &Host{Name: name, number: number, Addr: netip.AddrFrom4([4]byte{10, 99, 0, byte(number)})}
-	h.Outside = h.Addr
+	h.Outside, h.uplink = h.Addr, *newDirection(n.seed, number, 0)
 	if behind {
 		h.Addr = netip.AddrFrom4([4]byte{192, 168, byte(number), 2})
 		h.nat = newNAT(h.Addr.As4(), h.Outside.As4())
@@ -101,6 +101,20 @@ func (n *Network) Between(a, b *Host, r Rule) {
 // All puts a rule on every direction between the hosts that there are.
 func (n *Network) All(r Rule) {
 	n.each(func(_, _ *Host, d *direction) { d.rule = r })
+}
+
+// LimitUplink limits the bits per second that a host sends to all others together.
+func (n *Network) LimitUplink(h *Host, rate int64) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	h.uplink.rule.Rate = rate
+}
+
+// BlockUDP drops all UDP packets that a host sends from now on.
+func (n *Network) BlockUDP(h *Host) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	h.noUDP = true
 }
 
 // Cut lets nothing pass in one direction any more.
@@ -215,6 +229,11 @@ func (n *Network) read(h *Host) {
 func (n *Network) send(from *Host, p []byte, now time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	departures := from.uplink.pass(now, len(p))
+	if len(departures) == 0 || from.noUDP && p[9] == udp {
+		return
+	}
+	now = departures[0]
 	to := [4]byte(p[16:20])
 	many := netip.AddrFrom4(to).IsMulticast()
 	if from.nat != nil && (many || !from.nat.out(p, now)) {

@@ -36,8 +36,8 @@ const checkBits = 4
 // code is a picture's number with a checksum: a picture that is not read rightly is not counted.
 func code(n int) int { return n<<checkBits | (n^n>>4^n>>8)&(1<<checkBits-1) }
 
-// Clip makes a clip with H.264 video, without B-frames, and AAC audio, by ffmpeg.
-func Clip(tb testing.TB, length time.Duration, rate, keyframeDistance int) *encoder.Clip {
+// Clip makes a clip with H.264 video, without B-frames, and AAC audio, by ffmpeg. Options are further output options of ffmpeg.
+func Clip(tb testing.TB, length time.Duration, rate, keyframeDistance int, options ...string) *encoder.Clip {
 	tb.Helper()
 	frames := int(length.Seconds() * float64(rate))
 	if frames >= Most {
@@ -47,7 +47,8 @@ func Clip(tb testing.TB, length time.Duration, rate, keyframeDistance int) *enco
 		"-f", "rawvideo", "-pix_fmt", "gray", "-s", fmt.Sprintf("%dx%d", width, height), "-r", strconv.Itoa(rate), "-i", "-",
 		"-f", "lavfi", "-i", "sine=frequency=330:sample_rate=48000", "-shortest",
 		"-c:v", "libx264", "-preset", "ultrafast", "-tune", "zerolatency", "-pix_fmt", "yuv420p", "-b:v", "1200k",
-		"-g", strconv.Itoa(keyframeDistance), "-c:a", "aac", "-b:a", "96k", "-f", "flv", "-")
+		"-g", strconv.Itoa(keyframeDistance), "-c:a", "aac", "-b:a", "96k")
+	cmd.Args = slices.Concat(cmd.Args, options, []string{"-f", "flv", "-"})
 	cmd.Stdin = &pictures{frames: frames}
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, tb.Output()

@@ -1,0 +1,157 @@
+package browser
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/gorilla/websocket"
+
+	"shoal/internal/testkit/testenv"
+)
+
+var firefoxPreferences = []string{
+	`network.proxy.type=0`, `network.dns.disabled=true`, `network.dns.localDomains="shoal.test"`,
+	`dom.security.https_first=false`, `media.autoplay.default=0`, `ui.prefersReducedMotion=1`,
+	`media.peerconnection.ice.loopback=true`, `media.peerconnection.ice.obfuscate_host_addresses=false`,
+	`fission.autostart=false`, `dom.ipc.processPrelaunch.enabled=false`,
+}
+
+// Firefox runs a headless Firefox until the test ends and returns its only tab. It accepts any
+// certificate and resolves only localhost and shoal.test, both to loopback. Preferences have the
+// form "name=JSON value". The page does not support Press or Requests, and its Complaints are only
+// exceptions and console errors. Only the soak suite installs Firefox.
+func Firefox(tb testing.TB, preferences ...string) *Page {
+	tb.Helper()
+	f := &firefox{conn: startFirefox(tb, preferences)}
+	f.page = &Page{tb: tb, ctx: tb.Context(), firefox: f}
+	f.must("session.new", object{"capabilities": object{"alwaysMatch": object{"acceptInsecureCerts": true}}}, nil)
+	f.must("session.subscribe", object{"events": []string{"log.entryAdded"}}, nil)
+	var tab struct{ Context string }
+	f.must("browsingContext.create", object{"type": "tab"}, &tab)
+	f.tab = tab.Context
+	return f.page
+}
+
+func startFirefox(tb testing.TB, preferences []string) *websocket.Conn {
+	tb.Helper()
+	profile := tb.TempDir()
+	var script []byte
+	for _, p := range slices.Concat(firefoxPreferences, preferences) {
+		name, value, _ := strings.Cut(p, "=")
+		script = fmt.Appendf(script, "user_pref(%q, %s);\n", name, value)
+	}
+	if err := os.WriteFile(filepath.Join(profile, "user.js"), script, 0o600); err != nil {
+		tb.Fatal(err)
+	}
+	cmd := exec.Command(testenv.Program(tb, "firefox-esr"), "--headless", "--no-remote", "--profile", profile, "--remote-debugging-port=0")
+	cmd.Env = append(os.Environ(), "HOME="+profile, "MOZ_HEADLESS_WIDTH=640", "MOZ_HEADLESS_HEIGHT=560")
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	if err := cmd.Start(); err != nil {
+		tb.Fatalf("start Firefox: %v", err)
+	}
+	tb.Cleanup(func() {
+		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
+		_ = cmd.Wait()
+	})
+	var server struct {
+		Port int `json:"ws_port"`
+	}
+	for deadline := time.Now().Add(2 * startLimit); ; time.Sleep(100 * time.Millisecond) {
+		data, err := os.ReadFile(filepath.Join(profile, "WebDriverBiDiServer.json"))
+		if err == nil && json.Unmarshal(data, &server) == nil {
+			break
+		}
+		if time.Now().After(deadline) {
+			tb.Fatalf("Firefox did not open its WebDriver port: %v", err)
+		}
+	}
+	conn, _, err := new(websocket.Dialer).DialContext(tb.Context(), fmt.Sprintf("ws://127.0.0.1:%d/session", server.Port), nil)
+	if err != nil {
+		tb.Fatalf("connect to Firefox: %v", err)
+	}
+	tb.Cleanup(func() { _ = conn.Close() })
+	return conn
+}
+
+type object = map[string]any
+
+// firefox drives a tab over WebDriver BiDi, one command at a time.
+type firefox struct {
+	page *Page
+	conn *websocket.Conn
+	tab  string
+}
+
+// call sends a command and decodes its result, recording the events that arrive meanwhile.
+func (f *firefox) call(method string, params object, result any) error {
+	if err := f.conn.WriteJSON(object{"id": 1, "method": method, "params": params}); err != nil {
+		return err
+	}
+	for {
+		reply := struct {
+			Type, Message string
+			Result        any
+			Params        struct{ Level, Text string }
+		}{Result: result}
+		switch err := f.conn.ReadJSON(&reply); {
+		case err != nil || reply.Type == "success":
+			return err
+		case reply.Type == "error":
+			return errors.New(reply.Message)
+		case reply.Params.Level == "error":
+			f.page.complain("console: " + reply.Params.Text)
+		}
+	}
+}
+
+func (f *firefox) must(method string, params object, result any) {
+	f.page.tb.Helper()
+	if err := f.call(method, params, result); err != nil {
+		f.page.tb.Fatalf("%s %v: %v", method, params, err)
+	}
+}
+
+// run evaluates a script, awaits its value and returns it if it is a string.
+func (f *firefox) run(script string) (string, error) {
+	var r struct {
+		Result           struct{ Value any }
+		ExceptionDetails *struct{ Text string }
+	}
+	err := f.call("script.evaluate", object{"expression": script, "target": object{"context": f.tab}, "awaitPromise": true}, &r)
+	if r.ExceptionDetails != nil {
+		err = errors.New(r.ExceptionDetails.Text)
+	}
+	text, _ := r.Result.Value.(string)
+	return text, err
+}
+
+func (f *firefox) eval(expression string, value any) error {
+	text, err := f.run("Promise.resolve(" + expression + ").then((v) => JSON.stringify(v ?? null))")
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal([]byte(text), value)
+}
+
+func (f *firefox) click(selector string) {
+	f.page.tb.Helper()
+	element := fmt.Sprintf("document.querySelector(%q)", selector)
+	f.page.Wait(time.Minute, element+".checkVisibility()")
+	f.page.Do(element + `.scrollIntoView({block: "nearest"})`)
+	box := Eval[struct{ X, Y, Width, Height float64 }](f.page, element+".getBoundingClientRect()")
+	mouse := object{"type": "pointer", "id": "mouse", "actions": []object{
+		{"type": "pointerMove", "x": int(box.X + box.Width/2), "y": int(box.Y + box.Height/2)},
+		{"type": "pointerDown", "button": 0},
+		{"type": "pointerUp", "button": 0},
+	}}
+	f.must("input.performActions", object{"context": f.tab, "actions": []object{mouse}}, nil)
+}
