@@ -68,9 +68,9 @@ func (a *API) putCaption(c *call) error {
 	if err != nil {
 		return err
 	}
-	clean, err := captions.Clean(text)
+	clean, err := captions.Convert(text, c.r.PathValue("language"))
 	if errors.Is(err, captions.ErrFormat) {
-		return mistake("captionfile", "is invalid: "+captions.ErrFormat.Error())
+		return mistake("captionfile", "is invalid: "+err.Error())
 	}
 	if err != nil {
 		return err

@@ -3,7 +3,10 @@ package catalog
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
+
+	bcp47 "golang.org/x/text/language"
 
 	"shoal/cluster/state"
 )
@@ -22,6 +25,32 @@ const (
 type Caption struct {
 	Language string
 	Updated  time.Time
+}
+
+// captionTrack returns the code under which a video's captions in a language are stored. Earlier
+// releases stored codes as typed, so a video may have both fr and FR: an exact match comes first,
+// then another spelling. New tracks get the canonical code.
+func (c *Catalog) captionTrack(ctx context.Context, uuid, code string) (string, error) {
+	tracks, err := c.Captions(ctx, uuid)
+	canonical := canonicalLanguage(code)
+	found := canonical
+	for _, t := range tracks {
+		if t.Language == code {
+			return code, nil
+		}
+		if canonicalLanguage(t.Language) == canonical {
+			found = t.Language
+		}
+	}
+	return found, err
+}
+
+// canonicalLanguage returns the standard spelling of a language tag, such as pt-BR for PT-br.
+func canonicalLanguage(code string) string {
+	if tag, err := bcp47.Raw.Parse(code); err == nil && language.MatchString(tag.String()) {
+		return tag.String()
+	}
+	return strings.ToLower(code)
 }
 
 // putCaption gives a video captions.
@@ -47,7 +76,11 @@ func (c *Catalog) PutCaption(ctx context.Context, uuid, language string, body []
 	if err := check.err(); err != nil {
 		return err
 	}
-	_, err := c.proposer.Propose(ctx, putCaption{uuid, language, body})
+	language, err := c.captionTrack(ctx, uuid, language)
+	if err != nil {
+		return err
+	}
+	_, err = c.proposer.Propose(ctx, putCaption{uuid, language, body})
 	return err
 }
 
@@ -88,7 +121,11 @@ func (dropCaption) Kind() string { return "catalog.caption.drop/1" }
 
 // DropCaption takes a video's captions in a language away. ErrNotFound if there are none, ErrElsewhere.
 func (c *Catalog) DropCaption(ctx context.Context, uuid, language string) error {
-	_, err := c.proposer.Propose(ctx, dropCaption{uuid, language})
+	language, err := c.captionTrack(ctx, uuid, language)
+	if err != nil {
+		return err
+	}
+	_, err = c.proposer.Propose(ctx, dropCaption{uuid, language})
 	return err
 }
 

@@ -1,0 +1,189 @@
+package captions
+
+import (
+	"bytes"
+	"regexp"
+	"strings"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding/japanese"
+	"golang.org/x/text/encoding/korean"
+	"golang.org/x/text/encoding/simplifiedchinese"
+	"golang.org/x/text/encoding/traditionalchinese"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/encoding/unicode/utf32"
+	"golang.org/x/text/language"
+)
+
+// legacyEncodings returns the encodings that were common for a language. If several give
+// plausible text, the first one wins.
+func legacyEncodings(lang string) []encoding.Encoding {
+	tag := language.Make(lang)
+	switch base, _ := tag.Base(); base.String() {
+	case "pl", "hu", "ro", "sq":
+		return []encoding.Encoding{charmap.Windows1250, charmap.ISO8859_2}
+	case "cs", "sk", "sl", "hr", "bs":
+		// The š and ž of Windows-1250 are invalid in ISO 8859-2, but not the other way round.
+		return []encoding.Encoding{charmap.ISO8859_2, charmap.Windows1250}
+	case "sr":
+		return []encoding.Encoding{charmap.Windows1251, charmap.ISO8859_2, charmap.Windows1250}
+	case "tr", "az", "ku":
+		return []encoding.Encoding{charmap.Windows1254}
+	case "et", "lt", "lv":
+		return []encoding.Encoding{charmap.Windows1257}
+	case "vi":
+		return []encoding.Encoding{charmap.Windows1258}
+	}
+	switch script, _ := tag.Script(); script.String() {
+	case "Latn":
+		return []encoding.Encoding{charmap.Windows1252, charmap.ISO8859_15}
+	case "Cyrl":
+		return []encoding.Encoding{charmap.Windows1251, charmap.KOI8U}
+	case "Grek":
+		return []encoding.Encoding{charmap.Windows1253, charmap.ISO8859_7}
+	case "Hebr":
+		return []encoding.Encoding{charmap.Windows1255}
+	case "Arab":
+		return []encoding.Encoding{charmap.Windows1256}
+	case "Thai":
+		return []encoding.Encoding{charmap.Windows874}
+	case "Jpan":
+		return []encoding.Encoding{japanese.EUCJP, japanese.ShiftJIS}
+	case "Kore":
+		return []encoding.Encoding{korean.EUCKR}
+	case "Hans":
+		return []encoding.Encoding{simplifiedchinese.GB18030, traditionalchinese.Big5}
+	case "Hant":
+		return []encoding.Encoding{traditionalchinese.Big5}
+	}
+	return nil
+}
+
+// wideEncoding detects UTF-16 and UTF-32 by a byte order mark or a leading ASCII character.
+func wideEncoding(b []byte) encoding.Encoding {
+	switch {
+	case len(b) < 4:
+	case b[2] == 0 && b[3] == 0:
+		return utf32.UTF32(utf32.LittleEndian, utf32.UseBOM)
+	case b[0] == 0 && b[1] == 0:
+		return utf32.UTF32(utf32.BigEndian, utf32.UseBOM)
+	case b[1] == 0 || bytes.HasPrefix(b, []byte("\xff\xfe")):
+		return unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)
+	case b[0] == 0 || bytes.HasPrefix(b, []byte("\xfe\xff")):
+		return unicode.UTF16(unicode.BigEndian, unicode.UseBOM)
+	}
+	return nil
+}
+
+var (
+	lineEndings = strings.NewReplacer("\r\r\n", "\n", "\r\n", "\n", "\r", "\n", "\ufeff", "")
+
+	// undecodable matches the result of bytes that have no meaning in an encoding.
+	undecodable = regexp.MustCompile(`[\x{80}-\x{9f}\x{fffd}\p{Co}]`)
+	// mojibake matches what is rare in real text and common in wrongly decoded text.
+	mojibake = regexp.MustCompile(strings.Join([]string{
+		`[^\P{Ll}ßµ][^\P{Lu}A-Z]`, // a non-ASCII capital inside a word
+		`[^\P{Latin}A-Za-z]{5}`,   // a run of accented letters
+		`\pL[¢-©¬¯±³¶¸¹¼-¾×÷†‡ˆ˜‰‚„]\pL|[¢¤¦¨¬¯±¶¸³¹ˆ˜]\pL|\pL[¤¦¨©¬¯±¶¸ˆ˜]`, // a symbol as a letter
+		`[A-Za-z][\p{Cyrillic}\p{Greek}\p{Hebrew}\p{Arabic}]`,                // a change of script
+		`Ã[\x{a0}-¿]|â€`, // UTF-8 read as Windows-1252
+	}, "|"))
+)
+
+// decodeLines converts a file to lines of UTF-8. Bytes that are not Unicode are read in the most
+// plausible legacy encoding of the language. If none is plausible, it returns an error along with
+// its best attempt.
+func decodeLines(b []byte, lang string) ([]string, error) {
+	text := string(b)
+	if enc := wideEncoding(b); enc != nil {
+		text = decodeAs(enc, text)
+	}
+	text = lineEndings.Replace(text)
+	if utf8.ValidString(text) {
+		return strings.Split(text, "\n"), nil
+	}
+	lines := strings.Split(text, "\n")
+	firstInvalid, nonASCII := 0, 0
+	for i, line := range lines {
+		if firstInvalid == 0 && !utf8.ValidString(line) {
+			firstInvalid = i + 1
+		}
+		if !isASCII(line) {
+			nonASCII++
+		}
+	}
+	best, fewest := strings.Split(strings.ToValidUTF8(text, "\ufffd"), "\n"), len(lines)+1
+	for _, enc := range legacyEncodings(lang) {
+		if decoded, odd, ok := decodeLegacy(enc, lines, mostlyUTF8(text)); ok && odd < fewest {
+			best, fewest = decoded, odd
+		}
+	}
+	if fewest*10 > nonASCII {
+		return best, lineError(firstInvalid, "unrecognized text encoding; check the selected language, or save the file as UTF-8")
+	}
+	return best, nil
+}
+
+// decodeLegacy decodes lines that may mix enc with UTF-8, as files do after an edit in a second
+// program, and counts those that look garbled. ok is false if the text is invalid in enc.
+func decodeLegacy(enc encoding.Encoding, lines []string, preferUTF8 bool) (decoded []string, odd int, ok bool) {
+	for _, line := range lines {
+		valid := utf8.ValidString(line)
+		if isASCII(line) || valid && preferUTF8 {
+			decoded = append(decoded, line)
+			continue
+		}
+		text := decodeAs(enc, line)
+		if preferUTF8 && mostlyUTF8(line) {
+			text = decodeStrayBytes(enc, line)
+		}
+		switch invalid, garbled := undecodable.MatchString(text), mojibake.MatchString(text); {
+		case valid && (invalid || garbled):
+			text = line
+		case invalid:
+			return nil, 0, false
+		case garbled:
+			odd++
+		}
+		decoded = append(decoded, text)
+	}
+	return decoded, odd, true
+}
+
+func decodeStrayBytes(enc encoding.Encoding, line string) string {
+	var out strings.Builder
+	for line != "" {
+		r, n := utf8.DecodeRuneInString(line)
+		if r == utf8.RuneError && n == 1 {
+			out.WriteString(decodeAs(enc, line[:1]))
+		} else {
+			out.WriteRune(r)
+		}
+		line = line[n:]
+	}
+	return out.String()
+}
+
+func decodeAs(enc encoding.Encoding, text string) string {
+	text, _ = enc.NewDecoder().String(text) // decoders substitute U+FFFD instead of failing
+	return text
+}
+
+// mostlyUTF8 reports whether text has at least as many multibyte characters as invalid bytes.
+func mostlyUTF8(text string) bool {
+	balance := 0
+	for _, r := range text {
+		if r == utf8.RuneError {
+			balance--
+		} else if r >= utf8.RuneSelf {
+			balance++
+		}
+	}
+	return balance >= 0
+}
+
+func isASCII(text string) bool {
+	return !strings.ContainsFunc(text, func(r rune) bool { return r >= utf8.RuneSelf })
+}

@@ -1,0 +1,129 @@
+package captions
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+type cue struct {
+	start, end time.Duration
+	settings   []string
+	text       []string
+}
+
+// timestamp captures hours, minutes, seconds and a fraction. After a colon, the fraction must have
+// three digits: two would count frames of an unknown rate.
+const timestamp = `(?:(\d{1,3}): ?)?(\d{1,3}): ?(\d{1,2})([.,] ?\d{1,9}|:\d{3})?`
+
+var (
+	// timing is the line before a cue's text (WebVTT, section 4.1), with the variations that are
+	// found in SubRip files.
+	timing = regexp.MustCompile(`^` + timestamp + `[\s\pZ]*[-–—][-–— ]*>[\s\pZ]*` + timestamp + `(\s.*)?$`)
+	// timingIntent tells a timing line, valid or not, from text such as "10:30 -> 11:00".
+	timingIntent = regexp.MustCompile(`^\S*\d[:.,]\d\S*\s*-->\s*(?:\S*\d:|$)|^[-\d ]+:[\d ]+[:.,].*[-–—] ?>|-->\s*\d+:\d+[:.,]\d`)
+	// strayTiming is a timing line without an arrow, if it does not directly follow a cue's text.
+	strayTiming = regexp.MustCompile(`^\d+:\d+[:.,]\d`)
+	// setting positions a cue (section 4.4).
+	setting   = regexp.MustCompile(`^(?:line|position|size|align|vertical):[a-z0-9.,%-]{1,30}$`)
+	cueNumber = regexp.MustCompile(`^\d+$`)
+	metadata  = regexp.MustCompile(`^(?:(?:WEBVTT|NOTE)(?:\s|$)|(?:STYLE|REGION)$)`)
+)
+
+const badTiming = "expected a start and end time, such as 00:00:01,000 --> 00:00:02,500"
+
+// parse returns the valid cues that have text, and an error for the first invalid one.
+func parse(lines []string) (cues []*cue, err error) {
+	var (
+		current   *cue // nil before the first cue and after an invalid one
+		vtt       bool
+		numbered  bool // a cue number has been seen
+		inComment bool
+	)
+	fail := func(i int, reason string) {
+		if current = nil; err == nil {
+			err = lineError(i+1, reason)
+		}
+	}
+	for i, line := range lines {
+		if line = strings.TrimSpace(line); line == "" {
+			inComment = false
+			continue
+		}
+		startsBlock := i == 0 || strings.TrimSpace(lines[i-1]) == ""
+		awaitsText := current != nil && len(current.text) == 0
+		vtt = vtt || len(cues) == 0 && strings.HasPrefix(line, "WEBVTT")
+		switch {
+		case vtt && (i == 0 || lines[i-1] == "" || startsBlock && !awaitsText) && metadata.MatchString(line):
+			inComment = true
+		case isTiming(line):
+			inComment = false
+			switch current = parseTiming(line); {
+			case current == nil:
+				fail(i, badTiming)
+			case current.end < current.start:
+				fail(i, "the cue ends before it starts")
+			case current.end > maxTime:
+				fail(i, "the cue ends after more than 100 hours")
+			default:
+				cues = append(cues, current)
+			}
+		case inComment:
+		case vtt && startsBlock && timingDistance(lines[i:]) == 1: // a cue identifier
+		case cueNumber.MatchString(line) && (startsBlock || numbered):
+			switch distance := timingDistance(lines[i:]); {
+			case distance == 1 || distance > 1 && startsBlock:
+				numbered = true
+			case startsBlock && !awaitsText:
+				fail(i+1, badTiming)
+			case current != nil:
+				current.text = append(current.text, line)
+			}
+		case (current == nil || startsBlock && !awaitsText) && strayTiming.MatchString(line):
+			fail(i, badTiming)
+		case current != nil: // also after a blank line, which people leave inside cues
+			current.text = append(current.text, cueText(line)...)
+		}
+	}
+	return slices.DeleteFunc(cues, func(c *cue) bool { return len(c.text) == 0 }), err
+}
+
+func isTiming(line string) bool { return strings.Contains(line, ">") && timingIntent.MatchString(line) }
+
+// timingDistance returns the index of the first non-blank line after lines[0] if that is a timing
+// line, and 0 otherwise.
+func timingDistance(lines []string) int {
+	for i := 1; i < len(lines); i++ {
+		if line := strings.TrimSpace(lines[i]); isTiming(line) {
+			return i
+		} else if line != "" {
+			break
+		}
+	}
+	return 0
+}
+
+// parseTiming returns nil if the line is invalid.
+func parseTiming(line string) *cue {
+	m := timing.FindStringSubmatch(line)
+	if m == nil {
+		return nil
+	}
+	settings := slices.DeleteFunc(strings.Fields(m[9]), func(s string) bool { return !setting.MatchString(s) })
+	return &cue{start: moment(m[1:5]), end: moment(m[5:9]), settings: settings}
+}
+
+func moment(m []string) (d time.Duration) {
+	millis := strings.TrimLeft(m[3], ".,: ")
+	if millis != "1000" { // written by programs that round 999.5 ms up without carrying
+		millis = (millis + "000")[:3]
+	}
+	units := []time.Duration{time.Hour, time.Minute, time.Second, time.Millisecond}
+	for i, digits := range []string{m[0], m[1], m[2], millis} {
+		n, _ := strconv.Atoi(digits) // a few digits, or none
+		d += time.Duration(n) * units[i]
+	}
+	return d
+}
