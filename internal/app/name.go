@@ -11,11 +11,10 @@ import (
 // alone goes by its configuration, and so do those of a restored backup: it may be a copy, to be tried out, and must not speak for the
 // instance.
 func (n *Node) takeName(ctx context.Context) error {
-	if n.named = n.cfg.PublicURL != ""; n.named {
-		return nil
-	}
+	n.named = n.cfg.PublicURL != ""
 	host, doubtful, err := follows.New(n.cluster, n.cluster).Domain(ctx)
-	if host != "" && !doubtful && (n.agent.Credentials().Joined || n.agent.Several()) {
+	inherits := !n.named && host != "" && !doubtful && (n.agent.Credentials().Joined || n.agent.Several())
+	if inherits || n.cfg.IsLegacyDomain(host) {
 		n.cfg.PublicURL = "https://" + host
 	}
 	return err

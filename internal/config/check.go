@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"shoal/internal/network/httpd"
 )
 
 // Validate reports all mistakes at once, as Mistakes.
@@ -44,7 +46,9 @@ func (c *Config) check(known Mistakes) (found Mistakes) {
 	if c.HTTP3 && c.HTTPS == "" {
 		mistake("http3", "requires https: set https to a listen address, such as :8443, and configure a certificate")
 	}
-	if u, err := url.Parse(c.PublicURL); c.PublicURL != "" && (err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "") {
+	if u, err := url.Parse(c.PublicURL); err == nil && u.User != nil {
+		mistake("public_url", "must not contain a username or password")
+	} else if c.PublicURL != "" && (err != nil || u.Scheme != "http" && u.Scheme != "https" || !httpd.IsHost(u.Host) || strings.Trim(u.Path, "/") != "" || u.RawQuery != "") {
 		mistake("public_url", "is %q: must be an http or https URL without a path, such as https://live.example.org", c.PublicURL)
 	}
 	if n := len([]rune(string(c.RootPassword))); n > 0 && n < shortPassword {

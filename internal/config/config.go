@@ -51,8 +51,10 @@ type Config struct {
 	// Demo says that the node is there to be tried out: its pages tell everybody how to send to it. No key sets it.
 	Demo bool `yaml:"-"`
 
-	origins origins
-	file    string
+	origins      origins
+	file         string
+	warnings     []string // found while loading
+	hostWithPort string   // host:443, if public_url was written so
 }
 
 // File returns the path of the configuration file that Load read, or "" if it read none.

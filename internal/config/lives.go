@@ -4,6 +4,7 @@ import (
 	"crypto/sha1" // not for safety: it is what UUIDs are derived with
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/google/uuid"
@@ -85,7 +86,7 @@ func note[K comparable](seen map[K]int, k K, i int) {
 
 // Warnings are what is allowed and unwise, in words for an operator.
 func (c *Config) Warnings() []string {
-	var w []string
+	w := slices.Clone(c.warnings)
 	for _, l := range c.Lives {
 		if n := len(l.Key); n < shortKey {
 			w = append(w, fmt.Sprintf("the stream key of %q has %d characters and is easy to guess: use at least %d", l.Name, n, shortKey))

@@ -11,6 +11,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -30,6 +31,9 @@ const (
 // only without one.
 func Load(args, environ []string) (c *Config, rest []string, err error) {
 	r := &reader{origins: origins{}}
+	for _, e := range environ {
+		r.home = after(e, "HOME=", r.home)
+	}
 	c = Default()
 	c.origins = r.origins
 	byFlag, byEnv := map[string]key{}, map[string]key{}
@@ -49,6 +53,9 @@ func Load(args, environ []string) (c *Config, rest []string, err error) {
 		}
 	}
 	if named {
+		if file, err = r.expandPath(configFlag, file); err != nil {
+			return nil, nil, fmt.Errorf("read configuration: %w", err)
+		}
 		text, err := readFile(file)
 		if err != nil {
 			return nil, nil, err
@@ -72,6 +79,8 @@ func Load(args, environ []string) (c *Config, rest []string, err error) {
 	if c.Data, err = filepath.Abs(c.Data); err != nil {
 		return nil, nil, fmt.Errorf("resolve data directory: %w", err)
 	}
+	c.warnings = r.warnings
+	c.dropDefaultPort()
 	return c, rest, nil
 }
 
@@ -188,10 +197,15 @@ func readFile(name string) ([]byte, error) {
 // parseFile takes over what a file says. Nothing of a file that is not YAML is taken.
 func (r *reader) parseFile(text []byte, name string, c *Config) {
 	at := func(line int) string { return fmt.Sprintf("%s:%d", name, line) }
+	r.seen = map[string]bool{}
 	dec := yaml.NewDecoder(bytes.NewReader(text))
 	var doc, second yaml.Node
 	switch err := dec.Decode(&doc); {
 	case errors.Is(err, io.EOF):
+		return
+	case err != nil && strings.Contains(err.Error(), "UTF-8"):
+		line := slices.IndexFunc(bytes.Split(text, []byte("\n")), func(b []byte) bool { return !utf8.Valid(b) })
+		r.mistake(at(line+1), "", "unsupported text encoding: save the file as UTF-8")
 		return
 	case err != nil:
 		r.mistake(name, "", "invalid YAML: %v", strings.TrimPrefix(err.Error(), "yaml: "))

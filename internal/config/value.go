@@ -20,6 +20,9 @@ const maxText = 60
 type reader struct {
 	mistakes Mistakes
 	origins  origins
+	warnings []string
+	home     string          // the value of HOME
+	seen     map[string]bool // keys set by the current source, in dotted or nested form
 }
 
 func (r *reader) mistake(source, key, format string, args ...any) {
@@ -29,6 +32,7 @@ func (r *reader) mistake(source, key, format string, args ...any) {
 // setText sets a key from one text, as the environment and flags give it: a scalar as it stands, a list of scalars with
 // commas or as YAML, anything else as YAML.
 func (r *reader) setText(k key, text, source string) {
+	r.seen = map[string]bool{}
 	t := k.value.Type()
 	at := func(int) string { return source }
 	switch {
@@ -81,6 +85,13 @@ func (r *reader) set(n *yaml.Node, v reflect.Value, path string, source func(lin
 		r.mistake(source(n.Line), path, "is a %s: must be %s", kind(n), expected(v.Type(), path))
 		return
 	}
+	value, err := r.normalize(path, n.Value)
+	if err != nil {
+		r.mistake(source(n.Line), path, "is %s: %v", r.quote(path, n.Value), err)
+		return
+	}
+	n = new(*n) // an alias may share the node with another key
+	n.Value = value
 	if v.Type() == reflect.TypeFor[Secret]() && n.Value == redacted {
 		r.mistake(source(n.Line), path, `is the placeholder that "shoal config print" shows for secrets: replace it with the real value`)
 		return
@@ -104,7 +115,11 @@ func (r *reader) setSection(n *yaml.Node, v reflect.Value, path string, source f
 		prefix += "."
 	}
 	fs := fields(v)
-	seen := map[string]bool{}
+	for _, k := range keys(v, "") {
+		if strings.Contains(k.path, ".") {
+			fs = append(fs, field{k.path, k.value})
+		}
+	}
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		name, value := n.Content[i], n.Content[i+1]
 		var to reflect.Value
@@ -118,10 +133,10 @@ func (r *reader) setSection(n *yaml.Node, v reflect.Value, path string, source f
 		switch {
 		case !to.IsValid():
 			r.mistake(source(name.Line), "", "unknown key %q%s", cut(prefix+name.Value), meant(name.Value, prefix, known))
-		case seen[name.Value]:
+		case r.seen[prefix+name.Value]:
 			r.mistake(source(name.Line), prefix+name.Value, "is a duplicate key: remove one occurrence")
 		default:
-			seen[name.Value] = true
+			r.seen[prefix+name.Value] = true
 			r.set(value, to, prefix+name.Value, source)
 		}
 	}

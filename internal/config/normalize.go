@@ -1,0 +1,104 @@
+package config
+
+import (
+	"errors"
+	"io/fs"
+	"net"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"unicode/utf8"
+
+	"golang.org/x/net/idna"
+)
+
+// pathKeys are the keys that name a file or directory.
+var pathKeys = map[string]bool{
+	"data": true, "tls.cert": true, "tls.key": true, "tls.acme_roots": true, "federation.roots": true,
+}
+
+// normalize returns the canonical form of a typed or pasted value.
+func (r *reader) normalize(key, value string) (string, error) {
+	switch {
+	case pathKeys[key]:
+		return r.expandPath(key, value)
+	case key == "s3.prefix": // part of the names of stored objects
+		return value, nil
+	case key == "root_password": // a login form accepts spaces, but no line breaks
+		return strings.Trim(value, "\r\n"), nil
+	}
+	value = strings.TrimSpace(value)
+	switch list, _, _ := strings.Cut(key, "["); list {
+	case "public_url", "cluster.url", "s3.endpoint":
+		if u, err := url.Parse(value); err == nil {
+			host, err := asciiHost(u.Host)
+			return strings.Replace(value, u.Host, host, 1), err
+		}
+	case "tls.hosts", "cluster.advertise", "cluster.rtmp", "ice.advertise":
+		return asciiHost(value)
+	}
+	return value, nil
+}
+
+// expandPath trims a path and expands a leading ~. A path that exists as written is kept, because
+// earlier releases created the data directory under that literal name.
+func (r *reader) expandPath(key, path string) (string, error) {
+	trimmed := strings.TrimSpace(path)
+	rest, tilde := strings.CutPrefix(trimmed, "~")
+	if trimmed == path && !tilde {
+		return path, nil
+	}
+	_, err := os.Lstat(path)
+	if _, dirErr := os.Lstat("~"); err == nil || dirErr == nil && errors.Is(err, fs.ErrPermission) {
+		if tilde {
+			r.warnings = append(r.warnings, key+" refers to ./"+path+", which exists in the working directory, and not to the home directory: use an absolute path")
+		}
+		return path, nil
+	}
+	switch {
+	case !tilde:
+		return trimmed, nil
+	case rest != "" && rest[0] != '/':
+		return "", errors.New("~user is not supported: use an absolute path")
+	case r.home == "":
+		return "", errors.New("cannot expand ~ because HOME is not set: use an absolute path")
+	}
+	return filepath.Join(r.home, rest), nil
+}
+
+// asciiHost converts an international host or host:port to its xn-- form.
+func asciiHost(address string) (string, error) {
+	if utf8.RuneCountInString(address) == len(address) {
+		return address, nil
+	}
+	host, _, err := net.SplitHostPort(address)
+	if err != nil {
+		host = address
+	}
+	ascii, err := idna.Lookup.ToASCII(host)
+	if err != nil {
+		return "", errors.New("invalid international hostname: check its spelling, or use its xn-- form")
+	}
+	return strings.Replace(address, host, ascii, 1), nil
+}
+
+// dropDefaultPort removes :443 or :80 from PublicURL, where it would become part of every handle.
+func (c *Config) dropDefaultPort() {
+	u, err := url.Parse(c.PublicURL)
+	if err != nil {
+		return
+	}
+	host := strings.ToLower(u.Host)
+	switch u.Scheme + ":" + u.Port() {
+	case "https:443":
+		c.hostWithPort = host
+		fallthrough
+	case "http:80":
+		c.PublicURL = u.Scheme + "://" + strings.TrimSuffix(host, ":"+u.Port())
+	}
+}
+
+// IsLegacyDomain reports whether domain is the host of public_url as written, with :443. Earlier
+// releases federated under that name, and an instance loses its followers if its name changes.
+func (c *Config) IsLegacyDomain(domain string) bool { return domain != "" && domain == c.hostWithPort }
