@@ -3,6 +3,7 @@ package file
 
 import (
 	"context"
+	"errors"
 	"io"
 	"time"
 
@@ -20,14 +21,19 @@ type UnevenError struct {
 
 func (*UnevenError) Error() string { return "file has discontinuous timestamps" }
 
+// errOpenGOP reports keyframes that are not IDR frames. Browsers cannot seek to them.
+var errOpenGOP = errors.New("video has open GOPs or intra refresh")
+
 // still is how long the last picture of a film may stay while its sound goes on: players stop less than a second before such an end.
 const still = 3 * time.Second
 
 // Play feeds an FLV file to a normalizer as fast as it can be read, with the arrival times of a
 // live stream, and calls at with each timestamp. An uneven file is still read to its end, so that
-// the *UnevenError can report its duration.
+// the *UnevenError can report its duration. Video with open GOPs or corrupt frames is an error
+// too, so that the caller can transcode it.
 func Play(ctx context.Context, file io.Reader, at func(time.Duration), to *normalize.Normalizer) error {
 	var parser flv.Parser
+	var video media.Codec
 	var picture, sound time.Duration // the last ones
 	began, uneven := time.Now(), false
 	err := encoder.ReadFLV(file, func(t encoder.Tag) error {
@@ -51,9 +57,14 @@ func Play(ctx context.Context, file io.Reader, at func(time.Duration), to *norma
 			return err
 		}
 		switch {
+		case p.Codec != nil && p.Kind == media.Video:
+			video = p.Codec
 		case p.Codec != nil:
 		case p.Kind == media.Video:
 			picture = now
+			if err := checkFrame(video, p.Data); err != nil {
+				return err
+			}
 		default:
 			sound = now
 		}
@@ -66,6 +77,17 @@ func Play(ctx context.Context, file io.Reader, at func(time.Duration), to *norma
 	})
 	if stays := to.Stats().Video.Units > 0 && sound-picture > still; err == nil && (uneven || stays) {
 		err = &UnevenError{End: max(picture, sound)}
+	}
+	return err
+}
+
+func checkFrame(codec media.Codec, frame []byte) error {
+	if codec == nil || len(frame) == 0 {
+		return nil
+	}
+	a, err := codec.Access(frame)
+	if err == nil && a.Recovery && !a.Key {
+		return errOpenGOP
 	}
 	return err
 }

@@ -75,9 +75,9 @@ func specimens(t *testing.T) map[string]specimen {
 		"AVI":                  {file: makes(t, "old.avi", nil, pictures+sound+"-t 4 -c:v mpeg4 -bf 2 -c:a libmp3lame"), lasts: 4, width: 192, height: 108},
 		"H.264 in an AVI":      {file: makes(t, "newer.avi", nil, pictures+sound+x264+"-bf 2 -c:a libmp3lame"), lasts: 4, width: 192, height: 108},
 		"FLAC":                 {file: makes(t, "song.flac", nil, sound+"-t 4"), lasts: 4},
-		"the end is missing":   {file: starts[:len(starts)*3/4], lasts: 3, width: 192, height: 108},
+		"the end is missing":   {file: starts[:len(starts)*3/4], unmade: "incomplete"},
 		"a WebM's, too":        {file: webm[:len(webm)*3/4], lasts: 3, width: 192, height: 108},
-		"the index is missing": {file: plain[:len(plain)*3/4], unmade: "corrupt"},
+		"the index is missing": {file: plain[:len(plain)*3/4], unmade: "incomplete"},
 		"nothing in it":        {file: makes(t, "subtitles.mkv", []byte("1\n00:00:00,000 --> 00:00:04,000\nHello\n"), "-f srt -i FROM"), unmade: "no video or audio"},
 	}
 }

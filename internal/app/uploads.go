@@ -39,6 +39,7 @@ func (n *Node) setUpUploads(context.Context) (err error) {
 		Open: func(ctx context.Context, node string) (net.Conn, error) {
 			return n.agent.Open(ctx, node, uploads.Service)
 		},
+		Cover: n.gallery.SetDefault,
 		Made: func(video string) {
 			n.copies.Wake()
 			n.gallery.Want(video)

@@ -169,6 +169,23 @@ func (g *Gallery) make(ctx context.Context, uuid string) error {
 	if v.IsLive && v.Access != access {
 		return errNotPublic // the frame may have been broadcast under another privacy
 	}
+	return g.assign(ctx, uuid, set)
+}
+
+// SetDefault makes an image the thumbnail of a video, unless the video already has one.
+func (g *Gallery) SetDefault(ctx context.Context, uuid string, image io.Reader) error {
+	set, err := poster.FromImage(image)
+	if err != nil {
+		return err
+	}
+	if v, err := g.catalog.Video(ctx, uuid); err != nil || v.Poster != 0 {
+		return err
+	}
+	return g.assign(ctx, uuid, set)
+}
+
+// assign stores a thumbnail and records it in the catalog.
+func (g *Gallery) assign(ctx context.Context, uuid string, set poster.Set) error {
 	version, err := g.put(uuid, set)
 	if err != nil {
 		return err

@@ -58,21 +58,21 @@ func (u *Uploads) ask(ctx context.Context, file *os.File, name string, args []st
 	if out.cut {
 		return nil, errSource("The file contains too many tracks or too much metadata.")
 	}
-	return out.Bytes(), nil
+	return out.buf.Bytes(), nil
 }
 
-// run has ffmpeg read a file and write to take, which reads to the end. It may work for most, while it has its turn. An error of take
+// run has a program read a file and write to take, which reads to the end. It may work for most, while it has its turn. An error of take
 // ends it.
-func (u *Uploads) run(ctx context.Context, file *os.File, args []string, most time.Duration, take func(context.Context, io.Reader) error) error {
+func (u *Uploads) run(ctx context.Context, file *os.File, name string, args []string, most time.Duration, take func(context.Context, io.Reader) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	c, err := reads(ctx, file, "ffmpeg", args)
+	c, err := reads(ctx, file, name, args)
 	if err != nil {
 		return err
 	}
 	out, err := c.StdoutPipe()
 	if err != nil {
-		return fmt.Errorf("start ffmpeg: %w", err)
+		return fmt.Errorf("start %s: %w", name, err)
 	}
 	p, err := u.Sandbox.Start(ctx, c.Cmd, making)
 	if err != nil {
@@ -91,7 +91,7 @@ func (u *Uploads) run(ctx context.Context, file *os.File, args []string, most ti
 	case taken != nil:
 		return errors.Join(cause, taken, errSaid(c.complaint.text()))
 	case ended != nil:
-		return fmt.Errorf("ffmpeg: %w: %s", ended, c.complaint.text())
+		return fmt.Errorf("%s: %w: %s", name, ended, c.complaint.text())
 	}
 	return nil
 }
@@ -118,18 +118,18 @@ func (c counted) Read(p []byte) (int, error) {
 
 // said keeps the beginning of what a program says.
 type said struct {
-	bytes.Buffer
+	buf  bytes.Buffer // not embedded: io.Copy would use its ReadFrom and bypass the limit
 	most int
 	cut  bool
 }
 
 func (s *said) Write(p []byte) (int, error) {
-	if room := s.most - s.Len(); len(p) > room {
+	if room := s.most - s.buf.Len(); len(p) > room {
 		s.cut = true
-		s.Buffer.Write(p[:room])
+		s.buf.Write(p[:room])
 		return len(p), nil
 	}
-	return s.Buffer.Write(p)
+	return s.buf.Write(p)
 }
 
-func (s *said) text() string { return strings.TrimSpace(strings.ToValidUTF8(s.String(), "?")) }
+func (s *said) text() string { return strings.TrimSpace(strings.ToValidUTF8(s.buf.String(), "?")) }

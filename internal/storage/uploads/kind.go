@@ -2,15 +2,13 @@ package uploads
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
-	"errors"
-	"fmt"
-	"io"
 	"os"
 )
 
-// headSize is how much of a file is looked at to tell what it is, and leastSize how much there must be.
-const headSize, leastSize = 200, 12
+// leastSize is how many bytes are needed to tell what a file is.
+const leastSize = 12
 
 // kindOf says which of ffmpeg's demuxers reads a file, by its first bytes; "" for a file that is not taken.
 func kindOf(head []byte) string {
@@ -59,13 +57,17 @@ func isMP3(b []byte) bool {
 
 // kindOfFile is kindOf of what lies on the disk.
 func kindOfFile(f *os.File) (string, error) {
-	head := make([]byte, headSize)
-	n, err := f.ReadAt(head, 0)
-	if err != nil && !errors.Is(err, io.EOF) {
-		return "", fmt.Errorf("read upload: %w", err)
+	head, offset, err := readHead(f)
+	if err != nil {
+		return "", err
 	}
-	if kind := kindOf(head[:n]); kind != "" {
+	kind := cmp.Or(kindOf(head), kindOfCapture(head))
+	adts := len(head) > 1 && head[0] == 0xff && head[1]&0xf6 == 0xf0
+	switch {
+	case kind != "":
 		return kind, nil
+	case offset > 0 && !adts: // the audio follows junk, or has not been received yet
+		return "mp3", nil
 	}
 	return "", ErrKind
 }

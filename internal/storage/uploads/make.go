@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -336,6 +337,9 @@ func (u *Uploads) see(ctx context.Context, f *file) error {
 		return err
 	}
 	defer file.Close()
+	if err := checkSize(file, kind); err != nil {
+		return err
+	}
 	s, err := u.inspect(ctx, kind, file)
 	if err == nil {
 		_, _, err = s.recipe(kind) // what cannot be made needs not wait
@@ -373,7 +377,23 @@ func (u *Uploads) film(ctx context.Context, f *file, n *Note) (sum recording.Sum
 	if err != nil {
 		return sum, err
 	}
-	sum, err = u.record(ctx, f, file, args, n)
+	u.mu.Lock()
+	f.began = u.Now()
+	u.mu.Unlock()
+	if copied && kind == "mov" && f.source.hidden == nil {
+		if f.source.hidden, err = u.countHidden(ctx, file, n.Size); err != nil {
+			return sum, err
+		}
+		if now, _, _ := f.source.recipe(kind); !slices.Equal(now, args) {
+			return sum, u.requeue(f)
+		}
+	}
+	if sum, err = u.record(ctx, f, file, args, n); err == nil {
+		err = f.source.checkDuration(kind, sum.Duration)
+	}
+	if err == nil {
+		u.saveCover(ctx, file, kind, f.source, n.Video.UUID)
+	}
 	known, uneven := errSource(""), (*Uneven)(nil)
 	switch {
 	case err == nil || ctx.Err() != nil || errors.Is(err, errGone) || errors.Is(err, ErrRoom) || errors.Is(err, catalog.ErrQuota) || errors.As(err, &known):
@@ -388,10 +408,15 @@ func (u *Uploads) film(ctx context.Context, f *file, n *Note) (sum recording.Sum
 	}
 	u.Log.Info("upload cannot be remuxed; transcoding", "error", err)
 	f.source.anew = true
+	return sum, u.requeue(f)
+}
+
+// requeue moves a file whose recipe has changed to the matching lane, and returns errAnew.
+func (u *Uploads) requeue(f *file) error {
 	u.mu.Lock()
 	f.lane = f.source.lane()
 	u.mu.Unlock()
-	return sum, errAnew
+	return errAnew
 }
 
 // record makes the recording in one way.
@@ -409,7 +434,7 @@ func (u *Uploads) record(ctx context.Context, f *file, file *os.File, args []str
 	f.began = u.Now()
 	u.mu.Unlock()
 	most := min(slownessFrom+slowness*f.source.length(), slownessMost)
-	err = u.run(ctx, file, args, most, func(ctx context.Context, flv io.Reader) error {
+	err = u.run(ctx, file, "ffmpeg", args, most, func(ctx context.Context, flv io.Reader) error {
 		sum, err = u.Film(ctx, &growing{Reader: flv, u: u, ctx: ctx, of: n}, dir, func(at time.Duration) { f.at.Store(int64(at)) })
 		return err
 	})

@@ -47,6 +47,8 @@ type source struct {
 		Flags  string `json:"flags"`
 	} `json:"packets"` // the first ones
 
+	hidden map[int]int // see countHidden; nil until it has run
+
 	anew bool          // nothing of it is taken as it is
 	end  time.Duration // of an uneven film, until which its last picture stays; else 0
 }
@@ -63,14 +65,25 @@ type stream struct {
 	Aspect      string `json:"sample_aspect_ratio"`
 	Channels    int    `json:"channels"`
 	Rate        string `json:"sample_rate"`
+	BaseRate    string `json:"r_frame_rate"`
+	MeanRate    string `json:"avg_frame_rate"`
+	Transfer    string `json:"color_transfer"`
+	Primaries   string `json:"color_primaries"`
+	Start       string `json:"start_time"`
+	Duration    string `json:"duration"`
+	Frames      string `json:"nb_frames"`
 	Disposition struct {
+		Default  int `json:"default"`
 		Attached int `json:"attached_pic"`
 	} `json:"disposition"`
 	Tags struct {
-		Rotate string `json:"rotate"`
+		Rotate   string `json:"rotate"`
+		Comment  string `json:"comment"`
+		Duration string `json:"DURATION"`
 	} `json:"tags"`
 	Side []struct {
-		Rotation float64 `json:"rotation"`
+		Rotation     float64 `json:"rotation"`
+		DolbyProfile int     `json:"dv_profile"`
 	} `json:"side_data_list"`
 }
 
@@ -108,13 +121,15 @@ func (u *Uploads) inspect(ctx context.Context, kind string, file *os.File) (*sou
 	return &s, nil
 }
 
-// find gives the first stream of a kind; nil if there is none. The picture of a song's cover is no video.
-func (s *source) find(kind string) *stream {
-	i := slices.IndexFunc(s.Streams, func(t stream) bool { return t.Kind == kind && t.Disposition.Attached == 0 && t.Codec != "" })
-	if i < 0 {
-		return nil
+// find returns the default stream of a kind, or else the first, or nil. Cover art is not video.
+func (s *source) find(kind string) (found *stream) {
+	for i := range s.Streams {
+		t := &s.Streams[i]
+		if t.Kind == kind && t.Disposition.Attached == 0 && t.Codec != "" && (found == nil || t.Disposition.Default > found.Disposition.Default) {
+			found = t
+		}
 	}
-	return &s.Streams[i]
+	return found
 }
 
 // length is what the file says of itself.
@@ -138,7 +153,9 @@ func (t *stream) plain() bool {
 }
 
 // taken says whether a file's pictures are taken as they are.
-func (s *source) taken(t *stream) bool { return !s.anew && t.plain() && !s.cut(t) }
+func (s *source) taken(t *stream) bool {
+	return !s.anew && t.plain() && !t.hdr() && !s.cut(t) && s.hidden[t.Index] <= maxHiddenVideo
+}
 
 // cut says whether a stream begins with what its owner has cut away: phones leave it in the file, and say from where on to show it.
 func (s *source) cut(t *stream) bool {
@@ -173,15 +190,17 @@ func (s *source) recipe(kind string) (args []string, copied bool, err error) {
 		return nil, false, errSource("The file is longer than 24 hours. Split it into shorter files.")
 	case video != nil && video.Width*video.Height > maxPixels:
 		return nil, false, errSource("The resolution is higher than 8K. Reduce it and upload the file again.")
+	case video != nil && video.dolbyVisionOnly():
+		return nil, false, errSource("Dolby Vision profile 5 is not supported. Export the video as SDR, HDR10 or HLG and upload it again.")
 	}
 	args = append([]string{"-hide_banner", "-nostdin", "-v", "error", "-threads", threads}, input(kind)...)
 	from := "0:"
 	if video != nil && audio != nil && !s.taken(video) {
 		args, from = append(args, input(kind)...), "1:" // read by itself, sound need not wait in memory for a picture that comes in an hour
 	}
-	length, filters := maxLength, shape+steady
+	length, padding := maxLength, ""
 	if s.end > 0 {
-		length, filters = s.end, filters+stay
+		length, padding = s.end, stay
 	}
 	args = append(args, "-t", strconv.FormatFloat(length.Seconds(), 'f', 3, 64), "-sn", "-dn", "-map_metadata", "-1", "-map_chapters", "-1")
 	if video != nil {
@@ -191,12 +210,12 @@ func (s *source) recipe(kind string) (args []string, copied bool, err error) {
 		} else {
 			args = append(args, strings.Fields(x264)...)
 			args = append(args, "-threads", threads)
-			args = append(args, "-vf", video.fields()+filters)
+			args = append(args, "-vf", video.fields()+shape+video.toneMap()+steady+video.frameRate()+padding)
 		}
 	}
 	if audio != nil {
 		args = append(args, "-map", from+strconv.Itoa(audio.Index))
-		if audio.simple() && !s.anew {
+		if audio.simple() && !s.anew && s.hidden[audio.Index] <= maxHiddenAudio {
 			args, copied = append(args, "-c:a", "copy"), true
 		} else {
 			args = append(args, strings.Fields("-c:a aac -b:a 160k -ac 2 -ar 48000")...)
@@ -223,6 +242,6 @@ const (
 // Players stop where no picture comes, though in what was recorded of a screen one may stay for minutes: steady repeats it until the next
 // one, and stay the last one for ever.
 const (
-	steady = ",fps=fps='if(lt(source_fps,20),30,min(source_fps,60))':start_time=0"
+	steady = ",fps=start_time=0:fps="
 	stay   = ",tpad=stop=-1:stop_mode=clone"
 )

@@ -83,6 +83,8 @@ type Options struct {
 	// Others are the nodes that can have a double of a file, the best first, and Open opens a stream to Handle of one.
 	Others func() []string
 	Open   func(ctx context.Context, node string) (net.Conn, error)
+	// Cover receives the cover art of a file, before its video is published.
+	Cover func(ctx context.Context, video string, image io.Reader) error
 	// Made is told of a video that can be watched now.
 	Made func(video string)
 	Now  func() time.Time

@@ -1,0 +1,51 @@
+package uploads
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"io"
+	"os"
+	"strconv"
+	"strings"
+)
+
+// Untrimmed files hide a few packets too: the audio encoder's priming and padding, and a last frame
+// that is lost to rounding.
+const maxHiddenAudio, maxHiddenVideo = 4, 1
+
+var errScanLimit = errors.New("packets exceed the size limit")
+
+// countHidden returns, by stream index, how many packets an MP4's edit lists hide. Editors that
+// trim without re-encoding leave such packets at the start, in the middle or at the end. Decoding
+// drops them, but copying the stream would publish them.
+func (u *Uploads) countHidden(ctx context.Context, file *os.File, fileSize int64) (map[int]int, error) {
+	hidden := map[int]int{}
+	args := append([]string{"-v", "error", "-show_entries", "packet=stream_index,size,flags", "-of", "csv"}, input("mov")...)
+	err := u.run(ctx, file, "ffprobe", args, slownessMost, func(_ context.Context, out io.Reader) error {
+		budget := swellsFrom + swells*fileSize
+		lines := bufio.NewScanner(out)
+		for lines.Scan() {
+			fields := strings.Split(lines.Text(), ",")
+			if len(fields) < 4 || fields[0] != "packet" {
+				continue
+			}
+			index, err1 := strconv.Atoi(fields[1])
+			size, err2 := strconv.ParseInt(fields[2], 10, 64)
+			if err := errors.Join(err1, err2); err != nil {
+				return err
+			}
+			if budget -= size; budget < 0 {
+				return errScanLimit
+			}
+			if strings.Contains(fields[3], "D") {
+				hidden[index]++
+			}
+		}
+		return lines.Err()
+	})
+	if errors.Is(err, errScanLimit) {
+		err = nil // copying stops at the same limit, and tells the owner why
+	}
+	return hidden, err
+}

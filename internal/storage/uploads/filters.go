@@ -1,0 +1,73 @@
+package uploads
+
+import (
+	"fmt"
+	"math"
+	"strings"
+)
+
+// frameRate returns the output frame rate for the fps filter, which accepts no expressions before
+// ffmpeg 5.0.
+func (t *stream) frameRate() string {
+	text, rate := t.BaseRate, parseRatio(t.BaseRate)
+	// The base rate may be that of the container's clock, or count fields instead of frames.
+	if mean := parseRatio(t.MeanRate); rate == 0 || mean > 0 && rate > 210 || mean >= 20 && math.Abs(rate-2*mean) < 0.1 {
+		text, rate = t.MeanRate, mean
+	}
+	switch {
+	case rate < 20:
+		return "30"
+	case rate > 60:
+		return "60"
+	}
+	return text
+}
+
+func parseRatio(text string) float64 {
+	var num, den int64
+	if _, err := fmt.Sscanf(text, "%d/%d", &num, &den); err != nil || den == 0 {
+		return 0
+	}
+	return float64(num) / float64(den)
+}
+
+// hdrLuminance maps HDR transfer functions to ffmpeg expressions that convert the signal in ld(0)
+// to cd/m² (ITU-R BT.2100, tables 4 and 5; HLG for a display of 1000 cd/m²).
+var hdrLuminance = map[string]string{
+	"smpte2084":    "10000*pow(max(st(1,pow(ld(0),1/78.84375))-0.8359375,0)/(18.8515625-18.6875*ld(1)),1/0.1593017578125)",
+	"arib-std-b67": "1000*pow(if(lte(ld(0),0.5),ld(0)*ld(0)/3,(exp((ld(0)-0.55991073)/0.17883277)+0.28466892)/12),1.2)",
+}
+
+func (t *stream) hdr() bool { return hdrLuminance[t.Transfer] != "" }
+
+// toneMap returns filters, with a leading comma, that convert HDR to BT.709, or "" for other video.
+// It uses lookup tables because ffmpeg's tonemap filter needs zscale, which many builds lack.
+func (t *stream) toneMap() string {
+	if !t.hdr() {
+		return ""
+	}
+	lut := func(expr string) string {
+		return fmt.Sprintf("lutrgb=r='%[1]s':g='%[1]s':b='%[1]s'", "st(0,val/maxval);maxval*("+expr+")")
+	}
+	filters := []string{
+		"", "scale=in_color_matrix=auto", "format=gbrp16le",
+		// Light is linear up to half of reference white, 203 cd/m² (ITU-R BT.2408), then rolls off.
+		lut("st(2," + hdrLuminance[t.Transfer] + "/203);if(lt(ld(2),0.5),ld(2),1-0.25/ld(2))"),
+	}
+	if t.Primaries != "bt709" { // BT.2020 to BT.709 (ITU-R BT.2407)
+		filters = append(filters, "colorchannelmixer=1.6605:-0.5876:-0.0728:0:-0.1246:1.1329:-0.0083:0:-0.0182:-0.1006:1.1187:0")
+	}
+	return strings.Join(append(filters, lut("pow(ld(0),1/2.4)"), "scale=out_color_matrix=bt709:out_range=tv", "format=yuv420p",
+		"sidedata=delete", "setparams=range=tv:color_primaries=bt709:color_trc=bt709:colorspace=bt709"), ",")
+}
+
+// dolbyVisionOnly reports whether the video has no HDR10 or HLG base layer. It would turn out green
+// and purple.
+func (t *stream) dolbyVisionOnly() bool {
+	for _, side := range t.Side {
+		if side.DolbyProfile == 5 {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,134 @@
+package uploads
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"math"
+	"math/bits"
+	"os"
+	"strings"
+	"time"
+)
+
+// checkSize rejects a file that is smaller than its headers declare. ffmpeg would convert the part
+// that is there and report success.
+func checkSize(file *os.File, kind string) error {
+	info, err := file.Stat()
+	if err != nil {
+		return fmt.Errorf("read upload: %w", err)
+	}
+	head, offset, err := readHead(file)
+	if err != nil {
+		return err
+	}
+	const slack = 16 // some writers miscount their own header or padding
+	if want := declaredSize(file, kind, head, offset); want > info.Size()+slack {
+		return errSource(fmt.Sprintf("The file is incomplete: it has only %d%% of its data. Copy or export it again, then upload it.", 100*info.Size()/want))
+	}
+	return nil
+}
+
+// declaredSize returns the minimum size of a complete file whose head is at offset. It returns 0
+// if the file declares none, as is the case when a recorder was interrupted.
+func declaredSize(r io.ReaderAt, kind string, head []byte, offset int64) int64 {
+	if len(head) < 64 {
+		return 0
+	}
+	switch kind {
+	case "mov":
+		return mp4Size(r, offset)
+	case "matroska":
+		return matroskaSize(head)
+	case "avi", "wav":
+		// Programs that write to a pipe put in a placeholder near 2 or 4 GiB.
+		if size := int64(binary.LittleEndian.Uint32(head[4:])); (size+1<<20)%(1<<31) > 2<<20 || size < 1<<30 {
+			return size
+		}
+	case "mp3":
+		const hasFramesAndBytes = 3
+		i := max(bytes.Index(head[:48], []byte("Xing")), bytes.Index(head[:48], []byte("Info")))
+		if i > 0 && head[i+7]&hasFramesAndBytes == hasFramesAndBytes {
+			// The count may include tags that have since been removed.
+			return int64(binary.BigEndian.Uint32(head[i+12:])) * 15 / 16
+		}
+	}
+	return 0
+}
+
+// mp4Size returns the end of the last moov or mdat box (ISO/IEC 14496-12, section 4.2).
+func mp4Size(r io.ReaderAt, offset int64) (end int64) {
+	const maxBoxes = 100_000
+	indexed := false
+	var header [16]byte
+	for range maxBoxes {
+		if _, err := r.ReadAt(header[:], offset); err != nil {
+			break
+		}
+		size := int64(binary.BigEndian.Uint32(header[:]))
+		if size == 1 {
+			size = int64(binary.BigEndian.Uint64(header[8:]))
+		}
+		if size < 8 || size == math.MaxUint32 || size > math.MaxInt64-offset {
+			break
+		}
+		offset += size
+		switch string(header[4:8]) {
+		case "moov", "mdat":
+			end = offset
+		case "sidx":
+			indexed = true
+		case "moof":
+			if !indexed {
+				return 0 // recorders write fragments so that the file survives a crash
+			}
+		}
+	}
+	return end
+}
+
+// matroskaSize returns the end of the Segment element (RFC 8794, section 6).
+func matroskaSize(head []byte) int64 {
+	_, rest, _ := bytes.Cut(head, []byte{0x18, 0x53, 0x80, 0x67})
+	if len(rest) < 8 || rest[0] == 0 {
+		return 0
+	}
+	width := bits.LeadingZeros8(rest[0]) + 1
+	unknown := uint64(1)<<(7*width) - 1
+	size := binary.BigEndian.Uint64(rest) >> (64 - 8*width) & unknown
+	if size == unknown {
+		return 0
+	}
+	return int64(len(head)-len(rest)+width) + int64(size)
+}
+
+// checkDuration rejects a result that is much shorter than the file declares. That finds truncated
+// formats without a size, and copies whose missing part is filled with zeros. It goes by the audio,
+// because the last frame of a video may last for any time.
+func (s *source) checkDuration(kind string, got time.Duration) error {
+	audio := s.find("audio")
+	if audio == nil {
+		return nil
+	}
+	var want time.Duration
+	switch video := s.find("video") != nil; { // without video, gaps in the audio are removed
+	case kind == "flac", kind == "mov" && video && audio.Frames != "": // fragmented MP4 has no count
+		want = parseClock(audio.Duration)
+	case kind == "matroska" && video:
+		want = parseClock(audio.Tags.Duration) - parseClock(audio.Start)
+	case kind == "flv" && video:
+		want = s.length() - parseClock(audio.Start)
+	}
+	if want = min(want, s.length()); got < want-want/50-time.Second {
+		return errSource(fmt.Sprintf("The file is incomplete or corrupt: only %v of %v can be played. Copy or export it again, then upload it.",
+			got.Round(time.Second), want.Round(time.Second)))
+	}
+	return nil
+}
+
+// parseClock parses ffprobe's "90.5" or "00:01:30.5". It returns 0 for anything else.
+func parseClock(text string) time.Duration {
+	d, _ := time.ParseDuration(strings.Replace(strings.Replace(text, ":", "h", 1), ":", "m", 1) + "s")
+	return d
+}
