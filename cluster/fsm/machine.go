@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	"modernc.org/sqlite"
 
 	"shoal/cluster/state"
 )
@@ -110,7 +109,7 @@ func (m *Machine) connect() error {
 	m.now.Store(now)
 	m.recent = recent{}
 	m.recent.add(now.point)
-	m.pool = pool(readers, &sqlite.Driver{}, dsn(m.path, readerPragmas, owned))
+	m.pool = pool(readers, newDriver(), dsn(m.path, readerPragmas, owned))
 	return nil
 }
 

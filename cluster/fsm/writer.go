@@ -93,7 +93,7 @@ func openWriter(path string) (*writer, error) {
 		return nil, err
 	}
 	w := &writer{}
-	d := &sqlite.Driver{}
+	d := newDriver()
 	d.RegisterConnectionHook(func(c sqlite.ExecQuerierContext, _ string) error {
 		h, ok := c.(sqlite.HookRegisterer)
 		a, ok2 := c.(sqlite.AuthorizerRegisterer)

@@ -70,7 +70,7 @@ func (m *Moderation) Deeds(ctx context.Context, by DeedFilter) ([]Deed, int, err
 	var f filter
 	f.add(by.Who != "", "who = ?", by.Who)
 	f.add(by.About != "", "about = ?", by.About)
-	f.add(by.Search != "", "instr(lower(who || ' ' || deed || ' ' || about || ' ' || text), lower(?)) > 0", by.Search)
+	f.add(by.Search != "", "instr(search_fold(who || ' ' || deed || ' ' || about || ' ' || text), search_fold(?)) > 0", by.Search)
 	return list(ctx, m, func(s scanner) (d Deed, err error) {
 		var at int64
 		err = s.Scan(&d.ID, &at, &d.Who, &d.Deed, &d.About, &d.Account, &d.Text)

@@ -255,7 +255,7 @@ func (m *Moderation) Reports(ctx context.Context, by ReportFilter) ([]Report, in
 	if by.Reporter == "" {
 		in = "text || ' ' || title || ' ' || reporter || ' ' || account"
 	}
-	f.add(by.Search != "", "instr(lower("+in+"), lower(?)) > 0", by.Search)
+	f.add(by.Search != "", "instr(search_fold("+in+"), search_fold(?)) > 0", by.Search)
 	return list(ctx, m, scanReport, reportColumns, "moderation_report", f, by.Part)
 }
 

@@ -126,7 +126,7 @@ type RequestFilter struct {
 func (m *Moderation) Requests(ctx context.Context, by RequestFilter) ([]Request, int, error) {
 	var f filter
 	f.add(by.State != 0, "state = ?", by.State)
-	f.add(by.Search != "", "instr(lower(name || ' ' || email || ' ' || text), lower(?)) > 0", by.Search)
+	f.add(by.Search != "", "instr(search_fold(name || ' ' || email || ' ' || text), search_fold(?)) > 0", by.Search)
 	return list(ctx, m, scanRequest, requestColumns, "moderation_request", f, by.Part)
 }
 

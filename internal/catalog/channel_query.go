@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"strings"
 
 	"shoal/cluster/state"
 )
@@ -153,9 +152,9 @@ func (c *Catalog) Channels(ctx context.Context, f ChannelFilter) (channels []Cha
 		from += ` AND a.name = ?`
 		args = append(args, f.Account)
 	}
-	for _, word := range strings.Fields(f.Search) {
-		from += ` AND (c.name LIKE ? ESCAPE '\' OR c.display LIKE ? ESCAPE '\' OR c.description LIKE ? ESCAPE '\')`
-		args = append(args, contains(word), contains(word), contains(word))
+	if f.Search != "" {
+		from += ` AND search_match(concat_ws(' ', c.name, c.display, c.description), ?)`
+		args = append(args, f.Search)
 	}
 	by, err := order(f.Sort, "-createdAt", channelSorts, "c.id")
 	if err != nil {

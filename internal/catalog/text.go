@@ -37,18 +37,50 @@ func textOf(row string) string {
 	return fmt.Sprintf(`%[1]s.id, %[1]s.name, %[1]s.tags, substr(%[1]s.description, 1, 500), CASE %[1]s.privacy WHEN 9 THEN 'others' ELSE 'ours' END`, row)
 }
 
+// foldedTextTables rebuilds the index from folded text. Rows are deleted by ID, so the index stays
+// consistent even if a later Unicode version folds their text differently.
+const foldedTextTables = `
+DROP TRIGGER video_read;
+DROP TRIGGER video_forgotten;
+DROP TRIGGER video_rewritten;
+DROP TABLE video_text;
+CREATE VIRTUAL TABLE video_text USING fts5 (name, tags, description, whose, content = '', contentless_delete = 1, tokenize = 'unicode61 remove_diacritics 2');
+CREATE TRIGGER video_text_insert AFTER INSERT ON video BEGIN
+	` + indexFoldedText + ` WHERE id = NEW.id;
+END;
+CREATE TRIGGER video_text_delete AFTER DELETE ON video BEGIN
+	DELETE FROM video_text WHERE rowid = OLD.id;
+END;
+CREATE TRIGGER video_text_update AFTER UPDATE OF name, tags, description, privacy ON video
+WHEN (OLD.name, OLD.tags, OLD.description, OLD.privacy = 9) <> (NEW.name, NEW.tags, NEW.description, NEW.privacy = 9) BEGIN
+	DELETE FROM video_text WHERE rowid = OLD.id;
+	` + indexFoldedText + ` WHERE id = NEW.id;
+END;
+` + indexFoldedText + ` ORDER BY id;
+`
+
+const indexFoldedText = `INSERT INTO video_text (rowid, name, tags, description, whose)
+	SELECT id, search_fold(name), search_fold(tags), search_fold(substr(description, 1, 500)), CASE privacy WHEN 9 THEN 'others' ELSE 'ours' END FROM video`
+
 // mostFound is how many videos a search among all looks at: of those with words that very many have, the newest. It costs some 10 ms
 // of a processor, however many there are.
 const mostFound = 5000
 
-// hasTexts says whether the index has all that textTables give it: in a cluster that is upgraded it comes when all nodes know it.
-func hasTexts(ctx context.Context, q state.Querier) (bool, error) {
-	return one(ctx, q, "search index", value[bool], `SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE type = 'trigger' AND name = 'video_rewritten')`)
+// indexFeatures reports whether textTables and foldedTextTables have been applied. During a rolling
+// upgrade, a step waits until every node has it.
+func indexFeatures(ctx context.Context, q state.Querier) (full, folded bool, err error) {
+	trigger, err := one(ctx, q, "search index", value[string],
+		`SELECT coalesce(max(name), '') FROM sqlite_schema WHERE name IN ('video_rewritten', 'video_text_update')`)
+	return trigger != "", trigger == "video_text_update", err
 }
 
 // search adds what a person looks for. Words are found by their beginnings in the index of texts; in writing without spaces
 // a name is one word, and what is looked for may be anywhere in it.
 func (l *lister) search(w *words, where scope, text string) error {
+	full, folded, err := indexFeatures(l.ctx, l.q)
+	if err != nil {
+		return err
+	}
 	var match []string
 	for _, word := range strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }) {
 		switch {
@@ -56,6 +88,9 @@ func (l *lister) search(w *words, where scope, text string) error {
 			w.where += ` AND v.name LIKE ? ESCAPE '\'`
 			w.args = append(w.args, contains(word))
 		case strings.ContainsFunc(word, func(r rune) bool { return unicode.IsLetter(r) || unicode.IsNumber(r) }):
+			if folded {
+				word = state.SearchFold(word)
+			}
 			match = append(match, `"`+strings.ReplaceAll(word, `"`, ` `)+`"*`)
 		}
 	}
@@ -66,10 +101,9 @@ func (l *lister) search(w *words, where scope, text string) error {
 		return nil
 	}
 	words := strings.Join(match, " ")
-	full, err := hasTexts(l.ctx, l.q)
-	if err != nil || !full {
+	if !full {
 		w.drive(`SELECT rowid AS id FROM video_text WHERE video_text MATCH ?`, words)
-		return err
+		return nil
 	}
 	whose := ""
 	switch {

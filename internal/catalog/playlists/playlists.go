@@ -179,7 +179,7 @@ func (p *Playlists) List(ctx context.Context, f Filter) (all []Playlist, total i
 		and("p.later = ?", *f.Later)
 	}
 	if f.Search != "" {
-		and("instr(lower(p.name), lower(?)) > 0", f.Search)
+		and("instr(search_fold(p.name), search_fold(?)) > 0", f.Search)
 	}
 	by, descending := strings.CutPrefix(f.Sort, "-")
 	order := sorts[by]

@@ -113,9 +113,9 @@ func (r *Remarks) List(ctx context.Context, f Filter) (all []Listed, total int, 
 	add(f.Ours != nil, `(r.host = '') = ?`, f.Ours)
 	add(f.Here != nil, `(v.privacy <> 9) = ?`, f.Here)
 	add(f.Held != nil, `(r.state = 1) = ?`, f.Held)
-	add(f.Search != "", `(instr(lower(r.text), lower(?)) > 0 OR instr(lower(r.name), lower(?)) > 0 OR instr(lower(v.name), lower(?)) > 0)`, f.Search)
-	add(f.Author != "", `(instr(lower(r.name), lower(?)) > 0 OR instr(lower(r.display), lower(?)) > 0)`, f.Author)
-	add(f.Title != "", `instr(lower(v.name), lower(?)) > 0`, f.Title)
+	add(f.Search != "", `(instr(search_fold(r.text), search_fold(?)) > 0 OR instr(search_fold(r.name), search_fold(?)) > 0 OR instr(search_fold(v.name), search_fold(?)) > 0)`, f.Search)
+	add(f.Author != "", `(instr(search_fold(r.name), search_fold(?)) > 0 OR instr(search_fold(r.display), search_fold(?)) > 0)`, f.Author)
+	add(f.Title != "", `instr(search_fold(v.name), search_fold(?)) > 0`, f.Title)
 	from := ` FROM remark r JOIN video v ON v.uuid = r.video WHERE ` + strings.Join(conditions, " AND ")
 	order := ` ORDER BY r.id DESC`
 	if f.Old {

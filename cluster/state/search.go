@@ -1,0 +1,49 @@
+package state
+
+import (
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"golang.org/x/text/cases"
+	"golang.org/x/text/unicode/norm"
+)
+
+// plainLetters spells out the letters that Unicode does not decompose, and protects the Cyrillic й,
+// which is a letter of its own, from losing its breve.
+var plainLetters = strings.NewReplacer(
+	"æ", "ae", "œ", "oe", "ø", "o", "ł", "l", "ı", "i", "đ", "d", "ð", "d", "þ", "th", "ħ", "h", "ŧ", "t", "ŋ", "n",
+	"и\u0306", "й",
+)
+
+// SearchFold removes differences of case, accents, ligatures and width from text. SQL calls it as
+// search_fold(text).
+//
+// The result depends on the binary's Unicode tables, so it may feed queries and derived tables but
+// never replicated rows. Changing the rules requires a schema step that rebuilds the search index.
+func SearchFold(text string) string {
+	if utf8.RuneCountInString(text) == len(text) {
+		return strings.ToLower(text)
+	}
+	text = plainLetters.Replace(cases.Fold().String(norm.NFKD.String(text)))
+	return norm.NFC.String(strings.Map(func(r rune) rune {
+		// Marks are optional in Latin, Greek, Cyrillic, Hebrew and Arabic, which end at U+06FF. In
+		// Indic scripts and kana, they distinguish words.
+		if r >= 0x300 && r <= 0x6ff && unicode.Is(unicode.Mn, r) {
+			return -1
+		}
+		return r
+	}, text))
+}
+
+// SearchMatch reports whether text contains every word of query, after SearchFold. SQL calls it as
+// search_match(text, query).
+func SearchMatch(text, query string) bool {
+	text = SearchFold(text)
+	for word := range strings.FieldsSeq(SearchFold(query)) {
+		if !strings.Contains(text, word) {
+			return false
+		}
+	}
+	return true
+}
