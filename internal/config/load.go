@@ -208,7 +208,7 @@ func (r *reader) parseFile(text []byte, name string, c *Config) {
 		r.mistake(at(line+1), "", "unsupported text encoding: save the file as UTF-8")
 		return
 	case err != nil:
-		r.mistake(name, "", "invalid YAML: %v", strings.TrimPrefix(err.Error(), "yaml: "))
+		r.mistake(name, "", "invalid YAML: %v%s", strings.TrimPrefix(err.Error(), "yaml: "), pasteHint(string(text)))
 		return
 	}
 	if err := dec.Decode(&second); !errors.Is(err, io.EOF) {
@@ -218,4 +218,20 @@ func (r *reader) parseFile(text []byte, name string, c *Config) {
 	if root := doc.Content[0]; root.Kind != yaml.ScalarNode || root.ShortTag() != "!!null" {
 		r.set(root, reflect.ValueOf(c).Elem(), "", at)
 	}
+}
+
+// pasteHint names a likely cause of a syntax error that the YAML parser does not explain.
+func pasteHint(text string) string {
+	for i, line := range strings.Split(text, "\n") {
+		line, _, _ = strings.Cut(strings.TrimLeft(line, " "), "#")
+		switch {
+		case strings.HasPrefix(line, "\t"):
+			return fmt.Sprintf("; line %d is indented with a tab: use spaces", i+1)
+		case strings.HasPrefix(line, "\u00a0") || strings.Contains(line, ":\u00a0"):
+			return fmt.Sprintf("; line %d has a non-breaking space: use an ordinary one", i+1)
+		case strings.HasPrefix(line, "```"):
+			return fmt.Sprintf("; line %d is a Markdown code fence: remove it", i+1)
+		}
+	}
+	return ""
 }

@@ -15,6 +15,7 @@ func TestEquivalentSpellings(t *testing.T) {
 		"public_url: http://[::1]:80":                 "public_url: http://[::1]",
 		"public_url: https://Bühne.example.test:8443": "public_url: https://xn--bhne-0ra.example.test:8443",
 		"tls.hosts: [bühne.example.test]":             "tls: {hosts: [xn--bhne-0ra.example.test]}",
+		`ingest.max_bit_rate: "20000000"`:             "ingest: {max_bit_rate: 20000000}",
 		"ingest.max_bit_rate: 20000000":               "ingest: {max_bit_rate: 20000000}",
 		"log.level: warn\nlog: {format: json}":        "log: {level: warn, format: json}",
 		`lives: [{name: a, key: " secret\r\n"}]`:      "lives: [{name: a, key: secret}]",
@@ -42,6 +43,8 @@ func TestUnusableSpellings(t *testing.T) {
 		"public_url: https://ü_.example.test":  "international hostname",
 		"public_url: https://a:b@example.test": "username or password",
 		"log.level: warn\nlog: {level: info}":  ":2: log.level is a duplicate",
+		"log:\n\tlevel: warn":                  "line 2 is indented with a tab",
+		"http:\u00a0x\nrtmp: y":                "line 1 has a non-breaking space",
 		"log.levle: warn":                      "did you mean log.level?",
 		"\ncluster.name: caf\xe9 1\n":          ":2: unsupported text encoding",
 	} {

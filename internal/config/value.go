@@ -90,8 +90,14 @@ func (r *reader) set(n *yaml.Node, v reflect.Value, path string, source func(lin
 		r.mistake(source(n.Line), path, "is %s: %v", r.quote(path, n.Value), err)
 		return
 	}
+	if value == "" && n.Value != "" && v.Kind() != reflect.String {
+		value = n.Value // a blank is a mistake, not zero
+	}
 	n = new(*n) // an alias may share the node with another key
 	n.Value = value
+	if v.Kind() != reflect.String && (&yaml.Node{Kind: yaml.ScalarNode, Value: value}).ShortTag() != "!!null" {
+		n.Tag, n.Style = "", 0 // templates put numbers and booleans in quotes
+	}
 	if v.Type() == reflect.TypeFor[Secret]() && n.Value == redacted {
 		r.mistake(source(n.Line), path, `is the placeholder that "shoal config print" shows for secrets: replace it with the real value`)
 		return
