@@ -4,7 +4,7 @@ import "shoal/cluster/state"
 
 // Register adds the catalog's commands and tables.
 func Register(reg *state.Registry) {
-	reg.AddSchema(state.Schema{Package: "catalog", Steps: []string{tables, newsTables, elsewhereTables, uploadTables, textTables, departedTables, foundTables, filesTables, viewsTables, cutoffTables}, Derived: []string{"video_text"}})
+	reg.AddSchema(state.Schema{Package: "catalog", Steps: []string{tables, newsTables, elsewhereTables, uploadTables, textTables, departedTables, foundTables, filesTables, viewsTables, cutoffTables, foldedTextTables}, Derived: []string{"video_text"}})
 	reg.Add(
 		createUser{}, updateUser{}, deleteUser{},
 		issueToken{}, refreshToken{}, revokeToken{}, revokeUser{}, createSecret{},
