@@ -27,9 +27,10 @@ async function look(): Promise<void> {
 onSubmit(form, {
   send: async () => {
     const ask = !find("#register-why").hidden;
-    const [username, password, email] = ["username", "password", "email"].map((name) => field(form, name).value.trim()) as [string, string, string];
+    const password = field(form, "password").value;
+    const [username, email] = ["username", "email"].map((name) => field(form, name).value.trim()) as [string, string];
     const reason = field<HTMLTextAreaElement>(form, "reason").value.trim();
-    await register({ username, password: field(form, "password").value, ...(email ? { email } : {}), ...(ask ? { registrationReason: reason } : {}) }, ask);
+    await register({ username, password, ...(email ? { email } : {}), ...(ask ? { registrationReason: reason } : {}) }, ask);
     if (ask) {
       form.hidden = true;
       find("#register-asked").hidden = false;
