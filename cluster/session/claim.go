@@ -43,12 +43,13 @@ func (s *Store) Take(ctx context.Context, live media.LiveID, t broadcast.Terms) 
 		return s.propose(ctx, c)
 	}
 	for n := 1; ; n++ {
-		c, err := s.prepare(ctx, live, t)
+		c, merged, err := s.prepare(ctx, live, t)
 		if err != nil {
 			return media.Epoch{}, media.Position{}, err
 		}
 		c.Nonce = nonce
 		e, at, err := s.insist(ctx, c)
+		at.Merged = merged
 		switch {
 		case errors.Is(err, errSuperseded) && t.Last == nil && n < tries:
 			continue // this node's state was behind, or another node was quicker
@@ -61,23 +62,24 @@ func (s *Store) Take(ctx context.Context, live media.LiveID, t broadcast.Terms) 
 	}
 }
 
-// prepare makes a claim of what this node and the others know of a live.
-func (s *Store) prepare(ctx context.Context, live media.LiveID, t broadcast.Terms) (take, error) {
+// prepare makes a claim of what this node and the others know of a live. It also returns their
+// Position.Merged, which is not part of the claim.
+func (s *Store) prepare(ctx context.Context, live media.LiveID, t broadcast.Terms) (take, uint64, error) {
 	r, err := s.row(ctx, live)
 	if err != nil {
-		return take{}, err
+		return take{}, 0, err
 	}
 	if t.Last != nil && t.Last.N != r.Epoch {
-		return take{}, broadcast.ErrSuperseded
+		return take{}, 0, broadcast.ErrSuperseded
 	}
 	v := s.look(ctx, question{Live: live}, r.owner, r.shadow)
 	if t.May != nil {
 		if err := t.May(v.encoders); err != nil {
-			return take{}, err
+			return take{}, 0, err
 		}
 	}
 	c := take{Live: live, Node: s.self, Last: &r.Epoch, Spare: spare, Shadow: s.shadowOf(live, &r)}
-	return c, s.cursor(&c, &r, &v)
+	return c, v.at.Merged, s.cursor(&c, &r, &v)
 }
 
 // cursor puts into a claim how far the live has got.

@@ -106,11 +106,17 @@ func footageOf(media string, get func(string) ([]byte, error)) (judges.Movie, er
 	var init string
 	last := map[string][]string{}
 	var order []string
+	restarted := false
 	for line := range strings.Lines(media) {
 		line = strings.TrimSpace(line)
 		if rest, ok := strings.CutPrefix(line, `#EXT-X-MAP:URI="`); ok {
 			init, _, _ = strings.Cut(rest, `"`)
+		} else if line == "#EXT-X-DISCONTINUITY" {
+			restarted = true
 		} else if line != "" && line[0] != '#' {
+			if restarted {
+				last[init], restarted = nil, false
+			}
 			if len(last[init]) == 0 {
 				order = append(order, init)
 			}
@@ -148,8 +154,9 @@ func readings(t *testing.T, p judges.Playlist, hls, m3u8 judges.Reading) {
 		}
 	}
 	lowLatency := !strings.Contains(p.Name, "/classic") && hls.Variants == 0
+	parts := lowLatency && !strings.HasSuffix(p.Name, "?parts=no")
 	if hls.Variants != m3u8.Variants || hls.Segments != m3u8.Segments || hls.PartTarget != m3u8.PartTarget || hls.Discontinuities != m3u8.Discontinuities ||
-		!hls.SetAside && hls.Parts != m3u8.Parts || m3u8.LowLatency != lowLatency || m3u8.Parts > 0 != lowLatency || hls.Ended || m3u8.Ended {
+		!hls.SetAside && hls.Parts != m3u8.Parts || m3u8.LowLatency != lowLatency || m3u8.Parts > 0 != parts || hls.Ended || m3u8.Ended {
 		t.Errorf("%s: hls-parser reads %+v, m3u8-parser %+v\n%s", p.Name, hls, m3u8, p.Text)
 	}
 }

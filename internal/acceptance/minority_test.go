@@ -66,7 +66,7 @@ func (a *apart) sees(what string, numbers uint64, settled bool, all ...*viewer) 
 	}, all...)
 }
 
-var mapped = regexp.MustCompile(`#EXT-X-MAP:URI="[^"]*main-(\d+(?:\.\d+\.[0-9a-f-]{36})?)-`)
+var mapped = regexp.MustCompile(`(?m)^[^#\n]*main-(\d+(?:\.\d+\.[0-9a-f-]{36})?)-`)
 
 // epochs names those that the replay of a live's only broadcast is made of, as a node has it.
 func (a *apart) epochs(i int, live string) (all []string, err error) {
@@ -100,8 +100,10 @@ func (a *apart) epochs(i int, live string) (all []string, err error) {
 		if err != nil || status != http.StatusOK {
 			return nil, fmt.Errorf("the replay's %s at n%d: %d, %w", line, i, status, err)
 		}
-		for _, m := range mapped.FindAllStringSubmatch(string(text), -1) {
-			all = append(all, m[1])
+		for run := range strings.SplitSeq(string(text), "#EXT-X-DISCONTINUITY\n") {
+			if m := mapped.FindStringSubmatch(run); m != nil {
+				all = append(all, m[1])
+			}
 		}
 	}
 	return all, nil

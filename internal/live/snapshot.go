@@ -21,6 +21,10 @@ type Snapshot struct {
 	Interrupted bool // nothing more of the run in force will follow
 	Ended       bool
 	Renditions  []RenditionSnapshot // the main one first
+	Groups      []Group
+	// Ungrouped reports that the source, of the first release, knows neither Groups nor
+	// Position.Merged.
+	Ungrouped bool
 }
 
 // RenditionSnapshot is a Snapshot's part of one rendition.
@@ -69,7 +73,7 @@ func (s *Stream) Snapshot() *Snapshot {
 func (s *Stream) snapshot() *Snapshot {
 	n := &Snapshot{
 		Live: s.id, Epoch: s.epoch, Init: s.init, Chunks: s.chunks, Position: s.at, Hold: s.main.hold,
-		Interrupted: s.closed, Ended: s.ended,
+		Interrupted: s.closed, Ended: s.ended, Groups: s.groups,
 	}
 	for _, r := range s.all {
 		one := RenditionSnapshot{
@@ -250,6 +254,9 @@ func (s *Stream) adopt(n *Snapshot, m merge) {
 	again := m.hold > n.Hold && m.hold > s.main.hold
 	at := n.Position
 	at.DiscontinuitySequence += m.shift
+	if n.Ungrouped {
+		at.Merged = s.at.Merged
+	}
 	if s.at.PartTarget != 0 {
 		at.PartTarget, at.AudioPartTarget = s.at.PartTarget, s.at.AudioPartTarget
 	}
@@ -294,6 +301,7 @@ func (s *Stream) adopt(n *Snapshot, m merge) {
 			next = r.segment.Number // of which the others may have nothing yet
 		}
 	}
+	s.adoptGroups(n)
 	s.updated = time.Now()
 	s.publish()
 }

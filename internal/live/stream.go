@@ -53,6 +53,7 @@ type Stream struct {
 	version uint64
 	main    *rendition
 	all     []*rendition // main, then the others in order of appearance
+	groups  []Group      // shared with windows: replaced, never modified
 	changed chan struct{}
 	readers []*Reader
 	viewers []*Viewer
@@ -135,6 +136,7 @@ func (s *Stream) Skip(at media.Position) {
 		r.fresh = false
 	}
 	s.at.Segment = max(s.at.Segment, at.Segment)
+	s.at.Merged, s.groups = max(s.at.Merged, at.Merged), nil
 	s.at.DiscontinuitySequence = max(s.at.DiscontinuitySequence, at.DiscontinuitySequence)
 	s.at.Discontinuity = true
 	for _, r := range s.readers {
@@ -167,7 +169,7 @@ func (s *Stream) Begin(i *media.Init) error {
 			r.forget()
 			r.hold = max(r.hold, s.at.Segment)
 		}
-		s.at.Segment = i.Segment
+		s.at.Segment, s.groups = i.Segment, nil
 	}
 	if i.Segment > s.at.Segment {
 		// Numbers in a playlist must not skip: what was listed before cannot stay.
@@ -315,7 +317,10 @@ func (s *Stream) ensure(id media.RenditionID, partTarget time.Duration) {
 // publish drops what is too old and gives readers a new window of each rendition that has changed.
 func (s *Stream) publish() {
 	any := false
-	first := s.main.expire(s.cfg)
+	if s.main.dirty {
+		s.regroup()
+	}
+	first := s.main.expire(s.retention())
 	for _, r := range s.all[1:] {
 		r.drop(first)
 	}
@@ -325,7 +330,7 @@ func (s *Stream) publish() {
 		}
 		any = true
 		s.version++
-		r.publish(s.version, s.cfg.Listed, s.ended)
+		r.publish(s.version, s.cfg.Listed, s.ended, s.groups)
 	}
 	if any {
 		close(s.changed)

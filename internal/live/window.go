@@ -23,6 +23,8 @@ type Window struct {
 	// HintSegment and HintPart are the numbers that the next part will most probably have.
 	HintSegment uint64
 	HintPart    uint32
+	// Groups cover the segments in memory, oldest first. The last one may still grow.
+	Groups []Group
 
 	kept    []*media.Segment // all that are in memory: Segments and those before
 	changed chan struct{}
@@ -40,11 +42,12 @@ func (w *Window) Last() *media.Segment { return w.Segments[len(w.Segments)-1] }
 // Segment finds a segment by its media sequence number among all that are in memory, listed or not; nil if there is
 // none.
 func (w *Window) Segment(number uint64) *media.Segment {
-	i := sort.Search(len(w.kept), func(i int) bool { return w.kept[i].Number >= number })
-	if i == len(w.kept) || w.kept[i].Number != number {
+	kept := w.Kept()
+	i := sort.Search(len(kept), func(i int) bool { return kept[i].Number >= number })
+	if i == len(kept) || kept[i].Number != number {
 		return nil
 	}
-	return w.kept[i]
+	return kept[i]
 }
 
 // Has says whether the window holds a part, or, with part < 0, the whole segment; also when it was dropped since. A part

@@ -24,4 +24,7 @@ type Position struct {
 	PartTarget            time.Duration // of the main rendition, fixed for the life of a live; 0 if not yet fixed
 	// AudioPartTarget is the same for the audio-only rendition.
 	AudioPartTarget time.Duration
+	// Merged counts the segments that classic playlists have merged into their predecessor. Their
+	// media sequence numbers lag by this much. It is not persisted: zero only makes them skip ahead.
+	Merged uint64
 }

@@ -44,6 +44,8 @@ type digest struct {
 	mu    sync.Mutex // held while it is computed, so that it is computed once
 	known bool
 	sum   [sha256.Size]byte
+
+	merged sync.Map // *digest of each merged segment that ends here, by its first segment's number
 }
 
 // Finish makes the segment a complete one. The caller has not published it yet.
@@ -91,4 +93,28 @@ func (s *Segment) Absent() bool {
 		}
 	}
 	return false
+}
+
+// Merge returns the concatenation of one or more consecutive complete segments, under the number of
+// the first. No media is copied, and all results for the same segments share their hash.
+func Merge(segments []*Segment) *Segment {
+	if len(segments) == 1 {
+		return segments[0]
+	}
+	m := *segments[0]
+	m.Parts, m.Duration, m.Size = nil, 0, 0
+	var last *digest // gaps have none
+	for _, s := range segments {
+		m.Parts = append(m.Parts, s.Parts...)
+		m.Duration += s.Duration
+		m.Size += s.Size
+		if s.digest != nil {
+			last = s.digest
+		}
+	}
+	if last != nil {
+		d, _ := last.merged.LoadOrStore(m.Number, new(digest))
+		m.digest = d.(*digest)
+	}
+	return &m
 }

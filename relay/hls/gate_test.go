@@ -99,7 +99,8 @@ func TestEveryAddressCarriesTheToken(t *testing.T) {
 		}
 		seen[target] = true
 		file, query, _ := strings.Cut(target, "?")
-		if query != withGood {
+		own, _ := strings.CutSuffix(query, withGood)
+		if query != withGood && query != noPartsQuery+"&"+withGood {
 			t.Errorf("%s does not end with the token alone", target)
 		}
 		if file == "main-7-3.3.mp4" || file == "audio-7-3.0.mp4" {
@@ -116,7 +117,7 @@ func TestEveryAddressCarriesTheToken(t *testing.T) {
 			t.Errorf("%s: %d, %v", target, w.Code, w.Header())
 		}
 		body := plain(t, w)
-		open := get(public, base+file).Body.String()
+		open := get(public, base+file+"?"+own).Body.String()
 		if !strings.HasSuffix(file, ".m3u8") {
 			if body != open || strings.Contains(cache, "no-store") {
 				t.Errorf("%s: %q, other bytes than the public has: %v", target, cache, body != open)

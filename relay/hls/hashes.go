@@ -29,11 +29,12 @@ func (s *Server) hashes(ctx context.Context, t *target) Answer {
 	b := make([]byte, 0, 8<<10) // 30 s of both renditions in memory take some 3 KB
 	b = append(b, '{')
 	var lacking []lack
-	for _, r := range bothRenditions {
+	for _, r := range stream.Renditions() {
 		w := AdmittedWindow(s.gate, stream, r)
 		if w == nil {
 			continue
 		}
+		lacking, b = appendMergedHashes(lacking, b, w)
 		for g := w.Last(); g != nil; g = w.Segment(g.Number - 1) {
 			if !g.Complete || g.Size == 0 {
 				continue
@@ -74,7 +75,7 @@ func (s *Server) lacking(ctx context.Context, b []byte, stream *live.Stream, all
 	defer cancel()
 	defer context.AfterFunc(s.stopping, cancel)()
 	for _, l := range all {
-		data, err := f.Fetch(ctx, stream.ID(), l.name)
+		data, err := fetchFile(ctx, f, stream.ID(), l.name)
 		if err != nil {
 			continue
 		}

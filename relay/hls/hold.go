@@ -11,7 +11,11 @@ func (s *Server) hold(ctx context.Context, t *target, r *room, changed <-chan st
 		return tooManyHeld.answer(t.kind)
 	}
 	defer s.leave(r)
-	timer := time.NewTimer(HoldFor)
+	timeout := HoldFor
+	if t.kind == classicKind {
+		timeout = firstSegmentTimeout
+	}
+	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	for {
 		select {

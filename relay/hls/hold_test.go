@@ -77,7 +77,7 @@ func TestHeld(t *testing.T) {
 		"a part far past the last":          {"main.m3u8?_HLS_msn=3&_HLS_part=999", []func(*feed){rest}, part, 200, "main-7-4.0.mp4"},
 		"two segments ahead":                {"main.m3u8?_HLS_msn=5", []func(*feed){rest, func(f *feed) { f.segments(1) }}, func(f *feed) { f.segments(1) }, 200, "\nmain-7-5.mp4"},
 		"the end":                           {"main.m3u8?_HLS_msn=3&_HLS_part=9", nil, end, 200, "#EXT-X-ENDLIST"},
-		"a new epoch":                       {"main.m3u8?_HLS_msn=4&_HLS_part=0", []func(*feed){takeover}, part, 200, "#EXT-X-DISCONTINUITY\n#EXT-X-MAP:URI=\"main-8-init0.mp4\""},
+		"a new epoch":                       {"main.m3u8?_HLS_msn=4&_HLS_part=0", []func(*feed){takeover}, part, 200, "#EXT-X-DISCONTINUITY\n#EXT-X-PROGRAM-DATE-TIME"},
 		"audio":                             {"audio.m3u8?_HLS_msn=3&_HLS_part=0", []func(*feed){part}, func(f *feed) { f.parts(2) }, 200, "audio-7-3.0.mp4"},
 		"a delta update":                    {"main.m3u8?_HLS_msn=3&_HLS_part=3&_HLS_skip=YES", nil, part, 200, "main-7-3.3.mp4"},
 		"a hint that comes true":            {"main-7-3.3.mp4", nil, part, 200, "moof"},

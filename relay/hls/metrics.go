@@ -29,7 +29,7 @@ const (
 var kindNames = [...]string{"other", "playlist", "delta", "classic", "master", "init", "segment", "part", "steering", "hashes"}
 
 // kinds are those of media files.
-var kinds = [...]kind{m3u8.InitFile: initKind, m3u8.SegmentFile: segmentKind, m3u8.PartFile: partKind}
+var kinds = [...]kind{m3u8.InitFile: initKind, m3u8.SegmentFile: segmentKind, m3u8.PartFile: partKind, m3u8.MergedFile: segmentKind}
 
 // classes of answers; a viewer who leaves while a request is held is no error.
 var classNames = [...]string{"2xx", "4xx", "5xx", "gone"}

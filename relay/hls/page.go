@@ -17,6 +17,8 @@ type sheet uint8
 const (
 	wholeSheet sheet = iota
 	deltaSheet
+	noPartsSheet
+	noPartsDeltaSheet
 	classicSheet
 	masterSheet        // of the main rendition's
 	classicMasterSheet // likewise
@@ -62,6 +64,9 @@ func (wr *writer) text(p *page, s *live.Stream, w *live.Window, sh sheet, gzip, 
 	if sh == deltaSheet && !m3u8.CanSkip(w) {
 		sh = wholeSheet
 	}
+	if sh == noPartsDeltaSheet && !m3u8.CanSkip(w) {
+		sh = noPartsSheet
+	}
 	var r *route
 	if sh == masterSheet || sh == classicMasterSheet {
 		r = wr.steer.route(secure)
@@ -103,16 +108,27 @@ func (wr *writer) render(s *live.Stream, w *live.Window, sh sheet, r *route) []b
 		return text
 	case masterSheet, classicMasterSheet:
 		return r.appendMaster(s.ID(), Variants(s, w, func(r media.RenditionID) string {
-			return mediaPlaylist(r, sh == classicMasterSheet)
+			if sh == classicMasterSheet {
+				return mediaPlaylist(r, true)
+			}
+			rendition, _ := w.Last().Init.Rendition(r)
+			return variantURI(w.Last().Init, rendition)
 		}))
 	}
 	var few [1]m3u8.Report
 	m := m3u8.Media{
-		Window:       w,
-		PartHoldBack: wr.cfg.partHoldBack(w.PartTarget),
-		Reports:      reports(few[:0], s, w),
+		Window:           w,
+		Reports:          reports(few[:0], s, w),
+		NoParts:          sh == noPartsSheet || sh == noPartsDeltaSheet,
+		SharedPartTarget: s.Position().PartTarget,
 	}
-	if sh == deltaSheet {
+	if !m.NoParts {
+		m.SharedPartTarget = max(m.SharedPartTarget, w.PartTarget)
+	} else if !w.First().Complete {
+		return nil
+	}
+	m.PartHoldBack = wr.cfg.partHoldBack(m.SharedPartTarget)
+	if sh == deltaSheet || sh == noPartsDeltaSheet {
 		text, _ := m3u8.AppendDelta(make([]byte, 0, roomFor(w, true)), &m)
 		return text
 	}
@@ -145,29 +161,42 @@ func roomFor(w *live.Window, parts bool) int {
 
 // reports tells where the live's other renditions end.
 func reports(dst []m3u8.Report, s *live.Stream, w *live.Window) []m3u8.Report {
-	for _, r := range renditions(w.Last().Init) {
-		if r == w.Rendition {
+	init := w.Last().Init
+	for _, r := range init.Renditions() {
+		if r.ID == w.Rendition {
 			continue
 		}
-		o := s.Window(r)
-		if o == nil {
+		o := s.Window(r.ID)
+		if o == nil || partsTooLong(init, r) && !o.First().Complete {
 			continue
 		}
 		last := o.Last()
-		dst = append(dst, m3u8.Report{URI: mediaPlaylist(r, false), Segment: last.Number, Part: len(last.Parts) - 1})
+		report := m3u8.Report{URI: variantURI(init, r), Segment: last.Number, Part: len(last.Parts) - 1}
+		if partsTooLong(init, r) {
+			if report.Part = -1; !last.Complete {
+				report.Segment--
+			}
+		}
+		dst = append(dst, report)
 	}
 	return dst
 }
 
-// renditions are those of an init, the one that players should start with first.
-func renditions(i *media.Init) []media.RenditionID {
-	if i.Data[media.AudioOnly] != nil {
-		return bothRenditions
-	}
-	return bothRenditions[:1]
-}
+// noPartsQuery requests a low-latency playlist without its parts. Unlike a new file name, a query
+// also works on nodes of the first release, which content steering may send a player to.
+const noPartsQuery = "parts=no"
 
-var bothRenditions = []media.RenditionID{media.Main, media.AudioOnly}
+// partsTooLong reports whether a rendition's parts need a longer PART-HOLD-BACK than the main
+// rendition's. All variants must share that value, so such a variant is listed without parts.
+func partsTooLong(init *media.Init, r media.Rendition) bool { return r.PartTarget > init.PartTarget }
+
+// variantURI returns a rendition's URI in the low-latency multivariant playlist.
+func variantURI(init *media.Init, r media.Rendition) string {
+	if partsTooLong(init, r) {
+		return mediaPlaylist(r.ID, false) + "?" + noPartsQuery
+	}
+	return mediaPlaylist(r.ID, false)
+}
 
 func mediaPlaylist(r media.RenditionID, classic bool) string {
 	if classic {
@@ -182,7 +211,8 @@ func mediaPlaylist(r media.RenditionID, classic bool) string {
 func Variants(s *live.Stream, w *live.Window, uri func(media.RenditionID) string) []m3u8.Variant {
 	init, rates := w.Last().Init, s.Info().Rates
 	var all []m3u8.Variant
-	for _, r := range renditions(init) {
+	for _, rendition := range init.Renditions() {
+		r := rendition.ID
 		v := m3u8.Variant{
 			URI: uri(r), Codecs: init.Codecs(r),
 			Bandwidth: rates[r].Peak, Average: rates[r].Average,

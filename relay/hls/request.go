@@ -63,6 +63,7 @@ type directives struct {
 	segment uint64
 	part    int // negative if not given
 	skip    bool
+	noParts bool // the query has noPartsQuery
 }
 
 // understand reads a request. With a live, but without a file of it, noFile says that the address is not one of those
@@ -108,6 +109,12 @@ func understand(q *Request) (t target, refused *refusal) {
 		if t.skip {
 			t.kind, t.sheet = deltaKind, deltaSheet
 		}
+		if t.noParts {
+			t.sheet, t.part = noPartsSheet, -1
+			if t.skip {
+				t.sheet = noPartsDeltaSheet
+			}
+		}
 	default:
 		return t, noFile
 	}
@@ -149,6 +156,8 @@ func parseDirectives(query string) (directives, *refusal) {
 			d.part = int(n)
 		case "_HLS_skip":
 			d.skip = value == "YES" || value == "v2"
+		default:
+			d.noParts = d.noParts || pair == noPartsQuery
 		}
 	}
 	if d.part >= 0 && !d.named {

@@ -61,8 +61,8 @@ func New(hub Hub, gate Gate, archive http.Handler, cfg Config, reg prometheus.Re
 // is there already is still served.
 func (s *Server) Close() { s.stop() }
 
-// Answer answers a request from memory. It may hold it, in the caller's goroutine, for up to HoldFor, or until the
-// context ends: whoever asked is gone then.
+// Answer answers a request from memory. It may hold it, in the caller's goroutine, for up to HoldFor (longer at the start
+// of a broadcast), or until the context ends: whoever asked is gone then.
 func (s *Server) Answer(ctx context.Context, q *Request) Answer {
 	a := s.answer(ctx, q)
 	if a.elsewhere = a.elsewhere && s.archive != nil; !a.elsewhere {
@@ -91,6 +91,12 @@ func (s *Server) answer(ctx context.Context, q *Request) Answer {
 		return s.steering(&t)
 	}
 	s.follow(ctx, t.live)
+	if s.awaitStart(ctx, &t) {
+		// The stream may have been made private meanwhile.
+		if t.token, refused = s.admit(t.live, q.Query); refused != nil {
+			return refused.answer(t.kind)
+		}
+	}
 	if t.kind == hashesKind {
 		return s.hashes(ctx, &t)
 	}
@@ -122,6 +128,9 @@ func (s *Server) fetch(ctx context.Context, t *target, a Answer) Answer {
 	ctx, cancel := context.WithTimeout(ctx, HoldFor)
 	defer cancel()
 	defer context.AfterFunc(s.stopping, cancel)()
+	if t.name.Sort == m3u8.MergedFile {
+		return s.fetchMerged(ctx, f, t, a)
+	}
 	data, err := f.Fetch(ctx, t.live, t.name)
 	if err != nil {
 		return a
@@ -167,6 +176,8 @@ func (s *Server) resolve(t *target) (a Answer, r *room, changed <-chan struct{})
 		a = s.initFile(t, w)
 	case m3u8.SegmentFile:
 		a, wait = s.segment(t, w)
+	case m3u8.MergedFile:
+		a = mergedFile(t, w)
 	case m3u8.PartFile:
 		a, wait = s.part(t, w)
 	default:
@@ -212,8 +223,8 @@ func (s *Server) playlist(t *target, r *room, stream *live.Stream, w *live.Windo
 	}
 	text := s.writer.text(p, stream, w, t.sheet, t.gzip && t.token == "", t.secure)
 	if len(text.data) == 0 {
-		// Players that know no parts are told of a live as soon as it is on, and its first segment is complete within 2.5 s.
-		return nothingYet.answer(t.kind), t.sheet == classicSheet && !w.Ended
+		// A playlist without parts waits for its first segment.
+		return nothingYet.answer(t.kind), !w.Ended
 	}
 	if t.token != "" {
 		return s.writer.private(t, text), false
@@ -267,7 +278,8 @@ func absent(t *target, seg *media.Segment, w *live.Window) Answer {
 func (s *Server) initFile(t *target, w *live.Window) Answer {
 	for seg := w.Last(); seg != nil; seg = w.Segment(seg.Number - 1) {
 		i := seg.Init
-		if i.Epoch == t.name.Epoch && uint64(i.Index) == t.name.Number && i.Data[w.Rendition] != nil {
+		named := func(e media.Epoch, index uint32) bool { return e == t.name.Epoch && uint64(index) == t.name.Number }
+		if (named(i.Epoch, i.Index) || named(w.InitName(seg))) && i.Data[w.Rendition] != nil {
 			return mediaAnswer(t, fieldsFor(i, w.Rendition), pieceBody(i.Data[w.Rendition]))
 		}
 	}
@@ -275,7 +287,7 @@ func (s *Server) initFile(t *target, w *live.Window) Answer {
 }
 
 func fieldsFor(i *media.Init, r media.RenditionID) *mediaFields {
-	if r == media.AudioOnly || i.Track(media.Video) == nil {
+	if i.TrackOf(r, media.Video) == nil {
 		return &audioFields
 	}
 	return &videoFields

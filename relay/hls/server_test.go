@@ -341,7 +341,7 @@ func TestMaster(t *testing.T) {
 	f := started(t)
 	s := newServer(t, f)
 	for file, uris := range map[string][]string{
-		"master.m3u8":  {"\nmain.m3u8\n", "\naudio.m3u8\n"},
+		"master.m3u8":  {"\nmain.m3u8\n", "\naudio.m3u8?parts=no\n"},
 		"classic.m3u8": {"\nclassic-main.m3u8\n", "\nclassic-audio.m3u8\n"},
 	} {
 		text := get(s, base+file).Body.String()

@@ -247,7 +247,7 @@ func TestPrivatePathways(t *testing.T) {
 			t.Errorf("%s:\n%s", file, body)
 		}
 		for _, u := range listed(body) {
-			if !strings.HasSuffix(u, "?"+withGood) {
+			if !strings.HasSuffix(u, "?"+withGood) && !strings.HasSuffix(u, noPartsQuery+"&"+withGood) {
 				t.Errorf("%s: %s has no token", file, u)
 			}
 		}

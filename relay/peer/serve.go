@@ -89,7 +89,7 @@ func (r *Relay) serve(node string, c net.Conn, br *bufio.Reader, w *writer, q *q
 	if v.route(hops) != nil {
 		return true
 	}
-	if snapshot != nil && w.frame(seedFrame, func(b []byte) []byte { return appendSeed(b, snapshot) }, nil) != nil {
+	if snapshot != nil && w.seed(snapshot) != nil {
 		return true
 	}
 	v.pump()
@@ -285,7 +285,7 @@ func (v *server) send(e *live.Event) error {
 	case e.Init != nil:
 		return v.w.frame(initFrame, func(b []byte) []byte { return appendInit(b, e.Init) }, nil)
 	case e.Seed != nil:
-		return v.w.frame(seedFrame, func(b []byte) []byte { return appendSeed(b, e.Seed) }, nil)
+		return v.w.seed(e.Seed)
 	case e.Ended:
 		return mark(endFrame, e.Epoch)
 	}

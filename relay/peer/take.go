@@ -148,6 +148,7 @@ func (f *follow) listen(l *line, source string, from *cursor) (came bool, err er
 		}
 		switch kind {
 		case beatFrame:
+			feed.groups = body
 		case routeFrame:
 			hops, err := readRoute(body)
 			if err == nil && slices.Contains(hops, f.relay.Self) {
@@ -178,8 +179,9 @@ func (f *follow) listen(l *line, source string, from *cursor) (came bool, err er
 // feeder puts frames into a follow's stream.
 type feeder struct {
 	*follow
-	epoch media.Epoch // of what comes now
-	known bool        // an init or a snapshot has come, or the source goes on where the stream stands
+	epoch  media.Epoch // of what comes now
+	known  bool        // an init or a snapshot has come, or the source goes on where the stream stands
+	groups []byte      // of the next snapshot
 }
 
 func (f *feeder) event(kind byte, body []byte) error {
@@ -187,6 +189,9 @@ func (f *feeder) event(kind byte, body []byte) error {
 	switch kind {
 	case seedFrame:
 		n, err := readSeed(f.id, body)
+		if err == nil {
+			err = readGroups(n, f.groups)
+		}
 		if err != nil {
 			return err
 		}

@@ -31,7 +31,7 @@ const (
 	interruptFrame byte = 'I' // an epoch
 	endFrame       byte = 'E' // likewise
 	partFrame      byte = 'P' // number of a part, and of the chunks that follow
-	beatFrame      byte = 'L' // nothing: the source is alive
+	beatFrame      byte = 'L' // the source is alive; before a snapshot, its groups
 	ackFrame       byte = 'A' // how many bytes have come in all
 )
 

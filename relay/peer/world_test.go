@@ -143,15 +143,16 @@ func (f from) Open(_ context.Context, node, service string) (net.Conn, error) {
 
 // feed cuts a live: segments of two seconds, of ten parts of five frames and the audio of their time.
 type feed struct {
-	t     testing.TB
-	s     *live.Stream
-	epoch media.Epoch
-	init  *media.Init
-	inits uint32
-	seq   uint64
-	frame uint64 // of the run
-	v, a  int64
-	size  int
+	t      testing.TB
+	s      *live.Stream
+	epoch  media.Epoch
+	init   *media.Init
+	inits  uint32
+	seq    uint64
+	frame  uint64 // of the run
+	v, a   int64
+	size   int
+	forced uint64 // segments without a keyframe after each that has one
 }
 
 func (n *node) begin(t testing.TB, epoch media.Epoch) *feed {
@@ -213,7 +214,7 @@ func (f *feed) frames(n int) {
 		}
 		at := f.frame % 50
 		f.chunk(media.Chunk{
-			Track: 1, DTS: f.v, Duration: 3600, Timescale: 90000, Independent: at == 0, EndsPart: at%5 == 4, EndsSegment: at == 49,
+			Track: 1, DTS: f.v, Duration: 3600, Timescale: 90000, Independent: f.frame%(50*(f.forced+1)) == 0, EndsPart: at%5 == 4, EndsSegment: at == 49,
 		}, f.size)
 		f.v += 3600
 		f.frame++

@@ -92,7 +92,7 @@ func parse(path string) (a address, ok bool) {
 	if name, ok := m3u8.ParseName(file); ok {
 		a.name, a.rendition = name, name.Rendition
 		switch name.Sort {
-		case m3u8.SegmentFile:
+		case m3u8.SegmentFile, m3u8.MergedFile:
 			a.kind = segmentKind
 			return a, true
 		case m3u8.InitFile:

@@ -88,8 +88,8 @@ func BenchmarkPast(b *testing.B) {
 	w := f.s.Window(media.Main)
 	s := newServer(b, f.onAir(30*time.Minute), f.hub, nil)
 	for b.Loop() {
-		p := s.look(liveID, w, Live{Session: session, Back: 30 * time.Minute})
-		if len(p.Segments) < 900 {
+		p := s.look(f.s, w, Live{Session: session, Back: 30 * time.Minute})
+		if len(p.Segments) < 899 {
 			b.Fatal(len(p.Segments))
 		}
 		s.shelf = newShelf(func(time.Time) {})

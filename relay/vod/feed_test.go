@@ -119,22 +119,24 @@ func (c *clip) add(b []byte) error {
 
 // feed is an encoder, its cutter, and the recorder.
 type feed struct {
-	t      testing.TB
-	clip   *clip
-	hub    *live.Hub
-	s      *live.Stream
-	dir    string // of all recordings
-	epoch  media.Epoch
-	inits  uint32
-	size   [2]int // of the picture that is said
-	at     int    // the next chunk of the clip
-	loops  int64
-	seq    uint64
-	seg    uint64
-	part   uint32
-	frames int // pictures in the open segment
-	shown  int // pictures in all
-	date   time.Time
+	t          testing.TB
+	clip       *clip
+	hub        *live.Hub
+	s          *live.Stream
+	dir        string // of all recordings
+	epoch      media.Epoch
+	inits      uint32
+	size       [2]int // of the picture that is said
+	at         int    // the next chunk of the clip
+	loops      int64
+	seq        uint64
+	seg        uint64
+	part       uint32
+	frames     int // pictures in the open segment
+	shown      int // pictures in all
+	date       time.Time
+	longGOP    bool // only the first of the clip's four keyframes is marked
+	alternates []media.Rendition
 
 	session  string
 	writers  map[media.RenditionID]*recording.Writer
@@ -181,6 +183,10 @@ func (f *feed) begin() *feed {
 		},
 		Data: map[media.RenditionID][]byte{media.Main: f.clip.init, media.AudioOnly: audioInit(f.t, aac)},
 	}
+	i.Alternates = f.alternates
+	for _, r := range f.alternates {
+		i.Data[r.ID] = f.clip.init
+	}
 	f.inits++
 	f.at, f.seg, f.part, f.frames = 0, at.Segment, 0, 0
 	if err := f.s.Begin(i); err != nil {
@@ -211,6 +217,7 @@ func (f *feed) seconds(n int) *feed {
 		}
 		c := *f.clip.chunks[f.at]
 		f.at++
+		c.Independent = c.Independent && (!f.longGOP || c.Track != 1 || c.DTS == 0)
 		c.DTS += f.base(int64(c.Timescale))
 		if c.Track == 1 {
 			pictures--
@@ -245,7 +252,7 @@ func (f *feed) append(c *media.Chunk) {
 // record appends the complete segments of the windows to the session's recording.
 func (f *feed) record() {
 	f.t.Helper()
-	for _, r := range []media.RenditionID{media.Main, media.AudioOnly} {
+	for _, r := range f.s.Renditions() {
 		w := f.s.Window(r)
 		if w == nil {
 			continue
@@ -306,8 +313,9 @@ func (f *feed) close(r media.RenditionID) {
 
 // stop ends the session's recording.
 func (f *feed) stop() {
-	f.close(media.Main)
-	f.close(media.AudioOnly)
+	for r := range f.writers {
+		f.close(r)
+	}
 }
 
 // stopQuietly lets go of a recording whose files are gone.

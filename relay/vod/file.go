@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
 	"shoal/internal/network/httpd"
 	"shoal/internal/storage/recording"
@@ -83,6 +84,12 @@ func (s *Server) segment(v *visit, a *address) error {
 			}
 			continue
 		}
+		if a.name.Sort == m3u8.MergedFile {
+			if m, ok := rec.FindMerged(a.name); ok && m.Size() > 0 && !m[0].Date.Before(from.since) {
+				return v.merged(rec, m, a.name.String())
+			}
+			continue
+		}
 		if run, g, ok := rec.Find(a.rendition, a.name.Epoch, a.name.Number); ok && g.Size > 0 && !g.Date.Before(from.since) {
 			return v.run(rec, run, a.name.String(), g.Offset, g.Size)
 		}
@@ -126,6 +133,22 @@ func (v *visit) run(rec *recorded, run recording.Run, name string, from, size in
 	v.content(content, information{
 		kind: mediaType(run.HasVideo), cache: forever, private: privateWhile,
 		tag: rec.session + "-" + name + "-" + decimal(size), modified: info.ModTime(),
+	})
+	return nil
+}
+
+// merged answers with the concatenation of several segments.
+func (v *visit) merged(rec *recorded, m recording.Merged, name string) error {
+	if !spansRuns(m) {
+		return v.run(rec, *m[0].Run, name, m[0].Offset, m.Size())
+	}
+	f := rec.OpenMerged(m)
+	defer f.Close()
+	if _, err := f.ReadAt(make([]byte, 1), 0); err != nil {
+		return errors.Join(notNow, fmt.Errorf("read %s of session %s: %w", name, rec.session, err))
+	}
+	v.content(io.NewSectionReader(f, 0, m.Size()), information{
+		kind: mediaType(m[0].Run.HasVideo), cache: forever, private: privateWhile, tag: rec.session + "-" + name + "-" + decimal(m.Size()),
 	})
 	return nil
 }

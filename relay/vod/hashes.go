@@ -1,20 +1,16 @@
 package vod
 
 import (
-	"encoding/hex"
+	"bufio"
+	"cmp"
 	"fmt"
 	"hash/crc32"
 	"net/http"
-	"strconv"
-
-	"shoal/internal/storage/recording"
+	"strings"
 )
 
-// hashesAtOnce is how many segments of an index are read at once for a list of hashes: some 30 KB of text.
-const hashesAtOnce = 256
-
 // hashes answers with the SHA-256 of every segment of a replay: a JSON object of the recorded files' names, each with an object of
-// inclusive ranges of bytes, as PeerTube's players read it for playlists of ranges. The recorder has computed them. The text is
+// inclusive ranges of bytes, as PeerTube's players read it for playlists of ranges. The text is
 // written while it is sent, since it is long, hardly shrinks, and is asked for once by each player.
 func (s *Server) hashes(v *visit, a *address) error {
 	_, recs, err := s.video(v, a)
@@ -24,7 +20,7 @@ func (s *Server) hashes(v *visit, a *address) error {
 	all := renditions(recs)
 	of := editionOf(recs, all...)
 	sum := crc32.ChecksumIEEE([]byte(of.sessions))
-	tag := fmt.Sprintf(`"hashes-%x-%d-%d"`, sum, of.segments, of.bytes)
+	tag := fmt.Sprintf(`"merged-%x-%d-%d"`, sum, of.segments, of.bytes)
 	h := v.w.Header()
 	h.Set("Cache-Control", again)
 	if v.token != "" {
@@ -40,53 +36,46 @@ func (s *Server) hashes(v *visit, a *address) error {
 	if v.r.Method != http.MethodGet {
 		return nil
 	}
-	b, next := []byte("{"), false
-	for _, r := range all {
-		for _, rec := range recs {
-			for _, run := range rec.Runs(r) {
-				if next {
-					b = append(b, ',')
-				}
-				next = true
-				b = append(append(append(b, '"'), runFile(a.uuid, &run)...), `":{`...)
-				if b, err = s.hashesOf(v, rec, run, b); err != nil {
-					return nil // the viewer is gone, which is no news
-				}
-				b = append(b, '}')
-			}
+	if err := s.writeHashes(v, a.uuid, recs); err != nil {
+		if v.r.Context().Err() == nil {
+			s.log.Warn("failed to send segment hashes", "video", a.uuid, "error", err)
 		}
+		panic(http.ErrAbortHandler) // a truncated list must not be cached
 	}
-	_, _ = v.w.Write(append(b, "}\n"...))
 	return nil
 }
 
-// hashesOf writes those of a run behind what is in b, and gives what is not written yet. Of a run that cannot be read there are
-// none, as in the playlist.
-func (s *Server) hashesOf(v *visit, rec *recorded, run recording.Run, b []byte) ([]byte, error) {
-	next := false
-	for from, n := 0, rec.Len(run); from < n; from += hashesAtOnce {
-		segments, err := rec.Segments(run, from, min(n, from+hashesAtOnce))
-		if err != nil {
-			s.log.Error("omitting unreadable recording file from segment hashes", "session", rec.session, "error", err)
-			return b, nil
-		}
-		for i := range segments {
-			g := &segments[i]
-			if g.Size == 0 {
-				continue
+// writeHashes writes the list. Like the playlist, it omits runs whose index cannot be read.
+func (s *Server) writeHashes(v *visit, uuid string, recs []*recorded) error {
+	out := bufio.NewWriterSize(v.w, sendBuffer)
+	_ = out.WriteByte('{') // the writer keeps its first error
+	current, closing := "", ""
+	for _, rec := range recs {
+		hasher := rec.Hasher()
+		for _, r := range rec.Renditions() {
+			for m, err := range rec.Merged(r) {
+				if err != nil {
+					s.log.Error("omitting unreadable recording file from segment hashes", "session", rec.session, "error", err)
+				}
+				if m.Size() == 0 {
+					continue
+				}
+				sum, err := hasher.Sum(m)
+				if err := cmp.Or(err, v.r.Context().Err()); err != nil {
+					return err
+				}
+				file, offset := locate(uuid, m)
+				separator := ","
+				if file != current {
+					separator = closing + `"` + file + `":{`
+					current, closing = file, "},"
+				}
+				if _, err := fmt.Fprintf(out, `%s"%d-%d":"%x"`, separator, offset, offset+m.Size()-1, sum[:]); err != nil {
+					return err
+				}
 			}
-			if next {
-				b = append(b, ',')
-			}
-			next = true
-			b = strconv.AppendInt(append(b, '"'), g.Offset, 10)
-			b = strconv.AppendInt(append(b, '-'), g.Offset+g.Size-1, 10)
-			b = append(hex.AppendEncode(append(b, `":"`...), g.SHA256[:]), '"')
 		}
-		if _, err := v.w.Write(b); err != nil {
-			return nil, err
-		}
-		b = b[:0]
 	}
-	return b, nil
+	_, _ = out.WriteString(strings.TrimSuffix(closing, ",") + "}\n")
+	return out.Flush()
 }

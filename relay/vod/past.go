@@ -5,7 +5,6 @@ import (
 	"io/fs"
 	"maps"
 	"net/http"
-	"slices"
 	"sync"
 	"time"
 	"weak"
@@ -118,110 +117,21 @@ func (s *Server) past(v *visit, a *address) error {
 	if session := s.awayPast(a); session != "" && s.away.Pass(v.w, v.r, []string{session}) {
 		return errPassed
 	}
-	_, w, l, err := s.running(a, a.rendition)
+	stream, w, l, err := s.running(a, a.rendition)
 	if err != nil {
 		return err
 	}
-	last := w.Last().Number
-	if !w.Last().Complete {
-		last--
+	merged := w.Merged()
+	if len(merged) == 0 {
+		return nothingYet
 	}
+	last := merged[len(merged)-1].End()
 	t, err := s.shelf.find(title{a.kind, a.uuid, string(a.rendition)}, edition{sessions: l.Session, segments: last, ended: w.Ended}, func() ([]byte, error) {
-		p := s.look(a.uuid, w, l)
-		if len(p.Segments) == 0 {
-			return nil, nothingYet
-		}
+		p := s.look(stream, w, l)
 		return m3u8.AppendPast(make([]byte, 0, 512+len(p.Segments)*120), p), nil
 	})
 	if err != nil {
 		return err
 	}
 	return s.text(v, t)
-}
-
-// look goes back from the end of a window. It stops at the first number that neither memory nor the recording has:
-// numbers in a playlist must not skip (the draft, section 4.4.3.2).
-func (s *Server) look(uuid string, w *live.Window, l Live) *m3u8.Past {
-	b := back{left: l.Back, next: w.Last().Number}
-	if !w.Last().Complete {
-		b.next--
-	}
-	last := w.Last()
-	b.cut, b.sequence = last.Discontinuity, last.DiscontinuitySequence
-	if last.Complete {
-		b.cut = false
-	}
-	for g := w.Segment(b.next); g != nil && b.left > 0; g = w.Segment(b.next) {
-		b.take(m3u8.PastSegment{
-			Number: g.Number, Epoch: g.Init.Epoch, Init: g.Init.Index, Duration: g.Duration, Date: g.Date,
-			Discontinuity: g.Discontinuity, Gap: len(g.Parts) == 0,
-		})
-	}
-	rec, err := s.open(l.Session)
-	if err == nil {
-		err = b.read(rec, w.Rendition)
-	}
-	// Whatever is wrong with the recording, the live itself goes on. One that is not there has just begun.
-	if err != nil && !errors.Is(err, fs.ErrNotExist) && s.pasts.complain(uuid) {
-		s.log.Error("failed to read live stream recording; rewind is unavailable", "live", uuid, "session", l.Session, "error", err)
-	}
-	slices.Reverse(b.found)
-	return &m3u8.Past{Rendition: w.Rendition, Segments: b.found, Discontinuities: b.sequence, Ended: w.Ended}
-}
-
-// back goes from segment to segment, from the newest to the oldest.
-type back struct {
-	left     time.Duration // how far it goes yet
-	next     uint64        // the number that is needed next
-	found    []m3u8.PastSegment
-	sequence uint64 // discontinuity sequence of the segment that was found last
-	cut      bool   // that one does not go on from the one before it
-}
-
-func (b *back) take(g m3u8.PastSegment) {
-	if b.cut && b.sequence > 0 {
-		b.sequence--
-	}
-	b.found = append(b.found, g)
-	b.cut = g.Discontinuity
-	b.left -= g.Duration
-	b.next--
-}
-
-// batch is how many entries of an index are read at once: some five minutes.
-const batch = 128
-
-// read goes on in a recording.
-func (b *back) read(rec *recorded, r media.RenditionID) error {
-	for _, run := range slices.Backward(rec.Runs(r)) {
-		if run.First > b.next {
-			continue // of what memory has
-		}
-		n := int(min(b.next-run.First+1, uint64(rec.Len(run))))
-		if uint64(n) < b.next-run.First+1 {
-			return nil // the last of it are not there
-		}
-		for n > 0 && b.left > 0 {
-			from := max(0, n-batch)
-			segments, err := rec.Segments(run, from, n)
-			if err != nil {
-				return err
-			}
-			for i := range slices.Backward(segments) {
-				g := &segments[i]
-				if b.left <= 0 {
-					break
-				}
-				b.take(m3u8.PastSegment{
-					Number: g.Number, Epoch: run.Epoch, Init: run.Index, Duration: g.Duration, Date: g.Date,
-					Discontinuity: g.Discontinuity, Gap: g.Size == 0,
-				})
-			}
-			n = from
-		}
-		if b.left <= 0 {
-			return nil
-		}
-	}
-	return nil
 }

@@ -35,7 +35,7 @@ func read(t *testing.T, text string) (l listing) {
 	t.Helper()
 	var sequence uint64
 	var tags []string
-	init := ""
+	init := 0
 	for line := range strings.Lines(text) {
 		line = strings.TrimSuffix(line, "\n")
 		tag, value, _ := strings.Cut(line, ":")
@@ -48,7 +48,7 @@ func read(t *testing.T, text string) (l listing) {
 			sequence++
 			tags = append(tags, line)
 		case tag == "#EXT-X-MAP":
-			init = value
+			init++ // equal init segments may have different names
 		case tag == "#EXT-X-ENDLIST":
 			l.ended = true
 		case tag == "#EXTINF":
@@ -78,11 +78,16 @@ func (l *listing) at(n uint64) string {
 // TestPastFollowsTheLive holds a live's past, as it grows, against its classic playlist and against what it was before:
 // the same segments under the same numbers, no hole, and everything listed is there.
 func TestPastFollowsTheLive(t *testing.T) {
-	const back = 60 * time.Second
+	t.Run("2 s keyframes", func(t *testing.T) { followPast(t, 2, time.Minute) })
+	t.Run("8 s keyframes", func(t *testing.T) { followPast(t, 8, 100*time.Second) })
+}
+
+func followPast(t *testing.T, interval int, back time.Duration) {
 	f := newFeed(t)
+	f.longGOP = interval > 2
 	archive := newServer(t, f.onAir(back), f.hub, nil)
 	front := newFront(t, f, archive, nil)
-	f.begin().seconds(2)
+	f.begin().seconds(interval)
 	var before [2]listing
 	var texts []judges.Playlist
 	for step := range 50 {
@@ -99,8 +104,7 @@ func TestPastFollowsTheLive(t *testing.T) {
 				t.Fatalf("step %d, %s: %d, %s", step, r, w.Code, w.Body)
 			}
 			past, classic := read(t, w.Body.String()), read(t, get(front, base+"classic-"+r+".m3u8").Body.String())
-			// The classic one lists a segment when the next one begins.
-			if past.end()-classic.end() > 1 || past.first > classic.first {
+			if past.end() != classic.end() || past.first > classic.first {
 				t.Fatalf("step %d, %s: %d to %d, classic has %d to %d", step, r, past.first, past.end(), classic.first, classic.end())
 			}
 			for n := classic.first; n < classic.end(); n++ {
@@ -116,7 +120,7 @@ func TestPastFollowsTheLive(t *testing.T) {
 			if past.first < before[i].first || past.first > max(before[i].end(), 1) {
 				t.Errorf("step %d, %s: from %d, before from %d", step, r, past.first, before[i].first)
 			}
-			if past.first > 1 && past.seconds < back.Seconds() || past.seconds > back.Seconds()+2.5 {
+			if past.first > 1 && past.seconds < back.Seconds() || past.seconds > back.Seconds()+float64(interval)+0.5 {
 				t.Errorf("step %d, %s: it lists %v s", step, r, past.seconds)
 			}
 			before[i] = past
@@ -125,7 +129,7 @@ func TestPastFollowsTheLive(t *testing.T) {
 			}
 		}
 	}
-	if before[0].first < 20 {
+	if before[0].first < uint64(40/interval) {
 		t.Errorf("nothing has left the list: it begins at %d", before[0].first)
 	}
 	v, err := judges.Ask(t.Context(), texts, nil)
@@ -133,7 +137,7 @@ func TestPastFollowsTheLive(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i, r := range append(v.HLSParser, v.M3U8Parser...) {
-		if len(r.Complaints) > 0 || r.Target != 2 || r.Ended {
+		if len(r.Complaints) > 0 || int(r.Target) != interval || r.Ended {
 			t.Errorf("%s: %+v", texts[i%len(texts)].Name, r)
 		}
 	}
@@ -161,7 +165,7 @@ func TestPastPlays(t *testing.T) {
 	if w := get(front, base+"dvr.m3u8"); w.Code != 200 || !strings.Contains(w.Body.String(), "\ndvr-main.m3u8\n") || !strings.Contains(w.Body.String(), "\ndvr-audio.m3u8\n") {
 		t.Fatalf("%d: %s", w.Code, w.Body)
 	}
-	if r := read(t, get(front, base+"dvr-main.m3u8").Body.String()); r.ended || r.first != 1 || len(r.lines) != 15 {
+	if r := read(t, get(front, base+"dvr-main.m3u8").Body.String()); r.ended || r.first != 1 || len(r.lines) != 14 {
 		t.Errorf("while it runs: %+v", r)
 	}
 	f.end()
@@ -238,7 +242,7 @@ func TestPastWithoutRecording(t *testing.T) {
 	// There is room again: from there on, it goes back once more.
 	f.session = session
 	f.seconds(40)
-	if r := list(); r.first < 17 || r.first > 24 || r.end() != 44 {
+	if r := list(); r.first < 17 || r.first > 24 || r.end() != 43 {
 		t.Errorf("behind the hole it lists %d to %d", r.first, r.end())
 	}
 	if err := os.RemoveAll(filepath.Join(f.dir, session)); err != nil {
@@ -270,7 +274,7 @@ func TestPastToken(t *testing.T) {
 		}
 	}
 	text := get(front, base+"dvr-main.m3u8?"+withGood).Body.String()
-	if n := strings.Count(text, ".mp4?"+withGood); n != strings.Count(text, ".mp4") || n != 16 {
+	if n := strings.Count(text, ".mp4?"+withGood); n != strings.Count(text, ".mp4") || n != 15 {
 		t.Errorf("%d addresses carry the token:\n%s", n, text)
 	}
 }

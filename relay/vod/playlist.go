@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
@@ -21,11 +22,11 @@ func (s *Server) playlist(v *visit, a *address) error {
 		if len(recs) < len(video.Recordings) {
 			s.log.Warn("some of the video's recordings are missing; serving the rest", "video", a.uuid, "missing", len(video.Recordings)-len(recs))
 		}
-		var files []m3u8.File
-		for _, rec := range recs {
-			files = s.files(files, a, rec)
+		files, err := s.files(a, recs)
+		if err != nil {
+			return nil, err
 		}
-		return vodText(files)
+		return vodText(files, longestSegment(recs, a.rendition))
 	})
 	if err != nil {
 		return err
@@ -48,38 +49,17 @@ func editionOf(recs []*recorded, renditions ...media.RenditionID) (of edition) {
 	return of
 }
 
-func vodText(files []m3u8.File) ([]byte, error) {
+func vodText(files []m3u8.File, longest time.Duration) ([]byte, error) {
 	segments, name := 0, 0
 	for i := range files {
 		segments += len(files[i].Segments)
 		name = max(name, len(files[i].URI))
 	}
-	b, ok := m3u8.AppendVOD(make([]byte, 0, 512+segments*(name+110)), files)
+	b, ok := m3u8.AppendVOD(make([]byte, 0, 512+segments*(name+110)), files, longest)
 	if !ok {
 		return nil, noVideo
 	}
 	return b, nil
-}
-
-// files describes the runs of a recording. One that cannot be read is left out: the rest can be played.
-func (s *Server) files(all []m3u8.File, a *address, rec *recorded) []m3u8.File {
-	for _, run := range rec.Runs(a.rendition) {
-		segments, err := rec.Segments(run, 0, rec.Len(run))
-		if err != nil {
-			s.log.Error("omitting unreadable recording file from playlist", "video", a.uuid, "session", rec.session, "error", err)
-			continue
-		}
-		f := m3u8.File{URI: runFile(a.uuid, &run), InitSize: run.InitSize, Segments: make([]m3u8.Span, len(segments))}
-		for i := range segments {
-			g := &segments[i]
-			f.Segments[i] = m3u8.Span{
-				Offset: g.Offset, Size: g.Size, Duration: g.Duration, Date: g.Date,
-				Discontinuity: g.Discontinuity, Independent: g.Independent,
-			}
-		}
-		all = append(all, f)
-	}
-	return all
 }
 
 // master answers with a replay's multivariant playlist. It is short, and made for each request.
@@ -110,7 +90,7 @@ func (s *Server) master(v *visit, a *address) error {
 	return s.steered(v, show, m3u8.AppendMultivariant(nil, variants...))
 }
 
-// renditions are those that any of the recordings has, the main one first.
+// renditions are those that any of the recordings has, the main one first and audio last.
 func renditions(recs []*recorded) (all []media.RenditionID) {
 	for _, rec := range recs {
 		for _, r := range rec.Renditions() {
@@ -121,9 +101,9 @@ func renditions(recs []*recorded) (all []media.RenditionID) {
 	}
 	slices.SortStableFunc(all, func(a, b media.RenditionID) int {
 		switch {
-		case a == media.Main:
+		case a == media.Main, b == media.AudioOnly:
 			return -1
-		case b == media.Main:
+		case b == media.Main, a == media.AudioOnly:
 			return 1
 		}
 		return 0
@@ -180,17 +160,8 @@ func (s *Server) text(v *visit, t *text) error {
 	if zip {
 		h.Set("Content-Encoding", "gzip")
 	}
-	var body []byte
 	if v.token != "" {
-		plain, err := t.plain()
-		if err != nil {
-			return err
-		}
 		h.Set("Cache-Control", "private, no-store")
-		body = m3u8.AppendToken(make([]byte, 0, 3*len(plain)), plain, v.token)
-		if zip {
-			body = s.zip.Compress(body)
-		}
 	} else {
 		// It may change: a replay is trimmed or deleted, a live goes on. So it is asked for again, which costs little.
 		tag := `"` + t.tag + `"`
@@ -205,18 +176,15 @@ func (s *Server) text(v *visit, t *text) error {
 			v.w.WriteHeader(http.StatusNotModified)
 			return nil
 		}
-		body = t.zipped
-		if !zip {
-			var err error
-			if body, err = t.plain(); err != nil {
-				return err
-			}
+		length := t.length
+		if zip {
+			length = len(t.zipped)
 		}
+		h.Set("Content-Length", decimal(int64(length)))
 	}
-	h.Set("Content-Length", decimal(int64(len(body))))
 	v.w.WriteHeader(http.StatusOK)
 	if v.r.Method == http.MethodGet {
-		_, _ = v.w.Write(body) // fails when the viewer is gone, which is no news
+		_ = t.send(v.w, v.token, zip) // fails when the viewer is gone, which is no news
 	}
 	return nil
 }

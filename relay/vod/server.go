@@ -28,7 +28,6 @@ type Server struct {
 	metrics *metrics
 
 	shelf *shelf
-	zip   hls.Compressor // of playlists with a token, which are one viewer's and are not kept
 	pasts pasts
 }
 

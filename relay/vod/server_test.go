@@ -44,7 +44,7 @@ func TestReplay(t *testing.T) {
 			}
 		}
 		// 9 s are 4 segments and a half, 5 s are 2 and a half.
-		if all[0].Variants != 2 || all[1].Segments != 8 || all[1].Target != 2 || all[1].Discontinuities != 1 || !all[1].Ended || all[2].Segments != 8 {
+		if all[0].Variants != 2 || all[1].Segments != 8 || all[1].Target != 3 || all[2].Target != 3 || all[1].Discontinuities != 1 || !all[1].Ended || all[2].Segments != 8 {
 			t.Errorf("%s read %+v", who, all)
 		}
 	}

@@ -1,16 +1,12 @@
 package vod
 
 import (
-	"bytes"
-	"fmt"
 	"hash/crc32"
-	"io"
 	"strconv"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
-	"github.com/klauspost/compress/gzip"
 
 	"shoal/relay/hls"
 )
@@ -134,17 +130,4 @@ func (s *shelf) bytes() int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.size
-}
-
-// plain is the text as it was before it was compressed.
-func (t *text) plain() ([]byte, error) {
-	z, err := gzip.NewReader(bytes.NewReader(t.zipped))
-	if err != nil {
-		return nil, fmt.Errorf("decompress cached playlist: %w", err)
-	}
-	b := make([]byte, t.length)
-	if _, err := io.ReadFull(z, b); err != nil {
-		return nil, fmt.Errorf("decompress cached playlist: %w", err)
-	}
-	return b, nil
 }

@@ -33,7 +33,9 @@ func TestShelf(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if plain, err := got.plain(); err != nil || !bytes.Equal(plain, want) {
+		var sent bytes.Buffer
+		err = got.send(&sent, "", false)
+		if plain := sent.Bytes(); err != nil || !bytes.Equal(plain, want) {
 			t.Errorf("another text: %v", err)
 		}
 		return got.tag

@@ -7,53 +7,36 @@ import (
 	"shoal/internal/media"
 )
 
-// Past is what a live's playlist says that goes back further than what is in memory.
+// Past is a live playlist without parts: the classic playlist, or the longer one for rewinding.
 type Past struct {
 	Rendition media.RenditionID
-	// Segments are complete, and have consecutive numbers. At least one is needed.
-	Segments []PastSegment
-	// Discontinuities is the first segment's discontinuity sequence, its own discontinuity included.
-	Discontinuities uint64
-	Ended           bool // nothing will follow
+	// Segments are numbered consecutively. At least one is needed.
+	Segments []live.MergedSegment
+	Ended    bool // nothing will follow
 }
 
-// PastSegment is a segment of a Past.
-type PastSegment struct {
-	Number        uint64 // media sequence number
-	Epoch         media.Epoch
-	Init          uint32 // its init's index in the epoch
-	Duration      time.Duration
-	Date          time.Time
-	Discontinuity bool // it does not go on from what was before
-	Gap           bool // it has no media
-}
-
-// AppendPast appends a media playlist without parts, as AppendClassic does: the numbers are the live's, so that players
-// and the viewers' mesh find the same segments under the same names.
+// AppendPast appends a media playlist without parts.
 func AppendPast(dst []byte, p *Past) []byte {
-	version := 6 // see AppendClassic
-	for i := range p.Segments {
-		if p.Segments[i].Gap {
+	// EXT-X-MAP needs version 6 and EXT-X-GAP version 8 (Apple, "About the EXT-X-VERSION tag"); players refuse what
+	// is newer than they, so it says no more than it must (the draft, section 6.2.1).
+	version, target := 6, live.TargetDuration
+	for _, s := range p.Segments {
+		if isGap(s.Segment) {
 			version = 8
+		}
+		if target = max(target, s.Target); s.Count > 1 {
+			target = max(target, s.Duration.Round(time.Second))
 		}
 	}
 	first := &p.Segments[0]
-	dst = appendHead(dst, version, live.TargetDuration)
-	dst = appendNumbers(dst, first.Number, p.Discontinuities, first.Discontinuity)
-	for i := range p.Segments {
-		s := &p.Segments[i]
-		if s.Discontinuity {
-			dst = append(dst, "#EXT-X-DISCONTINUITY\n"...)
-		}
-		if i == 0 || s.Epoch != p.Segments[i-1].Epoch || s.Init != p.Segments[i-1].Init {
-			dst = appendMap(dst, p.Rendition, s.Epoch, s.Init)
-		}
-		dst = appendDate(dst, s.Date)
-		if s.Gap {
-			dst = append(dst, "#EXT-X-GAP\n"...)
-		}
+	dst = appendHead(dst, version, target)
+	dst = appendNumbers(dst, first.Sequence, first.DiscontinuitySequence, first.Discontinuity)
+	var init *media.Init
+	for _, s := range p.Segments {
+		dst = appendOpening(dst, p.Rendition, s.Segment, init, s.InitEpoch, s.InitIndex)
+		init = s.Init
 		dst = appendExtinf(dst, s.Duration)
-		dst = Name{SegmentFile, p.Rendition, s.Epoch, s.Number, 0}.Append(dst)
+		dst = SegmentName(p.Rendition, s.Epoch, s.First, s.Count).Append(dst)
 		dst = append(dst, '\n')
 	}
 	if p.Ended {

@@ -1,6 +1,8 @@
 package m3u8
 
 import (
+	"bytes"
+	"cmp"
 	"strconv"
 	"time"
 
@@ -27,6 +29,11 @@ type Media struct {
 	PartHoldBack time.Duration
 	// Reports tell of the live's other renditions.
 	Reports []Report
+	// SharedPartTarget, if not zero, replaces the window's part target in PART-HOLD-BACK. All
+	// variants of a multivariant playlist must have the same EXT-X-SERVER-CONTROL (section 6.2.4).
+	SharedPartTarget time.Duration
+	// NoParts omits the parts and the open segment. The window must have a complete segment.
+	NoParts bool
 }
 
 // Report is where another rendition of the live ends (EXT-X-RENDITION-REPORT).
@@ -83,13 +90,15 @@ func (m *Media) append(dst []byte, skip int) []byte {
 	// EXT-X-SKIP needs version 9 (the draft, section 8); a playlist and its updates say the same.
 	dst = appendHead(dst, 9, live.TargetDuration)
 	dst = append(dst, "#EXT-X-SERVER-CONTROL:CAN-BLOCK-RELOAD=YES,PART-HOLD-BACK="...)
-	dst = appendPartHoldBack(dst, m.PartHoldBack, w.PartTarget)
+	dst = appendPartHoldBack(dst, m.PartHoldBack, cmp.Or(m.SharedPartTarget, w.PartTarget))
 	dst = append(dst, ",HOLD-BACK="...)
 	dst = appendSeconds(dst, HoldBack)
 	dst = append(dst, ",CAN-SKIP-UNTIL="...)
 	dst = appendSeconds(dst, SkipUntil)
-	dst = append(dst, "\n#EXT-X-PART-INF:PART-TARGET="...)
-	dst = appendSeconds(dst, w.PartTarget)
+	if !m.NoParts {
+		dst = append(dst, "\n#EXT-X-PART-INF:PART-TARGET="...)
+		dst = appendSeconds(dst, w.PartTarget)
+	}
 	dst = append(dst, '\n')
 	dst = appendSequences(dst, w.First())
 	var init *media.Init
@@ -101,9 +110,13 @@ func (m *Media) append(dst []byte, skip int) []byte {
 	}
 	withParts := firstWithParts(w)
 	for i, s := range w.Segments[skip:] {
-		dst = appendOpening(dst, w.Rendition, s, init)
+		if m.NoParts && !s.Complete {
+			break
+		}
+		epoch, index := w.InitName(s)
+		dst = appendOpening(dst, w.Rendition, s, init, epoch, index)
 		init = s.Init
-		if i+skip >= withParts {
+		if i+skip >= withParts && !m.NoParts {
 			dst = appendParts(dst, w.Rendition, s)
 		}
 		if s.Complete {
@@ -113,47 +126,28 @@ func (m *Media) append(dst []byte, skip int) []byte {
 	if w.Ended {
 		return append(dst, "#EXT-X-ENDLIST\n"...)
 	}
-	dst = append(dst, `#EXT-X-PRELOAD-HINT:TYPE=PART,URI="`...)
-	dst = Name{PartFile, w.Rendition, init.Epoch, w.HintSegment, w.HintPart}.Append(dst)
-	dst = append(dst, "\"\n"...)
+	if !m.NoParts {
+		dst = append(dst, `#EXT-X-PRELOAD-HINT:TYPE=PART,URI="`...)
+		dst = Name{PartFile, w.Rendition, init.Epoch, w.HintSegment, w.HintPart}.Append(dst)
+		dst = append(dst, "\"\n"...)
+	}
 	for _, r := range m.Reports {
 		dst = appendReport(dst, r)
 	}
 	return dst
 }
 
-// AppendClassic appends a media playlist for players that know no parts: the same complete segments and nothing of low
-// latency. It appends nothing and says false while there is none to list.
+// AppendClassic appends a media playlist for players that know no parts: segments merged from keyframe to
+// keyframe. It appends nothing and says false while there is none to list.
 //
 // A segment is listed when something follows it, a part later than it could be: players of PeerTube look up its hash, maybe
 // on another node, where it must be known by then.
 func AppendClassic(dst []byte, w *live.Window) ([]byte, bool) {
-	// EXT-X-MAP needs version 6 and EXT-X-GAP version 8 (Apple, "About the EXT-X-VERSION tag"); players refuse what
-	// is newer than they, so it says no more than it must (the draft, section 6.2.1).
-	version, segments := 6, w.Segments
-	if !w.Ended {
-		segments = segments[:len(segments)-1]
-	}
-	for _, s := range segments {
-		if isGap(s) {
-			version = 8
-		}
-	}
+	segments := w.Classic()
 	if len(segments) == 0 {
 		return dst, false
 	}
-	dst = appendHead(dst, version, live.TargetDuration)
-	dst = appendSequences(dst, w.First())
-	var init *media.Init
-	for _, s := range segments {
-		dst = appendOpening(dst, w.Rendition, s, init)
-		init = s.Init
-		dst = appendSegment(dst, w.Rendition, s)
-	}
-	if w.Ended {
-		dst = append(dst, "#EXT-X-ENDLIST\n"...)
-	}
-	return dst, true
+	return AppendPast(dst, &Past{Rendition: w.Rendition, Segments: segments, Ended: w.Ended}), true
 }
 
 // appendHead begins a playlist. The target duration is written in whole seconds, rounded up.
@@ -194,19 +188,34 @@ func firstWithParts(w *live.Window) int {
 	return i
 }
 
-// appendOpening writes the tags that stand before a segment and its parts.
-func appendOpening(dst []byte, r media.RenditionID, s *media.Segment, before *media.Init) []byte {
+// appendOpening writes the tags that stand before a segment and its parts. epoch and index name its init.
+func appendOpening(dst []byte, r media.RenditionID, s *media.Segment, before *media.Init, epoch media.Epoch, index uint32) []byte {
 	if s.Discontinuity {
 		dst = append(dst, "#EXT-X-DISCONTINUITY\n"...)
 	}
-	if before == nil || before.Epoch != s.Init.Epoch || before.Index != s.Init.Index {
-		dst = appendMap(dst, r, s.Init.Epoch, s.Init.Index)
+	if before == nil || !sameInit(r, before, s.Init) {
+		dst = appendMap(dst, r, epoch, index)
 	}
 	dst = appendDate(dst, s.Date)
 	if isGap(s) {
 		dst = append(dst, "#EXT-X-GAP\n"...)
 	}
 	return dst
+}
+
+// sameInit reports whether two init segments are known to be equal. yt-dlp and VLC 3 stop at a second
+// EXT-X-MAP, so a reconnect must not cause one needlessly.
+func sameInit(r media.RenditionID, a, b *media.Init) bool {
+	if a.Epoch == b.Epoch && a.Index == b.Index {
+		return true
+	}
+	// A change in any rendition renames the init segments of all (see live.Group).
+	for id, data := range a.Data {
+		if other, ok := b.Data[id]; ok && !bytes.Equal(data, other) {
+			return false
+		}
+	}
+	return len(a.Data[r]) > 0 && len(b.Data[r]) > 0
 }
 
 func appendMap(dst []byte, r media.RenditionID, e media.Epoch, index uint32) []byte {
@@ -259,4 +268,4 @@ func appendReport(dst []byte, r Report) []byte {
 	return append(dst, '\n')
 }
 
-func isGap(s *media.Segment) bool { return s.Complete && len(s.Parts) == 0 }
+func isGap(s *media.Segment) bool { return s.Complete && len(s.Parts) == 0 && s.Size == 0 }

@@ -13,6 +13,7 @@ const (
 	InitFile Sort = iota + 1
 	SegmentFile
 	PartFile
+	MergedFile // the concatenation of two or more segments
 )
 
 // Sort is a sort of media file.
@@ -24,13 +25,37 @@ type Sort uint8
 //	main-7-init0.mp4      init 0 of epoch 7
 //	main-7-123.mp4        segment 123
 //	main-7-123.4.mp4      part 4 of it
+//	main-7-123x4.mp4      segments 123 to 126
 //	main-7.2.node-123.mp4 segment 123 of a provisional epoch
 type Name struct {
 	Sort      Sort
 	Rendition media.RenditionID // letters and digits
 	Epoch     media.Epoch
 	Number    uint64 // media sequence number; of an init, its index in the epoch
-	Part      uint32 // of a part, its number in the segment
+	Part      uint32 // of a part, its number in the segment; of a MergedFile, how many segments
+}
+
+// MaxMerged is the most segments in a MergedFile: about a minute.
+const MaxMerged = 25
+
+// SegmentName returns the name of count consecutive segments as one file.
+func SegmentName(r media.RenditionID, e media.Epoch, first uint64, count uint32) Name {
+	if count > 1 {
+		return Name{MergedFile, r, e, first, count}
+	}
+	return Name{SegmentFile, r, e, first, 0}
+}
+
+// Split returns the names of a MergedFile's segments, or else just n.
+func (n Name) Split() []Name {
+	if n.Sort != MergedFile {
+		return []Name{n}
+	}
+	all := make([]Name, n.Part)
+	for i := range all {
+		all[i] = SegmentName(n.Rendition, n.Epoch, n.Number+uint64(i), 1)
+	}
+	return all
 }
 
 // Append appends the name's text. The epoch's node must be made of unreserved characters of a URI (RFC 3986, section
@@ -47,6 +72,9 @@ func (n Name) Append(dst []byte) []byte {
 	if n.Sort == PartFile {
 		dst = append(dst, '.')
 		dst = strconv.AppendUint(dst, uint64(n.Part), 10)
+	}
+	if n.Sort == MergedFile {
+		dst = strconv.AppendUint(append(dst, 'x'), uint64(n.Part), 10)
 	}
 	return append(dst, extension...)
 }
@@ -93,6 +121,12 @@ func ParseName(s string) (n Name, ok bool) {
 		n.Sort = InitFile
 		n.Number, ok = ParseNumber(index, math.MaxUint32)
 		return n, ok
+	}
+	if first, count, isMerged := strings.Cut(file, "x"); isMerged {
+		n.Number, ok = ParseNumber(first, math.MaxInt64)
+		c, valid := ParseNumber(count, MaxMerged)
+		n.Sort, n.Part = MergedFile, uint32(c)
+		return n, ok && valid && c > 1
 	}
 	segment, part, isPart := strings.Cut(file, ".")
 	n.Sort = SegmentFile

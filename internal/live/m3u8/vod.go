@@ -1,6 +1,7 @@
 package m3u8
 
 import (
+	"cmp"
 	"strconv"
 	"time"
 )
@@ -10,6 +11,12 @@ type File struct {
 	URI      string
 	InitSize int64 // the file's first bytes
 	Segments []Span
+	// InitURI, if set, is the file that has the init segment, which this one then lacks.
+	InitURI string
+	// SameInit reports that the init segment equals that of the previous file.
+	SameInit bool
+	// Continues reports that the media continues from the previous file without a break.
+	Continues bool
 }
 
 // Span is a segment of a File.
@@ -17,18 +24,18 @@ type Span struct {
 	Offset, Size int64 // without media (Size 0) it is a gap
 	Duration     time.Duration
 	Date         time.Time // of its start
-	// Discontinuity says that the segment does not go on from what was before; the first of a file never does.
+	// Discontinuity says that the segment does not go on from what was before.
 	Discontinuity bool
 	Independent   bool // a decoder may start at its first frame
 }
 
 // AppendVOD appends the media playlist of a recording: files one behind the other, whole and finished. Files without
-// segments are left out. It appends nothing and says false if no segment has media.
-func AppendVOD(dst []byte, files []File) ([]byte, bool) {
+// segments are left out. It appends nothing and says false if no segment has media. The target
+// duration covers at least longest, so that renditions can share one.
+func AppendVOD(dst []byte, files []File, longest time.Duration) ([]byte, bool) {
 	// EXT-X-MAP needs version 6 and EXT-X-GAP version 8 (Apple, "About the EXT-X-VERSION tag"); players refuse what
 	// is newer than they, so it says no more than it must (the draft, section 6.2.1).
 	version, independent, any := 6, true, false
-	var longest time.Duration
 	for i := range files {
 		for j := range files[i].Segments {
 			s := &files[i].Segments[j]
@@ -55,17 +62,17 @@ func AppendVOD(dst []byte, files []File) ([]byte, bool) {
 		f := &files[i]
 		for j := range f.Segments {
 			s := &f.Segments[j]
-			if !first && (j == 0 || s.Discontinuity) {
+			if !first && (j == 0 && !f.Continues || s.Discontinuity) {
 				dst = append(dst, "#EXT-X-DISCONTINUITY\n"...)
 			}
-			first = false
-			if j == 0 {
+			if first || j == 0 && !f.SameInit {
 				dst = append(dst, `#EXT-X-MAP:URI="`...)
-				dst = append(dst, f.URI...)
+				dst = append(dst, cmp.Or(f.InitURI, f.URI)...)
 				dst = append(dst, `",BYTERANGE="`...)
 				dst = appendRange(dst, f.InitSize, 0)
 				dst = append(dst, "\"\n"...)
 			}
+			first = false
 			dst = f.appendSpan(dst, s)
 		}
 	}

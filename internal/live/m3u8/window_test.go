@@ -51,6 +51,9 @@ func (b *builder) open(parts ...time.Duration) *builder {
 		s.Duration += d
 	}
 	b.w.Segments = append(b.w.Segments, s)
+	b.w.Groups = append(b.w.Groups, live.Group{
+		Sequence: s.Number, Epoch: b.init.Epoch, First: s.Number, Count: 1, InitEpoch: b.init.Epoch, InitIndex: b.init.Index,
+	})
 	b.at += s.Duration
 	b.next++
 	b.w.HintSegment, b.w.HintPart = s.Number, uint32(len(parts))

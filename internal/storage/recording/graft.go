@@ -83,6 +83,7 @@ func (g *Graft) Finish(dir string) error {
 	if err != nil {
 		return fmt.Errorf("commit recording piece %s: %w", name, err)
 	}
+	fillHashCache(dir, &g.piece.Run)
 	return nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"weak"
 
 	"shoal/internal/media"
 )
@@ -26,6 +27,7 @@ type Recording struct {
 	runs    []Run          // in order
 	changed time.Time      // the folder's time of change when it was last read
 	read    time.Time      // when that was
+	hasher  weak.Pointer[Hasher]
 }
 
 // Open opens the recording in a folder. A file that is no run of a recording is left out, also one whose index has no
@@ -293,6 +295,7 @@ func (r *Recording) Bytes() int64 {
 }
 
 // Size is what the files in a recording's folder take, in bytes; 0 if there is no such folder.
+// HashCache is not counted, so that replicas have the same size.
 func Size(dir string) (int64, error) {
 	files, err := os.ReadDir(dir)
 	if err != nil {
@@ -303,7 +306,7 @@ func Size(dir string) (int64, error) {
 	}
 	var sum int64
 	for _, f := range files {
-		if info, err := f.Info(); err == nil {
+		if info, err := f.Info(); err == nil && f.Name() != HashCache {
 			sum += info.Size()
 		}
 	}

@@ -46,6 +46,9 @@ func Repair(dir string) (Report, error) {
 		return report, fmt.Errorf("repair recording: %w", err)
 	}
 	for _, f := range files {
+		if f.Name() == HashCache {
+			continue
+		}
 		stem, isIndex := strings.CutSuffix(f.Name(), indexExt)
 		n, ok := ParseName(stem)
 		if !isIndex || !ok {

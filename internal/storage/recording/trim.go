@@ -29,6 +29,7 @@ func Trim(dir string, id media.RenditionID, before time.Time) (int64, error) {
 				freed += info.Size()
 			}
 		}
+		_ = os.Remove(filepath.Join(dir, HashCache)) // only replays need it, and it would keep growing
 		// The index goes last: media without one would be nobody's.
 		if err := errors.Join(os.Remove(path+mediaExt), os.Remove(path+indexExt)); err != nil {
 			return freed, fmt.Errorf("trim recording: %w", err)

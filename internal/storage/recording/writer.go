@@ -33,6 +33,8 @@ type Writer struct {
 	strange error     // why its bytes cannot be recorded
 	batch   [][]byte  // taken, and not written yet
 	held    int64     // bytes of batch
+
+	merged runningHash
 }
 
 // Create begins a run in a folder, which is made if it is not there, and writes the init segment. If there are runs of
@@ -46,7 +48,7 @@ func Create(dir string, run Run, init []byte) (*Writer, error) {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return nil, fmt.Errorf("create recording directory: %w", err)
 	}
-	w := &Writer{run: run, hash: sha256.New()}
+	w := &Writer{run: run, hash: sha256.New(), merged: runningHash{dir: dir}}
 	if err := w.create(dir); err != nil {
 		return nil, err
 	}
@@ -235,7 +237,12 @@ func (w *Writer) End(s *media.Segment) error {
 	if e.Size > 0 {
 		w.hash.Sum(e.SHA256[:0])
 	}
-	return w.add(&e)
+	own := w.hash
+	if err := w.add(&e); err != nil {
+		return err
+	}
+	w.merged.add(Located{&w.run, e.Segment}, own, w.media)
+	return nil
 }
 
 // add writes an entry whose media is there.
@@ -255,7 +262,7 @@ func (w *Writer) add(e *entry) error {
 // next makes room for another segment.
 func (w *Writer) next() {
 	w.open, w.strange = entry{}, nil
-	w.hash.Reset()
+	w.hash = sha256.New()
 }
 
 // Back forgets the segment that is open, as if none of its parts had been taken, and cuts the files to what was recorded.
@@ -288,6 +295,7 @@ func (w *Writer) Sync() error {
 // Close cuts off a segment that is open, brings the rest to the disk, and lets go of the files. A run without a segment
 // leaves nothing.
 func (w *Writer) Close() error {
+	w.merged.flush()
 	err := w.Back()
 	if w.n == 0 {
 		return errors.Join(err, w.discard())

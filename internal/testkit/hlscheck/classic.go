@@ -4,8 +4,12 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
+
+	"shoal/internal/live"
+	"shoal/internal/live/m3u8"
 )
 
 const classicFile = "classic.m3u8"
@@ -96,21 +100,62 @@ func (c *classic) reload(ctx context.Context, cl *client) error {
 }
 
 // against holds what was listed against the low-latency playlist's segments.
-func (c *classic) against(f *follower) {
-	common := 0
-	for _, t := range f.taker.segments {
-		s, ok := c.segments[t.number]
-		if !ok {
+func (c *classic) against(f, main *follower) {
+	byURI := map[string]*taken{}
+	for i := range f.taker.segments {
+		byURI[f.taker.segments[i].uri] = &f.taker.segments[i]
+	}
+	common, longest := 0, 1
+	for _, s := range c.segments {
+		names := s.split()
+		longest = max(longest, len(names))
+		if slices.ContainsFunc(names, func(n m3u8.Name) bool { return byURI[n.String()] == nil }) {
 			continue
 		}
 		common++
-		t := t.segment
-		t.parts = nil
-		if !s.same(&t) {
-			c.fault(ruleClassic, at(&s), "it is %v; in %s it is %v", &s, f.file, &t)
+		first := byURI[names[0].String()]
+		want := first.segment
+		for _, n := range names[1:] {
+			next := byURI[n.String()]
+			want.duration, want.gap = want.duration+next.duration, want.gap && next.gap
+		}
+		if (want.duration - s.duration).Abs() < time.Duration(len(names))*time.Microsecond {
+			want.duration = s.duration // each was truncated
+		}
+		want.number, want.uri, want.parts = s.number, s.uri, nil
+		if !s.same(&want) {
+			c.fault(ruleClassic, at(&s), "it is %v; in %s it is %v", &s, f.file, &want)
+		}
+		if previous, ok := c.segments[s.number-1]; ok && !f.opts.Pauses && !s.disc && !first.keyframe() {
+			if names := previous.split(); len(names) < live.MaxGroup && byURI[names[0].String()].keyframe() {
+				c.fault(ruleClassic, at(&s), "it does not start with a keyframe")
+			}
 		}
 	}
-	if n := len(f.taker.segments); common == 0 && n > 1 {
+	if slices.ContainsFunc(main.taker.segments, func(t taken) bool { return !t.keyframe() }) {
+		longest = live.MaxGroup
+	}
+	if n := len(f.taker.segments); common == 0 && n >= 2*longest {
 		c.fault(ruleClassic, "", "it lists none of the %d segments of %s", n, f.file)
 	}
+}
+
+// split returns the names of the low-latency segments that a classic segment consists of.
+func (s *segment) split() []m3u8.Name {
+	n, _ := m3u8.ParseName(s.uri)
+	return n.Split()
+}
+
+// merges reports whether a playlist has a merged segment, and so follows the keyframe interval.
+func (p *playlist) merges() bool {
+	return slices.ContainsFunc(p.segments, func(s segment) bool { return len(s.split()) > 1 })
+}
+
+// keyframe reports whether a segment was fetched, and starts with a keyframe or has no video.
+func (t *taken) keyframe() bool {
+	if t == nil {
+		return false
+	}
+	i := slices.IndexFunc(t.chunks, func(c chunk) bool { return c.video })
+	return i < 0 || t.chunks[i].independent
 }

@@ -1,9 +1,11 @@
 package hlscheck
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"sort"
 	"strings"
@@ -18,7 +20,7 @@ func (w *watch) crossChecks(ctx context.Context) {
 		w.reported(f)
 		for _, c := range w.classics {
 			if c.rendition == f.rendition {
-				c.against(f)
+				c.against(f, w.followers[0])
 			}
 		}
 	}
@@ -26,7 +28,26 @@ func (w *watch) crossChecks(ctx context.Context) {
 		w.audio(w.followers[0], w.followers[1])
 	}
 	w.variantsAreTrue(ctx)
+	w.sameControl(ctx)
 	w.immutable(ctx)
+}
+
+var serverControl = regexp.MustCompile(`#EXT-X-SERVER-CONTROL.*`)
+
+// sameControl checks that all variants have the same EXT-X-SERVER-CONTROL (the draft, section 6.2.4).
+func (w *watch) sameControl(ctx context.Context) {
+	var first string
+	for _, v := range w.variants {
+		res, err := w.client.get(ctx, w.beside(v.listed), false)
+		if err != nil || res.status != http.StatusOK {
+			w.rec.fault(ruleMaster, v.listed, "it cannot be loaded (%v)", err)
+			continue
+		}
+		got := string(serverControl.Find(res.body))
+		if first = cmp.Or(first, got); got != first {
+			w.rec.fault(ruleControl, v.listed, "it has %q, but the first variant has %q", got, first)
+		}
+	}
 }
 
 func renditionOf(file string) media.RenditionID {
@@ -41,6 +62,18 @@ func (w *watch) reported(f *follower) {
 			continue
 		}
 		seen := w.followers[i].seen
+		if r.part < 0 {
+			// The report has the last complete segment, and stays current while the next one grows.
+			if n := slices.IndexFunc(seen, func(s sighting) bool { return s.segment > r.segment+1 }); n >= 0 {
+				if late := r.at.Sub(seen[n].at); late > r.slow+w.opts.Tolerance && !w.opts.Pauses {
+					w.rec.fault(ruleReport, r.uri, "segment %d was complete %v before", r.segment+1, late)
+				}
+			}
+			if last := seen[len(seen)-1]; r.segment > last.segment+1+uint64(max(0, r.at.Sub(last.at)/time.Second)) {
+				w.rec.fault(ruleReport, r.uri, "segment %d never was; the last was %d", r.segment, last.segment)
+			}
+			continue
+		}
 		n := sort.Search(len(seen), func(n int) bool {
 			return seen[n].segment > r.segment || seen[n].segment == r.segment && seen[n].part >= r.part
 		})
@@ -54,11 +87,11 @@ func (w *watch) reported(f *follower) {
 			last := seen[n-1]
 			// The stream continues after the other follower has stopped, by up to a segment a second.
 			unseen := uint64(max(0, r.at.Sub(last.at)/time.Second))
-			if r.part >= 0 && (r.segment > last.segment+1+unseen || last.at.Sub(r.at) > w.opts.Tolerance) {
+			if r.segment > last.segment+1+unseen || last.at.Sub(r.at) > w.opts.Tolerance {
 				w.rec.fault(ruleReport, where, "it never was; the last was segment %d part %d", last.segment, last.part)
 			}
 			continue
-		case n > 0 && r.part >= 0:
+		case n > 0:
 			// What comes in a rush, behind a pause, may be past the parts that are listed before they were seen.
 			if parts, known := w.followers[i].parts[r.segment]; known && r.part >= parts {
 				w.rec.fault(ruleReport, where, "there are only %d parts", parts)

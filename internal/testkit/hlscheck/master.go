@@ -8,9 +8,13 @@ import (
 	"strings"
 )
 
+// withoutParts ends the URI of a variant that is listed without its parts.
+const withoutParts = "?parts=no"
+
 // variant is an EXT-X-STREAM-INF.
 type variant struct {
-	uri                string
+	listed             string // the URI as it appears
+	uri                string // without withoutParts: renditions are followed part by part
 	bandwidth, average uint64
 	codecs             []string
 	resolution         string
@@ -47,7 +51,7 @@ func parseMaster(text string) ([]variant, error) {
 			if next == nil {
 				return nil, fail(errors.New("no EXT-X-STREAM-INF before it"))
 			}
-			next.uri = l
+			next.listed, next.uri = l, strings.TrimSuffix(l, withoutParts)
 			all, next = append(all, *next), nil
 		case next != nil:
 			return nil, fail(errors.New("stands between EXT-X-STREAM-INF and its URI"))

@@ -319,7 +319,7 @@ func (r *reader) trailer(tag, value string) error {
 		if err := a.need("URI", "LAST-MSN"); err != nil {
 			return err
 		}
-		rep := report{uri: a["URI"], part: -1}
+		rep := report{uri: strings.TrimSuffix(a["URI"], withoutParts), part: -1}
 		if rep.segment, err = parseInteger(a["LAST-MSN"]); err != nil {
 			return err
 		}

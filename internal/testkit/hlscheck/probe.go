@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-
-	"shoal/internal/live/m3u8"
 )
 
 // probe asks for what must be refused, and for what is answered at once whatever it names.
@@ -24,10 +22,7 @@ func (w *watch) probe(ctx context.Context) error {
 		return nil // the follower reports it; of what has ended, directives mean nothing
 	}
 	far := p.last().number + 50
-	epoch := "0"
-	if n, ok := m3u8.ParseName(p.last().init); ok {
-		epoch = n.Epoch.String()
-	}
+	epoch := p.last().epoch().String()
 	part := func(n uint64, part int) string { return w.beside(fmt.Sprintf("main-%s-%d.%d.mp4", epoch, n, part)) }
 	for _, t := range []struct {
 		method, url string

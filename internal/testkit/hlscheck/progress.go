@@ -14,7 +14,7 @@ func (c *checker) progress(a, b *playlist) {
 		bn, bp := b.position()
 		c.fault(ruleBackwards, "the end", "it ended with segment %d part %d, then with %d part %d", an, ap, bn, bp)
 	}
-	if a.target != b.target || a.partTarget != b.partTarget {
+	if a.target != b.target && !(c.classic && (a.merges() || b.merges())) || a.partTarget != b.partTarget {
 		c.fault(ruleTarget, "", "they went from %d and %v to %d and %v", a.target, a.partTarget, b.target, b.partTarget)
 	}
 	if a.partHoldBack != b.partHoldBack || a.holdBack != b.holdBack || a.skipUntil != b.skipUntil || a.canBlock != b.canBlock {

@@ -49,7 +49,7 @@ func (c *checker) whole(p *playlist) {
 	} else {
 		c.control(p)
 	}
-	if p.target != uint64(targetDuration/time.Second) {
+	if want := uint64(targetDuration / time.Second); p.target < want || p.target > want && !c.classic {
 		c.fault(ruleTarget, "", "TARGETDURATION is %d", p.target)
 	}
 	least := uint64(6) // EXT-X-MAP
@@ -97,7 +97,7 @@ func (c *checker) segment(p *playlist, s *segment) {
 	if !s.complete() && c.classic {
 		c.fault(ruleClassic, at(s), "it is not complete")
 	}
-	if s.duration.Round(time.Second) > targetDuration {
+	if s.duration.Round(time.Second) > time.Duration(p.target)*time.Second {
 		c.fault(ruleExtinf, at(s), "EXTINF is %v", s.duration)
 	}
 	c.names(s)
@@ -129,20 +129,37 @@ func (c *checker) names(s *segment) {
 		c.fault(ruleNames, at(s), "its init is %q", s.init)
 		return
 	}
+	epoch := s.epoch()
+	if epoch.Compare(i.Epoch) < 0 { // a later epoch may share the init
+		c.fault(ruleNames, at(s), "%q has the init %q of a later epoch", s.uri, s.init)
+	}
 	if s.complete() {
 		n, ok := m3u8.ParseName(s.uri)
-		want := m3u8.Name{Sort: m3u8.SegmentFile, Rendition: c.rendition, Epoch: i.Epoch, Number: s.number}
+		want := m3u8.Name{Sort: m3u8.SegmentFile, Rendition: c.rendition, Epoch: epoch, Number: s.number}
+		if c.classic { // it has numbers of its own
+			want = m3u8.SegmentName(c.rendition, epoch, max(n.Number, s.number), n.Part)
+		}
 		if !ok || n != want {
 			c.fault(ruleNames, at(s), "it is %q, not %q", s.uri, want)
 		}
 	}
 	for k, q := range s.parts {
 		n, ok := m3u8.ParseName(q.uri)
-		want := m3u8.Name{Sort: m3u8.PartFile, Rendition: c.rendition, Epoch: i.Epoch, Number: s.number, Part: uint32(k)}
+		want := m3u8.Name{Sort: m3u8.PartFile, Rendition: c.rendition, Epoch: epoch, Number: s.number, Part: uint32(k)}
 		if !ok || n != want {
 			c.fault(ruleNames, atPart(s, k), "it is %q, not %q", q.uri, want)
 		}
 	}
+}
+
+// epoch returns the epoch in the name of the segment or, while it is open, of its first part.
+func (s *segment) epoch() media.Epoch {
+	uri := s.uri
+	if uri == "" && len(s.parts) > 0 {
+		uri = s.parts[0].uri
+	}
+	n, _ := m3u8.ParseName(uri)
+	return n.Epoch
 }
 
 // succession checks two segments that follow each other.
@@ -158,10 +175,11 @@ func (c *checker) succession(a, b *segment) {
 	if !b.disc && a.init != b.init {
 		c.fault(ruleDiscontinue, at(b), "another init (%q) without a discontinuity", b.init)
 	}
-	x, okX := m3u8.ParseName(a.init)
-	y, okY := m3u8.ParseName(b.init)
-	if okX && okY && y.Epoch.Compare(x.Epoch) < 0 {
-		c.fault(ruleBackwards, at(b), "epoch %v follows epoch %v", y.Epoch, x.Epoch)
+	switch x, y := a.epoch(), b.epoch(); {
+	case y.Compare(x) < 0:
+		c.fault(ruleBackwards, at(b), "epoch %v follows epoch %v", y, x)
+	case y != x && !b.disc:
+		c.fault(ruleDiscontinue, at(b), "epoch %v starts without a discontinuity", y)
 	}
 }
 

@@ -1,0 +1,221 @@
+package live
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+	"time"
+
+	"shoal/internal/media"
+)
+
+const (
+	// MaxGroup is the most segments in a Group: about 21 s, which covers x264's default keyframe
+	// interval down to 12 fps. Any further segments before the next keyframe stand alone.
+	MaxGroup = 9
+
+	// A group is listed for listedTargets target durations, and kept in memory for keptTargets.
+	listedTargets = 4
+	keptTargets   = 7
+)
+
+// Group is the segments from one keyframe of the main rendition to the next. Playlists without
+// parts list it as one segment in every rendition, because their players can only start or seek
+// at a segment boundary.
+type Group struct {
+	Sequence   uint64 // media sequence number in those playlists
+	Epoch      media.Epoch
+	First      uint64 // number of its first segment
+	Count      uint32 // of segments, from 1 to MaxGroup
+	Extensible bool   // see IsExtensible
+	// Target is the target duration that this group and the recent ones need.
+	Target time.Duration
+	// InitEpoch and InitIndex name the earliest init with the same bytes as the group's own. Using
+	// that name keeps EXT-X-MAP unchanged across a reconnect.
+	InitEpoch media.Epoch
+	InitIndex uint32
+}
+
+// IsExtensible reports whether a group that starts with s waits for the next keyframe. find returns
+// an earlier segment by its number, or nil.
+//
+// It does not wait if the encoder has a short, fixed keyframe interval. A late keyframe then means
+// that video has paused, and players, which buffer only a few seconds, must keep getting the audio.
+func IsExtensible(s *media.Segment, find func(uint64) *media.Segment) bool {
+	const regular, tolerance = 3, 50 * time.Millisecond
+	next := s
+	for range regular {
+		previous := find(next.Number - 1)
+		if previous == nil || !previous.Independent || next.Discontinuity ||
+			next != s && (previous.Duration-next.Duration).Abs() > tolerance {
+			return s.Independent
+		}
+		next = previous
+	}
+	return false
+}
+
+// End returns the number of the segment after the group.
+func (g *Group) End() uint64 { return g.First + uint64(g.Count) }
+
+// Accepts reports whether a segment of the main rendition continues the group.
+func (g *Group) Accepts(s *media.Segment) bool {
+	return g.Extensible && g.Count < MaxGroup && s.Number == g.End() && s.Init.Epoch == g.Epoch &&
+		!s.Independent && !s.Discontinuity
+}
+
+// Merge returns the group as one segment, or nil if one of its segments is missing or incomplete.
+// The segments, of any rendition, must have consecutive numbers.
+func (g *Group) Merge(segments []*media.Segment) *media.Segment {
+	if len(segments) == 0 || g.First < segments[0].Number {
+		return nil
+	}
+	from, n := g.First-segments[0].Number, uint64(len(segments))
+	if from >= n || uint64(g.Count) > n-from {
+		return nil
+	}
+	segments = segments[from:][:g.Count]
+	for _, s := range segments {
+		if !s.Complete || s.Init.Epoch != g.Epoch || s.Init.Index != segments[0].Init.Index {
+			return nil
+		}
+	}
+	return media.Merge(segments)
+}
+
+// MergedSegment is a Group of one rendition.
+type MergedSegment struct {
+	Group
+	*media.Segment
+}
+
+// Kept returns all segments that are in memory, listed or not, oldest first.
+func (w *Window) Kept() []*media.Segment {
+	if w.kept == nil {
+		return w.Segments
+	}
+	return w.kept
+}
+
+// Merged returns the finished groups that are in memory, oldest first and numbered consecutively.
+// A group is finished once the next one has a part, or the stream has ended.
+func (w *Window) Merged() []MergedSegment {
+	var all []MergedSegment
+	for i, g := range slices.Backward(w.Groups) {
+		if g.First > w.Last().Number || !w.Ended && (i == len(w.Groups)-1 || g.End() > w.Last().Number) {
+			continue
+		}
+		s := g.Merge(w.Kept())
+		if n := len(all) - 1; s == nil || n >= 0 && (all[n].Sequence != g.Sequence+1 || all[n].First != g.End()) {
+			break
+		}
+		all = append(all, MergedSegment{g, s})
+	}
+	slices.Reverse(all)
+	return all
+}
+
+// Classic returns the merged segments that the classic playlist lists.
+func (w *Window) Classic() []MergedSegment {
+	all := w.Merged()
+	var after time.Duration
+	for i, m := range slices.Backward(all) {
+		if m.End() <= w.First().Number && after >= listedTargets*m.Target {
+			return all[i+1:]
+		}
+		after += m.Duration
+	}
+	return all
+}
+
+// InitName returns the epoch and index under which playlists name a segment's init.
+func (w *Window) InitName(s *media.Segment) (media.Epoch, uint32) {
+	for i := range w.Groups {
+		if g := &w.Groups[i]; g.Epoch == s.Init.Epoch && g.First <= s.Number && s.Number < g.End() {
+			return g.InitEpoch, g.InitIndex
+		}
+	}
+	return s.Init.Epoch, s.Init.Index
+}
+
+// regroup brings s.groups up to date with the main rendition.
+func (s *Stream) regroup() {
+	for _, segment := range s.main.kept {
+		s.group(segment)
+	}
+	if s.main.open() && len(s.main.segment.Parts) > 0 {
+		s.group(s.main.segment)
+	}
+	for len(s.groups) > 1 && len(s.main.kept) > 0 && s.groups[0].End() <= s.main.kept[0].Number {
+		s.groups = s.groups[1:]
+	}
+}
+
+// group adds a segment to the last group or starts a new one. It ignores earlier segments.
+func (s *Stream) group(segment *media.Segment) {
+	n := len(s.groups) - 1
+	if n < 0 {
+		s.startGroup(segment)
+		return
+	}
+	g := s.groups[n]
+	switch {
+	case g.Accepts(segment):
+		g.Count++
+		s.at.Merged++
+	case segment.Number >= g.End():
+		s.startGroup(segment)
+		return
+	case segment.Number < g.End()-1:
+		return
+	}
+	if m := g.Merge(s.main.kept); m != nil && g.Count > 1 {
+		const margin = 250 * time.Millisecond // other renditions are slightly longer or shorter
+		g.Target = max(g.Target, (m.Duration + margin).Round(time.Second))
+	}
+	if g != s.groups[n] {
+		s.groups = append(s.groups[:n:n], g) // published windows share the old array
+	}
+}
+
+func (s *Stream) startGroup(segment *media.Segment) {
+	init := segment.Init
+	g := Group{
+		Sequence: segment.Number - min(s.at.Merged, segment.Number), Epoch: init.Epoch,
+		First: segment.Number, Count: 1, Extensible: IsExtensible(segment, s.main.numbered), Target: TargetDuration,
+		InitEpoch: init.Epoch, InitIndex: init.Index,
+	}
+	if previous := s.main.numbered(segment.Number - 1); previous == nil {
+		s.groups = nil
+	} else if len(s.groups) > 0 {
+		last := s.groups[len(s.groups)-1]
+		// Players stay several target durations behind, so one late keyframe must not raise the
+		// target for the rest of the broadcast.
+		if slices.ContainsFunc(s.groups, func(g Group) bool { return g.Count > 1 }) {
+			g.Target = last.Target
+		}
+		if maps.EqualFunc(previous.Init.Data, init.Data, bytes.Equal) {
+			g.InitEpoch, g.InitIndex = last.InitEpoch, last.InitIndex
+		}
+	}
+	s.groups = append(slices.Clip(s.groups), g)
+}
+
+// adoptGroups takes over a snapshot's groups, after its segments, and keeps older groups that are
+// still valid. A snapshot from the first release has none, and regroup then derives them.
+func (s *Stream) adoptGroups(n *Snapshot) {
+	own := slices.DeleteFunc(slices.Clone(s.groups), func(g Group) bool {
+		last := s.main.numbered(g.End() - 1)
+		return last == nil || last.Init.Epoch != g.Epoch || len(n.Groups) > 0 && g.End() > n.Groups[0].First
+	})
+	s.groups = append(own, n.Groups...)
+}
+
+// retention returns the stream's limits, raised to hold a classic playlist of long groups.
+func (s *Stream) retention() Config {
+	cfg := s.cfg
+	if n := len(s.groups); n > 0 && s.groups[n-1].Target > TargetDuration {
+		cfg.Floor = max(cfg.Floor, keptTargets*s.groups[n-1].Target)
+	}
+	return cfg
+}

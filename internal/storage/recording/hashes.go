@@ -1,0 +1,148 @@
+package recording
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"hash"
+	"hash/crc32"
+	"io"
+	"os"
+	"path/filepath"
+	"sync"
+	"weak"
+
+	"golang.org/x/sync/singleflight"
+)
+
+// HashCache is the file in a recording's folder that caches the hashes of merged segments, which
+// cannot be derived from the index. It may be missing or damaged. Each record is a key, the hash,
+// and a CRC-32C of both. The key is the hash of the segments' hashes, so no record ever goes stale.
+const HashCache = "merged.sha256"
+
+const hashRecordSize = 2*sha256.Size + crc32.Size
+
+type digest = [sha256.Size]byte
+
+func (m Merged) key() digest {
+	var b []byte
+	for i := range m {
+		b = append(b, m[i].SHA256[:]...)
+	}
+	return sha256.Sum256(b)
+}
+
+// cacheHash appends a record. If that fails, the hash is computed again when it is next needed.
+func cacheHash(dir string, key, sum digest) {
+	f, err := os.OpenFile(filepath.Join(dir, HashCache), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o640)
+	if err != nil {
+		return
+	}
+	defer f.Close()
+	b := append(key[:], sum[:]...)
+	_, _ = f.Write(binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli)))
+}
+
+// parseHashCache returns the intact records, skipping any that were partly written.
+func parseHashCache(b []byte) map[digest]digest {
+	sums := map[digest]digest{}
+	for len(b) >= hashRecordSize {
+		if body := b[:2*sha256.Size]; crc32.Checksum(body, castagnoli) != binary.LittleEndian.Uint32(b[len(body):]) {
+			b = b[1:]
+			continue
+		}
+		sums[digest(b)] = digest(b[sha256.Size:])
+		b = b[hashRecordSize:]
+	}
+	return sums
+}
+
+// Hasher provides the hashes of a recording's merged segments. It is safe for concurrent use.
+type Hasher struct {
+	rec      *Recording
+	cached   func() map[digest]digest
+	computed sync.Map // digest to digest
+	flights  singleflight.Group
+}
+
+// Hasher returns the recording's Hasher. Concurrent callers share it, and it is freed when unused.
+func (r *Recording) Hasher() *Hasher {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	h := r.hasher.Value()
+	if h == nil {
+		h = &Hasher{rec: r, cached: sync.OnceValue(func() map[digest]digest {
+			b, _ := os.ReadFile(filepath.Join(r.dir, HashCache))
+			return parseHashCache(b)
+		})}
+		r.hasher = weak.Make(h)
+	}
+	return h
+}
+
+// Sum returns the SHA-256 of m. It reads the media if the hash is not cached.
+func (h *Hasher) Sum(m Merged) ([sha256.Size]byte, error) {
+	if len(m) == 1 {
+		return m[0].SHA256, nil
+	}
+	key := m.key()
+	if sum, ok := h.cached()[key]; ok {
+		return sum, nil
+	}
+	sum, err, _ := h.flights.Do(string(key[:]), func() (any, error) {
+		if sum, ok := h.computed.Load(key); ok {
+			return sum, nil
+		}
+		f, state := h.rec.OpenMerged(m), sha256.New()
+		defer f.Close()
+		if _, err := io.Copy(state, io.NewSectionReader(f, 0, m.Size())); err != nil {
+			return digest{}, fmt.Errorf("hash segment %d of %s: %w", m[0].Number, m[0].Run.Name, err)
+		}
+		sum := digest(state.Sum(nil))
+		h.computed.Store(key, sum)
+		cacheHash(h.rec.dir, key, sum)
+		return sum, nil
+	})
+	return sum.(digest), err
+}
+
+// runningHash fills the cache while a run is written, so that no viewer waits for it.
+type runningHash struct {
+	dir      string
+	segments Merged
+	state    hash.Hash // of segments
+}
+
+// add is called for each segment that was recorded. It takes over own, the hash state of the
+// segment, and reads file only to merge the segment, whose bytes are then in the page cache.
+func (r *runningHash) add(s Located, own hash.Hash, file io.ReaderAt) {
+	if !r.segments.accepts(&s) {
+		r.flush()
+		r.state = own
+	} else if _, err := io.Copy(r.state, io.NewSectionReader(file, s.Offset, s.Size)); err != nil {
+		r.segments = nil
+		return
+	}
+	r.segments = append(r.segments, s)
+}
+
+func (r *runningHash) flush() {
+	if len(r.segments) > 1 {
+		cacheHash(r.dir, r.segments.key(), digest(r.state.Sum(nil)))
+	}
+	r.segments = r.segments[:0]
+}
+
+// fillHashCache computes the hashes that a recording's cache lacks. Errors are left for readers.
+func fillHashCache(dir string, run *Run) {
+	r, err := Open(dir)
+	if err != nil {
+		return
+	}
+	h := r.Hasher()
+	for m, err := range r.Merged(run.Rendition) {
+		if err == nil {
+			_, _ = h.Sum(m)
+		}
+	}
+}

@@ -1,0 +1,156 @@
+package recording
+
+import (
+	"fmt"
+	"io"
+	"iter"
+	"time"
+
+	"shoal/internal/live/m3u8"
+	"shoal/internal/media"
+)
+
+const (
+	// maxMergedBytes is the size at which a merged segment stops growing. Browsers buffer about
+	// 100 MB of video, and must hold two segments.
+	maxMergedBytes = 32 << 20
+
+	// indexBatch is how many index entries are read at once.
+	indexBatch = 512
+)
+
+// Located is a segment and the run that contains it.
+type Located struct {
+	Run *Run
+	Segment
+}
+
+// Follows reports whether s continues the media of previous without a break.
+func (s *Located) Follows(previous *Located) bool {
+	return !s.Discontinuity && s.Number == previous.Number+1 &&
+		s.Run.Epoch == previous.Run.Epoch && s.Run.Index == previous.Run.Index
+}
+
+// Merged is one or more consecutive segments that players load as one.
+type Merged []Located
+
+// Size returns the length in bytes.
+func (m Merged) Size() (n int64) {
+	for i := range m {
+		n += m[i].Size
+	}
+	return n
+}
+
+// Duration returns the playing time.
+func (m Merged) Duration() (d time.Duration) {
+	for i := range m {
+		d += m[i].Duration
+	}
+	return d
+}
+
+// accepts reports whether s belongs to the keyframe that m starts with.
+func (m Merged) accepts(s *Located) bool {
+	return m.open() && !s.Independent && s.Size > 0 && s.Follows(&m[len(m)-1])
+}
+
+// open reports whether m starts with a keyframe and has room for another segment.
+func (m Merged) open() bool {
+	return len(m) > 0 && len(m) < m3u8.MaxMerged && m[0].Independent && m[0].Size > 0 && m.Size() < maxMergedBytes
+}
+
+// Merged iterates over a rendition from keyframe to keyframe. The boundaries do not depend on how the
+// segments are spread over runs. Each value is valid until the next. An unreadable index yields an
+// error, and the iteration continues with the next run.
+func (r *Recording) Merged(id media.RenditionID) iter.Seq2[Merged, error] {
+	return func(yield func(Merged, error) bool) {
+		var m Merged
+		for _, run := range r.Runs(id) {
+			for from, n := 0, r.Len(run); from < n; from += indexBatch {
+				segments, err := r.Segments(run, from, from+indexBatch)
+				if err != nil {
+					if !yield(nil, err) {
+						return
+					}
+					break
+				}
+				for _, segment := range segments {
+					s := Located{&run, segment}
+					if len(m) > 0 && !m.accepts(&s) {
+						if !yield(m, nil) {
+							return
+						}
+						m = m[:0]
+					}
+					m = append(m, s)
+				}
+			}
+		}
+		if len(m) > 0 {
+			yield(m, nil)
+		}
+	}
+}
+
+// FindMerged returns the segments of a merged file, and reports whether all were recorded.
+func (r *Recording) FindMerged(name m3u8.Name) (Merged, bool) {
+	var m Merged
+	for i, n := range name.Split() {
+		run, segment, ok := r.Find(n.Rendition, n.Epoch, n.Number)
+		if m = append(m, Located{&run, segment}); !ok || i > 0 && !m[i].Follows(&m[i-1]) {
+			return nil, false
+		}
+	}
+	return m, true
+}
+
+// Init returns a run's init segment.
+func (r *Recording) Init(run Run) ([]byte, error) {
+	f, err := r.Media(run)
+	if err != nil {
+		return nil, fmt.Errorf("read init segment of %s: %w", run.Name, err)
+	}
+	defer f.Close()
+	return readInto(f, 0, run.InitSize)
+}
+
+// OpenMerged returns the bytes of m, which may span runs. The caller must close the result.
+func (r *Recording) OpenMerged(m Merged) Media { return &mergedReader{rec: r, segments: m} }
+
+// mergedReader keeps the most recently read run open. It is not safe for concurrent use.
+type mergedReader struct {
+	rec      *Recording
+	segments Merged
+	run      string // that file belongs to; empty if none is open
+	file     Media
+}
+
+func (r *mergedReader) ReadAt(p []byte, at int64) (n int, err error) {
+	for _, s := range r.segments {
+		if at >= s.Size {
+			at -= s.Size
+			continue
+		}
+		if r.run != s.Run.Name {
+			_ = r.Close() // it was only read
+			if r.file, err = r.rec.Media(*s.Run); err != nil {
+				return n, err
+			}
+			r.run = s.Run.Name
+		}
+		k, err := r.file.ReadAt(p[n:][:min(int64(len(p)-n), s.Size-at)], s.Offset+at)
+		if n, at = n+k, 0; err != nil || n == len(p) {
+			return n, damage(err)
+		}
+	}
+	return n, io.EOF
+}
+
+func (r *mergedReader) Close() error {
+	if r.run == "" {
+		return nil
+	}
+	r.run = ""
+	return r.file.Close()
+}

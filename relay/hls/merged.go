@@ -1,0 +1,67 @@
+package hls
+
+import (
+	"context"
+	"slices"
+
+	"shoal/internal/live"
+	"shoal/internal/live/m3u8"
+	"shoal/internal/media"
+)
+
+// mergedFile answers with the concatenation of several segments.
+func mergedFile(t *target, w *live.Window) Answer {
+	g := live.Group{Epoch: t.name.Epoch, First: t.name.Number, Count: t.name.Part}
+	switch m := g.Merge(w.Kept()); {
+	case m == nil || m.Size == 0 || g.Count > live.MaxGroup:
+		return away(notHere, t)
+	case m.Absent():
+		return absent(t, m, w)
+	default:
+		return mediaAnswer(t, fieldsFor(m.Init, w.Rendition), partsBody(m.Parts))
+	}
+}
+
+// fetchMerged loads a merged file's segments from another node into the window, and answers from
+// there: a copy per viewer would take several megabytes each. It returns failed if that fails.
+func (s *Server) fetchMerged(ctx context.Context, f Fetcher, t *target, failed Answer) Answer {
+	for _, name := range t.name.Split() {
+		if _, err := f.Fetch(ctx, t.live, name); err != nil {
+			return failed
+		}
+	}
+	a, _, _ := s.resolve(t)
+	return a
+}
+
+// fetchFile is like Fetcher.Fetch, but also accepts the name of a merged file.
+func fetchFile(ctx context.Context, f Fetcher, id media.LiveID, name m3u8.Name) ([]byte, error) {
+	var all []byte
+	for _, n := range name.Split() {
+		data, err := f.Fetch(ctx, id, n)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, data...)
+	}
+	return all, nil
+}
+
+// appendMergedHashes appends the known hashes of a window's merged files to b, and the other merged
+// files to lacking.
+func appendMergedHashes(lacking []lack, b []byte, w *live.Window) ([]lack, []byte) {
+	for i, g := range slices.Backward(w.Groups) {
+		m := g.Merge(w.Kept())
+		if g.Count == 1 || m == nil || m.Size == 0 {
+			continue
+		}
+		// The last group is included if it could be finished: another node may list it already.
+		name := m3u8.SegmentName(w.Rendition, g.Epoch, g.First, g.Count)
+		if sum, ok := m.SHA256(); ok {
+			b = appendHash(b, name, &sum)
+		} else if i < len(w.Groups)-1 || w.Ended {
+			lacking = append(lacking, lack{m, name})
+		}
+	}
+	return lacking, b
+}

@@ -1,0 +1,63 @@
+package hls
+
+import (
+	"context"
+	"time"
+
+	"shoal/internal/live"
+	"shoal/internal/media"
+)
+
+const (
+	// startPollInterval is how often a request checks whether a published stream has media yet. There
+	// is nothing to wait on until this node has the stream.
+	startPollInterval = 50 * time.Millisecond
+
+	// firstSegmentTimeout bounds the wait for a classic playlist's first segment.
+	firstSegmentTimeout = HoldFor + live.MaxGroup*live.TargetDuration
+)
+
+// PublishedGate is a Gate that knows which streams the API advertises.
+type PublishedGate interface {
+	// Published reports whether the API gives out the stream's playlist URL.
+	Published(media.LiveID) bool
+}
+
+// awaitStart holds a request for an advertised playlist, for up to HoldFor, until the broadcast has
+// media. The API publishes a stream when its encoder connects, which can be seconds earlier.
+// It reports whether it waited.
+func (s *Server) awaitStart(ctx context.Context, t *target) bool {
+	if t.kind != masterKind && t.kind != classicKind && t.sheet != noPartsSheet || !s.starting(t) {
+		return false
+	}
+	defer s.held.Add(-1)
+	if s.held.Add(1) > int64(s.cfg.MaxHeld) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, HoldFor)
+	defer cancel()
+	defer context.AfterFunc(s.stopping, cancel)()
+	for ctx.Err() == nil && s.starting(t) {
+		select {
+		case <-time.After(startPollInterval):
+			s.follow(ctx, t.live)
+		case <-ctx.Done():
+		}
+	}
+	return true
+}
+
+// starting reports whether the stream is published, but the target's rendition has no media yet.
+func (s *Server) starting(t *target) bool {
+	if stream, ok := s.hub.Stream(t.live); ok {
+		// An ended window may be left over from the previous broadcast. Only new viewers wait then.
+		if w := AdmittedWindow(s.gate, stream, t.rendition); w != nil && !(w.Ended && t.kind == masterKind) {
+			return false
+		}
+		if init := stream.Info().Init; init != nil && init.Data[t.rendition] == nil {
+			return false
+		}
+	}
+	gate, ok := s.gate.(PublishedGate)
+	return ok && gate.Published(t.live)
+}

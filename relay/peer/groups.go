@@ -1,0 +1,71 @@
+package peer
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"math"
+
+	"shoal/internal/live"
+)
+
+// seed writes a snapshot. Its groups go first, in the body of a beat frame, because the first
+// release ignores that body but rejects unknown frames and longer snapshots.
+func (w *writer) seed(n *live.Snapshot) error {
+	if err := w.frame(beatFrame, func(b []byte) []byte { return appendGroups(b, n) }, nil); err != nil {
+		return err
+	}
+	return w.frame(seedFrame, func(b []byte) []byte { return appendSeed(b, n) }, nil)
+}
+
+// appendGroups appends a snapshot's groups, each with its hash in every rendition, if known.
+func appendGroups(b []byte, n *live.Snapshot) []byte {
+	b = binary.AppendUvarint(b, n.Position.Merged)
+	b = binary.AppendUvarint(b, uint64(len(n.Groups)))
+	for _, g := range n.Groups {
+		for _, v := range [...]uint64{g.Sequence, g.First, uint64(g.Count), uint64(g.Target), uint64(g.InitIndex)} {
+			b = binary.AppendUvarint(b, v)
+		}
+		b = appendFlag(appendEpoch(appendEpoch(b, g.Epoch), g.InitEpoch), g.Extensible)
+		for i := range n.Renditions {
+			var known []byte
+			if m := g.Merge(n.Renditions[i].Segments); m != nil && g.Count > 1 {
+				if sum, ok := m.SHA256(); ok {
+					known = sum[:]
+				}
+			}
+			b = appendBytes(b, known)
+		}
+	}
+	return b
+}
+
+// readGroups completes a snapshot from the output of appendGroups, which may be absent.
+func readGroups(n *live.Snapshot, b []byte) error {
+	if len(b) == 0 {
+		n.Ungrouped = true
+		return nil
+	}
+	r := &reader{b: b}
+	n.Position.Merged = r.number(math.MaxInt64)
+	var end uint64
+	for range r.count(mostSegments) {
+		g := live.Group{
+			Sequence: r.number(math.MaxInt64), First: r.number(math.MaxInt64), Count: uint32(r.number(live.MaxGroup)),
+			Target: r.duration(live.MaxGroup * longest), InitIndex: uint32(r.number(math.MaxUint32)),
+			Epoch: r.epoch(), InitEpoch: r.epoch(), Extensible: r.flag(),
+		}
+		if g.Count == 0 || g.First < end {
+			r.fail()
+			break
+		}
+		for i := range n.Renditions {
+			if sum := r.bytes(sha256.Size); len(sum) == sha256.Size {
+				if m := g.Merge(n.Renditions[i].Segments); m != nil {
+					m.Learn([sha256.Size]byte(sum))
+				}
+			}
+		}
+		n.Groups, end = append(n.Groups, g), g.End()
+	}
+	return r.end("segment groups")
+}

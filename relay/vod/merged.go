@@ -1,0 +1,91 @@
+package vod
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+	"time"
+
+	"shoal/internal/live/m3u8"
+	"shoal/internal/media"
+	"shoal/internal/storage/recording"
+)
+
+func spansRuns(m recording.Merged) bool { return m[0].Run.Name != m[len(m)-1].Run.Name }
+
+// locate returns the file and offset under which a replay lists a merged segment. A byte range cannot
+// span runs, so such a segment is a file of its own.
+func locate(uuid string, m recording.Merged) (file string, offset int64) {
+	run := m[0].Run
+	if spansRuns(m) {
+		return m3u8.SegmentName(run.Rendition, run.Epoch, m[0].Number, uint32(len(m))).String(), 0
+	}
+	return runFile(uuid, run), m[0].Offset
+}
+
+// files lists a replay's segments, merged from keyframe to keyframe. A run whose index cannot be read
+// is left out, so that the rest can be played.
+func (s *Server) files(a *address, recs []*recorded) ([]m3u8.File, error) {
+	var all []m3u8.File
+	var previous recording.Located
+	var previousInit []byte
+	for _, rec := range recs {
+		for m, err := range rec.Merged(a.rendition) {
+			if err != nil {
+				s.log.Error("omitting unreadable recording file from playlist", "video", a.uuid, "session", rec.session, "error", err)
+				continue
+			}
+			first := &m[0]
+			continues := len(all) > 0 && first.Follows(&previous)
+			if !continues && undecodable(rec, first) {
+				continue
+			}
+			uri, offset := locate(a.uuid, m)
+			if len(all) == 0 || all[len(all)-1].URI != uri {
+				init, err := rec.Init(*first.Run)
+				if err != nil && rec.Far() {
+					return nil, errors.Join(notNow, err)
+				}
+				all = append(all, m3u8.File{
+					URI: uri, InitURI: runFile(a.uuid, first.Run), InitSize: first.Run.InitSize,
+					SameInit: err == nil && bytes.Equal(init, previousInit), Continues: continues,
+				})
+				previousInit = init
+			}
+			f := &all[len(all)-1]
+			f.Segments = append(f.Segments, m3u8.Span{
+				Offset: offset, Size: m.Size(), Duration: m.Duration(), Date: first.Date,
+				Discontinuity: !continues, Independent: first.Independent,
+			})
+			previous = m[len(m)-1]
+		}
+	}
+	return all, nil
+}
+
+// undecodable reports whether a segment after a hole in the recording should be skipped, because its
+// keyframe is missing and another one follows soon.
+func undecodable(rec *recorded, s *recording.Located) bool {
+	if s.Independent || s.Size == 0 {
+		return false
+	}
+	at := int(s.Number - s.Run.First)
+	following, _ := rec.Segments(*s.Run, at, at+m3u8.MaxMerged) // the caller reports a damaged index
+	return slices.ContainsFunc(following, func(g recording.Segment) bool { return g.Independent })
+}
+
+// longestSegment returns the duration of the longest merged segment in all renditions but one. They
+// must share their target duration (rfc8216bis, section 6.2.4).
+func longestSegment(recs []*recorded, except media.RenditionID) (longest time.Duration) {
+	for _, rec := range recs {
+		for _, r := range rec.Renditions() {
+			if r == except {
+				continue
+			}
+			for m := range rec.Merged(r) {
+				longest = max(longest, m.Duration())
+			}
+		}
+	}
+	return longest
+}

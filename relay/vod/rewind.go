@@ -1,0 +1,132 @@
+package vod
+
+import (
+	"errors"
+	"io/fs"
+	"slices"
+	"time"
+
+	"shoal/internal/live"
+	"shoal/internal/live/m3u8"
+	"shoal/internal/media"
+)
+
+// batch is how many entries of an index are read at once: some five minutes.
+const batch = 128
+
+// look returns the rewind playlist of a window, which must have a merged segment. Groups that have
+// left memory are formed again from the recording and numbered backwards, which gives them the names
+// and numbers that they had in the classic playlist.
+func (s *Server) look(stream *live.Stream, w *live.Window, l Live) *m3u8.Past {
+	all := w.Merged()
+	oldest := all[0]
+	// The oldest group may start, and depend on a keyframe, well before the rewind window does.
+	reach := l.Back + 3*live.MaxGroup*live.TargetDuration
+	main := s.history(stream, media.Main, l.Session, oldest.Segment, reach)
+	own := main
+	if w.Rendition != media.Main {
+		own = s.history(stream, w.Rendition, l.Session, oldest.Segment, reach)
+	}
+	slices.Reverse(all)
+	for _, g := range slices.Backward(regroup(main)) {
+		m := g.Merge(own)
+		if m == nil || oldest.Sequence == 0 {
+			break
+		}
+		g.Sequence = oldest.Sequence - 1
+		oldest = live.MergedSegment{Group: g, Segment: m}
+		all = append(all, oldest)
+	}
+	n := 0
+	for left := l.Back; n < len(all) && left > 0; n++ {
+		left -= all[n].Duration
+	}
+	slices.Reverse(all[:n])
+	return &m3u8.Past{Rendition: w.Rendition, Segments: all[:n], Ended: w.Ended}
+}
+
+// regroup forms groups of the main rendition's segments. It skips leading segments that may belong
+// to an earlier keyframe.
+func regroup(segments []*media.Segment) []live.Group {
+	find := (&live.Window{Segments: segments}).Segment
+	var all []live.Group
+	for i, s := range segments {
+		switch n := len(all); {
+		case n > 0 && all[n-1].Accepts(s):
+			all[n-1].Count++
+		case n > 0 || s.Independent || i >= live.MaxGroup-1:
+			all = append(all, live.Group{
+				Epoch: s.Init.Epoch, First: s.Number, Count: 1, Extensible: live.IsExtensible(s, find),
+				InitEpoch: s.Init.Epoch, InitIndex: s.Init.Index,
+			})
+		}
+	}
+	return all
+}
+
+// history returns a rendition's segments before next, oldest first, from memory and the recording.
+// It stops at the first number that neither has, because a playlist cannot skip numbers.
+func (s *Server) history(stream *live.Stream, r media.RenditionID, session string, next *media.Segment, reach time.Duration) []*media.Segment {
+	b := back{left: reach, oldest: next}
+	w := stream.Window(r)
+	for w != nil && w.Segment(b.oldest.Number-1) != nil {
+		b.take(*w.Segment(b.oldest.Number - 1))
+	}
+	rec, err := s.open(session)
+	if err == nil {
+		err = b.read(rec, r)
+	}
+	// Whatever is wrong with the recording, the live itself goes on. One that is not there has just begun.
+	if uuid := string(stream.ID()); err != nil && !errors.Is(err, fs.ErrNotExist) && s.pasts.complain(uuid) {
+		s.log.Error("failed to read live stream recording; rewind is unavailable", "live", uuid, "session", session, "error", err)
+	}
+	slices.Reverse(b.found)
+	return b.found
+}
+
+// back goes from segment to segment, from the newest to the oldest.
+type back struct {
+	left   time.Duration // how far it goes yet
+	oldest *media.Segment
+	found  []*media.Segment
+}
+
+func (b *back) take(g media.Segment) {
+	g.DiscontinuitySequence = b.oldest.DiscontinuitySequence
+	if b.oldest.Discontinuity && g.DiscontinuitySequence > 0 {
+		g.DiscontinuitySequence--
+	}
+	b.found, b.oldest = append(b.found, &g), &g
+	b.left -= g.Duration
+}
+
+// read goes on in a recording.
+func (b *back) read(rec *recorded, r media.RenditionID) error {
+	for _, run := range slices.Backward(rec.Runs(r)) {
+		if run.First >= b.oldest.Number {
+			continue // of what memory has
+		}
+		wanted := b.oldest.Number - run.First
+		if b.left <= 0 || wanted > uint64(rec.Len(run)) {
+			return nil
+		}
+		data, err := rec.Init(run)
+		if err != nil {
+			return err
+		}
+		init := &media.Init{Epoch: run.Epoch, Index: run.Index, Data: map[media.RenditionID][]byte{r: data}}
+		for n := int(wanted); n > 0 && b.left > 0; n -= batch {
+			segments, err := rec.Segments(run, n-batch, n)
+			if err != nil {
+				return err
+			}
+			for _, g := range slices.Backward(segments) {
+				b.take(media.Segment{
+					Number: g.Number, Init: init, Date: g.Date, Duration: g.Duration, Size: int(g.Size),
+					Discontinuity: g.Discontinuity, Independent: g.Independent, Complete: true,
+				})
+			}
+		}
+	}
+	return nil
+}
