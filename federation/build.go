@@ -58,6 +58,7 @@ func (s *Service) buildOutbound() (err error) {
 	})
 	mirrored := mirrors.New(o.State, o.State, o.State.Now)
 	p.Copied = mirrored.Wanted
+	p.ListedSegments = o.ListedSegments
 	s.mirrors = mirrors.NewExchange(mirrors.Options{
 		At: s.at, Rules: s.rules, Mirrors: mirrored, Videos: o.Catalog, Actors: s.actors, Teller: s.discussion, Log: o.Log,
 	})

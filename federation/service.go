@@ -74,6 +74,8 @@ type Options struct {
 	EarliestTime func() time.Time
 	// Busy reports whether the node is serving live streams, in which case deliveries slow down.
 	Busy func() bool
+	// ListedSegments returns how many segments a running stream lists, and whether that is known.
+	ListedSegments func(ctx context.Context, video string) (int, bool)
 	// Viewers counts a stream's current viewers on all nodes and remote instances.
 	Viewers func(video string) int
 	// AddViews records views that a remote instance reported.

@@ -22,7 +22,7 @@ const (
 	soon = 50 * time.Millisecond
 )
 
-// errUnready says that somebody is making it.
+// errUnready says that somebody is making it, or that its stream is still starting.
 var errUnready = errors.New("activities are still being rendered")
 
 // press makes messages once for all who get the same ones. Safe for concurrent use.
@@ -45,6 +45,7 @@ type edition struct {
 type sheet struct {
 	ready    chan struct{}
 	at       time.Time
+	lifetime time.Duration // guarded by press.mu
 	messages []publish.Message
 	err      error
 }
@@ -76,14 +77,14 @@ func (p *press) print(ctx context.Context, n catalog.News, unknown bool) ([]publ
 	e := edition{n.Seq, unknown}
 	p.mu.Lock()
 	s := p.kept[e]
-	if s != nil && time.Since(s.at) < fresh {
+	if s != nil && time.Since(s.at) < s.lifetime {
 		p.mu.Unlock()
 		return s.read(ctx)
 	}
 	if len(p.kept) >= sheets {
 		clear(p.kept)
 	}
-	s = &sheet{ready: make(chan struct{}), at: time.Now()}
+	s = &sheet{ready: make(chan struct{}), at: time.Now(), lifetime: fresh}
 	p.kept[e] = s
 	p.mu.Unlock()
 
@@ -92,7 +93,12 @@ func (p *press) print(ctx context.Context, n catalog.News, unknown bool) ([]publ
 		cursor--
 	}
 	s.messages, s.err = p.teller.Tell(ctx, n, cursor)
-	if s.err != nil && ctx.Err() == nil {
+	if errors.Is(s.err, publish.ErrStarting) {
+		s.err = errUnready
+		p.mu.Lock()
+		s.lifetime = beat
+		p.mu.Unlock()
+	} else if s.err != nil && ctx.Err() == nil {
 		s.err = p.spoil(e, n, s.err)
 	}
 	close(s.ready)

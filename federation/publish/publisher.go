@@ -47,6 +47,9 @@ type Playlists interface {
 type Publisher struct {
 	// Copied says whether other instances may serve copies of videos, which players take only where they can check them. Nil for never.
 	Copied func(context.Context) (bool, error)
+	// ListedSegments returns how many segments a running stream lists, and whether that is known. If
+	// nil, streams are announced without waiting.
+	ListedSegments func(ctx context.Context, uuid string) (int, bool)
 
 	build activitypub.Builder
 	facts Facts

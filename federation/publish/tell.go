@@ -50,6 +50,9 @@ func (p *Publisher) Tell(ctx context.Context, n catalog.News, cursor int64) ([]M
 	if err != nil {
 		return nil, err
 	}
+	if p.starting(ctx, &v) {
+		return nil, ErrStarting
+	}
 	t := telling{p: p, ctx: ctx, video: &v}
 	replay, err := p.succeeds(ctx, &v)
 	if err != nil {
@@ -72,8 +75,7 @@ func (p *Publisher) Tell(ctx context.Context, n catalog.News, cursor int64) ([]M
 	return t.messages, t.err
 }
 
-// spreading is how long after a change all nodes have heard of it: whoever is told may ask any of them. A live that begins has its
-// first parts by then; players that know no parts are held until there is a segment (see relay/hls).
+// spreading is how long after a change all nodes have heard of it: whoever is told may ask any of them.
 const spreading = 500 * time.Millisecond
 
 // settled waits until others find what they are told of. Clocks may differ: the wait is never longer than spreading.

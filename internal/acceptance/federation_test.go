@@ -290,6 +290,9 @@ func TestFederation(t *testing.T) {
 	if u, err := url.Parse(at); err != nil || u.Host != a.host || !strings.HasSuffix(u.Path, "/classic.m3u8") {
 		t.Errorf("it is played from %s", at)
 	}
+	if n := a.classicSegments(v.UUID); n < 4 {
+		t.Errorf("the stream was announced with %d segments, want 4", n)
+	}
 	if text := string(b.fetches(soon(t), at)); !strings.Contains(text, "#EXT-X-STREAM-INF") {
 		t.Errorf("the playlist: %s", text)
 	}

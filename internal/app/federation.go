@@ -16,7 +16,8 @@ func (n *Node) setUpFederation(ctx context.Context) (err error) {
 		State: n.cluster, Catalog: n.catalog, Faces: n.faces, EarliestTime: n.agent.Now,
 		Busy:    func() bool { return len(n.hub.Streams()) > 0 },
 		Viewers: n.watching, AddViews: n.audience.Add, NewEdge: n.newEdge, EdgePrefix: edge.Prefix,
-		Log: n.log, Metrics: n.metrics,
+		ListedSegments: n.listedSegments,
+		Log:            n.log, Metrics: n.metrics,
 	}
 	if o.BaseURL == "" {
 		err = n.silent(ctx)

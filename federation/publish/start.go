@@ -1,0 +1,35 @@
+package publish
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"shoal/federation/links"
+	"shoal/internal/catalog"
+)
+
+const (
+	// startSegments is how many segments a stream lists before it is announced, as on PeerTube. Waiting
+	// viewers start at once, and stall repeatedly with fewer.
+	startSegments = 4
+	// startTimeout bounds the wait, which also delays later activities.
+	startTimeout = time.Minute
+	// startEstimate is the wait on a node that cannot see the stream, such as a witness.
+	startEstimate = 10 * time.Second
+)
+
+// ErrStarting is returned by Tell for a stream that has too few segments to be announced yet.
+var ErrStarting = errors.New("stream is starting")
+
+// starting reports whether the announcement of a broadcast must wait.
+func (p *Publisher) starting(ctx context.Context, v *catalog.Video) bool {
+	age := p.now().Sub(v.Published).Abs()
+	if p.ListedSegments == nil || !links.OnAir(v) || age >= startTimeout {
+		return false
+	}
+	if n, ok := p.ListedSegments(ctx, v.UUID); ok {
+		return n < startSegments
+	}
+	return age < startEstimate
+}

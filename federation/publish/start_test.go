@@ -1,0 +1,36 @@
+package publish
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"shoal/internal/catalog"
+)
+
+func TestAnnouncementWaitsForSegments(t *testing.T) {
+	t.Parallel()
+	s := newStand(t)
+	v := s.live(catalog.NewLive{})
+	s.begin(v)
+	for _, tt := range []struct {
+		age    time.Duration
+		listed int
+		known  bool
+		want   error
+	}{
+		{30 * time.Second, 3, true, ErrStarting},
+		{8 * time.Second, 4, true, nil},
+		{startTimeout + time.Second, 1, true, nil},
+		{5 * time.Second, 0, false, ErrStarting},
+		{startEstimate + time.Second, 0, false, nil},
+	} {
+		s.clock = func() time.Time { return s.state.Now().Add(tt.age) }
+		s.ListedSegments = func(context.Context, string) (int, bool) { return tt.listed, tt.known }
+		messages, err := s.Tell(t.Context(), catalog.News{Seq: 2, Video: v.UUID, Since: 1}, 1)
+		if !errors.Is(err, tt.want) || (len(messages) > 0) != (tt.want == nil) {
+			t.Errorf("%+v: got %d messages, %v", tt, len(messages), err)
+		}
+	}
+}
