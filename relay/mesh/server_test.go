@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"runtime"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -188,9 +190,50 @@ func TestOneDescriptionPerAssignedLink(t *testing.T) {
 func TestConnectionsLeaveNothingBehind(t *testing.T) {
 	f := newFixture(t, 0)
 	defer goleak.VerifyNone(t, goleak.IgnoreCurrent())
-	for range testenv.Scale(100, 10_000) {
-		_ = f.join().Close()
+	// Keeping the swarm alive shows what it retains of peers that have left.
+	swarm, err := f.acquire(swarmKey{f.stream, media.Main, Everybody})
+	if err != nil {
+		t.Fatal(err)
 	}
+	release := sync.OnceFunc(func() { f.release(swarm) })
+	defer release()
+	heapAfter := func(connections int) int64 {
+		for range connections / 50 {
+			var open []*websocket.Conn
+			for range 50 {
+				conn, status := f.dial("s/main")
+				if conn == nil {
+					t.Fatalf("join: status %d", status)
+				}
+				f.read(conn)
+				_ = conn.WriteJSON(wire.Request{Report: &wire.Report{Slots: 3}})
+				open = append(open, conn)
+			}
+			for _, conn := range open {
+				_ = conn.Close()
+			}
+		}
+		for peers := 0; peers != 1; time.Sleep(time.Millisecond) {
+			f.mu.Lock()
+			peers = f.peers
+			f.mu.Unlock()
+		}
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.GC() // empties the pools
+		runtime.ReadMemStats(&stats)
+		return int64(stats.HeapAlloc)
+	}
+	before, after := heapAfter(50), heapAfter(testenv.Scale(100, 10_000))
+	const tolerance = 500_000
+	for deadline := time.Now().Add(30 * time.Second); after-before > tolerance && time.Now().Before(deadline); {
+		after = heapAfter(0)
+	}
+	t.Logf("heap: %d kB before, %d kB after", before/1000, after/1000)
+	if after-before > tolerance {
+		t.Error("the heap did not return to its baseline")
+	}
+	release()
 	f.running.Wait()
 	if f.peers != 0 || len(f.swarms) != 0 {
 		t.Errorf("%d peers and %d swarms remain", f.peers, len(f.swarms))

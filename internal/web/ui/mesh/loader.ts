@@ -1,4 +1,5 @@
 // Loaders for hls.js that answer from the mesh where they can, and over HTTP otherwise.
+import { concatBytes } from "@noble/hashes/utils.js";
 import type {
   FragmentLoaderContext,
   HlsConfig,
@@ -9,22 +10,24 @@ import type {
   LoaderStats,
   PlaylistLoaderContext,
 } from "hls.js";
+import type { Peers } from "../player/hls.ts";
+import { fileName } from "./playlist.ts";
 import { playoutDelay } from "./scheduler.ts";
 import { Session } from "./session.ts";
 import type { Traffic } from "./sharing.ts";
 
 /** A part that is this close to the playhead is fetched from the node. In s. */
 const urgent = 0.4;
-/** The longest wait for a part. In ms. */
+/** The longest wait for peers. In ms. */
 const partTimeout = 3000;
 /** Between two attempts to join; up to twice as long at random. In ms. */
 const rejoinDelay = 5000;
-/** A player that loads only whole segments for this long has left the live edge. In ms. */
-const edgeTimeout = 10_000;
+/** A player that ignores this many parts in a row is paused or has left the live edge. */
+const maxUnread = 30;
 
 type Answer = { data: string | ArrayBuffer } | "wait" | "http";
 
-export class Mesh {
+export class Mesh implements Peers {
   /** The distance to keep from the live edge, in s: the playout delay and one part. */
   readonly holdBack = playoutDelay / 1000 + 0.2;
   readonly config: Partial<HlsConfig>;
@@ -32,71 +35,84 @@ export class Mesh {
   private session: Session | undefined;
   private rendition = "";
   private joinAt = 0;
-  private lastPartAt = performance.now();
+  private atEdge = true;
 
   constructor(
     private readonly path: string,
     private readonly video: HTMLVideoElement,
-    readonly traffic: Traffic,
+    private readonly traffic: Traffic,
   ) {
     this.config = {
       liveSyncDuration: this.holdBack,
       pLoader: loaderClass<PlaylistLoaderContext>(this.waiting, (context) => this.playlist(context)),
-      fLoader: loaderClass<FragmentLoaderContext>(this.waiting, (context, waited) => this.part(context, waited)),
+      fLoader: loaderClass<FragmentLoaderContext>(this.waiting, (context, waited) => this.media(context, waited)),
     };
   }
 
+  loaded(bytes: number): void {
+    this.traffic.loaded += bytes;
+  }
+
+  suspend(): void {
+    this.close();
+  }
+
   /** Leaves the swarm until the next playlist request. */
-  leave(): void {
+  close(): void {
     this.session?.close();
     this.joinAt = 0;
   }
 
   private join(playlistUrl: string): Session | undefined {
     const rendition = fileName(playlistUrl).replace(/\.m3u8$/, "");
-    if (rendition !== this.rendition) this.leave();
-    if ((!this.session || this.session.closed) && performance.now() >= this.joinAt) {
+    if (rendition !== this.rendition) this.close();
+    if (this.session && !this.session.closed && this.session.unread > maxUnread) {
+      this.session.close(); // staying would download media that nobody plays
+      this.atEdge = false;
+    }
+    if (this.atEdge && (!this.session || this.session.closed) && performance.now() >= this.joinAt) {
       this.rendition = rendition;
       this.joinAt = performance.now() + rejoinDelay * (1 + Math.random());
       const url = `${location.origin.replace("http", "ws")}${this.path}/${rendition}`;
-      this.session = new Session(url, playlistUrl, this.traffic, () => {
+      this.session = new Session(url, this.traffic, () => {
         for (const poll of this.waiting) queueMicrotask(poll);
       });
     }
-    if (this.session) this.session.base = playlistUrl;
+    if (this.session) this.session.parts.base = playlistUrl;
     return this.session;
   }
 
   private playlist({ type, url, deliveryDirectives }: PlaylistLoaderContext): Answer {
     const session = type === "level" ? this.join(url) : undefined;
-    if (!session || session.closed || !session.playlist.fresh(performance.now())) return "http";
+    if (!session || session.closed || !session.playlist.fresh(session.now())) return "http";
     return session.playlist.has(deliveryDirectives?.msn, deliveryDirectives?.part)
       ? { data: session.playlist.text }
       : "wait";
   }
 
-  private part({ url, frag, part }: FragmentLoaderContext, waited: number): Answer {
+  private media({ url, frag, part }: FragmentLoaderContext, waited: number): Answer {
     const { session } = this;
-    const now = performance.now();
-    if (part) this.lastPartAt = now;
-    else if (frag.sn !== "initSegment" && now - this.lastPartAt > edgeTimeout) {
-      session?.close(); // staying would download everything twice
-      this.joinAt = now + rejoinDelay;
+    if (part) this.atEdge = true;
+    if (!session || session.closed) return "http";
+    // hls.js switches to whole segments when it falls behind. A segment is the sum of its parts.
+    const names = part ? [fileName(url)] : (session.playlist.segments.get(fileName(url)) ?? []);
+    // A silent node is left to hls.js, which can fail over.
+    const known = names.some((name) => session.parts.has(name));
+    if (!known && !(part && session.playlist.fresh(session.now()))) return "http";
+    session.unread = 0;
+    const entries = names.map((name) => session.parts.entry(name));
+    const missing = entries.filter((entry) => !entry.data);
+    if (missing.some((entry) => entry.download === "ended")) return "http";
+    const late = waited > partTimeout || (part ?? frag).start - this.video.currentTime < urgent;
+    for (const entry of missing) {
+      if (!late && entry.expected) continue;
+      void session.parts.download(entry);
+      if (entry.seq !== undefined) session.scheduler.hurry(entry.seq); // stops asking peers
     }
-    const entry = session?.parts.get(fileName(url));
-    if (!session || !entry || !part) return "http";
-    if (entry.data) {
-      if (entry.fromPeer) this.traffic.fromPeers += entry.data.length;
-      return { data: entry.data.slice().buffer }; // hls.js may modify it
-    }
-    if (entry.fetched || session.closed || waited > partTimeout) return "http";
-    if (part.start - this.video.currentTime < urgent) session.scheduler.hurry(entry.seq);
-    return "wait";
+    if (missing.length > 0) return "wait";
+    for (const { data, fromPeer } of entries) if (data && fromPeer) this.traffic.fromPeers += data.length;
+    return { data: concatBytes(...entries.flatMap(({ data }) => data ?? [])).buffer as ArrayBuffer };
   }
-}
-
-function fileName(url: string): string {
-  return new URL(url).pathname.replace(/.*\//, "");
 }
 
 /** Builds a loader that calls answer again whenever the functions in waiting are called. */

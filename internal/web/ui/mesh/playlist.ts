@@ -4,18 +4,38 @@ import { applyPatch, type Patch } from "./wire.ts";
 /** After this silence, the player asks over HTTP, where it can fail over to another node. In ms. */
 const maxAge = 1500;
 
+const keptSegments = 20;
+
+export function fileName(url: string): string {
+  return new URL(url).pathname.replace(/.*\//, "");
+}
+
 export class Playlist {
-  text = "";
+  /** The names of the parts of recent segments, which the playlist itself lists for only 6 s. */
+  readonly segments = new Map<string, string[]>();
   private lines: string[] = [];
   private updated = -Infinity;
   private last = { segment: -1, part: -1 };
 
+  get text(): string {
+    return `${this.lines.join("\n")}\n`;
+  }
+
   update(now: number, patch: Patch): void {
     this.lines = applyPatch(this.lines, patch);
-    this.text = `${this.lines.join("\n")}\n`;
     this.updated = now;
-    const name = /-(\d+)\.(\d+)\.mp4"/.exec(this.text.slice(this.text.lastIndexOf("#EXT-X-PART:")));
-    if (name) this.last = { segment: Number(name[1]), part: Number(name[2]) };
+    let parts: string[] = [];
+    for (const line of this.lines) {
+      const [, name, segment, part] = /^#EXT-X-PART:.*URI="(.*-(\d+)\.(\d+)\.mp4)"/.exec(line) ?? [];
+      if (name) {
+        parts.push(name);
+        this.last = { segment: Number(segment), part: Number(part) };
+      } else if (parts.length > 0 && !line.startsWith("#")) {
+        this.segments.set(line, parts);
+        parts = [];
+      }
+    }
+    for (const name of [...this.segments.keys()].slice(0, -keptSegments)) this.segments.delete(name);
   }
 
   fresh(now: number): boolean {

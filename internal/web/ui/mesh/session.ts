@@ -3,26 +3,21 @@ import { Channel } from "./channel.ts";
 import { Playlist } from "./playlist.ts";
 import { type Host, Scheduler, tickInterval } from "./scheduler.ts";
 import { mayUpload, type Traffic } from "./sharing.ts";
+import { type Entry, PartStore } from "./store.ts";
 import { type Bytes, type Part, type Request, subprotocol, type Update, type Welcome } from "./wire.ts";
 
-/** Parts kept for the player, which may be a few seconds behind. */
-const keptParts = 50;
-const fetchTimeout = 2500; // ms
-
-export interface Entry {
-  seq: number;
-  data?: Bytes;
-  fromPeer?: boolean;
-  /** The download from the node has ended. Without data, it has failed. */
-  fetched?: boolean;
-}
+/** A longer time between two events means that the page was not running. In ms. */
+const maxClockStep = 300;
 
 export class Session implements Host {
   readonly playlist = new Playlist();
-  /** By name. */
-  readonly parts = new Map<string, Entry>();
+  readonly parts = new PartStore((entry) => this.downloaded(entry));
   readonly scheduler = new Scheduler(this);
   closed = false;
+  /** Parts announced since the player last asked for one. */
+  unread = 0;
+  private clock = 0;
+  private clockReadAt = performance.now();
   private readonly channels = new Map<number, Channel>();
   private readonly socket: WebSocket;
   private readonly timer = setInterval(() => this.tick(), tickInterval);
@@ -30,8 +25,6 @@ export class Session implements Host {
 
   constructor(
     url: string,
-    /** The URL that part names are relative to. Content steering may change it. */
-    public base: string,
     private readonly traffic: Traffic,
     private readonly changed: () => void,
   ) {
@@ -40,12 +33,23 @@ export class Session implements Host {
     this.socket.onclose = () => this.close();
   }
 
+  /**
+   * Returns the time for which the page has been running, in ms. On the wall clock, an overloaded
+   * page would time out peers whose messages are already waiting in its queue.
+   */
+  now(): number {
+    const wall = performance.now();
+    this.clock += Math.min(wall - this.clockReadAt, maxClockStep);
+    this.clockReadAt = wall;
+    return this.clock;
+  }
+
   close(): void {
     if (this.closed) return;
     this.closed = true;
     clearInterval(this.timer);
     this.socket.close();
-    this.scheduler.setRoute(performance.now(), []);
+    this.scheduler.setRoute(this.now(), []);
     this.traffic.peers = 0;
     this.changed();
   }
@@ -55,7 +59,7 @@ export class Session implements Host {
       const channel = new Channel(this.welcome.id > peer, this.welcome.stun, {
         described: (sdp) => this.request({ signal: { peer, sdp } }),
         opened: () => this.scheduler.opened(peer),
-        received: (message) => this.scheduler.receive(performance.now(), peer, message),
+        received: (message) => this.scheduler.receive(this.now(), peer, message),
         failed: () => this.scheduler.closed(peer),
       });
       this.channels.set(peer, channel);
@@ -75,47 +79,45 @@ export class Session implements Host {
   }
 
   fetch(part: Part): void {
-    void this.download(part)
-      .catch(() => undefined) // the player then loads the part itself, and handles the error
-      .then(() => this.record(part, { fetched: true }));
+    const entry = this.parts.entry(part.name);
+    entry.expected = false;
+    this.parts.prefetch(entry);
   }
 
   deliver(part: Part, data: Bytes, from: number): void {
-    this.record(part, { data, fromPeer: from !== 0 });
+    const entry = this.parts.entry(part.name);
+    entry.data = data;
+    entry.fromPeer = from !== 0 && !entry.download;
+    this.changed();
   }
 
   request(request: Request): void {
     if (this.socket.readyState === WebSocket.OPEN) this.socket.send(JSON.stringify(request));
   }
 
-  private async download(part: Part): Promise<void> {
-    const response = await fetch(new URL(part.name, this.base), { signal: AbortSignal.timeout(fetchTimeout) });
-    const data = new Uint8Array(await response.arrayBuffer());
-    this.scheduler.fetched(performance.now(), part.seq, data);
-  }
-
-  private record(part: Part, change: Partial<Entry>): void {
-    Object.assign(this.parts.get(part.name) ?? {}, change);
+  private downloaded({ seq, data }: Entry): void {
+    if (data && seq !== undefined) this.scheduler.fetched(this.now(), seq, data);
     this.changed();
   }
 
   private update({ welcome, route, parts = [], playlist, signal }: Update): void {
-    const now = performance.now();
+    const now = this.now();
     if (welcome) this.welcome = welcome;
     if (route) this.scheduler.setRoute(now, route);
     if (signal) this.channels.get(signal.peer)?.accept(signal.sdp);
     for (const part of parts) {
-      this.parts.set(part.name, { seq: part.seq });
+      const entry = Object.assign(this.parts.entry(part.name), { seq: part.seq, expected: true });
       this.scheduler.announce(now, part);
+      this.downloaded(entry); // the player may have been first
+      this.unread++;
     }
-    for (const name of [...this.parts.keys()].slice(0, -keptParts)) this.parts.delete(name);
     if (playlist) this.playlist.update(now, playlist);
     this.tick(); // timers are throttled in background tabs, but messages are not
   }
 
   private tick(): void {
     this.scheduler.allowUpload(mayUpload());
-    if (this.welcome.id) this.scheduler.tick(performance.now());
+    if (this.welcome.id) this.scheduler.tick(this.now());
     this.traffic.peers = this.scheduler.openLinks;
     this.changed();
   }

@@ -1,6 +1,5 @@
 // HlsSource plays through hls.js: every browser with MediaSource or ManagedMediaSource.
 import Hls, { ErrorTypes, Events, type HlsConfig, type LoadPolicy, type TrackSet } from "hls.js/light";
-import type { Mesh } from "../mesh/loader.ts";
 import type { Trouble } from "./recovery.ts";
 import type { Mode, Position, Source, SourceListener } from "./source.ts";
 import { needsNewPlayer, parseCodecs, type Tracks } from "./tracks.ts";
@@ -56,6 +55,18 @@ function configOf(mode: Mode): Partial<HlsConfig> {
   return { ...stored, liveSyncDuration: Math.max(1, mode.start), liveMaxLatencyDuration: Infinity };
 }
 
+/** Loads media from other viewers. */
+export interface Peers {
+  readonly config: Partial<HlsConfig>;
+  /** The least distance to keep from the live edge, in s. */
+  readonly holdBack?: number;
+  attach?(hls: Hls): void;
+  /** Receives the size of everything that hls.js has loaded. */
+  loaded?(bytes: number): void;
+  suspend?(): void;
+  close(): void;
+}
+
 export class HlsSource implements Source {
   private readonly hls: Hls;
   /** By the rendition that carries them. */
@@ -79,9 +90,10 @@ export class HlsSource implements Source {
     url: string,
     private readonly mode: Mode,
     private readonly listener: SourceListener,
-    private readonly mesh?: Mesh,
+    private readonly mesh?: Peers,
   ) {
     this.hls = new HlsSource.build(Object.assign({}, configOf(mode), withoutText, mesh?.config));
+    mesh?.attach?.(this.hls);
     this.hls.on(Events.ERROR, (_, e) => {
       // A token that has run out is no use a second time: the node is asked for new addresses.
       if (e.fatal) this.listener.trouble(e.response?.code === 403 ? "other" : kindOf(e.type), e.details);
@@ -90,7 +102,7 @@ export class HlsSource implements Source {
       if (this.hls.pathways.length > 1) Object.assign(this.hls.config, severalNodes);
     });
     this.hls.on(Events.FRAG_LOADED, (_, { frag, part, payload }) => {
-      if (mesh) mesh.traffic.loaded += payload.byteLength;
+      mesh?.loaded?.(payload.byteLength);
       if (frag.sn !== "initSegment" && frag.type !== "audio") this.listener.loaded(payload.byteLength, part ? part.duration : frag.duration);
     });
     this.hls.on(Events.BUFFER_CODECS, (_, set) => this.compare(set as TrackSet));
@@ -99,7 +111,7 @@ export class HlsSource implements Source {
   }
 
   get way(): Source["way"] {
-    if (this.mesh) return "mesh";
+    if (this.mesh && this.mode.kind === "live") return "mesh";
     if (this.mode.kind === "dvr") return "dvr";
     if (this.mode.kind === "replay") return "vod";
     return this.hls.latestLevelDetails?.partTarget ? "lowLatency" : "classic";
@@ -126,7 +138,7 @@ export class HlsSource implements Source {
 
   suspend(): void {
     this.hls.stopLoad();
-    this.mesh?.leave();
+    this.mesh?.suspend?.();
   }
 
   resume(): void {
@@ -139,7 +151,7 @@ export class HlsSource implements Source {
 
   close(): void {
     this.hls.destroy();
-    this.mesh?.leave();
+    this.mesh?.close();
   }
 
   private compare(set: TrackSet): void {

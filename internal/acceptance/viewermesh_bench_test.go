@@ -1,0 +1,139 @@
+package acceptance
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"shoal/internal/live/encoder"
+	"shoal/internal/testkit/browser"
+	"shoal/internal/testkit/browser/paint"
+	testnet "shoal/internal/testkit/net"
+	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
+)
+
+// meshBitrate is that of meshClip's video and audio, without the container.
+const meshBitrate = 1_000_000
+
+// meshClip is 360p at 25 fps, padded to a constant bit rate.
+func meshClip(t *testing.T) *encoder.Clip {
+	if !testenv.Bench() && !testenv.Soak() {
+		t.Skip("runs in make bench and make soak; TestMeshTwoTabs is the short form")
+	}
+	return paint.Clip(t, 160*time.Second, rate, 2*rate, strings.Fields("-b:v 904k -maxrate 904k -bufsize 904k -nal-hrd cbr -aac_coder fast")...)
+}
+
+// measureMesh watches pages for half a minute. nodeBytes returns all that the node has sent them.
+func measureMesh(t *testing.T, pages []*browser.Page, sent *sendTimes, nodeBytes func() int64) {
+	// Media that a player skips does not count as played.
+	const secondsPlayed = `(({played}) => Array.from(played, (_, i) => played.end(i) - played.start(i)).reduce((a, b) => a + b, 0))(document.querySelector('video'))`
+	awaitProgress(pages[len(pages)-1], 10)
+	for _, p := range pages {
+		p.Do(`{
+			// Reading every frame of eight pages would saturate two cores, so sample one a second.
+			const video = document.querySelector('video'), request = video.requestVideoFrameCallback.bind(video);
+			video.requestVideoFrameCallback = callback => setTimeout(request, 1000, callback);
+		}`)
+		paint.Watch(p)
+	}
+	totals := func() (seconds float64, bytes int64) {
+		for _, p := range pages {
+			seconds += browser.Eval[float64](p, secondsPlayed)
+		}
+		return seconds, nodeBytes()
+	}
+	playedBefore, bytesBefore := totals()
+	time.Sleep(30 * time.Second)
+	played, bytes := totals()
+	played, bytes = played-playedBefore, bytes-bytesBefore
+	var delays []time.Duration
+	stalls := 0
+	for _, p := range pages {
+		seen := paint.Read(p)
+		delays, stalls = append(delays, sent.delays(seen)...), stalls+seen.Stalls
+	}
+	slices.Sort(delays)
+	testenv.Within(t, "painting a frame (95th percentile)", paint.Percentile(delays, 95), 3*time.Second)
+	offload := 100 * (1 - float64(bytes)*8/(played*meshBitrate))
+	t.Logf("offload %.1f%%: %.1f MB sent, %.0f s played, %d frames sampled, %d stalls", offload, float64(bytes)/1e6, played, len(delays), stalls)
+	if len(delays) == 0 || offload <= 0 || testenv.Bench() && offload < 75 {
+		t.Error("want painted frames and an offload of at least 75%")
+	}
+}
+
+// TestMeshBrowsers measures eight watch pages over loopback.
+func TestMeshBrowsers(t *testing.T) {
+	m := newMeshSite(t, meshClip(t))
+	var pages []*browser.Page
+	for range 8 {
+		pages = append(pages, m.watch(smallWindow))
+	}
+	measureMesh(t, pages, m.sent, m.nodeBytes.Load)
+}
+
+// TestMeshBrowsersBehindNAT measures eight browsers, each in a network namespace behind its own
+// NAT, with a 40 ms round trip, 1% loss and a limited uplink. Then one of them loses UDP.
+func TestMeshBrowsersBehindNAT(t *testing.T) {
+	clip, network := meshClip(t), testnet.New(t, testenv.Seed(t, 1))
+	server, hosts := network.Host(t, "node"), make([]*testnet.Host, 8)
+	for i := range hosts {
+		hosts[i] = network.NAT(t, fmt.Sprint("viewer", i))
+		network.LimitUplink(hosts[i], []int64{10e6, 5e6, 2e6, 1e6}[i%4])
+	}
+	network.All(testnet.Rule{Delay: 20 * time.Millisecond, Loss: 0.01})
+	n, sent := shareFrom(t, server, clip)
+	var pages []*browser.Page
+	for _, h := range hosts {
+		p := browser.StartIn(t, h.Namespace(), "no-proxy-server").Open(t, smallWindow)
+		// The routers have private addresses, so sharing is off until the viewer turns it on.
+		p.Goto(n.URL("/api/v1/shoal/node"))
+		p.Do(`localStorage.setItem('shoal.sharing', 'on')`)
+		pages = append(pages, p)
+	}
+	for _, p := range pages {
+		p.Goto(n.URL("/w/stage"))
+		awaitSharing(p, true)
+	}
+	measureMesh(t, pages, sent, func() (total int64) {
+		for _, h := range hosts {
+			total += network.Traffic(server, h).Bytes
+		}
+		return total
+	})
+
+	p := pages[0]
+	stalls := paint.Read(p).Stalls
+	network.BlockUDP(hosts[0])
+	awaitProgress(p, 6)
+	t.Logf("%d stalls after losing UDP", paint.Read(p).Stalls-stalls)
+	p.Reload()
+	awaitSharing(p, true)
+	p.Click(".control.stats")
+	awaitProgress(p, 4)
+	p.Wait(patience, statistic("Connected peers")+" === 0 && "+statistic("Received from peers")+" === 0")
+}
+
+// shareFrom runs a node and its encoder on a host, with sharing and STUN on.
+func shareFrom(t *testing.T, h *testnet.Host, clip *encoder.Clip) (n *node.Node, sent *sendTimes) {
+	at := h.Addr.String() + ":0"
+	o := node.Options{Lives: []string{"stage"}, HTTP: h.HTTP(), Args: []string{"--http", at, "--webrtc", at}}
+	if err := h.Do(func() { n = node.Start(t, o) }); err != nil || n == nil {
+		t.Fatalf("start the node: %v", err)
+	}
+	enter(t, n).viewersShare()
+	sent = &sendTimes{at: map[int]time.Time{}}
+	publisher := encoder.Publisher{URL: n.Publish("stage"), Source: clip.Loop(), Sent: sent.note}
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	running.Go(func() {
+		var published error
+		if err := h.Do(func() { published = publisher.Run(t.Context()) }); err != nil || published != nil {
+			t.Errorf("publish: %v, %v", err, published)
+		}
+	})
+	return n, sent
+}

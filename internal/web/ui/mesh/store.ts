@@ -1,0 +1,73 @@
+// The recent parts of a stream. The player and the scheduler both download through it, so that the
+// node sends each part once however far the two drift apart.
+import type { Bytes } from "./wire.ts";
+
+/** About 20 s: an overloaded player falls several segments behind before it skips ahead. */
+const keptParts = 100;
+/** In ms. After that, the player loads the part itself and can fail over to another node. */
+const responseTimeout = 2500;
+const bodyTimeout = 8000;
+/** With more downloads than this under way, the device or its connection is not keeping up. */
+const maxPrefetches = 4;
+
+export interface Entry {
+  readonly name: string;
+  /** Set once the node has announced the part. */
+  seq?: number;
+  /** A peer may still deliver it. */
+  expected?: boolean;
+  download?: "started" | "ended";
+  data?: Bytes;
+  fromPeer?: boolean;
+}
+
+export class PartStore {
+  /** The URL that names are relative to. Content steering may change it. */
+  base = "";
+  private readonly entries = new Map<string, Entry>();
+  private downloads = 0;
+
+  /** @param downloaded is called when a download ends. If it failed, the entry has no data. */
+  constructor(private readonly downloaded: (entry: Entry) => void) {}
+
+  has(name: string): boolean {
+    return this.entries.has(name);
+  }
+
+  entry(name: string): Entry {
+    const entry = this.entries.get(name) ?? { name };
+    this.entries.set(name, entry);
+    const [oldest = ""] = this.entries.keys();
+    if (this.entries.size > keptParts) this.entries.delete(oldest);
+    return entry;
+  }
+
+  /** Downloads a part before the player asks for it, unless the player is likely to skip it. */
+  prefetch(entry: Entry): void {
+    if (this.downloads < maxPrefetches) void this.download(entry);
+  }
+
+  async download(entry: Entry): Promise<void> {
+    if (entry.data || entry.download) return;
+    entry.download = "started";
+    this.downloads++;
+    const data = await get(new URL(entry.name, this.base)).catch(() => undefined);
+    this.downloads--;
+    entry.download = "ended";
+    entry.data ??= data;
+    this.downloaded(entry);
+  }
+}
+
+async function get(url: URL): Promise<Bytes | undefined> {
+  const request = new AbortController();
+  let timer = setTimeout(() => request.abort(), responseTimeout);
+  try {
+    const response = await fetch(url, { signal: request.signal });
+    clearTimeout(timer);
+    timer = setTimeout(() => request.abort(), bodyTimeout);
+    return response.ok ? new Uint8Array(await response.arrayBuffer()) : undefined;
+  } finally {
+    clearTimeout(timer);
+  }
+}
