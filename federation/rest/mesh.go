@@ -3,6 +3,7 @@ package rest
 import (
 	"net/http"
 
+	"shoal/federation/links"
 	"shoal/federation/rest/shape"
 	"shoal/internal/media"
 )
@@ -11,6 +12,8 @@ import (
 type Mesh interface {
 	// Offer returns the path of a stream's mesh, or "" if the viewer cannot join it.
 	Offer(r *http.Request, id media.LiveID) (path string, preferred bool)
+	// STUN returns the URI of the node's STUN server for a viewer, or "".
+	STUN(r *http.Request) string
 }
 
 func (c *call) meshOffer() *shape.Mesh {
@@ -22,4 +25,20 @@ func (c *call) meshOffer() *shape.Mesh {
 		return nil
 	}
 	return &shape.Mesh{URL: path, Preferred: preferred}
+}
+
+// swarmOffer lets a viewer share a replay on the same conditions as a live stream.
+func (c *call) swarmOffer() *shape.Swarm {
+	v := &c.video
+	if c.api.Mesh == nil || v.IsLive || v.Remote != nil || links.Playlist(v) == "" {
+		return nil
+	}
+	path, preferred := c.api.Mesh.Offer(c.r, media.LiveID(v.UUID))
+	if path == "" {
+		return nil
+	}
+	return &shape.Swarm{
+		ID: c.absolute(links.Playlist(v)), TrackerURL: links.Tracker, HashesURL: links.Hashes(v),
+		STUN: c.api.Mesh.STUN(c.r), Preferred: preferred,
+	}
 }

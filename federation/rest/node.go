@@ -118,7 +118,7 @@ func (a *API) addLive(c *call, all *shape.Lives, id string, status *broadcast.St
 func (a *API) getShown(c *call, _ *none, _ *none) (shape.Live, error) {
 	c.look()
 	l, err := c.show(&c.video)
-	l.Mesh = c.meshOffer()
+	l.Mesh, l.Swarm = c.meshOffer(), c.swarmOffer()
 	if err == nil && !c.video.IsLive && c.video.Remote == nil {
 		_, noUpload := a.catalog.Upload(c.ctx(), c.video.UUID)
 		l.Uploaded = noUpload == nil

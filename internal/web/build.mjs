@@ -27,6 +27,8 @@ const pages = [
 const texts = {
   "@noble/hashes": ["node_modules/@noble/hashes/LICENSE"],
   "hls.js": ["node_modules/hls.js/LICENSE", "licences/in-hls.js.txt", "licences/apache-2.0.txt"],
+  "p2p-media-loader-core": ["node_modules/p2p-media-loader-core/LICENSE", "licences/in-p2p-media-loader.txt"],
+  "p2p-media-loader-hlsjs": ["node_modules/p2p-media-loader-hlsjs/LICENSE"],
   "qrcode-generator": ["licences/qrcode-generator.txt"],
 };
 
@@ -39,6 +41,9 @@ async function bundle() {
     chunkNames: "shared-[hash]",
     loader: { ".svg": "copy" },
     bundle: true,
+    // p2p-media-loader's browser build includes bittorrent-tracker. package.json therefore replaces
+    // that package, which would compile native code when installed.
+    conditions: ["module", "p2pml:core-as-bundle"],
     splitting: true,
     format: "esm",
     minify: true,

@@ -28,6 +28,9 @@ func (s *Server) Offer(r *http.Request, id media.LiveID) (path string, preferred
 	return Prefix + string(id), !at.lan || s.opts.Busy()
 }
 
+// STUN returns the URI of the node's STUN server for a viewer, or "".
+func (s *Server) STUN(r *http.Request) string { return s.opts.STUN(r) }
+
 // public reports whether a stream needs no token. Other streams are never shared: the node could
 // not stop a peer from forwarding to a viewer whose access was revoked.
 func (s *Server) public(id media.LiveID) bool { return s.opts.Source.Gate.Admit(id, "") == relay.Open }

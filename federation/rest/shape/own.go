@@ -66,7 +66,8 @@ type Live struct {
 	FileURL       string `json:"fileUrl,omitempty" doc:"File URL of a remote video that has no HLS playlist."`
 	DownloadURL   string `json:"downloadUrl"`
 
-	Mesh *Mesh `json:"mesh,omitempty" doc:"Set if the caller may share this stream with other viewers. Not set in lists."`
+	Mesh  *Mesh  `json:"mesh,omitempty" doc:"Set if the caller may share this stream with other viewers. Not set in lists."`
+	Swarm *Swarm `json:"swarm,omitempty" doc:"Set if the caller may share this replay or upload with other viewers. Not set in lists."`
 
 	Width      int     `json:"width" doc:"Pixels; 0 if unknown or audio-only."`
 	Height     int     `json:"height"`
@@ -80,6 +81,15 @@ type Live struct {
 type Mesh struct {
 	URL       string `json:"url" doc:"Path of the mesh WebSocket. Append a slash and the rendition."`
 	Preferred bool   `json:"preferred" doc:"Whether to join unless the viewer has chosen otherwise."`
+}
+
+// Swarm describes how to share a replay through p2p-media-loader.
+type Swarm struct {
+	ID         string `json:"id" doc:"The loader's swarmId. As in PeerTube, it is the public URL of the playlist."`
+	TrackerURL string `json:"trackerUrl" doc:"Path of the tracker's WebSocket."`
+	HashesURL  string `json:"hashesUrl" doc:"Path of the segments' SHA-256 hashes."`
+	STUN       string `json:"stun,omitempty" doc:"URI of the node's STUN server."`
+	Preferred  bool   `json:"preferred" doc:"Whether to join unless the viewer has chosen otherwise."`
 }
 
 // ChannelRef is how a channel, or an account, is known.

@@ -38,6 +38,8 @@ export interface Live {
   dvrUrl?: string;
   /** Set if this viewer may share the stream. preferred applies until the viewer chooses. */
   mesh?: { url: string; preferred: boolean };
+  /** Like mesh, for a replay or an upload. */
+  swarm?: Swarm;
   /** How far back viewers of a live may go. */
   dvrSeconds?: number;
   channel?: Named;
@@ -63,6 +65,14 @@ export interface Live {
   host?: string;
   /** Its page there. */
   url?: string;
+}
+
+export interface Swarm {
+  id: string;
+  trackerUrl: string;
+  hashesUrl: string;
+  stun?: string;
+  preferred: boolean;
 }
 
 export interface NodeInfo {

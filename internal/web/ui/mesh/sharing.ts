@@ -14,6 +14,8 @@ export interface Traffic {
 
 export class Sharing {
   readonly traffic: Traffic = { peers: 0, loaded: 0, fromPeers: 0, uploaded: 0 };
+  /** A replay is being shared. */
+  inSwarm = false;
   private choice: string | null = null;
 
   constructor() {
@@ -25,11 +27,11 @@ export class Sharing {
   }
 
   available(live: Live | undefined): boolean {
-    return !!live?.mesh && "RTCPeerConnection" in globalThis;
+    return !!(live?.mesh ?? live?.swarm) && "RTCPeerConnection" in globalThis;
   }
 
   wanted(live: Live): boolean {
-    return this.available(live) && (this.choice ? this.choice === "on" : !!live.mesh?.preferred);
+    return this.available(live) && (this.choice ? this.choice === "on" : !!(live.mesh ?? live.swarm)?.preferred);
   }
 
   choose(on: boolean): void {

@@ -7,7 +7,8 @@ export function sharingSwitch(player: Player): HTMLElement {
   const text = el("span");
   say(text, "player.sharing");
   const button = el("button", { type: "button", class: "sharing", role: "switch" }, text);
-  const on = () => (player.way ? player.way === "mesh" : !!player.live && player.sharing.wanted(player.live));
+  const on = () =>
+    player.way ? player.way === "mesh" || player.sharing.inSwarm : !!player.live && player.sharing.wanted(player.live);
   const show = () => {
     button.hidden = !player.sharing.available(player.live) || player.way === "native" || player.recorded;
     button.title = t("player.sharing.hint");

@@ -1,6 +1,7 @@
 // The ways to play a video, best first. The player uses the first one that supports a request, and
 // moves to the next if it fails. Each transport's code is a separate download.
 import type { Live } from "../api/lives.ts";
+import { sharedReplay } from "../mesh/transport.ts";
 import { NativeSource } from "./native.ts";
 import type { Player } from "./player.ts";
 import type { Mode, Source, SourceListener } from "./source.ts";
@@ -25,6 +26,7 @@ export interface Transport {
 const hasMediaSource = () => "MediaSource" in window || "ManagedMediaSource" in window;
 
 export const transports: Transport[] = [
+  sharedReplay,
   {
     name: "mesh",
     supports: ({ player, live, mode }) => mode.kind === "live" && player.sharing.wanted(live) && hasMediaSource(),

@@ -1,0 +1,16 @@
+// The player's transport for shared replays. It downloads p2p-media-loader only when selected.
+import type { Transport } from "../player/transports.ts";
+
+export const sharedReplay: Transport = {
+  name: "swarm",
+  supports: ({ player, live, mode }) =>
+    mode.kind === "replay" &&
+    player.sharing.wanted(live) &&
+    ("MediaSource" in window || "ManagedMediaSource" in window),
+  async load({ live: { swarm } }) {
+    const [{ HlsSource }, { ReplaySwarm }] = await Promise.all([import("../player/hls.ts"), import("./replay.ts")]);
+    if (!swarm || !HlsSource.supported) return undefined;
+    return ({ player, url, mode }, listener) =>
+      new HlsSource(player.video, url, mode, listener, new ReplaySwarm(swarm, player, listener));
+  },
+};
