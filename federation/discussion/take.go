@@ -277,7 +277,11 @@ func (d *Discussion) rate(ctx context.Context, bearer string, a *activitypub.Act
 	if err := d.pace.take(activitypub.HostOf(bearer), d.o.Now()); err != nil {
 		return err
 	}
-	_, err = d.RateBy(ctx, v.UUID, author(by), value, a.ID)
+	id, err := d.undoableID(ctx, a)
+	if err != nil {
+		return err
+	}
+	_, err = d.RateBy(ctx, v.UUID, author(by), value, id)
 	return err
 }
 

@@ -2,6 +2,7 @@ package remarks
 
 import (
 	"context"
+	"time"
 
 	"shoal/cluster/state"
 )
@@ -14,6 +15,17 @@ func (r *Remarks) Retract(ctx context.Context, by Author, what string) error {
 	}
 	_, err := propose[int64](ctx, r, retract{by.URL, by.host(), what})
 	return err
+}
+
+// RetractedAt returns when Retract was first called for an ID, or the Unix epoch if there is no
+// record of that.
+func (r *Remarks) RetractedAt(ctx context.Context, by Author, id string) (time.Time, error) {
+	var at int64
+	err := r.read(ctx, func(q state.Querier) (err error) {
+		at, err = value[int64](ctx, q, `SELECT coalesce(max(at), 0) FROM remark_undone WHERE what = ? AND who = ?`, id, by.URL)
+		return err
+	})
+	return time.UnixMilli(at), err
 }
 
 // retract remembers what was taken back.

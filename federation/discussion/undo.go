@@ -1,0 +1,41 @@
+package discussion
+
+import (
+	"context"
+	"encoding/json"
+	"strings"
+	"time"
+
+	"shoal/federation/activitypub"
+)
+
+// reorderWindow is how far PeerTube's concurrent deliveries are assumed to overtake each other.
+const reorderWindow = 2 * time.Second
+
+// undoableID returns the ID by which an Undo that arrived earlier cancels a rating, or "" if the
+// rating counts regardless.
+//
+// PeerTube uses one ID for all of a user's likes of a video, and one for the dislikes. If a rating
+// is lost, its Undo would cancel the next rating, whose Undo would cancel the next, and so on. An
+// Undo therefore cancels such a rating only if the two were plausibly reordered in transit.
+func (d *Discussion) undoableID(ctx context.Context, rating *activitypub.Activity) (string, error) {
+	reused := strings.HasPrefix(rating.ID, rating.Actor+"/likes/") ||
+		strings.HasPrefix(rating.ID, rating.Actor+"/dislikes/")
+	if !reused {
+		return rating.ID, nil
+	}
+	undone, err := d.RetractedAt(ctx, nameless(rating.Actor), rating.ID)
+	if err != nil || d.o.Now().Sub(undone) > reorderWindow || signedAt(rating).After(undone) {
+		return "", err
+	}
+	return rating.ID, nil
+}
+
+// signedAt returns the date of an activity's linked-data signature, or the zero time.
+func signedAt(a *activitypub.Activity) time.Time {
+	var body struct{ Signature struct{ Created time.Time } }
+	if json.Unmarshal(a.Text, &body) != nil {
+		return time.Time{}
+	}
+	return body.Signature.Created
+}
