@@ -40,8 +40,9 @@ type Verdict uint8
 
 // The verdicts.
 const (
-	Open      Verdict = iota // the video is public or unlisted, and caches may store it
-	Token                    // the query has a valid token (m3u8.TokenKey)
-	Forbidden                // the token is missing, invalid or expired
-	Unknown                  // the video does not exist
+	Open        Verdict = iota // the video is public or unlisted, and caches may store it
+	Token                      // the query has a valid token (m3u8.TokenKey)
+	Forbidden                  // the token is missing, invalid or expired
+	Unknown                    // the video does not exist
+	Unavailable                // the video could not be looked up; a retry may succeed
 )

@@ -16,8 +16,9 @@ const refreshInterval = time.Second
 
 // Errors that refuse or end a subscription.
 var (
-	ErrNotLive   = errors.New("stream is not live")
-	ErrForbidden = errors.New("stream is not public and the access token is missing or invalid")
+	ErrNotLive     = errors.New("stream is not live")
+	ErrForbidden   = errors.New("stream is not public and the access token is missing or invalid")
+	ErrUnavailable = errors.New("server temporarily unavailable: try again in a moment")
 )
 
 // Request identifies a viewer of a stream.
@@ -41,11 +42,13 @@ type Source struct {
 	OnViewer func(Request) (leave func())
 }
 
-// Authorize returns ErrNotLive or ErrForbidden unless the viewer may watch the stream now.
+// Authorize returns ErrNotLive, ErrForbidden or ErrUnavailable unless the viewer may watch the stream now.
 func (s *Source) Authorize(r Request) error {
 	switch s.Gate.Admit(r.Stream, r.Query) {
 	case Open, Token:
 		return nil
+	case Unavailable:
+		return ErrUnavailable
 	case Unknown:
 		return ErrNotLive
 	}

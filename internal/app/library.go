@@ -25,6 +25,7 @@ var _ hls.WindowGate = gate{}
 
 var verdicts = map[library.Access]hls.Verdict{
 	library.Unknown: hls.Unknown, library.Open: hls.Open, library.Admitted: hls.Token, library.Forbidden: hls.Forbidden,
+	library.Unavailable: hls.Unavailable,
 }
 
 // Admit implements hls.Gate.

@@ -31,10 +31,11 @@ type Verdict = relay.Verdict
 
 // The verdicts.
 const (
-	Open      = relay.Open
-	Token     = relay.Token
-	Forbidden = relay.Forbidden
-	Unknown   = relay.Unknown
+	Open        = relay.Open
+	Token       = relay.Token
+	Forbidden   = relay.Forbidden
+	Unknown     = relay.Unknown
+	Unavailable = relay.Unavailable
 )
 
 // TokenOf is the token in a query, as it came; "" if there is none that can stand in a playlist.
@@ -59,6 +60,8 @@ func (s *Server) admit(id media.LiveID, query string) (token string, refused *re
 		return "", nil
 	case Unknown:
 		return "", noLive
+	case Unavailable:
+		return "", lookupFailed
 	case Token:
 		if token = TokenOf(query); token != "" {
 			return token, nil
@@ -72,3 +75,5 @@ const NotPublic = "this video is not public: watch it on its page, or request ne
 	m3u8.TokenKey + " that expires after a few hours)"
 
 var notPublic = newProblem(http.StatusForbidden, NotPublic)
+
+var lookupFailed = newRefusal(http.StatusServiceUnavailable, relay.ErrUnavailable.Error(), "Retry-After", "1")

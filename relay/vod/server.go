@@ -159,6 +159,8 @@ func (s *Server) admit(a *address, query string) (token string, err error) {
 		return "", nil
 	case hls.Unknown:
 		return "", noVideo
+	case hls.Unavailable:
+		return "", notNow
 	case hls.Token:
 		if token := hls.TokenOf(query); token != "" {
 			return token, nil

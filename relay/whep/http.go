@@ -176,7 +176,7 @@ func writeError(w http.ResponseWriter, err error) {
 		err = refuse(http.StatusNotFound, err.Error())
 	case errors.Is(err, relay.ErrForbidden):
 		err = refuse(http.StatusForbidden, err.Error())
-	case errors.Is(err, Full):
+	case errors.Is(err, Full), errors.Is(err, relay.ErrUnavailable):
 		w.Header().Set("Retry-After", "10")
 		err = refuse(http.StatusServiceUnavailable, err.Error())
 	case errors.As(err, new(Reason)):

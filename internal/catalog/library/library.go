@@ -64,33 +64,32 @@ func New(c Catalog, t Tokens, log *slog.Logger) *Library {
 
 // Video finds a video by its UUID. What it points to is shared: it must not be changed.
 func (l *Library) Video(uuid string) (*catalog.Video, bool) {
-	e, ok := l.lookup(uuid)
-	if !ok {
+	e, err := l.lookup(uuid)
+	if err != nil {
 		return nil, false
 	}
 	return &e.Video, true
 }
 
-func (l *Library) lookup(uuid string) (*entry, bool) {
+func (l *Library) lookup(uuid string) (*entry, error) {
 	index := l.catalog.Index()
 	l.mu.RLock()
 	v := l.known[uuid]
 	fresh := l.index == index
 	l.mu.RUnlock()
 	if fresh && v != nil {
-		return v, true
+		return v, nil
 	}
 	// Every state change invalidates the cache for all viewers at once, so they share one query. The
 	// index is in the key so that no request gets a result older than the state it has seen.
-	loaded, _, _ := l.loads.Do(uuid+"@"+strconv.FormatUint(index, 10), func() (any, error) {
-		return l.load(uuid, index), nil
+	loaded, err, _ := l.loads.Do(uuid+"@"+strconv.FormatUint(index, 10), func() (any, error) {
+		return l.load(uuid, index)
 	})
-	v = loaded.(*entry)
-	return v, v != nil
+	return loaded.(*entry), err
 }
 
-// load reads a video from the catalog and caches it. It returns nil if that fails.
-func (l *Library) load(uuid string, index uint64) *entry {
+// load reads a video from the catalog and caches it.
+func (l *Library) load(uuid string, index uint64) (*entry, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	v := new(entry)
@@ -103,13 +102,13 @@ func (l *Library) load(uuid string, index uint64) *entry {
 		if !errors.Is(err, catalog.ErrNotFound) {
 			l.log.Error("video lookup failed", "video", uuid, "error", err)
 		}
-		return nil
+		return nil, err
 	}
 	if v.UUID != uuid { // an address has one spelling, so that caches hold a file once
-		return nil
+		return nil, catalog.ErrNotFound
 	}
 	l.remember(index, v)
-	return v
+	return v, nil
 }
 
 func (l *Library) remember(index uint64, v *entry) {
@@ -130,21 +129,24 @@ type Access uint8
 
 // The answers to who asks for media.
 const (
-	Unknown   Access = iota // there is no such video
-	Open                    // everybody may
-	Admitted                // whoever has this token may
-	Forbidden               // the token is missing, wrong or too old
+	Unknown     Access = iota // there is no such video
+	Open                      // everybody may
+	Admitted                  // whoever has this token may
+	Forbidden                 // the token is missing, wrong or too old
+	Unavailable               // the catalog could not be read
 )
 
 // Admit says whether the media of a video may be had with a media token, "" for none.
 func (l *Library) Admit(id media.LiveID, token string) Access {
-	v, ok := l.Video(string(id))
+	v, err := l.lookup(string(id))
 	switch {
-	case !ok || v.Privacy == catalog.Elsewhere: // its media is there
+	case err != nil && !errors.Is(err, catalog.ErrNotFound):
+		return Unavailable
+	case err != nil || v.Privacy == catalog.Elsewhere: // its media is there
 		return Unknown
 	case v.Privacy == catalog.Public || v.Privacy == catalog.Unlisted:
 		return Open
-	case token == "" || l.tokens.CheckMediaToken(context.Background(), v, token) != nil:
+	case token == "" || l.tokens.CheckMediaToken(context.Background(), &v.Video, token) != nil:
 		return Forbidden
 	}
 	return Admitted
@@ -153,6 +155,6 @@ func (l *Library) Admit(id media.LiveID, token string) Access {
 // AdmitEpoch reports whether a stream's buffered media of the given epoch may be served (see
 // catalog.Cutoff). Every output protocol must call it after Admit.
 func (l *Library) AdmitEpoch(id media.LiveID, epoch media.Epoch, ended bool) bool {
-	e, ok := l.lookup(string(id))
-	return ok && e.cutoff.Allows(epoch, ended)
+	e, err := l.lookup(string(id))
+	return err == nil && e.cutoff.Allows(epoch, ended)
 }

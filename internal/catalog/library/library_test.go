@@ -18,6 +18,7 @@ type shelf struct {
 	index uint64
 	video catalog.Video
 	asked int
+	err   error
 }
 
 func (s *shelf) Index() uint64 { return s.index }
@@ -29,7 +30,7 @@ func (s *shelf) Video(_ context.Context, ref string) (catalog.Video, error) {
 	if ref != s.video.UUID && ref != s.video.Alias {
 		return catalog.Video{}, fmt.Errorf("look: %w", catalog.ErrNotFound)
 	}
-	return s.video, nil
+	return s.video, s.err
 }
 
 func (s *shelf) CheckMediaToken(_ context.Context, v *catalog.Video, token string) error {
@@ -79,6 +80,17 @@ func TestLookUps(t *testing.T) {
 	}
 	if a := l.Admit(media.LiveID("7b1f3a52-9c1d-4e0a-8f5e-000000000000"), ""); a != Unknown {
 		t.Errorf("unknown: %d", a)
+	}
+}
+
+func TestFailedLookup(t *testing.T) {
+	s := &shelf{video: catalog.Video{UUID: id, Privacy: catalog.Public}, err: context.DeadlineExceeded}
+	l := New(s, s, slog.New(slog.DiscardHandler))
+	for _, want := range []Access{Unavailable, Open} {
+		if got := l.Admit(id, ""); got != want {
+			t.Errorf("catalog error %v: access %d, want %d", s.err, got, want)
+		}
+		s.err = nil
 	}
 }
 
