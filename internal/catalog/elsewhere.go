@@ -44,10 +44,10 @@ CREATE INDEX channel_ours ON channel (id) WHERE instr(name, '@') = 0;
 `
 
 const (
-	// maxElsewhere is how many videos of one host are kept: the newest. Each takes one to four kilobytes, on every node.
+	// maxElsewhere is how many videos of one host are kept: the newest. Most take one to four kilobytes, on every node.
 	maxElsewhere = 10_000
-	// maxElsewhereText is what is kept of a description, in UTF-16 code units: the whole one is a click away.
-	maxElsewhereText = 3000
+	// maxElsewhereText is what is kept of a description, in UTF-16 code units: PeerTube's limit.
+	maxElsewhereText = 10_000
 	// putAtOnce and forgetAtOnce bound what one command does: others wait for it.
 	putAtOnce    = 25
 	forgetAtOnce = 100
