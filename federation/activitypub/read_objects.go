@@ -215,3 +215,6 @@ func value(n *int64) int64 {
 	}
 	return *n
 }
+
+// IsActivityType reports whether kind is a supported type of activity.
+func IsActivityType(kind string) bool { return activities[kind] }

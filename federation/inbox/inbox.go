@@ -71,13 +71,15 @@ type Inbox struct {
 	repeats                                                         repeats
 
 	activities *prometheus.CounterVec // by outcome
+	counters   counters
 }
 
 // New makes an Inbox.
 func New(o Options) *Inbox {
 	in := &Inbox{
 		o: o, seed: maphash.MakeSeed(),
-		visits: newMeter(visits, visitsIn), asksByAddress: newMeter(asksByAddress, asksIn), asksBySite: newMeter(asksBySite, asksIn),
+		counters: counters{started: o.Now(), successes: map[string]int{}, errors: map[string]int{}},
+		visits:   newMeter(visits, visitsIn), asksByAddress: newMeter(asksByAddress, asksIn), asksBySite: newMeter(asksBySite, asksIn),
 		asksByHost: newMeter(asksByHost, asksIn),
 		letters:    newMeter(letters, lettersIn), remarks: newMeter(remarks, remarksIn),
 		names: queues{width: 1}, hosts: queues{width: atOnce}, subjects: queues{width: 1}, repeats: repeats{done: map[uint64]deed{}},
@@ -93,6 +95,10 @@ func New(o Options) *Inbox {
 // ServeHTTP answers 204 when an activity was taken, whatever it means here, as PeerTube does; 4xx to whoever has not said it; 503 when
 // it is to be sent again.
 func (in *Inbox) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	// PeerTube reuses connections that we have closed as idle, and does not retry what it sent on them.
+	if r.ProtoMajor == 1 {
+		w.Header().Set("Connection", "close")
+	}
 	outcome, err := in.answer(r)
 	in.activities.WithLabelValues(outcome).Inc()
 	if err == nil {
@@ -161,7 +167,10 @@ func (in *Inbox) answer(r *http.Request) (outcome string, _ error) {
 	if bearer == "" {
 		return refused, nil
 	}
-	return in.work(r, body, a, bearer)
+	in.counters.begin()
+	outcome, err = in.work(r, body, a, bearer)
+	in.counters.end(a.Type, err)
+	return outcome, err
 }
 
 func (in *Inbox) muted(ctx context.Context, a *activitypub.Activity) (bool, error) {

@@ -1,0 +1,52 @@
+package inbox
+
+import (
+	"maps"
+	"sync"
+	"time"
+
+	"shoal/federation/activitypub"
+)
+
+// Stats counts the authenticated activities that this node has received since it started.
+type Stats struct {
+	Successes, Errors map[string]int // by activity type; "" for unsupported types
+	Waiting           int            // queued or being processed
+	Uptime            time.Duration
+}
+
+// Stats returns a snapshot of the counters.
+func (in *Inbox) Stats() Stats {
+	c, now := &in.counters, in.o.Now()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return Stats{maps.Clone(c.successes), maps.Clone(c.errors), c.waiting, now.Sub(c.started)}
+}
+
+type counters struct {
+	started time.Time
+
+	mu                sync.Mutex
+	successes, errors map[string]int
+	waiting           int
+}
+
+func (c *counters) begin() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.waiting++
+}
+
+func (c *counters) end(kind string, err error) {
+	if !activitypub.IsActivityType(kind) { // the sender must not be able to grow the maps
+		kind = ""
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.waiting--
+	if err != nil {
+		c.errors[kind]++
+	} else {
+		c.successes[kind]++
+	}
+}
