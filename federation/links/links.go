@@ -6,6 +6,7 @@
 package links
 
 import (
+	"regexp"
 	"strconv"
 
 	"shoal/internal/catalog"
@@ -28,6 +29,12 @@ func OnAir(v *catalog.Video) bool { return v.IsLive && v.State == catalog.Publis
 
 // Page is a video's page for people.
 func Page(v *catalog.Video) string { return "/w/" + catalog.ShortUUID(v.UUID) }
+
+var tabPath = regexp.MustCompile(`^(/(?:a|c|accounts|video-channels)/[^/]+)/(?:videos|video-channels|video-playlists)/?$`)
+
+// TrimTab turns the path of a tab of PeerTube's account and channel pages, such as /c/NAME/videos,
+// into the path of the page. It returns other paths unchanged.
+func TrimTab(path string) string { return tabPath.ReplaceAllString(path, "$1") }
 
 // Embed is its player alone, for frames in other pages.
 func Embed(v *catalog.Video) string { return "/videos/embed/" + v.UUID }
@@ -69,12 +76,14 @@ func Shared(v *catalog.Video, s *catalog.Settings) bool {
 func Live(v *catalog.Video) string { return Media + v.UUID + "/classic.m3u8" }
 
 // FileName is that of a replay as one file. It is unique over all instances, as PeerTube needs it.
-func FileName(v *catalog.Video) string {
+func FileName(v *catalog.Video) string { return fileStem(v) + "-fragmented.mp4" }
+
+func fileStem(v *catalog.Video) string {
 	height := 0
 	for _, r := range v.Recordings {
 		height = max(height, r.Height)
 	}
-	return v.UUID + "-" + strconv.Itoa(height) + "-fragmented.mp4"
+	return v.UUID + "-" + strconv.Itoa(height)
 }
 
 // File is a replay as one file, for players.
@@ -82,6 +91,17 @@ func File(v *catalog.Video) string { return Media + v.UUID + "/" + FileName(v) }
 
 // Download is the same, to be saved.
 func Download(v *catalog.Video) string { return Downloads + FileName(v) }
+
+// AudioFile is the path of a replay's audio as one file.
+func AudioFile(v *catalog.Video) string { return Media + v.UUID + "/" + v.UUID + "-0-fragmented.mp4" }
+
+// Torrent is the path of the torrent for File.
+func Torrent(v *catalog.Video) string { return "/lazy-static/torrents/" + fileStem(v) + "-hls.torrent" }
+
+// TorrentDownload is the path of the same torrent as an attachment.
+func TorrentDownload(v *catalog.Video) string {
+	return "/download/torrents/" + fileStem(v) + "-hls.torrent"
+}
 
 // Caption is where a video's captions in a language are.
 func Caption(v *catalog.Video, language string) string {

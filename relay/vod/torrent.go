@@ -1,0 +1,153 @@
+package vod
+
+import (
+	"crypto/sha1"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+
+	"shoal/internal/live/m3u8"
+	"shoal/internal/network/httpd"
+	"shoal/internal/network/passon"
+	"shoal/internal/storage/recording"
+	"shoal/relay/hls"
+)
+
+// The path prefixes of torrents, as on PeerTube. UUID-HEIGHT-hls.torrent follows.
+const (
+	TorrentPrefix         = "/lazy-static/torrents/"
+	TorrentDownloadPrefix = "/download/torrents/"
+)
+
+// originHeader carries the client's origin to the node that stores the recording.
+const originHeader = "Shoal-Origin"
+
+// TorrentOptions configures [Server.Torrents].
+type TorrentOptions struct {
+	// Origin returns the scheme and host by which a request's client reaches the instance.
+	Origin func(*http.Request) (string, error)
+	// Public reports whether a video is publicly listed. Other torrents are marked private (BEP 27),
+	// which keeps clients from publishing them in the DHT.
+	Public func(uuid string) bool
+}
+
+type torrentServer struct {
+	*Server
+	opts   TorrentOptions
+	hasher *pieceHasher
+}
+
+// Torrents returns a handler for GET and HEAD requests under TorrentPrefix and
+// TorrentDownloadPrefix. Each torrent (BEP 3) has one MP4 file, its URL as a web seed (BEP 19), and
+// the same access rules as that file.
+func (s *Server) Torrents(opts TorrentOptions) http.Handler {
+	t := &torrentServer{s, opts, newPieceHasher()}
+	return httpd.HandlerFunc(func(w http.ResponseWriter, r *http.Request) error {
+		w.Header().Set("Access-Control-Allow-Origin", "*")
+		if err := t.serveTorrent(w, r); !errors.Is(err, errPassed) {
+			return err
+		}
+		return nil
+	})
+}
+
+// parseTorrent returns the address of the file that the torrent at path describes.
+func parseTorrent(path string) (address, bool) {
+	name, download := strings.CutPrefix(path, TorrentDownloadPrefix)
+	if !download {
+		name = strings.TrimPrefix(path, TorrentPrefix)
+	}
+	stem, isTorrent := strings.CutSuffix(name, "-hls.torrent")
+	a, ok := parse(DownloadPrefix + stem + fileEnd)
+	a.download = download
+	return a, ok && isTorrent
+}
+
+func (t *torrentServer) serveTorrent(w http.ResponseWriter, r *http.Request) error {
+	a, ok := parseTorrent(r.URL.Path)
+	if !ok {
+		return noAddress
+	}
+	token, err := t.admit(&a, r.URL.RawQuery)
+	if err != nil {
+		return err
+	}
+	if !passon.Passed(r) {
+		origin, err := t.opts.Origin(r)
+		if err != nil {
+			return &httpd.Error{Status: http.StatusBadRequest, Message: "invalid Host header", Cause: err}
+		}
+		r = r.Clone(r.Context())
+		r.Header.Set(originHeader, origin)
+	}
+	v := &visit{w: w, r: r, token: token}
+	video, recs, err := t.video(v, &a)
+	if err != nil {
+		return err
+	}
+	rendition, ok := renditionOf(recs, a.height)
+	switch {
+	case a.download && !video.Download:
+		return notToKeep
+	case !ok:
+		return noMovie
+	case len(recs) > 1:
+		return several
+	}
+	m, err := recs[0].MP4(rendition)
+	if errors.Is(err, recording.ErrEmpty) {
+		return noMovie
+	}
+	if err != nil {
+		return fmt.Errorf("session %s: %w", recs[0].session, err)
+	}
+	if a.download {
+		w.Header().Set("Content-Disposition", attachment(video.Name, ".torrent"))
+	}
+	file := fileVersion{recs[0].session + "-" + string(rendition), m.Size()}
+	t.writeTorrent(v, &a, m, file, !video.Download || !t.opts.Public(a.uuid))
+	return nil
+}
+
+// writeTorrent sends each piece's hash as soon as it is known. The first request for a long video
+// takes minutes on a small machine, and clients and proxies would drop a silent connection.
+func (t *torrentServer) writeTorrent(v *visit, a *address, m *recording.MP4, file fileVersion, private bool) {
+	name := MovieFile(a.uuid, a.height)
+	seed := v.r.Header.Get(originHeader) + hls.Prefix + a.uuid + "/" + name
+	if v.token != "" {
+		seed += "?" + m3u8.TokenKey + "=" + v.token
+	}
+	total := file.pieces() * sha1.Size
+	head := fmt.Sprintf("d4:infod6:lengthi%de4:name%d:%s12:piece lengthi%de6:pieces%d:",
+		file.size, len(name), name, file.pieceLength(), total)
+	tail := fmt.Sprintf("e8:url-listl%d:%see", len(seed), seed)
+	if private {
+		tail = "7:privatei1e" + tail
+	}
+	h := v.w.Header()
+	h.Set("Content-Type", "application/x-bittorrent")
+	h.Set("Content-Length", decimal(int64(len(head)+total+len(tail))))
+	h.Set("Cache-Control", privateAgain)
+	h.Set("X-Accel-Buffering", "no") // for nginx
+	if v.r.Method == http.MethodHead {
+		return
+	}
+	// A failed write cancels the request's context, which ends the loop.
+	ctx := v.r.Context()
+	_, _ = io.WriteString(v.w, head)
+	for sent := ""; len(sent) < total; {
+		_ = http.NewResponseController(v.w).Flush()
+		sums, err := t.hasher.extend(ctx, file, sent, func() io.ReadSeekCloser { return m.Open() })
+		if err != nil {
+			if ctx.Err() == nil {
+				t.log.Error("torrent aborted: failed to read recording", "video", a.uuid, "error", err)
+			}
+			return
+		}
+		_, _ = io.WriteString(v.w, sums[len(sent):])
+		sent = sums
+	}
+	_, _ = io.WriteString(v.w, tail)
+}
