@@ -41,13 +41,48 @@ func (i *Intake) crawl(ctx context.Context) {
 
 // through takes what an actor has.
 func (i *Intake) through(ctx context.Context, by *activitypub.Actor) {
-	n, err := i.walk(ctx, by)
+	seen := map[string]bool{}
+	n, err := i.walk(ctx, by, seen)
 	switch {
 	case ctx.Err() != nil:
 	case err != nil:
 		i.o.Log.Warn("failed to fetch all videos of followed instance", "actor", by.ID, "videos", n, "error", err)
 	default:
 		i.o.Log.Info("fetched videos of followed instance", "actor", by.ID, "videos", n)
+	}
+	if i.o.Crawled != nil {
+		i.reportAccounts(ctx, seen)
+	}
+}
+
+// reportAccounts waits until the videos among ids are stored, and calls Crawled for their accounts.
+func (i *Intake) reportAccounts(ctx context.Context, ids map[string]bool) {
+	ctx, cancel := context.WithTimeout(ctx, maxCrawl)
+	defer cancel()
+	accounts := map[string]bool{}
+	for id := range ids {
+		for _, queued := i.desk.latest(id); queued; _, queued = i.desk.latest(id) {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(pause / 4):
+			}
+		}
+		if v, err := i.o.Shelf.VideoElsewhere(ctx, id); err == nil {
+			accounts[v.Channel.Account.URL] = true
+		}
+	}
+	for id := range accounts {
+		account, err := i.o.World.Get(ctx, id, false)
+		if err == nil {
+			err = i.o.Crawled(ctx, account)
+		}
+		if ctx.Err() != nil {
+			return
+		}
+		if err != nil {
+			i.o.Log.Debug("failed to backfill remote account", "account", id, "error", err)
+		}
 	}
 }
 
@@ -85,14 +120,15 @@ func (i *Intake) rounds(ctx context.Context) {
 }
 
 // walk takes what an actor's outbox tells of, page by page, and says how many videos that were.
-func (i *Intake) walk(ctx context.Context, by *activitypub.Actor) (n int, err error) {
+// It adds the IDs of the pages and videos to seen.
+func (i *Intake) walk(ctx context.Context, by *activitypub.Actor, seen map[string]bool) (n int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, maxCrawl)
 	defer cancel()
 	host := activitypub.HostOf(by.ID)
 	if ok, err := i.admits(ctx, host); err != nil || !ok {
 		return 0, err
 	}
-	seen, failures := map[string]bool{}, 0
+	failures := 0
 	next := by.Outbox
 	for range maxPages {
 		if next == "" || seen[next] || !activitypub.SameHost(by.ID, next) {

@@ -59,8 +59,10 @@ type Options struct {
 	Rules  activitypub.Rules // Local also takes media over plain HTTP
 	// Admits, which may be nil, says whether anything of a host, and of some accounts there ("name@host"), is wanted here.
 	Admits func(ctx context.Context, host string, accounts ...string) (bool, error)
-	Now    func() time.Time
-	Log    *slog.Logger
+	// Crawled is called for each account whose videos a crawl has stored. It may be nil.
+	Crawled func(ctx context.Context, account *activitypub.Actor) error
+	Now     func() time.Time
+	Log     *slog.Logger
 }
 
 // Intake takes other instances' videos in. Safe for concurrent use; Run must run for anything to be written.

@@ -2,7 +2,7 @@
 // and kept with those of its videos that are here, too.
 //
 // Run is a goroutine, the caller's: it fetches one playlist after another, each a while after it was told of, since whoever fills one tells
-// of every video. It never fetches a video, never takes what one host says about another, and keeps nothing of who has nothing here.
+// of every video. It fetches videos only for Find, never takes what one host says about another, and keeps nothing of who has nothing here.
 package selections
 
 import (
@@ -13,9 +13,12 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/playlists"
+	"shoal/internal/network/fetch"
 )
 
 const (
@@ -55,11 +58,17 @@ type Options struct {
 	Videos Videos
 	Shelf  Shelf
 	Log    *slog.Logger
+
+	// Find and Backfill also need the following.
+	Importer Importer
+	Stored   func(ctx context.Context, uuid string) (playlists.Playlist, error)
+	Admits   func(ctx context.Context, host string, accounts ...string) (bool, error)
 }
 
 // Selections takes other instances' playlists in. Safe for concurrent use; Run must run for any to be had.
 type Selections struct {
-	o Options
+	o        Options
+	requests *rate.Limiter
 
 	mu      sync.Mutex
 	waiting map[string]*told     // by id
@@ -72,11 +81,17 @@ type told struct {
 	by   string
 	list *activitypub.Playlist
 	due  time.Time
+
+	limit        int  // how many elements to fetch
+	importVideos bool // fetch the videos that are not stored yet
 }
 
 // New makes a Selections.
 func New(o Options) *Selections {
-	return &Selections{o: o, waiting: map[string]*told{}, fetched: map[string]time.Time{}, news: make(chan struct{}, 1)}
+	return &Selections{
+		o: o, requests: rate.NewLimiter(requestsPerSecond, requestBurst),
+		waiting: map[string]*told{}, fetched: map[string]time.Time{}, news: make(chan struct{}, 1),
+	}
 }
 
 // Told takes a playlist that an account tells of. The Rules have judged it.
@@ -90,6 +105,13 @@ func (s *Selections) Told(ctx context.Context, by string, p *activitypub.Playlis
 	if _, err := s.o.Videos.VideoOfElsewhere(ctx, by); err != nil {
 		return unlessMissing(err)
 	}
+	s.enqueue(&told{by: by, list: p, limit: mostVideos}, settles)
+	return nil
+}
+
+// enqueue schedules a playlist for Run, unless the queue is full.
+func (s *Selections) enqueue(t *told, delay time.Duration) {
+	p := t.list
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now, host, same := time.Now(), activitypub.HostOf(p.ID), 0
@@ -99,18 +121,17 @@ func (s *Selections) Told(ctx context.Context, by string, p *activitypub.Playlis
 		}
 	}
 	if s.waiting[p.ID] == nil && (len(s.waiting) >= mostWaiting || same >= ofHost) {
-		return nil
+		return
 	}
-	due := now.Add(settles)
-	if rested := s.fetched[p.ID]; rested.After(due) {
-		due = rested
+	t.due = now.Add(delay)
+	if rested := s.fetched[p.ID]; rested.After(t.due) {
+		t.due = rested
 	}
-	s.waiting[p.ID] = &told{by, p, due}
+	s.waiting[p.ID] = t
 	select {
 	case s.news <- struct{}{}:
 	default:
 	}
-	return nil
 }
 
 // Gone forgets a playlist whose host says that it is no more. It may be something else that is gone.
@@ -189,55 +210,46 @@ func (s *Selections) take(ctx context.Context, t *told) error {
 			list.Channel = in.Channel.ID
 		}
 	}
-	videos, err := s.videos(ctx, p)
+	videos, err := s.videos(ctx, t)
 	if err != nil {
 		return err
 	}
 	s.mu.Lock()
 	_, again := s.waiting[p.ID] // or it has gone, and come again
 	s.mu.Unlock()
-	if again {
+	if again && !t.importVideos {
 		return nil
 	}
 	return s.o.Shelf.PutElsewhere(ctx, list, videos)
 }
 
 // videos asks for a playlist's elements, and gives those whose video is here.
-func (s *Selections) videos(ctx context.Context, p *activitypub.Playlist) (all []playlists.Element, err error) {
-	seen := map[string]bool{}
-	for next, n := p.First, 0; next != "" && !seen[next] && activitypub.SameHost(next, p.ID) && len(seen) < mostPages; {
-		seen[next] = true
-		o, err := s.o.World.Object(ctx, next)
+func (s *Selections) videos(ctx context.Context, t *told) (all []playlists.Element, err error) {
+	ids, err := s.items(ctx, t.list.ID, t.list.First, t.limit)
+	if err != nil {
+		return nil, err
+	}
+	for _, id := range ids {
+		e, err := s.element(ctx, id, t)
 		if err != nil {
-			return nil, fmt.Errorf("fetch collection page: %w", err)
+			return nil, err
 		}
-		page, ok := o.(*activitypub.Collection)
-		if !ok {
-			return nil, fmt.Errorf("%w: got type %.40s, expected a collection", activitypub.ErrRefused, o.ObjectType())
+		if e != nil {
+			all = append(all, *e)
 		}
-		for _, item := range page.Items {
-			if n++; n > mostVideos {
-				return all, nil
-			}
-			e, err := s.element(ctx, item.ID, p.ID)
-			if err != nil {
-				return nil, err
-			}
-			if e != nil {
-				all = append(all, *e)
-			}
-		}
-		next = page.Next
 	}
 	return all, nil
 }
 
 // element asks for a video's place in a playlist; nil if the video is not here.
-func (s *Selections) element(ctx context.Context, id, playlist string) (*playlists.Element, error) {
-	if !activitypub.SameHost(id, playlist) {
+func (s *Selections) element(ctx context.Context, id string, t *told) (*playlists.Element, error) {
+	if !activitypub.SameHost(id, t.list.ID) {
 		return nil, nil
 	}
-	o, err := s.o.World.Object(ctx, id)
+	o, err := s.object(ctx, id)
+	if fetch.Gone(err) {
+		return nil, nil
+	}
 	if err != nil {
 		return nil, fmt.Errorf("fetch playlist element: %w", err)
 	}
@@ -246,6 +258,9 @@ func (s *Selections) element(ctx context.Context, id, playlist string) (*playlis
 		return nil, nil
 	}
 	v, err := s.find(ctx, e.URL)
+	if errors.Is(err, catalog.ErrNotFound) && t.importVideos && s.importVideo(ctx, e.URL) {
+		v, err = s.find(ctx, e.URL)
+	}
 	if err != nil {
 		return nil, unlessMissing(err)
 	}

@@ -1,0 +1,44 @@
+package selections
+
+import (
+	"context"
+	"errors"
+
+	"shoal/federation/activitypub"
+)
+
+const (
+	// maxBackfill is how many playlists are fetched per account.
+	maxBackfill = 100
+	// maxFailures is how many of them may fail before the rest are skipped.
+	maxFailures = 10
+)
+
+// Backfill imports an account's public playlists, with those of their videos that are stored.
+func (s *Selections) Backfill(ctx context.Context, account *activitypub.Actor) error {
+	ids, err := s.items(ctx, account.ID, account.Playlists, maxBackfill)
+	if err != nil {
+		return err
+	}
+	var errs []error
+	for _, id := range ids {
+		if len(errs) == maxFailures || !activitypub.SameHost(id, account.ID) {
+			continue
+		}
+		p, err := s.playlist(ctx, id)
+		if err == nil && !s.upToDate(ctx, p) {
+			err = s.take(ctx, &told{by: account.ID, list: p, limit: mostVideos})
+		}
+		if err != nil {
+			errs = append(errs, err)
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// upToDate reports whether this version of a playlist is stored with all its videos.
+func (s *Selections) upToDate(ctx context.Context, p *activitypub.Playlist) bool {
+	stored, err := s.o.Stored(ctx, p.UUID)
+	return err == nil && stored.Updated.UnixMilli() == p.Updated.UnixMilli() &&
+		int64(stored.Videos) == min(p.TotalItems, mostVideos)
+}

@@ -1,0 +1,58 @@
+package selections
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"shoal/federation/activitypub"
+	"shoal/internal/network/fetch"
+)
+
+// Every element takes a request, and PeerTube allows 500 requests in 10 s.
+const (
+	requestsPerSecond = 20
+	requestBurst      = 100
+)
+
+func (s *Selections) object(ctx context.Context, id string) (activitypub.Object, error) {
+	if err := s.requests.Wait(ctx); err != nil {
+		return nil, err
+	}
+	return s.o.World.Object(ctx, id)
+}
+
+// items returns up to limit IDs from a collection or its first page. Pages must be on owner's host.
+func (s *Selections) items(ctx context.Context, owner, next string, limit int) (ids []string, err error) {
+	seen := map[string]bool{}
+	for !seen[next] && activitypub.SameHost(next, owner) && len(seen) < mostPages && len(ids) < limit {
+		seen[next] = true
+		o, err := s.object(ctx, next)
+		if err != nil {
+			return nil, fmt.Errorf("fetch collection page: %w", err)
+		}
+		page, ok := o.(*activitypub.Collection)
+		if !ok {
+			return nil, fmt.Errorf("%w: got type %.40s, expected a collection", activitypub.ErrRefused, o.ObjectType())
+		}
+		for _, item := range page.Items[:min(len(page.Items), limit-len(ids))] {
+			ids = append(ids, item.ID)
+		}
+		next = cmp.Or(page.Next, page.First)
+	}
+	return ids, nil
+}
+
+// playlist fetches a public playlist. It removes the stored copy of one that was deleted or hidden.
+func (s *Selections) playlist(ctx context.Context, id string) (*activitypub.Playlist, error) {
+	o, err := s.object(ctx, id)
+	if err != nil && !fetch.Gone(err) {
+		return nil, fmt.Errorf("fetch playlist: %w", err)
+	}
+	p, ok := o.(*activitypub.Playlist)
+	if !ok || !p.IsPublic() {
+		return nil, errors.Join(fmt.Errorf("%w: no public playlist at %.200s", activitypub.ErrRefused, id), s.Gone(ctx, id, id))
+	}
+	return p, s.o.Rules.Playlist(p, id)
+}

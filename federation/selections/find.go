@@ -1,0 +1,80 @@
+package selections
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"shoal/federation/activitypub"
+	"shoal/internal/catalog"
+)
+
+const (
+	// findTimeout bounds Find, for which a user waits.
+	findTimeout = 12 * time.Second
+	// firstVideos is how many videos Find imports before it returns.
+	firstVideos = 5
+)
+
+// Importer stores remote content that nobody follows. *intake.Intake implements it.
+type Importer interface {
+	FindVideo(ctx context.Context, url string) (uuid string, err error)
+	FindChannel(ctx context.Context, url string) (*activitypub.Actor, error)
+}
+
+// Find imports or refreshes the public playlist with the given ID, even if nobody follows its owner.
+// It returns once a new playlist is stored with its first videos. Run imports the others.
+func (s *Selections) Find(ctx context.Context, id string) error {
+	ctx, cancel := context.WithTimeout(ctx, findTimeout)
+	defer cancel()
+	if ok, err := s.o.Admits(ctx, activitypub.HostOf(id)); err != nil {
+		return err
+	} else if !ok {
+		return fmt.Errorf("%w: the playlist's instance is not allowed", activitypub.ErrRefused)
+	}
+	p, err := s.playlist(ctx, id)
+	if err != nil || s.upToDate(ctx, p) {
+		return err
+	}
+	owner, err := s.importOwner(ctx, p)
+	if err != nil {
+		return err
+	}
+	if _, err = s.o.Stored(ctx, p.UUID); err != nil {
+		err = s.take(ctx, &told{by: owner, list: p, limit: firstVideos, importVideos: true})
+	}
+	if !s.upToDate(ctx, p) {
+		s.enqueue(&told{by: owner, list: p, limit: mostVideos, importVideos: true}, 0)
+	}
+	return err
+}
+
+// importOwner returns the ID of the account that owns a playlist's channel. The catalog stores a
+// remote account only together with a video, so the channel's newest videos may have to be imported.
+func (s *Selections) importOwner(ctx context.Context, p *activitypub.Playlist) (string, error) {
+	if len(p.AttributedTo) == 0 || !activitypub.SameHost(p.AttributedTo[0].ID, p.ID) {
+		return "", fmt.Errorf("%w: the playlist has no channel on its host", activitypub.ErrRefused)
+	}
+	id := p.AttributedTo[0].ID
+	if v, err := s.o.Videos.VideoOfElsewhere(ctx, id); !errors.Is(err, catalog.ErrNotFound) {
+		return v.Channel.Account.URL, err
+	}
+	channel, err := s.o.Importer.FindChannel(ctx, id)
+	if err != nil {
+		return "", err
+	}
+	if len(channel.AttributedTo) == 0 || !activitypub.SameHost(channel.AttributedTo[0].ID, p.ID) {
+		return "", fmt.Errorf("%w: the playlist's channel has no account on its host", activitypub.ErrRefused)
+	}
+	return channel.AttributedTo[0].ID, nil
+}
+
+// importVideo reports whether a video was imported. Playlists often list deleted or private videos.
+func (s *Selections) importVideo(ctx context.Context, id string) bool {
+	_, err := s.o.Importer.FindVideo(ctx, id)
+	if err != nil {
+		s.o.Log.Debug("skipped video of remote playlist", "video", id, "error", err)
+	}
+	return err == nil
+}
