@@ -50,6 +50,9 @@ type Publisher struct {
 	// ListedSegments returns how many segments a running stream lists, and whether that is known. If
 	// nil, streams are announced without waiting.
 	ListedSegments func(ctx context.Context, uuid string) (int, bool)
+	// FileSizes returns the sizes in bytes of a replay's MP4 file and of its separate audio-only file,
+	// or 0 for one that is unknown or does not exist. It may be nil.
+	FileSizes func(*catalog.Video) (main, audio int64)
 
 	build activitypub.Builder
 	facts Facts

@@ -108,14 +108,7 @@ func (p *Publisher) media(v *catalog.Video) *activitypub.HLSFacts {
 	if v.IsLive {
 		return h
 	}
-	f := activitypub.FileFacts{URL: p.absolute(links.File(v))}
-	for _, r := range v.Recordings {
-		f.Size += r.Bytes
-		if r.Height > f.Height {
-			f.Width, f.Height, f.FPS = r.Width, r.Height, r.Rate
-		}
-	}
-	h.Files = []activitypub.FileFacts{f}
+	h.Files = p.files(v)
 	return h
 }
 

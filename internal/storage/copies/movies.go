@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"shoal/internal/media"
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/recording"
@@ -26,71 +28,16 @@ const (
 
 // Movies tells of recordings what can be seen of them, wherever they are. Safe for concurrent use.
 type Movies struct {
-	c *Copies
+	c           *Copies
+	bucketReads *rate.Limiter
 
 	mu    sync.Mutex
-	sizes map[string]size // by session
-}
-
-// size is that of a recording as one file, as another node told it.
-type size struct {
-	of    []Copy // that there were then: they change when the recording does
-	bytes int64  // 0 if nobody could tell
-	at    time.Time
+	sizes map[string]cachedSizes // by session
 }
 
 // NewMovies makes Movies. It asks nobody.
-func NewMovies(c *Copies) *Movies { return &Movies{c: c, sizes: map[string]size{}} }
-
-// Size is the length in bytes of a recording as one file, as a viewer gets it who asks this node; 0 if it is not known. What
-// another node told is remembered until the recording changes; a node that does not answer is waited for for 2 s at most.
-func (m *Movies) Size(session string) int64 {
-	var here int64
-	if rec, err := m.c.store.Open(session); err == nil {
-		if here, err = movieSize(rec); err == nil && !m.c.Better(session) {
-			return here
-		}
-	}
-	of := m.c.copiesOf(session)
-	m.mu.Lock()
-	known, ok := m.sizes[session]
-	m.mu.Unlock()
-	if ok && slices.Equal(known.of, of) && (known.bytes > 0 || m.c.now().Sub(known.at) < unknownFor) {
-		return max(known.bytes, here)
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), lookFor)
-	defer cancel()
-	var there int64
-	for i, node := range m.c.Holders([]string{session}) {
-		if i == tries || ctx.Err() != nil {
-			break
-		}
-		var err error
-		if there, err = m.c.movieOn(ctx, node, session); err == nil && there > 0 {
-			break
-		}
-		m.c.log.Debug("failed to get download size from node", "node", node, "session", session, "error", err)
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if len(m.sizes) >= mostSizes {
-		clear(m.sizes)
-	}
-	m.sizes[session] = size{of, there, m.c.now()}
-	if there > 0 {
-		return there
-	}
-	return here
-}
-
-// movieOn asks another node for the length of a recording as one file.
-func (c *Copies) movieOn(ctx context.Context, node, session string) (int64, error) {
-	p, err := c.dial(ctx, node)
-	if err != nil {
-		return 0, err
-	}
-	defer p.close()
-	return value[int64](p, request{Ask: askMovie, Session: session}, maxAnswer)
+func NewMovies(c *Copies) *Movies {
+	return &Movies{c: c, sizes: map[string]cachedSizes{}, bucketReads: rate.NewLimiter(rate.Every(bucketSizeInterval), 1)}
 }
 
 // movieSize is the length of a recording as one file: of its main rendition, or, without a picture, of its audio.

@@ -125,6 +125,8 @@ func (c *Copies) short(r *request) ([]byte, error) {
 	switch r.Ask {
 	case askMovie, askClip:
 		return show(rec, r.Ask)
+	case askSizes:
+		return json.Marshal(fileSizes(rec))
 	case askSummary:
 		return json.Marshal(rec.Summary())
 	case askOutline:

@@ -26,6 +26,7 @@ const (
 	askPicture = "picture" // of a video
 	askTake    = "take"    // a video's picture: the node is to have it too
 	askMovie   = "movie"   // how long a session's recording is as one file, as JSON
+	askSizes   = "sizes"   // a session's FileSizes, as JSON
 	askClip    = "clip"    // a segment of a session to take a picture of
 )
 

@@ -1,0 +1,39 @@
+package publish
+
+import (
+	"shoal/federation/activitypub"
+	"shoal/federation/links"
+	"shoal/internal/catalog"
+)
+
+// mirrorLimitPercent is the share of the summed file sizes at which PeerTube aborts the download of
+// a video that it mirrors.
+const mirrorLimitPercent = 105
+
+// files lists a replay's downloads: the main file and, if there is one, the audio-only file.
+func (p *Publisher) files(v *catalog.Video) []activitypub.FileFacts {
+	main := activitypub.FileFacts{URL: p.absolute(links.File(v))}
+	audio := activitypub.FileFacts{URL: p.absolute(links.AudioFile(v))}
+	var stored int64
+	for _, r := range v.Recordings {
+		stored += r.Bytes
+		if r.Height > main.Height {
+			main.Width, main.Height, main.FPS = r.Width, r.Height, r.Rate
+		}
+	}
+	if p.FileSizes != nil {
+		main.Size, audio.Size = p.FileSizes(v)
+	}
+	if main.Size == 0 {
+		main.Size = stored
+	}
+	files := []activitypub.FileFacts{main}
+	if audio.Size > 0 {
+		files = append(files, audio)
+	}
+	// A mirror fetches the recorded files, which have a header for every frame. At low bit rates
+	// these headers exceed PeerTube's tolerance, so the last file's size must cover the excess.
+	needed := stored*100/mirrorLimitPercent + 1
+	files[len(files)-1].Size += max(0, needed-main.Size-audio.Size)
+	return files
+}
