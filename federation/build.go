@@ -57,8 +57,8 @@ func (s *Service) buildOutbound() (err error) {
 		Letters: outbox{s}, Teller: p, Key: p.Key, Now: o.State.Now, Log: o.Log,
 	})
 	mirrored := mirrors.New(o.State, o.State, o.State.Now)
-	p.Copied = mirrored.Wanted
 	p.ListedSegments = o.ListedSegments
+	p.Copied, p.FileSizes = mirrored.Wanted, o.FileSizes
 	s.mirrors = mirrors.NewExchange(mirrors.Options{
 		At: s.at, Rules: s.rules, Mirrors: mirrored, Videos: o.Catalog, Actors: s.actors, Teller: s.discussion, Log: o.Log,
 	})
@@ -93,9 +93,13 @@ func (s *Service) buildInbound() {
 	s.intake = intake.New(intake.Options{
 		World: s.actors, Shelf: o.Catalog, Follows: wanted, Finger: s.actors.Finger, Rounds: s.rounds(o.State),
 		Rules: s.rules, Admits: s.moderation.Admits, Now: time.Now, Log: o.Log,
+		Crawled: func(ctx context.Context, account *activitypub.Actor) error {
+			return s.selections.Backfill(ctx, account)
+		},
 	})
 	s.selections = selections.New(selections.Options{
 		At: s.at, Rules: s.rules, World: s.actors, Videos: o.Catalog, Shelf: s.playlists, Log: o.Log,
+		Importer: s.intake, Stored: s.playlists.Get, Admits: s.moderation.Admits,
 	})
 	s.flows = flows.New(flows.Options{
 		At: s.at, Rules: s.rules, Actors: s.actors, Playlists: s.selections, Follows: wanted, Letters: outbox{s},

@@ -53,6 +53,7 @@ type Edge interface {
 	http.Handler
 	// Path returns the local playlist path of a mirrored video, or "".
 	Path(uuid string) string
+	CachedBytes() int64
 	Close()
 }
 
@@ -80,6 +81,8 @@ type Options struct {
 	Viewers func(video string) int
 	// AddViews records views that a remote instance reported.
 	AddViews func(video string, n int64)
+	// FileSizes is publish.Publisher.FileSizes.
+	FileSizes func(*catalog.Video) (main, audio int64)
 
 	// NewEdge creates the server for mirrored videos, which is mounted at EdgePrefix.
 	NewEdge    func(*fetch.Client, *mirrors.Mirrors) (Edge, error)

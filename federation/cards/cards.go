@@ -146,6 +146,7 @@ func (c *Cards) begin(r *http.Request, name, text, whose string) (*head, bool) {
 	}
 	h.title(name + " · " + s.Name)
 	h.meta("name", "description", h.text)
+	h.platform()
 	h.meta("property", "og:site_name", s.Name)
 	h.meta("property", "og:title", name)
 	h.meta("property", "og:description", h.text)

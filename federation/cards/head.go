@@ -28,6 +28,18 @@ func (h *head) meta(attribute, name, content string) {
 	h.WriteString("<meta " + attribute + `="` + name + `" content="` + html.EscapeString(content) + "\">\n")
 }
 
+// platform tells clients that the instance has PeerTube's API.
+//
+// yt-dlp looks for the exact text that PeerTube writes, and then only tries HTTPS on port 443. On
+// other origins the attributes are swapped, so that it falls back to the page's schema.org data.
+func (h *head) platform() {
+	if host, ok := strings.CutPrefix(h.at, "https://"); ok && !strings.Contains(host, ":") {
+		h.meta("property", "og:platform", "PeerTube")
+		return
+	}
+	h.WriteString(`<meta content="PeerTube" property="og:platform">` + "\n")
+}
+
 func (h *head) link(rel, kind, title, href string) {
 	h.WriteString(`<link rel="` + rel + `"`)
 	if kind != "" {

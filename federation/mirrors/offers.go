@@ -34,6 +34,15 @@ type Carried struct {
 	Since    time.Time // it was published: of a live, when the broadcast began
 }
 
+// CountMirrored returns the number of remote videos that this instance mirrors.
+func (m *Mirrors) CountMirrored(ctx context.Context) (n int, err error) {
+	err = m.readOffers(ctx, func(q state.Querier) (err error) {
+		n, err = value[int](ctx, q, `SELECT count(DISTINCT video) FROM mirror_offer`)
+		return err
+	})
+	return n, err
+}
+
 // Helped lists the hosts whose videos are carried.
 func (m *Mirrors) Helped(ctx context.Context) (hosts []string, err error) {
 	err = m.readOffers(ctx, func(q state.Querier) (err error) {

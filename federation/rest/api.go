@@ -97,8 +97,14 @@ func (a *API) muxOf(path string) *http.ServeMux {
 	return a.mux
 }
 
-// ServeHTTP answers a request.
-func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.muxOf(r.URL.Path).ServeHTTP(w, r) }
+// ServeHTTP answers a request. Like PeerTube, it ignores a trailing slash, which yt-dlp sends.
+func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if strings.HasSuffix(r.URL.EscapedPath(), "/") && strings.HasPrefix(r.URL.Path, "/api/") {
+		r = r.Clone(r.Context())
+		r.URL.Path, r.URL.RawPath = strings.TrimSuffix(r.URL.Path, "/"), strings.TrimSuffix(r.URL.RawPath, "/")
+	}
+	a.muxOf(r.URL.Path).ServeHTTP(w, r)
+}
 
 // handler answers the requests of one operation.
 func (a *API) handler(op *operation) http.HandlerFunc {

@@ -3,12 +3,10 @@ package rest
 import (
 	"time"
 
-	"shoal/federation/activitypub"
 	"shoal/federation/moderation"
 	"shoal/federation/rest/shape"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/faces"
-	"shoal/internal/catalog/playlists"
 	"shoal/internal/live/audience"
 	"shoal/internal/media/captions"
 )
@@ -119,25 +117,4 @@ func (a *API) getAbout(c *call, _ *none, _ *none) (s shape.About, err error) {
 	}
 	i.Avatars, i.Banners = c.instanceImages()
 	return s, nil
-}
-
-func (a *API) getStats(c *call, _ *none, _ *none) (shape.Stats, error) {
-	n, err := a.catalog.Stats(c.ctx())
-	if err != nil {
-		return shape.Stats{}, err
-	}
-	s := shape.Stats{
-		TotalUsers: n.Users, TotalAdmins: n.Admins, TotalModerators: n.Moderators,
-		TotalLocalVideos: n.Videos, TotalVideos: n.Videos + n.Elsewhere, TotalLocalVideoViews: n.Views, TotalLocalVideoFilesSize: n.Bytes,
-		TotalLocalVideoChannels: n.Channels,
-		VideosRedundancy:        []shape.Redundancies{},
-	}
-	if s.TotalVideoComments, s.TotalLocalVideoComments, err = a.Remarks.Count(c.ctx()); err != nil {
-		return s, err
-	}
-	if _, s.TotalLocalPlaylists, err = a.Playlists.List(c.ctx(), playlists.Filter{Ours: true, Count: 1}); err != nil || a.Follows == nil {
-		return s, err
-	}
-	s.TotalInstanceFollowers, s.TotalInstanceFollowing, err = a.Follows.Count(c.ctx(), activitypub.InstanceName)
-	return s, err
 }

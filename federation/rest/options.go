@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"shoal/federation/follows"
+	"shoal/federation/inbox"
 	"shoal/federation/mirrors"
 	"shoal/federation/notices"
 	"shoal/internal/catalog"
@@ -68,6 +69,12 @@ type Options struct {
 	Assets Assets
 	// Finder brings what people look for by its address. May be nil, where there are no other instances.
 	Finder Finder
+	// FindPlaylist imports the remote playlist at a URL. May be nil.
+	FindPlaylist func(ctx context.Context, url string) error
+	// InboxStats counts received activities, and MirrorBytes the cached bytes of mirrored videos.
+	// Both may be nil.
+	InboxStats  func() inbox.Stats
+	MirrorBytes func() int64
 	// Follows knows who follows whom between instances, Flows does what an admin wants about that, and Deliveries tells whom it
 	// cannot reach. Nil for an instance that others do not know.
 	Follows    Follows

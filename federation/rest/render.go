@@ -172,6 +172,13 @@ func (c *call) details(v *catalog.Video) (shape.VideoDetails, error) {
 		d.Files = filesElsewhere(v)
 		return d, nil
 	}
+	switch {
+	case len(d.StreamingPlaylists) > 0:
+		d.Files = d.StreamingPlaylists[0].Files
+	case v.State == catalog.InTheMaking:
+		// After an upload, peertube-cli polls until files[0] has a torrentUrl. It crashes on an empty list.
+		d.Files = []shape.VideoFile{{ID: v.ID}}
+	}
 	if err := c.share(v, &d); err != nil {
 		return d, err
 	}
@@ -244,6 +251,7 @@ func (c *call) file(v *catalog.Video) shape.VideoFile {
 	}
 	f.Resolution = resolution(f.Height)
 	f.FileURL, f.FileDownloadURL = c.absolute(links.File(v)), c.absolute(links.Download(v))
+	f.TorrentURL, f.TorrentDownloadURL = new(c.absolute(links.Torrent(v))), new(c.absolute(links.TorrentDownload(v)))
 	return f
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"shoal/federation/activitypub"
+	"shoal/federation/links"
 	"shoal/federation/rest/shape"
 	"shoal/internal/catalog"
 )
@@ -30,7 +31,7 @@ func (a *API) searchCalls() []operation {
 	return []operation{
 		answered(operation{id: "searchVideos", method: "GET", path: "/search/videos", summary: "Search videos. Logged-in users can fetch a remote video by searching for its URL."}, a.searchVideos),
 		answered(operation{id: "searchChannels", method: "GET", path: "/search/video-channels", summary: "Search local and remote channels. Logged-in users can fetch a remote channel by searching for its URL or name@host."}, a.searchChannels),
-		answered(operation{id: "searchPlaylists", method: "GET", path: "/search/video-playlists", summary: "Search the public playlists of this instance."}, a.getPlaylists),
+		answered(operation{id: "searchPlaylists", method: "GET", path: "/search/video-playlists", summary: "Search public playlists. Logged-in users can fetch a remote playlist by searching for its URL."}, a.searchPlaylists),
 	}
 }
 
@@ -146,7 +147,7 @@ func (c *call) handleOf(text string) (name, host string) {
 	name, host, _ = strings.Cut(text, "@")
 	if isAddress(text) {
 		if u, err := url.Parse(text); err == nil {
-			name, host = lastOf(u.Path), u.Host
+			name, host = lastOf(links.TrimTab(u.Path)), u.Host
 		}
 	}
 	if strings.EqualFold(host, c.at.host) {

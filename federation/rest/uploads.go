@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"regexp"
 	"strconv"
+	"strings"
 
 	"shoal/cluster/state"
 	"shoal/federation/rest/schema"
@@ -31,7 +32,8 @@ const (
 
 // IsUpload says whether a request's body is a file, which is bounded here.
 func IsUpload(r *http.Request) bool {
-	return r.URL.Path == ResumablePath && r.Method == http.MethodPut || r.URL.Path == wholePath && r.Method == http.MethodPost
+	path := strings.TrimSuffix(r.URL.Path, "/")
+	return path == ResumablePath && r.Method == http.MethodPut || path == wholePath && r.Method == http.MethodPost
 }
 
 // Uploads take files and make videos of them. uploads.Uploads is one; its refusals are known here.
@@ -240,12 +242,14 @@ func (a *API) postWhole(c *call) error {
 	if size < 0 {
 		return refuse(http.StatusLengthRequired, "Set the Content-Length header or use a resumable upload.")
 	}
-	id, values := "", url.Values{}
-	defer func() {
-		if id != "" {
-			_ = a.Uploads.Cancel(c.user.ID, id) // if no video came of it
-		}
-	}()
+	// Beginning first makes the limit on concurrent uploads also bound the thumbnails in memory.
+	id, err := a.Uploads.Begin(c.ctx(), c.user.ID, size, catalog.NewUpload{})
+	if err != nil {
+		return unuploaded(err)
+	}
+	defer func() { _ = a.Uploads.Cancel(c.user.ID, id) }() // if no video came of it
+	values, hasFile := url.Values{}, false
+	var thumbnail []byte
 	text := int64(0)
 	for form, n := multipart.NewReader(c.r.Body, params["boundary"]), 0; ; n++ {
 		part, err := form.NextRawPart()
@@ -258,12 +262,14 @@ func (a *API) postWhole(c *call) error {
 		switch {
 		case n == maxParts:
 			return refuse(http.StatusBadRequest, "The form has more than %d parts.", maxParts)
-		case part.FormName() == "videofile" && id == "":
-			if id, err = a.Uploads.Begin(c.ctx(), c.user.ID, size, catalog.NewUpload{}); err != nil {
-				return unuploaded(err)
-			}
+		case part.FormName() == "videofile" && !hasFile:
+			hasFile = true
 			if _, err := a.Uploads.Write(c.ctx(), c.user.ID, id, 0, part); err != nil {
 				return c.cutShort(err)
+			}
+		case part.FormName() == "previewfile", part.FormName() == "thumbnailfile" && len(thumbnail) == 0:
+			if thumbnail, err = readAtMost(part, maxImage); err != nil {
+				return err
 			}
 		case part.FileName() != "":
 			if _, err := io.Copy(io.Discard, io.LimitReader(part, maxImage)); err != nil {
@@ -286,14 +292,39 @@ func (a *API) postWhole(c *call) error {
 	if err != nil {
 		return misread(err, "body")
 	}
-	if id == "" {
+	if !hasFile {
 		return mistake("videofile", "is required")
 	}
 	video, err := c.newUpload(&b)
 	if err != nil {
 		return err
 	}
+	if len(thumbnail) > 0 {
+		return c.completeWithThumbnail(id, &video, thumbnail)
+	}
 	return c.complete(id, &video)
+}
+
+// completeWithThumbnail stores the image first, so that an invalid one leaves no video behind. An
+// upload's ID is the UUID of its video.
+func (c *call) completeWithThumbnail(id string, n *catalog.NewUpload, image []byte) error {
+	release, err := c.api.images.take(c.ctx(), c.user.ID)
+	if err != nil {
+		return err
+	}
+	version, err := c.keepPicture(id, image, "thumbnailfile")
+	release()
+	if err != nil {
+		return err
+	}
+	v, err := c.api.Uploads.Complete(c.ctx(), c.user.ID, id, n)
+	if err != nil {
+		return errors.Join(unuploaded(err), c.api.Storage.RemovePosters(id))
+	}
+	if _, err := c.api.catalog.UpdateVideo(c.ctx(), v.UUID, catalog.VideoChange{Poster: &version}); err != nil {
+		return err
+	}
+	return c.answer(shape.CreatedVideo{Video: videoID(&v)})
 }
 
 // uploadPiece is how much of a file a client is asked to send at once: little is sent twice when a connection breaks.

@@ -9,6 +9,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/federation/activitypub"
+	"shoal/federation/links"
 	"shoal/federation/publish"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/remarks"
@@ -94,7 +95,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // others on: somebody who looks for a video elsewhere pastes the address of its page.
 func (h *Handler) Pages(pages http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		kind, ref := page(r.URL.Path)
+		kind, ref := page(links.TrimTab(r.URL.Path))
 		if kind == 0 {
 			pages.ServeHTTP(w, r)
 			return

@@ -173,8 +173,14 @@ func (f *fixtureNode) fetch(r fixtureRequest) fixtureResponse {
 	return got
 }
 
+// filledFields matches the fields that the released binary always left empty for local videos.
+var filledFields = regexp.MustCompile(`^body\.files$|\.torrent(Download)?Url$`)
+
 // jsonLosses lists the values of want that got lacks or has changed. Objects may gain fields.
 func jsonLosses(path string, want, got any) (losses []string) {
+	if filledFields.MatchString(path) {
+		return nil
+	}
 	switch want := want.(type) {
 	case map[string]any:
 		if got, ok := got.(map[string]any); ok {

@@ -23,6 +23,7 @@ const (
 	pageRoutes = `/ /about /search /login /register /setup /studio /studio/{public} /remote-interaction
 		/w/{upload} /w/p/{playlist} /c/concerts /a/streamer /videos/embed/{upload} /video-playlists/embed/{playlist}
 		/videos/watch/{upload} /video-playlists/{playlist} /video-channels/concerts /accounts/streamer
+		/c/concerts/videos /c/concerts/video-playlists /a/streamer/videos /a/streamer/video-channels
 		/my /my/videos /my/videos/{upload} /my/upload /my/account /my/mutes /my/reports /my/notifications
 		/my/subscriptions /my/playlists
 		/moderation /moderation/reports /moderation/blocks /moderation/registrations /moderation/log
@@ -41,7 +42,8 @@ const (
 		/videos/watch/{upload}/comments/{comment.id} /videos/watch/{upload}/chapters
 		/videos/watch/{upload}/announces/concerts
 		/video-playlists/{playlist} /video-playlists/{playlist}/videos/{element.id}
-		/w/{upload} /w/p/{playlist} /c/concerts /a/streamer`
+		/w/{upload} /w/p/{playlist} /c/concerts /a/streamer
+		/c/concerts/videos /c/concerts/video-playlists /a/streamer/videos /a/streamer/video-channels`
 	inboxRoutes = `/inbox /accounts/streamer/inbox /video-channels/concerts/inbox`
 )
 

@@ -347,7 +347,7 @@ func (s *meeting) goesLive() {
 			names[path.Base(link.Href)] = true
 		}
 	}
-	if len(names) != 2 {
+	if len(names) != 4 { // a video and an audio-only file each
 		s.Errorf("the files of two replays are called %v", slices.Collect(maps.Keys(names)))
 	}
 

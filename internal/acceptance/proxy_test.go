@@ -71,6 +71,8 @@ func TestBehindNginx(t *testing.T) {
 		t.Errorf("a piece of a file: %s", res.Status)
 	}
 
+	wantInboxesClose(t, client, "https://"+at)
+
 	a.viewersShare()
 	dial := websocket.Dialer{TLSClientConfig: client.Transport.(*http.Transport).TLSClientConfig}
 	conn, _, err := dial.DialContext(soon(t), "wss://"+at+"/tracker/socket", nil)

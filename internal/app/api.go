@@ -41,8 +41,11 @@ func (n *Node) mountAPI() (*rest.API, error) {
 	for _, prefix := range rest.Prefixes {
 		n.mux.Handle(prefix, api)
 	}
-	n.mux.Handle(rest.ResumablePath, n.homeward(api))
-	n.mux.Handle(rest.MakingPath, n.homeward(api))
+	for _, path := range []string{rest.ResumablePath, rest.MakingPath} {
+		n.mux.Handle(path, n.homeward(api))
+		n.mux.Handle(path+"/{$}", n.homeward(api))
+	}
+	n.mountTorrents(api)
 	return api, nil
 }
 

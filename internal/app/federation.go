@@ -7,6 +7,7 @@ import (
 	"shoal/federation"
 	"shoal/federation/mirrors"
 	"shoal/internal/network/fetch"
+	"shoal/internal/storage/copies"
 	"shoal/relay/edge"
 )
 
@@ -16,6 +17,7 @@ func (n *Node) setUpFederation(ctx context.Context) (err error) {
 		State: n.cluster, Catalog: n.catalog, Faces: n.faces, EarliestTime: n.agent.Now,
 		Busy:    func() bool { return len(n.hub.Streams()) > 0 },
 		Viewers: n.watching, AddViews: n.audience.Add, NewEdge: n.newEdge, EdgePrefix: edge.Prefix,
+		FileSizes:      downloads{copies.NewMovies(n.copies)}.fileSizes,
 		ListedSegments: n.listedSegments,
 		Log:            n.log, Metrics: n.metrics,
 	}

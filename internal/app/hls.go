@@ -13,6 +13,7 @@ func attachHLS(n *Node) error {
 	if err != nil {
 		return err
 	}
+	n.replays = replays
 	replays.PassOn(n.copies)
 	if n.hls, err = hls.New(n.source.Lives, n.source.Gate, replays, n.cfg.HLS, n.metrics); err != nil {
 		return err

@@ -48,6 +48,7 @@ import (
 	"shoal/relay/hls"
 	"shoal/relay/mesh"
 	"shoal/relay/peer"
+	"shoal/relay/vod"
 	"shoal/relay/whep"
 )
 
@@ -119,6 +120,7 @@ type Node struct {
 	publish         ingest.Open  // where sources hand in a stream
 	source          relay.Source // where outputs find a stream and check access to it
 	hls             *hls.Server
+	replays         *vod.Server
 	whep            *whep.Server // nil if WHEP is off
 	mesh            *mesh.Server
 }

@@ -99,10 +99,16 @@ type downloads struct{ movies *copies.Movies }
 
 // Size implements rest.Downloads.
 func (d downloads) Size(v *catalog.Video) int64 {
+	main, _ := d.fileSizes(v)
+	return main
+}
+
+func (d downloads) fileSizes(v *catalog.Video) (main, audio int64) {
 	if len(v.Recordings) != 1 {
-		return 0
+		return 0, 0
 	}
-	return d.movies.Size(v.Recordings[0].Session)
+	sizes := d.movies.Sizes(v.Recordings[0].Session)
+	return sizes.Main, sizes.Audio
 }
 
 // clips takes pictures of replays for the gallery.

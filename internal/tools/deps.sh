@@ -69,6 +69,16 @@ gotosocial() {
 	rm -rf "$at/source"
 }
 
+# peertube_clients installs two clients of PeerTube's API and a BitTorrent client.
+peertube_clients() {
+	need_node
+	packages yt-dlp aria2
+	if [ ! -x build/tools/peertube-cli/node_modules/.bin/peertube-cli ]; then
+		say "installing peertube-cli"
+		npm install --prefix "$cache/peertube-cli" --ignore-scripts --no-audit --no-fund --loglevel=error @peertube/peertube-cli@1.0.3
+	fi
+}
+
 need_node() {
 	command -v npm >/dev/null || fail "Node.js is not installed: install version 20 or later, with npm"
 	local major
@@ -142,6 +152,7 @@ soak)
 	packages obs-studio xvfb xauth libgl1-mesa-dri
 	link_cache
 	gotosocial
+	peertube_clients
 	;;
 *)
 	fail "usage: deps.sh go | apt | tools | npm | bench | soak"

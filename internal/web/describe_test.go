@@ -28,7 +28,8 @@ func TestDescribed(t *testing.T) {
 	s := httptest.NewServer(h)
 	t.Cleanup(s.Close)
 	for path, want := range map[string]string{
-		"/w/" + liveUUID: "of video " + liveUUID, "/c/town": "of channel town", "/a/root": "", "/studio/" + liveUUID: "", "/videos/embed/" + liveUUID: "",
+		"/w/" + liveUUID: "of video " + liveUUID, "/c/town": "of channel town", "/a/root": "", "/studio/" + liveUUID: "",
+		"/videos/embed/" + liveUUID: "of video " + liveUUID, "/c/town/videos": "of channel town",
 	} {
 		for _, coding := range []string{"gzip", "identity"} {
 			a := get(t, s.URL+path, "Accept-Encoding", coding)

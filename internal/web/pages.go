@@ -20,7 +20,7 @@ func (h *Handler) pageAbout(name string, kind Kind) http.HandlerFunc {
 		if name == "watch" || name == "embed" {
 			h.allowMedia(w, r, r.PathValue("ref"))
 		}
-		if h.describe != nil && (name == "watch" || name == "channel") {
+		if h.describe != nil && (name == "watch" || name == "embed" || name == "channel") {
 			if head := h.describe(r, kind, r.PathValue("ref")); head != "" {
 				h.sendDescribed(w, r, h.choose(w, r, name), head)
 				return

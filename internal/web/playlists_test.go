@@ -10,6 +10,7 @@ func (a *api) playlistCalls() map[string]func(*call) {
 	const at = "/api/v1/video-playlists/{id}"
 	return map[string]func(*call){
 		"GET /api/v1/accounts/{name}/video-playlists": all, "GET /api/v1/video-channels/{name}/video-playlists": all,
+		"GET /api/v1/search/video-playlists": func(c *call) { c.answer(map[string]any{"total": 0, "data": []any{}}) },
 		"GET " + at: func(c *call) {
 			if c.r.PathValue("id") != boatsUUID {
 				c.refuse(http.StatusNotFound, "playlist_not_found", "There is no such playlist.")

@@ -100,6 +100,12 @@ func New(pages Pages, log *slog.Logger) (*Handler, error) {
 		"/my/videos/{ref}":    {"video", Video},
 		"/c/{ref}":            {"channel", Channel},
 		"/a/{ref}":            {"channel", Account},
+
+		// PeerTube's tabs are sections of one page here.
+		"/c/{ref}/videos":          {"channel", Channel},
+		"/c/{ref}/video-playlists": {"channel", Channel},
+		"/a/{ref}/videos":          {"channel", Account},
+		"/a/{ref}/video-channels":  {"channel", Account},
 	} {
 		h.mux.HandleFunc("GET "+pattern, h.pageAbout(about.name, about.kind))
 	}

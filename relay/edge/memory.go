@@ -185,3 +185,6 @@ func (e *Edge) bytes() int64 {
 	defer e.mu.Unlock()
 	return e.total()
 }
+
+// CachedBytes returns the memory used by cached files.
+func (e *Edge) CachedBytes() int64 { return e.bytes() }

@@ -57,7 +57,7 @@ type VideoDetails struct {
 	Blacklisted        bool                `json:"blacklisted"`
 	BlacklistedReason  *string             `json:"blacklistedReason"`
 	StreamingPlaylists []StreamingPlaylist `json:"streamingPlaylists" doc:"Empty while a live stream is offline."`
-	Files              []VideoFile         `json:"files"`
+	Files              []VideoFile         `json:"files" doc:"While an upload is being processed, its file has no URLs."`
 	Support            *string             `json:"support"`
 	DescriptionPath    string              `json:"descriptionPath"`
 	Tags               []string            `json:"tags"`
@@ -122,8 +122,8 @@ type VideoFile struct {
 	FPS                int      `json:"fps"`
 	TorrentURL         *string  `json:"torrentUrl"`
 	TorrentDownloadURL *string  `json:"torrentDownloadUrl"`
-	FileURL            string   `json:"fileUrl" format:"uri"`
-	FileDownloadURL    string   `json:"fileDownloadUrl" format:"uri"`
+	FileURL            string   `json:"fileUrl" format:"uri-reference"`
+	FileDownloadURL    string   `json:"fileDownloadUrl" format:"uri-reference"`
 	MetadataURL        *string  `json:"metadataUrl"`
 	HasAudio           bool     `json:"hasAudio"`
 	HasVideo           bool     `json:"hasVideo"`

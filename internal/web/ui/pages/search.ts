@@ -1,12 +1,12 @@
 // Search: what is looked for stands in the address, so that it can be passed on and going back works.
 import { pathOf } from "../api/faces.ts";
-import { searchChannels, searchVideos, type Wanted } from "../api/search.ts";
+import { searchChannels, searchPlaylists, searchVideos, type Wanted } from "../api/search.ts";
 import { cardOf } from "../api/videos.ts";
 import { cards } from "../card.ts";
 import { el, find } from "../dom.ts";
 import { face } from "../face.ts";
 import { showFailure } from "../failure.ts";
-import { count, hush, say } from "../i18n.ts";
+import { count, hush, number, say } from "../i18n.ts";
 import { pageOf, showPager } from "../pager.ts";
 import { showSubscribe } from "../subscribe.ts";
 import "../words/form.ts";
@@ -15,6 +15,7 @@ import { startPage } from "./common.ts";
 
 const size = 24;
 const mostChannels = 8;
+const maxPlaylists = 8;
 const lengths: Record<string, Pick<Wanted, "durationMin" | "durationMax">> = {
   short: { durationMax: 600 },
   medium: { durationMin: 600, durationMax: 3600 },
@@ -66,9 +67,22 @@ async function look(): Promise<void> {
   showFailure(find("#failure"), undefined);
   say(found, "search.looking");
   try {
-    const [videos, channels] = await Promise.all([searchVideos(wanted()), text && page === 1 ? searchChannels(text, { start: 0, count: mostChannels }) : { total: 0, data: [] }]);
-    if (videos.total > 0 || channels.total > 0) count(found, "search.found", videos.total);
+    const none = { total: 0, data: [] };
+    const [videos, channels, playlists] = await Promise.all([
+      searchVideos(wanted()),
+      text && page === 1 ? searchChannels(text, { start: 0, count: mostChannels }) : none,
+      text && page === 1 ? searchPlaylists(text, { start: 0, count: maxPlaylists }) : none,
+    ]);
+    if (videos.total === 0 && playlists.total > 0) count(found, "search.foundPlaylists", playlists.total);
+    else if (videos.total > 0 || channels.total > 0) count(found, "search.found", videos.total);
     else say(found, "search.none");
+    find("#playlists-found").hidden = playlists.data.length === 0;
+    find("#playlists").replaceChildren(
+      ...playlists.data.map((p) => {
+        const href = `/w/p/${encodeURIComponent(p.uuid)}`;
+        return el("li", {}, el("a", { class: "button slim", href }, `${p.displayName} (${number(p.videosLength)})`));
+      }),
+    );
     find("#channels-found").hidden = channels.data.length === 0;
     find("#channels").replaceChildren(
       ...channels.data.map((c) => {

@@ -1,0 +1,24 @@
+package moderation
+
+import (
+	"context"
+
+	"shoal/cluster/state"
+)
+
+// Stats counts the stored reports and registration requests, and those that are no longer pending.
+type Stats struct {
+	Reports, ReportsProcessed   int
+	Requests, RequestsProcessed int
+}
+
+// Stats returns the current counts.
+func (m *Moderation) Stats(ctx context.Context) (s Stats, err error) {
+	err = m.read(ctx, func(q state.Querier) error {
+		return q.QueryRowContext(ctx, `SELECT * FROM
+			(SELECT count(*), count(nullif(state, ?1)) FROM moderation_report),
+			(SELECT count(*), count(nullif(state, ?1)) FROM moderation_request)`, Pending).
+			Scan(&s.Reports, &s.ReportsProcessed, &s.Requests, &s.RequestsProcessed)
+	})
+	return s, err
+}

@@ -1,0 +1,65 @@
+package rest
+
+import (
+	"errors"
+	"net/url"
+	"regexp"
+	"strings"
+
+	"shoal/federation/activitypub"
+	"shoal/federation/rest/shape"
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/playlists"
+)
+
+// playlistPath matches the paths of a playlist on PeerTube and captures its UUID or short UUID.
+var playlistPath = regexp.MustCompile(`^/(?:w/p|videos/watch/playlist|video-playlists(?:/embed)?)/([\w-]{20,36})/?$`)
+
+func (a *API) searchPlaylists(c *call, q *playlistsQuery, _ *none) (page shape.Page[shape.Playlist], err error) {
+	if !isAddress(q.Search) {
+		return c.listPlaylists(q, playlists.Filter{})
+	}
+	var found []shape.Playlist
+	switch p, err := c.playlistByURL(q.Search); {
+	case err == nil:
+		shown, err := c.playlistOf(&p)
+		if err != nil {
+			return page, err
+		}
+		found = append(found, shown)
+	case !errors.Is(err, playlists.ErrNotFound):
+		return page, err
+	}
+	start := min(q.Start, len(found))
+	return paged(&q.page, false, len(found), found[start:], func(p *shape.Playlist) shape.Playlist { return *p }), nil
+}
+
+// playlistByURL returns a public playlist, or playlists.ErrNotFound. For a logged-in user, it first
+// imports or refreshes a remote one.
+func (c *call) playlistByURL(text string) (p playlists.Playlist, err error) {
+	u, err := url.Parse(strings.TrimSpace(text))
+	if err != nil || !playlistPath.MatchString(u.Path) {
+		return p, playlists.ErrNotFound
+	}
+	uuid := playlistPath.FindStringSubmatch(u.Path)[1]
+	if long, err := catalog.ParseShortUUID(uuid); err == nil {
+		uuid = long
+	}
+	id := u.Scheme + "://" + strings.ToLower(u.Host) + "/video-playlists/" + uuid
+	local := strings.EqualFold(u.Host, c.at.host)
+	if !local && c.user != nil && c.api.FindPlaylist != nil {
+		if err := c.api.finding.take(c.user.ID, c.now); err != nil {
+			return p, err
+		}
+		if err := c.api.FindPlaylist(c.ctx(), id); err != nil {
+			c.api.log.Debug("remote search lookup failed", "playlist", id, "error", err)
+		}
+	}
+	if p, err = c.api.Playlists.Get(c.ctx(), uuid); err != nil {
+		return p, err
+	}
+	if activitypub.SameHost(p.URL, id) || local && (p.Privacy == catalog.Public || p.Privacy == catalog.Elsewhere) {
+		return p, nil
+	}
+	return playlists.Playlist{}, playlists.ErrNotFound
+}

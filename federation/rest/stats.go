@@ -1,0 +1,82 @@
+package rest
+
+import (
+	"context"
+
+	"shoal/federation/activitypub"
+	"shoal/federation/inbox"
+	"shoal/federation/rest/shape"
+	"shoal/internal/catalog/playlists"
+)
+
+func (a *API) getStats(c *call, _ *none, _ *none) (shape.Stats, error) {
+	n, err := a.catalog.Stats(c.ctx())
+	if err != nil {
+		return shape.Stats{}, err
+	}
+	s := shape.Stats{
+		TotalUsers: n.Users, TotalAdmins: n.Admins, TotalModerators: n.Moderators,
+		TotalLocalVideos: n.Videos, TotalVideos: n.Videos + n.Elsewhere, TotalLocalVideoViews: n.Views, TotalLocalVideoFilesSize: n.Bytes,
+		TotalLocalVideoChannels: n.Channels,
+	}
+	m, err := a.Moderator.Moderation.Stats(c.ctx())
+	if err != nil {
+		return s, err
+	}
+	s.TotalAbuses, s.TotalAbusesProcessed = m.Reports, m.ReportsProcessed
+	s.TotalRegistrationRequests, s.TotalRegistrationRequestsProcessed = m.Requests, m.RequestsProcessed
+	if a.InboxStats != nil {
+		addInboxStats(&s, a.InboxStats())
+	}
+	if s.VideosRedundancy, err = a.mirrorStats(c.ctx()); err != nil {
+		return s, err
+	}
+	if s.TotalVideoComments, s.TotalLocalVideoComments, err = a.Remarks.Count(c.ctx()); err != nil {
+		return s, err
+	}
+	if _, s.TotalLocalPlaylists, err = a.Playlists.List(c.ctx(), playlists.Filter{Ours: true, Count: 1}); err != nil || a.Follows == nil {
+		return s, err
+	}
+	s.TotalInstanceFollowers, s.TotalInstanceFollowing, err = a.Follows.Count(c.ctx(), activitypub.InstanceName)
+	return s, err
+}
+
+// mirrorStats reports all mirrors under PeerTube's "manual" strategy, with one playlist per video.
+func (a *API) mirrorStats(ctx context.Context) ([]shape.Redundancies, error) {
+	if a.Mirrors == nil {
+		return []shape.Redundancies{}, nil
+	}
+	n, err := a.Mirrors.CountMirrored(ctx)
+	r := shape.Redundancies{Strategy: "manual", TotalVideos: n, TotalVideoFiles: n}
+	if a.MirrorBytes != nil {
+		r.TotalUsed = a.MirrorBytes()
+	}
+	return []shape.Redundancies{r}, err
+}
+
+func addInboxStats(s *shape.Stats, in inbox.Stats) {
+	count := func(kind string) (successes, errors int) { return in.Successes[kind], in.Errors[kind] }
+	s.TotalCreateMessagesSuccesses, s.TotalCreateMessagesErrors = count(activitypub.TypeCreate)
+	s.TotalUpdateMessagesSuccesses, s.TotalUpdateMessagesErrors = count(activitypub.TypeUpdate)
+	s.TotalDeleteMessagesSuccesses, s.TotalDeleteMessagesErrors = count(activitypub.TypeDelete)
+	s.TotalFollowMessagesSuccesses, s.TotalFollowMessagesErrors = count(activitypub.TypeFollow)
+	s.TotalAcceptMessagesSuccesses, s.TotalAcceptMessagesErrors = count(activitypub.TypeAccept)
+	s.TotalRejectMessagesSuccesses, s.TotalRejectMessagesErrors = count(activitypub.TypeReject)
+	s.TotalAnnounceMessagesSuccesses, s.TotalAnnounceMessagesErrors = count(activitypub.TypeAnnounce)
+	s.TotalUndoMessagesSuccesses, s.TotalUndoMessagesErrors = count(activitypub.TypeUndo)
+	s.TotalLikeMessagesSuccesses, s.TotalLikeMessagesErrors = count(activitypub.TypeLike)
+	s.TotalDislikeMessagesSuccesses, s.TotalDislikeMessagesErrors = count(activitypub.TypeDislike)
+	s.TotalFlagMessagesSuccesses, s.TotalFlagMessagesErrors = count(activitypub.TypeFlag)
+	s.TotalViewMessagesSuccesses, s.TotalViewMessagesErrors = count(activitypub.TypeView)
+	s.TotalApproveReplyMessagesSuccesses, s.TotalApproveReplyMessagesErrors = count(activitypub.TypeApproveReply)
+	s.TotalRejectReplyMessagesSuccesses, s.TotalRejectReplyMessagesErrors = count(activitypub.TypeRejectReply)
+	for _, n := range in.Successes {
+		s.TotalMessagesSuccesses += n
+	}
+	for _, n := range in.Errors {
+		s.TotalMessagesErrors += n
+	}
+	s.TotalMessagesProcessed = s.TotalMessagesSuccesses + s.TotalMessagesErrors
+	s.TotalMessagesWaiting = in.Waiting
+	s.ActivityPubMessagesProcessedPerSecond = float64(s.TotalMessagesProcessed) / max(in.Uptime.Seconds(), 1)
+}

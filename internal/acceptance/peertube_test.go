@@ -1,0 +1,213 @@
+package acceptance
+
+import (
+	"bytes"
+	"crypto/sha1"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"path"
+	"strings"
+	"testing"
+	"time"
+
+	"shoal/federation/activitypub"
+	"shoal/federation/rest/shape"
+	"shoal/internal/testkit/browser"
+)
+
+func (h *house) videoDetails(uuid string) (v shape.VideoDetails) {
+	h.Helper()
+	h.does(http.MethodGet, "/api/v1/videos/"+uuid+"/", nil, &v) // with the slash that yt-dlp sends
+	return v
+}
+
+func (h *house) createPlaylist(name string, privacy int, videos ...video) (shortUUID string) {
+	h.Helper()
+	var reply shape.CreatedPlaylist
+	h.does(http.MethodPost, "/api/v1/video-playlists",
+		map[string]any{"displayName": name, "privacy": privacy, "videoChannelId": h.channel}, &reply)
+	for _, v := range videos {
+		h.does(http.MethodPost, "/api/v1/video-playlists/"+reply.VideoPlaylist.UUID+"/videos", map[string]any{"videoId": v.ID}, nil)
+	}
+	return reply.VideoPlaylist.ShortUUID
+}
+
+// searchPlaylists returns the number of videos in each playlist found.
+func (h *house) searchPlaylists(text string) string {
+	h.Helper()
+	var reply struct{ Data []shape.Playlist }
+	h.does(http.MethodGet, "/api/v1/search/video-playlists?search="+url.QueryEscape(text), nil, &reply)
+	var lengths []int
+	for _, p := range reply.Data {
+		lengths = append(lengths, p.VideosLength)
+	}
+	return fmt.Sprint(lengths)
+}
+
+// wantInboxesClose checks that inboxes close the connection, even on errors, and other routes do not.
+func wantInboxesClose(t *testing.T, client *http.Client, origin string) {
+	t.Helper()
+	for _, route := range append(strings.Fields(inboxRoutes), "/api/v1/users/token") {
+		res, err := client.Post(origin+route, activityJSON, strings.NewReader("{}"))
+		fatalIf(t, err)
+		_ = res.Body.Close()
+		if want := path.Base(route) == "inbox"; res.Close != want || res.Header.Get("Content-Type") != "application/problem+json" {
+			t.Errorf("%s: %s, close = %v, want %v and an error from the node", route, res.Status, res.Close, want)
+		}
+	}
+}
+
+func TestRemotePlaylistsAndStats(t *testing.T) {
+	parallel(t, 10*time.Second)
+	a, b := instances(t)
+	anonymous := &house{T: t, node: b.node, Account: b.node.Anybody()}
+	description := strings.Repeat("é", 10_000)
+	var videos []video
+	for n := range 12 { // more than a page, and more than a channel lookup imports
+		v, _ := a.makes(fmt.Sprint("Concert ", n), map[string]any{"description": description})
+		videos = append(videos, v)
+	}
+	pages := "https://" + a.host + "/w/p/"
+	season, unlisted := a.createPlaylist("Season", 1, videos...), a.createPlaylist("Drafts", 2, videos[0])
+	if got := anonymous.searchPlaylists(pages+season) + b.searchPlaylists(pages+unlisted) + a.searchPlaylists(pages+unlisted); got != "[][][]" {
+		t.Errorf("anonymous search and searches for an unlisted playlist: %s", got)
+	}
+	if b.searchPlaylists(pages+season+"?playlistPosition=2") == "[]" {
+		t.Fatalf("playlist not found by URL\n%s", b.node.Log())
+	}
+	b.until("all videos are imported", func() bool { return anonymous.searchPlaylists(pages+season) == "[12]" })
+	if got := *b.videoDetails(videos[0].UUID).Description; got != description {
+		t.Errorf("remote description has %d bytes, want %d", len(got), len(description))
+	}
+
+	p := browser.Shared(t).Open(t, browser.Look{Width: 360, Height: 740})
+	p.Goto(b.node.URL("/search?search=" + url.QueryEscape(pages+season)))
+	p.Wait(patience, `document.querySelector("#playlists a")?.textContent === "Season (12)"`)
+	keepScreenshot(t, "playlist-search.png", p)
+	for _, tab := range []string{"/c/root_channel@%s/videos", "/a/root@%s/videos", "/a/root@%s/video-channels"} {
+		p.Goto(b.node.URL(fmt.Sprintf(tab, a.host)))
+		p.Wait(patience, `document.querySelector("#owner-playlists a")?.textContent === "Season (12)"`)
+	}
+
+	a.does(http.MethodDelete, "/api/v1/video-playlists/"+season, nil, nil)
+	if got := b.searchPlaylists(pages + season); got != "[]" {
+		t.Errorf("deleted playlist: %s", got)
+	}
+
+	encore, _ := a.makes("Encore", nil)
+	a.createPlaylist("Highlights", 1, videos[0], encore)
+	b.does(http.MethodPost, "/api/v1/server/following", map[string]any{"hosts": []string{a.host}}, nil)
+	b.until("the playlist is backfilled", func() bool { return b.searchPlaylists("") == "[2]" })
+
+	for _, v := range videos[:2] {
+		a.does(http.MethodPost, "/api/v1/abuses", map[string]any{"reason": "Too loud", "video": map[string]any{"id": v.ID}}, nil)
+	}
+	a.does(http.MethodPut, "/api/v1/abuses/1", map[string]any{"state": 3}, nil)
+	var stats shape.Stats
+	a.does(http.MethodGet, "/api/v1/server/stats", nil, &stats)
+	if stats.TotalAbuses != 2 || stats.TotalAbusesProcessed != 1 || stats.TotalFollowMessagesSuccesses == 0 ||
+		stats.TotalMessagesProcessed == 0 || stats.ActivityPubMessagesProcessedPerSecond == 0 {
+		t.Errorf("stats: %+v", stats)
+	}
+	wantInboxesClose(t, http.DefaultClient, a.node.URL(""))
+}
+
+func TestAnnouncedFiles(t *testing.T) {
+	parallel(t, 5*time.Second)
+	cert, key, client := certificate(t)
+	h := newInstance(t, cert, key, client)
+	clip := film(t, "clip.mp4", "-t 2 -c:v libx264 -preset ultrafast -pix_fmt yuv420p -c:a aac")
+	_, reply := h.continues(h.begins("A clip", len(clip)), clip, 0, len(clip))
+	uuid := h.created(reply).UUID
+	if files := h.videoDetails(uuid).Files; len(files) != 1 {
+		t.Errorf("files right after the upload: %+v, want one", files)
+	}
+	h.turns(uuid, published)
+	file := h.videoDetails(uuid).Files[0]
+	mp4 := h.fetches(soon(t), file.FileURL)
+	h.checkAnnouncedSizes(uuid, len(mp4))
+
+	wantTorrent := func(query string, private bool) {
+		t.Helper()
+		got, sum := h.fetches(soon(t), *file.TorrentURL+query), sha1.Sum(mp4)
+		if !bytes.Contains(got, sum[:]) || !bytes.HasSuffix(got, []byte(file.FileURL+query+"ee")) ||
+			bytes.Contains(got, []byte("7:privatei1e")) != private {
+			t.Errorf("torrent %q, want hash %q, private = %v", got, sum, private)
+		}
+	}
+	wantForbidden := func(target string) {
+		t.Helper()
+		if status, _, err := h.node.Get(soon(t), target); status != http.StatusForbidden {
+			t.Errorf("%s: status %d, %v; want 403", target, status, err)
+		}
+	}
+	update := func(privacy int, download bool) {
+		h.does(http.MethodPut, "/api/v1/videos/"+uuid, map[string]any{"privacy": privacy, "downloadEnabled": download}, nil)
+	}
+	wantTorrent("", false)
+	update(1, false)
+	wantTorrent("", true)
+	wantForbidden(*file.TorrentDownloadURL)
+	update(2, true)
+	wantTorrent("", true)
+	update(3, true)
+	wantForbidden(*file.TorrentURL)
+	wantTorrent(h.fileTokenQuery(uuid), true)
+}
+
+func (h *house) fileTokenQuery(uuid string) string {
+	var reply struct{ Files struct{ Token string } }
+	h.does(http.MethodPost, "/api/v1/videos/"+uuid+"/token", map[string]any{}, &reply)
+	return "?videoFileToken=" + reply.Files.Token
+}
+
+// checkAnnouncedSizes compares a video's ActivityPub object with the size of its MP4 file, and with
+// the files in its playlists, which a PeerTube mirror downloads.
+func (h *house) checkAnnouncedSizes(uuid string, size int) {
+	res, err := h.Send(soon(h.T), http.MethodGet, "/videos/watch/"+uuid, http.Header{"Accept": {activityJSON}}, nil, 0)
+	fatalIf(h.T, err)
+	defer res.Body.Close()
+	body, err := io.ReadAll(res.Body)
+	fatalIf(h.T, err)
+	var object struct{ URL []activitypub.Link }
+	fatalIf(h.T, json.Unmarshal(body, &object))
+	playlist := (&activitypub.Video{URL: object.URL}).HLS()
+	var sizes []int
+	for _, tag := range playlist.Tag {
+		if tag.IsFile() {
+			sizes = append(sizes, int(tag.Size))
+			h.Logf("%dp: %d bytes announced, %d served", tag.Height, tag.Size, len(h.fetches(soon(h.T), tag.Href)))
+		}
+	}
+	dir, master := path.Split(playlist.Href)
+	mirrored, seen := 0, map[string]bool{}
+	for queue := []string{master}; len(queue) > 0; queue = queue[1:] {
+		for _, line := range strings.Fields(string(h.fetches(soon(h.T), dir+queue[0]))) {
+			if strings.HasSuffix(line, ".m3u8") {
+				queue = append(queue, line)
+			} else if strings.HasSuffix(line, ".mp4") && !seen[line] {
+				seen[line] = true
+				mirrored += len(h.fetches(soon(h.T), dir+line))
+			}
+		}
+	}
+	if len(sizes) != 2 || sizes[0] != size || mirrored < size || mirrored > (sizes[0]+sizes[1])*105/100 {
+		h.Errorf("announced sizes %v; the file has %d bytes and a mirror downloads %d", sizes, size, mirrored)
+	}
+}
+
+// probeTorrent counts a torrent as access to the recording that it describes.
+func probeTorrent(prefix string) probeFunc {
+	return func(c *probeClient) []*modelBroadcast {
+		if !bytes.Contains(c.get(prefix+"{uuid}-180-hls.torrent", ""), []byte("6:pieces")) {
+			return nil
+		}
+		if c.video.recorded == nil {
+			return c.video.broadcasts
+		}
+		return []*modelBroadcast{c.video.recorded}
+	}
+}
