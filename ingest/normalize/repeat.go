@@ -15,6 +15,8 @@ const (
 	repeatMargin = 150
 	// maxRepeatDuration keeps a repeated frame shorter than any part, in ticks.
 	maxRepeatDuration = 100 * ticksPerMilli
+	// maxReorder is how many frames a run of B-frames can delay presentation, with a margin.
+	maxReorder = 18
 	// burstBackoff is how long nothing is repeated after video proved to be late, not missing.
 	burstBackoff = time.Minute
 
@@ -68,6 +70,11 @@ func (n *Normalizer) observeVideo(s *sample, dts, pts int64) int64 {
 	}
 	if s.key && (!g.keyed || pts-dts < g.delay) {
 		g.delay, g.keyed = pts-dts, true
+	}
+	if n.audio.started && pts-dts-g.delay > max(maxReorder*n.video.duration, jump*ticksPerMilli) {
+		// With B-frames, the first frames after a pause are decoded before it. Show them now:
+		// hls.js would otherwise stretch their segment over the whole pause.
+		pts = max(dts+g.delay, g.lastPTS+1)
 	}
 	if g.floor > 0 {
 		// Frames that an encoder held back during the pause are needed as references. They are

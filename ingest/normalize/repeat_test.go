@@ -35,7 +35,7 @@ func frameChecksums(t *testing.T, run *recorded) (sums []string) {
 		in.Write(annexB(run.Tracks[0].Codec, u.Payload, "\x00\x00\x01"))
 	}
 	cmd := exec.CommandContext(t.Context(), testenv.Program(t, "ffmpeg"),
-		strings.Fields("-v error -threads 1 -err_detect explode+bitstream -f h264 -i - -vf setpts=N/25/TB -f framecrc -")...)
+		strings.Fields("-v error -threads 1 -err_detect explode+bitstream -r 25 -f h264 -i - -f framecrc -")...)
 	cmd.Stdin, cmd.Stderr = &in, &stderr
 	out, err := cmd.Output()
 	if err != nil || stderr.Len() > 0 {
@@ -91,6 +91,8 @@ func TestRepeatedFramesDecode(t *testing.T) {
 
 func TestStillsAreResentAsKeyframes(t *testing.T) {
 	_, packets := encode(t, testVideo+testAudio+testCodec+"-t 11 -vf fps=1/5 -g 1")
+	playLive(t, packets) // ffmpeg writes the first still a second late
+	byArrival(packets)
 	run, _ := playLive(t, packets)
 	wantContinuousVideo(t, run.video)
 	if keys := count(run.video, (*media.Unit).Independent); keys < 6 {
@@ -129,6 +131,16 @@ func TestTracksArePaddedAtAReconnect(t *testing.T) {
 		excess := media.Ticks(a.DTS+a.Duration, 44100) - media.Ticks(v.DTS+v.Duration, videoTimescale)
 		if run.audio[0].DTS >= 1024 || excess < -12*time.Millisecond || excess > 70*time.Millisecond {
 			t.Errorf("cut at %d: audio starts at %d and ends %v after video", cut, run.audio[0].DTS, excess)
+		}
+	}
+}
+
+func TestPauseBetweenBFrames(t *testing.T) {
+	_, packets := encode(t, testVideo+testAudio+testCodec+"-bf 3 -vf select='not(between(t,0.7,3))' -vsync vfr")
+	run, _ := playLive(t, packets)
+	for i, u := range run.video {
+		if offset := u.PTS - u.DTS; offset < 0 || offset > videoTimescale/2 {
+			t.Errorf("frame %d has a composition offset of %d ticks", i, offset)
 		}
 	}
 }
