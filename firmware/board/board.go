@@ -1,0 +1,86 @@
+// Package board reads the health of the machine: temperature, power, throttling, storage writes and
+// the clock. It needs no privileges.
+package board
+
+import (
+	"io/fs"
+	"path"
+	"strconv"
+	"strings"
+)
+
+// Status is one reading of the sensors. A field is nil if the machine has no such sensor.
+type Status struct {
+	Celsius      *float64         // of the hottest thermal zone
+	Undervoltage *bool            // within the last two seconds
+	Throttled    *bool            // the CPU is slowed down by heat or low voltage
+	WrittenBytes map[string]int64 // since boot, by physical block device
+}
+
+// throttledNow selects "frequency capped", "throttled" and "soft temperature limit" in the
+// Raspberry Pi firmware's get_throttled value.
+const throttledNow = 0b1110
+
+// Read reads the sensors from root, which is normally os.DirFS("/").
+func Read(root fs.FS) Status {
+	s := Status{Throttled: throttled(root), WrittenBytes: writtenBytes(root)}
+	for _, zone := range glob(root, "sys/class/thermal/thermal_zone*") {
+		milli, err := strconv.Atoi(text(root, zone, "temp"))
+		if c := float64(milli) / 1000; err == nil && (s.Celsius == nil || c > *s.Celsius) {
+			s.Celsius = &c
+		}
+	}
+	for _, sensor := range glob(root, "sys/class/hwmon/*") {
+		if text(root, sensor, "name") == "rpi_volt" {
+			s.Undervoltage = new(text(root, sensor, "in0_lcrit_alarm") == "1")
+		}
+	}
+	return s
+}
+
+// throttled prefers the firmware's flags, which only Raspberry Pi's own kernels expose. Other
+// boards throttle through the kernel's cpufreq cooling devices.
+func throttled(root fs.FS) *bool {
+	for _, firmware := range glob(root, "sys/devices/platform/soc*/*firmware") {
+		if flags, err := strconv.ParseUint(text(root, firmware, "get_throttled"), 16, 32); err == nil {
+			return new(flags&throttledNow != 0)
+		}
+	}
+	var result *bool
+	for _, device := range glob(root, "sys/class/thermal/cooling_device*") {
+		state, err := strconv.Atoi(text(root, device, "cur_state"))
+		if err == nil && strings.Contains(text(root, device, "type"), "cpufreq") {
+			if result = new(state > 0); *result {
+				break
+			}
+		}
+	}
+	return result
+}
+
+func writtenBytes(root fs.FS) map[string]int64 {
+	// The kernel counts 512-byte sectors, whatever the device's own sector size.
+	const sectorsWritten, sectorSize = 6, 512
+	written := map[string]int64{}
+	// Loop, RAM and mapped devices have no "device" link.
+	for _, link := range glob(root, "sys/block/*/device") {
+		disk := path.Dir(link)
+		if fields := strings.Fields(text(root, disk, "stat")); len(fields) > sectorsWritten {
+			if n, err := strconv.ParseInt(fields[sectorsWritten], 10, 64); err == nil {
+				written[path.Base(disk)] = n * sectorSize
+			}
+		}
+	}
+	return written
+}
+
+func glob(root fs.FS, pattern string) []string {
+	names, _ := fs.Glob(root, pattern) // fails only for a malformed pattern
+	return names
+}
+
+// text returns the value of a sysfs attribute, or "" if it cannot be read.
+func text(root fs.FS, dir, name string) string {
+	b, _ := fs.ReadFile(root, path.Join(dir, name))
+	return strings.TrimSpace(string(b))
+}
