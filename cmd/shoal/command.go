@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 
@@ -23,6 +24,8 @@ type command struct {
 	config      configUse
 	run         func(context.Context, *call) error
 	subcommands []command
+
+	useInstalledConfig bool // unless a file or a data directory is given
 }
 
 // configUse says how much of the node's configuration matters to a command.
@@ -118,6 +121,13 @@ func (c *command) parse(call *call, args, environ []string) (err error) {
 	}
 	if call.cfg, call.args, err = config.Load(args, environ); err != nil {
 		return err
+	}
+	if c.useInstalledConfig && call.cfg.File() == "" && !call.cfg.IsSet("data") {
+		if _, err := os.Stat(installedConfig); err == nil {
+			if call.cfg, _, err = config.Load(append([]string{"--config", installedConfig}, args...), environ); err != nil {
+				return err
+			}
+		}
 	}
 	if c.config == wholeConfig && len(call.args) > 0 {
 		return fmt.Errorf("%w: unexpected argument %q; flags start with --", errUsage, call.args[0])

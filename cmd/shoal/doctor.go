@@ -1,0 +1,29 @@
+package main
+
+import (
+	"context"
+	"os"
+	"time"
+
+	"shoal/internal/app/doctor"
+)
+
+var doctorCommand = command{
+	name: "shoal doctor", run: runDoctor, config: wholeConfig, useInstalledConfig: true,
+	summary: "Check this machine and suggest fixes",
+	details: "Checks ports, clock, DNS, certificates, disk, UDP buffers, ffmpeg, the sandbox and power.\n" +
+		"Without --config or --data, it reads " + installedConfig + " if that exists.",
+	example: "shoal doctor --capacity",
+	flags:   []option{{"capacity", "", "instead, load the CPU for two minutes to see how many viewers it can serve"}},
+}
+
+func runDoctor(ctx context.Context, c *call) error {
+	if c.opts["capacity"] != "true" {
+		return doctor.Run(ctx, c.out, c.cfg)
+	}
+	self, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	return doctor.Capacity{Program: self, MaxViewers: 800, Step: 10 * time.Second}.Run(ctx, c.out)
+}

@@ -1,0 +1,134 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"runtime"
+	"sync"
+	"time"
+
+	"shoal/internal/bench/proc"
+	"shoal/internal/bench/viewer"
+)
+
+// Capacity measures how many LL-HLS viewers this machine's CPU can serve. It starts a temporary node
+// on loopback and doubles the audience until playback suffers or the machine is busy.
+type Capacity struct {
+	Program    string        // path of the shoal binary
+	MaxViewers int           // the largest audience to try
+	Step       time.Duration // how long each audience is measured
+}
+
+const (
+	firstAudience = 25
+	// cpuBudget is the share of all cores that the estimate spends. The rest is left for the network
+	// driver, which loopback bypasses, and for bursts.
+	cpuBudget = 0.5
+	// maxStalled is the share of playing time that viewers may lose.
+	maxStalled = 0.005
+)
+
+// step is the measurement of one audience.
+type step struct {
+	viewers int
+	cores   float64 // used by the node
+	mbits   float64 // sent per second
+	memory  int64
+	smooth  bool
+}
+
+// Run prints each measurement, then the conclusion.
+func (c Capacity) Run(ctx context.Context, w io.Writer) error {
+	n, err := startScratchNode(ctx, c.Program)
+	if err != nil {
+		return fmt.Errorf("start a temporary node: %w", err)
+	}
+	defer n.stop()
+	ctx, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer cancel()
+
+	fmt.Fprintf(w, "Serving a %d Mbit/s stream over plain HTTP on loopback.\n\n", testBitRate/1_000_000)
+	fmt.Fprintln(w, "Viewers  Mbit/s  CPU cores  Memory  Playback")
+	budget := cpuBudget * float64(runtime.GOMAXPROCS(0))
+	var counters viewer.Counters
+	var best, last step
+	// The simulated viewers cost about as much as the node, so stop while a doubling still fits.
+	for size := min(firstAudience, c.MaxViewers); size <= c.MaxViewers && last.cores < budget/2; size *= 2 {
+		joining := size - last.viewers
+		for range joining {
+			v, err := viewer.New(ctx, viewer.Options{Addr: n.http, Playlist: n.playlist}, &counters)
+			if err != nil {
+				return err
+			}
+			wg.Go(func() { v.Run(ctx) })
+			sleep(ctx, c.Step/2/time.Duration(joining))
+		}
+		sleep(ctx, c.Step/4)
+		if last = c.measure(ctx, n.pid, size, &counters); ctx.Err() != nil {
+			return ctx.Err()
+		}
+		last.print(w)
+		if !last.smooth {
+			break
+		}
+		best = last
+	}
+	return conclude(w, best, last, budget)
+}
+
+func (c Capacity) measure(ctx context.Context, pid, viewers int, counters *viewer.Counters) step {
+	sampler := proc.Start(pid)
+	counters.On()
+	sleep(ctx, c.Step)
+	counters.Off()
+	usage := sampler.Stop()
+	s := step{viewers: viewers, cores: usage.Cores(), memory: usage.AnonPeak}
+	s.mbits = float64(counters.Bytes.Swap(0)) * 8 / 1e6 / usage.Wall.Seconds()
+	faults := counters.Errors.Swap(0) + counters.Skips.Swap(0)
+	stalled := float64(counters.Stalled.Swap(0)) / float64(usage.Wall) / float64(viewers)
+	// A stall is counted when it ends, so viewers who receive nothing show only in the bit rate.
+	s.smooth = faults == 0 && stalled <= maxStalled && s.mbits*1e6 >= 0.8*testBitRate*float64(viewers)
+	return s
+}
+
+func (s step) print(w io.Writer) {
+	playback := "stalls"
+	if s.smooth {
+		playback = "smooth"
+	}
+	fmt.Fprintf(w, "%7d  %6.0f  %9.2f  %3d MB  %s\n", s.viewers, s.mbits, s.cores, s.memory/1e6, playback)
+	// A weak power supply or poor cooling may show only under load.
+	for _, r := range []result{checkPower(os.DirFS("/")), checkTemperature(os.DirFS("/"))} {
+		if r.remedy != "" {
+			printResult(w, "under load", r)
+		}
+	}
+}
+
+var errOverloaded = errors.New("playback stalled with the smallest audience; stop other programs and try again")
+
+// conclude reports the best audience, and extrapolates from it unless a larger one stalled.
+func conclude(w io.Writer, best, last step, budget float64) error {
+	if best.viewers == 0 {
+		return errOverloaded
+	}
+	fmt.Fprintf(w, "\nMeasured: %d viewers played smoothly, with the viewers simulated on the same CPU.\n", best.viewers)
+	if last.smooth && best.cores > 0 && best.cores < budget {
+		estimate := int(float64(best.viewers)*budget/best.cores) / firstAudience * firstAudience
+		fmt.Fprintf(w, "Estimated: %d viewers at %.0f%% CPU load.\n", estimate, 100*cpuBudget)
+	}
+	_, err := fmt.Fprintln(w, "HTTPS and WebRTC cost more. The network may be the limit: 1 Gbit/s carries about 400 viewers.")
+	return err
+}
+
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}

@@ -1,0 +1,83 @@
+package doctor
+
+import (
+	"crypto/rand"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	// The speed test is small, to spare SD cards and a running stream.
+	blockSize  = 1 << 20
+	blockCount = 16
+	diskBudget = 5 * time.Second
+
+	// minWriteSpeed, in bytes/s, is about twice a stream at the default bit rate limit.
+	minWriteSpeed = 2_500_000
+	// bytesPerHour is the size of a recording at 2 Mbit/s.
+	bytesPerHour = 900_000_000
+)
+
+// disk checks the file system that holds the recordings, or that will hold them.
+func (c *checker) disk() []result {
+	dir := filepath.Join(c.cfg.Data, "recordings")
+	var stat unix.Statfs_t
+	err := unix.Statfs(dir, &stat)
+	for errors.Is(err, fs.ErrNotExist) && dir != filepath.Dir(dir) {
+		dir = filepath.Dir(dir)
+		err = unix.Statfs(dir, &stat)
+	}
+	if err != nil {
+		return []result{unwritable(dir, err)}
+	}
+	free, total := float64(stat.Bavail)*float64(stat.Bsize), float64(stat.Blocks)*float64(stat.Bsize)
+	usable := free - max(float64(c.cfg.Storage.Reserve), total*c.cfg.Storage.ReservePercent/100)
+	const remedy = "Delete recordings under Admin > Storage, or use a larger disk."
+	if usable <= 0 {
+		return []result{report(levelFailure, "%.1f GB free is below the reserve; nothing is recorded", free/1e9).fix(remedy)}
+	}
+	space := report(levelOK, "%.1f GB free, for %.1f hours at 2 Mbit/s", free/1e9, usable/bytesPerHour)
+	if usable < 3*bytesPerHour {
+		space.level, space.remedy = levelWarning, remedy
+	}
+	return []result{space, writeSpeed(dir)}
+}
+
+func unwritable(dir string, err error) result {
+	return report(levelFailure, "cannot write to %s: %v", dir, err).
+		fix("Check that data names a writable directory, and run this command as root or as its owner.")
+}
+
+// writeSpeed times synced appends, which is how the recorder writes.
+func writeSpeed(dir string) result {
+	f, err := os.CreateTemp(dir, ".doctor-")
+	if err != nil {
+		return unwritable(dir, err)
+	}
+	defer f.Close()
+	_ = os.Remove(f.Name()) // now, so that an interrupted run leaves nothing behind
+	block := make([]byte, blockSize)
+	rand.Read(block) // some file systems compress
+	var times []time.Duration
+	start := time.Now()
+	for len(times) < blockCount && time.Since(start) < diskBudget {
+		before := time.Now()
+		_, err := f.Write(block)
+		if err = errors.Join(err, f.Sync()); err != nil {
+			return unwritable(dir, err)
+		}
+		times = append(times, time.Since(before))
+	}
+	speed, slowest := float64(len(times)*blockSize)/time.Since(start).Seconds(), slices.Max(times)
+	r := report(levelOK, "writes %.1f MB/s; the slowest sync took %v", speed/1e6, slowest.Round(time.Millisecond))
+	if speed < minWriteSpeed || slowest > 2*time.Second {
+		r.level, r.remedy = levelWarning, "Recordings may have gaps. Use an A1 or A2 card, or a USB SSD."
+	}
+	return r
+}

@@ -1,0 +1,127 @@
+// Package doctor checks whether a machine and its configuration are fit to run a node, and suggests
+// remedies. It works whether or not the node is running.
+package doctor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"os"
+	"time"
+
+	"shoal/internal/config"
+	"shoal/internal/network/control"
+)
+
+type level string
+
+const (
+	levelOK      level = "ok"
+	levelSkipped level = "skip"
+	levelWarning level = "WARN"
+	levelFailure level = "FAIL"
+)
+
+// result is one line of the report.
+type result struct {
+	level   level
+	message string
+	remedy  string
+}
+
+func report(l level, format string, args ...any) result {
+	return result{level: l, message: fmt.Sprintf(format, args...)}
+}
+
+func (r result) fix(format string, args ...any) result {
+	r.remedy = fmt.Sprintf(format, args...)
+	return r
+}
+
+// networkTimeout bounds each lookup, connection and request.
+const networkTimeout = 5 * time.Second
+
+// checker holds what the checks read.
+type checker struct {
+	cfg      *config.Config
+	root     fs.FS // for /proc and /sys
+	resolver *net.Resolver
+	now      time.Time
+	running  bool              // set by node
+	addrs    map[string]string // the running node's listeners, by name
+}
+
+// Run prints the result of every check. It returns an error if a check failed; warnings do not
+// count as failures.
+func Run(ctx context.Context, w io.Writer, cfg *config.Config) error {
+	c := &checker{cfg: cfg, root: os.DirFS("/"), resolver: net.DefaultResolver, now: time.Now()}
+	failures := 0
+	show := func(name string, results ...result) {
+		for _, r := range results {
+			printResult(w, name, r)
+			if r.level == levelFailure {
+				failures++
+			}
+		}
+	}
+	show("config", c.config()...)
+	show("node", c.node(ctx))
+	show("ports", c.ports()...)
+	show("clock", c.clock())
+	show("DNS", c.dns(ctx)...)
+	show("certificate", c.certificates(ctx)...)
+	show("disk", c.disk()...)
+	show("UDP buffers", c.udpBuffers())
+	show("ffmpeg", checkFFmpeg(ctx))
+	show("sandbox", checkSandbox(ctx, cfg.Data))
+	show("power", checkPower(c.root))
+	show("temperature", checkTemperature(c.root))
+	if failures > 0 {
+		return fmt.Errorf("%d of the checks failed", failures)
+	}
+	return ctx.Err()
+}
+
+func printResult(w io.Writer, name string, r result) {
+	fmt.Fprintf(w, "%-4s  %-11s  %s\n", r.level, name, r.message)
+	if r.remedy != "" {
+		fmt.Fprintf(w, "%19s%s\n", "", r.remedy)
+	}
+}
+
+func (c *checker) config() []result {
+	results := []result{report(levelOK, "%s is valid", c.cfg.File())}
+	if c.cfg.File() == "" {
+		results[0] = report(levelOK, "no file was read; use --config to check one")
+	}
+	for _, warning := range c.cfg.Warnings() {
+		results = append(results, report(levelWarning, "%s", warning))
+	}
+	return results
+}
+
+func (c *checker) node(ctx context.Context) result {
+	ctx, cancel := context.WithTimeout(ctx, networkTimeout)
+	defer cancel()
+	status, err := control.Dial(c.cfg.Data).Status(ctx, false)
+	if err == nil {
+		c.running = true
+		c.addrs, err = readAddresses(c.cfg.Data)
+	}
+	switch {
+	case errors.Is(err, control.ErrNoNode):
+		return report(levelSkipped, "not running in %s", c.cfg.Data)
+	case errors.Is(err, fs.ErrPermission):
+		return report(levelFailure, "%v", err).fix("Run this command as root or as the node's user.")
+	case err != nil:
+		return report(levelFailure, "%v", err).fix("If the node is starting, try again. Otherwise read its log.")
+	case status.Error != "":
+		return report(levelFailure, "%s", status.Error).fix("Read the node's log.")
+	case !status.Quorum:
+		return report(levelFailure, "the cluster has no quorum").fix(`Start the nodes that "shoal cluster status" lists as down.`)
+	}
+	return report(levelOK, "running in %s", c.cfg.Data)
+}

@@ -1,0 +1,180 @@
+package doctor
+
+import (
+	"context"
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"net"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/fstest"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"shoal/internal/app/apptest"
+	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func expect(t *testing.T, got result, want level, text string) {
+	t.Helper()
+	needsRemedy := want == levelWarning || want == levelFailure
+	if got.level != want || !strings.Contains(got.message, text) || needsRemedy != (got.remedy != "") {
+		t.Errorf("got %+v; want %s with %q, and a remedy: %v", got, want, text, needsRemedy)
+	}
+}
+
+func expectLines(t *testing.T, out string, patterns ...string) {
+	t.Helper()
+	for _, p := range patterns {
+		if !regexp.MustCompile("(?m)^" + p).MatchString(out) {
+			t.Errorf("no line matches %q:\n%s", p, out)
+		}
+	}
+}
+
+func TestRun(t *testing.T) {
+	t.Parallel()
+	testenv.Program(t, "ffmpeg")
+	cfg := apptest.Config(t, "--https", "127.0.0.1:0", "--tls.local-ca")
+	n := apptest.Start(t, cfg)
+	for _, err := readAddresses(cfg.Data); err != nil; _, err = readAddresses(cfg.Data) {
+		time.Sleep(10 * time.Millisecond)
+	}
+	var out strings.Builder
+	if err := Run(t.Context(), &out, cfg); err != nil {
+		t.Errorf("%v:\n%s", err, &out)
+	}
+	expectLines(t, out.String(), `ok +node +running`, `ok +ports +rtmp .* is listening`,
+		`ok +certificate +localhost is valid`, `\w+ +disk +writes \d`, `ok +ffmpeg +version \S`)
+
+	out.Reset()
+	other := apptest.Config(t, "--http", n.Addr("http").String(), "--storage.reserve-bytes", "1000000000000000")
+	if err := Run(t.Context(), &out, other); err == nil {
+		t.Error("a busy port and a full disk did not fail the run")
+	}
+	expectLines(t, out.String(), `skip +node`, `FAIL +ports +http .* another program\n +Find it`,
+		`ok +ports +rtmp .* is free`, `FAIL +disk .* below the reserve`)
+	if entries, _ := os.ReadDir(other.Data); len(entries) != 0 {
+		t.Errorf("the run left %v in the data directory", entries)
+	}
+}
+
+func TestCertificateFiles(t *testing.T) {
+	c := &checker{cfg: apptest.Config(t)}
+	c.cfg.TLS.Cert = filepath.Join(t.TempDir(), "both.pem")
+	c.cfg.TLS.Key = c.cfg.TLS.Cert
+	expect(t, c.certificateFiles(), levelFailure, "no such file")
+
+	start := time.Now()
+	public, private, _ := ed25519.GenerateKey(nil)
+	template := &x509.Certificate{DNSNames: []string{"live.test"}, NotBefore: start, NotAfter: start.AddDate(0, 0, 90)}
+	cert, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
+	must(t, err)
+	key, err := x509.MarshalPKCS8PrivateKey(private)
+	must(t, err)
+	must(t, os.WriteFile(c.cfg.TLS.Cert, append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}),
+		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})...), 0o600))
+	for _, tc := range []struct {
+		day  int
+		host string
+		want level
+		text string
+	}{
+		{-1, "live.test", levelFailure, "not valid before"},
+		{1, "live.test", levelWarning, "not trusted"},
+		{1, "other.test", levelFailure, "not other.test"},
+		{85, "live.test", levelWarning, "expires on"},
+		{91, "live.test", levelFailure, "expired on"},
+	} {
+		c.now, c.cfg.PublicURL = start.AddDate(0, 0, tc.day), "https://"+tc.host
+		expect(t, c.certificateFiles(), tc.want, tc.text)
+	}
+}
+
+func TestDNS(t *testing.T) {
+	socket, err := net.ListenPacket("udp", "127.0.0.1:0")
+	must(t, err)
+	defer socket.Close()
+	go dns.ActivateAndServe(nil, socket, dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
+		reply := new(dns.Msg).SetReply(q)
+		reply.Authoritative = true
+		if q.Question[0].Name != "live.test." {
+			reply.Rcode = dns.RcodeNameError
+		} else if q.Question[0].Qtype == dns.TypeA {
+			record, _ := dns.NewRR("live.test. A 127.0.0.7")
+			reply.Answer = []dns.RR{record}
+		}
+		_ = w.WriteMsg(reply)
+	}))
+	c := &checker{cfg: apptest.Config(t), resolver: &net.Resolver{
+		PreferGo: true,
+		Dial: func(context.Context, string, string) (net.Conn, error) {
+			return net.Dial("udp", socket.LocalAddr().String())
+		},
+	}}
+	c.cfg.PublicURL, c.cfg.TLS.Hosts = "https://live.test", []string{"typo.test", "live.test", "pi.local", "127.0.0.1"}
+	results := c.dns(t.Context())
+	if len(results) != 3 {
+		t.Fatalf("got %+v; want one result per name", results)
+	}
+	expect(t, results[0], levelOK, "127.0.0.7")
+	expect(t, results[1], levelSkipped, "multicast")
+	expect(t, results[2], levelFailure, "typo.test does not exist")
+}
+
+func TestStrugglingBoard(t *testing.T) {
+	root := fstest.MapFS{
+		"proc/sys/net/core/rmem_max":             {Data: []byte("7340032\n")},
+		"proc/sys/net/core/wmem_max":             {Data: []byte("212992\n")},
+		"sys/class/hwmon/hwmon0/name":            {Data: []byte("rpi_volt\n")},
+		"sys/class/hwmon/hwmon0/in0_lcrit_alarm": {Data: []byte("1\n")},
+		"sys/class/thermal/thermal_zone0/temp":   {Data: []byte("83000\n")},
+	}
+	c := &checker{root: root, now: time.Unix(1e6, 0)}
+	expect(t, c.clock(), levelFailure, "1970")
+	expect(t, c.udpBuffers(), levelWarning, "wmem_max is 212992")
+	expect(t, checkPower(root), levelFailure, "too low")
+	expect(t, checkTemperature(root), levelWarning, "83 °C")
+	t.Setenv("PATH", t.TempDir())
+	expect(t, checkFFmpeg(t.Context()), levelWarning, "ffmpeg is missing")
+	expect(t, checkSandbox(t.Context(), t.TempDir()), levelSkipped, "ffmpeg")
+}
+
+func TestCapacity(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	err := Capacity{Program: node.Binary(t), MaxViewers: 5, Step: 2 * time.Second}.Run(t.Context(), &out)
+	if errors.Is(err, errOverloaded) { // the right answer on a busy test machine
+		expectLines(t, out.String(), ` +5 +[1-9]\d* .* stalls`)
+		return
+	}
+	must(t, err)
+	expectLines(t, out.String(), ` +5 +([89]|\d\d) .* smooth`, `Measured: 5 viewers`)
+}
+
+func TestConclusion(t *testing.T) {
+	best := step{viewers: 200, cores: 0.5, smooth: true}
+	var out strings.Builder
+	must(t, conclude(&out, best, best, 2))
+	expectLines(t, out.String(), `Estimated: 800 viewers`)
+	out.Reset()
+	must(t, conclude(&out, best, step{viewers: 400}, 2))
+	if strings.Contains(out.String(), "Estimated") {
+		t.Errorf("extrapolated past an audience that stalled:\n%s", &out)
+	}
+}

@@ -1,0 +1,58 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os/exec"
+	"strings"
+	"time"
+
+	"shoal/internal/sys/sandbox"
+)
+
+func checkFFmpeg(ctx context.Context) result {
+	const remedy = `Install ffmpeg 4.4 or later ("apt install ffmpeg") and restart the node.`
+	for _, name := range []string{"ffmpeg", "ffprobe"} {
+		if _, err := exec.LookPath(name); err != nil {
+			return report(levelWarning, "%s is missing; uploads, thumbnails and WebRTC audio need ffmpeg", name).fix(remedy)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	out, err := exec.CommandContext(ctx, "ffmpeg", "-encoders").CombinedOutput()
+	if err != nil {
+		return report(levelFailure, "ffmpeg does not run: %v", err).fix(remedy)
+	}
+	var version string
+	var major, minor int
+	_, _ = fmt.Sscanf(string(out), "ffmpeg version %s", &version)
+	// Development builds have no version number, and pass.
+	_, err = fmt.Sscanf(strings.TrimPrefix(version, "n"), "%d.%d", &major, &minor)
+	if err == nil && (major < 4 || major == 4 && minor < 4) {
+		return report(levelWarning, "version %s is too old", version).fix(remedy)
+	}
+	for _, encoder := range []string{"libx264", "aac", "libopus"} {
+		if !strings.Contains(string(out), " "+encoder+" ") {
+			return report(levelWarning, "version %s lacks the %s encoder", version, encoder).fix("Install a build that has it, such as Debian's.")
+		}
+	}
+	return report(levelOK, "version %s", version)
+}
+
+// checkSandbox reports what applies to the calling user. A service's own restrictions can differ,
+// and the node logs a warning if they weaken the sandbox.
+func checkSandbox(ctx context.Context, data string) result {
+	r, err := sandbox.New(slog.New(slog.DiscardHandler), data).Protections(ctx, "ffmpeg")
+	switch {
+	case errors.Is(err, exec.ErrNotFound):
+		return report(levelSkipped, "ffmpeg is missing")
+	case err != nil:
+		return report(levelFailure, "%v", err).fix("Reinstall ffmpeg.")
+	case !r.DataProtected:
+		return report(levelWarning, "ffmpeg can reach the data directory (%s)", strings.Join(r.Missing, "; ")).
+			fix("Enable Landlock or unprivileged user namespaces. Until then, let only trusted users upload.")
+	}
+	return report(levelOK, "for this user: %s", strings.Join(r.Active, ", "))
+}

@@ -1,0 +1,53 @@
+package doctor
+
+import (
+	"io/fs"
+	"time"
+
+	"shoal/firmware/board"
+)
+
+// earliestYear precedes every release. A board without a battery-backed clock starts long before.
+const earliestYear = 2026
+
+func (c *checker) clock() result {
+	const remedy = `Run "timedatectl set-ntp true", or "timedatectl set-time" without Internet access.`
+	now := c.now.Format(time.RFC3339)
+	switch synced := board.ClockSynchronized(); {
+	case c.now.Year() < earliestYear:
+		return report(levelFailure, "%s is in the past", now).fix(remedy)
+	case synced == nil:
+		return report(levelSkipped, "%s; cannot tell whether it is synchronized", now)
+	case !*synced:
+		return report(levelWarning, "%s is not synchronized; HTTPS and federation need the right time", now).fix(remedy)
+	}
+	return report(levelOK, "%s is synchronized", now)
+}
+
+func checkPower(root fs.FS) result {
+	switch low := board.Read(root).Undervoltage; {
+	case low == nil:
+		return report(levelSkipped, "no voltage sensor")
+	case *low:
+		return report(levelFailure, "the supply voltage is too low, which slows the board and can corrupt the card").
+			fix("Use the board's official power supply, and a powered hub for USB disks.")
+	}
+	return report(levelOK, "the supply voltage is sufficient")
+}
+
+// hotCelsius is where a Raspberry Pi starts to throttle.
+const hotCelsius = 80
+
+func checkTemperature(root fs.FS) result {
+	const remedy = "Add a heat sink or a fan, or open the case."
+	switch s := board.Read(root); {
+	case s.Celsius == nil:
+		return report(levelSkipped, "no temperature sensor")
+	case s.Throttled != nil && *s.Throttled:
+		return report(levelWarning, "%.0f °C; the CPU is throttled", *s.Celsius).fix("Check the power supply. " + remedy)
+	case *s.Celsius >= hotCelsius:
+		return report(levelWarning, "%.0f °C", *s.Celsius).fix(remedy)
+	default:
+		return report(levelOK, "%.0f °C", *s.Celsius)
+	}
+}

@@ -1,0 +1,143 @@
+package doctor
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"io/fs"
+	"net"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"shoal/internal/network/listen"
+)
+
+func readAddresses(data string) (addrs map[string]string, err error) {
+	text, err := os.ReadFile(filepath.Join(data, listen.AddressesFile))
+	if err == nil {
+		err = json.Unmarshal(text, &addrs)
+	}
+	return addrs, err
+}
+
+// listener is a socket that the configuration asks for.
+type listener struct{ key, network, address string }
+
+func (c *checker) ports() (results []result) {
+	all := []listener{
+		{"http", "tcp", c.cfg.HTTP},
+		{"https", "tcp", c.cfg.HTTPS},
+		{"rtmp", "tcp", c.cfg.RTMP},
+		{"webrtc", "udp", c.cfg.WebRTC},
+		{"webrtc", "tcp", c.cfg.WebRTC},
+		{"cluster.listen", "udp", c.cfg.Cluster.Listen},
+	}
+	if c.cfg.HTTP3 && c.cfg.Cluster.Listen == "" {
+		all = append(all, listener{"http3", "udp", c.cfg.HTTPS})
+	}
+	for _, l := range all {
+		if l.address != "" {
+			results = append(results, c.port(l))
+		}
+	}
+	return results
+}
+
+func (c *checker) port(l listener) result {
+	name := l.key + " " + l.address + "/" + l.network
+	_, want, _ := net.SplitHostPort(l.address)
+	_, open, _ := net.SplitHostPort(c.addrs[strings.TrimSuffix(l.key, ".listen")])
+	if open != "" && (open == want || want == "0") {
+		return report(levelOK, "%s: the node is listening", name)
+	}
+	switch err := l.bind(); {
+	case errors.Is(err, syscall.EADDRINUSE):
+		return report(levelFailure, "%s is used by another program", name).
+			fix(`Find it with "ss -lnp --%s sport = :%s" and stop it, or change %s.`, l.network, want, l.key)
+	case errors.Is(err, fs.ErrPermission):
+		return report(levelWarning, "%s needs privileges", name).fix("Run Shoal as the systemd service, or use a port above 1023.")
+	case err != nil:
+		return report(levelFailure, "%s: %v", name, err).fix("Set %s to an address of this machine, or to :%s.", l.key, want)
+	case c.running:
+		return report(levelWarning, "%s: the running node does not listen here", name).
+			fix("Restart the node, or pass this command the node's configuration.")
+	}
+	return report(levelOK, "%s is free", name)
+}
+
+// bind opens the socket and closes it again.
+func (l listener) bind() (err error) {
+	var socket io.Closer
+	if l.network == "udp" {
+		socket, err = net.ListenPacket(l.network, l.address)
+	} else {
+		socket, err = net.Listen(l.network, l.address)
+	}
+	if err != nil {
+		return err
+	}
+	return socket.Close()
+}
+
+// hostnames returns the distinct names among hosts and the hosts of urls, without IP addresses.
+func hostnames(hosts []string, urls ...string) []string {
+	hosts = slices.Clone(hosts)
+	for _, raw := range urls {
+		if u, err := url.Parse(raw); err == nil {
+			hosts = append(hosts, u.Hostname())
+		}
+	}
+	slices.Sort(hosts)
+	return slices.DeleteFunc(slices.Compact(hosts), func(h string) bool { return h == "" || net.ParseIP(h) != nil })
+}
+
+// dns resolves only the names in the configuration: a node needs no other.
+func (c *checker) dns(ctx context.Context) (results []result) {
+	for _, host := range hostnames(c.cfg.TLS.Hosts, c.cfg.PublicURL, c.cfg.Cluster.URL, c.cfg.S3.Endpoint) {
+		results = append(results, c.resolve(ctx, host))
+	}
+	if results == nil {
+		return []result{report(levelSkipped, "no hostname is configured")}
+	}
+	return results
+}
+
+func (c *checker) resolve(ctx context.Context, host string) result {
+	if strings.HasSuffix(host, ".local") {
+		return report(levelSkipped, "%s uses multicast DNS; try it from a viewer's device", host)
+	}
+	ctx, cancel := context.WithTimeout(ctx, networkTimeout)
+	defer cancel()
+	addrs, err := c.resolver.LookupHost(ctx, host)
+	if dnsErr, ok := errors.AsType[*net.DNSError](err); ok && dnsErr.IsNotFound {
+		return report(levelFailure, "%s does not exist", host).fix("Correct the name, or add an A or AAAA record for it.")
+	}
+	if err != nil {
+		return report(levelFailure, "%v", err).fix("Check the network connection and the servers in /etc/resolv.conf.")
+	}
+	return report(levelOK, "%s is %s", host, strings.Join(addrs, ", "))
+}
+
+// udpBufferSize is what quic-go requests for each direction.
+const udpBufferSize = 7 << 20
+
+func (c *checker) udpBuffers() result {
+	for _, name := range []string{"rmem_max", "wmem_max"} {
+		text, _ := fs.ReadFile(c.root, "proc/sys/net/core/"+name)
+		size, err := strconv.Atoi(strings.TrimSpace(string(text)))
+		if err != nil {
+			return report(levelSkipped, "cannot read net.core.%s", name)
+		}
+		if size < udpBufferSize {
+			return report(levelWarning, "net.core.%s is %d; QUIC and WebRTC may lose packets under load", name, size).
+				fix(`Set net.core.rmem_max and net.core.wmem_max to %d in /etc/sysctl.d and run "sysctl --system".`, udpBufferSize)
+		}
+	}
+	return report(levelOK, "at least %d MiB", udpBufferSize>>20)
+}

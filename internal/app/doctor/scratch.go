@@ -1,0 +1,118 @@
+package doctor
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"shoal/internal/bench/viewer"
+	"shoal/internal/live/encoder"
+	"shoal/internal/media"
+	"shoal/relay/hls"
+)
+
+const testBitRate = 2_000_000
+
+const scratchConfig = `
+http: 127.0.0.1:0
+rtmp: 127.0.0.1:0
+cluster: {listen: ""}
+log: {level: error}
+lives: [{name: capacity, uuid: %q, key: %q}]
+`
+
+// scratchNode is a temporary node with one stream. It is a separate process, so that its CPU time
+// excludes that of the encoder and the viewers.
+type scratchNode struct {
+	pid      int
+	http     string // host:port
+	playlist string // URL path
+	stop     func()
+}
+
+// startScratchNode returns once the stream is playable.
+func startScratchNode(ctx context.Context, program string) (_ *scratchNode, err error) {
+	clip, err := paddedClip()
+	if err != nil {
+		return nil, err
+	}
+	dir, err := os.MkdirTemp("", "shoal-doctor-")
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	var wg sync.WaitGroup
+	stop := func() {
+		cancel(nil)
+		wg.Wait()
+		_ = os.RemoveAll(dir)
+	}
+	defer func() {
+		if err != nil {
+			stop()
+		}
+	}()
+	id, key, file := media.NewLiveID(), rand.Text(), filepath.Join(dir, "shoal.yaml")
+	if err := os.WriteFile(file, fmt.Appendf(nil, scratchConfig, id, key), 0o600); err != nil {
+		return nil, err
+	}
+	var log bytes.Buffer
+	cmd := exec.CommandContext(ctx, program, "serve", "--config", file, "--data", dir)
+	// The empty environment keeps the real node's SHOAL_* settings away from this one.
+	cmd.Env, cmd.Stderr = []string{}, &log
+	if err := cmd.Start(); err != nil {
+		return nil, err
+	}
+	wg.Go(func() {
+		err := cmd.Wait()
+		cancel(fmt.Errorf("the node exited (%v): %s", err, &log))
+	})
+	defer time.AfterFunc(2*time.Minute, func() { cancel(errors.New("timed out")) }).Stop()
+	var addrs map[string]string
+	for addrs == nil {
+		if sleep(ctx, 50*time.Millisecond); ctx.Err() != nil {
+			return nil, context.Cause(ctx)
+		}
+		addrs, _ = readAddresses(dir)
+	}
+	publisher := &encoder.Publisher{URL: "rtmp://" + addrs["rtmp"] + "/live/" + key, Source: clip.Loop()}
+	wg.Go(func() { cancel(publisher.Run(ctx)) })
+	n := &scratchNode{cmd.Process.Pid, addrs["http"], hls.Prefix + string(id) + "/master.m3u8", stop}
+	if _, err := viewer.Await(ctx, n.http, n.playlist); err != nil {
+		return nil, errors.Join(err, context.Cause(ctx))
+	}
+	sleep(ctx, 2*time.Second) // players start some parts behind the live edge
+	return n, nil
+}
+
+// paddedClip returns the demo clip, raised to testBitRate with NAL units of an unspecified type
+// (ITU-T H.264, table 7-1). Ingest would drop ordinary filler data.
+func paddedClip() (*encoder.Clip, error) {
+	clip, err := encoder.Demo()
+	if err != nil {
+		return nil, err
+	}
+	missing := int(clip.Duration.Seconds() * testBitRate / 8)
+	for _, tag := range clip.Frames {
+		missing -= len(tag.Data)
+	}
+	const unspecified, trailingBits = 30, 0x80
+	size := missing / len(clip.Only(encoder.Video).Frames)
+	nal := slices.Concat([]byte{unspecified}, bytes.Repeat([]byte{0xff}, size), []byte{trailingBits})
+	length := binary.BigEndian.AppendUint32(nil, uint32(len(nal)))
+	for i, tag := range clip.Frames {
+		if tag.Type == encoder.Video {
+			clip.Frames[i].Data = slices.Concat(tag.Data, length, nal)
+		}
+	}
+	return clip, nil
+}
