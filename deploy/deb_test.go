@@ -1,0 +1,60 @@
+package deploy
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
+)
+
+func run(t *testing.T, program string, args ...string) string {
+	t.Helper()
+	out, err := exec.CommandContext(t.Context(), testenv.Program(t, program), args...).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s %s: %v\n%s", program, strings.Join(args, " "), err, out)
+	}
+	return string(out)
+}
+
+func buildDeb(t *testing.T, program, version string) string {
+	t.Helper()
+	testenv.Program(t, "dpkg-deb")
+	t.Setenv("COMPRESSION", "none")
+	dir := t.TempDir()
+	run(t, "deb/build.sh", program, "amd64", version, dir)
+	files, _ := filepath.Glob(filepath.Join(dir, "shoal_*_amd64.deb"))
+	if len(files) != 1 {
+		t.Fatalf("built %v; want one package", files)
+	}
+	return files[0]
+}
+
+func TestDeb(t *testing.T) {
+	root := t.TempDir()
+	listing := run(t, "dpkg-deb", "--vextract", buildDeb(t, node.Binary(t), "v1.0.0"), root)
+	if stray := regexp.MustCompile(`(?m)^\./(etc|var|usr/local)/.*`).FindString(listing); stray != "" {
+		t.Errorf("the package contains %s, which belongs to the administrator", stray)
+	}
+	config := run(t, root+"/usr/bin/shoal", "config", "print", "--config", root+"/usr/share/shoal/shoal.yaml")
+	if !regexp.MustCompile(`(?m)^webrtc: .*:8189`).MatchString(config) {
+		t.Errorf("a new installation does not enable WebRTC:\n%s", config)
+	}
+	unit, err := os.ReadFile(root + "/usr/lib/systemd/system/shoal.service")
+	if err != nil || !strings.Contains(string(unit), "\nExecStart=/usr/bin/shoal serve\n") {
+		t.Errorf("the unit does not start the packaged binary: %v\n%s", err, unit)
+	}
+}
+
+func TestDebVersionsAscend(t *testing.T) {
+	previous := ""
+	for _, described := range []string{"9abcdef-dirty", "v0.1.0-rc1", "v0.1.0", "v0.1.0-9-gfffffff", "v0.1.0-10-g0000000", "v0.1.1"} {
+		version := strings.TrimSpace(run(t, "dpkg-deb", "--field", buildDeb(t, "/bin/true", described), "Version"))
+		run(t, "dpkg", "--compare-versions", previous, "lt", version)
+		previous = version
+	}
+}
