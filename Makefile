@@ -53,6 +53,25 @@ cross: $(CROSS) ## build build/shoal-linux-* for amd64, arm64, armv7 and armv6
 $(CROSS): cross-%:
 	$(BUILD) $* build/shoal-linux-$*
 
+VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo development)
+PLATFORMS := amd64 arm64 armv7
+DEBS := deb-amd64 deb-arm64 deb-armv6
+
+.PHONY: release container $(DEBS) test-packages
+release: $(DEBS) container ## build the .deb packages and the container image in build/release, as root
+	cd build/release && sha256sum shoal* > SHA256SUMS
+
+# The armhf package holds the ARMv6 binary, which also runs on the oldest Raspberry Pis.
+$(DEBS): deb-%: cross-%
+	@rm -f build/release/shoal_*_$(*:armv6=armhf).deb
+	deploy/deb/build.sh build/shoal-linux-$* $(*:armv6=armhf) $(VERSION) build/release
+
+container: deps-release $(PLATFORMS:%=cross-%)
+	deploy/container/build.sh build/release/shoal-container.tar $(VERSION) $(PLATFORMS)
+
+test-packages: release deps-test-packages ## install and run the .deb and the container image, as root
+	deploy/test/run.sh
+
 # Testing
 
 # -count=1 bypasses the test cache. Linking is faster without debug information.
@@ -70,7 +89,8 @@ SLOWEST := ./federation/rest ./relay/hls ./cluster ./segmenter/recorder ./ingest
 
 # These packages compute a lot and share nothing between goroutines. The race detector would only
 # slow them down, so it runs on them only if PKG names them.
-SEQUENTIAL := segmenter/cutter ingest/normalize federation/activitypub tracker/swarm \
+SEQUENTIAL := deploy firmware/board internal/app/doctor \
+	segmenter/cutter ingest/normalize federation/activitypub tracker/swarm \
 	internal/catalog/playlists internal/catalog/remarks internal/archtest internal/tools/notices
 NOT_RACED := internal/acceptance internal/web $(SEQUENTIAL)
 PACKAGES = $(if $(filter ./...,$(PKG)),$$(go list $(SLOWEST) ./... | grep -vxF $(NOT_RACED:%=-e shoal/%)),$(PKG))
@@ -157,6 +177,7 @@ fmt: deps-tools deps-npm ## format Go, TypeScript and JavaScript files
 .PHONY: deps web notices clean
 deps: ## install the test prerequisites that are missing
 	@$(MAKE) -j3 deps-apt deps-tools deps-npm
+	@$(DEPS) promtool
 
 deps-%:
 	@$(DEPS) $*

@@ -148,7 +148,7 @@ func New(ctx context.Context, cfg *config.Config, o Options) (_ *Node, err error
 	}
 	for _, step := range []func(context.Context) error{
 		n.openState, n.takeName, n.setUpTLS, n.setUpStorage,
-		n.setUpBroadcasts, n.setUpFederation, n.setUpBoard, n.setUpUploads,
+		n.setUpBroadcasts, n.setUpFederation, n.setUpBoard, n.setUpUploads, n.setUpMonitoring,
 	} {
 		if err := step(ctx); err != nil {
 			return nil, err

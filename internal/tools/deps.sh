@@ -2,7 +2,7 @@
 # Installs what building, testing or measuring Shoal needs, on Debian and its kin. It says what it installs, skips what is
 # there, and needs no network when all is there.
 #
-#   deps.sh go | apt | tools | npm | bench | soak
+#   deps.sh go | apt | tools | npm | promtool | release | test-packages | bench | soak
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
@@ -79,6 +79,27 @@ peertube_clients() {
 	fi
 }
 
+# promtool is unpacked from Debian's package, because installing that would enable a Prometheus server.
+promtool() {
+	[ ! -x build/tools/promtool ] || return 0
+	local installed staging
+	if installed=$(type -P promtool); then
+		ln -sf "$installed" "$cache/promtool"
+		return
+	fi
+	command -v apt-get >/dev/null || {
+		say "not a Debian-based system; install promtool manually"
+		return
+	}
+	say "installing promtool"
+	[ "$(id -u)" -ne 0 ] || apt-get update -qq
+	staging=$(mktemp -d "$cache/staging.XXXXXX")
+	(cd "$staging" && { apt-get download -qq promtool 2>/dev/null || apt-get download -qq prometheus; })
+	dpkg-deb --extract "$staging"/*.deb "$staging"
+	mv "$staging/usr/bin/promtool" "$cache"
+	rm -r "$staging"
+}
+
 need_node() {
 	command -v npm >/dev/null || fail "Node.js is not installed: install version 20 or later, with npm"
 	local major
@@ -143,6 +164,16 @@ tools)
 npm)
 	modules
 	;;
+promtool)
+	link_cache
+	promtool
+	;;
+release)
+	packages mmdebstrap debian-archive-keyring buildah
+	;;
+test-packages)
+	packages systemd-container podman runc procps curl jq ffmpeg
+	;;
 bench)
 	need_go
 	packages ffmpeg nginx-light
@@ -155,6 +186,6 @@ soak)
 	peertube_clients
 	;;
 *)
-	fail "usage: deps.sh go | apt | tools | npm | bench | soak"
+	fail "usage: deps.sh go | apt | tools | npm | promtool | release | test-packages | bench | soak"
 	;;
 esac
