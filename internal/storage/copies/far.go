@@ -145,6 +145,10 @@ func (f *far) load(ctx context.Context, dir string) error {
 		}
 	}
 	f.stock = s.known
+	if err := os.WriteFile(filepath.Join(dir, recording.HashCache), f.stock.Hashes, 0o640); err != nil {
+		return fmt.Errorf("cache segment hashes: %w", err)
+	}
+	f.stock.Hashes = nil
 	f.rec, err = recording.OpenFar(dir, f)
 	return err
 }

@@ -427,14 +427,15 @@ func makeClip(t testing.TB, epoch uint64) []*media.Segment {
 	init.Data[media.Main] = bytes.Clone(buf.Bytes())
 	var all []*media.Segment
 	for n := range length {
+		key := epoch != longGOPEpoch || n%2 == 0
 		s := &media.Segment{
 			Number: first + uint64(n), Init: init, Start: time.Duration(n) * 2 * time.Second, Duration: 2 * time.Second,
-			Date: init.Date.Add(time.Duration(n) * 2 * time.Second), Discontinuity: n == 0, Independent: true, Complete: true,
+			Date: init.Date.Add(time.Duration(n) * 2 * time.Second), Discontinuity: n == 0, Independent: key, Complete: true,
 		}
 		p := &media.Part{Segment: s.Number, Duration: s.Duration, Independent: true}
 		for f := range 50 {
 			dts := int64(n*50+f) * 3600
-			c := &media.Chunk{Track: 1, DTS: dts, Duration: 3600, Timescale: 90000, Independent: f == 0, Data: chunk(dts, f == 0, byte(epoch))}
+			c := &media.Chunk{Track: 1, DTS: dts, Duration: 3600, Timescale: 90000, Independent: key && f == 0, Data: chunk(dts, key && f == 0, byte(epoch))}
 			p.Chunks = append(p.Chunks, c)
 			p.Size += len(c.Data)
 		}

@@ -23,6 +23,8 @@ type manifest struct {
 	Session string      `json:"session"`
 	Block   int64       `json:"block"`
 	Runs    []inventory `json:"runs"`
+	// Hashes is the recording.HashCache file. Without it, a node reads all media to list the hashes.
+	Hashes []byte `json:"hashes,omitempty"`
 }
 
 // inventory is what it has of a run.

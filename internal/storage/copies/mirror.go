@@ -48,6 +48,9 @@ func (c *Copies) mirror(ctx context.Context, session string) error {
 		next.Runs = append(next.Runs, *r)
 	}
 	if changed {
+		if rec, err := c.store.Open(session); err == nil {
+			next.Hashes = rec.FillHashCache(ctx)
+		}
 		if err := c.commit(ctx, there, next); err != nil {
 			return err
 		}
@@ -87,6 +90,10 @@ func (c *Copies) stocked(ctx context.Context, session string, ours []recording.L
 // commit puts the manifest, and removes what it speaks of no more.
 func (c *Copies) commit(ctx context.Context, before, next *manifest) error {
 	b, err := jsonOf(next)
+	if len(b) > maxManifest {
+		next.Hashes = nil
+		b, err = jsonOf(next)
+	}
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package recording
 
 import (
+	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -83,7 +84,9 @@ func (g *Graft) Finish(dir string) error {
 	if err != nil {
 		return fmt.Errorf("commit recording piece %s: %w", name, err)
 	}
-	fillHashCache(dir, &g.piece.Run)
+	if r, err := Open(dir); err == nil {
+		r.FillHashCache(context.Background())
+	}
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package recording
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
@@ -133,16 +134,17 @@ func (r *runningHash) flush() {
 	r.segments = r.segments[:0]
 }
 
-// fillHashCache computes the hashes that a recording's cache lacks. Errors are left for readers.
-func fillHashCache(dir string, run *Run) {
-	r, err := Open(dir)
-	if err != nil {
-		return
-	}
+// FillHashCache computes the hashes that the cache lacks, until ctx ends, and returns the cache's
+// contents. It skips what cannot be read.
+func (r *Recording) FillHashCache(ctx context.Context) []byte {
 	h := r.Hasher()
-	for m, err := range r.Merged(run.Rendition) {
-		if err == nil {
-			_, _ = h.Sum(m)
+	for _, id := range r.Renditions() {
+		for m, err := range r.Merged(id) {
+			if err == nil && ctx.Err() == nil {
+				_, _ = h.Sum(m)
+			}
 		}
 	}
+	b, _ := os.ReadFile(filepath.Join(r.dir, HashCache))
+	return b
 }
