@@ -1,5 +1,6 @@
 // HlsSource plays through hls.js: every browser with MediaSource or ManagedMediaSource.
 import Hls, { ErrorTypes, Events, type HlsConfig, type LoadPolicy, type TrackSet } from "hls.js/light";
+import { ensureEnding } from "./ending.ts";
 import type { Trouble } from "./recovery.ts";
 import type { Mode, Position, Source, SourceListener } from "./source.ts";
 import { needsNewPlayer, parseCodecs, type Tracks } from "./tracks.ts";
@@ -106,6 +107,13 @@ export class HlsSource implements Source {
       if (frag.sn !== "initSegment" && frag.type !== "audio") this.listener.loaded(payload.byteLength, part ? part.duration : frag.duration);
     });
     this.hls.on(Events.BUFFER_CODECS, (_, set) => this.compare(set as TrackSet));
+    this.hls.on(Events.LEVEL_LOADED, (_, { details }) => {
+      // A segment is as long as the keyframe interval, and may need more than the usual time.
+      const policy = this.hls.config.fragLoadPolicy.default;
+      const maxLoadTimeMs = Math.max(policy.maxLoadTimeMs, 5_000 * details.targetduration);
+      this.hls.config.fragLoadPolicy = { default: { ...policy, maxLoadTimeMs } };
+    });
+    ensureEnding(this.hls);
     this.hls.loadSource(url);
     this.hls.attachMedia(video);
   }
