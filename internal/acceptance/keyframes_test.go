@@ -1,0 +1,204 @@
+package acceptance
+
+import (
+	"fmt"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"shoal/internal/live/encoder"
+	"shoal/internal/testkit/browser"
+	"shoal/internal/testkit/judges"
+	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
+	"shoal/relay/hls"
+)
+
+// x264Defaults has x264's default keyframe interval of 250 frames (8.3 s), and B-frames.
+var x264Defaults = sync.OnceValues(recipe{
+	length: "25", rate: "30", gop: 250, size: "160x90", video: "-bf 3 -b:v 60k", audio: "-ac 1 -ar 48000 -b:a 32k",
+}.make)
+
+const videoElement = `document.querySelector("video")`
+
+func (h *house) classicSegments(uuid string) int {
+	h.Helper()
+	return strings.Count(string(h.fetches(soon(h.T), h.node.URL(hls.Prefix+uuid+"/classic-main.m3u8"))), "#EXTINF")
+}
+
+// publishDefaults sends x264Defaults over one connection per length, at a multiple of real time. All
+// connections but the last are lost.
+func publishDefaults(t *testing.T, in way, speed time.Duration, beforeLoss func(), lengths ...time.Duration) {
+	c, err := x264Defaults()
+	for i := 0; i < len(lengths) && err == nil; i++ {
+		p := &encoder.Publisher{URL: in.address(), Rude: i < len(lengths)-1}
+		p.Source = func(yield func(encoder.Packet) bool) {
+			for k := range c.Loop() {
+				if k.Due >= lengths[i] {
+					break
+				}
+				if k.Due /= speed; !yield(k) {
+					return
+				}
+			}
+			if p.Rude {
+				beforeLoss()
+			}
+		}
+		err = p.Run(t.Context())
+	}
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+// reconnectedReplay records 26 s and, after a reconnect, tail more.
+func (h *house) reconnectedReplay(tail time.Duration) video {
+	v, in := h.makes("Default keyframes", nil)
+	publishDefaults(h.T, in, 20, func() {
+		h.until("three segments are listed", func() bool { return h.classicSegments(v.UUID) == 3 })
+	}, 26*time.Second, tail)
+	v, _ = h.becomes(v.UUID, "a replay", replayed)
+	return v
+}
+
+// peerTubePage returns the URL of a page that plays v as PeerTube 6.3 does, with hls.js 1.5.14.
+func peerTubePage(t *testing.T, v video) string {
+	pages, err := judges.Players()
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := httptest.NewServer(pages)
+	t.Cleanup(server.Close)
+	list := v.StreamingPlaylists[0]
+	query := url.Values{"src": {list.PlaylistURL}, "hashes": {list.HashesURL}, "tracker": v.TrackerURLs[:1], "old": {""}}
+	if v.IsLive {
+		query.Set("live", "")
+	}
+	return server.URL + "/?" + query.Encode()
+}
+
+// awaitShown waits until a page shows new frames between two times, in seconds.
+func awaitShown(p *browser.Page, from, to float64) {
+	p.Wait(patience, fmt.Sprintf(`shown.filter((t) => t >= %g && t < %g).length >= 2`, from, to))
+}
+
+// recordFrames makes a page collect the time of every frame that it shows.
+func recordFrames(p *browser.Page) {
+	p.Wait(unhurried, videoElement+`?.readyState > 0`)
+	p.Do(`(() => {
+		window.v = ` + videoElement + `, window.shown = [], v.muted = true, v.play();
+		const next = () => v.requestVideoFrameCallback((_, frame) => (shown.push(frame.mediaTime), next()));
+		next();
+	})()`)
+}
+
+func TestSeekingWithDefaultKeyframes(t *testing.T) {
+	parallelHeavy(t, 15*time.Second)
+	h := newHouse(t, node.Options{})
+	h.viewersShare()
+	v := h.reconnectedReplay(300 * time.Millisecond)
+	chromium := browser.StartLight(t)
+	for name, open := range map[string]func(*testing.T) *browser.Page{
+		"Chromium": func(t *testing.T) *browser.Page { return chromium.Open(t, smallWindow) },
+		"Firefox":  func(t *testing.T) *browser.Page { testenv.SoakOnly(t); return browser.Firefox(t) },
+	} {
+		// Both start between two keyframes, so that nothing earlier is buffered.
+		for player, page := range map[string]string{
+			"Shoal":    h.node.URL("/w/" + v.UUID + "?start=20s"),
+			"PeerTube": peerTubePage(t, v) + "&start=20",
+		} {
+			t.Run(name+"/"+player, func(t *testing.T) {
+				p := open(t)
+				p.Goto(page)
+				recordFrames(p)
+				for _, at := range []float64{20, 11.5, 3} {
+					p.Do(fmt.Sprintf(`shown.length = 0, v.currentTime = %g, void v.play()`, at))
+					awaitShown(p, at, at+4.5) // before the next keyframe
+				}
+				p.Do(`v.currentTime = v.duration - 1.5`)
+				p.Wait(patience, `v.ended`)
+				if player == "PeerTube" {
+					p.Wait(patience, `seen.good >= 4 && seen.refused === 0`)
+				}
+			})
+		}
+	}
+}
+
+func TestPeerTubePlaysThroughReconnect(t *testing.T) {
+	testenv.SoakOnly(t)
+	parallel(t, 100*time.Second)
+	h := newHouse(t, node.Options{})
+	h.viewersShare()
+	v, in := h.makes("Default keyframes", nil)
+	var publishing sync.WaitGroup
+	t.Cleanup(publishing.Wait)
+	publishing.Go(func() { publishDefaults(t, in, 1, func() { h.passes(3 * time.Second) }, 38*time.Second, time.Hour) })
+	v, _ = h.becomes(v.UUID, "on the air", onAir)
+	h.fetches(soon(t), v.StreamingPlaylists[0].PlaylistURL)
+	for n := 1; n <= 4; n++ {
+		h.until("another segment is listed", func() bool { return h.classicSegments(v.UUID) >= n })
+	}
+	p := browser.StartLight(t).Open(t, smallWindow)
+	p.Goto(peerTubePage(t, v))
+	recordFrames(p)
+	for at := 12.0; at < 56; at += 4 {
+		awaitShown(p, at, at+4)
+	}
+	s := watcher{p}.seen()
+	t.Logf("%+v", s)
+	if s.Refused > 0 || s.Good < 6 {
+		t.Error("want at least six verified segments, and none refused")
+	}
+}
+
+func TestDownloadersPassReconnect(t *testing.T) {
+	testenv.SoakOnly(t)
+	parallel(t, 40*time.Second)
+	h := newHouse(t, node.Options{})
+	playlist := h.reconnectedReplay(10 * time.Second).StreamingPlaylists[0].PlaylistURL
+	// run returns the command's working directory and output. VLC refuses to run as root.
+	run := func(t *testing.T, unprivileged bool, program string, args ...string) (dir, output string) {
+		dir, err := os.MkdirTemp("", "shoal-client")
+		if err != nil || os.Chmod(dir, 0o777) != nil {
+			t.Fatal("cannot create a working directory:", err)
+		}
+		t.Cleanup(func() { _ = os.RemoveAll(dir) })
+		cmd := exec.CommandContext(long(t), program, append(args, playlist)...)
+		cmd.Dir, cmd.Env = dir, append(os.Environ(), "HOME="+dir)
+		if unprivileged && os.Getuid() == 0 {
+			cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 65534, Gid: 65534}}
+		}
+		out, err := cmd.CombinedOutput()
+		if err != nil {
+			t.Fatalf("%v: %.2000q", err, out)
+		}
+		return dir, string(out)
+	}
+	t.Run("yt-dlp", func(t *testing.T) {
+		dir, _ := run(t, false, testenv.Program(t, "yt-dlp"), "-o", "replay.mp4")
+		d, _, err := judges.Decode(soon(t), filepath.Join(dir, "replay.mp4"), 60)
+		t.Logf("%d frames", d.Video)
+		if err != nil || d.Video < 35*30 {
+			t.Errorf("want 36 s at 30 fps: %v", err)
+		}
+	})
+	t.Run("VLC", func(t *testing.T) {
+		dir, _ := run(t, true, testenv.Program(t, "vlc"), "-I", "dummy", "--no-dbus", "--no-metadata-network-access", "--play-and-exit",
+			"--start-time=20", "--adaptive-logic=highest", "--aout=dummy", "--vout=yuv", "--yuv-file=frames.y4m")
+		raw, err := os.ReadFile(filepath.Join(dir, "frames.y4m"))
+		frames := strings.Count(string(raw), "FRAME\n")
+		t.Logf("%d frames", frames)
+		if err != nil || frames < 13*30 {
+			t.Errorf("want the last 16 s at 30 fps: %v", err)
+		}
+	})
+}
