@@ -24,6 +24,10 @@ func (*UnevenError) Error() string { return "file has discontinuous timestamps" 
 // errOpenGOP reports keyframes that are not IDR frames. Browsers cannot seek to them.
 var errOpenGOP = errors.New("video has open GOPs or intra refresh")
 
+// maxCorrupt is how many corrupt frames are skipped. An interrupted recording ends with one, which
+// is no reason to transcode hours of video.
+const maxCorrupt = 5
+
 // still is how long the last picture of a film may stay while its sound goes on: players stop less than a second before such an end.
 const still = 3 * time.Second
 
@@ -34,6 +38,7 @@ const still = 3 * time.Second
 func Play(ctx context.Context, file io.Reader, at func(time.Duration), to *normalize.Normalizer) error {
 	var parser flv.Parser
 	var video media.Codec
+	corrupt := 0
 	var picture, sound time.Duration // the last ones
 	began, uneven := time.Now(), false
 	err := encoder.ReadFLV(file, func(t encoder.Tag) error {
@@ -63,7 +68,9 @@ func Play(ctx context.Context, file io.Reader, at func(time.Duration), to *norma
 		case p.Kind == media.Video:
 			picture = now
 			if err := checkFrame(video, p.Data); err != nil {
-				return err
+				if corrupt++; corrupt > maxCorrupt || errors.Is(err, errOpenGOP) {
+					return err
+				}
 			}
 		default:
 			sound = now
