@@ -75,7 +75,7 @@ func decodeFrame(ctx context.Context, box *sandbox.Sandbox, path string, init, s
 	defer cancel()
 	cmd := exec.CommandContext(ctx, path, arguments...)
 	cmd.WaitDelay = time.Second
-	out, said := &bounded{limit: maxPPM}, &bounded{limit: 2 << 10}
+	out, said := &bounded{limit: maxPPM}, &bounded{limit: 1 << 20}
 	cmd.Stdout, cmd.Stderr = out, said
 	in, err := cmd.StdinPipe()
 	if err != nil {
@@ -95,24 +95,24 @@ func decodeFrame(ctx context.Context, box *sandbox.Sandbox, path string, init, s
 	case ctx.Err() != nil:
 		return nil, fmt.Errorf("wait for ffmpeg: %w", context.Cause(ctx))
 	case ended != nil:
-		return nil, fmt.Errorf("ffmpeg: %w: %s", ended, strings.TrimSpace(said.String()))
-	case out.Len() == 0:
+		return nil, fmt.Errorf("ffmpeg: %w: %s", ended, strings.TrimSpace(said.buf.String()))
+	case out.buf.Len() == 0:
 		return nil, errors.New("ffmpeg decoded no frame")
 	}
-	return out.Bytes(), nil
+	return out.buf.Bytes(), nil
 }
 
 // bounded is a buffer that refuses more than its limit.
 type bounded struct {
-	bytes.Buffer
+	buf   bytes.Buffer // not embedded: io.Copy would use its ReadFrom and bypass the limit
 	limit int
 }
 
 func (b *bounded) Write(p []byte) (int, error) {
-	if b.Len()+len(p) > b.limit {
+	if b.buf.Len()+len(p) > b.limit {
 		return 0, errors.New("ffmpeg output too large")
 	}
-	return b.Buffer.Write(p)
+	return b.buf.Write(p)
 }
 
 // parsePPM reads a binary PPM image of 8 bits, in the one form that ffmpeg writes.
