@@ -24,6 +24,10 @@ rtmp: ":1935" # encoders publish to rtmp://HOST:1935/live/KEY
 # The installer sets ":8189" on a new installation.
 webrtc: ""
 
+# UDP listen address for WebTransport playback. Empty, the default, disables it, and viewers get the
+# same stream over WebSocket. The installer sets ":8080" on a new installation.
+webtransport: ""
+
 # Offer HTTP/3 to HTTPS clients, on the UDP address of cluster.listen (or of https, if
 # cluster.listen is empty). HTTP/3 uses three to four times as much CPU. Browsers use it only with
 # a publicly trusted certificate. If the https port is below 1024, the UDP port must be too.
@@ -110,8 +114,13 @@ ice:
 
 whep:
   # Maximum WebRTC viewers on this node. Each costs several times the CPU of an HLS viewer. Further
-  # viewers use HLS. 0 disables WHEP and keeps STUN.
+  # viewers use another transport. 0 disables WHEP and keeps STUN.
   max_connections: 20
+
+moq:
+  # Maximum WebTransport and WebSocket viewers on this node. Further viewers use HLS, which takes
+  # less CPU. 0 disables both.
+  max_connections: 50
 
 auth:
   access: 24h0m0s   # lifetime of access tokens (1m to 8760h)

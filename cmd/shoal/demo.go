@@ -42,8 +42,11 @@ func demo(ctx context.Context, c *call) error {
 	}
 	defer os.RemoveAll(scratch)
 	cfg.Data = scratch
+	host, _, _ := net.SplitHostPort(cfg.HTTP)
+	if !cfg.IsSet("webtransport") {
+		cfg.WebTransport = net.JoinHostPort(host, "0")
+	}
 	if !cfg.IsSet("webrtc") {
-		host, _, _ := net.SplitHostPort(cfg.HTTP)
 		cfg.WebRTC = net.JoinHostPort(host, "0")
 	}
 	keys := map[string]string{}

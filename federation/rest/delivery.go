@@ -5,16 +5,20 @@ import (
 	"shoal/internal/media"
 )
 
-// showWHEP offers WebRTC playback of a running stream, if this node can serve it.
-func (c *call) showWHEP(l *shape.Live, query string) {
-	if c.api.WHEP == nil || l.State != "live" {
+// showTransports offers WHEP and moq-lite for a running stream, if this node can serve them.
+func (c *call) showTransports(l *shape.Live, query string) {
+	if l.State != "live" {
 		return
 	}
-	path, _ := c.api.WHEP(media.LiveID(l.UUID))
-	if path == "" {
-		return
+	if c.api.WHEP != nil {
+		if path, _ := c.api.WHEP(media.LiveID(l.UUID)); path != "" {
+			l.WHEPURL = path + query
+		}
 	}
-	l.WHEPURL = path + query
+	if c.api.MoQ != nil {
+		l.MoQ = c.api.MoQ(c.r, media.LiveID(l.UUID), query)
+	}
+	// Connected viewers need these also while the node is too full for new ones.
 	if c.api.Ways != nil {
 		for _, w := range c.api.Ways() {
 			if !w.Self && w.URL != "" {
@@ -29,8 +33,9 @@ func (c *call) showDelivery(l *shape.Live) (d shape.Delivery) {
 	if c.api.Delivery != nil {
 		all := c.api.Delivery(id)
 		d.WHEP, d.Mesh, d.SavedBitRate = all.WHEP, all.Mesh, all.SavedBitrate
+		d.WebTransport, d.WebSocket = all.WebTransport, all.WebSocket
 	}
-	d.HLS = max(0, l.Viewers-d.WHEP-d.Mesh)
+	d.HLS = max(0, l.Viewers-d.WHEP-d.Mesh-d.WebTransport-d.WebSocket)
 	if c.api.WHEP != nil {
 		_, d.WHEPUnavailable = c.api.WHEP(id)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"log/slog"
+	"net/http"
 	"net/netip"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"shoal/federation/inbox"
 	"shoal/federation/mirrors"
 	"shoal/federation/notices"
+	"shoal/federation/rest/shape"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/catalog/faces"
@@ -60,6 +62,8 @@ type Options struct {
 	Ways func() []Way
 	// WHEP returns the path of a stream's WHEP endpoint, or the reason why it has none. May be nil.
 	WHEP func(media.LiveID) (path, unavailable string)
+	// MoQ returns where a viewer can have a stream pushed, or nil. May be nil.
+	MoQ func(r *http.Request, id media.LiveID, query string) *shape.MoQ
 	// Delivery returns a stream's viewers by transport, on all nodes. May be nil.
 	Delivery func(media.LiveID) nodes.Delivery
 	// Elsewhere knows more of other instances' videos, Assets has their pictures and captions. May be nil, where there are none.

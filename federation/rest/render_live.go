@@ -58,7 +58,7 @@ func (c *call) showStatus(v *catalog.Video, s *broadcast.Status, known bool) (sh
 	}
 	at := links.Media + v.UUID + "/"
 	l.LowLatencyURL, l.ClassicURL = at+"master.m3u8"+query, at+"classic.m3u8"+query
-	c.showWHEP(&l, query)
+	c.showTransports(&l, query)
 	if links.OnAir(v) {
 		l.StartedAt = shape.Time(v.Published)
 	}

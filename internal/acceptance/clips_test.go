@@ -28,6 +28,7 @@ var recipes = map[string]recipe{
 	"25":               {length: "16", rate: "25", gop: 50},
 	"25 small":         {length: "16", rate: "25", gop: 50, size: "256x144"},
 	"25 4s":            {length: "16", rate: "25", gop: 100, audio: "-ac 1 -ar 44100 -b:a 48k"},
+	"25 closed B":      {length: "4", rate: "25", gop: 50, video: "-bf 3"},
 	"24 B":             {length: "16", rate: "24", gop: 48, video: "-bf 3 -x264-params open-gop=1:b-pyramid=normal"},
 	"29.97":            {length: "16.016", rate: "30000/1001", gop: 60},
 	"30 10s":           {length: "20", rate: "30", gop: 300},

@@ -18,7 +18,7 @@ import (
 func TestOrganizer(t *testing.T) {
 	parallelHeavy(t, 35*time.Second)
 	clip(t, "30 10s")
-	h := newHouse(t, node.Options{})
+	h := newHouse(t, node.Options{Args: withMoQ()})
 	b := browser.Shared(t)
 	p := b.Open(t, browser.Look{})
 	press := func(selector, text string) {

@@ -39,6 +39,8 @@ var mediaProbes = []mediaProbe{
 	{name: "parts", live: true, run: probeListed("main.m3u8", partFile)},
 	{name: "audio parts", live: true, run: probeListed("audio.m3u8", partFile)},
 	{name: "WHEP", live: true, run: probeWHEP},
+	{name: "WebTransport", live: true, run: probeMoQ("https", "webtransport")},
+	{name: "WebSocket", live: true, run: probeMoQ("ws", "http")},
 	{name: "DVR segments", live: true, run: probeListed("dvr-main.m3u8", segmentFile)},
 	{name: "unlisted parts and segments", replay: true, run: probeKnownFiles},
 	{name: "replay playlist", replay: true, run: probeIndex("{uuid}-main.m3u8")},

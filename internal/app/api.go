@@ -23,7 +23,7 @@ func (n *Node) mountAPI() (*rest.API, error) {
 		Version: n.opts.Version, Source: n.opts.SourceURL, PublicURL: n.cfg.PublicURL,
 		RTMPAddr: n.Addr("rtmp").(*net.TCPAddr).AddrPort().Addr(),
 		RTMPPort: int(n.port("rtmp")), Hosts: listen.Hosts, Declared: declared(n.cfg), Log: n.log,
-		WHEP: n.whepEndpoint, Delivery: n.clusterDelivery,
+		WHEP: n.whepEndpoint, MoQ: n.moqEndpoint, Delivery: n.clusterDelivery,
 	}
 	for _, l := range n.cfg.Lives {
 		if l.Name == n.opts.DemoStream {

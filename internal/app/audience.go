@@ -21,6 +21,8 @@ func (n *Node) delivery(id media.LiveID) nodes.Delivery {
 		WHEP: n.audience.CountUsing(string(id), audience.WHEP, now),
 		Mesh: n.audience.CountUsing(string(id), audience.Mesh, now),
 
+		WebTransport: n.audience.CountUsing(string(id), audience.WebTransport, now),
+		WebSocket:    n.audience.CountUsing(string(id), audience.WebSocket, now),
 		SavedBitrate: n.savedBitrate(id),
 	}
 }

@@ -47,8 +47,10 @@ import (
 	"shoal/relay"
 	"shoal/relay/hls"
 	"shoal/relay/mesh"
+	"shoal/relay/moq"
 	"shoal/relay/peer"
 	"shoal/relay/vod"
+	"shoal/relay/webtransport"
 	"shoal/relay/whep"
 )
 
@@ -123,6 +125,8 @@ type Node struct {
 	replays         *vod.Server
 	whep            *whep.Server // nil if WHEP is off
 	mesh            *mesh.Server
+	moq             *moq.Server          // nil if push playback is off
+	webtransport    *webtransport.Server // nil if WebTransport is off
 }
 
 // New opens a node's sockets and data directory and builds its parts. The caller must call Run or

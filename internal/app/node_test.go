@@ -20,6 +20,7 @@ import (
 var allFeatures = []string{
 	"--cluster.listen", "127.0.0.1:0", "--https", "127.0.0.1:0", "--http3", "--tls.local-ca", "--tls.hosts", "127.0.0.1",
 	"--public-url", "https://127.0.0.1:8443", "--federation.private", "127.0.0.0/8", "--webrtc", "127.0.0.1:0",
+	"--webtransport", "127.0.0.1:0",
 }
 
 func status(t *testing.T, url string) int {
@@ -37,7 +38,7 @@ func TestNodeWithAllFeatures(t *testing.T) {
 	n := apptest.Start(t, apptest.Config(t, allFeatures...))
 	defer n.Stop()
 	golden.Grows(t, "routes.golden", n.Patterns())
-	want := []string{"rtmp", "running broadcasts", "http3", "https", "http", "federation", "mesh", "tracker", "whep"}
+	want := []string{"rtmp", "running broadcasts", "moq", "webtransport", "http3", "https", "http", "federation", "mesh", "tracker", "whep"}
 	if got := n.StopOrder(); !slices.Equal(got, want) {
 		t.Errorf("stop order is %q, want %q", got, want)
 	}
@@ -54,7 +55,7 @@ func TestNodeWithAllFeatures(t *testing.T) {
 func TestStandaloneNode(t *testing.T) {
 	cfg := apptest.Config(t)
 	n := apptest.Start(t, cfg)
-	for _, name := range []string{"cluster", "https", "http3"} {
+	for _, name := range []string{"cluster", "https", "http3", "webtransport"} {
 		if addr := n.Addr(name); addr != nil {
 			t.Errorf("%s listens on %v without being configured", name, addr)
 		}

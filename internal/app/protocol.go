@@ -28,6 +28,7 @@ var protocols = []protocol{
 	withoutSocket(attachMesh),
 	withoutSocket(attachSite),
 	listenHTTP,
+	listenMoQ,
 
 	withoutSocket(closeBroadcastsOnStop),
 

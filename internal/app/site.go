@@ -21,6 +21,7 @@ func attachSite(n *Node) error {
 		return err
 	}
 	pages.AllowMediaFrom(places(n.board))
+	pages.AllowWebTransport(n.webTransportOrigin)
 	pages.AllowMediaOf(known{n.catalog}.mediaOf)
 	previews := cards.New(n.catalog, n.faces, api.Origin)
 	pages.DescribeWith(func(r *http.Request, kind web.Kind, ref string) string {

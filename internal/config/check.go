@@ -74,7 +74,7 @@ func (c *Config) checkAddresses(mistake func(key, format string, args ...any)) {
 	for _, a := range []struct {
 		key, address string
 		off          bool
-	}{{"http", c.HTTP, false}, {"https", c.HTTPS, true}, {"rtmp", c.RTMP, false}, {"webrtc", c.WebRTC, true}} {
+	}{{"http", c.HTTP, false}, {"https", c.HTTPS, true}, {"rtmp", c.RTMP, false}, {"webrtc", c.WebRTC, true}, {"webtransport", c.WebTransport, true}} {
 		if a.address == "" && a.off {
 			continue
 		}
@@ -83,6 +83,12 @@ func (c *Config) checkAddresses(mistake func(key, format string, args ...any)) {
 		if err != nil || perr != nil {
 			mistake(a.key, "is %q: must be host:port or :port, with a port from 0 (any free port) to 65535", cut(a.address))
 			continue
+		}
+		if a.key == "webtransport" { // UDP, so it may have the number of a TCP port
+			taken = map[string]string{c.WebRTC: "webrtc", c.Cluster.Listen: "cluster.listen"}
+			if c.HTTP3 && c.Cluster.Listen == "" {
+				taken[c.HTTPS] = "http3"
+			}
 		}
 		if other, twice := taken[a.address]; twice && n != 0 {
 			mistake(a.key, "is %s, which %s already uses: choose a different port", a.address, other)

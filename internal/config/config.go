@@ -13,6 +13,7 @@ import (
 	"shoal/internal/storage/copies"
 	"shoal/internal/sys/obs"
 	"shoal/relay/hls"
+	"shoal/relay/moq"
 	"shoal/relay/whep"
 )
 
@@ -25,6 +26,8 @@ type Config struct {
 	RTMP  string `yaml:"rtmp"`  // host:port
 	// WebRTC is host:port for both UDP and TCP, or "" for off.
 	WebRTC string `yaml:"webrtc"`
+	// WebTransport is a UDP host:port, or "" for off.
+	WebTransport string `yaml:"webtransport"`
 	// PublicURL is the address under which the world knows the instance, "" to take what each visitor asked for.
 	PublicURL string `yaml:"public_url"`
 	// RootPassword is that of the user root when the node makes it, at its first start; "" to have one made and printed.
@@ -40,6 +43,7 @@ type Config struct {
 	HLS        hls.Config       `yaml:"hls"`
 	ICE        webrtc.Config    `yaml:"ice"`
 	WHEP       whep.Config      `yaml:"whep"`
+	MoQ        moq.Config       `yaml:"moq"`
 	Auth       auth.Config      `yaml:"auth"`
 	Storage    blob.Config      `yaml:"storage"`
 	Copies     copies.Config    `yaml:"recordings"`
@@ -102,6 +106,7 @@ func Default() *Config {
 		Live:       live.DefaultConfig(),
 		HLS:        hls.DefaultConfig(),
 		WHEP:       whep.DefaultConfig(),
+		MoQ:        moq.DefaultConfig(),
 		ICE:        webrtc.Config{Advertise: []string{}},
 		Auth:       auth.DefaultConfig(),
 		Storage:    blob.DefaultConfig(),

@@ -30,6 +30,7 @@ var flagGroups = []struct {
 		{"https", "ADDR", "HTTPS listen address; requires a certificate, see the TLS flags (default: disabled)"},
 		{"rtmp", "ADDR", "RTMP listen address for encoders"},
 		{"webrtc", "ADDR", "WebRTC and STUN listen address, UDP and TCP, such as :8189 (default: disabled)"},
+		{"webtransport", "ADDR", "WebTransport listen address, UDP, such as :8080 (default: disabled)"},
 		{"public_url", "URL", "Public URL of the instance, such as https://live.example.org (default: taken from each request)"},
 		{"root_password", "PASSWORD", "Initial password of the root user; prefer the environment variable (default: generated and printed on first start)"},
 		{"log.level", "LEVEL", "Log level: debug, info, warn or error"},
@@ -71,7 +72,8 @@ var flagGroups = []struct {
 		{"hls.max_held", "N", "Maximum blocking LL-HLS requests on this node"},
 		{"hls.max_held_per_live", "N", "Maximum blocking LL-HLS requests per stream"},
 		{"ice.advertise", "LIST", "Public addresses that are forwarded to --webrtc, as host or host:port"},
-		{"whep.max_connections", "N", "Maximum WebRTC viewers on this node; further viewers use HLS, and 0 disables WHEP"},
+		{"whep.max_connections", "N", "Maximum WebRTC viewers on this node; further viewers use another transport, and 0 disables WHEP"},
+		{"moq.max_connections", "N", "Maximum WebTransport and WebSocket viewers on this node; further viewers use HLS, and 0 disables both"},
 	}},
 	{"Authentication flags", []flagHelp{
 		{"auth.access", "DURATION", "Lifetime of access tokens"},

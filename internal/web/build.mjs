@@ -25,6 +25,8 @@ const pages = [
 
 /** What is bundled, and so has to be named, with the texts of its licence: packages mostly refer to them only. */
 const texts = {
+  "@moq/qmux": ["licences/apache-2.0.txt"],
+  "@moq/web-socket-stream": ["licences/apache-2.0.txt"],
   "@noble/hashes": ["node_modules/@noble/hashes/LICENSE"],
   "hls.js": ["node_modules/hls.js/LICENSE", "licences/in-hls.js.txt", "licences/apache-2.0.txt"],
   "p2p-media-loader-core": ["node_modules/p2p-media-loader-core/LICENSE", "licences/in-p2p-media-loader.txt"],

@@ -40,8 +40,15 @@ func (h *Handler) AllowMediaOf(urls func(ctx context.Context, ref string) []stri
 	h.elsewhere = urls
 }
 
+// AllowWebTransport lets pages connect to the origin that the function returns for their request,
+// unless that is "". It must be called before the first request.
+func (h *Handler) AllowWebTransport(origin func(*http.Request) string) { h.webTransport = origin }
+
 // policy is the Content-Security-Policy as it is now, with the origins of more URLs.
-func (h *Handler) policy(more []string) string {
+func (h *Handler) policy(r *http.Request, more []string) string {
+	if h.webTransport != nil {
+		more = append(more, h.webTransport(r))
+	}
 	if h.others != nil {
 		more = append(more, h.others()...)
 	}
@@ -57,8 +64,8 @@ func (h *Handler) policy(more []string) string {
 }
 
 // setHeaders sets what is the same for every answer.
-func (h *Handler) setHeaders(head http.Header) {
-	head.Set("Content-Security-Policy", h.policy(nil)+framed)
+func (h *Handler) setHeaders(head http.Header, r *http.Request) {
+	head.Set("Content-Security-Policy", h.policy(r, nil)+framed)
 	head.Set("X-Content-Type-Options", "nosniff")
 	head.Set("Referrer-Policy", "same-origin")
 	head.Set("Permissions-Policy", "camera=(), microphone=(), geolocation=()")
@@ -76,7 +83,7 @@ func (h *Handler) allowMedia(w http.ResponseWriter, r *http.Request, ref string)
 	if len(urls) == 0 {
 		return
 	}
-	rule := h.policy(urls)
+	rule := h.policy(r, urls)
 	if strings.HasSuffix(w.Header().Get("Content-Security-Policy"), framed) {
 		rule += framed
 	}
@@ -87,6 +94,6 @@ func (h *Handler) allowMedia(w http.ResponseWriter, r *http.Request, ref string)
 
 // allowFraming lets any page show this one in a frame. A policy without frame-ancestors does, while "frame-ancestors *"
 // would still refuse pages opened from a file.
-func (h *Handler) allowFraming(head http.Header) {
-	head.Set("Content-Security-Policy", h.policy(nil))
+func (h *Handler) allowFraming(head http.Header, r *http.Request) {
+	head.Set("Content-Security-Policy", h.policy(r, nil))
 }

@@ -11,7 +11,7 @@ func (h *Handler) page(name string, status int) http.HandlerFunc {
 func (h *Handler) pageAbout(name string, kind Kind) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if name == "embed" {
-			h.allowFraming(w.Header())
+			h.allowFraming(w.Header(), r)
 		}
 		if !h.pages.Exists(r.Context(), kind, r.PathValue("ref")) {
 			h.servePage(w, r, "notfound", http.StatusNotFound)

@@ -40,6 +40,8 @@ type Handler struct {
 	others func() []string // nil for none: see AllowMediaFrom
 	// elsewhere is nil for none: see AllowMediaOf.
 	elsewhere func(ctx context.Context, ref string) []string
+	// webTransport may be nil: see AllowWebTransport.
+	webTransport func(*http.Request) string
 	// describe is nil for none: see DescribeWith.
 	describe func(r *http.Request, kind Kind, ref string) string
 
@@ -110,7 +112,7 @@ func New(pages Pages, log *slog.Logger) (*Handler, error) {
 		h.mux.HandleFunc("GET "+pattern, h.pageAbout(about.name, about.kind))
 	}
 	h.mux.HandleFunc("GET "+PlaylistFrames, func(w http.ResponseWriter, r *http.Request) {
-		h.allowFraming(w.Header())
+		h.allowFraming(w.Header(), r)
 		h.servePage(w, r, "embed", http.StatusOK)
 	})
 	h.mux.Handle("GET /my", http.RedirectHandler("/my/videos", http.StatusFound))
@@ -128,6 +130,6 @@ func New(pages Pages, log *slog.Logger) (*Handler, error) {
 
 // ServeHTTP implements http.Handler.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	h.setHeaders(w.Header())
+	h.setHeaders(w.Header(), r)
 	h.mux.ServeHTTP(w, r)
 }

@@ -54,7 +54,8 @@ type Live struct {
 	Duration    float64    `json:"duration" doc:"Duration in seconds; 0 for a live stream."`
 
 	WHEPURL      string   `json:"whepUrl,omitempty" doc:"Path of the WHEP endpoint. Absent if this node cannot serve the stream over WebRTC now."`
-	FailoverURLs []string `json:"failoverUrls,omitempty" doc:"Other nodes where a WHEP viewer can continue over HLS if this node fails."`
+	MoQ          *MoQ     `json:"moq,omitempty" doc:"Absent if this node cannot push the stream now."`
+	FailoverURLs []string `json:"failoverUrls,omitempty" doc:"Other nodes where a WHEP or moq-lite viewer can continue over HLS if this node fails."`
 
 	LowLatencyURL string `json:"lowLatencyUrl" doc:"Path of the low-latency playlist. Media paths are empty if unavailable and include a token if required."`
 	ClassicURL    string `json:"classicUrl"`

@@ -33,6 +33,8 @@ type Studio struct {
 type Delivery struct {
 	HLS             int    `json:"hls" doc:"Includes viewers on remote instances."`
 	WHEP            int    `json:"whep"`
+	WebTransport    int    `json:"webTransport"`
+	WebSocket       int    `json:"webSocket"`
 	Mesh            int    `json:"mesh"`
 	SavedBitRate    int    `json:"savedBitRate" doc:"Bit/s that viewers receive from each other instead of from a node."`
 	WHEPUnavailable string `json:"whepUnavailable,omitempty" enum:"disabled,b_frames,ffmpeg,codec,full" doc:"Why this node does not offer WHEP to new viewers."`

@@ -15,15 +15,21 @@ const (
 	HLS Transport = iota
 	WHEP
 	Mesh
+	WebTransport
+	WebSocket
 )
 
-// ParseTransport returns HLS for any name other than "whep" and "mesh".
+// ParseTransport returns HLS for an unknown name.
 func ParseTransport(name string) Transport {
 	switch name {
 	case "whep":
 		return WHEP
 	case "mesh":
 		return Mesh
+	case "webtransport":
+		return WebTransport
+	case "websocket":
+		return WebSocket
 	}
 	return HLS
 }

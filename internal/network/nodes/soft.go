@@ -90,7 +90,7 @@ const (
 	fieldHeld        = 11 // of each: 16 bytes, flags, viewers
 	fieldSources     = 12 // behind it: how many nodes, 16 bytes of each; then pairs, of a live's place in the list, a node's
 	fieldTold        = 13 // of each: 16 bytes, viewers, Unix seconds or 0
-	fieldDelivery    = 14 // per stream: index in fieldHeld, WHEP viewers, mesh viewers, saved bit/s
+	fieldDelivery    = 15 // per stream: index in fieldHeld, then the fields of Delivery; 14 is retired
 )
 
 const (

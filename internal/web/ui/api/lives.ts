@@ -33,7 +33,9 @@ export interface Live {
 
   /** Absent if the server cannot send the stream over WebRTC now. */
   whepUrl?: string;
-  /** Other servers where a WebRTC viewer can continue over HLS. */
+  /** Absent if the server cannot push the stream now. url is for WebSocket. */
+  moq?: { url: string; webTransportUrl?: string; certificateHash?: string };
+  /** Other servers where a WebRTC or push viewer can continue over HLS. */
   failoverUrls?: string[];
   dvrUrl?: string;
   /** Set if this viewer may share the stream. preferred applies until the viewer chooses. */

@@ -64,6 +64,8 @@ export class Health {
       list.push(
         ["live.figure.hls", number(delivery.hls)],
         ["live.figure.whep", delivery.whep > 0 || delivery.whepUnavailable !== "disabled" ? number(delivery.whep) : ""],
+        ["live.figure.webtransport", delivery.webTransport > 0 ? number(delivery.webTransport) : ""],
+        ["live.figure.websocket", delivery.webSocket > 0 ? number(delivery.webSocket) : ""],
         ["live.figure.mesh", delivery.mesh > 0 ? number(delivery.mesh) : ""],
         ["live.figure.saved", delivery.savedBitRate > 0 ? bitRate(delivery.savedBitRate) : ""],
       );

@@ -11,7 +11,7 @@ import { asked, recordedAsked, replayAsked, replaySoon, type Phase } from "./pha
 import { Recovery, type Remedy, type Trouble } from "./recovery.ts";
 import { Rewind } from "./rewind.ts";
 import type { Mode, Position, Source, SourceListener } from "./source.ts";
-import { findPlaylist, prefetchFallback, type Request, transports } from "./transports.ts";
+import { appleWebKit, candidates, findPlaylist, prefetchFallback, type Request } from "./transports.ts";
 
 /** ms between two corrections of the speed. */
 const tick = 200;
@@ -27,9 +27,6 @@ const lastingStall = 700;
 
 /** A transport that failed is not tried again for this long. In s. */
 const retryTransportAfter = 60;
-
-/** Apple's WebKit, which every iOS browser uses, stalls when playbackRate changes (WebKit bug 208142). */
-const appleWebKit = navigator.vendor === "Apple Computer, Inc.";
 
 /** How fast a replay can be played. */
 export const speeds = [0.5, 0.75, 1, 1.25, 1.5, 2];
@@ -319,14 +316,14 @@ export class Player {
   private unheard(failure: unknown): void {
     if (failed(failure, 404)) this.finish("gone");
     else if (failure instanceof Shut) this.finish(failure.barrier);
-    else if (this.source?.realtime && this.pending && this.live?.failoverUrls) this.fallBack("server unreachable");
+    else if (this.source?.pushed && this.pending && this.live?.failoverUrls) this.fallBack("server unreachable");
     else if (!this.moving()) this.enter("unreachable");
   }
 
   // ---- the source
 
   /** @param servers other servers to play from if this page's does not respond */
-  private open(mode: Mode, servers?: string[]): void {
+  private open(mode: Mode, servers?: string[], fallback = false): void {
     const { live } = this;
     const url = this.addressOf(mode);
     if (!live || !url) return;
@@ -334,7 +331,7 @@ export class Player {
     this.mode = mode;
     if (mode.kind !== "dvr") this.rewind.release();
     if (this.phase !== "buffering") this.enter("connecting");
-    void this.select({ player: this, live, url, mode }, servers);
+    void this.select({ player: this, live, url, mode, fallback }, servers);
   }
 
   /** Starts the first transport that supports a request, unless the player moves on meanwhile. */
@@ -342,8 +339,9 @@ export class Player {
     this.opening = request;
     if (servers) request.url = await findPlaylist(request.url, servers);
     let outcome: Phase = "unsupported";
-    for (const transport of transports) {
-      if (now() - (this.failedAt.get(transport.name) ?? -Infinity) < retryTransportAfter || !transport.supports(request)) continue;
+    for (const transport of candidates()) {
+      const family = transport.udp ? "udp" : transport.name;
+      if (now() - (this.failedAt.get(family) ?? -Infinity) < retryTransportAfter || !transport.supports(request)) continue;
       try {
         const open = await transport.load(request);
         if (this.opening !== request) return;
@@ -351,7 +349,7 @@ export class Player {
         let source: Source | undefined;
         const listener = this.listenerOf(() => source === this.source);
         source = open(request, listener);
-        this.start(source, transport.name);
+        this.start(source, family);
         return;
       } catch (e) {
         console.info("player:", transport.name, e);
@@ -384,9 +382,10 @@ export class Player {
   }
 
   private fallBack(reason: string): void {
-    console.info("player:", this.transport, "failed:", reason);
+    console.info("player:", this.way, "failed:", reason);
     this.failedAt.set(this.transport, now());
-    this.open(this.here(), this.played ? this.live?.failoverUrls : undefined);
+    if (this.way === "websocket") this.failedAt.set(this.way, now()); // WebTransport tries it too
+    this.open(this.here(), this.played ? this.live?.failoverUrls : undefined, true);
   }
 
   private addressOf(mode: Mode): string | undefined {
@@ -501,7 +500,7 @@ export class Player {
   }
 
   private onPlay(): void {
-    if (this.source?.realtime) this.wanted = true; // resuming may open a new connection
+    if (this.source?.pushed) this.wanted = true; // resuming may open a new connection
     clearTimeout(this.pauseTimer);
     this.catchUp.restart();
     if (this.suspended) {

@@ -22,8 +22,6 @@ export const interval = 0.25;
 
 const stallTimeout = 1.25;
 const failureTimeout = 1.75;
-/** A server that has just begun to relay a stream must wait for its next keyframe. */
-const firstFrameTimeout = 2.5;
 /** Packet loss may freeze the video for maxFrozen seconds within this many. */
 const history = 15;
 const maxFrozen = 3;
@@ -62,8 +60,7 @@ export class Reception {
   get failure(): string | undefined {
     if (this.idle("transportBytes", failureTimeout) && this.idle("mediaBytes", failureTimeout))
       return "connection lost";
-    if (this.undecoded >= (this.readings.at(-1)?.frames ? failureTimeout : firstFrameTimeout))
-      return "no decodable video";
+    if (this.undecoded >= failureTimeout) return "no decodable video";
     // A disconnected encoder freezes the video too, but without a stream of retransmission requests.
     if (this.growth("frozenTime", history) > maxFrozen && this.growth("nacks", history) > history)
       return "too much packet loss";

@@ -28,7 +28,9 @@ export interface SourceListener {
 export type Mode = { kind: "live" } | { kind: "dvr"; start: number } | { kind: "replay"; start: number };
 
 export interface Source {
-  readonly way: "lowLatency" | "classic" | "dvr" | "vod" | "native" | "whep" | "mesh";
+  readonly way: "lowLatency" | "classic" | "dvr" | "vod" | "native" | "whep" | "mesh" | "webtransport" | "websocket";
+  /** Set if media is pushed over one connection, which cannot move to another server or resume. */
+  readonly pushed?: boolean;
   /** Set if media is played as it arrives. The element then reports no buffer (in s) and no stalls. */
   readonly realtime?: { flowing: boolean; buffer: number };
   /** undefined while it is not known, for a replay, and where the browser keeps it to itself. */

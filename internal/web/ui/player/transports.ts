@@ -12,12 +12,16 @@ export interface Request {
   /** The HLS playlist or the file for this mode. */
   url: string;
   mode: Mode;
+  /** Another transport has just failed, so little time is left for this one. */
+  fallback?: boolean;
 }
 
 export type Open = (request: Request, listener: SourceListener) => Source;
 
 export interface Transport {
   name: string;
+  /** When one transport that prefers UDP fails, the others are not tried. */
+  udp?: boolean;
   supports(request: Request): boolean;
   /** Resolves to undefined if the loaded code finds that the browser lacks something. */
   load(request: Request): Promise<Open | undefined>;
@@ -25,7 +29,40 @@ export interface Transport {
 
 const hasMediaSource = () => "MediaSource" in window || "ManagedMediaSource" in window;
 
-export const transports: Transport[] = [
+/** Apple's WebKit, which every iOS browser uses, stalls when playbackRate changes (WebKit bug 208142). */
+export const appleWebKit = navigator.vendor === "Apple Computer, Inc.";
+const firefoxVersion = Number(/Firefox\/(\d+)/.exec(navigator.userAgent)?.[1]);
+
+/** Safari and older Firefox stop accepting streams (WebKit bug 319818, Mozilla bug 2046262). */
+const hasWebTransport = "WebTransport" in window && !appleWebKit && !(firefoxVersion < 153);
+
+/** Audio alone uses HLS, which is cheap for the server and leaves the connection to a viewer. */
+const isLiveVideo = ({ player, live, mode }: Request) =>
+  mode.kind === "live" && (!!live.videoCodec || !live.audioCodec) && !player.audioOnly;
+
+function push(name: string, udp: boolean): Transport {
+  return {
+    name,
+    udp,
+    supports: (request) =>
+      isLiveVideo(request) &&
+      request.url.startsWith("/") && // otherwise this page's server has failed
+      hasMediaSource() &&
+      (udp ? hasWebTransport && !!request.live.moq?.webTransportUrl : !!request.live.moq),
+    async load({ live: { moq }, fallback }) {
+      if (!moq) return undefined;
+      const { PushSource } = await import("../moq/source.ts");
+      const options = {
+        endpoint: udp ? moq : { url: moq.url },
+        timeout: fallback ? 700 : 1800, // together they leave HLS time to start within 3 s
+        holdBack: appleWebKit || firefoxVersion ? 0.45 : 0.2,
+      };
+      return ({ player }, listener) => new PushSource(player.video, options, listener);
+    },
+  };
+}
+
+const transports: Transport[] = [
   sharedReplay,
   {
     name: "mesh",
@@ -39,18 +76,15 @@ export const transports: Transport[] = [
   },
   {
     name: "whep",
-    // Audio alone uses HLS, which is cheap for the server and leaves the connection to a viewer.
-    supports: ({ player, live, mode }) =>
-      mode.kind === "live" &&
-      !!live.whepUrl &&
-      (!!live.videoCodec || !live.audioCodec) &&
-      !player.audioOnly &&
-      "RTCPeerConnection" in window,
+    udp: true,
+    supports: (request) => isLiveVideo(request) && !!request.live.whepUrl && "RTCPeerConnection" in window,
     async load() {
       const { WhepSource } = await import("./whep.ts");
       return ({ player, live }, listener) => new WhepSource(player.video, live.whepUrl ?? "", listener);
     },
   },
+  push("webtransport", true),
+  push("websocket", false),
   {
     name: "hls",
     supports: ({ live, url }) => url !== live.fileUrl && hasMediaSource(),
@@ -69,6 +103,13 @@ export const transports: Transport[] = [
     },
   },
 ];
+
+/** The transports to try. `?transport=NAME` in the page's URL skips those before NAME. */
+export function candidates(): Transport[] {
+  const name = new URLSearchParams(location.search).get("transport");
+  const first = transports.findIndex((t) => t.name === name);
+  return transports.slice(Math.max(0, first));
+}
 
 /** Downloads hls.js in the background: when the fallback is needed, the server may be unreachable. */
 export function prefetchFallback(): void {

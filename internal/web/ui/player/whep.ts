@@ -2,8 +2,8 @@
 import { type Counters, interval, Reception } from "./reception.ts";
 import type { Position, Source, SourceListener } from "./source.ts";
 
-/** Leaves HLS over a second to start within 3 s. In ms. */
-const connectTimeout = 1800;
+/** Time to connect and decode a frame. It leaves the next transport over a second of 3 s. In ms. */
+const startTimeout = 1900;
 
 /** A player that stays paused gives up its connection after this long. In s. */
 const pauseTimeout = 10;
@@ -16,12 +16,14 @@ const audioDelay = 150;
 
 export class WhepSource implements Source {
   readonly way = "whep";
+  readonly pushed = true;
   readonly realtime = { flowing: true, buffer: 0 };
   private readonly pc = new RTCPeerConnection({ bundlePolicy: "max-bundle" });
   private readonly reception = new Reception();
   private readonly closed = new AbortController();
   private session: URL | undefined;
-  private timer: ReturnType<typeof setTimeout>;
+  private readonly startTimer: ReturnType<typeof setTimeout>;
+  private timer: ReturnType<typeof setTimeout> | undefined;
   private pausedFor = 0;
   private suspended = false;
 
@@ -42,14 +44,13 @@ export class WhepSource implements Source {
     pc.onconnectionstatechange = () => {
       if (pc.connectionState !== "connected") return;
       pc.onconnectionstatechange = null;
-      clearTimeout(this.timer);
       void this.poll();
     };
     video.srcObject = stream;
     video.addEventListener("play", () => this.suspended && this.resume(), { signal });
     addEventListener("pagehide", () => this.suspend(), { signal });
     addEventListener("pageshow", () => this.suspended && this.resume(), { signal });
-    this.timer = setTimeout(() => listener.failed("connection timed out"), connectTimeout);
+    this.startTimer = setTimeout(() => video.videoWidth > 0 || listener.failed("no video arrived"), startTimeout);
     this.connect(new URL(url, location.href)).catch((e) => this.suspended || listener.failed(String(e)));
   }
 
@@ -64,6 +65,7 @@ export class WhepSource implements Source {
 
   suspend(): void {
     this.suspended = true;
+    clearTimeout(this.startTimer);
     clearTimeout(this.timer);
     // Closing an established connection already ends the session on the server.
     if (this.session && this.pc.onconnectionstatechange)

@@ -1,0 +1,81 @@
+package acceptance
+
+import (
+	"bytes"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"shoal/internal/live/encoder"
+	"shoal/internal/testkit/testenv"
+)
+
+// TestMoQFallback plays the watch page through a firewall that silently drops more and more.
+func TestMoQFallback(t *testing.T) {
+	if !testenv.Bench() {
+		testenv.SoakOnly(t)
+	}
+	// The page looks for WebTransport on 127.0.0.1, where the firewall listens.
+	h := newHouse(t, moqOptions("--webtransport", "127.0.0.2:0", "--webrtc", "127.0.0.1:0"))
+	runPublisher(t, &encoder.Publisher{URL: h.node.Publish("stage"), Source: clip(t, "25 small").Loop()})
+	firewall, target := &iceFirewall{}, listenerAddress(t, h.node, "webtransport")
+	udp, err := net.ListenPacket("udp", strings.Replace(target, "127.0.0.2", "127.0.0.1", 1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	firewall.target.Store(target)
+	firewall.running.Go(func() { firewall.forwardUDP(udp) })
+	defer firewall.running.Wait()
+	defer udp.Close()
+
+	var blockWebSocket atomic.Bool
+	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: h.node.HTTP})
+	proxy.ModifyResponse = func(res *http.Response) error {
+		if res.Header.Get("Content-Type") != "application/sdp" {
+			return nil
+		}
+		// WHEP connects, but its first track, the video, never plays.
+		defer res.Body.Close()
+		answer, err := io.ReadAll(res.Body)
+		res.Body = io.NopCloser(bytes.NewReader(bytes.Replace(answer, []byte("a=sendonly"), []byte("a=inactive"), 1)))
+		return err
+	}
+	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if blockWebSocket.Load() && strings.HasPrefix(r.URL.Path, "/moq/") {
+			<-r.Context().Done()
+			return
+		}
+		proxy.ServeHTTP(w, r)
+	}))
+	t.Cleanup(front.Close)
+
+	p, page := pushBrowser(t).Open(t, smallWindow), front.URL+"/w/stage"
+	fallsBack := func(what, to string) {
+		t.Helper()
+		began := time.Now()
+		p.Wait(patience, playsOver(to)+" || "+playsOver("HLS"))
+		testenv.Within(t, what, time.Since(began), fallbackLimit)
+		if testenv.Bench() { // a busy machine may skip to HLS
+			p.Wait(time.Second, playsOver(to))
+		}
+	}
+	firewall.dropEvery.Store(100)
+	openOver(t, p, page+"?transport=webtransport", "WebTransport")
+	awaitFrames(p, 3*rate)
+	firewall.blockUDP.Store(true)
+	fallsBack("UDP blocked during playback", "WebSocket")
+	p.Reload()
+	fallsBack("UDP blocked", "WebSocket")
+	p.Goto(page)
+	fallsBack("WHEP without video", "WebSocket")
+	blockWebSocket.Store(true)
+	p.Reload()
+	fallsBack("WHEP without video, UDP and WebSocket blocked", "HLS")
+}

@@ -1,0 +1,96 @@
+package acceptance
+
+import (
+	"encoding/json"
+	"errors"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"shoal/internal/live/encoder"
+	"shoal/internal/testkit/moqclient"
+	"shoal/internal/testkit/node"
+)
+
+func listenerAddress(t testing.TB, n *node.Node, name string) string {
+	var all map[string]string
+	text, err := os.ReadFile(filepath.Join(n.Data, "addresses.json"))
+	if err := errors.Join(err, json.Unmarshal(text, &all)); err != nil {
+		t.Fatal(err)
+	}
+	return all[name]
+}
+
+// videoOf returns a function that subscribes once the catalog is there, and returns the video so far.
+func videoOf(c *moqclient.Client) func() []byte {
+	var track string
+	return func() []byte {
+		if track == "" {
+			for track = range c.Tracks("video") {
+				c.Subscribe(track)
+			}
+		}
+		return slices.Concat(c.Frames(track)...)
+	}
+}
+
+func probeMoQ(scheme, listener string) probeFunc {
+	return func(c *probeClient) (found []*modelBroadcast) {
+		client, err := moqclient.Dial(c.t.Context(), scheme+"://"+listenerAddress(c.t, c.node, listener)+"/moq/"+c.video.uuid+c.query)
+		if e, ok := errors.AsType[*moqclient.StatusError](err); ok && (e.Status == http.StatusForbidden || e.Status == http.StatusNotFound) {
+			return nil
+		}
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		defer client.Close()
+		// A stream that has lost its encoder accepts the session but may send nothing.
+		video := videoOf(client)
+		for deadline := time.Now().Add(3 * time.Second); len(found) == 0 && client.Reason() == "" && time.Now().Before(deadline); {
+			time.Sleep(5 * time.Millisecond)
+			found = c.watermarks(video())
+		}
+		return found
+	}
+}
+
+// TestMoQMadePrivate watches on a node that is not the encoder's.
+func TestMoQMadePrivate(t *testing.T) {
+	parallel(t, 8*time.Second)
+	c := &cluster{t: t, nodes: []*node.Node{
+		node.Start(t, node.Options{Args: []string{"--cluster.name", "n0"}}),
+		node.Start(t, node.Options{Args: withMoQ("--cluster.name", "n1")}),
+		node.Start(t, node.Options{Args: []string{"--cluster.name", "n2"}}),
+	}}
+	c.unite()
+	h, edge := enter(t, c.nodes[0]), c.nodes[1]
+	v, in := h.makes("Rehearsal", nil)
+	runPublisher(t, &encoder.Publisher{URL: in.address(), Source: clip(t, "25 small").Loop()})
+	h.watchable(v.UUID)
+	watch := func(query string) (clients []*moqclient.Client) {
+		for scheme, listener := range map[string]string{"https": "webtransport", "ws": "http"} {
+			var client *moqclient.Client
+			h.until("the other node accepts a session", func() bool {
+				client, _ = moqclient.Dial(soon(t), scheme+"://"+listenerAddress(t, edge, listener)+"/moq/"+v.UUID+query)
+				return client != nil
+			})
+			t.Cleanup(client.Close)
+			video := videoOf(client)
+			h.until("video arrives", func() bool { return len(video()) > 0 })
+			clients = append(clients, client)
+		}
+		return clients
+	}
+	anonymous := watch("")
+	awaitPushViewers(h, v.UUID, 1, 1)
+	h.does(http.MethodPut, "/api/v1/videos/"+v.UUID, map[string]any{"privacy": 3}, nil)
+	h.until("anonymous viewers are disconnected", func() bool { return anonymous[0].Reason() != "" && anonymous[1].Reason() != "" })
+	var token struct{ Files struct{ Token string } }
+	h.does(http.MethodPost, "/api/v1/videos/"+v.UUID+"/token", nil, &token)
+	owner := watch("?videoFileToken=" + token.Files.Token)
+	h.does(http.MethodPost, "/api/v1/shoal/studio/"+v.UUID+"/end", nil, nil)
+	h.until("sessions end with the broadcast", func() bool { return owner[0].Reason() != "" && owner[1].Reason() != "" })
+}

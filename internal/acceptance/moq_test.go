@@ -1,0 +1,193 @@
+package acceptance
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"shoal/internal/live/encoder"
+	"shoal/internal/testkit/browser"
+	"shoal/internal/testkit/browser/paint"
+	"shoal/internal/testkit/foreign"
+	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
+)
+
+func withMoQ(args ...string) []string {
+	return append([]string{"--moq.max-connections", "50", "--webtransport", "127.0.0.1:0"}, args...)
+}
+
+func moqOptions(args ...string) node.Options {
+	return node.Options{Lives: []string{"stage"}, Replay: true, Args: withMoQ(args...)}
+}
+
+func pushBrowser(t *testing.T) *browser.Browser {
+	return browser.Start(t, browser.WithoutMDNS, "no-proxy-server", "host-resolver-rules=MAP shoal.test 127.0.0.1")
+}
+
+// playsOver is true if the page plays and its statistics name a transport.
+func playsOver(transport string) string {
+	return fmt.Sprintf(`!!(%s && (() => {
+		const button = document.querySelector('[aria-controls=player-panel]');
+		button.click(), button.click();
+		return document.querySelector('#player-panel').textContent.includes(%q);
+	})())`, playsAnything, transport)
+}
+
+// openOver loads a page until it uses a transport. On a busy machine the player may fall back.
+func openOver(t *testing.T, p *browser.Page, url, transport string) {
+	t.Helper()
+	for range 10 {
+		p.Goto(url)
+		p.Wait(patience, playsAnything)
+		if browser.Eval[bool](p, playsOver(transport)) {
+			return
+		}
+		t.Log("the player fell back; reloading")
+	}
+	t.Fatalf("the player never used %s: %q", transport, p.Complaints())
+}
+
+func awaitPushViewers(h *house, id string, webTransport, webSocket int) {
+	h.Helper()
+	h.until("viewers are counted by transport", func() bool {
+		var studio struct {
+			Delivery struct{ HLS, WebTransport, WebSocket int }
+		}
+		h.does(http.MethodGet, "/api/v1/shoal/studio/"+id, nil, &studio)
+		d := studio.Delivery
+		return d.HLS == 0 && d.WebTransport == webTransport && d.WebSocket == webSocket
+	})
+}
+
+// TestMoQPage plays a stream with B-frames, which WHEP cannot carry.
+func TestMoQPage(t *testing.T) {
+	parallelHeavy(t, 6*time.Second)
+	h := newHouse(t, moqOptions("--webrtc", "127.0.0.1:0"))
+	runPublisher(t, &encoder.Publisher{URL: h.node.Publish("stage"), Source: clip(t, "25 closed B").Loop()})
+	p := browser.StartLight(t, browser.WithoutMDNS, "host-resolver-rules=MAP shoal.test 127.0.0.1").Open(t, smallWindow)
+	openOver(t, p, insecure(h.node.URL("/w/stage")), "WebSocket")
+	awaitFrames(p, rate/2)
+	openOver(t, p, h.node.URL("/videos/embed/stage?autoplay=1"), "WebTransport")
+	awaitFrames(p, rate/2)
+}
+
+func TestMoQFirefox(t *testing.T) {
+	testenv.SoakOnly(t)
+	h := newHouse(t, moqOptions())
+	runPublisher(t, &encoder.Publisher{URL: h.node.Publish("stage"), Source: clip(t, "25 small").Loop()})
+	p, url := browser.Firefox(t), h.node.URL("/w/stage")
+	plays := func(url, transport string) {
+		openOver(t, p, url, transport)
+		awaitFrames(p, 6*rate)
+		p.Wait(patience, playsOver(transport))
+		t.Log(browser.Eval[string](p, `document.querySelector('#player-panel dl').textContent`))
+	}
+	plays(insecure(url), "WebSocket")
+	if browser.Eval[bool](p, `parseInt(navigator.userAgent.split('Firefox/')[1]) >= 153`) {
+		plays(url, "WebTransport")
+	}
+}
+
+// TestMoQControls uses the player's controls and the studio while the encoder comes and goes.
+func TestMoQControls(t *testing.T) {
+	testenv.SoakOnly(t)
+	h := newHouse(t, moqOptions())
+	id, reordered, plays := h.node.ID("stage"), clip(t, "25 closed B"), playsOver("WebTransport")
+	publisher := &encoder.Publisher{URL: h.node.Publish("stage"), Source: clip(t, "25 small").Loop(), Rude: true}
+	drop := runPublisher(t, publisher)
+	p := pushBrowser(t).Open(t, browser.Look{Width: 800, Height: 700})
+	openOver(t, p, h.node.URL("/w/stage"), "WebTransport")
+	awaitPushViewers(h, id, 1, 0)
+	press := func(key, then string) {
+		t.Helper()
+		p.Do(`document.querySelector('.player').focus()`)
+		p.Press(key)
+		p.Wait(patience, then)
+	}
+	const video = `document.querySelector('video')`
+	press("i", video+`.webkitAudioDecodedByteCount > 0`)
+	awaitFrames(p, 2*rate)
+	keepScreenshot(t, "moq-stats.png", p)
+	press("k", video+`.paused`)
+	press("k", plays)
+	press("k", video+`.paused`)
+	awaitMetric(h, "shoal_moq_sessions", func(n float64) bool { return n == 0 })
+	press("k", plays)
+	press("a", playsOver("HLS"))
+	press("a", plays+` && !document.querySelector('.seek').hidden`)
+	press("j", playsOver("DVR"))
+	press("l", plays)
+
+	for _, next := range []*encoder.Publisher{publisher, {URL: publisher.URL, Source: reordered.Loop()}} {
+		drop()
+		p.Wait(patience, `document.querySelector('.player[data-phase=interrupted]')`)
+		h.passes(2 * time.Second)
+		drop = runPublisher(t, next)
+		p.Wait(patience, plays)
+		awaitFrames(p, 3*rate)
+		p.Wait(patience, plays)
+	}
+	h.does(http.MethodPost, "/api/v1/shoal/studio/"+id+"/end", nil, nil)
+	p.Wait(patience, `document.querySelector('.player[data-phase=ended], .player[data-phase=waiting]')`)
+}
+
+// TestMoQNodeLoss watches from a node that is not the encoder's, and then loses that node.
+func TestMoQNodeLoss(t *testing.T) {
+	testenv.SoakOnly(t)
+	for _, transport := range []string{"WebTransport", "WebSocket"} {
+		t.Run(transport, func(t *testing.T) {
+			c := &cluster{t: t}
+			for i := range 3 {
+				at := foreign.Free(t)
+				o := moqOptions("--cluster.name", fmt.Sprint("n", i), "--http", at, "--cluster.url", "http://"+at)
+				if i > 0 {
+					o.Lives = nil
+				}
+				c.nodes = append(c.nodes, node.Start(t, o))
+			}
+			c.unite()
+			runPublisher(t, &encoder.Publisher{URL: c.nodes[0].Publish("stage"), Source: clip(t, "25 small").Loop()})
+			p := pushBrowser(t).Open(t, smallWindow)
+			openOver(t, p, c.nodes[2].URL("/w/stage?transport="+strings.ToLower(transport)), transport)
+			began := time.Now()
+			c.nodes[2].Kill()
+			p.Wait(patience, playsOver("HLS"))
+			t.Logf("playing from another node after %v", ms(time.Since(began)))
+			awaitFrames(p, rate)
+		})
+	}
+}
+
+// TestMoQPainted measures from sending a frame over RTMP to Chromium painting it.
+func TestMoQPainted(t *testing.T) {
+	if !testenv.Bench() {
+		t.Skip("runs in make bench")
+	}
+	const settle = 5 * time.Second
+	numbered, b := paint.Clip(t, *whepDuration+settle+10*time.Second, rate, 2*rate), pushBrowser(t)
+	for transport, limit := range map[string]time.Duration{"WebTransport": 250 * time.Millisecond, "WebSocket": 350 * time.Millisecond} {
+		t.Run(transport, func(t *testing.T) {
+			h, sent := newHouse(t, moqOptions()), &sendTimes{at: map[int]time.Time{}}
+			runPublisher(t, &encoder.Publisher{URL: h.node.Publish("stage"), Source: numbered.Loop(), Sent: sent.note})
+			p, url := b.Open(t, smallWindow), h.node.URL("/w/stage")
+			if transport == "WebSocket" {
+				url = insecure(url)
+			}
+			openOver(t, p, url, transport)
+			h.passes(settle)
+			paint.Watch(p)
+			h.passes(*whepDuration)
+			seen := paint.Read(p)
+			delays := sent.delays(seen)
+			if len(delays) == 0 || !browser.Eval[bool](p, playsOver(transport)) {
+				t.Fatal("push playback stopped")
+			}
+			t.Logf("%d frames painted, %d stalls, p95 %v; the page shows %q", len(delays), seen.Stalls, ms(paint.Percentile(delays, 95)),
+				browser.Eval[string](p, `document.querySelector('#player-panel dl').textContent`))
+			testenv.Within(t, "sent to painted (median)", paint.Percentile(delays, 50), limit)
+		})
+	}
+}

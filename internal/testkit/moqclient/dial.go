@@ -1,0 +1,95 @@
+package moqclient
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"fmt"
+	"net/http"
+
+	"github.com/gorilla/websocket"
+	"github.com/quic-go/quic-go"
+	"github.com/quic-go/quic-go/quicvarint"
+	"github.com/quic-go/webtransport-go"
+)
+
+func (c *Client) dialWebTransport(ctx context.Context, url string) (*http.Response, error) {
+	const window = 128 << 10 // fills soon after Pause
+	d := webtransport.Transport{
+		ApplicationProtocols: []string{"moq-lite-05"},
+		TLSClientConfig:      &tls.Config{InsecureSkipVerify: true},
+		QUICConfig: &quic.Config{
+			EnableDatagrams: true, EnableStreamResetPartialDelivery: true,
+			InitialConnectionReceiveWindow: window, MaxConnectionReceiveWindow: window,
+		},
+	}
+	res, session, err := d.Dial(ctx, url, nil)
+	if err != nil {
+		return res, err
+	}
+	c.Close = func() { _ = session.CloseWithError(0, "") }
+	c.Request = func(b []byte) {
+		if stream, err := session.OpenStream(); err == nil {
+			_, _ = stream.Write(b)
+		}
+	}
+	go func() {
+		for {
+			stream, err := session.AcceptUniStream(context.Background())
+			if err != nil {
+				c.closed(err)
+				return
+			}
+			go func() {
+				for n, buf := 0, make([]byte, 4096); err == nil; {
+					n, err = stream.Read(buf)
+					c.record(uint64(stream.StreamID()), buf[:n])
+				}
+			}()
+		}
+	}()
+	return res, nil
+}
+
+// dialWebSocket speaks just enough QMux: it grants unlimited credit, and reads only the first frame
+// of each message.
+func (c *Client) dialWebSocket(ctx context.Context, url string) (*http.Response, error) {
+	d := websocket.Dialer{Subprotocols: []string{"qmux-01.moq-lite-05"}, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
+	ws, res, err := d.DialContext(ctx, url, nil)
+	if err != nil {
+		return res, err
+	}
+	parameters := []byte("\xffQS0\r\n\r\n\x18")
+	for _, id := range []byte{4, 5, 7, 9} {
+		parameters = append(parameters, id, 4, 0xbf, 0xff, 0xff, 0xff)
+	}
+	next := uint64(0)
+	c.Close = func() { _ = ws.Close() }
+	c.Request = func(b []byte) {
+		_ = ws.WriteMessage(websocket.BinaryMessage, append(quicvarint.Append([]byte{0x08}, next), b...))
+		next += 4
+	}
+	go func() {
+		defer c.Close()
+		c.closed(c.readWebSocket(ws))
+	}()
+	return res, ws.WriteMessage(websocket.BinaryMessage, parameters)
+}
+
+func (c *Client) readWebSocket(ws *websocket.Conn) error {
+	for {
+		_, message, err := ws.ReadMessage()
+		if err != nil {
+			return err
+		}
+		switch r := bytes.NewBuffer(message); number(r) {
+		case 0x0e:
+			if id, _, size := number(r), number(r), number(r); id&3 == 3 {
+				c.record(id, r.Next(int(size)))
+			}
+		case 0x1d:
+			code, _ := number(r), number(r)
+			return fmt.Errorf("code %d: %s", code, r)
+		}
+	}
+}

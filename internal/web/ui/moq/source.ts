@@ -1,0 +1,184 @@
+// PushSource plays the live edge from a moq-lite session through Media Source Extensions, which,
+// unlike WebCodecs, also work on plain-HTTP origins. It cannot seek: rewinding opens another source.
+import type { Position, Source, SourceListener } from "../player/source.ts";
+import { TrackBuffer } from "./buffer.ts";
+import { type Connection, connect, type Endpoint } from "./connect.ts";
+import { catalogTrack, type Frame, Subscriber } from "./subscriber.ts";
+import { interval, Watchdog } from "./watchdog.ts";
+
+export interface Options {
+  endpoint: Endpoint;
+  /** Media must be buffered within this many ms. */
+  timeout: number;
+  /** The least distance to the live edge at which this browser plays smoothly, in s. */
+  holdBack: number;
+}
+
+type Catalog = Record<
+  string,
+  { main: string; renditions: Record<string, { codec: string; container: { init: string } }> }
+>;
+
+/** A player that stays paused gives up its connection after this long. In s. */
+const pauseTimeout = 10;
+/** The duration of the longest audio chunk, in s. */
+const chunkInterval = 0.1;
+/** How many appends the live edge is estimated from. */
+const edgeHistory = 60;
+
+export class PushSource implements Source {
+  way: Connection["way"] = "websocket";
+  readonly pushed = true;
+  private readonly media: MediaSource;
+  private readonly watchdog = new Watchdog();
+  private readonly suspended = new AbortController();
+  private readonly closed = new AbortController();
+  private timer: ReturnType<typeof setTimeout> | undefined;
+  private tracks = "";
+  private bytes = 0;
+  private pausedFor = 0;
+  private roundTrip = 0;
+  private playhead = 0;
+  private end = 0;
+  /** The end of the buffer minus the clock, at recent appends. Empty until media is buffered. */
+  private leads: number[] = [];
+
+  constructor(
+    private readonly video: HTMLVideoElement,
+    private readonly options: Options,
+    private readonly listener: SourceListener,
+  ) {
+    const { signal } = this.closed;
+    // iPhones have only ManagedMediaSource, which does not open while AirPlay is allowed.
+    if (!globalThis.MediaSource) video.disableRemotePlayback = true;
+    this.media = new (globalThis.MediaSource ?? Reflect.get(globalThis, "ManagedMediaSource"))();
+    // A background tab opens its MediaSource only when it is shown.
+    this.media.addEventListener("sourceopen", () => this.run().catch(this.fail), { signal, once: true });
+    video.src = URL.createObjectURL(this.media);
+    const wake = () => this.suspended.signal.aborted && this.resume();
+    video.addEventListener("error", () => this.fail(video.error?.message), { signal });
+    video.addEventListener("play", wake, { signal });
+    addEventListener("pagehide", () => this.suspend(), { signal });
+    addEventListener("pageshow", wake, { signal });
+  }
+
+  position(): Position | undefined {
+    if (this.leads.length === 0) return undefined;
+    // The edge advances smoothly between chunks, but stops when the encoder does.
+    const edge = Math.min(performance.now() / 1000 + Math.max(...this.leads), this.end + chunkInterval);
+    const transit = this.roundTrip / 2;
+    return { delay: edge - this.video.currentTime + transit, holdBack: this.holdBack + transit };
+  }
+
+  reach(): undefined {
+    return undefined;
+  }
+
+  suspend(): void {
+    this.suspended.abort();
+    clearTimeout(this.timer);
+  }
+
+  resume(): void {
+    this.listener.changed();
+  }
+
+  mend(): void {
+    this.listener.changed();
+  }
+
+  close(): void {
+    this.closed.abort();
+    this.suspend();
+    URL.revokeObjectURL(this.video.src);
+    this.video.removeAttribute("src");
+    this.video.load();
+  }
+
+  /** Leaves time to retransmit a lost packet. */
+  private get holdBack(): number {
+    return this.options.holdBack + this.roundTrip;
+  }
+
+  private readonly fail = (reason: unknown): void => {
+    if (!this.suspended.signal.aborted) this.listener.failed(String(reason));
+  };
+
+  private async run(): Promise<void> {
+    this.timer = setTimeout(this.fail, this.options.timeout, "no media arrived");
+    const { session, way } = await connect(this.options.endpoint, this.suspended.signal);
+    this.way = way;
+    const subscriber = new Subscriber(session, (media) => this.watchdog.received(media));
+    await subscriber.subscribe(catalogTrack, (frame) => void this.onCatalog(subscriber, frame).catch(this.fail));
+    // compat: WebTransport.closed is also provided by @moq/qmux
+    await Promise.race([subscriber.run(), session.closed]).catch(() => undefined);
+    if (this.suspended.signal.aborted || this.leads.length === 0) throw new Error("closed by the server");
+    // The API tells whether the stream has ended or can no longer be played this way.
+    this.suspend();
+    this.listener.trouble("other", "closed by the server");
+  }
+
+  private async onCatalog(subscriber: Subscriber, { data }: Frame): Promise<void> {
+    const sections = Object.entries(JSON.parse(new TextDecoder().decode(data)) as Catalog);
+    const tracks = sections.map(([, section]) => section.main).join();
+    if (this.tracks) {
+      if (tracks !== this.tracks) this.listener.changed();
+      return;
+    }
+    this.tracks = tracks;
+    const requests = sections.map(([kind, { main, renditions }]) => {
+      const track = renditions[main];
+      if (!track) throw new Error("invalid catalog");
+      const target = this.media.addSourceBuffer(`${kind}/mp4; codecs="${track.codec}"`);
+      target.addEventListener("updateend", () => this.onAppended(subscriber), { signal: this.suspended.signal });
+      const init = Uint8Array.from(atob(track.container.init), (c) => c.charCodeAt(0));
+      const buffer = new TrackBuffer(target, init, this.fail);
+      return subscriber.subscribe(main, (frame) => {
+        this.bytes += frame.data.length;
+        buffer.add(frame, this.video.currentTime);
+      });
+    });
+    await Promise.all(requests);
+  }
+
+  private onAppended(subscriber: Subscriber): void {
+    const { video } = this;
+    const { buffered } = video;
+    if (buffered.length === 0) return;
+    const start = buffered.start(buffered.length - 1);
+    const end = buffered.end(buffered.length - 1);
+    if (end === this.end) return;
+    if (this.leads.length === 0) this.schedule(subscriber, 0);
+    this.end = end;
+    this.leads = [...this.leads.slice(-edgeHistory), end - performance.now() / 1000];
+    // Start, or cross the gap that a skip or an encoder reconnect has left.
+    const starved = video.readyState < video.HAVE_FUTURE_DATA;
+    if (video.currentTime < start && (starved || !video.paused) && end - start > this.holdBack) {
+      video.currentTime = end - this.holdBack;
+    }
+  }
+
+  private schedule(subscriber: Subscriber, count: number): void {
+    clearTimeout(this.timer);
+    this.timer = setTimeout(() => this.poll(subscriber, count), interval * 1000);
+  }
+
+  private poll(subscriber: Subscriber, count: number): void {
+    const { paused, currentTime } = this.video;
+    // Pings are needed only while no media shows that the connection is alive.
+    if (count < 4 || this.bytes === 0) void this.ping(subscriber);
+    if (count > 0) this.listener.loaded(this.bytes, interval);
+    const failure = this.watchdog.check(!paused && currentTime === this.playhead);
+    this.bytes = 0;
+    this.playhead = currentTime;
+    this.pausedFor = paused ? this.pausedFor + interval : 0;
+    if (failure) this.fail(failure);
+    else if (this.pausedFor > pauseTimeout) this.suspend();
+    else this.schedule(subscriber, count + 1);
+  }
+
+  private async ping(subscriber: Subscriber): Promise<void> {
+    const time = await subscriber.ping().catch(() => undefined);
+    if (time) this.roundTrip = Math.min(this.roundTrip || time, time);
+  }
+}

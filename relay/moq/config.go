@@ -1,0 +1,21 @@
+package moq
+
+import "fmt"
+
+// Config limits push playback.
+type Config struct {
+	// MaxConnections bounds this node's WebTransport and WebSocket sessions together. Zero disables
+	// both.
+	MaxConnections int `yaml:"max_connections"`
+}
+
+// DefaultConfig suits a small board: every frame is a separate write for each viewer.
+func DefaultConfig() Config { return Config{MaxConnections: 50} }
+
+// Validate reports an invalid limit.
+func (c Config) Validate() error {
+	if c.MaxConnections < 0 || c.MaxConnections > 10_000 {
+		return fmt.Errorf("max_connections is %d: must be between 0 and 10000", c.MaxConnections)
+	}
+	return nil
+}

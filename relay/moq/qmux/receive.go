@@ -1,0 +1,116 @@
+package qmux
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"net"
+
+	"github.com/gorilla/websocket"
+)
+
+func (c *Conn) read() error {
+	for {
+		kind, r, err := c.ws.NextReader()
+		if err != nil {
+			return err
+		}
+		record, err := io.ReadAll(io.LimitReader(r, MaxRecordSize+1))
+		if err != nil {
+			return err
+		}
+		if kind != websocket.BinaryMessage || len(record) > MaxRecordSize {
+			return fmt.Errorf("%w: expected a binary message of at most %d bytes", ErrProtocol, MaxRecordSize)
+		}
+		reply, err := c.receive(record)
+		if err != nil {
+			return err
+		}
+		c.send(reply)
+	}
+}
+
+// receive applies the frames of a record and returns those to send in reply.
+func (c *Conn) receive(record []byte) (reply []byte, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	defer c.changed.Broadcast()
+	for p := (parser{rest: record}); len(p.rest) > 0 && err == nil; {
+		f := p.frame()
+		if p.err != nil {
+			return nil, p.err
+		}
+		switch f.kind {
+		case frameParameters:
+			err = c.setParameters(f.data)
+		case frameMaxData:
+			c.maxSent = max(c.maxSent, f.value)
+		case frameMaxStreamsUni:
+			c.maxOpened = max(c.maxOpened, f.value)
+		case framePing:
+			reply = append(reply, encode(framePong, f.value)...)
+		case frameConnectionClose, frameApplicationClose:
+			err = net.ErrClosed
+		case frameStream, frameResetStream, frameStopSending, frameMaxStreamData:
+			err = c.openUpTo(f.stream)
+			if s := c.streams[f.stream]; s != nil {
+				err = s.receive(f)
+				reply = append(reply, s.retire()...)
+			}
+		}
+	}
+	return reply, err
+}
+
+func (c *Conn) setParameters(b []byte) error {
+	limits := map[uint64]*uint64{
+		paramMaxData: &c.maxSent, paramMaxStreamsUni: &c.maxOpened,
+		paramWindowBidiLocal: &c.bidiWindow, paramWindowUni: &c.uniWindow,
+	}
+	for p := (parser{rest: b}); len(p.rest) > 0; {
+		limit, value := limits[p.number()], parser{rest: p.bytes()}
+		if limit != nil {
+			*limit = max(*limit, value.number())
+		}
+		if err := cmp.Or(p.err, value.err); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// openUpTo opens a client's stream and all with lower numbers (RFC 9000, section 3.2).
+func (c *Conn) openUpTo(id uint64) error {
+	if id&3 != clientBidi {
+		return nil
+	}
+	if id>>2 >= c.maxAccepted {
+		return fmt.Errorf("%w: more than %d open streams", ErrProtocol, maxStreams)
+	}
+	for ; c.accepted <= id>>2; c.accepted++ {
+		s := &Stream{conn: c, id: c.accepted << 2, maxSent: c.bidiWindow, maxRead: receiveWindow}
+		c.streams[s.id] = s
+		c.incoming = append(c.incoming, s)
+	}
+	return nil
+}
+
+func (s *Stream) receive(f frame) error {
+	switch {
+	case f.kind == frameMaxStreamData:
+		s.maxSent = max(s.maxSent, f.value)
+	case f.kind == frameStopSending:
+		s.stopped = true
+	case s.readErr != nil:
+	case f.kind == frameResetStream:
+		s.unread, s.readErr = nil, errReset
+	case s.read+uint64(len(s.unread)+len(f.data)) > s.maxRead:
+		return fmt.Errorf("%w: flow control limit exceeded", ErrProtocol)
+	default:
+		s.unread = append(s.unread, f.data...)
+		if f.fin {
+			s.readErr = io.EOF
+		}
+	}
+	return nil
+}

@@ -1,0 +1,185 @@
+// Package moq pushes live streams to viewers with moq-lite, a subset of Media over QUIC.
+//
+// A session carries one stream as a hang broadcast: a JSON catalog, and tracks whose frames are the
+// stream's CMAF chunks. This package serves sessions over WebSocket, and relay/webtransport
+// supplies them over QUIC.
+package moq
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"math/rand/v2"
+	"net/http"
+	"net/netip"
+	"strings"
+	"sync"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/live"
+	"shoal/internal/media"
+	"shoal/internal/network/httpd"
+	"shoal/relay"
+)
+
+// Prefix is where a Server is mounted. A stream's endpoint is Prefix followed by its UUID.
+const Prefix = "/moq/"
+
+// The transports, as named in viewer counts and metrics.
+const (
+	WebTransport = "webtransport"
+	WebSocket    = "websocket"
+)
+
+// Conn is a multiplexed connection to one viewer. It limits how many streams the viewer may open.
+type Conn interface {
+	// Protocol returns the negotiated moq-lite subprotocol.
+	Protocol() string
+	AcceptStream(context.Context) (Stream, error)
+	OpenUniStream(context.Context) (SendStream, error)
+	// Close sends the reason and unblocks all calls on the connection and its streams.
+	Close(code uint32, reason string)
+}
+
+// SendStream is a unidirectional stream.
+type SendStream interface {
+	io.WriteCloser
+	// Reset abandons the stream. It may be called during Write.
+	Reset()
+}
+
+// Stream is a bidirectional stream. Close ends the sending side only, and Reset ends both.
+type Stream interface {
+	io.Reader
+	SendStream
+}
+
+// Options holds the dependencies of a Server. All are required.
+type Options struct {
+	Config
+	Source *relay.Source
+	// InitSegment returns the ftyp and moov boxes for a set of tracks.
+	InitSegment func([]media.Track) ([]byte, error)
+	Log         *slog.Logger
+	Metrics     prometheus.Registerer
+}
+
+// Server runs a node's moq-lite sessions. It is safe for concurrent use.
+type Server struct {
+	opts    Options
+	origin  uint64 // identifies this node to relays
+	metrics map[string]*metrics
+	ctx     context.Context
+	cancel  context.CancelCauseFunc
+	running sync.WaitGroup
+
+	mu       sync.Mutex
+	sessions int
+}
+
+var errFull = &httpd.Error{
+	Status:  http.StatusServiceUnavailable,
+	Message: "the server has reached its push connection limit; try again later or use HLS",
+}
+
+// New returns a server. The caller must close it.
+func New(o Options) *Server {
+	s := &Server{opts: o, origin: 1 + rand.Uint64N(1<<52), metrics: map[string]*metrics{
+		WebTransport: newMetrics(o.Metrics, WebTransport),
+		WebSocket:    newMetrics(o.Metrics, WebSocket),
+	}}
+	s.ctx, s.cancel = context.WithCancelCause(context.Background())
+	return s
+}
+
+// Close ends all sessions and waits for them.
+func (s *Server) Close() {
+	s.mu.Lock()
+	s.cancel(errShutdown)
+	s.mu.Unlock()
+	s.running.Wait()
+}
+
+// Full reports whether a new session would be refused for lack of room.
+func (s *Server) Full() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.ctx.Err() != nil || s.sessions >= s.opts.MaxConnections
+}
+
+// Accept checks a viewer's request, calls upgrade and runs a session in the background. If any of
+// that fails, it sends an HTTP error.
+func (s *Server) Accept(w http.ResponseWriter, r *http.Request, transport string, upgrade func() (Conn, error)) {
+	err := s.accept(r, transport, upgrade)
+	switch {
+	case err == nil:
+		return
+	case errors.Is(err, errFull):
+		w.Header().Set("Retry-After", "10")
+	case errors.Is(err, relay.ErrUnavailable):
+		err = &httpd.Error{Status: http.StatusServiceUnavailable, Message: err.Error()}
+	case errors.Is(err, relay.ErrNotLive):
+		err = &httpd.Error{Status: http.StatusNotFound, Message: err.Error()}
+	case errors.Is(err, relay.ErrForbidden):
+		err = &httpd.Error{Status: http.StatusForbidden, Message: err.Error()}
+	default:
+		err = &httpd.Error{Status: http.StatusBadRequest, Message: err.Error()}
+	}
+	s.metrics[transport].refused.Inc()
+	httpd.WriteError(w, err)
+}
+
+func (s *Server) accept(r *http.Request, transport string, upgrade func() (Conn, error)) error {
+	id, err := media.ParseLiveID(strings.TrimPrefix(r.URL.Path, Prefix))
+	if err != nil {
+		return relay.ErrNotLive
+	}
+	from, _ := netip.ParseAddrPort(r.RemoteAddr)
+	viewer := relay.Request{Stream: id, Query: r.URL.RawQuery, From: from.Addr()}
+	stream, err := s.opts.Source.Find(r.Context(), viewer)
+	if err != nil {
+		return err
+	}
+	if !s.acquire() {
+		return errFull
+	}
+	conn, err := upgrade()
+	if err != nil {
+		s.release()
+		return err
+	}
+	// Shoal's player is already counted by the heartbeats that it sends to the REST API.
+	if !r.URL.Query().Has("heartbeat") {
+		viewer.Transport = transport
+	}
+	go s.run(conn, viewer, stream, s.metrics[transport])
+	return nil
+}
+
+func (s *Server) run(conn Conn, viewer relay.Request, stream *live.Stream, m *metrics) {
+	m.sessions.Inc()
+	defer m.sessions.Dec()
+	defer s.release()
+	v := &session{server: s, conn: conn, viewer: viewer, metrics: m, timeline: newTimeline(stream.Info().Init)}
+	s.opts.Log.Debug("moq-lite session ended", "live", viewer.Stream, "reason", v.run())
+}
+
+func (s *Server) acquire() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.ctx.Err() != nil || s.sessions >= s.opts.MaxConnections {
+		return false
+	}
+	s.sessions++
+	s.running.Add(1)
+	return true
+}
+
+func (s *Server) release() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.sessions--
+	s.running.Done()
+}

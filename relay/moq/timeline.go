@@ -1,0 +1,76 @@
+package moq
+
+import (
+	"bytes"
+	"encoding/binary"
+	"sync"
+	"time"
+
+	"shoal/internal/live"
+	"shoal/internal/media"
+)
+
+const (
+	// restartGap is the least gap at a discontinuity. It leaves room for reordered frames.
+	restartGap = 300 * time.Millisecond
+	// maxRuns is how many discontinuities one track of a session may lag behind another.
+	maxRuns = 8
+)
+
+// timeline gives a session one clock that follows real time. The stream's own may restart or pause
+// at a discontinuity, which players that schedule frames by their timestamps cannot follow.
+type timeline struct {
+	mu      sync.Mutex
+	runs    []run         // oldest first
+	changed chan struct{} // closed when a run is added
+	end     time.Duration // of the newest chunk
+	arrived time.Time     // when that chunk was first seen
+}
+
+type run struct {
+	init   *media.Init
+	offset time.Duration
+}
+
+func newTimeline(init *media.Init) *timeline {
+	return &timeline{runs: []run{{init: init}}, changed: make(chan struct{}), arrived: time.Now()}
+}
+
+// current returns the newest Init and a channel that is closed when there is a newer one.
+func (t *timeline) current() (*media.Init, <-chan struct{}) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.runs[len(t.runs)-1].init, t.changed
+}
+
+// place returns what to add to the timestamps of an item.
+func (t *timeline) place(item live.Item) time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	offset := t.offset(item)
+	if end := offset + item.Chunk.Start() + item.Chunk.Length(); end > t.end {
+		t.end, t.arrived = end, time.Now()
+	}
+	return offset
+}
+
+func (t *timeline) offset(item live.Item) time.Duration {
+	for _, r := range t.runs {
+		if r.init.Epoch == item.Init.Epoch && r.init.Index == item.Init.Index {
+			return r.offset
+		}
+	}
+	offset := max(0, t.end+max(restartGap, time.Since(t.arrived))-item.Chunk.Start())
+	t.runs = append(t.runs[max(0, len(t.runs)+1-maxRuns):], run{item.Init, offset})
+	close(t.changed)
+	t.changed = make(chan struct{})
+	return offset
+}
+
+// shift adds an offset to the decode time in data, which is a copy of c.Data.
+func shift(data []byte, c *media.Chunk, offset time.Duration) {
+	// The segmenter writes one 64-bit tfdt box (ISO/IEC 14496-12, section 8.8.12) before any samples.
+	if _, field, _ := bytes.Cut(data, []byte("\x00\x00\x00\x14tfdt\x01\x00\x00\x00")); len(field) >= 8 {
+		binary.BigEndian.PutUint64(field, uint64(c.DTS+offset.Milliseconds()*int64(c.Timescale)/1000))
+	}
+}

@@ -1,0 +1,74 @@
+package moq
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"net"
+	"net/http"
+	"slices"
+	"sync"
+
+	"github.com/gorilla/websocket"
+
+	"shoal/relay/moq/qmux"
+)
+
+// socketBufferSize keeps a slow viewer's backlog out of the kernel, where it could not be skipped.
+const socketBufferSize = 192 << 10
+
+var upgrader = websocket.Upgrader{
+	ReadBufferSize: 512, WriteBufferSize: qmux.MaxRecordSize, WriteBufferPool: &sync.Pool{},
+	CheckOrigin: func(*http.Request) bool { return true },                // access needs a token, not a cookie
+	Error:       func(http.ResponseWriter, *http.Request, int, error) {}, // Accept sends the response
+}
+
+// ServeHTTP accepts a session over WebSocket and returns once it is connected.
+func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	s.Accept(w, r, WebSocket, func() (Conn, error) {
+		for _, protocol := range Protocols() {
+			name := qmux.SubprotocolPrefix + protocol
+			if !slices.Contains(websocket.Subprotocols(r), name) {
+				continue
+			}
+			ws, err := upgrader.Upgrade(hijacker{w}, r, http.Header{"Sec-Websocket-Protocol": {name}})
+			if err != nil {
+				return nil, err
+			}
+			limitBuffer(ws.NetConn())
+			return socketConn{qmux.Serve(ws), protocol}, nil
+		}
+		return nil, errors.New("expected a WebSocket with subprotocol " + qmux.SubprotocolPrefix + lite05)
+	})
+}
+
+func limitBuffer(conn net.Conn) {
+	switch c := conn.(type) {
+	case interface{ SetWriteBuffer(int) error }:
+		_ = c.SetWriteBuffer(socketBufferSize) // the kernel's own limit applies otherwise
+	case interface{ NetConn() net.Conn }:
+		limitBuffer(c.NetConn())
+	}
+}
+
+type socketConn struct {
+	*qmux.Conn
+	protocol string
+}
+
+func (c socketConn) Protocol() string { return c.protocol }
+
+func (c socketConn) AcceptStream(ctx context.Context) (Stream, error) {
+	return c.Conn.AcceptStream(ctx)
+}
+
+func (c socketConn) OpenUniStream(ctx context.Context) (SendStream, error) {
+	return c.Conn.OpenUniStream(ctx)
+}
+
+// hijacker reaches the connection through wrapped ResponseWriters, which the upgrader does not.
+type hijacker struct{ http.ResponseWriter }
+
+func (h hijacker) Hijack() (net.Conn, *bufio.ReadWriter, error) {
+	return http.NewResponseController(h.ResponseWriter).Hijack()
+}

@@ -1,0 +1,177 @@
+package moq
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/quic-go/quic-go/quicvarint"
+)
+
+// The supported versions of draft-lcurley-moq-lite, by subprotocol name.
+const (
+	lite03 = "moq-lite-03"
+	lite04 = "moq-lite-04"
+	lite05 = "moq-lite-05"
+)
+
+// Protocols returns the supported subprotocols, newest first.
+func Protocols() []string { return []string{lite05, lite04, lite03} }
+
+// Types of the bidirectional streams that a subscriber opens.
+const (
+	streamAnnounce  = 1
+	streamSubscribe = 2
+	streamTrack     = 6
+)
+
+// Types of the unidirectional streams that a publisher opens.
+const (
+	streamGroup = 0
+	streamSetup = 1
+)
+
+const (
+	maxMessageSize = 1024
+	timescale      = 1_000_000 // of frame timestamps
+)
+
+var (
+	errMalformed   = errors.New("malformed moq-lite message")
+	errUnsupported = errors.New("unsupported stream type")
+)
+
+// request is the first message on a subscriber's stream.
+type request struct {
+	kind  uint64
+	id    uint64 // of a subscription
+	path  string // a broadcast's name, or a prefix for streamAnnounce
+	track string
+}
+
+func readRequest(r quicvarint.Reader, protocol string) (q request, err error) {
+	if q.kind, err = quicvarint.Read(r); err != nil {
+		return q, err
+	}
+	if q.kind != streamAnnounce && q.kind != streamSubscribe && (q.kind != streamTrack || protocol != lite05) {
+		return q, errUnsupported
+	}
+	body, err := readMessage(r)
+	if err != nil {
+		return q, err
+	}
+	d := decoder{rest: body}
+	switch q.kind {
+	case streamAnnounce:
+		q.path = d.string()
+		if protocol != lite03 {
+			d.number() // hop to exclude
+		}
+	case streamTrack:
+		q.path, q.track = d.string(), d.string()
+	case streamSubscribe:
+		q.id, q.path, q.track = d.number(), d.string(), d.string()
+		d.bytes(2) // priority, ordered
+		d.number() // maximum latency
+		d.number() // first group
+		d.number() // last group
+	}
+	if d.short || len(d.rest) > 0 {
+		return q, fmt.Errorf("%w: its fields do not match its length", errMalformed)
+	}
+	return q, nil
+}
+
+func readMessage(r quicvarint.Reader) ([]byte, error) {
+	size, err := quicvarint.Read(r)
+	if err != nil {
+		return nil, err
+	}
+	if size > maxMessageSize {
+		return nil, fmt.Errorf("%w: larger than %d bytes", errMalformed, maxMessageSize)
+	}
+	body := make([]byte, size)
+	_, err = io.ReadFull(r, body)
+	if errors.Is(err, io.ErrUnexpectedEOF) {
+		err = fmt.Errorf("%w: truncated", errMalformed)
+	}
+	return body, err
+}
+
+type decoder struct {
+	rest  []byte
+	short bool
+}
+
+func (d *decoder) number() uint64 {
+	v, n, err := quicvarint.Parse(d.rest)
+	d.rest, d.short = d.rest[n:], d.short || err != nil
+	return v
+}
+
+func (d *decoder) bytes(n uint64) (b []byte) {
+	if n > uint64(len(d.rest)) {
+		d.short = true
+		return nil
+	}
+	b, d.rest = d.rest[:n], d.rest[n:]
+	return b
+}
+
+func (d *decoder) string() string { return string(d.bytes(d.number())) }
+
+// numbers encodes varints. It also serves for one-byte fields, whose values here are below 64.
+func numbers(values ...uint64) (b []byte) {
+	for _, v := range values {
+		b = quicvarint.Append(b, v)
+	}
+	return b
+}
+
+// sized encodes a message or a string: its length, then its fields.
+func sized(fields ...[]byte) []byte {
+	body := bytes.Join(fields, nil)
+	return append(numbers(uint64(len(body))), body...)
+}
+
+func setup() []byte { return append(numbers(streamSetup), sized(numbers(0))...) }
+
+// announcement lists active broadcasts by what follows the requested prefix in their names.
+func announcement(protocol string, origin uint64, suffixes ...string) (b []byte) {
+	const active = 1
+	hops := numbers(1)
+	switch protocol {
+	case lite04:
+		hops = numbers(1, origin)
+	case lite05:
+		b, hops = sized(numbers(origin, uint64(len(suffixes)))), numbers(0)
+	}
+	for _, suffix := range suffixes {
+		b = append(b, sized(numbers(active), sized([]byte(suffix)), hops)...)
+	}
+	return b
+}
+
+func trackInfo() []byte { return sized(numbers(0, 0, uint64(maxLag.Milliseconds()), timescale)) }
+
+// subscribed is SUBSCRIBE_START, or SUBSCRIBE_OK before version 05.
+func subscribed(protocol string, firstGroup uint64) []byte {
+	body := numbers(firstGroup)
+	if protocol != lite05 {
+		body = numbers(0, 0, uint64(maxLag.Milliseconds()), 0, 0)
+	}
+	return append(numbers(0), sized(body)...)
+}
+
+func groupHeader(subscription, sequence uint64) []byte {
+	return append(numbers(streamGroup), sized(numbers(subscription, sequence))...)
+}
+
+// appendFrame encodes a frame that is delta microseconds after the previous one in its group.
+func appendFrame(b []byte, protocol string, delta int64, payload []byte) []byte {
+	if protocol == lite05 {
+		b = quicvarint.Append(b, uint64(delta<<1^delta>>63))
+	}
+	return append(quicvarint.Append(b, uint64(len(payload))), payload...)
+}

@@ -1,0 +1,77 @@
+package webtransport
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"fmt"
+	"net"
+	"sync"
+	"time"
+)
+
+// Browsers accept a certificate by its hash only if it uses ECDSA and is valid for under two weeks.
+const (
+	certificateLifetime = 13 * 24 * time.Hour
+	// clockTolerance is how far a viewer's clock may differ from the node's.
+	clockTolerance = 4 * 24 * time.Hour
+)
+
+// certificates chooses between the node's HTTPS certificate and a self-signed one.
+type certificates struct {
+	trusted *tls.Config // may be nil
+
+	mu      sync.Mutex
+	current *tls.Certificate
+	created time.Time
+}
+
+// pinned reports whether clients that connect to host get the self-signed certificate.
+func (c *certificates) pinned(host string) bool {
+	return c.trusted == nil || host == "" || host == "localhost" || net.ParseIP(host) != nil
+}
+
+func (c *certificates) get(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+	if c.pinned(hello.ServerName) {
+		return c.selfSigned(time.Now())
+	}
+	return c.trusted.GetCertificate(hello)
+}
+
+func (c *certificates) hash(host string) string {
+	if !c.pinned(host) {
+		return ""
+	}
+	cert, err := c.selfSigned(time.Now())
+	if err != nil {
+		return "" // the handshake fails too, and the player falls back
+	}
+	return fmt.Sprintf("%x", sha256.Sum256(cert.Certificate[0]))
+}
+
+// selfSigned renews by the wall clock, which jumps when a board without an RTC learns the time.
+func (c *certificates) selfSigned(now time.Time) (*tls.Certificate, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if age := now.Sub(c.created); age > -time.Hour && age < certificateLifetime-2*clockTolerance {
+		return c.current, nil
+	}
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, fmt.Errorf("generate WebTransport key: %w", err)
+	}
+	template := &x509.Certificate{
+		Subject: pkix.Name{CommonName: "Shoal"}, KeyUsage: x509.KeyUsageDigitalSignature,
+		NotBefore: now.Add(-clockTolerance), NotAfter: now.Add(certificateLifetime - clockTolerance),
+	}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	if err != nil {
+		return nil, fmt.Errorf("create WebTransport certificate: %w", err)
+	}
+	c.current, c.created = &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, now.Round(0)
+	return c.current, nil
+}

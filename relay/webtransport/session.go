@@ -1,0 +1,45 @@
+package webtransport
+
+import (
+	"context"
+	"time"
+
+	wt "github.com/quic-go/webtransport-go"
+
+	"shoal/relay/moq"
+)
+
+// session implements moq.Conn.
+type session struct {
+	wt       *wt.Session
+	protocol string
+	expiry   *time.Timer // closes the QUIC connection
+}
+
+func (s session) Protocol() string { return s.protocol }
+
+func (s session) AcceptStream(ctx context.Context) (moq.Stream, error) {
+	accepted, err := s.wt.AcceptStream(ctx)
+	return stream{accepted}, err
+}
+
+func (s session) OpenUniStream(ctx context.Context) (moq.SendStream, error) {
+	opened, err := s.wt.OpenUniStreamSync(ctx)
+	return sendStream{opened}, err
+}
+
+func (s session) Close(code uint32, reason string) {
+	s.expiry.Reset(closeTimeout)
+	_ = s.wt.CloseWithError(wt.SessionErrorCode(code), reason) // the viewer may have left
+}
+
+type stream struct{ *wt.Stream }
+
+func (s stream) Reset() {
+	s.CancelRead(0)
+	s.CancelWrite(0)
+}
+
+type sendStream struct{ *wt.SendStream }
+
+func (s sendStream) Reset() { s.CancelWrite(0) }
