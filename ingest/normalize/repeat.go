@@ -76,6 +76,9 @@ func (n *Normalizer) observeVideo(s *sample, dts, pts int64) int64 {
 		// hls.js would otherwise stretch their segment over the whole pause.
 		pts = max(dts+g.delay, g.lastPTS+1)
 	}
+	if s.key && dts == 0 && n.followsRun() {
+		pts = 0 // cover the reordering delay, which would be a hole after the previous run
+	}
 	if g.floor > 0 {
 		// Frames that an encoder held back during the pause are needed as references. They are
 		// squeezed in after the repeats, a tick apart.
@@ -130,6 +133,10 @@ func (n *Normalizer) resumeVideo(s *sample) error {
 	return n.repeatUntil(s.time, s.arrival)
 }
 
+func (v *videoTrack) repeatDuration() int64 {
+	return min(max(v.duration, videoTimescale/60), maxRepeatDuration)
+}
+
 // repeatUntil extends video to a time on the encoder's clock, in milliseconds.
 func (n *Normalizer) repeatUntil(until int64, arrival time.Time) error {
 	g, v := &n.gap, &n.video
@@ -137,7 +144,7 @@ func (n *Normalizer) repeatUntil(until int64, arrival time.Time) error {
 		return nil // the segmenter has already continued with audio alone
 	}
 	end := (until - n.run.origin) * ticksPerMilli
-	duration := min(max(v.duration, videoTimescale/60), maxRepeatDuration)
+	duration := v.repeatDuration()
 	for dts := v.dts + v.duration; dts+duration/2 <= end; dts += duration {
 		u := media.Unit{
 			Track: VideoTrack, DTS: dts, PTS: dts + g.delay, Duration: duration,

@@ -128,6 +128,9 @@ func TestTracksArePaddedAtAReconnect(t *testing.T) {
 		must(0, n.Flush())
 		seamless(t, run.audio)
 		a, v := run.audio[len(run.audio)-1], run.video[len(run.video)-1]
+		if first := run.video[0]; first.PTS != 0 || slices.ContainsFunc(run.video, func(u media.Unit) bool { return u.PTS > v.DTS+180 }) {
+			t.Errorf("cut at %d: video is not presented from 0 to its last decode time", cut)
+		}
 		excess := media.Ticks(a.DTS+a.Duration, 44100) - media.Ticks(v.DTS+v.Duration, videoTimescale)
 		if run.audio[0].DTS >= 1024 || excess < -12*time.Millisecond || excess > 70*time.Millisecond {
 			t.Errorf("cut at %d: audio starts at %d and ends %v after video", cut, run.audio[0].DTS, excess)

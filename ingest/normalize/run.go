@@ -36,7 +36,7 @@ func (n *Normalizer) begin(reason string, origin int64) error {
 		return err
 	}
 	// The new run may continue a GOP, so the decoder's state carries over.
-	n.gap = videoFill{repeater: n.gap.repeater, delay: n.gap.delay, backoff: n.gap.backoff}
+	n.gap = videoFill{repeater: n.gap.repeater, backoff: n.gap.backoff}
 	n.run = run{open: true, origin: origin, video: n.video.codec, audio: n.audio.codec}
 	b := media.Begin{
 		VideoExpected: n.announced.Video || n.video.codec != nil,
