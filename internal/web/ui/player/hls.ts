@@ -1,5 +1,6 @@
 // HlsSource plays through hls.js: every browser with MediaSource or ManagedMediaSource.
 import Hls, { ErrorTypes, Events, type HlsConfig, type LoadPolicy, type TrackSet } from "hls.js/light";
+import { BackBuffer } from "./backbuffer.ts";
 import { ensureEnding } from "./ending.ts";
 import type { Trouble } from "./recovery.ts";
 import type { Mode, Position, Source, SourceListener } from "./source.ts";
@@ -102,7 +103,12 @@ export class HlsSource implements Source {
     this.hls.on(Events.MANIFEST_PARSED, () => {
       if (this.hls.pathways.length > 1) Object.assign(this.hls.config, severalNodes);
     });
+    const backBuffer = new BackBuffer(this.hls.config.backBufferLength);
+    const keepKeyframe = () => (this.hls.config.backBufferLength = backBuffer.length(video.currentTime));
+    video.addEventListener("timeupdate", keepKeyframe);
+    this.hls.on(Events.DESTROYING, () => video.removeEventListener("timeupdate", keepKeyframe));
     this.hls.on(Events.FRAG_LOADED, (_, { frag, part, payload }) => {
+      if (frag.sn !== "initSegment") backBuffer.loaded((part ?? frag).start, (part ?? frag).duration, payload);
       mesh?.loaded?.(payload.byteLength);
       if (frag.sn !== "initSegment" && frag.type !== "audio") this.listener.loaded(payload.byteLength, part ? part.duration : frag.duration);
     });

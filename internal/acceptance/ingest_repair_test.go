@@ -1,0 +1,159 @@
+package acceptance
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"shoal/internal/live/encoder"
+	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
+)
+
+const tinySource = "-f lavfi -i testsrc2=s=120x90:r=15:d=2 -f lavfi -i sine=d=2 -c:v libx264 -preset ultrafast -c:a aac "
+
+// mediaTool runs ffmpeg or ffprobe. The target is a single argument.
+func (h *house) mediaTool(program, args, target string) []byte {
+	h.Helper()
+	cmd := exec.CommandContext(soon(h.T), testenv.Program(h.T, program), append(strings.Fields("-v error "+args), target)...)
+	cmd.Stderr = h.Output()
+	out, err := cmd.Output()
+	if err != nil {
+		h.Fatalf("%s %s: %v\n%s", program, args, err, h.node.Log())
+	}
+	return out
+}
+
+func (h *house) tinyClip(args string) *encoder.Clip {
+	h.Helper()
+	c, err := encoder.LoadFLV(bytes.NewReader(h.mediaTool("ffmpeg", tinySource+args+" -f flv", "-")))
+	if err != nil {
+		h.Fatal(err)
+	}
+	return c
+}
+
+// awaitStudio waits until the studio shows a state, and a finding that contains text.
+func (h *house) awaitStudio(uuid, state, text string) {
+	h.Helper()
+	if err := node.Await(soon(h.T), "the studio shows "+state+" "+text, func() error {
+		var studio struct {
+			State    string
+			Findings []struct{ Text string }
+		}
+		h.does(http.MethodGet, "/api/v1/shoal/studio/"+uuid, nil, &studio)
+		if studio.State != state || !strings.Contains(fmt.Sprint(studio.Findings), text) {
+			return fmt.Errorf("got %+v", studio)
+		}
+		return nil
+	}); err != nil {
+		h.Fatal(err)
+	}
+}
+
+func TestFFmpegRelaysAnamorphicMPEGTS(t *testing.T) {
+	parallel(t, 3*time.Second)
+	h := newHouse(t, node.Options{})
+	source := filepath.Join(t.TempDir(), "source.ts")
+	h.mediaTool("ffmpeg", tinySource+"-aspect 16:9", source)
+	for args, prefix := range map[string]string{
+		"-c copy -f flv": "",
+		"-map 0 -c:v libx264 -preset ultrafast -c:a aac -f tee": "[f=flv]",
+	} {
+		v, in := h.makes("Relay", nil)
+		h.mediaTool("ffmpeg", "-readrate 4 -i "+source+" "+args, prefix+in.address())
+		v, _ = h.becomes(v.UUID, "a replay", func(v video) bool { return !v.IsLive })
+		url := v.StreamingPlaylists[0].Files[0].URL
+		got := h.mediaTool("ffprobe", "-count_frames -show_entries stream=codec_name,nb_read_frames -of csv=p=0", url)
+		if !regexp.MustCompile(`h264,30\s+aac,8\d`).Match(got) {
+			t.Errorf("%s: frame counts %s", args, got)
+		}
+		if _, mp4, err := h.node.Get(soon(t), url); !bytes.Contains(mp4, []byte("pasp\x00\x00\x00\x04\x00\x00\x00\x03")) {
+			t.Errorf("%s: the replay does not declare 4:3 pixels (error %v)", args, err)
+		}
+	}
+}
+
+func TestRejectedEncoderKeepsItsKey(t *testing.T) {
+	parallel(t, 5*time.Second)
+	h := newHouse(t, node.Options{Args: []string{"--broadcast.grace=0s"}})
+	v, in := h.makes("Rejected", nil)
+	var studio struct{ RTMPURLs []string }
+	if h.does(http.MethodGet, "/api/v1/shoal/studio/"+v.UUID, nil, &studio); !slices.Equal(studio.RTMPURLs, []string{h.node.Server()}) {
+		t.Errorf("RTMP listens on loopback, but the studio lists %q", studio.RTMPURLs)
+	}
+
+	mp3 := encoder.Publisher{URL: in.address(), Source: h.tinyClip("-c:a libmp3lame").Loop()}
+	if mp3.Run(soon(t)) == nil {
+		t.Fatal("MP3 was accepted")
+	}
+	h.becomes(v.UUID, "waiting", func(v video) bool { return v.State.ID == waiting })
+	h.awaitStudio(v.UUID, "waiting", "(MP3) is not supported. Set the encoder to AAC")
+	var sessions any
+	if h.does(http.MethodGet, "/api/v1/videos/live/"+v.UUID+"/sessions", nil, &sessions); !strings.Contains(fmt.Sprint(sessions), "MP3") {
+		t.Errorf("the session does not name the cause: %v", sessions)
+	}
+
+	aac := encoder.Publisher{URL: in.address(), Source: h.tinyClip("-pix_fmt yuv444p").Loop()}
+	done := make(chan error, 1)
+	go func() { done <- aac.Run(t.Context()) }()
+	t.Cleanup(func() { <-done })
+	h.awaitStudio(v.UUID, "live", "8-bit 4:4:4")
+}
+
+// Downloaders join segments without looking at discontinuities.
+func TestTimelineContinuesAcrossReconnect(t *testing.T) {
+	parallel(t, 5*time.Second)
+	h := newHouse(t, node.Options{Lives: []string{"main"}})
+	for _, rate := range []string{"48k", "64k"} {
+		p := encoder.Publisher{URL: h.node.Publish("main"), Source: h.tinyClip("-bf 3 -b:a " + rate).Once(), Rude: true}
+		if err := p.Run(soon(t)); err != nil {
+			t.Fatal(err)
+		}
+		h.awaitStudio("main", "interrupted", "")
+	}
+	get := func(name string) []byte {
+		body, err := h.node.AwaitFile(soon(t), "main", name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return body
+	}
+	uris := regexp.MustCompile(`(?m)^[^#\n].*`)
+	playlist := string(get(string(uris.Find(get("master.m3u8")))))
+	var joined []byte
+	for _, m := range regexp.MustCompile(`MAP:URI="(.*?)"`).FindAllStringSubmatch(playlist, -1) {
+		init := get(m[1])
+		if joined != nil && !bytes.Equal(init, joined) {
+			t.Error("the init segment changed")
+		}
+		joined = init
+	}
+	for _, name := range uris.FindAllString(playlist, -1) {
+		joined = append(joined, get(name)...)
+	}
+	path := filepath.Join(t.TempDir(), "joined.mp4")
+	if err := os.WriteFile(path, joined, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var last float64
+	for i, field := range strings.Fields(string(h.mediaTool("ffprobe", "-select_streams a -show_entries packet=pts_time -of csv=p=0", path))) {
+		pts, err := strconv.ParseFloat(field, 64)
+		if err != nil || i > 0 && (pts <= last || pts > last+0.06) {
+			t.Errorf("audio jumps from %v to %s", last, field)
+		}
+		last = pts
+	}
+	if last < 2.5 {
+		t.Errorf("audio ends at %v s, within the first connection", last)
+	}
+}
