@@ -113,7 +113,7 @@ func TestPeerTubeClients(t *testing.T) {
 		}
 		t.Logf("aria2c verified %d bytes", len(got))
 	}
-	download(*file.TorrentDownloadURL)
+	download(file.TorrentDownloadURL)
 	h.does(http.MethodPut, "/api/v1/videos/"+v.UUID, map[string]any{"privacy": 3}, nil)
-	download(*file.TorrentURL + h.fileTokenQuery(v.UUID))
+	download(file.TorrentURL + h.fileTokenQuery(v.UUID))
 }

@@ -9,16 +9,22 @@ import (
 	"net/http"
 	"net/url"
 	"path"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"shoal/federation/activitypub"
-	"shoal/federation/rest/shape"
 	"shoal/internal/testkit/browser"
 )
 
-func (h *house) videoDetails(uuid string) (v shape.VideoDetails) {
+type videoDetails struct {
+	video
+	Description string
+	Tags        []string
+	Files       []struct{ FileURL, TorrentURL, TorrentDownloadURL string }
+}
+
+func (h *house) videoDetails(uuid string) (v videoDetails) {
 	h.Helper()
 	h.does(http.MethodGet, "/api/v1/videos/"+uuid+"/", nil, &v) // with the slash that yt-dlp sends
 	return v
@@ -26,7 +32,9 @@ func (h *house) videoDetails(uuid string) (v shape.VideoDetails) {
 
 func (h *house) createPlaylist(name string, privacy int, videos ...video) (shortUUID string) {
 	h.Helper()
-	var reply shape.CreatedPlaylist
+	var reply struct {
+		VideoPlaylist struct{ UUID, ShortUUID string }
+	}
 	h.does(http.MethodPost, "/api/v1/video-playlists",
 		map[string]any{"displayName": name, "privacy": privacy, "videoChannelId": h.channel}, &reply)
 	for _, v := range videos {
@@ -38,7 +46,7 @@ func (h *house) createPlaylist(name string, privacy int, videos ...video) (short
 // searchPlaylists returns the number of videos in each playlist found.
 func (h *house) searchPlaylists(text string) string {
 	h.Helper()
-	var reply struct{ Data []shape.Playlist }
+	var reply struct{ Data []struct{ VideosLength int } }
 	h.does(http.MethodGet, "/api/v1/search/video-playlists?search="+url.QueryEscape(text), nil, &reply)
 	var lengths []int
 	for _, p := range reply.Data {
@@ -79,7 +87,7 @@ func TestRemotePlaylistsAndStats(t *testing.T) {
 		t.Fatalf("playlist not found by URL\n%s", b.node.Log())
 	}
 	b.until("all videos are imported", func() bool { return anonymous.searchPlaylists(pages+season) == "[12]" })
-	if got := *b.videoDetails(videos[0].UUID).Description; got != description {
+	if got := b.videoDetails(videos[0].UUID).Description; got != description {
 		t.Errorf("remote description has %d bytes, want %d", len(got), len(description))
 	}
 
@@ -106,10 +114,14 @@ func TestRemotePlaylistsAndStats(t *testing.T) {
 		a.does(http.MethodPost, "/api/v1/abuses", map[string]any{"reason": "Too loud", "video": map[string]any{"id": v.ID}}, nil)
 	}
 	a.does(http.MethodPut, "/api/v1/abuses/1", map[string]any{"state": 3}, nil)
-	var stats shape.Stats
+	var stats struct {
+		TotalAbuses, TotalAbusesProcessed int
+		Follows                           int     `json:"totalActivityPubFollowMessagesSuccesses"`
+		Processed                         int     `json:"totalActivityPubMessagesProcessed"`
+		PerSecond                         float64 `json:"activityPubMessagesProcessedPerSecond"`
+	}
 	a.does(http.MethodGet, "/api/v1/server/stats", nil, &stats)
-	if stats.TotalAbuses != 2 || stats.TotalAbusesProcessed != 1 || stats.TotalFollowMessagesSuccesses == 0 ||
-		stats.TotalMessagesProcessed == 0 || stats.ActivityPubMessagesProcessedPerSecond == 0 {
+	if stats.TotalAbuses != 2 || stats.TotalAbusesProcessed != 1 || stats.Follows == 0 || stats.Processed == 0 || stats.PerSecond == 0 {
 		t.Errorf("stats: %+v", stats)
 	}
 	wantInboxesClose(t, http.DefaultClient, a.node.URL(""))
@@ -132,7 +144,7 @@ func TestAnnouncedFiles(t *testing.T) {
 
 	wantTorrent := func(query string, private bool) {
 		t.Helper()
-		got, sum := h.fetches(soon(t), *file.TorrentURL+query), sha1.Sum(mp4)
+		got, sum := h.fetches(soon(t), file.TorrentURL+query), sha1.Sum(mp4)
 		if !bytes.Contains(got, sum[:]) || !bytes.HasSuffix(got, []byte(file.FileURL+query+"ee")) ||
 			bytes.Contains(got, []byte("7:privatei1e")) != private {
 			t.Errorf("torrent %q, want hash %q, private = %v", got, sum, private)
@@ -150,11 +162,11 @@ func TestAnnouncedFiles(t *testing.T) {
 	wantTorrent("", false)
 	update(1, false)
 	wantTorrent("", true)
-	wantForbidden(*file.TorrentDownloadURL)
+	wantForbidden(file.TorrentDownloadURL)
 	update(2, true)
 	wantTorrent("", true)
 	update(3, true)
-	wantForbidden(*file.TorrentURL)
+	wantForbidden(file.TorrentURL)
 	wantTorrent(h.fileTokenQuery(uuid), true)
 }
 
@@ -172,13 +184,18 @@ func (h *house) checkAnnouncedSizes(uuid string, size int) {
 	defer res.Body.Close()
 	body, err := io.ReadAll(res.Body)
 	fatalIf(h.T, err)
-	var object struct{ URL []activitypub.Link }
+	type link struct {
+		MediaType, Href string
+		Height, Size    int
+		Tag             []link
+	}
+	var object struct{ URL []link }
 	fatalIf(h.T, json.Unmarshal(body, &object))
-	playlist := (&activitypub.Video{URL: object.URL}).HLS()
+	playlist := object.URL[slices.IndexFunc(object.URL, func(l link) bool { return l.MediaType == "application/x-mpegURL" })]
 	var sizes []int
 	for _, tag := range playlist.Tag {
-		if tag.IsFile() {
-			sizes = append(sizes, int(tag.Size))
+		if tag.MediaType == "video/mp4" {
+			sizes = append(sizes, tag.Size)
 			h.Logf("%dp: %d bytes announced, %d served", tag.Height, tag.Size, len(h.fetches(soon(h.T), tag.Href)))
 		}
 	}
@@ -202,8 +219,12 @@ func (h *house) checkAnnouncedSizes(uuid string, size int) {
 // probeTorrent counts a torrent as access to the recording that it describes.
 func probeTorrent(prefix string) probeFunc {
 	return func(c *probeClient) []*modelBroadcast {
-		if !bytes.Contains(c.get(prefix+"{uuid}-180-hls.torrent", ""), []byte("6:pieces")) {
+		torrent := c.get(prefix+"{uuid}-180-hls.torrent", "")
+		if torrent == nil {
 			return nil
+		}
+		if !bytes.Contains(torrent, []byte(c.origin+"/static/")) {
+			c.t.Errorf("torrent has no web seed on %s: %q", c.origin, torrent)
 		}
 		if c.video.recorded == nil {
 			return c.video.broadcasts
