@@ -70,9 +70,6 @@ func newQUICWorld(t *testing.T, h http.Handler, o Options, conf ...*tls.Config) 
 		at := &net.UDPAddr{IP: net.IPv4(192, 0, 2, byte(2+i)), Port: 1000}
 		w.clients = append(w.clients, &quic.Transport{Conn: w.network.NewEndpoint(at, simnet.NodeBiDiLinkSettings{Latency: way})})
 	}
-	if err := w.network.Start(); err != nil {
-		t.Fatal(err)
-	}
 	ln, err := tr.Listen(HTTP3TLS(conf[0]), &quic.Config{MaxIdleTimeout: time.Hour, MaxIncomingStreams: 2 * streams})
 	if err != nil {
 		t.Fatal(err)
