@@ -1,6 +1,10 @@
 package hls
 
-import "net/http"
+import (
+	"net/http"
+
+	"shoal/internal/network/httpd"
+)
 
 // ServeHTTP answers requests under Prefix, from memory or by the archive.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -30,7 +34,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method == http.MethodHead {
 		return
 	}
-	n, _ := a.Body.WriteTo(w) // fails when the viewer is gone, which is no news
+	n, _ := httpd.WriteBody(w, r, a.Body.Append(make([][]byte, 0, 12))) // fails when the viewer is gone, which is no news
 	s.metrics.sent(a.kind, n)
 }
 

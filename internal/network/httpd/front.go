@@ -390,6 +390,9 @@ func (c *readConn) Read(p []byte) (int, error) {
 	return c.Conn.Read(p)
 }
 
+// NetConn returns the underlying connection, for setting socket options.
+func (c *readConn) NetConn() net.Conn { return c.Conn }
+
 // CloseWrite is what net/http does before it closes behind a refusal, so that the client can read it.
 func (c *readConn) CloseWrite() error {
 	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {

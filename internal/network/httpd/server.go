@@ -110,6 +110,7 @@ func New(o Options) *Server {
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    maxHeaderBytes,
 		BaseContext:       func(net.Listener) context.Context { return base },
+		ConnContext:       withBatchConn,
 		ConnState:         s.track,
 		ErrorLog:          log.New(&complaints{log: o.Log, faults: faults}, "", 0),
 		HTTP2: &http.HTTP2Config{
@@ -133,7 +134,7 @@ func (s *Server) Serve(ln net.Listener) error {
 // ServeTLS answers what comes from ln over TLS, with HTTP/2 for clients that know it, until Shutdown, and closes ln. It
 // returns nil after Shutdown.
 func (s *Server) ServeTLS(ln net.Listener, cfg *tls.Config) error {
-	ln = tls.NewListener(ln, cfg)
+	ln = tls.NewListener(batchListener{ln}, cfg)
 	return served(s.http.Serve(ln), ln)
 }
 

@@ -1,0 +1,115 @@
+package httpd
+
+import (
+	"context"
+	"crypto/tls"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// batchSize bounds the bytes that a connection holds back. It fits a part of a 2.5 Mbit/s stream.
+	batchSize = 64 << 10
+	// batchTimeout bounds how long they are held if the rest of a response does not follow, as when
+	// an HTTP/2 stream is reset or runs out of flow-control credit.
+	batchTimeout = 10 * time.Millisecond
+)
+
+var batchPool = sync.Pool{New: func() any { return new([batchSize]byte) }}
+
+// batchListener accepts batchConns.
+type batchListener struct{ net.Listener }
+
+func (l batchListener) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return &batchConn{Conn: c}, nil
+}
+
+// batchConn sits below TLS and merges the records of a response into one write. Otherwise each
+// record costs a system call and a pass through the TCP stack, far more than its encryption.
+//
+// An HTTP/2 response ends after its handler has returned, so the handler cannot flush. It announces
+// the size with expect instead. The count affects only when bytes are sent, never their order.
+type batchConn struct {
+	net.Conn
+	expected atomic.Int64 // bytes announced but not yet written
+
+	mu    sync.Mutex // serializes writes; Close and deadlines interrupt them without it
+	buf   *[batchSize]byte
+	held  int // bytes in buf, which is nil if there are none
+	timer *time.Timer
+	err   error // the first failed flush
+}
+
+type batchKey struct{}
+
+// withBatchConn makes the batchConn below a TLS connection available to its requests.
+func withBatchConn(ctx context.Context, c net.Conn) context.Context {
+	if secure, ok := c.(*tls.Conn); ok {
+		return context.WithValue(ctx, batchKey{}, secure.NetConn())
+	}
+	return ctx
+}
+
+// NetConn returns the underlying connection, as [tls.Conn.NetConn] does.
+func (c *batchConn) NetConn() net.Conn { return c.Conn }
+
+// expect holds writes back until n more bytes have been written.
+func (c *batchConn) expect(n int) { c.expected.Add(int64(n)) }
+
+func (c *batchConn) Write(p []byte) (int, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	more := c.expected.Add(-int64(len(p))) > 0
+	if !more {
+		c.expected.Store(0)
+	}
+	if c.held+len(p) > batchSize {
+		c.flush()
+	}
+	if c.err != nil {
+		return 0, c.err
+	}
+	if c.buf == nil {
+		if !more || len(p) > batchSize {
+			return c.Conn.Write(p)
+		}
+		c.buf = batchPool.Get().(*[batchSize]byte)
+		if c.timer == nil {
+			c.timer = time.AfterFunc(batchTimeout, c.expire)
+		} else {
+			c.timer.Reset(batchTimeout)
+		}
+	}
+	c.held += copy(c.buf[c.held:], p)
+	if !more {
+		if c.flush(); c.err != nil {
+			return 0, c.err
+		}
+	}
+	return len(p), nil
+}
+
+// expire stops waiting for the announced bytes.
+func (c *batchConn) expire() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.expected.Store(0)
+	c.flush()
+}
+
+// flush sends the held bytes. The caller holds mu.
+func (c *batchConn) flush() {
+	if c.buf == nil {
+		return
+	}
+	c.timer.Stop()
+	_, c.err = c.Conn.Write(c.buf[:c.held])
+	batchPool.Put(c.buf)
+	c.buf, c.held = nil, 0
+}

@@ -1,0 +1,73 @@
+package httpd
+
+import (
+	"net"
+	"net/http"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// tailSize is the end of a body that is left in net/http's 4 KiB buffer, so that HTTP/2 sends it
+	// in the frame that ends the stream. It exceeds a part's header, frame and record overhead, so
+	// that frame is also the one that completes the batch.
+	tailSize = 4000
+	// maxJoining bounds the buffers that stalled readers can hold. Further bodies are written
+	// piece by piece.
+	maxJoining = 128
+	// paceTimeout is the wait after which a response no longer yields to other goroutines.
+	paceTimeout = 30 * time.Millisecond
+)
+
+// These are process-wide, like the memory and the scheduler that they protect.
+var (
+	joining atomic.Int32
+	pacing  sync.Mutex
+)
+
+// WriteBody writes pieces as the whole body of a response, with few frames and socket writes. It
+// consumes the list, but does not modify the bytes. The handler must return right after it.
+func WriteBody(w http.ResponseWriter, r *http.Request, pieces net.Buffers) (int64, error) {
+	size, tail := 0, 0
+	for _, p := range pieces {
+		size += len(p)
+	}
+	if r.ProtoMajor == 2 && size > tailSize {
+		tail = tailSize
+		pace()
+	}
+	if c, ok := r.Context().Value(batchKey{}).(*batchConn); ok {
+		c.expect(size)
+	}
+	defer joining.Add(-1)
+	if joining.Add(1) > maxJoining || size <= tailSize {
+		return pieces.WriteTo(w)
+	}
+	buf, sent := batchPool.Get().(*[batchSize]byte), 0
+	for _, end := range [...]int{size - tail, size} {
+		for sent < end {
+			n, _ := pieces.Read(buf[:min(len(buf), end-sent)])
+			n, err := w.Write(buf[:n])
+			if sent += n; err != nil {
+				return int64(sent), err // an aborted write may still refer to buf
+			}
+		}
+	}
+	batchPool.Put(buf)
+	return int64(sent), nil
+}
+
+// pace lets the responses in progress finish before another one starts. All viewers request a part
+// at once, and HTTP/2 switches goroutines for every frame. Unpaced, hundreds of responses advance
+// in turn, and their buffers evict each other from the CPU cache. A response that waits for its
+// client is not runnable, so it delays nobody.
+func pace() {
+	arrived := time.Now()
+	pacing.Lock()
+	defer pacing.Unlock()
+	if time.Since(arrived) < paceTimeout {
+		runtime.Gosched()
+	}
+}
