@@ -4,7 +4,7 @@
 // Run it in the root of the repository: go run ./internal/bench, or make bench.
 // With -compare, it measures this tree against an earlier revision instead.
 //
-// It owns the order of the sections and the processes that it starts (nodes, nginx, ffmpeg once for the clip): all of
+// It owns the order of the sections and the processes that it starts (nodes, nginx, MediaMTX, ffmpeg once for the clip): all of
 // them, and the scratch folder, are gone when it ends, also by a signal. Its goroutines are viewers, publishers and
 // attackers; a section waits for those it started. It never speaks to anything but loopback addresses that it has just
 // made, and never measures a build that it did not make, unless -bin or -baseline-bin names one.
@@ -54,7 +54,7 @@ type options struct {
 func (o *options) register(fs *flag.FlagSet) {
 	fs.StringVar(&o.sections, "sections", "", "comma-separated sections to run (default "+names()+")")
 	fs.DurationVar(&o.window, "window", 15*time.Second, "duration of each measurement")
-	fs.IntVar(&o.viewers, "viewers", 0, "number of viewers (default: delay 50, cost and -compare 200, static 400)")
+	fs.IntVar(&o.viewers, "viewers", 0, "number of viewers (default: delay 50, cost and -compare 200, https 300, static 400)")
 	fs.IntVar(&o.crowd, "crowd", 1000, "number of viewers in the crowd section")
 	fs.IntVar(&o.shelf, "shelf", 100_000, "number of videos in the state, fediverse and shelf sections")
 	fs.IntVar(&o.peers, "peers", 500, "number of follower instances in the fediverse section")
@@ -97,6 +97,7 @@ var sections = []section{
 	{"delay", "frame latency with few viewers", (*bench).delay},
 	{"cost", "CPU time per request", (*bench).cost},
 	{"static", "CPU time per request, compared with nginx serving the same bytes", (*bench).static},
+	{"https", "CPU time over HTTP/2, compared with MediaMTX if it is in PATH", (*bench).https},
 	{"crowd", "latency and memory at the target viewer count for one core", (*bench).crowded},
 	{"inputs", "CPU time of ingesting and segmenting streams", (*bench).inputs},
 	{"memory", "memory with one stream and a full live window", (*bench).memory},

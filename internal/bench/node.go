@@ -34,6 +34,7 @@ func build(ctx context.Context, dir string) (string, error) {
 type node struct {
 	pid     int
 	http    string        // host:port
+	https   string        // host:port, if enabled
 	rtmp    string        // host:port
 	cluster string        // host:port, UDP
 	startup time.Duration // from exec to listening
@@ -161,10 +162,10 @@ func (n *node) exec(cmd *exec.Cmd, b *bench) error {
 // listening waits until the node has told addresses, other ones than before, and takes connections there.
 func (n *node) listening(ctx context.Context, before string, limit time.Duration) error {
 	began := time.Now()
-	var at struct{ HTTP, RTMP, Cluster string }
+	var at struct{ HTTP, HTTPS, RTMP, Cluster string }
 	for {
 		if text := n.addresses(); text != before && json.Unmarshal([]byte(text), &at) == nil && dial(at.HTTP) && dial(at.RTMP) {
-			n.http, n.rtmp, n.cluster = at.HTTP, at.RTMP, at.Cluster
+			n.http, n.https, n.rtmp, n.cluster = at.HTTP, at.HTTPS, at.RTMP, at.Cluster
 			return nil
 		}
 		select {

@@ -1,7 +1,7 @@
 // Package viewer owns the part of the audience: viewers who follow a live by low-latency HLS (RFC 8216bis) over one
 // connection each, with a simulated player behind, and count what they see.
 //
-// It starts no goroutine: the caller gives each Run one. A viewer reads frames' send times from the marks in their bytes
+// Only RunHTTPS starts goroutines: the caller gives each Run one. A viewer reads frames' send times from the marks in their bytes
 // (internal/live/encoder/stamp) and never decodes anything.
 package viewer
 
@@ -30,11 +30,17 @@ type Options struct {
 // requestTimeout is longer than a node may hold a request (three target durations of 2 s).
 const requestTimeout = 10 * time.Second
 
+// connection is a wire.Client or a wire.HTTP2.
+type connection interface {
+	Get(target string, timeout time.Duration, sink func([]byte)) (wire.Response, error)
+	Close()
+}
+
 // Viewer follows one live. It belongs to one goroutine.
 type Viewer struct {
 	opt    Options
 	counts *Counters
-	client *wire.Client
+	client connection
 
 	media  string // request target of the media playlist
 	list   []byte

@@ -1,8 +1,8 @@
 // Package wire owns a lean HTTP/1.1 client: one connection, one request at a time, one goroutine (the caller's) and
 // little work per request, so that a thousand viewers fit on one core beside the server that they measure.
 //
-// It starts no goroutine. It never follows redirects, keeps cookies, asks for compression or speaks to anything but a
-// loopback address: it measures nodes, it does not browse.
+// Client starts no goroutine. It never follows redirects, keeps cookies, asks for compression or speaks to anything but a
+// loopback address: it measures nodes, it does not browse. [HTTP2] is its counterpart for HTTPS.
 package wire
 
 import (
@@ -43,11 +43,18 @@ type Client struct {
 // New returns a client that connects when it is first used. addr is host:port with a loopback host, else the error wraps
 // ErrLoopback. When ctx ends, a request under way fails at once, and so does every other.
 func New(ctx context.Context, addr string) (*Client, error) {
-	host, _, err := net.SplitHostPort(addr)
-	if ip := net.ParseIP(host); err != nil || host != "localhost" && (ip == nil || !ip.IsLoopback()) {
-		return nil, fmt.Errorf("%w: %q", ErrLoopback, addr)
+	if err := checkLoopback(addr); err != nil {
+		return nil, err
 	}
 	return &Client{ctx: ctx, addr: addr}, nil
+}
+
+func checkLoopback(addr string) error {
+	host, _, err := net.SplitHostPort(addr)
+	if ip := net.ParseIP(host); err != nil || host != "localhost" && (ip == nil || !ip.IsLoopback()) {
+		return fmt.Errorf("%w: %q", ErrLoopback, addr)
+	}
+	return nil
 }
 
 // Close ends the connection. The client may be used again.

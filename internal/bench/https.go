@@ -1,0 +1,153 @@
+package main
+
+import (
+	"context"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"shoal/internal/bench/viewer"
+)
+
+const (
+	// warmUp is the time from the start of a stream to its first viewer. MediaMTX needs over 2 s.
+	warmUp = 4 * time.Second
+	// A comparison is void if a process uses more than maxLoad of its core, or if the viewers
+	// receive less than minDelivered of the stream.
+	maxLoad, minDelivered = 0.9, 0.95
+)
+
+// https measures LL-HLS over HTTP/2, then MediaMTX with the same stream, certificate and viewers.
+func (b *bench) https(ctx context.Context) error {
+	viewers := b.or(300)
+	pemFile := filepath.Join(b.dir, "https.pem")
+	client, err := writeCertificate(pemFile)
+	if err != nil {
+		return fmt.Errorf("create certificate: %w", err)
+	}
+	n, err := b.newNode(1, false, func(string) error { return nil })
+	if err != nil {
+		return err
+	}
+	n.pinned, n.args = true, []string{"--https", "127.0.0.1:0", "--tls.cert", pemFile, "--tls.key", pemFile}
+	if err := b.boot(ctx, n); err != nil {
+		return err
+	}
+	ours, err := b.watchHTTPS(ctx, n, n.lives[0].playlist(), client, viewers)
+	if err := errors.Join(err, n.stop()); err != nil {
+		return err
+	}
+	if err := b.addAll(ours.httpsFigures("node", viewers)...); err != nil {
+		return err
+	}
+	if _, err := exec.LookPath("mediamtx"); err != nil {
+		b.progress("https: skipping the comparison because mediamtx is not in PATH")
+		return nil
+	}
+	if n, err = b.startMediaMTX(ctx, pemFile); err != nil {
+		return err
+	}
+	theirs, err := b.watchHTTPS(ctx, n, "/live/"+key(n.lives[0])+"/index.m3u8", client, viewers)
+	_ = n.stop() // its exit status does not affect the measurement
+	if err != nil {
+		return fmt.Errorf("measure MediaMTX: %w", err)
+	}
+	if err := b.addAll(theirs.httpsFigures("MediaMTX", viewers)...); err != nil {
+		return err
+	}
+	for _, s := range []*seen{ours, theirs} {
+		if !s.keptUp(float64(viewers) * b.clipMbit()) {
+			return fmt.Errorf("cannot compare a saturated or failing run; lower -viewers: %s", s.note())
+		}
+	}
+	return b.addAll(figure{
+		"https", "CPU ratio of node to MediaMTX", ours.server.Cores() / theirs.server.Cores(), "times", 1.0 / 3,
+		"HTTP/2; same stream, certificate and viewers, one run",
+	})
+}
+
+func (s *seen) httpsFigures(server string, viewers int) []figure {
+	return []figure{
+		{"https", "CPU, " + server, 100 * s.server.Cores(), "% of a core", 0, fmt.Sprintf("%d viewers, %s", viewers, s.note())},
+		{"https", "frame sent to part received, p95, " + server, s.frame.P95, "ms", 0, s.stalls()},
+		{"https", "peak RssAnon, " + server, mb(s.server.AnonPeak), "MB", 0, ""},
+	}
+}
+
+// keptUp reports whether the viewers received mbit Mbit/s of media in total, with CPU to spare.
+func (s *seen) keptUp(mbit float64) bool {
+	got := float64(s.counts.Bytes.Load()-s.counts.ListBytes.Load()) * 8 / 1e6 / s.server.Wall.Seconds()
+	return got >= minDelivered*mbit && s.counts.Errors.Load() == 0 && max(s.server.Cores(), s.load.Cores()) <= maxLoad
+}
+
+// watchHTTPS publishes to a server and measures it for a window while viewers watch over HTTP/2.
+func (b *bench) watchHTTPS(ctx context.Context, n *node, playlist string, client *tls.Config, viewers int) (s *seen, err error) {
+	in := b.publish(ctx, n, n.lives[0])
+	defer func() { err = errors.Join(err, in.stop()) }()
+	s = &seen{counts: &viewer.Counters{}}
+	ctx, end := context.WithCancel(ctx)
+	defer end()
+	group, ctx := errgroup.WithContext(ctx)
+	for i := range viewers {
+		group.Go(func() error {
+			if err := rest(ctx, warmUp+time.Duration(i)*time.Second/joinRate); err != nil {
+				return err
+			}
+			o := viewer.Options{Addr: n.https, Playlist: playlist, Hint: b.opt.hint, Look: i%max(1, viewers/lookers) == 0}
+			return viewer.RunHTTPS(ctx, o, client, s.counts)
+		})
+	}
+	group.Go(func() error {
+		defer end()
+		err := rest(ctx, warmUp+time.Duration(viewers)*time.Second/joinRate+settling)
+		if err == nil {
+			s.server, s.load, err = b.window(ctx, n.pid, s.counts)
+		}
+		return err
+	})
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+	if s.counts.Requests.Load() == 0 {
+		return nil, fmt.Errorf("no request succeeded: %v", s.counts.Causes())
+	}
+	s.frame = s.counts.Frame.Summary()
+	return s, nil
+}
+
+// writeCertificate writes a self-signed certificate for 127.0.0.1 and its key to one PEM file, and
+// returns a client configuration that trusts it.
+func writeCertificate(path string) (*tls.Config, error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, err
+	}
+	template := &x509.Certificate{
+		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour), IPAddresses: []net.IP{{127, 0, 0, 1}},
+	}
+	cert, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	if err != nil {
+		return nil, err
+	}
+	private, err := x509.MarshalPKCS8PrivateKey(key)
+	if err != nil {
+		return nil, err
+	}
+	text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert})
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(text)
+	text = append(text, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})...)
+	return &tls.Config{RootCAs: roots}, os.WriteFile(path, text, 0o600)
+}
