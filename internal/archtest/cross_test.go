@@ -75,7 +75,11 @@ func testBinary(t *testing.T, board string, run []string) {
 	})
 	t.Run("serve", func(t *testing.T) {
 		data := t.TempDir()
-		cmd := command("serve", "--data", data, "--http", "127.0.0.1:0", "--rtmp", "127.0.0.1:0")
+		cmd := command("serve", "--data", data, "--http", "127.0.0.1:0", "--rtmp", "127.0.0.1:0",
+			"--cluster.listen", "127.0.0.1:0", "--https", "127.0.0.1:0", "--tls.local-ca", "--http3")
+		if board == "arm64" { // QEMU has AES instructions, unlike a Raspberry Pi 3 or 4
+			cmd.Env = append(cmd.Env, "GODEBUG=cpu.aes=off")
+		}
 		var log bytes.Buffer
 		cmd.Stdout, cmd.Stderr = &log, &log
 		if err := cmd.Start(); err != nil {
@@ -99,6 +103,11 @@ func testBinary(t *testing.T, board string, run []string) {
 			t.Error(err)
 		}
 		documented(t, metrics)
+		// A node accepts cluster connections once it has issued a token.
+		if out, err := command("cluster", "token", "--data", data).CombinedOutput(); err != nil {
+			t.Errorf("%v: %s", err, out)
+		}
+		checkChaCha20(t, at)
 		if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
 			t.Fatal(err)
 		}
