@@ -22,8 +22,9 @@ import (
 )
 
 const (
-	// warmUp is the time from the start of a stream to its first viewer. MediaMTX needs over 2 s.
-	warmUp = 4 * time.Second
+	// warmUp is the time from the start of a stream to its first viewer. It keeps MediaMTX's track
+	// detection and the node's thumbnail out of the measurement.
+	warmUp = 10 * time.Second
 	// A comparison is void if a process uses more than maxLoad of its core, or if the viewers
 	// receive less than minDelivered of the stream.
 	maxLoad, minDelivered = 0.9, 0.95
