@@ -16,15 +16,12 @@ import (
 	"shoal/internal/testkit/testenv"
 )
 
-// meshBitrate is that of meshClip's video and audio, without the container.
-const meshBitrate = 1_000_000
-
-// meshClip is 360p at 25 fps, padded to a constant bit rate.
+// meshClip is 360p at 25 fps, with enough noise to fill 1 Mbit/s.
 func meshClip(t *testing.T) *encoder.Clip {
 	if !testenv.Bench() && !testenv.Soak() {
 		t.Skip("runs in make bench and make soak; TestMeshTwoTabs is the short form")
 	}
-	return paint.Clip(t, 160*time.Second, rate, 2*rate, strings.Fields("-b:v 904k -maxrate 904k -bufsize 904k -nal-hrd cbr -aac_coder fast")...)
+	return paint.Clip(t, 160*time.Second, rate, 2*rate, strings.Fields("-vf noise=c0s=6:c0f=t -b:v 900k -maxrate 900k -bufsize 900k -aac_coder fast")...)
 }
 
 // measureMesh watches pages for half a minute. nodeBytes returns all that the node has sent them.
@@ -58,8 +55,10 @@ func measureMesh(t *testing.T, pages []*browser.Page, sent *sendTimes, nodeBytes
 	}
 	slices.Sort(delays)
 	testenv.Within(t, "painting a frame (95th percentile)", paint.Percentile(delays, 95), 3*time.Second)
-	offload := 100 * (1 - float64(bytes)*8/(played*meshBitrate))
-	t.Logf("offload %.1f%%: %.1f MB sent, %.0f s played, %d frames sampled, %d stalls", offload, float64(bytes)/1e6, played, len(delays), stalls)
+	bitrate := browser.Eval[float64](pages[0], `fetch('/api/v1/shoal/lives/stage').then(r => r.json()).then(live => live.bitrate)`)
+	offload := 100 * (1 - float64(bytes)*8/(played*bitrate))
+	t.Logf("offload %.1f%%: %.1f MB sent, %.0f s played at %.2f Mbit/s, %d frames sampled, %d stalls",
+		offload, float64(bytes)/1e6, played, bitrate/1e6, len(delays), stalls)
 	if len(delays) == 0 || offload <= 0 || testenv.Bench() && offload < 75 {
 		t.Error("want painted frames and an offload of at least 75%")
 	}

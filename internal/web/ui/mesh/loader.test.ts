@@ -15,6 +15,10 @@ async function viewer(t: TestContext) {
   const state = { now: 0, seq: 0, lines: [] as string[], network: Promise.resolve() };
   class Socket {
     closed = false;
+    slots = -1;
+    send(message: string) {
+      this.slots = JSON.parse(message).report.slots;
+    }
     onmessage = (_: { data: string }) => {};
     constructor() {
       sockets.push(this);
@@ -68,6 +72,7 @@ async function viewer(t: TestContext) {
       state.now += 200;
       state.lines.push(`#EXT-X-PART:URI="${name}"`, ...(seq & 1 ? [`main-1-${seq >> 1}.mp4`] : []));
       const update = {
+        welcome: { id: 1 },
         parts: [{ seq, name, hash: hash(bytes(name)) }],
         playlist: state.lines.slice(Math.max(0, (seq >> 1) - 2) * 3),
       };
@@ -82,9 +87,9 @@ async function viewer(t: TestContext) {
 
 test("a player that has fallen behind gets segments from stored parts", async (t) => {
   const { requests, load, publish } = await viewer(t);
-  await publish(20);
+  await publish(12);
   assert.equal((await load("main-1-1.mp4")).text, partName(2) + partName(3));
-  assert.equal(requests.length, 20);
+  assert.equal(requests.length, 12);
 });
 
 test("slow downloads are neither repeated nor piled up", async (t) => {
@@ -100,7 +105,22 @@ test("slow downloads are neither repeated nor piled up", async (t) => {
   await settle();
   assert.equal(first.text, partName(0));
   assert.equal((await load(partName(20))).text, partName(20));
-  assert.deepEqual(requests, [0, 1, 2, 3, 20].map(partName));
+  assert.deepEqual(requests, [...Array(15).keys(), 20].map(partName));
+});
+
+test("a player that skips most parts costs only what it takes, and has no children", async (t) => {
+  const { requests, sockets, state, load, publish } = await viewer(t);
+  const play = async (rounds: number, every: number) => {
+    requests.length = 0;
+    for (let i = 0; i < rounds; i++) {
+      await publish(every);
+      await load(partName(state.seq - 1));
+    }
+    return { downloads: requests.length, slots: sockets[0]?.slots };
+  };
+  await play(10, 5);
+  assert.deepEqual(await play(10, 5), { downloads: 10, slots: 0 });
+  assert.deepEqual(await play(80, 1), { downloads: 80, slots: 3 });
 });
 
 test("a part that is requested before its announcement is downloaded once", async (t) => {

@@ -11,6 +11,7 @@ import type {
   PlaylistLoaderContext,
 } from "hls.js";
 import type { Peers } from "../player/hls.ts";
+import { Pace } from "./pace.ts";
 import { fileName } from "./playlist.ts";
 import { playoutDelay } from "./scheduler.ts";
 import { Session } from "./session.ts";
@@ -22,8 +23,6 @@ const urgent = 0.4;
 const partTimeout = 3000;
 /** Between two attempts to join; up to twice as long at random. In ms. */
 const rejoinDelay = 5000;
-/** A player that ignores this many parts in a row is paused or has left the live edge. */
-const maxUnread = 30;
 
 type Answer = { data: string | ArrayBuffer } | "wait" | "http";
 
@@ -35,7 +34,7 @@ export class Mesh implements Peers {
   private session: Session | undefined;
   private rendition = "";
   private joinAt = 0;
-  private atEdge = true;
+  private readonly pace = new Pace();
 
   constructor(
     private readonly path: string,
@@ -66,15 +65,13 @@ export class Mesh implements Peers {
   private join(playlistUrl: string): Session | undefined {
     const rendition = fileName(playlistUrl).replace(/\.m3u8$/, "");
     if (rendition !== this.rendition) this.close();
-    if (this.session && !this.session.closed && this.session.unread > maxUnread) {
-      this.session.close(); // staying would download media that nobody plays
-      this.atEdge = false;
-    }
-    if (this.atEdge && (!this.session || this.session.closed) && performance.now() >= this.joinAt) {
+    if (this.pace.idle)
+      this.session?.close(); // peers would upload media that nobody plays
+    else if ((!this.session || this.session.closed) && performance.now() >= this.joinAt) {
       this.rendition = rendition;
       this.joinAt = performance.now() + rejoinDelay * (1 + Math.random());
       const url = `${location.origin.replace("http", "ws")}${this.path}/${rendition}`;
-      this.session = new Session(url, this.traffic, () => {
+      this.session = new Session(url, this.pace, this.traffic, () => {
         for (const poll of this.waiting) queueMicrotask(poll);
       });
     }
@@ -92,14 +89,13 @@ export class Mesh implements Peers {
 
   private media({ url, frag, part }: FragmentLoaderContext, waited: number): Answer {
     const { session } = this;
-    if (part) this.atEdge = true;
+    if (part) this.pace.requested();
     if (!session || session.closed) return "http";
     // hls.js switches to whole segments when it falls behind. A segment is the sum of its parts.
     const names = part ? [fileName(url)] : (session.playlist.segments.get(fileName(url)) ?? []);
     // A silent node is left to hls.js, which can fail over.
     const known = names.some((name) => session.parts.has(name));
     if (!known && !(part && session.playlist.fresh(session.now()))) return "http";
-    session.unread = 0;
     const entries = names.map((name) => session.parts.entry(name));
     const missing = entries.filter((entry) => !entry.data);
     if (missing.some((entry) => entry.download === "ended")) return "http";
@@ -110,6 +106,7 @@ export class Mesh implements Peers {
       if (entry.seq !== undefined) session.scheduler.hurry(entry.seq); // stops asking peers
     }
     if (missing.length > 0) return "wait";
+    this.pace.taken(entries.length);
     for (const { data, fromPeer } of entries) if (data && fromPeer) this.traffic.fromPeers += data.length;
     return { data: concatBytes(...entries.flatMap(({ data }) => data ?? [])).buffer as ArrayBuffer };
   }

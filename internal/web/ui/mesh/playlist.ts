@@ -7,7 +7,7 @@ const maxAge = 1500;
 const keptSegments = 20;
 
 export function fileName(url: string): string {
-  return new URL(url).pathname.replace(/.*\//, "");
+  return url.replace(/\?.*/, "").replace(/.*\//, "");
 }
 
 export class Playlist {

@@ -1,5 +1,6 @@
 // One membership of a swarm: connects the scheduler to the node's WebSocket, to data channels and to HTTP.
 import { Channel } from "./channel.ts";
+import type { Pace } from "./pace.ts";
 import { Playlist } from "./playlist.ts";
 import { type Host, Scheduler, tickInterval } from "./scheduler.ts";
 import { mayUpload, type Traffic } from "./sharing.ts";
@@ -14,8 +15,6 @@ export class Session implements Host {
   readonly parts = new PartStore((entry) => this.downloaded(entry));
   readonly scheduler = new Scheduler(this);
   closed = false;
-  /** Parts announced since the player last asked for one. */
-  unread = 0;
   private clock = 0;
   private clockReadAt = performance.now();
   private readonly channels = new Map<number, Channel>();
@@ -25,6 +24,7 @@ export class Session implements Host {
 
   constructor(
     url: string,
+    private readonly pace: Pace,
     private readonly traffic: Traffic,
     private readonly changed: () => void,
   ) {
@@ -81,7 +81,7 @@ export class Session implements Host {
   fetch(part: Part): void {
     const entry = this.parts.entry(part.name);
     entry.expected = false;
-    this.parts.prefetch(entry);
+    if (!this.pace.lagging) void this.parts.download(entry); // otherwise only if the player asks
   }
 
   deliver(part: Part, data: Bytes, from: number): void {
@@ -107,16 +107,16 @@ export class Session implements Host {
     if (signal) this.channels.get(signal.peer)?.accept(signal.sdp);
     for (const part of parts) {
       const entry = Object.assign(this.parts.entry(part.name), { seq: part.seq, expected: true });
+      this.pace.announced();
       this.scheduler.announce(now, part);
       this.downloaded(entry); // the player may have been first
-      this.unread++;
     }
     if (playlist) this.playlist.update(now, playlist);
     this.tick(); // timers are throttled in background tabs, but messages are not
   }
 
   private tick(): void {
-    this.scheduler.allowUpload(mayUpload());
+    this.scheduler.allowUpload(mayUpload() && !this.pace.lagging);
     if (this.welcome.id) this.scheduler.tick(this.now());
     this.traffic.peers = this.scheduler.openLinks;
     this.changed();

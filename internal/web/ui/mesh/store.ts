@@ -7,8 +7,6 @@ const keptParts = 100;
 /** In ms. After that, the player loads the part itself and can fail over to another node. */
 const responseTimeout = 2500;
 const bodyTimeout = 8000;
-/** With more downloads than this under way, the device or its connection is not keeping up. */
-const maxPrefetches = 4;
 
 export interface Entry {
   readonly name: string;
@@ -25,7 +23,6 @@ export class PartStore {
   /** The URL that names are relative to. Content steering may change it. */
   base = "";
   private readonly entries = new Map<string, Entry>();
-  private downloads = 0;
 
   /** @param downloaded is called when a download ends. If it failed, the entry has no data. */
   constructor(private readonly downloaded: (entry: Entry) => void) {}
@@ -42,17 +39,10 @@ export class PartStore {
     return entry;
   }
 
-  /** Downloads a part before the player asks for it, unless the player is likely to skip it. */
-  prefetch(entry: Entry): void {
-    if (this.downloads < maxPrefetches) void this.download(entry);
-  }
-
   async download(entry: Entry): Promise<void> {
     if (entry.data || entry.download) return;
     entry.download = "started";
-    this.downloads++;
     const data = await get(new URL(entry.name, this.base)).catch(() => undefined);
-    this.downloads--;
     entry.download = "ended";
     entry.data ??= data;
     this.downloaded(entry);
