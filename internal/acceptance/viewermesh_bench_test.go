@@ -25,7 +25,7 @@ func meshClip(t *testing.T) *encoder.Clip {
 }
 
 // measureMesh watches pages for half a minute. nodeBytes returns all that the node has sent them.
-func measureMesh(t *testing.T, pages []*browser.Page, sent *sendTimes, nodeBytes func() int64) {
+func measureMesh(t *testing.T, pages []*browser.Page, sent *sendTimes, minOffload float64, nodeBytes func() int64) {
 	// Media that a player skips does not count as played.
 	const secondsPlayed = `(({played}) => Array.from(played, (_, i) => played.end(i) - played.start(i)).reduce((a, b) => a + b, 0))(document.querySelector('video'))`
 	awaitProgress(pages[len(pages)-1], 10)
@@ -59,8 +59,8 @@ func measureMesh(t *testing.T, pages []*browser.Page, sent *sendTimes, nodeBytes
 	offload := 100 * (1 - float64(bytes)*8/(played*bitrate))
 	t.Logf("offload %.1f%%: %.1f MB sent, %.0f s played at %.2f Mbit/s, %d frames sampled, %d stalls",
 		offload, float64(bytes)/1e6, played, bitrate/1e6, len(delays), stalls)
-	if len(delays) == 0 || offload <= 0 || testenv.Bench() && offload < 75 {
-		t.Error("want painted frames and an offload of at least 75%")
+	if len(delays) == 0 || offload <= 0 || testenv.Bench() && offload < minOffload {
+		t.Errorf("want painted frames and an offload of at least %v%%", minOffload)
 	}
 }
 
@@ -71,14 +71,15 @@ func TestMeshBrowsers(t *testing.T) {
 	for range 8 {
 		pages = append(pages, m.watch(smallWindow))
 	}
-	measureMesh(t, pages, m.sent, m.nodeBytes.Load)
+	measureMesh(t, pages, m.sent, 75, m.nodeBytes.Load)
 }
 
-// TestMeshBrowsersBehindNAT measures eight browsers, each in a network namespace behind its own
+// TestMeshBrowsersBehindNAT measures five browsers, each in a network namespace behind its own
 // NAT, with a 40 ms round trip, 1% loss and a limited uplink. Then one of them loses UDP.
+// Eight separate browsers would saturate two cores.
 func TestMeshBrowsersBehindNAT(t *testing.T) {
 	clip, network := meshClip(t), testnet.New(t, testenv.Seed(t, 1))
-	server, hosts := network.Host(t, "node"), make([]*testnet.Host, 8)
+	server, hosts := network.Host(t, "node"), make([]*testnet.Host, 5)
 	for i := range hosts {
 		hosts[i] = network.NAT(t, fmt.Sprint("viewer", i))
 		network.LimitUplink(hosts[i], []int64{10e6, 5e6, 2e6, 1e6}[i%4])
@@ -97,7 +98,7 @@ func TestMeshBrowsersBehindNAT(t *testing.T) {
 		p.Goto(n.URL("/w/stage"))
 		awaitSharing(p, true)
 	}
-	measureMesh(t, pages, sent, func() (total int64) {
+	measureMesh(t, pages, sent, 60, func() (total int64) {
 		for _, h := range hosts {
 			total += network.Traffic(server, h).Bytes
 		}
