@@ -155,9 +155,6 @@ func (n *Normalizer) judge(s *sample) verdict {
 func (n *Normalizer) audioUnit(s *sample) error {
 	a, rate := &n.audio, int64(n.run.rate)
 	in := ((s.time-n.run.origin)*rate + 500) / 1000
-	if err := n.padStart(in, s.arrival); err != nil {
-		return err
-	}
 	gap := in - a.end
 	if n.run.audio.Silence() != nil && (gap*1000 >= minPatience*rate || a.quiet && gap >= a.frame/2) {
 		// As many whole frames as fit best: what is left, at most half a frame, counts as drift.

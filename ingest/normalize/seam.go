@@ -2,6 +2,10 @@ package normalize
 
 import "time"
 
+// seamMargin is how far a player may overlap two runs, in ticks, without removing a real frame and
+// the B-frames that depend on it.
+const seamMargin = 100 * ticksPerMilli
+
 // Flush pads the current run's tracks to one length, so that another run can follow without a hole
 // in either track. Call it when the encoder is lost. It does nothing without Config.FillGaps.
 func (n *Normalizer) Flush() error {
@@ -11,10 +15,12 @@ func (n *Normalizer) Flush() error {
 	}
 	// With B-frames, presentation ends later than decoding. hls.js 1.5 appends the next run to the
 	// decode time and 1.7 to the presentation time, so repeat frames until the two agree.
-	g.delay = 0
 	end, step := v.dts+v.duration, v.repeatDuration()
 	extend := func(to int64) { end += max(0, to-end+step/2) / step * step }
-	extend(g.lastPTS + v.duration)
+	if g.delay > 0 {
+		extend(g.lastPTS + v.duration + seamMargin)
+	}
+	g.delay = 0
 	if a.started && n.run.audio.Silence() != nil {
 		rate := int64(n.run.rate)
 		extend(a.end * videoTimescale / rate)
@@ -31,13 +37,12 @@ func (n *Normalizer) Flush() error {
 // followsRun reports whether players will append the current run to an earlier one.
 func (n *Normalizer) followsRun() bool { return n.cfg.Resumed || n.stats.Runs > 1 }
 
-// padStart inserts silence before the first audio frame, at dts, of a run that follows another.
-// Players join runs by decode time, and with B-frames audio starts a few frames after that.
-func (n *Normalizer) padStart(dts int64, arrival time.Time) error {
-	a := &n.audio
-	if !n.cfg.FillGaps || !n.followsRun() || a.started || dts < a.frame || n.run.audio.Silence() == nil {
+// padStart starts audio at time 0, before the first video frame of a run that follows another.
+// With B-frames, real audio starts a few frames later. And if a browser meets the keyframe first
+// and then a step in the audio timestamps, it drops video up to the next keyframe.
+func (n *Normalizer) padStart(arrival time.Time) error {
+	if !n.cfg.FillGaps || !n.followsRun() || n.audio.started || n.run.audio == nil || n.run.audio.Silence() == nil {
 		return nil
 	}
-	a.end = dts % a.frame
-	return n.fill(dts/a.frame, arrival)
+	return n.fill(1, arrival)
 }

@@ -101,6 +101,9 @@ func (n *Normalizer) videoSample(s sample) error {
 			return err
 		}
 	}
+	if err := n.padStart(s.arrival); err != nil {
+		return err
+	}
 	if err := n.silence(&s); err != nil {
 		return err
 	}

@@ -95,11 +95,12 @@ func (c *Cutter) Begin(b media.Begin) error {
 
 	c.zero = max(c.reached(), b.NotBefore)
 	c.video, c.audio = nil, nil
-	if video != nil {
-		c.video = newTrack(*video, c.zero)
-	}
 	if audio != nil {
 		c.audio = newTrack(*audio, c.zero)
+		c.zero = c.audio.time(c.audio.base) // rounding must not put video before audio
+	}
+	if video != nil {
+		c.video = newTrack(*video, c.zero)
 	}
 	c.planned = 0
 	c.hadKey, c.distance, c.quiet = false, 0, 0
