@@ -100,7 +100,7 @@ func (n *Normalizer) observeVideo(s *sample, dts, pts int64) int64 {
 		g.pausing, g.late = false, false
 	}
 	g.realTime, g.lag = s.time, 0
-	if n.audio.started {
+	if n.audio.started && (contiguous || dts == 0) { // muxers hold back stills for any time
 		g.lag = max(0, n.audio.lastTime-s.time)
 	}
 	g.sparse, g.repeated = g.repeated && !contiguous, false

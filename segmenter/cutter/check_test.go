@@ -226,6 +226,13 @@ func (k *checker) begin(i *media.Init) {
 		k.units[u.Track] = append(k.units[u.Track], u)
 	}
 	k.base, k.bases = k.furthest, map[uint32]int64{}
+	if a := i.Track(media.Audio); a != nil { // a run starts on a tick of its audio clock
+		for n := ticks(k.furthest, a.Timescale); ; n++ {
+			if k.base = media.Ticks(n, a.Timescale); k.base >= k.furthest {
+				break
+			}
+		}
+	}
 	for _, tr := range i.Tracks {
 		for media.Ticks(k.bases[tr.ID], tr.Timescale) < k.base {
 			k.bases[tr.ID] = max(k.bases[tr.ID]+1, ticks(k.base, tr.Timescale))

@@ -127,7 +127,7 @@ var rules = [ruleCount]rule{
 	bFrames:             {BFrames, 5, 10, []string{"seconds"}, always(Info)},
 	pixelFormat:         {PixelFormat, 1, 1, []string{"depth"}, always(Warning)},
 	openGOP:             {OpenGOP, 1, 1, nil, always(Warning)},
-	frameRateLow:        {FrameRateLow, 1, 5, []string{"seconds"}, always(Warning)},
+	frameRateLow:        {FrameRateLow, 1, 15, []string{"seconds"}, always(Warning)},
 	videoUnreadable:     {VideoUnreadable, 1, 3, nil, always(Error)},
 	audioUnreadable:     {AudioUnreadable, 1, 3, nil, always(Error)},
 }
