@@ -1,6 +1,7 @@
 // HlsSource plays through hls.js: every browser with MediaSource or ManagedMediaSource.
 import Hls, { ErrorTypes, Events, type HlsConfig, type LoadPolicy, type TrackSet } from "hls.js/light";
 import { BackBuffer } from "./backbuffer.ts";
+import { keepBufferedCurrent } from "./buffered.ts";
 import { ensureEnding } from "./ending.ts";
 import type { Trouble } from "./recovery.ts";
 import type { Mode, Position, Source, SourceListener } from "./source.ts";
@@ -120,6 +121,7 @@ export class HlsSource implements Source {
       this.hls.config.fragLoadPolicy = { default: { ...policy, maxLoadTimeMs } };
     });
     ensureEnding(this.hls);
+    keepBufferedCurrent(this.hls, video);
     this.hls.loadSource(url);
     this.hls.attachMedia(video);
   }
