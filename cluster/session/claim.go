@@ -43,13 +43,13 @@ func (s *Store) Take(ctx context.Context, live media.LiveID, t broadcast.Terms) 
 		return s.propose(ctx, c)
 	}
 	for n := 1; ; n++ {
-		c, merged, err := s.prepare(ctx, live, t)
+		c, omitted, err := s.prepare(ctx, live, t)
 		if err != nil {
 			return media.Epoch{}, media.Position{}, err
 		}
 		c.Nonce = nonce
 		e, at, err := s.insist(ctx, c)
-		at.Merged = merged
+		at.Omitted = omitted
 		switch {
 		case errors.Is(err, errSuperseded) && t.Last == nil && n < tries:
 			continue // this node's state was behind, or another node was quicker
@@ -63,23 +63,23 @@ func (s *Store) Take(ctx context.Context, live media.LiveID, t broadcast.Terms) 
 }
 
 // prepare makes a claim of what this node and the others know of a live. It also returns their
-// Position.Merged, which is not part of the claim.
-func (s *Store) prepare(ctx context.Context, live media.LiveID, t broadcast.Terms) (take, uint64, error) {
+// Position.Omitted, which is not part of the claim.
+func (s *Store) prepare(ctx context.Context, live media.LiveID, t broadcast.Terms) (take, media.Omitted, error) {
 	r, err := s.row(ctx, live)
 	if err != nil {
-		return take{}, 0, err
+		return take{}, media.Omitted{}, err
 	}
 	if t.Last != nil && t.Last.N != r.Epoch {
-		return take{}, 0, broadcast.ErrSuperseded
+		return take{}, media.Omitted{}, broadcast.ErrSuperseded
 	}
 	v := s.look(ctx, question{Live: live}, r.owner, r.shadow)
 	if t.May != nil {
 		if err := t.May(v.encoders); err != nil {
-			return take{}, 0, err
+			return take{}, media.Omitted{}, err
 		}
 	}
 	c := take{Live: live, Node: s.self, Last: &r.Epoch, Spare: spare, Shadow: s.shadowOf(live, &r)}
-	return c, v.at.Merged, s.cursor(&c, &r, &v)
+	return c, v.at.Omitted, s.cursor(&c, &r, &v)
 }
 
 // cursor puts into a claim how far the live has got.

@@ -59,15 +59,15 @@ type question struct {
 
 // answer is what a node knows.
 type answer struct {
-	Seen    bool   `json:"seen,omitempty"` // of the live: what follows counts
-	N       uint64 `json:"n,omitempty"`
-	P       uint32 `json:"p,omitempty"`
-	By      string `json:"by,omitempty"` // who made a provisional epoch
-	At      mark   `json:"at"`
-	Merged  uint64 `json:"merged,omitempty"` // Position.Merged, which a mark does not have
-	Feeding bool   `json:"feeding,omitempty"`
-	Silent  int64  `json:"silent,omitempty"` // milliseconds
-	Hears   bool   `json:"hears,omitempty"`  // the node that was asked about
+	Seen    bool          `json:"seen,omitempty"` // of the live: what follows counts
+	N       uint64        `json:"n,omitempty"`
+	P       uint32        `json:"p,omitempty"`
+	By      string        `json:"by,omitempty"` // who made a provisional epoch
+	At      mark          `json:"at"`
+	Omitted media.Omitted `json:"omitted,omitzero"` // the rest of the position
+	Feeding bool          `json:"feeding,omitempty"`
+	Silent  int64         `json:"silent,omitempty"` // milliseconds
+	Hears   bool          `json:"hears,omitempty"`  // the node that was asked about
 }
 
 func (a *answer) epoch() media.Epoch { return media.Epoch{N: a.N, P: a.P, Node: a.By} }
@@ -94,7 +94,7 @@ func parseAnswer(line []byte) (answer, error) {
 		return answer{}, fmt.Errorf("%w: %w", errMessage, err)
 	}
 	if a.Silent < 0 || a.Silent > int64(24*time.Hour/time.Millisecond) || a.At.PartTarget < 0 || a.At.AudioPartTarget < 0 ||
-		a.N > highest || a.Merged > highest || a.At.Segment > highest || a.At.Discontinuities > highest || (a.P == 0) != (a.By == "") {
+		a.N > highest || max(a.Omitted.Segments, a.Omitted.Discontinuities) > highest || a.At.Segment > highest || a.At.Discontinuities > highest || (a.P == 0) != (a.By == "") {
 		return answer{}, fmt.Errorf("%w: out of range", errMessage)
 	}
 	return a, nil
@@ -127,7 +127,7 @@ func (s *Store) reply(q question) answer {
 	epoch, at, seen := s.seen(q.Live)
 	if seen {
 		a.Seen, a.N, a.P, a.By, a.At = true, epoch.N, epoch.P, epoch.Node, markOf("", epoch.N, at)
-		a.Merged = at.Merged
+		a.Omitted = at.Omitted
 	}
 	if l := s.attended(); l != nil {
 		silent, feeding := l.Feeding(q.Live)
@@ -158,7 +158,7 @@ func further(a, b media.Position) media.Position {
 		a, b = b, a
 	}
 	a.DiscontinuitySequence = max(a.DiscontinuitySequence, b.DiscontinuitySequence)
-	a.Merged = max(a.Merged, b.Merged)
+	a.Omitted = a.Omitted.Max(b.Omitted)
 	a.Discontinuity = a.Discontinuity || b.Discontinuity
 	a.PartTarget = cmp.Or(a.PartTarget, b.PartTarget)
 	a.AudioPartTarget = cmp.Or(a.AudioPartTarget, b.AudioPartTarget)
@@ -251,7 +251,7 @@ func (v *survey) add(node string, a *answer) {
 		return
 	}
 	v.at, v.seen = further(v.at, a.At.position()), true
-	v.at.Merged = max(v.at.Merged, a.Merged)
+	v.at.Omitted = v.at.Omitted.Max(a.Omitted)
 	v.told[node] = a.N
 	if a.epoch().Compare(v.epoch) > 0 {
 		v.epoch = a.epoch()

@@ -289,10 +289,12 @@ func (h *house) passes(d time.Duration) {
 
 var extinf = regexp.MustCompile(`#EXTINF:([0-9.]+)`)
 
+var recordedFile = regexp.MustCompile(`(?m)^[^#\n]+-fragmented\.mp4`)
+
 // replay is what is said and found of a replay.
 type replay struct {
 	listed time.Duration // by its playlist
-	breaks int
+	breaks int           // between recorded files, with or without a discontinuity
 	master string
 	file   string // address of the MP4
 	size   int64
@@ -333,7 +335,7 @@ func (h *house) replay(v video) replay {
 			}
 			r.listed += time.Duration(s * float64(time.Second))
 		}
-		r.breaks = strings.Count(text, "#EXT-X-DISCONTINUITY\n")
+		r.breaks = len(slices.Compact(recordedFile.FindAllString(text, -1))) - 1
 		if !strings.Contains(text, "#EXT-X-ENDLIST") || !strings.Contains(text, "#EXT-X-PLAYLIST-TYPE:VOD") {
 			h.Errorf("the playlist of a replay:\n%s", text)
 		}

@@ -18,7 +18,6 @@ import (
 	"shoal/internal/testkit/judges"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
-	"shoal/relay/hls"
 )
 
 // x264Defaults has x264's default keyframe interval of 250 frames (8.3 s), and B-frames.
@@ -30,7 +29,7 @@ const videoElement = `document.querySelector("video")`
 
 func (h *house) classicSegments(uuid string) int {
 	h.Helper()
-	return strings.Count(string(h.fetches(soon(h.T), h.node.URL(hls.Prefix+uuid+"/classic-main.m3u8"))), "#EXTINF")
+	return strings.Count(string(h.fetches(soon(h.T), h.node.URL("/static/streaming-playlists/hls/"+uuid+"/classic-main.m3u8"))), "#EXTINF")
 }
 
 // publishDefaults sends x264Defaults over one connection per length, at a multiple of real time. All
@@ -160,45 +159,46 @@ func TestPeerTubePlaysThroughReconnect(t *testing.T) {
 	}
 }
 
-func TestDownloadersPassReconnect(t *testing.T) {
+// runPlayer runs a program in a new directory, which it returns. VLC requires an unprivileged user.
+func runPlayer(t *testing.T, program string, args ...string) string {
+	dir, err := os.MkdirTemp("", "shoal-client") // unlike t.TempDir, other users can reach it
+	if err != nil || os.Chmod(dir, 0o777) != nil {
+		t.Fatal("cannot create a working directory:", err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	cmd := exec.CommandContext(long(t), testenv.Program(t, program), args...)
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), "HOME="+dir)
+	if program == "vlc" && os.Getuid() == 0 {
+		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 65534, Gid: 65534}}
+	}
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v: %s", program, err, out)
+	}
+	return dir
+}
+
+func TestExternalPlayersPassReconnect(t *testing.T) {
 	testenv.SoakOnly(t)
-	parallel(t, 40*time.Second)
+	parallel(t, 50*time.Second)
 	h := newHouse(t, node.Options{})
-	playlist := h.reconnectedReplay(10 * time.Second).StreamingPlaylists[0].PlaylistURL
-	// run returns the command's working directory and output. VLC refuses to run as root.
-	run := func(t *testing.T, unprivileged bool, program string, args ...string) (dir, output string) {
-		dir, err := os.MkdirTemp("", "shoal-client")
-		if err != nil || os.Chmod(dir, 0o777) != nil {
-			t.Fatal("cannot create a working directory:", err)
-		}
-		t.Cleanup(func() { _ = os.RemoveAll(dir) })
-		cmd := exec.CommandContext(long(t), program, append(args, playlist)...)
-		cmd.Dir, cmd.Env = dir, append(os.Environ(), "HOME="+dir)
-		if unprivileged && os.Getuid() == 0 {
-			cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 65534, Gid: 65534}}
-		}
-		out, err := cmd.CombinedOutput()
-		if err != nil {
-			t.Fatalf("%v: %.2000q", err, out)
-		}
-		return dir, string(out)
+	v := h.reconnectedReplay(10 * time.Second)
+	replay := v.StreamingPlaylists[0].PlaylistURL
+	for name, playlist := range map[string]string{"replay": replay, "classic": h.node.URL("/static/streaming-playlists/hls/" + v.UUID + "/classic.m3u8")} {
+		t.Run("VLC/"+name, func(t *testing.T) {
+			dir := runPlayer(t, "vlc", "-I", "dummy", "--no-dbus", "--no-metadata-network-access", "--play-and-exit",
+				"--start-time=20", "--adaptive-logic=highest", "--aout=dummy", "--vout=yuv", "--yuv-file=frames.y4m", playlist)
+			raw, err := os.ReadFile(filepath.Join(dir, "frames.y4m"))
+			frames := strings.Count(string(raw), "FRAME\n")
+			t.Logf("%d frames", frames)
+			if err != nil || frames < 13*30 || frames > 21*30 {
+				t.Errorf("want the last 16 to 20 s at 30 fps: %v", err)
+			}
+		})
 	}
 	t.Run("yt-dlp", func(t *testing.T) {
-		dir, _ := run(t, false, testenv.Program(t, "yt-dlp"), "-o", "replay.mp4")
-		d, _, err := judges.Decode(soon(t), filepath.Join(dir, "replay.mp4"), 60)
-		t.Logf("%d frames", d.Video)
-		if err != nil || d.Video < 35*30 {
-			t.Errorf("want 36 s at 30 fps: %v", err)
-		}
-	})
-	t.Run("VLC", func(t *testing.T) {
-		dir, _ := run(t, true, testenv.Program(t, "vlc"), "-I", "dummy", "--no-dbus", "--no-metadata-network-access", "--play-and-exit",
-			"--start-time=20", "--adaptive-logic=highest", "--aout=dummy", "--vout=yuv", "--yuv-file=frames.y4m")
-		raw, err := os.ReadFile(filepath.Join(dir, "frames.y4m"))
-		frames := strings.Count(string(raw), "FRAME\n")
-		t.Logf("%d frames", frames)
-		if err != nil || frames < 13*30 {
-			t.Errorf("want the last 16 s at 30 fps: %v", err)
+		file := filepath.Join(runPlayer(t, "yt-dlp", "-o", "replay.mp4", replay), "replay.mp4")
+		if d, _, err := judges.Duration(soon(t), file); err != nil || d < 35*time.Second {
+			t.Errorf("the download lasts %v, want 36 s: %v", d, err)
 		}
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -100,10 +101,8 @@ func (a *apart) epochs(i int, live string) (all []string, err error) {
 		if err != nil || status != http.StatusOK {
 			return nil, fmt.Errorf("the replay's %s at n%d: %d, %w", line, i, status, err)
 		}
-		for run := range strings.SplitSeq(string(text), "#EXT-X-DISCONTINUITY\n") {
-			if m := mapped.FindStringSubmatch(run); m != nil {
-				all = append(all, m[1])
-			}
+		for _, m := range mapped.FindAllStringSubmatch(string(text), -1) {
+			all = slices.Compact(append(all, m[1]))
 		}
 	}
 	return all, nil

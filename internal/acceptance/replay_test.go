@@ -159,7 +159,7 @@ func TestLostAndBack(t *testing.T) {
 	r := h.replay(replay)
 	h.lasts(replay, r, 12*time.Second, 200*time.Millisecond)
 	if r.breaks != 1 {
-		t.Errorf("the replay has %d discontinuities", r.breaks)
+		t.Errorf("the replay has %d breaks", r.breaks)
 	}
 	if s := h.broadcast(v.UUID); s.End == nil || s.Error != nil {
 		t.Errorf("session: %+v", s)
@@ -286,7 +286,7 @@ func TestKilledNode(t *testing.T) {
 		t.Errorf("the replay lists %v of %v", r.listed, want)
 	}
 	if r.breaks != 1 {
-		t.Errorf("the replay has %d discontinuities", r.breaks)
+		t.Errorf("the replay has %d breaks", r.breaks)
 	}
 	d, complaint, err := judges.Duration(soon(t), r.file)
 	if err != nil || complaint != "" || math.Abs((d-r.listed).Seconds()) > 0.2 {

@@ -34,6 +34,16 @@ type Group struct {
 	// that name keeps EXT-X-MAP unchanged across a reconnect.
 	InitEpoch media.Epoch
 	InitIndex uint32
+	// Seamless reports that classic playlists omit the discontinuity before the group, and Omitted
+	// counts such discontinuities up to and including it.
+	Seamless bool
+	Omitted  uint64
+}
+
+// IsSeamless reports whether video that starts at the given decode time continues video that ended at
+// end. If the init segment is also the same, players need no EXT-X-DISCONTINUITY, at which VLC 3 stops.
+func IsSeamless(end, start time.Duration) bool {
+	return start > end-time.Millisecond && start < end+50*time.Millisecond
 }
 
 // IsExtensible reports whether a group that starts with s waits for the next keyframe. find returns
@@ -120,10 +130,18 @@ func (w *Window) Classic() []MergedSegment {
 	all := w.Merged()
 	var after time.Duration
 	for i, m := range slices.Backward(all) {
-		if m.End() <= w.First().Number && after >= listedTargets*m.Target {
+		// The count of omissions starts again on an ingest node that could not learn it.
+		recounted := i+1 < len(all) && all[i+1].Omitted < m.Omitted
+		if recounted || m.End() <= w.First().Number && after >= listedTargets*m.Target {
 			return all[i+1:]
 		}
 		after += m.Duration
+		if m.Omitted > 0 {
+			s := *m.Segment
+			s.Discontinuity = s.Discontinuity && !m.Seamless
+			s.DiscontinuitySequence -= min(m.Omitted, s.DiscontinuitySequence)
+			all[i].Segment = &s
+		}
 	}
 	return all
 }
@@ -162,7 +180,7 @@ func (s *Stream) group(segment *media.Segment) {
 	switch {
 	case g.Accepts(segment):
 		g.Count++
-		s.at.Merged++
+		s.at.Omitted.Segments++
 	case segment.Number >= g.End():
 		s.startGroup(segment)
 		return
@@ -181,7 +199,7 @@ func (s *Stream) group(segment *media.Segment) {
 func (s *Stream) startGroup(segment *media.Segment) {
 	init := segment.Init
 	g := Group{
-		Sequence: segment.Number - min(s.at.Merged, segment.Number), Epoch: init.Epoch,
+		Sequence: segment.Number - min(s.at.Omitted.Segments, segment.Number), Epoch: init.Epoch,
 		First: segment.Number, Count: 1, Extensible: IsExtensible(segment, s.main.numbered), Target: TargetDuration,
 		InitEpoch: init.Epoch, InitIndex: init.Index,
 	}
@@ -196,8 +214,13 @@ func (s *Stream) startGroup(segment *media.Segment) {
 		}
 		if maps.EqualFunc(previous.Init.Data, init.Data, bytes.Equal) {
 			g.InitEpoch, g.InitIndex = last.InitEpoch, last.InitIndex
+			g.Seamless = segment.Discontinuity && segment.Independent && IsSeamless(previous.Start+previous.Duration, segment.Start)
 		}
 	}
+	if g.Seamless {
+		s.at.Omitted.Discontinuities++
+	}
+	g.Omitted = s.at.Omitted.Discontinuities
 	s.groups = append(slices.Clip(s.groups), g)
 }
 

@@ -23,7 +23,7 @@ type Snapshot struct {
 	Renditions  []RenditionSnapshot // the main one first
 	Groups      []Group
 	// Ungrouped reports that the source, of the first release, knows neither Groups nor
-	// Position.Merged.
+	// Position.Omitted.
 	Ungrouped bool
 }
 
@@ -255,7 +255,7 @@ func (s *Stream) adopt(n *Snapshot, m merge) {
 	at := n.Position
 	at.DiscontinuitySequence += m.shift
 	if n.Ungrouped {
-		at.Merged = s.at.Merged
+		at.Omitted = s.at.Omitted
 	}
 	if s.at.PartTarget != 0 {
 		at.PartTarget, at.AudioPartTarget = s.at.PartTarget, s.at.AudioPartTarget

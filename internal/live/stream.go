@@ -136,7 +136,7 @@ func (s *Stream) Skip(at media.Position) {
 		r.fresh = false
 	}
 	s.at.Segment = max(s.at.Segment, at.Segment)
-	s.at.Merged, s.groups = max(s.at.Merged, at.Merged), nil
+	s.at.Omitted, s.groups = s.at.Omitted.Max(at.Omitted), nil
 	s.at.DiscontinuitySequence = max(s.at.DiscontinuitySequence, at.DiscontinuitySequence)
 	s.at.Discontinuity = true
 	for _, r := range s.readers {

@@ -24,7 +24,17 @@ type Position struct {
 	PartTarget            time.Duration // of the main rendition, fixed for the life of a live; 0 if not yet fixed
 	// AudioPartTarget is the same for the audio-only rendition.
 	AudioPartTarget time.Duration
-	// Merged counts the segments that classic playlists have merged into their predecessor. Their
-	// media sequence numbers lag by this much. It is not persisted: zero only makes them skip ahead.
-	Merged uint64
+	Omitted         Omitted
+}
+
+// Omitted counts what classic playlists have left out, and so how far their sequence numbers lag
+// behind. It is not persisted: starting again from zero only makes those numbers skip ahead.
+type Omitted struct {
+	Segments        uint64 `json:"segments,omitempty"`        // merged into their predecessor
+	Discontinuities uint64 `json:"discontinuities,omitempty"` // across which the media continued
+}
+
+// Max returns the larger of each count.
+func (o Omitted) Max(p Omitted) Omitted {
+	return Omitted{max(o.Segments, p.Segments), max(o.Discontinuities, p.Discontinuities)}
 }

@@ -84,6 +84,32 @@ func TestMapOnlyWhenInitDiffers(t *testing.T) {
 	check("main-7-init0.mp4", "main-8-init1.mp4")
 }
 
+func TestClassicOmitsSeamlessDiscontinuity(t *testing.T) {
+	f := started(t)
+	s := newServer(t, f)
+	check := func(tags int, sequence string) {
+		t.Helper()
+		for _, playlist := range []string{"classic-main.m3u8", "classic-audio.m3u8"} {
+			text := get(s, base+playlist).Body.String()
+			if strings.Count(text, "DISCONTINUITY\n") != tags || !strings.Contains(text, "DISCONTINUITY-SEQUENCE:"+sequence) {
+				t.Errorf("want %d discontinuities after number %s in\n%s", tags, sequence, text)
+			}
+		}
+	}
+	v, a := f.v, f.a
+	f.takeover(media.Epoch{N: 8})
+	f.v, f.a = v, a
+	f.begin(avcC180, true)
+	f.segments(2)
+	check(0, "0")
+	f.takeover(media.Epoch{N: 9}) // the clock starts again
+	f.begin(avcC180, true)
+	f.segments(2)
+	check(1, "0")
+	f.segments(20)
+	check(0, "1")
+}
+
 func TestVariantWithoutParts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFeed(t)

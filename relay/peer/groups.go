@@ -19,13 +19,15 @@ func (w *writer) seed(n *live.Snapshot) error {
 
 // appendGroups appends a snapshot's groups, each with its hash in every rendition, if known.
 func appendGroups(b []byte, n *live.Snapshot) []byte {
-	b = binary.AppendUvarint(b, n.Position.Merged)
+	b = binary.AppendUvarint(b, n.Position.Omitted.Segments)
+	b = binary.AppendUvarint(b, n.Position.Omitted.Discontinuities)
 	b = binary.AppendUvarint(b, uint64(len(n.Groups)))
 	for _, g := range n.Groups {
 		for _, v := range [...]uint64{g.Sequence, g.First, uint64(g.Count), uint64(g.Target), uint64(g.InitIndex)} {
 			b = binary.AppendUvarint(b, v)
 		}
 		b = appendFlag(appendEpoch(appendEpoch(b, g.Epoch), g.InitEpoch), g.Extensible)
+		b = binary.AppendUvarint(appendFlag(b, g.Seamless), g.Omitted)
 		for i := range n.Renditions {
 			var known []byte
 			if m := g.Merge(n.Renditions[i].Segments); m != nil && g.Count > 1 {
@@ -46,13 +48,15 @@ func readGroups(n *live.Snapshot, b []byte) error {
 		return nil
 	}
 	r := &reader{b: b}
-	n.Position.Merged = r.number(math.MaxInt64)
+	n.Position.Omitted.Segments = r.number(math.MaxInt64)
+	n.Position.Omitted.Discontinuities = r.number(math.MaxInt64)
 	var end uint64
 	for range r.count(mostSegments) {
 		g := live.Group{
 			Sequence: r.number(math.MaxInt64), First: r.number(math.MaxInt64), Count: uint32(r.number(live.MaxGroup)),
 			Target: r.duration(live.MaxGroup * longest), InitIndex: uint32(r.number(math.MaxUint32)),
 			Epoch: r.epoch(), InitEpoch: r.epoch(), Extensible: r.flag(),
+			Seamless: r.flag(), Omitted: r.number(math.MaxInt64),
 		}
 		if g.Count == 0 || g.First < end {
 			r.fail()

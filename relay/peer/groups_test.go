@@ -54,6 +54,10 @@ func TestGroupsOnEveryNode(t *testing.T) {
 	f.run()
 	f.frames(230)
 	check("-56x4.mp4")
+	b = w.node("c", "") // joins after the seamless discontinuity
+	follow1(t, b)
+	f.frames(200)
+	check("-60x4.mp4")
 }
 
 // The first release sends a snapshot without groups.

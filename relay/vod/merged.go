@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"shoal/internal/live"
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
 	"shoal/internal/storage/recording"
@@ -36,7 +37,7 @@ func (s *Server) files(a *address, recs []*recorded) ([]m3u8.File, error) {
 				continue
 			}
 			first := &m[0]
-			continues := len(all) > 0 && first.Follows(&previous)
+			continues := len(all) > 0 && (first.Follows(&previous) || seamless(rec, &previous, first))
 			if !continues && undecodable(rec, first) {
 				continue
 			}
@@ -61,6 +62,19 @@ func (s *Server) files(a *address, recs []*recorded) ([]m3u8.File, error) {
 		}
 	}
 	return all, nil
+}
+
+// seamless reports whether the media continues across a reconnect between two segments. The main
+// rendition decides, so that all playlists have the same discontinuities.
+func seamless(rec *recorded, previous, next *recording.Located) bool {
+	runA, a, okA := rec.Find(media.Main, previous.Run.Epoch, previous.Number)
+	runB, b, okB := rec.Find(media.Main, next.Run.Epoch, next.Number)
+	if !okA || !okB || !b.Independent || !live.IsSeamless(a.Start+a.Duration, b.Start) {
+		return false
+	}
+	initA, errA := rec.Init(runA)
+	initB, errB := rec.Init(runB)
+	return errA == nil && errB == nil && bytes.Equal(initA, initB)
 }
 
 // undecodable reports whether a segment after a hole in the recording should be skipped, because its

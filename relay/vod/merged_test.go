@@ -57,6 +57,10 @@ func TestReplayMergesToKeyframes(t *testing.T) {
 		"one file":  {func(f *feed) { f.seconds(8) }, "8.0,8.0,4.0,", 0, 1},
 		"two files": {func(f *feed) { f.stop(); f.seconds(8) }, "8.0,8.0,4.0,", 0, 1},
 		"reconnect": {func(f *feed) { f.takeover().seconds(10) }, "8.0,4.0,8.0,2.0,", 1, 1},
+		"seamless reconnect": {func(f *feed) {
+			f.seconds(4).takeover().loops = 2
+			f.seconds(4)
+		}, "8.0,8.0,4.0,", 0, 1},
 		"new init": {func(f *feed) {
 			other := *f.clip
 			other.init = append(slices.Clone(other.init), "\x00\x00\x00\x08free"...)

@@ -123,6 +123,8 @@ func (c *classic) against(f, main *follower) {
 			want.duration = s.duration // each was truncated
 		}
 		want.number, want.uri, want.parts = s.number, s.uri, nil
+		// It omits discontinuities across which the media continues.
+		want.disc, want.discSeq = want.disc && s.disc, min(want.discSeq, s.discSeq)
 		if !s.same(&want) {
 			c.fault(ruleClassic, at(&s), "it is %v; in %s it is %v", &s, f.file, &want)
 		}

@@ -169,6 +169,7 @@ func (c *checker) succession(a, b *segment) {
 	case b.disc && b.date.Before(end.Add(-time.Second)):
 		// Behind a discontinuity, dates may overlap by less than a second (the draft, section 6.2.1).
 		c.fault(ruleDate, at(b), "it begins %v before the end of the one before", end.Sub(b.date))
+	case c.classic: // it omits some discontinuities; against compares its dates
 	case !b.disc && b.date.Sub(end).Abs() > drift:
 		c.fault(ruleDate, at(b), "it begins %v beside the end of the one before", b.date.Sub(end))
 	}
@@ -178,7 +179,7 @@ func (c *checker) succession(a, b *segment) {
 	switch x, y := a.epoch(), b.epoch(); {
 	case y.Compare(x) < 0:
 		c.fault(ruleBackwards, at(b), "epoch %v follows epoch %v", y, x)
-	case y != x && !b.disc:
+	case y != x && !b.disc && !c.classic:
 		c.fault(ruleDiscontinue, at(b), "epoch %v starts without a discontinuity", y)
 	}
 }
