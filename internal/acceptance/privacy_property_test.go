@@ -239,7 +239,7 @@ func (r *privacyRun) connect(v *modelVideo, target int) {
 		c.get("dvr-main.m3u8", "")
 	}
 	stem := segment[len("main") : len(segment)-len(".mp4")]
-	b.epochs, b.files = append(b.epochs, epoch), append(b.files, segment, "main"+stem+".0.mp4", "audio"+stem+".mp4")
+	b.epochs, b.files = append(b.epochs, epoch), append(b.files, segment, "main"+stem+".0.mp4", "main"+stem+"x2.mp4", "audio"+stem+".mp4")
 }
 
 // uploadPreviewFrame offers an automatic thumbnail, as the studio preview does.

@@ -181,6 +181,7 @@ bench)
 soak)
 	need_go
 	packages obs-studio xvfb xauth libgl1-mesa-dri
+	packages vlc-bin vlc-plugin-base
 	link_cache
 	gotosocial
 	peertube_clients
