@@ -113,16 +113,20 @@ export class PushSource implements Source {
     // compat: WebTransport.closed is also provided by @moq/qmux
     await Promise.race([subscriber.run(), session.closed]).catch(() => undefined);
     if (this.suspended.signal.aborted || this.leads.length === 0) throw new Error("closed by the server");
-    // The API tells whether the stream has ended or can no longer be played this way.
+    this.restart("closed by the server");
+  }
+
+  /** The player first asks the API whether the stream continues, and how it can be played now. */
+  private restart(reason: string): void {
     this.suspend();
-    this.listener.trouble("other", "closed by the server");
+    this.listener.trouble("other", reason);
   }
 
   private async onCatalog(subscriber: Subscriber, { data }: Frame): Promise<void> {
     const sections = Object.entries(JSON.parse(new TextDecoder().decode(data)) as Catalog);
     const tracks = sections.map(([, section]) => section.main).join();
     if (this.tracks) {
-      if (tracks !== this.tracks) this.listener.changed();
+      if (tracks !== this.tracks) this.restart("tracks changed");
       return;
     }
     this.tracks = tracks;

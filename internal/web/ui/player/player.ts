@@ -385,7 +385,7 @@ export class Player {
     console.info("player:", this.way, "failed:", reason);
     this.failedAt.set(this.transport, now());
     if (this.way === "websocket") this.failedAt.set(this.way, now()); // WebTransport tries it too
-    this.open(this.here(), this.played ? this.live?.failoverUrls : undefined, true);
+    this.open(this.here(), this.live?.failoverUrls, true);
   }
 
   private addressOf(mode: Mode): string | undefined {
