@@ -9,11 +9,15 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"shoal/internal/live/encoder"
+	"shoal/internal/testkit/browser"
+	testnet "shoal/internal/testkit/net"
+	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -78,4 +82,32 @@ func TestMoQFallback(t *testing.T) {
 	blockWebSocket.Store(true)
 	p.Reload()
 	fallsBack("WHEP without video, UDP and WebSocket blocked", "HLS")
+}
+
+// TestMoQLossyNetwork plays an HTTPS page behind NAT, with a 40 ms round trip and 1% loss.
+func TestMoQLossyNetwork(t *testing.T) {
+	testenv.SoakOnly(t)
+	network := testnet.New(t, testenv.Seed(t, 1))
+	server, viewer := network.Host(t, "node"), network.NAT(t, "viewer")
+	network.All(testnet.Rule{Delay: 20 * time.Millisecond, Loss: 0.01, Rate: 5e6})
+	at := server.Addr.String() + ":8443"
+	o := moqOptions("--https", at, "--webtransport", at, "--tls.local-ca", "--tls.hosts", server.Addr.String())
+	o.HTTP = server.HTTP()
+	var n *node.Node
+	if err := server.Do(func() { n = node.Start(t, o) }); err != nil || n == nil {
+		t.Fatalf("start the node: %v", err)
+	}
+	publisher := encoder.Publisher{URL: n.Publish("stage"), Source: clip(t, "25 closed B").Loop()}
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	running.Go(func() { _ = server.Do(func() { _ = publisher.Run(t.Context()) }) }) // a failure stops playback
+
+	p := browser.StartIn(t, viewer.Namespace(), "no-proxy-server", "ignore-certificate-errors").Open(t, smallWindow)
+	for _, transport := range []string{"WebTransport", "WebSocket"} {
+		openOver(t, p, "https://"+at+"/w/stage", transport)
+		awaitProgress(p, 40) // longer than any idle timeout
+		p.Wait(patience, playsOver(transport))
+		t.Log(browser.Eval[string](p, `document.querySelector('#player-panel dl').textContent`))
+		network.BlockUDP(viewer)
+	}
 }

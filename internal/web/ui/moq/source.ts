@@ -23,6 +23,8 @@ type Catalog = Record<
 const pauseTimeout = 10;
 /** The duration of the longest audio chunk, in s. */
 const chunkInterval = 0.1;
+/** Latency is corrected when it is this far from its target, in s. */
+const tolerance = 0.03;
 /** How many appends the live edge is estimated from. */
 const edgeHistory = 60;
 
@@ -67,7 +69,7 @@ export class PushSource implements Source {
     // The edge advances smoothly between chunks, but stops when the encoder does.
     const edge = Math.min(performance.now() / 1000 + Math.max(...this.leads), this.end + chunkInterval);
     const transit = this.roundTrip / 2;
-    return { delay: edge - this.video.currentTime + transit, holdBack: this.holdBack + transit };
+    return { delay: edge - this.video.currentTime + transit, holdBack: this.holdBack + transit, tolerance };
   }
 
   reach(): undefined {
@@ -95,9 +97,9 @@ export class PushSource implements Source {
     this.video.load();
   }
 
-  /** Leaves time to retransmit a lost packet. */
+  /** Leaves time to retransmit a lost packet, which on TCP also holds up the other track. */
   private get holdBack(): number {
-    return this.options.holdBack + this.roundTrip;
+    return this.options.holdBack + this.roundTrip + (this.way === "websocket" ? 0.05 : 0);
   }
 
   private readonly fail = (reason: unknown): void => {
@@ -169,8 +171,8 @@ export class PushSource implements Source {
 
   private poll(subscriber: Subscriber, count: number): void {
     const { paused, currentTime } = this.video;
-    // Pings are needed only while no media shows that the connection is alive.
-    if (count < 4 || this.bytes === 0) void this.ping(subscriber);
+    // Without media, only pings show that the connection is alive.
+    if (count < 4 || count % 16 === 0 || this.bytes === 0) void this.ping(subscriber);
     if (count > 0) this.listener.loaded(this.bytes, interval);
     const failure = this.watchdog.check(!paused && currentTime === this.playhead);
     this.bytes = 0;

@@ -12,6 +12,8 @@ export interface Sample {
   buffer: number;
   /** The hold-back that the playlist asks for. */
   holdBack: number;
+  /** Overrides the distance from the target at which correction starts. */
+  tolerance?: number;
 }
 
 export interface Step {
@@ -89,7 +91,7 @@ export class CatchUp {
       this.correcting = false;
       return { rate: 1, jump };
     }
-    return { rate: this.options.fixedRate ? 1 : this.rate(distance, s.buffer), jump: 0 };
+    return { rate: this.options.fixedRate ? 1 : this.rate(distance, s.buffer, s.tolerance), jump: 0 };
   }
 
   /** A stall of so many seconds is over. */
@@ -125,9 +127,9 @@ export class CatchUp {
     return reach >= worthwhile * distance ? reach : 0;
   }
 
-  private rate(distance: number, buffer: number): number {
+  private rate(distance: number, buffer: number, threshold = tolerance): number {
     const size = Math.abs(distance);
-    if (this.correcting ? size < settled : size < tolerance) {
+    if (this.correcting ? size < settled : size < threshold) {
       this.correcting = false;
       return 1;
     }

@@ -25,6 +25,9 @@ const stuckAfter = 8;
 /** A stall is mentioned to the node's interface, and to the viewer, only if it lasts. In ms. */
 const lastingStall = 700;
 
+/** Pushed media has so little buffer that loading the page can stall it. Such early stalls add no latency. In s. */
+const warmUp = 3;
+
 /** A transport that failed is not tried again for this long. In s. */
 const retryTransportAfter = 60;
 
@@ -495,7 +498,8 @@ export class Player {
   private resolveStall(): void {
     if (this.stalledSince === undefined) return;
     this.stalls++;
-    this.catchUp.stalled(now(), now() - this.stalledSince);
+    const warmingUp = this.source?.pushed && this.stalledSince - this.troubleSince < warmUp;
+    if (!warmingUp) this.catchUp.stalled(now(), now() - this.stalledSince);
     this.stalledSince = undefined;
   }
 
@@ -537,7 +541,7 @@ export class Player {
       if (video.playbackRate !== 1) video.playbackRate = 1;
       return;
     }
-    const step = this.catchUp.next({ now: now(), delay: p.delay, buffer: this.buffer(), holdBack: p.holdBack });
+    const step = this.catchUp.next({ ...p, now: now(), buffer: this.buffer() });
     if (step.jump > 0) video.currentTime += step.jump;
     if (video.playbackRate !== step.rate) video.playbackRate = step.rate;
   }

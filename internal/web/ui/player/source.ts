@@ -6,6 +6,8 @@ export interface Position {
   delay: number;
   /** The distance that the playlist asks to keep. */
   holdBack: number;
+  /** Set if delay is precise enough to correct smaller deviations than usual. */
+  tolerance?: number;
 }
 
 export interface SourceListener {

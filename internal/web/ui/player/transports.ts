@@ -55,7 +55,7 @@ function push(name: string, udp: boolean): Transport {
       const options = {
         endpoint: udp ? moq : { url: moq.url },
         timeout: fallback ? 700 : 1800, // together they leave HLS time to start within 3 s
-        holdBack: appleWebKit || firefoxVersion ? 0.45 : 0.2,
+        holdBack: appleWebKit || firefoxVersion ? 0.45 : 0.22, // Chromium's audio underruns at 0.2 while catching up
       };
       return ({ player }, listener) => new PushSource(player.video, options, listener);
     },
