@@ -138,8 +138,11 @@ function showNext({ state, live }: Studio): void {
 
 async function showPreview(s: Studio): Promise<void> {
   const on = s.state === "live" || s.state === "interrupted";
-  find("#preview-none").hidden = on || preview !== undefined;
-  find("#player").hidden = !on && preview === undefined;
+  // The player would promise that playback resumes by itself.
+  const rejected = s.findings?.some((f) => f.severity === "error" && f.code.startsWith("rejected_"));
+  const shown = !rejected && (on || preview !== undefined);
+  find("#preview-none").hidden = shown;
+  find("#player").hidden = !shown;
   if (on) preview ??= import("../desk/preview.ts").then((m) => new m.Preview(find("#player"), ref));
   (await preview)?.show(s.live, on ? (s.session?.start ?? "") : "");
 }

@@ -143,7 +143,11 @@ export class HlsSource implements Source {
     // The edge moves on with time, but not for ever: an encoder that is away makes nothing to catch up with.
     const edge = details.edge + (details.live ? Math.min(details.age, 2 * step) : 0);
     const holdBack = details.partHoldBack || details.holdBack || 3 * details.targetduration;
-    return { delay: edge - media.currentTime, holdBack: Math.max(holdBack, this.mesh?.holdBack ?? 0) };
+    const delay = edge - media.currentTime;
+    // While video pauses there is no keyframe to jump to, so catch up within the buffer only.
+    const keyless = details.partList?.every((p) => !p.independent) && delay < this.hls.config.maxBufferLength;
+    const unbuffered = keyless ? delay - (this.hls.mainForwardBufferInfo?.len ?? 0) : 0;
+    return { delay, holdBack: Math.max(holdBack, this.mesh?.holdBack ?? 0, unbuffered) };
   }
 
   reach(): number | undefined {
