@@ -39,10 +39,10 @@ func (c *command) printHelp(w io.Writer) {
 			fmt.Fprintf(table, "  %s\t%s\n", strings.TrimPrefix(sub.name, c.name+" "), sub.summary)
 		}
 		fmt.Fprintf(table, "\nRun \"%s COMMAND --help\" for details.\n", c.name)
-	case c.config == wholeConfig:
+	case c.config == wholeConfig && c.flags == nil:
 		fmt.Fprintln(w)
 		_ = config.Usage(w)
-	case c.config == dataDirOnly:
+	case c.config != noConfig:
 		fmt.Fprintln(table, "\nFlags:")
 		for _, f := range slices.Concat(c.flags, dataDirFlags) {
 			fmt.Fprintf(table, "  --%s %s\t%s\n", f.name, f.value, f.help)
