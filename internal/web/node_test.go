@@ -26,7 +26,8 @@ func startNode(t *testing.T) node {
 	if err := os.WriteFile(file, []byte("lives: [{name: node, key: "+nodeKey+", uuid: "+liveUUID+"}]\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return node{apptest.Start(t, apptest.Config(t, "--config", file))}
+	// These tests cover HLS playback, which push playback would replace.
+	return node{apptest.Start(t, apptest.Config(t, "--config", file, "--moq.max-connections", "0"))}
 }
 
 // logIn opens a page as root, on the studio.
