@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"github.com/quic-go/quic-go"
-
-	"shoal/cluster/transport"
 )
 
 // checkChaCha20 checks that a node without AES instructions chooses ChaCha20 on every listener.
@@ -22,7 +20,7 @@ func checkChaCha20(t *testing.T, addrs map[string]string) {
 		{"https", "h2", tls.VersionTLS12},
 		{"https", "h2", tls.VersionTLS13},
 		{"http3", "h3", tls.VersionTLS13},
-		{"cluster", transport.ALPNPeer, tls.VersionTLS13},
+		{"cluster", "shoal-peer/1", tls.VersionTLS13},
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), startsWithin/4)
 		cfg := &tls.Config{InsecureSkipVerify: true, NextProtos: []string{tc.alpn}, MaxVersion: tc.version}
