@@ -32,7 +32,7 @@ const (
 
 // https measures LL-HLS over HTTP/2, then MediaMTX with the same stream, certificate and viewers.
 func (b *bench) https(ctx context.Context) error {
-	viewers := b.or(300)
+	viewers := b.or(200)
 	pemFile := filepath.Join(b.dir, "https.pem")
 	client, err := writeCertificate(pemFile)
 	if err != nil {

@@ -54,7 +54,7 @@ type options struct {
 func (o *options) register(fs *flag.FlagSet) {
 	fs.StringVar(&o.sections, "sections", "", "comma-separated sections to run (default "+names()+")")
 	fs.DurationVar(&o.window, "window", 15*time.Second, "duration of each measurement")
-	fs.IntVar(&o.viewers, "viewers", 0, "number of viewers (default: delay 50, cost and -compare 200, https 300, static 400)")
+	fs.IntVar(&o.viewers, "viewers", 0, "number of viewers (default: delay 50, cost, https and -compare 200, static 400)")
 	fs.IntVar(&o.crowd, "crowd", 1000, "number of viewers in the crowd section")
 	fs.IntVar(&o.shelf, "shelf", 100_000, "number of videos in the state, fediverse and shelf sections")
 	fs.IntVar(&o.peers, "peers", 500, "number of follower instances in the fediverse section")
