@@ -1,0 +1,198 @@
+// Package provision sets up an appliance: it reads the setup file on the card at each boot and
+// manages the network, SSH and the recordings disk. Most of it runs as root in shoal-helper. The
+// node uses its types and serves the one-time setup page. docs/first-boot.md is the manual.
+package provision
+
+import (
+	"cmp"
+	"encoding/hex"
+	"errors"
+	"net/netip"
+	"regexp"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// Names of the helper calls for network settings.
+const (
+	// CallNetworkGet takes an empty object and returns a NetworkStatus.
+	CallNetworkGet = "network/get"
+	// CallNetworkSet takes a NetworkChange and returns a NetworkStatus. The helper applies the
+	// change shortly after it replies, so that the reply still reaches the browser. Invalid settings
+	// give a *helper.Error with the code CodeInvalid.
+	CallNetworkSet = "network/set"
+	// CodeInvalid is the error code for settings that Validate rejects.
+	CodeInvalid = "invalid_network"
+)
+
+// Access point modes.
+const (
+	AccessPointAuto   = "auto"   // open it while the board has no network
+	AccessPointAlways = "always" // keep it open; the radio then does not join another network
+	AccessPointOff    = "off"
+)
+
+const (
+	defaultName = "shoal"
+	maxDNS      = 3
+)
+
+// Network holds a board's network settings. The zero value is the default: the name "shoal", DHCP,
+// and an access point while there is no network.
+type Network struct {
+	Name        string      `json:"name"` // host name; the board answers to NAME.local
+	WiFi        WiFi        `json:"wifi"`
+	Address     string      `json:"address"` // static address such as 192.168.1.10/24; empty for DHCP
+	Gateway     string      `json:"gateway"` // only with Address
+	DNS         []string    `json:"dns"`
+	AccessPoint AccessPoint `json:"accessPoint"`
+}
+
+// WiFi names the wireless network that the board joins. If one is set, a static address applies to
+// it and wired interfaces use DHCP.
+type WiFi struct {
+	Name     string `json:"name"`               // SSID; empty for none
+	Password string `json:"password,omitempty"` // empty for an open network
+	Country  string `json:"country"`            // ISO 3166-1 code in upper case; may be empty
+}
+
+// AccessPoint describes the board's own wireless network.
+type AccessPoint struct {
+	Mode     string `json:"mode"`               // empty means AccessPointAuto
+	Name     string `json:"name"`               // SSID; empty for the host name
+	Password string `json:"password,omitempty"` // empty for an open network
+}
+
+// NetworkChange replaces all network settings.
+type NetworkChange struct {
+	Network Network `json:"network"`
+	// The Keep fields keep a stored password, which a client cannot read, instead of the one in Network.
+	KeepWiFiPassword        bool `json:"keepWifiPassword"`
+	KeepAccessPointPassword bool `json:"keepAccessPointPassword"`
+}
+
+// NetworkStatus holds the settings and the current state of the network.
+type NetworkStatus struct {
+	Network                Network     `json:"network"` // with Name and AccessPoint.Mode filled in, and no passwords
+	HasWiFiPassword        bool        `json:"hasWifiPassword"`
+	HasAccessPointPassword bool        `json:"hasAccessPointPassword"`
+	Interfaces             []Interface `json:"interfaces"`
+	WiFiState              WiFiState   `json:"wifiState"`
+}
+
+// Interface is a wired or wireless network interface.
+type Interface struct {
+	Name      string   `json:"name"`
+	Wireless  bool     `json:"wireless"`
+	Connected bool     `json:"connected"` // it has a carrier
+	MAC       string   `json:"mac"`
+	Addresses []string `json:"addresses"` // with prefix lengths
+}
+
+// WiFiState is what the radio is doing.
+type WiFiState string
+
+// States of the radio.
+const (
+	WiFiAbsent      WiFiState = "absent" // the board has no wireless interface
+	WiFiIdle        WiFiState = "idle"
+	WiFiConnecting  WiFiState = "connecting"
+	WiFiConnected   WiFiState = "connected"
+	WiFiAccessPoint WiFiState = "accessPoint"
+)
+
+// FieldError reports one invalid setting. It never contains the value.
+type FieldError struct {
+	Field   string // JSON path, such as "wifi.password"
+	Problem string
+}
+
+func (e *FieldError) Error() string { return e.Field + " " + e.Problem }
+
+var (
+	hostNamePattern = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
+	countryPattern  = regexp.MustCompile(`^[A-Z]{2}$`)
+)
+
+// Validate reports all invalid settings, as joined *FieldError values.
+func (n Network) Validate() error {
+	var errs []error
+	for _, e := range n.FieldErrors() {
+		errs = append(errs, e)
+	}
+	return errors.Join(errs...)
+}
+
+// FieldErrors returns the errors that Validate joins.
+func (n Network) FieldErrors() []*FieldError {
+	var errs []*FieldError
+	check := func(ok bool, field, problem string) {
+		if !ok {
+			errs = append(errs, &FieldError{field, problem})
+		}
+	}
+	const (
+		ssidRule     = "must be at most 32 bytes long, without control characters"
+		passwordRule = "must have 8 to 63 characters, or be empty for an open network"
+	)
+	check(n.Name == "" || hostNamePattern.MatchString(n.Name) && n.Name != "localhost", "name",
+		"must have at most 63 lower-case letters (a-z), digits and hyphens, such as studio-2, and cannot be localhost")
+	check(validSSID(n.WiFi.Name), "wifi.name", ssidRule)
+	check(n.WiFi.Name != "" || n.WiFi.Password == "", "wifi.name", "is required with a Wi-Fi password")
+	check(validPassphrase(n.WiFi.Password), "wifi.password", passwordRule)
+	check(n.WiFi.Country == "" || countryPattern.MatchString(n.WiFi.Country), "wifi.country",
+		"must be a two-letter country code such as US, GB or FR")
+
+	address, err := netip.ParsePrefix(n.Address)
+	check(n.Address == "" || err == nil && validHostPrefix(address), "address",
+		"must be a host address with a prefix length, such as 192.168.1.10/24")
+	if n.Gateway != "" {
+		gateway, err := netip.ParseAddr(n.Gateway)
+		reachable := address.Contains(gateway) || address.Addr().Is6() && gateway.Is6() && gateway.IsLinkLocalUnicast()
+		check(n.Address != "", "gateway", "requires a static address")
+		check(err == nil && gateway.Zone() == "" && (!address.IsValid() || reachable && gateway != address.Addr()), "gateway",
+			"must be another address in the network of the static address, such as 192.168.1.1")
+	}
+	validDNS := len(n.DNS) <= maxDNS
+	for _, server := range n.DNS {
+		a, err := netip.ParseAddr(server)
+		validDNS = validDNS && err == nil && a.Zone() == "" && a.IsGlobalUnicast()
+	}
+	check(validDNS, "dns", "must list at most 3 IP addresses, such as 192.168.1.1")
+
+	mode := n.accessPointMode()
+	check(mode == AccessPointAuto || mode == AccessPointAlways || mode == AccessPointOff, "accessPoint.mode",
+		"must be auto, always or off")
+	check(validSSID(n.AccessPoint.Name), "accessPoint.name", ssidRule)
+	check(validPassphrase(n.AccessPoint.Password), "accessPoint.password", passwordRule)
+	return errs
+}
+
+func (n Network) hostName() string        { return cmp.Or(n.Name, defaultName) }
+func (n Network) accessPointMode() string { return cmp.Or(n.AccessPoint.Mode, AccessPointAuto) }
+
+func validSSID(s string) bool { return len(s) <= 32 && printable(s) }
+
+func validPassphrase(s string) bool {
+	return s == "" || isRawKey(s) || len(s) >= 8 && len(s) <= 63 && printable(s)
+}
+
+// isRawKey reports whether s is a WPA key in 64 hexadecimal digits instead of a passphrase.
+func isRawKey(s string) bool {
+	key, err := hex.DecodeString(s)
+	return err == nil && len(key) == 32
+}
+
+func printable(s string) bool {
+	return utf8.ValidString(s) && !strings.ContainsFunc(s, unicode.IsControl)
+}
+
+// validHostPrefix rejects multicast and loopback addresses, and IPv4 network and broadcast addresses.
+func validHostPrefix(p netip.Prefix) bool {
+	a := p.Addr()
+	if !a.IsGlobalUnicast() || a.Is4In6() || p.Bits() == 0 {
+		return false
+	}
+	return a.Is6() || p.Bits() >= 31 || p.Contains(a.Prev()) && p.Contains(a.Next())
+}
