@@ -169,6 +169,10 @@ federation:
   # PEM file with the root certificates for verifying remote instances; the system roots if empty.
   roots: ""
 
+# The appliance image sets this through the environment. Leave it empty on other installations.
+appliance:
+  helper: "" # socket of shoal-helper, which performs root operations for the admin pages
+
 # Predefined live streams. You can also create streams in the web UI.
 #
 # lives:

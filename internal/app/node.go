@@ -22,6 +22,7 @@ import (
 	"shoal/cluster/session"
 	"shoal/cluster/transport"
 	"shoal/federation"
+	"shoal/firmware/helper"
 	"shoal/ingest"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
@@ -85,6 +86,8 @@ type Node struct {
 	restart chan struct{}
 	named   bool // public_url is configured, not inherited from the cluster
 
+	helper *helper.Client // nil unless this is an appliance
+
 	mux           routes
 	addrs         map[string]net.Addr // by listener name
 	listenMetrics *listen.Metrics
@@ -136,6 +139,9 @@ func New(ctx context.Context, cfg *config.Config, o Options) (_ *Node, err error
 		cfg: cfg, opts: o, log: o.Log, metrics: obs.NewRegistry(o.Version), health: obs.NewHealth(),
 		started: time.Now(), restart: make(chan struct{}, 1), addrs: map[string]net.Addr{},
 		hub: live.NewHub(cfg.Live),
+	}
+	if socket := cfg.Appliance.Helper; socket != "" {
+		n.helper = helper.NewClient(socket)
 	}
 	n.listenMetrics = listen.NewMetrics(n.metrics)
 	defer func() {

@@ -50,6 +50,7 @@ type Config struct {
 	S3         S3               `yaml:"s3"`
 	Cluster    Cluster          `yaml:"cluster"`
 	Federation Federation       `yaml:"federation"`
+	Appliance  Appliance        `yaml:"appliance"`
 	Lives      []Live           `yaml:"lives"`
 
 	// Demo says that the node is there to be tried out: its pages tell everybody how to send to it. No key sets it.

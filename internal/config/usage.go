@@ -107,6 +107,9 @@ var flagGroups = []struct {
 		{"federation.private", "LIST", "Private networks in which remote instances may be contacted"},
 		{"federation.roots", "FILE", "PEM root certificates for verifying remote instances (default: system roots)"},
 	}},
+	{"Appliance flags", []flagHelp{
+		{"appliance.helper", "FILE", "Socket of shoal-helper, set by the appliance image (default: disabled)"},
+	}},
 }
 
 const usageFooter = `Flags override environment variables, which override the configuration file.
