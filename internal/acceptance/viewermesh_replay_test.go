@@ -70,7 +70,10 @@ func TestReplaySharing(t *testing.T) {
 	ours.Do(`document.querySelector('video').currentTime = 200`)
 	theirs := s.watchOnPeerTube()
 	theirs.Wait(unhurried, `seen.given > 0 && seen.good > 0`)
-	ours.Do(`document.querySelector('video').currentTime = 0`)
+	// The loader prefetches from the segment that hls.js requested last, and a paused player requests
+	// nothing where it is still buffered. So every seek goes to a new position.
+	theirs.Do(`document.querySelector('video').currentTime = 60`)
+	ours.Do(`document.querySelector('video').currentTime = 40`)
 	ours.Wait(unhurried, `!isSecureContext && `+statistic("Received from peers")+" > 0")
 	ours.Do(`document.querySelector(".panel dl").scrollIntoView({block: "end"})`)
 	keepScreenshot(t, "replay-statistics.png", ours)
