@@ -182,6 +182,7 @@ soak)
 	need_go
 	packages obs-studio xvfb xauth libgl1-mesa-dri
 	packages vlc-bin vlc-plugin-base
+	packages firefox-esr
 	link_cache
 	gotosocial
 	peertube_clients
