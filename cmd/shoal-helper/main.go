@@ -16,7 +16,8 @@ import (
 
 // commands are the subcommands by name. Each parses its own flags.
 var commands = map[string]func(ctx context.Context, log *slog.Logger, args []string) error{
-	"serve": serve,
+	"restore-clock": restoreClock,
+	"serve":         serve,
 }
 
 func main() {

@@ -17,12 +17,16 @@ import (
 	"shoal/firmware/helper"
 )
 
+const defaultStateDir = "/data/system"
+
 // A service defines its flags and returns a function that runs after they are parsed. That function
 // registers calls on s.mux and starts loops with s.start.
 type service func(flags *flag.FlagSet) (attach func(s *server) error)
 
 // services are the parts of "shoal-helper serve".
-var services = []service{}
+var services = []service{
+	boardService,
+}
 
 // server holds what the services share.
 type server struct {
@@ -43,7 +47,7 @@ func serve(ctx context.Context, log *slog.Logger, args []string) error {
 	flags := flag.NewFlagSet("shoal-helper serve", flag.ExitOnError)
 	socket := flags.String("socket", helper.DefaultSocket, "Unix socket to listen on")
 	group := flags.String("group", "shoal", "group that may connect to the socket")
-	flags.StringVar(&s.stateDir, "state", "/data/system", "directory for persistent state")
+	flags.StringVar(&s.stateDir, "state", defaultStateDir, "directory for persistent state")
 	var attachers []func(*server) error
 	for _, define := range services {
 		attachers = append(attachers, define(flags))

@@ -9,6 +9,7 @@ import (
 	"runtime/debug"
 	"syscall"
 
+	"shoal/firmware/board/watchdog"
 	"shoal/internal/app"
 	"shoal/internal/config"
 	"shoal/internal/network/listen"
@@ -49,6 +50,8 @@ func serve(ctx context.Context, c *call) error {
 	for _, w := range cfg.Warnings() {
 		log.Warn(w)
 	}
+	dog := watchdog.Start(log)
+	defer dog.Stop()
 	n, err := newNode(ctx, cfg, app.Options{Log: log, OnRootCreated: func(http net.Addr, password string) {
 		// Not in the log, which others may read and which is kept.
 		fmt.Fprintf(stdout, "\nCreated the admin account. Log in at http://%s/login\n  user      root\n  password  %s\nThe password is shown only once.\n\n",
@@ -60,6 +63,7 @@ func serve(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
+	dog.Ready(n.CheckLiveness)
 	if err = n.Run(ctx); !errors.Is(err, app.ErrRestart) {
 		return err
 	}

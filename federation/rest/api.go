@@ -85,6 +85,7 @@ func (a *API) table() []operation {
 		peertube(a.channelCalls()...), peertube(a.accountCalls()...), peertube(a.faceCalls()...), peertube(a.playlistCalls()...), peertube(a.instanceCalls()...), peertube(a.followCalls()...), peertube(a.helpCalls()...),
 		peertube(a.abuseCalls()...), peertube(a.blockCalls()...), peertube(a.registrationCalls()...), shoal(a.moderationCalls()...),
 		peertube(a.searchCalls()...),
+		shoal(a.boardCalls()...),
 		shoal(a.nodeCalls()...), shoal(a.pageCalls()...), shoal(a.sessionCalls()...), shoal(a.studioCalls()...), shoal(a.adminCalls()...), shoal(a.clusterCalls()...), shoal(a.federationCalls()...), shoal(a.mirrorCalls()...),
 		a.pictureCalls(), a.captionFileCalls(), a.faceFileCalls(),
 	)

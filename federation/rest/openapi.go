@@ -165,6 +165,8 @@ func describeResponses(o *operation, book *schema.Book) schema.Object {
 			content[kind] = schema.Object{"schema": schema.Object{"type": "string", "contentMediaType": kind}}
 		}
 		good["content"] = content
+	case o.reply == reflect.TypeFor[raw]() && o.replyType == typePlainText:
+		good["content"] = schema.Object{o.replyType: schema.Object{"schema": schema.Object{"type": "string"}}}
 	case o.reply == reflect.TypeFor[raw]():
 		good["content"] = schema.Object{o.replyType: schema.Object{"schema": schema.Object{"type": "object"}}}
 	default:

@@ -53,6 +53,9 @@ type Options struct {
 	RTMPAddr netip.Addr
 	// Hosts gives addresses under which other devices reach this node, the best first. May be nil.
 	Hosts func() []string
+	// Board may be nil. BoardControl is nil unless the node is an appliance, and requires Board.
+	Board        Board
+	BoardControl BoardControl
 	// Mesh may be nil.
 	Mesh Mesh
 	// Nodes tells how the nodes are, Cluster changes which there are. May be nil, on a node that is alone.

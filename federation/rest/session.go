@@ -57,6 +57,7 @@ func (c *call) me() (shape.Me, error) {
 			Description: u.Account.Description,
 		},
 		Channels: []shape.MyChannel{}, Quota: u.Quota, DailyQuota: u.DailyQuota,
+		UnsynchronizedTime: c.unsynchronizedTime(),
 	}
 	channels, _, err := c.api.catalog.Channels(c.ctx(), catalog.ChannelFilter{Account: u.Account.Name, Count: maxChannels, Sort: "createdAt"})
 	if err != nil {

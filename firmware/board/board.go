@@ -1,5 +1,6 @@
 // Package board reads the health of the machine: temperature, power, throttling, storage writes and
-// the clock. It needs no privileges.
+// the clock. Reading needs no privileges. Service holds the operations that need root, and runs in
+// shoal-helper.
 package board
 
 import (
@@ -21,9 +22,12 @@ type Status struct {
 // Raspberry Pi firmware's get_throttled value.
 const throttledNow = 0b1110
 
+// piThrottleCelsius is the temperature at which a Raspberry Pi's firmware starts to slow the CPU.
+const piThrottleCelsius = 80
+
 // Read reads the sensors from root, which is normally os.DirFS("/").
 func Read(root fs.FS) Status {
-	s := Status{Throttled: throttled(root), WrittenBytes: writtenBytes(root)}
+	s := Status{WrittenBytes: writtenBytes(root)}
 	for _, zone := range glob(root, "sys/class/thermal/thermal_zone*") {
 		milli, err := strconv.Atoi(text(root, zone, "temp"))
 		if c := float64(milli) / 1000; err == nil && (s.Celsius == nil || c > *s.Celsius) {
@@ -35,16 +39,21 @@ func Read(root fs.FS) Status {
 			s.Undervoltage = new(text(root, sensor, "in0_lcrit_alarm") == "1")
 		}
 	}
+	s.Throttled = throttled(root, s)
 	return s
 }
 
-// throttled prefers the firmware's flags, which only Raspberry Pi's own kernels expose. Other
-// boards throttle through the kernel's cpufreq cooling devices.
-func throttled(root fs.FS) *bool {
+// throttled prefers the firmware's flags, which only Raspberry Pi's own kernels expose. With a
+// mainline kernel, it infers a Pi's state from the two conditions in which the firmware throttles.
+// Other boards throttle through the kernel's cpufreq cooling devices.
+func throttled(root fs.FS, s Status) *bool {
 	for _, firmware := range glob(root, "sys/devices/platform/soc*/*firmware") {
 		if flags, err := strconv.ParseUint(text(root, firmware, "get_throttled"), 16, 32); err == nil {
 			return new(flags&throttledNow != 0)
 		}
+	}
+	if s.Undervoltage != nil { // only a Raspberry Pi has this sensor
+		return new(*s.Undervoltage || s.Celsius != nil && *s.Celsius >= piThrottleCelsius)
 	}
 	var result *bool
 	for _, device := range glob(root, "sys/class/thermal/cooling_device*") {

@@ -34,6 +34,7 @@ func (n *Node) mountAPI() (*rest.API, error) {
 		o.Cluster = office{console{n}}
 	}
 	n.federation.ConfigureAPI(&o)
+	n.configureBoardAPI(&o)
 	api, err := rest.New(o)
 	if err != nil {
 		return nil, err
@@ -41,6 +42,7 @@ func (n *Node) mountAPI() (*rest.API, error) {
 	for _, prefix := range rest.Prefixes {
 		n.mux.Handle(prefix, api)
 	}
+	n.mountBoardAPI(api)
 	for _, path := range []string{rest.ResumablePath, rest.MakingPath} {
 		n.mux.Handle(path, n.homeward(api))
 		n.mux.Handle(path+"/{$}", n.homeward(api))

@@ -7,7 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"shoal/firmware/board"
+	"shoal/firmware/board/metrics"
 )
 
 // setUpMonitoring registers the metrics that describe the node as a whole.
@@ -20,5 +20,5 @@ func (n *Node) setUpMonitoring(context.Context) error {
 		}
 		return 0
 	})
-	return errors.Join(n.metrics.Register(quorum), n.metrics.Register(board.Collector{Root: os.DirFS("/")}))
+	return errors.Join(n.metrics.Register(quorum), n.metrics.Register(metrics.Collector{Root: os.DirFS("/")}))
 }

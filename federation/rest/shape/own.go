@@ -123,6 +123,8 @@ type Me struct {
 	DailyQuota int64       `json:"dailyQuota" doc:"Bytes per 24 hours; -1 for no limit."`
 	Used       int64       `json:"used" doc:"Bytes."`
 	UsedToday  int64       `json:"usedToday" doc:"Bytes used in the last 24 hours."`
+
+	UnsynchronizedTime *time.Time `json:"unsynchronizedTime,omitempty" doc:"The system clock. Present only for administrators of an appliance that has no time server."`
 }
 
 // MyAccount is the account of who is logged in.

@@ -132,6 +132,10 @@ func (a *Auth) ChangePassword(ctx context.Context, access, current, next string,
 	return u, nil
 }
 
+// Reissue creates a session without checking credentials. The caller must have authenticated u in the
+// same request.
+func (a *Auth) Reissue(ctx context.Context, u catalog.User) (Pair, error) { return a.issue(ctx, u) }
+
 // issue makes a log-in.
 func (a *Auth) issue(ctx context.Context, u catalog.User) (Pair, error) {
 	p, n := a.pair()

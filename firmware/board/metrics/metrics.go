@@ -1,9 +1,13 @@
-package board
+// Package metrics exports the board's sensors to Prometheus. It is separate from package board so
+// that shoal-helper does not link the Prometheus client.
+package metrics
 
 import (
 	"io/fs"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/firmware/board"
 )
 
 var (
@@ -30,12 +34,12 @@ func (Collector) Describe(ch chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (c Collector) Collect(ch chan<- prometheus.Metric) {
-	s := Read(c.Root)
+	s := board.Read(c.Root)
 	if s.Celsius != nil {
 		ch <- prometheus.MustNewConstMetric(temperatureDesc, prometheus.GaugeValue, *s.Celsius)
 	}
 	for desc, flag := range map[*prometheus.Desc]*bool{
-		undervoltageDesc: s.Undervoltage, throttledDesc: s.Throttled, clockDesc: ClockSynchronized(),
+		undervoltageDesc: s.Undervoltage, throttledDesc: s.Throttled, clockDesc: board.ClockSynchronized(),
 	} {
 		if flag == nil {
 			continue

@@ -1,4 +1,4 @@
-package board
+package metrics
 
 import (
 	"maps"
@@ -28,6 +28,18 @@ func TestCollector(t *testing.T) {
 				"block/zram0/stat":                                stat,
 			},
 			map[string]float64{"temperature_celsius": 61.25, "undervoltage": 1, "throttled": 1, "written_bytes_total": 4 << 30},
+		},
+		"mainline kernel, cool": {
+			map[string]string{"class/thermal/thermal_zone0/temp": "79000", "class/hwmon/hwmon1/name": "rpi_volt"},
+			map[string]float64{"temperature_celsius": 79, "undervoltage": 0, "throttled": 0},
+		},
+		"mainline kernel, hot": {
+			map[string]string{"class/thermal/thermal_zone0/temp": "81000", "class/hwmon/hwmon1/name": "rpi_volt"},
+			map[string]float64{"temperature_celsius": 81, "undervoltage": 0, "throttled": 1},
+		},
+		"mainline kernel, weak supply": {
+			map[string]string{"class/hwmon/hwmon1/name": "rpi_volt", "class/hwmon/hwmon1/in0_lcrit_alarm": "1"},
+			map[string]float64{"undervoltage": 1, "throttled": 1},
 		},
 		"throttled only in the past": {
 			map[string]string{"devices/platform/soc/soc:firmware/get_throttled": "e0000"},

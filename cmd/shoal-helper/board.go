@@ -1,0 +1,35 @@
+package main
+
+import (
+	"context"
+	"flag"
+	"log/slog"
+	"os"
+	"path/filepath"
+
+	"shoal/firmware/board"
+	"shoal/firmware/helper"
+)
+
+// boardService serves the sensors, power, logs and clock, and keeps the last known time.
+func boardService(*flag.FlagSet) func(*server) error {
+	return func(s *server) error {
+		clock := newClock(s.stateDir, s.run, s.log)
+		machine := board.Machine{Root: os.DirFS("/"), Synchronized: board.ClockSynchronized}
+		board.Service{Machine: machine, Clock: clock, Run: s.run, Log: s.log}.Register(s.mux)
+		s.start(clock.Keep)
+		return nil
+	}
+}
+
+// restoreClock runs early in each boot.
+func restoreClock(ctx context.Context, log *slog.Logger, args []string) error {
+	flags := flag.NewFlagSet("shoal-helper restore-clock", flag.ExitOnError)
+	stateDir := flags.String("state", defaultStateDir, "directory for persistent state")
+	_ = flags.Parse(args) // exits on an error
+	return newClock(*stateDir, helper.Run, log).Restore(ctx)
+}
+
+func newClock(stateDir string, run helper.Runner, log *slog.Logger) *board.Clock {
+	return &board.Clock{File: filepath.Join(stateDir, "clock"), Run: run, Synchronized: board.ClockSynchronized, Log: log}
+}

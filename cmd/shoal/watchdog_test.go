@@ -1,0 +1,52 @@
+package main
+
+import (
+	"context"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+)
+
+// TestServeNotifiesSystemd listens where systemd would, and expects pings after READY=1.
+func TestServeNotifiesSystemd(t *testing.T) {
+	dir, err := os.MkdirTemp("", "notify") // t.TempDir can exceed the length limit of a socket path
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+	socket, err := net.ListenPacket("unixgram", filepath.Join(dir, "s"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("NOTIFY_SOCKET", socket.LocalAddr().String())
+	t.Setenv("WATCHDOG_USEC", "300000")
+	t.Setenv("WATCHDOG_PID", "")
+
+	ctx, cancel := context.WithCancel(t.Context())
+	status := make(chan int, 1)
+	args := []string{"serve", "--data", filepath.Join(dir, "data"), "--http", "127.0.0.1:0", "--rtmp", "127.0.0.1:0", "--cluster.listen="}
+	go func() { status <- run(ctx, args, nil, io.Discard, t.Output()) }()
+	defer func() {
+		_ = socket.Close()
+		cancel()
+		if got := <-status; got != 0 {
+			t.Errorf("exit status %d", got)
+		}
+	}()
+
+	_ = socket.SetDeadline(time.Now().Add(2 * time.Minute))
+	message := make([]byte, 100)
+	// The first ping after READY=1 may have been under way before it.
+	for _, want := range []string{"READY=1", "WATCHDOG=1", "WATCHDOG=1"} {
+		for got := ""; got != want; {
+			n, _, err := socket.ReadFrom(message)
+			if err != nil {
+				t.Fatalf("waiting for %s: %v", want, err)
+			}
+			got = string(message[:n])
+		}
+	}
+}

@@ -1,0 +1,133 @@
+package board
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"sync"
+	"time"
+
+	"shoal/firmware/helper"
+)
+
+const (
+	// saveInterval is how far the clock may move from the saved time before it is saved again.
+	saveInterval = time.Hour
+	// clockPollInterval is how soon a jump, such as the first NTP reply, is noticed.
+	clockPollInterval = time.Minute
+)
+
+// A time outside these years comes from a broken clock.
+const (
+	minYear = 2026
+	maxYear = 2099
+)
+
+// Clock keeps the time across boots on a board without a real-time clock.
+//
+// systemd-timesyncd can do the same, but it writes its file after every NTP reply, which wears the
+// card. Its file therefore stays in RAM.
+type Clock struct {
+	// File stores the last known time as its modification time, which a power cut cannot tear.
+	File         string
+	Run          helper.Runner
+	Synchronized func() *bool // normally ClockSynchronized
+	Log          *slog.Logger
+
+	mu sync.Mutex // keeps a periodic save from overwriting the time that Set saves
+}
+
+// Restore advances the system clock to the saved time. It never moves the clock back.
+func (c *Clock) Restore(ctx context.Context) error {
+	saved, err := c.saved()
+	if err != nil || !saved.After(time.Now()) {
+		return err
+	}
+	c.Log.Info("restoring the last known time", "to", saved.UTC())
+	return c.setSystemClock(ctx, saved)
+}
+
+// Set sets the system clock and saves the time. It refuses while the clock is synchronized.
+func (c *Clock) Set(ctx context.Context, t time.Time) error {
+	if year := t.UTC().Year(); year < minYear || year > maxYear {
+		return &helper.Error{Code: helper.CodeInvalid, Message: fmt.Sprintf("must be in the years %d to %d", minYear, maxYear)}
+	}
+	if c.synchronized() {
+		return &helper.Error{Code: CodeSynchronized, Message: "the clock is synchronized with a time server"}
+	}
+	if err := c.setSystemClock(ctx, t); err != nil {
+		return err
+	}
+	c.Log.Info("clock set manually", "to", t.UTC())
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if err := c.save(t); err != nil { // the clock is set, so the caller has what it asked for
+		c.Log.Error("failed to save the time", "error", err)
+	}
+	return nil
+}
+
+// Keep saves the time every hour, after a jump, and when ctx ends.
+func (c *Clock) Keep(ctx context.Context) error {
+	ticker := time.NewTicker(clockPollInterval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ticker.C:
+			c.saveIfMoved(saveInterval)
+		case <-ctx.Done():
+			c.saveIfMoved(0)
+			return nil
+		}
+	}
+}
+
+// saveIfMoved saves the time if it is at least distance from the saved one. Only a synchronized clock
+// can replace a later time, because an unsynchronized one may never have been restored.
+func (c *Clock) saveIfMoved(distance time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	now := time.Now()
+	saved, err := c.saved()
+	if err == nil && (now.Sub(saved) >= distance || now.Before(saved) && c.synchronized()) {
+		err = c.save(now)
+	}
+	if err != nil {
+		c.Log.Error("failed to save the time", "error", err)
+	}
+}
+
+func (c *Clock) synchronized() bool {
+	synchronized := c.Synchronized()
+	return synchronized != nil && *synchronized
+}
+
+func (c *Clock) setSystemClock(ctx context.Context, t time.Time) error {
+	if _, err := c.Run(ctx, "date", "--utc", fmt.Sprintf("--set=@%d.%09d", t.Unix(), t.Nanosecond())); err != nil {
+		return fmt.Errorf("set the clock: %w", err)
+	}
+	return nil
+}
+
+// saved returns the saved time, or the zero time if there is none.
+func (c *Clock) saved() (time.Time, error) {
+	info, err := os.Stat(c.File)
+	if errors.Is(err, fs.ErrNotExist) {
+		return time.Time{}, nil
+	}
+	if err != nil {
+		return time.Time{}, err
+	}
+	return info.ModTime(), nil
+}
+
+func (c *Clock) save(t time.Time) error {
+	f, err := os.OpenFile(c.File, os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	return errors.Join(os.Chtimes(c.File, t, t), f.Sync(), f.Close())
+}

@@ -1,0 +1,93 @@
+// Package watchdog reports the node's readiness and health to systemd, as in sd_notify(3). It does
+// nothing unless the unit has Type=notify or WatchdogSec.
+package watchdog
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/coreos/go-systemd/v22/daemon"
+)
+
+// startTimeout is how long pings continue before Ready. They are needed because a node that joins a
+// cluster restarts in the same process, with the watchdog running, and then waits for a snapshot.
+const startTimeout = 30 * time.Minute
+
+// pingsPerTimeout lets several checks in a row fail before systemd restarts the service.
+const pingsPerTimeout = 6
+
+// Check returns an error, or blocks, if the process should be restarted.
+type Check func(context.Context) error
+
+// Watchdog pings systemd for as long as the process is healthy.
+type Watchdog struct {
+	log    *slog.Logger
+	notify func(state string) error
+	check  atomic.Pointer[Check] // nil until Ready
+	cancel context.CancelFunc
+}
+
+// Start starts pinging at the rate that the unit asks for. The caller must call Stop.
+func Start(log *slog.Logger) *Watchdog {
+	timeout, err := daemon.SdWatchdogEnabled(false)
+	if err != nil {
+		log.Warn("ignoring invalid systemd watchdog settings", "error", err)
+	}
+	return start(log, timeout, func(state string) error {
+		_, err := daemon.SdNotify(false, state)
+		return err
+	})
+}
+
+func start(log *slog.Logger, timeout time.Duration, notify func(string) error) *Watchdog {
+	ctx, cancel := context.WithCancel(context.Background())
+	w := &Watchdog{log: log, notify: notify, cancel: cancel}
+	if interval := timeout / pingsPerTimeout; interval > 0 {
+		go w.run(ctx, interval)
+	}
+	return w
+}
+
+// Ready tells systemd that the service has started. From then on, each ping requires check to pass.
+func (w *Watchdog) Ready(check Check) {
+	w.check.Store(&check)
+	w.send(daemon.SdNotifyReady)
+}
+
+// Stop ends the pings. It does not wait for a running check, which may be deadlocked.
+func (w *Watchdog) Stop() { w.cancel() }
+
+func (w *Watchdog) run(ctx context.Context, interval time.Duration) {
+	ticker := time.NewTicker(interval)
+	defer ticker.Stop()
+	started := time.Now()
+	for {
+		var err error
+		if check := w.check.Load(); check != nil {
+			err = (*check)(ctx)
+		} else if time.Since(started) > startTimeout {
+			err = context.DeadlineExceeded
+		}
+		switch {
+		case ctx.Err() != nil:
+			return
+		case err != nil:
+			w.log.Error("health check failed; systemd will restart the node if this persists", "error", err)
+		default:
+			w.send(daemon.SdNotifyWatchdog)
+		}
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (w *Watchdog) send(state string) {
+	if err := w.notify(state); err != nil {
+		w.log.Warn("failed to notify systemd", "state", state, "error", err)
+	}
+}

@@ -1,0 +1,32 @@
+package app
+
+import (
+	"context"
+
+	"shoal/cluster/state"
+)
+
+// CheckLiveness returns an error if the node needs a restart, and blocks if its streams or its
+// database are deadlocked. A restart cures neither a lost quorum nor a full disk, so those pass. It
+// opens no connection, so that a node at its connection limit passes too.
+func (n *Node) CheckLiveness(ctx context.Context) error {
+	status := n.cluster.Status()
+	if status.Err == nil && !status.DiskFull {
+		status.Err = n.cluster.Read(ctx, func(state.Querier) error { return nil })
+	}
+	n.lives.Running() // only to take its locks
+	if n.runningStreams() > 0 {
+		return nil // streams survive a failed database, so the restart waits for their end
+	}
+	return status.Err
+}
+
+// runningStreams counts the streams that this node ingests or relays.
+func (n *Node) runningStreams() (count int) {
+	for _, s := range n.hub.Streams() {
+		if !s.Info().Ended {
+			count++
+		}
+	}
+	return count
+}
