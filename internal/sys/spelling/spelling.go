@@ -1,0 +1,38 @@
+// Package spelling suggests the intended word for a mistyped key or flag.
+package spelling
+
+// Nearest gives the known word that somebody most probably meant, "" if none is near: a third of the letters, at least
+// one, may be wrong, missing or too many.
+func Nearest(word string, known []string) string {
+	best, at := "", max(1, len(word)/3)+1
+	for _, k := range known {
+		if d := distance(word, k); d < at {
+			best, at = k, d
+		}
+	}
+	return best
+}
+
+// distance is how many letters must be changed, added or taken away to make b of a, two swapped neighbours counting as
+// one (optimal string alignment).
+func distance(a, b string) int {
+	before, last, row := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
+	for j := range row {
+		row[j] = j
+	}
+	for i := 1; i <= len(a); i++ {
+		before, last, row = last, row, before
+		row[0] = i
+		for j := 1; j <= len(b); j++ {
+			change := 1
+			if a[i-1] == b[j-1] {
+				change = 0
+			}
+			row[j] = min(last[j]+1, row[j-1]+1, last[j-1]+change)
+			if i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1] {
+				row[j] = min(row[j], before[j-2]+1)
+			}
+		}
+	}
+	return row[len(b)]
+}
