@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"shoal/cluster"
@@ -156,7 +157,11 @@ func become(data string) (promote bool, err error) {
 		return false, fmt.Errorf("move old data aside: %w", err)
 	}
 	for _, name := range []string{"cluster", "recordings", "posters"} {
-		if err := os.Rename(filepath.Join(data, name), filepath.Join(aside, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		err := os.Rename(filepath.Join(data, name), filepath.Join(aside, name))
+		if name == "recordings" && errors.Is(err, syscall.EBUSY) {
+			continue // a mounted disk cannot be renamed; the node keeps recordings that it does not know
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return false, fmt.Errorf("move old data aside: %w", err)
 		}
 	}
