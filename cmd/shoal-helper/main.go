@@ -16,6 +16,8 @@ import (
 
 // commands are the subcommands by name. Each parses its own flags.
 var commands = map[string]func(ctx context.Context, log *slog.Logger, args []string) error{
+	"mount-disk":    mountDisk,
+	"provision":     provisionBoot,
 	"restore-clock": restoreClock,
 	"serve":         serve,
 }

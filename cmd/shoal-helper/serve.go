@@ -26,6 +26,7 @@ type service func(flags *flag.FlagSet) (attach func(s *server) error)
 // services are the parts of "shoal-helper serve".
 var services = []service{
 	boardService,
+	networkService,
 }
 
 // server holds what the services share.

@@ -87,6 +87,7 @@ func (a *API) table() []operation {
 		peertube(a.searchCalls()...),
 		shoal(a.boardCalls()...),
 		shoal(a.nodeCalls()...), shoal(a.pageCalls()...), shoal(a.sessionCalls()...), shoal(a.studioCalls()...), shoal(a.adminCalls()...), shoal(a.clusterCalls()...), shoal(a.federationCalls()...), shoal(a.mirrorCalls()...),
+		shoal(a.claimCalls()...),
 		a.pictureCalls(), a.captionFileCalls(), a.faceFileCalls(),
 	)
 }

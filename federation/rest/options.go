@@ -36,6 +36,8 @@ type Options struct {
 	Remarks   Remarks
 	Faces     *faces.Faces
 	Playlists *playlists.Playlists
+	// FirstAdmin is nil unless the node is an appliance.
+	FirstAdmin FirstAdmin
 	// Subscriptions keeps which channels users follow.
 	Subscriptions *subscriptions.Subscriptions
 	Notices       *notices.Notices

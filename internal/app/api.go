@@ -33,6 +33,9 @@ func (n *Node) mountAPI() (*rest.API, error) {
 	if !n.agent.Standalone() {
 		o.Cluster = office{console{n}}
 	}
+	if n.firstBoot != nil {
+		o.FirstAdmin = n.firstBoot
+	}
 	n.federation.ConfigureAPI(&o)
 	n.configureBoardAPI(&o)
 	api, err := rest.New(o)

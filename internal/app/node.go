@@ -88,6 +88,8 @@ type Node struct {
 
 	helper *helper.Client // nil unless this is an appliance
 
+	firstBoot *firstBoot // nil unless this is an appliance
+
 	mux           routes
 	addrs         map[string]net.Addr // by listener name
 	listenMetrics *listen.Metrics

@@ -20,6 +20,7 @@ type protocol func(ctx context.Context, n *Node) (attach func() error, err error
 // media they have received is still segmented, recorded and served.
 var protocols = []protocol{
 	listenWebRTC,
+	withoutSocket(attachFirstBoot),
 
 	// Outputs.
 	withoutSocket(attachHLS),

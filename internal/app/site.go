@@ -35,7 +35,7 @@ func attachSite(n *Node) error {
 	})
 	n.mux.Handle(cards.OEmbed, previews)
 	n.mux.Handle("GET "+web.PlaylistFrames, pages)
-	n.mux.Handle("/", n.redirectToHTTPS(n.federation.Mount(&n.mux, api, pages)))
+	n.mux.Handle("/", n.redirectToHTTPS(n.federation.Mount(&n.mux, api, n.redirectToWelcome(pages))))
 	n.serve(untilCanceled("federation", n.federation.Run))
 	return nil
 }

@@ -17,7 +17,7 @@ const dist = join(here, "dist");
 const browsers = JSON.parse(await readFile(join(here, "browsers.json"), "utf8"));
 const languages = ["en", "fr"];
 const pages = [
-  ...["home", "watch", "embed", "channel", "search", "about", "notfound", "login", "setup"],
+  ...["home", "watch", "embed", "channel", "search", "about", "notfound", "login", "setup", "welcome"],
   ...["studio", "live", "videos", "video", "upload", "account"],
   ...["register", "notifications", "subscriptions", "playlists", "playlist", "mutes", "myreports", "reports", "blocks", "registrations", "log"],
   ...["users", "limits", "storage", "nodes", "federation", "instance"],

@@ -65,6 +65,7 @@ func New(pages Pages, log *slog.Logger) (*Handler, error) {
 		"/search":      "search",
 		"/login":       "login",
 		"/setup":       "setup",
+		"/welcome":     "welcome",
 		"/studio":      "studio",
 		"/my/videos":   "videos",
 		"/my/upload":   "upload",

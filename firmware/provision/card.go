@@ -1,0 +1,104 @@
+package provision
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"regexp"
+	"strings"
+)
+
+// Files that the board writes to the card.
+const (
+	errorsFile = "shoal-setup-errors.txt" // exists while a file on the card has a mistake
+	logFile    = "shoal-setup-log.txt"
+)
+
+const (
+	maxCardFile = 64 << 10
+	maxLogSize  = 16 << 10
+)
+
+// Editors add their own extension, and Windows hides it.
+var (
+	setupFileName  = regexp.MustCompile(`(?i)^shoal[-_ ]setup(\.ya?ml|\.txt|\.rtf)*$`)
+	configFileName = regexp.MustCompile(`(?i)^shoal\.ya?ml(\.ya?ml|\.txt|\.rtf)*$`)
+)
+
+// cardFiles returns the names of the regular files on the card that match pattern.
+func (s *System) cardFiles(pattern *regexp.Regexp) ([]string, error) {
+	files, err := os.ReadDir(s.path(cardDir))
+	if err != nil {
+		return nil, fmt.Errorf("read the card: %w", err)
+	}
+	var names []string
+	for _, f := range files {
+		if f.Type().IsRegular() && pattern.MatchString(f.Name()) {
+			names = append(names, f.Name())
+		}
+	}
+	return names, nil
+}
+
+func (s *System) readCardFile(name string) (document, error) {
+	f, err := os.Open(s.path(cardDir, name))
+	if err != nil {
+		return document{}, err
+	}
+	defer f.Close()
+	raw, err := io.ReadAll(io.LimitReader(f, maxCardFile+1))
+	if err != nil {
+		return document{}, err
+	}
+	if len(raw) > maxCardFile {
+		return document{}, fmt.Errorf("%s is larger than %d KiB; save it as plain text", name, maxCardFile>>10)
+	}
+	return decode(raw), nil
+}
+
+// writeCardFile writes to a file on the card and syncs it. Without os.O_TRUNC or os.O_APPEND in flag,
+// it overwrites the file's clusters; replacing the file would leave their content recoverable.
+func (s *System) writeCardFile(name string, content []byte, flag int) error {
+	f, err := os.OpenFile(s.path(cardDir, name), os.O_WRONLY|flag, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(content)
+	return errors.Join(err, f.Sync(), f.Close())
+}
+
+// reportErrors writes the errors file, or removes it if err is nil.
+func (s *System) reportErrors(err error) error {
+	old, readErr := os.ReadFile(s.path(cardDir, errorsFile))
+	if err == nil {
+		if readErr != nil {
+			return nil
+		}
+		return os.Remove(s.path(cardDir, errorsFile))
+	}
+	report := strings.ReplaceAll(err.Error()+"\n\nCorrect this, then start the board again.\n", "\n", "\r\n")
+	if report == string(old) {
+		return nil
+	}
+	return s.writeCardFile(errorsFile, []byte(report), os.O_CREATE|os.O_TRUNC)
+}
+
+// note adds a line to the log on the card, unless it repeats the last one. Lines have no time,
+// because the clock is often wrong during the first boot.
+func (s *System) note(format string, args ...any) {
+	line := strings.Join(strings.Fields(fmt.Sprintf(format, args...)), " ")
+	s.Log.Info("setup event", "event", line)
+	line += "\r\n"
+	old, _ := os.ReadFile(s.path(cardDir, logFile)) // a missing log is empty
+	if strings.HasSuffix(string(old), line) {
+		return
+	}
+	flag := os.O_CREATE | os.O_APPEND
+	if len(old) > maxLogSize {
+		flag |= os.O_TRUNC
+	}
+	if err := s.writeCardFile(logFile, []byte(line), flag); err != nil {
+		s.Log.Warn("failed to write the log on the card", "error", err)
+	}
+}

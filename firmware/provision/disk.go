@@ -1,0 +1,231 @@
+package provision
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	diskLabel     = "shoal-recordings"
+	diskMount     = "/run/shoal-disk"
+	recordingsDir = "/var/lib/shoal/recordings"
+
+	diskPollInterval = time.Second
+	// diskSettleDelay gives a second, slower disk time to appear before the first one is erased.
+	diskSettleDelay = 10 * time.Second
+)
+
+// blockDevice is an entry in the output of lsblk.
+type blockDevice struct {
+	Path       string        `json:"path"`
+	Transport  string        `json:"tran"`
+	Size       int64         `json:"size"`
+	Label      string        `json:"label"`
+	Mountpoint string        `json:"mountpoint"`
+	Partitions []blockDevice `json:"children"`
+}
+
+func (d blockDevice) mounted() bool {
+	return d.Mountpoint != "" || slices.ContainsFunc(d.Partitions, blockDevice.mounted)
+}
+
+// MountDisk mounts the USB disk over the node's recordings directory, if Boot asked for it, after
+// moving the recordings on the card to the disk. It must finish before the node starts. If no disk
+// appears within wait, or anything fails, the node records to the card and the card's log says why.
+func (s *System) MountDisk(ctx context.Context, wait time.Duration) error {
+	request, err := os.ReadFile(s.path(diskRequestFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err == nil {
+		err = os.Remove(s.path(diskRequestFile)) // a request counts once, even if the unit is restarted
+	}
+	var device string
+	if err == nil && string(request) == diskFormat {
+		device, err = s.formatDisk(ctx, wait)
+	} else if err == nil {
+		device, err = s.findDisk(ctx, wait)
+	}
+	if err == nil {
+		err = s.mountDisk(ctx, device)
+	}
+	if err != nil {
+		s.note("The USB disk is not in use, so new recordings go to the card: %v", err)
+	}
+	return err
+}
+
+// usbDisks lists the USB disks that have a medium and are not in use, as the boot disk is.
+func (s *System) usbDisks(ctx context.Context) ([]blockDevice, error) {
+	out, err := s.command(ctx, "lsblk", "--json", "--bytes", "--tree", "--output", "PATH,TRAN,SIZE,LABEL,MOUNTPOINT")
+	if err != nil {
+		return nil, err
+	}
+	var list struct {
+		Devices []blockDevice `json:"blockdevices"`
+	}
+	if err := json.Unmarshal(out, &list); err != nil {
+		return nil, fmt.Errorf("list disks: %w", err)
+	}
+	return slices.DeleteFunc(list.Devices, func(d blockDevice) bool { return d.Transport != "usb" || d.Size == 0 || d.mounted() }), nil
+}
+
+// awaitDevices polls until choose returns a device or wait has passed.
+func (s *System) awaitDevices(ctx context.Context, wait time.Duration, choose func(blockDevice) []blockDevice) (found []blockDevice, err error) {
+	for deadline := time.Now().Add(wait); ; {
+		disks, err := s.usbDisks(ctx)
+		for _, d := range disks {
+			found = append(found, choose(d)...)
+		}
+		if err != nil || len(found) > 0 || !time.Now().Before(deadline) || !sleep(ctx, diskPollInterval) {
+			return found, err
+		}
+	}
+}
+
+func (s *System) findDisk(ctx context.Context, wait time.Duration) (string, error) {
+	found, err := s.awaitDevices(ctx, wait, func(d blockDevice) []blockDevice {
+		return slices.DeleteFunc(append(d.Partitions, d), func(d blockDevice) bool { return d.Label != diskLabel })
+	})
+	switch {
+	case err != nil:
+		return "", err
+	case len(found) != 1:
+		return "", fmt.Errorf(`found %d disks labeled %s; connect exactly one, or prepare a new disk with "usb_disk: format"`, len(found), diskLabel)
+	}
+	return found[0].Path, nil
+}
+
+func (s *System) formatDisk(ctx context.Context, wait time.Duration) (string, error) {
+	disks, err := s.awaitDevices(ctx, wait, func(d blockDevice) []blockDevice { return []blockDevice{d} })
+	if len(disks) == 1 && sleep(ctx, diskSettleDelay) {
+		disks, err = s.usbDisks(ctx)
+	}
+	if err = errors.Join(err, ctx.Err()); err != nil {
+		return "", err
+	}
+	if len(disks) != 1 {
+		return "", fmt.Errorf(`found %d USB disks, so nothing was formatted; connect exactly one and enter "usb_disk: format" again`, len(disks))
+	}
+	device := disks[0].Path
+	if _, err := s.command(ctx, "wipefs", "--all", device); err != nil {
+		return "", err
+	}
+	// Recordings are large files, so few inodes suffice and formatting is faster.
+	if _, err := s.Run(ctx, "mkfs.ext4", "-F", "-q", "-L", diskLabel, "-m", "0", "-i", "262144", device); err != nil {
+		return "", err
+	}
+	s.note("Formatted the USB disk (%d GB) for recordings.", disks[0].Size/1e9)
+	return device, nil
+}
+
+func (s *System) mountDisk(ctx context.Context, device string) (err error) {
+	// e2fsck exits with 1 or 2 after it has repaired the file system.
+	if _, err := s.Run(ctx, "e2fsck", "-p", device); err != nil {
+		if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != 1 && exit.ExitCode() != 2 {
+			return err
+		}
+	}
+	if err := os.MkdirAll(s.path(diskMount), 0o700); err != nil {
+		return err
+	}
+	if _, err := s.command(ctx, "mount", "-t", "ext4", "-o", "noatime,nodev,nosuid,noexec", device, s.path(diskMount)); err != nil {
+		return err
+	}
+	// The bind mount keeps the file system mounted.
+	defer func() {
+		if _, err := s.command(ctx, "umount", s.path(diskMount)); err != nil {
+			s.Log.Warn("failed to unmount the USB disk's root", "error", err)
+		}
+	}()
+	onCard, onDisk := s.path(recordingsDir), s.path(diskMount, "recordings")
+	for _, dir := range []string{onCard, onDisk} {
+		if err := os.Mkdir(dir, 0o750); err != nil && !errors.Is(err, fs.ErrExist) {
+			return err
+		}
+		// The node owns the first directory's parent and could have replaced it with a link.
+		if info, err := os.Lstat(dir); err != nil || !info.IsDir() {
+			return errors.Join(fmt.Errorf("%s is not a directory", dir), err)
+		}
+	}
+	if _, err := s.command(ctx, "chown", "shoal:shoal", onCard); err != nil {
+		return err
+	}
+	// The disk may come from a board on which the user has another ID.
+	if _, err := s.Run(ctx, "chown", "-R", "-h", "shoal:shoal", onDisk); err != nil {
+		return err
+	}
+	if err := s.moveRecordings(ctx, onCard, onDisk); err != nil {
+		return fmt.Errorf("move the card's recordings to the disk (if it is full, delete some replays): %w", err)
+	}
+	_, err = s.command(ctx, "mount", "--bind", onDisk, onCard)
+	return err
+}
+
+// moveRecordings empties the card's directory, whose content the mount would hide. Nothing is
+// deleted until everything is safely on the disk, so it can be interrupted at any point.
+func (s *System) moveRecordings(ctx context.Context, from, to string) error {
+	files, err := os.ReadDir(from)
+	if err != nil || len(files) == 0 {
+		return err
+	}
+	s.Log.Info("moving recordings to the USB disk", "recordings", len(files))
+	for _, f := range files {
+		// Hidden directories hold deleted recordings and partial replicas.
+		if !strings.HasPrefix(f.Name(), ".") {
+			if err := s.copyRecording(ctx, from+"/"+f.Name(), to+"/"+f.Name()); err != nil {
+				return err
+			}
+		}
+	}
+	for _, f := range files {
+		// The rename keeps a half-deleted recording from being taken for a whole one.
+		path := from + "/" + f.Name()
+		if trash := from + "/.trash-" + f.Name(); !strings.HasPrefix(f.Name(), ".") && os.Rename(path, trash) == nil {
+			path = trash
+		}
+		if err := os.RemoveAll(path); err != nil {
+			s.Log.Warn("failed to remove a moved recording from the card", "error", err)
+		}
+	}
+	s.note("Moved the recordings from the card to the USB disk.")
+	return nil
+}
+
+func (s *System) copyRecording(ctx context.Context, from, to string) error {
+	if _, err := os.Lstat(to); err == nil {
+		if _, err := s.Run(ctx, "diff", "-rq", "--no-dereference", from, to); err == nil {
+			return nil // copied before an interruption
+		}
+		// The broadcast continued on the card while the disk was absent. Keep both versions.
+		dir, err := os.MkdirTemp(s.path(diskMount), "from-card-")
+		if err != nil {
+			return err
+		}
+		to = dir + to[strings.LastIndexByte(to, '/'):]
+		s.note("A recording differs between the card and the USB disk. The card's version is in %s on the disk.", strings.TrimPrefix(to, s.path(diskMount)))
+	}
+	staging := s.path(diskMount, ".incoming")
+	defer os.RemoveAll(staging)
+	if err := os.RemoveAll(staging); err != nil {
+		return err
+	}
+	if _, err := s.Run(ctx, "cp", "-a", from, staging); err != nil {
+		return err
+	}
+	if _, err := s.Run(ctx, "sync", "--file-system", staging); err != nil {
+		return err
+	}
+	if err := os.Rename(staging, to); err != nil {
+		return err
+	}
+	return syncDir(to[:strings.LastIndexByte(to, '/')])
+}

@@ -1,0 +1,49 @@
+package provision
+
+import (
+	"cmp"
+	"net"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+)
+
+// ListInterfaces returns the wired and wireless interfaces of this network namespace, by name.
+func ListInterfaces() ([]Interface, error) {
+	all, err := net.Interfaces()
+	if err != nil {
+		return nil, err
+	}
+	list := []Interface{}
+	for _, i := range all {
+		_, err := os.Stat("/sys/class/net/" + i.Name + "/phy80211")
+		wireless := err == nil
+		if !wireless && !strings.HasPrefix(i.Name, "eth") && !strings.HasPrefix(i.Name, "en") {
+			continue
+		}
+		// A wireless client is not "running" until its password has been accepted.
+		found := Interface{
+			Name: i.Name, Wireless: wireless, Connected: i.Flags&net.FlagRunning != 0,
+			MAC: i.HardwareAddr.String(), Addresses: []string{},
+		}
+		addrs, err := i.Addrs()
+		if err != nil {
+			return nil, err
+		}
+		for _, a := range addrs {
+			found.Addresses = append(found.Addresses, a.String())
+		}
+		list = append(list, found)
+	}
+	slices.SortFunc(list, func(a, b Interface) int { return cmp.Compare(a.Name, b.Name) })
+	return list, nil
+}
+
+// online reports whether i is connected and has a static address or one from the network.
+func (i Interface) online() bool {
+	return i.Connected && slices.ContainsFunc(i.Addresses, func(a string) bool {
+		p, err := netip.ParsePrefix(a)
+		return err == nil && p.Addr().IsGlobalUnicast() && (!i.Wireless || p.Addr().String() != accessPointAddress)
+	})
+}

@@ -1,0 +1,49 @@
+package provision
+
+import (
+	"net"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
+)
+
+// localDomains cannot be registered, so a website cannot point a name in them at the board.
+var localDomains = []string{".local", ".lan", ".home", ".home.arpa", ".internal", ".localdomain"}
+
+// proxyHeaders are prefixes of the headers that proxies and tunnels add.
+var proxyHeaders = []string{"Forwarded", "Via", "X-Forwarded-", "X-Real-Ip", "Cf-Connecting-Ip", "True-Client-Ip"}
+
+// IsLocalRequest reports whether r came directly from the local network and was not made by another
+// website, whether across origins or by DNS rebinding. own lists the board's addresses, as
+// net.InterfaceAddrs does.
+func IsLocalRequest(r *http.Request, own []net.Addr) bool {
+	for name := range r.Header {
+		if slices.ContainsFunc(proxyHeaders, func(prefix string) bool { return strings.HasPrefix(name, prefix) }) {
+			return false
+		}
+	}
+	client, err := netip.ParseAddrPort(r.RemoteAddr)
+	if err != nil || !isLocalAddress(client.Addr(), own) || new(http.CrossOriginProtection).Check(r) != nil {
+		return false
+	}
+	host := strings.TrimSuffix(strings.ToLower((&url.URL{Host: r.Host}).Hostname()), ".")
+	if a, err := netip.ParseAddr(host); err == nil {
+		return isLocalAddress(a, own)
+	}
+	return !strings.Contains(host, ".") || slices.ContainsFunc(localDomains, func(d string) bool { return strings.HasSuffix(host, d) })
+}
+
+// isLocalAddress accepts private, link-local and loopback addresses, and the board's own IPv6
+// subnets: in a home network with IPv6, a browser reaches shoal.local from a global address.
+func isLocalAddress(a netip.Addr, own []net.Addr) bool {
+	a = a.Unmap().WithZone("")
+	if a.IsPrivate() || a.IsLinkLocalUnicast() || a.IsLoopback() {
+		return true
+	}
+	return a.Is6() && slices.ContainsFunc(own, func(o net.Addr) bool {
+		p, err := netip.ParsePrefix(o.String())
+		return err == nil && netip.PrefixFrom(p.Addr(), 64).Contains(a)
+	})
+}

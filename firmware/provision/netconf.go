@@ -1,0 +1,148 @@
+package provision
+
+import (
+	"cmp"
+	"crypto/pbkdf2"
+	"crypto/sha1"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+)
+
+// Generated network configuration. Free text is written in hexadecimal, so it needs no escaping.
+const (
+	wiredNetworkFile    = "/run/systemd/network/50-shoal-wired.network"
+	wirelessNetworkFile = "/run/systemd/network/50-shoal-wireless.network"
+	supplicantFile      = runDir + "/wpa_supplicant.conf"
+	supplicantEnvFile   = runDir + "/wpa_supplicant.env"
+	hostapdFile         = runDir + "/hostapd.conf"
+)
+
+const accessPointAddress = "10.42.0.1"
+
+// configureHost sets the host name and writes the configuration of the wired interfaces. It
+// reports whether networkd must reload.
+func (s *System) configureHost(n Network) (changed bool, err error) {
+	changed, err = s.writeFile(wiredNetworkFile, []byte(clientNetwork(n, "eth* en*", !n.joinsWiFi(), 100)), 0o644)
+	// systemd-resolved watches this file and announces the new name.
+	return changed, errors.Join(err, os.WriteFile(s.path("/proc/sys/kernel/hostname"), []byte(n.hostName()), 0o644))
+}
+
+func (n Network) joinsWiFi() bool {
+	return n.WiFi.Name != "" && n.accessPointMode() != AccessPointAlways
+}
+
+// accessPointName returns the SSID of the access point.
+func (n Network) accessPointName() string {
+	name := cmp.Or(n.AccessPoint.Name, n.hostName())
+	return name[:min(len(name), 32)]
+}
+
+// clientNetwork returns a systemd.network(5) file. The static address, if any, applies only to the
+// primary interfaces. A lower metric makes their routes preferred.
+func clientNetwork(n Network, match string, primary bool, metric int) string {
+	var b strings.Builder
+	static := primary && n.Address != ""
+	fmt.Fprintf(&b, "[Match]\nName=%s\n\n[Network]\nLinkLocalAddressing=yes\nMulticastDNS=yes\n", match)
+	dns := n.DNS
+	if static && len(dns) == 0 && n.Gateway != "" {
+		dns = []string{n.Gateway}
+	}
+	for _, server := range dns {
+		fmt.Fprintf(&b, "DNS=%s\n", server)
+	}
+	if static {
+		fmt.Fprintf(&b, "\n[Address]\nAddress=%s\nRouteMetric=%d\n", n.Address, metric)
+		if n.Gateway != "" {
+			fmt.Fprintf(&b, "\n[Route]\nGateway=%s\nMetric=%d\n", n.Gateway, metric)
+		}
+	} else {
+		// The MAC address keeps the lease across factory resets, unlike the default identifier.
+		fmt.Fprintf(&b, "DHCP=yes\n\n[DHCPv4]\nClientIdentifier=mac\nUseHostname=no\nUseDNS=%t\nRouteMetric=%d\n", len(dns) == 0, metric)
+	}
+	fmt.Fprintf(&b, "\n[IPv6AcceptRA]\nUseDNS=%t\nRouteMetric=%d\n", len(n.DNS) == 0, metric)
+	return b.String()
+}
+
+// accessPointNetwork announces no router or DNS server, so that phones keep using mobile data for
+// everything else.
+func accessPointNetwork(iface string) string {
+	return fmt.Sprintf(`[Match]
+Name=%s
+
+[Network]
+Address=%s/24
+DHCPServer=yes
+IPv6AcceptRA=no
+MulticastDNS=yes
+
+[DHCPServer]
+EmitRouter=no
+EmitDNS=no
+EmitNTP=no
+EmitSIP=no
+PersistLeases=no
+`, iface, accessPointAddress)
+}
+
+// supplicantConfig returns a wpa_supplicant.conf(5) file.
+func supplicantConfig(w WiFi) string {
+	var b strings.Builder
+	if w.Country != "" {
+		fmt.Fprintf(&b, "country=%s\n", w.Country)
+	}
+	b.WriteString("p2p_disabled=1\nsae_pwe=2\n")
+	for _, ssid := range ssidSpellings(w.Name) {
+		network := func(settings ...string) {
+			fmt.Fprintf(&b, "\nnetwork={\n\tssid=%x\n\tscan_ssid=1\n\t%s\n}\n", ssid, strings.Join(settings, "\n\t"))
+		}
+		if w.Password == "" {
+			network("key_mgmt=NONE")
+			continue
+		}
+		// WPA2 is preferred because the Raspberry Pi's firmware supports WPA3 only in some versions.
+		network("key_mgmt=WPA-PSK WPA-PSK-SHA256", "psk="+preSharedKey(ssid, w.Password), "ieee80211w=1", "priority=1")
+		if !isRawKey(w.Password) {
+			network("key_mgmt=SAE", fmt.Sprintf("sae_password=%x", w.Password), "ieee80211w=2")
+		}
+	}
+	return b.String()
+}
+
+// ssidSpellings returns name with straight and with typographic apostrophes. Editors change one
+// into the other, and both occur in real network names: an iPhone's hotspot has the second.
+func ssidSpellings(name string) []string {
+	all := []string{name}
+	for _, other := range []string{plainPunctuation.Replace(name), strings.ReplaceAll(name, "'", "’")} {
+		if validSSID(other) && !slices.Contains(all, other) {
+			all = append(all, other)
+		}
+	}
+	return all
+}
+
+// hostapdConfig returns a hostapd.conf file. Channel 6 is allowed in every country.
+func hostapdConfig(n Network, iface string) string {
+	var b strings.Builder
+	ssid := n.accessPointName()
+	fmt.Fprintf(&b, "interface=%s\nssid2=%x\nutf8_ssid=1\nhw_mode=g\nchannel=6\nieee80211n=1\nwmm_enabled=1\nauth_algs=1\n", iface, ssid)
+	if n.WiFi.Country != "" {
+		fmt.Fprintf(&b, "country_code=%s\nieee80211d=1\n", n.WiFi.Country)
+	}
+	if n.AccessPoint.Password != "" {
+		fmt.Fprintf(&b, "wpa=2\nwpa_key_mgmt=WPA-PSK\nrsn_pairwise=CCMP\nwpa_psk=%s\n", preSharedKey(ssid, n.AccessPoint.Password))
+	}
+	return b.String()
+}
+
+// preSharedKey derives a WPA2 key, in hexadecimal (IEEE 802.11-2020, J.4.1).
+func preSharedKey(ssid, password string) string {
+	if isRawKey(password) {
+		return password
+	}
+	key, _ := pbkdf2.Key(sha1.New, password, []byte(ssid), 4096, 32) // fails only in FIPS-only mode
+	return hex.EncodeToString(key)
+}

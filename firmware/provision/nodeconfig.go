@@ -1,0 +1,87 @@
+package provision
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+)
+
+// stagedConfig has the base name of the file on the card, which appears in the check's messages.
+const stagedConfig = runDir + "/shoal.yaml"
+
+var httpKeyPattern = regexp.MustCompile(`(?m)^["']?http["']?\s*:`)
+
+// importNodeConfig moves a shoal.yaml from the card to the data partition if the node accepts it.
+func (s *System) importNodeConfig(ctx context.Context) error {
+	names, _ := s.cardFiles(configFileName) // applySetupFile reports an unreadable card
+	if len(names) == 0 {
+		return nil
+	}
+	if len(names) > 1 {
+		return fmt.Errorf("the card has several configuration files (%s), so none was applied; keep only one", strings.Join(names, ", "))
+	}
+	name := names[0]
+	doc, err := s.readCardFile(name)
+	if err != nil {
+		return err
+	}
+	var lines []string
+	for _, line := range doc.lines() {
+		lines = append(lines, strings.NewReplacer("“", `"`, "”", `"`).Replace(text(line)))
+	}
+	content := strings.Join(lines, "\n")
+	// A blank file is what a power cut leaves between overwriting and removing it.
+	if strings.TrimSpace(content) != "" {
+		if err := s.installNodeConfig(ctx, []byte(content), true); err != nil {
+			return fmt.Errorf("%s was not applied: %w", name, err)
+		}
+		if !httpKeyPattern.MatchString(content) {
+			s.note(`%s does not set http, so Shoal listens on port 8080. Add http: ":80" for the usual address.`, name)
+		}
+		s.note("Installed %s as the configuration and removed it from the card.", name)
+	}
+	// The file may hold stream keys and S3 credentials.
+	if err = s.writeCardFile(name, make([]byte, len(doc.raw)), 0); err == nil {
+		err = os.Remove(s.path(cardDir, name))
+	}
+	if err != nil {
+		return fmt.Errorf("%s was applied, but is still on the card: %w", name, err)
+	}
+	return nil
+}
+
+// installNodeConfig replaces the node's configuration file, optionally after checking it.
+func (s *System) installNodeConfig(ctx context.Context, content []byte, check bool) error {
+	if check {
+		if _, err := s.writeFile(stagedConfig, content, 0o600); err != nil {
+			return err
+		}
+		defer os.Remove(s.path(stagedConfig))
+		if _, err := s.command(ctx, "shoal", "config", "check", "--config", s.path(stagedConfig)); err != nil {
+			return err
+		}
+	}
+	// The group is set before the rename, so that the node can read the file after any power cut.
+	const next = configFile + ".new"
+	if _, err := s.writeFile(next, content, 0o640); err != nil {
+		return err
+	}
+	if _, err := s.command(ctx, "chgrp", "shoal", s.path(next)); err != nil {
+		return err
+	}
+	if err := os.Rename(s.path(next), s.path(configFile)); err != nil {
+		return err
+	}
+	return syncDir(s.path(configDir))
+}
+
+func syncDir(path string) error {
+	dir, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	return dir.Sync()
+}

@@ -1,0 +1,168 @@
+package provision
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"shoal/internal/sys/spelling"
+)
+
+// The setup file is read line by line instead of with a YAML library. YAML would reject or change
+// many real passwords, stop at the first mistake, and not tell where a value ends.
+
+// valueKind selects how the text after a key is read.
+type valueKind int
+
+const (
+	word     valueKind = iota // ends at a comment
+	list                      // words, separated by commas or spaces or given as "- item" lines
+	freeText                  // may contain "#"
+	secret                    // like freeText, and cleared to the end of the line
+)
+
+var setupKeys = map[string]valueKind{
+	"name": word, "wifi_name": freeText, "wifi_password": secret, "wifi_country": word,
+	"address": word, "gateway": word, "dns": list,
+	"access_point": word, "access_point_name": freeText, "access_point_password": secret,
+	"admin_password": secret, "join_token": secret, "join_address": list,
+	"ssh_key": list, "usb_disk": word, "factory_reset": word,
+}
+
+var keyAliases = map[string]string{
+	"hostname": "name", "ssid": "wifi_name", "wifi_ssid": "wifi_name", "country": "wifi_country",
+	"access_point_mode": "access_point", "root_password": "admin_password",
+}
+
+// entry is a key with a value. Keys without a value change nothing and produce no entry.
+type entry struct {
+	line   int
+	key    string
+	value  string // "" for none
+	source []char // the characters to clear once the value is stored
+	// truncated reports that free text ended at a comment, which the user may not have intended.
+	truncated bool
+}
+
+// mistake is an error in the setup file. Its text never quotes a value, which may be a secret.
+type mistake struct {
+	line int
+	text string
+}
+
+var (
+	keySeparators = regexp.MustCompile(`[\s_.\-–]+`)
+	wordComment   = regexp.MustCompile(`(^|\s+)#.*`)
+	textComment   = regexp.MustCompile(`(^|\s+)#(\s.*|$)`)
+	// Editors choose the direction of a typographic quote by context, so any of them closes a value.
+	doubleQuoted = regexp.MustCompile(`^(?:["“”„]|« ?)(.*?)(?:["“”]| ?»)(\s+#.*)?$`)
+	singleQuoted = regexp.MustCompile(`^['‘’](.*?)['‘’](\s+#.*)?$`)
+	// plainPunctuation undoes the automatic substitutions of TextEdit and word processors.
+	plainPunctuation = strings.NewReplacer("‘", "'", "’", "'", "“", `"`, "”", `"`, "–", "-", "—", "--", "…", "...")
+)
+
+// parse returns the entries of a setup file and its syntax errors.
+func parse(d document) (entries []entry, mistakes []mistake) {
+	var section string // the last key without a value, which indented lines and list items belong to
+	var sectionIndent int
+	for i, line := range d.lines() {
+		indent := slices.IndexFunc(line, func(c char) bool { return !unicode.IsSpace(c.r) })
+		content := strings.TrimSpace(text(line))
+		if indent < 0 || content[0] == '#' || content == "---" || content == "..." || strings.HasPrefix(content, "```") {
+			continue
+		}
+		var key string
+		var rest []char
+		colon := slices.IndexFunc(line, func(c char) bool { return c.r == ':' })
+		switch {
+		case content[0] == '-' && setupKeys[section] == list:
+			key, rest = section, line[indent:]
+			content = content[1:]
+		case colon < 0:
+			mistakes = append(mistakes, mistake{i + 1, `expected a setting, a colon and a value on one line, such as "name: studio"; start comments with #`})
+			continue
+		default:
+			key, rest = canonicalKey(text(line[:colon])), line[colon+1:]
+			content = text(rest)
+			if nested := canonicalKey(section + "_" + key); indent > sectionIndent && section != "" && isKey(nested) {
+				key = nested
+			} else if section, sectionIndent = "", indent; textComment.ReplaceAllString(strings.TrimSpace(content), "") == "" {
+				section = key
+			}
+		}
+		if section == key && (key == "wifi" || key == "join") {
+			continue
+		}
+		e, err := parseValue(key, strings.TrimSpace(content), rest)
+		first := slices.IndexFunc(entries, func(other entry) bool { return other.key == key })
+		switch {
+		case err != nil:
+			mistakes = append(mistakes, mistake{i + 1, err.Error()})
+		case e.source == nil:
+		case first >= 0 && setupKeys[key] != list:
+			mistakes = append(mistakes, mistake{i + 1, fmt.Sprintf("%s is already set on line %d; remove one of the two", key, entries[first].line)})
+		default:
+			e.line = i + 1
+			entries = append(entries, e)
+		}
+	}
+	return entries, mistakes
+}
+
+func canonicalKey(s string) string {
+	s = strings.ToLower(strings.Trim(strings.TrimSpace(s), `"'“”‘’`))
+	s = strings.Replace(keySeparators.ReplaceAllString(s, "_"), "wi_fi", "wifi", 1)
+	return cmp.Or(keyAliases[s], s)
+}
+
+func isKey(s string) bool {
+	_, ok := setupKeys[s]
+	return ok
+}
+
+// parseValue reads the trimmed text after a key. source holds the same text, untrimmed.
+func parseValue(key, value string, source []char) (entry, error) {
+	kind, ok := setupKeys[key]
+	if !ok {
+		keys := slices.Sorted(maps.Keys(setupKeys))
+		if near := spelling.Nearest(key, keys); near != "" {
+			return entry{}, fmt.Errorf("unknown setting %s; did you mean %s?", key, near)
+		}
+		return entry{}, errors.New("unknown setting; use one of " + strings.Join(keys, ", "))
+	}
+	e := entry{key: key}
+	var comment string
+	if m := doubleQuoted.FindStringSubmatch(value); m != nil {
+		e.value, comment = strings.NewReplacer(`\\`, `\`, `\"`, `"`).Replace(m[1]), m[2]
+	} else if m := singleQuoted.FindStringSubmatch(value); m != nil {
+		e.value, comment = strings.ReplaceAll(m[1], "''", "'"), m[2]
+	} else if strings.IndexAny(value, `"'“”„«‘’`) == 0 {
+		return e, fmt.Errorf("%s has no closing quote; if the quote is part of the value, put another pair of quotes around it", key)
+	} else {
+		pattern := wordComment
+		if kind == freeText || kind == secret {
+			pattern = textComment
+		}
+		comment = pattern.FindString(value)
+		if e.value = strings.TrimSuffix(value, comment); e.value == "" {
+			return e, nil
+		}
+		e.truncated = comment != "" && pattern == textComment
+		if strings.EqualFold(e.value, "none") {
+			e.value = ""
+		}
+	}
+	if kind == secret {
+		e.value, e.source = plainPunctuation.Replace(e.value), source
+		return e, nil
+	}
+	trimmed := strings.TrimRightFunc(text(source), unicode.IsSpace)
+	e.source = source[:utf8.RuneCountInString(strings.TrimSuffix(trimmed, comment))]
+	return e, nil
+}

@@ -1,0 +1,138 @@
+package provision
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+	"time"
+)
+
+const (
+	supplicantUnit = "shoal-wifi.service"
+	hostapdUnit    = "shoal-access-point.service"
+)
+
+// radio switches the wireless interface between client and access point. It cannot be both, because
+// a client must follow its network's channel. Only Service.Run uses it.
+type radio struct {
+	sys    *System
+	timing Timing
+
+	iface    string    // "" if the board has none
+	fallback bool      // the access point is open because there was no network
+	lastSeen time.Time // when the board last had a network or began to look for one
+	retryAt  time.Time // when to try the configured Wi-Fi again
+	busyTill time.Time // a client was using the access point; do not ask again before this time
+	applied  *radioConfig
+}
+
+// radioConfig is the input of the generated files. It is comparable, so an idle board renders nothing.
+type radioConfig struct {
+	iface, unit string
+	revision    int // of the settings
+}
+
+// restart makes the radio look for a network again.
+func (r *radio) restart() { r.fallback, r.lastSeen = false, time.Now() }
+
+// offlineTooLong reports whether the board has had no network for the whole fallback delay.
+func (r *radio) offlineTooLong() bool { return time.Since(r.lastSeen) >= r.timing.AccessPointDelay }
+
+// step decides what the radio should do now and configures it.
+func (r *radio) step(ctx context.Context, n Network, revision int, all []Interface) (WiFiState, error) {
+	i := slices.IndexFunc(all, func(i Interface) bool { return i.Wireless && i.Name == r.iface })
+	if i < 0 {
+		r.iface = ""
+		if i = slices.IndexFunc(all, func(i Interface) bool { return i.Wireless }); i >= 0 {
+			r.iface = all[i].Name
+			r.restart()
+		}
+	}
+	online := slices.ContainsFunc(all, Interface.online)
+	if online {
+		r.lastSeen = time.Now()
+	}
+	if i >= 0 {
+		r.updateFallback(ctx, n, online)
+	}
+
+	state, want := WiFiIdle, radioConfig{iface: r.iface, revision: revision}
+	switch {
+	case i < 0:
+		state = WiFiAbsent
+	case r.fallback || n.accessPointMode() == AccessPointAlways:
+		state, want.unit = WiFiAccessPoint, hostapdUnit
+	case n.joinsWiFi() && all[i].online():
+		state, want.unit = WiFiConnected, supplicantUnit
+	case n.joinsWiFi():
+		state, want.unit = WiFiConnecting, supplicantUnit
+	}
+	if r.applied == nil && i < 0 || r.applied != nil && *r.applied == want {
+		return state, nil
+	}
+	if err := r.apply(ctx, n, want); err != nil {
+		r.applied = &radioConfig{revision: -1} // matches nothing, so the next step tries again
+		return state, err
+	}
+	if r.applied = &want; want.unit == supplicantUnit {
+		r.lastSeen = time.Now() // the time to connect starts once wpa_supplicant runs
+	}
+	return state, nil
+}
+
+func (r *radio) updateFallback(ctx context.Context, n Network, online bool) {
+	now := time.Now()
+	switch {
+	case n.accessPointMode() != AccessPointAuto:
+		r.fallback = false
+	case !r.fallback:
+		r.fallback, r.retryAt = r.offlineTooLong(), now.Add(r.timing.WiFiRetryInterval)
+	case now.Before(r.busyTill):
+	case online || n.joinsWiFi() && !now.Before(r.retryAt):
+		stations, err := r.sys.command(ctx, "iw", "dev", r.iface, "station", "dump")
+		if err == nil && bytes.Contains(stations, []byte("Station ")) {
+			r.busyTill = now.Add(r.timing.AccessPointDelay)
+		} else {
+			r.restart()
+		}
+	}
+}
+
+// apply stops the unit that is not wanted, rewrites the files and starts the other one.
+func (r *radio) apply(ctx context.Context, n Network, want radioConfig) error {
+	unwanted := slices.DeleteFunc([]string{supplicantUnit, hostapdUnit}, func(u string) bool { return u == want.unit })
+	if _, err := r.sys.command(ctx, "systemctl", append([]string{"stop"}, unwanted...)...); err != nil {
+		return err
+	}
+	var network string
+	files := map[string]string{}
+	switch want.unit {
+	case supplicantUnit:
+		network = clientNetwork(n, want.iface, true, 600)
+		files[supplicantFile], files[supplicantEnvFile] = supplicantConfig(n.WiFi), "INTERFACE="+want.iface+"\n"
+	case hostapdUnit:
+		network = accessPointNetwork(want.iface)
+		files[hostapdFile] = hostapdConfig(n, want.iface)
+	}
+	// An unrelated change, such as a new DNS server, must not disconnect anyone.
+	verb := "start"
+	if r.applied != nil && r.applied.revision < 0 {
+		verb = "restart" // the failed attempt may have written the files
+	}
+	errs := []error{r.sys.writeOrRemove(wirelessNetworkFile, network, 0o644)}
+	for name, content := range files {
+		changed, err := r.sys.writeFile(name, []byte(content), 0o600)
+		if errs = append(errs, err); changed {
+			verb = "restart"
+		}
+	}
+	if err := errors.Join(errs...); err != nil {
+		return err
+	}
+	_, err := r.sys.command(ctx, "networkctl", "reload")
+	if err == nil && want.unit != "" {
+		_, err = r.sys.command(ctx, "systemctl", verb, want.unit)
+	}
+	return err
+}

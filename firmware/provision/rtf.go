@@ -1,0 +1,79 @@
+package provision
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+
+	"golang.org/x/text/encoding/charmap"
+)
+
+// rtfToken matches a control word with its parameter, a hexadecimal escape or a control symbol.
+var rtfToken = regexp.MustCompile(`(?s)^\\(?:([a-zA-Z]+)(-?[0-9]+)? ?|'([0-9a-fA-F]{2})|(\r\n|.))`)
+
+// rtfCharacters maps control words and symbols to the character that they stand for.
+var rtfCharacters = map[string]rune{
+	"par": '\n', "line": '\n', "\n": '\n', "\r": '\n', "\r\n": '\n', "tab": '\t',
+	`\`: '\\', "{": '{', "}": '}', "~": '\u00a0', "_": '-',
+	"lquote": '‘', "rquote": '’', "ldblquote": '“', "rdblquote": '”', "endash": '–', "emdash": '—',
+}
+
+// rtfHidden lists the controls that start a group without visible text.
+var rtfHidden = []string{"*", "fonttbl", "colortbl", "stylesheet", "info", "pict"}
+
+// decodeRTF extracts the visible text of a file saved by TextEdit or WordPad.
+func decodeRTF(raw []byte) (chars []char) {
+	type group struct {
+		hidden   bool
+		fallback int // number of substitute characters after each \u
+	}
+	var outer []group
+	current, skip := group{fallback: 1}, 0
+	for i, end := 0, 0; i < len(raw); i = end {
+		end = i + 1
+		r, isUnicode := rune(-1), false
+		switch raw[i] {
+		case '{':
+			outer = append(outer, current)
+		case '}':
+			if len(outer) <= 1 {
+				return chars
+			}
+			current, outer, skip = outer[len(outer)-1], outer[:len(outer)-1], 0
+		case '\r', '\n':
+		case '\\':
+			m := rtfToken.FindSubmatch(raw[i:])
+			if m == nil {
+				return chars
+			}
+			end = i + len(m[0])
+			name := string(m[1]) + string(m[4])
+			parameter, _ := strconv.Atoi(string(m[2])) // 0 if absent
+			if b, err := strconv.ParseUint(string(m[3]), 16, 8); err == nil {
+				r = charmap.Windows1252.DecodeByte(byte(b))
+			} else if known, ok := rtfCharacters[name]; ok {
+				r = known
+			} else if name == "u" {
+				r, isUnicode, skip = rune(uint16(parameter)), true, 0
+			} else if name == "uc" {
+				current.fallback = parameter
+			} else if slices.Contains(rtfHidden, name) {
+				current.hidden = true
+			}
+		default:
+			r = charmap.Windows1252.DecodeByte(raw[i])
+		}
+		switch {
+		case r < 0 || current.hidden:
+		case skip > 0:
+			chars[len(chars)-1].end = end
+			skip--
+		default:
+			chars = append(chars, char{r, i, end})
+			if isUnicode {
+				skip = current.fallback
+			}
+		}
+	}
+	return chars
+}

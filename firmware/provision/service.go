@@ -1,0 +1,204 @@
+package provision
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"time"
+
+	"shoal/firmware/helper"
+)
+
+const (
+	pollInterval = 3 * time.Second
+	// applyDelay lets the reply to a change reach the browser before the network goes down.
+	applyDelay = 2 * time.Second
+)
+
+// Timing holds the delays of the access point.
+type Timing struct {
+	// AccessPointDelay is how long the board looks for a network before it opens the access point.
+	AccessPointDelay time.Duration
+	// WiFiRetryInterval is how long an unused access point stays open between attempts to join Wi-Fi.
+	WiFiRetryInterval time.Duration
+}
+
+// DefaultTiming returns the delays for real boards.
+func DefaultTiming() Timing {
+	return Timing{AccessPointDelay: 45 * time.Second, WiFiRetryInterval: 3 * time.Minute}
+}
+
+// Service manages the network while the board runs, and answers the node's calls. Run owns all
+// fields, and calls execute on its goroutine.
+type Service struct {
+	sys   *System
+	calls chan func()
+
+	state     state
+	radio     radio
+	wifiState WiFiState
+	revision  int      // counts changes of state.Network
+	reload    bool     // networkd has not loaded the wired configuration yet
+	applied   int      // the revision of the host name and the wired configuration
+	previous  *Network // the settings before a change that has not connected yet
+	lastError string
+}
+
+// NewService returns a service that answers calls once Run has started.
+func NewService(sys *System, timing Timing) *Service {
+	return &Service{sys: sys, calls: make(chan func()), radio: radio{sys: sys, timing: timing}}
+}
+
+// Register adds the service's calls to the helper.
+func (s *Service) Register(mux *http.ServeMux) {
+	handle(s, mux, CallNetworkGet, func(struct{}) (NetworkStatus, error) { return s.status() })
+	handle(s, mux, CallNetworkSet, s.setNetwork)
+	handle(s, mux, callTasks, func(struct{}) (Tasks, error) { return s.state.Tasks, nil })
+	handle(s, mux, callTaskResult, s.finishTask)
+}
+
+// handle registers a call that runs on the goroutine of Run.
+func handle[In, Out any](s *Service, mux *http.ServeMux, name string, f func(In) (Out, error)) {
+	helper.Handle(mux, name, func(ctx context.Context, in In) (out Out, err error) {
+		done := make(chan struct{})
+		select {
+		case s.calls <- func() { out, err = f(in); close(done) }:
+			<-done
+			return out, err
+		case <-ctx.Done():
+			return out, ctx.Err()
+		}
+	})
+}
+
+// Run manages the network until ctx ends.
+func (s *Service) Run(ctx context.Context) error {
+	var err error
+	if s.state, err = s.sys.loadState(); err != nil {
+		s.sys.Log.Error("using the default network settings", "error", err)
+	}
+	s.radio.restart()
+	s.step(ctx)
+	timer := time.NewTimer(pollInterval)
+	defer timer.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case call := <-s.calls:
+			before := s.revision
+			if call(); s.revision != before {
+				timer.Reset(applyDelay)
+			}
+		case <-timer.C:
+			s.step(ctx)
+			timer.Reset(pollInterval)
+		}
+	}
+}
+
+// step brings the system in line with the settings. It logs an error once and retries at each call.
+func (s *Service) step(ctx context.Context) {
+	changed := s.applied != s.revision
+	err := s.applyHost(ctx)
+	all, listErr := s.sys.Interfaces()
+	if err = errors.Join(err, listErr); listErr == nil {
+		before := s.wifiState
+		var radioErr error
+		s.wifiState, radioErr = s.radio.step(ctx, s.state.Network, s.revision, all)
+		if err = errors.Join(err, radioErr); s.wifiState != before {
+			s.sys.Log.Info("Wi-Fi state changed", "state", s.wifiState, "interface", s.radio.iface)
+			if before == WiFiConnecting && s.radio.fallback {
+				s.sys.note("Could not join the Wi-Fi network %q. Check its name, password and country. The board opened the access point %q instead.",
+					s.state.Network.WiFi.Name, s.state.Network.accessPointName())
+			}
+		}
+		if !changed { // otherwise the interfaces were listed under the old settings
+			err = errors.Join(err, s.confirmOrRevert(all))
+		}
+	}
+	if err == nil {
+		s.lastError = ""
+	} else if err.Error() != s.lastError && ctx.Err() == nil {
+		s.lastError = err.Error()
+		s.sys.Log.Error("failed to configure the network", "error", err)
+	}
+}
+
+func (s *Service) applyHost(ctx context.Context) error {
+	if s.applied == s.revision {
+		return nil
+	}
+	changed, err := s.sys.configureHost(s.state.Network)
+	if s.reload = s.reload || changed; err == nil && s.reload {
+		_, err = s.sys.command(ctx, "networkctl", "reload")
+	}
+	if err == nil {
+		s.applied, s.reload = s.revision, false
+	}
+	return err
+}
+
+// confirmOrRevert undoes a change that has left the board with neither a network nor an access point.
+func (s *Service) confirmOrRevert(all []Interface) error {
+	switch {
+	case s.previous == nil:
+	case s.wifiState == WiFiAccessPoint || slices.ContainsFunc(all, Interface.online):
+		s.previous = nil
+	case s.radio.offlineTooLong():
+		if err := s.storeNetwork(*s.previous); err != nil {
+			return err
+		}
+		s.previous = nil
+		s.sys.note("The new network settings did not connect, so the previous ones were restored.")
+	}
+	return nil
+}
+
+func (s *Service) storeNetwork(n Network) error {
+	next := s.state
+	next.Network = n
+	if err := s.sys.saveState(next); err != nil {
+		return err
+	}
+	if n.WiFi != s.state.Network.WiFi || !s.radio.fallback || n.accessPointMode() != AccessPointAuto {
+		s.radio.restart()
+	}
+	s.state = next
+	s.revision++
+	return nil
+}
+
+func (s *Service) setNetwork(c NetworkChange) (NetworkStatus, error) {
+	n, old := c.Network, s.state.Network
+	if c.KeepWiFiPassword && n.WiFi.Name != "" {
+		n.WiFi.Password = old.WiFi.Password
+	}
+	if c.KeepAccessPointPassword {
+		n.AccessPoint.Password = old.AccessPoint.Password
+	}
+	if err := n.Validate(); err != nil {
+		return NetworkStatus{}, &helper.Error{Code: CodeInvalid, Message: err.Error()}
+	}
+	if err := s.storeNetwork(n); err != nil {
+		return NetworkStatus{}, err
+	}
+	if s.previous == nil {
+		s.previous = &old
+	}
+	return s.status()
+}
+
+func (s *Service) status() (NetworkStatus, error) {
+	all, err := s.sys.Interfaces()
+	n := s.state.Network
+	status := NetworkStatus{
+		HasWiFiPassword: n.WiFi.Password != "", HasAccessPointPassword: n.AccessPoint.Password != "",
+		Interfaces: all, WiFiState: s.wifiState,
+	}
+	n.Name, n.AccessPoint.Mode, n.DNS = n.hostName(), n.accessPointMode(), append([]string{}, n.DNS...)
+	n.WiFi.Password, n.AccessPoint.Password = "", ""
+	status.Network = n
+	return status, err
+}

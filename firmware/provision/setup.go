@@ -1,0 +1,175 @@
+package provision
+
+import (
+	"cmp"
+	"errors"
+	"net"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"golang.org/x/crypto/ssh"
+)
+
+// Requests for the USB disk.
+const (
+	diskUse    = "use"
+	diskFormat = "format"
+)
+
+// defaultClusterPort is the port in the default of the node's cluster.listen.
+const defaultClusterPort = "4433"
+
+var (
+	// The node checks the token fully. This catches one that was cut short or pasted wrongly.
+	tokenPattern = regexp.MustCompile(`(?i)^SHOAL1-[A-Z2-7]+-[A-Z2-7]{8}-[A-Z2-7]{32}$`)
+	hostPattern  = regexp.MustCompile(`^[\w.:%-]+$`)
+)
+
+// fieldKeys maps the fields of a FieldError to keys of the setup file.
+var fieldKeys = strings.NewReplacer("accessPoint.mode", "access_point", "accessPoint", "access_point", ".", "_")
+
+// setup is the result of applying a setup file to the stored state.
+type setup struct {
+	state
+	formatDisk bool // never stored, so that a disk plugged in later is not erased
+}
+
+// applyEntries returns the state that results from the entries, and the mistakes in their values.
+func applyEntries(old state, entries []entry) (setup, []mistake) {
+	values, lines := map[string][]string{}, map[string]int{}
+	for _, e := range entries {
+		values[e.key], lines[e.key] = append(values[e.key], e.value), cmp.Or(lines[e.key], e.line)
+	}
+	var mistakes []mistake
+	s := setup{state: old}
+	if v := values["factory_reset"]; v != nil {
+		switch strings.ToLower(v[0]) {
+		case "yes", "true":
+			s.state = state{Resetting: true}
+		case "no", "false", "":
+		default:
+			mistakes = append(mistakes, mistake{lines["factory_reset"], "factory_reset must be yes or no"})
+		}
+	}
+	// A value that is about to be replaced takes the values that depend on it along.
+	if v := values["wifi_name"]; v != nil && v[0] != s.Network.WiFi.Name {
+		s.Network.WiFi.Password = ""
+	}
+	if v := values["address"]; v != nil && (v[0] == "" || strings.EqualFold(v[0], "dhcp")) {
+		s.Network.Gateway = ""
+	}
+	if values["join_token"] != nil {
+		s.Tasks.JoinAddresses = nil
+	}
+	if values["dns"] != nil {
+		s.Network.DNS = nil
+	}
+	if values["ssh_key"] != nil {
+		s.SSHKeys = nil
+	}
+	for _, e := range entries {
+		if err := s.set(e.key, e.value); err != nil {
+			mistakes = append(mistakes, mistake{e.line, e.key + " " + err.Error()})
+		}
+	}
+	if values["join_token"] == nil && slices.ContainsFunc(values["join_address"], func(v string) bool { return v != "" }) {
+		mistakes = append(mistakes, mistake{lines["join_address"], "join_address requires a join_token in the same file"})
+	}
+	// A stored value can become invalid through a change to another key.
+	causes := map[string]string{"wifi_name": "wifi_password", "gateway": "address"}
+	for _, e := range s.Network.FieldErrors() {
+		key := fieldKeys.Replace(e.Field)
+		mistakes = append(mistakes, mistake{cmp.Or(lines[key], lines[causes[key]]), key + " " + e.Problem})
+	}
+	return s, mistakes
+}
+
+// set stores one value. Network values are validated later, together.
+func (s *setup) set(key, value string) error {
+	n, lower := &s.Network, strings.ToLower(value)
+	switch key {
+	case "name":
+		n.Name = strings.TrimSuffix(lower, ".local")
+	case "wifi_name":
+		n.WiFi.Name = value
+	case "wifi_password":
+		n.WiFi.Password = value
+	case "wifi_country":
+		if n.WiFi.Country = strings.ToUpper(value); lower == "uk" {
+			n.WiFi.Country = "GB"
+		}
+	case "address":
+		if n.Address = value; lower == "dhcp" {
+			n.Address = ""
+		}
+	case "gateway":
+		n.Gateway = value
+	case "dns":
+		n.DNS = append(n.DNS, splitList(value)...)
+	case "access_point":
+		synonyms := map[string]string{"on": AccessPointAlways, "yes": AccessPointAlways, "true": AccessPointAlways, "no": AccessPointOff, "false": AccessPointOff, "": AccessPointOff}
+		n.AccessPoint.Mode = cmp.Or(synonyms[lower], lower)
+	case "access_point_name":
+		n.AccessPoint.Name = value
+	case "access_point_password":
+		n.AccessPoint.Password = value
+	case "admin_password":
+		if length := utf8.RuneCountInString(value); value != "" && (length < 8 || length > 255 || !printable(value)) {
+			return errors.New("must have 8 to 255 characters, without tabs")
+		}
+		s.Tasks.AdminPassword = value
+	case "join_token":
+		if value != "" && !tokenPattern.MatchString(value) {
+			return errors.New("is not a complete token; copy it again from Admin > Nodes, starting with SHOAL1-")
+		}
+		s.Tasks.JoinToken = value
+	case "join_address":
+		return s.addJoinAddresses(value)
+	case "ssh_key":
+		return s.addSSHKey(value)
+	case "usb_disk":
+		if !slices.Contains([]string{diskUse, diskFormat, "", "off", "no"}, lower) {
+			return errors.New("must be format (erases the disk), use or none")
+		}
+		s.USBDisk, s.formatDisk = lower == diskUse || lower == diskFormat, lower == diskFormat
+	}
+	return nil
+}
+
+// splitList splits "a, b", "a b" and "[a, b]".
+func splitList(s string) []string {
+	if strings.HasPrefix(s, "[") && strings.HasSuffix(s, "]") {
+		s = s[1 : len(s)-1]
+	}
+	return strings.FieldsFunc(s, func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(`,;"'“”‘’`, r) })
+}
+
+func (s *setup) addJoinAddresses(value string) error {
+	for _, address := range splitList(value) {
+		host, port, err := net.SplitHostPort(address)
+		if err != nil {
+			host, port = address, defaultClusterPort
+		}
+		if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 || !hostPattern.MatchString(host) {
+			return errors.New("must be the address of a cluster node, such as 192.168.1.11:4433")
+		}
+		s.Tasks.JoinAddresses = append(s.Tasks.JoinAddresses, net.JoinHostPort(host, port))
+	}
+	return nil
+}
+
+func (s *setup) addSSHKey(value string) error {
+	if value == "" {
+		return nil
+	}
+	key, _, options, _, err := ssh.ParseAuthorizedKey([]byte(value))
+	if err != nil || len(options) > 0 {
+		return errors.New("must be one public key, without options: the line in a file such as ~/.ssh/id_ed25519.pub")
+	}
+	s.SSHKeys = append(s.SSHKeys, strings.TrimSpace(string(ssh.MarshalAuthorizedKey(key))))
+	return nil
+}

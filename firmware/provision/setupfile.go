@@ -1,0 +1,127 @@
+package provision
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// maxMistakes limits the report for a file that is not a setup file at all.
+const maxMistakes = 20
+
+// setupFile is a setup file that contains values or mistakes.
+type setupFile struct {
+	name     string
+	doc      document
+	entries  []entry
+	mistakes []mistake
+}
+
+// findSetupFile returns nil if no setup file on the card has anything filled in.
+func (s *System) findSetupFile() (*setupFile, error) {
+	names, err := s.cardFiles(setupFileName)
+	if err != nil {
+		return nil, err
+	}
+	var found *setupFile
+	for _, name := range names {
+		f := &setupFile{name: name}
+		if f.doc, err = s.readCardFile(name); err != nil {
+			return nil, err
+		}
+		if f.entries, f.mistakes = parse(f.doc); f.entries == nil && f.mistakes == nil {
+			continue
+		}
+		if found != nil {
+			return nil, fmt.Errorf("both %s and %s contain settings, so neither was applied; delete one of them", found.name, name)
+		}
+		found = f
+	}
+	return found, nil
+}
+
+// applySetupFile moves the values of the setup file into the stored state. The returned setup is
+// the one in effect, even with an error.
+func (s *System) applySetupFile(old state) (setup, error) {
+	current := setup{state: old}
+	f, err := s.findSetupFile()
+	if err != nil {
+		return current, err
+	}
+	if f == nil {
+		return current, s.markCleared(&current.state)
+	}
+	next, entries, mistakes := f.plan(old)
+	if len(entries) == 0 {
+		return current, mistakes
+	}
+	if sum := fmt.Sprintf("%x", sha256.Sum256(f.doc.raw)); sum != old.Uncleared {
+		next.Uncleared = sum
+		if err := s.saveState(next.state); err != nil {
+			return current, errors.Join(mistakes, fmt.Errorf("%s was not applied: %w", f.name, err))
+		}
+		current = next
+		s.noteApplied(f.name, entries)
+	}
+	var values []char
+	for _, e := range entries {
+		values = append(values, e.source...)
+	}
+	if err := s.writeCardFile(f.name, f.doc.blank(values), 0); err != nil {
+		return current, errors.Join(mistakes, fmt.Errorf("%s was applied, but its secrets are still on the card: %w", f.name, err))
+	}
+	return current, errors.Join(mistakes, s.markCleared(&current.state))
+}
+
+// markCleared lets the next setup file take effect even if it is identical to the last one.
+func (s *System) markCleared(st *state) error {
+	if st.Uncleared == "" {
+		return nil
+	}
+	st.Uncleared = ""
+	return s.saveState(*st)
+}
+
+// plan returns the entries to apply, their result, and a report of the file's mistakes.
+//
+// A file with a mistake is left as it is, except for a valid admin password: without it, the board
+// would offer its setup page to anyone nearby. A reset would erase that password again, so it stays
+// in a file that asks for one.
+func (f *setupFile) plan(old state) (setup, []entry, error) {
+	next, invalid := applyEntries(old, f.entries)
+	mistakes := slices.Concat(f.mistakes, invalid)
+	if len(mistakes) == 0 {
+		return next, f.entries, nil
+	}
+	slices.SortStableFunc(mistakes, func(a, b mistake) int { return cmp.Compare(a.line, b.line) })
+	var report strings.Builder
+	for _, m := range mistakes[:min(len(mistakes), maxMistakes)] {
+		fmt.Fprintf(&report, "%s, line %d: %s\n", f.name, m.line, m.text)
+	}
+	report.WriteString("\nThe values that are still in the file, including any passwords, were not applied.")
+
+	entries := slices.DeleteFunc(slices.Clone(f.entries), func(e entry) bool { return e.key != "admin_password" })
+	partial, invalid := applyEntries(old, entries)
+	if next.Resetting || len(invalid) > 0 {
+		entries = nil
+	}
+	return partial, entries, errors.New(report.String())
+}
+
+func (s *System) noteApplied(name string, entries []entry) {
+	var settings []string
+	for _, e := range entries {
+		if setupKeys[e.key] == secret || e.key == "ssh_key" && e.value != "" {
+			settings = append(settings, e.key)
+		} else {
+			settings = append(settings, e.key+": "+cmp.Or(e.value, "none"))
+		}
+		if e.truncated {
+			s.note(`Line %d: the text from " # " on was read as a comment. If it is part of %s, enter the value again in quotes.`, e.line, e.key)
+		}
+	}
+	s.note("Applied %s (%s).", name, strings.Join(settings, "; "))
+}

@@ -1,0 +1,47 @@
+package provision
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+)
+
+// state is everything that this package stores. It is one file, so a setup file takes effect
+// completely or not at all.
+type state struct {
+	Network Network  `json:"network"`
+	SSHKeys []string `json:"sshKeys,omitempty"`
+	USBDisk bool     `json:"usbDisk,omitempty"`
+	Tasks   Tasks    `json:"tasks"`
+	// Resetting is set from the request for a factory reset until the old data is gone.
+	Resetting bool `json:"resetting,omitempty"`
+	// Uncleared is the checksum of a setup file that has been applied but still holds its values,
+	// after a power cut or on a write-protected card. That file is not applied again.
+	Uncleared string `json:"uncleared,omitempty"`
+}
+
+// loadState returns the defaults if there is no state, and also with an error.
+func (s *System) loadState() (state, error) {
+	var st state
+	data, err := os.ReadFile(s.path(stateFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return st, nil
+	}
+	if err == nil {
+		err = json.Unmarshal(data, &st)
+	}
+	if err != nil {
+		return state{}, fmt.Errorf("read the stored settings: %w", err)
+	}
+	return st, nil
+}
+
+func (s *System) saveState(st state) error {
+	data, err := json.MarshalIndent(st, "", "\t")
+	if err == nil {
+		_, err = s.writeFile(stateFile, data, 0o600)
+	}
+	return err
+}

@@ -1,0 +1,163 @@
+package app
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"strings"
+	"time"
+
+	"shoal/cluster/agent"
+	"shoal/cluster/ca"
+	"shoal/cluster/join"
+	"shoal/cluster/state"
+	"shoal/federation/rest"
+	setup "shoal/firmware/provision"
+	"shoal/internal/catalog"
+	"shoal/internal/network/control"
+)
+
+const (
+	rootUser = "root"
+	// tasksWaitTimeout limits how long a claim waits for the values from the card to be applied.
+	tasksWaitTimeout = 5 * time.Second
+)
+
+// firstBoot applies the admin password and the join token from an appliance's card. If there are
+// none, it lets the first local visitor choose the password.
+type firstBoot struct {
+	node      *Node
+	tasksDone chan struct{}
+	claiming  chan struct{} // held during a claim, so that only one succeeds
+}
+
+func attachFirstBoot(n *Node) error {
+	if n.helper == nil {
+		return nil
+	}
+	f := &firstBoot{node: n, tasksDone: make(chan struct{}), claiming: make(chan struct{}, 1)}
+	n.firstBoot = f
+	n.serve(untilCanceled("first boot", func(ctx context.Context) error {
+		if joined, err := setup.RunTasks(ctx, n.helper, f, n.log); joined && !n.agent.Credentials().Joined {
+			n.requestRestart()
+		} else if err == nil {
+			close(f.tasksDone)
+		}
+		<-ctx.Done()
+		return nil
+	}))
+	return nil
+}
+
+// SetAdminPassword implements provision.Node.
+func (f *firstBoot) SetAdminPassword(ctx context.Context, password string) error {
+	_, err := f.node.auth.Reset(ctx, rootUser, password)
+	if err == nil || errors.Is(err, catalog.ErrNotFound) {
+		return err
+	}
+	return fmt.Errorf("%w (%w)", err, setup.ErrRetry)
+}
+
+// Join implements provision.Node.
+func (f *firstBoot) Join(ctx context.Context, token string, addresses []string) error {
+	n := f.node
+	parsed, err := ca.ParseToken(token)
+	if err != nil {
+		return err
+	}
+	if creds := n.agent.Credentials(); creds.Joined || n.agent.Several() {
+		// After a power cut, the helper may not have learned that this token was used.
+		if authority, err := x509.ParseCertificate(creds.Authority); err == nil && ca.Digest(authority) == parsed.Digest {
+			return nil
+		}
+		return errors.New(`this board belongs to another cluster; enter the token again with "factory_reset: yes"`)
+	}
+	untouched, err := n.catalog.Untouched(ctx)
+	if err == nil && (!untouched || n.store.Usage() > 0) {
+		return errors.New(`this board has its own videos, users or recordings; to erase them, enter the token again with "factory_reset: yes"`)
+	}
+	if err == nil {
+		err = n.agent.Join(ctx, control.Join{Token: token, Addresses: addresses}, false)
+	}
+	// A refusal crosses the network as text. The temporary ones ask the client to try again.
+	refusal, refused := errors.AsType[*join.RefusedError](err)
+	if err == nil || errors.Is(err, agent.ErrStandalone) || errors.Is(err, join.ErrOtherCluster) ||
+		refused && !strings.Contains(strings.ToLower(refusal.Text), "try again") {
+		return err
+	}
+	return fmt.Errorf("%w (%w)", err, setup.ErrRetry)
+}
+
+// IsLocal implements rest.FirstAdmin.
+func (f *firstBoot) IsLocal(r *http.Request) bool {
+	own, _ := net.InterfaceAddrs() // without them, only private addresses are accepted
+	return setup.IsLocalRequest(r, own)
+}
+
+// Unclaimed implements rest.FirstAdmin.
+func (f *firstBoot) Unclaimed(ctx context.Context) error {
+	if err := f.neverUsed(ctx); err != nil {
+		return err
+	}
+	select {
+	case <-f.tasksDone:
+		return f.neverUsed(ctx)
+	case <-time.After(tasksWaitTimeout):
+		return state.ErrUnavailable
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// neverUsed returns rest.ErrClaimed unless root still has the password generated at the first start
+// and the instance holds nothing. A later temporary password therefore does not reopen the page.
+func (f *firstBoot) neverUsed(ctx context.Context) error {
+	n := f.node
+	root, _, err := n.catalog.UserByName(ctx, rootUser)
+	if errors.Is(err, catalog.ErrNotFound) || err == nil && !root.MustChange || n.agent.Credentials().Joined || n.agent.Several() {
+		return rest.ErrClaimed
+	}
+	settings, settingsErr := n.catalog.Settings(ctx)
+	untouched, untouchedErr := n.catalog.Untouched(ctx)
+	if err := errors.Join(err, settingsErr, untouchedErr); err != nil {
+		return err
+	}
+	if settings.SetUp || !untouched {
+		return rest.ErrClaimed
+	}
+	return nil
+}
+
+// Claim implements rest.FirstAdmin.
+func (f *firstBoot) Claim(ctx context.Context, password string) error {
+	select {
+	case f.claiming <- struct{}{}:
+		defer func() { <-f.claiming }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if err := f.Unclaimed(ctx); err != nil {
+		return err
+	}
+	// If the client disconnects, the change must still finish before the next claim is checked.
+	_, err := f.node.auth.Reset(context.WithoutCancel(ctx), rootUser, password)
+	return err
+}
+
+// redirectToWelcome sends visitors of an unclaimed appliance to the page that asks for a password.
+func (n *Node) redirectToWelcome(pages http.Handler) http.Handler {
+	if n.firstBoot == nil {
+		return pages
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if (r.URL.Path == "/" || r.URL.Path == "/login") && n.firstBoot.Unclaimed(r.Context()) == nil {
+			w.Header().Set("Cache-Control", "no-store")
+			http.Redirect(w, r, "/welcome", http.StatusFound)
+			return
+		}
+		pages.ServeHTTP(w, r)
+	})
+}
