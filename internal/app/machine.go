@@ -19,6 +19,9 @@ import (
 	"shoal/internal/network/passon"
 )
 
+// reportTimeout is how long the node waits for the helper before it reads the sensors itself.
+const reportTimeout = 10 * time.Second
+
 // machine implements rest.Board and, on an appliance, rest.BoardControl.
 type machine struct {
 	helper  *helper.Client // nil unless this is an appliance
@@ -61,6 +64,8 @@ func (m machine) Status(ctx context.Context) shape.Board {
 	var r board.Report
 	var helperError string
 	if m.helper != nil {
+		ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+		defer cancel()
 		if err := m.helper.Call(ctx, board.CallReport, nil, &r); err != nil {
 			helperError = err.Error()
 		}

@@ -20,6 +20,7 @@ const pages = [
   ...["home", "watch", "embed", "channel", "search", "about", "notfound", "login", "setup", "welcome"],
   ...["studio", "live", "videos", "video", "upload", "account"],
   ...["register", "notifications", "subscriptions", "playlists", "playlist", "mutes", "myreports", "reports", "blocks", "registrations", "log"],
+  "board",
   ...["users", "limits", "storage", "nodes", "federation", "instance"],
 ];
 

@@ -86,6 +86,7 @@ func New(pages Pages, log *slog.Logger) (*Handler, error) {
 		"/moderation/log":           "log",
 
 		"/admin/limits":     "limits",
+		"/admin/board":      "board",
 		"/admin/storage":    "storage",
 		"/admin/nodes":      "nodes",
 		"/admin/federation": "federation",

@@ -32,6 +32,7 @@ type Options struct {
 	Lives  []string // names of lives; Key and ID give what belongs to them
 	Replay bool     // whether their broadcasts leave replays
 	Args   []string // more flags of "shoal serve"
+	Env    []string // more environment variables, as NAME=value
 	Data   string   // folder, to start a node on what another one left; a scratch folder if empty
 	Binary string   // the program, if it is to be another one than Binary's
 	// HTTP asks the node; nil for a client of its own. For a node on another network than the test.
@@ -103,6 +104,7 @@ func launch(tb testing.TB, o Options) *Node {
 	// Variables of the shell that the tests run in would be settings of the node.
 	n.cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "SHOAL_") })
 	n.cmd.Env = append(n.cmd.Env, "SHOAL_ROOT_PASSWORD="+RootPassword)
+	n.cmd.Env = append(n.cmd.Env, o.Env...)
 	n.cmd.Stdout, n.cmd.Stderr = n.log, n.log
 	// What a killed node has left would pass for the new one's.
 	if err := listen.RemoveAddresses(n.Data); err != nil {

@@ -3,6 +3,7 @@
 // heard or hovered), so that another language can be put on at any time.
 import type about from "./locales/en/about.json";
 import type admin from "./locales/en/admin.json";
+import type board from "./locales/en/board.json";
 import type channel from "./locales/en/channel.json";
 import type errors from "./locales/en/errors.json";
 import type face from "./locales/en/face.json";
@@ -30,6 +31,7 @@ import type watch from "./locales/en/watch.json";
 export type Key =
   | keyof typeof about
   | keyof typeof admin
+  | keyof typeof board
   | keyof typeof channel
   | keyof typeof errors
   | keyof typeof face

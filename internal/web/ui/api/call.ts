@@ -12,6 +12,8 @@ export class Failure extends Error {
     readonly code: string,
     /** Seconds after which another try makes sense; 0 if it was not said. */
     readonly retryAfter: number,
+    /** The request's fields that the node rejected. */
+    readonly fields: string[] = [],
   ) {
     super(detail || `status ${status}`);
   }
@@ -105,11 +107,11 @@ async function renewed(): Promise<boolean> {
 }
 
 async function failureOf(answer: Response): Promise<Failure> {
-  const body = (await answer.json().catch(() => undefined)) as { title?: string; detail?: string; code?: string; type?: string } | undefined;
+  const body = (await answer.json().catch(() => undefined)) as { title?: string; detail?: string; code?: string; type?: string; "invalid-params"?: object } | undefined;
   const code = body?.code ?? body?.type?.split("/").at(-1) ?? "";
   // Error texts load on demand to keep pages small. Without them, the status selects the message.
   if (body?.code && answer.status !== 401) await import("../words/errors.ts").catch(() => undefined);
-  return new Failure(answer.status, body?.detail || body?.title || "", code === "about:blank" ? "" : code, Number(answer.headers.get("Retry-After")) || 0);
+  return new Failure(answer.status, body?.detail || body?.title || "", code === "about:blank" ? "" : code, Number(answer.headers.get("Retry-After")) || 0, Object.keys(body?.["invalid-params"] ?? {}));
 }
 
 /** A path with its values escaped: path`/api/v1/videos/${uuid}`. */

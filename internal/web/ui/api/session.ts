@@ -26,6 +26,8 @@ export interface Me {
   /** Bytes, -1 for no limit. */
   quota: number;
   used: number;
+  /** The system clock, for admins of an appliance that has no time server. */
+  unsynchronizedTime?: string;
 }
 
 /** What is remembered. */

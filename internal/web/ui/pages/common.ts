@@ -55,6 +55,8 @@ export async function startMyPage(allowed: (me: Me) => boolean = () => true): Pr
       for (const link of document.querySelectorAll<HTMLElement>(".tabs .moderator-only")) link.hidden = me.role === role.user;
       markTabs();
       find("#content").hidden = false;
+      const time = me.unsynchronizedTime;
+      if (time) import("../board/clock.ts").then((clock) => clock.offerClock(new Date(time)), console.error);
       return me;
     } catch (e) {
       await new Promise<void>((again) => showFailure(place, e, again));

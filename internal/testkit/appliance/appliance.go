@@ -1,0 +1,129 @@
+// Package appliance runs shoal-helper's board and network services inside a test. They work in a
+// temporary directory and record their commands instead of running them.
+package appliance
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"shoal/firmware/board"
+	"shoal/firmware/helper"
+	"shoal/firmware/provision"
+)
+
+// Journal is the output of the helper's journalctl.
+const Journal = "2026-05-01T10:00:00.000000+00:00 shoal kernel: Undervoltage detected!\n"
+
+// Helper is a running helper on a Raspberry Pi with Ethernet and Wi-Fi.
+type Helper struct {
+	Socket       string
+	Root         string      // stands in for "/"
+	Synchronized atomic.Bool // the state of the clock
+	// Stop stops the helper and waits for it. It also runs when the test ends.
+	Stop func()
+
+	tb       testing.TB
+	mu       sync.Mutex
+	commands []string
+}
+
+// Start returns once the helper answers.
+func Start(tb testing.TB) *Helper {
+	tb.Helper()
+	root, err := os.MkdirTemp("", "board") // tb.TempDir can exceed the length limit of a socket path
+	if err != nil {
+		tb.Fatal(err)
+	}
+	tb.Cleanup(func() { _ = os.RemoveAll(root) })
+	h := &Helper{Socket: filepath.Join(root, "s"), Root: root, tb: tb}
+	for name, content := range map[string]string{
+		"data/system/clock":                      "",
+		"etc/os-release":                         "PRETTY_NAME=\"Debian GNU/Linux 13 (trixie)\"\nIMAGE_ID=shoal-pi\nIMAGE_VERSION=1.2.0",
+		"proc/uptime":                            "93784.10 300000.00",
+		"proc/sys/kernel/osrelease":              "6.12.48+deb13-arm64",
+		"sys/block/mmcblk0/device/type":          "SD",
+		"sys/block/mmcblk0/stat":                 "9000 10 500000 700 300 20 25000 900 0 1000 1600",
+		"sys/class/hwmon/hwmon0/name":            "rpi_volt",
+		"sys/class/hwmon/hwmon0/in0_lcrit_alarm": "0",
+		"sys/class/thermal/thermal_zone0/temp":   "61250",
+		"sys/firmware/devicetree/base/model":     "Raspberry Pi 4 Model B Rev 1.4\x00",
+	} {
+		h.Write(name, content)
+	}
+	h.serve()
+	return h
+}
+
+func (h *Helper) serve() {
+	log := slog.New(slog.NewTextHandler(h.tb.Output(), nil))
+	synchronized := func() *bool { return new(h.Synchronized.Load()) }
+	mux := http.NewServeMux()
+	board.Service{
+		Machine: board.Machine{Root: os.DirFS(h.Root), Synchronized: synchronized}, Run: h.run, Log: log,
+		Clock: &board.Clock{File: filepath.Join(h.Root, "data/system/clock"), Run: h.run, Synchronized: synchronized, Log: log},
+	}.Register(mux)
+	network := provision.NewService(&provision.System{Root: h.Root, Run: h.run, Interfaces: interfaces, Log: log}, provision.DefaultTiming())
+	network.Register(mux)
+
+	ctx, cancel := context.WithCancel(context.Background())
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return network.Run(ctx) })
+	g.Go(func() error { return helper.Serve(ctx, h.Socket, mux) })
+	h.Stop = sync.OnceFunc(func() {
+		cancel()
+		if err := g.Wait(); err != nil {
+			h.tb.Errorf("run helper: %v", err)
+		}
+	})
+	h.tb.Cleanup(h.Stop)
+	for ctx.Err() == nil && helper.NewClient(h.Socket).Call(ctx, board.CallReport, nil, nil) != nil {
+		time.Sleep(time.Millisecond)
+	}
+}
+
+func interfaces() ([]provision.Interface, error) {
+	return []provision.Interface{
+		{Name: "eth0", Connected: true, MAC: "02:00:00:00:00:01", Addresses: []string{"192.0.2.10/24"}},
+		{Name: "wlan0", Wireless: true, MAC: "02:00:00:00:00:02"},
+	}, nil
+}
+
+func (h *Helper) run(_ context.Context, name string, args ...string) ([]byte, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.commands = append(h.commands, name+" "+strings.Join(args, " "))
+	if name == "journalctl" {
+		return []byte(Journal), nil
+	}
+	return nil, nil
+}
+
+// Ran returns the recorded command lines that begin with prefix.
+func (h *Helper) Ran(prefix string) []string {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(h.commands), func(c string) bool { return !strings.HasPrefix(c, prefix) })
+}
+
+// Write replaces a file under Root, such as a sensor.
+func (h *Helper) Write(name, content string) {
+	h.tb.Helper()
+	path := filepath.Join(h.Root, name)
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		h.tb.Fatal(err)
+	}
+	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+		h.tb.Fatal(err)
+	}
+}

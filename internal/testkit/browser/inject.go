@@ -1,0 +1,19 @@
+package browser
+
+import (
+	"context"
+
+	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/page"
+	"github.com/chromedp/chromedp"
+)
+
+// OnEveryPage runs a script before the page's own scripts in each document that the tab loads from
+// now on. It works in Chromium only.
+func (p *Page) OnEveryPage(script string) {
+	p.tb.Helper()
+	p.do("inject a script", func(ctx context.Context, t *chromedp.Target) (none chromedp.Void, err error) {
+		_, err = cdp.Call(ctx, t, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: script})
+		return none, err
+	})
+}

@@ -1,0 +1,109 @@
+// Admin > Board: the sensors of a node's machine and, on an appliance, its clock, network and power.
+import { type Board, getBoard, logsUrl, type PowerAction, power } from "../api/board.ts";
+import { query } from "../api/call.ts";
+import { getNodes } from "../api/nodes.ts";
+import { clockButton } from "../board/clock.ts";
+import { clockFigures, healthFigures, showFigures, systemFigures } from "../board/figures.ts";
+import { startNetwork } from "../board/network.ts";
+import { button } from "../buttons.ts";
+import { confirmed } from "../confirm.ts";
+import { el, find } from "../dom.ts";
+import { showFailure } from "../failure.ts";
+import { count, number, plural, say, t } from "../i18n.ts";
+import "../words/board.ts";
+import { isAdmin, startMyPage, whileSeen } from "./common.ts";
+
+const refreshInterval = 5000; // ms
+
+await startMyPage(isAdmin);
+const node = new URLSearchParams(location.search).get("node") ?? "";
+const powerResult = find("#power-result");
+let board: Board | undefined;
+/** The node's name, if it is one of several. */
+let nodeName = "";
+let network: ReturnType<typeof startNetwork> | undefined;
+/** Set from a reboot or shutdown until the board is up again. */
+let stopping: { uptime: number } | undefined;
+
+async function refresh(): Promise<void> {
+  try {
+    board = await getBoard(node);
+  } catch (e) {
+    if (!stopping) showFailure(find("#failure"), e, () => void refresh());
+    return;
+  }
+  showFailure(find("#failure"), undefined);
+  if (stopping && board.uptime < stopping.uptime) {
+    stopping = undefined;
+    say(powerResult, "board.restarted");
+  }
+  show(board);
+  if (!board.appliance || board.helperError) return;
+  if (network) await (await network)();
+  else network = startNetwork(node);
+}
+
+function show(b: Board): void {
+  find("#board").hidden = false;
+  find("#undervoltage").hidden = !b.undervoltage;
+  find("#hot").hidden = !b.throttled || b.undervoltage === true;
+  find("#helper-error").hidden = b.helperError === "";
+  showFigures(find("#health"), healthFigures(b));
+  showFigures(find("#clock"), clockFigures(b));
+  showFigures(find("#system"), systemFigures(b));
+  const controllable = b.appliance && b.helperError === "";
+  find("#clock-actions").hidden = !controllable || b.synchronized === true;
+  find("#maintenance").hidden = !controllable;
+  find("#streams").hidden = b.streams === 0;
+  count(find("#streams"), "board.streams", b.streams);
+}
+
+function powerButton(action: PowerAction): HTMLElement {
+  const element = button(`board.${action}`, "danger", powerResult, async () => {
+    const { streams } = await getBoard(node); // a stream may have started since the last refresh
+    const warning = streams > 0 ? t(plural("board.streams", streams), { n: number(streams) }) : "";
+    const args = { warning, name: nodeName || t("board.this") };
+    if (
+      !(await confirmed({ title: `board.${action}.title`, text: `board.${action}.text`, args, yes: `board.${action}` }))
+    )
+      return;
+    await power(node, action, streams > 0);
+    stopping = { uptime: board?.uptime ?? 0 };
+    powerResult.className = "outcome good";
+    say(powerResult, `board.${action}.done`);
+  });
+  element.id = action;
+  return element;
+}
+
+/** Links to the other boards of a cluster. */
+async function showNodes(): Promise<void> {
+  const { self, nodes } = await getNodes();
+  if (nodes.length < 2) return;
+  const named = nodes
+    .map((n) => ({ id: n.id, name: n.name || n.id.slice(0, 8) }))
+    .sort((a, b) => a.name.localeCompare(b.name));
+  const current = node || self;
+  nodeName = named.find((n) => n.id === current)?.name ?? "";
+  const links = named.map((n) =>
+    el(
+      "li",
+      {},
+      el("a", { href: `/admin/board${query({ node: n.id })}`, "aria-current": n.id === current && "true" }, n.name),
+    ),
+  );
+  find("#board-nodes ul").replaceChildren(...links);
+  find("#board-nodes").hidden = false;
+}
+
+find<HTMLAnchorElement>("#logs").href = logsUrl(node);
+find("#logs").after(powerButton("reboot"), powerButton("shutdown"));
+find("#clock-actions").append(
+  clockButton(node, find("#clock-result"), () => {
+    document.querySelector("#clock-notice")?.remove();
+    void refresh();
+  }),
+);
+document.addEventListener("shoal:language", () => void refresh());
+showNodes().catch(() => undefined); // the selected board works without the list
+whileSeen(refreshInterval, refresh);
