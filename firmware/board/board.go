@@ -52,8 +52,9 @@ func throttled(root fs.FS, s Status) *bool {
 			return new(flags&throttledNow != 0)
 		}
 	}
-	if s.Undervoltage != nil { // only a Raspberry Pi has this sensor
-		return new(*s.Undervoltage || s.Celsius != nil && *s.Celsius >= piThrottleCelsius)
+	// Debian 13's kernel is built without the voltage sensor.
+	if strings.HasPrefix(model(root), "Raspberry Pi") && s.Celsius != nil {
+		return new(*s.Celsius >= piThrottleCelsius || s.Undervoltage != nil && *s.Undervoltage)
 	}
 	var result *bool
 	for _, device := range glob(root, "sys/class/thermal/cooling_device*") {
@@ -81,6 +82,10 @@ func writtenBytes(root fs.FS) map[string]int64 {
 		}
 	}
 	return written
+}
+
+func model(root fs.FS) string {
+	return strings.TrimRight(text(root, "sys/firmware/devicetree/base", "model"), "\x00")
 }
 
 func glob(root fs.FS, pattern string) []string {

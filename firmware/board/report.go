@@ -31,7 +31,7 @@ func (m Machine) Report() Report {
 	seconds, _ := strconv.ParseInt(uptime, 10, 64)
 	return Report{
 		Status:       Read(m.Root),
-		Model:        strings.TrimRight(text(m.Root, "sys/firmware/devicetree/base", "model"), "\x00"),
+		Model:        model(m.Root),
 		System:       release["PRETTY_NAME"],
 		Image:        strings.TrimSpace(release["IMAGE_ID"] + " " + release["IMAGE_VERSION"]),
 		Kernel:       text(m.Root, "proc/sys/kernel", "osrelease"),

@@ -10,6 +10,7 @@ import (
 )
 
 func TestCollector(t *testing.T) {
+	const model = "firmware/devicetree/base/model"
 	const stat = "  9000 10 500000 700  300 20 8388608 900 0 1000 1600"
 	for name, tc := range map[string]struct {
 		files map[string]string
@@ -29,17 +30,20 @@ func TestCollector(t *testing.T) {
 			},
 			map[string]float64{"temperature_celsius": 61.25, "undervoltage": 1, "throttled": 1, "written_bytes_total": 4 << 30},
 		},
-		"mainline kernel, cool": {
-			map[string]string{"class/thermal/thermal_zone0/temp": "79000", "class/hwmon/hwmon1/name": "rpi_volt"},
-			map[string]float64{"temperature_celsius": 79, "undervoltage": 0, "throttled": 0},
+		"Debian's kernel, cool": {
+			map[string]string{model: "Raspberry Pi 4", "class/thermal/thermal_zone0/temp": "79000"},
+			map[string]float64{"temperature_celsius": 79, "throttled": 0},
 		},
-		"mainline kernel, hot": {
-			map[string]string{"class/thermal/thermal_zone0/temp": "81000", "class/hwmon/hwmon1/name": "rpi_volt"},
-			map[string]float64{"temperature_celsius": 81, "undervoltage": 0, "throttled": 1},
+		"Debian's kernel, hot": {
+			map[string]string{model: "Raspberry Pi 4", "class/thermal/thermal_zone0/temp": "81000"},
+			map[string]float64{"temperature_celsius": 81, "throttled": 1},
 		},
-		"mainline kernel, weak supply": {
-			map[string]string{"class/hwmon/hwmon1/name": "rpi_volt", "class/hwmon/hwmon1/in0_lcrit_alarm": "1"},
-			map[string]float64{"undervoltage": 1, "throttled": 1},
+		"mainline kernel with the voltage sensor": {
+			map[string]string{
+				model: "Raspberry Pi 4", "class/thermal/thermal_zone0/temp": "50000",
+				"class/hwmon/hwmon1/name": "rpi_volt", "class/hwmon/hwmon1/in0_lcrit_alarm": "1",
+			},
+			map[string]float64{"temperature_celsius": 50, "undervoltage": 1, "throttled": 1},
 		},
 		"throttled only in the past": {
 			map[string]string{"devices/platform/soc/soc:firmware/get_throttled": "e0000"},
