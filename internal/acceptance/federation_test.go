@@ -283,6 +283,10 @@ func TestFederation(t *testing.T) {
 	v, in := a.makes("A live for others", nil)
 	_, took := b.knows(v.UUID, "a new live is known", func(v video) bool { return v.IsLive && v.State.ID == waiting })
 	t.Logf("a new live was known elsewhere after %v", took.Round(time.Millisecond))
+	// b fetches a video for each Announce, and a late fetch would find the stream running before it is
+	// announced. Activities arrive in order, so an edit shows that those fetches are over.
+	a.does(http.MethodPut, "/api/v1/videos/"+v.UUID, map[string]any{"description": "Doors open"}, nil)
+	b.until("the edit has arrived", func() bool { return b.videoDetails(v.UUID).Description == "Doors open" })
 	p := a.sends(v, in, "25", 0)
 	there, took := b.knows(v.UUID, "the live is on", onAir)
 	t.Logf("a live that began was seen elsewhere after %v", took.Round(time.Millisecond))

@@ -3,6 +3,7 @@ package acceptance
 import (
 	"bytes"
 	"fmt"
+	"iter"
 	"net/http"
 	"os"
 	"os/exec"
@@ -11,10 +12,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"shoal/internal/live/encoder"
+	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -40,6 +43,18 @@ func (h *house) tinyClip(args string) *encoder.Clip {
 		h.Fatal(err)
 	}
 	return c
+}
+
+// publishInBackground sends packets in real time until they or the test end.
+func (h *house) publishInBackground(in way, packets iter.Seq[encoder.Packet]) {
+	p := encoder.Publisher{URL: in.address(), Source: packets}
+	var running sync.WaitGroup
+	running.Go(func() {
+		if err := p.Run(h.Context()); err != nil {
+			h.Error(err)
+		}
+	})
+	h.Cleanup(running.Wait)
 }
 
 // awaitStudio waits until the studio shows a state, and a finding that contains text.
@@ -71,7 +86,7 @@ func TestFFmpegRelaysAnamorphicMPEGTS(t *testing.T) {
 	} {
 		v, in := h.makes("Relay", nil)
 		h.mediaTool("ffmpeg", "-readrate 4 -i "+source+" "+args, prefix+in.address())
-		v, _ = h.becomes(v.UUID, "a replay", func(v video) bool { return !v.IsLive })
+		v, _ = h.becomes(v.UUID, "a replay", replayed)
 		url := v.StreamingPlaylists[0].Files[0].URL
 		got := h.mediaTool("ffprobe", "-count_frames -show_entries stream=codec_name,nb_read_frames -of csv=p=0", url)
 		if !regexp.MustCompile(`h264,30\s+aac,8\d`).Match(got) {
@@ -96,18 +111,62 @@ func TestRejectedEncoderKeepsItsKey(t *testing.T) {
 	if mp3.Run(soon(t)) == nil {
 		t.Fatal("MP3 was accepted")
 	}
+	h.until("the session names the cause", func() bool {
+		var sessions any
+		h.does(http.MethodGet, "/api/v1/videos/live/"+v.UUID+"/sessions", nil, &sessions)
+		return strings.Contains(fmt.Sprint(sessions), "MP3")
+	})
 	h.becomes(v.UUID, "waiting", func(v video) bool { return v.State.ID == waiting })
 	h.awaitStudio(v.UUID, "waiting", "(MP3) is not supported. Set the encoder to AAC")
-	var sessions any
-	if h.does(http.MethodGet, "/api/v1/videos/live/"+v.UUID+"/sessions", nil, &sessions); !strings.Contains(fmt.Sprint(sessions), "MP3") {
-		t.Errorf("the session does not name the cause: %v", sessions)
-	}
 
-	aac := encoder.Publisher{URL: in.address(), Source: h.tinyClip("-pix_fmt yuv444p").Loop()}
-	done := make(chan error, 1)
-	go func() { done <- aac.Run(t.Context()) }()
-	t.Cleanup(func() { <-done })
+	h.publishInBackground(in, h.tinyClip("-pix_fmt yuv444p -g 10 -bf 3 -x264-params open-gop=1").Loop())
 	h.awaitStudio(v.UUID, "live", "8-bit 4:4:4")
+	h.awaitStudio(v.UUID, "live", "closed GOPs")
+
+	v, in = h.makes("Camera", nil)
+	h.publishInBackground(in, h.tinyClip("-pix_fmt yuv422p10le").Loop())
+	h.awaitStudio(v.UUID, "live", "10-bit 4:2:2")
+}
+
+func TestStudioNamesExceededBitRate(t *testing.T) {
+	parallel(t, 5*time.Second)
+	h := newHouse(t, node.Options{Args: []string{"--ingest.max-bit-rate=100000"}})
+	v, in := h.makes("Lossless", nil)
+	p := encoder.Publisher{URL: in.address(), Source: h.tinyClip("-qp 1").Loop()}
+	if p.Run(soon(t)) == nil {
+		t.Fatal("the encoder was not disconnected")
+	}
+	h.awaitStudio(v.UUID, "interrupted", "bit/s, above the limit of 100 kbit/s. Lower")
+}
+
+// Browsers stop at the end of either track, so audio plays on only if the server fills the gap.
+func TestAudioPlaysWithoutVideoFrames(t *testing.T) {
+	testenv.SoakOnly(t)
+	parallelHeavy(t, time.Minute)
+	h := newHouse(t, node.Options{})
+	for name, video := range map[string]string{
+		"pause":  "-vf select='not(between(t,8,20))' -vsync vfr",
+		"stills": "-vf fps=1/5 -g 1",
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := enter(t, h.node)
+			c, err := recipe{length: "40", rate: "25", gop: 50, size: "160x90", video: video}.make()
+			fatalIf(t, err)
+			v, in := h.makes(name, nil)
+			p := browser.StartLight(t).Open(t, smallWindow)
+			p.Goto(h.node.URL("/w/" + v.UUID))
+			h.publishInBackground(in, c.Once())
+			p.Wait(patience, videoElement+`?.currentTime > 24`)
+			played := browser.Eval[float64](p, `((ranges) => {
+				let sum = 0;
+				for (let i = 0; i < ranges.length; i++) sum += Math.max(0, Math.min(20, ranges.end(i)) - Math.max(10, ranges.start(i)));
+				return sum;
+			})(`+videoElement+`.played)`)
+			if played < 8 {
+				t.Errorf("played %.1f s between 10 s and 20 s", played)
+			}
+		})
+	}
 }
 
 // Downloaders join segments without looking at discontinuities.

@@ -34,7 +34,8 @@ func (h *house) classicSegments(uuid string) int {
 
 // publishDefaults sends x264Defaults over one connection per length, at a multiple of real time. All
 // connections but the last are lost.
-func publishDefaults(t *testing.T, in way, speed time.Duration, beforeLoss func(), lengths ...time.Duration) {
+func (h *house) publishDefaults(uuid string, speed time.Duration, beforeLoss func(), lengths ...time.Duration) {
+	in := h.wayIn(uuid)
 	c, err := x264Defaults()
 	for i := 0; i < len(lengths) && err == nil; i++ {
 		p := &encoder.Publisher{URL: in.address(), Rude: i < len(lengths)-1}
@@ -51,17 +52,19 @@ func publishDefaults(t *testing.T, in way, speed time.Duration, beforeLoss func(
 				beforeLoss()
 			}
 		}
-		err = p.Run(t.Context())
+		if err = p.Run(h.Context()); err == nil && p.Rude {
+			h.awaitStudio(uuid, "interrupted", "") // until then, the key is in use
+		}
 	}
 	if err != nil {
-		t.Error(err)
+		h.Error(err)
 	}
 }
 
 // reconnectedReplay records 26 s and, after a reconnect, tail more.
 func (h *house) reconnectedReplay(tail time.Duration) video {
-	v, in := h.makes("Default keyframes", nil)
-	publishDefaults(h.T, in, 20, func() {
+	v, _ := h.makes("Default keyframes", nil)
+	h.publishDefaults(v.UUID, 20, func() {
 		h.until("three segments are listed", func() bool { return h.classicSegments(v.UUID) == 3 })
 	}, 26*time.Second, tail)
 	v, _ = h.becomes(v.UUID, "a replay", replayed)
@@ -87,6 +90,19 @@ func peerTubePage(t *testing.T, v video) string {
 // awaitShown waits until a page shows new frames between two times, in seconds.
 func awaitShown(p *browser.Page, from, to float64) {
 	p.Wait(patience, fmt.Sprintf(`shown.filter((t) => t >= %g && t < %g).length >= 2`, from, to))
+}
+
+// seekAndShow seeks to from, and waits for frames before to. A starved browser may drop all of
+// those and play on, so it gets a second attempt, except in the soak suite, where it runs alone.
+func seekAndShow(p *browser.Page, from, to float64) {
+	seek := fmt.Sprintf(`shown.length = 0, v.currentTime = %g, void v.play()`, from)
+	enough := fmt.Sprintf(`shown.filter((t) => t >= %g && t < %g).length >= 2`, from, to)
+	p.Do(seek)
+	p.Wait(patience, fmt.Sprintf(`%s || v.currentTime > %g`, enough, to))
+	if !testenv.Soak() && !browser.Eval[bool](p, enough) {
+		p.Do(seek)
+	}
+	awaitShown(p, from, to)
 }
 
 // recordFrames makes a page collect the time of every frame that it shows.
@@ -119,10 +135,9 @@ func TestSeekingWithDefaultKeyframes(t *testing.T) {
 				p.Goto(page)
 				recordFrames(p)
 				for _, at := range []float64{20, 11.5, 3} {
-					p.Do(fmt.Sprintf(`shown.length = 0, v.currentTime = %g, void v.play()`, at))
-					awaitShown(p, at, at+4.5) // before the next keyframe
+					seekAndShow(p, at, at+4.5) // before the next keyframe
 				}
-				p.Do(`v.currentTime = v.duration - 1.5`)
+				p.Do(`v.currentTime = v.duration - 1.5, void v.play()`)
 				p.Wait(patience, `v.ended`)
 				if player == "PeerTube" {
 					p.Wait(patience, `seen.good >= 4 && seen.refused === 0`)
@@ -137,10 +152,10 @@ func TestPeerTubePlaysThroughReconnect(t *testing.T) {
 	parallel(t, 100*time.Second)
 	h := newHouse(t, node.Options{})
 	h.viewersShare()
-	v, in := h.makes("Default keyframes", nil)
+	v, _ := h.makes("Default keyframes", nil)
 	var publishing sync.WaitGroup
 	t.Cleanup(publishing.Wait)
-	publishing.Go(func() { publishDefaults(t, in, 1, func() { h.passes(3 * time.Second) }, 38*time.Second, time.Hour) })
+	publishing.Go(func() { h.publishDefaults(v.UUID, 1, func() { h.passes(3 * time.Second) }, 38*time.Second, time.Hour) })
 	v, _ = h.becomes(v.UUID, "on the air", onAir)
 	h.fetches(soon(t), v.StreamingPlaylists[0].PlaylistURL)
 	for n := 1; n <= 4; n++ {

@@ -83,9 +83,8 @@ func TestRemotePlaylistsAndStats(t *testing.T) {
 	if got := anonymous.searchPlaylists(pages+season) + b.searchPlaylists(pages+unlisted) + a.searchPlaylists(pages+unlisted); got != "[][][]" {
 		t.Errorf("anonymous search and searches for an unlisted playlist: %s", got)
 	}
-	if b.searchPlaylists(pages+season+"?playlistPosition=2") == "[]" {
-		t.Fatalf("playlist not found by URL\n%s", b.node.Log())
-	}
+	// A search gives up on a slow instance, and the user repeats it.
+	b.until("the playlist is found by URL", func() bool { return b.searchPlaylists(pages+season+"?playlistPosition=2") != "[]" })
 	b.until("all videos are imported", func() bool { return anonymous.searchPlaylists(pages+season) == "[12]" })
 	if got := b.videoDetails(videos[0].UUID).Description; got != description {
 		t.Errorf("remote description has %d bytes, want %d", len(got), len(description))
@@ -101,9 +100,7 @@ func TestRemotePlaylistsAndStats(t *testing.T) {
 	}
 
 	a.does(http.MethodDelete, "/api/v1/video-playlists/"+season, nil, nil)
-	if got := b.searchPlaylists(pages + season); got != "[]" {
-		t.Errorf("deleted playlist: %s", got)
-	}
+	b.until("the deleted playlist is not found", func() bool { return b.searchPlaylists(pages+season) == "[]" })
 
 	encore, _ := a.makes("Encore", nil)
 	a.createPlaylist("Highlights", 1, videos[0], encore)
@@ -120,8 +117,11 @@ func TestRemotePlaylistsAndStats(t *testing.T) {
 		Processed                         int     `json:"totalActivityPubMessagesProcessed"`
 		PerSecond                         float64 `json:"activityPubMessagesProcessedPerSecond"`
 	}
-	a.does(http.MethodGet, "/api/v1/server/stats", nil, &stats)
-	if stats.TotalAbuses != 2 || stats.TotalAbusesProcessed != 1 || stats.Follows == 0 || stats.Processed == 0 || stats.PerSecond == 0 {
+	a.until("the Follow is counted", func() bool {
+		a.does(http.MethodGet, "/api/v1/server/stats", nil, &stats)
+		return stats.Follows > 0
+	})
+	if stats.TotalAbuses != 2 || stats.TotalAbusesProcessed != 1 || stats.Processed == 0 || stats.PerSecond == 0 {
 		t.Errorf("stats: %+v", stats)
 	}
 	wantInboxesClose(t, http.DefaultClient, a.node.URL(""))

@@ -38,7 +38,8 @@ func TestReplayWithHoleEnds(t *testing.T) {
 	p := browser.Shared(t).Open(t, browser.Look{})
 	p.Goto(s.URL + "/w/" + liveUUID)
 	p.Wait(soon, video+`?.buffered.length === 2`)
-	p.Do(video + `.currentTime = 3.1`) // too little is left to resume without an end of stream
+	// Too little is left to resume without an end of stream. Playback may have ended by now.
+	p.Do(video + `.currentTime = 3.1, void ` + video + `.play()`)
 	p.Wait(soon, video+`.ended && document.querySelector('.player[data-phase=playing]')`)
 	if n := r.requests("0.m4s"); n != 1 {
 		t.Errorf("the player started %d times", n)
