@@ -11,9 +11,9 @@ import (
 
 const day = 24 * time.Hour
 
-// reserving is how often a live that runs writes numbers down at the latest: 256 segments of 2 s (cluster/session). A live
-// that is looked at for a shorter time may not do so meanwhile, and its day must have it all the same.
-const reserving = 256 * 2 * time.Second
+// reserving is how often a live that runs writes numbers down at the latest: cluster/session reserves 512 segments of 2 s,
+// and renews when 64 are left. A shorter measurement may miss that write, so the extrapolation adds it.
+const reserving = (512 - 64) * 2 * time.Second
 
 // facts measures what a live costs the log and the state of a node. It is a witness: that has all of both, and no media, so that
 // all that it has written are facts.

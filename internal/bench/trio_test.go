@@ -89,9 +89,9 @@ func TestDayOfALive(t *testing.T) {
 	if got := l.perDay(24 * time.Minute); got != 80_000+60*20_000 {
 		t.Errorf("a day costs %v", got)
 	}
-	// In a minute nothing may be seen of what is written every 512 s.
+	// In a minute nothing may be seen of what is written every 896 s.
 	l.during = cost{}
-	if got, want := l.perDay(time.Minute), 80_000+10_000*86400/512.0; math.Abs(got-want) > 1 {
+	if got, want := l.perDay(time.Minute), 80_000+10_000*86400/896.0; math.Abs(got-want) > 1 {
 		t.Errorf("a day costs %v, want %v", got, want)
 	}
 	if got := (life{}).perEntry(); got != 0 {
