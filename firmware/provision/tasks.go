@@ -3,7 +3,6 @@ package provision
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"time"
 
@@ -17,12 +16,14 @@ const (
 	taskPassword = "password"
 	taskJoin     = "join"
 
-	helperRetryDelay = time.Second
-	// The delay between attempts at a task doubles between these limits.
-	minTaskRetryDelay = 2 * time.Second
-	maxTaskRetryDelay = time.Minute
-	maxResultLength   = 500
+	maxResultLength = 500
+	// reportedAttempt is the one temporary failure that is logged on the card. Earlier attempts often
+	// fail because the network is still starting, and logging later ones would wear the card.
+	reportedAttempt = 5
 )
+
+// retryUnit is the shortest delay before a retry. A task's delay doubles up to 64 units. Tests shorten it.
+var retryUnit = time.Second
 
 // ErrRetry marks the error of a task that may succeed later. Any other error ends the task.
 var ErrRetry = errors.New("still trying")
@@ -75,48 +76,59 @@ type Node interface {
 	Join(ctx context.Context, token string, addresses []string) error
 }
 
-// RunTasks fetches the tasks from the helper and applies them. It waits for the helper, retries
-// temporary failures, and returns an error only if ctx ends. It reports whether the node has joined
-// a cluster and must restart.
-func RunTasks(ctx context.Context, client *helper.Client, node Node, log *slog.Logger) (joined bool, err error) {
-	call := func(name string, in, out any) {
-		for attempt := 1; ; attempt++ {
-			err := client.Call(ctx, name, in, out)
-			if err == nil || !sleep(ctx, helperRetryDelay) {
-				return
-			}
-			if attempt == 30 { // the helper may start later than the node
-				log.Warn("waiting for the appliance helper", "call", name, "error", err)
-			}
-		}
-	}
-	run := func(task string, do func() error) bool {
-		reported := false
-		for delay := minTaskRetryDelay; ; delay = min(2*delay, maxTaskRetryDelay) {
-			err := do()
-			result := taskResult{Task: task, Retry: errors.Is(err, ErrRetry)}
-			if err != nil {
-				result.Error = fmt.Sprint(err)
-				log.Warn("setup task failed", "task", task, "error", err)
-			}
-			// The first attempts usually fail because the network is still starting. Reporting only
-			// one of the later ones spares the card.
-			if ctx.Err() == nil && (!result.Retry || !reported && delay >= 4*minTaskRetryDelay) {
-				call(callTaskResult, result, &struct{}{})
-				reported = true
-			}
-			if !result.Retry || !sleep(ctx, delay) {
-				return err == nil
-			}
-		}
-	}
-	var tasks Tasks
-	call(callTasks, struct{}{}, &tasks)
+// TaskRunner applies tasks on the node's side. Its methods wait for the helper, which may start
+// later than the node, until their context ends.
+type TaskRunner struct {
+	Helper *helper.Client
+	Node   Node
+	Log    *slog.Logger
+}
+
+// Fetch returns the pending tasks. It fails only if ctx ends.
+func (r TaskRunner) Fetch(ctx context.Context) (tasks Tasks, err error) {
+	r.call(ctx, callTasks, struct{}{}, &tasks)
+	return tasks, ctx.Err()
+}
+
+// Run applies tasks and reports the results to the helper. It retries temporary failures, and
+// reports whether the node has joined a cluster.
+func (r TaskRunner) Run(ctx context.Context, tasks Tasks) (joined bool) {
 	if tasks.AdminPassword != "" {
-		run(taskPassword, func() error { return node.SetAdminPassword(ctx, tasks.AdminPassword) })
+		r.run(ctx, taskPassword, func() error { return r.Node.SetAdminPassword(ctx, tasks.AdminPassword) })
 	}
-	if tasks.JoinToken != "" {
-		joined = run(taskJoin, func() error { return node.Join(ctx, tasks.JoinToken, tasks.JoinAddresses) })
+	return tasks.JoinToken != "" && r.run(ctx, taskJoin, func() error { return r.Node.Join(ctx, tasks.JoinToken, tasks.JoinAddresses) })
+}
+
+// run reports whether the task succeeded.
+func (r TaskRunner) run(ctx context.Context, task string, do func() error) bool {
+	for attempt := 1; ctx.Err() == nil; attempt++ {
+		err := do()
+		result := taskResult{Task: task, Retry: errors.Is(err, ErrRetry)}
+		if err != nil {
+			result.Error = err.Error()
+			r.Log.Warn("setup task failed", "task", task, "error", err)
+		}
+		if !result.Retry || attempt == reportedAttempt {
+			r.call(ctx, callTaskResult, result, nil)
+		}
+		if !result.Retry {
+			return err == nil
+		}
+		sleep(ctx, retryUnit<<min(attempt, 6))
 	}
-	return joined, ctx.Err()
+	return false
+}
+
+func (r TaskRunner) call(ctx context.Context, name string, in, out any) {
+	const quietAttempts = 30
+	for attempt := 1; ctx.Err() == nil; attempt++ {
+		err := r.Helper.Call(ctx, name, in, out)
+		if err == nil {
+			return
+		}
+		if attempt == quietAttempts {
+			r.Log.Warn("waiting for the appliance helper", "call", name, "error", err)
+		}
+		sleep(ctx, retryUnit)
+	}
 }

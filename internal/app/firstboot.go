@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"shoal/cluster/agent"
@@ -22,34 +23,45 @@ import (
 
 const (
 	rootUser = "root"
-	// tasksWaitTimeout limits how long a claim waits for the values from the card to be applied.
-	tasksWaitTimeout = 5 * time.Second
+	// helperWaitTimeout limits how long a claim waits to learn whether the card has set a password.
+	helperWaitTimeout = 7 * time.Second
 )
 
 // firstBoot applies the admin password and the join token from an appliance's card. If there are
 // none, it lets the first local visitor choose the password.
 type firstBoot struct {
-	node      *Node
-	tasksDone chan struct{}
-	claiming  chan struct{} // held during a claim, so that only one succeeds
+	node     *Node
+	fetched  chan struct{} // closed once pending is known
+	pending  atomic.Bool   // values from the card are still being applied
+	claiming chan struct{} // held during a claim, so that only one succeeds
 }
 
 func attachFirstBoot(n *Node) error {
 	if n.helper == nil {
 		return nil
 	}
-	f := &firstBoot{node: n, tasksDone: make(chan struct{}), claiming: make(chan struct{}, 1)}
-	n.firstBoot = f
+	n.firstBoot = &firstBoot{node: n, fetched: make(chan struct{}), claiming: make(chan struct{}, 1)}
 	n.serve(untilCanceled("first boot", func(ctx context.Context) error {
-		if joined, err := setup.RunTasks(ctx, n.helper, f, n.log); joined && !n.agent.Credentials().Joined {
-			n.requestRestart()
-		} else if err == nil {
-			close(f.tasksDone)
-		}
+		n.firstBoot.runTasks(ctx)
 		<-ctx.Done()
 		return nil
 	}))
 	return nil
+}
+
+func (f *firstBoot) runTasks(ctx context.Context) {
+	runner := setup.TaskRunner{Helper: f.node.helper, Node: f, Log: f.node.log}
+	tasks, err := runner.Fetch(ctx)
+	if err != nil {
+		return
+	}
+	f.pending.Store(tasks.AdminPassword != "" || tasks.JoinToken != "")
+	close(f.fetched)
+	if runner.Run(ctx, tasks) && !f.node.agent.Credentials().Joined {
+		f.node.requestRestart()
+	} else if ctx.Err() == nil {
+		f.pending.Store(false)
+	}
 }
 
 // SetAdminPassword implements provision.Node.
@@ -103,9 +115,12 @@ func (f *firstBoot) Unclaimed(ctx context.Context) error {
 		return err
 	}
 	select {
-	case <-f.tasksDone:
+	case <-f.fetched:
+		if f.pending.Load() {
+			return rest.ErrClaimed
+		}
 		return f.neverUsed(ctx)
-	case <-time.After(tasksWaitTimeout):
+	case <-time.After(helperWaitTimeout):
 		return state.ErrUnavailable
 	case <-ctx.Done():
 		return ctx.Err()

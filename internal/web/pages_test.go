@@ -155,6 +155,7 @@ var seenByAll = []seen{
 	{"playlist", "/w/p/" + boatsUUID, `document.querySelectorAll('#videos .row').length === 3`},
 	{"about", "/about", `!document.querySelector('#version').hidden && !document.querySelector('#terms').hidden && !document.querySelector('#sharing').hidden`},
 	{"login", "/login", `document.querySelector('.reveal')`},
+	{"welcome", "/welcome", `document.activeElement.id === 'password'`},
 	{"register", "/register", `!document.querySelector('#register-closed').hidden`},
 	{"notfound", "/no/such/page", `document.querySelector('#language').value`},
 }

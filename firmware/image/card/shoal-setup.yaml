@@ -2,7 +2,7 @@
 # open http://shoal.local.
 #
 # Type a value after a colon, save the file and start the board. The board stores the values
-# and erases them from this file. An empty line keeps its setting, and "none" (without the
+# and erases them from this file. An empty value keeps its setting, and "none" (without the
 # quotes) removes it. The result appears in shoal-setup-log.txt, and mistakes in
 # shoal-setup-errors.txt.
 

@@ -1,0 +1,121 @@
+package provision
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// Entries in the output of lsblk.
+const (
+	bootDisk    = `{"path":"/dev/sda","tran":"usb","size":8000000000,"label":null,"mountpoint":null,"children":[{"path":"/dev/sda4","tran":null,"size":7000000000,"label":null,"mountpoint":"/data"}]}`
+	internal    = `{"path":"/dev/nvme0n1","tran":"nvme","size":500000000000,"label":null,"mountpoint":null}`
+	emptyReader = `{"path":"/dev/sdb","tran":"usb","size":0,"label":null,"mountpoint":null}`
+	photos      = `{"path":"/dev/sdc","tran":"usb","size":64000000000,"label":null,"mountpoint":null,"children":[{"path":"/dev/sdc1","tran":null,"size":64000000000,"label":"PHOTOS","mountpoint":null}]}`
+	prepared    = `{"path":"/dev/sdd","tran":"usb","size":64000000000,"label":"shoal-recordings","mountpoint":null}`
+
+	bindMount = "mount --bind " + diskMount + "/recordings " + recordingsDir
+)
+
+// connect makes lsblk list the disks. A command that starts with failing fails.
+func (b *board) connect(failing string, disks func() string) {
+	b.respond = func(command string) (string, error) {
+		if strings.HasPrefix(command, "lsblk") {
+			return `{"blockdevices":[` + strings.TrimSuffix(strings.Join([]string{bootDisk, internal, emptyReader, disks()}, ","), ",") + `]}`, nil
+		}
+		if failing != "" && strings.HasPrefix(command, failing) {
+			return "", errors.New("no space left on device")
+		}
+		return "", nil
+	}
+}
+
+func TestChooseDisk(t *testing.T) {
+	for name, tc := range map[string]struct {
+		request, disks, later string
+		formats, mounts       string
+	}{
+		"not requested":            {request: "", disks: prepared},
+		"prepared disk":            {request: diskUse, disks: photos + "," + prepared, mounts: "/dev/sdd"},
+		"slow disk":                {request: diskUse, later: prepared, mounts: "/dev/sdd"},
+		"other disk":               {request: diskUse, disks: photos},
+		"format":                   {request: diskFormat, disks: photos, formats: "/dev/sdc", mounts: "/dev/sdc"},
+		"format without a disk":    {request: diskFormat},
+		"format with two disks":    {request: diskFormat, disks: photos + "," + prepared},
+		"format with a slow other": {request: diskFormat, disks: photos, later: photos + "," + prepared},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b, start := newBoard(t), time.Now()
+				b.ok(b.writeOrRemove(diskRequestFile, tc.request, 0o600))
+				b.connect("", func() string {
+					if tc.later != "" && time.Since(start) > 5*time.Second {
+						return tc.later
+					}
+					return tc.disks
+				})
+				err := b.MountDisk(t.Context(), 30*time.Second)
+				ran := b.takeCommands()
+				erased := strings.Contains(ran, "wipefs") || strings.Contains(ran, "mkfs")
+				if erased != (tc.formats != "") || erased && !strings.Contains(ran, "262144 "+tc.formats+"\n") {
+					t.Errorf("want %q formatted, but ran:\n%s", tc.formats, ran)
+				}
+				if tc.mounts != "" && (err != nil || !strings.Contains(ran, tc.mounts+" "+diskMount) || !strings.Contains(ran, bindMount)) ||
+					tc.mounts == "" && strings.Contains(ran, "mount -") {
+					t.Errorf("want %q mounted, but got error %v and ran:\n%s", tc.mounts, err, ran)
+				}
+				if tc.request != "" && tc.mounts == "" {
+					b.wantFile(logPath, "new recordings go to the card: found")
+				}
+				b.wantMissing(diskRequestFile)
+			})
+		})
+	}
+}
+
+func TestMoveRecordings(t *testing.T) {
+	const onDisk = diskMount + "/recordings"
+	b := newBoard(t)
+	mount := func(failing string) bool {
+		b.write(diskRequestFile, diskUse)
+		b.connect(failing, func() string { return prepared })
+		err := b.MountDisk(t.Context(), 0)
+		mounted := strings.Contains(b.takeCommands(), bindMount)
+		if mounted != (err == nil) {
+			t.Fatalf("mounted: %t, error: %v", mounted, err)
+		}
+		return mounted
+	}
+	b.write(recordingsDir+"/a/media", "first")
+	b.write(recordingsDir+"/b/media", "second")
+	b.write(recordingsDir+"/.trash-c/media", "deleted")
+	b.write(onDisk+"/old/media", "old")
+
+	if mount("cp -a " + recordingsDir + "/b") {
+		t.Fatal("the disk hides recordings that are only on the card")
+	}
+	b.wantFile(recordingsDir+"/a/media", "first")
+	b.wantFile(logPath, "no space left")
+
+	b.write(recordingsDir+"/old/media", "continued")
+	if !mount("") {
+		t.Fatal("the disk was not mounted")
+	}
+	for name, want := range map[string]string{"a": "first", "b": "second", "old": "old"} {
+		b.wantFile(onDisk+"/"+name+"/media", want)
+	}
+	conflicts, _ := filepath.Glob(b.path(diskMount, "from-card-*/*/media"))
+	if len(conflicts) != 1 || b.read(strings.TrimPrefix(conflicts[0], b.Root)) != "continued" {
+		t.Errorf("want the card's version of one recording kept, got %q", conflicts)
+	}
+	b.ok(os.Remove(b.path(recordingsDir))) // fails unless it is empty
+
+	b.ok(os.Symlink(b.path(systemDir), b.path(recordingsDir)))
+	if mount("") {
+		t.Error("the disk was mounted over the target of a link")
+	}
+}
