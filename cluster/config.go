@@ -39,6 +39,9 @@ type Config struct {
 	// CopyRate bounds what a copy of the state for another node takes of the network, in bytes per second: media goes first.
 	// 0 for DefaultCopyRate.
 	CopyRate int64
+	// HoldVersions, if set, reports whether the previous program must remain able to open the state.
+	// While it does, the node neither migrates nor tells other nodes that it could. See Node.Can.
+	HoldVersions func() bool
 }
 
 // Validate reports all mistakes at once.

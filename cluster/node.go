@@ -46,6 +46,7 @@ type Node struct {
 	copyRate int64 // bytes per second
 	shipped  shipment
 	opened   time.Time
+	hold     func() bool // may be nil
 
 	generation uint64
 	store      *logstore.Store
@@ -120,7 +121,7 @@ func open(cfg Config, reg *state.Registry, log *slog.Logger, metrics prometheus.
 	n := &Node{
 		folder: filepath.Join(cfg.Data, folderName), reserve: cfg.Reserve, reg: reg, log: log,
 		link: cfg.Link, timing: cmp.Or(cfg.Timing, LAN), joined: cfg.Joined, promote: cfg.Promote,
-		copyRate: cmp.Or(cfg.CopyRate, DefaultCopyRate), opened: time.Now(),
+		copyRate: cmp.Or(cfg.CopyRate, DefaultCopyRate), opened: time.Now(), hold: cfg.HoldVersions,
 		pending: newPending(), asked: make(chan struct{}, most), changed: make(chan struct{}),
 		broken: make(chan struct{}), stop: make(chan struct{}),
 	}

@@ -96,8 +96,15 @@ func (n *Node) Raise(ctx context.Context, others ...state.Versions) error {
 // Versions are those in force, as far as this node knows. They must not be changed.
 func (n *Node) Versions() state.Versions { return n.machine.Versions() }
 
-// Can is how far this node's program can go.
-func (n *Node) Can() state.Versions { return n.reg.Versions() }
+// Can is how far this node's program can go. While Config.HoldVersions reports true, it is limited
+// to the active versions, except for an empty state, which is unusable until it is migrated.
+func (n *Node) Can() state.Versions {
+	can, active := n.reg.Versions(), n.Versions()
+	if n.hold != nil && n.hold() && len(active.Schemas) > 0 {
+		return can.Common(active)
+	}
+	return can
+}
 
 func isRefusal(err error) bool {
 	var no *state.Refusal

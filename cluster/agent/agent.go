@@ -37,6 +37,8 @@ type Options struct {
 	Timing cluster.Timing
 	// Registry holds the commands and schemas of the replicated state, and the program's version.
 	Registry *state.Registry
+	// HoldVersions is cluster.Config.HoldVersions.
+	HoldVersions func() bool
 
 	Name string // display name; "" for the host name
 	Site string // name of the node's local network
@@ -80,7 +82,7 @@ func Open(ctx context.Context, o Options) (_ *Agent, err error) {
 			err = errors.Join(err, a.Close())
 		}
 	}()
-	c := cluster.Config{Data: o.Data, Timing: o.Timing}
+	c := cluster.Config{Data: o.Data, Timing: o.Timing, HoldVersions: o.HoldVersions}
 	if c.Promote, err = become(o.Data); err != nil {
 		return nil, err
 	}

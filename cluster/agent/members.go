@@ -111,7 +111,11 @@ func (a *Agent) trackMembers(ctx context.Context) error {
 	defer t.Stop()
 	var seen uint64
 	var told time.Time
+	held := a.o.HoldVersions != nil
 	for {
+		if held && !a.o.HoldVersions() {
+			held, told = false, time.Time{} // the cluster's migration waits for the announcement
+		}
 		if now := a.node.Index(); now != seen {
 			seen = now
 			a.meet(ctx)

@@ -42,7 +42,10 @@ func (a *Agent) self() members.Node {
 	if a.o.RTMP != nil {
 		n.RTMP = a.o.RTMP()
 	}
-	return WithVersions(n, a.o.Registry)
+	n = WithVersions(n, a.o.Registry)
+	can := a.node.Can() // lower than the build's versions while they are held
+	n.Command[1], n.Schemas = can.Commands, can.Schemas
+	return n
 }
 
 // addresses returns where other nodes reach this one.

@@ -27,6 +27,7 @@ type service func(flags *flag.FlagSet) (attach func(s *server) error)
 var services = []service{
 	boardService,
 	networkService,
+	updateService,
 }
 
 // server holds what the services share.

@@ -100,6 +100,9 @@ func bodySchema(o *operation, book *schema.Book) schema.Object {
 	if o.body == reflect.TypeFor[imageBody]() {
 		return schema.Object{"type": "string", "contentMediaType": "image/*", "maxLength": maxImage}
 	}
+	if o.body == reflect.TypeFor[fileBody]() {
+		return schema.Object{"type": "string", "contentMediaType": typeBinary}
+	}
 	return book.Body(o.body)
 }
 

@@ -100,6 +100,8 @@ type Options struct {
 	Moderator Moderator
 	// Uploads take files. May be nil: then none are taken.
 	Uploads Uploads
+	// Updates installs appliance updates. It is nil on a standalone node that is not an appliance.
+	Updates Updates
 	// Declared are the lives of the configuration.
 	Declared []media.LiveID
 	// Encoders are told, keys and all, to whoever asks. Fill it only on a node that is there to be tried out.

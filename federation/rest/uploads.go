@@ -33,7 +33,7 @@ const (
 // IsUpload says whether a request's body is a file, which is bounded here.
 func IsUpload(r *http.Request) bool {
 	path := strings.TrimSuffix(r.URL.Path, "/")
-	return path == ResumablePath && r.Method == http.MethodPut || path == wholePath && r.Method == http.MethodPost
+	return (path == ResumablePath || path == bundlePath) && r.Method == http.MethodPut || path == wholePath && r.Method == http.MethodPost
 }
 
 // Uploads take files and make videos of them. uploads.Uploads is one; its refusals are known here.

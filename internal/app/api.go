@@ -36,6 +36,9 @@ func (n *Node) mountAPI() (*rest.API, error) {
 	if n.firstBoot != nil {
 		o.FirstAdmin = n.firstBoot
 	}
+	if n.updates != nil {
+		o.Updates = updatesAPI{n.updates}
+	}
 	n.federation.ConfigureAPI(&o)
 	n.configureBoardAPI(&o)
 	api, err := rest.New(o)

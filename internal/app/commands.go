@@ -9,6 +9,7 @@ import (
 	"shoal/federation/mirrors"
 	"shoal/federation/moderation"
 	"shoal/federation/notices"
+	"shoal/firmware/update/rollout"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/faces"
 	"shoal/internal/catalog/playlists"
@@ -37,5 +38,6 @@ func commands(version string) *state.Registry {
 	follows.RegisterDepartures(reg)
 	faces.Register(reg)
 	playlists.Register(reg)
+	rollout.Register(reg)
 	return reg
 }

@@ -23,6 +23,7 @@ import (
 	"shoal/cluster/transport"
 	"shoal/federation"
 	"shoal/firmware/helper"
+	"shoal/firmware/update/rollout"
 	"shoal/ingest"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
@@ -118,6 +119,9 @@ type Node struct {
 	gallery *gallery.Gallery
 	uploads *uploads.Uploads
 
+	trial   *rollout.Trial   // nil unless this is an appliance
+	updates *rollout.Service // nil on a standalone node that is not an appliance
+
 	hub             *live.Hub
 	relay           *peer.Relay // nil on a standalone node
 	lives           *broadcast.Lives
@@ -160,7 +164,7 @@ func New(ctx context.Context, cfg *config.Config, o Options) (_ *Node, err error
 	}
 	for _, step := range []func(context.Context) error{
 		n.openState, n.takeName, n.setUpTLS, n.setUpStorage,
-		n.setUpBroadcasts, n.setUpFederation, n.setUpBoard, n.setUpUploads, n.setUpMonitoring,
+		n.setUpBroadcasts, n.setUpFederation, n.setUpBoard, n.setUpUploads, n.setUpUpdates, n.setUpMonitoring,
 	} {
 		if err := step(ctx); err != nil {
 			return nil, err

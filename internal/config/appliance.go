@@ -1,20 +1,30 @@
 package config
 
 import (
+	"errors"
 	"fmt"
+	"net/url"
 	"path/filepath"
+	"strings"
 )
 
 // Appliance configures the features of the appliance image.
 type Appliance struct {
 	// Helper is the path of shoal-helper's socket, or "" if this is not an appliance.
 	Helper string `yaml:"helper"`
+	// UpdateURL is where an admin can have the node download a bundle. "{board}" stands for the
+	// board's name.
+	UpdateURL string `yaml:"update_url"`
 }
 
-// Validate reports a helper path that is not absolute.
+// Validate reports a helper path that is not absolute, or an invalid update URL.
 func (a Appliance) Validate() error {
 	if a.Helper != "" && !filepath.IsAbs(a.Helper) {
 		return fmt.Errorf("helper is %q: must be the absolute path of a socket", cut(a.Helper))
+	}
+	if u, err := url.Parse(strings.ReplaceAll(a.UpdateURL, "{board}", "board")); a.UpdateURL != "" &&
+		(err != nil || u.Host == "" || u.User != nil || u.Scheme != "http" && u.Scheme != "https") {
+		return errors.New("update_url must be an http or https URL without a username or password")
 	}
 	return nil
 }

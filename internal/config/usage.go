@@ -109,6 +109,7 @@ var flagGroups = []struct {
 	}},
 	{"Appliance flags", []flagHelp{
 		{"appliance.helper", "FILE", "Socket of shoal-helper, set by the appliance image (default: disabled)"},
+		{"appliance.update_url", "URL", "Update bundle that admins can download; {board} is the board's name"},
 	}},
 }
 

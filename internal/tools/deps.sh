@@ -13,7 +13,7 @@ clients=(
 	gstreamer1.0-plugins-ugly gstreamer1.0-libav
 	chromium chromium-headless-shell
 )
-boards=(qemu-user-static)
+boards=(qemu-user-static rauc squashfs-tools)
 
 say() { printf 'deps: %s\n' "$*"; }
 fail() {

@@ -1,0 +1,41 @@
+package main
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"shoal/firmware/update"
+)
+
+// updateService installs updates and decides whether a slot on trial is kept.
+func updateService(flags *flag.FlagSet) func(*server) error {
+	timeout := flags.Duration("trial-timeout", 10*time.Minute,
+		"roll back an update that is not confirmed within this time (SHOAL_TRIAL_TIMEOUT)")
+	settle := flags.Duration("trial-settle", time.Minute,
+		"confirm an update once the node has been healthy for this long (SHOAL_TRIAL_SETTLE)")
+	// The flags are parsed later, so they override the environment.
+	var invalid error
+	for name, variable := range map[string]string{"trial-timeout": "SHOAL_TRIAL_TIMEOUT", "trial-settle": "SHOAL_TRIAL_SETTLE"} {
+		if value := os.Getenv(variable); value != "" && flags.Set(name, value) != nil {
+			invalid = fmt.Errorf("%s is %q: must be a duration such as 90s", variable, value)
+		}
+	}
+	return func(s *server) error {
+		if invalid != nil {
+			return invalid
+		}
+		installer, err := update.New(update.Options{
+			Dir: filepath.Join(s.stateDir, "update"), Root: "/", Run: s.run, Follow: update.Follow,
+			TrialTimeout: *timeout, TrialSettle: *settle, Log: s.log,
+		})
+		if err != nil {
+			return fmt.Errorf("set up updates: %w", err)
+		}
+		installer.Register(s.mux)
+		s.start(installer.Run)
+		return nil
+	}
+}

@@ -1,0 +1,155 @@
+package update
+
+import (
+	"bufio"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	"shoal/firmware/helper"
+)
+
+const (
+	// magic starts a SquashFS image, and therefore a bundle.
+	magic = "hsqs"
+	// spaceReserve stays free for the node's database, which shares the partition.
+	spaceReserve = 64 << 20
+)
+
+func (in *Installer) bundlePath() string { return filepath.Join(in.o.Dir, "bundle.raucb") }
+
+// check reports whether a transfer would be accepted now.
+func (in *Installer) check(r checkRequest) error {
+	in.mu.Lock()
+	s, reserved := in.statusLocked(), in.reserved
+	in.mu.Unlock()
+	if reserved || s.Busy() {
+		return ErrBusy
+	}
+	return in.checkFile(r)
+}
+
+func (in *Installer) checkFile(r checkRequest) error {
+	if r.Size < int64(len(magic)) || string(r.Head) != magic {
+		return Errorf(CodeNotBundle, "This file is not an update bundle. Choose the .raucb file, not the card image.")
+	}
+	if r.Size > MaxBundleSize {
+		return Errorf(CodeTooLarge, "The bundle is larger than the limit of %d MiB.", MaxBundleSize>>20)
+	}
+	var fs syscall.Statfs_t
+	if err := syscall.Statfs(in.o.Dir, &fs); err != nil {
+		return fmt.Errorf("check free space: %w", err)
+	}
+	free := int64(fs.Bavail) * int64(fs.Bsize)
+	if old, err := os.Stat(in.bundlePath()); err == nil {
+		free += old.Size()
+	}
+	if need := r.Size + spaceReserve; free < need {
+		return Errorf(CodeNoSpace, "The update needs %d MiB of free space, but only %d MiB is free. Delete some videos and try again.",
+			need>>20, free>>20)
+	}
+	return nil
+}
+
+// reserve takes the bundle file for the caller, who must call release.
+func (in *Installer) reserve() (stored *Bundle, err error) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if in.reserved || in.statusLocked().Busy() {
+		return nil, ErrBusy
+	}
+	stored, in.bundle, in.reserved = in.bundle, nil, true
+	return stored, nil
+}
+
+// release ends a reservation. The file is removed unless it holds b.
+func (in *Installer) release(b *Bundle) {
+	if b == nil {
+		in.removeLeftovers()
+	}
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.bundle, in.reserved = b, false
+}
+
+func (in *Installer) discard() error {
+	_, err := in.reserve()
+	if err == nil {
+		in.release(nil)
+	}
+	return err
+}
+
+func (in *Installer) receive(ctx context.Context, r io.Reader, w io.Writer) error {
+	var size int64
+	if err := binary.Read(r, binary.BigEndian, &size); err != nil {
+		return Errorf(helper.CodeInvalid, "read bundle size: %v", err)
+	}
+	body := bufio.NewReader(r)
+	head, _ := body.Peek(len(magic)) // checkFile refuses a short head
+	stored, err := in.reserve()
+	if err != nil {
+		return err
+	}
+	if err = in.checkFile(checkRequest{size, head}); err == nil {
+		in.removeLeftovers() // not truncated: an export may be reading the old file
+		stored, err = in.store(ctx, size, body)
+	}
+	in.release(stored)
+	if err != nil {
+		return err
+	}
+	return json.NewEncoder(w).Encode(stored)
+}
+
+// store writes and verifies the bundle. The file is not synced, because a restart discards it.
+func (in *Installer) store(ctx context.Context, size int64, r io.Reader) (*Bundle, error) {
+	f, err := os.OpenFile(in.bundlePath(), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return nil, fmt.Errorf("store bundle: %w", err)
+	}
+	sum := sha256.New()
+	n, err := io.CopyN(io.MultiWriter(f, sum), r, size)
+	switch err = errors.Join(err, f.Close()); {
+	case errors.Is(err, syscall.ENOSPC):
+		return nil, Errorf(CodeNoSpace, "The disk filled up while the bundle was stored. Delete some videos and try again.")
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+		return nil, Errorf(CodeTruncated, "The transfer ended after %d of %d bytes. Try again.", n, size)
+	case err != nil:
+		return nil, fmt.Errorf("store bundle: %w", err)
+	}
+	b, err := raucInfo(ctx, in.o.Run, in.bundlePath())
+	if err != nil {
+		return nil, err
+	}
+	if b.Board != in.system.board {
+		return nil, Errorf(CodeWrongBoard, "This bundle is for the board %q, but this node's board is %q.", b.Board, in.system.board)
+	}
+	b.Size, b.SHA256 = size, hex.EncodeToString(sum.Sum(nil))
+	return &b, nil
+}
+
+func (in *Installer) export(_ context.Context, r io.Reader, w io.Writer) error {
+	sum, err := io.ReadAll(io.LimitReader(r, 2*sha256.Size))
+	if err != nil {
+		return err
+	}
+	if b := in.status().Bundle; b == nil || b.SHA256 != string(sum) {
+		return ErrNoBundle
+	}
+	f, err := os.Open(in.bundlePath())
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	_, err = io.Copy(w, f)
+	return err
+}

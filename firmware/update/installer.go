@@ -1,0 +1,209 @@
+package update
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"os"
+	"sync"
+	"time"
+
+	"shoal/firmware/helper"
+)
+
+// rebootTimeout is how long the helper waits to be stopped after systemctl has reported a failure.
+// The shutdown that systemctl starts can itself kill systemctl.
+const rebootTimeout = 2 * time.Minute
+
+// Options configures an Installer.
+type Options struct {
+	Dir  string // persistent directory for the bundle and the last attempt; New creates it
+	Root string // contains proc, etc and run: "/" except in tests
+	Run  helper.Runner
+	// Follow is like Run, but copies the program's output to w as it appears.
+	Follow func(ctx context.Context, w io.Writer, name string, args ...string) error
+	// A slot on trial is committed once the node has been healthy for TrialSettle. It is rolled back
+	// if that has not happened TrialTimeout after Run started.
+	TrialTimeout, TrialSettle time.Duration
+	Log                       *slog.Logger
+}
+
+// Installer is the helper's side of updates. Calls only record what is requested. Run changes the
+// slots, one operation at a time, so a caller that disconnects cannot interrupt it.
+type Installer struct {
+	o      Options
+	system system
+	jobs   chan func(context.Context)
+	health chan Health
+
+	mu       sync.Mutex
+	trial    bool
+	reserved bool // a transfer or a job is using the bundle file or the slots
+	bundle   *Bundle
+	last     *record // replaced, never modified
+}
+
+// New removes the leftovers of an earlier process and determines the outcome of its attempt.
+func New(o Options) (*Installer, error) {
+	if o.TrialSettle < 0 || o.TrialTimeout <= o.TrialSettle {
+		return nil, fmt.Errorf("trial timeout %v must be longer than the settle time %v", o.TrialTimeout, o.TrialSettle)
+	}
+	sys, err := readSystem(o.Root)
+	if err != nil {
+		return nil, err
+	}
+	in := &Installer{
+		o: o, system: sys, trial: sys.trial,
+		jobs: make(chan func(context.Context), 1), health: make(chan Health, 1),
+	}
+	if err := os.MkdirAll(o.Dir, 0o700); err != nil {
+		return nil, err
+	}
+	in.removeLeftovers()
+	in.recover()
+	return in, nil
+}
+
+// Register adds the update calls to the helper's mux.
+func (in *Installer) Register(mux *http.ServeMux) {
+	type none struct{}
+	helper.Handle(mux, callStatus, func(context.Context, none) (Status, error) { return in.status(), nil })
+	helper.Handle(mux, callCheck, func(_ context.Context, r checkRequest) (none, error) { return none{}, in.check(r) })
+	helper.HandleStream(mux, callReceive, in.receive)
+	helper.HandleStream(mux, callExport, in.export)
+	helper.Handle(mux, callDiscard, func(context.Context, none) (none, error) { return none{}, in.discard() })
+	helper.Handle(mux, callInstall, func(_ context.Context, r installRequest) (none, error) { return none{}, in.startInstall(r) })
+	helper.Handle(mux, callReboot, func(context.Context, none) (none, error) { return none{}, in.afterInstall(in.reboot) })
+	helper.Handle(mux, callCancel, func(context.Context, none) (none, error) { return none{}, in.afterInstall(in.cancel) })
+	helper.Handle(mux, callHealth, func(_ context.Context, h Health) (none, error) {
+		select {
+		case in.health <- h:
+		default: // no trial is reading the reports
+		}
+		return none{}, nil
+	})
+}
+
+// Run conducts the trial, if this boot is one, and then installs bundles until ctx ends.
+func (in *Installer) Run(ctx context.Context) error {
+	if in.system.trial {
+		if err := in.runTrial(ctx); err != nil {
+			return err
+		}
+	}
+	for {
+		select {
+		case job := <-in.jobs:
+			job(ctx)
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+func (in *Installer) status() Status {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	return in.statusLocked()
+}
+
+func (in *Installer) statusLocked() Status {
+	s := Status{Board: in.system.board, Version: in.system.version, Slot: in.system.slot, Trial: in.trial, Bundle: in.bundle}
+	if in.last != nil {
+		s.Last = &in.last.Attempt
+	}
+	return s
+}
+
+func (in *Installer) startInstall(r installRequest) error {
+	if r.ID == "" || len(r.ID) > 64 {
+		return Errorf(helper.CodeInvalid, "the attempt's ID must have 1 to 64 bytes")
+	}
+	in.mu.Lock()
+	var err error
+	switch {
+	case in.reserved || in.statusLocked().Busy(): // during a trial, the inactive slot is the only good one
+		err = ErrBusy
+	case in.bundle == nil || in.bundle.SHA256 != r.SHA256:
+		err = ErrNoBundle
+	default:
+		in.last = &record{
+			Attempt: Attempt{ID: r.ID, Version: in.bundle.Version, Previous: in.system.version, State: Installing, Time: time.Now()},
+			Slot:    in.system.slot, Boot: in.system.boot,
+		}
+		in.reserved, in.bundle = true, nil
+	}
+	in.mu.Unlock()
+	if err == nil {
+		in.jobs <- in.install // the reservation guarantees room
+	}
+	return err
+}
+
+func (in *Installer) install(ctx context.Context) {
+	// Without the record, a rollback could not be told from an update that never started.
+	err := in.save(*in.current())
+	if err == nil {
+		err = raucInstall(ctx, in.o.Follow, in.bundlePath(), func(percent int) {
+			in.mu.Lock()
+			defer in.mu.Unlock()
+			r := *in.last
+			r.Percent = percent
+			in.last = &r
+		})
+	}
+	if ctx.Err() != nil {
+		return // the next process reports the interruption
+	}
+	in.removeLeftovers()
+	if err != nil {
+		in.enter(Failed, Errorf(CodeInstallFailed, "The installation failed: %v", err))
+		return
+	}
+	in.enter(Installed, nil)
+}
+
+// afterInstall queues a job that applies only to an installed slot that has not been booted.
+func (in *Installer) afterInstall(job func(context.Context)) error {
+	in.mu.Lock()
+	installed, reserved := in.last != nil && in.last.State == Installed, in.reserved
+	in.reserved = reserved || installed
+	in.mu.Unlock()
+	switch {
+	case !installed:
+		return Errorf(helper.CodeInvalid, "no installed update is waiting for a reboot")
+	case reserved:
+		return ErrBusy
+	}
+	in.jobs <- job
+	return nil
+}
+
+func (in *Installer) reboot(ctx context.Context) {
+	in.enter(Rebooting, nil)
+	_, err := in.o.Run(ctx, "systemctl", "reboot")
+	if err == nil {
+		return
+	}
+	select {
+	case <-time.After(rebootTimeout):
+		in.enter(Failed, Errorf(CodeInstallFailed, "The board could not reboot: %v", errors.Join(err, in.disableOtherSlot(ctx))))
+	case <-ctx.Done():
+	}
+}
+
+func (in *Installer) cancel(ctx context.Context) {
+	if err := in.disableOtherSlot(ctx); err != nil {
+		in.enter(Failed, Errorf(CodeInstallFailed, "The update could not be canceled and will start at the next boot: %v", err))
+		return
+	}
+	in.enter(Canceled, nil)
+}
+
+func (in *Installer) disableOtherSlot(ctx context.Context) error {
+	_, err := in.o.Run(ctx, "rauc", "status", "mark-bad", "other")
+	return err
+}

@@ -1,0 +1,105 @@
+package update
+
+import (
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"shoal/firmware/helper"
+	"shoal/internal/sys/atomicfile"
+)
+
+const recordFile = "attempt.json"
+
+// record is the last attempt as it is stored. Both slots read and write it.
+type record struct {
+	Attempt
+	Slot string `json:"slot"` // the slot that ran the installation
+	Boot string `json:"boot"` // the boot in which State was entered
+}
+
+func (in *Installer) current() *record {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	return in.last
+}
+
+func (in *Installer) save(r record) error {
+	text, err := json.Marshal(r)
+	if err != nil {
+		return err
+	}
+	return atomicfile.Write(filepath.Join(in.o.Dir, recordFile), text, 0o600)
+}
+
+// enter moves the last attempt to a state and ends the reservation. A full disk must not prevent a
+// commit or a rollback, so a failure to store the state is only logged.
+func (in *Installer) enter(state State, cause *helper.Error) {
+	r := *in.current()
+	r.State, r.Error, r.Time, r.Boot = state, cause, time.Now(), in.system.boot
+	if err := in.save(r); err != nil {
+		in.o.Log.Error("failed to record update state", "error", err)
+	}
+	in.mu.Lock()
+	in.last, in.reserved = &r, false
+	in.mu.Unlock()
+	if cause != nil {
+		in.o.Log.Error("update failed", "version", r.Version, "state", state, "error", cause)
+		return
+	}
+	in.o.Log.Info("update state changed", "version", r.Version, "state", state)
+}
+
+// recover loads the last attempt and compares it with the slot that is running.
+func (in *Installer) recover() {
+	var r record
+	text, err := os.ReadFile(filepath.Join(in.o.Dir, recordFile))
+	if err == nil {
+		err = json.Unmarshal(text, &r)
+	}
+	if err == nil {
+		in.last = &r
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		in.o.Log.Warn("ignoring unreadable update record", "error", err)
+	}
+	sys := in.system
+	switch {
+	case sys.trial && r.State == RolledBack && r.Boot == sys.boot: // runTrial finishes the rollback
+	case sys.trial:
+		if in.last == nil || r.Slot == sys.slot || !r.State.Active() && r.Version != sys.version {
+			// The slot was installed without the helper, for example with rauc over SSH.
+			in.last = &record{Attempt: Attempt{Version: sys.version}}
+		}
+		in.enter(Trial, nil)
+	case !r.State.Active():
+	case r.Slot != sys.slot && (r.Slot != "" || r.Version == sys.version):
+		in.enter(Committed, nil) // power was lost just after the slot was marked good
+	case r.State == Installing:
+		in.enter(Interrupted, Errorf(CodeInterrupted,
+			"The installation was interrupted by a power cut or a restart. The previous version is unchanged."))
+	case r.State == Trial:
+		in.enter(RolledBack, Errorf(CodeTrialInterrupted,
+			"The board restarted before the new version was confirmed, and returned to the previous version."))
+	case r.Boot == sys.boot:
+		in.enter(Installed, nil) // only the helper has restarted
+	default:
+		in.enter(RolledBack, Errorf(CodeBootFailed,
+			"The new version did not start, and the board returned to the previous version."))
+	}
+}
+
+// removeLeftovers deletes bundles and temporary files.
+func (in *Installer) removeLeftovers() {
+	entries, err := os.ReadDir(in.o.Dir)
+	for _, e := range entries {
+		if e.Name() != recordFile {
+			err = errors.Join(err, os.RemoveAll(filepath.Join(in.o.Dir, e.Name())))
+		}
+	}
+	if err != nil {
+		in.o.Log.Warn("failed to remove update files", "error", err)
+	}
+}

@@ -1,0 +1,189 @@
+package rollout
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"shoal/firmware/helper"
+	"shoal/firmware/update"
+)
+
+const (
+	activePollInterval = 500 * time.Millisecond
+	idlePollInterval   = 2 * time.Second
+	// lostTimeout is how long the current node or its helper may be unreachable before the rollout
+	// fails. It covers two boot attempts that each end at the deadline of shoal-trial.timer.
+	lostTimeout = 40 * time.Minute
+)
+
+// driver performs this node's steps. It keeps nothing that a reboot could lose: what to do next
+// follows from the plan and the helper's status.
+type driver struct {
+	*Service
+	plan        Plan
+	index       uint64    // of the state from which plan was read
+	watchHelper bool      // the helper may have an unfinished attempt
+	reached     time.Time // when the current step's node last responded
+	lastError   string
+}
+
+func (d *driver) run(ctx context.Context) {
+	for {
+		err := d.poll(ctx)
+		if err != nil && ctx.Err() == nil && err.Error() != d.lastError {
+			d.lastError = err.Error()
+			d.o.Log.Warn("update step failed; retrying", "error", err)
+		}
+		interval := idlePollInterval
+		if d.plan.State == Running {
+			interval = activePollInterval
+		}
+		select {
+		case <-time.After(interval):
+		case <-d.wake:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (d *driver) poll(ctx context.Context) error {
+	if index := d.o.State.Index(); index != d.index {
+		plan, err := d.load(ctx)
+		if err != nil {
+			return err
+		}
+		if plan.revision != d.plan.revision {
+			d.reached = time.Now()
+		}
+		d.plan, d.index = plan, index
+		d.metrics.setRollout(plan.State)
+	}
+	step := d.plan.current()
+	if step != nil && step.Node == d.o.Self {
+		return d.advance(ctx)
+	}
+	d.setWaiting("")
+	if step != nil && d.o.Alive(step.Node) {
+		d.reached = time.Now()
+	} else if step != nil && time.Since(d.reached) > lostTimeout {
+		return d.finish(ctx, update.Errorf(CodeNodeLost, "The node did not come back. Check its power and network."))
+	}
+	if d.watchHelper {
+		return d.cancelAbandoned(ctx)
+	}
+	return nil
+}
+
+func (d *driver) helperStatus(ctx context.Context) (update.Status, error) {
+	if d.o.Helper == nil {
+		return update.Status{}, errNotAppliance
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	s, err := d.helper.Status(ctx)
+	if err == nil {
+		d.watchHelper = s.Busy()
+		d.metrics.setAttempt(s.Last)
+	}
+	return s, err
+}
+
+// advance takes the next action of this node's step.
+func (d *driver) advance(ctx context.Context) error {
+	s, err := d.helperStatus(ctx)
+	if err != nil {
+		if time.Since(d.reached) > lostTimeout {
+			return d.finish(ctx, update.Errorf(CodeNodeLost, "The node's helper did not respond: %v", err))
+		}
+		return err
+	}
+	d.reached = time.Now()
+	switch last := s.Last; {
+	case last == nil || last.ID != d.plan.ID:
+		return d.begin(ctx, s.Bundle)
+	case last.State == update.Installed:
+		return d.whenClear(ctx, d.helper.Reboot)
+	case last.State.Active():
+		return nil
+	case last.State == update.Committed:
+		return d.finish(ctx, nil)
+	case last.Error != nil:
+		return d.finish(ctx, last.Error)
+	default:
+		return d.finish(ctx, update.Errorf(update.CodeInstallFailed, "The update ended in the state %q.", last.State))
+	}
+}
+
+// begin copies the bundle to this node if necessary, and otherwise starts to install it.
+func (d *driver) begin(ctx context.Context, stored *update.Bundle) error {
+	return d.whenClear(ctx, func(short context.Context) error {
+		want := d.plan.Bundle
+		if stored != nil && stored.SHA256 == want.SHA256 {
+			d.watchHelper = true
+			return d.helper.Install(short, d.plan.ID, want.SHA256)
+		}
+		if d.plan.Source == d.o.Self {
+			return d.finish(ctx, update.ErrNoBundle)
+		}
+		if err := d.copyFrom(ctx, d.plan.Source, want); err != nil && ctx.Err() == nil {
+			return d.finish(ctx, toError(err))
+		}
+		return nil
+	})
+}
+
+// whenClear calls act unless the rollout must wait or has just been changed.
+func (d *driver) whenClear(ctx context.Context, act func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	members, err := d.o.Members(ctx)
+	switch {
+	case err != nil:
+		return err
+	case slices.ContainsFunc(members, func(m Member) bool { return !d.o.Alive(m.ID) }):
+		d.setWaiting(WaitOffline)
+		return nil
+	case !d.plan.Force && d.o.Streaming():
+		d.setWaiting(WaitStream)
+		return nil
+	}
+	d.setWaiting("")
+	if latest, err := d.loadLatest(ctx); err != nil || latest.revision != d.plan.revision {
+		return err
+	}
+	return act(ctx)
+}
+
+// cancelAbandoned disables a slot that was installed for a rollout that has since ended. Otherwise
+// the next reboot would start it.
+func (d *driver) cancelAbandoned(ctx context.Context) error {
+	s, err := d.helperStatus(ctx)
+	if err != nil || s.Last == nil || s.Last.State != update.Installed {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	if latest, err := d.loadLatest(ctx); err != nil || latest.ID == s.Last.ID && latest.State == Running {
+		return err
+	}
+	return d.helper.Cancel(ctx)
+}
+
+// finish records the outcome of the current step. If the plan has changed, the next poll decides again.
+func (d *driver) finish(ctx context.Context, cause *helper.Error) error {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	if err := d.store(ctx, d.plan.finishStep(cause)); !errors.Is(err, errConflict) {
+		return err
+	}
+	return nil
+}
+
+func (s *Service) setWaiting(reason string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.waiting = reason
+}

@@ -1,0 +1,290 @@
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"io"
+	"log/slog"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/cluster/state"
+	"shoal/firmware/helper"
+	"shoal/firmware/update"
+)
+
+// Codes of a *helper.Error, besides those of package update.
+const (
+	CodeStreaming    = "update_streaming"
+	CodeUpToDate     = "update_up_to_date"
+	CodeNodeOffline  = "update_node_offline"
+	CodeNodeLost     = "update_node_lost"
+	CodeNotAppliance = "update_not_appliance"
+	CodeNotRunning   = "update_not_running"
+	CodeNoURL        = "update_no_url"
+	CodeDownload     = "update_download_failed"
+)
+
+// Values of Node.Status, besides NotAppliance.
+const (
+	Ready             = "ready"
+	Offline           = "offline"
+	HelperUnavailable = "helper_unavailable"
+)
+
+// Values of Node.Waiting.
+const (
+	WaitStream  = "stream"
+	WaitOffline = "node_offline"
+)
+
+// callTimeout limits a call to a helper or another node that transfers no bundle.
+const callTimeout = 15 * time.Second
+
+// State is the replicated state.
+type State interface {
+	state.Proposer
+	state.Reader
+	// Consistent waits until reads include every committed change.
+	Consistent(context.Context) error
+}
+
+// Member is a node of the cluster.
+type Member struct{ ID, Name string }
+
+// Options configures a Service.
+type Options struct {
+	Self   string
+	Helper *helper.Client // nil if this node is not an appliance
+	URL    string         // of the bundle to download; may be empty
+	State  State
+	// Members lists all nodes, including this one.
+	Members func(context.Context) ([]Member, error)
+	Alive   func(node string) bool
+	// Open connects to Handle on another node.
+	Open func(ctx context.Context, node string) (net.Conn, error)
+	// Streaming reports whether any node has a broadcast.
+	Streaming func() bool
+	Log       *slog.Logger
+	Metrics   prometheus.Registerer
+}
+
+// Node is one node's update status.
+type Node struct {
+	Member   `json:"-"`
+	Status   string        `json:"status"`
+	System   update.Status `json:"system"` // zero unless Status is Ready
+	URL      string        `json:"url"`
+	Waiting  string        `json:"waiting"` // why the node's step is paused, or empty
+	Transfer *Transfer     `json:"transfer,omitempty"`
+}
+
+// Overview is the update status of the cluster.
+type Overview struct {
+	Self      string
+	Streaming bool
+	Nodes     []Node
+	Plan      *Plan // the latest rollout, or nil
+}
+
+// Service implements updates on one node. Its errors wrap a *helper.Error if the cause is known. In
+// its methods, an empty node ID means this node. It is safe for concurrent use.
+type Service struct {
+	o         Options
+	helper    update.Client
+	metrics   metrics
+	wake      chan struct{}
+	downloads chan func(context.Context)
+
+	mu             sync.Mutex
+	transfer       *Transfer
+	cancelTransfer context.CancelFunc
+	waiting        string
+}
+
+// New returns a Service. The caller must call Run, and pass other nodes' streams to Handle.
+func New(o Options) *Service {
+	s := &Service{o: o, helper: update.Client{Helper: o.Helper}, wake: make(chan struct{}, 1), downloads: make(chan func(context.Context), 1)}
+	if s.metrics = newMetrics(); o.Helper != nil {
+		o.Metrics.MustRegister(s.metrics.attempt, s.metrics.rollout)
+	}
+	return s
+}
+
+// Run performs this node's downloads and its steps of rollouts. It returns nil when ctx ends.
+func (s *Service) Run(ctx context.Context) error {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { (&driver{Service: s, watchHelper: s.o.Helper != nil}).run(ctx) })
+	for {
+		select {
+		case download := <-s.downloads:
+			download(ctx)
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// Overview asks every node for its status.
+func (s *Service) Overview(ctx context.Context) (Overview, error) {
+	plan, err := s.load(ctx)
+	if err != nil {
+		return Overview{}, err
+	}
+	o := Overview{Self: s.o.Self, Streaming: s.o.Streaming()}
+	if plan.ID != "" {
+		o.Plan = &plan
+	}
+	o.Nodes, err = s.nodes(ctx)
+	return o, err
+}
+
+func (s *Service) nodes(ctx context.Context) ([]Node, error) {
+	members, err := s.o.Members(ctx)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	nodes := make([]Node, len(members))
+	var wg sync.WaitGroup
+	for i, m := range members {
+		wg.Go(func() {
+			nodes[i].Status = Offline
+			if r, err := s.call(ctx, m.ID, request{Op: opStatus}, nil); err == nil {
+				nodes[i] = r.Node
+			}
+			nodes[i].Member = m
+		})
+	}
+	wg.Wait()
+	slices.SortFunc(nodes, func(a, b Node) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
+	return nodes, nil
+}
+
+// Upload stores and verifies a bundle of size bytes on a node.
+func (s *Service) Upload(ctx context.Context, node string, size int64, body io.Reader) (update.Bundle, error) {
+	r, err := s.changeBundle(ctx, node, request{Op: opUpload, Size: size}, body)
+	return r.Bundle, err
+}
+
+// Download makes a node start to download the bundle at its configured URL.
+func (s *Service) Download(ctx context.Context, node string) error {
+	_, err := s.changeBundle(ctx, node, request{Op: opDownload}, nil)
+	return err
+}
+
+// Discard stops a node's transfer, or else removes its bundle.
+func (s *Service) Discard(ctx context.Context, node string) error {
+	_, err := s.changeBundle(ctx, node, request{Op: opDiscard}, nil)
+	return err
+}
+
+func (s *Service) changeBundle(ctx context.Context, node string, q request, body io.Reader) (response, error) {
+	switch plan, err := s.load(ctx); {
+	case err != nil:
+		return response{}, err
+	case plan.State == Running:
+		return response{}, update.ErrBusy
+	}
+	return s.call(ctx, cmp.Or(node, s.o.Self), q, body)
+}
+
+// Request starts a rollout.
+type Request struct {
+	SHA256    string // of a bundle that some node stores
+	Force     bool   // do not wait for streams
+	Reinstall bool   // include the nodes that already run the bundle's version
+}
+
+// Start starts a rollout on every node that the bundle fits.
+func (s *Service) Start(ctx context.Context, r Request) error {
+	previous, err := s.loadLatest(ctx)
+	switch {
+	case err != nil:
+		return err
+	case previous.State == Running:
+		return update.ErrBusy
+	case !r.Force && s.o.Streaming():
+		return update.Errorf(CodeStreaming, "A stream is live. Wait until it ends, or force the update.")
+	}
+	nodes, err := s.nodes(ctx)
+	if err != nil {
+		return err
+	}
+	plan, err := newPlan(nodes, r)
+	if err != nil {
+		return err
+	}
+	plan.revision = previous.revision
+	return s.store(ctx, plan)
+}
+
+func newPlan(nodes []Node, r Request) (Plan, error) {
+	p := Plan{ID: rand.Text(), State: Running, Force: r.Force, Started: time.Now()}
+	for _, n := range nodes {
+		switch b := n.System.Bundle; {
+		case n.Status == Offline: // rebooting another node could cost the quorum
+			return p, update.Errorf(CodeNodeOffline, "Node %s is offline. Start it or remove it before you update.", n.Name)
+		case n.Status == HelperUnavailable:
+			return p, update.Errorf(CodeNodeOffline, "shoal-helper is not responding on node %s. Restart that node.", n.Name)
+		case n.System.Busy(), n.Transfer != nil && n.Transfer.Active:
+			return p, update.ErrBusy
+		case b != nil && b.SHA256 == r.SHA256:
+			p.Source, p.Bundle = n.ID, *b
+		}
+	}
+	if p.Source == "" {
+		return p, update.ErrNoBundle
+	}
+	var source Step
+	for _, n := range nodes {
+		step := Step{Node: n.ID, Name: n.Name, State: Pending}
+		switch {
+		case n.Status != Ready:
+			step.State = NotAppliance
+		case n.System.Board != p.Bundle.Board:
+			step.State = OtherBoard
+		case n.System.Version == p.Bundle.Version && !r.Reinstall:
+			step.State = UpToDate
+		}
+		if n.ID == p.Source {
+			source = step
+		} else {
+			p.Steps = append(p.Steps, step)
+		}
+	}
+	p.Steps = append(p.Steps, source) // last, because installing removes the bundle
+	if p.current() == nil {
+		return p, update.Errorf(CodeUpToDate, "Every node with this board already runs version %s.", p.Bundle.Version)
+	}
+	return p, nil
+}
+
+// Force makes the running rollout continue during streams.
+func (s *Service) Force(ctx context.Context) error {
+	return s.amend(ctx, func(p *Plan) { p.Force = true })
+}
+
+// Cancel stops the running rollout. A node that has already rebooted finishes its trial.
+func (s *Service) Cancel(ctx context.Context) error {
+	return s.amend(ctx, func(p *Plan) { p.State = Canceled })
+}
+
+func (s *Service) amend(ctx context.Context, change func(*Plan)) error {
+	plan, err := s.loadLatest(ctx)
+	if err != nil {
+		return err
+	}
+	if plan.State != Running {
+		return update.Errorf(CodeNotRunning, "No update is in progress.")
+	}
+	change(&plan)
+	return s.store(ctx, plan)
+}

@@ -1,0 +1,82 @@
+package rollout
+
+import (
+	"context"
+	"crypto/rand"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/firmware/helper"
+	"shoal/firmware/update"
+)
+
+const healthReportInterval = time.Second
+
+// Trial holds back migrations until the helper confirms that the running slot is not on trial, and
+// reports the node's health to the helper meanwhile.
+type Trial struct {
+	helper   update.Client
+	log      *slog.Logger
+	released atomic.Bool
+}
+
+// NewTrial returns a Trial that holds migrations until Run releases them.
+func NewTrial(h *helper.Client, log *slog.Logger, metrics prometheus.Registerer) *Trial {
+	t := &Trial{helper: update.Client{Helper: h}, log: log}
+	metrics.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "shoal_update_migrations_held", Help: "1 until shoal-helper confirms that the running version is not on trial.",
+	}, func() float64 { return oneIf(t.Held()) }))
+	return t
+}
+
+// Held reports whether the previous slot may still have to open the node's data.
+func (t *Trial) Held() bool { return !t.released.Load() }
+
+// Run reports the result of healthy until the trial ends, and then calls migrate until it succeeds.
+// It returns early if ctx ends.
+func (t *Trial) Run(ctx context.Context, healthy, migrate func(context.Context) error) {
+	instance, lastError := rand.Text(), ""
+	for {
+		var err error
+		if t.Held() {
+			err = t.report(ctx, instance, healthy)
+		}
+		if !t.Held() {
+			if err = migrate(ctx); err == nil {
+				return
+			}
+		}
+		if err != nil && ctx.Err() == nil && err.Error() != lastError {
+			lastError = err.Error()
+			t.log.Warn("migrations are postponed; retrying", "error", err)
+		}
+		select {
+		case <-time.After(healthReportInterval):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (t *Trial) report(ctx context.Context, instance string, healthy func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*callTimeout)
+	defer cancel()
+	s, err := t.helper.Status(ctx)
+	if err != nil {
+		return err
+	}
+	if !s.Trial {
+		t.released.Store(true)
+		return nil
+	}
+	probe, cancelProbe := context.WithTimeout(ctx, callTimeout)
+	defer cancelProbe()
+	h := update.Health{Instance: instance}
+	if err := healthy(probe); err != nil {
+		h.Problem = err.Error()
+	}
+	return t.helper.Report(ctx, h)
+}

@@ -1,0 +1,90 @@
+package update
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+)
+
+// maxReportGap is the longest silence that does not interrupt a healthy period.
+const maxReportGap = 30 * time.Second
+
+// gate decides from the node's reports whether it has been healthy for long enough.
+type gate struct {
+	settle       time.Duration
+	instance     string
+	since, heard time.Time // since is zero while the node is unhealthy
+	problem      string    // why the gate has not opened
+}
+
+// report takes a report and reports whether the slot can be committed.
+func (g *gate) report(h Health, now time.Time) bool {
+	const maxProblem = 500
+	switch {
+	case h.Problem != "":
+		g.since, g.problem = time.Time{}, h.Problem[:min(len(h.Problem), maxProblem)]
+	case g.since.IsZero() || h.Instance != g.instance || now.Sub(g.heard) > maxReportGap:
+		g.since, g.problem = now, fmt.Sprintf("Shoal did not stay healthy for %v", g.settle)
+	}
+	g.instance, g.heard = h.Instance, now
+	return !g.since.IsZero() && now.Sub(g.since) >= g.settle
+}
+
+// runTrial commits the running slot, or marks it bad and reboots.
+func (in *Installer) runTrial(ctx context.Context) error {
+	if in.current().State == RolledBack {
+		return in.rollBack(ctx) // the slot may be marked bad already, so it must not be committed
+	}
+	deadline := time.NewTimer(in.o.TrialTimeout)
+	defer deadline.Stop()
+	g := gate{settle: in.o.TrialSettle, problem: "Shoal did not start"}
+	for {
+		select {
+		case h := <-in.health:
+			if !g.report(h, time.Now()) {
+				continue
+			}
+			err := in.commit(ctx)
+			if err == nil {
+				return nil
+			}
+			in.o.Log.Error("failed to mark the slot good; retrying", "error", err)
+			g.problem = err.Error()
+		case <-deadline.C:
+			in.enter(RolledBack, Errorf(CodeUnhealthy,
+				"The new version was not healthy within %v, and the board returned to the previous version: %s", in.o.TrialTimeout, g.problem))
+			return in.rollBack(ctx)
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// commit ends the trial. The node migrates its data as soon as it sees that, so everything that
+// could still roll the slot back is disabled first.
+func (in *Installer) commit(ctx context.Context) error {
+	if _, err := in.o.Run(ctx, "rauc", "status", "mark-good"); err != nil {
+		return err
+	}
+	if err := os.WriteFile(filepath.Join(in.o.Root, committedMarker), nil, 0o644); err != nil {
+		return err
+	}
+	in.mu.Lock()
+	in.trial = false
+	in.mu.Unlock()
+	in.enter(Committed, nil)
+	return nil
+}
+
+func (in *Installer) rollBack(ctx context.Context) error {
+	if _, err := in.o.Run(ctx, "rauc", "status", "mark-bad"); err != nil {
+		// Rebooting still uses up the slot's boot attempts.
+		in.o.Log.Error("failed to mark the slot bad", "error", err)
+	}
+	if _, err := in.o.Run(ctx, "systemctl", "reboot"); err != nil && ctx.Err() == nil {
+		return fmt.Errorf("reboot into the previous slot: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,118 @@
+package acceptance
+
+import (
+	"bytes"
+	"database/sql"
+	"fmt"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"shoal/firmware/update"
+	"shoal/internal/network/control"
+	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/testenv"
+	"shoal/internal/testkit/updatetest"
+)
+
+// boardOnTrial returns a board that has booted an update. Its helper has not started, and will not
+// commit the update until commitTrial.
+func boardOnTrial(t *testing.T) *updatetest.Board {
+	signer := updatetest.NewSigner(t)
+	board, bundle := signer.NewBoard("pi", "1"), signer.Bundle("pi", "2", 20_000)
+	board.TrialSettle = board.TrialTimeout / 2
+	board.Boot()
+	stored, err := board.Client().Receive(soon(t), int64(len(bundle)), bytes.NewReader(bundle))
+	fatalIf(t, err)
+	fatalIf(t, board.Client().Install(soon(t), "test", stored.SHA256))
+	board.AwaitState(update.Installed)
+	board.BootWithoutHelper()
+	return board
+}
+
+func commitTrial(board *updatetest.Board) {
+	board.TrialSettle = 0
+	board.StartHelper()
+}
+
+func startOnBoard(t *testing.T, board *updatetest.Board, data string) *node.Node {
+	return node.Start(t, node.Options{Data: data, Args: []string{
+		"--public-url", "https://" + fixtureHost, "--cluster.name", "fixture", "--appliance.helper", board.Socket,
+	}})
+}
+
+// storedSchema returns the definition of every table of a stopped node, and its schema versions.
+func storedSchema(t *testing.T, data string) (text string) {
+	db, err := sql.Open("sqlite", filepath.Join(data, "cluster", "state.db"))
+	fatalIf(t, err)
+	defer db.Close()
+	fatalIf(t, db.QueryRow(`SELECT (SELECT group_concat(sql ORDER BY name) FROM sqlite_schema) ||
+		(SELECT group_concat(package || version ORDER BY package) FROM schema) || (SELECT commands FROM active)`).Scan(&text))
+	return text
+}
+
+func awaitStatus(t *testing.T, n *node.Node, what string, done func(control.Status) bool) {
+	t.Helper()
+	fatalIf(t, node.Await(soon(t), what, func() error {
+		s, err := n.ClusterStatus(soon(t))
+		if err == nil && !done(s) {
+			return fmt.Errorf("status is %+v", s)
+		}
+		return err
+	}))
+}
+
+// TestTrialKeepsReleasedData runs this version on trial with the last release's data. It must serve
+// that data and accept changes, and migrate only once the slot is marked good.
+func TestTrialKeepsReleasedData(t *testing.T) {
+	parallel(t, 10*time.Second)
+	dir, manifest := unpackFixture(t)
+	data, board := filepath.Join(dir, "data"), boardOnTrial(t)
+	released := storedSchema(t, data)
+
+	h := enter(t, startOnBoard(t, board, data))
+	board.StartHelper() // only after the node, which must not migrate while it cannot ask
+	(&fixtureNode{h, map[string]*node.Account{"root": h.Account, "": h.node.Anybody()}, manifest.IDs}).verify(manifest)
+	h.node.Stop()
+	if storedSchema(t, data) != released {
+		t.Fatal("the schema changed during the trial")
+	}
+	if testenv.Soak() { // roll back to the real release, which takes a while to build
+		old := startFixture(t, buildRevision(t, ""), data, manifest.IDs)
+		old.recordReplay("public")
+		old.node.Stop()
+	}
+
+	n := startOnBoard(t, board, data)
+	commitTrial(board)
+	awaitStatus(t, n, "the data is migrated", func(s control.Status) bool { return s.Commands > 1 })
+}
+
+// TestTrialHoldsClusterMigration checks that a leader that is not on trial waits for a node that is.
+func TestTrialHoldsClusterMigration(t *testing.T) {
+	parallel(t, 10*time.Second)
+	dir, _ := unpackFixture(t)
+	leaderBoard, followerBoard := boardOnTrial(t), boardOnTrial(t)
+	followerBoard.StartHelper()
+	leader := startOnBoard(t, leaderBoard, filepath.Join(dir, "data"))
+	follower := startOnBoard(t, followerBoard, "")
+	follower.Joins(soon(t), leader, "media")
+	announced := func(s control.Status, n *node.Node) int {
+		self, err := n.ClusterStatus(soon(t))
+		fatalIf(t, err)
+		for _, m := range s.Nodes {
+			if m.ID == self.Node {
+				return m.Commands
+			}
+		}
+		return 0
+	}
+	awaitStatus(t, leader, "the follower announces the old version", func(s control.Status) bool { return announced(s, follower) == 1 })
+
+	commitTrial(leaderBoard)
+	awaitStatus(t, leader, "only the leader announces the new version", func(s control.Status) bool {
+		return announced(s, leader) > 1 && announced(s, follower) == 1 && s.Commands == 1
+	})
+	commitTrial(followerBoard)
+	awaitStatus(t, follower, "the data is migrated", func(s control.Status) bool { return s.Commands > 1 })
+}

@@ -1,0 +1,224 @@
+package app_test
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/http/cookiejar"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"shoal/federation/rest/shape"
+	"shoal/firmware/update"
+	"shoal/internal/app"
+	"shoal/internal/app/apptest"
+	"shoal/internal/config"
+	"shoal/internal/live/encoder"
+	"shoal/internal/network/control"
+	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/updatetest"
+)
+
+const updatesAPI = "/api/v1/shoal/appliance/updates"
+
+// rolloutNode is a cluster node that can be rebooted. Its board is nil if it is not an appliance.
+type rolloutNode struct {
+	t      *testing.T
+	client *http.Client
+	board  *updatetest.Board
+	cfg    *config.Config
+	node   *app.Node
+	stop   func()
+}
+
+func startRolloutNode(t *testing.T, client *http.Client, name string, board *updatetest.Board, flags ...string) *rolloutNode {
+	flags = append(flags, "--cluster.listen", "127.0.0.1:0", "--cluster.name", name)
+	if board != nil {
+		board.Boot()
+		flags = append(flags, "--appliance.helper", board.Socket)
+	}
+	n := &rolloutNode{t: t, client: client, board: board, cfg: apptest.Config(t, flags...)}
+	n.start()
+	t.Cleanup(func() { n.stop() })
+	return n
+}
+
+func (n *rolloutNode) must(err error) {
+	n.t.Helper()
+	if err != nil {
+		n.t.Fatal(err)
+	}
+}
+
+func (n *rolloutNode) await(what string, check func() error) {
+	n.t.Helper()
+	ctx, cancel := context.WithTimeout(n.t.Context(), time.Minute)
+	defer cancel()
+	n.must(node.Await(ctx, what, check))
+}
+
+func (n *rolloutNode) start() {
+	log := slog.New(slog.NewTextHandler(n.t.Output(), nil)).With("test_node", n.cfg.Cluster.Name)
+	started, err := app.New(n.t.Context(), n.cfg, app.Options{Version: "test", Log: log})
+	n.must(err)
+	ctx, cancel := context.WithCancel(context.Background())
+	done := make(chan error, 1)
+	go func() { done <- started.Run(ctx) }()
+	n.node, n.stop = started, sync.OnceFunc(func() {
+		cancel()
+		if err := <-done; err != nil && !errors.Is(err, app.ErrRestart) {
+			n.t.Error(err)
+		}
+	})
+	n.call(http.MethodGet, "/healthz", "", nil)
+}
+
+func (n *rolloutNode) join(founder *rolloutNode) {
+	token, err := control.Dial(founder.cfg.Data).Token(n.t.Context(), control.TokenRequest{})
+	n.must(err)
+	n.must(control.Dial(n.cfg.Data).Join(n.t.Context(), control.Join{Token: token.Token, Addresses: token.Addresses}))
+	n.stop()
+	n.start()
+}
+
+// reboot waits until the helper requests a reboot, and performs it. broken is the number of boots
+// that fail before the helper starts.
+func (n *rolloutNode) reboot(broken int) {
+	n.t.Helper()
+	n.board.AwaitReboot()
+	n.stop()
+	for range broken {
+		n.board.BootWithoutHelper()
+	}
+	n.board.Boot()
+	n.start()
+}
+
+// call returns the status and the error code of a request, such as "409 update_busy".
+func (n *rolloutNode) call(method, path, body string, reply any) string {
+	origin := "http://" + n.node.Addr("http").String()
+	req, _ := http.NewRequestWithContext(n.t.Context(), method, origin+path, strings.NewReader(body))
+	req.Header.Set("Origin", origin)
+	req.Header.Set("Content-Type", "application/json")
+	res, err := n.client.Do(req)
+	if err != nil {
+		return err.Error()
+	}
+	defer res.Body.Close()
+	text, _ := io.ReadAll(res.Body)
+	var problem struct{ Code string }
+	if res.StatusCode >= 400 {
+		reply = &problem
+	}
+	_ = json.NewDecoder(bytes.NewReader(text)).Decode(reply)
+	return strings.TrimSpace(fmt.Sprint(res.StatusCode, " ", problem.Code))
+}
+
+func (n *rolloutNode) expect(want, method, path, body string, reply any) {
+	n.t.Helper()
+	if got := n.call(method, path, body, reply); got != want {
+		n.t.Fatalf("%s %s: got %s, want %s", method, path, got, want)
+	}
+}
+
+// awaitUpdates waits until a summary of the admin page's data contains every part.
+func (n *rolloutNode) awaitUpdates(parts ...string) (u shape.Updates) {
+	n.t.Helper()
+	n.await(strings.Join(parts, " and "), func() error {
+		u = shape.Updates{}
+		summary := n.call(http.MethodGet, updatesAPI, "", &u)
+		summary += fmt.Sprintf(" streaming=%t", u.Streaming)
+		for _, m := range u.Nodes {
+			summary += fmt.Sprintf(" %s=%s/%s/%s;", m.Name, m.Status, m.Version, m.Waiting)
+		}
+		if r := u.Rollout; r != nil {
+			summary += " rollout=" + r.State
+			for _, s := range r.Steps {
+				if summary += " " + s.Name + ":" + s.State; s.Error != nil {
+					summary += "(" + s.Error.Code + ")"
+				}
+			}
+		}
+		for _, part := range parts {
+			if !strings.Contains(summary, part) {
+				return errors.New(summary)
+			}
+		}
+		return nil
+	})
+	return u
+}
+
+func TestRollout(t *testing.T) {
+	signer := updatetest.NewSigner(t)
+	bundle := string(signer.Bundle("pi", "2", 6<<20)) // more than other request bodies may have
+	jar, _ := cookiejar.New(nil)
+	client := &http.Client{Jar: jar, Transport: &http.Transport{DisableKeepAlives: true}}
+	a := startRolloutNode(t, client, "a", signer.NewBoard("pi", "1"), "--lives", "[{name: stage, key: secret}]")
+	b := startRolloutNode(t, client, "b", signer.NewBoard("pi", "1"))
+	c := startRolloutNode(t, client, "c", signer.NewBoard("pi5", "1"))
+	plain := startRolloutNode(t, client, "d", nil)
+	for _, n := range []*rolloutNode{b, c, plain} {
+		n.join(a)
+	}
+	plain.expect("200", http.MethodPost, "/api/v1/shoal/session", `{"username": "root", "password": "`+apptest.RootPassword+`"}`, nil)
+	healthy := []string{"a=ready/1/;", "b=ready/1/;", "c=ready/1/;", "d=not_appliance//;"}
+	b.awaitUpdates(healthy...)
+	a.awaitUpdates(healthy...)
+	nodes := plain.awaitUpdates(healthy...).Nodes
+
+	// The bundle is uploaded once, through another node, to a: the leader and only voter.
+	var stored shape.UpdateBundle
+	plain.expect("409 update_not_appliance", http.MethodPut, updatesAPI+"/bundle", bundle[:1000], nil)
+	plain.expect("422 update_wrong_board", http.MethodPut, updatesAPI+"/bundle?node="+nodes[2].ID, bundle, nil)
+	plain.expect("422 update_not_bundle", http.MethodPut, updatesAPI+"/bundle?node="+nodes[0].ID, bundle[1:1000], nil)
+	plain.expect("200", http.MethodPut, updatesAPI+"/bundle?node="+nodes[0].ID, bundle, &stored)
+	request := `{"sha256": "` + stored.SHA256 + `"}`
+
+	// Two admins start at once. The first node does not boot, which stops the rollout.
+	results := make(chan string, 2)
+	for _, n := range []*rolloutNode{a, plain} {
+		go func() { results <- n.call(http.MethodPost, updatesAPI+"/rollout", request, nil) }()
+	}
+	if x, y := <-results, <-results; min(x, y) != "202" || max(x, y) != "409 update_busy" {
+		t.Fatalf("concurrent starts returned %s and %s", x, y)
+	}
+	b.reboot(2)
+	healthy = append(healthy, "rollout=failed b:failed(update_boot_failed) c:other_board d:not_appliance a:pending")
+	a.awaitUpdates(healthy...)
+	if s := a.board.Await("a responds", func(update.Status) bool { return true }); s.Last != nil {
+		t.Fatalf("a was updated after b had failed: %+v", s.Last)
+	}
+
+	// A stream on another node prevents the start, unless it is forced.
+	clip, err := encoder.Demo()
+	a.must(err)
+	ctx, stopEncoder := context.WithCancel(t.Context())
+	var publishing sync.WaitGroup
+	defer publishing.Wait()
+	defer stopEncoder()
+	publisher := encoder.Publisher{URL: "rtmp://" + a.node.Addr("rtmp").String() + "/live/secret", Source: clip.Loop()}
+	publishing.Go(func() { _ = publisher.Run(ctx) })
+	plain.awaitUpdates(append(healthy, "streaming=true")...)
+	plain.expect("409 update_streaming", http.MethodPost, updatesAPI+"/rollout", request, nil)
+	b.board.TrialSettle = time.Minute
+	plain.expect("202", http.MethodPost, updatesAPI+"/rollout", `{"force": true, "sha256": "`+stored.SHA256+`"}`, nil)
+	b.reboot(0)
+	stopEncoder()
+	plain.awaitUpdates("b=ready/2/;", "rollout=running b:pending")
+	if s := a.board.Await("a responds", func(update.Status) bool { return true }); s.Last != nil {
+		t.Fatalf("a was updated while b was on trial: %+v", s.Last)
+	}
+	b.board.TrialSettle = 0
+	b.board.StartHelper()
+	a.cfg.Cluster.Listen = a.node.Addr("cluster").String()
+	a.reboot(0)
+	plain.awaitUpdates("a=ready/2/;", "b=ready/2/;", "c=ready/1/;", "rollout=succeeded b:updated c:other_board d:not_appliance a:updated")
+}

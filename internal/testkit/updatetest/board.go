@@ -1,0 +1,212 @@
+// Package updatetest runs the real update helper on a simulated board.
+//
+// Bundles are built and verified by the real RAUC. The slots, the boot loader and reboots are
+// simulated, so no test changes the machine that it runs on.
+package updatetest
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"shoal/firmware/helper"
+	"shoal/firmware/update"
+)
+
+// Board is a board with two slots. Set its fields before Boot, and call its methods from the test's
+// goroutine.
+type Board struct {
+	Socket string // of the helper
+	Dir    string // the helper's persistent directory
+	// TrialTimeout and TrialSettle default to an hour and zero.
+	TrialTimeout, TrialSettle time.Duration
+	// Intercept, if set, runs before each command, such as "rauc status mark-good" or "rauc install".
+	// It can block the command or make it fail.
+	Intercept func(ctx context.Context, command string) error
+	// Reboots receives a value when the helper requests a reboot. The test then calls Boot.
+	Reboots chan struct{}
+
+	tb         testing.TB
+	name, root string
+	keyring    string
+	stop       func()
+
+	mu              sync.Mutex
+	versions        [2]string
+	booted, primary int
+	onTrial         bool // the primary slot has not been marked good
+	attempts        int  // left for the slot on trial
+}
+
+// NewBoard returns a board that is off, has version in slot A and trusts s.
+func (s *Signer) NewBoard(name, version string) *Board {
+	s.tb.Helper()
+	root, err := os.MkdirTemp("", "board") // TempDir can be too long for a socket
+	check(s.tb, err)
+	b := &Board{
+		Socket: filepath.Join(root, "helper.sock"), Dir: filepath.Join(root, "data"), TrialTimeout: time.Hour,
+		Reboots: make(chan struct{}, 1), tb: s.tb, name: name, root: root, keyring: s.cert, stop: func() {},
+		versions: [2]string{version},
+	}
+	s.tb.Cleanup(func() {
+		b.StopHelper()
+		_ = os.RemoveAll(root)
+	})
+	return b
+}
+
+// Client returns a client of the board's helper.
+func (b *Board) Client() update.Client { return update.Client{Helper: helper.NewClient(b.Socket)} }
+
+// Boot cuts the power if the board is on, boots it and starts the helper.
+func (b *Board) Boot() {
+	b.tb.Helper()
+	b.BootWithoutHelper()
+	b.StartHelper()
+}
+
+// BootWithoutHelper is Boot for a slot that does not get as far as the helper.
+func (b *Board) BootWithoutHelper() {
+	b.tb.Helper()
+	b.StopHelper()
+	if b.onTrial && b.attempts == 0 {
+		b.primary, b.onTrial = 1-b.primary, false
+	}
+	b.booted = b.primary
+	cmdline := "ro rauc.slot=" + "AB"[b.booted:b.booted+1]
+	if b.onTrial {
+		b.attempts--
+		cmdline += " shoal.trial=1"
+	}
+	check(b.tb, os.RemoveAll(filepath.Join(b.root, "run")))
+	check(b.tb, os.Mkdir(filepath.Join(b.root, "run"), 0o700))
+	write(b.tb, filepath.Join(b.root, "proc/cmdline"), []byte(cmdline+"\n"))
+	write(b.tb, filepath.Join(b.root, "proc/sys/kernel/random/boot_id"), []byte(rand.Text()+"\n"))
+	write(b.tb, filepath.Join(b.root, "etc/os-release"),
+		fmt.Appendf(nil, "ID=debian\nIMAGE_ID=shoal-%s\nIMAGE_VERSION=%q\n", b.name, b.versions[b.booted]))
+}
+
+// StartHelper starts or restarts the helper without a reboot, and waits until it responds.
+func (b *Board) StartHelper() {
+	b.tb.Helper()
+	b.StopHelper()
+	installer, err := update.New(update.Options{
+		Dir: b.Dir, Root: b.root, Run: b.run, Follow: b.install, TrialTimeout: b.TrialTimeout, TrialSettle: b.TrialSettle,
+		Log: slog.New(slog.NewTextHandler(b.tb.Output(), nil)),
+	})
+	check(b.tb, err)
+	mux := http.NewServeMux()
+	installer.Register(mux)
+	ctx, cancel := context.WithCancel(context.Background())
+	var wg sync.WaitGroup
+	for _, run := range []func(context.Context) error{
+		installer.Run, func(ctx context.Context) error { return helper.Serve(ctx, b.Socket, mux) },
+	} {
+		wg.Go(func() {
+			if err := run(ctx); err != nil {
+				b.tb.Errorf("helper: %v", err)
+			}
+		})
+	}
+	b.stop = func() { cancel(); wg.Wait() }
+	b.Await("the helper responds", func(update.Status) bool { return true })
+}
+
+// StopHelper stops the helper if it is running.
+func (b *Board) StopHelper() { b.stop() }
+
+// Await returns the helper's first status that satisfies done.
+func (b *Board) Await(what string, done func(update.Status) bool) update.Status {
+	b.tb.Helper()
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(5 * time.Millisecond) {
+		s, err := b.Client().Status(b.tb.Context())
+		if err == nil && done(s) {
+			return s
+		}
+		if time.Now().After(deadline) {
+			b.tb.Fatalf("timed out waiting until %s: status %+v, last attempt %+v, error %v", what, s, s.Last, err)
+		}
+	}
+}
+
+// AwaitState waits until the last attempt is in the given state.
+func (b *Board) AwaitState(state update.State) update.Status {
+	b.tb.Helper()
+	return b.Await("the state is "+string(state), func(s update.Status) bool { return s.Last != nil && s.Last.State == state })
+}
+
+// AwaitReboot waits until the helper requests a reboot.
+func (b *Board) AwaitReboot() {
+	b.tb.Helper()
+	select {
+	case <-b.Reboots:
+	case <-time.After(time.Minute):
+		b.tb.Fatal("the helper did not request a reboot")
+	}
+}
+
+func (b *Board) intercept(ctx context.Context, command string) error {
+	if b.Intercept == nil {
+		return nil
+	}
+	return b.Intercept(ctx, command)
+}
+
+func (b *Board) run(ctx context.Context, name string, args ...string) ([]byte, error) {
+	if name == "rauc" && args[0] == "info" {
+		return helper.Run(ctx, name, append(args, "--keyring", b.keyring)...)
+	}
+	command := name + " " + strings.Join(args, " ")
+	if err := b.intercept(ctx, command); err != nil {
+		return nil, err
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	switch command {
+	case "rauc status mark-good":
+		b.onTrial = b.onTrial && b.primary != b.booted
+	case "rauc status mark-bad":
+		b.primary, b.onTrial = 1-b.booted, false
+	case "rauc status mark-bad other":
+		b.primary, b.onTrial = b.booted, false
+	case "systemctl reboot":
+		select {
+		case b.Reboots <- struct{}{}:
+		default:
+		}
+	default:
+		b.tb.Errorf("unexpected command %q", command)
+	}
+	return nil, nil
+}
+
+// install stands in for rauc install, and prints lines in its format.
+func (b *Board) install(ctx context.Context, w io.Writer, _ string, args ...string) error {
+	out, err := b.run(ctx, "rauc", "info", "--output-format=json", args[1])
+	var info struct{ Version string }
+	if err = errors.Join(err, json.Unmarshal(out, &info)); err == nil {
+		fmt.Fprint(w, "installing\n  0% Installing\n 46% Copying image to rootfs.1\n")
+		err = b.intercept(ctx, "rauc install")
+	}
+	if err != nil {
+		fmt.Fprintf(w, "100%% Installing failed.\nLastError: %v\nidle\nInstalling `%s` failed\n", err, args[1])
+		return errors.New("exit status 1")
+	}
+	b.mu.Lock()
+	b.primary, b.onTrial, b.attempts = 1-b.booted, true, 2
+	b.versions[b.primary] = info.Version
+	b.mu.Unlock()
+	fmt.Fprintf(w, "100%% Installing done.\nidle\nInstalling `%s` succeeded\n", args[1])
+	return nil
+}
