@@ -45,7 +45,7 @@ func TestBoardInCluster(t *testing.T) {
 		node.Start(t, node.Options{Args: []string{"--cluster.name", "n0"}}),
 		node.Start(t, node.Options{Args: []string{"--cluster.name", "n1", "--appliance.helper", h.Socket}, Env: env}),
 	}}
-	c.unite()
+	c.nodes[1].Joins(c.within(time.Minute), c.nodes[0], "media")
 	awaitPings("after the restart that follows a join")
 
 	ctx := c.within(30 * time.Second)

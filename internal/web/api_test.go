@@ -30,7 +30,7 @@ func newAPI(w *world) *api {
 		"GET " + own + "/node": a.getNode, "GET " + own + "/lives": a.getLives, "GET " + own + "/lives/{ref}": a.getLive,
 		"POST " + own + "/lives/{ref}/unlock": a.unlock, "POST " + all + "/videos/{ref}/views": a.view,
 		"GET " + own + "/session": a.mine(a.tellMe), "POST " + own + "/session": a.logIn, "POST " + own + "/session/refresh": a.renew,
-		"GET " + own + "/appliance/claim": func(c *call) { c.w.WriteHeader(http.StatusNoContent) },
+		"GET " + own + "/appliance/claim": func(c *call) { c.WriteHeader(http.StatusNoContent) },
 		"DELETE " + own + "/session":      a.logOut, "PUT " + own + "/password": a.mine(a.putPassword), "PUT " + own + "/setup": a.admin(a.putSetUp),
 		"GET " + own + "/studio/{ref}": a.mine(a.getStudio), "POST " + own + "/studio/{ref}/end": a.mine(a.end), "POST " + own + "/studio/{ref}/key": a.mine(a.rotate),
 		"PUT " + own + "/videos/{ref}/poster": a.mine(a.putPoster), "GET " + own + "/settings": a.admin(a.getSettings), "PUT " + own + "/settings": a.admin(a.putSettings),

@@ -153,7 +153,7 @@ func TestBoardPage(t *testing.T) {
 			t.Fatal(err)
 		}
 		n.publish(t, nodeKey, encoder.Publisher{Source: demo.Loop()})
-		p.Wait(soon, `fetch('/api/v1/shoal/appliance/board').then(r => r.json()).then(b => b.streams === 1)`)
+		p.Wait(soon, visible("#streams"))
 		if text := agree(p, "#shutdown"); !strings.Contains(text, "1 live stream is running") {
 			t.Errorf("no warning about the stream: %s", text)
 		}
