@@ -161,14 +161,25 @@ func (b *bench) tell(ctx context.Context, n *node, p *peers) error {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	var late []float64
-	for _, d := range p.late {
-		late = append(late, d.Seconds()*1000)
+	var starts, ends []float64
+	for _, u := range p.late {
+		if ms := u.delay.Seconds() * 1000; u.start {
+			starts = append(starts, ms)
+		} else {
+			ends = append(ends, ms)
+		}
 	}
-	return b.addAll(figure{
-		"fediverse", "stream change to Update received by a follower, median", quantile(late, 0.5), "ms", 1000,
-		fmt.Sprintf("%d changes, max %s ms", len(late), number(slices.Max(late))),
-	})
+	if len(starts) == 0 || len(ends) == 0 {
+		return fmt.Errorf("the follower received %d starts and %d ends", len(starts), len(ends))
+	}
+	median := func(change string, delays []float64, target float64) figure {
+		return figure{
+			"fediverse", "stream " + change + " to Update received by a follower, median", quantile(delays, 0.5), "ms", target,
+			fmt.Sprintf("%d changes, max %s ms", len(delays), number(slices.Max(delays))),
+		}
+	}
+	// A start is announced once four segments of 2 s are listed.
+	return b.addAll(median("start", starts, 10_000), median("end", ends, 1000))
 }
 
 // verify measures what it costs to take what other instances say.

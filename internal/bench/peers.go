@@ -40,13 +40,19 @@ type peers struct {
 	serving sync.WaitGroup
 
 	mu   sync.Mutex
-	told map[string]int           // how often, by type of activity and object
-	late map[string]time.Duration // how long after the change that it tells of an Update was first there, by its id
+	told map[string]int    // how often, by type of activity and object
+	late map[string]update // the first arrival of each Update, by its id
+}
+
+// An update is the arrival of a video's Update activity.
+type update struct {
+	delay time.Duration // since the change that it reports
+	start bool          // it announces a running stream
 }
 
 // newPeers starts so many.
 func newPeers(dir string, count int) (*peers, error) {
-	p := &peers{cert: filepath.Join(dir, "peers.pem"), told: map[string]int{}, late: map[string]time.Duration{}}
+	p := &peers{cert: filepath.Join(dir, "peers.pem"), told: map[string]int{}, late: map[string]update{}}
 	var err error
 	if p.key, err = rsa.GenerateKey(rand.Reader, 2048); err != nil {
 		return nil, err
@@ -151,7 +157,11 @@ func (p *peers) take(text []byte, now time.Time) error {
 	p.told[a.Type+" "+a.Object.ID()]++
 	if v, ok := a.Object.Object.(*activitypub.Video); ok && a.Type == activitypub.TypeUpdate {
 		if _, known := p.late[a.ID]; !known {
-			p.late[a.ID] = now.Sub(v.Updated.Time)
+			u := update{delay: now.Sub(v.Updated.Time)}
+			if v.IsLiveBroadcast && v.State == activitypub.StatePublished {
+				u = update{delay: now.Sub(v.Published.Time), start: true} // Updated moves with the thumbnail
+			}
+			p.late[a.ID] = u
 		}
 	}
 	return nil
