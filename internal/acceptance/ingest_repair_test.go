@@ -157,13 +157,13 @@ func TestAudioPlaysWithoutVideoFrames(t *testing.T) {
 			p.Goto(h.node.URL("/w/" + v.UUID))
 			h.publishInBackground(in, c.Once())
 			p.Wait(patience, videoElement+`?.currentTime > 24`)
-			played := browser.Eval[float64](p, `((ranges) => {
-				let sum = 0;
-				for (let i = 0; i < ranges.length; i++) sum += Math.max(0, Math.min(20, ranges.end(i)) - Math.max(10, ranges.start(i)));
-				return sum;
-			})(`+videoElement+`.played)`)
+			ranges := browser.Eval[[][2]float64](p, `((r) => Array.from(r, (_, i) => [r.start(i), r.end(i)]))(`+videoElement+`.played)`)
+			var played float64
+			for _, r := range ranges {
+				played += max(0, min(20, r[1])-max(10, r[0]))
+			}
 			if played < 8 {
-				t.Errorf("played %.1f s between 10 s and 20 s", played)
+				t.Errorf("played %.1f s between 10 s and 20 s: %v", played, ranges)
 			}
 		})
 	}
