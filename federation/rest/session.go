@@ -58,6 +58,7 @@ func (c *call) me() (shape.Me, error) {
 		},
 		Channels: []shape.MyChannel{}, Quota: u.Quota, DailyQuota: u.DailyQuota,
 		UnsynchronizedTime: c.unsynchronizedTime(),
+		Appliance:          c.api.BoardControl != nil && auth.CanAdminister(c.who()),
 	}
 	channels, _, err := c.api.catalog.Channels(c.ctx(), catalog.ChannelFilter{Account: u.Account.Name, Count: maxChannels, Sort: "createdAt"})
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"fmt"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -80,12 +81,37 @@ func TestTrialKeepsReleasedData(t *testing.T) {
 	if testenv.Soak() { // roll back to the real release, which takes a while to build
 		old := startFixture(t, buildRevision(t, ""), data, manifest.IDs)
 		old.recordReplay("public")
+		checkUpdatesBesideRelease(t, old.node)
 		old.node.Stop()
 	}
 
 	n := startOnBoard(t, board, data)
 	commitTrial(board)
 	awaitStatus(t, n, "the data is migrated", func(s control.Status) bool { return s.Commands > 1 })
+}
+
+// checkUpdatesBesideRelease joins an appliance to a node of the last release, and removes it again.
+func checkUpdatesBesideRelease(t *testing.T, released *node.Node) {
+	signer := updatetest.NewSigner(t)
+	board, bundle := signer.NewBoard("pi", "1"), signer.Bundle("pi", "2", 20_000)
+	board.Boot()
+	stored, err := board.Client().Receive(soon(t), int64(len(bundle)), bytes.NewReader(bundle))
+	fatalIf(t, err)
+	n := startOnBoard(t, board, "")
+	n.Joins(soon(t), released, "media")
+	root := n.Root(soon(t))
+	fatalIf(t, node.Await(soon(t), "the rollout is refused because of the old node", func() error {
+		err := root.Call(soon(t), "POST", "/api/v1/shoal/appliance/updates/rollout", map[string]string{"sha256": stored.SHA256}, nil)
+		if !strings.Contains(fmt.Sprint(err), `"not_yet"`) {
+			return fmt.Errorf("got %v", err)
+		}
+		return nil
+	}))
+	status, err := n.ClusterStatus(soon(t))
+	fatalIf(t, err)
+	n.Stop()
+	_, err = released.Shoal(soon(t), "cluster", "remove", status.Node)
+	fatalIf(t, err)
 }
 
 // TestTrialHoldsClusterMigration checks that a leader that is not on trial waits for a node that is.

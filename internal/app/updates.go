@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"shoal/cluster/state"
+	"shoal/cluster/transport"
 	"shoal/firmware/update/rollout"
 	"shoal/internal/sys/obs"
 )
@@ -36,8 +37,9 @@ func (n *Node) setUpUpdates(context.Context) error {
 		Open: func(ctx context.Context, node string) (net.Conn, error) {
 			return n.agent.Open(ctx, node, rollout.PeerService)
 		},
-		Streaming: func() bool { return len(n.lives.Running()) > 0 },
-		Log:       n.log, Metrics: n.metrics,
+		ErrNoService: transport.ErrService,
+		Streaming:    func() bool { return len(n.lives.Running()) > 0 },
+		Log:          n.log, Metrics: n.metrics,
 	})
 	n.agent.Handle(rollout.PeerService, n.updates.Handle)
 	return nil

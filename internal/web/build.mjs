@@ -21,6 +21,7 @@ const pages = [
   ...["studio", "live", "videos", "video", "upload", "account"],
   ...["register", "notifications", "subscriptions", "playlists", "playlist", "mutes", "myreports", "reports", "blocks", "registrations", "log"],
   "board",
+  "updates",
   ...["users", "limits", "storage", "nodes", "federation", "instance"],
 ];
 

@@ -87,6 +87,7 @@ func New(pages Pages, log *slog.Logger) (*Handler, error) {
 
 		"/admin/limits":     "limits",
 		"/admin/board":      "board",
+		"/admin/updates":    "updates",
 		"/admin/storage":    "storage",
 		"/admin/nodes":      "nodes",
 		"/admin/federation": "federation",

@@ -125,6 +125,7 @@ type Me struct {
 	UsedToday  int64       `json:"usedToday" doc:"Bytes used in the last 24 hours."`
 
 	UnsynchronizedTime *time.Time `json:"unsynchronizedTime,omitempty" doc:"The system clock. Present only for administrators of an appliance that has no time server."`
+	Appliance          bool       `json:"appliance,omitempty" doc:"Whether the node runs the appliance image. Present only for administrators."`
 }
 
 // MyAccount is the account of who is logged in.

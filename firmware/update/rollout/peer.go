@@ -133,9 +133,12 @@ func (s *Service) send(ctx context.Context, node string, q request, body io.Read
 	if half, ok := conn.(interface{ CloseWrite() error }); ok {
 		_ = half.CloseWrite() // ends a short upload at once
 	}
-	if err = c.decode(&r); err != nil {
+	switch err = c.decode(&r); {
+	case err != nil && errors.Is(err, s.o.ErrNoService):
+		err = errNotAppliance // every image has the service
+	case err != nil:
 		err = update.Errorf(CodeNodeOffline, "The node did not respond: %v", errors.Join(writeErr, err))
-	} else if r.Error != nil {
+	case r.Error != nil:
 		err = r.Error
 	}
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"io"
 	"log/slog"
 	"net"
@@ -68,6 +69,8 @@ type Options struct {
 	Alive   func(node string) bool
 	// Open connects to Handle on another node.
 	Open func(ctx context.Context, node string) (net.Conn, error)
+	// ErrNoService is what such a connection returns if the other node is too old to have Handle.
+	ErrNoService error
 	// Streaming reports whether any node has a broadcast.
 	Streaming func() bool
 	Log       *slog.Logger
@@ -159,6 +162,8 @@ func (s *Service) nodes(ctx context.Context) ([]Node, error) {
 			nodes[i].Status = Offline
 			if r, err := s.call(ctx, m.ID, request{Op: opStatus}, nil); err == nil {
 				nodes[i] = r.Node
+			} else if errors.Is(err, errNotAppliance) {
+				nodes[i].Status = NotAppliance
 			}
 			nodes[i].Member = m
 		})

@@ -22,7 +22,9 @@ const server = readGo(join(SHOAL_UI, "../../..")).join("\n");
 const findAll = (pattern: RegExp) => [...server.matchAll(pattern)].map((match) => match[1] ?? "");
 
 test("every server error code has an English and a French text", () => {
-  const codes = findAll(/(?:\bCode: +|\bcode[A-Z]\w* += |refuseAs\([^,]*, )"([a-z_]+)"/g);
+  const codes = findAll(
+    /(?:\bCode: +|\bcode[A-Z]\w* += |\bCode[A-Z]\w* += (?="update_)|refuseAs\([^,]*, )"([a-z_]+)"/g,
+  );
   const keys = [...new Set(codes)].map((code) => `error.${code}`).sort();
   assert.deepEqual(Object.keys(en).sort(), keys);
   assert.deepEqual(Object.keys(fr).sort(), keys);

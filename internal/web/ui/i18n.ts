@@ -25,6 +25,7 @@ import type site from "./locales/en/site.json";
 import type studio from "./locales/en/studio.json";
 import type subscribe from "./locales/en/subscribe.json";
 import type subscriptions from "./locales/en/subscriptions.json";
+import type updates from "./locales/en/updates.json";
 import type upload from "./locales/en/upload.json";
 import type watch from "./locales/en/watch.json";
 
@@ -53,6 +54,7 @@ export type Key =
   | keyof typeof studio
   | keyof typeof subscribe
   | keyof typeof subscriptions
+  | keyof typeof updates
   | keyof typeof upload
   | keyof typeof watch;
 export type Args = Record<string, string>;

@@ -28,6 +28,8 @@ export interface Me {
   used: number;
   /** The system clock, for admins of an appliance that has no time server. */
   unsynchronizedTime?: string;
+  /** Set for admins if the node runs the appliance image. */
+  appliance?: boolean;
 }
 
 /** What is remembered. */

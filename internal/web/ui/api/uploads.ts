@@ -62,7 +62,7 @@ function read(answer: XMLHttpRequest): Sent {
 }
 
 /** fetch does not tell how much of a body has gone. A log-in that has run out is renewed once. */
-async function request(method: string, to: string, headers: Record<string, string>, body?: Blob | string, stop?: AbortSignal, progress?: (sent: number) => void): Promise<XMLHttpRequest> {
+export async function request(method: string, to: string, headers: Record<string, string>, body?: Blob | string, stop?: AbortSignal, progress?: (sent: number) => void): Promise<XMLHttpRequest> {
   const once = () =>
     new Promise<XMLHttpRequest>((done, fail) => {
       stop?.throwIfAborted();

@@ -53,6 +53,7 @@ export async function startMyPage(allowed: (me: Me) => boolean = () => true): Pr
       }
       for (const link of document.querySelectorAll<HTMLElement>(".tabs .admin-only")) link.hidden = me.role !== role.admin;
       for (const link of document.querySelectorAll<HTMLElement>(".tabs .moderator-only")) link.hidden = me.role === role.user;
+      for (const link of document.querySelectorAll<HTMLElement>(".tabs .appliance-only")) link.hidden = !me.appliance;
       markTabs();
       find("#content").hidden = false;
       const time = me.unsynchronizedTime;

@@ -1,0 +1,112 @@
+package web_test
+
+import (
+	"bytes"
+	"context"
+	"encoding/base64"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"time"
+
+	"shoal/internal/app/apptest"
+	"shoal/internal/live/encoder"
+	"shoal/internal/testkit/browser"
+	"shoal/internal/testkit/updatetest"
+)
+
+// uploadBundle uploads the bytes of a JavaScript expression.
+func uploadBundle(p *browser.Page, content string) {
+	p.Do(`{ const d = new DataTransfer(); d.items.add(new File([` + content + `], 'update.raucb'));
+		document.querySelector('#bundle-file').files = d.files; }`)
+	submit(p, "#bundle-form")
+}
+
+func bytesInJS(b []byte) string {
+	return `Uint8Array.from(atob('` + base64.StdEncoding.EncodeToString(b) + `'), c => c.charCodeAt(0))`
+}
+
+func TestUpdatesPage(t *testing.T) {
+	t.Parallel()
+	signer := updatetest.NewSigner(t)
+	board, second, third := signer.NewBoard("pi", "1.0"), signer.Bundle("pi", "2.0<b>", 20_000), signer.Bundle("pi", "3.0", 20_000)
+	written := make(chan struct{})
+	board.Intercept = func(ctx context.Context, _ string) error {
+		select {
+		case <-written:
+		case <-ctx.Done():
+		}
+		return nil
+	}
+	board.Boot()
+	releases := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(third))
+	}))
+	defer releases.Close()
+	cfg := apptest.Config(t, "--appliance.helper", board.Socket, "--appliance.update-url", releases.URL+"/shoal-{board}.raucb",
+		"--lives", "[{name: node, key: "+nodeKey+"}]")
+	n := node{apptest.Start(t, cfg)}
+	cfg.HTTP = n.Addr("http").String()
+	p := n.logIn(t, browser.Look{Width: 1280, Height: max(900, *height)})
+	p.Goto(n.URL + "/admin/updates")
+	p.Wait(soon, visible("#bundle-form")+` && `+visible(`.tabs a[href="/admin/updates"]`))
+
+	// The server refuses the first file long before the browser has sent it.
+	uploadBundle(p, `new Uint8Array(20e6)`)
+	p.Wait(soon, contains("#bundle-form .outcome", "not an update bundle"))
+	uploadBundle(p, bytesInJS(second[:10_000]))
+	p.Wait(soon, contains("#bundle-form .outcome", "incomplete or damaged"))
+	uploadBundle(p, bytesInJS(second))
+	p.Wait(soon, contains("#bundles", "Version 2.0<b> for pi")+` && `+contains("#transfer-status", "ready to install"))
+	auditPage(t, p, "updates-ready-desk-en")
+
+	p.Do(`document.querySelector('.install').focus()`)
+	p.Press("\r")
+	p.Wait(soon, `document.activeElement.id === 'confirm-no'`)
+	p.Press("\t\r")
+	p.Wait(soon, `document.querySelector('#nodes progress').value === 46 && document.activeElement.id === 'heading'`)
+	auditPage(t, p, "updates-installing-desk-en")
+
+	// A stream that starts during the installation delays the reboot.
+	clip, err := encoder.Demo()
+	if err != nil {
+		t.Fatal(err)
+	}
+	stopEncoder := n.publish(t, nodeKey, encoder.Publisher{Source: clip.Loop()})
+	p.Wait(soon, `fetch('/api/v1/shoal/appliance/updates').then(r => r.json()).then(u => window.streaming = u.streaming) && window.streaming`)
+	close(written)
+	p.Wait(soon, contains("#status", "Waiting for the stream to end"))
+	agree(p, "#force")
+	board.AwaitReboot()
+	stopEncoder()
+	n.Stop()
+	p.Wait(soon, contains("#status", "reconnects automatically"))
+	board.Boot()
+	n = node{apptest.Start(t, cfg)}
+	p.Wait(soon, contains("#status", "The update is complete")+` && `+contains("#nodes dd", "2.0<b>"))
+
+	// The next version is downloaded, and does not boot.
+	p = n.logIn(t, browser.Look{Width: 360, Height: max(740, *height), Language: "fr"})
+	p.Goto(n.URL + "/admin/updates")
+	p.Wait(soon, visible("#download")+` && `+contains("#download-url", "/shoal-pi.raucb"))
+	p.Click("#download")
+	p.Wait(soon, contains("#bundles", "Version 3.0 pour pi"))
+	auditPage(t, p, "updates-ready-phone-fr")
+	agree(p, ".install")
+	board.AwaitReboot()
+	n.Stop()
+	board.BootWithoutHelper()
+	board.BootWithoutHelper()
+	board.Boot()
+	apptest.Start(t, cfg)
+	p.Wait(soon, contains("#status", "a échoué")+` && `+contains("#nodes .notice", "n’a pas démarré"))
+	auditPage(t, p, "updates-rolled-back-phone-fr")
+}
+
+func TestUpdatesPageWithoutAppliance(t *testing.T) {
+	t.Parallel()
+	n := startNode(t)
+	p := n.logIn(t, browser.Look{})
+	p.Goto(n.URL + "/admin/updates")
+	p.Wait(soon, visible("#none")+` && !`+visible("#bundle-form")+` && !`+visible(`.tabs a[href="/admin/updates"]`))
+}
