@@ -76,6 +76,9 @@ func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		r = &own
 		r.RemoteAddr = from
 	}
+	if r.ProtoMajor == 2 && r.ContentLength == 0 {
+		r.Body = http.NoBody // HTTP/2 gives every request a body, and limiting it costs a timer
+	}
 	if r.Body != nil && r.Body != http.NoBody {
 		// A copy: net/http looks at its own request's body to see whether the client still waits for "100 Continue".
 		own := *r
