@@ -118,7 +118,8 @@ func TestReplaySharingRules(t *testing.T) {
 	s := newSharedReplay(t)
 	first := s.watch(s.browser.Open(t, statsWindow))
 	first.Do(`Object.defineProperty(navigator.connection, 'saveData', {value: true, configurable: true})`)
-	first.Do(`document.querySelector('video').currentTime = 60; document.querySelector('video').play()`)
+	// Prefetching stops at the first segment that no peer has, so stay within the second viewer's reach.
+	first.Do(`document.querySelector('video').currentTime = 20; document.querySelector('video').play()`)
 	awaitProgress(first, 1)
 	second := s.watch(s.browser.Open(t, statsWindow))
 	second.Wait(unhurried, statistic("Connected peers")+" === 1")
@@ -136,7 +137,7 @@ func TestReplaySharingRules(t *testing.T) {
 	s.does(http.MethodPut, "/api/v1/shoal/settings", settings, nil)
 	first.Do(refresh)
 	second.Wait(patience, statistic("Connected peers")+" === 0")
-	first.Wait(patience, playsAnything+` && document.querySelector('.sharing').hidden && document.querySelector('video').currentTime > 60`)
+	first.Wait(patience, playsAnything+` && document.querySelector('.sharing').hidden && document.querySelector('video').currentTime > 20`)
 
 	s.viewersShare()
 	s.watch(second)
