@@ -200,7 +200,7 @@ func TestMoQChurn(t *testing.T) {
 	}
 	const batch = 20
 	goroutines, before := runtime.NumGoroutine(), heap()
-	for range testenv.Scale(batch, 10_000) / batch {
+	for range testenv.Scale(batch, 10_000*len(moqTransports)) / batch {
 		var clients []*moqclient.Client
 		for i := range batch {
 			clients = append(clients, n.connect(n.url(moqTransports[i%2])))

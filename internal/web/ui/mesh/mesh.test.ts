@@ -6,7 +6,7 @@ import { Scheduler } from "./scheduler.ts";
 import { mayUpload } from "./sharing.ts";
 import { applyPatch, type Bytes, encodeFrame, hash, kinds, parseFrame, split } from "./wire.ts";
 
-const { SHOAL_UI } = process.env;
+const { SHOAL_UI, TEST_SEED = "1" } = process.env;
 const vectors = (name: string) => readFileSync(`${SHOAL_UI}/../../../relay/mesh/testdata/${name}`, "utf8");
 const fromHex = (hex: string) => new Uint8Array(Buffer.from(hex, "hex"));
 const content = (seq: number) => new Uint8Array(20_000).map((_, i) => (i + seq) % 251);
@@ -108,6 +108,39 @@ test("none of 10,000 corrupted parts is played or forwarded", () => {
     if (seq % 2 === 1) s.announce(0, { ...part, seq });
     assert.deepEqual(log, [`ack ${liar} ${seq}`, `drop ${liar} corrupt`, `disconnect ${liar}`]);
   }
+});
+
+test("fuzzed frames are parsed exactly or get the neighbor dropped", () => {
+  let state = Number(BigInt(TEST_SEED) % 2147483646n) + 1;
+  const random = (n: number) => {
+    state = (state * 48271) % 2147483647;
+    return state % n;
+  };
+  const part = content(0);
+  const announced = { seq: 0, name: "", hash: hash(part) };
+  const valid = [
+    ...split(0, part),
+    ...[kinds.ack, kinds.pull, kinds.miss].map((kind) => encodeFrame({ kind, seq: 0 })),
+  ];
+  const outcomes = new Set<string>();
+  for (let round = 0; round < 2000; round++) {
+    const log: string[] = [];
+    const s = recorded(log); // it checks the hash of whatever is delivered
+    s.setRoute(0, Array(3).fill({ parent: 1, depth: 1 }));
+    s.opened(1);
+    s.announce(0, announced);
+    for (let i = 0; i < 4; i++) {
+      let bytes = Uint8Array.from(valid[random(valid.length)] ?? []);
+      if (random(2) === 0) bytes[random(Math.min(12, bytes.length))] = random(256);
+      if (random(8) === 0) bytes = bytes.subarray(0, random(bytes.length));
+      const frame = parseFrame(bytes);
+      s.receive(0, 1, bytes);
+      if (frame) assert.ok(Buffer.from(bytes).equals(encodeFrame(frame)), `round ${round}`);
+      else assert.ok(log.includes("disconnect 1"), `round ${round}`);
+    }
+    for (const action of log) outcomes.add(action);
+  }
+  for (const want of ["deliver 1 0", "drop 1 corrupt", "drop 1 malformed"]) assert.ok(outcomes.has(want), want);
 });
 
 test("the playlist blocks until it lists the requested part", () => {
