@@ -138,15 +138,21 @@ fuzz: deps-go ## run each fuzz target in turn (FUZZTIME=10s, PKG)
 
 # Benchmarks
 
-.PHONY: bench bench-compare bench-limits bench-go bench-figures
-bench: deps test-binaries ## run the four bench-* targets; needs an otherwise idle machine
-	@$(MAKE) -j1 --keep-going stage-bench-compare stage-bench-limits stage-bench-go stage-bench-figures
+.PHONY: bench bench-compare bench-limits bench-delivery bench-go bench-figures
+bench: deps test-binaries ## run all bench-* targets; needs an otherwise idle machine
+	@$(MAKE) -j1 --keep-going stage-bench-compare stage-bench-limits stage-bench-delivery stage-bench-go stage-bench-figures
 
 bench-compare: deps-bench ## compare this tree with the last release (BASELINE=revision, ROUNDS=5)
 	go run ./internal/bench -compare $(BASELINE:%=-baseline %) $(ROUNDS:%=-rounds %)
 
 bench-limits: deps test-binaries ## run the tests serially and enforce their time limits (PKG)
-	TEST_SUITE=bench $(GOTEST) -p 1 -parallel 1 -timeout 2h $(PKG)
+	TEST_SUITE=bench $(GOTEST) -p 1 -parallel 1 -timeout 2h -skip '$(DELIVERY)' $(PKG)
+
+# These tests report figures, which go test prints only with -v.
+DELIVERY := ^Test(WHEP(Painted|Cost)|MoQ(Painted|Fallback)|MeshBrowsers.*|Swarm|Simulation|CorruptedParts)$$
+
+bench-delivery: deps test-binaries ## measure WHEP, WebTransport, WebSocket and the mesh (ARGS="-run NAME")
+	TEST_SUITE=bench $(GOTEST) -p 1 -timeout 1h -v -run '$(DELIVERY)' ./relay/mesh/... ./internal/acceptance $(ARGS)
 
 bench-go: deps-go ## run the Go benchmarks (PKG)
 	go test -vet=off -p 1 -run '^$$' -bench . -benchmem $(PKG)
