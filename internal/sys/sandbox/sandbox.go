@@ -95,5 +95,6 @@ func (p *Process) Wait() error {
 	return err
 }
 
-// trial is how long a program may take to say its version.
-const trial = 20 * time.Second
+// trial is how long a program may take to say its version. A busy board needs much of it when ffmpeg's
+// two hundred libraries are not cached yet.
+const trial = time.Minute
