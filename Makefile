@@ -72,6 +72,22 @@ container: deps-release $(PLATFORMS:%=cross-%)
 test-packages: release deps-test-packages ## install and run the .deb and the container image, as root
 	deploy/test/run.sh
 
+BOARD := pi
+
+.PHONY: image image-run image-binaries test-image
+image: image-binaries ## build the appliance in build/image, as root (BOARD=pi, pi5 or arm64)
+	firmware/image/build.sh $(BOARD) $(VERSION) build/image
+
+image-run: image-binaries deps-qemu ## boot a new arm64 appliance in QEMU and print its URL, as root
+	RAW=1 firmware/image/build.sh arm64 $(VERSION) build/image-run
+	firmware/image/run.sh build/image-run/shoal-arm64-$(VERSION).img
+
+image-binaries: deps-image cross-arm64
+	COMMAND=shoal-helper $(BUILD) arm64 build/shoal-helper-linux-arm64
+
+test-image: image-binaries deps-qemu ## boot, provision and update the appliance in QEMU, as root (ARGS="boot wifi")
+	firmware/image/test/run.sh $(ARGS)
+
 # Testing
 
 # -count=1 bypasses the test cache. Linking is faster without debug information.

@@ -11,15 +11,15 @@ fail() {
 }
 
 eventually() {
-	local deadline=$((SECONDS + 300))
+	local deadline=$((SECONDS + ${patience:-300}))
 	until "$@" >/dev/null 2>&1; do
 		[ $SECONDS -lt $deadline ] || fail "timed out: $*"
-		sleep 1
+		sleep 0.5
 	done
 }
 
 api() { curl -sS --fail-with-body ${token:+-H "Authorization: Bearer $token"} "$url/api/v1/$1" "${@:2}"; }
-ready() { eventually curl -f $url/readyz; }
+ready() { eventually curl -f --max-time 20 $url/readyz; }
 
 log_in() {
 	ready

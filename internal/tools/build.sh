@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds the binary as it is shipped: without cgo, so that one file runs on any Linux, and without paths of this machine.
 #
-#   build.sh here|amd64|arm64|armv7|armv6 FILE     VERSION=v1.2.3 names the version
+#   build.sh here|amd64|arm64|armv7|armv6 FILE     VERSION=v1.2.3 names the version; COMMAND=shoal-helper builds that program
 set -euo pipefail
 [ $# -eq 2 ] || {
 	echo "usage: build.sh here|amd64|arm64|armv7|armv6 FILE" >&2
@@ -23,4 +23,4 @@ esac
 version=${VERSION:-$(git describe --tags --always --dirty 2>/dev/null || echo development)}
 flags=(-trimpath -ldflags "-s -w -X main.version=$version")
 
-go build "${flags[@]}" -o "$file" ./cmd/shoal
+go build "${flags[@]}" -o "$file" "./cmd/${COMMAND:-shoal}"

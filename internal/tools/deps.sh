@@ -2,7 +2,7 @@
 # Installs what building, testing or measuring Shoal needs, on Debian and its kin. It says what it installs, skips what is
 # there, and needs no network when all is there.
 #
-#   deps.sh go | apt | tools | npm | promtool | release | test-packages | bench | soak
+#   deps.sh go | apt | tools | npm | promtool | release | test-packages | image | qemu | bench | soak
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
@@ -174,6 +174,13 @@ release)
 test-packages)
 	packages systemd-container podman runc procps curl jq ffmpeg
 	;;
+image)
+	packages mmdebstrap debian-archive-keyring qemu-user-static kmod systemd \
+		u-boot-tools fdisk dosfstools mtools e2fsprogs rauc squashfs-tools openssl xz-utils
+	;;
+qemu)
+	packages qemu-system-arm curl jq ffmpeg openssh-client
+	;;
 bench)
 	need_go
 	packages ffmpeg nginx-light
@@ -188,6 +195,6 @@ soak)
 	peertube_clients
 	;;
 *)
-	fail "usage: deps.sh go | apt | tools | npm | promtool | release | test-packages | bench | soak"
+	fail "usage: deps.sh go | apt | tools | npm | promtool | release | test-packages | image | qemu | bench | soak"
 	;;
 esac

@@ -1,0 +1,61 @@
+#!/usr/bin/env bash
+# Writes the image of a card with ROOT_FILE in slot A. LOADER is a directory made by kernel.sh.
+set -euo pipefail
+[ $# -eq 4 ] || {
+	echo "usage: disk.sh BOARD LOADER ROOT_FILE FILE" >&2
+	exit 2
+}
+board=$1 loader=$2 rootfs=$3 disk=$4
+cd "$(dirname "${BASH_SOURCE[0]}")"
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+
+# Offsets and sizes in MiB. Updates cannot change them. A Pi 3 reads only an MBR.
+state=1 card=4 card_size=124 slot_size=1024 data_size=128
+slot_a=$((card + card_size))
+data=$((slot_a + 2 * slot_size))
+[ "$(stat -c %s "$rootfs")" -le $((slot_size << 20)) ] || {
+	echo "image: the root file system is larger than a slot of $slot_size MiB" >&2
+	exit 1
+}
+write() { dd if="$1" of="$disk" bs=1M seek="$2" conv=notrunc,sparse status=none; }
+
+rm -f "$disk"
+truncate -s $((data + data_size))M "$disk"
+sfdisk --quiet "$disk" <<END
+label: dos
+label-id: 0x5348414c
+${card}M, ${card_size}M, 0c, *
+${slot_a}M, ${slot_size}M, 83
+$((slot_a + slot_size))M, ${slot_size}M, 83
+${data}M, , 83
+END
+
+printf '%s\n' BOOT_ORDER=A BOOT_A_LEFT=9 BOOT_B_LEFT=0 | mkenvimage -p 0 -s 512 -o "$work/state" -
+write "$work/state" $state
+
+cp -r card "$work/card"
+mkimage -A arm64 -T script -C none -d boot/boot.cmd "$work/card/boot.scr" >/dev/null
+if [ "$board" != arm64 ]; then
+	cp boot/config.txt "$loader/usr/lib/u-boot/rpi_arm64/u-boot.bin" "$work/card"
+	cp "$loader/usr/share/doc/raspi-firmware/copyright" "$work/card/firmware-license.txt"
+	mkenvimage -p 0 -s 0x4000 -o "$work/card/uboot.env" boot/pi.env
+fi
+case $board in
+pi)
+	cp "$loader"/usr/lib/raspi-firmware/{bootcode.bin,start{,4}.elf,fixup{,4}.dat} "$loader"/dtb/bcm{2711,2837}-* "$work/card"
+	;;
+pi5)
+	cp "$loader"/dtb/bcm2712-* "$work/card"
+	# Older firmware looks for the D0 stepping under this name.
+	cp "$loader/dtb/bcm2712-d-rpi-5-b.dtb" "$work/card/bcm2712d0-rpi-5-b.dtb"
+	;;
+esac
+mkfs.vfat -F 32 -n SHOAL -C "$work/fat" $((card_size << 10)) >/dev/null
+mcopy -s -i "$work/fat" "$work"/card/* ::
+write "$work/fat" $card
+
+write "$rootfs" $slot_a
+# These are the parameters of a large file system, because this one grows on the first boot.
+mke2fs -q -t ext4 -b 4096 -I 256 -i 65536 -J size=32 -m 1 -L shoal-data "$work/data" ${data_size}M >/dev/null
+write "$work/data" $data

@@ -1,0 +1,110 @@
+# shellcheck shell=bash disable=SC2154
+# First boot, streaming, and recovery from the card.
+
+test_boot() {
+	provisioned
+	step "the setup file has no secret left"
+	if head -c "$(offset 2)" "$disk" | grep -aqF "$password"; then fail "the password is still on the card"; fi
+
+	power_on
+	check_data
+	eventually guest true
+	equal "host name" "$(guest hostname)" hall
+	equal "system state" "$(guest systemctl is-system-running --wait)" running
+	equal "root" "$(guest findmnt -no VFS-OPTIONS / | cut -d , -f 1)" ro
+	equal "UDP buffer" "$(guest cat /proc/sys/net/core/rmem_max)" 7340032
+	equal "the node's user" "$(guest 'stat -c %U /proc/$(systemctl show -P MainPID shoal)')" shoal
+	[ "$(guest df -m --output=size /data | tail -n 1)" -gt 1300 ] || fail "the data partition did not grow"
+	guest grep -q systemd.machine_id= /proc/cmdline || fail "the machine ID was not kept"
+
+	play_live
+	upload
+	step "download the log"
+	api shoal/appliance/board/logs | grep -ac 'Started shoal.service' >/dev/null || fail "the log lacks the node's start"
+
+	step "the watchdog restarts a frozen node"
+	local frozen
+	frozen=$(guest systemctl show -P MainPID shoal)
+	guest kill -STOP "$frozen"
+	eventually guest "! kill -0 $frozen"
+	check_data
+}
+
+play_live() {
+	step "play LL-HLS"
+	local live encoder
+	live=$(api videos/live -F "channelId=$channel" -F name=Live -F privacy=1 | jq -er .video.uuid)
+	ffmpeg -nostdin -v error -re -f lavfi -i testsrc=s=160x90 -f lavfi -i sine -t 120 -pix_fmt yuv420p -c:v libx264 -preset ultrafast \
+		-g 25 -c:a aac -f flv "rtmp://127.0.0.1:1935/live/$(api "videos/live/$live" | jq -er .streamKey)" &
+	encoder=$!
+	eventually has_parts "$live"
+	kill $encoder
+	wait $encoder || true
+}
+
+# has_parts UUID succeeds if a stream's playlist lists parts and ffmpeg decodes a second of it.
+has_parts() {
+	local master
+	master=$url/static/streaming-playlists/hls/$1/master.m3u8
+	curl -fs "${master%/*}/$(curl -fs "$master" | grep -m 1 '^[^#]')" | grep -c '^#EXT-X-PART:' &&
+		ffmpeg -nostdin -v error -xerror -i "$master" -map 0:v:0 -frames:v 25 -f null -
+}
+
+test_recovery() {
+	provisioned
+	step "a mistake in the setup file is reported, and the board boots"
+	echo 'wifi_nmae: hall' | card_write shoal-setup.yaml
+	power_on
+	check_data
+	power_off
+	card_read shoal-setup-errors.txt | grep -c wifi_nmae >/dev/null || fail "the mistake was not reported"
+
+	step "password recovery"
+	local password='another password'
+	printf 'admin_password: %s\r\n' "$password" | iconv -t UTF-16 | card_write shoal-setup.yaml
+	power_on
+	eventually log_in
+	(log_in && check_data)
+	power_off
+
+	step "factory reset"
+	echo 'factory_reset: yes' | card_write shoal-setup.yaml
+	power_on
+	ready
+	equal "videos" "$(curl -fsS "$url/api/v1/videos" | jq .total)" 0
+	if guest true 2>/dev/null; then fail "SSH is still on"; fi
+
+	step "the setup page works once"
+	equal "first claim" "$(claim)" 204
+	(log_in)
+	[ "$(claim)" -ge 400 ] || fail "the setup page worked twice"
+}
+
+claim() {
+	curl -sS -o /dev/null -w '%{http_code}' -H "Origin: $url" --json "{\"password\": \"$password\"}" "$url/api/v1/shoal/appliance/claim"
+}
+
+# QEMU does not run the Pi's firmware, so it loads U-Boot and the device tree from the card itself.
+test_pi() {
+	flash pi 4G
+	write_setup_file
+	card_read u-boot.bin >"$work/u-boot-pi.bin"
+	card_read bcm2837-rpi-3-b.dtb >"$work/pi.dtb"
+	add_kernel_arguments modprobe.blacklist=bcm2835_wdt # QEMU resets as soon as the watchdog starts
+	: >"$console"
+	qemu-system-aarch64 -machine raspi3b -kernel "$work/u-boot-pi.bin" -dtb "$work/pi.dtb" -drive "file=$disk,format=raw,if=sd" \
+		-netdev user,id=net,restrict=on,hostfwd=tcp:127.0.0.1:8080-:80,hostfwd=tcp:127.0.0.1:1935-:1935,hostfwd=tcp:127.0.0.1:2222-:22 \
+		-device usb-net,netdev=net -display none -monitor none -serial null -serial "file:$console" &
+	qemu=$!
+	eventually log_in
+	(log_in && broadcast)
+}
+
+# QEMU has no Pi 5, but the generic machine can run its newer kernel.
+test_pi5() {
+	flash pi5 4G
+	write_setup_file
+	power_on
+	eventually log_in
+	(log_in && broadcast)
+}
