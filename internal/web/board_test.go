@@ -165,7 +165,12 @@ func TestBoardPage(t *testing.T) {
 
 	t.Run("phone in French", func(t *testing.T) {
 		p := n.logIn(t, browser.Look{Width: 320, Height: max(640, *height), Phone: true, Dark: true, Language: "fr"})
+		// An in-process node cannot join a cluster. TestBoardInCluster covers the forwarding.
+		p.OnEveryPage(`{ const real = fetch; window.fetch = (url, init) => url.endsWith('/shoal/nodes')
+			? Promise.resolve(Response.json({ self: 'a', nodes: [{ id: 'a', name: 'hall' }, { id: 'b', name: 'stage' }] }))
+			: real(url, init) }`)
 		open(p)
+		p.Wait(soon, contains("#board-nodes [aria-current]", "hall")+` && `+contains(`#board-nodes [href$="?node=b"]`, "stage"))
 		p.Wait(soon, contains("#health", "Trop basse"))
 		auditPage(t, p, "board-phone-fr")
 		for _, c := range p.Complaints() {
