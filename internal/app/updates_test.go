@@ -208,7 +208,7 @@ func TestRollout(t *testing.T) {
 	publishing.Go(func() { _ = publisher.Run(ctx) })
 	plain.awaitUpdates(append(healthy, "streaming=true")...)
 	plain.expect("409 update_streaming", http.MethodPost, updatesAPI+"/rollout", request, nil)
-	b.board.TrialSettle = time.Minute
+	b.board.TrialSettle = b.board.TrialTimeout / 2
 	plain.expect("202", http.MethodPost, updatesAPI+"/rollout", `{"force": true, "sha256": "`+stored.SHA256+`"}`, nil)
 	b.reboot(0)
 	stopEncoder()
