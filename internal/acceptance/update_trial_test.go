@@ -1,7 +1,6 @@
 package acceptance
 
 import (
-	"bytes"
 	"database/sql"
 	"fmt"
 	"path/filepath"
@@ -9,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"shoal/firmware/update"
 	"shoal/internal/network/control"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -23,10 +21,7 @@ func boardOnTrial(t *testing.T) *updatetest.Board {
 	board, bundle := signer.NewBoard("pi", "1"), signer.Bundle("pi", "2", 20_000)
 	board.TrialSettle = board.TrialTimeout / 2
 	board.Boot()
-	stored, err := board.Client().Receive(soon(t), int64(len(bundle)), bytes.NewReader(bundle))
-	fatalIf(t, err)
-	fatalIf(t, board.Client().Install(soon(t), "test", stored.SHA256))
-	board.AwaitState(update.Installed)
+	board.Install(bundle)
 	board.BootWithoutHelper()
 	return board
 }
@@ -95,13 +90,12 @@ func checkUpdatesBesideRelease(t *testing.T, released *node.Node) {
 	signer := updatetest.NewSigner(t)
 	board, bundle := signer.NewBoard("pi", "1"), signer.Bundle("pi", "2", 20_000)
 	board.Boot()
-	stored, err := board.Client().Receive(soon(t), int64(len(bundle)), bytes.NewReader(bundle))
-	fatalIf(t, err)
+	sum := board.Store(bundle)
 	n := startOnBoard(t, board, "")
 	n.Joins(soon(t), released, "media")
 	root := n.Root(soon(t))
 	fatalIf(t, node.Await(soon(t), "the rollout is refused because of the old node", func() error {
-		err := root.Call(soon(t), "POST", "/api/v1/shoal/appliance/updates/rollout", map[string]string{"sha256": stored.SHA256}, nil)
+		err := root.Call(soon(t), "POST", "/api/v1/shoal/appliance/updates/rollout", map[string]string{"sha256": sum}, nil)
 		if !strings.Contains(fmt.Sprint(err), `"not_yet"`) {
 			return fmt.Errorf("got %v", err)
 		}

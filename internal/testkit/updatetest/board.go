@@ -5,6 +5,7 @@
 package updatetest
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -125,6 +126,21 @@ func (b *Board) StartHelper() {
 
 // StopHelper stops the helper if it is running.
 func (b *Board) StopHelper() { b.stop() }
+
+// Store sends a bundle to the helper and returns its checksum.
+func (b *Board) Store(bundle []byte) string {
+	b.tb.Helper()
+	stored, err := b.Client().Receive(b.tb.Context(), int64(len(bundle)), bytes.NewReader(bundle))
+	check(b.tb, err)
+	return stored.SHA256
+}
+
+// Install installs a bundle, so that the next boot is its trial.
+func (b *Board) Install(bundle []byte) {
+	b.tb.Helper()
+	check(b.tb, b.Client().Install(b.tb.Context(), "test", b.Store(bundle)))
+	b.AwaitState(update.Installed)
+}
 
 // Await returns the helper's first status that satisfies done.
 func (b *Board) Await(what string, done func(update.Status) bool) update.Status {
