@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import en from "./locales/en/errors.json";
 import federation from "./locales/en/federation.json";
+import updates from "./locales/en/updates.json";
 import upload from "./locales/en/upload.json";
 import fr from "./locales/fr/errors.json";
 
@@ -26,8 +27,10 @@ test("every server error code has an English and a French text", () => {
     /(?:\bCode: +|\bcode[A-Z]\w* += |\bCode[A-Z]\w* += (?="update_)|refuseAs\([^,]*, )"([a-z_]+)"/g,
   );
   const keys = [...new Set(codes)].map((code) => `error.${code}`).sort();
-  assert.deepEqual(Object.keys(en).sort(), keys);
-  assert.deepEqual(Object.keys(fr).sort(), keys);
+  // Only Admin > Updates loads its errors. locales.test.ts checks that French has the same keys.
+  const updateKeys = Object.keys(updates).filter((key) => key.startsWith("error."));
+  assert.deepEqual([...Object.keys(en), ...updateKeys].sort(), keys);
+  assert.deepEqual([...Object.keys(fr), ...updateKeys].sort(), keys);
 });
 
 test("causes repeat the server's texts exactly", () => {
