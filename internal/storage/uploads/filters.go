@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"strings"
+	"time"
 )
 
 // frameRate returns the output frame rate for the fps filter, which accepts no expressions before
@@ -21,6 +22,19 @@ func (t *stream) frameRate() string {
 		return "60"
 	}
 	return text
+}
+
+// interleaving returns the output options that keep transcoded video and audio in order. ffmpeg 4
+// encodes all repeats of a long-lasting frame at once, and its muxer waits only 10 s for the audio
+// that belongs between them. Waiting without a limit is unsafe if the audio ends early, because the
+// muxer would hold the remaining video in memory.
+func (s *source) interleaving(audio *stream) []string {
+	end := max(parseClock(audio.Start)+parseClock(audio.Duration), parseClock(audio.Tags.Duration))
+	endsEarly := audio.Duration+audio.Tags.Duration != "" && end < s.length()-time.Minute
+	if endsEarly || !strings.HasPrefix(strings.TrimPrefix(s.Program.Version, "n"), "4.") {
+		return nil
+	}
+	return []string{"-max_interleave_delta", "0"}
 }
 
 func parseRatio(text string) float64 {

@@ -117,6 +117,24 @@ func TestFrameRate(t *testing.T) {
 	}
 }
 
+func TestInterleaving(t *testing.T) {
+	for _, tt := range []struct {
+		version, audioDuration string
+		unlimited              bool
+	}{
+		{"4.4.2-0ubuntu0.22.04.1", "599.5", true},
+		{"n4.4.4", "", true},
+		{"4.4.2", "30", false},
+		{"5.1.6-0+deb12u1", "599.5", false},
+	} {
+		s := source{Streams: []stream{{Kind: "video", Codec: "vp9"}, {Index: 1, Kind: "audio", Codec: "opus", Duration: tt.audioDuration}}}
+		s.Program.Version, s.Format.Duration = tt.version, "600"
+		if args, _, err := s.recipe("matroska"); err != nil || slices.Contains(args, "-max_interleave_delta") != tt.unlimited {
+			t.Errorf("%+v: got %q, %v", tt, args, err)
+		}
+	}
+}
+
 // TestToneMap converts an sRGB colour to HDR by the formulas of BT.2100 and expects it back.
 func TestToneMap(t *testing.T) {
 	t.Parallel()

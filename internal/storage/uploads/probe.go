@@ -42,6 +42,9 @@ type source struct {
 	Format  struct {
 		Duration string `json:"duration"`
 	} `json:"format"`
+	Program struct {
+		Version string `json:"version"`
+	} `json:"program_version"`
 	Packets []struct {
 		Stream int    `json:"stream_index"`
 		Flags  string `json:"flags"`
@@ -106,7 +109,7 @@ func (e errSource) Error() string { return string(e) }
 func (u *Uploads) inspect(ctx context.Context, kind string, file *os.File) (*source, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookFor)
 	defer cancel()
-	args := append([]string{"-v", "error", "-show_streams", "-show_format", "-show_entries", "packet=stream_index,flags", "-read_intervals", "%+#200", "-of", "json"}, input(kind)...)
+	args := append([]string{"-v", "error", "-show_program_version", "-show_streams", "-show_format", "-show_entries", "packet=stream_index,flags", "-read_intervals", "%+#200", "-of", "json"}, input(kind)...)
 	out, err := u.ask(ctx, file, "ffprobe", args)
 	if err != nil {
 		if ended := (*exec.ExitError)(nil); ctx.Err() == nil && errors.As(err, &ended) && ended.Exited() {
@@ -197,6 +200,7 @@ func (s *source) recipe(kind string) (args []string, copied bool, err error) {
 	from := "0:"
 	if video != nil && audio != nil && !s.taken(video) {
 		args, from = append(args, input(kind)...), "1:" // read by itself, sound need not wait in memory for a picture that comes in an hour
+		args = append(args, s.interleaving(audio)...)
 	}
 	length, padding := maxLength, ""
 	if s.end > 0 {
