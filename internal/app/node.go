@@ -119,8 +119,8 @@ type Node struct {
 	gallery *gallery.Gallery
 	uploads *uploads.Uploads
 
-	trial   *rollout.Trial   // nil unless this is an appliance
-	updates *rollout.Service // nil on a standalone node that is not an appliance
+	updateTrial *rollout.Trial   // nil unless this is an appliance
+	updates     *rollout.Service // nil on a standalone node that is not an appliance
 
 	hub             *live.Hub
 	relay           *peer.Relay // nil on a standalone node

@@ -21,8 +21,8 @@ func (n *Node) holdVersions() func() bool {
 	if n.helper == nil {
 		return nil
 	}
-	n.trial = rollout.NewTrial(n.helper, n.log, n.metrics)
-	return n.trial.Held
+	n.updateTrial = rollout.NewTrial(n.helper, n.log, n.metrics)
+	return n.updateTrial.Held
 }
 
 // setUpUpdates builds the update service. A cluster node that is not an appliance has one too, to
@@ -49,9 +49,9 @@ func (n *Node) addUpdateActors(g *group) {
 	if n.updates != nil {
 		g.add(untilCanceled("updates", n.updates.Run))
 	}
-	if n.trial != nil {
+	if n.updateTrial != nil {
 		g.add(untilCanceled("update trial", func(ctx context.Context) error {
-			n.trial.Run(ctx, n.probeReadiness, n.migrateAlone)
+			n.updateTrial.Run(ctx, n.probeReadiness, n.migrateAlone)
 			<-ctx.Done()
 			return nil
 		}))
