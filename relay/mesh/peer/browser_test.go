@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/live/encoder"
 	"shoal/internal/testkit/browser"
+	"shoal/internal/testkit/browser/paint"
 	"shoal/internal/testkit/testenv"
 	"shoal/relay/mesh/wire"
 )
@@ -14,12 +14,18 @@ import (
 func TestBrowser(t *testing.T) {
 	testenv.SoakOnly(t)
 	n := sharingNode(t, "stage")
-	clip, err := encoder.Demo()
-	check(t, err)
+	clip := paint.Clip(t, 4*time.Second, 10, 20) // a browser that is short of CPU drops its links
 	stop, playlist := publish(t, n, "stage", clip), n.HLS("stage", "main.m3u8")
 
 	liar := watch(t, playlist, true, wire.Corrupt)
-	page := browser.Start(t, browser.WithoutMDNS, "allow-loopback-in-peer-connection").Open(t, browser.Look{Width: 400, Height: 400})
+	awaitMore(t, "the liar to join first", &liar.fromNode)
+	defer func() { // a dropped pair is kept apart for longer than this test waits
+		for _, reason := range wire.Reasons {
+			drops, _ := n.Metric(t.Context(), "shoal_mesh_dropped_links_total", "reason", string(reason))
+			t.Logf("links dropped as %s: %v", reason, drops)
+		}
+	}()
+	page := browser.StartLight(t, browser.WithoutMDNS, "allow-loopback-in-peer-connection").Open(t, browser.Look{Width: 400, Height: 400})
 	page.Goto(n.URL("/w/stage"))
 	await(t, "the browser drops the liar", func() bool {
 		drops, _ := n.Metric(t.Context(), "shoal_mesh_dropped_links_total", "reason", "corrupt")
