@@ -52,7 +52,6 @@ func throttled(root fs.FS, s Status) *bool {
 			return new(flags&throttledNow != 0)
 		}
 	}
-	// Debian 13's kernel is built without the voltage sensor.
 	if strings.HasPrefix(model(root), "Raspberry Pi") && s.Celsius != nil {
 		return new(*s.Celsius >= piThrottleCelsius || s.Undervoltage != nil && *s.Undervoltage)
 	}

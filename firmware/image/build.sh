@@ -41,7 +41,7 @@ rm -rf --one-file-system "$cache/work"
 [ -z "${REFRESH:-}" ] || rm -rf --one-file-system "$cache"/{base,kernel}-*
 checksum() { find "$@" -type f | LC_ALL=C sort | xargs cat | sha256sum | cut -c 1-12; }
 base=$cache/base-$(checksum base.sh packages.txt exclude.dpkg)
-system=$cache/kernel-$suite-${base##*-}-$(checksum kernel.sh boot/initramfs)
+system=$cache/kernel-$suite-${base##*-}-$(checksum kernel.sh hwmon.sh boot/initramfs)
 
 if [ ! -d "$base" ]; then
 	step "installing Debian; this takes about 10 minutes and is cached"

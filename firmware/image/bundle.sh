@@ -22,7 +22,7 @@ format=verity
 filename=root.img
 END
 rm -f "$bundle"
-log=$(rauc bundle --key "$key" --cert "$certificate" --mksquashfs-args '-comp zstd -Xcompression-level 5' "$work" "$bundle" 2>&1) || {
+log=$(rauc bundle --key "$key" --cert "$certificate" --mksquashfs-args='-comp zstd -Xcompression-level 5' "$work" "$bundle" 2>&1) || {
 	echo "$log" >&2
 	exit 1
 }

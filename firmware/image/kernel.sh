@@ -6,7 +6,7 @@ set -euo pipefail
 	echo "usage: kernel.sh BASE SUITE DIRECTORY" >&2
 	exit 2
 }
-base=$1 suite=$2 root=$3/root loader=$3/loader
+base=$1 suite=$2 root=$3/root loader=$3/loader tools=$3/tools
 cd "$(dirname "${BASH_SOURCE[0]}")"
 mkdir -p "$3"
 cp -a "$base" "$root"
@@ -15,11 +15,14 @@ cp -a "$base" "$root"
 backports=()
 [ "$suite" = trixie ] || backports=(--aptopt="APT::Default-Release \"$suite\""
 	--setup-hook="sed -i '1{p;s/ trixie / $suite /}' \"\$1/etc/apt/sources.list\"")
+unpack() {
+	mmdebstrap --quiet --mode=root --variant=extract --skip=check/qemu --arch=arm64 --components=main,non-free-firmware \
+		"${backports[@]}" "${@:2}" trixie "$1" ${MIRROR:+"$MIRROR"}
+}
 # shellcheck disable=SC2016 # mmdebstrap expands $1
-mmdebstrap --quiet --mode=root --variant=extract --skip=check/qemu --arch=arm64 --components=main,non-free-firmware \
-	--include=linux-image-arm64,u-boot-rpi,u-boot-qemu,raspi-firmware "${backports[@]}" \
-	--extract-hook='cd "$1/var/cache/apt/archives" && for deb in linux-image-[0-9]* u-boot-* raspi-*; do dpkg-deb -W "$deb"; done >"$1/packages.txt"' \
-	trixie "$loader" ${MIRROR:+"$MIRROR"}
+unpack "$loader" --include=linux-image-arm64,u-boot-rpi,u-boot-qemu,raspi-firmware \
+	--extract-hook='cd "$1/var/cache/apt/archives" && for deb in linux-image-[0-9]* u-boot-* raspi-*; do dpkg-deb -W "$deb"; done >"$1/packages.txt"'
+unpack "$tools" --include=linux-headers-arm64,linux-source,make
 
 release=$(basename "$loader"/usr/lib/modules/*)
 modules=$root/usr/lib/modules/$release
@@ -34,6 +37,8 @@ done
 # Modules are already compressed, so these would add their whole size to the download.
 rm -rf "$modules"/dtb* "$modules"/kernel/drivers/{gpu,iio,infiniband,comedi,media/{dvb-frontends,pci,tuners}} \
 	"$modules"/kernel/fs/{bcachefs,ceph,gfs2,nfs,nfsd,ocfs2,smb,xfs}
+./hwmon.sh "$base" "$tools" "$release" "$modules/extra/raspberrypi-hwmon.ko"
+rm -rf --one-file-system "$tools"
 depmod --basedir "$root" "$release"
 
 cp -r boot/initramfs/. "$root/etc/initramfs-tools"

@@ -98,6 +98,7 @@ test_pi() {
 	qemu=$!
 	eventually log_in
 	(log_in && broadcast)
+	curl -fsS "$url/metrics" | grep -c '^shoal_board_undervoltage' >/dev/null || fail "no under-voltage sensor"
 }
 
 # QEMU has no Pi 5, but the generic machine can run its newer kernel.

@@ -5,7 +5,7 @@ disk=$work/disk.img console=$work/console.log qemu=
 
 power_on() {
 	: >"$console"
-	firmware/image/qemu.sh "$work/u-boot-qemu.bin" "$disk" 8080:80 1935:1935 2222:22 -- -serial "file:$console" "$@" &
+	firmware/image/qemu.sh "$work/u-boot-qemu.bin" "$disk" 8080:80 1935:1935 2222:22 -- -serial "file:$console" &
 	qemu=$!
 }
 
@@ -43,6 +43,11 @@ root_write() {
 	root_read "$1" "$2" | cmp - "$work/file"
 }
 root_read() { debugfs -R "cat $2" "$1" 2>/dev/null; }
+root_append() {
+	local before
+	before=$(root_read "$1" "$2")
+	printf '%s\n' "$before" "${@:3}" | root_write "$1" "$2"
+}
 slot_a() { echo "$disk?offset=$(offset 2)"; }
 add_kernel_arguments() {
 	local before

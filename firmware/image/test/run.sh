@@ -4,7 +4,7 @@
 set -euo pipefail
 shopt -s inherit_errexit
 cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
-[ $# -gt 0 ] || set -- boot recovery wifi update rollback powercut pi pi5 figures
+[ $# -gt 0 ] || set -- boot recovery wifi update rollback backstop powercut pi pi5 figures
 
 # A network namespace of its own leaves the tests every port.
 if [ -z "${ISOLATED:-}" ]; then

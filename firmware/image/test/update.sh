@@ -23,16 +23,21 @@ bundle() {
 		debugfs -R "rdump /boot $work/boot-only" "$work/shoal-arm64-1.0.root" 2>/dev/null
 		mke2fs -q -t ext4 -d "$work/boot-only" "$root" 100M >/dev/null
 		;;
-	good | unhealthy)
+	good | unhealthy | helperless)
 		cp "$work/shoal-arm64-1.0.root" "$root"
 		release=$(root_read "$root" /usr/lib/os-release)
 		root_write "$root" /usr/lib/os-release <<<"${release/IMAGE_VERSION=1.0/IMAGE_VERSION=$1}"
-		{
-			root_read "$work/shoal-arm64-1.0.root" $units/shoal-helper.service
-			printf '%s\n' '[Service]' Environment=SHOAL_TRIAL_SETTLE=10s
-			[ "$1" = good ] || echo Environment=SHOAL_TRIAL_TIMEOUT=30s
-		} | root_write "$root" $units/shoal-helper.service
-		[ "$1" = good ] || root_write "$root" /usr/bin/shoal <<<"not a program"
+		;;&
+	good)
+		root_append "$root" $units/shoal-helper.service '[Service]' Environment=SHOAL_TRIAL_SETTLE=10s
+		;;
+	unhealthy)
+		root_write "$root" /usr/bin/shoal <<<"not a program"
+		root_append "$root" $units/shoal-helper.service '[Service]' Environment=SHOAL_TRIAL_TIMEOUT=30s
+		;;
+	helperless)
+		root_write "$root" /usr/sbin/shoal-helper <<<"not a program"
+		root_append "$root" $units/shoal-trial.timer '[Timer]' OnBootSec=90s
 		;;
 	esac
 	firmware/image/bundle.sh "$board" "$1" "$root" "$key" "$certificate" "$work/$1.raucb"
@@ -92,20 +97,29 @@ test_update() {
 	check_data
 }
 
+# rolls_back NAME CODE installs a bad bundle and expects the old slot to return with that error.
+rolls_back() {
+	step "the $1 update rolls back"
+	bundle "$1"
+	ready
+	save_title "before $1"
+	install_bundle "$1"
+	patience=900 eventually node_has ".last | .version == \"$1\" and .state == \"rolled_back\""
+	expect_node ".slot == \"A\" and .version == \"1.0\" and .last.error.code == \"$2\""
+	check_data
+}
+
 test_rollback() {
-	local name
-	for name in unbootable unhealthy; do bundle $name; done
 	provisioned
 	power_on
-	for name in unbootable:boot_failed unhealthy:unhealthy; do
-		step "an ${name%:*} update rolls back"
-		ready
-		save_title "before ${name%:*}"
-		install_bundle "${name%:*}"
-		patience=900 eventually node_has ".last | .version == \"${name%:*}\" and .state == \"rolled_back\""
-		expect_node ".slot == \"A\" and .version == \"1.0\" and .last.error.code == \"update_${name#*:}\""
-		check_data
-	done
+	rolls_back unbootable update_boot_failed
+	rolls_back unhealthy update_unhealthy
+}
+
+test_backstop() {
+	provisioned
+	power_on
+	rolls_back helperless update_boot_failed
 }
 
 # cut_when NAME COMMAND... cuts the power once COMMAND succeeds, and powers the board on again.

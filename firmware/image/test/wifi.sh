@@ -3,7 +3,6 @@
 # first plays a venue's router and then a viewer's phone.
 
 peer() { guest ip netns exec peer "$@"; }
-set_network() { api shoal/appliance/board/network -X PUT --json "{\"network\": $1}" >/dev/null; }
 wifi_is() { api shoal/appliance/board/network | jq -e ".wifiState == \"$1\""; }
 
 test_wifi() {
@@ -53,16 +52,20 @@ test_wifi() {
 	guest test -e /run/phone.ok || fail "the phone did not reach the node through the access point"
 
 	step "keep the access point on for viewers, and answer to hall.local"
-	set_network '{"name": "hall", "accessPoint": {"mode": "always"}}'
+	api shoal/appliance/board/network -X PUT --json '{"name": "hall", "accessPointMode": "always"}' >/dev/null
 	eventually resolves_by_mdns
 	wifi_is accessPoint >/dev/null
 }
 
 # resolves_by_mdns sends a one-shot query for hall.local (RFC 6762, 6.7) and expects 10.42.0.1.
 resolves_by_mdns() {
-	peer bash -e <<-'END'
-		exec 3<>/dev/udp/10.42.0.1/5353
-		printf '\0\1\0\0\0\1\0\0\0\0\0\0\4hall\5local\0\0\1\0\1' >&3
-		timeout 5 dd bs=512 count=1 status=none <&3 | od -An -tu1 -w512 | tr -s ' ' | grep ' 0 4 10 42 0 1'
+	peer ip route replace 224.0.0.0/4 dev wlan1 && peer perl <<-'END'
+		use Socket;
+		socket(my $s, AF_INET, SOCK_DGRAM, 0) or die $!;
+		my $query = pack("n6 (C/a)3 n2", 1, 0, 1, 0, 0, 0, "hall", "local", "", 1, 1);
+		send($s, $query, 0, pack_sockaddr_in(5353, inet_aton("224.0.0.251"))) or die $!;
+		alarm 5;
+		recv($s, my $reply, 512, 0);
+		exit(index($reply, pack("n/a", inet_aton("10.42.0.1"))) < 0);
 	END
 }
