@@ -14,7 +14,7 @@ import (
 const (
 	nodeEnvFile        = runDir + "/shoal.env"
 	authorizedKeysFile = runDir + "/ssh/authorized_keys" // shoal-ssh.service runs if it exists
-	diskRequestFile    = runDir + "/usb-disk"            // shoal-disk.service runs if it exists
+	diskRequestFile    = runDir + "/usb-disk"            // shoal-usb-disk.service runs if it exists
 )
 
 // Boot applies the files on the card and writes this boot's configuration to /run. It must finish
