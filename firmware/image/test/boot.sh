@@ -90,7 +90,9 @@ test_pi() {
 	write_setup_file
 	card_read u-boot.bin >"$work/u-boot-pi.bin"
 	card_read bcm2837-rpi-3-b.dtb >"$work/pi.dtb"
-	add_kernel_arguments modprobe.blacklist=bcm2835_wdt # QEMU resets as soon as the watchdog starts
+	# QEMU resets as soon as the watchdog starts, and emulates this board slowly.
+	add_kernel_arguments modprobe.blacklist=bcm2835_wdt maxcpus=1 systemd.default_timeout_start_sec=600
+	local patience=1200
 	: >"$console"
 	qemu-system-aarch64 -machine raspi3b -kernel "$work/u-boot-pi.bin" -dtb "$work/pi.dtb" -drive "file=$disk,format=raw,if=sd" \
 		-netdev user,id=net,restrict=on,hostfwd=tcp:127.0.0.1:8080-:80,hostfwd=tcp:127.0.0.1:1935-:1935,hostfwd=tcp:127.0.0.1:2222-:22 \
