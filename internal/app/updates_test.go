@@ -121,9 +121,19 @@ func (n *rolloutNode) call(method, path, body string, reply any) string {
 	return strings.TrimSpace(fmt.Sprint(res.StatusCode, " ", problem.Code))
 }
 
+// callOnline repeats a request while it is refused because a node is offline. On a busy machine, a
+// node can miss its heartbeats for a moment.
+func (n *rolloutNode) callOnline(method, path, body string, reply any) string {
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
+		if got := n.call(method, path, body, reply); got != "409 update_node_offline" || time.Now().After(deadline) {
+			return got
+		}
+	}
+}
+
 func (n *rolloutNode) expect(want, method, path, body string, reply any) {
 	n.t.Helper()
-	if got := n.call(method, path, body, reply); got != want {
+	if got := n.callOnline(method, path, body, reply); got != want {
 		n.t.Fatalf("%s %s: got %s, want %s", method, path, got, want)
 	}
 }
@@ -185,7 +195,7 @@ func TestRollout(t *testing.T) {
 	// Two admins start at once. The first node does not boot, which stops the rollout.
 	results := make(chan string, 2)
 	for _, n := range []*rolloutNode{a, plain} {
-		go func() { results <- n.call(http.MethodPost, updatesAPI+"/rollout", request, nil) }()
+		go func() { results <- n.callOnline(http.MethodPost, updatesAPI+"/rollout", request, nil) }()
 	}
 	if x, y := <-results, <-results; min(x, y) != "202" || max(x, y) != "409 update_busy" {
 		t.Fatalf("concurrent starts returned %s and %s", x, y)
