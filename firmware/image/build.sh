@@ -39,7 +39,7 @@ exec 9>"$cache/lock"
 flock 9
 rm -rf --one-file-system "$cache/work"
 [ -z "${REFRESH:-}" ] || rm -rf --one-file-system "$cache"/{base,kernel}-*
-checksum() { find "$@" -type f | LC_ALL=C sort | xargs cat | sha256sum | cut -c 1-12; }
+checksum() { { find "$@" -type f | LC_ALL=C sort | xargs cat && printf %s "${MIRROR:-}"; } | sha256sum | cut -c 1-12; }
 base=$cache/base-$(checksum base.sh packages.txt exclude.dpkg)
 system=$cache/kernel-$suite-${base##*-}-$(checksum kernel.sh hwmon.sh boot/initramfs)
 
