@@ -1,6 +1,8 @@
 # shellcheck shell=bash disable=SC2154
 # Measures boot time, idle memory and idle writes. It needs an otherwise idle machine.
 
+missed=()
+
 # at_most NAME VALUE LIMIT
 at_most() {
 	step "$1: $2 (target: at most $3)"
@@ -16,8 +18,8 @@ boot_time() {
 	echo $(((${EPOCHREALTIME/./} - start) / 1000))
 }
 
-test_figures() {
-	local missed=() with=0 without=0 before after
+test_boottime() {
+	local with=0 without=0
 	for _ in 1 2 3; do
 		provisioned
 		with=$((with + $(boot_time curl -f "$url/readyz")))
@@ -28,7 +30,10 @@ test_figures() {
 	done
 	step "mean of 3 boots: $((with / 3)) ms to ready, $((without / 3)) ms without Shoal"
 	at_most "boot time ratio" "$(awk "BEGIN { printf \"%.2f\", $with / $without }")" 1.3
+}
 
+test_idle() {
+	local before after
 	provisioned
 	power_on
 	ready
@@ -39,5 +44,4 @@ test_figures() {
 	at_most "idle writes, MB a day" "$(awk "BEGIN { printf \"%.1f\", ($after - $before) * 512 * 144 / 1e6 }")" 20
 	at_most "idle memory, MB" "$(guest cat /proc/meminfo |
 		awk '{ kib[$1] = $2 } END { printf "%d", (kib["MemTotal:"] - kib["MemAvailable:"]) * 1024 / 1e6 }')" 150
-	[ ${#missed[@]} -eq 0 ] || fail "missed: ${missed[*]}"
 }

@@ -78,14 +78,14 @@ provisioned() {
 		eventually log_in
 		log_in
 		broadcast
-		original=$(replay_checksum)
+		original=$(replay_checksum) first_token=$token
 		api shoal/appliance/board/shutdown --json '{"force": true}'
 		eventually console_shows 'reboot: Power down'
 		power_off
 		cp --sparse=always "$disk" "$work/provisioned.img"
 	fi
 	cp --sparse=always "$work/provisioned.img" "$disk"
-	saved=Stream
+	saved=Stream token=$first_token
 }
 
 replay_checksum() {

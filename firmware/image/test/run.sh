@@ -4,7 +4,7 @@
 set -euo pipefail
 shopt -s inherit_errexit
 cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
-[ $# -gt 0 ] || set -- boot recovery wifi update rollback backstop powercut pi pi5 figures
+[ $# -gt 0 ] || set -- boot recovery wifi update rollback backstop powercut pi pi5 boottime idle
 
 # A network namespace of its own leaves the tests every port.
 if [ -z "${ISOLATED:-}" ]; then
@@ -34,4 +34,5 @@ for section; do
 	"test_$section"
 	power_off
 done
+[ ${#missed[@]} -eq 0 ] || fail "missed: ${missed[*]}"
 echo PASS
