@@ -33,7 +33,7 @@ bundle() {
 		;;
 	unhealthy)
 		root_write "$root" /usr/bin/shoal <<<"not a program"
-		root_append "$root" $units/shoal-helper.service '[Service]' Environment=SHOAL_TRIAL_TIMEOUT=30s
+		root_append "$root" $units/shoal-helper.service '[Service]' Environment=SHOAL_TRIAL_{SETTLE=10s,TIMEOUT=30s}
 		;;
 	helperless)
 		root_write "$root" /usr/sbin/shoal-helper <<<"not a program"
@@ -166,7 +166,9 @@ test_powercut() {
 	survived A
 	outcome rolled_back
 
+	# RAUC takes the slot out of the boot order when it starts, and puts it first when it has finished.
 	install_bundle good
+	eventually node_has '.last | .state == "installing" and .percent > 55'
 	cut_when "8: installed, before the reboot" slot_b_is_primary
 	eventually node_has '.trial'
 	save_title "saved on trial"
@@ -178,5 +180,5 @@ test_powercut() {
 }
 
 boot_state() { dd if="$disk" bs=512 skip=2048 count=1 status=none | tail -c +5 | tr '\0' '\n'; }
-slot_b_is_primary() { boot_state | grep -cx 'BOOT_B_LEFT=2'; }
+slot_b_is_primary() { boot_state | grep -cx 'BOOT_ORDER=B A'; }
 slot_b_is_good() { boot_state | grep -cx 'BOOT_B_LEFT=9'; }
