@@ -92,6 +92,13 @@ func (a *actor) status() Status {
 	return s
 }
 
+// liveName returns the stream's name for logs. The caller must not hold the lock.
+func (a *actor) liveName() string {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.live.Name
+}
+
 // mayBegin counts a run that is not the first of its session, and says whether it is one too many.
 func (a *actor) mayBegin(now time.Time) bool {
 	a.mu.Lock()

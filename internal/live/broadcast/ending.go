@@ -54,7 +54,7 @@ func (a *actor) endSoon(d time.Duration, reason string) {
 			return
 		}
 		if err := a.end(a.lives.working, reason); err != nil && !errors.Is(err, ErrNotRunning) && !errors.Is(err, ErrSuperseded) {
-			a.lives.Log.Error("failed to end broadcast; will retry at next startup", "live", a.live.Name, "error", err)
+			a.lives.Log.Error("failed to end broadcast; will retry at next startup", "live", a.liveName(), "error", err)
 		}
 	})
 }
@@ -104,13 +104,13 @@ func (a *actor) end(ctx context.Context, reason string) error {
 		a.stream.End(a.epoch)
 	}
 	a.become(Ended)
-	session, at := a.broadcast, a.since
+	d, session, started, at := a.live, a.broadcast, a.started, a.since
 	a.mu.Unlock()
-	if a.live.RehearsalOf != "" {
-		a.lives.Log.Info("rehearsal ended", "live", a.live.Name)
+	if d.RehearsalOf != "" {
+		a.lives.Log.Info("rehearsal ended", "live", d.Name)
 	} else {
 		a.lives.ended.WithLabelValues(reason).Inc()
-		a.lives.Log.Info("broadcast ended", "live", a.live.Name, "reason", reason, "lasted", at.Sub(a.started).Round(time.Second))
+		a.lives.Log.Info("broadcast ended", "live", d.Name, "reason", reason, "lasted", at.Sub(started).Round(time.Second))
 	}
 
 	err := a.writeEnd(ctx, session, at)
@@ -139,7 +139,7 @@ func (a *actor) writeEnd(ctx context.Context, session string, at time.Time) erro
 	for pause := firstPause; ; pause = min(2*pause, lastPause) {
 		err := a.owns(ctx)
 		if errors.Is(err, ErrSuperseded) {
-			a.lives.Log.Info("broadcast continues on another node; not ending it", "live", a.live.Name)
+			a.lives.Log.Info("broadcast continues on another node; not ending it", "live", a.liveName())
 			a.mu.Lock()
 			unopened := a.unopened
 			a.mu.Unlock()
@@ -158,10 +158,10 @@ func (a *actor) writeEnd(ctx context.Context, session string, at time.Time) erro
 			return err
 		}
 		if unavailable(err) && a.lives.cluster() != nil && time.Since(began) > vigil && a.park(o) == nil {
-			a.lives.Log.Warn("no quorum; end of broadcast will be committed when quorum returns", "live", a.live.Name)
+			a.lives.Log.Warn("no quorum; end of broadcast will be committed when quorum returns", "live", a.liveName())
 			return nil
 		}
-		a.lives.Log.Warn("failed to commit end of broadcast; retrying", "live", a.live.Name, "error", err)
+		a.lives.Log.Warn("failed to commit end of broadcast; retrying", "live", a.liveName(), "error", err)
 		if !a.lives.sleep(pause) {
 			return err
 		}
@@ -179,11 +179,11 @@ func (a *actor) outcome(ctx context.Context, session string, at time.Time) (Outc
 			return o, nil
 		}
 		if o.Recorded != nil || time.Now().After(until) {
-			a.lives.Log.Error("failed to finalize recording; keeping partial recording", "live", a.live.Name, "session", session, "error", err)
+			a.lives.Log.Error("failed to finalize recording; keeping partial recording", "live", a.liveName(), "session", session, "error", err)
 			o.Error = "The recording could not be finalized: " + err.Error()
 			return o, nil
 		}
-		a.lives.Log.Warn("failed to finalize recording; retrying", "live", a.live.Name, "error", err)
+		a.lives.Log.Warn("failed to finalize recording; retrying", "live", a.liveName(), "error", err)
 		if !a.lives.sleep(pause) {
 			return o, err // the next start does it
 		}

@@ -380,3 +380,18 @@ func TestWhatIsRecordedIsDecidedAtTheStart(t *testing.T) {
 		f.close()
 	})
 }
+
+// The race detector checks that logging the failure does not race with the encoder that was waiting.
+func TestEncoderConnectsWhileEndFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.book.fail = 1 << 30
+		f.publish().Close(Goodbye)
+		time.AfterFunc(10*time.Second, f.lives.giveUp)
+		f.want(Ended, true)
+		s := f.publish()
+		f.want(Running, false)
+		s.Close(Lost)
+		f.close()
+	})
+}

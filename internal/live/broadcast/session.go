@@ -90,11 +90,7 @@ func newSession(a *actor, stream *live.Stream, epoch media.Epoch, r Request, lim
 func (s *Session) Done() <-chan struct{} { return s.done }
 
 // Name is what the session publishes to, for logs.
-func (s *Session) Name() string {
-	s.actor.mu.Lock()
-	defer s.actor.mu.Unlock()
-	return s.actor.live.Name
-}
+func (s *Session) Name() string { return s.actor.liveName() }
 
 // Begin takes the start of a run of units.
 func (s *Session) Begin(b media.Begin) error {

@@ -335,7 +335,7 @@ func (a *actor) repair(ctx context.Context, c Cluster) {
 	case errors.Is(err, ErrSuperseded):
 		a.letGo("quorum assigned the stream to another node")
 	case err != nil && !unavailable(err) && ctx.Err() == nil:
-		a.lives.Log.Error("failed to confirm stream started without quorum; retrying", "live", a.live.Name, "error", err)
+		a.lives.Log.Error("failed to confirm stream started without quorum; retrying", "live", a.liveName(), "error", err)
 	}
 }
 
