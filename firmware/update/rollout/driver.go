@@ -3,6 +3,7 @@ package rollout
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -16,6 +17,9 @@ const (
 	// lostTimeout is how long the current node or its helper may be unreachable before the rollout
 	// fails. It covers two boot attempts that each end at the deadline of shoal-trial.timer.
 	lostTimeout = 40 * time.Minute
+	// A copy of the bundle is tried maxCopies times. The pause grows by copyBackoff after each failure.
+	maxCopies   = 5
+	copyBackoff = 15 * time.Second
 )
 
 // driver performs this node's steps. It keeps nothing that a reboot could lose: what to do next
@@ -27,6 +31,9 @@ type driver struct {
 	watchHelper bool      // the helper may have an unfinished attempt
 	reached     time.Time // when the current step's node last responded
 	lastError   string
+
+	failedCopies int
+	nextCopy     time.Time
 }
 
 func (d *driver) run(ctx context.Context) {
@@ -56,7 +63,7 @@ func (d *driver) poll(ctx context.Context) error {
 			return err
 		}
 		if plan.revision != d.plan.revision {
-			d.reached = time.Now()
+			d.reached, d.failedCopies, d.nextCopy = time.Now(), 0, time.Time{}
 		}
 		d.plan, d.index = plan, index
 		d.metrics.setRollout(plan.State)
@@ -128,11 +135,26 @@ func (d *driver) begin(ctx context.Context, stored *update.Bundle) error {
 		if d.plan.Source == d.o.Self {
 			return d.finish(ctx, update.ErrNoBundle)
 		}
-		if err := d.copyFrom(ctx, d.plan.Source, want); err != nil && ctx.Err() == nil {
-			return d.finish(ctx, toError(err))
-		}
-		return nil
+		return d.copyBundle(ctx)
 	})
+}
+
+// copyBundle makes one attempt to copy the bundle, and fails the step if another would not help.
+func (d *driver) copyBundle(ctx context.Context) error {
+	if time.Now().Before(d.nextCopy) {
+		return nil
+	}
+	err := d.copyFrom(ctx, d.plan.Source, d.plan.Bundle)
+	if err == nil || ctx.Err() != nil {
+		return nil
+	}
+	d.failedCopies++
+	permanent := []string{update.CodeNoBundle, update.CodeNoSpace, update.CodeBadSignature, update.CodeWrongBoard}
+	if cause := toError(err); d.failedCopies >= maxCopies || slices.Contains(permanent, cause.Code) {
+		return d.finish(ctx, cause)
+	}
+	d.nextCopy = time.Now().Add(time.Duration(d.failedCopies) * copyBackoff)
+	return fmt.Errorf("copy bundle: %w", err)
 }
 
 // whenClear calls act unless the rollout must wait or has just been changed.

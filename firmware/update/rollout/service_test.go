@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -32,6 +33,7 @@ func (localState) Consistent(context.Context) error { return nil }
 type fixture struct {
 	*testing.T
 	*driver
+	signer             *updatetest.Signer
 	board              *updatetest.Board
 	bundle             []byte
 	streaming, offline atomic.Bool // offline adds a member that cannot be reached
@@ -39,7 +41,7 @@ type fixture struct {
 
 func newFixture(t *testing.T) *fixture {
 	signer := updatetest.NewSigner(t)
-	f := &fixture{T: t, board: signer.NewBoard("pi", "1"), bundle: signer.Bundle("pi", "2", 200_000)}
+	f := &fixture{T: t, signer: signer, board: signer.NewBoard("pi", "1"), bundle: signer.Bundle("pi", "2", 200_000)}
 	f.board.Boot()
 	f.driver = &driver{Service: New(Options{
 		Self: "self", Helper: f.board.Client().Helper, State: localState{fsmtest.New(t, Register)},
@@ -149,6 +151,69 @@ func TestLostNodeFailsTheRollout(t *testing.T) {
 	f.wantCode(plan.Steps[0].Error, CodeNodeLost)
 	if plan.State != Failed || n.System.Last != nil {
 		t.Errorf("the plan is %+v and the node %+v", plan, n)
+	}
+}
+
+// cutConn breaks after it has written limit bytes.
+type cutConn struct {
+	net.Conn
+	limit int
+}
+
+func (c *cutConn) Write(p []byte) (int, error) {
+	if c.limit -= len(p); c.limit < 0 {
+		return 0, net.ErrClosed
+	}
+	return c.Conn.Write(p)
+}
+
+func TestFailedCopyIsRetried(t *testing.T) {
+	f := newFixture(t)
+	source := f.signer.NewBoard("pi", "1")
+	source.Boot()
+	bundle := update.Bundle{Version: "2", Board: "pi", Size: int64(len(f.bundle)), SHA256: source.Store(f.bundle)}
+	peer := New(Options{Helper: source.Client().Helper, Metrics: prometheus.NewRegistry()})
+	var copies, cuts int
+	f.o.Alive = func(string) bool { return true }
+	f.o.Open = func(context.Context, string) (net.Conn, error) {
+		near, far := net.Pipe()
+		if copies++; copies <= cuts {
+			far = &cutConn{far, len(f.bundle) / 2}
+		}
+		go peer.Handle("self", far)
+		return near, nil
+	}
+	for _, tc := range []struct {
+		sha256       string
+		cuts, copies int
+		code         string
+	}{
+		{"no longer stored", 0, 1, update.CodeNoBundle},
+		{bundle.SHA256, maxCopies, maxCopies, update.CodeTruncated},
+		{bundle.SHA256, 1, 2, ""},
+	} {
+		copies, cuts = 0, tc.cuts
+		plan, err := f.load(t.Context())
+		f.must(err)
+		plan.ID, plan.State, plan.Source, plan.Steps = "x", Running, "source", []Step{{Node: "self", State: Pending}}
+		plan.Bundle, plan.Bundle.SHA256 = bundle, tc.sha256
+		f.must(f.Service.store(t.Context(), plan))
+		for range tc.copies {
+			f.board.StartHelper() // waits until the helper has noticed the end of the last transfer
+			f.nextCopy = time.Time{}
+			if err := f.poll(t.Context()); err != nil {
+				f.step() // too early for another copy
+			}
+		}
+		n, plan := f.step()
+		if copies != tc.copies {
+			t.Errorf("%+v: the bundle was copied %d times", tc, copies)
+		}
+		if tc.code != "" {
+			f.wantCode(plan.Steps[0].Error, tc.code)
+		} else if plan.State != Running || n.System.Last == nil {
+			t.Errorf("after a second copy the plan is %+v and the node %+v", plan, n)
+		}
 	}
 }
 
