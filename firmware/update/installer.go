@@ -21,7 +21,7 @@ const rebootTimeout = 2 * time.Minute
 // Options configures an Installer.
 type Options struct {
 	Dir  string // persistent directory for the bundle and the last attempt; New creates it
-	Root string // contains proc, etc and run: "/" except in tests
+	Root string // contains dev, etc, proc and run: "/" except in tests
 	Run  helper.Runner
 	// Follow is like Run, but copies the program's output to w as it appears.
 	Follow func(ctx context.Context, w io.Writer, name string, args ...string) error
@@ -46,7 +46,8 @@ type Installer struct {
 	last     *record // replaced, never modified
 }
 
-// New removes the leftovers of an earlier process and determines the outcome of its attempt.
+// New removes the leftovers of an earlier process, determines the outcome of its attempt and repairs
+// the boot state.
 func New(o Options) (*Installer, error) {
 	if o.TrialSettle < 0 || o.TrialTimeout <= o.TrialSettle {
 		return nil, fmt.Errorf("trial timeout %v must be longer than the settle time %v", o.TrialTimeout, o.TrialSettle)
@@ -62,8 +63,22 @@ func New(o Options) (*Installer, error) {
 	if err := os.MkdirAll(o.Dir, 0o700); err != nil {
 		return nil, err
 	}
+	in.load()
+	if err := in.leaveWrongSlot(); err != nil {
+		return nil, err
+	}
+	if r := in.last; r != nil && r.State == Installing && r.Boot == sys.boot {
+		// Only the helper has restarted. RAUC's service may still be using the bundle and the boot state.
+		in.reserved = true
+		in.jobs <- func(ctx context.Context) {
+			in.endInstall(ctx, Interrupted, Errorf(CodeInterrupted, "The installation was interrupted by a restart. The previous version is unchanged."))
+		}
+		return in, nil
+	}
 	in.removeLeftovers()
+	in.syncBootState()
 	in.recover()
+	in.protectSlotB()
 	return in, nil
 }
 
@@ -147,6 +162,7 @@ func (in *Installer) install(ctx context.Context) {
 	// Without the record, a rollback could not be told from an update that never started.
 	err := in.save(*in.current())
 	if err == nil {
+		in.syncBootState()
 		err = raucInstall(ctx, in.o.Follow, in.bundlePath(), func(percent int) {
 			in.mu.Lock()
 			defer in.mu.Unlock()
@@ -155,15 +171,31 @@ func (in *Installer) install(ctx context.Context) {
 			in.last = &r
 		})
 	}
-	if ctx.Err() != nil {
-		return // the next process reports the interruption
-	}
-	in.removeLeftovers()
 	if err != nil {
-		in.enter(Failed, Errorf(CodeInstallFailed, "The installation failed: %v", err))
+		in.endInstall(ctx, Failed, Errorf(CodeInstallFailed, "The installation failed: %v", err))
 		return
 	}
-	in.enter(Installed, nil)
+	in.endInstall(ctx, Installed, nil)
+}
+
+// endInstall records the outcome of an installation. RAUC's service continues if its client is
+// killed, so a failure counts only once the service has stopped without activating the new slot.
+func (in *Installer) endInstall(ctx context.Context, state State, cause *helper.Error) {
+	if state != Installed {
+		if err := raucWait(ctx, in.o.Run); err != nil && ctx.Err() == nil {
+			in.o.Log.Error("failed to query RAUC", "error", err)
+		}
+		other := otherSlot(in.system.slot)
+		if boot, _ := in.readBootState(); boot.next() == other && boot.left(other) != goodSlot {
+			state, cause = Installed, nil
+		}
+	}
+	if ctx.Err() != nil {
+		return // the next process determines the outcome
+	}
+	in.removeLeftovers()
+	in.syncBootState()
+	in.enter(state, cause)
 }
 
 // afterInstall queues a job that applies only to an installed slot that has not been booted.
@@ -190,20 +222,15 @@ func (in *Installer) reboot(ctx context.Context) {
 	}
 	select {
 	case <-time.After(rebootTimeout):
-		in.enter(Failed, Errorf(CodeInstallFailed, "The board could not reboot: %v", errors.Join(err, in.disableOtherSlot(ctx))))
+		in.enter(Failed, Errorf(CodeInstallFailed, "The board could not reboot: %v", errors.Join(err, in.mark(ctx, "mark-bad", "other"))))
 	case <-ctx.Done():
 	}
 }
 
 func (in *Installer) cancel(ctx context.Context) {
-	if err := in.disableOtherSlot(ctx); err != nil {
+	if err := in.mark(ctx, "mark-bad", "other"); err != nil {
 		in.enter(Failed, Errorf(CodeInstallFailed, "The update could not be canceled and will start at the next boot: %v", err))
 		return
 	}
 	in.enter(Canceled, nil)
-}
-
-func (in *Installer) disableOtherSlot(ctx context.Context) error {
-	_, err := in.o.Run(ctx, "rauc", "status", "mark-bad", "other")
-	return err
 }

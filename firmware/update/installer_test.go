@@ -307,3 +307,87 @@ func TestPowerCuts(t *testing.T) {
 		f.reportUntil(update.Committed, "")
 	})
 }
+
+func TestHelperRestartsWhileInstalling(t *testing.T) {
+	result := make(chan error)
+	f := newFixture(t, func(ctx context.Context, command string) error {
+		if command != "rauc install" {
+			return nil
+		}
+		select {
+		case err := <-result:
+			return err
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	})
+	restart := func(outcome error) {
+		f.startInstall()
+		f.Await("the slot is being written", func(s update.Status) bool { return s.Last.Percent > 0 })
+		f.StartHelper()
+		_, err := f.send(f.bundle)
+		f.wantCode(err, update.CodeBusy)
+		f.wantFiles("attempt.json", "bundle.raucb")
+		result <- outcome
+	}
+	restart(errors.New("RAUC's service was stopped too"))
+	f.want("1", update.Interrupted, update.CodeInterrupted)
+	restart(nil)
+	f.want("1", update.Installed, "")
+	f.Boot()
+	f.want("2", update.Trial, "")
+}
+
+func TestUnreadableBootState(t *testing.T) {
+	// onSlotB returns a board that has just committed version 2.
+	onSlotB := func(t *testing.T, oldScript bool) *fixture {
+		signer := updatetest.NewSigner(t)
+		f := &fixture{t, signer.NewBoard("pi", "1"), signer, signer.Bundle("pi", "2", 20_000)}
+		f.OldScript = oldScript
+		f.Boot()
+		f.installAndShutDown()
+		f.Boot()
+		f.reportUntil(update.Committed, "")
+		return f
+	}
+	t.Run("the copy has the commit", func(t *testing.T) {
+		f := onSlotB(t, false)
+		f.DamageBootState(false)
+		f.Boot()
+		f.want("2", update.Committed, "")
+	})
+	t.Run("the copy is unreadable too", func(t *testing.T) {
+		f := onSlotB(t, false)
+		f.DamageBootState(true)
+		f.Boot()
+		f.AwaitReboot()
+		f.Boot()
+		f.want("2", update.Committed, "")
+	})
+	t.Run("old script", func(t *testing.T) {
+		f := onSlotB(t, true)
+		f.DamageBootState(false)
+		f.Boot()
+		f.want("2", update.Committed, "") // at once: the release in slot A may be unable to leave it
+
+		// An update in slot A must not be kept without its trial.
+		f.Install(f.signer.Bundle("pi", "3", 20_000))
+		f.DamageBootState(false)
+		f.Boot()
+		f.AwaitReboot()
+		f.Boot()
+		if s := f.AwaitState(update.RolledBack); s.Version != "2" {
+			t.Errorf("status is %+v, want version 2", s)
+		}
+	})
+	t.Run("while running", func(t *testing.T) {
+		f := newFixture(t, nil)
+		f.DamageBootState(true)
+		f.installAndShutDown()
+		f.Boot()
+		f.DamageBootState(true)
+		f.reportUntil(update.Committed, "")
+		f.Boot()
+		f.want("2", update.Committed, "")
+	})
+}

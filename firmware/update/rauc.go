@@ -56,6 +56,25 @@ func raucInstall(ctx context.Context, follow func(context.Context, io.Writer, st
 	return err
 }
 
+// raucWait returns once RAUC's service is idle, or has not answered for about a minute.
+func raucWait(ctx context.Context, run helper.Runner) error {
+	const pollInterval, maxFailures = time.Second, 60
+	for failures := 0; ; {
+		out, err := run(ctx, "busctl", "get-property", "de.pengutronix.rauc", "/", "de.pengutronix.rauc.Installer", "Operation")
+		if err != nil {
+			failures++
+		}
+		if failures == maxFailures || bytes.Contains(out, []byte(`"idle"`)) {
+			return err
+		}
+		select {
+		case <-time.After(pollInterval):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
 // maxLine limits a line of RAUC's output, in bytes. The rest of the line is dropped.
 const maxLine = 500
 

@@ -43,6 +43,7 @@ func (in *Installer) enter(state State, cause *helper.Error) {
 	if err := in.save(r); err != nil {
 		in.o.Log.Error("failed to record update state", "error", err)
 	}
+	in.protectSlotB()
 	in.mu.Lock()
 	in.last, in.reserved = &r, false
 	in.mu.Unlock()
@@ -53,8 +54,8 @@ func (in *Installer) enter(state State, cause *helper.Error) {
 	in.o.Log.Info("update state changed", "version", r.Version, "state", state)
 }
 
-// recover loads the last attempt and compares it with the slot that is running.
-func (in *Installer) recover() {
+// load reads the last attempt, if there is one.
+func (in *Installer) load() {
 	var r record
 	text, err := os.ReadFile(filepath.Join(in.o.Dir, recordFile))
 	if err == nil {
@@ -64,6 +65,14 @@ func (in *Installer) recover() {
 		in.last = &r
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		in.o.Log.Warn("ignoring unreadable update record", "error", err)
+	}
+}
+
+// recover compares the last attempt with the slot that is running.
+func (in *Installer) recover() {
+	var r record
+	if in.last != nil {
+		r = *in.last
 	}
 	sys := in.system
 	switch {

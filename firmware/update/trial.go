@@ -65,7 +65,7 @@ func (in *Installer) runTrial(ctx context.Context) error {
 // commit ends the trial. The node migrates its data as soon as it sees that, so everything that
 // could still roll the slot back is disabled first.
 func (in *Installer) commit(ctx context.Context) error {
-	if _, err := in.o.Run(ctx, "rauc", "status", "mark-good"); err != nil {
+	if err := in.mark(ctx, "mark-good"); err != nil {
 		return err
 	}
 	if err := os.WriteFile(filepath.Join(in.o.Root, committedMarker), nil, 0o644); err != nil {
@@ -79,7 +79,7 @@ func (in *Installer) commit(ctx context.Context) error {
 }
 
 func (in *Installer) rollBack(ctx context.Context) error {
-	if _, err := in.o.Run(ctx, "rauc", "status", "mark-bad"); err != nil {
+	if err := in.mark(ctx, "mark-bad"); err != nil {
 		// Rebooting still uses up the slot's boot attempts.
 		in.o.Log.Error("failed to mark the slot bad", "error", err)
 	}

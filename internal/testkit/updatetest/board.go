@@ -18,6 +18,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -35,6 +36,8 @@ type Board struct {
 	// Intercept, if set, runs before each command, such as "rauc status mark-good" or "rauc install".
 	// It can block the command or make it fail.
 	Intercept func(ctx context.Context, command string) error
+	// OldScript makes the boot loader keep no copy of its state, as on cards of release 9f09750f.
+	OldScript bool
 	// Reboots receives a value when the helper requests a reboot. The test then calls Boot.
 	Reboots chan struct{}
 
@@ -43,11 +46,15 @@ type Board struct {
 	keyring    string
 	stop       func()
 
-	mu              sync.Mutex
-	versions        [2]string
-	booted, primary int
-	onTrial         bool // the primary slot has not been marked good
-	attempts        int  // left for the slot on trial
+	// RAUC's service, which outlives the helper but not a power cut.
+	power      context.Context
+	cutPower   context.CancelFunc
+	service    sync.WaitGroup
+	installing atomic.Bool
+
+	mu       sync.Mutex
+	versions map[string]string // by slot
+	booted   string
 }
 
 // NewBoard returns a board that is off, has version in slot A and trusts s.
@@ -58,10 +65,13 @@ func (s *Signer) NewBoard(name, version string) *Board {
 	b := &Board{
 		Socket: filepath.Join(root, "helper.sock"), Dir: filepath.Join(root, "data"), TrialTimeout: time.Hour,
 		Reboots: make(chan struct{}, 1), tb: s.tb, name: name, root: root, keyring: s.cert, stop: func() {},
-		versions: [2]string{version},
+		versions: map[string]string{}, cutPower: func() {},
 	}
+	write(s.tb, filepath.Join(root, disk), nil)
+	b.writeState(stateOffset, bootState{"BOOT_ORDER": "A", "BOOT_A_LEFT": "9", "BOOT_B_LEFT": "0"})
+	b.writeSlot("A", version)
 	s.tb.Cleanup(func() {
-		b.StopHelper()
+		b.powerOff()
 		_ = os.RemoveAll(root)
 	})
 	return b
@@ -80,16 +90,9 @@ func (b *Board) Boot() {
 // BootWithoutHelper is Boot for a slot that does not get as far as the helper.
 func (b *Board) BootWithoutHelper() {
 	b.tb.Helper()
-	b.StopHelper()
-	if b.onTrial && b.attempts == 0 {
-		b.primary, b.onTrial = 1-b.primary, false
-	}
-	b.booted = b.primary
-	cmdline := "ro rauc.slot=" + "AB"[b.booted:b.booted+1]
-	if b.onTrial {
-		b.attempts--
-		cmdline += " shoal.trial=1"
-	}
+	b.powerOff()
+	b.power, b.cutPower = context.WithCancel(context.Background())
+	cmdline := b.chooseSlot()
 	check(b.tb, os.RemoveAll(filepath.Join(b.root, "run")))
 	check(b.tb, os.Mkdir(filepath.Join(b.root, "run"), 0o700))
 	write(b.tb, filepath.Join(b.root, "proc/cmdline"), []byte(cmdline+"\n"))
@@ -98,7 +101,8 @@ func (b *Board) BootWithoutHelper() {
 		fmt.Appendf(nil, "ID=debian\nIMAGE_ID=shoal-%s\nIMAGE_VERSION=%q\n", b.name, b.versions[b.booted]))
 }
 
-// StartHelper starts or restarts the helper without a reboot, and waits until it responds.
+// StartHelper starts or restarts the helper without a reboot, and waits until it responds or
+// has left the slot.
 func (b *Board) StartHelper() {
 	b.tb.Helper()
 	b.StopHelper()
@@ -106,6 +110,9 @@ func (b *Board) StartHelper() {
 		Dir: b.Dir, Root: b.root, Run: b.run, Follow: b.install, TrialTimeout: b.TrialTimeout, TrialSettle: b.TrialSettle,
 		Log: slog.New(slog.NewTextHandler(b.tb.Output(), nil)),
 	})
+	if errors.Is(err, update.ErrWrongSlot) {
+		return
+	}
 	check(b.tb, err)
 	mux := http.NewServeMux()
 	installer.Register(mux)
@@ -187,15 +194,18 @@ func (b *Board) run(ctx context.Context, name string, args ...string) ([]byte, e
 	if err := b.intercept(ctx, command); err != nil {
 		return nil, err
 	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
 	switch command {
 	case "rauc status mark-good":
-		b.onTrial = b.onTrial && b.primary != b.booted
+		return nil, b.mark(b.booted, "9")
 	case "rauc status mark-bad":
-		b.primary, b.onTrial = 1-b.booted, false
+		return nil, b.mark(b.booted, "0")
 	case "rauc status mark-bad other":
-		b.primary, b.onTrial = b.booted, false
+		return nil, b.mark(other[b.booted], "0")
+	case "busctl get-property de.pengutronix.rauc / de.pengutronix.rauc.Installer Operation":
+		if b.installing.Load() {
+			return []byte(`s "installing"`), nil
+		}
+		return []byte(`s "idle"`), nil
 	case "systemctl reboot":
 		select {
 		case b.Reboots <- struct{}{}:
@@ -212,17 +222,43 @@ func (b *Board) install(ctx context.Context, w io.Writer, _ string, args ...stri
 	out, err := b.run(ctx, "rauc", "info", "--output-format=json", args[1])
 	var info struct{ Version string }
 	if err = errors.Join(err, json.Unmarshal(out, &info)); err == nil {
+		done := make(chan error, 1)
+		b.installing.Store(true)
+		b.service.Go(func() {
+			err := b.serveInstall(info.Version)
+			b.installing.Store(false)
+			done <- err
+		})
 		fmt.Fprint(w, "installing\n  0% Installing\n 46% Copying image to rootfs.1\n")
-		err = b.intercept(ctx, "rauc install")
+		select {
+		case err = <-done:
+		case <-ctx.Done():
+			return errors.New("signal: killed")
+		}
 	}
 	if err != nil {
 		fmt.Fprintf(w, "100%% Installing failed.\nLastError: %v\nidle\nInstalling `%s` failed\n", err, args[1])
 		return errors.New("exit status 1")
 	}
-	b.mu.Lock()
-	b.primary, b.onTrial, b.attempts = 1-b.booted, true, 2
-	b.versions[b.primary] = info.Version
-	b.mu.Unlock()
 	fmt.Fprintf(w, "100%% Installing done.\nidle\nInstalling `%s` succeeded\n", args[1])
 	return nil
+}
+
+// serveInstall is the part of an installation that RAUC's service performs.
+func (b *Board) serveInstall(version string) error {
+	slot := other[b.booted]
+	if err := b.mark(slot, "0"); err != nil {
+		return err
+	}
+	if err := b.intercept(b.power, "rauc install"); err != nil {
+		return err
+	}
+	b.writeSlot(slot, version)
+	return b.mark(slot, "2")
+}
+
+func (b *Board) powerOff() {
+	b.StopHelper()
+	b.cutPower()
+	b.service.Wait()
 }

@@ -1,0 +1,186 @@
+package update
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// The boot state is a U-Boot environment of one sector, which firmware/image/boot/boot.cmd describes.
+// The boot script keeps a copy in the next sector, except on cards flashed with release 9f09750f.
+const (
+	diskDevice  = "dev/shoal-disk"
+	slotADevice = "dev/disk/by-partuuid/5348414c-02"
+	stateOffset = 1 << 20
+	sectorSize  = 512
+	copyOffset  = stateOffset + sectorSize
+
+	goodSlot = "9" // values of BOOT_x_LEFT
+	badSlot  = "0"
+)
+
+// ErrWrongSlot is returned by New after it has requested a reboot into the other slot.
+var ErrWrongSlot = errors.New("the boot state was unreadable and the wrong slot started; rebooting")
+
+// bootState holds assignments such as "BOOT_ORDER=B A". It is nil for a damaged sector.
+type bootState []string
+
+func parseBootState(sector []byte) bootState {
+	if len(sector) != sectorSize || binary.LittleEndian.Uint32(sector) != crc32.ChecksumIEEE(sector[4:]) {
+		return nil
+	}
+	text, _, _ := bytes.Cut(sector[4:], []byte{0, 0})
+	return strings.Split(string(text), "\x00")
+}
+
+func (s bootState) sector() []byte {
+	sector := make([]byte, sectorSize)
+	copy(sector[4:], strings.Join(s, "\x00"))
+	binary.LittleEndian.PutUint32(sector, crc32.ChecksumIEEE(sector[4:]))
+	return sector
+}
+
+func (s bootState) left(slot string) string { return lookup(s, "BOOT_"+slot+"_LEFT") }
+
+// next returns the slot that the next boot tries first, or "" if there is none.
+func (s bootState) next() string {
+	for slot := range strings.FieldsSeq(lookup(s, "BOOT_ORDER")) {
+		if s.left(slot) != badSlot {
+			return slot
+		}
+	}
+	return ""
+}
+
+func otherSlot(slot string) string {
+	if slot == "A" {
+		return "B"
+	}
+	return "A"
+}
+
+// newBootState returns a state that tries first, and then the other slot.
+func (in *Installer) newBootState(first, firstLeft, otherLeft string) bootState {
+	other := otherSlot(first)
+	s := bootState{"BOOT_ORDER=" + first + " " + other, "BOOT_" + first + "_LEFT=" + firstLeft, "BOOT_" + other + "_LEFT=" + otherLeft}
+	if id, _ := os.ReadFile(filepath.Join(in.o.Root, "etc/machine-id")); len(bytes.TrimSpace(id)) == 32 {
+		s = append(s, "MACHINE_ID="+string(id[:32]))
+	}
+	return s
+}
+
+// readBootState returns the state and its copy. Like the boot script, it treats a sector that cannot
+// be read as damaged.
+func (in *Installer) readBootState() (state, backup bootState) {
+	disk, err := os.Open(filepath.Join(in.o.Root, diskDevice))
+	if err != nil {
+		return nil, nil
+	}
+	defer disk.Close()
+	read := func(offset int64) bootState {
+		sector := make([]byte, sectorSize)
+		n, _ := disk.ReadAt(sector, offset)
+		return parseBootState(sector[:n])
+	}
+	return read(stateOffset), read(copyOffset)
+}
+
+func (in *Installer) writeBootState(s bootState, offset int64) error {
+	disk, err := os.OpenFile(filepath.Join(in.o.Root, diskDevice), os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	_, err = disk.WriteAt(s.sector(), offset)
+	return errors.Join(err, disk.Sync(), disk.Close())
+}
+
+// syncBootState repairs a damaged state, which RAUC cannot change, or else updates an outdated copy.
+// It never creates a copy, because protectSlotB recognizes an old boot script by the lack of one.
+func (in *Installer) syncBootState() {
+	var err error
+	switch state, backup := in.readBootState(); {
+	case state == nil:
+		if backup == nil && in.status().Trial {
+			backup = in.newBootState(in.system.slot, "1", goodSlot)
+		} else if backup == nil {
+			backup = in.newBootState(in.system.slot, goodSlot, badSlot)
+		}
+		in.o.Log.Warn("the boot state is unreadable; rewriting it", "next", backup.next())
+		err = in.writeBootState(backup, stateOffset)
+	case backup != nil && !slices.Equal(state, backup):
+		err = in.writeBootState(state, copyOffset)
+	}
+	if err != nil {
+		in.o.Log.Error("failed to write the boot state", "error", err)
+	}
+}
+
+// mark runs "rauc status" with args, such as "mark-good".
+func (in *Installer) mark(ctx context.Context, args ...string) error {
+	in.syncBootState()
+	defer in.syncBootState()
+	_, err := in.o.Run(ctx, "rauc", append([]string{"status"}, args...)...)
+	return err
+}
+
+// leaveWrongSlot reboots if the boot script had no state, and its guess is not the slot that was last
+// confirmed. The running slot may then be an old release, or an update that never passed its trial.
+func (in *Installer) leaveWrongSlot() error {
+	r := in.last
+	if state, backup := in.readBootState(); state != nil || backup != nil || in.system.trial || r == nil || r.Slot == "" {
+		return nil
+	}
+	confirmed := r.Slot
+	if r.State == Committed {
+		confirmed = otherSlot(r.Slot)
+	}
+	if confirmed == in.system.slot {
+		return nil
+	}
+	// The running slot remains the fallback, in case the other cannot be loaded.
+	if err := in.writeBootState(in.newBootState(confirmed, goodSlot, goodSlot), stateOffset); err != nil {
+		in.o.Log.Error("failed to write the boot state", "error", err)
+		return nil // a reboot would only start this slot again
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), rebootTimeout)
+	defer cancel()
+	_, err := in.o.Run(ctx, "systemctl", "reboot")
+	return errors.Join(ErrWrongSlot, err)
+}
+
+// protectSlotB makes slot A unloadable once slot B is confirmed, if the boot script keeps no copy of
+// the state. Without a state, that script starts A whenever it can, and a release in A that predates
+// leaveWrongSlot would stay there, unable to open the migrated data. The next update rewrites A.
+func (in *Installer) protectSlotB() {
+	state, backup := in.readBootState()
+	if backup != nil || in.system.slot != "B" || in.status().Trial || state.next() != "B" || state.left("B") != goodSlot {
+		return
+	}
+	if err := eraseExt4Magic(filepath.Join(in.o.Root, slotADevice)); err != nil {
+		in.o.Log.Warn("failed to disable slot A", "error", err)
+	}
+}
+
+func eraseExt4Magic(device string) error {
+	const offset, ext4Magic = 0x438, "\x53\xef"
+	f, err := os.OpenFile(device, os.O_RDWR|os.O_EXCL, 0) // fails if the device is mounted
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	found := make([]byte, len(ext4Magic))
+	if _, err := f.ReadAt(found, offset); err != nil || string(found) != ext4Magic {
+		return err
+	}
+	if _, err := f.WriteAt(make([]byte, len(ext4Magic)), offset); err != nil {
+		return fmt.Errorf("erase the file system's signature: %w", err)
+	}
+	return f.Sync()
+}

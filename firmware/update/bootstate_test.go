@@ -1,0 +1,35 @@
+package update
+
+import (
+	"bytes"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// testdata/bootstate is the output of U-Boot's "mkenvimage -p 0 -s 512".
+func TestBootStateFormat(t *testing.T) {
+	sector, err := os.ReadFile("testdata/bootstate")
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := bootState{"BOOT_ORDER=A B", "BOOT_A_LEFT=0", "BOOT_B_LEFT=9"}
+	if got := parseBootState(sector); !slices.Equal(got, want) || got.next() != "B" {
+		t.Errorf("state is %q and starts %q, want %q and B", got, got.next(), want)
+	}
+	if got := want.sector(); !bytes.Equal(got, sector) {
+		t.Errorf("sector is %q, want %q", got, sector)
+	}
+}
+
+func FuzzBootState(f *testing.F) {
+	f.Add("BOOT_ORDER=B A\x00BOOT_B_LEFT=2")
+	f.Fuzz(func(t *testing.T, text string) {
+		parseBootState([]byte(text)).next()
+		s := parseBootState(bootState(strings.Split(text, "\x00")).sector())
+		if again := parseBootState(s.sector()); s == nil || again.next() != s.next() {
+			t.Errorf("%q became %q", s, again)
+		}
+	})
+}

@@ -1,0 +1,124 @@
+package updatetest
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// The card's layout, as in firmware/image/disk.sh.
+const (
+	disk        = "dev/shoal-disk"
+	stateOffset = 0x800 * 512
+	copyOffset  = 0x801 * 512
+)
+
+var (
+	other      = map[string]string{"A": "B", "B": "A"}
+	partitions = map[string]string{"A": "dev/disk/by-partuuid/5348414c-02", "B": "dev/disk/by-partuuid/5348414c-03"}
+	superblock = append(make([]byte, 0x438), 0x53, 0xef) // up to ext4's magic number
+)
+
+type bootState map[string]string
+
+// DamageBootState makes the boot state unreadable, and optionally its copy too.
+func (b *Board) DamageBootState(andCopy bool) {
+	b.writeDisk(stateOffset, []byte("damaged"))
+	if andCopy {
+		b.writeDisk(copyOffset, []byte("damaged"))
+	}
+}
+
+// chooseSlot does what firmware/image/boot/boot.cmd does, and returns the kernel's arguments.
+func (b *Board) chooseSlot() string {
+	b.tb.Helper()
+	state := b.readState(stateOffset)
+	if !b.OldScript && state != nil {
+		b.writeState(copyOffset, state)
+	} else if state == nil && !b.OldScript {
+		if state = b.readState(copyOffset); state != nil {
+			b.writeState(stateOffset, state)
+		}
+	}
+	if state == nil {
+		state = bootState{"BOOT_ORDER": "A B", "BOOT_A_LEFT": "9", "BOOT_B_LEFT": "9"}
+	}
+	for slot := range strings.FieldsSeq(state["BOOT_ORDER"]) {
+		key := "BOOT_" + slot + "_LEFT"
+		left, _ := strconv.Atoi(state[key])
+		if content, _ := os.ReadFile(filepath.Join(b.root, partitions[slot])); left == 0 || !bytes.Equal(content, superblock) {
+			continue
+		}
+		if b.booted = slot; left == 9 {
+			return "ro rauc.slot=" + slot
+		}
+		state[key] = strconv.Itoa(left - 1)
+		b.writeState(stateOffset, state)
+		return "ro rauc.slot=" + slot + " shoal.trial=1"
+	}
+	b.tb.Fatalf("no slot can start: %v", state)
+	return ""
+}
+
+// mark changes the state as RAUC does to mark a slot bad ("0"), active ("2") or good ("9").
+func (b *Board) mark(slot, left string) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	state := b.readState(stateOffset)
+	if state == nil {
+		return errors.New("fw_setenv: cannot read environment")
+	}
+	rest := strings.TrimSpace(strings.ReplaceAll(state["BOOT_ORDER"], slot, ""))
+	switch state["BOOT_"+slot+"_LEFT"] = left; left {
+	case "0":
+		state["BOOT_ORDER"] = rest
+	case "2":
+		state["BOOT_ORDER"] = slot + " " + rest
+	}
+	b.writeState(stateOffset, state)
+	return nil
+}
+
+func (b *Board) writeSlot(slot, version string) {
+	write(b.tb, filepath.Join(b.root, partitions[slot]), superblock)
+	b.versions[slot] = version
+}
+
+func (b *Board) readState(offset int) bootState {
+	content, err := os.ReadFile(filepath.Join(b.root, disk))
+	check(b.tb, err)
+	if len(content) < offset+512 || binary.LittleEndian.Uint32(content[offset:]) != crc32.ChecksumIEEE(content[offset+4:offset+512]) {
+		return nil
+	}
+	state := bootState{}
+	for assignment := range strings.SplitSeq(string(content[offset+4:offset+512]), "\x00") {
+		if key, value, ok := strings.Cut(assignment, "="); ok {
+			state[key] = value
+		}
+	}
+	return state
+}
+
+func (b *Board) writeState(offset int64, state bootState) {
+	var text []byte
+	for _, key := range slices.Sorted(maps.Keys(state)) {
+		text = fmt.Appendf(text, "%s=%s\x00", key, state[key])
+	}
+	text = append(text, make([]byte, 508-len(text))...)
+	b.writeDisk(offset, append(binary.LittleEndian.AppendUint32(nil, crc32.ChecksumIEEE(text)), text...))
+}
+
+func (b *Board) writeDisk(offset int64, content []byte) {
+	f, err := os.OpenFile(filepath.Join(b.root, disk), os.O_WRONLY, 0)
+	check(b.tb, err)
+	_, err = f.WriteAt(content, offset)
+	check(b.tb, errors.Join(err, f.Close()))
+}
