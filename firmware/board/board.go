@@ -43,8 +43,8 @@ func Read(root fs.FS) Status {
 	return s
 }
 
-// throttled prefers the firmware's flags, which only Raspberry Pi's own kernels expose. With a
-// mainline kernel, it infers a Pi's state from the two conditions in which the firmware throttles.
+// throttled prefers the firmware's flags, which Raspberry Pi's own kernels exposed until March 2025.
+// Otherwise, it infers a Pi's state from the two conditions in which the firmware throttles.
 // Other boards throttle through the kernel's cpufreq cooling devices.
 func throttled(root fs.FS, s Status) *bool {
 	for _, firmware := range glob(root, "sys/devices/platform/soc*/*firmware") {

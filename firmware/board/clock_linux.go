@@ -14,7 +14,7 @@ func ClockSynchronized() *bool {
 		// Without a time source, the kernel's error estimate stays at its limit of 16 s.
 		return new(t.Maxerror < 16_000_000)
 	}
-	// The service's ProtectClock blocks adjtimex, but systemd-timesyncd leaves a marker.
+	// A unit with ProtectClock blocks adjtimex, but systemd-timesyncd leaves a marker.
 	if _, err := os.Stat("/run/systemd/timesync"); err != nil {
 		return nil
 	}

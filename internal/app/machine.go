@@ -59,7 +59,7 @@ func (n *Node) mountBoardAPI(api http.Handler) {
 	n.mux.Handle(rest.BoardPath+"/", forward)
 }
 
-// Status prefers the helper's report, because the node's sandbox hides the kernel's clock state.
+// Status prefers the helper's report, which also shows whether the helper responds.
 func (m machine) Status(ctx context.Context) shape.Board {
 	var r board.Report
 	var helperError string

@@ -45,6 +45,15 @@ func TestCollector(t *testing.T) {
 			},
 			map[string]float64{"temperature_celsius": 50, "undervoltage": 1, "throttled": 1},
 		},
+		"Pi 5 with Raspberry Pi OS": {
+			map[string]string{
+				model: "Raspberry Pi 5 Model B Rev 1.1\x00", "class/thermal/thermal_zone0/temp": "52350",
+				"class/thermal/cooling_device0/type": "pwm-fan", "class/thermal/cooling_device0/cur_state": "1",
+				"class/hwmon/hwmon0/name": "cpu_thermal", "class/hwmon/hwmon1/name": "rp1_adc", "class/hwmon/hwmon2/name": "pwmfan",
+				"class/hwmon/hwmon3/name": "rpi_volt", "class/hwmon/hwmon3/in0_lcrit_alarm": "0",
+			},
+			map[string]float64{"temperature_celsius": 52.35, "undervoltage": 0, "throttled": 0},
+		},
 		"throttled only in the past": {
 			map[string]string{"devices/platform/soc/soc:firmware/get_throttled": "e0000"},
 			map[string]float64{"throttled": 0},
