@@ -129,5 +129,5 @@ require (
 	golang.org/x/image v0.49.0
 	golang.org/x/sys v0.51.0
 	google.golang.org/protobuf v1.36.12 // indirect
-	modernc.org/sqlite v1.64.0
+	modernc.org/sqlite v1.62.0
 )
