@@ -21,7 +21,7 @@ const (
 type Config struct {
 	// Data is the data folder, which must exist. One process at a time may use it.
 	Data string
-	// Reserve is the room, in bytes, below which changes are refused; 0 for DefaultReserve.
+	// Reserve is the room, in bytes, below which only essential commands are accepted; 0 for DefaultReserve.
 	Reserve int64
 	// Link leads to the other nodes; nil for a node that will always be alone. The caller closes it after the node.
 	Link Link

@@ -31,8 +31,9 @@
 //
 // # A full disk
 //
-// Proposals are refused while less than Config.Reserve is free, so that the log and the state rarely meet a full disk. When
-// they do all the same, they wait and try again, at most a second apart: nothing needs a restart. Whoever fills the disk
+// While less than Config.Reserve is free, only essential commands (state.Registry.MarkEssential) are accepted. If other files
+// take the rest too, the node shrinks its ballast file, so that it can still start and write. When that is used up, the log
+// and the state wait and try again, at most a second apart: nothing needs a restart. Whoever fills the disk
 // with something else (recordings) should stop well before. A node that leads others gives leadership to a voter with room.
 //
 // # What raft does when a write fails

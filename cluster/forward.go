@@ -137,15 +137,16 @@ func (n *Node) superseded(ctx context.Context, term uint64) bool {
 
 // applyFor brings an entry into the log, if this node leads in the term of the stamp.
 func (n *Node) applyFor(ctx context.Context, s stamp, entry []byte) (index uint64, err error) {
-	if err := n.takesChanges(); err != nil {
+	c, _, undecodable := n.reg.Decode(entry)
+	if err := n.takesChanges(c); err != nil {
 		return 0, err
 	}
 	if n.raft.State() != raft.Leader || n.raft.CurrentTerm() != s.term {
 		return 0, unavailable(raft.ErrNotLeader)
 	}
 	// What nobody can read would stop every node's state.
-	if _, _, err := n.reg.Decode(entry); err != nil {
-		return 0, unavailable(fmt.Errorf("leader cannot decode the command: %w", err))
+	if undecodable != nil {
+		return 0, unavailable(fmt.Errorf("leader cannot decode the command: %w", undecodable))
 	}
 	type applied struct {
 		index uint64

@@ -4,7 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -132,25 +133,56 @@ func TestANodeIsClosedWhileTheDiskIsFull(t *testing.T) {
 	})
 }
 
-// TestAStartOnAFullDisk says what to do, and harms nothing.
-func TestAStartOnAFullDisk(t *testing.T) {
+// A disk this small has no ballast, like that of a node that has just been upgraded.
+func TestStartOnFullDiskWithoutBallast(t *testing.T) {
 	onSmallDisk(t, 24<<20, func(t *testing.T, folder string) {
+		n := start(t, folder)
+		set(t, n, "a", "1")
+		crashed := filepath.Join(folder, "crashed") // its last change is only in the WAL
+		if err := os.CopyFS(filepath.Join(crashed, folderName), os.DirFS(n.folder)); err != nil {
+			t.Fatal(err)
+		}
+		closed(t, n)
+		for _, data := range []string{folder, crashed} {
+			relief := smalldisk.Fill(t, folder)
+			n = start(t, data)
+			if v := get(t, n, "a"); v != "1" {
+				t.Errorf("got %q", v)
+			}
+			relief()
+			waitFor(t, func() bool { return !n.Status().DiskFull })
+			set(t, n, "a", "2")
+			closed(t, n)
+		}
+	})
+}
+
+func TestEssentialCommandsUseTheBallast(t *testing.T) {
+	onSmallDisk(t, 64<<20, func(t *testing.T, folder string) {
 		n := start(t, folder)
 		set(t, n, "a", "1")
 		closed(t, n)
 		relief := smalldisk.Fill(t, folder)
-		for range 2 {
-			_, err := Open(Config{Data: folder}, registry(), slog.New(slog.DiscardHandler), nil)
-			if err == nil || !strings.Contains(err.Error(), "Free up space") {
-				t.Errorf("got %v", err)
-			}
+		n = start(t, folder)
+		if _, err := n.Propose(t.Context(), put{"a", "2"}); !errors.Is(err, ErrDiskFull) {
+			t.Errorf("ordinary command: got %v, want ErrDiskFull", err)
+		}
+		name, _, _ := strings.Cut(put{}.Kind(), "/")
+		n.reg.MarkEssential(name)
+		// Another program takes what the start has released.
+		smalldisk.Fill(t, n.folder)
+		// Together these write more to the WAL than the ballast holds.
+		for i := range 1000 {
+			set(t, n, "a", fmt.Sprint(i))
+		}
+		if left := n.ballast.size.Load(); left < headroom || left >= ballastSize {
+			t.Errorf("ballast has %d bytes left", left)
 		}
 		relief()
-		n = start(t, folder)
-		if v := get(t, n, "a"); v != "1" {
-			t.Errorf("got %q", v)
+		set(t, n, "a", "3")
+		if info, err := os.Stat(filepath.Join(n.folder, ballastFile)); err != nil || info.Size() != ballastSize {
+			t.Errorf("ballast was not refilled: %v, %v", info, err)
 		}
-		set(t, n, "a", "2")
 	})
 }
 

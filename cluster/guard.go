@@ -50,6 +50,7 @@ func (g *guardedLog) broken(err error, panics bool) error {
 func (g *guardedLog) whenRoom(write func() error) error {
 	for wait := firstWait; ; wait = min(2*wait, lastWait) {
 		done := g.n.dog.watch("log")
+		g.n.adjustBallast(headroom)
 		err := write()
 		done()
 		if !logstore.IsFull(err) {
@@ -121,6 +122,11 @@ func (w *watchedState) Apply(l *raft.Log) any { return w.ApplyBatch([]*raft.Log{
 func (w *watchedState) ApplyBatch(logs []*raft.Log) []any {
 	done := w.dog.watch("state")
 	results := w.Machine.ApplyBatch(valid(logs))
+	if w.snapshots.n.room() != nil {
+		// This empties the WAL, which would otherwise grow by more than the reserve. The machine
+		// keeps any error that matters.
+		_, _ = w.Machine.Snapshot()
+	}
 	done()
 	for i, l := range logs {
 		if void(l) {

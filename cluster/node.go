@@ -35,6 +35,7 @@ type Node struct {
 
 	folder  string
 	reserve int64
+	ballast ballast
 	reg     *state.Registry
 	log     *slog.Logger
 	meters  meters
@@ -93,7 +94,7 @@ type Status struct {
 	Applied  uint64 // index of the last command in the state
 	LastLog  uint64 // index of the last entry of the log
 	Err      error  // why changes are refused until the node starts again
-	DiskFull bool   // changes are refused for now
+	DiskFull bool   // only essential commands are accepted, if any
 	Severed  bool   // the disk does not answer, or Err: the node has cut itself off from the others
 	Removed  bool   // the node is no part of the cluster any more
 	Quorum   bool   // see Node.Quorum
@@ -130,6 +131,7 @@ func open(cfg Config, reg *state.Registry, log *slog.Logger, metrics prometheus.
 	if err := os.Mkdir(n.folder, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil, fmt.Errorf("open cluster: %w", err)
 	}
+	n.openBallast()
 	if err := n.openStores(); err != nil {
 		return nil, errors.Join(n.remedy(err), n.closeStores())
 	}
@@ -252,6 +254,7 @@ func (n *Node) full(what *atomic.Bool, err error) {
 	case is:
 		what.Store(true)
 		n.log.Error("disk is full; changes are rejected until space is freed", "folder", n.folder, "err", err)
+		n.adjustBallast(ballastSize) // the write may need more than the headroom
 	default:
 		what.Store(false)
 		n.log.Info("disk space is available again; changes resumed")

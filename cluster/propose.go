@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	"golang.org/x/sys/unix"
 
 	"shoal/cluster/fsm"
 	"shoal/cluster/state"
@@ -24,7 +23,7 @@ const (
 // Causes of a state.ErrUnavailable.
 var (
 	// ErrDiskFull says that there is less room than Config.Reserve.
-	ErrDiskFull = errors.New("disk is full")
+	ErrDiskFull = state.ErrDiskFull
 	// ErrRemoved says that the node was taken out of the cluster.
 	ErrRemoved = errors.New("this node was removed from the cluster")
 
@@ -74,7 +73,7 @@ func (n *Node) propose(ctx context.Context, c state.Command) (any, error) {
 	if len(data) > largest {
 		return nil, fmt.Errorf("propose %s: command of %d bytes exceeds the limit of %d", c.Kind(), len(data), largest)
 	}
-	if err := n.takesChanges(); err != nil {
+	if err := n.takesChanges(c); err != nil {
 		return nil, err
 	}
 	if n.link != nil && !n.alone() {
@@ -99,13 +98,13 @@ func (n *Node) apart() error {
 	return nil
 }
 
-// takesChanges says why this node takes no changes now, as a state.ErrUnavailable; nil if it does.
-func (n *Node) takesChanges() error {
+// takesChanges returns a state.ErrUnavailable if this node cannot accept c now. A nil c stands for
+// any command.
+func (n *Node) takesChanges(c state.Command) error {
 	if err := n.apart(); err != nil {
 		return err
 	}
-	if err := n.room(); err != nil {
-		n.yield(err)
+	if err := n.roomFor(c); err != nil {
 		return unavailable(err)
 	}
 	return nil
@@ -156,21 +155,6 @@ func (o outcome) value() (any, error) {
 // notApplied says whether raft's error means that an entry never was in the log.
 func notApplied(err error) bool {
 	return errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrEnqueueTimeout) || errors.Is(err, raft.ErrLeadershipTransferInProgress)
-}
-
-// room is nil, or an ErrDiskFull.
-func (n *Node) room() error {
-	if n.logFull.Load() || n.stateFull.Load() {
-		return fmt.Errorf("%w: free up space in %s", ErrDiskFull, n.folder)
-	}
-	var s unix.Statfs_t
-	if err := unix.Statfs(n.folder, &s); err != nil {
-		return fmt.Errorf("check free space in %s: %w", n.folder, err)
-	}
-	if free := int64(s.Bavail) * int64(s.Bsize); free < n.reserve {
-		return fmt.Errorf("%w: %d MiB free in %s, but %d MiB required. Free up disk space", ErrDiskFull, free>>20, n.folder, (n.reserve+1<<20-1)>>20)
-	}
-	return nil
 }
 
 var _ state.Proposer = (*Node)(nil)

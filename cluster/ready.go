@@ -43,7 +43,8 @@ func (n *Node) Ready(ctx context.Context) error {
 		return nil
 	}
 	// Members that are gone, or on their way, may not be able to; then it goes on as it is, and the autopilot asks again.
-	if err := n.Raise(ctx); err != nil && !isRefusal(err) {
+	// A migration must not use up the reserve either, and only an empty state is unusable without it.
+	if err := n.Raise(ctx); err != nil && !isRefusal(err) && (!errors.Is(err, ErrDiskFull) || len(n.Versions().Schemas) == 0) {
 		return err
 	} else if err != nil {
 		n.log.Warn("schema migration postponed", "reason", err)

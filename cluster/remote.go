@@ -171,7 +171,7 @@ func (n *Node) answer(ctx context.Context, q []byte) (said answer, err error) {
 	case q[0] == askServer && len(body) > 1:
 		return said, n.changeServer(ctx, body[0], string(body[1:]))
 	case q[0] == askRoom:
-		return said, n.takesChanges()
+		return said, n.takesChanges(nil)
 	}
 	return said, unavailable(errors.New("request is not supported by this version of Shoal"))
 }

@@ -107,6 +107,15 @@ func isStorage(err error) bool {
 // roomless is the space, in bytes, under which a failed write is put down to a full disk.
 const roomless = 1 << 20
 
+// nearlyFull reports whether the disk that holds path has run out of blocks or inodes.
+func nearlyFull(path string) bool {
+	var s syscall.Statfs_t
+	if err := syscall.Statfs(filepath.Dir(path), &s); err != nil {
+		return false
+	}
+	return s.Bavail*uint64(s.Bsize) < roomless || s.Files > 0 && s.Ffree == 0
+}
+
 // passes says whether an error goes away by waiting: no room on the disk, or another program that holds the database.
 func passes(err error, path string) bool {
 	switch c := code(err); c & 0xff {
@@ -116,11 +125,7 @@ func passes(err error, path string) bool {
 		// SQLite says FULL for most writes without room, but not for those to its shared memory nor by its close relatives.
 		switch c {
 		case sqlite3.SQLITE_IOERR_WRITE, sqlite3.SQLITE_IOERR_TRUNCATE, sqlite3.SQLITE_IOERR_SHMSIZE, sqlite3.SQLITE_IOERR_SHMOPEN, sqlite3.SQLITE_IOERR_SHMMAP:
-			var s syscall.Statfs_t
-			if err := syscall.Statfs(filepath.Dir(path), &s); err != nil {
-				return false
-			}
-			return s.Bavail*uint64(s.Bsize) < roomless || s.Files > 0 && s.Ffree == 0
+			return nearlyFull(path)
 		}
 	}
 	return false

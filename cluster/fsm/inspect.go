@@ -33,7 +33,16 @@ func inspect(path string, reg *state.Registry) error {
 		return err
 	}
 	// Read-only: even closing another would write the WAL back.
-	db := pool(1, &sqlite.Driver{}, dsn(path, copierPragmas, "mode=ro"))
+	params := []string{"mode=ro"}
+	if nearlyFull(path) {
+		// There may be no room for the WAL's index. If SQLite cannot write to that file, it builds
+		// the index in memory (sqlite.org/wal.html#read_only_databases).
+		if err := os.WriteFile(path+"-shm", nil, 0o600); err != nil {
+			return fmt.Errorf("inspect database: %w", err)
+		}
+		params = append(params, "readonly_shm=1")
+	}
+	db := pool(1, &sqlite.Driver{}, dsn(path, copierPragmas, params...))
 	defer db.Close()
 	ctx := context.Background()
 	tx, err := db.BeginTx(ctx, &sql.TxOptions{ReadOnly: true})

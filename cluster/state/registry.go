@@ -33,6 +33,8 @@ type Registry struct {
 	kinds   map[string]known
 	schemas []Schema
 	guards  []Guard
+
+	essential []string // kinds without their version
 }
 
 // known is a kind of command that the program has.
@@ -70,6 +72,24 @@ func (r *Registry) AddSince(set int, prototypes ...Command) {
 		}
 		r.kinds[kind] = known{t, set}
 	}
+}
+
+// MarkEssential lets commands use the disk space that a node keeps in reserve. A name is a kind
+// without its version, and covers all versions. It panics if no such command is registered.
+func (r *Registry) MarkEssential(names ...string) {
+	kinds := r.Kinds()
+	for _, name := range names {
+		if !slices.ContainsFunc(kinds, func(kind string) bool { return strings.HasPrefix(kind, name+"/") }) {
+			panic("state: " + name + " is not registered")
+		}
+	}
+	r.essential = append(r.essential, names...)
+}
+
+// Essential reports whether a kind of command is accepted when the disk is nearly full.
+func (r *Registry) Essential(kind string) bool {
+	name, _, _ := strings.Cut(kind, "/")
+	return slices.Contains(r.essential, name)
 }
 
 // AddSchema registers a package's tables. It panics if the package has some already.

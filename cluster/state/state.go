@@ -12,6 +12,8 @@ var (
 	// ErrUnavailable says that the command was surely not applied, and will not be: no leader, no room on the disk, or the
 	// node is stopping. It may be proposed again.
 	ErrUnavailable = errors.New("node cannot accept changes right now")
+	// ErrDiskFull is a cause of ErrUnavailable.
+	ErrDiskFull = errors.New("disk is full")
 	// ErrUnknownOutcome says that the command may have been applied, or may be later.
 	ErrUnknownOutcome = errors.New("the change may or may not have been applied")
 )

@@ -169,6 +169,11 @@ func toFault(err error) *fault {
 			f.code = c
 		}
 		return f
+	case errors.Is(err, state.ErrUnavailable) && errors.Is(err, state.ErrDiskFull):
+		return &fault{
+			status: http.StatusServiceUnavailable, code: codeUnavailable, retry: unavailableRetryAfter, cause: err,
+			detail: "The server's disk is full. Delete videos, or ask an administrator to free up space.",
+		}
 	case errors.Is(err, state.ErrUnavailable):
 		return &fault{
 			status: http.StatusServiceUnavailable, code: codeUnavailable, retry: unavailableRetryAfter, cause: err,

@@ -73,17 +73,17 @@ func TestFaultsDisks(t *testing.T) {
 		disks[sick].Fill()
 		full := time.Now()
 		t.Logf("the disk of %s is full: the next change after %v", who, r.next(full, 5*time.Second, others...))
-		c.await(c.within(20*time.Second), "it refuses changes, and says why", func() error {
+		c.await(c.within(20*time.Second), "it reports the full disk", func() error {
 			v, err := c.nodes[sick].Metric(c.within(5*time.Second), "shoal_cluster_disk_full")
-			if err != nil || v != 1 || r.writers[sick].refusal() == nil {
-				return errors.Join(err, fmt.Errorf("disk full %v, last change %w", v, r.writers[sick].refusal()))
+			if err != nil || v != 1 {
+				return errors.Join(err, fmt.Errorf("disk full: %v", v))
 			}
 			return nil
 		})
 		if _, err := c.nodes[sick].AwaitLog(c.within(20*time.Second), "disk is full"); err != nil {
 			t.Error(err) // none of its writes has met the end of the disk
 		}
-		r.next(time.Now(), 5*time.Second, others...)
+		r.next(time.Now(), 5*time.Second, 0, 1, 2) // changes to a user may use the reserve
 		c.awaitProgress("the stream continues while the disk is full", all...)
 		disks[sick].Relieve()
 		t.Logf("it has room again: the next change by way of the node after %v", r.next(time.Now(), 10*time.Second, sick))

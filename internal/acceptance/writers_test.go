@@ -25,7 +25,6 @@ type writer struct {
 	mu    sync.Mutex
 	acked int // the last number that was acknowledged
 	done  []acknowledged
-	why   error // of the last that was not
 }
 
 // acknowledged is when a change was asked for, and when it was taken.
@@ -56,7 +55,7 @@ func (w *writer) write(ctx context.Context, n *node.Node) {
 	}, nil)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.why = err; err == nil {
+	if err == nil {
 		w.acked, w.done = w.tried, append(w.done, acknowledged{began, time.Now()})
 	}
 }
@@ -77,13 +76,6 @@ func (w *writer) count() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return len(w.done)
-}
-
-// refusal is why the last change was not taken; nil if it was.
-func (w *writer) refusal() error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.why
 }
 
 // holds asks a node for the last change.

@@ -56,5 +56,28 @@ func commands(version string) *state.Registry {
 	streamconfig.Register(reg)
 	catalog.RegisterEvents(reg)
 	siteconfig.Register(reg)
+	reg.MarkEssential(essentialCommands...)
 	return reg
+}
+
+// essentialCommands still work when the disk is nearly full. They keep streams on the air and let
+// the owner recover. What visitors and remote instances can add must not be listed.
+var essentialCommands = []string{
+	// Starting a node and staying reachable.
+	"catalog.secret.create", "catalog.live.provision", "catalog.live.release",
+	"members.node.update", "members.node.drain", "members.node.remove",
+	"acme.file.put", "acme.file.remove", "acme.lock.take", "acme.lock.release",
+	// Logging in and withdrawing access.
+	"catalog.token.issue", "catalog.token.refresh", "catalog.token.revoke", "catalog.token.revoke-user",
+	"catalog.user.update", "catalog.video.update", "catalog.live.update", "catalog.live.rotate-key", "trim.set",
+	// Broadcasting.
+	"session.live.claim", "session.live.reserve", "session.live.release", "session.live.shadow",
+	"catalog.session.begin", "catalog.session.end", "catalog.session.end-empty", "catalog.session.rollover",
+	"catalog.rehearsal.begin", "catalog.rehearsal.end", "catalog.event.update", "streamconfig.set", "streamconfig.assign",
+	// Freeing space.
+	"catalog.video.delete", "catalog.channel.delete", "catalog.user.delete", "catalog.recording.drop",
+	"catalog.settings.update", "catalog.upload.fail", "plugins.remove",
+	"copies.copy.drop", "copies.recording.forget", "copies.node.forget",
+	// Recording that a message was sent, so that it is not sent again.
+	"delivery.outcome.note", "webhooks.attempt",
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync/atomic"
+	"syscall"
 
 	"shoal/internal/network/control"
 	"shoal/internal/network/listen"
@@ -72,7 +73,9 @@ func (n *Node) announcer() actor {
 	})
 	return untilCanceled("addresses", func(ctx context.Context) error {
 		ready.Store(true) // first: a client waiting for the file may connect as soon as it exists
-		if err := listen.WriteAddresses(n.cfg.Data, n.addrs); err != nil {
+		if err := listen.WriteAddresses(n.cfg.Data, n.addrs); errors.Is(err, syscall.ENOSPC) {
+			n.log.Warn("disk is full; starting without addresses.json", "error", err)
+		} else if err != nil {
 			return err
 		}
 		attrs := []any{"version", n.opts.Version, "data", n.cfg.Data}

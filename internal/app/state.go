@@ -150,7 +150,7 @@ func stateReady(n *cluster.Node) func(context.Context) error {
 		case s.Err != nil:
 			return s.Err
 		case s.DiskFull:
-			return errors.New("disk is full: changes are rejected until space is freed")
+			return errors.New("disk is full: most changes are rejected until space is freed")
 		case s.Leader == "":
 			return errors.New("cluster has no leader")
 		}

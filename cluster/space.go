@@ -1,0 +1,124 @@
+package cluster
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+
+	"golang.org/x/sys/unix"
+
+	"shoal/cluster/state"
+)
+
+const (
+	// ballastFile occupies ballastSize bytes, which nothing else on the disk can take.
+	ballastFile = "ballast"
+	ballastSize = 8 << 20
+	// headroom is the free space that shrinking the ballast restores. The rest stays allocated, in
+	// case the program that filled the disk is still writing.
+	headroom = 2 << 20
+	// minEssentialSpace is what an essential command needs, ballast included.
+	minEssentialSpace = 512 << 10
+)
+
+// ballast is disk space that is given back to the file system when the disk is full.
+type ballast struct {
+	resizing sync.Mutex
+	size     atomic.Int64
+}
+
+// freeSpace returns the bytes that can still be written to dir.
+func freeSpace(dir string) (int64, error) {
+	var s unix.Statfs_t
+	if err := unix.Statfs(dir, &s); err != nil {
+		return 0, fmt.Errorf("check free space in %s: %w", dir, err)
+	}
+	return int64(s.Bavail) * int64(s.Bsize), nil
+}
+
+// room returns an ErrDiskFull if less than Config.Reserve is free.
+func (n *Node) room() error { return n.require(n.reserve, 0) }
+
+// roomFor is room for one command. Essential commands may use the reserve and the ballast.
+func (n *Node) roomFor(c state.Command) error {
+	err := n.room()
+	if err == nil {
+		return nil
+	}
+	n.yield(err)
+	if c != nil && n.reg.Essential(c.Kind()) {
+		return n.require(minEssentialSpace, n.ballast.size.Load())
+	}
+	return err
+}
+
+// require returns an ErrDiskFull if the free space plus extra is less than need.
+func (n *Node) require(need, extra int64) error {
+	if n.logFull.Load() || n.stateFull.Load() {
+		return fmt.Errorf("%w: free up space in %s", ErrDiskFull, n.folder)
+	}
+	free, err := freeSpace(n.folder)
+	if err == nil && free+extra < need {
+		return fmt.Errorf("%w: %d MiB free in %s, but %d MiB required. Free up disk space", ErrDiskFull, free>>20, n.folder, (need+1<<20-1)>>20)
+	}
+	return err
+}
+
+// openBallast makes room for the files that a node writes when it starts.
+func (n *Node) openBallast() {
+	if info, err := os.Stat(filepath.Join(n.folder, ballastFile)); err == nil {
+		n.ballast.size.Store(info.Size())
+		n.adjustBallast(headroom)
+	}
+}
+
+// adjustBallast shrinks the ballast until want bytes are free, or refills it if the disk has
+// plenty of space. Failures are only logged, because the write that follows may still succeed.
+func (n *Node) adjustBallast(want int64) {
+	b := &n.ballast
+	b.resizing.Lock()
+	defer b.resizing.Unlock()
+	free, err := freeSpace(n.folder)
+	size := b.size.Load()
+	switch {
+	case err != nil:
+		return
+	case free < want/2 && size > 0:
+		size = max(0, size-(want-free))
+		n.log.Warn("disk is full; using reserved space", "folder", n.folder, "remaining_bytes", size)
+	case size < ballastSize && free >= n.reserve+2*ballastSize:
+		size = ballastSize
+	default:
+		return
+	}
+	switch err := resize(filepath.Join(n.folder, ballastFile), size); {
+	case err == nil:
+		b.size.Store(size)
+	case !errors.Is(err, errors.ErrUnsupported):
+		n.log.Warn("failed to adjust reserved disk space", "error", err)
+	}
+}
+
+// resize sets the length of a file and allocates all of it.
+func resize(path string, size int64) (err error) {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	if size <= info.Size() {
+		return f.Truncate(size)
+	}
+	if err := unix.Fallocate(int(f.Fd()), 0, 0, size); err != nil {
+		return &fs.PathError{Op: "allocate", Path: path, Err: err}
+	}
+	return nil
+}
