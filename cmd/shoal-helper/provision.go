@@ -8,11 +8,12 @@ import (
 	"time"
 
 	"shoal/firmware/helper"
+	"shoal/firmware/portal"
 	"shoal/firmware/provision"
 )
 
 func thisSystem(log *slog.Logger) *provision.System {
-	return &provision.System{Root: "/", Run: helper.Run, Interfaces: provision.ListInterfaces, Log: log}
+	return &provision.System{Root: "/", Run: helper.Run, Interfaces: provision.ListInterfaces, StartDNS: portal.StartDNS, Log: log}
 }
 
 // provisionBoot applies the files on the card. It runs once at each boot.

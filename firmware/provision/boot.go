@@ -22,12 +22,13 @@ const (
 // on the card are reported there and are not an error.
 func (s *System) Boot(ctx context.Context) error {
 	old, stateErr := s.loadState()
+	imagerErr := s.applyImagerFiles(&old) // first, so that the setup file overrides it
 	current, setupErr := s.applySetupFile(old)
 	var resetErr error
 	if current.Resetting {
 		resetErr = s.factoryReset(ctx, current.state)
 	}
-	problems := errors.Join(stateErr, setupErr, resetErr, s.importNodeConfig(ctx))
+	problems := errors.Join(stateErr, imagerErr, setupErr, resetErr, s.importNodeConfig(ctx))
 	if problems != nil {
 		s.Log.Warn("setup from the card is incomplete", "error", problems)
 	}

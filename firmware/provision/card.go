@@ -68,6 +68,18 @@ func (s *System) writeCardFile(name string, content []byte, flag int) error {
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
+// eraseCardFile overwrites a file with zeros and removes it.
+func (s *System) eraseCardFile(name string) error {
+	info, err := os.Stat(s.path(cardDir, name))
+	if err == nil {
+		err = s.writeCardFile(name, make([]byte, info.Size()), 0)
+	}
+	if err != nil {
+		return err
+	}
+	return os.Remove(s.path(cardDir, name))
+}
+
 // reportErrors writes the errors file, or removes it if err is nil.
 func (s *System) reportErrors(err error) error {
 	old, readErr := os.ReadFile(s.path(cardDir, errorsFile))

@@ -10,6 +10,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"shoal/firmware/portal"
 )
 
 // Generated network configuration. Free text is written in hexadecimal, so it needs no escaping.
@@ -21,7 +23,7 @@ const (
 	hostapdFile         = runDir + "/hostapd.conf"
 )
 
-const accessPointAddress = "10.42.0.1"
+const accessPointAddress = portal.BoardAddress
 
 // configureHost sets the host name and writes the configuration of the wired interfaces. It
 // reports whether networkd must reload.
@@ -67,25 +69,31 @@ func clientNetwork(n Network, match string, primary bool, metric int) string {
 	return b.String()
 }
 
-// accessPointNetwork announces no router or DNS server, so that phones keep using mobile data for
-// everything else.
+// accessPointNetwork announces the board as router and DNS server, although it forwards nothing.
+// Android does not use a network without them. The portal's address is a local route instead of an
+// address of the interface, so that mDNS, WebRTC and the cluster do not advertise it.
 func accessPointNetwork(iface string) string {
 	return fmt.Sprintf(`[Match]
 Name=%s
 
 [Network]
-Address=%s/24
+Address=%[2]s/24
 DHCPServer=yes
 IPv6AcceptRA=no
 MulticastDNS=yes
 
+[Route]
+Destination=%[3]s/32
+Type=local
+
 [DHCPServer]
-EmitRouter=no
-EmitDNS=no
+EmitRouter=yes
+EmitDNS=yes
+DNS=%[2]s
 EmitNTP=no
 EmitSIP=no
 PersistLeases=no
-`, iface, accessPointAddress)
+`, iface, accessPointAddress, portal.RedirectAddress)
 }
 
 // supplicantConfig returns a wpa_supplicant.conf(5) file.

@@ -43,10 +43,7 @@ func (s *System) importNodeConfig(ctx context.Context) error {
 		s.note("Installed %s as the configuration and removed it from the card.", name)
 	}
 	// The file may hold stream keys and S3 credentials.
-	if err = s.writeCardFile(name, make([]byte, len(doc.raw)), 0); err == nil {
-		err = os.Remove(s.path(cardDir, name))
-	}
-	if err != nil {
+	if err := s.eraseCardFile(name); err != nil {
 		return fmt.Errorf("%s was applied, but is still on the card: %w", name, err)
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 )
 
@@ -34,10 +35,48 @@ func (s *System) factoryReset(ctx context.Context, st state) error {
 	}
 	syscall.Sync()
 	// The flag is cleared even after an error. Otherwise the next boot would erase new data.
-	st.Resetting = false
+	st.Resetting, st.ResetSlot = false, ""
+	if slot, trial := s.runningSlot(); trial {
+		st.ResetSlot = slot
+	}
 	if err := errors.Join(append(errs, err, s.saveState(st))...); err != nil {
 		return fmt.Errorf("the factory reset is incomplete; request it again or flash the card: %w", err)
 	}
 	s.note("Factory reset completed.")
+	return nil
+}
+
+// trialCommittedFile is created by package update when it keeps the slot that was on trial.
+const trialCommittedFile = "/run/shoal-trial-committed"
+
+// runningSlot returns the name of the running slot, or "" if it is unknown, and reports whether the
+// board can still roll back to the other one.
+func (s *System) runningSlot() (slot string, trial bool) {
+	cmdline, _ := os.ReadFile(s.path("/proc/cmdline"))
+	for arg := range strings.FieldsSeq(string(cmdline)) {
+		if name, ok := strings.CutPrefix(arg, "rauc.slot="); ok {
+			slot = name
+		}
+		trial = trial || arg == "shoal.trial=1"
+	}
+	_, err := os.Stat(s.path(trialCommittedFile))
+	return slot, trial && err != nil
+}
+
+// finishReset makes a reset during a trial final once the trial has ended. Otherwise the next update,
+// which boots the other slot, would repeat it.
+func (s *Service) finishReset() error {
+	if s.state.ResetSlot == "" {
+		return nil
+	}
+	if _, trial := s.sys.runningSlot(); trial {
+		return nil
+	}
+	next := s.state
+	next.ResetSlot = ""
+	if err := s.sys.saveState(next); err != nil {
+		return err
+	}
+	s.state = next
 	return nil
 }

@@ -3,6 +3,7 @@ package provision
 import (
 	"context"
 	"errors"
+	"io"
 	"net/http"
 	"slices"
 	"time"
@@ -43,6 +44,9 @@ type Service struct {
 	applied   int      // the revision of the host name and the wired configuration
 	previous  *Network // the settings before a change that has not connected yet
 	lastError string
+
+	dns       io.Closer // nil unless the access point is open
+	dnsConfig dnsConfig
 }
 
 // NewService returns a service that answers calls once Run has started.
@@ -78,6 +82,7 @@ func (s *Service) Run(ctx context.Context) error {
 	if s.state, err = s.sys.loadState(); err != nil {
 		s.sys.Log.Error("using the default network settings", "error", err)
 	}
+	defer s.stopDNS()
 	s.radio.restart()
 	s.step(ctx)
 	timer := time.NewTimer(pollInterval)
@@ -101,13 +106,13 @@ func (s *Service) Run(ctx context.Context) error {
 // step brings the system in line with the settings. It logs an error once and retries at each call.
 func (s *Service) step(ctx context.Context) {
 	changed := s.applied != s.revision
-	err := s.applyHost(ctx)
+	err := errors.Join(s.finishReset(), s.applyHost(ctx))
 	all, listErr := s.sys.Interfaces()
 	if err = errors.Join(err, listErr); listErr == nil {
 		before := s.wifiState
 		var radioErr error
 		s.wifiState, radioErr = s.radio.step(ctx, s.state.Network, s.revision, all)
-		if err = errors.Join(err, radioErr); s.wifiState != before {
+		if err = errors.Join(err, radioErr, s.updateDNS(ctx)); s.wifiState != before {
 			s.sys.Log.Info("Wi-Fi state changed", "state", s.wifiState, "interface", s.radio.iface)
 			if before == WiFiConnecting && s.radio.fallback {
 				s.sys.note("Could not join the Wi-Fi network %q. Check its name, password and country. The board opened the access point %q instead.",
@@ -123,6 +128,32 @@ func (s *Service) step(ctx context.Context) {
 	} else if err.Error() != s.lastError && ctx.Err() == nil {
 		s.lastError = err.Error()
 		s.sys.Log.Error("failed to configure the network", "error", err)
+	}
+}
+
+// dnsConfig holds the arguments of System.StartDNS.
+type dnsConfig struct{ iface, hostName string }
+
+// updateDNS runs the captive portal's DNS server while the access point is open.
+func (s *Service) updateDNS(ctx context.Context) error {
+	want := dnsConfig{s.radio.iface, s.state.Network.hostName()}
+	if s.wifiState != WiFiAccessPoint || want != s.dnsConfig {
+		s.stopDNS()
+	}
+	if s.wifiState != WiFiAccessPoint || s.dns != nil || s.sys.StartDNS == nil {
+		return nil
+	}
+	server, err := s.sys.StartDNS(ctx, want.iface, want.hostName)
+	if err == nil {
+		s.dns, s.dnsConfig = server, want
+	}
+	return err
+}
+
+func (s *Service) stopDNS() {
+	if s.dns != nil {
+		_ = s.dns.Close() // the socket is released in any case
+		s.dns = nil
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -112,6 +113,40 @@ func TestAccessPointWithoutNetwork(t *testing.T) {
 		b.after(time.Minute, WiFiIdle, "systemctl stop "+supplicantUnit+" "+hostapdUnit)
 		b.wantMissing(wirelessNetworkFile)
 		b.plug(wired, wlan)
+		b.staysQuiet(WiFiIdle)
+	})
+}
+
+type closerFunc func() error
+
+func (f closerFunc) Close() error { return f() }
+
+func TestDNSFollowsAccessPoint(t *testing.T) {
+	always := Network{AccessPoint: AccessPoint{Mode: AccessPointAlways}}
+	withService(t, Network{}, []Interface{wired, wlan}, func(b runningBoard) {
+		b.service.calls <- func() {
+			b.StartDNS = func(ctx context.Context, iface, name string) (io.Closer, error) {
+				_, err := b.run(ctx, "start-dns", iface, name)
+				return closerFunc(func() error { _, err := b.run(ctx, "stop-dns"); return err }), err
+			}
+		}
+		change := func(n Network) {
+			_, err := b.set(NetworkChange{Network: n})
+			b.ok(err)
+		}
+		b.after(time.Minute, WiFiIdle)
+		b.staysQuiet(WiFiIdle)
+		b.answer("start-dns", "", errors.New("no such device"))
+		change(always)
+		b.after(10*time.Second, WiFiAccessPoint, "start-dns wlan0 shoal", "start-dns wlan0 shoal")
+		b.answer("start-dns", "", nil)
+		b.after(10*time.Second, WiFiAccessPoint, "start-dns wlan0 shoal")
+		b.staysQuiet(WiFiAccessPoint)
+		always.Name = "hall"
+		change(always)
+		b.after(10*time.Second, WiFiAccessPoint, "stop-dns", "start-dns wlan0 hall")
+		change(Network{})
+		b.after(10*time.Second, WiFiIdle, "stop-dns")
 		b.staysQuiet(WiFiIdle)
 	})
 }

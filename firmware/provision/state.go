@@ -17,9 +17,15 @@ type state struct {
 	Tasks   Tasks    `json:"tasks"`
 	// Resetting is set from the request for a factory reset until the old data is gone.
 	Resetting bool `json:"resetting,omitempty"`
+	// ResetSlot is the slot that completed a factory reset while on trial, until that trial ends.
+	// The previous release cannot open the data that this one creates from nothing. So Resetting
+	// stays set in the file, and after a rollback the previous release repeats the reset.
+	ResetSlot string `json:"resetSlot,omitempty"`
 	// Uncleared is the checksum of a setup file that has been applied but still holds its values,
 	// after a power cut or on a write-protected card. That file is not applied again.
 	Uncleared string `json:"uncleared,omitempty"`
+	// UnerasedImager is like Uncleared, for the files of Raspberry Pi Imager.
+	UnerasedImager string `json:"unerasedImager,omitempty"`
 }
 
 // loadState returns the defaults if there is no state, and also with an error.
@@ -35,10 +41,15 @@ func (s *System) loadState() (state, error) {
 	if err != nil {
 		return state{}, fmt.Errorf("read the stored settings: %w", err)
 	}
+	if st.ResetSlot != "" {
+		slot, _ := s.runningSlot()
+		st.Resetting = slot != "" && slot != st.ResetSlot
+	}
 	return st, nil
 }
 
 func (s *System) saveState(st state) error {
+	st.Resetting = st.Resetting || st.ResetSlot != ""
 	data, err := json.MarshalIndent(st, "", "\t")
 	if err == nil {
 		_, err = s.writeFile(stateFile, data, 0o600)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -35,7 +36,9 @@ type System struct {
 	Root       string // prefix of all paths; "/" outside tests
 	Run        helper.Runner
 	Interfaces func() ([]Interface, error) // see ListInterfaces
-	Log        *slog.Logger
+	// StartDNS is portal.StartDNS. If it is nil, the access point has no DNS server.
+	StartDNS func(ctx context.Context, iface, hostName string) (io.Closer, error)
+	Log      *slog.Logger
 }
 
 func (s *System) path(parts ...string) string {

@@ -56,10 +56,13 @@ func (s *Service) finishTask(r taskResult) (struct{}, error) {
 	default:
 		return struct{}{}, nil // a repeated report
 	}
-	if !r.Retry {
+	// If a rollback repeats a reset, it needs the password again. finishReset saves the state later.
+	if !r.Retry && next.ResetSlot == "" {
 		if err := s.sys.saveState(next); err != nil {
 			return struct{}{}, err
 		}
+	}
+	if !r.Retry {
 		s.state = next
 	}
 	if r.Error == "" {
@@ -123,8 +126,8 @@ func (r TaskRunner) call(ctx context.Context, name string, in, out any) {
 	const quietAttempts = 30
 	for attempt := 1; ctx.Err() == nil; attempt++ {
 		err := r.Helper.Call(ctx, name, in, out)
-		if err == nil {
-			return
+		if e, ok := errors.AsType[*helper.Error](err); err == nil || ok && e.Code == helper.CodeUnknownCall {
+			return // a helper without these calls has no tasks
 		}
 		if attempt == quietAttempts {
 			r.Log.Warn("waiting for the appliance helper", "call", name, "error", err)

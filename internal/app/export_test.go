@@ -1,6 +1,7 @@
 package app
 
 import (
+	"net/http"
 	"slices"
 )
 
@@ -14,3 +15,6 @@ func (n *Node) StopOrder() (names []string) {
 	}
 	return names
 }
+
+// Handler returns the handler for all HTTP requests.
+func (n *Node) Handler() http.Handler { return n.handler() }

@@ -64,8 +64,9 @@ func listenHTTP(ctx context.Context, n *Node) (func() error, error) {
 
 // handler returns the handler for all HTTP requests, including those forwarded by other nodes.
 func (n *Node) handler() http.Handler {
+	h := n.captivePortal(&n.mux.handler)
 	if n.acme != nil {
-		return n.acme.Challenges(&n.mux.handler)
+		return n.acme.Challenges(h)
 	}
-	return &n.mux.handler
+	return h
 }

@@ -4,11 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"net/http"
 
 	"shoal/federation/rest/schema"
 	"shoal/federation/rest/shape"
 	"shoal/firmware/helper"
+	"shoal/firmware/portal"
 	netconfig "shoal/firmware/provision"
+	"shoal/internal/catalog"
 )
 
 // networkFields maps the field names of package provision to those of the API, where they differ.
@@ -71,4 +74,22 @@ func networkReply(s netconfig.NetworkStatus) shape.Network {
 		reply.Interfaces = append(reply.Interfaces, shape.NetworkInterface(i))
 	}
 	return reply
+}
+
+// captivePortal redirects the connectivity probes on an appliance's access point.
+func (n *Node) captivePortal(next http.Handler) http.Handler {
+	if n.helper == nil {
+		return next
+	}
+	return portal.Redirect(n.cfg.PublicURL, n.portalPage, next)
+}
+
+// portalPage returns the watch page of the only public stream that is live. Otherwise it returns the
+// front page, which leads to the setup page on a new board.
+func (n *Node) portalPage(r *http.Request) string {
+	live, _, err := n.catalog.Videos(r.Context(), catalog.VideoFilter{IsLive: new(true), Count: 2})
+	if err != nil || len(live) != 1 {
+		return "/"
+	}
+	return "/w/" + live[0].UUID
 }

@@ -1,0 +1,121 @@
+package provision
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Raspberry Pi Imager writes firstrun.sh if the OS list says init_format "systemd". It writes
+// cloud-init's files for "cloudinit", and in version 1 for any image that it does not know.
+var imagerFileName = regexp.MustCompile(`(?i)^(firstrun\.sh|user-data|network-config)$`)
+
+// cmdlineFileName matches the file in which Imager puts the country and the request to run its script.
+// Imager creates the file if it is missing. The boot script ignores it.
+var cmdlineFileName = regexp.MustCompile(`(?i)^cmdline\.txt$`)
+
+// imagerSettings holds the part of Imager's customization that applies to Shoal.
+type imagerSettings struct {
+	name    string
+	wifi    WiFi // the password is usually a key in 64 hexadecimal digits
+	sshKeys []string
+}
+
+var imagerParsers = map[string]func(*imagerSettings, []byte) error{
+	"firstrun.sh":    (*imagerSettings).parseScript,
+	"user-data":      (*imagerSettings).parseUserData,
+	"network-config": (*imagerSettings).parseNetworkConfig,
+	"cmdline.txt":    (*imagerSettings).parseCmdline,
+}
+
+// applyImagerFiles moves the settings in Imager's files into st and erases the files, which also
+// hold the hash of an account password. A file that cannot be parsed stays on the card.
+func (s *System) applyImagerFiles(st *state) error {
+	names, _ := s.cardFiles(imagerFileName) // applySetupFile reports an unreadable card
+	if len(names) == 0 {
+		return s.markImagerErased(st)
+	}
+	cmdline, _ := s.cardFiles(cmdlineFileName)
+	var settings imagerSettings
+	var parsed []string
+	var errs []error
+	sum := sha256.New()
+	for _, name := range slices.Concat(cmdline, names) { // a later file's country wins
+		doc, err := s.readCardFile(name)
+		next := settings
+		if err == nil {
+			// A power cut between overwriting and removing a file leaves zeros.
+			err = imagerParsers[strings.ToLower(name)](&next, bytes.Trim(doc.raw, "\x00"))
+		}
+		if err != nil {
+			errs = append(errs, fmt.Errorf("%s from Raspberry Pi Imager was not applied and may contain passwords: %w; "+
+				"enter the settings in shoal-setup.yaml and delete %[1]s", name, err))
+			continue
+		}
+		settings, parsed = next, append(parsed, name)
+		sum.Write(doc.raw)
+	}
+	if digest := fmt.Sprintf("%x", sum.Sum(nil)); len(parsed) > 0 && digest != st.UnerasedImager {
+		next, applied, mistakes := settings.apply(*st)
+		next.UnerasedImager = digest
+		if err := s.saveState(next); err != nil {
+			return errors.Join(append(errs, fmt.Errorf("the settings from Raspberry Pi Imager were not applied: %w", err))...)
+		}
+		*st = next
+		if len(applied) > 0 {
+			s.noteApplied("the settings from Raspberry Pi Imager", applied)
+		}
+		for _, m := range mistakes {
+			err := fmt.Errorf("a setting from Raspberry Pi Imager was not applied: %s; enter it in shoal-setup.yaml", m.text)
+			s.note("Warning: %v.", err) // the errors file lasts only until the next boot
+			errs = append(errs, err)
+		}
+	}
+	for _, name := range parsed {
+		if err := s.eraseCardFile(name); err != nil {
+			return errors.Join(append(errs, fmt.Errorf("%s was applied, but is still on the card: %w", name, err))...)
+		}
+	}
+	return errors.Join(append(errs, s.markImagerErased(st))...)
+}
+
+// markImagerErased lets the next files take effect even if they are identical to the last ones.
+func (s *System) markImagerErased(st *state) error {
+	if st.UnerasedImager == "" {
+		return nil
+	}
+	st.UnerasedImager = ""
+	return s.saveState(*st)
+}
+
+// apply checks the settings as those of a setup file. An invalid one does not hold up the others,
+// because the user cannot be expected to edit Imager's files.
+func (in imagerSettings) apply(st state) (_ state, applied []entry, mistakes []mistake) {
+	try := func(entries ...entry) {
+		if len(entries) == 0 || entries[0].value == "" {
+			return
+		}
+		next, invalid := applyEntries(st, entries)
+		if mistakes = append(mistakes, invalid...); len(invalid) == 0 {
+			st, applied = next.state, append(applied, entries...)
+		}
+	}
+	try(entry{key: "name", value: in.name})
+	try(entry{key: "wifi_name", value: in.wifi.Name}, entry{key: "wifi_password", value: in.wifi.Password})
+	try(entry{key: "wifi_country", value: in.wifi.Country})
+	var keys []entry
+	for _, key := range in.sshKeys {
+		e := entry{key: "ssh_key", value: key}
+		if _, invalid := applyEntries(state{}, []entry{e}); len(invalid) > 0 {
+			mistakes = append(mistakes, invalid...)
+		} else if key != "" {
+			keys = append(keys, e)
+		}
+	}
+	try(keys...)
+	return st, applied, mistakes
+}

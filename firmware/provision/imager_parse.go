@@ -1,0 +1,161 @@
+package provision
+
+import (
+	"errors"
+	"path"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"go.yaml.in/yaml/v3"
+	"golang.org/x/text/encoding/charmap"
+)
+
+// parseScript reads firstrun.sh without running it. Imager passes each setting
+// to Raspberry Pi OS's imager_custom on one line. The rest of the script is a fallback for other systems.
+func (in *imagerSettings) parseScript(script []byte) error {
+	const nameVariable = "IMAGER_HOSTNAME"
+	var assignedName string
+	for line := range strings.Lines(string(script)) {
+		words, complete := shellWords(line)
+		if len(words) == 1 && strings.HasPrefix(words[0], nameVariable+"=") {
+			assignedName = words[0][len(nameVariable)+1:]
+		}
+		if len(words) < 2 || path.Base(words[0]) != "imager_custom" {
+			continue
+		}
+		if !complete {
+			return errors.New("an imager_custom command has no closing quote")
+		}
+		switch args := words[2:]; {
+		case words[1] == "set_hostname" && len(args) > 0:
+			if in.name = strings.Join(args, " "); in.name == "$"+nameVariable {
+				in.name = assignedName
+			}
+		case words[1] == "set_wlan" && len(args) >= 3:
+			args = args[len(args)-3:] // -h comes first for a hidden network, which needs no setting here
+			in.wifi.Name, in.wifi.Password = args[0], args[1]
+			in.setCountry(args[2])
+		case words[1] == "enable_ssh":
+			in.sshKeys = slices.DeleteFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-") })
+		}
+	}
+	if in.wifi.Name == "" && strings.Contains(string(script), "wpa_supplicant.conf") {
+		return errors.New("its Wi-Fi settings are from an old version of Imager, or the network's name is not UTF-8")
+	}
+	return nil
+}
+
+// shellWords splits a line at spaces and removes quotes as sh does, but expands nothing. It reports
+// whether all quotes were closed.
+func shellWords(line string) (words []string, complete bool) {
+	var word []byte // nil between words
+	var quote byte
+	for i := 0; i < len(line); i++ {
+		c := line[i]
+		if quote == 0 && strings.IndexByte(" \t\r\n", c) >= 0 {
+			if word != nil {
+				words, word = append(words, string(word)), nil
+			}
+			continue
+		}
+		if word == nil {
+			word = []byte{}
+		}
+		switch {
+		case quote != 0 && c == quote:
+			quote = 0
+		case quote == 0 && (c == '\'' || c == '"'):
+			quote = c
+		case c == '\\' && i+1 < len(line) && (quote == 0 || quote == '"' && strings.IndexByte("\"\\$`", line[i+1]) >= 0):
+			i++
+			word = append(word, line[i])
+		default:
+			word = append(word, c)
+		}
+	}
+	if word != nil {
+		words = append(words, string(word))
+	}
+	return words, quote == 0
+}
+
+func (in *imagerSettings) parseCmdline(cmdline []byte) error {
+	for arg := range strings.FieldsSeq(string(cmdline)) {
+		if country, ok := strings.CutPrefix(arg, "cfg80211.ieee80211_regdom="); ok {
+			in.setCountry(country)
+		}
+	}
+	return nil
+}
+
+func (in *imagerSettings) setCountry(country string) {
+	if country != "" {
+		in.wifi.Country = country
+	}
+}
+
+// parseUserData reads a cloud-init configuration. Imager describes the account under "user" or, in
+// older versions, in the list "users".
+func (in *imagerSettings) parseUserData(data []byte) error {
+	root, err := parseYAML(data)
+	if name := field(root, "hostname").Value; name != "" {
+		in.name = name
+	}
+	var keys []string
+	for _, account := range slices.Concat([]*yaml.Node{root, field(root, "user")}, field(root, "users").Content) {
+		for _, key := range field(account, "ssh_authorized_keys").Content {
+			keys = append(keys, key.Value)
+		}
+	}
+	if keys != nil {
+		in.sshKeys = keys
+	}
+	return err
+}
+
+// parseNetworkConfig reads the first Wi-Fi network of a Netplan configuration.
+func (in *imagerSettings) parseNetworkConfig(data []byte) error {
+	root, err := parseYAML(data)
+	// Version 1 of Imager omits the key "network".
+	for _, device := range slices.Concat(field(root, "wifis").Content, field(field(root, "network"), "wifis").Content) {
+		networks := field(device, "access-points")
+		if networks.Kind != yaml.MappingNode || len(networks.Content) < 2 {
+			continue
+		}
+		name, settings := networks.Content[0].Value, networks.Content[1]
+		// Newer versions write each byte of the name as \xNN, which YAML reads as a Latin-1 character.
+		if raw, err := charmap.ISO8859_1.NewEncoder().String(name); err == nil && utf8.ValidString(raw) {
+			name = raw
+		}
+		in.wifi.Name, in.wifi.Password = name, field(settings, "password").Value
+		if in.wifi.Password == "" {
+			in.wifi.Password = field(field(settings, "auth"), "password").Value
+		}
+		in.setCountry(field(device, "regulatory-domain").Value)
+		break
+	}
+	return err
+}
+
+// parseYAML returns nodes instead of values, so that the password 00123456 does not become a number.
+func parseYAML(data []byte) (*yaml.Node, error) {
+	var doc yaml.Node
+	if yaml.Unmarshal(data, &doc) != nil {
+		return new(yaml.Node), errors.New("it is not valid YAML") // the library's message can quote a secret
+	}
+	if len(doc.Content) == 0 {
+		return new(yaml.Node), nil
+	}
+	return doc.Content[0], nil
+}
+
+// field returns the value of a key in a mapping, or an empty node.
+func field(mapping *yaml.Node, key string) *yaml.Node {
+	for i := 0; mapping.Kind == yaml.MappingNode && i+1 < len(mapping.Content); i += 2 {
+		if mapping.Content[i].Value == key {
+			return mapping.Content[i+1]
+		}
+	}
+	return new(yaml.Node)
+}
