@@ -25,22 +25,28 @@ const (
 	rootUser = "root"
 	// helperWaitTimeout limits how long a claim waits to learn whether the card has set a password.
 	helperWaitTimeout = 7 * time.Second
+	// helperStartTimeout limits how long readiness waits for the same. A node works without its helper.
+	helperStartTimeout = 2 * time.Minute
 )
 
 // firstBoot applies the admin password and the join token from an appliance's card. If there are
 // none, it lets the first local visitor choose the password.
 type firstBoot struct {
 	node     *Node
+	attached time.Time
 	fetched  chan struct{} // closed once pending is known
 	pending  atomic.Bool   // values from the card are still being applied
 	claiming chan struct{} // held during a claim, so that only one succeeds
+
+	passwordPending atomic.Bool // the card's password does not work yet
 }
 
 func attachFirstBoot(n *Node) error {
 	if n.helper == nil {
 		return nil
 	}
-	n.firstBoot = &firstBoot{node: n, fetched: make(chan struct{}), claiming: make(chan struct{}, 1)}
+	n.firstBoot = &firstBoot{node: n, attached: time.Now(), fetched: make(chan struct{}), claiming: make(chan struct{}, 1)}
+	n.health.Ready("setup", n.firstBoot.ready)
 	n.serve(untilCanceled("first boot", func(ctx context.Context) error {
 		n.firstBoot.runTasks(ctx)
 		<-ctx.Done()
@@ -56,6 +62,7 @@ func (f *firstBoot) runTasks(ctx context.Context) {
 		return
 	}
 	f.pending.Store(tasks.AdminPassword != "" || tasks.JoinToken != "")
+	f.passwordPending.Store(tasks.AdminPassword != "")
 	close(f.fetched)
 	if runner.Run(ctx, tasks) && !f.node.agent.Credentials().Joined {
 		f.node.requestRestart()
@@ -64,10 +71,27 @@ func (f *firstBoot) runTasks(ctx context.Context) {
 	}
 }
 
+// ready fails until the password from the card works. It ignores a join, which can wait for its
+// cluster indefinitely.
+func (f *firstBoot) ready(context.Context) error {
+	select {
+	case <-f.fetched:
+		if f.passwordPending.Load() {
+			return errors.New("applying the password from the setup file")
+		}
+	default:
+		if time.Since(f.attached) < helperStartTimeout {
+			return errors.New("waiting for shoal-helper")
+		}
+	}
+	return nil
+}
+
 // SetAdminPassword implements provision.Node.
 func (f *firstBoot) SetAdminPassword(ctx context.Context, password string) error {
 	_, err := f.node.auth.Reset(ctx, rootUser, password)
 	if err == nil || errors.Is(err, catalog.ErrNotFound) {
+		f.passwordPending.Store(false)
 		return err
 	}
 	return fmt.Errorf("%w (%w)", err, setup.ErrRetry)
@@ -87,9 +111,10 @@ func (f *firstBoot) Join(ctx context.Context, token string, addresses []string) 
 		}
 		return errors.New(`this board belongs to another cluster; enter the token again with "factory_reset: yes"`)
 	}
+	// Recordings without a video, such as those on a USB disk after a reset, are kept by a join.
 	untouched, err := n.catalog.Untouched(ctx)
-	if err == nil && (!untouched || n.store.Usage() > 0) {
-		return errors.New(`this board has its own videos, users or recordings; to erase them, enter the token again with "factory_reset: yes" (and "usb_disk: format" if it has a disk)`)
+	if err == nil && !untouched {
+		return errors.New(`this board has its own videos or users; to erase them, enter the token again with "factory_reset: yes"`)
 	}
 	if err == nil {
 		err = n.agent.Join(ctx, control.Join{Token: token, Addresses: addresses}, false)

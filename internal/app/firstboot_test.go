@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,10 +18,12 @@ import (
 	"time"
 
 	"shoal/firmware/helper"
+	"shoal/firmware/portal"
 	"shoal/firmware/provision"
 	"shoal/internal/app"
 	"shoal/internal/app/apptest"
 	"shoal/internal/config"
+	"shoal/internal/live/encoder"
 	"shoal/internal/network/control"
 	"shoal/internal/testkit/browser"
 )
@@ -32,6 +36,8 @@ type flashedBoard struct {
 	root string
 	cfg  *config.Config
 	url  string
+	// busy delays the calls to the helper while it is locked.
+	busy *sync.RWMutex
 }
 
 // flash boots a board with the given setup file, up to the start of the node.
@@ -60,12 +66,18 @@ func flash(t *testing.T, setupFile string, flags ...string) *flashedBoard {
 	socket, mux := filepath.Join(root, "helper.sock"), http.NewServeMux()
 	service := provision.NewService(system, provision.DefaultTiming())
 	service.Register(mux)
+	var busy sync.RWMutex
+	delayed := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		busy.RLock()
+		defer busy.RUnlock()
+		mux.ServeHTTP(w, r)
+	})
 	var running sync.WaitGroup
 	running.Go(func() { _ = service.Run(t.Context()) })
-	running.Go(func() { _ = helper.Serve(t.Context(), socket, mux) })
+	running.Go(func() { _ = helper.Serve(t.Context(), socket, delayed) })
 	t.Cleanup(running.Wait)
 
-	b := &flashedBoard{T: t, root: root, cfg: apptest.Config(t, append(flags, "--appliance.helper", socket)...)}
+	b := &flashedBoard{T: t, root: root, busy: &busy, cfg: apptest.Config(t, append(flags, "--appliance.helper", socket)...)}
 	b.cfg.RootPassword = ""
 	b.await("the helper", func() bool {
 		return helper.NewClient(socket).Call(t.Context(), provision.CallNetworkGet, nil, nil) == nil
@@ -186,6 +198,21 @@ func TestPasswordFromCard(t *testing.T) {
 	}
 }
 
+func TestReadinessWaitsForPasswordFromCard(t *testing.T) {
+	b := flash(t, "admin_password: 00123456")
+	b.busy.Lock()
+	release := sync.OnceFunc(b.busy.Unlock)
+	defer release()
+	n := b.start()
+	b.await("the listeners", func() bool { _, err := os.Stat(filepath.Join(b.cfg.Data, "addresses.json")); return err == nil })
+	if got := status(t, n.URL+"/readyz"); got != http.StatusServiceUnavailable {
+		t.Errorf("/readyz before the helper has replied: status %d", got)
+	}
+	release()
+	b.await("readiness", func() bool { return b.send("GET", "/readyz", "") == "200" })
+	b.wantLogin("00123456")
+}
+
 func TestJoinFromCard(t *testing.T) {
 	clustered := []string{"--cluster.listen", "127.0.0.1:0"}
 	cfg := apptest.Config(t, clustered...)
@@ -196,6 +223,11 @@ func TestJoinFromCard(t *testing.T) {
 	}
 	file := fmt.Sprintf("join_token: %s\njoin_address: %s", token.Token, first.Addr("cluster"))
 	b := flash(t, file, clustered...)
+	// A factory reset leaves the recordings on a USB disk.
+	old := filepath.Join(b.cfg.Data, "recordings", "0b9e4c52-7d1f-4a6e-9c3b-2f8a5d6e7c10")
+	if err := errors.Join(os.MkdirAll(old, 0o700), os.WriteFile(filepath.Join(old, "media"), []byte("old"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
 	n, err := app.New(t.Context(), b.cfg, app.Options{Version: "test", Log: slog.New(slog.NewTextHandler(t.Output(), nil))})
 	if err != nil {
 		t.Fatal(err)
@@ -214,6 +246,30 @@ func TestJoinFromCard(t *testing.T) {
 	second.start()
 	second.awaitLog("Could not join the cluster: ")
 	second.await("the setup page", func() bool { return second.send("GET", claimPath, "") == "204" })
+}
+
+func TestPortalLeadsToLiveStream(t *testing.T) {
+	b := flash(t, "", "--lives", "[{name: hall, key: secret}]")
+	n := b.start()
+	probe := func() string {
+		ctx := context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.ParseIP(portal.RedirectAddress), Port: 80})
+		r, w := httptest.NewRequestWithContext(ctx, "GET", "http://captive.apple.com/hotspot-detect.html", nil), httptest.NewRecorder()
+		r.RemoteAddr = "10.42.0.7:50000"
+		n.Handler().ServeHTTP(w, r)
+		return w.Header().Get("Location")
+	}
+	if got := probe(); got != "http://10.42.0.1/" {
+		t.Errorf("before the stream: redirected to %q", got)
+	}
+	clip, err := encoder.Demo()
+	if err != nil {
+		t.Fatal(err)
+	}
+	publisher := encoder.Publisher{URL: "rtmp://" + n.Addr("rtmp").String() + "/live/secret", Source: clip.Loop()}
+	var publishing sync.WaitGroup
+	publishing.Go(func() { _ = publisher.Run(t.Context()) })
+	t.Cleanup(publishing.Wait)
+	b.await("the watch page", func() bool { return probe() == "http://10.42.0.1/w/"+string(b.cfg.Lives[0].ID()) })
 }
 
 func TestWelcomePage(t *testing.T) {
