@@ -54,9 +54,27 @@ test_recovery() {
 	provisioned
 	step "a mistake in the setup file is reported, and the board boots"
 	echo 'wifi_nmae: hall' | card_write shoal-setup.yaml
+	local custom=/usr/lib/raspberrypi-sys-mods/imager_custom psk=f42c6fc52df0ebef9ebb4b90b38a5f902e83fe1b135a70e23aed762e9710a12e
+	local second_key='ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8g'
+	card_write firstrun.sh <<-END
+		#!/bin/bash
+		touch /run/imager-ran
+		$custom set_hostname studio
+		$custom enable_ssh -k '$(cat "$work/ssh.pub")' '$second_key'
+		$custom set_wlan 'Town Hall' '$psk' 'GB'
+	END
+	printf ' cfg80211.ieee80211_regdom=GB systemd.run=/boot/firstrun.sh systemd.unit=kernel-command-line.target' | card_write cmdline.txt
 	power_on
 	check_data
+
+	step "the settings from Raspberry Pi Imager are applied and erased"
+	equal "Imager's settings" "$(api shoal/appliance/board/network | jq -c '[.name, .wifiName, .wifiCountry, .hasWifiPassword]')" \
+		'["studio","Town Hall","GB",true]'
+	eventually guest true
+	equal "second SSH key" "$(guest tail -n 1 /run/shoal-provision/ssh/authorized_keys)" "$second_key"
+	guest test ! -e /run/imager-ran || fail "Imager's script was executed"
 	power_off
+	equal "copies of the Wi-Fi key on the card" "$(head -c "$(offset 2)" "$disk" | grep -acF $psk)" 0
 	card_read shoal-setup-errors.txt | grep -c wifi_nmae >/dev/null || fail "the mistake was not reported"
 
 	step "password recovery"
