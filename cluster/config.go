@@ -34,7 +34,7 @@ type Config struct {
 	// is lost for good. What that one had acknowledged and not sent is lost with it.
 	Promote bool
 	// Stall is how long a write to the disk may take before a node of several cuts itself off, so that the others go on
-	// without it; 0 for DefaultStall.
+	// without it; 0 for DefaultStall. The only voter stays connected, because no other node could lead.
 	Stall time.Duration
 	// CopyRate bounds what a copy of the state for another node takes of the network, in bytes per second: media goes first.
 	// 0 for DefaultCopyRate.
@@ -42,6 +42,8 @@ type Config struct {
 	// HoldVersions, if set, reports whether the previous program must remain able to open the state.
 	// While it does, the node neither migrates nor tells other nodes that it could. See Node.Can.
 	HoldVersions func() bool
+	// Reachable, if set, reports whether another node is connected. See Node.Isolated.
+	Reachable func(node string) bool
 }
 
 // Validate reports all mistakes at once.

@@ -11,10 +11,12 @@ import (
 
 // Consistent waits until this node's state holds everything that was acknowledged, anywhere, before the call: a Read after it
 // is linearizable. It costs a round trip to the leader, and the leader one to a majority. A state.ErrUnavailable if there is
-// no majority to be had within ten seconds or the context's time, or if this node has cut itself off.
+// no majority to be had within ten seconds or the context's time, or if this node is isolated or has cut itself off.
 func (n *Node) Consistent(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
+	return n.withPatience(ctx, n.consistent)
+}
+
+func (n *Node) consistent(ctx context.Context) error {
 	for {
 		if err := n.apart(); err != nil {
 			return err

@@ -24,8 +24,6 @@ const commitSaid = 100 * time.Millisecond
 // proposeAmong has whoever leads take an entry, however often that changes, until the outcome is certain or there is no more
 // time.
 func (n *Node) proposeAmong(ctx context.Context, data []byte) (any, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
 	for {
 		v, err := n.pass(ctx, n.Leader(), data)
 		if !errors.Is(err, state.ErrUnavailable) || n.closing() || n.apart() != nil {

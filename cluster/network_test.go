@@ -47,6 +47,13 @@ func (w *network) way(from, to string) <-chan struct{} {
 	return w.changed
 }
 
+// connected reports whether a node is running and reachable in both directions.
+func (w *network) connected(from, to string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.links[to] != nil && !w.cut[[2]string{from, to}] && !w.cut[[2]string{to, from}]
+}
+
 // ways are those from a node, to it, or both, and all others.
 func ways(id string, all []string, from, to bool) (out [][2]string) {
 	for _, o := range all {

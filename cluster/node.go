@@ -51,6 +51,8 @@ type Node struct {
 	opened   time.Time
 	hold     func() bool // may be nil
 
+	reachable func(node string) bool // may be nil
+
 	generation uint64
 	store      *logstore.Store
 	machine    *fsm.Machine
@@ -99,6 +101,9 @@ type Status struct {
 	Removed  bool   // the node is no part of the cluster any more
 	Quorum   bool   // see Node.Quorum
 
+	Stalled   bool // a write has hung for Config.Stall
+	Migrating bool // a schema migration is being written
+
 	Generation uint64 // of the cluster: see Config.Promote
 	Servers    []Server
 }
@@ -124,7 +129,7 @@ func open(cfg Config, reg *state.Registry, log *slog.Logger, metrics prometheus.
 	n := &Node{
 		folder: filepath.Join(cfg.Data, folderName), reserve: cfg.Reserve, reg: reg, log: log,
 		link: cfg.Link, timing: cmp.Or(cfg.Timing, LAN), joined: cfg.Joined, promote: cfg.Promote,
-		copyRate: cmp.Or(cfg.CopyRate, DefaultCopyRate), opened: time.Now(), hold: cfg.HoldVersions,
+		copyRate: cmp.Or(cfg.CopyRate, DefaultCopyRate), opened: time.Now(), hold: cfg.HoldVersions, reachable: cfg.Reachable,
 		pending: newPending(), asked: make(chan struct{}, most), changed: make(chan struct{}),
 		broken: make(chan struct{}), stop: make(chan struct{}),
 	}
@@ -138,13 +143,19 @@ func open(cfg Config, reg *state.Registry, log *slog.Logger, metrics prometheus.
 	n.meters = newMeters(metrics, n)
 	n.shipped.sweep(n.folder)
 	n.dog = &watchdog{
-		log: log, stalls: n.meters.stalls, excused: func() bool { return n.logFull.Load() || n.stateFull.Load() },
+		log: log, stalls: n.meters.stalls, excused: n.excusesWrite,
 		patience: cmp.Or(cfg.Stall, DefaultStall), changed: n.cutOff,
 	}
 	if err := n.start(tune); err != nil {
 		return nil, errors.Join(n.remedy(err), n.closeStores())
 	}
 	return n, nil
+}
+
+// excusesWrite reports whether a slow write to the log or the state is no sign of a failing disk.
+// All nodes migrate at once, so disconnecting during a migration would only cost the leader.
+func (n *Node) excusesWrite(what string) bool {
+	return n.logFull.Load() || n.stateFull.Load() || what == "state" && n.machine.Migrating()
 }
 
 // openStores opens the files, both at once: most of it is reading and checking them.
@@ -281,6 +292,7 @@ func (n *Node) Status() Status {
 		ID: n.id, Leader: n.Leader(), Term: n.raft.CurrentTerm(), Applied: n.machine.Applied(), LastLog: n.raft.LastIndex(),
 		Err: n.Err(), DiskFull: n.room() != nil, Severed: n.severed.Load(), Removed: n.removed.Load(),
 		Quorum: n.Quorum(), Generation: n.generation, Servers: n.Servers(),
+		Stalled: n.dog.stalled(), Migrating: n.machine.Migrating(),
 	}
 }
 

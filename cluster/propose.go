@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// patience is how long a proposal waits at most, whatever its context says: a disk that stalls must not collect callers
-	// without end.
+	// patience is how long a proposal waits without progress, whatever its context says: a disk that stalls must not collect
+	// callers without end. See withPatience.
 	patience = 10 * time.Second
 	// largest is how many bytes a command may have in the log. Batches of rows about other people's videos have some 100 KB.
 	largest = 4 << 20
@@ -39,7 +39,8 @@ func unavailable(cause error) error { return fmt.Errorf("%w: %w", state.ErrUnava
 func unknown(cause error) error { return fmt.Errorf("%w: %w", state.ErrUnknownOutcome, cause) }
 
 // Propose implements state.Proposer, on any node: the leader takes the command, and its result comes from this node's own
-// state, so that a Read after it sees the change. It waits ten seconds at most; among several nodes also for a leader, and a
+// state, so that a Read after it sees the change. It gives up after ten seconds without progress, or at once with
+// state.ErrNoQuorum if the node is isolated. Among several nodes it waits for a leader, and a
 // change that a leader has surely not taken is brought to the next one. A command of a version that is not in force is
 // state.ErrNotYet. One larger than 4 MiB, or that is not registered, is an error that is none of state's.
 func (n *Node) Propose(ctx context.Context, c state.Command) (any, error) {
@@ -76,13 +77,19 @@ func (n *Node) propose(ctx context.Context, c state.Command) (any, error) {
 	if err := n.takesChanges(c); err != nil {
 		return nil, err
 	}
-	if n.link != nil && !n.alone() {
-		return n.proposeAmong(ctx, data)
-	}
-	if n.raft.State() != raft.Leader {
-		return nil, unavailable(errNoLeader)
-	}
-	return n.apply(ctx, data)
+	var v any
+	err = n.withPatience(ctx, func(ctx context.Context) (err error) {
+		switch {
+		case n.link != nil && !n.alone():
+			v, err = n.proposeAmong(ctx, data)
+		case n.raft.State() != raft.Leader:
+			err = unavailable(errNoLeader)
+		default:
+			v, err = n.apply(ctx, data)
+		}
+		return err
+	})
+	return v, err
 }
 
 // apart says why this node has no part in the cluster now, as a state.ErrUnavailable; nil if it has.
@@ -120,8 +127,6 @@ func (n *Node) apply(ctx context.Context, data []byte) (any, error) {
 	}) {
 		return nil, unavailable(errClosing)
 	}
-	t := time.NewTimer(patience)
-	defer t.Stop()
 	select {
 	case o := <-done:
 		return o.value()
@@ -129,11 +134,6 @@ func (n *Node) apply(ctx context.Context, data []byte) (any, error) {
 		return nil, unknown(ctx.Err())
 	case <-n.broken:
 		return nil, unknown(n.Err())
-	case <-t.C:
-		if err := n.room(); err != nil {
-			return nil, unknown(err)
-		}
-		return nil, unknown(errors.New("disk is not responding"))
 	}
 }
 

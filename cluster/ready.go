@@ -25,8 +25,9 @@ func (n *Node) Ready(ctx context.Context) error {
 		if errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrLeadershipLost) {
 			continue
 		}
-		// A node that has come anew gets a copy of the state first: a large one takes longer than a reader would wait.
-		if errors.Is(err, state.ErrUnavailable) && ctx.Err() == nil && n.apart() == nil && !errors.Is(err, errClosing) {
+		// A new node's first copy of the state, or a slow write, can take longer than a reader would wait.
+		if errors.Is(err, state.ErrUnavailable) && ctx.Err() == nil && n.Err() == nil && !n.removed.Load() && !errors.Is(err, errClosing) {
+			n.pause(ctx)
 			continue
 		}
 		if err == nil {
@@ -87,7 +88,7 @@ func (n *Node) Raise(ctx context.Context, others ...state.Versions) error {
 	if !behind {
 		return nil
 	}
-	if _, err := n.Propose(ctx, u); err != nil {
+	if _, err := n.Propose(WaitForDisk(ctx), u); err != nil {
 		return fmt.Errorf("migrate schema: %w", err)
 	}
 	n.log.Info("schema migrated", "commands", u.Commands, "schemas", u.Schemas, "program", u.Program)

@@ -160,8 +160,10 @@ func (n *Node) TransferLeadership(ctx context.Context, to string) error {
 
 // server has something done where the leader is.
 func (n *Node) server(ctx context.Context, what byte, id string) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
+	return n.withPatience(ctx, func(ctx context.Context) error { return n.serverAtLeader(ctx, what, id) })
+}
+
+func (n *Node) serverAtLeader(ctx context.Context, what byte, id string) error {
 	for {
 		var err error
 		switch leader := n.Leader(); leader {

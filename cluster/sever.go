@@ -20,7 +20,8 @@ func (n *Node) cutOff() {
 	if n.closing() {
 		return
 	}
-	stalled, broken := n.dog.stalled(), n.Err() != nil
+	// No other node could replace the only voter, so it waits for its disk.
+	stalled, broken := n.dog.stalled() && n.started.Load() && !n.onlyVoter(), n.Err() != nil
 	if cut := stalled || broken; cut == n.severed.Load() {
 		return
 	}

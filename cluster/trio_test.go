@@ -19,6 +19,7 @@ type trio struct {
 	folder func() string // makes a data folder
 	config Config        // what all have in common
 	tune   func(*raft.Config)
+	log    *slog.Logger
 	// program is what a node runs.
 	program func(i int) *state.Registry
 
@@ -32,6 +33,7 @@ type trio struct {
 func several(t testing.TB, voters int, how func(*trio)) *trio {
 	t.Helper()
 	c := &trio{t: t, w: newNetwork(), folder: t.TempDir, tune: func(*raft.Config) {}, program: func(int) *state.Registry { return registry() }}
+	c.log = slog.New(slog.DiscardHandler)
 	if how != nil {
 		how(c)
 	}
@@ -91,7 +93,9 @@ func (c *trio) open(i int) (*Node, error) {
 	c.links[i] = newLink(c.t, c.w, c.ids[i])
 	cfg := c.config
 	cfg.Data, cfg.Link, cfg.Joined = c.data[i], c.links[i], i > 0
-	n, err := open(cfg, c.program(i), slog.New(slog.DiscardHandler), nil, c.tune)
+	self := c.ids[i]
+	cfg.Reachable = func(node string) bool { return c.w.connected(self, node) }
+	n, err := open(cfg, c.program(i), c.log, nil, c.tune)
 	if err != nil {
 		c.links[i].close()
 	}

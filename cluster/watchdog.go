@@ -17,12 +17,13 @@ type watchdog struct {
 	log    *slog.Logger
 	stalls *prometheus.CounterVec // by what is written
 	// excused says whether a write waits for something else than the disk, such as room on it.
-	excused func() bool
+	excused func(what string) bool
 	// patience is how long a write may take until it counts as stalled; changed is called when stalled may have changed.
 	patience time.Duration
 	changed  func()
 
-	count atomic.Int32 // writes that have stalled and have not come back
+	count    atomic.Int32  // writes that have stalled and have not come back
+	finished atomic.Uint64 // all writes that have come back
 }
 
 // stalled says whether a write has not come back for the patience.
@@ -33,7 +34,7 @@ func (w *watchdog) watch(what string) (done func()) {
 	start := time.Now()
 	var late, over, stalled atomic.Bool
 	warn := time.AfterFunc(stallTime, func() {
-		if w.excused() || over.Load() {
+		if w.excused(what) || over.Load() {
 			return
 		}
 		late.Store(true)
@@ -41,7 +42,7 @@ func (w *watchdog) watch(what string) (done func()) {
 		w.log.Warn("disk is not responding; changes are paused", "writing", what, "since", start)
 	})
 	stall := time.AfterFunc(w.patience, func() {
-		if w.excused() || !stalled.CompareAndSwap(false, true) {
+		if w.excused(what) || !stalled.CompareAndSwap(false, true) {
 			return
 		}
 		w.count.Add(1)
@@ -49,6 +50,7 @@ func (w *watchdog) watch(what string) (done func()) {
 	})
 	return func() {
 		over.Store(true)
+		w.finished.Add(1)
 		warn.Stop()
 		if !stall.Stop() && !stalled.CompareAndSwap(false, true) {
 			// The count may go up only after this; it is looked at again then.

@@ -29,6 +29,8 @@ func (a *Agent) Status(ctx context.Context, hash bool) (control.Status, error) {
 		out.Error = s.Err.Error()
 	case s.Severed:
 		out.Error = "This node's disk is not responding, so the node has disconnected from the cluster."
+	case s.Stalled:
+		out.Error = "This node's disk is not responding."
 	case s.Removed:
 		out.Error = "This node was removed from the cluster. Empty its data directory to use it again."
 	case s.DiskFull:

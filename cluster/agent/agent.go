@@ -90,6 +90,7 @@ func Open(ctx context.Context, o Options) (_ *Agent, err error) {
 			return nil, err
 		}
 		c.Link, c.Joined = raftLink{a, a.network.RaftLayer()}, a.Credentials().Joined
+		c.Reachable = a.network.Alive
 	}
 	if a.node, err = cluster.Open(c, o.Registry, o.Log, o.Metrics); err != nil {
 		return nil, err

@@ -53,10 +53,6 @@ type Restored struct {
 // staging is the folder in which all is made before it is moved to where a node would find it.
 const staging = "restoring"
 
-// startLimit bounds how long the state takes to be ready in the new cluster: it may have to be brought to this program's
-// version.
-const startLimit = 10 * time.Minute
-
 // Restore makes a new cluster of one node out of a backup. Nodes of the old one are no members any more, and its tokens let
 // nobody in. Errors are ErrNotEmpty, those of Check, of fsm (the state is damaged, or too new for this program), and those of
 // the file system; what was begun is removed then, so that it can be tried again.
@@ -193,8 +189,7 @@ func (t Target) settle(ctx context.Context, stage string, done Restored, secret 
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, n.Close()) }()
-	ctx, cancel := context.WithTimeout(ctx, startLimit)
-	defer cancel()
+	ctx = cluster.WaitForDisk(ctx)
 	if err := n.Ready(ctx); err != nil {
 		return nil, err
 	}

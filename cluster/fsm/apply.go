@@ -47,6 +47,7 @@ func (m *Machine) Apply(l *raft.Log) any { return m.ApplyBatch([]*raft.Log{l})[0
 func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
 	m.work.Lock()
 	defer m.work.Unlock()
+	defer m.migrating.Store(false)
 	results := make([]any, len(logs))
 	entries := m.read(logs, results)
 	if len(entries) == 0 {

@@ -97,6 +97,9 @@ func (b *batch) upgrade(c Upgrade, tx *state.Tx) (any, error) {
 	if !b.m.reg.Versions().Covers(to) {
 		return nil, fmt.Errorf("cluster was upgraded to command version %d: %w", c.Commands, tooOld(c.Program))
 	}
+	if !b.m.migrating.Swap(true) {
+		b.m.log.Info("migrating schema; changes wait until it is done", "program", c.Program)
+	}
 	for _, r := range c.Schemas {
 		if err := b.steps(r); err != nil {
 			return nil, err

@@ -39,6 +39,8 @@ type Machine struct {
 	w      *writer
 	recent recent
 
+	migrating atomic.Bool // the current batch changes the schema
+
 	now atomic.Pointer[standing] // as of the last commit; whoever holds work sets it
 
 	// open is held for reading while the readers' pool is used, and for writing to replace or close it.
@@ -89,6 +91,9 @@ func Open(path string, reg *state.Registry, o Options) (*Machine, error) {
 	}
 	return m, nil
 }
+
+// Migrating reports whether a schema migration is being written. On a slow disk, that takes minutes.
+func (m *Machine) Migrating() bool { return m.migrating.Load() }
 
 // connect opens the connections to a database that is whole or not there yet, and learns where it stands.
 func (m *Machine) connect() error {

@@ -16,6 +16,8 @@ var (
 	ErrDiskFull = errors.New("disk is full")
 	// ErrUnknownOutcome says that the command may have been applied, or may be later.
 	ErrUnknownOutcome = errors.New("the change may or may not have been applied")
+	// ErrNoQuorum accompanies one of the above when the node cannot reach a majority of the voters.
+	ErrNoQuorum = errors.New("no quorum: this node cannot reach a majority of the cluster")
 )
 
 // Proposer brings commands into the log. cluster.Node is one. Safe for concurrent use.

@@ -53,7 +53,7 @@ func serve(ctx context.Context, c *call) error {
 	}
 	dog := watchdog.Start(log)
 	defer dog.Stop()
-	n, err := newNode(ctx, cfg, app.Options{Log: log, OnRootCreated: func(http net.Addr, password string) {
+	n, err := newNode(ctx, cfg, app.Options{Log: log, OnProgress: dog.Progress, OnRootCreated: func(http net.Addr, password string) {
 		// Not in the log, which others may read and which is kept.
 		fmt.Fprintf(stdout, "\nCreated the admin account. Log in at http://%s/login\n  user      root\n  password  %s\nThe password is shown only once.\n\n",
 			door(http), password)

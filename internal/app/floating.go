@@ -126,7 +126,7 @@ func (f *floatingIP) measure() {
 	}
 	n, state := f.n, f.n.cluster.Status()
 	s := floatingSample{activity: floating.Activity{
-		Healthy: !n.agent.RefusesEncoders() && state.Err == nil && !state.Severed && !state.DiskFull,
+		Healthy: !n.agent.RefusesEncoders() && state.Err == nil && !state.Stalled && !state.DiskFull,
 		Viewers: n.audience.Total(time.Now()) > 0,
 		Ports:   fmt.Sprint(n.port("http"), n.port("https"), n.port("rtmp")),
 	}}

@@ -86,6 +86,8 @@ type Options struct {
 	// OnRootCreated, if set, receives the password generated for root on the first start. The
 	// password cannot be retrieved later, so this is called even if New then fails.
 	OnRootCreated func(http net.Addr, password string)
+	// OnProgress, if set, is called every few seconds while New waits for the disk or the cluster.
+	OnProgress func(activity string)
 	// DemoStream names a configured stream whose key is shown on the home page.
 	DemoStream string
 }
@@ -100,6 +102,8 @@ type Node struct {
 	started time.Time
 	restart chan struct{}
 	named   bool // public_url is configured, not inherited from the cluster
+
+	setupPending bool // New could not commit the configured streams; see finishSetup
 
 	helper *helper.Client // nil unless this is an appliance
 

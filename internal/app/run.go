@@ -24,6 +24,9 @@ func (n *Node) Run(ctx context.Context) error {
 	g := group{log: n.log}
 	g.add(untilCanceled("replicated state", n.cluster.Run))
 	g.add(untilCanceled("cluster membership", n.agent.Run))
+	if n.setupPending {
+		g.add(untilCanceled("deferred setup", n.finishSetup))
+	}
 	g.add(actor{"control socket", func() error { return cli.Serve(socket) }, func(ctx context.Context) error {
 		return cli.Close(ctx, n.cfg.Data)
 	}})

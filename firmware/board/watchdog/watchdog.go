@@ -4,6 +4,7 @@ package watchdog
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -11,8 +12,8 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 )
 
-// startTimeout is how long pings continue before Ready. They are needed because a node that joins a
-// cluster restarts in the same process, with the watchdog running, and then waits for a snapshot.
+// startTimeout is how long a start may take without progress. Pings are needed before Ready, because
+// a node that joins a cluster restarts in the same process, with the watchdog running.
 const startTimeout = 30 * time.Minute
 
 // pingsPerTimeout lets several checks in a row fail before systemd restarts the service.
@@ -27,6 +28,8 @@ type Watchdog struct {
 	notify func(state string) error
 	check  atomic.Pointer[Check] // nil until Ready
 	cancel context.CancelFunc
+
+	progressed atomic.Pointer[time.Time] // when the start began or last reported progress
 }
 
 // Start starts pinging at the rate that the unit asks for. The caller must call Stop.
@@ -44,15 +47,24 @@ func Start(log *slog.Logger) *Watchdog {
 func start(log *slog.Logger, timeout time.Duration, notify func(string) error) *Watchdog {
 	ctx, cancel := context.WithCancel(context.Background())
 	w := &Watchdog{log: log, notify: notify, cancel: cancel}
+	w.progressed.Store(new(time.Now()))
 	if interval := timeout / pingsPerTimeout; interval > 0 {
 		go w.run(ctx, interval)
 	}
 	return w
 }
 
+// Progress shows what a slow start is doing in "systemctl status", and extends its time limits.
+// A migration that was killed for being slow would start over, and never finish.
+func (w *Watchdog) Progress(activity string) {
+	w.progressed.Store(new(time.Now()))
+	w.send(fmt.Sprintf("STATUS=%s\nEXTEND_TIMEOUT_USEC=%d", activity, startTimeout.Microseconds()))
+}
+
 // Ready tells systemd that the service has started. From then on, each ping requires check to pass.
 func (w *Watchdog) Ready(check Check) {
 	w.check.Store(&check)
+	w.send("STATUS=")
 	w.send(daemon.SdNotifyReady)
 }
 
@@ -62,12 +74,11 @@ func (w *Watchdog) Stop() { w.cancel() }
 func (w *Watchdog) run(ctx context.Context, interval time.Duration) {
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
-	started := time.Now()
 	for {
 		var err error
 		if check := w.check.Load(); check != nil {
 			err = (*check)(ctx)
-		} else if time.Since(started) > startTimeout {
+		} else if time.Since(*w.progressed.Load()) > startTimeout {
 			err = context.DeadlineExceeded
 		}
 		switch {

@@ -14,10 +14,13 @@ func TestPings(t *testing.T) {
 	const timeout = 2 * time.Minute
 	hang := func(ctx context.Context) error { <-ctx.Done(); return nil }
 	synctest.Test(t, func(t *testing.T) {
-		var pings atomic.Int32
+		var pings, extensions atomic.Int32
 		w := start(slog.New(slog.DiscardHandler), timeout, func(state string) error {
 			if state == "WATCHDOG=1" {
 				pings.Add(1)
+			}
+			if state == "STATUS=migrating\nEXTEND_TIMEOUT_USEC=1800000000" {
+				extensions.Add(1)
 			}
 			return nil
 		})
@@ -35,6 +38,11 @@ func TestPings(t *testing.T) {
 		want("starting", pingsPerTimeout)
 		time.Sleep(startTimeout)
 		want("stuck while starting", 0)
+		w.Progress("migrating")
+		want("slow start", pingsPerTimeout)
+		if extensions.Load() != 1 {
+			t.Error("progress did not extend systemd's start timeout")
+		}
 		w.Ready(func(context.Context) error { return nil })
 		want("healthy", pingsPerTimeout)
 		w.Ready(func(context.Context) error { return errors.New("database is damaged") })

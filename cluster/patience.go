@@ -1,0 +1,95 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"shoal/cluster/state"
+)
+
+const (
+	// quorumGrace is how long a request waits for an isolated node to reconnect. It also keeps
+	// callers that retry from spinning.
+	quorumGrace = 500 * time.Millisecond
+	// patiencePollInterval is how often a waiting request checks whether to give up.
+	patiencePollInterval = 100 * time.Millisecond
+)
+
+var errDiskStalled = errors.New("disk is not responding")
+
+type waitForDiskKey struct{}
+
+// WaitForDisk returns a context under which the only voter's proposals wait for its disk without
+// a time limit. It is for work that cannot be skipped, such as the first start.
+func WaitForDisk(ctx context.Context) context.Context {
+	return context.WithValue(ctx, waitForDiskKey{}, true)
+}
+
+// Isolated reports whether this node has no quorum and cannot reach a majority of the voters.
+// Unlike Quorum, it is unaffected by an election.
+func (n *Node) Isolated() bool {
+	if n.reachable == nil || n.Quorum() {
+		return false
+	}
+	voters, reached := 0, 0
+	for _, s := range n.Servers() {
+		if s.Voter {
+			voters++
+			if s.ID == n.id || n.reachable(s.ID) {
+				reached++
+			}
+		}
+	}
+	return reached <= voters/2
+}
+
+// withPatience runs a request that needs the log, and cancels it when waiting is pointless: the
+// node is isolated, or nothing has advanced for the duration of patience.
+func (n *Node) withPatience(ctx context.Context, request func(context.Context) error) error {
+	limited, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	watch := time.AfterFunc(quorumGrace, func() { cancel(n.awaitFailure(limited)) })
+	defer watch.Stop()
+	err := request(limited)
+	cause := context.Cause(limited)
+	if cause == nil || ctx.Err() != nil || !errors.Is(err, context.Canceled) && !errors.Is(cause, state.ErrNoQuorum) {
+		return err
+	}
+	switch {
+	case errors.Is(err, state.ErrUnavailable):
+		return unavailable(cause)
+	case errors.Is(err, state.ErrUnknownOutcome):
+		return unknown(cause)
+	}
+	return err
+}
+
+// awaitFailure returns the reason to give up a request that began quorumGrace ago, or nil when ctx ends.
+func (n *Node) awaitFailure(ctx context.Context) error {
+	advanced, writes := time.Now().Add(-quorumGrace), n.dog.finished.Load()
+	ticker := time.NewTicker(patiencePollInterval)
+	defer ticker.Stop()
+	for !n.Isolated() {
+		// The only voter commits in order, so each finished write brings the request closer.
+		before, sole := writes, n.onlyVoter()
+		writes = n.dog.finished.Load()
+		working := n.machine.Migrating() || sole && (writes != before || ctx.Value(waitForDiskKey{}) != nil)
+		switch {
+		case working && n.room() == nil:
+			advanced = time.Now()
+		case time.Since(advanced) < patience:
+		case sole:
+			return cmp.Or(n.room(), errDiskStalled)
+		default:
+			return context.DeadlineExceeded
+		}
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return nil
+		}
+	}
+	return state.ErrNoQuorum
+}
