@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"shoal"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -51,9 +52,15 @@ func TestDeb(t *testing.T) {
 }
 
 func TestDebVersionsAscend(t *testing.T) {
+	// Releases without a number were named by their commit.
+	released := buildDeb(t, "/bin/true", "9f09750f")
+	current := buildDeb(t, "/bin/true", shoal.Version())
+	field := func(deb string) string { return strings.TrimSpace(run(t, "dpkg-deb", "--field", deb, "Version")) }
+	run(t, "dpkg", "--compare-versions", field(released), "lt", field(current))
+
 	previous := ""
 	for _, described := range []string{"9abcdef-dirty", "v0.1.0-rc1", "v0.1.0", "v0.1.0-9-gfffffff", "v0.1.0-10-g0000000", "v0.1.1"} {
-		version := strings.TrimSpace(run(t, "dpkg-deb", "--field", buildDeb(t, "/bin/true", described), "Version"))
+		version := field(buildDeb(t, "/bin/true", described))
 		run(t, "dpkg", "--compare-versions", previous, "lt", version)
 		previous = version
 	}

@@ -12,9 +12,6 @@ import (
 	"syscall"
 )
 
-// version is set by the linker: -ldflags "-X main.version=v1.2.3".
-var version = "development"
-
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()

@@ -64,7 +64,7 @@ func TestExitStatus(t *testing.T) {
 		status int
 		want   string
 	}{
-		{"--version", 0, "shoal development"},
+		{"--version", 0, "shoal " + version},
 		{"cluster status", 0, "leader"},
 		{"cluster token", 1, "clustering is disabled"},
 		{"cluster drain nobody", 1, `node "nobody" not found`},

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,15 +21,12 @@ import (
 // costs it nothing to mark, and a board's memory is scarcer than the little CPU.
 const gcPercent = 50
 
-// sourceURL is where the source of this version is offered to those who use it over a network (AGPL-3.0, section 13).
-// It is set by the linker where a build is published: -ldflags "-X main.sourceURL=https://...".
-var sourceURL = ""
-
 // newNode builds the one node of this process.
 func newNode(ctx context.Context, cfg *config.Config, o app.Options) (*app.Node, error) {
 	debug.SetGCPercent(gcPercent)
 	cfg.Limits.LimitRuntime()
 	o.Version, o.SourceURL = version, sourceURL
+	cfg.Appliance.UpdateURL = cmp.Or(cfg.Appliance.UpdateURL, updateURL)
 	return app.New(ctx, cfg, o)
 }
 

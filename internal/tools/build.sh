@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
 # Builds the binary as it is shipped: without cgo, so that one file runs on any Linux, and without paths of this machine.
 #
-#   build.sh here|amd64|arm64|armv7|armv6 FILE     VERSION=v1.2.3 names the version; COMMAND=shoal-helper builds that program
+#   build.sh here|amd64|arm64|armv7|armv6 FILE
+#
+# COMMAND=shoal-helper builds that program. docs/releasing.md describes VERSION, SOURCE_URL and UPDATE_URL.
 set -euo pipefail
 [ $# -eq 2 ] || {
 	echo "usage: build.sh here|amd64|arm64|armv7|armv6 FILE" >&2
@@ -20,7 +22,13 @@ armv7 | armv6) export GOOS=linux GOARCH=arm GOARM="${1#armv}" ;;
 	exit 1
 	;;
 esac
-version=${VERSION:-$(git describe --tags --always --dirty 2>/dev/null || echo development)}
-flags=(-trimpath -ldflags "-s -w -X main.version=$version")
+url=$'^https?://[^[:space:]"\'\\@/]+(/[^[:space:]"\'\\]*)?$'
+for name in SOURCE_URL UPDATE_URL; do
+	[[ -z ${!name:-} || ${!name} =~ $url ]] || {
+		echo "build.sh: $name must be an http or https URL without a username, spaces or quotes" >&2
+		exit 1
+	}
+done
+settings="-X main.version=${VERSION:-} -X main.sourceURL=${SOURCE_URL:-} -X main.updateURL=${UPDATE_URL:-}"
 
-go build "${flags[@]}" -o "$file" "./cmd/${COMMAND:-shoal}"
+go build -trimpath -ldflags "-s -w $settings" -o "$file" "./cmd/${COMMAND:-shoal}"
