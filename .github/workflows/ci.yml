@@ -1,0 +1,30 @@
+name: CI
+on:
+  push:
+    branches: [main]
+  pull_request:
+permissions:
+  contents: read
+concurrency:
+  group: ci-${{ github.ref }}
+  cancel-in-progress: true
+
+jobs:
+  check:
+    strategy:
+      fail-fast: false
+      matrix:
+        command: [.ci/run, .ci/release vulncheck]
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    # The tests need Debian, root and network namespaces.
+    container:
+      image: golang:1.26-bookworm
+      options: --privileged --init --shm-size 1g
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the upgrade tests build earlier releases
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - run: ${{ matrix.command }}
