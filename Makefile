@@ -20,6 +20,12 @@ DEPS := internal/tools/deps.sh
 GOFILES := find . \( -name node_modules -o -path ./build \) -prune -o -name '*.go' -print
 CORES = $(shell getconf _NPROCESSORS_ONLN)
 
+# docs/releasing.md describes the build settings.
+VERSION ?= $(shell cat VERSION)
+SOURCE_ARCHIVE = shoal-$(VERSION)-source.tar.gz
+SOURCE_URL ?= $(if $(DOWNLOAD_URL),$(DOWNLOAD_URL:%/=%)/$(SOURCE_ARCHIVE))
+export SOURCE_URL
+
 PROGRAM := build/shoal
 PKG := ./...
 FUZZTIME := 10s
@@ -53,13 +59,11 @@ cross: $(CROSS) ## build build/shoal-linux-* for amd64, arm64, armv7 and armv6
 $(CROSS): cross-%:
 	$(BUILD) $* build/shoal-linux-$*
 
-VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo development)
 PLATFORMS := amd64 arm64 armv7
 DEBS := deb-amd64 deb-arm64 deb-armv6
 
-.PHONY: release container $(DEBS) test-packages
-release: $(DEBS) container ## build the .deb packages and the container image in build/release, as root
-	cd build/release && sha256sum shoal* > SHA256SUMS
+.PHONY: packages container $(DEBS) test-packages
+packages: $(DEBS) container ## build the .deb packages and the container image in build/release, as root
 
 # The armhf package holds the ARMv6 binary, which also runs on the oldest Raspberry Pis.
 $(DEBS): deb-%: cross-%
@@ -69,7 +73,7 @@ $(DEBS): deb-%: cross-%
 container: deps-release $(PLATFORMS:%=cross-%)
 	deploy/container/build.sh build/release/shoal-container.tar $(VERSION) $(PLATFORMS)
 
-test-packages: release deps-test-packages ## install and run the .deb and the container image, as root
+test-packages: packages deps-test-packages ## install and run the .deb and the container image, as root
 	deploy/test/run.sh
 
 BOARD := pi
@@ -87,6 +91,20 @@ image-binaries: deps-image cross-arm64
 
 test-image: image-binaries deps-qemu ## boot, provision and update the appliance in QEMU, as root (ARGS="boot wifi")
 	firmware/image/test/run.sh $(ARGS)
+
+.PHONY: release check-release
+release: check-release ## build and sign everything that users download, as root (see docs/releasing.md)
+	rm -rf build/release
+	mkdir -p build/release
+	git ls-files -z | tar --null --files-from=- --owner=0 --group=0 --transform='s,^,shoal-$(VERSION)/,S' \
+		-czf build/release/$(SOURCE_ARCHIVE)
+	$(MAKE) -j1 cross packages image-binaries
+	for arch in $(CROSS:cross-%=%); do cp build/shoal-linux-$$arch build/release/shoal-$(VERSION)-linux-$$arch; done
+	for board in pi pi5; do firmware/image/build.sh $$board $(VERSION) build/release; done
+	deploy/release/finish.sh $(VERSION) build/release
+
+check-release:
+	@deploy/release/check.sh
 
 # Testing
 
@@ -178,7 +196,7 @@ bench-figures: deps-bench ## measure the published figures in half an hour (ARGS
 
 # Linting and maintenance
 
-.PHONY: lint lint-go lint-web fmt
+.PHONY: lint lint-go lint-web vulncheck fmt
 lint: lint-go lint-web ## run all linters, and check the import rules and generated files
 	$(GOTEST) -skip TestBoardBinary ./internal/archtest ./internal/tools/notices
 
@@ -191,6 +209,9 @@ lint-go: deps
 lint-web: deps
 	$(BIOME) check --error-on-warnings
 	cd internal/web && npm run check
+
+vulncheck: deps-go ## look for known vulnerabilities in the Go code that ships; needs the network
+	go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./cmd/...
 
 fmt: deps-tools deps-npm ## format Go, TypeScript and JavaScript files
 	@$(GOFILES) | xargs $(GOFUMPT) -w

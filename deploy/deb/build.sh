@@ -29,7 +29,7 @@ install -D -m 644 -t "$root/usr/share/shoal" "$root/etc/shoal/shoal.yaml" \
 rm -r "${root:?}/etc"
 install -D -m 644 "$top/deploy/sysctl.conf" "$root/usr/lib/sysctl.d/30-shoal.conf"
 install -D -m 644 "$top/LICENSE" "$root/usr/share/doc/shoal/copyright"
-cp -r --no-preserve=mode "$top"/{README,CHANGELOG,THIRD_PARTY_NOTICES}.md "$top/docs" "$root/usr/share/doc/shoal"
+cp -r --no-preserve=mode "$top"/{README,CHANGELOG,SECURITY,THIRD_PARTY_NOTICES}.md "$top/docs" "$root/usr/share/doc/shoal"
 install -D -m 755 -t "$root/DEBIAN" "$top"/deploy/deb/{postinst,prerm,postrm}
 cat >"$root/DEBIAN/control" <<EOF
 Package: shoal

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Tests this machine's .deb under systemd in a clean Debian root, and the container image under
-# Podman. Neither is connected to a network. Run it as root, after "make release".
+# Podman. Neither is connected to a network. Run it as root, after "make packages".
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 source deploy/test/lib.sh

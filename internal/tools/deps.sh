@@ -13,7 +13,7 @@ clients=(
 	gstreamer1.0-plugins-ugly gstreamer1.0-libav
 	chromium chromium-headless-shell iproute2
 )
-boards=(qemu-user-static rauc squashfs-tools)
+boards=(qemu-user-static rauc squashfs-tools openssl xz-utils)
 
 say() { printf 'deps: %s\n' "$*"; }
 fail() {
