@@ -17,7 +17,7 @@ fail() {
 case $board in
 pi | arm64) suite=trixie ;;
 pi5) suite=trixie-backports ;; # Debian 13's own kernel lacks the Pi 5's Ethernet and USB
-*) fail "unknown board \"$board\"; use pi (Raspberry Pi 3, 4 and Zero 2 W), pi5 or arm64" ;;
+*) fail "unknown board \"$board\"; use pi (Raspberry Pi 3, 4 and 400), pi5 or arm64" ;;
 esac
 [[ $version =~ ^[A-Za-z0-9][A-Za-z0-9._+~-]*$ ]] || fail "version \"$version\" may have only letters, digits and . _ + ~ -"
 [ "$(id -u)" -eq 0 ] || fail "run this as root"
@@ -53,6 +53,8 @@ if [ ! -d "$system" ]; then
 	./emulate.sh ./kernel.sh "$base" $suite "$cache/work"
 	mv "$cache/work" "$system"
 fi
+
+./check.sh "$board" "$system/root" "$system/loader"
 
 name=shoal-$board-$version
 trap 'rm -rf "$cache/work"' EXIT

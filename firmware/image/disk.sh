@@ -32,25 +32,12 @@ ${data}M, , 83
 END
 
 printf '%s\n' BOOT_ORDER=A BOOT_A_LEFT=9 BOOT_B_LEFT=0 | mkenvimage -p 0 -s 512 -o "$work/state" -
-write "$work/state" $state
+cat "$work/state"{,} >"$work/states" # boot.cmd keeps a copy in the next sector
+write "$work/states" $state
 
 cp -r card "$work/card"
 mkimage -A arm64 -T script -C none -d boot/boot.cmd "$work/card/boot.scr" >/dev/null
-if [ "$board" != arm64 ]; then
-	cp boot/config.txt "$loader/usr/lib/u-boot/rpi_arm64/u-boot.bin" "$work/card"
-	cp "$loader/usr/share/doc/raspi-firmware/copyright" "$work/card/firmware-license.txt"
-	mkenvimage -p 0 -s 0x4000 -o "$work/card/uboot.env" boot/pi.env
-fi
-case $board in
-pi)
-	cp "$loader"/usr/lib/raspi-firmware/{bootcode.bin,start{,4}.elf,fixup{,4}.dat} "$loader"/dtb/bcm{2711,2837}-* "$work/card"
-	;;
-pi5)
-	cp "$loader"/dtb/bcm2712-* "$work/card"
-	# Older firmware looks for the D0 stepping under this name.
-	cp "$loader/dtb/bcm2712-d-rpi-5-b.dtb" "$work/card/bcm2712d0-rpi-5-b.dtb"
-	;;
-esac
+[ "$board" = arm64 ] || ./pi.sh "$board" "$loader" "$work/card"
 mkfs.vfat -F 32 -n SHOAL -C "$work/fat" $((card_size << 10)) >/dev/null
 mcopy -s -i "$work/fat" "$work"/card/* ::
 write "$work/fat" $card

@@ -34,6 +34,8 @@ cp "$loader/boot/config-$release" "$root/boot" 2>/dev/null || cp "$modules/confi
 for package in "$loader"/usr/share/doc/{linux-*,u-boot-*,raspi-*}; do
 	[ ! -e "$package/copyright" ] || install -D -m 644 -t "$root/usr/share/doc/${package##*/}" "$package/copyright"
 done
+# The Pi 400's Wi-Fi firmware is not in firmware-brcm80211.
+cp "$loader"/usr/lib/firmware/brcm/brcmfmac43456-sdio.* "$root/usr/lib/firmware/brcm"
 # Modules are already compressed, so these would add their whole size to the download.
 rm -rf "$modules"/dtb* "$modules"/kernel/drivers/{gpu,iio,infiniband,comedi,media/{dvb-frontends,pci,tuners}} \
 	"$modules"/kernel/fs/{bcachefs,ceph,gfs2,nfs,nfsd,ocfs2,smb,xfs}

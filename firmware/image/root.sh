@@ -30,9 +30,10 @@ put usr/lib/clock-epoch </dev/null # the clock never starts earlier than this fi
 ln -sf /run/systemd/resolve/stub-resolv.conf "$root/etc/resolv.conf"
 mkdir -p "$root/data" "$root/boot/firmware"
 
-# The kernel finds the serial console in the device tree. Any failure to boot ends in a reboot.
+# The kernel finds the serial console in the device tree. Noise on it could pass for a SysRq
+# command. Any failure to boot ends in a reboot.
 echo "slotargs=ro rootfstype=ext4 rootwait quiet panic=5 oops=panic fsck.repair=yes net.ifnames=0" \
-	"systemd.condition_needs_update=0 systemd.crash_action=reboot" | put boot/slot.env
+	"sysctl.kernel.sysrq=0 systemd.condition_needs_update=0 systemd.crash_action=reboot" | put boot/slot.env
 
 units=$(cd "$root/usr/lib/systemd/system" && grep -lx '\[Install\]' shoal.service shoal-*.{service,timer,path,socket} 2>/dev/null || true)
 # shellcheck disable=SC2086 # one word for each unit
