@@ -14,7 +14,7 @@ eventually() {
 	local deadline=$((SECONDS + ${patience:-300}))
 	until "$@" >/dev/null 2>&1; do
 		[ $SECONDS -lt $deadline ] || fail "timed out: $*"
-		sleep 0.5
+		sleep "${interval:-0.5}"
 	done
 }
 

@@ -119,6 +119,28 @@ promtool() {
 	rm -r "$staging"
 }
 
+# pi_qemu provides a QEMU that has the Raspberry Pi 4. Debian 12's is too old, so its backport is
+# unpacked without changing the machine's package sources.
+pi_qemu() {
+	[ ! -x build/tools/qemu-pi ] || return 0
+	if qemu-system-aarch64 -machine help | grep -c '^raspi4b' >/dev/null; then
+		ln -sf "$(type -P qemu-system-aarch64)" "$cache/qemu-pi"
+		return
+	fi
+	say "installing QEMU from bookworm-backports"
+	local staging apt
+	staging=$(mktemp -d "$cache/staging.XXXXXX")
+	mkdir -p "$staging/lists/partial"
+	echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] ${MIRROR:-http://deb.debian.org/debian} bookworm-backports main" >"$staging/sources.list"
+	apt=(apt-get -qq -o "Dir::Etc::SourceList=$staging/sources.list" -o Dir::Etc::SourceParts=- -o "Dir::State::Lists=$staging/lists"
+		-o "Dir::Cache=$staging" -o APT::Sandbox::User=root)
+	"${apt[@]}" update
+	(cd "$staging" && "${apt[@]}" download qemu-system-arm/bookworm-backports)
+	dpkg-deb --extract "$staging"/*.deb "$staging"
+	mv "$staging/usr/bin/qemu-system-aarch64" "$cache/qemu-pi"
+	rm -r "$staging"
+}
+
 need_node() {
 	command -v npm >/dev/null || fail "Node.js is not installed: install version 20 or later, with npm"
 	local major
@@ -195,10 +217,12 @@ test-packages)
 	;;
 image)
 	packages mmdebstrap debian-archive-keyring qemu-user-static kmod systemd \
-		u-boot-tools fdisk dosfstools mtools e2fsprogs rauc squashfs-tools openssl xz-utils
+		u-boot-tools device-tree-compiler fdisk dosfstools mtools e2fsprogs rauc squashfs-tools openssl xz-utils
 	;;
 qemu)
-	packages qemu-system-arm curl jq ffmpeg openssh-client
+	packages qemu-system-arm curl jq ffmpeg openssh-client iproute2
+	link_cache
+	pi_qemu
 	;;
 bench)
 	need_go

@@ -23,7 +23,7 @@ test_boottime() {
 	for _ in 1 2 3; do
 		provisioned
 		with=$((with + $(boot_time curl -f "$url/readyz")))
-		add_kernel_arguments systemd.mask=shoal{,-helper,-provision}.service systemd.wants=booted.service
+		add_kernel_arguments "$(slot_a)" systemd.mask=shoal{,-helper,-provision}.service systemd.wants=booted.service
 		printf '%s\n' '[Unit]' After=multi-user.target '[Service]' 'ExecStart=echo finished booting' StandardOutput=tty |
 			root_write "$(slot_a)" /usr/lib/systemd/system/booted.service
 		without=$((without + $(boot_time console_shows 'finished booting')))

@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2154
 # Controls the emulated board and edits its disk.
 
-disk=$work/disk.img console=$work/console.log qemu=
+board=arm64 disk=$work/disk.img console=$work/console.log qemu=
 
 # power_on passes its arguments to QEMU.
 power_on() {
@@ -50,15 +50,17 @@ root_append() {
 	printf '%s\n' "$before" "${@:3}" | root_write "$1" "$2"
 }
 slot_a() { echo "$disk?offset=$(offset 2)"; }
+
+# add_kernel_arguments FILE_SYSTEM ARGUMENT...
 add_kernel_arguments() {
 	local before
-	before=$(root_read "$(slot_a)" /boot/slot.env)
-	root_write "$(slot_a)" /boot/slot.env <<<"$before $*"
+	before=$(root_read "$1" /boot/slot.env)
+	root_write "$1" /boot/slot.env <<<"$before ${*:2}"
 }
 
-# flash BOARD SIZE writes the image to a new card.
+# flash BOARD SIZE [VERSION] writes the image to a new card.
 flash() {
-	cp --sparse=always "$work/shoal-$1-1.0.img" "$disk"
+	cp --sparse=always "$work/shoal-$1-${3:-1.0}.img" "$disk"
 	truncate -s "$2" "$disk"
 }
 

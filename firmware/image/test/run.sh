@@ -1,35 +1,62 @@
 #!/usr/bin/env bash
 # Builds the images and tests them in QEMU. "make test-image" runs it as root. The arguments choose
-# among the sections; the default is all of them. KEEP=DIRECTORY keeps the disks and console logs.
+# among the sections, which --list prints; the default is all of them. KEEP=DIRECTORY keeps the disks
+# and console logs.
 set -euo pipefail
 shopt -s inherit_errexit
 cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
-[ $# -gt 0 ] || set -- boot recovery usbdisk wifi capture update rollback backstop powercut pi pi5 boottime idle
+sections=(boot recovery usbdisk wifi capture update rollback backstop powercut cluster loader pi pi4 previous pi5 boottime idle)
+previous=9f09750f # the last release
+[ $# -gt 0 ] || set -- "${sections[@]}"
+if [ "$1" = --list ]; then
+	printf '%s\n' "${sections[@]}"
+	exit
+fi
+source deploy/test/lib.sh
+
+# image_for SECTION prints the images that a section needs.
+image_for() {
+	case $1 in
+	loader | pi | pi4) echo pi ;;
+	previous) printf '%s\n' pi previous ;;
+	pi5) printf '%s\n' arm64 pi5 ;;
+	*) echo arm64 ;;
+	esac
+}
+
+# build_previous builds the last release's card with that release's own scripts.
+build_previous() {
+	rm -rf "$work/previous"
+	mkdir "$work/previous"
+	git archive $previous | tar -x -C "$work/previous"
+	RAW=1 make -C "$work/previous" image BOARD=pi VERSION=$previous
+	mv "$work/previous/build/image/shoal-pi-$previous.img" "$work"
+}
 
 # A network namespace of its own leaves the tests every port.
 if [ -z "${ISOLATED:-}" ]; then
-	work=${KEEP:-$(mktemp -d)}
+	for section; do [[ " ${sections[*]} " == *" $section "* ]] || fail "unknown section $section; use ${sections[*]}"; done
+	work=$(realpath -m "${KEEP:-$(mktemp -d)}")
 	[ -n "${KEEP:-}" ] || trap 'rm -rf "$work"' EXIT
 	mkdir -p "$work"
 	export UPDATE_KEY=$work/update.key UPDATE_CERT=$work/update.crt work
 	firmware/image/key.sh "$UPDATE_KEY" "$UPDATE_CERT"
-	for board in arm64 pi pi5; do
-		[[ " arm64 $* " != *" $board "* ]] || RAW=1 firmware/image/build.sh $board 1.0 "$work"
+	rm -f "$work"/*.raucb
+	for image in $(for section; do image_for "$section"; done | sort -u); do
+		if [ "$image" = previous ]; then build_previous; else RAW=1 firmware/image/build.sh "$image" 1.0 "$work"; fi
 	done
 	ISOLATED=1 unshare --net firmware/image/test/run.sh "$@"
 	exit
 fi
 ip link set lo up
 
-source deploy/test/lib.sh
-for file in machine boot wifi capture update figures; do source "firmware/image/test/$file.sh"; done
+for file in machine boot wifi capture update cluster pi figures; do source "firmware/image/test/$file.sh"; done
 step() { printf '==> [%4d s] %s\n' $SECONDS "$*"; }
 trap '[ $? -eq 0 ] || diagnose; power_off' EXIT
 
-rm -f "$work"/{provisioned.img,ssh,ssh.pub,*.raucb}
+rm -f "$work"/{provisioned.img,ssh,ssh.pub}
 ssh-keygen -q -t ed25519 -N '' -C '' -f "$work/ssh"
 for section; do
-	[ "$(type -t "test_$section")" = function ] || fail "unknown section $section"
 	step "section $section"
 	"test_$section"
 	power_off

@@ -3,10 +3,11 @@
 
 updates=shoal/appliance/updates
 
-# bundle NAME makes $work/NAME.raucb, once.
+# bundle NAME makes $work/$board-NAME.raucb, once.
 bundle() {
-	local root=$work/$1.root board=arm64 key=$UPDATE_KEY certificate=$UPDATE_CERT units=/usr/lib/systemd/system release
-	[ ! -e "$work/$1.raucb" ] || return 0
+	local root=$work/$1.root file=$work/$board-$1.raucb compatible=$board key=$UPDATE_KEY certificate=$UPDATE_CERT
+	local units=/usr/lib/systemd/system release
+	[ ! -e "$file" ] || return 0
 	case $1 in
 	foreign)
 		head -c 1M /dev/urandom >"$root"
@@ -15,16 +16,16 @@ bundle() {
 		;;
 	pi5)
 		head -c 1M /dev/urandom >"$root"
-		board=pi5
+		compatible=pi5
 		;;
 	unbootable) # a kernel without a system
 		rm -rf "$work/boot-only" "$root"
 		mkdir "$work/boot-only"
-		debugfs -R "rdump /boot $work/boot-only" "$work/shoal-arm64-1.0.root" 2>/dev/null
+		debugfs -R "rdump /boot $work/boot-only" "$work/shoal-$board-1.0.root" 2>/dev/null
 		mke2fs -q -t ext4 -d "$work/boot-only" "$root" 100M >/dev/null
 		;;
 	good | unhealthy | helperless)
-		cp "$work/shoal-arm64-1.0.root" "$root"
+		cp "$work/shoal-$board-1.0.root" "$root"
 		release=$(root_read "$root" /usr/lib/os-release)
 		root_write "$root" /usr/lib/os-release <<<"${release/IMAGE_VERSION=1.0/IMAGE_VERSION=$1}"
 		;;&
@@ -40,7 +41,11 @@ bundle() {
 		root_append "$root" $units/shoal-trial.timer '[Timer]' OnBootSec=90s
 		;;
 	esac
-	firmware/image/bundle.sh "$board" "$1" "$root" "$key" "$certificate" "$work/$1.raucb"
+	if [ "$board" = pi ]; then
+		adapt_root "$root"
+		[ "$1" = unbootable ] || add_agent "$root"
+	fi
+	firmware/image/bundle.sh "$compatible" "$1" "$root" "$key" "$certificate" "$file"
 	rm "$root"
 }
 
@@ -49,7 +54,7 @@ node_has() { api $updates --max-time 20 | jq -e ".nodes[0] | $1" >/dev/null; }
 expect_node() { node_has "$1" || fail "want $1 in $(api $updates)"; }
 helper_ready() { eventually node_has '.status == "ready"'; }
 
-send() { api $updates/bundle -T "$work/$1.raucb"; }
+send() { api $updates/bundle -T "$work/$board-$1.raucb"; }
 install_bundle() {
 	helper_ready
 	local sum
@@ -66,7 +71,7 @@ outcome() {
 test_update() {
 	local name
 	for name in good foreign pi5; do bundle $name; done
-	head -c 5M "$work/good.raucb" >"$work/truncated.raucb"
+	head -c 5M "$work/arm64-good.raucb" >"$work/arm64-truncated.raucb"
 	provisioned
 	power_on
 	helper_ready
@@ -97,7 +102,7 @@ test_update() {
 	check_data
 }
 
-# rolls_back NAME CODE installs a bad bundle and expects the old slot to return with that error.
+# rolls_back NAME CODE [SLOT VERSION] installs a bad bundle and expects the old slot to return with that error.
 rolls_back() {
 	step "the $1 update rolls back"
 	bundle "$1"
@@ -105,7 +110,7 @@ rolls_back() {
 	save_title "before $1"
 	install_bundle "$1"
 	patience=900 eventually node_has ".last | .version == \"$1\" and .state == \"rolled_back\""
-	expect_node ".slot == \"A\" and .version == \"1.0\" and .last.error.code == \"$2\""
+	expect_node ".slot == \"${3:-A}\" and .version == \"${4:-1.0}\" and .last.error.code == \"$2\""
 	check_data
 }
 
