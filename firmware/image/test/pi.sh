@@ -1,21 +1,19 @@
 # shellcheck shell=bash disable=SC2154
 # Emulated Raspberry Pis. QEMU's Pi 4 has no network and its Pi 3 loses the USB adapter at random,
-# so these tests run curl and ffmpeg in the guest, through a serial port.
+# so these tests run curl and ffmpeg in the guest. Commands go through an unused part of the card,
+# because QEMU's serial input can stall, and replies come back through a serial port.
 
 # use_pi MACHINE TREE makes the other test functions control an emulated Pi. Call it in a subshell.
 use_pi() {
 	board=pi machine=$1 tree=$2 url=http://127.0.0.1 patience=1200 interval=5
-	requests=$work/requests replies=$work/linux.log
-	rm -f "$requests"
-	mkfifo "$requests"
-	exec 3<>"$requests"
+	replies=$work/linux.log
 	trap '[ $? -eq 0 ] || { tail -n 30 "$work/qemu.log" "$replies"; diagnose; }; power_off' EXIT
 
 	power_on() { power_on_pi; }
-	guest() { serial_call "$*"; }
-	curl() { serial_call "curl ${*@Q}"; }
-	ffmpeg() { serial_call "ffmpeg ${*@Q}"; }
-	ffprobe() { serial_call "ffprobe ${*@Q}"; }
+	guest() { agent_call "$*"; }
+	curl() { agent_call "curl ${*@Q}"; }
+	ffmpeg() { agent_call "ffmpeg ${*@Q}"; }
+	ffprobe() { agent_call "ffprobe ${*@Q}"; }
 	send() { send_through_slot "$1"; }
 }
 
@@ -41,8 +39,7 @@ power_on_pi() {
 	: >"$replies"
 	# Unused cores spin. With a thread each, they would take three quarters of the time.
 	build/tools/qemu-pi -machine "$machine" -accel tcg,thread=single -kernel "$work/u-boot-pi.bin" -dtb "$dtb" "${card[@]}" \
-		-chardev "file,id=linux,path=$replies,input-path=$requests" -serial chardev:linux \
-		-chardev "file,id=loader,path=$console,input-path=$work/noise" -serial chardev:loader \
+		-serial "file:$replies" -chardev "file,id=loader,path=$console,input-path=$work/noise" -serial chardev:loader \
 		-display none -monitor none 2>"$work/qemu.log" &
 	qemu=$!
 }
@@ -54,15 +51,25 @@ adapt_root() {
 		systemd.wants=agent.service systemd.mask=serial-getty@ttyAMA0.service
 }
 
-# add_agent FILE_SYSTEM installs the service that answers serial_call, and a clip to publish.
+# add_agent FILE_SYSTEM installs the service that answers agent_call, and a clip to publish.
 add_agent() {
 	root_write "$1" /usr/lib/shoal/agent <<-'END'
 		dmesg -n 1
-		exec <>/dev/ttyAMA0 >&0
-		stty raw -echo
-		echo "agent started"
-		while read -r word id command; do
-			[ "$word" = run ] || continue
+		exec >/dev/ttyAMA0
+		stty -F /dev/ttyAMA0 raw
+		# The ioctl, BLKFLSBUF, drops the cached sector. A request from before this boot is ignored.
+		perl -e '
+			$| = 1;
+			open my $disk, "<", "/dev/shoal-disk" or die $!;
+			for (my $last; ; select undef, undef, undef, 0.5) {
+				ioctl $disk, 0x1261, 0;
+				sysseek $disk, 2 << 20, 0;
+				sysread $disk, my $sector, 4096;
+				my ($line) = $sector =~ /^([^\n\0]*)/;
+				print defined $last ? "$line\n" : "started\n" if !defined $last || $line ne $last;
+				$last = $line;
+			}' | while read -r id command; do
+			[ "$id" != started ] || { echo "agent started" && continue; }
 			(eval "$command") >/run/agent.out 2>/run/agent.err </dev/null
 			printf '\nreply %s %s %s %s.\n' "$id" $? "$(base64 -w 0 /run/agent.out)" "$([ ! -s /run/agent.err ] || base64 -w 0 /run/agent.err)"
 		done
@@ -73,11 +80,11 @@ add_agent() {
 		root_write "$1" /usr/lib/shoal/clip.flv
 }
 
-# serial_call COMMAND runs one line in the guest. It fails if the guest starts or restarts meanwhile.
-serial_call() {
+# agent_call COMMAND runs one line in the guest. It fails if the guest starts or restarts meanwhile.
+agent_call() {
 	local id=$SRANDOM deadline=$((SECONDS + patience)) start reply
 	start=$(($(stat -c %s "$replies") + 1))
-	printf '\nrun %s %s\n' "$id" "$1" >&3
+	echo "$id $1" | dd of="$disk" bs=4096 seek=512 iflag=fullblock conv=notrunc,sync status=none
 	until reply=$(tail -c +$start "$replies" | grep -a "^reply $id .*\.$"); do
 		[ $SECONDS -lt $deadline ] && ! tail -c +$start "$replies" | grep -ac 'agent started' >/dev/null || return 255
 		sleep 0.5
