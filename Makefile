@@ -17,6 +17,7 @@ BIOME := internal/tools/biome/node_modules/.bin/biome
 
 BUILD := internal/tools/build.sh
 DEPS := internal/tools/deps.sh
+PROGRESS := internal/tools/progress.sh
 GOFILES := find . \( -name node_modules -o -path ./build \) -prune -o -name '*.go' -print
 CORES = $(shell getconf _NPROCESSORS_ONLN)
 
@@ -79,8 +80,9 @@ test-packages: packages deps-test-packages ## install and run the .deb and the c
 BOARD := pi
 
 .PHONY: image image-run image-binaries test-image
-image: image-binaries ## build the appliance in build/image, as root (BOARD=pi, pi5 or arm64)
-	firmware/image/build.sh $(BOARD) $(VERSION) build/image
+image: ## build the appliance in build/image, as root (BOARD=pi, pi5 or arm64)
+	@$(PROGRESS) $(MAKE) image-binaries
+	@$(PROGRESS) firmware/image/build.sh $(BOARD) $(VERSION) build/image
 
 image-run: image-binaries deps-qemu ## boot a new arm64 appliance in QEMU and print its URL, as root
 	RAW=1 firmware/image/build.sh arm64 $(VERSION) build/image-run
@@ -100,7 +102,7 @@ release: check-release ## build and sign everything that users download, as root
 		-czf build/release/$(SOURCE_ARCHIVE)
 	$(MAKE) -j1 cross packages image-binaries
 	for arch in $(CROSS:cross-%=%); do cp build/shoal-linux-$$arch build/release/shoal-$(VERSION)-linux-$$arch; done
-	for board in pi pi5; do firmware/image/build.sh $$board $(VERSION) build/release; done
+	for board in pi pi5; do $(PROGRESS) firmware/image/build.sh $$board $(VERSION) build/release; done
 	deploy/release/finish.sh $(VERSION) build/release
 
 check-release:

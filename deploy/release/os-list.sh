@@ -35,7 +35,7 @@ image() {
     }
 END
 }
-pi=$(image pi "3, 4, 400 and most Zero 2 W" '"pi3-64bit", "pi4-64bit"')
+pi=$(image pi "3, 4 and 400" '"pi3-64bit", "pi4-64bit"')
 pi5=$(image pi5 5 '"pi5-64bit"')
 
 # Imager takes its list of devices from the same file. The tags are those of its official list.
@@ -45,8 +45,7 @@ cat <<END
     "devices": [
       {"name": "Raspberry Pi 5", "description": "Model B", "tags": ["pi5-64bit"], "matching_type": "exclusive"},
       {"name": "Raspberry Pi 4", "description": "Model B and Pi 400", "tags": ["pi4-64bit"], "matching_type": "exclusive"},
-      {"name": "Raspberry Pi 3", "description": "Models B and B+", "tags": ["pi3-64bit"], "matching_type": "exclusive"},
-      {"name": "Raspberry Pi Zero 2 W", "description": "Wi-Fi does not work on some boards", "tags": ["pi3-64bit"], "matching_type": "exclusive"}
+      {"name": "Raspberry Pi 3", "description": "Models B and B+", "tags": ["pi3-64bit"], "matching_type": "exclusive"}
     ]
   },
   "os_list": [
