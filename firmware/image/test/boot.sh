@@ -4,7 +4,7 @@
 test_boot() {
 	provisioned
 	step "the setup file has no secret left"
-	if head -c "$(offset 2)" "$disk" | grep -aqF "$password"; then fail "the password is still on the card"; fi
+	equal "copies of the password on the card" "$(head -c "$(offset 2)" "$disk" | grep -acF "$password")" 0
 
 	power_on
 	check_data
