@@ -63,6 +63,7 @@ func (s *Server) serveSource(w *response, r *http.Request, in *bufio.Reader, pee
 		defer close(watching)
 		select {
 		case <-session.Done():
+			cancel() // the session would refuse what a converter still has to flush
 			_ = w.conn.Close()
 		case <-ctx.Done():
 		}

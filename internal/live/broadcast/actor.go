@@ -217,8 +217,7 @@ func (a *actor) clearTheWay(ctx context.Context, d *Live, fallback bool) error {
 		return ErrKeyInUse
 	case old != nil:
 		a.lives.Log.Warn("encoder replaced by a new connection", "live", d.Name, "silent", old.silent().Round(time.Second))
-		old.expel()
-		old.wait(ctx, leaving) // what it has not cut yet belongs before us
+		old.evict(ctx, leaving) // what it has not cut yet belongs before us
 	}
 	return nil
 }

@@ -41,12 +41,12 @@ func (o output) BeginAlternate(i *media.Init) error {
 		reuseInit(i, previous.Info().Init)
 	}
 	o.actor.lives.Log.Info("rendition started", "live", o.Name(), "rendition", i.Alternates[0].ID)
-	return o.stream.BeginAlternate(i)
+	return o.write(func() error { return o.stream.BeginAlternate(i) })
 }
 
 // AppendAlternate passes an alternate's chunk on.
 func (o output) AppendAlternate(id media.RenditionID, c *media.Chunk) error {
-	return o.stream.AppendAlternate(id, c)
+	return o.write(func() error { return o.stream.AppendAlternate(id, c) })
 }
 
 // DropAlternate withdraws an alternate.

@@ -90,8 +90,7 @@ func (a *actor) end(ctx context.Context, reason string) error {
 	}
 	a.adoptRollover(ctx)
 	if s != nil {
-		s.expel()
-		s.wait(ctx, time.Second)
+		s.evict(ctx, time.Second)
 	}
 	a.mu.Lock()
 	if a.stopped {

@@ -3,6 +3,8 @@ package broadcast
 import (
 	"context"
 	"errors"
+	"log/slog"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -394,4 +396,59 @@ func TestEncoderConnectsWhileEndFails(t *testing.T) {
 		s.Close(Lost)
 		f.close()
 	})
+}
+
+// holdingCutter emits one more chunk when it is closed, as a real one does with buffered audio.
+type holdingCutter struct{ Cutter }
+
+func (c holdingCutter) Close() error { return c.Unit(media.Unit{Payload: []byte("x")}) }
+
+// A source can be slow to close because it waits for its audio converter.
+func TestLastChunkOfExpelledSource(t *testing.T) {
+	end := func(f *fixture) error { return f.lives.End(f.t.Context(), id) }
+	replace := func(f *fixture) error {
+		_, err := f.lives.Publish(f.t.Context(), Request{Key: "secret"})
+		return err
+	}
+	for name, tc := range map[string]struct {
+		expel  func(*fixture) error
+		delay  time.Duration
+		chunks int
+	}{
+		"prompt at the end":    {end, 0, 6},
+		"late at the end":      {end, 3 * time.Second, 5},
+		"prompt when replaced": {replace, 0, 6},
+		"late when replaced":   {replace, 3 * time.Second, 5},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFixture(t)
+				defer f.close()
+				var log strings.Builder
+				f.lives.Log = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelError}))
+				f.lives.Cut = func(id media.LiveID, e media.Epoch, at media.Position, out Output) Cutter {
+					return holdingCutter{newCutter(id, e, at, out)}
+				}
+				f.book.live.NewestWins = true
+				s := f.publish()
+				go func() {
+					<-s.Done()
+					time.Sleep(tc.delay)
+					s.Close(Lost)
+				}()
+				if err := tc.expel(f); err != nil {
+					t.Fatal(err)
+				}
+				<-s.left
+				s.stream.Interrupt(s.epoch) // completes the last part
+				chunks := 0
+				for _, p := range s.stream.Window(media.Main).Last().Parts {
+					chunks += len(p.Chunks)
+				}
+				if chunks != tc.chunks || log.Len() > 0 {
+					t.Errorf("got %d chunks, want %d; errors: %s", chunks, tc.chunks, &log)
+				}
+			})
+		})
+	}
 }

@@ -83,8 +83,7 @@ func (a *actor) admitFallback(ctx context.Context) error {
 	}
 	if old, _ := a.incumbent(); old != nil {
 		a.lives.Log.Warn("disconnecting encoder: it sends no media", "live", old.Name(), "silent", old.silent().Round(time.Second))
-		old.expel()
-		old.wait(ctx, leaving)
+		old.evict(ctx, leaving)
 	}
 	return nil
 }

@@ -302,7 +302,7 @@ func (a *actor) handOver(ctx context.Context, s *Session) {
 	}
 	defer a.give()
 	if s != nil {
-		s.wait(ctx, time.Second)
+		s.evict(ctx, time.Second)
 	}
 	a.mu.Lock()
 	still := a.gone && !a.forgotten && !a.stopped // else an encoder has come with a newer claim

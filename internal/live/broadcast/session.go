@@ -68,6 +68,9 @@ type Session struct {
 	expelMe *sync.Once
 	done    chan struct{}
 	left    chan struct{} // closed when the session has ended
+
+	writing sync.Mutex // held while the session adds to the stream
+	evicted bool       // the stream no longer accepts the session's media
 }
 
 func newSession(a *actor, stream *live.Stream, epoch media.Epoch, r Request, limits Limits) *Session {
@@ -154,7 +157,7 @@ func (s *Session) Close(d Departure) {
 	if s.over() != nil {
 		d = Expelled
 	}
-	if err := s.cutter.Close(); err != nil && !errors.Is(err, live.ErrEpoch) {
+	if err := s.cutter.Close(); err != nil && !errors.Is(err, live.ErrEpoch) && !errors.Is(err, ErrExpelled) {
 		s.actor.lives.Log.Error("failed to flush final segment", "live", s.Name(), "err", err)
 	}
 	s.actor.left(s, d)
@@ -185,6 +188,26 @@ func (s *Session) silent() time.Duration { return time.Since(time.Unix(0, s.hear
 
 func (s *Session) expel() { s.expelMe.Do(func() { close(s.done) }) }
 
+// evict expels the encoder and gives it up to d to flush its last media. Anything later is dropped,
+// because the caller goes on to end the stream or to pass it to another encoder.
+func (s *Session) evict(ctx context.Context, d time.Duration) {
+	s.expel()
+	s.wait(ctx, d)
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	s.evicted = true
+}
+
+// write calls add, which changes the stream in memory, unless the session was evicted.
+func (s *Session) write(add func() error) error {
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	if s.evicted {
+		return ErrExpelled
+	}
+	return add()
+}
+
 // output is what a session's cutter writes to: the stream, with an eye on how far its numbers get.
 type output struct{ *Session }
 
@@ -193,12 +216,12 @@ func (o output) Begin(i *media.Init) error {
 	if o.resumed || i.Index > 0 {
 		reuseInit(i, o.stream.Info().Init)
 	}
-	return o.stream.Begin(i)
+	return o.write(func() error { return o.stream.Begin(i) })
 }
 
 // Append passes a chunk on, and tells the claims about a new segment.
 func (o output) Append(c *media.Chunk) error {
-	if err := o.stream.Append(c); err != nil {
+	if err := o.write(func() error { return o.stream.Append(c) }); err != nil {
 		return err
 	}
 	if n := c.Segment + 1; n != o.segment {
