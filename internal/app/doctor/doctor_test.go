@@ -155,6 +155,21 @@ func TestStrugglingBoard(t *testing.T) {
 	expect(t, checkSandbox(t.Context(), t.TempDir()), levelSkipped, "ffmpeg")
 }
 
+func TestSandboxFailure(t *testing.T) {
+	dir := t.TempDir()
+	t.Setenv("PATH", dir)
+	install := func(script string) {
+		if err := os.WriteFile(filepath.Join(dir, "ffmpeg"), []byte("#!/bin/sh\n"+script), 0o755); err != nil {
+			t.Fatal(err)
+		}
+	}
+	install("exit 1")
+	expect(t, checkSandbox(t.Context(), t.TempDir()), levelSkipped, "does not run")
+	t.Setenv("OUTSIDE", "1") // the sandbox clears the environment
+	install(`[ "$OUTSIDE" ]`)
+	expect(t, checkSandbox(t.Context(), t.TempDir()), levelFailure, "not in the sandbox")
+}
+
 func TestCapacity(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder

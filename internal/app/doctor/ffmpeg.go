@@ -49,7 +49,11 @@ func checkSandbox(ctx context.Context, data string) result {
 	case errors.Is(err, exec.ErrNotFound):
 		return report(levelSkipped, "ffmpeg is missing")
 	case err != nil:
-		return report(levelFailure, "%v", err).fix("Reinstall ffmpeg.")
+		if exec.CommandContext(ctx, "ffmpeg", "-version").Run() != nil {
+			return report(levelSkipped, "ffmpeg does not run") // checkFFmpeg has the remedy
+		}
+		return report(levelFailure, "ffmpeg runs, but not in the sandbox: %v", err).
+			fix("Allow the system calls setpriority, prctl and capset in the container's or service's seccomp profile.")
 	case !r.DataProtected:
 		return report(levelWarning, "ffmpeg can reach the data directory (%s)", strings.Join(r.Missing, "; ")).
 			fix("Enable Landlock or unprivileged user namespaces. Until then, let only trusted users upload.")

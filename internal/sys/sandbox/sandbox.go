@@ -15,7 +15,7 @@ import (
 type Limits struct {
 	Memory int64         // that it makes for itself, in bytes
 	Time   time.Duration // of processor, in whole seconds
-	Nice   int           // from 0 to 19: 19 takes what nobody else wants
+	Nice   int           // added to the node's nice value, from 0 to 19
 	// Devices are the device files that the program may use, such as a camera or a hardware encoder.
 	Devices []string
 }
@@ -40,6 +40,9 @@ func New(log *slog.Logger, private ...string) *Sandbox {
 	}
 	return s
 }
+
+// Logger returns the logger for events of the programs that s starts.
+func (s *Sandbox) Logger() *slog.Logger { return s.log }
 
 // wall is a set of what stands between a program and the node.
 type wall uint8

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -211,6 +212,31 @@ func testFileAccess(t *testing.T, data string, exposed bool) {
 	} {
 		if run(script) == nil {
 			t.Errorf("%s succeeded", script)
+		}
+	}
+}
+
+// An unprivileged process can neither lower its nice value nor raise a hard limit.
+func TestInheritedLimits(t *testing.T) {
+	if !inSubprocess(t) {
+		return
+	}
+	becomeServiceUser(t)
+	priority, err := unix.Getpriority(unix.PRIO_PROCESS, 0)
+	nice := min(max(20-priority, 0)+1, 19)
+	check(t, err, unix.Setpgid(0, 0), unix.Setpriority(unix.PRIO_PGRP, 0, nice), // reaches all threads
+		unix.Setrlimit(unix.RLIMIT_CPU, &unix.Rlimit{Cur: 1000, Max: 1000}))
+	program := open(t) + "/program"
+	check(t, os.WriteFile(program, []byte("#!/bin/sh\necho $(nice) $(ulimit -t)\n"), 0o755))
+	box := New(slog.New(slog.DiscardHandler))
+	for _, added := range []int{0, 2} {
+		var out strings.Builder
+		cmd := exec.CommandContext(t.Context(), program)
+		cmd.Stdout, cmd.Stderr = &out, &out
+		p, err := box.Start(t.Context(), cmd, Limits{Memory: 1 << 30, Time: time.Hour, Nice: added})
+		check(t, err)
+		if err, want := p.Wait(), fmt.Sprintln(min(nice+added, 19), 1000); err != nil || out.String() != want {
+			t.Errorf("nice value and CPU limit: got %q and error %v, want %q", &out, err, want)
 		}
 	}
 }

@@ -78,9 +78,12 @@ func (p *Process) begin(l Limits, walls wall, private []string) error {
 			cmd.SysProcAttr.Cloneflags |= syscall.CLONE_NEWUSER
 		}
 	}
-	err := errors.Join(unix.Setpriority(unix.PRIO_PROCESS, 0, l.Nice), unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0))
+	if err := lowerPriority(l.Nice); err != nil {
+		return fmt.Errorf("set priority: %w", err)
+	}
+	err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0)
 	if err != nil {
-		return err
+		return fmt.Errorf("set no_new_privs: %w", err)
 	}
 	if err := dropInheritedCapabilities(); err != nil {
 		return fmt.Errorf("drop capabilities: %w", err)
@@ -102,6 +105,25 @@ func (p *Process) begin(l Limits, walls wall, private []string) error {
 	return nil
 }
 
+// lowerPriority adds to the calling thread's nice value, which only a privileged process could
+// reduce. A negative value is meant for the node alone, so it counts as 0.
+func lowerPriority(by int) error {
+	priority, err := unix.Getpriority(unix.PRIO_PROCESS, 0) // the system call returns 20 - nice
+	if err != nil {
+		return err
+	}
+	return unix.Setpriority(unix.PRIO_PROCESS, 0, min(max(20-priority, 0)+by, 19))
+}
+
+// capped returns n, or the node's own hard limit of a resource if that is lower.
+func capped(resource int, n uint64) uint64 {
+	var own unix.Rlimit
+	if unix.Getrlimit(resource, &own) != nil {
+		return n
+	}
+	return min(n, own.Max)
+}
+
 // restrict applies Landlock and seccomp to the calling thread, and resource limits to cmd.
 func restrict(cmd *exec.Cmd, l Limits, walls wall) (err error) {
 	if walls&landlock != 0 {
@@ -119,7 +141,7 @@ func restrict(cmd *exec.Cmd, l Limits, walls wall) (err error) {
 // limited has a shell set the limits, and become the program. From outside, root may not set another user's in most containers.
 func limited(cmd *exec.Cmd, l Limits) {
 	script := fmt.Sprintf(`ulimit -c 0 && ulimit -f 0 && ulimit -t %d && ulimit -d %d || exit; { ulimit -u %d || ulimit -p %[3]d; } 2>/dev/null; exec "$0" "$@"`,
-		seconds(l.Time), l.Memory>>10, threads)
+		capped(unix.RLIMIT_CPU, seconds(l.Time)), capped(unix.RLIMIT_DATA, uint64(l.Memory))>>10, threads)
 	cmd.Args = append([]string{"sh", "-c", script, cmd.Path}, cmd.Args[1:]...)
 	cmd.Path = "/bin/sh"
 }
