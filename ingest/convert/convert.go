@@ -2,6 +2,8 @@
 //
 // A Stream hands over its output only while the source is calling one of its methods, on
 // the source's goroutine. The source can therefore pass it straight to its ingest.Session.
+//
+// If ffmpeg exits, the Stream starts another and loses the audio that was in between.
 package convert
 
 import (
@@ -64,16 +66,27 @@ func New(box *sandbox.Sandbox) *Converter { return &Converter{box} }
 
 // Stream is one conversion. Its methods must not be called concurrently.
 type Stream struct {
-	emit    func(ingest.Packet)
-	codec   media.Codec // nil once it has been declared
-	clock   clock
-	frames  int64 // received from ffmpeg
-	input   chan []byte
-	output  chan []byte // closed when ffmpeg has exited
-	err     error       // set before output is closed
-	cancel  context.CancelFunc
-	refused time.Time // since when the input queue has been full
-	closed  bool
+	// Header is what a restarted ffmpeg must read before the next Write, such as the header pages
+	// of the current Ogg link.
+	Header []byte
+
+	ctx      context.Context
+	cancel   context.CancelFunc
+	sandbox  *sandbox.Sandbox
+	args     []string
+	restarts ffmpeg.Restarter
+	emit     func(ingest.Packet)
+	codec    media.Codec // nil once it has been declared
+	clock    clock
+	position int64     // of the next output sample
+	refused  time.Time // since when the input queue has been full
+	closed   bool
+
+	// Of the current process.
+	input  chan []byte
+	output chan []byte // closed when ffmpeg has exited
+	err    error       // set before output is closed
+	primed bool
 }
 
 // Start begins a conversion without waiting for ffmpeg. The caller must close the Stream. emit
@@ -96,19 +109,34 @@ func (c *Converter) Start(ctx context.Context, in Input, emit func(ingest.Packet
 	if err != nil {
 		return nil, err
 	}
-	s := &Stream{
-		emit: emit, codec: aac, clock: newClock(in),
-		input: make(chan []byte, inputQueue), output: make(chan []byte, outputQueue),
-	}
-	ctx, s.cancel = context.WithCancel(ctx)
+	s := &Stream{sandbox: c.sandbox, args: arguments(in, channels), emit: emit, codec: aac, clock: newClock(in)}
+	s.ctx, s.cancel = context.WithCancel(ctx)
+	s.start()
+	return s, nil
+}
+
+func (s *Stream) start() {
+	s.input, s.output, s.primed = make(chan []byte, inputQueue), make(chan []byte, outputQueue), false
 	go func() {
 		defer close(s.output)
-		s.err = ffmpeg.Run(ctx, c.sandbox, ffmpeg.Command{
-			Args: arguments(in, channels), Limits: limits, Input: s.input,
-			Output: func(r io.Reader) error { return s.readFrames(ctx, r) },
-		})
+		s.err = s.restarts.Run(s.ctx, s.sandbox, ffmpeg.Command{Args: s.args, Limits: limits, Input: s.input, Output: s.readFrames})
 	}()
-	return s, nil
+}
+
+// restart replaces an ffmpeg that has exited, or returns its error.
+func (s *Stream) restart() error {
+	if !s.restarts.ShouldRestart(s.ctx) {
+		return s.failure()
+	}
+	if len(s.clock.anchors) > 0 {
+		// The lost samples were counted, so the next timestamp must anchor the output again.
+		s.clock.anchors, s.clock.written, s.position = nil, 0, 0
+	}
+	s.start()
+	if len(s.Header) > 0 {
+		s.input <- bytes.Clone(s.Header)
+	}
+	return nil
 }
 
 func arguments(in Input, channels int) []string {
@@ -128,7 +156,7 @@ func arguments(in Input, channels int) []string {
 		filter, OutputRate, channels, kbps))...)
 }
 
-func (s *Stream) readFrames(ctx context.Context, r io.Reader) error {
+func (s *Stream) readFrames(r io.Reader) error {
 	frames := bufio.NewScanner(r)
 	frames.Split(func(data []byte, atEOF bool) (int, []byte, error) {
 		frame, rest, err := codec.CutADTS(data)
@@ -140,8 +168,8 @@ func (s *Stream) readFrames(ctx context.Context, r io.Reader) error {
 	for frames.Scan() {
 		select {
 		case s.output <- bytes.Clone(frames.Bytes()):
-		case <-ctx.Done():
-			return ctx.Err()
+		case <-s.ctx.Done():
+			return s.ctx.Err()
 		}
 	}
 	return frames.Err()
@@ -159,10 +187,11 @@ func (s *Stream) Write(p []byte) (int, error) {
 		case s.input <- data:
 			return len(p), nil
 		case frame, ok := <-s.output:
-			if !ok {
-				return 0, s.failure()
+			if ok {
+				s.emitFrame(frame)
+			} else if err := s.restart(); err != nil {
+				return 0, err
 			}
-			s.emitFrame(frame)
 		case <-timeout:
 			return 0, errStalled
 		}
@@ -237,7 +266,7 @@ func (s *Stream) emitReady() error {
 		select {
 		case frame, ok := <-s.output:
 			if !ok {
-				return s.failure()
+				return s.restart()
 			}
 			s.emitFrame(frame)
 		default:
@@ -248,9 +277,11 @@ func (s *Stream) emitReady() error {
 
 func (s *Stream) emitFrame(frame []byte) {
 	// The first frame only primes the encoder.
-	if s.frames++; s.frames > 1 {
-		s.send(ingest.Packet{Data: frame}, (s.frames-2)*frameSamples)
+	if s.primed {
+		s.send(ingest.Packet{Data: frame}, s.position)
+		s.position += frameSamples
 	}
+	s.primed = true
 }
 
 func (s *Stream) send(p ingest.Packet, position int64) {

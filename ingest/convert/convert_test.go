@@ -196,3 +196,43 @@ func TestStartErrors(t *testing.T) {
 		t.Errorf("without ffmpeg: got %v", err)
 	}
 }
+
+func TestRestartStaysOnTheSourceClock(t *testing.T) {
+	raw := runFFmpeg(t, nil, beepSource+":s=8000 -t 2 -f mulaw -")
+	s, packets := start(t, Input{"mulaw", 8000, 1})
+	write := func(pts int64, samples []byte) {
+		if err := s.WriteSamples(pts, samples); err != nil {
+			t.Fatal(err)
+		}
+	}
+	// await sends silence, a little at a time, until done is true.
+	var pts int64
+	await := func(done func() bool) {
+		for ; !done(); pts += 160 {
+			write(pts, bytes.Repeat([]byte{0xff}, 160))
+			time.Sleep(5 * time.Millisecond)
+		}
+	}
+	await(func() bool { return len(*packets) > 1 })
+	first := s.input
+	testenv.KillChild(t, "ffmpeg")
+	await(func() bool { return s.input != first })
+	write(pts, raw)
+	if err := s.Close(); err != nil {
+		t.Fatal(err)
+	}
+	resumed := float64(pts) / 8000
+	checkBeeps(t, beeps(t, *packets), 10*time.Millisecond, resumed+0.5, resumed+1.5)
+}
+
+func TestRestartsAreLimited(t *testing.T) {
+	s, _ := start(t, Input{Format: "ogg"})
+	began := time.Now()
+	var err error
+	for err == nil {
+		_, err = s.Write(make([]byte, 64<<10))
+	}
+	if took := time.Since(began); !strings.Contains(err.Error(), "ffmpeg failed") || took < time.Second {
+		t.Errorf("got %v after %v, want ffmpeg's error after paced restarts", err, took)
+	}
+}

@@ -24,12 +24,20 @@ var (
 	vorbisComments = []byte("\x03vorbis")
 )
 
+// A Vorbis stream starts with three header packets, and its audio on a new page (Vorbis I, appendix A).
+const (
+	vorbisHeaders = 3
+	// maxHeaderSize bounds the header pages that are kept, which may contain cover art.
+	maxHeaderSize = 1 << 20
+)
+
 // oggChain follows a chained Ogg stream. Sources start a new link, with new headers, for each title.
 type oggChain struct {
 	*demuxer
 	started bool
 	serial  uint32 // of the current link
 	packets ogg.Assembler
+	count   int64 // of the current link's packets
 	// vorbis is nil unless the link is Vorbis. It lasts across links, because restarting ffmpeg
 	// would leave a gap.
 	vorbis  *convert.Stream
@@ -74,7 +82,10 @@ func (c *oggChain) startLink(ctx context.Context, page ogg.Page) error {
 			return conversionFailed(err)
 		}
 	}
-	c.started, c.serial, c.packets = true, page.Serial(), ogg.Assembler{}
+	c.started, c.serial, c.packets, c.count = true, page.Serial(), ogg.Assembler{}, 0
+	if c.vorbis != nil {
+		c.vorbis.Header = nil
+	}
 	return nil
 }
 
@@ -83,7 +94,9 @@ func (c *oggChain) readPage(page ogg.Page) error {
 	if c.vorbis != nil {
 		tags = vorbisComments
 	}
+	isHeader := c.count < vorbisHeaders
 	for _, packet := range c.packets.Packets(page) {
+		c.count++
 		if comments, ok := bytes.CutPrefix(packet, tags); ok {
 			c.setTitle(decodeText(joinTitle(ogg.Comment(comments, "artist"), ogg.Comment(comments, "title"))))
 		} else if c.vorbis == nil && page.Flags()&ogg.First == 0 {
@@ -95,6 +108,9 @@ func (c *oggChain) readPage(page ogg.Page) error {
 	if c.vorbis != nil {
 		if _, err := c.vorbis.Write(page); err != nil {
 			return conversionFailed(err)
+		}
+		if isHeader && len(c.vorbis.Header) < maxHeaderSize {
+			c.vorbis.Header = append(c.vorbis.Header, page...)
 		}
 	}
 	return c.emitErr

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -225,6 +226,46 @@ func TestChainedOgg(t *testing.T) {
 	}
 	if want := []string{"Été - One", "", "Three", "Four", "Five"}; !slices.Equal(r.titles, want) {
 		t.Errorf("got titles %q, want %q", r.titles, want)
+	}
+}
+
+type readerFunc func([]byte) (int, error)
+
+func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
+
+func TestVorbisSourceSurvivesItsConverter(t *testing.T) {
+	args := strings.Fields("-v error -f lavfi -i sine=d=60:r=8000 -c:a libvorbis -page_duration 100000 -f ogg -")
+	vorbis, err := exec.CommandContext(t.Context(), testenv.Program(t, "ffmpeg"), args...).Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var frames, killedAt int
+	d := demuxer{converter: convert.New(sandbox.New(discard)), setTitle: func(string) {}, emit: func(ingest.Packet) error {
+		if frames++; frames == 2 {
+			testenv.KillChild(t, "ffmpeg")
+		}
+		return nil
+	}}
+	// The source sends a page at a time, until more frames came than the killed process can have left.
+	const maxBufferedFrames = 200
+	pages := ogg.NewReader(bytes.NewReader(vorbis))
+	var rest []byte
+	err = d.run(t.Context(), readerFunc(func(p []byte) (int, error) {
+		if len(rest) == 0 {
+			if killedAt == 0 && frames >= 2 {
+				killedAt = frames
+			}
+			time.Sleep(20 * time.Millisecond)
+			if rest, err = pages.Next(); err != nil || killedAt > 0 && frames > killedAt+maxBufferedFrames {
+				return 0, io.EOF
+			}
+		}
+		n := copy(p, rest)
+		rest = rest[n:]
+		return n, nil
+	}))
+	if !errors.Is(err, io.EOF) || frames <= killedAt+maxBufferedFrames {
+		t.Errorf("got %v after %d frames; ffmpeg was killed after %d", err, frames, killedAt)
 	}
 }
 

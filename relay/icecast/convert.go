@@ -33,13 +33,21 @@ var (
 	errConversion   = errors.New("audio conversion failed")
 )
 
-// converter turns a source's audio into a feed's format with a sandboxed ffmpeg.
+// converter turns a source's audio into a feed's format with a sandboxed ffmpeg, which it restarts
+// if it exits. The caller must call finish or stop once.
 type converter struct {
-	source mpegaudio.Format // zero for Opus, which is sent as Ogg
-	input  chan []byte
-	cancel context.CancelFunc
-	done   chan struct{}
-	err    error // set before done is closed
+	server   *Server
+	ctx      context.Context
+	cancel   context.CancelFunc
+	source   mpegaudio.Format // zero for Opus, which is sent as Ogg
+	args     []string
+	header   []byte // that each process reads first
+	restarts ffmpeg.Restarter
+
+	// Of the current process.
+	input chan []byte
+	done  chan struct{}
+	err   error // set before done is closed
 
 	unsent   []byte
 	sequence uint32 // of the next Ogg page
@@ -59,11 +67,12 @@ func sameParameters(a, b media.Codec) bool {
 }
 
 func startConverter(s *Server, from media.Codec, to mpegaudio.Format) (*converter, error) {
-	c := &converter{source: formatOf(from), input: make(chan []byte, converterQueue), done: make(chan struct{})}
+	c := &converter{server: s, source: formatOf(from)}
 	demuxer := map[mpegaudio.Codec]string{mpegaudio.MP3: "mp3", mpegaudio.AAC: "aac"}[c.source.Codec]
 	if source, ok := from.(*codec.Opus); ok {
 		demuxer = "ogg"
 		c.addOpusHeaders(source.Channels())
+		c.header, c.unsent = c.unsent, nil
 	} else if demuxer == "" {
 		return nil, fmt.Errorf("this kind of %s is not supported", from.Name())
 	}
@@ -73,17 +82,21 @@ func startConverter(s *Server, from media.Codec, to mpegaudio.Format) (*converte
 		return nil, fmt.Errorf("the server is already converting %d streams", maxConversions)
 	}
 	s.metrics.conversions.Inc()
-	ctx, cancel := context.WithCancel(s.ctx)
-	c.cancel = cancel
+	c.args = converterArgs(demuxer, to)
+	c.ctx, c.cancel = context.WithCancel(s.ctx)
+	c.start()
+	return c, nil
+}
+
+func (c *converter) start() {
+	c.input, c.done = make(chan []byte, converterQueue), make(chan struct{})
+	c.input <- c.header
 	go func() {
 		defer close(c.done)
-		c.err = ffmpeg.Run(ctx, s.opts.Sandbox, ffmpeg.Command{
-			Args: converterArgs(demuxer, to), Limits: converterLimits, Input: c.input, Output: c.read,
+		c.err = c.restarts.Run(c.ctx, c.server.opts.Sandbox, ffmpeg.Command{
+			Args: c.args, Limits: converterLimits, Input: c.input, Output: c.read,
 		})
-		s.metrics.conversions.Dec()
-		<-s.conversions
 	}()
-	return c, nil
 }
 
 func converterArgs(demuxer string, to mpegaudio.Format) []string {
@@ -142,7 +155,10 @@ func (c *converter) add(chunk *media.Chunk) {
 func (c *converter) flush() error {
 	select {
 	case <-c.done:
-		return fmt.Errorf("%w: %w", errConversion, c.err)
+		if !c.restarts.ShouldRestart(c.ctx) {
+			return fmt.Errorf("%w: %w", errConversion, c.err)
+		}
+		c.start()
 	default:
 	}
 	if len(c.unsent) == 0 {
@@ -180,4 +196,6 @@ func (c *converter) finish() {
 func (c *converter) stop() {
 	c.cancel()
 	<-c.done
+	c.server.metrics.conversions.Dec()
+	<-c.server.conversions
 }

@@ -1,0 +1,55 @@
+package ffmpeg
+
+import (
+	"context"
+	"io"
+	"math"
+	"time"
+
+	"shoal/internal/sys/sandbox"
+)
+
+const (
+	// restartInterval is the least time between two starts.
+	restartInterval = time.Second
+	// maxSilentRuns is how many processes in a row may exit without output. Then the input is at fault.
+	maxSilentRuns = 3
+)
+
+// Restarter runs the successive processes of a live conversion, which must outlast an ffmpeg that
+// crashes or is killed. The zero value is ready to use. It is not safe for concurrent use.
+type Restarter struct {
+	started    time.Time
+	err        error // of the last process
+	silentRuns int
+}
+
+// Run is like the function Run, but first waits if the last process started a moment ago.
+func (r *Restarter) Run(ctx context.Context, box *sandbox.Sandbox, c Command) error {
+	if !r.started.IsZero() {
+		box.Logger().Warn("ffmpeg exited during a live conversion; restarting it", "error", r.err)
+		select {
+		case <-time.After(restartInterval - time.Since(r.started)):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	r.started = time.Now()
+	r.silentRuns++
+	read := c.Output
+	c.Output = func(output io.Reader) error {
+		counted := &io.LimitedReader{R: output, N: math.MaxInt64}
+		err := read(counted)
+		if counted.N < math.MaxInt64 {
+			r.silentRuns = 0
+		}
+		return err
+	}
+	r.err = Run(ctx, box, c)
+	return r.err
+}
+
+// ShouldRestart reports whether to call Run again after it has returned unexpectedly.
+func (r *Restarter) ShouldRestart(ctx context.Context) bool {
+	return ctx.Err() == nil && r.silentRuns < maxSilentRuns
+}

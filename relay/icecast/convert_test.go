@@ -1,0 +1,45 @@
+package icecast
+
+import (
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/sys/sandbox"
+	"shoal/internal/testkit/testenv"
+)
+
+// A feed disconnects its listeners when flush fails.
+func TestConverterRestarts(t *testing.T) {
+	testenv.Program(t, "ffmpeg")
+	log := slog.New(slog.DiscardHandler)
+	s := New(Options{Config: DefaultConfig(), Sandbox: sandbox.New(log), Log: log, Metrics: prometheus.NewRegistry()})
+	defer s.Close()
+	c, err := startConverter(s, stereoOpus, formatOf(defaultMP3))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.stop()
+	awaitOutput := func() {
+		for len(c.take()) == 0 {
+			for range 25 {
+				c.granule += 960
+				c.addPage(0, stereoOpus.Silence())
+			}
+			if err := c.flush(); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(sendInterval)
+		}
+	}
+	awaitOutput()
+	testenv.KillChild(t, "ffmpeg")
+	<-c.done
+	c.take()
+	awaitOutput()
+	if n := len(s.conversions); n != 1 {
+		t.Errorf("%d conversions are counted, want 1", n)
+	}
+}
