@@ -32,6 +32,9 @@ type Setting[In, Stored, Out any] struct {
 	// Save validates a request and returns the value to store. old is nil if there is none. Save
 	// should return an error from Invalid, or one that wraps fetch.ErrForbidden.
 	Save func(ctx context.Context, r SettingRequest, in In, old *Stored) (Stored, error)
+	// KeepsTarget, if set, reports whether a request leaves the setting's address and credentials
+	// alone. The setting then keeps the privileges that it was saved with, whoever changes it.
+	KeepsTarget func(in In, old Stored) bool
 	// Show returns the value without its secrets.
 	Show func(Stored) Out
 }
@@ -40,7 +43,7 @@ type Setting[In, Stored, Out any] struct {
 type SettingRequest struct {
 	Video *catalog.Video
 	User  catalog.User
-	Admin bool
+	Admin bool // the value may name private addresses; see Setting.KeepsTarget
 }
 
 // Invalid returns a 400 error for a field of the request. The text continues the field's name, as
@@ -97,16 +100,16 @@ func (c *call) mayConfigure() error {
 	return nil
 }
 
-func (s Setting[In, Stored, Out]) load(c *call) (*Stored, error) {
+func (s Setting[In, Stored, Out]) load(c *call) (stored *Stored, byAdmin bool, err error) {
 	if err := c.mayConfigure(); err != nil {
-		return nil, err
+		return nil, false, err
 	}
-	return streamconfig.Get[Stored](c.ctx(), c.api.Settings, c.video.LiveID(), s.Name)
+	return streamconfig.Lookup[Stored](c.ctx(), c.api.Settings, c.video.LiveID(), s.Name)
 }
 
 func (s Setting[In, Stored, Out]) get(c *call, _, _ *none) (settingReply[Out], error) {
 	reply := settingReply[Out]{Status: []shape.JobStatus{}}
-	stored, err := s.load(c)
+	stored, _, err := s.load(c)
 	if stored == nil {
 		return reply, err
 	}
@@ -121,11 +124,14 @@ func (s Setting[In, Stored, Out]) get(c *call, _, _ *none) (settingReply[Out], e
 
 func (s Setting[In, Stored, Out]) put(c *call, _ *none, in *In) (settingReply[Out], error) {
 	reply := settingReply[Out]{Status: []shape.JobStatus{}}
-	old, err := s.load(c)
+	old, byAdmin, err := s.load(c)
 	if err != nil {
 		return reply, err
 	}
 	r := SettingRequest{Video: &c.video, User: c.who(), Admin: auth.CanAdminister(c.who())}
+	if old != nil && s.KeepsTarget != nil && s.KeepsTarget(*in, *old) {
+		r.Admin = byAdmin
+	}
 	stored, err := s.Save(c.ctx(), r, *in, old)
 	if errors.Is(err, fetch.ErrForbidden) {
 		return reply, refuseAs(http.StatusForbidden, codePrivateAddress, "Only an administrator can use an address on a private network.")

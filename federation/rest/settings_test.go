@@ -26,12 +26,16 @@ func TestSetting(t *testing.T) {
 	type camera struct {
 		Host     string `json:"host"`
 		Password string `json:"password,omitempty"`
+		Mute     bool   `json:"mute"`
 	}
 	s := newStand(t)
 	s.api.Settings, s.api.Jobs = streamconfig.New(s.state, s.state), runningJobs{}
 	s.api.Mount(Setting[camera, camera, camera]{
 		Name: "camera", Summary: "camera",
-		Save: func(_ context.Context, r SettingRequest, in camera, _ *camera) (camera, error) {
+		Save: func(_ context.Context, r SettingRequest, in camera, old *camera) (camera, error) {
+			if in.Host == "" && old != nil {
+				in.Host, in.Password = old.Host, old.Password
+			}
 			if in.Host == "" {
 				return in, Invalid("host", "is required")
 			}
@@ -40,16 +44,29 @@ func TestSetting(t *testing.T) {
 			}
 			return in, nil
 		},
-		Show: func(c camera) camera { return camera{Host: c.Host} },
+		KeepsTarget: func(in, _ camera) bool { return in.Host == "" },
+		Show:        func(c camera) camera { return camera{Host: c.Host} },
 	})
 	if text, err := s.api.document(); err != nil || json.Unmarshal(text, &s.mounted) != nil {
 		t.Fatalf("invalid OpenAPI document (error: %v)", err)
 	}
-	path := "/api/v1/shoal/lives/" + s.live("alice").UUID + "/camera"
+	v := s.live("alice")
+	path := "/api/v1/shoal/lives/" + v.UUID + "/camera"
+	mute := func(user string, wantAdmin bool) {
+		t.Helper()
+		s.do(user, "PUT", path, camera{Mute: true}).want(http.StatusOK)
+		if c, admin, err := streamconfig.Lookup[camera](t.Context(), s.api.Settings, v.LiveID(), "camera"); err != nil || !c.Mute || admin != wantAdmin {
+			t.Errorf("muted by %s: got %+v, admin %v, error %v", user, c, admin, err)
+		}
+	}
 	s.do("alice", "GET", path, nil).want(http.StatusOK).is("value", nil)
 	s.do("alice", "PUT", path, camera{}).wantMistake("host")
 	s.do("alice", "PUT", path, camera{Host: "127.0.0.1"}).wantProblem(http.StatusForbidden, codePrivateAddress)
-	saved := s.do("root", "PUT", path, camera{"127.0.0.1", "hunter2"}).want(http.StatusOK)
+	s.do("alice", "PUT", path, camera{Host: "camera.example"}).want(http.StatusOK)
+	mute("root", false)
+	saved := s.do("root", "PUT", path, camera{Host: "127.0.0.1", Password: "hunter2"}).want(http.StatusOK)
+	mute("alice", true)
+	s.do("alice", "PUT", path, camera{Host: "127.0.0.2"}).wantProblem(http.StatusForbidden, codePrivateAddress)
 	read := s.do("alice", "GET", path, nil).want(http.StatusOK)
 	read.is("value.host", "127.0.0.1", "status.0.state", "running")
 	if strings.Contains(saved.Body.String()+read.Body.String(), "hunter2") {

@@ -95,6 +95,15 @@ func (r Request) Apply(old *Setting) (s Setting, err error) {
 	return s, nil
 }
 
+// KeepsCamera reports whether r changes at most Mute. A request that repeats the URL or the
+// credentials does not count, or its outcome would confirm a guess of them.
+func (r Request) KeepsCamera(old Setting) bool {
+	s, err := r.Apply(&old)
+	// Without TLS, the fingerprint has no effect and the studio sends none.
+	sameTrust := s.Fingerprint == old.Fingerprint || old.url().Scheme == "rtsp"
+	return err == nil && sameTrust && r.URL == "" && r.Username == "" && r.Password == ""
+}
+
 var (
 	// hostPrefix matches a host and port at the start of a URL's remainder.
 	hostPrefix  = regexp.MustCompile(`^(\[[0-9a-fA-F:.]+(?:%[\w.-]+)?\]|[\w.-]+)(?::(\d+))?(?:[/?]|$)`)

@@ -71,3 +71,22 @@ func FuzzParseURL(f *testing.F) {
 		}
 	})
 }
+
+func TestKeepsCamera(t *testing.T) {
+	pin := strings.Repeat("ab", 32)
+	old := Setting{URL: "rtsps://10.0.0.2/main", Username: "admin", Password: "secret", Fingerprint: pin}
+	for request, want := range map[Request]bool{
+		{Mute: true, Fingerprint: pin}:          true,
+		{Fingerprint: strings.ToUpper(pin)}:     true,
+		{Mute: true}:                            false,
+		{Fingerprint: strings.Repeat("cd", 32)}: false,
+		{Fingerprint: pin, URL: "rtsps://cam/"}: false,
+		{Fingerprint: pin, URL: old.URL}:        false,
+		{Fingerprint: pin, Username: "admin"}:   false,
+		{Fingerprint: pin, Password: "secret"}:  false,
+	} {
+		if got := request.KeepsCamera(old); got != want {
+			t.Errorf("%+v: got %v, want %v", request, got, want)
+		}
+	}
+}

@@ -104,6 +104,8 @@ func TestPullPrivateAddressNeedsAdmin(t *testing.T) {
 	url := playURL(t, h.node, "", v.UUID)
 	user.refused(account, http.StatusForbidden, http.MethodPut, "/api/v1/shoal/lives/"+v.UUID+"/pull", map[string]any{"url": url})
 	h.setCamera(v.UUID, url)
+	user.does(http.MethodPut, "/api/v1/shoal/lives/"+v.UUID+"/pull", map[string]any{"mute": true}, nil)
+	user.refused(account, http.StatusForbidden, http.MethodPut, "/api/v1/shoal/lives/"+v.UUID+"/pull", map[string]any{"url": url + "/other"})
 	user.awaitCamera(v.UUID, "is reached", func(s pullStatus) bool { return s.Reason == "not_found" })
 }
 

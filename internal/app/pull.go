@@ -24,7 +24,7 @@ func attachPull(n *Node) error {
 	}
 	jobs.Register(n.jobs, jobs.Spec[pull.Setting]{Name: pull.Name, Run: puller.Run})
 	n.mountSetting(rest.Setting[pull.Request, pull.Setting, pull.View]{
-		Name: pull.Name, Summary: "RTSP camera", Show: pull.Setting.View, Save: savePull,
+		Name: pull.Name, Summary: "RTSP camera", Show: pull.Setting.View, Save: savePull, KeepsTarget: pull.Request.KeepsCamera,
 	})
 	return nil
 }

@@ -44,15 +44,21 @@ func (e Entry) Decode(v any) error {
 
 // Get returns a stream's setting, or nil if it has none.
 func Get[T any](ctx context.Context, s *Store, stream media.LiveID, name string) (*T, error) {
+	value, _, err := Lookup[T](ctx, s, stream, name)
+	return value, err
+}
+
+// Lookup is like Get, and also returns Entry.Admin.
+func Lookup[T any](ctx context.Context, s *Store, stream media.LiveID, name string) (value *T, admin bool, err error) {
 	entries, err := s.query(ctx, `v.uuid = ? AND c.name = ?`, string(stream), name)
 	if err != nil || len(entries) == 0 {
-		return nil, err
+		return nil, false, err
 	}
-	value := new(T)
+	value = new(T)
 	if err := entries[0].Decode(value); err != nil {
-		return nil, err
+		return nil, false, err
 	}
-	return value, nil
+	return value, entries[0].Admin, nil
 }
 
 // Set stores value as JSON. It returns catalog.ErrNotFound if there is no such stream, and
