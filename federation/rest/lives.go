@@ -35,31 +35,23 @@ func (a *API) postLive(c *call, _ *none, b *shape.NewLive) (shape.CreatedVideo, 
 	if err != nil {
 		return shape.CreatedVideo{}, err
 	}
-	event, err := c.eventChange(&b.LiveChange, catalog.Event{})
-	if err != nil {
+	if n.Event, err = c.eventChange(&b.LiveChange, catalog.Event{}); err != nil {
 		return shape.CreatedVideo{}, err
 	}
 	// The picture first: if it is none, nothing was made.
 	n.UUID = string(media.NewLiveID())
-	change := catalog.VideoChange{Original: b.OriginallyAt.Pointer()}
+	var change catalog.VideoChange
 	if err := c.poster(&change, &b.VideoText, n.UUID); err != nil {
 		return shape.CreatedVideo{}, err
 	}
+	n.Original, n.Poster = b.OriginallyAt.Pointer(), change.Poster
 	v, err := a.catalog.CreateLive(c.ctx(), n)
-	if err != nil {
+	if err != nil && v.UUID != "" {
+		// Without its settings, the stream would broadcast a rehearsal.
+		return shape.CreatedVideo{}, errors.Join(err, a.destroy(context.WithoutCancel(c.ctx()), &v))
+	} else if err != nil {
 		a.remove(catalog.Removed{Videos: []string{n.UUID}})
 		return shape.CreatedVideo{}, err
-	}
-	if event != nil {
-		if err := a.catalog.UpdateEvent(c.ctx(), v.UUID, *event); err != nil {
-			// Without its settings, the stream would broadcast a rehearsal.
-			return shape.CreatedVideo{}, errors.Join(err, a.destroy(context.WithoutCancel(c.ctx()), &v))
-		}
-	}
-	if change.Original != nil || change.Poster != nil {
-		if v, err = a.catalog.UpdateVideo(c.ctx(), v.UUID, change); err != nil {
-			return shape.CreatedVideo{}, err
-		}
 	}
 	return shape.CreatedVideo{Video: videoID(&v)}, nil
 }
@@ -222,14 +214,11 @@ func (a *API) putLive(c *call, _ *none, b *shape.LiveChange) (none, error) {
 		t := catalog.Takeover(*b.Takeover)
 		change.Takeover = &t
 	}
-	event, err := c.putEventChange(b)
-	if err != nil {
+	if change.Event, err = c.putEventChange(b); err != nil {
 		return none{}, err
 	}
-	if _, err = a.catalog.UpdateLive(c.ctx(), c.video.UUID, change); err != nil || event == nil {
-		return none{}, err
-	}
-	return none{}, a.catalog.UpdateEvent(c.ctx(), c.video.UUID, *event)
+	_, err = a.catalog.UpdateLive(c.ctx(), c.video.UUID, change)
+	return none{}, err
 }
 
 // sessionsQuery is the part of a live's broadcasts that is asked for.

@@ -33,11 +33,11 @@ func (a *API) putMe(c *call, _ *none, b *shape.MeChange) (none, error) {
 	if (b.Password != nil || b.Email != nil) && b.CurrentPassword == nil {
 		return none{}, mistake("currentPassword", "is required")
 	}
+	change := catalog.UserChange{Email: b.Email, Display: b.DisplayName, Description: b.Description.Pointer()}
 	if b.Password != nil {
-		if err := c.changePassword(*b.CurrentPassword, *b.Password, "password"); err != nil {
-			return none{}, unauthorized(err)
-		}
-	} else if b.Email != nil {
+		return none{}, unauthorized(c.changePassword(*b.CurrentPassword, *b.Password, "password", change))
+	}
+	if b.Email != nil {
 		if err := c.confirm(*b.CurrentPassword); err != nil {
 			return none{}, unauthorized(err)
 		}
@@ -45,9 +45,7 @@ func (a *API) putMe(c *call, _ *none, b *shape.MeChange) (none, error) {
 	if b.DisplayName == nil && !b.Description.Set && b.Email == nil {
 		return none{}, nil
 	}
-	_, err := a.catalog.UpdateUser(c.ctx(), c.user.ID, catalog.UserChange{
-		Email: b.Email, Display: b.DisplayName, Description: b.Description.Pointer(),
-	})
+	_, err := a.catalog.UpdateUser(c.ctx(), c.user.ID, change)
 	return none{}, err
 }
 
@@ -59,9 +57,9 @@ func unauthorized(err error) error {
 	return err
 }
 
-// changePassword sets the caller's password; field is where the new one came.
-func (c *call) changePassword(current, next, field string) error {
-	_, err := c.api.auth.ChangePassword(c.ctx(), auth.FromRequest(c.r), current, next, remoteAddr(c.r))
+// changePassword sets the caller's password and applies change; field is where the new one came.
+func (c *call) changePassword(current, next, field string, change catalog.UserChange) error {
+	_, err := c.api.auth.ChangePassword(c.ctx(), auth.FromRequest(c.r), current, next, remoteAddr(c.r), change)
 	if errors.Is(err, auth.ErrPassword) {
 		return mistake(field, "must have 6 to 255 characters")
 	}

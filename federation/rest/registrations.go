@@ -161,11 +161,14 @@ func (a *API) acceptRegistration(c *call, _ *none, b *shape.Decision) (none, err
 	}
 	ctx, cancel := c.toTheEnd()
 	defer cancel()
-	if _, err := a.catalog.CreateUser(ctx, catalog.NewUser{
-		Name: r.Name, Email: r.Email, Display: r.Display, PasswordHash: r.Password, Role: catalog.Ordinary,
-		Quota: settings.Users.Quota, DailyQuota: settings.Users.DailyQuota,
-	}); err != nil {
-		return none{}, err
+	// The salted hash identifies a user that an earlier attempt created before it failed.
+	if _, hash, err := a.catalog.UserByName(ctx, r.Name); err != nil || hash != r.Password {
+		if _, err := a.catalog.CreateUser(ctx, catalog.NewUser{
+			Name: r.Name, Email: r.Email, Display: r.Display, PasswordHash: r.Password, Role: catalog.Ordinary,
+			Quota: settings.Users.Quota, DailyQuota: settings.Users.DailyQuota,
+		}); err != nil {
+			return none{}, err
+		}
 	}
 	_, err = a.Moderator.Moderation.Decide(ctx, r.ID, moderation.Accepted, b.ModerationResponse)
 	return none{}, err

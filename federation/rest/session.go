@@ -83,7 +83,7 @@ func (a *API) deleteSession(c *call, _ *none, _ *none) (none, error) {
 }
 
 func (a *API) putPassword(c *call, _ *none, b *shape.Password) (none, error) {
-	err := c.changePassword(b.Current, b.New, "new")
+	err := c.changePassword(b.Current, b.New, "new", catalog.UserChange{})
 	if errors.Is(err, auth.ErrWrong) {
 		// Not 401: the page's log-in is good.
 		err = refuseAs(http.StatusForbidden, codeInvalidGrant, "Current password is incorrect.")

@@ -112,6 +112,17 @@ type stand struct {
 type counted struct {
 	*fsmtest.State
 	reads atomic.Int64
+	// refuse, if set, can fail a proposal.
+	refuse func(state.Command) error
+}
+
+func (c *counted) Propose(ctx context.Context, cmd state.Command) (any, error) {
+	if c.refuse != nil {
+		if err := c.refuse(cmd); err != nil {
+			return nil, err
+		}
+	}
+	return c.State.Propose(ctx, cmd)
 }
 
 func (c *counted) Read(ctx context.Context, f func(state.Querier) error) error {

@@ -317,12 +317,10 @@ func (c *call) completeWithThumbnail(id string, n *catalog.NewUpload, image []by
 	if err != nil {
 		return err
 	}
+	n.Poster = &version
 	v, err := c.api.Uploads.Complete(c.ctx(), c.user.ID, id, n)
 	if err != nil {
 		return errors.Join(unuploaded(err), c.api.Storage.RemovePosters(id))
-	}
-	if _, err := c.api.catalog.UpdateVideo(c.ctx(), v.UUID, catalog.VideoChange{Poster: &version}); err != nil {
-		return err
 	}
 	return c.answer(shape.CreatedVideo{Video: videoID(&v)})
 }

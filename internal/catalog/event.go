@@ -168,18 +168,29 @@ func ValidStart(t time.Time) bool { return t.UnixMilli() > 0 && t.UTC().Year() <
 // UpdateEvent changes a stream's Event. It returns ErrInvalid, ErrNotFound, or state.ErrNotYet
 // until every node is upgraded.
 func (c *Catalog) UpdateEvent(ctx context.Context, uuid string, e EventChange) error {
-	if err := e.Validate(); err != nil {
-		return err
+	u, err := e.command(uuid)
+	if err == nil {
+		_, err = c.proposer.Propose(ctx, *u)
 	}
-	u := updateEvent{UUID: uuid, Rehearsal: e.Rehearsal, Released: e.Released, Absence: e.Absence}
+	return err
+}
+
+// command validates e and returns its command, which is nil if e is.
+func (e *EventChange) command(uuid string) (*updateEvent, error) {
+	if e == nil {
+		return nil, nil
+	}
+	if err := e.Validate(); err != nil {
+		return nil, err
+	}
+	u := &updateEvent{UUID: uuid, Rehearsal: e.Rehearsal, Released: e.Released, Absence: e.Absence}
 	if e.Schedules != nil {
 		u.SetSchedules = true
 		for _, t := range *e.Schedules {
 			u.Schedules = append(u.Schedules, t.UnixMilli())
 		}
 	}
-	_, err := c.proposer.Propose(ctx, u)
-	return err
+	return u, nil
 }
 
 type updateEvent struct {

@@ -7,6 +7,7 @@ import (
 	"encoding/base32"
 	"fmt"
 	"strings"
+	"time"
 
 	"shoal/cluster/state"
 )
@@ -38,6 +39,10 @@ type NewLive struct {
 	ReplayPrivacy Privacy // 0 for that of the live, then
 	Latency       Latency // 0 for DefaultLatency
 	Takeover      Takeover
+
+	Event    *EventChange
+	Original *time.Time // as in VideoChange
+	Poster   *int64     // likewise
 }
 
 // LiveChange is what shall be different; nil leaves it as it is.
@@ -47,6 +52,7 @@ type LiveChange struct {
 	ReplayPrivacy *Privacy // may be FollowStream
 	Latency       *Latency
 	Takeover      *Takeover
+	Event         *EventChange
 }
 
 // newKey makes a stream key: 128 random bits in 26 characters.
@@ -93,7 +99,8 @@ type createLive struct {
 func (createLive) Kind() string { return "catalog.live.create/1" }
 
 // CreateLive makes a live, which then waits. ErrInvalid, ErrNotFound for an unknown channel, ErrKeyTaken, ErrUUIDTaken,
-// ErrQuota if replays are wanted for which the owner has no room, ErrLimitWaiting.
+// ErrQuota if replays are wanted for which the owner has no room, ErrLimitWaiting. During a rolling
+// upgrade, it can return an error together with a stream that lacks Event, Original or Poster.
 func (c *Catalog) CreateLive(ctx context.Context, n NewLive) (Video, error) {
 	if n.Latency == 0 {
 		n.Latency = DefaultLatency
@@ -115,12 +122,24 @@ func (c *Catalog) CreateLive(ctx context.Context, n NewLive) (Video, error) {
 	if err := check.err(); err != nil {
 		return Video{}, err
 	}
-	return state.Do[Video](ctx, c.proposer, createLive{
+	event, err := n.Event.command(n.UUID)
+	if err != nil {
+		return Video{}, err
+	}
+	var video *updateVideo
+	if n.Original != nil || n.Poster != nil {
+		video = &updateVideo{UUID: n.UUID, Poster: n.Poster}
+		if n.Original != nil {
+			video.Original = new(millis(*n.Original))
+		}
+	}
+	create := createLive{
 		UUID: n.UUID, Channel: n.ChannelID, Name: n.Name, Description: n.Description, Support: n.Support, Category: n.Category,
 		Licence: n.Licence, Language: n.Language, Tags: n.Tags, NSFW: n.NSFW, Privacy: n.Privacy, Passwords: n.PasswordHashes,
 		Comments: n.Comments, Download: !n.NoDownload, Key: n.Key, Permanent: n.Permanent, SaveReplay: n.SaveReplay,
 		ReplayPrivacy: n.ReplayPrivacy, Latency: n.Latency, Takeover: n.Takeover,
-	})
+	}
+	return c.proposeCompound(ctx, createLiveV2{create, event, video})
 }
 
 func (n createLive) Apply(tx *state.Tx) (any, error) {
@@ -247,7 +266,11 @@ func (c *Catalog) UpdateLive(ctx context.Context, uuid string, u LiveChange) (Vi
 	if err := check.err(); err != nil {
 		return Video{}, err
 	}
-	return state.Do[Video](ctx, c.proposer, updateLive{uuid, u.Permanent, u.SaveReplay, u.ReplayPrivacy, u.Latency, u.Takeover})
+	event, err := u.Event.command(uuid)
+	if err != nil {
+		return Video{}, err
+	}
+	return c.proposeCompound(ctx, updateLiveV2{updateLive{uuid, u.Permanent, u.SaveReplay, u.ReplayPrivacy, u.Latency, u.Takeover}, event})
 }
 
 func (u updateLive) Apply(tx *state.Tx) (any, error) {

@@ -107,7 +107,7 @@ func TestUpdateLive(t *testing.T) {
 	if got, err := c.UpdateVideo(ctx, v.UUID, VideoChange{Privacy: ptr(Private)}); err != nil || got.Live.ReplayPrivacy != Private {
 		t.Errorf("%+v, %v", got.Live, err)
 	}
-	got, err := c.UpdateLive(ctx, v.UUID, LiveChange{ptr(true), ptr(true), ptr(Public), ptr(HighLatency), ptr(NewestWins)})
+	got, err := c.UpdateLive(ctx, v.UUID, LiveChange{ptr(true), ptr(true), ptr(Public), ptr(HighLatency), ptr(NewestWins), nil})
 	if want := (Live{v.Live.Key, true, true, Public, HighLatency, NewestWins, false, true}); err != nil || *got.Live != want {
 		t.Errorf("%+v, %v; want %+v", got.Live, err, want)
 	}

@@ -19,6 +19,7 @@ func Register(reg *state.Registry) {
 	reg.AddSince(2, updateVideoV2{}, endSessionV2{})
 	reg.AddSince(3, endEmptySession{})
 	reg.AddSince(5, rollOver{})
+	reg.AddSince(7, createLiveV2{}, updateLiveV2{}, createUploadV2{})
 }
 
 // tables are version 1. Times are Unix milliseconds, durations nanoseconds, 0 is none.

@@ -78,6 +78,7 @@ type NewUpload struct {
 	Comments       int // 0 for 1, on
 	NoDownload     bool
 	Original       time.Time
+	Poster         *int64 `json:"-"` // as in VideoChange
 }
 
 // Check tidies what is said of the video and reports the first mistake, as CreateUpload does: who is about to send gigabytes hears
@@ -121,11 +122,20 @@ func (c *Catalog) CreateUpload(ctx context.Context, n NewUpload) (Video, error) 
 	if err := n.Check(); err != nil {
 		return Video{}, err
 	}
-	return state.Do[Video](ctx, c.proposer, createUpload{
+	var video *updateVideo
+	if n.Poster != nil {
+		video = &updateVideo{UUID: n.UUID, Poster: n.Poster}
+	}
+	create := createUpload{
 		UUID: n.UUID, Session: n.Session, Node: n.Node, Bytes: n.Bytes, Channel: n.ChannelID, Name: n.Name, Description: n.Description,
 		Support: n.Support, Category: n.Category, Licence: n.Licence, Language: n.Language, Tags: n.Tags, NSFW: n.NSFW, Privacy: n.Privacy,
 		Passwords: n.PasswordHashes, Comments: n.Comments, Download: !n.NoDownload, Original: millis(n.Original),
-	})
+	}
+	v, err := c.proposeCompound(ctx, createUploadV2{create, video})
+	if v.UUID != "" {
+		return v, nil // at worst without its thumbnail; an error would make the caller discard the file
+	}
+	return v, err
 }
 
 func (n createUpload) Apply(tx *state.Tx) (any, error) {

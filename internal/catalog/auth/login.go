@@ -107,8 +107,8 @@ func (a *Auth) LogOut(ctx context.Context, access string) error {
 }
 
 // ChangePassword sets a user's own password. All log-ins but the one that asks end. ErrWrong if current is not the present
-// one, ErrPassword if the new one is not allowed, *ErrThrottled.
-func (a *Auth) ChangePassword(ctx context.Context, access, current, next string, from netip.Addr) (catalog.User, error) {
+// one, ErrPassword if the new one is not allowed, *ErrThrottled. The same command applies change.
+func (a *Auth) ChangePassword(ctx context.Context, access, current, next string, from netip.Addr, change catalog.UserChange) (catalog.User, error) {
 	u, err := a.Check(ctx, access)
 	if err != nil {
 		return catalog.User{}, err
@@ -124,8 +124,8 @@ func (a *Auth) ChangePassword(ctx context.Context, access, current, next string,
 		return catalog.User{}, err
 	}
 	d, _ := digestOf(access) // which Check has accepted
-	no := false
-	u, err = a.cat.UpdateUser(ctx, u.ID, catalog.UserChange{PasswordHash: &hash, MustChange: &no, KeepToken: d.String()})
+	change.PasswordHash, change.MustChange, change.KeepToken = &hash, new(false), d.String()
+	u, err = a.cat.UpdateUser(ctx, u.ID, change)
 	if err != nil {
 		return catalog.User{}, fmt.Errorf("set password: %w", err)
 	}

@@ -154,7 +154,7 @@ func TestChangePassword(t *testing.T) {
 		{"right", p.Access, secret, "another secret", nil},
 		{"the old one", p.Access, secret, "a third secret", ErrWrong},
 	} {
-		if _, err := s.ChangePassword(t.Context(), tc.access, tc.current, tc.next, home); !errors.Is(err, tc.want) {
+		if _, err := s.ChangePassword(t.Context(), tc.access, tc.current, tc.next, home, catalog.UserChange{}); !errors.Is(err, tc.want) {
 			t.Errorf("%s: %v, want %v", tc.name, err, tc.want)
 		}
 	}

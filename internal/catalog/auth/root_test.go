@@ -41,7 +41,7 @@ func TestRootPrinted(t *testing.T) {
 	if u := p.User; u.Role != catalog.Admin || !u.MustChange || u.Quota != catalog.Unlimited {
 		t.Errorf("root is %+v", u)
 	}
-	if u, err := a.ChangePassword(t.Context(), p.Access, password, "a better one", home); err != nil || u.MustChange {
+	if u, err := a.ChangePassword(t.Context(), p.Access, password, "a better one", home, catalog.UserChange{}); err != nil || u.MustChange {
 		t.Errorf("after the change root is %+v, %v", u, err)
 	}
 	// Once only.

@@ -1,0 +1,89 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+
+	"shoal/cluster/state"
+)
+
+// A compound applies several older commands in one transaction, so that a request cannot be
+// applied in part.
+type compound interface {
+	state.Command
+	steps() []state.Command // the first returns a Video
+}
+
+// proposeCompound returns the video as the last step left it. While the cluster has older nodes, it
+// proposes the steps one by one. If a later one fails then, it returns both a video and an error.
+func (c *Catalog) proposeCompound(ctx context.Context, all compound) (Video, error) {
+	if len(all.steps()) > 1 {
+		if v, err := state.Do[Video](ctx, c.proposer, all); !errors.Is(err, state.ErrNotYet) {
+			return v, err
+		}
+	}
+	return runSteps(all, func(step state.Command) (any, error) { return c.proposer.Propose(ctx, step) })
+}
+
+func applyCompound(tx *state.Tx, all compound) (any, error) {
+	return runSteps(all, func(step state.Command) (any, error) { return step.Apply(tx) })
+}
+
+func runSteps(all compound, run func(state.Command) (any, error)) (v Video, err error) {
+	for _, step := range all.steps() {
+		result, err := run(step)
+		if err != nil {
+			return v, err
+		}
+		if changed, ok := result.(Video); ok {
+			v = changed
+		}
+	}
+	return v, nil
+}
+
+// appendStep appends an optional step.
+func appendStep[C state.Command](steps []state.Command, step *C) []state.Command {
+	if step == nil {
+		return steps
+	}
+	return append(steps, *step)
+}
+
+type createLiveV2 struct {
+	Create createLive   `json:"create"`
+	Event  *updateEvent `json:"event,omitempty"`
+	Video  *updateVideo `json:"video,omitempty"`
+}
+
+func (createLiveV2) Kind() string { return "catalog.live.create/2" }
+
+func (c createLiveV2) Apply(tx *state.Tx) (any, error) { return applyCompound(tx, c) }
+
+func (c createLiveV2) steps() []state.Command {
+	return appendStep(appendStep([]state.Command{c.Create}, c.Event), c.Video)
+}
+
+type updateLiveV2 struct {
+	Update updateLive   `json:"update"`
+	Event  *updateEvent `json:"event,omitempty"`
+}
+
+func (updateLiveV2) Kind() string { return "catalog.live.update/2" }
+
+func (u updateLiveV2) Apply(tx *state.Tx) (any, error) { return applyCompound(tx, u) }
+
+func (u updateLiveV2) steps() []state.Command { return appendStep([]state.Command{u.Update}, u.Event) }
+
+type createUploadV2 struct {
+	Create createUpload `json:"create"`
+	Video  *updateVideo `json:"video,omitempty"`
+}
+
+func (createUploadV2) Kind() string { return "catalog.upload.create/2" }
+
+func (c createUploadV2) Apply(tx *state.Tx) (any, error) { return applyCompound(tx, c) }
+
+func (c createUploadV2) steps() []state.Command {
+	return appendStep([]state.Command{c.Create}, c.Video)
+}
