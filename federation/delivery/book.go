@@ -99,7 +99,7 @@ func (b *book) load(cursors []cursor, letters []letter, troubles map[string]trou
 		in.news, in.known, in.seen, in.even = true, true, c.Seen, c.Even
 	}
 	for subject, t := range troubles {
-		t.lost = now.Sub(t.since) >= patience
+		t.lost = min(now.Sub(t.since), t.next.Sub(t.since)) >= patience
 		switch h, in := b.hosts[subject], b.inboxes[subject]; {
 		case h != nil:
 			h.trouble = t
@@ -235,7 +235,7 @@ func (in *inbox) pending(last int64) bool { return len(in.letters) > 0 || in.new
 // due gives the inbox of a host whose turn it is, nil if there is nothing to do for any. While the state does not know yet from
 // where on an inbox gets news, its host gets nothing: another leader would begin later.
 func (b *book) due(h *host, now time.Time) *inbox {
-	if now.Before(h.trouble.next) || now.Before(h.rest) {
+	if tooEarly(now, h.trouble.next) || tooEarly(now, h.rest) {
 		return nil
 	}
 	var first *inbox
@@ -243,7 +243,7 @@ func (b *book) due(h *host, now time.Time) *inbox {
 		if in.news && !in.known {
 			return nil
 		}
-		if in.pending(b.last) && !now.Before(in.trouble.next) && (first == nil || in.turn < first.turn) {
+		if in.pending(b.last) && !tooEarly(now, in.trouble.next) && (first == nil || in.turn < first.turn) {
 			first = in
 		}
 	}

@@ -9,6 +9,8 @@ const (
 	// given up.
 	patience = 7 * 24 * time.Hour
 	daily    = 24 * time.Hour
+	// maxLateness is how overdue an attempt may be for the wait to count towards patience.
+	maxLateness = time.Hour
 )
 
 // trouble is what is wrong with an inbox, or with a host as a whole; nothing if it has no failures.
@@ -26,6 +28,8 @@ type trouble struct {
 func (t *trouble) fail(now time.Time, why string, least time.Duration, random float64) (lost bool) {
 	if t.failures == 0 {
 		t.since = now
+	} else if late := now.Sub(t.next); late > maxLateness && !t.lost {
+		t.since = t.since.Add(late) // nothing was tried meanwhile: the node was off, or the clock jumped
 	}
 	pause := lastPause
 	if t.failures < 13 { // more would be beyond lastPause, and at last beyond a Duration
@@ -40,6 +44,10 @@ func (t *trouble) fail(now time.Time, why string, least time.Duration, random fl
 	t.next, t.error, t.changed = now.Add(max(pause, least)), why, true
 	return t.lost && !was
 }
+
+// tooEarly reports whether an attempt that is due at next must still wait. A time that is further
+// away than any pause means that the clock was set back.
+func tooEarly(now, next time.Time) bool { return now.Before(next) && next.Sub(now) <= lastPause }
 
 // clear notes that all is well.
 func (t *trouble) clear() {

@@ -53,3 +53,18 @@ func TestTrouble(t *testing.T) {
 		}
 	}
 }
+
+func TestTroubleAcrossClockSteps(t *testing.T) {
+	now := time.Date(2030, 5, 1, 12, 0, 0, 0, time.UTC)
+	var tr trouble
+	tr.fail(now, "timeout", 0, 0)
+	if !tooEarly(now, tr.next) || tooEarly(now.AddDate(0, 0, -40), tr.next) {
+		t.Error("the pause must hold, unless the clock was set back")
+	}
+	now = now.AddDate(0, 0, 40)
+	b := newBook(now, func() float64 { return 0 })
+	b.load([]cursor{{URL: "https://a.example/inbox"}}, nil, map[string]trouble{"https://a.example/inbox": tr}, now)
+	if b.inboxes["https://a.example/inbox"].trouble.lost || tr.fail(now, "timeout", 0, 0) {
+		t.Error("a jump of the clock counts as 40 days of failures")
+	}
+}

@@ -95,6 +95,8 @@ func (c *Crawler) backOff(ctx context.Context, s *site, cause error) error {
 	if s.Failures == 0 {
 		s.FailingSince = now
 		c.o.Log.Info("search index cannot crawl an instance", "host", s.Host, "error", cause)
+	} else if late := now.Sub(s.NotBefore); late > maxBackoff && !s.NotBefore.IsZero() {
+		s.FailingSince = s.FailingSince.Add(late) // nothing was tried meanwhile: the node was off, or the clock jumped
 	}
 	wait := max(min(minBackoff<<min(s.Failures, 10), maxBackoff), s.delay())
 	if status, ok := errors.AsType[*fetch.StatusError](cause); ok {

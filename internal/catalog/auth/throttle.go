@@ -74,7 +74,7 @@ func (t tally) now(at time.Time, p pace) float64 {
 // wait is how long to wait after the last failure, seen from a moment; 0 if long enough was waited.
 func (t tally) wait(at time.Time, p pace) time.Duration {
 	over := int(math.Round(t.now(at, p))) - p.free
-	if over < 0 {
+	if over < 0 || t.last.Sub(at) > longestDelay { // or the clock was set back
 		return 0
 	}
 	delay := longestDelay

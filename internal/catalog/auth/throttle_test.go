@@ -227,3 +227,13 @@ func TestUnlock(t *testing.T) {
 		t.Errorf("a video without passwords: %v", err)
 	}
 }
+
+func TestThrottleAfterClockIsSetBack(t *testing.T) {
+	th, from, now := newThrottle(loginPolicy), netip.MustParseAddr("192.0.2.1"), time.Now()
+	for th.delay("alice", from, now) == 0 {
+		th.begin("alice", from, now)
+	}
+	if wait := th.delay("alice", from, now.AddDate(0, 0, -40)); wait > longestDelay {
+		t.Errorf("locked out for %v", wait)
+	}
+}
