@@ -201,7 +201,7 @@ func (l *lane) open(s *media.Segment) error {
 	}
 	// Whenever a run begins: where an encoder keeps reconnecting, none is ever full.
 	if l.cfg.Keep > 0 {
-		freed, err := recording.Trim(l.dir, l.id, s.Date.Add(-l.cfg.Keep))
+		freed, err := recording.Trim(l.dir, l.id, l.cfg.Keep)
 		l.bytes -= freed
 		if err != nil {
 			return err

@@ -53,6 +53,7 @@ type take struct {
 	first       uint64 // number of the first segment
 	segments    int
 	start       time.Duration // of the clock
+	step        time.Duration // of the wall clock
 	audioAhead  time.Duration // by how much audio begins earlier than video
 	audioLonger int           // audio chunks behind the last picture
 }
@@ -71,7 +72,7 @@ func (k *take) init(t testing.TB) *media.Init {
 	t.Helper()
 	i := &media.Init{
 		Epoch: media.Epoch{N: k.epoch}, Index: k.index, Segment: k.first, Discontinuity: true,
-		Date: date.Add(time.Duration(k.first) * 2 * time.Second), Start: k.start, Data: map[media.RenditionID][]byte{},
+		Date: date.Add(time.Duration(k.first)*2*time.Second + k.step), Start: k.start, Data: map[media.RenditionID][]byte{},
 	}
 	if k.avcC != "" {
 		c, err := codec.ParseH264(unhex(t, k.avcC))

@@ -326,13 +326,23 @@ func TestTrim(t *testing.T) {
 	)
 	before := r.Bytes()
 	for _, tt := range []struct {
-		at   time.Duration
+		keep time.Duration
 		left int
-	}{{6 * time.Second, 3}, {7 * time.Second, 2}, {time.Hour, 1}} {
-		freed, err := Trim(r.Dir(), media.Main, date.Add(tt.at))
+	}{{12 * time.Second, 3}, {11 * time.Second, 2}, {0, 1}} {
+		freed, err := Trim(r.Dir(), media.Main, tt.keep)
 		if err != nil || len(r.Runs(media.Main)) != tt.left || r.Bytes() != before-freed {
-			t.Errorf("before %v: %d runs, %d of %d bytes left, %d freed, %v", tt.at, len(r.Runs(media.Main)), r.Bytes(), before, freed, err)
+			t.Errorf("keep %v: %d runs, %d of %d bytes left, %d freed, %v", tt.keep, len(r.Runs(media.Main)), r.Bytes(), before, freed, err)
 		}
 		before = r.Bytes()
+	}
+}
+
+func TestTrimIgnoresClockSteps(t *testing.T) {
+	r, _ := record(t,
+		take{epoch: 1, avcC: avcC180, first: 0, segments: 3},
+		take{epoch: 2, avcC: avcC180, first: 3, segments: 3, step: 40 * 24 * time.Hour},
+	)
+	if freed, err := Trim(r.Dir(), media.Main, time.Minute); err != nil || freed != 0 {
+		t.Errorf("%d bytes freed, %v", freed, err)
 	}
 }

@@ -10,19 +10,22 @@ import (
 	"shoal/internal/media"
 )
 
-// Trim removes the runs of a rendition that ended before a time, but never the last one: for recordings that are only kept
-// for viewers who go back. It returns how many bytes that freed.
-func Trim(dir string, id media.RenditionID, before time.Time) (int64, error) {
+// Trim removes the runs of a rendition that are followed by more than keep of media, for recordings
+// that are only kept for rewinding. It returns how many bytes that freed. It does not compare the dates
+// of different runs, because the clock may have been stepped between them.
+func Trim(dir string, id media.RenditionID, keep time.Duration) (int64, error) {
 	r, err := Open(dir)
 	if err != nil {
 		return 0, err
 	}
 	runs := r.Runs(id)
 	var freed int64
-	for i := 0; i+1 < len(runs); i++ {
-		if ended, err := r.ended(runs[i]); err != nil || !ended.Before(before) {
-			break // they are in order
-		}
+	first := len(runs) // of those that stay
+	for kept := time.Duration(0); first > 0 && kept <= keep; {
+		first--
+		kept += r.length(runs[first])
+	}
+	for i := range first {
 		path := filepath.Join(dir, runs[i].Name)
 		for _, file := range [...]string{path + mediaExt, path + indexExt} {
 			if info, err := os.Stat(file); err == nil {
@@ -38,16 +41,20 @@ func Trim(dir string, id media.RenditionID, before time.Time) (int64, error) {
 	return freed, nil
 }
 
-// ended is when the last segment of a run ended, or when it began if it has none.
-func (r *Recording) ended(run Run) (time.Time, error) {
+// length is the time that a run covers, or 0 if it is empty or unreadable.
+func (r *Recording) length(run Run) time.Duration {
 	x, err := openIndex(r.dir, &run)
 	if err != nil {
-		return time.Time{}, err
+		return 0
 	}
 	defer x.close()
-	e, ok, err := x.last()
+	last, ok, err := x.last()
 	if err != nil || !ok {
-		return run.Date, err
+		return 0
 	}
-	return e.Date.Add(e.Duration), nil
+	first, err := x.at(0)
+	if err != nil {
+		return 0
+	}
+	return last.Start + last.Duration - first.Start
 }
