@@ -102,7 +102,9 @@ func (a *authority) serve(leaf *tls.Certificate, shared bool) *loaded {
 // good says whether a certificate names all that is wanted and is in the first half of its life.
 func (a *authority) good(leaf *x509.Certificate, wanted names) bool {
 	half := leaf.NotBefore.Add(leaf.NotAfter.Sub(leaf.NotBefore) / 2)
-	return wanted.within(leaf) && a.time().Before(half)
+	// A clock that was never set cannot tell that the certificate was issued under one that was ahead.
+	premature := a.now().After(epoch) && a.now().Before(leaf.NotBefore)
+	return wanted.within(leaf) && a.time().Before(half) && !premature
 }
 
 // stored gives the certificate in the folder, nil if it is not there or not good: another one is made at no cost.

@@ -182,6 +182,20 @@ func TestAuthorityOnABoardWithoutAClock(t *testing.T) {
 	}
 }
 
+func TestAuthorityAfterClockIsSetBack(t *testing.T) {
+	c := newClock()
+	l, err := testAuthority(t, c).load()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if c.pass(-40 * 24 * time.Hour); !l.stale() {
+		t.Error("a certificate that is not valid yet is still served")
+	}
+	if c.pass(-50 * 365 * 24 * time.Hour); l.stale() {
+		t.Error("a clock that was never set replaces the certificate")
+	}
+}
+
 // TestAuthorityIsShared has several nodes, and one that was restored, be vouched for by one authority.
 func TestAuthorityIsShared(t *testing.T) {
 	c, shared := newClock(), instance()
