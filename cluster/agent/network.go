@@ -50,6 +50,7 @@ func (a *Agent) listen(ctx context.Context) error {
 // connect runs the transport until Close. It cannot wait for Run, because a starting node needs a
 // leader before it can build its other parts.
 func (a *Agent) connect() {
+	a.creds.UseClusterTime(a.node.Now)
 	a.server = join.NewServer(a.members, a.creds, a.node.Generation, a.log)
 	a.network.Handle(renewalService, a.server.ServeRenewal)
 	ctx, cancel := context.WithCancel(context.Background())

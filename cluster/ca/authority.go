@@ -20,12 +20,13 @@ const (
 	// Life is how long the authority is good, NodeLife a node's certificate, which is renewed at half of it.
 	Life     = 10 * 365 * 24 * time.Hour
 	NodeLife = 365 * 24 * time.Hour
-	// early is how much before its making the authority is good: boards' clocks differ.
-	early = 24 * time.Hour
 	// scheme begins the name of a node in its certificate: shoal://node/<id>.
 	scheme = "shoal"
 	host   = "node"
 )
+
+// epoch is when every authority becomes valid, because its founder's clock may be ahead.
+var epoch = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 // SecretSize is the length, in bytes, of the secret under which the authority's key is sealed.
 const SecretSize = chacha20poly1305.KeySize
@@ -47,7 +48,7 @@ func New(cluster string, now time.Time) (*Authority, error) {
 	}
 	c := &x509.Certificate{
 		SerialNumber: serial(), Subject: pkix.Name{CommonName: "Shoal cluster " + cluster},
-		NotBefore: now.Add(-early), NotAfter: now.Add(Life),
+		NotBefore: epoch, NotAfter: now.Add(Life),
 		KeyUsage: x509.KeyUsageCertSign, IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true,
 	}
 	der, err := x509.CreateCertificate(rand.Reader, c, c, &key.PublicKey, key)

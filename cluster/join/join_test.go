@@ -442,3 +442,39 @@ func FuzzReceive(f *testing.F) {
 		_ = receive(bytes.NewReader(b), &a, largest)
 	})
 }
+
+// TestCertificatesUnderWrongClocks founds a cluster under a clock that is ahead, and then corrects it.
+func TestCertificatesUnderWrongClocks(t *testing.T) {
+	db := fsmtest.New(t, members.Register)
+	s := open(t, t.TempDir())
+	server := NewServer(members.New(db, db), s, func() uint64 { return 0 }, slog.New(slog.DiscardHandler))
+	truth := time.Date(2030, 5, 1, 12, 0, 0, 0, time.UTC)
+	system, cluster := truth.AddDate(3, 0, 0), truth
+	s.now = func() time.Time { return system }
+	s.UseClusterTime(func() time.Time { return cluster })
+	id := uuid.NewString()
+	if err := server.Found(t.Context(), members.Node{ID: id, Name: "one"}); err != nil {
+		t.Fatal(err)
+	}
+	check := func(when string) {
+		t.Helper()
+		if s.Due() {
+			if err := server.RenewSelf(t.Context(), id); err != nil {
+				t.Fatal(err)
+			}
+		}
+		cert, _ := s.Certificate()
+		if _, err := cert.Leaf.Verify(x509.VerifyOptions{Roots: s.Roots(), CurrentTime: truth}); err != nil || s.Due() {
+			t.Errorf("%s: %v, due again = %v", when, err, s.Due())
+		}
+	}
+	system = truth
+	if check("corrected"); !s.Now().Equal(truth) {
+		t.Errorf("the time stays at %v", s.Now())
+	}
+	truth = truth.AddDate(5, 0, 0)
+	system, cluster = time.Unix(1000, 0), truth
+	check("years later on a board without a clock")
+	system = truth.AddDate(50, 0, 0)
+	check("beyond the life of the authority")
+}

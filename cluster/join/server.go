@@ -80,7 +80,7 @@ func (s *Server) Found(ctx context.Context, self members.Node) error {
 // found makes the credentials of a new cluster. They are on disk before the state has what its secret opens: nothing else
 // does.
 func (s *Server) found(self string) (c Credentials, err error) {
-	now := s.store.Now()
+	now := s.store.issueTime()
 	c = Credentials{Cluster: uuid.NewString(), Generation: s.generation(), Now: now, Secret: make([]byte, ca.SecretSize)}
 	_, _ = rand.Read(c.Secret) // never fails
 	a, err := ca.New(c.Cluster, now)
@@ -189,7 +189,7 @@ func (s *Server) admit(ctx context.Context, c Conn) (*answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	now := s.store.Now()
+	now := s.store.issueTime()
 	leaf, err := authority.Issue(q.CSR, q.Self.ID, now)
 	if err != nil {
 		return nil, errRequest
@@ -277,7 +277,7 @@ func (s *Server) renewal(ctx context.Context, node string, c net.Conn) (*answer,
 		if err != nil {
 			return nil, err
 		}
-		now := s.store.Now()
+		now := s.store.issueTime()
 		leaf, err := authority.Issue(q.CSR, node, now)
 		if err != nil {
 			return nil, errRequest
@@ -297,7 +297,7 @@ func (s *Server) RenewSelf(ctx context.Context, node string) error {
 	if err != nil {
 		return err
 	}
-	leaf, err := authority.Issue(csr, node, s.store.Now())
+	leaf, err := authority.Issue(csr, node, s.store.issueTime())
 	if err != nil {
 		return err
 	}

@@ -50,11 +50,15 @@ type Credentials struct {
 type Store struct {
 	dir string
 	now func() time.Time
+	// clusterTime is nil until UseClusterTime is called.
+	clusterTime func() time.Time
 
 	mu    sync.RWMutex
 	have  *Credentials // nil without
 	cert  *tls.Certificate
 	roots *x509.CertPool
+	// renewed is issueTime at the last renewal.
+	renewed time.Time
 }
 
 // Open opens the credentials in a folder, if there are some.
@@ -207,7 +211,9 @@ func (s *Store) Roots() *x509.CertPool {
 	return s.roots
 }
 
-// Now implements transport.Credentials: the clock, but no earlier than the program or the credentials.
+// Now implements transport.Credentials: the clock, but no earlier than the program or the node's
+// certificate. It ignores other nodes' clocks, so that one that is far ahead cannot make every node
+// reject all certificates.
 func (s *Store) Now() time.Time {
 	now := s.now()
 	if now.Before(built) {
@@ -215,18 +221,34 @@ func (s *Store) Now() time.Time {
 	}
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	if s.have != nil && now.Before(s.have.Now) {
-		now = s.have.Now
+	if s.cert != nil && now.Before(s.cert.Leaf.NotBefore) {
+		now = s.cert.Leaf.NotBefore
 	}
 	return now
 }
 
-// Due says whether the node's certificate is half through its life.
+// UseClusterTime makes certificates be issued and renewed by the cluster's time where this node's
+// clock is behind it. It must be called before the Store is shared.
+func (s *Store) UseClusterTime(now func() time.Time) { s.clusterTime = now }
+
+// issueTime is the time from which a new certificate's life is counted.
+func (s *Store) issueTime() time.Time {
+	now := s.Now()
+	if s.clusterTime != nil {
+		if t := s.clusterTime(); t.After(now) {
+			return t
+		}
+	}
+	return now
+}
+
+// Due says whether the node's certificate is half through its life. To a clock that is far
+// ahead a new certificate looks so too, and is renewed only once a day.
 func (s *Store) Due() bool {
+	now := s.issueTime().Round(0)
 	s.mu.RLock()
-	cert := s.cert
-	s.mu.RUnlock()
-	return cert != nil && s.Now().After(cert.Leaf.NotAfter.Add(-ca.NodeLife/2))
+	defer s.mu.RUnlock()
+	return s.cert != nil && now.After(s.cert.Leaf.NotAfter.Add(-ca.NodeLife/2)) && now.Sub(s.renewed).Abs() > 24*time.Hour
 }
 
 // renew puts another certificate in the place of the old one.
@@ -239,5 +261,12 @@ func (s *Store) renew(leaf []byte, key *ecdsa.PrivateKey, now time.Time) error {
 	if now.After(c.Now) {
 		c.Now = now
 	}
-	return s.Save(c)
+	if err := s.Save(c); err != nil {
+		return err
+	}
+	renewed := s.issueTime()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.renewed = renewed
+	return nil
 }
