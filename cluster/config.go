@@ -44,6 +44,8 @@ type Config struct {
 	HoldVersions func() bool
 	// Reachable, if set, reports whether another node is connected. See Node.Isolated.
 	Reachable func(node string) bool
+	// Now is the system's wall clock; nil for time.Now.
+	Now func() time.Time
 }
 
 // Validate reports all mistakes at once.

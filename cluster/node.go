@@ -56,7 +56,9 @@ type Node struct {
 	generation uint64
 	store      *logstore.Store
 	machine    *fsm.Machine
-	clock      clock
+	clock      stateClock
+	wall       func() time.Time // nil for time.Now
+	storedTime time.Time
 	raft       *raft.Raft
 
 	started            atomic.Bool   // raft runs its own goroutines
@@ -140,6 +142,7 @@ func open(cfg Config, reg *state.Registry, log *slog.Logger, metrics prometheus.
 	if err := n.openStores(); err != nil {
 		return nil, errors.Join(n.remedy(err), n.closeStores())
 	}
+	n.wall, n.storedTime = cfg.Now, n.machine.Time()
 	n.meters = newMeters(metrics, n)
 	n.shipped.sweep(n.folder)
 	n.dog = &watchdog{

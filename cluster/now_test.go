@@ -9,7 +9,7 @@ import (
 // TestNow has a clock that is right, one that is behind, and one that is set.
 func TestNow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var c clock
+		var c stateClock
 		is := func(state, want time.Time) {
 			t.Helper()
 			if got := c.now(time.Now(), state); !got.Equal(want) {
@@ -28,6 +28,18 @@ func TestNow(t *testing.T) {
 		is(state, state)
 		time.Sleep(time.Hour)
 		is(state, state.Add(time.Hour))
+		state = state.Add(time.Hour) // a change that is noticed late
+		time.Sleep(time.Second)
+		is(state, state.Add(time.Second))
+		is(began, time.Now()) // the cluster's time is moved back
+
+		// The system's clock is set back long after the last change.
+		state = time.Now()
+		is(state, state)
+		time.Sleep(24 * time.Hour)
+		if got := c.now(time.Now().Add(-time.Hour), state); !got.Equal(time.Now()) {
+			t.Errorf("after a step back it is %v, want %v", got, time.Now())
+		}
 	})
 	n := opened(t, t.TempDir(), nil)
 	ready(t, n)

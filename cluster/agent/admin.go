@@ -157,7 +157,7 @@ func (a *Agent) Tokens(ctx context.Context) ([]members.Token, error) {
 	if a.Standalone() {
 		return nil, ErrStandalone
 	}
-	return a.members.Tokens(ctx, a.creds.Now())
+	return a.members.Tokens(ctx, a.node.Now())
 }
 
 // RevokeToken invalidates a join token.

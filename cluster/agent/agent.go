@@ -38,6 +38,8 @@ type Options struct {
 	Registry *state.Registry
 	// HoldVersions is cluster.Config.HoldVersions.
 	HoldVersions func() bool
+	// Now is cluster.Config.Now.
+	Now func() time.Time
 
 	Name string // display name; "" for the host name
 	Site string // name of the node's local network
@@ -81,7 +83,7 @@ func Open(ctx context.Context, o Options) (_ *Agent, err error) {
 			err = errors.Join(err, a.Close())
 		}
 	}()
-	c := cluster.Config{Data: o.Data, Timing: o.Timing, HoldVersions: o.HoldVersions}
+	c := cluster.Config{Data: o.Data, Timing: o.Timing, HoldVersions: o.HoldVersions, Now: o.Now}
 	if c.Promote, err = become(o.Data); err != nil {
 		return nil, err
 	}

@@ -155,7 +155,7 @@ func (a *Agent) dismiss(ctx context.Context) {
 	if !a.node.Leads() {
 		return
 	}
-	gone, err := a.members.RemoveAbsent(ctx, a.creds.Now())
+	gone, err := a.members.RemoveAbsent(ctx, a.node.Now())
 	if err != nil && ctx.Err() == nil {
 		a.log.Warn("failed to remove nodes that never connected; retrying", "error", err)
 	}

@@ -204,7 +204,8 @@ func (b *batch) one(e entry) (Result, error) {
 	}
 	layout, versions := b.w.layout, b.versions
 	next := point{applied: e.index, time: max(b.time+1, e.time.UnixMilli())}
-	value, err := b.execute(e, next)
+	tx := state.NewTx(b.tx, e.index, time.UnixMilli(next.time).UTC(), b.versions)
+	value, err := b.execute(e, tx)
 	if b.w.err != nil && err == nil {
 		err = b.w.err
 	}
@@ -217,7 +218,7 @@ func (b *batch) one(e entry) (Result, error) {
 		refusal, isRefusal = &state.Refusal{Code: "constraint", Text: "This change conflicts with existing data. Reload the page and try again."}, true
 	}
 	if err == nil {
-		next.sum = b.w.sum
+		next.sum, next.time = b.w.sum, tx.Now().UnixMilli()
 	} else {
 		if _, err := b.tx.Exec(`ROLLBACK TO command`); err != nil {
 			return Result{}, fmt.Errorf("roll back entry %d: %w", e.index, err)
@@ -242,7 +243,7 @@ func (b *batch) one(e entry) (Result, error) {
 }
 
 // execute lets a command make its change.
-func (b *batch) execute(e entry, at point) (value any, err error) {
+func (b *batch) execute(e entry, tx *state.Tx) (value any, err error) {
 	defer func() {
 		b.w.rights = anything
 		if r := recover(); r != nil {
@@ -250,7 +251,6 @@ func (b *batch) execute(e entry, at point) (value any, err error) {
 			value, err = nil, fmt.Errorf("panic: %v", r)
 		}
 	}()
-	tx := state.NewTx(b.tx, e.index, time.UnixMilli(at.time).UTC(), b.versions)
 	switch c := e.command.(type) {
 	case *Raise:
 		return b.raise(*c)

@@ -50,6 +50,9 @@ func (t *Tx) Index() uint64 { return t.index }
 // after the command before.
 func (t *Tx) Now() time.Time { return t.now }
 
+// SetNow sets the cluster's time if the command succeeds. It is the only way to move that time back.
+func (t *Tx) SetNow(now time.Time) { t.now = now }
+
 // Versions are those in force. They must not be changed.
 func (t *Tx) Versions() Versions { return t.versions }
 

@@ -38,22 +38,31 @@ func (noteDeed) Kind() string { return "moderation.log.note/1" }
 
 // Note writes a deed into the log, by Who, Deed, About, Account and Text. There is no way to change or delete one.
 func (m *Moderation) Note(ctx context.Context, d Deed) error {
-	_, err := propose[int64](ctx, m, noteDeed{d.Who, d.Deed, clean(d.About, maxLine), clean(d.Account, maxURL), clean(d.Text, maxText)})
+	n := noteDeed{d.Who, d.Deed, clean(d.About, maxLine), clean(d.Account, maxURL), clean(d.Text, maxText)}
+	_, err := propose[int64](ctx, m, noteDeedV2(n), n)
 	return err
 }
 
 func (n noteDeed) Apply(tx *state.Tx) (any, error) {
+	if _, err := tx.Exec(`DELETE FROM moderation_log WHERE id IN (SELECT id FROM moderation_log ORDER BY id LIMIT ?) AND at < ?`,
+		agedAtOnce, tx.Now().Add(-loggedFor).UnixMilli()); err != nil {
+		return nil, err
+	}
+	return noteDeedV2(n).Apply(tx)
+}
+
+// noteDeedV2 leaves old entries to package expiry, because a date may be wrong.
+type noteDeedV2 noteDeed
+
+func (noteDeedV2) Kind() string { return "moderation.log.note/2" }
+
+func (n noteDeedV2) Apply(tx *state.Tx) (any, error) {
 	id, err := tx.NextID("moderation log")
 	if err != nil {
 		return nil, err
 	}
-	now := tx.Now()
-	if _, err := tx.Exec(`DELETE FROM moderation_log WHERE id IN (SELECT id FROM moderation_log ORDER BY id LIMIT ?) AND at < ?`,
-		agedAtOnce, now.Add(-loggedFor).UnixMilli()); err != nil {
-		return nil, err
-	}
 	_, err = tx.Exec(`INSERT INTO moderation_log (id, at, who, deed, about, account, text) VALUES (?, ?, ?, ?, ?, ?, ?)`,
-		id, now.UnixMilli(), n.Who, n.Deed, n.About, n.Account, n.Text)
+		id, tx.Now().UnixMilli(), n.Who, n.Deed, n.About, n.Account, n.Text)
 	return id, err
 }
 

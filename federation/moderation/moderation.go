@@ -54,6 +54,7 @@ func Register(reg *state.Registry) {
 	reg.Add(putReport{}, judgeReport{}, passReport{}, dropReport{}, putMessage{}, dropMessage{},
 		putBlock{}, dropBlock{}, forgetOwner{}, putRequest{}, judgeRequest{}, dropRequest{},
 		setRules{}, seeHost{}, judgeHost{}, noteDeed{})
+	reg.AddSince(7, putRequestV2{}, noteDeedV2{})
 }
 
 // tables are version 1.
@@ -157,7 +158,7 @@ func clean(text string, most int) string {
 }
 
 // propose brings a command into the log, if the tables are there.
-func propose[R any](ctx context.Context, m *Moderation, c state.Command) (R, error) {
+func propose[R any](ctx context.Context, m *Moderation, c state.Command, older ...state.Command) (R, error) {
 	var none R
 	there := false
 	if err := m.read(ctx, func(state.Querier) error { there = true; return nil }); err != nil {
@@ -166,7 +167,11 @@ func propose[R any](ctx context.Context, m *Moderation, c state.Command) (R, err
 	if !there {
 		return none, state.ErrNotYet
 	}
-	return state.Do[R](ctx, m.proposer, c)
+	r, err := state.Do[R](ctx, m.proposer, c)
+	if errors.Is(err, state.ErrNotYet) && len(older) > 0 {
+		return propose[R](ctx, m, older[0], older[1:]...)
+	}
+	return r, err
 }
 
 // read runs queries, unless the tables are not there yet: in a cluster that is upgraded they come when all nodes know them.

@@ -21,7 +21,8 @@ var update = flag.Bool("update", false, "record what is not recorded yet")
 
 // TestCorpus replays what earlier versions have written. A script that is recorded and released is not changed: add another one.
 func TestCorpus(t *testing.T) {
-	fsmtest.Corpus(t, "testdata", *update, Register, fsmtest.Script{Name: "moderation-1", Run: script})
+	fsmtest.Corpus(t, "testdata", *update, Register, fsmtest.Script{Name: "moderation-1", Run: script},
+		fsmtest.Script{Name: "moderation-7", Run: clockJumpScript})
 }
 
 func open(t *testing.T, more ...func(*state.Registry)) (stand, *fsmtest.State) {
@@ -289,9 +290,10 @@ func TestReportBounds(t *testing.T) {
 	}
 }
 
-// TestLogAge keeps deeds for years, also if a clock is wrong for a moment.
+// TestLogAge has a cluster with older nodes, whose command deletes a few old entries at a time.
 func TestLogAge(t *testing.T) {
-	s, facts := open(t)
+	facts := fsmtest.NewAt(t, Register, state.Versions{Commands: 6, Schemas: map[string]int{"moderation": 1}})
+	s := stand{t, New(facts, facts)}
 	note := func(what string) { t.Helper(); s.ok(s.Note(t.Context(), Deed{Who: "root", Deed: what})) }
 	for i := range 5 {
 		note(fmt.Sprint(i))
@@ -307,6 +309,28 @@ func TestLogAge(t *testing.T) {
 		t.Errorf("%d, %v", total, err)
 	}
 }
+
+// clockJumpScript checks that a date far in the future deletes nothing.
+func clockJumpScript(t *testing.T, db *fsmtest.State) {
+	s := stand{t, New(db, db)}
+	var first Request
+	for i, name := range []string{"carol", "dave"} {
+		r, err := s.Request(t.Context(), Request{Name: name})
+		s.ok(err)
+		if i == 0 {
+			first = r
+		}
+		s.ok(s.Note(t.Context(), Deed{Who: "root", Deed: name}))
+		db.Advance(2 * loggedFor)
+	}
+	if _, total, err := s.Deeds(t.Context(), DeedFilter{}); err != nil || total != 2 {
+		t.Errorf("%d log entries, %v", total, err)
+	}
+	_, err := s.Decide(t.Context(), first.ID, Accepted, "")
+	s.ok(err)
+}
+
+func TestClockJump(t *testing.T) { clockJumpScript(t, fsmtest.New(t, Register)) }
 
 // TestNotYet has a cluster of which some nodes do not know the tables.
 func TestNotYet(t *testing.T) {

@@ -41,14 +41,24 @@ func (putRequest) Kind() string { return "moderation.request.put/1" }
 // Request notes a wish to register, by Name, Display, Email, Password and Text: whether they will do is the caller's to see. ErrTaken if
 // somebody waits under the same name, ErrFull.
 func (m *Moderation) Request(ctx context.Context, r Request) (Request, error) {
-	return propose[Request](ctx, m, putRequest{r.Name, r.Display, r.Email, r.Password, clean(r.Text, maxText)})
+	p := putRequest{r.Name, r.Display, r.Email, r.Password, clean(r.Text, maxText)}
+	return propose[Request](ctx, m, putRequestV2(p), p)
 }
 
 func (p putRequest) Apply(tx *state.Tx) (any, error) {
-	ctx, now := context.Background(), tx.Now()
-	if _, err := tx.Exec(`DELETE FROM moderation_request WHERE state = ? AND created < ?`, Pending, now.Add(-requestsFor).UnixMilli()); err != nil {
+	if _, err := tx.Exec(`DELETE FROM moderation_request WHERE state = ? AND created < ?`, Pending, tx.Now().Add(-requestsFor).UnixMilli()); err != nil {
 		return nil, err
 	}
+	return putRequestV2(p).Apply(tx)
+}
+
+// putRequestV2 leaves old requests to package expiry, because a date may be wrong.
+type putRequestV2 putRequest
+
+func (putRequestV2) Kind() string { return "moderation.request.put/2" }
+
+func (p putRequestV2) Apply(tx *state.Tx) (any, error) {
+	ctx, now := context.Background(), tx.Now()
 	taken, err := value[bool](ctx, tx, `SELECT EXISTS (SELECT 1 FROM moderation_request WHERE state = ? AND name = ?)`, Pending, p.Name)
 	if err == nil && taken {
 		err = ErrTaken

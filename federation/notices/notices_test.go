@@ -399,6 +399,15 @@ func TestModerators(t *testing.T) {
 	s.state.Advance(kept)
 	s.told("root", "")
 	s.told("bob", "")
+
+	// That may have been a wrong clock, so a new notice deletes none.
+	s.state.Advance(time.Hour)
+	_, err = s.moderation.Request(ctx, moderation.Request{Name: "erin"})
+	s.ok(err)
+	s.state.Advance(-kept)
+	if _, total, err := s.List(ctx, s.readers["root"], Filter{Count: 10}); err != nil || total < 2 {
+		t.Errorf("%d notices are left, %v", total, err)
+	}
 }
 
 // TestPlans has no query go through all notices, or all videos.

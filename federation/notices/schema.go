@@ -18,7 +18,7 @@ const (
 
 // Register adds the tables and commands. Those of the catalog, of remarks, of follows and of moderation are registered before.
 func Register(reg *state.Registry) {
-	reg.AddSchema(state.Schema{Package: "notices", Steps: []string{tables + triggers}})
+	reg.AddSchema(state.Schema{Package: "notices", Steps: []string{tables + triggers, boundsWithoutAge}})
 	reg.Add(markRead{}, markAll{}, setUnwanted{})
 	reg.AddSince(5, aboutStream{})
 }
@@ -75,6 +75,16 @@ CREATE TRIGGER notice_blocked AFTER INSERT ON moderation_block WHEN NEW.owner = 
 	DELETE FROM notice WHERE NEW.account <> '' AND NEW.account = who OR NEW.host <> '' AND host = NEW.host;
 END;
 `, kept.Milliseconds(), most, mostOfHost)
+
+// boundsWithoutAge is version 2. It leaves old notices to package expiry, because a date may be wrong.
+var boundsWithoutAge = fmt.Sprintf(`
+DROP TRIGGER notice_come;
+CREATE TRIGGER notice_come AFTER INSERT ON notice BEGIN
+	INSERT INTO counter (series, last) VALUES ('notice', NEW.id) ON CONFLICT (series) DO UPDATE SET last = excluded.last;
+	DELETE FROM notice WHERE user IS NEW.user AND (id IN (SELECT id FROM notice WHERE user IS NEW.user ORDER BY id DESC LIMIT -1 OFFSET %d)
+		OR NEW.host <> '' AND id IN (SELECT id FROM notice WHERE user IS NEW.user AND host = NEW.host ORDER BY id DESC LIMIT -1 OFFSET %d));
+END;
+`, most, mostOfHost)
 
 // event is what makes a notice.
 type event struct {

@@ -38,6 +38,7 @@ func (n *Node) setUpBroadcasts(ctx context.Context) error {
 		return err
 	}
 	reg := register.New(illustrated{n.catalog, n.gallery}, n.keeper.Discard)
+	reg.Now = n.cluster.Now
 	rehearsals := register.Rehearsals{Register: reg, Catalog: n.catalog}
 	o := broadcast.Options{
 		Config: n.cfg.Broadcast, Hub: n.hub, Claims: n.claims, Cut: cut,

@@ -13,10 +13,12 @@ import (
 	"shoal/firmware/update/rollout"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/attendance"
+	"shoal/internal/catalog/expiry"
 	"shoal/internal/catalog/faces"
 	"shoal/internal/catalog/playlists"
 	"shoal/internal/catalog/plugins"
 	"shoal/internal/catalog/podcasts"
+	"shoal/internal/catalog/redate"
 	"shoal/internal/catalog/remarks"
 	"shoal/internal/catalog/shortlinks"
 	"shoal/internal/catalog/siteconfig"
@@ -56,6 +58,8 @@ func commands(version string) *state.Registry {
 	streamconfig.Register(reg)
 	catalog.RegisterEvents(reg)
 	siteconfig.Register(reg)
+	redate.Register(reg)
+	expiry.Register(reg)
 	reg.MarkEssential(essentialCommands...)
 	return reg
 }
@@ -64,7 +68,7 @@ func commands(version string) *state.Registry {
 // the owner recover. What visitors and remote instances can add must not be listed.
 var essentialCommands = []string{
 	// Starting a node and staying reachable.
-	"catalog.secret.create", "catalog.live.provision", "catalog.live.release",
+	"catalog.secret.create", "catalog.live.provision", "catalog.live.release", "redate.shift",
 	"members.node.update", "members.node.drain", "members.node.remove",
 	"acme.file.put", "acme.file.remove", "acme.lock.take", "acme.lock.release",
 	// Logging in and withdrawing access.

@@ -24,13 +24,14 @@ const reportTimeout = 10 * time.Second
 
 // machine implements rest.Board and, on an appliance, rest.BoardControl.
 type machine struct {
-	helper  *helper.Client // nil unless this is an appliance
-	streams func() int
+	helper     *helper.Client // nil unless this is an appliance
+	streams    func() int
+	onClockSet func()
 }
 
 // configureBoardAPI sets the options of the board endpoints.
 func (n *Node) configureBoardAPI(o *rest.Options) {
-	m := machine{n.helper, n.runningStreams}
+	m := machine{n.helper, n.runningStreams, n.dates.ClockSet}
 	o.Board = m
 	if n.helper != nil {
 		o.BoardControl = m
@@ -103,6 +104,9 @@ func (m machine) Logs(ctx context.Context) ([]byte, error) {
 
 func (m machine) SetClock(ctx context.Context, t time.Time) error {
 	err := m.helper.Call(ctx, board.CallSetClock, t.UnixMilli(), nil)
+	if err == nil {
+		m.onClockSet()
+	}
 	if e, ok := errors.AsType[*helper.Error](err); ok {
 		switch e.Code {
 		case helper.CodeInvalid:

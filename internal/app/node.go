@@ -24,6 +24,7 @@ import (
 	"shoal/federation"
 	"shoal/federation/rest"
 	"shoal/federation/webhooks"
+	"shoal/firmware/board"
 	"shoal/firmware/helper"
 	"shoal/firmware/update/rollout"
 	"shoal/ingest"
@@ -34,6 +35,7 @@ import (
 	"shoal/internal/catalog/faces"
 	"shoal/internal/catalog/library"
 	"shoal/internal/catalog/plugins"
+	"shoal/internal/catalog/redate"
 	"shoal/internal/catalog/siteconfig"
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/config"
@@ -55,6 +57,7 @@ import (
 	"shoal/internal/storage/retention"
 	"shoal/internal/storage/trim"
 	"shoal/internal/storage/uploads"
+	"shoal/internal/sys/clock"
 	"shoal/internal/sys/ffmpeg"
 	"shoal/internal/sys/obs"
 	"shoal/internal/sys/sandbox"
@@ -90,6 +93,8 @@ type Options struct {
 	OnProgress func(activity string)
 	// DemoStream names a configured stream whose key is shown on the home page.
 	DemoStream string
+	// Now replaces the system's wall clock in tests.
+	Now func() time.Time
 }
 
 // Node is one Shoal node. Its fields are the parts that protocols share.
@@ -100,6 +105,7 @@ type Node struct {
 	metrics *prometheus.Registry
 	health  *obs.Health
 	started time.Time
+	clock   *clock.Clock
 	restart chan struct{}
 	named   bool // public_url is configured, not inherited from the cluster
 
@@ -123,6 +129,7 @@ type Node struct {
 
 	agent      *agent.Agent
 	cluster    *cluster.Node
+	dates      *redate.Watcher
 	claims     *session.Store
 	board      *nodes.Board
 	catalog    *catalog.Catalog
@@ -182,7 +189,7 @@ func New(ctx context.Context, cfg *config.Config, o Options) (_ *Node, err error
 	n := &Node{
 		cfg: cfg, opts: o, log: o.Log, metrics: obs.NewRegistry(o.Version), health: obs.NewHealth(),
 		started: time.Now(), restart: make(chan struct{}, 1), addrs: map[string]net.Addr{},
-		hub: live.NewHub(cfg.Live),
+		hub: live.NewHub(cfg.Live), clock: &clock.Clock{Wall: o.Now, Synchronized: board.ClockSynchronized},
 	}
 	if socket := cfg.Appliance.Helper; socket != "" {
 		n.helper = helper.NewClient(socket)
@@ -201,7 +208,7 @@ func New(ctx context.Context, cfg *config.Config, o Options) (_ *Node, err error
 		return nil, err
 	}
 	for _, step := range []func(context.Context) error{
-		n.openState, n.takeName, n.setUpFloatingIP, n.setUpTLS, n.setUpStorage, n.setUpCapacity,
+		n.openState, n.setUpClock, n.takeName, n.setUpFloatingIP, n.setUpTLS, n.setUpStorage, n.setUpCapacity,
 		n.setUpBroadcasts, n.setUpJobs, n.setUpFederation, n.setUpBoard, n.setUpUploads, n.setUpUpdates, n.setUpMonitoring,
 	} {
 		if err := step(ctx); err != nil {

@@ -23,7 +23,7 @@ func attachTrim(n *Node) error {
 // attachAttendance records the audience of broadcasts and reports it to their owners.
 func attachAttendance(n *Node) error {
 	recorder := attendance.New(attendance.Options{
-		Proposer: n.cluster, Reader: n.cluster, Sessions: n.catalog.OpenSessions, Leads: n.cluster.Leads, Log: n.log,
+		Proposer: n.cluster, Reader: n.cluster, Sessions: n.catalog.OpenSessions, Leads: n.cluster.Leads, Now: n.cluster.Now, Log: n.log,
 		Viewers: func(video string) int { return n.board.Watching(video, n.audience.Count(video, time.Now())) },
 	})
 	n.mountSetting(rest.AudienceHistory{Recorder: recorder})

@@ -22,3 +22,6 @@ type RecordingParts struct {
 func (n *Node) RecordingParts() RecordingParts {
 	return RecordingParts{n.publish, n.lives, n.catalog, n.settings, n.store, n.copies}
 }
+
+// WakeRetention has the replay limits applied now.
+func (n *Node) WakeRetention() { n.keeper.Wake() }

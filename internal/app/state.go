@@ -24,7 +24,7 @@ func (n *Node) openState(ctx context.Context) (err error) {
 		n.agent, err = agent.Open(ctx, agent.Options{
 			Data: n.cfg.Data, Listen: c.Listen, Timing: cluster.Timing(c.Timing), Registry: commands(n.opts.Version),
 			Name: c.Name, Site: c.Site, URL: c.URL, Advertise: c.Advertise, RTMP: n.rtmpAddresses,
-			ShareSocket: n.shareSocket, Log: n.log, Metrics: n.metrics, HoldVersions: n.holdVersions(),
+			ShareSocket: n.shareSocket, Log: n.log, Metrics: n.metrics, HoldVersions: n.holdVersions(), Now: n.clock.Now,
 		})
 		return err
 	})

@@ -45,7 +45,9 @@ func (n *Node) setUpStorage(context.Context) (err error) {
 	if n.copies, err = copies.New(o); err != nil {
 		return err
 	}
-	n.keeper = retention.New(n.catalog, storage{n.store, n.copies}, n.log)
+	n.keeper = retention.New(n.catalog, storage{n.store, n.copies}, retention.Time{
+		Now: n.cluster.Now, Ages: n.openAges("replay-ages.json"),
+	}, n.log)
 	n.sandbox = sandbox.New(n.log, n.cfg.Data)
 	n.converter = convert.New(n.sandbox)
 	n.encoders = ffmpeg.NewEncoders(n.sandbox, n.log)

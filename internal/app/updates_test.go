@@ -36,6 +36,7 @@ type rolloutNode struct {
 	cfg    *config.Config
 	node   *app.Node
 	stop   func()
+	clock  wrongClock
 }
 
 func startRolloutNode(t *testing.T, client *http.Client, name string, board *updatetest.Board, flags ...string) *rolloutNode {
@@ -66,7 +67,7 @@ func (n *rolloutNode) await(what string, check func() error) {
 
 func (n *rolloutNode) start() {
 	log := slog.New(slog.NewTextHandler(n.t.Output(), nil)).With("test_node", n.cfg.Cluster.Name)
-	started, err := app.New(n.t.Context(), n.cfg, app.Options{Version: "test", Log: log})
+	started, err := app.New(n.t.Context(), n.cfg, app.Options{Version: "test", Log: log, Now: n.clock.now})
 	n.must(err)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"sync"
 	"testing"
+	"time"
 
 	"shoal/internal/app"
 	"shoal/internal/config"
@@ -38,8 +39,14 @@ type Node struct {
 // Start runs a node that logs to the test's output, and returns once it serves requests.
 func Start(tb testing.TB, cfg *config.Config) *Node {
 	tb.Helper()
+	return StartWithClock(tb, cfg, time.Now)
+}
+
+// StartWithClock is like Start, but the node reads the wall clock from now.
+func StartWithClock(tb testing.TB, cfg *config.Config, now func() time.Time) *Node {
+	tb.Helper()
 	log := slog.New(slog.NewTextHandler(tb.Output(), nil))
-	node, err := app.New(tb.Context(), cfg, app.Options{Version: "test", Log: log})
+	node, err := app.New(tb.Context(), cfg, app.Options{Version: "test", Log: log, Now: now})
 	if err != nil {
 		tb.Fatal(err)
 	}

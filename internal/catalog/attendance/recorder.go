@@ -33,7 +33,9 @@ type Options struct {
 	Viewers func(video string) int
 	// Leads reports whether this node is the leader.
 	Leads func() bool
-	Log   *slog.Logger
+	// Now returns the time in which broadcasts are dated. It defaults to time.Now.
+	Now func() time.Time
+	Log *slog.Logger
 }
 
 // Recorder samples the audience of running broadcasts. Every node keeps the counts in memory until
@@ -54,7 +56,12 @@ type batch struct {
 }
 
 // New returns a Recorder, which samples once Run is called.
-func New(o Options) *Recorder { return &Recorder{o: o, unsaved: map[string]*batch{}} }
+func New(o Options) *Recorder {
+	if o.Now == nil {
+		o.Now = time.Now
+	}
+	return &Recorder{o: o, unsaved: map[string]*batch{}}
+}
 
 // Run samples until ctx ends.
 func (r *Recorder) Run(ctx context.Context) error {
@@ -63,10 +70,10 @@ func (r *Recorder) Run(ctx context.Context) error {
 	for {
 		select {
 		case <-tick.C:
-			r.sample(ctx, time.Now())
-			r.flush(ctx, time.Now())
+			r.sample(ctx, r.o.Now())
+			r.flush(ctx, r.o.Now())
 		case <-ctx.Done():
-			r.flush(context.WithoutCancel(ctx), time.Now().Add(saveInterval))
+			r.flush(context.WithoutCancel(ctx), r.o.Now().Add(saveInterval))
 			return nil
 		}
 	}
@@ -125,7 +132,7 @@ func (r *Recorder) flush(ctx context.Context, now time.Time) {
 	batches := maps.Clone(r.unsaved)
 	r.mu.Unlock()
 	for session, b := range batches { // only this goroutine changes them
-		if now.Before(b.due) {
+		if wait := b.due.Sub(now); wait > 0 && wait <= saveInterval { // longer if the clock was set back
 			continue
 		}
 		through, err := r.save(ctx, session, b.counts)

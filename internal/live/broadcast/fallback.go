@@ -62,7 +62,7 @@ func (l *Lives) NeedsFallback(id media.LiveID) bool {
 	return err == nil && (s == nil || s.stalled())
 }
 
-func (s *Session) delivered() bool { return s.heard.Load() != s.opened }
+func (s *Session) delivered() bool { return s.heard.Load() != 0 }
 
 func (s *Session) stalled() bool {
 	if s.delivered() {

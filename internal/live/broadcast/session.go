@@ -63,8 +63,8 @@ type Session struct {
 	shift    time.Duration // of its clock, where the cutter has begun in the middle of it
 
 	next    atomic.Pointer[succession]
-	heard   atomic.Int64 // when the last unit came, in Unix nanoseconds
-	opened  int64        // likewise, when the session began
+	heard   atomic.Int64 // when the last unit came, in nanoseconds after opened
+	opened  time.Time
 	expelMe *sync.Once
 	done    chan struct{}
 	left    chan struct{} // closed when the session has ended
@@ -84,8 +84,7 @@ func newSession(a *actor, stream *live.Stream, epoch media.Epoch, r Request, lim
 		s.done, s.expelMe = previous.done, previous.expelMe
 	}
 	s.extra = s.meter
-	s.opened = time.Now().UnixNano()
-	s.heard.Store(s.opened)
+	s.opened = time.Now()
 	return s
 }
 
@@ -127,7 +126,7 @@ func (s *Session) Unit(u media.Unit) error {
 		return err
 	}
 	now := time.Now()
-	s.heard.Store(now.UnixNano())
+	s.heard.Store(int64(now.Sub(s.opened)))
 	if !s.flushing {
 		s.actor.vitals.Unit(&u, now)
 	}
@@ -184,7 +183,7 @@ func (s *Session) wait(ctx context.Context, d time.Duration) {
 	}
 }
 
-func (s *Session) silent() time.Duration { return time.Since(time.Unix(0, s.heard.Load())) }
+func (s *Session) silent() time.Duration { return time.Since(s.opened) - time.Duration(s.heard.Load()) }
 
 func (s *Session) expel() { s.expelMe.Do(func() { close(s.done) }) }
 

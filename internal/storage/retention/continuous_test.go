@@ -76,7 +76,7 @@ func TestFreeDisk(t *testing.T) {
 				must(c.RollOver(ctx, catalog.Rollover{Session: sessions[i], Next: sessions[i+1], At: db.Now(), Recording: catalog.Recording{Bytes: 400}}))
 			}
 
-			k := New(c, disk, slog.New(slog.DiscardHandler))
+			k := New(c, disk, upgraded(t), slog.New(slog.DiscardHandler))
 			k.Watch(Running{c, disk, func(context.Context, string) (bool, error) { return tt.keepAll, nil }})
 			must(nil, k.FreeDisk(ctx, db.Now()))
 			for i, session := range sessions[:tt.replays] {

@@ -24,6 +24,7 @@ type Catalog interface {
 	Settings(ctx context.Context) (catalog.Settings, error)
 	// Stored gives the bytes of all recordings, and some of the videos that have one, the oldest first.
 	Stored(ctx context.Context) (bytes int64, oldest []catalog.Video, err error)
+	ReplayDates(ctx context.Context) ([]catalog.ReplayDate, error)
 	DropRecording(ctx context.Context, video, reason string) error
 	Session(ctx context.Context, uuid string) (catalog.Session, error)
 	// Recording finds a recording that a video shows: one of a live that is gone, or an upload's, has no session.
@@ -42,15 +43,18 @@ type Store interface {
 type Keeper struct {
 	catalog  Catalog
 	store    Store
+	time     Time
 	log      *slog.Logger
 	unwanted chan string
 	wake     chan struct{}
 	running  *Running // nil unless Watch was called
+
+	measured time.Time // when the ages were last updated
 }
 
 // New makes a keeper.
-func New(c Catalog, s Store, log *slog.Logger) *Keeper {
-	return &Keeper{catalog: c, store: s, log: log, unwanted: make(chan string, 64), wake: make(chan struct{}, 1)}
+func New(c Catalog, s Store, t Time, log *slog.Logger) *Keeper {
+	return &Keeper{catalog: c, store: s, time: t, log: log, unwanted: make(chan string, 64), wake: make(chan struct{}, 1)}
 }
 
 // Discard has a recording removed soon. It does not block; one too many is found again by Sweep at the next start.
@@ -67,6 +71,10 @@ func (k *Keeper) Run(ctx context.Context) error {
 	if err := k.Sweep(ctx); err != nil && ctx.Err() == nil {
 		k.log.Error("failed to reconcile recordings on disk with the catalog", "error", err)
 	}
+	if _, err := k.measure(ctx); err != nil && ctx.Err() == nil {
+		k.log.Error("failed to measure the age of replays", "error", err)
+	}
+	defer func() { k.warnUnsaved(k.time.Ages.Save()) }()
 	tick := time.NewTicker(every)
 	defer tick.Stop()
 	for {
@@ -87,8 +95,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 		case <-tick.C:
 			k.Wake()
 		case <-k.wake:
-			now := time.Now()
-			if err := errors.Join(k.Trim(ctx, now), k.FreeDisk(ctx, now)); err != nil && ctx.Err() == nil {
+			if err := errors.Join(k.Trim(ctx), k.FreeDisk(ctx, k.time.Now())); err != nil && ctx.Err() == nil {
 				k.log.Error("failed to delete old recordings; retrying in one minute", "error", err)
 			}
 		}
@@ -141,12 +148,18 @@ func (k *Keeper) remove(session string) bool {
 }
 
 // Trim removes what is too old or too much.
-func (k *Keeper) Trim(ctx context.Context, now time.Time) error {
+func (k *Keeper) Trim(ctx context.Context) error {
 	set, err := k.catalog.Settings(ctx)
 	if err != nil {
 		return fmt.Errorf("read the settings: %w", err)
 	}
 	most, age := set.Replays.MaxBytes, set.Replays.MaxAge
+	var ages map[string]time.Duration
+	if age > 0 || time.Since(k.measured) >= idleMeasureInterval {
+		if ages, err = k.measure(ctx); err != nil {
+			return err
+		}
+	}
 	if most == catalog.Unlimited && age == 0 {
 		return nil
 	}
@@ -166,7 +179,7 @@ func (k *Keeper) Trim(ctx context.Context, now time.Time) error {
 			v := &oldest[i]
 			why := ""
 			switch {
-			case age > 0 && now.Sub(v.Published) > age:
+			case age > 0 && ages[v.UUID] > age:
 				why = fmt.Sprintf("the replay was older than %v", age)
 			case most != catalog.Unlimited && bytes > most:
 				why = "replays exceeded this instance's storage limit"

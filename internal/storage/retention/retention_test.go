@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"path/filepath"
 	"slices"
 	"sync"
 	"testing"
@@ -12,6 +13,7 @@ import (
 
 	"shoal/internal/catalog"
 	"shoal/internal/storage/blob"
+	"shoal/internal/sys/clock"
 )
 
 var now = time.Date(2030, 5, 1, 12, 0, 0, 0, time.UTC)
@@ -89,6 +91,20 @@ func (s *shelf) Stored(context.Context) (bytes int64, oldest []catalog.Video, er
 	return bytes, slices.Clone(s.videos[:min(2, len(s.videos))]), s.err
 }
 
+func (s *shelf) ReplayDates(context.Context) (all []catalog.ReplayDate, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i := range s.videos {
+		all = append(all, catalog.ReplayDate{Video: s.videos[i].UUID, Recorded: now, Published: s.videos[i].Published})
+	}
+	return all, nil
+}
+
+// upgraded is the Time of a node that has not measured any ages yet.
+func upgraded(t *testing.T) Time {
+	return Time{Now: time.Now, Ages: clock.OpenAges(filepath.Join(t.TempDir(), "ages"), new(clock.Clock), now)}
+}
+
 func (s *shelf) DropRecording(_ context.Context, video, _ string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -125,7 +141,7 @@ func TestTrim(t *testing.T) {
 					Recordings: []catalog.Recording{{Session: name, Bytes: 100}},
 				})
 			}
-			if err := New(s, s, slog.New(slog.DiscardHandler)).Trim(t.Context(), now); err != nil {
+			if err := New(s, s, upgraded(t), slog.New(slog.DiscardHandler)).Trim(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 			if !slices.Equal(s.removed, tc.want) || !slices.Equal(s.pictures, tc.want) {
@@ -135,6 +151,34 @@ func TestTrim(t *testing.T) {
 	}
 }
 
+// TestAgeIsMeasured has replays whose dates say nothing about their age.
+func TestAgeIsMeasured(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &shelf{settings: catalog.Settings{Replays: catalog.ReplayLimits{MaxBytes: catalog.Unlimited, MaxAge: 24 * time.Hour}}}
+		k := New(s, s, upgraded(t), slog.New(slog.DiscardHandler))
+		after := func(d time.Duration, gone ...string) {
+			t.Helper()
+			time.Sleep(d)
+			if err := k.Trim(t.Context()); err != nil || !slices.Equal(s.gone(), gone) {
+				t.Fatalf("removed %v, %v; want %v", s.gone(), err, gone)
+			}
+		}
+		after(0)
+		add := func(name string, date time.Time) {
+			s.videos = append(s.videos, catalog.Video{UUID: name, Published: date, Recordings: []catalog.Recording{{Session: name}}})
+		}
+		add("1970", time.Unix(100, 0))
+		add("future", now.AddDate(1, 0, 0))
+		add("private", now)
+		after(0)
+		after(23 * time.Hour)
+		s.videos[2].Published = now.Add(23 * time.Hour)
+		after(0)
+		after(2*time.Hour, "1970", "future")
+		after(23*time.Hour, "1970", "future", "private")
+	})
+}
+
 func TestSweep(t *testing.T) {
 	s := &shelf{
 		sessions: map[string]catalog.Session{
@@ -142,7 +186,7 @@ func TestSweep(t *testing.T) {
 		},
 		folders: []string{"on air", "replayed", "in doubt", "unwanted", "a stranger's"},
 	}
-	if err := New(s, s, slog.New(slog.DiscardHandler)).Sweep(t.Context()); err != nil {
+	if err := New(s, s, upgraded(t), slog.New(slog.DiscardHandler)).Sweep(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if !slices.Equal(s.removed, []string{"unwanted"}) {
@@ -154,7 +198,7 @@ func TestRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &shelf{settings: catalog.Settings{Replays: catalog.ReplayLimits{MaxBytes: 0}}, err: errors.New("no disk")}
 		s.videos = []catalog.Video{{UUID: "v", Recordings: []catalog.Recording{{Session: "old", Bytes: 1}}}}
-		k := New(s, s, slog.New(slog.DiscardHandler))
+		k := New(s, s, upgraded(t), slog.New(slog.DiscardHandler))
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error)
 		go func() { done <- k.Run(ctx) }()

@@ -69,7 +69,9 @@ func (u *Uploads) Run(ctx context.Context) error {
 			u.shifts.turn(u.Now(), u.Busy())
 		case <-look.C:
 			mourn = true
+			u.measureAges(false)
 		case <-ctx.Done():
+			u.measureAges(true)
 			return nil
 		}
 	}

@@ -22,6 +22,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/storage/recording"
 	"shoal/internal/sys/atomicfile"
+	"shoal/internal/sys/clock"
 	"shoal/internal/sys/sandbox"
 )
 
@@ -97,6 +98,7 @@ type Uploads struct {
 	wake   chan struct{}
 	silent map[string]time.Time // of Run's goroutine: since when nodes are out of reach
 	shifts shifts
+	ages   *clock.Ages // of Run's goroutine
 
 	mu      sync.Mutex
 	files   map[string]*file // by the video's UUID
@@ -149,6 +151,7 @@ func New(o Options) (*Uploads, error) {
 	if err := os.MkdirAll(o.Folder, 0o700); err != nil {
 		return nil, fmt.Errorf("create uploads directory: %w", err)
 	}
+	u.ages = clock.OpenAges(filepath.Join(o.Folder, agesFile), new(clock.Clock), time.Time{})
 	all, err := os.ReadDir(o.Folder)
 	if err != nil {
 		return nil, fmt.Errorf("list uploads: %w", err)
@@ -180,6 +183,7 @@ func New(o Options) (*Uploads, error) {
 			u.doubles[id] = f
 			continue
 		}
+		u.restoreAge(f)
 		u.files[id] = f
 	}
 	return u, nil

@@ -33,13 +33,18 @@ type Catalog interface {
 
 // Register implements broadcast.Register. Safe for concurrent use.
 type Register struct {
+	// Now, if set before first use, returns the cluster's time, in which broadcasts are dated.
+	Now func() time.Time
+
 	catalog Catalog
 	// discard is told of a recording that no replay is made of.
 	discard func(session string)
 }
 
 // New makes a register. discard must not block.
-func New(c Catalog, discard func(session string)) *Register { return &Register{c, discard} }
+func New(c Catalog, discard func(session string)) *Register {
+	return &Register{catalog: c, discard: discard}
+}
 
 // Refusals, beside limits, which the catalog words.
 var (
@@ -110,7 +115,7 @@ func (r *Register) Begin(ctx context.Context, l *broadcast.Live, session string,
 	if err != nil {
 		return broadcast.Open{}, fmt.Errorf("read the settings: %w", err)
 	}
-	n := catalog.NewSession{UUID: session, Video: string(l.ID), At: at, MaxLives: set.Live.MaxLives, MaxUser: set.Live.MaxUser, NoReplay: !set.Replays.Allowed}
+	n := catalog.NewSession{UUID: session, Video: string(l.ID), At: r.date(at), MaxLives: set.Live.MaxLives, MaxUser: set.Live.MaxUser, NoReplay: !set.Replays.Allowed}
 	if l.Free {
 		n.MaxLives, n.MaxUser = catalog.Unlimited, catalog.Unlimited
 	}
@@ -139,7 +144,7 @@ func opened(s *catalog.Session, l broadcast.Live, set *catalog.Settings) broadca
 
 // End implements broadcast.Register.
 func (r *Register) End(ctx context.Context, session string, o broadcast.Outcome) error {
-	e := catalog.EndSession{UUID: session, At: o.At, Error: o.Error, ReplayUUID: uuid.NewString(), Epoch: o.Epoch}
+	e := catalog.EndSession{UUID: session, At: r.date(o.At), Error: o.Error, ReplayUUID: uuid.NewString(), Epoch: o.Epoch}
 	if k := o.Recorded; k != nil && k.Duration > 0 {
 		e.Recording = &catalog.Recording{
 			Session: session, Duration: k.Duration, Bytes: k.Bytes,
@@ -169,6 +174,7 @@ const lately = 50
 
 // Around implements broadcast.Register.
 func (r *Register) Around(ctx context.Context, l *broadcast.Live, from, to time.Time) (session string, err error) {
+	from, to = r.date(from), r.date(to)
 	all, _, err := r.catalog.Sessions(ctx, string(l.ID), catalog.Page{Count: lately})
 	if err != nil {
 		return "", fmt.Errorf("list broadcasts of stream: %w", err)

@@ -59,7 +59,7 @@ func (r Rehearsals) Begin(ctx context.Context, l *broadcast.Live, session string
 	if err != nil {
 		return broadcast.Open{}, fmt.Errorf("read settings: %w", err)
 	}
-	n := catalog.NewSession{UUID: session, Video: string(l.RehearsalOf), At: at, MaxLives: set.Live.MaxLives, MaxUser: set.Live.MaxUser}
+	n := catalog.NewSession{UUID: session, Video: string(l.RehearsalOf), At: r.date(at), MaxLives: set.Live.MaxLives, MaxUser: set.Live.MaxUser}
 	if l.Free {
 		n.MaxLives, n.MaxUser = catalog.Unlimited, catalog.Unlimited
 	}
@@ -70,7 +70,7 @@ func (r Rehearsals) Begin(ctx context.Context, l *broadcast.Live, session string
 	} else if err != nil {
 		return broadcast.Open{}, fmt.Errorf("open rehearsal: %w", err)
 	}
-	return broadcast.Open{Session: open.UUID, Live: *l, Start: open.Start}, nil
+	return broadcast.Open{Session: open.UUID, Live: *l, Start: r.moment(open.Start)}, nil
 }
 
 // End implements broadcast.Register.
@@ -102,7 +102,7 @@ func (r Rehearsals) Left(ctx context.Context) ([]broadcast.Open, error) {
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, broadcast.Open{Session: open.UUID, Live: rehearsalOf(l), Start: open.Start})
+		all = append(all, broadcast.Open{Session: open.UUID, Live: rehearsalOf(l), Start: r.moment(open.Start)})
 	}
 	return all, nil
 }

@@ -58,7 +58,7 @@ func (r *Rollovers) Policy(ctx context.Context, id media.LiveID) (p broadcast.Ro
 	default:
 		p.Length = DefaultOneOffRollover
 		// An event stays in one piece for as long as it fits. Published is the broadcast's start.
-		if time.Since(v.Published) < DefaultOneOffRollover {
+		if time.Since(r.Register.moment(v.Published)) < DefaultOneOffRollover {
 			p.MaxBytes = max(set.Replays.MaxBytes, 0)
 		}
 	}
@@ -73,7 +73,7 @@ func (r *Rollovers) RollOver(ctx context.Context, l *broadcast.Live, s *broadcas
 	}
 	k := &s.Recorded
 	roll := catalog.Rollover{
-		Session: s.Session, Next: broadcast.NextSession(s.Session), Segment: s.Segment, At: s.At, NoReplay: !set.Replays.Allowed,
+		Session: s.Session, Next: broadcast.NextSession(s.Session), Segment: s.Segment, At: r.Register.date(s.At), NoReplay: !set.Replays.Allowed,
 		Recording: catalog.Recording{
 			Duration: k.Duration, Bytes: k.Bytes, Width: k.Width, Height: k.Height, Rate: k.FrameRate, HasVideo: k.Video, HasAudio: k.Audio,
 		},
@@ -107,6 +107,7 @@ func (r *Register) continued(ctx context.Context, o broadcast.Open) (broadcast.O
 	if k.Previous != "" {
 		o.Previous, o.Segment, o.Start = k.Previous, k.Segment, k.FirstStart
 	}
+	o.Start = r.moment(o.Start)
 	return o, nil
 }
 

@@ -1,0 +1,135 @@
+// Package expiry deletes old notifications, unanswered registration requests and moderation log
+// entries. It goes by their measured age, so that a wrong clock deletes nothing early.
+package expiry
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"time"
+
+	"shoal/cluster/state"
+	"shoal/internal/sys/clock"
+)
+
+const (
+	interval = 10 * time.Minute
+	day      = 24 * time.Hour
+)
+
+// table describes rows that expire. Their IDs only grow.
+type table struct {
+	name, date string
+	filter     string // a part of the remove command, so it must not change
+	maxAge     time.Duration
+}
+
+var tables = []table{
+	{"notice", "at", "TRUE", 90 * day},
+	{"moderation_request", "created", "state = 1", 90 * day},
+	{"moderation_log", "at", "TRUE", 5 * 365 * day},
+}
+
+// Register adds the package's command.
+func Register(reg *state.Registry) { reg.AddSince(7, remove{}) }
+
+// remove deletes a table's expiring rows up to an ID.
+type remove struct {
+	Table   string `json:"table"`
+	Through int64  `json:"through"`
+}
+
+func (remove) Kind() string { return "expiry.remove/1" }
+
+func (c remove) Apply(tx *state.Tx) (any, error) {
+	i := slices.IndexFunc(tables, func(t table) bool { return t.name == c.Table })
+	if i < 0 {
+		return nil, state.ErrNotYet
+	}
+	return tx.Exec(`DELETE FROM `+tables[i].name+` WHERE id <= ? AND `+tables[i].filter, c.Through)
+}
+
+// Job measures ages on every node, and deletes on the leader.
+type Job struct {
+	Proposer state.Proposer
+	Reader   state.Reader
+	Leads    func() bool
+	Ages     *clock.Ages
+	Log      *slog.Logger
+}
+
+// Run works until ctx ends.
+func (j *Job) Run(ctx context.Context) error {
+	ticker := time.NewTicker(interval)
+	defer ticker.Stop()
+	for {
+		if err := j.expire(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, state.ErrNotYet) {
+			j.Log.Warn("failed to delete expired notifications and moderation records; retrying", "error", err)
+		}
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			if err := j.Ages.Save(); err != nil {
+				j.Log.Warn("failed to save the age of notifications and moderation records", "error", err)
+			}
+			return nil
+		}
+	}
+}
+
+// group is a table's rows of one day, which expire together with the last of them.
+type group struct {
+	table
+	lastID int64
+	last   time.Time
+}
+
+func (j *Job) expire(ctx context.Context) error {
+	groups, err := j.groups(ctx)
+	if err != nil {
+		return err
+	}
+	keys := slices.Sorted(maps.Keys(groups))
+	dates := make(map[string]time.Time, len(groups))
+	for key, g := range groups {
+		dates[key] = g.last
+	}
+	err = j.Ages.Update(dates)
+	for _, key := range keys {
+		if g := groups[key]; j.Ages.Age(key) > g.maxAge && j.Leads() {
+			if _, err := j.Proposer.Propose(ctx, remove{g.name, g.lastID}); err != nil {
+				return err
+			}
+		}
+	}
+	return err
+}
+
+// groups returns the groups of all tables by their key in Ages.
+func (j *Job) groups(ctx context.Context) (map[string]group, error) {
+	groups := map[string]group{}
+	err := j.Reader.Read(ctx, func(q state.Querier) error {
+		for _, t := range tables {
+			if ok, err := state.HasTable(ctx, q, t.name); err != nil || !ok {
+				return err
+			}
+			found, err := state.List(ctx, q, "expiring rows", func(row state.Row) (g group, err error) {
+				var last int64
+				err = row.Scan(&g.lastID, &last)
+				g.table, g.last = t, time.UnixMilli(last)
+				return g, err
+			}, fmt.Sprintf(`SELECT max(id), max(%[2]s) FROM %[1]s WHERE %[3]s GROUP BY %[2]s / ?`, t.name, t.date, t.filter), day.Milliseconds())
+			if err != nil {
+				return err
+			}
+			for _, g := range found {
+				groups[fmt.Sprintf("%s/%d/%d", t.name, g.lastID, g.last.Unix())] = g
+			}
+		}
+		return nil
+	})
+	return groups, err
+}

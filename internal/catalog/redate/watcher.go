@@ -1,0 +1,152 @@
+// Package redate corrects the replicated state's dates when the clock is stepped.
+//
+// The monotonic clock shows exactly how long ago this process saw something happen. After a step,
+// the leader therefore moves the dates written since it started, unless a time server had confirmed
+// them. The leader also moves the cluster's time back, which otherwise only advances.
+//
+// A step may be a mistake, so nothing may be deleted because of a date. See clock.Ages.
+package redate
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"math"
+	"time"
+
+	"shoal/cluster/state"
+	"shoal/internal/sys/clock"
+)
+
+const (
+	pollInterval = 2 * time.Second
+	// rewindWindow is how long after the clock was set back the cluster's time may follow it.
+	rewindWindow = time.Minute
+	maxPending   = 16
+)
+
+// Cluster is the replicated state.
+type Cluster interface {
+	state.Proposer
+	Now() time.Time
+	Leads() bool
+	Consistent(context.Context) error
+}
+
+// Watcher watches for steps of the cluster's time.
+type Watcher struct {
+	cluster Cluster
+	clock   *clock.Clock
+	log     *slog.Logger
+	set     chan struct{}
+
+	last, lastSystem clock.Reading
+	earliest         clock.Reading // a step back to before this is not followed unconfirmed
+	since            time.Time     // the first unconfirmed date; zero while the cluster's time is confirmed
+	rewindUntil      time.Time
+	leading          bool    // and has caught up with the log
+	pending          []shift // steps that are not committed yet
+}
+
+// New returns a Watcher of the dates that are written from now on. earliest is a time that is known
+// to have passed.
+func New(c Cluster, system *clock.Clock, earliest time.Time, log *slog.Logger) *Watcher {
+	w := &Watcher{
+		cluster: c, clock: system, log: log, set: make(chan struct{}, 1),
+		last: clock.Read(c.Now), lastSystem: clock.Read(system.Now), earliest: clock.Read(func() time.Time { return earliest }),
+	}
+	w.since = w.last.Wall.Add(time.Millisecond) // after the last stored change
+	return w
+}
+
+// ClockSet reports that an admin has set the system clock, so it may move the cluster's time back.
+func (w *Watcher) ClockSet() {
+	select {
+	case w.set <- struct{}{}:
+	default:
+	}
+}
+
+// Run watches until ctx ends.
+func (w *Watcher) Run(ctx context.Context) error {
+	ticker := time.NewTicker(pollInterval)
+	defer ticker.Stop()
+	w.leading = w.cluster.Leads() && w.cluster.Consistent(ctx) == nil
+	for {
+		w.check(ctx)
+		select {
+		case <-ticker.C:
+		case <-w.set:
+			w.rewindUntil = time.Now().Add(rewindWindow)
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+func (w *Watcher) check(ctx context.Context) {
+	// A new leader's time also jumps while it applies the log, which is no step of a clock.
+	wasLeading := w.leading
+	w.leading = w.cluster.Leads() && (wasLeading || w.cluster.Consistent(ctx) == nil)
+	now, system := clock.Read(w.cluster.Now), clock.Read(w.clock.Now)
+	_, confirmed := w.clock.Confirmed() // second, so that it has seen any step that those have
+	if step := now.StepSince(w.last); step != 0 {
+		w.noteStep(now, step, wasLeading && w.leading)
+	}
+	if system.StepSince(w.lastSystem) < 0 && system.StepSince(w.earliest) >= 0 {
+		w.rewindUntil = time.Now().Add(rewindWindow)
+	}
+	w.last, w.lastSystem = now, system
+
+	if !w.leading {
+		w.pending = nil
+	}
+	for len(w.pending) > 0 {
+		// A shift whose outcome is unknown is not repeated, because it could move dates twice.
+		if err := w.propose(ctx, w.pending[0]); errors.Is(err, state.ErrUnavailable) {
+			return
+		}
+		w.pending = w.pending[1:]
+	}
+	switch offset := system.StepSince(now); {
+	case offset == 0 && confirmed:
+		w.since, w.earliest = time.Time{}, now
+	case offset < 0 && w.leading && clock.Plausible(system.Wall) && (confirmed || time.Now().Before(w.rewindUntil)):
+		w.rewind(ctx, system, offset)
+	}
+}
+
+func (w *Watcher) noteStep(now clock.Reading, step time.Duration, leading bool) {
+	w.log.Warn("the clock jumped", "by", step.Round(time.Second), "to", now.Wall.UTC())
+	s := shift{From: math.MaxInt64, To: w.last.At(now).UnixMilli(), By: step.Milliseconds()}
+	if w.since.IsZero() || !leading {
+		w.since = w.last.Wall
+	} else {
+		s.From = w.since.UnixMilli()
+	}
+	w.since = w.since.Add(step)
+	if leading && len(w.pending) < maxPending {
+		w.pending = append(w.pending, s)
+	}
+}
+
+// rewind moves the cluster's time back to the system's, along with all dates that lie in the future.
+func (w *Watcher) rewind(ctx context.Context, system clock.Reading, by time.Duration) {
+	from := system.Wall.Add(clock.Tolerance)
+	if !w.since.IsZero() && w.since.Before(from) {
+		from = w.since
+	}
+	if w.propose(ctx, shift{from.UnixMilli(), math.MaxInt64, by.Milliseconds(), system.Wall.UnixMilli()}) != nil {
+		return
+	}
+	w.log.Warn("moved the cluster's time back to this node's clock", "by", by.Round(time.Second))
+	w.last, w.since = system, from.Add(by)
+}
+
+func (w *Watcher) propose(ctx context.Context, s shift) error {
+	_, err := w.cluster.Propose(ctx, s)
+	if err != nil {
+		w.log.Debug("failed to correct dates", "error", err)
+	}
+	return err
+}

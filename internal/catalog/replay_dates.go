@@ -1,0 +1,35 @@
+package catalog
+
+import (
+	"context"
+	"time"
+
+	"shoal/cluster/state"
+)
+
+// ReplayDate says when a replay was made.
+type ReplayDate struct {
+	Video     string // UUID
+	Recorded  time.Time
+	Published time.Time // later than Recorded if the replay was private at first
+}
+
+// ReplayDates lists all replays. Uploads are not included.
+func (c *Catalog) ReplayDates(ctx context.Context) ([]ReplayDate, error) {
+	return read(ctx, c, func(q state.Querier) ([]ReplayDate, error) {
+		uploads, err := state.HasTable(ctx, q, "upload")
+		if err != nil {
+			return nil, err
+		}
+		query := `SELECT v.uuid, max(r.made), v.published FROM recording r JOIN video v ON v.id = r.video_id`
+		if uploads {
+			query += ` WHERE r.session NOT IN (SELECT session FROM upload)`
+		}
+		return list(ctx, q, "replay dates", func(s scanner) (d ReplayDate, err error) {
+			var recorded, published int64
+			err = s.Scan(&d.Video, &recorded, &published)
+			d.Recorded, d.Published = moment(recorded), moment(published)
+			return d, err
+		}, query+` GROUP BY r.video_id`)
+	})
+}

@@ -1,0 +1,37 @@
+package register
+
+import (
+	"time"
+
+	"shoal/internal/sys/clock"
+)
+
+// date returns the cluster's time at a moment that this node observed. It goes by the monotonic
+// clock, so it is right even if the wall clock has been corrected since.
+func (r *Register) date(t time.Time) time.Time {
+	if r.Now == nil {
+		return t
+	}
+	now := r.Now()
+	date := now.Add(-time.Since(t))
+	switch {
+	case date.Sub(now) > clock.Tolerance, !clock.Plausible(date) && clock.Plausible(now):
+		return now // an earlier process noted it under a wrong clock
+	case date.Sub(t.Round(0)).Abs() <= clock.Tolerance:
+		return t
+	}
+	return date
+}
+
+// moment is the inverse of date. Its result has a monotonic reading, so a later step of the wall clock
+// does not change how long a broadcast has lasted.
+func (r *Register) moment(date time.Time) time.Time {
+	if r.Now == nil {
+		return date
+	}
+	local := time.Now()
+	if now := r.Now().Round(0); now.Sub(local).Abs() > clock.Tolerance {
+		return local.Add(date.Sub(now))
+	}
+	return local.Add(date.Sub(local))
+}

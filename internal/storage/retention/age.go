@@ -1,0 +1,48 @@
+package retention
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"shoal/internal/sys/clock"
+)
+
+// idleMeasureInterval is how often ages are updated while there is no age limit, for when one is set.
+const idleMeasureInterval = time.Hour
+
+// Time is how a Keeper tells the time.
+type Time struct {
+	// Now returns the time in which broadcasts are dated.
+	Now func() time.Time
+	// Ages holds the age of each replay. Its date does not count, because that may be wrong.
+	Ages *clock.Ages
+}
+
+// measure returns the ages of all replays by UUID.
+func (k *Keeper) measure(ctx context.Context) (map[string]time.Duration, error) {
+	replays, err := k.catalog.ReplayDates(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("list replays: %w", err)
+	}
+	keys, dates := make([]string, len(replays)), make(map[string]time.Time, len(replays))
+	for i, r := range replays {
+		// Publishing a private replay restarts its age. Correcting the clock moves both dates, and does not.
+		keys[i] = fmt.Sprintf("%s+%d", r.Video, r.Published.Sub(r.Recorded).Milliseconds())
+		dates[keys[i]] = r.Published
+	}
+	k.warnUnsaved(k.time.Ages.Update(dates))
+	k.measured = time.Now()
+	ages := make(map[string]time.Duration, len(replays))
+	for i, r := range replays {
+		ages[r.Video] = k.time.Ages.Age(keys[i])
+	}
+	return ages, nil
+}
+
+// warnUnsaved only logs, because a full disk must not keep old replays from being deleted.
+func (k *Keeper) warnUnsaved(err error) {
+	if err != nil {
+		k.log.Warn("failed to save the age of replays; they may be kept longer", "error", err)
+	}
+}

@@ -1,0 +1,46 @@
+package uploads
+
+import (
+	"errors"
+	"fmt"
+	"time"
+)
+
+// agesFile holds how long unfinished and failed uploads have been waiting. Their dates cannot tell
+// after a restart, because the clock may have been wrong.
+const agesFile = ".ages"
+
+// ageKey changes whenever the wait starts again. The caller holds mu.
+func (f *file) ageKey() string { return fmt.Sprintf("%s/%d/%t", f.Video.UUID, f.have, f.Whole) }
+
+// restoreAge continues the wait of a file that an earlier process left.
+func (u *Uploads) restoreAge(f *file) {
+	switch since := u.Now().Add(-u.ages.Age(f.ageKey())); {
+	case !f.Failed.IsZero():
+		f.Failed = since
+	case !f.Whole:
+		f.last = since
+	}
+}
+
+// measureAges updates the ages, and saves them if they are due or final is set.
+func (u *Uploads) measureAges(final bool) {
+	waiting := map[string]time.Time{}
+	u.mu.Lock()
+	for _, f := range u.files {
+		if !f.Whole || !f.Failed.IsZero() {
+			waiting[f.ageKey()] = f.last
+		}
+	}
+	u.mu.Unlock()
+	if len(waiting) == 0 && u.ages.Fresh() {
+		return
+	}
+	err := u.ages.Update(waiting)
+	if final {
+		err = errors.Join(err, u.ages.Save())
+	}
+	if err != nil {
+		u.Log.Warn("failed to save the age of uploads; they may be kept longer", "error", err)
+	}
+}

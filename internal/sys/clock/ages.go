@@ -1,0 +1,123 @@
+package clock
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"time"
+
+	"shoal/internal/sys/atomicfile"
+)
+
+// The interval between saves doubles from the first to the last, so that a board that always loses
+// power early still makes progress.
+const (
+	firstSaveInterval = 5 * time.Minute
+	lastSaveInterval  = time.Hour
+)
+
+// Ages measures how long things have existed, for deleting them by age. An age is never too high,
+// whatever the wall clock does: it counts the time that this node has been running, and the time
+// that it was switched off only between two moments at which the clock was confirmed. Losing the
+// file only makes things younger.
+//
+// Ages is not safe for concurrent use.
+type Ages struct {
+	path     string
+	clock    *Clock
+	trusted  time.Time
+	entries  map[string]age
+	fresh    bool // there is no file yet
+	stored   int  // entries in the file
+	counted  time.Time
+	saved    time.Time
+	interval time.Duration
+}
+
+type age struct {
+	Elapsed time.Duration `json:"elapsed"`
+	// Existed is a Unix time at which the thing is known to have existed, or 0.
+	Existed int64 `json:"existed,omitempty"`
+}
+
+// OpenAges reads the ages that are stored at path. If there is no such file yet, the first Update
+// trusts the dates of what already exists, and counts their time up to trusted.
+func OpenAges(path string, c *Clock, trusted time.Time) *Ages {
+	now := time.Now()
+	a := &Ages{path: path, clock: c, trusted: trusted, counted: now, saved: now, interval: firstSaveInterval}
+	data, err := os.ReadFile(path)
+	a.fresh = errors.Is(err, fs.ErrNotExist)
+	if err != nil || json.Unmarshal(data, &a.entries) != nil {
+		a.entries = nil
+	}
+	a.stored = len(a.entries)
+	return a
+}
+
+// Fresh reports whether nothing has ever been saved.
+func (a *Ages) Fresh() bool { return a.fresh }
+
+// Update replaces the set of things, and saves it from time to time. New things start at age 0,
+// whatever their date, except as OpenAges describes.
+func (a *Ages) Update(dates map[string]time.Time) error {
+	a.count()
+	first := a.fresh && a.entries == nil
+	entries := make(map[string]age, len(dates))
+	for key, date := range dates {
+		entries[key] = a.entries[key]
+		if first && Plausible(date) && date.Before(a.trusted) {
+			entries[key] = age{a.trusted.Sub(date), date.Unix() + 1}
+		}
+	}
+	a.entries = entries
+	if first {
+		return a.write() // even if it is empty, so that the next process trusts no dates
+	}
+	if time.Since(a.saved) < a.interval {
+		return nil
+	}
+	a.interval = min(2*a.interval, lastSaveInterval)
+	return a.Save()
+}
+
+// Age returns a thing's age at the last Update, or 0 if it is unknown.
+func (a *Ages) Age(key string) time.Duration { return a.entries[key].Elapsed }
+
+// Save stores the ages, unless there are none to store or remove.
+func (a *Ages) Save() error {
+	a.count()
+	if a.saved = time.Now(); len(a.entries) == 0 && a.stored == 0 {
+		return nil
+	}
+	return a.write()
+}
+
+func (a *Ages) count() {
+	wall, confirmed := a.clock.Confirmed()
+	elapsed := time.Since(a.counted)
+	a.counted = a.counted.Add(elapsed)
+	for key, e := range a.entries {
+		e.Elapsed += elapsed
+		switch {
+		case confirmed && e.Existed == 0:
+			e.Existed = wall.Add(-e.Elapsed).Unix() + 1
+		case confirmed:
+			e.Elapsed = max(e.Elapsed, wall.Sub(time.Unix(e.Existed, 0)))
+		}
+		a.entries[key] = e
+	}
+}
+
+func (a *Ages) write() error {
+	data, err := json.Marshal(a.entries)
+	if err == nil {
+		err = atomicfile.Write(a.path, data, 0o600)
+	}
+	if err != nil {
+		return fmt.Errorf("save ages: %w", err)
+	}
+	a.fresh, a.stored = false, len(a.entries)
+	return nil
+}

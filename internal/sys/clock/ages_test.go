@@ -1,0 +1,116 @@
+package clock
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+const day = 24 * time.Hour
+
+// board is a machine with a wrong clock that measures the age of one thing.
+type board struct {
+	*testing.T
+	path         string
+	offset       time.Duration
+	synchronized bool
+	ages         *Ages
+}
+
+func (b *board) boot() {
+	b.ages = OpenAges(b.path, &Clock{
+		Wall:         func() time.Time { return time.Now().Round(0).AddDate(27, 0, 0).Add(b.offset) },
+		Synchronized: func() *bool { return &b.synchronized },
+	}, time.Time{})
+	b.run(0)
+}
+
+func (b *board) run(d time.Duration) {
+	for ; d >= 0; d -= 10 * time.Minute {
+		if err := b.ages.Update(map[string]time.Time{"replay": {}}); err != nil {
+			b.Fatal(err)
+		}
+		time.Sleep(min(d, 10*time.Minute))
+	}
+}
+
+// off shuts the board down for a while.
+func (b *board) off(d time.Duration) {
+	if err := b.ages.Save(); err != nil {
+		b.Fatal(err)
+	}
+	time.Sleep(d)
+}
+
+func TestAges(t *testing.T) {
+	for name, tt := range map[string]struct {
+		offset       time.Duration
+		synchronized bool
+		then         func(b *board) // after two hours
+		want         time.Duration
+	}{
+		"40 days behind, then synchronized": {-40 * day, false, func(b *board) {
+			b.offset, b.synchronized = 0, true
+			b.run(2 * time.Hour)
+		}, 4 * time.Hour},
+		"in 1970, and synchronized only at the next boot": {-57 * 365 * day, false, func(b *board) {
+			b.off(day)
+			b.offset, b.synchronized = 0, true
+			b.boot()
+			b.run(2 * time.Hour)
+		}, 4 * time.Hour},
+		"time server is wrong for a while": {0, true, func(b *board) {
+			b.offset = 400 * day
+			b.run(50 * time.Minute)
+			b.offset = 0
+			b.run(70 * time.Minute)
+		}, 4 * time.Hour},
+		"wrong jump across a restart": {0, true, func(b *board) {
+			b.off(0)
+			b.offset, b.synchronized = 400*day, false
+			b.boot()
+			b.run(2 * time.Hour)
+		}, 4 * time.Hour},
+		"step back": {0, true, func(b *board) {
+			b.offset = -40 * day
+			b.run(2 * time.Hour)
+		}, 4 * time.Hour},
+		"off for long, with a time server": {0, true, func(b *board) {
+			b.off(40 * day)
+			b.boot()
+			b.run(time.Hour)
+		}, 40*day + 3*time.Hour},
+		"loses power daily, without a time server": {0, false, func(b *board) {
+			b.off(0)
+			for range 6 {
+				b.boot()
+				b.run(10 * time.Minute)
+				time.Sleep(day)
+			}
+			b.boot()
+		}, 3 * time.Hour},
+		"damaged file": {0, true, func(b *board) {
+			if err := os.WriteFile(b.path, []byte(`{"replay":{"elapsed":1000000000000000},`), 0o600); err != nil {
+				b.Fatal(err)
+			}
+			if b.boot(); b.ages.Fresh() {
+				b.Error("dates would be trusted again")
+			}
+		}, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				b := &board{T: t, path: filepath.Join(t.TempDir(), "ages"), offset: tt.offset, synchronized: tt.synchronized}
+				b.boot()
+				b.run(2 * time.Hour)
+				tt.then(b)
+				if got := b.ages.Age("replay"); got > tt.want || got < tt.want-time.Second {
+					t.Errorf("age is %v, want %v", got, tt.want)
+				}
+			})
+		})
+	}
+}

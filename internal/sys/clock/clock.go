@@ -1,0 +1,79 @@
+// Package clock wraps the system's wall clock, which on a board without a real-time clock may be
+// wrong or jump at any time, and measures ages without relying on it.
+package clock
+
+import (
+	"sync"
+	"time"
+)
+
+const (
+	// Tolerance is the largest change of a clock that does not count as a step.
+	Tolerance = time.Minute
+	// ConfirmAfter is how long a synchronized clock must run without a step before it is trusted.
+	ConfirmAfter = time.Hour
+)
+
+// Plausible reports whether t could have come from a clock that was ever set.
+func Plausible(t time.Time) bool { return t.UTC().Year() >= 2026 }
+
+// Clock is a wall clock. The zero value is the system's, and is never confirmed. It is safe for
+// concurrent use.
+type Clock struct {
+	// Wall replaces time.Now in tests.
+	Wall func() time.Time
+	// Synchronized reports whether a time server controls the clock, or nil if that is unknown.
+	Synchronized func() *bool
+
+	mu     sync.Mutex
+	last   Reading
+	steady time.Time // since when it has been synchronized without a step; zero if it is not
+}
+
+// Now returns the wall time.
+func (c *Clock) Now() time.Time {
+	if c.Wall != nil {
+		return c.Wall()
+	}
+	return time.Now()
+}
+
+// Confirmed returns the wall time, and whether the calls of the last ConfirmAfter all found the clock
+// synchronized and without a step.
+func (c *Clock) Confirmed() (now time.Time, ok bool) {
+	var synchronized *bool
+	if c.Synchronized != nil {
+		synchronized = c.Synchronized()
+	}
+	r := Read(c.Now)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch {
+	case synchronized == nil || !*synchronized:
+		c.steady = time.Time{}
+	case c.steady.IsZero() || r.StepSince(c.last) != 0:
+		c.steady = r.taken
+	}
+	c.last = r
+	return r.Wall, !c.steady.IsZero() && r.taken.Sub(c.steady) >= ConfirmAfter
+}
+
+// Reading is a wall time, and when it was read by the monotonic clock.
+type Reading struct {
+	Wall  time.Time
+	taken time.Time
+}
+
+// Read reads a wall clock.
+func Read(now func() time.Time) Reading { return Reading{now().Round(0), time.Now()} }
+
+// At returns what r's clock shows at the moment of another reading, if it has not been stepped.
+func (r Reading) At(other Reading) time.Time { return r.Wall.Add(other.taken.Sub(r.taken)) }
+
+// StepSince returns how far r is ahead of what another reading predicts, or 0 within Tolerance.
+func (r Reading) StepSince(other Reading) time.Duration {
+	if step := r.Wall.Sub(other.At(r)); step.Abs() > Tolerance {
+		return step
+	}
+	return 0
+}
