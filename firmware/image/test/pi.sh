@@ -158,6 +158,8 @@ test_previous() (
 	stream_in_guest
 	save_title "saved by $previous"
 	update_pi
+	step "the old boot script can no longer fall back to the old release"
+	equal "slot A" "$(root_read "$(slot_a)" /boot/slot.env)" ""
 	log_in
 	stream_in_guest
 )

@@ -95,8 +95,10 @@ test_update() {
 	helper_ready
 	expect_node '.slot == "B" and (.trial | not)'
 
-	step "the next update goes to the first slot"
+	step "the next update goes to the first slot, although the helper restarts during it"
 	install_bundle good
+	eventually node_has '.last | .state == "installing" and .percent > 55'
+	guest systemctl restart shoal-helper
 	patience=900 eventually node_has '.slot == "A"'
 	outcome committed
 	check_data
