@@ -64,8 +64,12 @@ func (t Trimming) onHolder(run func(*call) error) func(*call) error {
 			return refuse(http.StatusConflict, "Only a replay or a processed upload can be trimmed.")
 		}
 		session := c.video.Recordings[0].Session
-		if _, err := t.Copies.Open(session); (err != nil || t.Copies.Better(session)) && t.Copies.Pass(c.w, c.r, []string{session}) {
+		truncated := t.Copies.Truncated(session)
+		if _, err := t.Copies.Open(session); (err != nil || truncated || t.Copies.Better(session)) && t.Copies.Pass(c.w, c.r, []string{session}) {
 			return nil
+		}
+		if truncated {
+			return recordingUnavailable()
 		}
 		return run(c)
 	}
@@ -74,9 +78,13 @@ func (t Trimming) onHolder(run func(*call) error) func(*call) error {
 func (t Trimming) open(c *call) (*recording.Recording, error) {
 	rec, err := t.Copies.Open(c.video.Recordings[0].Session)
 	if errors.Is(err, blob.ErrNotFound) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, copies.ErrUnreachable) {
-		return nil, refuse(http.StatusServiceUnavailable, "The recording is on a server that cannot be reached. Try again later.")
+		return nil, recordingUnavailable()
 	}
 	return rec, err
+}
+
+func recordingUnavailable() error {
+	return refuse(http.StatusServiceUnavailable, "The recording is still being copied, or is on a server that cannot be reached. Try again later.")
 }
 
 func (t Trimming) get(c *call, _, _ *none) (reply trimReply, err error) {

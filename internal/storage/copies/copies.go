@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/cluster/state"
@@ -122,6 +123,8 @@ type Copies struct {
 	mended  map[string]bool      // recordings that were repaired since the start
 	failing bool                 // the last pass failed, which was logged
 
+	complete *lru.Cache[string, struct{}] // see lacksSegments
+
 	mu      sync.Mutex
 	trouble map[string]trouble // of recordings that could not be fetched
 	catches map[string]bool    // recordings that are being written, whose beginnings are fetched
@@ -141,6 +144,7 @@ func New(o Options) (*Copies, error) {
 		seen: map[string]time.Time{}, lacking: map[string]time.Time{}, looked: map[pair]time.Time{}, mended: map[string]bool{},
 		trouble: map[string]trouble{}, catches: map[string]bool{}, missing: map[picture]time.Time{},
 	}
+	c.complete, _ = lru.New[string, struct{}](256) // the size is valid
 	var err error
 	if c.metrics, err = newMetrics(o.Metrics); err != nil {
 		return nil, err

@@ -13,36 +13,6 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// durationTolerance covers the overlap of audio and video at the ends of runs, which makes the
-// durations of complete replicas differ slightly.
-const durationTolerance = 500 * time.Millisecond
-
-// Truncated reports whether this node's replica is shorter than the catalog says while the rest
-// may exist elsewhere, as after a restart. Unlike Better, it also counts nodes that are offline.
-func (c *Copies) Truncated(session string) bool {
-	ctx, cancel := context.WithTimeout(context.Background(), lookFor)
-	defer cancel()
-	if alone, err := c.alone(ctx); alone && c.archive == nil || err != nil {
-		return false
-	}
-	want, err := c.catalog.Recording(ctx, session)
-	if err != nil {
-		return false
-	}
-	rec, err := c.Open(session)
-	if err != nil || rec.Far() {
-		return false
-	}
-	have := rec.Summary()
-	if have.Duration+durationTolerance >= want.Duration {
-		return false
-	}
-	// Once this node has compared its replica with the others and none is larger, the rest is lost.
-	replicas := c.copiesOf(session)
-	compared := slices.ContainsFunc(replicas, func(o Copy) bool { return o.Node == c.self && o.Whole })
-	return !compared || slices.ContainsFunc(replicas, func(o Copy) bool { return o.Node != c.self && o.Bytes > have.Bytes })
-}
-
 // Export is a finished recording that is missing or incomplete on this node.
 type Export struct {
 	Session string

@@ -41,6 +41,48 @@ func TestTruncated(t *testing.T) {
 	}
 }
 
+// After a failover, the catalog first has the duration of the part on the node that ended the broadcast.
+func TestTruncatedAfterFailover(t *testing.T) {
+	const failover = 3
+	for name, prepare := range map[string]func(c *cluster, session string){
+		"nothing is registered": func(*cluster, string) {},
+		"the other node was offline": func(c *cluster, _ string) {
+			c.away("a", true)
+			c.rounds(1)
+			c.away("a", false)
+		},
+		"the other node is still writing": func(c *cluster, session string) {
+			if _, err := c.nodes["a"].store.Begin(session); err != nil {
+				c.t.Fatal(err)
+			}
+			c.rounds(1)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t, "a", "b", "c")
+			b := c.begin()
+			c.record(c.nodes["a"], b.session, 1, 0, failover)
+			c.record(c.nodes["b"], b.session, 1, failover, length)
+			c.end(b, (length-failover)*2*time.Second)
+			prepare(c, b.session)
+			for round := range 4 {
+				for id, n := range c.nodes {
+					if have := len(c.has(n, b.session)); n.Truncated(b.session) != (have < length) {
+						t.Errorf("round %d: %s has %d of %d segments, and Truncated is %v", round, id, have, length, have == length)
+					}
+				}
+				c.rounds(1)
+				if err := c.nodes["a"].store.Settle(b.session); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if c.nodes["a"].Truncated(b.session) && c.nodes["b"].Truncated(b.session) {
+				t.Error("no node can serve the download")
+			}
+		})
+	}
+}
+
 func TestNotTruncatedIfTheRestIsLost(t *testing.T) {
 	c := newCluster(t, "a", "b")
 	b := c.begin()

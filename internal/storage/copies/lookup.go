@@ -142,38 +142,51 @@ func (c *Copies) Best(ctx context.Context, session string) (node string, best re
 	if rec, err := c.store.Open(session); err == nil {
 		take(c.self, rec.Summary())
 	}
-	members, err := c.nodes(ctx)
+	peers, err := c.livingPeers(ctx)
 	if err != nil {
 		c.log.Warn("failed to query nodes for recording", "session", session, "error", err)
-		return node, best, ok
 	}
-	type found struct {
-		node string
-		s    recording.Summary
-		err  error
-	}
-	answers := make(chan found, len(members))
-	n := 0
-	for _, m := range members {
-		if m.ID == c.self || !m.Media || !c.network.Alive(m.ID) {
-			continue
-		}
-		n++
-		go func() {
-			s, err := c.summary(ctx, m.ID, session)
-			answers <- found{m.ID, s, err}
-		}()
-	}
-	for range n { // they end with ctx
-		a := <-answers
+	for _, a := range c.summaries(ctx, session, peers) {
 		switch {
 		case a.err == nil:
-			take(a.node, a.s)
+			take(a.node, a.Summary)
 		case !errors.Is(a.err, errNotHere):
 			c.log.Warn("failed to query node for recording", "session", session, "error", a.err)
 		}
 	}
 	return node, best, ok
+}
+
+// livingPeers lists the other reachable nodes that store recordings.
+func (c *Copies) livingPeers(ctx context.Context) (ids []string, err error) {
+	members, err := c.nodes(ctx)
+	for _, m := range members {
+		if m.ID != c.self && m.Media && c.network.Alive(m.ID) {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids, err
+}
+
+// peerSummary describes another node's replica.
+type peerSummary struct {
+	recording.Summary
+	node string
+	err  error
+}
+
+// summaries asks nodes concurrently what they have of a recording.
+func (c *Copies) summaries(ctx context.Context, session string, nodes []string) []peerSummary {
+	all := make([]peerSummary, len(nodes))
+	var wg sync.WaitGroup
+	for i, node := range nodes {
+		wg.Go(func() {
+			s, err := c.summary(ctx, node, session)
+			all[i] = peerSummary{s, node, err}
+		})
+	}
+	wg.Wait()
+	return all
 }
 
 func (c *Copies) summary(ctx context.Context, node, session string) (recording.Summary, error) {
