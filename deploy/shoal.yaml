@@ -159,7 +159,7 @@ radio:
 auth:
   access: 24h0m0s   # lifetime of access tokens (1m to 8760h)
   refresh: 336h0m0s # refresh token lifetime; idle logins expire after it (auth.access to 8760h)
-  media: 4h0m0s     # has no effect: links to non-public media last 8 hours
+  media: 8h0m0s     # lifetime of links to non-public media (5m to 168h)
 
 storage:
   # Disk space that recordings leave free for the database. The larger of the two applies.

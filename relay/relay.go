@@ -35,6 +35,32 @@ type WindowGate interface {
 	AdmitEpoch(id media.LiveID, epoch media.Epoch, ended bool) bool
 }
 
+// SegmentGate is a Gate that can withhold the earlier part of a broadcast.
+type SegmentGate interface {
+	// FirstSegment returns the lowest media sequence numbers that a stream may serve from memory and
+	// from its recordings.
+	FirstSegment(id media.LiveID) (buffered, recorded uint64)
+}
+
+// FirstSegment calls the method of a SegmentGate. It returns zeros for any other gate, and for nil.
+func FirstSegment(gate Gate, id media.LiveID) (buffered, recorded uint64) {
+	if g, ok := gate.(SegmentGate); ok {
+		return g.FirstSegment(id)
+	}
+	return 0, 0
+}
+
+// AdmittedWindow returns the newest window of a rendition without the segments that the gate
+// withholds, or nil if none are left. The gate may be nil.
+func AdmittedWindow(gate Gate, s *live.Stream, r media.RenditionID) *live.Window {
+	w := s.Window(r)
+	if g, ok := gate.(WindowGate); w == nil || ok && !g.AdmitEpoch(s.ID(), w.Last().Init.Epoch, w.Ended) {
+		return nil
+	}
+	first, _ := FirstSegment(gate, s.ID())
+	return w.From(first)
+}
+
 // Verdict is the decision of a Gate.
 type Verdict uint8
 
@@ -42,7 +68,8 @@ type Verdict uint8
 const (
 	Open        Verdict = iota // the video is public or unlisted, and caches may store it
 	Token                      // the query has a valid token (m3u8.TokenKey)
-	Forbidden                  // the token is missing, invalid or expired
+	Forbidden                  // the token is missing, invalid or revoked
 	Unknown                    // the video does not exist
 	Unavailable                // the video could not be looked up; a retry may succeed
+	Expired                    // like Forbidden, but a response that has begun may finish
 )

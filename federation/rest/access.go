@@ -10,6 +10,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/live/m3u8"
+	"shoal/internal/network/httpd"
 )
 
 // authenticate finds who is asking. A bearer token that is void is refused, as PeerTube does; a page whose cookie has run
@@ -53,7 +54,17 @@ func (c *call) admit() error {
 	case c.op.access == moderator && !auth.CanModerate(*c.user):
 		return refuse(http.StatusForbidden, "This action requires the moderator or administrator role.")
 	}
+	if c.r.Method == http.MethodGet { // some are long downloads
+		httpd.AbortWhen(c.w, c.userLostAccess)
+	}
 	return nil
+}
+
+// userLostAccess reports whether the caller was blocked, deleted or given another role since the
+// call began.
+func (c *call) userLostAccess() bool {
+	u, err := c.api.catalog.User(c.ctx(), c.user.ID)
+	return errors.Is(err, catalog.ErrNotFound) || err == nil && (u.Blocked || u.Role != c.user.Role)
 }
 
 // who is the caller; nobody for a visitor.
@@ -169,7 +180,7 @@ func (c *call) maySee(v *catalog.Video, ref string) error {
 	case access == auth.NeedsPassword:
 		err := c.checkVideoPassword(v, c.r.Header.Get(headerVideoPassword))
 		if err == nil {
-			c.pass.token, c.pass.expires, err = c.api.auth.MediaToken(c.ctx(), v, tokenLife)
+			c.pass.token, c.pass.expires, err = c.api.auth.MediaToken(c.ctx(), v, 0)
 		}
 		return err
 	case c.user == nil:
@@ -187,7 +198,7 @@ func (c *call) mediaToken(v *catalog.Video) (token string, expires time.Time, er
 	if c.pass.token != "" && v.UUID == c.video.UUID {
 		return c.pass.token, c.pass.expires, nil
 	}
-	return c.api.auth.MediaToken(c.ctx(), v, tokenLife)
+	return c.api.auth.UserMediaToken(c.ctx(), c.who(), v)
 }
 
 // checkVideoPassword refuses who does not give one of a video's passwords.

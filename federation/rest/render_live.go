@@ -16,9 +16,6 @@ import (
 	"shoal/internal/media"
 )
 
-// tokenLife is how long a media token opens a video, as PeerTube's (server/core/initializers/constants.ts, VIDEO_TOKEN).
-const tokenLife = 8 * time.Hour
-
 // Words of a live's state beside broadcast's.
 const (
 	stateReplay = "replay"

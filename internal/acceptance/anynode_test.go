@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"path/filepath"
 	"slices"
@@ -115,14 +116,28 @@ func TestAnyNodeGivesTheSameAnswer(t *testing.T) {
 	fatalIf(t, call(2, http.MethodGet, "/api/v1/shoal/lives/"+c.replayOf("stage"), &replay))
 	var want []byte
 	var wantETag string
+	shortest := math.MaxInt
+	note := func(status int, body []byte) {
+		if status == http.StatusOK {
+			shortest = min(shortest, len(body))
+		} else if status != http.StatusServiceUnavailable && status != http.StatusNotFound { // 404 until the node knows the replay
+			t.Errorf("download: status %d", status)
+		}
+	}
 	c.await(c.within(20*time.Second), "the remaining nodes serve one download", func() error {
 		var status int
 		status, wantETag, want = download(t, c.nodes[2], replay.DownloadURL)
-		if _, etag, got := download(t, c.nodes[0], replay.DownloadURL); status != http.StatusOK || etag != wantETag || !bytes.Equal(got, want) {
+		otherStatus, etag, got := download(t, c.nodes[0], replay.DownloadURL)
+		note(status, want)
+		note(otherStatus, got)
+		if status != http.StatusOK || etag != wantETag || !bytes.Equal(got, want) {
 			return fmt.Errorf("status %d; %s with %d bytes, %s with %d", status, wantETag, len(want), etag, len(got))
 		}
 		return nil
 	})
+	if shortest < len(want) {
+		t.Errorf("an earlier download had status 200 and %d of %d bytes", shortest, len(want))
+	}
 
 	empty := node.Start(t, node.Options{})
 	empty.Joins(soon(t), c.nodes[c.leader()], "witness")

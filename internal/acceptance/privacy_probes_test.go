@@ -202,7 +202,7 @@ func (r *privacyRun) check(videos ...*modelVideo) {
 	for _, v := range videos {
 		for i, n := range r.cluster.nodes {
 			c := &probeClient{privacyRun: r, node: n, video: v}
-			c.checkMedia(i)
+			c.checkMedia(i, mediaProbes)
 			c.checkMetadata(i)
 		}
 	}
@@ -225,9 +225,9 @@ func (r *privacyRun) awaitReplication() {
 }
 
 // checkMedia fails on the first leak, but waits for media that must be available.
-func (c *probeClient) checkMedia(nodeIndex int) {
+func (c *probeClient) checkMedia(nodeIndex int, probes []mediaProbe) {
 	v := c.video
-	for _, p := range mediaProbes {
+	for _, p := range probes {
 		var want *modelBroadcast
 		switch {
 		case p.live && v.running != nil:

@@ -194,10 +194,14 @@ func (r *privacyRun) checkWithReplay(v *modelVideo) {
 	r.check(v, v.lastReplay)
 }
 
-func (r *privacyRun) publish(v *modelVideo, target int) {
+func (r *privacyRun) newBroadcast(v *modelVideo) *modelBroadcast {
 	b := &modelBroadcast{id: uint32(len(r.broadcasts)), startedAt: time.Now().UnixMilli(), wasPublic: v.privacy == privacyPublic}
 	r.broadcasts, v.broadcasts = append(r.broadcasts, b), append(v.broadcasts, b)
-	v.running, v.draining = b, nil
+	return b
+}
+
+func (r *privacyRun) publish(v *modelVideo, target int) {
+	v.running, v.draining = r.newBroadcast(v), nil
 	r.connect(v, target)
 	r.checkWithReplay(v)
 }

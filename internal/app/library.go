@@ -14,6 +14,7 @@ import (
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/copies"
 	"shoal/internal/storage/recording"
+	"shoal/relay"
 	"shoal/relay/hls"
 	"shoal/relay/vod"
 )
@@ -21,11 +22,14 @@ import (
 // gate lets the library judge requests for media.
 type gate struct{ *library.Library }
 
-var _ hls.WindowGate = gate{}
+var (
+	_ relay.WindowGate  = gate{}
+	_ relay.SegmentGate = gate{}
+)
 
 var verdicts = map[library.Access]hls.Verdict{
 	library.Unknown: hls.Unknown, library.Open: hls.Open, library.Admitted: hls.Token, library.Forbidden: hls.Forbidden,
-	library.Unavailable: hls.Unavailable,
+	library.Unavailable: hls.Unavailable, library.Expired: relay.Expired,
 }
 
 // Admit implements hls.Gate.

@@ -47,6 +47,7 @@ func (n *Node) openState(ctx context.Context) (err error) {
 	n.auth = auth.New(n.catalog, n.cfg.Auth, n.log, n.metrics)
 	n.auth.Clock(n.cluster.Now)
 	n.auth.CatchUpWith(n.cluster.CatchUp)
+	n.auth.BindMediaTokensWhen(func() bool { return n.cluster.Versions().Commands >= 7 }) // all nodes run 0.3.0 or later
 	if err := n.reportProgress(n.setupActivity, func() error { return n.setUpState(ctx) }); err != nil {
 		return err
 	}

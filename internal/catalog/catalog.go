@@ -20,6 +20,7 @@ type Catalog struct {
 	reader   state.Reader
 
 	videos   memo[string, Video]
+	users    memo[int64, User]
 	settings memo[struct{}, Settings]
 	stats    memo[struct{}, Stats]
 
@@ -36,6 +37,7 @@ func New(p state.Proposer, r state.Reader) *Catalog {
 	return &Catalog{
 		proposer: p, reader: r,
 		videos:   memo[string, Video]{limit: remembered},
+		users:    memo[int64, User]{limit: 4096}, // every viewer of a restricted stream
 		settings: memo[struct{}, Settings]{limit: 1},
 		stats:    memo[struct{}, Stats]{limit: 1},
 

@@ -21,13 +21,30 @@ CREATE TABLE broadcast_end (
 ) STRICT;
 `
 
+// deletedReplayTrigger is schema version 14. It withholds a stream's last broadcast when its replay
+// is deleted. No video has an access count of -1, so this acts like a change of privacy without
+// revoking any token.
+const deletedReplayTrigger = `
+CREATE TRIGGER last_replay_deleted AFTER UPDATE OF replay ON session WHEN OLD.replay <> '' AND NEW.replay = '' BEGIN
+	UPDATE broadcast_end SET access = -1 WHERE video_id = NEW.video_id
+		AND NEW.id = (SELECT max(id) FROM session WHERE video_id = NEW.video_id);
+END;
+`
+
 // Cutoff determines which of a stream's buffered media may be served. An ended broadcast stays
 // available, so that viewers can play its last seconds, until the stream's privacy or passwords
-// change or the next broadcast starts. The zero value allows everything.
+// change, its replay is withdrawn or the next broadcast starts. The zero value allows everything.
 type Cutoff struct {
 	through media.Epoch // this epoch and earlier ones are withheld
 	ended   bool        // media that is known to have ended is withheld in any epoch
+
+	buffered, recorded uint64 // see FirstSegment
 }
+
+// FirstSegment returns the lowest media sequence numbers that a stream may serve from memory and
+// from its recordings. Earlier segments have rolled over into a replay that no longer shows them to
+// the stream's viewers.
+func (c Cutoff) FirstSegment() (buffered, recorded uint64) { return c.buffered, c.recorded }
 
 // Allows reports whether media of an epoch may be served. ended is true if this node has seen the
 // broadcast end.
@@ -46,19 +63,74 @@ func (c *Catalog) Cutoff(ctx context.Context, uuid string) (Cutoff, error) {
 		if err != nil {
 			return Cutoff{}, err
 		}
+		replays, err := recentReplays(ctx, q, &v)
+		if err != nil {
+			return Cutoff{}, err
+		}
+		var cut Cutoff
+		for _, r := range replays {
+			if r.withdrawn() {
+				cut.buffered = max(cut.buffered, r.next)
+			}
+			if r.deleted || r.restricted { // recordings apply their trims themselves
+				cut.recorded = max(cut.recorded, r.next)
+			}
+		}
 		end, err := lastBroadcastEnd(ctx, q, v.ID)
 		switch {
 		case isNotFound(err):
 			// Ends are not recorded until a rolling upgrade completes. Assume that any change of
 			// privacy came after the end, unless the stream has become its own replay.
-			return Cutoff{ended: v.IsLive && v.Access > 0}, nil
+			cut.ended = v.IsLive && v.Access > 0
 		case err != nil:
 			return Cutoff{}, err
-		case v.Access != end.access, v.IsLive && v.State == Published:
-			return Cutoff{through: end.last}, nil
+		case v.Access != end.access, v.IsLive && v.State == Published, len(replays) > 0 && replays[0].withdrawn():
+			cut.through = end.last
+		default:
+			cut.through = end.previous
 		}
-		return Cutoff{through: end.previous}, nil
+		return cut, nil
 	})
+}
+
+// replayStatus compares a session's replay with its stream. It is zero if the session has no replay
+// of its own.
+type replayStatus struct {
+	next       uint64 // first segment of the session that it rolled over into, or 0
+	deleted    bool
+	trimmed    bool
+	restricted bool // it excludes viewers whom the stream admits
+	edited     bool // its privacy or passwords have changed since it was created
+}
+
+// withdrawn reports whether media was removed after the replay was created. A replay that is
+// restricted from the start does not count: live viewers are still playing its last seconds.
+func (r replayStatus) withdrawn() bool { return r.deleted || r.trimmed || r.restricted && r.edited }
+
+// recentReplays covers the sessions that the longest live window can span, newest first.
+func recentReplays(ctx context.Context, q state.Querier, stream *Video) ([]replayStatus, error) {
+	if ok, err := hasContinuations(ctx, q); err != nil || !ok {
+		return nil, err
+	}
+	trimmed := `0`
+	if ok, err := state.HasTable(ctx, q, "trim"); err != nil {
+		return nil, err
+	} else if ok {
+		trimmed = `EXISTS (SELECT 1 FROM trim WHERE session = s.uuid AND trim.start_at + trim.end_at > 0)`
+	}
+	scan := func(s scanner) (r replayStatus, err error) {
+		var privacy Privacy // 0 without a replay
+		err = s.Scan(&r.next, &r.deleted, &r.trimmed, &privacy, &r.edited)
+		otherPasswords := r.edited && privacy == Protected && stream.Privacy == Protected
+		r.restricted = privacy != 0 && stream.Privacy.MorePublicThan(privacy) || otherPasswords
+		return r, err
+	}
+	// Unlike a rollover, an end may have produced no replay; see deletedReplayTrigger.
+	return list(ctx, q, "recent replays", scan, `SELECT coalesce(k.segment, 0), s.save_replay AND s.replay = '' AND k.segment IS NOT NULL,
+			`+trimmed+`, coalesce(r.privacy, 0), coalesce(r.access, 0) > 0
+		FROM session s LEFT JOIN session_continuation k ON k.previous = s.uuid
+			LEFT JOIN video r ON r.uuid = s.replay AND r.id <> s.video_id
+		WHERE s.id IN (SELECT id FROM session WHERE video_id = ? ORDER BY id DESC LIMIT 128) ORDER BY s.id DESC`, stream.ID)
 }
 
 // broadcastEnd is a row of broadcast_end.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"shoal/cluster/fsm/fsmtest"
+	"shoal/internal/media"
 )
 
 func TestRollOver(t *testing.T) { rolloverScript(t, fsmtest.New(t, Register)) }
@@ -60,5 +61,64 @@ func rolloverScript(t *testing.T, s *fsmtest.State) {
 	}
 	if got, err := c.WithdrawnBroadcasts(ctx, v.UUID); err != nil || !slices.Contains(got, first.UUID) {
 		t.Errorf("the broadcast's post was not withdrawn: %v, %v", got, err)
+	}
+}
+
+func TestCutoffAfterRollover(t *testing.T) {
+	const rolled = 40
+	setPrivacy := func(p Privacy) func(*Catalog, string) error {
+		return func(c *Catalog, uuid string) error {
+			return second(c.UpdateVideo(t.Context(), uuid, VideoChange{Privacy: &p}))
+		}
+	}
+	remove := func(c *Catalog, uuid string) error { return second(c.DeleteVideo(t.Context(), uuid)) }
+	for name, tt := range map[string]struct {
+		stream, replay     Privacy
+		change             func(c *Catalog, replay string) error
+		buffered, recorded uint64
+	}{
+		"unchanged":              {stream: Public},
+		"made private":           {Public, FollowStream, setPrivacy(Private), rolled, rolled},
+		"made public":            {Internal, FollowStream, setPrivacy(Public), 0, 0},
+		"deleted":                {Public, FollowStream, remove, rolled, rolled},
+		"private from the start": {Public, Private, nil, 0, rolled},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := fsmtest.New(t, Register)
+			c, ctx := New(s, s), t.Context()
+			owner := makeUser(t, c, NewUser{Name: "alice", Quota: Unlimited, DailyQuota: Unlimited})
+			v := makeLive(t, c, NewLive{
+				ChannelID: firstChannel(t, c, owner.Name).ID, Name: "Radio", Privacy: tt.stream,
+				Permanent: true, SaveReplay: true, ReplayPrivacy: tt.replay,
+			})
+			cutoffAfterChange := func(replay *Video, err error) Cutoff {
+				t.Helper()
+				if err == nil && tt.change != nil {
+					err = tt.change(c, replay.UUID)
+				}
+				cut, cutErr := c.Cutoff(ctx, v.UUID)
+				if err != nil || cutErr != nil {
+					t.Fatal(err, cutErr)
+				}
+				return cut
+			}
+			recording, epoch := Recording{Duration: time.Minute, Bytes: 100, HasAudio: true}, media.Epoch{N: 1}
+			r := Rollover{Session: begin(t, c, v.UUID, s.Now()).UUID, Next: newUUID(), Segment: rolled, At: s.Now(), Recording: recording}
+			replay, err := c.RollOver(ctx, r)
+			// Memory can reach back over more than one rollover.
+			r.Session, r.Next, r.Segment = r.Next, newUUID(), 2*rolled
+			if tt.change != nil && err == nil {
+				_, err = c.RollOver(ctx, r)
+				r.Session = r.Next
+			}
+			cut := cutoffAfterChange(replay, err)
+			if buffered, recorded := cut.FirstSegment(); buffered != tt.buffered || recorded != tt.recorded || !cut.Allows(epoch, false) {
+				t.Errorf("while live: %+v, want %d and %d", cut, tt.buffered, tt.recorded)
+			}
+			cut = cutoffAfterChange(c.EndSession(ctx, EndSession{UUID: r.Session, At: s.Now(), Recording: &recording, Epoch: epoch}))
+			if cut.Allows(epoch, true) != (tt.buffered == 0) {
+				t.Errorf("after the same change to the last replay: %+v", cut)
+			}
+		})
 	}
 }

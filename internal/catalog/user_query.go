@@ -54,7 +54,7 @@ func userByID(ctx context.Context, q state.Querier, id int64) (User, error) {
 
 // User reads a user. ErrNotFound.
 func (c *Catalog) User(ctx context.Context, id int64) (User, error) {
-	return read(ctx, c, func(q state.Querier) (User, error) { return userByID(ctx, q, id) })
+	return remember(ctx, c, &c.users, id, func(q state.Querier) (User, error) { return userByID(ctx, q, id) })
 }
 
 // UserByName reads a user by name or email address, in either case of letters, with the hash of the password. ErrNotFound.

@@ -88,7 +88,7 @@ var flagGroups = []struct {
 	{"Authentication flags", []flagHelp{
 		{"auth.access", "DURATION", "Lifetime of access tokens"},
 		{"auth.refresh", "DURATION", "Lifetime of refresh tokens"},
-		{"auth.media", "DURATION", "Has no effect: links to non-public media last 8 hours"},
+		{"auth.media", "DURATION", "Lifetime of links to non-public media"},
 	}},
 	{"Storage flags", []flagHelp{
 		{"storage.reserve_bytes", "SIZE", "Disk space that recordings leave free"},

@@ -51,6 +51,22 @@ func (w *Window) Segment(number uint64) *media.Segment {
 	return kept[i]
 }
 
+// From returns the window without the segments numbered below first, or nil if none are left.
+func (w *Window) From(first uint64) *Window {
+	if first <= w.Kept()[0].Number {
+		return w
+	}
+	if first > w.Last().Number {
+		return nil
+	}
+	cut := func(all []*media.Segment) []*media.Segment {
+		return all[sort.Search(len(all), func(i int) bool { return all[i].Number >= first }):]
+	}
+	view := *w
+	view.Segments, view.kept = cut(w.Segments), cut(w.Kept())
+	return &view
+}
+
 // Has says whether the window holds a part, or, with part < 0, the whole segment; also when it was dropped since. A part
 // past the last one of a complete segment means part 0 of the next (draft-pantos-hls-rfc8216bis, section 6.2.5.2).
 func (w *Window) Has(segment uint64, part int) bool {

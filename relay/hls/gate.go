@@ -16,14 +16,9 @@ type Gate = relay.Gate
 // WindowGate is an alias for [relay.WindowGate].
 type WindowGate = relay.WindowGate
 
-// AdmittedWindow returns the newest window of a rendition, or nil if there is none or the gate
-// withholds it. The gate may be nil.
+// AdmittedWindow calls [relay.AdmittedWindow].
 func AdmittedWindow(gate Gate, s *live.Stream, r media.RenditionID) *live.Window {
-	w := s.Window(r)
-	if g, ok := gate.(WindowGate); ok && w != nil && !g.AdmitEpoch(s.ID(), w.Last().Init.Epoch, w.Ended) {
-		return nil
-	}
-	return w
+	return relay.AdmittedWindow(gate, s, r)
 }
 
 // Verdict is an alias for [relay.Verdict].
@@ -72,7 +67,7 @@ func (s *Server) admit(id media.LiveID, query string) (token string, refused *re
 
 // NotPublic is what somebody is told who asks for media that is not public.
 const NotPublic = "this video is not public: watch it on its page, or request new playback URLs (each includes a " +
-	m3u8.TokenKey + " that expires after a few hours)"
+	m3u8.TokenKey + " that expires)"
 
 var notPublic = newProblem(http.StatusForbidden, NotPublic)
 

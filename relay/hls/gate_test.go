@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -229,6 +230,31 @@ func TestHeldWithToken(t *testing.T) {
 			if w := <-got; w.Code != 200 || !strings.HasPrefix(w.Header().Get("Cache-Control"), "private, ") {
 				t.Errorf("%d, %v", w.Code, w.Header())
 			}
+		}
+	})
+}
+
+// revocable is a porter whose tokens can be revoked.
+type revocable struct{ revoked atomic.Bool }
+
+func (g *revocable) Admit(id media.LiveID, query string) Verdict {
+	if g.revoked.Load() {
+		return Forbidden
+	}
+	return porter{}.Admit(id, query)
+}
+
+func TestRevokedWhileHeld(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, gate := started(t), &revocable{}
+		s := newGuarded(t, f, gate, nil, prometheus.NewRegistry())
+		got := make(chan *httptest.ResponseRecorder)
+		go func() { got <- get(s, base+"main-7-3.3.mp4?"+withGood) }()
+		synctest.Wait()
+		gate.revoked.Store(true)
+		f.parts(1)
+		if w := <-got; w.Code != http.StatusForbidden {
+			t.Errorf("status %d", w.Code)
 		}
 	})
 }

@@ -6,7 +6,7 @@ import (
 )
 
 // hold waits until a target resolves, and answers.
-func (s *Server) hold(ctx context.Context, t *target, r *room, changed <-chan struct{}) Answer {
+func (s *Server) hold(ctx context.Context, t *target, query string, r *room, changed <-chan struct{}) Answer {
 	if !s.enter(r) {
 		return tooManyHeld.answer(t.kind)
 	}
@@ -31,9 +31,9 @@ func (s *Server) hold(ctx context.Context, t *target, r *room, changed <-chan st
 			a.gone = true
 			return a
 		}
-		// The stream may have been made private while an anonymous request was waiting.
-		if s.gate != nil && t.token == "" {
-			if _, refused := s.admit(t.live, ""); refused != nil {
+		// The viewer may have lost access while the request was waiting.
+		if s.gate != nil {
+			if _, refused := s.admit(t.live, query); refused != nil {
 				return refused.answer(t.kind)
 			}
 		}

@@ -29,6 +29,7 @@ const (
 // does not hold the window, whose media weighs a thousand times as much.
 type page struct {
 	version uint64 // of the window
+	first   uint64 // number of its oldest segment, which the gate can raise within a version
 
 	mu    sync.Mutex // held while a text is written, so that it is written once
 	texts [sheets][2]atomic.Pointer[text]

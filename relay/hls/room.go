@@ -25,9 +25,9 @@ func (r *room) page(w *live.Window) *page {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	p := r.pages[w.Rendition]
-	switch {
-	case p == nil || p.version < w.Version:
-		p = &page{version: w.Version}
+	switch first := w.Kept()[0].Number; {
+	case p == nil || p.version < w.Version || p.version == w.Version && p.first != first:
+		p = &page{version: w.Version, first: first}
 		r.pages[w.Rendition] = p
 	case p.version > w.Version:
 		return nil

@@ -109,7 +109,7 @@ func (s *Server) answer(ctx context.Context, q *Request) Answer {
 	if changed == nil {
 		return s.fetched(ctx, &t, a, r)
 	}
-	return s.hold(ctx, &t, r, changed)
+	return s.hold(ctx, &t, q.Query, r, changed)
 }
 
 // fetched answers with what a resolved target lacks here, if it does. It is held like all that waits: the other node may be
@@ -226,7 +226,7 @@ func (s *Server) playlist(t *target, r *room, stream *live.Stream, w *live.Windo
 	}
 	p := r.page(w)
 	for p == nil { // somebody was faster, and has shown a later window
-		if w = stream.Window(t.rendition); w == nil {
+		if w = AdmittedWindow(s.gate, stream, t.rendition); w == nil {
 			return withdrawn.answer(t.kind), false
 		}
 		p = r.page(w)

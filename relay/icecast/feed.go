@@ -44,6 +44,7 @@ type feed struct {
 	converter   *converter  // nil while the source's frames pass through
 	sourceCodec media.Codec // of the last chunk
 	epoch       media.Epoch // likewise
+	segment     uint64      // likewise
 	pending     []block
 	lastAudio   time.Time
 	filledUntil time.Time // by audio or silence
@@ -113,6 +114,7 @@ func (f *feed) addChunks(chunks []audioChunk) error {
 		if err := f.selectPath(c); err != nil {
 			return err
 		}
+		f.segment = c.Segment
 		if f.converter != nil {
 			f.converter.add(c.Chunk)
 			continue
@@ -176,7 +178,7 @@ func (f *feed) addSilence(until time.Time) {
 // because a burst consists of whole blocks.
 func (f *feed) grow(d time.Duration) *block {
 	if n := len(f.pending); n == 0 || f.pending[n-1].epoch != f.epoch || f.pending[n-1].duration >= 2*sendInterval {
-		f.pending = append(f.pending, block{epoch: f.epoch})
+		f.pending = append(f.pending, block{epoch: f.epoch, segment: f.segment})
 	}
 	b := &f.pending[len(f.pending)-1]
 	b.duration += d

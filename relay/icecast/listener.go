@@ -211,11 +211,13 @@ func (l *listener) copy(cancel <-chan struct{}, write func(*net.Buffers) (int64,
 	}
 }
 
-// appendBlocks skips the blocks of an earlier broadcast, which may have been more private.
+// appendBlocks skips the blocks of an earlier broadcast, which may have been more private, and those
+// of a withdrawn replay.
 func (l *listener) appendBlocks(out net.Buffers, blocks []block) net.Buffers {
+	first, _ := relay.FirstSegment(l.server.opts.Source.Gate, l.request.Stream)
 	for i := range blocks {
 		switch b := &blocks[i]; {
-		case !l.server.opts.Source.Gate.AdmitEpoch(l.request.Stream, b.epoch, false):
+		case b.segment < first, !l.server.opts.Source.Gate.AdmitEpoch(l.request.Stream, b.epoch, false):
 		case l.icy != nil:
 			out = l.icy.append(out, b)
 		default:

@@ -22,6 +22,7 @@ type block struct {
 	data     []byte
 	duration time.Duration
 	epoch    media.Epoch
+	segment  uint64 // number of the live segment in which it starts
 	title    string // as an ICY metadata block
 }
 

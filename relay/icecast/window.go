@@ -83,11 +83,12 @@ func (r *windowReader) fetchBurst(ctx context.Context, f fetcher, w *live.Window
 // newest returns the chunks that next has not returned yet, newest first.
 func (r *windowReader) newest(w *live.Window) (chunks []audioChunk) {
 	var duration time.Duration
+	first, _ := relay.FirstSegment(r.source.Gate, r.id)
 	for _, s := range slices.Backward(w.Kept()) {
 		if len(s.Parts) == 0 {
 			continue // a gap
 		}
-		if !r.source.Gate.AdmitEpoch(r.id, s.Init.Epoch, w.Ended) {
+		if s.Number < first || !r.source.Gate.AdmitEpoch(r.id, s.Init.Epoch, w.Ended) {
 			return chunks
 		}
 		track := s.Init.Track(media.Audio)

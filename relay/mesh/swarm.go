@@ -7,6 +7,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"shoal/relay"
 	"shoal/relay/mesh/tree"
 	"shoal/relay/mesh/wire"
 )
@@ -74,12 +75,12 @@ func (w *swarm) run() {
 func (w *swarm) refresh() {
 	source, id := w.server.opts.Source, w.stream.ID()
 	current, _ := source.Lives.Stream(id) // also keeps a stream from another node arriving
-	switch window := w.stream.Window(w.rendition); {
+	switch window := relay.AdmittedWindow(source.Gate, w.stream, w.rendition); {
 	case !w.server.public(id) || w.server.opts.Scope() != w.scope:
 		w.stop(closeError(websocket.CloseNormalClosure, "privacy or sharing settings changed"))
-	case current != w.stream || window == nil || window.Ended || window.Dropped || !source.Gate.AdmitEpoch(id, window.Last().Init.Epoch, false):
+	case current != w.stream || window == nil || window.Ended || window.Dropped:
 		w.stop(closeError(websocket.CloseNormalClosure, "stream has ended"))
-	case window != w.feed.window:
+	case w.feed.window == nil || window.Version != w.feed.window.Version || window.First() != w.feed.window.First():
 		message := encode(w.feed.advance(window))
 		for _, c := range w.clients {
 			c.send(message)

@@ -3,6 +3,7 @@ package vod
 import (
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"testing"
 	"time"
@@ -137,5 +138,29 @@ func TestPastElsewhere(t *testing.T) {
 	other.dead = false
 	if w := get(s, base+"dvr-main.m3u8"); w.Code != 404 {
 		t.Errorf("when nobody may go back: %d", w.Code)
+	}
+}
+
+// unfinished is a cluster in which this node's replica is truncated.
+type unfinished struct{ elsewhere }
+
+func (*unfinished) Truncated(string) bool { return true }
+
+func TestTruncatedDownload(t *testing.T) {
+	f := replayOf(t)
+	for _, l := range []Library{f.replay(), f.replay(second)} { // a part of it is here, or nothing
+		s, other := newServer(t, l, f.hub, nil), &unfinished{}
+		s.PassOn(other)
+		torrents := s.Torrents(TorrentOptions{Origin: func(*http.Request) (string, error) { return "http://node", nil }})
+		for path, h := range map[string]http.Handler{base + MovieFile(liveID, 180): s, TorrentPrefix + liveID + "-180-hls.torrent": torrents} {
+			for _, other.dead = range []bool{false, true} {
+				w := httptest.NewRecorder()
+				h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, path, nil))
+				retry := w.Code == http.StatusServiceUnavailable && w.Header().Get("Retry-After") != ""
+				if other.dead && !retry || !other.dead && w.Body.String() != "the other node" {
+					t.Errorf("%s, other node dead %v: status %d, %v", path, other.dead, w.Code, w.Header())
+				}
+			}
+		}
 	}
 }

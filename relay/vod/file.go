@@ -14,6 +14,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/network/httpd"
 	"shoal/internal/storage/recording"
+	"shoal/relay"
 )
 
 // What caches are told of media.
@@ -54,7 +55,9 @@ const grown = 2 * time.Minute
 // segment answers with a segment or an init under the name that it had in memory.
 func (s *Server) segment(v *visit, a *address) error {
 	sources := make([]source, 0, 4)
-	if _, w, l, err := s.running(a, a.rendition); err == nil {
+	_, first := relay.FirstSegment(s.gate, media.LiveID(a.uuid))
+	withheld := a.kind == segmentKind && a.name.Number < first
+	if _, w, l, err := s.running(a, a.rendition); err == nil && !withheld {
 		sources = append(sources, source{l.Session, w.Last().Date.Add(-l.Back - grown)})
 		if l.Previous != "" {
 			sources = append(sources, source{l.Previous, w.Last().Date.Add(-l.Back - grown)})
@@ -97,7 +100,7 @@ func (s *Server) segment(v *visit, a *address) error {
 			return v.run(rec, run, a.name.String(), g.Offset, g.Size)
 		}
 	}
-	if len(sources) == 0 {
+	if len(sources) == 0 && !withheld {
 		if l, ok := s.library.Live(a.uuid); ok && l.Back > 0 { // nobody watches it here
 			lacking = append(lacking, l.Session)
 		}
@@ -213,20 +216,27 @@ func mediaType(video bool) string {
 	return "audio/mp4"
 }
 
+// complete is like video, but forwards or refuses the request while a part of the video is on
+// another node. A client cannot tell a shortened file from a whole one.
+func (s *Server) complete(v *visit, a *address) (Video, []*recorded, error) {
+	// This comes first, because a recording that is already open does not see later additions.
+	video, _ := s.library.Video(a.uuid)
+	switch {
+	case a.download && len(video.Recordings) > 0 && !video.Download:
+		return video, nil, notToKeep
+	case !slices.ContainsFunc(video.Recordings, s.truncated):
+		return s.video(v, a)
+	case s.away.Pass(v.w, v.r, video.Recordings):
+		return video, nil, errPassed
+	}
+	return video, nil, notNow
+}
+
 // movie answers with a whole replay as one file, made while it is sent.
 func (s *Server) movie(v *visit, a *address) error {
-	video, recs, err := s.video(v, a)
+	video, recs, err := s.complete(v, a)
 	if err != nil {
 		return err
-	}
-	if a.download && !video.Download {
-		return notToKeep
-	}
-	if slices.ContainsFunc(video.Recordings, s.truncated) {
-		if s.away.Pass(v.w, v.r, video.Recordings) {
-			return errPassed
-		}
-		return notNow
 	}
 	r, ok := renditionOf(recs, a.height)
 	if !ok {
@@ -262,7 +272,7 @@ func (s *Server) movie(v *visit, a *address) error {
 	return nil
 }
 
-// truncated reports whether this node has only part of a recording and can expect the rest.
+// truncated reports whether this node lacks some or all of a recording that exists elsewhere.
 func (s *Server) truncated(session string) bool {
 	t, ok := s.away.(interface{ Truncated(session string) bool })
 	return ok && t.Truncated(session)

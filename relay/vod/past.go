@@ -13,6 +13,7 @@ import (
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
 	"shoal/internal/network/httpd"
+	"shoal/relay"
 	"shoal/relay/hls"
 )
 
@@ -125,8 +126,9 @@ func (s *Server) past(v *visit, a *address) error {
 	if len(merged) == 0 || w.Dropped {
 		return nothingYet
 	}
-	last := merged[len(merged)-1].End()
-	t, err := s.shelf.find(title{a.kind, a.uuid, string(a.rendition)}, edition{sessions: l.Session, segments: last, ended: w.Ended}, func() ([]byte, error) {
+	of := edition{sessions: l.Session, segments: merged[len(merged)-1].End(), ended: w.Ended}
+	of.first[0], of.first[1] = relay.FirstSegment(s.gate, stream.ID())
+	t, err := s.shelf.find(title{a.kind, a.uuid, string(a.rendition)}, of, func() ([]byte, error) {
 		p := s.look(stream, w, l)
 		return m3u8.AppendPast(make([]byte, 0, 512+len(p.Segments)*120), p), nil
 	})

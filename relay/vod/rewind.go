@@ -9,6 +9,7 @@ import (
 	"shoal/internal/live"
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
+	"shoal/relay"
 )
 
 // batch is how many entries of an index are read at once: some five minutes.
@@ -67,8 +68,9 @@ func regroup(segments []*media.Segment) []live.Group {
 // history returns a rendition's segments before next, oldest first, from memory and the recording.
 // It stops at the first number that neither has, because a playlist cannot skip numbers.
 func (s *Server) history(stream *live.Stream, r media.RenditionID, l Live, next *media.Segment, reach time.Duration) []*media.Segment {
-	b := back{left: reach, oldest: next}
-	w := stream.Window(r)
+	_, first := relay.FirstSegment(s.gate, stream.ID())
+	b := back{left: reach, oldest: next, first: first}
+	w := relay.AdmittedWindow(s.gate, stream, r)
 	for w != nil && w.Segment(b.oldest.Number-1) != nil {
 		b.take(*w.Segment(b.oldest.Number - 1))
 	}
@@ -92,6 +94,7 @@ func (s *Server) history(stream *live.Stream, r media.RenditionID, l Live, next 
 // back goes from segment to segment, from the newest to the oldest.
 type back struct {
 	left   time.Duration // how far it goes yet
+	first  uint64        // lowest number that may be read from a recording
 	oldest *media.Segment
 	found  []*media.Segment
 }
@@ -126,6 +129,9 @@ func (b *back) read(rec *recorded, r media.RenditionID) error {
 				return err
 			}
 			for _, g := range slices.Backward(segments) {
+				if g.Number < b.first {
+					return nil
+				}
 				b.take(media.Segment{
 					Number: g.Number, Init: init, Date: g.Date, Duration: g.Duration, Size: int(g.Size),
 					Discontinuity: g.Discontinuity, Independent: g.Independent, Complete: true,

@@ -68,7 +68,7 @@ var (
 	several   = refusal(http.StatusNotFound, "this video contains several broadcasts and cannot be downloaded as one file: use its playlist")
 	notToKeep = &httpd.Error{Status: http.StatusForbidden, Message: "downloads are disabled for this video: watch it on its page"}
 	notPublic = &httpd.Error{Status: http.StatusForbidden, Message: hls.NotPublic}
-	notNow    = &httpd.Error{Status: http.StatusServiceUnavailable, Message: "the recording is temporarily unavailable: try again in a few seconds", Cause: ErrAway}
+	notNow    = &httpd.Error{Status: http.StatusServiceUnavailable, Message: "the recording is temporarily unavailable: try again in a few seconds", Cause: ErrAway, RetryAfter: 5 * time.Second}
 	badMethod = &httpd.Error{Status: http.StatusMethodNotAllowed, Message: "method not allowed: use GET, HEAD or OPTIONS"}
 )
 
@@ -126,7 +126,7 @@ func result(err error) int {
 
 // serve answers, or writes nothing and says why it cannot.
 func (s *Server) serve(w http.ResponseWriter, r *http.Request, a *address) error {
-	token, err := s.admit(a, r.URL.RawQuery)
+	token, err := s.admit(w, a, r.URL.RawQuery)
 	if err != nil {
 		return err
 	}
@@ -155,24 +155,29 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, a *address) error
 	return s.segment(v, a)
 }
 
-// admit asks the gate; the token is that which admits, empty for what is public.
-func (s *Server) admit(a *address, query string) (token string, err error) {
+// admit checks access, now and for as long as the response is being sent. It returns the token that
+// grants access, or "" for a public video.
+func (s *Server) admit(w http.ResponseWriter, a *address, query string) (token string, err error) {
 	if s.gate == nil {
 		return "", nil
 	}
-	switch s.gate.Admit(media.LiveID(a.uuid), query) {
+	id := media.LiveID(a.uuid)
+	switch verdict := s.gate.Admit(id, query); verdict {
 	case hls.Open:
-		return "", nil
 	case hls.Unknown:
 		return "", noVideo
 	case hls.Unavailable:
 		return "", notNow
-	case hls.Token:
-		if token := hls.TokenOf(query); token != "" {
-			return token, nil
+	default:
+		if token = hls.TokenOf(query); verdict != hls.Token || token == "" {
+			return "", notPublic
 		}
 	}
-	return "", notPublic
+	httpd.AbortWhen(w, func() bool {
+		verdict := s.gate.Admit(id, query)
+		return verdict == hls.Forbidden || verdict == hls.Unknown
+	})
+	return token, nil
 }
 
 // visit is a request that was admitted, and where its answer goes.

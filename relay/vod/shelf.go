@@ -30,6 +30,7 @@ type edition struct {
 	segments uint64 // how many, or the number of the last
 	bytes    int64  // of replays: a segment may have been replaced by a better one
 	ended    bool
+	first    [2]uint64 // of rewind playlists: see relay.FirstSegment
 }
 
 // shelf keeps the compressed playlists that were asked for last. Safe for concurrent use.

@@ -70,7 +70,7 @@ func (t *torrentServer) serveTorrent(w http.ResponseWriter, r *http.Request) err
 	if !ok {
 		return noAddress
 	}
-	token, err := t.admit(&a, r.URL.RawQuery)
+	token, err := t.admit(w, &a, r.URL.RawQuery)
 	if err != nil {
 		return err
 	}
@@ -83,14 +83,12 @@ func (t *torrentServer) serveTorrent(w http.ResponseWriter, r *http.Request) err
 		r.Header.Set(originHeader, origin)
 	}
 	v := &visit{w: w, r: r, token: token}
-	video, recs, err := t.video(v, &a)
+	video, recs, err := t.complete(v, &a)
 	if err != nil {
 		return err
 	}
 	rendition, ok := renditionOf(recs, a.height)
 	switch {
-	case a.download && !video.Download:
-		return notToKeep
 	case !ok:
 		return noMovie
 	case len(recs) > 1:

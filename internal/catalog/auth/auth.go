@@ -15,6 +15,7 @@ import (
 type Catalog interface {
 	Index() uint64
 	CreateUser(context.Context, catalog.NewUser) (catalog.User, error)
+	User(ctx context.Context, id int64) (catalog.User, error)
 	UserByName(ctx context.Context, nameOrEmail string) (u catalog.User, passwordHash string, err error)
 	Users(context.Context, catalog.UserFilter) (users []catalog.User, total int, err error)
 	UpdateUser(ctx context.Context, id int64, u catalog.UserChange) (catalog.User, error)
@@ -45,6 +46,8 @@ type Auth struct {
 	metrics metrics
 
 	verifiers *verifiers
+
+	bindsMedia func() bool // see BindMediaTokensWhen; may be nil
 }
 
 // New makes an Auth. The configuration has been validated.

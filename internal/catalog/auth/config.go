@@ -13,9 +13,9 @@ type Config struct {
 	Media   time.Duration `yaml:"media"`   // of a link to media that is not public
 }
 
-// DefaultConfig has PeerTube's defaults (config/default.yaml, oauth2.token_lifetime).
+// DefaultConfig has PeerTube's defaults (config/default.yaml, oauth2.token_lifetime, and VIDEO_TOKEN).
 func DefaultConfig() Config {
-	return Config{Access: 24 * time.Hour, Refresh: 14 * 24 * time.Hour, Media: 4 * time.Hour}
+	return Config{Access: 24 * time.Hour, Refresh: 14 * 24 * time.Hour, Media: 8 * time.Hour}
 }
 
 // Validate reports all mistakes at once.

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"time"
 
@@ -13,88 +14,139 @@ import (
 )
 
 const (
-	// mediaStep is what the end of a token's life is rounded up to. Viewers who come within it get the same token, and so the
-	// same playlists: a node writes each only once.
+	// mediaStep is what a token's expiry is rounded up to, so that a page that polls keeps its URLs.
 	mediaStep = 5 * time.Minute
 	maxMedia  = 7 * 24 * time.Hour
-	// A token is when it expires (Unix seconds, 5 bytes) and the first half of an HMAC-SHA256, as much as RFC 2104, section 5,
-	// asks for.
-	expirySize, macSize = 5, 16
+	// A token is its expiry in Unix seconds, optionally a user ID, and the first half of an
+	// HMAC-SHA256 (RFC 2104, section 5). Both lengths encode to Base64 without spare bits.
+	expirySize, userSize, macSize = 5, 6, 16
 )
 
-// MediaToken makes what opens the media of a video to whoever has it: the caller has looked whether they may. A ttl of 0 is
-// the configured one. It is good until expires, unless who may see the video changes before.
+// ErrMediaTokenExpired is the ErrMediaToken of a token that is valid except for its age.
+var ErrMediaTokenExpired = fmt.Errorf("%w", ErrMediaToken)
+
+// mediaToken is a decoded token.
+type mediaToken struct {
+	expires int64 // Unix seconds
+	user    int64 // 0 if the token does not depend on an account
+	mac     [macSize]byte
+}
+
+// BindMediaTokensWhen makes UserMediaToken issue tokens without a user until ready reports true.
+// Older releases reject tokens that name one. It must be called before first use.
+func (a *Auth) BindMediaTokensWhen(ready func() bool) { a.bindsMedia = ready }
+
+// MediaToken returns a token that opens a video's media to a viewer who gave its password. It is
+// valid until expires, or until the video's privacy or passwords change. A ttl of 0 selects the
+// configured lifetime.
 func (a *Auth) MediaToken(ctx context.Context, v *catalog.Video, ttl time.Duration) (token string, expires time.Time, err error) {
+	if ttl <= 0 {
+		ttl = a.cfg.Media
+	}
+	return a.issueMediaToken(ctx, v, 0, ttl)
+}
+
+// UserMediaToken is like MediaToken for a viewer who has access through an account. The token is
+// valid only while that user may watch the video.
+func (a *Auth) UserMediaToken(ctx context.Context, u catalog.User, v *catalog.Video) (token string, expires time.Time, err error) {
+	if a.bindsMedia != nil && !a.bindsMedia() {
+		u = Nobody
+	}
+	return a.issueMediaToken(ctx, v, u.ID, a.cfg.Media)
+}
+
+func (a *Auth) issueMediaToken(ctx context.Context, v *catalog.Video, user int64, ttl time.Duration) (string, time.Time, error) {
 	secret, err := a.mediaSecret(ctx)
 	if err != nil {
 		return "", time.Time{}, err
 	}
-	if ttl <= 0 {
-		ttl = a.cfg.Media
-	}
 	step := int64(mediaStep / time.Second)
-	end := (a.now().Add(min(ttl, maxMedia)).Unix() + step - 1) / step * step
-	b := binary.BigEndian.AppendUint64(nil, uint64(end))[8-expirySize:]
-	b = append(b, mediaMAC(secret, v, end)...)
-	return base64.RawURLEncoding.EncodeToString(b), time.Unix(end, 0).UTC(), nil
+	t := mediaToken{expires: (a.now().Add(min(ttl, maxMedia)).Unix() + step - 1) / step * step, user: user}
+	copy(t.mac[:], t.sign(secret, v))
+	return t.encode(), time.Unix(t.expires, 0).UTC(), nil
 }
 
-// CheckMediaToken says whether a token opens a video's media: nil or ErrMediaToken, or what the catalog says.
+// CheckMediaToken returns nil if a token opens a video's media, ErrMediaToken if it does not, or an
+// error from the catalog. It answers from memory until the state changes.
 func (a *Auth) CheckMediaToken(ctx context.Context, v *catalog.Video, token string) error {
-	expires, mac, ok := parseMediaToken(token)
-	if !ok || expires <= a.now().Unix() {
+	t, ok := parseMediaToken(token)
+	if !ok {
 		return ErrMediaToken
 	}
 	secret, err := a.mediaSecret(ctx)
 	if err != nil {
 		return err
 	}
-	if !hmac.Equal(mac[:], mediaMAC(secret, v, expires)) {
+	if !hmac.Equal(t.mac[:], t.sign(secret, v)) {
 		return ErrMediaToken
+	}
+	if t.user != 0 {
+		switch u, err := a.cat.User(ctx, t.user); {
+		case err != nil && !errors.Is(err, catalog.ErrNotFound):
+			return fmt.Errorf("look up user of media token: %w", err)
+		case err != nil, u.Blocked, CanWatch(u, v) != Open:
+			return ErrMediaToken
+		}
+	}
+	if t.expires <= a.now().Unix() {
+		return ErrMediaTokenExpired
 	}
 	return nil
 }
 
-// MediaTokenExpiry says until when a token is good, if it is one: that CheckMediaToken has to say. false if it does not look
-// like one.
+// MediaTokenExpiry returns the expiry that a token claims, and false if it is malformed.
 func MediaTokenExpiry(token string) (time.Time, bool) {
-	expires, _, ok := parseMediaToken(token)
+	t, ok := parseMediaToken(token)
 	if !ok {
 		return time.Time{}, false
 	}
-	return time.Unix(expires, 0).UTC(), true
+	return time.Unix(t.expires, 0).UTC(), true
 }
 
-// parseMediaToken takes a token apart. A token has one form only.
-func parseMediaToken(token string) (expires int64, mac [macSize]byte, ok bool) {
-	var b [expirySize + macSize]byte // 28 characters, without a bit to spare
-	if len(token) != base64.RawURLEncoding.EncodedLen(len(b)) {
-		return 0, mac, false
+func (t *mediaToken) encode() string {
+	b := binary.BigEndian.AppendUint64(nil, uint64(t.expires))[8-expirySize:]
+	if t.user != 0 {
+		b = append(b, binary.BigEndian.AppendUint64(nil, uint64(t.user))[8-userSize:]...)
 	}
-	for i := range len(token) { // which the decoder would skip
-		if token[i] == '\r' || token[i] == '\n' {
-			return 0, mac, false
-		}
-	}
-	if n, err := base64.RawURLEncoding.Decode(b[:], []byte(token)); err != nil || n != len(b) {
-		return 0, mac, false
-	}
-	var end [8]byte
-	copy(end[8-expirySize:], b[:expirySize])
-	copy(mac[:], b[expirySize:])
-	return int64(binary.BigEndian.Uint64(end[:])), mac, true
+	return base64.RawURLEncoding.EncodeToString(append(b, t.mac[:]...))
 }
 
-// mediaMAC says that a video, as it is seen now, may be had until a time.
-func mediaMAC(secret []byte, v *catalog.Video, expires int64) []byte {
+// parseMediaToken accepts only the spelling that encode produces.
+func parseMediaToken(token string) (t mediaToken, ok bool) {
+	var b [expirySize + userSize + macSize]byte
+	size := base64.RawURLEncoding.DecodedLen(len(token))
+	if len(token)%4 != 0 || size != len(b) && size != len(b)-userSize {
+		return t, false
+	}
+	// The decoder skips line breaks, which makes its output short.
+	if n, err := base64.RawURLEncoding.Decode(b[:], []byte(token)); err != nil || n != size {
+		return t, false
+	}
+	t.expires, t.user = bigEndian(b[:expirySize]), bigEndian(b[expirySize:size-macSize])
+	copy(t.mac[:], b[size-macSize:])
+	return t, t.user != 0 || size < len(b)
+}
+
+func bigEndian(b []byte) (n int64) {
+	for _, c := range b {
+		n = n<<8 | int64(c)
+	}
+	return n
+}
+
+// sign returns the token's MAC for a video with its current privacy and passwords.
+func (t *mediaToken) sign(secret []byte, v *catalog.Video) []byte {
 	h := hmac.New(sha256.New, secret)
-	b := make([]byte, 0, 64)
+	b := make([]byte, 0, 80)
 	b = append(b, v.UUID...) // 36 bytes, always
 	b = binary.BigEndian.AppendUint64(b, uint64(v.Access))
-	b = binary.BigEndian.AppendUint64(b, uint64(expires))
+	b = binary.BigEndian.AppendUint64(b, uint64(t.expires))
 	if v.Privacy == catalog.Elsewhere {
 		// Its origin chose the UUID, which could be that of a local rehearsal.
 		b = append(b, "remote"...)
+	}
+	if t.user != 0 {
+		b = binary.BigEndian.AppendUint64(append(b, "user"...), uint64(t.user))
 	}
 	h.Write(b)
 	return h.Sum(nil)[:macSize]

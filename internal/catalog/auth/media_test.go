@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -18,7 +19,7 @@ func TestMediaToken(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if left := expires.Sub(s.now()); left < 4*time.Hour || left > 4*time.Hour+mediaStep {
+	if left := expires.Sub(s.now()); left < 8*time.Hour || left > 8*time.Hour+mediaStep {
 		t.Errorf("it is good for %v", left)
 	}
 	if end, ok := MediaTokenExpiry(token); !ok || !end.Equal(expires) {
@@ -53,7 +54,7 @@ func TestMediaToken(t *testing.T) {
 	// Whoever comes a little later gets the same.
 	s.state.Advance(time.Minute)
 	again, end, err := s.MediaToken(t.Context(), v, 0)
-	if err != nil || end.Before(s.now().Add(4*time.Hour)) {
+	if err != nil || end.Before(s.now().Add(8*time.Hour)) {
 		t.Errorf("another is good until %v: %v", end, err)
 	}
 	if end.Equal(expires) != (again == token) {
@@ -71,6 +72,65 @@ func TestMediaToken(t *testing.T) {
 	check(v, token, nil)
 	s.state.SetNow(expires)
 	check(v, token, ErrMediaToken)
+	check(v, token, ErrMediaTokenExpired)
+}
+
+func TestUserMediaToken(t *testing.T) {
+	s, ctx := newStand(t), t.Context()
+	s.newUser("root", catalog.Admin)
+	internal, private := s.newLive(catalog.Internal), s.newLive(catalog.Private)
+	protected := s.newLive(catalog.Protected, "open")
+	change := func(c catalog.UserChange) func(int64) error {
+		return func(id int64) error { _, err := s.cat.UpdateUser(ctx, id, c); return err }
+	}
+	block, demote := change(catalog.UserChange{Blocked: new(true)}), change(catalog.UserChange{Role: new(catalog.Ordinary)})
+	remove := func(id int64) error { _, err := s.cat.DeleteUser(ctx, id); return err }
+	for i, tt := range []struct {
+		name   string
+		user   catalog.User
+		video  *catalog.Video
+		change func(id int64) error
+		want   error
+	}{
+		{"blocked", s.newUser("blocked", catalog.Ordinary), internal, block, ErrMediaToken},
+		{"deleted", s.newUser("deleted", catalog.Ordinary), internal, remove, ErrMediaToken},
+		{"demoted, private", s.newUser("mod1", catalog.Moderator), private, demote, ErrMediaToken},
+		{"demoted, password", s.newUser("mod2", catalog.Admin), protected, demote, ErrMediaToken},
+		{"demoted, internal", s.newUser("mod3", catalog.Moderator), internal, demote, nil},
+		{"blocked owner", s.user, private, block, ErrMediaToken},
+	} {
+		token, _, err := s.UserMediaToken(ctx, tt.user, tt.video)
+		if err := errors.Join(err, s.CheckMediaToken(ctx, tt.video, token), tt.change(tt.user.ID)); err != nil {
+			t.Fatalf("%s: %v", tt.name, err)
+		}
+		s.newUser(fmt.Sprint("next", i), catalog.Admin) // must not inherit a deleted user's tokens
+		if err := s.CheckMediaToken(ctx, tt.video, token); err != tt.want {
+			t.Errorf("%s: got %v, want %v", tt.name, err, tt.want)
+		}
+		forged, _ := parseMediaToken(token)
+		for _, forged.user = range []int64{0, tt.user.ID + 1} {
+			if err := s.CheckMediaToken(ctx, tt.video, forged.encode()); err != ErrMediaToken {
+				t.Errorf("%s: with user %d in the token: %v", tt.name, forged.user, err)
+			}
+		}
+	}
+}
+
+// Until all nodes are upgraded, tokens must have the form that earlier releases issue and accept.
+func TestMediaTokenInMixedCluster(t *testing.T) {
+	const released = "AHc1lGRuQXM8xjnO2R-fjBqKKdQA"
+	a, upgraded := newAuth(nil), false
+	a.media.Store(new([]byte("secret")))
+	a.now = func() time.Time { return time.Unix(2_000_000_100, 0).Add(-a.cfg.Media) }
+	a.BindMediaTokensWhen(func() bool { return upgraded })
+	v := &catalog.Video{UUID: "7b1f3a52-9c1d-4e0a-8f5e-2f6a1c0d9e11", Privacy: catalog.Internal, Access: 3}
+	if token, _, err := a.UserMediaToken(t.Context(), catalog.User{ID: 7}, v); err != nil || token != released {
+		t.Errorf("token is %q (%v), want %q", token, err, released)
+	}
+	upgraded = true
+	if err := a.CheckMediaToken(t.Context(), v, released); err != nil {
+		t.Errorf("after the upgrade: %v", err)
+	}
 }
 
 func TestMediaTokenIsVoidWhenAccessChanges(t *testing.T) {
@@ -153,16 +213,15 @@ func FuzzParseMediaToken(f *testing.F) {
 	f.Add("")
 	f.Add(strings.Repeat("_", 28))
 	f.Add("AGmG8wAAAAAAAAAAAAAAAAAAAA\r\n")
+	f.Add("AGmG8wAAAAAAAAcAAAAAAAAAAAAAAAAAAAAA")
+	f.Add("AGmG8wAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA")
+	f.Add("AGmG8wAAAAAAAAAAAAAAAAAAAAAA\n\n\n\n\n\n\n\n")
 	f.Fuzz(func(t *testing.T, token string) {
-		expires, mac, ok := parseMediaToken(token)
-		if end, is := MediaTokenExpiry(token); is != ok || ok && end.Unix() != expires {
+		parsed, ok := parseMediaToken(token)
+		if end, is := MediaTokenExpiry(token); is != ok || ok && end.Unix() != parsed.expires {
 			t.Errorf("%q is a token: %v, good until %v", token, is, end)
 		}
-		if !ok {
-			return
-		}
-		b := []byte{byte(expires >> 32), byte(expires >> 24), byte(expires >> 16), byte(expires >> 8), byte(expires)}
-		if again := base64.RawURLEncoding.EncodeToString(append(b, mac[:]...)); again != token || expires < 0 {
+		if again := parsed.encode(); ok && (again != token || parsed.expires < 0) {
 			t.Errorf("%q is %q", token, again)
 		}
 	})

@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"math"
 	"strconv"
 	"sync"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/auth"
 	"shoal/internal/media"
 )
 
@@ -137,8 +139,9 @@ const (
 	Unknown     Access = iota // there is no such video
 	Open                      // everybody may
 	Admitted                  // whoever has this token may
-	Forbidden                 // the token is missing, wrong or too old
+	Forbidden                 // the token is missing, wrong or revoked
 	Unavailable               // the catalog could not be read
+	Expired                   // the token is valid except for its age
 )
 
 // Admit says whether the media of a video may be had with a media token, "" for none.
@@ -151,10 +154,18 @@ func (l *Library) Admit(id media.LiveID, token string) Access {
 		return Unknown
 	case v.Privacy == catalog.Public || v.Privacy == catalog.Unlisted:
 		return Open
-	case token == "" || l.tokens.CheckMediaToken(context.Background(), &v.Video, token) != nil:
+	case token == "":
 		return Forbidden
 	}
-	return Admitted
+	switch err := l.tokens.CheckMediaToken(context.Background(), &v.Video, token); {
+	case err == nil:
+		return Admitted
+	case errors.Is(err, auth.ErrMediaTokenExpired):
+		return Expired
+	case errors.Is(err, auth.ErrMediaToken):
+		return Forbidden
+	}
+	return Unavailable
 }
 
 // AdmitEpoch reports whether a stream's buffered media of the given epoch may be served (see
@@ -162,4 +173,14 @@ func (l *Library) Admit(id media.LiveID, token string) Access {
 func (l *Library) AdmitEpoch(id media.LiveID, epoch media.Epoch, ended bool) bool {
 	e, err := l.lookup(string(id))
 	return err == nil && e.cutoff.Allows(epoch, ended)
+}
+
+// FirstSegment returns the lowest media sequence numbers that a stream may serve (see
+// catalog.Cutoff.FirstSegment).
+func (l *Library) FirstSegment(id media.LiveID) (buffered, recorded uint64) {
+	e, err := l.lookup(string(id))
+	if err != nil {
+		return math.MaxUint64, math.MaxUint64
+	}
+	return e.cutoff.FirstSegment()
 }

@@ -2,12 +2,12 @@ package library
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"testing"
 
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/auth"
 	"shoal/internal/media"
 )
 
@@ -34,10 +34,15 @@ func (s *shelf) Video(_ context.Context, ref string) (catalog.Video, error) {
 }
 
 func (s *shelf) CheckMediaToken(_ context.Context, v *catalog.Video, token string) error {
-	if token != fmt.Sprintf("good-%d", v.Access) {
-		return errors.New("no")
+	switch token {
+	case fmt.Sprintf("good-%d", v.Access):
+		return nil
+	case "old":
+		return auth.ErrMediaTokenExpired
+	case "unreadable":
+		return context.DeadlineExceeded
 	}
-	return nil
+	return auth.ErrMediaToken
 }
 
 func TestAdmit(t *testing.T) {
@@ -52,6 +57,8 @@ func TestAdmit(t *testing.T) {
 		{catalog.Private, "good-3", Admitted},
 		{catalog.Internal, "good-3", Admitted},
 		{catalog.Protected, "good-2", Forbidden},
+		{catalog.Private, "old", Expired},
+		{catalog.Private, "unreadable", Unavailable},
 		{catalog.Elsewhere, "", Unknown},
 		{catalog.Elsewhere, "good-3", Unknown},
 	} {

@@ -25,6 +25,25 @@ type response struct {
 	bytes  int64     // of the body, before transfer coding
 	armed  time.Time // when the write deadline was last set
 	cause  error     // given to WriteError
+
+	revoked func() bool // see AbortWhen; may be nil
+}
+
+// AbortWhen breaks off a response as soon as revoked reports true. The handler's goroutine calls
+// revoked before each write of up to 256 KiB, so it must be cheap. AbortWhen does nothing for a
+// writer that does not come from a Server.
+func AbortWhen(w http.ResponseWriter, revoked func() bool) {
+	if r := find(w); r != nil {
+		r.revoked = revoked
+	}
+}
+
+// beginPiece is called before each piece of the body.
+func (w *response) beginPiece() {
+	if w.revoked != nil && w.revoked() {
+		panic(http.ErrAbortHandler)
+	}
+	w.arm()
 }
 
 // find looks for the response under what other middleware may have wrapped around it; nil if there is none.
@@ -61,7 +80,7 @@ func (w *response) Write(p []byte) (int, error) {
 	var done int
 	for {
 		next := p[done:min(len(p), done+piece)]
-		w.arm()
+		w.beginPiece()
 		n, err := w.ResponseWriter.Write(next)
 		done += n
 		w.count(int64(n))
@@ -98,7 +117,7 @@ func (w *response) ReadFrom(r io.Reader) (done int64, err error) {
 	for done < left {
 		next := &io.LimitedReader{R: file, N: min(piece, left-done)} // a limit around a limit would hide the file
 		want := next.N
-		w.arm()
+		w.beginPiece()
 		n, err := to.ReadFrom(next)
 		done += n
 		limit.N -= n
