@@ -2,18 +2,21 @@ package acceptance
 
 import (
 	"bufio"
+	"context"
 	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"shoal/internal/live/encoder"
 	"shoal/internal/live/encoder/rtmp"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/moqclient"
@@ -133,6 +136,58 @@ func TestHallStreamRefused(t *testing.T) {
 		return
 	}
 	t.Error("every stream was accepted")
+}
+
+// TestHallEncodersTogether starts ten encoders of 6 Mbit/s at once, all of which are admitted before
+// their rates are known. They retry every second. The bench suite waits until the buffers are full.
+func TestHallEncodersTogether(t *testing.T) {
+	parallelHeavy(t, 10*time.Second)
+	const budget, encoders = 120_000_000, 10
+	noise, err := recipe{length: "2", rate: "25", gop: 50, video: "-vf noise=alls=60:allf=t -crf 1 -maxrate 6000k -bufsize 500k"}.make()
+	if err != nil {
+		t.Fatal(err)
+	}
+	h := newHouse(t, node.Options{Args: []string{"--limits.memory-bytes", fmt.Sprint(budget)}})
+	h.allowStreams(encoders)
+	streams := map[string]string{}
+	for i := range encoders {
+		v, in := h.makes(fmt.Sprint("Room ", i), map[string]any{"saveReplay": false, "permanentLive": true})
+		streams[v.UUID] = in.address()
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer cancel()
+	for _, url := range streams {
+		running.Go(func() {
+			for ; ctx.Err() == nil; pause(ctx, time.Second) {
+				_ = (&encoder.Publisher{URL: url, Source: noise.Loop()}).Run(ctx)
+			}
+		})
+	}
+	var peak int64
+	measure := func() {
+		now, _ := h.node.Memory()
+		peak = max(peak, now)
+	}
+	rejected := func() (count int) {
+		for uuid := range streams {
+			var studio struct{ Findings []struct{ Code string } }
+			h.does(http.MethodGet, "/api/v1/shoal/studio/"+uuid, nil, &studio)
+			if slices.ContainsFunc(studio.Findings, func(f struct{ Code string }) bool { return f.Code == "rejected_memory" }) {
+				count++
+			}
+		}
+		return count
+	}
+	h.until("the studio explains why encoders are rejected", func() bool { measure(); return rejected() >= encoders/2 })
+	for end := time.Now().Add(benchOr(80*time.Second, 0)); time.Now().Before(end); h.passes(time.Second / 10) {
+		measure()
+	}
+	t.Logf("peak %d MB of a budget of %d MB, %d encoders rejected", peak/1e6, budget/1_000_000, rejected())
+	if testenv.Bench() && peak > budget {
+		t.Error("the budget was exceeded")
+	}
 }
 
 var hallMemory = flag.String("memory", "400MB", "limits.memory_bytes in the TestHall benchmarks, or empty for the default")

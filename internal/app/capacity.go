@@ -10,6 +10,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/siteconfig"
 	"shoal/internal/live/capacity"
+	"shoal/internal/media"
 	"shoal/relay"
 )
 
@@ -28,6 +29,7 @@ func (n *Node) setUpCapacity(context.Context) error {
 	stored := siteconfig.Cached[shape.Uplink](n.siteConfig, uplinkSetting)
 	n.capacity = capacity.New(capacity.Options{
 		Memory: n.cfg.Limits.MemoryBytes(), Hub: n.hub, Window: n.cfg.Live, Log: n.log, Metrics: n.metrics,
+		Shed: func(id media.LiveID) bool { return n.lives.Shed(id) }, // n.lives is set later
 		Uplink: func(ctx context.Context) int64 {
 			if n.cfg.Limits.Uplink > 0 {
 				return n.cfg.Limits.Uplink

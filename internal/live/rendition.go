@@ -26,6 +26,8 @@ type rendition struct {
 	hold    uint64           // nothing below this number may be listed; 0 if nothing is held back
 	window  *Window
 
+	measureFrom uint64 // the first segment that counts for usage
+
 	peak      int // bit/s
 	bytes     int64
 	listening time.Duration // that bytes last
@@ -37,7 +39,7 @@ func (r *rendition) begin(i *media.Init, disc uint64) {
 }
 
 // forget drops all segments.
-func (r *rendition) forget() { r.kept, r.size = nil, 0 }
+func (r *rendition) forget() { r.kept, r.size, r.measureFrom = nil, 0, 0 }
 
 func (r *rendition) open() bool { return r.segment != nil }
 

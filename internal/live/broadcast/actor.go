@@ -53,6 +53,8 @@ type actor struct {
 	forgotten bool
 	unused    bool // the stream had carried no media when the last encoder connected
 
+	shed atomic.Bool // the last source was disconnected for lack of memory
+
 	rolling       atomic.Bool // a goroutine is checking for a rollover
 	rolloverRetry time.Time   // owned by that goroutine
 

@@ -43,7 +43,7 @@ type Options struct {
 	Folder string
 	// Draining says that the node is being emptied and takes no new encoders. May be nil.
 	Draining func() bool
-	// Fits reports whether the node has memory for a new broadcast. May be nil.
+	// Fits reports whether the node has memory for a new broadcast, or one that was shed. May be nil.
 	Fits func(media.LiveID) bool
 	// Shadows takes the chunks of lives that this node shadows. May be nil.
 	Shadows Shadows
@@ -227,10 +227,11 @@ func (l *Lives) Publish(ctx context.Context, r Request) (*Session, error) {
 			return nil, ErrStopping
 		}
 		// Going live needs no more memory, because the broadcast replaces the rehearsal.
-		if l.Fits != nil && r.previous == nil && !a.going() && !l.Fits(d.ID) && l.elsewhere(ctx, d.ID) == "" {
+		if l.Fits != nil && r.previous == nil && (!a.going() || a.shed.Load()) && !l.Fits(d.ID) && l.elsewhere(ctx, d.ID) == "" {
 			a.vitals.Reject(vitals.Rejection{Code: vitals.RejectedMemory}, time.Now())
 			return nil, errNoMemory
 		}
+		a.shed.Store(false)
 		s, err := a.publish(ctx, &d, r)
 		switch {
 		case err == errForgotten: //nolint:errorlint // it never leaves this package

@@ -1,5 +1,6 @@
 // Package capacity keeps a node within its memory and uplink budgets. It shortens live windows and
-// refuses new viewers and streams. It never interrupts those that are already running.
+// refuses new viewers and streams. It never interrupts viewers, but disconnects the newest encoders
+// if their measured bit rates do not fit.
 package capacity
 
 import (
@@ -32,6 +33,9 @@ type Options struct {
 	Uplink func(context.Context) int64
 	// InUse returns the bytes of memory in use. The default measures the process.
 	InUse func() int64
+	// Shed disconnects a stream's source, or returns false if it has none on this node. It must
+	// not block.
+	Shed func(media.LiveID) bool
 
 	Hub     *live.Hub
 	Window  live.Config
@@ -57,12 +61,15 @@ type Limiter struct {
 	o       Options
 	refused *prometheus.CounterVec
 	warning rate.Sometimes
+	since   map[media.LiveID]time.Time // when each running stream was first seen; belongs to Run
 
 	mu       sync.Mutex
 	status   Status
 	highest  int64 // bit rate among the live streams
 	uplink   meter
 	starting map[media.LiveID]time.Time // admitted streams, which may not be in the hub yet
+
+	shedStreams map[media.LiveID]shedStream
 }
 
 // New returns a Limiter. Call Run to keep it up to date.
@@ -72,6 +79,7 @@ func New(o Options) *Limiter {
 	}
 	l := &Limiter{
 		o: o, warning: rate.Sometimes{Interval: time.Minute}, starting: map[media.LiveID]time.Time{},
+		since: map[media.LiveID]time.Time{}, shedStreams: map[media.LiveID]shedStream{},
 		status: Status{MemoryBudget: o.Memory, Window: o.Window.Window},
 	}
 	l.registerMetrics()
@@ -94,7 +102,13 @@ func (l *Limiter) Run(ctx context.Context) error {
 
 func (l *Limiter) sample(ctx context.Context) {
 	used, uplink, streams := l.o.InUse(), l.o.Uplink(ctx), l.streams()
-	window := max(l.fitWindow(streams), l.Status().Window-windowStep)
+	l.shed(streams)
+	window := l.fitWindow(streams)
+	short := streams.held > l.o.Memory/100*streamsPercent
+	if !short {
+		window = max(window, l.Status().Window-windowStep)
+	}
+	l.release(short)
 	l.o.Hub.LimitWindows(window)
 
 	l.mu.Lock()

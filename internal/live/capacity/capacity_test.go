@@ -26,6 +26,8 @@ type testNode struct {
 	rates   map[*live.Stream]int
 	chunks  map[*live.Stream]uint64
 	seconds int
+	peak    int64 // bytes held
+	shed    []media.LiveID
 }
 
 func newTestNode(t *testing.T, memory, uplink int64) *testNode {
@@ -33,12 +35,17 @@ func newTestNode(t *testing.T, memory, uplink int64) *testNode {
 	n.Limiter = New(Options{
 		Memory: memory, Uplink: func(context.Context) int64 { return uplink }, InUse: func() int64 { return n.inUse },
 		Hub: live.NewHub(live.DefaultConfig()), Window: live.DefaultConfig(), Log: slog.New(slog.DiscardHandler),
+		Shed: func(id media.LiveID) bool {
+			s, _ := n.o.Hub.Stream(id)
+			delete(n.rates, s)
+			n.shed = append(n.shed, id)
+			s.Interrupt(s.Info().Init.Epoch)
+			return true
+		},
 	})
 	n.sample(t.Context())
 	return n
 }
-
-var epoch = media.Epoch{N: 1}
 
 func (n *testNode) publish(name any, bitRate int) bool {
 	id := media.LiveID(fmt.Sprint(name))
@@ -46,7 +53,12 @@ func (n *testNode) publish(name any, bitRate int) bool {
 		return false
 	}
 	s := n.o.Hub.Open(id, media.Position{})
-	if err := s.Begin(&media.Init{Epoch: epoch, Data: map[media.RenditionID][]byte{media.Main: {0}}}); err != nil {
+	n.chunks[s] = 0
+	at := s.Position()
+	if err := s.Begin(&media.Init{
+		Epoch: media.Epoch{N: uint64(n.seconds) + 1}, Segment: at.Segment, Discontinuity: at.Discontinuity,
+		Data: map[media.RenditionID][]byte{media.Main: {0}},
+	}); err != nil {
 		n.t.Fatal(err)
 	}
 	n.rates[s] = bitRate
@@ -64,19 +76,20 @@ func (n *testNode) run(seconds int) {
 				i := n.chunks[s]
 				n.chunks[s]++
 				if err := s.Append(&media.Chunk{
-					Epoch: epoch, Seq: i, Segment: i, Track: 1, Independent: true, EndsPart: true,
+					Epoch: s.Info().Init.Epoch, Seq: i, Segment: s.Info().Init.Segment + i, Track: 1, Independent: true, EndsPart: true,
 					Timescale: 1, DTS: 2 * int64(i), Duration: 2, Data: payload[:bitRate/4],
 				}); err != nil {
 					n.t.Fatal(err)
 				}
 			}
 		}
+		n.peak = max(n.peak, n.held())
 		n.sample(n.t.Context())
 	}
 }
 
 func (n *testNode) held() (bytes int64) {
-	for s := range n.rates {
+	for _, s := range n.o.Hub.Streams() {
 		bytes += s.Usage().Bytes
 	}
 	return bytes
@@ -133,6 +146,76 @@ func TestSimultaneousStreamsAreCounted(t *testing.T) {
 	if admitted != 9 {
 		t.Errorf("%d streams were admitted, want 9 of 6.9 MB", admitted)
 	}
+}
+
+// The encoders start together, and those that are disconnected retry every second.
+func TestMeasuredRatesAreEnforced(t *testing.T) {
+	for _, tt := range []struct{ encoders, bitRate, want int }{{10, 6 * mbit, 4}, {11, 2.5 * mbit, 11}, {11, 10 * mbit, 2}} {
+		synctest.Test(t, func(t *testing.T) {
+			n := newTestNode(t, 120*mb, 0)
+			for range 200 {
+				for i := range tt.encoders {
+					if s, _ := n.o.Hub.Stream(media.LiveID(fmt.Sprint(i))); n.rates[s] == 0 {
+						n.publish(i, tt.bitRate)
+					}
+				}
+				n.run(1)
+			}
+			if len(n.rates) != tt.want || n.peak > 90*mb {
+				t.Errorf("%+v: %d streams run, and the peak was %d MB", tt, len(n.rates), n.peak/mb)
+			}
+		})
+	}
+}
+
+func TestNewestStreamIsShed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newTestNode(t, 100*mb, 0)
+		for _, name := range []string{"c", "b", "a"} {
+			n.publish(name, 7*mbit)
+			n.run(40)
+		}
+		setRates := func(bitRate int) {
+			for s := range n.rates {
+				n.rates[s] = bitRate
+			}
+			n.run(30)
+		}
+		if setRates(9 * mbit); len(n.shed) > 0 {
+			t.Fatalf("%v were shed within the margin for established streams", n.shed)
+		}
+		if setRates(10 * mbit); fmt.Sprint(n.shed) != "[a]" {
+			t.Fatalf("%v were shed, want the newest", n.shed)
+		}
+		setRates(7.5 * mbit)
+		if n.run(60); !n.publish("a", 2*mbit) {
+			t.Fatal("the stream cannot return at a lower bit rate")
+		}
+		if n.run(60); len(n.rates) != 3 {
+			t.Errorf("%v were shed", n.shed)
+		}
+	})
+}
+
+func TestEndedStreamsMakeRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newTestNode(t, 120*mb, 0)
+		for i := range 4 {
+			n.publish(i, 6*mbit)
+		}
+		n.run(30)
+		for s := range n.rates {
+			s.End(s.Info().Init.Epoch)
+		}
+		clear(n.rates)
+		n.run(5)
+		for i := range 4 {
+			n.publish(4+i, 6*mbit)
+		}
+		if n.run(60); len(n.rates) != 4 || n.peak > 90*mb {
+			t.Errorf("%d streams run, and the peak was %d MB", len(n.rates), n.peak/mb)
+		}
+	})
 }
 
 func TestFullMemory(t *testing.T) {

@@ -1,6 +1,7 @@
 package capacity
 
 import (
+	"cmp"
 	"maps"
 	"sort"
 	"time"
@@ -14,7 +15,7 @@ const (
 	// shortest windows would need more than streamsPercent.
 	windowsPercent, streamsPercent = 50, 66
 	// windowStep limits the shortening per sample, so that a segment stays available for a while
-	// after it has left the playlist.
+	// after it has left the playlist. It does not apply once the buffers exceed streamsPercent.
 	windowStep = time.Second
 	// startTimeout is how long an admitted stream is counted without being in the hub.
 	startTimeout = 10 * time.Second
@@ -23,7 +24,8 @@ const (
 // streams is the usage of the hub.
 type streams struct {
 	running map[media.LiveID]live.Usage
-	ended   int64 // bytes of ended streams that have not been dropped yet
+	ended   int64 // bytes of ended and shed streams that have not been dropped yet
+	held    int64 // bytes of all streams
 }
 
 var assumedUsage = live.Usage{BitRate: DefaultBitRate, MainBitRate: DefaultBitRate}
@@ -31,8 +33,10 @@ var assumedUsage = live.Usage{BitRate: DefaultBitRate, MainBitRate: DefaultBitRa
 func (l *Limiter) streams() streams {
 	all := streams{running: map[media.LiveID]live.Usage{}}
 	for _, s := range l.o.Hub.Streams() {
-		switch u := s.Usage(); {
-		case s.Info().Ended:
+		u, info := s.Usage(), s.Info()
+		all.held += u.Bytes
+		switch {
+		case info.Ended, l.isShed(info):
 			all.ended += u.Bytes
 		case u.MainBitRate == 0:
 			all.running[s.ID()] = assumedUsage
@@ -45,13 +49,18 @@ func (l *Limiter) streams() streams {
 
 // size estimates the bytes that the streams hold once their windows have the given length.
 func (l *Limiter) size(all streams, window time.Duration) int64 {
-	cfg, total := l.o.Window, float64(all.ended)
+	total := all.ended
 	for _, u := range all.running {
-		untilByteLimit := float64(cfg.Bytes) * 8 / float64(u.MainBitRate)
-		seconds := max(cfg.Floor.Seconds(), min(window.Seconds(), untilByteLimit))
-		total += float64(u.BitRate) / 8 * (seconds + live.TargetDuration.Seconds()) // and the open segment
+		total += l.streamSize(u, window)
 	}
-	return int64(total)
+	return total
+}
+
+func (l *Limiter) streamSize(u live.Usage, window time.Duration) int64 {
+	cfg := l.o.Window
+	untilByteLimit := float64(cfg.Bytes) * 8 / float64(u.MainBitRate)
+	seconds := max(cmp.Or(u.Floor, cfg.Floor).Seconds(), min(window.Seconds(), untilByteLimit))
+	return int64(float64(u.BitRate) / 8 * (seconds + live.TargetDuration.Seconds())) // and the open segment
 }
 
 // fitWindow returns the longest window at which the streams fit in their share, or the floor.
@@ -65,7 +74,7 @@ func (l *Limiter) fitWindow(all streams) time.Duration {
 
 // AdmitStream reports whether there is memory for a stream. One that is already running here always
 // fits, so that its encoder can reconnect. A new stream's bit rate is not known yet, and is taken
-// to be the average of the others.
+// to be the average of the others until it has been measured.
 func (l *Limiter) AdmitStream(id media.LiveID) bool {
 	all := l.streams()
 	if _, running := all.running[id]; running {
@@ -88,9 +97,16 @@ func (l *Limiter) reserveStream(id media.LiveID, all streams) bool {
 	for other := range l.starting {
 		all.running[other] = assumedUsage
 	}
-	all.ended = 0 // they are dropped before a new window has filled
-	if n := int64(len(all.running)); n > 0 && l.size(all, 0)/n*(n+1) > l.o.Memory/100*streamsPercent {
-		return false
+	all.ended = 0 // they are released if the memory is needed
+	if n := int64(len(all.running)); n > 0 {
+		others := l.size(all, 0)
+		need := others / n
+		if s, ok := l.shedStreams[id]; ok && time.Since(s.at) < shedMemory {
+			need = l.streamSize(s.usage, 0)
+		}
+		if others+need > l.o.Memory/100*streamsPercent {
+			return false
+		}
 	}
 	if l.exhausted(0) == "memory" {
 		return false

@@ -1,0 +1,35 @@
+package broadcast
+
+import (
+	"shoal/internal/live/vitals"
+	"shoal/internal/media"
+)
+
+// Encoders returns the requests of the sources that are connected to this node, without their keys.
+func (l *Lives) Encoders() (all []Request) {
+	for _, a := range l.going() {
+		if s, _ := a.incumbent(); s != nil {
+			all = append(all, s.request)
+		}
+	}
+	return all
+}
+
+// Shed disconnects a stream's source for lack of memory. The broadcast stays open, but
+// Options.Fits decides whether a source may resume it. Shed returns false if the stream has no
+// source on this node.
+func (l *Lives) Shed(id media.LiveID) bool {
+	a := l.find(id)
+	if a == nil {
+		return false
+	}
+	s, _ := a.incumbent()
+	if s == nil {
+		return false
+	}
+	l.Log.Warn("encoder disconnected because its stream exceeds the memory budget", "live", s.Name())
+	a.shed.Store(true)
+	s.Reject(vitals.Rejection{Code: vitals.RejectedMemory})
+	s.expel()
+	return true
+}

@@ -1,0 +1,102 @@
+package capacity
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"shoal/internal/live"
+	"shoal/internal/media"
+)
+
+const (
+	// A stream is admitted on a guess. For its first trialPeriod it must fit in streamsPercent at its
+	// measured rate. After that it may grow to establishedPercent, because bit rates vary.
+	trialPeriod        = 30 * time.Second
+	establishedPercent = 75
+	// shedMemory is how long the rate of a shed stream is used when its encoder reconnects. After
+	// that it is measured again, in case it was lowered.
+	shedMemory = time.Minute
+	// endedGrace is how long viewers have to finish an ended stream when memory is short.
+	endedGrace = 10 * time.Second
+)
+
+// shedStream is a stream whose encoder was disconnected and has not been accepted again.
+type shedStream struct {
+	usage live.Usage
+	epoch media.Epoch
+	at    time.Time
+}
+
+// shed disconnects the newest encoders whose streams do not fit even with the shortest windows.
+// The oldest stream always stays.
+func (l *Limiter) shed(all streams) {
+	now := time.Now()
+	maps.DeleteFunc(l.since, func(id media.LiveID, _ time.Time) bool {
+		_, running := all.running[id]
+		return !running
+	})
+	for id := range all.running {
+		if l.since[id].IsZero() {
+			l.since[id] = now
+		}
+	}
+	var total int64
+	for _, id := range slices.SortedFunc(maps.Keys(l.since), func(a, b media.LiveID) int {
+		return cmp.Or(l.since[a].Compare(l.since[b]), cmp.Compare(a, b))
+	}) {
+		u, percent := all.running[id], int64(streamsPercent)
+		if u == assumedUsage {
+			continue
+		}
+		if now.Sub(l.since[id]) > trialPeriod {
+			percent = establishedPercent
+		}
+		need := l.streamSize(u, 0)
+		if total == 0 || total+need <= l.o.Memory/100*percent || !l.shedOne(id, u) {
+			total += need
+		} else {
+			delete(all.running, id)
+		}
+	}
+}
+
+func (l *Limiter) shedOne(id media.LiveID, u live.Usage) bool {
+	s, ok := l.o.Hub.Stream(id)
+	if !ok {
+		return false
+	}
+	init := s.Info().Init
+	if init == nil || !l.o.Shed(id) {
+		return false
+	}
+	l.mu.Lock()
+	l.shedStreams[id] = shedStream{u, init.Epoch, time.Now()}
+	l.mu.Unlock()
+	l.refuse("stream", "memory")
+	return true
+}
+
+// isShed reports whether a stream has had no encoder since it was shed.
+func (l *Limiter) isShed(info live.Info) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	s, ok := l.shedStreams[info.Live]
+	return ok && info.Init != nil && info.Init.Epoch == s.epoch
+}
+
+// release frees the buffers of shed streams and, if memory is short, those of ended streams.
+func (l *Limiter) release(short bool) {
+	shed := map[media.LiveID]bool{}
+	for _, s := range l.o.Hub.Streams() {
+		info := s.Info()
+		shed[s.ID()] = l.isShed(info)
+		if shed[s.ID()] || short && info.Ended && time.Since(info.Updated) > endedGrace {
+			s.Shrink()
+		}
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	maps.DeleteFunc(l.shedStreams, func(id media.LiveID, _ shedStream) bool { return !shed[id] })
+}
