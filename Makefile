@@ -185,7 +185,7 @@ bench-limits: deps test-binaries ## run the tests serially and enforce their tim
 	TEST_SUITE=bench $(GOTEST) -p 1 -parallel 1 -timeout 2h -skip '$(DELIVERY)' $(PKG)
 
 # These tests report figures, which go test prints only with -v.
-DELIVERY := ^Test(WHEP(Painted|Cost)|MoQ(Painted|Fallback)|RadioCost|Hall(Password|IdleConnections|StreamsMemory|Uplink)|MeshBrowsers.*|Swarm|Simulation|CorruptedParts|FloatingIP(PowerLoss|TwoNodes)|NewAddresses|LadderLatency|ViewerFailover.*|ViewersSpread)$$
+DELIVERY := ^Test(WHEP(Painted|Cost)|MoQ(Painted|Fallback)|RadioCost|Hall(EncodersTogether|Password|IdleConnections|StreamsMemory|Uplink)|MeshBrowsers.*|Swarm|Simulation|CorruptedParts|FloatingIP(PowerCut|PowerLoss|TwoNodes)|NewAddresses|LadderLatency|ViewerFailover.*|ViewersSpread)$$
 
 bench-delivery: deps deps-bench test-binaries ## measure WHEP, WebTransport, WebSocket, radio and the mesh (ARGS="-run NAME")
 	TEST_SUITE=bench $(GOTEST) -p 1 -timeout 1h -v -run '$(DELIVERY)' ./relay/mesh/... ./internal/acceptance $(ARGS)

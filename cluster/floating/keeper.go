@@ -38,7 +38,9 @@ type Options struct {
 	Open         func(ctx context.Context, node, service string) (net.Conn, error)
 	// Local returns the node's activity, and a problem if it must not hold the address.
 	Local func() (Activity, Problem)
-	Log   *slog.Logger
+	// Acquired, if set, is called when the node has taken and announced the address.
+	Acquired func()
+	Log      *slog.Logger
 }
 
 // Keeper is one node's part in the election. It is safe for concurrent use.
@@ -133,6 +135,7 @@ func (k *Keeper) step(ctx context.Context) {
 	on, me := k.inspect()
 	all := k.peerReports(addr)
 	all[self] = me
+	held := k.holding
 	if all.shouldHold(self) {
 		k.hold()
 	} else {
@@ -157,6 +160,9 @@ func (k *Keeper) step(ctx context.Context) {
 	}
 	all[self], k.peers = me, all
 	k.publish(all)
+	if k.holding && !held && k.o.Acquired != nil {
+		k.o.Acquired()
+	}
 	k.send(ctx, me)
 }
 

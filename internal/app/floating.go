@@ -35,6 +35,7 @@ type floatingIP struct {
 	n          *Node
 	configured floating.Setting // by this node's configuration
 	stored     func(context.Context) (*storedFloatingIP, error)
+	acquired   chan struct{} // has a token once the node has taken the address
 	// The keeper reads a sample, because renewing the address must not wait for a lock or a disk.
 	sample atomic.Pointer[floatingSample]
 }
@@ -48,7 +49,7 @@ func (n *Node) setUpFloatingIP(ctx context.Context) error {
 	if n.agent.Standalone() {
 		return nil
 	}
-	f := &floatingIP{n: n, stored: siteconfig.Cached[storedFloatingIP](n.siteConfig, floatingSetting)}
+	f := &floatingIP{n: n, stored: siteconfig.Cached[storedFloatingIP](n.siteConfig, floatingSetting), acquired: make(chan struct{}, 1)}
 	if c := n.cfg.Cluster; c.VirtualIP != "" { // validated with the configuration
 		f.configured.Address, _ = listen.ParseFloatingIP(c.VirtualIP)
 		f.configured.Name, _ = listen.ParseLocalName(c.VirtualName)
@@ -59,6 +60,12 @@ func (n *Node) setUpFloatingIP(ctx context.Context) error {
 		Local: func() (floating.Activity, floating.Problem) {
 			s := f.sample.Load()
 			return s.activity, s.problem
+		},
+		Acquired: func() {
+			select {
+			case f.acquired <- struct{}{}:
+			default:
+			}
 		},
 	})
 	n.floating = f
@@ -93,6 +100,7 @@ func (f *floatingIP) run(ctx context.Context) error {
 	wg.Go(func() { siteconfig.Watch(ctx, f.n.siteConfig, floatingSetting, f.apply) })
 	wg.Go(func() { repeat(floatingSampleInterval, f.measure) })
 	wg.Go(func() { repeat(floatingSyncInterval, func() { f.replicateConfig(ctx) }) })
+	wg.Go(func() { (&staleEncoders{f: f}).run(ctx) })
 	return f.Run(ctx)
 }
 

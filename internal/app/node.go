@@ -119,6 +119,7 @@ type Node struct {
 
 	mux           routes
 	addrs         map[string]net.Addr // by listener name
+	tcpListeners  map[string]*listen.TCP
 	listenMetrics *listen.Metrics
 	servers       []actor // of the protocols, in start order
 	closers       []func()
@@ -190,6 +191,7 @@ func New(ctx context.Context, cfg *config.Config, o Options) (_ *Node, err error
 		cfg: cfg, opts: o, log: o.Log, metrics: obs.NewRegistry(o.Version), health: obs.NewHealth(),
 		started: time.Now(), restart: make(chan struct{}, 1), addrs: map[string]net.Addr{},
 		hub: live.NewHub(cfg.Live), clock: &clock.Clock{Wall: o.Now, Synchronized: board.ClockSynchronized},
+		tcpListeners: map[string]*listen.TCP{},
 	}
 	if socket := cfg.Appliance.Helper; socket != "" {
 		n.helper = helper.NewClient(socket)

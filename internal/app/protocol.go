@@ -84,7 +84,7 @@ func (n *Node) listenTCP(ctx context.Context, name, address string, limit int) (
 	if err != nil {
 		return nil, err
 	}
-	n.addrs[name] = l.Addr()
+	n.addrs[name], n.tcpListeners[name] = l.Addr(), l
 	n.onClose(func() { _ = l.Close() })
 	return l, nil
 }

@@ -1,0 +1,62 @@
+package listen
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// ResetStale ends a connection that peer still believes it has to this listener's port at local,
+// after that address has moved to this machine or the machine has restarted. It does not wait for
+// the result, and must not be called concurrently.
+//
+// A reset needs the connection's sequence number, which was lost. ResetStale therefore sends one
+// SYN, which needs no privileges. The peer answers it with an ACK, and this kernel answers the ACK
+// with a valid reset (RFC 9293, section 3.5.1). A connection that this machine has is not affected.
+func (l *TCP) ResetStale(local netip.Addr, peer netip.AddrPort) error {
+	family := unix.AF_INET
+	if local.Is6() {
+		family = unix.AF_INET6
+	}
+	fd, err := unix.Socket(family, unix.SOCK_STREAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return fmt.Errorf("open socket: %w", err)
+	}
+	defer unix.Close(fd)
+	port := l.Addr().(interface{ AddrPort() netip.AddrPort }).AddrPort().Port()
+	if err := l.bindBeside(fd, netip.AddrPortFrom(local, port)); err != nil {
+		return fmt.Errorf("bind to port %d of %s: %w", port, local, err)
+	}
+	if err := unix.Connect(fd, sockaddr(peer)); err != nil && !errors.Is(err, unix.EINPROGRESS) {
+		return fmt.Errorf("send SYN: %w", err)
+	}
+	return nil
+}
+
+// bindBeside binds fd to the listener's port. The port is shared only for that moment, so that no
+// other process can listen on it.
+func (l *TCP) bindBeside(fd int, addr netip.AddrPort) (err error) {
+	raw, err := l.inner.(syscall.Conn).SyscallConn()
+	if err != nil {
+		return err
+	}
+	closed := raw.Control(func(listener uintptr) {
+		err = errors.Join(
+			unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1), // for the accepted connections
+			unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEPORT, 1),
+			unix.SetsockoptInt(int(listener), unix.SOL_SOCKET, unix.SO_REUSEPORT, 1),
+			unix.Bind(fd, sockaddr(addr)),
+			unix.SetsockoptInt(int(listener), unix.SOL_SOCKET, unix.SO_REUSEPORT, 0))
+	})
+	return errors.Join(closed, err)
+}
+
+func sockaddr(a netip.AddrPort) unix.Sockaddr {
+	if a.Addr().Is4() {
+		return &unix.SockaddrInet4{Addr: a.Addr().As4(), Port: int(a.Port())}
+	}
+	return &unix.SockaddrInet6{Addr: a.Addr().As16(), Port: int(a.Port())}
+}
