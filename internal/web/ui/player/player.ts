@@ -81,6 +81,7 @@ export class Player {
   private troubleSince = 0;
   private mediaAt = 0;
   private stalledSince: number | undefined;
+  private unansweredAt = -Infinity;
   private askTimer: ReturnType<typeof setTimeout> | undefined;
   private pauseTimer: ReturnType<typeof setTimeout> | undefined;
   private stallTimer: ReturnType<typeof setTimeout> | undefined;
@@ -331,7 +332,8 @@ export class Player {
 
   private nextAsk(): number {
     const justStalled = now() - (this.stalledSince ?? -Infinity) < reconnectSoon;
-    if (this.phase === "interrupted" && this.servers.failedOver && justStalled) return reconnectAsked;
+    const justFailed = (this.servers.failedOver && justStalled) || now() - this.unansweredAt < reconnectSoon;
+    if (this.phase === "interrupted" && justFailed) return reconnectAsked;
     if (this.pending) return asked.interrupted;
     if (this.recorded && this.phase === "playing") return recordedAsked;
     if (this.phase === "ended" && now() - this.endedAt < replaySoon) return replayAsked;
@@ -407,7 +409,10 @@ export class Player {
   private unheard(failure: unknown): void {
     if (failed(failure, 404)) this.finish("gone");
     else if (failure instanceof Shut) this.finish(failure.barrier);
-    else if (!this.moving()) this.enter("unreachable");
+    else if (!this.moving()) {
+      this.unansweredAt = now();
+      this.enter("unreachable");
+    }
   }
 
   /** Each node offers its own transports, so a source is opened again only after the new node has replied. */
