@@ -52,7 +52,7 @@ export class Encoder {
       ...this.backups.map((b) => copyField("live.server.backup", b.rtmpUrls[0] ?? "", { node: b.name })),
       this.keyField(),
     ]);
-    const command = `ffmpeg -re -i video.mp4 -c:v libx264 -pix_fmt yuv420p -preset veryfast -tune zerolatency -g 60 -c:a aac -f flv ${servers[0] ?? ""}/`;
+    const command = `ffmpeg -re -i video.mp4 -c:v libx264 -pix_fmt yuv420p -preset veryfast -tune zerolatency -g 60 -c:a aac -rw_timeout 5000000 -f flv ${servers[0] ?? ""}/`;
     refill(find("#ffmpeg"), [command], () => {
       const code = el("code", { class: "field-text", tabindex: "0" }, command, this.placeholder());
       return [el("div", { class: "field" }, code, copyButton(() => command + this.key, "copy.button", "live.ffmpeg"))];

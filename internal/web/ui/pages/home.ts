@@ -103,7 +103,7 @@ function showEncoder(): void {
   refill(find("#encoder-list"), [server, encoder, lives?.map((l) => l.name), node?.hosts], () =>
     encoder.map(({ live, key }) => {
       const name = lives?.find((l) => l.uuid === live)?.name ?? "";
-      const command = `ffmpeg -re -i video.mp4 -c:v libx264 -pix_fmt yuv420p -preset veryfast -tune zerolatency -g 50 -c:a aac -f flv ${server}/${key}`;
+      const command = `ffmpeg -re -i video.mp4 -c:v libx264 -pix_fmt yuv420p -preset veryfast -tune zerolatency -g 50 -c:a aac -rw_timeout 5000000 -f flv ${server}/${key}`;
       const fields = el(
         "div",
         { class: "fields" },
