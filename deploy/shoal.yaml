@@ -48,7 +48,7 @@ icecast: ""
 rtsp: ""
 
 # Offer HTTP/3 to HTTPS clients, on the UDP address of cluster.listen (or of https, if
-# cluster.listen is empty). HTTP/3 uses three to four times as much CPU. Browsers use it only with
+# cluster.listen is empty). It takes roughly twice the CPU of HTTP/2. Browsers use it only with
 # a publicly trusted certificate. If the https port is below 1024, the UDP port must be too.
 http3: false
 
