@@ -21,7 +21,9 @@ func (c *ethernetCluster) cutPower(length time.Duration) (started func()) {
 		c.kill(i)
 	}
 	time.Sleep(length)
-	c.lan.Reconnect(c.hosts...)
+	for i, h := range c.hosts { // the old kernel state would still end the connections
+		c.hosts[i] = c.lan.Replace(h)
+	}
 	var wg sync.WaitGroup
 	for i := range c.nodes {
 		wg.Go(func() { c.start(i) })

@@ -40,9 +40,22 @@ func NewLAN(tb testing.TB) *LAN {
 // Host adds a host. The first is number 1.
 func (l *LAN) Host(name string) *Host {
 	l.tb.Helper()
-	h := l.namespace(name)
 	l.hosts++
-	h.number = l.hosts
+	return l.attach(name, l.hosts)
+}
+
+// Replace removes a host and returns a new one with its addresses. Like a machine that has
+// restarted, the new host knows none of the old one's connections.
+func (l *LAN) Replace(old *Host) *Host {
+	l.tb.Helper()
+	l.IP(l.bridge, "link delete "+portName(old))
+	return l.attach(old.Name, old.number)
+}
+
+func (l *LAN) attach(name string, number int) *Host {
+	l.tb.Helper()
+	h := l.namespace(name)
+	h.number = number
 	l.IP(l.bridge, fmt.Sprintf("link add %s up master br0 type veth peer name eth0 netns %s", portName(h), h.Namespace()))
 	l.IP(h, "link set lo up", "link set eth0 up")
 	l.Renumber(h, 0)
