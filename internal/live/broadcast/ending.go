@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"shoal/cluster/state"
 )
 
 // Pauses between attempts to write an end down.
@@ -85,7 +87,7 @@ func (a *actor) end(ctx context.Context, reason string) error {
 	if !going || late {
 		return ErrNotRunning
 	}
-	if err := a.guard(ctx); err != nil {
+	if err := a.guard(ctx, reason); err != nil {
 		return err
 	}
 	a.adoptRollover(ctx)
@@ -156,7 +158,11 @@ func (a *actor) writeEnd(ctx context.Context, session string, at time.Time) erro
 		if err == nil || ctx.Err() != nil {
 			return err
 		}
-		if unavailable(err) && a.lives.cluster() != nil && time.Since(began) > vigil && a.park(o) == nil {
+		hopeless := errors.Is(err, state.ErrNoQuorum) || unavailable(err) && time.Since(began) > vigil
+		if hopeless && a.lives.cluster() != nil && a.park(o) == nil {
+			if ended := a.lives.OnUncommittedEnd; ended != nil {
+				ended(ctx, a.id, session)
+			}
 			a.lives.Log.Warn("no quorum; end of broadcast will be committed when quorum returns", "live", a.liveName())
 			return nil
 		}
@@ -192,12 +198,12 @@ func (a *actor) outcome(ctx context.Context, session string, at time.Time) (Outc
 // recorded finishes the recording that runs, or finds what a process before this one has left.
 func (a *actor) recorded(ctx context.Context, session string) (*Recorded, error) {
 	a.mu.Lock()
-	r := a.recording
+	r, records := a.recording, a.live.Record
 	a.mu.Unlock()
 	switch {
 	case r != nil:
 		return r.Finish(ctx)
-	case a.lives.Recorder != nil:
+	case records && a.lives.Recorder != nil: // the search waits for nodes that are offline
 		return a.lives.Recorder.Recover(ctx, session)
 	}
 	return nil, nil

@@ -160,6 +160,28 @@ func (l *Lives) sameAs(ctx context.Context, p *pending) (string, error) {
 // Pending says how many broadcasts this node has yet to tell the others of.
 func (l *Lives) Pending() int { return len(l.journal.list()) }
 
+// Uncommitted reports whether the cluster has yet to learn of a broadcast's start or end.
+func (l *Lives) Uncommitted(session string) bool {
+	_, ok := l.journal.get(session)
+	return ok
+}
+
+// EndPending reports whether one of a stream's broadcasts has ended here and waits to be committed.
+func (l *Lives) EndPending(id media.LiveID) bool {
+	_, ok := l.pendingEnd(id)
+	return ok
+}
+
+// pendingEnd returns the latest such broadcast.
+func (l *Lives) pendingEnd(id media.LiveID) (last pending, ok bool) {
+	for _, p := range l.journal.over(id) {
+		if p.Into == "" {
+			last, ok = p, true
+		}
+	}
+	return last, ok
+}
+
 // join adds the recording of a broadcast to that of the one that it is a part of.
 func (l *Lives) join(ctx context.Context, p *pending) error {
 	if j, ok := l.Recorder.(Joiner); ok {

@@ -41,6 +41,8 @@ type Options struct {
 	Provisional bool
 	// Folder, which must exist, is where broadcasts are noted that the cluster could not be told of; "" notes them in memory.
 	Folder string
+	// OnUncommittedEnd is called when the end of a broadcast must wait for quorum. May be nil.
+	OnUncommittedEnd func(ctx context.Context, id media.LiveID, session string)
 	// Draining says that the node is being emptied and takes no new encoders. May be nil.
 	Draining func() bool
 	// Fits reports whether the node has memory for a new broadcast, or one that was shed. May be nil.

@@ -102,10 +102,10 @@ func (l *Lives) begin(ctx context.Context, d *Live, now time.Time) (open Open, u
 
 // guard makes sure that a broadcast of a node that is lost may be ended here: nobody hears that node, no encoder feeds the
 // live anywhere, and this node is the one that claims it. The caller has the turn.
-func (a *actor) guard(ctx context.Context) error {
+func (a *actor) guard(ctx context.Context, reason string) error {
 	c := a.lives.cluster()
 	a.mu.Lock()
-	guarding, owner, last, name := a.guarding, a.owner, a.epoch, a.live.Name
+	guarding, owner, last, name, unopened := a.guarding, a.owner, a.epoch, a.live.Name, a.unopened
 	a.mu.Unlock()
 	if c == nil || !guarding {
 		return nil
@@ -113,6 +113,9 @@ func (a *actor) guard(ctx context.Context) error {
 	err := errAlive
 	if owner == "" || c.Dead(ctx, owner) {
 		last, _, err = c.Take(ctx, a.id, Terms{Last: &last, May: nobody})
+	}
+	if unopened && reason == organizer && errors.Is(err, state.ErrNoQuorum) {
+		return nil // it began here before a restart, and no other node knows of it
 	}
 	if err != nil {
 		a.mu.Lock()

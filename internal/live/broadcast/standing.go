@@ -30,6 +30,10 @@ func (l *Lives) Get(id media.LiveID) (Status, bool) {
 		}
 	}
 	if a == nil {
+		// Until the end is committed, the register still has the stream on the air.
+		if p, ok := l.pendingEnd(id); ok && p.Live.Permanent {
+			return Status{Live: p.Live, State: Ended, Since: p.Outcome.At, Session: p.Session, Started: p.Start, Info: live.Info{Live: id}}, true
+		}
 		return Status{}, false
 	}
 	return l.placed(a.status()), true
@@ -99,7 +103,7 @@ func (l *Lives) others() []Status {
 	var all []Status
 	for i := range left {
 		o, err := c.Owner(ctx, left[i].Live.ID)
-		if err != nil || o.Node == c.Self() {
+		if err != nil || o.Node == c.Self() || l.journal.ended(left[i].Session) && !c.Alive(o.Node) {
 			continue
 		}
 		all = append(all, l.remote(c, &left[i], o))

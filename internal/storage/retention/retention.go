@@ -41,6 +41,9 @@ type Store interface {
 
 // Keeper holds the bounds.
 type Keeper struct {
+	// Uncommitted, if set before Run, reports whether a broadcast is waiting for quorum.
+	Uncommitted func(session string) bool
+
 	catalog  Catalog
 	store    Store
 	time     Time
@@ -115,7 +118,7 @@ func (k *Keeper) Sweep(ctx context.Context) error {
 		s, err := k.catalog.Session(ctx, session)
 		switch {
 		case errors.Is(err, catalog.ErrNotFound):
-			return false
+			return k.Uncommitted != nil && k.Uncommitted(session)
 		case err != nil:
 			failed = err
 			return true

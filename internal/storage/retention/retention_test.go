@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -191,6 +192,16 @@ func TestSweep(t *testing.T) {
 	}
 	if !slices.Equal(s.removed, []string{"unwanted"}) {
 		t.Errorf("removed %v", s.removed)
+	}
+}
+
+func TestSweepExpectsUncommittedBroadcasts(t *testing.T) {
+	s := &shelf{folders: []string{"without quorum"}}
+	var log strings.Builder
+	k := New(s, s, upgraded(t), slog.New(slog.NewTextHandler(&log, nil)))
+	k.Uncommitted = func(session string) bool { return session == "without quorum" }
+	if err := k.Sweep(t.Context()); err != nil || len(s.removed) > 0 || log.Len() > 0 {
+		t.Errorf("got %v, removed %v, logged %q", err, s.removed, &log)
 	}
 }
 
