@@ -11,6 +11,7 @@ import (
 
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/offline"
 	"shoal/internal/live/audience"
 )
 
@@ -58,6 +59,12 @@ func New(o Options) (*API, error) {
 		images:    newSlots(imageSlots, "The server is busy processing other images. Try again in a moment."),
 		passwords: newSlots(passwordSlots, "The server is busy processing other video passwords. Try again in a moment."),
 		saying:    newPace(remarksAtOnce, remarkEach), finding: newPace(findsAtOnce, findEach), posing: newPace(facesAtOnce, faceEach), making: newPace(madeAtOnce, madeEach),
+	}
+	if a.Offline == nil {
+		a.Offline = offline.Open(o.Catalog, "", o.Log)
+	}
+	if a.Isolated == nil {
+		a.Isolated = func() bool { return false }
 	}
 	if o.PublicURL != "" {
 		var err error

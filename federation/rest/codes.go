@@ -26,3 +26,6 @@ const (
 	codeUnknownOutcome      = "unknown_outcome"
 	codeUploadsDisabled     = "uploads_disabled"
 )
+
+// codeNoQuorum is sent as the reason for codeUnavailable.
+const codeNoQuorum = "no_quorum"

@@ -36,7 +36,7 @@ func (a *API) postRelease(c *call, _, _ *none) (none, error) {
 }
 
 func (a *API) deleteRelease(c *call, _, _ *none) (none, error) {
-	if c.video.State == catalog.Published {
+	if c.onAir(&c.video) {
 		return none{}, refuseAs(http.StatusConflict, codeAlreadyLive, "The broadcast has already started. End it to return to rehearsal.")
 	}
 	return none{}, c.release(c.ctx(), false)
@@ -44,11 +44,21 @@ func (a *API) deleteRelease(c *call, _, _ *none) (none, error) {
 
 // release does nothing for a stream without rehearsals.
 func (c *call) release(ctx context.Context, released bool) error {
-	e, err := c.api.catalog.Event(ctx, c.video.UUID)
-	if err != nil || !e.Rehearsal {
-		return err
+	return c.api.Offline.SetReleased(ctx, &c.video, c.who().ID, released)
+}
+
+// onAir reports whether a stream has an open broadcast. Without quorum, this node knows of a start
+// or an end before the catalog does.
+func (c *call) onAir(v *catalog.Video) bool {
+	if s, known := c.api.Lives.Get(v.LiveID()); known && s.State != broadcast.Waiting {
+		return s.State != broadcast.Ended
 	}
-	return c.api.catalog.UpdateEvent(ctx, c.video.UUID, catalog.EventChange{Released: &released})
+	return v.State == catalog.Published
+}
+
+// mayRehearse reports whether a stream is waiting for its next broadcast.
+func (c *call) mayRehearse(v *catalog.Video) bool {
+	return v.Live != nil && !c.onAir(v) && (v.State == catalog.WaitingForLive || v.Live.Permanent)
 }
 
 // eventChange validates the event settings of a request. It returns nil if they would leave old as
@@ -108,7 +118,7 @@ func (c *call) schedules(v *catalog.Video) ([]shape.LiveSchedule, error) {
 }
 
 func (c *call) eventSettings(v *catalog.Video) (shape.EventSettings, error) {
-	e, err := c.api.catalog.Event(c.ctx(), v.UUID)
+	e, err := c.api.Offline.Event(c.ctx(), v.UUID)
 	return shape.EventSettings{Rehearsal: e.Rehearsal, Rehearsing: e.Rehearsing(), AbsenceTimeout: seconds(e.Absence)}, err
 }
 
@@ -136,7 +146,7 @@ func (c *call) showEvent(l *shape.Live, v *catalog.Video, s *broadcast.Status) e
 // rehearsal returns the status of a stream's rehearsal, if that is more recent than any broadcast.
 func (c *call) rehearsal(v *catalog.Video, enabled bool) (broadcast.Status, bool) {
 	id := catalog.RehearsalID(v.LiveID())
-	if _, known := c.api.Lives.Get(id); !known && !enabled || v.State != catalog.WaitingForLive {
+	if _, known := c.api.Lives.Get(id); !known && !enabled || !c.mayRehearse(v) {
 		return broadcast.Status{}, false
 	}
 	s, ok := c.api.inspect(c.ctx(), id)
@@ -177,7 +187,7 @@ type shownQuery struct {
 
 // selectPreview replaces c.video with its running rehearsal for those who may see that.
 func (c *call) selectPreview() {
-	if !c.manages(&c.video) || c.video.Live == nil || c.video.State != catalog.WaitingForLive {
+	if !c.manages(&c.video) || !c.mayRehearse(&c.video) {
 		return
 	}
 	if s, ok := c.api.Lives.Get(catalog.RehearsalID(c.video.LiveID())); ok && s.State == broadcast.Running {

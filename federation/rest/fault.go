@@ -174,6 +174,11 @@ func toFault(err error) *fault {
 			status: http.StatusServiceUnavailable, code: codeUnavailable, retry: unavailableRetryAfter, cause: err,
 			detail: "The server's disk is full. Delete videos, or ask an administrator to free up space.",
 		}
+	case errors.Is(err, state.ErrUnavailable) && errors.Is(err, state.ErrNoQuorum):
+		return &fault{
+			status: http.StatusServiceUnavailable, code: codeUnavailable, retry: unavailableRetryAfter, cause: err,
+			detail: "This server cannot reach the rest of its cluster (no quorum), so the change was not saved. Try again when the connection is back.",
+		}
 	case errors.Is(err, state.ErrUnavailable):
 		return &fault{
 			status: http.StatusServiceUnavailable, code: codeUnavailable, retry: unavailableRetryAfter, cause: err,
@@ -201,6 +206,9 @@ func (f *fault) problem() shape.Problem {
 	}
 	if f.code != "" {
 		p.Type = documentationOfErrors + f.code
+	}
+	if f.code == codeUnavailable && errors.Is(f.cause, state.ErrNoQuorum) {
+		p.Reason = codeNoQuorum
 	}
 	for _, m := range f.wrong {
 		if m.Field == "" {

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"context"
 	"crypto/rand"
 	"crypto/subtle"
 	"encoding/base32"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"shoal/federation/rest/shape"
+	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 )
 
@@ -22,11 +24,14 @@ func (a *API) oauthCalls() []operation {
 }
 
 // oauthClient gives the instance's own client, which all programs use, as PeerTube's does. It is no secret.
-func (a *API) oauthClient(c *call) (s shape.OAuthClient, err error) {
-	if s.ClientID, err = a.catalog.Secret(c.ctx(), "oauth.id", clientWord); err != nil {
+func (a *API) oauthClient(c *call) (shape.OAuthClient, error) { return OAuthClient(c.ctx(), a.catalog) }
+
+// OAuthClient returns the instance's client credentials, and creates them on first use.
+func OAuthClient(ctx context.Context, cat *catalog.Catalog) (s shape.OAuthClient, err error) {
+	if s.ClientID, err = cat.Secret(ctx, "oauth.id", clientWord); err != nil {
 		return s, err
 	}
-	s.ClientSecret, err = a.catalog.Secret(c.ctx(), "oauth.secret", clientWord)
+	s.ClientSecret, err = cat.Secret(ctx, "oauth.secret", clientWord)
 	return s, err
 }
 

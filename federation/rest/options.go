@@ -17,6 +17,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/offline"
 	"shoal/internal/catalog/playlists"
 	"shoal/internal/catalog/plugins"
 	"shoal/internal/catalog/podcasts"
@@ -48,6 +49,9 @@ type Options struct {
 	Trims     *trim.Store // may be nil
 	Plugins   *plugins.Store
 	Webhooks  *webhooks.Store
+	// Offline keeps Go live working while Isolated reports that there is no quorum. Both may be nil.
+	Offline  *offline.Store
+	Isolated func() bool
 	// FirstAdmin is nil unless the node is an appliance.
 	FirstAdmin FirstAdmin
 	// Subscriptions keeps which channels users follow.

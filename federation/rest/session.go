@@ -58,6 +58,7 @@ func (c *call) me() (shape.Me, error) {
 		},
 		Channels: []shape.MyChannel{}, Quota: u.Quota, DailyQuota: u.DailyQuota,
 		UnsynchronizedTime: c.unsynchronizedTime(),
+		NoQuorum:           c.api.Isolated(),
 		Appliance:          c.api.BoardControl != nil && auth.CanAdminister(c.who()),
 	}
 	channels, err := c.channelsOf(u)

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"time"
 
+	"shoal/cluster/state"
 	"shoal/federation/rest/shape"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/vitals"
@@ -37,7 +38,7 @@ func (a *API) getStudio(c *call, _ *none, _ *none) (shape.Studio, error) {
 		Takeover: int64(v.Live.Takeover), Permanent: v.Live.Permanent, SaveReplay: v.Live.SaveReplay,
 		ReplayPrivacy: int64(v.Live.ReplayPrivacy), Declared: v.Live.Declared, ReplayStatus: replayStatus(v),
 	}
-	s.RTMPURL = s.RTMPURLs[0]
+	s.RTMPURL, s.NoQuorum = s.RTMPURLs[0], a.Isolated()
 	if c.holdsKey(v) {
 		s.StreamKey = v.Live.Key
 	}
@@ -96,8 +97,8 @@ func (c *call) broadcast(s *shape.Studio, b *broadcast.Status) {
 }
 
 func (a *API) postEnd(c *call, _ *none, _ *none) (none, error) {
-	// First, so that an encoder that reconnects at once is in rehearsal. Without quorum this fails,
-	// which must not keep the broadcast running.
+	// First, so that an encoder that reconnects at once is in rehearsal. A failure must not keep
+	// the broadcast running.
 	ctx, cancel := context.WithTimeout(c.ctx(), releaseTimeout)
 	defer cancel()
 	if err := c.release(ctx, false); err != nil {
@@ -106,6 +107,9 @@ func (a *API) postEnd(c *call, _ *none, _ *none) (none, error) {
 	err := a.Lives.End(c.ctx(), c.video.LiveID())
 	if errors.Is(err, broadcast.ErrNotRunning) {
 		return none{}, refuseAs(http.StatusConflict, codeLiveNotRunning, "The stream is not live.")
+	}
+	if errors.Is(err, state.ErrNoQuorum) { // an unreachable node has the broadcast, which stays open
+		err = errors.Join(err, c.release(c.ctx(), true))
 	}
 	return none{}, err
 }

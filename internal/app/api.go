@@ -28,7 +28,7 @@ func (n *Node) mountAPI() (*rest.API, error) {
 		FloatingIP:     n.heldFloatingIP,
 		Trims:          n.trims,
 
-		Plugins: n.plugins, Webhooks: n.webhooks,
+		Plugins: n.plugins, Webhooks: n.webhooks, Offline: n.offline, Isolated: n.cluster.Isolated,
 
 		RTMPSPort: int(n.port("rtmps")),
 		WHEP:      n.whepEndpoint, MoQ: n.moqEndpoint, Delivery: n.clusterDelivery,

@@ -39,7 +39,7 @@ func (n *Node) setUpBroadcasts(ctx context.Context) error {
 	}
 	reg := register.New(illustrated{n.catalog, n.gallery}, n.keeper.Discard)
 	reg.Now = n.cluster.Now
-	rehearsals := register.Rehearsals{Register: reg, Catalog: n.catalog}
+	rehearsals := register.Rehearsals{Register: reg, Catalog: n.offline}
 	o := broadcast.Options{
 		Config: n.cfg.Broadcast, Hub: n.hub, Claims: n.claims, Cut: cut,
 		Register: rehearsals, HasFallback: n.hasFallback, Absence: rehearsals.Absence,
@@ -53,9 +53,11 @@ func (n *Node) setUpBroadcasts(ctx context.Context) error {
 		n.relay = n.newRelay()
 		n.source.Lives = n.relay
 		o.Cluster, o.Provisional, o.Draining = n.claims, true, n.agent.RefusesEncoders
+		o.OnUncommittedEnd = n.endedOffline
 		o.Shadows, o.Held, o.Folder = n.relay, n.relay.Follows, filepath.Join(n.cfg.Data, "cluster")
 	}
 	n.lives = broadcast.New(o)
+	n.keeper.Uncommitted = n.lives.Uncommitted
 	n.closeBroadcasts = sync.OnceFunc(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 		defer cancel()

@@ -34,6 +34,7 @@ import (
 	"shoal/internal/catalog/auth"
 	"shoal/internal/catalog/faces"
 	"shoal/internal/catalog/library"
+	"shoal/internal/catalog/offline"
 	"shoal/internal/catalog/plugins"
 	"shoal/internal/catalog/redate"
 	"shoal/internal/catalog/siteconfig"
@@ -134,6 +135,7 @@ type Node struct {
 	claims     *session.Store
 	board      *nodes.Board
 	catalog    *catalog.Catalog
+	offline    *offline.Store
 	faces      *faces.Faces
 	auth       *auth.Auth
 	library    *library.Library

@@ -48,6 +48,7 @@ func (n *Node) Run(ctx context.Context) error {
 		g.add(onStop("stream relay", n.relay.Close))
 	}
 	g.add(untilCanceled("broadcasts", n.lives.Run))
+	g.add(untilCanceled("changes without quorum", n.commitOffline))
 	g.add(untilCanceled("view counts", func(ctx context.Context) error { return n.audience.Run(ctx, n.catalog, n.log) }))
 	g.add(untilCanceled("capacity", n.capacity.Run))
 	g.add(untilCanceled("clock", n.dates.Run))

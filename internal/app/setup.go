@@ -10,6 +10,7 @@ import (
 
 	"shoal/cluster"
 	"shoal/cluster/state"
+	"shoal/federation/rest"
 	"shoal/internal/catalog"
 	"shoal/internal/config"
 )
@@ -91,7 +92,7 @@ func (n *Node) setupActivity() string {
 func (n *Node) finishSetup(ctx context.Context) error {
 	err := n.cluster.Ready(ctx)
 	if err == nil {
-		err = retrySetup(ctx, func(ctx context.Context) error { return provision(ctx, n.cfg, n.catalog, n.cluster) })
+		err = retrySetup(ctx, n.commitConfig)
 	}
 	if err != nil && ctx.Err() == nil { // not worth stopping the streams that run by now
 		n.log.Error("failed to apply the configured streams", "error", err)
@@ -131,7 +132,19 @@ func (n *Node) createDefaults(ctx context.Context) error {
 	if err := n.identify(ctx); err != nil {
 		return err
 	}
-	return provision(ctx, n.cfg, n.catalog, n.cluster)
+	return n.commitConfig(ctx)
+}
+
+// commitConfig commits the configured streams. In a cluster it also creates the secrets that a
+// login and the studio need, because their first use may come without quorum.
+func (n *Node) commitConfig(ctx context.Context) error {
+	if err := provision(ctx, n.cfg, n.catalog, n.cluster); err != nil || !n.agent.Several() {
+		return err
+	}
+	if _, err := rest.OAuthClient(ctx, n.catalog); err != nil {
+		return fmt.Errorf("create OAuth client: %w", err)
+	}
+	return n.auth.CreateSecrets(ctx)
 }
 
 // identify gives the lives of the configuration their UUIDs.

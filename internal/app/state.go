@@ -12,6 +12,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/offline"
 	"shoal/internal/catalog/plugins"
 	"shoal/internal/catalog/siteconfig"
 	"shoal/internal/catalog/streamconfig"
@@ -39,12 +40,13 @@ func (n *Node) openState(ctx context.Context) (err error) {
 	n.cluster = n.agent.Node()
 	n.health.Ready("state", stateReady(n.cluster))
 	n.catalog = catalog.New(n.cluster, n.cluster)
+	n.offline = offline.Open(n.catalog, filepath.Join(n.cfg.Data, "cluster", "offline.json"), n.log)
 	n.faces = faces.New(n.cluster, n.cluster)
 	n.plugins = plugins.New(n.cluster, n.cluster)
 	n.webhooks = webhooks.New(n.cluster, n.cluster)
 	n.settings = streamconfig.New(n.cluster, n.cluster)
 	n.siteConfig = siteconfig.New(n.cluster, n.cluster)
-	n.auth = auth.New(n.catalog, n.cfg.Auth, n.log, n.metrics)
+	n.auth = auth.New(n.offline, n.cfg.Auth, n.log, n.metrics)
 	n.auth.Clock(n.cluster.Now)
 	n.auth.CatchUpWith(n.cluster.CatchUp)
 	n.auth.BindMediaTokensWhen(func() bool { return n.cluster.Versions().Commands >= 7 }) // all nodes run 0.3.0 or later

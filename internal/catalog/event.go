@@ -72,6 +72,10 @@ type Event struct {
 	Absence time.Duration
 	// Schedules are the announced start times in ascending order. Remote streams have only these.
 	Schedules []time.Time
+	// Unattended is set if the stream stays released when its broadcast ends. See eventTables.
+	Unattended bool
+	// LastBroadcast is the UUID of the latest broadcast that has ended, or "".
+	LastBroadcast string
 
 	lastEnd time.Time // of the latest broadcast
 }
@@ -102,11 +106,14 @@ func (c *Catalog) Event(ctx context.Context, uuid string) (Event, error) {
 		}
 		var id, lastEnd int64
 		e, err = one(ctx, q, "stream event", func(s scanner) (e Event, err error) {
-			err = s.Scan(&id, &e.Rehearsal, &e.Released, &e.Absence, &lastEnd)
+			err = s.Scan(&id, &e.Rehearsal, &e.Released, &e.Absence, &lastEnd, &e.LastBroadcast, &e.Unattended)
 			return e, err
 		}, `SELECT v.id, coalesce(e.rehearsal, 0), coalesce(e.released, 0), coalesce(e.absence, 0),
-			coalesce((SELECT end_at FROM session WHERE video_id = v.id AND end_at > 0 ORDER BY start_at DESC LIMIT 1), 0)
-			FROM video v LEFT JOIN live_event e ON e.video_id = v.id WHERE v.uuid = ?`, uuid)
+			coalesce(s.end_at, 0), coalesce(s.uuid, ''), EXISTS (SELECT 1 FROM stream_config c WHERE c.video_id = v.id
+				AND (c.name IN ('pull', 'capture', 'fallback') OR c.name = 'deadair' AND json_extract(c.value, '$.always')))
+			FROM video v LEFT JOIN live_event e ON e.video_id = v.id
+			LEFT JOIN session s ON s.id = (SELECT id FROM session WHERE video_id = v.id AND end_at > 0 ORDER BY start_at DESC LIMIT 1)
+			WHERE v.uuid = ?`, uuid)
 		if err != nil {
 			return Event{}, ignoreNotFound(err)
 		}

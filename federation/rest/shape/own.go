@@ -142,6 +142,7 @@ type Me struct {
 
 	UnsynchronizedTime *time.Time `json:"unsynchronizedTime,omitempty" doc:"The system clock. Present only for administrators of an appliance that has no time server."`
 	Appliance          bool       `json:"appliance,omitempty" doc:"Whether the node runs the appliance image. Present only for administrators."`
+	NoQuorum           bool       `json:"noQuorum,omitempty" doc:"Whether the node is cut off from its cluster, so that most changes fail."`
 }
 
 // MyAccount is the account of who is logged in.

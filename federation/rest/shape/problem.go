@@ -8,6 +8,8 @@ type Problem struct {
 	Status int    `json:"status"`
 	Error  string `json:"error" doc:"Same as detail, for older clients."`
 	Code   string `json:"code,omitempty" doc:"Machine-readable error code."`
+	// Reason refines a code that clients already rely on.
+	Reason string `json:"reason,omitempty" doc:"no_quorum if the code is unavailable because the node is cut off from its cluster."`
 	// InvalidParams tells by field what is wrong with a query or a body.
 	InvalidParams map[string]InvalidParam `json:"invalid-params,omitempty"`
 }

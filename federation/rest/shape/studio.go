@@ -28,6 +28,8 @@ type Studio struct {
 	ReplayPrivacy int64           `json:"replayPrivacy"`
 	Declared      bool            `json:"declared"`
 	ReplayStatus
+	NoQuorum bool `json:"noQuorum,omitempty" doc:"Whether the node is cut off from its cluster. Go live and End stream still work on it."`
+
 	EventSettings
 
 	Schedules        []LiveSchedule `json:"schedules"`

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/hex"
@@ -32,4 +33,10 @@ func digestOf(token string) (digest, bool) {
 		}
 	}
 	return sha256.Sum256([]byte(token)), true
+}
+
+// CreateSecrets commits the secrets that are otherwise created on first use, which needs quorum.
+func (a *Auth) CreateSecrets(ctx context.Context) error {
+	_, err := a.mediaSecret(ctx)
+	return err
 }

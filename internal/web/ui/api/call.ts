@@ -107,8 +107,8 @@ async function renewed(): Promise<boolean> {
 }
 
 async function failureOf(answer: Response): Promise<Failure> {
-  const body = (await answer.json().catch(() => undefined)) as { title?: string; detail?: string; code?: string; type?: string; "invalid-params"?: object } | undefined;
-  const code = body?.code ?? body?.type?.split("/").at(-1) ?? "";
+  const body = (await answer.json().catch(() => undefined)) as { title?: string; detail?: string; code?: string; reason?: string; type?: string; "invalid-params"?: object } | undefined;
+  const code = body?.reason ?? body?.code ?? body?.type?.split("/").at(-1) ?? "";
   // Error texts load on demand to keep pages small. Without them, the status selects the message.
   if (body?.code && answer.status !== 401) await import("../words/errors.ts").catch(() => undefined);
   return new Failure(answer.status, body?.detail || body?.title || "", code === "about:blank" ? "" : code, Number(answer.headers.get("Retry-After")) || 0, Object.keys(body?.["invalid-params"] ?? {}));

@@ -30,6 +30,8 @@ export interface Me {
   unsynchronizedTime?: string;
   /** Set for admins if the node runs the appliance image. */
   appliance?: boolean;
+  /** Set while the node is cut off from its cluster. */
+  noQuorum?: boolean;
 }
 
 /** What is remembered. */

@@ -35,6 +35,8 @@ export interface Endpoint {
 
 export interface Studio {
   live: Live;
+  /** Set while the node is cut off from its cluster. */
+  noQuorum?: boolean;
   rtmpUrl: string;
   rtmpUrls: string[];
   /** The other nodes that accept encoders. */

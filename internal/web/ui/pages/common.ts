@@ -67,6 +67,7 @@ export async function startMyPage(allowed: (me: Me) => boolean = () => true): Pr
       for (const link of document.querySelectorAll<HTMLElement>(".tabs .appliance-only")) link.hidden = !me.appliance;
       markTabs();
       find("#content").hidden = false;
+      if (me.noQuorum) showCutOff();
       const time = me.unsynchronizedTime;
       if (time) import("../board/clock.ts").then((clock) => clock.offerClock(new Date(time)), console.error);
       return me;
@@ -75,6 +76,18 @@ export async function startMyPage(allowed: (me: Me) => boolean = () => true): Pr
       showFailure(place, undefined);
     }
   }
+}
+
+/** Says that the node is cut off from its cluster, until it has quorum again. */
+export function showCutOff(): void {
+  const notice = document.querySelector<HTMLElement>("#cut-off");
+  if (!notice?.hidden) return;
+  notice.hidden = false;
+  whileSeen(5000, async () => {
+    const me = await getMe().catch(() => undefined);
+    if (me && !me.noQuorum) notice.hidden = true;
+    return !notice.hidden;
+  });
 }
 
 export const isAdmin = (me: Me): boolean => me.role === role.admin;

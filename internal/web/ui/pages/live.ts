@@ -17,7 +17,7 @@ import { bytes, count, hush, say, span, t, time, type Args, type Key } from "../
 import { ReplayPrivacyField } from "../replayprivacy.ts";
 import type { SharePanel } from "../sharing/panel.ts";
 import "../words/studio.ts";
-import { nameTab, part, startMyPage, whileSeen } from "./common.ts";
+import { nameTab, part, showCutOff, startMyPage, whileSeen } from "./common.ts";
 
 const every = 1500; // ms
 
@@ -52,6 +52,7 @@ async function look(): Promise<boolean> {
     const before = studio as Studio | undefined; // End may have finished meanwhile
     if (before?.state === "replay") return false;
     studio = now;
+    if (now.noQuorum) showCutOff();
     find("#lost").hidden = true;
     showFailure(find("#failure"), undefined);
     if (!before) begin(now);

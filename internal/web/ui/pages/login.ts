@@ -26,8 +26,9 @@ void getSignup().then(
 );
 
 async function onward(me: Me): Promise<string> {
-  if (me.role === role.admin && (await node)?.setUp === false) return "/setup";
-  if (me.mustChange) return "/my/account";
+  // Neither of these forms can be saved without quorum.
+  if (!me.noQuorum && me.role === role.admin && (await node)?.setUp === false) return "/setup";
+  if (!me.noQuorum && me.mustChange) return "/my/account";
   return safeNext(new URLSearchParams(location.search).get("next"), location.origin, "/studio");
 }
 

@@ -1,0 +1,153 @@
+// Package offline lets an organizer log in and go live on a node that has no quorum.
+//
+// A Store keeps those changes in a file, applies them on top of the catalog, and commits them when
+// quorum returns. Each change records the state that it relied on. It stops counting as soon as
+// the node learns that the majority has changed that state.
+package offline
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"shoal/cluster/state"
+	"shoal/internal/catalog"
+	"shoal/internal/sys/atomicfile"
+)
+
+// Store is a catalog whose logins and Go live also work without quorum. It is safe for concurrent use.
+type Store struct {
+	*catalog.Catalog
+	path string
+	log  *slog.Logger
+
+	writing sync.Mutex // held during an update, including its write
+	pending atomic.Pointer[changes]
+}
+
+// changes is the content of the file. A published value is immutable.
+type changes struct {
+	Logins   []login   `json:"logins"` // the oldest first
+	Releases []release `json:"releases"`
+
+	updates uint64 // since Open
+}
+
+// Open loads the changes that are waiting in the file at path. With an empty path they are kept in
+// memory. An unreadable file is only logged, because the organizer can repeat these changes.
+func Open(c *catalog.Catalog, path string, log *slog.Logger) *Store {
+	s := &Store{Catalog: c, path: path, log: log}
+	var saved changes
+	text, err := os.ReadFile(path)
+	if err == nil {
+		err = json.Unmarshal(text, &saved)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		log.Warn("ignoring unreadable changes made without quorum", "file", path, "error", err)
+		saved = changes{}
+	}
+	s.pending.Store(&saved)
+	return s
+}
+
+// Index is like Catalog.Index, and also grows with each local change.
+func (s *Store) Index() uint64 { return s.Catalog.Index() + s.pending.Load().updates }
+
+// Pending reports whether Commit has work to do.
+func (s *Store) Pending() bool { return !s.pending.Load().empty() }
+
+func (c *changes) empty() bool { return len(c.Logins)+len(c.Releases) == 0 }
+
+// update applies a change and saves it. If the disk is full, the change lasts until the next restart.
+func (s *Store) update(change func(*changes)) {
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	old := s.pending.Load()
+	next := &changes{slices.Clone(old.Logins), slices.Clone(old.Releases), old.updates + 1}
+	change(next)
+	s.pending.Store(next)
+	if err := s.save(next); err != nil {
+		s.log.Warn("failed to save changes made without quorum", "error", err)
+	}
+}
+
+func (s *Store) save(c *changes) error {
+	switch {
+	case s.path == "":
+		return nil
+	case c.empty(): // unlike a write, this works on a full disk
+		if err := os.Remove(s.path); !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		return nil
+	}
+	text, err := json.Marshal(c)
+	if err != nil {
+		return err
+	}
+	return atomicfile.Write(s.path, text, 0o600)
+}
+
+// Commit proposes the pending changes that are still valid and drops the others. The catalog must
+// have caught up with the leader. Streams are skipped while ending reports that the end of a
+// broadcast is uncommitted, because that end would undo a later Go live.
+func (s *Store) Commit(ctx context.Context, ending func(video string) bool) error {
+	pending := s.pending.Load()
+	for _, l := range pending.Logins {
+		if err := s.commitLogin(ctx, l); err != nil {
+			return fmt.Errorf("commit login: %w", err)
+		}
+		s.update(func(c *changes) { c.Logins = slices.DeleteFunc(c.Logins, func(now login) bool { return now == l }) })
+	}
+	for _, r := range pending.Releases {
+		if ending(r.Video) {
+			continue
+		}
+		if err := s.commitRelease(ctx, r); err != nil {
+			return fmt.Errorf("commit Go live: %w", err)
+		}
+		s.update(func(c *changes) { c.Releases = slices.DeleteFunc(c.Releases, r.equal) })
+	}
+	return nil
+}
+
+// credential identifies a user's password and role. Changing either ends the user's sessions.
+type credential struct {
+	User   int64  `json:"user"`
+	Digest string `json:"digest"`
+}
+
+// credentialOf returns catalog.ErrNotFound or catalog.ErrBlocked for a user who cannot log in.
+func (s *Store) credentialOf(ctx context.Context, id int64) (credential, catalog.User, error) {
+	u, err := s.User(ctx, id)
+	if err != nil {
+		return credential{}, u, err
+	}
+	u, hash, err := s.UserByName(ctx, u.Name)
+	if err == nil && u.Blocked {
+		err = catalog.ErrBlocked
+	}
+	return credential{id, fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%d %s", u.Role, hash)))}, u, err
+}
+
+// verify returns the user, or catalog.ErrNotFound if c is no longer valid.
+func (s *Store) verify(ctx context.Context, c credential) (catalog.User, error) {
+	current, u, err := s.credentialOf(ctx, c.User)
+	if isRefusal(err) || err == nil && current != c {
+		err = catalog.ErrNotFound
+	}
+	return u, err
+}
+
+func isRefusal(err error) bool {
+	_, ok := errors.AsType[*state.Refusal](err)
+	return ok
+}

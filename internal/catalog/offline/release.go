@@ -1,0 +1,137 @@
+package offline
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"shoal/cluster/state"
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/auth"
+)
+
+// release is an uncommitted change of a stream's Event.Released.
+type release struct {
+	Video    string `json:"video"`
+	Released *bool  `json:"released"` // nil if only Ended has changed
+	// By and Access are who pressed Go live, and the stream's Video.Access at that time.
+	By     credential `json:"by"`
+	Access int64      `json:"access"`
+	// Ended lists the last committed broadcast and those that have ended here since. Any other
+	// broadcast ran on the majority's side and makes this change obsolete.
+	Ended []string `json:"ended"`
+}
+
+func (r release) equal(o release) bool {
+	return r.Video == o.Video && r.Released == o.Released && slices.Equal(r.Ended, o.Ended)
+}
+
+func (c *changes) release(video string) int {
+	return slices.IndexFunc(c.Releases, func(r release) bool { return r.Video == video })
+}
+
+// Event is like Catalog.Event, and includes an uncommitted Go live or return to rehearsal.
+func (s *Store) Event(ctx context.Context, uuid string) (catalog.Event, error) {
+	c := s.pending.Load() // first: Commit changes the catalog before it drops a release
+	e, err := s.Catalog.Event(ctx, uuid)
+	i := c.release(uuid)
+	if err != nil || i < 0 {
+		return e, err
+	}
+	valid, err := s.applies(ctx, c.Releases[i], e)
+	if valid {
+		e.Released = *c.Releases[i].Released
+	}
+	return e, err
+}
+
+// applies reports whether r changes e, and what it relied on still holds.
+func (s *Store) applies(ctx context.Context, r release, e catalog.Event) (bool, error) {
+	if r.Released == nil || !e.Rehearsal || !slices.Contains(r.Ended, e.LastBroadcast) {
+		return false, nil
+	}
+	if !*r.Released {
+		return true, nil // returning to rehearsal publishes nothing
+	}
+	u, userErr := s.verify(ctx, r.By)
+	v, videoErr := s.Video(ctx, r.Video)
+	if err := errors.Join(userErr, videoErr); isRefusal(err) {
+		return false, nil
+	} else if err != nil {
+		return false, err
+	}
+	return v.Access == r.Access && auth.CanHoldKey(u, &v), nil
+}
+
+// SetReleased goes live or returns to rehearsal on behalf of a user whose permission the caller has
+// checked. It does nothing for a stream without rehearsals. Without quorum, it affects encoders on
+// this node only.
+func (s *Store) SetReleased(ctx context.Context, v *catalog.Video, user int64, released bool) error {
+	e, err := s.Catalog.Event(ctx, v.UUID)
+	if err != nil || !e.Rehearsal {
+		return err
+	}
+	by, _, err := s.credentialOf(ctx, user)
+	if err != nil {
+		return err
+	}
+	// A pending change is replaced instead, so that it cannot be committed after this one.
+	if s.pending.Load().release(v.UUID) < 0 {
+		if err := s.UpdateEvent(ctx, v.UUID, catalog.EventChange{Released: &released}); !errors.Is(err, state.ErrNoQuorum) {
+			return err
+		}
+	}
+	s.updateRelease(v.UUID, e, func(r *release) { r.Released, r.By, r.Access = &released, by, v.Access })
+	return nil
+}
+
+// BroadcastEnded returns a stream to rehearsal after a broadcast whose end could not be committed,
+// as the catalog does for one whose end is.
+func (s *Store) BroadcastEnded(ctx context.Context, video, session string) error {
+	e, err := s.Catalog.Event(ctx, video)
+	if err != nil || !e.Rehearsal {
+		return err
+	}
+	s.updateRelease(video, e, func(r *release) {
+		r.Ended = append(slices.Clip(r.Ended), session)
+		if !e.Unattended {
+			r.Released = new(false)
+		}
+	})
+	return nil
+}
+
+func (s *Store) updateRelease(video string, e catalog.Event, change func(*release)) {
+	s.update(func(c *changes) {
+		r := release{Video: video, Ended: []string{e.LastBroadcast}}
+		if i := c.release(video); i >= 0 {
+			if slices.Contains(c.Releases[i].Ended, e.LastBroadcast) {
+				r = c.Releases[i]
+			}
+			c.Releases = slices.Delete(c.Releases, i, i+1)
+		}
+		change(&r)
+		c.Releases = append(c.Releases, r)
+	})
+}
+
+func (s *Store) commitRelease(ctx context.Context, r release) error {
+	e, err := s.Catalog.Event(ctx, r.Video)
+	if err != nil || r.Released == nil || *r.Released == e.Released {
+		return err
+	}
+	valid, err := s.applies(ctx, r, e)
+	if valid && !*r.Released { // a broadcast that runs on another node stays on the air
+		var v catalog.Video
+		v, err = s.Video(ctx, r.Video)
+		valid = v.State != catalog.Published
+	}
+	if valid && err == nil {
+		err = s.UpdateEvent(ctx, r.Video, catalog.EventChange{Released: r.Released})
+	}
+	if isRefusal(err) || !valid && err == nil {
+		s.log.Warn("dropping a change to a rehearsal made without quorum: the stream or the user has changed", "video", r.Video)
+		return nil
+	}
+	return err
+}
