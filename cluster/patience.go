@@ -4,15 +4,16 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"shoal/cluster/state"
 )
 
 const (
-	// quorumGrace is how long a request waits for an isolated node to reconnect. It also keeps
-	// callers that retry from spinning.
-	quorumGrace = 500 * time.Millisecond
+	// quorumGrace is how long a request waits for an isolated node to reconnect: longer than one
+	// of the transport's heartbeats. It also keeps callers that retry from spinning.
+	quorumGrace = 750 * time.Millisecond
 	// patiencePollInterval is how often a waiting request checks whether to give up.
 	patiencePollInterval = 100 * time.Millisecond
 )
@@ -54,7 +55,12 @@ func (n *Node) withPatience(ctx context.Context, request func(context.Context) e
 	defer watch.Stop()
 	err := request(limited)
 	cause := context.Cause(limited)
-	if cause == nil || ctx.Err() != nil || !errors.Is(err, context.Canceled) && !errors.Is(cause, state.ErrNoQuorum) {
+	if ctx.Err() != nil && n.Isolated() { // the caller's own deadline came first
+		cause = fmt.Errorf("%w: %w", state.ErrNoQuorum, ctx.Err())
+	}
+	switch {
+	case errors.Is(cause, state.ErrNoQuorum):
+	case cause == nil, ctx.Err() != nil, !errors.Is(err, context.Canceled):
 		return err
 	}
 	switch {

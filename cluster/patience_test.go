@@ -104,6 +104,11 @@ func TestIsolatedNodeFailsFast(t *testing.T) {
 				for k, request := range []func() error{
 					func() error { _, err := n.Propose(t.Context(), put{"a", "1"}); return err },
 					func() error { return n.Consistent(t.Context()) },
+					func() error {
+						ctx, cancel := context.WithTimeout(t.Context(), quorumGrace/2)
+						defer cancel()
+						return n.Consistent(ctx)
+					},
 					func() error { return n.Demote(t.Context(), c.ids[c.other(i)]) },
 				} {
 					start := time.Now()

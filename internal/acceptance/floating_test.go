@@ -328,17 +328,14 @@ func TestNewAddresses(t *testing.T) {
 			}
 			return nil
 		})
-		c.await(ctx, "logging in works", func() error {
-			_, err := c.nodes[2].LogIn(ctx, "root", node.RootPassword)
-			return err
-		})
-		t.Logf("logging in worked %v after the move to subnet %d", time.Since(moved).Round(time.Millisecond), subnet)
+		c.await(ctx, "changes work", func() error { return c.renames(2, "moved") })
+		t.Logf("changes worked %v after the move to subnet %d", time.Since(moved).Round(time.Millisecond), subnet)
 	}
 	for i := range c.nodes {
 		c.kill(i)
 	}
 	move(1, func() {
-		var wg sync.WaitGroup // a node starts listening once it has quorum
+		var wg sync.WaitGroup
 		for i := range c.nodes {
 			wg.Go(func() { c.start(i) })
 		}
