@@ -88,7 +88,9 @@ func (a *Auth) CheckMediaToken(ctx context.Context, v *catalog.Video, token stri
 			return ErrMediaToken
 		}
 	}
-	if t.expires <= a.now().Unix() {
+	// A token from a clock that was far ahead must not outlive the correction. The margin allows for
+	// nodes whose clocks differ.
+	if now := a.now(); t.expires <= now.Unix() || t.expires > now.Add(2*maxMedia).Unix() {
 		return ErrMediaTokenExpired
 	}
 	return nil

@@ -184,6 +184,22 @@ func TestMediaTokenLasts(t *testing.T) {
 	}
 }
 
+func TestMediaTokenFromFuture(t *testing.T) {
+	s := newStand(t)
+	v := s.newLive(catalog.Private)
+	for ahead, want := range map[time.Duration]error{24 * time.Hour: nil, 40 * 24 * time.Hour: ErrMediaTokenExpired} {
+		s.now = func() time.Time { return s.state.Now().Add(ahead) }
+		token, _, err := s.MediaToken(t.Context(), v, maxMedia)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.now = s.state.Now
+		if err := s.CheckMediaToken(t.Context(), v, token); !errors.Is(err, want) {
+			t.Errorf("token from a clock %v ahead: got %v, want %v", ahead, err, want)
+		}
+	}
+}
+
 // noSecret is a catalog that cannot be read.
 type noSecret struct{ Catalog }
 
