@@ -201,6 +201,7 @@ func TestOEmbed(t *testing.T) {
 		"url=" + url.QueryEscape(base+"/w/"+catalog.ShortUUID(v.UUID)):                  {560, 315, 850},
 		"format=json&url=" + base + "/videos/watch/" + v.UUID + "/&maxwidth=1000":       {560, 315, 850},
 		"url=" + base + "/videos/embed/" + v.UUID + "&maxwidth=280&maxheight=500":       {280, 157, 0},
+		"url=" + base + "/videos/embed/" + v.UUID + "&maxwidth=400&maxheight=400":       {400, 225, 0},
 		"url=" + url.QueryEscape("HTTPS://shoal.example/w/"+v.UUID) + "&maxheight=100":  {177, 100, 0},
 		"url=" + url.QueryEscape(base+"/w/"+v.UUID+"?start=5s") + "&maxwidth=1&format=": {1, 1, 0},
 	} {

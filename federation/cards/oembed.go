@@ -95,7 +95,7 @@ func (c *Cards) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // room reads how large a player may be; 0 for no limit.
 func room(wide, high string) (w, h int, err error) {
-	for text, n := range map[string]*int{wide: &w, high: &h} {
+	for n, text := range map[*int]string{&w: wide, &h: high} {
 		if text == "" {
 			continue
 		}
