@@ -199,11 +199,7 @@ func (o *Office) Pass(ctx context.Context, id int64, by string) error {
 	if err != nil {
 		return err
 	}
-	inbox := owner.Inbox
-	if e := owner.Endpoints; e != nil && e.SharedInbox != "" {
-		inbox = e.SharedInbox
-	}
-	if err := o.Letters.Post(ctx, inbox, flag.Actor, body); err != nil {
+	if err := o.Letters.Post(ctx, owner.SharedInbox(), flag.Actor, body); err != nil {
 		return err
 	}
 	_, err = o.Moderation.Passed(ctx, id)

@@ -24,6 +24,7 @@ type world struct {
 	notes   []string
 	follows map[string]follows.State // "remote local"; those whom we follow begin with "we "
 	videos  []catalog.Video
+	shared  string // the shared inbox of every remote account
 }
 
 func (w *world) note(format string, args ...any) error {
@@ -146,7 +147,7 @@ func (w *world) Get(_ context.Context, id string, _ bool) (*activitypub.Actor, e
 func (w *world) Finger(_ context.Context, handle string) (*activitypub.Actor, error) {
 	name, host, _ := strings.Cut(handle, "@")
 	id := "https://" + host + "/accounts/" + name
-	return &activitypub.Actor{ID: id, Inbox: id + "/inbox"}, nil
+	return &activitypub.Actor{ID: id, Inbox: id + "/inbox", Endpoints: &activitypub.Endpoints{SharedInbox: w.shared}}, nil
 }
 
 func (w *world) Post(_ context.Context, inbox, actor string, body []byte) error {
@@ -252,8 +253,15 @@ func TestPass(t *testing.T) {
 	r := Report{Reporter: "alice", Text: "Spam", About: Video(&w.videos[2]), Start: -1, Until: -1}
 	r, err := w.Report(t.Context(), r)
 	w.ok(err)
-	w.ok(o.Pass(t.Context(), r.ID, "mod"))
-	w.noted(`to https://tube.example/accounts/eve/inbox by https://shoal.example/accounts/mod: Flag https://tube.example/videos/watch/far "Spam"`)
+	for shared, want := range map[string]string{
+		"":                            tube + "/accounts/eve/inbox",
+		tube + "/inbox":               tube + "/inbox",
+		"https://other.example/inbox": tube + "/accounts/eve/inbox",
+	} {
+		w.shared = shared
+		w.ok(o.Pass(t.Context(), r.ID, "mod"))
+		w.noted("to " + want + ` by https://shoal.example/accounts/mod: Flag https://tube.example/videos/watch/far "Spam"`)
+	}
 	if r, err = w.ReportByID(t.Context(), r.ID); err != nil || r.Passed.IsZero() {
 		t.Errorf("%+v, %v", r, err)
 	}
