@@ -319,7 +319,7 @@ func (b *book) settle(h *host, i item, r result, now time.Time) (lost, over bool
 		b.advance(in, i, r, now)
 	case gone:
 		b.clear(&h.trouble, now)
-		over = in.trouble.failures > 0
+		over = in.trouble.failures > 0 && in.trouble.error == r.error // the previous failure was a 410 too
 		lost = in.trouble.fail(now, r.error, daily, b.random())
 		b.giveUp(in, now)
 	case refused:

@@ -585,6 +585,19 @@ func TestGone(t *testing.T) {
 	})
 }
 
+func TestGoneAfterOtherFailure(t *testing.T) {
+	now, url := time.Unix(1.8e9, 0), inboxOf("a.example")
+	b := newBook(now, func() float64 { return 0 })
+	b.load([]cursor{{URL: url}}, nil, nil, now)
+	for n, status := range []int{http.StatusInternalServerError, http.StatusGone, http.StatusGone} {
+		_, over := b.settle(b.hosts["a.example"], item{inbox: url}, judge(&fetch.StatusError{Status: status}), now)
+		if want := n == 2; over != want {
+			t.Errorf("response %d (status %d): remove followers = %v, want %v", n+1, status, over, want)
+		}
+		now = b.inboxes[url].trouble.next
+	}
+}
+
 // TestClock has nothing sent before the clock is right.
 func TestClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
