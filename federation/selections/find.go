@@ -44,7 +44,7 @@ func (s *Selections) Find(ctx context.Context, id string) error {
 	if _, err = s.o.Stored(ctx, p.UUID); err != nil {
 		err = s.take(ctx, &told{by: owner, list: p, limit: firstVideos, importVideos: true})
 	}
-	if !s.upToDate(ctx, p) {
+	if !errors.Is(err, errDeleted) && !s.upToDate(ctx, p) {
 		s.enqueue(&told{by: owner, list: p, limit: mostVideos, importVideos: true}, 0)
 	}
 	return err

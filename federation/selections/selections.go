@@ -32,6 +32,8 @@ const (
 	patience = 2 * time.Minute
 )
 
+var errDeleted = fmt.Errorf("%w: the playlist was deleted or hidden during the import", activitypub.ErrRefused)
+
 // World is where other instances' objects are had from. actors.Actors is one.
 type World interface {
 	Object(ctx context.Context, id string) (activitypub.Object, error)
@@ -73,6 +75,7 @@ type Selections struct {
 	mu      sync.Mutex
 	waiting map[string]*told     // by id
 	fetched map[string]time.Time // until when one rests
+	deleted map[*told]bool       // imports in progress; true once Gone is called for the playlist
 	news    chan struct{}        // has one when something waits
 }
 
@@ -90,7 +93,7 @@ type told struct {
 func New(o Options) *Selections {
 	return &Selections{
 		o: o, requests: rate.NewLimiter(requestsPerSecond, requestBurst),
-		waiting: map[string]*told{}, fetched: map[string]time.Time{}, news: make(chan struct{}, 1),
+		waiting: map[string]*told{}, fetched: map[string]time.Time{}, deleted: map[*told]bool{}, news: make(chan struct{}, 1),
 	}
 }
 
@@ -141,6 +144,11 @@ func (s *Selections) Gone(ctx context.Context, by, id string) error {
 	}
 	s.mu.Lock()
 	delete(s.waiting, id)
+	for t := range s.deleted {
+		if t.list.ID == id {
+			s.deleted[t] = true
+		}
+	}
 	s.mu.Unlock()
 	return s.o.Shelf.DropElsewhere(ctx, id)
 }
@@ -197,6 +205,14 @@ func (s *Selections) next(now time.Time) (first *told, wait time.Duration) {
 func (s *Selections) take(ctx context.Context, t *told) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
+	s.mu.Lock()
+	s.deleted[t] = false
+	s.mu.Unlock()
+	defer func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.deleted, t)
+	}()
 	p := t.list
 	of, err := s.o.Videos.VideoOfElsewhere(ctx, t.by)
 	if err != nil || of.Channel.Account.URL != t.by {
@@ -220,7 +236,20 @@ func (s *Selections) take(ctx context.Context, t *told) error {
 	if again && !t.importVideos {
 		return nil
 	}
-	return s.o.Shelf.PutElsewhere(ctx, list, videos)
+	if s.wasDeleted(t) {
+		return errDeleted
+	}
+	err = s.o.Shelf.PutElsewhere(ctx, list, videos)
+	if s.wasDeleted(t) { // Gone may have dropped the playlist before the write committed
+		return errors.Join(errDeleted, s.o.Shelf.DropElsewhere(ctx, p.ID))
+	}
+	return err
+}
+
+func (s *Selections) wasDeleted(t *told) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.deleted[t]
 }
 
 // videos asks for a playlist's elements, and gives those whose video is here.

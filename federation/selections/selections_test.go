@@ -173,6 +173,44 @@ func TestSelections(t *testing.T) {
 	})
 }
 
+// interrupter calls a function before each fetch and each write of a playlist.
+type interrupter struct {
+	World
+	Shelf
+	before func(step string)
+}
+
+func (i interrupter) Object(ctx context.Context, id string) (activitypub.Object, error) {
+	i.before("fetch")
+	return i.World.Object(ctx, id)
+}
+
+func (i interrupter) PutElsewhere(ctx context.Context, list playlists.Playlist, videos []playlists.Element) error {
+	i.before("write")
+	return i.Shelf.PutElsewhere(ctx, list, videos)
+}
+
+func TestDeletedDuringImport(t *testing.T) {
+	s := newStand(t)
+	for _, during := range []string{"fetch", "write"} {
+		i := interrupter{s.world, s.lists, func(step string) {
+			if step != during {
+				return
+			}
+			if err := s.Gone(t.Context(), by, at); err != nil {
+				t.Error(err)
+			}
+		}}
+		s.o.World, s.o.Shelf = i, i
+		if err := s.take(t.Context(), &told{by: by, list: s.holds("Boats"), limit: mostVideos}); !errors.Is(err, activitypub.ErrRefused) {
+			t.Errorf("deleted during the %s: take returned %v", during, err)
+		}
+		if _, err := s.lists.Get(t.Context(), uuid); !errors.Is(err, playlists.ErrNotFound) {
+			t.Errorf("deleted during the %s: Get returned %v, want ErrNotFound", during, err)
+		}
+	}
+}
+
 // TestBounded has a host tell of more playlists than may wait.
 func TestBounded(t *testing.T) {
 	s := newStand(t)
