@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -218,10 +219,14 @@ func (a *API) putRules(c *call, _ *none, b *shape.ModerationRules) (none, error)
 	return none{}, m.SetRules(c.ctx(), moderation.Rules{Registration: moderation.Registration(b.Registration), MostUsers: b.MostUsers, NewHosts: b.NewHosts})
 }
 
-// keepHosts accepts the instances that are followed already: they are not new.
+// keepHosts accepts the instances that are followed already: they are not new. Rejected ones stay rejected.
 func (c *call) keepHosts() error {
 	if c.api.Follows == nil {
 		return nil
+	}
+	rejected, err := c.api.Moderator.Moderation.Hosts(c.ctx(), moderation.Rejected)
+	if err != nil {
+		return err
 	}
 	for f := (follows.Filter{Count: 100}); ; f.Start += f.Count {
 		all, _, err := c.api.Follows.Following(c.ctx(), f)
@@ -229,6 +234,9 @@ func (c *call) keepHosts() error {
 			return err
 		}
 		for i := range all {
+			if slices.ContainsFunc(rejected, func(h moderation.Host) bool { return h.Host == all[i].Remote.Host }) {
+				continue
+			}
 			if err := c.api.Moderator.Moderation.Admit(c.ctx(), all[i].Remote.Host, moderation.Accepted); err != nil {
 				return err
 			}

@@ -287,6 +287,15 @@ func TestNewHosts(t *testing.T) {
 	if want := []string{"admit new.example 3", "admit new.example 2"}; !slices.Equal(s.office.asked, want) {
 		t.Errorf("%q; want %q", s.office.asked, want)
 	}
+
+	// Turning approval off and on again does not undo a rejection.
+	s.do("mod", "POST", at+"hosts/known.example/reject", nil).want(204)
+	for _, on := range []bool{false, true} {
+		s.do("root", "PUT", at+"rules", map[string]any{"registration": "closed", "mostUsers": 9, "newHosts": on}).want(204)
+		if got, err := s.office.Admits(t.Context(), "known.example"); got || err != nil {
+			t.Errorf("newHosts=%v: rejected host admitted = %v, %v", on, got, err)
+		}
+	}
 }
 
 func TestDoors(t *testing.T) {
