@@ -183,3 +183,16 @@ func TestAdvertisedPlaylistIsHeld(t *testing.T) {
 		})
 	}
 }
+
+func TestHeldPlaylistWithoutGate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFeed(t)
+		f.begin(avcC180, true)
+		f.gop(2)
+		f.s.ExpectAlternate("360p")
+		s, start := newGuarded(t, f, nil, nil, prometheus.NewRegistry()), time.Now()
+		if w := get(s, base+masterFile); w.Code != http.StatusOK || time.Since(start) == 0 {
+			t.Errorf("status %d after %v, want 200 after a wait: %s", w.Code, time.Since(start), w.Body)
+		}
+	})
+}

@@ -96,7 +96,7 @@ func (s *Server) answer(ctx context.Context, q *Request) Answer {
 		return s.steering(&t)
 	}
 	s.follow(ctx, t.live)
-	if s.awaitStart(ctx, &t) {
+	if s.awaitStart(ctx, &t) && s.gate != nil {
 		// The stream may have been made private meanwhile.
 		if t.token, refused = s.admit(t.live, q.Query); refused != nil {
 			return refused.answer(t.kind)
