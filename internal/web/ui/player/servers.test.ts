@@ -103,6 +103,22 @@ test("a slow link is no reason to move", async (t) => {
   assert.equal(state.moves, 0);
 });
 
+for (const [checks, moves] of [
+  [1, 0],
+  [2, 1],
+] as const) {
+  test(`a node that returns after ${checks} unanswered checks causes ${moves} reconnects`, async (t) => {
+    const network: Record<string, Behaviour> = { "http://a": { node: "a" } };
+    const { servers, run, state } = await cluster(t, "http://a", network);
+    network["http://a"] = "silent";
+    for (let i = 0; i < checks; i++) await run(servers.check(true));
+    network["http://a"] = { node: "a" };
+    await run(servers.check(true));
+    await run(servers.check(true));
+    assert.equal(state.moves, moves);
+  });
+}
+
 test("only a newcomer leaves a full node", async (t) => {
   const network: Record<string, Behaviour> = { ...healthy(), "http://b": { node: "b", full: true } };
   const { servers, run } = await cluster(t, "http://a", network);

@@ -18,6 +18,8 @@ const stagger = 60;
 const probeTimeout = 1500;
 const checkInterval = 1000;
 const rebalanceInterval = 25_000;
+/** After this many checks without any reply, open connections are presumed dead. */
+const outageChecks = 2;
 
 const sleep = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms));
 
@@ -50,6 +52,7 @@ export class Servers {
   private balancing: Promise<void> | undefined;
   private checkedAt = -Infinity;
   private checking: Promise<void> | undefined;
+  private failedChecks = 0;
 
   constructor(home: string) {
     this.origin = this.home = home;
@@ -73,7 +76,7 @@ export class Servers {
     return this.node !== node;
   }
 
-  /** Calls listener when pending requests must be repeated on another node. The result unsubscribes. */
+  /** Calls listener when pending requests must be repeated, on another node or after an outage. The result unsubscribes. */
   onMove(listener: () => void): () => void {
     this.listeners.add(listener);
     return () => void this.listeners.delete(listener);
@@ -203,6 +206,7 @@ export class Servers {
     const winner = await Promise.any([own, ...others]).catch(() => undefined);
     clearTimeout(timer);
     stop.abort();
+    if (!winner && !newcomer) this.failedChecks++;
     if (!winner || origin !== this.origin) return;
     this.failedOver ||= !newcomer && winner.node !== this.node;
     this.move(winner);
@@ -229,7 +233,11 @@ export class Servers {
   }
 
   private move({ origin, node }: Reply): void {
-    if (origin === this.origin && node === this.node) return;
+    // A node that has lost power never closes its old connections, so its return counts as a move.
+    const outage = this.failedChecks >= outageChecks;
+    this.failedChecks = 0;
+    if (origin === this.origin && node === this.node && !outage) return;
+    this.failedOver ||= outage;
     console.info("player: moving to", origin);
     this.origin = origin;
     this.node = node;
