@@ -104,7 +104,7 @@ func server(t *testing.T) (address string, messages <-chan message.Message) {
 		defer conn.Close() //nolint:errcheck // nothing to save
 		_ = conn.SetDeadline(time.Now().Add(20 * time.Second))
 		s := &gortmplib.ServerConn{RW: conn}
-		if err := errors.Join(s.Initialize(), s.Accept()); err != nil {
+		if err := errors.Join(s.Initialize(), s.AcceptConn(), s.AcceptAction()); err != nil {
 			t.Errorf("server: %v", err)
 			return
 		}
@@ -227,7 +227,7 @@ func TestRunSaysWhyItFailed(t *testing.T) {
 			return
 		}
 		s := &gortmplib.ServerConn{RW: conn}
-		_ = errors.Join(s.Initialize(), s.Accept())
+		_ = errors.Join(s.Initialize(), s.AcceptConn(), s.AcceptAction())
 		_, _ = s.Read()
 		_ = conn.Close()
 	}()

@@ -111,7 +111,7 @@ func serveGortmplib(l net.Listener, got *record) error {
 	if err := s.Initialize(); err != nil {
 		return err
 	}
-	if err := s.Accept(); err != nil {
+	if err := errors.Join(s.AcceptConn(), s.AcceptAction()); err != nil {
 		return err
 	}
 	if s.URL.Path != "/live/key" || !s.Publish {
