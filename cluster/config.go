@@ -7,37 +7,41 @@ import (
 )
 
 const (
-	// DefaultReserve is Config.Reserve for whoever has no opinion: 16 MiB.
+	// DefaultReserve is the default for Config.Reserve.
 	DefaultReserve = 16 << 20
-	// DefaultStall is Config.Stall for whoever has no opinion. A good card takes some 20 ms for a write, a bad one half a
-	// second now and then.
+	// DefaultStall is the default for Config.Stall. A write takes about 20 ms on a good SD card,
+	// and occasionally half a second on a bad one.
 	DefaultStall = 5 * time.Second
-	// DefaultCopyRate is Config.CopyRate for whoever has no opinion: 12 MiB/s. 100,000 videos are some 100 MB, a third of that
-	// or less as it is sent, and a node that was wiped should have them, and have checked them, within ten seconds.
+	// DefaultCopyRate is the default for Config.CopyRate. A state with 100,000 videos is about 100
+	// MB, or at most a third of that compressed, and a wiped node should receive and verify it
+	// within ten seconds.
 	DefaultCopyRate = 12 << 20
 )
 
-// Config says where a node keeps what the cluster agrees on.
+// Config configures a Node.
 type Config struct {
-	// Data is the data folder, which must exist. One process at a time may use it.
+	// Data is the data directory. It must exist, and only one process may use it at a time.
 	Data string
-	// Reserve is the room, in bytes, below which only essential commands are accepted; 0 for DefaultReserve.
+	// Reserve is the free disk space, in bytes, below which only essential commands are accepted.
+	// Zero means DefaultReserve.
 	Reserve int64
-	// Link leads to the other nodes; nil for a node that will always be alone. The caller closes it after the node.
+	// Link connects to the other nodes. It is nil for a standalone node. The caller closes it after
+	// closing the node.
 	Link Link
-	// Timing is how patient nodes are with each other; "" for LAN. All nodes of a cluster should have the same.
+	// Timing selects Raft's timeouts and should be the same on all nodes. The default is LAN.
 	Timing Timing
-	// Joined says that the node has been let into a cluster: if it has nothing yet, it waits until the others come to it,
-	// instead of making a cluster of its own.
+	// Joined is set if the node was admitted to an existing cluster. A joined node with an empty
+	// log waits for the leader to contact it instead of bootstrapping a new cluster.
 	Joined bool
-	// Promote makes this node the only voter, in a new generation of the cluster, before it starts: for a standby whose voter
-	// is lost for good. What that one had acknowledged and not sent is lost with it.
+	// Promote makes this node the only voter of a new cluster generation before it starts. It is
+	// for a standby whose voter is permanently lost. Changes that the voter acknowledged but did
+	// not replicate are lost.
 	Promote bool
 	// Stall is how long a write to the disk may take before a node of several cuts itself off, so that the others go on
 	// without it; 0 for DefaultStall. The only voter stays connected, because no other node could lead.
 	Stall time.Duration
-	// CopyRate bounds what a copy of the state for another node takes of the network, in bytes per second: media goes first.
-	// 0 for DefaultCopyRate.
+	// CopyRate limits snapshot transfers to other nodes, in bytes per second, to leave bandwidth
+	// for media. Zero means DefaultCopyRate.
 	CopyRate int64
 	// HoldVersions, if set, reports whether the previous program must remain able to open the state.
 	// While it does, the node neither migrates nor tells other nodes that it could. See Node.Can.
@@ -48,7 +52,7 @@ type Config struct {
 	Now func() time.Time
 }
 
-// Validate reports all mistakes at once.
+// Validate reports all errors in c.
 func (c Config) Validate() error {
 	var all []error
 	if c.Data == "" {

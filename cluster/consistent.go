@@ -35,7 +35,8 @@ func (n *Node) consistent(ctx context.Context) error {
 	}
 }
 
-// indexToRead gives the index up to which a state must have got, and the term of the leader that says so.
+// indexToRead asks the leader which index a linearizable read must wait for. The answer includes
+// the leader's term.
 func (n *Node) indexToRead(ctx context.Context) (answer, error) {
 	leader := n.Leader()
 	switch {
@@ -47,8 +48,9 @@ func (n *Node) indexToRead(ctx context.Context) (answer, error) {
 	return n.ask(ctx, leader, []byte{askIndex})
 }
 
-// readIndex gives it on the node that leads: the last command that is committed, once a majority has said that this node
-// leads yet. A leader knows what is committed only after an entry of its own term (Raft, section 8).
+// readIndex runs on the leader. It returns the index of the last committed command, after a
+// majority has confirmed that this node still leads. A leader knows the commit index only once it
+// has committed an entry of its own term (Raft paper, section 8).
 func (n *Node) readIndex(ctx context.Context) (answer, error) {
 	if err := n.apart(); err != nil {
 		return answer{}, err
@@ -74,7 +76,8 @@ func (n *Node) readIndex(ctx context.Context) (answer, error) {
 	return answer{index, term}, nil
 }
 
-// lastCommand gives the index of the last command up to an index: other entries never come to the state.
+// lastCommand returns the index of the last command at or before upTo. Other entries never advance
+// the state's index.
 func (n *Node) lastCommand(upTo uint64) (uint64, error) {
 	applied := n.machine.Applied()
 	for i := upTo; i > applied; i-- {

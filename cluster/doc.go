@@ -1,43 +1,51 @@
-// Package cluster owns a node's part in what the cluster agrees on: a Node brings commands into raft's log (logstore), has
-// them applied to the state (fsm), and lets the state be read. A single node is a cluster of one voter: the same code path.
+// Package cluster replicates a node's state with Raft. A Node appends commands to the log (package
+// logstore), applies them to a SQLite database (package fsm) and serves reads from it. A single
+// node is a cluster of one voter and runs the same code.
 //
-// Open starts raft's goroutines and one that follows it, and Close ends them; a proposal has a goroutine until its outcome is
-// known. Nothing here writes on behalf of what is idle. A node without a Link wakes up once a second, one with a Link and no
-// others some four times; several nodes send each other raft's heartbeats.
+// Open starts Raft's goroutines and an observer, and Close stops them. Each proposal has a
+// goroutine until its outcome is known. An idle cluster writes nothing. An idle node wakes up once
+// a second without a Link, and about four times a second with a Link but no peers. Peers exchange
+// Raft heartbeats.
 //
-// It never ends the process: when the log or the state breaks, or the disk is full, proposals are refused with the reason,
-// what can still be read is read, and media, which does not pass here, goes on. It knows no command but those of fsm.
+// The package never exits the process. If the log or the database fails, or the disk is full,
+// proposals are rejected with the reason, reads continue where possible, and media is unaffected.
 //
 // # Files
 //
-// In the folder cluster of the data folder: node.json (the node's ID, made once), log.db (the log, raft's own values, and
-// the snapshot's reference) and state.db (the state). They belong together: Open refuses a log that lost its end, and a
-// state that is older than what the log begins with.
+// The directory "cluster" in the data directory contains node.json (the node's ID), log.db (the
+// Raft log, Raft's stable store and the snapshot reference) and state.db (the database). They must
+// match: Open rejects a truncated log, and a database that is older than the start of the log.
 //
-// A node of several that has lost what it had promised the others is a danger to them: it must not come back under its name,
-// also not with a backup. node.json keeps that there was a log, and Open says what to do.
+// A cluster member that has lost its votes or acknowledged entries would break Raft's guarantees,
+// so it must not return under the same ID, even from a backup. node.json records that a log
+// existed, so that Open can detect the loss and explain what to do.
 //
-// # Several nodes
+// # Proposals in a cluster
 //
-// A change proposed on any node goes to the leader, and its result comes from the state of the node where it was proposed.
-// Each carries a stamp: a nonce, and the term in which the leader was asked. In another term it is void on all nodes. So a
-// node that has seen a later leader commit something knows what became of its own changes: they are in its state, or will be
-// nowhere, and are brought to the new leader. Only a node that sees no majority in time has to say that it does not know.
+// Any node can propose. It forwards the command to the leader and takes the result from its own
+// state machine. Each entry carries a stamp with a nonce and the term in which it was proposed. If
+// the entry is appended in another term, every node ignores it (it is "void"). Once a later leader
+// has committed an entry, the proposer therefore knows the outcome: either the command has been
+// applied, or it never will be and is retried with the new leader. The outcome is unknown only if
+// there is no quorum in time.
 //
-// Read gives what this node has; Consistent before it makes that linearizable.
+// Read uses the local database. Calling Consistent first makes it linearizable.
 //
-// A node whose writes do not come back, or whose log or state broke, cuts its Link's raft layer: its heartbeats would keep it
-// the leader for ever. The services of the Link go on.
+// A node whose writes hang, or whose log or database has failed, disconnects the Raft layer of its
+// Link. Otherwise its heartbeats would keep it the leader forever. The Link's other services
+// continue.
 //
-// # A full disk
+// # Full disks
 //
-// While less than Config.Reserve is free, only essential commands (state.Registry.MarkEssential) are accepted. If other files
-// take the rest too, the node shrinks its ballast file, so that it can still start and write. When that is used up, the log
-// and the state wait and try again, at most a second apart: nothing needs a restart. Whoever fills the disk
-// with something else (recordings) should stop well before. A node that leads others gives leadership to a voter with room.
+// While less than Config.Reserve is free, only essential commands (state.Registry.MarkEssential)
+// are accepted. If other files take the rest too, the node shrinks its ballast file, so that it can
+// still start and write. When that is used up, the log and the database retry at least once a
+// second, and no restart is needed. Other writers, such as the recorder, should stop well before
+// that. A leader with a full disk transfers leadership to a voter that has space.
 //
-// # What raft does when a write fails
+// # Write failures
 //
-// It panics if a term cannot be kept or a committed entry cannot be read, in goroutines of its own. The guards between it
-// and the log let it see neither: they wait for room, or end that one goroutine and keep the reason (Node.Err).
+// Raft panics, on its own goroutines, if it cannot store a term or read a committed entry. The
+// wrapper around the log hides both cases from it: it waits for disk space, or ends the calling
+// goroutine and records the error (Node.Err).
 package cluster

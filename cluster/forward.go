@@ -12,17 +12,17 @@ import (
 )
 
 var (
-	// errNever says that an entry is in no log, or void.
+	// errNever means that an entry is in no log, or is void, so it will never be applied.
 	errNever = errors.New("leader was lost before it accepted the change")
-	// errCopied says that an entry's result was made on another node.
+	// errCopied means that an entry was applied on another node and arrived here in a snapshot.
 	errCopied = errors.New("result is unavailable because a snapshot from another node replaced the log entry")
 )
 
-// commitSaid is how soon raft's leader says by itself what it has committed: twice raft's CommitTimeout.
+// commitSaid is the longest that a leader takes to announce a commit: twice Raft's CommitTimeout.
 const commitSaid = 100 * time.Millisecond
 
-// proposeAmong has whoever leads take an entry, however often that changes, until the outcome is certain or there is no more
-// time.
+// proposeAmong sends an entry to the leader. It retries across changes of leader until the outcome
+// is known or the time is up.
 func (n *Node) proposeAmong(ctx context.Context, data []byte) (any, error) {
 	for {
 		v, err := n.pass(ctx, n.Leader(), data)
@@ -35,7 +35,7 @@ func (n *Node) proposeAmong(ctx context.Context, data []byte) (any, error) {
 	}
 }
 
-// pass has the leader take an entry, and gives the result that it has in this node's own state.
+// pass sends an entry to leader once, and returns its result from this node's state machine.
 func (n *Node) pass(ctx context.Context, leader string, data []byte) (any, error) {
 	if leader == "" {
 		return nil, unavailable(errNoLeader)
@@ -64,15 +64,15 @@ func (n *Node) pass(ctx context.Context, leader string, data []byte) (any, error
 		end = unknown(errClosing)
 	}
 	select {
-	case r := <-result: // both came, and this is certain
+	case r := <-result: // a result is definite, so it takes precedence
 		return r.Value, r.Err
 	default:
 		return nil, end
 	}
 }
 
-// follow brings an entry to the leader, and waits until its result must be there if there is one. The error says what the lack
-// of a result means.
+// follow sends an entry to the leader and waits until its result, if any, must have been delivered.
+// The returned error applies only if no result was delivered.
 func (n *Node) follow(ctx context.Context, leader string, s stamp, data []byte) error {
 	var said answer
 	var err error
@@ -99,8 +99,9 @@ func (n *Node) follow(ctx context.Context, leader string, s stamp, data []byte) 
 	return err
 }
 
-// committed tells raft that the leader of a term has committed an entry of this node's, as soon as the entry is here: it may
-// have been committed without this node. It gives up when the leader must have told raft itself.
+// committed tells the local Raft instance that the leader has committed the entry at index. It
+// first waits for the entry, which may have been committed without this node. It gives up after
+// commitSaid, when the leader will have announced the commit itself.
 func (n *Node) committed(ctx context.Context, leader string, term, index uint64) {
 	ctx, cancel := context.WithTimeout(ctx, commitSaid)
 	defer cancel()
@@ -118,9 +119,10 @@ func (n *Node) committed(ctx context.Context, leader string, term, index uint64)
 	}
 }
 
-// superseded waits until a leader of a later term has committed something, and this node's state holds all before it. An entry
-// that was stamped with the term is in the state by then, or will be nowhere: what that leader has in its log is all that there
-// is of earlier terms (Raft, section 5.4), and in a later one the entry is void.
+// superseded waits until a leader of a later term has committed an entry and this node has applied
+// everything before it, and reports whether that happened. By then an entry stamped with term has
+// either been applied or never will be: the new leader's log holds all surviving entries of earlier
+// terms (Raft paper, section 5.4), and in a later term the entry is void.
 func (n *Node) superseded(ctx context.Context, term uint64) bool {
 	for ctx.Err() == nil && !n.closing() && n.Err() == nil {
 		if n.raft.CurrentTerm() > term {
@@ -133,7 +135,8 @@ func (n *Node) superseded(ctx context.Context, term uint64) bool {
 	return false
 }
 
-// applyFor brings an entry into the log, if this node leads in the term of the stamp.
+// applyFor appends an entry to the log and waits for it to be applied, provided that this node is
+// the leader in the stamp's term.
 func (n *Node) applyFor(ctx context.Context, s stamp, entry []byte) (index uint64, err error) {
 	c, _, undecodable := n.reg.Decode(entry)
 	if err := n.takesChanges(c); err != nil {
@@ -142,7 +145,7 @@ func (n *Node) applyFor(ctx context.Context, s stamp, entry []byte) (index uint6
 	if n.raft.State() != raft.Leader || n.raft.CurrentTerm() != s.term {
 		return 0, unavailable(raft.ErrNotLeader)
 	}
-	// What nobody can read would stop every node's state.
+	// An undecodable entry would stop the state machine on every node.
 	if undecodable != nil {
 		return 0, unavailable(fmt.Errorf("leader cannot decode the command: %w", undecodable))
 	}
@@ -174,7 +177,7 @@ func (n *Node) applyFor(ctx context.Context, s stamp, entry []byte) (index uint6
 	}
 }
 
-// pause waits a little, or until the leader changes.
+// pause waits briefly before a retry, or until the leader changes.
 func (n *Node) pause(ctx context.Context) {
 	t := time.NewTimer(20 * time.Millisecond)
 	defer t.Stop()

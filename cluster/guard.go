@@ -15,22 +15,23 @@ import (
 	"shoal/cluster/logstore"
 )
 
-// Between two attempts to write to a log for which there is no room.
+// Bounds of the backoff between attempts to write to a full disk.
 const (
 	firstWait = 100 * time.Millisecond
 	lastWait  = time.Second
 )
 
-// guardedLog stands between raft and the log; see the package comment.
+// guardedLog wraps the log store to keep Raft from panicking; see the package comment.
 type guardedLog struct {
 	*logstore.Store
 	n *Node
-	// later says whether raft's values may wait for the next entry.
+	// later reports whether stable store writes may be deferred until the next entry.
 	later func() bool
 }
 
-// broken keeps an error of the log's that is for ever, and gives it back. That there is no room is none. While raft runs, one that makes it panic ends the
-// goroutine instead.
+// broken records a permanent log error and returns it. If panics is set, Raft would panic on the
+// error, so while Raft is running broken ends the calling goroutine instead. Otherwise a full disk
+// does not count as permanent.
 func (g *guardedLog) broken(err error, panics bool) error {
 	if err == nil || !panics && logstore.IsFull(err) {
 		return err
@@ -46,7 +47,8 @@ func (g *guardedLog) broken(err error, panics bool) error {
 	return err
 }
 
-// whenRoom writes, however long there is no room.
+// whenRoom retries write while the disk is full. It gives up if the node closes or another voter
+// could take over.
 func (g *guardedLog) whenRoom(write func() error) error {
 	for wait := firstWait; ; wait = min(2*wait, lastWait) {
 		done := g.n.dog.watch("log")
@@ -69,16 +71,17 @@ func (g *guardedLog) whenRoom(write func() error) error {
 	}
 }
 
-// StoreLog stores an entry.
+// StoreLog implements raft.LogStore.
 func (g *guardedLog) StoreLog(l *raft.Log) error { return g.StoreLogs([]*raft.Log{l}) }
 
-// StoreLogs stores entries. After an error raft gives leadership away, which a node that is alone takes again. One that leads
-// others does not wait for room: they may have some.
+// StoreLogs implements raft.LogStore. After an error Raft steps down, and a single node then
+// re-elects itself. A leader with other voters does not wait for disk space, because they may have
+// some.
 func (g *guardedLog) StoreLogs(logs []*raft.Log) error {
 	return g.broken(g.whenRoom(func() error { return g.Store.StoreLogs(logs) }), false)
 }
 
-// GetLog reads an entry. That there is none is no error to keep.
+// GetLog implements raft.LogStore. A missing entry is not a permanent error.
 func (g *guardedLog) GetLog(index uint64, l *raft.Log) error {
 	err := g.Store.GetLog(index, l)
 	if errors.Is(err, raft.ErrLogNotFound) {
@@ -87,14 +90,15 @@ func (g *guardedLog) GetLog(index uint64, l *raft.Log) error {
 	return g.broken(err, true)
 }
 
-// DeleteRange deletes entries. It is tried again with the next snapshot.
+// DeleteRange implements raft.LogStore. After a failure, Raft retries at the next snapshot.
 func (g *guardedLog) DeleteRange(low, high uint64) error {
 	defer g.n.dog.watch("log")()
 	return g.Store.DeleteRange(low, high)
 }
 
-// Set keeps one of raft's values. A node that is alone owes its term and vote to nobody before it has an entry of that term
-// on disk, so that they wait for it: a start is one write instead of four.
+// Set implements raft.StableStore. A single node need not persist its term and vote until it has an
+// entry of that term, so they are written with that entry. Startup then takes one write instead of
+// four.
 func (g *guardedLog) Set(key, value []byte) error {
 	if g.later() {
 		return g.broken(g.Store.Stage(key, value), true)
@@ -102,12 +106,13 @@ func (g *guardedLog) Set(key, value []byte) error {
 	return g.broken(g.whenRoom(func() error { return g.Store.Set(key, value) }), true)
 }
 
-// SetUint64 keeps one of raft's numbers.
+// SetUint64 implements raft.StableStore.
 func (g *guardedLog) SetUint64(key []byte, value uint64) error {
 	return g.Set(key, binary.BigEndian.AppendUint64(nil, value))
 }
 
-// watchedState stands between raft and the state, which guards itself.
+// watchedState wraps the state machine to detect hung writes, skip void entries and deliver results
+// to proposers. The machine handles its own errors.
 type watchedState struct {
 	*fsm.Machine
 	dog       *watchdog
@@ -115,10 +120,10 @@ type watchedState struct {
 	snapshots snapshots
 }
 
-// Apply applies an entry.
+// Apply implements raft.FSM.
 func (w *watchedState) Apply(l *raft.Log) any { return w.ApplyBatch([]*raft.Log{l})[0] }
 
-// ApplyBatch applies entries.
+// ApplyBatch implements raft.BatchingFSM.
 func (w *watchedState) ApplyBatch(logs []*raft.Log) []any {
 	done := w.dog.watch("state")
 	results := w.Machine.ApplyBatch(valid(logs))
@@ -135,13 +140,13 @@ func (w *watchedState) ApplyBatch(logs []*raft.Log) []any {
 	}
 	upTo := logs[len(logs)-1].Index
 	if missing := func(l *raft.Log) bool { return !void(l) && l.Index > w.Applied() }; slices.ContainsFunc(logs, missing) {
-		upTo = w.Applied() // the state has stopped or is closed
+		upTo = w.Applied() // the state machine has stopped or is closed
 	}
 	w.pending.settle(upTo, logs, results)
 	return results
 }
 
-// valid hides the entries that are void from the state.
+// valid returns logs with void entries replaced by no-ops.
 func valid(logs []*raft.Log) []*raft.Log {
 	if !slices.ContainsFunc(logs, void) {
 		return logs
@@ -157,7 +162,7 @@ func valid(logs []*raft.Log) []*raft.Log {
 	return all
 }
 
-// Restore takes a snapshot that another node has sent.
+// Restore installs a snapshot received from another node.
 func (w *watchedState) Restore(rc io.ReadCloser) error {
 	if err := w.Machine.Restore(rc); err != nil {
 		return err
@@ -172,7 +177,7 @@ func (w *watchedState) Snapshot() (raft.FSMSnapshot, error) {
 	return w.Machine.Snapshot()
 }
 
-// startRaft is raft.NewRaft without its panics.
+// startRaft calls raft.NewRaft and converts a panic to an error.
 func startRaft(c *raft.Config, f raft.FSM, log *guardedLog, s raft.SnapshotStore, t raft.Transport) (r *raft.Raft, err error) {
 	defer func() {
 		if p := recover(); p != nil {

@@ -18,21 +18,22 @@ const (
 	identityFile    = "node.json"
 )
 
-// identity is what a node knows of itself before it opens anything else.
+// identity is read before any other file is opened.
 type identity struct {
 	Version int    `json:"version"`
-	ID      string `json:"id"` // a UUID; raft's server ID and address
-	// Generation counts how often a standby was promoted by hand: who has a lower one was left behind.
+	ID      string `json:"id"` // a UUID, used as Raft's server ID and address
+	// Generation increases with each forced promotion. Nodes with a lower one are rejected.
 	Generation uint64 `json:"generation,omitempty"`
 }
 
-// form is what node.json holds.
+// form is the content of node.json.
 type form struct {
 	identity
 	Begun bool `json:"begun,omitempty"` // the node has a log
 }
 
-// loadIdentity reads node.json, or makes it, which is right only if there is no log yet.
+// loadIdentity reads node.json. A missing file is created only if fresh is set, which means that
+// there is no log yet.
 func loadIdentity(folder string, fresh bool) (form, error) {
 	path := filepath.Join(folder, identityFile)
 	raw, err := os.ReadFile(path)
@@ -59,12 +60,11 @@ func loadIdentity(folder string, fresh bool) (form, error) {
 	return f, nil
 }
 
-// save writes node.json of a node that has no log yet.
+// save writes node.json for a node that has no log yet.
 func (i identity) save(folder string) error {
 	return form{identity: i}.save(folder)
 }
 
-// save writes node.json.
 func (f form) save(folder string) error {
 	raw, err := json.Marshal(f)
 	if err == nil {
@@ -76,12 +76,12 @@ func (f form) save(folder string) error {
 	return nil
 }
 
-// begin notes that the node has a log, so that one which loses it is not taken for a new one: it has promised the others its
-// vote, and what it holds.
+// begin records that the node has a log. A node that loses its log must not pass for a new one,
+// because its peers rely on its votes and entries.
 func (i identity) begin(folder string) error { return form{i, true}.save(folder) }
 
-// Identity gives the ID of the node that has a data folder, and the generation of the cluster that it knows, and makes an ID
-// for one that has none yet. Errors are those of Open.
+// Identity returns the node ID and the cluster generation stored in a data directory. It creates
+// the ID if there is none yet. It returns the same errors as Open.
 func Identity(data string) (id string, generation uint64, err error) {
 	folder := filepath.Join(data, folderName)
 	if err := os.Mkdir(folder, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
@@ -92,8 +92,8 @@ func Identity(data string) (id string, generation uint64, err error) {
 	return i.ID, i.Generation, err
 }
 
-// Enlist notes the generation of the cluster that the node of a data folder has been let into: nodes of a lower one are
-// refused. To be called before the node is opened for the first time.
+// Enlist stores the generation of the cluster that the node has joined, since nodes with a lower
+// generation are rejected. It must be called before the first Open.
 func Enlist(data string, generation uint64) error {
 	folder := filepath.Join(data, folderName)
 	i, err := loadIdentity(folder, true)

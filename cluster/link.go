@@ -11,42 +11,44 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Link is how a node speaks with the others. The address of a node is its ID. Safe for concurrent use.
+// Link connects a node to its peers, which are addressed by node ID. It must be safe for concurrent
+// use.
 type Link interface {
-	// RaftLayer carries raft's connections. Its address is this node's ID.
+	// RaftLayer carries Raft's connections. Its address is this node's ID.
 	RaftLayer() raft.StreamLayer
-	// Sever cuts all of raft's connections and refuses new ones until Restore: others must not take this node for one that
-	// works.
+	// Sever closes all Raft connections and rejects new ones until Restore, so that peers treat
+	// this node as down.
 	Sever()
 	Restore()
-	// Open opens a stream to a service of another node; Handle serves one, and owns its streams.
+	// Open opens a stream to a service on another node. Handle registers a service, whose handler
+	// must close the stream.
 	Open(ctx context.Context, node, service string) (net.Conn, error)
 	Handle(service string, f func(node string, c net.Conn))
 }
 
-// Timing is how patient nodes are with each other.
+// Timing names a set of Raft timeouts.
 type Timing string
 
-// The timings: one local network by cable, one by radio, and the Internet.
+// Timings for a wired local network, a wireless one and the Internet.
 const (
 	LAN  Timing = "lan"
 	WiFi Timing = "wifi"
 	WAN  Timing = "wan"
 )
 
-// timeouts are raft's, by timing: half of what a follower waits for its leader is how long a leader believes that it leads
-// without hearing from a majority.
+// timeouts holds Raft's timeouts for each Timing. The lease, for which a leader stays in office
+// without hearing from a majority, is half of a follower's heartbeat timeout.
 var timeouts = map[Timing]struct{ heartbeat, lease time.Duration }{
 	LAN:  {500 * time.Millisecond, 250 * time.Millisecond},
 	WiFi: {time.Second, 500 * time.Millisecond},
 	WAN:  {3 * time.Second, 1500 * time.Millisecond},
 }
 
-// roundTrip bounds one exchange of raft's with another node, apart from snapshots, which have more by their size.
+// roundTrip is the timeout for one Raft RPC. Snapshots get longer, depending on their size.
 const roundTrip = 5 * time.Second
 
-// wire is raft's transport over a Link, with a door for what this node says to itself: raft elects a node at once when it is
-// told to, and tells nobody how to tell it.
+// wire is Raft's transport over a Link. It also lets the node inject RPCs into its own Raft
+// instance, which has no API for starting an election at once.
 type wire struct {
 	*raft.NetworkTransport
 	rpcs chan raft.RPC
@@ -65,7 +67,7 @@ func newWire(layer raft.StreamLayer, log *slog.Logger) *wire {
 	return w
 }
 
-// forward hands on what comes from the others.
+// forward passes RPCs from other nodes to Raft.
 func (w *wire) forward() {
 	defer close(w.done)
 	for {
@@ -104,9 +106,10 @@ func (w *wire) TimeoutNow(id raft.ServerID, to raft.ServerAddress, q *raft.Timeo
 	}
 }
 
-// committed passes on the word of a term's leader that it has committed an entry of that term, in the form that its own message
-// would have. Raft's leader sends that with the next entry, or when there has been none for up to 100 ms: as long as that, who
-// has changed something on another node would wait. Raft holds the entry here against the term before it believes.
+// committed tells Raft that the leader has committed the entry at index in term, by injecting the
+// AppendEntries request that the leader would send. The leader sends it only with the next entry or
+// after up to 100 ms, and a proposer on a follower would wait that long. Raft checks the local
+// entry's term before it accepts the request.
 func (w *wire) committed(ctx context.Context, leader string, term, index uint64) {
 	q := &raft.AppendEntriesRequest{
 		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(leader), Addr: []byte(leader)},
@@ -128,11 +131,12 @@ func (w *wire) AppendEntriesPipeline(id raft.ServerID, to raft.ServerAddress) (r
 	return newPipeline(p), nil
 }
 
-// pipeline is one of raft's, whose reader hears of its end. Raft tells the reader by other means, but not when the goroutine that
-// would tell was ended by a log that is broken (see guardedLog): then the reader, and raft with it, would never stop.
+// pipeline wraps a Raft pipeline so that its consumer learns when it is closed. Raft normally
+// signals that itself, but not if guardedLog has ended the signaling goroutine. The consumer would
+// then never stop, and Raft could not shut down.
 type pipeline struct {
 	raft.AppendPipeline
-	answers chan raft.AppendFuture // has room for the last one
+	answers chan raft.AppendFuture // buffered for the final notAppended
 	end     func()
 	ended   chan struct{}
 }
@@ -144,7 +148,7 @@ func newPipeline(of raft.AppendPipeline) *pipeline {
 	return p
 }
 
-// forward hands on what comes, and then that no more does.
+// forward passes responses on, followed by notAppended when the pipeline closes.
 func (p *pipeline) forward() {
 	from := p.AppendPipeline.Consumer()
 	for {
@@ -160,7 +164,7 @@ func (p *pipeline) forward() {
 		break
 	}
 	select {
-	case <-p.answers: // it will not be missed
+	case <-p.answers: // make room; the response is no longer needed
 	default:
 	}
 	p.answers <- notAppended{}
@@ -175,7 +179,7 @@ func (p *pipeline) Close() error {
 	return p.AppendPipeline.Close()
 }
 
-// notAppended is the answer of a pipeline that was closed: to it, raft stops reading.
+// notAppended is the last response of a closed pipeline. It makes Raft stop reading.
 type notAppended struct{}
 
 func (notAppended) Error() error                          { return raft.ErrPipelineShutdown }
@@ -183,7 +187,7 @@ func (notAppended) Start() time.Time                      { return time.Now() }
 func (notAppended) Request() *raft.AppendEntriesRequest   { return &raft.AppendEntriesRequest{} }
 func (notAppended) Response() *raft.AppendEntriesResponse { return &raft.AppendEntriesResponse{} }
 
-// Close ends it.
+// Close closes the transport. Repeated calls do nothing.
 func (w *wire) Close() error {
 	select {
 	case <-w.stop:

@@ -8,14 +8,14 @@ import (
 	"shoal/cluster/state"
 )
 
-// meters are the metrics of a node.
+// meters holds a node's metrics.
 type meters struct {
 	propose   prometheus.Histogram
 	proposals *prometheus.CounterVec
 	stalls    *prometheus.CounterVec
 }
 
-// newMeters registers a node's metrics; r may be nil.
+// newMeters creates a node's metrics and registers them, unless r is nil.
 func newMeters(r prometheus.Registerer, n *Node) meters {
 	m := meters{
 		propose: prometheus.NewHistogram(prometheus.HistogramOpts{
@@ -46,7 +46,7 @@ func newMeters(r prometheus.Registerer, n *Node) meters {
 	return m
 }
 
-// result names the outcome of a proposal.
+// result returns the metric label for a proposal's outcome.
 func result(err error) string {
 	var refusal *state.Refusal
 	switch {

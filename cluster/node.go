@@ -23,13 +23,13 @@ import (
 	"shoal/cluster/state"
 )
 
-// The names in the data folder.
+// Names in the data directory.
 const (
 	folderName = "cluster"
 	logFile    = "log.db"
 )
 
-// Node is this node's part in the cluster. Its methods are safe for concurrent use.
+// Node is one node's Raft instance and replicated state. It is safe for concurrent use.
 type Node struct {
 	catchUps catchUps
 
@@ -42,7 +42,7 @@ type Node struct {
 	dog     *watchdog
 
 	id       string
-	link     Link // nil for a node that is always alone
+	link     Link // nil for a standalone node
 	timing   Timing
 	joined   bool
 	promote  bool
@@ -61,63 +61,64 @@ type Node struct {
 	storedTime time.Time
 	raft       *raft.Raft
 
-	started            atomic.Bool   // raft runs its own goroutines
+	started            atomic.Bool   // Raft's goroutines are running
 	cutting            sync.Mutex    // held while the link is severed or restored
-	severed            atomic.Bool   // from the others; see cutOff
-	removed            atomic.Bool   // from the cluster; see lookAtServers
-	member             atomic.Bool   // was part of the cluster once since it was opened
-	yielded            atomic.Int64  // when leadership was last given away, after opened; 0 for never
-	barrier            atomic.Uint64 // the term in which this node leads and has committed something
-	logFull, stateFull atomic.Bool   // a write waits for room
+	severed            atomic.Bool   // disconnected from Raft; see cutOff
+	removed            atomic.Bool   // removed from the cluster; see lookAtServers
+	member             atomic.Bool   // has been a member since Open
+	yielded            atomic.Int64  // time since opened of the last yield attempt; 0 if none
+	barrier            atomic.Uint64 // the last term in which this node committed as leader
+	logFull, stateFull atomic.Bool   // a write is waiting for disk space
 
 	pending   *pending
-	asked     chan struct{} // has one token for each question of another node
+	asked     chan struct{} // semaphore for requests from other nodes
 	wire      *wire         // nil without a link
 	observers sync.WaitGroup
 	changedMu sync.Mutex
 	changed   chan struct{} // closed at the next change of leader
 
-	broken   chan struct{} // closed when the log broke
+	broken   chan struct{} // closed when the log fails
 	failOnce sync.Once
-	err      error // why: set before broken is closed
+	err      error // the log's error; set before broken is closed
 
-	stop chan struct{} // closed when Close begins
+	stop chan struct{} // closed during Close
 
 	mu        sync.Mutex
 	stopping  bool
-	proposals sync.WaitGroup // begun under mu, before stopping
+	proposals sync.WaitGroup // added to under mu, only before stopping is set
 }
 
 var _ state.Reader = (*Node)(nil)
 
-// Status says how a node is.
+// Status is a node's current condition.
 type Status struct {
 	ID       string
-	Leader   string // the ID of the node that leads, "" if there is none now
+	Leader   string // node ID; "" if no leader is known
 	Term     uint64
-	Applied  uint64 // index of the last command in the state
-	LastLog  uint64 // index of the last entry of the log
-	Err      error  // why changes are refused until the node starts again
+	Applied  uint64 // index of the last applied command
+	LastLog  uint64 // index of the last log entry
+	Err      error  // why proposals are rejected until a restart
 	DiskFull bool   // only essential commands are accepted, if any
-	Severed  bool   // the disk does not answer, or Err: the node has cut itself off from the others
-	Removed  bool   // the node is no part of the cluster any more
+	Severed  bool   // disconnected from Raft because of a hung disk or Err
+	Removed  bool   // no longer a member of the cluster
 	Quorum   bool   // see Node.Quorum
 
 	Stalled   bool // a write has hung for Config.Stall
 	Migrating bool // a schema migration is being written
 
-	Generation uint64 // of the cluster: see Config.Promote
+	Generation uint64 // see Config.Promote
 	Servers    []Server
 }
 
-// Open opens the node's log and state, or makes them, and starts raft. Reg must hold all commands and schemas by now; those
-// of fsm are added if they are missing. Errors are those of logstore and fsm (ErrDamaged, ErrTooNew, ErrBehind, ErrLocked),
-// with what to do, and those of the file system. Metrics may be nil.
+// Open opens or creates the node's log and database, and starts Raft. All commands and schemas must
+// already be in reg; Open adds those of fsm if they are missing. It returns file system errors and
+// the errors of logstore and fsm (ErrDamaged, ErrTooNew, ErrBehind, ErrLocked), with advice for the
+// operator. metrics may be nil.
 func Open(cfg Config, reg *state.Registry, log *slog.Logger, metrics prometheus.Registerer) (*Node, error) {
 	return open(cfg, reg, log, metrics, func(*raft.Config) {})
 }
 
-// open is Open with raft's settings in the hands of tests.
+// open is Open with a hook that lets tests change Raft's configuration.
 func open(cfg Config, reg *state.Registry, log *slog.Logger, metrics prometheus.Registerer, tune func(*raft.Config)) (*Node, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("open cluster: %w", err)
@@ -161,7 +162,8 @@ func (n *Node) excusesWrite(what string) bool {
 	return n.logFull.Load() || n.stateFull.Load() || what == "state" && n.machine.Migrating()
 }
 
-// openStores opens the files, both at once: most of it is reading and checking them.
+// openStores opens the log and the database concurrently, because both are read and verified in
+// full.
 func (n *Node) openStores() error {
 	logPath := filepath.Join(n.folder, logFile)
 	_, err := os.Stat(logPath)
@@ -191,7 +193,7 @@ func (n *Node) openStores() error {
 	return id.begin(n.folder)
 }
 
-// remedy adds what to do about damage where the others have what is lost.
+// remedy adds advice to a corruption error on a joined node, whose peers still have the data.
 func (n *Node) remedy(err error) error {
 	if err == nil || !n.joined {
 		return err
@@ -205,7 +207,7 @@ func (n *Node) remedy(err error) error {
 	return err
 }
 
-// closeStores closes the files that are open.
+// closeStores closes whichever stores are open.
 func (n *Node) closeStores() error {
 	n.shipped.close()
 	var all []error
@@ -218,7 +220,8 @@ func (n *Node) closeStores() error {
 	return errors.Join(all...)
 }
 
-// begin runs f, which waits for raft, in a goroutine that Close waits for; false if the node is stopping.
+// begin runs f, which waits for Raft, on a goroutine that Close waits for. It returns false without
+// running f if the node is stopping.
 func (n *Node) begin(f func()) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -229,8 +232,8 @@ func (n *Node) begin(f func()) bool {
 	return true
 }
 
-// Run waits for the context to end, and says once, loudly, if the node breaks: it must not take running lives with it.
-// Health should ask Err.
+// Run blocks until ctx ends. If the node fails, Run logs the error once but does not return, so
+// that live streams continue. Health checks should call Err.
 func (n *Node) Run(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
@@ -243,7 +246,7 @@ func (n *Node) Run(ctx context.Context) error {
 	return nil
 }
 
-// Err says why changes are refused until the node starts again, nil if they are not.
+// Err returns the reason why proposals are rejected until the node restarts, or nil.
 func (n *Node) Err() error {
 	select {
 	case <-n.broken:
@@ -253,7 +256,7 @@ func (n *Node) Err() error {
 	}
 }
 
-// fail keeps why the log broke.
+// fail records the log's first permanent error.
 func (n *Node) fail(err error) {
 	n.failOnce.Do(func() {
 		n.err = err
@@ -261,7 +264,7 @@ func (n *Node) fail(err error) {
 	})
 }
 
-// full notes that something waits for room, or no longer does.
+// full sets the flag what if err is not nil, clears it otherwise, and logs the transition.
 func (n *Node) full(what *atomic.Bool, err error) {
 	switch is := err != nil; {
 	case is == what.Load():
@@ -283,12 +286,13 @@ func (n *Node) Read(ctx context.Context, f func(state.Querier) error) error {
 // Index implements state.Reader.
 func (n *Node) Index() uint64 { return n.machine.Index() }
 
-// Hash gives the hash of the state, which is the same on every node at the same index; see fsm.
+// Hash returns the checksum of the state and the index that it applies to. All nodes have the same
+// checksum at the same index; see package fsm.
 func (n *Node) Hash(ctx context.Context) (hash string, index uint64, err error) {
 	return n.machine.Hash(ctx)
 }
 
-// Status says how the node is. It answers at once.
+// Status returns the node's current condition without waiting for other nodes.
 func (n *Node) Status() Status {
 	n.lookAtServers()
 	return Status{
@@ -299,7 +303,7 @@ func (n *Node) Status() Status {
 	}
 }
 
-// closing says whether Close has begun.
+// closing reports whether Close has stopped waiting for proposals and is shutting down.
 func (n *Node) closing() bool {
 	select {
 	case <-n.stop:
@@ -309,8 +313,8 @@ func (n *Node) closing() bool {
 	}
 }
 
-// Close refuses new proposals, waits for those on their way, and closes everything. What waits for room is given up: its
-// outcome is unknown.
+// Close rejects new proposals, waits for pending ones and closes the node. Proposals that are
+// waiting for disk space are abandoned with an unknown outcome.
 func (n *Node) Close() error {
 	n.mu.Lock()
 	again := n.stopping
@@ -327,7 +331,7 @@ func (n *Node) Close() error {
 	if n.Err() == nil && n.room() == nil {
 		wait := patience
 		if n.link != nil && !n.alone() {
-			wait = min(wait, 4*timeouts[n.timing].heartbeat) // others may be gone for good
+			wait = min(wait, 4*timeouts[n.timing].heartbeat) // the peers may never return
 		}
 		select {
 		case <-done:
@@ -339,14 +343,14 @@ func (n *Node) Close() error {
 	close(n.stop)
 	defer n.shipped.close()
 	err := n.machine.Close()
-	// Raft answers what is left as long as it runs.
+	// Raft resolves the remaining proposals only while it is running.
 	select {
 	case <-done:
 	case <-n.broken:
 	case <-time.After(lastWait):
 	}
 	if n.link != nil {
-		n.link.Sever() // raft waits for the answers of others, and some take their time
+		n.link.Sever() // otherwise Raft waits for slow peers to respond
 	}
 	err = errors.Join(err, n.raft.Shutdown().Error())
 	n.observers.Wait()

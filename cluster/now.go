@@ -15,7 +15,8 @@ type stateClock struct {
 // sighting is when a time of the state was seen first, by the monotonic clock.
 type sighting struct{ state, at time.Time }
 
-// now gives the time, by the system's clock and the time of the state's last change. It goes on between changes.
+// now returns the system time, unless that is before the state's last change. It then returns the
+// time of that change plus the time since it was first seen.
 func (c *stateClock) now(system, state time.Time) time.Time {
 	s := c.seen.Load()
 	if s == nil || !s.state.Equal(state) {
@@ -36,8 +37,9 @@ func (c *stateClock) now(system, state time.Time) time.Time {
 	return system
 }
 
-// Now is the time: that of the system's clock, or of the state's last change and what has gone by since, whichever is later. A
-// board without a battery believes at first that it is 1970; what is signed, or has an end, must be right there too.
+// Now returns the system time or, if the system clock is behind the state's last change, the time
+// of that change plus the time elapsed since. A board without a real-time clock boots in 1970, but
+// signatures and expiry times must still be correct.
 func (n *Node) Now() time.Time {
 	if n.wall != nil {
 		return n.clock.now(n.wall(), n.machine.Time())

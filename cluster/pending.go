@@ -12,20 +12,21 @@ import (
 	"shoal/cluster/fsm"
 )
 
-// stamp is what the entry of a proposal carries in its extensions when there are several nodes: who waits for its result, and
-// the term in which it was meant for the leader's log. In another term it is void on every node, so that whoever sees a later
-// leader knows what became of it: an entry that is on its way can lose a leader and find it again.
+// stamp is stored in the Extensions of each entry that is proposed in a multi-node cluster. The
+// nonce identifies the waiting proposer, and term is the term in which the entry must be appended.
+// In any other term the entry is void on every node. Without that rule, a delayed entry could reach
+// a leader that has since been re-elected, and a proposer that had seen the later term could not be
+// sure of the outcome.
 type stamp struct{ nonce, term uint64 }
 
-// stampSize is how long a stamp is.
+// stampSize is the length of an encoded stamp.
 const stampSize = 16
 
-// bytes gives it as it is in an entry.
 func (s stamp) bytes() []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(make([]byte, 0, stampSize), s.nonce), s.term)
 }
 
-// parseStamp reads what bytes has made, and nothing else.
+// parseStamp is the inverse of stamp.bytes.
 func parseStamp(b []byte) (s stamp, ok bool) {
 	if len(b) != stampSize {
 		return stamp{}, false
@@ -33,31 +34,33 @@ func parseStamp(b []byte) (s stamp, ok bool) {
 	return stamp{binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:])}, true
 }
 
-// void says whether an entry got into the log in another term than it was meant for.
+// void reports whether an entry was appended in a term other than its stamp's.
 func void(l *raft.Log) bool {
 	s, ok := parseStamp(l.Extensions)
 	return ok && s.term != l.Term
 }
 
-// mostPending is how many proposals may wait at once: each has a caller, and some are about other people's videos, 100 KB long.
+// mostPending limits the number of waiting proposals. Each holds a caller and its command, which
+// can be 100 KB for a batch of remote videos.
 const mostPending = 1024
 
 var errBusy = errors.New("too many pending changes")
 
-// pending are the proposals of a node of several: their results come from this node's own state, when it has got so far,
-// whoever leads. So they have the command's type, and whoever proposes reads what it wrote.
+// pending tracks a node's proposals in a multi-node cluster. Results come from the local state
+// machine, whichever node leads, so they keep their Go type and a proposer reads its own writes.
 type pending struct {
 	mu      sync.Mutex
 	waiting map[uint64]chan fsm.Result // by nonce
-	settled uint64                     // up to this entry, results were handed out
-	more    chan struct{}              // closed when settled has moved
+	settled uint64                     // results have been delivered up to this index
+	more    chan struct{}              // closed and replaced by settle
 }
 
 func newPending() *pending {
 	return &pending{waiting: map[uint64]chan fsm.Result{}, more: make(chan struct{})}
 }
 
-// expect makes a stamp and gives where the result of the entry that carries it will come. False if too many wait.
+// expect returns a new stamp and the channel that will receive its entry's result. It returns false
+// if too many proposals are waiting.
 func (p *pending) expect(term uint64) (s stamp, result <-chan fsm.Result, ok bool) {
 	c := make(chan fsm.Result, 1)
 	p.mu.Lock()
@@ -72,14 +75,14 @@ func (p *pending) expect(term uint64) (s stamp, result <-chan fsm.Result, ok boo
 	return stamp{}, nil, false
 }
 
-// forget takes a stamp back.
+// forget stops waiting for a stamp's result.
 func (p *pending) forget(s stamp) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.waiting, s.nonce)
 }
 
-// settle tells whoever waits what became of a batch that brings the state up to an entry.
+// settle delivers the results of a batch, after which the state is at index upTo.
 func (p *pending) settle(upTo uint64, logs []*raft.Log, results []any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -102,14 +105,15 @@ func (p *pending) settle(upTo uint64, logs []*raft.Log, results []any) {
 	p.more = make(chan struct{})
 }
 
-// upTo says how far results were handed out, and what is closed when that has moved.
+// upTo returns the index up to which results have been delivered, and a channel that is closed when
+// that may have changed.
 func (p *pending) upTo() (settled uint64, more <-chan struct{}) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.settled, p.more
 }
 
-// reached waits until the state holds the entry of an index, and its result was handed out.
+// reached waits until the entry at index has been applied and its result delivered.
 func (n *Node) reached(ctx context.Context, index uint64) error {
 	for {
 		settled, more := n.pending.upTo()

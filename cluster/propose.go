@@ -16,15 +16,15 @@ const (
 	// patience is how long a proposal waits without progress, whatever its context says: a disk that stalls must not collect
 	// callers without end. See withPatience.
 	patience = 10 * time.Second
-	// largest is how many bytes a command may have in the log. Batches of rows about other people's videos have some 100 KB.
+	// largest is the maximum size of an encoded command. A batch of remote videos is about 100 KB.
 	largest = 4 << 20
 )
 
-// Causes of a state.ErrUnavailable.
+// Causes of state.ErrUnavailable.
 var (
-	// ErrDiskFull says that there is less room than Config.Reserve.
+	// ErrDiskFull means that less than Config.Reserve is free.
 	ErrDiskFull = state.ErrDiskFull
-	// ErrRemoved says that the node was taken out of the cluster.
+	// ErrRemoved means that the node was removed from the cluster.
 	ErrRemoved = errors.New("this node was removed from the cluster")
 
 	errClosing  = errors.New("node is shutting down")
@@ -32,10 +32,10 @@ var (
 	errSevered  = errors.New("node disconnected from the cluster because its disk is not responding")
 )
 
-// unavailable says that a command was surely not applied.
+// unavailable wraps the error of a command that was definitely not applied.
 func unavailable(cause error) error { return fmt.Errorf("%w: %w", state.ErrUnavailable, cause) }
 
-// unknown says that nobody knows.
+// unknown wraps the error of a command that may or may not have been applied.
 func unknown(cause error) error { return fmt.Errorf("%w: %w", state.ErrUnknownOutcome, cause) }
 
 // Propose implements state.Proposer, on any node: the leader takes the command, and its result comes from this node's own
@@ -53,7 +53,7 @@ func (n *Node) Propose(ctx context.Context, c state.Command) (any, error) {
 	return v, err
 }
 
-// outcome is what raft has to say to a proposal.
+// outcome is Raft's response to a proposal.
 type outcome struct {
 	result any
 	err    error
@@ -63,7 +63,8 @@ func (n *Node) propose(ctx context.Context, c state.Command) (any, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	// What is in force only grows: whoever is behind here refuses for a moment too long, and never lets through too early.
+	// The active version only increases, so a lagging node may reject a command for slightly too
+	// long but never accepts it too early.
 	if n.reg.Since(c.Kind()) > n.machine.Versions().Commands {
 		return nil, state.ErrNotYet
 	}
@@ -92,7 +93,7 @@ func (n *Node) propose(ctx context.Context, c state.Command) (any, error) {
 	return v, err
 }
 
-// apart says why this node has no part in the cluster now, as a state.ErrUnavailable; nil if it has.
+// apart returns a state.ErrUnavailable if the node has failed, disconnected itself or been removed.
 func (n *Node) apart() error {
 	switch err := n.Err(); {
 	case err != nil:
@@ -117,7 +118,7 @@ func (n *Node) takesChanges(c state.Command) error {
 	return nil
 }
 
-// apply brings an entry into the log of a node that is alone.
+// apply commits an entry on a single-node cluster.
 func (n *Node) apply(ctx context.Context, data []byte) (any, error) {
 	done := make(chan outcome, 1)
 	if !n.begin(func() {
@@ -137,7 +138,7 @@ func (n *Node) apply(ctx context.Context, data []byte) (any, error) {
 	}
 }
 
-// value gives the command's result.
+// value returns the command's result.
 func (o outcome) value() (any, error) {
 	switch {
 	case notApplied(o.err):
@@ -152,7 +153,7 @@ func (o outcome) value() (any, error) {
 	return r.Value, r.Err
 }
 
-// notApplied says whether raft's error means that an entry never was in the log.
+// notApplied reports whether a Raft error means that the entry never entered the log.
 func notApplied(err error) bool {
 	return errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrEnqueueTimeout) || errors.Is(err, raft.ErrLeadershipTransferInProgress)
 }

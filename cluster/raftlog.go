@@ -9,9 +9,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// raftLogger brings what raft says to a slog.Logger. It says a lot: what it takes for a warning (a heartbeat that did not
-// come, an old entry that was skipped) is of no use to an operator, and what it takes for an error heals or is kept as
-// Node.Err.
+// raftLogger adapts a slog.Logger for Raft, at reduced levels. Raft's warnings, such as a missed
+// heartbeat or a skipped entry, are of no use to an operator, and its errors either resolve
+// themselves or are reported by Node.Err.
 func raftLogger(log *slog.Logger) hclog.Logger {
 	l := hclog.NewInterceptLogger(&hclog.LoggerOptions{Output: io.Discard, Level: hclog.Off})
 	l.RegisterSink(raftSink{log.With("by", "raft")})
@@ -21,7 +21,7 @@ func raftLogger(log *slog.Logger) hclog.Logger {
 // raftSink is an hclog.SinkAdapter.
 type raftSink struct{ log *slog.Logger }
 
-// Accept takes a line.
+// Accept logs Raft's errors as warnings and everything else at debug level.
 func (s raftSink) Accept(_ string, level hclog.Level, message string, args ...any) {
 	to := slog.LevelDebug
 	if level >= hclog.Error {

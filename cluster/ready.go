@@ -11,9 +11,10 @@ import (
 	"shoal/cluster/state"
 )
 
-// Ready waits until the node leads, all of its log is in the state, and the versions in force are those of the program. One of several
-// waits until it has all that its leader has acknowledged; versions are then raised when all nodes can (see Raise). Before, the
-// state may be read as it is, and proposals are refused. It fails when the context ends or the node breaks.
+// Ready waits until the node can serve requests. A single node must be the leader, apply its whole
+// log and migrate to this program's versions. A node in a larger cluster must catch up with the
+// leader, and migration happens once all nodes support it (see Raise). Until then, reads may be
+// stale and proposals may be rejected. Ready fails if ctx ends or the node fails.
 func (n *Node) Ready(ctx context.Context) error {
 	for {
 		err := n.led(ctx)
@@ -43,8 +44,9 @@ func (n *Node) Ready(ctx context.Context) error {
 		n.log.Info("state synchronized with the cluster", "node", s.ID, "leader", s.Leader, "term", s.Term, "index", s.LastLog)
 		return nil
 	}
-	// Members that are gone, or on their way, may not be able to; then it goes on as it is, and the autopilot asks again.
-	// A migration must not use up the reserve either, and only an empty state is unusable without it.
+	// Members that are leaving or joining may not support the new versions. The node then continues
+	// with the old ones, and the autopilot retries. A migration must not use up the disk reserve
+	// either, and only an empty state is unusable without it.
 	if err := n.Raise(ctx); err != nil && !isRefusal(err) && (!errors.Is(err, ErrDiskFull) || len(n.Versions().Schemas) == 0) {
 		return err
 	} else if err != nil {
@@ -55,7 +57,8 @@ func (n *Node) Ready(ctx context.Context) error {
 	return nil
 }
 
-// caughtUp waits until all that is in the log is in the state. Mostly it is, and waiting would be a write.
+// caughtUp waits until every command in the log has been applied. It inspects the log first,
+// because a barrier costs a write and is rarely needed.
 func (n *Node) caughtUp(ctx context.Context) error {
 	first, err := n.store.FirstIndex()
 	if err != nil {
@@ -77,8 +80,9 @@ func (n *Node) caughtUp(ctx context.Context) error {
 	return nil
 }
 
-// Raise brings the versions of the state to those of this program, as far as the programs of all others can go. To be called
-// where the node leads. It does nothing if the state is there. A *state.Refusal says that a guard does not let it.
+// Raise migrates the state to the highest versions that this node and all the others support. It
+// must be called on the leader, and does nothing if the state is already there. It returns a
+// *state.Refusal if a guard rejects the migration.
 func (n *Node) Raise(ctx context.Context, others ...state.Versions) error {
 	can := n.Can()
 	for _, o := range others {
@@ -95,11 +99,13 @@ func (n *Node) Raise(ctx context.Context, others ...state.Versions) error {
 	return nil
 }
 
-// Versions are those in force, as far as this node knows. They must not be changed.
+// Versions returns the active versions, as far as this node has applied them. The caller must not
+// modify the result.
 func (n *Node) Versions() state.Versions { return n.machine.Versions() }
 
-// Can is how far this node's program can go. While Config.HoldVersions reports true, it is limited
-// to the active versions, except for an empty state, which is unusable until it is migrated.
+// Can returns the highest versions that this node supports. While Config.HoldVersions reports true,
+// they are limited to the active versions, except for an empty state, which is unusable until it is
+// migrated.
 func (n *Node) Can() state.Versions {
 	can, active := n.reg.Versions(), n.Versions()
 	if n.hold != nil && n.hold() && len(active.Schemas) > 0 {
@@ -113,7 +119,7 @@ func isRefusal(err error) bool {
 	return errors.As(err, &no)
 }
 
-// led waits until the node leads, or, as one of several, knows who does.
+// led waits until a leader is known. On a single node, it waits until that node is the leader.
 func (n *Node) led(ctx context.Context) error {
 	for n.link != nil && !n.alone() {
 		changed := n.Changed()
@@ -123,7 +129,8 @@ func (n *Node) led(ctx context.Context) error {
 		if n.Leader() != "" {
 			return nil
 		}
-		t := time.NewTimer(100 * time.Millisecond) // the configuration may come without a change of leader
+		// the configuration can change without the leader
+		t := time.NewTimer(100 * time.Millisecond)
 		select {
 		case <-changed:
 		case <-t.C:
@@ -142,7 +149,7 @@ func (n *Node) led(ctx context.Context) error {
 	return n.leading(ctx)
 }
 
-// leading waits until the node leads.
+// leading waits until this node is the leader.
 func (n *Node) leading(ctx context.Context) error {
 	changed := make(chan raft.Observation, 1)
 	o := raft.NewObserver(changed, false, func(o *raft.Observation) bool {
@@ -165,7 +172,7 @@ func (n *Node) leading(ctx context.Context) error {
 	return nil
 }
 
-// await waits for something that raft does.
+// await starts a Raft operation and waits for its future.
 func (n *Node) await(ctx context.Context, ask func(time.Duration) raft.Future) error {
 	done := make(chan error, 1)
 	if !n.begin(func() { done <- ask(patience).Error() }) {

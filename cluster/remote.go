@@ -12,38 +12,38 @@ import (
 	"shoal/cluster/state"
 )
 
-// serviceName is what nodes ask each other's cluster.Node for. A stream carries one question and one answer, each with its
-// length in front (4 bytes, big endian).
+// serviceName is the service on which Nodes call each other. A stream carries one request and one
+// response, each prefixed with its length (4 bytes, big endian).
 const serviceName = "cluster"
 
-// The questions: the first byte.
+// Request types, sent as the first byte.
 const (
-	askPropose byte = 'p' // a stamp, then an entry of the log
-	askIndex   byte = 'i' // nothing: up to where must I have applied to see all that was acknowledged?
-	askServer  byte = 's' // what to do (1 byte), then a node's ID
-	askRoom    byte = 'r' // nothing: would you take changes if you led?
+	askPropose byte = 'p' // followed by a stamp and a log entry
+	askIndex   byte = 'i' // requests the index for a linearizable read
+	askServer  byte = 's' // followed by a membership operation (1 byte) and a node ID
+	askRoom    byte = 'r' // asks whether the node could accept proposals as the leader
 )
 
-// The answers: the first byte.
+// Response types, sent as the first byte.
 const (
-	saidDone    byte = 'd' // then an index and the leader's term, 8 bytes each
-	saidNotNow  byte = 'n' // it was surely not done; then why
-	saidUnknown byte = 'u' // it may have been done; then why
+	saidDone    byte = 'd' // followed by an index and the leader's term, 8 bytes each
+	saidNotNow  byte = 'n' // definitely not done; followed by the reason
+	saidUnknown byte = 'u' // possibly done; followed by the reason
 )
 
 const (
-	// answerIn bounds the wait for an answer.
+	// answerIn is the timeout for a response.
 	answerIn = patience + 2*time.Second
-	// most is how many questions of others are answered at once: each waits for the disk.
+	// most limits concurrent requests from other nodes, each of which may wait for the disk.
 	most = 256
-	// largestAnswer is how many bytes an answer may have.
+	// largestAnswer is the maximum size of a response in bytes.
 	largestAnswer = 4 << 10
 )
 
-// answer is what the leader says: what it means depends on the question.
+// answer is a successful response. Its meaning depends on the request.
 type answer struct{ index, term uint64 }
 
-// send writes a message with its length.
+// send writes parts as one length-prefixed message.
 func send(c net.Conn, parts ...[]byte) error {
 	n := 0
 	for _, p := range parts {
@@ -72,8 +72,9 @@ func receive(c io.Reader, limit int) ([]byte, error) {
 	return b, err
 }
 
-// ask asks the leader something, and another node whether it takes changes. The error is a state.ErrUnavailable if it was
-// surely not done, else a state.ErrUnknownOutcome.
+// ask sends a request to node, which must be the leader except for askRoom. The error is a
+// state.ErrUnavailable if the request was definitely not carried out, and otherwise a
+// state.ErrUnknownOutcome.
 func (n *Node) ask(ctx context.Context, node string, question ...[]byte) (answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerIn)
 	defer cancel()
@@ -103,7 +104,8 @@ func (n *Node) ask(ctx context.Context, node string, question ...[]byte) (answer
 	return parseAnswer(raw)
 }
 
-// whileLed waits until a node leads no more: one that is gone says nothing for seconds, and another leads before.
+// whileLed returns when leader no longer leads. A new leader is elected seconds before a request to
+// a dead one would time out.
 func (n *Node) whileLed(ctx context.Context, leader string) {
 	for {
 		changed := n.Changed()
@@ -118,7 +120,7 @@ func (n *Node) whileLed(ctx context.Context, leader string) {
 	}
 }
 
-// parseAnswer reads an answer of at least a byte.
+// parseAnswer decodes a response, which must not be empty.
 func parseAnswer(raw []byte) (answer, error) {
 	switch body := raw[1:]; {
 	case raw[0] == saidDone && len(body) == 16:
@@ -130,7 +132,7 @@ func parseAnswer(raw []byte) (answer, error) {
 	}
 }
 
-// serve answers a question of another node.
+// serve handles one request from another node.
 func (n *Node) serve(_ string, c net.Conn) {
 	defer func() { _ = c.Close() }()
 	select {
@@ -159,7 +161,7 @@ func (n *Node) serve(_ string, c net.Conn) {
 	}
 }
 
-// answer does what a question of at least a byte asks for.
+// answer carries out a request, which must not be empty.
 func (n *Node) answer(ctx context.Context, q []byte) (said answer, err error) {
 	switch body := q[1:]; {
 	case q[0] == askPropose && len(body) > stampSize:
@@ -176,7 +178,7 @@ func (n *Node) answer(ctx context.Context, q []byte) (said answer, err error) {
 	return said, unavailable(errors.New("request is not supported by this version of Shoal"))
 }
 
-// short is an error's text as it fits into an answer.
+// short returns an error's text, truncated to fit in a response.
 func short(err error) []byte {
 	s := err.Error()
 	return []byte(s[:min(len(s), largestAnswer/4)])

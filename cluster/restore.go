@@ -17,27 +17,30 @@ import (
 	"shoal/cluster/state"
 )
 
-// ErrNotEmpty says that a folder has a node already.
+// ErrNotEmpty means that the data directory already belongs to a node.
 var ErrNotEmpty = errors.New("directory already contains a node's data")
 
-// firstTerm is the term of a log that begins with a copy of a state: whatever terms the cluster had that the copy comes from,
-// its nodes are none of the new one.
+// firstTerm is the term of a restored log. The original cluster's terms do not matter, because none
+// of its nodes belongs to the new one.
 const firstTerm = 1
 
-// stateName is the state's file in the folder cluster.
+// stateName is the database's file name in the cluster directory.
 const stateName = "state.db"
 
-// keyTerm is where raft keeps its term in the log's file; it exports no name for it.
+// keyTerm is Raft's unexported stable store key for the current term.
 var keyTerm = []byte("CurrentTerm")
 
-// WriteCopy writes a copy of the state for Restore, and gives the index of the last command in it. Changes go on meanwhile. It
-// takes the room of the state on the disk until it returns.
+// WriteCopy writes a copy of the database for Restore, and returns the index of the last command in
+// it. It does not block proposals. Until it returns, it uses as much extra disk space as the
+// database.
 func (n *Node) WriteCopy(w io.Writer) (index uint64, err error) { return n.machine.WriteCopy(w) }
 
-// Restore makes a node with a copy of a state, the file at path, which it moves: a new one, the only voter of a cluster of the
-// generation, with an empty log behind the copy. Open opens it afterwards. The copy is checked as a whole: errors are those of
-// fsm, ErrNotEmpty if the data folder has a node already, and those of the file system; the folder cluster of the data folder
-// may then be there in part.
+// Restore creates a node in the directory data from the database copy at path, which it moves and
+// fully verifies. The node has a new ID and an empty log, and is the only voter of a cluster with
+// the given generation. The caller then starts it with Open.
+//
+// Restore returns ErrNotEmpty if data already has a node, and otherwise errors of fsm or the file
+// system. After an error the cluster directory may be incomplete.
 func Restore(data, path string, generation uint64, reg *state.Registry) (id string, index uint64, err error) {
 	folder := filepath.Join(data, folderName)
 	if err := os.Mkdir(folder, 0o700); errors.Is(err, os.ErrExist) {
@@ -63,7 +66,7 @@ func Restore(data, path string, generation uint64, reg *state.Registry) (id stri
 	return i.ID, index, nil
 }
 
-// syncFile makes a file that others have written durable.
+// syncFile flushes the file at path to disk.
 func syncFile(path string) error {
 	f, err := os.Open(path)
 	if err != nil {
@@ -72,7 +75,8 @@ func syncFile(path string) error {
 	return errors.Join(f.Sync(), f.Close())
 }
 
-// inspectCopy opens a copy, which checks all of it, and gives the index of the last command in it and the reference to it.
+// inspectCopy verifies a database copy by opening it. It returns the index of the last command in
+// it and a snapshot reference to it.
 func inspectCopy(path string, reg *state.Registry) (index uint64, reference []byte, err error) {
 	m, err := fsm.Open(path, reg, fsm.Options{})
 	if err != nil {
@@ -93,7 +97,7 @@ func inspectCopy(path string, reg *state.Registry) (index uint64, reference []by
 	return index, into.Bytes(), nil
 }
 
-// referenceSink takes a snapshot by reference, for no store.
+// referenceSink collects a snapshot reference in memory.
 type referenceSink struct{ bytes.Buffer }
 
 // ID implements raft.SnapshotSink.
@@ -105,7 +109,7 @@ func (*referenceSink) Cancel() error { return nil }
 // Close implements raft.SnapshotSink.
 func (*referenceSink) Close() error { return nil }
 
-// beginBehind makes a log that has nothing but a snapshot, which is the state up to an index, and one voter.
+// beginBehind creates a log that contains only a snapshot at index, with id as the only voter.
 func beginBehind(path, id string, index uint64, reference []byte) error {
 	raw, err := json.Marshal(kept{Reference: reference, Meta: raft.SnapshotMeta{
 		Version: raft.SnapshotVersionMax, ID: fmt.Sprintf("%d-%d", firstTerm, index), Index: index, Term: firstTerm,

@@ -13,22 +13,22 @@ import (
 	"shoal/cluster/state"
 )
 
-// Server is a node as raft counts it.
+// Server is a node in Raft's configuration.
 type Server struct {
 	ID    string
 	Voter bool
 }
 
-// What can be done to a server.
+// Membership operations.
 const (
-	doAdd      byte = 'a' // as one without a vote
+	doAdd      byte = 'a' // add as a non-voter
 	doPromote  byte = 'p'
 	doDemote   byte = 'd'
 	doRemove   byte = 'r'
-	doTransfer byte = 't' // leadership, to the node, or to "-", anybody
+	doTransfer byte = 't' // transfer leadership to the node, or to any voter for "-"
 )
 
-// Servers lists the nodes that raft counts, by ID.
+// Servers returns the nodes in Raft's configuration, sorted by ID.
 func (n *Node) Servers() []Server {
 	var all []Server
 	for _, s := range n.servers() {
@@ -38,7 +38,7 @@ func (n *Node) Servers() []Server {
 	return all
 }
 
-// Leader is the ID of the node that leads, "" if this node knows of none. A node that has cut itself off knows of none.
+// Leader returns the leader's ID, or "" if no leader is known or this node has disconnected itself.
 func (n *Node) Leader() string {
 	if n.severed.Load() {
 		return ""
@@ -47,11 +47,11 @@ func (n *Node) Leader() string {
 	return string(id)
 }
 
-// Leads says whether this node leads, as far as it knows: another may lead already. What must not be done twice has to be
-// a command.
+// Leads reports whether this node believes that it is the leader. Another node may already have
+// taken over, so work that must not happen twice has to be a command.
 func (n *Node) Leads() bool { return n.raft.State() == raft.Leader && !n.severed.Load() }
 
-// Quorum says whether this node has been in touch with a majority just now: it leads, or its leader has been heard.
+// Quorum reports whether this node is the leader or has recently heard from the leader.
 func (n *Node) Quorum() bool {
 	switch {
 	case n.severed.Load():
@@ -64,14 +64,14 @@ func (n *Node) Quorum() bool {
 	return time.Since(n.raft.LastContact()) < 2*timeouts[n.timing].heartbeat
 }
 
-// Changed is closed when the leader changes, or this node's part.
+// Changed returns a channel that is closed at the next change of leader, peers or this node's role.
 func (n *Node) Changed() <-chan struct{} {
 	n.changedMu.Lock()
 	defer n.changedMu.Unlock()
 	return n.changed
 }
 
-// noteChange wakes whoever waits for Changed.
+// noteChange wakes the callers of Changed.
 func (n *Node) noteChange() {
 	n.changedMu.Lock()
 	defer n.changedMu.Unlock()
@@ -79,7 +79,8 @@ func (n *Node) noteChange() {
 	n.changed = make(chan struct{})
 }
 
-// observe follows raft until the node closes.
+// observe starts a goroutine that watches Raft, and failures of the log and the database, until the
+// node closes.
 func (n *Node) observe() {
 	seen := make(chan raft.Observation, 16)
 	o := raft.NewObserver(seen, false, func(o *raft.Observation) bool {
@@ -111,8 +112,8 @@ func (n *Node) observe() {
 	})
 }
 
-// lookAtServers notes whether this node is still part of the cluster. The others tell one that they remove, if it can hear
-// them; one that cannot is refused by them, and never learns it here.
+// lookAtServers records whether this node is still a member. A node learns of its removal here only
+// if it was reachable at the time. Otherwise its peers just reject its connections.
 func (n *Node) lookAtServers() {
 	if n.link == nil {
 		return
@@ -120,7 +121,8 @@ func (n *Node) lookAtServers() {
 	all := n.servers()
 	in := slices.ContainsFunc(all, func(s raft.Server) bool { return string(s.ID) == n.id })
 	gone := len(all) > 0 && !in || n.raft.State() == raft.Shutdown && !n.closing()
-	// One that joins may get a copy of the state from before it was let in, but not without hearing of itself soon after.
+	// A joining node may receive a snapshot that predates its admission. The entry that adds it
+	// follows soon.
 	if gone && !n.member.Load() {
 		return
 	}
@@ -137,20 +139,23 @@ func (n *Node) lookAtServers() {
 	n.log.Info("this node is a cluster member", "node", n.id)
 }
 
-// AddNonvoter makes raft send a node everything, without giving it a vote. All of these go to the leader, whichever node is
-// asked; errors are those of state.Proposer. What is so already is no mistake.
+// AddNonvoter adds a node that receives the log but does not vote.
+//
+// Like the other membership changes, it can be called on any node, is forwarded to the leader and
+// returns the errors of state.Proposer. A change that is already in effect is not an error.
 func (n *Node) AddNonvoter(ctx context.Context, id string) error { return n.server(ctx, doAdd, id) }
 
-// Promote gives a node a vote.
+// Promote makes a node a voter.
 func (n *Node) Promote(ctx context.Context, id string) error { return n.server(ctx, doPromote, id) }
 
-// Demote takes a node's vote.
+// Demote makes a node a non-voter.
 func (n *Node) Demote(ctx context.Context, id string) error { return n.server(ctx, doDemote, id) }
 
-// Remove takes a node out.
+// Remove removes a node from Raft's configuration.
 func (n *Node) Remove(ctx context.Context, id string) error { return n.server(ctx, doRemove, id) }
 
-// TransferLeadership gives leadership to another voter: the one that is named, or whichever is furthest for "".
+// TransferLeadership hands leadership to the given voter, or to the most up-to-date one if to is
+// "".
 func (n *Node) TransferLeadership(ctx context.Context, to string) error {
 	if to == "" {
 		to = "-"
@@ -158,7 +163,8 @@ func (n *Node) TransferLeadership(ctx context.Context, to string) error {
 	return n.server(ctx, doTransfer, to)
 }
 
-// server has something done where the leader is.
+// server carries out a membership operation on the leader, retrying while the leader is
+// unavailable.
 func (n *Node) server(ctx context.Context, what byte, id string) error {
 	return n.withPatience(ctx, func(ctx context.Context) error { return n.serverAtLeader(ctx, what, id) })
 }
@@ -181,7 +187,7 @@ func (n *Node) serverAtLeader(ctx context.Context, what byte, id string) error {
 	}
 }
 
-// changeServer does it on the node that leads.
+// changeServer carries out a membership operation. This node must be the leader.
 func (n *Node) changeServer(ctx context.Context, what byte, id string) error {
 	if n.raft.State() != raft.Leader {
 		return unavailable(raft.ErrNotLeader)
@@ -214,17 +220,17 @@ func (n *Node) changeServer(ctx context.Context, what byte, id string) error {
 	return unknown(err)
 }
 
-// refusedFuture is one of raft's that has failed.
+// refusedFuture is a raft.Future that has already failed.
 type refusedFuture struct{ err error }
 
 // Error implements raft.Future.
 func (f refusedFuture) Error() error { return f.err }
 
-// Generation is that of the cluster, as this node knows it: see Config.Promote.
+// Generation returns this node's cluster generation; see Config.Promote.
 func (n *Node) Generation() uint64 { return n.generation }
 
-// Compare has all nodes compare their states with this one's: one that differs takes no changes any more, and says so. To be
-// called where the node leads.
+// Compare makes every node compare its state's checksum with this node's. A node whose state
+// differs stops accepting changes and reports the error. Compare must be called on the leader.
 func (n *Node) Compare(ctx context.Context) error {
 	c, err := n.machine.CheckCommand(ctx)
 	if err != nil {

@@ -7,14 +7,15 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// cutOff brings the link into the state in which it should be: cut while the disk does not answer, and for good when the log
-// or the state broke. Raft heartbeats and votes beside its writes, so that nobody else would notice. It may be called at any
-// time, by whoever has changed one of the reasons.
+// cutOff severs or restores the link to match the node's condition. The link is severed while the
+// disk hangs, and permanently once the log or the database has failed. Raft sends heartbeats and
+// votes independently of its writes, so peers would not notice otherwise. Call cutOff whenever one
+// of these conditions may have changed.
 func (n *Node) cutOff() {
 	if n.link == nil {
 		return
 	}
-	// The link is told in the order in which that was decided.
+	// The lock keeps calls to the link in the order of the decisions.
 	n.cutting.Lock()
 	defer n.cutting.Unlock()
 	if n.closing() {
@@ -42,11 +43,12 @@ func (n *Node) cutOff() {
 	n.noteChange()
 }
 
-// yieldEvery is how often a node without room tries to give leadership away: the others may have none either.
+// yieldEvery is the minimum interval between attempts to transfer leadership because of a full
+// disk. The other nodes' disks may be full too.
 const yieldEvery = 10 * time.Second
 
-// yield gives leadership to a voter that has room, since this node has none: that is better than a cluster that takes no
-// changes. It returns at once.
+// yield transfers leadership, in the background, to a voter that has disk space, so that the
+// cluster can keep accepting changes.
 func (n *Node) yield(why error) {
 	if n.link == nil || n.raft.State() != raft.Leader || n.alone() {
 		return
@@ -65,7 +67,7 @@ func (n *Node) yield(why error) {
 	})
 }
 
-// yieldTo gives leadership to a node, if it has room.
+// yieldTo transfers leadership to a node if it has disk space, and reports whether it did.
 func (n *Node) yieldTo(id string) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
@@ -75,13 +77,14 @@ func (n *Node) yieldTo(id string) bool {
 	return n.changeServer(ctx, doTransfer, id) == nil
 }
 
-// leaveWell gives leadership away before a node stops, so that the others need not find out.
+// leaveWell transfers leadership before shutdown, so that the other nodes need not wait for a
+// timeout.
 func (n *Node) leaveWell() {
 	if n.link == nil || n.raft.State() != raft.Leader || n.severed.Load() || n.Err() != nil || n.onlyVoter() {
 		return
 	}
 	done := make(chan struct{})
-	go func() { // raft answers at the latest when it ends
+	go func() { // ends when Raft shuts down, at the latest
 		defer close(done)
 		if err := n.raft.LeadershipTransfer().Error(); err == nil {
 			n.log.Info("leadership transferred before shutdown")

@@ -16,26 +16,27 @@ import (
 )
 
 var (
-	// incomingKey is where the log's file says that a copy of another node's state is about to become this node's.
+	// incomingKey is the stable store key that marks a received snapshot as about to be installed.
 	incomingKey  = []byte("incoming")
 	incomingFile = "incoming.copy"
 )
 
-// copyKept is how long a copy is kept while nobody asks for it: a node that is away is tried again every few seconds, for as long as it is a member.
+// copyKept is how long an unused outgoing copy is cached. Raft retries an offline member every few
+// seconds, indefinitely.
 const copyKept = 10 * time.Minute
 
-// shipment is the last copy of the state that was made for another node, compressed.
+// shipment caches the last compressed copy of the database that was made for another node.
 type shipment struct {
 	mu    sync.Mutex
-	path  string // "" for none
-	index uint64 // of the last command in it
+	path  string // "" if there is none
+	index uint64 // of the last command in the copy
 	size  int64
-	end   *time.Timer // of copyKept
+	end   *time.Timer // drops the copy after copyKept
 }
 
-// ship gives a copy of the state for another node. It may be newer than the snapshot that it stands for: whoever has it skips the
-// entries that are in it already. One that was made before serves again while it is not older than the snapshot, since raft asks
-// for one for every attempt to reach a node that may be switched off.
+// ship returns a copy of the database to send to another node. It may be newer than the snapshot k,
+// because the receiver skips entries that it already contains. A cached copy is reused unless it is
+// older than k, since Raft opens the snapshot for every attempt to reach an offline node.
 func (s snapshots) ship(k *kept) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	c := &s.n.shipped
 	c.mu.Lock()
@@ -57,7 +58,7 @@ func (s snapshots) ship(k *kept) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	return &meta, newOutgoing(f, s.n.copyRate), nil
 }
 
-// make writes a copy in the place of the one before; whoever reads that one reads on.
+// make replaces the cached copy. Open readers of the old one are unaffected.
 func (c *shipment) make(n *Node) (err error) {
 	c.drop()
 	f, err := os.CreateTemp(n.folder, "outgoing-*.copy")
@@ -90,7 +91,7 @@ func (c *shipment) make(n *Node) (err error) {
 	return nil
 }
 
-// sweep removes what a process before this one has left.
+// sweep removes copies left by a previous process.
 func (c *shipment) sweep(folder string) {
 	left, _ := filepath.Glob(filepath.Join(folder, "outgoing-*.copy"))
 	for _, path := range left {
@@ -98,14 +99,14 @@ func (c *shipment) sweep(folder string) {
 	}
 }
 
-// close removes the copy: the node stops.
+// close removes the cached copy at shutdown.
 func (c *shipment) close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.drop()
 }
 
-// drop removes the copy.
+// drop removes the cached copy. The caller must hold c.mu.
 func (c *shipment) drop() {
 	if c.path == "" {
 		return
@@ -115,13 +116,13 @@ func (c *shipment) drop() {
 	c.path = ""
 }
 
-// packed is how a copy begins on its way (RFC 8878, section 3.1.1).
+// packed is the Zstandard magic number that starts a transferred copy (RFC 8878, section 3.1.1).
 var packed = []byte{0x28, 0xb5, 0x2f, 0xfd}
 
-// copyWindow is how far back the compression of a copy looks, in bytes: what both sides need of memory for it.
+// copyWindow is the compression window in bytes, which determines the memory that both sides need.
 const copyWindow = 1 << 20
 
-// unpacked reads a copy that has come from another node.
+// unpacked decompresses a copy received from another node.
 type unpacked struct {
 	*zstd.Decoder
 	file *os.File
@@ -135,19 +136,19 @@ func unpack(f *os.File) (*unpacked, error) {
 	return &unpacked{d, f}, nil
 }
 
-// Close ends the reading.
+// Close closes the decoder and the file.
 func (u *unpacked) Close() error {
 	u.Decoder.Close()
 	return u.file.Close()
 }
 
-// outgoing is a copy on its way, no faster than its rate.
+// outgoing is a rate-limited reader of a copy.
 type outgoing struct {
 	*os.File
 	limiter *rate.Limiter // one token per byte
 }
 
-// burst is how far a copy that was held up may hurry to make up for it.
+// burst is how much lost time a delayed transfer may make up at full speed.
 const burst = 250 * time.Millisecond
 
 func newOutgoing(f *os.File, bytesPerSecond int64) *outgoing {
@@ -155,17 +156,17 @@ func newOutgoing(f *os.File, bytesPerSecond int64) *outgoing {
 	return &outgoing{File: f, limiter: rate.NewLimiter(rate.Limit(bytesPerSecond), int(size))}
 }
 
-// Read reads on.
+// Read implements io.Reader, sleeping as the rate requires.
 func (o *outgoing) Read(p []byte) (int, error) {
 	n, err := o.File.Read(p[:min(len(p), 64<<10, o.limiter.Burst())])
 	time.Sleep(o.limiter.ReserveN(time.Now(), n).Delay())
 	return n, err
 }
 
-// WriteTo would pass Read by.
+// WriteTo overrides the file's WriteTo, which would bypass the rate limit.
 func (o *outgoing) WriteTo(w io.Writer) (int64, error) { return io.Copy(w, struct{ io.Reader }{o}) }
 
-// spill goes on with a snapshot in a file.
+// spill moves the snapshot from the buffer to a file, which receives all further writes.
 func (s *sink) spill() (err error) {
 	if s.file, err = os.OpenFile(filepath.Join(s.n.folder, incomingFile), os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o600); err != nil {
 		return fmt.Errorf("receive snapshot: %w", err)
@@ -176,7 +177,7 @@ func (s *sink) spill() (err error) {
 	return nil
 }
 
-// arrive keeps a copy of another node's state until raft has it restored.
+// arrive stores a received copy durably until Raft restores it.
 func (s *sink) arrive() error {
 	size, err := s.file.Seek(0, io.SeekCurrent)
 	if err = errors.Join(err, s.file.Sync(), s.file.Close()); err != nil {
@@ -187,7 +188,7 @@ func (s *sink) arrive() error {
 	return s.keep(incomingKey, kept{Meta: s.meta})
 }
 
-// installed makes the copy that came, and is the state now, this node's snapshot.
+// installed makes the received copy this node's snapshot, after it has replaced the database.
 func (s snapshots) installed() error {
 	k, err := s.read(incomingKey)
 	if err != nil || k == nil {
@@ -201,7 +202,8 @@ func (s snapshots) installed() error {
 	if err := snap.Persist(ref); err != nil {
 		return err
 	}
-	// Before the note of the copy goes: a log that ends before its snapshot would be taken for damaged.
+	// Reset the log before clearing incomingKey, because a log that ends before its snapshot would
+	// look truncated after a crash.
 	first, err1 := s.n.store.FirstIndex()
 	last, err2 := s.n.store.LastIndex()
 	if err := errors.Join(err1, err2); err != nil {
@@ -225,8 +227,9 @@ func (s snapshots) dropIncoming() error {
 	return nil
 }
 
-// finish brings to its end what a process before this one has left: a copy that became the state is the snapshot, and the log
-// begins anew behind it; one that did not will be sent again.
+// finish completes a snapshot installation that a previous process left unfinished. If the copy has
+// replaced the database, it becomes the snapshot and the log restarts after it. Otherwise it is
+// dropped, and the leader sends it again.
 func (s snapshots) finish() error {
 	left, err := filepath.Glob(filepath.Join(s.n.folder, "outgoing-*.copy"))
 	if err != nil {
@@ -245,7 +248,7 @@ func (s snapshots) finish() error {
 	if err != nil {
 		return err
 	}
-	// The state has no commands but those of the log, unless the copy is in place.
+	// The database can be ahead of the log only if the copy has replaced it.
 	if applied := s.n.machine.Applied(); applied > last || applied >= k.Meta.Index {
 		return s.installed()
 	}

@@ -12,30 +12,33 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// snapshotKey is where the log keeps the snapshot: it has no file of its own, and costs one write.
+// snapshotKey is the stable store key of the snapshot, which thus needs no file and only one write.
 var snapshotKey = []byte("snapshot")
 
-// largestReference bounds what a snapshot may be. A reference has some 30 bytes.
+// largestReference is the size above which a snapshot is a database copy. A reference is about 30
+// bytes.
 const largestReference = 4 << 10
 
-// snapshots is raft's SnapshotStore for snapshots by reference. It keeps the last one: what it refers to is the state
-// itself, so that an older one is of no use. What is for another node is a copy, made when it is sent.
+// snapshots is a raft.SnapshotStore whose snapshots are references to the live database. It keeps
+// only the latest, because older ones are useless. A real copy is made only to send to another
+// node.
 type snapshots struct{ n *Node }
 
-// kept is a snapshot in its form on disk.
+// kept is the stored form of a snapshot.
 type kept struct {
 	Meta      raft.SnapshotMeta
 	Reference []byte
-	// Through is how far the state may be ahead of the log: a copy that came from another node is newer than what it stands for.
+	// Through is the index up to which the database may be ahead of the log, because a received
+	// copy can be newer than the snapshot that it represents.
 	Through uint64 `json:",omitempty"`
 }
 
-// last gives the snapshot, nil if there is none.
+// last returns the snapshot, or nil if there is none.
 func (s snapshots) last() (*kept, error) {
 	return s.read(snapshotKey)
 }
 
-// read reads what is kept under a key, nil if that is nothing.
+// read returns the snapshot stored under key, or nil if there is none.
 func (s snapshots) read(key []byte) (*kept, error) {
 	raw, err := s.n.store.Get(key)
 	if err != nil || len(raw) == 0 {
@@ -48,14 +51,14 @@ func (s snapshots) read(key []byte) (*kept, error) {
 	return k, nil
 }
 
-// Create begins a snapshot.
+// Create implements raft.SnapshotStore.
 func (s snapshots) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration, at uint64, _ raft.Transport) (raft.SnapshotSink, error) {
 	return &sink{snapshots: s, meta: raft.SnapshotMeta{
 		Version: v, ID: fmt.Sprintf("%d-%d", term, index), Index: index, Term: term, Configuration: c, ConfigurationIndex: at,
 	}}, nil
 }
 
-// List gives the snapshot, if there is one.
+// List implements raft.SnapshotStore. It returns at most one snapshot.
 func (s snapshots) List() ([]*raft.SnapshotMeta, error) {
 	k, err := s.last()
 	if err != nil || k == nil {
@@ -64,7 +67,8 @@ func (s snapshots) List() ([]*raft.SnapshotMeta, error) {
 	return []*raft.SnapshotMeta{&k.Meta}, nil
 }
 
-// Open gives a snapshot's contents: a copy that came from another node, if it is to be restored, else one for another node.
+// Open returns a snapshot's contents: the received copy if one awaits installation, the reference
+// while Raft is starting, and otherwise a copy to send to another node.
 func (s snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	if k, err := s.read(incomingKey); err != nil {
 		return nil, nil, err
@@ -92,7 +96,8 @@ func (s snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	return s.ship(k)
 }
 
-// sink takes a snapshot, and keeps it when it is closed: a reference, or a copy of another node's state.
+// sink receives a snapshot, either a local reference or a copy from another node, and stores it on
+// Close.
 type sink struct {
 	snapshots
 	meta raft.SnapshotMeta
@@ -101,10 +106,10 @@ type sink struct {
 	done bool
 }
 
-// ID names the snapshot.
+// ID implements raft.SnapshotSink.
 func (s *sink) ID() string { return s.meta.ID }
 
-// Write adds to it.
+// Write implements raft.SnapshotSink.
 func (s *sink) Write(p []byte) (int, error) {
 	if s.file == nil && s.buf.Len()+len(p) > largestReference {
 		if err := s.spill(); err != nil {
@@ -117,14 +122,15 @@ func (s *sink) Write(p []byte) (int, error) {
 	return s.buf.Write(p)
 }
 
-// Close keeps the snapshot in the place of the one before. A copy is kept when it is the state (see installed).
+// Close replaces the stored snapshot with a reference. A copy replaces it only after it has been
+// installed (see installed).
 func (s *sink) Close() error {
 	if s.done {
 		return nil
 	}
 	s.done = true
 	if s.file == nil && bytes.HasPrefix(s.buf.Bytes(), packed) {
-		if err := s.spill(); err != nil { // a copy as short as a reference
+		if err := s.spill(); err != nil { // a copy that is as small as a reference
 			return err
 		}
 	}
@@ -135,7 +141,7 @@ func (s *sink) Close() error {
 	return s.keep(snapshotKey, kept{Meta: s.meta, Reference: s.buf.Bytes(), Through: s.ahead(s.meta.Index)})
 }
 
-// ahead is how far the state is ahead of an index, 0 if it is not.
+// ahead returns the applied index if it is greater than index, and otherwise 0.
 func (s snapshots) ahead(index uint64) uint64 {
 	if a := s.n.machine.Applied(); a > index {
 		return a
@@ -143,7 +149,7 @@ func (s snapshots) ahead(index uint64) uint64 {
 	return 0
 }
 
-// keep writes a snapshot into the log's file.
+// keep writes a snapshot to the stable store.
 func (s snapshots) keep(key []byte, k kept) error {
 	raw, err := json.Marshal(k)
 	if err == nil {
@@ -155,7 +161,7 @@ func (s snapshots) keep(key []byte, k kept) error {
 	return nil
 }
 
-// Cancel drops the snapshot.
+// Cancel discards the snapshot.
 func (s *sink) Cancel() error {
 	s.done = true
 	if s.file == nil {

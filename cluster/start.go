@@ -14,7 +14,7 @@ import (
 	"shoal/cluster/logstore"
 )
 
-// start starts raft on the files.
+// start starts Raft on the open stores.
 func (n *Node) start(tune func(*raft.Config)) (err error) {
 	s := snapshots{n}
 	if err := n.agree(s); err != nil {
@@ -28,7 +28,7 @@ func (n *Node) start(tune func(*raft.Config)) (err error) {
 		memory.Connect(address, memory)
 		transport = memory
 	} else {
-		n.link.Restore() // a node before this one may have severed it
+		n.link.Restore() // a previous Node may have severed it
 		n.wire = newWire(n.link.RaftLayer(), n.log)
 		transport = n.wire
 		defer func() {
@@ -81,7 +81,8 @@ func (n *Node) promoteAlone(c *raft.Config, machine raft.FSM, log *guardedLog, s
 	case !has:
 		return errors.New("promote node to sole voter: it has not received any cluster state yet. Promote another node, or restore a backup")
 	}
-	// The generation first: if this is cut off, the node is refused by the others and promotes again.
+	// Store the generation first. After a crash here, the old peers reject the node and the
+	// promotion is repeated.
 	n.generation++
 	if err := (identity{identityVersion, n.id, n.generation}).begin(n.folder); err != nil {
 		return err
@@ -93,7 +94,7 @@ func (n *Node) promoteAlone(c *raft.Config, machine raft.FSM, log *guardedLog, s
 	return nil
 }
 
-// servers lists the cluster's nodes, as raft knows them.
+// servers returns Raft's current configuration.
 func (n *Node) servers() []raft.Server {
 	f := n.raft.GetConfiguration()
 	if f.Error() != nil {
@@ -102,13 +103,13 @@ func (n *Node) servers() []raft.Server {
 	return f.Configuration().Servers
 }
 
-// alone says whether the node is the only one.
+// alone reports whether this node is the only member.
 func (n *Node) alone() bool {
 	all := n.servers()
 	return len(all) == 1 && string(all[0].ID) == n.id
 }
 
-// onlyVoter says whether the node has the only vote.
+// onlyVoter reports whether this node is the only voter.
 func (n *Node) onlyVoter() bool {
 	only := false
 	for _, s := range n.servers() {
@@ -123,15 +124,17 @@ func (n *Node) onlyVoter() bool {
 	return only
 }
 
-// leadsSeveral says whether the node leads others that may lead in its place.
+// leadsSeveral reports whether this node is the leader and another voter could take over.
 func (n *Node) leadsSeveral() bool {
 	return n.link != nil && n.started.Load() && n.raft.State() == raft.Leader && !n.onlyVoter()
 }
 
-// raftConfig gives raft's settings. Timeouts matter among several nodes only: one that is alone does not wait for them (see
-// campaign), and wakes up as often as its lease ends. RestoreCommittedLogs stays off: raft 1.8.0 then starts to look for its
-// configuration behind the entries that it restores, and does not find it, so that the node never leads again; and it puts
-// them into a queue of 8,192 that nobody empties yet.
+// raftConfig returns Raft's configuration. The timeouts matter only with peers: a single node does
+// not wait for them (see campaign), though it wakes up once per lease.
+//
+// RestoreCommittedLogs must stay off. With it, raft 1.8.0 looks for its configuration only after
+// the restored entries and does not find it, so the node never leads again. It also puts those
+// entries into a queue of 8,192 that has no reader yet.
 func (n *Node) raftConfig() *raft.Config {
 	c := raft.DefaultConfig()
 	c.LocalID = raft.ServerID(n.id)
@@ -142,13 +145,13 @@ func (n *Node) raftConfig() *raft.Config {
 	}
 	c.BatchApplyCh = true
 	c.TrailingLogs, c.SnapshotThreshold, c.SnapshotInterval = 4096, 1024, time.Minute
-	c.NoSnapshotRestoreOnStart = true // agree has done it
+	c.NoSnapshotRestoreOnStart = true // agree has restored it
 	c.NoLegacyTelemetry = true
 	c.Logger = raftLogger(n.log)
 	return c
 }
 
-// agree sees to it that log, snapshot and state belong together.
+// agree checks that the log, the snapshot and the database match.
 func (n *Node) agree(s snapshots) error {
 	if err := s.finish(); err != nil {
 		return err
@@ -180,7 +183,7 @@ func (n *Node) agree(s snapshots) error {
 	return nil
 }
 
-// bootstrap makes a new log the beginning of a cluster of one.
+// bootstrap initializes an empty log as a single-node cluster.
 func (n *Node) bootstrap(c *raft.Config, log *guardedLog, s snapshots, t raft.Transport) error {
 	alone := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(n.id), Address: raft.ServerAddress(n.id)}}}
 	err := raft.BootstrapCluster(c, log, log, s, t, alone)
@@ -191,7 +194,7 @@ func (n *Node) bootstrap(c *raft.Config, log *guardedLog, s snapshots, t raft.Tr
 		if err := errors.Join(lastErr, listErr); err != nil {
 			return err
 		}
-		// Raft keeps the term first: the process may have ended before it wrote the entry.
+		// Raft stores the term first, so a crash may have left the first entry unwritten.
 		if last == 0 && len(snapshots) == 0 {
 			err = log.StoreLog(&raft.Log{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(alone)})
 		}
@@ -202,9 +205,9 @@ func (n *Node) bootstrap(c *raft.Config, log *guardedLog, s snapshots, t raft.Tr
 	return nil
 }
 
-// campaign lets a node that has the only vote elect itself at once, as if its leader had told it to take over.
+// campaign makes the only voter elect itself at once, by simulating a leadership transfer.
 func campaign(t raft.Transport, id raft.ServerID) {
-	// It may come too late, when raft has begun an election of its own: then that one counts.
+	// If Raft has already started its own election, that one counts and the error is harmless.
 	_ = t.TimeoutNow(id, t.LocalAddr(), &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{
 		ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(id), Addr: []byte(id),
 	}}, new(raft.TimeoutNowResponse))

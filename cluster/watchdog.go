@@ -8,28 +8,30 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// stallTime is how long a write may take before somebody should look at the disk.
+// stallTime is how long a write may take before a warning is logged.
 const stallTime = 2 * time.Second
 
-// watchdog notices writes that do not come back. It has no goroutine, only timers while a write is on its way. A leader whose
-// disk is frozen would lead for ever, since raft sends heartbeats beside its writes (hashicorp/raft issues 503, 666).
+// watchdog detects hung disk writes, using timers that run only during a write. Raft sends
+// heartbeats independently of its writes, so a leader with a frozen disk would otherwise lead
+// forever (hashicorp/raft issues 503 and 666).
 type watchdog struct {
 	log    *slog.Logger
-	stalls *prometheus.CounterVec // by what is written
-	// excused says whether a write waits for something else than the disk, such as room on it.
+	stalls *prometheus.CounterVec // by target: log or state
+	// excused reports whether writes are slow for another reason, such as a full disk.
 	excused func(what string) bool
-	// patience is how long a write may take until it counts as stalled; changed is called when stalled may have changed.
+	// A write counts as stalled after patience. changed is called when the result of stalled may
+	// have changed.
 	patience time.Duration
 	changed  func()
 
-	count    atomic.Int32  // writes that have stalled and have not come back
+	count    atomic.Int32  // stalled writes that have not returned
 	finished atomic.Uint64 // all writes that have come back
 }
 
-// stalled says whether a write has not come back for the patience.
+// stalled reports whether a write has been running for longer than patience.
 func (w *watchdog) stalled() bool { return w.count.Load() > 0 }
 
-// watch is called before a write to what, and done when it is over.
+// watch starts timing a write to the target what. The caller must call done when the write returns.
 func (w *watchdog) watch(what string) (done func()) {
 	start := time.Now()
 	var late, over, stalled atomic.Bool
@@ -53,7 +55,7 @@ func (w *watchdog) watch(what string) (done func()) {
 		w.finished.Add(1)
 		warn.Stop()
 		if !stall.Stop() && !stalled.CompareAndSwap(false, true) {
-			// The count may go up only after this; it is looked at again then.
+			// The timer may increment the count only after this, but it then calls changed again.
 			w.count.Add(-1)
 			w.changed()
 		}

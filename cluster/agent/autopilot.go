@@ -10,7 +10,7 @@ import (
 	"shoal/cluster/state"
 )
 
-// pilotSeat is where the autopilot sits.
+// pilotSeat adapts an Agent to autopilot.Cluster.
 type pilotSeat struct{ *Agent }
 
 // Leads implements autopilot.Cluster.
@@ -74,8 +74,7 @@ func (p pilotSeat) Applied() uint64 { return p.node.Index() }
 // Check implements autopilot.Cluster.
 func (p pilotSeat) Check(ctx context.Context) error { return p.node.Compare(ctx) }
 
-// Raise implements autopilot.Cluster: what is in force goes up to what the programs of all members know, as they have said
-// themselves.
+// Raise implements autopilot.Cluster, using the versions that each member has announced.
 func (p pilotSeat) Raise(ctx context.Context) error {
 	nodes, err := p.members.Nodes(ctx)
 	if err != nil {

@@ -53,7 +53,7 @@ func (a *Agent) Join(ctx context.Context, j control.Join, hasData bool) error {
 		}
 	}
 	beside := filepath.Join(a.o.Data, joiningFolder)
-	// Who has asked by this token before, and did not hear the answer, asks for the same place again.
+	// A retry with the same token reuses the ID and key, in case the first response was lost.
 	if !join.Asked(filepath.Join(beside, "cluster"), t) {
 		if err := errors.Join(os.RemoveAll(beside), os.Mkdir(beside, 0o700)); err != nil {
 			return fmt.Errorf("prepare join directory: %w", err)
@@ -82,7 +82,7 @@ func (a *Agent) Join(ctx context.Context, j control.Join, hasData bool) error {
 	return errors.Join(cluster.Enlist(beside, got.Generation), creds.Save(got))
 }
 
-// nearby looks for nodes of clusters on the local networks.
+// nearby returns the addresses of cluster members on the local networks.
 func (a *Agent) nearby(ctx context.Context) (all []string, err error) {
 	on, ok := discover.Reach(a.Addr().IP)
 	if !ok {
@@ -103,7 +103,8 @@ func (a *Agent) nearby(ctx context.Context) (all []string, err error) {
 	return all, nil
 }
 
-// knock shows a token at each address until somebody answers. Among strangers those of other clusters are passed by.
+// knock presents the token at each address until a node responds. If strangers is set, the
+// addresses come from discovery, and nodes of other clusters are skipped.
 func knock(ctx context.Context, t ca.Token, addresses []string, strangers bool, key *ecdsa.PrivateKey, self join.Self) (join.Credentials, error) {
 	var all []error
 	for _, a := range addresses {
@@ -142,7 +143,8 @@ func knockAt(ctx context.Context, t ca.Token, address string, key *ecdsa.Private
 	return join.Ask(ctx, conn, t, key, self)
 }
 
-// become makes a node, before it starts, what its last run has prepared: part of another cluster, or the only voter.
+// become completes a join that the previous run prepared, and reports whether that run requested a
+// forced promotion.
 func become(data string) (promote bool, err error) {
 	if _, err := os.Stat(filepath.Join(data, promoteFile)); err == nil {
 		promote = true
@@ -151,7 +153,7 @@ func become(data string) (promote bool, err error) {
 	if _, err := os.Stat(filepath.Join(prepared, "joined.json")); errors.Is(err, fs.ErrNotExist) {
 		return promote, nil
 	}
-	// What was there is put aside, never deleted. A crash in between is gone on with at the next start.
+	// Old data is moved aside, never deleted. After a crash, the next start resumes here.
 	aside := filepath.Join(data, "discarded-"+strings.ReplaceAll(time.Now().UTC().Format("20060102-150405.000"), ".", "-"))
 	if err := os.Mkdir(aside, 0o700); err != nil {
 		return false, fmt.Errorf("move old data aside: %w", err)

@@ -64,7 +64,7 @@ func (a *Agent) Carries() bool {
 	return !known || me.Role == members.Media
 }
 
-// me is this node as the others know it.
+// me returns this node's member record.
 func (a *Agent) me() (members.Node, bool) {
 	for _, n := range a.known() {
 		if n.ID == a.id {
@@ -74,7 +74,7 @@ func (a *Agent) me() (members.Node, bool) {
 	return members.Node{}, false
 }
 
-// known are the members as they were a moment ago.
+// known returns the members as of the last poll.
 func (a *Agent) known() []members.Node {
 	if p := a.seen.Load(); p != nil {
 		return *p
@@ -82,12 +82,12 @@ func (a *Agent) known() []members.Node {
 	return nil
 }
 
-// meet tells the transport who the others are: the members, or, before this node has the state, those that it was told of when
-// it joined.
+// meet gives the transport its peers: the members or, until the state has arrived, the peers that
+// the node received when it joined.
 func (a *Agent) meet(ctx context.Context) {
 	have, _ := a.creds.Have()
 	all, err := a.members.Nodes(ctx)
-	if err != nil && a.node.Index() > 0 { // a state without tables is one that has not come yet
+	if err != nil && a.node.Index() > 0 { // at index 0 the tables do not exist yet
 		a.log.Warn("failed to read cluster members", "error", err)
 		return
 	}
@@ -106,7 +106,7 @@ func (a *Agent) meet(ctx context.Context) {
 	a.network.SetPeers(peers)
 }
 
-// trackMembers follows the members, says what this node is, and keeps its certificate fresh.
+// trackMembers watches the membership, announces this node's record and renews its certificate.
 func (a *Agent) trackMembers(ctx context.Context) error {
 	t := time.NewTicker(membershipPollInterval)
 	defer t.Stop()
@@ -150,7 +150,8 @@ func (a *Agent) trackMembers(ctx context.Context) error {
 	}
 }
 
-// dismiss takes nodes out that were let in long ago and never came: what let them in may have been lost on its way.
+// dismiss removes nodes that were admitted long ago but never connected, for example because the
+// join response was lost.
 func (a *Agent) dismiss(ctx context.Context) {
 	if !a.node.Leads() {
 		return

@@ -66,7 +66,7 @@ func (a *Agent) connect() {
 	})
 }
 
-// behind says, once for each generation, that the cluster has gone on without this node.
+// behind logs, once per generation, that the cluster has continued without this node.
 func (a *Agent) behind(generation uint64) {
 	if a.left.Swap(generation) == generation {
 		return
@@ -74,7 +74,7 @@ func (a *Agent) behind(generation uint64) {
 	a.log.Error("a standby was promoted while this node was offline; empty its data directory and join it again", "generation", generation)
 }
 
-// renew asks another node for a certificate, or signs its own where none is in reach.
+// renew requests a certificate from another node, or signs one locally if none is reachable.
 func (a *Agent) renew(ctx context.Context) error {
 	for _, p := range a.network.Status() {
 		if !p.Alive {
@@ -91,7 +91,7 @@ func (a *Agent) renew(ctx context.Context) error {
 	return a.server.RenewSelf(ctx, a.id)
 }
 
-// links are the transport's, by node.
+// links returns the status of each peer connection, by node ID.
 func (a *Agent) links() map[string]transport.PeerStatus {
 	all := map[string]transport.PeerStatus{}
 	for _, s := range a.network.Status() {

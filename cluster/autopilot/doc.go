@@ -1,13 +1,16 @@
-// Package autopilot owns who has a vote: on the node that leads it brings what raft counts in line with who is a member, one
-// step at a time, so that the loss of any node is survived as soon as enough nodes are healthy.
+// Package autopilot chooses the cluster's voters. On the leader it reconciles Raft's configuration
+// with the member list, one step at a time, so that the cluster tolerates a node failure as soon as
+// enough nodes are healthy.
 //
-// The rules: a member comes in without a vote. Votes are odd in number and five at most, and never two: of two voters both are
-// needed, so that a second one only adds a way to stop. From one voter the cluster goes to three at once, when two others have
-// been healthy for a while. A voter that is gone is replaced when another node is healthy, and never just taken out. A witness
-// gives leadership away, and so does a node that is to be emptied.
+// The rules are:
 //
-// It has the versions in force raised, too, when all members have a program that knows more (cluster/state).
+//   - A member joins as a non-voter.
+//   - The number of voters is odd and at most five. Two voters would both be needed for quorum, so
+//     a cluster goes from one to three when two more nodes have been healthy for a while.
+//   - An unreachable voter is replaced when another node is healthy, but never just removed.
+//   - A witness or a draining node transfers leadership to another voter.
 //
-// It starts no goroutine but Run's caller's. It never adds who is no member, and never promotes a node to lead alone: that is
-// an operator's decision (cluster.Config.Promote).
+// The autopilot also raises the active versions once all members support newer ones (see
+// cluster/state). It never adds a non-member, and never forces a node to become the only voter,
+// which is an operator's decision (cluster.Config.Promote).
 package autopilot

@@ -8,48 +8,51 @@ import (
 	"time"
 )
 
-// mostVoters is how many nodes have a vote at most: more make every change slower and survive little more.
+// mostVoters is the maximum number of voters. More would slow every change and add little fault
+// tolerance.
 const mostVoters = 5
 
-// Member is a node as the planner sees it.
+// Member is the planner's view of a cluster member.
 type Member struct {
 	ID       string
 	Name     string
 	Witness  bool
 	Draining bool
-	// Healthy is how long the node has been in reach without a break; 0 for one that is not. This node is always in reach.
+	// Healthy is how long the node has been continuously reachable, or 0 if it is unreachable. The
+	// local node is always reachable.
 	Healthy time.Duration
-	// Gone is how long one has not been in reach; the Pilot knows.
+	// Gone is how long the node has been unreachable. The Pilot fills it in.
 	Gone time.Duration
 }
 
-// Server is a node as raft counts it.
+// Server is a node in Raft's configuration.
 type Server struct {
 	ID    string
 	Voter bool
 }
 
-// Act is what a step does.
+// Act is the action of a Step.
 type Act string
 
-// The acts.
+// The actions.
 const (
 	Nothing  Act = ""
-	Add      Act = "add"      // as one without a vote
-	Promote  Act = "promote"  // give it a vote
-	Demote   Act = "demote"   // take its vote
-	Remove   Act = "remove"   // take it out
-	Transfer Act = "transfer" // give leadership to it
+	Add      Act = "add"      // add as a non-voter
+	Promote  Act = "promote"  // make a voter
+	Demote   Act = "demote"   // make a non-voter
+	Remove   Act = "remove"   // remove from Raft's configuration
+	Transfer Act = "transfer" // transfer leadership to the node
 )
 
-// Step is what to do next.
+// Step is one change to Raft's configuration or leadership.
 type Step struct {
 	Act  Act
 	Node string
 }
 
-// Plan gives the next step. self leads. patience is how long a node must have been healthy to get a vote, and gone to be
-// replaced: one that only starts anew keeps its vote.
+// Plan returns the next step for the leader self. patience is how long a node must be healthy
+// before it is promoted, and how long a voter must be unreachable before it is replaced, so that a
+// restarting node keeps its vote.
 func Plan(self string, all []Member, servers []Server, patience time.Duration) Step {
 	all, servers = slices.Clone(all), slices.Clone(servers)
 	slices.SortFunc(all, func(a, b Member) int { return strings.Compare(a.ID, b.ID) })
@@ -62,11 +65,11 @@ func Plan(self string, all []Member, servers []Server, patience time.Duration) S
 		member[m.ID] = m
 	}
 	if len(member) == 0 {
-		return Step{} // a node alone, that has made no cluster
+		return Step{} // a single node that has not founded a cluster
 	}
 	vote := map[string]bool{}
 	var voters, strangers, dead []string
-	lost := false // a voter is to be replaced
+	lost := false // a voter needs replacing
 	alive := 0
 	for _, s := range servers {
 		m, known := member[s.ID]
@@ -90,36 +93,37 @@ func Plan(self string, all []Member, servers []Server, patience time.Duration) S
 			return Step{Add, m.ID}
 		}
 	}
-	// Who was removed by an operator goes; one with a vote when the others are a majority without it.
+	// Remove servers that are no longer members, but a voter only if the remaining reachable voters
+	// are a majority.
 	for _, id := range strangers {
 		if !vote[id] || alive > len(voters)/2 {
 			return Step{Remove, id}
 		}
 	}
-	var ready []string // could be given a vote
+	var ready []string // candidates for promotion
 	for _, m := range all {
 		m = member[m.ID]
 		if !vote[m.ID] && !m.Draining && m.Healthy >= max(patience, 1) {
 			ready = append(ready, m.ID)
 		}
 	}
-	// Who has been gone for longest is demoted first.
+	// Demote the voter that has been unreachable longest first.
 	slices.SortStableFunc(dead, func(a, b string) int { return cmp.Compare(member[b].Gone, member[a].Gone) })
 	// Media nodes first, then by ID.
 	slices.SortStableFunc(ready, func(a, b string) int { return rank(member[a]) - rank(member[b]) })
 	switch n := len(voters); {
-	case alive <= n/2: // nothing can be changed safely
+	case alive <= n/2: // no quorum, so no change is safe
 	case n%2 == 0 && len(ready) > 0 && n < mostVoters:
-		return Step{Promote, ready[0]} // on the way to an odd number
+		return Step{Promote, ready[0]} // reach an odd number
 	case n%2 == 0 && n > 1 && len(dead) > 0:
-		return Step{Demote, dead[0]} // nobody can replace it: it must not count
+		return Step{Demote, dead[0]} // there is no replacement for it
 	case n%2 == 0 && n > 1:
-		// Nobody makes the number odd: one gives its vote back.
+		// No candidate can make the number odd, so demote a healthy voter.
 		if id := spare(voters, self, member); id != "" {
 			return Step{Demote, id}
 		}
 	case lost && len(ready) > 0 && n <= mostVoters:
-		return Step{Promote, ready[0]} // the dead one goes in the step after
+		return Step{Promote, ready[0]} // the next step demotes the dead voter
 	case n+2 <= mostVoters && len(ready) >= 2:
 		return Step{Promote, ready[0]}
 	}
@@ -133,7 +137,7 @@ func Plan(self string, all []Member, servers []Server, patience time.Duration) S
 	return Step{}
 }
 
-// rank orders those who can be given a vote.
+// rank orders candidates for promotion, lowest first.
 func rank(m Member) int {
 	if m.Witness {
 		return 1
@@ -141,7 +145,8 @@ func rank(m Member) int {
 	return 0
 }
 
-// spare is the voter that can best be done without: not this one; a draining one first, then a witness, since it should not lead.
+// spare returns the best voter to demote, other than self. It prefers a draining node, then a
+// witness, since neither should lead.
 func spare(voters []string, self string, member map[string]Member) string {
 	worth := func(id string) int {
 		switch m := member[id]; {
@@ -161,7 +166,8 @@ func spare(voters []string, self string, member map[string]Member) string {
 	return best
 }
 
-// Advice says what is missing until the loss of any node is survived; "" if nothing is.
+// Advice tells the operator what the cluster needs in order to survive the loss of any node. It
+// returns "" if nothing is needed.
 func Advice(all []Member, servers []Server) string {
 	voters, gone := 0, []string(nil)
 	for _, s := range servers {
@@ -189,8 +195,8 @@ func Advice(all []Member, servers []Server) string {
 	return ""
 }
 
-// Promotion says which nodes are to be given a vote so that one has it, in this order, without waiting for Patience; or, in
-// words for a person, why it cannot be.
+// Promotion returns the nodes to promote, in order, so that node becomes a voter without waiting
+// for Patience. If that is impossible, it returns an explanation for the operator.
 func Promotion(node string, all []Member, servers []Server) (nodes []string, why string) {
 	voters, others := 0, []string(nil)
 	for _, s := range servers {

@@ -7,46 +7,47 @@ import (
 )
 
 const (
-	// Patience is how long a node must have been healthy before it has a vote.
+	// Patience is how long a node must be healthy before it becomes a voter.
 	Patience = 30 * time.Second
-	// every is how often the leader looks. A step that failed is tried again then.
+	// every is the interval at which the leader plans a step or retries a failed one.
 	every = time.Second
-	// checkEvery is after how many entries of the log the nodes compare their states.
+	// checkEvery is the number of log entries between comparisons of the nodes' states.
 	checkEvery = 1000
 )
 
-// Cluster is what the autopilot works on; cluster.Node is one behind an adapter. Errors are tried again.
+// Cluster is the autopilot's view of a cluster.Node. Failed calls are retried.
 type Cluster interface {
 	Leads() bool
 	Changed() <-chan struct{}
 	Self() string
 	Servers() []Server
 	Do(ctx context.Context, s Step) error
-	// Members lists the members, with how long each has been in reach.
+	// Members lists the members and how long each has been reachable.
 	Members(ctx context.Context) ([]Member, error)
-	// Applied is the index of the last command in the state; Check has all nodes compare their states.
+	// Applied returns the index of the last applied command. Check makes all nodes compare their
+	// states.
 	Applied() uint64
 	Check(ctx context.Context) error
-	// Raise brings the versions in force to those that the programs of all members know, with a vote or without, in reach or
-	// not. It does nothing if they are there.
+	// Raise migrates to the highest versions that all members support, including non-voters and
+	// unreachable ones. It does nothing if those are already active.
 	Raise(ctx context.Context) error
 }
 
-// Pilot is the loop.
+// Pilot runs the autopilot on one node.
 type Pilot struct {
 	cluster  Cluster
 	patience time.Duration
 	log      *slog.Logger
 
-	gone map[string]time.Time // since when members are not in reach, as seen while this node leads; Run's own
+	gone map[string]time.Time // when this leader first saw each member unreachable; owned by Run
 }
 
-// New makes one.
+// New returns a Pilot for c. See Plan for the meaning of patience.
 func New(c Cluster, patience time.Duration, log *slog.Logger) *Pilot {
 	return &Pilot{cluster: c, patience: patience, log: log}
 }
 
-// Run works until ctx ends. On a node that does not lead it sleeps.
+// Run adjusts the cluster until ctx ends. It is idle while the node is not the leader.
 func (p *Pilot) Run(ctx context.Context) error {
 	var checked uint64
 	t := time.NewTicker(every)
@@ -72,7 +73,8 @@ func (p *Pilot) Run(ctx context.Context) error {
 	}
 }
 
-// look does what is due.
+// look takes the next step. If there is none, it raises the versions and compares the states when
+// due. checked and the result are the index at the last comparison.
 func (p *Pilot) look(ctx context.Context, checked uint64) uint64 {
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
 	defer cancel()
@@ -108,7 +110,7 @@ func (p *Pilot) look(ctx context.Context, checked uint64) uint64 {
 	return now
 }
 
-// miss notes since when members have not been in reach.
+// miss tracks unreachable members and sets their Gone field.
 func (p *Pilot) miss(all []Member, now time.Time) {
 	gone := map[string]time.Time{}
 	for i, m := range all {

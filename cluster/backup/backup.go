@@ -15,21 +15,24 @@ import (
 	"time"
 )
 
-// Source is what is backed up.
+// Source describes what to back up.
 type Source struct {
-	Cluster    string // the cluster's ID; "" for a node that is none's
+	Cluster    string // the cluster's ID; "" if the node is not in a cluster
 	Generation uint64
-	Program    string // its version
+	Program    string // the program's version
 	Now        time.Time
-	// State writes a copy of the state and gives the index of the last command in it: cluster.Node.WriteCopy.
+	// State writes a copy of the database and returns the index of the last command in it, like
+	// cluster.Node.WriteCopy.
 	State func(io.Writer) (index uint64, err error)
-	// Secret opens the key of the cluster's authority, which the state has under seal; nil if there is none.
+	// Secret decrypts the cluster CA's key, which is stored in the state. It is nil if there is no
+	// CA.
 	Secret []byte
-	// Pictures are those of videos, which somebody has chosen and nobody can make again, the most needed first; nil for none.
+	// Pictures yields video thumbnails, most important first. Users chose them, so they cannot be
+	// regenerated. It may be nil.
 	Pictures iter.Seq2[Picture, error]
-	// Recordings is the folder of this node's recordings; nil for a node without.
+	// Recordings is this node's recordings directory, or nil if it has none.
 	Recordings fs.FS
-	// Include says whether they are in the backup; otherwise they are listed only.
+	// Include adds the recordings' files to the backup. Otherwise they are only listed.
 	Include bool
 	// Remote are recordings to fetch from elsewhere. Each replaces its directory in Recordings.
 	Remote []Remote
@@ -37,33 +40,34 @@ type Source struct {
 
 // Remote is a recording that another node or a bucket stores.
 type Remote struct {
-	Dir   string      // its directory in the folder of recordings
-	Files []Recording // for the list
-	// Fetch calls add for each file, with its path in the folder of recordings.
+	Dir   string      // relative to the recordings directory
+	Files []Recording // for the list of recordings
+	// Fetch calls add for each file, with its path in the recordings directory.
 	Fetch func(add func(name string, write func(io.Writer) error) error) error
 }
 
-// Recording is a file of a recording.
+// Recording is one file of a recording.
 type Recording struct {
-	Name  string `json:"name"` // its path in the folder of recordings
+	Name  string `json:"name"` // relative to the recordings directory
 	Bytes int64  `json:"bytes"`
 }
 
-// Summary says what is in a backup.
+// Summary describes the contents of a backup.
 type Summary struct {
 	Header
 	Index      uint64 // of the last command in the state
-	State      int64  // bytes
-	Secret     bool   // others can be let in where it is restored
-	Pictures   int    // pictures of videos
-	Missing    int    // pictures that are not in it: no node in reach has them, or there are too many
+	State      int64  // size of the database in bytes
+	Secret     bool   // has the CA secret, so the restored node can admit others
+	Pictures   int    // number of thumbnails
+	Missing    int    // thumbnails omitted because they were unavailable or over a size limit
 	Recordings []Recording
-	Included   int   // how many of their files are in it
-	Media      int64 // bytes of these
+	Included   int   // number of recording files included
+	Media      int64 // their total size in bytes
 }
 
-// Write writes a backup. Changes and recordings go on meanwhile: a file of a recording has what it had when its turn came, and
-// one that goes away meanwhile is left out. It is whole only if the error is nil.
+// Write writes a backup while changes and recording continue. Each recording file is copied as it
+// is when its turn comes, and omitted if it has been deleted. The backup is complete only if the
+// error is nil.
 func Write(ctx context.Context, to io.Writer, s Source) (sum Summary, err error) {
 	sum.Header = Header{Format: format, Cluster: s.Cluster, Generation: s.Generation, Made: s.Now.UTC().Truncate(time.Second), Program: s.Program}
 	b, err := newWriter(ctx, to)
@@ -100,7 +104,7 @@ func Write(ctx context.Context, to io.Writer, s Source) (sum Summary, err error)
 	return sum, b.last()
 }
 
-// bytes writes a section of what is at hand.
+// bytes writes content as one section.
 func (b *writer) bytes(s section, content []byte) error {
 	_, err := b.section(s, func(w io.Writer) (e sectionEnd, err error) {
 		_, err = w.Write(content)
@@ -109,7 +113,7 @@ func (b *writer) bytes(s section, content []byte) error {
 	return err
 }
 
-// recordings writes their list and, if they are to be in it, their files.
+// recordings writes the list of recordings and, if s.Include is set, their files.
 func (b *writer) recordings(s Source, sum *Summary) error {
 	remote := map[string]bool{}
 	for _, r := range s.Remote {
@@ -126,7 +130,7 @@ func (b *writer) recordings(s Source, sum *Summary) error {
 			}
 		}
 		if errors.Is(err, fs.ErrNotExist) {
-			return nil // it went meanwhile
+			return nil // deleted during the walk
 		}
 		return err
 	})
@@ -178,23 +182,23 @@ func (b *writer) recordings(s Source, sum *Summary) error {
 	return nil
 }
 
-// order is that of the sections.
+// order is the required order of the sections.
 var order = []string{stateSection, secretSection, pictureSection, picturesSection, recordingsSection, fileSection}
 
-// Check reads a whole backup and says what is in it. Errors are ErrNotBackup, ErrDamaged, ErrTooNew and the reader's.
+// Check verifies a whole backup and returns its summary. It returns ErrNotBackup, ErrDamaged,
+// ErrTooNew or an error from r.
 func Check(ctx context.Context, r io.Reader) (Summary, error) {
 	return read(ctx, r, func(section) (io.WriteCloser, error) { return discard{}, nil })
 }
 
 type discard struct{}
 
-// Write drops it.
 func (discard) Write(p []byte) (int, error) { return len(p), nil }
 
-// Close has nothing to close.
 func (discard) Close() error { return nil }
 
-// read walks through a backup and counts; open gives where its sections go, the list of recordings apart.
+// read verifies and summarizes a backup. It writes each section to the writer that open returns,
+// except for the list of recordings and the thumbnail summary.
 func read(ctx context.Context, r io.Reader, open func(section) (io.WriteCloser, error)) (sum Summary, err error) {
 	b, h, err := newReader(ctx, r)
 	if err != nil {
@@ -238,30 +242,28 @@ func read(ctx context.Context, r io.Reader, open func(section) (io.WriteCloser, 
 	return sum, err
 }
 
-// counter tells of a section's end.
+// counter wraps a section's writer and calls ended with the section's trailer.
 type counter struct {
 	to    io.WriteCloser
 	ended func(sectionEnd)
 }
 
-// Write writes on.
 func (c *counter) Write(p []byte) (int, error) { return c.to.Write(p) }
 
-// Close closes what is behind.
 func (c *counter) Close() error { return c.to.Close() }
 
 func (c *counter) end(e sectionEnd) { c.ended(e) }
 
-// longestList bounds the list of recordings, in bytes: some 500,000 files.
+// longestList is the maximum size of the list of recordings in bytes, enough for about 500,000
+// files.
 const longestList = 64 << 20
 
-// lister reads the list of recordings.
+// lister buffers the list of recordings and parses it on Close.
 type lister struct {
 	text bytes.Buffer
 	all  *[]Recording
 }
 
-// Write takes a piece.
 func (l *lister) Write(p []byte) (int, error) {
 	if l.text.Len()+len(p) > longestList {
 		return 0, damaged("recording list is too large")
@@ -269,7 +271,6 @@ func (l *lister) Write(p []byte) (int, error) {
 	return l.text.Write(p)
 }
 
-// Close reads it.
 func (l *lister) Close() error {
 	lines := bufio.NewScanner(&l.text)
 	for lines.Scan() {

@@ -1,25 +1,26 @@
-// Package backup owns the form of a backup: one stream that holds an instance's state, what its nodes need to let others in,
-// the pictures of videos, the list of recordings and, where asked for, these; and how a node becomes, of one, a new cluster of one.
+// Package backup writes and restores backups. A backup is one stream that holds the replicated
+// state, the secret for the cluster's certificate authority, video thumbnails, the list of
+// recordings and, optionally, their files.
 //
-// A backup belongs to no node: whoever restores it gets an ID of its own, a certificate of its own, and a generation one
-// higher, so that nodes which are left of the old cluster are refused. It lets whoever has it into the instance, and read all
-// that is private in it: it is to be kept as passwords are.
+// Restoring creates a single-node cluster with a new node ID, a new certificate and the next
+// generation, so that surviving nodes of the old cluster are rejected. A restore never writes to a
+// directory that is in use, and rejects a corrupt or truncated backup before any file is in place.
 //
-// # Form
+// A backup gives full access to the instance and its private data. It must be protected like a
+// password.
 //
-// A stream begins with eight bytes, "SHOALBAK", and goes on with records:
+// # Format
 //
-//	kind, 1 byte | length, 4 | CRC32C of all three others, 4 | content          numbers are big-endian
+// A backup starts with the eight bytes "SHOALBAK", followed by records. Integers are big-endian.
 //
-//	H  the Header, JSON; the first record, once
-//	S  a section begins: JSON, what it is and its name
-//	D  bytes of the section, a MiB at most
-//	Z  the section ends: JSON, how many bytes it had
-//	E  the backup ends: the SHA-256 of everything before this record; the last one, once
+//	kind (1 byte) | length (4) | CRC32C of the other three fields (4) | content
 //
-// The sections are the state, the secret, the pictures, what is to be said of them, the list of recordings and the recordings'
-// files, in this order.
+//	H  the Header as JSON; the first record
+//	S  start of a section: its type and name as JSON
+//	D  section data, at most 1 MiB
+//	Z  end of a section: its length as JSON
+//	E  the SHA-256 of everything before this record; the last record
 //
-// It starts no goroutine. It never writes into a folder that is
-// in use, and a damaged or cut off backup is refused before anything is where a node would find it.
+// The sections are, in order: the state, the secret, the thumbnails, the thumbnail summary, the
+// list of recordings and the recordings' files.
 package backup

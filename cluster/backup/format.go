@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// Errors of reading a backup. Their texts say what to do.
+// Errors returned when reading a backup.
 var (
 	ErrNotBackup = errors.New("not a Shoal backup")
 	ErrDamaged   = errors.New("backup is corrupt or truncated; use another backup")
@@ -24,14 +24,16 @@ var (
 
 const (
 	magic = "SHOALBAK"
-	// format is the version of the form that this program writes; it reads none that is higher. The first had no pictures.
+	// format is the version that this program writes, and the highest that it reads. Version 1 had
+	// no thumbnails.
 	format = 2
-	// Bounds of a record's content, in bytes: of a header or a section's beginning and end, and of a piece of a section.
+	// Maximum content sizes in bytes: pieceRecord for section data, and smallRecord for all other
+	// records.
 	smallRecord = 64 << 10
 	pieceRecord = 1 << 20
 )
 
-// The kinds of records.
+// Record kinds.
 const (
 	isHeader  byte = 'H'
 	isSection byte = 'S'
@@ -40,32 +42,32 @@ const (
 	isLast    byte = 'E'
 )
 
-// Header begins a backup.
+// Header is the first record of a backup.
 type Header struct {
 	Format     int       `json:"format"`
-	Cluster    string    `json:"cluster"` // the cluster's ID, "" if the node was none's
+	Cluster    string    `json:"cluster"` // "" if the node was not in a cluster
 	Generation uint64    `json:"generation"`
 	Made       time.Time `json:"made"`
-	Program    string    `json:"program"` // the version that has made it
+	Program    string    `json:"program"` // the version that wrote the backup
 }
 
-// What a section is.
+// Section types.
 const (
 	stateSection      = "state"
 	secretSection     = "secret"
-	pictureSection    = "picture"    // of a video
-	picturesSection   = "pictures"   // behind them: what is to be said of all, JSON
-	recordingsSection = "recordings" // the list, JSON: a Recording a line
-	fileSection       = "file"       // of a recording
+	pictureSection    = "picture"    // one thumbnail
+	picturesSection   = "pictures"   // summary of the thumbnails, as JSON
+	recordingsSection = "recordings" // one Recording per line, as JSON
+	fileSection       = "file"       // one file of a recording
 )
 
-// section begins one.
+// section is the header of a section.
 type section struct {
 	What string `json:"what"`
-	Name string `json:"name,omitempty"` // of a file, or a picture
+	Name string `json:"name,omitempty"` // of a file or thumbnail
 }
 
-// sectionEnd ends one.
+// sectionEnd is the trailer of a section.
 type sectionEnd struct {
 	Bytes int64  `json:"bytes"`
 	Index uint64 `json:"index,omitempty"` // of the last command in the state
@@ -73,10 +75,10 @@ type sectionEnd struct {
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// recordHead is the length of what stands before a record's content.
+// recordHead is the length of a record's header.
 const recordHead = 1 + 4 + 4
 
-// head makes what stands before a record's content.
+// head returns a record's header.
 func head(kind byte, content []byte) [recordHead]byte {
 	var h [recordHead]byte
 	h[0] = kind
@@ -125,7 +127,8 @@ func (b *writer) json(kind byte, content any) error {
 	return b.record(kind, raw)
 }
 
-// section writes a whole one; fill gives what belongs into its end, but for the length.
+// section writes a complete section. fill writes the data and returns the trailer, whose Bytes
+// field section sets.
 func (b *writer) section(s section, fill func(io.Writer) (sectionEnd, error)) (sectionEnd, error) {
 	if err := b.json(isSection, s); err != nil {
 		return sectionEnd{}, err
@@ -143,16 +146,15 @@ func (b *writer) section(s section, fill func(io.Writer) (sectionEnd, error)) (s
 	return end, b.json(isEnd, end)
 }
 
-// last ends the backup.
+// last writes the final record.
 func (b *writer) last() error { return b.record(isLast, b.sum.Sum(nil)) }
 
-// pieces makes records of a section's bytes.
+// pieces splits a section's bytes into data records.
 type pieces struct {
 	b     *writer
 	bytes int64
 }
 
-// Write writes one piece or more.
 func (p *pieces) Write(content []byte) (n int, err error) {
 	for len(content) > 0 {
 		piece := content[:min(len(content), pieceRecord)]
@@ -166,7 +168,7 @@ func (p *pieces) Write(content []byte) (n int, err error) {
 	return n, nil
 }
 
-// reader reads records, and believes none without its checksum.
+// reader reads records and verifies their checksums.
 type reader struct {
 	ctx    context.Context
 	r      *bufio.Reader
@@ -174,7 +176,7 @@ type reader struct {
 	buffer []byte
 }
 
-// newReader reads the beginning.
+// newReader reads the magic bytes and the header.
 func newReader(ctx context.Context, r io.Reader) (*reader, Header, error) {
 	b := &reader{ctx: ctx, r: bufio.NewReader(r), sum: sha256.New()}
 	var h Header
@@ -193,7 +195,7 @@ func newReader(ctx context.Context, r io.Reader) (*reader, Header, error) {
 	case kind != isHeader:
 		return nil, h, damaged("missing header")
 	}
-	// What a newer program writes may look otherwise, but for this field.
+	// A newer format may change anything except this field.
 	var version struct {
 		Format int `json:"format"`
 	}
@@ -213,7 +215,8 @@ func damaged(how string, args ...any) error {
 	return fmt.Errorf("%w (%s)", ErrDamaged, fmt.Sprintf(how, args...))
 }
 
-// next reads a record. Its content is good until the next one. The checksum of the last record is compared with all before it.
+// next reads a record, whose content is valid until the next call. At the last record it verifies
+// the checksum of the whole backup.
 func (b *reader) next() (kind byte, content []byte, err error) {
 	if err := b.ctx.Err(); err != nil {
 		return 0, nil, err
@@ -261,8 +264,7 @@ func (b *reader) full(p []byte) error {
 	return nil
 }
 
-// walk reads the records behind the header to the end: open gives where a section's bytes go, and done is called, when all of
-// them are there, with its end.
+// walk reads all sections after the header, and copies each to the writer that open returns.
 func (b *reader) walk(open func(section) (io.WriteCloser, error)) error {
 	for {
 		kind, content, err := b.next()
@@ -297,7 +299,7 @@ func (b *reader) walk(open func(section) (io.WriteCloser, error)) error {
 	}
 }
 
-// fill copies a section.
+// fill copies a section to w. If w has an end method, fill passes it the trailer.
 func (b *reader) fill(w io.Writer) error {
 	var bytes int64
 	for {

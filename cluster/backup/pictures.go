@@ -10,25 +10,26 @@ import (
 )
 
 const (
-	// mostPictures bounds the bytes of all pictures in a backup: those of some 40,000 videos in two sizes.
+	// mostPictures limits the total bytes of thumbnails in a backup. It allows about 40,000 videos
+	// with two sizes each.
 	mostPictures int64 = 4 << 30
-	// longestPicture bounds one, in bytes.
+	// longestPicture is the maximum size of one thumbnail in bytes.
 	longestPicture = 4 << 20
 )
 
-// Picture is a picture of a video.
+// Picture is a video's thumbnail.
 type Picture struct {
-	Name string // its path in the folder of pictures, with slashes
-	// Open gives its bytes; an error that wraps fs.ErrNotExist says that they cannot be had.
+	Name string // slash-separated path in the thumbnails directory
+	// Open returns the image. If the error wraps fs.ErrNotExist, the image is counted as missing.
 	Open func() (io.ReadCloser, error)
 }
 
-// said is what is to be said of all pictures.
+// said is the thumbnail summary.
 type said struct {
 	Missing int `json:"missing"`
 }
 
-// pictures writes them while there is room.
+// pictures writes the thumbnails that fit within the limits, and then their summary.
 func (b *writer) pictures(s Source, sum *Summary) error {
 	left := mostPictures
 	for p, err := range s.Pictures {
@@ -56,7 +57,7 @@ func (b *writer) pictures(s Source, sum *Summary) error {
 	return b.bytes(section{What: picturesSection}, raw)
 }
 
-// read reads a picture, and no more than shows that it is too long.
+// read reads the image, but at most one byte more than longestPicture.
 func (p *Picture) read() ([]byte, error) {
 	f, err := p.Open()
 	if err != nil {
@@ -66,13 +67,12 @@ func (p *Picture) read() ([]byte, error) {
 	return content, errors.Join(err, f.Close())
 }
 
-// teller reads what is said of all pictures.
+// teller buffers the thumbnail summary and parses it on Close.
 type teller struct {
 	text    bytes.Buffer
 	missing *int
 }
 
-// Write takes a piece.
 func (t *teller) Write(p []byte) (int, error) {
 	if t.text.Len()+len(p) > smallRecord {
 		return 0, damaged("image summary is too large")
@@ -80,7 +80,6 @@ func (t *teller) Write(p []byte) (int, error) {
 	return t.text.Write(p)
 }
 
-// Close reads it.
 func (t *teller) Close() error {
 	var s said
 	if err := json.Unmarshal(t.text.Bytes(), &s); err != nil || s.Missing < 0 {

@@ -23,39 +23,42 @@ import (
 	"shoal/cluster/state"
 )
 
-// ErrNotEmpty says that the folder to restore into has something in it.
+// ErrNotEmpty means that the directory to restore into is not empty.
 var ErrNotEmpty = errors.New("restore requires an empty data directory")
 
-// Target is what a backup becomes.
+// Target describes the node that Restore creates.
 type Target struct {
-	// Data is the data folder: it is made, or is empty.
+	// Data is the data directory. It must be empty, and is created if necessary.
 	Data string
-	// Recordings and Pictures are the folders in Data that these belong into, with slashes; "" leaves them out.
+	// Recordings and Pictures are slash-separated directories within Data. An empty name skips
+	// those files.
 	Recordings, Pictures string
-	// Registry has all commands and schemas, as for cluster.Open.
+	// Registry must contain all commands and schemas, as for cluster.Open.
 	Registry *state.Registry
-	// Self is what the node says of itself among the members; its ID is made here.
+	// Self is the node's member record. Restore sets its ID.
 	Self members.Node
-	// Adopt changes more of the state than who is a member, before anybody uses it: gone are the nodes of the old cluster. May
-	// be nil.
+	// Adopt, if set, makes further changes to the state before it is used. gone lists the nodes of
+	// the old cluster.
 	Adopt func(ctx context.Context, p state.Proposer, r state.Reader, gone []members.Node) error
 	Log   *slog.Logger
 }
 
-// Restored is what has become of a backup.
+// Restored is the result of Restore.
 type Restored struct {
 	Summary
 	Node       string // the new node's ID
-	Generation uint64 // that of the new cluster
+	Generation uint64 // of the new cluster
 	Gone       []members.Node
 }
 
-// staging is the folder in which all is made before it is moved to where a node would find it.
+// staging is the directory in which the node is assembled before it is moved into place.
 const staging = "restoring"
 
-// Restore makes a new cluster of one node out of a backup. Nodes of the old one are no members any more, and its tokens let
-// nobody in. Errors are ErrNotEmpty, those of Check, of fsm (the state is damaged, or too new for this program), and those of
-// the file system; what was begun is removed then, so that it can be tried again.
+// Restore creates a single-node cluster from a backup. It removes the old cluster's members and
+// revokes its join tokens.
+//
+// It returns ErrNotEmpty, the errors of Check, those of fsm if the database is corrupt or too new,
+// and file system errors. After an error it removes the staged files, so that it can be retried.
 func Restore(ctx context.Context, from io.Reader, t Target) (done Restored, err error) {
 	if err := os.MkdirAll(t.Data, 0o700); err != nil {
 		return done, fmt.Errorf("restore backup: %w", err)
@@ -69,7 +72,7 @@ func Restore(ctx context.Context, from io.Reader, t Target) (done Restored, err 
 		return done, err
 	}
 	stage := filepath.Join(t.Data, staging)
-	// What is there is what a process before this one has not finished.
+	// Discard what an interrupted restore left behind.
 	if err := errors.Join(os.RemoveAll(stage), os.Mkdir(stage, 0o700)); err != nil {
 		return done, fmt.Errorf("restore backup: %w", err)
 	}
@@ -92,7 +95,8 @@ func Restore(ctx context.Context, from io.Reader, t Target) (done Restored, err 
 	return done, t.move(stage)
 }
 
-// empty says whether a folder has nothing of a node's in it. A new file system has lost+found.
+// empty returns ErrNotEmpty if folder contains anything but the lock, the staging directory and the
+// lost+found of a new file system.
 func empty(folder string) error {
 	all, err := os.ReadDir(folder)
 	if err != nil {
@@ -108,17 +112,17 @@ func empty(folder string) error {
 	return nil
 }
 
-// The names in the staging folder.
+// Names in the staging directory.
 const (
 	stateFile     = "state.copy"
 	mediaFolder   = "media"
 	pictureFolder = "pictures"
 )
 
-// unpacker puts a backup's sections into files.
+// unpacker writes a backup's sections to files.
 type unpacker struct {
 	stage           string
-	media, pictures bool // they are wanted
+	media, pictures bool // whether to restore recordings and thumbnails
 	secret          secret
 }
 
@@ -150,24 +154,22 @@ func (u *unpacker) open(s section) (io.WriteCloser, error) {
 		return nil, fmt.Errorf("restore backup: %w", err)
 	}
 	if s.What == pictureSection {
-		return f, nil // there may be very many: move has the disk write them all
+		return f, nil // too many to sync one by one; move syncs them all
 	}
 	return synced{f}, nil
 }
 
-// synced is on the disk when it is closed.
+// synced is a file that is flushed to disk on Close.
 type synced struct{ *os.File }
 
-// Close closes it.
 func (s synced) Close() error { return errors.Join(s.Sync(), s.File.Close()) }
 
-// longestSecret bounds a cluster's secret, in bytes.
+// longestSecret is the maximum size of the cluster's secret in bytes.
 const longestSecret = 4 << 10
 
-// secret takes a cluster's.
+// secret buffers the cluster's secret.
 type secret struct{ bytes.Buffer }
 
-// Write takes a piece.
 func (s *secret) Write(p []byte) (int, error) {
 	if s.Len()+len(p) > longestSecret {
 		return 0, damaged("cluster secret is too large")
@@ -175,10 +177,9 @@ func (s *secret) Write(p []byte) (int, error) {
 	return s.Buffer.Write(p)
 }
 
-// Close has nothing to close.
 func (*secret) Close() error { return nil }
 
-// settle starts the node for a moment, and makes it the only one of its cluster.
+// settle starts the staged node briefly and makes it the only member of its cluster.
 func (t Target) settle(ctx context.Context, stage string, done Restored, secret []byte) (gone []members.Node, err error) {
 	log := t.Log
 	if log == nil {
@@ -202,7 +203,7 @@ func (t Target) settle(ctx context.Context, stage string, done Restored, secret 
 			return nil, fmt.Errorf("remove node %s from the cluster: %w", old.ID, err)
 		}
 	}
-	// They may have kept the state from going on to what this program knows.
+	// The old members may have been blocking a migration.
 	if err := n.Raise(ctx); err != nil {
 		return nil, err
 	}
@@ -232,7 +233,7 @@ func (t Target) settle(ctx context.Context, stage string, done Restored, secret 
 	return gone, err
 }
 
-// enter makes the node a member, with credentials of its own.
+// enter registers the node as a member and stores new credentials for it.
 func (t Target) enter(ctx context.Context, m *members.Members, a members.Authority, folder string, done Restored, secret []byte) error {
 	authority, err := ca.Open(a.Certificate, a.Sealed, secret)
 	if err != nil {
@@ -269,13 +270,14 @@ func (t Target) enter(ctx context.Context, m *members.Members, a members.Authori
 	if err := m.Admit(ctx, k.ID, k.Key(), request, self); err != nil {
 		return fmt.Errorf("register node as a cluster member: %w", err)
 	}
-	if err := m.Update(ctx, self); err != nil { // it is there already
+	if err := m.Update(ctx, self); err != nil { // mark it as having connected
 		return fmt.Errorf("register node as a cluster member: %w", err)
 	}
 	return nil
 }
 
-// later is the later of two times: a board without a clock learns at least when the backup was made.
+// later returns the later of two times. It keeps a board without a clock from using a time before
+// the backup was made.
 func later(a, b time.Time) time.Time {
 	if a.Before(b) {
 		return b
@@ -283,7 +285,8 @@ func later(a, b time.Time) time.Time {
 	return a
 }
 
-// move puts all where a node finds it. The folder cluster comes last: it is what makes a node of a folder.
+// move moves the staged files into place. The cluster directory goes last, because its presence
+// marks the data directory as a node's.
 func (t Target) move(stage string) error {
 	for staged, folder := range map[string]string{mediaFolder: t.Recordings, pictureFolder: t.Pictures} {
 		from, into := filepath.Join(stage, staged), filepath.Join(t.Data, filepath.FromSlash(folder))
@@ -303,7 +306,8 @@ func (t Target) move(stage string) error {
 	return sync(t.Data)
 }
 
-// sync makes all of a folder's file system durable: what was made has more folders than is worth visiting.
+// sync flushes the whole file system that contains folder, which is cheaper than syncing each new
+// directory.
 func sync(folder string) error {
 	f, err := os.Open(folder)
 	if err == nil {

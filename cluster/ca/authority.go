@@ -17,10 +17,11 @@ import (
 )
 
 const (
-	// Life is how long the authority is good, NodeLife a node's certificate, which is renewed at half of it.
+	// Life is the validity period of the CA. NodeLife is that of a node's certificate, which is
+	// renewed halfway through.
 	Life     = 10 * 365 * 24 * time.Hour
 	NodeLife = 365 * 24 * time.Hour
-	// scheme begins the name of a node in its certificate: shoal://node/<id>.
+	// A certificate identifies its node with the URI shoal://node/<id>.
 	scheme = "shoal"
 	host   = "node"
 )
@@ -28,19 +29,21 @@ const (
 // epoch is when every authority becomes valid, because its founder's clock may be ahead.
 var epoch = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
 
-// SecretSize is the length, in bytes, of the secret under which the authority's key is sealed.
+// SecretSize is the length in bytes of the secret that encrypts the CA's key.
 const SecretSize = chacha20poly1305.KeySize
 
-// ErrSealed says that the key cannot be unsealed: the secret is another cluster's, or the seal is damaged.
+// ErrSealed means that the CA's key cannot be decrypted: the secret belongs to another cluster, or
+// the ciphertext is corrupt.
 var ErrSealed = errors.New("cannot decrypt the cluster CA key with this node's secret")
 
-// Authority signs the certificates of a cluster's nodes. Immutable.
+// Authority is the certificate authority that signs the certificates of a cluster's nodes. It is
+// immutable.
 type Authority struct {
 	Certificate *x509.Certificate
 	key         *ecdsa.PrivateKey
 }
 
-// New makes the authority of a new cluster, named by its ID.
+// New creates the certificate authority for the cluster with the given ID.
 func New(cluster string, now time.Time) (*Authority, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -73,7 +76,7 @@ func serial() *big.Int {
 	return new(big.Int).SetBytes(b[:])
 }
 
-// Request makes a key, and the request (PKCS #10) for a node's certificate.
+// Request generates a key and a PKCS #10 request for a node certificate.
 func Request() (key *ecdsa.PrivateKey, csr []byte, err error) {
 	if key, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader); err != nil {
 		return nil, nil, fmt.Errorf("generate private key: %w", err)
@@ -82,7 +85,7 @@ func Request() (key *ecdsa.PrivateKey, csr []byte, err error) {
 	return key, csr, err
 }
 
-// RequestFor makes the request for a certificate of a key.
+// RequestFor returns a certificate request for an existing key.
 func RequestFor(key *ecdsa.PrivateKey) (csr []byte, err error) {
 	if csr, err = x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{}, key); err != nil {
 		return nil, fmt.Errorf("create certificate request: %w", err)
@@ -90,8 +93,8 @@ func RequestFor(key *ecdsa.PrivateKey) (csr []byte, err error) {
 	return csr, nil
 }
 
-// RequestKey names the key of a request: the SHA-256 of its SubjectPublicKeyInfo. Requests for a key differ, their key does
-// not.
+// RequestKey returns the SHA-256 of a request's SubjectPublicKeyInfo. It identifies the key,
+// whereas two requests for the same key differ.
 func RequestKey(csr []byte) ([]byte, error) {
 	r, err := x509.ParseCertificateRequest(csr)
 	if err != nil {
@@ -101,11 +104,11 @@ func RequestKey(csr []byte) ([]byte, error) {
 	return h[:], nil
 }
 
-// Issue gives a node a certificate for the key of a request, whatever else stands in that. An error if the request does not
-// prove that it has the key, or the key is no ECDSA P-256.
+// Issue returns a certificate for node with the request's public key, and ignores the rest of the
+// request. It fails if the request's signature is invalid or the key is not ECDSA P-256.
 //
-// A certificate is good from when the authority was made, not from now: a board whose clock stands at the last time that it
-// knows of the cluster must believe those that were renewed since.
+// The certificate is valid from the start of the CA's validity, not from now, so that a board whose
+// clock is behind accepts recently renewed certificates.
 func (a *Authority) Issue(csr []byte, node string, now time.Time) (der []byte, err error) {
 	r, err := x509.ParseCertificateRequest(csr)
 	if err != nil {
@@ -133,7 +136,7 @@ func (a *Authority) Issue(csr []byte, node string, now time.Time) (der []byte, e
 	return der, nil
 }
 
-// Seal gives the authority's key in a form that only the secret opens, of SecretSize bytes.
+// Seal encrypts the CA's key with secret, which must be SecretSize bytes long.
 func (a *Authority) Seal(secret []byte) ([]byte, error) {
 	box, err := chacha20poly1305.NewX(secret)
 	if err != nil {
@@ -148,7 +151,8 @@ func (a *Authority) Seal(secret []byte) ([]byte, error) {
 	return box.Seal(nonce, nonce, raw, a.Certificate.Raw), nil
 }
 
-// Open makes an authority of its certificate and its sealed key; ErrSealed if the secret does not open it.
+// Open loads an Authority from its certificate and encrypted key. It returns ErrSealed if secret
+// does not decrypt the key.
 func Open(certificate, sealed, secret []byte) (*Authority, error) {
 	box, err := chacha20poly1305.NewX(secret)
 	if err != nil || len(sealed) < chacha20poly1305.NonceSizeX {
@@ -165,10 +169,10 @@ func Open(certificate, sealed, secret []byte) (*Authority, error) {
 	return load(certificate, key)
 }
 
-// DigestSize is how many bytes of an authority's digest stand in a token.
+// DigestSize is the length in bytes of the CA digest in a token.
 const DigestSize = 16
 
-// Digest names an authority by its key: the first bytes of the SHA-256 of its SubjectPublicKeyInfo.
+// Digest identifies a CA by the truncated SHA-256 of its SubjectPublicKeyInfo.
 func Digest(c *x509.Certificate) (d [DigestSize]byte) {
 	h := sha256.Sum256(c.RawSubjectPublicKeyInfo)
 	copy(d[:], h[:])

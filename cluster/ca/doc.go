@@ -1,5 +1,6 @@
-// Package ca owns the cluster's certificate authority: its key and certificate, those of the nodes, the sealing of the key, and
-// the tokens that let nodes in. It is pure but for random numbers: no file, no network, no clock of its own.
+// Package ca implements the cluster's certificate authority (CA): its key and certificate, node
+// certificates, the encryption of its key, and join tokens.
 //
-// It starts no goroutine. It never decides who is let in (see cluster/members and cluster/join).
+// The package uses no files, network or clock. Packages cluster/members and cluster/join decide
+// which nodes are admitted.
 package ca

@@ -17,31 +17,33 @@ const (
 	secretSize = 20
 )
 
-// ErrToken says that a text is no token.
+// ErrToken means that a string is not a valid join token.
 var ErrToken = errors.New("invalid join token: expected four parts starting with SHOAL1-; copy the full token from \"shoal cluster token\"")
 
-// Token lets a node into a cluster: it says which (by the authority's digest), and proves that somebody there wants it.
+// Token authorizes a node to join the cluster whose CA has the given digest.
 type Token struct {
 	Digest [DigestSize]byte
-	ID     string // names it, in the cluster
+	ID     string // identifies the token within the cluster
 	Secret []byte // 20 random bytes
 }
 
 var encoding = base32.StdEncoding.WithPadding(base32.NoPadding)
 
-// NewToken makes one for the cluster of an authority.
+// NewToken returns a random token for the CA with the given digest.
 func NewToken(digest [DigestSize]byte) Token {
 	raw := make([]byte, idSize+secretSize)
 	_, _ = rand.Read(raw)
 	return Token{digest, encoding.EncodeToString(raw[:idSize]), raw[idSize:]}
 }
 
-// String is SHOAL1-<digest>-<id>-<secret> in base 32, which a QR code takes in its short form.
+// String returns SHOAL1-<digest>-<id>-<secret> in base 32, which fits a QR code's compact
+// alphanumeric mode.
 func (t Token) String() string {
 	return strings.Join([]string{prefix, encoding.EncodeToString(t.Digest[:]), t.ID, encoding.EncodeToString(t.Secret)}, "-")
 }
 
-// ParseToken reads what String has made, in either case and with space around it. ErrToken if it is anything else.
+// ParseToken is the inverse of String, ignoring case and surrounding space. It returns ErrToken for
+// any other input.
 func ParseToken(s string) (t Token, err error) {
 	if len(s) > 200 {
 		return t, ErrToken
@@ -63,13 +65,14 @@ func ParseToken(s string) (t Token, err error) {
 	return t, nil
 }
 
-// Key is what the cluster keeps of the secret, and what a node proves that it has: its SHA-256.
+// Key returns the SHA-256 of the secret. The cluster stores it, and a joining node proves that it
+// knows it.
 func (t Token) Key() []byte {
 	k := sha256.Sum256(t.Secret)
 	return k[:]
 }
 
-// QR draws a text as a QR code for a terminal, two modules per character.
+// QR renders text as a QR code for a terminal, with two modules per character.
 func QR(text string) (string, error) {
 	c, err := qrcode.New(text, qrcode.Low)
 	if err != nil {

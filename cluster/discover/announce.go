@@ -17,20 +17,21 @@ import (
 	"github.com/miekg/dns"
 )
 
-// look is how often Announce looks for interfaces that have come or gone: a board's Wi-Fi may be minutes behind its start.
+// look is the interval between scans for new and removed interfaces. A board's Wi-Fi can come up
+// minutes after boot.
 const look = 5 * time.Second
 
-// silent is the library's log: it tells of every packet that it cannot read, whoever has sent it.
+// silent discards the library's log, which reports every malformed packet from any sender.
 var silent = log.New(io.Discard, "", 0)
 
-// Node is what is said of a node to whoever asks.
+// Node is the information that a node announces.
 type Node struct {
 	ID      string // a UUID
-	Cluster string // the cluster's ID; "" while the node is in none
+	Cluster string // "" while the node is not in a cluster
 	Port    int    // of its UDP socket, 1 to 65535
 }
 
-// check says what makes a Node useless.
+// check reports why n cannot be announced.
 func (n Node) check() error {
 	var all []error
 	if n.ID == "" || len(n.ID) > 63 || strings.Contains(n.ID, ".") {
@@ -45,25 +46,26 @@ func (n Node) check() error {
 	return errors.Join(all...)
 }
 
-// Announcer answers those who look for nodes.
+// Announcer answers mDNS queries for a node.
 type Announcer struct {
 	node       func() Node
 	interfaces func() ([]net.Interface, error)
 	log        *slog.Logger
 
-	servers map[int]*mdns.Server // by interface; Run's
-	refused map[int]bool         // interfaces on which there can be none, which was said
+	servers map[int]*mdns.Server // by interface index; owned by Run
+	refused map[int]bool         // interfaces whose failure has been logged
 	hadIPv4 map[int]bool         // by interface, when its server started
 }
 
-// New makes an announcer. node is asked for every answer, from several goroutines, so that a node that founds or joins a
-// cluster is known for it at once. names are the interfaces to answer on; none for all that carry multicast, which are looked
-// for again every 5 s.
+// New returns an Announcer. It calls node concurrently for each response, so that founding or
+// joining a cluster is announced at once. It answers on the named interfaces, or on all multicast
+// interfaces if names is empty, and rescans them every 5 s.
 func New(node func() Node, names []string, log *slog.Logger) *Announcer {
 	return &Announcer{node: node, interfaces: only(names), log: log, servers: map[int]*mdns.Server{}, refused: map[int]bool{}, hadIPv4: map[int]bool{}}
 }
 
-// only gives the interfaces of these names, or, for none, all.
+// only returns a function that lists the named interfaces that are up, or all multicast interfaces
+// if names is empty.
 func only(names []string) func() ([]net.Interface, error) {
 	if len(names) == 0 {
 		return interfaces
@@ -79,8 +81,8 @@ func only(names []string) func() ([]net.Interface, error) {
 	}
 }
 
-// Run answers until the context ends. It fails only if what is to be said of the node is unusable at first; a network that
-// does not work is looked at again.
+// Run answers queries until ctx ends. It fails only if the initial Node is invalid. Network errors
+// are retried.
 func (a *Announcer) Run(ctx context.Context) error {
 	if err := a.node().check(); err != nil {
 		return fmt.Errorf("announce node over mDNS: %w", err)
@@ -98,7 +100,7 @@ func (a *Announcer) Run(ctx context.Context) error {
 	}
 }
 
-// refresh starts a server on each interface that has come and ends those whose interface is gone.
+// refresh starts a server on each new interface and stops those whose interface is gone.
 func (a *Announcer) refresh() {
 	all, err := a.interfaces()
 	if err != nil {
@@ -143,7 +145,7 @@ func (a *Announcer) refresh() {
 	maps.DeleteFunc(a.hadIPv4, func(index int, _ bool) bool { return !there[index] })
 }
 
-// stop ends all servers.
+// stop shuts down all servers.
 func (a *Announcer) stop() {
 	for index, s := range a.servers {
 		_ = s.Shutdown() // returns nil
@@ -151,7 +153,7 @@ func (a *Announcer) stop() {
 	}
 }
 
-// zone is what is said on one interface: with the addresses that it has at the moment of the question.
+// zone provides the records for one interface, using its addresses at the time of the query.
 type zone struct {
 	on   net.Interface
 	node func() Node
@@ -172,7 +174,8 @@ func (z *zone) Records(q dns.Question) []dns.RR {
 	if err != nil {
 		return nil
 	}
-	// The top bit of the class asks for a unicast answer (RFC 6762, section 5.4); names are compared without case there.
+	// The top bit of the class requests a unicast response (RFC 6762, section 5.4). Names are
+	// case-insensitive.
 	q.Name = strings.ToLower(q.Name)
 	return s.Records(q)
 }

@@ -1,7 +1,7 @@
-// Package discover owns how nodes find each other on a local network, by multicast DNS (RFC 6762) under the service
-// _shoal._tcp (RFC 6763). It only finds: who answers may be anybody, and nobody is let in or trusted for it.
+// Package discover finds nodes on a local network with multicast DNS (RFC 6762), as the service
+// _shoal._tcp (RFC 6763). Anyone can respond, so the results are untrusted and grant no access.
 //
-// While an Announcer runs there is a goroutine per interface and address family, of the mdns library, which end soon after
-// Run, when they have seen their sockets closed; Find waits for its own. It never writes anything to disk and never sends unless
-// it is asked, or asks.
+// While an Announcer runs, the mdns library has a goroutine per interface and address family. These
+// end shortly after Run returns. Find waits for its own goroutines. The package sends only queries
+// and responses, no unsolicited announcements.
 package discover

@@ -20,24 +20,25 @@ import (
 )
 
 const (
-	// ask is how long answers to a question are waited for; a question is asked so many times, since one packet may be lost.
+	// ask is how long to wait for responses to a query. times is how often the query is sent,
+	// because packets can be lost.
 	ask   = 700 * time.Millisecond
 	times = 2
-	// most is how many answers are taken of a question on one interface, and how much of each: anybody may answer, as often as
-	// they like. A cluster has 64 nodes at most.
+	// most limits the responses to one query on one interface, and the records in each, because
+	// anyone can respond any number of times. A cluster has at most 64 nodes.
 	most = 256
 )
 
-// Found is an address at which a node says that it is.
+// Found is an address that a node has announced.
 type Found struct {
 	Address string // host:port over UDP
-	Cluster string // the ID of the cluster; "" if the node says that it is in none
-	Node    string // its ID
+	Cluster string // the cluster's ID; "" if the node is not in one
+	Node    string // the node's ID
 }
 
-// Find asks on the named interfaces, or on all that carry multicast, which nodes are there, and waits 1.4 s for the answers, or
-// until the context ends. What it gives is ordered by cluster and node, IPv4 first, and is what strangers say. An
-// error if it could be asked nowhere; that nobody has answered is none.
+// Find queries the named interfaces, or all multicast interfaces, for nodes. It waits 1.4 s for
+// responses, or until ctx ends. The results are untrusted, and are sorted by cluster and node, with
+// IPv4 first. Find fails if no query could be sent, but not if there was no response.
 func Find(ctx context.Context, names ...string) ([]Found, error) {
 	on, err := only(names)()
 	if err != nil {
@@ -49,7 +50,7 @@ func Find(ctx context.Context, names ...string) ([]Found, error) {
 	return find(ctx, on, ask)
 }
 
-// find asks on interfaces.
+// find queries the interfaces concurrently, over IPv4 and IPv6.
 func find(ctx context.Context, on []net.Interface, wait time.Duration) ([]Found, error) {
 	var (
 		mu       sync.Mutex
@@ -87,20 +88,21 @@ func find(ctx context.Context, on []net.Interface, wait time.Duration) ([]Found,
 	return slices.Compact(all), nil
 }
 
-// order is that of Find's answer.
+// order is the sort order of Find's results.
 func order(a, b Found) int {
 	six := func(f Found) int { return strings.Count(f.Address, "[") }
 	return cmp.Or(cmp.Compare(a.Cluster, b.Cluster), cmp.Compare(a.Node, b.Node), six(a)-six(b), cmp.Compare(a.Address, b.Address))
 }
 
-// groups are those of multicast DNS (RFC 6762, section 3).
+// groups holds the mDNS group addresses (RFC 6762, section 3). The key is true for IPv6.
 var groups = map[bool]net.UDPAddr{
 	false: {IP: net.IPv4(224, 0, 0, 251), Port: 5353},
 	true:  {IP: net.ParseIP("ff02::fb"), Port: 5353},
 }
 
-// question asks once, from a port of its own, so that answers come straight back (RFC 6762, section 6.7). The client of the
-// mdns library joins groups on the interface of the default route, which a network without a gateway has not.
+// question sends one query from an ephemeral port, so that responses are unicast (RFC 6762, section
+// 6.7). The mdns library's client is not used because it joins groups on the default route's
+// interface, and a network without a gateway has none.
 func question(ctx context.Context, on net.Interface, v6 bool, wait time.Duration) ([]Found, error) {
 	network, group := "udp4", groups[v6]
 	if v6 {
@@ -121,7 +123,7 @@ func question(ctx context.Context, on net.Interface, v6 bool, wait time.Duration
 	}
 	ask := new(dns.Msg).SetQuestion(service+"."+domain+".", dns.TypePTR)
 	ask.RecursionDesired = false
-	ask.Question[0].Qclass |= 1 << 15 // unicast answers, with this question's ID (RFC 6762, section 5.4)
+	ask.Question[0].Qclass |= 1 << 15 // request unicast responses (RFC 6762, section 5.4)
 	packet, err := ask.Pack()
 	if err != nil {
 		return nil, err
@@ -148,7 +150,7 @@ func question(ctx context.Context, on net.Interface, v6 bool, wait time.Duration
 	return all, nil
 }
 
-// read takes what is usable of what a stranger answers: a node's SRV and TXT records and the addresses of its host.
+// read extracts nodes from an untrusted response, using their SRV, TXT and address records.
 func read(packet []byte, id uint16, zone string) []Found {
 	var m dns.Msg
 	if m.Unpack(packet) != nil || m.Id != id || !m.Response {
@@ -182,7 +184,8 @@ func read(packet []byte, id uint16, zone string) []Found {
 	return all[:min(len(all), most)]
 }
 
-// hosts gives the addresses of a host. zone is the interface on which the answer came.
+// hosts returns the addresses of the host name. zone is the interface on which the response
+// arrived.
 func hosts(records []dns.RR, name, zone string) (all []string) {
 	for _, r := range records {
 		if !strings.EqualFold(r.Header().Name, name) {
@@ -202,7 +205,7 @@ func hosts(records []dns.RR, name, zone string) (all []string) {
 		}
 		if ip.Is6() && ip.IsLinkLocalUnicast() {
 			if zone == "" {
-				continue // it cannot be reached without
+				continue // unreachable without a zone
 			}
 			ip = ip.WithZone(zone)
 		}
@@ -211,7 +214,7 @@ func hosts(records []dns.RR, name, zone string) (all []string) {
 	return all
 }
 
-// field gives a value of a TXT record (RFC 6763, section 6.4).
+// field returns a value from a TXT record (RFC 6763, section 6.4).
 func field(all []string, key string) string {
 	for _, f := range all {
 		if len(f) >= len(key) && strings.EqualFold(f[:len(key)], key) {
@@ -221,7 +224,7 @@ func field(all []string, key string) string {
 	return ""
 }
 
-// plain says whether an ID is one that can be shown: it came from a stranger.
+// plain reports whether an untrusted ID is safe to display.
 func plain(id string) bool {
 	return len(id) <= 63 && !strings.ContainsFunc(id, func(r rune) bool {
 		return r != '-' && (r < '0' || r > '9') && (r < 'a' || r > 'z') && (r < 'A' || r > 'Z')

@@ -9,17 +9,16 @@ import (
 	"shoal/internal/network/listen"
 )
 
-// service and domain are where nodes are found (RFC 6763, section 7).
+// The DNS-SD service name and domain (RFC 6763, section 7).
 const (
 	service = "_shoal._tcp"
 	domain  = "local"
 	suffix  = "." + service + "." + domain + "."
 )
 
-// errNoNetwork says that there is no interface to ask on.
 var errNoNetwork = errors.New("no multicast-capable network interface is up: connect this node to a network, or specify the other node's address")
 
-// interfaces lists those that are up and carry multicast, but for loopback.
+// interfaces lists the multicast interfaces that are up, except loopback.
 func interfaces() ([]net.Interface, error) {
 	all, err := net.Interfaces()
 	if err != nil {
@@ -35,8 +34,9 @@ func interfaces() ([]net.Interface, error) {
 	return out, nil
 }
 
-// Reach says on which interfaces others can find a socket that is bound to an address: on all, for which it gives no names, if it
-// is bound to none; false if there is none, as for loopback.
+// Reach returns the names of the interfaces on which to announce a socket with the given bound
+// address. For an unspecified address it returns nil, meaning all. ok is false if no interface
+// qualifies, as with loopback.
 func Reach(bound net.IP) (names []string, ok bool) {
 	if bound == nil || bound.IsUnspecified() {
 		return nil, true
@@ -54,7 +54,7 @@ func Reach(bound net.IP) (names []string, ok bool) {
 	return nil, false
 }
 
-// addresses gives those that others on the interface's network can reach.
+// addresses returns the interface's addresses that other machines can use to reach this node.
 func addresses(i net.Interface) ([]net.IP, error) {
 	all, err := i.Addrs()
 	if err != nil {
@@ -76,7 +76,8 @@ func addresses(i net.Interface) ([]net.IP, error) {
 	return out, nil
 }
 
-// concerns says whether a question is about this service, or about which services there are. Case does not matter in DNS.
+// concerns reports whether a query is for this service or for the list of services. DNS names are
+// case-insensitive.
 func concerns(name string) bool {
 	name = strings.ToLower(name)
 	return strings.HasSuffix("."+name, suffix) || name == "_services._dns-sd._udp."+domain+"."

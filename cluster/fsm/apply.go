@@ -13,37 +13,38 @@ import (
 	"shoal/cluster/state"
 )
 
-// Between two attempts to write a batch for which there is no room.
+// Bounds of the backoff between attempts to write a batch to a full disk.
 const (
 	firstWait = 100 * time.Millisecond
 	lastWait  = time.Second
 )
 
-// Result is what Apply and ApplyBatch give raft for each entry.
+// Result is the value that Apply and ApplyBatch return for each entry.
 type Result struct {
 	Value any
-	// Err is a *state.Refusal if the command does not hold, and a state.ErrUnknownOutcome if the machine did not apply it:
-	// the log has it still, and a later start may apply it.
+	// Err is a *state.Refusal if the command's precondition failed. It is a state.ErrUnknownOutcome
+	// if the machine did not apply the entry, which stays in the log and may be applied after a
+	// restart.
 	Err error
 }
 
-// entry is a log entry on its way into the state.
+// entry is a decoded log entry.
 type entry struct {
-	position int // among the results
+	position int // index into the results
 	index    uint64
 	command  state.Command
 	time     time.Time // the proposer's
-	err      error     // why it cannot be read
+	err      error     // from decoding
 }
 
-// errReplayed is the result of entries that were applied before.
+// errReplayed is the result of an entry that was already applied.
 var errReplayed = errors.New("log entry already applied")
 
 // Apply applies one entry; see ApplyBatch.
 func (m *Machine) Apply(l *raft.Log) any { return m.ApplyBatch([]*raft.Log{l})[0] }
 
-// ApplyBatch applies entries in one transaction and gives a Result for each. It waits while the disk has no room. An entry
-// that stops the machine stops it after those before it were applied.
+// ApplyBatch applies entries in one transaction and returns a Result for each. It blocks while the
+// disk is full. If an entry stops the machine, the entries before it are still applied.
 func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
 	m.work.Lock()
 	defer m.work.Unlock()
@@ -67,7 +68,8 @@ func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
 	return results
 }
 
-// read decodes the entries that are not in the state yet, and fills in the results of the others.
+// read decodes the commands that have not been applied yet, and fills in the results of all other
+// entries.
 func (m *Machine) read(logs []*raft.Log, results []any) []entry {
 	entries := make([]entry, 0, len(logs))
 	for i, l := range logs {
@@ -86,8 +88,8 @@ func (m *Machine) read(logs []*raft.Log, results []any) []entry {
 	return entries
 }
 
-// persist writes entries, however long there is no room for them. An error means that the machine has stopped or is
-// closed.
+// persist applies entries, retrying while the disk is full or the database is locked. An error
+// means that the machine has stopped or is closed.
 func (m *Machine) persist(entries []entry, results []any) error {
 	full := false
 	for wait := firstWait; ; wait = min(2*wait, lastWait) {
@@ -119,8 +121,8 @@ func (m *Machine) persist(entries []entry, results []any) error {
 	}
 }
 
-// attempt applies entries in a transaction: all of them, or those before the one that stops the machine. An error that
-// passes has left everything as it was.
+// attempt applies entries in one transaction, up to the first that stops the machine. After a
+// transient error (see passes), nothing has changed.
 func (m *Machine) attempt(entries []entry, results []any) error {
 	b := &batch{m: m, w: m.w, standing: *m.now.Load()}
 	err := b.run(entries, results)
@@ -132,10 +134,11 @@ func (m *Machine) attempt(entries []entry, results []any) error {
 		return b.stopped
 	}
 	if b.committing {
-		// Whether a commit that failed took place, only the database knows.
+		// A commit that returned an error may still have taken effect, so ask the database.
 		now, e := m.load()
 		if e != nil {
-			return fmt.Errorf("%v; reload state after the failure: %v", err, e) // neither is a reason to try again
+			// not wrapped, so that it is not retried
+			return fmt.Errorf("%v; reload state after the failure: %v", err, e)
 		}
 		if now.applied == b.applied {
 			m.now.Store(now)
@@ -146,20 +149,20 @@ func (m *Machine) attempt(entries []entry, results []any) error {
 	return err
 }
 
-// batch is a transaction in the making.
+// batch is a transaction in progress.
 type batch struct {
 	m  *Machine
 	w  *writer
 	tx *sql.Tx
 
-	layout layout // as it was before
+	layout layout // before the transaction
 	standing
-	points     []point // after each entry
-	stopped    error   // by the entry after the last point
+	points     []point // one per applied entry
+	stopped    error   // caused by the entry after the last point
 	committing bool
 }
 
-// run applies and commits.
+// run applies the entries and commits.
 func (b *batch) run(entries []entry, results []any) (err error) {
 	b.layout = b.w.layout
 	if b.tx, err = b.w.conn.BeginTx(context.Background(), nil); err != nil {
@@ -190,7 +193,8 @@ func (b *batch) run(entries []entry, results []any) (err error) {
 	return nil
 }
 
-// one applies an entry. An error ends the transaction; an entry that stops the machine is undone and sets stopped.
+// one applies an entry. An error aborts the transaction. An entry that must stop the machine is
+// rolled back and sets b.stopped.
 func (b *batch) one(e entry) (Result, error) {
 	if e.err != nil {
 		b.stopped = fmt.Errorf("log entry %d: %w", e.index, e.err)
@@ -242,7 +246,7 @@ func (b *batch) one(e entry) (Result, error) {
 	}
 }
 
-// execute lets a command make its change.
+// execute runs a command and converts a panic to an error.
 func (b *batch) execute(e entry, tx *state.Tx) (value any, err error) {
 	defer func() {
 		b.w.rights = anything

@@ -8,51 +8,56 @@ import (
 	"shoal/cluster/state"
 )
 
-// Raise is the command that brings a package's schema to a version, by the steps that the program has for it. Its result
-// is the version that was in force before, an int. Logs have it from before there was Upgrade, of which it is a part today.
+// Raise is the command that migrates a package's schema to Version, using the steps that the
+// program has registered. Its result is the previous version, as an int. It appears on its own in
+// old logs, and as part of Upgrade in new ones.
 type Raise struct {
 	Package string
-	Version int // from 1
+	Version int // starts at 1
 }
 
-// Kind is fsm.schema.raise/1.
+// Kind implements state.Command.
 func (Raise) Kind() string { return "fsm.schema.raise/1" }
 
-// Apply is never called: steps come from the registry, which only a Machine has.
+// Apply is never called. The Machine applies this command itself, because the steps are in its
+// registry.
 func (Raise) Apply(*state.Tx) (any, error) { return nil, errNotHere }
 
-// Check is the command that compares states: every node that still knows its own hash after the entry Index stops if it
-// is another. Its result is a bool: whether this node could compare.
+// Check is the command that compares the nodes' states. A node that still has its checksum for the
+// entry at Index stops if that differs from Hash. The result is a bool that reports whether this
+// node could compare.
 type Check struct {
 	Index uint64
-	Hash  string // as Machine.Hash gives it
+	Hash  string // as returned by Machine.Hash
 }
 
-// Kind is fsm.state.check/1.
+// Kind implements state.Command.
 func (Check) Kind() string { return "fsm.state.check/1" }
 
-// Apply is never called: hashes of the past are known to a Machine only.
+// Apply is never called. The Machine applies Check itself, because it has the earlier checksums.
 func (Check) Apply(*state.Tx) (any, error) { return nil, errNotHere }
 
 var errNotHere = errors.New("built-in command must be applied by the state machine")
 
-// Upgrade is the command that brings the versions of the state up: tables by the steps that the program has for them, in the
-// order given, then the set of commands. What is there already stays, and nothing goes down. Guards have a say before; a
-// program that is too old for it stops, and says what to install. Its result is a bool: whether anything was raised.
+// Upgrade is the command that raises the active versions. It migrates the schemas in the order
+// given, and then raises the command set. No version is ever lowered. The registered guards can
+// reject it first. A program that is too old for it stops and reports what to install. The result
+// is a bool that reports whether any version was raised.
 type Upgrade struct {
-	By       string  `json:"by,omitempty"`      // the node that proposes it, whose program can
-	Program  string  `json:"program,omitempty"` // its version, for people
+	By       string  `json:"by,omitempty"`      // the proposing node, which supports the versions
+	Program  string  `json:"program,omitempty"` // its program version, for error messages
 	Commands int     `json:"commands"`
 	Schemas  []Raise `json:"schemas,omitempty"`
 }
 
-// Kind is fsm.versions.raise/1.
+// Kind implements state.Command.
 func (Upgrade) Kind() string { return "fsm.versions.raise/1" }
 
-// Apply is never called: steps come from the registry, which only a Machine has.
+// Apply is never called. The Machine applies this command itself, because the steps are in its
+// registry.
 func (Upgrade) Apply(*state.Tx) (any, error) { return nil, errNotHere }
 
-// to is what it asks for.
+// to returns the requested versions.
 func (u Upgrade) to() state.Versions {
 	v := state.Versions{Program: u.Program, Commands: u.Commands, Schemas: map[string]int{}}
 	for _, r := range u.Schemas {
@@ -61,10 +66,10 @@ func (u Upgrade) to() state.Versions {
 	return v
 }
 
-// Register makes the machine's own commands known.
+// Register adds the machine's built-in commands to r.
 func Register(r *state.Registry) { r.Add(Raise{}, Check{}, Upgrade{}) }
 
-// raise is Raise. It asks no guard: that is how it was when it was written to logs.
+// raise applies Raise. It runs no guards, because none ran when such entries were written.
 func (b *batch) raise(c Raise) (any, error) {
 	before := b.versions.Schemas[c.Package]
 	if have := b.m.reg.Versions(); c.Version > have.Schemas[c.Package] {
@@ -79,14 +84,15 @@ func (b *batch) raise(c Raise) (any, error) {
 	return before, b.addUp()
 }
 
-// upgrade is Upgrade.
+// upgrade applies Upgrade.
 func (b *batch) upgrade(c Upgrade, tx *state.Tx) (any, error) {
 	to := c.to()
 	if b.versions.Covers(to) {
 		return false, nil
 	}
 	raised := b.versions.Raised(to)
-	// Before anything else: where it is refused, it is so on every node, also on one that does not know what it is about.
+	// Guards run first, so that a refusal is the same on every node, including one that is too old
+	// for the new versions.
 	b.w.rights = commandRights
 	for _, g := range b.m.reg.Guards() {
 		if err := g(tx, raised, c.By); err != nil {
@@ -117,7 +123,8 @@ func (b *batch) upgrade(c Upgrade, tx *state.Tx) (any, error) {
 	return true, b.addUp()
 }
 
-// steps applies those that a package's schema is behind a version that the program has.
+// steps runs the migration steps that bring a package's schema to c.Version. The program must have
+// that version.
 func (b *batch) steps(c Raise) error {
 	var schema state.Schema
 	for _, s := range b.m.reg.Schemas() {
@@ -141,7 +148,7 @@ func (b *batch) steps(c Raise) error {
 	return b.record(schema, c.Version)
 }
 
-// addUp makes the sum anew: rows of all tables may look otherwise now.
+// addUp rereads the layout and recomputes the checksum, since a migration can change any row.
 func (b *batch) addUp() error {
 	ctx := context.Background()
 	l, err := readLayout(ctx, b.tx)
@@ -156,7 +163,8 @@ func (b *batch) addUp() error {
 	return nil
 }
 
-// record writes down the new version and the derived tables, and refuses what a schema must not have.
+// record stores a schema's new version and its derived tables, and rejects SQL features that a
+// schema must not use.
 func (b *batch) record(s state.Schema, version int) error {
 	_, err := b.tx.Exec(`INSERT INTO schema (package, version) VALUES (?, ?)
 		ON CONFLICT (package) DO UPDATE SET version = excluded.version`, s.Package, version)
@@ -184,7 +192,7 @@ func (b *batch) record(s state.Schema, version int) error {
 	return nil
 }
 
-// check compares this node's hash after an earlier entry with another's.
+// check applies Check.
 func (b *batch) check(c Check) (any, error) {
 	for _, p := range b.points {
 		if p.applied == c.Index {

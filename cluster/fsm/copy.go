@@ -16,15 +16,16 @@ import (
 	"shoal/cluster/state"
 )
 
-// Names of files beside the database, by what follows its name.
+// Suffixes of temporary files next to the database.
 const (
-	incoming = ".incoming" // a copy that comes from a peer
-	ready    = ".ready"    // a copy that is whole and takes the database's place next
-	outgoing = ".outgoing" // copies for peers; a number follows
+	incoming = ".incoming" // a copy being received
+	ready    = ".ready"    // a verified copy that is about to replace the database
+	outgoing = ".outgoing" // a copy being sent; a random number follows
 )
 
-// WriteCopy writes a copy of the database for Restore, and gives the index of the last command in it. Changes go on
-// meanwhile, and w may be slow. The copy takes its length on the disk until WriteCopy returns.
+// WriteCopy writes a copy of the database for Restore, and returns the index of the last command in
+// it. It does not block changes, so w may be slow. The copy occupies disk space until WriteCopy
+// returns.
 func (m *Machine) WriteCopy(w io.Writer) (index uint64, err error) {
 	f, err := os.CreateTemp(filepath.Dir(m.path), filepath.Base(m.path)+outgoing+"*")
 	if err != nil {
@@ -45,14 +46,14 @@ func (m *Machine) WriteCopy(w io.Writer) (index uint64, err error) {
 	return p.applied, nil
 }
 
-// copyInto makes a copy in an empty file.
+// copyInto copies the database into the empty file at path.
 func (m *Machine) copyInto(path string) error {
 	m.open.RLock()
 	defer m.open.RUnlock()
 	if err := m.usable(); err != nil {
 		return refused(err)
 	}
-	// A connection that may only query may not copy either.
+	// A query-only connection cannot run VACUUM INTO.
 	db := pool(1, &sqlite.Driver{}, dsn(m.path, copierPragmas, owned))
 	_, err := db.Exec(`VACUUM INTO ?`, path)
 	if err := errors.Join(err, db.Close()); err != nil {
@@ -61,7 +62,7 @@ func (m *Machine) copyInto(path string) error {
 	return nil
 }
 
-// pointOf looks into a copy.
+// pointOf returns the applied index, time and checksum of a database copy.
 func pointOf(path string) (p point, err error) {
 	err = lookInto(path, func(q state.Querier) error {
 		p, err = readPoint(context.Background(), q)
@@ -70,7 +71,8 @@ func pointOf(path string) (p point, err error) {
 	return p, err
 }
 
-// lookInto opens a database that nobody changes.
+// lookInto calls f with a read-only transaction on a database file, which must not change
+// meanwhile.
 func lookInto(path string, f func(state.Querier) error) error {
 	db := pool(1, &sqlite.Driver{}, dsn(path, copierPragmas, "mode=ro", "immutable=1"))
 	defer db.Close()
@@ -82,11 +84,11 @@ func lookInto(path string, f func(state.Querier) error) error {
 	return f(tx)
 }
 
-// restoreCopy puts a copy in the database's place. Whoever calls it holds work.
+// restoreCopy replaces the database with the copy in r. The caller must hold m.work.
 func (m *Machine) restoreCopy(r io.Reader) error {
 	if err := m.receive(r); err != nil {
 		if errors.Is(err, ErrTooNew) {
-			m.stop(err) // it would come again and again
+			m.stop(err) // otherwise the leader would resend it forever
 		}
 		return err
 	}
@@ -95,7 +97,7 @@ func (m *Machine) restoreCopy(r io.Reader) error {
 	if err := errors.Join(os.Rename(m.path+incoming, m.path+ready), syncFolder(filepath.Dir(m.path))); err != nil {
 		return fmt.Errorf("restore database copy: %w", err)
 	}
-	// From here on there is no way back: after a crash, Open goes on where this was.
+	// This is the point of no return. After a crash, Open completes the restore.
 	if err := m.disconnect(); err != nil {
 		m.log.Warn("failed to close the previous database", "err", err)
 	}
@@ -108,14 +110,14 @@ func (m *Machine) restoreCopy(r io.Reader) error {
 	return nil
 }
 
-// gone stops a machine whose database is closed.
+// gone stops the machine after its database was closed and could not be reopened.
 func (m *Machine) gone(err error) error {
 	m.closed = true
 	m.stop(err)
 	return err
 }
 
-// receive writes a copy beside the database and looks at all of it.
+// receive writes a copy next to the database and verifies all of it.
 func (m *Machine) receive(r io.Reader) (err error) {
 	path := m.path + incoming
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
@@ -140,7 +142,8 @@ func (m *Machine) receive(r io.Reader) (err error) {
 	return lookInto(path, func(q state.Querier) error { return whole(context.Background(), q, path, m.reg) })
 }
 
-// finishRestore puts a copy that is whole in the database's place, and removes copies that never will be.
+// finishRestore moves a verified copy into place, if there is one, and removes other temporary
+// copies.
 func finishRestore(path string) error {
 	folder := filepath.Dir(path)
 	files, err := os.ReadDir(folder)
@@ -161,7 +164,8 @@ func finishRestore(path string) error {
 	} else if err != nil {
 		return fmt.Errorf("list temporary database copies: %w", err)
 	}
-	// The old WAL must be gone for good before the new file has the name: it would be written into it.
+	// The old WAL must be durably gone before the rename, or SQLite would replay it into the new
+	// file.
 	for _, p := range []string{path + "-wal", path + "-shm"} {
 		if err := os.Remove(p); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("restore database copy: %w", err)

@@ -1,39 +1,53 @@
-// Package fsm owns the replicated state of a node: a SQLite database that hashicorp/raft feeds with the commands of its
-// log. It knows no command but its own (raising versions, comparing states); packages define theirs with cluster/state.
+// Package fsm is the Raft state machine: a SQLite database to which hashicorp/raft applies the
+// commands in its log. Its only built-in commands raise versions and compare states. Other packages
+// define theirs with cluster/state.
 //
-// It starts no goroutine but those of database/sql, which end with Close. Raft calls Apply, ApplyBatch, Snapshot and
-// Restore one after the other; readers come from anywhere. It never deletes or repairs what is damaged, and never ends
-// the process: a Machine that cannot go on stops, says why (Failed, Err), and refuses everything.
+// Raft calls Apply, ApplyBatch, Snapshot and Restore sequentially, and reads can come from any
+// goroutine. The package never deletes or repairs a corrupt database and never exits the process. A
+// Machine that cannot continue stops, reports why (Failed, Err) and rejects all calls.
 //
-// # One batch, one transaction
+// # Transactions
 //
-// A batch of log entries is one transaction, which holds the index of the last entry too: entries that come again after
-// a restart are skipped. Each command has a savepoint, so that a refusal leaves nothing behind but the cluster's clock,
-// which moves with every entry. Commits are not fsynced (synchronous=normal): a pulled plug may take the last ones, the
-// log gives them back. A killed process loses nothing.
+// Each batch of log entries is one transaction, which also stores the index of its last entry, so
+// entries that are replayed after a restart are skipped. Each command runs in a savepoint. A
+// refused command changes nothing but the cluster's clock, which advances with every entry.
 //
-// While the disk has no room, ApplyBatch waits for it and tries again; Options.Full hears of it, Close ends it.
+// Commits are not synced (synchronous=normal). A power failure can lose the latest ones, which are
+// then replayed from the log. A killed process loses nothing.
 //
-// # The sum of the rows
+// While the disk is full, ApplyBatch notifies Options.Full and retries until there is space or
+// Close is called.
 //
-// SQLite has no checksums on its pages. The machine keeps one of its own: each row, as canonical bytes under SHA-256,
-// is added into a 256-bit sum when it comes and subtracted when it goes (SQLite's pre-update hook tells), in the same
-// transaction. The sum depends neither on the order of rows nor on batches, costs some microseconds per row changed,
-// and is compared with a scan of all rows at Open. So a single node notices a flipped bit in a value, and two nodes
-// compare their states for the price of a message. Against an attacker a sum of hashes is weak; it is here against
-// accidents. With 100,000 videos and their full-text index, Open takes 1.2 s of a server's core: 0.7 s for SQLite's
-// integrity_check (quick_check is little faster there, and does not see an index that disagrees with its table) and 0.3
-// s for the scan. What neither sees is in free space, or in a full-text index. The few values that steer the machine
-// itself (index, clock, sum) are under a seal of their own.
+// # Checksum
 //
-// In the sum are all tables and their definitions, except meta, virtual tables with their shadows, and the tables that
-// a state.Schema names as derived. A text counts up to its first NUL; a real number that is whole counts as an integer.
+// SQLite has no page checksums, so the machine keeps its own: a 256-bit sum of the SHA-256 hashes
+// of all rows, in a canonical encoding. SQLite's pre-update hook adds new rows and subtracts old
+// ones, within the same transaction. The sum is independent of row order and batching, and costs a
+// few microseconds per changed row. Open compares it with a scan of all rows. A node thus detects a
+// flipped bit, and two nodes can compare their states with one message. A sum of hashes protects
+// against accidents, not attackers. The machine's own metadata (index, clock and sum) has a
+// separate checksum, the seal.
 //
-// # What commands may use
+// With 100,000 videos and their full-text index, Open takes 1.2 s on a server core, including 0.7 s
+// for SQLite's integrity_check and 0.3 s for the scan. quick_check is little faster and misses an
+// index that disagrees with its table. Neither check detects damage in free space or in a full-text
+// index.
 //
-// On top of the rules of cluster/state, the machine refuses to run (and stops, for it is a mistake of the program):
-// functions whose value is not in the state (random, datetime, changes, last_insert_rowid and their kin), transactions
-// and PRAGMAs, changes of the table meta, and changes of the schema outside of a state.Schema's steps. Foreign keys are
-// enforced; a deferred one is not allowed, since it would fail a batch and not the command. AUTOINCREMENT is not
-// allowed: Tx.NextID is there for that. Dropping a table that others refer to deletes what refers to it.
+// The sum covers all tables and their definitions, except meta, virtual tables and their shadow
+// tables, and tables that a state.Schema declares as derived. Text is hashed up to its first NUL,
+// and a real number with an integer value is hashed as an integer.
+//
+// # Restrictions on commands
+//
+// In addition to the rules of cluster/state, a command must not use:
+//
+//   - functions that depend on more than the state, such as random, datetime, changes and
+//     last_insert_rowid
+//   - transactions or PRAGMAs
+//   - writes to the meta table
+//   - schema changes, except in the steps of a state.Schema
+//
+// A violation is a programming error and stops the machine. Foreign keys are enforced, but must not
+// be deferred, because a violation would fail the batch instead of the command. Use Tx.NextID
+// instead of AUTOINCREMENT. Dropping a referenced table deletes the rows that refer to it.
 package fsm

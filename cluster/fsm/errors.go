@@ -14,21 +14,21 @@ import (
 	"shoal/cluster/state"
 )
 
-// Errors of Open, Restore, Hash and Err.
+// Errors returned by Open, Restore, Hash and Err.
 var (
-	// ErrDamaged says that the database is not what the machine wrote. Nothing was changed.
+	// ErrDamaged means that the database is corrupt. The file is left unchanged.
 	ErrDamaged = errors.New("database is corrupt")
-	// ErrTooNew says that a newer program has written the database.
+	// ErrTooNew means that a newer program wrote the database.
 	ErrTooNew = errors.New("database was written by a newer version of Shoal")
-	// ErrBehind says that the database is older than the snapshot that refers to it.
+	// ErrBehind means that the database is older than the snapshot that refers to it.
 	ErrBehind = errors.New("database is older than its Raft snapshot")
-	// ErrDiverged says that this node's state is not that of the node which asked for a comparison.
+	// ErrDiverged means that this node's state differs from that of the node that proposed a Check.
 	ErrDiverged = errors.New("this node's state has diverged from the leader's")
 	// ErrClosed is the cause when a machine is used after Close.
 	ErrClosed = errors.New("database is closed")
 )
 
-// damaged makes an ErrDamaged for the person who reads the log.
+// damaged returns an ErrDamaged with advice for the operator.
 func damaged(path, what string) error {
 	if strings.HasSuffix(path, incoming) {
 		return fmt.Errorf("%w: snapshot received from another node: %s. The snapshot was rejected", ErrDamaged, what)
@@ -37,7 +37,8 @@ func damaged(path, what string) error {
 		"if the disk is failing, replace it first", ErrDamaged, path, what, filepath.Dir(path))
 }
 
-// tooNew makes an ErrTooNew for the person who reads the log; program is the version that can go on, if it is known.
+// tooNew returns an ErrTooNew with advice for the operator. program is the required version, if
+// known.
 func tooNew(path, what, program string) error {
 	if strings.HasSuffix(path, incoming) {
 		path = "snapshot received from another node"
@@ -45,12 +46,12 @@ func tooNew(path, what, program string) error {
 	return fmt.Errorf("%w: %s: %s. %s", ErrTooNew, path, what, install(program))
 }
 
-// tooOld makes a state.ErrUnknownKind for the person who reads the log.
+// tooOld returns a state.ErrUnknownKind with advice for the operator.
 func tooOld(program string) error {
 	return fmt.Errorf("%w. %s", state.ErrUnknownKind, install(program))
 }
 
-// install says what to do on a node whose program is too old.
+// install returns the advice for a node whose program is too old.
 func install(program string) string {
 	what := "the Shoal version that the other nodes run (or that last ran here)"
 	if program != "" {
@@ -59,13 +60,14 @@ func install(program string) string {
 	return "Install " + what + " or later on this node and restart it. No data was lost. Downgrades are not supported"
 }
 
-// refused is what readers get from a machine that has stopped.
+// refused returns the error for a read from a stopped machine.
 func refused(cause error) error { return fmt.Errorf("%w: %w", state.ErrUnavailable, cause) }
 
-// lost is the result of a log entry that was not applied: it stays in the log and may be applied after a restart.
+// lost returns the error for an entry that was not applied. The entry stays in the log and may be
+// applied after a restart.
 func lost(cause error) error { return fmt.Errorf("%w: %w", state.ErrUnknownOutcome, cause) }
 
-// code gives SQLite's extended result code of an error, 0 if it is none of SQLite's.
+// code returns the extended result code of a SQLite error, or 0 for any other error.
 func code(err error) int {
 	if e, ok := errors.AsType[*sqlite.Error](err); ok {
 		return e.Code()
@@ -73,13 +75,13 @@ func code(err error) int {
 	return 0
 }
 
-// isConstraint says whether an error is a constraint's that a command has run into, or a value's that cannot be a key.
+// isConstraint reports whether err is a constraint violation or a key of the wrong type.
 func isConstraint(err error) bool {
 	c := code(err) & 0xff
 	return c == sqlite3.SQLITE_CONSTRAINT || c == sqlite3.SQLITE_MISMATCH
 }
 
-// isCorrupt says whether SQLite has found that its file makes no sense, or the disk that it cannot read it.
+// isCorrupt reports whether err means that the file is corrupt or unreadable.
 func isCorrupt(err error) bool {
 	switch c := code(err); c & 0xff {
 	case sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB:
@@ -90,11 +92,12 @@ func isCorrupt(err error) bool {
 	return false
 }
 
-// isMissing says whether a statement of the machine's own did not fit the tables.
+// isMissing reports whether one of the machine's own statements failed because it does not match
+// the tables.
 func isMissing(err error) bool { return code(err)&0xff == sqlite3.SQLITE_ERROR }
 
-// isStorage says whether an error comes from the disk or SQLite itself rather than from a command's statement: nothing of
-// the transaction can be trusted any more.
+// isStorage reports whether err comes from the disk or SQLite itself rather than from a command's
+// statement. The whole transaction must then be abandoned.
 func isStorage(err error) bool {
 	switch code(err) & 0xff {
 	case sqlite3.SQLITE_FULL, sqlite3.SQLITE_IOERR, sqlite3.SQLITE_NOMEM, sqlite3.SQLITE_BUSY, sqlite3.SQLITE_LOCKED, sqlite3.SQLITE_INTERRUPT,
@@ -104,7 +107,7 @@ func isStorage(err error) bool {
 	return false
 }
 
-// roomless is the space, in bytes, under which a failed write is put down to a full disk.
+// roomless is the free space, in bytes, below which a failed write is attributed to a full disk.
 const roomless = 1 << 20
 
 // nearlyFull reports whether the disk that holds path has run out of blocks or inodes.
@@ -116,13 +119,15 @@ func nearlyFull(path string) bool {
 	return s.Bavail*uint64(s.Bsize) < roomless || s.Files > 0 && s.Ffree == 0
 }
 
-// passes says whether an error goes away by waiting: no room on the disk, or another program that holds the database.
+// passes reports whether err is transient: the disk is full, or another program has locked the
+// database.
 func passes(err error, path string) bool {
 	switch c := code(err); c & 0xff {
 	case sqlite3.SQLITE_FULL, sqlite3.SQLITE_BUSY, sqlite3.SQLITE_LOCKED:
 		return true
 	case sqlite3.SQLITE_IOERR:
-		// SQLite says FULL for most writes without room, but not for those to its shared memory nor by its close relatives.
+		// SQLite reports a full disk as FULL for most writes, but as an I/O error for shared memory
+		// and a few related cases.
 		switch c {
 		case sqlite3.SQLITE_IOERR_WRITE, sqlite3.SQLITE_IOERR_TRUNCATE, sqlite3.SQLITE_IOERR_SHMSIZE, sqlite3.SQLITE_IOERR_SHMOPEN, sqlite3.SQLITE_IOERR_SHMMAP:
 			return nearlyFull(path)
@@ -131,7 +136,7 @@ func passes(err error, path string) bool {
 	return false
 }
 
-// syncFolder makes the folder's entries durable.
+// syncFolder flushes a directory's entries to disk.
 func syncFolder(folder string) error {
 	d, err := os.Open(folder)
 	if err != nil {

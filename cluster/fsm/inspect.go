@@ -20,19 +20,19 @@ import (
 
 const (
 	applicationID = 0x53686f61 // "Shoa", in SQLite's header
-	baseVersion   = 1          // of baseTables, in SQLite's header
+	baseVersion   = 1          // version of baseTables, in SQLite's header
 	magic         = "SQLite format 3\x00"
-	smallest      = 512 // bytes of a page, at least
+	smallest      = 512 // minimum page size in bytes
 )
 
-// inspect looks at a database before anybody writes to it: what it is, whether SQLite and the sums find it whole, and
-// whether this program can go on with it. A file that is not there, or to which nothing was ever written, is in order.
+// inspect verifies a database before anything writes to it: its type, its integrity, its checksum,
+// and that this program supports its versions. A missing or empty file is valid.
 func inspect(path string, reg *state.Registry) error {
 	fresh, err := header(path)
 	if err != nil || fresh {
 		return err
 	}
-	// Read-only: even closing another would write the WAL back.
+	// Closing a writable connection would checkpoint the WAL.
 	params := []string{"mode=ro"}
 	if nearlyFull(path) {
 		// There may be no room for the WAL's index. If SQLite cannot write to that file, it builds
@@ -51,7 +51,8 @@ func inspect(path string, reg *state.Registry) error {
 		err = whole(ctx, tx, path, reg)
 	}
 	if code(err) == readonlyRollback {
-		// The process that made the file was killed before it was a database with a WAL: the writer rolls back to nothing.
+		// The creating process was killed before it enabled the WAL. The writer will roll the file
+		// back to empty.
 		return nil
 	}
 	if err != nil {
@@ -60,11 +61,11 @@ func inspect(path string, reg *state.Registry) error {
 	return nil
 }
 
-// readonlyRollback is SQLITE_READONLY_ROLLBACK (sqlite.org/rescode.html): a rollback journal must be played back, which
-// who only reads may not.
+// readonlyRollback is SQLITE_READONLY_ROLLBACK (sqlite.org/rescode.html): a rollback journal needs
+// recovery, which a read-only connection cannot do.
 const readonlyRollback = 776
 
-// header looks at the file's first bytes, and says whether it is as good as not there.
+// header checks the SQLite header, and reports whether the file is missing or empty.
 func header(path string) (fresh bool, err error) {
 	f, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -90,7 +91,7 @@ func header(path string) (fresh bool, err error) {
 	return false, nil
 }
 
-// whole checks a database's content.
+// whole verifies a database's contents and versions.
 func whole(ctx context.Context, q state.Querier, path string, reg *state.Registry) error {
 	var tables, id, version int64
 	err := q.QueryRowContext(ctx, `SELECT (SELECT count(*) FROM sqlite_schema), application_id, user_version FROM pragma_application_id, pragma_user_version`).
@@ -99,7 +100,7 @@ func whole(ctx context.Context, q state.Querier, path string, reg *state.Registr
 	case err != nil:
 		return explain(path, "inspect database", err)
 	case tables == 0 && id == 0:
-		return nil // the power went while it was made
+		return nil // power failed while it was being created
 	case id != applicationID:
 		return damaged(path, "not a Shoal database")
 	case version > baseVersion:
@@ -137,7 +138,7 @@ func whole(ctx context.Context, q state.Querier, path string, reg *state.Registr
 	return nil
 }
 
-// integrity lets SQLite look at its pages.
+// integrity runs SQLite's integrity_check.
 func integrity(ctx context.Context, q state.Querier, path string) error {
 	rows, err := q.QueryContext(ctx, `PRAGMA integrity_check(3)`)
 	if err != nil {
@@ -163,7 +164,7 @@ func integrity(ctx context.Context, q state.Querier, path string) error {
 	return nil
 }
 
-// verify compares all rows with their sum.
+// verify recomputes the checksum of all rows and compares it with p.
 func verify(ctx context.Context, q state.Querier, path string, p point) error {
 	l, err := readLayout(ctx, q)
 	if err != nil {
@@ -179,10 +180,10 @@ func verify(ctx context.Context, q state.Querier, path string, p point) error {
 	return nil
 }
 
-// errSeal says that the machine's own values are not those it wrote.
+// errSeal means that the meta row does not match its seal.
 var errSeal = errors.New("applied index does not match its checksum")
 
-// readPoint reads the machine's own values.
+// readPoint reads the meta row and checks its seal.
 func readPoint(ctx context.Context, q state.Querier) (p point, err error) {
 	var applied int64
 	var s, seal []byte
@@ -200,7 +201,7 @@ func readPoint(ctx context.Context, q state.Querier) (p point, err error) {
 	return p, nil
 }
 
-// readVersions reads which versions are in force.
+// readVersions reads the active versions.
 func readVersions(ctx context.Context, q state.Querier) (v state.Versions, err error) {
 	v = state.Versions{Commands: 1, Schemas: map[string]int{}}
 	rows, err := q.QueryContext(ctx, `SELECT package, version FROM schema ORDER BY package`)
@@ -230,7 +231,8 @@ func readVersions(ctx context.Context, q state.Querier) (v state.Versions, err e
 	return v, nil
 }
 
-// explain turns an error about a database into one for people: what SQLite could not make sense of is damage.
+// explain wraps a database error for the operator. Errors that indicate corruption become
+// ErrDamaged.
 func explain(path, doing string, err error) error {
 	switch {
 	case errors.Is(err, ErrDamaged), errors.Is(err, ErrTooNew):

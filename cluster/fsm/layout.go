@@ -9,36 +9,37 @@ import (
 	"shoal/cluster/state"
 )
 
-// metaTable holds the machine's own values: one row, outside of the sum and under a seal.
+// metaTable holds the machine's metadata in one row, which is protected by the seal instead of the
+// checksum.
 const metaTable = `CREATE TABLE meta (id INTEGER PRIMARY KEY CHECK (id = 1), applied INTEGER NOT NULL, time INTEGER NOT NULL,
 	sum BLOB NOT NULL, seal BLOB NOT NULL, synced INTEGER NOT NULL) STRICT`
 
-// baseTables are what a new database holds: the machine's own and that of Tx.NextID.
+// baseTables are the tables of a new database: the machine's own and that of Tx.NextID.
 var baseTables = []string{
 	metaTable,
 	state.CounterTable,
-	// Which version of its schema each package has.
+	// The schema version of each package.
 	`CREATE TABLE schema (package TEXT PRIMARY KEY, version INTEGER NOT NULL) STRICT, WITHOUT ROWID`,
-	// Tables outside of the sum, as the schemas said when they made them.
+	// The derived tables that schemas have declared, which the checksum excludes.
 	`CREATE TABLE derived (name TEXT PRIMARY KEY) STRICT, WITHOUT ROWID`,
 }
 
-// activeTable is made by the first Upgrade: states that have seen none have sums without it. One row says which set of
-// commands is in force, and which program has raised the versions last.
+// activeTable holds one row with the active command set and the program that last raised the
+// versions. The first Upgrade creates it, because the checksums of older states do not include it.
 const activeTable = `CREATE TABLE IF NOT EXISTS active (one INTEGER PRIMARY KEY CHECK (one = 1), commands INTEGER NOT NULL,
 	program TEXT NOT NULL) STRICT`
 
-// layout knows which tables and columns are in the sum. It is not changed once made.
+// layout lists the tables and columns that the checksum covers. It is immutable.
 type layout map[string]*table
 
-// table is a table in the sum.
+// table is a table that the checksum covers.
 type table struct {
 	name    string
-	columns []int // which of the columns, counted as SQLite does, hold values of their own: generated ones do not
+	columns []int // SQLite's column numbers, excluding generated columns
 	query   string
 }
 
-// readLayout looks at the database's tables.
+// readLayout reads the layout from the database's schema.
 func readLayout(ctx context.Context, q state.Querier) (layout, error) {
 	rows, err := q.QueryContext(ctx, `SELECT t.name, c.cid, c.name FROM pragma_table_list AS t, pragma_table_xinfo(t.name) AS c
 		WHERE t.schema = 'main' AND t.type = 'table' AND c.hidden = 0 AND t.name <> 'meta' AND t.name NOT LIKE 'sqlite\_%' ESCAPE '\'
@@ -58,7 +59,8 @@ func readLayout(ctx context.Context, q state.Querier) (layout, error) {
 			l[name] = &table{name: name}
 		}
 		l[name].columns = append(l[name].columns, cid)
-		// A plus before a column changes nothing but takes its declared type away, so that nobody makes a time of a text.
+		// A unary plus drops the column's declared type, so that the driver does not convert text
+		// to a time.
 		l[name].query += ", +" + quote(column)
 	}
 	if err := rows.Err(); err != nil {
@@ -70,10 +72,10 @@ func readLayout(ctx context.Context, q state.Querier) (layout, error) {
 	return l, nil
 }
 
-// quote makes an SQL name of a text.
+// quote quotes an SQL identifier.
 func quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 
-// scan reads all rows, and the definitions of their tables, and gives their sum.
+// scan computes the checksum of all rows and table definitions.
 func (l layout) scan(ctx context.Context, q state.Querier) (s sum, err error) {
 	var h hasher
 	for _, t := range l {
@@ -81,19 +83,18 @@ func (l layout) scan(ctx context.Context, q state.Querier) (s sum, err error) {
 			return s, err
 		}
 	}
-	// An index that a constraint makes has no text; what a virtual table makes is derived like itself.
+	// Automatic indexes have no SQL text. Shadow tables are derived, like their virtual table.
 	err = h.scan(ctx, q, &s, "sqlite_schema", `SELECT type, name, tbl_name, sql FROM sqlite_schema WHERE sql IS NOT NULL
 		AND tbl_name NOT LIKE 'sqlite\_%' ESCAPE '\' AND tbl_name NOT IN (SELECT name FROM derived)
 		AND tbl_name NOT IN (SELECT name FROM pragma_table_list WHERE schema = 'main' AND type IN ('virtual', 'shadow'))`)
 	return s, err
 }
 
-// hasher turns rows into hashes.
+// hasher hashes rows, reusing one buffer.
 type hasher struct {
 	buffer []byte
 }
 
-// row gives a row's hash.
 func (h *hasher) row(table string, values []any) (hash [sha256.Size]byte, err error) {
 	if h.buffer, err = appendRow(h.buffer[:0], table, values); err != nil {
 		return hash, err
@@ -101,7 +102,7 @@ func (h *hasher) row(table string, values []any) (hash [sha256.Size]byte, err er
 	return sha256.Sum256(h.buffer), nil
 }
 
-// scan adds all rows of a query to a sum.
+// scan adds all rows of a query to s.
 func (h *hasher) scan(ctx context.Context, q state.Querier, s *sum, name, query string) error {
 	rows, err := q.QueryContext(ctx, query)
 	if err != nil {

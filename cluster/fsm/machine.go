@@ -16,34 +16,36 @@ import (
 	"shoal/cluster/state"
 )
 
-// readers is how many pictures can be looked at at once; more wait. Each may hold 1 MB of cache.
+// readers is the maximum number of concurrent read transactions; further ones wait. Each may use 1
+// MB of cache.
 const readers = 4
 
-// Options are a machine's collaborators; none is needed.
+// Options configures a Machine. All fields are optional.
 type Options struct {
 	Log *slog.Logger
-	// Full is called when a batch cannot be written for now (the disk has no room, or another program holds the database),
-	// with the reason, and with nil when it could be written at last. It must not call the machine, nor take long.
+	// Full is called with the reason when writes start to fail because the disk is full or another
+	// program has locked the database, and with nil when that ends. It must return quickly and must
+	// not call the Machine.
 	Full func(error)
 }
 
-// Machine is the state of a node. Its methods are safe for concurrent use.
+// Machine is a node's Raft state machine. It is safe for concurrent use.
 type Machine struct {
 	path string
 	reg  *state.Registry
 	log  *slog.Logger
 	full func(error)
 
-	// work is held by whoever uses the writer, through all waiting for room.
+	// work guards the writer. It stays locked while a batch waits for disk space.
 	work   sync.Mutex
 	w      *writer
 	recent recent
 
 	migrating atomic.Bool // the current batch changes the schema
 
-	now atomic.Pointer[standing] // as of the last commit; whoever holds work sets it
+	now atomic.Pointer[standing] // as of the last commit; set while holding work
 
-	// open is held for reading while the readers' pool is used, and for writing to replace or close it.
+	// open is read-locked to use the pool, and write-locked to replace or close it.
 	open   sync.RWMutex
 	pool   *sql.DB
 	closed bool
@@ -52,13 +54,13 @@ type Machine struct {
 	closeOnce sync.Once
 	failed    chan struct{}
 	failOnce  sync.Once
-	err       error // why it stopped: set before failed is closed
+	err       error // why the machine stopped; set before failed is closed
 }
 
-// standing is where the state stands. It is not changed once made.
+// standing is the state's position and versions. It is immutable once published.
 type standing struct {
 	point
-	versions state.Versions // in force; the map is never changed
+	versions state.Versions // active versions; the map is never modified
 }
 
 var (
@@ -66,8 +68,8 @@ var (
 	_ state.Reader     = (*Machine)(nil)
 )
 
-// Open opens the state at path, or makes it, and checks all of it: see the package comment. Errors are ErrDamaged,
-// ErrTooNew and those of the file system.
+// Open opens or creates the database at path and verifies all of it; see the package comment. It
+// returns ErrDamaged, ErrTooNew or a file system error.
 func Open(path string, reg *state.Registry, o Options) (*Machine, error) {
 	path, err := filepath.Abs(path)
 	if err != nil {
@@ -95,7 +97,7 @@ func Open(path string, reg *state.Registry, o Options) (*Machine, error) {
 // Migrating reports whether a schema migration is being written. On a slow disk, that takes minutes.
 func (m *Machine) Migrating() bool { return m.migrating.Load() }
 
-// connect opens the connections to a database that is whole or not there yet, and learns where it stands.
+// connect opens the connections to a verified or missing database, and loads its position.
 func (m *Machine) connect() error {
 	w, err := openWriter(m.path)
 	if err != nil {
@@ -118,7 +120,7 @@ func (m *Machine) connect() error {
 	return nil
 }
 
-// create makes the base of a new database, in one transaction: it is there or it is not.
+// create initializes an empty database in one transaction.
 func (m *Machine) create() error {
 	ctx := context.Background()
 	var made bool
@@ -152,7 +154,7 @@ func (m *Machine) create() error {
 	return syncFolder(filepath.Dir(m.path))
 }
 
-// load reads where the database stands, and sets the writer up for it.
+// load reads the database's position and versions, and resets the writer to match.
 func (m *Machine) load() (*standing, error) {
 	ctx := context.Background()
 	p, err := readPoint(ctx, m.w.conn)
@@ -171,10 +173,11 @@ func (m *Machine) load() (*standing, error) {
 	return &standing{p, versions}, nil
 }
 
-// Applied is the index of the last command in the state, 0 for none.
+// Applied returns the index of the last applied command, or 0 if there is none.
 func (m *Machine) Applied() uint64 { return m.now.Load().applied }
 
-// Time is that of the last command in the state: the latest clock of all who have changed it. The zero time if there is none.
+// Time returns the cluster's time at the last applied command, which is at least the latest clock
+// of any proposer. It is zero if no command has been applied.
 func (m *Machine) Time() time.Time {
 	if at := m.now.Load().time; at > 0 {
 		return time.UnixMilli(at)
@@ -182,14 +185,15 @@ func (m *Machine) Time() time.Time {
 	return time.Time{}
 }
 
-// Index is Applied, for state.Reader.
+// Index implements state.Reader. It is the same as Applied.
 func (m *Machine) Index() uint64 { return m.Applied() }
 
-// Versions are those in force. They must not be changed.
+// Versions returns the active versions. The caller must not modify the result.
 func (m *Machine) Versions() state.Versions { return m.now.Load().versions }
 
-// Upgrade gives the command with which the state gets to the versions of the program, as far as can goes; false if it is
-// there. By is the node that is to propose it.
+// Upgrade returns the command that raises the state to the highest versions that this program
+// supports, limited by can, or false if the state is already there. by is the node that will
+// propose it.
 func (m *Machine) Upgrade(by string, can state.Versions) (Upgrade, bool) {
 	now, have := m.now.Load().versions, m.reg.Versions()
 	if can = have.Common(can); now.Covers(can) {
@@ -204,8 +208,8 @@ func (m *Machine) Upgrade(by string, can state.Versions) (Upgrade, bool) {
 	return u, true
 }
 
-// SchemaBehind gives the commands to propose, in this order, so that the state gets to the versions that the program has.
-// None if it is there.
+// SchemaBehind returns the commands, in order, that raise the state to this program's versions. It
+// returns nil if the state is already there.
 func (m *Machine) SchemaBehind() []state.Command {
 	if u, behind := m.Upgrade("", m.reg.Versions()); behind {
 		return []state.Command{u}
@@ -213,10 +217,10 @@ func (m *Machine) SchemaBehind() []state.Command {
 	return nil
 }
 
-// Failed is closed when the machine has stopped by itself; Err says why.
+// Failed returns a channel that is closed when the machine stops because of an error; see Err.
 func (m *Machine) Failed() <-chan struct{} { return m.failed }
 
-// Err says why the machine has stopped, nil if it has not.
+// Err returns the error that stopped the machine, or nil.
 func (m *Machine) Err() error {
 	select {
 	case <-m.failed:
@@ -226,7 +230,7 @@ func (m *Machine) Err() error {
 	}
 }
 
-// stop makes the machine refuse everything from now on.
+// stop makes the machine reject all further calls.
 func (m *Machine) stop(cause error) {
 	m.failOnce.Do(func() {
 		m.err = cause
@@ -234,7 +238,7 @@ func (m *Machine) stop(cause error) {
 	})
 }
 
-// usable is nil, or why the machine cannot be used.
+// usable returns an error if the machine is closed or has stopped.
 func (m *Machine) usable() error {
 	select {
 	case <-m.closing:
@@ -244,8 +248,8 @@ func (m *Machine) usable() error {
 	}
 }
 
-// Close ends a wait for room, waits for those who read, and closes the database. Raft may call the machine during and
-// after it, and gets refusals.
+// Close interrupts any wait for disk space, waits for readers and closes the database. Calls from
+// Raft during or after Close return errors.
 func (m *Machine) Close() error {
 	m.closeOnce.Do(func() { close(m.closing) })
 	m.work.Lock()
@@ -262,5 +266,6 @@ func (m *Machine) Close() error {
 	return nil
 }
 
-// disconnect closes the connections, the writer last, since the last one writes the WAL back.
+// disconnect closes the connections. The writer goes last, because the last connection checkpoints
+// the WAL.
 func (m *Machine) disconnect() error { return errors.Join(m.pool.Close(), m.w.close()) }

@@ -9,9 +9,9 @@ import (
 	"shoal/cluster/state"
 )
 
-// Read calls f with one picture of the state. It waits while the database is replaced, and goes on reading while the disk
-// is full. A machine that has stopped or is closed gives a state.ErrUnavailable. f must neither read nor propose by way
-// of the machine.
+// Read calls f with a consistent view of the state. It blocks while the database is being replaced,
+// but works while the disk is full. It returns state.ErrUnavailable if the machine has stopped or
+// is closed. f must not read or propose through the machine.
 func (m *Machine) Read(ctx context.Context, f func(state.Querier) error) error {
 	m.open.RLock()
 	defer m.open.RUnlock()
@@ -32,10 +32,13 @@ func (m *Machine) Read(ctx context.Context, f func(state.Querier) error) error {
 	return nil
 }
 
-// Hash reads all rows and gives the hash of the state, with the index of the last command in it. It is the same on every
-// node that has applied the same entries, whatever the processor and the batches. ErrDamaged, and the machine stops, if
-// the rows are not those that were written. 100,000 videos take 0.3 s of a core of a server; CheckCommand has the same
-// hash for free.
+// Hash verifies all rows, and returns the state's hash and the index of the last applied command.
+// The hash is the same on all nodes that have applied the same entries, regardless of CPU
+// architecture and batching. If the rows do not match the checksum, Hash stops the machine and
+// returns ErrDamaged.
+//
+// For 100,000 videos it takes 0.3 s on a server core. CheckCommand provides the same hash without a
+// scan.
 func (m *Machine) Hash(ctx context.Context) (hash string, index uint64, err error) {
 	err = m.Read(ctx, func(q state.Querier) error {
 		p, err := readPoint(ctx, q)
@@ -57,10 +60,12 @@ func (m *Machine) Hash(ctx context.Context) (hash string, index uint64, err erro
 	return hash, index, nil
 }
 
-// CheckCommand gives the command with which the node that leads lets the others compare their states with its own. It
-// costs nothing, since the sum of the rows is always at hand; a node compares if the command comes within 1,024 entries,
-// and it has not started in between. Nodes of different versions of SQLite may write the text of a changed table
-// differently, which is a difference too: the cluster raises its schemas when all nodes have one version.
+// CheckCommand returns the command with which the leader makes the other nodes compare their states
+// with its own. It uses the running checksum, so it costs nothing. A node compares only if the
+// command is applied within 1,024 entries and the node has not restarted in between.
+//
+// Different SQLite versions may store different text for an altered table, which changes the hash.
+// The cluster therefore migrates its schemas when all nodes run the same version.
 func (m *Machine) CheckCommand(context.Context) (state.Command, error) {
 	if err := m.usable(); err != nil {
 		return nil, refused(err)

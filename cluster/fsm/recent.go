@@ -1,12 +1,13 @@
 package fsm
 
-// remembered is how many hashes of the past a machine knows: a comparison must arrive within as many entries.
+// remembered is the number of past hashes that a machine keeps. A Check must arrive within that
+// many entries.
 const remembered = 1024
 
-// recent holds the hashes after the last entries, in memory only.
+// recent is an in-memory ring of the hashes after the latest entries.
 type recent struct {
 	all  []hashAt
-	next int // where the next one goes, once all is full
+	next int // the slot to overwrite once the ring is full
 }
 
 // hashAt is the state's hash after an entry.
@@ -15,7 +16,6 @@ type hashAt struct {
 	hash  string
 }
 
-// add remembers a point.
 func (r *recent) add(p point) {
 	h := hashAt{p.applied, p.hash()}
 	if len(r.all) < remembered {
@@ -26,7 +26,7 @@ func (r *recent) add(p point) {
 	r.next = (r.next + 1) % remembered
 }
 
-// at gives the hash after an entry, if it is known.
+// at returns the hash after the entry at index, if it is still known.
 func (r *recent) at(index uint64) (hash string, ok bool) {
 	for _, h := range r.all {
 		if h.index == index {

@@ -12,12 +12,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// reference begins a snapshot that is a reference: the index follows, then a newline.
+// reference is the prefix of a snapshot reference. The index and a newline follow.
 const reference = "SHOALREF1 "
 
 func formatReference(index uint64) string { return fmt.Sprintf("%s%d\n", reference, index) }
 
-// parseReference reads what formatReference has made, and nothing else.
+// parseReference is the inverse of formatReference, and accepts no other spelling.
 func parseReference(text string) (index uint64, err error) {
 	digits, _ := strings.CutPrefix(strings.TrimSuffix(text, "\n"), reference)
 	if index, err = strconv.ParseUint(digits, 10, 64); err != nil || formatReference(index) != text {
@@ -26,7 +26,7 @@ func parseReference(text string) (index uint64, err error) {
 	return index, nil
 }
 
-// snapshot is a snapshot by reference: the database is the state, and durable up to an index at least.
+// snapshot is a reference to the database, which is durable at least up to this index.
 type snapshot uint64
 
 // Persist writes the reference.
@@ -40,11 +40,11 @@ func (s snapshot) Persist(sink raft.SnapshotSink) error {
 	return nil
 }
 
-// Release has nothing to release.
+// Release implements raft.FSMSnapshot.
 func (snapshot) Release() {}
 
-// Snapshot makes all that was applied durable, and refers to it: the WAL is written back into the database, or, when
-// somebody reads what is in it, synced with a commit of its own.
+// Snapshot makes all applied entries durable and returns a reference to them. It checkpoints the
+// WAL or, if readers prevent that, syncs the WAL with an extra commit.
 func (m *Machine) Snapshot() (raft.FSMSnapshot, error) {
 	m.work.Lock()
 	defer m.work.Unlock()
@@ -60,7 +60,7 @@ func (m *Machine) Snapshot() (raft.FSMSnapshot, error) {
 	return snapshot(m.Applied()), nil
 }
 
-// sync makes everything committed durable.
+// sync makes all committed transactions durable.
 func (m *Machine) sync(ctx context.Context) (err error) {
 	set := func(pragma string) error {
 		if _, err := m.w.conn.ExecContext(ctx, "PRAGMA "+pragma); err != nil {
@@ -68,7 +68,7 @@ func (m *Machine) sync(ctx context.Context) (err error) {
 		}
 		return nil
 	}
-	// Raft applies nothing meanwhile, so readers are not waited for.
+	// Do not wait for readers, because Raft cannot apply entries meanwhile.
 	if err := set("busy_timeout = 0"); err != nil {
 		return err
 	}
@@ -89,8 +89,9 @@ func (m *Machine) sync(ctx context.Context) (err error) {
 	return nil
 }
 
-// Restore takes a snapshot: a reference is checked (ErrBehind if the database is older), a copy that WriteCopy has made
-// takes the database's place while readers wait. A copy that is not whole is ErrDamaged and changes nothing.
+// Restore installs a snapshot. For a reference, it only checks that the database is recent enough,
+// and returns ErrBehind otherwise. A copy from WriteCopy replaces the database while readers wait.
+// A corrupt copy causes ErrDamaged and changes nothing.
 func (m *Machine) Restore(rc io.ReadCloser) error {
 	defer rc.Close()
 	m.work.Lock()

@@ -11,11 +11,10 @@ import (
 	"strings"
 )
 
-// sum is the sum, modulo 2^256, of the SHA-256 of every row; least significant word first. Rows can come and go in any
-// order.
+// sum is the state's checksum: the sum, modulo 2^256, of every row's SHA-256, least significant
+// word first. Rows can be added and removed in any order.
 type sum [4]uint64
 
-// add adds a row's hash.
 func (s *sum) add(h [sha256.Size]byte) {
 	var carry uint64
 	for i := range s {
@@ -23,7 +22,6 @@ func (s *sum) add(h [sha256.Size]byte) {
 	}
 }
 
-// sub takes a row's hash away.
 func (s *sum) sub(h [sha256.Size]byte) {
 	var borrow uint64
 	for i := range s {
@@ -31,7 +29,7 @@ func (s *sum) sub(h [sha256.Size]byte) {
 	}
 }
 
-// bytes gives the form in which the sum is kept.
+// bytes returns the stored form of the sum.
 func (s sum) bytes() []byte {
 	b := make([]byte, 0, sha256.Size)
 	for _, w := range s {
@@ -40,7 +38,7 @@ func (s sum) bytes() []byte {
 	return b
 }
 
-// parseSum reads what bytes has made.
+// parseSum is the inverse of sum.bytes.
 func parseSum(b []byte) (s sum, err error) {
 	if len(b) != sha256.Size {
 		return s, fmt.Errorf("invalid checksum length %d", len(b))
@@ -49,21 +47,21 @@ func parseSum(b []byte) (s sum, err error) {
 	return s, nil
 }
 
-// point is the state after a log entry, without its rows.
+// point summarizes the state after a log entry.
 type point struct {
-	applied uint64 // index of the last command applied
+	applied uint64 // index of the last applied command
 	time    int64  // the cluster's clock, Unix milliseconds
 	sum     sum
 }
 
-// hash identifies the state. The index is left out: states are compared at the same one.
+// hash identifies the state. It omits the index, because states are compared at the same index.
 func (p point) hash() string {
 	b := binary.BigEndian.AppendUint64([]byte("shoal state 1\n"), uint64(p.time))
 	h := sha256.Sum256(append(b, p.sum.bytes()...))
 	return hex.EncodeToString(h[:])
 }
 
-// seal guards the point itself on the disk.
+// seal returns the checksum that protects the stored point.
 func (p point) seal() []byte {
 	b := binary.BigEndian.AppendUint64([]byte("shoal seal 1\n"), p.applied)
 	b = binary.BigEndian.AppendUint64(b, uint64(p.time))
@@ -71,8 +69,8 @@ func (p point) seal() []byte {
 	return h[:]
 }
 
-// appendRow appends a row's canonical form: the table's name and its values, each with type and length, so that no two
-// rows have the same.
+// appendRow appends a row's canonical encoding: the table name and the values, each with its type
+// and length so that the encoding is unambiguous.
 func appendRow(b []byte, table string, values []any) ([]byte, error) {
 	b = binary.AppendUvarint(b, uint64(len(table)))
 	b = append(b, table...)
@@ -84,14 +82,15 @@ func appendRow(b []byte, table string, values []any) ([]byte, error) {
 		case int64:
 			b = binary.BigEndian.AppendUint64(append(b, 'i'), uint64(v))
 		case float64:
-			// A column of reals keeps whole numbers as integers, and the hook shows them as such.
+			// A REAL column stores whole numbers as integers, and the pre-update hook reports them
+			// that way.
 			if v == math.Trunc(v) && math.Abs(v) < 1<<63 {
 				b = binary.BigEndian.AppendUint64(append(b, 'i'), uint64(int64(v)))
 			} else {
 				b = binary.BigEndian.AppendUint64(append(b, 'f'), math.Float64bits(v))
 			}
 		case string:
-			// The hook gives texts up to the first NUL.
+			// The pre-update hook truncates text at the first NUL.
 			v, _, _ = strings.Cut(v, "\x00")
 			b = binary.AppendUvarint(append(b, 't'), uint64(len(v)))
 			b = append(b, v...)
@@ -105,5 +104,5 @@ func appendRow(b []byte, table string, values []any) ([]byte, error) {
 	return b, nil
 }
 
-// sealed says whether a seal belongs to a point.
+// sealed reports whether seal matches p.
 func (p point) sealed(seal []byte) bool { return bytes.Equal(seal, p.seal()) }

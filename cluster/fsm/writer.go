@@ -15,8 +15,8 @@ import (
 	sqlite3 "modernc.org/sqlite/lib"
 )
 
-// Settings of the connections. Memory is scarce on boards: the caches are in KiB, negative as SQLite wants it, and nothing
-// is mapped. The WAL is written back when it has 4,000 pages (16 MB).
+// Connection settings. Boards have little memory, so caches are small (a negative cache_size is in
+// KiB) and nothing is memory-mapped. The WAL is checkpointed at 4,000 pages (16 MB).
 var (
 	writerPragmas = []string{
 		"busy_timeout(5000)", "journal_mode(wal)", "synchronous(normal)", "wal_autocheckpoint(4000)", "foreign_keys(1)",
@@ -26,13 +26,16 @@ var (
 	copierPragmas = []string{"busy_timeout(5000)", "cache_size(-1000)", "mmap_size(0)", "temp_store(memory)"}
 )
 
-// owned has SQLite keep what connections share about the WAL in the process's memory, instead of in a file that is mapped
-// (sqlite.org/vfs.html, unix-excl): no other process may open the database, which the lock of the data folder sees to anyway. A
-// reader notes in there up to where it reads. On a disk that hangs, that write to a mapped page would hold not a system call but
-// the processor of a goroutine, and with the collector's next pause all of the node.
+// owned makes SQLite keep the WAL index in process memory instead of in a mapped file (unix-excl in
+// sqlite.org/vfs.html). No other process may then open the database, which the data directory's
+// lock already ensures.
+//
+// Even readers write to the WAL index. On a hung disk, a write to a mapped page is not a system
+// call, so it would block a Go scheduler processor, and then the whole node at the next garbage
+// collection.
 const owned = "vfs=unix-excl"
 
-// dsn names a database with its settings.
+// dsn returns the data source name for a database with the given settings.
 func dsn(path string, pragmas []string, more ...string) string {
 	q := url.Values{"_pragma": pragmas, "_dqs": {"0"}, "_error_rc": {"1"}}
 	for _, m := range more {
@@ -42,7 +45,7 @@ func dsn(path string, pragmas []string, more ...string) string {
 	return (&url.URL{Scheme: "file", OmitHost: true, Path: path, RawQuery: q.Encode()}).String()
 }
 
-// opener opens connections to one database with a driver, without a name in the process.
+// opener is a driver.Connector that avoids registering the driver globally.
 type opener struct {
 	driver *sqlite.Driver
 	dsn    string
@@ -59,8 +62,8 @@ func pool(n int, d *sqlite.Driver, dsn string) *sql.DB {
 	return db
 }
 
-// writer is the one connection that changes the database. It sees every change of a row and keeps the sum. Whoever applies
-// commands owns it.
+// writer is the only connection that modifies the database. It observes every row change to
+// maintain the checksum. It is guarded by Machine.work.
 type writer struct {
 	db   *sql.DB
 	conn *sql.Conn
@@ -68,22 +71,22 @@ type writer struct {
 	layout layout
 	sum    sum
 	rights rights
-	err    error // what kept the hook from its work
+	err    error // the pre-update hook's first error
 
 	hasher   hasher
 	old, new []any
 }
 
-// rights is what a statement may do.
+// rights determines which statements the authorizer allows.
 type rights int
 
 const (
 	anything      rights = iota // the machine's own statements
-	stepRights                  // steps of a schema: rows and definitions
-	commandRights               // commands: rows
+	stepRights                  // migration steps may change rows and definitions
+	commandRights               // commands may change rows
 )
 
-// openWriter opens the connection, and makes the file, for nobody else's eyes, if it is not there.
+// openWriter opens the writer, and creates the file with mode 0600 if it is missing.
 func openWriter(path string) (*writer, error) {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
@@ -104,7 +107,8 @@ func openWriter(path string) (*writer, error) {
 		return a.RegisterAuthorizer(w.authorize)
 	})
 	w.db = pool(1, d, dsn(path, writerPragmas, owned, "_txlock=immediate", "_defensive=1"))
-	// One connection is held for good, so that no other, of which the sum knows nothing, takes its place unseen.
+	// Pin one connection, so that the pool cannot silently replace it with one that the checksum
+	// does not track.
 	if w.conn, err = w.db.Conn(context.Background()); err != nil {
 		_ = w.db.Close()
 		return nil, err
@@ -112,10 +116,10 @@ func openWriter(path string) (*writer, error) {
 	return w, nil
 }
 
-// close writes the WAL back, if there is room, and closes the database.
+// close checkpoints the WAL, if there is disk space, and closes the database.
 func (w *writer) close() error { return errors.Join(w.conn.Close(), w.db.Close()) }
 
-// changing is SQLite's pre-update hook: a row is about to change.
+// changing is SQLite's pre-update hook.
 func (w *writer) changing(d sqlite.SQLitePreUpdateData) {
 	t := w.layout[d.TableName]
 	if t == nil || d.DatabaseName != "main" || w.err != nil {
@@ -124,7 +128,7 @@ func (w *writer) changing(d sqlite.SQLitePreUpdateData) {
 	w.err = w.count(t, &d)
 }
 
-// count takes a row's old value out of the sum and brings the new one in.
+// count subtracts a row's old value from the checksum and adds its new value.
 func (w *writer) count(t *table, d *sqlite.SQLitePreUpdateData) error {
 	n := d.Count()
 	w.old, w.new = slices.Grow(w.old[:0], n)[:n], slices.Grow(w.new[:0], n)[:n]
@@ -151,7 +155,7 @@ func (w *writer) count(t *table, d *sqlite.SQLitePreUpdateData) error {
 	return nil
 }
 
-// pick keeps the columns that are in the sum, in place.
+// pick filters values in place, keeping the columns that the checksum covers.
 func (t *table) pick(values []any) []any {
 	for i, c := range t.columns {
 		if c >= len(values) {
@@ -162,16 +166,16 @@ func (t *table) pick(values []any) []any {
 	return values[:len(t.columns)]
 }
 
-// unsteady are the functions whose value is not in the state.
+// unsteady lists the SQL functions whose results depend on more than the state.
 var unsteady = []string{
 	"random", "randomblob", "changes", "total_changes", "last_insert_rowid", "date", "time", "datetime", "julianday", "unixepoch", "strftime",
 	"timediff", "current_date", "current_time", "current_timestamp",
 }
 
-// own are the tables that only the machine changes.
+// own lists the tables that only the machine may change.
 var own = []string{"meta", "schema", "derived", "active"}
 
-// authorize is SQLite's authorizer: it judges statements when they are prepared.
+// authorize is SQLite's authorizer, which checks statements when they are prepared.
 func (w *writer) authorize(action sqlite.AuthorizerActionCode, arg1, arg2, _, _ string) sqlite.AuthorizerReturnCode {
 	if w.rights == anything {
 		return sqlite.AuthorizerOK
@@ -181,15 +185,17 @@ func (w *writer) authorize(action sqlite.AuthorizerActionCode, arg1, arg2, _, _ 
 	case sqlite.AuthTransaction, sqlite.AuthSavepoint, sqlite.AuthAttach, sqlite.AuthDetach, sqlite.AuthAnalyze:
 		deny = true
 	case sqlite.AuthPragma:
-		deny = arg1 != "data_version" && arg1 != "quick_check" // full-text search asks the one, ALTER TABLE the other
+		// used by full-text search and ALTER TABLE
+		deny = arg1 != "data_version" && arg1 != "quick_check"
 	case sqlite.AuthInsert, sqlite.AuthUpdate, sqlite.AuthDelete:
 		deny = slices.Contains(own, arg1)
 	case sqlite.AuthRead:
-		deny = arg1 == "meta" // it changes once in a batch
+		deny = arg1 == "meta" // it depends on the batching
 	case sqlite.AuthFunction:
 		deny = slices.Contains(unsteady, arg2)
 	case sqlite.AuthCreateIndex, sqlite.AuthCreateTable, sqlite.AuthCreateTrigger, sqlite.AuthCreateView, sqlite.AuthCreateVTable, sqlite.AuthDropIndex,
-		sqlite.AuthDropTable, sqlite.AuthDropTrigger, sqlite.AuthDropView, sqlite.AuthDropVTable, sqlite.AuthAlterTable, sqlite.AuthReindex, // making an index is one
+		// part of CREATE INDEX
+		sqlite.AuthDropTable, sqlite.AuthDropTrigger, sqlite.AuthDropView, sqlite.AuthDropVTable, sqlite.AuthAlterTable, sqlite.AuthReindex,
 		sqlite.AuthCreateTempIndex, sqlite.AuthCreateTempTable, sqlite.AuthCreateTempTrigger, sqlite.AuthCreateTempView,
 		sqlite.AuthDropTempIndex, sqlite.AuthDropTempTable, sqlite.AuthDropTempTrigger, sqlite.AuthDropTempView:
 		deny = w.rights != stepRights

@@ -16,20 +16,21 @@ import (
 	"shoal/internal/sys/atomicfile"
 )
 
-// wish is the file with the key for which a node asks to be let in, and the token that it shows.
+// wish is the file that holds the key and token ID of a pending join request.
 const wish = "asking.pem"
 
 const tokenHeader = "Token"
 
-// Asked says whether the node to which a folder belongs has asked by a token before, and does not know how that went.
+// Asked reports whether dir has a pending join request for the token t, whose outcome is unknown.
 func Asked(dir string, t ca.Token) bool {
 	_, token, err := readWish(dir)
 	return err == nil && token == t.ID
 }
 
-// Apply gives the key for which a node asks to be let in by a token: that of the time before if it has asked by this token
-// already; else a new one, which is on disk before anybody is asked. So a node that has lost the answer, or was switched off
-// meanwhile, asks for the same membership again. Save ends it.
+// Apply returns the private key with which to request membership using t. It reuses the key of a
+// pending request with the same token, and otherwise generates one and writes it to disk first. A
+// node that missed the response or lost power therefore repeats the same request. Store.Save clears
+// the pending request.
 func Apply(dir string, t ca.Token) (*ecdsa.PrivateKey, error) {
 	key, token, err := readWish(dir)
 	switch {

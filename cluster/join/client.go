@@ -12,17 +12,18 @@ import (
 	"shoal/cluster/ca"
 )
 
-// ErrOtherCluster says that whoever answers is not of the cluster that the token is for.
+// ErrOtherCluster means that the responding node does not belong to the token's cluster.
 var ErrOtherCluster = errors.New("the node at this address does not belong to the cluster that issued the token")
 
-// RefusedError is why a cluster did not let a node in, in its own words.
+// RefusedError is the cluster's explanation of why it rejected a request.
 type RefusedError struct{ Text string }
 
-// Error is the text.
+// Error returns r.Text.
 func (r *RefusedError) Error() string { return r.Text }
 
-// Verify checks the chain that a member shows when a node with a token comes: it must have the authority whose digest the
-// token names, and that must have signed the member's own certificate. Clocks do not matter: the node may have none.
+// Verify returns a function that checks a member's certificate chain for a joining node. The chain
+// must contain the CA with the token's digest, and that CA must have signed the leaf. Validity
+// periods are ignored, because the node may have no clock.
 func Verify(t ca.Token) func(raw [][]byte) error {
 	return func(raw [][]byte) error {
 		var chain []*x509.Certificate
@@ -42,9 +43,12 @@ func Verify(t ca.Token) func(raw [][]byte) error {
 	}
 }
 
-// Ask shows a token to a member, over a connection that Verify has let through, and gives what the node is let in with. A
-// *RefusedError if it is not. After any other error the node may be in: with the same token, key and ID it may ask again, there
-// or at another member, and is let in as the same node. Apply gives the key.
+// Ask presents a token to a member and returns the node's new credentials. The connection must have
+// passed Verify, and key must come from Apply.
+//
+// Ask returns a *RefusedError if the node is rejected. After any other error it may have been
+// admitted. Repeating the request with the same token, key and ID, at any member, admits it as the
+// same node.
 func Ask(ctx context.Context, c Conn, t ca.Token, key *ecdsa.PrivateKey, self Self) (Credentials, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -78,7 +82,8 @@ func Ask(ctx context.Context, c Conn, t ca.Token, key *ecdsa.PrivateKey, self Se
 	return got, nil
 }
 
-// Renew asks a member for another certificate, over a connection that has proved which node this is, and puts it in force.
+// Renew requests a new certificate from a member, over a connection that has authenticated this
+// node, and starts using it.
 func (s *Store) Renew(ctx context.Context, c net.Conn) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()

@@ -19,31 +19,32 @@ import (
 	"shoal/internal/network/listen"
 )
 
-// again is how long it is waited after an attempt whose outcome is not known.
+// again is the delay before retrying an admission whose outcome is unknown.
 const again = 200 * time.Millisecond
 
-// Server lets nodes in. Safe for concurrent use.
+// Server admits nodes to the cluster. It is safe for concurrent use.
 type Server struct {
 	members    *members.Members
 	store      *Store
 	generation func() uint64
 	log        *slog.Logger
 
-	founding chan struct{} // whoever founds sends: of two attempts at once only one may make an authority
+	founding chan struct{} // a lock, so that concurrent calls to Found create only one CA
 
 	wrong *throttle
 }
 
-// NewServer makes a server for a member.
+// NewServer returns a Server for a cluster member.
 func NewServer(m *members.Members, s *Store, generation func() uint64, log *slog.Logger) *Server {
 	return &Server{members: m, store: s, generation: generation, log: log, founding: make(chan struct{}, 1), wrong: newThrottle()}
 }
 
-// errNoState says that the node knows its cluster, and not yet what that knows.
+// errNoState means that the node has joined a cluster but has not received its state yet.
 var errNoState = &RefusedError{"The node has just joined a cluster and is still synchronizing. Try again in a moment, or use another node."}
 
-// Found makes a cluster of this node: an authority, and this node's own credentials. It does nothing if the node is in one.
-// An attempt whose outcome is not known may be made again: it founds the same cluster.
+// Found creates a cluster with this node as its member: a CA and the node's own credentials. It
+// does nothing if the node is already in a cluster. After an unknown outcome it can be called
+// again, and founds the same cluster.
 func (s *Server) Found(ctx context.Context, self members.Node) error {
 	select {
 	case s.founding <- struct{}{}:
@@ -68,7 +69,7 @@ func (s *Server) Found(ctx context.Context, self members.Node) error {
 		}
 	}
 	err = s.members.Found(ctx, members.Authority{Cluster: have.Cluster, Certificate: have.Authority, Sealed: have.Sealed}, self)
-	if errors.Is(err, members.ErrFounded) { // by an attempt before
+	if errors.Is(err, members.ErrFounded) { // perhaps by an earlier attempt
 		now, _, rerr := s.members.Authority(ctx)
 		if rerr == nil && bytes.Equal(now.Certificate, have.Authority) {
 			return nil
@@ -77,8 +78,8 @@ func (s *Server) Found(ctx context.Context, self members.Node) error {
 	return err
 }
 
-// found makes the credentials of a new cluster. They are on disk before the state has what its secret opens: nothing else
-// does.
+// found creates and saves the credentials of a new cluster. They must be on disk before the
+// encrypted CA key is committed, because they hold the only copy of the secret that decrypts it.
 func (s *Server) found(self string) (c Credentials, err error) {
 	now := s.store.issueTime()
 	c = Credentials{Cluster: uuid.NewString(), Generation: s.generation(), Now: now, Secret: make([]byte, ca.SecretSize)}
@@ -101,7 +102,8 @@ func (s *Server) found(self string) (c Credentials, err error) {
 	return c, s.store.Save(c)
 }
 
-// Token makes a token, and keeps what is needed to know it again.
+// Token creates a join token, stores the hash of its secret, and returns the token and its expiry
+// time.
 func (s *Server) Token(ctx context.Context, role members.Role, ttl time.Duration, uses int) (ca.Token, time.Time, error) {
 	a, err := s.authority(ctx)
 	if err != nil {
@@ -112,7 +114,7 @@ func (s *Server) Token(ctx context.Context, role members.Role, ttl time.Duration
 	return t, until, err
 }
 
-// authority unseals the authority.
+// authority loads the CA and decrypts its key.
 func (s *Server) authority(ctx context.Context) (*ca.Authority, error) {
 	a, ok, err := s.members.Authority(ctx)
 	if err != nil {
@@ -125,7 +127,7 @@ func (s *Server) authority(ctx context.Context) (*ca.Authority, error) {
 	return ca.Open(a.Certificate, a.Sealed, have.Secret)
 }
 
-// Serve answers a node that comes with a token. It closes the connection.
+// Serve handles one join request and closes the connection.
 func (s *Server) Serve(c Conn) {
 	defer func() { _ = c.Close() }()
 	_ = c.SetDeadline(time.Now().Add(patience))
@@ -138,10 +140,10 @@ func (s *Server) Serve(c Conn) {
 		}
 		a = &answer{Error: text(err)}
 	}
-	_ = send(c, a) // who asked may be gone, and asks again
+	_ = send(c, a) // the client retries if it missed the response
 }
 
-// text is what a stranger is told.
+// text returns the message for err that an unauthenticated client may see.
 func text(err error) string {
 	var no *state.Refusal
 	var plain *RefusedError
@@ -166,7 +168,7 @@ func (s *Server) admit(ctx context.Context, c Conn) (*answer, error) {
 		return nil, errTries
 	}
 	var q question
-	// A stranger must not hold one of few connections by saying nothing.
+	// A silent client must not occupy one of the few join connections.
 	_ = c.SetReadDeadline(time.Now().Add(asking))
 	if err := receive(c, &q, asked); err != nil {
 		return nil, fmt.Errorf("read join request: %w", err)
@@ -216,7 +218,8 @@ func (s *Server) admit(ctx context.Context, c Conn) (*answer, error) {
 	return a, nil
 }
 
-// known gives what is kept of the secret of a token, if whoever asks has that secret; ErrNoToken if not.
+// known verifies the request's proof and returns the token's key. It returns members.ErrNoToken if
+// the token is unknown or the proof is wrong.
 func (s *Server) known(ctx context.Context, c Conn, q *question) (key []byte, err error) {
 	if key, err = s.members.Key(ctx, q.Token); err != nil {
 		return nil, err
@@ -231,7 +234,8 @@ func (s *Server) known(ctx context.Context, c Conn, q *question) (key []byte, er
 	return key, nil
 }
 
-// enter has a node be let in. An attempt whose outcome is not known is made again: that lets nobody in twice.
+// enter admits a node. It retries after an unknown outcome, which is safe because Admit is
+// idempotent.
 func (s *Server) enter(ctx context.Context, token string, key, request []byte, n members.Node) error {
 	for {
 		err := s.members.Admit(ctx, token, key, request, n)
@@ -246,7 +250,8 @@ func (s *Server) enter(ctx context.Context, token string, key, request []byte, n
 	}
 }
 
-// ServeRenewal gives a member another certificate, over a connection that has proved which it is. It closes the connection.
+// ServeRenewal issues a new certificate to a member, which the connection must have authenticated
+// as node. It closes the connection.
 func (s *Server) ServeRenewal(node string, c net.Conn) {
 	defer func() { _ = c.Close() }()
 	_ = c.SetDeadline(time.Now().Add(patience))
@@ -287,7 +292,7 @@ func (s *Server) renewal(ctx context.Context, node string, c net.Conn) (*answer,
 	return nil, members.ErrNoMember
 }
 
-// RenewSelf renews this node's own certificate, where no other node is there to ask.
+// RenewSelf renews this node's certificate locally, for when no other node is reachable.
 func (s *Server) RenewSelf(ctx context.Context, node string) error {
 	authority, err := s.authority(ctx)
 	if err != nil {
@@ -301,6 +306,7 @@ func (s *Server) RenewSelf(ctx context.Context, node string) error {
 	if err != nil {
 		return err
 	}
-	// Only this node's own clock says so: one that is ahead for a moment after power-on must not count for ever.
+	// Do not store the time. It comes only from the local clock, which may be briefly ahead after
+	// power-on, and it would become a permanent lower bound.
 	return s.store.renew(leaf, key, time.Time{})
 }

@@ -18,35 +18,37 @@ import (
 	"shoal/internal/sys/atomicfile"
 )
 
-// ErrNoCredentials says that the node is in no cluster yet.
+// ErrNoCredentials means that the node has not founded or joined a cluster.
 var ErrNoCredentials = errors.New("node has not joined a cluster yet")
 
-// built is a time that every true clock is past: certificates must be judged on a board that believes it is 1970.
+// built is a lower bound for the current time, so that a board that boots in 1970 can verify
+// certificates.
 var built = time.Date(2026, 11, 1, 0, 0, 0, 0, time.UTC)
 
-// Peer is another member as a node that has just joined knows it, before it has the state.
+// Peer is another member, as a new node knows it before it has the replicated state.
 type Peer struct {
 	ID        string   `json:"id"`
 	Addresses []string `json:"addresses"`
 }
 
-// Credentials are what a node has of its cluster.
+// Credentials are a node's proof of membership in a cluster.
 type Credentials struct {
 	Cluster    string    `json:"cluster"`
-	Joined     bool      `json:"joined"` // by a token: its state comes from the others
+	Joined     bool      `json:"joined"` // joined with a token, so its state comes from the others
 	Generation uint64    `json:"generation"`
-	Now        time.Time `json:"now"` // the cluster's time when they were given
+	Now        time.Time `json:"now"` // the cluster's time when they were issued
 	Peers      []Peer    `json:"peers,omitempty"`
-	// Sealed is the authority's key under seal, of a founder: until the state has it, nothing else does.
+	// Sealed is the encrypted CA key, on the founding node only. It is the only copy until the key
+	// has been committed.
 	Sealed []byte `json:"sealed,omitempty"`
 
 	Authority []byte            `json:"-"` // DER
 	Leaf      []byte            `json:"-"` // DER
 	Key       *ecdsa.PrivateKey `json:"-"`
-	Secret    []byte            `json:"-"` // unseals the authority's key
+	Secret    []byte            `json:"-"` // decrypts the CA key
 }
 
-// Store keeps a node's credentials. Safe for concurrent use.
+// Store holds a node's credentials. It is safe for concurrent use.
 type Store struct {
 	dir string
 	now func() time.Time
@@ -54,14 +56,14 @@ type Store struct {
 	clusterTime func() time.Time
 
 	mu    sync.RWMutex
-	have  *Credentials // nil without
+	have  *Credentials // nil if there are none
 	cert  *tls.Certificate
 	roots *x509.CertPool
 	// renewed is issueTime at the last renewal.
 	renewed time.Time
 }
 
-// Open opens the credentials in a folder, if there are some.
+// Open returns the Store for dir and loads its credentials, if there are any.
 func Open(dir string) (*Store, error) {
 	s := &Store{dir: dir, now: time.Now}
 	raw, err := os.ReadFile(filepath.Join(dir, "joined.json"))
@@ -103,7 +105,7 @@ func (s *Store) damaged(name string, err error) error {
 		filepath.Join(s.dir, name), err)
 }
 
-// readPEM gives the first block of a kind in a file.
+// readPEM returns the first PEM block of the given type in a file.
 func readPEM(path, kind string) ([]byte, error) {
 	raw, err := os.ReadFile(path)
 	if err != nil {
@@ -120,7 +122,7 @@ func readPEM(path, kind string) ([]byte, error) {
 	}
 }
 
-// prepare checks credentials, and gives what puts them in force.
+// prepare validates credentials and returns a function that activates them.
 func (s *Store) prepare(c *Credentials) (use func(), err error) {
 	authority, err := x509.ParseCertificate(c.Authority)
 	if err != nil {
@@ -142,13 +144,13 @@ func (s *Store) prepare(c *Credentials) (use func(), err error) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.have, s.roots = c, roots
-		// The authority is shown, too: a node that joins knows its digest and nothing else.
+		// The chain includes the CA, because a joining node knows only its digest.
 		s.cert = &tls.Certificate{Certificate: [][]byte{c.Leaf, c.Authority}, PrivateKey: c.Key, Leaf: leaf}
 	}, nil
 }
 
-// Save keeps credentials and puts them in force. What is not usable is not written. joined.json is written last: with it
-// they count.
+// Save validates, stores and activates credentials. It writes joined.json last, because Open
+// ignores the other files without it.
 func (s *Store) Save(c Credentials) error {
 	use, err := s.prepare(&c)
 	if err != nil {
@@ -168,7 +170,7 @@ func (s *Store) Save(c Credentials) error {
 	}{
 		{"ca.pem", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Authority})},
 		{"secret", pem.EncodeToMemory(&pem.Block{Type: "SHOAL SECRET", Bytes: c.Secret})},
-		// One file: after a crash, the certificate is that of the key.
+		// One file, so that the certificate matches the key after a crash.
 		{"node.pem", append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Leaf}),
 			pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: key})...)},
 		{"joined.json", append(list, '\n')},
@@ -184,7 +186,7 @@ func (s *Store) Save(c Credentials) error {
 	return nil
 }
 
-// Have gives the credentials; false without.
+// Have returns the credentials, or false if there are none.
 func (s *Store) Have() (Credentials, bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -194,7 +196,8 @@ func (s *Store) Have() (Credentials, bool) {
 	return *s.have, true
 }
 
-// Certificate implements transport.Credentials; ErrNoCredentials before the node is in a cluster.
+// Certificate implements transport.Credentials. It returns ErrNoCredentials until the node is in a
+// cluster.
 func (s *Store) Certificate() (*tls.Certificate, error) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -251,7 +254,7 @@ func (s *Store) Due() bool {
 	return s.cert != nil && now.After(s.cert.Leaf.NotAfter.Add(-ca.NodeLife/2)) && now.Sub(s.renewed).Abs() > 24*time.Hour
 }
 
-// renew puts another certificate in the place of the old one.
+// renew replaces the node's certificate and key.
 func (s *Store) renew(leaf []byte, key *ecdsa.PrivateKey, now time.Time) error {
 	c, ok := s.Have()
 	if !ok {

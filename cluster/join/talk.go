@@ -13,26 +13,27 @@ import (
 )
 
 const (
-	// largest is how many bytes a message may have: a member has some 500.
+	// largest is the maximum size of a message in bytes. Each member adds about 500.
 	largest = 60 << 10
-	// asked is how many a question may have: a node may be anybody's.
+	// asked is the maximum size of a request, which is smaller because the sender is
+	// unauthenticated.
 	asked = 24 << 10
-	// asking is how long it may take to come.
+	// asking is the timeout for receiving a request.
 	asking = 5 * time.Second
-	// patience bounds the conversation: the change has to get to a majority of the nodes.
+	// patience is the timeout for the whole exchange, including the Raft commit.
 	patience = 20 * time.Second
-	// label is what the value that belongs to the connection is made with (RFC 5705, section 4).
+	// label is the TLS exporter label (RFC 5705, section 4).
 	label    = "EXPORTER-shoal-join"
 	exported = 32
 )
 
-// Conn is a connection over TLS 1.3; transport.JoinConn is one.
+// Conn is a TLS 1.3 connection, such as a transport.JoinConn.
 type Conn interface {
 	net.Conn
 	Export(label string, length int) ([]byte, error)
 }
 
-// Self is what a node says of itself when it joins.
+// Self is the record that a joining node sends about itself.
 type Self struct {
 	ID        string   `json:"id"`
 	Name      string   `json:"name"`
@@ -43,21 +44,22 @@ type Self struct {
 	Version   string   `json:"version,omitempty"`
 	Wire      [2]int   `json:"wire"`
 	Command   [2]int   `json:"command"`
-	// Schemas are the versions of the packages' tables that its program knows.
+	// Schemas holds the schema versions that the node supports, by package.
 	Schemas map[string]int `json:"schemas,omitempty"`
 }
 
-// question is what a node asks.
+// question is a join or renewal request.
 type question struct {
-	Token string `json:"token"` // its ID
+	Token string `json:"token"` // the token's ID
 	CSR   []byte `json:"csr"`
 	Self  Self   `json:"self"`
 	Proof []byte `json:"proof"`
 }
 
-// answer is what it gets.
+// answer is the response to a question.
 type answer struct {
-	Error      string    `json:"error,omitempty"` // why not, for a person; then nothing else
+	// for the operator; if set, all other fields are empty
+	Error      string    `json:"error,omitempty"`
 	Leaf       []byte    `json:"leaf,omitempty"`
 	Authority  []byte    `json:"authority,omitempty"`
 	Secret     []byte    `json:"secret,omitempty"`
@@ -67,7 +69,8 @@ type answer struct {
 	Now        time.Time `json:"now,omitzero"`
 }
 
-// proof is what only who has the token's secret can make, for this connection and this request.
+// proof returns the HMAC that proves knowledge of the token's secret, bound to this connection and
+// request.
 func proof(key []byte, c Conn, q *question) ([]byte, error) {
 	binding, err := c.Export(label, exported)
 	if err != nil {
@@ -97,7 +100,7 @@ func send(w io.Writer, v any) error {
 	return err
 }
 
-// receive reads a message of at most so many bytes.
+// receive reads a message, whose size must not exceed most bytes.
 func receive(r io.Reader, v any, most uint32) error {
 	var head [4]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {

@@ -9,20 +9,20 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// Wrong tokens that may come from one place within a while.
+// The number of invalid tokens that one network may present per period.
 const (
 	tries  = 10
 	within = time.Minute
-	// places bounds how many are remembered, of some 100 bytes each. Whoever has more to come from is not kept out by this, but
-	// by the length of the secrets: 160 bits.
+	// places limits the number of tracked networks, at about 100 bytes each. An attacker with more
+	// networks evades the throttle, but still has to guess a 160-bit secret.
 	places = 1024
-	// telling is how often the log is told of a node that was not let in.
+	// telling is the minimum interval between log messages about rejected requests.
 	telling = time.Second
 )
 
-// throttle counts wrong tokens by where they come from. Of too many places the one is forgotten that was heard of for the
-// longest time, so that a flood lets nobody try more often who does not come from more places, and keeps out nobody else.
-// Safe for concurrent use.
+// throttle counts invalid tokens by source network. When it is full it evicts the network with the
+// oldest failure, so a flood locks out no other client, and gains extra attempts only by using more
+// networks. It is safe for concurrent use.
 type throttle struct {
 	mu     sync.Mutex
 	known  *simplelru.LRU[netip.Prefix, place]
@@ -35,13 +35,13 @@ func newThrottle() *throttle {
 	return &throttle{known: known, logs: rate.NewLimiter(rate.Every(telling), 1)}
 }
 
-// place is where wrong tokens came from.
+// place counts the invalid tokens from one network.
 type place struct {
-	since time.Time // of the first that counts
+	since time.Time // the first failure of the current period
 	wrong int
 }
 
-// may says whether a token may be tried from a place.
+// may reports whether a network may try another token.
 func (t *throttle) may(from netip.Prefix, now time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -49,7 +49,7 @@ func (t *throttle) may(from netip.Prefix, now time.Time) bool {
 	return p.wrong < tries || now.Sub(p.since) >= within
 }
 
-// note counts a wrong token.
+// note counts an invalid token.
 func (t *throttle) note(from netip.Prefix, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -61,7 +61,8 @@ func (t *throttle) note(from netip.Prefix, now time.Time) {
 	t.known.Add(from, p)
 }
 
-// tell says whether the log is to be told of a node that was not let in, and of how many it was not told since.
+// tell reports whether to log a rejected request, and how many have been suppressed since the last
+// one logged.
 func (t *throttle) tell(now time.Time) (more int, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -8,18 +8,17 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// contents is what a check has found in a file.
+// contents is the result of checking a file.
 type contents struct {
-	first, last uint64 // indexes of the entries, 0 for none
+	first, last uint64 // entry indexes; 0 if the log is empty
 }
 
-// The buckets of the file.
 var (
 	logBucket    = []byte("log")
 	stableBucket = []byte("stable")
 )
 
-// check reads all of a file of size bytes, and says what is wrong with it.
+// check verifies a whole file of size bytes.
 func check(r io.ReaderAt, size int64) (contents, error) {
 	var c contents
 	t, err := openTree(r, size)
@@ -51,7 +50,7 @@ func check(r io.ReaderAt, size int64) (contents, error) {
 	return c, t.free()
 }
 
-// add takes the next entry.
+// add verifies the next entry and extends the range of indexes.
 func (c *contents) add(e element) error {
 	if e.bucket {
 		return fmt.Errorf("entry %x is a bucket", e.key)

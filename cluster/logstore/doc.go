@@ -1,28 +1,34 @@
-// Package logstore owns the log of a node on disk: a bbolt file behind raft's LogStore and StableStore,
-// with checksums and a check of everything when it is opened.
+// Package logstore implements raft.LogStore and raft.StableStore on a bbolt file. It adds
+// checksums, and verifies the whole file when it is opened.
 //
-// It starts no goroutine, and writes nothing that it was not asked to write. It never truncates, skips or repairs what is
-// damaged, and it never ends the process: damage is ErrDamaged, and a Store that met it refuses everything from then on.
+// The package starts no goroutines and writes only when asked. It never truncates, skips or repairs
+// corrupt data, and never exits the process. Corruption causes ErrDamaged, after which the Store
+// rejects all calls.
 //
-// # What a write is
+// # Writes
 //
-// StoreLogs, DeleteRange and Set return when their change is on the disk: bbolt syncs the pages, then the page that refers
-// to them. An entry carries a CRC32C over its index and all its fields, a stable value one over its key and itself. The
-// log has no gap: one is refused when it is written, and is damage when it is read. A full disk is an error that wraps
-// syscall.ENOSPC; the store stays as it was and goes on when there is room. Room is allocated ahead, in steps of 256 KiB,
-// so that a full disk shows before anything was written. Any other error of the disk is kept: after a failed sync nobody
-// knows what the disk holds.
+// StoreLogs, DeleteRange and Set return once the change is on disk: bbolt syncs the data pages and
+// then the meta page. Each entry has a CRC32C over its index and fields, and each stable value has
+// one over its key and value. The log is contiguous. A write that would leave a gap is rejected,
+// and a gap in the file is corruption.
 //
-// # The check at open
+// A full disk causes an error that wraps syscall.ENOSPC. The store is unchanged and works again
+// once there is space. Space is preallocated in steps of 256 KiB, so that a full disk is detected
+// before anything is written. Any other disk error is permanent, because the file's contents are
+// unknown after a failed sync.
 //
-// bbolt has no checksums on its pages and trusts what it maps into memory: a flipped bit in a page can make it read
-// another page, free one that is used, or end the process beyond the reach of recover, since some of its walks run in
-// goroutines of their own. Open therefore reads the file with code of its own, which believes nothing, before bbolt sees it:
-// every page from the root is where it says it is and used once, keys ascend, the list of free pages holds all others, every
-// entry and value has its checksum, indexes have no gap. That takes some milliseconds for the usual log, so that it is done
-// at every start and needs no child process. Of the two pages that refer to the rest, bbolt takes the older when the newer
-// is invalid, which would lose an acknowledged write in silence: here that is damage.
+// # Verification
 //
-// Afterwards the mapped file can still turn bad (a disk that fails to read it again): such faults are caught where the
-// store is used, and are ErrDamaged too.
+// bbolt has no page checksums and trusts the file that it maps. One flipped bit can make it read
+// the wrong page, free a page in use, or panic on a goroutine of its own, where the panic cannot be
+// recovered. Open therefore parses the file itself before bbolt sees it. It checks that every
+// reachable page has the right ID and is used once, that keys are sorted, that all other pages are
+// on the freelist, that every checksum matches and that the indexes are contiguous. This takes a
+// few milliseconds for a typical log, so it runs at every start and needs no child process.
+//
+// If the newer of the two meta pages is invalid, bbolt falls back to the older one and silently
+// loses an acknowledged write. Open reports that as corruption.
+//
+// The mapped file can still become unreadable later. Such faults are recovered and also cause
+// ErrDamaged.
 package logstore

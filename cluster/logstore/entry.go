@@ -11,13 +11,13 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// An entry's value, in little endian: CRC32C over the key and what follows (4 bytes), format (1), type (1), term (8), time in
-// Unix nanoseconds (8), length of the extensions (4), extensions, data. The key is the index in big endian, so that keys
-// ascend with it.
+// An entry's value has these little-endian fields: a CRC32C over the key and the rest (4 bytes),
+// format (1), type (1), term (8), time in Unix nanoseconds (8), length of the extensions (4),
+// extensions and data. The key is the big-endian index, so keys sort by index.
 const (
 	entryFormat = 1
 	entryHeader = 4 + 1 + 1 + 8 + 8 + 4
-	// noTime stands for the zero time, which has no Unix nanoseconds.
+	// noTime encodes the zero time, which does not fit in Unix nanoseconds.
 	noTime = math.MinInt64
 )
 
@@ -25,10 +25,9 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 var errChecksum = errors.New("checksum mismatch")
 
-// entryKey is the key of an entry.
 func entryKey(index uint64) []byte { return binary.BigEndian.AppendUint64(nil, index) }
 
-// entryIndex is the index that a key stands for.
+// entryIndex is the inverse of entryKey.
 func entryIndex(key []byte) (uint64, error) {
 	if len(key) != 8 {
 		return 0, fmt.Errorf("invalid key length %d", len(key))
@@ -36,12 +35,11 @@ func entryIndex(key []byte) (uint64, error) {
 	return binary.BigEndian.Uint64(key), nil
 }
 
-// checksum is CRC32C over a key and what is kept under it.
+// checksum returns the CRC32C of a key followed by its value.
 func checksum(key, rest []byte) uint32 {
 	return crc32.Update(crc32.Checksum(key, castagnoli), castagnoli, rest)
 }
 
-// encodeEntry gives an entry's value.
 func encodeEntry(l *raft.Log) []byte {
 	at := int64(noTime)
 	if !l.AppendedAt.IsZero() {
@@ -58,7 +56,7 @@ func encodeEntry(l *raft.Log) []byte {
 	return b
 }
 
-// decodeEntry reads an entry; the slices of l point into the value.
+// decodeEntry verifies and decodes an entry. The slices in l alias value.
 func decodeEntry(key, value []byte, l *raft.Log) error {
 	index, err := entryIndex(key)
 	if err != nil {
@@ -87,12 +85,12 @@ func decodeEntry(key, value []byte, l *raft.Log) error {
 	return nil
 }
 
-// encodeStable gives the form in which a stable value is kept: CRC32C over the key and itself, then itself.
+// encodeStable prefixes a stable value with its checksum.
 func encodeStable(key, value []byte) []byte {
 	return append(binary.LittleEndian.AppendUint32(nil, checksum(key, value)), value...)
 }
 
-// decodeStable reads a stable value; it points into what it was read from.
+// decodeStable verifies and returns a stable value. The result aliases kept.
 func decodeStable(key, kept []byte) ([]byte, error) {
 	if len(kept) < 4 {
 		return nil, fmt.Errorf("value %q is truncated (%d bytes)", key, len(kept))

@@ -9,22 +9,22 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// FirstIndex is the index of the first entry, 0 for none.
+// FirstIndex returns the index of the first entry, or 0 if the log is empty.
 func (s *Store) FirstIndex() (uint64, error) { return s.first.Load(), s.Err() }
 
-// LastIndex is the index of the last entry, 0 for none.
+// LastIndex returns the index of the last entry, or 0 if the log is empty.
 func (s *Store) LastIndex() (uint64, error) { return s.last.Load(), s.Err() }
 
-// IsMonotonic tells raft that the log has no gaps.
+// IsMonotonic tells Raft that the log has no gaps.
 func (s *Store) IsMonotonic() bool { return true }
 
-// GetLog reads an entry: raft.ErrLogNotFound if there is none at index.
+// GetLog reads the entry at index, or returns raft.ErrLogNotFound.
 func (s *Store) GetLog(index uint64, l *raft.Log) error {
 	err := s.get(index, l)
 	if !errors.Is(err, raft.ErrLogNotFound) {
 		return err
 	}
-	// It may just have come or gone: what the log holds is certain only while nobody writes.
+	// A concurrent write may have added or deleted the entry. Check again with writes locked out.
 	s.writing.Lock()
 	defer s.writing.Unlock()
 	if first, last := s.first.Load(), s.last.Load(); first == 0 || index < first || index > last {
@@ -46,7 +46,7 @@ func (s *Store) get(index uint64, l *raft.Log) error {
 		if err := decodeEntry(key, value, l); err != nil {
 			return s.fail(damaged(s.path, "%v", err))
 		}
-		// The value belongs to the transaction.
+		// The value is valid only during the transaction.
 		l.Data, l.Extensions = slices.Clone(l.Data), slices.Clone(l.Extensions)
 		return nil
 	})
@@ -55,8 +55,8 @@ func (s *Store) get(index uint64, l *raft.Log) error {
 // StoreLog stores one entry; see StoreLogs.
 func (s *Store) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{l}) }
 
-// StoreLogs stores entries, all or none, behind the last one: ErrGap if they do not follow it. In an empty log they may
-// begin anywhere.
+// StoreLogs appends entries atomically. It returns ErrGap unless they directly follow the last
+// entry. An empty log may start at any index.
 func (s *Store) StoreLogs(logs []*raft.Log) error {
 	if len(logs) == 0 {
 		return nil
@@ -77,7 +77,7 @@ func (s *Store) StoreLogs(logs []*raft.Log) error {
 	last := logs[len(logs)-1].Index
 	if err := s.write(size, func(tx *bbolt.Tx) error {
 		b := tx.Bucket(logBucket)
-		b.FillPercent = 1 // entries come in order
+		b.FillPercent = 1 // entries are only appended
 		if err := s.forget(b, before); err != nil {
 			return err
 		}
@@ -95,7 +95,8 @@ func (s *Store) StoreLogs(logs []*raft.Log) error {
 	return nil
 }
 
-// forget removes entries behind the last one: those of a batch that was not acknowledged, since only its last sync failed.
+// forget removes entries after last. They remain from an unacknowledged batch of which only the
+// final sync failed.
 func (s *Store) forget(b *bbolt.Bucket, last uint64) error {
 	for {
 		key, _ := b.Cursor().Last()
@@ -118,8 +119,8 @@ func (s *Store) forget(b *bbolt.Bucket, last uint64) error {
 	}
 }
 
-// DeleteRange deletes the entries from low to high, at the beginning or at the end of the log: ErrGap if some would be left
-// on both sides.
+// DeleteRange deletes the entries from low to high, inclusive. The range must include the start or
+// the end of the log; otherwise DeleteRange returns ErrGap.
 func (s *Store) DeleteRange(low, high uint64) error {
 	s.writing.Lock()
 	defer s.writing.Unlock()

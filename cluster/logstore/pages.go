@@ -7,8 +7,9 @@ import (
 	"io"
 )
 
-// Bbolt's file format, version 2, as far as it is needed to trust a file: https://github.com/etcd-io/bbolt, internal/common.
-// All numbers are little endian on the processors that we build for.
+// The parts of bbolt's file format, version 2, that are needed to verify a file; see
+// internal/common in https://github.com/etcd-io/bbolt. Numbers are little endian on all supported
+// architectures.
 const (
 	pageSize      = 4096
 	pageHeader    = 16 // id u64, flags u16, count u16, overflow u32
@@ -21,19 +22,19 @@ const (
 	metaSize      = 64
 	bucketHeader  = 16 // root u64, sequence u64
 	bucketElement = 0x01
-	// deepest is how many levels a tree may have. Four hold a billion entries.
+	// deepest is the maximum depth of a tree. Four levels hold a billion entries.
 	deepest = 8
 )
 
-// meta is one of the two pages from which all others are found.
+// meta is one of the two meta pages, from which all other pages are reached.
 type meta struct {
 	root     uint64 // page of the root bucket
-	freelist uint64 // page of the list of free pages
-	pages    uint64 // all pages have lower numbers
+	freelist uint64 // page of the freelist
+	pages    uint64 // number of pages in use or free
 	tx       uint64 // the transaction that wrote it
 }
 
-// parseMeta reads a meta from its page, without the page's header.
+// parseMeta decodes and verifies a meta page. b starts after the page header.
 func parseMeta(b []byte) (meta, bool) {
 	le := binary.LittleEndian
 	h := fnv.New64a()
@@ -44,7 +45,7 @@ func parseMeta(b []byte) (meta, bool) {
 	return meta{root: le.Uint64(b[16:]), freelist: le.Uint64(b[32:]), pages: le.Uint64(b[40:]), tx: le.Uint64(b[48:])}, true
 }
 
-// mendMeta reads a meta that has one flipped bit, to learn its age.
+// mendMeta decodes a meta page that has one flipped bit, to find out whether it is the newer one.
 func mendMeta(b []byte) (meta, bool) {
 	for i := range 8 * metaSize {
 		b[i/8] ^= 1 << (i % 8)
@@ -57,14 +58,15 @@ func mendMeta(b []byte) (meta, bool) {
 	return meta{}, false
 }
 
-// tree reads pages and notes which of them are used.
+// tree reads pages and tracks which are in use.
 type tree struct {
 	r    io.ReaderAt
 	meta meta
 	used []bool // by page number
 }
 
-// openTree finds the newest meta of a file. It does not take the older one for a newest that is damaged.
+// openTree finds a file's newest meta page. Unlike bbolt, it does not fall back to the older one if
+// that page is damaged.
 func openTree(r io.ReaderAt, size int64) (*tree, error) {
 	var metas [2]meta
 	var valid [2]bool
@@ -88,7 +90,7 @@ func openTree(r io.ReaderAt, size int64) (*tree, error) {
 	}
 	m := metas[newest]
 	switch {
-	case !valid[newest]: // the older one is the next to be replaced, and of no use
+	case !valid[newest]: // damage to the older one is harmless: it is overwritten next
 		return nil, fmt.Errorf("invalid meta page %d", newest)
 	case metas[1-newest].tx+1 != m.tx || m.tx%2 != uint64(newest):
 		return nil, fmt.Errorf("meta pages have inconsistent transaction IDs %d and %d", metas[0].tx, metas[1].tx)
@@ -100,7 +102,7 @@ func openTree(r io.ReaderAt, size int64) (*tree, error) {
 	return t, nil
 }
 
-// use notes that a page is used. It must not be used already.
+// use marks a page as used, and fails if it already is.
 func (t *tree) use(id uint64) error {
 	if id >= uint64(len(t.used)) {
 		return fmt.Errorf("page %d is out of range", id)
@@ -112,7 +114,7 @@ func (t *tree) use(id uint64) error {
 	return nil
 }
 
-// page reads a page, with those that continue it, and notes that they are used.
+// page reads a page and its overflow pages, and marks them as used.
 func (t *tree) page(id uint64) ([]byte, error) {
 	if id < 2 || id >= t.meta.pages {
 		return nil, fmt.Errorf("page %d does not exist", id)
@@ -142,7 +144,7 @@ func (t *tree) page(id uint64) ([]byte, error) {
 	return b, nil
 }
 
-// element is what a page holds for a key: another page, or a value.
+// element is a key in a page, with either a child page or a value.
 type element struct {
 	bucket bool
 	page   uint64
@@ -150,7 +152,8 @@ type element struct {
 	value  []byte
 }
 
-// elements reads a page of a tree: keys ascend and lie one after the other.
+// elements decodes a branch or leaf page, and checks that its keys are sorted and stored
+// contiguously.
 func elements(b []byte) (kind uint16, all []element, err error) {
 	le := binary.LittleEndian
 	kind = le.Uint16(b[8:])
@@ -190,8 +193,8 @@ func elements(b []byte) (kind uint16, all []element, err error) {
 	return kind, all, nil
 }
 
-// walk visits the elements of the leaves under a page in ascending order. Keys are at least low, and less than high if
-// that is not nil.
+// walk visits the leaf elements under a page in ascending order. Keys must be at least low and,
+// unless high is nil, less than high.
 func (t *tree) walk(id uint64, low, high []byte, depth int, visit func(element) error) error {
 	if depth == deepest {
 		return fmt.Errorf("page %d exceeds the maximum tree depth", id)
@@ -205,7 +208,7 @@ func (t *tree) walk(id uint64, low, high []byte, depth int, visit func(element) 
 		return fmt.Errorf("page %d: %w", id, err)
 	}
 	n := len(all)
-	if n == 0 { // bbolt keeps an empty bucket in its element
+	if n == 0 { // bbolt stores an empty bucket inline
 		return fmt.Errorf("page %d is empty", id)
 	}
 	if string(all[0].key) < string(low) || high != nil && string(all[n-1].key) >= string(high) {
@@ -229,7 +232,7 @@ func (t *tree) walk(id uint64, low, high []byte, depth int, visit func(element) 
 	return nil
 }
 
-// bucket visits all that a bucket holds, given its element in the root. A small one is in the element itself.
+// bucket visits every element of the bucket e. A small bucket is stored inline in e's value.
 func (t *tree) bucket(e element, visit func(element) error) error {
 	le := binary.LittleEndian
 	if !e.bucket || len(e.value) < bucketHeader || le.Uint64(e.value[8:]) != 0 {
@@ -264,7 +267,7 @@ func (t *tree) bucket(e element, visit func(element) error) error {
 	return nil
 }
 
-// free reads the list of free pages, which must be all that are not used.
+// free checks that the freelist contains exactly the unused pages.
 func (t *tree) free() error {
 	le := binary.LittleEndian
 	b, err := t.page(t.meta.freelist)

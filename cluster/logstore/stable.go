@@ -9,7 +9,7 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// Set keeps a value, of some KiB at most, under a key. One that is there already costs nothing.
+// Set stores a value of at most a few KiB under key. It writes nothing if the value is unchanged.
 func (s *Store) Set(key, value []byte) error {
 	s.writing.Lock()
 	defer s.writing.Unlock()
@@ -19,8 +19,8 @@ func (s *Store) Set(key, value []byte) error {
 	return s.write(0, func(tx *bbolt.Tx) error { return put(tx, key, value) })
 }
 
-// Stage has a value kept by the next write, whatever that is: both are on disk, or neither. Until then Get gives it, and
-// the end of the process loses it.
+// Stage defers storing a value until the next write of any kind, and stores it atomically with that
+// write. Until then Get returns the value, but it is lost if the process ends.
 func (s *Store) Stage(key, value []byte) error {
 	s.writing.Lock()
 	defer s.writing.Unlock()
@@ -30,7 +30,6 @@ func (s *Store) Stage(key, value []byte) error {
 	return s.Err()
 }
 
-// put writes a value.
 func put(tx *bbolt.Tx, key, value []byte) error {
 	if err := tx.Bucket(stableBucket).Put(key, encodeStable(key, value)); err != nil {
 		return fmt.Errorf("store %q: %w", key, err)
@@ -38,7 +37,7 @@ func put(tx *bbolt.Tx, key, value []byte) error {
 	return nil
 }
 
-// Get gives the value of a key, nil if there is none.
+// Get returns the value of key, or nil if there is none.
 func (s *Store) Get(key []byte) ([]byte, error) {
 	s.stage.Lock()
 	value, ok := s.staged[string(key)]
@@ -49,7 +48,7 @@ func (s *Store) Get(key []byte) ([]byte, error) {
 	return s.kept(key)
 }
 
-// kept gives the value on disk, nil if there is none.
+// kept is like Get but ignores staged values.
 func (s *Store) kept(key []byte) (value []byte, err error) {
 	err = s.read(func(tx *bbolt.Tx) error {
 		kept := tx.Bucket(stableBucket).Get(key)
@@ -66,12 +65,12 @@ func (s *Store) kept(key []byte) (value []byte, err error) {
 	return value, err
 }
 
-// SetUint64 keeps a number under a key.
+// SetUint64 stores a number under key.
 func (s *Store) SetUint64(key []byte, value uint64) error {
 	return s.Set(key, binary.BigEndian.AppendUint64(nil, value))
 }
 
-// GetUint64 gives the number of a key, 0 if there is none.
+// GetUint64 returns the number stored under key, or 0 if there is none.
 func (s *Store) GetUint64(key []byte) (uint64, error) {
 	value, err := s.Get(key)
 	switch {

@@ -18,31 +18,31 @@ import (
 )
 
 const (
-	// step is how much room is allocated at once. A log of 5,000 entries takes some 2 MB.
+	// step is the unit of preallocation in bytes. A log of 5,000 entries takes about 2 MB.
 	step = 256 << 10
-	// mapped is how much of the address space bbolt takes from the start. It would map the file anew whenever it outgrows
-	// this, which must wait for readers.
+	// mapped is bbolt's initial mmap size. A file that outgrows it must be remapped, which waits
+	// for readers.
 	mapped = 16 << 20
 )
 
-// Store is a log on disk. Its methods are safe for concurrent use.
+// Store is a Raft log on disk. It is safe for concurrent use.
 type Store struct {
 	path string
-	file *os.File // bbolt's; to allocate room
+	file *os.File // opened by bbolt; used for preallocation
 
-	open    sync.RWMutex // held for reading while db is used, for writing to close it
+	open    sync.RWMutex // read-locked to use db, write-locked to close it
 	db      *bbolt.DB
 	closed  bool
 	stuck   atomic.Bool // bbolt has panicked and may hold its locks
-	writing sync.Mutex  // held by the one who writes
+	writing sync.Mutex  // serializes writes
 
-	first, last atomic.Uint64 // indexes of the entries, 0 for none
-	allocated   int64         // bytes of the file that are sure to have room; under writing
+	first, last atomic.Uint64 // entry indexes; 0 if the log is empty
+	allocated   int64         // preallocated bytes; guarded by writing
 
 	stage  sync.Mutex
-	staged map[string][]byte // values for the next write; changed under writing and stage
+	staged map[string][]byte // for the next write; changed under both writing and stage
 
-	failed atomic.Pointer[error] // why it refuses everything
+	failed atomic.Pointer[error] // the permanent error, if any
 }
 
 var (
@@ -51,8 +51,8 @@ var (
 	_ raft.StableStore       = (*Store)(nil)
 )
 
-// Open opens the log at path, or makes it, and checks all of it. Errors are ErrDamaged, ErrLocked and those of the file
-// system.
+// Open opens or creates the log at path and verifies all of it. It returns ErrDamaged, ErrLocked or
+// a file system error.
 func Open(path string) (*Store, error) {
 	path, err := filepath.Abs(path)
 	if err != nil {
@@ -76,7 +76,7 @@ func Open(path string) (*Store, error) {
 	return s, nil
 }
 
-// inspect checks the file, which nobody else must have open.
+// inspect verifies the file, and fails if another process has it open.
 func inspect(path string) (contents, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -92,7 +92,7 @@ func inspect(path string) (contents, error) {
 	if err != nil {
 		return contents{}, fmt.Errorf("open raft log: %w", err)
 	}
-	// The pages are not in order, and a card reads slowly: have them read ahead.
+	// The check reads pages in random order, which is slow on an SD card without read-ahead.
 	_ = unix.Fadvise(int(f.Fd()), 0, i.Size(), unix.FADV_WILLNEED)
 	c, err := check(f, i.Size())
 	if err != nil {
@@ -101,9 +101,9 @@ func inspect(path string) (contents, error) {
 	return c, nil
 }
 
-// options are bbolt's settings. The size of a page is not the machine's, so that a card can move to another board. The list
-// of free pages is written with each change, a page more: without it bbolt would walk the tree, in a goroutine that cannot
-// be guarded, whenever a change fails.
+// options returns bbolt's settings. The page size is fixed, so that a card can move to another
+// board. The freelist is written with every change, at the cost of one page. Otherwise bbolt would
+// walk the tree after each failed change, on a goroutine that guard cannot protect.
 func (s *Store) options() *bbolt.Options {
 	return &bbolt.Options{
 		Timeout: time.Second, PageSize: pageSize, FreelistType: bbolt.FreelistMapType, InitialMmapSize: mapped, NoStatistics: true,
@@ -115,7 +115,7 @@ func (s *Store) options() *bbolt.Options {
 	}
 }
 
-// connect opens bbolt on a file that has been checked.
+// connect opens a verified file with bbolt.
 func (s *Store) connect() error {
 	db, err := bbolt.Open(s.path, 0o600, s.options())
 	if err != nil {
@@ -126,7 +126,7 @@ func (s *Store) connect() error {
 	return nil
 }
 
-// create makes an empty log under a name of its own, and gives it the right one when it is whole.
+// create writes an empty log under a temporary name and renames it into place.
 func create(path string) error {
 	temporary := path + ".new"
 	if err := os.Remove(temporary); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -157,7 +157,7 @@ func create(path string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// Err says why the store refuses everything, nil if it does not.
+// Err returns the permanent error that makes the store reject all calls, or nil.
 func (s *Store) Err() error {
 	if err := s.failed.Load(); err != nil {
 		return *err
@@ -165,13 +165,14 @@ func (s *Store) Err() error {
 	return nil
 }
 
-// fail makes the store refuse everything from now on.
+// fail makes err the store's permanent error, unless it has one already, and returns err.
 func (s *Store) fail(err error) error {
 	s.failed.CompareAndSwap(nil, &err)
 	return err
 }
 
-// guard calls f, which uses bbolt. A fault in the mapped file or a panic in bbolt is ErrDamaged, for ever.
+// guard calls f, and converts a panic in bbolt or a fault in the mapped file to a permanent
+// ErrDamaged.
 func (s *Store) guard(f func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
@@ -183,7 +184,7 @@ func (s *Store) guard(f func() error) (err error) {
 	return f()
 }
 
-// read calls f with a view of the log. An error that f takes for damage is one for ever.
+// read calls f in a read-only transaction.
 func (s *Store) read(f func(*bbolt.Tx) error) error {
 	s.open.RLock()
 	defer s.open.RUnlock()
@@ -196,8 +197,8 @@ func (s *Store) read(f func(*bbolt.Tx) error) error {
 	return s.guard(func() error { return s.db.View(f) })
 }
 
-// write makes a change that adds so many bytes; it is on disk, or not made, when write returns. Whoever calls it holds
-// writing. An error of f's is returned as it is.
+// write calls f in a transaction that adds about size bytes. On success the change is on disk. An
+// error from f is returned unchanged. The caller must hold s.writing.
 func (s *Store) write(size int, f func(*bbolt.Tx) error) error {
 	s.open.RLock()
 	defer s.open.RUnlock()
@@ -210,7 +211,8 @@ func (s *Store) write(size int, f func(*bbolt.Tx) error) error {
 	return s.guard(func() error {
 		committing := false
 		err := s.db.Update(func(tx *bbolt.Tx) error {
-			// What adds nothing mostly finds its pages in the file.
+			// A change that adds nothing can usually reuse pages, so it is attempted even on a full
+			// disk.
 			if err := s.allocate(tx.Size() + 2*int64(size) + step/4); err != nil && (size > 0 || !IsFull(err)) {
 				return fmt.Errorf("allocate space for raft log: %w", err)
 			}
@@ -239,7 +241,7 @@ func (s *Store) write(size int, f func(*bbolt.Tx) error) error {
 	})
 }
 
-// allocate sees to it that the file has room for so many bytes.
+// allocate preallocates the file up to at least size bytes.
 func (s *Store) allocate(size int64) error {
 	if size <= s.allocated {
 		return nil
@@ -251,7 +253,7 @@ func (s *Store) allocate(size int64) error {
 		case errors.Is(err, syscall.EINTR):
 			continue
 		case errors.Is(err, syscall.EOPNOTSUPP), errors.Is(err, syscall.ENOSYS):
-			// A file system that cannot: bbolt makes the file longer, and a full disk shows later.
+			// Without preallocation, bbolt extends the file and a full disk is detected later.
 		case err != nil:
 			return err
 		}
@@ -260,7 +262,8 @@ func (s *Store) allocate(size int64) error {
 	}
 }
 
-// Close closes the log when nobody uses it any more. One that has panicked stays open, and locked, until the process ends.
+// Close waits for calls in progress and closes the log. If bbolt has panicked, the file stays open
+// and locked until the process ends.
 func (s *Store) Close() error {
 	s.open.Lock()
 	defer s.open.Unlock()

@@ -12,16 +12,17 @@ import (
 	"shoal/cluster/state"
 )
 
-// absence is after how long a node that was let in and never came is taken out again. A board that was let in at home is
-// carried to where it works within a day.
+// absence is how long an admitted node may take to connect before it is removed. It leaves time to
+// carry a board from where it was set up to where it will run.
 const absence = 24 * time.Hour
 
-// entry is what the state has of a node: its own words, and, until it says them itself, by which token it was let in and for
-// which key. update writes facts alone, so that a node that speaks for itself is expected no longer.
+// entry is a node's stored record. Until the node first announces itself, the record also
+// identifies the token and key with which it was admitted. update stores only the facts, which
+// clears those fields.
 type entry struct {
 	facts
 	Token   string `json:"token,omitempty"`
-	Request []byte `json:"request,omitempty"` // SHA-256 of the key
+	Request []byte `json:"request,omitempty"` // SHA-256 of the node's public key
 }
 
 func (e entry) text() (string, error) {
@@ -29,7 +30,8 @@ func (e entry) text() (string, error) {
 	return string(raw), err
 }
 
-// createToken keeps a token. One that was used up stays until its time is over: who has lost the answer asks again.
+// createToken stores a token, and deletes those that expired over a day ago. A token with no uses
+// left is kept, so that a node that missed the response can retry.
 type createToken struct {
 	ID   string `json:"id"`
 	Key  []byte `json:"key"`
@@ -50,7 +52,8 @@ func (c createToken) Apply(tx *state.Tx) (any, error) {
 	return expires, err
 }
 
-// admit lets a node in that has shown a token, or says again that it is in.
+// admit adds a node that has presented a token. Repeating the same request succeeds without using
+// the token again.
 type admit struct {
 	Token   string `json:"token"`
 	Key     []byte `json:"key"`
@@ -103,7 +106,7 @@ func (a admit) Apply(tx *state.Tx) (any, error) {
 	return nil, err
 }
 
-// shown judges the token.
+// shown validates the token and returns its role and remaining uses.
 func (a admit) shown(tx *state.Tx) (role string, uses int64, err error) {
 	var key []byte
 	var expires int64
@@ -121,7 +124,8 @@ func (a admit) shown(tx *state.Tx) (role string, uses int64, err error) {
 	return role, uses, nil
 }
 
-// there says whether the node is in, and whether it was let in for this very request and has not been there yet.
+// there reports whether the node is a member. again reports whether this same request admitted it
+// and it has not connected since.
 func (a admit) there(tx *state.Tx) (there, again bool, err error) {
 	var text string
 	err = tx.QueryRow(`SELECT facts FROM member WHERE id = ?`, a.ID).Scan(&text)
@@ -138,7 +142,7 @@ func (a admit) there(tx *state.Tx) (there, again bool, err error) {
 	return true, was.Token == a.Token && bytes.Equal(was.Request, a.Request), nil
 }
 
-// removeAbsent takes those out who never came. Its result is who that was.
+// removeAbsent removes admitted nodes that never connected. Its result is their IDs.
 type removeAbsent struct{}
 
 func (removeAbsent) Kind() string { return "members.absent.remove/1" }
@@ -156,7 +160,8 @@ func (removeAbsent) Apply(tx *state.Tx) (any, error) {
 	return gone, nil
 }
 
-// absent lists those who were let in too long ago and never came, by ID.
+// absent returns the sorted IDs of the nodes that have not connected within absence of their
+// admission.
 func absent(tx *state.Tx) (all []string, err error) {
 	rows, err := tx.Query(`SELECT id, facts FROM member WHERE joined <= ? ORDER BY id`, tx.Now().Add(-absence).UnixMilli())
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"shoal/cluster/state"
 )
 
-// Refusals. Their texts are for whoever runs the nodes.
+// Refusals, with messages for the operator.
 var (
 	ErrFounded      = &state.Refusal{Code: "founded", Text: "The cluster already has a certificate authority."}
 	ErrNoToken      = &state.Refusal{Code: "token_unknown", Text: "The join token is unknown or has been revoked. Create a new one with \"shoal cluster token\"."}
@@ -21,13 +21,13 @@ var (
 	ErrFull         = &state.Refusal{Code: "full", Text: "The cluster has reached its limit of 64 nodes. Remove a node first."}
 )
 
-// most is how many nodes a cluster may have.
+// most is the maximum number of nodes in a cluster.
 const most = 64
 
-// mostSchemas is how many packages with tables a program may have.
+// mostSchemas is the maximum number of schemas in a node's record.
 const mostSchemas = 64
 
-// tooOld is ErrTooOld with the version that will do, if it is known.
+// tooOld returns ErrTooOld, naming the required version if it is known.
 func tooOld(program string) *state.Refusal {
 	if program == "" {
 		return ErrTooOld
@@ -38,7 +38,7 @@ func tooOld(program string) *state.Refusal {
 	}
 }
 
-// Register makes the tables and commands known.
+// Register adds the package's tables, commands and version guard to reg.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "members", Steps: []string{`
 CREATE TABLE member (
@@ -65,7 +65,7 @@ CREATE TABLE member_authority (
 	reg.Add(found{}, createToken{}, revokeToken{}, admit{}, update{}, drain{}, remove{}, removeAbsent{})
 }
 
-// facts are a node's own words about itself, in the form of the log.
+// facts is the record that a node announces about itself, as encoded in the log.
 type facts struct {
 	Name      string   `json:"name"`
 	Addresses []string `json:"addresses,omitempty"`
@@ -75,7 +75,7 @@ type facts struct {
 	Version   string   `json:"version,omitempty"`
 	Wire      [2]int   `json:"wire"`
 	Command   [2]int   `json:"command"`
-	// Schemas is left out by programs that do not say it, and by recordings from before it was here.
+	// Schemas is absent from older programs' records and from older log entries.
 	Schemas map[string]int `json:"schemas,omitempty"`
 }
 
@@ -92,8 +92,9 @@ func (f facts) valid() bool {
 	return true
 }
 
-// fits refuses versions that have nothing in common with those of a member: the two could not talk, or one could not
-// apply what the other proposes. It refuses a program, too, that does not know all that is in force.
+// fits rejects a node whose wire or command versions do not overlap with every member's, because
+// the two could not communicate or apply each other's commands. It also rejects a node that does
+// not support the active versions.
 func (f facts) fits(tx *state.Tx) error {
 	if v := tx.Versions(); max(f.Command[1], 1) < v.Commands || f.Schemas != nil && !f.can().Covers(v) {
 		return tooOld(v.Program)
@@ -139,7 +140,7 @@ func insert(tx *state.Tx, id, role string, f facts) error {
 	return err
 }
 
-// found makes a cluster of the node that proposes it.
+// found creates the cluster, with the proposer as its first member.
 type found struct {
 	Cluster     string `json:"cluster"`
 	Certificate []byte `json:"certificate"`
@@ -163,7 +164,7 @@ func (f found) Apply(tx *state.Tx) (any, error) {
 	return nil, insert(tx, f.ID, string(Media), f.Facts)
 }
 
-// revokeToken makes a token void.
+// revokeToken deletes a token.
 type revokeToken struct {
 	ID string `json:"id"`
 }
@@ -178,7 +179,7 @@ func (r revokeToken) Apply(tx *state.Tx) (any, error) {
 	return nil, err
 }
 
-// update says what a node says of itself now.
+// update replaces a node's announced record.
 type update struct {
 	ID    string `json:"id"`
 	Facts facts  `json:"facts"`
@@ -197,7 +198,7 @@ func (u update) Apply(tx *state.Tx) (any, error) {
 	return nil, one(tx.Exec(`UPDATE member SET facts = ? WHERE id = ?`, text, u.ID))
 }
 
-// one is ErrNoMember if a statement changed nothing.
+// one returns ErrNoMember if a statement changed no rows.
 func one(n int64, err error) error {
 	if err == nil && n == 0 {
 		return ErrNoMember
@@ -205,7 +206,7 @@ func one(n int64, err error) error {
 	return err
 }
 
-// drain says whether a node is to be emptied.
+// drain sets whether a node is draining.
 type drain struct {
 	ID string `json:"id"`
 	On bool   `json:"on"`
@@ -217,7 +218,7 @@ func (d drain) Apply(tx *state.Tx) (any, error) {
 	return nil, one(tx.Exec(`UPDATE member SET draining = ? WHERE id = ?`, d.On, d.ID))
 }
 
-// remove takes a node out for good: its certificate admits it nowhere any more.
+// remove deletes a member, so that its certificate is no longer accepted.
 type remove struct {
 	ID string `json:"id"`
 }

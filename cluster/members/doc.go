@@ -1,5 +1,5 @@
-// Package members owns the facts about the nodes of a cluster, in the replicated state: who is in it, in which role, where it
-// is found, which tokens let others in, and the certificate authority with its key under seal.
+// Package members stores cluster membership in the replicated state: the nodes with their roles and
+// addresses, the join tokens, and the certificate authority (CA) with its encrypted key.
 //
-// It starts no goroutine. It never counts votes (raft does) and never knows who is alive (the transport does).
+// Raft's configuration determines which nodes vote, and the transport knows which are reachable.
 package members

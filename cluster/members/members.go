@@ -12,34 +12,35 @@ import (
 	"shoal/cluster/state"
 )
 
-// Role is what a node is for.
+// Role is a node's function in the cluster.
 type Role string
 
 // The roles.
 const (
-	Media   Role = "media"   // takes encoders and viewers, keeps recordings
-	Witness Role = "witness" // votes and has the state; no media, and does not lead if another can
+	Media   Role = "media"   // serves encoders and viewers, and stores recordings
+	Witness Role = "witness" // votes and stores the state; carries no media and avoids leading
 )
 
 // Node is a member of the cluster.
 type Node struct {
 	ID        string
-	Name      string   // for people: at most 63 bytes
-	Addresses []string // host:port, UDP, where others reach it; may be none
-	Site      string   // which local network it is on; nodes of a site take one copy of a live from elsewhere
-	URL       string   // where viewers reach it, "https://node1.example.org"; "" if nowhere
-	RTMP      []string // where encoders reach it, host:port
-	Version   string   // of its program
-	Wire      [2]int   // the versions of the protocol between nodes that it speaks, from and to
-	Command   [2]int   // the versions of the set of commands that it knows, likewise
-	// Schemas are the versions of the packages' tables that it knows; nil if it does not say.
+	Name      string   // display name, at most 63 bytes
+	Addresses []string // UDP host:port for other nodes; may be empty
+	Site      string   // its local network; a stream is relayed into each site only once
+	URL       string   // for viewers, such as "https://node1.example.org"; may be empty
+	RTMP      []string // host:port for encoders
+	Version   string   // program version
+	Wire      [2]int   // lowest and highest supported wire protocol version
+	Command   [2]int   // lowest and highest supported command set version
+	// Schemas holds the supported schema versions by package, or nil if the node does not announce
+	// them.
 	Schemas map[string]int
 
 	Role     Role
 	Draining bool
 	Joined   time.Time
-	// Expected says that the node was let in and has not been there yet: who was to get the answer may not have got it. See
-	// RemoveAbsent.
+	// Expected is set if the node was admitted but has not connected yet. It may have missed the
+	// join response. See RemoveAbsent.
 	Expected bool
 }
 
@@ -47,38 +48,38 @@ func (n *Node) facts() facts {
 	return facts{n.Name, n.Addresses, n.Site, n.URL, n.RTMP, n.Version, n.Wire, n.Command, n.Schemas}
 }
 
-// Can is how far the node's program can go.
+// Can returns the highest versions that the node supports.
 func (n *Node) Can() state.Versions {
 	v := n.facts().can()
 	v.Program = n.Version
 	return v
 }
 
-// Token is one that can let nodes in.
+// Token describes a join token.
 type Token struct {
 	ID      string
 	Role    Role
 	Expires time.Time
-	Uses    int // that are left
+	Uses    int // remaining uses
 }
 
-// Authority is the cluster's, with its key under seal.
+// Authority is the cluster's CA, with its key encrypted.
 type Authority struct {
 	Cluster     string // the cluster's ID
 	Certificate []byte // DER
 	Sealed      []byte
 }
 
-// Members reads and changes the facts. Safe for concurrent use.
+// Members reads and changes the cluster's membership. It is safe for concurrent use.
 type Members struct {
 	proposer state.Proposer
 	reader   state.Reader
 }
 
-// New makes one. The commands of Register must be known to whoever takes the proposals.
+// New returns a Members. The registry behind p must include the commands of Register.
 func New(p state.Proposer, r state.Reader) *Members { return &Members{p, r} }
 
-// Nodes lists the members, by ID; none before the cluster was founded.
+// Nodes returns the members, sorted by ID. There are none until the cluster is founded.
 func (m *Members) Nodes(ctx context.Context) (all []Node, err error) {
 	err = m.reader.Read(ctx, func(q state.Querier) error {
 		all = nil
@@ -110,7 +111,7 @@ func (m *Members) Nodes(ctx context.Context) (all []Node, err error) {
 	return all, nil
 }
 
-// Authority gives the cluster's authority; false before the cluster was founded.
+// Authority returns the cluster's CA, or false if the cluster has not been founded.
 func (m *Members) Authority(ctx context.Context) (a Authority, ok bool, err error) {
 	err = m.reader.Read(ctx, func(q state.Querier) error {
 		return q.QueryRowContext(ctx, `SELECT cluster, certificate, sealed FROM member_authority`).Scan(&a.Cluster, &a.Certificate, &a.Sealed)
@@ -124,13 +125,14 @@ func (m *Members) Authority(ctx context.Context) (a Authority, ok bool, err erro
 	return a, true, nil
 }
 
-// Found makes a cluster of this node. ErrFounded if it is one already.
+// Found creates a cluster with self as its only member. It returns ErrFounded if there already is
+// one.
 func (m *Members) Found(ctx context.Context, a Authority, self Node) error {
 	_, err := m.proposer.Propose(ctx, found{a.Cluster, a.Certificate, a.Sealed, self.ID, self.facts()})
 	return err
 }
 
-// CreateToken keeps a token: key is the SHA-256 of its secret. It gives when the token ends.
+// CreateToken stores a token and returns its expiry time. key is the SHA-256 of its secret.
 func (m *Members) CreateToken(ctx context.Context, id string, key []byte, role Role, ttl time.Duration, uses int) (time.Time, error) {
 	switch {
 	case role != Media && role != Witness:
@@ -143,13 +145,13 @@ func (m *Members) CreateToken(ctx context.Context, id string, key []byte, role R
 	return state.Do[time.Time](ctx, m.proposer, createToken{id, key, string(role), ttl.Milliseconds(), uses})
 }
 
-// RevokeToken makes a token void. ErrNoToken if there is none.
+// RevokeToken deletes a token. It returns ErrNoToken if the token does not exist.
 func (m *Members) RevokeToken(ctx context.Context, id string) error {
 	_, err := m.proposer.Propose(ctx, revokeToken{id})
 	return err
 }
 
-// Tokens lists those that can be used yet, as far as this node's clock tells.
+// Tokens returns the tokens that have uses left and have not expired at now.
 func (m *Members) Tokens(ctx context.Context, now time.Time) (all []Token, err error) {
 	err = m.reader.Read(ctx, func(q state.Querier) error {
 		all = nil
@@ -175,7 +177,7 @@ func (m *Members) Tokens(ctx context.Context, now time.Time) (all []Token, err e
 	return all, nil
 }
 
-// Key gives what is kept of a token's secret; ErrNoToken if there is no such token.
+// Key returns the SHA-256 of a token's secret, or ErrNoToken if the token does not exist.
 func (m *Members) Key(ctx context.Context, id string) (key []byte, err error) {
 	err = m.reader.Read(ctx, func(q state.Querier) error {
 		return q.QueryRowContext(ctx, `SELECT key FROM member_token WHERE id = ?`, id).Scan(&key)
@@ -189,17 +191,20 @@ func (m *Members) Key(ctx context.Context, id string) (key []byte, err error) {
 	return key, nil
 }
 
-// Admit lets a node in by a token, of which the role comes. It is expected until it says what it is (see Update). request is the
-// digest of the key for which the node wants a certificate: who asks again with the same, before it has been there and while the
-// token is good, is let in as before, and uses the token no second time. So whoever does not know how it went may ask again. A
-// *state.Refusal says why not.
+// Admit adds a node with the token's role. The node is Expected until it calls Update. A rejection
+// is a *state.Refusal.
+//
+// request is the digest of the public key that the node wants certified. While the node is Expected
+// and the token has not expired, repeating the call with the same request succeeds without using
+// the token again, so an unknown outcome can be retried.
 func (m *Members) Admit(ctx context.Context, token string, key, request []byte, n Node) error {
 	_, err := m.proposer.Propose(ctx, admit{token, key, n.ID, request, n.facts()})
 	return err
 }
 
-// RemoveAbsent takes those out who were let in a day ago and have never been there, and names them. now is this node's clock:
-// nothing is written unless by that there are some; the state judges by the cluster's time.
+// RemoveAbsent removes the nodes that were admitted at least a day ago and never connected, and
+// returns their IDs. now is used only to avoid a needless proposal. The command itself uses the
+// cluster's time.
 func (m *Members) RemoveAbsent(ctx context.Context, now time.Time) ([]string, error) {
 	all, err := m.Nodes(ctx)
 	if err != nil {
@@ -213,8 +218,8 @@ func (m *Members) RemoveAbsent(ctx context.Context, now time.Time) ([]string, er
 	return nil, nil
 }
 
-// Update brings what a node says of itself up to date, which also says that it is there; nothing is written if nothing differs,
-// or if the node is no member.
+// Update stores a node's current record and clears Expected. It writes nothing if there is no
+// change or the node is not a member.
 func (m *Members) Update(ctx context.Context, self Node) error {
 	all, err := m.Nodes(ctx)
 	if err != nil {
@@ -232,7 +237,7 @@ func (m *Members) Update(ctx context.Context, self Node) error {
 	return nil
 }
 
-// normal makes no difference between an empty list and none.
+// normal replaces empty lists with nil, for comparison.
 func normal(f facts) facts {
 	if len(f.Addresses) == 0 {
 		f.Addresses = nil
@@ -243,13 +248,13 @@ func normal(f facts) facts {
 	return f
 }
 
-// Drain says that a node is to be emptied, or no longer. ErrNoMember if there is none.
+// Drain sets whether a node is draining. It returns ErrNoMember if the node is not a member.
 func (m *Members) Drain(ctx context.Context, id string, on bool) error {
 	_, err := m.proposer.Propose(ctx, drain{id, on})
 	return err
 }
 
-// Remove takes a node out. ErrNoMember if there is none.
+// Remove removes a member. It returns ErrNoMember if the node is not one.
 func (m *Members) Remove(ctx context.Context, id string) error {
 	_, err := m.proposer.Propose(ctx, remove{id})
 	return err

@@ -7,22 +7,24 @@ import (
 	"shoal/cluster/state"
 )
 
-// ErrBehind refuses to raise the versions of the state while a member's program cannot go on then.
+// ErrBehind rejects a migration that some member's program does not support.
 var ErrBehind = &state.Refusal{
 	Code: "behind",
 	Text: "Some nodes run a Shoal version that does not support this migration. Upgrade them, or remove any that are permanently offline (shoal cluster remove).",
 }
 
-// can is how far a node's program can go, in its own words. One that does not say knows what was there from the beginning.
+// can returns the highest versions that the node has announced. A node that announces none supports
+// command set 1.
 func (f facts) can() state.Versions {
 	return state.Versions{Program: f.Version, Commands: max(f.Command[1], 1), Schemas: f.Schemas}
 }
 
-// guard is the state.Guard of the members: the program of each of them must be able to go on, whether it has a vote or not,
-// and whether it is there or not: one that is switched off comes back with the program that it had. Who proposes can.
+// guard is the state.Guard that requires every member to support the new versions. That includes
+// non-voters, and offline nodes, which will return with their old program. The proposer is assumed
+// to support them.
 func guard(tx *state.Tx, to state.Versions, by string) error {
 	if tx.Versions().Schemas["members"] == 0 {
-		return nil // there is no table of members yet
+		return nil // the member table does not exist yet
 	}
 	rows, err := tx.Query(`SELECT facts FROM member WHERE id <> ? ORDER BY id`, by)
 	if err != nil {

@@ -14,21 +14,23 @@ import (
 )
 
 const (
-	// patience is how long a claim waits for a majority: an encoder gives up after some seconds, and without a majority there
-	// is another way.
+	// patience is how long a claim waits for quorum. Encoders give up after a few seconds, and a
+	// provisional claim is possible without quorum.
 	patience = time.Second
-	// tries is how often a claim is made anew because another one came first.
+	// tries is the number of attempts at a claim that loses a race with another claim.
 	tries = 3
 )
 
-// Claim implements broadcast.Claimer: it takes a live for this node, the next epoch, and where the live goes on. The claim is
-// on disk when it returns. Errors are those of state.Proposer; after any of them nothing was claimed, or an epoch that
-// nobody uses.
+// Claim implements broadcast.Claimer. It claims a stream for this node, and returns the new epoch
+// and the position at which the stream continues. The claim is on disk when Claim returns. It
+// returns the errors of state.Proposer. After an error, either nothing was claimed or the epoch
+// stays unused.
 func (s *Store) Claim(ctx context.Context, live media.LiveID) (media.Epoch, media.Position, error) {
 	return s.Take(ctx, live, broadcast.Terms{})
 }
 
-// Take implements broadcast.Cluster. A node that is alone asks nobody and waits as long as the context does.
+// Take implements broadcast.Cluster. A single node queries no peers and waits for as long as ctx
+// allows.
 func (s *Store) Take(ctx context.Context, live media.LiveID, t broadcast.Terms) (media.Epoch, media.Position, error) {
 	nonce := uuid.NewString()
 	if s.Alone() && t.Last == nil {
@@ -36,7 +38,8 @@ func (s *Store) Take(ctx context.Context, live media.LiveID, t broadcast.Terms) 
 		s.mu.Lock()
 		if h := s.lives[live]; h != nil {
 			own := markOf("", h.epoch.N, h.at)
-			// What a provisional epoch has used is above the reserve. It is told, though other nodes may know better.
+			// A provisional epoch may have used numbers above the reservation. Its position is
+			// included but is not exact, because other nodes may have got further.
 			c.Cursor, c.Exact = &own, h.epoch.P == 0
 		}
 		s.mu.Unlock()
@@ -52,7 +55,7 @@ func (s *Store) Take(ctx context.Context, live media.LiveID, t broadcast.Terms) 
 		at.Omitted = omitted
 		switch {
 		case errors.Is(err, errSuperseded) && t.Last == nil && n < tries:
-			continue // this node's state was behind, or another node was quicker
+			continue // the local state was stale, or another node claimed first
 		case errors.Is(err, errSuperseded):
 			err = broadcast.ErrSuperseded
 		case errors.Is(err, state.ErrUnknownOutcome):
@@ -62,8 +65,8 @@ func (s *Store) Take(ctx context.Context, live media.LiveID, t broadcast.Terms) 
 	}
 }
 
-// prepare makes a claim of what this node and the others know of a live. It also returns their
-// Position.Omitted, which is not part of the claim.
+// prepare builds a claim from what this node and its peers know about a stream. It also returns
+// their Position.Omitted, which is not part of the claim.
 func (s *Store) prepare(ctx context.Context, live media.LiveID, t broadcast.Terms) (take, media.Omitted, error) {
 	r, err := s.row(ctx, live)
 	if err != nil {
@@ -82,13 +85,13 @@ func (s *Store) prepare(ctx context.Context, live media.LiveID, t broadcast.Term
 	return c, v.at.Omitted, s.cursor(&c, &r, &v)
 }
 
-// cursor puts into a claim how far the live has got.
+// cursor sets the claim's Cursor to the furthest known position of the stream.
 func (s *Store) cursor(c *take, r *row, v *survey) error {
 	_, at, seen := s.seen(c.Live)
 	if v.seen {
 		at, seen = further(at, v.at), true
 	}
-	// What a process before this one has used without a majority nobody else need know.
+	// Numbers that a previous process used without quorum may be recorded only in the local file.
 	b, err := s.book.read(c.Live)
 	if err != nil {
 		return err
@@ -101,13 +104,13 @@ func (s *Store) cursor(c *take, r *row, v *survey) error {
 	}
 	own := markOf("", r.Epoch, at)
 	c.Cursor = &own
-	// The owner has all of its epoch, and so has the shadow, but for what it was not sent any more. What others have may have
-	// ended long ago, when nobody watched there any more.
+	// The owner has seen the whole epoch, and so has the shadow, except for chunks that it was
+	// never sent. Other nodes may have stopped relaying long ago.
 	c.Exact = v.knows(r.owner, r.Epoch) || v.knows(r.shadow, r.Epoch) || s.knows(c.Live, r)
 	return nil
 }
 
-// knows says whether this node has all of the last epoch.
+// knows reports whether this node has seen the whole last epoch, as its owner or shadow.
 func (s *Store) knows(live media.LiveID, r *row) bool {
 	if r.owner == s.self {
 		s.mu.Lock()
@@ -123,7 +126,7 @@ func (s *Store) knows(live media.LiveID, r *row) bool {
 	return ok && epoch.N == r.Epoch
 }
 
-// insist proposes a claim until its outcome is known, for as long as it waits for a majority.
+// insist proposes a claim, and retries an unknown outcome until patience has elapsed.
 func (s *Store) insist(ctx context.Context, c take) (media.Epoch, media.Position, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -131,7 +134,7 @@ func (s *Store) insist(ctx context.Context, c take) (media.Epoch, media.Position
 		e, at, err := s.propose(ctx, c)
 		if !errors.Is(err, state.ErrUnknownOutcome) || ctx.Err() != nil {
 			if err != nil && ctx.Err() != nil && !errors.Is(err, state.ErrUnavailable) && !errors.Is(err, state.ErrUnknownOutcome) {
-				err = fmt.Errorf("%w: %w", state.ErrUnavailable, err) // it was not even begun
+				err = fmt.Errorf("%w: %w", state.ErrUnavailable, err) // the proposal never started
 			}
 			return e, at, err
 		}
@@ -142,7 +145,8 @@ func (s *Store) insist(ctx context.Context, c take) (media.Epoch, media.Position
 	}
 }
 
-// propose makes a claim. Numbers are reserved by the same write: whoever claims is about to use them.
+// propose commits a claim. The same command reserves sequence numbers, which the claimant is about
+// to use.
 func (s *Store) propose(ctx context.Context, c take) (media.Epoch, media.Position, error) {
 	m, err := state.Do[mark](ctx, s.proposer, c)
 	if err != nil {
@@ -154,7 +158,7 @@ func (s *Store) propose(ctx context.Context, c take) (media.Epoch, media.Positio
 	if e := (media.Epoch{N: m.Epoch}); h.epoch.Compare(e) < 0 {
 		h.epoch, h.reserved, h.nonce = e, m.Segment+spare, ""
 	}
-	if h.at.Segment < m.Segment { // an encoder that is being replaced may have got further meanwhile
+	if h.at.Segment < m.Segment { // the encoder being replaced may have got further meanwhile
 		h.at = m.position()
 	}
 	if h.low() {
@@ -163,7 +167,7 @@ func (s *Store) propose(ctx context.Context, c take) (media.Epoch, media.Positio
 	return media.Epoch{N: m.Epoch}, m.position(), nil
 }
 
-// hold gives what is held of a live. The caller has the lock.
+// hold returns the stream's entry in s.lives, creating it if necessary. The caller must hold s.mu.
 func (s *Store) hold(live media.LiveID) *held {
 	h := s.lives[live]
 	if h == nil {
@@ -173,7 +177,8 @@ func (s *Store) hold(live media.LiveID) *held {
 	return h
 }
 
-// expect remembers a claim that may yet be made: settling it goes on with it.
+// expect remembers the nonce of a claim that may still commit, so that Settle and adopt can
+// recognize it.
 func (s *Store) expect(live media.LiveID, nonce string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

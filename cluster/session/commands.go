@@ -10,10 +10,11 @@ import (
 	"shoal/internal/media"
 )
 
-// Register makes the claims' table and commands known.
+// Register adds the claim table and its commands to reg.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "session", Steps: []string{
-		// Of each live that was ever claimed: the epoch of the last claim, and where the next one begins.
+		// For each stream that was ever claimed: the last claim's epoch, and where the next epoch
+		// starts.
 		`CREATE TABLE claim (
 			live              TEXT PRIMARY KEY,
 			epoch             INTEGER NOT NULL,
@@ -22,8 +23,8 @@ func Register(reg *state.Registry) {
 			part_target       INTEGER NOT NULL, -- nanoseconds
 			audio_part_target INTEGER NOT NULL
 		) STRICT, WITHOUT ROWID`,
-		// Who made the last claim ('' for a node that was alone, or one that gave the live back), under which number it did, who
-		// is its shadow, and where its epoch began.
+		// The last claim's node ('' for a standalone node or after a release), nonce and shadow,
+		// and where its epoch started.
 		`ALTER TABLE claim ADD COLUMN node TEXT NOT NULL DEFAULT '';
 		ALTER TABLE claim ADD COLUMN nonce TEXT NOT NULL DEFAULT '';
 		ALTER TABLE claim ADD COLUMN shadow TEXT NOT NULL DEFAULT '';
@@ -33,23 +34,23 @@ func Register(reg *state.Registry) {
 	reg.Add(claim{}, reserve{}, release{}, take{}, giveBack{}, follow{})
 }
 
-// mark is how far an epoch of a live has got, in the form of the log.
+// mark is a stream's position within an epoch, as encoded in the log.
 type mark struct {
 	Live            media.LiveID `json:"live"`
 	Epoch           uint64       `json:"epoch"`
-	Segment         uint64       `json:"segment"` // number of the next one
-	Listed          bool         `json:"listed"`  // something was listed before
+	Segment         uint64       `json:"segment"` // the next media sequence number
+	Listed          bool         `json:"listed"`  // earlier segments have been listed
 	Discontinuities uint64       `json:"discontinuities"`
 	PartTarget      int64        `json:"part_target"` // nanoseconds
 	AudioPartTarget int64        `json:"audio_part_target"`
 }
 
-// markOf brings a position into the form of the log.
+// markOf converts a position to a mark.
 func markOf(live media.LiveID, epoch uint64, at media.Position) mark {
 	return mark{live, epoch, at.Segment, at.Discontinuity, at.DiscontinuitySequence, int64(at.PartTarget), int64(at.AudioPartTarget)}
 }
 
-// position is the opposite.
+// position is the inverse of markOf.
 func (m mark) position() media.Position {
 	return media.Position{
 		Segment: m.Segment, Discontinuity: m.Listed, DiscontinuitySequence: m.Discontinuities,
@@ -57,14 +58,15 @@ func (m mark) position() media.Position {
 	}
 }
 
-// ahead gives the mark with numbers to spare.
+// ahead returns m advanced by spare sequence numbers and discontinuities.
 func (m mark) ahead(spare uint64) mark {
 	m.Segment += spare
 	m.Discontinuities += spare
 	return m
 }
 
-// load reads where a live's next claim begins; epoch 0 if it was never claimed.
+// load returns the mark at which a stream's next epoch starts. Its epoch is 0 if the stream was
+// never claimed.
 func load(tx *state.Tx, live media.LiveID) (mark, error) {
 	m := mark{Live: live, Listed: true}
 	err := tx.QueryRow(`SELECT epoch, segment, discontinuities, part_target, audio_part_target FROM claim WHERE live = ?`, live).
@@ -78,7 +80,7 @@ func load(tx *state.Tx, live media.LiveID) (mark, error) {
 	return m, nil
 }
 
-// save says where a live's next claim begins.
+// save stores m as the start of the stream's next epoch.
 func (m mark) save(tx *state.Tx) error {
 	_, err := tx.Exec(`INSERT INTO claim (live, epoch, segment, discontinuities, part_target, audio_part_target) VALUES (?, ?, ?, ?, ?, ?)
 		ON CONFLICT (live) DO UPDATE SET epoch = excluded.epoch, segment = excluded.segment, discontinuities = excluded.discontinuities,
@@ -87,13 +89,13 @@ func (m mark) save(tx *state.Tx) error {
 	return err
 }
 
-// claim takes a live. Its result is the mark with which the new epoch begins. Nodes that were always alone wrote it; today it
-// is take.
+// claim is the original claim command, which only standalone nodes wrote. New entries use take. Its
+// result is the mark at which the new epoch starts.
 type claim struct {
 	Live  media.LiveID `json:"live"`
-	Spare uint64       `json:"spare"` // numbers to reserve
-	// Own is how far the claimant has got with its claim before, which holds if nobody has claimed the live in between:
-	// then no number is left out.
+	Spare uint64       `json:"spare"` // sequence numbers to reserve
+	// Own is the claimant's position in its previous epoch. If no other claim came in between, the
+	// new epoch starts there and skips no numbers.
 	Own *mark `json:"own,omitempty"`
 }
 
@@ -113,8 +115,8 @@ func (c claim) Apply(tx *state.Tx) (any, error) {
 	return m, m.ahead(c.Spare).save(tx)
 }
 
-// reserve keeps more numbers for lives that run. Those that somebody else has claimed are left alone. Its result is how many
-// were not.
+// reserve extends the reserved sequence numbers of running streams, except those that have been
+// claimed again since. Its result is the number of streams changed.
 type reserve struct {
 	Marks []mark `json:"marks"`
 	Spare uint64 `json:"spare"`
@@ -124,8 +126,8 @@ func (reserve) Kind() string { return "session.live.reserve/1" }
 
 func (r reserve) Apply(tx *state.Tx) (any, error) { return advance(tx, r.Marks, r.Spare) }
 
-// release gives back what was reserved and not used, at a clean stop: the next claims begin exactly at the marks. Its result
-// is that of reserve. Today it is giveBack.
+// release returns unused sequence numbers at a clean shutdown, so that the next epochs start
+// exactly at the marks. Its result is like that of reserve. New entries use giveBack.
 type release struct {
 	Marks []mark `json:"marks"`
 }
@@ -134,7 +136,8 @@ func (release) Kind() string { return "session.live.release/1" }
 
 func (r release) Apply(tx *state.Tx) (any, error) { return advance(tx, r.Marks, 0) }
 
-// advance moves the beginnings of the next claims.
+// advance sets the start of each stream's next epoch to its mark plus spare, if the mark's epoch is
+// still current.
 func advance(tx *state.Tx, marks []mark, spare uint64) (moved int, err error) {
 	for _, m := range marks {
 		now, err := load(tx, m.Live)

@@ -18,64 +18,69 @@ import (
 )
 
 const (
-	// Service is the service on which nodes ask each other how far a live has got.
+	// Service is the service on which nodes ask each other for a stream's position.
 	Service = "cursor"
-	// asking is how long an answer is waited for. An encoder waits meanwhile, and so do viewers.
+	// asking is the timeout for a response. It is short because an encoder and its viewers are
+	// waiting.
 	asking = 300 * time.Millisecond
-	// largest is how many bytes a question or an answer may have.
+	// largest is the maximum size of a request or response in bytes.
 	largest = 4 << 10
-	// highest is above every number that a live can get to: a segment per nanosecond for a month.
+	// highest exceeds any real sequence number: it allows one segment per nanosecond for a month.
 	highest = 1 << 52
 )
 
-// Peers are the other nodes. Safe for concurrent use.
+// Peers provides access to the other nodes. It must be safe for concurrent use.
 type Peers interface {
-	// Several says whether there are other nodes at all, witnesses included.
+	// Several reports whether there are other nodes, including witnesses.
 	Several() bool
-	// Carries says whether this node carries media: a witness does not.
+	// Carries reports whether this node carries media, which a witness does not.
 	Carries() bool
-	// Alive says whether a node is heard.
+	// Alive reports whether a node is reachable.
 	Alive(node string) bool
-	// Nodes lists the other nodes that carry media, alive or not. One that is being emptied is none of them.
+	// Nodes lists the other media nodes, reachable or not, except those that are draining.
 	Nodes() []string
-	// Open opens a stream to a service of another node; Handle serves one, and owns its streams.
+	// Open opens a stream to a service on another node. Handle registers a service, whose handler
+	// must close the stream.
 	Open(ctx context.Context, node, service string) (net.Conn, error)
 	Handle(service string, f func(node string, c net.Conn))
 }
 
-// Local is what this node can say of a live. broadcast.Lives is one. Safe for concurrent use.
+// Local reports this node's view of a stream; broadcast.Lives implements it. It must be safe for
+// concurrent use.
 type Local interface {
-	// Seen is the epoch that the live's stream was in last and where its numbers go on; false if there is no stream.
+	// Seen returns the stream's latest epoch and the position at which it would continue, or false
+	// if this node does not have the stream.
 	Seen(media.LiveID) (media.Epoch, media.Position, bool)
-	// Feeding says for how long the encoder that feeds the live here has been silent; false if there is none.
+	// Feeding returns how long the stream's encoder on this node has been silent, or false if there
+	// is none.
 	Feeding(media.LiveID) (silent time.Duration, ok bool)
 }
 
-// question asks how far a live has got.
+// question asks for a stream's position, or whether a node is reachable.
 type question struct {
 	Live media.LiveID `json:"live"`
-	Node string       `json:"node,omitempty"` // whether this one is heard
+	Node string       `json:"node,omitempty"` // the node whose reachability is queried
 }
 
-// answer is what a node knows.
+// answer is the response to a question.
 type answer struct {
-	Seen    bool          `json:"seen,omitempty"` // of the live: what follows counts
+	Seen    bool          `json:"seen,omitempty"` // the epoch and position below are valid
 	N       uint64        `json:"n,omitempty"`
 	P       uint32        `json:"p,omitempty"`
-	By      string        `json:"by,omitempty"` // who made a provisional epoch
+	By      string        `json:"by,omitempty"` // the node that made a provisional epoch
 	At      mark          `json:"at"`
 	Omitted media.Omitted `json:"omitted,omitzero"` // the rest of the position
 	Feeding bool          `json:"feeding,omitempty"`
 	Silent  int64         `json:"silent,omitempty"` // milliseconds
-	Hears   bool          `json:"hears,omitempty"`  // the node that was asked about
+	Hears   bool          `json:"hears,omitempty"`  // the queried node is reachable
 }
 
 func (a *answer) epoch() media.Epoch { return media.Epoch{N: a.N, P: a.P, Node: a.By} }
 
-// errMessage says that what came is no question or answer.
+// errMessage means that a request or response is malformed.
 var errMessage = errors.New("invalid stream cursor message")
 
-// parseQuestion reads what another node sent.
+// parseQuestion decodes and validates a request.
 func parseQuestion(line []byte) (question, error) {
 	var q question
 	if err := json.Unmarshal(line, &q); err != nil {
@@ -87,7 +92,7 @@ func parseQuestion(line []byte) (question, error) {
 	return q, nil
 }
 
-// parseAnswer reads what another node sent.
+// parseAnswer decodes and validates a response.
 func parseAnswer(line []byte) (answer, error) {
 	var a answer
 	if err := json.Unmarshal(line, &a); err != nil {
@@ -100,7 +105,7 @@ func parseAnswer(line []byte) (answer, error) {
 	return a, nil
 }
 
-// serve answers one question of another node.
+// serve handles one request from another node.
 func (s *Store) serve(_ string, c net.Conn) {
 	defer c.Close()
 	_ = c.SetDeadline(time.Now().Add(2 * asking))
@@ -114,11 +119,11 @@ func (s *Store) serve(_ string, c net.Conn) {
 		return
 	}
 	if text, err := json.Marshal(s.reply(q)); err == nil {
-		_, _ = c.Write(append(text, '\n')) // who does not get it asks again
+		_, _ = c.Write(append(text, '\n')) // the requester copes with a missing response
 	}
 }
 
-// reply says what this node knows.
+// reply builds the response to q.
 func (s *Store) reply(q question) answer {
 	a := answer{Hears: q.Node == s.self || q.Node != "" && s.peers.Alive(q.Node)}
 	if q.Live == "" {
@@ -136,7 +141,8 @@ func (s *Store) reply(q question) answer {
 	return a
 }
 
-// seen joins what this node's claims and its stream say.
+// seen returns the highest epoch and furthest position from this node's claim and its copy of the
+// stream.
 func (s *Store) seen(live media.LiveID) (epoch media.Epoch, at media.Position, ok bool) {
 	if l := s.attended(); l != nil {
 		epoch, at, ok = l.Seen(live)
@@ -152,7 +158,7 @@ func (s *Store) seen(live media.LiveID) (epoch media.Epoch, at media.Position, o
 	return epoch, at, ok
 }
 
-// further is the position that is above both.
+// further returns a position that is at least as far as both a and b.
 func further(a, b media.Position) media.Position {
 	if a.Segment < b.Segment {
 		a, b = b, a
@@ -165,7 +171,7 @@ func further(a, b media.Position) media.Position {
 	return a
 }
 
-// ask asks one node.
+// ask sends q to one node.
 func (s *Store) ask(ctx context.Context, node string, q question) (answer, error) {
 	c, err := s.peers.Open(ctx, node, Service)
 	if err != nil {
@@ -190,24 +196,25 @@ func (s *Store) ask(ctx context.Context, node string, q question) (answer, error
 	return parseAnswer(line)
 }
 
-// survey is what the other nodes know of a live.
+// survey combines the other nodes' responses.
 type survey struct {
-	epoch    media.Epoch // the highest that was seen
+	epoch    media.Epoch // the highest that any node has seen
 	at       media.Position
 	seen     bool
 	encoders []broadcast.Encoder
-	told     map[string]uint64 // the epoch that each has seen
-	answered map[string]bool   // who has answered
-	hears    bool              // some node hears the one that was asked about
+	told     map[string]uint64 // the epoch that each node has seen
+	answered map[string]bool   // the nodes that responded
+	hears    bool              // some node can reach the queried node
 }
 
-// knows says whether a node has told what it has seen of an epoch.
+// knows reports whether node responded with a position in epoch.
 func (v *survey) knows(node string, epoch uint64) bool {
 	n, ok := v.told[node]
 	return ok && n == epoch
 }
 
-// look asks the living nodes about a live, or about a node, all at once; and those of the extra ones that are alive.
+// look sends q concurrently to all reachable media nodes, and to those of the extra nodes that are
+// reachable.
 func (s *Store) look(ctx context.Context, q question, extra ...string) survey {
 	all := survey{told: map[string]uint64{}, answered: map[string]bool{}}
 	if s.peers == nil {
@@ -240,7 +247,7 @@ func (s *Store) look(ctx context.Context, q question, extra ...string) survey {
 	return all
 }
 
-// add takes an answer in.
+// add merges one node's response into v.
 func (v *survey) add(node string, a *answer) {
 	v.hears = v.hears || a.Hears
 	v.answered[node] = true

@@ -8,11 +8,12 @@ import (
 	"syscall"
 )
 
-// ErrLocked says that another process works on the same data folder. Two would give out the same epochs and numbers.
+// ErrLocked means that another process is using the data directory. Two processes would issue the
+// same epochs and sequence numbers.
 var ErrLocked = errors.New("data directory is in use by another node")
 
-// Lock takes a data folder, which must exist, for this process: ErrLocked if another one has it. The kernel gives it back
-// when the process ends, however it ends.
+// Lock locks an existing data directory for this process, or returns ErrLocked. The kernel releases
+// the lock when the process ends for any reason.
 func Lock(dir string) (unlock func(), err error) {
 	f, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {

@@ -11,17 +11,17 @@ import (
 	"shoal/internal/network/rendezvous"
 )
 
-// mourning is how long a shadow must be silent before another node takes its place: one that is restarted has most of the
-// live yet.
+// mourning is how long a shadow must be unreachable before it is replaced. A shadow that is only
+// restarting still has most of the stream.
 const mourning = 5 * time.Second
 
-// rows keeps what was read of the state until that changes.
+// rows caches claim rows until the state's index changes.
 type rows struct {
 	index uint64
 	known map[media.LiveID]row
 }
 
-// row reads a live's row as this node's state has it.
+// row returns a stream's claim row from the local state.
 func (s *Store) row(ctx context.Context, live media.LiveID) (row, error) {
 	index := s.reader.Index()
 	s.mu.Lock()
@@ -83,7 +83,7 @@ func (s *Store) Media() []string {
 	return all
 }
 
-// others lists the living nodes that may be a shadow of this one.
+// others lists the reachable nodes that can be a shadow for this one.
 func (s *Store) others() []string {
 	if s.peers == nil {
 		return nil
@@ -102,8 +102,8 @@ func (s *Store) Dead(ctx context.Context, node string) bool {
 	return !s.Alive(node) && !s.look(ctx, question{Node: node}).hears
 }
 
-// shadowOf chooses who shadows a live that this node has or is about to have. Whoever has it from before stays: the shadow,
-// else the owner that was.
+// shadowOf chooses the shadow for a stream that this node owns or is about to claim. It prefers
+// nodes that already have the stream: the current shadow, then the previous owner.
 func (s *Store) shadowOf(live media.LiveID, r *row) string {
 	nodes := s.others()
 	for _, node := range []string{r.shadow, r.owner} {
@@ -131,11 +131,12 @@ func (s *Store) Tend(ctx context.Context, live media.LiveID) error {
 	return err
 }
 
-// mourn says whether a shadow that is lost may yet come back.
+// mourn reports whether to keep waiting for an unreachable shadow.
 func (s *Store) mourn(live media.LiveID, shadow string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if shadow == "" || s.peers.Alive(shadow) { // one that is alive is being emptied
+	// a reachable shadow gets here only if it is draining
+	if shadow == "" || s.peers.Alive(shadow) {
 		delete(s.dead, live)
 		return false
 	}

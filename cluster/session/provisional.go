@@ -19,14 +19,15 @@ import (
 	"shoal/internal/sys/atomicfile"
 )
 
-// mute is for how long an encoder must have been silent to count for none.
+// mute is how long an encoder must be silent before it counts as absent.
 const mute = 3 * time.Second
 
-// errSettled says that there is nothing to settle.
+// errSettled means that the stream has no provisional claim.
 var errSettled = errors.New("epoch is already committed")
 
-// Provisional implements broadcast.Cluster. The epoch and its numbers are in the book when it returns, so that they are not
-// given again after a restart. The epoch is a settled one if a claim whose outcome was not known has turned out to be made.
+// Provisional implements broadcast.Cluster. The epoch and its reserved sequence numbers are on disk
+// when it returns, so they are not reused after a restart. If an earlier claim with an unknown
+// outcome turns out to have committed, Provisional returns that claim's epoch instead.
 func (s *Store) Provisional(ctx context.Context, live media.LiveID) (media.Epoch, media.Position, error) {
 	r, err := s.row(ctx, live)
 	if err != nil {
@@ -62,7 +63,8 @@ func (s *Store) Provisional(ctx context.Context, live media.LiveID) (media.Epoch
 	return e, at, nil
 }
 
-// adopt takes a claim for its own that was made after nobody waited for it any more.
+// adopt takes over this node's own claim if it committed after the caller had stopped waiting for
+// it.
 func (s *Store) adopt(live media.LiveID, r *row) (media.Epoch, media.Position, bool) {
 	_, at, _ := s.seen(live)
 	s.mu.Lock()
@@ -82,7 +84,7 @@ func (s *Store) adopt(live media.LiveID, r *row) (media.Epoch, media.Position, b
 	return e, at, true
 }
 
-// above raises a provisional epoch to what was seen of others.
+// above raises a provisional epoch's numbers to at least those of seen.
 func above(e, seen media.Epoch) media.Epoch {
 	switch {
 	case seen.N > e.N:
@@ -93,13 +95,14 @@ func above(e, seen media.Epoch) media.Epoch {
 	return e
 }
 
-// Settle implements broadcast.Cluster. Who has claimed the live since keeps it, if it has an encoder for it.
+// Settle implements broadcast.Cluster. A node that has claimed the stream in the meantime keeps it
+// if it has an encoder.
 func (s *Store) Settle(ctx context.Context, live media.LiveID, may func([]broadcast.Encoder) error) (media.Epoch, media.Position, error) {
 	for n := 1; ; n++ {
 		e, at, err := s.settle(ctx, live, may)
 		switch {
 		case errors.Is(err, errSuperseded) && n < tries:
-			continue // this node's state was behind
+			continue // the local state was stale
 		case errors.Is(err, errSuperseded):
 			err = broadcast.ErrSuperseded
 		}
@@ -140,19 +143,20 @@ func (s *Store) settle(ctx context.Context, live media.LiveID, may func([]broadc
 	if passed {
 		c.Last = &r.Epoch
 	} else {
-		c.Cursor.Epoch = h.epoch.N // it is held, so there is one
-		// Whoever has all of the settled epoch may know less than is reserved for it by now.
+		c.Cursor.Epoch = h.epoch.N // Cursor is set, because this node holds the stream
+		// A node other than the owner that has the whole committed epoch may be behind that epoch's
+		// reservation.
 		c.Exact = v.knows(r.owner, h.epoch.N)
 	}
 	return s.insist(ctx, c)
 }
 
-// vacant makes sure that whoever has claimed a live has no encoder for it: ErrSuperseded if it has, or may have. Another error may
-// be another answer later.
+// vacant checks that the node with the committed claim has no encoder for the stream. It returns
+// broadcast.ErrSuperseded if that node has or may have one. Any other error is temporary.
 func (s *Store) vacant(ctx context.Context, r *row, v *survey) error {
 	for _, e := range v.encoders {
 		if e.Epoch.P == 0 && e.Silent < mute {
-			return broadcast.ErrSuperseded // whichever is the newest: a majority has let this one in
+			return broadcast.ErrSuperseded // a committed claim wins, whichever is newer
 		}
 	}
 	switch {
@@ -166,7 +170,7 @@ func (s *Store) vacant(ctx context.Context, r *row, v *survey) error {
 	return nil
 }
 
-// note reserves numbers in the book for lives that have no majority.
+// note extends the reservations of provisional claims, in the local file.
 func (s *Store) note() error {
 	for _, m := range s.marks(func(h *held) bool { return h.epoch.P > 0 && h.low() }) {
 		s.mu.Lock()
@@ -185,7 +189,8 @@ func (s *Store) note() error {
 	return nil
 }
 
-// keep reserves numbers in the book that the state cannot take now: this node may have to go on without a majority.
+// keep records reservations in the local file when they cannot be committed, because this node may
+// have to continue without quorum.
 func (s *Store) keep(marks []mark) error {
 	if s.Alone() {
 		return nil
@@ -198,13 +203,15 @@ func (s *Store) keep(marks []mark) error {
 	return nil
 }
 
-// page is what the book says of a live: its last provisional epoch, and a number that was not used.
+// page is a stream's record in the book: its last provisional epoch and the first unreserved
+// sequence number.
 type page struct {
 	mark
 	P uint32 `json:"p"`
 }
 
-// book keeps provisional claims in a file: the state cannot take them. Safe for concurrent use.
+// book stores provisional claims, which cannot be committed, in a local file. It is safe for
+// concurrent use.
 type book struct {
 	folder string
 	mu     sync.Mutex
@@ -212,7 +219,7 @@ type book struct {
 
 func (b *book) path() string { return filepath.Join(b.folder, "provisional.json") }
 
-// read reads a live's page; P is 0 if there is none.
+// read returns a stream's page, or the zero page if there is none.
 func (b *book) read(live media.LiveID) (page, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -220,7 +227,7 @@ func (b *book) read(live media.LiveID) (page, error) {
 	return pages[live], err
 }
 
-// write replaces a live's page.
+// write replaces a stream's page. It never lowers P within an epoch.
 func (b *book) write(p page) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -1,10 +1,11 @@
-// Package session owns the claims on lives: it alone makes epochs, and it remembers, over restarts, how far a live's
-// numbers have got, so that no media sequence number and no file name is ever used twice. The claims are in the replicated
-// state; a Store is one node's view of those that it made, and asks the other nodes how far those of theirs have got.
+// Package session manages claims on live streams. It is the only source of epochs, and it tracks
+// each stream's sequence numbers across restarts, so that no media sequence number or file name is
+// ever reused. Claims are in the replicated state. A Store holds those that its node made, and asks
+// other nodes for the positions of theirs.
 //
-// It starts one goroutine, Run's caller's, which writes what cannot wait for the next claim, and, for as long as an encoder
-// waits, one for each node that is asked; the transport's goroutines answer. It never touches media, and it
-// never decides who may claim (see internal/live/broadcast).
+// Run reserves more sequence numbers as streams use them up. A claim briefly starts a goroutine for
+// each node that it queries. The package does not touch media or authorize encoders (see
+// internal/live/broadcast).
 package session
 
 import (
@@ -22,36 +23,40 @@ import (
 )
 
 const (
-	// spare is how many segments a write is good for. After a crash the numbers go on behind those that were reserved.
+	// spare is the number of sequence numbers that one write reserves. After a crash, numbering
+	// continues after the reservation.
 	spare = 512
-	// near is how many numbers before the end of the reserve the next write is asked for: a card that takes a minute to
-	// write must not let the numbers run out. At 2 s, there is one write in a quarter of an hour.
+	// near is how many reserved numbers remain when the next reservation is requested, so that they
+	// last even if the card takes a minute to write. With 2 s segments, there is one write every 15
+	// minutes.
 	near = 64
-	// firstSegment is the number of a live's first segment. Not 0, which hls.js 1.7 takes for "none" where it looks
-	// whether parts were evicted: it would fetch the first segment's parts again and again.
+	// firstSegment is the sequence number of a stream's first segment. It is not 0, which hls.js
+	// 1.7 treats as "none" when it checks for evicted parts, and then refetches the first segment's
+	// parts endlessly.
 	firstSegment = 1
-	// again is when a write that failed is tried once more.
+	// again is the delay before a failed write is retried.
 	again = time.Second
-	// parting bounds the last write. A node that stops waits for it.
+	// parting is the timeout for the final write, which delays shutdown.
 	parting = 3 * time.Second
 )
 
-// Options are what a Store is made of.
+// Options configures a Store.
 type Options struct {
 	Proposer state.Proposer
 	Reader   state.Reader
 	Self     string // this node's ID
 	Log      *slog.Logger
 
-	// Peers are the other nodes; nil for a node that is never one of several. Then what follows does not matter.
+	// Peers is nil for a standalone node, in which case the remaining fields are unused.
 	Peers Peers
-	// Certain returns when Reader has all that was acknowledged before the call (cluster.Node.Consistent).
+	// Certain returns once Reader reflects every change acknowledged before the call, like
+	// cluster.Node.Consistent.
 	Certain func(context.Context) error
-	// Folder, which must exist, is where claims are kept that were made without a majority.
+	// Folder is an existing directory for claims made without quorum.
 	Folder string
 }
 
-// Store holds the claims that this process has made. Safe for concurrent use.
+// Store holds the claims that this process has made. It is safe for concurrent use.
 type Store struct {
 	proposer state.Proposer
 	reader   state.Reader
@@ -65,19 +70,20 @@ type Store struct {
 	lives map[media.LiveID]*held
 	local Local // nil before Attend
 	rows  rows
-	dead  map[media.LiveID]time.Time // since when shadows are not heard
+	dead  map[media.LiveID]time.Time // since when each stream's shadow has been unreachable
 	wake  chan struct{}
 }
 
-// held is a claim of this process.
+// held is a claim that this process holds.
 type held struct {
 	epoch    media.Epoch
 	at       media.Position
-	reserved uint64 // segment numbers below this are covered by the state, or by the book
-	nonce    string // of a claim that is to be settled
+	reserved uint64 // sequence numbers below this are reserved in the state or the book
+	nonce    string // of a claim that is not known to be committed
 }
 
-// New makes a Store that holds no claim. The commands of Register must be known to whoever takes the proposals.
+// New returns a Store with no claims. The registry behind o.Proposer must include the commands of
+// Register.
 func New(o Options) *Store {
 	s := &Store{
 		proposer: o.Proposer, reader: o.Reader, self: o.Self, log: o.Log, peers: o.Peers, certain: o.Certain, book: &book{folder: o.Folder},
@@ -89,7 +95,8 @@ func New(o Options) *Store {
 	return s
 }
 
-// Attend tells whom to ask what this node has of a live. To be called before encoders come in.
+// Attend sets the source of this node's view of its streams. It must be called before encoders are
+// accepted.
 func (s *Store) Attend(l Local) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -102,7 +109,7 @@ func (s *Store) attended() Local {
 	return s.local
 }
 
-// Reached tells how far a live has got. It does not block: what must be on disk is written by Run.
+// Reached records a stream's position. It does not block, because Run does the writing.
 func (s *Store) Reached(live media.LiveID, at media.Position) {
 	s.mu.Lock()
 	h := s.lives[live]
@@ -117,7 +124,7 @@ func (s *Store) Reached(live media.LiveID, at media.Position) {
 	}
 }
 
-// low says whether the reserve comes to its end.
+// low reports whether the reservation is nearly used up.
 func (h *held) low() bool { return h.at.Segment+near >= h.reserved }
 
 // ring wakes Run.
@@ -128,7 +135,7 @@ func (s *Store) ring() {
 	}
 }
 
-// marks lists the claims that a condition holds for, by live.
+// marks returns the marks of the claims that match a predicate, sorted by stream.
 func (s *Store) marks(of func(*held) bool) []mark {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -142,9 +149,10 @@ func (s *Store) marks(of func(*held) bool) []mark {
 	return all
 }
 
-// Run writes when numbers run short, until ctx ends; then it writes the exact numbers, so that a clean restart skips
-// none. A write that fails is tried again after a second, for as long as it takes: a full disk must not end a live.
-// The last error is returned if even the final write fails.
+// Run extends reservations until ctx ends, and then commits the exact positions, so that a clean
+// restart skips no numbers. A failed reservation is retried every second without limit, because a
+// full disk must not end a stream. Run returns an error only if the final write fails on a single
+// node.
 func (s *Store) Run(ctx context.Context, log *slog.Logger) error {
 	failing := false
 	for {
@@ -176,7 +184,7 @@ func (s *Store) Run(ctx context.Context, log *slog.Logger) error {
 	}
 }
 
-// reserve keeps more numbers for the lives that run short of them.
+// reserve extends the reservations that are nearly used up.
 func (s *Store) reserve(ctx context.Context) error {
 	if err := s.note(); err != nil {
 		return err
@@ -198,7 +206,8 @@ func (s *Store) reserve(ctx context.Context) error {
 	return nil
 }
 
-// release gives back the lives and what was reserved, after ctx has ended. There is another chance if the first one fails for now.
+// release gives up all committed claims and their unused numbers after ctx has ended. It retries
+// once if the outcome is unknown.
 func (s *Store) release(ctx context.Context) error {
 	marks := s.marks(func(h *held) bool { return h.epoch.P == 0 })
 	if len(marks) == 0 {
@@ -211,7 +220,7 @@ func (s *Store) release(ctx context.Context) error {
 		_, err = s.proposer.Propose(ctx, giveBack{marks})
 	}
 	if err != nil && !s.Alone() {
-		// The others may have been stopped, too. Whoever claims next goes on behind what was reserved.
+		// The other nodes may be stopping too. The next claim then starts after the reservation.
 		s.log.Warn("failed to release stream claims: no quorum", "error", err)
 		return nil
 	}

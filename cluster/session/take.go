@@ -11,17 +11,17 @@ import (
 	"shoal/internal/media"
 )
 
-// row is all that the state has of a live's claims.
+// row is a stream's row in the claim table.
 type row struct {
 	mark
-	owner  string // node that claimed it last; "" if it gave it back
+	owner  string // the last claimant; "" after a release
 	nonce  string
 	shadow string
-	// began and beganDiscontinuities are where the last epoch began.
+	// began and beganDiscontinuities are the position at which the last epoch started.
 	began, beganDiscontinuities uint64
 }
 
-// read reads a live's row; epoch 0 if there is none.
+// read returns a stream's row, with epoch 0 if the stream was never claimed.
 func read(ctx context.Context, q state.Querier, live media.LiveID) (row, error) {
 	r := row{mark: mark{Live: live, Listed: true}}
 	err := q.QueryRowContext(ctx, `SELECT epoch, segment, discontinuities, part_target, audio_part_target, node, nonce, shadow, began, began_discontinuities
@@ -39,21 +39,21 @@ func read(ctx context.Context, q state.Querier, live media.LiveID) (row, error) 
 // errSuperseded is the refusal behind broadcast.ErrSuperseded.
 var errSuperseded = &state.Refusal{Code: "superseded", Text: broadcast.ErrSuperseded.Error()}
 
-// take takes a live for a node. Its result is the mark with which the new epoch begins, that of the first time if it comes
-// again.
+// take claims a stream for a node. Its result is the mark at which the new epoch starts. Repeating
+// it with the same nonce returns the original result.
 type take struct {
 	Live  media.LiveID `json:"live"`
 	Node  string       `json:"node,omitempty"`
 	Nonce string       `json:"nonce"`
-	// Last is the epoch that the new one must follow: errSuperseded if it does not.
+	// Last, if set, must be the current epoch. Otherwise the result is errSuperseded.
 	Last *uint64 `json:"last,omitempty"`
-	// Cursor is how far the last epoch has got as far as anybody knows. It does not count if another epoch has come in
-	// between.
+	// Cursor is the furthest known position in the last epoch. It is ignored if there has been
+	// another epoch since.
 	Cursor *mark `json:"cursor,omitempty"`
-	// Exact says that whoever has all of the last epoch told the cursor: no number is left out then. Else the new epoch begins
-	// above the reserve, too.
+	// Exact is set if the cursor comes from a node that has the whole last epoch. The new epoch
+	// then skips no numbers. Otherwise it also starts after the reservation.
 	Exact  bool   `json:"exact,omitempty"`
-	Spare  uint64 `json:"spare"` // numbers to reserve
+	Spare  uint64 `json:"spare"` // sequence numbers to reserve
 	Shadow string `json:"shadow,omitempty"`
 }
 
@@ -65,7 +65,7 @@ func (c take) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	if r.Epoch > 0 && r.nonce == c.Nonce {
-		// It had been applied, and nobody was told.
+		// This is a retry of a claim that was already applied.
 		r.Segment, r.Discontinuities = r.began, r.beganDiscontinuities
 		return r.mark, nil
 	}
@@ -73,7 +73,7 @@ func (c take) Apply(tx *state.Tx) (any, error) {
 		return nil, errSuperseded
 	}
 	m := r.mark
-	// Who was not there when the last epoch began knows nothing of it.
+	// A cursor from before the start of the last epoch says nothing about that epoch.
 	if c.Cursor != nil && c.Cursor.Epoch == m.Epoch && c.Cursor.Segment >= r.began {
 		own := *c.Cursor
 		if !c.Exact {
@@ -91,8 +91,9 @@ func (c take) Apply(tx *state.Tx) (any, error) {
 	return m, err
 }
 
-// giveBack gives lives back at a clean stop: nobody owns them, and the next claims begin exactly at the marks. Those that
-// somebody else has claimed are left alone. Its result is how many were not.
+// giveBack releases streams at a clean shutdown. They have no owner afterwards, and their next
+// epochs start exactly at the marks. Streams that have been claimed again since are skipped. Its
+// result is the number of streams released.
 type giveBack struct {
 	Marks []mark `json:"marks"`
 }
@@ -112,7 +113,8 @@ func (r giveBack) Apply(tx *state.Tx) (any, error) {
 	return moved, nil
 }
 
-// follow gives a live another shadow, unless it was claimed since. Its result is whether it did.
+// follow changes a stream's shadow, unless the stream has been claimed again since. Its result
+// reports whether it did.
 type follow struct {
 	Live   media.LiveID `json:"live"`
 	Epoch  uint64       `json:"epoch"`

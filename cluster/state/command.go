@@ -7,25 +7,28 @@ import (
 	"time"
 )
 
-// Command is a change of the state: a struct that goes through JSON, with exported fields only.
+// Command is a change to the replicated state. It must be a struct with only exported fields,
+// because it is encoded as JSON.
 type Command interface {
-	// Kind names the command for ever: "<package>.<noun>.<verb>/<version>", such as "catalog.video.create/1".
+	// Kind returns the command's permanent name, "<package>.<noun>.<verb>/<version>", such as
+	// "catalog.video.create/1".
 	Kind() string
-	// Apply makes the change. The result goes to whoever proposed the command; see the package comment for the rules.
+	// Apply makes the change and returns the result for the proposer. It must follow the rules in
+	// the package comment.
 	Apply(*Tx) (any, error)
 }
 
-// Refusal says that a command does not hold: what it would change is gone, a name is taken, a limit is reached. It is a
-// result of the command, not a fault.
+// Refusal means that a command's precondition failed, for example because its target is gone, a
+// name is taken or a limit is reached. It is a normal result, not a fault.
 type Refusal struct {
-	Code string // for programs: "name_taken"
-	Text string // for people, safe to show, says what to do
+	Code string // for programs, such as "name_taken"
+	Text string // for users; safe to show, and says what to do
 }
 
-// Error is the text.
+// Error returns r.Text.
 func (r *Refusal) Error() string { return r.Text }
 
-// Is makes two refusals of one code the same to errors.Is, wherever they were made.
+// Is reports whether target is a Refusal with the same code.
 func (r *Refusal) Is(target error) bool {
 	t, ok := target.(*Refusal)
 	return ok && t.Code == r.Code
@@ -39,24 +42,24 @@ type Tx struct {
 	versions Versions
 }
 
-// NewTx is for the machine that applies commands: index is the command's in the log, now the cluster's time, v what is in
-// force.
+// NewTx is called by the state machine. index is the command's log index, now is the cluster's
+// time, and v holds the active versions.
 func NewTx(tx *sql.Tx, index uint64, now time.Time, v Versions) *Tx { return &Tx{tx, index, now, v} }
 
-// Index is the command's index in the log: it grows from command to command.
+// Index returns the command's log index, which increases with every command.
 func (t *Tx) Index() uint64 { return t.index }
 
-// Now is the cluster's time, in UTC and whole milliseconds: the proposer's clock, but never less than a millisecond
-// after the command before.
+// Now returns the cluster's time, in UTC and whole milliseconds. It is the proposer's clock, but at
+// least a millisecond after the previous command.
 func (t *Tx) Now() time.Time { return t.now }
 
 // SetNow sets the cluster's time if the command succeeds. It is the only way to move that time back.
 func (t *Tx) SetNow(now time.Time) { t.now = now }
 
-// Versions are those in force. They must not be changed.
+// Versions returns the active versions. The caller must not modify the result.
 func (t *Tx) Versions() Versions { return t.versions }
 
-// Exec runs a statement and says how many rows it changed.
+// Exec runs a statement and returns the number of rows that it changed.
 func (t *Tx) Exec(query string, args ...any) (rows int64, err error) {
 	r, err := t.tx.Exec(query, args...)
 	if err != nil {
@@ -68,24 +71,25 @@ func (t *Tx) Exec(query string, args ...any) (rows int64, err error) {
 	return rows, nil
 }
 
-// Query runs a SELECT; the caller closes the rows.
+// Query runs a SELECT. The caller must close the rows.
 func (t *Tx) Query(query string, args ...any) (*sql.Rows, error) { return t.tx.Query(query, args...) }
 
-// QueryRow runs a SELECT of one row.
+// QueryRow runs a SELECT that returns at most one row.
 func (t *Tx) QueryRow(query string, args ...any) *sql.Row { return t.tx.QueryRow(query, args...) }
 
-// QueryContext makes a Tx a Querier, so that commands can share queries with readers. The context plays no part: a
-// command is applied to its end.
+// QueryContext implements Querier, so that commands can share queries with readers. It ignores the
+// context, because a command always runs to completion.
 func (t *Tx) QueryContext(_ context.Context, query string, args ...any) (*sql.Rows, error) {
 	return t.tx.Query(query, args...)
 }
 
-// QueryRowContext is QueryContext for one row.
+// QueryRowContext implements Querier. It ignores the context.
 func (t *Tx) QueryRowContext(_ context.Context, query string, args ...any) *sql.Row {
 	return t.tx.QueryRow(query, args...)
 }
 
-// NextID gives the next number, from 1, of a series. A number is never given twice, even if what it named is gone.
+// NextID returns the next number in a series, starting at 1. Numbers are never reused, even after a
+// deletion.
 func (t *Tx) NextID(series string) (int64, error) {
 	var id int64
 	err := t.tx.QueryRow(`INSERT INTO counter (series, last) VALUES (?, 1)
@@ -96,5 +100,5 @@ func (t *Tx) NextID(series string) (int64, error) {
 	return id, nil
 }
 
-// CounterTable is the table behind NextID; whoever makes a database for Tx makes it first.
+// CounterTable creates the table that NextID uses. It must exist before a Tx is used.
 const CounterTable = `CREATE TABLE counter (series TEXT PRIMARY KEY, last INTEGER NOT NULL) STRICT, WITHOUT ROWID`

@@ -1,24 +1,23 @@
-// Package state owns the nouns of the replicated state: what a command is, what it may do when it is applied, how it is
-// proposed, how the state is read, which schema a package's tables have, and which versions of all that a program knows.
-// Packages that have facts to keep (the catalog, the claims) import it; cluster/fsm applies what they define without knowing
-// any of it.
+// Package state defines the API of the replicated state: commands, proposing, reading, schemas and
+// versions. Packages that store replicated data, such as the catalog, define their commands and
+// tables with it, and cluster/fsm applies them without importing those packages.
 //
-// It starts no goroutine and does no I/O of its own. It never knows which commands exist, nor how they get to the other
-// nodes.
+// # Rules for commands
 //
-// # Rules of a command
+// The same commands must produce the same state on every node and in every later version:
 //
-// The same commands must make the same state on every node, for ever:
-//
-//   - A Kind, once released, is never changed: another meaning is another Kind with a higher version. The corpus of
-//     cluster/fsm holds every Kind that was ever written to a log, and a test of internal/app lists the form of each.
-//   - A Kind that comes after a release is of a new version of the set of commands (Registry.AddSince), and so is a field that
-//     is added to one. Who proposes it has a way to do without while ErrNotYet says so (Newest): in a cluster that is upgraded
-//     node by node, old programs must not meet what they cannot apply. Tables follow in the same way, by themselves: a step
-//     of a schema is applied when all nodes have it, and what reads its tables bears that they are not there yet.
-//   - Time, random values, UUIDs, hashes and keys are made by the proposer and carried. Apply uses Tx.Now and Tx.NextID.
-//   - A SELECT in Apply that feeds a write has a total ORDER BY. No floats in conditions, no LIKE, no random(), no
-//     datetime('now'), no changes(), no rowid that was not chosen.
-//   - What does not hold is a *Refusal: a result, the same on every node, that leaves the state as it was. Any other error
-//     stops the machine: the disk is full or broken, or this program is too old for the command.
+//   - A released Kind never changes. New behavior needs a new Kind with a higher version. The
+//     corpus in cluster/fsm holds every Kind that was ever written to a log, and a test in
+//     internal/app lists the encoding of each.
+//   - A Kind or field that is added after a release belongs to a new command set
+//     (Registry.AddSince), because older nodes must not meet commands that they cannot apply during
+//     a rolling upgrade. The proposer needs a fallback for ErrNotYet (see Newest). Likewise, a
+//     schema step is applied only once all nodes have it, so queries must tolerate its absence.
+//   - The proposer generates times, random values, UUIDs, hashes and keys, and puts them in the
+//     command. Apply uses Tx.Now and Tx.NextID.
+//   - A SELECT whose result is written must have a total ORDER BY. Apply must not use floats in
+//     conditions, LIKE, random(), datetime('now'), changes() or implicitly assigned rowids.
+//   - A failed precondition is a *Refusal, which is the same on every node and leaves the state
+//     unchanged. Any other error stops the state machine, and means that the disk is full or broken
+//     or that the program is too old for the command.
 package state

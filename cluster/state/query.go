@@ -8,7 +8,8 @@ import (
 // Row is a row of a query's result.
 type Row interface{ Scan(into ...any) error }
 
-// List runs a query and reads all of its rows, nil if there are none. What is read is named in errors: "the comments".
+// List runs a query and scans all of its rows. It returns nil if there are none. Errors name the
+// data with what, such as "comments".
 func List[T any](ctx context.Context, q Querier, what string, scan func(Row) (T, error), query string, args ...any) ([]T, error) {
 	rows, err := q.QueryContext(ctx, query, args...)
 	if err != nil {
@@ -29,7 +30,8 @@ func List[T any](ctx context.Context, q Querier, what string, scan func(Row) (T,
 	return all, nil
 }
 
-// HasTable says whether a table is there: in a cluster that is upgraded it comes when all nodes know it.
+// HasTable reports whether a table exists. During a rolling upgrade, a new table appears only once
+// all nodes support it.
 func HasTable(ctx context.Context, q Querier, name string) (there bool, err error) {
 	if err := q.QueryRowContext(ctx, `SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name = ?)`, name).Scan(&there); err != nil {
 		return false, fmt.Errorf("look up table %s: %w", name, err)

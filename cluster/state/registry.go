@@ -11,23 +11,23 @@ import (
 	"time"
 )
 
-// ErrUnknownKind says that a log holds a command that this program does not know, or knows less of: a newer version has
-// written it. Applying what follows without it would fork the state.
+// ErrUnknownKind means that a newer version wrote a command or field that this program does not
+// know. Skipping it would make the state diverge.
 var ErrUnknownKind = errors.New("command was written by a newer version of Shoal")
 
-// Schema is the tables of one package, as the steps that made them.
+// Schema defines one package's tables as a series of migration steps.
 type Schema struct {
 	Package string
-	// Steps raise the schema from one version to the next: Steps[0] to version 1. A step may hold several statements. A
-	// released step is never changed; a change is another step.
+	// Steps each migrate the schema by one version, starting with Steps[0] for version 1. A step
+	// may contain several statements. A released step must never change.
 	Steps []string
-	// Derived are tables that are made from others and are left out of the state's hash.
+	// Derived lists tables that are computed from others and excluded from the state's hash.
 	Derived []string
 }
 
-// Registry knows the commands and schemas of a program. It is filled before it is used and not changed afterwards.
+// Registry holds a program's commands and schemas. It must not be changed once it is in use.
 type Registry struct {
-	// Program is the version of the program, for people who are told to install it; may be "".
+	// Program is the program's version, for messages that say what to install. It may be empty.
 	Program string
 
 	kinds   map[string]known
@@ -37,22 +37,24 @@ type Registry struct {
 	essential []string // kinds without their version
 }
 
-// known is a kind of command that the program has.
+// known is a registered command kind.
 type known struct {
 	command reflect.Type
-	since   int // the version of the set
+	since   int // the command set that introduced it
 }
 
-// NewRegistry makes an empty registry.
+// NewRegistry returns an empty registry.
 func NewRegistry() *Registry { return &Registry{kinds: map[string]known{}} }
 
-// Add registers commands of the first version of the set: those that every program has ever known. See AddSince.
+// Add registers commands of command set 1, which every release supports. See AddSince.
 func (r *Registry) Add(prototypes ...Command) { r.AddSince(1, prototypes...) }
 
-// AddSince registers commands that came with a version of the set, by a value of each, a struct or a pointer to one. What
-// comes after a release needs a version that no release had: it is refused (ErrNotYet) until the programs of all nodes know
-// it. It panics if a Kind is registered twice, or is not of the form that Command.Kind asks for, or if the version is less
-// than 1: a mistake of the program.
+// AddSince registers commands that were introduced with the given command set. Each prototype is a
+// struct or a pointer to one. A command that is added after a release needs a set that no release
+// has used, and is refused with ErrNotYet until all nodes support that set.
+//
+// AddSince panics if set is less than 1, or if a Kind is malformed (see Command.Kind) or already
+// registered.
 func (r *Registry) AddSince(set int, prototypes ...Command) {
 	if set < 1 {
 		panic(fmt.Sprintf("state: invalid command set version %d", set))
@@ -92,7 +94,7 @@ func (r *Registry) Essential(kind string) bool {
 	return slices.Contains(r.essential, name)
 }
 
-// AddSchema registers a package's tables. It panics if the package has some already.
+// AddSchema registers a package's schema. It panics if the package already has one.
 func (r *Registry) AddSchema(s Schema) {
 	for _, o := range r.schemas {
 		if o.Package == s.Package {
@@ -108,7 +110,7 @@ func (r *Registry) AddGuard(g Guard) { r.guards = append(r.guards, g) }
 // Guards lists the guards in the order of their registration.
 func (r *Registry) Guards() []Guard { return slices.Clone(r.guards) }
 
-// Versions are how far the program can go.
+// Versions returns the highest versions that the program supports.
 func (r *Registry) Versions() Versions {
 	v := Versions{Program: r.Program, Commands: 1, Schemas: map[string]int{}}
 	for _, k := range r.kinds {
@@ -120,7 +122,7 @@ func (r *Registry) Versions() Versions {
 	return v
 }
 
-// Since is the version of the set with which a kind of command came; 0 for one that is not registered.
+// Since returns the command set that introduced kind, or 0 if kind is not registered.
 func (r *Registry) Since(kind string) int { return r.kinds[kind].since }
 
 // Schemas lists the schemas in the order of their registration.
@@ -136,14 +138,14 @@ func (r *Registry) Kinds() []string {
 	return all
 }
 
-// entry is a command as it stands in a log. Its form is fixed for ever.
+// entry is the encoding of a command in the log. It must never change.
 type entry struct {
 	Kind    string          `json:"k"`
 	Time    int64           `json:"t"` // the proposer's clock, Unix milliseconds
 	Command json.RawMessage `json:"c"`
 }
 
-// Encode gives a command the form in which it stands in a log.
+// Encode encodes a command and the proposer's time as a log entry.
 func (r *Registry) Encode(c Command, now time.Time) ([]byte, error) {
 	if r.Since(c.Kind()) == 0 {
 		return nil, fmt.Errorf("encode command: %s is not registered", c.Kind())
@@ -155,8 +157,8 @@ func (r *Registry) Encode(c Command, now time.Time) ([]byte, error) {
 	return json.Marshal(entry{c.Kind(), now.UnixMilli(), body})
 }
 
-// Decode reads a command, and the proposer's time, from a log. ErrUnknownKind if the program does not know the command or
-// one of its fields.
+// Decode is the inverse of Encode. It returns ErrUnknownKind if the command or one of its fields is
+// unknown.
 func (r *Registry) Decode(data []byte) (Command, time.Time, error) {
 	var e entry
 	if err := json.Unmarshal(data, &e); err != nil {

@@ -7,27 +7,29 @@ import (
 	"fmt"
 )
 
-// Errors of Propose, beside a *Refusal and the context's own.
+// Errors of Propose, in addition to *Refusal and context errors.
 var (
-	// ErrUnavailable says that the command was surely not applied, and will not be: no leader, no room on the disk, or the
-	// node is stopping. It may be proposed again.
+	// ErrUnavailable means that the command was not applied and never will be, for example because
+	// there is no leader, the disk is full or the node is stopping. It is safe to propose it again.
 	ErrUnavailable = errors.New("node cannot accept changes right now")
 	// ErrDiskFull is a cause of ErrUnavailable.
 	ErrDiskFull = errors.New("disk is full")
-	// ErrUnknownOutcome says that the command may have been applied, or may be later.
+	// ErrUnknownOutcome means that the command may have been applied, or may be applied later.
 	ErrUnknownOutcome = errors.New("the change may or may not have been applied")
 	// ErrNoQuorum accompanies one of the above when the node cannot reach a majority of the voters.
 	ErrNoQuorum = errors.New("no quorum: this node cannot reach a majority of the cluster")
 )
 
-// Proposer brings commands into the log. cluster.Node is one. Safe for concurrent use.
+// Proposer commits commands to the log; cluster.Node implements it. It must be safe for concurrent
+// use.
 type Proposer interface {
-	// Propose returns the command's result when it is on disk and applied, on a majority of the nodes. A context that
-	// ends while the command is on its way gives ErrUnknownOutcome.
+	// Propose returns the command's result once it is on disk on a majority of the nodes and has
+	// been applied. If the context ends while the command is in flight, the error is
+	// ErrUnknownOutcome.
 	Propose(context.Context, Command) (any, error)
 }
 
-// Do proposes a command whose result is an R.
+// Do proposes a command whose result has the type R.
 func Do[R any](ctx context.Context, p Proposer, c Command) (R, error) {
 	var none R
 	v, err := p.Propose(ctx, c)
@@ -41,18 +43,18 @@ func Do[R any](ctx context.Context, p Proposer, c Command) (R, error) {
 	return r, nil
 }
 
-// Querier runs SELECTs: a reader's picture, or a Tx.
+// Querier runs SELECT statements, in a read transaction or a Tx.
 type Querier interface {
 	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
 	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
 }
 
-// Reader reads the state as this node has it. Safe for concurrent use.
+// Reader reads this node's copy of the state. It must be safe for concurrent use.
 type Reader interface {
-	// Read calls f with one picture of the state: all that f reads belongs to the same moment. The Querier is good until
-	// f returns. f must not propose.
+	// Read calls f with a consistent view of the state. The Querier is valid until f returns. f
+	// must not propose.
 	Read(ctx context.Context, f func(Querier) error) error
-	// Index is the index of the last command that a Read that begins now can see. It is cheap: what was read stays right
-	// for as long as Index stays the same.
+	// Index returns the index of the last command that a new Read would see. It is cheap, so
+	// results can be cached until it changes.
 	Index() uint64
 }

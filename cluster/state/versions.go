@@ -6,18 +6,18 @@ import (
 	"maps"
 )
 
-// Versions say how far a program can go, or how far a state has come.
+// Versions describes what a program supports, or what is active in a state.
 type Versions struct {
-	// Program is the version of the program that can, or that has raised the state, for people; "" if it is not known. It
-	// plays no part in comparisons.
+	// Program is the version of that program, or of the one that last raised the state's versions.
+	// It is only for messages, is ignored in comparisons, and is empty if unknown.
 	Program string
-	// Commands is the version of the set of commands, from 1: see Registry.AddSince.
+	// Commands is the command set version, starting at 1; see Registry.AddSince.
 	Commands int
-	// Schemas are the versions of the packages' tables, from 1. A package that is not in it has none.
+	// Schemas holds each package's schema version, starting at 1. An absent package has no tables.
 	Schemas map[string]int
 }
 
-// Covers says whether all of o is in v.
+// Covers reports whether every version in v is at least that in o.
 func (v Versions) Covers(o Versions) bool {
 	for name, n := range o.Schemas {
 		if v.Schemas[name] < n {
@@ -27,7 +27,7 @@ func (v Versions) Covers(o Versions) bool {
 	return v.Commands >= o.Commands
 }
 
-// Common is what both v and o cover.
+// Common returns the minimum of each version in v and o.
 func (v Versions) Common(o Versions) Versions {
 	c := Versions{Program: v.Program, Commands: min(v.Commands, o.Commands), Schemas: map[string]int{}}
 	for name, n := range v.Schemas {
@@ -38,7 +38,7 @@ func (v Versions) Common(o Versions) Versions {
 	return c
 }
 
-// Raised is v with what o has more.
+// Raised returns the maximum of each version in v and o, with the Program of o.
 func (v Versions) Raised(o Versions) Versions {
 	r := Versions{Program: o.Program, Commands: max(v.Commands, o.Commands), Schemas: maps.Clone(v.Schemas)}
 	if r.Schemas == nil {
@@ -50,19 +50,21 @@ func (v Versions) Raised(o Versions) Versions {
 	return r
 }
 
-// Guard has a say when the versions of a state are to be raised: a *Refusal leaves them as they are. By is the node that has
-// proposed it, whose program can; "" for none. It is a part of a command: the rules for those hold.
+// Guard runs before the active versions are raised, and can prevent that by returning a *Refusal.
+// by is the proposing node, which supports the new versions, or "". A Guard must follow the rules
+// for commands.
 type Guard func(tx *Tx, to Versions, by string) error
 
-// ErrNotYet refuses a command of a version that is not in force: some node of the cluster may have a program that does not
-// know it. Nothing was changed, and it may be proposed again when the version was raised.
+// ErrNotYet refuses a command whose command set is not active, because some node may not support
+// it. Nothing was changed, and the command can be proposed again after the cluster is upgraded.
 var ErrNotYet = &Refusal{
 	Code: "not_yet",
 	Text: "This action requires a newer version of Shoal on every node. Upgrade all nodes; \"shoal cluster status\" lists their versions.",
 }
 
-// Newest proposes the first of several forms of a command that is in force: the newest first, the last one of a version that
-// always is. So a program can use what is new, and gets on with nodes that do not know it.
+// Newest proposes the first of several forms of a command whose command set is active. The forms go
+// from newest to oldest, and the last must always be active. A program can thus use a new command
+// and still work with older nodes.
 func Newest(ctx context.Context, p Proposer, forms ...Command) (v any, err error) {
 	for _, c := range forms {
 		if v, err = p.Propose(ctx, c); !errors.Is(err, ErrNotYet) {

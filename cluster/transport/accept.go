@@ -11,10 +11,11 @@ import (
 
 var errBusy = errors.New("too many connections")
 
-// admit judges a connection before anything is spent on it; the address is not proven unless info says so.
+// admit applies the connection limits before the handshake. The source address is unverified unless
+// info says otherwise.
 func (t *Transport) admit(ctx context.Context, info *quic.ClientInfo) (context.Context, error) {
 	if t.isMember(info) {
-		return ctx, nil // a flood must not keep the cluster apart
+		return ctx, nil // a flood must not partition the cluster
 	}
 	leave, ok := t.public.Take(info.RemoteAddr)
 	if !ok {
@@ -25,8 +26,8 @@ func (t *Transport) admit(ctx context.Context, info *quic.ClientInfo) (context.C
 	return context.WithValue(ctx, guestKey{}, true), nil
 }
 
-// configure says what a new connection may have open and have sent before it is known whose it is: members' addresses have
-// more of both.
+// configure chooses a new connection's stream and flow control limits before it is authenticated.
+// Members' addresses get higher ones.
 func (t *Transport) configure(info *quic.ClientInfo) (*quic.Config, error) {
 	if t.isMember(info) {
 		return t.accepting, nil
@@ -40,7 +41,7 @@ func (t *Transport) isMember(info *quic.ClientInfo) bool {
 	return t.members[listen.HostOf(info.RemoteAddr)]
 }
 
-// accept gives each connection to whom it concerns, until ctx ends.
+// accept serves each incoming connection on its own goroutine, until ctx ends.
 func (t *Transport) accept(ctx context.Context, listener *quic.Listener) error {
 	for {
 		conn, err := listener.Accept(ctx)
@@ -57,7 +58,7 @@ func (t *Transport) accept(ctx context.Context, listener *quic.Listener) error {
 	}
 }
 
-// serve serves a connection that was accepted until it ends.
+// serve dispatches an accepted connection by its ALPN.
 func (t *Transport) serve(ctx context.Context, conn *quic.Conn) {
 	switch conn.ConnectionState().TLS.NegotiatedProtocol {
 	case ALPNPeer:
@@ -71,7 +72,7 @@ func (t *Transport) serve(ctx context.Context, conn *quic.Conn) {
 	}
 }
 
-// serveMember takes a connection of a peer into use.
+// serveMember serves a peer's connection until it ends.
 func (t *Transport) serveMember(ctx context.Context, conn *quic.Conn, k kind) {
 	l, p, err := t.welcome(ctx, conn, k)
 	if err != nil {
@@ -83,7 +84,7 @@ func (t *Transport) serveMember(ctx context.Context, conn *quic.Conn, k kind) {
 	p.run(ctx, l)
 }
 
-// welcome makes a link of an accepted connection, if the other end is a peer and speaks with us.
+// welcome authenticates an accepted connection as a peer's and exchanges hellos.
 func (t *Transport) welcome(ctx context.Context, conn *quic.Conn, k kind) (*link, *peer, error) {
 	node, err := t.identify(conn.ConnectionState().TLS)
 	if err != nil {

@@ -13,13 +13,14 @@ import (
 	"shoal/internal/network/listen"
 )
 
-// dialed is the outcome for one address.
+// dialed is the result of dialing one address.
 type dialed struct {
 	link *link
 	err  error
 }
 
-// dial makes a connection over the first address that answers as the peer, and closes the others.
+// dial races the addresses, with staggered starts. It keeps the first connection that reaches the
+// peer and closes the others.
 func (p *peer) dial(ctx context.Context, k kind, targets []string) (*link, error) {
 	conf, err := p.t.memberTLS(k.alpn())
 	if err != nil {
@@ -54,7 +55,7 @@ func (p *peer) dial(ctx context.Context, k kind, targets []string) (*link, error
 		case won == nil:
 			won = d.link
 			cancel()
-		default: // both were through at the same time
+		default: // another address won the race
 			_ = d.link.conn.CloseWithError(codeDuplicate, "")
 		}
 	}
@@ -64,11 +65,11 @@ func (p *peer) dial(ctx context.Context, k kind, targets []string) (*link, error
 	return nil, fmt.Errorf("dial node %s: %w", p.id, worst(failures))
 }
 
-// approach makes a link of a dialed connection, if the other end is the peer and speaks with us.
+// approach authenticates a dialed connection as the peer's and exchanges hellos.
 func (p *peer) approach(ctx context.Context, conn *quic.Conn, k kind) (*link, error) {
 	node, err := p.t.identify(conn.ConnectionState().TLS)
 	if err == nil && node != p.id {
-		err = errStranger // a board got an address that another one had
+		err = errStranger // the address now belongs to another node
 	}
 	l := newLink(p.t, p, k, conn, true)
 	if err == nil {
@@ -81,7 +82,7 @@ func (p *peer) approach(ctx context.Context, conn *quic.Conn, k kind) (*link, er
 	return l, nil
 }
 
-// worst picks the failure that says most: a refusal says more than silence.
+// worst returns the most informative failure, preferring a rejection to a timeout.
 func worst(failures []error) error {
 	for _, known := range []error{ErrOldGeneration, ErrNotMember, ErrVersion} {
 		for _, err := range failures {
@@ -101,7 +102,7 @@ func worst(failures []error) error {
 	return failures[0]
 }
 
-// resolve gives the addresses of names that a socket can reach, at most maxAddrs.
+// resolve resolves names to at most maxAddrs addresses that pc's address family can reach.
 func resolve(ctx context.Context, pc net.PacketConn, names []string) ([]net.Addr, error) {
 	family := "ip"
 	if local := listen.HostOf(pc.LocalAddr()); local.Is4() {
@@ -138,7 +139,7 @@ func resolve(ctx context.Context, pc net.PacketConn, names []string) ([]net.Addr
 	return addrs, nil
 }
 
-// sleep waits while ctx lasts.
+// sleep waits for d or until ctx ends.
 func sleep(ctx context.Context, d time.Duration) error {
 	if d == 0 {
 		return ctx.Err()

@@ -1,24 +1,29 @@
-// Package transport owns a node's one UDP socket and what the nodes of a cluster say to each other over it: QUIC
-// (RFC 9000), told apart by ALPN, with mutual TLS on the cluster's ALPNs only.
+// Package transport carries all traffic between nodes over one UDP socket, using QUIC (RFC 9000).
+// Protocols are separated by ALPN, and the first two use mutual TLS:
 //
-//	shoal-peer/1  heartbeats with soft state, and streams of named services
-//	shoal-raft/1  raft's streams, on a connection of their own, which can be severed (Layer)
-//	shoal-join/1  one stream for a node that has no certificate yet (JoinConn)
-//	all others    handed to Options.ServePublic
+//	shoal-peer/1   heartbeats with soft state, and streams of named services
+//	shoal-raft/1   Raft's streams, on a separate connection that can be severed (Layer)
+//	shoal-join/1   one stream for a node that has no certificate yet (JoinConn)
+//	all others     passed to Options.ServePublic
 //
-// A connection serves both sides, whoever dialed it: a node behind NAT is as reachable as any other. A peer is dialed as
-// long as there is no connection to it, over all of its addresses. Where both sides dialed at once, both prefer the
-// connection that the lower ID dialed; the other one gets no new streams, and is closed when its last stream ends.
-// Raft's connection goes where the peer connection went, and the side that dialed the one dials the other.
+// Both sides use a connection, whichever dialed it, so a node behind NAT is reachable too. A
+// disconnected peer is dialed repeatedly on all of its addresses. If both sides dial at once, both
+// prefer the connection dialed by the lower ID. The other gets no new streams and closes when its
+// last stream ends. The side that dialed the peer connection also dials the Raft connection, to the
+// same address.
 //
-// A peer is alive while its heartbeats come: every 500 ms, and 1.5 s without one is death, long before QUIC finds out.
-// The connection stays for 6 s more, so that a bad moment of a radio link cuts no stream.
+// Peers send a heartbeat every 500 ms, and count as dead after 1.5 s without one, long before QUIC
+// would notice. The connection stays open until QUIC's idle timeout of 6 s, so that a brief
+// wireless outage breaks no streams.
 //
-// Run starts a goroutine that accepts, three for each peer (watch, dial, dial for raft) and three for each connection
-// (control, beats, streams), a goroutine for each stream that a peer opened (its handler), and waits for all of them. New
-// starts none. A node without peers sends nothing and wakes for nothing.
+// Run starts three goroutines per peer (a watcher and two dialers), up to three per connection
+// (control stream, heartbeats, incoming streams) and one per incoming stream, and waits for all of
+// them. New starts none. A node without peers sends nothing and has no timers.
 //
-// Who has no certificate costs nothing that grows: connections are bounded per address and in all, and each in its streams
-// and in what it may send unread; above a rate of new connections addresses are validated first (Retry, RFC 9000 section
-// 8.1.2), there is no 0-RTT, and everything read has a bound and a deadline. It never decides who is a member (SetPeers says), never retries a stream, and never closes the socket.
+// Unauthenticated clients use bounded resources. Connections are limited per address and in total,
+// as are each one's streams and unread bytes. Above a certain connection rate, source addresses are
+// validated with Retry (RFC 9000, section 8.1.2). There is no 0-RTT, and every read has a size
+// limit and a deadline.
+//
+// The caller supplies the members (SetPeers), retries failed streams and closes the socket.
 package transport

@@ -12,23 +12,24 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// JoinConn is a connection between a node that has no certificate yet and a member. What is said must be authenticated
-// over Export, which both ends share and nobody in between has.
+// JoinConn is a connection between a member and a node that has no certificate yet. Messages must
+// be authenticated with a value from Export, which a man in the middle does not know.
 type JoinConn interface {
 	net.Conn
-	// CloseWrite ends what this side says; the other side reads EOF.
+	// CloseWrite closes the sending side, so that the peer reads EOF.
 	CloseWrite() error
-	// Export gives n bytes that only the two ends of this TLS session know (RFC 9266 says how to use them).
+	// Export returns n bytes of keying material that only the two ends of this TLS session know;
+	// see RFC 9266.
 	Export(label string, n int) ([]byte, error)
 }
 
-// joinConn is either end.
+// joinConn implements JoinConn for both ends.
 type joinConn struct {
 	*quic.Stream
 	conn  *quic.Conn
 	left  int64 // bytes that may still be read
 	end   sync.Once
-	after func() // what Close does besides
+	after func() // called by Close, if set
 }
 
 func (c *joinConn) LocalAddr() net.Addr  { return c.conn.LocalAddr() }
@@ -56,7 +57,7 @@ func (c *joinConn) Read(b []byte) (int, error) {
 func (c *joinConn) Close() error {
 	c.end.Do(func() {
 		c.CancelRead(streamClosed)
-		_ = c.Stream.Close() // an error says that it was reset before
+		_ = c.Stream.Close() // fails only if the stream was already reset
 		if c.after != nil {
 			c.after()
 		}
@@ -64,7 +65,7 @@ func (c *joinConn) Close() error {
 	return nil
 }
 
-// serveJoin lets Options.Join speak with a node that wants to join. The connection lives at most 30 s.
+// serveJoin passes a joining node's stream to Options.Join. The connection lasts at most joinFor.
 func (t *Transport) serveJoin(ctx context.Context, conn *quic.Conn) {
 	leave, ok := t.joins.Take(conn.RemoteAddr())
 	if !ok {
@@ -86,7 +87,7 @@ func (t *Transport) serveJoin(ctx context.Context, conn *quic.Conn) {
 	c := &joinConn{Stream: s, conn: conn, left: joinBytes}
 	t.o.Join(c)
 	_ = c.Close() // returns nil
-	// The other side closes the connection when it has read the answer.
+	// The client closes the connection once it has read the response.
 	linger := time.NewTimer(joinLinger)
 	defer linger.Stop()
 	select {
@@ -96,13 +97,15 @@ func (t *Transport) serveJoin(ctx context.Context, conn *quic.Conn) {
 	_ = conn.CloseWithError(codeBye, "")
 }
 
-// DialJoin speaks with a member as a node that has no certificate. verify judges the certificates that the member shows,
-// leaf first, in DER; nothing else does. pc may not be in use by a Transport; it stays open when the connection is closed.
-// Addresses of a name are tried in turn while ctx lasts; the connection does not end with ctx, but 30 s later.
+// DialJoin connects to a member without a client certificate. verify receives the member's DER
+// certificates, leaf first, and is the only check on them. The addresses that addr resolves to are
+// tried in turn. ctx applies only to dialing; the member closes the connection after 30 s.
+//
+// pc must not be in use by a Transport. It stays open when the connection is closed.
 func DialJoin(ctx context.Context, pc net.PacketConn, addr string, verify func(rawCerts [][]byte) error) (JoinConn, error) {
 	conf := &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: []string{ALPNJoin},
-		InsecureSkipVerify: true, // verify does what is to be done
+		InsecureSkipVerify: true, // VerifyConnection checks the chain
 		VerifyConnection: func(cs tls.ConnectionState) error {
 			raw := make([][]byte, len(cs.PeerCertificates))
 			for i, cert := range cs.PeerCertificates {
@@ -124,7 +127,7 @@ func DialJoin(ctx context.Context, pc net.PacketConn, addr string, verify func(r
 		}
 		failures = append(failures, err)
 	}
-	_ = transport.Close() // nothing was made with it
+	_ = transport.Close() // it has no connections
 	return nil, fmt.Errorf("connect to node at %s: %w", addr, errors.Join(failures...))
 }
 
@@ -143,7 +146,7 @@ func dialJoin(ctx context.Context, transport *quic.Transport, addr net.Addr, con
 	c := &joinConn{Stream: s, conn: conn, left: joinBytes}
 	c.after = func() {
 		_ = conn.CloseWithError(codeBye, "")
-		_ = transport.Close() // the socket is the caller's
+		_ = transport.Close() // this leaves the caller's socket open
 	}
 	return c, nil
 }

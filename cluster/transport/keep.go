@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// keep dials whenever a connection of its kind is missing and this side is to dial it.
+// keep maintains the connection of kind k, and dials it with backoff whenever it is missing and
+// this side should dial.
 func (p *peer) keep(ctx context.Context, k kind) {
 	if k == kindPeer && !p.preferred(true) && !p.pause(ctx, k, yieldFor, false) {
 		return
@@ -19,7 +20,7 @@ func (p *peer) keep(ctx context.Context, k kind) {
 		if k == kindRaft {
 			most = backoffRaft
 		}
-		backoff = min(2*backoff, most*2/3) // with the chance added at most that
+		backoff = min(2*backoff, most*2/3) // so that the delay with jitter is at most most
 	}
 	var made time.Time // when the last attempt succeeded
 	for ctx.Err() == nil {
@@ -35,7 +36,7 @@ func (p *peer) keep(ctx context.Context, k kind) {
 			}
 			continue
 		}
-		if time.Since(made) < settled { // it was closed at once: dialing on and on would be no better
+		if time.Since(made) < settled { // closed at once, so back off as after a failure
 			made = time.Time{}
 			if !p.pause(ctx, k, backoff/2+rand.N(backoff), false) {
 				return
@@ -47,7 +48,7 @@ func (p *peer) keep(ctx context.Context, k kind) {
 		if err == nil {
 			p.t.wg.Go(func() { p.run(ctx, l) })
 			made = time.Now()
-			// The link is added by its own goroutine: not to be dialed twice meanwhile.
+			// Wait until that goroutine has added the link, to avoid dialing again.
 			select {
 			case <-ctx.Done():
 				return
@@ -65,7 +66,8 @@ func (p *peer) keep(ctx context.Context, k kind) {
 	}
 }
 
-// pause waits, or until the keep is woken if that may cut it short; false when ctx ended.
+// pause waits for d or, if wakes is set, until the dialer is woken. It returns false if ctx has
+// ended.
 func (p *peer) pause(ctx context.Context, k kind, d time.Duration, wakes bool) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -81,9 +83,10 @@ func (p *peer) pause(ctx context.Context, k kind, d time.Duration, wakes bool) b
 	return ctx.Err() == nil
 }
 
-// targets are the addresses to dial for a connection of a kind; nil if none is to be dialed.
+// targets returns the addresses to dial for a connection of kind k, or nil if this side should not
+// dial.
 func (p *peer) targets(k kind) []string {
-	raft := p.t.raftOpen() // before p.mu: that is never held while t.mu is taken
+	raft := p.t.raftOpen() // takes t.mu, which must not be taken while holding p.mu
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if k == kindPeer {
@@ -92,7 +95,7 @@ func (p *peer) targets(k kind) []string {
 		}
 		return slices.Concat(p.hints, p.addresses)
 	}
-	// Raft's connection takes the way that worked: who is behind NAT dials both.
+	// The Raft connection follows the peer connection, so a node behind NAT dials both.
 	l := p.active[kindPeer]
 	if l == nil || !l.dialed || p.active[kindRaft] != nil || !raft {
 		return nil
@@ -100,7 +103,7 @@ func (p *peer) targets(k kind) []string {
 	return []string{l.conn.RemoteAddr().String()}
 }
 
-// attempt dials over all addresses once.
+// attempt dials all targets once.
 func (p *peer) attempt(ctx context.Context, k kind, targets []string) (*link, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialFor)
 	defer cancel()

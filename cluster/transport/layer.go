@@ -10,9 +10,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Layer is raft's part of the transport: a raft.StreamLayer whose addresses are node IDs, over connections of its own,
-// which both sides may use. It can be severed: a leader whose disk hangs must lose its followers, and heartbeats do not
-// know of disks.
+// Layer is a raft.StreamLayer whose addresses are node IDs. It has its own connections, on which
+// either side can open streams. It can be severed, because a leader with a hung disk must lose its
+// followers, and Raft's heartbeats would continue.
 type Layer struct {
 	t        *Transport
 	incoming chan net.Conn
@@ -26,7 +26,8 @@ type Layer struct {
 
 var _ raft.StreamLayer = (*Layer)(nil)
 
-// RaftLayer gives raft's layer, always the same until that is closed. Without one there are no connections for raft.
+// RaftLayer returns the Raft layer, and creates it if there is none or it has been closed. Without
+// a layer there are no Raft connections.
 func (t *Transport) RaftLayer() *Layer {
 	t.mu.Lock()
 	if t.layer == nil || t.layer.isClosed() {
@@ -40,7 +41,7 @@ func (t *Transport) RaftLayer() *Layer {
 	return layer
 }
 
-// currentLayer gives raft's layer; nil if it is severed, closed or was never asked for.
+// currentLayer returns the Raft layer, or nil if it is severed, closed or not created yet.
 func (t *Transport) currentLayer() *Layer {
 	t.mu.Lock()
 	layer := t.layer
@@ -53,7 +54,7 @@ func (t *Transport) currentLayer() *Layer {
 
 func (t *Transport) raftOpen() bool { return t.currentLayer() != nil }
 
-// offer gives a stream that a peer opened to raft, as soon as it accepts.
+// offer waits for Raft to accept an incoming stream, and closes the stream if Raft is unavailable.
 func (t *Transport) offer(l *link, c *stream) {
 	if layer := t.currentLayer(); layer != nil {
 		select {
@@ -64,11 +65,12 @@ func (t *Transport) offer(l *link, c *stream) {
 		case <-l.conn.Context().Done():
 		}
 	}
-	_ = c.Close() // nobody wants it
+	_ = c.Close()
 }
 
-// Dial opens a stream to the node that address names. Without a connection it waits for one, for at most a second or
-// timeout, and returns ErrUnreachable then; ErrSevered at once while severed.
+// Dial opens a stream to the node whose ID is address. If there is no connection, it waits for one
+// second or timeout, whichever is shorter, and then returns ErrUnreachable. While the layer is
+// severed it returns ErrSevered at once.
 func (l *Layer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
@@ -104,7 +106,8 @@ func (l *Layer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Con
 	}
 }
 
-// Accept waits for a stream that a peer opens. It returns ErrSevered while severed, net.ErrClosed after Close.
+// Accept waits for a peer to open a stream. It returns ErrSevered while the layer is severed, and
+// net.ErrClosed after Close.
 func (l *Layer) Accept() (net.Conn, error) {
 	cut := l.cutting()
 	if l.isClosed() {
@@ -123,10 +126,11 @@ func (l *Layer) Accept() (net.Conn, error) {
 	}
 }
 
-// Addr is the node's ID.
+// Addr returns the node's ID.
 func (l *Layer) Addr() net.Addr { return nodeAddr(l.t.o.ID) }
 
-// Close closes raft's connections and refuses others, until RaftLayer is called again. It returns nil.
+// Close closes the Raft connections, and rejects new ones until RaftLayer is called again. It
+// always returns nil.
 func (l *Layer) Close() error {
 	l.close.Do(func() {
 		close(l.closed)
@@ -135,7 +139,8 @@ func (l *Layer) Close() error {
 	return nil
 }
 
-// Sever closes all of raft's connections, and fails Dial and Accept until Restore. Heartbeats and services go on.
+// Sever closes the Raft connections, and makes Dial and Accept fail until Restore. The transport's
+// heartbeats and services continue.
 func (l *Layer) Sever() {
 	l.mu.Lock()
 	if l.severed {
@@ -148,7 +153,8 @@ func (l *Layer) Sever() {
 	l.closeLinks()
 }
 
-// Restore ends Sever; connections are made again at once, or within 2 s where only the other side can dial.
+// Restore undoes Sever. Connections are re-established at once, or within 2 s if only the peer can
+// dial.
 func (l *Layer) Restore() {
 	l.mu.Lock()
 	if !l.severed {
@@ -163,7 +169,7 @@ func (l *Layer) Restore() {
 	}
 }
 
-// Severed says whether the layer is severed.
+// Severed reports whether the layer is severed.
 func (l *Layer) Severed() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -18,7 +18,7 @@ var (
 	errHello   = errors.New("peer did not send a valid hello message")
 )
 
-// codeNewGeneration answers a node that knows of a newer generation than this one.
+// codeNewGeneration closes the connection of a peer whose generation is newer than this node's.
 const codeNewGeneration quic.ApplicationErrorCode = 8
 
 // link is one QUIC connection with a peer.
@@ -27,19 +27,19 @@ type link struct {
 	p      *peer
 	kind   kind
 	conn   *quic.Conn
-	dialed bool // by this side
+	dialed bool // dialed by this node
 	guest  bool // accepted from an address that was not a member's
 
-	generation uint64 // ours when it was made
-	hello      hello  // the other side's
+	generation uint64 // this node's, when the link was created
+	hello      hello  // the peer's
 	control    *quic.Stream
-	reader     *bufio.Reader // of control
-	added      chan struct{} // closed when the peer has taken it into use, or not
+	reader     *bufio.Reader // reads control
+	added      chan struct{} // closed once peer.add has accepted or rejected the link
 
-	streams atomic.Int64 // open ones but control, whichever side opened them
+	streams atomic.Int64 // open streams in either direction, except control
 
 	heard   time.Time // guarded by p.mu
-	retired time.Time // guarded by p.mu: since when another one is active
+	retired time.Time // guarded by p.mu; since when another link has been active
 }
 
 func newLink(t *Transport, p *peer, k kind, conn *quic.Conn, dialed bool) *link {
@@ -49,11 +49,11 @@ func newLink(t *Transport, p *peer, k kind, conn *quic.Conn, dialed bool) *link 
 	}
 }
 
-// greet exchanges the hellos, the dialer's first.
+// greet exchanges hellos. The dialer sends first.
 func (l *link) greet(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, helloFor)
 	defer cancel()
-	// A stream knows deadlines, not contexts.
+	// Stream I/O takes no context, so close the connection to interrupt it.
 	defer context.AfterFunc(ctx, func() { _ = l.conn.CloseWithError(codeProtocol, "") })()
 	var err error
 	if l.dialed {
@@ -92,7 +92,7 @@ func (l *link) greet(ctx context.Context) error {
 	return nil
 }
 
-// judge says whether both sides can go on after the other's hello.
+// judge checks the peer's hello for a common wire version and the same generation.
 func (l *link) judge() error {
 	switch {
 	case l.hello.agree() == 0:
@@ -107,11 +107,11 @@ func (l *link) judge() error {
 	return nil
 }
 
-// explain gives the reason that the other side gave, if it closed the connection.
+// explain translates the peer's close code, if it has closed the connection, to an error.
 func (l *link) explain(err error) error {
 	var closed *quic.ApplicationError
 	if cause := context.Cause(l.conn.Context()); cause != nil {
-		err = cause // a stream of a connection that is closed says less
+		err = cause // more informative than the stream's error
 	}
 	if !errors.As(err, &closed) || !closed.Remote {
 		return err
@@ -134,7 +134,7 @@ func (l *link) explain(err error) error {
 	return err
 }
 
-// farewell is how a connection is closed for an error.
+// farewell returns the code and message with which to close a connection because of err.
 func (t *Transport) farewell(err error) (quic.ApplicationErrorCode, string) {
 	switch {
 	case errors.Is(err, ErrNotMember):
@@ -151,7 +151,7 @@ func (t *Transport) farewell(err error) (quic.ApplicationErrorCode, string) {
 	return codeProtocol, ""
 }
 
-// reason is an error's name for the metrics.
+// reason returns the metric label for err.
 func reason(err error) string {
 	switch {
 	case errors.Is(err, ErrNotMember):
@@ -166,13 +166,13 @@ func reason(err error) string {
 	return "protocol"
 }
 
-// run serves the link until its connection ends, and says why it did. Ends with ctx.
+// run serves the link until its connection closes or ctx ends, and returns the cause.
 func (l *link) run(ctx context.Context) error {
 	defer context.AfterFunc(ctx, func() { _ = l.conn.CloseWithError(codeBye, "") })()
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		if err := l.listen(); err != nil {
-			_ = l.conn.CloseWithError(codeProtocol, "") // most often it is closed already
+			_ = l.conn.CloseWithError(codeProtocol, "") // usually closed already
 		}
 	})
 	if l.kind == kindPeer {
@@ -183,7 +183,7 @@ func (l *link) run(ctx context.Context) error {
 	return l.explain(context.Cause(l.conn.Context()))
 }
 
-// listen reads the control stream; raft's says nothing after the hello.
+// listen reads frames from the control stream. A Raft link sends none after the hello.
 func (l *link) listen() error {
 	for {
 		kind, body, err := readFrame(l.reader)
@@ -196,14 +196,15 @@ func (l *link) listen() error {
 	}
 }
 
-// beat sends a heartbeat every 500 ms while the link is the active one, and the soft state when it changed.
+// beat sends a heartbeat every 500 ms while the link is active, and the soft state instead when
+// that has changed.
 func (l *link) beat() {
 	ticker := time.NewTicker(beatEvery)
 	defer ticker.Stop()
 	var told uint64
 	for {
 		if l.t.generation() != l.generation {
-			_ = l.conn.CloseWithError(codeBye, "") // the next hello says the new one
+			_ = l.conn.CloseWithError(codeBye, "") // reconnect with the new generation
 			return
 		}
 		if l.p.isActive(l) {
@@ -213,7 +214,7 @@ func (l *link) beat() {
 				frame = appendSoft(nil, soft.bytes)
 			}
 			if _, err := l.control.Write(frame); err != nil {
-				return // listen sees it too
+				return // listen fails too
 			}
 			if soft != nil {
 				told = soft.version
@@ -227,7 +228,7 @@ func (l *link) beat() {
 	}
 }
 
-// take accepts the streams that the other side opens, until the connection ends.
+// take accepts the peer's streams until the connection closes.
 func (l *link) take() {
 	for {
 		s, err := l.conn.AcceptStream(l.conn.Context())
@@ -243,9 +244,9 @@ func (l *link) take() {
 	}
 }
 
-// serve hands a stream to the service that it names.
+// serve reads a stream's service name and calls that service's handler.
 func (l *link) serve(c *stream) {
-	_ = c.SetReadDeadline(time.Now().Add(headerFor)) // a dead stream fails at the read
+	_ = c.SetReadDeadline(time.Now().Add(headerFor)) // on a broken stream, the read fails too
 	service, err := readService(c)
 	if err != nil {
 		c.abort(streamHeader)
@@ -262,7 +263,6 @@ func (l *link) serve(c *stream) {
 	f(l.p.id, c)
 }
 
-// open opens a stream.
 func (l *link) open(ctx context.Context) (*stream, error) {
 	s, err := l.conn.OpenStreamSync(ctx)
 	if err != nil {
@@ -274,12 +274,13 @@ func (l *link) open(ctx context.Context) (*stream, error) {
 	return newStream(l, s), nil
 }
 
-// fresh says whether the link can be used: a peer link must have been heard; p.mu is held.
+// fresh reports whether the link is usable, which for a peer link requires a recent heartbeat. The
+// caller must hold p.mu.
 func (l *link) fresh(now time.Time) bool {
 	return l.kind == kindRaft || now.Sub(l.heard) < deadAfter
 }
 
-// demote notes whether another link is preferred; p.mu is held.
+// demote records whether another link is preferred. The caller must hold p.mu.
 func (l *link) demote(yes bool, now time.Time) {
 	switch {
 	case !yes:
@@ -289,7 +290,8 @@ func (l *link) demote(yes bool, now time.Time) {
 	}
 }
 
-// over says whether the link is a duplicate that nobody uses, as the other side knows too by now; p.mu is held.
+// over reports whether the link is an idle duplicate, and has been a duplicate for long enough that
+// the peer knows it too. The caller must hold p.mu.
 func (l *link) over(now time.Time) bool {
 	return !l.retired.IsZero() && now.Sub(l.retired) >= retireFor && l.streams.Load() == 0
 }

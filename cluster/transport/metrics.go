@@ -2,7 +2,7 @@ package transport
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// meters are the metrics of a transport.
+// meters holds a transport's metrics.
 type meters struct {
 	refused *prometheus.CounterVec
 	failed  prometheus.Counter
@@ -31,7 +31,7 @@ var (
 	descGSO      = prometheus.NewDesc("shoal_transport_peer_gso_enabled", "1 if UDP generic segmentation offload (GSO) is enabled for the connection, otherwise 0.", []string{"node"}, nil)
 )
 
-// collector reads the peers when it is asked.
+// collector reads the peers' status at each scrape.
 type collector struct{ t *Transport }
 
 func (c *collector) Describe(ch chan<- *prometheus.Desc) {

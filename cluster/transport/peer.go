@@ -9,7 +9,7 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// kind tells the two connections that nodes have with each other.
+// kind distinguishes the two connections between a pair of nodes.
 type kind int
 
 const (
@@ -25,30 +25,30 @@ func (k kind) alpn() string {
 	return ALPNPeer
 }
 
-// peer is another member: its connections, and whether it is alive.
+// peer tracks the connections to another member and whether it is alive.
 type peer struct {
 	t     *Transport
 	id    string
-	words *words // of raft's streams
+	words *words // dictionary for Raft streams
 
-	stop   context.CancelFunc   // of its goroutines; guarded by t.mu, nil until they run
-	wake   [kinds]chan struct{} // for each keep: look again, at once
-	linked chan struct{}        // for watch: there is another link
+	stop   context.CancelFunc   // stops its goroutines; guarded by t.mu; nil until they start
+	wake   [kinds]chan struct{} // wakes the keep goroutine of each kind
+	linked chan struct{}        // wakes watch when a link is added
 
 	mu        sync.Mutex
 	removed   bool
 	addresses []string
 	hints     []string // see Suggest
-	links     []*link  // that are open, oldest first
+	links     []*link  // open links, oldest first
 	active    [kinds]*link
 	turned    chan struct{} // closed when active changes
 	alive     bool
-	since     time.Time // of the last change of alive
-	heard     time.Time // the last beat
+	since     time.Time // when alive last changed
+	heard     time.Time // the last heartbeat
 	soft      []byte
 	err       error              // why the last attempt failed
-	dialing   context.CancelFunc // of the attempt that is under way to make a peer connection
-	sent      int64              // bytes on connections that ended
+	dialing   context.CancelFunc // cancels the current attempt to dial a peer connection
+	sent      int64              // bytes on closed connections
 	received  int64
 }
 
@@ -60,7 +60,7 @@ func newPeer(t *Transport, id string) *peer {
 	return p
 }
 
-// kick lets both keeps look again without their pause.
+// kick wakes both keep goroutines.
 func (p *peer) kick() {
 	for _, wake := range p.wake {
 		select {
@@ -80,10 +80,11 @@ func (p *peer) setAddresses(addresses []string) (replaced bool) {
 	return replaced
 }
 
-// preferred says which dialer's connection both sides prefer.
+// preferred reports whether both sides prefer a connection that this node dialed (or accepted, if
+// dialed is false). The one dialed by the lower ID wins.
 func (p *peer) preferred(dialed bool) bool { return dialed == (p.t.o.ID < p.id) }
 
-// add takes a link into use; false if the peer was removed meanwhile.
+// add registers a link. It returns false if the peer has been removed.
 func (p *peer) add(l *link) bool {
 	p.mu.Lock()
 	if p.removed {
@@ -93,7 +94,7 @@ func (p *peer) add(l *link) bool {
 	var stale []*link
 	for _, other := range p.links {
 		if other.hello.instance != l.hello.instance {
-			stale = append(stale, other) // of a process that is no more
+			stale = append(stale, other) // left over from before the peer restarted
 		}
 	}
 	p.links = append(p.links, l)
@@ -101,7 +102,7 @@ func (p *peer) add(l *link) bool {
 		p.err = nil
 		p.heard = time.Now()
 		if p.dialing != nil && !l.dialed && p.preferred(false) {
-			p.dialing() // the other side would prefer this one: both may not give way
+			p.dialing() // cancel only if the peer prefers this link too, or both sides could cancel
 		}
 	}
 	changed := p.judge(time.Now())
@@ -117,7 +118,7 @@ func (p *peer) add(l *link) bool {
 	return true
 }
 
-// drop forgets a link that ended, and why.
+// drop unregisters a closed link and records why it closed.
 func (p *peer) drop(l *link, err error) {
 	stats := l.conn.ConnectionStats()
 	p.mu.Lock()
@@ -133,7 +134,7 @@ func (p *peer) drop(l *link, err error) {
 	p.tell(changed)
 }
 
-// judge chooses the active links and says whether alive changed; p.mu is held.
+// judge selects the active links and reports whether alive changed. The caller must hold p.mu.
 func (p *peer) judge(now time.Time) (changed bool) {
 	for k := range p.active {
 		var best *link
@@ -161,7 +162,7 @@ func (p *peer) judge(now time.Time) (changed bool) {
 	return true
 }
 
-// better says whether a, which is younger, is preferred to b: both sides come to the same answer.
+// better reports whether the newer link a is preferable to b. Both sides reach the same result.
 func (p *peer) better(a, b *link) bool {
 	if a.hello.instance != b.hello.instance || a.dialed == b.dialed {
 		return true
@@ -169,7 +170,7 @@ func (p *peer) better(a, b *link) bool {
 	return p.preferred(a.dialed)
 }
 
-// tell tells everybody that alive changed; no lock is held.
+// tell logs and announces a change of alive. The caller must hold no lock.
 func (p *peer) tell(changed bool) {
 	if !changed {
 		return
@@ -179,7 +180,7 @@ func (p *peer) tell(changed bool) {
 	p.t.announce()
 }
 
-// watch looks whether the peer is alive, when its heartbeat is overdue, and closes duplicates that nobody uses.
+// watch detects overdue heartbeats and closes idle duplicate links.
 func (p *peer) watch(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -202,7 +203,7 @@ func (p *peer) watch(ctx context.Context) {
 		again := p.due(now)
 		p.mu.Unlock()
 		for _, l := range idle {
-			_ = l.conn.CloseWithError(codeDuplicate, "") // it is not used
+			_ = l.conn.CloseWithError(codeDuplicate, "")
 		}
 		p.tell(changed)
 		timer.Stop()
@@ -212,7 +213,8 @@ func (p *peer) watch(ctx context.Context) {
 	}
 }
 
-// due is when watch looks again; 0: when there is a link; p.mu is held.
+// due returns the time until watch's next check, or 0 if it should wait for a link. The caller must
+// hold p.mu.
 func (p *peer) due(now time.Time) time.Duration {
 	if len(p.links) == 0 {
 		return 0
@@ -224,7 +226,7 @@ func (p *peer) due(now time.Time) time.Duration {
 	return next
 }
 
-// run serves a link until it ends.
+// run registers a link and serves it until it closes.
 func (p *peer) run(ctx context.Context, l *link) {
 	ok := p.add(l)
 	close(l.added)
@@ -232,7 +234,7 @@ func (p *peer) run(ctx context.Context, l *link) {
 		_ = l.conn.CloseWithError(codeNotMember, "")
 		return
 	}
-	if l.kind == kindRaft && !p.t.raftOpen() { // severed meanwhile, perhaps before the link was in the list
+	if l.kind == kindRaft && !p.t.raftOpen() { // Sever may have run before the link was added
 		_ = l.conn.CloseWithError(codeSevered, "")
 	}
 	p.kick()
@@ -240,7 +242,7 @@ func (p *peer) run(ctx context.Context, l *link) {
 	p.drop(l, err)
 }
 
-// usable gives the active link of a kind; nil if there is none.
+// usable returns the active link of kind k, or nil if there is none or it has gone stale.
 func (p *peer) usable(k kind) *link {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -250,14 +252,14 @@ func (p *peer) usable(k kind) *link {
 	return nil
 }
 
-// look gives the active link of a kind, and what is closed when that changes.
+// look returns the active link of kind k, and a channel that is closed when that may have changed.
 func (p *peer) look(k kind) (*link, <-chan struct{}) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.active[k], p.turned
 }
 
-// note keeps why there is no connection.
+// note records why the peer is not connected.
 func (p *peer) note(err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -278,7 +280,7 @@ func (p *peer) isActive(l *link) bool {
 	return p.active[l.kind] == l
 }
 
-// beat notes that the peer was heard on a link, and its soft state if it came.
+// beat records a heartbeat on l and, if came is set, the peer's new soft state.
 func (p *peer) beat(l *link, soft []byte, came bool) {
 	now := time.Now()
 	p.mu.Lock()
@@ -300,19 +302,19 @@ func (p *peer) softState() ([]byte, time.Time) {
 	return p.soft, p.heard
 }
 
-// closeAll closes the peer's links, of one kind if kinds are given.
+// closeAll closes the peer's links, or only those of the given kinds.
 func (p *peer) closeAll(code quic.ApplicationErrorCode, why string, only ...kind) {
 	p.mu.Lock()
 	links := slices.Clone(p.links)
 	p.mu.Unlock()
 	for _, l := range links {
 		if len(only) == 0 || slices.Contains(only, l.kind) {
-			_ = l.conn.CloseWithError(code, why) // it is gone either way
+			_ = l.conn.CloseWithError(code, why)
 		}
 	}
 }
 
-// remove ends the peer: it is no member any more.
+// remove stops and disconnects a peer that is no longer a member.
 func (p *peer) remove() {
 	p.mu.Lock()
 	p.removed = true

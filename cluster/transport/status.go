@@ -2,22 +2,24 @@ package transport
 
 import "time"
 
-// PeerStatus is what is known of the way to a peer.
+// PeerStatus describes the connection to a peer.
 type PeerStatus struct {
 	ID        string
 	Alive     bool
-	Since     time.Time     // when Alive became so
-	LastHeard time.Time     // of the last heartbeat; zero if there was none
-	Address   string        // where the peer's packets come from, "" without a connection
+	Since     time.Time     // when Alive last changed
+	LastHeard time.Time     // the last heartbeat; zero if there was none
+	Address   string        // the peer's remote address; "" if not connected
 	RTT       time.Duration // smoothed, of the peer connection
-	// Bytes of QUIC packets on all connections with the peer since it became one (28 or 48 more each go to UDP and IP).
+	// Bytes of QUIC packets on all connections since the peer was added. UDP and IP headers add 28
+	// or 48 bytes per packet.
 	SentBytes, ReceivedBytes int64
-	GSO                      bool  // whether the kernel cuts large sends into packets (off costs about twice the CPU)
-	Raft                     bool  // whether there is a connection for raft
-	Err                      error // why the last attempt to connect failed; nil while alive
+	// whether UDP segmentation offload is on; it about halves CPU use
+	GSO  bool
+	Raft bool  // whether there is a Raft connection
+	Err  error // why the last connection attempt failed; nil while alive
 }
 
-// Status gives the peers in order of their IDs.
+// Status returns the status of each peer, sorted by ID.
 func (t *Transport) Status() []PeerStatus {
 	t.mu.Lock()
 	peers := t.list()

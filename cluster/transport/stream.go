@@ -9,12 +9,12 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// stream is a QUIC stream as a net.Conn. It also has CloseWrite, as a *net.TCPConn does.
+// stream adapts a QUIC stream to net.Conn. Like *net.TCPConn, it also has CloseWrite.
 type stream struct {
 	l *link
 	s *quic.Stream
 
-	write sync.Mutex // held by Write: QUIC allows no Close beside one
+	write sync.Mutex // quic-go forbids Close during a Write
 	end   sync.Once
 }
 
@@ -35,20 +35,20 @@ func (c *stream) Write(b []byte) (int, error) {
 	return n, translate(err)
 }
 
-// CloseWrite ends what this side says, after what was written; the other side reads EOF. Reading goes on.
+// CloseWrite closes the sending side. The peer reads EOF after the data already written.
 func (c *stream) CloseWrite() error {
 	c.write.Lock()
 	defer c.write.Unlock()
 	return c.s.Close()
 }
 
-// Close ends both directions: what was written still arrives, what the other side says is not wanted any more. A Write
-// that is waiting meanwhile fails, and then the other side reads an error, since it would miss something.
+// Close closes both directions. Data already written is still delivered, and incoming data is
+// discarded. If a Write is in progress, it fails and the peer reads an error instead of EOF.
 func (c *stream) Close() error {
 	c.end.Do(func() {
 		c.s.CancelRead(streamClosed)
 		if c.write.TryLock() {
-			_ = c.s.Close() // an error says that it was reset before
+			_ = c.s.Close() // fails only if the stream was already reset
 			c.write.Unlock()
 		} else {
 			c.s.CancelWrite(streamClosed)
@@ -58,7 +58,7 @@ func (c *stream) Close() error {
 	return nil
 }
 
-// abort ends both directions with a reason.
+// abort resets both directions with an error code.
 func (c *stream) abort(code quic.StreamErrorCode) {
 	c.s.CancelWrite(code)
 	c.s.CancelRead(code)
@@ -71,7 +71,7 @@ func (c *stream) SetDeadline(t time.Time) error      { return c.s.SetDeadline(t)
 func (c *stream) SetReadDeadline(t time.Time) error  { return c.s.SetReadDeadline(t) }
 func (c *stream) SetWriteDeadline(t time.Time) error { return c.s.SetWriteDeadline(t) }
 
-// translate names the errors that users know.
+// translate maps QUIC stream errors to net.ErrClosed and ErrService.
 func translate(err error) error {
 	var reset *quic.StreamError
 	if errors.As(err, &reset) {
@@ -88,7 +88,7 @@ func translate(err error) error {
 	return err
 }
 
-// nodeAddr is a node's ID as a net.Addr: addresses change, and raft's are IDs.
+// nodeAddr is a node ID as a net.Addr. Raft uses IDs as addresses, because IP addresses change.
 type nodeAddr string
 
 func (nodeAddr) Network() string  { return "shoal" }

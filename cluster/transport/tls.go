@@ -9,10 +9,10 @@ import (
 	"strings"
 )
 
-// nodeURI is where a certificate's URI SAN has the node's ID.
+// nodeURI precedes the node's ID in a certificate's URI SAN.
 const nodeURI = "shoal://node/"
 
-// nodeID gives the node that a certificate names.
+// nodeID returns the node ID in a certificate.
 func nodeID(cert *x509.Certificate) (string, error) {
 	for _, uri := range cert.URIs {
 		if id, ok := strings.CutPrefix(uri.String(), nodeURI); ok && id != "" {
@@ -22,7 +22,7 @@ func nodeID(cert *x509.Certificate) (string, error) {
 	return "", fmt.Errorf("certificate has no node ID (URI SAN %s<id>)", nodeURI)
 }
 
-// serverTLS chooses the configuration by what the ClientHello offers.
+// serverTLS returns a configuration that dispatches on the ALPNs in the ClientHello.
 func (t *Transport) serverTLS() *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13,
@@ -33,7 +33,8 @@ func (t *Transport) serverTLS() *tls.Config {
 			case slices.ContainsFunc(h.SupportedProtos, func(p string) bool { return strings.HasPrefix(p, "shoal-") }):
 				return t.memberTLS(ALPNPeer, ALPNRaft)
 			case t.o.Public != nil && t.o.ServePublic != nil:
-				if choose := t.o.Public.GetConfigForClient; choose != nil { // crypto/tls does not ask twice
+				// crypto/tls does not call a nested one
+				if choose := t.o.Public.GetConfigForClient; choose != nil {
 					if chosen, err := choose(h); chosen != nil || err != nil {
 						return chosen, err
 					}
@@ -45,8 +46,8 @@ func (t *Transport) serverTLS() *tls.Config {
 	}
 }
 
-// memberTLS is for both ends of the cluster's connections. Who the other end is, is judged by identify: a node's
-// certificate names a node and not a host, which crypto/tls cannot check.
+// memberTLS returns the configuration for both ends of a connection between members. Certificates
+// name nodes instead of hosts, which crypto/tls cannot check, so identify verifies them.
 func (t *Transport) memberTLS(protocols ...string) (*tls.Config, error) {
 	cert, err := t.certificate()
 	if err != nil {
@@ -58,7 +59,7 @@ func (t *Transport) memberTLS(protocols ...string) (*tls.Config, error) {
 		Certificates:           []tls.Certificate{*cert},
 		Time:                   t.o.Credentials.Now,
 		ClientAuth:             tls.RequireAnyClientCert,
-		InsecureSkipVerify:     true, // as to host names: VerifyConnection does what is to be done
+		InsecureSkipVerify:     true, // VerifyConnection checks the chain instead
 		SessionTicketsDisabled: true,
 		VerifyConnection: func(cs tls.ConnectionState) error {
 			_, err := t.identify(cs)
@@ -67,7 +68,7 @@ func (t *Transport) memberTLS(protocols ...string) (*tls.Config, error) {
 	}, nil
 }
 
-// joinTLS shows the node's certificate and asks for none.
+// joinTLS returns a configuration that presents the node's certificate and requests none.
 func (t *Transport) joinTLS() (*tls.Config, error) {
 	if t.o.Join == nil {
 		return nil, errors.New("this node does not accept join requests")
@@ -93,7 +94,7 @@ func (t *Transport) certificate() (*tls.Certificate, error) {
 	return cert, nil
 }
 
-// identify verifies the other end's certificate against the cluster's roots, and gives the node that it names.
+// identify verifies the peer's certificate against the cluster's CA and returns its node ID.
 func (t *Transport) identify(cs tls.ConnectionState) (string, error) {
 	if len(cs.PeerCertificates) == 0 {
 		return "", errors.New("peer presented no certificate")

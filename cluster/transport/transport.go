@@ -19,13 +19,13 @@ import (
 	"shoal/internal/network/listen"
 )
 
-// Transport is a node's end of all connections of its cluster. Its methods may be called from any goroutine.
+// Transport manages a node's connections to the rest of its cluster. It is safe for concurrent use.
 type Transport struct {
 	o                  Options
 	instance           uint64
 	quic               *quic.Transport
 	accepting, dialing *quic.Config
-	guests             *quic.Config // of who comes from an address that is not a member's
+	guests             *quic.Config // for addresses that are not a member's
 
 	servicesMu sync.RWMutex
 	services   map[string]func(node string, c net.Conn)
@@ -36,23 +36,23 @@ type Transport struct {
 	fresh  *rate.Limiter
 	meters meters
 
-	mu      sync.Mutex      // may be held when a peer's is taken, never the other way round
-	ctx     context.Context // Run's; nil before
+	mu      sync.Mutex      // lock order: mu before peer.mu
+	ctx     context.Context // Run's context; nil before Run
 	peers   map[string]*peer
-	members map[netip.Addr]bool // addresses of peers, as far as they are numbers
-	changed chan struct{}       // closed when who is alive changes
+	members map[netip.Addr]bool // peers' IP addresses, excluding host names
+	changed chan struct{}       // closed when a peer's liveness changes
 	layer   *Layer
 
-	wg sync.WaitGroup // of all that Run waits for
+	wg sync.WaitGroup // the goroutines that Run waits for
 }
 
-// softState is what SetSoft was given last.
+// softState is the value of the last SetSoft.
 type softState struct {
 	version uint64
 	bytes   []byte
 }
 
-// New prepares a transport: nothing is read or sent before Run.
+// New returns a Transport. It does no I/O until Run.
 func New(o Options) (*Transport, error) {
 	if o.ID == "" || o.Conn == nil || o.Credentials == nil {
 		return nil, errors.New("create transport: node ID, socket and credentials are required")
@@ -64,15 +64,16 @@ func New(o Options) (*Transport, error) {
 		o:        o,
 		instance: rand.Uint64(),
 		accepting: &quic.Config{
-			HandshakeIdleTimeout:             dialFor,
-			MaxIdleTimeout:                   idleAfter,
-			MaxIncomingStreams:               maxStreams,
-			MaxIncomingUniStreams:            maxStreams,
-			InitialStreamReceiveWindow:       streamWin,
-			MaxStreamReceiveWindow:           16 * streamWin,
-			InitialConnectionReceiveWindow:   connWin,
-			MaxConnectionReceiveWindow:       4 * connWin,
-			EnableDatagrams:                  true, // both for WebTransport, which shares the listener
+			HandshakeIdleTimeout:           dialFor,
+			MaxIdleTimeout:                 idleAfter,
+			MaxIncomingStreams:             maxStreams,
+			MaxIncomingUniStreams:          maxStreams,
+			InitialStreamReceiveWindow:     streamWin,
+			MaxStreamReceiveWindow:         16 * streamWin,
+			InitialConnectionReceiveWindow: connWin,
+			MaxConnectionReceiveWindow:     4 * connWin,
+			// this and the next: extensions that WebTransport needs
+			EnableDatagrams:                  true,
 			EnableStreamResetPartialDelivery: true,
 		},
 		services: make(map[string]func(string, net.Conn)),
@@ -88,7 +89,7 @@ func New(o Options) (*Transport, error) {
 	t.guests.InitialStreamReceiveWindow, t.guests.MaxStreamReceiveWindow = guestWin/8, guestWin
 	t.guests.InitialConnectionReceiveWindow, t.guests.MaxConnectionReceiveWindow = guestWin, 8*guestWin
 	t.dialing = t.accepting.Clone()
-	t.dialing.MaxIdleTimeout = lostAfter // the shorter one of both sides counts
+	t.dialing.MaxIdleTimeout = lostAfter // the lower of the two sides' timeouts applies
 	t.dialing.KeepAlivePeriod = keepAlive
 	t.quic = &quic.Transport{
 		Conn:                o.Conn,
@@ -99,17 +100,18 @@ func New(o Options) (*Transport, error) {
 	return t, nil
 }
 
-// Handle offers a service to the peers: f is called in a goroutine for each stream that a peer opens, owns c and closes
-// it. A service's name has 1 to 64 bytes; Handle may be called at any time. Until then, peers that open the
-// service read ErrService.
+// Handle registers a service, whose name must be 1 to 64 bytes long. f runs on its own goroutine
+// for each stream that a peer opens, and must close c. Handle can be called at any time. Until
+// then, peers that open the service get ErrService.
 func (t *Transport) Handle(service string, f func(node string, c net.Conn)) {
 	t.servicesMu.Lock()
 	defer t.servicesMu.Unlock()
 	t.services[service] = f
 }
 
-// Run listens, dials and beats until ctx ends, then closes all connections and waits until every handler has returned
-// (their streams fail). It returns nil then, and an error if the socket cannot be listened on or breaks.
+// Run accepts and dials connections until ctx ends. It then closes all connections, which makes
+// their streams fail, waits for every handler and returns nil. It returns an error if the socket
+// fails.
 func (t *Transport) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -133,13 +135,14 @@ func (t *Transport) Run(ctx context.Context) error {
 	peers := t.list()
 	t.mu.Unlock()
 	if layer != nil {
-		_ = layer.Close() // only says that it is closed
+		_ = layer.Close() // always returns nil
 	}
 	for _, p := range peers {
 		p.closeAll(codeBye, "")
 	}
-	_ = listener.Close() // what was not accepted is refused
-	// Ends all connections, also those that others serve; the farewells above were sent by then.
+	_ = listener.Close() // rejects connections that were not accepted yet
+	// This also closes the connections of ServePublic. The peers' close frames have been sent by
+	// now.
 	closed := t.quic.Close()
 	t.wg.Wait()
 	if err != nil {
@@ -151,8 +154,8 @@ func (t *Transport) Run(ctx context.Context) error {
 	return nil
 }
 
-// SetPeers says who the members are, but this one. Connections of others are closed and refused; a peer that is not
-// connected is dialed at once. Empty: the node is alone, and sends nothing.
+// SetPeers sets the other members of the cluster. Connections from any other node are closed and
+// rejected, and disconnected peers are dialed at once. With no peers, the transport sends nothing.
 func (t *Transport) SetPeers(peers []Peer) {
 	t.mu.Lock()
 	wanted := make(map[string]Peer, len(peers))
@@ -203,22 +206,22 @@ func (t *Transport) SetPeers(peers []Peer) {
 	}
 }
 
-// start starts a peer's goroutines; t.mu is held, and t.ctx set.
+// start starts a peer's goroutines. The caller must hold t.mu, and t.ctx must be set.
 func (t *Transport) start(p *peer) {
 	ctx, cancel := context.WithCancel(t.ctx)
 	p.stop = cancel
 	if t.ctx.Err() != nil {
-		return // Run waits already
+		return // Run may already be waiting on t.wg
 	}
 	t.wg.Go(func() { p.watch(ctx) })
 	t.wg.Go(func() { p.keep(ctx, kindPeer) })
 	t.wg.Go(func() { p.keep(ctx, kindRaft) })
 }
 
-// Open opens a stream of a service to a node, over whichever side's connection there is. It returns ErrUnreachable at once
-// if the node is no peer or not alive. Otherwise it waits only, and while ctx lasts, when 1024 streams are open (100 where that
-// node does not know this one's address, as behind NAT). That the other node does not offer the service is said by the first
-// read (ErrService).
+// Open opens a stream to a service on a node, over a connection dialed by either side. It returns
+// ErrUnreachable at once if the node is not a peer or not alive. It blocks, until ctx ends, only if
+// the connection's stream limit is reached: 1024, or 24 if the peer does not know this node's
+// address, as behind NAT. If the peer has no such service, the first Read returns ErrService.
 func (t *Transport) Open(ctx context.Context, node, service string) (net.Conn, error) {
 	head, err := appendService(nil, service)
 	if err != nil {
@@ -233,13 +236,13 @@ func (t *Transport) Open(ctx context.Context, node, service string) (net.Conn, e
 		return nil, fmt.Errorf("open %s on node %s: %w", service, node, err)
 	}
 	if _, err := c.Write(head); err != nil {
-		_ = c.Close() // it never worked
+		_ = c.Close()
 		return nil, fmt.Errorf("open %s on node %s: %w: %w", service, node, ErrUnreachable, err)
 	}
 	return c, nil
 }
 
-// usable gives the connection over which streams to a node are opened; nil if there is none.
+// usable returns the link on which to open streams to a node, or nil if there is none.
 func (t *Transport) usable(node string, k kind) *link {
 	if p := t.peer(node); p != nil {
 		return p.usable(k)
@@ -253,7 +256,7 @@ func (t *Transport) peer(node string) *peer {
 	return t.peers[node]
 }
 
-// list gives the peers in order of their IDs; t.mu is held.
+// list returns the peers, sorted by ID. The caller must hold t.mu.
 func (t *Transport) list() []*peer {
 	peers := make([]*peer, 0, len(t.peers))
 	for _, p := range t.peers {
@@ -268,7 +271,6 @@ func (t *Transport) list() []*peer {
 	return peers
 }
 
-// generation is the cluster's, as this node knows it.
 func (t *Transport) generation() uint64 {
 	if t.o.Generation == nil {
 		return 0
@@ -276,15 +278,15 @@ func (t *Transport) generation() uint64 {
 	return t.o.Generation()
 }
 
-// behind tells that a peer knows of a newer generation.
+// behind reports a peer's newer generation to Options.Behind.
 func (t *Transport) behind(generation uint64) {
 	if t.o.Behind != nil {
 		t.o.Behind(generation)
 	}
 }
 
-// SetSoft gives the soft state that peers see, at most MaxSoft bytes: it goes out with the next heartbeat, and again only
-// when it changes. What is too large is logged, and what was set before stays. b may be reused.
+// SetSoft sets the soft state that peers receive with the next heartbeat. It is sent again only
+// when it changes. A value longer than MaxSoft is logged and ignored. The caller may reuse b.
 func (t *Transport) SetSoft(b []byte) {
 	if len(b) > MaxSoft {
 		t.o.Log.Error("node status is too large to send; peers keep the previous status", "bytes", len(b), "most", MaxSoft)
@@ -305,8 +307,8 @@ func (t *Transport) SetSoft(b []byte) {
 	}
 }
 
-// Soft gives a peer's soft state, and the last time that it was known to hold, which is that of the peer's last heartbeat;
-// nil before the first and for who is no peer. It stays when the peer dies. The bytes are not to be changed.
+// Soft returns a peer's soft state and the time of its last heartbeat. The state is nil if the node
+// is not a peer or has sent none, and is kept when the peer dies. The caller must not modify b.
 func (t *Transport) Soft(node string) (b []byte, at time.Time) {
 	if p := t.peer(node); p != nil {
 		return p.softState()
@@ -314,20 +316,21 @@ func (t *Transport) Soft(node string) (b []byte, at time.Time) {
 	return nil, time.Time{}
 }
 
-// Alive says whether a peer's heartbeats come; false for who is no peer.
+// Alive reports whether node is a peer whose heartbeats are arriving.
 func (t *Transport) Alive(node string) bool {
 	p := t.peer(node)
 	return p != nil && p.isAlive()
 }
 
-// Changed is closed at the next change of who is alive: take it, look, then wait.
+// Changed returns a channel that is closed when any peer's liveness next changes. To miss no
+// change, call it before checking Alive.
 func (t *Transport) Changed() <-chan struct{} {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.changed
 }
 
-// announce wakes who waits for Changed; no lock is held.
+// announce wakes the callers of Changed. The caller must hold no lock.
 func (t *Transport) announce() {
 	t.mu.Lock()
 	defer t.mu.Unlock()

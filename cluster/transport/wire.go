@@ -8,9 +8,11 @@ import (
 	"io"
 )
 
-// What is said on a control stream is a sequence of frames: a type of one byte; a beat has nothing else, the others have
-// a length (uvarint) and a body. Each side's first frame is its hello, the dialer's first. A service's stream begins with
-// the service's name: its length in one byte, and the bytes.
+// A control stream is a sequence of frames, each starting with a type byte. A heartbeat has nothing
+// more, and the other types have a length (uvarint) and a body. Each side's first frame is a hello,
+// and the dialer sends first.
+//
+// A service stream starts with the length of the service's name (one byte) and the name.
 const (
 	frameBeat  = 1
 	frameSoft  = 2
@@ -20,14 +22,14 @@ const (
 	maxService = 64
 )
 
-// hello is the first thing each side says on a connection.
+// hello is the first frame that each side sends.
 type hello struct {
 	wireMin, wireMax uint64
 	generation       uint64
-	instance         uint64 // random for each Transport: a peer that was started anew has another one
+	instance         uint64 // random per Transport, so it changes when the peer restarts
 }
 
-// append writes the frame.
+// append appends the encoded frame to b.
 func (h hello) append(b []byte) []byte {
 	body := make([]byte, 0, 32)
 	body = binary.AppendUvarint(body, h.wireMin)
@@ -39,7 +41,7 @@ func (h hello) append(b []byte) []byte {
 	return append(b, body...)
 }
 
-// agree is the version that both sides speak; 0 if there is none.
+// agree returns the highest wire version that both sides support, or 0 if there is none.
 func (h hello) agree() uint64 {
 	version := min(h.wireMax, WireMax)
 	if version < max(h.wireMin, WireMin) {
@@ -48,7 +50,7 @@ func (h hello) agree() uint64 {
 	return version
 }
 
-// parseHello reads a hello's body; bytes after what is known are of a later version, and skipped.
+// parseHello decodes a hello's body. It ignores trailing bytes, which later versions may add.
 func parseHello(b []byte) (hello, error) {
 	var h hello
 	for _, field := range []*uint64{&h.wireMin, &h.wireMax, &h.generation} {
@@ -68,7 +70,8 @@ func parseHello(b []byte) (hello, error) {
 	return h, nil
 }
 
-// readFrame reads a frame; the body is the caller's. Types that are not known are read like those with a body, bounded.
+// readFrame reads a frame into a new buffer. Unknown types are assumed to have a body, of limited
+// size.
 func readFrame(r *bufio.Reader) (kind byte, body []byte, err error) {
 	kind, err = r.ReadByte()
 	if err != nil || kind == frameBeat {
@@ -92,14 +95,14 @@ func readFrame(r *bufio.Reader) (kind byte, body []byte, err error) {
 	return kind, body, nil
 }
 
-// appendSoft writes a frame of soft state.
+// appendSoft appends a soft state frame to b.
 func appendSoft(b, soft []byte) []byte {
 	b = append(b, frameSoft)
 	b = binary.AppendUvarint(b, uint64(len(soft)))
 	return append(b, soft...)
 }
 
-// appendService writes the head of a service's stream.
+// appendService appends a service stream's header to b.
 func appendService(b []byte, service string) ([]byte, error) {
 	if len(service) == 0 || len(service) > maxService {
 		return nil, fmt.Errorf("service name must be 1 to %d bytes long, got %d", maxService, len(service))
@@ -107,7 +110,7 @@ func appendService(b []byte, service string) ([]byte, error) {
 	return append(append(b, byte(len(service))), service...), nil
 }
 
-// readService reads the head of a service's stream, and not a byte more.
+// readService reads a service stream's header, without reading ahead.
 func readService(r io.Reader) (string, error) {
 	var b [maxService]byte
 	if _, err := io.ReadFull(r, b[:1]); err != nil {

@@ -8,16 +8,21 @@ import (
 	"sync"
 )
 
-// Raft's messages are MessagePack with the names of fields, and with the sender's ID up to three times; there are some 50
-// of them a second for two followers when nothing happens. So that idle nodes stay quiet, words that both sides know are
-// sent as two bytes: a mark, and the word's number. The mark is the one byte that MessagePack never uses; where it stands
-// in other bytes it is followed by 0. Three nodes with UUIDs for IDs sent 28 KB/s before, headers of UDP and IP included.
+// wordMark introduces a dictionary word in a Raft stream.
+//
+// Raft's messages are MessagePack with field names and up to three copies of the sender's ID, and
+// an idle leader with two followers exchanges about 50 per second. Uncompressed, that is 28 KB/s
+// for three nodes, including UDP and IP headers. Known words are therefore sent as two bytes:
+// wordMark and the word's number. MessagePack never uses this byte as a marker. Where it occurs in
+// data, it is followed by 0.
 const wordMark = 0xc1
 
-// wordsUpTo is the longest message that is searched for words: in entries and snapshots they are few.
+// wordsUpTo is the size of the longest message that is searched for words. Entries and snapshots
+// contain few.
 const wordsUpTo = 1 << 10
 
-// fieldNames are part of wire version 1: they may not change within it. They are the fields of raft's heartbeats.
+// fieldNames are the field names in Raft's heartbeats. They are part of wire version 1 and must not
+// change.
 var fieldNames = []string{
 	"RPCHeader", "ProtocolVersion", "Addr", "Term", "Leader", "PrevLogEntry", "PrevLogTerm", "Entries",
 	"LeaderCommitIndex", "LastLog", "Success", "NoRetryBackoff",
@@ -25,10 +30,10 @@ var fieldNames = []string{
 
 var errWord = errors.New("unknown message type on raft stream")
 
-// words are those of one pair of nodes; the same on both sides. They do not change.
+// words is the immutable dictionary that a pair of nodes shares.
 type words struct {
-	list  [][]byte     // a word's number is its place, from 1
-	first [256][]uint8 // the places of the words that begin with a byte, longest first
+	list  [][]byte     // a word's number is its index plus 1
+	first [256][]uint8 // indexes of the words that start with each byte, longest first
 }
 
 func newWords(a, b string) *words {
@@ -37,7 +42,7 @@ func newWords(a, b string) *words {
 		w.list = append(w.list, []byte(word))
 	}
 	for i, word := range w.list {
-		if len(word) > 2 && word[0] != wordMark { // others gain nothing
+		if len(word) > 2 && word[0] != wordMark { // other words would save nothing
 			w.first[word[0]] = append(w.first[word[0]], uint8(i))
 		}
 	}
@@ -47,7 +52,7 @@ func newWords(a, b string) *words {
 	return w
 }
 
-// append writes p with words replaced.
+// append appends p to dst, with words replaced by their codes.
 func (w *words) append(dst, p []byte) []byte {
 	if len(p) > wordsUpTo {
 		for {
@@ -77,13 +82,13 @@ next:
 	return dst
 }
 
-// wordReader puts words back. One goroutine reads.
+// wordReader expands the codes in a stream. It is not safe for concurrent use.
 type wordReader struct {
 	words   *words
 	from    io.Reader
-	raw     []byte // of buf, not looked at yet
+	raw     []byte // the unprocessed part of buf
 	buf     [2048]byte
-	pending []byte // of a word
+	pending []byte // the rest of an expanded word
 	marked  bool   // the last byte was a mark
 }
 
@@ -134,14 +139,14 @@ func (r *wordReader) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// raftStream is a stream of raft's, with words replaced.
+// raftStream is a stream with dictionary compression.
 type raftStream struct {
 	*stream
 	words *words
 	in    wordReader
 
 	out sync.Mutex
-	buf []byte // of Write; guarded by out
+	buf []byte // used by Write; guarded by out
 }
 
 func newRaftStream(c *stream) *raftStream {
@@ -151,12 +156,12 @@ func newRaftStream(c *stream) *raftStream {
 
 func (c *raftStream) Read(b []byte) (int, error) { return c.in.Read(b) }
 
-// Write writes all of b, or fails: how much of it arrived then is not known.
+// Write writes all of b or fails. After a failure, it is unknown how much arrived.
 func (c *raftStream) Write(b []byte) (int, error) {
 	c.out.Lock()
 	defer c.out.Unlock()
 	done := 0
-	for done < len(b) { // in pieces: an entry or a snapshot must not be copied whole
+	for done < len(b) { // in pieces, to avoid copying a whole entry or snapshot
 		piece := b[done:min(len(b), done+32<<10)]
 		c.buf = c.words.append(c.buf[:0], piece)
 		if _, err := c.stream.Write(c.buf); err != nil {

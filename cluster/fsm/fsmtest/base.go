@@ -13,21 +13,21 @@ import (
 	"shoal/cluster/state"
 )
 
-// base is a database in which nothing stands but the schemas: making the tables of some dozen packages takes longer than most
-// tests do, so each test begins with a copy. The zero base is no database yet.
+// base is a database that contains only the schemas. Creating the tables of dozens of packages
+// takes longer than most tests, so each test starts from a copy. The zero base has no database.
 type base struct {
 	database []byte
-	entries  [][]byte // the log until there
+	entries  [][]byte // the log that produced the database
 	results  []fsm.Result
 }
 
-// bases are those made so far, by the schemas and how far they were raised.
+// bases caches each base by its schemas and versions.
 var bases struct {
 	sync.Mutex
 	made map[string]*base
 }
 
-// raised gives the base with the schemas raised as far as v.
+// raised returns the base with the schemas migrated to v.
 func raised(t testing.TB, reg *state.Registry, v state.Versions) *base {
 	t.Helper()
 	key := fmt.Sprintf("%q %v", reg.Schemas(), v)
@@ -67,7 +67,7 @@ func raised(t testing.TB, reg *state.Registry, v state.Versions) *base {
 	return b
 }
 
-// open opens a copy, in a folder of the test's own.
+// open opens a copy of the base in a temporary directory.
 func (b *base) open(t testing.TB, reg *state.Registry) *fsm.Machine {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "state.db")

@@ -15,28 +15,30 @@ import (
 	"shoal/cluster/state"
 )
 
-// Script proposes commands, to be recorded once and replayed for ever. Refusals belong in it too.
+// Script proposes commands that are recorded once and replayed by all later versions. It should
+// include commands that are refused.
 type Script struct {
-	Name string // of the file, without ending
+	Name string // the file name, without extension
 	Run  func(t *testing.T, s *State)
 }
 
 // expected is the last line of a recording.
 type expected struct {
 	Hash    string   `json:"hash"`
-	Results []string `json:"results"` // of each entry, as describe gives them
+	Results []string `json:"results"` // one per entry, formatted by describe
 }
 
-// sizes are the batches in which a recording is replayed.
+// sizes are the batch sizes with which a recording is replayed.
 var sizes = []int{1, 7, 64}
 
-// Corpus replays every recording in a folder: lines with one entry of the log each, and a last one with the state's
-// hash and the results. Each must give them, in batches of 1, 7 and 64, and every kind of command that register makes known
-// must be in one of them; the machine's own kinds are in those of cluster/fsm.
+// Corpus replays every recording in folder. A recording has one log entry per line, and a last line
+// with the expected state hash and results. Each must reproduce them in batches of 1, 7 and 64.
+// Every command kind that register adds must appear in some recording. The built-in kinds are
+// covered in cluster/fsm.
 //
-// A script without a recording fails, unless update is set: then it is run and recorded. A recording is never written
-// again. Once a version with it is released, it stays; a new kind of command is a new script. Before that, remove the file
-// to record anew.
+// A script without a recording fails the test, unless update is set, in which case it is run and
+// recorded. A recording is never overwritten. Once released it must not change, so a new command
+// kind needs a new script. Before a release, delete the file to record it again.
 func Corpus(t *testing.T, folder string, update bool, register func(*state.Registry), scripts ...Script) {
 	t.Helper()
 	for _, s := range scripts {
@@ -69,7 +71,7 @@ func Corpus(t *testing.T, folder string, update bool, register func(*state.Regis
 	}
 }
 
-// uncovered complains about kinds that are in no recording.
+// uncovered fails the test if any kinds are missing from the recordings.
 func uncovered(t testing.TB, folder string, kinds []string) {
 	t.Helper()
 	if len(kinds) > 0 {
@@ -77,7 +79,7 @@ func uncovered(t testing.TB, folder string, kinds []string) {
 	}
 }
 
-// record runs a script and writes what it did.
+// record runs a script and writes its recording to path.
 func record(t *testing.T, path string, register func(*state.Registry), script Script) {
 	t.Helper()
 	s := New(t, register)
@@ -103,7 +105,7 @@ func record(t *testing.T, path string, register func(*state.Registry), script Sc
 	}
 }
 
-// replay compares a recording with what it gives today, and lists its kinds.
+// replay verifies a recording against the current code and returns the kinds in it.
 func replay(t testing.TB, path string, register func(*state.Registry)) (kinds []string) {
 	t.Helper()
 	text, err := os.ReadFile(path)
@@ -138,7 +140,7 @@ func replay(t testing.TB, path string, register func(*state.Registry)) (kinds []
 	return kinds
 }
 
-// describe writes a result down: the value as JSON, or the refusal's code.
+// describe formats a result as its JSON value or its refusal code.
 func describe(t testing.TB, r fsm.Result) string {
 	t.Helper()
 	if refusal, ok := errors.AsType[*state.Refusal](r.Err); ok {

@@ -1,7 +1,6 @@
-// Package fsmtest owns a state without a cluster, for tests: commands are applied at once, in the real machine, at times that
-// the test sets. It also keeps the corpus of commands that must replay for ever.
-//
-// It starts no goroutine. Tests of other packages import it; it never is part of a program.
+// Package fsmtest provides the replicated state without Raft, for tests. Commands are applied at
+// once by the real state machine, with a clock that the test controls. The package also checks the
+// corpus of recorded commands, which must always replay to the same state.
 package fsmtest
 
 import (
@@ -18,10 +17,11 @@ import (
 	"shoal/cluster/state"
 )
 
-// Epoch is where a State's clock stands at first.
+// Epoch is the initial time of a State's clock.
 var Epoch = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 
-// State is a machine that applies what is proposed. It is a state.Proposer and a state.Reader, safe for concurrent use.
+// State is a state.Proposer and state.Reader that applies each command at once. It is safe for
+// concurrent use.
 type State struct {
 	base    *base
 	machine *fsm.Machine
@@ -33,15 +33,16 @@ type State struct {
 	results []fsm.Result
 }
 
-// New makes an empty state in a folder of the test's own, with the schemas raised. When the test ends, everything that was
-// applied is replayed in batches of another size, and the test fails if that gives another state: a command that
-// is not deterministic shows itself here.
+// New returns an empty, fully migrated state in a temporary directory. When the test ends, all
+// commands are replayed with another batch size, and the test fails if the outcome differs. That
+// exposes nondeterministic commands.
 func New(t testing.TB, register func(*state.Registry)) *State {
 	t.Helper()
 	return NewAt(t, register, newRegistry(register).Versions())
 }
 
-// NewAt is New with the versions raised only as far as v, as in a cluster of which some nodes have an older program.
+// NewAt is like New but migrates only up to v, as in a cluster where some nodes run an older
+// program.
 func NewAt(t testing.TB, register func(*state.Registry), v state.Versions) *State {
 	t.Helper()
 	reg := newRegistry(register)
@@ -65,7 +66,8 @@ func newRegistry(register func(*state.Registry)) *state.Registry {
 	return reg
 }
 
-// Propose sends a command through its encoded form and applies it. One of a version that is not in force is state.ErrNotYet.
+// Propose encodes, decodes and applies a command. It returns state.ErrNotYet if the command's
+// version is not active.
 func (s *State) Propose(ctx context.Context, c state.Command) (any, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, errors.Join(state.ErrUnavailable, err)
@@ -85,43 +87,44 @@ func (s *State) Propose(ctx context.Context, c state.Command) (any, error) {
 	return r.Value, r.Err
 }
 
-// Read is the machine's.
+// Read implements state.Reader.
 func (s *State) Read(ctx context.Context, f func(state.Querier) error) error {
 	return s.machine.Read(ctx, f)
 }
 
-// Index is the machine's.
+// Index implements state.Reader.
 func (s *State) Index() uint64 { return s.machine.Index() }
 
-// Machine gives the machine behind the state.
+// Machine returns the underlying state machine.
 func (s *State) Machine() *fsm.Machine { return s.machine }
 
-// Now is the clock with which commands are proposed.
+// Now returns the time with which commands are proposed.
 func (s *State) Now() time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.now
 }
 
-// SetNow sets the clock, back if need be: the cluster's clock does not follow there.
+// SetNow sets the proposer's clock. It may be set back, but the cluster's clock never moves
+// backward.
 func (s *State) SetNow(now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.now = now
 }
 
-// Advance moves the clock.
+// Advance moves the proposer's clock forward by d.
 func (s *State) Advance(d time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.now = s.now.Add(d)
 }
 
-// check replays all entries and compares.
+// check replays all entries in a new machine and compares the hash and the results.
 func (s *State) check(t testing.TB) {
 	t.Helper()
 	if s.machine.Err() != nil {
-		return // the test has stopped it
+		return // the test stopped the machine
 	}
 	want, _, err := s.machine.Hash(context.Background())
 	if err != nil {
@@ -139,7 +142,8 @@ func (s *State) check(t testing.TB) {
 	}
 }
 
-// apply applies entries, but for those that the base has, to a machine of its own, and gives the hash and all results.
+// apply applies the entries that are not in from to a new machine, in batches of size. It returns
+// the final hash and the results of all entries.
 func apply(t testing.TB, from *base, reg *state.Registry, entries [][]byte, size int) (hash string, results []fsm.Result) {
 	t.Helper()
 	m := from.open(t, reg)
