@@ -11,7 +11,8 @@ import (
 	"shoal/internal/app"
 )
 
-// backUp writes a backup into a file, which has its name when it is whole; "-" for the output.
+// backUp writes a backup to a file, or to standard output for "-". The file gets its final name
+// only when it is complete.
 func backUp(ctx context.Context, c *call) error {
 	if len(c.args) != 1 {
 		return fmt.Errorf("%w: expected a file name, or - for standard output", errUsage)
@@ -41,7 +42,7 @@ func backUp(ctx context.Context, c *call) error {
 	return err
 }
 
-// filled has a file filled, brings it to the disk, and reads it again: a backup that cannot be read is none.
+// filled calls fill to write f, syncs it, and verifies the backup by reading it back.
 func filled(ctx context.Context, f *os.File, fill func() error) (sum backup.Summary, err error) {
 	if err = fill(); err == nil {
 		err = f.Sync()
@@ -55,7 +56,7 @@ func filled(ctx context.Context, f *os.File, fill func() error) (sum backup.Summ
 	return sum, err
 }
 
-// restore makes an empty data folder what a backup holds. No node may run on it.
+// restore fills an empty data directory from a backup. No node may be running in it.
 func restore(ctx context.Context, c *call) error {
 	if len(c.args) != 1 {
 		return fmt.Errorf("%w: expected a backup file, or - for standard input", errUsage)

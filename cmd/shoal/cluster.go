@@ -14,7 +14,7 @@ import (
 	"shoal/internal/network/control"
 )
 
-// onNode does something to the node that is named.
+// onNode calls do for the node named in the arguments, and then prints done.
 func (c *call) onNode(ctx context.Context, do func(context.Context, string) error, done string) error {
 	if len(c.args) != 1 {
 		return fmt.Errorf("%w: expected one node name or ID prefix; \"shoal cluster status\" lists them", errUsage)
@@ -38,7 +38,7 @@ func (c *call) drain(on bool) func(context.Context, string) error {
 	return func(ctx context.Context, node string) error { return c.node.Drain(ctx, node, on) }
 }
 
-// find finds a node by its name or the beginning of its ID.
+// find looks up a node by name or ID prefix.
 func find(all []control.Member, name string) (control.Member, error) {
 	var found []control.Member
 	for _, m := range all {
@@ -149,7 +149,8 @@ func clusterStatus(ctx context.Context, c *call) error {
 	return nil
 }
 
-// upgrading says for whom the cluster waits before it uses what some nodes' programs know already; "" if for nobody.
+// upgrading describes a pending cluster upgrade and the nodes that it waits for. It returns "" if
+// there is none.
 func upgrading(s control.Status) string {
 	newest, behind := s.Commands, []string(nil)
 	for _, m := range s.Nodes {

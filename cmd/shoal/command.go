@@ -47,7 +47,7 @@ type option struct {
 // options are a command's own flags, beside those of the configuration.
 type options map[string]string
 
-// call is one use of a command.
+// call is one invocation of a command.
 type call struct {
 	cfg    *config.Config
 	node   *control.Client
@@ -57,7 +57,7 @@ type call struct {
 	errOut io.Writer
 }
 
-// own takes a command's own flags out of its arguments.
+// own separates a command's own flags from its other arguments.
 func (c *command) own(args []string) (o options, rest []string, err error) {
 	o = options{}
 	for len(args) > 0 {

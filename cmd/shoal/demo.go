@@ -19,16 +19,16 @@ import (
 	"shoal/internal/sys/obs"
 )
 
-// The lives of the demo: one that plays the embedded clip, one that waits for the visitor's own encoder.
+// The demo's streams: one plays the embedded clip, and the other waits for the user's encoder.
 const (
 	demoLive = "demo"
 	ownLive  = "yours"
 )
 
-// demo runs a scratch node with a live to look at, until ctx ends. Nothing of it stays.
+// demo runs a temporary node with a sample stream until ctx ends, and then deletes its data.
 func demo(ctx context.Context, c *call) error {
 	cfg, stdout, stderr := c.cfg, c.out, c.errOut
-	// The demo is read by a person, who is told what matters: what goes well needs no log.
+	// Log only problems, so that the demo's instructions stand out.
 	if cfg.Log == obs.DefaultLogConfig() {
 		cfg.Log.Level = "warn"
 	}
@@ -93,7 +93,8 @@ func demo(ctx context.Context, c *call) error {
 	return errors.Join(err, <-published)
 }
 
-// demoNode listens on the usual ports or, where they are taken and nobody asked for them, on others: a demo must come up.
+// demoNode creates the node. If a default port is in use, it falls back to a free one, so that the
+// demo always starts.
 func demoNode(ctx context.Context, cfg *config.Config, o app.Options) (*app.Node, error) {
 	usual := config.Default()
 	for {
@@ -107,7 +108,7 @@ func demoNode(ctx context.Context, cfg *config.Config, o app.Options) (*app.Node
 		case cfg.RTMP == usual.RTMP && taken(cfg.RTMP):
 			cfg.RTMP = ":0"
 		case cfg.Cluster.Listen == usual.Cluster.Listen:
-			cfg.Cluster.Listen = "" // a demo needs no others
+			cfg.Cluster.Listen = "" // a demo needs no cluster
 		default:
 			return nil, err
 		}
@@ -123,7 +124,7 @@ func taken(address string) bool {
 	return false
 }
 
-// keepPublishing sends the clip until ctx ends, again after a second if it was cut off.
+// keepPublishing publishes the clip until ctx ends, reconnecting a second after each failure.
 func keepPublishing(ctx context.Context, p *encoder.Publisher, log *slog.Logger) error {
 	for {
 		err := p.Run(ctx)
@@ -139,7 +140,7 @@ func keepPublishing(ctx context.Context, p *encoder.Publisher, log *slog.Logger)
 	}
 }
 
-// greet says where to look and where to send.
+// greet prints the URLs for watching and publishing.
 func greet(w io.Writer, n *app.Node, server, key, password string) {
 	at := n.Addr("http")
 	fmt.Fprintf(w, "\nDemo stream:   http://%s/w/%s\n", listen.Usable(at), demoLive)

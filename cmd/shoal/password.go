@@ -11,7 +11,7 @@ import (
 	"shoal/internal/network/control"
 )
 
-// password sets a user's password: one that is made, or a line of the input.
+// password sets a user's password to a generated one, or to a line of standard input.
 func password(ctx context.Context, c *call) error {
 	if len(c.args) == 0 || len(c.args) > 2 || len(c.args) == 2 && c.args[1] != "-" {
 		return fmt.Errorf("%w: expected a username, optionally followed by -", errUsage)

@@ -17,8 +17,8 @@ import (
 	"shoal/internal/sys/obs"
 )
 
-// gcPercent makes the collector work at half of Go's default growth: most of the heap is media without pointers, which
-// costs it nothing to mark, and a board's memory is scarcer than the little CPU.
+// gcPercent is half of Go's default. Most of the heap is pointer-free media, which is cheap to
+// mark, and a board has less memory to spare than CPU.
 const gcPercent = 50
 
 // newNode builds the one node of this process.
@@ -30,7 +30,8 @@ func newNode(ctx context.Context, cfg *config.Config, o app.Options) (*app.Node,
 	return app.New(ctx, cfg, o)
 }
 
-// door is where people reach a listener: a board has no browser of its own, so that the loopback address is the last resort.
+// door returns the address to show to users. A board has no browser, so loopback is the last
+// resort.
 func door(at net.Addr) string {
 	tcp := at.(*net.TCPAddr)
 	if all := listen.Reachable(tcp.IP, tcp.Port); len(all) > 0 {
@@ -52,12 +53,12 @@ func serve(ctx context.Context, c *call) error {
 	dog := watchdog.Start(log)
 	defer dog.Stop()
 	n, err := newNode(ctx, cfg, app.Options{Log: log, OnProgress: dog.Progress, OnRootCreated: func(http net.Addr, password string) {
-		// Not in the log, which others may read and which is kept.
+		// Keep the password out of the log, which is stored and may be read by others.
 		fmt.Fprintf(stdout, "\nCreated the admin account. Log in at http://%s/login\n  user      root\n  password  %s\nThe password is shown only once.\n\n",
 			door(http), password)
 	}})
 	if err != nil && ctx.Err() != nil {
-		return nil // it was stopped while it started
+		return nil // stopped during start-up
 	}
 	if err != nil {
 		return err
@@ -71,6 +72,6 @@ func serve(ctx context.Context, c *call) error {
 	if err != nil {
 		return fmt.Errorf("restart: %w", err)
 	}
-	// The same process, so that whoever watches over it need not know.
+	// Exec keeps the PID, so a supervisor does not notice the restart.
 	return fmt.Errorf("restart: %w", syscall.Exec(self, os.Args, os.Environ()))
 }
