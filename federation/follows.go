@@ -11,10 +11,11 @@ import (
 	"shoal/internal/catalog/subscriptions"
 )
 
-// ledger is who follows whom, under a name that is none of its methods'.
+// ledger aliases follows.Follows so that the embedded field does not clash with the Follows method.
 type ledger = follows.Follows
 
-// followed are whom the instance follows, and the channels of others that users have subscribed to: what comes of either is wanted.
+// followed combines the instance's follows with users' subscriptions to remote channels. Content
+// from either is imported.
 type followed struct {
 	*ledger
 	subscriptions *subscriptions.Subscriptions
@@ -43,7 +44,7 @@ func (f followed) Actors(ctx context.Context, host string) ([]string, bool, erro
 	return ids, false, err
 }
 
-// Forget implements flows.Follows: whoever is gone has no subscribers either.
+// Forget implements flows.Follows. It also removes the subscriptions to the deleted actor.
 func (f followed) Forget(ctx context.Context, remoteActor string) error {
 	if err := f.subscriptions.Forget(ctx, remoteActor); err != nil {
 		return err
@@ -51,7 +52,8 @@ func (f followed) Forget(ctx context.Context, remoteActor string) error {
 	return f.ledger.Forget(ctx, remoteActor)
 }
 
-// rounds are the actors that we follow, for the node that leads: it asks them for what was told while nobody heard it.
+// rounds returns a function that lists the followed actors to crawl for missed activities. The list
+// is empty unless this node is the leader.
 func (s *Service) rounds(node delivery.Leader) func(context.Context) ([]string, error) {
 	return func(ctx context.Context) (ids []string, err error) {
 		accepted := follows.Accepted
@@ -69,7 +71,7 @@ func (s *Service) rounds(node delivery.Leader) func(context.Context) ([]string, 
 	}
 }
 
-// policy is what the admin has set about followers.
+// policy returns a function that reads the admin's settings for new followers.
 func policy(c *catalog.Catalog) func(context.Context) (flows.Policy, error) {
 	return func(ctx context.Context) (flows.Policy, error) {
 		s, err := c.Settings(ctx)

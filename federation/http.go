@@ -75,7 +75,7 @@ func (s *Service) Mount(mux Mux, api *rest.API, pages http.Handler) http.Handler
 	return objects.Pages(pages)
 }
 
-// deliveries shows whom the instance cannot reach.
+// deliveries adapts the delivery status of remote inboxes to the REST API.
 type deliveries struct{ *delivery.Delivery }
 
 // Health implements rest.Deliveries.

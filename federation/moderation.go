@@ -12,7 +12,7 @@ import (
 	"shoal/internal/catalog/remarks"
 )
 
-// quiet are follows without the instances that this one blocks: nothing is told to those.
+// quiet omits blocked instances from the delivery audience.
 type quiet struct {
 	*follows.Follows
 	moderation *moderation.Moderation
@@ -27,15 +27,15 @@ func (q quiet) Audience(ctx context.Context) ([]follows.Receiver, error) {
 	return q.moderation.Quiet(ctx, all)
 }
 
-// heard makes what asks of a host alone whether it is blocked.
+// heard returns a function that reports whether a host is blocked.
 func heard(m *moderation.Moderation) func(context.Context, string) (bool, error) {
 	return func(ctx context.Context, host string) (bool, error) { return m.Muted(ctx, host) }
 }
 
-// spoken shows comments to moderators.
+// spoken adapts the comment store to moderation.Comments.
 type spoken struct {
 	*remarks.Remarks
-	at activitypub.Addresses // the zero value where there are no others
+	at activitypub.Addresses // zero if federation is disabled
 }
 
 // Comment implements moderation.Comments.

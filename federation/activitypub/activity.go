@@ -20,14 +20,14 @@ const (
 	TypeRejectReply  = "RejectReply"
 )
 
-// activities holds them.
+// activities is the set of supported activity types.
 var activities = map[string]bool{
 	TypeFollow: true, TypeAccept: true, TypeReject: true, TypeUndo: true, TypeAnnounce: true, TypeCreate: true,
 	TypeUpdate: true, TypeDelete: true, TypeView: true, TypeLike: true, TypeDislike: true, TypeFlag: true,
 	TypeApproveReply: true, TypeRejectReply: true,
 }
 
-// Activity is what an actor did.
+// Activity is an action performed by an actor.
 type Activity struct {
 	Context json.RawMessage `json:"@context,omitempty"`
 	To      []string        `json:"to,omitzero"`
@@ -40,7 +40,7 @@ type Activity struct {
 	Expires *Time    `json:"expires,omitempty"` // View
 	Result  *Counter `json:"result,omitempty"`  // View
 
-	Content   string `json:"content,omitempty"`   // Flag, from here on
+	Content   string `json:"content,omitempty"`   // Flag only, as are the next four fields
 	MediaType string `json:"mediaType,omitempty"` // text/markdown
 	Tag       []Tag  `json:"tag,omitempty"`
 	StartAt   *int64 `json:"startAt,omitempty"` // seconds
@@ -50,28 +50,29 @@ type Activity struct {
 
 	Published Time `json:"published,omitzero"` // Mastodon
 
-	// Creator is who made the linked-data signature, "" if there is none. It says nothing before that is verified, as the inbox has done
-	// with what may be passed on.
+	// Creator is the creator of the linked-data signature, or "" if there is none. Do not trust it
+	// unless the signature was verified, which the inbox does for activities that may be forwarded.
 	Creator string `json:"-"`
-	// Text is the activity as it came, for who passes it on; "" if it did not come through the inbox.
+	// Text is the activity as received, for forwarding. It is empty unless it came through the
+	// inbox.
 	Text []byte `json:"-"`
 
-	badTo bool // to or cc was neither absent, nor a string, nor an array of what has an id
+	badTo bool // to or cc had an entry without an ID
 }
 
-// ObjectType is Object's.
+// ObjectType implements Object.
 func (a *Activity) ObjectType() string { return a.Type }
 
-// ObjectID is Object's.
+// ObjectID implements Object.
 func (a *Activity) ObjectID() string { return a.ID }
 
-// Target is an activity's object: URLs, or one object as a whole.
+// Target is an activity's object: either URLs or one embedded object.
 type Target struct {
-	IDs    []string // the URLs, or the object's id. Only a Flag has more than one
+	IDs    []string // the URLs, or the object's ID; only a Flag has more than one
 	Object Object   // nil if there are only URLs
 }
 
-// ID is the first of the ids, "" if there is none.
+// ID returns the first ID, or "" if there is none.
 func (t Target) ID() string {
 	if len(t.IDs) == 0 {
 		return ""
@@ -79,7 +80,7 @@ func (t Target) ID() string {
 	return t.IDs[0]
 }
 
-// Type is the type of the object that is there as a whole, "" if there is only its URL.
+// Type returns the type of the embedded object, or "" if there is only a URL.
 func (t Target) Type() string {
 	if t.Object == nil {
 		return ""
@@ -87,7 +88,7 @@ func (t Target) Type() string {
 	return t.Object.ObjectType()
 }
 
-// MarshalJSON is json.Marshaler's.
+// MarshalJSON implements json.Marshaler.
 func (t Target) MarshalJSON() ([]byte, error) {
 	switch {
 	case t.Object != nil:
@@ -98,30 +99,30 @@ func (t Target) MarshalJSON() ([]byte, error) {
 	return Encode(t.IDs)
 }
 
-// URL makes a Target of an id.
+// URL returns a Target that refers to id.
 func URL(id string) Target { return Target{IDs: []string{id}} }
 
-// Whole makes a Target of an object.
+// Whole returns a Target that embeds o.
 func Whole(o Object) Target { return Target{IDs: []string{o.ObjectID()}, Object: o} }
 
-// Counter is how many watch a live.
+// Counter is the number of viewers or views reported by a View.
 type Counter struct {
 	Type            string `json:"type"`
 	InteractionType string `json:"interactionType"`
 	Count           int64  `json:"userInteractionCount"`
 }
 
-// ViewForm is what a View says.
+// ViewForm is the meaning of a View activity.
 type ViewForm int
 
 // The forms of a View.
 const (
-	ViewCount   ViewForm = iota + 1 // one view more, or as many as it Stands for
-	ViewViewer                      // one viewer, or as many, until Expires
-	ViewCounter                     // so many viewers in all, until Expires
+	ViewCount   ViewForm = iota + 1 // adds Stands() views
+	ViewViewer                      // adds Stands() viewers until Expires
+	ViewCounter                     // sets the total number of viewers until Expires
 )
 
-// ViewForm tells the form of a View, 0 if it is none.
+// ViewForm returns the form of a View, or 0 for any other activity.
 func (a *Activity) ViewForm() ViewForm {
 	switch {
 	case a.Type != TypeView:
@@ -134,14 +135,14 @@ func (a *Activity) ViewForm() ViewForm {
 	return ViewCounter
 }
 
-// Together has a View stand for so many views or viewers of the sender's. PeerTube takes it for one, and so do those to whom it
-// passes it on: for them only a Counter of the other kind is a sum.
+// Together makes a View represent n of the sender's views or viewers. PeerTube, and the instances
+// it forwards the View to, count it as one: they read a Counter only if its type is WatchAction.
 func (a *Activity) Together(n int64) *Activity {
 	a.Result = &Counter{Type: typeCounter, InteractionType: together, Count: n}
 	return a
 }
 
-// Stands says for how many a View does that is no ViewCounter.
+// Stands returns the number of views or viewers that a View other than a ViewCounter represents.
 func (a *Activity) Stands() int64 {
 	if a.Result == nil || a.Result.InteractionType != together {
 		return 1

@@ -6,20 +6,21 @@ import (
 	"strings"
 )
 
-// InstanceName is the name of the instance's own actor. PeerTube follows back only an Application of this name.
+// InstanceName is the username of the instance actor. PeerTube follows back only an Application
+// with this name.
 const InstanceName = "peertube"
 
-// Public is the collection of everybody, to whom a public object is addressed.
+// Public is the special collection to which public objects are addressed.
 const Public = "https://www.w3.org/ns/activitystreams#Public"
 
-// Addresses makes the URLs of one instance, laid out as PeerTube's (its activitypub/url.ts), and knows them again. Names,
-// uuids and ids are written as they are given: they must be what Place would give back.
+// Addresses builds and parses the URLs of one instance, in PeerTube's layout (activitypub/url.ts).
+// Names, UUIDs and IDs are not escaped, so they must be path segments that Place accepts.
 type Addresses struct {
 	base string // "https://host[:port]"
 	host string // lower case
 }
 
-// NewAddresses takes an instance's base URL: http or https, a host, no path.
+// NewAddresses parses an instance's base URL, which must be http or https and have no path.
 func NewAddresses(base string) (Addresses, error) {
 	u, err := url.Parse(base)
 	if err != nil || (u.Scheme != "https" && u.Scheme != "http") || u.Host == "" || u.User != nil ||
@@ -30,13 +31,13 @@ func NewAddresses(base string) (Addresses, error) {
 	return Addresses{base: u.Scheme + "://" + host, host: host}, nil
 }
 
-// Base is the instance's URL without a slash at its end.
+// Base returns the instance's URL without a trailing slash.
 func (a Addresses) Base() string { return a.base }
 
-// Host is the instance's host, with its port if it has one.
+// Host returns the instance's host, including the port if there is one.
 func (a Addresses) Host() string { return a.host }
 
-// Owns says whether a URL is of this instance.
+// Owns reports whether u belongs to this instance.
 func (a Addresses) Owns(u string) bool {
 	rest, is := strings.CutPrefix(u, a.base)
 	return is && (rest == "" || strings.ContainsRune("/?#", rune(rest[0])))
@@ -44,126 +45,127 @@ func (a Addresses) Owns(u string) bool {
 
 // Actors.
 
-// Instance is the instance's own actor.
+// Instance returns the ID of the instance actor.
 func (a Addresses) Instance() string { return a.Account(InstanceName) }
 
-// Account is the actor of an account.
+// Account returns an account's actor ID.
 func (a Addresses) Account(name string) string { return a.base + "/accounts/" + name }
 
-// Channel is the actor of a channel.
+// Channel returns a channel's actor ID.
 func (a Addresses) Channel(name string) string { return a.base + "/video-channels/" + name }
 
-// SharedInbox takes activities for all actors.
+// SharedInbox returns the URL of the inbox shared by all local actors.
 func (a Addresses) SharedInbox() string { return a.base + "/inbox" }
 
-// Handle is an actor's name for WebFinger.
+// Handle returns an actor's WebFinger handle, name@host.
 func (a Addresses) Handle(name string) string { return name + "@" + a.host }
 
-// What hangs below an actor, ours or one that has the same layout.
+// URLs below an actor, which may be local or remote with the same layout.
 
-// KeyID is the id of an actor's key.
+// KeyID returns the ID of an actor's key.
 func KeyID(actor string) string { return actor + "#main-key" }
 
-// Inbox is an actor's own inbox.
+// Inbox returns the URL of an actor's own inbox.
 func Inbox(actor string) string { return actor + "/inbox" }
 
-// Outbox is the collection of what an actor did.
+// Outbox returns the URL of an actor's outbox.
 func Outbox(actor string) string { return actor + "/outbox" }
 
-// Followers is the collection of those who follow an actor.
+// Followers returns the URL of an actor's followers collection.
 func Followers(actor string) string { return actor + "/followers" }
 
-// Following is the collection of those whom an actor follows.
+// Following returns the URL of an actor's following collection.
 func Following(actor string) string { return actor + "/following" }
 
-// Playlists is the collection of an account's playlists.
+// Playlists returns the URL of an account's playlists collection.
 func Playlists(actor string) string { return actor + "/playlists" }
 
-// Videos and what hangs below them.
+// Videos and related objects.
 
-// Video is a video's id.
+// Video returns a video's ID.
 func (a Addresses) Video(uuid string) string { return a.base + "/videos/watch/" + uuid }
 
-// Announces is the collection of a video's shares.
+// Announces returns the URL of a video's shares collection.
 func Announces(video string) string { return video + "/announces" }
 
-// Likes is the collection of a video's likes.
+// Likes returns the URL of a video's likes collection.
 func Likes(video string) string { return video + "/likes" }
 
-// Dislikes is the collection of a video's dislikes.
+// Dislikes returns the URL of a video's dislikes collection.
 func Dislikes(video string) string { return video + "/dislikes" }
 
-// Comments is the collection of a video's comments.
+// Comments returns the URL of a video's comments collection.
 func Comments(video string) string { return video + "/comments" }
 
-// Chapters is a video's list of parts.
+// Chapters returns the URL of a video's chapter list.
 func Chapters(video string) string { return video + "/chapters" }
 
-// Announce is the share of a video by one actor, who has id here. The same share has the same id for ever.
+// Announce returns the stable ID of a video's share by the actor with the given local ID.
 func (a Addresses) Announce(uuid, id string) string { return Announces(a.Video(uuid)) + "/" + id }
 
-// Comment is a comment that an account of ours made, on whatever instance the video is.
+// Comment returns the ID of a local account's comment on a local or remote video.
 func (a Addresses) Comment(videoUUID, id string) string {
 	return Comments(a.Video(videoUUID)) + "/" + id
 }
 
-// Post is a note that tells of a live's start, for those who read posts.
+// Post returns the ID of the Note that announces a stream's start to microblogging software.
 func (a Addresses) Post(videoUUID, id string) string { return a.Video(videoUUID) + "/posts/" + id }
 
-// Playlist is a playlist's id.
+// Playlist returns a playlist's ID.
 func (a Addresses) Playlist(uuid string) string { return a.base + "/video-playlists/" + uuid }
 
-// PlaylistElement is one video of a playlist.
+// PlaylistElement returns the ID of a playlist entry.
 func (a Addresses) PlaylistElement(uuid, id string) string { return a.Playlist(uuid) + "/videos/" + id }
 
-// Redundancy is a copy that this instance offers of a video's HLS files.
+// Redundancy returns the ID of this instance's mirror of a video's HLS files.
 func (a Addresses) Redundancy(uuid string) string {
 	return a.base + "/redundancy/streaming-playlists/hls/" + uuid
 }
 
-// Viewer is one viewing of a video on this instance.
+// Viewer returns the ID of a local viewing session.
 func (a Addresses) Viewer(uuid string) string { return a.base + "/videos/local-viewer/" + uuid }
 
-// Ids of activities.
+// Activity IDs.
 
-// FollowID is the id of an actor's follow.
+// FollowID returns the ID of an actor's Follow.
 func FollowID(actor, id string) string { return actor + "/follows/" + id }
 
-// AcceptID is the id of the answer yes to a follow that has id here.
+// AcceptID returns the ID of the Accept for the follow with the given local ID.
 func (a Addresses) AcceptID(id string) string { return a.base + "/accepts/follows/" + id }
 
-// RejectID is the id of the answer no.
+// RejectID returns the ID of the Reject for the follow with the given local ID.
 func (a Addresses) RejectID(id string) string { return a.base + "/rejects/follows/" + id }
 
-// LikeID is the id of an account's like. Nobody is shown who likes what, so it is a fragment: PeerTube asks for other ids once a week, and
-// deletes the ratings that it does not find (activitypub-cleaner.ts).
+// LikeID returns the ID of an account's Like. Ratings are not served, so the ID is a fragment:
+// PeerTube fetches other IDs weekly and deletes the ratings that it cannot find
+// (activitypub-cleaner.ts).
 func LikeID(account, id string) string { return account + "#likes/" + id }
 
-// DislikeID is the id of an account's dislike.
+// DislikeID returns the ID of an account's Dislike.
 func DislikeID(account, id string) string { return account + "#dislikes/" + id }
 
-// ViewID is the id of a View by an instance: id is the video's, viewer the view's own.
+// ViewID returns the ID of an instance's View. id identifies the video and viewer the view.
 func ViewID(instance, id, viewer string) string {
 	return instance + "/views/videos/" + id + "/" + viewer
 }
 
-// ReportID is the id of a Flag.
+// ReportID returns the ID of a Flag.
 func (a Addresses) ReportID(id string) string { return a.base + "/admin/abuses/" + id }
 
-// CreateID is the id of the creation of an object.
+// CreateID returns the ID of an object's Create.
 func CreateID(object string) string { return object + "/activity" }
 
-// UpdateID is the id of a change of an object at a time.
+// UpdateID returns the ID of an object's Update at the given time.
 func UpdateID(object string, at Time) string { return object + "/updates/" + at.String() }
 
-// DeleteID is the id of an object's deletion.
+// DeleteID returns the ID of an object's Delete.
 func DeleteID(object string) string { return object + "/delete" }
 
-// UndoID is the id of an activity's undoing.
+// UndoID returns the ID of an activity's Undo.
 func UndoID(activity string) string { return activity + "/undo" }
 
-// ApproveID is the id of the approval of a comment, and RejectReplyID that of its refusal.
+// ApproveID returns the ID of a comment's ApproveReply.
 func ApproveID(comment string) string { return comment + "/approve-reply" }
 
-// RejectReplyID is the id of the refusal of a comment.
+// RejectReplyID returns the ID of a comment's RejectReply.
 func RejectReplyID(comment string) string { return comment + "/reject-reply" }

@@ -7,17 +7,18 @@ import (
 	"time"
 )
 
-// Follow makes an actor's wish to follow another; id is the follow's here.
+// Follow builds actor's request to follow object. id is the follow's local ID.
 func (b Builder) Follow(actor, object, id string) *Activity {
 	return &Activity{Context: contextPlain, Type: TypeFollow, ID: FollowID(actor, id), Actor: actor, Object: URL(object)}
 }
 
-// Accept answers yes to a Follow; id is the follow's here. It goes to the follower's own inbox.
+// Accept builds the Accept for a Follow, to be sent to the follower's own inbox. id is the follow's
+// local ID.
 func (b Builder) Accept(follow *Activity, id string) *Activity {
 	return b.answer(TypeAccept, b.At.AcceptID(id), follow)
 }
 
-// Reject answers no, or takes a yes back.
+// Reject builds the activity that declines a Follow or revokes an earlier Accept.
 func (b Builder) Reject(follow *Activity, id string) *Activity {
 	return b.answer(TypeReject, b.At.RejectID(id), follow)
 }
@@ -27,7 +28,7 @@ func (b Builder) answer(kind, id string, follow *Activity) *Activity {
 	return &Activity{Context: contextPlain, Type: kind, ID: id, Actor: follow.Object.ID(), Object: Whole(whole)}
 }
 
-// Undo takes an activity of ours back. It has the activity as a whole, and goes where that went.
+// Undo builds the reversal of a local activity. It embeds done and has the same audience.
 func (b Builder) Undo(done *Activity) *Activity {
 	whole := *done
 	whole.Context = nil
@@ -36,8 +37,8 @@ func (b Builder) Undo(done *Activity) *Activity {
 	}
 }
 
-// Announce makes the share of one of our videos by the instance or a channel. id is the actor's here: the share keeps its id
-// for ever. followers are the collections that it also goes to.
+// Announce builds the share of a local video by the instance or a channel. id is the actor's local
+// ID, which keeps the share's ID stable. followers are additional collections to address.
 func (b Builder) Announce(actor, videoUUID, id string, followers ...string) *Activity {
 	return &Activity{
 		Context: contextPlain, To: append([]string{Public}, followers...), Cc: []string{}, Type: TypeAnnounce,
@@ -45,8 +46,9 @@ func (b Builder) Announce(actor, videoUUID, id string, followers ...string) *Act
 	}
 }
 
-// Create makes the creation of a *Video, *Note, *CacheFile, *WatchAction or *Playlist of ours by an actor. It is addressed as
-// the object is, and to more: a CacheFile, which has no audience, to the followers of the video's account.
+// Create builds the Create of a local *Video, *Note, *CacheFile, *WatchAction or *Playlist. It is
+// addressed to the object's audience and to more. For a CacheFile, which has no audience, pass the
+// followers of the video's account.
 func (b Builder) Create(actor string, o Object, more ...string) (*Activity, error) {
 	a, err := b.about(TypeCreate, CreateID(o.ObjectID()), actor, o)
 	if err == nil && len(more) > 0 {
@@ -55,12 +57,12 @@ func (b Builder) Create(actor string, o Object, more ...string) (*Activity, erro
 	return a, err
 }
 
-// Update makes the change of an object of ours, also of an *Actor, at a time.
+// Update builds the Update of a local object or *Actor at the given time.
 func (b Builder) Update(actor string, o Object, at time.Time) (*Activity, error) {
 	return b.about(TypeUpdate, UpdateID(o.ObjectID(), At(at)), actor, o)
 }
 
-// about wraps an object: the context moves outside, the audience is the object's.
+// about wraps o in an activity, which takes over the object's @context and copies its audience.
 func (b Builder) about(kind, id, actor string, o Object) (*Activity, error) {
 	a := &Activity{Type: kind, ID: id, Actor: actor}
 	lift := func(context *json.RawMessage, to, cc []string) {
@@ -98,8 +100,8 @@ func (b Builder) about(kind, id, actor string, o Object) (*Activity, error) {
 	return a, nil
 }
 
-// Delete makes the deletion of an object of ours: of a video by the account that owns it, of an account by itself. It goes to
-// cc beside everybody.
+// Delete builds the public Delete of a local object. actor is the account that owns the video, or
+// the deleted account itself.
 func (b Builder) Delete(actor, object string, cc ...string) *Activity {
 	return &Activity{
 		Context: contextPlain, To: []string{Public}, Cc: append([]string{}, cc...), Type: TypeDelete, ID: DeleteID(object), Actor: actor,
@@ -107,12 +109,12 @@ func (b Builder) Delete(actor, object string, cc ...string) *Activity {
 	}
 }
 
-// Like makes an account's like; id is its own here. owner is the video's account.
+// Like builds an account's Like. id is the rating's local ID and owner is the video's account.
 func (b Builder) Like(account, video, owner, id string) *Activity {
 	return b.rate(TypeLike, LikeID(account, id), account, video, owner)
 }
 
-// Dislike makes an account's dislike.
+// Dislike builds an account's Dislike. The arguments are the same as for Like.
 func (b Builder) Dislike(account, video, owner, id string) *Activity {
 	return b.rate(TypeDislike, DislikeID(account, id), account, video, owner)
 }
@@ -123,8 +125,8 @@ func (b Builder) rate(kind, id, account, video, owner string) *Activity {
 	}
 }
 
-// ViewCount tells of one view more. id is the video's here, viewer the view's own; to is the owner of a foreign video, or
-// everybody and the followers of our own.
+// ViewCount builds a View that adds one view. id is the video's local ID and viewer identifies the
+// view. to is the owner of a remote video, or Public and the followers for a local one.
 func (b Builder) ViewCount(video, id, viewer string, to ...string) *Activity {
 	return &Activity{
 		Context: contextView, To: append([]string{}, to...), Cc: []string{}, ID: ViewID(b.At.Instance(), id, viewer), Type: TypeView,
@@ -132,7 +134,7 @@ func (b Builder) ViewCount(video, id, viewer string, to ...string) *Activity {
 	}
 }
 
-// ViewViewer tells of one viewer, until a time.
+// ViewViewer builds a View that reports one viewer until the given time.
 func (b Builder) ViewViewer(video, id, viewer string, until time.Time, to ...string) *Activity {
 	a := b.ViewCount(video, id, viewer, to...)
 	t := At(until)
@@ -140,15 +142,17 @@ func (b Builder) ViewViewer(video, id, viewer string, until time.Time, to ...str
 	return a
 }
 
-// ViewCounter tells how many watch one of our lives, 0 included, until a time; it replaces what was told before.
+// ViewCounter builds a View that reports a local stream's viewer count, which may be 0. The count
+// replaces the previous one and expires at until.
 func (b Builder) ViewCounter(video, id, viewer string, count int64, until time.Time, to ...string) *Activity {
 	a := b.ViewViewer(video, id, viewer, until, to...)
 	a.Result = &Counter{Type: typeCounter, InteractionType: watching, Count: count}
 	return a
 }
 
-// Report makes a Flag of an object by an account of ours; owner is the account that is reported. categories are PeerTube's
-// (spamOrMisleading, ...). from and until are seconds, nil if not said.
+// Report builds a local account's Flag of object. owner is the reported account, and categories are
+// PeerTube's predefined reasons, such as spamOrMisleading. from and until are optional offsets in
+// seconds.
 func (b Builder) Report(id, account, object, owner, content string, categories []string, from, until *int64) *Activity {
 	a := &Activity{
 		Context: contextFlag, To: []string{owner}, Cc: []string{}, ID: b.At.ReportID(id), Actor: account, Type: TypeFlag,
@@ -160,12 +164,12 @@ func (b Builder) Report(id, account, object, owner, content string, categories [
 	return a
 }
 
-// ApproveReply tells a commenter that a comment on one of our videos may be seen.
+// ApproveReply builds the notice that a comment on a local video was approved.
 func (b Builder) ApproveReply(account, comment, inReplyTo, id string) *Activity {
 	return b.reply(TypeApproveReply, ApproveID(b.At.Base()+"/comments/"+id), account, comment, inReplyTo)
 }
 
-// RejectReply tells that it may not.
+// RejectReply builds the notice that a comment on a local video was rejected.
 func (b Builder) RejectReply(account, comment, inReplyTo, id string) *Activity {
 	return b.reply(TypeRejectReply, RejectReplyID(b.At.Base()+"/comments/"+id), account, comment, inReplyTo)
 }

@@ -1,18 +1,18 @@
 package activitypub
 
-// Builder makes what an instance sends.
+// Builder builds the objects and activities that an instance sends.
 type Builder struct{ At Addresses }
 
-// Application makes the instance's own actor. Its username is InstanceName, whatever the facts say.
+// Application builds the instance actor. Its username is InstanceName, regardless of f.Name.
 func (b Builder) Application(f ActorFacts) *Actor {
 	f.Name = InstanceName
 	return b.actor(TypeApplication, b.At.Instance(), f)
 }
 
-// Person makes an account.
+// Person builds an account's actor.
 func (b Builder) Person(f ActorFacts) *Actor { return b.actor(TypePerson, b.At.Account(f.Name), f) }
 
-// Group makes a channel.
+// Group builds a channel's actor.
 func (b Builder) Group(f ActorFacts) *Actor {
 	a := b.actor(TypeGroup, b.At.Channel(f.Name), f)
 	a.RestrictedToMods = true
@@ -29,7 +29,7 @@ func (b Builder) actor(kind, id string, f ActorFacts) *Actor {
 	}
 }
 
-// images fills in the type of pictures.
+// images returns a copy of in with Type set.
 func images(in []Image) []Image {
 	out := make([]Image, 0, len(in))
 	for _, p := range in {
@@ -39,7 +39,7 @@ func images(in []Image) []Image {
 	return out
 }
 
-// Collection makes a collection: of so many items, the first page of which is at "?page=1" if there are any to be listed.
+// Collection builds a collection of total items. If pages is set, it links to "?page=1".
 func (b Builder) Collection(id string, total int64, pages bool) *Collection {
 	c := &Collection{Context: contextPlain, ID: id, Type: TypeCollection, TotalItems: &total}
 	if pages {
@@ -48,15 +48,15 @@ func (b Builder) Collection(id string, total int64, pages bool) *Collection {
 	return c
 }
 
-// Page makes a page, counted from 1, of a collection. more says whether another follows. Activities among the items lose
-// their context: they are of the kinds that need none of their own.
+// Page builds a page of a collection. number starts at 1, and more says whether another page
+// follows. Activities in items lose their @context, so they must need no terms beyond the page's.
 func (b Builder) Page(collection string, number int, total int64, items []Item, more bool) *Collection {
 	c := &Collection{
 		Context: contextPlain, ID: pageOf(collection, number), Type: TypePage, PartOf: collection, TotalItems: &total,
 		Items: append([]Item{}, items...),
 	}
 	for i, item := range c.Items {
-		if a, ok := item.Object.(*Activity); ok { // its context is the page's
+		if a, ok := item.Object.(*Activity); ok { // the page's context applies
 			inner := *a
 			inner.Context = nil
 			c.Items[i].Object = &inner
@@ -71,7 +71,7 @@ func (b Builder) Page(collection string, number int, total int64, items []Item, 
 	return c
 }
 
-// Tombstone makes what stands where an object was.
+// Tombstone builds the placeholder for a deleted object.
 func (b Builder) Tombstone(id string) *Tombstone {
 	return &Tombstone{Context: contextPlain, Type: TypeTombstone, ID: id}
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Comment makes a comment.
+// Comment builds the Note for a comment.
 func (b Builder) Comment(f CommentFacts) *Note {
 	n := &Note{
 		Context: contextNote, To: append([]string{Public}, f.To...), Cc: append([]string{}, f.Cc...), Type: TypeNote, ID: f.ID,
@@ -21,7 +21,8 @@ func (b Builder) Comment(f CommentFacts) *Note {
 	return n
 }
 
-// DeletedComment makes what is left of a comment that was deleted when it was last updated: by it others find what its answers belong to.
+// DeletedComment builds the Tombstone of a comment deleted at f.Updated. It keeps inReplyTo so that
+// remote instances can still resolve the thread of its replies.
 func (b Builder) DeletedComment(f CommentFacts) *Tombstone {
 	n := b.Comment(f)
 	return &Tombstone{
@@ -30,11 +31,13 @@ func (b Builder) DeletedComment(f CommentFacts) *Tombstone {
 	}
 }
 
-// LivePost makes a channel's post that a live has begun, for those who read posts: a line and a link. It has no attachment,
-// so that Mastodon makes a card of the link, from the page's OpenGraph tags. line is plain text ("Venue is live: Monday").
+// LivePost builds a channel's Note announcing that a stream has started: a line of plain text
+// ("Venue is live: Monday") and a link. It has no attachment, so that Mastodon renders a preview
+// card from the page's OpenGraph tags.
 func (b Builder) LivePost(channel, videoUUID, id, line, page string, at time.Time, tags []string) *Note {
 	actor := b.At.Channel(channel)
-	link := page + "?broadcast=" + id // Mastodon keeps the card of an address for two weeks: it would be that of an earlier broadcast
+	// Mastodon caches a URL's card for two weeks, so each broadcast needs its own URL.
+	link := page + "?broadcast=" + id
 	n := &Note{
 		Context: contextNote, To: []string{Public}, Cc: []string{Followers(actor)}, Type: TypeNote, ID: b.At.Post(videoUUID, id),
 		Published: moment(at), URL: page, AttributedTo: actor, Tag: []Tag{},
@@ -46,8 +49,9 @@ func (b Builder) LivePost(channel, videoUUID, id, line, page string, at time.Tim
 	return n
 }
 
-// CacheFile makes the offer of a copy: id is its own (see Addresses.Redundancy; several may have a suffix), video the
-// copied one's id, folder where its files are, without a slash at the end. A zero expires is for ever.
+// CacheFile builds the offer of a mirror. id is from Addresses.Redundancy, optionally with a
+// suffix. video is the mirrored video's ID and folder the base URL of its files, without a trailing
+// slash. A zero expires means no expiry.
 func (b Builder) CacheFile(id, video, folder string, expires time.Time) *CacheFile {
 	c := &CacheFile{
 		Context: contextCache, Type: TypeCacheFile, ID: id, Object: video,
@@ -60,7 +64,7 @@ func (b Builder) CacheFile(id, video, folder string, expires time.Time) *CacheFi
 	return c
 }
 
-// WatchAction makes the statistics of one viewing of a video, for its owner.
+// WatchAction builds the statistics of one viewing session, addressed to the video's owner.
 func (b Builder) WatchAction(uuid, video, owner string, from, to time.Time, sections []Section) *WatchAction {
 	var seconds float64
 	for _, s := range sections {
@@ -73,7 +77,7 @@ func (b Builder) WatchAction(uuid, video, owner string, from, to time.Time, sect
 	}
 }
 
-// Playlist makes a playlist.
+// Playlist builds a playlist object.
 func (b Builder) Playlist(f PlaylistFacts) *Playlist {
 	id := b.At.Playlist(f.UUID)
 	p := &Playlist{
@@ -93,7 +97,7 @@ func (b Builder) Playlist(f PlaylistFacts) *Playlist {
 	return p
 }
 
-// Element makes an entry of a playlist; position counts from 1.
+// Element builds a playlist entry. position starts at 1.
 func (b Builder) Element(playlistUUID, id, video string, position int64) *Element {
 	return &Element{Context: contextPlaylist, Type: TypeElement, ID: b.At.PlaylistElement(playlistUUID, id), URL: video, Position: position}
 }

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// Video makes the object of a video or live, in whichever phase that is: its state and whether its playlist is named follow
-// from there.
+// Video builds the object for a video or live stream. A stream's phase determines its state and
+// whether the HLS playlist is included.
 func (b Builder) Video(f VideoFacts) (*Video, error) {
 	id := b.At.Video(f.UUID)
 	account, channel := b.At.Account(f.Account), b.At.Channel(f.Channel)
@@ -56,7 +56,8 @@ func (b Builder) Video(f VideoFacts) (*Video, error) {
 		v.URL = append(v.URL, hls)
 	}
 	if f.Tracker {
-		// There is none for programs that are no browsers. PeerTube makes up both where the link for browsers is missing.
+		// There is only a WebSocket tracker. Without this link PeerTube would assume both a
+		// WebSocket and an HTTP one.
 		v.URL = append(v.URL, Link{
 			Type: TypeLink, Name: linkSocket, Rel: []string{relTracker, relSocket}, Href: "ws" + strings.TrimPrefix(b.At.Base(), "http") + "/tracker/socket",
 		})
@@ -64,7 +65,8 @@ func (b Builder) Video(f VideoFacts) (*Video, error) {
 	return v, nil
 }
 
-// longEnough drops a text that is so short that PeerTube refuses all of what it is about (constants.ts: DESCRIPTION and SUPPORT).
+// longEnough returns "" for a text so short that PeerTube would reject the whole object
+// (constants.ts: DESCRIPTION and SUPPORT).
 func longEnough(text string) string {
 	if characters(text) < 3 {
 		return ""
@@ -72,10 +74,10 @@ func longEnough(text string) string {
 	return text
 }
 
-// padded makes a name of one or two emoji as long as PeerTube wants it.
+// padded pads name to PeerTube's minimum of three characters; one or two emoji are too short.
 func padded(name string) string { return name + strings.Repeat("\u00A0", max(0, 3-characters(name))) }
 
-// state is PeerTube's for a phase: a permanent live that has ended waits.
+// state maps the phase to PeerTube's video state. A permanent stream that has ended is waiting.
 func (l *LiveFacts) state() int {
 	switch {
 	case l.Phase == Running:
@@ -86,7 +88,7 @@ func (l *LiveFacts) state() int {
 	return StateWaiting
 }
 
-// link makes the HLS entry of url. It always has tags: PeerTube drops it else.
+// link builds the HLS entry of url. Tag is never nil, or PeerTube would drop the entry.
 func (h *HLSFacts) link(uuid string) (Link, error) {
 	l := Link{Type: TypeLink, MediaType: MediaHLS, Href: h.Playlist, Tag: []Link{}}
 	for _, hash := range h.Infohashes {
@@ -107,7 +109,7 @@ func (h *HLSFacts) link(uuid string) (Link, error) {
 	return l, nil
 }
 
-// audience is to and cc: of an unlisted object both are there, and empty.
+// audience returns the to and cc lists. For an unlisted object both are empty but not nil.
 func audience(unlisted bool, cc ...string) (to, copies []string) {
 	if unlisted {
 		return []string{}, []string{}
@@ -115,7 +117,7 @@ func audience(unlisted bool, cc ...string) (to, copies []string) {
 	return []string{Public}, append([]string{}, cc...)
 }
 
-// moment makes a Time; the zero time stays zero.
+// moment converts t to a Time, keeping the zero time zero.
 func moment(t time.Time) Time {
 	if t.IsZero() {
 		return Time{}

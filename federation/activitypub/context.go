@@ -2,7 +2,8 @@ package activitypub
 
 import "shoal/federation/ldsig"
 
-// The contexts of what we send, as PeerTube writes them: one for each kind of object, which an activity about it shares.
+// The @context values of outgoing documents, as PeerTube writes them. An activity uses the context
+// of its object.
 var (
 	contextPlain = ldsig.Context()
 	contextActor = ldsig.Context("playlists", "support", "lemmy", "postingRestrictedToMods", "icons")

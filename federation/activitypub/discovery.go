@@ -12,7 +12,7 @@ const (
 	MediaXRD      = "application/xrd+xml; charset=utf-8"
 	MediaNodeInfo = `application/json; profile="http://nodeinfo.diaspora.software/ns/schema/2.0#"`
 
-	// Accept is what a request for an object asks for.
+	// Accept is the Accept header for fetching an object.
 	Accept = "application/activity+json, application/ld+json"
 )
 
@@ -27,14 +27,14 @@ const (
 	ActivityStreamsNS = "https://www.w3.org/ns/activitystreams#"
 )
 
-// JRD is a WebFinger answer, and /.well-known/nodeinfo, RFC 7033 section 4.4.
+// JRD is the body of a WebFinger or /.well-known/nodeinfo response (RFC 7033, section 4.4).
 type JRD struct {
 	Subject string    `json:"subject,omitempty"`
 	Aliases []string  `json:"aliases,omitempty"`
 	Links   []JRDLink `json:"links"`
 }
 
-// JRDLink is a link of it.
+// JRDLink is a link in a JRD.
 type JRDLink struct {
 	Rel      string `json:"rel"`
 	Type     string `json:"type,omitempty"`
@@ -42,7 +42,7 @@ type JRDLink struct {
 	Template string `json:"template,omitempty"`
 }
 
-// Link gives the URL of the first link of a relation, "" if there is none.
+// Link returns the URL of the first link with the given relation, or "".
 func (j *JRD) Link(rel string) string {
 	for _, l := range j.Links {
 		if l.Rel == rel && l.Href != "" {
@@ -52,7 +52,7 @@ func (j *JRD) Link(rel string) string {
 	return ""
 }
 
-// DecodeJRD reads a WebFinger answer or /.well-known/nodeinfo.
+// DecodeJRD parses a WebFinger or /.well-known/nodeinfo response.
 func DecodeJRD(text []byte) (*JRD, error) {
 	n, err := parse(text)
 	if err != nil {
@@ -65,7 +65,7 @@ func DecodeJRD(text []byte) (*JRD, error) {
 	return j, nil
 }
 
-// WebFinger answers who an actor is. name is the actor's username, actor its id, page its page for people.
+// WebFinger builds an actor's WebFinger response from its username, ID and profile page URL.
 func (b Builder) WebFinger(name, actor, page string) *JRD {
 	j := &JRD{
 		Subject: "acct:" + b.At.Handle(name), Aliases: []string{actor},
@@ -80,7 +80,8 @@ func (b Builder) WebFinger(name, actor, page string) *JRD {
 	return j
 }
 
-// ParseHandle takes "acct:name@host", "@name@host" or "name@host" apart. host is lower case, with its port if it has one.
+// ParseHandle splits "acct:name@host", "@name@host" or "name@host". host is lower case and includes
+// any port.
 func ParseHandle(s string) (name, host string, ok bool) {
 	s = strings.TrimPrefix(strings.TrimPrefix(s, "acct:"), "@")
 	name, host, ok = strings.Cut(s, "@")
@@ -93,7 +94,7 @@ func ParseHandle(s string) (name, host string, ok bool) {
 	return name, host, true
 }
 
-// NodeInfoLinks is /.well-known/nodeinfo.
+// NodeInfoLinks builds the /.well-known/nodeinfo document.
 func (b Builder) NodeInfoLinks() *JRD {
 	return &JRD{Links: []JRDLink{
 		{Rel: RelNodeInfo, Href: b.At.Base() + "/nodeinfo/2.0.json"},
@@ -112,33 +113,33 @@ type NodeInfo struct {
 	Metadata          NodeInfoMetadata `json:"metadata"`
 }
 
-// NodeSoftware is what an instance runs.
+// NodeSoftware identifies the software that an instance runs.
 type NodeSoftware struct {
 	Name    string `json:"name"`
 	Version string `json:"version"`
 }
 
-// NodeServices are what it speaks beside.
+// NodeServices lists the services that an instance supports besides its federation protocols.
 type NodeServices struct {
 	Inbound  []string `json:"inbound"`
 	Outbound []string `json:"outbound"`
 }
 
-// NodeUsage is how much it is used.
+// NodeUsage holds an instance's usage statistics.
 type NodeUsage struct {
 	Users         NodeUsers `json:"users"`
 	LocalPosts    int64     `json:"localPosts"`
 	LocalComments int64     `json:"localComments"`
 }
 
-// NodeUsers are its users.
+// NodeUsers holds an instance's user counts.
 type NodeUsers struct {
 	Total          int64 `json:"total"`
 	ActiveMonth    int64 `json:"activeMonth"`
 	ActiveHalfyear int64 `json:"activeHalfyear"`
 }
 
-// NodeInfoMetadata is what PeerTube adds. Config is its nodeConfig, whatever the caller shows of it.
+// NodeInfoMetadata holds PeerTube's extensions. The caller chooses what to expose in Config.
 type NodeInfoMetadata struct {
 	Taxonomy    map[string]string `json:"taxonomy"`
 	Name        string            `json:"nodeName"`
@@ -146,7 +147,7 @@ type NodeInfoMetadata struct {
 	Config      any               `json:"nodeConfig"`
 }
 
-// NewNodeInfo fills in what does not change.
+// NewNodeInfo returns a NodeInfo with the constant fields filled in.
 func NewNodeInfo(software, version, name, description string) *NodeInfo {
 	return &NodeInfo{
 		Version: "2.0", Software: NodeSoftware{Name: software, Version: version}, Protocols: []string{"activitypub"},
@@ -157,7 +158,7 @@ func NewNodeInfo(software, version, name, description string) *NodeInfo {
 	}
 }
 
-// DecodeNodeInfo reads what is needed of a foreign one: its software and its name.
+// DecodeNodeInfo parses the fields that Shoal uses from a remote instance's NodeInfo.
 func DecodeNodeInfo(text []byte) (*NodeInfo, error) {
 	n, err := parse(text)
 	if err != nil {
@@ -179,10 +180,11 @@ func DecodeNodeInfo(text []byte) (*NodeInfo, error) {
 	}, nil
 }
 
-// HostMeta is /.well-known/host-meta, RFC 6415: where WebFinger is.
+// HostMeta builds /.well-known/host-meta (RFC 6415), which points to WebFinger.
 func (b Builder) HostMeta() []byte {
 	var template strings.Builder
-	_ = xml.EscapeText(&template, []byte(b.At.Base()+"/.well-known/webfinger?resource={uri}")) // a Builder takes all
+	// a strings.Builder never fails
+	_ = xml.EscapeText(&template, []byte(b.At.Base()+"/.well-known/webfinger?resource={uri}"))
 	return []byte(xml.Header + `<XRD xmlns="http://docs.oasis-open.org/ns/xri/xrd-1.0">` + "\n" +
 		`  <Link rel="lrdd" type="application/xrd+xml" template="` + template.String() + `"/>` + "\n</XRD>\n")
 }

@@ -1,11 +1,10 @@
-// Package activitypub owns the objects and activities that instances exchange, in PeerTube's dialect of ActivityPub: their
-// form on the wire, the reading of what others send, the building of what we send, the rules by which PeerTube takes or
-// refuses either, and the URLs under which an instance keeps them. Mastodon's forms are read too.
+// Package activitypub parses, builds and validates ActivityPub objects and activities in PeerTube's
+// dialect, and defines their URLs. It also parses Mastodon's variants.
 //
-// It is pure: it knows no catalog, and whoever calls fills its facts (ActorFacts, VideoFacts) from rows. It starts no
-// goroutine. It never does I/O, never reads a clock, and never takes a foreign value for safe: HTML in a text is still
-// HTML, and an id is only what somebody wrote until the caller has held its host against the signer's.
+// The package does no I/O and reads no clock. It does not know the catalog: callers fill in
+// ActorFacts and VideoFacts from their rows. Remote values are not sanitized. Text may contain
+// HTML, and an ID is untrusted until the caller has compared its host with the signer's.
 //
-// A foreign document is read in two steps: Decode takes any form that is in use and leaves out what it cannot use; the
-// Rules say whether what is left is enough.
+// A remote document is read in two steps. Decode accepts every form in common use and drops what it
+// cannot use. Rules then checks whether the remainder is valid by PeerTube's rules.
 package activitypub

@@ -2,7 +2,7 @@ package activitypub
 
 import "time"
 
-// ActorFacts are what is told of an actor.
+// ActorFacts is the input for building an actor.
 type ActorFacts struct {
 	Name        string // the username, unique among accounts and channels
 	DisplayName string
@@ -12,20 +12,21 @@ type ActorFacts struct {
 	PublicKey   string  // PEM, see httpsig.MarshalPublicKey
 	Avatar      []Image // Type is filled in
 	Banner      []Image
-	Account     string // of a channel: the name of the account that owns it
+	Account     string // for a channel, the name of the owning account
 }
 
-// Phase is where a live is.
+// Phase is a stage in a live stream's lifecycle.
 type Phase int
 
-// The phases of a live.
+// The phases of a live stream.
 const (
-	Waiting Phase = iota + 1 // no encoder: created, or between two broadcasts of a permanent live
-	Running                  // its playlist is there and playable
-	Ended                    // over; if it is permanent it waits again
+	Waiting Phase = iota + 1 // no encoder: new, or a permanent stream between broadcasts
+	Running                  // the playlist is playable
+	Ended                    // finished; a permanent stream then waits again
 )
 
-// VideoFacts are what is told of a video or live. Private and internal ones are never told of: there is no way to say so.
+// VideoFacts is the input for building a video or live stream. It cannot express private or
+// internal videos, which are never federated.
 type VideoFacts struct {
 	UUID        string
 	Account     string // name of the owner
@@ -42,25 +43,25 @@ type VideoFacts struct {
 	Comments    int // CommentsOn, CommentsOff, CommentsApproval
 	Downloads   bool
 
-	Published  time.Time // of a live: when it began
+	Published  time.Time // for a stream, its start time
 	Originally time.Time // zero if not known
 	Updated    time.Time
-	Seconds    int64 // 0 for a live
+	Seconds    int64 // 0 for a stream
 	Views      int64
 
-	Page       string     // the page for people, "" for the video's id
-	Embed      string     // the player alone, "" if there is none
-	Pictures   []Image    // JPEG, of 280x157 and 850x480 best; MediaType and Type are filled in
+	Page       string     // watch page URL; "" for the video's ID
+	Embed      string     // embedded player URL, or ""
+	Pictures   []Image    // JPEG, ideally 280x157 and 850x480; MediaType and Type are filled in
 	Storyboard *TileSheet // nil if there is none
 	Captions   []Subtitle
-	Aspect     float64 // width by height, 0 if not known
+	Aspect     float64 // width divided by height; 0 if unknown
 
 	HLS     *HLSFacts // nil if there is nothing to play
-	Tracker bool      // viewers may meet at this instance's tracker
+	Tracker bool      // advertise this instance's P2P tracker
 	Live    *LiveFacts
 }
 
-// LiveFacts are what a live has beside a video.
+// LiveFacts holds the additional fields of a live stream.
 type LiveFacts struct {
 	Phase      Phase
 	Permanent  bool
@@ -69,39 +70,42 @@ type LiveFacts struct {
 	Schedules  []time.Time
 }
 
-// HLSFacts are where a video's playlist is, and what it is made of.
+// HLSFacts describes a video's HLS playlist and files.
 type HLSFacts struct {
-	Playlist   string   // URL of the multivariant playlist: one without parts
-	Hashes     string   // URL of the hash list, "" if there is none: without it a remote player has no mesh
-	Infohashes []string // of the swarms, in hex
+	Playlist   string   // URL of the multivariant playlist, without LL-HLS parts
+	Hashes     string   // URL of the segment hash list, or ""; remote players need it for P2P
+	Infohashes []string // P2P swarm IDs, in hex
 	Files      []FileFacts
 }
 
-// FileFacts are one resolution of a recording. A remote instance lists no quality without them.
+// FileFacts describes one resolution of a recording. Remote instances list only the qualities that
+// have one.
 type FileFacts struct {
-	URL    string // its last part must hold the video's uuid: PeerTube wants it to be unique over all videos it knows
+	// The last path segment must contain the video's UUID, because PeerTube requires file names to
+	// be unique across all videos.
+	URL    string
 	Width  int
 	Height int
 	Size   int64 // bytes
 	FPS    int
 }
 
-// CommentFacts are what is told of a comment by an account of ours.
+// CommentFacts is the input for building a local account's comment.
 type CommentFacts struct {
 	ID        string // see Addresses.Comment
-	Account   string // its actor
-	Video     string // id of the video
-	InReplyTo string // id of the comment that it answers, "" for the video
+	Account   string // the author's actor ID
+	Video     string // the video's ID
+	InReplyTo string // the parent comment's ID; "" for a top-level comment
 	Content   string
-	Markdown  bool // else it is HTML
+	Markdown  bool // otherwise Content is HTML
 	Published time.Time
 	Updated   time.Time
-	To        []string // beside everybody: the video's owner, who was answered
+	To        []string // besides Public: the video's owner and the parent's author
 	Cc        []string // followers of the commenter
 	Approval  string   // id of the ApproveReply, "" if there is none
 }
 
-// PlaylistFacts are what is told of a playlist.
+// PlaylistFacts is the input for building a playlist.
 type PlaylistFacts struct {
 	UUID, Name, Description string
 	Account, Channel        string // names; Channel may be ""

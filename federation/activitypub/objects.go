@@ -28,14 +28,15 @@ const (
 	typeCounter     = "InteractionCounter"
 )
 
-// Object is a document with a type and an id: *Actor, *Video, *Note, *CacheFile, *WatchAction, *Playlist, *Tombstone,
-// *Collection, *Activity or *Other.
+// Object is a document with a type and an ID: *Actor, *Video, *Note, *CacheFile, *WatchAction,
+// *Playlist, *Element, *Tombstone, *Collection, *Activity or *Other.
 type Object interface {
 	ObjectType() string
 	ObjectID() string
 }
 
-// Actor is an Application (an instance), a Person (an account), a Group (a channel), or one of Mastodon's.
+// Actor is an Application (an instance), a Person (an account), a Group (a channel), a Service or
+// an Organization.
 type Actor struct {
 	Context           json.RawMessage `json:"@context,omitempty"`
 	Type              string          `json:"type"`
@@ -59,14 +60,14 @@ type Actor struct {
 	AttributedTo      []Attribution   `json:"attributedTo,omitempty"`
 }
 
-// ObjectType is Object's.
+// ObjectType implements Object.
 func (a *Actor) ObjectType() string { return a.Type }
 
-// ObjectID is Object's.
+// ObjectID implements Object.
 func (a *Actor) ObjectID() string { return a.ID }
 
-// SharedInbox is where activities for many of the actor's instance go: the shared inbox, or else its own. One of another host does not
-// count: nobody has our letters sent to others.
+// SharedInbox returns the actor's shared inbox, or else its own inbox. A shared inbox on another
+// host is ignored, so that an actor cannot direct deliveries at a third party.
 func (a *Actor) SharedInbox() string {
 	if a.Endpoints != nil && SameHost(a.ID, a.Endpoints.SharedInbox) {
 		return a.Endpoints.SharedInbox
@@ -82,8 +83,8 @@ type Note struct {
 	Type          string          `json:"type"`
 	ID            string          `json:"id"`
 	Content       string          `json:"content"`             // HTML, or Markdown if MediaType says so
-	MediaType     string          `json:"mediaType,omitempty"` // text/markdown; HTML if it is not said
-	Summary       string          `json:"summary,omitempty"`   // Mastodon's warning
+	MediaType     string          `json:"mediaType,omitempty"` // text/markdown; empty means HTML
+	Summary       string          `json:"summary,omitempty"`   // Mastodon's content warning
 	Sensitive     bool            `json:"sensitive,omitempty"`
 	InReplyTo     string          `json:"inReplyTo,omitempty"`
 	Updated       Time            `json:"updated,omitzero"`
@@ -94,29 +95,29 @@ type Note struct {
 	Tag           []Tag           `json:"tag"`
 }
 
-// ObjectType is Object's.
+// ObjectType implements Object.
 func (n *Note) ObjectType() string { return n.Type }
 
-// ObjectID is Object's.
+// ObjectID implements Object.
 func (n *Note) ObjectID() string { return n.ID }
 
-// CacheFile is a copy of a video's HLS files that an instance offers.
+// CacheFile is an instance's offer to mirror a video's HLS files.
 type CacheFile struct {
 	Context json.RawMessage `json:"@context,omitempty"`
 	Type    string          `json:"type"`
 	ID      string          `json:"id"`
 	Object  string          `json:"object"` // the video
 	Expires *Time           `json:"expires"`
-	URL     Link            `json:"url"` // Href is a folder, without a slash at its end
+	URL     Link            `json:"url"` // Href is a base URL without a trailing slash
 }
 
-// ObjectType is Object's.
+// ObjectType implements Object.
 func (c *CacheFile) ObjectType() string { return c.Type }
 
-// ObjectID is Object's.
+// ObjectID implements Object.
 func (c *CacheFile) ObjectID() string { return c.ID }
 
-// WatchAction is one viewing, for the statistics of the video's owner.
+// WatchAction reports one viewing session to the video's owner, for statistics.
 type WatchAction struct {
 	Context       json.RawMessage `json:"@context,omitempty"`
 	To            []string        `json:"to"`
@@ -138,13 +139,13 @@ type Section struct {
 	End   float64 `json:"endTimestamp"`
 }
 
-// ObjectType is Object's.
+// ObjectType implements Object.
 func (w *WatchAction) ObjectType() string { return w.Type }
 
-// ObjectID is Object's.
+// ObjectID implements Object.
 func (w *WatchAction) ObjectID() string { return w.ID }
 
-// Playlist is an account's playlist; its elements are in pages from First on.
+// Playlist is an account's playlist. Its elements are paginated, starting at First.
 type Playlist struct {
 	Context      json.RawMessage `json:"@context,omitempty"`
 	To           []string        `json:"to"`
@@ -160,16 +161,16 @@ type Playlist struct {
 	Published    Time            `json:"published,omitzero"`
 	Updated      Time            `json:"updated,omitzero"`
 	AttributedTo []Attribution   `json:"attributedTo"`
-	Icon         *Image          `json:"icon,omitempty"` // one: PeerTube does not take a list here
+	Icon         *Image          `json:"icon,omitempty"` // PeerTube rejects a list here
 }
 
-// ObjectType is Object's.
+// ObjectType implements Object.
 func (p *Playlist) ObjectType() string { return p.Type }
 
-// ObjectID is Object's.
+// ObjectID implements Object.
 func (p *Playlist) ObjectID() string { return p.ID }
 
-// IsPublic says whether it is addressed to everybody. One that has everybody in cc alone is unlisted.
+// IsPublic reports whether To contains Public. A playlist with Public only in Cc is unlisted.
 func (p *Playlist) IsPublic() bool { return public(p.To) }
 
 // Element is one video of a playlist.
@@ -183,18 +184,18 @@ type Element struct {
 	Stop     *float64        `json:"stopTimestamp,omitempty"`
 }
 
-// ObjectType is Object's.
+// ObjectType implements Object.
 func (e *Element) ObjectType() string { return e.Type }
 
-// ObjectID is Object's.
+// ObjectID implements Object.
 func (e *Element) ObjectID() string { return e.ID }
 
-// Tombstone stands where an object was.
+// Tombstone is the placeholder for a deleted object.
 type Tombstone struct {
 	Context json.RawMessage `json:"@context,omitempty"`
 	Type    string          `json:"type"`
 	ID      string          `json:"id"`
-	// Of a comment.
+	// The remaining fields are set for comments.
 	FormerType string `json:"formerType,omitempty"`
 	InReplyTo  string `json:"inReplyTo,omitempty"`
 	Published  Time   `json:"published,omitzero"`
@@ -202,22 +203,22 @@ type Tombstone struct {
 	Deleted    Time   `json:"deleted,omitzero"`
 }
 
-// ObjectType is Object's.
+// ObjectType implements Object.
 func (t *Tombstone) ObjectType() string { return t.Type }
 
-// ObjectID is Object's.
+// ObjectID implements Object.
 func (t *Tombstone) ObjectID() string { return t.ID }
 
-// Other is an object of a type that is not read here.
+// Other is an object of an unsupported type.
 type Other struct {
 	Type string `json:"type"`
 	ID   string `json:"id"`
 }
 
-// ObjectType is Object's.
+// ObjectType implements Object.
 func (o *Other) ObjectType() string { return o.Type }
 
-// ObjectID is Object's.
+// ObjectID implements Object.
 func (o *Other) ObjectID() string { return o.ID }
 
 // Collection is an OrderedCollection, a Collection, or a page of one.
@@ -233,10 +234,10 @@ type Collection struct {
 	Items      []Item          `json:"orderedItems,omitzero"`
 }
 
-// ObjectType is Object's.
+// ObjectType implements Object.
 func (c *Collection) ObjectType() string { return c.Type }
 
-// ObjectID is Object's.
+// ObjectID implements Object.
 func (c *Collection) ObjectID() string { return c.ID }
 
 // Item is an entry of a Collection: a URL or an object.
@@ -245,7 +246,7 @@ type Item struct {
 	Object Object // nil if there is only a URL
 }
 
-// MarshalJSON is json.Marshaler's.
+// MarshalJSON implements json.Marshaler.
 func (i Item) MarshalJSON() ([]byte, error) {
 	if i.Object == nil {
 		return Encode(i.ID)

@@ -5,14 +5,14 @@ import (
 	"strings"
 )
 
-// Kind is what an address of ours is of.
+// Kind is the type of resource that a local URL identifies.
 type Kind int
 
-// The kinds of addresses.
+// The kinds of local URLs.
 const (
-	AccountPlace     Kind = iota + 1 // Name, or the instance's actor if that is InstanceName
-	ChannelPlace                     // Name
-	SharedInboxPlace                 // nothing more
+	AccountPlace     Kind = iota + 1 // Name is the username; InstanceName for the instance actor
+	ChannelPlace                     // Name is the channel's name
+	SharedInboxPlace                 // Name is empty
 	VideoPlace                       // Name is the uuid
 	PlaylistPlace                    // Name is the uuid
 	RedundancyPlace                  // Name is the uuid of the video
@@ -22,18 +22,19 @@ const (
 	ReportPlace                      // Name is the report's id
 )
 
-// Place is an address of ours, taken apart.
+// Place is a parsed local URL.
 type Place struct {
 	Kind Kind
 	Name string
-	// Below is the rest of the path in its parts, as it is: {"inbox"}, {"comments", "7"}, {"follows", "4", "undo"}.
+	// Below holds the remaining path segments, such as {"inbox"}, {"comments", "7"} or {"follows",
+	// "4", "undo"}.
 	Below []string
 }
 
-// maxBelow bounds Below: the longest of ours is {"comments", id, "updates", time}.
+// maxBelow limits the length of Below. The longest in use is {"comments", id, "updates", time}.
 const maxBelow = 6
 
-// At gives what Below has at i, "" if that is not there.
+// At returns Below[i], or "" if Below is too short.
 func (p Place) At(i int) string {
 	if i < len(p.Below) {
 		return p.Below[i]
@@ -41,7 +42,7 @@ func (p Place) At(i int) string {
 	return ""
 }
 
-// layout holds what a path begins with.
+// layout maps path prefixes to kinds.
 var layout = []struct {
 	prefix string
 	kind   Kind
@@ -57,8 +58,8 @@ var layout = []struct {
 	{"/admin/abuses/", ReportPlace},
 }
 
-// Place takes a URL apart. It says false for one of another instance, one that is laid out otherwise, and one with a query
-// or a fragment.
+// Place parses a local URL. It returns false for a remote URL, an unknown layout, or a URL with a
+// query or fragment.
 func (a Addresses) Place(u string) (Place, bool) {
 	if len(u) > maxURL || !a.Owns(u) {
 		return Place{}, false
@@ -90,14 +91,15 @@ func (a Addresses) Place(u string) (Place, bool) {
 	return Place{}, false
 }
 
-// plainPart says whether a part of a path stands for itself: letters, digits and what names, uuids and times hold.
+// plainPart reports whether s is a literal path segment: not "." or "..", and made only of letters,
+// digits and the punctuation used in names, UUIDs and times.
 func plainPart(s string) bool {
 	return s != "" && s != "." && s != ".." && strings.IndexFunc(s, func(r rune) bool {
 		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && !strings.ContainsRune("-_.:", r)
 	}) < 0
 }
 
-// HostOf gives a URL's lower-case host, with its port if it has one, "" if it is no http(s) URL.
+// HostOf returns u's lower-case host, including any port, or "" if u is not an http(s) URL.
 func HostOf(u string) string {
 	parsed, err := url.Parse(u)
 	if err != nil || parsed.User != nil || (parsed.Scheme != "https" && parsed.Scheme != "http") {
@@ -106,7 +108,7 @@ func HostOf(u string) string {
 	return strings.ToLower(parsed.Host)
 }
 
-// SameHost says whether two URLs are of one host.
+// SameHost reports whether two URLs have the same host.
 func SameHost(a, b string) bool {
 	h := HostOf(a)
 	return h != "" && h == HostOf(b)

@@ -11,23 +11,26 @@ import (
 )
 
 const (
-	// MaxDepth bounds how deep a document may be nested. PeerTube's deepest, a Create of a Video with files, has 8.
+	// MaxDepth limits a document's nesting. PeerTube's deepest, a Create of a Video with files, has
+	// 8 levels.
 	MaxDepth = 32
-	// MaxValues bounds the values in a document: the commas and opened brackets. The Update of a Video with ten
-	// resolutions, captions and tags has 800, a page of 100 items some 1,500.
+	// MaxValues limits the values in a document, counted as commas and opening brackets. The Update
+	// of a Video with ten resolutions, captions and tags has 800, and a page of 100 items about
+	// 1,500.
 	MaxValues = 20_000
 
-	maxURL  = 2000 // characters, PeerTube's bound
-	maxList = 1000 // entries of one list that are read; what follows is left out
+	maxURL  = 2000 // characters, PeerTube's limit
+	maxList = 1000 // entries read from one list; the rest are ignored
 )
 
-// ErrMalformed is a document that is no JSON object with a type, or is beyond the bounds.
+// ErrMalformed means that a document is not a JSON object with a type, or exceeds the limits.
 var ErrMalformed = errors.New("malformed document")
 
-// node is a JSON object that is being read. A key is what it is: encoding/json would take "ID" for "id".
+// node is a parsed JSON object. A map keeps keys case-sensitive, whereas decoding into a struct
+// would accept "ID" for "id".
 type node map[string]any
 
-// parse reads a document. The caller has bounded its size.
+// parse parses a document. The caller must limit its size.
 func parse(text []byte) (node, error) {
 	if err := scan(text); err != nil {
 		return nil, err
@@ -44,7 +47,7 @@ func parse(text []byte) (node, error) {
 	return n, nil
 }
 
-// scan holds the depth and the number of values within bounds before anything is made of them.
+// scan enforces MaxDepth and MaxValues before decoding allocates anything.
 func scan(text []byte) error {
 	depth, values, quoted := 0, 0, false
 	for i := 0; i < len(text); i++ {
@@ -76,9 +79,10 @@ func scan(text []byte) error {
 	return nil
 }
 
-// one is a value, or the first of an array of them. To JSON-LD, and so to a signature over it, a value is the same thing as
-// an array of it, with or without nulls and repetitions, and a typed number or boolean the same as its text. Whoever passes a
-// document on can choose, so each form must be read.
+// one returns a value, or the first non-null element if it is an array. In JSON-LD, and thus for a
+// linked-data signature, a value equals an array of it (with or without nulls and duplicates), and
+// a typed number or boolean equals its string form. An instance that forwards a document can choose
+// any of these forms, so all must be accepted.
 func (n node) one(key string) any {
 	list, is := n[key].([]any)
 	if !is {
@@ -92,16 +96,16 @@ func (n node) one(key string) any {
 	return nil
 }
 
-// text is a string, "" for anything else.
+// text returns a string value, or "".
 func (n node) text(key string) string {
 	s, _ := n.one(key).(string)
 	return s
 }
 
-// time is a time, zero for anything else.
+// time returns a time value, or the zero Time.
 func (n node) time(key string) Time { return parseTime(n.text(key)) }
 
-// flag is a boolean, nil for anything else.
+// flag returns a boolean value, or nil.
 func (n node) flag(key string) *bool {
 	switch v := n.one(key).(type) {
 	case bool:
@@ -114,13 +118,13 @@ func (n node) flag(key string) *bool {
 	return nil
 }
 
-// is is a boolean, false for anything else.
+// is returns a boolean value, or false.
 func (n node) is(key string) bool {
 	b := n.flag(key)
 	return b != nil && *b
 }
 
-// digits is a number as it is written, "" for anything else.
+// digits returns the text of a number or string value, or "".
 func (n node) digits(key string) string {
 	switch v := n.one(key).(type) {
 	case json.Number:
@@ -131,7 +135,7 @@ func (n node) digits(key string) string {
 	return ""
 }
 
-// number is a whole number, written as one, as a float without a fraction, or as a string; nil for anything else.
+// number returns an integer written as an integer, a whole float or a string, or else nil.
 func (n node) number(key string) *int64 {
 	s := n.digits(key)
 	if i, err := strconv.ParseInt(s, 10, 64); err == nil {
@@ -144,7 +148,7 @@ func (n node) number(key string) *int64 {
 	return nil
 }
 
-// count is a number of things or pixels, 0 for anything that is none.
+// count returns a positive 32-bit integer value, or 0.
 func (n node) count(key string) int {
 	if i := n.number(key); i != nil && *i > 0 && *i <= math.MaxInt32 {
 		return int(*i)
@@ -152,7 +156,7 @@ func (n node) count(key string) int {
 	return 0
 }
 
-// float is a number, nil for anything else.
+// float returns a finite number, or nil.
 func (n node) float(key string) *float64 {
 	f, err := strconv.ParseFloat(n.digits(key), 64)
 	if err != nil || math.IsNaN(f) || math.IsInf(f, 0) {
@@ -161,7 +165,7 @@ func (n node) float(key string) *float64 {
 	return &f
 }
 
-// list is an array, or whatever else is there as an array of one; at most maxList entries.
+// list returns up to maxList elements of an array. It wraps any other value in a slice.
 func (n node) list(key string) []any {
 	switch v := n[key].(type) {
 	case nil:
@@ -173,7 +177,7 @@ func (n node) list(key string) []any {
 	}
 }
 
-// nodes are the objects of a list.
+// nodes returns the objects in a list.
 func (n node) nodes(key string) []node {
 	var out []node
 	for _, item := range n.list(key) {
@@ -184,13 +188,13 @@ func (n node) nodes(key string) []node {
 	return out
 }
 
-// child is an object, nil for anything else.
+// child returns an object value, or nil.
 func (n node) child(key string) node {
 	o, _ := n.one(key).(map[string]any)
 	return o
 }
 
-// idOf is an id: a string, or that of an object. "" for anything else.
+// idOf returns v if it is a string, its id if it is an object, and "" otherwise.
 func idOf(v any) string {
 	switch v := v.(type) {
 	case string:
@@ -201,7 +205,7 @@ func idOf(v any) string {
 	return ""
 }
 
-// id is idOf what is there, the first one if it is an array.
+// id returns the first ID found under key.
 func (n node) id(key string) string {
 	for _, v := range n.list(key) {
 		if id := idOf(v); id != "" {
@@ -211,7 +215,7 @@ func (n node) id(key string) string {
 	return ""
 }
 
-// ids are the ids of a list, nil if nothing is there. sound is false if something there has none.
+// ids returns the IDs in a list, or nil if key is absent. sound is false if an entry has no ID.
 func (n node) ids(key string) (out []string, sound bool) {
 	if n[key] == nil {
 		return nil, true
@@ -227,7 +231,7 @@ func (n node) ids(key string) (out []string, sound bool) {
 	return out, sound
 }
 
-// texts are the strings of a list.
+// texts returns the strings in a list.
 func (n node) texts(key string) []string {
 	var out []string
 	for _, v := range n.list(key) {
@@ -238,7 +242,7 @@ func (n node) texts(key string) []string {
 	return out
 }
 
-// href is a URL: a string, or the href or id of an object, or the first that is one in an array.
+// href returns the first URL under key: a string, or an object's href or id.
 func (n node) href(key string) string {
 	for _, v := range n.list(key) {
 		if o, ok := v.(map[string]any); ok {
@@ -253,7 +257,7 @@ func (n node) href(key string) string {
 	return ""
 }
 
-// kind is an object's type, the first that is a string if it has several.
+// kind returns the object's type. If there are several, it returns the first string.
 func (n node) kind() string {
 	for _, v := range n.list("type") {
 		if s, ok := v.(string); ok {

@@ -2,9 +2,9 @@ package activitypub
 
 import "fmt"
 
-// Decode reads an object or an activity: a URL, an object or an array where these are in use, no @context needed. What
-// cannot be used is left out; the Rules say whether the rest is enough. The caller has bounded the document's size. An error
-// is ErrMalformed.
+// Decode parses an object or activity. Properties may be URLs, objects or arrays, and @context is
+// optional. Unusable values are dropped; use Rules to validate the result. The caller must limit
+// the document's size. Errors wrap ErrMalformed.
 func Decode(text []byte) (Object, error) {
 	n, err := parse(text)
 	if err != nil {
@@ -16,8 +16,8 @@ func Decode(text []byte) (Object, error) {
 	return n.object(0), nil
 }
 
-// DecodeActivity reads what came into an inbox. An activity of a type that is not known here is given as it is: with its
-// type, its actor and the id of its object.
+// DecodeActivity parses a document posted to an inbox. An unknown activity type is not an error:
+// its type, actor and object ID are still returned.
 func DecodeActivity(text []byte) (*Activity, error) {
 	n, err := parse(text)
 	if err != nil {
@@ -29,7 +29,8 @@ func DecodeActivity(text []byte) (*Activity, error) {
 	return n.activity(0), nil
 }
 
-// object reads an object by its type. Activities may hold activities (Undo{Create{CacheFile}}), to a depth of three.
+// object decodes n according to its type. Activities may nest up to three levels deep, as in
+// Undo{Create{CacheFile}}.
 func (n node) object(level int) Object {
 	switch kind := n.kind(); kind {
 	case TypeApplication, TypePerson, TypeGroup, TypeService, TypeOrganization:
@@ -43,7 +44,7 @@ func (n node) object(level int) Object {
 	case TypeWatchAction:
 		return n.watchAction()
 	case TypePlaylist:
-		if n["orderedItems"] != nil { // PeerTube gives the pages of a playlist its type, too
+		if n["orderedItems"] != nil { // PeerTube also gives a playlist's pages the type Playlist.
 			return n.collection(level)
 		}
 		return n.playlist()

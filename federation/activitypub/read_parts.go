@@ -37,7 +37,7 @@ func (n node) images(key string) []Image {
 	return out
 }
 
-// links reads Links. A string is a page. nil is for nothing there.
+// links reads Links, treating a string as a link to an HTML page. It returns nil if key is absent.
 func (n node) links(key string) []Link {
 	if n[key] == nil {
 		return nil
@@ -62,10 +62,10 @@ func (n node) link() Link {
 	if size := n.number("size"); size != nil && *size > 0 {
 		l.Size = *size
 	}
-	if _, is := n["tag"].([]any); is { // PeerTube takes nothing but an array
+	if _, is := n["tag"].([]any); is { // PeerTube accepts only an array
 		l.Tag = []Link{}
 		for _, t := range n.nodes("tag") {
-			delete(t, "tag") // a tag has none
+			delete(t, "tag") // tags do not nest
 			l.Tag = append(l.Tag, t.link())
 		}
 	}
@@ -83,7 +83,8 @@ func (n node) tags(key string) []Tag {
 	return out
 }
 
-// identifier reads a category, licence or language. One without an identifier is there, and is wrong.
+// identifier reads a category, licence or language. One without an identifier is returned with an
+// empty ID, which Rules rejects.
 func (n node) identifier(key string) *Identifier {
 	if n[key] == nil {
 		return nil

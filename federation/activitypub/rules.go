@@ -12,17 +12,19 @@ import (
 	"shoal/internal/media"
 )
 
-// ErrRefused is a document that PeerTube would not take, or that we do not. Its text names each field that is wrong.
+// ErrRefused means that a document violates PeerTube's rules or Shoal's. The wrapping error names
+// each invalid field.
 var ErrRefused = errors.New("object rejected")
 
-// Rules are the conditions under which a document is taken: those of PeerTube 6.3 and 8 (its
-// custom-validators/activitypub), with hosts compared more strictly. The same rules hold for what we send.
+// Rules validates documents as PeerTube 6.3 and 8 do (custom-validators/activitypub), but compares
+// hosts more strictly. Outgoing documents must satisfy the same rules.
 type Rules struct {
-	// Local also takes hosts without a top-level domain, as PeerTube does when it runs on localhost itself.
+	// Local also accepts hosts without a top-level domain, as PeerTube does when running on
+	// localhost.
 	Local bool
 }
 
-// verdict collects what is wrong with a document.
+// verdict collects a document's invalid fields.
 type verdict struct{ wrong []string }
 
 func (v *verdict) must(holds bool, field string) {
@@ -38,8 +40,8 @@ func (v *verdict) err(of Object) error {
 	return fmt.Errorf("%w: %.40s %.200s: %s", ErrRefused, of.ObjectType(), of.ObjectID(), strings.Join(v.wrong, ", "))
 }
 
-// url says whether a URL may stand in a document: 3 to 2000 characters, http(s), a host with a top-level domain or an
-// address. Whether that address may be called is not asked here.
+// url reports whether s is an http(s) URL of 3 to 2000 bytes whose host has a top-level domain or
+// is an IP address. It does not check whether the host may be contacted.
 func (r Rules) url(s string) bool {
 	if len(s) < 3 || len(s) > maxURL || strings.ContainsAny(s, " \t\r\n<>\"\\") {
 		return false
@@ -51,7 +53,7 @@ func (r Rules) url(s string) bool {
 	return r.host(u.Hostname())
 }
 
-// socket is url for a tracker, which may be ws(s).
+// socket is like url but also accepts ws(s), for trackers.
 func (r Rules) socket(s string) bool {
 	if rest, is := strings.CutPrefix(s, "ws"); is {
 		s = "http" + rest
@@ -59,7 +61,7 @@ func (r Rules) socket(s string) bool {
 	return r.url(s)
 }
 
-// label is a part of a host name, domain the last one.
+// label matches one label of a host name, and domain matches a top-level domain.
 var (
 	label  = regexp.MustCompile(`^[\p{L}\p{N}_]([\p{L}\p{N}_-]{0,61}[\p{L}\p{N}_])?$`)
 	domain = regexp.MustCompile(`^(\p{L}{2,}|xn--[a-zA-Z0-9-]{2,})$`)
@@ -81,10 +83,11 @@ func (r Rules) host(s string) bool {
 	return r.Local || len(labels) > 1 && domain.MatchString(labels[len(labels)-1])
 }
 
-// optional is url for what may be absent.
+// optional is like url but also accepts "".
 func (r Rules) optional(s string) bool { return s == "" || r.url(s) }
 
-// characters counts as PeerTube's validators do (validator.js, isLength): an emoji is one, also with a variation selector.
+// characters counts as PeerTube's validators do (validator.js, isLength): an emoji is one
+// character, even with a variation selector.
 func characters(s string) int {
 	n := 0
 	for _, c := range s {
@@ -95,13 +98,14 @@ func characters(s string) int {
 	return n
 }
 
-// within says whether a text has so many characters. What does not count is bounded, too: a character and its selector have 7 bytes at most.
+// within reports whether s has between least and most characters. It also limits the uncounted
+// variation selectors: a character and its selector take at most 7 bytes.
 func within(s string, least, most int) bool {
 	n := characters(s)
 	return n >= least && n <= most && len(s) <= 7*most
 }
 
-// cut shortens a text to so many UTF-16 code units.
+// cut truncates s to most UTF-16 code units.
 func cut(s string, most int) string {
 	n := 0
 	for i, c := range s {
@@ -112,13 +116,13 @@ func cut(s string, most int) string {
 	return s
 }
 
-// isUUID says whether it is one of version 4 in its usual form: PeerTube takes no other.
+// isUUID reports whether s is a canonical version 4 UUID, the only kind that PeerTube accepts.
 func isUUID(s string) bool {
 	_, err := media.ParseLiveID(s)
 	return err == nil
 }
 
-// isDuration says whether it is PTxS.
+// isDuration reports whether s has the form PTxS.
 func isDuration(s string) bool {
 	_, ok := parseSeconds(s)
 	return ok

@@ -3,13 +3,14 @@ package activitypub
 const (
 	maxReport = 3000
 	completed = "CompletedActionStatus"
-	watching  = TypeWatchAction // interactionType of a Counter: all who watch
-	together  = "ViewAction"    // of one that says for how many a View stands (schema.org's)
+	watching  = TypeWatchAction // interactionType of a Counter of all viewers
+	together  = "ViewAction"    // interactionType (schema.org) of a Counter that weights a View
 )
 
-// Activity judges an activity and, if it is there as a whole, its object. Beyond PeerTube's rules, its id must be of the
-// actor's host, and so must be what it creates, changes or deletes; what it undoes, its own actor must have done. Whether
-// the actor is the signer is the caller's question. A Create of a Note is taken with or without inReplyTo.
+// Activity validates an activity and its embedded object, if any. In addition to PeerTube's rules,
+// the activity's ID and any object that it creates, updates or deletes must be on the actor's host,
+// and an actor may undo only its own activities. The caller must check that the actor is the
+// signer. A Create of a Note does not need inReplyTo.
 func (r Rules) Activity(a *Activity) error {
 	var v verdict
 	v.must(activities[a.Type], "type")
@@ -26,7 +27,7 @@ func (r Rules) Activity(a *Activity) error {
 	}
 	switch a.Type {
 	case TypeFollow, TypeAnnounce, TypeLike, TypeDislike:
-		// a URL, or an object with an id: the id is taken
+		// Only the object's ID is used, and it was checked above.
 	case TypeAccept, TypeReject:
 		v.must(a.Object.Object == nil || a.Object.Type() == TypeFollow, "object (must be a Follow)")
 	case TypeUndo:
@@ -40,7 +41,7 @@ func (r Rules) Activity(a *Activity) error {
 		v.must(c == nil || c.Type == typeCounter && (c.InteractionType == watching && c.Count >= 0 && a.Expires != nil || c.InteractionType == together && c.Count > 0), "result")
 	case TypeFlag:
 		v.must(len(a.Object.IDs) > 0, "object")
-		v.must(within(a.Content, 0, maxReport), "content") // Mastodon asks nobody for a reason
+		v.must(within(a.Content, 0, maxReport), "content") // Mastodon does not require a reason
 		v.must((a.StartAt == nil || *a.StartAt >= 0) && (a.EndAt == nil || *a.EndAt >= 0), "startAt or endAt")
 	case TypeApproveReply, TypeRejectReply:
 		v.must(r.url(a.InReplyTo), "inReplyTo")
@@ -48,7 +49,7 @@ func (r Rules) Activity(a *Activity) error {
 	return v.err(a)
 }
 
-// undo judges an Undo: PeerTube reads the type from the object, which must be there as a whole.
+// undo validates an Undo. The undone activity must be embedded, because PeerTube reads its type.
 func (r Rules) undo(a *Activity, v *verdict) {
 	done, ok := a.Object.Object.(*Activity)
 	if !ok {
@@ -60,7 +61,7 @@ func (r Rules) undo(a *Activity, v *verdict) {
 	v.must(r.url(done.Object.ID()), "object.object")
 }
 
-// whole judges what is created or changed.
+// whole validates the embedded object of a Create or Update.
 func (r Rules) whole(a *Activity) error {
 	var v verdict
 	v.must(SameHost(a.Object.ID(), a.Actor), "object (host differs from the actor's)")

@@ -11,11 +11,12 @@ const (
 	maxSummary = 1000
 )
 
-// username is what an actor may be called.
+// username matches a valid preferredUsername.
 var username = regexp.MustCompile(`^[A-Za-z0-9\-_.:]+$`)
 
-// Actor judges an actor that was asked for at a URL ("" if it was not: our own). It brings the texts into the form in which
-// they are kept: a summary that is too short goes, one that is too long is cut, an absent name is the username.
+// Actor validates an actor fetched from the URL asked, which is "" for a local actor. It also
+// normalizes a: a summary is dropped if too short and truncated if too long, and the name defaults
+// to the username.
 func (r Rules) Actor(a *Actor, asked string) error {
 	var v verdict
 	switch a.Type {
@@ -55,7 +56,8 @@ func (r Rules) Actor(a *Actor, asked string) error {
 	return nil
 }
 
-// owner says whether a Group is attributed to somebody who may be a Person of the same host: a bare URL does not say.
+// owner reports whether a Group is attributed to a Person on the same host. A bare URL has no type
+// and is assumed to be a Person.
 func (r Rules) owner(a *Actor) bool {
 	found := false
 	for _, at := range a.AttributedTo {
@@ -69,7 +71,7 @@ func (r Rules) owner(a *Actor) bool {
 	return found
 }
 
-// pictures keeps what can be shown.
+// pictures returns the images that have a valid URL and a supported or unspecified media type.
 func (r Rules) pictures(in []Image) []Image {
 	var out []Image
 	for _, p := range in {

@@ -2,7 +2,7 @@ package activitypub
 
 import "math"
 
-// Note judges a comment: PeerTube takes those that answer something and are addressed to everybody.
+// Note validates a comment. PeerTube accepts only public notes that have inReplyTo.
 func (r Rules) Note(o *Note) error {
 	var v verdict
 	r.note(o, &v)
@@ -10,7 +10,7 @@ func (r Rules) Note(o *Note) error {
 	return v.err(o)
 }
 
-// Post judges a note that may answer nothing: what Mastodon takes of a channel.
+// Post is like Note but does not require inReplyTo, as for a channel's post to Mastodon.
 func (r Rules) Post(o *Note) error {
 	var v verdict
 	r.note(o, &v)
@@ -28,7 +28,7 @@ func (r Rules) note(o *Note, v *verdict) {
 	v.must(public(o.To) || public(o.Cc), "to (must be public)")
 }
 
-// CacheFile judges a copy of a video that an instance offers. Its files must be of its own host.
+// CacheFile validates a mirror offer. Its files must be on the same host as its ID.
 func (r Rules) CacheFile(o *CacheFile) error {
 	var v verdict
 	v.must(o.Type == TypeCacheFile, "type")
@@ -38,7 +38,7 @@ func (r Rules) CacheFile(o *CacheFile) error {
 	return v.err(o)
 }
 
-// WatchAction judges a viewing.
+// WatchAction validates a viewing session.
 func (r Rules) WatchAction(o *WatchAction) error {
 	var v verdict
 	v.must(o.Type == TypeWatchAction, "type")
@@ -57,7 +57,8 @@ func (r Rules) WatchAction(o *WatchAction) error {
 	return v.err(o)
 }
 
-// Playlist judges a playlist; host is any URL of the host that it must be of.
+// Playlist validates and normalizes a playlist. Unless host is "", it is a URL on the host that the
+// playlist must belong to.
 func (r Rules) Playlist(o *Playlist, host string) error {
 	var v verdict
 	v.must(o.Type == TypePlaylist, "type")
@@ -79,7 +80,7 @@ func (r Rules) Playlist(o *Playlist, host string) error {
 	return nil
 }
 
-// Element judges an entry of a playlist.
+// Element validates a playlist entry.
 func (r Rules) Element(o *Element) error {
 	var v verdict
 	v.must(o.Type == TypeElement, "type")

@@ -13,9 +13,9 @@ const (
 	lastState    = 11
 )
 
-// Video judges a video that was asked for at a URL, or came from an actor; host is any URL of the host that it must be of.
-// It brings it into the form in which it is kept: links and tags that cannot be used go, defaults are filled in, texts are
-// cut.
+// Video validates a video. Unless host is "", it is a URL on the host that the video must belong
+// to: the URL that was fetched, or the sending actor. Video also normalizes o by dropping unusable
+// links and tags, filling in defaults and truncating text.
 func (r Rules) Video(o *Video, host string) error {
 	var v verdict
 	v.must(o.Type == TypeVideo, "type")
@@ -38,7 +38,8 @@ func (r Rules) Video(o *Video, host string) error {
 	v.must(o.Language == nil || o.Language.ID != "", "language")
 	v.must(r.channel(o), "attributedTo (must include a Group on the same host)")
 	o.Icon = slices.DeleteFunc(r.pictures(o.Icon), func(p Image) bool { return p.Width <= 0 || p.Height <= 0 })
-	v.must(len(o.Icon) > 0, "icon (must include an image with its dimensions)") // ours are JPEGs, since PeerTube 6 takes no other
+	// Local videos use JPEG icons, the only type that PeerTube 6 accepts.
+	v.must(len(o.Icon) > 0, "icon (must include an image with its dimensions)")
 	if err := v.err(o); err != nil {
 		return err
 	}
@@ -46,14 +47,14 @@ func (r Rules) Video(o *Video, host string) error {
 	return nil
 }
 
-// channel says whether a video is attributed to something that may be a channel of its host.
+// channel reports whether a video is attributed to a Group, or an untyped actor, on its own host.
 func (r Rules) channel(o *Video) bool {
 	return slices.ContainsFunc(o.Owners(), func(at Attribution) bool {
 		return (at.Type == TypeGroup || at.Type == "") && r.url(at.ID) && SameHost(o.ID, at.ID)
 	})
 }
 
-// tidy drops and fills what PeerTube does (videos.ts, setRemoteVideoContent and its neighbours).
+// tidy normalizes o as PeerTube does (videos.ts, setRemoteVideoContent and related functions).
 func (r Rules) tidy(o *Video) {
 	o.URL = slices.DeleteFunc(o.URL, func(l Link) bool { return !r.link(l) })
 	if o.Tag = slices.DeleteFunc(o.Tag, func(t Tag) bool { return t.Type != TypeHashtag || !within(t.Name, 2, 30) }); len(o.Tag) > maxTags {
@@ -82,7 +83,7 @@ func (r Rules) tidy(o *Video) {
 	}
 }
 
-// link says whether an entry of url counts: PeerTube drops others without a word.
+// link reports whether an entry of url is usable. PeerTube silently drops the others.
 func (r Rules) link(l Link) bool {
 	if l.Type != TypeLink {
 		return false

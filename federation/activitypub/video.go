@@ -8,18 +8,18 @@ import (
 // States of a video. Only these are sent between instances.
 const (
 	StatePublished = 1
-	StateWaiting   = 4 // a live, not running
-	StateEnded     = 5 // a live that is over and has no replay yet
+	StateWaiting   = 4 // a live stream that is not running
+	StateEnded     = 5 // a live stream that has ended and has no replay yet
 )
 
-// Latency modes of a live.
+// Latency modes of a live stream.
 const (
 	LatencyDefault = 1
 	LatencyHigh    = 2
-	LatencySmall   = 3 // without the viewers' mesh
+	LatencySmall   = 3 // disables P2P
 )
 
-// Policies of comments.
+// Comment policies.
 const (
 	CommentsOn       = 1
 	CommentsOff      = 2
@@ -28,7 +28,7 @@ const (
 
 // Media types in a Video.
 const (
-	MediaHLS   = "application/x-mpegURL" // the only spelling that PeerTube takes
+	MediaHLS   = "application/x-mpegURL" // the only spelling that PeerTube accepts
 	MediaMP4   = "video/mp4"
 	MediaHTML  = "text/html"
 	MediaJSON  = "application/json"
@@ -41,7 +41,7 @@ const (
 	linkSocket = "tracker-" + relSocket
 )
 
-// Video is a video or a live.
+// Video is a video or a live stream.
 type Video struct {
 	Context               json.RawMessage `json:"@context,omitempty"`
 	To                    []string        `json:"to"`
@@ -78,14 +78,16 @@ type Video struct {
 	Shares                string          `json:"shares,omitempty"`
 	Comments              string          `json:"comments,omitempty"`
 	HasParts              string          `json:"hasParts,omitempty"`
-	EmbedURL              string          `json:"embedUrl,omitempty"` // since PeerTube 8; without it, frames elsewhere are not offered
-	AttributedTo          []Attribution   `json:"attributedTo"`
-	Audience              string          `json:"audience,omitempty"` // the channel, for who knows groups (FEP-1b12)
-	IsLiveBroadcast       bool            `json:"isLiveBroadcast"`
-	LiveSaveReplay        *bool           `json:"liveSaveReplay"` // null for what is no live, as the next two
-	PermanentLive         *bool           `json:"permanentLive"`
-	LatencyMode           *int            `json:"latencyMode"`
-	Schedules             []Schedule      `json:"schedules,omitempty"`
+	// since PeerTube 8, which offers no embed without it
+	EmbedURL        string        `json:"embedUrl,omitempty"`
+	AttributedTo    []Attribution `json:"attributedTo"`
+	Audience        string        `json:"audience,omitempty"` // the channel (FEP-1b12)
+	IsLiveBroadcast bool          `json:"isLiveBroadcast"`
+	// null unless live, like the next two
+	LiveSaveReplay *bool      `json:"liveSaveReplay"`
+	PermanentLive  *bool      `json:"permanentLive"`
+	LatencyMode    *int       `json:"latencyMode"`
+	Schedules      []Schedule `json:"schedules,omitempty"`
 }
 
 // Schedule is an announced start time of a live stream.
@@ -93,13 +95,13 @@ type Schedule struct {
 	StartDate Time `json:"startDate"`
 }
 
-// ObjectType is Object's.
+// ObjectType implements Object.
 func (v *Video) ObjectType() string { return v.Type }
 
-// ObjectID is Object's.
+// ObjectID implements Object.
 func (v *Video) ObjectID() string { return v.ID }
 
-// HLS gives the link of a video's playlist, nil if it has none.
+// HLS returns the link to the video's HLS playlist, or nil.
 func (v *Video) HLS() *Link {
 	for i := range v.URL {
 		if v.URL[i].MediaType == MediaHLS && v.URL[i].Tag != nil {
@@ -109,7 +111,8 @@ func (v *Video) HLS() *Link {
 	return nil
 }
 
-// Owners are the actors among whom a video's channel is: PeerTube 8 may name it as the audience alone (FEP-1b12).
+// Owners returns the actors that may be the video's channel. PeerTube 8 may name the channel only
+// in audience (FEP-1b12).
 func (v *Video) Owners() []Attribution {
 	if v.Audience == "" {
 		return v.AttributedTo
@@ -117,7 +120,7 @@ func (v *Video) Owners() []Attribution {
 	return append(slices.Clip(v.AttributedTo), Attribution{ID: v.Audience})
 }
 
-// Page gives the link of a video's page for people, its id if there is none.
+// Page returns the URL of the video's watch page, or its ID if there is none.
 func (v *Video) Page() string {
 	for _, l := range v.URL {
 		if l.MediaType == MediaHTML {
@@ -127,10 +130,10 @@ func (v *Video) Page() string {
 	return v.ID
 }
 
-// IsPublic says whether it is addressed to everybody. PeerTube sends unlisted videos with neither to nor cc.
+// IsPublic reports whether To contains Public. PeerTube sends unlisted videos with empty to and cc.
 func (v *Video) IsPublic() bool { return public(v.To) }
 
-// public says whether a list names everybody, in any of the forms of ActivityPub section 5.6.
+// public reports whether to contains Public in any of the forms of ActivityPub section 5.6.
 func public(to []string) bool {
 	for _, id := range to {
 		if id == Public || id == "as:Public" || id == "Public" {

@@ -9,21 +9,21 @@ import (
 	"time"
 )
 
-// Time is a time as it stands in a document: UTC, milliseconds.
+// Time is a time that is encoded in UTC with millisecond precision.
 type Time struct{ time.Time }
 
 const timeForm = "2006-01-02T15:04:05.000Z"
 
-// At makes a Time.
+// At converts t to a Time.
 func At(t time.Time) Time { return Time{t} }
 
-// String writes a time as PeerTube does.
+// String formats t as PeerTube does.
 func (t Time) String() string { return t.UTC().Format(timeForm) }
 
-// MarshalJSON is json.Marshaler's.
+// MarshalJSON implements json.Marshaler.
 func (t Time) MarshalJSON() ([]byte, error) { return []byte(`"` + t.String() + `"`), nil }
 
-// parseTime reads a time of RFC 3339, with or without a fraction; zero for anything else.
+// parseTime parses an RFC 3339 time with an optional fraction. It returns zero if s is invalid.
 func parseTime(s string) Time {
 	t, err := time.Parse(time.RFC3339, s)
 	if err != nil || t.Year() < 1 || t.Year() > 9999 {
@@ -32,10 +32,10 @@ func parseTime(s string) Time {
 	return Time{t.UTC()}
 }
 
-// Seconds writes a duration as PeerTube does: whole seconds, "PT0S" for a live.
+// Seconds formats a duration in whole seconds as PeerTube does. A live stream has "PT0S".
 func Seconds(n int64) string { return "PT" + strconv.FormatInt(n, 10) + "S" }
 
-// parseSeconds reads such a duration.
+// parseSeconds is the inverse of Seconds.
 func parseSeconds(s string) (int64, bool) {
 	digits, begins := strings.CutPrefix(s, "PT")
 	digits, ends := strings.CutSuffix(digits, "S")
@@ -43,14 +43,14 @@ func parseSeconds(s string) (int64, bool) {
 	return int64(n), begins && ends && err == nil && len(digits) <= 15
 }
 
-// Attribution is an actor in attributedTo. PeerTube 6 writes objects, but for playlists, and PeerTube 8 bare strings: then
-// Type is "".
+// Attribution is an actor in attributedTo. PeerTube 6 writes objects, except for playlists, and
+// PeerTube 8 writes bare strings, for which Type is "".
 type Attribution struct {
 	Type string
 	ID   string
 }
 
-// MarshalJSON is json.Marshaler's.
+// MarshalJSON implements json.Marshaler.
 func (a Attribution) MarshalJSON() ([]byte, error) {
 	if a.Type == "" {
 		return Encode(a.ID)
@@ -61,7 +61,7 @@ func (a Attribution) MarshalJSON() ([]byte, error) {
 	}{a.Type, a.ID})
 }
 
-// Image is a picture at a URL.
+// Image is a reference to an image.
 type Image struct {
 	Type      string `json:"type"`
 	URL       string `json:"url"`
@@ -81,12 +81,13 @@ type Link struct {
 	Width      int        `json:"width,omitempty"`
 	Size       int64      `json:"size,omitempty"` // bytes
 	FPS        int        `json:"fps,omitempty"`
-	Tag        []Link     `json:"tag,omitzero"` // an HLS link has it, be it empty
+	Tag        []Link     `json:"tag,omitzero"` // required for an HLS link, even if empty
 	Attachment []Property `json:"attachment,omitempty"`
 }
 
-// MarshalJSON is json.Marshaler's. A file says its height even if that is 0: PeerTube knows sound alone by it, and cannot keep a video
-// whose file has none (object-to-model-attributes.ts).
+// MarshalJSON implements json.Marshaler. A file link always has a height: PeerTube recognizes
+// audio-only files by height 0 and cannot store a video whose file has none
+// (object-to-model-attributes.ts).
 func (l Link) MarshalJSON() ([]byte, error) {
 	type plain Link
 	if !l.IsFile() {
@@ -98,7 +99,7 @@ func (l Link) MarshalJSON() ([]byte, error) {
 	}{plain(l), l.Height})
 }
 
-// IsFile says whether a link leads to all of a video in one file.
+// IsFile reports whether l links to a complete video or audio file.
 func (l Link) IsFile() bool {
 	switch l.MediaType {
 	case MediaMP4, "video/webm", "video/ogg", "audio/mp4":
@@ -107,14 +108,14 @@ func (l Link) IsFile() bool {
 	return false
 }
 
-// Property is a name and a value: of a file in PeerTube, of a profile in Mastodon.
+// Property is a name-value pair. PeerTube attaches them to files and Mastodon to profiles.
 type Property struct {
 	Type  string `json:"type"`
 	Name  string `json:"name"`
 	Value string `json:"value"`
 }
 
-// Tag is an entry of tag: a Hashtag, a Mention.
+// Tag is an entry of tag, such as a Hashtag or a Mention.
 type Tag struct {
 	Type string `json:"type"`
 	Name string `json:"name,omitempty"`
@@ -127,7 +128,7 @@ type Identifier struct {
 	Name string `json:"name,omitempty"`
 }
 
-// Subtitle is a caption of a video.
+// Subtitle is a video's caption track.
 type Subtitle struct {
 	ID        string `json:"identifier"` // the language
 	Name      string `json:"name,omitempty"`
@@ -135,14 +136,14 @@ type Subtitle struct {
 	Automatic bool   `json:"automaticallyGenerated"`
 }
 
-// Storyboard is a picture of small pictures of a video.
+// Storyboard is a sprite sheet of preview thumbnails.
 type Storyboard struct {
 	Type string      `json:"type"`
 	Rel  []string    `json:"rel"`
 	URL  []TileSheet `json:"url"`
 }
 
-// TileSheet is a Storyboard's picture.
+// TileSheet describes a Storyboard's image and its tiles.
 type TileSheet struct {
 	MediaType    string `json:"mediaType"`
 	Href         string `json:"href"`
@@ -165,7 +166,7 @@ type Endpoints struct {
 	SharedInbox string `json:"sharedInbox,omitempty"`
 }
 
-// Encode writes a document as JSON, without escapes for HTML and without white space.
+// Encode returns doc as compact JSON without HTML escaping.
 func Encode(doc any) ([]byte, error) {
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)

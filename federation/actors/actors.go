@@ -13,55 +13,58 @@ import (
 	"shoal/internal/network/fetch"
 )
 
-// Errors beside those of fetch, which says of each whether it makes sense to ask again (fetch.Temporary, fetch.Gone).
+// Errors in addition to those of package fetch. fetch.Temporary and fetch.Gone classify both.
 var (
-	// ErrOurs is an address of this instance, which asks nobody about itself.
+	// ErrOurs means that a URL belongs to this instance, which never fetches from itself.
 	ErrOurs error = final("URL belongs to this instance")
-	// ErrRefused is an answer that does not hold: an object of another host, or under another id, or no actor.
+	// ErrRefused means that a response is invalid, for example an object with another host or ID,
+	// or one that is not an actor.
 	ErrRefused error = final("invalid remote response")
-	// ErrNoInstance is a host that is no instance, or hides it.
+	// ErrNoInstance means that a host has no discoverable instance actor.
 	ErrNoInstance error = final("host is not a fediverse instance")
 )
 
-// final is an error that will be the same when one asks again.
+// final is a permanent error.
 type final string
 
 func (f final) Error() string { return string(f) }
 
-// Is has fetch.Temporary see it.
+// Is matches fetch.ErrForbidden, so that fetch.Temporary reports false.
 func (f final) Is(target error) bool { return target == fetch.ErrForbidden }
 
-// Options are what an Actors needs.
+// Options configures an Actors.
 type Options struct {
 	Client *fetch.Client
-	// Sign signs what is asked for objects, as this instance's actor; nil for nobody.
+	// Sign signs object fetches as the instance actor. If it is nil, they are unsigned.
 	Sign  func(*http.Request) error
 	At    activitypub.Addresses // this instance's
 	Rules activitypub.Rules
 	Now   func() time.Time
-	// Plain reaches hosts that are known by name alone by http. It is for networks of tests: see fetch.Options.Private.
+	// Plain uses http instead of https for discovery by host name. It is for test networks; see
+	// fetch.Options.Private.
 	Plain bool
 }
 
-// Actors knows other instances' actors. Safe for concurrent use.
+// Actors fetches and caches remote actors. It is safe for concurrent use.
 type Actors struct {
 	o      Options
 	actors *memory[actor]  // by URL
-	named  *memory[string] // their ids, by "acct:name@host"
+	named  *memory[string] // actor IDs, by "acct:name@host"
 }
 
-// actor is one with its key.
+// actor is an actor document with its parsed key.
 type actor struct {
 	*activitypub.Actor
 	key *rsa.PublicKey
 }
 
-// New makes an Actors that knows nobody.
+// New returns an Actors with an empty cache.
 func New(o Options) *Actors {
 	return &Actors{o: o, actors: newMemory[actor](o.Now), named: newMemory[string](o.Now)}
 }
 
-// Get gives the actor of an id. fresh asks for it again, at most once a minute. The answer is shared: nobody changes it.
+// Get returns the actor with the given ID. fresh forces a refetch, at most once a minute. The
+// result is shared and must not be modified.
 func (a *Actors) Get(ctx context.Context, id string, fresh bool) (*activitypub.Actor, error) {
 	known, err := a.get(ctx, id, fresh)
 	return known.Actor, err
@@ -71,17 +74,17 @@ func (a *Actors) get(ctx context.Context, id string, fresh bool) (actor, error) 
 	id, _, _ = strings.Cut(id, "#")
 	return a.actors.get(ctx, id, fresh, func(ctx context.Context) (actor, int, error) {
 		known, bytes, err := a.fetch(ctx, id)
-		if err == nil && known.ID != id { // a key's address
+		if err == nil && known.ID != id { // id was a key's URL
 			a.actors.put(known.ID, known, bytes)
 		}
 		return known, bytes, err
 	})
 }
 
-// maxActor bounds an actor's document. PeerTube's have 3 kB, those of Mastodon, with many fields, 10.
+// maxActor limits the size of an actor document. PeerTube's are 3 kB, and Mastodon's up to 10 kB.
 const maxActor = 64 << 10
 
-// fetch asks for an actor and judges it. It says how many bytes its document had.
+// fetch fetches and validates an actor. It also returns the document's size in bytes.
 func (a *Actors) fetch(ctx context.Context, id string) (actor, int, error) {
 	o, bytes, err := a.object(ctx, id, maxActor)
 	if err != nil {
@@ -101,7 +104,7 @@ func (a *Actors) fetch(ctx context.Context, id string) (actor, int, error) {
 	return actor{got, key}, bytes, nil
 }
 
-// Key is httpsig.KeySource's: the key of an actor that is named by its URL, by its key's, or as acct:name@host.
+// Key implements httpsig.KeySource. name is an actor's URL, its key's URL or acct:name@host.
 func (a *Actors) Key(ctx context.Context, name string, fresh bool) (owner string, key *rsa.PublicKey, err error) {
 	if strings.HasPrefix(name, "acct:") {
 		if name, err = a.finger(ctx, name, fresh); err != nil {
@@ -115,7 +118,7 @@ func (a *Actors) Key(ctx context.Context, name string, fresh bool) (owner string
 	return known.ID, known.key, nil
 }
 
-// unusable says of a key that was not had whether it may be later.
+// unusable wraps a failed key lookup in the httpsig error that says whether it is temporary.
 func unusable(err error) error {
 	if fetch.Temporary(err) {
 		return fmt.Errorf("%w: %w", httpsig.ErrKeyUnavailable, err)
@@ -123,7 +126,7 @@ func unusable(err error) error {
 	return fmt.Errorf("%w: %w", httpsig.ErrKey, err)
 }
 
-// Near says whether Key would answer from memory, so that it costs nobody anything.
+// Near reports whether Key would answer from the cache, without a fetch.
 func (a *Actors) Near(name string, fresh bool) bool {
 	if strings.HasPrefix(name, "acct:") {
 		id, ok := a.named.near(name, fresh)
@@ -136,7 +139,8 @@ func (a *Actors) Near(name string, fresh bool) bool {
 	return ok
 }
 
-// Known is what Key gave last, however long ago that was; ok is false if there is nothing, or something newer. It asks nobody.
+// Known returns the cached key, however old, without fetching. ok is false if there is none or it
+// was invalidated.
 func (a *Actors) Known(name string) (owner string, key *rsa.PublicKey, ok bool) {
 	if strings.HasPrefix(name, "acct:") {
 		if name, ok = a.named.last(name); !ok {
@@ -150,10 +154,11 @@ func (a *Actors) Known(name string) (owner string, key *rsa.PublicKey, ok bool) 
 	return known.ID, known.key, true
 }
 
-// Changed says that an actor is another than it was: it is asked for when it is needed next.
+// Changed invalidates a cached actor, so that it is refetched when it is next needed.
 func (a *Actors) Changed(id string) { a.actors.outdate(id) }
 
-// Told takes an actor as it has told of itself: the Rules have judged it. ErrRefused if it has no key that can be read.
+// Told caches an actor document sent by that actor. The caller must have validated it with Rules.
+// Told returns ErrRefused if the public key is invalid.
 func (a *Actors) Told(now *activitypub.Actor) error {
 	key, err := httpsig.ParsePublicKey(now.PublicKey.PEM)
 	if err != nil {

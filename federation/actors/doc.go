@@ -1,7 +1,8 @@
-// Package actors owns what this node knows of other instances' actors: it finds them, fetches them, judges them, and remembers
-// them for a while, their keys among it. It fetches other objects by their ids, too, and holds that an object is what its own host
-// gives out under its own id.
+// Package actors resolves, fetches, validates and caches remote actors and their public keys. It
+// also fetches other objects by ID, and accepts an object only if its own host serves it under that
+// ID.
 //
-// All of it is in memory and bounded. It starts no goroutine: who asks first fetches, whoever else asks for the same waits for
-// that. It never takes a host's word about another host, and never asks this instance about itself.
+// The cache is in memory and bounded. Concurrent lookups of one actor share a fetch, which runs on
+// the first caller's goroutine. A host is never trusted about another host, and local actors are
+// never fetched.
 package actors

@@ -11,7 +11,7 @@ import (
 	"shoal/internal/network/fetch"
 )
 
-// maxLinks bounds the answers that say where an actor is.
+// maxLinks limits the size of WebFinger and NodeInfo discovery responses.
 const maxLinks = 64 << 10
 
 // Finger finds an actor by its handle, "name@host", by WebFinger (RFC 7033).
@@ -27,7 +27,7 @@ func (a *Actors) Finger(ctx context.Context, handle string) (*activitypub.Actor,
 	return a.Get(ctx, id, false)
 }
 
-// finger gives the id of "acct:name@host".
+// finger resolves "acct:name@host" to an actor ID, using the cache.
 func (a *Actors) finger(ctx context.Context, account string, fresh bool) (string, error) {
 	return a.named.get(ctx, account, fresh, func(ctx context.Context) (string, int, error) {
 		id, err := a.askFinger(ctx, account)
@@ -52,8 +52,9 @@ func (a *Actors) askFinger(ctx context.Context, account string) (string, error) 
 	return id, nil
 }
 
-// Instance finds the actor of an instance as such: the one that its NodeInfo names, else the account peertube. ErrNoInstance if the
-// host has neither. Where it is, is asked each time: an admin asks, who may just have set the other host right.
+// Instance returns a host's instance actor: the one that its NodeInfo links to, or else the account
+// "peertube". It returns ErrNoInstance if the host has neither. Discovery is not cached, because
+// the admin who asks may have just fixed the remote host.
 func (a *Actors) Instance(ctx context.Context, host string) (*activitypub.Actor, error) {
 	host = strings.ToLower(host)
 	id, err := a.application(ctx, host)
@@ -76,7 +77,7 @@ func (a *Actors) Instance(ctx context.Context, host string) (*activitypub.Actor,
 	return found, nil
 }
 
-// application gives the id of the actor that a host's NodeInfo names, "" if it names none.
+// application returns the ID of the actor that a host's NodeInfo links to, or "".
 func (a *Actors) application(ctx context.Context, host string) (string, error) {
 	links, err := a.links(ctx, host, a.base(host)+"/.well-known/nodeinfo", "application/json")
 	switch {
@@ -88,7 +89,7 @@ func (a *Actors) application(ctx context.Context, host string) (string, error) {
 	return links.Link(activitypub.RelApplication), nil
 }
 
-// links asks a host for a document of links. It is not signed: PeerTube does not sign this, either.
+// links fetches a JRD document. As in PeerTube, the request is unsigned.
 func (a *Actors) links(ctx context.Context, host, url, accept string) (*activitypub.JRD, error) {
 	if host == a.o.At.Host() {
 		return nil, fmt.Errorf("%.200s: %w", host, ErrOurs)
@@ -104,7 +105,7 @@ func (a *Actors) links(ctx context.Context, host, url, accept string) (*activity
 	return links, nil
 }
 
-// base is where a host is that is known by its name.
+// base returns the base URL for a host name.
 func (a *Actors) base(host string) string {
 	if a.o.Plain {
 		return "http://" + host

@@ -11,41 +11,42 @@ import (
 )
 
 const (
-	// keep is for how long an answer holds: PeerTube's (ACTIVITY_PUB.ACTOR_REFRESH_INTERVAL).
+	// keep is the cache lifetime, as in PeerTube (ACTIVITY_PUB.ACTOR_REFRESH_INTERVAL).
 	keep = 48 * time.Hour
-	// pause is how often a name is asked about at most, whoever wishes it, and patience how often one of which the answer was that
-	// it is gone: large instances tell everybody of thousands of deleted accounts.
+	// pause is the minimum interval between fetches of a name. patience replaces it for deleted
+	// actors, because large instances broadcast thousands of account deletions.
 	pause, patience = time.Minute, 10 * time.Minute
 
-	// maxNames and maxBytes bound a memory. An actor of PeerTube has 2 kB.
+	// maxNames and maxBytes limit a cache. A PeerTube actor takes 2 kB.
 	maxNames, maxBytes = 8192, 8 << 20
-	// maxFailed are names besides of which nothing is known: anybody can make them up, and has nobody forgotten by that.
+	// maxFailed limits the separate cache of failed lookups, so that made-up names cannot evict
+	// valid entries.
 	maxFailed = 1024
-	// overhead is what a name takes beside its text and value, in bytes.
+	// overhead is an entry's size in bytes besides its name and value.
 	overhead = 400
 )
 
-// memory remembers what others have answered about names. What nobody asked for longest goes first. Safe for concurrent use.
+// memory is an LRU cache of remote lookups by name. It is safe for concurrent use.
 type memory[V any] struct {
 	now func() time.Time
 
 	mu     sync.Mutex
-	recent *simplelru.LRU[string, *entry[V]] // those with a value
-	failed *simplelru.LRU[string, *entry[V]] // the others
-	bytes  int                               // of recent
-	asked  map[string]chan struct{}          // closed when the answer has come
+	recent *simplelru.LRU[string, *entry[V]] // entries with a value
+	failed *simplelru.LRU[string, *entry[V]] // entries without one
+	bytes  int                               // total size of recent
+	asked  map[string]chan struct{}          // fetches in progress; closed when done
 }
 
-// entry is what is known of a name.
+// entry is the cached state of a name.
 type entry[V any] struct {
 	name  string
 	value V
 	has   bool
 	bytes int
-	at    time.Time // of value
-	stale bool      // there is something newer
-	tried time.Time // when it was asked last
-	err   error     // what came of that
+	at    time.Time // when value was fetched
+	stale bool      // invalidated
+	tried time.Time // time of the last fetch
+	err   error     // result of the last fetch
 }
 
 func newMemory[V any](now func() time.Time) *memory[V] {
@@ -56,8 +57,8 @@ func newMemory[V any](now func() time.Time) *memory[V] {
 	return m
 }
 
-// get gives what is known of a name, or asks. fresh wants to have it asked, though there is an answer. ask says how many bytes its
-// answer has.
+// get returns the cached value for name, or calls ask, which returns a value and its size in bytes.
+// fresh requests a refetch even if a value is cached.
 func (m *memory[V]) get(ctx context.Context, name string, fresh bool, ask func(context.Context) (V, int, error)) (V, error) {
 	for {
 		m.mu.Lock()
@@ -75,7 +76,7 @@ func (m *memory[V]) get(ctx context.Context, name string, fresh bool, ask func(c
 			m.mu.Unlock()
 		}
 		select {
-		case <-answered: // unless whoever asked has given up: then it is asked again
+		case <-answered: // if the fetching caller was canceled, the loop fetches again
 		case <-ctx.Done():
 		}
 		if ctx.Err() != nil {
@@ -85,7 +86,7 @@ func (m *memory[V]) get(ctx context.Context, name string, fresh bool, ask func(c
 	}
 }
 
-// ask asks, and keeps the answer unless the caller has given up.
+// ask runs a fetch and caches its result, unless it failed after ctx ended.
 func (m *memory[V]) ask(ctx context.Context, name string, answered chan struct{}, ask func(context.Context) (V, int, error)) {
 	defer close(answered)
 	defer func() {
@@ -101,7 +102,8 @@ func (m *memory[V]) ask(ctx context.Context, name string, answered chan struct{}
 	}
 }
 
-// near says whether get would answer without asking, be it with an error, and the answer.
+// near reports whether get would return a value or an error without fetching, and returns the
+// value.
 func (m *memory[V]) near(name string, fresh bool) (value V, ok bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -109,7 +111,7 @@ func (m *memory[V]) near(name string, fresh bool) (value V, ok bool) {
 	return value, ok
 }
 
-// known gives what holds of a name; ok is false if it is time to ask. The caller holds mu.
+// known returns the cached result for name. ok is false if a fetch is due. The caller must hold mu.
 func (m *memory[V]) known(name string, fresh bool) (value V, _ error, ok bool) {
 	e := m.peek(name)
 	if e == nil {
@@ -134,14 +136,14 @@ func (e *entry[V]) pause() time.Duration {
 	return pause
 }
 
-// put has a name known by another way than by asking.
+// put caches a value that was obtained without a fetch.
 func (m *memory[V]) put(name string, value V, bytes int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.learn(name, value, bytes, nil)
 }
 
-// learn keeps an answer. One that may be another later leaves in force what was known. The caller holds mu.
+// learn caches a result. A temporary error keeps the previous value. The caller must hold mu.
 func (m *memory[V]) learn(name string, value V, bytes int, err error) {
 	e := &entry[V]{name: name}
 	if old := m.peek(name); old != nil {
@@ -162,7 +164,7 @@ func (m *memory[V]) learn(name string, value V, bytes int, err error) {
 	}
 }
 
-// shelf is the cache that an entry is in.
+// shelf returns the LRU that e belongs in.
 func (m *memory[V]) shelf(e *entry[V]) *simplelru.LRU[string, *entry[V]] {
 	if e.has {
 		return m.recent
@@ -181,7 +183,7 @@ func (m *memory[V]) peek(name string) *entry[V] {
 
 func (e *entry[V]) size() int { return e.bytes + overhead + len(e.name) }
 
-// last gives what was known of a name last, however old it is, unless there is something newer.
+// last returns the cached value for name, however old, unless it was invalidated.
 func (m *memory[V]) last(name string) (value V, ok bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -192,7 +194,7 @@ func (m *memory[V]) last(name string) (value V, ok bool) {
 	return e.value, e.has && !e.stale
 }
 
-// outdate has a name asked about when it is needed next.
+// outdate invalidates name, so that it is refetched when it is next needed.
 func (m *memory[V]) outdate(name string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

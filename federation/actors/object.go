@@ -12,9 +12,9 @@ import (
 	"shoal/internal/network/fetch"
 )
 
-// Object asks for the object of an id. What comes is what the id's host gives out under the id that the object says it has: if that
-// is another one of the same host, it is asked for there, once. The object has not been judged beyond that (see
-// activitypub.Rules), and is not remembered.
+// Object fetches an object by ID. The host must serve the object under the ID that it claims: if
+// that is another URL on the same host, Object fetches that URL once. The result is not otherwise
+// validated (see activitypub.Rules) and is not cached.
 func (a *Actors) Object(ctx context.Context, id string) (activitypub.Object, error) {
 	o, _, err := a.object(ctx, id, fetch.Limit)
 	return o, err
@@ -39,8 +39,9 @@ func (a *Actors) object(ctx context.Context, id string, limit int64) (activitypu
 	return o, bytes, nil
 }
 
-// ask makes a request for an object. A 404 may come from what stands before an instance while that starts anew: it counts if the instance
-// has its NodeInfo, and says so again. None is without its own actor.
+// ask sends a request for an object. A 404 may come from a reverse proxy while the instance
+// restarts, so it counts only if the instance serves NodeInfo and then responds with 404 again. A
+// 404 for the instance actor never counts.
 func (a *Actors) ask(ctx context.Context, host string, r fetch.Request) (*fetch.Response, error) {
 	answer, err := a.o.Client.Do(ctx, r)
 	if s := (*fetch.StatusError)(nil); !errors.As(err, &s) || s.Status != http.StatusNotFound {
@@ -48,12 +49,13 @@ func (a *Actors) ask(ctx context.Context, host string, r fetch.Request) (*fetch.
 	}
 	links, down := a.links(ctx, host, a.base(host)+"/.well-known/nodeinfo", "application/json")
 	if down != nil || links.Link(activitypub.RelApplication) == r.URL {
-		return nil, fmt.Errorf("instance discovery failed for %.200s: %v", host, err) // not %w: it is no word of the instance's
+		// not %w, so that callers do not treat the object as deleted
+		return nil, fmt.Errorf("instance discovery failed for %.200s: %v", host, err)
 	}
 	return a.o.Client.Do(ctx, r)
 }
 
-// document asks for an object as the instance's actor, and says how many bytes it had.
+// document fetches an object as the instance actor. It also returns the size in bytes.
 func (a *Actors) document(ctx context.Context, url string, limit int64) (activitypub.Object, int, error) {
 	host := activitypub.HostOf(url)
 	if host == a.o.At.Host() {
@@ -66,7 +68,7 @@ func (a *Actors) document(ctx context.Context, url string, limit int64) (activit
 	if from := strings.ToLower(answer.URL.Host); from != host {
 		return nil, 0, fmt.Errorf("%w: %.200s redirects to %.200s", ErrRefused, url, from)
 	}
-	// A host may also give out files that its users have put there: these do not speak for it.
+	// A host may also serve user uploads, which must not be accepted as its objects.
 	switch kind, _, _ := mime.ParseMediaType(answer.Header.Get("Content-Type")); kind {
 	case "application/activity+json", "application/ld+json":
 	default:

@@ -1,8 +1,9 @@
-// Package assets owns copies of other instances' pictures and captions, so that this node's pages load them from it: nobody
-// elsewhere learns who looks at a list.
+// Package assets proxies images and captions from remote instances, so that those instances do not
+// learn who is browsing this one.
 //
-// The copies are in memory, and bounded. It starts no goroutine: who asks first fetches, whoever else asks for the same waits for
-// that. It never fetches anything that the caller does not name, and never takes a file for what it is not.
+// Files are cached in memory, within a limit. Concurrent requests for one file share a fetch, which
+// runs on the first caller's goroutine. Only URLs that the caller supplies are fetched, and the
+// content must be of the expected type.
 package assets
 
 import (
@@ -22,29 +23,31 @@ import (
 )
 
 const (
-	// maxBytes is what all copies take: some hundred pictures. Browsers keep theirs for ever, so that these are asked for seldom.
+	// maxBytes is the cache size, enough for a few hundred images. Browsers cache them
+	// indefinitely, so requests are rare.
 	maxBytes = 8 << 20
-	// maxFile bounds one. PeerTube's previews have up to 200 kB, and so have the captions of three hours.
+	// maxFile limits one file. PeerTube's previews are up to 200 kB, as are three hours of
+	// captions.
 	maxFile = 1 << 20
-	// entry is what a copy takes beside its bytes, about.
+	// entry is the approximate overhead of a cache entry in bytes.
 	entry = 512
-	// failed is how long it is remembered that there was no file.
+	// failed is how long a failed fetch is cached.
 	failed = 5 * time.Minute
-	// atOnce is how many are fetched at once, and ofHost how many of those from one host: one that does not answer must not keep others'
-	// pictures away.
+	// atOnce limits concurrent fetches, and ofHost those from one host, so that an unresponsive
+	// host cannot block the images of others.
 	atOnce, ofHost = 8, 3
-	// busy is how long it is remembered that there was no turn for a file.
+	// busy is how long a failure to get a fetch slot is cached.
 	busy = 5 * time.Second
 )
 
-// ErrNone says that there is no file, or none that is shown.
+// ErrNone means that the file is unavailable or has an unsupported type.
 var ErrNone = errors.New("remote file unavailable")
 
-// class is what a file is wanted as.
+// class describes an expected file type.
 type class struct {
 	accept string
-	life   time.Duration                                // of a copy; 0 for ever
-	read   func(body []byte) (data []byte, kind string) // gives no kind if the file is something else
+	life   time.Duration                                // cache lifetime; 0 for unlimited
+	read   func(body []byte) (data []byte, kind string) // kind is "" for the wrong type
 }
 
 var (
@@ -55,7 +58,7 @@ var (
 		}
 		return nil, ""
 	}}
-	// Another picture has another address; captions may be corrected at theirs.
+	// A changed image gets a new URL, but captions may be edited in place.
 	caption = &class{accept: "text/vtt", life: 10 * time.Minute, read: func(body []byte) ([]byte, string) {
 		if text, err := captions.Clean(body); err == nil && len(text) <= maxFile {
 			return text, "text/vtt"
@@ -64,39 +67,39 @@ var (
 	}}
 )
 
-// name is what a copy is known by.
+// name is a cache key.
 type name struct {
 	url   string
 	class *class
 }
 
-// Client makes requests. fetch.Client is one.
+// Client sends HTTP requests. fetch.Client implements it.
 type Client interface {
 	Do(ctx context.Context, r fetch.Request) (*fetch.Response, error)
 }
 
-// Assets fetches files and keeps copies. Safe for concurrent use.
+// Assets fetches and caches remote files. It is safe for concurrent use.
 type Assets struct {
 	client Client
 	slots  chan struct{}
 	seed   maphash.Seed
-	hosts  [64]chan struct{} // places for hosts, by a sum of their names
+	hosts  [64]chan struct{} // semaphores, indexed by a hash of the host
 
 	mu    sync.Mutex
 	known *simplelru.LRU[name, *copied]
 	bytes int
 }
 
-// copied is a file, or the lack of one.
+// copied is a cache entry for a file or a failed fetch.
 type copied struct {
 	name
-	done  chan struct{} // closed when the rest is there
+	done  chan struct{} // closed when the other fields are set
 	data  []byte
 	kind  string
-	until time.Time // zero for ever
+	until time.Time // expiry; zero for never
 }
 
-// New makes an Assets without any.
+// New returns an Assets with an empty cache.
 func New(c Client) *Assets {
 	a := &Assets{client: c, slots: make(chan struct{}, atOnce), seed: maphash.MakeSeed()}
 	// The cache is bounded by bytes, not by entries. NewLRU fails only if the size is not positive.
@@ -107,7 +110,7 @@ func New(c Client) *Assets {
 	return a
 }
 
-// enter waits for a turn with the host of a URL, but not for ever. Whoever got one calls leave.
+// enter waits up to fetch.Timeout for a slot to fetch url. On success the caller must call leave.
 func (a *Assets) enter(url string) (leave func(), ok bool) {
 	late := time.NewTimer(fetch.Timeout)
 	defer late.Stop()
@@ -128,12 +131,14 @@ func (a *Assets) enter(url string) (leave func(), ok bool) {
 	}
 }
 
-// Picture gives the picture at a URL, and its type: image/jpeg, image/png or image/webp. The bytes are shared. ErrNone.
+// Picture returns the image at url and its type (image/jpeg, image/png or image/webp), or ErrNone.
+// The bytes are shared and must not be modified.
 func (a *Assets) Picture(ctx context.Context, url string) (data []byte, kind string, err error) {
 	return a.get(ctx, name{url, picture})
 }
 
-// Caption gives the captions at a URL, as captions.Clean does. The bytes are shared. ErrNone.
+// Caption returns the captions at url, sanitized by captions.Clean, or ErrNone. The bytes are
+// shared and must not be modified.
 func (a *Assets) Caption(ctx context.Context, url string) ([]byte, error) {
 	text, _, err := a.get(ctx, name{url, caption})
 	return text, err
@@ -145,7 +150,7 @@ func (a *Assets) get(ctx context.Context, n name) (data []byte, kind string, err
 	}
 	c, mine := a.find(n)
 	if mine {
-		a.fetch(context.WithoutCancel(ctx), c) // others wait for it, too
+		a.fetch(context.WithoutCancel(ctx), c) // other callers may be waiting for it
 	}
 	select {
 	case <-ctx.Done():
@@ -158,7 +163,8 @@ func (a *Assets) get(ctx context.Context, n name) (data []byte, kind string, err
 	return c.data, c.kind, nil
 }
 
-// find gives what is known of a file; mine says that the caller is to fetch it.
+// find returns the cache entry for n, creating it if needed. If mine is true, the caller must fetch
+// it.
 func (a *Assets) find(n name) (c *copied, mine bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -12,7 +12,7 @@ import (
 	"shoal/internal/catalog/faces"
 )
 
-// Facts is what is read of the instance's facts. catalog.Catalog is one.
+// Facts is the part of the catalog that Cards reads. catalog.Catalog implements it.
 type Facts interface {
 	Video(ctx context.Context, ref string) (catalog.Video, error)
 	Channel(ctx context.Context, name string) (catalog.Channel, error)
@@ -20,12 +20,12 @@ type Facts interface {
 	Settings(ctx context.Context) (catalog.Settings, error)
 }
 
-// Faces knows the pictures of accounts and channels. faces.Faces is one.
+// Faces lists the avatars and banners of accounts and channels. faces.Faces implements it.
 type Faces interface {
 	All(ctx context.Context) (map[faces.Place]faces.Face, error)
 }
 
-// Cards describes what there is. Safe for concurrent use.
+// Cards generates link previews. It is safe for concurrent use.
 type Cards struct {
 	facts  Facts
 	faces  Faces
@@ -35,13 +35,15 @@ type Cards struct {
 	owners    Owners
 }
 
-// New makes cards. Origin says where the client of a request reaches this instance, as "https://live.example.org".
+// New returns a Cards. origin returns the instance's origin as the client sees it, such as
+// "https://live.example.org".
 func New(f Facts, pictures Faces, origin func(*http.Request) (string, error)) *Cards {
 	return &Cards{facts: f, faces: pictures, origin: origin}
 }
 
-// open says whether anybody who has the link, with ref in it, may see a video: of others nothing is told, not even their names. Of one that
-// is not in lists a number is no link: it can be guessed. Of one that is in the making only its owner knows.
+// open reports whether anyone with a link containing ref may see v. Otherwise not even its title
+// may be revealed. An unlisted video requires its UUID, because numeric IDs can be guessed. A video
+// that is processing or has failed is visible only to its owner.
 func open(v *catalog.Video, ref string) bool {
 	switch {
 	case v.State == catalog.InTheMaking || v.State == catalog.Unmade:
@@ -52,7 +54,8 @@ func open(v *catalog.Video, ref string) bool {
 	return v.Privacy == catalog.Public || v.Privacy == catalog.Elsewhere
 }
 
-// Video gives the elements of HTML for the head of a video's page, the title first; "" if there is nothing to tell.
+// Video returns the HTML elements for the head of a video's page, title first, or "" if the video
+// is unknown or not visible.
 func (c *Cards) Video(r *http.Request, ref string) string {
 	v, err := c.facts.Video(r.Context(), ref)
 	if err != nil || !open(&v, ref) {
@@ -78,7 +81,7 @@ func (c *Cards) Video(r *http.Request, ref string) string {
 	return h.String()
 }
 
-// Channel is Video for a channel.
+// Channel is like Video, for a channel.
 func (c *Cards) Channel(r *http.Request, name string) string {
 	ch, err := c.facts.Channel(r.Context(), name)
 	if err != nil {
@@ -96,7 +99,7 @@ func (c *Cards) Channel(r *http.Request, name string) string {
 	return h.String()
 }
 
-// Account is Video for an account.
+// Account is like Video, for an account.
 func (c *Cards) Account(r *http.Request, name string) string {
 	a, err := c.facts.Account(r.Context(), name)
 	if err != nil {
@@ -111,7 +114,7 @@ func (c *Cards) Account(r *http.Request, name string) string {
 	return h.String()
 }
 
-// face adds the picture of whom a page is about. Without it the card is as good.
+// face adds an avatar as the preview image. Errors are ignored, since the image is optional.
 func (c *Cards) face(ctx context.Context, h *head, at faces.Place) {
 	all, err := c.faces.All(ctx)
 	if path := links.FaceOf(all, at); err == nil && path != "" {
@@ -120,7 +123,8 @@ func (c *Cards) face(ctx context.Context, h *head, at faces.Place) {
 	}
 }
 
-// begin writes what all heads have. Whose it is stands in for a description that nobody wrote.
+// begin writes the elements common to all pages. If text is empty, the description is the owner's
+// name, whose.
 func (c *Cards) begin(r *http.Request, name, text, whose string) (*head, bool) {
 	at, err := c.origin(r)
 	if err != nil {
@@ -143,10 +147,10 @@ func (c *Cards) begin(r *http.Request, name, text, whose string) (*head, bool) {
 	return h, true
 }
 
-// mostText is how many characters of a description a card shows.
+// mostText is the maximum length of a preview's description, in characters.
 const mostText = 250
 
-// short makes one line of a description, and cuts it at a word.
+// short collapses a description to one line and truncates it at a word boundary.
 func short(text string) string {
 	line, n := "", 0
 	for word := range strings.FieldsSeq(text) {

@@ -1,6 +1,6 @@
-// Package cards owns what other programs are told of a video, a channel or an account where somebody pastes its address: the
-// elements that a page has in its head (title, description, OpenGraph, Twitter, schema.org, feeds), and oEmbed.
+// Package cards generates link previews for videos, channels and accounts: oEmbed, and the elements
+// of a page's head (title, description, OpenGraph, Twitter, schema.org, feed links).
 //
-// It starts no goroutine. It never tells of what not everybody with the link may see, nor what changes while somebody watches, and
-// never writes a text without escaping it.
+// Previews include only what anyone with the link may see, and nothing that changes during
+// playback. All text is escaped.
 package cards

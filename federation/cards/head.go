@@ -12,10 +12,10 @@ import (
 	"shoal/internal/catalog"
 )
 
-// head collects elements of HTML. All that comes in is escaped here, and stands between double quotes.
+// head builds the elements of an HTML head. It escapes content and double-quotes attribute values.
 type head struct {
 	strings.Builder
-	at   string // the instance's address
+	at   string // the instance's origin
 	text string // the description
 }
 
@@ -23,7 +23,7 @@ func (h *head) title(text string) {
 	h.WriteString("<title>" + html.EscapeString(text) + "</title>\n")
 }
 
-// meta writes a fact; which attribute names it depends on who reads it.
+// meta writes a meta element. attribute is "name" or, for OpenGraph, "property".
 func (h *head) meta(attribute, name, content string) {
 	h.WriteString("<meta " + attribute + `="` + name + `" content="` + html.EscapeString(content) + "\">\n")
 }
@@ -50,7 +50,7 @@ func (h *head) link(rel, kind, title, href string) {
 
 func (h *head) feed(path, title string) { h.link("alternate", "application/rss+xml", title, h.at+path) }
 
-// picture is shown with the page's name; its dimensions are in pixels.
+// picture writes the preview image, with its dimensions in pixels.
 func (h *head) picture(url string, width, height int) {
 	h.meta("property", "og:image", url)
 	h.meta("property", "og:image:width", strconv.Itoa(width))
@@ -75,7 +75,7 @@ func (h *head) player(title, page, embed string) {
 	h.meta("name", "twitter:player:height", strconv.Itoa(height))
 }
 
-// owner writes what channels and accounts have.
+// owner writes the elements common to channel and account pages.
 func (h *head) owner(path, name, parameter, title string) {
 	page := h.at + path + url.PathEscape(name)
 	h.link("canonical", "", "", page)
@@ -85,16 +85,17 @@ func (h *head) owner(path, name, parameter, title string) {
 	h.feed("/feeds/videos.xml?"+parameter+"="+url.QueryEscape(name), title)
 }
 
-// data writes JSON, which a browser never runs. The signs of HTML are escaped in it, so that nothing ends the element.
+// data writes a JSON-LD script, which browsers never execute. json.Marshal escapes HTML characters,
+// so the content cannot close the element.
 func (h *head) data(v any) {
 	text, err := json.Marshal(v)
 	if err != nil {
-		return // texts and times can always be written
+		return // unreachable for the types passed here
 	}
 	h.WriteString(`<script type="application/ld+json">` + string(text) + "</script>\n")
 }
 
-// videoObject is what search engines want to know (https://schema.org/VideoObject).
+// videoObject is the structured data for search engines (https://schema.org/VideoObject).
 type videoObject struct {
 	Context     string     `json:"@context"`
 	Type        string     `json:"@type"`
@@ -119,7 +120,7 @@ type author struct {
 	URL  string `json:"url"`
 }
 
-// broadcast is a live that is on, or has been (https://schema.org/BroadcastEvent).
+// broadcast is a running or finished live stream (https://schema.org/BroadcastEvent).
 type broadcast struct {
 	Type  string `json:"@type"`
 	Name  string `json:"name"`
@@ -145,7 +146,7 @@ func schemaOf(v *catalog.Video, h *head, page, embed, preview string) videoObjec
 	if p := links.Playlist(v); p != "" && v.Remote == nil {
 		o.Content = h.at + p
 	}
-	if v.IsLive && v.State != catalog.WaitingForLive { // when one begins that waits, nobody says
+	if v.IsLive && v.State != catalog.WaitingForLive { // a waiting stream has no actual start time
 		o.Publication = &broadcast{Type: "BroadcastEvent", Name: v.Name, Live: true, Start: published.Format(time.RFC3339)}
 		if v.State == catalog.LiveEnded {
 			o.Publication.End = v.Updated.Format(time.RFC3339)

@@ -15,16 +15,17 @@ import (
 	"shoal/internal/network/httpd"
 )
 
-// OEmbed is where a Cards is to be mounted: https://oembed.com, as PeerTube has it.
+// OEmbed is the path of the oEmbed endpoint (https://oembed.com), as in PeerTube. Mount a Cards
+// there.
 const OEmbed = "/services/oembed"
 
-// The size of a player in somebody's page, if they name none.
+// The default size of an embedded player.
 const (
 	width  = 560
 	height = 315
 )
 
-// embedding is oEmbed's answer for a video (section 2.3.4.2).
+// embedding is the oEmbed response for a video (section 2.3.4.2).
 type embedding struct {
 	Type            string `json:"type"`
 	Version         string `json:"version"`
@@ -50,7 +51,7 @@ var (
 	errNone   = &httpd.Error{Status: http.StatusNotFound, Message: "video not found"}
 )
 
-// ServeHTTP answers oEmbed's requests.
+// ServeHTTP serves oEmbed requests.
 func (c *Cards) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	httpd.HandlerFunc(func(w http.ResponseWriter, r *http.Request) error {
 		w.Header().Set("Access-Control-Allow-Origin", "*")
@@ -88,12 +89,12 @@ func (c *Cards) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		w.Header().Set("Content-Type", "application/json; charset=utf-8")
 		w.Header().Set("Cache-Control", fmt.Sprint("public, max-age=", e.CacheAge))
-		_, _ = w.Write(text) // an error here is a client that went away
+		_, _ = w.Write(text) // fails only if the client has gone
 		return nil
 	}).ServeHTTP(w, r)
 }
 
-// room reads how large a player may be; 0 for no limit.
+// room parses maxwidth and maxheight. A result of 0 means no limit.
 func room(wide, high string) (w, h int, err error) {
 	for n, text := range map[*int]string{&w: wide, &h: high} {
 		if text == "" {
@@ -115,7 +116,7 @@ func localPath(at, text string) string {
 	return strings.TrimSuffix(u.Path, "/")
 }
 
-// refOf takes the address of a video's page apart; "" if it is none of this instance.
+// refOf returns the video reference in the URL of a local video page, or "".
 func refOf(at, text string) string {
 	path := localPath(at, text)
 	for _, prefix := range []string{"/w/", "/videos/watch/", "/videos/embed/"} {
@@ -140,14 +141,14 @@ func (c *Cards) embedding(r *http.Request, at, ref string) (*embedding, error) {
 	s, err := c.facts.Settings(r.Context())
 	return &embedding{
 		Type: "video", Version: "1.0", Width: width, Height: height, Title: v.Name,
-		HTML:   at + links.Embed(&v), // fit puts a frame around it
+		HTML:   at + links.Embed(&v), // fit wraps it in an iframe
 		Author: v.Channel.DisplayName, AuthorURL: at + "/c/" + url.PathEscape(v.Channel.Name), Provider: s.Name, ProviderURL: at,
 		Thumbnail: at + links.Picture(&v, true), ThumbnailWidth: 850, ThumbnailHeight: 480, CacheAge: 600,
 	}, err
 }
 
-// fit makes the frame, in the shape of a player and as large as there is room. A picture that is too large is left out, as oEmbed
-// has it.
+// fit scales the player to the limits, keeping its aspect ratio, and builds the iframe. As oEmbed
+// requires, it omits a thumbnail that exceeds them.
 func (e *embedding) fit(wide, high int) {
 	if wide != 0 && wide < e.Width {
 		e.Width, e.Height = wide, max(wide*height/width, 1)

@@ -10,66 +10,69 @@ import (
 )
 
 const (
-	// stubborn is how often an inbox that answers may refuse one message before that is left out: an hour's worth. What it does not
-	// take must not keep the rest from it for ever.
+	// stubborn is how many times a reachable inbox may refuse a message, over about an hour, before
+	// the message is skipped. This keeps one message from blocking the rest forever.
 	stubborn = 8
-	// most is how many rows of a table one command changes.
+	// most limits the cursors, and the failure records, that one checkpoint takes from the inboxes.
 	most = 1000
 )
 
-// book is what the node that leads knows of all inboxes. It does no I/O. Safe for concurrent use.
+// book is the leader's in-memory delivery schedule for all inboxes. It does no I/O and is safe for
+// concurrent use.
 type book struct {
 	random func() float64
 
 	mu      sync.Mutex
-	last    int64 // of our news
+	last    int64 // latest position in the news log
 	hosts   map[string]*host
 	inboxes map[string]*inbox
 	turns   uint64
-	lines   [2][]*host // those with something to do: well, ailing
-	heard   time.Time  // when any host answered last
+	lines   [2][]*host // queues of hosts with work: healthy, then ailing
+	heard   time.Time  // time of the last response from any host
 
-	// What the state does not know yet, beside what is marked in inboxes and troubles.
-	changed time.Time // since when; zero for nothing
-	joined  int       // inboxes that are new
+	// Progress that is not yet committed, in addition to inbox.moved and trouble.changed.
+	changed time.Time // time of the oldest uncommitted change, or zero
+	joined  int       // number of inboxes whose first cursor is not committed
 	left    []string
-	done    []int64 // letters
+	done    []int64 // IDs of finished letters
 	well    []string
 }
 
-// host is one with inboxes.
+// host is a remote host with one or more inboxes.
 type host struct {
 	name    string
 	inboxes map[string]*inbox
-	trouble trouble   // it does not answer, or asks for time
-	rest    time.Time // until when it waits for something of ours
-	slow    bool      // it has kept somebody waiting lately
+	trouble trouble   // set if the host is unreachable or asks for a delay
+	rest    time.Time // paused until then because of a local problem
+	slow    bool      // its last response was slow
 	queued  bool
 	busy    bool
-	lane    int // in which it waited
+	lane    int // index in book.lines of the queue it was taken from
 }
 
-// ailing says whether somebody who talks to this host may have to wait.
+// ailing reports whether the host is slow or failing, so that a request may tie up a worker.
 func (h *host) ailing() bool { return h.slow || h.trouble.failures > 0 }
 
-// inbox is one that gets news, or has letters.
+// inbox is a remote inbox that receives news or has queued letters.
 type inbox struct {
 	url     string
 	host    *host
-	follows []string // names of ours
+	follows []string // names of the local actors that it follows
 	news    bool
 	seen    int64
-	even    int64 // seen, when it last had all that there was: what is newer may have been passed over, since it moved on
-	known   bool  // the state has its cursor, be it an older one
-	moved   bool  // the state has an older one
+	// even is the value of seen when the inbox was last fully caught up. The inbox may have missed
+	// later entries, because a subject moves to the end of the log when it changes.
+	even    int64
+	known   bool // a cursor is committed, though it may be stale
+	moved   bool // the cursor needs to be committed
 	letters []int64
 	trouble trouble
-	refused [2]int    // how often the next news, and the next letter, were not taken
-	spared  time.Time // until when it gets nothing that others wrote
-	turn    uint64    // when it had its last one
+	refused [2]int    // refusals of the next news entry and of the next letter
+	spared  time.Time // receives no forwarded activities until then
+	turn    uint64    // value of book.turns when it was last served
 }
 
-// item is one thing to deliver: a letter, or, if that is 0, the news after the cursor.
+// item is one unit of delivery: a letter or, if letter is 0, the news entry after cursor.
 type item struct {
 	inbox   string
 	follows []string
@@ -77,22 +80,22 @@ type item struct {
 	cursor  int64
 	even    int64
 	last    int64
-	spared  bool // what others wrote
+	spared  bool // skip forwarded activities
 }
 
-// kind is its place in refused.
+// kind returns the item's index in inbox.refused.
 func (i *item) kind() int { return int(min(i.letter, 1)) }
 
 func newBook(now time.Time, random func() float64) *book {
 	return &book{random: random, heard: now, hosts: map[string]*host{}, inboxes: map[string]*inbox{}}
 }
 
-// load takes what an earlier leader has written down.
+// load restores the progress that an earlier leader committed.
 func (b *book) load(cursors []cursor, letters []letter, troubles map[string]trouble, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, l := range letters {
-		b.inbox(l.inbox) // refresh gives it its letters
+		b.inbox(l.inbox) // refresh adds the letters
 	}
 	for _, c := range cursors {
 		in := b.inbox(c.URL)
@@ -112,7 +115,7 @@ func (b *book) load(cursors []cursor, letters []letter, troubles map[string]trou
 	}
 }
 
-// inbox gives an inbox, which it makes if there is none. An address that leads nowhere has the host "".
+// inbox returns the inbox for url, creating it if needed. An invalid URL gets the host "".
 func (b *book) inbox(url string) *inbox {
 	in := b.inboxes[url]
 	if in == nil {
@@ -128,14 +131,15 @@ func (b *book) inbox(url string) *inbox {
 	return in
 }
 
-// change notes that there is something to write.
+// change records that there is uncommitted progress.
 func (b *book) change(now time.Time) {
 	if b.changed.IsZero() {
 		b.changed = now
 	}
 }
 
-// refresh takes what there is to be told, and to whom. Who is new begins after last.
+// refresh updates the audience and the log position, and queues new letters. The cursor of a new
+// inbox starts at last.
 func (b *book) refresh(audience []follows.Receiver, letters []letter, last int64, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -168,14 +172,15 @@ func (b *book) refresh(audience []follows.Receiver, letters []letter, last int64
 	}
 }
 
-// tell notes that there are later news, for the same inboxes.
+// tell updates the log position without changing the audience.
 func (b *book) tell(last int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.last = last
 }
 
-// tidy forgets an inbox that gets nothing any more, and its host with the last one.
+// tidy removes an inbox that has no news subscription and no letters, and its host if that has no
+// other inbox.
 func (b *book) tidy(in *inbox, now time.Time) {
 	if in.news || len(in.letters) > 0 || b.inboxes[in.url] != in {
 		return
@@ -196,7 +201,8 @@ func (b *book) forget(subject string, t *trouble, now time.Time) {
 	}
 }
 
-// line has the hosts wait in line for which there is something to do.
+// line queues the hosts that have work due. It returns the numbers of inboxes that have pending
+// work and that are failing.
 func (b *book) line(now time.Time) (waiting, failing int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -232,8 +238,9 @@ func lane(h *host) int {
 
 func (in *inbox) pending(last int64) bool { return len(in.letters) > 0 || in.news && in.seen < last }
 
-// due gives the inbox of a host whose turn it is, nil if there is nothing to do for any. While the state does not know yet from
-// where on an inbox gets news, its host gets nothing: another leader would begin later.
+// due returns the least recently served inbox of h that has work due, or nil. A host gets nothing
+// while the first cursor of one of its inboxes is uncommitted, because a new leader would start
+// that inbox at a later position.
 func (b *book) due(h *host, now time.Time) *inbox {
 	if tooEarly(now, h.trouble.next) || tooEarly(now, h.rest) {
 		return nil
@@ -250,7 +257,8 @@ func (b *book) due(h *host, now time.Time) *inbox {
 	return first
 }
 
-// take gives the first host in line and makes it busy; nil if nobody waits. Hosts that are well go first, others only if more says so.
+// take dequeues a host and marks it busy, or returns nil. Healthy hosts come first, and ailing ones
+// are taken only if more is true.
 func (b *book) take(more bool) (h *host, ailing bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -265,7 +273,7 @@ func (b *book) take(more bool) (h *host, ailing bool) {
 	return nil, false
 }
 
-// leave gives a host back. If there is more to do it waits in line again.
+// leave releases a host and requeues it if it has more work due.
 func (b *book) leave(h *host, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -275,12 +283,13 @@ func (b *book) leave(h *host, now time.Time) {
 	}
 }
 
-// next gives what a host is to get now.
+// next returns the next item to deliver to h.
 func (b *book) next(h *host, now time.Time) (item, bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	in := b.due(h, now)
-	if in == nil || lane(h) > h.lane { // it took a place that was not meant for such
+	// A host that has become ailing must give up its slot in the healthy lane.
+	if in == nil || lane(h) > h.lane {
 		return item{}, false
 	}
 	b.turns++
@@ -292,8 +301,9 @@ func (b *book) next(h *host, now time.Time) (item, bool) {
 	return i, true
 }
 
-// settle notes how it went. It says whether somebody counts as lost from now on, and whether the inbox is gone for certain: that is
-// said twice, a day apart, before anybody is forgotten for a mistake.
+// settle records the result of a delivery. lost reports that the host or inbox has just exceeded
+// patience. over reports that the inbox answered 410 Gone after an earlier failure. A first 410 is
+// retried a day later, so that one mistaken response does not remove followers.
 func (b *book) settle(h *host, i item, r result, now time.Time) (lost, over bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -304,7 +314,7 @@ func (b *book) settle(h *host, i item, r result, now time.Time) (lost, over bool
 		h.slow = r.took > slow
 	}
 	in := b.inboxes[i.inbox]
-	if in == nil { // it had only news, which it gets no more
+	if in == nil { // unsubscribed during the delivery
 		return false, false
 	}
 	if r.took >= slow && r.hearsay {
@@ -327,7 +337,7 @@ func (b *book) settle(h *host, i item, r result, now time.Time) (lost, over bool
 		lost = in.trouble.fail(now, r.error, r.wait, b.random())
 		if in.refused[i.kind()]++; in.refused[i.kind()] >= stubborn {
 			b.advance(in, i, r, now)
-			in.trouble.next = now // the next one may be taken
+			in.trouble.next = now // the next message may be accepted
 		}
 		if in.trouble.lost {
 			b.giveUp(in, now)
@@ -354,7 +364,7 @@ func (b *book) clear(t *trouble, now time.Time) {
 	}
 }
 
-// advance notes that an item is done with.
+// advance moves an inbox past a delivered or skipped item.
 func (b *book) advance(in *inbox, i item, r result, now time.Time) {
 	in.refused[i.kind()] = 0
 	switch {
@@ -380,8 +390,8 @@ func (b *book) giveUp(in *inbox, now time.Time) {
 	b.tidy(in, now)
 }
 
-// answer notes that somebody answered. Who began to fail when nobody did, and has done so for a while, is tried again at once: it
-// was our own network.
+// answer records a response from any host. After a period without responses, the hosts that began
+// to fail during it are retried at once, because the local network was probably down.
 func (b *book) answer(now time.Time) {
 	before := b.heard
 	b.heard = now
@@ -395,7 +405,7 @@ func (b *book) answer(now time.Time) {
 	}
 }
 
-// followers lists the inboxes that follow one of these names, and are well.
+// followers returns the healthy inboxes that follow one of the named local actors.
 func (b *book) followers(names []string) (urls []string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -6,14 +6,14 @@ import (
 	"shoal/cluster/state"
 )
 
-// Bounds of letters. An answer to a Follow has some 1.5 kB.
+// Limits on letters (direct activities). A response to a Follow is about 1.5 kB.
 const (
 	maxLetter   = 16 << 10 // bytes
-	hostLetters = 300      // that wait for one host
+	hostLetters = 300      // queued for one host
 	allLetters  = 3000
 )
 
-// What posting a letter refuses.
+// Errors returned by Post.
 var (
 	ErrInvalid = &state.Refusal{Code: "letter_invalid", Text: "The activity cannot be sent because it is too large or its inbox URL is invalid."}
 	ErrFull    = &state.Refusal{Code: "letter_full", Text: "The delivery queue for this instance is full. Try again later."}
@@ -47,7 +47,7 @@ func Register(reg *state.Registry) {
 	reg.Add(post{}, note{})
 }
 
-// post keeps a letter until it is delivered.
+// post is the command that queues a letter.
 type post struct {
 	Host  string `json:"host"`
 	Inbox string `json:"inbox"`
@@ -69,7 +69,8 @@ func (p post) Apply(tx *state.Tx) (any, error) {
 	case there >= hostLetters:
 		return nil, ErrFull
 	case all >= allLetters:
-		// The oldest are for hosts that do not answer: letters to the others leave within seconds.
+		// Drop the oldest letter. Its host is unreachable, since other letters leave within
+		// seconds.
 		if _, err := tx.Exec(`DELETE FROM delivery_letter WHERE id = (SELECT min(id) FROM delivery_letter)`); err != nil {
 			return nil, err
 		}
@@ -82,24 +83,25 @@ func (p post) Apply(tx *state.Tx) (any, error) {
 	return nil, err
 }
 
-// note writes down what has become of deliveries. All of it may be said again, and by a node that no longer leads: a cursor never
-// goes back.
+// note is the command that checkpoints delivery progress. It is safe to repeat, even from a former
+// leader, because a cursor never moves backwards.
 type note struct {
-	Left    []string  `json:"left,omitempty"`    // inboxes that get no news any more
-	Seen    []cursor  `json:"seen,omitempty"`    // how far the others are, with new ones
-	Letters []int64   `json:"letters,omitempty"` // that are delivered, or given up
-	Well    []string  `json:"well,omitempty"`    // subjects that are in trouble no more
+	Left    []string  `json:"left,omitempty"`    // inboxes that no longer receive news
+	Seen    []cursor  `json:"seen,omitempty"`    // new and advanced cursors
+	Letters []int64   `json:"letters,omitempty"` // delivered or abandoned letters
+	Well    []string  `json:"well,omitempty"`    // hosts and inboxes that no longer fail
 	Failing []failing `json:"failing,omitempty"`
 }
 
-// cursor is how far an inbox is.
+// cursor is an inbox's position in the news log.
 type cursor struct {
 	URL  string `json:"url"`
 	Seen int64  `json:"seen"`
 	Even int64  `json:"even"`
 }
 
-// failing is a subject in trouble. Its times are from now: clocks of nodes are not compared.
+// failing is the failure record of a host or inbox. Its times are relative to now, so that the
+// clocks of different nodes are never compared.
 type failing struct {
 	Subject  string `json:"subject"`
 	Failures int    `json:"failures"`

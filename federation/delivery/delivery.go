@@ -16,15 +16,15 @@ import (
 	"shoal/internal/network/fetch"
 )
 
-// maxURL is how long an address may be, as in the field's validators.
+// maxURL is the maximum length of a URL, as in PeerTube's validators.
 const maxURL = 2000
 
-// Leader says whether this node leads the cluster. cluster.Node is one.
+// Leader reports whether this node leads the cluster. cluster.Node implements it.
 type Leader interface {
 	Leads() bool
-	// Changed is closed when that may have changed.
+	// Changed returns a channel that is closed when leadership may have changed.
 	Changed() <-chan struct{}
-	// Consistent waits until this node's state holds everything that was acknowledged before.
+	// Consistent waits until this node has applied every write acknowledged before the call.
 	Consistent(ctx context.Context) error
 }
 
@@ -35,25 +35,26 @@ type Catalog interface {
 	Videos(ctx context.Context, f catalog.VideoFilter) (videos []catalog.Video, total int, err error)
 }
 
-// Follows is who gets news. follows.Follows is one.
+// Follows lists the followers that receive news. follows.Follows implements it.
 type Follows interface {
 	Audience(ctx context.Context) ([]follows.Receiver, error)
 	Followers(ctx context.Context, by follows.Filter) ([]follows.Follow, int, error)
 	Forget(ctx context.Context, remoteActor string) error
 }
 
-// Teller makes the messages of a piece of news, from the facts of now, for an inbox that has had the news up to a cursor; there may
-// be none. They depend on whether n.Since is after the cursor, and not else on it. Tell may take a while. publish.Publisher is one.
+// Teller renders the messages, if any, for a news entry from the current state, for an inbox at the
+// given cursor. The result may depend on cursor only through whether n.Since is after it. Tell may
+// be slow. publish.Publisher implements it.
 type Teller interface {
 	Tell(ctx context.Context, n catalog.News, cursor int64) ([]publish.Message, error)
 }
 
-// Client makes requests. fetch.Client is one.
+// Client sends HTTP requests. fetch.Client implements it.
 type Client interface {
 	Do(ctx context.Context, r fetch.Request) (*fetch.Response, error)
 }
 
-// Options are what Delivery is made of.
+// Options configures a Delivery.
 type Options struct {
 	Proposer state.Proposer
 	Facts    state.Reader
@@ -62,19 +63,21 @@ type Options struct {
 	Follows  Follows
 	Teller   Teller
 	Client   Client
-	// Sign signs a request in the name of one of our actors, by its URL.
+	// Sign signs a request as the local actor with the given URL.
 	Sign func(r *http.Request, body []byte, actor string) error
-	// Now is the time, and Sane whether it can be relied upon: until then nothing is sent.
+	// Now returns the time. Nothing is sent until Sane reports that the clock is set.
 	Now  func() time.Time
 	Sane func() bool
-	// Random gives numbers from 0 to 1, by which attempts are spread.
+	// Random returns numbers from 0 to 1 for retry jitter.
 	Random func() float64
-	// Busy, which may be nil, says whether there are lives on this node: others are told more slowly then.
+	// Busy, if not nil, reports whether this node has live streams, in which case delivery slows
+	// down.
 	Busy func() bool
-	// Hosts is how many hosts are talked to at once; 0 for 32.
+	// Hosts is the number of hosts contacted concurrently. The default is 32.
 	Hosts int
 
-	// Viewers, which may be nil, counts who watches a live now, on all nodes: its followers are told. At makes the addresses for that.
+	// Viewers, if not nil, counts a stream's current viewers on all nodes. The count is sent to
+	// followers, in activities whose URLs come from At.
 	Viewers func(video string) int
 	At      activitypub.Addresses
 
@@ -82,13 +85,13 @@ type Options struct {
 	Metrics prometheus.Registerer
 }
 
-// Delivery tells other instances. Safe for concurrent use.
+// Delivery sends activities to remote instances. It is safe for concurrent use.
 type Delivery struct {
 	o       Options
 	metrics *metrics
 }
 
-// New makes one. The commands of Register must be known to whoever takes the proposals.
+// New returns a Delivery. Register must have been called on the registry behind o.Proposer.
 func New(o Options) (*Delivery, error) {
 	if o.Hosts == 0 {
 		o.Hosts = 32
@@ -100,8 +103,9 @@ func New(o Options) (*Delivery, error) {
 	return &Delivery{o, m}, nil
 }
 
-// Post has a letter delivered: an activity for one inbox alone, signed in the name of one of our actors. It returns when the letter
-// is in the state. Letters to an inbox are delivered in their order, and given up after a week. ErrInvalid, or ErrFull.
+// Post queues a letter: an activity for a single inbox, signed by a local actor. It returns when
+// the letter is committed. Letters to an inbox are delivered in order and dropped after a week of
+// failures. Post returns ErrInvalid or ErrFull if it cannot queue the letter.
 func (d *Delivery) Post(ctx context.Context, inbox, actor string, body []byte) error {
 	_, err := d.o.Proposer.Propose(ctx, post{activitypub.HostOf(inbox), inbox, actor, body})
 	return err

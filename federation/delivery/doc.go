@@ -1,15 +1,19 @@
-// Package delivery owns what we tell other instances: which of our news each of their inboxes has had, letters to one inbox
-// alone, and when a host that does not answer is tried again.
+// Package delivery sends activities to remote inboxes, tracks what each inbox has received, and
+// retries unreachable hosts.
 //
-// News are a log with one entry a subject, which somebody else keeps; an inbox has a cursor into it, so that news cost nothing
-// per follower until they are sent, and who was away gets the latest of each subject, in order. The node that leads the cluster
-// delivers, and writes down how far it got at most every 2 s: after a change of leader something may be told twice, nothing is
-// left out. Letters of an inbox leave in the order in which they were posted, before its news.
+// Public changes ("news") form a log with one entry per subject, which the catalog maintains. Each
+// inbox has a cursor into the log, so a change costs nothing per follower until it is sent, and an
+// instance that was offline gets the latest version of each subject, in order. Direct activities
+// ("letters") go to one inbox, in the order in which they were queued and before that inbox's news.
 //
-// Each host has one worker at most, so that it gets one thing after another and holds nobody else up. One that gives no answer
-// is left alone as a whole, for 30 s at first, then longer and longer; after a week it is tried once a day.
+// The cluster's leader delivers, and commits its progress at most every 2 s. After a change of
+// leader an activity may be repeated, but none is lost.
 //
-// Run is a goroutine, the caller's. On the node that leads it starts one for each host that it talks to, a bounded number at once,
-// one that writes, and some that tell how many watch a live; it waits for them. It never makes what is told, never keeps a key, and
-// sends nothing while the clock is wrong.
+// Each host has at most one worker, so it receives activities in sequence and cannot delay other
+// hosts. An unreachable host is retried after 30 s, then with growing delays, and daily after a
+// week.
+//
+// On the leader, Run starts a bounded number of host workers, one goroutine that commits progress
+// and several that send viewer counts, and waits for them. The package does not render activities
+// or store keys, and sends nothing while the clock is wrong.
 package delivery

@@ -13,13 +13,13 @@ import (
 	"shoal/federation/activitypub"
 )
 
-// letter is one that waits, without what it says.
+// letter is a queued direct activity, without its body.
 type letter struct {
 	id    int64
 	inbox string
 }
 
-// each reads rows, scanning each into the same values.
+// each runs a query, scans each row into the same destinations and calls row.
 func each(ctx context.Context, q state.Querier, row func(), into []any, query string, args ...any) error {
 	rows, err := q.QueryContext(ctx, query, args...)
 	if err != nil {
@@ -59,7 +59,7 @@ func readLetters(ctx context.Context, q state.Querier, after int64) (all []lette
 	return all, err
 }
 
-// open reads what a letter says; false if it is there no more.
+// open reads a letter's signer and body. ok is false if the letter no longer exists.
 func (d *Delivery) open(ctx context.Context, id int64) (actor string, body []byte, ok bool, err error) {
 	err = d.o.Facts.Read(ctx, func(q state.Querier) error {
 		return q.QueryRowContext(ctx, `SELECT actor, body FROM delivery_letter WHERE id = ?`, id).Scan(&actor, &body)
@@ -73,22 +73,22 @@ func (d *Delivery) open(ctx context.Context, id int64) (actor string, body []byt
 	return actor, body, true, nil
 }
 
-// Inbox is how it stands with an inbox that gets news or letters.
+// Inbox is the delivery status of a remote inbox.
 type Inbox struct {
 	URL     string
 	Host    string
-	Seen    int64 // the last of our news that it had; 0 if it gets none
-	Letters int   // that wait
-	// Failures are attempts that failed, one after another, to reach it or its host; 0 if all is well. The rest is only there if
-	// there are some.
+	Seen    int64 // its position in the news log; 0 if it receives no news
+	Letters int   // number of queued direct activities
+	// Failures counts consecutive failed attempts to reach the inbox or its host. The remaining
+	// fields are set only if it is positive.
 	Failures int
 	Since    time.Time
-	Next     time.Time // when it is tried again
-	Error    string    // in few words
-	Lost     bool      // it has failed for a week, and is tried once a day
+	Next     time.Time // time of the next attempt
+	Error    string    // short description
+	Lost     bool      // it has failed for a week and is retried daily
 }
 
-// Health lists the inboxes, as the state has them: it may be 2 s late.
+// Health lists the committed status of all inboxes, which may lag by 2 s.
 func (d *Delivery) Health(ctx context.Context) ([]Inbox, error) {
 	found := map[string]*Inbox{}
 	at := func(url string) *Inbox {

@@ -14,46 +14,48 @@ import (
 )
 
 const (
-	// beat is how often it is looked whether the state has changed, or somebody's pause is over. It costs nothing when nothing has.
+	// beat is the interval for polling for state changes and due retries. An idle poll is cheap.
 	beat = 250 * time.Millisecond
-	// pace is how often outcomes are written at most: a write wears a card.
+	// pace is the minimum interval between checkpoints, which limits SD card wear.
 	pace = 2 * time.Second
-	// turn is how much a host gets before others that wait have theirs.
+	// turn is the number of items that a host receives before it yields to other hosts.
 	turn = 16
-	// share is the part of the time that may go into listing who follows, when the state changes all the time: one in so many.
+	// share limits the time spent listing followers to 1/share when the state changes constantly.
 	share = 20
-	// farewell is how long a node that stops, or leads no more, takes to write down what it knows.
+	// farewell is the timeout for the final checkpoint when the node stops or loses leadership.
 	farewell = time.Second
 )
 
-// leader delivers while its node leads.
+// leader runs delivery for one term of leadership.
 type leader struct {
 	*Delivery
 	book  *book
 	press *press
 	tasks sync.WaitGroup
-	wake  chan struct{} // a place is free, or a write has ended
+	wake  chan struct{} // signaled when a worker or a checkpoint finishes
 
-	// of the loop's goroutine
-	index   uint64 // of the state, when it was looked at
+	// Owned by the goroutine that runs lead.
+	index   uint64 // state index at the last complete poll
 	looked  bool
-	letter  int64     // the last one that was read
-	listed  time.Time // when it was listed who follows
+	letter  int64     // ID of the last letter read
+	listed  time.Time // when the followers were last listed
 	cost    time.Duration
 	failing bool
-	waiting bool // for the clock
+	waiting bool // waiting for the clock to be set
 	wrote   time.Time
 
-	pen    chan struct{} // one signs at a time: a signature keeps a board's core busy for 6 ms, and lives need the others
-	faulty atomic.Bool   // the last message could not be made
+	// pen allows one signature at a time. Each takes 6 ms of a board's core, and live streams need
+	// the other cores.
+	pen    chan struct{}
+	faulty atomic.Bool // the last message failed to render
 
 	mu              sync.Mutex
-	talking, ailing int // hosts
+	talking, ailing int // active workers, and how many of them serve ailing hosts
 	writing         bool
-	unwritten       bool // the last write failed
+	unwritten       bool // the last checkpoint failed
 }
 
-// lead works until the node leads no more or ctx ends.
+// lead delivers until the node loses leadership or ctx ends.
 func (d *Delivery) lead(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	l := &leader{
@@ -86,7 +88,7 @@ func (d *Delivery) lead(ctx context.Context) {
 	}
 }
 
-// attend finds out for whom there is something.
+// attend polls the state, queues the hosts that have work and updates the metrics.
 func (l *leader) attend(ctx context.Context) {
 	if err := l.look(ctx); err != nil != l.failing && ctx.Err() == nil {
 		if l.failing = err != nil; l.failing {
@@ -104,14 +106,15 @@ func (l *leader) attend(ctx context.Context) {
 	}
 }
 
-// look reads what there is to be told, and to whom, if the state has changed.
+// look reads new letters, the log position and the audience if the state has changed.
 func (l *leader) look(ctx context.Context) error {
-	index := l.o.Facts.Index() // before the reads, which see this change or a later one
+	index := l.o.Facts.Index() // read first, so that the queries see at least this index
 	if l.looked && index == l.index {
 		return nil
 	}
 	if !l.looked {
-		// A letter that the last leader has delivered must not follow on a later one.
+		// Catch up, so that a letter delivered by the previous leader is not resent after a later
+		// one.
 		if err := l.o.Leader.Consistent(ctx); err != nil {
 			return err
 		}
@@ -136,7 +139,8 @@ func (l *leader) look(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("read delivery state: %w", err)
 	}
-	// The audience last: whoever a letter says yes to is in it, and begins with news that came before.
+	// Read the audience last. It then includes every follower that a letter accepts, and that
+	// follower's cursor starts no later than the position read here.
 	last, err := l.o.Catalog.LastNews(ctx)
 	if err != nil {
 		return fmt.Errorf("read latest outbox position: %w", err)
@@ -144,7 +148,7 @@ func (l *leader) look(ctx context.Context) error {
 	begun := time.Now()
 	if l.looked && len(letters) == 0 && begun.Sub(l.listed) < share*l.cost {
 		l.book.tell(last)
-		return nil // the index stays: the rest is read soon
+		return nil // l.index is unchanged, so a later poll lists the audience
 	}
 	audience, err := l.o.Follows.Audience(ctx)
 	if err != nil {
@@ -159,8 +163,8 @@ func (l *leader) look(ctx context.Context) error {
 	return nil
 }
 
-// deliver talks to hosts for which there is something, as many at once as there is room for. Those that may keep us waiting get half of
-// it at most, so that the others need not wait for them.
+// deliver starts workers for queued hosts, up to Options.Hosts. Ailing hosts get at most half of
+// the slots, so that they cannot delay healthy ones.
 func (l *leader) deliver(ctx context.Context) {
 	if !l.o.Sane() {
 		return
@@ -196,7 +200,7 @@ func (l *leader) stir() {
 	}
 }
 
-// talk gives a host what it is to get, one thing after another.
+// talk delivers up to turn items to h, in order.
 func (l *leader) talk(ctx context.Context, h *host) {
 	defer func() { l.book.leave(h, l.o.Now()) }()
 	for range turn {
@@ -206,7 +210,7 @@ func (l *leader) talk(ctx context.Context, h *host) {
 		}
 		r := l.hand(ctx, &i)
 		if ctx.Err() != nil {
-			return // nobody knows how it went
+			return // the outcome is unknown
 		}
 		lost, over := l.book.settle(h, i, r, l.o.Now())
 		if lost {
@@ -220,7 +224,7 @@ func (l *leader) talk(ctx context.Context, h *host) {
 	}
 }
 
-// forget drops whoever follows through an inbox that is no more.
+// forget removes all followers that use a deleted inbox.
 func (l *leader) forget(ctx context.Context, inbox string) error {
 	for others := 0; ; {
 		some, _, err := l.o.Follows.Followers(ctx, follows.Filter{Host: activitypub.HostOf(inbox), Start: others, Count: 100, Old: true})
@@ -237,7 +241,8 @@ func (l *leader) forget(ctx context.Context, inbox string) error {
 	}
 }
 
-// keep writes outcomes down if it is time: those that a host waits for at once, others together.
+// keep starts a checkpoint if one is due. Progress is batched for the pace interval unless a host
+// is waiting for its first cursor to be committed.
 func (l *leader) keep(ctx context.Context) {
 	now := time.Now()
 	since, urgent := l.book.unwritten()
@@ -266,7 +271,7 @@ func (l *leader) write(ctx context.Context) error {
 	return err
 }
 
-// end writes down what is known yet: it spares others a repetition.
+// end commits the remaining progress, so that the next leader repeats fewer deliveries.
 func (l *leader) end(ctx context.Context) {
 	l.metrics.waiting.Set(0)
 	l.metrics.failing.Set(0)
@@ -275,5 +280,5 @@ func (l *leader) end(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), farewell)
 	defer cancel()
-	_ = l.write(ctx) // whoever leads next begins from what was written before
+	_ = l.write(ctx) // on failure, the next leader resumes from the previous checkpoint
 }

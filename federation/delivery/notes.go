@@ -2,14 +2,16 @@ package delivery
 
 import "time"
 
-// unwritten says since when the state lacks something, zero for nothing, and whether a host waits until it has it.
+// unwritten returns the time of the oldest uncommitted change, or zero, and whether a host is
+// blocked until the next checkpoint.
 func (b *book) unwritten() (since time.Time, urgent bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.changed, b.joined > 0
 }
 
-// note takes what the state does not know yet, or a part of it if it is much. Whoever took it calls wrote.
+// note returns a bounded batch of uncommitted progress. The caller must report the result of
+// committing it with wrote.
 func (b *book) note(now time.Time) note {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -39,7 +41,7 @@ func (b *book) note(now time.Time) note {
 	return n
 }
 
-// trouble adds one if it has changed; true says that there is no room for it.
+// trouble adds t to the checkpoint if it has changed. It returns true if there is no room.
 func (n *note) trouble(subject string, t *trouble, now time.Time) (full bool) {
 	switch {
 	case !t.changed:
@@ -57,7 +59,8 @@ func (n *note) trouble(subject string, t *trouble, now time.Time) (full bool) {
 	return false
 }
 
-// wrote says whether a note is in the state. If it is not, or may not be, it is given again.
+// wrote records whether n was committed. If ok is false, the contents of n are included in a later
+// checkpoint.
 func (b *book) wrote(n *note, ok bool, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -65,7 +68,7 @@ func (b *book) wrote(n *note, ok bool, now time.Time) {
 		in := b.inboxes[c.URL]
 		switch {
 		case in == nil || !in.news:
-			// It has left since: what was written goes with b.left.
+			// The inbox has unsubscribed since, and b.left deletes its cursor.
 		case !ok:
 			in.moved = true
 		case !in.known:
@@ -92,7 +95,7 @@ func (b *book) wrote(n *note, ok bool, now time.Time) {
 	b.change(now)
 }
 
-// again marks a subject's trouble, which may be over, as not yet written.
+// again marks the failure record of a host or inbox as uncommitted, even if it was cleared.
 func (b *book) again(subject string) {
 	if h := b.hosts[subject]; h != nil {
 		h.trouble.changed = true

@@ -12,36 +12,38 @@ import (
 )
 
 const (
-	// sheets is how much news is kept as messages: those of a video have 10 to 30 kB.
+	// sheets is the number of cached renderings. A video's messages take 10 to 30 kB.
 	sheets = 64
-	// fresh is how long: what changes without being news, such as a picture of a channel, is told after that.
+	// fresh is the cache lifetime. It limits how long changes that create no news entry, such as a
+	// channel's avatar, are missing from messages.
 	fresh = 10 * time.Second
-	// tries is how often something is made, if that fails, before everybody goes without it.
+	// tries is how many times rendering may fail before the entry is skipped for all inboxes.
 	tries = 10
-	// soon is how long others wait for who makes it. It may take seconds, in which they would hold the places of who needs something else.
+	// soon limits how long a worker waits for messages that another worker is rendering. Rendering
+	// can take seconds, and a waiting worker occupies a delivery slot.
 	soon = 50 * time.Millisecond
 )
 
-// errUnready says that somebody is making it, or that its stream is still starting.
+// errUnready means that another worker is rendering the messages or the stream is still starting.
 var errUnready = errors.New("activities are still being rendered")
 
-// press makes messages once for all who get the same ones. Safe for concurrent use.
+// press renders and caches messages for all inboxes. It is safe for concurrent use.
 type press struct {
 	teller Teller
 	log    *slog.Logger
 
 	mu     sync.Mutex
 	kept   map[edition]*sheet
-	spoilt map[edition]int // how often it could not be made
+	spoilt map[edition]int // number of rendering failures
 }
 
-// edition is what messages depend on, beside the facts.
+// edition is the cache key of rendered messages.
 type edition struct {
 	seq int64
-	new bool // for who does not know the subject
+	new bool // for an inbox that does not know the subject
 }
 
-// sheet is there before it is ready.
+// sheet is a cache entry. It is added before rendering starts, and ready is closed afterwards.
 type sheet struct {
 	ready    chan struct{}
 	at       time.Time
@@ -50,7 +52,8 @@ type sheet struct {
 	err      error
 }
 
-// read waits for a sheet, but not for long.
+// read returns the messages, or errUnready if they are not ready within soon of the start of
+// rendering.
 func (s *sheet) read(ctx context.Context) ([]publish.Message, error) {
 	late := time.NewTimer(soon - time.Since(s.at))
 	defer late.Stop()
@@ -71,8 +74,8 @@ func newPress(o Options) *press {
 	return &press{teller: o.Teller, log: o.Log, kept: map[edition]*sheet{}, spoilt: map[edition]int{}}
 }
 
-// print gives the messages of a piece of news, for who does not know the subject or for who does. What could not be made is tried
-// again when its sheet is old.
+// print returns the messages for a news entry. unknown selects those for an inbox that does not
+// know the subject. A failure is cached too, and is retried when the cache entry expires.
 func (p *press) print(ctx context.Context, n catalog.News, unknown bool) ([]publish.Message, error) {
 	e := edition{n.Seq, unknown}
 	p.mu.Lock()
@@ -105,7 +108,7 @@ func (p *press) print(ctx context.Context, n catalog.News, unknown bool) ([]publ
 	return s.messages, s.err
 }
 
-// spoil counts a failure; nil says that it was the last one.
+// spoil counts a rendering failure. It returns err, or nil once the entry is to be skipped.
 func (p *press) spoil(e edition, n catalog.News, err error) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -20,41 +20,42 @@ import (
 )
 
 const (
-	// mediaType is PeerTube's, without a charset.
+	// mediaType is the Content-Type that PeerTube sends, without a charset.
 	mediaType = "application/activity+json"
-	// slow is how long an answer may take before a host counts as one that keeps us waiting. That long is waited for one to what others
-	// wrote; an inbox that takes longer gets nothing of that kind for a while: its own news wait behind it.
+	// slow is the response time beyond which a host counts as slow, and the timeout for forwarded
+	// activities. An inbox that hits that timeout gets no forwarded activities for the duration
+	// spare, because they would delay its other news.
 	slow, spare = 3 * time.Second, 10 * time.Minute
-	// maxAnswer is how much of an answer is read. It says nothing that we need.
+	// maxAnswer limits how much of a response body is read. The body is not used.
 	maxAnswer = 64 << 10
-	// rest is how long a host waits when the fault is ours.
+	// rest is the retry delay after a local error.
 	rest = 30 * time.Second
 )
 
-// fate is what becomes of an item.
+// fate classifies the outcome of a delivery.
 type fate int
 
 const (
-	passed  fate = iota // it was taken, or never will be
-	refused             // the inbox does not take it now
-	gone                // there is no such inbox any more
-	away                // the host does not answer, or asks for time
-	ours                // it could not be made yet
+	passed  fate = iota // accepted, or permanently rejected
+	refused             // temporarily rejected by the inbox
+	gone                // the inbox no longer exists
+	away                // the host is unreachable or asks for a delay
+	ours                // not sent because of a local problem
 )
 
-// result is how it went with an item.
+// result is the outcome of delivering an item.
 type result struct {
 	fate     fate
-	seen     int64 // the news that it stood for
-	even     bool  // there were none after it
-	answered bool  // by the host
-	hearsay  bool  // it was what others wrote
+	seen     int64 // log position that the item covered
+	even     bool  // no later news entry existed
+	answered bool  // the host responded
+	hearsay  bool  // the message was a forwarded activity
 	took     time.Duration
-	wait     time.Duration // until it is tried again, at least
+	wait     time.Duration // minimum retry delay
 	error    string
 }
 
-// hand gives an inbox an item.
+// hand delivers one item to its inbox.
 func (l *leader) hand(ctx context.Context, i *item) result {
 	if i.letter > 0 {
 		actor, body, ok, err := l.open(ctx, i.letter)
@@ -62,7 +63,7 @@ func (l *leader) hand(ctx context.Context, i *item) result {
 		case err != nil:
 			return l.fault(ctx, err)
 		case !ok:
-			return result{} // it had to make room for others
+			return result{} // evicted from the full queue
 		}
 		return l.send(ctx, i.inbox, publish.Message{Actor: actor, Body: body})
 	}
@@ -92,10 +93,10 @@ func (l *leader) hand(ctx context.Context, i *item) result {
 	return r
 }
 
-// messages are what an inbox gets for a piece of news. Its cursor does not say for certain whether it knows the subject: this may have
-// moved on in the log before the inbox's turn came, and the answer to what it did take may have been lost. So, unless it surely knows
-// it, it is told of the subject's appearance and of what has changed since it may have heard of it, once if that is the same; and of its
-// end in any case.
+// messages returns what an inbox must receive for a news entry. The cursor does not prove that the
+// inbox knows the subject: the entry may have moved to the end of the log before the inbox was
+// served, or a response may have been lost. Unless the inbox certainly knows the subject, it gets
+// both the creation and the later changes, without duplicates. A deletion is always sent.
 func (l *leader) messages(ctx context.Context, i *item, n catalog.News) (all []publish.Message, err error) {
 	if n.Since > i.even && !n.Gone {
 		if all, err = l.press.print(ctx, n, true); err != nil || n.Seq == n.First {
@@ -103,7 +104,7 @@ func (l *leader) messages(ctx context.Context, i *item, n catalog.News) (all []p
 		}
 	}
 	rest, err := l.press.print(ctx, n, false)
-	all = slices.Clip(all) // it is shared
+	all = slices.Clip(all) // the slice is shared with the cache
 	for _, m := range rest {
 		if !slices.ContainsFunc(all, func(said publish.Message) bool { return bytes.Equal(said.Body, m.Body) }) {
 			all = append(all, m)
@@ -112,7 +113,7 @@ func (l *leader) messages(ctx context.Context, i *item, n catalog.News) (all []p
 	return all, err
 }
 
-// meant says whether a message for followers of some names is for one who follows others.
+// meant reports whether an inbox follows any of the local actors that a message is for.
 func meant(locals, follows []string) bool {
 	return slices.ContainsFunc(locals, func(name string) bool { return slices.Contains(follows, name) })
 }
@@ -127,13 +128,14 @@ func (l *leader) fault(ctx context.Context, err error) result {
 	return result{fate: ours, wait: rest}
 }
 
-// errSign marks what is wrong on our side of a request.
+// errSign marks a local failure to sign a request.
 type errSign struct{ error }
 
 func (e errSign) Unwrap() error { return e.error }
 
-// send makes the request. What others wrote is sent once: an inbox may refuse it, or take its time, for what is neither its fault nor
-// ours, such as an author whose key it cannot get. That says nothing of what comes next.
+// send posts a message to an inbox. A forwarded activity is not retried after an error status or a
+// timeout, and neither counts against the inbox. The cause may be a third party, for example an
+// author whose key the recipient cannot fetch.
 func (l *leader) send(ctx context.Context, inbox string, m publish.Message) result {
 	begun, hearsay := time.Now(), m.Except != ""
 	var timeout time.Duration
@@ -176,8 +178,9 @@ func (l *leader) send(ctx context.Context, inbox string, m publish.Message) resu
 	return r
 }
 
-// breathe leaves lives on this node the processor for a while after a signature, which is most of what a message costs. So 10,000
-// messages take three minutes, on one core, instead of 24 s; and frames come 4 ms later meanwhile instead of 130 (bench, section fediverse).
+// breathe pauses after a signature, the main cost of a message, to leave CPU time for this node's
+// live streams. On one core, 10,000 messages then take three minutes instead of 24 s and delay
+// frames by 4 ms instead of 130 ms (bench, section fediverse).
 func (l *leader) breathe(ctx context.Context, took time.Duration) {
 	if l.o.Busy == nil || !l.o.Busy() {
 		return
@@ -198,7 +201,7 @@ func outcome(f fate, err error) string {
 	return "taken"
 }
 
-// judge says what an answer, or none, means for a message.
+// judge classifies the result of a request.
 func judge(err error) result {
 	if s := (*fetch.StatusError)(nil); errors.As(err, &s) {
 		r := result{answered: true, wait: s.RetryAfter, error: s.Error()}
@@ -213,7 +216,7 @@ func judge(err error) result {
 		return r
 	}
 	switch {
-	case err == nil, errors.Is(err, fetch.ErrTooLarge): // that is only said of an answer 2xx
+	case err == nil, errors.Is(err, fetch.ErrTooLarge): // ErrTooLarge implies a 2xx status
 		return result{answered: true}
 	case errors.Is(err, fetch.ErrAddress):
 		return result{error: words(err)}
@@ -221,7 +224,7 @@ func judge(err error) result {
 	return result{fate: away, error: words(err)}
 }
 
-// words says in few words why there was no answer.
+// words returns the short failure reason to store for a request that got no response.
 func words(err error) string {
 	var name *net.DNSError
 	var cert *tls.CertificateVerificationError

@@ -5,26 +5,26 @@ import "time"
 const (
 	firstPause = 30 * time.Second
 	lastPause  = 48 * time.Hour
-	// patience is how long somebody may fail before they count as lost: then they are tried once a day, and letters to them are
-	// given up.
+	// patience is how long a host or inbox may fail before it counts as lost. It is then retried
+	// daily and its letters are dropped.
 	patience = 7 * 24 * time.Hour
 	daily    = 24 * time.Hour
 	// maxLateness is how overdue an attempt may be for the wait to count towards patience.
 	maxLateness = time.Hour
 )
 
-// trouble is what is wrong with an inbox, or with a host as a whole; nothing if it has no failures.
+// trouble is the failure and backoff state of an inbox or a whole host.
 type trouble struct {
-	failures    int // one after another
+	failures    int // consecutive failures; 0 if healthy
 	since, next time.Time
 	error       string
 
-	lost    bool // it has lasted for longer than patience
-	changed bool // the state does not know yet
+	lost    bool // failing for longer than patience
+	changed bool // not yet committed
 }
 
-// fail notes one failure more. The next attempt is after at least least; random is from 0 to 1 and spreads the attempts of those
-// who began to fail together. It says whether the subject counts as lost from now on.
+// fail records a failure and schedules the next attempt with exponential backoff, at least least
+// from now. random, from 0 to 1, adds jitter. It reports whether the subject has just become lost.
 func (t *trouble) fail(now time.Time, why string, least time.Duration, random float64) (lost bool) {
 	if t.failures == 0 {
 		t.since = now
@@ -32,7 +32,7 @@ func (t *trouble) fail(now time.Time, why string, least time.Duration, random fl
 		t.since = t.since.Add(late) // nothing was tried meanwhile: the node was off, or the clock jumped
 	}
 	pause := lastPause
-	if t.failures < 13 { // more would be beyond lastPause, and at last beyond a Duration
+	if t.failures < 13 { // a larger shift exceeds lastPause and eventually overflows
 		pause = firstPause << t.failures
 	}
 	t.failures++
@@ -49,7 +49,7 @@ func (t *trouble) fail(now time.Time, why string, least time.Duration, random fl
 // away than any pause means that the clock was set back.
 func tooEarly(now, next time.Time) bool { return now.Before(next) && next.Sub(now) <= lastPause }
 
-// clear notes that all is well.
+// clear resets t after a success.
 func (t *trouble) clear() {
 	if t.failures > 0 {
 		*t = trouble{changed: true}

@@ -12,27 +12,28 @@ import (
 )
 
 const (
-	// countEvery is how often followers are told how many watch a live. PeerTube forgets a count after two minutes.
+	// countEvery is the interval for sending viewer counts to followers. PeerTube expires a count
+	// after two minutes.
 	countEvery = 90 * time.Second
 	countHolds = 2 * time.Minute
-	// countLook is how soon they are told that somebody watches now, or nobody any more.
+	// countLook is the interval for detecting that a stream got its first viewer or lost its last.
 	countLook = 15 * time.Second
-	// counters is how many hosts are told at once.
+	// counters is the number of counts sent concurrently.
 	counters = 8
-	// mostLives is for how many lives that is done.
+	// mostLives limits the number of streams whose counts are sent.
 	mostLives = 100
 )
 
-// viewed is a live whose followers were told of viewers.
+// viewed is a stream whose viewer count has been sent to followers.
 type viewed struct {
 	id      int64
 	channel string
 	follows []string
-	at      time.Time // when they were told last
+	at      time.Time // when the count was last sent
 }
 
-// count tells followers how many watch the lives that run, until ctx ends. It is not noted who has heard: the next count replaces
-// this one.
+// count sends the viewer counts of running streams to followers until ctx ends. Deliveries are not
+// tracked or retried, because each count replaces the previous one.
 func (l *leader) count(ctx context.Context) {
 	if l.o.Viewers == nil {
 		return
@@ -54,14 +55,15 @@ func (l *leader) count(ctx context.Context) {
 	}
 }
 
-// countOnce tells what is due. Of a live that nobody watches it tells nothing, unless somebody did.
+// countOnce sends the counts that are due. A count of zero is sent once, and only after a positive
+// count.
 func (l *leader) countOnce(ctx context.Context, told map[string]viewed) {
 	live := true
 	lives, _, err := l.o.Catalog.Videos(ctx, catalog.VideoFilter{
 		IsLive: &live, Privacies: []catalog.Privacy{catalog.Public}, Count: mostLives,
 	})
 	if err != nil {
-		return // the next one may be told
+		return // retried at the next tick
 	}
 	now := map[string]viewed{}
 	var posts []func()
@@ -100,7 +102,7 @@ func (l *leader) countOnce(ctx context.Context, told map[string]viewed) {
 	tasks.Wait()
 }
 
-// counter makes what tells each follower of one live.
+// counter returns one function per follower inbox that sends a stream's viewer count.
 func (l *leader) counter(ctx context.Context, uuid string, v viewed, viewers int) (posts []func()) {
 	inboxes := l.book.followers(v.follows)
 	if len(inboxes) == 0 {

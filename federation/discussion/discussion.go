@@ -14,28 +14,28 @@ import (
 	"shoal/internal/catalog/remarks"
 )
 
-// Videos knows what is spoken of. catalog.Catalog is one.
+// Videos looks up local and remote videos. catalog.Catalog implements it.
 type Videos interface {
 	Video(ctx context.Context, ref string) (catalog.Video, error)
 	VideoElsewhere(ctx context.Context, url string) (catalog.Video, error)
 }
 
-// Actors knows who speaks. actors.Actors is one.
+// Actors looks up remote actors. actors.Actors implements it.
 type Actors interface {
 	Get(ctx context.Context, id string, fresh bool) (*activitypub.Actor, error)
 }
 
-// Letters delivers what goes to one inbox alone. delivery.Delivery is one.
+// Letters queues an activity for a single inbox. delivery.Delivery implements it.
 type Letters interface {
 	Post(ctx context.Context, inbox, actor string, body []byte) error
 }
 
-// Teller makes the messages of all other news. publish.Publisher is one.
+// Teller renders the news entries that are not about comments. publish.Publisher implements it.
 type Teller interface {
 	Tell(ctx context.Context, n catalog.News, cursor int64) ([]publish.Message, error)
 }
 
-// Options are what a Discussion is made of.
+// Options configures a Discussion.
 type Options struct {
 	At      activitypub.Addresses
 	Rules   activitypub.Rules
@@ -44,33 +44,34 @@ type Options struct {
 	Actors  Actors
 	Letters Letters
 	Teller  Teller
-	// Key is that of all our actors.
+	// Key returns the key of all local actors.
 	Key func(context.Context) (*rsa.PrivateKey, error)
 	Now func() time.Time
 	Log *slog.Logger
 }
 
-// Discussion is remarks.Remarks, but that others are told of what changes. Safe for concurrent use.
+// Discussion wraps the comment and rating store, remarks.Remarks, and federates its changes. It is
+// safe for concurrent use.
 type Discussion struct {
 	*remarks.Remarks
 	o     Options
 	build activitypub.Builder
 
-	pace   pace // of all that is written
-	passes pace // of what is passed on
+	pace   pace // limits incoming writes
+	passes pace // limits forwarded comments
 }
 
-// New makes a Discussion.
+// New returns a Discussion.
 func New(o Options) *Discussion {
 	return &Discussion{
 		Remarks: o.Remarks, o: o, build: activitypub.Builder{At: o.At}, pace: pace{most: paceMost}, passes: pace{most: passedMost, inAll: passedInAll},
 	}
 }
 
-// reaching is how long somebody who says something waits until it is found out where that is to go.
+// reaching is the timeout for resolving a recipient's inbox while a user waits.
 const reaching = 10 * time.Second
 
-// inbox finds where an actor's instance takes what is for it.
+// inbox returns the shared inbox of an actor's instance, or else the actor's own.
 func (d *Discussion) inbox(ctx context.Context, actor string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, reaching)
 	defer cancel()
@@ -81,7 +82,8 @@ func (d *Discussion) inbox(ctx context.Context, actor string) (string, error) {
 	return a.SharedInbox(), nil
 }
 
-// post sends an activity of one of our accounts, signed so that the receiver can pass it on.
+// post queues a local account's activity with a linked-data signature, so that the recipient can
+// forward it.
 func (d *Discussion) post(ctx context.Context, inbox string, a *activitypub.Activity) error {
 	key, err := d.o.Key(ctx)
 	if err != nil {
@@ -94,8 +96,9 @@ func (d *Discussion) post(ctx context.Context, inbox string, a *activitypub.Acti
 	return d.o.Letters.Post(ctx, inbox, a.Actor, body)
 }
 
-// courtesy tells an actor of another instance what concerns it, whether or not its instance follows this one. What cannot be told
-// is left: it is here, whatever comes of that.
+// courtesy sends an activity to a remote actor that it concerns, even if that instance is not a
+// follower. err is any error from building a. Failures are only logged, because the local change
+// stands either way.
 func (d *Discussion) courtesy(ctx context.Context, actor string, a *activitypub.Activity, err error) {
 	var inbox string
 	if err == nil {
@@ -109,7 +112,7 @@ func (d *Discussion) courtesy(ctx context.Context, actor string, a *activitypub.
 	}
 }
 
-// id is a comment's, wherever it was made.
+// id returns the ActivityPub ID of a local or remote comment.
 func (d *Discussion) id(c *remarks.Comment) string {
 	if c.URL != "" {
 		return c.URL
@@ -117,7 +120,7 @@ func (d *Discussion) id(c *remarks.Comment) string {
 	return d.o.At.Comment(c.Video, strconv.FormatInt(c.ID, 10))
 }
 
-// video is a video's id, and owner that of its account.
+// video returns the ActivityPub IDs of a video and of its account.
 func (d *Discussion) video(v *catalog.Video) (id, owner string) {
 	if v.Remote != nil {
 		return v.Remote.URL, v.Channel.Account.URL
@@ -125,7 +128,7 @@ func (d *Discussion) video(v *catalog.Video) (id, owner string) {
 	return d.o.At.Video(v.UUID), d.o.At.Account(v.Channel.Account.Name)
 }
 
-// told says whether others may know of a video.
+// told reports whether remote instances may know of a video.
 func told(v *catalog.Video) bool {
 	return v.Privacy == catalog.Public || v.Privacy == catalog.Unlisted || v.Remote != nil
 }

@@ -1,10 +1,10 @@
-// Package discussion owns what comments and ratings are between instances: it takes what others say of videos here, and tells
-// others what is said here.
+// Package discussion exchanges comments and ratings with remote instances.
 //
-// A video's own instance has the say. Of ours, comments are news like the videos themselves: whoever follows gets them, those of
-// others as they came, with their author's signature. What an account here says of another instance's video goes to that instance,
-// signed so that it can pass it on; what others say of such a video is taken from there alone.
+// A video's origin is the authority on its comments. Comments on local videos go to followers
+// through the change log, and remote comments are forwarded unchanged, with their author's
+// signature. A local comment on a remote video is sent to the origin, signed so that the origin can
+// forward it. Other comments on a remote video are accepted only from its origin.
 //
-// It starts no goroutine. It never keeps anything (remarks does), never sends by itself (delivery does), and never takes HTML for
-// text.
+// Package remarks stores comments, and package delivery sends the activities. Remote HTML is never
+// treated as plain text.
 package discussion

@@ -6,21 +6,24 @@ import (
 	"time"
 )
 
-// A host may bring so many comments and ratings in paceIn: each is a write of its own on every node.
+// A host may send paceMost comments and ratings per paceIn. Each costs a separate write on every
+// node.
 const (
 	paceMost = 300
 	paceIn   = time.Minute
-	// passedMost of its comments are passed on in that time, and passedInAll of all hosts, whose names cost nothing: each is a message to
-	// every follower, some 2 s for a hundred of them, and news of lives wait behind it. Who follows finds the others in the video's collection.
+	// passedMost limits the comments forwarded per host in that time. passedInAll limits the total,
+	// because host names are cheap to create. Each comment is a message to every follower, about 2
+	// s per hundred followers, and stream announcements queue behind it. Followers find the other
+	// comments in the video's collection.
 	passedMost, passedInAll = 10, 30
 )
 
-// errPace puts off what comes beyond.
+// errPace makes a sender that exceeds the limit retry later.
 var errPace = errors.New("too many comments and ratings from this instance; retry later")
 
-// pace counts what hosts bring. Safe for concurrent use.
+// pace is a fixed-window rate limiter per host. It is safe for concurrent use.
 type pace struct {
-	most, inAll int // of a host, and of all; 0 for no bound
+	most, inAll int // per host and in total; inAll is 0 for no limit
 
 	mu    sync.Mutex
 	since time.Time

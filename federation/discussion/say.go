@@ -12,14 +12,14 @@ import (
 	"shoal/internal/catalog/remarks"
 )
 
-// errFar refuses what could not be told to the instance that it is for.
+// errFar returns the refusal for a remote video whose instance is unreachable.
 func errFar(v *catalog.Video, err error) error {
 	return fmt.Errorf("%w: %w", &state.Refusal{
 		Code: "instance_unreachable", Text: "The video's instance, " + v.Remote.Host + ", is unreachable. Try again later.",
 	}, err)
 }
 
-// origin finds the inbox of a video's instance, "" for one of ours.
+// origin returns the inbox of a remote video's instance, or "" for a local video.
 func (d *Discussion) origin(ctx context.Context, v *catalog.Video) (string, error) {
 	if v.Remote == nil {
 		return "", nil
@@ -31,7 +31,7 @@ func (d *Discussion) origin(ctx context.Context, v *catalog.Video) (string, erro
 	return inbox, nil
 }
 
-// Put writes a comment of an account here, and has it told. It is Remarks' else.
+// Put stores a local account's comment, like Remarks.Put, and federates it.
 func (d *Discussion) Put(ctx context.Context, n remarks.NewComment) (remarks.Comment, error) {
 	v, err := d.o.Videos.Video(ctx, n.Video)
 	if err != nil {
@@ -50,7 +50,7 @@ func (d *Discussion) Put(ctx context.Context, n remarks.NewComment) (remarks.Com
 		if err == nil {
 			err = d.post(ctx, inbox, a)
 		}
-		if err != nil { // nobody would ever know of it
+		if err != nil { // The origin would never see the comment, so delete it again.
 			_, undone := d.Remarks.Delete(ctx, c.ID)
 			return remarks.Comment{}, errors.Join(err, undone)
 		}
@@ -62,7 +62,8 @@ func (d *Discussion) Put(ctx context.Context, n remarks.NewComment) (remarks.Com
 	return c, nil
 }
 
-// answered tells somebody elsewhere of an answer on a video of ours: its instance may follow nobody here.
+// answered sends a local reply on a local video to the parent comment's remote author, whose
+// instance may not be a follower.
 func (d *Discussion) answered(ctx context.Context, v *catalog.Video, c *remarks.Comment) {
 	if to := d.answers(ctx, c); to != "" && c.URL == "" && v.Remote == nil && told(v) {
 		a, err := d.create(ctx, v, c)
@@ -70,7 +71,7 @@ func (d *Discussion) answered(ctx context.Context, v *catalog.Video, c *remarks.
 	}
 }
 
-// answers is the actor elsewhere whom a comment answers, "" if there is none.
+// answers returns the ID of the remote actor that c replies to, or "".
 func (d *Discussion) answers(ctx context.Context, c *remarks.Comment) string {
 	if c.ReplyTo == 0 {
 		return ""
@@ -82,7 +83,7 @@ func (d *Discussion) answers(ctx context.Context, c *remarks.Comment) string {
 	return to.Author.URL
 }
 
-// Approve shows a comment on a video of ours, and tells who wrote it.
+// Approve publishes a held comment on a local video and notifies its author.
 func (d *Discussion) Approve(ctx context.Context, id int64, approval string) (remarks.Comment, error) {
 	c, err := d.Remarks.Approve(ctx, id, approval)
 	if err != nil {
@@ -100,7 +101,7 @@ func (d *Discussion) Approve(ctx context.Context, id int64, approval string) (re
 	return c, nil
 }
 
-// judged tells somebody elsewhere what became of a comment that was held.
+// judged notifies a remote author that a held comment was approved or rejected.
 func (d *Discussion) judged(ctx context.Context, v *catalog.Video, c *remarks.Comment, say func(account, comment, inReplyTo, id string) *activitypub.Activity) {
 	video, owner := d.video(v)
 	about := video
@@ -110,7 +111,7 @@ func (d *Discussion) judged(ctx context.Context, v *catalog.Video, c *remarks.Co
 	d.courtesy(ctx, c.Author.URL, say(owner, c.URL, about, strconv.FormatInt(c.ID, 10)), nil)
 }
 
-// Delete empties a comment, and tells who knows of it.
+// Delete erases a comment's content and notifies the remote actors concerned.
 func (d *Discussion) Delete(ctx context.Context, id int64) (remarks.Comment, error) {
 	was, err := d.Comment(ctx, id)
 	if err != nil || was.State == remarks.Deleted {
@@ -137,7 +138,7 @@ func (d *Discussion) Delete(ctx context.Context, id int64) (remarks.Comment, err
 		}
 	case was.Author.URL != "":
 		if was.State == remarks.Held {
-			d.judged(ctx, &v, &was, d.build.RejectReply) // of which PeerTube makes nothing
+			d.judged(ctx, &v, &was, d.build.RejectReply) // PeerTube ignores it
 		}
 		d.courtesy(ctx, author, d.build.Delete(owner, d.id(&was), author), nil)
 	case to != "":
@@ -146,7 +147,7 @@ func (d *Discussion) Delete(ctx context.Context, id int64) (remarks.Comment, err
 	return c, nil
 }
 
-// Rate notes what an account here thinks of a video, and tells its instance.
+// Rate stores a local account's rating and sends it to the origin of a remote video.
 func (d *Discussion) Rate(ctx context.Context, video string, by remarks.Author, value remarks.Value) (remarks.Change, error) {
 	v, err := d.o.Videos.Video(ctx, video)
 	if err != nil {
@@ -171,7 +172,7 @@ func (d *Discussion) Rate(ctx context.Context, video string, by remarks.Author, 
 	return change, nil
 }
 
-// rating is the activity of a rating; nil for none.
+// rating builds the Like or Dislike for r, or returns nil if r is neither.
 func (d *Discussion) rating(v *catalog.Video, by remarks.Author, r remarks.Rating) *activitypub.Activity {
 	video, owner := d.video(v)
 	account, id := d.o.At.Account(by.Name), strconv.FormatInt(r.ID, 10)

@@ -11,8 +11,9 @@ import (
 	"shoal/internal/catalog/remarks"
 )
 
-// Take does what an activity says of a video, and says whether it was about that at all. Its actor has said it; bearer is who brought
-// it. What has no effect is no error, or one that wraps activitypub.ErrRefused.
+// Take processes an authenticated activity and reports whether it concerned a comment or rating.
+// bearer is the actor that delivered it. An activity without effect returns nil or an error that
+// wraps activitypub.ErrRefused.
 func (d *Discussion) Take(ctx context.Context, bearer string, a *activitypub.Activity) (mine bool, err error) {
 	switch a.Type + " " + a.Object.Type() {
 	case "Create Note", "Update Note":
@@ -47,7 +48,7 @@ func (d *Discussion) Take(ctx context.Context, bearer string, a *activitypub.Act
 	return false, nil
 }
 
-// find gives the comment of an id, ours or another's. remarks.ErrNotFound.
+// find returns the local or remote comment with the given ActivityPub ID, or remarks.ErrNotFound.
 func (d *Discussion) find(ctx context.Context, id string) (remarks.Comment, error) {
 	if !d.o.At.Owns(id) {
 		return d.CommentByURL(ctx, id)
@@ -67,8 +68,8 @@ func (d *Discussion) find(ctx context.Context, id string) (remarks.Comment, erro
 	return c, err
 }
 
-// subject finds what a note answers: a video, a comment, or the post that a live has begun. catalog.ErrNotFound if it is nothing
-// that is here.
+// subject resolves the ID of a video, a comment or an "is live" post to the video and the parent
+// comment, if any. It returns catalog.ErrNotFound for an unknown ID.
 func (d *Discussion) subject(ctx context.Context, id string) (v catalog.Video, replyTo int64, err error) {
 	to, err := d.find(ctx, id)
 	switch {
@@ -86,14 +87,15 @@ func (d *Discussion) subject(ctx context.Context, id string) (v catalog.Video, r
 		return v, 0, catalog.ErrNotFound
 	}
 	v, err = d.o.Videos.Video(ctx, p.Name)
-	if err == nil && (v.Remote != nil || v.UUID != p.Name) { // others' are known by their ids; numbers can be guessed
+	// Remote videos have their own IDs, and numeric references can be guessed.
+	if err == nil && (v.Remote != nil || v.UUID != p.Name) {
 		err = catalog.ErrNotFound
 	}
 	return v, 0, err
 }
 
-// heard says whether somebody's word on a video counts who brings it: on a video of ours that of whoever says it, on another's that
-// of its instance.
+// heard reports whether bearer may deliver actor's activity about v. For a local video, which must
+// be public or unlisted, that is the actor itself. For a remote video it is the origin instance.
 func heard(v *catalog.Video, bearer, actor string) bool {
 	if v.Remote != nil {
 		return activitypub.SameHost(bearer, v.Remote.URL)
@@ -101,11 +103,11 @@ func heard(v *catalog.Video, bearer, actor string) bool {
 	return bearer == actor && (v.Privacy == catalog.Public || v.Privacy == catalog.Unlisted)
 }
 
-// comment takes a comment, or a change of one.
+// comment stores a new or edited remote comment.
 func (d *Discussion) comment(ctx context.Context, bearer string, a *activitypub.Activity) error {
-	n := a.Object.Object.(*activitypub.Note) // the deed says so
+	n := a.Object.Object.(*activitypub.Note) // checked by Take
 	if n.InReplyTo == "" {
-		return nil // a post
+		return nil // a top-level post
 	}
 	if err := d.o.Rules.Note(n); err != nil {
 		return err
@@ -143,7 +145,8 @@ func (d *Discussion) comment(ctx context.Context, bearer string, a *activitypub.
 	if err != nil && !errors.Is(err, remarks.ErrNotFound) {
 		return err
 	}
-	// Others are told in its author's words, if those are signed, and again when it brings our approval or a change.
+	// Forward the comment only if its author signed it, and again when it is edited or carries the
+	// approval.
 	fresh := err != nil || n.ReplyApproval != "" || known.Text != text
 	if fresh && a.Creator != "" && v.Remote == nil && d.passes.take(activitypub.HostOf(bearer), d.o.Now()) == nil {
 		c.Letter = a.Text
@@ -155,7 +158,8 @@ func (d *Discussion) comment(ctx context.Context, bearer string, a *activitypub.
 	return err
 }
 
-// spokenTo names whom a comment speaks to by its place: "name@host".
+// spokenTo returns the implicit addressees of a comment as "name@host": the video's channel and
+// account, and the parent's author.
 func (d *Discussion) spokenTo(ctx context.Context, v *catalog.Video, replyTo int64) ([]string, error) {
 	names := []string{v.Channel.Name, v.Channel.Account.Name}
 	if replyTo != 0 {
@@ -173,7 +177,7 @@ func (d *Discussion) spokenTo(ctx context.Context, v *catalog.Video, replyTo int
 	return names, nil
 }
 
-// author is an actor as who says something.
+// author converts a remote actor to a comment author.
 func author(a *activitypub.Actor) remarks.Author {
 	display := a.Name
 	if display == "" {
@@ -182,7 +186,8 @@ func author(a *activitypub.Actor) remarks.Author {
 	return remarks.Author{Name: a.PreferredUsername + "@" + activitypub.HostOf(a.ID), URL: a.ID, Display: remarks.Tidy(display)}
 }
 
-// overtakes remembers that something is taken back that is not here: it may be on its way. What has another place here is no remark.
+// overtakes remembers the removal of an unknown comment or rating, which may still be in transit.
+// It ignores IDs that are local or belong to the actor or a stored video.
 func (d *Discussion) overtakes(ctx context.Context, bearer, actor, what string) error {
 	if what == actor || d.o.At.Owns(what) {
 		return nil
@@ -191,17 +196,18 @@ func (d *Discussion) overtakes(ctx context.Context, bearer, actor, what string) 
 		return err
 	}
 	if d.pace.take(activitypub.HostOf(bearer), d.o.Now()) != nil {
-		return nil // whoever says so much is not asked to say it again
+		return nil // over the limit: drop it instead of requesting a retry
 	}
 	return d.Retract(ctx, nameless(actor), what)
 }
 
-// nameless is an actor of another instance of which nothing but its id matters.
+// nameless returns an Author for a remote actor of which only the ID matters.
 func nameless(actor string) remarks.Author {
 	return remarks.Author{Name: "?@" + activitypub.HostOf(actor), URL: actor}
 }
 
-// delete takes a comment away: its author says so, or the instance of the video. It says false if there is no such comment.
+// delete removes a comment at the request of its author or the video's origin. It returns false if
+// the object is not a known comment.
 func (d *Discussion) delete(ctx context.Context, bearer string, a *activitypub.Activity) (bool, error) {
 	c, err := d.find(ctx, a.Object.ID())
 	if errors.Is(err, remarks.ErrNotFound) {
@@ -221,7 +227,7 @@ func (d *Discussion) delete(ctx context.Context, bearer string, a *activitypub.A
 	return true, err
 }
 
-// verdict takes what another instance says of a comment that was made here on its video.
+// verdict processes an origin's approval or rejection of a local comment on its video.
 func (d *Discussion) verdict(ctx context.Context, bearer string, a *activitypub.Activity) error {
 	c, err := d.find(ctx, a.Object.ID())
 	if err != nil || c.URL != "" || c.State == remarks.Deleted {
@@ -245,7 +251,8 @@ func (d *Discussion) verdict(ctx context.Context, bearer string, a *activitypub.
 	if c, err = d.Remarks.Approve(ctx, c.ID, a.ID); err != nil || !held {
 		return err
 	}
-	// It is told again, with the approval: only so do others show what their instance passes on.
+	// Resend the comment with the approval. Other instances show the forwarded comment only if it
+	// has one.
 	again, err := d.create(ctx, &v, &c)
 	if err != nil {
 		return err
@@ -264,7 +271,7 @@ func unlessGone(err error) error {
 	return err
 }
 
-// rate takes what somebody thinks of a video of ours.
+// rate stores a remote rating of a local video.
 func (d *Discussion) rate(ctx context.Context, bearer string, a *activitypub.Activity, value remarks.Value) error {
 	v, replyTo, err := d.subject(ctx, a.Object.ID())
 	if err != nil || replyTo != 0 || v.Remote != nil || !heard(&v, bearer, a.Actor) {
@@ -285,9 +292,9 @@ func (d *Discussion) rate(ctx context.Context, bearer string, a *activitypub.Act
 	return err
 }
 
-// unrate takes it back, if it is still that which they think.
+// unrate removes a remote rating if it still has the undone value.
 func (d *Discussion) unrate(ctx context.Context, bearer string, a *activitypub.Activity) error {
-	done := a.Object.Object.(*activitypub.Activity) // the Rules have seen to it
+	done := a.Object.Object.(*activitypub.Activity) // checked by Rules
 	v, replyTo, err := d.subject(ctx, done.Object.ID())
 	if err != nil || replyTo != 0 || v.Remote != nil || !heard(&v, bearer, a.Actor) {
 		return unlessMissing(err)
@@ -308,7 +315,7 @@ func (d *Discussion) unrate(ctx context.Context, bearer string, a *activitypub.A
 	return err
 }
 
-// Forget takes back all that an actor of another instance has said.
+// Forget removes all comments and ratings by a remote actor.
 func (d *Discussion) Forget(ctx context.Context, actor string) error {
 	return d.Remarks.Forget(ctx, remarks.Author{URL: actor})
 }

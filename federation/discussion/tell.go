@@ -12,7 +12,7 @@ import (
 	"shoal/internal/catalog/remarks"
 )
 
-// note makes the object of a comment by an account here.
+// note builds the Note for a local account's comment.
 func (d *Discussion) note(ctx context.Context, v *catalog.Video, c *remarks.Comment) (*activitypub.Note, error) {
 	if c.URL != "" || c.State != remarks.Seen && v.Remote == nil || c.State == remarks.Deleted || !told(v) {
 		return nil, catalog.ErrNotFound
@@ -35,13 +35,13 @@ func (d *Discussion) note(ctx context.Context, v *catalog.Video, c *remarks.Comm
 		}
 	}
 	n := d.build.Comment(f)
-	if answered != nil { // by which those who read posts are notified
+	if answered != nil { // Microblogging software notifies users through mentions.
 		n.Tag = append(n.Tag, activitypub.Tag{Type: activitypub.TypeMention, Name: "@" + answered.Author.Name, Href: answered.Author.URL})
 	}
 	return n, nil
 }
 
-// create makes the creation of such a comment.
+// create builds the Create for a local account's comment.
 func (d *Discussion) create(ctx context.Context, v *catalog.Video, c *remarks.Comment) (*activitypub.Activity, error) {
 	n, err := d.note(ctx, v, c)
 	if err != nil {
@@ -50,7 +50,8 @@ func (d *Discussion) create(ctx context.Context, v *catalog.Video, c *remarks.Co
 	return d.build.Create(n.AttributedTo, n)
 }
 
-// Tell is publish.Publisher's for all news, with those of comments. A comment that is known already is told again: it has changed.
+// Tell renders a news entry about a comment, and delegates all others to Options.Teller. A comment
+// that the inbox already knows is sent again, because it has changed.
 func (d *Discussion) Tell(ctx context.Context, n catalog.News, cursor int64) ([]publish.Message, error) {
 	uuid, id, ok := remarks.ParseSubject(n.Video)
 	if !ok {
@@ -59,7 +60,7 @@ func (d *Discussion) Tell(ctx context.Context, n catalog.News, cursor int64) ([]
 	m := publish.Message{Locals: []string{activitypub.InstanceName, n.Channel, n.Account}}
 	c, err := d.Comment(ctx, id)
 	if errors.Is(err, remarks.ErrNotFound) {
-		return nil, nil // the video is gone, and that is told
+		return nil, nil // the video was deleted, which has its own entry
 	}
 	if err != nil {
 		return nil, err
@@ -69,12 +70,13 @@ func (d *Discussion) Tell(ctx context.Context, n catalog.News, cursor int64) ([]
 	}
 	v, err := d.o.Videos.Video(ctx, uuid)
 	if err != nil || !n.Gone && v.Privacy != catalog.Public {
-		return nil, unlessMissing(err) // who does not know of the video does not hear of it by what is said
+		return nil, unlessMissing(err) // comments must not reveal a non-public video
 	}
 	var a *activitypub.Activity
 	switch {
 	case n.Gone:
-		// Mastodon takes the author's word alone; PeerTube that of the video's account, too.
+		// Mastodon accepts a Delete only from the author. PeerTube also accepts it from the video's
+		// account.
 		author, err := d.FormerAuthor(ctx, id)
 		if err != nil {
 			return nil, err
@@ -104,8 +106,9 @@ func unlessMissing(err error) error {
 	return err
 }
 
-// Object gives the object of a comment that an account here has made, a *Note or, if it is deleted, a *Tombstone; by the video's UUID
-// and what stands in its address. catalog.ErrNotFound.
+// Object returns a local comment as a *Note, or as a *Tombstone if it was deleted. uuid and number
+// are the video's UUID and the comment's number from the URL. It returns catalog.ErrNotFound if
+// there is no such visible comment.
 func (d *Discussion) Object(ctx context.Context, uuid, number string) (activitypub.Object, error) {
 	id, err := strconv.ParseInt(number, 10, 64)
 	if err != nil {
@@ -128,7 +131,7 @@ func (d *Discussion) Object(ctx context.Context, uuid, number string) (activityp
 	return d.note(ctx, &v, &c)
 }
 
-// deleted makes what is left of such a comment.
+// deleted builds the Tombstone for a deleted local comment.
 func (d *Discussion) deleted(ctx context.Context, v *catalog.Video, c *remarks.Comment) (*activitypub.Tombstone, error) {
 	f := activitypub.CommentFacts{ID: d.id(c), Published: c.Created, Updated: c.Updated}
 	f.Video, _ = d.video(v)
@@ -142,7 +145,7 @@ func (d *Discussion) deleted(ctx context.Context, v *catalog.Video, c *remarks.C
 	return d.build.DeletedComment(f), nil
 }
 
-// Comments lists the ids of the comments on a video of ours, and says how many there are.
+// Comments returns a page of the comment IDs of a local video, and their total number.
 func (d *Discussion) Comments(ctx context.Context, uuid string, start, count int) ([]string, int, error) {
 	all, total, err := d.Public(ctx, uuid, start, count)
 	ids := make([]string, len(all))

@@ -11,20 +11,20 @@ import (
 	"shoal/federation/activitypub"
 )
 
-// plain gives what a note says as text. PeerTube sends what was typed, Mastodon HTML.
+// plain returns a note's content as text. PeerTube sends the Markdown source and Mastodon HTML.
 func plain(n *activitypub.Note) string {
 	if strings.HasPrefix(n.MediaType, activitypub.Markdown) || n.MediaType == "text/plain" {
 		return n.Content
 	}
 	text := textOf(n.Content)
-	if n.Summary != "" { // Mastodon's warning before the text
+	if n.Summary != "" { // Mastodon's content warning
 		text = textOf(n.Summary) + "\n\n" + text
 	}
 	return text
 }
 
-// unaddressed leaves out the names that programs for posts put in front of an answer, so that whom it answers hears of it: here its place
-// says so. What is nothing but names stays.
+// unaddressed strips the leading mentions of names that microblogging software adds to replies,
+// since the thread already shows whom a comment answers. The last word is never stripped.
 func unaddressed(text string, names []string) string {
 	rest := strings.TrimSpace(text)
 	for strings.HasPrefix(rest, "@") {
@@ -37,13 +37,13 @@ func unaddressed(text string, names []string) string {
 	return rest
 }
 
-// textOf takes the text out of HTML: paragraphs and lines stay apart, links stand as their addresses, and all else goes. What it
-// gives is text, whatever it looks like: it is never to be shown as HTML.
+// textOf converts HTML to plain text. It keeps paragraph and line breaks, writes links as URLs and
+// drops all other markup. The result may look like HTML and must never be rendered as such.
 func textOf(source string) string {
 	var out strings.Builder
-	var link string // the address of the link that is open
+	var link string // href of the open link
 	var words strings.Builder
-	silent := 0 // elements that are open whose text is no text
+	silent := 0 // depth of open elements whose text is dropped
 	write := func(s string) {
 		if link != "" {
 			words.WriteString(s)
@@ -53,7 +53,7 @@ func textOf(source string) string {
 	}
 	for z := html.NewTokenizer(strings.NewReader(source)); ; {
 		kind := z.Next()
-		if kind == html.ErrorToken { // the end: a string has no other error
+		if kind == html.ErrorToken { // EOF, the only error possible with a string
 			out.WriteString(words.String())
 			return strings.TrimSpace(out.String())
 		}
@@ -95,7 +95,7 @@ func textOf(source string) string {
 	}
 }
 
-// address is where a link leads, "" if it is no place of the web.
+// address returns a link's href, or "" unless it is an http(s) URL.
 func address(t *html.Token) string {
 	for _, a := range t.Attr {
 		if a.Key == "href" && activitypub.HostOf(a.Val) != "" {
@@ -105,14 +105,14 @@ func address(t *html.Token) string {
 	return ""
 }
 
-// linked writes a link: its address, which Mastodon shortens for the eye, but for names and hashtags, and beside words that say something
-// else. Mastodon shortens names, too.
+// linked returns the text for a link. Mastodon abbreviates URLs and mentions, so these are
+// expanded. Hashtags stay as they are, and any other link text is followed by the URL.
 func linked(words, to string) string {
 	words = strings.TrimSpace(words)
 	_, bare, _ := strings.Cut(to, "://")
 	switch {
 	case strings.HasPrefix(words, "@") && !strings.Contains(words[1:], "@"):
-		return words + "@" + activitypub.HostOf(to) // whoever reads it here would look for them here
+		return words + "@" + activitypub.HostOf(to) // without a host it would read as a local user
 	case strings.HasPrefix(words, "@"), strings.HasPrefix(words, "#"):
 		return words
 	case words == "", strings.Contains(to, words), strings.HasPrefix(bare, strings.TrimSuffix(words, "…")):

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// answer is a feed as it is sent.
+// answer is a rendered feed.
 type answer struct {
 	body       []byte
 	kind, etag string
@@ -20,8 +20,8 @@ func newAnswer(body []byte, kind string) *answer {
 	return &answer{body, kind, `"` + base64.RawURLEncoding.EncodeToString(sum[:12]) + `"`}
 }
 
-// send answers with it; somebody's own stays out of caches that others use. Apps ask often, many do so at the full hour: a minute's delay
-// costs nobody anything.
+// send writes the feed. own marks a personal feed, which shared caches must not store. Feeds may be
+// cached for a minute, because apps poll often and many do so on the hour.
 func (a *answer) send(w http.ResponseWriter, r *http.Request, own bool) {
 	whose := "public"
 	if own {
@@ -35,10 +35,10 @@ func (a *answer) send(w http.ResponseWriter, r *http.Request, own bool) {
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(a.body))
 }
 
-// mostKept is how many bytes of feeds are kept: some fifty of them.
+// mostKept is the size of the feed cache in bytes, enough for about fifty feeds.
 const mostKept = 2 << 20
 
-// shelf keeps what was made at one index of the state.
+// shelf caches the feeds rendered at one index of the replicated state.
 type shelf struct {
 	mu    sync.Mutex
 	index uint64
@@ -56,7 +56,7 @@ func (s *shelf) get(index uint64, self string) (*answer, bool) {
 	return a, ok
 }
 
-// put keeps an answer. What is of an earlier index goes, and all when there is too much.
+// put caches a feed. It empties the cache first if the index has advanced or the cache is full.
 func (s *shelf) put(index uint64, self string, a *answer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

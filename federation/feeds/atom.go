@@ -20,7 +20,7 @@ func writeAtom(f *feed) ([]byte, error) {
 	return root.document()
 }
 
-// atom gives a video as an entry.
+// atom returns the video as an Atom entry.
 func (i *item) atom(at string) node {
 	n := tag("entry", "").with(
 		tag("id", at+"/videos/watch/"+i.UUID),
@@ -40,10 +40,10 @@ func (i *item) atom(at string) node {
 	return n
 }
 
-// stamp is a time as in RFC 3339.
+// stamp formats t as RFC 3339.
 func stamp(t time.Time) string {
 	if t.IsZero() {
-		t = time.Unix(0, 0) // a feed must have one, though nothing ever was in it
+		t = time.Unix(0, 0) // even an empty feed needs a date
 	}
 	return t.UTC().Format(time.RFC3339)
 }

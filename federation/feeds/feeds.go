@@ -17,16 +17,17 @@ import (
 	"shoal/internal/network/httpd"
 )
 
-// Pattern is what a Handler is to be mounted at.
+// Pattern is the ServeMux pattern for a Handler.
 const Pattern = "/feeds/"
 
 const (
-	// most is how many videos a feed has, as PeerTube's. A podcast has more: apps forget episodes that are not in it any more.
+	// most is the number of videos in a feed, as in PeerTube. A podcast has more, because apps drop
+	// episodes that leave the feed.
 	most        = 20
 	mostPodcast = 100
 )
 
-// Facts is what is read of the instance's facts. catalog.Catalog is one.
+// Facts is the part of the catalog that a Handler reads. catalog.Catalog implements it.
 type Facts interface {
 	Videos(ctx context.Context, f catalog.VideoFilter) (videos []catalog.Video, total int, err error)
 	Account(ctx context.Context, name string) (catalog.Account, error)
@@ -37,23 +38,25 @@ type Facts interface {
 	Index() uint64
 }
 
-// Subscriptions knows which channels users follow, and whose a token is; 0 for nobody's. subscriptions.Subscriptions is one.
+// Subscriptions resolves a feed token to its user, or 0, and lists a user's subscribed channels.
+// subscriptions.Subscriptions implements it.
 type Subscriptions interface {
 	FeedOf(ctx context.Context, token string) (user int64, err error)
 	Names(ctx context.Context, user int64) ([]string, error)
 }
 
-// Options are what a Handler is made of.
+// Options configures a Handler.
 type Options struct {
 	Facts         Facts
 	Subscriptions Subscriptions
-	// Faces gives the pictures of accounts and channels.
+	// Faces returns the avatars and banners of accounts and channels.
 	Faces func(ctx context.Context) (map[faces.Place]faces.Face, error)
 	// Icon returns the path of the instance's logo, or "". It may be nil.
 	Icon func(context.Context) string
-	// Mutes are those of whom a user wants to see nothing.
+	// Mutes returns the accounts and hosts that a user mutes.
 	Mutes func(ctx context.Context, user int64) (catalog.Muted, error)
-	// Origin says where the client of a request reaches this instance, as "https://live.example.org".
+	// Origin returns the instance's origin as the client sees it, such as
+	// "https://live.example.org".
 	Origin func(*http.Request) (string, error)
 	// FaceFile reads a picture of the given width. If it is nil, artwork shows the channel's name.
 	FaceFile func(ctx context.Context, name string, kind faces.Kind, width int) ([]byte, error)
@@ -66,7 +69,7 @@ type Options struct {
 	Version string // of the program
 }
 
-// Handler answers the requests for feeds. Safe for concurrent use.
+// Handler serves feeds. It is safe for concurrent use.
 type Handler struct {
 	Options
 	kept shelf
@@ -75,7 +78,7 @@ type Handler struct {
 	rendering singleflight.Group
 }
 
-// New makes a handler.
+// New returns a Handler.
 func New(o Options) *Handler {
 	if o.Sizes == nil {
 		o.Sizes = func(v *catalog.Video) (main, audio int64) { return o.Size(v), 0 }
@@ -87,15 +90,16 @@ func New(o Options) *Handler {
 	return &Handler{Options: o, artwork: artwork}
 }
 
-// format is a way to write a feed.
+// format is a feed encoding.
 type format struct {
 	kind  string // Content-Type
 	write func(*feed) ([]byte, error)
 }
 
-// formats are by the ending of the path, as PeerTube has them.
+// formats maps PeerTube's file extensions to formats.
 var formats = map[string]format{
-	"xml": {"application/xml; charset=utf-8", writeRSS}, // browsers show it, and save what is named by its own type
+	// browsers display this type but download application/rss+xml
+	"xml": {"application/xml; charset=utf-8", writeRSS},
 	"rss": {"application/rss+xml; charset=utf-8", writeRSS}, "rss2": {"application/rss+xml; charset=utf-8", writeRSS},
 	"atom": {"application/atom+xml; charset=utf-8", writeAtom}, "atom1": {"application/atom+xml; charset=utf-8", writeAtom},
 	"json": {"application/feed+json; charset=utf-8", writeJSON}, "json1": {"application/feed+json; charset=utf-8", writeJSON},
@@ -103,16 +107,16 @@ var formats = map[string]format{
 
 var podcast = format{"application/rss+xml; charset=utf-8", writePodcast}
 
-// content is what a feed has.
+// content is the kind of feed.
 type content int
 
 const (
 	ofVideos        content = iota
 	ofPodcast               // a channel's
-	ofSubscriptions         // the videos of the channels that somebody follows
+	ofSubscriptions         // videos from a user's subscriptions
 )
 
-// formatOf takes a path apart.
+// formatOf returns the format and kind of feed for a path.
 func formatOf(p string) (f format, of content, ok bool) {
 	rest := strings.TrimPrefix(p, Pattern)
 	if rest == "podcast/videos.xml" {
@@ -162,7 +166,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			return err
 		}
 		self := at + r.URL.Path + q.String()
-		index := h.Facts.Index() // before the facts are read, which are of this change or a later one
+		index := h.Facts.Index() // read first, so that the queries see at least this index
 		a, ok := h.kept.get(index, self)
 		if !ok {
 			feed, err := h.gather(r.Context(), at, self, q)
@@ -181,7 +185,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}).ServeHTTP(w, r)
 }
 
-// fault says to whoever asks what an error of the state means.
+// fault maps an error from the replicated state to an HTTP error.
 func fault(err error) error {
 	refusal := (*state.Refusal)(nil)
 	switch {

@@ -14,20 +14,20 @@ import (
 	"shoal/internal/catalog/podcasts"
 )
 
-// feed is what all formats say.
+// feed is a feed's content, independent of its format.
 type feed struct {
-	at, self string // URLs: of the instance, of the feed
-	home     string // the page that it is the feed of
+	at, self string // URLs of the instance and of the feed
+	home     string // URL of the corresponding web page
 	title    string
 	text     string // Markdown
 	author   string
 	person   string // URL of the author's page
 	language string
-	instance string // its name
+	instance string // the instance's name
 	version  string
-	updated  time.Time // of what is in it
+	updated  time.Time // latest change to the content
 	channel  *catalog.Channel
-	picture  string // URL: of whom it is about, else of the latest video; "" for none
+	picture  string // URL of the avatar, logo or first video's preview, or ""
 	items    []item
 	podcast  podcasts.Settings
 }
@@ -37,23 +37,23 @@ type item struct {
 	*catalog.Video
 	page, embed        string
 	thumbnail, preview string
-	media, alternate   media // the second is for podcasts, and may be zero
+	media, alternate   media // alternate is for podcasts and may be zero
 	published          time.Time
 }
 
-// media is what an app plays.
+// media is a playable enclosure.
 type media struct {
 	url, kind string
 	size      int64 // bytes; 0 if it is not known
 }
 
-// The types of media.
+// Media types.
 const (
 	hls = "application/x-mpegURL" // as PeerTube writes it
 	mp4 = "video/mp4"
 )
 
-// gather reads what a feed is to say.
+// gather loads a feed's content.
 func (h *Handler) gather(ctx context.Context, at, self string, q query) (*feed, error) {
 	s, err := h.Facts.Settings(ctx)
 	if err != nil {
@@ -98,7 +98,7 @@ func (h *Handler) gather(ctx context.Context, at, self string, q query) (*feed, 
 	return f, nil
 }
 
-// face gives the feed the picture of whom it is about, if there is one.
+// face uses an account's or channel's avatar, if any, as the feed's image.
 func (h *Handler) face(ctx context.Context, f *feed, whose faces.Whose, owner int64) error {
 	all, err := h.Faces(ctx)
 	if path := links.FaceOf(all, faces.Place{Whose: whose, Owner: owner, Kind: faces.Avatar}); path != "" {
@@ -107,7 +107,7 @@ func (h *Handler) face(ctx context.Context, f *feed, whose faces.Whose, owner in
 	return err
 }
 
-// about finds the account or the channel that a feed is about.
+// about restricts a feed to the requested account or channel.
 func (h *Handler) about(ctx context.Context, f *feed, filter *catalog.VideoFilter, q query) error {
 	account, err := one(ctx, q.account, q.accountID, h.Facts.Account, h.Facts.AccountByID)
 	if err != nil {
@@ -126,7 +126,7 @@ func (h *Handler) about(ctx context.Context, f *feed, filter *catalog.VideoFilte
 		return err
 	}
 	if q.podcast && strings.Contains(channel.Name, "@") {
-		return errChannel // whoever owns a podcast says what is in it
+		return errChannel // only the origin publishes a channel's podcast
 	}
 	filter.Channel = channel.Name
 	f.name(channel.DisplayName, channel.Description, "/c/"+url.PathEscape(channel.Name), channel.Updated)
@@ -134,7 +134,7 @@ func (h *Handler) about(ctx context.Context, f *feed, filter *catalog.VideoFilte
 	return h.face(ctx, f, faces.Channel, channel.ID)
 }
 
-// subscribed finds the channels that somebody follows.
+// subscribed checks the feed token and restricts a feed to the user's subscriptions.
 func (h *Handler) subscribed(ctx context.Context, f *feed, filter *catalog.VideoFilter, q query) error {
 	account, err := h.Facts.AccountByID(ctx, q.accountID)
 	if err != nil {
@@ -158,7 +158,7 @@ func (h *Handler) subscribed(ctx context.Context, f *feed, filter *catalog.Video
 	return nil
 }
 
-// one reads something by its name or its number; nil if it has neither.
+// one looks up a record by name or ID. It returns nil if neither is given.
 func one[T any](ctx context.Context, name string, id int64, byName func(context.Context, string) (T, error), byID func(context.Context, int64) (T, error)) (*T, error) {
 	var v T
 	var err error
@@ -173,12 +173,12 @@ func one[T any](ctx context.Context, name string, id int64, byName func(context.
 	return &v, err
 }
 
-// name says what the feed is about.
+// name sets the feed's title, description, page and date.
 func (f *feed) name(title, text, page string, updated time.Time) {
 	f.title, f.text, f.home, f.updated = title, cmp.Or(text, title), f.at+page, updated
 }
 
-// item gives a video as feeds have it.
+// item converts a video to a feed item.
 func (h *Handler) item(at string, v *catalog.Video) item {
 	i := item{
 		Video: v, page: at + links.Page(v), embed: at + links.Embed(v),

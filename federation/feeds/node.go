@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// node is an element of XML. What is written is escaped by encoding/xml, names are ours.
+// node is an XML element. encoding/xml escapes text and attribute values; names must be constants.
 type node struct {
 	XMLName xml.Name
 	Attrs   []xml.Attr `xml:",any,attr"`
@@ -15,7 +15,8 @@ type node struct {
 	Nodes   []node
 }
 
-// tag makes an element with a text and pairs of attributes; an attribute without a value is left out.
+// tag returns an element with text and name-value pairs of attributes. Empty attributes are
+// omitted.
 func tag(name, text string, attrs ...string) node {
 	n := node{XMLName: xml.Name{Local: name}, Text: text}
 	for i := 0; i+1 < len(attrs); i += 2 {
@@ -26,22 +27,22 @@ func tag(name, text string, attrs ...string) node {
 	return n
 }
 
-// with adds elements.
+// with appends child elements.
 func (n node) with(nodes ...node) node {
 	n.Nodes = append(n.Nodes, nodes...)
 	return n
 }
 
-// document writes an element as a document.
+// document encodes n as an XML document.
 func (n node) document() ([]byte, error) {
 	text, err := xml.Marshal(n)
 	return append([]byte(xml.Header), append(text, '\n')...), err
 }
 
-// rfc822 is how RSS writes times, with a year of four digits.
+// rfc822 formats an RSS date, with a four-digit year.
 func rfc822(t time.Time) string { return t.UTC().Format("Mon, 02 Jan 2006 15:04:05 GMT") }
 
-// paragraphs makes HTML of a description: readers show its lines as they are.
+// paragraphs converts a description to HTML that preserves its line breaks.
 func paragraphs(text string) string {
 	var b strings.Builder
 	for p := range strings.SplitSeq(strings.TrimSpace(text), "\n\n") {

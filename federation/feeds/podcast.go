@@ -9,11 +9,12 @@ import (
 	"shoal/internal/catalog"
 )
 
-// podcastSpace is the namespace of podcasts' UUIDs (the podcast namespace, tag guid).
+// podcastSpace is the UUID namespace for podcast:guid.
 var podcastSpace = uuid.MustParse("ead4c236-bf58-58c6-a2c6-a6b28d128cb6")
 
-// writePodcast writes RSS for podcast apps, with the tags of Apple and of the podcast namespace
-// (https://github.com/Podcastindex-org/podcast-namespace). Lives are liveItems: apps tell their listeners when one begins.
+// writePodcast writes RSS with Apple's tags and those of the podcast namespace
+// (https://github.com/Podcastindex-org/podcast-namespace). Streams are liveItems, so apps can
+// notify listeners when one starts.
 func writePodcast(f *feed) ([]byte, error) {
 	_, address, _ := strings.Cut(f.self, "://")
 	channel := tag("channel", "").with(f.head()...).with(
@@ -35,7 +36,7 @@ func writePodcast(f *feed) ([]byte, error) {
 		with(channel).document()
 }
 
-// explicit says that something in the feed is not for everybody.
+// explicit reports whether any item is marked as sensitive.
 func (f *feed) explicit() bool {
 	for _, i := range f.items {
 		if i.NSFW {
@@ -45,18 +46,18 @@ func (f *feed) explicit() bool {
 	return false
 }
 
-// liveStates are the podcast namespace's names.
+// liveStates maps stream states to liveItem statuses.
 var liveStates = map[catalog.VideoState]string{catalog.WaitingForLive: "pending", catalog.Published: "live", catalog.LiveEnded: "ended"}
 
-// episode gives a video as an item, or a live as a liveItem. A live that becomes a replay is an item of its own then, with the
-// page's address as its guid; each broadcast of a permanent live is another liveItem.
+// episode returns a video as an item or a stream as a liveItem. A stream's replay is a separate
+// item with the page URL as its guid. Each broadcast of a permanent stream is a new liveItem.
 func (i *item) episode(f *feed) node {
 	n, guid := tag("item", ""), tag("guid", i.page)
 	if i.IsLive {
 		start, end := i.published, ""
 		switch i.State {
 		case catalog.WaitingForLive:
-			start = i.Updated // nobody says when it will begin: PeerTube tells this
+			start = i.Updated // the start is unknown, and PeerTube uses this value
 		case catalog.LiveEnded:
 			end = stamp(i.Updated)
 		}

@@ -9,20 +9,20 @@ import (
 	"shoal/internal/network/httpd"
 )
 
-// query is what a feed is asked to have, with PeerTube's names.
+// query holds a feed's parameters, which use PeerTube's names.
 type query struct {
 	account, channel     string // names
 	accountID, channelID int64
 	sort                 string
 	local, nsfw          string // "true", "false", or "" for both
 	podcast              bool
-	token                string // of whose subscriptions it is; "" for other feeds
+	token                string // for a subscriptions feed; otherwise ""
 }
 
-// errLong refuses what is no name of anything.
+// errLong rejects a parameter that is too long to be valid.
 var errLong = &httpd.Error{Status: http.StatusBadRequest, Message: "query parameter is too long"}
 
-// read takes a query apart. What it does not know does not matter, as in PeerTube.
+// read parses a feed's query. Like PeerTube, it ignores unknown parameters.
 func read(v url.Values, of content) (q query, err error) {
 	for _, all := range v {
 		if len(all[0]) > 300 {
@@ -53,7 +53,7 @@ func read(v url.Values, of content) (q query, err error) {
 	return q, nil
 }
 
-// number reads a number of a query; 0 if there is none.
+// number parses an optional positive ID. It returns 0 for "".
 func number(text string) (int64, error) {
 	if text == "" {
 		return 0, nil
@@ -65,7 +65,7 @@ func number(text string) (int64, error) {
 	return n, nil
 }
 
-// choice is "true", "false" or "".
+// choice returns text if it is "true" or "false", and "" otherwise.
 func choice(text string) string {
 	if text == "true" || text == "false" {
 		return text
@@ -73,7 +73,8 @@ func choice(text string) string {
 	return ""
 }
 
-// String is the query in its one spelling, with its question mark; "" for none. It is what a feed says of its own address.
+// String returns the canonical query string, including the "?", or "". It is used in the feed's
+// self URL.
 func (q query) String() string {
 	v := url.Values{}
 	set := func(name, text string) {
@@ -101,7 +102,7 @@ func (q query) String() string {
 	return "?" + v.Encode()
 }
 
-// filter is the catalog's, but for whose videos they are.
+// filter returns the catalog filter for q, without the account or channel.
 func (q query) filter() catalog.VideoFilter {
 	f := catalog.VideoFilter{Whose: catalog.All, Sort: q.sort, Count: most}
 	if q.local != "" {

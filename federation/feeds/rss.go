@@ -14,7 +14,8 @@ const (
 	nsPodcast = "https://podcastindex.org/namespace/1.0"
 )
 
-// writeRSS writes RSS 2.0 with Media RSS (https://www.rssboard.org/rss-specification, https://www.rssboard.org/media-rss).
+// writeRSS writes RSS 2.0 (https://www.rssboard.org/rss-specification) with Media RSS
+// (https://www.rssboard.org/media-rss).
 func writeRSS(f *feed) ([]byte, error) {
 	channel := tag("channel", "").with(f.head()...)
 	for i := range f.items {
@@ -23,7 +24,7 @@ func writeRSS(f *feed) ([]byte, error) {
 	return tag("rss", "", "version", "2.0", "xmlns:atom", nsAtom, "xmlns:dc", nsDC, "xmlns:media", nsMedia).with(channel).document()
 }
 
-// head is what a channel of RSS begins with.
+// head returns the leading elements of an RSS channel.
 func (f *feed) head() []node {
 	all := []node{
 		tag("title", f.title),
@@ -43,7 +44,7 @@ func (f *feed) head() []node {
 	return all
 }
 
-// rss gives a video as an item of RSS.
+// rss returns the video as an RSS item.
 func (i *item) rss() node {
 	n := tag("item", "").with(
 		tag("title", i.Name),
@@ -85,14 +86,14 @@ func (i *item) rss() node {
 	))
 }
 
-// enclosure is the medium; a length that nobody knows is 0.
+// enclosure returns the item's enclosure. An unknown length is 0.
 func (i *item) enclosure() node {
 	return tag("enclosure", "", "url", i.media.url, "length", strconv.FormatInt(i.media.size, 10), "type", i.media.kind)
 }
 
 func seconds(d time.Duration) int64 { return int64(d.Round(time.Second) / time.Second) }
 
-// positive writes a number, "" for 0.
+// positive formats n, or returns "" unless it is positive.
 func positive(n int64) string {
 	if n <= 0 {
 		return ""

@@ -18,14 +18,16 @@ import (
 	"shoal/internal/network/httpd"
 )
 
-// ErrHost is a host that cannot be followed. The text of the error says why, and what to do.
+// ErrHost means that a host or actor cannot be followed. Returned errors have its code, and a text
+// that gives the reason and the remedy.
 var ErrHost = &state.Refusal{Code: "no_instance", Text: "This host cannot be followed."}
 
 func refuse(text string, args ...any) error {
 	return &state.Refusal{Code: ErrHost.Code, Text: fmt.Sprintf(text, args...)}
 }
 
-// FollowHost asks an instance whether we may follow it. host is what an admin types: a name, or the address of a page there. ErrHost.
+// FollowHost sends a Follow to an instance. host is an admin's input: a host name or the URL of a
+// page on it. FollowHost may return ErrHost.
 func (f *Flows) FollowHost(ctx context.Context, host string) (follows.Follow, error) {
 	host, err := f.host(host)
 	if err != nil {
@@ -53,7 +55,8 @@ func (f *Flows) FollowHost(ctx context.Context, host string) (follows.Follow, er
 	return f.ask(ctx, by, f.o.Follows.Follow)
 }
 
-// FollowActor asks an account or a channel whether we may follow it. handle is what an admin types: "name@host". ErrHost.
+// FollowActor sends a Follow to an account or channel. handle is an admin's input, "name@host".
+// FollowActor may return ErrHost.
 func (f *Flows) FollowActor(ctx context.Context, handle string) (follows.Follow, error) {
 	name, host, ok := activitypub.ParseHandle(strings.TrimSpace(handle))
 	if !ok {
@@ -84,7 +87,8 @@ func (f *Flows) FollowActor(ctx context.Context, handle string) (follows.Follow,
 	return f.ask(ctx, by, f.o.Follows.Follow)
 }
 
-// FollowQuietly has the instance follow a channel, by its id, since users here have subscribed to it. Done again, it asks again.
+// FollowQuietly makes the instance follow the channel with the given ID on behalf of local
+// subscribers. Calling it again resends the Follow.
 func (f *Flows) FollowQuietly(ctx context.Context, id string) error {
 	by, err := f.o.Actors.Get(ctx, id, false)
 	if err != nil {
@@ -94,10 +98,11 @@ func (f *Flows) FollowQuietly(ctx context.Context, id string) error {
 	return err
 }
 
-// internal are ends of names that mean nothing on the Internet (RFC 6761, RFC 6762, RFC 8375, ICANN's .internal, and what routers give out).
+// internal lists the top-level domains that are not on the public Internet (RFC 6761, RFC 6762, RFC
+// 8375, ICANN's .internal, and common router defaults).
 var internal = []string{"localhost", "local", "internal", "lan", "home", "arpa", "test", "invalid", "onion", "example"}
 
-// host reads what an admin has typed.
+// host normalizes and validates a host entered by an admin.
 func (f *Flows) host(text string) (string, error) {
 	host := strings.ToLower(strings.TrimSpace(text))
 	if u, err := url.Parse(host); err == nil && u.Host != "" && (u.Scheme == "https" || u.Scheme == "http") {
@@ -130,7 +135,7 @@ func (f *Flows) host(text string) (string, error) {
 	return host, nil
 }
 
-// ask writes an actor that the instance wishes to follow it; note notes that.
+// ask records an outgoing follow with note and sends the instance's Follow.
 func (f *Flows) ask(ctx context.Context, by *activitypub.Actor, note func(context.Context, follows.Actor, string) (follows.Follow, error)) (follows.Follow, error) {
 	got, err := note(ctx, follows.ActorOf(by), activitypub.InstanceName)
 	if err != nil {
@@ -139,12 +144,12 @@ func (f *Flows) ask(ctx context.Context, by *activitypub.Actor, note func(contex
 	return got, f.post(ctx, got.Remote, f.wish(f.o.At.Instance(), got))
 }
 
-// wish is the Follow by which one of ours has asked.
+// wish builds the Follow activity for an outgoing follow.
 func (f *Flows) wish(local string, got follows.Follow) *activitypub.Activity {
 	return activitypub.Builder{At: f.o.At}.Follow(local, got.Remote.URL, got.Activity)
 }
 
-// Unfollow ends that we follow somebody, and takes away what came of it.
+// Unfollow ends an outgoing follow, sends the Undo and removes the imported videos.
 func (f *Flows) Unfollow(ctx context.Context, id int64) error {
 	got, err := f.o.Follows.Unfollow(ctx, id)
 	if err != nil {
@@ -157,7 +162,7 @@ func (f *Flows) Unfollow(ctx context.Context, id int64) error {
 	return errors.Join(err, f.forget(ctx, &got.Remote))
 }
 
-// forget takes away what came of following somebody.
+// forget removes the videos imported through following r.
 func (f *Flows) forget(ctx context.Context, r *follows.Actor) error {
 	if r.Type == activitypub.TypeApplication {
 		return f.o.Videos.Forgotten(ctx, r.Host)
@@ -165,12 +170,12 @@ func (f *Flows) forget(ctx context.Context, r *follows.Actor) error {
 	return f.o.Videos.ForgottenActor(ctx, r.URL)
 }
 
-// Accept has somebody follow one of ours.
+// Accept accepts a follower and notifies it.
 func (f *Flows) Accept(ctx context.Context, id int64) error {
 	return f.judge(ctx, id, follows.Accepted)
 }
 
-// Reject has somebody follow one of ours no more.
+// Reject rejects a follower and notifies it.
 func (f *Flows) Reject(ctx context.Context, id int64) error {
 	return f.judge(ctx, id, follows.Rejected)
 }
@@ -183,7 +188,8 @@ func (f *Flows) judge(ctx context.Context, id int64, s follows.State) error {
 	return f.answer(ctx, got)
 }
 
-// answer tells a follower how things stand, unless that is open. PeerTube takes it at the follower's own inbox alone.
+// answer sends an Accept or Reject unless the follow is pending. PeerTube accepts these only at the
+// follower's own inbox.
 func (f *Flows) answer(ctx context.Context, got follows.Follow) error {
 	local, err := f.address(ctx, got.Local)
 	if err != nil || local == "" {

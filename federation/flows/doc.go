@@ -1,7 +1,7 @@
-// Package flows owns what an activity of another instance does here, and what an admin does about other instances: who follows
-// whom, and which of their videos are told of.
+// Package flows handles incoming activities and an admin's federation actions: follows in both
+// directions, and announcements of remote videos.
 //
-// It keeps nothing itself: it tells whoever does, and writes the letters that answer. All of it may be done again without harm,
-// since activities come more than once. It starts no goroutine. It never believes what one host says about another, and never
-// judges signatures.
+// It stores nothing itself. It calls the packages that do, and queues the replies. Every handler is
+// idempotent, because activities can arrive more than once. A host is never trusted about another
+// host. Signatures must already have been verified.
 package flows

@@ -13,7 +13,7 @@ import (
 	"shoal/internal/network/fetch"
 )
 
-// Actors knows other instances' actors; *actors.Actors does.
+// Actors looks up and caches remote actors. *actors.Actors implements it.
 type Actors interface {
 	Get(ctx context.Context, id string, fresh bool) (*activitypub.Actor, error)
 	Instance(ctx context.Context, host string) (*activitypub.Actor, error)
@@ -22,7 +22,7 @@ type Actors interface {
 	Told(now *activitypub.Actor) error
 }
 
-// Follows keeps who follows whom; *follows.Follows does.
+// Follows stores follow relationships. *follows.Follows implements it.
 type Follows interface {
 	Followed(ctx context.Context, remote follows.Actor, local, activity string, s follows.State) (follows.Follow, error)
 	Unfollowed(ctx context.Context, remote, local, activity string) error
@@ -37,13 +37,15 @@ type Follows interface {
 	Forget(ctx context.Context, remoteActor string) error
 }
 
-// Letters delivers what goes to one inbox alone, signed as one of our actors; *delivery.Delivery does.
+// Letters queues an activity for a single inbox, signed by a local actor. *delivery.Delivery
+// implements it.
 type Letters interface {
 	Post(ctx context.Context, inbox, actor string, body []byte) error
 }
 
-// Videos takes what is told of other instances' videos; *intake.Intake does. An error that wraps activitypub.ErrRefused, a
-// *state.Refusal, and one that is not fetch.Temporary are for good: the sender is not asked to come again.
+// Videos handles activities about remote videos. *intake.Intake implements it. An error is
+// permanent, and the sender is not asked to retry, if it wraps activitypub.ErrRefused, is a
+// *state.Refusal or is not fetch.Temporary.
 type Videos interface {
 	Announced(ctx context.Context, by *activitypub.Actor, video string) error
 	Updated(ctx context.Context, signer string, v *activitypub.Video) error
@@ -54,64 +56,66 @@ type Videos interface {
 	ForgottenActor(ctx context.Context, id string) error
 }
 
-// Playlists takes what accounts tell of their playlists; *selections.Selections does. Errors are as those of Videos.
+// Playlists handles activities about remote playlists. *selections.Selections implements it. Errors
+// are as for Videos.
 type Playlists interface {
 	Told(ctx context.Context, by string, p *activitypub.Playlist) error
 	Gone(ctx context.Context, by, id string) error
 }
 
-// Views takes who watches; *views.Views does. An error is as one of Videos.
+// Views handles View activities. *views.Views implements it. Errors are as for Videos.
 type Views interface {
 	Heard(ctx context.Context, bearer string, a *activitypub.Activity) error
 }
 
-// Reports takes what other instances' accounts report; *moderation.Flags does. Errors are as those of Videos.
+// Reports handles remote abuse reports. *moderation.Flags implements it. Errors are as for Videos.
 type Reports interface {
 	Reported(ctx context.Context, by *activitypub.Actor, a *activitypub.Activity) error
 }
 
-// Names knows who is here; *catalog.Catalog does.
+// Names looks up accounts and channels. *catalog.Catalog implements it.
 type Names interface {
 	Account(ctx context.Context, name string) (catalog.Account, error)
 	Channel(ctx context.Context, name string) (catalog.Channel, error)
 }
 
-// Policy is what the admin has set.
+// Policy is the admin's policy for new followers.
 type Policy struct {
-	Approve    bool // followers wait until an admin has accepted them
-	FollowBack bool // an instance that follows this one is followed
+	Approve    bool // followers need an admin's approval
+	FollowBack bool // follow instances that follow this one
 }
 
-// Options are what a Flows needs.
+// Options configures a Flows.
 type Options struct {
 	At    activitypub.Addresses // this instance's
-	Rules activitypub.Rules     // Local also lets an admin follow hosts of the own network
+	Rules activitypub.Rules     // Local also allows following hosts on private networks
 
 	Actors    Actors
 	Follows   Follows
 	Letters   Letters
 	Videos    Videos
-	Remarks   Remarks   // may be nil: then what is said has no effect
-	Views     Views     // may be nil: then nobody counts who watches elsewhere
+	Remarks   Remarks   // if nil, comments and ratings are ignored
+	Views     Views     // if nil, remote viewers are not counted
 	Mirrors   Mirrors   // may be nil
-	Playlists Playlists // likewise
+	Playlists Playlists // may be nil
 	Names     Names
 	Reports   Reports // may be nil
 
 	Policy func(context.Context) (Policy, error)
-	// Muted, which may be nil, says whether nothing is heard of a host, or of one of some accounts: "name@host".
+	// Muted, if not nil, reports whether a host or one of the given accounts ("name@host") is
+	// blocked.
 	Muted func(ctx context.Context, host string, accounts ...string) (bool, error)
 	Now   func() time.Time
 	Log   *slog.Logger
 }
 
-// Flows does what activities say. Safe for concurrent use.
+// Flows handles incoming activities and admins' follow actions. It is safe for concurrent use.
 type Flows struct{ o Options }
 
-// New makes a Flows.
+// New returns a Flows.
 func New(o Options) *Flows { return &Flows{o} }
 
-// address is the URL of one of our actors, by its name, "" if there is none (any more).
+// address returns the URL of the named local actor, or "" if it does not exist.
 func (f *Flows) address(ctx context.Context, name string) (string, error) {
 	if name == activitypub.InstanceName {
 		return f.o.At.Instance(), nil
@@ -131,7 +135,7 @@ func (f *Flows) address(ctx context.Context, name string) (string, error) {
 	return "", nil
 }
 
-// local gives the name of one of our actors by its URL, "" if there is none there.
+// local returns the name of the local actor with the given URL, or "".
 func (f *Flows) local(ctx context.Context, url string) (string, error) {
 	p, ok := f.o.At.Place(url)
 	if !ok || len(p.Below) > 0 || p.Kind != activitypub.AccountPlace && p.Kind != activitypub.ChannelPlace {
@@ -143,7 +147,7 @@ func (f *Flows) local(ctx context.Context, url string) (string, error) {
 	return p.Name, nil
 }
 
-// post writes a letter of one of our actors.
+// post queues a local actor's activity for the recipient's own inbox.
 func (f *Flows) post(ctx context.Context, to follows.Actor, letter *activitypub.Activity) error {
 	body, err := activitypub.Encode(letter)
 	if err != nil {
@@ -152,7 +156,7 @@ func (f *Flows) post(ctx context.Context, to follows.Actor, letter *activitypub.
 	return f.o.Letters.Post(ctx, to.Inbox, letter.Actor, body)
 }
 
-// passes says whether an error may be over when the same is tried again.
+// passes reports whether err is temporary, so that a retry may succeed.
 func passes(err error) bool {
 	refusal := (*state.Refusal)(nil)
 	return err != nil && !errors.As(err, &refusal) && !errors.Is(err, activitypub.ErrRefused) && fetch.Temporary(err)

@@ -6,13 +6,14 @@ import (
 	"shoal/federation/activitypub"
 )
 
-// Mirrors takes what is said of copies of videos; *mirrors.Exchange does.
+// Mirrors handles activities about video mirrors. *mirrors.Exchange implements it.
 type Mirrors interface {
-	// Take says whether an activity is about one, and has done what it says. An error is as one of Videos.
+	// Take processes an activity and reports whether it concerned a mirror. Errors are as for
+	// Videos.
 	Take(ctx context.Context, bearer string, a *activitypub.Activity) (mine bool, err error)
 }
 
-// mirror has an activity taken that is about a copy of a video, whoever brings it.
+// mirror passes a direct or forwarded activity to Mirrors unless its actor or bearer is blocked.
 func (f *Flows) mirror(ctx context.Context, bearer string, a *activitypub.Activity) (mine bool, err error) {
 	if f.o.Mirrors == nil || a.Object.Type() != activitypub.TypeCacheFile && a.Object.Type() != activitypub.TypeCreate {
 		return false, nil

@@ -6,21 +6,22 @@ import (
 	"shoal/federation/activitypub"
 )
 
-// Remarks takes what is said of videos; *discussion.Discussion does.
+// Remarks handles comments and ratings. *discussion.Discussion implements it.
 type Remarks interface {
-	// Take says whether an activity is about that, and has done what it says. An error is as one of Videos.
+	// Take processes an activity and reports whether it concerned a comment or rating. Errors are
+	// as for Videos.
 	Take(ctx context.Context, bearer string, a *activitypub.Activity) (mine bool, err error)
-	// Forget takes back all that an actor has said.
+	// Forget removes all comments and ratings by an actor.
 	Forget(ctx context.Context, actor string) error
 }
 
-// remark has an activity taken that is about comments or ratings, whoever brings it.
+// remark passes a direct or forwarded activity to Remarks unless its actor or bearer is blocked.
 func (f *Flows) remark(ctx context.Context, bearer string, a *activitypub.Activity) (mine bool, err error) {
 	if f.o.Remarks == nil {
 		return false, nil
 	}
 	if muted, err := f.mutes(ctx, a); err != nil || muted {
-		return false, err // what else it may be is muted, too
+		return false, err // the other handlers check the block too
 	}
 	if muted, err := f.muted(ctx, activitypub.HostOf(bearer)); err != nil || muted {
 		return false, err

@@ -7,7 +7,7 @@ import (
 	"shoal/federation/follows"
 )
 
-// deeds are what activities do, by their type and, where they have it as a whole, that of their object.
+// deeds maps the keys returned by deedOf to activity handlers.
 var deeds = map[string]func(*Flows, context.Context, *activitypub.Activity) error{
 	"Follow":      (*Flows).follow,
 	"Undo Follow": (*Flows).unfollow,
@@ -29,12 +29,12 @@ var deeds = map[string]func(*Flows, context.Context, *activitypub.Activity) erro
 	"Create Playlist": (*Flows).list,
 	"Update Playlist": (*Flows).list,
 
-	// These do nothing yet.
+	// These are ignored.
 	"Create WatchAction": nil, // statistics
-	"Undo Announce":      nil, // a video that is not shared any more is deleted, or private, and that is told, too
+	"Undo Announce":      nil, // a Delete is also sent when a video is no longer shared
 }
 
-// deedOf names what an activity does.
+// deedOf returns an activity's type, followed by its object's type for Create, Update and Undo.
 func deedOf(a *activitypub.Activity) string {
 	switch a.Type {
 	case activitypub.TypeCreate, activitypub.TypeUpdate, activitypub.TypeUndo:
@@ -43,11 +43,11 @@ func deedOf(a *activitypub.Activity) string {
 	return a.Type
 }
 
-// Take does what an activity says. The caller has proven that its actor has said it; bearer is who brought it. What others pass on
-// has no effect, but for what is said of videos, and who watches them: so nobody can bring an old letter, or an old state of a video,
-// again.
+// Take processes an activity that the caller has authenticated as its actor's. bearer is the actor
+// that delivered it. Forwarded activities are ignored unless they concern comments, ratings,
+// mirrors or views, so that a third party cannot replay an old follow or an old version of a video.
 //
-// What will never have an effect is no error: an error is one that may pass.
+// Take returns only temporary errors. An activity that can never have an effect is not an error.
 func (f *Flows) Take(ctx context.Context, bearer string, a *activitypub.Activity) error {
 	mine, err := f.remark(ctx, bearer, a)
 	if !mine && err == nil {
@@ -74,7 +74,8 @@ func (f *Flows) Take(ctx context.Context, bearer string, a *activitypub.Activity
 	return nil
 }
 
-// unlessMuted does it, unless nothing is heard of the actor or its host: whoever follows from there is told no.
+// unlessMuted calls do unless the actor or its host is blocked. A blocked actor's Follow is
+// rejected.
 func (f *Flows) unlessMuted(ctx context.Context, a *activitypub.Activity, do func(*Flows, context.Context, *activitypub.Activity) error) error {
 	muted, err := f.mutes(ctx, a)
 	switch {
@@ -88,7 +89,8 @@ func (f *Flows) unlessMuted(ctx context.Context, a *activitypub.Activity, do fun
 	return f.answerFollow(ctx, a, follows.Rejected)
 }
 
-// mutes says whether nothing is heard of who has done something. What is taken back goes, whoever says so.
+// mutes reports whether an activity's actor or its host is blocked. A blocked account on an
+// unblocked host may still delete and undo.
 func (f *Flows) mutes(ctx context.Context, a *activitypub.Activity) (bool, error) {
 	host := activitypub.HostOf(a.Actor)
 	if muted, err := f.muted(ctx, host); err != nil || muted || f.o.Muted == nil || a.Type == activitypub.TypeDelete || a.Type == activitypub.TypeUndo {
@@ -96,7 +98,7 @@ func (f *Flows) mutes(ctx context.Context, a *activitypub.Activity) (bool, error
 	}
 	by, err := f.o.Actors.Get(ctx, a.Actor, false)
 	if err != nil {
-		return false, nil // whatever needs to know who that is finds out
+		return false, nil // a handler that needs the actor gets the same error
 	}
 	return f.muted(ctx, host, by.PreferredUsername+"@"+host)
 }
@@ -108,7 +110,7 @@ func (f *Flows) muted(ctx context.Context, host string, accounts ...string) (boo
 	return f.o.Muted(ctx, host, accounts...)
 }
 
-// Who follows whom.
+// follow handles a Follow according to the Policy.
 
 func (f *Flows) follow(ctx context.Context, a *activitypub.Activity) error {
 	policy, err := f.o.Policy(ctx)
@@ -125,7 +127,8 @@ func (f *Flows) follow(ctx context.Context, a *activitypub.Activity) error {
 	return f.followBack(ctx, a.Actor)
 }
 
-// followBack asks an instance whether we may follow it, too, unless that was asked before: else two that do so would never end.
+// followBack follows an instance in return, unless a follow already exists. Without that check, two
+// instances that follow back would loop forever.
 func (f *Flows) followBack(ctx context.Context, actor string) error {
 	by, err := f.o.Actors.Get(ctx, actor, false)
 	if err != nil || by.Type != activitypub.TypeApplication || by.PreferredUsername != activitypub.InstanceName {
@@ -139,7 +142,7 @@ func (f *Flows) followBack(ctx context.Context, actor string) error {
 	return err
 }
 
-// answerFollow notes a follower of an actor that is here, and answers as it then stands.
+// answerFollow records a follower of a local actor and answers with the resulting state.
 func (f *Flows) answerFollow(ctx context.Context, a *activitypub.Activity, s follows.State) error {
 	local, err := f.local(ctx, a.Object.ID())
 	if err != nil || local == "" {
@@ -157,7 +160,7 @@ func (f *Flows) answerFollow(ctx context.Context, a *activitypub.Activity, s fol
 }
 
 func (f *Flows) unfollow(ctx context.Context, a *activitypub.Activity) error {
-	done := a.Object.Object.(*activitypub.Activity) // the Rules have seen to it
+	done := a.Object.Object.(*activitypub.Activity) // checked by Rules
 	p, ok := f.o.At.Place(done.Object.ID())
 	if !ok || len(p.Below) > 0 {
 		return nil
@@ -187,8 +190,9 @@ func (f *Flows) reject(ctx context.Context, a *activitypub.Activity) error {
 	return f.forget(ctx, &all[0].Remote)
 }
 
-// asker is the name of ours whose wish to follow is answered: the answer has the wish as a whole, or its id, which is below the
-// actor. Else it is the instance, which follows others.
+// asker returns the name of the local actor whose Follow an Accept or Reject answers. The answer
+// has the embedded Follow or its ID, which is below the actor's URL. The default is the instance
+// actor.
 func (f *Flows) asker(a *activitypub.Activity) string {
 	id := a.Object.ID()
 	if wish, ok := a.Object.Object.(*activitypub.Activity); ok {
@@ -200,12 +204,12 @@ func (f *Flows) asker(a *activitypub.Activity) string {
 	return activitypub.InstanceName
 }
 
-// Their videos.
+// announce imports a video shared by an instance or channel.
 
 func (f *Flows) announce(ctx context.Context, a *activitypub.Activity) error {
 	by, err := f.o.Actors.Get(ctx, a.Actor, false)
 	if err != nil || by.Type != activitypub.TypeApplication && by.Type != activitypub.TypeGroup {
-		return err // a person shares what is somebody else's
+		return err // a person's shares are of other people's videos
 	}
 	return f.o.Videos.Announced(ctx, by, a.Object.ID())
 }
@@ -218,8 +222,8 @@ func (f *Flows) create(ctx context.Context, a *activitypub.Activity) error {
 	return f.o.Videos.Announced(ctx, by, a.Object.ID())
 }
 
-// update takes what a host says about its own video. Which of its actors says so is its own business: when a video changes hands,
-// PeerTube has the former owner tell.
+// update applies a host's update of its own video. Any actor on the host may send it, because
+// PeerTube reports a change of ownership as the former owner.
 func (f *Flows) update(ctx context.Context, a *activitypub.Activity) error {
 	return f.o.Videos.Updated(ctx, a.Actor, a.Object.Object.(*activitypub.Video))
 }
@@ -251,7 +255,7 @@ func (f *Flows) list(ctx context.Context, a *activitypub.Activity) error {
 	return f.o.Playlists.Told(ctx, a.Actor, p)
 }
 
-// view takes who watches, unless nothing is heard of who brings it.
+// view handles a View unless its bearer is blocked.
 func (f *Flows) view(ctx context.Context, bearer string, a *activitypub.Activity) error {
 	if f.o.Views == nil {
 		return nil
@@ -263,14 +267,14 @@ func (f *Flows) view(ctx context.Context, bearer string, a *activitypub.Activity
 }
 
 func (f *Flows) rename(ctx context.Context, a *activitypub.Activity) error {
-	by := a.Object.Object.(*activitypub.Actor) // itself: the Rules have seen to it
+	by := a.Object.Object.(*activitypub.Actor) // Rules checked that it is the sender
 	if err := f.o.Actors.Told(by); err != nil {
 		return err
 	}
 	return f.o.Videos.Renamed(ctx, by)
 }
 
-// report takes what an account finds against the rules.
+// report handles a Flag.
 func (f *Flows) report(ctx context.Context, a *activitypub.Activity) error {
 	if f.o.Reports == nil {
 		return nil

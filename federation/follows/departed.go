@@ -2,14 +2,15 @@ package follows
 
 import "shoal/cluster/state"
 
-// RegisterDepartures has followers go with an account or a channel of ours. The tables of catalog, delivery and of this package are registered
-// before.
+// RegisterDepartures adds the triggers that remove the followers of a deleted local account or
+// channel. The tables of catalog, delivery and this package must be registered first.
 func RegisterDepartures(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "departures", Steps: []string{departures}})
 }
 
-// departures are version 1. Whoever follows one that is gone stays until its inbox has been told (see catalog.News), but for those who wait,
-// or were refused; and whoever gets its name later begins without followers.
+// departures is schema version 1. Accepted followers of a deleted actor remain until their inbox
+// has received the deletion (see catalog.News), while pending and rejected ones are removed at
+// once. An actor that reuses the name starts without followers.
 const departures = `
 CREATE TRIGGER follow_account_departed AFTER DELETE ON account WHEN instr(OLD.name, '@') = 0 BEGIN
 	DELETE FROM follow WHERE ours = 0 AND local = OLD.name AND state <> 1;
@@ -27,7 +28,7 @@ CREATE TRIGGER follow_inbox_joined AFTER INSERT ON delivery_inbox BEGIN` + parte
 CREATE TRIGGER follow_inbox_told AFTER UPDATE OF seen ON delivery_inbox WHEN NEW.seen > OLD.seen BEGIN` + parted + `END;
 `
 
-// parted forgets whoever follows, by an inbox, those of ours of whose end it has been told.
+// parted removes an inbox's follows of the local actors whose deletion it has received.
 const parted = `
 	DELETE FROM follow WHERE ours = 0 AND via = NEW.url AND local IN (
 		SELECT account || channel FROM news WHERE video > 'actor/' AND video < 'actor0' AND gone = 1 AND seq <= NEW.seen);

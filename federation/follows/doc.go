@@ -1,7 +1,8 @@
-// Package follows owns who follows whom between instances: actors of others that follow the instance, its accounts and its
-// channels, and those that the instance follows. From it comes who is told of what happens here, and it keeps the name under
-// which other instances know this one.
+// Package follows stores follow relationships between instances: the remote actors that follow this
+// instance, its accounts and its channels, and the actors that this instance follows. They
+// determine the audience of outgoing activities. It also stores the name by which remote instances
+// know this one.
 //
-// It starts no goroutine. It sends nothing and fetches nothing: whoever calls has looked who is asking, and tells the other side.
-// Of this instance it keeps names only, never URLs.
+// The package does no network I/O. Callers authenticate requests and notify the other side. Local
+// actors are stored by name, never by URL.
 package follows

@@ -7,8 +7,8 @@ import (
 	"shoal/cluster/state"
 )
 
-// Domain is the name under which other instances know this one, as it was settled, "" for none; and whether it may be another instance's:
-// see Doubt.
+// Domain returns the host name recorded by Settle, or "", and whether it may belong to another
+// instance (see Doubt).
 func (f *Follows) Domain(ctx context.Context) (host string, doubtful bool, err error) {
 	err = f.read(ctx, func(q state.Querier) (err error) {
 		if host, err = value[string](ctx, q, `SELECT coalesce((SELECT host FROM follow_domain), '')`); err == nil {
@@ -19,13 +19,14 @@ func (f *Follows) Domain(ctx context.Context) (host string, doubtful bool, err e
 	return host, doubtful, err
 }
 
-// Doubt says that the state may be a copy of another instance's, which still goes by the name: until Settle gives it again.
+// Doubt marks the recorded host name as unconfirmed until the next Settle. The state may be a copy
+// of another instance that still uses the name.
 func (f *Follows) Doubt(ctx context.Context) error {
 	_, err := propose[bool](ctx, f, doubtDomain{})
 	return err
 }
 
-// doubtDomain doubts the name. Its result says whether there is one.
+// doubtDomain marks the host name as unconfirmed. Its result reports whether one is recorded.
 type doubtDomain struct{}
 
 func (doubtDomain) Kind() string { return "follows.domain.doubt/1" }
@@ -35,8 +36,9 @@ func (doubtDomain) Apply(tx *state.Tx) (any, error) {
 	return n > 0, err
 }
 
-// Settle claims the name under which other instances know this one: a host, with its port if it has one. What they were told
-// once is theirs for good, so it is refused, with an explanation, while somebody who follows or is followed knows another.
+// Settle records the host, including any port, by which remote instances know this one. They keep
+// its URLs forever, so Settle returns ErrDomain with an explanation if another host is recorded and
+// any follow exists.
 func (f *Follows) Settle(ctx context.Context, host string) error {
 	same := false
 	if err := f.read(ctx, func(q state.Querier) (err error) {
@@ -49,7 +51,7 @@ func (f *Follows) Settle(ctx context.Context, host string) error {
 	return err
 }
 
-// settleDomain claims a name. Its result is the one before, "" for none.
+// settleDomain records a host name. Its result is the previous one, or "".
 type settleDomain struct {
 	Host string `json:"host"`
 }

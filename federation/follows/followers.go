@@ -8,10 +8,10 @@ import (
 	"shoal/federation/activitypub"
 )
 
-// Followed notes that an actor of another instance follows one of ours, by the activity that said so, and says how it stands.
-// A pair has one follow: a later activity takes the place of the former. What was judged stays judged when s is Pending, and
-// one that was rejected stays so until Judge or Unfollowed. ErrUndone if the activity was taken back before it came,
-// ErrInvalid, ErrFull.
+// Followed records that a remote actor follows a local one, and returns the follow. A pair of
+// actors has one follow, and a later activity replaces the earlier one. If s is Pending, an
+// existing follow keeps its state. A rejected follow stays rejected until Judge or Unfollowed.
+// Followed returns ErrUndone if the activity's Undo arrived first, ErrInvalid or ErrFull.
 func (f *Follows) Followed(ctx context.Context, remote Actor, local, activity string, s State) (Follow, error) {
 	remote, err := remote.tidy()
 	if err != nil {
@@ -20,7 +20,7 @@ func (f *Follows) Followed(ctx context.Context, remote Actor, local, activity st
 	if len(local) > maxName || len(activity) > maxURL {
 		return Follow{}, ErrInvalid
 	}
-	// An instance asks again and again until it has an answer: only what is new is written.
+	// Instances repeat a Follow until it is answered, so skip the write if nothing changed.
 	have, err := f.pair(ctx, remote.URL, local, theirs)
 	if err != nil && !errors.Is(err, ErrNotFound) {
 		return Follow{}, err
@@ -35,7 +35,7 @@ func (f *Follows) Followed(ctx context.Context, remote Actor, local, activity st
 	return put.Follow, err
 }
 
-// next is how a follow stands when it is asked for again.
+// next returns the state of a follow after a repeated request.
 func (s State) next(asked State) State {
 	if s == Rejected || asked == Pending {
 		return s
@@ -43,7 +43,7 @@ func (s State) next(asked State) State {
 	return asked
 }
 
-// described is an Actor as it stands in a log.
+// described is an Actor as encoded in Raft commands.
 type described struct {
 	URL    string `json:"url"`
 	Type   string `json:"type"`
@@ -57,7 +57,7 @@ func (a Actor) described() described {
 	return described{a.URL, a.Type, a.Name, a.Host, a.Inbox, a.SharedInbox}
 }
 
-// putFollower notes a follower.
+// putFollower adds or updates a follower.
 type putFollower struct {
 	Remote   described `json:"remote"`
 	Local    string    `json:"local"`
@@ -74,7 +74,7 @@ type follower struct {
 }
 
 func (p putFollower) Apply(tx *state.Tx) (any, error) {
-	// What was taken back is forgotten with it: some give each follow of a pair the same id.
+	// Consume a remembered Undo, because some servers reuse one ID for every follow of a pair.
 	undone, err := tx.Exec(`DELETE FROM follow_undone WHERE activity = ? AND host = ?`, p.Activity, p.Remote.Host)
 	if err != nil || undone > 0 {
 		return follower{Undone: undone > 0}, err
@@ -99,8 +99,8 @@ func (p putFollower) Apply(tx *state.Tx) (any, error) {
 	return follower{Follow: made}, err
 }
 
-// room refuses a follower more than there can be. A host may have as many of the places, of one of ours and of all, as are free: so no few
-// hosts can take them all.
+// room returns ErrFull if the follower exceeds a limit. A host may hold at most as many slots as
+// remain free, per local actor and in total, so a few hosts cannot take them all.
 func (p putFollower) room(tx *state.Tx) error {
 	full, err := count(tx, `SELECT (SELECT count(*) FROM follow WHERE ours = 0 AND host = ?1) >= min(?2, ?5 - (SELECT count(*) FROM follow WHERE ours = 0)) OR
 		(SELECT count(*) FROM follow WHERE ours = 0 AND host = ?1 AND local = ?3) >= ?4 - (SELECT count(*) FROM follow WHERE ours = 0 AND local = ?3)`,
@@ -111,8 +111,9 @@ func (p putFollower) room(tx *state.Tx) error {
 	return err
 }
 
-// Unfollowed takes back that an actor of another instance follows one of ours, by the activity that had said so; "" if it is
-// not known. One that is not known to have come is remembered for an hour, as they may come in any order.
+// Unfollowed removes a remote actor's follow of a local one. activity is the ID of the Follow, or
+// "" if unknown. Activities can arrive out of order, so an Undo without a matching follow is
+// remembered for an hour.
 func (f *Follows) Unfollowed(ctx context.Context, remote, local, activity string) error {
 	if len(remote) > maxURL || len(local) > maxName || len(activity) > maxURL {
 		return ErrInvalid
@@ -128,7 +129,7 @@ func (f *Follows) Unfollowed(ctx context.Context, remote, local, activity string
 	return err
 }
 
-// undoFollower takes a follower away. Its result is whether there was one.
+// undoFollower removes a follower. Its result reports whether one was removed.
 type undoFollower struct {
 	Remote   string `json:"remote"`
 	Host     string `json:"host"`
@@ -139,8 +140,8 @@ type undoFollower struct {
 func (undoFollower) Kind() string { return "follows.follower.undo/1" }
 
 func (u undoFollower) Apply(tx *state.Tx) (any, error) {
-	// Some give the follow that they undo an id of its own, so the pair says which it is. But one that another has taken the
-	// place of is over already.
+	// Some servers give the undone Follow a new ID, so match by pair. Ignore an Undo of the
+	// previous Follow, which a newer one has already replaced.
 	there, err := count(tx, `SELECT count(*) FROM follow WHERE remote = ? AND local = ? AND ours = 0`, u.Remote, u.Local)
 	if err != nil {
 		return nil, err
@@ -153,7 +154,7 @@ func (u undoFollower) Apply(tx *state.Tx) (any, error) {
 	return n > 0, err
 }
 
-// remember keeps an Undo for the follow that is yet to come.
+// remember stores an Undo whose Follow has not arrived yet.
 func (u undoFollower) remember(tx *state.Tx) error {
 	if u.Activity == "" {
 		return nil
@@ -166,19 +167,20 @@ func (u undoFollower) remember(tx *state.Tx) error {
 		id, u.Activity, u.Host, tx.Now().UnixMilli()); err != nil {
 		return err
 	}
-	// The oldest go; what one host sends costs the others nothing until there are very many of them.
+	// Evict the oldest. The limit per host keeps one host from evicting the entries of others until
+	// the total is very large.
 	_, err = tx.Exec(`DELETE FROM follow_undone WHERE at < ?1 OR id <= ?2
 		OR id IN (SELECT id FROM follow_undone WHERE host = ?3 ORDER BY id DESC LIMIT -1 OFFSET ?4)`,
 		tx.Now().Add(-undoneFor).UnixMilli(), id-mostUndone, u.Host, undoneOfHost)
 	return err
 }
 
-// Judge accepts or rejects a follower. ErrNotFound.
+// Judge accepts or rejects a follower. It returns ErrNotFound if there is none.
 func (f *Follows) Judge(ctx context.Context, id int64, s State) (Follow, error) {
 	return propose[Follow](ctx, f, judgeFollower{id, s})
 }
 
-// judgeFollower says how a follower stands.
+// judgeFollower sets a follower's state.
 type judgeFollower struct {
 	ID    int64 `json:"id"`
 	State State `json:"state"`

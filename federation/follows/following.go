@@ -9,8 +9,9 @@ import (
 	"shoal/cluster/state"
 )
 
-// Follow notes that one of ours wants to follow an actor of another instance, and gives the follow that is to be sent. One that
-// is there already is given as it is; one that was rejected is asked for anew, by another activity. ErrInvalid, ErrFull.
+// Follow records that a local actor wants to follow a remote one, and returns the follow to send.
+// An existing follow keeps its state, except that a rejected one becomes pending with a new
+// activity ID. Follow may return ErrInvalid or ErrFull.
 func (f *Follows) Follow(ctx context.Context, remote Actor, local string) (Follow, error) {
 	remote, err := remote.tidy()
 	if err != nil {
@@ -19,7 +20,8 @@ func (f *Follows) Follow(ctx context.Context, remote Actor, local string) (Follo
 	return propose[Follow](ctx, f, putFollowing{Remote: remote.described(), Local: local, Activity: uuid.NewString()})
 }
 
-// FollowQuietly is Follow for the sake of subscribers. One that an admin wants stays the admin's.
+// FollowQuietly is like Follow, but on behalf of subscribers. It does not make an admin's follow
+// quiet.
 func (f *Follows) FollowQuietly(ctx context.Context, remote Actor, local string) (Follow, error) {
 	remote, err := remote.tidy()
 	if err != nil {
@@ -28,7 +30,7 @@ func (f *Follows) FollowQuietly(ctx context.Context, remote Actor, local string)
 	return propose[Follow](ctx, f, putFollowing{remote.described(), local, uuid.NewString(), true})
 }
 
-// putFollowing notes that we follow somebody.
+// putFollowing adds or updates an outgoing follow.
 type putFollowing struct {
 	Remote   described `json:"remote"`
 	Local    string    `json:"local"`
@@ -62,9 +64,11 @@ func (p putFollowing) Apply(tx *state.Tx) (any, error) {
 	return byID(tx, have.ID, ours)
 }
 
-// Answered notes what the other side says to a follow of ours. ErrNotFound if there is none.
+// Answered records the remote response to an outgoing follow. It returns ErrNotFound if there is no
+// such follow.
 func (f *Follows) Answered(ctx context.Context, remote, local string, s State) error {
-	// This node may not have heard yet what another one has asked for, so that not to find it means nothing.
+	// This node may not have applied another node's follow yet, so ErrNotFound is inconclusive
+	// here.
 	have, err := f.pair(ctx, remote, local, ours)
 	if err == nil && have.State == s || err != nil && !errors.Is(err, ErrNotFound) {
 		return err
@@ -73,7 +77,7 @@ func (f *Follows) Answered(ctx context.Context, remote, local string, s State) e
 	return err
 }
 
-// answerFollowing says how a follow of ours stands.
+// answerFollowing sets the state of an outgoing follow.
 type answerFollowing struct {
 	Remote string `json:"remote"`
 	Local  string `json:"local"`
@@ -89,12 +93,13 @@ func (a answerFollowing) Apply(tx *state.Tx) (any, error) {
 	return pair(context.Background(), tx, a.Remote, a.Local, ours)
 }
 
-// Unfollow ends a follow of ours, and gives it as it was: the other side is to be told. ErrNotFound.
+// Unfollow removes an outgoing follow and returns it, so that the caller can notify the remote
+// actor. It returns ErrNotFound if there is none.
 func (f *Follows) Unfollow(ctx context.Context, id int64) (Follow, error) {
 	return propose[Follow](ctx, f, dropFollowing{id})
 }
 
-// dropFollowing ends a follow of ours.
+// dropFollowing removes an outgoing follow.
 type dropFollowing struct {
 	ID int64 `json:"id"`
 }
@@ -110,7 +115,7 @@ func (d dropFollowing) Apply(tx *state.Tx) (any, error) {
 	return was, err
 }
 
-// Forget drops all follows of and by an actor of another instance, which is gone.
+// Forget removes all follows of and by a deleted remote actor.
 func (f *Follows) Forget(ctx context.Context, remoteActor string) error {
 	known := false
 	if err := f.read(ctx, func(q state.Querier) (err error) {
@@ -123,7 +128,7 @@ func (f *Follows) Forget(ctx context.Context, remoteActor string) error {
 	return err
 }
 
-// forgetActor drops an actor. Its result is whether there were any follows.
+// forgetActor removes an actor's follows. Its result reports whether there were any.
 type forgetActor struct {
 	Remote string `json:"remote"`
 }

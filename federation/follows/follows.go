@@ -8,15 +8,15 @@ import (
 	"shoal/federation/activitypub"
 )
 
-// Bounds. What strangers ask for is kept on every node: rows of some 500 bytes, and of 2,500 at most. The commands count by them,
-// so that other bounds, once these are released, are other commands.
+// Limits on remote input, which every node stores in rows of about 500 and at most 2,500 bytes.
+// Raft commands enforce the counts, so changing a released one requires a new command.
 const (
-	maxURL       = 500    // characters; those in use have some 100
-	maxName      = 255    // characters
-	mostOurs     = 2_000  // that an admin has us follow
-	mostQuiet    = 10_000 // that we follow for subscribers
+	maxURL       = 500    // bytes; typical URLs have about 100
+	maxName      = 255    // bytes
+	mostOurs     = 2_000  // outgoing follows added by admins
+	mostQuiet    = 10_000 // outgoing follows on behalf of subscribers
 	mostUndone   = 5_000  // remembered Undos
-	undoneOfHost = 100    // likewise, of one host
+	undoneOfHost = 100    // remembered Undos per host
 	undoneFor    = time.Hour
 )
 
@@ -24,20 +24,20 @@ const (
 var (
 	mostOfLocal = 20_000  // followers of the instance, of an account, of a channel; see putFollower.room
 	mostOfHost  = 5_000   // followers from one host
-	mostTheirs  = 100_000 // followers of all of ours: there may be many accounts and channels
+	mostTheirs  = 100_000 // followers of all local actors together
 )
 
-// What is refused. errors.Is compares their codes.
+// Errors returned by this package. errors.Is compares their codes.
 var (
 	ErrNotFound = &state.Refusal{Code: "not_found", Text: "Follow not found. Reload the list."}
 	ErrInvalid  = &state.Refusal{Code: "invalid", Text: "The remote instance sent invalid actor information."}
 	ErrFull     = &state.Refusal{Code: "follows_full", Text: "The follow limit has been reached. Remove some follows first."}
-	// ErrUndone refuses a follow that was taken back before it came.
+	// ErrUndone rejects a Follow whose Undo arrived first.
 	ErrUndone = &state.Refusal{Code: "follow_undone", Text: "This follow has already been canceled."}
 	ErrDomain = &state.Refusal{Code: "domain_known", Text: "This instance already federates under a different hostname."}
 )
 
-// State is how far a follow has come.
+// State is a follow's approval state.
 type State int
 
 // The states.
@@ -47,18 +47,19 @@ const (
 	Rejected
 )
 
-// Actor is an actor of another instance.
+// Actor is a remote actor.
 type Actor struct {
-	URL  string // its id
+	URL  string // its ID
 	Type string // activitypub.TypeApplication for an instance
 	Name string
-	// Host is that of URL, lower-case and with its port if it has one. It is made of URL, whatever it says here.
+	// Host is URL's lower-case host, including any port. On input it is ignored and derived from
+	// URL.
 	Host        string
 	Inbox       string
 	SharedInbox string // "" if it has none
 }
 
-// ActorOf takes what is kept of an actor from its document.
+// ActorOf extracts the stored fields from an actor document.
 func ActorOf(a *activitypub.Actor) Actor {
 	r := Actor{URL: a.ID, Type: a.Type, Name: a.PreferredUsername, Host: activitypub.HostOf(a.ID), Inbox: a.Inbox}
 	if a.Endpoints != nil {
@@ -67,10 +68,11 @@ func ActorOf(a *activitypub.Actor) Actor {
 	return r
 }
 
-// Handle is "name@host".
+// Handle returns "name@host".
 func (a *Actor) Handle() string { return a.Name + "@" + a.Host }
 
-// tidy makes an actor of one that somebody has described. Its inboxes are of its own host: nobody has news sent to others.
+// tidy validates a and sets Host. The inboxes must be on the actor's own host, so that it cannot
+// direct deliveries at a third party.
 func (a Actor) tidy() (Actor, error) {
 	a.Host = activitypub.HostOf(a.URL)
 	if a.Host == "" || a.Name == "" || len(a.Name) > maxName || len(a.Type) > maxName {
@@ -87,27 +89,28 @@ func (a Actor) tidy() (Actor, error) {
 	return a, nil
 }
 
-// Follow is that one actor follows another.
+// Follow is a follow relationship between a local and a remote actor, in either direction.
 type Follow struct {
 	ID     int64
 	Remote Actor
-	Local  string // name of our account or channel; activitypub.InstanceName for the instance
-	// Activity is the id of the Follow as the follower made it. Of one that we made it is what comes last in it, as
-	// activitypub.FollowID takes it.
+	Local  string // local account or channel name; activitypub.InstanceName for the instance
+	// Activity is the ID of the Follow activity. For an outgoing follow it is only the last path
+	// segment, as passed to activitypub.FollowID.
 	Activity string
 	State    State
 	Created  time.Time
-	// Quiet says that we follow somebody only since users here have subscribed to them: that is nobody else's business.
+	// Quiet marks an outgoing follow that exists only for local subscribers. It is not shown
+	// publicly.
 	Quiet bool
 }
 
-// Follows changes and reads who follows whom. It is safe for concurrent use.
+// Follows reads and changes follow relationships. It is safe for concurrent use.
 type Follows struct {
 	proposer state.Proposer
 	reader   state.Reader
 }
 
-// New makes it over the state.
+// New returns a Follows backed by the replicated state.
 func New(p state.Proposer, r state.Reader) *Follows { return &Follows{p, r} }
 
 // Register adds the tables and commands.
@@ -116,7 +119,7 @@ func Register(reg *state.Registry) {
 	reg.Add(putFollower{}, undoFollower{}, judgeFollower{}, putFollowing{}, answerFollowing{}, dropFollowing{}, forgetActor{}, settleDomain{}, doubtDomain{})
 }
 
-// tables are version 1.
+// tables is schema version 1.
 const tables = `
 CREATE TABLE follow (
 	id INTEGER PRIMARY KEY,
@@ -157,7 +160,7 @@ CREATE TABLE follow_domain (
 ) STRICT;
 `
 
-// propose brings a command into the log, if the tables are there.
+// propose commits a command. It returns state.ErrNotYet if the tables do not exist yet.
 func propose[R any](ctx context.Context, f *Follows, c state.Command) (R, error) {
 	var none R
 	there := false
@@ -170,7 +173,8 @@ func propose[R any](ctx context.Context, f *Follows, c state.Command) (R, error)
 	return state.Do[R](ctx, f.proposer, c)
 }
 
-// read runs queries, unless the tables are not there yet: in a cluster that is upgraded they come when all nodes know them.
+// read calls do unless the tables do not exist yet. During a rolling upgrade they are created only
+// when all nodes support them.
 func (f *Follows) read(ctx context.Context, do func(state.Querier) error) error {
 	return f.reader.Read(ctx, func(q state.Querier) error {
 		if there, err := state.HasTable(ctx, q, "follow"); err != nil || !there {

@@ -12,40 +12,40 @@ import (
 	"shoal/federation/activitypub"
 )
 
-// Who follows whom: the column ours.
+// Follow directions, as stored in the column ours.
 const (
-	theirs = 0 // they follow us
-	ours   = 1 // we follow them
+	theirs = 0 // a remote actor follows a local one
+	ours   = 1 // a local actor follows a remote one
 )
 
-// Bounds of a list, as those of the catalog.
+// Page sizes, as in the catalog.
 const (
 	defaultCount = 15
 	maxCount     = 100
 )
 
-// Filter says which follows are listed.
+// Filter selects the follows to list.
 type Filter struct {
-	Local  string // name of our actor; "" for all
-	Remote string // URL of the other; "" for all
-	Host   string // of the others; "" for all
-	Name   string // of the other actor, without its host; "" for all
-	Type   string // of the other; "" for all
+	Local  string // local actor's name; "" for all
+	Remote string // remote actor's URL; "" for all
+	Host   string // remote host; "" for all
+	Name   string // remote actor's name, without its host; "" for all
+	Type   string // remote actor's type; "" for all
 	State  *State
-	Quiet  *bool  // whether we follow them for subscribers alone; nil for all
-	Search string // a part of the other's "name@host"
+	Quiet  *bool  // matches Follow.Quiet; nil for all
+	Search string // substring of the remote "name@host"
 
 	Start int
 	Count int  // 1 to 100; 0 for 15
-	Old   bool // the oldest first, else the newest
+	Old   bool // oldest first instead of newest first
 }
 
-// Followers lists those who follow us, and says how many there are in all.
+// Followers returns a page of incoming follows and the total number of matches.
 func (f *Follows) Followers(ctx context.Context, by Filter) ([]Follow, int, error) {
 	return f.list(ctx, by, theirs)
 }
 
-// Following lists those whom we follow, and says how many there are in all.
+// Following returns a page of outgoing follows and the total number of matches.
 func (f *Follows) Following(ctx context.Context, by Filter) ([]Follow, int, error) {
 	return f.list(ctx, by, ours)
 }
@@ -92,8 +92,8 @@ func (by *Filter) where(direction int) (where string, args []any) {
 	return " WHERE " + strings.Join(conditions, " AND "), args
 }
 
-// Count says how many follow an actor of ours, and how many it follows, counting those that are accepted, but for what only subscribers
-// want.
+// Count returns a local actor's numbers of accepted followers and of accepted follows that are not
+// quiet.
 func (f *Follows) Count(ctx context.Context, local string) (followers, following int, err error) {
 	err = f.read(ctx, func(q state.Querier) error {
 		const query = `SELECT (SELECT count(*) FROM follow WHERE ours = 0 AND local = ?1 AND state = ?2),
@@ -106,7 +106,8 @@ func (f *Follows) Count(ctx context.Context, local string) (followers, following
 	return followers, following, err
 }
 
-// Follows says whether we follow, or have asked to, the instance of a host, or one of some actors, by their ids.
+// Follows reports whether there is an accepted or pending follow of the host's instance or of one
+// of the given actor IDs.
 func (f *Follows) Follows(ctx context.Context, host string, actors ...string) (yes bool, err error) {
 	args := []any{Rejected, activitypub.TypeApplication, host}
 	for _, a := range actors {
@@ -120,7 +121,7 @@ func (f *Follows) Follows(ctx context.Context, host string, actors ...string) (y
 	return yes, err
 }
 
-// Related says whether somebody of a host follows us, or we follow somebody there.
+// Related reports whether there is an accepted follow with a host, in either direction.
 func (f *Follows) Related(ctx context.Context, host string) (yes bool, err error) {
 	err = f.read(ctx, func(q state.Querier) (err error) {
 		yes, err = value[bool](ctx, q, `SELECT EXISTS (SELECT 1 FROM follow WHERE ours IN (0, 1) AND host = ? AND state = ?)`, host, Accepted)
@@ -129,7 +130,7 @@ func (f *Follows) Related(ctx context.Context, host string) (yes bool, err error
 	return yes, err
 }
 
-// HowMany says how many follow each of some actors of ours and are accepted, by their names.
+// HowMany returns the number of accepted followers of each local actor, by name.
 func (f *Follows) HowMany(ctx context.Context, locals ...string) (map[string]int, error) {
 	all := make(map[string]int, len(locals))
 	err := f.read(ctx, func(q state.Querier) (err error) {
@@ -143,8 +144,8 @@ func (f *Follows) HowMany(ctx context.Context, locals ...string) (map[string]int
 	return all, err
 }
 
-// Stands says how far it is with following some actors, by their ids, or their instances, whichever is further; Pending if nobody was
-// asked yet.
+// Stands returns, for each remote actor ID, the best state among the follows of that actor and of
+// its instance. It is Pending if there is no follow yet.
 func (f *Follows) Stands(ctx context.Context, actors ...string) (map[string]State, error) {
 	all := make(map[string]State, len(actors))
 	err := f.read(ctx, func(q state.Querier) (err error) {
@@ -159,7 +160,7 @@ func (f *Follows) Stands(ctx context.Context, actors ...string) (map[string]Stat
 	return all, err
 }
 
-// Ours lists all whom we follow, or have asked to, the oldest first.
+// Ours lists all outgoing follows in any state, oldest first.
 func (f *Follows) Ours(ctx context.Context) (all []Follow, err error) {
 	err = f.read(ctx, func(q state.Querier) (err error) {
 		all, err = many(ctx, q, scan, `SELECT `+columns+` FROM follow WHERE ours = 1 ORDER BY id`)
@@ -168,7 +169,8 @@ func (f *Follows) Ours(ctx context.Context) (all []Follow, err error) {
 	return all, err
 }
 
-// Actors lists whom of a host we follow, or have asked to, by their ids, and says whether its instance is among them.
+// Actors returns the IDs of the actors on a host with an accepted or pending outgoing follow, and
+// whether they include its instance actor.
 func (f *Follows) Actors(ctx context.Context, host string) (ids []string, whole bool, err error) {
 	err = f.read(ctx, func(q state.Querier) (err error) {
 		ids, err = many(ctx, q, func(s scanner) (id string, err error) {
@@ -182,14 +184,14 @@ func (f *Follows) Actors(ctx context.Context, host string) (ids []string, whole 
 	return ids, whole, err
 }
 
-// Receiver is an inbox through which some follow us.
+// Receiver is a remote inbox that serves one or more followers.
 type Receiver struct {
-	Inbox  string   // shared by the actors of its host, where there is such a one
+	Inbox  string   // the shared inbox, if there is one
 	Host   string   // the inbox's
-	Locals []string // names of those of ours who are followed there
+	Locals []string // names of the local actors that its followers follow
 }
 
-// Audience lists the inboxes of all who follow one of ours and are accepted, by inbox.
+// Audience lists the inboxes of all accepted followers, sorted by URL.
 func (f *Follows) Audience(ctx context.Context) (all []Receiver, err error) {
 	type one struct{ inbox, host, local string }
 	var rows []one
@@ -210,7 +212,7 @@ func (f *Follows) Audience(ctx context.Context) (all []Receiver, err error) {
 	return all, err
 }
 
-// pair reads the follow of a pair. ErrNotFound.
+// pair returns the follow between two actors, or ErrNotFound.
 func (f *Follows) pair(ctx context.Context, remote, local string, direction int) (found Follow, err error) {
 	err = ErrNotFound
 	if e := f.read(ctx, func(q state.Querier) error {
@@ -230,7 +232,7 @@ func byID(tx *state.Tx, id int64, direction int) (Follow, error) {
 	return one(context.Background(), tx, `id = ? AND ours = ?`, id, direction)
 }
 
-// insert makes a follow.
+// insert creates a follow.
 func insert(tx *state.Tx, direction int, r described, local, activity string, s State, quiet bool) (Follow, error) {
 	id, err := tx.NextID("follow")
 	if err != nil {
@@ -246,7 +248,6 @@ func insert(tx *state.Tx, direction int, r described, local, activity string, s 
 
 const columns = `id, remote, type, name, host, inbox, shared, local, activity, state, created, quiet`
 
-// scanner is a row.
 type scanner = state.Row
 
 func scan(s scanner) (f Follow, err error) {
@@ -272,7 +273,7 @@ func many[T any](ctx context.Context, q state.Querier, scan func(scanner) (T, er
 	return state.List(ctx, q, "follows", scan, query, args...)
 }
 
-// value reads one value.
+// value runs a query that returns a single value.
 func value[T any](ctx context.Context, q state.Querier, query string, args ...any) (v T, err error) {
 	if err = q.QueryRowContext(ctx, query, args...).Scan(&v); err != nil {
 		err = fmt.Errorf("read follows: %w", err)

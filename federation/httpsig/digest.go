@@ -8,14 +8,14 @@ import (
 	"strings"
 )
 
-// Digest gives the Digest header of a body (RFC 3230 with SHA-256).
+// Digest returns the Digest header for a body (RFC 3230 with SHA-256).
 func Digest(body []byte) string {
 	sum := sha256.Sum256(body)
 	return "SHA-256=" + base64.StdEncoding.EncodeToString(sum[:])
 }
 
-// checkDigest compares a Digest header with a body. Digests of other algorithms are left out; there must be one of
-// SHA-256, and each must be right.
+// checkDigest verifies a Digest header. It ignores other algorithms. There must be at least one
+// SHA-256 value, and all of them must match.
 func checkDigest(header string, body []byte) error {
 	if header == "" {
 		return fmt.Errorf("%w: missing Digest header", ErrUnsigned)

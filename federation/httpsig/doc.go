@@ -1,7 +1,8 @@
-// Package httpsig owns HTTP signatures as the fediverse uses them: draft-cavage-http-signatures in the profile of
-// PeerTube (its peertube-crypto.ts and middlewares/activitypub.ts), with RSA and SHA-256, out and in. RFC 9421 is another
-// scheme and is not spoken: the software we talk to refuses it.
+// Package httpsig creates and verifies HTTP signatures with RSA and SHA-256. It implements
+// draft-cavage-http-signatures as PeerTube uses it (peertube-crypto.ts and
+// middlewares/activitypub.ts). RFC 9421 is not supported, because the servers that Shoal federates
+// with reject it.
 //
-// It starts no goroutine. It never does I/O: keys come from a KeySource, time from its caller. It never keeps a key, and
-// never trusts a header that the signature does not cover.
+// The package does no I/O and stores no keys: they come from a KeySource, and the time comes from
+// the caller. Headers that the signature does not cover are not trusted.
 package httpsig

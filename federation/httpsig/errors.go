@@ -5,30 +5,31 @@ import (
 	"net/http"
 )
 
-// What may be wrong with a request, for errors.Is. Each has one answer, see Status.
+// Verification errors, for use with errors.Is. Status maps them to HTTP statuses.
 var (
-	// ErrMalformed is a header that cannot be read: Signature, Digest or Date.
+	// ErrMalformed means that the Signature, Digest or Date header cannot be parsed.
 	ErrMalformed = errors.New("malformed signature")
-	// ErrUnsigned is a request without a signature, or whose signature leaves out what it must cover.
+	// ErrUnsigned means that the signature is missing or does not cover a required header.
 	ErrUnsigned = errors.New("missing or incomplete request signature")
-	// ErrAlgorithm is an algorithm other than rsa-sha256 and hs2019.
+	// ErrAlgorithm means that the algorithm is neither rsa-sha256 nor hs2019.
 	ErrAlgorithm = errors.New("unsupported signature algorithm, use rsa-sha256")
-	// ErrSkew is a date too far from now, or a signature whose time is over.
+	// ErrSkew means that the date is too far from now or the signature has expired.
 	ErrSkew = errors.New("signature date is out of range, check the system clock")
-	// ErrDigest is a body that is not the one that was signed.
+	// ErrDigest means that the body differs from the one that was signed.
 	ErrDigest = errors.New("body does not match its digest")
-	// ErrHost is a request that was signed for another host.
+	// ErrHost means that the request was signed for another host.
 	ErrHost = errors.New("request was signed for another host")
-	// ErrKey is a key that may not be used: no RSA key, too short, too long, or somebody else's.
+	// ErrKey means that the key is not RSA, has an invalid size or belongs to another actor.
 	ErrKey = errors.New("invalid key")
-	// ErrKeyUnavailable is a key that could not be had now.
+	// ErrKeyUnavailable means that the key could not be fetched, but may be available later.
 	ErrKeyUnavailable = errors.New("signer's key is temporarily unavailable")
-	// ErrSignature is a signature that the key did not make over this request.
+	// ErrSignature means that the signature does not match the key and the request.
 	ErrSignature = errors.New("invalid signature")
 )
 
-// Status gives the HTTP status for an error of this package: 400 for what cannot be read, 401 for what is missing or too
-// late, 403 for what is wrong, 503 when the key may be had later, 500 for any other error, 200 for none.
+// Status returns the HTTP status for an error from this package: 400 if the signature is malformed,
+// 401 if it is missing or outdated, 403 if it is invalid, and 503 if the key is temporarily
+// unavailable. It returns 500 for other errors and 200 for nil.
 func Status(err error) int {
 	is := func(list ...error) bool {
 		for _, e := range list {

@@ -12,7 +12,7 @@ const (
 	maxHeader  = 8 << 10 // bytes of a Signature header; that of an 8192-bit key is 1.5 KB
 	maxParams  = 16
 	maxNames   = 32
-	maxKeyID   = 2000 // PeerTube's bound on an id
+	maxKeyID   = 2000 // PeerTube's limit on IDs
 	maxSigned  = 8192 / 8
 	maxSeconds = 1 << 40 // created, expires: far beyond any clock, far below overflow
 )
@@ -20,17 +20,18 @@ const (
 // Header is a Signature header, draft-cavage-http-signatures-12 section 2.1.
 type Header struct {
 	KeyID     string
-	Algorithm string    // lower case; "" if not said
-	Names     []string  // what is signed, lower case, in order; "date" if not said (section 2.1.6)
-	Created   time.Time // zero if not said
-	Expires   time.Time // zero if not said
+	Algorithm string    // lower case; "" if absent
+	Names     []string  // signed headers, lower case, in order; "date" by default (section 2.1.6)
+	Created   time.Time // zero if absent
+	Expires   time.Time // zero if absent
 	Value     []byte    // the signature
 
-	created, expires string // as they were written: what is signed
+	created, expires string // the original text, which is what is signed
 }
 
-// ParseHeader reads a Signature header. A leading word "Signature" is skipped, as it stands in an Authorization header.
-// Parameters that are not known are left out; one that comes twice is an error. All errors are ErrMalformed.
+// ParseHeader parses a Signature header. It skips a leading "Signature" scheme, as found in an
+// Authorization header. Unknown parameters are ignored, and duplicates are an error. All errors
+// wrap ErrMalformed.
 func ParseHeader(s string) (Header, error) {
 	var h Header
 	if len(s) > maxHeader {
@@ -57,7 +58,7 @@ func ParseHeader(s string) (Header, error) {
 	return h, h.fill(seen)
 }
 
-// parameter cuts the first name=value off a list.
+// parameter parses the first name=value pair of a list.
 func parameter(s string) (name, value, rest string, err error) {
 	name, rest, ok := strings.Cut(s, "=")
 	name = strings.TrimSpace(name)
@@ -91,7 +92,7 @@ func parameter(s string) (name, value, rest string, err error) {
 	return name, value, rest, nil
 }
 
-// unquote reads a quoted string (RFC 9110 section 5.6.4) whose opening quote is gone.
+// unquote parses a quoted string (RFC 9110 section 5.6.4) after its opening quote.
 func unquote(s string) (value, rest string, err error) {
 	if end := strings.IndexAny(s, `"\`); end >= 0 && s[end] == '"' {
 		return s[:end], s[end+1:], nil
@@ -111,7 +112,7 @@ func unquote(s string) (value, rest string, err error) {
 	return "", "", fmt.Errorf("%w: unterminated quoted string", ErrMalformed)
 }
 
-// fill takes what is known of the parameters.
+// fill sets h from the known parameters.
 func (h *Header) fill(p map[string]string) error {
 	h.KeyID = p["keyId"]
 	if h.KeyID == "" || len(h.KeyID) > maxKeyID {
@@ -145,7 +146,8 @@ func (h *Header) fill(p map[string]string) error {
 	return err
 }
 
-// seconds reads a Unix time. That of expires may have a fraction (section 2.1.5), which is cut.
+// seconds parses a Unix time. If fraction is set, as for expires (section 2.1.5), a fractional part
+// is allowed and truncated.
 func seconds(s string, fraction bool) (time.Time, error) {
 	if s == "" {
 		return time.Time{}, nil

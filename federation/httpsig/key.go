@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// MinBits and MaxBits bound a foreign key: PeerTube makes 2048 bits, some servers 4096; beyond 8192 a verification
-	// costs milliseconds.
+	// MinBits and MaxBits limit the size of a remote key. PeerTube uses 2048 bits and some servers
+	// 4096. Beyond 8192, a verification takes milliseconds.
 	MinBits = 2048
 	MaxBits = 8192
 
@@ -21,8 +21,9 @@ const (
 
 const pemType = "PUBLIC KEY"
 
-// ParsePublicKey reads an actor's publicKeyPem: an RSA key as SubjectPublicKeyInfo. PKCS#1 ("RSA PUBLIC KEY") is refused
-// as PeerTube refuses it. The key's size is judged when it is used. Errors are ErrKey.
+// ParsePublicKey parses an actor's publicKeyPem, an RSA key in SubjectPublicKeyInfo form. Like
+// PeerTube, it rejects PKCS #1 ("RSA PUBLIC KEY"). The key's size is checked when it is used.
+// Errors wrap ErrKey.
 func ParsePublicKey(text string) (*rsa.PublicKey, error) {
 	if len(text) < minPEM || len(text) > maxPEM {
 		return nil, fmt.Errorf("%w: invalid PEM length %d", ErrKey, len(text))
@@ -46,7 +47,7 @@ func ParsePublicKey(text string) (*rsa.PublicKey, error) {
 	return key, nil
 }
 
-// MarshalPublicKey writes a key as ParsePublicKey reads it.
+// MarshalPublicKey encodes a key in the form that ParsePublicKey accepts.
 func MarshalPublicKey(key *rsa.PublicKey) (string, error) {
 	der, err := x509.MarshalPKIXPublicKey(key)
 	if err != nil {
@@ -55,7 +56,8 @@ func MarshalPublicKey(key *rsa.PublicKey) (string, error) {
 	return string(pem.EncodeToMemory(&pem.Block{Type: pemType, Bytes: der})), nil
 }
 
-// CheckSize says whether a key has from least (0: MinBits) to MaxBits bits and a sane exponent.
+// CheckSize returns ErrKey unless the key has between least and MaxBits bits and a valid exponent.
+// If least is 0, MinBits is used.
 func CheckSize(key *rsa.PublicKey, least int) error {
 	if least == 0 {
 		least = MinBits
@@ -69,9 +71,9 @@ func CheckSize(key *rsa.PublicKey, least int) error {
 	return nil
 }
 
-// KeyName makes one name of the forms of a keyId: an http(s) URL without its fragment ("https://h/a#main-key" and
-// "https://h/a" are the same actor's key, as in PeerTube), or "acct:name@host", which goes through WebFinger. host is the
-// name's lower-case host, with its port if there is one. Errors are ErrMalformed.
+// KeyName normalizes a keyId to either an http(s) URL without its fragment or "acct:name@host",
+// which is resolved by WebFinger. As in PeerTube, "https://h/a#main-key" and "https://h/a" name the
+// same key. host is lower case and includes any port. Errors wrap ErrMalformed.
 func KeyName(keyID string) (name, host string, err error) {
 	if rest, is := strings.CutPrefix(keyID, "acct:"); is {
 		user, host, ok := strings.Cut(rest, "@")

@@ -12,10 +12,12 @@ import (
 	"time"
 )
 
-// Sign signs a request that is about to be sent, as PeerTube does: a GET or HEAD over "(request-target) host date",
-// another over "(request-target) host date digest" of body. It sets Date, Digest and Signature. The request's target is
-// its path without a query, as PeerTube signs it. keyID is the id of the actor's publicKey, fragment and all: Mastodon
-// looks keys up by it (models/keypair.rb), and PeerTube takes it as it takes the actor's bare URL.
+// Sign signs an outgoing request as PeerTube does, setting Date, Signature and, unless the method
+// is GET or HEAD, Digest. The signature covers "(request-target) host date" and any digest. The
+// target excludes the query, as in PeerTube.
+//
+// keyID is the ID of the actor's publicKey, including the fragment. Mastodon looks keys up by that
+// ID (models/keypair.rb), and PeerTube treats it like the actor's URL.
 func Sign(r *http.Request, body []byte, keyID string, key *rsa.PrivateKey, now time.Time) error {
 	if strings.ContainsAny(keyID, "\"\\\r\n") || keyID == "" {
 		return fmt.Errorf("sign request: key ID %q is not valid in a header", keyID)
@@ -49,12 +51,12 @@ func Sign(r *http.Request, body []byte, keyID string, key *rsa.PrivateKey, now t
 	return nil
 }
 
-// carriesBody says whether a request must be signed with a digest.
+// carriesBody reports whether a request's signature must cover a digest.
 func carriesBody(r *http.Request) bool {
 	return method(r) != http.MethodGet && method(r) != http.MethodHead
 }
 
-// method is the request's method: a client's request may have none, for GET.
+// method returns the request's method. In a client request, "" means GET.
 func method(r *http.Request) string {
 	if r.Method == "" {
 		return http.MethodGet

@@ -13,36 +13,36 @@ import (
 	"time"
 )
 
-// Skew is how far a request's date may be from now, either way: PeerTube's.
+// Skew is the maximum difference between a request's date and now, as in PeerTube.
 const Skew = 1800 * time.Second
 
-// A KeySource knows actors' keys. Key gives the key of that name (see KeyName) and the id of the actor that owns it. If
-// fresh is true a kept key did not fit and it should be fetched again; how often that may be is the source's business,
-// which may then give the kept one. The error of a key that may be had later should be ErrKeyUnavailable, of one that
-// cannot be used ErrKey.
+// A KeySource looks up actors' keys. Key returns the named key (see KeyName) and its owner's ID.
+// fresh means that a cached key failed to verify and should be refetched. The source may rate-limit
+// that and return the cached key. Key should return ErrKeyUnavailable for a temporary failure and
+// ErrKey for an unusable key.
 type KeySource interface {
 	Key(ctx context.Context, name string, fresh bool) (owner string, key *rsa.PublicKey, err error)
 }
 
-// Verifier judges requests. Its fields are set before its first use; it may be used by many at once.
+// Verifier verifies request signatures. It is safe for concurrent use once its fields are set.
 type Verifier struct {
 	Keys KeySource
-	Now  func() time.Time // the clock
-	Host string           // the host, with its port if it has one, that requests must be made for; "" for any
-	// MinBits is the least size of a key, 0 for the package's MinBits. Only a test has a reason to set it.
+	Now  func() time.Time
+	Host string // required request host, including any port; "" for any
+	// MinBits is the minimum key size, or 0 for the package's MinBits. Only tests should set it.
 	MinBits int
 }
 
-// Signer is who signed a request.
+// Signer identifies the signer of a request.
 type Signer struct {
-	Owner string // the actor's id, as the key source gave it
-	KeyID string // as the request said it
+	Owner string // the actor's ID, from the KeySource
+	KeyID string // as given in the request
 }
 
-// Verify judges a request whose whole raw body was read. Covered must be (request-target), host, and date or (created);
-// unless it is GET or HEAD also digest, which must be that of body. The target may have been signed with or without its
-// query, since PeerTube leaves it out. When the key does not fit, it is asked for once more, fresh. Errors are those of
-// this package, see Status.
+// Verify verifies a request's signature. body is the complete raw body. The signature must cover
+// (request-target), host, date or (created) and, unless the method is GET or HEAD, the body's
+// digest. The target may be signed with or without its query, since PeerTube omits it. If
+// verification fails, Verify refetches the key once. Errors wrap those of this package; see Status.
 func (v *Verifier) Verify(ctx context.Context, r *http.Request, body []byte) (Signer, error) {
 	h, err := v.header(r)
 	if err != nil {
@@ -75,7 +75,7 @@ func (v *Verifier) Verify(ctx context.Context, r *http.Request, body []byte) (Si
 	return Signer{Owner: owner, KeyID: h.KeyID}, nil
 }
 
-// header finds and reads the request's signature.
+// header finds and parses the request's signature.
 func (v *Verifier) header(r *http.Request) (Header, error) {
 	values := r.Header.Values("Signature")
 	if len(values) == 0 {
@@ -92,7 +92,7 @@ func (v *Verifier) header(r *http.Request) (Header, error) {
 	return Header{}, fmt.Errorf("%w: found %d signatures, expected one", ErrMalformed, len(values))
 }
 
-// judge says whether what is signed is enough, recent, and about this body.
+// judge checks the algorithm, the covered headers, the host, the date and the digest.
 func (v *Verifier) judge(h Header, r *http.Request, body []byte) error {
 	if h.Algorithm != "" && h.Algorithm != "rsa-sha256" && h.Algorithm != "hs2019" {
 		return fmt.Errorf("%w (got %.40q)", ErrAlgorithm, h.Algorithm)
@@ -118,7 +118,7 @@ func (v *Verifier) judge(h Header, r *http.Request, body []byte) error {
 	return nil
 }
 
-// recent checks the times that are signed, of which there must be one.
+// recent checks the signed timestamps. At least one of date and (created) must be signed.
 func (v *Verifier) recent(h Header, r *http.Request) error {
 	now := v.Now()
 	near := func(t time.Time) error {
@@ -159,7 +159,8 @@ func (v *Verifier) recent(h Header, r *http.Request) error {
 	return nil
 }
 
-// sums gives the hashes that may have been signed: with the whole target and, if there is a query, without it.
+// sums returns the hashes that may have been signed: with the full target and, if there is a query,
+// without it.
 func (h Header) sums(r *http.Request) ([][sha256.Size]byte, error) {
 	target := r.RequestURI
 	if !strings.HasPrefix(target, "/") {
@@ -180,7 +181,7 @@ func (h Header) sums(r *http.Request) ([][sha256.Size]byte, error) {
 	return out, nil
 }
 
-// text is the signature string of section 2.3.
+// text builds the signature string of section 2.3.
 func (h Header) text(r *http.Request, target string) (string, error) {
 	var b strings.Builder
 	for i, name := range h.Names {
@@ -199,7 +200,7 @@ func (h Header) text(r *http.Request, target string) (string, error) {
 		case "(expires)":
 			b.WriteString(h.expires)
 		case "host":
-			b.WriteString(r.Host) // net/http takes it out of the headers
+			b.WriteString(r.Host) // net/http removes Host from the headers
 		default:
 			values := r.Header.Values(name)
 			if len(values) == 0 {
@@ -216,8 +217,8 @@ func (h Header) text(r *http.Request, target string) (string, error) {
 	return b.String(), nil
 }
 
-// key asks for a key and judges it: its owner must be of the host that the request named. An account's host may be
-// another one than its actor's: there WebFinger, which the source asked, has decided.
+// key looks up a key and checks its size and that its owner is on the keyId's host. An acct: name
+// may resolve to another host, because WebFinger is authoritative for it.
 func (v *Verifier) key(ctx context.Context, name, host string, fresh bool) (string, *rsa.PublicKey, error) {
 	owner, key, err := v.Keys.Key(ctx, name, fresh)
 	switch {

@@ -12,13 +12,14 @@ import (
 	"shoal/internal/network/listen"
 )
 
-// asker is the Keys as one request may use them.
+// asker wraps Keys for one request and applies the limits on fetching keys.
 type asker struct {
 	in         *Inbox
-	from, site uint64 // the address, and its neighbourhood
+	from, site uint64 // hashes of the client's address and of its site (IPv6 /48)
 }
 
-// Key is httpsig.KeySource's. While too many ask, a key holds that would be asked for again otherwise.
+// Key implements httpsig.KeySource. When the fetch limits are reached, it falls back to an expired
+// cached key.
 func (a asker) Key(ctx context.Context, name string, fresh bool) (string, *rsa.PublicKey, error) {
 	owner, key, err := a.key(ctx, name, fresh)
 	if !fresh && errors.Is(err, errBusy) {
@@ -29,7 +30,8 @@ func (a asker) Key(ctx context.Context, name string, fresh bool) (string, *rsa.P
 	return owner, key, err
 }
 
-// key has one ask of those who need the same key, and the others find the answer.
+// key serializes lookups of the same key, so that one caller fetches it and the rest find it
+// cached.
 func (a asker) key(ctx context.Context, name string, fresh bool) (string, *rsa.PublicKey, error) {
 	in := a.in
 	if in.o.Keys.Near(name, fresh) {
@@ -50,7 +52,7 @@ func (a asker) key(ctx context.Context, name string, fresh bool) (string, *rsa.P
 	return in.o.Keys.Key(ctx, name, fresh)
 }
 
-// ask has a request to the host of a name allowed. Whoever may make it calls leave.
+// ask reserves capacity for fetching a key from its host. On success the caller must call leave.
 func (a asker) ask(ctx context.Context, name string) (leave func(), _ error) {
 	_, host, err := httpsig.KeyName(name)
 	if err != nil {
@@ -76,10 +78,10 @@ func (a asker) ask(ctx context.Context, name string) (leave func(), _ error) {
 	return leave, nil
 }
 
-// origin is what counts as one address: of IPv6 the /64.
+// origin returns the rate limit key of the client's address. An IPv6 /64 counts as one address.
 func (in *Inbox) origin(r *http.Request) uint64 { return in.network("address", r, listen.Machine) }
 
-// network is what an address is in, as a key of some kind: of IPv6 so many bits, of IPv4 the address itself.
+// network hashes kind with the client's IPv4 address, or with its IPv6 prefix of the given length.
 func (in *Inbox) network(kind string, r *http.Request, bits int) uint64 {
 	var ip netip.Addr
 	if at, err := netip.ParseAddrPort(r.RemoteAddr); err == nil {

@@ -1,10 +1,9 @@
-// Package inbox owns the way in for what other instances tell: it reads an activity, finds out whether its actor has said that,
-// and hands it on, once.
+// Package inbox receives activities from remote instances. It parses each activity, verifies that
+// its actor sent it, drops duplicates and passes it to a handler that interprets it.
 //
-// Who asks is a stranger until the signature is proven, and proving it may cost a request to a host that the stranger names. So
-// everything is bounded: by the address that it comes from, by the host that it is of, and in all. What a host sends is worked
-// off in that host's own queue, so that a slow or hostile one delays nobody else.
+// Verifying a signature may require a request to a host that the unauthenticated sender chooses.
+// Work is therefore limited per client address, per host and in total. Each host has its own queue,
+// so a slow or hostile host cannot delay the others.
 //
-// It starts no goroutine: an activity is worked off in the goroutine of its request, and the answer says what came of it. It never
-// knows what an activity means.
+// An activity is processed on its request's goroutine, and the response reports the result.
 package inbox

@@ -19,51 +19,55 @@ import (
 	"shoal/internal/network/listen"
 )
 
-// maxBody bounds an activity, in bytes. PeerTube's largest, the Update of a video with ten resolutions, has 60 kB.
+// maxBody limits an activity's size in bytes. PeerTube's largest, the Update of a video with ten
+// resolutions, is 60 kB.
 const maxBody = 1 << 20
 
-// later is when whoever could not be heard is to come again.
+// later is the Retry-After delay of 429 and 503 responses.
 const later = 30 * time.Second
 
-// Patterns are the addresses, for a mux, that an Inbox answers: that of all, and those of each account and channel. It makes no
-// difference which is taken: an activity says whom it is for.
+// Patterns are the ServeMux patterns of the shared inbox and of the account and channel inboxes.
+// All are handled alike, because an activity names its own target.
 var Patterns = []string{"POST /inbox", "POST /accounts/{name}/inbox", "POST /video-channels/{name}/inbox"}
 
-// Keys knows actors' keys; *actors.Actors does.
+// Keys looks up actors' public keys. *actors.Actors implements it.
 type Keys interface {
 	httpsig.KeySource
-	// Near says whether Key would answer from memory, so that it costs nobody anything.
+	// Near reports whether Key would answer from the cache, without a fetch.
 	Near(name string, fresh bool) bool
-	// Known is what Key gave last, however long ago, without asking anybody; false if there is nothing, or something newer.
+	// Known returns the cached key, however old, without fetching. ok is false if there is none or
+	// it was invalidated.
 	Known(name string) (owner string, key *rsa.PublicKey, ok bool)
 }
 
-// Taker does what an activity says. Its actor has said it; bearer is who brought it: the actor, or another one who passed it on.
-// Whatever can have no effect is no error: an error is one that may pass, and has the sender come again.
+// Taker processes an activity that is authenticated as its actor's. bearer is the actor that
+// delivered it: the author or a forwarder. An activity without effect is not an error. Take must
+// return only temporary errors, because the sender is told to retry.
 type Taker interface {
 	Take(ctx context.Context, bearer string, a *activitypub.Activity) error
 }
 
-// Options are what an Inbox needs.
+// Options configures an Inbox.
 type Options struct {
 	Keys    Keys
 	Taker   Taker
-	Host    string // the instance's, with its port if it has one
+	Host    string // this instance's host, including any port
 	Now     func() time.Time
-	MinBits int // the least size of a key; 0 for httpsig.MinBits
-	// Muted, which may be nil, says whether nothing is heard of a host. What comes from there costs no look at its signature, but for a
-	// Follow, which is answered.
+	MinBits int // minimum key size; 0 for httpsig.MinBits
+	// Muted, if not nil, reports whether a host is blocked. Its activities are dropped without
+	// verifying the signature, except for a Follow, which gets a response.
 	Muted func(ctx context.Context, host string) (bool, error)
-	// Related, which may be nil, says whether a host follows us, or we follow it: for its keys there are places that strangers cannot take.
+	// Related, if not nil, reports whether a host follows or is followed by this instance. Such
+	// hosts have reserved capacity for key fetches.
 	Related func(ctx context.Context, host string) (bool, error)
 	Log     *slog.Logger
 	Metrics prometheus.Registerer
 }
 
-// Inbox is the http.Handler of Patterns.
+// Inbox is the http.Handler for Patterns.
 type Inbox struct {
 	o    Options
-	seed maphash.Seed // of the keys of all tables
+	seed maphash.Seed // for the keys of all tables
 
 	visits, asksByAddress, asksBySite, asksByHost, letters, remarks *meter
 	bodies, asking                                                  places
@@ -74,7 +78,7 @@ type Inbox struct {
 	counters   counters
 }
 
-// New makes an Inbox.
+// New returns an Inbox.
 func New(o Options) *Inbox {
 	in := &Inbox{
 		o: o, seed: maphash.MakeSeed(),
@@ -92,8 +96,9 @@ func New(o Options) *Inbox {
 	return in
 }
 
-// ServeHTTP answers 204 when an activity was taken, whatever it means here, as PeerTube does; 4xx to whoever has not said it; 503 when
-// it is to be sent again.
+// ServeHTTP responds with 204 to an authentic activity, whatever its effect, as PeerTube does. It
+// responds with 4xx to an invalid or unauthenticated one, and with 429 or 503 if the sender should
+// retry.
 func (in *Inbox) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// PeerTube reuses connections that we have closed as idle, and does not retry what it sent on them.
 	if r.ProtoMajor == 1 {
@@ -180,9 +185,11 @@ func (in *Inbox) muted(ctx context.Context, a *activitypub.Activity) (bool, erro
 	return in.o.Muted(ctx, activitypub.HostOf(a.Actor))
 }
 
-// work has an activity done, after whatever came before about the same thing, in the queue of its bearer's host.
+// work processes an activity after earlier ones about the same object, within the concurrency limit
+// of the bearer's host.
 func (in *Inbox) work(r *http.Request, body []byte, a *activitypub.Activity, bearer string) (outcome string, _ error) {
-	// The bearer is in it, so that nobody takes the place of what the actor itself will bring.
+	// The key includes the bearer, so that a forwarded copy cannot displace the actor's own
+	// delivery.
 	about, host := in.hash("about", bearer, a.Actor, subject(a)), in.hash("host", activitypub.HostOf(bearer))
 	if now := in.o.Now(); isLetter(a) && (!in.letters.allow(in.origin(r), now) || !in.letters.allow(host, now)) {
 		return refuse(http.StatusServiceUnavailable, "too many follows and reports from this instance; retry later", nil)

@@ -12,11 +12,11 @@ import (
 	"shoal/internal/network/fetch"
 )
 
-// errActor is an activity that its actor has not said, as far as one can see.
+// errActor means that an activity could not be authenticated as its actor's.
 var errActor = errors.New("activity was not signed by its actor")
 
-// judge finds out who brings an activity, and whether its actor has said it: bearer is "" if there is nothing to do about one that is
-// answered all the same.
+// judge authenticates an activity and returns the actor that delivered it. bearer is "" if the
+// activity should be acknowledged but ignored.
 func (in *Inbox) judge(r *http.Request, body []byte, a *activitypub.Activity, keys asker) (bearer string, _ error) {
 	v := httpsig.Verifier{Keys: keys, Now: in.o.Now, Host: in.o.Host, MinBits: in.o.MinBits}
 	signer, err := v.Verify(r.Context(), r, body)
@@ -26,17 +26,18 @@ func (in *Inbox) judge(r *http.Request, body []byte, a *activitypub.Activity, ke
 	case err != nil:
 		return "", err
 	case a.Actor != signer.Owner && activitypub.HostOf(a.Actor) == in.o.Host:
-		return "", nil // what was said here comes back
+		return "", nil // a local activity forwarded back to this instance
 	case a.Actor != signer.Owner:
 		return signer.Owner, in.vouched(r.Context(), body, a.Actor, keys)
 	case a.Creator != "" && isPassedOn(a) && in.vouched(r.Context(), body, a.Actor, keys) != nil:
-		a.Creator = "" // others would not believe it, either
+		a.Creator = "" // followers would reject the signature too
 	}
 	return signer.Owner, nil
 }
 
-// farewell judges the deletion of an actor by itself whose signature proves nothing, since its key went with it: its host knows
-// whether it is gone, whoever says so.
+// farewell authenticates an actor's deletion of itself, whose signature cannot be verified because
+// the key is gone too. It returns actor if the actor's host confirms the deletion, and ""
+// otherwise.
 func (in *Inbox) farewell(ctx context.Context, actor string, keys asker) (bearer string) {
 	name, _, err := httpsig.KeyName(actor)
 	if err != nil || name != actor {
@@ -48,7 +49,7 @@ func (in *Inbox) farewell(ctx context.Context, actor string, keys asker) (bearer
 	return ""
 }
 
-// vouched says whether an activity that another one passes on has its actor's own signature.
+// vouched verifies that an activity has a valid linked-data signature by actor.
 func (in *Inbox) vouched(ctx context.Context, body []byte, actor string, keys asker) error {
 	doc, err := ldsig.Read(body)
 	if err != nil {
@@ -82,14 +83,15 @@ func (in *Inbox) vouched(ctx context.Context, body []byte, actor string, keys as
 	return errActor
 }
 
-// signature is what is signed of a request that was verified, as it stands: no other request has it.
+// signature returns the signature value of a verified request, which uniquely identifies the
+// request.
 func signature(r *http.Request) string {
 	text := r.Header.Get("Signature")
 	if text == "" {
 		text = r.Header.Get("Authorization")
 	}
 	h, err := httpsig.ParseHeader(text)
-	if err != nil { // it was read before
+	if err != nil { // unreachable: verification has parsed it
 		return text
 	}
 	return string(h.Value)
@@ -102,7 +104,8 @@ func status(err error) int {
 	return httpsig.Status(err)
 }
 
-// said are the errors whose texts are safe to show: their causes may tell what this node sees of the network.
+// said lists the errors whose text is safe to send to the client. Their causes are not, because
+// they may reveal details of this node's network.
 var said = []error{
 	errActor, errBusy, httpsig.ErrMalformed, httpsig.ErrUnsigned, httpsig.ErrAlgorithm, httpsig.ErrSkew, httpsig.ErrDigest, httpsig.ErrHost,
 	httpsig.ErrSignature, httpsig.ErrKeyUnavailable, httpsig.ErrKey,

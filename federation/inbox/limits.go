@@ -11,35 +11,38 @@ import (
 )
 
 const (
-	// visits is how many requests an address may make in visitsIn: PeerTube's bound.
+	// An address may make visits requests per visitsIn, as in PeerTube.
 	visits, visitsIn = 500, 10 * time.Second
-	// bodiesAtOnce bounds what is read or worked off at once for an address. Of those with more than small bytes there are fewer, for
-	// an address and in all: what comes slowly takes memory meanwhile.
+	// bodiesAtOnce limits an address's concurrent requests. Bodies larger than small bytes have
+	// lower limits, per address and in total, because a slow upload holds memory.
 	bodiesAtOnce, largeOfAddress, largeAltogether, small = 64, 4, 32, 64 << 10
 
-	// Unknown signers cost a request to their host, or to one that somebody names as theirs: so many in asksIn for an address and
-	// for a host, and so many at once. Whoever forges names from one address, or from one site (of IPv6 the /48), does not use up what
-	// the host has, nor what there is in all; and strangers not what there is for those with whom we have to do.
+	// An unknown signer costs a key fetch from a host that the sender chooses. The first line
+	// limits fetches per asksIn, and the second concurrent fetches. One address or site (an IPv6
+	// /48) that forges key IDs cannot exhaust a host's allowance or the total, and unrelated hosts
+	// cannot use the capacity reserved for related ones.
 	asksByAddress, asksBySite, asksByHost, asksIn                          = 60, 120, 240, time.Minute
 	asksOfAddress, asksOfSite, asksOfHost, asksOfStrangers, asksAltogether = 4, 16, 4, 48, 64
 
-	// atOnce is how many activities of a host are worked off at once, waiting how many wait, for patience at the most: PeerTube
-	// sends 30 at once, and gives up after 7 s.
+	// atOnce activities per host are processed concurrently, and up to waiting more may wait for at
+	// most patience. PeerTube sends 30 at once and times out after 7 s.
 	atOnce, waiting, patience = 4, 100, 5 * time.Second
 
-	// letters is how many follows, answers to such, ends of such, offers of copies and reports a host, and an address, may send in lettersIn:
-	// each is a write of its own on every node, while what is told of videos is written together. Names of hosts cost nothing, addresses do.
+	// letters limits the follow, mirror and report activities from a host, and from an address, per
+	// lettersIn. Each costs a separate write on every node, whereas video updates are batched.
+	// Addresses are limited too because host names are cheap to create.
 	letters, lettersIn = 60, time.Minute
 
-	// remarks is how many comments and ratings, and ends of such, an address may send in remarksIn, for whatever hosts: these are written one
-	// by one, too. That of a host is bounded by who takes them.
+	// remarks limits the comments and ratings, including their removal, from an address per
+	// remarksIn. These are also written individually. The Taker enforces the limit per host.
 	remarks, remarksIn = 600, time.Minute
 
-	// remembered bounds each table, at 50 to 120 bytes an entry.
+	// remembered limits the entries in each table, which take 50 to 120 bytes each.
 	remembered = 16384
 )
 
-// put sets a value in a table of a bounded size. If it is full, any entry goes: whoever fills it knows not which.
+// put sets a value in a bounded table. If the table is full it evicts an arbitrary entry, so that
+// an attacker cannot choose which.
 func put[K comparable, V any](table map[K]V, key K, value V) {
 	if _, has := table[key]; !has && len(table) >= remembered {
 		for any := range table {
@@ -50,7 +53,7 @@ func put[K comparable, V any](table map[K]V, key K, value V) {
 	table[key] = value
 }
 
-// meter bounds how often something happens to each key. Safe for concurrent use.
+// meter is a rate limiter per key. It is safe for concurrent use.
 type meter struct {
 	most int
 	in   time.Duration
@@ -75,13 +78,13 @@ func (m *meter) allow(key uint64, now time.Time) bool {
 	return l.AllowN(now, 1)
 }
 
-// places bounds how many are somewhere at once. Nobody waits. Safe for concurrent use.
+// places is a non-blocking semaphore per key. It is safe for concurrent use.
 type places struct {
 	mu    sync.Mutex
 	taken map[uint64]int
 }
 
-// take takes one of so many places of a key. Whoever got one calls leave.
+// take acquires one of most slots for key. On success the caller must call leave.
 func (p *places) take(key uint64, most int) (leave func(), ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -101,13 +104,13 @@ func (p *places) take(key uint64, most int) (leave func(), ok bool) {
 	}, true
 }
 
-// place is one of so many of a key.
+// place is a key with its concurrency limit.
 type place struct {
 	key  uint64
 	most int
 }
 
-// takeAll takes one of each of some places, or none.
+// takeAll acquires a slot for every key, or for none.
 func takeAll(of *places, all ...place) (leave func(), ok bool) {
 	var taken []func()
 	leave = func() {
@@ -126,10 +129,11 @@ func takeAll(of *places, all ...place) (leave func(), ok bool) {
 	return leave, true
 }
 
-// errBusy says that too many were there before.
+// errBusy means that a concurrency or rate limit was reached.
 var errBusy = errors.New("too many concurrent requests")
 
-// queues let so many of each key in at once, and others wait in the order in which they came. Safe for concurrent use.
+// queues is a blocking FIFO semaphore per key, with width slots each. It is safe for concurrent
+// use.
 type queues struct {
 	width int
 
@@ -139,10 +143,11 @@ type queues struct {
 
 type queue struct {
 	places chan struct{}
-	users  int // inside or waiting
+	users  int // holding a slot or waiting
 }
 
-// enter waits for a place. Whoever got one calls leave.
+// enter waits for a slot, or returns errBusy if the queue is full or the wait times out. On success
+// the caller must call leave.
 func (q *queues) enter(ctx context.Context, key uint64) (leave func(), _ error) {
 	q.mu.Lock()
 	at := q.keys[key]
@@ -177,7 +182,7 @@ func (q *queues) enter(ctx context.Context, key uint64) (leave func(), _ error) 
 	}
 }
 
-// hash makes a key of texts that means nothing elsewhere.
+// hash returns a table key for the given strings. It is seeded, so clients cannot predict it.
 func (in *Inbox) hash(of ...string) uint64 {
 	var h maphash.Hash
 	h.SetSeed(in.seed)

@@ -9,17 +9,18 @@ import (
 	"shoal/federation/httpsig"
 )
 
-// again is for how long an activity that comes once more is taken for the same one. It is short, since ids come again: PeerTube
-// gives a follow, a share and a deletion the same id each time, and what is ours may have changed in between.
+// again is how long an identical activity counts as a duplicate. It is short because PeerTube
+// reuses the IDs of follows, shares and deletions, and local state may have changed in between.
 const again = time.Minute
 
-// repeats knows what has been done, so that it is not done twice. Safe for concurrent use.
+// repeats remembers processed activities in order to drop duplicates. It is safe for concurrent
+// use.
 type repeats struct {
 	mu   sync.Mutex
 	done map[uint64]deed
 }
 
-// deed is what was done last under a key.
+// deed is the hash of the last activity processed under a key, with its expiry.
 type deed struct {
 	what  uint64
 	until time.Time
@@ -38,7 +39,8 @@ func (r *repeats) note(key, what uint64, until time.Time) {
 	put(r.done, key, deed{what, until})
 }
 
-// subject is whom or what an activity is about: a thing, or what was done to that and is taken back.
+// subject returns the ID of an activity's object. For an Undo it is the object of the undone
+// activity.
 func subject(a *activitypub.Activity) string {
 	if done, ok := a.Object.Object.(*activitypub.Activity); ok && a.Type == activitypub.TypeUndo {
 		return subject(done)
@@ -46,7 +48,7 @@ func subject(a *activitypub.Activity) string {
 	return a.Object.ID()
 }
 
-// isLetter says whether an activity is about who follows whom, about a copy of a video, or a report.
+// isLetter reports whether an activity concerns a follow, a mirror or an abuse report.
 func isLetter(a *activitypub.Activity) bool {
 	switch a.Type {
 	case activitypub.TypeFollow, activitypub.TypeAccept, activitypub.TypeReject, activitypub.TypeFlag:
@@ -55,7 +57,7 @@ func isLetter(a *activitypub.Activity) bool {
 	return a.Type == activitypub.TypeUndo && a.Object.Type() == activitypub.TypeFollow || isCopy(a)
 }
 
-// isCopy says whether an activity is about a copy of a video.
+// isCopy reports whether an activity concerns a mirror.
 func isCopy(a *activitypub.Activity) bool {
 	of := a.Object.Type()
 	if done, ok := a.Object.Object.(*activitypub.Activity); ok && of == activitypub.TypeCreate {
@@ -64,12 +66,13 @@ func isCopy(a *activitypub.Activity) bool {
 	return of == activitypub.TypeCacheFile
 }
 
-// isPassedOn says whether an activity may be one that our followers get as it came: about a comment, or about a copy of a video.
+// isPassedOn reports whether an activity may be forwarded to followers, which is the case for
+// comments and mirrors.
 func isPassedOn(a *activitypub.Activity) bool {
 	return a.Object.Type() == activitypub.TypeNote || isCopy(a)
 }
 
-// isRemark says whether an activity may be about a comment or a rating.
+// isRemark reports whether an activity may concern a comment or a rating.
 func isRemark(a *activitypub.Activity) bool {
 	switch a.Type {
 	case activitypub.TypeLike, activitypub.TypeDislike, activitypub.TypeDelete, activitypub.TypeApproveReply, activitypub.TypeRejectReply:
@@ -81,8 +84,8 @@ func isRemark(a *activitypub.Activity) bool {
 	return false
 }
 
-// once does what an activity says, unless that was done: a request is good for once, and an activity for once until its actor has
-// said something else about the same thing.
+// once calls do unless the activity is a duplicate: either the signed request is a replay, or the
+// body equals the actor's last recent activity about the same object.
 func (in *Inbox) once(signature, about uint64, body []byte, do func() error) (repeated bool, _ error) {
 	now, what := in.o.Now(), maphash.Bytes(in.seed, body)
 	if in.repeats.has(signature, signature, now) || in.repeats.has(about, what, now) {

@@ -9,16 +9,16 @@ import (
 )
 
 const (
-	// crawlers is how many instances it is gone through at once.
+	// crawlers is the number of outboxes crawled concurrently.
 	crawlers = 2
-	// What is taken of one instance at first: its newest videos. PeerTube has ten on a page.
+	// A crawl imports only the newest videos. PeerTube lists ten per page.
 	maxPages, maxVideos = 200, 1000
 	maxCrawl            = 30 * time.Minute
-	// maxFailures in a row end it: the host is away, or does not want us.
+	// maxFailures consecutive failures end a crawl: the host is down or blocks this instance.
 	maxFailures = 10
 )
 
-// crawl goes through outboxes, one after the other.
+// crawl crawls queued outboxes one at a time until ctx ends.
 func (i *Intake) crawl(ctx context.Context) {
 	for ctx.Err() == nil {
 		by, wait := i.walks.next(i.o.Now())
@@ -39,7 +39,7 @@ func (i *Intake) crawl(ctx context.Context) {
 	}
 }
 
-// through takes what an actor has.
+// through crawls one actor's outbox and logs the result.
 func (i *Intake) through(ctx context.Context, by *activitypub.Actor) {
 	seen := map[string]bool{}
 	n, err := i.walk(ctx, by, seen)
@@ -87,12 +87,12 @@ func (i *Intake) reportAccounts(ctx context.Context, ids map[string]bool) {
 }
 
 const (
-	// firstRound is when it is gone for the first time through those that we follow; round is how long it is until the next time.
+	// Followed actors are crawled after firstRound, and then at the interval round.
 	firstRound = 2 * time.Minute
 	round      = 24 * time.Hour
 )
 
-// rounds asks those that we follow what they have.
+// rounds periodically queues all followed actors for crawling, to pick up missed activities.
 func (i *Intake) rounds(ctx context.Context) {
 	if i.o.Rounds == nil {
 		return
@@ -119,8 +119,8 @@ func (i *Intake) rounds(ctx context.Context) {
 	}
 }
 
-// walk takes what an actor's outbox tells of, page by page, and says how many videos that were.
-// It adds the IDs of the pages and videos to seen.
+// walk imports the videos in an actor's outbox, page by page, and returns their number. It adds the
+// IDs of the pages and videos to seen.
 func (i *Intake) walk(ctx context.Context, by *activitypub.Actor, seen map[string]bool) (n int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, maxCrawl)
 	defer cancel()
@@ -158,7 +158,8 @@ func (i *Intake) walk(ctx context.Context, by *activitypub.Actor, seen map[strin
 			if n >= maxVideos {
 				return n, nil
 			}
-			// What is here already is asked for when somebody looks at it. A live may have ended meanwhile.
+			// A stored video is refreshed when it is viewed. Streams are refetched, as they may
+			// have ended.
 			if v, err := i.o.Shelf.VideoElsewhere(ctx, id); err == nil && !v.IsLive && !v.Remote.Found {
 				n++
 				continue
@@ -173,7 +174,7 @@ func (i *Intake) walk(ctx context.Context, by *activitypub.Actor, seen map[strin
 	return n, nil
 }
 
-// told gives the id of what an entry of an outbox tells of; "" for what is not looked at.
+// told returns the ID of the possible video that an outbox item announces or creates, or "".
 func told(item activitypub.Item) string {
 	a, ok := item.Object.(*activitypub.Activity)
 	if !ok || a.Type != activitypub.TypeAnnounce && a.Type != activitypub.TypeCreate {

@@ -9,21 +9,22 @@ import (
 )
 
 const (
-	// pause is between two writes: an instance that has much to tell costs the cards of all nodes one write for all of it.
+	// pause is the minimum interval between writes. Batching a burst of updates into one write
+	// spares the SD cards of all nodes.
 	pause = 2 * time.Second
-	// deskFull is how many videos may wait to be written. Whoever brings more waits too.
+	// deskFull is the capacity of the write buffer. Callers block while it is full.
 	deskFull = 500
 )
 
-// desk is where videos lie until they are written: the latest word about each.
+// desk is a write buffer that holds the latest uncommitted version of each remote video.
 type desk struct {
 	mu      sync.Mutex
-	waiting map[string]*catalog.Video // by id; nil for one that goes
+	waiting map[string]*catalog.Video // by ActivityPub ID; nil means delete
 	writing map[string]*catalog.Video
-	written chan struct{} // closed when that is done; nil if nothing is written
+	written chan struct{} // closed when the current write ends; nil if there is none
 
-	news chan struct{} // has one when something waits
-	room chan struct{} // has one when there may be room
+	news chan struct{} // signaled when an entry is added
+	room chan struct{} // signaled when there may be room
 }
 
 func newDesk() *desk {
@@ -41,7 +42,8 @@ func (d *desk) put(ctx context.Context, v catalog.Video) error { return d.lay(ct
 
 func (d *desk) drop(ctx context.Context, id string) error { return d.lay(ctx, id, nil) }
 
-// lay notes the latest word about a video, when there is room for it.
+// lay buffers a video, or its deletion if v is nil, unless a newer version is already buffered. It
+// blocks while the buffer is full.
 func (d *desk) lay(ctx context.Context, id string, v *catalog.Video) error {
 	for {
 		d.mu.Lock()
@@ -51,7 +53,7 @@ func (d *desk) lay(ctx context.Context, id string, v *catalog.Video) error {
 				d.waiting[id] = v
 			}
 			if len(d.waiting) < deskFull {
-				signal(d.room) // for the next who waits
+				signal(d.room) // wake the next blocked caller
 			}
 			d.mu.Unlock()
 			signal(d.news)
@@ -66,7 +68,8 @@ func (d *desk) lay(ctx context.Context, id string, v *catalog.Video) error {
 	}
 }
 
-// latest is the latest word about a video that is not written yet: v is nil if it goes, known is false if there is none.
+// latest returns the uncommitted version of a video. v is nil for a pending deletion, and known is
+// false if nothing is pending.
 func (d *desk) latest(id string) (v *catalog.Video, known bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -76,7 +79,7 @@ func (d *desk) latest(id string) (v *catalog.Video, known bool) {
 	return v, known
 }
 
-// take takes what lies there, to be written.
+// take starts a write and returns the buffered changes. The caller must call done.
 func (d *desk) take() (videos []catalog.Video, gone []string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -92,7 +95,7 @@ func (d *desk) take() (videos []catalog.Video, gone []string) {
 	return videos, gone
 }
 
-// done says that what was taken is written; else it lies there again, but for what there is a later word about.
+// done ends a write. If it failed, the changes are buffered again unless they were superseded.
 func (d *desk) done(written bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -108,7 +111,8 @@ func (d *desk) done(written bool) {
 	d.written = nil
 }
 
-// forget takes away what goes says of. What is being written of it is written when it returns.
+// forget discards the buffered entries for which goes returns true, and waits for any write in
+// progress to end.
 func (d *desk) forget(ctx context.Context, goes func(id string, v *catalog.Video) bool) error {
 	d.mu.Lock()
 	for _, all := range []map[string]*catalog.Video{d.waiting, d.writing} {
@@ -131,7 +135,7 @@ func (d *desk) forget(ctx context.Context, goes func(id string, v *catalog.Video
 	}
 }
 
-// write writes what comes in: at once, but no sooner than 2 s after the write before.
+// write commits buffered changes as they arrive, pausing 2 s after each write.
 func (i *Intake) write(ctx context.Context) {
 	failing := false
 	for {

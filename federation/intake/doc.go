@@ -1,7 +1,11 @@
-// Package intake owns what comes of other instances' videos here: those of whom we follow are fetched, judged, and kept in the
-// catalog, changed when they change, and removed when they are deleted. It also counts, in memory alone, who watches their lives.
+// Package intake imports the videos of followed actors. It fetches and validates them, stores them
+// in the catalog, and applies updates and deletions. It also tracks the viewer counts of remote
+// live streams, in memory only.
 //
-// Run starts some goroutines and waits for them: one that writes, at most every 2 s; two that go through what an instance has that is
-// followed from now on; one that does so once a day with all of them; one that asks anew for what is old when somebody looks at it. It never takes what one host says
-// about another, never writes what nobody here follows or has looked for, and fetches no media.
+// Run starts these goroutines and waits for them: one that commits changes at most every 2 s, two
+// that crawl newly followed actors, one that crawls all followed actors daily, and one that
+// refreshes stale videos when they are viewed.
+//
+// A host is never trusted about another host. A video is stored only if it is followed or a user
+// has looked it up. Media is never fetched.
 package intake

@@ -11,15 +11,15 @@ import (
 )
 
 const (
-	// finders is how many people's questions are asked elsewhere at once; others wait.
+	// finders is the number of concurrent remote lookups by users. Further lookups wait.
 	finders = 4
-	// patience is how long one may take: somebody waits for it.
+	// patience is the timeout of a lookup. It is short because a user is waiting.
 	patience = 10 * time.Second
-	// maxFound is how many videos of a channel are brought with it.
+	// maxFound limits the videos imported when a channel is looked up.
 	maxFound = 10
 )
 
-// find has a place among the finders for as long as f runs.
+// find runs f in one of the lookup slots, with the lookup timeout.
 func (i *Intake) find(ctx context.Context, f func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -32,8 +32,8 @@ func (i *Intake) find(ctx context.Context, f func(context.Context) error) error 
 	return f(ctx)
 }
 
-// FindVideo brings the public video at an address, that of its page or its id, for somebody who asks for it: it is kept though nobody
-// here follows whose it is. It gives the video's UUID. ErrRefused if there is none.
+// FindVideo imports a public video by its page URL or ID on a user's request, even if its owner is
+// not followed. It returns the video's UUID, or ErrRefused if there is no acceptable video.
 func (i *Intake) FindVideo(ctx context.Context, address string) (uuid string, err error) {
 	if v, err := i.o.Shelf.VideoElsewhere(ctx, address); err == nil {
 		return v.UUID, nil
@@ -45,7 +45,7 @@ func (i *Intake) FindVideo(ctx context.Context, address string) (uuid string, er
 	return uuid, err
 }
 
-// fetchFor takes a video that a person asks for, and writes it at once.
+// fetchFor fetches a video for a user and commits it immediately, bypassing the write buffer.
 func (i *Intake) fetchFor(ctx context.Context, address string) (uuid string, err error) {
 	if err := i.wanted(ctx, activitypub.HostOf(address)); err != nil {
 		return "", err
@@ -86,7 +86,7 @@ func (i *Intake) fetchFor(ctx context.Context, address string) (uuid string, err
 	return v.UUID, nil
 }
 
-// wanted is admits as an error: what the moderators do not want here nobody brings.
+// wanted returns ErrRefused if moderation does not allow the host or one of the accounts.
 func (i *Intake) wanted(ctx context.Context, host string, accounts ...string) error {
 	ok, err := i.admits(ctx, host, accounts...)
 	if err == nil && !ok {
@@ -95,8 +95,8 @@ func (i *Intake) wanted(ctx context.Context, host string, accounts ...string) er
 	return err
 }
 
-// FindChannel finds the channel at an address or, as "name@host", by its name, for somebody who asks for it. It gives its actor, whose
-// newest videos are brought: a channel is here for as long as it has some.
+// FindChannel looks up a channel by URL or "name@host" on a user's request and returns its actor.
+// It imports the newest videos, because a remote channel is stored only as long as it has videos.
 func (i *Intake) FindChannel(ctx context.Context, text string) (channel *activitypub.Actor, err error) {
 	err = i.find(ctx, func(ctx context.Context) error {
 		if _, _, ok := activitypub.ParseHandle(text); ok && i.o.Finger != nil {
@@ -115,7 +115,7 @@ func (i *Intake) FindChannel(ctx context.Context, text string) (channel *activit
 	return channel, err
 }
 
-// sample brings the newest videos of a channel that are not here. One that cannot be had is passed over.
+// sample imports a channel's newest videos, skipping those that are stored already or fail.
 func (i *Intake) sample(ctx context.Context, by *activitypub.Actor) error {
 	next := by.Outbox
 	for range 2 { // the outbox, and its first page

@@ -15,49 +15,51 @@ import (
 	"shoal/internal/network/fetch"
 )
 
-// ErrRefused is a video that is not taken: something in it does not hold.
+// ErrRefused means that a remote video is invalid or not allowed, and was not imported.
 var ErrRefused = fmt.Errorf("video not imported: %w", activitypub.ErrRefused)
 
-// World is where other instances' objects are had from. actors.Actors is one.
+// World fetches objects from remote instances. actors.Actors implements it.
 type World interface {
-	// Object asks for what the host of an id gives out under it.
+	// Object fetches an object from the host of its ID.
 	Object(ctx context.Context, id string) (activitypub.Object, error)
-	// Get gives an actor, from memory if it is known.
+	// Get returns an actor, from the cache if possible.
 	Get(ctx context.Context, id string, fresh bool) (*activitypub.Actor, error)
 }
 
-// Shelf is where videos are kept. catalog.Catalog is one.
+// Shelf stores remote videos. catalog.Catalog implements it.
 type Shelf interface {
 	PutElsewhere(ctx context.Context, videos []catalog.Video) (left []string, err error)
 	DropElsewhere(ctx context.Context, urls ...string) (int, error)
-	// Those of but, accounts and channels, stay.
+	// The Forget methods keep the videos of the accounts and channels listed in but.
 	ForgetElsewhere(ctx context.Context, host string, but ...string) (int, error)
 	ForgetActorElsewhere(ctx context.Context, url string, but ...string) (int, error)
 	VideoElsewhere(ctx context.Context, url string) (catalog.Video, error)
 	VideoOfElsewhere(ctx context.Context, actor string) (catalog.Video, error)
 }
 
-// Follows says whom we follow.
+// Follows reports which remote actors this instance follows.
 type Follows interface {
-	// Follows says whether we follow, or have asked to, the instance of a host, or one of some actors, by their ids. It should
-	// answer from memory: it is asked for every video.
+	// Follows reports whether there is an accepted or pending follow of the host's instance or of
+	// one of the given actor IDs. It is called for every video, so it must be cheap.
 	Follows(ctx context.Context, host string, actors ...string) (bool, error)
-	// Actors lists whom of a host we follow, by their ids, and says whether its instance is among them.
+	// Actors returns the IDs of the followed actors on a host, and whether they include its
+	// instance actor.
 	Actors(ctx context.Context, host string) (ids []string, whole bool, err error)
 }
 
-// Options are what an Intake needs.
+// Options configures an Intake.
 type Options struct {
 	World   World
 	Shelf   Shelf
 	Follows Follows
-	// Rounds gives the ids of those that we follow and that this node is to ask once a day what they have: what they told while we were
-	// away is lost else. It gives none on a node that does not lead. May be nil.
+	// Rounds returns the IDs of the followed actors to crawl daily, to recover activities missed
+	// during downtime. It returns none unless this node is the leader. It may be nil.
 	Rounds func(ctx context.Context) ([]string, error)
-	// Finger finds an actor by its handle. May be nil, and then nobody finds a channel by its name.
+	// Finger resolves a handle to an actor. If it is nil, channels cannot be looked up by handle.
 	Finger func(ctx context.Context, handle string) (*activitypub.Actor, error)
-	Rules  activitypub.Rules // Local also takes media over plain HTTP
-	// Admits, which may be nil, says whether anything of a host, and of some accounts there ("name@host"), is wanted here.
+	Rules  activitypub.Rules // Local also accepts media over plain HTTP
+	// Admits, if not nil, reports whether content from a host and the given accounts ("name@host")
+	// is allowed.
 	Admits func(ctx context.Context, host string, accounts ...string) (bool, error)
 	// Crawled is called for each account whose videos a crawl has stored. It may be nil.
 	Crawled func(ctx context.Context, account *activitypub.Actor) error
@@ -65,22 +67,24 @@ type Options struct {
 	Log     *slog.Logger
 }
 
-// Intake takes other instances' videos in. Safe for concurrent use; Run must run for anything to be written.
+// Intake imports remote videos. It is safe for concurrent use. Buffered changes are written only
+// while Run is running.
 type Intake struct {
 	o       Options
 	desk    *desk
 	walks   *walks
-	looks   chan string // ids of videos
+	looks   chan string // IDs of videos to refresh
 	finding chan struct{}
 
 	mu    sync.Mutex
-	asked map[string]time.Time // when a video was asked for anew, by its id
+	asked map[string]time.Time // time of the last refresh request, by video ID
 }
 
-// looksWaiting is how many videos may wait until they are asked for anew. Beyond it, the next look will do.
+// looksWaiting is the capacity of the refresh queue. Requests beyond it are dropped, and a later
+// view repeats them.
 const looksWaiting = 100
 
-// New makes an Intake.
+// New returns an Intake.
 func New(o Options) *Intake {
 	return &Intake{
 		o: o, desk: newDesk(), walks: newWalks(), looks: make(chan string, looksWaiting), asked: map[string]time.Time{},
@@ -88,7 +92,7 @@ func New(o Options) *Intake {
 	}
 }
 
-// Run writes what comes in, until ctx ends.
+// Run writes, crawls and refreshes remote videos until ctx ends.
 func (i *Intake) Run(ctx context.Context) error {
 	var all sync.WaitGroup
 	all.Go(func() { i.write(ctx) })
@@ -101,8 +105,8 @@ func (i *Intake) Run(ctx context.Context) error {
 	return nil
 }
 
-// Announced takes a video of its own that an instance or a channel tells of. What others than its host tell of it is passed
-// over, and so is what nobody here follows.
+// Announced imports a video that a followed instance or channel has shared. Shares of videos on
+// other hosts are ignored.
 func (i *Intake) Announced(ctx context.Context, by *activitypub.Actor, video string) error {
 	if !activitypub.SameHost(by.ID, video) {
 		return nil
@@ -113,7 +117,7 @@ func (i *Intake) Announced(ctx context.Context, by *activitypub.Actor, video str
 	return i.take(ctx, video, false)
 }
 
-// admits says whether anything of a host, and of some accounts there, is wanted here.
+// admits reports whether content from a host and the given accounts is allowed.
 func (i *Intake) admits(ctx context.Context, host string, accounts ...string) (bool, error) {
 	if i.o.Admits == nil {
 		return true, nil
@@ -121,7 +125,8 @@ func (i *Intake) admits(ctx context.Context, host string, accounts ...string) (b
 	return i.o.Admits(ctx, host, accounts...)
 }
 
-// take fetches a video and hands it to who writes. One that is gone there goes here. wanted is keep's.
+// take fetches a video and buffers it, or its deletion if the origin has deleted it. See keep for
+// wanted.
 func (i *Intake) take(ctx context.Context, id string, wanted bool) error {
 	if ok, err := i.admits(ctx, activitypub.HostOf(id)); err != nil || !ok {
 		return err
@@ -142,8 +147,8 @@ func (i *Intake) take(ctx context.Context, id string, wanted bool) error {
 	return fmt.Errorf("%w: %.200s has type %.40s, expected a video", ErrRefused, id, o.ObjectType())
 }
 
-// keep judges a video that came from a URL of its host, and hands it to who writes. One that is not public any more goes, and so does
-// one that nobody here follows any more.
+// keep validates a video received from the URL from and buffers it. It buffers a deletion instead
+// if the video is not public, is blocked or, unless wanted is set, is not followed.
 func (i *Intake) keep(ctx context.Context, from string, o *activitypub.Video, wanted bool) error {
 	if err := i.o.Rules.Video(o, from); err != nil {
 		return fmt.Errorf("%w: %w", ErrRefused, err)
@@ -175,7 +180,8 @@ func (i *Intake) keep(ctx context.Context, from string, o *activitypub.Video, wa
 	return i.desk.put(ctx, v)
 }
 
-// Updated takes a video as its host tells of it now. One that is not here is taken if we follow whose it is.
+// Updated applies a video update sent by its host. An unknown video is imported if its owner is
+// followed.
 func (i *Intake) Updated(ctx context.Context, signer string, v *activitypub.Video) error {
 	if !activitypub.SameHost(signer, v.ID) {
 		return fmt.Errorf("%w: %.200s is not on the same host as %.200s", ErrRefused, v.ID, signer)
@@ -198,7 +204,7 @@ func (i *Intake) Updated(ctx context.Context, signer string, v *activitypub.Vide
 	return i.keep(ctx, signer, v, false)
 }
 
-// here gives a video that is here, or about to be; nil if there is none.
+// here returns a buffered or stored video, or nil if there is none.
 func (i *Intake) here(ctx context.Context, id string) (*catalog.Video, error) {
 	if v, known := i.desk.latest(id); known {
 		return v, nil
@@ -210,7 +216,7 @@ func (i *Intake) here(ctx context.Context, id string) (*catalog.Video, error) {
 	return &v, err
 }
 
-// Renamed takes an account or a channel that has videos here as it tells of itself now: its texts and pictures.
+// Renamed updates the profile of a remote account or channel that has stored videos.
 func (i *Intake) Renamed(ctx context.Context, by *activitypub.Actor) error {
 	v, err := i.o.Shelf.VideoOfElsewhere(ctx, by.ID)
 	if errors.Is(err, catalog.ErrNotFound) {
@@ -220,7 +226,7 @@ func (i *Intake) Renamed(ctx context.Context, by *activitypub.Actor) error {
 		return err
 	}
 	if later, known := i.desk.latest(v.Remote.URL); known && later == nil {
-		return nil // the next look at the actor shows it as it is
+		return nil // a later import updates the profile
 	} else if known {
 		v = *later
 	}
@@ -231,13 +237,14 @@ func (i *Intake) Renamed(ctx context.Context, by *activitypub.Actor) error {
 		v.Channel = channelOf(by, v.Remote.Host)
 		v.Channel.Account = account
 	default:
-		return nil // it has just changed hands
+		return nil // the video has just changed owners
 	}
-	return i.desk.put(ctx, v) // it is written with a video
+	return i.desk.put(ctx, v) // profiles are stored along with a video
 }
 
-// Deleted removes a video if the account whose it is says that it is gone, or all of an account or a channel that says so of itself.
-// Of another one's word nothing is believed, but that it may be time to ask: PeerTube lets a video change hands without a word.
+// Deleted handles a Delete. It removes a video if signer is its account, or all of an actor's
+// videos if the actor deleted itself. A Delete from another actor on the host only triggers a
+// refresh, because PeerTube transfers videos between owners without notice.
 func (i *Intake) Deleted(ctx context.Context, signer, id string) error {
 	if !activitypub.SameHost(signer, id) {
 		return fmt.Errorf("%w: %.200s is not on the same host as %.200s", ErrRefused, id, signer)
@@ -257,8 +264,8 @@ func (i *Intake) Deleted(ctx context.Context, signer, id string) error {
 	return nil
 }
 
-// Followed has it gone through what an instance, or a channel, has: we follow it from now on. It returns at once. Done again, it
-// brings what is new, but not all the time: see walks.
+// Followed queues a crawl of a newly followed instance or channel and returns immediately. Repeated
+// crawls import new videos and are rate-limited (see walks).
 func (i *Intake) Followed(_ context.Context, by *activitypub.Actor) error {
 	if by.Outbox == "" || !activitypub.SameHost(by.ID, by.Outbox) {
 		return nil
@@ -266,8 +273,8 @@ func (i *Intake) Followed(_ context.Context, by *activitypub.Actor) error {
 	return i.walks.add(by)
 }
 
-// Forgotten removes the videos of a host: we do not follow it any more, or want nothing of it. Those of channels and accounts that we
-// follow all the same stay.
+// Forgotten removes the videos of a host that was unfollowed or blocked. Unless it is blocked,
+// videos of its followed channels and accounts are kept.
 func (i *Intake) Forgotten(ctx context.Context, host string) error {
 	stay, whole, err := i.stay(ctx, host)
 	if err != nil || whole {
@@ -282,8 +289,8 @@ func (i *Intake) Forgotten(ctx context.Context, host string) error {
 	return err
 }
 
-// ForgottenActor removes the videos of an account or a channel: we do not follow it any more, by its id. Those that are here for another
-// reason stay.
+// ForgottenActor removes the videos of an unfollowed account or channel, except those covered by
+// another follow.
 func (i *Intake) ForgottenActor(ctx context.Context, id string) error {
 	stay, whole, err := i.stay(ctx, activitypub.HostOf(id))
 	if err != nil || whole || slices.Contains(stay, id) {
@@ -296,7 +303,7 @@ func (i *Intake) ForgottenActor(ctx context.Context, id string) error {
 	return err
 }
 
-// stay lists whose videos of a host are to stay, or says that all of them are.
+// stay returns the actors on a host whose videos must be kept. whole means that all must be.
 func (i *Intake) stay(ctx context.Context, host string) (actors []string, whole bool, err error) {
 	if ok, err := i.admits(ctx, host); err != nil || !ok {
 		return nil, false, err
@@ -304,12 +311,13 @@ func (i *Intake) stay(ctx context.Context, host string) (actors []string, whole 
 	return i.o.Follows.Actors(ctx, host)
 }
 
-// by says whether a video is one of some accounts or channels, by their ids. One that goes is nobody's.
+// by reports whether v belongs to one of the given account or channel IDs. It is false for a
+// pending deletion.
 func by(v *catalog.Video, actors ...string) bool {
 	return v != nil && (slices.Contains(actors, v.Channel.URL) || slices.Contains(actors, v.Channel.Account.URL))
 }
 
-// Look says that somebody looks at a video: if it was fetched long ago, it is asked for anew, after the answer.
+// Look records that a video is being viewed, and queues a background refresh if it is stale.
 func (i *Intake) Look(v *catalog.Video) {
 	if v.Remote == nil {
 		return
@@ -323,7 +331,7 @@ func (i *Intake) Look(v *catalog.Video) {
 	}
 }
 
-// ask has a video asked for anew, unless that was done less than a pause ago.
+// ask queues a refresh of a video unless one was requested within pause.
 func (i *Intake) ask(url string, pause time.Duration) {
 	if !i.turn(url, i.o.Now(), pause) {
 		return
@@ -335,17 +343,18 @@ func (i *Intake) ask(url string, pause time.Duration) {
 }
 
 const (
-	// stale is how old a video is when it is asked for anew, as PeerTube has it (ACTIVITY_PUB.VIDEO_REFRESH_INTERVAL).
+	// stale is the age at which a video is refreshed, as in PeerTube
+	// (ACTIVITY_PUB.VIDEO_REFRESH_INTERVAL).
 	stale = 2 * 24 * time.Hour
-	// staleLive is the same for a live: its end may not have been heard of.
+	// staleLive is the same for a live stream, whose end may have been missed.
 	staleLive = 10 * time.Minute
-	// again is when it is asked for once more, if there was no answer.
+	// again is the minimum interval between attempts to refresh a video.
 	again = time.Hour
-	// maxAsked bounds the memory of what was asked for.
+	// maxAsked limits the size of Intake.asked.
 	maxAsked = 4096
 )
 
-// turn says whether a video may be asked for, and remembers that it is.
+// turn reports whether a video may be refreshed now, and if so records the attempt.
 func (i *Intake) turn(url string, now time.Time, pause time.Duration) bool {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -359,7 +368,7 @@ func (i *Intake) turn(url string, now time.Time, pause time.Duration) bool {
 	return true
 }
 
-// refresh asks for videos that were looked at.
+// refresh refetches queued videos until ctx ends.
 func (i *Intake) refresh(ctx context.Context) {
 	for {
 		select {

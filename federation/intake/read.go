@@ -15,10 +15,10 @@ import (
 	"shoal/internal/catalog"
 )
 
-// maxOwners is how many of those that a video is attributed to are looked at.
+// maxOwners limits how many of a video's attributions are examined.
 const maxOwners = 5
 
-// owners finds the channel that a video is in, and the account whose that is: all of one host.
+// owners returns a video's channel and the channel's account. Both must be on the video's host.
 func (i *Intake) owners(ctx context.Context, v *activitypub.Video) (channel, account *activitypub.Actor, err error) {
 	if channel, err = i.one(ctx, v.ID, v.Owners(), activitypub.TypeGroup); err != nil {
 		return nil, nil, err
@@ -27,7 +27,8 @@ func (i *Intake) owners(ctx context.Context, v *activitypub.Video) (channel, acc
 	return channel, account, err
 }
 
-// one finds the first actor of a type. PeerTube 8 does not say of which type those are that it names.
+// one returns the first attributed actor of the given type. Actors must be fetched, because
+// PeerTube 8 omits the type from attributions.
 func (i *Intake) one(ctx context.Context, video string, all []activitypub.Attribution, kind string) (*activitypub.Actor, error) {
 	var failed error
 	for _, at := range all[:min(len(all), maxOwners)] {
@@ -49,18 +50,18 @@ func (i *Intake) one(ctx context.Context, video string, all []activitypub.Attrib
 	return nil, fmt.Errorf("%w: %.200s has no %s on the same host", ErrRefused, video, kind)
 }
 
-// states are those of PeerTube that are shown here.
+// states maps the PeerTube video states that are imported to catalog states.
 var states = map[int]catalog.VideoState{
 	activitypub.StatePublished: catalog.Published, activitypub.StateWaiting: catalog.WaitingForLive, activitypub.StateEnded: catalog.LiveEnded,
 }
 
-// maxSeconds is the longest duration that is believed.
+// maxSeconds caps a remote video's duration.
 const maxSeconds = 10 * 365 * 24 * 3600
 
-// spoken is what the catalog takes for a language.
+// spoken matches the language codes that the catalog accepts.
 var spoken = regexp.MustCompile(`^[a-zA-Z0-9-]{1,10}$`)
 
-// read makes a video of the catalog of one that the rules let through.
+// read converts a validated Video object to a catalog video.
 func (i *Intake) read(o *activitypub.Video, channel, account *activitypub.Actor) (catalog.Video, error) {
 	state, ok := states[o.State]
 	if !ok {
@@ -107,20 +108,21 @@ func (i *Intake) read(o *activitypub.Video, channel, account *activitypub.Actor)
 	return v, nil
 }
 
-// secure says whether a page of ours, which came by TLS, can play what is at a URL.
+// secure reports whether a page served over HTTPS can play media from url.
 func (i *Intake) secure(url string) bool {
 	return i.o.Rules.Local || strings.HasPrefix(strings.ToLower(url), "https:")
 }
 
-// file chooses what is played of a video without HLS, as all are where PeerTube does not transcode. A file does not adapt to the
-// viewer's connection, so 720 lines are enough.
+// file selects the file to play for a video without HLS, as on instances that do not transcode. A
+// single file cannot adapt to the viewer's bandwidth, so 720p is preferred.
 func (i *Intake) file(all []activitypub.Link) catalog.RemoteFile {
 	files := slices.DeleteFunc(slices.Clone(all), func(l activitypub.Link) bool { return !l.IsFile() || !i.secure(l.Href) })
 	l := fitting(files, 720, func(l activitypub.Link) int { return l.Height })
 	return catalog.RemoteFile{URL: l.Href, MediaType: l.MediaType, Width: l.Width, Height: l.Height, Bytes: l.Size}
 }
 
-// fitting chooses the smallest that is large enough, else the largest; the zero value of none.
+// fitting returns the smallest element whose size is at least enough, or else the largest. It
+// returns the zero value for an empty slice.
 func fitting[T any](all []T, enough int, size func(T) int) (best T) {
 	for n, c := range all {
 		if is, was := size(c), size(best); n == 0 || was < enough && is > was || is >= enough && is < was {
@@ -130,7 +132,7 @@ func fitting[T any](all []T, enough int, size func(T) int) (best T) {
 	return best
 }
 
-// channelOf gives a channel of a host, without its account.
+// channelOf converts a remote actor to a channel, without its account.
 func channelOf(a *activitypub.Actor, host string) catalog.Channel {
 	return catalog.Channel{
 		Name: a.PreferredUsername + "@" + host, DisplayName: a.Name, URL: a.ID, Description: text(a.Summary, activitypub.Markdown), Support: a.Support,
@@ -138,20 +140,21 @@ func channelOf(a *activitypub.Actor, host string) catalog.Channel {
 	}
 }
 
-// accountOf gives an account of a host.
+// accountOf converts a remote actor to an account.
 func accountOf(a *activitypub.Actor, host string) catalog.Account {
 	return catalog.Account{
 		Name: a.PreferredUsername + "@" + host, DisplayName: a.Name, URL: a.ID, Description: text(a.Summary, activitypub.Markdown), Avatar: picture(a.Icon, 120),
 	}
 }
 
-// picture chooses one for a width. Many say none.
+// picture returns the URL of the image that best fits width. Many images declare no width.
 func picture(all []activitypub.Image, width int) string {
 	shown := slices.DeleteFunc(slices.Clone(all), func(p activitypub.Image) bool { return p.MediaType == "image/gif" }) // see federation/assets
 	return fitting(shown, width, func(p activitypub.Image) int { return p.Width }).URL
 }
 
-// earlier is the earlier of two times: what says that it is of tomorrow would be the newest of all until then.
+// earlier returns the earlier of two times. It clamps future dates, which would otherwise keep a
+// video at the top of lists.
 func earlier(a, b time.Time) time.Time {
 	if a.After(b) {
 		return b
@@ -159,12 +162,12 @@ func earlier(a, b time.Time) time.Time {
 	return a
 }
 
-// pictures chooses a video's for lists and for its player.
+// pictures selects a video's thumbnail for lists and its preview for the player.
 func pictures(all []activitypub.Image) (thumbnail, preview string) {
 	return picture(all, 280), picture(all, 850)
 }
 
-// number gives PeerTube's number of a category or licence; 0 if it is none.
+// number returns PeerTube's numeric ID of a category or licence, or 0.
 func number(id *activitypub.Identifier) int64 {
 	if id == nil {
 		return 0
@@ -176,7 +179,7 @@ func number(id *activitypub.Identifier) int64 {
 	return int64(n)
 }
 
-// duration reads PTxS, which the rules have seen.
+// duration parses a PTxS duration that Rules has validated.
 func duration(s string) time.Duration {
 	n, err := strconv.ParseInt(strings.TrimSuffix(strings.TrimPrefix(s, "PT"), "S"), 10, 64)
 	if err != nil {
@@ -192,7 +195,7 @@ var (
 	tags   = regexp.MustCompile(`</?[a-zA-Z][^>]*>`)
 )
 
-// text gives what is written in a text that may be HTML. The pages show it as text in any case.
+// text converts s to plain text if it is HTML. Pages always render the result as text.
 func text(s, mediaType string) string {
 	if mediaType != activitypub.MediaHTML {
 		return s

@@ -11,30 +11,31 @@ import (
 )
 
 const (
-	// walksWaiting is how many actors may wait until it is gone through what they have. An admin follows them one by one.
+	// walksWaiting is the capacity of the crawl queue. Admins follow instances one at a time.
 	walksWaiting = 1000
-	// An actor can say again and again that we may follow it, and each time it is gone through what it has: some times at once, as when
-	// an admin tries things out, then once in a while.
+	// Each Accept triggers a crawl, and a remote actor can repeat it at will. Crawls of one actor
+	// are therefore limited to a burst of someWalks, enough for an admin who is experimenting, and
+	// then one every aWhile.
 	someWalks = 3
 	aWhile    = 20 * time.Minute
 )
 
-// walks are those through whose videos it is to be gone: of a host one at a time, so that it keeps nobody else waiting. Safe for
-// concurrent use.
+// walks is the queue of outboxes to crawl. Only one crawl runs per host, so that one host cannot
+// delay the others. It is safe for concurrent use.
 type walks struct {
 	mu      sync.Mutex
 	waiting []*activitypub.Actor
 	busy    map[string]bool      // hosts
-	debts   map[string]time.Time // by actor: each walk adds a while, which passes
+	debts   map[string]time.Time // rate limit by actor ID: each crawl adds aWhile
 
-	news chan struct{} // has one when there may be something to do
+	news chan struct{} // signaled when there may be work
 }
 
 func newWalks() *walks {
 	return &walks{busy: map[string]bool{}, debts: map[string]time.Time{}, news: make(chan struct{}, 1)}
 }
 
-// add has it gone through what an actor has. One that waits already goes on doing so.
+// add queues a crawl of an actor unless it is already queued.
 func (w *walks) add(by *activitypub.Actor) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -49,7 +50,8 @@ func (w *walks) add(by *activitypub.Actor) error {
 	return nil
 }
 
-// next gives the first whose turn it is. If there is none, it says how long it is until there is one; 0 for not before there are news.
+// next dequeues the first actor that may be crawled. If there is none, wait is the time until one
+// is due, or 0 if the caller should wait for w.news.
 func (w *walks) next(now time.Time) (by *activitypub.Actor, wait time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -68,13 +70,13 @@ func (w *walks) next(now time.Time) (by *activitypub.Actor, wait time.Duration) 
 		}
 		w.waiting = slices.Delete(w.waiting, i, i+1)
 		w.busy[host], w.debts[a.ID] = true, now.Add(debt+aWhile)
-		signal(w.news) // the other crawler may have something to do, too
+		signal(w.news) // the other crawler may have work too
 		return a, 0
 	}
 	return nil, wait
 }
 
-// done says that it was gone through what an actor has.
+// done ends the crawl of an actor and frees its host.
 func (w *walks) done(by *activitypub.Actor) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -1,10 +1,11 @@
-// Package interest owns that the instance follows the channels of other instances to which users here have subscribed: each once, whoever
-// they are, from the first subscription to the last. So nobody elsewhere learns who that is, and news come once. A channel whose whole
-// instance is followed needs nothing.
+// Package interest makes the instance follow the remote channels that local users subscribe to. The
+// instance follows each channel once, from the first subscription until the last one ends, so
+// subscribers stay anonymous and activities arrive once. A channel needs no follow if its whole
+// instance is followed.
 //
-// What is to be done follows from the state alone, so that it is made up for whatever went wrong before: an instance that does not
-// answer is asked again later and later, one that has not said yes or no once a day.
+// The work is derived from the replicated state alone, which also repairs earlier failures. An
+// unreachable instance is retried with backoff, and an unanswered Follow is repeated daily. Follows
+// that an admin created are never changed.
 //
-// Run is a goroutine, the caller's. On the node that leads it starts some more for as long as it asks others, and waits for them. It never
-// touches what an admin has the instance follow.
+// On the leader, Run starts goroutines for its requests and waits for them.
 package interest

@@ -12,64 +12,65 @@ import (
 	"shoal/internal/network/fetch"
 )
 
-// Subscriptions knows the channels that somebody here has subscribed to. subscriptions.Subscriptions is one.
+// Subscriptions lists the remote channels that local users subscribe to.
+// subscriptions.Subscriptions implements it.
 type Subscriptions interface {
 	Elsewhere(ctx context.Context) ([]subscriptions.Channel, error)
 }
 
-// Follows knows whom we follow. follows.Follows is one.
+// Follows lists outgoing follows. follows.Follows implements it.
 type Follows interface {
 	Ours(ctx context.Context) ([]follows.Follow, error)
 }
 
-// Flows changes that, and tells the other side. flows.Flows is one.
+// Flows starts and ends follows and notifies the remote actor. flows.Flows implements it.
 type Flows interface {
 	FollowQuietly(ctx context.Context, id string) error
 	Unfollow(ctx context.Context, id int64) error
 }
 
-// Leader says whether this node leads the cluster. cluster.Node is one.
+// Leader reports whether this node leads the cluster. cluster.Node implements it.
 type Leader interface {
 	Leads() bool
-	// Changed is closed when that may have changed.
+	// Changed returns a channel that is closed when leadership may have changed.
 	Changed() <-chan struct{}
 	// Index changes whenever the state does.
 	Index() uint64
 }
 
-// Options are what an Interest needs.
+// Options configures an Interest.
 type Options struct {
 	Subscriptions Subscriptions
 	Follows       Follows
 	Flows         Flows
 	Leader        Leader
-	// Admits says whether anything of a host, and of some actors there ("name@host"), is wanted here.
+	// Admits reports whether content from a host and the given actors ("name@host") is allowed.
 	Admits func(ctx context.Context, host string, actors ...string) (bool, error)
 	Now    func() time.Time
 	Log    *slog.Logger
 }
 
 const (
-	// beat is how often it is looked whether the state has changed.
+	// beat is the interval for polling for state changes.
 	beat = time.Second
-	// share is the part of the time that may go into looking, when the state changes all the time: one in so many.
+	// share limits the time spent planning to 1/share when the state changes constantly.
 	share = 20
-	// asking is how many hosts are asked at once, patience how long one has to answer.
+	// asking is the number of hosts contacted concurrently, and patience the timeout per channel.
 	asking   = 8
 	patience = 10 * time.Second
-	// A channel that cannot be followed is left alone for firstPause, then for twice as long each time, lastPause at most.
+	// A failed follow is retried after firstPause, and the delay doubles up to lastPause.
 	firstPause, lastPause = time.Minute, 24 * time.Hour
-	// again is when somebody is asked anew who has said neither yes nor no.
+	// again is the interval for resending an unanswered Follow.
 	again = 24 * time.Hour
 )
 
-// Interest keeps whom we follow as subscribers want it.
+// Interest keeps the instance's follows in sync with users' subscriptions.
 type Interest struct{ o Options }
 
-// New makes one.
+// New returns an Interest.
 func New(o Options) *Interest { return &Interest{o} }
 
-// Run works while this node leads, until ctx ends.
+// Run reconciles follows while this node is the leader, until ctx ends.
 func (i *Interest) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		changed := i.o.Leader.Changed()
@@ -85,19 +86,19 @@ func (i *Interest) Run(ctx context.Context) error {
 	return nil
 }
 
-// trouble is a channel that could not be followed.
+// trouble is the backoff state of a channel that could not be followed.
 type trouble struct {
 	pause time.Duration
 	until time.Time
 }
 
-// leader is what the node that leads remembers.
+// leader is the in-memory state for one term of leadership.
 type leader struct {
 	*Interest
-	asked map[int64]time.Time // when, of follows that were asked for anew
+	asked map[int64]time.Time // time of the last resend, by follow ID
 
 	mu       sync.Mutex
-	troubles map[string]trouble // by the channel's id
+	troubles map[string]trouble // by channel ID
 }
 
 func (i *Interest) lead(ctx context.Context) {
@@ -105,7 +106,7 @@ func (i *Interest) lead(ctx context.Context) {
 	tick := time.NewTicker(beat)
 	defer tick.Stop()
 	var seen uint64
-	var next time.Time // when it is looked though nothing has changed
+	var next time.Time // when to reconcile even without a change
 	var free time.Time
 	failing := false
 	for {
@@ -113,7 +114,8 @@ func (i *Interest) lead(ctx context.Context) {
 		if ctx.Err() != nil || !i.o.Leader.Leads() {
 			return
 		}
-		begun, index := time.Now(), i.o.Leader.Index() // before the reads, which see this change or a later one
+		// read first, so that the queries see at least this index
+		begun, index := time.Now(), i.o.Leader.Index()
 		if (index != seen || !i.o.Now().Before(next)) && !begun.Before(free) {
 			cost, err := l.tend(ctx)
 			if err != nil && !failing && ctx.Err() == nil {
@@ -132,13 +134,13 @@ func (i *Interest) lead(ctx context.Context) {
 	}
 }
 
-// plan is what is to be done.
+// plan lists the follows to start and end.
 type plan struct {
-	ask   map[string][]string // ids of channels, by host
-	leave []int64             // follows
+	ask   map[string][]string // channel IDs, by host
+	leave []int64             // follow IDs
 }
 
-// tend does what is to be done now. It says how long it took to find out.
+// tend computes and executes a plan. cost is the time spent on planning.
 func (l *leader) tend(ctx context.Context) (cost time.Duration, err error) {
 	begun := time.Now()
 	p, err := l.plan(ctx)
@@ -164,7 +166,7 @@ func (l *leader) tend(ctx context.Context) (cost time.Duration, err error) {
 	return cost, nil
 }
 
-// plan compares what users want with whom we follow.
+// plan compares users' subscriptions with the outgoing follows.
 func (l *leader) plan(ctx context.Context) (p plan, err error) {
 	wanted, err := l.o.Subscriptions.Elsewhere(ctx)
 	if err != nil {
@@ -208,7 +210,7 @@ func (l *leader) plan(ctx context.Context) (p plan, err error) {
 	return p, nil
 }
 
-// waits says whether it is time to ask anew, and remembers that it is done.
+// waits reports whether an unanswered Follow is due to be resent, and if so records the attempt.
 func (l *leader) waits(f *follows.Follow, now time.Time) bool {
 	if !f.Quiet || f.State != follows.Pending || now.Sub(f.Created) < again || now.Sub(l.asked[f.ID]) < again {
 		return false
@@ -217,14 +219,14 @@ func (l *leader) waits(f *follows.Follow, now time.Time) bool {
 	return true
 }
 
-// rests says whether a channel is left alone.
+// rests reports whether a channel is in backoff.
 func (l *leader) rests(id string, now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return now.Before(l.troubles[id].until)
 }
 
-// ask asks a host whether we may follow its channels. When it does not answer for one, the others wait as long.
+// ask follows channels on one host. After a temporary failure, the remaining channels back off too.
 func (l *leader) ask(ctx context.Context, host string, ids []string) {
 	for n, id := range ids {
 		one, cancel := context.WithTimeout(ctx, patience)
@@ -245,7 +247,7 @@ func (l *leader) ask(ctx context.Context, host string, ids []string) {
 	}
 }
 
-// rest leaves channels alone for a while.
+// rest starts or doubles the backoff of channels.
 func (l *leader) rest(ids ...string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -15,19 +15,20 @@ import (
 const (
 	maxDepth  = 32
 	maxValues = 2500 // a Video of ten resolutions in two forms has 1,200
-	// maxList bounds one list: each of its entries is compared with each other, since statements are a set.
+	// maxList limits the length of a list. Statements form a set, so the cost is quadratic.
 	maxList  = 200
-	maxBlank = 1024 // nodes without an id
+	maxBlank = 1024 // blank nodes (nodes without an ID)
 
-	// maxTangled bounds the nodes without an id that look alike, next to others that look alike: for these URDNA2015
-	// tries all orders. In a tree, of which each such group has a twin, 12 of them are 5! orders at most.
+	// maxTangled limits the indistinguishable blank nodes that are adjacent to other such nodes,
+	// for which URDNA2015 tries all permutations. In a tree, where each such group has a twin, 12
+	// nodes cost at most 5! permutations.
 	maxTangled = 12
 )
 
-// canonical gives the SHA-256 of a document's canonical N-Quads. The document loses its @context.
+// canonical returns the SHA-256 of a document's canonical N-Quads. It deletes @context from doc.
 func canonical(doc map[string]any) (sum [sha256.Size]byte, err error) {
 	defer func() {
-		// The library is given what strangers wrote.
+		// The JSON-LD library processes untrusted input.
 		if r := recover(); r != nil {
 			err = fmt.Errorf("%w: panic during canonicalization: %v", ErrMalformed, r)
 		}
@@ -41,7 +42,7 @@ func canonical(doc map[string]any) (sum [sha256.Size]byte, err error) {
 	if err != nil {
 		return sum, err
 	}
-	// A proof (FEP-8b32), which is signed with the rest, says the same context again.
+	// A proof (FEP-8b32), which is signed with the rest, repeats the document's context.
 	if proof, ok := doc["proof"].(map[string]any); ok && reflect.DeepEqual(proof["@context"], local) {
 		delete(proof, "@context")
 	}
@@ -75,8 +76,9 @@ func canonical(doc map[string]any) (sum [sha256.Size]byte, err error) {
 	return sha256.Sum256([]byte(text.(string))), nil
 }
 
-// names refuses what a reader of plain JSON would not see or see otherwise: keywords, contexts inside, IRIs as names,
-// lists in lists. It holds the bounds on the way; left is how many values may still come.
+// names rejects constructs that a plain JSON reader would miss or interpret differently: keywords,
+// nested contexts, IRIs as property names and nested lists. It also enforces the size limits. left
+// is the remaining number of values allowed.
 func names(v any, depth int, left *int) error {
 	if *left--; depth > maxDepth || *left < 0 {
 		return fmt.Errorf("%w: more than %d nesting levels or %d values", ErrTooLarge, maxDepth, maxValues)
@@ -100,7 +102,8 @@ func names(v any, depth int, left *int) error {
 				return fmt.Errorf("%w: property name %.80q is not allowed", ErrContext, key)
 			}
 			if _, texts := value.(map[string]any); !texts && (key == "contentMap" || key == "nameMap" || key == "summaryMap") {
-				return fmt.Errorf("%w: %q requires a language map", ErrContext, key) // it would be another name for a text
+				// it would be an alias of the plain text property
+				return fmt.Errorf("%w: %q requires a language map", ErrContext, key)
 			}
 			if err := names(value, depth+1, left); err != nil {
 				return err
@@ -110,12 +113,13 @@ func names(v any, depth int, left *int) error {
 	return nil
 }
 
-// language is what RDF takes for a language tag.
+// language matches an RDF language tag.
 var language = regexp.MustCompile(`^[a-zA-Z]+(-[a-zA-Z0-9]+)*$`)
 
-// covered says whether all of an expanded document becomes statements: JSON-LD drops what it does not understand, so that
-// it could be changed under a signature. It also wants each node to be described in one place, so that nothing that is said
-// of it can be moved out of sight; described holds the ids of those that were.
+// covered checks that everything in an expanded document becomes an RDF statement. JSON-LD drops
+// what it does not understand, which could then be changed without breaking the signature. Each
+// node must also be described in only one place, so that its properties cannot be moved out of the
+// reader's sight. described holds the IDs of the nodes seen so far.
 func covered(v any, described map[string]bool) error {
 	switch v := v.(type) {
 	case []any:
@@ -181,7 +185,7 @@ func coveredValue(v map[string]any) error {
 	return nil
 }
 
-// absolute says whether a text is an IRI that is kept as a statement's part.
+// absolute reports whether iri is an absolute IRI that survives conversion to RDF.
 func absolute(iri string) bool {
 	scheme, rest, ok := strings.Cut(iri, ":")
 	if !ok || rest == "" || scheme == "_" || !name.MatchString(scheme) {
@@ -190,8 +194,8 @@ func absolute(iri string) bool {
 	return scheme != "http" && scheme != "https" || ld.IsURL(iri)
 }
 
-// bounded says whether the statements can be made canonical at a small price. No node without an id has a name of its own
-// here ("_:b" is no absolute IRI), so that they hang in trees.
+// bounded checks that the statements are cheap to canonicalize. Blank nodes cannot be named here
+// ("_:b" is not an absolute IRI), so they form trees.
 func bounded(set *ld.RDFDataset) error {
 	of := map[string][]*ld.Quad{} // a blank node's statements
 	for _, quads := range set.Graphs {
@@ -206,7 +210,7 @@ func bounded(set *ld.RDFDataset) error {
 	if len(of) > maxBlank {
 		return fmt.Errorf("%w: %d blank nodes", ErrTooLarge, len(of))
 	}
-	looks := map[string][]string{} // how a node looks to its neighbours: the nodes that do
+	looks := map[string][]string{} // blank nodes grouped by their statements
 	for id, quads := range of {
 		lines := make([]string, 0, len(quads))
 		for _, q := range quads {
@@ -237,7 +241,7 @@ func bounded(set *ld.RDFDataset) error {
 	return nil
 }
 
-// side writes one end of a statement as it looks from a node.
+// side formats one end of a statement from the viewpoint of the blank node from.
 func side(node ld.Node, from string) string {
 	switch {
 	case !ld.IsBlankNode(node):

@@ -19,10 +19,10 @@ const (
 	maxTerms    = 256 // of all inline contexts: a Mastodon actor has 40
 )
 
-// loader gives the embedded contexts and nothing else.
+// loader serves only the embedded contexts.
 type loader map[string]any
 
-// LoadDocument is ld.DocumentLoader's.
+// LoadDocument implements ld.DocumentLoader.
 func (l loader) LoadDocument(u string) (*ld.RemoteDocument, error) {
 	doc, ok := l[u]
 	if !ok {
@@ -31,15 +31,15 @@ func (l loader) LoadDocument(u string) (*ld.RemoteDocument, error) {
 	return &ld.RemoteDocument{DocumentURL: u, Document: doc}, nil
 }
 
-// known is what we know, parsed once. It is read only.
+// known holds the parsed embedded contexts and vocabulary. It is read-only.
 type known struct {
 	options *ld.JsonLdOptions
 	empty   *ld.Context
 	as      *ld.Context // ActivityStreams
 	both    *ld.Context // ActivityStreams, then SecurityV1
 
-	means map[string][]string // each known name, the IRIs that it may stand for
-	taken map[string]bool     // these IRIs
+	means map[string][]string // the IRIs that each known term may stand for
+	taken map[string]bool     // the set of those IRIs
 }
 
 var ours = sync.OnceValue(func() *known {
@@ -98,14 +98,14 @@ func (k *known) add(term, iri string) {
 	k.taken[iri] = true
 }
 
-// must ends the program on a fault of what is embedded, which the first test finds.
+// must panics on an error in the embedded data, which any test would catch.
 func must(err error) {
 	if err != nil {
 		panic("ldsig: " + err.Error())
 	}
 }
 
-// context parses a document's @context, if it means what we take it to mean.
+// context parses a document's @context and checks that known terms keep their meaning.
 func (k *known) context(local any) (*ld.Context, error) {
 	list, ok := local.([]any)
 	if !ok {
@@ -117,7 +117,7 @@ func (k *known) context(local any) (*ld.Context, error) {
 	var terms []string
 	for _, entry := range list {
 		switch entry := entry.(type) {
-		case string: // the loader judges
+		case string: // checked by the loader
 		case map[string]any:
 			for term, definition := range entry {
 				if err := plain(term, definition); err != nil {
@@ -151,7 +151,8 @@ func (k *known) context(local any) (*ld.Context, error) {
 	return active, nil
 }
 
-// agree says whether a term of an inline context means what we take it to mean.
+// agree checks that an inline term neither redefines a known term nor aliases a known IRI or
+// keyword.
 func (k *known) agree(active *ld.Context, term string) error {
 	iri, err := active.ExpandIri(term, false, true, nil, nil)
 	if err != nil {
@@ -172,15 +173,15 @@ func (k *known) agree(active *ld.Context, term string) error {
 	return nil
 }
 
-// name is what a term of an inline context may be called.
+// name matches the allowed terms of an inline context.
 var name = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]{0,63}$`)
 
-// schemes are names that, as a prefix, would change what a URL means.
+// schemes are the terms that, if defined as a prefix, would change the meaning of URLs.
 var schemes = map[string]bool{
 	"http": true, "https": true, "acct": true, "urn": true, "magnet": true, "ws": true, "wss": true, "data": true, "mailto": true,
 }
 
-// plain says whether a definition does no more than give a name an IRI, a type of value, and a kind of list.
+// plain checks that a definition sets only a term's IRI, value type and container.
 func plain(term string, definition any) error {
 	bad := func(why string) error { return fmt.Errorf("%w: %.80q %s", ErrContext, term, why) }
 	if !name.MatchString(strings.TrimPrefix(term, "_")) || schemes[strings.ToLower(term)] { // Mastodon defines _misskey_quote

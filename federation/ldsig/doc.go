@@ -1,12 +1,14 @@
-// Package ldsig owns linked-data signatures of the type RsaSignature2017, as PeerTube and Mastodon make them over an
-// activity that others pass on: the activity as RDF, made canonical by URDNA2015, under SHA-256 and RSA. It also owns the
-// JSON-LD vocabulary of the objects that we send (Context).
+// Package ldsig creates and verifies RsaSignature2017 linked-data signatures, which PeerTube and
+// Mastodon put on activities that other servers forward. The activity is converted to RDF,
+// canonicalized with URDNA2015, and signed with SHA-256 and RSA. The package also defines the
+// JSON-LD vocabulary of outgoing objects (Context).
 //
-// A signature covers statements, not bytes, and the statements are read through the document's own @context. Whoever
-// passes a document on could change the context so that the same statements stand under other names and the names that we
-// read hold something else. So a document verifies only if each of its names is defined, and every name that we know means
-// what it means to us: then the JSON can be read as it stands.
+// A signature covers RDF statements, not bytes, and the statements depend on the document's
+// @context. A forwarder could change the context so that the signed statements appear under other
+// names, and put unsigned values under the names that Shoal reads. A document therefore verifies
+// only if all of its terms are defined and every known term has its expected meaning. The JSON can
+// then be read as it is.
 //
-// The package starts no goroutine. It never does I/O: contexts are embedded, and a document that names another is refused.
-// It never works without a bound: size, depth, statements and what URDNA2015 would have to try are limited.
+// The package does no I/O. Contexts are embedded, and a document that refers to any other is
+// rejected. Size, depth, the number of statements and the work of URDNA2015 are limited.
 package ldsig

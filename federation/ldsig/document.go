@@ -16,29 +16,32 @@ import (
 	"shoal/federation/httpsig"
 )
 
-// MaxSize bounds a signed document, in bytes. The largest that PeerTube signs, a Video with ten resolutions, has 60 KB.
+// MaxSize limits the size of a signed document in bytes. The largest that PeerTube signs, a Video
+// with ten resolutions, is 60 KB.
 const MaxSize = 256 << 10
 
 const signatureType = "RsaSignature2017"
 
-// Document is a signed document. It is used by one goroutine at a time.
+// Document is a signed document. It is not safe for concurrent use.
 type Document struct {
-	Creator string    // whose key signed it: an actor's URL (PeerTube) or a key's (Mastodon), see httpsig.KeyName
-	Created time.Time // when, as the signature says
-	Expires time.Time // until when it holds, which the caller has to see to; zero for ever
+	Creator string    // actor URL (PeerTube) or key URL (Mastodon); see httpsig.KeyName
+	Created time.Time // as claimed by the signature
+	Expires time.Time // zero for never; the caller must check it
 
 	options string // the canonical statements about the signature
 	value   []byte
 
-	content map[string]any // without the signature; nil once it was hashed
+	content map[string]any // without the signature; nil once hashed
 	sum     [sha256.Size]byte
-	err     error // why it could not be
+	err     error // canonicalization error
 }
 
-// dateTime is what created and expires may look like: such a text stands in N-Quads as it is.
+// dateTime matches the allowed forms of created and expires, which are copied into N-Quads
+// unescaped.
 var dateTime = regexp.MustCompile(`^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,9})?(Z|[+-]\d\d:\d\d)$`)
 
-// Read takes a document apart, which may come from anybody. It says ErrUnsigned for one without a signature of this type.
+// Read parses an untrusted signed document. It returns ErrUnsigned if there is no RsaSignature2017
+// signature.
 func Read(text []byte) (*Document, error) {
 	content, err := object(text)
 	if err != nil {
@@ -77,8 +80,8 @@ func Read(text []byte) (*Document, error) {
 	return d, nil
 }
 
-// Verify says whether a key made the signature. least is the least number of bits of the key, 0 for httpsig.MinBits. The
-// work of making the document canonical is done once, so that another key may be tried.
+// Verify checks the signature against key. least is the minimum key size in bits, or 0 for
+// httpsig.MinBits. The canonical hash is cached, so trying another key is cheap.
 func (d *Document) Verify(key *rsa.PublicKey, least int) error {
 	if err := httpsig.CheckSize(key, least); err != nil {
 		return err
@@ -97,9 +100,9 @@ func (d *Document) Verify(key *rsa.PublicKey, least int) error {
 	return nil
 }
 
-// Sign writes a document as JSON with a signature at its end. The document must have a @context (see Context) that defines
-// each name in it: PeerTube refuses the copy of a document that has others (its jsonld "safe" mode), and so does Verify.
-// creator is the id of the actor's publicKey.
+// Sign encodes doc as JSON and appends a signature. Its @context (see Context) must define every
+// term, or both Verify and PeerTube (in jsonld "safe" mode) would reject it. creator is the ID of
+// the actor's publicKey.
 func Sign(doc any, creator string, key *rsa.PrivateKey, now time.Time) ([]byte, error) {
 	text, err := marshal(doc)
 	if err != nil {
@@ -139,8 +142,8 @@ func Sign(doc any, creator string, key *rsa.PrivateKey, now time.Time) ([]byte, 
 	return append(out, '}'), nil
 }
 
-// options writes what is said about a signature as N-Quads, which are canonical as they stand: one node, its statements in order.
-// expires, which Mastodon's have, may be "".
+// options returns the signature options as N-Quads. They are already canonical: one node with
+// sorted statements. expires, which Mastodon sets, may be "".
 func options(creator, created, expires string) string {
 	const typed = `"^^<http://www.w3.org/2001/XMLSchema#dateTime> .` + "\n"
 	quads := `_:c14n0 <http://purl.org/dc/terms/created> "` + created + typed + `_:c14n0 <http://purl.org/dc/terms/creator> <` + creator + "> .\n"
@@ -150,13 +153,13 @@ func options(creator, created, expires string) string {
 	return quads
 }
 
-// signed is the hash that is signed: of the two hashes' hexadecimal digits.
+// signed returns the hash to sign: the SHA-256 of the hex-encoded options and content hashes.
 func signed(options string, content [sha256.Size]byte) [sha256.Size]byte {
 	o := sha256.Sum256([]byte(options))
 	return sha256.Sum256([]byte(hex.EncodeToString(o[:]) + hex.EncodeToString(content[:])))
 }
 
-// object reads a JSON object within the bounds.
+// object parses a JSON object of at most MaxSize bytes.
 func object(text []byte) (map[string]any, error) {
 	if len(text) > MaxSize {
 		return nil, fmt.Errorf("%w: %d bytes", ErrTooLarge, len(text))
@@ -172,7 +175,7 @@ func object(text []byte) (map[string]any, error) {
 	return content, nil
 }
 
-// marshal is json.Marshal without escapes for HTML, which other writers do not make.
+// marshal is json.Marshal without HTML escaping, which other implementations do not use.
 func marshal(v any) ([]byte, error) {
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)

@@ -12,8 +12,8 @@ const (
 	SecurityV1      = "https://w3id.org/security/v1"
 )
 
-// typed and plain terms of PeerTube's vocabulary (its activity-pub-utils.ts, contextStore) and of those that it borrows.
-// "pt" and "sc" stand first in each inline context.
+// vocabulary defines PeerTube's own and borrowed terms (activity-pub-utils.ts, contextStore). The
+// prefixes "pt" and "sc" come first in each inline context.
 var vocabulary = map[string]string{
 	"pt":                      `"https://joinpeertube.org/ns#"`,
 	"sc":                      `"http://schema.org/"`,
@@ -85,14 +85,16 @@ var vocabulary = map[string]string{
 	"watchSections":           `{"@type":"@id","@id":"pt:watchSections"}`,
 }
 
-// also holds what others mean by a name of the vocabulary: Mastodon's profile fields, in its own schema.org.
+// also lists alternative IRIs for vocabulary terms. Mastodon's profile fields use a different
+// schema.org prefix.
 var also = map[string]string{
 	"PropertyValue": "http://schema.org#PropertyValue",
 	"value":         "http://schema.org#value",
 }
 
-// Context gives the @context of a document that uses these terms beside those of ActivityStreams and of the security
-// vocabulary, as PeerTube writes it. It panics if a term is not in the vocabulary: terms are named by code.
+// Context returns the @context, as PeerTube writes it, for a document that uses these terms in
+// addition to ActivityStreams and the security vocabulary. It panics on an unknown term, which is a
+// programming error.
 func Context(terms ...string) json.RawMessage {
 	var b strings.Builder
 	b.WriteString(`["` + ActivityStreams + `","` + SecurityV1 + `",{"RsaSignature2017":` + vocabulary["RsaSignature2017"] + `}`)

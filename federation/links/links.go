@@ -1,8 +1,7 @@
-// Package links owns the paths under which others find what belongs to a video: its page, its playlist, its file and its
-// pictures; and the pictures of who made it. What REST tells of a video and what ActivityPub tells are the same.
+// Package links builds the URL paths of a video's page, playlist, file and images, and of its
+// author's images, so that the REST API and ActivityPub use the same ones.
 //
-// It starts no goroutine and does no I/O. It never makes a whole URL, since who asks knows the instance's address, and never
-// adds a token: whose media needs one gets it from who has looked whether they may.
+// Callers add the instance's origin and, after checking access, any media token.
 package links
 
 import (
@@ -13,21 +12,22 @@ import (
 	"shoal/internal/catalog/faces"
 )
 
-// What paths begin with.
+// Path prefixes. The lazy-static paths and image sizes are PeerTube's.
 const (
-	Media      = "/static/streaming-playlists/hls/"          // the UUID and a file's name follow
-	Downloads  = "/download/streaming-playlists/hls/videos/" // whole files, to be saved
-	Thumbnails = "/lazy-static/thumbnails/"                  // pictures of 280 x 157, as PeerTube's
-	Previews   = "/lazy-static/previews/"                    // pictures of 850 x 480, likewise
-	Captions   = "/lazy-static/video-captions/"              // WebVTT, likewise
-	Avatars    = "/lazy-static/avatars/"                     // of accounts, channels and the instance, likewise
-	Banners    = "/lazy-static/banners/"                     // likewise
+	Media      = "/static/streaming-playlists/hls/"          // followed by UUID/FILE
+	Downloads  = "/download/streaming-playlists/hls/videos/" // whole files, as attachments
+	Thumbnails = "/lazy-static/thumbnails/"                  // 280 x 157
+	Previews   = "/lazy-static/previews/"                    // 850 x 480
+	Captions   = "/lazy-static/video-captions/"              // WebVTT
+	// of accounts, channels and the instance
+	Avatars = "/lazy-static/avatars/"
+	Banners = "/lazy-static/banners/"
 )
 
-// OnAir says whether a video is a live that can be watched now.
+// OnAir reports whether v is a stream that is currently live.
 func OnAir(v *catalog.Video) bool { return v.IsLive && v.State == catalog.Published }
 
-// Page is a video's page for people.
+// Page returns the path of a video's watch page.
 func Page(v *catalog.Video) string { return "/w/" + catalog.ShortUUID(v.UUID) }
 
 var tabPath = regexp.MustCompile(`^(/(?:a|c|accounts|video-channels)/[^/]+)/(?:videos|video-channels|video-playlists)/?$`)
@@ -36,11 +36,12 @@ var tabPath = regexp.MustCompile(`^(/(?:a|c|accounts|video-channels)/[^/]+)/(?:v
 // into the path of the page. It returns other paths unchanged.
 func TrimTab(path string) string { return tabPath.ReplaceAllString(path, "$1") }
 
-// Embed is its player alone, for frames in other pages.
+// Embed returns the path of a video's embeddable player.
 func Embed(v *catalog.Video) string { return "/videos/embed/" + v.UUID }
 
-// Playlist is the one that other players are told: of a live that is on the air the one without low latency, of a replay that
-// of its recording; "" while there is nothing to play.
+// Playlist returns the path of the HLS playlist for third-party players: the classic (not
+// low-latency) playlist of a running stream, or a replay's playlist. It returns "" if nothing is
+// playable.
 func Playlist(v *catalog.Video) string {
 	switch {
 	case OnAir(v):
@@ -51,11 +52,11 @@ func Playlist(v *catalog.Video) string {
 	return ""
 }
 
-// Tracker is where viewers meet who share what they watch, by WebSocket.
+// Tracker is the path of the WebSocket tracker for P2P playback.
 const Tracker = "/tracker/socket"
 
-// Hashes is the list of what the bytes that Playlist leads to hash to; "" while there is nothing to play. Players of PeerTube look for
-// other viewers where they are told of it.
+// Hashes returns the path of the segment hash list for Playlist, or "" if nothing is playable.
+// PeerTube's player uses P2P only if it is given this list.
 func Hashes(v *catalog.Video) string {
 	const file = "segments-sha256.json"
 	switch {
@@ -67,15 +68,17 @@ func Hashes(v *catalog.Video) string {
 	return ""
 }
 
-// Shared says whether a video's viewers are to look for each other: never those of one that is not for everybody.
+// Shared reports whether a video's viewers may use P2P. That requires a public or unlisted video.
 func Shared(v *catalog.Video, s *catalog.Settings) bool {
 	return s.Sharing != catalog.NobodyShares && (v.Privacy == catalog.Public || v.Privacy == catalog.Unlisted)
 }
 
-// Live is where a live's playlist is while it is on the air: it can be told before.
+// Live returns the path of a stream's classic playlist. It can be published before the stream
+// starts.
 func Live(v *catalog.Video) string { return Media + v.UUID + "/classic.m3u8" }
 
-// FileName is that of a replay as one file. It is unique over all instances, as PeerTube needs it.
+// FileName returns the name of a replay's MP4 file. It is unique across instances, as PeerTube
+// requires.
 func FileName(v *catalog.Video) string { return fileStem(v) + "-fragmented.mp4" }
 
 func fileStem(v *catalog.Video) string {
@@ -94,10 +97,10 @@ func ShownBytes(v *catalog.Video, r catalog.Recording) int64 {
 	return int64(float64(r.Bytes) * v.Duration.Seconds() / r.Duration.Seconds())
 }
 
-// File is a replay as one file, for players.
+// File returns the path of a replay's MP4 file for playback.
 func File(v *catalog.Video) string { return Media + v.UUID + "/" + FileName(v) }
 
-// Download is the same, to be saved.
+// Download returns the path of the same file as an attachment.
 func Download(v *catalog.Video) string { return Downloads + FileName(v) }
 
 // Quality is a replay's file in a resolution other than the main one.
@@ -130,12 +133,12 @@ func TorrentDownload(v *catalog.Video) string {
 	return "/download/torrents/" + fileStem(v) + "-hls.torrent"
 }
 
-// Caption is where a video's captions in a language are.
+// Caption returns the path of a video's captions in a language.
 func Caption(v *catalog.Video, language string) string {
 	return Captions + v.UUID + "-" + language + ".vtt"
 }
 
-// Face is where a file of an avatar or a banner is, by its width. The name is a new one with each picture.
+// Face returns the path of an avatar or banner at the given width. Each new image has a new path.
 func Face(f faces.Face, width int) string {
 	prefix := Avatars
 	if f.Kind == faces.Banner {
@@ -144,7 +147,8 @@ func Face(f faces.Face, width int) string {
 	return prefix + f.Name + "-" + strconv.Itoa(width) + ".jpg"
 }
 
-// FaceOf is where the large file of a picture is, among all that there are (see faces.Faces); "" if there is no such picture.
+// FaceOf returns the path of the largest size of an avatar or banner in all (see faces.Faces), or
+// "" if there is none.
 func FaceOf(all map[faces.Place]faces.Face, at faces.Place) string {
 	face, ok := all[at]
 	if !ok {
@@ -153,8 +157,8 @@ func FaceOf(all map[faces.Place]faces.Face, at faces.Place) string {
 	return Face(face, at.Kind.Fits()[0].Width)
 }
 
-// Picture is where a video's picture is, as thumbnail or as preview. The name is a new one with each version, so that it may be
-// kept for ever.
+// Picture returns the path of a video's thumbnail or preview. Each version has a new path, so it
+// can be cached indefinitely.
 func Picture(v *catalog.Video, preview bool) string {
 	prefix := Thumbnails
 	if preview {

@@ -10,8 +10,8 @@ import (
 	"shoal/internal/catalog"
 )
 
-// Put writes a mirror, or what has changed of one: its actor alone can do that. letter is the activity that says so, if others are to
-// have it; it may be nil. ErrInvalid, ErrVideo, ErrFull.
+// Put adds or updates a mirror. Only its actor may update it. letter is the activity to forward to
+// followers, or nil. Put may return ErrInvalid, ErrVideo or ErrFull.
 func (m *Mirrors) Put(ctx context.Context, is Mirror, letter []byte) error {
 	if is.URL == "" || is.Host() == "" || is.Base == "" || max(len(is.URL), len(is.Actor), len(is.Base)) > maxURL || len(is.Name) > maxName {
 		return ErrInvalid
@@ -19,7 +19,7 @@ func (m *Mirrors) Put(ctx context.Context, is Mirror, letter []byte) error {
 	if len(letter) > maxLetter {
 		letter = nil
 	}
-	// Others say the same again and again: only what is new is written.
+	// Instances repeat their offers, so skip the write if nothing changed.
 	if was, err := m.get(ctx, is.URL); err == nil && was.Actor == is.Actor && was.Video == is.Video && was.Base == is.Base && was.Expires.Equal(is.Expires) {
 		return nil
 	} else if err != nil && !errors.Is(err, ErrNotFound) {
@@ -74,7 +74,7 @@ func (p putMirror) Apply(tx *state.Tx) (any, error) {
 	return true, keep(tx, p.Video, p.URL, host, p.Letter)
 }
 
-// refused is an error that comes first, else a refusal.
+// refused returns err if it is not nil, and otherwise r.
 func refused(r *state.Refusal, err error) error {
 	if err != nil {
 		return err
@@ -82,8 +82,8 @@ func refused(r *state.Refusal, err error) error {
 	return r
 }
 
-// keep puts the activity that has made a mirror into a place of its video: the one that it has already, else one that none had, else one
-// whose mirror is gone. There are as many places as mirrors.
+// keep stores a mirror's activity for forwarding in one of its video's mostOfVideo slots: the
+// mirror's current slot, else an unused one, else one whose mirror is gone.
 func keep(tx *state.Tx, video, url, host string, letter []byte) error {
 	if len(letter) == 0 {
 		return nil
@@ -100,7 +100,7 @@ func keep(tx *state.Tx, video, url, host string, letter []byte) error {
 		return fmt.Errorf("allocate outbox slot for mirror activity: %w", err)
 	}
 	if place == 0 {
-		return nil // others have not heard of it, and do without
+		return nil // no slot: followers do not learn of this mirror
 	}
 	if _, err := tx.Exec(`DELETE FROM mirror_letter WHERE url = ? AND video <> ?`, url, video); err != nil {
 		return err
@@ -110,7 +110,8 @@ func keep(tx *state.Tx, video, url, host string, letter []byte) error {
 	return err
 }
 
-// Drop takes a mirror away, if its actor says so. Others who have heard of it are told by letter, unless that is nil. ErrNotFound.
+// Drop removes a mirror that belongs to actor, or returns ErrNotFound. letter is the Undo to
+// forward to followers, or nil.
 func (m *Mirrors) Drop(ctx context.Context, url, actor string, letter []byte) error {
 	if was, err := m.get(ctx, url); err != nil || was.Actor != actor {
 		return refused(ErrNotFound, err)
@@ -122,7 +123,7 @@ func (m *Mirrors) Drop(ctx context.Context, url, actor string, letter []byte) er
 	return err
 }
 
-// dropMirror takes a mirror away.
+// dropMirror removes a mirror.
 type dropMirror struct {
 	URL    string `json:"url"`
 	Actor  string `json:"actor"`
@@ -142,7 +143,8 @@ func (d dropMirror) Apply(tx *state.Tx) (any, error) {
 	return true, err
 }
 
-// letter gives what others are to have for news of a video, and the host that has said it; nil if that holds no more.
+// letter returns the activity to forward from one of a video's slots, and its origin host. body is
+// nil if the activity is obsolete.
 func (m *Mirrors) letter(ctx context.Context, video string, place int) (body []byte, host string, err error) {
 	err = m.read(ctx, func(q state.Querier) error {
 		err := q.QueryRowContext(ctx, `SELECT body, host FROM mirror_letter l WHERE video = ? AND place = ?

@@ -1,16 +1,17 @@
-// Package mirrors owns which other instances' copies of a video's files players may use: a mirror is a folder on another host from
-// which they take a part of the segments, so that the video's own server has less to send. PeerTube calls them redundancies, and
-// tells of them by CacheFiles.
+// Package mirrors manages video mirrors, which PeerTube calls redundancies and announces with
+// CacheFile objects. A mirror is a directory on another host from which players fetch some
+// segments, to reduce the load on the origin.
 //
-// An admin says from whom mirrors are taken, since each gets requests of viewers; at first from nobody. A mirror goes with its
-// video, with the end of the broadcast that it is of, and with the trust in its host: triggers see to that, whoever changes the rows,
-// so the package's tables come after those of the catalog, of follows and of moderation. One of a video of ours is news for others,
-// who get it as it came, with its signature.
+// Mirrors receive viewers' requests, so an admin chooses the hosts from which they are accepted.
+// The default is none. Triggers delete a mirror when its video is deleted, its broadcast ends or
+// its host is no longer trusted, so this package's tables must be registered after those of
+// catalog, follows and moderation. A mirror of a local video is forwarded to followers unchanged,
+// with its signature.
 //
-// It is also the other way round: an admin says which instances this one helps. Their lives, and their newest videos, are then served from
-// here, too (relay/edge does), and they are told so: by the node that leads, from the replicated state, so that whoever leads next knows
-// what was told.
+// An admin also chooses the instances that this one mirrors. Package relay/edge serves their live
+// streams and newest videos. The leader announces these mirrors (see Herald) and records that in
+// the replicated state, so the next leader knows what was announced.
 //
-// Herald.Run works in the caller's goroutine; nothing else is started. It never sends by itself (delivery does), and never looks whether a
-// mirror has what it promises: players that get nothing there go back to the video's own server.
+// Package delivery sends the activities. Mirrors are not probed, because players fall back to the
+// origin if a mirror fails.
 package mirrors

@@ -11,23 +11,23 @@ import (
 	"shoal/internal/catalog"
 )
 
-// Videos knows what is mirrored. catalog.Catalog is one.
+// Videos looks up mirrored videos. catalog.Catalog implements it.
 type Videos interface {
 	Video(ctx context.Context, ref string) (catalog.Video, error)
 	VideoElsewhere(ctx context.Context, url string) (catalog.Video, error)
 }
 
-// Actors knows who offers mirrors. actors.Actors is one.
+// Actors looks up the actors that offer mirrors. actors.Actors implements it.
 type Actors interface {
 	Get(ctx context.Context, id string, fresh bool) (*activitypub.Actor, error)
 }
 
-// Teller makes the messages of all other news. discussion.Discussion is one.
+// Teller renders the news entries that are not about mirrors. discussion.Discussion implements it.
 type Teller interface {
 	Tell(ctx context.Context, n catalog.News, cursor int64) ([]publish.Message, error)
 }
 
-// Options are what an Exchange is made of.
+// Options configures an Exchange.
 type Options struct {
 	At      activitypub.Addresses
 	Rules   activitypub.Rules
@@ -38,17 +38,19 @@ type Options struct {
 	Log     *slog.Logger
 }
 
-// Exchange takes mirrors from other instances, and tells others of them. Safe for concurrent use.
+// Exchange accepts mirrors from remote instances and forwards them to followers. It is safe for
+// concurrent use.
 type Exchange struct {
 	*Mirrors
 	o Options
 }
 
-// NewExchange makes an Exchange.
+// NewExchange returns an Exchange.
 func NewExchange(o Options) *Exchange { return &Exchange{o.Mirrors, o} }
 
-// Take does what an activity says of a mirror, and says whether it was about one at all. Its actor has said it; bearer is who brought it.
-// What has no effect is no error, or one that wraps activitypub.ErrRefused or is a *state.Refusal.
+// Take processes an authenticated activity and reports whether it concerned a mirror. bearer is the
+// actor that delivered it. An activity without effect returns nil, a *state.Refusal or an error
+// that wraps activitypub.ErrRefused.
 func (x *Exchange) Take(ctx context.Context, bearer string, a *activitypub.Activity) (mine bool, err error) {
 	file, ok := a.Object.Object.(*activitypub.CacheFile)
 	done, undoes := a.Object.Object.(*activitypub.Activity)
@@ -70,7 +72,7 @@ func (x *Exchange) Take(ctx context.Context, bearer string, a *activitypub.Activ
 	return true, nil
 }
 
-// video finds what a mirror is of. catalog.ErrNotFound.
+// video returns the local or remote video with the given ActivityPub ID, or catalog.ErrNotFound.
 func (x *Exchange) video(ctx context.Context, id string) (catalog.Video, error) {
 	if !x.o.At.Owns(id) {
 		return x.o.Videos.VideoElsewhere(ctx, id)
@@ -80,14 +82,16 @@ func (x *Exchange) video(ctx context.Context, id string) (catalog.Video, error) 
 		return catalog.Video{}, catalog.ErrNotFound
 	}
 	v, err := x.o.Videos.Video(ctx, p.Name)
-	if err == nil && (v.Remote != nil || v.UUID != p.Name) { // numbers and other names can be guessed
+	// numeric IDs and other references can be guessed
+	if err == nil && (v.Remote != nil || v.UUID != p.Name) {
 		err = catalog.ErrNotFound
 	}
 	return v, err
 }
 
-// heard says whether it counts who brings word of a mirror: of a video of ours that of whoever offers it, of another's that of its
-// instance, which passes it on.
+// heard reports whether bearer may deliver a mirror activity for v. For a local video, which must
+// be public or unlisted, that is the offering actor. For a remote video it is the origin instance,
+// which forwards offers.
 func heard(v *catalog.Video, bearer, actor string) bool {
 	if v.Remote != nil {
 		return activitypub.SameHost(bearer, v.Remote.URL)
@@ -113,13 +117,13 @@ func (x *Exchange) put(ctx context.Context, bearer string, a *activitypub.Activi
 	}
 	by, err := x.o.Actors.Get(ctx, a.Actor, false)
 	if err != nil || by.Type != activitypub.TypeApplication {
-		return err // an instance has room for others' files, a person has not
+		return err // only instances can host mirrors
 	}
 	is.Name = by.PreferredUsername + "@" + host
 	return x.Put(ctx, is, letter(&v, a))
 }
 
-// usable says whether a page that comes by https may have media from a folder, to whose address names of files are added.
+// usable reports whether an HTTPS page can load media from base with file names appended.
 func (x *Exchange) usable(base string) bool {
 	return (strings.HasPrefix(base, "https://") || x.o.Rules.Local) && !strings.ContainsAny(base, "?#")
 }
@@ -132,7 +136,8 @@ func (x *Exchange) drop(ctx context.Context, bearer string, a *activitypub.Activ
 	return x.Drop(ctx, file.ID, a.Actor, letter(&v, a))
 }
 
-// letter is what others are to have of an activity: of a video of ours, if its actor has signed it so that it can be passed on.
+// letter returns the activity to forward to followers, or nil unless the video is local and the
+// activity has a linked-data signature.
 func letter(v *catalog.Video, a *activitypub.Activity) []byte {
 	if v.Remote != nil || a.Creator == "" {
 		return nil
@@ -140,7 +145,7 @@ func letter(v *catalog.Video, a *activitypub.Activity) []byte {
 	return a.Text
 }
 
-// Tell is that of Teller for all news, with those of mirrors.
+// Tell renders a news entry about a mirror, and delegates all others to Options.Teller.
 func (x *Exchange) Tell(ctx context.Context, n catalog.News, cursor int64) ([]publish.Message, error) {
 	video, place, ok := parseSubject(n.Video)
 	if !ok {

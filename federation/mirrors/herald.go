@@ -14,48 +14,50 @@ import (
 )
 
 const (
-	// lasts is how long an instance may count on what it was told, should this one vanish; renew is when it is told again.
+	// lasts is the lifetime of an offer, in case this instance disappears. renew is the interval at
+	// which it is resent.
 	lasts, renew = 48 * time.Hour, 24 * time.Hour
-	// look is how often it is looked whether the state has changed, and rest how long what went wrong is let be.
+	// look is the interval for polling the state, and rest is the retry delay after an error.
 	look, rest = time.Second, 30 * time.Second
-	// shares is how often a live is offered. PeerTube's players choose at random, for each segment, between the video's own server and all
-	// offers: one offer takes a fifth of the segments off that server, three take almost half.
+	// shares is the number of offers sent for a live stream. For each segment, PeerTube's player
+	// chooses randomly among the origin and all offers. One offer takes a fifth of the segments off
+	// the origin, and three take almost half.
 	shares = 3
 )
 
-// Leader says whether this node speaks for all. cluster.Node is one.
+// Leader reports whether this node leads the cluster. cluster.Node implements it.
 type Leader interface{ Leads() bool }
 
-// Letters delivers what is for one inbox alone, signed as one of our actors.
+// Letters queues an activity for a single inbox, signed by a local actor.
 type Letters interface {
 	Post(ctx context.Context, inbox, actor string, body []byte) error
 }
 
-// HeraldOptions are what a Herald is made of.
+// HeraldOptions configures a Herald.
 type HeraldOptions struct {
 	At      activitypub.Addresses
 	Mirrors *Mirrors
 	Leader  Leader
 	Letters Letters
-	Key     func(context.Context) (*rsa.PrivateKey, error) // of all our actors
-	// Folder gives the URL under which a video's files are served here, by its UUID.
+	Key     func(context.Context) (*rsa.PrivateKey, error) // the key of all local actors
+	// Folder returns the local base URL of a mirrored video's files.
 	Folder func(uuid string) string
-	Sane   func() bool // says whether the clock can be relied upon: nothing is told before
+	Sane   func() bool // reports whether the clock is set; nothing is sent until then
 	Log    *slog.Logger
 }
 
-// Herald tells other instances which of their videos this one carries.
+// Herald notifies remote instances of the videos that this instance mirrors for them.
 type Herald struct{ HeraldOptions }
 
-// NewHerald makes a Herald.
+// NewHerald returns a Herald.
 func NewHerald(o HeraldOptions) *Herald { return &Herald{o} }
 
-// Run tells them, while this node leads, until ctx ends.
+// Run maintains and announces offers while this node is the leader, until ctx ends.
 func (h *Herald) Run(ctx context.Context) error {
 	tick := time.NewTicker(look)
 	defer tick.Stop()
-	var done uint64     // the state in which there was nothing left to do
-	var again time.Time // when there may be something all the same
+	var done uint64     // state index at which no work was left
+	var again time.Time // when to check again even if the index is unchanged
 	for {
 		select {
 		case <-ctx.Done():
@@ -79,8 +81,9 @@ func (h *Herald) Run(ctx context.Context) error {
 	}
 }
 
-// round brings what is carried, and what others know of it, up to date. An offer is written before its instance is told, so that every node
-// serves what players ask for; and what was told is noted after it, since telling it twice does no harm.
+// round reconciles the stored offers with the wanted ones and notifies the origins. An offer is
+// committed before it is announced, so that every node can serve it. The announcement is recorded
+// afterwards, because repeating it is harmless.
 func (h *Herald) round(ctx context.Context) (changed bool, err error) {
 	m := h.Mirrors
 	all, err := m.offers(ctx)
@@ -99,7 +102,7 @@ func (h *Herald) round(ctx context.Context) (changed bool, err error) {
 	var news []offer
 	for _, o := range want {
 		if h.At.Owns(o.Playlist) || o.Inbox == "" {
-			continue // what somebody has here must not be had from here
+			continue // never mirror a playlist that points back at this instance
 		}
 		o.URL = h.At.Redundancy(o.Video) + "/" + strconv.FormatInt(o.Since, 10)
 		was, there := old[o.URL]
@@ -127,7 +130,8 @@ func (h *Herald) round(ctx context.Context) (changed bool, err error) {
 	}
 	for _, o := range old {
 		if o.Told != 0 {
-			errs = append(errs, h.tell(ctx, o, false)) // once: it forgets the offer by itself later
+			// not retried, because the offer expires anyway
+			errs = append(errs, h.tell(ctx, o, false))
 		}
 	}
 	errs = append(errs, m.write(ctx, told))
@@ -142,7 +146,7 @@ func (m *Mirrors) write(ctx context.Context, w writeOffers) error {
 	return err
 }
 
-// tell tells a video's instance that it is served here, or no more.
+// tell sends the Create or Update of an offer to the video's origin, or its Undo if on is false.
 func (h *Herald) tell(ctx context.Context, o offer, on bool) error {
 	key, err := h.Key(ctx)
 	if err != nil {
@@ -169,7 +173,8 @@ func (h *Herald) tell(ctx context.Context, o offer, on bool) error {
 			}
 			a.To = to
 		}
-		// With a signature that stays with it: its instance passes it on to those whose pages show the video, too.
+		// A linked-data signature lets the origin forward the offer to other instances that show
+		// the video.
 		body, err := ldsig.Sign(a, activitypub.KeyID(us), key, now)
 		if err != nil {
 			return err

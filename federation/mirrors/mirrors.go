@@ -12,19 +12,19 @@ import (
 	"shoal/cluster/state"
 )
 
-// Bounds. What strangers offer is kept on every node: rows of some 500 bytes, and their letters. The commands count by them, so that
-// other bounds, once these are released, are other commands.
+// Limits on remote offers, which every node stores in rows of about 500 bytes plus their
+// activities. Raft commands enforce the counts, so changing a released one requires a new command.
 const (
 	maxURL      = 500 // bytes
 	maxName     = 500 // bytes of name@host
 	maxLetter   = 16 << 10
-	mostOfVideo = 16 // a player chooses one for each segment: more do not make it faster
+	mostOfVideo = 16 // a player picks one per segment, so more would not help
 	mostOfHost  = 500
 	mostAtAll   = 5_000
-	mostHosts   = 100 // that are chosen
+	mostHosts   = 100 // in Rules.Hosts
 )
 
-// What is refused. errors.Is compares their codes.
+// Errors returned by this package. errors.Is compares their codes.
 var (
 	ErrNotFound = &state.Refusal{Code: "mirror_not_found", Text: "Mirror not found."}
 	ErrInvalid  = &state.Refusal{Code: "mirror_invalid", Text: "A mirror must have a unique URL on its own instance."}
@@ -35,24 +35,24 @@ var (
 
 // Mirror is a copy of a video's files on another instance.
 type Mirror struct {
-	URL     string // its id
+	URL     string // ID of the CacheFile
 	Video   string // UUID
-	Actor   string // URL of who offers it
-	Name    string // of it: name@host
-	Base    string // where the files are; without a slash at the end
+	Actor   string // URL of the offering actor
+	Name    string // that actor's name@host
+	Base    string // base URL of the files, without a trailing slash
 	Expires time.Time
 }
 
-// Host is that of who offers it.
+// Host returns the offering actor's host.
 func (m *Mirror) Host() string {
 	_, host, _ := strings.Cut(m.Name, "@")
 	return host
 }
 
-// subject is what stands between a video and a place of its letters in the names of news.
+// subject separates the video UUID from the slot number in the subject of a news entry.
 const subject = "/mirrors/"
 
-// parseSubject takes the name of news apart; false for other news.
+// parseSubject parses the subject of a news entry. ok is false if it is not about a mirror.
 func parseSubject(s string) (video string, place int, ok bool) {
 	video, number, ok := strings.Cut(s, subject)
 	if !ok {
@@ -62,7 +62,7 @@ func parseSubject(s string) (video string, place int, ok bool) {
 	return video, place, err == nil
 }
 
-// Mirrors changes and reads them. Safe for concurrent use.
+// Mirrors reads and changes the mirror state. It is safe for concurrent use.
 type Mirrors struct {
 	proposer state.Proposer
 	reader   state.Reader
@@ -70,12 +70,12 @@ type Mirrors struct {
 	shelf    shelf
 }
 
-// New makes it over the state. now is the time by which mirrors expire.
+// New returns a Mirrors backed by the replicated state. now is the clock used for expiry.
 func New(p state.Proposer, r state.Reader, now func() time.Time) *Mirrors {
 	return &Mirrors{proposer: p, reader: r, now: now}
 }
 
-// propose brings a command into the log, if the tables are there.
+// propose commits a command. It returns state.ErrNotYet if the tables do not exist yet.
 func propose[R any](ctx context.Context, m *Mirrors, c state.Command) (R, error) {
 	var none R
 	there := false
@@ -88,7 +88,8 @@ func propose[R any](ctx context.Context, m *Mirrors, c state.Command) (R, error)
 	return state.Do[R](ctx, m.proposer, c)
 }
 
-// read runs queries, unless the tables are not there yet: in a cluster that is upgraded they come when all nodes know them.
+// read calls do unless the tables do not exist yet. During a rolling upgrade they are created only
+// when all nodes support them.
 func (m *Mirrors) read(ctx context.Context, do func(state.Querier) error) error {
 	return m.reader.Read(ctx, func(q state.Querier) error {
 		there, err := state.HasTable(ctx, q, "mirror")
@@ -99,7 +100,7 @@ func (m *Mirrors) read(ctx context.Context, do func(state.Querier) error) error 
 	})
 }
 
-// value reads one value.
+// value runs a query that returns a single value.
 func value[T any](ctx context.Context, q state.Querier, query string, args ...any) (v T, err error) {
 	if err = q.QueryRowContext(ctx, query, args...).Scan(&v); err != nil {
 		err = fmt.Errorf("read mirrors: %w", err)
@@ -118,7 +119,7 @@ func scan(r state.Row) (m Mirror, err error) {
 	return m, err
 }
 
-// Of lists the folders where a video's files are, too, by its UUID.
+// Of returns the base URLs of the unexpired mirrors of the video with the given UUID.
 func (m *Mirrors) Of(ctx context.Context, video string) (bases []string, err error) {
 	err = m.read(ctx, func(q state.Querier) (err error) {
 		bases, err = state.List(ctx, q, "mirrors", func(r state.Row) (base string, err error) {
@@ -130,7 +131,7 @@ func (m *Mirrors) Of(ctx context.Context, video string) (bases []string, err err
 	return bases, err
 }
 
-// get reads one by its id. ErrNotFound.
+// get returns a mirror by ID, or ErrNotFound.
 func (m *Mirrors) get(ctx context.Context, url string) (found Mirror, err error) {
 	err = ErrNotFound
 	if e := m.read(ctx, func(q state.Querier) error {

@@ -12,26 +12,27 @@ import (
 	"shoal/internal/catalog"
 )
 
-// Bounds of what this instance does for others.
+// Limits on mirroring remote instances.
 const (
 	mostHelped = 20 // hosts
-	// mostCarried is how many videos of a host are carried: lives first, then the newest, which are watched most.
+	// mostCarried limits the videos mirrored per host. Live streams come first, then the newest
+	// videos, which are watched most.
 	mostCarried = 20
-	// newest is among how many they are looked for.
+	// newest is the number of a host's latest videos that are candidates for mirroring.
 	newest = 100
 )
 
-// What is refused when an admin wants to help.
+// Errors returned by Help.
 var (
 	ErrStranger = &state.Refusal{Code: "host_not_followed", Text: "To mirror an instance, follow it first and wait for it to accept."}
 	ErrHelps    = &state.Refusal{Code: "helps_enough", Text: "The limit on mirrored instances has been reached. Stop mirroring another instance first."}
 )
 
-// Carried is a video of another instance that this one serves, too.
+// Carried is a remote video that this instance mirrors.
 type Carried struct {
-	Playlist string // its address there
+	Playlist string // URL at the origin
 	Live     bool
-	Since    time.Time // it was published: of a live, when the broadcast began
+	Since    time.Time // publication time; for a stream, the start of the broadcast
 }
 
 // CountMirrored returns the number of remote videos that this instance mirrors.
@@ -43,7 +44,7 @@ func (m *Mirrors) CountMirrored(ctx context.Context) (n int, err error) {
 	return n, err
 }
 
-// Helped lists the hosts whose videos are carried.
+// Helped lists the hosts whose videos this instance mirrors.
 func (m *Mirrors) Helped(ctx context.Context) (hosts []string, err error) {
 	err = m.readOffers(ctx, func(q state.Querier) (err error) {
 		hosts, err = state.List(ctx, q, "mirrored instances", func(r state.Row) (host string, err error) {
@@ -55,7 +56,7 @@ func (m *Mirrors) Helped(ctx context.Context) (hosts []string, err error) {
 	return hosts, err
 }
 
-// Help has the videos of a host carried that is followed, or not any more. ErrStranger, ErrHelps.
+// Help starts or stops mirroring a followed host. It may return ErrStranger or ErrHelps.
 func (m *Mirrors) Help(ctx context.Context, host string, on bool) error {
 	there := false
 	if err := m.readOffers(ctx, func(state.Querier) error { there = true; return nil }); err != nil {
@@ -68,7 +69,7 @@ func (m *Mirrors) Help(ctx context.Context, host string, on bool) error {
 	return err
 }
 
-// helpHost begins or ends the help for a host.
+// helpHost starts or stops mirroring a host.
 type helpHost struct {
 	Host string `json:"host"`
 	On   bool   `json:"on,omitempty"`
@@ -94,7 +95,7 @@ func (h helpHost) Apply(tx *state.Tx) (any, error) {
 	return true, err
 }
 
-// offer is that this instance serves a video of another one.
+// offer records that this instance mirrors a remote video.
 type offer struct {
 	URL      string `json:"url"`
 	Video    string `json:"video"`
@@ -114,7 +115,7 @@ func scanOffer(r state.Row) (o offer, err error) {
 	return o, err
 }
 
-// offers lists those that there are.
+// offers lists the stored offers.
 func (m *Mirrors) offers(ctx context.Context) (all []offer, err error) {
 	err = m.readOffers(ctx, func(q state.Querier) (err error) {
 		all, err = state.List(ctx, q, "mirrored videos", scanOffer, `SELECT `+offerColumns+` FROM mirror_offer ORDER BY url`)
@@ -123,7 +124,7 @@ func (m *Mirrors) offers(ctx context.Context) (all []offer, err error) {
 	return all, err
 }
 
-// wanted lists the offers that there should be, without their own addresses.
+// wanted lists the offers that should exist, with URL unset.
 func (m *Mirrors) wanted(ctx context.Context) (all []offer, err error) {
 	hosts, err := m.Helped(ctx)
 	if err != nil || len(hosts) == 0 {
@@ -148,10 +149,10 @@ func (m *Mirrors) wanted(ctx context.Context) (all []offer, err error) {
 	return all, err
 }
 
-// writeOffers writes what has changed of the offers.
+// writeOffers adds, updates and deletes offers.
 type writeOffers struct {
 	Put  []offer  `json:"put,omitempty"`
-	Drop []string `json:"drop,omitempty"` // addresses
+	Drop []string `json:"drop,omitempty"` // offer URLs
 }
 
 func (writeOffers) Kind() string { return "mirrors.offers.write/1" }
@@ -171,7 +172,7 @@ func (w writeOffers) Apply(tx *state.Tx) (any, error) {
 	return true, nil
 }
 
-// readOffers runs queries, unless the tables of version 2 are not there yet.
+// readOffers calls do unless the tables of schema version 2 do not exist yet.
 func (m *Mirrors) readOffers(ctx context.Context, do func(state.Querier) error) error {
 	return m.reader.Read(ctx, func(q state.Querier) error {
 		there, err := state.HasTable(ctx, q, "mirror_offer")
@@ -182,20 +183,21 @@ func (m *Mirrors) readOffers(ctx context.Context, do func(state.Querier) error) 
 	})
 }
 
-// shelf remembers what is carried: every request for a file asks.
+// shelf caches the mirrored videos, which are looked up on every media request.
 type shelf struct {
 	mu    sync.RWMutex
-	index uint64 // of the state that videos was read from
+	index uint64 // state index at which video was read
 	known bool
 	video map[string]Carried
 }
 
-// lookUp bounds a look at the state: a request for media waits no longer.
+// lookUp limits how long a media request waits for the state to be read.
 const lookUp = 2 * time.Second
 
-// Carried gives a video by its UUID, if this instance serves it. It answers from memory for as long as the state does not change.
+// Carried returns the mirrored video with the given UUID, if there is one. It uses a cache until
+// the state changes.
 func (m *Mirrors) Carried(uuid string) (Carried, bool) {
-	index := m.reader.Index() // before the read, which sees this state or a later one
+	index := m.reader.Index() // read first, so that the query sees at least this index
 	m.shelf.mu.RLock()
 	c, ok := m.shelf.video[uuid]
 	fresh := m.shelf.known && m.shelf.index >= index
@@ -207,10 +209,11 @@ func (m *Mirrors) Carried(uuid string) (Carried, bool) {
 	defer cancel()
 	all, err := m.offers(ctx)
 	if err != nil {
-		return c, ok // as it was
+		return c, ok // fall back to the cached value
 	}
 	video := make(map[string]Carried, len(all))
-	slices.SortFunc(all, func(a, b offer) int { return cmp.Compare(a.Since, b.Since) }) // of two broadcasts the later one
+	// the later of two broadcasts wins
+	slices.SortFunc(all, func(a, b offer) int { return cmp.Compare(a.Since, b.Since) })
 	for _, o := range all {
 		video[o.Video] = Carried{o.Playlist, o.Live, time.UnixMilli(o.Since)}
 	}

@@ -11,24 +11,25 @@ import (
 	"shoal/internal/network/httpd"
 )
 
-// Accept says from whom mirrors are taken. The words are PeerTube's (remote_redundancy.videos.accept_from), but for Chosen.
+// Accept is the policy for accepting mirrors. Except for Chosen, the values are PeerTube's
+// (remote_redundancy.videos.accept_from).
 type Accept string
 
-// From whom they may be taken.
+// The policies.
 const (
 	Nobody     Accept = "nobody"
 	Followings Accept = "followings" // instances that this one follows
-	Chosen     Accept = "chosen"     // those that are named
+	Chosen     Accept = "chosen"     // the hosts in Rules.Hosts
 	Anybody    Accept = "anybody"
 )
 
-// Rules are what an admin sets about mirrors.
+// Rules are the admin's mirror settings.
 type Rules struct {
 	Accept Accept
 	Hosts  []string // for Chosen; in lower case
 }
 
-// Rules reads them.
+// Rules returns the current settings.
 func (m *Mirrors) Rules(ctx context.Context) (r Rules, err error) {
 	r.Accept = Nobody
 	err = m.read(ctx, func(q state.Querier) error {
@@ -37,7 +38,7 @@ func (m *Mirrors) Rules(ctx context.Context) (r Rules, err error) {
 	return r, err
 }
 
-// Wanted says whether mirrors of any host are taken.
+// Wanted reports whether mirrors are accepted from any host.
 func (m *Mirrors) Wanted(ctx context.Context) (bool, error) {
 	r, err := m.Rules(ctx)
 	return err == nil && r.Accept != Nobody, err
@@ -55,7 +56,7 @@ func readRules(ctx context.Context, q state.Querier, r *Rules) error {
 	return nil
 }
 
-// admits says whether mirrors of a host are taken.
+// admits reports whether mirrors are accepted from host.
 func (m *Mirrors) admits(ctx context.Context, host string) (yes bool, err error) {
 	err = m.read(ctx, func(q state.Querier) error {
 		var r Rules
@@ -76,7 +77,8 @@ func (m *Mirrors) admits(ctx context.Context, host string) (yes bool, err error)
 	return yes, err
 }
 
-// SetRules sets them. Mirrors that are not wanted any more go at once. ErrRules.
+// SetRules stores the settings and removes the mirrors that they no longer allow. It returns
+// ErrRules if r is invalid.
 func (m *Mirrors) SetRules(ctx context.Context, r Rules) error {
 	if !slices.Contains([]Accept{Nobody, Followings, Chosen, Anybody}, r.Accept) || len(r.Hosts) > mostHosts {
 		return ErrRules

@@ -2,13 +2,14 @@ package mirrors
 
 import "shoal/cluster/state"
 
-// Register adds the tables and commands. Those of the catalog, of follows and of moderation are registered before.
+// Register adds the tables and commands. Those of catalog, follows and moderation must be
+// registered first.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "mirrors", Steps: []string{tables, offerTables}})
 	reg.Add(putMirror{}, dropMirror{}, setRules{}, helpHost{}, writeOffers{})
 }
 
-// tables are version 1. Times are Unix milliseconds.
+// tables is schema version 1. Times are Unix milliseconds.
 const tables = `
 CREATE TABLE mirror (
 	url TEXT PRIMARY KEY, -- id of the CacheFile
@@ -64,7 +65,8 @@ CREATE TRIGGER mirror_unfollowed AFTER DELETE ON follow WHEN OLD.ours = 1 BEGIN`
 CREATE TRIGGER mirror_refused AFTER UPDATE OF state ON follow WHEN OLD.ours = 1 AND NEW.state <> 1 BEGIN` + distrusts + `END;
 `
 
-// tells makes a letter news, if its video is. Who has heard of the mirror before gets the new letter, and so does everybody else.
+// tells adds a news entry for a mirror activity if the video is public. All followers get the new
+// activity, whether or not they knew the mirror.
 const tells = `
 	INSERT INTO news (video, seq, first, since, gone, account, channel)
 		SELECT NEW.video || '` + subject + `' || NEW.place, n, n, n, 0, a.name, c.name
@@ -73,13 +75,13 @@ const tells = `
 		ON CONFLICT (video) DO UPDATE SET seq = excluded.seq;
 `
 
-// distrusts takes the mirrors of a host away that was trusted since it was followed.
+// distrusts removes the mirrors of a host that was accepted only because it was followed.
 const distrusts = `
 	DELETE FROM mirror WHERE host = OLD.host AND (SELECT accept FROM mirror_rules) = 'followings'
 		AND host NOT IN (SELECT host FROM follow WHERE ours = 1 AND state = 1);
 `
 
-// offerTables are version 2: what this instance does for others.
+// offerTables is schema version 2, for mirroring remote instances.
 const offerTables = `
 CREATE TABLE mirror_helped (
 	host TEXT PRIMARY KEY -- whose videos are carried
@@ -102,7 +104,7 @@ CREATE TRIGGER mirror_helped_blocked AFTER INSERT ON moderation_block WHEN NEW.o
 END;
 `
 
-// abandons ends the help for a host that is not followed any more.
+// abandons stops mirroring a host that is no longer followed.
 const abandons = `
 	DELETE FROM mirror_helped WHERE host = OLD.host AND host NOT IN (SELECT host FROM follow WHERE ours = 1 AND state = 1 AND type = 'Application');
 `

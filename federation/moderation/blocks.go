@@ -9,25 +9,25 @@ import (
 )
 
 const (
-	mostBlocks = 20_000 // by the instance
-	mostMutes  = 500    // by a user
+	mostBlocks = 20_000 // for the instance
+	mostMutes  = 500    // per user
 )
 
-// Instance is the owner of the blocks that hold for everybody.
+// Instance is the Owner of instance-wide blocks.
 const Instance = 0
 
-// Block says that nothing is wanted of an account, or of a whole instance: by this instance, or by one of its users, who mutes it.
+// Block is an instance-wide block, or a user's mute, of an account or a whole instance.
 type Block struct {
 	ID      int64
-	Owner   int64  // a user's number, or Instance
+	Owner   int64  // a user's ID, or Instance
 	Account string // name, or name@host; "" for a whole instance
 	Host    string // "" for an account
 	Reason  string
-	Setter  string // name of who set it
+	Setter  string // name of the user who set it
 	Created time.Time
 }
 
-// tidy brings names into the form in which they are compared.
+// tidy normalizes the account and host for comparison.
 func (b Block) tidy() Block {
 	b.Account, b.Host = strings.TrimPrefix(strings.TrimSpace(b.Account), "@"), strings.ToLower(strings.TrimSpace(b.Host))
 	if name, host, far := strings.Cut(b.Account, "@"); far {
@@ -47,7 +47,8 @@ type putBlock struct {
 
 func (putBlock) Kind() string { return "moderation.block.put/1" }
 
-// Block sets a block. One that is there gets the new reason. ErrInvalid, ErrFull.
+// Block adds a block, or updates the reason of an existing one. It may return ErrInvalid or
+// ErrFull.
 func (m *Moderation) Block(ctx context.Context, b Block) (Block, error) {
 	b = b.tidy()
 	if (b.Account == "") == (b.Host == "") || len(b.Account+b.Host) > maxURL {
@@ -79,7 +80,7 @@ func (p putBlock) Apply(tx *state.Tx) (any, error) {
 	return one(ctx, tx, scanBlock, `SELECT `+blockColumns+` FROM moderation_block WHERE owner = ? AND account = ? AND host = ?`, p.Owner, p.Account, p.Host)
 }
 
-// refused is an error that comes first, else ErrFull if that holds.
+// refused returns err if it is not nil, and otherwise ErrFull if full is set.
 func refused(full bool, err error) error {
 	if err == nil && full {
 		return ErrFull
@@ -87,7 +88,7 @@ func refused(full bool, err error) error {
 	return err
 }
 
-// dropBlock takes a block back.
+// dropBlock removes a block.
 type dropBlock struct {
 	Owner   int64  `json:"owner"`
 	Account string `json:"account,omitempty"`
@@ -96,7 +97,7 @@ type dropBlock struct {
 
 func (dropBlock) Kind() string { return "moderation.block.drop/1" }
 
-// Unblock takes a block back: its owner, and its account or host, say which. ErrNotFound.
+// Unblock removes the block with b's owner and account or host, or returns ErrNotFound.
 func (m *Moderation) Unblock(ctx context.Context, b Block) error {
 	b = b.tidy()
 	_, err := propose[bool](ctx, m, dropBlock{b.Owner, b.Account, b.Host})
@@ -114,7 +115,7 @@ type forgetOwner struct {
 
 func (forgetOwner) Kind() string { return "moderation.owner.forget/1" }
 
-// Forget deletes the mutes of a user who is gone.
+// Forget deletes the mutes of a deleted user.
 func (m *Moderation) Forget(ctx context.Context, user int64) error {
 	if accounts, hosts, err := m.Mutes(ctx, user); err != nil || len(accounts)+len(hosts) == 0 {
 		return err
@@ -128,7 +129,7 @@ func (f forgetOwner) Apply(tx *state.Tx) (any, error) {
 	return n > 0, err
 }
 
-// Muted says whether the instance blocks a host, or one of some accounts by their names.
+// Muted reports whether the instance blocks the host or one of the named accounts.
 func (m *Moderation) Muted(ctx context.Context, host string, accounts ...string) (yes bool, err error) {
 	args := []any{strings.ToLower(host)}
 	for _, a := range accounts {
@@ -142,7 +143,7 @@ func (m *Moderation) Muted(ctx context.Context, host string, accounts ...string)
 	return yes, err
 }
 
-// Mutes lists whom a user mutes.
+// Mutes lists the accounts and hosts that a user mutes.
 func (m *Moderation) Mutes(ctx context.Context, user int64) (accounts, hosts []string, err error) {
 	if user == Instance {
 		return nil, nil, nil
@@ -171,15 +172,15 @@ func (m *Moderation) whom(ctx context.Context, owner int64) (accounts, hosts []s
 	return accounts, hosts, err
 }
 
-// BlockFilter says which blocks are listed, the newest first.
+// BlockFilter selects the blocks to list.
 type BlockFilter struct {
 	Part
 	Owner  int64
-	Hosts  bool // those of whole instances, else those of accounts
+	Hosts  bool // list instance blocks instead of account blocks
 	Search string
 }
 
-// Blocks lists blocks, and counts what the filter lets through.
+// Blocks returns a page of blocks, newest first, and the total number of matches.
 func (m *Moderation) Blocks(ctx context.Context, by BlockFilter) ([]Block, int, error) {
 	var f filter
 	f.add(true, "owner = ?", by.Owner)

@@ -1,9 +1,10 @@
-// Package moderation owns what moderators decide and what they decide by: reports, with the talk about them; blocks by the instance and
-// mutes by its users, of accounts and of whole instances; wishes to register; hosts whose videos wait; and the log of what moderators and
-// admins did.
+// Package moderation stores abuse reports and their messages, instance-wide blocks and per-user
+// mutes of accounts and instances, registration requests, the hosts whose videos need review, and
+// the audit log of moderators and admins.
 //
-// Whoever takes something in, shows it or passes it on asks here first (Muted, Admits, Mutes, Quiet). Office ends what there is with whom
-// the instance blocks; Flags takes other instances' reports.
+// Code that accepts, shows or forwards content checks it here first (Muted, Admits, Mutes, Quiet).
+// Office ends existing relationships with blocked accounts and instances. Flags accepts reports
+// from remote instances.
 //
-// It starts no goroutine, and never touches what belongs to this instance's own users: the interface does, when a moderator asks for it.
+// The package never changes local users' content. The REST API does that at a moderator's request.
 package moderation

@@ -11,31 +11,33 @@ import (
 	"shoal/internal/catalog"
 )
 
-// Facts are what can be reported. catalog.Catalog is one.
+// Facts looks up reportable videos and actors. catalog.Catalog implements it.
 type Facts interface {
 	Video(ctx context.Context, ref string) (catalog.Video, error)
 	Account(ctx context.Context, name string) (catalog.Account, error)
 	Channel(ctx context.Context, name string) (catalog.Channel, error)
 }
 
-// Comment is what is told of a comment.
+// Comment describes a reportable comment.
 type Comment struct {
 	ID      int64
-	URL     string // its id; "" for one of ours
+	URL     string // ActivityPub ID; "" for a local comment
 	Text    string
-	Account string // who wrote it: name, or name@host
+	Account string // author: name, or name@host
 	Video   string // UUID
 }
 
-// Comments knows comments.
+// Comments looks up and removes comments.
 type Comments interface {
-	// Comment finds one by its number, or by its id if that is not "". A *state.Refusal if there is none.
+	// Comment returns a comment by ActivityPub ID or, if id is "", by number. It returns a
+	// *state.Refusal if there is none.
 	Comment(ctx context.Context, number int64, id string) (Comment, error)
-	// RemoveComments deletes all that an account has written, and says how many that were.
+	// RemoveComments deletes all of an account's comments and returns their number.
 	RemoveComments(ctx context.Context, account string) (int, error)
 }
 
-// Flags are reports of and to other instances. Safe for concurrent use.
+// Flags accepts abuse reports from remote instances and resolves the subjects of reports. It is
+// safe for concurrent use.
 type Flags struct {
 	At         activitypub.Addresses
 	Moderation *Moderation
@@ -43,11 +45,12 @@ type Flags struct {
 	Comments   Comments // may be nil
 }
 
-// mostObjects is how many of the things that a Flag names are looked at: some name the account first, then what it has written.
+// mostObjects limits how many of a Flag's objects are examined. Some servers list the account first
+// and then its posts.
 const mostObjects = 10
 
-// Reported takes a report by somebody on another instance about something of ours. What is not here, or not for others to see, cannot be
-// reported by them: catalog.ErrNotFound. A channel reports nothing.
+// Reported stores a remote actor's report about local content. It returns catalog.ErrNotFound if
+// the content does not exist or is private. Reports from channels are rejected.
 func (f *Flags) Reported(ctx context.Context, by *activitypub.Actor, a *activitypub.Activity) error {
 	if by.Type == activitypub.TypeGroup {
 		return fmt.Errorf("%w: a channel cannot submit reports", activitypub.ErrRefused)
@@ -72,7 +75,8 @@ func (f *Flags) Reported(ctx context.Context, by *activitypub.Actor, a *activity
 	return err
 }
 
-// subject finds the first thing that is ours: what an account has made comes before the account.
+// subject returns the first reportable object among ids, preferring a video or comment to an
+// account.
 func (f *Flags) subject(ctx context.Context, ids []string) (Subject, error) {
 	account := Subject{}
 	for _, id := range ids[:min(len(ids), mostObjects)] {
@@ -93,8 +97,8 @@ func (f *Flags) subject(ctx context.Context, ids []string) (Subject, error) {
 	return account, nil
 }
 
-// find makes a subject of an id. Those who read posts see a channel, for which its account answers, and its post of a live, which stands
-// for the live.
+// find resolves an ID to a subject. Microblogging users report channels and "is live" posts, which
+// map to the channel's account and the stream.
 func (f *Flags) find(ctx context.Context, id string) (Subject, error) {
 	p, ok := f.At.Place(id)
 	switch {
@@ -119,7 +123,7 @@ func (f *Flags) find(ctx context.Context, id string) (Subject, error) {
 	return Video(&v), err
 }
 
-// Video makes a subject of a video.
+// Video returns the subject for a video.
 func Video(v *catalog.Video) Subject {
 	s := Subject{Kind: OfVideo, Ref: v.UUID, Title: v.Name, Account: v.Channel.Account.Name}
 	if v.Remote != nil {
@@ -128,13 +132,14 @@ func Video(v *catalog.Video) Subject {
 	return s
 }
 
-// Account makes a subject of an account, by its name. catalog.ErrNotFound.
+// Account returns the subject for the named account, or catalog.ErrNotFound.
 func (f *Flags) Account(ctx context.Context, name string) (Subject, error) {
 	a, err := f.Facts.Account(ctx, name)
 	return Subject{Kind: OfAccount, Ref: a.Name, Title: a.DisplayName, Account: a.Name, URL: a.URL}, err
 }
 
-// Comment makes a subject of a comment, by its number, or by its id if that is not "". catalog.ErrNotFound.
+// Comment returns the subject for a comment, found by ActivityPub ID or, if id is "", by number. It
+// returns catalog.ErrNotFound if there is none.
 func (f *Flags) Comment(ctx context.Context, number int64, id string) (Subject, error) {
 	if f.Comments == nil {
 		return Subject{}, catalog.ErrNotFound

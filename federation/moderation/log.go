@@ -8,24 +8,25 @@ import (
 )
 
 const (
-	// loggedFor is how long a deed is remembered.
+	// loggedFor is the retention period of the audit log.
 	loggedFor = 5 * 365 * 24 * time.Hour
-	// agedAtOnce is how many old deeds go with a new one: a clock that is years ahead for a moment does not cost the log.
+	// agedAtOnce limits the expired entries deleted per new entry, so that a clock that briefly
+	// jumps years ahead cannot erase the log.
 	agedAtOnce = 2
 )
 
-// Deed is what a moderator or an admin did.
+// Deed is an audit log entry: an action by a moderator or admin.
 type Deed struct {
 	ID      int64
 	At      time.Time
-	Who     string // name
-	Deed    string // what, for programs: "blockUser"
-	About   string // to whom or what: "user alice", "video 6b1f3a52-…"
-	Account string // whose that was, if it was a video
-	Text    string // the reason, or what was set
+	Who     string // username
+	Deed    string // machine-readable action, such as "blockUser"
+	About   string // target, such as "user alice" or "video 6b1f3a52-…"
+	Account string // the owner, if the target is a video
+	Text    string // the reason or the new value
 }
 
-// noteDeed writes a deed down.
+// noteDeed appends an audit log entry.
 type noteDeed struct {
 	Who     string `json:"who"`
 	Deed    string `json:"deed"`
@@ -36,7 +37,7 @@ type noteDeed struct {
 
 func (noteDeed) Kind() string { return "moderation.log.note/1" }
 
-// Note writes a deed into the log, by Who, Deed, About, Account and Text. There is no way to change or delete one.
+// Note appends d to the audit log, ignoring ID and At. Entries cannot be changed or deleted.
 func (m *Moderation) Note(ctx context.Context, d Deed) error {
 	n := noteDeed{d.Who, d.Deed, clean(d.About, maxLine), clean(d.Account, maxURL), clean(d.Text, maxText)}
 	_, err := propose[int64](ctx, m, noteDeedV2(n), n)
@@ -66,15 +67,15 @@ func (n noteDeedV2) Apply(tx *state.Tx) (any, error) {
 	return id, err
 }
 
-// DeedFilter says which deeds are listed, the newest first.
+// DeedFilter selects the audit log entries to list.
 type DeedFilter struct {
 	Part
 	Who    string
-	About  string // exactly
+	About  string // exact match
 	Search string
 }
 
-// Deeds lists what was done, and counts what the filter lets through.
+// Deeds returns a page of the audit log, newest first, and the total number of matches.
 func (m *Moderation) Deeds(ctx context.Context, by DeedFilter) ([]Deed, int, error) {
 	var f filter
 	f.add(by.Who != "", "who = ?", by.Who)

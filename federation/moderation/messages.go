@@ -7,7 +7,7 @@ import (
 	"shoal/cluster/state"
 )
 
-// Message is what the reporter or a moderator says about a report.
+// Message is a message about a report, from the reporter or a moderator.
 type Message struct {
 	ID        int64
 	Writer    string // name
@@ -26,7 +26,7 @@ type putMessage struct {
 
 func (putMessage) Kind() string { return "moderation.message.put/1" }
 
-// Say adds a message to the talk about a report. ErrNotFound, ErrInvalid, ErrFull.
+// Say adds a message to a report. It may return ErrNotFound, ErrInvalid or ErrFull.
 func (m *Moderation) Say(ctx context.Context, report int64, by Message) (Message, error) {
 	by.Text = clean(by.Text, maxText)
 	if by.Text == "" {
@@ -62,7 +62,7 @@ type dropMessage struct {
 
 func (dropMessage) Kind() string { return "moderation.message.drop/1" }
 
-// DropMessage deletes a message. ErrNotFound.
+// DropMessage deletes a message, or returns ErrNotFound.
 func (m *Moderation) DropMessage(ctx context.Context, report, id int64) error {
 	_, err := propose[bool](ctx, m, dropMessage{report, id})
 	return err
@@ -72,7 +72,7 @@ func (d dropMessage) Apply(tx *state.Tx) (any, error) {
 	return true, gone(tx.Exec(`DELETE FROM moderation_message WHERE id = ? AND report_id = ?`, d.ID, d.Report))
 }
 
-// Messages lists what was said about a report, from the beginning.
+// Messages lists a report's messages, oldest first.
 func (m *Moderation) Messages(ctx context.Context, report int64) (all []Message, err error) {
 	err = m.read(ctx, func(q state.Querier) (err error) {
 		all, err = many(ctx, q, scanMessage, `SELECT `+messageColumns+` FROM moderation_message WHERE report_id = ? ORDER BY id`, report)

@@ -13,7 +13,7 @@ import (
 	"shoal/cluster/state"
 )
 
-// What is refused. errors.Is compares their codes.
+// Errors returned by this package. errors.Is compares their codes.
 var (
 	ErrNotFound = &state.Refusal{Code: "not_found", Text: "Item not found. Reload the list."}
 	ErrInvalid  = &state.Refusal{Code: "invalid", Text: "A required field is empty or too long."}
@@ -21,8 +21,8 @@ var (
 	ErrTaken    = &state.Refusal{Code: "name_taken", Text: "This username has already been requested. Choose another one."}
 )
 
-// State is how far a report, a wish to register or a host has come, with the numbers of PeerTube's API
-// (packages/models/src/moderation/abuse/abuse-state.model.ts).
+// State is the review state of a report, registration request or host. The values are those of
+// PeerTube's API (packages/models/src/moderation/abuse/abuse-state.model.ts).
 type State int
 
 // The states.
@@ -32,20 +32,20 @@ const (
 	Accepted State = 3
 )
 
-// Texts are as long as PeerTube has them, in characters.
+// Maximum text lengths in characters, as in PeerTube.
 const (
 	maxText = 3000
 	maxLine = 250
-	maxURL  = 1000 // bytes; of names, too
+	maxURL  = 1000 // bytes; also applies to names
 )
 
-// Moderation changes and reads it. It is safe for concurrent use.
+// Moderation reads and changes the moderation state. It is safe for concurrent use.
 type Moderation struct {
 	proposer state.Proposer
 	reader   state.Reader
 }
 
-// New makes it over the state.
+// New returns a Moderation backed by the replicated state.
 func New(p state.Proposer, r state.Reader) *Moderation { return &Moderation{p, r} }
 
 // Register adds the tables and commands.
@@ -57,7 +57,7 @@ func Register(reg *state.Registry) {
 	reg.AddSince(7, putRequestV2{}, noteDeedV2{})
 }
 
-// tables are version 1.
+// tables is schema version 1.
 const tables = `
 CREATE TABLE moderation_report (
 	id INTEGER PRIMARY KEY,
@@ -143,7 +143,8 @@ CREATE TABLE moderation_log (
 CREATE INDEX moderation_log_about ON moderation_log (about, id);
 `
 
-// clean brings what somebody wrote into a form that can be shown, without its end if it is too long.
+// clean makes user input safe to display: it repairs UTF-8, removes control characters other than
+// newline and tab, and truncates it to most characters.
 func clean(text string, most int) string {
 	text = strings.TrimSpace(strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) && r != '\n' && r != '\t' {
@@ -157,7 +158,7 @@ func clean(text string, most int) string {
 	return text
 }
 
-// propose brings a command into the log, if the tables are there.
+// propose commits a command. It returns state.ErrNotYet if the tables do not exist yet.
 func propose[R any](ctx context.Context, m *Moderation, c state.Command, older ...state.Command) (R, error) {
 	var none R
 	there := false
@@ -174,7 +175,8 @@ func propose[R any](ctx context.Context, m *Moderation, c state.Command, older .
 	return r, err
 }
 
-// read runs queries, unless the tables are not there yet: in a cluster that is upgraded they come when all nodes know them.
+// read calls do unless the tables do not exist yet. During a rolling upgrade they are created only
+// when all nodes support them.
 func (m *Moderation) read(ctx context.Context, do func(state.Querier) error) error {
 	return m.reader.Read(ctx, func(q state.Querier) error {
 		there, err := state.HasTable(ctx, q, "moderation_log")
@@ -185,10 +187,9 @@ func (m *Moderation) read(ctx context.Context, do func(state.Querier) error) err
 	})
 }
 
-// scanner is a row.
 type scanner = state.Row
 
-// value reads one value.
+// value runs a query that returns a single value.
 func value[T any](ctx context.Context, q state.Querier, query string, args ...any) (v T, err error) {
 	if err = q.QueryRowContext(ctx, query, args...).Scan(&v); err != nil {
 		err = fmt.Errorf("read moderation data: %w", err)
@@ -196,7 +197,7 @@ func value[T any](ctx context.Context, q state.Querier, query string, args ...an
 	return v, err
 }
 
-// one reads a row; ErrNotFound if there is none.
+// one reads a single row, or returns ErrNotFound.
 func one[T any](ctx context.Context, q state.Querier, scan func(scanner) (T, error), query string, args ...any) (T, error) {
 	v, err := scan(q.QueryRowContext(ctx, query, args...))
 	switch {
@@ -212,15 +213,15 @@ func many[T any](ctx context.Context, q state.Querier, scan func(scanner) (T, er
 	return state.List(ctx, q, "moderation records", scan, query, args...)
 }
 
-// Part is the part of a list that is asked for.
+// Part selects a page of a list.
 type Part struct {
 	Start int
-	Count int // at most maxCount; 0 for that
+	Count int // at most maxCount, which is also the default
 }
 
 const maxCount = 100
 
-// filter collects the conditions of a list.
+// filter collects the conditions of a WHERE clause.
 type filter struct {
 	where []string
 	args  []any
@@ -232,7 +233,7 @@ func (f *filter) add(wanted bool, condition string, args ...any) {
 	}
 }
 
-// list reads a part of a table, the newest first, and counts what the filter lets through.
+// list returns a page of a table, newest first, and the total number of matches.
 func list[T any](ctx context.Context, m *Moderation, scan func(scanner) (T, error), columns, table string, f filter, p Part) (all []T, total int, err error) {
 	from := ` FROM ` + table
 	if len(f.where) > 0 {
@@ -251,7 +252,7 @@ func list[T any](ctx context.Context, m *Moderation, scan func(scanner) (T, erro
 	return all, total, err
 }
 
-// fetch reads one row by its number.
+// fetch reads a row by ID.
 func fetch[T any](ctx context.Context, m *Moderation, scan func(scanner) (T, error), columns, table string, id int64) (found T, err error) {
 	err = ErrNotFound
 	if e := m.read(ctx, func(q state.Querier) error {
@@ -270,7 +271,7 @@ func moment(ms int64) time.Time {
 	return time.UnixMilli(ms).UTC()
 }
 
-// gone makes ErrNotFound of a change that met no row.
+// gone returns ErrNotFound if a statement affected no rows.
 func gone(n int64, err error) error {
 	if err == nil && n == 0 {
 		return ErrNotFound

@@ -14,47 +14,47 @@ import (
 	"shoal/internal/catalog"
 )
 
-// Follows knows who follows whom. follows.Follows is one.
+// Follows lists and removes follows. follows.Follows implements it.
 type Follows interface {
 	Followers(context.Context, follows.Filter) ([]follows.Follow, int, error)
 	Following(context.Context, follows.Filter) ([]follows.Follow, int, error)
 	Unfollowed(ctx context.Context, remote, local, activity string) error
 }
 
-// Flows changes who follows whom, and tells the other side. flows.Flows is one.
+// Flows ends follows and notifies the remote actor. flows.Flows implements it.
 type Flows interface {
 	Unfollow(ctx context.Context, id int64) error
 	Reject(ctx context.Context, id int64) error
 }
 
-// Videos are other instances'. intake.Intake is one.
+// Videos imports and removes remote videos. intake.Intake implements it.
 type Videos interface {
 	Followed(ctx context.Context, by *activitypub.Actor) error
 	Forgotten(ctx context.Context, host string) error
 }
 
-// Shelf is where they are kept. catalog.Catalog is one.
+// Shelf stores remote videos. catalog.Catalog implements it.
 type Shelf interface {
 	Videos(ctx context.Context, f catalog.VideoFilter) ([]catalog.Video, int, error)
 	DropElsewhere(ctx context.Context, urls ...string) (int, error)
 }
 
-// Actors finds who is elsewhere. actors.Actors is one.
+// Actors looks up remote actors. actors.Actors implements it.
 type Actors interface {
 	Get(ctx context.Context, id string, fresh bool) (*activitypub.Actor, error)
 	Finger(ctx context.Context, handle string) (*activitypub.Actor, error)
 }
 
-// Letters delivers what goes to one inbox alone. delivery.Delivery is one.
+// Letters queues an activity for a single inbox. delivery.Delivery implements it.
 type Letters interface {
 	Post(ctx context.Context, inbox, actor string, body []byte) error
 }
 
-// ErrOurs refuses to pass on what is about this instance.
+// ErrOurs rejects forwarding a report about local content.
 var ErrOurs = &state.Refusal{Code: "report_ours", Text: "This report is about local content and cannot be forwarded."}
 
-// Office does what follows from a decision, where it concerns other instances. Each call can be made again if it failed half-way. Safe for
-// concurrent use.
+// Office carries out the moderation decisions that affect remote instances. A call that fails
+// partway can be repeated. It is safe for concurrent use.
 type Office struct {
 	At         activitypub.Addresses
 	Moderation *Moderation
@@ -66,12 +66,14 @@ type Office struct {
 	Letters    Letters
 }
 
-// mostTold is how many followers of one host are told that it is blocked, at a write each. Nothing goes to the others either (see Quiet),
-// and they are told when they ask.
+// mostTold limits how many of a blocked host's followers are sent a Reject, which costs one write
+// each. The others also stop receiving activities (see Quiet), and are rejected if they follow
+// again.
 const mostTold = 100
 
-// Block blocks an instance, or an account of one, and ends what there is with it: whom it follows and who follows it, and its videos here.
-// These are deleted, not hidden: so no list, search, feed or call can forget to leave them out, and a host that is unwanted takes no room.
+// Block blocks an instance or account. For a remote one it also ends the follows in both directions
+// and removes its videos. The videos are deleted rather than hidden, so that no list, search or
+// feed can leak them and they use no space.
 func (o *Office) Block(ctx context.Context, b Block) (Block, error) {
 	b, err := o.Moderation.Block(ctx, b)
 	if err != nil {
@@ -79,7 +81,7 @@ func (o *Office) Block(ctx context.Context, b Block) (Block, error) {
 	}
 	f := of(&b)
 	if f.Host == "" {
-		return b, nil // one of ours
+		return b, nil // a local account
 	}
 	ours, _, err := o.Follows.Following(ctx, f)
 	if err != nil {
@@ -103,7 +105,7 @@ func (o *Office) Block(ctx context.Context, b Block) (Block, error) {
 	return b, errors.Join(err, e)
 }
 
-// of finds the follows that a block is about.
+// of returns the filter for the follows that a block affects.
 func of(b *Block) follows.Filter {
 	f := follows.Filter{Host: b.Host, Count: mostTold}
 	if b.Account != "" {
@@ -112,7 +114,8 @@ func of(b *Block) follows.Filter {
 	return f
 }
 
-// Unblock takes a block back. Whoever was told no may ask again; that we follow them is for an admin to ask anew.
+// Unblock removes a block and lets rejected followers follow again. It does not restore outgoing
+// follows.
 func (o *Office) Unblock(ctx context.Context, b Block) error {
 	if err := o.Moderation.Unblock(ctx, b); err != nil {
 		return err
@@ -134,7 +137,7 @@ func (o *Office) Unblock(ctx context.Context, b Block) error {
 	return nil
 }
 
-// Remove deletes the videos here of an account of another instance, and says how many there were.
+// Remove deletes the stored videos of a remote account and returns their number.
 func (o *Office) Remove(ctx context.Context, account string) (n int, err error) {
 	for {
 		some, _, err := o.Shelf.Videos(ctx, catalog.VideoFilter{
@@ -155,7 +158,7 @@ func (o *Office) Remove(ctx context.Context, account string) (n int, err error) 
 	}
 }
 
-// Admit says whether the videos of a host may be shown, and has them fetched or forgotten.
+// Admit accepts or rejects a host's videos, and then imports or removes them.
 func (o *Office) Admit(ctx context.Context, host string, s State) error {
 	if err := o.Moderation.Admit(ctx, host, s); err != nil {
 		return err
@@ -174,8 +177,9 @@ func (o *Office) Admit(ctx context.Context, host string, s State) error {
 	return err
 }
 
-// Pass tells the instance of what a report is about. It is signed by an account of ours, who should be a moderator's: the other side learns
-// who passes it on, not who has reported. ErrOurs, ErrNotFound.
+// Pass forwards a report to the instance of its subject. It is signed by the local account by,
+// which should be a moderator's, so the reporter stays anonymous. Pass may return ErrOurs or
+// ErrNotFound.
 func (o *Office) Pass(ctx context.Context, id int64, by string) error {
 	r, err := o.Moderation.ReportByID(ctx, id)
 	if err != nil {
@@ -206,7 +210,7 @@ func (o *Office) Pass(ctx context.Context, id int64, by string) error {
 	return err
 }
 
-// Quiet leaves those out to whom nothing is told, since the instance blocks them.
+// Quiet returns the receivers whose host is not blocked.
 func (m *Moderation) Quiet(ctx context.Context, all []follows.Receiver) ([]follows.Receiver, error) {
 	_, hosts, err := m.whom(ctx, Instance)
 	if err != nil || len(hosts) == 0 {

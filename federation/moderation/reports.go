@@ -12,16 +12,16 @@ import (
 	"shoal/cluster/state"
 )
 
-// Bounds of reports, which strangers write: a row has 10 kB at the most. The commands count by them, so that other bounds, once these
-// are released, are other commands.
+// Limits on reports, which are untrusted input of at most 10 kB per row. Raft commands enforce the
+// counts, so changing a released one requires a new command.
 const (
-	mostOfOrigin = 200  // from one host, or by one user
-	mostForeign  = 2000 // from other hosts
-	mostMessages = 100  // about one report
-	minReport    = 2    // characters, as PeerTube has it
+	mostOfOrigin = 200  // per remote host or local user
+	mostForeign  = 2000 // from all remote hosts
+	mostMessages = 100  // per report
+	minReport    = 2    // characters, as in PeerTube
 )
 
-// Kind is what a report is about.
+// Kind is the type of a report's subject.
 type Kind int
 
 // The kinds.
@@ -31,44 +31,45 @@ const (
 	OfAccount
 )
 
-// Categories are PeerTube's of reports (packages/models/src/moderation/abuse/abuse-reason.model.ts).
+// Categories are PeerTube's predefined report reasons
+// (packages/models/src/moderation/abuse/abuse-reason.model.ts).
 var Categories = []string{"violentOrRepulsive", "hatefulOrAbusive", "spamOrMisleading", "privacy", "rights", "serverRules", "thumbnails", "captions"}
 
-// Subject is what a report is about, as it was then: it may be gone since.
+// Subject is a snapshot of the reported content, which may have been deleted since.
 type Subject struct {
 	Kind    Kind
 	Ref     string // a video's UUID, a comment's number, an account's name
 	Title   string // a video's name, a comment's text
-	Account string // whose it is: name, or name@host
-	Video   string // UUID, of a comment
-	URL     string // its id on another instance; "" for ours
+	Account string // owner: name, or name@host
+	Video   string // for a comment, its video's UUID
+	URL     string // ActivityPub ID if remote; "" if local
 }
 
-// Report says that something is against the rules.
+// Report is an abuse report.
 type Report struct {
 	ID         int64
 	State      State
 	Reporter   string // name, or name@host
-	Activity   string // id of the Flag that brought it; "" for one of ours
+	Activity   string // ID of the Flag; "" for a local report
 	Text       string
 	Categories []string
 	About      Subject
 	Start      int64 // seconds into the video; -1 for none
 	Until      int64
-	Note       string    // of the moderators, for themselves
-	Passed     time.Time // when it was told to the subject's instance; zero if it was not
+	Note       string    // internal note by the moderators
+	Passed     time.Time // when it was forwarded to the subject's instance, or zero
 	Messages   int
 	Created    time.Time
 	Updated    time.Time
 }
 
-// Host is the reporter's, "" for one of ours.
+// Host returns the reporter's host, or "" for a local reporter.
 func (r *Report) Host() string {
 	_, host, _ := strings.Cut(r.Reporter, "@")
 	return host
 }
 
-// putReport notes a report.
+// putReport adds a report.
 type putReport struct {
 	Reporter   string `json:"reporter"`
 	Origin     string `json:"origin"`
@@ -87,11 +88,13 @@ type putReport struct {
 
 func (putReport) Kind() string { return "moderation.report.put/1" }
 
-// Report notes a report and gives it a number. One that came before, by its activity, is given as it stands. Beyond what an origin may
-// have, the oldest goes that the moderators are done with. ErrInvalid, ErrFull.
+// Report stores a report and assigns its ID. If the activity is already stored, it returns the
+// existing report. An origin at its limit loses its oldest resolved report. Report may return
+// ErrInvalid or ErrFull.
 func (m *Moderation) Report(ctx context.Context, r Report) (Report, error) {
 	r.Text = clean(r.Text, maxText)
-	wordless := utf8.RuneCountInString(r.Text) < minReport && r.Activity == "" // other instances may ask for no reason
+	// remote instances may not require a reason
+	wordless := utf8.RuneCountInString(r.Text) < minReport && r.Activity == ""
 	if wordless || r.About.Ref == "" || r.Reporter == "" {
 		return Report{}, ErrInvalid
 	}
@@ -139,8 +142,8 @@ func (p putReport) Apply(tx *state.Tx) (any, error) {
 	return reportByID(tx, id)
 }
 
-// room makes room for a report, or refuses it. Whoever has many hosts send some cannot keep those of others out: of all that come from
-// elsewhere, the host with the most loses its oldest.
+// room makes room for a report or returns ErrFull. When remote reports reach their total limit, the
+// host with the most loses its oldest, so a sender with many hosts cannot keep other reports out.
 func (p putReport) room(tx *state.Tx) error {
 	ctx := context.Background()
 	n, err := value[int](ctx, tx, `SELECT count(*) FROM moderation_report WHERE origin = ?`, p.Origin)
@@ -162,7 +165,7 @@ func (p putReport) room(tx *state.Tx) error {
 	return err
 }
 
-// fullUnless refuses unless something went.
+// fullUnless returns ErrFull if a statement deleted no rows.
 func fullUnless(n int64, err error) error {
 	if err == nil && n == 0 {
 		return ErrFull
@@ -170,7 +173,7 @@ func fullUnless(n int64, err error) error {
 	return err
 }
 
-// judgeReport says what the moderators think of a report.
+// judgeReport sets a report's state and note.
 type judgeReport struct {
 	ID    int64   `json:"id"`
 	State *State  `json:"state,omitempty"`
@@ -179,7 +182,8 @@ type judgeReport struct {
 
 func (judgeReport) Kind() string { return "moderation.report.judge/1" }
 
-// Judge sets a report's state and the moderators' note; nil leaves it as it is. ErrNotFound.
+// Judge sets a report's state and the moderators' note. A nil argument leaves the field unchanged.
+// Judge returns ErrNotFound if there is no such report.
 func (m *Moderation) Judge(ctx context.Context, id int64, s *State, note *string) (Report, error) {
 	if note != nil {
 		text := clean(*note, maxText)
@@ -196,14 +200,14 @@ func (j judgeReport) Apply(tx *state.Tx) (any, error) {
 	return reportByID(tx, j.ID)
 }
 
-// passReport notes that a report was told to the instance of its subject.
+// passReport marks a report as forwarded.
 type passReport struct {
 	ID int64 `json:"id"`
 }
 
 func (passReport) Kind() string { return "moderation.report.pass/1" }
 
-// Passed notes that a report was told to the instance of its subject. ErrNotFound.
+// Passed marks a report as forwarded to its subject's instance, or returns ErrNotFound.
 func (m *Moderation) Passed(ctx context.Context, id int64) (Report, error) {
 	return propose[Report](ctx, m, passReport{id})
 }
@@ -222,7 +226,7 @@ type dropReport struct {
 
 func (dropReport) Kind() string { return "moderation.report.drop/1" }
 
-// DropReport deletes a report with what was said about it. ErrNotFound.
+// DropReport deletes a report and its messages, or returns ErrNotFound.
 func (m *Moderation) DropReport(ctx context.Context, id int64) error {
 	_, err := propose[bool](ctx, m, dropReport{id})
 	return err
@@ -232,18 +236,20 @@ func (d dropReport) Apply(tx *state.Tx) (any, error) {
 	return true, gone(tx.Exec(`DELETE FROM moderation_report WHERE id = ?`, d.ID))
 }
 
-// ReportFilter says which reports are listed, the newest first.
+// ReportFilter selects the reports to list.
 type ReportFilter struct {
 	Part
 	ID       int64 // 0 for all
-	State    State // likewise
+	State    State // 0 for all
 	Kind     Kind
 	Reporter string // a name
 	Category string
-	Search   string // in its text, and in the names around it: not those of a reporter's own, who may not see them all
+	// Search matches the text, title, reporter and account. If Reporter is set it matches only the
+	// text, because reporters may not see all of those fields.
+	Search string
 }
 
-// Reports lists reports, and counts what the filter lets through.
+// Reports returns a page of reports, newest first, and the total number of matches.
 func (m *Moderation) Reports(ctx context.Context, by ReportFilter) ([]Report, int, error) {
 	var f filter
 	f.add(by.ID != 0, "id = ?", by.ID)
@@ -259,20 +265,20 @@ func (m *Moderation) Reports(ctx context.Context, by ReportFilter) ([]Report, in
 	return list(ctx, m, scanReport, reportColumns, "moderation_report", f, by.Part)
 }
 
-// ReportByID reads a report. ErrNotFound.
+// ReportByID returns a report, or ErrNotFound.
 func (m *Moderation) ReportByID(ctx context.Context, id int64) (Report, error) {
 	return fetch(ctx, m, scanReport, reportColumns, "moderation_report", id)
 }
 
-// Counts say how many reports there are around one.
+// Counts holds the numbers of reports related to one report.
 type Counts struct {
-	Same     int // about the same
-	Nth      int // which of those it is, from 1
+	Same     int // about the same subject
+	Nth      int // this report's position among those, from 1
 	Reporter int // by the same reporter
-	Account  int // about the same account, and what it has made
+	Account  int // about the same account or its content
 }
 
-// Counts counts the reports around one.
+// Counts counts the reports related to r.
 func (m *Moderation) Counts(ctx context.Context, r *Report) (n Counts, err error) {
 	err = m.read(ctx, func(q state.Querier) error {
 		if err := q.QueryRowContext(ctx, `SELECT count(*) FILTER (WHERE kind = ?1 AND ref = ?2), count(*) FILTER (WHERE kind = ?1 AND ref = ?2 AND id <= ?3),

@@ -8,12 +8,12 @@ import (
 )
 
 const (
-	mostRequests = 500                 // that wait
-	mostDecided  = 1000                // that are remembered
-	requestsFor  = 90 * 24 * time.Hour // that nobody has looked at
+	mostRequests = 500                 // pending requests
+	mostDecided  = 1000                // decided requests that are kept
+	requestsFor  = 90 * 24 * time.Hour // lifetime of a pending request
 )
 
-// Request is somebody's wish to have an account here.
+// Request is a registration request.
 type Request struct {
 	ID       int64
 	State    State
@@ -22,12 +22,12 @@ type Request struct {
 	Email    string
 	Password string `json:"-"` // a hash; "" once it is decided
 	Text     string
-	Answer   string // of the moderators
+	Answer   string // the moderator's response
 	Created  time.Time
 	Updated  time.Time
 }
 
-// putRequest notes a wish.
+// putRequest adds a registration request.
 type putRequest struct {
 	Name     string `json:"name"`
 	Display  string `json:"display"`
@@ -38,8 +38,9 @@ type putRequest struct {
 
 func (putRequest) Kind() string { return "moderation.request.put/1" }
 
-// Request notes a wish to register, by Name, Display, Email, Password and Text: whether they will do is the caller's to see. ErrTaken if
-// somebody waits under the same name, ErrFull.
+// Request stores a registration request from r's Name, Display, Email, Password and Text, which the
+// caller must have validated. It returns ErrTaken if a pending request has the same name, or
+// ErrFull.
 func (m *Moderation) Request(ctx context.Context, r Request) (Request, error) {
 	p := putRequest{r.Name, r.Display, r.Email, r.Password, clean(r.Text, maxText)}
 	return propose[Request](ctx, m, putRequestV2(p), p)
@@ -81,7 +82,7 @@ func (p putRequestV2) Apply(tx *state.Tx) (any, error) {
 	return requestByID(tx, id)
 }
 
-// judgeRequest decides upon a wish.
+// judgeRequest accepts or rejects a registration request.
 type judgeRequest struct {
 	ID     int64  `json:"id"`
 	State  State  `json:"state"`
@@ -90,8 +91,8 @@ type judgeRequest struct {
 
 func (judgeRequest) Kind() string { return "moderation.request.judge/1" }
 
-// Decide accepts or rejects a wish, whose password is forgotten then: to make the user comes before. ErrNotFound if it does not wait
-// (any more).
+// Decide accepts or rejects a request and erases its password hash, so the caller must create the
+// user first. It returns ErrNotFound unless the request is pending.
 func (m *Moderation) Decide(ctx context.Context, id int64, s State, answer string) (Request, error) {
 	return propose[Request](ctx, m, judgeRequest{id, s, clean(answer, maxText)})
 }
@@ -108,14 +109,14 @@ func (j judgeRequest) Apply(tx *state.Tx) (any, error) {
 	return requestByID(tx, j.ID)
 }
 
-// dropRequest deletes a wish.
+// dropRequest deletes a registration request.
 type dropRequest struct {
 	ID int64 `json:"id"`
 }
 
 func (dropRequest) Kind() string { return "moderation.request.drop/1" }
 
-// DropRequest deletes a wish. ErrNotFound.
+// DropRequest deletes a registration request, or returns ErrNotFound.
 func (m *Moderation) DropRequest(ctx context.Context, id int64) error {
 	_, err := propose[bool](ctx, m, dropRequest{id})
 	return err
@@ -125,14 +126,14 @@ func (d dropRequest) Apply(tx *state.Tx) (any, error) {
 	return true, gone(tx.Exec(`DELETE FROM moderation_request WHERE id = ?`, d.ID))
 }
 
-// RequestFilter says which wishes are listed, the newest first.
+// RequestFilter selects the registration requests to list.
 type RequestFilter struct {
 	Part
 	State  State // 0 for all
 	Search string
 }
 
-// Requests lists wishes, and counts what the filter lets through.
+// Requests returns a page of registration requests, newest first, and the total number of matches.
 func (m *Moderation) Requests(ctx context.Context, by RequestFilter) ([]Request, int, error) {
 	var f filter
 	f.add(by.State != 0, "state = ?", by.State)
@@ -140,7 +141,7 @@ func (m *Moderation) Requests(ctx context.Context, by RequestFilter) ([]Request,
 	return list(ctx, m, scanRequest, requestColumns, "moderation_request", f, by.Part)
 }
 
-// RequestByID reads a wish. ErrNotFound.
+// RequestByID returns a registration request, or ErrNotFound.
 func (m *Moderation) RequestByID(ctx context.Context, id int64) (Request, error) {
 	return fetch(ctx, m, scanRequest, requestColumns, "moderation_request", id)
 }

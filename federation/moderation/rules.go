@@ -10,33 +10,33 @@ import (
 	"shoal/cluster/state"
 )
 
-// Registration says who may have an account here.
+// Registration is the policy for new accounts.
 type Registration string
 
-// The ways to register.
+// The registration policies.
 const (
 	Closed   Registration = "closed"
 	Approval Registration = "approval" // a moderator decides
 	Open     Registration = "open"
 )
 
-// Rules are what an admin sets about moderation.
+// Rules are the admin's moderation settings.
 type Rules struct {
 	Registration Registration
-	MostUsers    int  // beyond so many users nobody registers without a moderator
-	NewHosts     bool // videos from hosts that are new wait for a moderator
+	MostUsers    int  // registration closes at this many users
+	NewHosts     bool // videos from new hosts need a moderator's approval
 }
 
-// DefaultRules hold until an admin sets others.
+// DefaultRules apply until an admin changes them.
 var DefaultRules = Rules{Registration: Closed, MostUsers: 100}
 
-// Registers says whether strangers may make themselves an account, or ask for one.
+// Registers reports whether visitors may register or request an account.
 func (m *Moderation) Registers(ctx context.Context) (bool, error) {
 	rules, err := m.Rules(ctx)
 	return rules.Registration != Closed, err
 }
 
-// Rules reads them.
+// Rules returns the current settings.
 func (m *Moderation) Rules(ctx context.Context) (Rules, error) {
 	rules := DefaultRules
 	err := m.read(ctx, func(q state.Querier) error {
@@ -52,14 +52,14 @@ func (m *Moderation) Rules(ctx context.Context) (Rules, error) {
 	return rules, err
 }
 
-// setRules writes them.
+// setRules stores the settings.
 type setRules struct {
 	Body string `json:"body"` // JSON
 }
 
 func (setRules) Kind() string { return "moderation.rules.set/1" }
 
-// SetRules sets them. ErrInvalid.
+// SetRules stores the settings, or returns ErrInvalid.
 func (m *Moderation) SetRules(ctx context.Context, r Rules) error {
 	if r.Registration != Closed && r.Registration != Approval && r.Registration != Open || r.MostUsers < 0 {
 		return ErrInvalid
@@ -77,18 +77,20 @@ func (s setRules) Apply(tx *state.Tx) (any, error) {
 	return true, err
 }
 
-// mostHosts bounds the hosts that wait: whose videos are taken at all is decided before.
+// mostHosts limits the hosts awaiting review. Callers have already decided that a host's videos are
+// wanted before it is queued.
 const mostHosts = 1000
 
-// Host is an instance whose videos wait, or do not any more.
+// Host is a remote instance with the review state of its videos.
 type Host struct {
 	Host    string
 	State   State
 	Created time.Time
 }
 
-// Admits says whether videos of a host, by some accounts there, may be shown: it is not Muted, nor waits. While new hosts wait for a
-// moderator, one that has not come before is put on the list of those.
+// Admits reports whether videos from a host and the given accounts may be shown: none of them is
+// blocked, and the host is neither rejected nor awaiting review. If Rules.NewHosts is set, Admits
+// queues an unknown host for review.
 func (m *Moderation) Admits(ctx context.Context, host string, accounts ...string) (bool, error) {
 	host = strings.ToLower(host)
 	if muted, err := m.Muted(ctx, host, accounts...); err != nil || muted {
@@ -112,7 +114,7 @@ func (m *Moderation) Admits(ctx context.Context, host string, accounts ...string
 	return false, err
 }
 
-// seeHost notes a host that waits.
+// seeHost queues a host for review.
 type seeHost struct {
 	Host string `json:"host"`
 }
@@ -125,7 +127,7 @@ func (s seeHost) Apply(tx *state.Tx) (any, error) {
 	return n > 0, err
 }
 
-// judgeHost says whether a host's videos may be shown.
+// judgeHost sets a host's review state.
 type judgeHost struct {
 	Host  string `json:"host"`
 	State State  `json:"state"`
@@ -133,7 +135,7 @@ type judgeHost struct {
 
 func (judgeHost) Kind() string { return "moderation.host.judge/1" }
 
-// Admit accepts or rejects a host, whether it waits or not.
+// Admit accepts or rejects a host, whether or not it is awaiting review.
 func (m *Moderation) Admit(ctx context.Context, host string, s State) error {
 	if host == "" || len(host) > maxURL {
 		return ErrInvalid
@@ -148,7 +150,7 @@ func (j judgeHost) Apply(tx *state.Tx) (any, error) {
 	return true, err
 }
 
-// Hosts lists the hosts of a state, by name; 0 for all.
+// Hosts lists the hosts in state s, or all hosts if s is 0, sorted by name.
 func (m *Moderation) Hosts(ctx context.Context, s State) (all []Host, err error) {
 	err = m.read(ctx, func(q state.Querier) (err error) {
 		all, err = many(ctx, q, func(s scanner) (h Host, err error) {

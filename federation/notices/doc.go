@@ -1,9 +1,12 @@
-// Package notices owns what users are told on this instance's pages: that somebody has commented on their video, answered, named or
-// followed them, that a channel that they follow has something new, and, for moderators, that something waits.
+// Package notices stores the notifications that users see in the web UI: comments, replies,
+// mentions, new followers, new videos in subscribed channels and, for moderators, items that need
+// review.
 //
-// A row's appearance is the event: triggers write a notice in the same transaction, so that no caller can forget it. Notices point at
-// the facts, and say no more than is left of them. What is new in channels is written for nobody: it is read from the videos
-// themselves. What concerns all moderators is written once.
+// Triggers create a notification in the same transaction as the row that causes it, so no caller
+// can forget to. A notification refers to its subject and shows only what still exists.
+// Notifications of new videos are not stored but derived from the videos. A notification for all
+// moderators is stored once.
 //
-// It starts no goroutine. It sends nothing, and never says anything to somebody that they did themselves, nor anything of whom they mute.
+// Users are not notified of their own actions or those of accounts that they mute. Nothing is sent
+// outside the web UI.
 package notices

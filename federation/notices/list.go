@@ -9,22 +9,22 @@ import (
 	"shoal/cluster/state"
 )
 
-// Of what is new in channels this much is told.
+// Limits on the number and age of new-video notifications.
 const (
 	mostVideos = 200
 	fresh      = 30 * 24 * time.Hour
 )
 
-// Filter says which notices are listed.
+// Filter selects the notifications to list.
 type Filter struct {
 	Read  *bool
-	Kinds []Kind // none for all
-	Old   bool   // the oldest first, else the newest
+	Kinds []Kind // empty for all
+	Old   bool   // oldest first instead of newest first
 	Start int
 	Count int
 }
 
-// List gives a part of what somebody is told, and says how much there is in all.
+// List returns a page of a user's notifications and the total number of matches.
 func (n *Notices) List(ctx context.Context, to Reader, f Filter) (some []Notice, total int, err error) {
 	all, err := n.all(ctx, to)
 	if err != nil {
@@ -40,7 +40,7 @@ func (n *Notices) List(ctx context.Context, to Reader, f Filter) (some []Notice,
 	return all[start:min(start+max(f.Count, 0), len(all))], len(all), nil
 }
 
-// all gives everything that somebody is told, the newest first.
+// all returns all of a user's notifications, newest first.
 func (n *Notices) all(ctx context.Context, to Reader) (all []Notice, err error) {
 	now := n.now()
 	err = n.read(ctx, func(q state.Querier) error {
@@ -70,9 +70,11 @@ func list(ctx context.Context, q state.Querier, query string, args ...any) ([]No
 	}, query, args...)
 }
 
-// A notice is known by its row's number, times two; what is new in a channel by the video's, times two and one more.
+// The ID of a stored notification is 2 × its row ID, and that of a new-video notification is 2 ×
+// the video's ID + 1.
 
-// written are the notices that have rows, of whatever is still there. What another moderator has dealt with counts as read.
+// written selects the stored notifications whose subject still exists. An item that another
+// moderator has handled counts as read.
 const written = `SELECT n.id * 2, n.kind, n.at <= coalesce((SELECT at FROM notice_reader WHERE user = ?1), 0)
 		OR EXISTS (SELECT 1 FROM notice_read WHERE user = ?1 AND id = n.id * 2)
 		OR n.kind IN (3, 20, 100) AND coalesce(m.state, q.state, h.state) <> 1,
@@ -92,9 +94,10 @@ const written = `SELECT n.id * 2, n.kind, n.at <= coalesce((SELECT at FROM notic
 		AND coalesce(v.id, f.id, m.id, q.id, h.created, u.id, l.id) IS NOT NULL
 		AND (n.kind <> 11 OR v.privacy <> 3)`
 
-// published are the videos of channels that somebody follows since they do, unless they are their own or of somebody they mute. A video of
-// another instance may come here later than it was published. The classes are those of what can be watched and is listed for who is logged
-// in; the tally says which of them a channel has (see the catalog's tables).
+// published selects the videos that appeared in a user's subscribed channels since the
+// subscription, except the user's own and those of muted accounts. A remote video may be imported
+// later than it was published. The listed classes are the watchable videos that logged-in users see
+// in lists, and the tally table says which of them a channel has (see the catalog's schema).
 const published = `SELECT id, kind, at <= coalesce((SELECT at FROM notice_reader WHERE user = ?1), 0)
 		OR EXISTS (SELECT 1 FROM notice_read r WHERE r.user = ?1 AND r.id = new.id AND r.at >= new.at), at, who, ref, state, uuid, 0, channel
 	FROM (SELECT v.id * 2 + 1 AS id, CASE v.is_live WHEN 0 THEN 1 ELSE 21 END AS kind, max(v.published, v.created) AS at, a.name AS who, v.id AS ref,

@@ -7,10 +7,12 @@ import (
 	"shoal/cluster/state"
 )
 
-// mostRead is how many notices are kept as read one by one, for a user: more than are ever listed. The command counts by it.
+// mostRead limits a user's individual read marks, and exceeds the number of notifications ever
+// listed. It is part of the command's meaning.
 const mostRead = 1000
 
-// Read notes that somebody has read some notices, by their numbers. What is read already, or is not theirs, writes nothing.
+// Read marks notifications as read by ID. It ignores those that are already read or belong to other
+// users.
 func (n *Notices) Read(ctx context.Context, by Reader, ids ...int64) error {
 	all, err := n.all(ctx, by)
 	if err != nil {
@@ -28,7 +30,7 @@ func (n *Notices) Read(ctx context.Context, by Reader, ids ...int64) error {
 	return n.propose(ctx, markRead{by.User, unread})
 }
 
-// markRead notes that a user has read some notices.
+// markRead marks some of a user's notifications as read.
 type markRead struct {
 	User int64   `json:"user"`
 	IDs  []int64 `json:"ids"`
@@ -48,7 +50,7 @@ func (m markRead) Apply(tx *state.Tx) (any, error) {
 	return nil, err
 }
 
-// ReadAll notes that somebody has read everything that there is.
+// ReadAll marks all of a user's notifications as read.
 func (n *Notices) ReadAll(ctx context.Context, by Reader) error {
 	unread := false
 	if _, total, err := n.List(ctx, by, Filter{Read: &unread}); err != nil || total == 0 {
@@ -57,7 +59,7 @@ func (n *Notices) ReadAll(ctx context.Context, by Reader) error {
 	return n.propose(ctx, markAll{by.User})
 }
 
-// markAll notes that a user has read everything.
+// markAll marks all of a user's notifications as read.
 type markAll struct {
 	User int64 `json:"user"`
 }
@@ -73,7 +75,7 @@ func (m markAll) Apply(tx *state.Tx) (any, error) {
 	return nil, err
 }
 
-// Unwanted lists the kinds that a user does not want to be told of.
+// Unwanted lists the notification kinds that a user has disabled.
 func (n *Notices) Unwanted(ctx context.Context, user int64) (all []Kind, err error) {
 	err = n.read(ctx, func(q state.Querier) (err error) {
 		all, err = state.List(ctx, q, "notification types", func(r state.Row) (k Kind, err error) {
@@ -85,7 +87,7 @@ func (n *Notices) Unwanted(ctx context.Context, user int64) (all []Kind, err err
 	return all, err
 }
 
-// SetUnwanted sets the kinds that a user does not want to be told of.
+// SetUnwanted replaces the notification kinds that a user has disabled.
 func (n *Notices) SetUnwanted(ctx context.Context, user int64, kinds []Kind) error {
 	have, err := n.Unwanted(ctx, user)
 	if err != nil {
@@ -99,7 +101,7 @@ func (n *Notices) SetUnwanted(ctx context.Context, user int64, kinds []Kind) err
 	return n.propose(ctx, setUnwanted{user, kinds})
 }
 
-// setUnwanted sets the kinds that a user does not want.
+// setUnwanted replaces a user's disabled kinds.
 type setUnwanted struct {
 	User  int64  `json:"user"`
 	Kinds []Kind `json:"kinds"`

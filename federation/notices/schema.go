@@ -8,22 +8,23 @@ import (
 	"shoal/federation/activitypub"
 )
 
-// Bounds of what is kept for one user, and for all moderators together, in rows of some 60 bytes. The triggers count by them, so that other
-// bounds, once these are released, are another step of the schema.
+// Limits on the notifications stored per user, and for all moderators together, in rows of about 60
+// bytes. Triggers enforce them, so changing a released limit requires a new schema step.
 const (
 	most       = 300
-	mostOfHost = 100 // of what others do, so that no host drives out what comes from elsewhere
+	mostOfHost = 100 // per remote host, so that one host cannot evict all others
 	kept       = 90 * 24 * time.Hour
 )
 
-// Register adds the tables and commands. Those of the catalog, of remarks, of follows and of moderation are registered before.
+// Register adds the tables and commands. Those of catalog, remarks, follows and moderation must be
+// registered first.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "notices", Steps: []string{tables + triggers, boundsWithoutAge}})
 	reg.Add(markRead{}, markAll{}, setUnwanted{})
 	reg.AddSince(5, aboutStream{})
 }
 
-// tables are version 1. Times are Unix milliseconds.
+// tables is schema version 1. Times are Unix milliseconds.
 var tables = fmt.Sprintf(`
 CREATE TABLE notice (
 	id INTEGER PRIMARY KEY, -- it grows, and none is given twice
@@ -86,17 +87,18 @@ CREATE TRIGGER notice_come AFTER INSERT ON notice BEGIN
 END;
 `, most, mostOfHost)
 
-// event is what makes a notice.
+// event describes a trigger that creates a notification. Its strings are SQL.
 type event struct {
-	name, on string // of the trigger
+	name, on string // the trigger's name and event
 	kind     Kind
 	ref, who string
 	at       string
-	from     string // an account a, whose user is told; "" for all moderators
+	from     string // selects the account a to notify; "" for all moderators
 }
 
-// triggers write the notices. What is told to somebody is never older than what they were told before, nor than what they have read: a
-// comment may come late, and a broadcast's end may be written down long after it.
+// triggers create the notifications. A user's new notification is never dated before their previous
+// one or their "read all" mark, because a comment may arrive late and a broadcast's end may be
+// recorded long afterwards.
 var triggers = func() (all string) {
 	for _, e := range []event{
 		{
@@ -118,7 +120,7 @@ var triggers = func() (all string) {
 			"instance", `INSERT ON follow WHEN NEW.ours = 0 AND NEW.state <> 2 AND NEW.local = '` + activitypub.InstanceName + `'`, NewInstance,
 			`NEW.id`, `NEW.name || '@' || NEW.host`, `NEW.created`, ``,
 		},
-		// An instance is followed back as soon as it follows.
+		// An automatic follow-back comes right after the incoming follow.
 		{
 			"followed_back", `INSERT ON follow WHEN NEW.ours = 1 AND NEW.local = '` + activitypub.InstanceName + `'
 				AND EXISTS (SELECT 1 FROM follow WHERE remote = NEW.remote AND local = NEW.local AND ours = 0 AND created > NEW.created - 60000)`,
@@ -141,7 +143,7 @@ var triggers = func() (all string) {
 			`account a WHERE a.name = NEW.account`,
 		},
 		{"report", `INSERT ON moderation_report`, NewReport, `NEW.id`, `NEW.reporter`, `NEW.created`, ``},
-		// Moderators see for themselves what became of theirs.
+		// Moderators are not notified of decisions on their own reports.
 		{
 			"judged", `UPDATE OF state ON moderation_report WHEN NEW.state <> OLD.state AND NEW.state <> 1`, ReportJudged, `NEW.id`, `''`, `NEW.updated`,
 			`account a JOIN user u ON u.id = a.user_id WHERE a.name = NEW.reporter AND u.role > 1`,
@@ -152,7 +154,7 @@ var triggers = func() (all string) {
 		},
 		{"reply", `INSERT ON moderation_message WHEN NEW.moderator = 0`, ReportMessage, `NEW.report_id`, `NEW.writer`, `NEW.created`, ``},
 		{"request", `INSERT ON moderation_request`, NewRequest, `NEW.id`, `''`, `NEW.created`, ``},
-		// Whom a moderator has let in, or an admin has made an account for, is no news to them.
+		// Skip users that a moderator approved or an admin created.
 		{
 			"user", `INSERT ON user WHEN NEW.role = 2 AND NEW.must_change = 0 AND NOT EXISTS (SELECT 1 FROM moderation_request WHERE state = 1 AND name = NEW.name)`,
 			NewUser, `NEW.id`, `NEW.name`, `NEW.created`, ``,
@@ -166,13 +168,15 @@ var triggers = func() (all string) {
 
 const (
 	owner = `account a WHERE a.id = NEW.account_id`
-	// addressed is whose comment is answered, and who is named in the answer, unless the video is theirs: then they are told of the comment.
+	// addressed selects the parent comment's author and the mentioned accounts. It omits the
+	// video's owner, who gets NewComment instead.
 	addressed = `account a JOIN video v ON v.uuid = NEW.video
 		WHERE a.name IN (SELECT who FROM remark WHERE id = NEW.reply_to AND host = '' UNION ALL SELECT * FROM (` + named + `))
 		AND a.name <> NEW.name AND a.id <> v.account_id`
 
-	// named are the accounts here that a comment names: @name, and @name@host as those of other instances write it. The text is taken
-	// apart at each @. Of what follows one, the letters that names have count, unless such stand before it, too.
+	// named selects the local accounts that a comment mentions, as @name or, in remote comments, as
+	// @name@host. The text is split at each @. The name characters after an @ are a mention unless
+	// name characters also precede it.
 	named = `SELECT rtrim(substr(said, 1, length(said) - length(ltrim(said, ` + letters + ` || '.'))), '.')
 		FROM (SELECT value AS said, lag(value) OVER parts AS before, lead(value) OVER parts AS after
 			FROM json_each('[' || replace(json_quote(lower(NEW.text)), '@', '","') || ']') WINDOW parts AS (ORDER BY key))

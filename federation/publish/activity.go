@@ -7,8 +7,9 @@ import (
 	"shoal/internal/catalog"
 )
 
-// Announce makes the share of a public video: by the instance, or by the video's channel. by is the actor's name, which also ends
-// the share's id, so that it stays the same for ever. catalog.ErrNotFound if nobody of that name shares it.
+// Announce builds the share of a public video by the instance or the video's channel. by is that
+// actor's name, which is also the last segment of the share's stable ID. Announce returns
+// catalog.ErrNotFound if that actor does not share the video.
 func (p *Publisher) Announce(v *catalog.Video, by string) (*activitypub.Activity, error) {
 	var actor string
 	switch {
@@ -24,7 +25,7 @@ func (p *Publisher) Announce(v *catalog.Video, by string) (*activitypub.Activity
 	return p.build.Announce(actor, v.UUID, by, p.followers(v.Channel.Account.Name, v.Channel.Name)...), nil
 }
 
-// Create makes the creation of a video by its account, with the video as it is now. catalog.ErrNotFound as Video.
+// Create builds the account's Create of a video in its current state. Errors are as for Video.
 func (p *Publisher) Create(ctx context.Context, v *catalog.Video) (*activitypub.Activity, error) {
 	o, err := p.Video(ctx, v)
 	if err != nil {
@@ -33,7 +34,7 @@ func (p *Publisher) Create(ctx context.Context, v *catalog.Video) (*activitypub.
 	return p.build.Create(p.At().Account(v.Channel.Account.Name), o)
 }
 
-// followers are the collections of all who hear of a video.
+// followers returns the followers collections that a video's activities are addressed to.
 func (p *Publisher) followers(account, channel string) []string {
 	return []string{
 		activitypub.Followers(p.At().Channel(channel)), activitypub.Followers(p.At().Instance()),

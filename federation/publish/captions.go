@@ -11,8 +11,8 @@ import (
 	"shoal/internal/catalog"
 )
 
-// subtitles are the captions that others are told of. PeerTube drops a whole video for captions in a language that it does not know, or
-// for two in the same; and it keeps its copy for as long as the address stays.
+// subtitles returns the captions to federate. PeerTube drops a whole video if a caption has an
+// unknown or duplicate language, and it refetches a caption only when the URL changes.
 func (p *Publisher) subtitles(v *catalog.Video, captions []catalog.Caption) (all []activitypub.Subtitle) {
 	for _, c := range captions {
 		code := knownAs(c.Language)
@@ -25,10 +25,11 @@ func (p *Publisher) subtitles(v *catalog.Video, captions []catalog.Caption) (all
 	return all
 }
 
-// unknownThere are languages that can be chosen here and that PeerTube's list lacks (constants.ts, buildLanguages).
+// unknownThere lists the languages that Shoal offers and PeerTube lacks (constants.ts,
+// buildLanguages).
 var unknownThere = []string{"ae", "cu", "ia", "ie", "io", "pi", "sa", "vo"}
 
-// knownAs is PeerTube's code for a language, "en" for "en-US"; "" if it has none.
+// knownAs returns PeerTube's code for a language, such as "en" for "en-US", or "".
 func knownAs(language string) string {
 	base, _, _ := strings.Cut(strings.ToLower(language), "-")
 	for _, code := range []string{language, base} {

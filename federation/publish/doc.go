@@ -1,7 +1,7 @@
-// Package publish owns what the instance says of itself to others: it makes ActivityPub's objects of the catalog's rows as they
-// are now, and the messages that tell of news. It also keeps the key with which all of the instance's actors sign.
+// Package publish renders the current catalog rows as ActivityPub objects, and change log entries
+// as activities. It also stores the key with which all local actors sign. Package
+// federation/delivery does the sending.
 //
-// It starts no goroutine. It never sends anything (see federation/delivery), keeps nothing but the key, and never tells of a video
-// that is not for everybody: private ones, internal ones, ones with a password and other instances' do not exist here. Unlisted
-// ones do for whoever knows their id, but nobody is told of them.
+// Private, internal, password-protected and remote videos are never rendered. Unlisted videos can
+// be fetched by ID but are not announced.
 package publish

@@ -11,12 +11,13 @@ import (
 	"shoal/internal/catalog/faces"
 )
 
-// quiet is how long an actor or a playlist must be as it is before that is told: a name, a text and two pictures are often changed one
-// after another. All nodes have the pictures by then.
+// quiet is how long an actor or playlist must be unchanged before it is announced. Profile fields
+// and images are often edited in quick succession, and the delay lets images reach all nodes.
 const quiet = 3 * time.Second
 
-// calm waits until the subject of some news is as it is for a while, unless others wait behind it. It says whether these are still the
-// latest news of it: what has changed once more is told by later ones.
+// calm waits until the subject of n has been unchanged for quiet, or only for spreading if other
+// entries are waiting. It reports whether n is still the subject's latest entry. If not, a later
+// entry announces the change.
 func (p *Publisher) calm(ctx context.Context, n *catalog.News, changed time.Time) (latest bool, err error) {
 	before, begun := max(p.now().Sub(changed), 0), time.Now()
 	for {
@@ -38,8 +39,9 @@ func (p *Publisher) calm(ctx context.Context, n *catalog.News, changed time.Time
 	}
 }
 
-// introduce tells how one of our actors is now: its name, its texts, its pictures. The news have the path of its id (see
-// internal/catalog/faces). Whoever follows the instance has its videos, and hears of it, too.
+// introduce builds the Update of a local actor's profile. n.Video holds the path of the actor's ID
+// (see internal/catalog/faces). Followers of the instance also get it, because they store the
+// actor's videos.
 func (p *Publisher) introduce(ctx context.Context, n catalog.News) ([]Message, error) {
 	changed, err := p.changed(ctx, n)
 	if err != nil {
@@ -56,7 +58,7 @@ func (p *Publisher) introduce(ctx context.Context, n catalog.News) ([]Message, e
 	if err != nil {
 		return nil, err
 	}
-	// Not all that changes has a time, so the number stands for it: the same news have the same id.
+	// Not every change has a timestamp, so the sequence number gives each entry a stable ID.
 	u.ID = a.ID + "/updates/" + strconv.FormatInt(n.Seq, 10)
 	body, err := activitypub.Encode(u)
 	if err != nil {
@@ -71,7 +73,8 @@ func (p *Publisher) introduce(ctx context.Context, n catalog.News) ([]Message, e
 	return []Message{{Actor: a.ID, Locals: locals, Body: body}}, nil
 }
 
-// changed is when the actor of some news got its texts or its pictures. The instance's texts have no time: they are told at once.
+// changed returns when the profile text or images of n's actor last changed. The instance's text
+// has no timestamp, so its changes are sent without delay.
 func (p *Publisher) changed(ctx context.Context, n catalog.News) (last time.Time, err error) {
 	at := faces.Place{Whose: faces.Instance}
 	switch {

@@ -16,15 +16,15 @@ import (
 )
 
 const (
-	// keyName is what the catalog calls the key.
+	// keyName is the key's name among the catalog's secrets.
 	keyName = "federation.key"
-	// keyBits is what all that PeerTube and Mastodon run on takes.
+	// keyBits is a key size that all versions of PeerTube and Mastodon accept.
 	keyBits = 2048
 	keyType = "PRIVATE KEY" // PKCS #8
 )
 
-// Key gives the key with which all of the instance's actors sign. Whoever asks first, of all nodes, makes it: that takes a board a
-// second or two, and a majority of the nodes.
+// Key returns the key with which all local actors sign. The first call in the cluster generates it,
+// which takes a second or two on a board and needs a quorum.
 func (p *Publisher) Key(ctx context.Context) (*rsa.PrivateKey, error) {
 	if key := p.key.Load(); key != nil {
 		return key, nil
@@ -50,7 +50,7 @@ func (p *Publisher) Key(ctx context.Context) (*rsa.PrivateKey, error) {
 	return key, nil
 }
 
-// Sign signs a request in the name of one of the instance's actors, by its URL.
+// Sign signs a request as the local actor with the given URL.
 func (p *Publisher) Sign(r *http.Request, body []byte, actor string) error {
 	key, err := p.Key(r.Context())
 	if err != nil {
@@ -59,7 +59,8 @@ func (p *Publisher) Sign(r *http.Request, body []byte, actor string) error {
 	return httpsig.Sign(r, body, activitypub.KeyID(actor), key, p.now())
 }
 
-// newKey makes a key, as it is kept. What is made here cannot fail but by a mistake in it, and must not be kept if it does.
+// newKey generates a PEM-encoded key. It panics on failure, which can only be a bug, so that no
+// invalid key is stored.
 func newKey() string {
 	key, err := rsa.GenerateKey(rand.Reader, keyBits)
 	if err != nil {

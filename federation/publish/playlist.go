@@ -11,8 +11,8 @@ import (
 	"shoal/internal/catalog/playlists"
 )
 
-// tellPlaylist tells of a public playlist, which others fetch from here, or of its end. Whoever fills one is left alone until it is as it
-// is for a while.
+// tellPlaylist builds the Create, Update or Delete of a public playlist. It waits until the
+// playlist has stopped changing.
 func (p *Publisher) tellPlaylist(ctx context.Context, n *catalog.News, uuid string, known bool) ([]Message, error) {
 	account := p.At().Account(n.Account)
 	t := telling{p: p}
@@ -41,7 +41,7 @@ func (p *Publisher) tellPlaylist(ctx context.Context, n *catalog.News, uuid stri
 	return t.messages, t.err
 }
 
-// missing makes one error of what is not there.
+// missing maps playlists.ErrNotFound to catalog.ErrNotFound.
 func missing(err error) error {
 	if errors.Is(err, playlists.ErrNotFound) {
 		return catalog.ErrNotFound
@@ -49,7 +49,7 @@ func missing(err error) error {
 	return err
 }
 
-// list finds a playlist that others may see.
+// list returns a public or unlisted playlist.
 func (p *Publisher) list(ctx context.Context, uuid string) (playlists.Playlist, error) {
 	list, err := p.lists.Get(ctx, uuid)
 	if err == nil && (list.UUID != uuid || list.Privacy != catalog.Public && list.Privacy != catalog.Unlisted) {
@@ -58,7 +58,8 @@ func (p *Publisher) list(ctx context.Context, uuid string) (playlists.Playlist, 
 	return list, missing(err)
 }
 
-// Playlist makes the object of a playlist. catalog.ErrNotFound, also for one that others may not see.
+// Playlist builds a playlist's object. It returns catalog.ErrNotFound unless the playlist is public
+// or unlisted.
 func (p *Publisher) Playlist(ctx context.Context, uuid string) (*activitypub.Playlist, error) {
 	list, err := p.list(ctx, uuid)
 	if err != nil {
@@ -85,7 +86,7 @@ func (p *Publisher) Playlist(ctx context.Context, uuid string) (*activitypub.Pla
 	return p.build.Playlist(f), nil
 }
 
-// shownIn finds a video by its number, if it is shown to those who see a playlist that it is in.
+// shownIn returns a video by numeric ID if it may appear in a federated playlist.
 func (p *Publisher) shownIn(ctx context.Context, id int64) (catalog.Video, error) {
 	v, err := p.facts.Video(ctx, strconv.FormatInt(id, 10))
 	if err == nil && (v.Privacy != catalog.Public && v.Privacy != catalog.Unlisted && v.Privacy != catalog.Elsewhere || v.State == catalog.InTheMaking || v.State == catalog.Unmade) {
@@ -94,7 +95,8 @@ func (p *Publisher) shownIn(ctx context.Context, id int64) (catalog.Video, error
 	return v, err
 }
 
-// PlaylistVideos lists the ids of a playlist's elements, and says how many there are. Videos that others may not see are left out.
+// PlaylistVideos returns the element IDs in a page of a playlist, and the total number of elements.
+// Elements whose video is not visible are omitted from the page.
 func (p *Publisher) PlaylistVideos(ctx context.Context, uuid string, start, count int) (ids []string, total int, err error) {
 	list, err := p.list(ctx, uuid)
 	if err != nil {
@@ -111,7 +113,7 @@ func (p *Publisher) PlaylistVideos(ctx context.Context, uuid string, start, coun
 	return ids, list.Videos, err
 }
 
-// PlaylistElement makes the object of a video's place in a playlist. catalog.ErrNotFound.
+// PlaylistElement builds the object for a playlist entry, or returns catalog.ErrNotFound.
 func (p *Publisher) PlaylistElement(ctx context.Context, uuid, id string) (*activitypub.Element, error) {
 	list, err := p.list(ctx, uuid)
 	if err != nil {
@@ -148,7 +150,7 @@ func seconds(n *int64) *float64 {
 	return &f
 }
 
-// PlaylistsOf lists the ids of an account's public playlists, and says how many there are.
+// PlaylistsOf returns a page of the IDs of an account's public playlists, and their total number.
 func (p *Publisher) PlaylistsOf(ctx context.Context, account string, start, count int) (ids []string, total int, err error) {
 	a, err := p.facts.Account(ctx, account)
 	if err != nil {

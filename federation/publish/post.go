@@ -25,8 +25,9 @@ func announcement(language, channel, name string) string {
 	return strings.NewReplacer("{channel}", channel, "{name}", name).Replace(line)
 }
 
-// Post makes the channel's post that a broadcast of a live has begun, for those who read posts. There is one for each broadcast
-// of a public live, at the same id for ever. catalog.ErrNotFound if the video had no such broadcast.
+// Post builds the channel's Note announcing the start of a broadcast to microblogging software.
+// Each broadcast of a public stream has one, with a stable ID. Post returns catalog.ErrNotFound if
+// the video had no such broadcast.
 func (p *Publisher) Post(ctx context.Context, v *catalog.Video, session string) (*activitypub.Note, error) {
 	if v.Privacy != catalog.Public {
 		return nil, catalog.ErrNotFound
@@ -52,7 +53,7 @@ func (p *Publisher) Post(ctx context.Context, v *catalog.Video, session string) 
 	return note, nil
 }
 
-// CreatePost makes the creation of a Post by the channel.
+// CreatePost builds the channel's Create of a Post.
 func (p *Publisher) CreatePost(ctx context.Context, v *catalog.Video, session string) (*activitypub.Activity, error) {
 	note, err := p.Post(ctx, v, session)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 	"shoal/internal/catalog/playlists"
 )
 
-// Facts is what is read of the instance's facts. catalog.Catalog is one.
+// Facts is the part of the catalog that a Publisher reads. catalog.Catalog implements it.
 type Facts interface {
 	Video(ctx context.Context, ref string) (catalog.Video, error)
 	Account(ctx context.Context, name string) (catalog.Account, error)
@@ -33,21 +33,22 @@ type Facts interface {
 	Secret(ctx context.Context, name string, create func() string) (string, error)
 }
 
-// Faces knows the pictures of our actors. faces.Faces is one.
+// Faces lists the avatars and banners of local actors. faces.Faces implements it.
 type Faces interface {
 	All(ctx context.Context) (map[faces.Place]faces.Face, error)
 }
 
-// Playlists knows the lists of videos that accounts keep. playlists.Playlists is one.
+// Playlists reads accounts' playlists. playlists.Playlists implements it.
 type Playlists interface {
 	Get(ctx context.Context, ref string) (playlists.Playlist, error)
 	List(ctx context.Context, f playlists.Filter) (all []playlists.Playlist, total int, err error)
 	Videos(ctx context.Context, playlist int64, start, count int) ([]playlists.Element, error)
 }
 
-// Publisher makes objects and messages. It is safe for concurrent use.
+// Publisher builds objects and messages. It is safe for concurrent use.
 type Publisher struct {
-	// Copied says whether other instances may serve copies of videos, which players take only where they can check them. Nil for never.
+	// Copied reports whether remote instances may mirror videos. If so, videos list segment hashes,
+	// without which players do not use mirrors. Nil means never.
 	Copied func(context.Context) (bool, error)
 	// ListedSegments returns how many segments a running stream lists, and whether that is known. If
 	// nil, streams are announced without waiting.
@@ -64,20 +65,20 @@ type Publisher struct {
 	lists Playlists
 	now   func() time.Time
 
-	making chan struct{} // room for who reads or makes the key
+	making chan struct{} // held while loading or generating the key
 	key    atomic.Pointer[rsa.PrivateKey]
 }
 
-// New makes a publisher for an instance. now is the time by which the facts are written.
+// New returns a Publisher. now must be the clock that timestamps the catalog's rows.
 func New(at activitypub.Addresses, facts Facts, pictures Faces, lists Playlists, now func() time.Time) *Publisher {
 	return &Publisher{build: activitypub.Builder{At: at}, facts: facts, faces: pictures, lists: lists, now: now, making: make(chan struct{}, 1)}
 }
 
-// At gives the instance's addresses.
+// At returns the instance's URL builder.
 func (p *Publisher) At() activitypub.Addresses { return p.build.At }
 
-// Actor makes the instance's actor (activitypub.InstanceName), an account or a channel. catalog.ErrNotFound, also for one of
-// another instance.
+// Actor builds the instance actor (activitypub.InstanceName), an account or a channel. It returns
+// catalog.ErrNotFound for an unknown or remote name.
 func (p *Publisher) Actor(ctx context.Context, name string) (*activitypub.Actor, error) {
 	if strings.EqualFold(name, activitypub.InstanceName) {
 		return p.instance(ctx)
@@ -89,7 +90,7 @@ func (p *Publisher) Actor(ctx context.Context, name string) (*activitypub.Actor,
 	return account, err
 }
 
-// instance makes the instance's own actor.
+// instance builds the instance actor.
 func (p *Publisher) instance(ctx context.Context) (*activitypub.Actor, error) {
 	settings, err := p.facts.Settings(ctx)
 	if err != nil {
@@ -102,7 +103,7 @@ func (p *Publisher) instance(ctx context.Context) (*activitypub.Actor, error) {
 	return p.build.Application(f), nil
 }
 
-// Account makes the actor of an account, or of the instance. catalog.ErrNotFound.
+// Account builds the actor of an account or of the instance, or returns catalog.ErrNotFound.
 func (p *Publisher) Account(ctx context.Context, name string) (*activitypub.Actor, error) {
 	if strings.EqualFold(name, activitypub.InstanceName) {
 		return p.instance(ctx)
@@ -121,7 +122,7 @@ func (p *Publisher) Account(ctx context.Context, name string) (*activitypub.Acto
 	return p.build.Person(f), nil
 }
 
-// Channel makes the actor of a channel. catalog.ErrNotFound.
+// Channel builds the actor of a channel, or returns catalog.ErrNotFound.
 func (p *Publisher) Channel(ctx context.Context, name string) (*activitypub.Actor, error) {
 	if !isLocal(name) {
 		return nil, catalog.ErrNotFound
@@ -139,10 +140,10 @@ func (p *Publisher) Channel(ctx context.Context, name string) (*activitypub.Acto
 	return p.build.Group(f), nil
 }
 
-// isLocal says whether a name may be of ours: those of other instances' actors have their host in them.
+// isLocal reports whether name can be a local actor's. Remote names include their host.
 func isLocal(name string) bool { return name != "" && !strings.Contains(name, "@") }
 
-// complete adds what all our actors have: the key, and pictures.
+// complete adds the public key, avatar and banner to f.
 func (p *Publisher) complete(ctx context.Context, f *activitypub.ActorFacts, whose faces.Whose, owner int64) (err error) {
 	if f.PublicKey, err = p.publicKey(ctx); err != nil {
 		return err
@@ -156,7 +157,7 @@ func (p *Publisher) complete(ctx context.Context, f *activitypub.ActorFacts, who
 	return nil
 }
 
-// images are the files of a picture.
+// images returns an avatar or banner in each of its sizes.
 func (p *Publisher) images(all map[faces.Place]faces.Face, at faces.Place) (images []activitypub.Image) {
 	face, ok := all[at]
 	if !ok {
@@ -168,7 +169,7 @@ func (p *Publisher) images(all map[faces.Place]faces.Face, at faces.Place) (imag
 	return images
 }
 
-// publicKey is the key's public half, as it stands in actors.
+// publicKey returns the PEM-encoded public key.
 func (p *Publisher) publicKey(ctx context.Context) (string, error) {
 	key, err := p.Key(ctx)
 	if err != nil {

@@ -15,18 +15,21 @@ import (
 
 // Message is an activity, ready to be sent.
 type Message struct {
-	Actor  string   // URL of who signs it
-	Locals []string // names of ours: it goes to whoever follows one of them
+	Actor  string   // URL of the signing actor
+	Locals []string // names of the local actors whose followers receive it
 	Body   []byte
-	Except string // host that has said it itself, "" for none: it is not told
+	Except string // for a forwarded activity, its origin host, which is skipped
 }
 
-// Tell makes what an inbox is to get, in this order, that has had our news up to cursor and is now told of n; it may be nothing.
-// All of it is as it is now, whatever the news were at first, and may be sent again: the same news have the same ids.
+// Tell returns the messages, in order, that news entry n produces for an inbox at cursor. There may
+// be none. They reflect the current state, not the state when n was written, and are safe to resend
+// because an entry's activity IDs are stable.
 //
-// What the inbox cannot know yet is announced, and fetched from here by whoever wants it. For what it knows there is an Update
-// with the whole object, or a Delete. Tell waits, for half a second at most, until others find what they are told of; for 3 s, until an
-// actor or a playlist is no longer being changed, if there are no other news.
+// A subject that the inbox does not know is announced, and the recipient fetches it. A known
+// subject gets an Update with the whole object, or a Delete.
+//
+// Tell waits up to 0.5 s for the change to reach all nodes. If no other news is pending, it waits
+// up to 3 s for an actor or playlist to stop changing.
 func (p *Publisher) Tell(ctx context.Context, n catalog.News, cursor int64) ([]Message, error) {
 	known := n.Since <= cursor
 	if n.Departed() {
@@ -46,7 +49,7 @@ func (p *Publisher) Tell(ctx context.Context, n catalog.News, cursor int64) ([]M
 	}
 	v, err := p.facts.Video(ctx, n.Video)
 	if isNotFound(err) || err == nil && v.Privacy != catalog.Public {
-		return nil, nil // later news say so
+		return nil, nil // a later entry withdraws it
 	}
 	if err != nil {
 		return nil, err
@@ -76,10 +79,12 @@ func (p *Publisher) Tell(ctx context.Context, n catalog.News, cursor int64) ([]M
 	return t.messages, t.err
 }
 
-// spreading is how long after a change all nodes have heard of it: whoever is told may ask any of them.
+// spreading is the time allowed for a change to reach all nodes, since a recipient may fetch from
+// any of them.
 const spreading = 500 * time.Millisecond
 
-// settled waits until others find what they are told of. Clocks may differ: the wait is never longer than spreading.
+// settled waits until a change has had time to reach all nodes. Clocks may differ, so the wait is
+// capped at spreading.
 func (p *Publisher) settled(ctx context.Context, changed time.Time) error {
 	return sleep(ctx, spreading-max(p.now().Sub(changed), 0))
 }
@@ -98,7 +103,8 @@ func sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// withdraw tells that a video is no more, or no more for others; and its posts.
+// withdraw builds the Deletes for a video that was deleted or is no longer public, and for its
+// posts.
 func (p *Publisher) withdraw(ctx context.Context, n *catalog.News) ([]Message, error) {
 	account, channel := p.At().Account(n.Account), p.At().Channel(n.Channel)
 	t := telling{p: p}
@@ -113,7 +119,8 @@ func (p *Publisher) withdraw(ctx context.Context, n *catalog.News) ([]Message, e
 	return t.messages, t.err
 }
 
-// farewell tells that an account or a channel is no more, as itself: one key signs for all of ours. Whoever has its name now is not told of.
+// farewell builds the Delete of an account or channel, signed as that actor, which works because
+// all local actors share one key. It sends nothing about a new actor with the same name.
 func (p *Publisher) farewell(n *catalog.News) ([]Message, error) {
 	if !n.Gone {
 		return nil, nil
@@ -127,9 +134,10 @@ func (p *Publisher) farewell(n *catalog.News) ([]Message, error) {
 	return t.messages, t.err
 }
 
-// succeeds says whether a video is the replay of a live that had the same id. PeerTube shares such a one anew: who had not heard
-// of the live finds it then, and to the others it is the same share. That is for a day: later it would bring an old replay into the
-// timelines of new followers, whenever it is changed or watched.
+// succeeds reports whether v is a recent replay with the same ID as its stream. Like PeerTube,
+// Shoal announces it again, so that instances that missed the stream find it. The others see the
+// same share. This stops after a day, or every edit or view would put an old replay in new
+// followers' timelines.
 func (p *Publisher) succeeds(ctx context.Context, v *catalog.Video) (bool, error) {
 	if v.IsLive || p.now().Sub(v.Published) > v.Duration+24*time.Hour {
 		return false, nil
@@ -141,7 +149,7 @@ func (p *Publisher) succeeds(ctx context.Context, v *catalog.Video) (bool, error
 	return s.Video == v.UUID, err
 }
 
-// telling collects what is said of a video. After an error it does nothing.
+// telling collects the messages for a news entry. After an error it ignores further additions.
 type telling struct {
 	p     *Publisher
 	ctx   context.Context
@@ -167,7 +175,8 @@ func (t *telling) add(a *activitypub.Activity, err error, locals ...string) {
 	t.messages = append(t.messages, Message{Actor: a.Actor, Locals: locals, Body: body})
 }
 
-// announce shares the video. The instance's share is for those who follow the instance: nobody else would know who that is.
+// announce adds the shares by the instance and the channel. The instance's share goes only to its
+// own followers, because others do not know that actor.
 func (t *telling) announce() {
 	channel := t.video.Channel.Name
 	a, err := t.p.Announce(t.video, activitypub.InstanceName)
@@ -176,7 +185,8 @@ func (t *telling) announce() {
 	t.add(a, err, activitypub.InstanceName, channel, t.video.Channel.Account.Name)
 }
 
-// create tells those who follow the video's account: Mastodon shows them nothing that is shared by a channel which they do not follow.
+// create adds a Create for the account's followers. Mastodon does not show them the shares of a
+// channel that they do not follow.
 func (t *telling) create() {
 	if t.err != nil {
 		return
@@ -185,7 +195,7 @@ func (t *telling) create() {
 	t.add(a, err, t.video.Channel.Account.Name)
 }
 
-// update tells how the video is now.
+// update adds an Update with the video's current state.
 func (t *telling) update() {
 	if t.err != nil {
 		return
@@ -200,8 +210,8 @@ func (t *telling) update() {
 	t.add(a, err, activitypub.InstanceName, channel, account)
 }
 
-// post tells those who follow the channel that it is live. It comes with all news of the broadcast, since nobody keeps who had it;
-// its id is the same, by which those who read posts know it again.
+// post adds the "is live" Note for the channel's followers. Its delivery is not tracked, so it
+// accompanies every news entry of the broadcast and recipients deduplicate it by ID.
 func (t *telling) post() {
 	if t.err != nil {
 		return

@@ -12,10 +12,11 @@ import (
 	"shoal/tracker/wire"
 )
 
-// aspectUnit is what the catalog counts a video's aspect ratio by.
+// aspectUnit is the fixed-point scale of aspect ratios in the catalog.
 const aspectUnit = 10_000
 
-// Video makes the object of a video or live as it is now. catalog.ErrNotFound for one that others may not know of.
+// Video builds the current object of a video or stream. It returns catalog.ErrNotFound unless the
+// video is public or unlisted and has been processed.
 func (p *Publisher) Video(ctx context.Context, v *catalog.Video) (*activitypub.Video, error) {
 	if v.Privacy != catalog.Public && v.Privacy != catalog.Unlisted || v.State == catalog.InTheMaking || v.State == catalog.Unmade {
 		return nil, catalog.ErrNotFound
@@ -68,7 +69,7 @@ func (p *Publisher) Video(ctx context.Context, v *catalog.Video) (*activitypub.V
 	return p.build.Video(f)
 }
 
-// share adds what players need to take media from elsewhere: the hashes, and where other viewers are.
+// share adds what players need for P2P and mirrors: the segment hashes, tracker and swarm IDs.
 func (p *Publisher) share(ctx context.Context, v *catalog.Video, f *activitypub.VideoFacts) error {
 	settings, err := p.facts.Settings(ctx)
 	if err != nil || f.HLS == nil {
@@ -85,14 +86,14 @@ func (p *Publisher) share(ctx context.Context, v *catalog.Video, f *activitypub.
 		f.HLS.Hashes = p.absolute(links.Hashes(v))
 	}
 	if f.Tracker {
-		for variant := range max(2, len(f.HLS.Files)) { // each resolution, and sound alone
+		for variant := range max(2, len(f.HLS.Files)) { // each resolution, and audio-only
 			f.HLS.Infohashes = append(f.HLS.Infohashes, wire.SwarmOf(f.HLS.Playlist, variant).String())
 		}
 	}
 	return nil
 }
 
-// phase is where a live is, by its state.
+// phase maps a stream's catalog state to its phase.
 func phase(s catalog.VideoState) activitypub.Phase {
 	switch s {
 	case catalog.Published:
@@ -103,7 +104,7 @@ func phase(s catalog.VideoState) activitypub.Phase {
 	return activitypub.Waiting
 }
 
-// media is what there is to play; nil for nothing.
+// media returns a video's HLS playlist and files, or nil if nothing is playable.
 func (p *Publisher) media(v *catalog.Video) *activitypub.HLSFacts {
 	playlist := links.Playlist(v)
 	if playlist == "" {
@@ -117,5 +118,5 @@ func (p *Publisher) media(v *catalog.Video) *activitypub.HLSFacts {
 	return h
 }
 
-// absolute makes a URL of a path.
+// absolute converts a path to a URL.
 func (p *Publisher) absolute(path string) string { return p.build.At.Base() + path }

@@ -26,7 +26,7 @@ func (a *API) abuseCalls() []operation {
 	}
 }
 
-// abusesQuery is PeerTube's of reports.
+// abusesQuery is PeerTube's query for listing reports.
 type abusesQuery struct {
 	page
 	Sort             string `json:"sort" rule:"line,max=40" doc:"Ignored. Results are always sorted newest first."`
@@ -37,7 +37,7 @@ type abusesQuery struct {
 	PredefinedReason string `json:"predefinedReason" rule:"line,max=40"`
 }
 
-// kinds are PeerTube's names of what is reported.
+// kinds maps the subjects of reports to PeerTube's names.
 var kinds = map[moderation.Kind]string{moderation.OfVideo: "video", moderation.OfComment: "comment", moderation.OfAccount: "account"}
 
 func (q *abusesQuery) filter() moderation.ReportFilter {
@@ -61,7 +61,7 @@ func (a *API) getMyAbuses(c *call, q *abusesQuery, _ *none) (shape.Page[shape.Ab
 	return c.abuses(q, f, false)
 }
 
-// abuses answers with a list; full says that moderators see it.
+// abuses returns a page of reports. full includes the fields for moderators.
 func (c *call) abuses(q *abusesQuery, f moderation.ReportFilter, full bool) (shape.Page[shape.Abuse], error) {
 	all, total, err := c.api.Moderator.Moderation.Reports(c.ctx(), f)
 	reply := paged(&q.page, false, total, all, func(r *moderation.Report) shape.Abuse {
@@ -72,7 +72,7 @@ func (c *call) abuses(q *abusesQuery, f moderation.ReportFilter, full bool) (sha
 	return reply, err
 }
 
-// abuse gives a report, with what is left of what it is about.
+// abuse converts a report, including its subject if that still exists.
 func (c *call) abuse(r *moderation.Report, full bool) (s shape.Abuse, err error) {
 	s = shape.Abuse{
 		ID: r.ID, Reason: r.Text, PredefinedReasons: notNil(r.Categories), State: shape.Named(shape.Moderated, int64(r.State)),
@@ -88,7 +88,8 @@ func (c *call) abuse(r *moderation.Report, full bool) (s shape.Abuse, err error)
 		if err != nil && !errors.Is(err, catalog.ErrNotFound) {
 			return s, err
 		}
-		if err != nil || !c.lists(&v) { // its number can be guessed, and it may have been hidden since
+		// The video's ID may have been guessed, or the video hidden since, so reveal nothing.
+		if err != nil || !c.lists(&v) {
 			s.Shoal = shape.AbuseExtra{Kind: s.Shoal.Kind}
 			if r.About.Kind == moderation.OfVideo {
 				s.Video = &shape.AbuseVideo{Deleted: err != nil}
@@ -115,7 +116,7 @@ func (c *call) abuse(r *moderation.Report, full bool) (s shape.Abuse, err error)
 	case moderation.OfVideo:
 		s.Video, err = c.abuseVideo(r, n)
 	case moderation.OfComment:
-		id, _ := strconv.ParseInt(r.About.Ref, 10, 64) // it was made of a number
+		id, _ := strconv.ParseInt(r.About.Ref, 10, 64) // Ref was formatted from a number
 		s.Comment = &shape.AbuseComment{ID: id, Text: r.About.Title, Account: s.FlaggedAccount}
 		s.Comment.Video.UUID = r.About.Video
 		if f := c.api.Moderator.Flags; f != nil {
@@ -147,7 +148,7 @@ func (c *call) abuseVideo(r *moderation.Report, n moderation.Counts) (*shape.Abu
 	return s, nil
 }
 
-// accountNamed gives an account by its name. Of one that is not here (any more) there is no more than that.
+// accountNamed returns the named account, or a stub with only the name if it is not stored.
 func (c *call) accountNamed(name string) (*shape.Account, error) {
 	a, err := c.api.catalog.Account(c.ctx(), name)
 	if errors.Is(err, catalog.ErrNotFound) {
@@ -203,7 +204,8 @@ func (a *API) postAbuse(c *call, _ *none, b *shape.NewAbuse) (reply shape.Create
 	return reply, err
 }
 
-// mayReport refuses a comment that the caller does not see: its number can be guessed, and a report gives its text back.
+// mayReport rejects a comment that the caller cannot see, because its ID can be guessed and the
+// report would reveal its text.
 func (c *call) mayReport(comment int64) error {
 	r, err := c.api.Remarks.Comment(c.ctx(), comment)
 	if err != nil {

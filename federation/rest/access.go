@@ -13,8 +13,8 @@ import (
 	"shoal/internal/network/httpd"
 )
 
-// authenticate finds who is asking. A bearer token that is void is refused, as PeerTube does; a page whose cookie has run
-// out is a visitor.
+// authenticate identifies the caller. An invalid bearer token is rejected, as in PeerTube, but a
+// request with an expired cookie continues anonymously.
 func (c *call) authenticate() error {
 	if c.op.logsIn {
 		return nil
@@ -40,7 +40,7 @@ func invalidToken() error {
 	return refuseAs(http.StatusUnauthorized, codeInvalidToken, "Your access token is invalid or has expired. Log in again.")
 }
 
-// admit looks whether the caller may make the call at all.
+// admit checks that the caller has the login and role that the operation requires.
 func (c *call) admit() error {
 	if c.op.access == anyone {
 		return nil
@@ -67,7 +67,7 @@ func (c *call) userLostAccess() bool {
 	return errors.Is(err, catalog.ErrNotFound) || err == nil && (u.Blocked || u.Role != c.user.Role)
 }
 
-// who is the caller; nobody for a visitor.
+// who returns the caller, or auth.Nobody for an anonymous one.
 func (c *call) who() catalog.User {
 	if c.user == nil {
 		return auth.Nobody
@@ -75,12 +75,14 @@ func (c *call) who() catalog.User {
 	return *c.user
 }
 
-// resolve finds what the path names, and refuses who may not see it or, for an owner's call, may not manage it.
+// resolve loads the resource that the path names. It rejects a caller who may not see it or, for an
+// owner's operation, may not manage it.
 func (c *call) resolve() (err error) {
 	id := c.r.PathValue("id")
 	var mine bool
 	switch c.op.of {
-	case nothing, ofNode, ofToken, ofFollow, ofBlocked, ofHost, ofSubscription: // whoever does something with it finds out
+	// the handler resolves these
+	case nothing, ofNode, ofToken, ofFollow, ofBlocked, ofHost, ofSubscription:
 		return nil
 	case ofPlaylist:
 		return c.findPlaylist(id)
@@ -128,7 +130,7 @@ func (c *call) resolve() (err error) {
 	return nil
 }
 
-// missing names what was not found.
+// missing converts catalog.ErrNotFound to a 404 with the given text.
 func missing(err error, text string) error {
 	if errors.Is(err, catalog.ErrNotFound) {
 		return refuse(http.StatusNotFound, text)
@@ -136,7 +138,8 @@ func missing(err error, text string) error {
 	return err
 }
 
-// named gives the catalog's name of an account or a channel: only one of another instance has its host in it.
+// named converts a handle to the catalog's name, which includes the host only for remote accounts
+// and channels.
 func (c *call) named(handle string) string {
 	if name, host, _ := strings.Cut(handle, "@"); strings.EqualFold(host, c.at.host) {
 		return name
@@ -144,25 +147,26 @@ func (c *call) named(handle string) string {
 	return handle
 }
 
-// manages says whether the caller may manage a video.
+// manages reports whether the caller may manage v.
 func (c *call) manages(v *catalog.Video) bool { return auth.CanEdit(c.who(), v) }
 
-// holdsKey says whether the caller may see and change a live's stream key.
+// holdsKey reports whether the caller may see and reset v's stream key.
 func (c *call) holdsKey(v *catalog.Video) bool { return auth.CanHoldKey(c.who(), v) }
 
-// headerVideoPassword is where PeerTube's clients put the password of a video.
+// headerVideoPassword is the header in which PeerTube's clients send a video's password.
 const headerVideoPassword = "X-Peertube-Video-Password"
 
-// accessTo says what the caller needs for watching a video that was asked for by the given reference.
+// accessTo returns the caller's access to a video that was requested by ref.
 func (c *call) accessTo(v *catalog.Video, ref string) auth.Access {
 	if v.Privacy == catalog.Unlisted && isNumber(ref) && !c.manages(v) {
-		return auth.Closed // numbers can be guessed
+		return auth.Closed // numeric IDs can be guessed
 	}
 	return auth.CanWatch(c.who(), v)
 }
 
-// maySee refuses who may not see a video that was asked for by the given reference (PeerTube's
-// server/core/middlewares/validators/shared/videos.ts, checkCanSeeVideo: 401 for a visitor, 403 for a user).
+// maySee rejects a caller who may not see the video requested by ref, with 401 if anonymous and 403
+// if logged in. This follows checkCanSeeVideo in PeerTube's
+// server/core/middlewares/validators/shared/videos.ts.
 func (c *call) maySee(v *catalog.Video, ref string) error {
 	access := c.accessTo(v, ref)
 	if access == auth.Open {
@@ -189,11 +193,11 @@ func (c *call) maySee(v *catalog.Video, ref string) error {
 	return refuse(http.StatusForbidden, "You don't have permission to view this video.")
 }
 
-// tokenShown is the media token that came with the call, good or not; "" if none did.
+// tokenShown returns the request's unverified media token, or "".
 func (c *call) tokenShown() string { return c.r.URL.Query().Get(m3u8.TokenKey) }
 
-// mediaToken gives a token for the media of a video that the caller may see. Whom a token let in gets that one back: it must
-// not renew itself.
+// mediaToken returns a media token for a video that the caller may see. A caller admitted by a
+// token gets the same token back, so that tokens cannot renew themselves.
 func (c *call) mediaToken(v *catalog.Video) (token string, expires time.Time, err error) {
 	if c.pass.token != "" && v.UUID == c.video.UUID {
 		return c.pass.token, c.pass.expires, nil
@@ -201,7 +205,7 @@ func (c *call) mediaToken(v *catalog.Video) (token string, expires time.Time, er
 	return c.api.auth.UserMediaToken(c.ctx(), c.who(), v)
 }
 
-// checkVideoPassword refuses who does not give one of a video's passwords.
+// checkVideoPassword returns an error unless password is one of the video's passwords.
 func (c *call) checkVideoPassword(v *catalog.Video, password string) error {
 	if password == "" {
 		status := http.StatusUnauthorized
@@ -213,13 +217,13 @@ func (c *call) checkVideoPassword(v *catalog.Video, password string) error {
 	return c.api.auth.Unlock(c.ctx(), v, password, remoteAddr(c.r))
 }
 
-// isNumber says that a reference to a video is a number, which can be guessed.
+// isNumber reports whether a video reference is a numeric ID, which can be guessed.
 func isNumber(ref string) bool {
 	_, err := strconv.ParseUint(ref, 10, 64)
 	return err == nil
 }
 
-// viewer is the caller as the catalog's lists know it.
+// viewer returns the caller for use in catalog filters.
 func (c *call) viewer() catalog.Viewer {
 	if c.user == nil {
 		return catalog.Viewer{}
@@ -227,7 +231,7 @@ func (c *call) viewer() catalog.Viewer {
 	return catalog.Viewer{UserID: c.user.ID, Role: c.user.Role, LoggedIn: true}
 }
 
-// lists says whether a video stands in lists that are shown to the caller unasked.
+// lists reports whether v may appear in the caller's lists, without the caller knowing its link.
 func (c *call) lists(v *catalog.Video) bool {
 	switch v.Privacy {
 	case catalog.Public, catalog.Elsewhere:

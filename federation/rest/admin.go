@@ -91,7 +91,8 @@ func (a *API) putSetUp(c *call, _ *none, b *shape.SetUp) (none, error) {
 	return none{}, a.catalog.UpdateSettings(c.ctx(), s)
 }
 
-// firstChannel names the channel of who sets up: one that is there gets the display name, else it is made.
+// firstChannel creates the admin's channel during setup, or sets its display name if it exists, and
+// makes it the default.
 func (a *API) firstChannel(c *call, ch *shape.SetUpChannel) error {
 	there, err := a.catalog.Channel(c.ctx(), ch.Name)
 	switch {

@@ -15,41 +15,42 @@ import (
 	"shoal/internal/live/audience"
 )
 
-// API answers the instance's calls. Safe for concurrent use.
+// API serves the HTTP API. It is safe for concurrent use.
 type API struct {
 	Options
 	catalog  *catalog.Catalog
 	auth     *auth.Auth
 	audience *audience.Audience
 	log      *slog.Logger
-	public   origin // zero to go by the request
+	public   origin // zero to use each request's Host
 	now      func() time.Time
 
 	operations []operation
-	mux        *http.ServeMux         // all but what follows
-	lives      *http.ServeMux         // calls below livesPrefix
+	mux        *http.ServeMux         // all routes except those in lives
+	lives      *http.ServeMux         // routes below livesPrefix
 	document   func() ([]byte, error) // the OpenAPI document, built on first use
 
 	images    slots
-	passwords slots // of videos
+	passwords slots // for hashing video passwords
 	newcomers doors
-	saying    *pace // what users say of videos
-	finding   *pace // what they look for elsewhere
-	posing    *pace // pictures of themselves
-	making    *pace // what all nodes keep
+	saying    *pace // limits comments, ratings and reports
+	finding   *pace // limits remote lookups
+	posing    *pace // limits avatar and banner uploads
+	making    *pace // limits the creation of replicated content
 }
 
-// livesPrefix is where a second mux answers: "/videos/live/{id}" and "/videos/{id}/token" both match "/videos/live/token",
-// and one mux takes no two patterns of which neither is the more special.
+// livesPrefix is served by a second mux. "/videos/live/{id}" and "/videos/{id}/token" both match
+// "/videos/live/token", and a ServeMux rejects overlapping patterns if neither is more specific.
 const livesPrefix = "/api/v1/videos/live/"
 
-// MaxBody is the largest body that a call takes, in bytes: the server in front must let so much through.
+// MaxBody is the largest body in bytes that an operation accepts, apart from uploads (see
+// IsUpload). The HTTP server must allow this size.
 const MaxBody = maxText + 2*maxImage + slack
 
-// Prefixes are what New's handler is to be mounted at.
+// Prefixes are the paths at which an API must be mounted.
 var Prefixes = []string{"/api/v1/", "/lazy-static/"}
 
-// New makes an API; an error if the public URL is none.
+// New returns an API. It fails if the public URL is invalid.
 func New(o Options) (*API, error) {
 	a := &API{
 		Options: o, catalog: o.Catalog, auth: o.Auth, audience: o.Audience, log: o.Log,
@@ -84,7 +85,7 @@ func New(o Options) (*API, error) {
 	return a, nil
 }
 
-// table lists all operations, in the order of the document.
+// table lists all operations.
 func (a *API) table() []operation {
 	return slices.Concat(
 		peertube(a.oauthCalls()...), peertube(a.meCalls()...), peertube(a.subscriptionCalls()...), peertube(a.notificationCalls()...), peertube(a.userCalls()...),
@@ -121,7 +122,7 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	a.muxOf(r.URL.Path).ServeHTTP(w, r)
 }
 
-// handler answers the requests of one operation.
+// handler returns the HTTP handler for an operation.
 func (a *API) handler(op *operation) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if op.open {
@@ -133,7 +134,7 @@ func (a *API) handler(op *operation) http.HandlerFunc {
 	}
 }
 
-// fail answers with an error, and logs what is the node's own fault.
+// fail writes an error response, and logs server errors other than 503.
 func (a *API) fail(w http.ResponseWriter, r *http.Request, id string, err error) {
 	f := toFault(err)
 	if f.status >= http.StatusInternalServerError && f.status != http.StatusServiceUnavailable {
@@ -142,17 +143,17 @@ func (a *API) fail(w http.ResponseWriter, r *http.Request, id string, err error)
 	f.write(w)
 }
 
-// allowOrigins lets pages of all sites read an answer. They never send this site's cookies along, so that they read what
-// any visitor may, or what their own token is for.
+// allowOrigins lets any origin read the response. Cross-origin requests carry no cookies, so they
+// get only public data or what their own token allows.
 func allowOrigins(h http.Header) {
 	h.Set("Access-Control-Allow-Origin", "*")
 	h.Set("Access-Control-Expose-Headers", "Retry-After, Location, Range")
 }
 
-// methods are all that any call has.
+// methods lists the HTTP methods that operations use.
 var methods = []string{http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete}
 
-// noSuchCall answers what no operation does: 404, 405, or what a browser asks before it lets a page call.
+// noSuchCall handles requests that match no operation, with 404, 405 or a CORS preflight response.
 func (a *API) noSuchCall(w http.ResponseWriter, r *http.Request) {
 	var allowed []string
 	open := false

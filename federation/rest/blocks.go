@@ -28,20 +28,21 @@ func (a *API) blockCalls() []operation {
 	}
 }
 
-// blocksQuery is PeerTube's of blocks.
+// blocksQuery is PeerTube's query for listing blocks.
 type blocksQuery struct {
 	page
 	Sort   string `json:"sort" rule:"line,max=40" doc:"Ignored. Results are always sorted newest first."`
 	Search string `json:"search" rule:"line,max=255"`
 }
 
-// mutes are those of whom the caller wants to see nothing.
+// mutes returns the accounts and hosts that the caller mutes.
 func (c *call) mutes() (catalog.Muted, error) {
 	accounts, hosts, err := c.api.Moderator.Moderation.Mutes(c.ctx(), c.who().ID)
 	return catalog.Muted{Accounts: accounts, Hosts: hosts}, err
 }
 
-// owns is whose blocks a call is about: the caller's mutes, or the instance's.
+// owns returns the owner of the blocks in question: the caller if mine is set, or else the
+// instance.
 func (c *call) owns(mine bool) int64 {
 	if mine {
 		return c.user.ID
@@ -49,7 +50,7 @@ func (c *call) owns(mine bool) int64 {
 	return moderation.Instance
 }
 
-// blocks lists blocks as each gives them.
+// blocks returns a page of blocks, converted by each.
 func blocks[S any](c *call, q *blocksQuery, mine, hosts bool, each func(*moderation.Block, *shape.Account, shape.BlockExtra) (S, error)) (shape.Page[S], error) {
 	f := moderation.BlockFilter{Owner: c.owns(mine), Hosts: hosts, Search: q.Search}
 	f.Start, f.Count = q.cut()
@@ -116,7 +117,7 @@ func (a *API) postServerBlock(mine bool) func(*call, *none, *shape.NewServerBloc
 	}
 }
 
-// block blocks somebody for all, or for the caller alone.
+// block adds an instance-wide block or, if mine is set, a mute for the caller.
 func (c *call) block(b moderation.Block, mine bool) (none, error) {
 	c.tells(blocked(&b), b.Reason)
 	b.Owner, b.Setter = c.owns(mine), c.user.Name
@@ -131,7 +132,7 @@ func (c *call) block(b moderation.Block, mine bool) (none, error) {
 	return none{}, err
 }
 
-// blocked names whom a block is about, for the log.
+// blocked returns a block's target for the audit log.
 func blocked(b *moderation.Block) string {
 	if b.Host != "" {
 		return "instance " + b.Host

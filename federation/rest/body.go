@@ -15,10 +15,10 @@ import (
 	"shoal/federation/rest/schema"
 )
 
-// slack is for what stands around the values of a form.
+// slack allows for a form's overhead, such as field names and boundaries.
 const slack = 64 << 10
 
-// pictureFields are the parts of a form that hold a picture.
+// pictureFields are the form fields that hold an image.
 var pictureFields = map[string]bool{"thumbnailfile": true, "previewfile": true, "avatarfile": true, "bannerfile": true}
 
 // maxParts bounds the parts of a multipart body.
@@ -40,7 +40,7 @@ func (c *call) readQuery(q any) error {
 	return misread(err, "query")
 }
 
-// misread makes a fault of a schema's error.
+// misread converts validation errors to a fault. where is "body" or "query".
 func misread(err error, where string) error {
 	var m schema.Mistakes
 	if errors.As(err, &m) {
@@ -49,7 +49,7 @@ func misread(err error, where string) error {
 	return err
 }
 
-// readBody fills b from the request's body. done is to be called when b is of no use any more.
+// readBody fills b from the request's body. The caller must call done when it no longer needs b.
 func (c *call) readBody(b any) (done func(), err error) {
 	done = func() {}
 	if c.op.body == nil {
@@ -63,7 +63,7 @@ func (c *call) readBody(b any) (done func(), err error) {
 	if c.op.images {
 		limit += 2 * maxImage
 	}
-	// The server bounds bodies, too; what is passed over unread counts here.
+	// The server has its own limit. This one also counts the parts that are discarded.
 	c.r.Body = http.MaxBytesReader(c.w, c.r.Body, limit+slack)
 	if c.op.images && kind != typeJSON {
 		if done, err = c.api.images.take(c.r.Context(), c.who().ID); err != nil {
@@ -83,15 +83,16 @@ func (c *call) readBody(b any) (done func(), err error) {
 }
 
 const (
-	// pictureTime is what a body may take to come once it has a place among those with pictures: 8 MB at 8 Mbit/s.
+	// pictureTime is the timeout for reading a body that holds an image slot: 8 MB at 8 Mbit/s.
 	pictureTime = 8 * time.Second
-	// restTime is what the rest of the call may take: net/http goes on reading, to see whether the client hangs up.
+	// restTime is the read timeout for the rest of the request, during which net/http keeps reading
+	// to detect a disconnect.
 	restTime = 30 * time.Second
 )
 
-// readWithin sets how long reading from the client may take from now on.
+// readWithin sets the connection's read deadline to d from now.
 func (c *call) readWithin(d time.Duration) {
-	// Where the connection has no deadlines, the server's own must do.
+	// If the connection does not support deadlines, the server's timeouts apply.
 	_ = http.NewResponseController(c.w).SetReadDeadline(time.Now().Add(d))
 }
 
@@ -136,7 +137,7 @@ func (c *call) decodeBody(kind, boundary string, b any) error {
 	return schema.Decode(tree, b, mode)
 }
 
-// readAtMost reads all of a body; an error if it is longer than limit.
+// readAtMost reads all of r, or fails if it is longer than limit.
 func readAtMost(r io.Reader, limit int64) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(r, limit+1))
 	if err != nil {
@@ -148,8 +149,8 @@ func readAtMost(r io.Reader, limit int64) ([]byte, error) {
 	return data, nil
 }
 
-// unread makes a fault of a body that did not come whole: who was too slow may try again. That it is too large for the server says
-// its own error.
+// unread converts an error from reading a body to a fault. A timeout becomes 408, so that the
+// client may retry. A size limit error is returned unchanged.
 func unread(err error) error {
 	if tooLarge := (*http.MaxBytesError)(nil); errors.As(err, &tooLarge) {
 		return err
@@ -173,7 +174,8 @@ func readForm(r io.Reader, limit int64) (any, error) {
 	return schema.FromValues(values)
 }
 
-// readMultipart reads a multipart form, limit bytes of text at most. Files are kept where the call takes pictures, and passed over elsewhere.
+// readMultipart reads a multipart form with at most limit bytes of text. It keeps image files if
+// images is set and discards all other files.
 func readMultipart(r *multipart.Reader, limit int64, images bool) (any, error) {
 	values := url.Values{}
 	files := map[string]*schema.File{}

@@ -21,20 +21,20 @@ import (
 	"shoal/internal/catalog/remarks"
 )
 
-// call is one request at work.
+// call holds the state of one API request.
 type call struct {
 	api *API
 	op  *operation
 	w   http.ResponseWriter
 	r   *http.Request
 	now time.Time
-	at  origin // where the client reaches this instance
+	at  origin // the instance's origin as the client sees it
 
-	user *catalog.User // nil for a visitor
-	// pass is the media token of a caller who may see the video by a token or its password only: maySee sets it.
+	user *catalog.User // nil for an anonymous caller
+	// pass is set by maySee for a caller who has access only through a media token or password.
 	pass pass
 
-	// What the path names, after resolve.
+	// The resource that the path names, set by resolve.
 	video    catalog.Video
 	channel  catalog.Channel
 	account  catalog.Account
@@ -43,14 +43,15 @@ type call struct {
 	report   moderation.Report
 	request  moderation.Request
 
-	without catalog.Muted   // of a list of lives
-	deed    moderation.Deed // what the log is to have: tells sets it
+	without catalog.Muted   // the caller's mutes, for listing streams
+	deed    moderation.Deed // audit log entry; see tells
 
 	faces map[faces.Place]faces.Face // see known
 
-	// tallies is how much was said of the videos that are shown: see count.
+	// tallies holds the comment and rating counts of the videos in the reply; see count.
 	tallies map[string]remarks.Tally
-	// followers is how many follow the channels that are shown, by their names: see countFollowers.
+	// followers holds the follower counts of the channels in the reply, by name; see
+	// countFollowers.
 	followers map[string]int
 }
 
@@ -62,7 +63,7 @@ type pass struct {
 
 func (c *call) ctx() context.Context { return c.r.Context() }
 
-// serve answers one request.
+// serve authenticates, authorizes and runs one request.
 func (o *operation) serve(a *API, w http.ResponseWriter, r *http.Request) error {
 	c := &call{api: a, op: o, w: w, r: r, now: a.now()}
 	var err error
@@ -108,13 +109,14 @@ func (c *call) answer(reply any) error {
 	return c.send(body.Bytes(), cache, "")
 }
 
-// isSecret says that the answer is for somebody who has shown a video's password or token.
+// isSecret reports whether the response may depend on a video's password or token, and so must not
+// be cached.
 func (c *call) isSecret() bool {
 	return c.op.of == ofVideo && auth.NeedsToken(&c.video) || c.op.of == ofLive
 }
 
-// send writes a body, of the operation's type if none is given. What may be cached has an entity tag, so that asking again costs
-// no bytes.
+// send writes a body with the content type kind, or by default the operation's. A cacheable
+// response gets an ETag, which makes revalidation cheap.
 func (c *call) send(body []byte, cache, kind string) error {
 	h := c.w.Header()
 	h.Set("Content-Type", cmp.Or(kind, c.op.replyType))
@@ -132,12 +134,12 @@ func (c *call) send(body []byte, cache, kind string) error {
 	h.Set("Content-Length", strconv.Itoa(len(body)))
 	c.w.WriteHeader(c.op.status)
 	if c.r.Method != http.MethodHead {
-		_, _ = c.w.Write(body) // an error here is a client that went away
+		_, _ = c.w.Write(body) // fails only if the client has gone
 	}
 	return nil
 }
 
-// matches says whether an If-None-Match field names an entity tag (RFC 9110, section 13.1.2).
+// matches reports whether an If-None-Match header matches an entity tag (RFC 9110, section 13.1.2).
 func matches(field, tag string) bool {
 	for one := range strings.SplitSeq(field, ",") {
 		one = strings.TrimPrefix(strings.TrimSpace(one), "W/")

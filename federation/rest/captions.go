@@ -29,7 +29,7 @@ func (a *API) captionCalls() []operation {
 	}
 }
 
-// captionFileCalls are outside PeerTube's API.
+// captionFileCalls lists the caption routes outside /api/v1.
 func (a *API) captionFileCalls() []operation {
 	return []operation{
 		answered(operation{id: "getCaptionFile", method: "GET", path: links.Captions + "{file}", open: true, replyType: typeVTT, summary: "Get captions as WebVTT."}, a.getCaptionFile),
@@ -91,7 +91,7 @@ func (a *API) putCaption(c *call) error {
 	return c.answer(none{})
 }
 
-// captionText reads the file that came.
+// captionText reads the uploaded caption file from a multipart form or the raw body.
 func (c *call) captionText() ([]byte, error) {
 	kind, params, err := mime.ParseMediaType(c.r.Header.Get("Content-Type"))
 	if err != nil || kind != typeMultipart || params["boundary"] == "" {
@@ -129,7 +129,7 @@ func (a *API) getCaptionFile(c *call, _ *none, _ *none) (raw, error) {
 	if err != nil {
 		return raw{}, missing(err, none.detail)
 	}
-	switch ok, err := c.mayHavePicture(&v); { // who may see the one may read the other
+	switch ok, err := c.mayHavePicture(&v); { // captions have the same access rules as thumbnails
 	case err != nil:
 		return raw{}, err
 	case !ok:

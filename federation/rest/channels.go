@@ -18,14 +18,14 @@ func (a *API) channelCalls() []operation {
 	}
 }
 
-// channelsQuery is the part of the channels that is asked for.
+// channelsQuery is the query for listing channels.
 type channelsQuery struct {
 	page
 	Sort   string `json:"sort" rule:"line,max=40" enum:"id,-id,name,-name,displayName,-displayName,createdAt,-createdAt,updatedAt,-updatedAt,match,-match" default:"-createdAt"`
 	Search string `json:"search" rule:"line,max=255"`
 }
 
-// channelChange is a change of a channel.
+// channelChange is the request to update a channel.
 type channelChange struct {
 	DisplayName *string                  `json:"displayName" rule:"line,min=1,max=120"`
 	Description schema.Clearable[string] `json:"description" rule:"max=1000"`
@@ -90,7 +90,8 @@ func (a *API) deleteChannel(c *call, _ *none, _ *none) (none, error) {
 	return none{}, err
 }
 
-// remove deletes the files of what is gone. What cannot be deleted is found again by whoever looks at the store.
+// remove deletes the files of deleted videos. Failures are only logged, because a later scan of the
+// store finds the leftovers.
 func (a *API) remove(gone catalog.Removed) {
 	for _, session := range gone.Recordings {
 		if err := a.Storage.Remove(session); err != nil {

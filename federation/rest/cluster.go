@@ -17,41 +17,42 @@ import (
 	"shoal/internal/network/nodes"
 )
 
-// Nodes knows how the nodes are. nodes.Board is one.
+// Nodes reports the status of the cluster's nodes. nodes.Board implements it.
 type Nodes interface {
 	Picture(context.Context) (nodes.Picture, error)
-	// Watching is how many watch a video on all nodes and on other instances; here are those who do so through this node. It is
-	// called for each video that is shown, so it should answer from memory.
+	// Watching returns a video's viewers on all nodes and remote instances, given the number on
+	// this node. It is called for every video in a reply, so it should answer from memory.
 	Watching(video string, here int) int
 }
 
-// Cluster is what an admin does with the nodes. A *state.Refusal says why something is not done: with the code
-// "member_unknown" that there is no such node, with "token_unknown" that there is no such token.
+// Cluster performs an admin's changes to the cluster. Rejections are a *state.Refusal, with the
+// code "member_unknown" for an unknown node and "token_unknown" for an unknown token.
 type Cluster interface {
-	// Tokens lists the tokens that can be used yet, without their texts.
+	// Tokens lists the join tokens that are still valid, without their secrets.
 	Tokens(context.Context) ([]JoinToken, error)
-	// CreateToken makes a token for a node of a role (nodes.Media or nodes.Witness) that is good for a while and for so many
-	// nodes, and for the first one the cluster's authority.
+	// CreateToken creates a join token for a role (nodes.Media or nodes.Witness) that is valid for
+	// ttl and the given number of uses. The first call also creates the cluster's certificate
+	// authority.
 	CreateToken(ctx context.Context, role string, ttl time.Duration, uses int) (JoinToken, error)
 	RevokeToken(ctx context.Context, id string) error
-	// Promote gives a node a vote.
+	// Promote makes a node a voter.
 	Promote(ctx context.Context, node string) error
-	// Drain says that a node is to be emptied, or no longer.
+	// Drain starts or stops draining a node.
 	Drain(ctx context.Context, node string, on bool) error
-	// Remove takes a node out of the cluster for good.
+	// Remove permanently removes a node from the cluster.
 	Remove(ctx context.Context, node string) error
 }
 
-// JoinToken lets nodes in.
+// JoinToken allows nodes to join the cluster.
 type JoinToken struct {
 	ID      string
 	Role    string
 	Expires time.Time
 	Uses    int
-	Text    string // what is typed into the new node; CreateToken alone gives it
+	Text    string // the secret to enter on the new node; set only by CreateToken
 }
 
-// Codes of the refusals of a Cluster.
+// Refusal codes of a Cluster.
 const (
 	codeNoMember = "member_unknown"
 	codeNoToken  = "token_unknown"
@@ -69,11 +70,11 @@ func (a *API) clusterCalls() []operation {
 	}
 }
 
-// errAlone refuses what needs a cluster.
+// errAlone rejects an operation that needs clustering.
 var errAlone = refuseAs(http.StatusConflict, codeClusterDisabled,
 	"Clustering is disabled on this node. Set cluster.listen in its configuration and restart it.")
 
-// clusterPicture is how the nodes are; of a node that knows of no others, itself.
+// clusterPicture returns the status of all nodes. A standalone node reports only itself.
 func (a *API) clusterPicture(ctx context.Context) (nodes.Picture, error) {
 	if a.Nodes != nil {
 		return a.Nodes.Picture(ctx)
@@ -162,7 +163,7 @@ func (c *call) nodeLive(l *nodes.Live) (shape.NodeLive, error) {
 	}
 	v, err := c.api.catalog.Video(c.ctx(), l.ID)
 	if errors.Is(err, catalog.ErrNotFound) {
-		return s, nil // deleted since, or not written down here yet
+		return s, nil // deleted, or not yet replicated to this node
 	}
 	s.Name = v.Name
 	return s, err
@@ -172,7 +173,7 @@ func tokenOf(t *JoinToken) shape.JoinToken {
 	return shape.JoinToken{ID: t.ID, Role: t.Role, Expires: t.Expires, Uses: t.Uses}
 }
 
-// qrSize is the side of a token's code in pixels: some five for each module, which the cameras of phones like.
+// qrSize is the side of a token's QR code in pixels: about five per module, which phones scan well.
 const qrSize = 320
 
 func (a *API) postJoinToken(c *call, _ *none, b *shape.NewJoinToken) (shape.CreatedJoinToken, error) {
@@ -217,7 +218,7 @@ func (a *API) deleteNode(c *call, _ *none, _ *none) (none, error) {
 	})
 }
 
-// manage does something to what the path names.
+// manage calls do with the node or token ID in the path.
 func (a *API) manage(c *call, do func(Cluster, string) error) (none, error) {
 	if a.Cluster == nil {
 		return none{}, errAlone
@@ -225,21 +226,21 @@ func (a *API) manage(c *call, do func(Cluster, string) error) (none, error) {
 	return none{}, do(a.Cluster, c.r.PathValue("id"))
 }
 
-// Way is how encoders reach a node for media that is not to be left.
+// Way holds the addresses of a media node that is not draining.
 type Way struct {
 	Node string
-	Name string // for people
+	Name string // display name
 	Self bool
 	Site string
-	URL  string   // where viewers reach it; "" for nowhere
-	RTMP []string // rtmp://host:port, the best first
+	URL  string   // URL for viewers, or ""
+	RTMP []string // rtmp://host:port, in order of preference
 }
 
-// maxWays bounds the addresses of all nodes that an organizer is shown.
+// maxWays limits the RTMP URLs shown for the whole cluster.
 const maxWays = 64
 
-// publishURLs are the addresses under which an encoder may reach the instance: those of this node, then those of the others.
-// A node that is to be left is not named, if there is another.
+// publishURLs returns the RTMP URLs for encoders, this node's first. A draining node is omitted
+// unless there is no other.
 func (c *call) publishURLs() []string {
 	var ways []Way
 	if c.api.Ways != nil {

@@ -13,7 +13,8 @@ import (
 	"shoal/internal/catalog/remarks"
 )
 
-// Remarks are comments and ratings. remarks.Remarks keeps them, discussion.Discussion tells others, too.
+// Remarks stores comments and ratings. remarks.Remarks implements it locally, and
+// discussion.Discussion also federates the changes.
 type Remarks interface {
 	Threads(ctx context.Context, video string, by remarks.Viewer, order remarks.Order, start, count int) ([]remarks.Comment, int, error)
 	Thread(ctx context.Context, video string, thread int64, by remarks.Viewer) ([]remarks.Comment, error)
@@ -29,13 +30,13 @@ type Remarks interface {
 	Rate(ctx context.Context, video string, by remarks.Author, v remarks.Value) (remarks.Change, error)
 }
 
-// What one may say in a row, and then how often.
+// Rate limit per user for comments, ratings and reports: the burst and the refill interval.
 const (
 	remarksAtOnce = 20
 	remarkEach    = 5 * time.Second
 )
 
-// Policies of comments, PeerTube's.
+// PeerTube's comment policies.
 const (
 	commentsOn       = 1
 	commentsOff      = 2
@@ -57,10 +58,10 @@ func (a *API) commentCalls() []operation {
 	}
 }
 
-// author is the caller as who says something.
+// author returns the caller as the author of a comment or rating.
 func (c *call) author() remarks.Author { return remarks.Author{Name: c.user.Account.Name} }
 
-// reader is the caller as who reads the comments on the video.
+// reader returns the caller as a viewer of c.video's comments.
 func (c *call) reader() remarks.Viewer {
 	v := remarks.Viewer{Judge: c.manages(&c.video)}
 	if c.user != nil {
@@ -69,7 +70,7 @@ func (c *call) reader() remarks.Viewer {
 	return v
 }
 
-// threadsQuery is the part of the comments that is asked for.
+// threadsQuery is the query for listing a video's comment threads.
 type threadsQuery struct {
 	page
 	Sort string `json:"sort" rule:"line,max=40" default:"-createdAt" doc:"createdAt or totalReplies. Prefix with - for descending order."`
@@ -105,7 +106,7 @@ func (a *API) getThreads(c *call, q *threadsQuery, _ *none) (shape.Threads, erro
 	return reply, nil
 }
 
-// comment gives a comment on a video.
+// comment converts a comment on v.
 func (c *call) comment(r *remarks.Comment, v *catalog.Video) shape.Comment {
 	s := shape.Comment{
 		ID: r.ID, URL: r.URL, Text: r.Text, ThreadID: r.Thread, VideoID: v.ID, CreatedAt: r.Created, UpdatedAt: r.Updated,
@@ -126,7 +127,8 @@ func (c *call) comment(r *remarks.Comment, v *catalog.Video) shape.Comment {
 	return s
 }
 
-// speaker gives who made a comment as an account: one of another instance has a picture if it has videos here.
+// speaker returns a comment's author as an account. A remote author has an avatar only if its
+// videos are stored here.
 func (c *call) speaker(by *remarks.Author) *catalog.Account {
 	a := catalog.Account{ID: by.ID, Name: by.Name, DisplayName: by.Display, URL: by.URL}
 	if a.URL != "" {
@@ -137,8 +139,8 @@ func (c *call) speaker(by *remarks.Author) *catalog.Account {
 	return &a
 }
 
-// mayDelete says whether the caller may delete a comment: its author, who may change the video, and of accounts here whoever
-// moderates.
+// mayDelete reports whether the caller is the comment's author, manages the video or is a
+// moderator.
 func (c *call) mayDelete(r *remarks.Comment, v *catalog.Video) bool {
 	if c.user == nil {
 		return false
@@ -146,14 +148,14 @@ func (c *call) mayDelete(r *remarks.Comment, v *catalog.Video) bool {
 	return r.Author.URL == "" && r.Author.Name == c.user.Account.Name || c.manages(v) || auth.CanModerate(*c.user)
 }
 
-// judges has the log told of what a moderator does with a comment that is not theirs, on a video that is not theirs either.
+// judges adds an audit log entry if the caller owns neither the comment nor the video.
 func (c *call) judges(r *remarks.Comment) {
 	if (r.Author.URL != "" || r.Author.Name != c.user.Account.Name) && !auth.Owns(*c.user, &c.video) {
 		c.tells("comment "+strconv.FormatInt(r.ID, 10), r.Text)
 	}
 }
 
-// commentNamed gives the comment that the path names.
+// commentNamed returns the comment that the path names.
 func (c *call) commentNamed() (remarks.Comment, error) {
 	id, err := strconv.ParseInt(c.r.PathValue("comment"), 10, 64)
 	if err != nil {
@@ -166,7 +168,7 @@ func (c *call) commentNamed() (remarks.Comment, error) {
 	return r, err
 }
 
-// hides says whether a comment on a video waits for approval, and is not to be seen by the caller until then.
+// hides reports whether a comment is held for review and therefore hidden from the caller.
 func (c *call) hides(r *remarks.Comment, v *catalog.Video) bool {
 	return r.State == remarks.Held && !c.manages(v) && (c.user == nil || r.Author.Name != c.user.Account.Name)
 }
@@ -190,8 +192,8 @@ func (a *API) getThread(c *call, _ *none, _ *none) (shape.CommentTree, error) {
 	return c.tree(&all[0], answers), nil
 }
 
-// tree gives a comment with its answers: deleted ones only if they have some. An answer is younger than what it answers, so that
-// this ends.
+// tree returns a comment with its replies, omitting deleted ones that have no replies. The
+// recursion ends because a reply is always newer than its parent.
 func (c *call) tree(r *remarks.Comment, answers map[int64][]*remarks.Comment) shape.CommentTree {
 	t := shape.CommentTree{Comment: c.comment(r, &c.video), Children: []shape.CommentTree{}}
 	for _, answer := range answers[r.ID] {
@@ -218,7 +220,7 @@ func (a *API) postAnswer(c *call, _ *none, b *shape.NewComment) (shape.CreatedCo
 	return c.say(b.Text, to.ID)
 }
 
-// say writes a comment of the caller.
+// say posts the caller's comment. to is the parent comment's ID, or 0.
 func (c *call) say(text string, to int64) (reply shape.CreatedComment, err error) {
 	if c.video.Comments == commentsOff {
 		return reply, refuseAs(http.StatusConflict, codeCommentsDisabled, "Comments are disabled for this video.")
@@ -271,7 +273,8 @@ func (a *API) postApprove(c *call, _ *none, _ *none) (none, error) {
 	return none{}, err
 }
 
-// commentsQuery is PeerTube's of comments on several videos (packages/models/src/videos/comment/video-comment.model.ts).
+// commentsQuery is PeerTube's query for comments across videos
+// (packages/models/src/videos/comment/video-comment.model.ts).
 type commentsQuery struct {
 	page
 	Sort          string `json:"sort" rule:"line,max=40" default:"-createdAt" doc:"createdAt. Prefix with - for descending order."`
@@ -291,7 +294,8 @@ func (a *API) getMyComments(c *call, q *commentsQuery, _ *none) (shape.Page[shap
 	return c.listComments(q, c.user.Account.Name)
 }
 
-// listComments answers with comments on the videos of an account, "" for all.
+// listComments returns a page of the comments on an account's videos, or on all videos if owner is
+// "".
 func (c *call) listComments(q *commentsQuery, owner string) (shape.Page[shape.Comment], error) {
 	f := remarks.Filter{
 		Owner: owner, Search: q.Search, Author: q.SearchAccount, Title: q.SearchVideo, Ours: q.IsLocal, Here: q.OnLocalVideo, Held: q.IsHeld,
@@ -301,13 +305,14 @@ func (c *call) listComments(q *commentsQuery, owner string) (shape.Page[shape.Co
 	all, total, err := c.api.Remarks.List(c.ctx(), f)
 	return paged(&q.page, false, total, all, func(l *remarks.Listed) shape.Comment {
 		s := c.comment(&l.Comment, &catalog.Video{ID: l.VideoID, UUID: l.Video})
-		s.MayDelete, s.MayApprove = true, !l.Elsewhere // as who is in such a list may
+		// only moderators and the videos' owner get this list
+		s.MayDelete, s.MayApprove = true, !l.Elsewhere
 		s.CommentOnVideo = &shape.VideoName{ID: l.VideoID, UUID: l.Video, Name: l.VideoName}
 		return s
 	}), err
 }
 
-// ratings are PeerTube's names.
+// ratings maps PeerTube's rating names to values.
 var ratings = map[string]remarks.Value{"like": remarks.Like, "dislike": remarks.Dislike, "none": remarks.None}
 
 func (a *API) putRate(c *call, _ *none, b *shape.Rate) (none, error) {
@@ -329,7 +334,7 @@ func (a *API) getRating(c *call, _ *none, _ *none) (shape.Rating, error) {
 	return reply, err
 }
 
-// count reads how much was said of the videos that are about to be shown, all at once.
+// count loads the comment and rating counts of videos into c.tallies, in one call.
 func (c *call) count(videos []catalog.Video) (err error) {
 	names := make([]string, len(videos))
 	for i := range videos {

@@ -10,14 +10,15 @@ import (
 	"shoal/internal/live/broadcast"
 )
 
-// look says that the caller looks at a video: one of another instance may have to be asked for anew.
+// look reports that c.video is being viewed, so that a stale remote video is refreshed.
 func (c *call) look() {
 	if c.video.Remote != nil && c.api.Elsewhere != nil {
 		c.api.Elsewhere.Look(&c.video)
 	}
 }
 
-// viewers says how many watch a video now, wherever they do; of a recording that is elsewhere nobody knows.
+// viewers returns a video's current viewers on all nodes and instances. It is 0 for a remote video
+// that is not live.
 func (c *call) viewers(v *catalog.Video) (here int) {
 	switch {
 	case v.Remote == nil:
@@ -31,7 +32,8 @@ func (c *call) viewers(v *catalog.Video) (here int) {
 	return c.api.Nodes.Watching(v.UUID, here)
 }
 
-// showElsewhere gives another instance's video as the pages show it: it is played from there, or from here if this node carries it.
+// showElsewhere converts a remote video for the web UI. It plays from its origin, or from this node
+// if it is mirrored.
 func (c *call) showElsewhere(v *catalog.Video) shape.Live {
 	r := v.Remote
 	l := shape.Live{
@@ -58,7 +60,7 @@ func (c *call) showElsewhere(v *catalog.Video) shape.Live {
 	return l
 }
 
-// filesElsewhere gives the file of another instance's video, if it is played from one.
+// filesElsewhere returns the file of a remote video that has no HLS playlist.
 func filesElsewhere(v *catalog.Video) []shape.VideoFile {
 	f := v.Remote.File
 	if f.URL == "" {
@@ -70,7 +72,8 @@ func filesElsewhere(v *catalog.Video) []shape.VideoFile {
 	}}
 }
 
-// pictureElsewhere answers with a picture of another instance's video; with a drawn card, for a while, if there is none.
+// pictureElsewhere serves a remote video's thumbnail or preview, or a briefly cached placeholder if
+// that is unavailable.
 func (a *API) pictureElsewhere(c *call, v *catalog.Video, preview bool, cache string) (raw, error) {
 	url := v.Remote.Thumbnail
 	if preview {

@@ -18,7 +18,7 @@ import (
 	"shoal/internal/media/poster"
 )
 
-// avatarBody and bannerBody are what PeerTube's clients send.
+// avatarBody and bannerBody are the upload forms of PeerTube's clients.
 type avatarBody struct {
 	File *schema.File `json:"avatarfile" rule:"required" doc:"A JPEG or PNG of at most 4 MB, in a multipart body. Cropped to a centered square."`
 }
@@ -72,7 +72,7 @@ func pickBanner(at func(*call) faces.Place) func(*call, *none, *bannerBody) (sha
 	}
 }
 
-// silently gives nothing back, as PeerTube does about the instance.
+// silently discards f's reply, as PeerTube does for the instance's images.
 func silently[B, R any](f func(*call, *none, *B) (R, error)) func(*call, *none, *B) (none, error) {
 	return func(c *call, q *none, b *B) (none, error) {
 		_, err := f(c, q, b)
@@ -84,13 +84,14 @@ func dropFace(at func(*call) faces.Place) func(*call, *none, *none) (none, error
 	return func(c *call, _, _ *none) (none, error) { return none{}, c.api.Faces.Drop(c.ctx(), at(c)) }
 }
 
-// Every picture goes to all nodes, with some 200 kB: a user may send facesAtOnce at once, and then one each faceEach.
+// Each image takes about 200 kB on every node, so a user may upload facesAtOnce in a burst and then
+// one per faceEach.
 const (
 	facesAtOnce = 20
 	faceEach    = time.Minute
 )
 
-// putFace gives a picture to who is to have it; field is where it came in the body.
+// putFace stores an avatar or banner. field is its name in the body, for error messages.
 func (c *call) putFace(at faces.Place, file *schema.File, field string) ([]shape.Image, error) {
 	if err := c.api.posing.take(c.user.ID, c.now); err != nil {
 		return nil, err
@@ -107,7 +108,8 @@ func (c *call) putFace(at faces.Place, file *schema.File, field string) ([]shape
 	return c.files(face), nil
 }
 
-// files are those of a picture of ours, the smallest first: old clients take the first.
+// files returns the sizes of a local avatar or banner, smallest first, because old clients use the
+// first.
 func (c *call) files(f faces.Face) []shape.Image {
 	fits := f.Kind.Fits()
 	all := make([]shape.Image, len(fits))
@@ -118,7 +120,8 @@ func (c *call) files(f faces.Face) []shape.Image {
 	return all
 }
 
-// images gives a picture as it stands with its owner; elsewhere is where that of another instance's is, "" for none.
+// images returns the sizes of an avatar or banner. elsewhere is the image's URL for a remote owner,
+// or "".
 func (c *call) images(at faces.Place, elsewhere string, updated time.Time) []shape.Image {
 	if elsewhere != "" {
 		path, fit := foreignFace(at, elsewhere), at.Kind.Fits()[0]
@@ -130,7 +133,8 @@ func (c *call) images(at faces.Place, elsewhere string, updated time.Time) []sha
 	return []shape.Image{}
 }
 
-// known are the pictures of ours, read once for an answer. One that cannot be read is left out: its owner could be.
+// known returns all local avatars and banners, loaded once per request. If that fails, the reply
+// has no images rather than failing.
 func (c *call) known() map[faces.Place]faces.Face {
 	if c.faces == nil {
 		all, err := c.api.Faces.All(c.ctx())
@@ -143,7 +147,7 @@ func (c *call) known() map[faces.Place]faces.Face {
 	return c.faces
 }
 
-// path is that of a small file of a picture, or of a banner the large one; "" if there is none.
+// path returns the path of a small size of an avatar or the largest size of a banner, or "".
 func (c *call) path(at faces.Place, elsewhere string) string {
 	all := c.images(at, elsewhere, time.Time{})
 	switch {
@@ -155,8 +159,8 @@ func (c *call) path(at faces.Place, elsewhere string) string {
 	return all[min(1, len(all)-1)].Path
 }
 
-// foreignFace is where this node gives out a picture of another instance's account or channel. Another address of it makes another
-// name.
+// foreignFace returns the path at which this node proxies a remote avatar or banner. The path
+// changes when url does.
 func foreignFace(at faces.Place, url string) string {
 	prefix, whose := links.Avatars, "account"
 	if at.Kind == faces.Banner {
@@ -166,7 +170,7 @@ func foreignFace(at faces.Place, url string) string {
 		whose = "channel"
 	}
 	sum := fnv.New32a()
-	_, _ = sum.Write([]byte(url)) // a sum does not fail
+	_, _ = sum.Write([]byte(url)) // never fails
 	return fmt.Sprintf("%s%s-%d-%08x", prefix, whose, at.Owner, sum.Sum32())
 }
 
@@ -175,7 +179,7 @@ var (
 	foreignName = regexp.MustCompile(`^(account|channel)-(\d{1,18})-[0-9a-f]{8}$`)
 )
 
-// faceFile answers with pictures of a kind.
+// faceFile returns the handler that serves avatars or banners.
 func (a *API) faceFile(k faces.Kind) func(*call, *none, *none) (raw, error) {
 	nothing := refuse(http.StatusNotFound, "Image not found")
 	return func(c *call, _ *none, _ *none) (raw, error) {
@@ -199,10 +203,10 @@ func (a *API) faceFile(k faces.Kind) func(*call, *none, *none) (raw, error) {
 	}
 }
 
-// forEver is for what has another name when it is another.
+// forEver is the Cache-Control value for files whose URL changes with their content.
 const forEver = "public, max-age=31536000, immutable"
 
-// foreignFile answers with a picture of another instance's account or channel, as it is now.
+// foreignFile serves the current avatar or banner of a remote account or channel.
 func (c *call) foreignFile(k faces.Kind, whose, number string) (raw, error) {
 	nothing := refuse(http.StatusNotFound, "Image not found")
 	id, err := strconv.ParseInt(number, 10, 64)

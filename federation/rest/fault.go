@@ -24,8 +24,8 @@ import (
 	"shoal/internal/storage/uploads"
 )
 
-// Codes of problems: PeerTube's (packages/models/src/server/server-error-code.enum.ts) and OAuth's (RFC 6749, section 5.2;
-// RFC 6750, section 3.1).
+// Error codes from PeerTube (packages/models/src/server/server-error-code.enum.ts) and OAuth (RFC
+// 6749, section 5.2; RFC 6750, section 3.1).
 const (
 	codeInvalidClient      = "invalid_client"
 	codeInvalidGrant       = "invalid_grant"
@@ -47,18 +47,18 @@ const (
 	messageOfInternalFault = "Internal server error. See the server log for details."
 )
 
-// fault is why a call cannot be answered.
+// fault is an API error with its HTTP response.
 type fault struct {
 	status int
-	code   string // for programs; "" for none
-	detail string // for people: what to do next
+	code   string // machine-readable; may be ""
+	detail string // message for the user, including what to do next
 	wrong  schema.Mistakes
-	where  string // of the mistakes: "body" or "query"
+	where  string // location of wrong: "body" or "query"
 	retry  time.Duration
 	cause  error // for the log
 }
 
-// Error is for the log.
+// Error returns the text for the log, which includes the cause.
 func (f *fault) Error() string {
 	if f.cause != nil {
 		return fmt.Sprintf("%d: %s: %v", f.status, f.detail, f.cause)
@@ -66,10 +66,10 @@ func (f *fault) Error() string {
 	return fmt.Sprintf("%d: %s", f.status, f.detail)
 }
 
-// Unwrap gives the cause.
+// Unwrap returns the cause.
 func (f *fault) Unwrap() error { return f.cause }
 
-// refuse makes a fault.
+// refuse returns a fault. detail is a format string if there are args.
 func refuse(status int, detail string, args ...any) *fault {
 	if len(args) > 0 {
 		detail = fmt.Sprintf(detail, args...)
@@ -77,14 +77,14 @@ func refuse(status int, detail string, args ...any) *fault {
 	return &fault{status: status, detail: detail}
 }
 
-// refuseAs makes a fault with a code.
+// refuseAs returns a fault with a code.
 func refuseAs(status int, code, detail string, args ...any) *fault {
 	f := refuse(status, detail, args...)
 	f.code = code
 	return f
 }
 
-// mistaken makes a fault of what is wrong with a query or a body.
+// mistaken returns a 400 fault for the validation errors of a query or body.
 func mistaken(wrong schema.Mistakes, where string) *fault {
 	return &fault{
 		status: http.StatusBadRequest, wrong: wrong, where: where,
@@ -92,12 +92,12 @@ func mistaken(wrong schema.Mistakes, where string) *fault {
 	}
 }
 
-// mistake is mistaken for one field of the body.
+// mistake returns a 400 fault for one field of the body.
 func mistake(field, text string) *fault {
 	return mistaken(schema.Mistakes{{Field: field, Text: text}}, "body")
 }
 
-// statuses are those of refusals; others are 400.
+// statuses maps refusal codes to HTTP statuses. The default is 400.
 var statuses = map[string]int{
 	catalog.ErrNotFound.Code:       http.StatusNotFound,
 	codeNoMember:                   http.StatusNotFound,
@@ -134,7 +134,7 @@ var statuses = map[string]int{
 	auth.ErrVideoPassword.Code:     http.StatusForbidden,
 }
 
-// codes are PeerTube's names of refusals.
+// codes maps refusal codes to PeerTube's error codes.
 var codes = map[string]string{
 	catalog.ErrLimitLives.Code:     codeInstanceLives,
 	catalog.ErrLimitUserLives.Code: codeUserLives,
@@ -143,7 +143,7 @@ var codes = map[string]string{
 	uploads.ErrMaking.Code:         "video_already_being_transcoded",
 }
 
-// toFault makes a fault of any error.
+// toFault converts any error to a fault.
 func toFault(err error) *fault {
 	var (
 		f        *fault
@@ -199,7 +199,7 @@ func toFault(err error) *fault {
 	return &fault{status: http.StatusInternalServerError, detail: messageOfInternalFault, cause: err}
 }
 
-// problem is a fault as it is answered.
+// problem returns the response body for f.
 func (f *fault) problem() shape.Problem {
 	p := shape.Problem{
 		Type: "about:blank", Title: http.StatusText(f.status), Status: f.status, Detail: f.detail, Error: f.detail, Code: f.code,
@@ -222,7 +222,7 @@ func (f *fault) problem() shape.Problem {
 	return p
 }
 
-// write answers with the fault, unless the answer has begun.
+// write sends f as the response.
 func (f *fault) write(w http.ResponseWriter) {
 	h := w.Header()
 	for _, name := range []string{"Content-Length", "Etag", "Last-Modified"} {
@@ -241,6 +241,6 @@ func (f *fault) write(w http.ResponseWriter) {
 		h.Set("WWW-Authenticate", challenge)
 	}
 	w.WriteHeader(f.status)
-	// Whoever hung up has no use for the rest: the error has nobody to go to.
+	// This fails only if the client has gone.
 	_ = json.NewEncoder(w).Encode(f.problem())
 }

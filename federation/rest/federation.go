@@ -33,11 +33,12 @@ func (a *API) federationCalls() []operation {
 	}
 }
 
-// errNotFederated refuses what needs other instances.
+// errNotFederated rejects an operation that needs federation.
 var errNotFederated = refuseAs(http.StatusConflict, codeFederationDisabled,
 	"Federation is disabled. Set public_url to this instance's public HTTPS URL and restart the server.")
 
-// followsQuery is PeerTube's of follows (packages/models/src/actors/follow.model.ts).
+// followsQuery is PeerTube's query for listing follows
+// (packages/models/src/actors/follow.model.ts).
 type followsQuery struct {
 	page
 	Sort      string `json:"sort" rule:"line,max=40" default:"-createdAt" doc:"Any value sorts by creation time. Prefix with - for newest first."`
@@ -46,11 +47,11 @@ type followsQuery struct {
 	ActorType string `json:"actorType" enum:",Person,Application,Group,Service,Organization"`
 }
 
-// followStates are PeerTube's names.
+// followStates maps follow states to PeerTube's names.
 var followStates = map[follows.State]string{follows.Pending: "pending", follows.Accepted: "accepted", follows.Rejected: "rejected"}
 
-// followFilter makes a filter of a query; empty says that nothing can match. Who is no admin finds what is agreed upon between
-// instances.
+// followFilter converts a query to a filter. empty means that nothing can match. Callers other than
+// admins see only the accepted follows of the instance actor.
 func (c *call) followFilter(q *followsQuery) (f follows.Filter, empty bool) {
 	f = follows.Filter{Search: q.Search, Type: q.ActorType, Old: !strings.HasPrefix(q.Sort, "-")}
 	f.Start, f.Count = q.cut()
@@ -68,7 +69,7 @@ func (c *call) followFilter(q *followsQuery) (f follows.Filter, empty bool) {
 	return f, empty
 }
 
-// follows answers with a list; ours says that it is of those whom we follow.
+// follows returns a page of outgoing follows if ours is set, and of followers otherwise.
 func (c *call) follows(q *followsQuery, ours bool) (reply shape.Page[shape.Follow], err error) {
 	var list []follows.Follow
 	var total int
@@ -76,7 +77,7 @@ func (c *call) follows(q *followsQuery, ours bool) (reply shape.Page[shape.Follo
 	switch {
 	case empty || c.api.Follows == nil:
 	case ours:
-		f.Quiet = new(bool) // what users have subscribed to is their own business
+		f.Quiet = new(bool) // users' subscriptions are private
 		list, total, err = c.api.Follows.Following(c.ctx(), f)
 	default:
 		list, total, err = c.api.Follows.Followers(c.ctx(), f)
@@ -96,10 +97,10 @@ func (a *API) getFollowers(c *call, q *followsQuery, _ *none) (shape.Page[shape.
 	return c.follows(q, false)
 }
 
-// mostScore is the score of a follow in PeerTube that has never failed.
+// mostScore is PeerTube's score for a follow without delivery failures.
 const mostScore = 10_000
 
-// followOf gives a follow; ours says that we are who follows.
+// followOf converts a follow. ours means that it is outgoing.
 func (c *call) followOf(f *follows.Follow, ours bool) shape.Follow {
 	r := f.Remote
 	there := shape.FollowActor{ID: f.ID, URL: r.URL, Name: r.Name, Host: r.Host, Avatars: []shape.Image{}, CreatedAt: f.Created, UpdatedAt: f.Created}
@@ -145,10 +146,10 @@ func (a *API) postFollowing(c *call, _ *none, b *shape.NewFollows) (none, error)
 	return none{}, nil
 }
 
-// mostAtOnce is how many of ours somebody may follow for a call to be about all of them.
+// mostAtOnce limits the follows that one request changes.
 const mostAtOnce = 100
 
-// followsNamed finds the follows that the path is about: those of "name@host", or of all on a host.
+// followsNamed returns the follows of the "name@host" in the path, or of all actors on a bare host.
 func (c *call) followsNamed(list func(follows.Filter) ([]follows.Follow, int, error)) ([]follows.Follow, error) {
 	f := follows.Filter{Host: c.r.PathValue("id"), Count: mostAtOnce}
 	if name, host, ok := strings.Cut(f.Host, "@"); ok {
@@ -175,13 +176,13 @@ func (a *API) deleteFollowing(c *call, _ *none, _ *none) (none, error) {
 	return none{}, err
 }
 
-// judge does something to the followers that the path names.
+// judge calls do for each follow by the remote actor that the path names.
 func (a *API) judge(c *call, do func(*follows.Follow) error) (none, error) {
 	if a.Flows == nil {
 		return none{}, errNotFederated
 	}
 	if !strings.Contains(c.r.PathValue("id"), "@") {
-		return none{}, follows.ErrNotFound // a host may have many
+		return none{}, follows.ErrNotFound // a bare host is ambiguous
 	}
 	all, err := c.followsNamed(func(f follows.Filter) ([]follows.Follow, int, error) { return a.Follows.Followers(c.ctx(), f) })
 	for i := range all {
@@ -209,7 +210,7 @@ func (a *API) deleteFollower(c *call, _ *none, _ *none) (none, error) {
 	})
 }
 
-// mostInboxes bounds the list of inboxes that cannot be reached.
+// mostInboxes limits the list of unreachable inboxes.
 const mostInboxes = 1000
 
 func (a *API) getFederation(c *call, _ *none, _ *none) (shape.Federation, error) {

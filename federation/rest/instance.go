@@ -19,10 +19,12 @@ func (a *API) instanceCalls() []operation {
 	}
 }
 
-// compatibleVersion is the version of PeerTube whose API this is: clients compare it with what they need.
+// compatibleVersion is the PeerTube version whose API is implemented. Clients use it to detect
+// features.
 const compatibleVersion = "6.3.3"
 
-// maxChannels is how many channels a user may have (the catalog's bound, and PeerTube's default).
+// maxChannels is the number of channels allowed per user: the catalog's limit and PeerTube's
+// default.
 const maxChannels = 20
 
 func (a *API) getConfig(c *call, _ *none, _ *none) (shape.Config, error) {
@@ -61,7 +63,8 @@ func (a *API) getConfig(c *call, _ *none, _ *none) (shape.Config, error) {
 	return s, nil
 }
 
-// fixedConfig is what no setting changes. What PeerTube can do and this program does not is off.
+// fixedConfig returns the part of the configuration that no setting changes. PeerTube features that
+// Shoal lacks are disabled.
 func (a *API) fixedConfig() (s shape.Config) {
 	s.Defaults.Publish.DownloadEnabled = true
 	s.Defaults.Publish.CommentsPolicy, s.Defaults.Publish.CommentsEnabled = commentsOn, true
@@ -73,7 +76,7 @@ func (a *API) fixedConfig() (s shape.Config) {
 	s.Theme.Registered, s.Theme.Default = []string{}, "default"
 	s.ServerVersion = compatibleVersion
 	s.Transcoding.Profiles = noTranscoding()
-	s.Transcoding.HLS.Enabled = true // what can be watched is HLS
+	s.Transcoding.HLS.Enabled = true // all playback uses HLS
 	s.Live.LatencySetting.Enabled = true
 	s.Live.Transcoding.Profiles = noTranscoding()
 	s.Live.RTMP.Port = a.RTMPPort

@@ -38,7 +38,7 @@ func (a *API) postLive(c *call, _ *none, b *shape.NewLive) (shape.CreatedVideo, 
 	if n.Event, err = c.eventChange(&b.LiveChange, catalog.Event{}); err != nil {
 		return shape.CreatedVideo{}, err
 	}
-	// The picture first: if it is none, nothing was made.
+	// Store the thumbnail first, so that an invalid one leaves no stream behind.
 	n.UUID = string(media.NewLiveID())
 	var change catalog.VideoChange
 	if err := c.poster(&change, &b.VideoText, n.UUID); err != nil {
@@ -56,7 +56,7 @@ func (a *API) postLive(c *call, _ *none, b *shape.NewLive) (shape.CreatedVideo, 
 	return shape.CreatedVideo{Video: videoID(&v)}, nil
 }
 
-// newLive checks what a new live is to be against the instance's settings.
+// newLive validates a request to create a stream against the instance's settings.
 func (c *call) newLive(b *shape.NewLive, settings *catalog.Settings) (n catalog.NewLive, err error) {
 	if !settings.Live.Enabled {
 		return n, refuseAs(http.StatusForbidden, codeLivesOff, "Live streaming is disabled on this instance.")
@@ -88,7 +88,7 @@ func (c *call) newLive(b *shape.NewLive, settings *catalog.Settings) (n catalog.
 	return n, nil
 }
 
-// replayPrivacy is what a replay's privacy is to be; 0 if nothing is said of it.
+// replayPrivacy returns the requested privacy of the replay, or 0 if the request sets none.
 func replayPrivacy(b *shape.LiveChange, ofLive catalog.Privacy) (catalog.Privacy, error) {
 	if f := b.ReplayFollowsStream; f != nil && *f != (b.ReplaySettings == nil) {
 		return 0, mistake("replayFollowsStream", "must be false with replaySettings and true without it")
@@ -118,10 +118,10 @@ func (c *call) endBeforeLoosening(next *catalog.Privacy) error {
 	return c.api.Lives.EndInterrupted(c.ctx(), v.LiveID())
 }
 
-// is says whether a switch was given and is on.
+// is reports whether b is set and true.
 func is(b *bool) bool { return b != nil && *b }
 
-// or gives a number, or another one if none was given.
+// or returns *n, or otherwise if n is nil.
 func or(n *int64, otherwise int64) int64 {
 	if n == nil {
 		return otherwise
@@ -135,7 +135,7 @@ func (a *API) getLive(c *call, _ *none, _ *none) (shape.LiveVideo, error) {
 		return shape.LiveVideo{}, err
 	}
 	l := c.video.Live
-	if l == nil { // of another instance
+	if l == nil { // a remote stream
 		return shape.LiveVideo{
 			PermanentLive: c.video.Remote != nil && c.video.Remote.Permanent, LatencyMode: int64(catalog.DefaultLatency), Shoal: shape.LiveExtra{RTMPURLs: []string{}},
 			Schedules: schedules,
@@ -164,10 +164,10 @@ func (a *API) getLive(c *call, _ *none, _ *none) (shape.LiveVideo, error) {
 	return s, nil
 }
 
-// maxRTMPURLs bounds the addresses of this node that an organizer is shown.
+// maxRTMPURLs limits the RTMP URLs shown for this node.
 const maxRTMPURLs = 8
 
-// rtmpURLs are the addresses under which an encoder may reach this node: first that by which the organizer does.
+// rtmpURLs returns this node's RTMP URLs, starting with the host that the request used.
 func (c *call) rtmpURLs() []string {
 	names := []string{c.at.name()}
 	if bound := c.api.RTMPAddr.Unmap(); bound.IsValid() && !bound.IsUnspecified() {
@@ -221,13 +221,14 @@ func (a *API) putLive(c *call, _ *none, b *shape.LiveChange) (none, error) {
 	return none{}, err
 }
 
-// sessionsQuery is the part of a live's broadcasts that is asked for.
+// sessionsQuery is the query for listing a stream's broadcasts.
 type sessionsQuery struct {
 	Start int `json:"start" rule:"min=0,max=10000000" default:"0" doc:"Number of items to skip."`
 	Count int `json:"count" rule:"min=1,max=100" default:"100"`
 }
 
-// getSessions lists the first broadcast first, as PeerTube does; the catalog has the last first.
+// getSessions lists broadcasts oldest first, as PeerTube does. The catalog returns them newest
+// first.
 func (a *API) getSessions(c *call, q *sessionsQuery, _ *none) (reply shape.Page[shape.LiveSession], err error) {
 	reply.Data = []shape.LiveSession{}
 	_, total, err := a.catalog.Sessions(c.ctx(), c.video.UUID, catalog.Page{Count: 1})
@@ -253,7 +254,7 @@ func (a *API) getSessions(c *call, q *sessionsQuery, _ *none) (reply shape.Page[
 	return reply, nil
 }
 
-// replayOf names the video that shows a broadcast; nil if there is none (any more).
+// replayOf returns the IDs of a broadcast's replay, or nil if there is none.
 func (c *call) replayOf(s *catalog.Session) (*shape.VideoID, error) {
 	if s.Replay == "" {
 		return nil, nil
@@ -269,10 +270,11 @@ func (c *call) replayOf(s *catalog.Session) (*shape.VideoID, error) {
 	return &id, nil
 }
 
-// sessionError is LiveVideoError.FFMPEG_ERROR of PeerTube's: the nearest to all that can go wrong here.
+// sessionError is PeerTube's LiveVideoError.FFMPEG_ERROR, the closest match for any failed
+// broadcast.
 const sessionError = 4
 
-// sessionOf gives a broadcast; replay is nil if nothing shows it.
+// sessionOf converts a broadcast. replay may be nil.
 func sessionOf(s *catalog.Session, replay *shape.VideoID) shape.LiveSession {
 	l := shape.LiveSession{
 		ID: s.ID, StartDate: s.Start, EndDate: shape.Time(s.End), EndingProcessed: !s.End.IsZero(), SaveReplay: s.SaveReplay,

@@ -49,7 +49,7 @@ func (a *API) putMe(c *call, _ *none, b *shape.MeChange) (none, error) {
 	return none{}, err
 }
 
-// unauthorized gives a wrong password the status that PeerTube's clients expect here.
+// unauthorized converts a wrong password to the 401 that PeerTube's clients expect.
 func unauthorized(err error) error {
 	if errors.Is(err, auth.ErrWrong) {
 		return refuseAs(http.StatusUnauthorized, codeInvalidGrant, "Current password is incorrect.")
@@ -66,8 +66,8 @@ func (c *call) changePassword(current, next, field string, change catalog.UserCh
 	return err
 }
 
-// confirm looks whether a password is the caller's: by a log-in that is over at once, so that trying is throttled as all
-// log-ins are.
+// confirm verifies the caller's password by logging in and out again, so that the login rate limit
+// applies.
 func (c *call) confirm(password string) error {
 	p, err := c.api.auth.LogIn(c.ctx(), c.user.Name, password, remoteAddr(c.r))
 	if err != nil {
@@ -76,7 +76,7 @@ func (c *call) confirm(password string) error {
 	return c.api.auth.LogOut(c.ctx(), p.Access)
 }
 
-// myVideosQuery is the part of one's own videos that is asked for.
+// myVideosQuery is the query for listing the caller's videos.
 type myVideosQuery struct {
 	page
 	Sort      string `json:"sort" rule:"line,max=40" doc:"Accepts the same values as other video lists."`

@@ -42,7 +42,7 @@ func (a *API) putRedundancy(c *call, _ *none, b *shape.RedundancyChange) (none, 
 	return none{}, a.Mirrors.Help(c.ctx(), host, *b.Allowed)
 }
 
-// helped marks the hosts that this instance helps in a list of those that it follows.
+// helped marks the hosts that this instance mirrors in a list of outgoing follows.
 func (c *call) helped(list []shape.Follow) error {
 	if c.api.Mirrors == nil || len(list) == 0 {
 		return nil
@@ -71,7 +71,7 @@ func (a *API) putMirrorRules(c *call, _ *none, b *shape.MirrorRules) (none, erro
 	return none{}, a.Mirrors.SetRules(c.ctx(), mirrors.Rules{Accept: mirrors.Accept(b.Accept), Hosts: b.Hosts})
 }
 
-// addMirrors adds to a video's playlists where else their files are.
+// addMirrors adds a video's mirrors to its streaming playlist.
 func (c *call) addMirrors(v *catalog.Video, to []shape.StreamingPlaylist) error {
 	if c.api.Mirrors == nil || len(to) == 0 {
 		return nil

@@ -16,17 +16,18 @@ import (
 	"shoal/internal/catalog/auth"
 )
 
-// Moderator is what moderators work with.
+// Moderator holds the dependencies of the moderation endpoints.
 type Moderator struct {
 	Moderation *moderation.Moderation
 	Flags      *moderation.Flags
-	// Office is nil for an instance that others do not know.
+	// Office is nil if federation is disabled.
 	Office Office
 	// Comments may be nil.
 	Comments moderation.Comments
 }
 
-// Office does what follows from a decision, where it concerns other instances. moderation.Office is one.
+// Office carries out the moderation decisions that affect remote instances. moderation.Office
+// implements it.
 type Office interface {
 	Block(context.Context, moderation.Block) (moderation.Block, error)
 	Unblock(context.Context, moderation.Block) error
@@ -48,10 +49,12 @@ func (a *API) moderationCalls() []operation {
 	}
 }
 
-// tells says what the log is to have of a moderator's deed, where the path does not say it, or where others may do the same.
+// tells sets the target and text of the request's audit log entry. Use it if the path does not name
+// the target, or to log an operation that is open to all users.
 func (c *call) tells(about, text string) { c.deed.About, c.deed.Text = about, text }
 
-// note writes into the log what a moderator or an admin has done. What they do with what is their own is nobody's business.
+// note writes the audit log entry for a moderator's or admin's action. Changes to their own content
+// are not logged.
 func (c *call) note() error {
 	if c.r.Method == http.MethodGet || c.r.Method == http.MethodHead || c.user == nil || c.api.Moderator.Moderation == nil {
 		return nil
@@ -72,7 +75,7 @@ func (c *call) note() error {
 	if c.op.of == ofVideo || c.op.of == ofLive {
 		d.Account = c.video.Channel.Account.Name
 	}
-	// It is done: that the caller has gone does not undo it.
+	// The action has happened, so log it even if the client has disconnected.
 	if err := c.api.Moderator.Moderation.Note(context.WithoutCancel(c.ctx()), d); err != nil {
 		return &fault{
 			status: http.StatusServiceUnavailable, code: codeModerationLogFailed, cause: err,
@@ -82,7 +85,7 @@ func (c *call) note() error {
 	return nil
 }
 
-// subjectNamed names what the path is about, for the log.
+// subjectNamed describes the resource in the path for the audit log.
 func (c *call) subjectNamed() (about, text string) {
 	switch c.op.of {
 	case nothing:
@@ -105,7 +108,8 @@ func (c *call) subjectNamed() (about, text string) {
 	return c.r.PathValue("id"), ""
 }
 
-// moderated finds what a path of moderation names. Who has reported something may look at the report, too.
+// moderated loads the report or registration request that the path names. Reporters may access
+// their own reports.
 func (c *call) moderated() error {
 	id, err := strconv.ParseInt(c.r.PathValue("id"), 10, 64)
 	if err != nil {
@@ -143,7 +147,7 @@ func (a *API) postPurge(c *call, _ *none, b *shape.Purge) (gone shape.Purged, er
 		return gone, err
 	}
 	known := err == nil
-	// First the block: nothing comes after.
+	// Block first, so that no new content arrives during the purge.
 	switch {
 	case !far:
 		gone.Videos, err = a.purge(c, ctx, &account, b)
@@ -166,7 +170,7 @@ func (a *API) postPurge(c *call, _ *none, b *shape.Purge) (gone shape.Purged, er
 	return gone, err
 }
 
-// purge removes the videos of one of our users, and blocks who that is if so wished.
+// purge deletes a local user's videos, after blocking the user if requested.
 func (a *API) purge(c *call, ctx context.Context, of *catalog.Account, b *shape.Purge) (n int, err error) {
 	if c.subject, err = a.catalog.User(ctx, of.UserID); err != nil {
 		return 0, err
@@ -188,7 +192,7 @@ func (a *API) purge(c *call, ctx context.Context, of *catalog.Account, b *shape.
 		}
 		for i := range some {
 			if some[i].Live != nil && some[i].Live.Declared {
-				f.Start++ // the configuration has it
+				f.Start++ // skip a stream defined in the configuration file
 				continue
 			}
 			if err := a.destroy(ctx, &some[i]); err != nil {
@@ -276,7 +280,7 @@ func (c *call) judgeHost(s moderation.State) (none, error) {
 	return none{}, moderation.ErrNotFound
 }
 
-// deedsQuery is the part of the log that is asked for.
+// deedsQuery is the query for listing the audit log.
 type deedsQuery struct {
 	page
 	Who    string `json:"who" rule:"line,max=50" doc:"Username of the moderator or administrator."`

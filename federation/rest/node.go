@@ -100,11 +100,11 @@ func btoi(b bool) int {
 	return 0
 }
 
-// addLive adds a live to a list, if it is there and the caller may find it there.
+// addLive appends a stream to all if it exists and may be listed for the caller.
 func (a *API) addLive(c *call, all *shape.Lives, id string, status *broadcast.Status, known bool) error {
 	v, err := a.catalog.Video(c.ctx(), id)
 	if errors.Is(err, catalog.ErrNotFound) {
-		return nil // it was deleted since
+		return nil // deleted in the meantime
 	}
 	if err != nil {
 		return err
@@ -144,8 +144,8 @@ func (a *API) getShown(c *call, q *shownQuery, _ *none) (shape.Live, error) {
 	return l, err
 }
 
-// lastReplay is the UUID of the replay of a live's last broadcast; "" if there is none that the caller may find
-// without knowing of it: a live that all may see must not tell the link of an unlisted replay.
+// lastReplay returns the UUID of the replay of a stream's last broadcast, or "" unless the caller
+// may list or manage it. A public stream must not reveal the link to an unlisted replay.
 func (c *call) lastReplay(live *catalog.Video) (string, error) {
 	s, err := c.api.catalog.SessionOf(c.ctx(), live.UUID)
 	if err != nil || s.Replay == "" {
@@ -158,7 +158,7 @@ func (c *call) lastReplay(live *catalog.Video) (string, error) {
 	return v.UUID, nil
 }
 
-// orNothing takes it for no error that something is not there.
+// orNothing returns nil for catalog.ErrNotFound, and err otherwise.
 func orNothing(err error) error {
 	if errors.Is(err, catalog.ErrNotFound) {
 		return nil

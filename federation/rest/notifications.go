@@ -25,7 +25,7 @@ func (a *API) notificationCalls() []operation {
 	}
 }
 
-// notificationsQuery is PeerTube's of notifications.
+// notificationsQuery is PeerTube's query for listing notifications.
 type notificationsQuery struct {
 	page
 	Sort      string  `json:"sort" rule:"line,max=40" default:"-createdAt" doc:"Any value sorts by creation time. Prefix with - for newest first."`
@@ -33,7 +33,7 @@ type notificationsQuery struct {
 	TypeOneOf []int64 `json:"typeOneOf" rule:"max=50"`
 }
 
-// told is the caller as who is told something.
+// told returns the caller as a recipient of notifications.
 func (c *call) told() notices.Reader {
 	return notices.Reader{User: c.user.ID, Name: c.user.Account.Name, Moderates: auth.CanModerate(*c.user)}
 }
@@ -66,7 +66,7 @@ func (a *API) postReadAll(c *call, _ *none, _ *none) (none, error) {
 	return none{}, a.Notices.ReadAll(c.ctx(), c.told())
 }
 
-// notification gives a notice, with what is there of what it is about.
+// notification converts a notification, including its subject if that still exists.
 func (c *call) notification(n *notices.Notice) (s shape.Notification, err error) {
 	s = shape.Notification{ID: n.ID, Type: int64(n.Kind), Read: n.Read, CreatedAt: n.At, UpdatedAt: n.At}
 	var v *shape.NoticedVideo
@@ -101,7 +101,7 @@ func (c *call) notification(n *notices.Notice) (s shape.Notification, err error)
 	return s, err
 }
 
-// noticedVideo gives a video; nil if it is gone, or hidden from the caller.
+// noticedVideo returns a video's summary, or nil if it is deleted or hidden from the caller.
 func (c *call) noticedVideo(ref string) (*shape.NoticedVideo, error) {
 	v, err := c.api.catalog.Video(c.ctx(), ref)
 	if errors.Is(err, catalog.ErrNotFound) || err == nil && auth.CanWatch(*c.user, &v) == auth.Closed {
@@ -110,7 +110,8 @@ func (c *call) noticedVideo(ref string) (*shape.NoticedVideo, error) {
 	return c.noticed(&v), err
 }
 
-// reportedVideo is noticedVideo for what the caller has reported, maybe by a number that was guessed.
+// reportedVideo is a stricter noticedVideo for a reported video, whose ID the reporter may have
+// guessed.
 func (c *call) reportedVideo(ref string) (*shape.NoticedVideo, error) {
 	v, err := c.api.catalog.Video(c.ctx(), ref)
 	if errors.Is(err, catalog.ErrNotFound) || err == nil && !auth.CanModerate(*c.user) && !c.lists(&v) {
@@ -129,7 +130,7 @@ func (c *call) noticed(v *catalog.Video) *shape.NoticedVideo {
 func (c *call) noticedComment(n *notices.Notice, v *shape.NoticedVideo) (*shape.NoticedComment, error) {
 	r, err := c.api.Remarks.Comment(c.ctx(), n.Ref)
 	if errors.Is(err, remarks.ErrNotFound) || r.State == remarks.Deleted {
-		return nil, nil // since the list was read
+		return nil, nil // deleted since the list was read
 	}
 	return &shape.NoticedComment{
 		ID: r.ID, ThreadID: r.Thread, Account: c.accountActor(c.speaker(&r.Author)), Video: *v, Held: r.State == remarks.Held,
@@ -146,7 +147,7 @@ func (c *call) noticedAbuse(id int64) (*shape.NoticedAbuse, error) {
 	case moderation.OfVideo:
 		s.Video, err = c.reportedVideo(r.About.Ref)
 	case moderation.OfComment:
-		number, _ := strconv.ParseInt(r.About.Ref, 10, 64) // it was made of one
+		number, _ := strconv.ParseInt(r.About.Ref, 10, 64) // Ref was formatted from a number
 		said, e := c.api.Remarks.Comment(c.ctx(), number)
 		if errors.Is(e, remarks.ErrNotFound) {
 			return s, nil
@@ -193,7 +194,8 @@ func (c *call) noticedFollow(n *notices.Notice) (*shape.NoticedFollow, error) {
 	return s, err
 }
 
-// setting is one of PeerTube's switches, with the kinds that it is for. What has none does not occur here.
+// setting is one of PeerTube's notification settings with the kinds that it controls. Those without
+// kinds do not occur in Shoal.
 type setting struct {
 	name  string
 	value **int64
@@ -223,10 +225,10 @@ func switches(n *shape.Notifications) []setting {
 	}
 }
 
-// The values of a setting.
+// The bits of a setting.
 const (
 	onPages = 1
-	byMail  = 2 // a bit beside it
+	byMail  = 2 // not supported
 )
 
 func (c *call) notificationSettings() (*shape.Notifications, error) {

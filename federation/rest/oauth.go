@@ -23,7 +23,8 @@ func (a *API) oauthCalls() []operation {
 	}
 }
 
-// oauthClient gives the instance's own client, which all programs use, as PeerTube's does. It is no secret.
+// oauthClient returns the OAuth client that all programs share, as in PeerTube. Its credentials are
+// public.
 func (a *API) oauthClient(c *call) (shape.OAuthClient, error) { return OAuthClient(c.ctx(), a.catalog) }
 
 // OAuthClient returns the instance's client credentials, and creates them on first use.
@@ -35,7 +36,7 @@ func OAuthClient(ctx context.Context, cat *catalog.Catalog) (s shape.OAuthClient
 	return s, err
 }
 
-// clientWord makes 32 letters and digits, as PeerTube's are.
+// clientWord returns 32 random letters and digits, the format of PeerTube's client credentials.
 func clientWord() string {
 	var b [20]byte
 	rand.Read(b[:]) // never fails
@@ -46,7 +47,8 @@ func (a *API) getOAuthClient(c *call, _ *none, _ *none) (shape.OAuthClient, erro
 	return a.oauthClient(c)
 }
 
-// postToken answers as PeerTube's server/core/lib/auth/oauth.ts does (RFC 6749, sections 4.3, 5 and 6).
+// postToken issues tokens like PeerTube's server/core/lib/auth/oauth.ts (RFC 6749, sections 4.3, 5
+// and 6).
 func (a *API) postToken(c *call, _ *none, b *shape.TokenGrant) (shape.OAuthToken, error) {
 	if b.ClientID == "" || b.ClientSecret == "" {
 		return shape.OAuthToken{}, refuseAs(http.StatusBadRequest, codeInvalidClient, "Invalid client: cannot retrieve client credentials")

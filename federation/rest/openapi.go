@@ -14,7 +14,7 @@ import (
 	"shoal/internal/live/m3u8"
 )
 
-// describe writes the OpenAPI 3.1 document of operations. The same operations give the same bytes.
+// describe returns the OpenAPI 3.1 document for ops. The output is deterministic.
 func describe(ops []operation, version string) ([]byte, error) {
 	book := schema.Book{At: "#/components/schemas/"}
 	problem := book.Reply(reflect.TypeFor[shape.Problem]())
@@ -69,7 +69,7 @@ func securitySchemes() schema.Object {
 	}
 }
 
-// access levels, as the document tells them.
+// accessNames are the values of x-access in the document.
 var accessNames = map[access]string{anyone: "anyone", user: "user", owner: "owner", moderator: "moderator", admin: "admin"}
 
 func describeOperation(o *operation, book *schema.Book) schema.Object {
@@ -110,7 +110,7 @@ func bodySchema(o *operation, book *schema.Book) schema.Object {
 	return book.Body(o.body)
 }
 
-// tag groups the calls of the document by what they are about.
+// tag returns the OpenAPI tag that groups an operation.
 func tag(o *operation) string {
 	if o.own {
 		return "shoal"
@@ -122,7 +122,7 @@ func tag(o *operation) string {
 
 var wildcard = regexp.MustCompile(`\{(\w+)\}`)
 
-// ids say what {id} is.
+// ids describes the {id} parameter for each subject.
 var ids = map[subject]string{
 	ofVideo:        "Video ID, UUID, short UUID or alias.",
 	ofLive:         "Live stream ID, UUID, short UUID or alias.",
@@ -161,14 +161,15 @@ func describeParameters(o *operation, book *schema.Book) []any {
 	return all
 }
 
-// describeResponses lists what a call may answer: the reply, and each problem that it can be foreseen to have.
+// describeResponses lists an operation's successful response and its foreseeable errors.
 func describeResponses(o *operation, book *schema.Book) schema.Object {
 	good := schema.Object{"description": http.StatusText(o.status)}
 	switch {
 	case o.reply == nil:
 	case o.reply == reflect.TypeFor[raw]() && o.replyType == typeJPEG:
 		content := schema.Object{}
-		for _, kind := range []string{typeJPEG, typePNG, typeWebP} { // ours are JPEG, those of other instances are as they are there
+		// Local images are JPEG, and remote ones keep their type.
+		for _, kind := range []string{typeJPEG, typePNG, typeWebP} {
 			content[kind] = schema.Object{"schema": schema.Object{"type": "string", "contentMediaType": kind}}
 		}
 		good["content"] = content

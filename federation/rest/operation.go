@@ -6,34 +6,35 @@ import (
 	"slices"
 )
 
-// access is who may make a call.
+// access is the permission that an operation requires.
 type access uint8
 
 const (
 	anyone    access = iota
-	user             // whoever is logged in
-	owner            // whoever is logged in and owns what the path names; moderators and admins, too
+	user             // any logged-in user
+	owner            // the owner of the resource in the path, moderators and admins
 	moderator        // moderators and admins
 	admin
 )
 
-// subject is what {id} in a path names. It is found before the call is answered, and who may not see it is refused.
+// subject is the type of resource that {id} names in a path. call.resolve loads it and checks
+// access before the handler runs.
 type subject uint8
 
 const (
 	nothing subject = iota
 	ofVideo
-	ofLive // a video that is a live
+	ofLive // a video that is a live stream
 	ofChannel
 	ofAccount
 	ofUser
-	ofNode   // of the cluster
-	ofToken  // that lets nodes in
-	ofFollow // who follows or is followed, on another instance
+	ofNode   // a cluster node
+	ofToken  // a cluster join token
+	ofFollow // a remote follower or followed actor
 	ofReport
-	ofRequest // to register
-	ofBlocked // an account, wherever it is
-	ofHost    // another instance
+	ofRequest // a registration request
+	ofBlocked // a local or remote account
+	ofHost    // a remote instance
 	ofSubscription
 	ofPlaylist
 )
@@ -50,49 +51,50 @@ const (
 	typeProblem   = "application/problem+json"
 )
 
-// imageTypes are the pictures that are taken.
+// imageTypes are the accepted types of a raw image body.
 var imageTypes = []string{typeJPEG, typePNG, typeWebP, typeGIF}
 
-// Bounds of bodies, in bytes.
+// Body size limits, in bytes.
 const (
 	maxText     = 1 << 20
-	maxOpenText = 64 << 10 // of calls that anyone may make
+	maxOpenText = 64 << 10 // for operations that need no login
 	maxImage    = 4 << 20
 )
 
-// operation is one call.
+// operation describes one API endpoint.
 type operation struct {
-	id      string // for the document: getVideo
+	id      string // OpenAPI operation ID, such as getVideo
 	method  string
-	path    string // net/http's pattern
+	path    string // ServeMux pattern
 	summary string
 	access  access
 	of      subject
-	// open lets pages of other sites call it, without a log-in of this site's pages: SameSite cookies do not travel.
+	// open allows cross-origin requests. They carry no session, because the cookies are SameSite.
 	open bool
-	// own is set for Shoal's own calls: bodies are JSON, and fields that are not known are refused.
+	// own marks Shoal's own endpoints, which accept only JSON bodies and reject unknown fields.
 	own bool
 	// inline keeps the schemas of its types out of the document's shared components.
 	inline bool
-	// logsIn is set for calls that make a log-in or end one: a token that is void does not keep anybody from it.
+	// logsIn skips authentication, so that an invalid token cannot prevent logging in or out.
 	logsIn bool
-	// unlocks is set for calls that look themselves whether the caller may see the video: the password is in the body.
+	// unlocks means that the handler checks access to the video itself, because the password is in
+	// the body.
 	unlocks bool
-	// images says that the body may hold pictures: few are taken at once.
+	// images means that the body may contain images. Few such bodies are read concurrently.
 	images bool
-	// cache lets caches keep the answer to a visitor who is not logged in, as Cache-Control says; "" for no-cache.
+	// cache is the Cache-Control value for anonymous callers. The default is no-cache.
 	cache string
 
 	query, body, reply reflect.Type // nil for none
 	bodyTypes          []string
 	replyType          string
 	status             int
-	also               int // another status that is no problem, without a body; 0 for none
+	also               int // a second successful status, without a body; 0 for none
 
 	run func(*call) error
 }
 
-// maxText is how many bytes of text the body may hold.
+// maxText returns the limit in bytes on the text in the body.
 func (o *operation) maxText() int64 {
 	if o.access == anyone {
 		return maxOpenText
@@ -100,17 +102,17 @@ func (o *operation) maxText() int64 {
 	return maxText
 }
 
-// none is the query, body or reply of a call that has none.
+// none is the query, body or reply type of an operation that has none.
 type none struct{}
 
-// raw is an answer that is not JSON.
+// raw is a reply that is sent as it is, without JSON encoding.
 type raw struct {
 	data  []byte
 	cache string
-	kind  string // its type; "" for the operation's
+	kind  string // content type; "" for the operation's
 }
 
-// imageBody is a body that is a picture.
+// imageBody is a request body that consists of an image.
 type imageBody []byte
 
 func typeOf[T any]() reflect.Type {
@@ -120,7 +122,7 @@ func typeOf[T any]() reflect.Type {
 	return nil
 }
 
-// answered makes an operation of a description and what answers it.
+// answered completes o with a typed handler. Q, B and R are the types of the query, body and reply.
 func answered[Q, B, R any](o operation, f func(*call, *Q, *B) (R, error)) operation {
 	o.query, o.body, o.reply = typeOf[Q](), typeOf[B](), typeOf[R]()
 	switch o.body {
@@ -162,7 +164,7 @@ func answered[Q, B, R any](o operation, f func(*call, *Q, *B) (R, error)) operat
 	return o
 }
 
-// peertube marks calls of PeerTube's API.
+// peertube places operations under /api/v1 and allows cross-origin requests.
 func peertube(all ...operation) []operation {
 	for i := range all {
 		all[i].open = true
@@ -171,7 +173,7 @@ func peertube(all ...operation) []operation {
 	return all
 }
 
-// shoal marks Shoal's own calls.
+// shoal places Shoal's own operations under /api/v1/shoal and restricts their bodies to JSON.
 func shoal(all ...operation) []operation {
 	for i := range all {
 		all[i].own = true

@@ -32,7 +32,7 @@ import (
 	"shoal/internal/storage/trim"
 )
 
-// Options are what an API is made of. All must be given but those that say otherwise.
+// Options configures an API. Fields are required unless noted otherwise.
 type Options struct {
 	Catalog *catalog.Catalog
 	Auth    *auth.Auth
@@ -54,19 +54,20 @@ type Options struct {
 	Isolated func() bool
 	// FirstAdmin is nil unless the node is an appliance.
 	FirstAdmin FirstAdmin
-	// Subscriptions keeps which channels users follow.
+	// Subscriptions stores users' channel subscriptions.
 	Subscriptions *subscriptions.Subscriptions
 	Notices       *notices.Notices
-	// Downloads knows the files of replays.
+	// Downloads reports the sizes of replay files.
 	Downloads Downloads
 	Node      Node
 	Log       *slog.Logger
 
 	Version string
-	Source  string // where the source of this version is, a URL; "" if it is not told
-	// PublicURL is the instance's own address, as "https://live.example.org"; "" to go by the Host of each request.
+	Source  string // URL of this version's source code, or ""
+	// PublicURL is the instance's URL, such as "https://live.example.org". If it is "", each
+	// request's Host is used.
 	PublicURL string
-	RTMPPort  int // where encoders connect; 0 if this node takes none
+	RTMPPort  int // 0 if this node accepts no RTMP
 	// RTMPAddr is the address that RTMP listens on. It is zero or unspecified for all addresses.
 	RTMPAddr netip.Addr
 	// Endpoints returns the enabled protocols other than RTMP. May be nil.
@@ -79,7 +80,8 @@ type Options struct {
 	CaptureDevices func(context.Context) []shape.CaptureNode
 	// RTMPSPort is the port of RTMP over TLS, or 0 if it is off.
 	RTMPSPort int
-	// Hosts gives addresses under which other devices reach this node, the best first. May be nil.
+	// Hosts returns the addresses at which other devices can reach this node, in order of
+	// preference. May be nil.
 	Hosts func() []string
 	// FloatingIP returns the cluster's floating IP, or the zero Addr unless a node holds it. May be nil.
 	FloatingIP func() netip.Addr
@@ -88,10 +90,11 @@ type Options struct {
 	BoardControl BoardControl
 	// Mesh may be nil.
 	Mesh Mesh
-	// Nodes tells how the nodes are, Cluster changes which there are. May be nil, on a node that is alone.
+	// Nodes reports the cluster's status and Cluster changes its membership. Both may be nil on a
+	// standalone node.
 	Nodes   Nodes
 	Cluster Cluster
-	// Ways lists the nodes for media that are not to be left. May be nil, and gives none on a node that is alone.
+	// Ways lists the media nodes that are not draining, and none on a standalone node. May be nil.
 	Ways func() []Way
 	// Servers may be nil.
 	Servers Servers
@@ -101,12 +104,13 @@ type Options struct {
 	MoQ func(r *http.Request, id media.LiveID, query string) *shape.MoQ
 	// Delivery returns a stream's viewers by transport, on all nodes. May be nil.
 	Delivery func(media.LiveID) nodes.Delivery
-	// Elsewhere knows more of other instances' videos, Assets has their pictures and captions. May be nil, where there are none.
+	// Elsewhere refreshes remote videos. May be nil.
 	Elsewhere Elsewhere
-	// Views counts who watches those videos here. May be nil.
+	// Views counts local viewers of remote videos, and Assets proxies their images and captions.
+	// Both may be nil.
 	Views  Views
 	Assets Assets
-	// Finder brings what people look for by its address. May be nil, where there are no other instances.
+	// Finder imports the remote videos and channels that users look up. May be nil.
 	Finder Finder
 	// SearchIndex searches the fediverse. May be nil.
 	SearchIndex SearchIndex
@@ -116,109 +120,113 @@ type Options struct {
 	// Both may be nil.
 	InboxStats  func() inbox.Stats
 	MirrorBytes func() int64
-	// Follows knows who follows whom between instances, Flows does what an admin wants about that, and Deliveries tells whom it
-	// cannot reach. Nil for an instance that others do not know.
+	// Follows lists follow relationships, Flows changes them, and Deliveries reports unreachable
+	// inboxes. They are nil if federation is disabled.
 	Follows    Follows
 	Flows      Flows
 	Deliveries Deliveries
-	// Stranded says, for admins, why others are told nothing though the instance is to meet them; "" if they are.
+	// Stranded explains to admins why federation is suspended, or is "".
 	Stranded string
-	// Mirrors are copies of videos on other instances. Nil for an instance that others do not know.
+	// Mirrors manages video mirrors. It is nil if federation is disabled.
 	Mirrors *mirrors.Mirrors
-	// Carried gives the path of a playlist by which this node serves another instance's video, "" if that is better had from there. May be
-	// nil.
-	Carried func(uuid string) string
-	// Moderator is what moderators work with.
+	// Carried returns the local playlist path of a mirrored video, or "" to play it from its
+	// origin. May be nil.
+	Carried   func(uuid string) string
 	Moderator Moderator
-	// Uploads take files. May be nil: then none are taken.
+	// Uploads accepts video files. If it is nil, uploads are disabled.
 	Uploads Uploads
 	// Updates installs appliance updates. It is nil on a standalone node that is not an appliance.
 	Updates Updates
-	// Declared are the lives of the configuration.
+	// Declared lists the streams defined in the configuration file.
 	Declared []media.LiveID
-	// Encoders are told, keys and all, to whoever asks. Fill it only on a node that is there to be tried out.
+	// Encoders are shown to everyone, including their stream keys. Set it only in demo mode.
 	Encoders []Encoder
 }
 
-// Encoder is the way in for one live.
+// Encoder is a stream's ID and stream key.
 type Encoder struct {
 	Live media.LiveID
 	Key  string
 }
 
-// Lives are the lives on the air. broadcast.Lives is one.
+// Lives tracks and controls broadcasts. broadcast.Lives implements it.
 type Lives interface {
-	// Get says how a live stands; false for one that has not been on the air for a while.
+	// Get returns a stream's status, or false if it has not been live recently.
 	Get(media.LiveID) (broadcast.Status, bool)
-	// Running lists the lives that an encoder feeds or may come back to.
+	// Running lists the streams that have an encoder or are waiting for it to reconnect.
 	Running() []broadcast.Status
-	// End ends a broadcast and returns when that is written down. broadcast.ErrNotRunning if there is none.
+	// End ends a broadcast and returns when that is committed. It returns broadcast.ErrNotRunning
+	// if there is none.
 	End(context.Context, media.LiveID) error
 	// EndInterrupted ends a broadcast if there is one and its encoder has disconnected.
 	EndInterrupted(context.Context, media.LiveID) error
-	// Expel sends an encoder away; the broadcast waits for another.
+	// Expel disconnects the encoder. The broadcast waits for another.
 	Expel(media.LiveID)
 }
 
-// Posters keep the pictures of videos. gallery.Gallery is one.
+// Posters stores video thumbnails. gallery.Gallery implements it.
 type Posters interface {
-	// Get gives a version of a video's picture as JPEG, 280 x 157 or, as preview, 850 x 480; a drawn card if the version is 0
-	// or gone.
+	// Get returns a version of a video's thumbnail (280 x 157) or preview (850 x 480) as JPEG. It
+	// returns a generated placeholder if version is 0 or no longer exists.
 	Get(v *catalog.Video, version int64, preview bool) ([]byte, error)
-	// Put keeps a JPEG or PNG in both sizes under a new version. poster.ErrFormat or poster.ErrSize if it is no good.
+	// Put stores an image in both sizes under a new version. It returns poster.ErrFormat or
+	// poster.ErrSize for an invalid image.
 	Put(uuid string, picture io.Reader) (version int64, err error)
 }
 
-// Storage is where recordings and pictures lie. blob.Store is one.
+// Storage holds recordings and thumbnails. blob.Store implements it.
 type Storage interface {
 	Disk() blob.Disk
-	Usage() int64 // bytes that recordings take
+	Usage() int64 // bytes used by recordings
 	Remove(session string) error
 	RemovePosters(video string) error
 }
 
-// Elsewhere is what comes in from other instances. intake.Intake is one.
+// Elsewhere refreshes remote videos. intake.Intake implements it.
 type Elsewhere interface {
-	// Look says that somebody looks at a video. It returns at once.
+	// Look records that a video is being viewed. It does not block.
 	Look(v *catalog.Video)
 }
 
-// Views tells other instances who watches their videos here. views.Views is one.
+// Views reports local viewers to the origins of remote videos. views.Views implements it.
 type Views interface {
-	// Watch takes a player's sign.
+	// Watch records a player's heartbeat.
 	Watch(audience.Sign)
 }
 
-// Assets are small files of other instances. assets.Assets is one.
+// Assets proxies remote images and captions. assets.Assets implements it.
 type Assets interface {
-	// Picture gives the one at a URL, and its type.
+	// Picture returns the image at url and its content type.
 	Picture(ctx context.Context, url string) (data []byte, kind string, err error)
-	// Caption gives those at a URL as WebVTT that is safe to show.
+	// Caption returns the captions at url as sanitized WebVTT.
 	Caption(ctx context.Context, url string) ([]byte, error)
 }
 
-// Downloads are replays as one file each.
+// Downloads describes replays as single MP4 files.
 type Downloads interface {
-	// Size is the length in bytes of a replay's file, as a client gets it who asks this node, wherever the recording is; 0 if it is
-	// not known. It is called for each video that is shown, so it should answer from memory.
+	// Size returns the length in bytes of a replay's file as served by this node, wherever the
+	// recording is stored, or 0 if it is unknown. It is called for every video in a reply, so it
+	// should answer from memory.
 	Size(v *catalog.Video) int64
 }
 
-// Follows knows who follows whom. follows.Follows is one.
+// Follows stores follow relationships. follows.Follows implements it.
 type Follows interface {
-	// Followers and Following list a part, and say how many there are in all.
+	// Followers and Following return a page and the total number of matches.
 	Followers(context.Context, follows.Filter) ([]follows.Follow, int, error)
 	Following(context.Context, follows.Filter) ([]follows.Follow, int, error)
-	// Count says how many follow one of our actors, and how many it follows.
+	// Count returns a local actor's numbers of followers and follows.
 	Count(ctx context.Context, local string) (followers, following int, err error)
-	// HowMany says how many follow each of some channels of ours, and Stands how far it is with following others', by their ids.
+	// HowMany returns the follower counts of local channels. Stands returns the state of the
+	// follows of remote actors, by ID.
 	HowMany(ctx context.Context, locals ...string) (map[string]int, error)
 	Stands(ctx context.Context, actors ...string) (map[string]follows.State, error)
-	// Unfollowed forgets a follower of one of ours.
+	// Unfollowed removes a remote follower of a local actor.
 	Unfollowed(ctx context.Context, remote, local, activity string) error
 }
 
-// Flows changes who follows whom, and tells the other side. flows.Flows is one. A *state.Refusal says why something is not done.
+// Flows changes follows and notifies the remote actor. flows.Flows implements it. Rejections are a
+// *state.Refusal.
 type Flows interface {
 	FollowHost(ctx context.Context, host string) (follows.Follow, error)
 	FollowActor(ctx context.Context, handle string) (follows.Follow, error)
@@ -227,33 +235,33 @@ type Flows interface {
 	Reject(ctx context.Context, id int64) error
 }
 
-// Deliveries are what is told to other instances.
+// Deliveries reports the status of outgoing activities.
 type Deliveries interface {
 	// Health lists the inboxes.
 	Health(context.Context) ([]Inbox, error)
 }
 
-// Inbox is where another instance takes what it is told.
+// Inbox is the delivery status of a remote inbox.
 type Inbox struct {
 	Host     string
-	Failures int // one after another; 0 if all is well, and then the rest does not matter
+	Failures int // consecutive; the other fields apply only if it is positive
 	Since    time.Time
-	Next     time.Time // when it is tried again
-	Error    string    // the last one, for people
+	Next     time.Time // time of the next attempt
+	Error    string    // the last error, for display
 }
 
-// Node is this node of the cluster.
+// Node reports the status of this cluster node.
 type Node interface {
 	Status() NodeStatus
 }
 
-// NodeStatus is how a node's copy of the state stands.
+// NodeStatus is the status of a node's replicated state.
 type NodeStatus struct {
 	Node     string
 	Leader   string // "" while there is none
 	Term     uint64
 	Applied  uint64
 	DiskFull bool
-	Error    string // why the node takes no changes; "" if it does
+	Error    string // why the node cannot accept writes, or ""
 	Started  time.Time
 }

@@ -11,16 +11,18 @@ import (
 	"shoal/internal/network/httpd"
 )
 
-// origin is where a client reaches this instance. It is made for each answer and never kept: a client may name any host.
+// origin is the scheme and host at which a client reaches this instance. Unless it is the
+// configured public URL, it comes from the client's Host header and must not be reused for other
+// requests.
 type origin struct {
 	scheme string
 	host   string // with the port, where there is one
 }
 
-// String is the origin as it begins a URL.
+// String returns scheme://host.
 func (o origin) String() string { return o.scheme + "://" + o.host }
 
-// name is the host without the port; of an IPv6 address, without brackets.
+// name returns the host without its port or IPv6 brackets.
 func (o origin) name() string {
 	if host, _, err := net.SplitHostPort(o.host); err == nil {
 		return host
@@ -28,7 +30,7 @@ func (o origin) name() string {
 	return strings.Trim(o.host, "[]")
 }
 
-// parsePublicURL takes the instance's own address, as an admin has set it: scheme and host, nothing else.
+// parsePublicURL parses the configured public URL, which may have only a scheme and a host.
 func parsePublicURL(text string) (origin, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || !httpd.IsHost(u.Host) || u.User != nil || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" {
@@ -37,13 +39,13 @@ func parsePublicURL(text string) (origin, error) {
 	return origin{u.Scheme, strings.ToLower(u.Host)}, nil
 }
 
-// Origin says where the client of a request reaches this instance, as "https://live.example.org".
+// Origin returns the instance's origin as the client sees it, such as "https://live.example.org".
 func (a *API) Origin(r *http.Request) (string, error) {
 	o, err := a.originOf(r)
 	return o.String(), err
 }
 
-// originOf says where the client of a request reaches this instance.
+// originOf returns the public URL's origin, or else the one that the request used.
 func (a *API) originOf(r *http.Request) (origin, error) {
 	if a.public.host != "" {
 		return a.public, nil
@@ -58,8 +60,8 @@ func (a *API) originOf(r *http.Request) (origin, error) {
 	return o, nil
 }
 
-// fromLoopback says that a page was opened on the node itself, by a name that means nothing elsewhere. The connection
-// counts beside the name, because anybody can write a Host header.
+// fromLoopback reports whether a request comes from the node itself and uses a loopback host name.
+// It checks the connection too, because any client can forge a Host header.
 func fromLoopback(r *http.Request) bool {
 	remote, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil || !remote.Addr().Unmap().IsLoopback() {
@@ -76,7 +78,7 @@ func isLoopback(name string) bool {
 	return err == nil && addr.IsLoopback()
 }
 
-// remoteAddr is where a request comes from; the zero Addr if that cannot be told.
+// remoteAddr returns the client's IP address, or the zero Addr if it is unknown.
 func remoteAddr(r *http.Request) netip.Addr {
 	remote, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"shoal/internal/catalog/auth"
 )
 
-// pace bounds how often each user may do something: some at once, then one after another. What is done goes to every node.
+// pace is a token bucket per user, for actions that are replicated to every node.
 type pace struct {
 	burst int
 	each  time.Duration
@@ -19,21 +19,22 @@ type pace struct {
 	limiters map[int64]*rate.Limiter // by user ID
 }
 
-// All nodes keep what users make, and what is public leaves a line in the news for ever, even if it is deleted: a user may make
-// madeAtOnce playlists, lives, channels and captions in a row, and then one each madeEach.
+// Every node stores what users create, and public content leaves a permanent entry in the news log
+// even after deletion. A user may therefore create madeAtOnce playlists, streams, channels and
+// captions in a burst, and then one per madeEach.
 const (
 	madeAtOnce = 100
 	madeEach   = 30 * time.Second
 )
 
-// mostPaced is how many users are kept apart; beyond it, those who have rested are forgotten.
+// mostPaced is the number of tracked users at which limiters with a full bucket are evicted.
 const mostPaced = 1000
 
 func newPace(burst int, each time.Duration) *pace {
 	return &pace{burst: burst, each: each, limiters: map[int64]*rate.Limiter{}}
 }
 
-// take counts one more; an *auth.ErrThrottled says how long to wait.
+// take counts one action, or returns an *auth.ErrThrottled with the time to wait.
 func (p *pace) take(user int64, now time.Time) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -23,8 +23,8 @@ func (a *API) pictureCalls() []operation {
 	}
 }
 
-// posterLink is where a video's picture is for the caller. Where the media of the video needs a token, so does its picture: who
-// has no log-in that opens it gets their token with it.
+// posterLink returns the path of a video's thumbnail or preview for the caller. These need a token
+// whenever the media does, so a caller admitted by a token or password gets the token appended.
 func (c *call) posterLink(v *catalog.Video, preview bool) string {
 	path := links.Picture(v, preview)
 	if c.pass.token != "" && v.UUID == c.video.UUID {
@@ -33,7 +33,7 @@ func (c *call) posterLink(v *catalog.Video, preview bool) string {
 	return path
 }
 
-// mayHavePicture says whether the caller may see a video's picture.
+// mayHavePicture reports whether the caller may see a video's thumbnail.
 func (c *call) mayHavePicture(v *catalog.Video) (bool, error) {
 	if !auth.NeedsToken(v) || auth.CanWatch(c.who(), v) == auth.Open {
 		return true, nil
@@ -47,7 +47,7 @@ func (c *call) mayHavePicture(v *catalog.Video) (bool, error) {
 
 var pictureName = regexp.MustCompile(`^([0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12})-(\d{1,18})\.jpg$`)
 
-// picture answers with pictures of one size.
+// picture returns the handler that serves thumbnails or previews.
 func (a *API) picture(preview bool) func(*call, *none, *none) (raw, error) {
 	return func(c *call, _ *none, _ *none) (raw, error) {
 		m := pictureName.FindStringSubmatch(c.r.PathValue("file"))
@@ -61,14 +61,15 @@ func (a *API) picture(preview bool) func(*call, *none, *none) (raw, error) {
 		switch ok, err := c.mayHavePicture(&v); {
 		case err != nil:
 			return raw{}, err
-		case !ok: // as if there were no such video
+		case !ok: // do not reveal that the video exists
 			return raw{}, refuse(http.StatusNotFound, "Image not found")
 		}
 		version, err := strconv.ParseInt(m[2], 10, 64)
 		if err != nil {
 			return raw{}, refuse(http.StatusNotFound, "Image not found")
 		}
-		// Of a version that is gone or has not come yet here, the present one is shown, and not kept.
+		// For an outdated or not yet replicated version, serve the current one with a short cache
+		// lifetime.
 		cache := "public, max-age=31536000, immutable"
 		if version != v.Poster || version == 0 {
 			version, cache = v.Poster, "public, max-age=60"
@@ -87,7 +88,7 @@ func (a *API) picture(preview bool) func(*call, *none, *none) (raw, error) {
 	}
 }
 
-// posterQuery says when a picture is to be taken.
+// posterQuery is the query for setting a thumbnail.
 type posterQuery struct {
 	Auto bool `json:"auto" default:"false" doc:"Marks an automatically captured frame. It is ignored if the video has a thumbnail or is a stream that is not public."`
 }
@@ -112,7 +113,8 @@ type frameStore interface {
 	PutFrame(uuid string, picture io.Reader) (version int64, err error)
 }
 
-// keepPicture gives a picture to the posters; field is where it came in the body.
+// keepPicture stores a video's thumbnail. field is its name in the body, or "" if it is the whole
+// body.
 func (c *call) keepPicture(video string, picture []byte, field string, captured bool) (version int64, err error) {
 	put := c.api.Posters.Put
 	if frames, ok := c.api.Posters.(frameStore); ok && captured {
@@ -134,7 +136,7 @@ func (c *call) keepPicture(video string, picture []byte, field string, captured 
 	return version, nil
 }
 
-// poster takes over the picture that came with a video's texts, if one did.
+// poster stores the thumbnail in t, if any, and adds its version to change.
 func (c *call) poster(change *catalog.VideoChange, t *shape.VideoText, video string) error {
 	file, field := t.Preview, "previewfile"
 	if file == nil {

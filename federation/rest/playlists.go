@@ -34,7 +34,7 @@ func (a *API) playlistCalls() []operation {
 	}
 }
 
-// playlistsQuery is the part of the playlists that is asked for.
+// playlistsQuery is the query for listing playlists.
 type playlistsQuery struct {
 	page
 	Sort   string `json:"sort" rule:"line,max=40" enum:"createdAt,-createdAt,updatedAt,-updatedAt,name,-name,displayName,-displayName,match,-match" default:"-createdAt"`
@@ -42,7 +42,8 @@ type playlistsQuery struct {
 	Type   int    `json:"playlistType" enum:"1,2" doc:"1 regular, 2 Watch later."`
 }
 
-// newPlaylist is what PeerTube's clients send; they send a picture, too, which is not kept: the first video's is shown.
+// newPlaylist is the request to create a playlist. PeerTube's clients also send a thumbnail, which
+// is ignored in favor of the first video's.
 type newPlaylist struct {
 	DisplayName string `json:"displayName" rule:"required,line,min=1,max=120"`
 	Description string `json:"description" rule:"max=1000"`
@@ -57,7 +58,8 @@ type playlistChange struct {
 	ChannelID   schema.Clearable[int64]  `json:"videoChannelId" rule:"min=1"`
 }
 
-// findPlaylist finds a playlist, and refuses who may not see the playlist that was asked for by a reference. Whoever moderates sees and deletes those of others.
+// findPlaylist loads the playlist that ref names and checks the caller's access. Moderators have
+// access to other users' playlists, except Watch later.
 func (c *call) findPlaylist(ref string) error {
 	p, err := c.api.Playlists.Get(c.ctx(), ref)
 	if err != nil {
@@ -113,7 +115,7 @@ func (a *API) getPlaylist(c *call, _ *none, _ *none) (shape.Playlist, error) {
 	return c.playlistOf(&c.playlist)
 }
 
-// playlistOf gives a playlist.
+// playlistOf converts a playlist.
 func (c *call) playlistOf(p *playlists.Playlist) (s shape.Playlist, err error) {
 	account, err := c.api.catalog.AccountByID(c.ctx(), p.Account)
 	if err != nil {
@@ -172,7 +174,7 @@ func (a *API) deletePlaylist(c *call, _ *none, _ *none) (none, error) {
 	return none{}, a.Playlists.Delete(c.ctx(), c.playlist.ID)
 }
 
-// What PeerTube calls the elements of a playlist.
+// PeerTube's types of playlist elements.
 const (
 	elementRegular     = 0
 	elementPrivate     = 2
@@ -195,7 +197,7 @@ func (a *API) getPlaylistVideos(c *call, q *page, _ *none) (shape.Page[shape.Pla
 	for i := range all {
 		v, err := a.catalog.Video(c.ctx(), strconv.FormatInt(all[i].Video, 10))
 		switch {
-		case err != nil || auth.CanWatch(c.who(), &v) != auth.Open: // it may have gone just now
+		case err != nil || auth.CanWatch(c.who(), &v) != auth.Open: // it may have just been deleted
 			kinds[i] = elementPrivate
 		case slices.Contains(muted.Accounts, v.Channel.Account.Name) || v.Remote != nil && slices.Contains(muted.Hosts, strings.ToLower(v.Remote.Host)):
 			kinds[i] = elementUnavailable
@@ -211,7 +213,8 @@ func (a *API) getPlaylistVideos(c *call, q *page, _ *none) (shape.Page[shape.Pla
 		shown[i] = shape.PlaylistElement{ID: e.ID, Position: e.Position, Start: e.Start, Stop: e.Stop, Type: kinds[i]}
 		if kinds[i] == elementRegular {
 			v := c.listed(&videos[i])
-			state := shape.Named(shape.States, int64(videos[i].State)) // lives that wait, or have ended, stand here, too
+			// playlists also contain waiting and ended streams
+			state := shape.Named(shape.States, int64(videos[i].State))
 			v.State, shown[i].Video = &state, &v
 		}
 	}
@@ -230,10 +233,10 @@ func (a *API) postPlaylistVideo(c *call, _ *none, b *shape.NewPlaylistElement) (
 	return reply, err
 }
 
-// element is the number of the video in the playlist that the path names.
+// element returns the playlist element ID in the path.
 func (c *call) element() int64 {
 	id, _ := strconv.ParseInt(c.r.PathValue("element"), 10, 64)
-	return id // 0 is none
+	return id // 0 matches nothing
 }
 
 func (a *API) putPlaylistVideo(c *call, _ *none, b *shape.PlaylistElementCut) (none, error) {

@@ -25,10 +25,10 @@ func (a *API) registrationCalls() []operation {
 	}
 }
 
-// codeClosed is PeerTube's for an instance where nobody registers.
+// codeClosed is PeerTube's error code for closed registration.
 const codeClosed = "signup_not_allowed"
 
-// mayRegister refuses who wants to register in a way that is not open.
+// mayRegister returns an error unless registration is currently possible in the given way.
 func (c *call) mayRegister(way moderation.Registration) error {
 	rules, err := c.api.Moderator.Moderation.Rules(c.ctx())
 	if err != nil {
@@ -48,13 +48,14 @@ func (c *call) mayRegister(way moderation.Registration) error {
 	return nil
 }
 
-// full says whether there are as many users as may register.
+// full reports whether the user limit for registration has been reached.
 func (c *call) full(r *moderation.Rules) (bool, error) {
 	stats, err := c.api.catalog.Stats(c.ctx())
 	return stats.Users >= r.MostUsers, err
 }
 
-// newcomer checks who registers, and gives the password its hash: that costs, so few may come from one address.
+// newcomer validates a registration and hashes its password. Hashing is expensive, so it is
+// rate-limited per address.
 func (c *call) newcomer(b *shape.Register) (n catalog.NewUser, err error) {
 	if auth.CheckPassword(b.Password) != nil {
 		return n, mistake("password", "must have 6 to 255 characters")
@@ -79,7 +80,7 @@ func (c *call) newcomer(b *shape.Register) (n catalog.NewUser, err error) {
 	return n, err
 }
 
-// free refuses a name that an account or a channel has.
+// free rejects a name that an account or channel already has.
 func (c *call) free(name string) error {
 	_, err := c.api.catalog.Account(c.ctx(), name)
 	if errors.Is(err, catalog.ErrNotFound) {
@@ -94,7 +95,7 @@ func (c *call) free(name string) error {
 	return err
 }
 
-// unused refuses a name that an account or a channel had once that is gone.
+// unused rejects the name of a deleted account or channel.
 func (c *call) unused(name string) error {
 	gone, err := c.api.catalog.HasDeparted(c.ctx(), name)
 	if err == nil && gone {
@@ -135,7 +136,7 @@ func registrationOf(r *moderation.Request) shape.Registration {
 	}
 }
 
-// registrationsQuery is PeerTube's of wishes to register.
+// registrationsQuery is PeerTube's query for listing registration requests.
 type registrationsQuery struct {
 	page
 	Sort   string `json:"sort" rule:"line,max=40" doc:"Ignored. Results are always sorted newest first."`
@@ -184,22 +185,25 @@ func (a *API) deleteRegistration(c *call, _ *none, _ *none) (none, error) {
 }
 
 const (
-	// newcomersAtOnce is how many may register from one address in newcomersIn: a household, or a class after another.
+	// newcomersAtOnce limits the registrations from one address per newcomersIn. That allows for a
+	// household, or a class in stages.
 	newcomersAtOnce, newcomersIn = 10, time.Hour
-	// newcomersOfSite is the same for an IPv6 /48, which one customer may have: with its 65,536 networks it would fill all places.
+	// newcomersOfSite is the limit for an IPv6 /48. One customer may own one, and its 65,536
+	// networks could otherwise fill the table.
 	newcomersOfSite = 30
-	// maxDoors bounds the memory of addresses.
+	// maxDoors limits the number of tracked addresses.
 	maxDoors = 4096
 )
 
-// doors count who registers, by address. The zero value is ready. Safe for concurrent use.
+// doors is a fixed-window rate limiter for registrations, by address. The zero value is ready to
+// use. It is safe for concurrent use.
 type doors struct {
 	mu    sync.Mutex
 	since time.Time
 	known map[netip.Prefix]int
 }
 
-// enters lets somebody register from an address, or not.
+// enters reports whether an address may register now, and if so counts the registration.
 func (d *doors) enters(from netip.Addr, now time.Time) bool {
 	network, site := listen.Network(from, listen.Machine), listen.Network(from, listen.Site)
 	d.mu.Lock()

@@ -12,10 +12,10 @@ import (
 	"shoal/internal/catalog/faces"
 )
 
-// truncated is how many characters of a description stand in lists, as PeerTube has it.
+// truncated is the maximum length of a description in lists, in characters, as in PeerTube.
 const truncated = 250
 
-// accountOf gives an account in full.
+// accountOf converts an account to its full form.
 func (c *call) accountOf(a *catalog.Account) shape.Account {
 	return shape.Account{
 		Actor:       c.accountActor(a),
@@ -26,10 +26,10 @@ func (c *call) accountOf(a *catalog.Account) shape.Account {
 	}
 }
 
-// channelOf gives a channel in full.
+// channelOf converts a channel to its full form.
 func (c *call) channelOf(ch *catalog.Channel) shape.Channel {
 	var owner *shape.Account
-	if ch.Account.ID != 0 { // else it is a stranger
+	if ch.Account.ID != 0 { // 0 for a stub from stranger
 		account := c.accountOf(&ch.Account)
 		owner = &account
 	}
@@ -47,21 +47,22 @@ func (c *call) channelOf(ch *catalog.Channel) shape.Channel {
 	}
 }
 
-// accountActor gives an account as it stands with what is of it.
+// accountActor converts an account to its summary.
 func (c *call) accountActor(a *catalog.Account) shape.Actor {
 	s := c.actor(a.ID, a.Name, a.DisplayName, a.URL, "/accounts/")
 	s.Avatars = c.images(faces.Place{Whose: faces.Account, Owner: a.ID, Kind: faces.Avatar}, a.Avatar, a.Updated)
 	return s
 }
 
-// channelActor gives a channel in the same way.
+// channelActor converts a channel to its summary.
 func (c *call) channelActor(ch *catalog.Channel) shape.Actor {
 	s := c.actor(ch.ID, ch.Name, ch.DisplayName, ch.URL, "/video-channels/")
 	s.Avatars = c.images(faces.Place{Whose: faces.Channel, Owner: ch.ID, Kind: faces.Avatar}, ch.Avatar, ch.Updated)
 	return s
 }
 
-// actor gives what both have; url is that of one of another instance, whose name has its host in it.
+// actor returns the fields common to accounts and channels. url is set only for a remote actor,
+// whose name includes its host.
 func (c *call) actor(id int64, name, display, url, path string) shape.Actor {
 	a := shape.Actor{ID: id, Name: name, DisplayName: display, URL: c.at.String() + path + name, Host: c.at.host}
 	if url != "" {
@@ -71,14 +72,14 @@ func (c *call) actor(id int64, name, display, url, path string) shape.Actor {
 	return a
 }
 
-// channelRef gives a channel as the pages show it with a video.
+// channelRef converts a channel to the summary that the web UI shows with a video.
 func (c *call) channelRef(ch *catalog.Channel) shape.ChannelRef {
 	return shape.ChannelRef{
 		Name: ch.Name, DisplayName: ch.DisplayName, Avatar: c.path(faces.Place{Whose: faces.Channel, Owner: ch.ID, Kind: faces.Avatar}, ch.Avatar),
 	}
 }
 
-// videoBase gives what a video has everywhere.
+// videoBase returns the fields common to all forms of a video.
 func (c *call) videoBase(v *catalog.Video) shape.VideoBase {
 	published := v.Published
 	if published.IsZero() {
@@ -119,7 +120,7 @@ func (c *call) videoBase(v *catalog.Video) shape.VideoBase {
 	return b
 }
 
-// truncate cuts a description for a list.
+// truncate shortens a description for a list.
 func truncate(s string) string {
 	if utf8.RuneCountInString(s) <= truncated {
 		return s
@@ -127,7 +128,7 @@ func truncate(s string) string {
 	return string([]rune(s)[:truncated-3]) + "..."
 }
 
-// listed gives a video of a list.
+// listed converts a video for a list.
 func (c *call) listed(v *catalog.Video) shape.Video {
 	b := c.videoBase(v)
 	b.Description = b.TruncatedDescription
@@ -138,7 +139,7 @@ func (c *call) listed(v *catalog.Video) shape.Video {
 	}
 }
 
-// managed gives a video of a list for who may manage it.
+// managed is like listed, with the fields for users who can manage the video.
 func (c *call) managed(v *catalog.Video) shape.Video {
 	s := c.listed(v)
 	state, no := shape.Named(shape.States, int64(v.State)), false
@@ -146,7 +147,7 @@ func (c *call) managed(v *catalog.Video) shape.Video {
 	return s
 }
 
-// details gives a video alone.
+// details converts a video to its full form.
 func (c *call) details(v *catalog.Video) (shape.VideoDetails, error) {
 	d := shape.VideoDetails{
 		VideoBase:          c.videoBase(v),
@@ -197,7 +198,8 @@ func (c *call) details(v *catalog.Video) (shape.VideoDetails, error) {
 	return d, nil
 }
 
-// share tells players what they need to take media from elsewhere: the hashes, and where other viewers are, if they may share.
+// share adds what players need for P2P and mirrors: the segment hashes and, if sharing is allowed,
+// the tracker.
 func (c *call) share(v *catalog.Video, d *shape.VideoDetails) error {
 	settings, err := c.api.catalog.Settings(c.ctx())
 	if err != nil || len(d.StreamingPlaylists) == 0 {
@@ -214,7 +216,7 @@ func (c *call) share(v *catalog.Video, d *shape.VideoDetails) error {
 	return nil
 }
 
-// absolute makes a URL of a path; "" stays.
+// absolute converts a path to a URL. It returns "" for "".
 func (c *call) absolute(path string) string {
 	if path == "" {
 		return ""
@@ -222,8 +224,8 @@ func (c *call) absolute(path string) string {
 	return c.at.String() + path
 }
 
-// playlists gives the playlist that other players are told, if there is one: of another instance's video its own. Where a token is
-// needed it is not in it: PeerTube's clients add it.
+// playlists returns the HLS playlist for third-party players, if there is one. For a remote video
+// it is the origin's. The URL has no media token, because PeerTube's clients add that.
 func (c *call) playlists(v *catalog.Video) []shape.StreamingPlaylist {
 	at := c.absolute(links.Playlist(v))
 	if v.Remote != nil {
@@ -244,7 +246,7 @@ func (c *call) playlists(v *catalog.Video) []shape.StreamingPlaylist {
 	return []shape.StreamingPlaylist{p}
 }
 
-// file gives a replay as one file, of the given size if that is not 0.
+// file describes a replay's MP4 file. If size is 0, it is estimated from the recordings.
 func (c *call) file(v *catalog.Video, size int64) shape.VideoFile {
 	f := shape.VideoFile{ID: v.ID}
 	for _, r := range v.Recordings {
@@ -264,7 +266,7 @@ func (c *call) file(v *catalog.Video, size int64) shape.VideoFile {
 	return f
 }
 
-// resolution names the height of a file, which is 0 for sound alone.
+// resolution labels a file's height, which is 0 for audio only.
 func resolution(height int) shape.Constant {
 	if height == 0 {
 		return shape.Constant{Label: "Audio only"}
@@ -272,7 +274,7 @@ func resolution(height int) shape.Constant {
 	return shape.Constant{ID: int64(height), Label: strconv.Itoa(height) + "p"}
 }
 
-// notNil makes an empty list of none: JSON knows the difference.
+// notNil replaces a nil slice with an empty one, so that it is encoded as [] instead of null.
 func notNil[T any](list []T) []T {
 	if list == nil {
 		return []T{}
@@ -280,7 +282,7 @@ func notNil[T any](list []T) []T {
 	return list
 }
 
-// videoID names a video in three ways.
+// videoID returns a video's three identifiers.
 func videoID(v *catalog.Video) shape.VideoID {
 	return shape.VideoID{ID: v.ID, UUID: v.UUID, ShortUUID: catalog.ShortUUID(v.UUID)}
 }

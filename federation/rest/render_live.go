@@ -16,14 +16,14 @@ import (
 	"shoal/internal/media"
 )
 
-// Words of a live's state beside broadcast's.
+// Values of shape.Live.State in addition to the broadcast states.
 const (
 	stateReplay = "replay"
 	stateEnded  = "ended"
 )
 
-// show gives a video as the pages show it, with a media token in its addresses where one is needed: the caller has been
-// found to be one who may see it.
+// show converts a video for the web UI, with a media token in its URLs if one is needed. Access to
+// the video must already have been checked.
 func (c *call) show(v *catalog.Video) (shape.Live, error) {
 	if v.Remote != nil {
 		l := c.showElsewhere(v)
@@ -72,7 +72,7 @@ func (c *call) showStatus(v *catalog.Video, s *broadcast.Status, known bool) (sh
 	return l, err
 }
 
-// showBroadcast adds what is known of the broadcast that runs or ran last.
+// showBroadcast adds the details of the current or most recent broadcast.
 func (c *call) showBroadcast(l *shape.Live, s *broadcast.Status, at, query string) error {
 	// Only the ingest node knows whether the recording works, but any node can serve it.
 	elsewhere := c.api.self() != "" && s.Node != "" && !strings.HasPrefix(s.Node, c.api.self())
@@ -112,7 +112,7 @@ func (c *call) showReplay(l *shape.Live, v *catalog.Video, query string) {
 	switch {
 	case v.Download:
 		l.DownloadURL = links.Download(v) + query
-	case c.manages(v): // where downloads are off, what the players get is still there
+	case c.manages(v): // with downloads disabled, managers can still use the playback file
 		l.DownloadURL = links.File(v) + query
 	}
 	for _, r := range v.Recordings {
@@ -129,7 +129,8 @@ func (c *call) showReplay(l *shape.Live, v *catalog.Video, query string) {
 	}
 }
 
-// tokenQuery is what is to be put behind the addresses of a video's media.
+// tokenQuery returns the query string to append to a video's media URLs, or "" if it needs no
+// token.
 func (c *call) tokenQuery(v *catalog.Video) (string, error) {
 	if !auth.NeedsToken(v) {
 		return "", nil
@@ -141,10 +142,10 @@ func (c *call) tokenQuery(v *catalog.Video) (string, error) {
 	return asQuery(token), nil
 }
 
-// asQuery is a media token as it is put behind an address.
+// asQuery returns the query string for a media token.
 func asQuery(token string) string { return "?" + m3u8.TokenKey + "=" + url.QueryEscape(token) }
 
-// stateOf says where a video is in its life.
+// stateOf returns the value of shape.Live.State.
 func stateOf(v *catalog.Video, s *broadcast.Status, known bool) string {
 	switch {
 	case !v.IsLive:
@@ -155,14 +156,15 @@ func stateOf(v *catalog.Video, s *broadcast.Status, known bool) string {
 	case known:
 		return s.State.String()
 	case v.State == catalog.Published:
-		return broadcast.Interrupted.String() // its encoder is on another node, or has not come back after a restart
+		// its encoder is on another node, or has not reconnected after a restart
+		return broadcast.Interrupted.String()
 	case v.State == catalog.LiveEnded:
 		return stateEnded
 	}
 	return broadcast.Waiting.String()
 }
 
-// endLive ends a broadcast; nothing if there is none.
+// endLive ends a stream's broadcast, if there is one.
 func (a *API) endLive(ctx context.Context, id media.LiveID) error {
 	if err := a.Lives.End(ctx, id); err != nil && !errors.Is(err, broadcast.ErrNotRunning) {
 		return err

@@ -13,15 +13,16 @@ import (
 	"shoal/internal/catalog"
 )
 
-// Finder finds what is on other instances and not here yet, and brings it. intake.Intake is one.
+// Finder looks up and imports remote videos and channels. intake.Intake implements it.
 type Finder interface {
-	// FindVideo gives the UUID of the video at an address.
+	// FindVideo returns the UUID of the video at a URL.
 	FindVideo(ctx context.Context, address string) (uuid string, err error)
-	// FindChannel gives the channel at an address, or called name@host.
+	// FindChannel returns the channel with the given URL or name@host.
 	FindChannel(ctx context.Context, text string) (*activitypub.Actor, error)
 }
 
-// How much one may have brought from elsewhere in a row, and then how often: all nodes keep it.
+// Rate limit per user for remote lookups, whose results every node stores: the burst and the refill
+// interval.
 const (
 	findsAtOnce = 20
 	findEach    = 20 * time.Second
@@ -35,7 +36,8 @@ func (a *API) searchCalls() []operation {
 	}
 }
 
-// searchQuery is PeerTube's (packages/models/src/search/videos-search-query.model.ts).
+// searchQuery is PeerTube's video search query
+// (packages/models/src/search/videos-search-query.model.ts).
 type searchQuery struct {
 	videosQuery
 	searchTarget
@@ -63,7 +65,8 @@ func (a *API) searchVideos(c *call, q *searchQuery, _ *none) (shape.Page[shape.V
 	return c.listVideos(&q.videosQuery, func(f *catalog.VideoFilter) {
 		f.UUIDs = uuids
 		if len(uuids) > 0 {
-			f.States = []catalog.VideoState{catalog.Published, catalog.WaitingForLive, catalog.LiveEnded} // who names a video means it, also while it waits
+			// a stream requested by UUID is found even while it is offline
+			f.States = []catalog.VideoState{catalog.Published, catalog.WaitingForLive, catalog.LiveEnded}
 		}
 		f.Published = catalog.Span{From: instant(q.StartDate), Until: instant(q.EndDate)}
 		f.Original = catalog.Span{From: instant(q.OriginalStart), Until: instant(q.OriginalEnd)}
@@ -78,16 +81,17 @@ func instant(t *time.Time) time.Time {
 	return *t
 }
 
-// isAddress says whether somebody looks for an address, not for words.
+// isAddress reports whether a search term is an http(s) URL.
 func isAddress(text string) bool {
 	u, err := url.Parse(strings.TrimSpace(text))
 	return err == nil && (u.Scheme == "https" || u.Scheme == "http") && u.Host != ""
 }
 
-// nobodys is a UUID that no video has.
+// nobodys is a UUID that matches no video.
 const nobodys = "00000000-0000-0000-0000-000000000000"
 
-// videoAt gives the UUID of the video at an address, of this instance or of another. Who is not logged in finds what is here.
+// videoAt returns the UUID of the local or remote video at a URL, or nobodys. Only logged-in users
+// can trigger an import.
 func (c *call) videoAt(text string) (string, error) {
 	text = strings.TrimSpace(text)
 	u, err := url.Parse(text)
@@ -112,7 +116,7 @@ func (c *call) videoAt(text string) (string, error) {
 	return uuid, nil
 }
 
-// lastOf is the last part of a path.
+// lastOf returns the last segment of a path.
 func lastOf(path string) string {
 	path = strings.TrimSuffix(path, "/")
 	return path[strings.LastIndexByte(path, '/')+1:]
@@ -142,7 +146,7 @@ func (a *API) searchChannels(c *call, q *channelsQuery, _ *none) (shape.Page[sha
 	return paged(&q.page, false, 1, []catalog.Channel{ch}[min(q.Start, 1):], c.channelOf), nil
 }
 
-// handleOf takes "name", "name@host" or an address apart; host is "" for this instance.
+// handleOf parses "name", "name@host" or a URL. host is "" for this instance.
 func (c *call) handleOf(text string) (name, host string) {
 	name, host, _ = strings.Cut(text, "@")
 	if isAddress(text) {
@@ -156,7 +160,7 @@ func (c *call) handleOf(text string) (name, host string) {
 	return name, strings.ToLower(host)
 }
 
-// channelAt finds a channel by its address or as name@host. catalog.ErrNotFound.
+// channelAt returns the channel with the given URL or name@host, or catalog.ErrNotFound.
 func (c *call) channelAt(text string) (catalog.Channel, error) {
 	text = strings.TrimPrefix(strings.TrimSpace(text), "@")
 	name, host := c.handleOf(text)
@@ -177,12 +181,13 @@ func (c *call) channelAt(text string) (catalog.Channel, error) {
 	}
 	name = found.PreferredUsername + "@" + activitypub.HostOf(found.ID)
 	if ch, err = c.api.catalog.Channel(c.ctx(), name); errors.Is(err, catalog.ErrNotFound) {
-		return stranger(name, found.Name, found.ID, c.now), nil // one can follow it all the same
+		return stranger(name, found.Name, found.ID, c.now), nil // users can still subscribe to it
 	}
 	return ch, err
 }
 
-// stranger is a channel of another instance of which no video is here, and so nothing else.
+// stranger returns a stub for a remote channel that is not in the catalog because none of its
+// videos are.
 func stranger(name, display, url string, since time.Time) catalog.Channel {
 	if display == "" {
 		display, _, _ = strings.Cut(name, "@")

@@ -38,7 +38,7 @@ func (a *API) postRefresh(c *call, _ *none, _ *none) (shape.Me, error) {
 	return c.enter(p)
 }
 
-// enter gives a log-in to the page.
+// enter sets the session cookies and returns the logged-in user.
 func (c *call) enter(p auth.Pair) (shape.Me, error) {
 	auth.SetCookies(c.w, c.r, p)
 	c.user = &p.User
@@ -47,7 +47,7 @@ func (c *call) enter(p auth.Pair) (shape.Me, error) {
 
 func (a *API) getSession(c *call, _ *none, _ *none) (shape.Me, error) { return c.me() }
 
-// me tells the caller about themselves.
+// me returns the current user's details.
 func (c *call) me() (shape.Me, error) {
 	u := c.user
 	m := shape.Me{
@@ -86,13 +86,13 @@ func (a *API) deleteSession(c *call, _ *none, _ *none) (none, error) {
 func (a *API) putPassword(c *call, _ *none, b *shape.Password) (none, error) {
 	err := c.changePassword(b.Current, b.New, "new", catalog.UserChange{})
 	if errors.Is(err, auth.ErrWrong) {
-		// Not 401: the page's log-in is good.
+		// Not 401, because the session is still valid.
 		err = refuseAs(http.StatusForbidden, codeInvalidGrant, "Current password is incorrect.")
 	}
 	return none{}, err
 }
 
-// setPassword gives the caller a first password of their own. All other log-ins end.
+// setPassword sets the caller's initial password and logs out all other sessions.
 func (c *call) setPassword(password string) error {
 	if auth.CheckPassword(password) != nil {
 		return mistake("password", "must have 6 to 255 characters")

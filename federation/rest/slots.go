@@ -9,30 +9,30 @@ import (
 )
 
 const (
-	// imageSlots is how many bodies with pictures are in memory at once: each may take 8 MB, and as much again when it is
-	// decoded.
+	// imageSlots limits the bodies with images that are in memory at once. Each may take 8 MB, and
+	// as much again when decoded.
 	imageSlots = 2
-	// passwordSlots is how many videos are given passwords at once. Each waits for one hash after another, so that log-ins have
-	// the rest of auth's queue.
+	// passwordSlots limits the requests that hash video passwords at once. Each hashes one password
+	// at a time, which leaves the rest of auth's queue for logins.
 	passwordSlots = 2
 )
 
-// slots are the places for what costs much. A user has one at a time, so that nobody can fill them alone. Safe for
-// concurrent use.
+// slots is a semaphore for expensive work. A user holds at most one slot, so no single user can
+// take them all. It is safe for concurrent use.
 type slots struct {
 	places int
-	full   string // what is said to who has waited in vain
+	full   string // error message for a wait that times out
 
 	mu     sync.Mutex
-	taken  map[int64]bool // by the user's number
-	change chan struct{}  // closed when a place becomes free
+	taken  map[int64]bool // by user ID
+	change chan struct{}  // closed when a slot is freed
 }
 
 func newSlots(places int, full string) slots {
 	return slots{places: places, full: full, taken: map[int64]bool{}, change: make(chan struct{})}
 }
 
-// take waits for a place for a user. done gives it back.
+// take waits for a slot for user. done releases it.
 func (s *slots) take(ctx context.Context, user int64) (done func(), err error) {
 	patience := time.NewTimer(10 * time.Second)
 	defer patience.Stop()
@@ -54,7 +54,7 @@ func (s *slots) take(ctx context.Context, user int64) (done func(), err error) {
 	}
 }
 
-// try takes a place if there is one for the user; if not, change tells when to try again.
+// try acquires a slot for user if possible. Otherwise change is closed when it is worth retrying.
 func (s *slots) try(user int64) (ok bool, change <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

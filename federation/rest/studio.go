@@ -67,7 +67,7 @@ type inspector interface {
 	Inspect(context.Context, media.LiveID) (broadcast.Status, bool)
 }
 
-// broadcast adds what is known of the broadcast that runs or ran last.
+// broadcast adds the details of the current or most recent broadcast.
 func (c *call) broadcast(s *shape.Studio, b *broadcast.Status) {
 	s.Since = shape.Time(b.Since)
 	s.Encoder, s.Protocol = b.Encoder, b.Protocol

@@ -29,7 +29,7 @@ func (a *API) subscriptionCalls() []operation {
 	}
 }
 
-// subscriptionsQuery is the part of the subscriptions that is asked for.
+// subscriptionsQuery is the query for listing subscriptions.
 type subscriptionsQuery struct {
 	page
 	Sort   string `json:"sort" rule:"line,max=40" default:"-createdAt" doc:"Any value sorts by subscription time. Prefix with - for newest first."`
@@ -60,7 +60,8 @@ func (a *API) getSubscriptions(c *call, q *subscriptionsQuery, _ *none) (shape.P
 	return paged(&q.page, false, total, shown, func(s *shape.Subscription) shape.Subscription { return *s }), err
 }
 
-// channelsFollowed gives the channels of subscriptions. Of one of another instance there may be nothing here but where it is.
+// channelsFollowed returns the channels of subscriptions, with stubs for remote ones that are not
+// in the catalog.
 func (c *call) channelsFollowed(all ...subscriptions.Subscription) ([]catalog.Channel, error) {
 	names := make([]string, len(all))
 	for i := range all {
@@ -84,7 +85,7 @@ func (c *call) channelsFollowed(all ...subscriptions.Subscription) ([]catalog.Ch
 	return channels, nil
 }
 
-// subscriptionsOf gives channels that the caller follows.
+// subscriptionsOf converts the caller's subscribed channels, adding the state of each follow.
 func (c *call) subscriptionsOf(channels ...catalog.Channel) ([]shape.Subscription, error) {
 	if err := c.countFollowers(channels...); err != nil {
 		return nil, err
@@ -121,7 +122,8 @@ func (a *API) postSubscription(c *call, _ *none, b *shape.NewSubscription) (none
 	return none{}, a.Subscriptions.Subscribe(c.ctx(), c.user.ID, ch)
 }
 
-// channelToFollow finds a channel by its name, by "name@host" or by its address. One that is not here is asked for where it is.
+// channelToFollow finds a channel by name, "name@host" or URL. It looks up an unknown remote
+// channel on its host.
 func (c *call) channelToFollow(text string) (found subscriptions.Channel, err error) {
 	text = strings.TrimPrefix(strings.TrimSpace(text), "@")
 	name, host := c.handleOf(text)
@@ -144,7 +146,7 @@ func (c *call) channelToFollow(text string) (found subscriptions.Channel, err er
 	}
 	there, err := c.api.Finder.FindChannel(c.ctx(), text)
 	switch {
-	case there != nil && there.Type == activitypub.TypeGroup: // though its videos may not have been had
+	case there != nil && there.Type == activitypub.TypeGroup: // even if importing its videos failed
 		return subscriptions.Channel{Name: there.PreferredUsername + "@" + activitypub.HostOf(there.ID), URL: there.ID}, nil
 	case c.ctx().Err() != nil:
 		return found, err
@@ -159,7 +161,7 @@ func (c *call) channelToFollow(text string) (found subscriptions.Channel, err er
 	return found, f
 }
 
-// admits refuses a channel of a host of which nothing is wanted here, or not yet.
+// admits rejects a channel that is blocked, or whose host is blocked or not approved.
 func (c *call) admits(host, channel string) error {
 	judges := c.api.Moderator.Moderation
 	muted, err := judges.Muted(c.ctx(), host, channel)
@@ -238,8 +240,9 @@ func (a *API) postFeedToken(c *call, _ *none, _ *none) (shape.ScopedTokens, erro
 	return shape.ScopedTokens{FeedToken: token}, err
 }
 
-// countFollowers reads how many follow some channels: users here, and whoever does elsewhere. Of others' channels it is not known, and
-// which of them users here follow is nobody's business.
+// countFollowers loads the follower counts of local channels, as local subscribers plus remote
+// followers. Remote channels get none: their totals are unknown, and local subscriptions are
+// private.
 func (c *call) countFollowers(channels ...catalog.Channel) error {
 	var names []string
 	for i := range channels {

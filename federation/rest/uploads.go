@@ -20,23 +20,25 @@ import (
 	"shoal/internal/storage/uploads"
 )
 
-// Where files are sent.
+// Upload routes.
 const (
-	// ResumablePath takes files in pieces. UploadKey names the upload in its query: an ID, a dot, and the node that has what came.
+	// ResumablePath accepts files in chunks. Its query parameter UploadKey identifies the upload as
+	// ID.NODE, where NODE stores the data received so far.
 	ResumablePath = "/api/v1/videos/upload-resumable"
 	UploadKey     = "upload_id"
 	wholePath     = "/api/v1/videos/upload"
-	// MakingPath is where one asks how it goes with the making of a video, of which one node has the file.
+	// MakingPath reports the processing status of an upload, whose file is on one node.
 	MakingPath = "/api/v1/videos/{id}/transcoding"
 )
 
-// IsUpload says whether a request's body is a file, which is bounded here.
+// IsUpload reports whether a request's body is a file upload, whose size the handler limits.
 func IsUpload(r *http.Request) bool {
 	path := strings.TrimSuffix(r.URL.Path, "/")
 	return (path == ResumablePath || path == bundlePath) && r.Method == http.MethodPut || path == wholePath && r.Method == http.MethodPost
 }
 
-// Uploads take files and make videos of them. uploads.Uploads is one; its refusals are known here.
+// Uploads receives files and processes them into videos. uploads.Uploads implements it, and
+// uploadStatuses maps its refusals.
 type Uploads interface {
 	Begin(ctx context.Context, user, size int64, v catalog.NewUpload) (id string, err error)
 	Have(user int64, id string) (have, size int64, err error)
@@ -71,12 +73,12 @@ func (a *API) uploadCalls() []operation {
 	}
 }
 
-// uploadQuery names an upload.
+// uploadQuery identifies an upload.
 type uploadQuery struct {
 	ID string `json:"upload_id" rule:"required,line,max=200"`
 }
 
-// noUploads refuses where no files are taken.
+// noUploads returns an error if uploads are disabled.
 func (a *API) noUploads() error {
 	if a.Uploads == nil {
 		return refuseAs(http.StatusForbidden, codeUploadsDisabled, "Uploads are disabled on this instance.")
@@ -84,7 +86,7 @@ func (a *API) noUploads() error {
 	return nil
 }
 
-// uploadStatuses are those of refusals about files.
+// uploadStatuses maps the refusal codes of uploads to HTTP statuses.
 var uploadStatuses = map[string]int{
 	catalog.ErrQuota.Code: http.StatusRequestEntityTooLarge, uploads.ErrTooLarge.Code: http.StatusRequestEntityTooLarge,
 	uploads.ErrRoom.Code: http.StatusInsufficientStorage, uploads.ErrMany.Code: http.StatusTooManyRequests, uploads.ErrNone.Code: http.StatusNotFound,
@@ -92,7 +94,7 @@ var uploadStatuses = map[string]int{
 	uploads.ErrNoFFmpeg.Code: http.StatusServiceUnavailable, uploads.ErrMaking.Code: http.StatusConflict,
 }
 
-// unuploaded makes a fault of what became of a file.
+// unuploaded converts an upload's refusal to a fault. Other errors are returned unchanged.
 func unuploaded(err error) error {
 	refusal := (*state.Refusal)(nil)
 	if !errors.As(err, &refusal) || uploadStatuses[refusal.Code] == 0 {
@@ -125,7 +127,7 @@ func (a *API) postUpload(c *call, _ *none, b *shape.NewUpload) (none, error) {
 	return none{}, nil
 }
 
-// newUpload takes over what is said of a video.
+// newUpload validates and converts the metadata of an upload.
 func (c *call) newUpload(b *shape.NewUpload) (n catalog.NewUpload, err error) {
 	if err := c.mayPublish(b.ChannelID); err != nil {
 		return n, err
@@ -146,7 +148,7 @@ func (c *call) newUpload(b *shape.NewUpload) (n catalog.NewUpload, err error) {
 	return n, nil
 }
 
-// uploadID finds the name that Uploads gave.
+// uploadID returns the upload's ID from the query, without the node suffix.
 func (c *call) uploadID() (string, error) {
 	m := uploadName.FindStringSubmatch(c.r.URL.Query().Get(UploadKey))
 	if m == nil {
@@ -157,7 +159,8 @@ func (c *call) uploadID() (string, error) {
 
 var (
 	uploadName = regexp.MustCompile(`^([0-9a-f-]{36})(?:\..*)?$`)
-	// contentRange is RFC 9110, section 14.4, with "*" for a question.
+	// contentRange matches a Content-Range header (RFC 9110, section 14.4). A range of "*" queries
+	// progress.
 	contentRange = regexp.MustCompile(`^bytes (?:(\d{1,15})-(\d{1,15})|\*)/(\d{1,15}|\*)$`)
 )
 
@@ -177,7 +180,7 @@ func (a *API) putUpload(c *call) error {
 			return refuse(http.StatusBadRequest, "Invalid Content-Range header. Use the form bytes 0-1023/4096, or bytes */4096 to query progress.")
 		}
 		asks = m[1] == ""
-		at, _ = strconv.ParseInt(m[1], 10, 64) // digits, or nothing
+		at, _ = strconv.ParseInt(m[1], 10, 64) // digits or empty
 	}
 	if !asks {
 		_, err = a.Uploads.Write(c.ctx(), c.user.ID, id, at, c.r.Body)
@@ -191,13 +194,14 @@ func (a *API) putUpload(c *call) error {
 			c.w.Header().Set("Range", fmt.Sprintf("bytes=0-%d", have-1))
 		}
 		c.w.Header().Set("Cache-Control", "no-store")
-		c.w.WriteHeader(http.StatusPermanentRedirect) // what is meant is "Resume Incomplete", as Google's uploads have it
+		// means "Resume Incomplete" in Google's resumable upload protocol
+		c.w.WriteHeader(http.StatusPermanentRedirect)
 		return nil
 	}
 	return c.complete(id, nil)
 }
 
-// cutShort makes a fault of a file that did not come as it should.
+// cutShort converts an error from receiving a file to a fault.
 func (c *call) cutShort(err error) error {
 	known := unuploaded(err)
 	if f := (*fault)(nil); errors.As(known, &f) {
@@ -209,7 +213,7 @@ func (c *call) cutShort(err error) error {
 	return unread(err)
 }
 
-// complete answers with the video of a file that is here.
+// complete finishes a fully received upload and responds with the new video.
 func (c *call) complete(id string, n *catalog.NewUpload) error {
 	v, err := c.api.Uploads.Complete(c.ctx(), c.user.ID, id, n)
 	if err != nil {
@@ -229,7 +233,7 @@ func (a *API) cancelUpload(c *call, _ *uploadQuery, _ *none) (none, error) {
 	return none{}, err
 }
 
-// postWhole takes a form with a file in it. The fields may come before the file or behind it.
+// postWhole accepts an upload as one multipart form. The fields may precede or follow the file.
 func (a *API) postWhole(c *call) error {
 	if err := a.noUploads(); err != nil {
 		return err
@@ -247,7 +251,7 @@ func (a *API) postWhole(c *call) error {
 	if err != nil {
 		return unuploaded(err)
 	}
-	defer func() { _ = a.Uploads.Cancel(c.user.ID, id) }() // if no video came of it
+	defer func() { _ = a.Uploads.Cancel(c.user.ID, id) }() // no effect once the upload is complete
 	values, hasFile := url.Values{}, false
 	var thumbnail []byte
 	text := int64(0)
@@ -325,10 +329,12 @@ func (c *call) completeWithThumbnail(id string, n *catalog.NewUpload, image []by
 	return c.answer(shape.CreatedVideo{Video: videoID(&v)})
 }
 
-// uploadPiece is how much of a file a client is asked to send at once: little is sent twice when a connection breaks.
+// uploadPiece is the chunk size suggested to clients. It limits what is resent after a broken
+// connection.
 const uploadPiece = 16 << 20
 
-// unmade says why nothing came of an upload; "" for who may not know, or if all is well.
+// unmade returns the reason why processing an upload failed, or "" if it did not fail or the caller
+// cannot manage the video.
 func (c *call) unmade(v *catalog.Video) string {
 	if v.State != catalog.Unmade || !c.manages(v) {
 		return ""

@@ -21,7 +21,7 @@ func (a *API) userCalls() []operation {
 	}
 }
 
-// usersQuery is the part of the users that is asked for.
+// usersQuery is the query for listing users.
 type usersQuery struct {
 	page
 	Sort    string `json:"sort" rule:"line,max=40" enum:"id,-id,username,-username,createdAt,-createdAt,role,-role,videoQuotaUsed,-videoQuotaUsed" default:"-createdAt"`
@@ -39,7 +39,7 @@ func (a *API) getUsers(c *call, q *usersQuery, _ *none) (shape.Page[shape.User],
 	return paged(&q.page, false, total, users, c.userOf), nil
 }
 
-// userOf gives a user, without channels.
+// userOf converts a user, without channels.
 func (c *call) userOf(u *catalog.User) shape.User {
 	return shape.User{
 		ID: u.ID, Username: u.Name, Email: shape.Text(u.Email), Theme: "instance-default", EmailVerified: u.Email != "",
@@ -54,7 +54,7 @@ func (c *call) userOf(u *catalog.User) shape.User {
 	}
 }
 
-// fullUser gives a user with channels and what the recordings take.
+// fullUser converts a user, with channels, special playlists and storage usage.
 func (c *call) fullUser(u *catalog.User) (shape.User, error) {
 	s := c.userOf(u)
 	channels, err := c.channelsOf(u)

@@ -9,16 +9,17 @@ import (
 	"shoal/internal/catalog/auth"
 )
 
-// page is the part of a list that is asked for.
+// page holds the pagination parameters of a list.
 type page struct {
 	Start int `json:"start" rule:"min=0,max=10000000" default:"0" doc:"Number of results to skip."`
 	Count int `json:"count" rule:"min=0,max=100" default:"15"`
 }
 
-// cut gives start and count for the catalog, in which no count means 15, not 0.
+// cut returns start and count for the catalog. count is at least 1, because the catalog treats 0 as
+// its default of 15.
 func (p *page) cut() (start, count int) { return p.Start, max(p.Count, 1) }
 
-// paged makes a piece of a list.
+// paged builds a page from list, converting its items with each.
 func paged[T, S any](p *page, skipCount bool, total int, list []T, each func(*T) S) shape.Page[S] {
 	piece := shape.Page[S]{Data: make([]S, 0, len(list))}
 	if !skipCount {
@@ -33,7 +34,8 @@ func paged[T, S any](p *page, skipCount bool, total int, list []T, each func(*T)
 	return piece
 }
 
-// videosQuery is PeerTube's of lists of videos (packages/models/src/search/videos-common-query.model.ts).
+// videosQuery is PeerTube's query for listing videos
+// (packages/models/src/search/videos-common-query.model.ts).
 type videosQuery struct {
 	page
 	Sort             string   `json:"sort" rule:"line,max=40" doc:"Sort field, such as publishedAt, createdAt, name, duration, views or trending. Prefix with - for descending order."`
@@ -56,10 +58,11 @@ type videosQuery struct {
 	IncludeScheduledLive bool `json:"includeScheduledLive" doc:"Also list waiting streams that have an upcoming start time."`
 }
 
-// notPublished is the bit of include that adds waiting and ended lives (packages/models/src/videos/video-include.enum.ts).
+// notPublished is the bit of include that adds videos in all other states, such as waiting and
+// ended streams (packages/models/src/videos/video-include.enum.ts).
 const notPublished = 1
 
-// filter makes the catalog's filter of a query; empty says that nothing here can match.
+// filter converts a query to a catalog filter. empty means that nothing can match.
 func (c *call) filter(q *videosQuery) (f catalog.VideoFilter, empty bool, err error) {
 	f = catalog.VideoFilter{
 		Viewer: c.viewer(), IsLive: q.IsLive, Search: q.Search, Sort: q.Sort,
@@ -95,7 +98,7 @@ func (c *call) filter(q *videosQuery) (f catalog.VideoFilter, empty bool, err er
 	return f, without, nil
 }
 
-// whose takes PeerTube's isLocal: without it, others' videos are listed too.
+// whose converts PeerTube's isLocal. If it is absent, both local and remote videos are listed.
 func whose(local *bool) catalog.Whose {
 	switch {
 	case local == nil:
@@ -106,12 +109,12 @@ func whose(local *bool) catalog.Whose {
 	return catalog.Others
 }
 
-// allStates are those that a video can be in here.
+// allStates returns all video states.
 func allStates() []catalog.VideoState {
 	return []catalog.VideoState{catalog.Published, catalog.WaitingForLive, catalog.LiveEnded, catalog.InTheMaking, catalog.Unmade}
 }
 
-// listVideos answers with the videos of a filter that narrows the query's.
+// listVideos returns a page of videos for q, with the filter further restricted by narrow.
 func (c *call) listVideos(q *videosQuery, narrow func(*catalog.VideoFilter)) (shape.Page[shape.Video], error) {
 	f, empty, err := c.filter(q)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"shoal/internal/live/audience"
 )
 
-// forAnHour is for lists of labels.
+// forAnHour is the Cache-Control value for lists of constants.
 const forAnHour = "public, max-age=3600"
 
 func (a *API) videoCalls() []operation {
@@ -39,7 +39,7 @@ func (a *API) getVideos(c *call, q *videosQuery, _ *none) (shape.Page[shape.Vide
 	return c.listVideos(q, func(*catalog.VideoFilter) {})
 }
 
-// labels answers with a table of constants, by their numbers.
+// labels returns a handler that lists labels by ID.
 func labels(all map[int64]string) func(*call, *none, *none) (map[string]string, error) {
 	texts := make(map[string]string, len(all))
 	for id, label := range all {
@@ -98,7 +98,7 @@ func (a *API) putVideo(c *call, _ *none, b *shape.VideoChange) (none, error) {
 	return none{}, err
 }
 
-// videoChange takes over what a body says about a video, but for its passwords and pictures.
+// videoChange converts a request's metadata, except for passwords and images.
 func videoChange(t *shape.VideoText) catalog.VideoChange {
 	ch := catalog.VideoChange{
 		Description: t.Description.Pointer(), Support: t.Support.Pointer(), Category: t.Category.Pointer(), Licence: t.Licence.Pointer(),
@@ -114,7 +114,8 @@ func videoChange(t *shape.VideoText) catalog.VideoChange {
 	return ch
 }
 
-// commentsOf gives the policy of comments, in PeerTube's newer form or its older one; 0 if neither came.
+// commentsOf returns the comment policy from PeerTube's current or legacy field, or 0 if neither is
+// set.
 func commentsOf(t *shape.VideoText) int {
 	switch {
 	case t.CommentsPolicy != nil:
@@ -127,7 +128,8 @@ func commentsOf(t *shape.VideoText) int {
 	return commentsOff
 }
 
-// mayPublish refuses a channel that the caller may not put videos into: what is in it counts to its owner's quota.
+// mayPublish rejects a channel that the caller may not publish to, since its videos count toward
+// its owner's quota.
 func (c *call) mayPublish(id int64) error {
 	ch, err := c.channelNamed(id)
 	if err == nil && !auth.CanPublish(c.who(), &ch) {
@@ -136,8 +138,8 @@ func (c *call) mayPublish(id int64) error {
 	return err
 }
 
-// mayMove refuses a channel that the video may not be moved to: it stays with its account. Whoever moderates does not take
-// over what is others', nor makes it count to the quota of a third.
+// mayMove rejects moving a video to another account's channel, so that a moderator can neither take
+// over a video nor charge it to a third party's quota.
 func (c *call) mayMove(id int64) error {
 	ch, err := c.channelNamed(id)
 	if err == nil && ch.Account.ID != c.video.Channel.Account.ID {
@@ -146,7 +148,7 @@ func (c *call) mayMove(id int64) error {
 	return err
 }
 
-// channelNamed finds the channel that a body names.
+// channelNamed returns the channel for a body's channelId.
 func (c *call) channelNamed(id int64) (catalog.Channel, error) {
 	ch, err := c.api.catalog.ChannelByID(c.ctx(), id)
 	if errors.Is(err, catalog.ErrNotFound) {
@@ -155,7 +157,8 @@ func (c *call) channelNamed(id int64) (catalog.Channel, error) {
 	return ch, err
 }
 
-// passwords takes over a video's passwords, which only one of privacy 5 has; a video that becomes one needs some.
+// passwords hashes the given passwords into change if the video is or becomes password protected. A
+// video that becomes protected needs at least one.
 func (c *call) passwords(change *catalog.VideoChange, given *[]string, was catalog.Privacy) error {
 	becomes := was
 	if change.Privacy != nil {
@@ -183,11 +186,11 @@ func (c *call) passwords(change *catalog.VideoChange, given *[]string, was catal
 	return nil
 }
 
-// deletePatience is what a deletion may take, the end of a broadcast included.
+// deletePatience is the timeout of a deletion, including ending the broadcast.
 const deletePatience = 20 * time.Second
 
-// toTheEnd is a context for what must not stop half-way because the caller has gone: what is deleted in the catalog must be
-// deleted on the disk, too.
+// toTheEnd returns a context that outlives a client's disconnect, for work that must not stop
+// halfway. For example, a video deleted from the catalog must also be deleted from disk.
 func (c *call) toTheEnd() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.WithoutCancel(c.ctx()), deletePatience)
 }
@@ -201,7 +204,7 @@ func (a *API) deleteVideo(c *call, _ *none, _ *none) (none, error) {
 	return none{}, a.destroy(ctx, &c.video)
 }
 
-// destroy deletes a video with all that is of it.
+// destroy ends a video's broadcast, if any, and deletes the video and its files.
 func (a *API) destroy(ctx context.Context, v *catalog.Video) error {
 	if v.IsLive {
 		if err := a.endLive(ctx, v.LiveID()); err != nil {
@@ -248,7 +251,7 @@ func (a *API) postView(c *call, _ *none, b *shape.View) (none, error) {
 	case c.video.Remote == nil:
 		a.audience.Watch(s, c.now)
 	case a.Views != nil:
-		a.Views.Watch(s) // its own instance counts
+		a.Views.Watch(s) // its origin counts the view
 	}
 	return none{}, nil
 }

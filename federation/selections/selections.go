@@ -1,8 +1,9 @@
-// Package selections owns how playlists of other instances come here: what an account that has videos here tells of its own is fetched,
-// and kept with those of its videos that are here, too.
+// Package selections imports remote playlists. It fetches a playlist only if its account has videos
+// in the catalog, and keeps only the entries whose videos are in the catalog too.
 //
-// Run is a goroutine, the caller's: it fetches one playlist after another, each a while after it was told of, since whoever fills one tells
-// of every video. It fetches videos only for Find, never takes what one host says about another, and keeps nothing of who has nothing here.
+// Run fetches one playlist at a time, some time after its activity arrives, because the origin
+// sends an activity for every video that is added. Only Find fetches videos. A host is never
+// trusted about another host.
 package selections
 
 import (
@@ -22,37 +23,39 @@ import (
 )
 
 const (
-	// settles is how long it is until a playlist that was told of is fetched, and rests until it is fetched once more.
+	// settles is the delay between a playlist's activity and its fetch. rests is the minimum
+	// interval between fetches of one playlist.
 	settles, rests = 10 * time.Second, 5 * time.Minute
-	// mostWaiting is how many wait to be fetched, and ofHost how many of one host. Others are left out until they are told of again.
+	// mostWaiting limits the fetch queue, and ofHost its entries per host. A playlist that does not
+	// fit is dropped until its next activity.
 	mostWaiting, ofHost = 500, 50
-	// What is taken of one. PeerTube has ten on a page, and each has to be asked for.
+	// Limits per playlist. PeerTube lists ten elements per page, and each takes a request.
 	mostPages, mostVideos = 20, 200
-	// patience is how long one may take.
+	// patience is the timeout for fetching one playlist.
 	patience = 2 * time.Minute
 )
 
 var errDeleted = fmt.Errorf("%w: the playlist was deleted or hidden during the import", activitypub.ErrRefused)
 
-// World is where other instances' objects are had from. actors.Actors is one.
+// World fetches objects from remote instances. actors.Actors implements it.
 type World interface {
 	Object(ctx context.Context, id string) (activitypub.Object, error)
 }
 
-// Videos knows which videos are here. catalog.Catalog does.
+// Videos looks up stored videos. catalog.Catalog implements it.
 type Videos interface {
 	Video(ctx context.Context, ref string) (catalog.Video, error)
 	VideoElsewhere(ctx context.Context, url string) (catalog.Video, error)
 	VideoOfElsewhere(ctx context.Context, actor string) (catalog.Video, error)
 }
 
-// Shelf keeps playlists. playlists.Playlists does.
+// Shelf stores remote playlists. playlists.Playlists implements it.
 type Shelf interface {
 	PutElsewhere(ctx context.Context, list playlists.Playlist, videos []playlists.Element) error
 	DropElsewhere(ctx context.Context, url string) error
 }
 
-// Options are what a Selections needs.
+// Options configures a Selections.
 type Options struct {
 	At     activitypub.Addresses // this instance's
 	Rules  activitypub.Rules
@@ -67,19 +70,20 @@ type Options struct {
 	Admits   func(ctx context.Context, host string, accounts ...string) (bool, error)
 }
 
-// Selections takes other instances' playlists in. Safe for concurrent use; Run must run for any to be had.
+// Selections imports remote playlists. It is safe for concurrent use. Queued playlists are fetched
+// only while Run is running.
 type Selections struct {
 	o        Options
 	requests *rate.Limiter
 
 	mu      sync.Mutex
-	waiting map[string]*told     // by id
-	fetched map[string]time.Time // until when one rests
+	waiting map[string]*told     // by playlist ID
+	fetched map[string]time.Time // earliest time of the next fetch
 	deleted map[*told]bool       // imports in progress; true once Gone is called for the playlist
-	news    chan struct{}        // has one when something waits
+	news    chan struct{}        // signaled when a playlist is queued
 }
 
-// told is a playlist as its account has told of it.
+// told is a playlist to fetch. by is the ID of its account.
 type told struct {
 	by   string
 	list *activitypub.Playlist
@@ -89,7 +93,7 @@ type told struct {
 	importVideos bool // fetch the videos that are not stored yet
 }
 
-// New makes a Selections.
+// New returns a Selections.
 func New(o Options) *Selections {
 	return &Selections{
 		o: o, requests: rate.NewLimiter(requestsPerSecond, requestBurst),
@@ -97,7 +101,8 @@ func New(o Options) *Selections {
 	}
 }
 
-// Told takes a playlist that an account tells of. The Rules have judged it.
+// Told queues a playlist that the account by has created or updated. The caller must have validated
+// it with Rules.
 func (s *Selections) Told(ctx context.Context, by string, p *activitypub.Playlist) error {
 	if !activitypub.SameHost(by, p.ID) {
 		return nil
@@ -137,7 +142,8 @@ func (s *Selections) enqueue(t *told, delay time.Duration) {
 	}
 }
 
-// Gone forgets a playlist whose host says that it is no more. It may be something else that is gone.
+// Gone removes a playlist that its host has deleted. id may identify another kind of object, which
+// is ignored.
 func (s *Selections) Gone(ctx context.Context, by, id string) error {
 	if !activitypub.SameHost(by, id) {
 		return nil
@@ -153,7 +159,7 @@ func (s *Selections) Gone(ctx context.Context, by, id string) error {
 	return s.o.Shelf.DropElsewhere(ctx, id)
 }
 
-// Run fetches what was told of, until ctx ends.
+// Run fetches queued playlists until ctx ends.
 func (s *Selections) Run(ctx context.Context) error {
 	for {
 		next, wait := s.next(time.Now())
@@ -176,7 +182,7 @@ func (s *Selections) Run(ctx context.Context) error {
 	}
 }
 
-// next gives the one that is due; if there is none, how long it is until there may be one.
+// next dequeues the playlist that is due. If there is none, it returns how long to wait.
 func (s *Selections) next(now time.Time) (first *told, wait time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -201,7 +207,7 @@ func (s *Selections) next(now time.Time) (first *told, wait time.Duration) {
 	return first, 0
 }
 
-// take fetches what is in a playlist, and keeps it.
+// take fetches a playlist's elements and stores the playlist.
 func (s *Selections) take(ctx context.Context, t *told) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -231,7 +237,7 @@ func (s *Selections) take(ctx context.Context, t *told) error {
 		return err
 	}
 	s.mu.Lock()
-	_, again := s.waiting[p.ID] // or it has gone, and come again
+	_, again := s.waiting[p.ID] // a newer version was queued meanwhile
 	s.mu.Unlock()
 	if again && !t.importVideos {
 		return nil
@@ -252,7 +258,7 @@ func (s *Selections) wasDeleted(t *told) bool {
 	return s.deleted[t]
 }
 
-// videos asks for a playlist's elements, and gives those whose video is here.
+// videos fetches a playlist's elements and returns those whose video is stored.
 func (s *Selections) videos(ctx context.Context, t *told) (all []playlists.Element, err error) {
 	ids, err := s.items(ctx, t.list.ID, t.list.First, t.limit)
 	if err != nil {
@@ -270,7 +276,8 @@ func (s *Selections) videos(ctx context.Context, t *told) (all []playlists.Eleme
 	return all, nil
 }
 
-// element asks for a video's place in a playlist; nil if the video is not here.
+// element fetches a playlist entry. It returns nil if the entry is invalid or its video is not
+// stored.
 func (s *Selections) element(ctx context.Context, id string, t *told) (*playlists.Element, error) {
 	if !activitypub.SameHost(id, t.list.ID) {
 		return nil, nil
@@ -296,7 +303,7 @@ func (s *Selections) element(ctx context.Context, id string, t *told) (*playlist
 	return &playlists.Element{Video: v.ID, Start: seconds(e.Start), Stop: seconds(e.Stop)}, nil
 }
 
-// find finds a video by its id: a public one of this instance, or one of another that is here.
+// find returns the public local video or stored remote video with the given ActivityPub ID.
 func (s *Selections) find(ctx context.Context, id string) (catalog.Video, error) {
 	p, ours := s.o.At.Place(id)
 	if !ours {
@@ -312,7 +319,7 @@ func (s *Selections) find(ctx context.Context, id string) (catalog.Video, error)
 	return v, err
 }
 
-// longest is more than any video has, in seconds.
+// longest is an upper bound on any video's duration, in seconds.
 const longest = 1e8
 
 func seconds(f *float64) *int64 {

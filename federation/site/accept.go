@@ -10,8 +10,9 @@ import (
 	"shoal/internal/catalog"
 )
 
-// wantsObject says whether a request is for an object and not for a page: its Accept names a type of ActivityPub, and no page's
-// before it or with more weight (RFC 9110, section 12.5.1). "*/*" alone is a page's.
+// wantsObject reports whether a request prefers ActivityPub to HTML: Accept has an ActivityPub type
+// that no HTML type outweighs or, at equal weight, precedes (RFC 9110, section 12.5.1). "*/*" alone
+// means HTML.
 func wantsObject(head http.Header) bool {
 	best, object := 0.0, false
 	for entry := range strings.SplitSeq(strings.Join(head.Values("Accept"), ","), ",") {
@@ -30,7 +31,7 @@ func wantsObject(head http.Header) bool {
 	return object
 }
 
-// weight reads q among a type's parameters: 1 if it is not there, 0 if it makes no sense.
+// weight returns the q parameter of a media range: 1 if it is absent and 0 if it is invalid.
 func weight(params string) float64 {
 	for p := range strings.SplitSeq(params, ";") {
 		name, value, _ := strings.Cut(strings.TrimSpace(p), "=")
@@ -46,7 +47,7 @@ func weight(params string) float64 {
 	return 1
 }
 
-// redirect sends whoever wants no object to the page that is about the same.
+// redirect sends a browser to the web page for an object.
 func redirect(w http.ResponseWriter, r *http.Request, p activitypub.Place) error {
 	var to string
 	switch p.Kind {

@@ -10,14 +10,14 @@ import (
 	"shoal/federation/activitypub"
 )
 
-// How long an answer may be kept. Of an object it must be asked whether it is still so, which the ETag makes cheap: somebody who
-// fetched a live from a cache would miss that it has begun, and not ask again for days.
+// Cache-Control values. Objects must be revalidated, which the ETag makes cheap. An instance that
+// got a stale stream from a cache would miss its start and not refetch it for days.
 const (
 	untilChanged = "no-cache"
 	forMinutes   = "public, max-age=600"
 )
 
-// send answers with a document.
+// send responds with doc as JSON.
 func send(w http.ResponseWriter, r *http.Request, media, cache string, doc any) error {
 	text, err := activitypub.Encode(doc)
 	if err != nil {
@@ -37,12 +37,12 @@ func sendText(w http.ResponseWriter, r *http.Request, media, cache string, text 
 	return nil
 }
 
-// sendObject answers with an object or an activity.
+// sendObject responds with an object or activity.
 func sendObject(w http.ResponseWriter, r *http.Request, o activitypub.Object) error {
 	return send(w, r, activitypub.MediaActivity, untilChanged, o)
 }
 
-// sendActivity answers with an activity, if there is one.
+// sendActivity returns a function that responds with a builder's activity or returns its error.
 func sendActivity(w http.ResponseWriter, r *http.Request) func(*activitypub.Activity, error) error {
 	return func(a *activitypub.Activity, err error) error {
 		if err != nil {

@@ -9,7 +9,7 @@ import (
 	"shoal/internal/network/httpd"
 )
 
-// Where others begin.
+// Discovery paths.
 const (
 	nodeInfoLinks = "/.well-known/nodeinfo"
 	nodeInfo      = "/nodeinfo/2.0.json"
@@ -17,10 +17,10 @@ const (
 	hostMeta      = "/.well-known/host-meta"
 )
 
-// software is what the program is called in the statistics of the fediverse.
+// software is the program's name in NodeInfo.
 const software = "shoal"
 
-// discover answers with one of the documents that say where things are.
+// discover serves the NodeInfo, host-meta and WebFinger documents.
 func (h *Handler) discover(w http.ResponseWriter, r *http.Request) error {
 	switch r.URL.Path {
 	case nodeInfoLinks:
@@ -33,7 +33,7 @@ func (h *Handler) discover(w http.ResponseWriter, r *http.Request) error {
 	return h.nodeInfo(w, r)
 }
 
-// nodeInfo says what runs here. Who was active when is not known: nobody is followed about.
+// nodeInfo serves NodeInfo. It has no active user counts, because user activity is not tracked.
 func (h *Handler) nodeInfo(w http.ResponseWriter, r *http.Request) error {
 	settings, err := h.Facts.Settings(r.Context())
 	if err != nil {
@@ -55,7 +55,7 @@ func (h *Handler) nodeInfo(w http.ResponseWriter, r *http.Request) error {
 	return send(w, r, activitypub.MediaNodeInfo, forMinutes, n)
 }
 
-// finger says who a name is, or an actor's URL.
+// finger serves WebFinger for a handle or an actor's URL.
 func (h *Handler) finger(w http.ResponseWriter, r *http.Request) error {
 	resource := r.URL.Query().Get("resource")
 	if resource == "" {
@@ -75,7 +75,7 @@ func (h *Handler) finger(w http.ResponseWriter, r *http.Request) error {
 	return send(w, r, activitypub.MediaJRD, forMinutes, h.build.WebFinger(a.PreferredUsername, a.ID, page))
 }
 
-// whom finds the actor that WebFinger asks for.
+// whom returns the actor for a WebFinger resource.
 func (h *Handler) whom(r *http.Request, resource string) (*activitypub.Actor, error) {
 	if place, ok := h.at.Place(resource); ok && len(place.Below) == 0 {
 		switch place.Kind {
@@ -93,8 +93,8 @@ func (h *Handler) whom(r *http.Request, resource string) (*activitypub.Actor, er
 	return h.Publisher.Actor(r.Context(), name)
 }
 
-// isUs says whether a host is ours, with or without the port: people leave it out, and PeerTube may add one that goes without
-// saying.
+// isUs reports whether host is this instance's, with or without the port. Users omit the port, and
+// PeerTube may add the default one.
 func (h *Handler) isUs(host string) bool {
 	usual := ":80"
 	if strings.HasPrefix(h.at.Base(), "https:") {

@@ -1,6 +1,7 @@
-// Package site owns the documents by which other instances find this one and what it has: NodeInfo, WebFinger, actors, videos and
-// what hangs below them. Who comes with a browser is sent to the page for people.
+// Package site serves the documents through which remote instances discover this one: NodeInfo,
+// WebFinger, and ActivityPub actors, videos and their collections. Browsers are sent to the
+// corresponding web page.
 //
-// It starts no goroutine. It only answers what is asked, never takes anything in (see federation/inbox), and never tells more than
-// federation/publish does. It does not ask who is asking, since all that it tells is for everybody.
+// It is read-only (see federation/inbox for incoming activities) and serves only what
+// federation/publish renders. All of that is public, so requests are not authenticated.
 package site

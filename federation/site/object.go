@@ -14,13 +14,13 @@ import (
 )
 
 const (
-	// perPage is how many items a page of a collection has, as PeerTube's.
+	// perPage is the page size of collections, as in PeerTube.
 	perPage = 10
-	// lastPage bounds what may be asked for.
+	// lastPage is the highest page number accepted.
 	lastPage = 1 << 20
 )
 
-// object answers with what is at an address.
+// object serves the object at p.
 func (h *Handler) object(w http.ResponseWriter, r *http.Request, p activitypub.Place) error {
 	switch p.Kind {
 	case activitypub.AccountPlace, activitypub.ChannelPlace:
@@ -33,10 +33,10 @@ func (h *Handler) object(w http.ResponseWriter, r *http.Request, p activitypub.P
 	return errNothing
 }
 
-// playlist answers with a playlist, which is a collection, too, or with a video's place in it.
+// playlist serves a playlist, a page of its elements or one element.
 func (h *Handler) playlist(w http.ResponseWriter, r *http.Request, p activitypub.Place) error {
 	ctx, uuid := r.Context(), strings.ToLower(p.Name)
-	if long, err := catalog.ParseShortUUID(p.Name); err == nil { // of its page
+	if long, err := catalog.ParseShortUUID(p.Name); err == nil { // the short form from a page URL
 		uuid = long
 	}
 	if len(p.Below) == 2 && p.At(0) == "videos" {
@@ -71,7 +71,7 @@ func (h *Handler) playlist(w http.ResponseWriter, r *http.Request, p activitypub
 	return sendObject(w, r, o)
 }
 
-// named makes items of ids.
+// named adapts a function that lists IDs to one that lists collection items.
 func named(list func(start, count int) ([]string, int, error)) func(start, count int) ([]activitypub.Item, int, error) {
 	return func(start, count int) ([]activitypub.Item, int, error) {
 		ids, total, err := list(start, count)
@@ -83,7 +83,7 @@ func named(list func(start, count int) ([]string, int, error)) func(start, count
 	}
 }
 
-// actor answers with an actor, or a collection of its.
+// actor serves an actor or one of its collections.
 func (h *Handler) actor(w http.ResponseWriter, r *http.Request, p activitypub.Place) error {
 	find := h.Publisher.Account
 	if p.Kind == activitypub.ChannelPlace {
@@ -126,7 +126,7 @@ func (h *Handler) actor(w http.ResponseWriter, r *http.Request, p activitypub.Pl
 	return errNothing
 }
 
-// departed answers for an account or a channel that is not there: with a tombstone if there was one.
+// departed responds for a missing account or channel, with a Tombstone if it once existed.
 func (h *Handler) departed(w http.ResponseWriter, r *http.Request, p activitypub.Place) error {
 	gone, err := h.Facts.HasDeparted(r.Context(), p.Name)
 	if err != nil {
@@ -142,8 +142,8 @@ func (h *Handler) departed(w http.ResponseWriter, r *http.Request, p activitypub
 	return h.gone(w, h.build.Tombstone(strings.Join(append([]string{id}, p.Below...), "/")))
 }
 
-// outbox answers with what an actor did, the latest first: the instance and channels share videos, accounts make them. It is what
-// an instance reads that begins to follow.
+// outbox serves an actor's outbox, newest first: Announces for the instance and channels, and
+// Creates for accounts. New followers crawl it.
 func (h *Handler) outbox(w http.ResponseWriter, r *http.Request, a *activitypub.Actor) error {
 	f := catalog.VideoFilter{
 		Privacies: []catalog.Privacy{catalog.Public}, States: []catalog.VideoState{catalog.Published, catalog.WaitingForLive, catalog.LiveEnded},
@@ -176,7 +176,7 @@ func (h *Handler) outbox(w http.ResponseWriter, r *http.Request, a *activitypub.
 	})
 }
 
-// video answers with a video, or what hangs below it.
+// video serves a video or a resource below it.
 func (h *Handler) video(w http.ResponseWriter, r *http.Request, p activitypub.Place) error {
 	if p.At(0) == "comments" && len(p.Below) > 1 {
 		return h.comment(w, r, p)
@@ -184,11 +184,11 @@ func (h *Handler) video(w http.ResponseWriter, r *http.Request, p activitypub.Pl
 	v, err := h.find(r.Context(), p.Name)
 	var o *activitypub.Video
 	switch {
-	case err == nil && v.Remote != nil: // its own instance tells of it
+	case err == nil && v.Remote != nil: // its origin serves the object
 		http.Redirect(w, r, v.Remote.URL, http.StatusFound)
 		return nil
 	case err == nil:
-		o, err = h.Publisher.Video(r.Context(), &v) // who may not know of the video does not get past this
+		o, err = h.Publisher.Video(r.Context(), &v) // fails for a video that is not federated
 	}
 	if errors.Is(err, catalog.ErrNotFound) {
 		return h.withdrawn(w, r, p)
@@ -215,7 +215,7 @@ func (h *Handler) video(w http.ResponseWriter, r *http.Request, p activitypub.Pl
 	return errNothing
 }
 
-// belowVideo answers with what every video has.
+// belowVideo serves a video's collections, chapters or Create activity.
 func (h *Handler) belowVideo(w http.ResponseWriter, r *http.Request, v *catalog.Video, o *activitypub.Video, what string) error {
 	switch what {
 	case "likes", "dislikes":
@@ -238,7 +238,7 @@ func (h *Handler) belowVideo(w http.ResponseWriter, r *http.Request, v *catalog.
 	return errNothing
 }
 
-// withdrawn answers for a video that is not there: with a tombstone if others knew of it.
+// withdrawn responds for a missing video, with a Tombstone if it was once federated.
 func (h *Handler) withdrawn(w http.ResponseWriter, r *http.Request, p activitypub.Place) error {
 	uuid := strings.ToLower(p.Name)
 	gone, err := h.Facts.Withdrawn(r.Context(), uuid)
@@ -252,7 +252,7 @@ func (h *Handler) withdrawn(w http.ResponseWriter, r *http.Request, p activitypu
 	return h.gone(w, h.build.Tombstone(id))
 }
 
-// gone answers with a tombstone.
+// gone responds with 410 and a Tombstone.
 func (h *Handler) gone(w http.ResponseWriter, o *activitypub.Tombstone) error {
 	text, err := activitypub.Encode(o)
 	if err != nil {
@@ -262,17 +262,17 @@ func (h *Handler) gone(w http.ResponseWriter, o *activitypub.Tombstone) error {
 	head.Set("Content-Type", activitypub.MediaActivity)
 	head.Set("Cache-Control", untilChanged)
 	w.WriteHeader(http.StatusGone)
-	_, _ = w.Write(text) // whoever hung up has no use for it
+	_, _ = w.Write(text) // fails only if the client has gone
 	return nil
 }
 
-// chapters are the parts of a video (PeerTube's VideoChaptersObject).
+// chapters is PeerTube's VideoChaptersObject.
 type chapters struct {
 	ID    string    `json:"id"`
 	Parts []chapter `json:"hasPart"`
 }
 
-// chapter has its place in seconds.
+// chapter is one chapter, with offsets in seconds.
 type chapter struct {
 	Name  string `json:"name"`
 	Start int64  `json:"startOffset"`
@@ -287,8 +287,8 @@ func chaptersOf(v *catalog.Video, id string) chapters {
 	return all
 }
 
-// find finds a video by what may stand in an address. One that is not in lists is only there for whoever knows its UUID: numbers and
-// short names can be guessed.
+// find looks up a video by the reference in a URL. A non-public video requires its full or short
+// UUID, because other references can be guessed.
 func (h *Handler) find(ctx context.Context, ref string) (catalog.Video, error) {
 	v, err := h.Facts.Video(ctx, ref)
 	if err == nil && v.Privacy != catalog.Public && !strings.EqualFold(ref, v.UUID) && ref != catalog.ShortUUID(v.UUID) {
@@ -297,7 +297,7 @@ func (h *Handler) find(ctx context.Context, ref string) (catalog.Video, error) {
 	return v, err
 }
 
-// shares lists who shares a video: nobody if it is unlisted.
+// shares lists a video's Announces. An unlisted video has none.
 func (h *Handler) shares(v *catalog.Video) ([]activitypub.Item, error) {
 	if v.Privacy != catalog.Public {
 		return nil, nil
@@ -313,12 +313,12 @@ func (h *Handler) shares(v *catalog.Video) ([]activitypub.Item, error) {
 	return all, nil
 }
 
-// count answers with a collection of which only the number of items is told.
+// count serves a collection that has only a total.
 func (h *Handler) count(w http.ResponseWriter, r *http.Request, id string, total int) error {
 	return sendObject(w, r, h.build.Collection(id, int64(total), false))
 }
 
-// pages answers with a collection, or with the page of it that is asked for.
+// pages serves a collection, or the requested page of it.
 func (h *Handler) pages(w http.ResponseWriter, r *http.Request, id string, list func(start, count int) ([]activitypub.Item, int, error)) error {
 	query := r.URL.Query()
 	if !query.Has("page") {
@@ -339,7 +339,7 @@ func (h *Handler) pages(w http.ResponseWriter, r *http.Request, id string, list 
 	page := h.build.Page(id, n, int64(total), items, n*perPage < total)
 	if len(items) > 0 {
 		if a, ok := items[0].Object.(*activitypub.Activity); ok {
-			page.Context = a.Context // all of them are written in the same words
+			page.Context = a.Context // all items use the same context
 		}
 	}
 	return sendObject(w, r, page)

@@ -7,7 +7,7 @@ import (
 	"shoal/federation/activitypub"
 )
 
-// comment answers with a comment that was made here, or its creation. The video may be another instance's.
+// comment serves a local comment or its Create. The video may be remote.
 func (h *Handler) comment(w http.ResponseWriter, r *http.Request, p activitypub.Place) error {
 	if len(p.Below) > 3 || len(p.Below) == 3 && p.At(2) != "activity" {
 		return errNothing
@@ -19,10 +19,10 @@ func (h *Handler) comment(w http.ResponseWriter, r *http.Request, p activitypub.
 	if n, ok := o.(*activitypub.Note); ok && len(p.Below) == 3 {
 		return sendActivity(w, r)(h.build.Create(n.AttributedTo, n))
 	}
-	return sendObject(w, r, o) // a deleted one, too: PeerTube drops all below what is gone
+	return sendObject(w, r, o) // 200 even for a Tombstone, or PeerTube would drop the replies
 }
 
-// comments lists those on a video by their ids.
+// comments lists a page of a video's comment IDs.
 func (h *Handler) comments(ctx context.Context, video string, start, count int) ([]activitypub.Item, int, error) {
 	ids, total, err := h.Remarks.Comments(ctx, video, start, count)
 	items := make([]activitypub.Item, len(ids))
@@ -32,7 +32,7 @@ func (h *Handler) comments(ctx context.Context, video string, start, count int) 
 	return items, total, err
 }
 
-// ratings answers how many like a video, or do not.
+// ratings serves the number of a video's likes or dislikes.
 func (h *Handler) ratings(w http.ResponseWriter, r *http.Request, id, video, kind string) error {
 	all, err := h.Remarks.Tallies(r.Context(), video)
 	if err != nil {

@@ -16,10 +16,11 @@ import (
 	"shoal/internal/network/httpd"
 )
 
-// Patterns are what a Handler is to be mounted at. Inboxes are below some of them: "POST /accounts/{name}/inbox" goes before.
+// Patterns are the ServeMux patterns for a Handler. Inbox patterns such as "POST
+// /accounts/{name}/inbox" overlap them and take precedence.
 var Patterns = []string{nodeInfoLinks, nodeInfo, webFinger, hostMeta, "/accounts/", "/video-channels/", "/videos/watch/", "/video-playlists/"}
 
-// Facts is what is read of the instance's facts. catalog.Catalog is one.
+// Facts is the part of the catalog that a Handler reads. catalog.Catalog implements it.
 type Facts interface {
 	Video(ctx context.Context, ref string) (catalog.Video, error)
 	Videos(ctx context.Context, f catalog.VideoFilter) (videos []catalog.Video, total int, err error)
@@ -29,41 +30,42 @@ type Facts interface {
 	Stats(ctx context.Context) (catalog.Stats, error)
 }
 
-// Follows counts who follows whom.
+// Follows counts follow relationships.
 type Follows interface {
-	// Count says how many follow an actor of ours, and how many it follows. name is activitypub.InstanceName for the instance.
+	// Count returns a local actor's numbers of followers and follows. name is
+	// activitypub.InstanceName for the instance.
 	Count(ctx context.Context, name string) (followers, following int, err error)
 }
 
-// Remarks is what is said of videos. discussion.Discussion is one.
+// Remarks provides comments and ratings. discussion.Discussion implements it.
 type Remarks interface {
 	Count(context.Context) (all, ours int, err error)
 	Tallies(ctx context.Context, videos ...string) (map[string]remarks.Tally, error)
-	// Comments lists the ids of those on a video of ours.
+	// Comments returns a page of the comment IDs of a local video.
 	Comments(ctx context.Context, video string, start, count int) (ids []string, total int, err error)
-	// Object gives one that was made here, on whatever video, as a *Note or a *Tombstone. catalog.ErrNotFound.
+	// Object returns a local comment on any video as a *Note or *Tombstone, or catalog.ErrNotFound.
 	Object(ctx context.Context, video, number string) (activitypub.Object, error)
 }
 
-// Options are what a Handler is made of.
+// Options configures a Handler.
 type Options struct {
 	Remarks   Remarks
 	Publisher *publish.Publisher
 	Facts     Facts
 	Follows   Follows
-	// Open says whether strangers may make themselves an account, or ask for one.
+	// Open reports whether visitors may register or request an account.
 	Open    func(context.Context) (bool, error)
 	Version string // of the program
 }
 
-// Handler answers the requests for an instance's documents. Safe for concurrent use.
+// Handler serves an instance's discovery and ActivityPub documents. It is safe for concurrent use.
 type Handler struct {
 	Options
 	at    activitypub.Addresses
 	build activitypub.Builder
 }
 
-// New makes a handler.
+// New returns a Handler.
 func New(o Options) *Handler {
 	at := o.Publisher.At()
 	return &Handler{Options: o, at: at, build: activitypub.Builder{At: at}}
@@ -91,8 +93,8 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}).ServeHTTP(w, r)
 }
 
-// Pages gives a handler that answers requests for objects at the addresses of their pages, as PeerTube does, and hands all
-// others on: somebody who looks for a video elsewhere pastes the address of its page.
+// Pages wraps pages so that an ActivityPub request for a page's URL gets the object, as in
+// PeerTube. Users paste page URLs to find a video from another instance.
 func (h *Handler) Pages(pages http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		kind, ref := page(links.TrimTab(r.URL.Path))
@@ -112,7 +114,7 @@ func (h *Handler) Pages(pages http.Handler) http.Handler {
 	})
 }
 
-// page takes the address of a page about something apart; 0 for any other.
+// page parses the path of a video, playlist, channel or account page. kind is 0 for other paths.
 func page(path string) (kind activitypub.Kind, ref string) {
 	for prefix, kind := range map[string]activitypub.Kind{
 		"/w/": activitypub.VideoPlace, "/w/p/": activitypub.PlaylistPlace, "/c/": activitypub.ChannelPlace, "/a/": activitypub.AccountPlace,
@@ -124,7 +126,7 @@ func page(path string) (kind activitypub.Kind, ref string) {
 	return 0, ""
 }
 
-// open sets what all answers have, and answers what is no question; then it says true.
+// open sets the CORS header and handles methods other than GET and HEAD, for which it returns true.
 func open(w http.ResponseWriter, r *http.Request) (done bool, err error) {
 	allowOrigins(w.Header())
 	switch r.Method {
@@ -145,7 +147,7 @@ func open(w http.ResponseWriter, r *http.Request) (done bool, err error) {
 
 const methods = "GET, HEAD, OPTIONS"
 
-// allowOrigins lets pages of all sites read an answer: it is the same for whoever asks.
+// allowOrigins lets any origin read the response, which is the same for all clients.
 func allowOrigins(head http.Header) { head.Set("Access-Control-Allow-Origin", "*") }
 
 var (
@@ -153,10 +155,10 @@ var (
 	errPage    = &httpd.Error{Status: http.StatusBadRequest, Message: "page must be a positive integer"}
 )
 
-// passing are errors that go away by themselves.
+// passing lists the temporary errors.
 var passing = []error{state.ErrUnavailable, state.ErrUnknownOutcome, context.Canceled, context.DeadlineExceeded}
 
-// fault says to whoever asks what an error of the state means.
+// fault maps an error from the replicated state to an HTTP error.
 func fault(err error) error {
 	known := (*httpd.Error)(nil)
 	switch {

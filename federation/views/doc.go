@@ -1,13 +1,14 @@
-// Package views owns what instances tell each other of who watches: it tells the instance of a video that is watched here, and
-// takes what others tell of ours, and of theirs.
+// Package views exchanges viewer counts with remote instances. It reports local viewers to a
+// video's origin, and accepts reports about local and remote videos.
 //
-// PeerTube sends a View for each viewer, again and again. Here a View stands for a place, not for a person: of so many viewers the
-// first has place 1, whoever that is. A few places are told one by one, since that is what PeerTube counts; the first of them says for
-// how many more it stands, which Shoal understands. So a crowd costs no more messages than a dozen.
+// PeerTube repeatedly sends one View activity per viewer. In Shoal a View represents a numbered
+// slot ("place") instead of a person. The first few slots are sent individually, because PeerTube
+// counts those. The first also carries the number of additional viewers, which other Shoal
+// instances understand. A large audience thus costs no more activities than a dozen viewers.
 //
-// Whatever others say is bounded by who says it. It is in memory alone, and the nodes tell each other (internal/network/nodes); views
-// that are to be kept go to who counts those of our own pages.
+// Remote counts are limited per sender. They are kept in memory and shared between nodes through
+// internal/network/nodes. Views that must be stored go to the same counter as local views.
 //
-// Run is a goroutine, the caller's, on every node: each tells of its own viewers. It starts one for each host that it talks to, a
-// bounded number, and waits for them. It never says who watches, nor keeps it.
+// Run must be called on every node, since each reports its own viewers. It starts a bounded number
+// of goroutines, one per host, and waits for them. Viewers' identities are never sent or stored.
 package views

@@ -8,8 +8,9 @@ import (
 	"shoal/internal/catalog"
 )
 
-// Heard takes a View. The caller has proven that its actor has said it; bearer is who brought it. Of a video of ours everybody tells
-// of their own viewers. Of one elsewhere its own host tells, and passes on what others say.
+// Heard processes a View that the caller has authenticated as its actor's. bearer is the actor that
+// delivered it. For a local video, each instance reports its own viewers. For a remote video, the
+// origin reports its count and forwards the Views of other instances.
 func (v *Views) Heard(ctx context.Context, bearer string, a *activitypub.Activity) error {
 	now, id := v.o.Now(), a.Object.ID()
 	if a.ViewForm() != activitypub.ViewCount && !a.Expires.After(now) {
@@ -32,7 +33,7 @@ func (v *Views) Heard(ctx context.Context, bearer string, a *activitypub.Activit
 		return nil
 	}
 	if a.ViewForm() == activitypub.ViewCount || !activitypub.SameHost(bearer, id) {
-		return nil // how often a video elsewhere was watched is told with the video
+		return nil // a remote video's view count comes with its object
 	}
 	video, err := v.o.Videos.VideoElsewhere(ctx, id)
 	if err != nil {

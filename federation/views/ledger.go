@@ -10,33 +10,34 @@ import (
 )
 
 const (
-	// mostOf is how many viewers of a video of ours, and how many views in an hour of all of them, an instance is believed to have.
-	// PeerTube believes any number.
+	// mostOf caps what one instance may report: its viewers per video, and its views per hour over
+	// all videos. PeerTube has no such limit.
 	mostOf = 1000
-	// mostAll is how many viewers the host of a video is believed to have counted.
+	// mostAll caps the total viewer count reported by a video's origin.
 	mostAll = 100_000_000
-	// longest is how long a viewer or a count is believed at most. PeerTube says 2 minutes.
+	// longest caps the lifetime of a reported viewer or count. PeerTube uses 2 minutes.
 	longest = 10 * time.Minute
-	// The ledger's bounds: entries in all and of one host, and videos whose hosts have counted. An entry has about 100 bytes.
+	// Limits on the ledger: entries in total and per host, and videos with a total from their
+	// origin. An entry takes about 100 bytes.
 	maxEntries, maxOfHost, maxCounted = 50_000, 5000, 4096
 )
 
-// ledger is what others have told of viewers.
+// ledger holds the viewers that remote instances have reported.
 type ledger struct {
 	seed maphash.Seed
 
 	mu      sync.Mutex
 	entries int
-	hosts   map[string]map[place]entry // by who told
-	counted map[string]entry           // videos elsewhere whose host has counted all, by UUID
-	views   map[string]int64           // in this hour, by who told
+	hosts   map[string]map[place]entry // by reporting host
+	counted map[string]entry           // origins' totals for remote videos, by UUID
+	views   map[string]int64           // views counted this hour, by reporting host
 	hour    time.Time
 }
 
-// place is a viewer of a video, or several, as somebody calls them.
+// place identifies a reported viewer, or group of viewers, of a video.
 type place struct {
 	video string
-	name  uint64 // a hash
+	name  uint64 // hash of the View's ID
 }
 
 type entry struct {
@@ -48,8 +49,8 @@ func newLedger() ledger {
 	return ledger{seed: maphash.MakeSeed(), hosts: map[string]map[place]entry{}, counted: map[string]entry{}, views: map[string]int64{}}
 }
 
-// put notes viewers that a host tells of under a name; they replace those of the same name. Without room they are left out: Told makes
-// room every second.
+// put records n viewers that a host reports under name, replacing any earlier report with that
+// name. New entries are dropped while the ledger is full. Told frees expired ones every second.
 func (l *ledger) put(host, video, name string, n int64, until, now time.Time) {
 	p := place{video, maphash.String(l.seed, name)}
 	l.mu.Lock()
@@ -68,7 +69,7 @@ func (l *ledger) put(host, video, name string, n int64, until, now time.Time) {
 	of[p] = entry{int(min(n, mostOf)), earlier(until, now.Add(longest))}
 }
 
-// count notes how many watch a video elsewhere, as its host says.
+// count records the total viewer count that a remote video's origin reports.
 func (l *ledger) count(video string, n int64, until, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -78,7 +79,7 @@ func (l *ledger) count(video string, n int64, until, now time.Time) {
 	l.counted[video] = entry{int(min(n, mostAll)), earlier(until, now.Add(longest))}
 }
 
-// view says how many of the views that a host tells of are to be counted.
+// view returns how many of the n views that a host reports fit within its hourly limit.
 func (l *ledger) view(host string, n int64, now time.Time) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -98,7 +99,7 @@ func earlier(a, b time.Time) time.Time {
 	return b
 }
 
-// sweep forgets who is gone.
+// sweep removes expired entries.
 func (l *ledger) sweep(now time.Time) {
 	for host, of := range l.hosts {
 		for p, e := range of {
@@ -118,8 +119,9 @@ func (l *ledger) sweep(now time.Time) {
 	}
 }
 
-// Told says who watches elsewhere, for all nodes to know: of our videos those who others tell of, of theirs all who are known to
-// watch, those here among them.
+// Told returns the viewer counts to share with the other nodes. For a local video that is the
+// viewers reported by remote instances. For a remote video it is all known viewers, including local
+// ones.
 func (v *Views) Told() []nodes.Told {
 	now := v.o.Now()
 	here := v.here.Counts(now)

@@ -19,29 +19,35 @@ import (
 )
 
 const (
-	// places is how many viewers of a video are told one by one; the first stands for the others, too.
+	// places is the number of a video's viewers that are reported individually. The first slot also
+	// carries the remainder.
 	places = 12
-	// holds is how long a viewer is told to watch, and renew when that is told again: PeerTube's.
+	// holds is the lifetime of a reported viewer and renew the interval for resending it, as in
+	// PeerTube.
 	holds, renew = 2 * time.Minute, 90 * time.Second
-	// settle is how soon the first place is told again because it stands for others now, and how often views are told.
+	// settle is the minimum interval for resending the first slot when its weight changes, and for
+	// reporting views.
 	settle = 30 * time.Second
-	// talks is how many hosts are told at once, and mostVideos of how many videos in a round: the others have the next one.
+	// talks is the number of hosts contacted concurrently. mostVideos limits the videos reported
+	// per round; the rest wait for the next.
 	talks, mostVideos = 8, 100
-	// patience is for one message, and rest how long a host is left alone that did not take one.
+	// patience is the timeout for one message, and rest is how long a host is skipped after a
+	// failure.
 	patience, rest = 10 * time.Second, 5 * time.Minute
 	mediaType      = "application/activity+json"
 )
 
-// report is what a video's instance has been told.
+// report tracks what has been reported to a remote video's origin.
 type report struct {
-	name   string      // of the viewers: random, and the same as long as somebody watches, so that nobody is counted twice
-	told   []time.Time // when, of each place
-	first  int         // for how many the first one stands
-	views  int64       // that are not told yet
-	viewed time.Time   // when some were told last
+	// random prefix of the View IDs, stable while anyone watches to avoid double counting
+	name   string
+	told   []time.Time // when each slot was last sent
+	first  int         // viewers that the first slot last represented
+	views  int64       // views not yet reported
+	viewed time.Time   // when views were last reported
 }
 
-// due says which places are to be told of now, if so many watch.
+// due returns the slots to send now, given the number of viewers.
 func (r *report) due(watch int, now time.Time) (all []int) {
 	for i := range min(watch, places) {
 		if i == len(r.told) {
@@ -55,22 +61,22 @@ func (r *report) due(watch int, now time.Time) (all []int) {
 	return all
 }
 
-// stands is for how many the first place stands.
+// stands returns the number of viewers that the first slot represents.
 func stands(watch int) int { return max(watch-places+1, 1) }
 
-// mail is what a host gets in a round.
+// mail is the batch of activities for one host in a round.
 type mail struct {
 	inbox   string
 	letters []letter
 }
 
-// letter is a message about a video, and what it changes once it is taken.
+// letter is a View with a callback that records its successful delivery.
 type letter struct {
 	a     *activitypub.Activity
 	taken func()
 }
 
-// round tells everybody what they are to know by now.
+// round sends the reports that are due, starting with the most watched videos.
 func (v *Views) round(ctx context.Context) {
 	now := v.o.Now()
 	watch := v.here.Counts(now)
@@ -120,7 +126,8 @@ func (v *Views) report(video string) *report {
 	return r
 }
 
-// address finds where a video's instance takes letters; false if it is to be left alone now.
+// address returns a remote video and its origin's inbox. ok is false if the origin must not be
+// contacted now.
 func (v *Views) address(ctx context.Context, video string, now time.Time) (it catalog.Video, inbox string, ok bool) {
 	it, err := v.o.Videos.Video(ctx, video)
 	if err != nil || it.Remote == nil || now.Before(v.rests[it.Remote.Host]) {
@@ -141,7 +148,7 @@ func (v *Views) address(ctx context.Context, video string, now time.Time) (it ca
 	return it, owner.SharedInbox(), true
 }
 
-// leave leaves a host alone for a while.
+// leave skips a host for the duration rest after an error.
 func (v *Views) leave(host string, err error, now time.Time) {
 	if len(v.rests) >= maxCounted {
 		clear(v.rests)
@@ -150,12 +157,12 @@ func (v *Views) leave(host string, err error, now time.Time) {
 	v.o.Log.Debug("failed to report viewers to origin instance", "host", host, "error", err)
 }
 
-// letters makes what is to be told of a video.
+// letters builds the Views that are due for a video.
 func (v *Views) letters(it *catalog.Video, r *report, watch int, due []int, viewed bool, now time.Time) (all []letter) {
 	build := activitypub.Builder{At: v.o.At}
 	number, owner := fmt.Sprint(it.ID), it.Channel.Account.URL
 	for _, i := range due {
-		if !it.IsLive { // nobody shows who watches a recording now
+		if !it.IsLive { // current viewers are shown only for live streams
 			r.told[i] = now
 			continue
 		}
@@ -191,10 +198,10 @@ func (v *Views) letters(it *catalog.Video, r *report, watch int, due []int, view
 	return all
 }
 
-// post sends each host its letters, one after the other. One that does not take a letter gets no more.
+// post sends each host its activities in order, stopping at that host's first failure.
 func (v *Views) post(ctx context.Context, hosts map[string]*mail, now time.Time) {
 	var tasks sync.WaitGroup
-	var mu sync.Mutex // of what is noted about hosts
+	var mu sync.Mutex // guards v.rests
 	room := make(chan struct{}, talks)
 	for host, m := range hosts {
 		room <- struct{}{}
@@ -214,7 +221,7 @@ func (v *Views) post(ctx context.Context, hosts map[string]*mail, now time.Time)
 	tasks.Wait()
 }
 
-// send gives an inbox a letter, signed so that it can pass it on.
+// send posts an activity with a linked-data signature, so that the origin can forward it.
 func (v *Views) send(ctx context.Context, inbox string, a *activitypub.Activity) error {
 	key, err := v.o.Key(ctx)
 	if err != nil {

@@ -15,62 +15,64 @@ import (
 	"shoal/internal/network/fetch"
 )
 
-// Videos knows what is watched. catalog.Catalog is one.
+// Videos looks up local and remote videos. catalog.Catalog implements it.
 type Videos interface {
 	Video(ctx context.Context, ref string) (catalog.Video, error)
 	VideoElsewhere(ctx context.Context, url string) (catalog.Video, error)
 }
 
-// Actors knows whose the videos are. actors.Actors is one.
+// Actors looks up the owners of remote videos. actors.Actors implements it.
 type Actors interface {
 	Get(ctx context.Context, id string, fresh bool) (*activitypub.Actor, error)
 }
 
-// Client makes requests. fetch.Client is one.
+// Client sends HTTP requests. fetch.Client implements it.
 type Client interface {
 	Do(ctx context.Context, r fetch.Request) (*fetch.Response, error)
 }
 
-// Options are what a Views is made of.
+// Options configures a Views.
 type Options struct {
 	At     activitypub.Addresses // this instance's
 	Videos Videos
 	Actors Actors
 	Client Client
-	// Sign signs a request in the name of one of our actors, by its URL; Key is that of all of them.
+	// Sign signs a request as the local actor with the given URL. Key returns the key of all local
+	// actors.
 	Sign func(r *http.Request, body []byte, actor string) error
 	Key  func(context.Context) (*rsa.PrivateKey, error)
-	// Add has views of a video of ours kept that others have counted.
+	// Add records views of a local video that a remote instance reported.
 	Add func(video string, n int64)
-	// Muted, which may be nil, says whether a host is told nothing.
+	// Muted, if not nil, reports whether a host is blocked and must not get reports.
 	Muted func(ctx context.Context, host string) (bool, error)
-	// Now is the time, and Sane whether it can be relied upon: until then nothing is told.
+	// Now returns the time. Nothing is sent until Sane reports that the clock is set.
 	Now  func() time.Time
 	Sane func() bool
 	Log  *slog.Logger
 }
 
-// Views knows who watches across instances. Safe for concurrent use.
+// Views exchanges viewer counts with remote instances. It is safe for concurrent use.
 type Views struct {
 	o       Options
-	here    *audience.Audience // who watches others' videos here
+	here    *audience.Audience // local viewers of remote videos
 	ledger  ledger
-	reports map[string]*report // Run's, by UUID
+	reports map[string]*report // by UUID; owned by Run
 	rests   map[string]time.Time
 }
 
-// New makes a Views.
+// New returns a Views.
 func New(o Options) *Views {
 	return &Views{
-		o: o, here: audience.New(audience.DefaultConfig(), prometheus.NewRegistry()), // the metrics are of those who watch what is here
+		// Use a throwaway registry, because the exported metrics cover only local videos.
+		o: o, here: audience.New(audience.DefaultConfig(), prometheus.NewRegistry()),
 		ledger: newLedger(), reports: map[string]*report{}, rests: map[string]time.Time{},
 	}
 }
 
-// Watch takes a sign of somebody who watches another instance's video here.
+// Watch records a heartbeat from a local viewer of a remote video.
 func (v *Views) Watch(s audience.Sign) { v.here.Watch(s, v.o.Now()) }
 
-// Run tells others who watches their videos here, until ctx ends.
+// Run reports local viewers to the origins of remote videos until ctx ends.
 func (v *Views) Run(ctx context.Context) error {
 	tick := time.NewTicker(audience.Beat)
 	defer tick.Stop()

@@ -1,7 +1,6 @@
-// Package actorstest owns an instance of somebody else, for tests: a real HTTPS server on loopback with actors, their keys,
-// NodeInfo and WebFinger, laid out as PeerTube's, that gives out what it is told to and signs what it sends.
-//
-// Its goroutines are those of net/http/httptest. Tests of other packages import it; it never is part of a program.
+// Package actorstest simulates a remote instance for tests. It runs a real HTTPS server on loopback
+// with actors, keys, NodeInfo and WebFinger at PeerTube's URLs, serves the documents that a test
+// supplies, and signs its requests.
 package actorstest
 
 import (
@@ -23,7 +22,7 @@ import (
 	"shoal/internal/network/fetch"
 )
 
-// Key is the key of all actors; Other is one that belongs to nobody.
+// Key returns the key of all actors, and Other a key that belongs to none.
 var (
 	Key   = sync.OnceValue(newKey)
 	Other = sync.OnceValue(newKey)
@@ -37,9 +36,9 @@ func newKey() *rsa.PrivateKey {
 	return key
 }
 
-// Instance is a server that plays a remote PeerTube. Safe for concurrent use.
+// Instance is a server that simulates a remote PeerTube instance. It is safe for concurrent use.
 type Instance struct {
-	activitypub.Builder // of what it says
+	activitypub.Builder // builds the instance's activities
 	*httptest.Server
 
 	Instance, Account, Channel *activitypub.Actor // peertube, alice, venue
@@ -50,7 +49,7 @@ type Instance struct {
 	inbox [][]byte                    // guarded by mu
 }
 
-// New starts one.
+// New starts an Instance that is closed when the test ends.
 func New(t testing.TB) *Instance {
 	t.Helper()
 	i := &Instance{paths: map[string]http.HandlerFunc{}, asked: map[string]int{}}
@@ -85,15 +84,15 @@ func New(t testing.TB) *Instance {
 	return i
 }
 
-// Host is the instance's, with its port.
+// Host returns the instance's host and port.
 func (i *Instance) Host() string { return i.At.Host() }
 
-// Give has an object given out at a URL of the instance.
+// Give serves doc as an ActivityPub object at one of the instance's URLs.
 func (i *Instance) Give(url string, doc any) {
 	i.Document(strings.TrimPrefix(url, i.URL), activitypub.MediaActivity, doc)
 }
 
-// Document has a document given out at a path.
+// Document serves doc at path with the content type kind.
 func (i *Instance) Document(path, kind string, doc any) {
 	i.Handle(path, func(w http.ResponseWriter, _ *http.Request) { write(w, kind, doc) })
 }
@@ -108,33 +107,33 @@ func write(w http.ResponseWriter, kind string, doc any) {
 	_, _ = w.Write(text)
 }
 
-// Handle answers a path in another way.
+// Handle sets the handler for a path.
 func (i *Instance) Handle(path string, h http.HandlerFunc) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	i.paths[path] = h
 }
 
-// Status answers a path with nothing but a status.
+// Status makes a path respond with only a status code.
 func (i *Instance) Status(path string, status int) {
 	i.Handle(path, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) })
 }
 
-// Asked is how often a path was asked for.
+// Asked returns the number of requests for a path.
 func (i *Instance) Asked(path string) int {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	return i.asked[path]
 }
 
-// Received are the bodies that came to its inboxes.
+// Received returns the bodies posted to the instance's inboxes.
 func (i *Instance) Received() [][]byte {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	return i.inbox
 }
 
-// ServeHTTP is http.Handler's.
+// ServeHTTP implements http.Handler.
 func (i *Instance) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	r.Body = io.NopCloser(bytes.NewReader(body))
@@ -155,7 +154,8 @@ func (i *Instance) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// Signed makes a request to an inbox with a document (or its text), as an actor sends it at a time.
+// Signed returns a POST of doc, a document or its encoded bytes, to an inbox, signed by actor at
+// the given time.
 func Signed(t testing.TB, inbox, actor string, doc any, key *rsa.PrivateKey, now time.Time) *http.Request {
 	t.Helper()
 	body, is := doc.([]byte)
@@ -176,11 +176,11 @@ func Signed(t testing.TB, inbox, actor string, doc any, key *rsa.PrivateKey, now
 	return r
 }
 
-// Client reaches instances of this package.
+// Client returns a client that can reach every Instance.
 func Client(t testing.TB, any *Instance) *fetch.Client {
 	t.Helper()
 	roots := x509.NewCertPool()
-	roots.AddCert(any.Certificate()) // all have the same
+	roots.AddCert(any.Certificate()) // all instances share one certificate
 	c := fetch.New(fetch.Options{UserAgent: "test", Roots: roots, Private: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}})
 	t.Cleanup(c.Close)
 	return c

@@ -9,12 +9,13 @@ import (
 	"unicode"
 )
 
-// Object is a JSON object of a document.
+// Object is a JSON object in an OpenAPI document.
 type Object = map[string]any
 
-// Book writes the schemas of types, and keeps those of structs under their names. It is filled by one goroutine.
+// Book generates JSON schemas from Go types and collects those of named structs. It is not safe for
+// concurrent use.
 type Book struct {
-	// At is where the schemas will stand: "#/components/schemas/".
+	// At is the prefix of references, such as "#/components/schemas/".
 	At string
 	// Inline writes structs in place instead of adding entries for them.
 	Inline bool
@@ -28,7 +29,7 @@ type entry struct {
 	body   bool
 }
 
-// Entries are the schemas of the structs so far, by name.
+// Entries returns the struct schemas collected so far, by name.
 func (b *Book) Entries() Object {
 	all := Object{}
 	for name, e := range b.entries {
@@ -37,13 +38,13 @@ func (b *Book) Entries() Object {
 	return all
 }
 
-// Reply gives the schema of what a call answers: every field comes, but for those with omitempty.
+// Reply returns the schema of a response. All fields are required except those with omitempty.
 func (b *Book) Reply(t reflect.Type) Object { return b.schema(t, false) }
 
-// Body gives the schema of what a call is sent: fields come that are required.
+// Body returns the schema of a request body. Only fields tagged as required are required.
 func (b *Book) Body(t reflect.Type) Object { return b.schema(t, true) }
 
-// Parameters gives the parameters of a query, as OpenAPI's Parameter Objects.
+// Parameters returns the fields of a query struct as OpenAPI Parameter Objects.
 func (b *Book) Parameters(t reflect.Type) []any {
 	var all []any
 	for _, f := range fieldsOf(t) {
@@ -97,7 +98,7 @@ func (b *Book) schema(t reflect.Type, body bool) Object {
 	panic(fmt.Sprintf("schema: cannot describe type %s", t))
 }
 
-// nullable lets a value be null, too.
+// nullable makes a schema also accept null.
 func nullable(s Object) Object {
 	if name, ok := s["type"].(string); ok {
 		s["type"] = []any{name, "null"}
@@ -112,7 +113,7 @@ func nullable(s Object) Object {
 	return Object{"anyOf": []any{s, Object{"type": "null"}}}
 }
 
-// reference gives a reference to a struct's entry, and makes that.
+// reference returns a $ref to a struct's entry, creating the entry if needed.
 func (b *Book) reference(t reflect.Type, body bool) Object {
 	name := Name(t)
 	ref := Object{"$ref": b.At + name}
@@ -131,7 +132,7 @@ func (b *Book) reference(t reflect.Type, body bool) Object {
 	if b.entries == nil {
 		b.entries = map[string]entry{}
 	}
-	b.entries[name] = entry{typ: t, body: body} // a type may hold itself
+	b.entries[name] = entry{typ: t, body: body} // placeholder for recursive types
 	b.entries[name] = entry{t, b.object(t, body), body}
 	return ref
 }
@@ -152,7 +153,7 @@ func (b *Book) object(t reflect.Type, body bool) Object {
 	return s
 }
 
-// ruled adds what a field's tags say to the schema of its type.
+// ruled adds the constraints and documentation in a field's tags to its schema.
 func (b *Book) ruled(s Object, f *field) Object {
 	if s["$ref"] == nil && s["anyOf"] == nil {
 		switch typeOf(s) {
@@ -207,7 +208,7 @@ func bound(s Object, r *rule, least, most string) {
 	}
 }
 
-// typeOf is the type that a schema names beside null.
+// typeOf returns a schema's type, ignoring null.
 func typeOf(s Object) string {
 	switch t := s["type"].(type) {
 	case string:
@@ -218,7 +219,7 @@ func typeOf(s Object) string {
 	return ""
 }
 
-// typed gives the value that a tag spells.
+// typed converts a tag's text to a value of the given schema type.
 func typed(text, typ string) any {
 	switch typ {
 	case "integer", "number":
@@ -233,7 +234,7 @@ func typed(text, typ string) any {
 	return text
 }
 
-// Name is what a struct is called in a document: its Go name; Page[Video] is a VideoPage.
+// Name returns a struct's schema name: its capitalized Go name. Page[Video] becomes VideoPage.
 func Name(t reflect.Type) string {
 	capital := func(s string) string { return string(unicode.ToUpper(rune(s[0]))) + s[1:] }
 	base, arg, generic := strings.Cut(t.Name(), "[")

@@ -2,14 +2,14 @@ package schema
 
 import "reflect"
 
-// Clearable is a field of a change that may be left as it is (it does not come), be cleared (null, or an empty text), or be
-// given a value.
+// Clearable is a field of an update request. It can be absent (unchanged), null or empty (cleared),
+// or set to a value.
 type Clearable[T any] struct {
 	Set   bool
 	Value T // the zero value if it is cleared
 }
 
-// Pointer is nil if the field is to be left as it is.
+// Pointer returns the new value, or nil if the field was absent.
 func (c *Clearable[T]) Pointer() *T {
 	if !c.Set {
 		return nil
@@ -17,7 +17,7 @@ func (c *Clearable[T]) Pointer() *T {
 	return &c.Value
 }
 
-// target says that the field came, and gives the value to be filled.
+// target marks the field as present and returns the value to decode into.
 func (c *Clearable[T]) target() reflect.Value {
 	c.Set = true
 	return reflect.ValueOf(&c.Value).Elem()
@@ -31,12 +31,12 @@ type clearable interface {
 	inner() reflect.Type
 }
 
-// Ref is what names something: its number, or a text such as its UUID.
+// Ref identifies a resource by numeric ID or by a string such as its UUID.
 type Ref string
 
-// File is a file of a multipart form.
+// File is a file in a multipart form.
 type File struct {
-	Name string // as the client calls it; never a path to be used
-	Type string // as the client calls it
+	Name string // from the client; never use it as a path
+	Type string // from the client
 	Data []byte
 }

@@ -13,18 +13,20 @@ import (
 	"unicode/utf8"
 )
 
-// Mode says how strictly a tree is read.
+// Mode sets how strictly Decode treats its input.
 type Mode struct {
-	// Strict refuses fields that the type does not have. PeerTube's clients send more than we know, so that its calls do
-	// not ask for it.
+	// Strict rejects unknown fields. It is off for PeerTube's endpoints, whose clients send fields
+	// that Shoal does not use.
 	Strict bool
-	// Lenient takes a text for the number or boolean that it spells, and one value for a list of one.
+	// Lenient accepts strings for numbers and booleans, and a single value for a list.
 	Lenient bool
-	// Form says that the tree is of a form or query: "null" is null, and so is "" for what is not a text.
+	// Form marks input from a form or query string, where "null" means null, as does "" for a field
+	// that is not a string.
 	Form bool
 }
 
-// Decode fills into, a pointer to a struct, from a tree and holds it against the tags. The error is a Mistakes.
+// Decode fills into, a pointer to a struct, from a tree returned by FromJSON or FromValues, and
+// validates it against the struct's tags. The error is a Mistakes.
 func Decode(tree any, into any, mode Mode) error {
 	d := decoder{Mode: mode}
 	out := reflect.ValueOf(into).Elem()
@@ -82,7 +84,7 @@ func (d *decoder) object(path string, in map[string]any, out reflect.Value) {
 	}
 }
 
-// preset gives the default as it would have come in JSON.
+// preset returns a field's default as a tree value.
 func (d *decoder) preset(f *field) any {
 	switch kind(f.typ) {
 	case reflect.String:
@@ -122,7 +124,7 @@ func (d *decoder) field(path string, in any, there bool, out reflect.Value, f *f
 	d.value(path, in, out, f)
 }
 
-// kind is that of a type or of what it points to.
+// kind returns the kind of t, or of its element if t is a pointer.
 func kind(t reflect.Type) reflect.Kind {
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()
@@ -130,7 +132,7 @@ func kind(t reflect.Type) reflect.Kind {
 	return t.Kind()
 }
 
-// value fills out from in, which is not null.
+// value decodes in, which is not null, into out.
 func (d *decoder) value(path string, in any, out reflect.Value, f *field) {
 	t := out.Type()
 	switch {
@@ -219,7 +221,8 @@ func (d *decoder) text(path string, in any, out reflect.Value, r *rule) {
 	}
 }
 
-// forbidden says whether a character may not stand in a text.
+// forbidden reports whether c is a disallowed control character. Line breaks and tabs are allowed
+// unless line is set.
 func forbidden(c rune, line bool) bool {
 	return unicode.IsControl(c) && (line || c != '\n' && c != '\r' && c != '\t')
 }
@@ -250,7 +253,7 @@ func (d *decoder) boolean(path string, in any, out reflect.Value) {
 	d.wrong(path, "must be true or false")
 }
 
-// spelled gives a number as it was written.
+// spelled returns the text of a number, and whether the mode accepts in as one.
 func (d *decoder) spelled(in any) (string, bool) {
 	switch n := in.(type) {
 	case json.Number:
@@ -314,12 +317,13 @@ func (d *decoder) time(path string, in any, out reflect.Value) {
 	d.wrong(path, "must be a timestamp such as 2026-01-31T20:00:00Z")
 }
 
-// bounded says whether a number is within a rule's bounds.
+// bounded reports whether n is within a rule's bounds.
 func bounded(n float64, r *rule) bool {
 	return (r.min == nil || n >= *r.min) && (r.max == nil || n <= *r.max)
 }
 
-// span tells a rule's bounds: "3 to 120 characters", "at most 5 items", "from 0 to 100".
+// span describes a rule's bounds, such as "3 to 120 characters", "at most 5 items" or "from 0 to
+// 100".
 func span(r *rule, one, many string) string {
 	text := func(n float64) string { return strconv.FormatFloat(n, 'f', -1, 64) }
 	unit := func(n float64) string {

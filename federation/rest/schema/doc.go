@@ -1,17 +1,17 @@
-// Package schema owns how a call's query, body and reply are told by Go types: it reads foreign JSON, forms and queries
-// into them, holds what came against their tags, and writes the JSON Schema (draft 2020-12, as OpenAPI 3.1 uses it) of the
-// same types, so that what is documented and what is checked cannot differ.
+// Package schema decodes JSON, forms and query strings into Go types, validates them against struct
+// tags, and generates the JSON Schema of the same types (draft 2020-12, as in OpenAPI 3.1).
+// Documentation and validation therefore cannot diverge.
 //
-// It starts no goroutine and does no I/O. It never knows a call, and never lets input panic or cost more than its bytes
-// are worth: depth, fields and items are bounded.
+// Input is untrusted. It cannot cause a panic, and its depth and the numbers of fields and items
+// are limited.
 //
-// Tags of a field, beside json:
+// Besides json, a field can have these tags:
 //
-//	rule     words and bounds, with commas between: required; line (one line, no control characters); min, max (of a
-//	         number; of a text's characters; of a list's items)
-//	item     the same for the items of a list
-//	enum     the values that may be given, with commas between
-//	default  what a query's parameter is if it is not given
-//	format   of JSON Schema: "uri", "uuid", ...
-//	doc      a sentence for people
+//	rule     comma-separated constraints: required; line (one line, no control characters);
+//	         min and max (a number's value, a string's characters or a list's length)
+//	item     the same constraints, for the items of a list
+//	enum     the allowed values, comma-separated
+//	default  the value of a query parameter that is absent
+//	format   a JSON Schema format, such as "uri" or "uuid"
+//	doc      the description in the schema
 package schema

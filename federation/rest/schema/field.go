@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// rule is what a value must be beside its type.
+// rule holds the constraints on a value besides its type.
 type rule struct {
 	required bool
 	line     bool
@@ -18,7 +18,7 @@ type rule struct {
 	enum     []string
 }
 
-// field is a field of a struct as it stands in JSON.
+// field describes a struct field and its tags.
 type field struct {
 	name      string
 	index     []int
@@ -39,8 +39,8 @@ var (
 
 var fieldCache sync.Map // of reflect.Type to []field
 
-// fieldsOf lists the fields of a struct, those of embedded structs among them, in their order. It panics if a tag is
-// wrong: a mistake of the program.
+// fieldsOf lists a struct's fields in order, including those of embedded structs. It panics on an
+// invalid tag, which is a programming error.
 func fieldsOf(t reflect.Type) []field {
 	if f, ok := fieldCache.Load(t); ok {
 		return f.([]field)
@@ -55,8 +55,8 @@ func fieldsOf(t reflect.Type) []field {
 	return all
 }
 
-// flatten appends the fields of a struct that is at an index of another, and those of the structs that it embeds, as
-// encoding/json does: an embedded struct's fields are not hidden by its own name.
+// flatten appends the fields of t, whose index path is at. Like encoding/json, it promotes the
+// fields of embedded structs that have no JSON name.
 func flatten(all []field, t reflect.Type, at []int) []field {
 	for i := range t.NumField() {
 		sf := t.Field(i)

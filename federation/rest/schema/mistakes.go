@@ -5,19 +5,19 @@ import (
 	"strings"
 )
 
-// maxMistakes is how many are told at once: nobody reads more.
+// maxMistakes limits the validation errors reported for one request.
 const maxMistakes = 20
 
-// Mistake is what is wrong with one field.
+// Mistake is a validation error for one field.
 type Mistake struct {
-	Field string // where: "replaySettings.privacy"; "" for the whole
-	Text  string // what it must be; safe to show
+	Field string // path such as "replaySettings.privacy"; "" for the whole input
+	Text  string // the requirement; safe to show to the client
 }
 
-// Mistakes are all that is wrong, in the order of the fields.
+// Mistakes is a list of validation errors in field order.
 type Mistakes []Mistake
 
-// Error says it all in one line.
+// Error joins the errors into one line.
 func (m Mistakes) Error() string {
 	all := make([]string, len(m))
 	for i, one := range m {
@@ -29,7 +29,7 @@ func (m Mistakes) Error() string {
 	return strings.Join(all, "; ")
 }
 
-// wrong makes Mistakes of one that concerns no field.
+// wrong returns a single error that concerns the whole input.
 func wrong(format string, args ...any) Mistakes {
 	return Mistakes{{Text: fmt.Sprintf(format, args...)}}
 }

@@ -11,17 +11,17 @@ import (
 	"strings"
 )
 
-// Bounds of what is read. PeerTube's largest body nests four deep.
+// Input limits. PeerTube's deepest body has four levels.
 const (
 	maxDepth = 16
 	maxKeys  = 1000
-	// maxMarks bounds the commas and colons of a JSON text: a value of one byte takes some forty as a tree, so that the length of
-	// the text alone bounds no memory. A field has one of each.
+	// maxMarks limits the commas and colons in a JSON text; a field has one of each. A one-byte
+	// value takes about 40 bytes once decoded, so limiting the text's length is not enough.
 	maxMarks = 4 * maxKeys
 )
 
-// FromJSON reads a JSON text into a tree of nil, bool, string, json.Number, []any and map[string]any. The error is a
-// Mistakes.
+// FromJSON parses JSON into a tree of nil, bool, string, json.Number, []any and map[string]any. The
+// error is a Mistakes.
 func FromJSON(data []byte) (any, error) {
 	deepest, marks := measure(data)
 	if deepest > maxDepth {
@@ -42,8 +42,9 @@ func FromJSON(data []byte) (any, error) {
 	return tree, nil
 }
 
-// measure says how deep a JSON text nests, and how many commas and colons it has outside its strings: at least as many as it
-// has values, less one for each level. What it gives for other texts means nothing.
+// measure returns the nesting depth of a JSON text and the number of commas and colons outside
+// strings, which is at least the number of values minus one per level. The result is meaningless
+// for invalid JSON.
 func measure(data []byte) (deepest, marks int) {
 	var now int
 	var text, escaped bool
@@ -67,8 +68,9 @@ func measure(data []byte) (deepest, marks int) {
 	return deepest, marks
 }
 
-// FromValues reads a query or a form into a tree of string, []any and map[string]any. Names may be paths as qs and jQuery
-// write them: a[b], a[0], a[]; a name that comes more than once is a list. The error is a Mistakes.
+// FromValues converts a query or form to a tree of string, []any and map[string]any. Names may be
+// paths in the style of qs and jQuery: a[b], a[0] or a[]. A repeated name becomes a list. The error
+// is a Mistakes.
 func FromValues(values url.Values) (any, error) {
 	var root branch
 	keys := 0
@@ -112,7 +114,7 @@ func mapKeys(values url.Values) func(func(string) bool) {
 	}
 }
 
-// shorten keeps a foreign name from filling an answer.
+// shorten truncates a client-supplied name for use in an error message.
 func shorten(name string) string {
 	const most = 64
 	if len(name) > most {
@@ -121,7 +123,7 @@ func shorten(name string) string {
 	return strings.ToValidUTF8(name, "?")
 }
 
-// splitName splits "a[b][0]" into its steps.
+// splitName splits "a[b][0]" into its path elements.
 func splitName(name string) (path []string, ok bool) {
 	head, rest, found := strings.Cut(name, "[")
 	if head == "" {
@@ -145,7 +147,7 @@ func splitName(name string) (path []string, ok bool) {
 	return path, true
 }
 
-// branch is a name of a form with what is below it.
+// branch is a node in the tree of a form's field names.
 type branch struct {
 	leaves   []any
 	children map[string]*branch
@@ -163,7 +165,7 @@ func (b *branch) child(step string) *branch {
 	return c
 }
 
-// tree gives what the branch holds; false if it is a value and a group at once.
+// tree returns the branch's value, or false if a name is used for both a value and a group.
 func (b *branch) tree() (any, bool) {
 	if len(b.children) == 0 {
 		if len(b.leaves) == 1 {
@@ -188,7 +190,7 @@ func (b *branch) tree() (any, bool) {
 	return m, true
 }
 
-// isList says whether all steps below are indexes, or none at all ("a[]").
+// isList reports whether all children are named by an index or by nothing ("a[]").
 func (b *branch) isList() bool {
 	for step := range b.children {
 		if _, err := strconv.ParseUint(step, 10, 31); err != nil && step != "" {
@@ -198,7 +200,8 @@ func (b *branch) isList() bool {
 	return true
 }
 
-// list puts the items into the order of their indexes, those without one behind. Gaps close: an index costs no memory.
+// list returns the items in index order, with unindexed ones last. Gaps are closed, so a large
+// index costs no memory.
 func (b *branch) list() (any, bool) {
 	steps := make([]string, 0, len(b.children))
 	for step := range b.children {

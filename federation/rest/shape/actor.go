@@ -2,7 +2,7 @@ package shape
 
 import "time"
 
-// Image is a file of the picture of an account, a channel or the instance.
+// Image is one size of an avatar or banner.
 type Image struct {
 	Path      string    `json:"path"`
 	FileURL   string    `json:"fileUrl" format:"uri"`
@@ -12,17 +12,17 @@ type Image struct {
 	UpdatedAt time.Time `json:"updatedAt"`
 }
 
-// Avatars gives a new picture back.
+// Avatars is the reply to an avatar upload.
 type Avatars struct {
 	Avatars []Image `json:"avatars"`
 }
 
-// Banners gives a new wide picture back.
+// Banners is the reply to a banner upload.
 type Banners struct {
 	Banners []Image `json:"banners"`
 }
 
-// Actor is an account or a channel as it stands with a video of a list.
+// Actor is the summary of an account or channel, as used in video lists.
 type Actor struct {
 	ID          int64   `json:"id"`
 	DisplayName string  `json:"displayName"`
@@ -32,7 +32,7 @@ type Actor struct {
 	Avatars     []Image `json:"avatars"`
 }
 
-// Account is who videos are by.
+// Account is the full form of an account.
 type Account struct {
 	Actor
 	HostRedundancyAllowed bool      `json:"hostRedundancyAllowed"`
@@ -44,7 +44,7 @@ type Account struct {
 	UserID                int64     `json:"userId"`
 }
 
-// Channel is where videos are.
+// Channel is the full form of a channel.
 type Channel struct {
 	Actor
 	HostRedundancyAllowed bool      `json:"hostRedundancyAllowed"`
@@ -59,7 +59,7 @@ type Channel struct {
 	OwnerAccount          *Account  `json:"ownerAccount,omitempty"`
 }
 
-// NewChannel makes a channel.
+// NewChannel is the request to create a channel.
 type NewChannel struct {
 	Name        string `json:"name" rule:"required,line,min=1,max=50" doc:"The handle used in URLs. Unique across accounts and channels."`
 	DisplayName string `json:"displayName" rule:"required,line,min=1,max=120"`
@@ -67,7 +67,7 @@ type NewChannel struct {
 	Support     string `json:"support" rule:"max=1000"`
 }
 
-// Created says which channel was made.
+// CreatedChannel identifies a new channel.
 type CreatedChannel struct {
 	VideoChannel struct {
 		ID int64 `json:"id"`

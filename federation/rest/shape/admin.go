@@ -2,7 +2,7 @@ package shape
 
 import "time"
 
-// Settings are what an admin sets for the whole instance.
+// Settings are the instance-wide settings.
 type Settings struct {
 	Name        string         `json:"name" rule:"required,line,min=1,max=50"`
 	Short       string         `json:"short" rule:"required,line,max=250"`
@@ -17,13 +17,13 @@ type Settings struct {
 	Sharing     string         `json:"sharing" rule:"required" enum:"off,local,on" doc:"Peer-to-peer sharing between viewers: disabled, within the same network, or between all viewers."`
 }
 
-// FollowSettings say what becomes of other instances' wish to follow this one.
+// FollowSettings control how follow requests from remote instances are handled.
 type FollowSettings struct {
 	Approve bool `json:"approve" rule:"required" doc:"Whether new followers require an administrator's approval."`
 	Back    bool `json:"back" rule:"required" doc:"Whether to automatically follow back instances that follow this one."`
 }
 
-// LiveSettings bound lives.
+// LiveSettings limit live streams.
 type LiveSettings struct {
 	Enabled     bool  `json:"enabled" rule:"required"`
 	MaxLives    int   `json:"maxLives" rule:"required,min=-1,max=1000" doc:"Maximum simultaneous live streams; -1 for no limit."`
@@ -32,7 +32,7 @@ type LiveSettings struct {
 	MaxBitRate  int64 `json:"maxBitRate" rule:"required,min=0,max=1000000000" doc:"Maximum bit rate in bit/s; 0 uses the value in the configuration file."`
 }
 
-// ReplayLimits bound what is kept.
+// ReplayLimits limit recording and its retention.
 type ReplayLimits struct {
 	Allowed  bool  `json:"allowed" rule:"required"`
 	MaxBytes int64 `json:"maxBytes" rule:"required,min=-1" doc:"Maximum total size of recordings in bytes, above which the oldest replays are deleted; -1 for no limit."`
@@ -40,13 +40,13 @@ type ReplayLimits struct {
 	DVR      int64 `json:"dvr" rule:"required,min=0,max=86400" doc:"Rewind (DVR) window in seconds."`
 }
 
-// UserSettings are what new users get.
+// UserSettings are the defaults for new users.
 type UserSettings struct {
 	Quota      int64 `json:"quota" rule:"required,min=-1" doc:"Bytes; -1 for no limit."`
 	DailyQuota int64 `json:"dailyQuota" rule:"required,min=-1" doc:"Bytes per 24 hours; -1 for no limit."`
 }
 
-// Storage is how the disk stands.
+// Storage reports disk usage.
 type Storage struct {
 	Recordings int64         `json:"recordings" doc:"Bytes used by recordings."`
 	Free       int64         `json:"free" doc:"Bytes."`
@@ -56,7 +56,7 @@ type Storage struct {
 	Videos     []StoredVideo `json:"videos" doc:"The oldest replays, which are deleted first."`
 }
 
-// StoredVideo is a replay and what it takes.
+// StoredVideo is a replay with its size.
 type StoredVideo struct {
 	UUID      string    `json:"uuid" format:"uuid"`
 	Name      string    `json:"name"`
@@ -64,7 +64,7 @@ type StoredVideo struct {
 	Published time.Time `json:"published"`
 }
 
-// Status is how the node's state stands.
+// Status reports the health of a node's replicated state.
 type Status struct {
 	Node     string  `json:"node"`
 	Leader   string  `json:"leader" doc:"The current leader; empty if there is none."`

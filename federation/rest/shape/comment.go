@@ -2,7 +2,7 @@ package shape
 
 import "time"
 
-// Comment is what somebody said of a video, or answered to another comment.
+// Comment is a comment on a video, or a reply to another comment.
 type Comment struct {
 	ID             int64      `json:"id"`
 	URL            string     `json:"url" format:"uri"`
@@ -24,42 +24,42 @@ type Comment struct {
 	CommentOnVideo *VideoName `json:"video,omitempty" doc:"Present only in lists that span several videos."`
 }
 
-// VideoName is a video as it stands with a comment.
+// VideoName identifies a comment's video.
 type VideoName struct {
 	ID   int64  `json:"id"`
 	UUID string `json:"uuid" format:"uuid"`
 	Name string `json:"name"`
 }
 
-// Threads is a piece of the list of comments that began a thread.
+// Threads is a page of top-level comments.
 type Threads struct {
 	Total      int       `json:"total"`
 	NotDeleted int       `json:"totalNotDeletedComments" doc:"Number of visible comments, including replies."`
 	Data       []Comment `json:"data"`
 }
 
-// CommentTree is a comment with its answers, and theirs.
+// CommentTree is a comment with its nested replies.
 type CommentTree struct {
 	Comment  Comment       `json:"comment"`
 	Children []CommentTree `json:"children"`
 }
 
-// NewComment is what is said.
+// NewComment is the request to post a comment.
 type NewComment struct {
 	Text string `json:"text" rule:"required,min=1,max=3000"`
 }
 
-// CreatedComment gives a new comment back.
+// CreatedComment is the reply to posting a comment.
 type CreatedComment struct {
 	Comment Comment `json:"comment"`
 }
 
-// Rate says what the caller thinks of a video.
+// Rate is the request to rate a video.
 type Rate struct {
 	Rating string `json:"rating" rule:"required" enum:"like,dislike,none"`
 }
 
-// Rating is what the caller thinks of a video.
+// Rating is the caller's rating of a video.
 type Rating struct {
 	VideoID int64  `json:"videoId"`
 	Rating  string `json:"rating" enum:"like,dislike,none"`

@@ -1,34 +1,34 @@
 package shape
 
-// Enabled is a switch of PeerTube's configuration.
+// Enabled is a feature flag in PeerTube's configuration.
 type Enabled struct {
 	Enabled bool `json:"enabled"`
 }
 
-// Allowed is another.
+// Allowed is a permission flag in PeerTube's configuration.
 type Allowed struct {
 	Allowed bool `json:"allowed"`
 }
 
-// Runners are programs that transcode elsewhere: there are none.
+// Runners describes PeerTube's remote transcoding runners, which Shoal does not support.
 type Runners struct {
 	RemoteRunners Enabled `json:"remoteRunners"`
 }
 
-// EnabledRunners is a switch with its Runners.
+// EnabledRunners is a feature flag with its Runners.
 type EnabledRunners struct {
 	Enabled
 	Runners
 }
 
-// Profiles are transcoding's: there is no transcoding.
+// Profiles describes PeerTube's transcoding profiles. Shoal reports fixed defaults.
 type Profiles struct {
 	EnabledResolutions []int    `json:"enabledResolutions"`
 	Profile            string   `json:"profile"`
 	AvailableProfiles  []string `json:"availableProfiles"`
 }
 
-// FileLimit bounds a file that is sent.
+// FileLimit is the maximum size and the allowed extensions of an upload.
 type FileLimit struct {
 	Size struct {
 		Max int64 `json:"max" doc:"Bytes."`
@@ -36,12 +36,12 @@ type FileLimit struct {
 	Extensions []string `json:"extensions"`
 }
 
-// FileLimits has the limit of one kind of file.
+// FileLimits wraps the FileLimit for one kind of file.
 type FileLimits struct {
 	File FileLimit `json:"file"`
 }
 
-// Config is what clients ask first: what this instance can do.
+// Config describes the instance's capabilities. Clients request it first.
 type Config struct {
 	Client struct {
 		Videos struct {
@@ -226,14 +226,14 @@ type Config struct {
 	Shoal ConfigExtra `json:"shoal"`
 }
 
-// ConfigExtra is what Shoal tells of the instance beside.
+// ConfigExtra holds Shoal's additions to Config.
 type ConfigExtra struct {
 	Version    string `json:"version"`
 	DVRSeconds int64  `json:"dvrSeconds" doc:"Rewind (DVR) window in seconds."`
 	Language   string `json:"language"`
 }
 
-// About is what the instance says of itself.
+// About is the instance's description and terms.
 type About struct {
 	Instance struct {
 		Name                  string   `json:"name"`

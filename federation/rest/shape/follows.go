@@ -2,7 +2,7 @@ package shape
 
 import "time"
 
-// Follow is that one actor follows another, on two instances.
+// Follow is a follow relationship between actors on two instances.
 type Follow struct {
 	ID        int64       `json:"id"`
 	Follower  FollowActor `json:"follower"`
@@ -27,13 +27,13 @@ type FollowActor struct {
 	UpdatedAt             time.Time `json:"updatedAt"`
 }
 
-// NewFollows are instances, accounts and channels to be followed.
+// NewFollows lists the instances, accounts and channels to follow.
 type NewFollows struct {
 	Hosts   []string `json:"hosts" rule:"max=50" item:"line,min=1,max=255"`
 	Handles []string `json:"handles" rule:"max=50" item:"line,min=1,max=255" doc:"Account or channel handles (name@host)."`
 }
 
-// Federation is how the instance stands with others.
+// Federation is the instance's federation status.
 type Federation struct {
 	On      bool    `json:"on" doc:"Whether federation is enabled."`
 	Host    string  `json:"host" doc:"The hostname that remote instances follow; empty if federation is disabled."`
@@ -41,7 +41,7 @@ type Federation struct {
 	Inboxes []Inbox `json:"inboxes" doc:"Up to 1,000 unreachable inboxes. Their activities remain queued."`
 }
 
-// Inbox is where another instance takes what it is told.
+// Inbox is the delivery status of an unreachable remote inbox.
 type Inbox struct {
 	Host     string     `json:"host"`
 	Failures int        `json:"failures" doc:"Number of consecutive failed attempts."`

@@ -1,6 +1,6 @@
 package shape
 
-// Languages are the codes of ISO 639-1, with some that videos need beside, and their names in English.
+// Languages maps the ISO 639-1 codes, and a few others that videos need, to their English names.
 var Languages = map[string]string{
 	"aa": "Afar", "ab": "Abkhazian", "ae": "Avestan", "af": "Afrikaans", "ak": "Akan", "am": "Amharic", "an": "Aragonese",
 	"ar": "Arabic", "as": "Assamese", "av": "Avaric", "ay": "Aymara", "az": "Azerbaijani", "ba": "Bashkir",

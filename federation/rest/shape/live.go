@@ -6,12 +6,12 @@ import (
 	"shoal/federation/rest/schema"
 )
 
-// ReplaySettings are what a live's replay gets.
+// ReplaySettings are the settings applied to a stream's replay.
 type ReplaySettings struct {
 	Privacy int64 `json:"privacy" rule:"required" enum:"1,2,3,4,5" doc:"5 (password protected) requires a password-protected stream."`
 }
 
-// NewLive makes a live.
+// NewLive is the request to create a live stream.
 type NewLive struct {
 	VideoText
 	Name      string `json:"name" rule:"required,line,min=3,max=120"`
@@ -19,7 +19,7 @@ type NewLive struct {
 	LiveChange
 }
 
-// LiveChange is a change of what a live has beside every video.
+// LiveChange updates the settings specific to a live stream.
 type LiveChange struct {
 	SaveReplay          *bool           `json:"saveReplay"`
 	PermanentLive       *bool           `json:"permanentLive"`
@@ -45,19 +45,20 @@ type EventSettings struct {
 	AbsenceTimeout int64 `json:"absenceTimeout" doc:"Seconds that a broadcast stays open after its encoder stops."`
 }
 
-// CreatedVideo says which video was made.
+// CreatedVideo identifies a new video.
 type CreatedVideo struct {
 	Video VideoID `json:"video"`
 }
 
-// VideoID names a video in three ways.
+// VideoID holds a video's three identifiers.
 type VideoID struct {
 	ID        int64  `json:"id"`
 	UUID      string `json:"uuid" format:"uuid"`
 	ShortUUID string `json:"shortUUID"`
 }
 
-// LiveVideo is what a live has beside every video. Who may not manage it gets null for its addresses.
+// LiveVideo holds the settings specific to a live stream. The ingest URLs are null for callers who
+// cannot manage it.
 type LiveVideo struct {
 	StreamKey      *string         `json:"streamKey" doc:"Secret that allows publishing. Null except for the stream's owner and administrators."`
 	RTMPURL        *string         `json:"rtmpUrl" doc:"Server URL to enter in the encoder."`
@@ -70,7 +71,7 @@ type LiveVideo struct {
 	Shoal          LiveExtra       `json:"shoal"`
 }
 
-// LiveExtra is what Shoal tells of a live beside.
+// LiveExtra holds Shoal's additions to LiveVideo.
 type LiveExtra struct {
 	RTMPURLs []string `json:"rtmpUrls" doc:"All RTMP URLs of the cluster in order of preference, starting with this node's. Empty unless the user can manage the stream."`
 	Takeover int64    `json:"takeover"`
@@ -85,7 +86,7 @@ type ReplayStatus struct {
 	ReplayMorePublic    bool `json:"replayMorePublic" doc:"The replay will be more public than the stream. Clients should warn the owner."`
 }
 
-// LiveSession is one broadcast of a live.
+// LiveSession is one broadcast of a stream.
 type LiveSession struct {
 	ID              int64           `json:"id"`
 	StartDate       time.Time       `json:"startDate"`
@@ -98,7 +99,7 @@ type LiveSession struct {
 	Shoal           SessionExtra    `json:"shoal"`
 }
 
-// SessionExtra is what Shoal tells of a broadcast beside.
+// SessionExtra holds Shoal's additions to LiveSession.
 type SessionExtra struct {
 	Error *string `json:"error"`
 }

@@ -2,10 +2,10 @@ package shape
 
 import "time"
 
-// Moderated are PeerTube's states of reports and of wishes to register.
+// Moderated are PeerTube's states of reports and registration requests, by ID.
 var Moderated = map[int64]string{1: "Pending", 2: "Rejected", 3: "Accepted"}
 
-// Abuse is a report, with PeerTube's name for it. What only moderators see is not there for others.
+// Abuse is an abuse report. Fields for moderators are omitted for other users.
 type Abuse struct {
 	ID                      int64         `json:"id"`
 	Reason                  string        `json:"reason"`
@@ -51,7 +51,7 @@ type AbuseComment struct {
 	} `json:"video"`
 }
 
-// AbuseExtra is what Shoal tells of a report beside.
+// AbuseExtra holds Shoal's additions to Abuse.
 type AbuseExtra struct {
 	Kind    string     `json:"kind" enum:"video,comment,account"`
 	Title   string     `json:"title" doc:"The title or text excerpt at the time of the report."`
@@ -60,7 +60,7 @@ type AbuseExtra struct {
 	Passed  *time.Time `json:"passed" doc:"When the report was forwarded to the origin instance."`
 }
 
-// NewAbuse reports one thing.
+// NewAbuse is the request to report one video, comment or account.
 type NewAbuse struct {
 	Reason            string   `json:"reason" rule:"required,min=2,max=3000"`
 	PredefinedReasons []string `json:"predefinedReasons" rule:"max=8" item:"line,max=40"`
@@ -77,20 +77,20 @@ type NewAbuse struct {
 	} `json:"account"`
 }
 
-// CreatedAbuse says which report was made.
+// CreatedAbuse identifies a new report.
 type CreatedAbuse struct {
 	Abuse struct {
 		ID int64 `json:"id"`
 	} `json:"abuse"`
 }
 
-// AbuseChange is what moderators say about a report.
+// AbuseChange is a moderator's update of a report.
 type AbuseChange struct {
 	State             *int64  `json:"state" enum:"1,2,3" doc:"1 pending, 2 rejected, 3 accepted."`
 	ModerationComment *string `json:"moderationComment" rule:"max=3000" doc:"Visible only to moderators."`
 }
 
-// AbuseMessage is what the reporter or a moderator says about a report.
+// AbuseMessage is a message about a report, from the reporter or a moderator.
 type AbuseMessage struct {
 	ID          int64     `json:"id"`
 	Message     string    `json:"message"`
@@ -104,14 +104,14 @@ type NewAbuseMessage struct {
 	Message string `json:"message" rule:"required,min=2,max=3000"`
 }
 
-// CreatedAbuseMessage says which message was added.
+// CreatedAbuseMessage identifies a new message.
 type CreatedAbuseMessage struct {
 	AbuseMessage struct {
 		ID int64 `json:"id"`
 	} `json:"abuseMessage"`
 }
 
-// AccountBlock says that nothing is wanted of an account.
+// AccountBlock is a block or mute of an account.
 type AccountBlock struct {
 	ByAccount      *Account   `json:"byAccount"`
 	BlockedAccount Account    `json:"blockedAccount"`
@@ -119,7 +119,7 @@ type AccountBlock struct {
 	Shoal          BlockExtra `json:"shoal"`
 }
 
-// ServerBlock says that nothing is wanted of an instance.
+// ServerBlock is a block or mute of an instance.
 type ServerBlock struct {
 	ByAccount     *Account `json:"byAccount"`
 	BlockedServer struct {
@@ -129,7 +129,7 @@ type ServerBlock struct {
 	Shoal     BlockExtra `json:"shoal"`
 }
 
-// BlockExtra is what Shoal tells of a block beside.
+// BlockExtra holds Shoal's additions to a block.
 type BlockExtra struct {
 	Name   string `json:"name" doc:"The identifier used to unblock or unmute: name, name@host or host."`
 	Reason string `json:"reason"`
@@ -147,19 +147,19 @@ type NewServerBlock struct {
 	Reason string `json:"reason" rule:"line,max=250"`
 }
 
-// Purge says whether an account is blocked, too.
+// Purge is the request to remove an account's content and optionally block it.
 type Purge struct {
 	Block  bool   `json:"block"`
 	Reason string `json:"reason" rule:"line,max=250"`
 }
 
-// Purged says what was removed.
+// Purged counts what a purge removed.
 type Purged struct {
 	Videos   int `json:"videos"`
 	Comments int `json:"comments"`
 }
 
-// Register makes an account, or asks for one.
+// Register is the request to create or apply for an account.
 type Register struct {
 	Username           string `json:"username" rule:"required,line,min=1,max=50"`
 	Password           string `json:"password" rule:"required,min=6,max=255"`
@@ -168,7 +168,7 @@ type Register struct {
 	RegistrationReason string `json:"registrationReason" rule:"max=3000" doc:"Shown to moderators when registration requires approval."`
 }
 
-// Registration is somebody's wish to have an account here.
+// Registration is a registration request.
 type Registration struct {
 	ID                 int64     `json:"id"`
 	State              Constant  `json:"state"`
@@ -184,26 +184,26 @@ type Registration struct {
 	UpdatedAt          time.Time `json:"updatedAt"`
 }
 
-// Decision answers a wish to register.
+// Decision is a moderator's response to a registration request.
 type Decision struct {
 	ModerationResponse string `json:"moderationResponse" rule:"max=3000"`
 }
 
-// ModerationRules are what an admin sets about moderation.
+// ModerationRules are the admin's moderation settings.
 type ModerationRules struct {
 	Registration string `json:"registration" rule:"required" enum:"closed,approval,open" doc:"Registration policy: closed, approval required, or open."`
 	MostUsers    int    `json:"mostUsers" rule:"required,min=0,max=1000000" doc:"Registration closes when the instance reaches this number of users."`
 	NewHosts     bool   `json:"newHosts" rule:"required" doc:"Whether videos from new instances require a moderator's approval."`
 }
 
-// WaitingHost is an instance whose videos wait for a moderator, or did.
+// WaitingHost is a remote instance with the review state of its videos.
 type WaitingHost struct {
 	Host      string    `json:"host"`
 	State     Constant  `json:"state"`
 	CreatedAt time.Time `json:"createdAt"`
 }
 
-// Deed is what a moderator or an admin did.
+// Deed is an audit log entry.
 type Deed struct {
 	ID    int64     `json:"id"`
 	At    time.Time `json:"at"`

@@ -2,7 +2,7 @@ package shape
 
 import "time"
 
-// Nodes are the nodes of the cluster, as the one that was asked sees them.
+// Nodes is the cluster as seen by the responding node.
 type Nodes struct {
 	Self       string      `json:"self" doc:"ID of the responding node."`
 	Leader     string      `json:"leader" doc:"The current leader; empty if there is none."`
@@ -16,7 +16,7 @@ type Nodes struct {
 	Tokens     []JoinToken `json:"tokens" doc:"Join tokens that are still valid."`
 }
 
-// NodeState is one node.
+// NodeState is the status of one node.
 type NodeState struct {
 	ID        string     `json:"id"`
 	Name      string     `json:"name"`
@@ -36,7 +36,7 @@ type NodeState struct {
 	Load      *NodeLoad  `json:"load" doc:"The last reported load, even if the node is down; null before the first report."`
 }
 
-// NodeLoad is what a node tells of itself.
+// NodeLoad is the load that a node reports.
 type NodeLoad struct {
 	CPU         float64    `json:"cpu" doc:"One-minute load average per CPU core; 1 means fully loaded."`
 	Cores       int        `json:"cores"`
@@ -55,7 +55,7 @@ type NodeLoad struct {
 	Followed    int        `json:"followed" doc:"Live streams that the node relays from another node."`
 }
 
-// NodeLink is the way from the node that was asked to another one.
+// NodeLink is the connection from the responding node to another node.
 type NodeLink struct {
 	Node      string     `json:"node"`
 	Alive     bool       `json:"alive"`
@@ -67,7 +67,7 @@ type NodeLink struct {
 	Received  float64    `json:"received" doc:"Recent throughput in bytes per second."`
 }
 
-// NodeLive is a live that some node has in memory.
+// NodeLive is a stream that at least one node holds in memory.
 type NodeLive struct {
 	UUID      string   `json:"uuid" format:"uuid"`
 	Name      string   `json:"name" doc:"The stream's title; empty if the stream is unknown or deleted."`
@@ -79,21 +79,21 @@ type NodeLive struct {
 	Holders []NodeHolder `json:"holders" doc:"Nodes that hold the stream in memory, with their upstream nodes and viewer counts."`
 }
 
-// NodeHolder is a node that has a live in memory.
+// NodeHolder is a node that holds a stream in memory.
 type NodeHolder struct {
 	Node    string `json:"node"`
 	From    string `json:"from" doc:"The upstream node; empty if this node ingests the stream or the upstream is unknown."`
 	Viewers int    `json:"viewers" doc:"Number of viewers served by the node."`
 }
 
-// NewJoinToken asks for a token that lets nodes in.
+// NewJoinToken is the request to create a cluster join token.
 type NewJoinToken struct {
 	Role string `json:"role" rule:"required" enum:"media,witness"`
 	TTL  int64  `json:"ttl" rule:"required,min=60,max=2592000" doc:"Token lifetime in seconds."`
 	Uses *int64 `json:"uses" rule:"min=1,max=64" doc:"Number of nodes that can join with the token. Defaults to 1."`
 }
 
-// JoinToken is a token that lets nodes in, without its secret.
+// JoinToken is a cluster join token without its secret.
 type JoinToken struct {
 	ID      string    `json:"id"`
 	Role    string    `json:"role" enum:"media,witness"`
@@ -101,7 +101,7 @@ type JoinToken struct {
 	Uses    int       `json:"uses" doc:"Remaining uses."`
 }
 
-// CreatedJoinToken is a new token. It is told this once.
+// CreatedJoinToken is a new join token with its secret, which is returned only once.
 type CreatedJoinToken struct {
 	JoinToken
 	Token string `json:"token" doc:"The secret token. Anyone who has it can add a node to the cluster."`

@@ -2,7 +2,7 @@ package shape
 
 import "time"
 
-// Notification says that something has happened that concerns the caller. What it is about is in the part that belongs to its type.
+// Notification is one of the caller's notifications. Type determines which optional field is set.
 type Notification struct {
 	ID             int64                 `json:"id"`
 	Type           int64                 `json:"type" doc:"PeerTube notification type. Specific to Shoal are 100 (a new instance is awaiting approval), 101 (a stream has no source), 102 (a stream is silent) and 103 (a transcoded rendition was dropped)."`
@@ -30,14 +30,14 @@ type NoticedVideo struct {
 	Channel   *Actor   `json:"channel,omitempty"`
 }
 
-// NoticedImport is a video that was to come in.
+// NoticedImport is an upload or replay that failed to process.
 type NoticedImport struct {
 	ID        int64         `json:"id"`
 	Video     *NoticedVideo `json:"video,omitempty"`
 	TargetURL string        `json:"targetUrl" doc:"The video's title, because uploads and replays have no source URL."`
 }
 
-// NoticedRemoval is that a video is gone.
+// NoticedRemoval is a video that a moderator deleted.
 type NoticedRemoval struct {
 	ID    int64        `json:"id"`
 	Video NoticedVideo `json:"video"`
@@ -52,7 +52,7 @@ type NoticedComment struct {
 	Held     bool         `json:"heldForReview" doc:"Whether the comment is awaiting the caller's approval."`
 }
 
-// NoticedAbuse is a report in a notification, with what is left of what it is about.
+// NoticedAbuse is a report in a notification, with its subject if that still exists.
 type NoticedAbuse struct {
 	ID      int64                `json:"id"`
 	State   int64                `json:"state" doc:"1 pending, 2 rejected, 3 accepted."`
@@ -67,7 +67,8 @@ type NoticedAbuseComment struct {
 	Video    NoticedVideo `json:"video"`
 }
 
-// NoticedFollow is that somebody follows the caller, or the instance; or that this one follows another back.
+// NoticedFollow is a new follower of the caller or the instance, or the instance's automatic
+// follow-back.
 type NoticedFollow struct {
 	ID        int64         `json:"id"`
 	Follower  Actor         `json:"follower"`
@@ -75,7 +76,7 @@ type NoticedFollow struct {
 	Following NoticedActors `json:"following"`
 }
 
-// NoticedActors is who is followed.
+// NoticedActors is the followed actor.
 type NoticedActors struct {
 	Type        string `json:"type" enum:"account,channel,instance"`
 	Name        string `json:"name"`
@@ -83,23 +84,24 @@ type NoticedActors struct {
 	Host        string `json:"host"`
 }
 
-// NoticedRegistration is somebody's wish to have an account here.
+// NoticedRegistration is a registration request in a notification.
 type NoticedRegistration struct {
 	ID       int64  `json:"id"`
 	Username string `json:"username"`
 }
 
-// NotificationInstance is another instance whose videos wait for a moderator.
+// NotificationInstance is a remote instance whose videos await review.
 type NotificationInstance struct {
 	Host string `json:"host"`
 }
 
-// ReadNotifications says which notifications the caller has read.
+// ReadNotifications lists the notifications to mark as read.
 type ReadNotifications struct {
 	IDs []int64 `json:"ids" rule:"required,max=1000"`
 }
 
-// Notifications are PeerTube's settings of what a user is told: 1 on the pages, 0 not at all. Nothing is sent by mail.
+// Notifications are PeerTube's notification settings: 1 for the web UI and 0 for off. Email is not
+// supported.
 type Notifications struct {
 	NewCommentOnMyVideo           *int64 `json:"newCommentOnMyVideo" rule:"min=0,max=3"`
 	NewVideoFromSubscription      *int64 `json:"newVideoFromSubscription" rule:"min=0,max=3"`
@@ -121,5 +123,5 @@ type Notifications struct {
 	NewPluginVersion              *int64 `json:"newPluginVersion" rule:"min=0,max=3"`
 }
 
-// NotificationsChange sets some of them.
+// NotificationsChange updates the settings that are present.
 type NotificationsChange struct{ Notifications }

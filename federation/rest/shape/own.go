@@ -2,7 +2,7 @@ package shape
 
 import "time"
 
-// Node is what a page needs to know of the node itself.
+// Node is the server information that the web UI needs.
 type Node struct {
 	Name     string    `json:"name" doc:"The instance's name."`
 	Short    string    `json:"short" doc:"A short description of the instance."`
@@ -21,18 +21,18 @@ type Node struct {
 	ShareOrigin string `json:"shareOrigin,omitempty" doc:"Origin for links that other devices open. Present if the cluster's floating IP should replace the request's host."`
 }
 
-// Encoder is the way in for one live.
+// Encoder is a stream's UUID and stream key.
 type Encoder struct {
 	Live string `json:"live" format:"uuid"`
 	Key  string `json:"key"`
 }
 
-// Lives are the lives that are on the air.
+// Lives is a list of live streams.
 type Lives struct {
 	Lives []Live `json:"lives"`
 }
 
-// Live is a live or a replay as the pages show it.
+// Live is a stream or replay as the web UI shows it.
 type Live struct {
 	UUID        string     `json:"uuid" format:"uuid"`
 	ShortUUID   string     `json:"shortUUID"`
@@ -109,25 +109,25 @@ type Swarm struct {
 	Preferred  bool   `json:"preferred" doc:"Whether to join unless the viewer has chosen otherwise."`
 }
 
-// ChannelRef is how a channel, or an account, is known.
+// ChannelRef is the summary of a channel or account.
 type ChannelRef struct {
 	Name        string `json:"name"`
 	DisplayName string `json:"displayName"`
 	Avatar      string `json:"avatar,omitempty" doc:"Path of the avatar."`
 }
 
-// Unlock asks for a media token with a video's password.
+// Unlock exchanges a video's password for a media token.
 type Unlock struct {
 	Password string `json:"password" rule:"required,min=1,max=255"`
 }
 
-// LogIn is a log-in of a page.
+// LogIn is the web UI's login request.
 type LogIn struct {
 	Username string `json:"username" rule:"required,min=1,max=320"`
 	Password string `json:"password" rule:"required,min=1,max=255"`
 }
 
-// Me is who is logged in.
+// Me is the current user.
 type Me struct {
 	ID         int64       `json:"id"`
 	Username   string      `json:"username"`
@@ -145,13 +145,13 @@ type Me struct {
 	NoQuorum           bool       `json:"noQuorum,omitempty" doc:"Whether the node is cut off from its cluster, so that most changes fail."`
 }
 
-// MyAccount is the account of who is logged in.
+// MyAccount is the current user's account.
 type MyAccount struct {
 	ChannelRef
 	Description string `json:"description"`
 }
 
-// MyChannel is a channel of who is logged in.
+// MyChannel is one of the current user's channels.
 type MyChannel struct {
 	ID int64 `json:"id"`
 	ChannelRef
@@ -159,13 +159,13 @@ type MyChannel struct {
 	Description string `json:"description"`
 }
 
-// Password is a change of one's password.
+// Password is the request to change the caller's password.
 type Password struct {
 	Current string `json:"current" rule:"required,max=255"`
 	New     string `json:"new" rule:"required,min=6,max=255"`
 }
 
-// SetUp is the first set-up of an instance.
+// SetUp is the request that completes the initial setup.
 type SetUp struct {
 	InstanceName string        `json:"instanceName" rule:"required,line,min=1,max=50"`
 	Short        string        `json:"short" rule:"line,max=250"`
@@ -181,7 +181,7 @@ type SetUpChannel struct {
 	DisplayName string `json:"displayName" rule:"required,line,min=1,max=120"`
 }
 
-// Poster says which picture a video has now.
+// Poster is the reply to setting a video's thumbnail.
 type Poster struct {
 	Poster  string `json:"poster" doc:"Path of the thumbnail."`
 	Changed bool   `json:"changed" doc:"false if auto was set and the frame was ignored."`

@@ -2,7 +2,7 @@ package shape
 
 import "time"
 
-// Page is a piece of a list.
+// Page is one page of a list.
 type Page[T any] struct {
 	Total *int `json:"total,omitempty" doc:"Total number of results. Omitted when skipCount is set."`
 	Data  []T  `json:"data"`
@@ -10,7 +10,7 @@ type Page[T any] struct {
 	SearchTarget string `json:"searchTarget,omitempty" enum:"local,search-index" doc:"Only in replies to searchTarget=search-index. local means that the index was unavailable."`
 }
 
-// Time is nil for the zero time, which stands for none.
+// Time returns a pointer to t, or nil for the zero time.
 func Time(t time.Time) *time.Time {
 	if t.IsZero() {
 		return nil
@@ -18,7 +18,7 @@ func Time(t time.Time) *time.Time {
 	return &t
 }
 
-// Text is nil for an empty text.
+// Text returns a pointer to s, or nil if s is empty.
 func Text(s string) *string {
 	if s == "" {
 		return nil

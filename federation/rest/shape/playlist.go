@@ -6,7 +6,7 @@ import (
 	"shoal/federation/rest/schema"
 )
 
-// Playlist is a list of videos that an account keeps.
+// Playlist is an account's playlist.
 type Playlist struct {
 	ID            int64     `json:"id"`
 	UUID          string    `json:"uuid" format:"uuid"`
@@ -37,7 +37,7 @@ type PlaylistElement struct {
 	Video    *Video `json:"video"`
 }
 
-// CreatedPlaylist says which playlist was made.
+// CreatedPlaylist identifies a new playlist.
 type CreatedPlaylist struct {
 	VideoPlaylist struct {
 		ID        int64  `json:"id"`
@@ -46,34 +46,34 @@ type CreatedPlaylist struct {
 	} `json:"videoPlaylist"`
 }
 
-// NewPlaylistElement puts a video into a playlist.
+// NewPlaylistElement is the request to add a video to a playlist.
 type NewPlaylistElement struct {
 	VideoID schema.Ref `json:"videoId" rule:"required,line,min=1,max=50" doc:"Video ID, UUID or short UUID. Unlisted videos require a UUID or short UUID."`
 	Start   *int64     `json:"startTimestamp" rule:"min=0,max=10000000"`
 	Stop    *int64     `json:"stopTimestamp" rule:"min=0,max=10000000"`
 }
 
-// PlaylistElementCut says from where to where a video of a playlist is played.
+// PlaylistElementCut sets the start and stop times of a playlist element, in seconds.
 type PlaylistElementCut struct {
 	Start *int64 `json:"startTimestamp" rule:"min=0,max=10000000"`
 	Stop  *int64 `json:"stopTimestamp" rule:"min=0,max=10000000"`
 }
 
-// CreatedPlaylistElement says where a video is.
+// CreatedPlaylistElement identifies a new playlist element.
 type CreatedPlaylistElement struct {
 	Element struct {
 		ID int64 `json:"id"`
 	} `json:"videoPlaylistElement"`
 }
 
-// PlaylistOrder moves videos of a playlist.
+// PlaylistOrder is the request to move elements within a playlist.
 type PlaylistOrder struct {
 	From  int  `json:"startPosition" rule:"required,min=1,max=1000000" doc:"Position of the first element to move, starting at 1."`
 	After *int `json:"insertAfterPosition" rule:"required,min=0,max=1000000" doc:"Position after which to insert the elements; 0 moves them to the start."`
 	Count int  `json:"reorderLength" rule:"min=1,max=1000000" default:"1"`
 }
 
-// PlaylistPlace is where a video is in one of the caller's playlists.
+// PlaylistPlace is an occurrence of a video in one of the caller's playlists.
 type PlaylistPlace struct {
 	PlaylistID  int64  `json:"playlistId"`
 	ElementID   int64  `json:"playlistElementId"`

@@ -1,6 +1,6 @@
 package shape
 
-// Problem says why a call cannot be answered (RFC 9457), with PeerTube's additions.
+// Problem is an error response (RFC 9457) with PeerTube's extensions.
 type Problem struct {
 	Type   string `json:"type" doc:"A URL that identifies the error code, or about:blank."`
 	Title  string `json:"title"`
@@ -10,11 +10,11 @@ type Problem struct {
 	Code   string `json:"code,omitempty" doc:"Machine-readable error code."`
 	// Reason refines a code that clients already rely on.
 	Reason string `json:"reason,omitempty" doc:"no_quorum if the code is unavailable because the node is cut off from its cluster."`
-	// InvalidParams tells by field what is wrong with a query or a body.
+	// InvalidParams holds the validation errors of a query or body, by field.
 	InvalidParams map[string]InvalidParam `json:"invalid-params,omitempty"`
 }
 
-// InvalidParam is what is wrong with one field.
+// InvalidParam is a validation error for one field.
 type InvalidParam struct {
 	Msg      string `json:"msg"`
 	Path     string `json:"path"`

@@ -1,7 +1,7 @@
 package shape
 
-// Stats are numbers of the instance. null stands for what is not counted here: nobody is followed around to count who
-// was active.
+// Stats are the instance's statistics. Values that Shoal does not track, such as active users, are
+// null.
 type Stats struct {
 	TotalUsers                               int            `json:"totalUsers"`
 	TotalDailyActiveUsers                    *int           `json:"totalDailyActiveUsers"`
@@ -33,7 +33,7 @@ type Stats struct {
 	ActivityPub
 }
 
-// Redundancies are copies of others' videos.
+// Redundancies summarizes the remote videos that the instance mirrors.
 type Redundancies struct {
 	TotalUsed       int64  `json:"totalUsed"`
 	TotalVideos     int    `json:"totalVideos"`
@@ -42,7 +42,7 @@ type Redundancies struct {
 	TotalSize       *int64 `json:"totalSize"`
 }
 
-// ActivityPub counts messages of the federation.
+// ActivityPub counts incoming activities.
 type ActivityPub struct {
 	TotalMessagesProcessed             int `json:"totalActivityPubMessagesProcessed"`
 	TotalMessagesSuccesses             int `json:"totalActivityPubMessagesSuccesses"`

@@ -2,7 +2,7 @@ package shape
 
 import "time"
 
-// Studio is all that the organizer of a live sees.
+// Studio is the status, health and settings of a stream, as shown to its manager.
 type Studio struct {
 	Live          Live            `json:"live"`
 	RTMPURL       string          `json:"rtmpUrl"`
@@ -51,13 +51,13 @@ type Delivery struct {
 	WHEPUnavailable string `json:"whepUnavailable,omitempty" enum:"disabled,b_frames,ffmpeg,codec,full" doc:"Why this node does not offer WHEP to new viewers."`
 }
 
-// StudioSession is the broadcast that runs or ran last.
+// StudioSession is the current or most recent broadcast.
 type StudioSession struct {
 	Start   time.Time `json:"start"`
 	Seconds float64   `json:"seconds" doc:"Seconds since the broadcast started."`
 }
 
-// StudioRecording is how the recording stands.
+// StudioRecording is the status of the recording.
 type StudioRecording struct {
 	On      bool    `json:"on"`
 	Bytes   int64   `json:"bytes"`
@@ -67,14 +67,14 @@ type StudioRecording struct {
 	RewindOnly bool `json:"rewindOnly" doc:"The recording serves rewind (DVR), and no replay will be kept."`
 }
 
-// StudioSample is one second of what came in.
+// StudioSample measures one second of the incoming stream.
 type StudioSample struct {
 	T       int64 `json:"t" doc:"Unix time in milliseconds."`
 	BitRate int   `json:"bitRate"`
 	Frames  int   `json:"frames"`
 }
 
-// Finding is something that is wrong with what comes in.
+// Finding is a problem detected in the incoming stream.
 type Finding struct {
 	Code     string             `json:"code"`
 	Severity string             `json:"severity" enum:"info,warning,error"`
@@ -84,7 +84,7 @@ type Finding struct {
 	Format   string             `json:"format,omitempty" doc:"The codec or pixel format at fault, such as MP3 or 4:4:4."`
 }
 
-// StreamKey is a live's new key.
+// StreamKey is the reply to resetting a stream key.
 type StreamKey struct {
 	StreamKey string `json:"streamKey"`
 }

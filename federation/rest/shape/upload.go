@@ -2,7 +2,7 @@ package shape
 
 import "time"
 
-// NewUpload describes a video of which the file comes next.
+// NewUpload holds the metadata of a video to be uploaded.
 type NewUpload struct {
 	VideoText
 	Name      string  `json:"name" rule:"required,line,min=3,max=120"`
@@ -10,7 +10,7 @@ type NewUpload struct {
 	Filename  *string `json:"filename" rule:"line,max=255" doc:"Ignored. The format is detected from the file's contents."`
 }
 
-// Caption is a video's text in a language.
+// Caption is a video's caption track in one language.
 type Caption struct {
 	Language  Language  `json:"language"`
 	Path      string    `json:"captionPath"`

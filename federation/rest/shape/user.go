@@ -6,13 +6,13 @@ import (
 	"shoal/federation/rest/schema"
 )
 
-// OAuthClient is what a client of this instance names itself by.
+// OAuthClient holds the instance's OAuth client credentials.
 type OAuthClient struct {
 	ClientID     string `json:"client_id"`
 	ClientSecret string `json:"client_secret"`
 }
 
-// TokenGrant asks for an access token (RFC 6749, sections 4.3 and 6).
+// TokenGrant is an access token request (RFC 6749, sections 4.3 and 6).
 type TokenGrant struct {
 	ClientID     string `json:"client_id" rule:"max=255"`
 	ClientSecret string `json:"client_secret" rule:"max=255"`
@@ -22,7 +22,7 @@ type TokenGrant struct {
 	RefreshToken string `json:"refresh_token" rule:"max=255"`
 }
 
-// OAuthToken is a log-in.
+// OAuthToken is an access token response.
 type OAuthToken struct {
 	TokenType             string `json:"token_type"`
 	AccessToken           string `json:"access_token"`
@@ -31,12 +31,12 @@ type OAuthToken struct {
 	RefreshTokenExpiresIn int64  `json:"refresh_token_expires_in" doc:"Seconds."`
 }
 
-// Revoked says that a log-in is over.
+// Revoked is the reply to logging out.
 type Revoked struct {
 	Success bool `json:"success"`
 }
 
-// User is somebody who can log in.
+// User is a local user.
 type User struct {
 	ID                        int64             `json:"id"`
 	Username                  string            `json:"username"`
@@ -74,25 +74,25 @@ type User struct {
 	Shoal                     UserExtra         `json:"shoal"`
 }
 
-// UserExtra is what Shoal tells of a user beside.
+// UserExtra holds Shoal's additions to User.
 type UserExtra struct {
 	MustChange bool `json:"mustChange" doc:"Whether the user must change a password that someone else set."`
 }
 
-// SpecialPlaylist is a playlist that a user has from the start.
+// SpecialPlaylist is a built-in playlist, such as Watch later.
 type SpecialPlaylist struct {
 	ID   int64  `json:"id"`
 	Name string `json:"name"`
 	Type int    `json:"type"`
 }
 
-// QuotaUsed is what a user's recordings take.
+// QuotaUsed is a user's storage usage.
 type QuotaUsed struct {
 	VideoQuotaUsed      int64 `json:"videoQuotaUsed" doc:"Bytes."`
 	VideoQuotaUsedDaily int64 `json:"videoQuotaUsedDaily" doc:"Bytes used in the last 24 hours."`
 }
 
-// NewUser makes a user.
+// NewUser is the request to create a user.
 type NewUser struct {
 	Username        string  `json:"username" rule:"required,line,min=1,max=50"`
 	Password        string  `json:"password" rule:"required,min=6,max=255"`
@@ -103,7 +103,7 @@ type NewUser struct {
 	ChannelName     *string `json:"channelName" rule:"line,min=1,max=50"`
 }
 
-// CreatedUser says which user was made.
+// CreatedUser identifies a new user.
 type CreatedUser struct {
 	User struct {
 		ID      int64 `json:"id"`
@@ -113,7 +113,7 @@ type CreatedUser struct {
 	} `json:"user"`
 }
 
-// UserChange is a change of a user by an admin or a moderator.
+// UserChange is an admin's or moderator's update of a user.
 type UserChange struct {
 	Email           *string `json:"email" rule:"line,max=320" format:"email"`
 	Password        *string `json:"password" rule:"min=6,max=255"`
@@ -122,7 +122,7 @@ type UserChange struct {
 	VideoQuotaDaily *int64  `json:"videoQuotaDaily" rule:"min=-1"`
 }
 
-// MeChange is a user's change of their own account.
+// MeChange is a user's update of their own account.
 type MeChange struct {
 	DisplayName     *string                  `json:"displayName" rule:"line,min=1,max=120"`
 	Description     schema.Clearable[string] `json:"description" rule:"max=1000"`
@@ -131,7 +131,7 @@ type MeChange struct {
 	CurrentPassword *string                  `json:"currentPassword" rule:"max=255"`
 }
 
-// Block says why a user is shut out.
+// Block is the request to block a user.
 type Block struct {
 	Reason string `json:"reason" rule:"max=250"`
 }

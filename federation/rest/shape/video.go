@@ -6,7 +6,7 @@ import (
 	"shoal/federation/rest/schema"
 )
 
-// VideoBase is what a video has in lists and alone.
+// VideoBase holds the fields common to Video and VideoDetails.
 type VideoBase struct {
 	ID                    int64      `json:"id"`
 	UUID                  string     `json:"uuid" format:"uuid"`
@@ -38,14 +38,14 @@ type VideoBase struct {
 	IsLive                bool       `json:"isLive"`
 }
 
-// Video is a video of a list.
+// Video is a video in a list.
 type Video struct {
 	VideoBase
 	Account Actor `json:"account"`
 	Channel Actor `json:"channel"`
 	// In results of a search index, whose videos are not embedded from this instance.
 	EmbedURL string `json:"embedUrl,omitempty" format:"uri"`
-	// In the lists of those who may manage it.
+	// These three are set only in lists for users who can manage the video.
 	State          *Constant `json:"state,omitempty"`
 	WaitTranscoded *bool     `json:"waitTranscoding,omitempty"`
 	Blacklisted    *bool     `json:"blacklisted,omitempty"`
@@ -53,7 +53,7 @@ type Video struct {
 	LiveSchedules []LiveSchedule `json:"liveSchedules,omitzero" doc:"Present with includeScheduledLive."`
 }
 
-// VideoDetails is a video alone.
+// VideoDetails is the full form of a video.
 type VideoDetails struct {
 	VideoBase
 	Account            Account             `json:"account"`
@@ -76,7 +76,7 @@ type VideoDetails struct {
 	Shoal              VideoExtra          `json:"shoal"`
 }
 
-// VideoExtra is what Shoal tells of a video beside.
+// VideoExtra holds Shoal's additions to VideoDetails.
 type VideoExtra struct {
 	Alias         string `json:"alias" doc:"A short name for use in URLs; empty if not set."`
 	LowLatencyURL string `json:"lowLatencyUrl" doc:"The low-latency playlist, with a token if required. Empty unless the stream is live."`
@@ -85,13 +85,14 @@ type VideoExtra struct {
 	Unmade        string `json:"unmade,omitempty" doc:"The reason processing failed. Visible only to users who can manage the video."`
 }
 
-// NewTranscoding asks that a video be made of its file once more. PeerTube's two kinds are one here.
+// NewTranscoding is the request to process an upload again. Shoal treats both of PeerTube's types
+// alike.
 type NewTranscoding struct {
 	Kind  string `json:"transcodingType" rule:"required" enum:"hls,web-video"`
 	Force bool   `json:"forceTranscoding" doc:"Ignored."`
 }
 
-// UploadProgress is how it goes with a file on its way to a video.
+// UploadProgress is the processing status of an upload.
 type UploadProgress struct {
 	Stage       string     `json:"stage" enum:"waiting,working,resting,failed,away,made" doc:"waiting: queued behind other files; resting: paused while live streams need the CPU; away: the node that stores the file is unreachable."`
 	Percent     int        `json:"percent" doc:"Progress in percent; 0 if unknown."`
@@ -111,7 +112,7 @@ type StreamingPlaylist struct {
 	Files             []VideoFile  `json:"files"`
 }
 
-// Redundancy is a copy on another instance.
+// Redundancy is a mirror on another instance.
 type Redundancy struct {
 	BaseURL string `json:"baseUrl" format:"uri"`
 }
@@ -135,7 +136,7 @@ type VideoFile struct {
 	Storage            int      `json:"storage" doc:"0: local file system."`
 }
 
-// VideoText is what stands about a video in a change of it or of a live that is made.
+// VideoText holds the optional metadata shared by requests that create or update a video.
 type VideoText struct {
 	Category        schema.Clearable[int64]     `json:"category" rule:"min=1,max=18"`
 	Licence         schema.Clearable[int64]     `json:"licence" rule:"min=1,max=7"`
@@ -154,14 +155,14 @@ type VideoText struct {
 	Preview         *schema.File                `json:"previewfile" doc:"Same format as thumbnailfile, and takes precedence over it."`
 }
 
-// VideoChange is a change of a video.
+// VideoChange is the request to update a video.
 type VideoChange struct {
 	VideoText
 	Name      *string `json:"name" rule:"line,min=3,max=120"`
 	ChannelID *int64  `json:"channelId" rule:"min=1"`
 }
 
-// Description is a video's whole description.
+// Description is a video's full description.
 type Description struct {
 	Description *string `json:"description"`
 }
@@ -171,18 +172,18 @@ type TokenRequest struct {
 	Password *string `json:"password" rule:"max=255" doc:"The password of a password-protected video (privacy 5). Can also be sent in the x-peertube-video-password header."`
 }
 
-// VideoToken opens a video's media: "?videoFileToken=" behind their addresses.
+// VideoToken holds the token to append to a video's media URLs as "?videoFileToken=".
 type VideoToken struct {
 	Files Token `json:"files"`
 }
 
-// Token opens a video's media for a while.
+// Token grants temporary access to a video's media.
 type Token struct {
 	Token   string    `json:"token"`
 	Expires time.Time `json:"expires"`
 }
 
-// View says that somebody watches.
+// View is a player's periodic report that a video is being watched.
 type View struct {
 	CurrentTime float64 `json:"currentTime" rule:"required,min=0,max=100000000" doc:"Seconds."`
 	ViewEvent   *string `json:"viewEvent" rule:"line,max=20" doc:"\"seek\" if the viewer changed the playback position."`
@@ -192,18 +193,18 @@ type View struct {
 	Counted     *bool   `json:"counted" doc:"Shoal extension: another node of the cluster has already counted this view."`
 }
 
-// Chapters are the parts of a video.
+// Chapters lists a video's chapters.
 type Chapters struct {
 	Chapters []Chapter `json:"chapters"`
 }
 
-// Chapter begins at a second.
+// Chapter is a chapter that starts at Timecode, in seconds.
 type Chapter struct {
 	Timecode int64  `json:"timecode"`
 	Title    string `json:"title"`
 }
 
-// Storyboards are pictures of a video by which players show what is where.
+// Storyboards lists the sprite sheets that players use for seek previews.
 type Storyboards struct {
 	Storyboards []struct{} `json:"storyboards" doc:"Always empty. Shoal does not generate storyboards."`
 }
