@@ -1,6 +1,7 @@
-// Package ingest owns the nouns that the ways in share: what an encoder said, before ingest/normalize makes units of it.
+// Package ingest defines the types that all ingest protocols share. They represent an encoder's
+// output before ingest/normalize converts it to media units.
 //
-// It starts no goroutine and does no I/O. It never decides who may publish (see internal/live/broadcast) and never cuts.
+// Package internal/live/broadcast decides who may publish.
 package ingest
 
 import (
@@ -10,32 +11,33 @@ import (
 	"shoal/internal/media"
 )
 
-// Packet is one thing that an encoder said of one track.
+// Packet carries one access unit, the codec parameters or the end of one track.
 type Packet struct {
 	Kind media.Kind
 	// Track is the index among the tracks of this Kind. Track 0 is the primary one.
 	Track int
 	// End reports that the track is over. Such a packet has neither Codec nor Data.
 	End bool
-	// Codec is set when the encoder declares parameters (an FLV sequence header): they are in force from now on,
-	// and Data is empty.
+	// Codec is set when the encoder declares parameters (an FLV sequence header). They apply from
+	// this packet on, and Data is empty.
 	Codec media.Codec
-	// Time is the decode time in milliseconds on the encoder's clock. It starts anywhere and wraps at 2^32
-	// (RTMP 1.0, section 5.3.1.3).
+	// Time is the decode time in milliseconds on the encoder's clock. It starts anywhere and wraps
+	// at 2^32 (RTMP 1.0, section 5.3.1.3).
 	Time uint32
 	// Offset is presentation time minus decode time, in milliseconds.
 	Offset int32
-	// Timescale, in ticks per second, selects DTS and PTS instead of Time and Offset if it is not 0.
-	// They start anywhere and do not wrap. All tracks of a session share one origin, but each may have its
-	// own timescale.
+	// Timescale, in ticks per second, selects DTS and PTS instead of Time and Offset if it is not
+	// 0. They start anywhere and do not wrap. All tracks of a session share one origin, but each
+	// may have its own timescale.
 	Timescale uint32
 	DTS, PTS  int64
-	// Data is one access unit in the MP4 sample format of its codec: for H.264 and H.265, NAL units with lengths of
-	// 4 bytes; for AV1, a temporal unit in the low-overhead format; for audio, one frame. Annex B, ADTS and several
-	// MP3 frames are accepted too. H.264 and ADTS need no Codec if they carry their parameters.
-	// Whoever gives the packet away does not touch it again.
+	// Data is one access unit in the MP4 sample format of its codec: for H.264 and H.265, NAL units
+	// with 4-byte length prefixes; for AV1, a temporal unit in the low-overhead format; for audio,
+	// one frame. Annex B, ADTS and several MP3 frames are accepted too. H.264 and ADTS need no
+	// Codec if they carry their parameters. The sender must not use Data after passing the packet
+	// on.
 	Data []byte
-	// Arrival is when its last byte came in.
+	// Arrival is when the packet's last byte was received.
 	Arrival time.Time
 }
 
@@ -60,7 +62,8 @@ func toMillis(ticks, timescale int64) int64 {
 	return min(max(seconds, -maxSeconds), maxSeconds)*1000 + (rest*1000+timescale/2)/timescale
 }
 
-// Announcement is what an encoder says of what it will send (RTMP's onMetaData). Zero values mean "not said".
+// Announcement is the stream metadata that an encoder declares (RTMP's onMetaData). Zero values
+// mean unknown.
 type Announcement struct {
 	Video, Audio               bool
 	Width, Height              int     // pixels

@@ -7,23 +7,25 @@ import (
 	"shoal/internal/live/vitals"
 )
 
-// Open asks for a session. It is called when an encoder wants to publish, and answered to the encoder when it returns.
-// The context ends when Open has returned, when the encoder's time to publish is over, or when the server shuts down.
-// The errors of internal/live/broadcast are told to the encoder as what they are; any other as a failure.
+// Open starts a session for an encoder that wants to publish. The encoder gets its reply when Open
+// returns. The context ends then, or earlier on the publish timeout or at shutdown. Errors from
+// internal/live/broadcast are reported to the encoder, and all others appear as a generic failure.
 //
-// internal/app joins the gate of internal/live/broadcast and a normalizer of ingest/normalize to one.
+// internal/app implements Open with the gate of internal/live/broadcast and a normalizer from
+// ingest/normalize.
 type Open func(ctx context.Context, r broadcast.Request) (Session, error)
 
-// Session takes what an encoder sends. All methods but Done are called from one goroutine, the connection's own, which
-// reads no further meanwhile.
+// Session receives an encoder's output. All methods except Done are called from the connection's
+// goroutine, and block its reading.
 type Session interface {
-	// Announce takes what the encoder says of its stream; it may say so again at any time, or never.
+	// Announce receives the encoder's metadata. It may be called at any time, repeatedly or never.
 	Announce(Announcement)
-	// Packet takes parameters or an access unit; they are in the order of the wire. An error closes the encoder.
+	// Packet receives codec parameters or an access unit, in wire order. An error disconnects the
+	// encoder.
 	Packet(Packet) error
-	// Close is called once, as the last of all.
+	// Close is called once, after all other calls.
 	Close(broadcast.Departure)
-	// Done is closed when the session is over before its encoder is: the encoder is closed then.
+	// Done is closed if the server ends the session. The encoder is then disconnected.
 	Done() <-chan struct{}
 }
 

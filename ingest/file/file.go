@@ -28,7 +28,8 @@ var errOpenGOP = errors.New("video has open GOPs or intra refresh")
 // is no reason to transcode hours of video.
 const maxCorrupt = 5
 
-// still is how long the last picture of a film may stay while its sound goes on: players stop less than a second before such an end.
+// still is how long audio may continue after the last video frame. Players stop less than a second
+// before such an end.
 const still = 3 * time.Second
 
 // Play feeds an FLV file to a normalizer as fast as it can be read, with the arrival times of a
@@ -39,7 +40,7 @@ func Play(ctx context.Context, file io.Reader, at func(time.Duration), to *norma
 	var parser flv.Parser
 	var video media.Codec
 	corrupt := 0
-	var picture, sound time.Duration // the last ones
+	var picture, sound time.Duration // last video and audio timestamps
 	began, uneven := time.Now(), false
 	err := encoder.ReadFLV(file, func(t encoder.Tag) error {
 		if err := ctx.Err(); err != nil {

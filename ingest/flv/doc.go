@@ -1,10 +1,10 @@
-// Package flv owns the payload of RTMP media messages, which is the body of FLV tags: it turns audio and video tags into
-// ingest.Packet and script tags into ingest.Announcement.
+// Package flv parses the payloads of RTMP media messages, which are FLV tag bodies. It converts
+// audio and video tags to ingest.Packet and script tags to ingest.Announcement.
 //
-// Sources: Adobe, "Video File Format Specification, Version 10.1", annex E, cited as FLV; Veovera, "Enhanced RTMP (V2)",
-// cited as E-RTMP. The codecs of codec.Formats are understood in their old and in their enhanced form, with several
-// video tracks; every other codec is recognized and refused by name.
+// The codecs in codec.Formats are supported in their legacy and enhanced forms, including
+// multitrack video. Other codecs are rejected by name. Comments cite Adobe's "Video File Format
+// Specification, Version 10.1", annex E, as FLV, and Veovera's "Enhanced RTMP (V2)" as E-RTMP.
 //
-// The package is pure: it starts no goroutine, does no I/O and keeps only the parameters of the stream that it reads.
-// It leaves access units to internal/media/codec and never changes a timestamp (see ingest/normalize).
+// The package does no I/O and keeps only the stream's parameters. It does not parse access units
+// (see internal/media/codec) or change timestamps (see ingest/normalize).
 package flv

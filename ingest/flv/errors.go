@@ -8,20 +8,20 @@ import (
 	"shoal/internal/media"
 )
 
-// ErrMalformed says that a tag does not follow the specification. It is wrapped with what was wrong. One such tag can
-// be left out; the next may be right.
+// ErrMalformed is wrapped by the errors for tags that violate the specification. The caller can
+// skip such a tag and continue.
 var ErrMalformed = errors.New("malformed FLV tag")
 
-// ErrNoParameters says that media came before the parameters that are needed to decode it. The tag can be left out.
+// ErrNoParameters reports media that arrived before its codec parameters. The tag can be skipped.
 //
 // Deprecated: Parser passes such media on, and package normalize looks for parameters in it.
 var ErrNoParameters = errors.New("media received before its sequence header")
 
-// UnsupportedError says that an encoder sends a codec, or a form of one, that Shoal does not take. It will not get
-// better: whoever receives it closes the encoder.
+// UnsupportedError reports a codec, or a variant of one, that Shoal does not accept. The error is
+// permanent, so the caller should disconnect the encoder.
 type UnsupportedError struct {
 	Kind  media.Kind
-	Codec string // for people: "VP9", "FLAC"
+	Codec string // display name: "VP9", "FLAC"
 }
 
 func (e *UnsupportedError) Error() string {
@@ -40,7 +40,8 @@ const multipleTracks = "multiple tracks"
 // Multitrack reports whether the problem is the number of tracks, not their codec.
 func (e *UnsupportedError) Multitrack() bool { return e.Codec == multipleTracks }
 
-// Name returns the codec's name, or "" if Codec is an English description such as "an unknown codec".
+// Name returns the codec's name, or "" if Codec is an English description such as "an unknown
+// codec".
 func (e *UnsupportedError) Name() string {
 	if e.Multitrack() || strings.HasPrefix(e.Codec, "a ") || strings.HasPrefix(e.Codec, "an ") {
 		return ""
@@ -48,7 +49,7 @@ func (e *UnsupportedError) Name() string {
 	return e.Codec
 }
 
-// ParametersError says that the decoder parameters of an encoder cannot be used. It wraps the error of internal/media/codec.
+// ParametersError reports unusable codec parameters. It wraps an error from internal/media/codec.
 type ParametersError struct {
 	Kind media.Kind
 	Err  error

@@ -7,7 +7,7 @@ import (
 	"shoal/internal/media/amf0"
 )
 
-// Bounds of what an encoder may say of itself; what is outside is taken as not said.
+// Limits on metadata values. A number beyond its limit is treated as absent.
 const (
 	maxPixels    = 1 << 14
 	maxFrameRate = 1000
@@ -15,8 +15,8 @@ const (
 	maxEncoder   = 200 // bytes of an encoder's name
 )
 
-// Metadata reads the body of a script tag (FLV, E.4.4; RTMP 1.0, section 7.1.2). The result is false if it is something
-// else than onMetaData, which may stand behind @setDataFrame. The error is one of amf0.Decode.
+// Metadata parses the body of a script tag (FLV, E.4.4; RTMP 1.0, section 7.1.2). It returns false
+// unless the tag is onMetaData, optionally preceded by @setDataFrame. Errors come from amf0.Decode.
 func Metadata(body []byte) (ingest.Announcement, bool, error) {
 	values, err := amf0.Decode(body)
 	if err != nil {
@@ -48,7 +48,7 @@ func Metadata(body []byte) (ingest.Announcement, bool, error) {
 	return a, true, nil
 }
 
-// number is a property that is a number above 0, at most limit; 0 if it is not.
+// number returns the named property if it is a number in (0, limit], and 0 otherwise.
 func number(o amf0.Object, name string, limit float64) float64 {
 	f, _ := o.Get(name).(float64)
 	if math.IsNaN(f) || f <= 0 || f > limit {
@@ -57,8 +57,9 @@ func number(o amf0.Object, name string, limit float64) float64 {
 	return f
 }
 
-// said reports whether a codec is named: by number (FLV), by FourCC as a number (E-RTMP) or by name (GStreamer, FMLE).
-// Zero is said by encoders for "none", though PCM has that number: nobody streams PCM over RTMP.
+// said reports whether the value names a codec: by number (FLV), by numeric FourCC (E-RTMP) or by
+// name (GStreamer, FMLE). Encoders send zero for "none". Zero also means PCM, but nobody streams
+// PCM over RTMP.
 func said(codec any) bool {
 	switch c := codec.(type) {
 	case float64:
@@ -69,7 +70,7 @@ func said(codec any) bool {
 	return false
 }
 
-// encoder is what the encoder calls itself, cut to a length that fits a log and a page.
+// encoder returns the encoder's name, truncated for display and logging.
 func encoder(o amf0.Object) string {
 	s := o.String("encoder")
 	if s == "" {

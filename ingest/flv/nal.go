@@ -2,12 +2,12 @@ package flv
 
 import "encoding/binary"
 
-// maxUnits bounds the NAL units of one access unit whose lengths are rewritten: with lengths of 1 byte, a message of
-// empty units would else grow to four times its size.
+// maxUnits limits the NAL units in an access unit whose length prefixes are rewritten. Without it,
+// a message of empty units with 1-byte prefixes would grow to four times its size.
 const maxUnits = 4096
 
-// lengthsOf4 returns an access unit whose NAL units have lengths of 4 bytes. One that has them already is returned as
-// it is.
+// lengthsOf4 converts an access unit's NAL length prefixes from size bytes to 4 bytes. It returns b
+// itself if size is 4.
 func lengthsOf4(b []byte, size int) ([]byte, error) {
 	if size == 4 {
 		return b, nil
@@ -30,7 +30,7 @@ func lengthsOf4(b []byte, size int) ([]byte, error) {
 	return out, nil
 }
 
-// unitLength reads the length of the NAL unit at the front of b, false if the unit does not fit.
+// unitLength returns the length of the first NAL unit in b, or false if the unit is truncated.
 func unitLength(b []byte, size int) (int, bool) {
 	if len(b) < size {
 		return 0, false

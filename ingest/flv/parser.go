@@ -10,19 +10,18 @@ import (
 	"shoal/internal/media/codec"
 )
 
-// Parser reads the tags of one encoder, in order. The zero value is ready. It is used by one goroutine.
+// Parser reads the tags of one encoder, in order. The zero value is ready. It is used by one
+// goroutine.
 type Parser struct {
 	video, audio trackList
 	tags         []tag // reused for each message
 }
 
 // AppendVideo reads the body of a video tag (FLV, E.4.3; E-RTMP, "Enhanced Video") and appends its
-// packets, which share memory with body. A multitrack tag can have several, and a command or an empty
-// frame has none. Frames are passed on even without a sequence header, because they may carry their
-// parameters in band.
-//
-// The error wraps ErrMalformed, or is an *UnsupportedError or a *ParametersError. Packets that
-// precede it are returned too.
+// packets, which share memory with body. A multitrack tag can have several, and a command or an
+// empty frame has none. Frames are passed on even without a sequence header, because they may carry
+// their parameters in band. The error wraps ErrMalformed, or is an *UnsupportedError or a
+// *ParametersError. Packets that precede it are returned too.
 func (p *Parser) AppendVideo(packets []ingest.Packet, body []byte, time uint32, arrival time.Time) (_ []ingest.Packet, err error) {
 	if p.tags, err = readVideo(p.tags[:0], body); err != nil {
 		return packets, err
@@ -204,7 +203,7 @@ func (s *track) setVideo(record []byte) error {
 			return malformed("truncated video sequence header")
 		}
 		s.nal = int(record[at]&3) + 1
-		mine[at] |= 3 // units are handed on with lengths of 4 bytes, whatever they came in with
+		mine[at] |= 3 // length prefixes are always converted to 4 bytes
 		empty = len(record) > at+1 && record[0] == 1 && record[at+1]&countMask == 0
 	}
 	if empty {

@@ -10,7 +10,7 @@ type tag struct {
 	data   []byte
 }
 
-// fourCC is a codec's name in E-RTMP, as it stands in the tag.
+// fourCC is an E-RTMP codec identifier.
 type fourCC [4]byte
 
 func fourCCOf(b []byte) (fourCC, []byte, error) {
@@ -20,7 +20,7 @@ func fourCCOf(b []byte) (fourCC, []byte, error) {
 	return fourCC(b), b[4:], nil
 }
 
-// name says a FourCC to people; what is not text is left out.
+// name returns a display name for f, omitting unprintable bytes.
 func (f fourCC) name(known map[fourCC]string) string {
 	if n, ok := known[f]; ok {
 		return n
@@ -39,7 +39,8 @@ func int24(b []byte) int32 {
 	return int32(uint32(b[0])<<24|uint32(b[1])<<16|uint32(b[2])<<8) >> 8
 }
 
-// Packet types that enhanced audio and video have in common (E-RTMP, AudioPacketType and VideoPacketType).
+// Packet types that enhanced audio and video have in common (E-RTMP, AudioPacketType and
+// VideoPacketType).
 const (
 	exSequenceStart = 0
 	exCodedFrames   = 1
@@ -47,8 +48,8 @@ const (
 	exModEx         = 7
 )
 
-// skipModEx skips the modifiers before an enhanced packet and returns the type of that packet (E-RTMP, "ModEx"). They
-// refine timestamps to nanoseconds, which we do not use.
+// skipModEx skips the modifiers before an enhanced packet and returns the type of that packet
+// (E-RTMP, "ModEx"). They refine timestamps to nanoseconds, which we do not use.
 func skipModEx(kind byte, b []byte) (byte, []byte, error) {
 	for kind == exModEx {
 		if len(b) < 1 {

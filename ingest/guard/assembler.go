@@ -5,54 +5,54 @@ import "encoding/binary"
 const (
 	maxChunkStreams = 16      // per connection; encoders use up to 6
 	defaultChunk    = 128     // bytes (RTMP, section 5.4.1)
-	maxChunk        = 4 << 20 // bytes; more is the same, since no message is larger
+	maxChunk        = 4 << 20 // bytes; no message is larger, so larger chunk sizes are equivalent
 	extended        = 0xffffff
 )
 
 // messageHeader is the size of the message header of each chunk format (RTMP, section 5.3.1.2).
 var messageHeader = [4]int{11, 7, 3, 0}
 
-// limits bound what a connection may hold of messages that are not complete.
+// limits bounds the memory that a connection's incomplete messages may use.
 type limits struct {
 	media   int // bytes of an audio, video or aggregate message
 	other   int // bytes of any other message
-	total   int // bytes of memory for all together
-	atFirst int // bytes that a message may claim before they arrive
+	total   int // bytes for all messages together
+	atFirst int // bytes allocated for a message before its data arrives
 }
 
-// chunkStream is one chunk stream: its last header and the message under way. A message of which nothing is kept has no
-// buffer.
+// chunkStream holds a chunk stream's last header and the message being received. A message that is
+// being discarded has no buffer.
 type chunkStream struct {
 	id        int
 	timestamp uint32 // of the message, in milliseconds
 	delta     uint32
-	stamp     uint32 // the extended timestamp as it stood in the last header
+	stamp     uint32 // extended timestamp field of the last header
 	extended  bool
 	length    int
 	kind      byte
 	stream    uint32
 
-	open bool // a message is under way
+	open bool // a message is being received
 	keep bool
-	got  int // bytes of it
+	got  int // bytes of the message received so far
 	buf  []byte
 }
 
-// assembler puts messages together from chunks.
+// assembler reassembles messages from chunks.
 type assembler struct {
 	wire   *wire
 	limits limits
-	keep   func(kind byte, stream uint32) bool // whether a message is wanted
+	keep   func(kind byte, stream uint32) bool // reports whether to buffer a message
 
 	chunk   int // the sender's chunk size
 	streams []*chunkStream
 	memory  int // capacity of all buffers
-	partial int // bytes received of messages under way that are kept
-	aborted int // messages given up half-way, to be counted by the caller
+	partial int // bytes received of incomplete messages that are kept
+	aborted int // aborted messages, which the caller counts and resets
 }
 
-// next reads one chunk. It returns the chunk stream if that completes a message, whose bytes belong to the caller until
-// it calls release, else nil.
+// next reads one chunk. It returns the chunk stream if the chunk completes a message, and nil
+// otherwise. The caller takes the message's bytes with release.
 func (a *assembler) next() (*chunkStream, error) {
 	b, err := a.wire.peek(1)
 	if err != nil {
@@ -76,7 +76,7 @@ func (a *assembler) next() (*chunkStream, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.open && format != 3 { // a new header gives up the message under way
+	if s.open && format != 3 { // a new header aborts the incomplete message
 		a.abort(s)
 	}
 	stamp := s.header(format, b[head:])
@@ -104,7 +104,7 @@ func (a *assembler) next() (*chunkStream, error) {
 	return s, nil
 }
 
-// find returns a chunk stream, which only a full header may open.
+// find returns the chunk stream with the given ID. Only a full (format 0) header may create one.
 func (a *assembler) find(id int, format byte) (*chunkStream, error) {
 	for _, s := range a.streams {
 		if s.id == id {
@@ -122,7 +122,7 @@ func (a *assembler) find(id int, format byte) (*chunkStream, error) {
 	return s, nil
 }
 
-// header takes what a message header says and returns its timestamp field.
+// header applies a message header to s and returns its timestamp field.
 func (s *chunkStream) header(format byte, b []byte) uint32 {
 	var stamp uint32
 	if format < 3 {
@@ -139,10 +139,12 @@ func (s *chunkStream) header(format byte, b []byte) uint32 {
 	return stamp
 }
 
-// extendedTimestamp reads the extended timestamp (RTMP, section 5.3.1.3). In a chunk of format 3 the specification and
-// FFmpeg repeat it; librtmp, and OBS until 2024, do not. So there it is taken only if it has one of the two values that
-// a repetition can have: the one of the last header, or the timestamp of the message. It is compared byte by byte:
-// the last chunk of a message may have fewer than four bytes, and the next ones may be long in coming.
+// extendedTimestamp reads the extended timestamp (RTMP, section 5.3.1.3).
+//
+// The specification and FFmpeg repeat it in format 3 chunks; librtmp, and OBS until 2024, do not.
+// In such a chunk the field is therefore consumed only if it equals the last header's value or the
+// message's timestamp. The comparison goes byte by byte, because a message's last chunk may be
+// shorter than four bytes and further data may not arrive for a long time.
 func (a *assembler) extendedTimestamp(s *chunkStream, format byte, stamp uint32) (uint32, error) {
 	if format < 3 {
 		b, err := a.wire.peek(4)
@@ -176,8 +178,9 @@ func startsWith(v uint32, b []byte) bool {
 	return v>>shift == got
 }
 
-// begin starts a message. After a full header, a chunk of format 3 starts one at the same time: the specification
-// (section 5.3.1.2.4) would have the whole timestamp as its delta, but encoders and other servers do not.
+// begin starts a message. A format 3 chunk after a full header starts a message with the same
+// timestamp. The specification (section 5.3.1.2.4) uses the absolute timestamp as the delta there,
+// but encoders and other servers do not.
 func (a *assembler) begin(s *chunkStream, format byte, stamp uint32) error {
 	switch format {
 	case 0:
@@ -224,7 +227,8 @@ func (a *assembler) payload(s *chunkStream, n int) error {
 	return nil
 }
 
-// enlarge makes room for more of a message: as much as was received, never more than its length.
+// enlarge doubles a message's buffer, starting at limits.atFirst and stopping at the message's
+// length.
 func (a *assembler) enlarge(s *chunkStream) error {
 	size := min(s.length, max(2*cap(s.buf), a.limits.atFirst))
 	if a.memory += size - cap(s.buf); a.memory > a.limits.total {
@@ -236,7 +240,7 @@ func (a *assembler) enlarge(s *chunkStream) error {
 	return nil
 }
 
-// release gives the buffer of a message away.
+// release transfers ownership of a message's buffer to the caller.
 func (a *assembler) release(s *chunkStream) []byte {
 	b := s.buf
 	a.memory -= cap(b)
@@ -244,7 +248,7 @@ func (a *assembler) release(s *chunkStream) []byte {
 	return b
 }
 
-// abort gives a message up that is under way.
+// abort discards an incomplete message.
 func (a *assembler) abort(s *chunkStream) {
 	s.open = false
 	if s.keep {
@@ -254,7 +258,7 @@ func (a *assembler) abort(s *chunkStream) {
 	a.aborted++
 }
 
-// abortID gives up the message under way on a chunk stream, if there is one (RTMP, section 5.4.2).
+// abortID discards the incomplete message on a chunk stream, if any (RTMP, section 5.4.2).
 func (a *assembler) abortID(id uint32) {
 	for _, s := range a.streams {
 		if uint32(s.id) == id && s.open {

@@ -8,7 +8,8 @@ import (
 	"shoal/internal/media/amf0"
 )
 
-// controlStream is the message stream of commands that concern the connection (RTMP, section 7.2.1).
+// controlStream is the message stream of commands that concern the connection (RTMP, section
+// 7.2.1).
 const controlStream = 0
 
 // arguments are the values of a command: name, transaction, command object, and what follows.
@@ -25,13 +26,13 @@ func (a arguments) text(n int) string {
 	switch v := a.at(n).(type) {
 	case string:
 		return v
-	case float64: // a name of digits, by an encoder that guesses types
+	case float64: // some encoders send an all-digit name as a number
 		return strconv.FormatFloat(v, 'f', -1, 64)
 	}
 	return ""
 }
 
-// transaction is the transaction ID, 0 if it is not a whole number that fits.
+// transaction returns the transaction ID, or 0 if it is not an integer in range.
 func (a arguments) transaction() float64 {
 	n, _ := a.at(1).(float64)
 	if n != math.Trunc(n) || math.Abs(n) > 1<<31 {
@@ -40,9 +41,9 @@ func (a arguments) transaction() float64 {
 	return n
 }
 
-// command decodes a command (RTMP, section 7.2) and tells it to the library anew, with the arguments that the library
-// expects. Whatever else the command had is left out: nothing that a client chose but strings and small numbers gets
-// through.
+// command decodes a command (RTMP, section 7.2) and re-encodes it for the RTMP library with only
+// the arguments that the library expects. The only client-controlled values that reach the library
+// are strings and small numbers.
 func (c *Conn) command(stream uint32, b []byte) error {
 	values, err := amf0.Decode(b)
 	if err != nil {
@@ -74,14 +75,14 @@ func (c *Conn) command(stream uint32, b []byte) error {
 		c.status(stream, "NetStream.Play.Failed", "RTMP playback is not supported; use HLS")
 		c.sealed.Store(true)
 		return broken(ReasonPlay, "client requested RTMP playback, which is not supported")
-	default: // among them _result and _error, which would end the library
+	default: // includes _result and _error, which would make the library fail
 		c.watch.Dropped(DropCommand)
 	}
 	return nil
 }
 
-// wantsToPublish passes the first publish of a connection on. The library would take a second one, whose media it could
-// not tell from the first one's.
+// wantsToPublish forwards a connection's first publish command and rejects later ones. The library
+// would accept a second one, but could not tell the two streams' media apart.
 func (c *Conn) wantsToPublish(stream uint32, a arguments) error {
 	if c.publish != 0 {
 		c.watch.Dropped(DropPublish)
@@ -96,8 +97,8 @@ func (c *Conn) wantsToPublish(stream uint32, a arguments) error {
 	return nil
 }
 
-// deleteStream passes on only that the published stream is deleted: the library ends on any other number. An encoder
-// that says something else than a number, as GStreamer's rtmp2sink does, can mean nothing else.
+// deleteStream forwards the command only for the published stream, because any other ID makes the
+// library fail. A non-numeric ID, as sent by GStreamer's rtmp2sink, means the published stream.
 func (c *Conn) deleteStream(a arguments) {
 	id, isNumber := a.at(3).(float64)
 	if c.publish == 0 || c.deleted || isNumber && id != float64(c.publish) {

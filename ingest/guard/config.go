@@ -2,47 +2,48 @@ package guard
 
 import "time"
 
-// Config are the limits of a connection that its server chooses. The others are constants of the package, each with its
-// reason.
+// Config holds the configurable limits of a connection. The other limits are constants.
 type Config struct {
-	// PublishTimeout is how long after New a stranger may take to be accepted, handshake included. One deadline: no
-	// byte extends it.
+	// PublishTimeout is the time from New until Accept must be called, including the handshake.
+	// Receiving data does not extend it.
 	PublishTimeout time.Duration
-	// IdleTimeout is how long an accepted encoder may be silent. A message that keeps arriving at floorRate is not
-	// silence, however large it is.
+	// IdleTimeout is how long an accepted encoder may send no media. A message of any size that
+	// keeps arriving at floorRate extends it.
 	IdleTimeout time.Duration
-	// Tick is the grid on which an accepted encoder is read, 0 for none: what comes within a tick is read at once, and
-	// all encoders of a node in the same moment.
+	// Tick, if not 0, batches reads from an accepted encoder at multiples of this interval, so that
+	// all of a node's encoders are read in one wake-up.
 	Tick time.Duration
 }
 
 const (
-	// floorRate is the speed that a message under way must keep for the idle timeout to wait for it, in bytes per
-	// second: 128 kbit/s, less than any uplink that can carry video.
+	// floorRate is the minimum rate, in bytes per second, at which an incomplete message holds off
+	// the idle timeout. 128 kbit/s is below any uplink that can carry video.
 	floorRate = 16 << 10
-	// goodbyeTimeout is how long a client may take to close its connection after it said that it ends.
+	// goodbyeTimeout is how long a client has to close its connection after it stops publishing.
 	goodbyeTimeout = 5 * time.Second
-	// writeTimeout is for one write. We send a few hundred bytes in all: a client that does not take them is gone.
+	// writeTimeout applies to each write. The server sends only a few hundred bytes, so a client
+	// that does not read them is dead.
 	writeTimeout = 5 * time.Second
-	// lingerTimeout is how long a refused client may take to read why.
+	// lingerTimeout is how long a rejected client has to read the error.
 	lingerTimeout = time.Second
-	// maxLinger is how much of what it sends meanwhile is read, in bytes: what a socket and its peer's buffer hold.
+	// maxLinger is how many bytes are drained during that time: enough for both socket buffers.
 	maxLinger = 4 << 20
 
 	// handshakeSize is C0, C1 and C2 (RTMP, section 5.2).
 	handshakeSize = 1 + 1536 + 1536
-	// maxPreamble is how many bytes a stranger may send in all. Real encoders publish after 3,073 bytes of handshake
-	// and less than 2,000 of commands.
+	// maxPreamble is how many bytes a client may send before Accept. Real encoders publish after
+	// 3,073 bytes of handshake and fewer than 2,000 bytes of commands.
 	maxPreamble = 256 << 10
 
-	strangerBuffer  = 4 << 10  // bytes read from the socket at once before Accept
-	publisherBuffer = 32 << 10 // after it; larger messages are read past the buffer
+	strangerBuffer  = 4 << 10  // read buffer size before Accept
+	publisherBuffer = 32 << 10 // after Accept; larger messages bypass the buffer
 )
 
-// Before Accept, an encoder sends commands of some hundred bytes, the largest of them connect with some 300. Media of
-// strangers may come, but is never kept.
+// strangerLimits apply before Accept, when an encoder sends only small commands (connect, the
+// largest, has about 300 bytes). Media may arrive then, but is never buffered.
 var strangerLimits = limits{media: 64 << 10, other: 16 << 10, total: 32 << 10, atFirst: 1 << 10}
 
-// After it, 4 MiB hold a keyframe of 30 Mbit/s and more; the rest of the budget is for an audio message and a command
-// in between. A message of usual size gets memory of its exact size at once, since who sends it has a key.
+// publisherLimits apply after Accept. 4 MiB holds a keyframe at 30 Mbit/s or more, and the rest of
+// the budget covers an interleaved audio message and command. The sender is authenticated, so a
+// typical message is allocated at its full size up front.
 var publisherLimits = limits{media: 4 << 20, other: 64 << 10, total: 4<<20 + 512<<10, atFirst: 256 << 10}

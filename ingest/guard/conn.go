@@ -19,60 +19,61 @@ const (
 	Data  Kind = typeData // AMF0, not checked
 )
 
-// Message is a whole media message.
+// Message is a complete media message.
 type Message struct {
 	Kind      Kind
 	Timestamp uint32    // in milliseconds, on the encoder's clock
-	Payload   []byte    // belongs to whoever is given the message
-	Arrival   time.Time // when its last byte came in
+	Payload   []byte    // owned by the receiver
+	Arrival   time.Time // when its last byte was received
 }
 
-// longAgo is a deadline that has passed.
+// longAgo is a deadline in the past.
 var longAgo = time.Unix(1, 0)
 
-// Watcher is told what happens on a connection. It is called by the goroutine that reads, and not concurrently.
+// Watcher receives a connection's events. Its methods are called from the reading goroutine, never
+// concurrently.
 type Watcher interface {
-	// Received is told of n bytes after each read of the socket. An error ends the connection.
+	// Received is called after each socket read of n bytes. An error closes the connection.
 	Received(n int, at time.Time) error
-	// Media takes a message of the stream that was accepted. An error ends the connection.
+	// Media handles a message of the accepted stream. An error closes the connection.
 	Media(Message) error
-	// Dropped is told of a message that was left out.
+	// Dropped is called for each discarded message.
 	Dropped(Drop)
 }
 
-// Conn is what an RTMP library is given instead of a socket. Read, Accept, Refuse and Goodbye belong to one goroutine:
-// the library calls its handlers in the one that reads. Write, Close, Abort and Expel are safe everywhere; Expel only
-// after Accept.
+// Conn wraps a socket for an RTMP library. Read, Accept, Refuse and Goodbye must be called from the
+// reading goroutine, where the library also calls its handlers. Write, Close, Abort and Expel are
+// safe for concurrent use. Expel may be called only after Accept.
 type Conn struct {
 	cfg   Config
 	conn  net.Conn
 	watch Watcher
 
-	// State of the goroutine that reads.
+	// Owned by the reading goroutine.
 	wire      wire
 	chunks    assembler
-	handshake int    // bytes of it that are still to come
-	out       []byte // for the library
+	handshake int    // handshake bytes still to be read
+	out       []byte // commands for the library to read
 	outRead   int
-	told      bool   // the library knows that chunks are as long as their message
-	publish   uint32 // the stream that publish was said on; 0 is none
+	told      bool   // Set Chunk Size was sent to the library
+	publish   uint32 // ID of the published stream, or 0
 	accepted  bool
 	goodbye   bool
 	deleted   bool      // the stream was deleted
-	last      time.Time // of the last media
+	last      time.Time // arrival of the last media message
 	deadline  time.Time // as set on the socket
 	err       error
 
 	// Acknowledgements.
-	window uint64 // bytes between two; 0 is none
+	window uint64 // acknowledgement window in bytes, or 0
 	acked  uint64
 
-	sealed atomic.Bool // what the library writes is thrown away
+	sealed atomic.Bool // discard the library's writes
 	cause  atomic.Pointer[error]
 	close  sync.Once
 }
 
-// New guards a socket. The publish timeout starts.
+// New wraps conn and starts the publish timeout.
 func New(conn net.Conn, cfg Config, watch Watcher) *Conn {
 	c := &Conn{cfg: cfg, conn: conn, watch: watch, handshake: handshakeSize}
 	c.wire = wire{conn: conn, before: c.arm, failed: c.failed, after: c.received, buf: make([]byte, strangerBuffer)}
@@ -84,8 +85,8 @@ func New(conn net.Conn, cfg Config, watch Watcher) *Conn {
 	return c
 }
 
-// Read gives the library the handshake as it came, then commands only. Media goes to the Watcher meanwhile. Errors that
-// are ours are an *Error; all are repeated by Err.
+// Read returns the handshake unchanged, and after it only commands. It passes media to the Watcher.
+// Violations that the guard detects are of type *Error. Err returns the same error afterwards.
 func (c *Conn) Read(p []byte) (int, error) {
 	if c.err != nil {
 		return 0, c.err
@@ -133,7 +134,7 @@ func (c *Conn) readHandshake(p []byte) (int, error) {
 	return n, nil
 }
 
-// next reads one chunk and deals with the message that it completes, if any.
+// next reads one chunk and handles the message that it completes, if any.
 func (c *Conn) next() error {
 	if c.accepted && c.cfg.Tick > 0 && c.wire.drained() {
 		time.Sleep(c.cfg.Tick - time.Duration(time.Now().UnixNano())%c.cfg.Tick)
@@ -152,7 +153,8 @@ func (c *Conn) next() error {
 	return c.message(s.kind, s.stream, s.timestamp, c.chunks.release(s))
 }
 
-// Accept lifts the limits: what the encoder wants to publish is welcome. From now on its media goes to the Watcher.
+// Accept marks the encoder as authorized. It raises the limits and starts passing media to the
+// Watcher.
 func (c *Conn) Accept() {
 	c.accepted = true
 	c.chunks.limits = publisherLimits
@@ -160,8 +162,8 @@ func (c *Conn) Accept() {
 	c.last = time.Now()
 }
 
-// Goodbye says that the encoder ended what it published. Its media is dropped from now on, and it has some seconds to
-// close the connection.
+// Goodbye records that the encoder stopped publishing. Further media is dropped, and the encoder
+// has a few seconds to close the connection.
 func (c *Conn) Goodbye() {
 	if !c.goodbye {
 		c.goodbye = true
@@ -169,27 +171,28 @@ func (c *Conn) Goodbye() {
 	}
 }
 
-// Refused reports whether the client was told that it has to go, so that Close gives it time to read.
+// Refused reports whether the client was sent a rejection, which Close gives it time to read.
 func (c *Conn) Refused() bool { return c.sealed.Load() }
 
-// Err is why Read failed, nil if it did not yet.
+// Err returns the error that Read failed with, or nil.
 func (c *Conn) Err() error { return c.err }
 
-// Abort ends the connection at once; cause is what Read and Err then say, unless they said something before.
+// Abort closes the connection immediately. Read and Err then return cause, unless there was an
+// earlier error.
 func (c *Conn) Abort(cause error) {
 	c.cause.CompareAndSwap(nil, &cause)
 	_ = c.shut()
 }
 
-// Expel tells the client of an accepted connection why it has to go, as Refuse does, and makes Read fail with cause.
+// Expel sends an error to an accepted client, like Refuse, and makes Read fail with cause.
 func (c *Conn) Expel(cause error, code, description string) {
 	c.Refuse(code, description)
 	c.cause.CompareAndSwap(nil, &cause)
-	_ = c.conn.SetReadDeadline(longAgo) // wakes the goroutine that reads
+	_ = c.conn.SetReadDeadline(longAgo) // wake the reading goroutine
 }
 
-// Close ends the connection. If it was refused, the client gets some time to read why: were the socket closed with
-// bytes in it that nobody read, the kernel would reset the connection and what we wrote might be lost.
+// Close closes the connection. A rejected client first gets time to read the error: closing a
+// socket with unread data resets the connection, which could lose what the server wrote.
 func (c *Conn) Close() error {
 	if c.sealed.Load() {
 		c.linger()
@@ -228,7 +231,7 @@ func (c *Conn) received(n int) error {
 	return c.acknowledge()
 }
 
-// due is when the connection has been silent for too long.
+// due returns the time at which the connection times out.
 func (c *Conn) due() time.Time {
 	if c.goodbye {
 		return c.last.Add(goodbyeTimeout)
@@ -236,8 +239,9 @@ func (c *Conn) due() time.Time {
 	return c.last.Add(c.cfg.IdleTimeout + time.Duration(c.chunks.partial)*time.Second/floorRate)
 }
 
-// arm sets the deadline of the socket before it is read. A stranger's was set once. That of a publisher moves with each
-// message, so it is set only when it is off by a second, and checked when it strikes (see failed).
+// arm sets the socket's deadline before a read. Before Accept, the deadline is fixed. After it, the
+// deadline moves with every message, so arm updates it only when it is off by a second, and failed
+// rechecks it when it expires.
 func (c *Conn) arm() error {
 	if !c.accepted {
 		return nil
@@ -249,7 +253,8 @@ func (c *Conn) arm() error {
 	return c.setDeadline(due)
 }
 
-// setDeadline sets the deadline of the socket, but not over that of Expel.
+// setDeadline sets the socket's read deadline. It returns the cause of any Expel or Abort, whose
+// deadline it may have overwritten.
 func (c *Conn) setDeadline(t time.Time) error {
 	c.deadline = t
 	if err := c.conn.SetReadDeadline(t); err != nil {
@@ -261,7 +266,7 @@ func (c *Conn) setDeadline(t time.Time) error {
 	return nil
 }
 
-// failed says what an error of the socket means; nil is to read again.
+// failed translates a socket error. It returns nil if the read should be retried.
 func (c *Conn) failed(err error) error {
 	if !errors.Is(err, os.ErrDeadlineExceeded) {
 		return err

@@ -5,25 +5,25 @@ import (
 	"time"
 )
 
-// Reason says which rule a connection broke: a label for metrics.
+// Reason identifies the rule that a connection violated. It is used as a metric label.
 type Reason string
 
-// The rules that close a connection.
+// Reasons for closing a connection.
 const (
 	ReasonProtocol     Reason = "protocol"      // the first byte is not RTMP's version
 	ReasonDeadline     Reason = "deadline"      // nothing was published in time
-	ReasonIdle         Reason = "idle"          // the encoder fell silent
-	ReasonPreamble     Reason = "preamble"      // too much was said before publishing
-	ReasonChunk        Reason = "chunk"         // the chunk stream makes no sense
+	ReasonIdle         Reason = "idle"          // the encoder stopped sending media
+	ReasonPreamble     Reason = "preamble"      // too much data before publishing
+	ReasonChunk        Reason = "chunk"         // invalid chunk stream
 	ReasonChunkStreams Reason = "chunk_streams" // too many chunk streams
 	ReasonMessage      Reason = "message_size"  // a message is too large
-	ReasonMemory       Reason = "memory"        // unfinished messages are too large together
+	ReasonMemory       Reason = "memory"        // incomplete messages use too much memory
 	ReasonAMF          Reason = "amf"           // a command cannot be decoded within the limits
-	ReasonCommand      Reason = "command"       // a command makes no sense
-	ReasonPlay         Reason = "play"          // the client wants to play, which is not offered
+	ReasonCommand      Reason = "command"       // invalid command
+	ReasonPlay         Reason = "play"          // playback is not supported
 )
 
-// Error is why a Conn closed a connection. Its text holds nothing secret.
+// Error describes why a Conn closed a connection. Its text contains no secrets.
 type Error struct {
 	Reason Reason
 	Detail string
@@ -52,7 +52,8 @@ func silent(limit time.Duration) error {
 	return broken(ReasonIdle, "no media received for %v", limit)
 }
 
-// notRTMP says what a first byte other than RTMP's version (RTMP, section 5.2.2) probably means.
+// notRTMP returns an error that guesses the client's protocol from a first byte other than RTMP's
+// version (RTMP, section 5.2.2).
 func notRTMP(c0 byte) error {
 	switch {
 	case c0 == 6:
@@ -65,19 +66,19 @@ func notRTMP(c0 byte) error {
 	return broken(ReasonProtocol, "invalid RTMP version %d, expected 3", c0)
 }
 
-// Drop says why a message was left out: a label for metrics.
+// Drop is the reason why a message was discarded. It is used as a metric label.
 type Drop string
 
-// The reasons to leave a message out and go on.
+// Reasons for discarding a message without closing the connection.
 const (
-	DropControl   Drop = "control"        // acknowledgements, user control, bandwidth: nothing for us
-	DropEmpty     Drop = "empty"          // media without a byte
-	DropEarly     Drop = "before_publish" // media before it was accepted
-	DropLate      Drop = "after_goodbye"  // media after the encoder said that it ends
-	DropStream    Drop = "stream"         // media on a stream that nothing was published on
-	DropCommand   Drop = "command"        // a command that nobody answers, or an answer that nobody asked for
+	DropControl   Drop = "control"        // acknowledgement, user control or bandwidth
+	DropEmpty     Drop = "empty"          // empty media message
+	DropEarly     Drop = "before_publish" // media before Accept
+	DropLate      Drop = "after_goodbye"  // media after the encoder stopped publishing
+	DropStream    Drop = "stream"         // media on an unpublished stream
+	DropCommand   Drop = "command"        // unsupported command or unsolicited reply
 	DropPublish   Drop = "second_publish" // a second publish in one connection
 	DropType      Drop = "type"           // an unknown message type, or AMF3
-	DropMalformed Drop = "malformed"      // it does not follow the specification
-	DropAborted   Drop = "aborted"        // the sender gave it up half-way
+	DropMalformed Drop = "malformed"      // violates the specification
+	DropAborted   Drop = "aborted"        // aborted by the sender
 )

@@ -22,7 +22,7 @@ const (
 	typeAggregate     = 22
 )
 
-// wanted says whether a message is worth keeping; it is asked when its header came.
+// wanted reports whether to buffer a message. It is called when the header arrives.
 func (c *Conn) wanted(kind byte, stream uint32) bool {
 	switch kind {
 	case typeSetChunkSize, typeAbort, typeWindowAckSize, typeCommand, typeCommandAMF3:
@@ -33,7 +33,7 @@ func (c *Conn) wanted(kind byte, stream uint32) bool {
 	return false
 }
 
-// unwanted says why a message was not kept.
+// unwanted returns the reason why a message was not buffered.
 func (c *Conn) unwanted(kind byte) Drop {
 	switch kind {
 	case typeAck, typeUserControl, typePeerBandwidth:
@@ -50,7 +50,7 @@ func (c *Conn) unwanted(kind byte) Drop {
 	return DropType
 }
 
-// message deals with a message that was kept.
+// message handles a complete, buffered message.
 func (c *Conn) message(kind byte, stream, timestamp uint32, b []byte) error {
 	switch kind {
 	case typeSetChunkSize, typeAbort, typeWindowAckSize:
@@ -64,7 +64,8 @@ func (c *Conn) message(kind byte, stream, timestamp uint32, b []byte) error {
 	case typeAggregate:
 		return c.aggregate(timestamp, b)
 	case typeDataAMF3, typeCommandAMF3:
-		// A byte says the encoding of what follows: 0 is AMF0, and no encoder uses another (RTMP, section 7.1.1).
+		// The first byte selects the encoding. 0 is AMF0, the only one that encoders use (RTMP,
+		// section 7.1.1).
 		if len(b) == 0 || b[0] != 0 {
 			c.watch.Dropped(DropType)
 			return nil
@@ -77,7 +78,7 @@ func (c *Conn) message(kind byte, stream, timestamp uint32, b []byte) error {
 	return c.command(stream, b)
 }
 
-// control deals with what concerns the chunk stream itself (RTMP, section 5.4).
+// control handles a protocol control message (RTMP, section 5.4).
 func (c *Conn) control(kind byte, value uint32) error {
 	switch kind {
 	case typeSetChunkSize:
@@ -94,7 +95,7 @@ func (c *Conn) control(kind byte, value uint32) error {
 	return nil
 }
 
-// media hands a media message over, and keeps the connection alive with it.
+// media passes a message to the Watcher. Audio and video reset the idle timeout.
 func (c *Conn) media(kind Kind, timestamp uint32, b []byte) error {
 	if len(b) == 0 {
 		c.watch.Dropped(DropEmpty)
@@ -106,8 +107,9 @@ func (c *Conn) media(kind Kind, timestamp uint32, b []byte) error {
 	return c.watch.Media(Message{Kind: kind, Timestamp: timestamp, Payload: b, Arrival: c.wire.at})
 }
 
-// aggregate splits an aggregate message (RTMP, section 7.1.6), a run of FLV tags each followed by its size. The first
-// tag has the time of the message, the others theirs after it. Each part gets memory of its own: it may live long.
+// aggregate splits an aggregate message (RTMP, section 7.1.6): a sequence of FLV tags, each
+// followed by its size. The first tag gets the message's timestamp, and the others keep their
+// offsets from it. Each tag is copied, because it may be retained for a long time.
 func (c *Conn) aggregate(timestamp uint32, b []byte) error {
 	const head, tail = 11, 4
 	var base uint32

@@ -5,23 +5,23 @@ import (
 	"time"
 )
 
-// wire reads a socket through one buffer. It is not bufio.Reader, because each read of the socket sets the deadline
-// before and is counted and dated after, and because the buffer is small until a stranger has become a publisher.
+// wire is a buffered socket reader. Unlike bufio.Reader, it has hooks around each socket read, for
+// deadlines and accounting, and a buffer that stays small until the client is accepted.
 type wire struct {
 	conn   net.Conn
 	before func() error      // called before each read of the socket
-	failed func(error) error // may forgive an error of the socket (nil: read again)
+	failed func(error) error // translates a socket error; nil means retry
 	after  func(n int) error // called after each read of the socket
 
 	buf  []byte
 	r, w int // buf[r:w] is not consumed yet
 
-	full  bool      // the last read of the socket took all that it could: there may be more
+	full  bool      // the last read filled its buffer, so more data may be waiting
 	total uint64    // bytes received
-	at    time.Time // when the last of them came
+	at    time.Time // time of the last read
 }
 
-// grow makes the buffer larger and keeps what is in it.
+// grow enlarges the buffer, keeping its contents.
 func (w *wire) grow(size int) {
 	if size <= len(w.buf) {
 		return
@@ -32,14 +32,14 @@ func (w *wire) grow(size int) {
 	w.buf = buf
 }
 
-// receive reads the socket once, at least one byte, into p.
+// receive reads at least one byte from the socket into p.
 func (w *wire) receive(p []byte) (int, error) {
 	for {
 		if err := w.before(); err != nil {
 			return 0, err
 		}
 		n, err := w.conn.Read(p)
-		if n > 0 { // an error, if there is one too, comes again
+		if n > 0 { // any error recurs on the next read
 			w.full = n == len(p)
 			w.total += uint64(n)
 			w.at = time.Now()
@@ -53,7 +53,7 @@ func (w *wire) receive(p []byte) (int, error) {
 	}
 }
 
-// fill adds bytes to a buffer that has room.
+// fill reads more data into the buffer, which must not be full.
 func (w *wire) fill() error {
 	if w.r == w.w {
 		w.r, w.w = 0, 0
@@ -66,10 +66,11 @@ func (w *wire) fill() error {
 	return err
 }
 
-// drained says that all that was received is consumed, and that there was no more when it was received.
+// drained reports whether all received data is consumed and the last read emptied the socket.
 func (w *wire) drained() bool { return w.r == w.w && !w.full }
 
-// peek returns the next n bytes without consuming them; n is at most len(buf). They are valid until the next call.
+// peek returns the next n bytes without consuming them; n is at most len(buf). They are valid until
+// the next call.
 func (w *wire) peek(n int) ([]byte, error) {
 	for w.w-w.r < n {
 		if err := w.fill(); err != nil {
@@ -82,7 +83,7 @@ func (w *wire) peek(n int) ([]byte, error) {
 // discard consumes n bytes that were peeked.
 func (w *wire) discard(n int) { w.r += n }
 
-// read fills p. What does not fit the buffer goes from the socket to p directly.
+// read fills p. Large reads bypass the buffer.
 func (w *wire) read(p []byte) error {
 	for {
 		n := copy(p, w.buf[w.r:w.w])

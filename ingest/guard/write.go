@@ -9,19 +9,19 @@ import (
 )
 
 const (
-	// The library writes in chunks of the default size and never says otherwise, each in one call of Write. So
-	// messages of ours may stand between any two of its calls, on chunk streams that it does not use then: 5 it never
-	// uses, and 2 only while it answers connect.
+	// The library always uses the default chunk size and writes one chunk per Write call. The guard
+	// can therefore insert its own messages between calls, on chunk streams that the library is not
+	// using: it never uses 5, and uses 2 only while it replies to connect.
 	protocolChunks = 2
 	statusChunks   = 5
 
-	minWindow = 64 << 10 // bytes; one acknowledgement of 16 bytes for less than this is waste
+	minWindow = 64 << 10 // bytes; more frequent acknowledgements would be wasteful
 	maxWindow = 1 << 30
 )
 
-// Write passes on what the library says, unless the connection was refused: then we said it better. It never fails: a
-// failure ends the connection where it is read. The library, when its goroutine that writes fails with more to write,
-// waits three seconds for the rest.
+// Write sends the library's output, or discards it if the guard has already sent a rejection. It
+// never returns an error, because the library stalls for three seconds if its writer goroutine
+// fails with data pending. A failed write aborts the connection, and Read reports the error.
 func (c *Conn) Write(p []byte) (int, error) {
 	if !c.sealed.Load() {
 		if _, err := c.write(p); err != nil {
@@ -31,7 +31,7 @@ func (c *Conn) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// write writes to the socket in one call, which does not mix with others.
+// write sends p in a single socket write, so that concurrent writes do not interleave.
 func (c *Conn) write(p []byte) (int, error) {
 	if err := c.conn.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
 		return 0, err
@@ -39,9 +39,10 @@ func (c *Conn) write(p []byte) (int, error) {
 	return c.conn.Write(p)
 }
 
-// Refuse answers what the client asked for last, connect or publish, with an error that its user may see. What the
-// library answers after it is thrown away. The caller then returns an error to the library, which closes the
-// connection. Codes are such as NetStream.Publish.BadName.
+// Refuse replies to the client's last request, connect or publish, with an error that the user may
+// see. code is an RTMP status code such as NetStream.Publish.BadName. The library's later replies
+// are discarded. The caller should then return an error to the library, which closes the
+// connection.
 func (c *Conn) Refuse(code, description string) {
 	if c.publish != 0 {
 		c.status(c.publish, code, description)
@@ -65,13 +66,13 @@ func information(code, description string) amf0.Object {
 	}
 }
 
-// say sends a command. An error is not looked at: the connection that cannot be written to fails when it is read.
+// say sends a command. It ignores errors, because a broken connection also fails on the next read.
 func (c *Conn) say(stream uint32, values ...any) {
 	_, _ = c.write(Chunked(statusChunks, typeCommand, stream, amf0.Append(nil, values...)))
 }
 
-// Chunked is a message in chunks of the default size on chunk stream id (2 to 63), the first with a full header and
-// time 0: how a server says something.
+// Chunked encodes a server message with timestamp 0 as chunks of the default size on chunk stream
+// id (2 to 63). The first chunk has a full header.
 func Chunked(id, kind byte, stream uint32, body []byte) []byte {
 	n := len(body)
 	b := append(make([]byte, 0, 12+n+n/defaultChunk), id, 0, 0, 0, byte(n>>16), byte(n>>8), byte(n), kind)
@@ -84,19 +85,21 @@ func Chunked(id, kind byte, stream uint32, body []byte) []byte {
 	return append(b, body...)
 }
 
-// setWindow takes the number of bytes after which the client waits for an acknowledgement (RTMP, section 5.4.4).
+// setWindow sets the number of bytes after which the client waits for an acknowledgement (RTMP,
+// section 5.4.4).
 func (c *Conn) setWindow(size uint32) {
 	c.window = uint64(min(max(size, minWindow), maxWindow))
 }
 
-// acknowledge tells the client how many bytes came (RTMP, section 5.4.3), twice per window as other servers do, so that
-// it never waits. Strangers are not acknowledged: they send less than a window of any size.
+// acknowledge reports the received byte count to the client (RTMP, section 5.4.3). Like other
+// servers it does so twice per window, so that the client never waits. Nothing is acknowledged
+// before Accept, when an encoder sends less than any window.
 func (c *Conn) acknowledge() error {
 	if c.window == 0 || !c.accepted || c.wire.total-c.acked < c.window/2 {
 		return nil
 	}
 	c.acked = c.wire.total
-	body := binary.BigEndian.AppendUint32(nil, uint32(c.wire.total)) // wraps, as the specification has it
+	body := binary.BigEndian.AppendUint32(nil, uint32(c.wire.total)) // wraps, as specified
 	_, err := c.write(Chunked(protocolChunks, typeAck, controlStream, body))
 	return err
 }

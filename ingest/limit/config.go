@@ -8,25 +8,25 @@ import (
 
 // Config holds the limits of one protocol's listener.
 type Config struct {
-	// MaxConnections is how many connections there may be, published or not.
+	// MaxConnections limits all connections, whether or not they are publishing.
 	MaxConnections int `yaml:"max_connections"`
-	// MaxPending is how many connections may be open that have not published yet. When there are as many, a new one
-	// takes the place of the oldest, if that had a second.
+	// MaxPending limits the connections that are not publishing yet. At the limit, a new connection
+	// evicts the oldest one if that is at least a second old.
 	MaxPending int `yaml:"max_pending"`
-	// MaxPendingPerAddress is how many of them may come from one address (IPv6: one /64), likewise.
+	// MaxPendingPerAddress is the same limit for one IPv4 address or IPv6 /64.
 	MaxPendingPerAddress int `yaml:"max_pending_per_address"`
 	// PublishTimeout is how long an encoder may take from connecting to publishing.
 	PublishTimeout time.Duration `yaml:"publish_timeout"`
 	// IdleTimeout is how long an encoder may send no media.
 	IdleTimeout time.Duration `yaml:"idle_timeout"`
-	// MaxBitRate is what an encoder may send in the long run, in bit/s. For a while it may send more: as much as
-	// MaxBitRate gives in 10 s may come ahead of time.
+	// MaxBitRate limits an encoder's sustained rate, in bit/s. Bursts of up to 10 s of data at this
+	// rate are allowed.
 	MaxBitRate int `yaml:"max_bit_rate"`
 }
 
-// DefaultConfig suits a small board: a stranger costs at most some 120 KB, so 64 of them stay below 8 MB whatever they
-// send. A real encoder is a stranger for some 50 ms, so 24 of one address at a time are a venue full of them that just
-// got its power back.
+// DefaultConfig returns limits for a small board. A pending connection uses at most about 120 KB,
+// so 64 of them stay below 8 MB. A real encoder is pending for about 50 ms, so 24 per address
+// allows for a whole venue reconnecting after a power cut.
 func DefaultConfig() Config {
 	return Config{
 		MaxConnections:       256,
@@ -38,7 +38,7 @@ func DefaultConfig() Config {
 	}
 }
 
-// Validate reports all mistakes at once.
+// Validate reports all invalid fields at once.
 func (c Config) Validate() error {
 	var errs []error
 	atLeast := func(name string, value, least int) {

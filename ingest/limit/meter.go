@@ -7,8 +7,8 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// allowance is how much of a meter's rate may come ahead of time: it forgives keyframes of any size, and an encoder
-// that empties its queue after its network was gone.
+// allowance is the burst size, as a duration at the meter's rate. It accommodates large keyframes
+// and an encoder that flushes its queue after a network outage.
 const allowance = 10 * time.Second
 
 // NewMeter returns a limiter, counted in bytes, that enforces a bit rate.

@@ -8,48 +8,55 @@ import (
 )
 
 const (
-	// minPatience is how far video may be ahead of the end of audio before silence fills in, in ms.
+	// minPatience is the minimum lead of video over the end of audio, in ms, at which silence is
+	// inserted.
 	minPatience = 200
-	// patienceMargin is added to the lateness of audio that was seen, in ms.
+	// patienceMargin is added to the observed audio lag, in ms.
 	patienceMargin = 100
-	// tolerance is what the time of an audio frame may be off from the mean error before it, without being a gap, in
-	// ms: the rounding to 1 ms of the frame's time and of the one that the track's clock is anchored to, and room.
+	// tolerance is how far, in ms, an audio timestamp may deviate from the mean drift without
+	// counting as a gap. It covers the rounding of both the frame's timestamp and the track's
+	// anchor to 1 ms, plus a margin.
 	tolerance = 3
-	// lead is how far ahead of video audio may come back from a pause, in ms.
+	// lead is how far ahead of video audio may resume after a pause, in ms.
 	lead = 250
-	// driftFrames is the time constant over which the drift of audio against the encoder's clock is averaged.
+	// driftFrames is the time constant over which the drift of audio against the encoder's clock is
+	// averaged.
 	driftFrames = 32
-	// lagWindow is after how much video the patience follows audio that has become punctual, in ms.
+	// lagWindow is the span of video, in ms, after which patience shrinks to the observed lag.
 	lagWindow = 10_000
 )
 
 // audioTrack is the state of the audio track.
 //
-// RTMP rounds times to milliseconds; a frame of 1,024 samples at 44.1 kHz has 23.22 of them. As long as the input agrees
-// with the sum of the frames to within tolerance, the sum counts: frames follow each other without a seam, exact to the
-// sample. The mean error is watched: beyond 1.5 ms (more than rounding can do) each frame starts one sample earlier or
-// later, which takes up 0.1 % of drift. Input that is suddenly later than the tolerance is a gap and is followed. Input
-// that is earlier goes on at the sum: frames cannot overlap; two frames of that are let be and taken up like drift.
+// RTMP rounds timestamps to milliseconds, but a 1,024-sample frame at 44.1 kHz lasts 23.22 ms.
+// While input timestamps match the accumulated frame durations within tolerance, the accumulated
+// time is used, so that frames are contiguous to the sample. If the mean error exceeds 1.5 ms,
+// which rounding cannot explain, each frame starts one sample earlier or later. That corrects up to
+// 0.1% of drift.
+//
+// A timestamp that is suddenly later by more than tolerance is a gap, which is preserved. An early
+// frame is placed at the accumulated time, because frames cannot overlap. Up to two frames of
+// overlap are accepted and corrected like drift.
 type audioTrack struct {
-	codec media.Codec // in force now
+	codec media.Codec // current parameters
 
-	// Of the run, in ticks of its audio timescale.
+	// Per-run state. Times are in ticks of the run's audio timescale.
 	started  bool
 	end      int64 // where the next frame is expected
 	dts      int64 // of the last unit
 	frame    int64 // duration of a frame
-	drift    int64 // mean of input minus sum, times driftFrames
-	quiet    bool  // the last unit was silence that we made
+	drift    int64 // mean of input time minus accumulated time, times driftFrames
+	quiet    bool  // the last unit was inserted silence
 	lastTime int64 // of the last frame on the encoder's clock, in milliseconds
 
-	// Of the session.
+	// Per-session state.
 	arrival  time.Time // of the last unit
 	refused  time.Time // arrival of the first frame that needs a run with other parameters
-	shift    int64     // added to the encoder's clock to come to that of video, in milliseconds
-	held     queue     // frames that wait for video to come to their clock
-	patience int64     // how far video may be ahead before silence fills in, in milliseconds
-	lag      int64     // how late audio was at most, against video, in the window that is open
-	lagStart int64     // when that window began, on the encoder's clock
+	shift    int64     // offset from the encoder's audio clock to its video clock, in ms
+	held     queue     // frames waiting for video to jump to their clock
+	patience int64     // video lead at which silence is inserted, in ms
+	lag      int64     // maximum audio lag behind video in the current lagWindow
+	lagStart int64     // start of that window, on the encoder's clock
 }
 
 func (a *audioTrack) beginRun(c media.Codec, rate uint32) {
@@ -57,24 +64,24 @@ func (a *audioTrack) beginRun(c media.Codec, rate uint32) {
 	a.refused = time.Time{}
 	a.frame = 0
 	if c != nil {
-		// 20 ms is the usual frame of codecs whose parameters do not tell.
+		// Assume 20 ms if the codec parameters give no frame duration.
 		if a.frame = c.FrameTicks(rate); a.frame <= 0 {
 			a.frame = max(int64(rate)/50, 1)
 		}
 	}
 }
 
-// changes says whether audio waits for a run with other parameters.
+// changes reports whether audio is waiting for a run with new parameters.
 func (a *audioTrack) changes() bool { return !a.refused.IsZero() }
 
-// audioSample takes a frame in a run.
+// audioSample handles an audio frame while a run is open.
 func (n *Normalizer) audioSample(s sample) error {
 	a := &n.audio
 	if n.run.audio != s.codec {
 		if a.refused.IsZero() {
 			a.refused = s.arrival
 		}
-		// With video, the run begins at a picture; without, or when none comes, here.
+		// The new run starts at a video frame, or here if there is no video or the wait timed out.
 		n.enqueue(&a.held, s)
 		if n.video.started && s.arrival.Sub(a.refused) < patienceKey {
 			return nil
@@ -96,45 +103,46 @@ func (n *Normalizer) audioSample(s sample) error {
 		}
 		return n.audioUnit(&s)
 	case next:
-		// What waited for another clock waited in vain: the encoder goes on with this one.
+		// The encoder stayed on this clock, so frames held for another clock are strays.
 		n.discard(&a.held, media.Audio, DropStray)
 		return n.audioUnit(&s)
 	}
 	return nil
 }
 
-// verdict is what is to be done with an audio frame.
+// verdict classifies an audio frame by its timestamp.
 type verdict uint8
 
 const (
-	next      verdict = iota // it is the next one
-	early                    // it is before the start of the run
-	covered                  // its time is already covered
-	elsewhere                // it does not fit the clock of video: wait what video does
-	broken                   // it does not fit, and there is no video to ask
+	next      verdict = iota // continues the track
+	early                    // precedes the start of the run
+	covered                  // overlaps audio that was already emitted
+	elsewhere                // does not match the video clock; hold it
+	broken                   // discontinuity, with no video to compare with
 )
 
-// ahead is by how many milliseconds a frame is later than expected.
+// ahead returns how many milliseconds later than expected a frame's timestamp is.
 func (n *Normalizer) ahead(s *sample) int64 {
 	return s.time - n.run.origin - n.audio.end*1000/int64(n.run.rate)
 }
 
-// judge compares a frame with where audio is, and with where video is. With video in the run, audio never opens a new
-// one by itself: its clock is right or wrong by that of video.
+// judge compares a frame's timestamp with the audio and video positions. If the run has video, its
+// clock is the reference, and judge never returns broken.
 func (n *Normalizer) judge(s *sample) verdict {
 	a, v := &n.audio, &n.video
 	ahead := n.ahead(s)
 	back := int64(-jump)
 	if a.quiet || !a.started {
-		back = -apart // how far audio may come back into what is silence, or was not there
+		back = -apart // audio may resume this far back into silence or an empty track
 	}
-	// Real frames may overlap by two: encoders that stamp frames as they come jitter as much, and it evens out.
+	// Allow two frames of overlap. Encoders that timestamp frames on arrival jitter this much, and
+	// it averages out.
 	overlap := -2 * max(a.frame, s.samples) * 1000 / int64(n.run.rate)
 	if a.quiet {
 		overlap = -a.frame * 500 / int64(n.run.rate)
 	}
 	if a.started && ahead >= overlap && ahead <= jump {
-		return next // whatever video does: it may be gone
+		return next // regardless of video, which may have stopped
 	}
 	lateness := v.time - s.time
 	switch {
@@ -143,7 +151,7 @@ func (n *Normalizer) judge(s *sample) verdict {
 	case v.started && (lateness > apart || lateness < -apart || ahead > jump && lateness < -lead):
 		return elsewhere
 	case v.started && ahead < back && s.arrival.Sub(v.arrival) > holdPatience:
-		return elsewhere // video has fallen silent: it will not tell
+		return elsewhere // video has stalled and cannot confirm the jump
 	case s.time < n.run.origin:
 		return early
 	case ahead < overlap && a.started:
@@ -152,13 +160,13 @@ func (n *Normalizer) judge(s *sample) verdict {
 	return next
 }
 
-// audioUnit makes a unit of the frame that is next.
+// audioUnit emits a frame that continues the track.
 func (n *Normalizer) audioUnit(s *sample) error {
 	a, rate := &n.audio, int64(n.run.rate)
 	in := ((s.time-n.run.origin)*rate + 500) / 1000
 	gap := in - a.end
 	if n.run.audio.Silence() != nil && (gap*1000 >= minPatience*rate || a.quiet && gap >= a.frame/2) {
-		// As many whole frames as fit best: what is left, at most half a frame, counts as drift.
+		// Round to whole frames. The remainder, at most half a frame, counts as drift.
 		if err := n.fill((gap+a.frame/2)/a.frame, s.arrival); err != nil {
 			return err
 		}

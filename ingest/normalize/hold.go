@@ -6,14 +6,16 @@ import (
 	"shoal/internal/media"
 )
 
-// holdPatience is how long audio that does not fit the clock of video waits for video to come to it. Encoders send the
-// tracks interleaved to a few hundred milliseconds.
+// holdPatience is how long audio that does not match the video clock waits for video to jump too.
+// Encoders interleave their tracks to within a few hundred milliseconds.
 const holdPatience = time.Second
 
-// hold keeps a frame that does not fit the clock of video. When an encoder's clock jumps, either track may be the first
-// to show it: video begins a new run by itself (see videoJump), audio waits here until video has jumped too. If video
-// goes on as before, audio alone has got another clock, and is shifted to that of video. If no video comes, audio
-// begins a new run.
+// hold queues an audio frame that does not match the video clock.
+//
+// When an encoder's clock jumps, either track may show it first. Video starts a new run on its own
+// (see videoJump), while audio waits here until video has jumped too. If video continues on its old
+// clock, only audio has jumped, and it is shifted to the video clock. If no video arrives, audio
+// starts a new run.
 func (n *Normalizer) hold(s sample) error {
 	a, v := &n.audio, &n.video
 	n.enqueue(&a.held, s)
@@ -25,9 +27,9 @@ func (n *Normalizer) hold(s sample) error {
 		return n.leave(jumped(n.ahead(head), head.arrival.Sub(a.arrival)))
 	}
 	if d := head.time - v.time; d <= apart && d >= -apart {
-		return nil // video will come there; the queue's bound is beyond that
+		return nil // video will catch up before the queue overflows
 	}
-	// What came in together belongs together, as well as can be known.
+	// Assume that frames that arrived together are simultaneous.
 	shift := v.time - s.time
 	a.shift += shift
 	for i := range a.held.samples {
@@ -37,7 +39,7 @@ func (n *Normalizer) hold(s sample) error {
 	return n.release(s.arrival)
 }
 
-// leave begins a run at the audio that is held.
+// leave starts a new run at the first held audio frame.
 func (n *Normalizer) leave(reason string) error {
 	if err := n.begin(reason, n.audio.held.samples[0].time); err != nil {
 		return err
@@ -45,13 +47,13 @@ func (n *Normalizer) leave(reason string) error {
 	return n.release(n.audio.held.samples[0].arrival)
 }
 
-// release takes up what is held, as far as it fits the clock of the run now.
+// release emits the held frames that now match the run's clock.
 func (n *Normalizer) release(now time.Time) error {
 	a := &n.audio
 	for !a.held.empty() {
 		s := &a.held.samples[0]
 		if s.codec != n.run.audio {
-			return nil // it waits for a run of its own
+			return nil // wait for a run with its parameters
 		}
 		switch n.judge(s) {
 		case next:

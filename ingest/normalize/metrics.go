@@ -15,7 +15,7 @@ type Metrics struct {
 	runs    *prometheus.CounterVec
 }
 
-// NewMetrics makes the counters and registers them.
+// NewMetrics creates the counters and registers them on reg.
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	counter := func(name, help string, labels ...string) *prometheus.CounterVec {
 		c := prometheus.NewCounterVec(prometheus.CounterOpts{Namespace: "shoal", Subsystem: "ingest", Name: name, Help: help}, labels)
@@ -30,7 +30,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		silence: silence.WithLabelValues(),
 		runs:    counter("runs_total", "Continuous media runs started, by reason: start, clock, late, parameters, track.", "reason"),
 	}
-	// The children are looked up once: what happens per frame must not search a map.
+	// Resolve the labels once, to avoid map lookups per frame.
 	for i, k := range []media.Kind{media.Video, media.Audio} {
 		m.units[i] = units.WithLabelValues(k.String())
 		m.clamped[i] = clamped.WithLabelValues(k.String())

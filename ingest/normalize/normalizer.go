@@ -16,16 +16,18 @@ const (
 )
 
 const (
-	// patienceTracks is how long, since the first packet, a track is waited for that was announced or whose
-	// parameters are there. It fits into the 400 ms that a start may take: what was waited for is more than a part.
+	// patienceTracks is how long after the first packet the normalizer waits for a track that was
+	// announced or has parameters. It fits the 400 ms start-up budget, because the media buffered
+	// meanwhile already fills an HLS part.
 	patienceTracks = 300 * time.Millisecond
-	// patienceKey is how long a picture is waited for that a decoder can start at. Streams with intra refresh may have
-	// none at all; and no viewer should look at nothing for longer.
+	// patienceKey is how long the normalizer waits for a random access point. Streams with intra
+	// refresh may have none, and viewers should not wait longer.
 	patienceKey = 4 * time.Second
 )
 
-// Sink takes what comes out. Every run opens with Begin; its units follow, each track's by increasing DTS. An error
-// comes back from Normalizer.Packet as it is.
+// Sink receives the normalizer's output. Each run (a stretch of continuous media) starts with
+// Begin, followed by its units in increasing DTS order per track. Normalizer.Packet returns the
+// sink's errors unchanged.
 type Sink interface {
 	Begin(media.Begin) error
 	Unit(media.Unit) error
@@ -42,7 +44,7 @@ type Config struct {
 	OnUnreadable func(media.Kind)
 }
 
-// Normalizer makes units of the packets of one session. It belongs to one goroutine.
+// Normalizer converts one session's packets to media units. It is not safe for concurrent use.
 type Normalizer struct {
 	sink Sink
 	cfg  Config
@@ -51,7 +53,7 @@ type Normalizer struct {
 	video     videoTrack
 	audio     audioTrack
 	run       run
-	wait      queue // what came in before the first run
+	wait      queue // samples received before the first run
 	stats     Stats
 	framer    codec.H264Framer
 	framer265 codec.H265Framer
@@ -59,15 +61,15 @@ type Normalizer struct {
 
 	alternates [MaxAlternates]alternateTrack
 
-	seen  bool      // a packet came
-	first time.Time // its arrival
+	seen  bool      // a packet has been received
+	first time.Time // arrival of the first packet
 	last  int64     // the encoder's time of the last packet, unwrapped, in milliseconds
 }
 
-// sample is one access unit on its way through.
+// sample is an access unit that has not been emitted yet.
 type sample struct {
 	kind     media.Kind
-	codec    media.Codec // whose parameters it needs
+	codec    media.Codec // parameters needed to decode it
 	time     int64       // decode time on the encoder's clock, unwrapped, in milliseconds
 	offset   int32       // presentation minus decode time, in milliseconds
 	samples  int64       // see media.Access.Samples
@@ -79,7 +81,7 @@ type sample struct {
 
 func (s *sample) independent() bool { return s.key || s.recovery }
 
-// New makes a normalizer that hands what it makes to sink.
+// New returns a normalizer that writes to sink.
 func New(sink Sink, cfg Config) *Normalizer {
 	n := &Normalizer{sink: sink, cfg: cfg}
 	n.wait.limit = waitSpan
@@ -88,12 +90,12 @@ func New(sink Sink, cfg Config) *Normalizer {
 	return n
 }
 
-// Announce takes what the encoder says of what it will send. It may come again; what a running session is cut by does
-// not change then.
+// Announce records the encoder's metadata. It may be called again, which does not change how a
+// running session is segmented.
 func (n *Normalizer) Announce(a ingest.Announcement) { n.announced = a }
 
-// Packet takes the next thing that the encoder said. What cannot be used is dropped and counted; the error is the
-// sink's, and ends the session.
+// Packet processes the encoder's next packet. Unusable data is dropped and counted. An error comes
+// from the sink and ends the session.
 func (n *Normalizer) Packet(p ingest.Packet) error {
 	if p.Track != 0 {
 		n.alternatePacket(p)
@@ -145,8 +147,9 @@ func (n *Normalizer) accessUnit(p ingest.Packet, t int64) error {
 	})
 }
 
-// unwrap makes 64 bits of the encoder's 32: the time nearest to the one before, of whichever track. Steps of up to 24
-// days either way are told apart; the tracks' small steps back against each other are such steps.
+// unwrap extends a 32-bit timestamp to 64 bits by choosing the value nearest to the previous
+// packet's, on any track. This handles steps of up to 24 days in either direction, including the
+// small backward steps between tracks.
 func (n *Normalizer) unwrap(p ingest.Packet) int64 {
 	if !n.seen {
 		n.seen, n.first, n.last = true, p.Arrival, int64(p.Time)
@@ -159,8 +162,8 @@ func (n *Normalizer) unwrap(p ingest.Packet) int64 {
 	return n.last
 }
 
-// declare puts parameters in force. Encoders repeat them (GStreamer with every change of a tag): equal ones change
-// nothing.
+// declare activates codec parameters. Repeats have no effect; GStreamer resends them with every tag
+// change.
 func (n *Normalizer) declare(c media.Codec) {
 	switch c.Kind() {
 	case media.Video:
@@ -198,7 +201,7 @@ func same(a, b media.Codec) bool {
 	return a != nil && b != nil && a.Name() == b.Name() && bytes.Equal(a.Config(), b.Config())
 }
 
-// sample takes an access unit with parameters.
+// sample handles an access unit whose codec parameters are known.
 func (n *Normalizer) sample(s sample) error {
 	switch {
 	case !n.run.open:

@@ -5,17 +5,17 @@ import (
 	"slices"
 )
 
-// paceDistances is how many distances between frames are remembered: half a second at 30 frames per second, and more
-// than the rounding to milliseconds needs to average out.
+// paceDistances is how many frame intervals are kept: half a second at 30 fps, enough to average
+// out millisecond rounding.
 const paceDistances = 15
 
-// pace predicts how long a frame lasts, from the distances between the frames before it.
+// pace predicts a frame's duration from the preceding frame intervals.
 type pace struct {
 	ring [paceDistances]int32 // milliseconds
-	n    int                  // distances seen
+	n    int                  // intervals recorded
 }
 
-// add takes a distance in milliseconds. Distances of more than 2 s are pauses, and say nothing of the rate.
+// add records an interval in milliseconds. Intervals over 2 s are pauses and are ignored.
 func (p *pace) add(ms int64) {
 	if ms > 0 && ms <= 2000 {
 		p.ring[p.n%paceDistances] = int32(ms)
@@ -23,9 +23,10 @@ func (p *pace) add(ms int64) {
 	}
 }
 
-// seen is the usual distance in milliseconds, 0 if fewer than three are known: the median, or rather the mean of the
-// distances that are as long as the median but for rounding (at 30 frames per second the median of 33, 33 and 34 is 1 %
-// short). Of the middle it is the lower side, since of three distances two may well be pauses of a variable rate.
+// seen returns the typical interval in milliseconds, or 0 if fewer than three are known. It
+// averages the intervals within 1 ms of the median, because rounding biases the median itself (at
+// 30 fps, the median of 33, 33 and 34 is 1% short). It takes the median from just below the middle,
+// because at a variable frame rate two of three intervals may be pauses.
 func (p *pace) seen() float64 {
 	n := min(p.n, paceDistances)
 	if n < 3 {
@@ -44,9 +45,9 @@ func (p *pace) seen() float64 {
 	return float64(sum) / float64(count)
 }
 
-// predict is the duration of a frame in ticks of videoTimescale: the first declared rate, in frames per second, that
-// agrees within 10 % with what is seen, else what is seen. Before anything is seen the first declared rate counts, or
-// 30 frames per second.
+// predict returns a frame's duration in videoTimescale ticks. It uses the first declared rate (in
+// fps) that is within 10% of the measured rate, or else the measured rate. Without a measurement it
+// uses the first valid declared rate, or 30 fps.
 func (p *pace) predict(declared ...float64) int64 {
 	seen := p.seen() * videoTimescale / 1000
 	for _, rate := range declared {

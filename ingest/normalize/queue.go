@@ -8,27 +8,28 @@ import (
 )
 
 const (
-	// waitSpan is what may wait for the start: as long as a picture to start at is waited for, and the wait for
-	// tracks. Older audio could not be used anyhow: it would be before the run's start.
+	// waitSpan limits the queue before the first run to the longest wait for a keyframe and for
+	// tracks. Older audio would precede the start of the run anyway.
 	waitSpan = patienceKey + patienceTracks
-	// holdSpan is what may wait for video to come to the same clock: a little more than the tracks may be apart.
+	// holdSpan limits held audio to a little more than the maximum skew between tracks.
 	holdSpan = apart*time.Millisecond + time.Second
-	// queueBytes bounds a queue: as much as the largest message that is let in, and ten times what a stream of
-	// 10 Mbit/s sends while tracks are waited for. Twenty lives may start at once on a small board.
+	// queueBytes limits a queue's payload. It equals the largest accepted message and is ten times
+	// what a 10 Mbit/s stream sends in patienceTracks. Twenty streams may start at once on a small
+	// board.
 	queueBytes = 4 << 20
-	// queueSamples bounds the frames of a queue, however small: 7 s of audio at 96 kHz have 650.
+	// queueSamples limits a queue's length. 7 s of audio at 96 kHz is 650 frames.
 	queueSamples = 2048
 )
 
-// queue holds samples in their order of arrival, at most queueBytes of payload, queueSamples samples and limit of the
-// time of arrival: what is too much pushes the oldest out.
+// queue holds samples in arrival order. It evicts the oldest ones when it exceeds queueBytes or
+// queueSamples, or when their arrival times span more than limit.
 type queue struct {
 	limit   time.Duration
 	samples []sample
 	bytes   int
 }
 
-// push appends a sample and says how many of each kind had to go.
+// push appends a sample and returns how many samples of each kind were evicted.
 func (q *queue) push(s sample) (video, audio int) {
 	q.samples = append(q.samples, s)
 	q.bytes += len(s.payload)
@@ -46,23 +47,23 @@ func (q *queue) push(s sample) (video, audio int) {
 func (q *queue) take(i int) sample {
 	s := q.samples[i]
 	copy(q.samples[1:i+1], q.samples[:i])
-	q.samples[0] = sample{} // let go of the payload
+	q.samples[0] = sample{} // release the payload
 	q.samples = q.samples[1:]
 	q.bytes -= len(s.payload)
 	if len(q.samples) == 0 {
-		q.samples = nil // give the array back
+		q.samples = nil // release the array
 	}
 	return s
 }
 
 func (q *queue) empty() bool { return len(q.samples) == 0 }
 
-// first is the index of the oldest sample of a kind, negative if there is none.
+// first returns the index of the oldest sample of a kind, or -1.
 func (q *queue) first(k media.Kind) int {
 	return slices.IndexFunc(q.samples, func(s sample) bool { return s.kind == k })
 }
 
-// enqueue pushes a sample and counts what had to go.
+// enqueue pushes a sample and counts evicted samples as dropped.
 func (n *Normalizer) enqueue(q *queue, s sample) {
 	video, audio := q.push(s)
 	for range video {

@@ -6,19 +6,19 @@ import (
 	"shoal/internal/media"
 )
 
-// videoTimescale is the clock of video: it holds milliseconds exactly, and the frames of all usual rates.
+// videoTimescale represents milliseconds and the frame durations of all common rates exactly.
 const videoTimescale = 90000
 
-// run is what one Begin opened.
+// run is a stretch of media with one clock and fixed codec parameters, opened by a media.Begin.
 type run struct {
 	open   bool
 	origin int64       // time 0, on the encoder's clock, in milliseconds
-	video  media.Codec // of the run's tracks, nil if it has none
+	video  media.Codec // nil if the run has no such track
 	audio  media.Codec
 	rate   uint32 // timescale of audio
 }
 
-// Interfaces that codecs of a kind have beside media.Codec.
+// Optional interfaces of video and audio codecs.
 type (
 	pictured interface {
 		DisplayWidth() int
@@ -54,7 +54,7 @@ func (n *Normalizer) begin(reason string, origin int64) error {
 		b.Tracks = append(b.Tracks, t)
 	}
 	if c := n.run.audio; c != nil {
-		// 48 kHz is the clock of codecs that do not tell a rate (Opus).
+		// Default to 48 kHz for codecs that report no sample rate (Opus).
 		t := media.Track{ID: AudioTrack, Codec: c, Timescale: 48000, Language: "und", Bitrate: max(n.announced.AudioBitrate, 0)}
 		if s, ok := c.(sampled); ok && s.SampleRate() > 0 {
 			t.Timescale, t.Channels = uint32(s.SampleRate()), s.Channels()
@@ -70,8 +70,8 @@ func (n *Normalizer) begin(reason string, origin int64) error {
 	return n.sink.Begin(b)
 }
 
-// jumped is the reason for a run after a step of the track's clock: "late" if the encoder sent nothing meanwhile, or
-// sent the other track, "clock" if only its clock moved. No cut depends on it.
+// jumped returns the reason for a new run after a timestamp jump: "late" if the track really
+// paused, or "clock" if only its clock moved. Segmentation does not depend on the reason.
 func jumped(step int64, silent time.Duration) string {
 	if step > 0 && silent >= time.Duration(step)*time.Millisecond/2 {
 		return "late"
@@ -79,7 +79,7 @@ func jumped(step int64, silent time.Duration) string {
 	return "clock"
 }
 
-// emit hands a unit on.
+// emit sends a unit to the sink.
 func (n *Normalizer) emit(s *sample, track uint32, dts, pts, duration int64) error {
 	n.stats.of(s.kind).Units++
 	n.cfg.Metrics.unit(s.kind)

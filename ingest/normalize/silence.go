@@ -6,8 +6,9 @@ import (
 	"shoal/internal/media"
 )
 
-// silence fills audio in before a picture, if video has gone ahead of it by more than the patience: players stop at the
-// end of either track. It fills up to the patience, so that frames that come a little late still find their place.
+// silence inserts silent audio before a video frame that leads audio by more than patience, because
+// players stall at the end of either track. It fills only up to patience behind video, which leaves
+// room for slightly late audio frames.
 func (n *Normalizer) silence(s *sample) error {
 	a := &n.audio
 	if n.run.audio == nil || n.run.audio.Silence() == nil {
@@ -17,11 +18,13 @@ func (n *Normalizer) silence(s *sample) error {
 	if until <= a.end {
 		return nil
 	}
-	// A run's start aside, the step of video is at most a jump and a frame, so the frames are few.
+	// Except at the start of a run, video advances by at most jump plus one frame, so few frames
+	// are needed.
 	return n.fill((until-a.end+a.frame-1)/a.frame, s.arrival)
 }
 
-// fill writes frames of silence at the end of audio. None of the callers asks for more than the tracks may be apart.
+// fill appends silent frames to the audio track. Callers never request more than the maximum skew
+// between tracks.
 func (n *Normalizer) fill(frames int64, arrival time.Time) error {
 	a := &n.audio
 	for range frames {
@@ -39,9 +42,9 @@ func (n *Normalizer) fill(frames int64, arrival time.Time) error {
 	return nil
 }
 
-// late learns from a frame that came too late: its place was taken by silence, or was before the start. Some encoders
-// send audio later than the video of the same time, always by as much. The patience grows to that, so that this happens
-// once, and silence and sound do not alternate for ever.
+// late handles an audio frame whose time was already filled with silence or precedes the run. Some
+// encoders send audio with a constant lag behind video. Raising patience to that lag keeps silence
+// and real audio from alternating forever.
 func (n *Normalizer) late(s *sample) {
 	a, v := &n.audio, &n.video
 	if !v.started || !a.quiet {
@@ -56,7 +59,7 @@ func (n *Normalizer) late(s *sample) {
 	n.stats.AudioLag = time.Duration(lag) * time.Millisecond
 }
 
-// punctual takes the patience back when audio has come in time for a while.
+// punctual tracks the audio lag and resets patience to it after each lagWindow.
 func (n *Normalizer) punctual(s *sample) {
 	a, v := &n.audio, &n.video
 	if !v.started {

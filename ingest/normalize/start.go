@@ -6,15 +6,15 @@ import (
 	"shoal/internal/media"
 )
 
-// starting takes a sample before the first run. The run starts at the first picture that a decoder can start at, or, if
-// there is no video, at the first audio frame; as soon as every track that is expected has its parameters, but at most
-// patienceTracks after the first packet.
+// starting handles a sample before the first run. The run starts at the first random access point,
+// or at the first audio frame if there is no video. It waits for the parameters of all expected
+// tracks until at most patienceTracks after the first packet.
 func (n *Normalizer) starting(s sample) error {
 	if s.kind == media.Video && n.wait.first(media.Video) < 0 && !n.mayStart(&s) {
 		n.drop(media.Video, DropNoKey)
 		return nil
 	}
-	// A burst can fill the queue in less than the patience: then the start cannot wait, lest its picture be lost.
+	// If a burst fills the queue, start now, before the keyframe is evicted.
 	full := n.wait.bytes+len(s.payload) > queueBytes || len(n.wait.samples) >= queueSamples
 	if !full {
 		n.enqueue(&n.wait, s)
@@ -34,12 +34,12 @@ func (n *Normalizer) starting(s sample) error {
 	return nil
 }
 
-// start opens the first run at a sample, and takes up what waited.
+// start opens the first run at s and processes the queued samples.
 func (n *Normalizer) start(s sample) error {
 	if err := n.begin("start", s.time); err != nil {
 		return err
 	}
-	// The sample that time 0 is from comes first: others are judged by it.
+	// s defines time 0 and is the reference for the others, so it goes first.
 	for {
 		if err := n.sample(s); err != nil {
 			return err
@@ -51,20 +51,21 @@ func (n *Normalizer) start(s sample) error {
 	}
 }
 
-// startAt is the index of the waiting sample that the run would start at now, negative if there is none.
+// startAt returns the index of the queued sample at which the run could start now, or -1.
 func (n *Normalizer) startAt(waited bool, now time.Time) int {
 	if v := n.wait.first(media.Video); v >= 0 {
 		return v
 	}
 	refused := n.video.refused
-	keyless := !refused.IsZero() && now.Sub(refused) < patienceKey // pictures come, but none to start at yet
+	keyless := !refused.IsZero() && now.Sub(refused) < patienceKey // still waiting for a keyframe
 	if keyless || !waited && (n.video.codec != nil || n.announced.Video) {
 		return -1
 	}
 	return n.wait.first(media.Audio)
 }
 
-// complete says whether every track that is expected has its parameters. Who announced nothing may send either.
+// complete reports whether all expected tracks have parameters. Without an announcement, both audio
+// and video are expected.
 func (n *Normalizer) complete() bool {
 	video, audio := n.announced.Video, n.announced.Audio
 	if !video && !audio {

@@ -7,19 +7,19 @@ import (
 	"shoal/internal/media"
 )
 
-// Drop is why something was left out.
+// Drop is the reason why an access unit was discarded.
 type Drop uint8
 
-// The reasons.
+// Reasons for discarding an access unit.
 const (
 	DropNoParameters Drop = iota // no parameters were declared before it
 	DropEmpty                    // no data, or no picture in it
-	DropDamaged                  // it cannot be read
-	DropNoKey                    // no picture that a decoder can start at was there before it
-	DropParameters               // it needs parameters whose run has not begun, or is over
+	DropDamaged                  // cannot be parsed
+	DropNoKey                    // no preceding random access point
+	DropParameters               // its parameters do not match the current run
 	DropEarly                    // audio from before the start of the run
-	DropCovered                  // audio whose time is already covered
-	DropStray                    // audio on a clock that nothing else has
+	DropCovered                  // audio that overlaps earlier audio
+	DropStray                    // audio that matches no clock
 	DropOverflow                 // a queue was full
 	dropCount
 )
@@ -28,7 +28,7 @@ var dropNames = [dropCount]string{
 	"no parameters", "empty", "damaged", "no keyframe", "parameters", "early", "covered", "stray", "overflow",
 }
 
-// String is the reason in a word or two, as in the metric's label.
+// String returns the reason as it appears in metric labels.
 func (d Drop) String() string {
 	if d < dropCount {
 		return dropNames[d]
@@ -38,24 +38,24 @@ func (d Drop) String() string {
 
 // TrackStats counts what happened to the units of a track.
 type TrackStats struct {
-	Units   uint64            // handed on, silence included
-	Clamped uint64            // with a decode time moved forward, because it went back
+	Units   uint64            // emitted, including silence
+	Clamped uint64            // decode time went backward and was corrected
 	Dropped [dropCount]uint64 // by reason
 }
 
-// Stats is what a session has been like so far.
+// Stats holds a session's cumulative statistics.
 type Stats struct {
 	Video, Audio TrackStats
-	Silent       uint64 // frames of silence that filled in for audio
+	Silent       uint64 // silent audio frames inserted
 	Repeated     uint64 // video frames inserted to fill pauses
-	Shifts       uint64 // times that audio got a clock of its own and was shifted to that of video
-	Runs         uint64 // times that a run began
-	LastReason   string // why the last one began
+	Shifts       uint64 // times audio was shifted to the video clock
+	Runs         uint64 // runs started
+	LastReason   string // why the last run started
 
 	FrameRate   float64       // measured, in frames per second; 0 if too few frames were seen
-	KeyInterval time.Duration // the last distance between pictures that a viewer can start at, or longer if one is due
-	AudioLag    time.Duration // how much later than video of the same time audio comes in; negative if earlier
-	Encoder     string        // what the encoder calls itself
+	KeyInterval time.Duration // last keyframe interval, or the current one if it is longer
+	AudioLag    time.Duration // how far audio arrives behind video; negative if ahead
+	Encoder     string        // name reported by the encoder
 }
 
 func (s *Stats) of(k media.Kind) *TrackStats {
@@ -65,7 +65,7 @@ func (s *Stats) of(k media.Kind) *TrackStats {
 	return &s.Audio
 }
 
-// Stats is a copy of the counters. It belongs to the goroutine that calls Packet.
+// Stats returns a copy of the statistics. It must be called from the goroutine that calls Packet.
 func (n *Normalizer) Stats() Stats {
 	s := n.stats
 	s.Encoder = n.announced.Encoder
@@ -88,15 +88,16 @@ func (n *Normalizer) clamped(k media.Kind) {
 	n.cfg.Metrics.clamp(k)
 }
 
-// Note is something that the organizer should know of the encoder. Code is fixed, for translations and tests; Text says
-// in plain words what is wrong and what to do.
+// Note is a warning about the encoder for the organizer. Code is a stable identifier for
+// translations and tests. Text describes the problem and its remedy.
 type Note struct{ Code, Text string }
 
-// longInterval is the distance between keyframes that makes segments end without one (2.5 s, see the cutter).
+// longInterval is the keyframe interval above which segments are cut without a keyframe (see
+// segmenter/cutter).
 const longInterval = 2500 * time.Millisecond
 
-// Notes says what is wrong with the encoder's settings, nothing if all is well. It belongs to the goroutine that calls
-// Packet.
+// Notes returns warnings about the encoder's settings, if any. It must be called from the goroutine
+// that calls Packet.
 func (n *Normalizer) Notes() []Note {
 	var notes []Note
 	add := func(code, format string, args ...any) {

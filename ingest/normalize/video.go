@@ -7,31 +7,32 @@ import (
 )
 
 const (
-	// jump is the step of a track's clock, against what was expected, from which on it is a discontinuity, in ms.
+	// jump is the deviation from the expected timestamp, in ms, above which a track is
+	// discontinuous.
 	jump = 500
-	// apart is how far the tracks of one clock may be apart in what arrives, in ms: encoders have been seen whose
-	// interleaving is off by 5 s. What is farther off is on another clock.
+	// apart is the maximum skew between tracks on the same clock, in ms. Some encoders interleave
+	// their tracks 5 s apart.
 	apart = 6500
-	// maxOffset bounds presentation against decode time, in ms: no reordering of pictures needs more.
+	// maxOffset limits the composition time offset, in ms. No frame reordering needs more.
 	maxOffset = 10_000
-	// Declared frame rates outside of these bounds are none (encoders declare 0, 1000, 90000).
+	// Declared frame rates outside this range are ignored. Encoders declare 0, 1000 and 90000.
 	minRate, maxRate = 1, 240
 )
 
 // videoTrack is the state of the video track.
 type videoTrack struct {
-	codec media.Codec // in force now
+	codec media.Codec // current parameters
 
-	// Of the run.
+	// Per-run state.
 	started bool
 	time    int64 // of the last unit on the encoder's clock, the highest so far, in milliseconds
 	dts     int64 // of the last unit
 
-	// Of the session.
+	// Per-session state.
 	pace     pace
 	duration int64     // predicted, of the last unit, in ticks
-	intact   bool      // no picture was left out since the last one: decoders can go on
-	refused  time.Time // arrival of the first picture that was left out because a decoder cannot start at it
+	intact   bool      // no frame was dropped since the last unit, so decoding can continue
+	refused  time.Time // arrival of the first frame dropped while waiting for a keyframe
 	arrival  time.Time // of the last unit
 	keyTime  int64     // of the last independent picture
 	hasKey   bool
@@ -41,8 +42,8 @@ func (v *videoTrack) beginRun() {
 	v.started, v.time, v.dts = false, 0, 0
 }
 
-// declaredRate is the frame rate that the encoder declares, 0 if it does not: what it announced, else what stands in
-// its parameters.
+// declaredRate returns the frame rate from the encoder's metadata, or else from its codec
+// parameters, or 0.
 func (n *Normalizer) declaredRate() float64 {
 	if r := n.announced.FrameRate; r >= minRate && r <= maxRate {
 		return r
@@ -63,7 +64,7 @@ func parameterRate(c media.Codec) float64 {
 	return 0
 }
 
-// mayStart says whether decoders can start at a picture, or have waited long enough for one.
+// mayStart reports whether s is a random access point or the wait for one has timed out.
 func (n *Normalizer) mayStart(s *sample) bool {
 	v := &n.video
 	if s.independent() || !v.refused.IsZero() && s.arrival.Sub(v.refused) >= patienceKey {
@@ -75,7 +76,7 @@ func (n *Normalizer) mayStart(s *sample) bool {
 	return false
 }
 
-// videoSample takes a picture in a run.
+// videoSample handles a video frame while a run is open.
 func (n *Normalizer) videoSample(s sample) error {
 	v := &n.video
 	if err := n.renew(&s); err != nil {
@@ -86,8 +87,8 @@ func (n *Normalizer) videoSample(s sample) error {
 		n.drop(media.Video, DropParameters)
 		return nil
 	}
-	// Nothing is lost on the way (RTMP is reliable), so after a jump decoding goes on where it was: the new run starts
-	// at once with whatever picture comes, and viewers need not wait up to 10 s for a keyframe.
+	// RTMP is reliable, so decoding can continue across a timestamp jump. The new run then starts
+	// at any frame, and viewers need not wait up to 10 s for a keyframe.
 	if !v.started && !v.intact && !n.mayStart(&s) {
 		n.drop(media.Video, DropNoKey)
 		return nil
@@ -113,8 +114,8 @@ func (n *Normalizer) videoSample(s sample) error {
 	return n.release(s.arrival)
 }
 
-// renew opens a run if the picture, or audio that waits for a picture, needs one with other tracks or parameters: at the
-// next picture that a decoder can start at, but no later than patienceKey.
+// renew starts a new run if video or held audio needs different tracks or parameters. It waits for
+// a random access point, but no longer than patienceKey.
 func (n *Normalizer) renew(s *sample) error {
 	reason := ""
 	switch {
@@ -128,7 +129,7 @@ func (n *Normalizer) renew(s *sample) error {
 	return n.begin(reason, s.time)
 }
 
-// changed is the reason for a run with other parameters of a track than it had, or with a track that was not there.
+// changed returns the reason for a new run caused by an added track or by changed parameters.
 func changed(before media.Codec) string {
 	if before == nil {
 		return "track"
@@ -136,11 +137,11 @@ func changed(before media.Codec) string {
 	return "parameters"
 }
 
-// videoJump is the reason for a discontinuity before a picture, "" if there is none.
+// videoJump returns the reason for a discontinuity before s, or "" if there is none.
 func (n *Normalizer) videoJump(s *sample) string {
 	v, a := &n.video, &n.audio
 	if !v.started {
-		// The first picture of a run that audio began, or of a run that begins with it.
+		// This is the run's first video frame. Audio may have started the run.
 		ahead := s.time - n.run.origin
 		if a.started {
 			ahead = s.time - a.lastTime
@@ -153,7 +154,7 @@ func (n *Normalizer) videoJump(s *sample) string {
 	if n.covers(s) {
 		return ""
 	}
-	// What the distance says of the rate is kept even if it is a jump: a stream of one frame per second is regular.
+	// Record the interval even if it looks like a jump: a 1 fps stream is regular.
 	expected := v.time + v.duration/(videoTimescale/1000)
 	if !n.gap.repeated {
 		v.pace.add(s.time - v.time)
@@ -165,16 +166,16 @@ func (n *Normalizer) videoJump(s *sample) string {
 	case step <= jump:
 		return ""
 	case a.started && s.time-a.lastTime <= jump && a.lastTime-v.time > jump:
-		return "late" // audio went on
+		return "late" // audio continued meanwhile
 	}
 	return jumped(s.time-v.time, s.arrival.Sub(v.arrival))
 }
 
-// videoUnit makes a unit of a picture of the run.
+// videoUnit emits a video frame.
 func (n *Normalizer) videoUnit(s *sample) error {
 	v := &n.video
 	dts := (s.time - n.run.origin) * (videoTimescale / 1000)
-	least := int64(0) // a first picture may be a little earlier than the audio that began the run
+	least := int64(0) // the first frame may slightly precede the audio that started the run
 	if v.started {
 		least = v.dts + 1
 	}
@@ -193,7 +194,7 @@ func (n *Normalizer) videoUnit(s *sample) error {
 	return n.emit(s, VideoTrack, dts, n.observeVideo(s, dts, dts+offset), v.duration)
 }
 
-// keyframe measures the distance of the pictures that a viewer can start at.
+// keyframe updates the measured keyframe interval and frame rate.
 func (n *Normalizer) keyframe(s *sample) {
 	v := &n.video
 	since := time.Duration(s.time-v.keyTime) * time.Millisecond
@@ -204,7 +205,7 @@ func (n *Normalizer) keyframe(s *sample) {
 		v.keyTime = s.time
 		n.stats.KeyInterval = since
 	case since > n.stats.KeyInterval:
-		n.stats.KeyInterval = since // it is at least so long
+		n.stats.KeyInterval = since // lower bound until the next keyframe
 	}
 	if seen := v.pace.seen(); seen > 0 {
 		n.stats.FrameRate = 1000 / seen

@@ -6,12 +6,13 @@ import (
 	"shoal/ingest/limit"
 )
 
-// Config are the limits of a Server.
+// Config holds the limits of a Server.
 type Config = limit.Config
 
-// tick is the grid on which encoders are read (see guard.Config). An encoder sends some 77 messages a second, and to be
-// woken costs many times what reading one does: with 20 lives, a grid of 20 ms takes a quarter off the whole cost of an
-// input, one of 10 ms nothing. It makes a frame later by 10 ms in the mean.
+// tick is the interval at which reads from encoders are batched (see guard.Config). An encoder
+// sends about 77 messages per second, and a wake-up costs far more than reading one. With 20
+// streams, a 20 ms tick cuts the cost of ingest by a quarter, while 10 ms saves nothing. It adds 10
+// ms of latency on average.
 const tick = 20 * time.Millisecond
 
 // DefaultConfig returns the limits that all ingest protocols share.

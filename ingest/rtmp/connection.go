@@ -19,14 +19,14 @@ import (
 	"shoal/internal/live/broadcast"
 )
 
-// maxEncoder is how much of an encoder's name is kept, in bytes.
+// maxEncoder is the maximum length of an encoder's name, in bytes.
 const maxEncoder = 200
 
-// maxMalformed is how many malformed tags may follow each other: about two seconds of a stream.
+// maxMalformed limits consecutive malformed tags to about two seconds of a stream.
 const maxMalformed = 100
 
-// connection is one encoder, from the first byte to the last. It is the library's handler and the guard's watcher; all
-// its state belongs to the goroutine that reads.
+// connection is one encoder's connection. It implements handler and guard.Watcher. Its state is
+// owned by the reading goroutine.
 type connection struct {
 	server *Server
 	guard  *guard.Conn
@@ -38,12 +38,12 @@ type connection struct {
 	packets      []ingest.Packet // reused for each message
 	g711         g711
 	meter        *rate.Limiter
-	malformed    int // tags in a row
+	malformed    int // consecutive malformed tags
 	ended        error
 
-	session Session       // nil until it is open
-	over    chan struct{} // closed when the session is
-	watched chan struct{} // closed when nobody waits for the session's end any more
+	session Session       // nil until publishing starts
+	over    chan struct{} // closed when the session is closed
+	watched chan struct{} // closed when the watch goroutine exits
 }
 
 func newConnection(s *Server, conn net.Conn, remote netip.AddrPort) *connection {
@@ -52,18 +52,18 @@ func newConnection(s *Server, conn net.Conn, remote netip.AddrPort) *connection 
 	return c
 }
 
-// Read and Write are what the library reads and writes.
+// Read and Write connect the library to the guard.
 func (c *connection) Read(p []byte) (int, error)  { return c.guard.Read(p) }
 func (c *connection) Write(p []byte) (int, error) { return c.guard.Write(p) }
 
-// Close is the last that the library calls.
+// Close is the library's last call.
 func (c *connection) Close() error {
 	err := c.guard.Close()
 	c.server.left(c)
 	return err
 }
 
-// connect is called for the command connect.
+// connect handles the connect command.
 func (c *connection) connect(app, encoder string) error {
 	if !knownApplication(app) {
 		return c.refuse(&refusal{"application", codeInvalidApp, errApplication})
@@ -72,7 +72,7 @@ func (c *connection) connect(app, encoder string) error {
 	return nil
 }
 
-// publish is called for the command publish, once.
+// publish handles the publish command. It is called at most once.
 func (c *connection) publish(name string) (err error) {
 	defer c.rescue(&err)
 	key, ok := streamKey(c.app, name)
@@ -98,7 +98,7 @@ func (c *connection) publish(name string) (err error) {
 	return nil
 }
 
-// watch starts to wait for the end of the session.
+// watch starts a goroutine that disconnects the encoder if the server ends the session.
 func (c *connection) watch() {
 	c.over, c.watched = make(chan struct{}), make(chan struct{})
 	go func() {
@@ -112,7 +112,7 @@ func (c *connection) watch() {
 	}()
 }
 
-// goodbye is called when the encoder says that it ends; some say so twice.
+// goodbye is called when the encoder stops publishing. Some encoders signal this twice.
 func (c *connection) goodbye() {
 	if c.session != nil {
 		c.guard.Goodbye()
@@ -120,8 +120,8 @@ func (c *connection) goodbye() {
 	}
 }
 
-// closing is called when the conversation is over. The socket is closed here unless the encoder is to read why, so that
-// nothing waits for it.
+// closing is called when the RTMP exchange has ended. It closes the socket right away, so that
+// nothing blocks on it, unless the encoder still has to read a rejection.
 func (c *connection) closing() {
 	cause := c.ended
 	if cause == nil {
@@ -146,7 +146,7 @@ func (c *connection) closing() {
 	}
 }
 
-// leave closes the session, if it is not closed.
+// leave closes the session if it is still open.
 func (c *connection) leave(d broadcast.Departure, cause error) {
 	if c.over == nil {
 		return
@@ -175,7 +175,7 @@ func (c *connection) leave(d broadcast.Departure, cause error) {
 	}
 }
 
-// refuse tells the encoder why it has to go. The error is for the library, which then ends the conversation.
+// refuse sends a rejection to the encoder. Returning the error to the library ends the connection.
 func (c *connection) refuse(r *refusal) error {
 	c.guard.Refuse(r.code, r.description())
 	c.ended = r
@@ -196,7 +196,8 @@ func (c *connection) Dropped(why guard.Drop) { c.drop(string(why)) }
 
 func (c *connection) drop(why string) { c.server.metrics.dropped.WithLabelValues(why).Inc() }
 
-// rescue turns a panic of ours into an error of one encoder's. The library does so too, but only its log would say so.
+// rescue converts a panic to an error that ends only this connection. The library recovers too, but
+// would report the panic only in its own log.
 func (c *connection) rescue(err *error) {
 	if p := recover(); p != nil {
 		c.server.log.Error("panic in RTMP connection", "panic", p, "stack", string(debug.Stack()), "encoder", c.encoder)
@@ -236,7 +237,7 @@ func (c *connection) Media(m guard.Message) (err error) {
 	return nil
 }
 
-// leaveOut decides what becomes of a tag that gave no packet.
+// leaveOut handles a tag's parse error by dropping the tag or rejecting the encoder.
 func (c *connection) leaveOut(err error) error {
 	if r := refusedMedia(err); r != nil {
 		return c.refuse(r)

@@ -1,12 +1,12 @@
-// Package rtmp owns the way in for RTMP encoders: it listens to rtmp://HOST:1935/live/<key>, asks whether the key may
-// publish, and turns what the encoder sends into ingest.Announcement and ingest.Packet.
+// Package rtmp accepts RTMP encoders at rtmp://HOST:1935/live/KEY. It has the stream key checked
+// and converts the encoder's messages to ingest.Announcement and ingest.Packet.
 //
-// Each connection has two goroutines of the RTMP library, one that reads and calls and one that writes, and while it is
-// published a third, which waits for the end of its session. Shutdown waits for all of them. A Session is called only
-// by the goroutine that reads.
+// Each connection has a reading and a writing goroutine and, while it publishes, a third that waits
+// for the session to end. Shutdown waits for all of them. Only the reading goroutine calls the
+// Session.
 //
-// The package never touches a chunk (see ingest/guard), never looks inside media (see ingest/flv) and never logs a
-// stream key. The RTMP library, yutopp/go-rtmp, is behind one small interface in one file; it sees commands only. Where
-// an int has 32 bits it does not compile, and a small conversation of our own takes its place (plain), with one
-// goroutine instead of two.
+// Package ingest/guard handles chunks, and ingest/flv parses media. The RTMP library,
+// yutopp/go-rtmp, sits behind a small interface and sees only commands. It does not compile on
+// 32-bit platforms, which use a built-in replacement (plain) that needs one goroutine instead of
+// two. Stream keys are never logged.
 package rtmp

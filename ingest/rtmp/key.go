@@ -6,18 +6,18 @@ import (
 	"shoal/ingest"
 )
 
-// application is the first part of the path of every address that we give out.
+// application is the first path element of every ingest URL.
 const application = "live"
 
-// knownApplication reports whether connect asked for an address of ours. Encoders put the last slash of the address
-// where they like, so the key may be part of what they call the application.
+// knownApplication reports whether app, from the connect command, is valid. Encoders split the URL
+// at different slashes, so app may include the stream key.
 func knownApplication(app string) bool {
 	p := pathOf(app, "")
 	return (len(p) == 1 || len(p) == 2) && p[0] == application
 }
 
-// streamKey returns the key of an address /live/<key>, which an encoder has split into application and name somewhere.
-// Queries, which some encoders add, are left out.
+// streamKey extracts the key from the path /live/<key>, wherever the encoder split it into app and
+// name. It ignores the query strings that some encoders add.
 func streamKey(app, name string) (string, bool) {
 	p := pathOf(app, name)
 	if len(p) != 2 || p[0] != application {
@@ -26,7 +26,7 @@ func streamKey(app, name string) (string, bool) {
 	return p[1], true
 }
 
-// pathOf is the path in its parts, trimmed, empty ones left out.
+// pathOf returns the trimmed, non-empty path elements.
 func pathOf(app, name string) []string {
 	app, _, _ = strings.Cut(app, "?")
 	name, _, _ = strings.Cut(name, "?")

@@ -2,15 +2,15 @@ package rtmp
 
 import "io"
 
-// library is what the server needs of an RTMP library: the conversation until media flows. Another library is another
-// implementation in another file.
+// library abstracts the RTMP implementation that handles the handshake and commands. It never sees
+// media.
 type library interface {
-	// start begins a conversation in a goroutine of its own, in which it calls Read and the handler. When it is over,
-	// for whatever reason, it calls closing, then Close.
+	// start serves a connection in a new goroutine, which calls Read and the handler. When the
+	// connection ends for any reason, it calls closing and then Close.
 	start(rw io.ReadWriteCloser, h handler)
 }
 
-// handler is told what an encoder wants. An error ends the conversation.
+// handler receives an encoder's commands. An error ends the connection.
 type handler interface {
 	connect(app, encoder string) error
 	publish(name string) error
@@ -18,5 +18,6 @@ type handler interface {
 	closing()
 }
 
-// maxStreams is how many streams a connection may create, with the control stream. One is used.
+// maxStreams limits a connection's message streams, including the control stream. Only one is used
+// for publishing.
 const maxStreams = 8

@@ -17,8 +17,8 @@ import (
 	"shoal/internal/media/amf0"
 )
 
-// goRTMP is yutopp/go-rtmp v0.0.7. It is made for one connection that the guard has tamed: it gets commands that it
-// knows, on at most maxStreams streams, and no media.
+// goRTMP adapts yutopp/go-rtmp v0.0.7. It relies on the guard's filtering: the library sees only
+// commands that it knows, at most maxStreams streams and no media.
 type goRTMP struct {
 	log logrus.FieldLogger
 }
@@ -31,7 +31,7 @@ func newGoRTMP(log *slog.Logger) goRTMP {
 	l.Formatter = silence{}
 	l.Level = logrus.PanicLevel
 	if log.Enabled(context.Background(), slog.LevelDebug) {
-		l.Level = logrus.ErrorLevel // below it, the library logs stream keys
+		l.Level = logrus.ErrorLevel // more verbose levels log stream keys
 		l.AddHook(hook{log})
 	}
 	return goRTMP{l}
@@ -44,7 +44,7 @@ func (g goRTMP) start(rw io.ReadWriteCloser, h handler) {
 		SkipHandshakeVerification:               true, // the echo proves nothing over TCP, and not all encoders send it
 		IgnoreMessagesOnNotExistStream:          true,
 		IgnoreMessagesOnNotExistStreamThreshold: 100,
-		ReaderBufferSize:                        1 << 10, // commands of some hundred bytes
+		ReaderBufferSize:                        1 << 10, // commands are a few hundred bytes
 		WriterBufferSize:                        1 << 10, // more than a chunk, so that each is one Write (see guard)
 		ControlState:                            gortmp.StreamControlStateConfig{MaxMessageStreams: maxStreams},
 		Logger:                                  g.log,
@@ -52,12 +52,12 @@ func (g goRTMP) start(rw io.ReadWriteCloser, h handler) {
 	server := gortmp.NewServer(&gortmp.ServerConfig{
 		OnConnect: func(net.Conn) (io.ReadWriteCloser, *gortmp.ConnConfig) { return waiting{rw, c}, cfg },
 	})
-	// Serve is the only door to the server side of the library. It starts the goroutine of the one connection, then
-	// asks for another, is closed meanwhile, and returns.
+	// Serve is the library's only server entry point. It starts the connection's goroutine and
+	// calls Accept again, which closes the server so that Serve returns.
 	_ = server.Serve(&single{server: server})
 }
 
-// single is a listener that has one connection to give. The connection itself is never touched.
+// single is a listener that yields one connection. It is nil, because OnConnect replaces it.
 type single struct {
 	server *gortmp.Server
 	given  bool
@@ -75,7 +75,7 @@ func (s *single) Accept() (net.Conn, error) {
 func (s *single) Close() error   { return nil }
 func (s *single) Addr() net.Addr { return &net.TCPAddr{} }
 
-// waiting is a connection whose Close also waits for the library's goroutine that writes.
+// waiting is a connection whose Close also waits for the library's writer goroutine.
 type waiting struct {
 	io.ReadWriteCloser
 	c *conversation
@@ -113,8 +113,9 @@ type conversation struct {
 	replaced   bool        // the writer is within that reply
 }
 
-// stopped waits for the goroutine that writes. The library stops it just before, and the socket is closed or what is
-// written thrown away, so nothing holds it. Without a handshake it has nothing to write, and cannot be waited for.
+// stopped waits for the library's writer goroutine. It cannot block for long: the library has just
+// stopped the writer, and the socket is closed or discards writes. Before the handshake the writer
+// is idle and cannot be waited for.
 func (c *conversation) stopped() {
 	if c.conn != nil {
 		<-c.conn.GetChunkStreamer().Done()
@@ -162,17 +163,17 @@ func (c *conversation) OnClose() { c.h.closing() }
 // hook passes the library's errors to slog.
 type hook struct{ log *slog.Logger }
 
-// Levels are those that the hook is called for.
+// Levels implements logrus.Hook.
 func (hook) Levels() []logrus.Level { return logrus.AllLevels }
 
-// Fire is called with each line.
+// Fire implements logrus.Hook.
 func (h hook) Fire(e *logrus.Entry) error {
 	h.log.Debug("RTMP library message", "message", e.Message)
 	return nil
 }
 
-// silence formats nothing.
+// silence is a logrus formatter that produces no output.
 type silence struct{}
 
-// Format is called with each line, after the hook.
+// Format implements logrus.Formatter.
 func (silence) Format(*logrus.Entry) ([]byte, error) { return nil, nil }

@@ -11,20 +11,20 @@ import (
 	"shoal/internal/media/amf0"
 )
 
-// plain is the conversation without a library, for boards on which the library does not compile. It relies on what the
-// guard lets through: commands only, each in one chunk with a full header, with arguments of the right types. It has
-// one goroutine per connection, which reads and writes.
+// plain is a minimal RTMP implementation for platforms on which go-rtmp does not compile. It relies
+// on the guard to deliver only commands, each in one chunk with a full header and with correctly
+// typed arguments. One goroutine per connection both reads and writes.
 type plain struct{}
 
 func (plain) start(rw io.ReadWriteCloser, h handler) {
 	go func() {
-		_ = (&talk{rw: rw, h: h}).run() // the handler and the guard know why
+		_ = (&talk{rw: rw, h: h}).run() // the handler and the guard record the cause
 		h.closing()
 		_ = rw.Close()
 	}()
 }
 
-// Message types and chunk streams that plain says or is told something with (RTMP 1.0, sections 5.4 and 7.1).
+// Message types and chunk stream IDs (RTMP 1.0, sections 5.4 and 7.1).
 const (
 	typeUserControl   = 4
 	typeWindowAckSize = 5
@@ -37,15 +37,15 @@ const (
 
 const (
 	blockSize = 1536 // of C1, C2, S1 and S2, in bytes
-	// ackWindow is what we ask for acknowledgements of, and the bandwidth that we grant; nobody counts it.
+	// ackWindow is the advertised acknowledgement window and peer bandwidth. It is not enforced.
 	ackWindow = 2_500_000
 )
 
-// talk is one conversation of plain.
+// talk is the state of one connection served by plain.
 type talk struct {
 	rw      io.ReadWriteCloser
 	h       handler
-	streams int // created
+	streams int // message streams created
 }
 
 func (t *talk) run() error {
@@ -59,8 +59,8 @@ func (t *talk) run() error {
 	}
 }
 
-// handshake is the simple handshake (RTMP 1.0, section 5.2). What the client echoes is not compared: it proves nothing
-// over TCP, and not all encoders echo.
+// handshake performs the simple handshake (RTMP 1.0, section 5.2). It does not verify the client's
+// echo, which proves nothing over TCP and which some encoders omit.
 func (t *talk) handshake() error {
 	var c [1 + blockSize]byte
 	if _, err := io.ReadFull(t.rw, c[:]); err != nil {
@@ -87,7 +87,7 @@ func (t *talk) command() error {
 	if _, err := io.ReadFull(t.rw, body); err != nil {
 		return err
 	}
-	if head[7] != typeCommand { // the chunk size
+	if head[7] != typeCommand { // Set Chunk Size
 		return nil
 	}
 	values, err := amf0.Decode(body)
@@ -132,7 +132,8 @@ func (t *talk) connected() error {
 	control := bytes.Join([][]byte{
 		guard.Chunked(protocolChunks, typeWindowAckSize, 0, window),
 		guard.Chunked(protocolChunks, typePeerBandwidth, 0, append(window, 2)), // dynamic
-		guard.Chunked(protocolChunks, typeUserControl, 0, make([]byte, 6)),     // stream 0 begins
+		// Stream Begin for stream 0
+		guard.Chunked(protocolChunks, typeUserControl, 0, make([]byte, 6)),
 	}, nil)
 	if _, err := t.rw.Write(control); err != nil {
 		return err

@@ -4,5 +4,5 @@ package rtmp
 
 import "log/slog"
 
-// newLibrary is plain where an int has 32 bits: yutopp/go-rtmp v0.0.7 does not compile there.
+// newLibrary returns plain on 32-bit platforms, where yutopp/go-rtmp v0.0.7 does not compile.
 func newLibrary(*slog.Logger) library { return plain{} }

@@ -7,7 +7,8 @@ import (
 	"shoal/ingest/limit"
 )
 
-// metrics are the counters of a server. All have the label protocol="rtmp", so that other ways in can have the same.
+// metrics holds a server's series. All ingest protocols share the names; these have the label
+// protocol="rtmp".
 type metrics struct {
 	connections prometheus.Gauge
 	sessions    prometheus.Gauge

@@ -9,12 +9,13 @@ import (
 )
 
 const (
-	logBurst = 20 // lines that strangers may cause at once
+	logBurst = 20 // lines
 	logEvery = time.Second
 )
 
-// quiet logs what strangers cause, but no more than a line per second in the long run: a port scan must not fill a card.
-// What is left out is counted in the next line; the metrics count all.
+// quiet is a rate-limited logger for events that unauthenticated clients cause, so that a port scan
+// cannot fill the disk. Each line reports how many were suppressed before it. Metrics count all
+// events.
 type quiet struct {
 	log     *slog.Logger
 	limiter *rate.Limiter

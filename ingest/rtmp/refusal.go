@@ -9,7 +9,8 @@ import (
 	"shoal/internal/live/broadcast"
 )
 
-// Status codes that encoders know. OBS and others do not try again after BadName, Denied and Rejected.
+// Status codes that encoders recognize. OBS and others do not retry after BadName, Denied or
+// Rejected.
 const (
 	codeInvalidApp = "NetConnection.Connect.InvalidApp"
 	codeBadName    = "NetStream.Publish.BadName"
@@ -18,17 +19,17 @@ const (
 	codeFailed     = "NetStream.Publish.Failed"
 )
 
-// refusal is why we close an encoder.
+// refusal is the reason why the server disconnects an encoder.
 type refusal struct {
-	reason string // a label for metrics
-	code   string // for the encoder's program
+	reason string // metric label
+	code   string // RTMP status code
 	err    error  // for the log
 }
 
 func (r *refusal) Error() string { return r.err.Error() }
 func (r *refusal) Unwrap() error { return r.err }
 
-// description is for whoever runs the encoder. What failed inside of the server is not told to strangers.
+// description returns the message for the encoder's user. It hides internal errors.
 func (r *refusal) description() string {
 	if r.code == codeFailed && !errors.Is(r.err, broadcast.ErrStopping) && !errors.Is(r.err, errSuperseded) {
 		return "internal server error; see the server log"
@@ -36,7 +37,7 @@ func (r *refusal) description() string {
 	return r.Error()
 }
 
-// Texts of refusals that are ours.
+// Causes of refusals that originate in this package.
 var (
 	errApplication = errors.New("the URL must be rtmp://HOST/live/KEY")
 	errBitRate     = errors.New("bit rate limit exceeded: lower the encoder's bit rate")
@@ -46,11 +47,11 @@ var (
 	errPanic       = errors.New("internal server error")
 )
 
-// errConversation is why a connection ended when nobody else said why: the library found something wrong with it, or
-// could not write. Its log says what.
+// errConversation is the cause when no other was recorded: the library hit a protocol or write
+// error. Its log has the details.
 var errConversation = errors.New("RTMP protocol error")
 
-// refusedKey says how a failed Open is refused.
+// refusedKey returns the refusal for an error from Open.
 func refusedKey(err error) *refusal {
 	switch {
 	case errors.Is(err, broadcast.ErrUnknownKey):
@@ -67,7 +68,7 @@ func refusedKey(err error) *refusal {
 	return &refusal{"failed", codeFailed, err}
 }
 
-// refusedMedia says how media that cannot be used is refused, nil if it is only left out.
+// refusedMedia returns the refusal for a parse error, or nil if the tag should only be dropped.
 func refusedMedia(err error) *refusal {
 	var unsupported *flv.UnsupportedError
 	var parameters *flv.ParametersError
@@ -80,7 +81,7 @@ func refusedMedia(err error) *refusal {
 	return nil
 }
 
-// refusedPacket says how an encoder is refused whose packet its session would not take.
+// refusedPacket returns the refusal for an error from Session.Packet.
 func refusedPacket(err error) *refusal {
 	switch {
 	case errors.Is(err, broadcast.ErrBitRate):
@@ -91,7 +92,8 @@ func refusedPacket(err error) *refusal {
 	return &refusal{"session", codeFailed, fmt.Errorf("process packet: %w", err)}
 }
 
-// reasonOf is the label of why a connection ended, "" if it was not us who ended it.
+// reasonOf returns the metric label for a connection that the server ended, or "" if the client
+// closed it or went idle.
 func reasonOf(err error) string {
 	var r *refusal
 	if errors.As(err, &r) {

@@ -16,7 +16,7 @@ import (
 	"shoal/internal/live/broadcast"
 )
 
-// Server takes RTMP encoders.
+// Server accepts streams from RTMP encoders.
 type Server struct {
 	// Converter turns G.711 audio into AAC. Set it before Serve; if it is nil, G.711 is refused.
 	Converter *convert.Converter
@@ -28,7 +28,7 @@ type Server struct {
 	metrics *metrics
 	library library
 
-	// ctx ends with Shutdown; contexts of Open derive from it.
+	// ctx is canceled by Shutdown. The contexts passed to Open derive from it.
 	ctx  context.Context
 	stop context.CancelFunc
 
@@ -38,7 +38,7 @@ type Server struct {
 	running   sync.WaitGroup // connections
 }
 
-// New makes a server. The configuration must be valid. The metrics are registered on reg, which may be nil.
+// New returns a server. cfg must be valid. Metrics are registered on reg, which may be nil.
 func New(cfg Config, open Open, log *slog.Logger, reg prometheus.Registerer) *Server {
 	ctx, stop := context.WithCancel(context.Background())
 	return &Server{
@@ -60,9 +60,9 @@ const (
 	lastPause  = time.Second
 )
 
-// Serve takes connections from a listener until Shutdown, and then returns nil. It closes the listener. Errors of
-// Accept that may pass, such as too many open files, are waited out; it returns an error if the listener was closed by
-// somebody else. It may be called for several listeners, TLS ones too.
+// Serve accepts connections from l until Shutdown, then closes l and returns nil. It retries
+// temporary Accept errors, such as too many open files, and returns an error if l is closed
+// elsewhere. It may be called for several listeners, including TLS listeners.
 func (s *Server) Serve(l net.Listener) error {
 	defer l.Close()
 	if !s.listen(l) {
@@ -94,8 +94,8 @@ func (s *Server) Serve(l net.Listener) error {
 	}
 }
 
-// Shutdown stops listening and closes all connections; sessions are closed as expelled. It returns when all goroutines
-// have ended, or the error of the context if that ends before.
+// Shutdown closes all listeners and connections. Sessions end as broadcast.Expelled. It waits for
+// all goroutines to exit, or returns an error when ctx ends.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.mu.Lock()
 	s.stop()
@@ -125,7 +125,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	}
 }
 
-// listen notes a listener, false after Shutdown.
+// listen registers a listener. It returns false after Shutdown.
 func (s *Server) listen(l net.Listener) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -142,7 +142,7 @@ func (s *Server) unlisten(l net.Listener) {
 	delete(s.listeners, l)
 }
 
-// take begins a connection, or closes it if there are too many.
+// take starts serving conn, or closes it if a limit is reached.
 func (s *Server) take(conn net.Conn) {
 	remote := remoteOf(conn)
 	c := newConnection(s, conn, remote)
@@ -169,14 +169,14 @@ func (s *Server) take(conn net.Conn) {
 	s.library.start(c, c)
 }
 
-// published notes that a connection is no stranger any more.
+// published records that a connection is no longer pending.
 func (s *Server) published(c *connection) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.visitors.publish(c)
 }
 
-// left forgets a connection. It is the last thing that a connection does.
+// left unregisters a connection. It is the connection's last action.
 func (s *Server) left(c *connection) {
 	s.mu.Lock()
 	s.visitors.leave(c)
@@ -185,7 +185,7 @@ func (s *Server) left(c *connection) {
 	s.running.Done()
 }
 
-// remoteOf is where a connection comes from, the zero value if it is not TCP.
+// remoteOf returns the remote address of conn, or the zero value if conn is not TCP.
 func remoteOf(conn net.Conn) netip.AddrPort {
 	if a, ok := conn.RemoteAddr().(*net.TCPAddr); ok {
 		p := a.AddrPort()

@@ -7,33 +7,33 @@ import (
 	"shoal/internal/network/listen"
 )
 
-// standing is how far a connection got.
+// standing is the state of a connection.
 type standing uint8
 
 const (
-	pending   standing = iota + 1 // has not published yet
-	published                     // has
-	evicted                       // had to make room, and is about to leave
+	pending   standing = iota + 1 // not publishing yet
+	published                     // accepted for publishing
+	evicted                       // closed to make room, but not gone yet
 )
 
-// grace is how long a connection may take to publish before it may have to make room for another: some twenty times
-// what a real encoder takes on a loaded board.
+// grace is how long a pending connection is safe from eviction: about twenty times what a real
+// encoder needs on a loaded board.
 const grace = time.Second
 
-// visitors are the connections of a server, and where those that have not published come from. Guarded by Server.mu.
+// visitors tracks a server's connections and enforces their limits. It is guarded by Server.mu.
 type visitors struct {
 	cfg     Config
 	known   map[*connection]standing
 	pending int
-	from    map[netip.Prefix]int // pending ones
+	from    map[netip.Prefix]int // pending connections by source network
 }
 
 func newVisitors(cfg Config) visitors {
 	return visitors{cfg: cfg, known: make(map[*connection]standing), from: make(map[netip.Prefix]int)}
 }
 
-// enter notes a connection, or says why not: a label for metrics. If another one had to make room, that is returned to
-// be closed.
+// enter registers c, or returns the metric label of the reason for rejecting it. If c evicts
+// another connection, the caller must close out.
 func (v *visitors) enter(c *connection) (out *connection, reason string) {
 	n := listen.Network(c.remote.Addr(), listen.Machine)
 	switch {
@@ -57,7 +57,7 @@ func (v *visitors) enter(c *connection) (out *connection, reason string) {
 	return out, ""
 }
 
-// oldest is the pending connection that had the most time, nil if none had enough.
+// oldest returns the oldest matching pending connection whose grace period is over, or nil.
 func (v *visitors) oldest(now time.Time, among func(*connection) bool) *connection {
 	var oldest *connection
 	for c, s := range v.known {
@@ -68,16 +68,16 @@ func (v *visitors) oldest(now time.Time, among func(*connection) bool) *connecti
 	return oldest
 }
 
-// publish notes that a connection has published.
+// publish marks c as publishing.
 func (v *visitors) publish(c *connection) { v.change(c, published) }
 
-// leave forgets a connection.
+// leave unregisters c.
 func (v *visitors) leave(c *connection) {
 	v.change(c, evicted)
 	delete(v.known, c)
 }
 
-// change notes that a connection is not pending any more.
+// change moves a pending connection to state s.
 func (v *visitors) change(c *connection, s standing) {
 	if v.known[c] != pending {
 		return
