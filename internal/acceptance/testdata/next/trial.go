@@ -9,8 +9,8 @@ import (
 	"shoal/cluster/state"
 )
 
-// note is a command that came with the next version of the set, and keeps a text in a table that came with it. TestUpgrade
-// builds a program with this file: it is the next version of the one under test.
+// note is a command of the next command set, which stores text in a new table. TestUpgrade adds
+// this file to the program to simulate the next release.
 type note struct {
 	Text string `json:"text"`
 }
@@ -26,7 +26,7 @@ func (n note) Apply(tx *state.Tx) (any, error) {
 	return id, err
 }
 
-// registerTrial makes the command and its table known.
+// registerTrial registers the command and its table.
 func registerTrial(reg *state.Registry) {
 	reg.AddSince(reg.Versions().Commands+1, note{})
 	reg.AddSchema(state.Schema{Package: "trial", Steps: []string{
@@ -39,7 +39,7 @@ func attachTrial(n *Node) error {
 	return nil
 }
 
-// trial takes a note by POST, and lists them by GET, a line each.
+// trial stores a note on POST and lists the notes, one per line, on GET.
 func (n *Node) trial() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		err := n.answerTrial(w, r)
