@@ -68,7 +68,7 @@ func (n *Node) mountAPI() (*rest.API, error) {
 	return api, nil
 }
 
-// declared are the lives of the configuration.
+// declared returns the IDs of the streams in the configuration.
 func declared(cfg *config.Config) []media.LiveID {
 	all := make([]media.LiveID, len(cfg.Lives))
 	for i, l := range cfg.Lives {
@@ -77,7 +77,7 @@ func declared(cfg *config.Config) []media.LiveID {
 	return all
 }
 
-// nodeStatus shows the cluster's node to the interface.
+// nodeStatus adapts cluster.Node to rest.Node.
 type nodeStatus struct {
 	node    *cluster.Node
 	started time.Time
@@ -93,7 +93,7 @@ func (n nodeStatus) Status() rest.NodeStatus {
 	return out
 }
 
-// ways are the nodes that encoders may reach.
+// ways returns a function that lists the nodes that accept encoders.
 func ways(board *nodes.Board) func() []rest.Way {
 	return func() []rest.Way {
 		var all []rest.Way

@@ -74,7 +74,8 @@ func Restore(ctx context.Context, cfg *config.Config, version string, r io.Reade
 	})
 }
 
-// adopt forgets what nodes of the old cluster had, and doubts the instance's name.
+// adopt prepares restored state. It forgets the replicas on the old cluster's nodes and marks the
+// instance's domain as unconfirmed.
 func adopt(ctx context.Context, p state.Proposer, r state.Reader, gone []members.Node) error {
 	for _, n := range gone {
 		if err := copies.Forget(ctx, p, n.ID); err != nil {
@@ -84,7 +85,7 @@ func adopt(ctx context.Context, p state.Proposer, r state.Reader, gone []members
 	return follows.New(p, r).Doubt(ctx)
 }
 
-// posters is the folder of the data folder in which the pictures of videos are.
+// posters is the directory of video thumbnails within the data directory.
 const posters = "posters"
 
 // shown lists videos.
@@ -92,15 +93,15 @@ type shown interface {
 	Videos(ctx context.Context, f catalog.VideoFilter) ([]catalog.Video, int, error)
 }
 
-// illustrations finds pictures, also on other nodes. copies.Copies does.
+// illustrations locates thumbnails, even on other nodes. copies.Copies implements it.
 type illustrations interface {
 	Poster(video string, version int64, size blob.PosterSize) (path string, err error)
 }
 
-// albumOf gives the pictures that the videos have now, the newest videos' first.
+// albumOf yields the current thumbnails of all videos, newest video first.
 func albumOf(ctx context.Context, videos shown, from illustrations) iter.Seq2[backup.Picture, error] {
 	return func(yield func(backup.Picture, error) bool) {
-		seen := map[string]bool{} // a video that comes meanwhile moves others to the next page
+		seen := map[string]bool{} // a new video can shift others to the next page
 		f := catalog.VideoFilter{
 			Viewer: catalog.Viewer{LoggedIn: true, Role: catalog.Admin}, Sort: "-createdAt", Count: 100,
 			States:    []catalog.VideoState{catalog.Published, catalog.WaitingForLive, catalog.LiveEnded},

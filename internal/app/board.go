@@ -35,7 +35,7 @@ func (n *Node) setUpBoard(context.Context) error {
 	return nil
 }
 
-// held are the lives in this node's memory.
+// held returns a function that lists the streams in this node's memory.
 func held(h *live.Hub, relay *peer.Relay, watched *audience.Audience, delivery func(media.LiveID) nodes.Delivery) func() []nodes.Held {
 	return func() []nodes.Held {
 		following := map[media.LiveID]string{}
@@ -57,7 +57,7 @@ func held(h *live.Hub, relay *peer.Relay, watched *audience.Audience, delivery f
 	}
 }
 
-// quorum is how raft stands, for the picture.
+// quorum returns a function that reports the Raft status for the board.
 func quorum(n *cluster.Node) func() nodes.Quorum {
 	return func() nodes.Quorum {
 		q := nodes.Quorum{Leader: n.Leader(), Reached: n.Quorum(), Generation: n.Generation(), Commands: n.Versions().Commands}
@@ -68,7 +68,7 @@ func quorum(n *cluster.Node) func() nodes.Quorum {
 	}
 }
 
-// picture lists the members for the picture.
+// picture lists the cluster's members for the board.
 func (n *Node) picture(ctx context.Context) ([]nodes.Member, error) {
 	all, err := n.agent.Members(ctx)
 	if err != nil {
@@ -84,7 +84,7 @@ func (n *Node) picture(ctx context.Context) ([]nodes.Member, error) {
 	return out, nil
 }
 
-// wires are the links to the others, for the picture.
+// wires lists the links to other nodes for the board.
 func (n *Node) wires() []nodes.Link {
 	var all []nodes.Link
 	for _, s := range n.agent.Transport().Status() {

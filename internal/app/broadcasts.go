@@ -133,12 +133,12 @@ func (n *Node) newRelay() *peer.Relay {
 	})
 }
 
-// cut joins broadcast and segmenter.
+// cut creates a broadcast's segmenter.
 func cut(id media.LiveID, e media.Epoch, at media.Position, out broadcast.Output) broadcast.Cutter {
 	return cutter.New(id, e, at, out, cutter.DefaultConfig())
 }
 
-// opener joins the ways in, normalize and broadcast.
+// opener returns the ingest.Open that connects an encoder to a broadcast through a normalizer.
 func opener(lives *broadcast.Lives, l *ladder.Ladder, m *normalize.Metrics) ingest.Open {
 	return func(ctx context.Context, r broadcast.Request) (ingest.Session, error) {
 		s, err := lives.Connect(ctx, r)
@@ -151,7 +151,7 @@ func opener(lives *broadcast.Lives, l *ladder.Ladder, m *normalize.Metrics) inge
 	}
 }
 
-// encoderSession is a session of broadcast behind its normalizer.
+// encoderSession implements ingest.Session with a normalizer that feeds a broadcast.
 type encoderSession struct {
 	*broadcast.Feed
 	*normalize.Normalizer
@@ -176,7 +176,7 @@ func (s encoderSession) Close(d broadcast.Departure) {
 	s.Feed.Close(d)
 }
 
-// illustrated asks for pictures of replays as they appear.
+// illustrated wraps the catalog to request a thumbnail for each new replay.
 type illustrated struct {
 	*catalog.Catalog
 	gallery *gallery.Gallery
@@ -191,7 +191,8 @@ func (i illustrated) EndSession(ctx context.Context, e catalog.EndSession) (*cat
 	return v, err
 }
 
-// onAir asks for a picture of a live that begins, and clears the last encoder's title.
+// onAir returns a callback that requests a thumbnail for a starting stream and clears the previous
+// encoder's title.
 func onAir(g *gallery.Gallery, t *titles.Store) func(broadcast.Status) {
 	return func(s broadcast.Status) {
 		g.Want(string(s.ID))

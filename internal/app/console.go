@@ -11,7 +11,7 @@ import (
 	"shoal/internal/network/control"
 )
 
-// console is what the command line can ask for.
+// console implements control.Node, the operations of the CLI.
 type console struct{ *Node }
 
 // Status implements control.Node.
@@ -74,7 +74,7 @@ func (c console) Password(ctx context.Context, p control.Password) (control.Pass
 	return control.Password{User: p.User, Password: made}, err
 }
 
-// office lets admins do what the command line can.
+// office implements rest.Cluster, which offers the CLI's cluster operations to admins.
 type office struct{ console }
 
 // Tokens implements rest.Cluster.
@@ -105,7 +105,7 @@ func (o office) RevokeToken(ctx context.Context, id string) error {
 	return o.agent.RevokeToken(ctx, id)
 }
 
-// refusal makes a refusal of what the console says to a person.
+// refusal converts a console error to a state.Refusal, so that the user sees its text.
 func (o office) refusal(err error) error {
 	var known *state.Refusal
 	if err == nil || errors.As(err, &known) || errors.Is(err, state.ErrUnavailable) || errors.Is(err, state.ErrUnknownOutcome) {
@@ -119,7 +119,8 @@ func (o office) Promote(ctx context.Context, id string) error {
 	return o.refusal(o.console.Promote(ctx, id))
 }
 
-// Drain implements rest.Cluster. A page does not wait until the node is empty: it shows what is left.
+// Drain implements rest.Cluster. It does not wait for the node to empty, because the page shows the
+// progress.
 func (o office) Drain(ctx context.Context, id string, on bool) error {
 	return o.agent.SetDraining(ctx, id, on)
 }

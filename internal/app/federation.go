@@ -45,7 +45,7 @@ func (n *Node) newEdge(client *fetch.Client, m *mirrors.Mirrors) (federation.Edg
 	}})
 }
 
-// watching is how many watch a live, on all nodes and elsewhere.
+// watching returns a stream's viewer count over all nodes and remote instances.
 func (n *Node) watching(live string) int {
 	return n.board.Watching(live, n.audience.Count(live, time.Now()))
 }

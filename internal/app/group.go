@@ -8,17 +8,17 @@ import (
 	"time"
 )
 
-// actor is one long-running piece of a node.
+// actor is a long-running component of a node.
 type actor struct {
 	name string
-	// run works until stop was called or it fails.
+	// run blocks until stop is called or the component fails.
 	run func() error
-	// stop makes run return; it may take until ctx ends to do so gently.
+	// stop makes run return. It may shut down gracefully until ctx ends.
 	stop func(ctx context.Context) error
 }
 
-// group runs actors: all start together, and they stop one after the other in the reverse order of their addition, each
-// when the one before has returned. So what others rely on is added first and goes last.
+// group runs actors. They start together and stop one at a time in reverse order, so an actor must
+// be added after those that it depends on.
 type group struct {
 	log    *slog.Logger
 	actors []actor
@@ -26,8 +26,8 @@ type group struct {
 
 func (g *group) add(a actor) { g.actors = append(g.actors, a) }
 
-// run returns when ctx has ended, or the first actor has, and all have stopped; patience is what each has for it. The
-// error says what failed; an end by ctx is none.
+// run waits until ctx ends or an actor returns, and then stops all actors, allowing patience for
+// each. It returns their errors. The end of ctx is not an error.
 func (g *group) run(ctx context.Context, patience time.Duration) error {
 	type result struct {
 		i   int
@@ -74,13 +74,13 @@ func (g *group) run(ctx context.Context, patience time.Duration) error {
 	return errors.Join(errs...)
 }
 
-// untilCanceled makes an actor of a function that ends with its context.
+// untilCanceled returns an actor that stops run by canceling its context.
 func untilCanceled(name string, run func(context.Context) error) actor {
 	ctx, cancel := context.WithCancel(context.Background())
 	return actor{name, func() error { return run(ctx) }, func(context.Context) error { cancel(); return nil }}
 }
 
-// onStop makes an actor that only calls f when its turn to stop comes.
+// onStop returns an actor that only calls f when it is stopped.
 func onStop(name string, f func()) actor {
 	return untilCanceled(name, func(ctx context.Context) error {
 		<-ctx.Done()

@@ -27,8 +27,8 @@ func attachHLS(n *Node) error {
 	return nil
 }
 
-// pathways are the nodes between which viewers are spread. A node without an address of its own is reached by the instance's,
-// public, which tells whether pages come by https.
+// pathways returns a function that lists the nodes for HLS content steering. If this node has no
+// URL of its own, it uses the instance's public URL, whose scheme shows whether pages use HTTPS.
 func pathways(board *nodes.Board, public string) func() []hls.Pathway {
 	return func() []hls.Pathway {
 		all, site := board.Ways(), ""

@@ -15,23 +15,23 @@ import (
 	"shoal/internal/network/listen"
 )
 
-// What viewers over HTTP/3 may have of a socket that they share with nodes: the rest is for nodes behind NAT and those that
-// join (see transport.Options.ServePublic). Who finds no place stays with TCP.
+// Limits on viewers' HTTP/3 connections. They leave room on the shared socket for joining nodes and
+// those behind NAT (see transport.Options.ServePublic). Rejected viewers stay on TCP.
 const (
 	http3All  = 256
-	http3Each = 96 // of an address
+	http3Each = 96 // per address
 )
 
-// http3 is where HTTP/3 comes in: at the socket of the nodes, or, on a node that is set up to be alone, at one of its own.
+// http3 accepts HTTP/3 connections on the cluster's socket or, on a standalone node, on its own.
 type http3 struct {
 	places *listen.Places
-	tls    atomic.Pointer[tls.Config]   // nil while nobody is let in
+	tls    atomic.Pointer[tls.Config]   // nil while connections are rejected
 	server atomic.Pointer[httpd.Server] // set before tls is
 
 	network *transport.Transport // nil if the cluster's socket is shared
 }
 
-// newHTTP3 opens a socket if there is none for the nodes, or gives nil if HTTP/3 is off.
+// newHTTP3 returns nil if HTTP/3 is disabled. It opens a socket unless it can share the cluster's.
 func newHTTP3(ctx context.Context, n *Node) (*http3, error) {
 	if !n.cfg.HTTP3 {
 		return nil, nil
@@ -61,7 +61,7 @@ func (h *http3) attach(n *Node) {
 	n.serve(untilCanceled("http3 socket", h.network.Run))
 }
 
-// offer has a transport let clients of HTTP/3 in.
+// offer configures a transport to accept HTTP/3 clients.
 func (h *http3) offer(o *transport.Options) {
 	o.Public = &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
 		if c := h.tls.Load(); c != nil {
@@ -80,7 +80,7 @@ func (h *http3) offer(o *transport.Options) {
 	}
 }
 
-// serve lets clients in until ctx ends. Those that are in are the server's to end.
+// serve accepts connections until ctx ends. s is responsible for closing the accepted ones.
 func (h *http3) serve(ctx context.Context, s *httpd.Server, c *tls.Config) error {
 	h.server.Store(s)
 	h.tls.Store(httpd.HTTP3TLS(c))
@@ -89,7 +89,7 @@ func (h *http3) serve(ctx context.Context, s *httpd.Server, c *tls.Config) error
 	return nil
 }
 
-// stranger is who has no part in a cluster.
+// stranger implements transport.Credentials for a node that belongs to no cluster.
 type stranger struct{}
 
 // Certificate implements transport.Credentials.

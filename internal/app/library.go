@@ -19,7 +19,7 @@ import (
 	"shoal/relay/vod"
 )
 
-// gate lets the library judge requests for media.
+// gate authorizes media requests with the library.
 type gate struct{ *library.Library }
 
 var (
@@ -37,7 +37,7 @@ func (g gate) Admit(id media.LiveID, query string) hls.Verdict {
 	return verdicts[g.Library.Admit(id, hls.TokenOf(query))]
 }
 
-// shelf tells relay/vod what was recorded.
+// shelf implements vod.Library, through which relay/vod finds recordings.
 type shelf struct {
 	library *library.Library
 	lives   *broadcast.Lives
@@ -62,7 +62,7 @@ func (s shelf) Video(uuid string) (vod.Video, bool) {
 // Live implements vod.Library.
 func (s shelf) Live(uuid string) (vod.Live, bool) {
 	st, ok := s.lives.Get(media.LiveID(uuid))
-	elsewhere := ok && st.Node != "" && st.Node != s.self // where it is recorded, if it is to be
+	elsewhere := ok && st.Node != "" && st.Node != s.self // the owner does the recording
 	if !ok || !st.Recording.On && !(elsewhere && st.Record) {
 		return vod.Live{}, false
 	}
@@ -81,7 +81,7 @@ func (s shelf) Open(session string) (*recording.Recording, error) {
 	return r, err
 }
 
-// back says how far back viewers of a live may go.
+// back reads how far viewers may rewind a stream (DVR).
 type back struct{ catalog *catalog.Catalog }
 
 func (b back) far() time.Duration {

@@ -7,9 +7,9 @@ import (
 	"shoal/federation/follows"
 )
 
-// takeName gives a node whose configuration does not name the instance the name that the others have settled. One that was always
-// alone goes by its configuration, and so do those of a restored backup: it may be a copy, to be tried out, and must not speak for the
-// instance.
+// takeName sets PublicURL from the cluster's stored domain if it is not configured. A node that has
+// always been standalone does not inherit the domain. Neither does a restored backup, which may be
+// a test copy and must not federate as the instance.
 func (n *Node) takeName(ctx context.Context) error {
 	n.named = n.cfg.PublicURL != ""
 	host, doubtful, err := follows.New(n.cluster, n.cluster).Domain(ctx)
@@ -20,7 +20,8 @@ func (n *Node) takeName(ctx context.Context) error {
 	return err
 }
 
-// silent says so where other instances know this one, and this node does not speak with them though it is not told to be silent.
+// silent warns if the instance has federated before, but this node cannot although federation is
+// enabled.
 func (n *Node) silent(ctx context.Context) error {
 	host, _, err := follows.New(n.cluster, n.cluster).Domain(ctx)
 	if host != "" && n.cfg.Federation.Enabled {
@@ -30,7 +31,8 @@ func (n *Node) silent(ctx context.Context) error {
 	return err
 }
 
-// followName has a node that goes by the others' name start anew when they settle another one, as soon as no live is on it.
+// followName restarts a node that inherits its domain when the cluster's domain changes. It waits
+// until the node has no streams.
 func (n *Node) followName(ctx context.Context) error {
 	known := follows.New(n.cluster, n.cluster)
 	t := time.NewTicker(time.Second)

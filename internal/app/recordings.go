@@ -17,7 +17,7 @@ import (
 	"shoal/segmenter/recorder"
 )
 
-// recordings joins broadcast, segmenter/recorder and the store.
+// recordings implements broadcast.Recorder with segmenter/recorder and the blob store.
 type recordings struct {
 	store   *blob.Store
 	copies  *copies.Copies
@@ -71,7 +71,7 @@ func (r recordings) faults(live string) func(error) {
 	}
 }
 
-// repair mends what a process before this one has left.
+// repair fixes a recording that an earlier process left damaged.
 func (r recordings) repair(session string) (report recording.Report, err error) {
 	dir, err := r.store.Recording(session)
 	if err != nil {
@@ -84,20 +84,21 @@ func (r recordings) repair(session string) (report recording.Report, err error) 
 	return report, err
 }
 
-// Recover implements broadcast.Recorder: what the node that has the most of it has, which may be another one.
+// Recover implements broadcast.Recorder. It describes the longest replica, which may be on another
+// node.
 func (r recordings) Recover(ctx context.Context, session string) (*broadcast.Recorded, error) {
 	here, err := r.here(session)
 	if _, best, ok := r.copies.Best(ctx, session); ok && (here == nil || best.Duration > here.Duration) {
 		return recorded(best), nil
 	}
 	if _, offline := r.agent.MediaNodes(); here == nil && err == nil && len(offline) > 0 {
-		// A broadcast that ends without a recording has none for good.
+		// Fail, because ending the broadcast without a recording would be permanent.
 		return nil, errors.New("no reachable node has the recording, but an offline node may")
 	}
 	return here, err
 }
 
-// here gives what this node has.
+// here describes this node's replica, or returns nil if there is none.
 func (r recordings) here(session string) (*broadcast.Recorded, error) {
 	report, err := r.repair(session)
 	if err != nil {
@@ -109,7 +110,7 @@ func (r recordings) here(session string) (*broadcast.Recorded, error) {
 	}
 	rec, err := recording.Open(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil // the process died before the first picture
+		return nil, nil // the process died before the first frame
 	}
 	if err != nil {
 		return nil, err
@@ -121,7 +122,7 @@ func (r recordings) here(session string) (*broadcast.Recorded, error) {
 	return s, nil
 }
 
-// recorded is nil for an empty recording.
+// recorded converts a summary. It returns nil for an empty recording.
 func recorded(s recording.Summary) *broadcast.Recorded {
 	if s.Duration == 0 {
 		return nil
@@ -131,7 +132,7 @@ func recorded(s recording.Summary) *broadcast.Recorded {
 	}
 }
 
-// taping is a recording that runs.
+// taping is a recording in progress.
 type taping struct {
 	*recorder.Recorder
 	of      recordings

@@ -29,7 +29,8 @@ func listenRTMP(ctx context.Context, n *Node) (func() error, error) {
 		if secure != nil {
 			n.advertise("rtmps", "rtmps", rest.Field{Name: "server", Value: "rtmps://{addr}/live"}, rest.Field{Name: "key", Value: "{key}"})
 			settings := n.tls.Clone()
-			settings.NextProtos = nil // those of HTTPS would refuse a client that offers another protocol
+			// the ALPN list of HTTPS would reject clients that offer other protocols
+			settings.NextProtos = nil
 			n.serve(actor{"rtmps", func() error { return server.Serve(tls.NewListener(secure, settings)) }, server.Shutdown})
 		}
 		return nil

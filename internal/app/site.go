@@ -72,10 +72,11 @@ func sharedVideos(lists *playlists.Playlists) func(context.Context, string, int,
 	}
 }
 
-// known tells the pages what there is.
+// known implements web.Pages with the catalog.
 type known struct{ catalog *catalog.Catalog }
 
-// mediaOf says where the media of another instance's video is: it may begin there before its playlist is known.
+// mediaOf returns the URLs from which a remote video may load media. They include the video's own
+// URL, because its playlist may not be known yet.
 func (k known) mediaOf(ctx context.Context, ref string) []string {
 	v, err := k.catalog.Video(ctx, ref)
 	if err != nil || v.Remote == nil {
@@ -98,7 +99,7 @@ func (k known) Exists(ctx context.Context, kind web.Kind, ref string) bool {
 	return err == nil
 }
 
-// places are where pages may have media from: the nodes.
+// places returns a function that lists the nodes' URLs, from which pages may load media.
 func places(board *nodes.Board) func() []string {
 	return func() []string {
 		var all []string

@@ -65,7 +65,7 @@ func (n *Node) recordingNodes(session string) []string {
 	return nil
 }
 
-// shelves are the nodes that keep recordings.
+// shelves lists the cluster's nodes for recording replication.
 func (n *Node) shelves(ctx context.Context) ([]copies.Node, error) {
 	all, err := n.agent.Members(ctx)
 	if err != nil {
@@ -78,7 +78,7 @@ func (n *Node) shelves(ctx context.Context) ([]copies.Node, error) {
 	return out, nil
 }
 
-// storage deletes on all nodes.
+// storage wraps the blob store so that deletions apply to all nodes.
 type storage struct {
 	*blob.Store
 	copies *copies.Copies
@@ -90,7 +90,7 @@ func (s storage) Remove(session string) error { return s.copies.Remove(session) 
 // RemovePosters implements rest.Storage.
 func (s storage) RemovePosters(video string) error { return s.copies.RemovePosters(video) }
 
-// archived adds the bucket that has a copy of every recording, if one is configured.
+// archived adds the S3 bucket to o, if one is configured.
 func archived(o *copies.Options, cfg *config.Config, reg prometheus.Registerer) error {
 	if cfg.S3.Endpoint == "" {
 		return nil
@@ -103,8 +103,8 @@ func archived(o *copies.Options, cfg *config.Config, reg prometheus.Registerer) 
 	return nil
 }
 
-// downloads tells the interface how large the files of replays are: a look at their indexes, here or on the node that would
-// send them.
+// downloads computes the download sizes of replays for the API. It reads their indexes, locally or
+// on the node that would serve them.
 type downloads struct{ movies *copies.Movies }
 
 // Size implements rest.Downloads.
@@ -131,10 +131,10 @@ func (d downloads) Qualities(v *catalog.Video) (all []links.Quality) {
 	return all
 }
 
-// clips takes pictures of replays for the gallery.
+// clips supplies the gallery with replay segments for thumbnails.
 type clips struct{ movies *copies.Movies }
 
-// Clip implements gallery.Clips: a segment of the first recording that shows something.
+// Clip implements gallery.Clips. It returns a segment of the first recording that has video.
 func (c clips) Clip(ctx context.Context, v *catalog.Video) (gallery.Clip, error) {
 	for _, of := range v.Recordings {
 		init, segment, err := c.movies.Clip(ctx, of.Session)

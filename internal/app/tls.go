@@ -51,7 +51,7 @@ func (n *Node) redirectToHTTPS(next http.Handler) http.Handler {
 	return next
 }
 
-// shared gives the secret that all nodes know by a name, or has them know the one that was made.
+// shared returns the cluster-wide secret stored under name. If there is none, it stores made.
 func (n *Node) shared(name, made string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()

@@ -23,7 +23,7 @@ func attachTracker(n *Node) error {
 	return nil
 }
 
-// sharing is what the admin has set about viewers who share.
+// sharing returns a function that maps the admin's P2P setting to a tracker mode.
 func sharing(c *catalog.Catalog) func() socket.Mode {
 	modes := map[catalog.Sharing]socket.Mode{catalog.NeighboursShare: socket.Local, catalog.EverybodyShares: socket.On}
 	return func() socket.Mode {
@@ -37,7 +37,7 @@ func sharing(c *catalog.Catalog) func() socket.Mode {
 	}
 }
 
-// trackerNode is the node at which all viewers meet.
+// trackerNode returns the node that hosts the cluster's swarms.
 func (n *Node) trackerNode() string {
 	living, _ := n.agent.MediaNodes()
 	if len(living) == 0 {

@@ -52,7 +52,8 @@ func (n *Node) setUpUploads(context.Context) (err error) {
 	return err
 }
 
-// lenders are the nodes that can keep the double of a file, those with the least to do first: none where recordings are on one node alone, too.
+// lenders returns the nodes that can store a replica of an upload, least loaded first. It returns
+// nil if replication is off.
 func (n *Node) lenders() (all []string) {
 	if n.cfg.Copies.Copies < 2 {
 		return nil
@@ -67,7 +68,8 @@ func (n *Node) lenders() (all []string) {
 	return all
 }
 
-// film records what ffmpeg makes of a file in the way in which a live is recorded.
+// film returns a function that stores ffmpeg's output for an upload in the same format as a live
+// recording.
 func film(room func() bool) func(context.Context, io.Reader, string, func(time.Duration)) (recording.Summary, error) {
 	return func(ctx context.Context, r io.Reader, dir string, at func(time.Duration)) (recording.Summary, error) {
 		epoch := media.Epoch{N: 1}
@@ -89,8 +91,9 @@ func film(room func() bool) func(context.Context, io.Reader, string, func(time.D
 	}
 }
 
-// homeward has the node answer that a file is on: an upload's name ends with that node's, and a video's is in the catalog. While that is out
-// of reach, the upload waits; how it goes with a video's file, this node can say as far as it knows.
+// homeward forwards an upload request to the node that stores the file. An upload's ID ends in that
+// node's ID, and the catalog has it for a video. If the node is unreachable, status queries are
+// answered locally and other requests get 503 with Retry-After.
 func (n *Node) homeward(api http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, at, ok := strings.Cut(r.URL.Query().Get(rest.UploadKey), ".")
@@ -116,7 +119,7 @@ func (n *Node) homeward(api http.Handler) http.Handler {
 	})
 }
 
-// fileOf says which node has the file of an uploaded video.
+// fileOf returns the node that stores an uploaded video's file.
 func (n *Node) fileOf(ctx context.Context, video string) (id string, ok bool) {
 	v, err := n.catalog.Video(ctx, video)
 	if err != nil {
@@ -126,7 +129,8 @@ func (n *Node) fileOf(ctx context.Context, video string) (id string, ok bool) {
 	return u.Node, err == nil
 }
 
-// knows says whether a node is a member, by the state and not by what was a moment ago.
+// knows reports whether id is a cluster member, reading the state rather than a cached list. It
+// returns true if the read fails.
 func (n *Node) knows(ctx context.Context, id string) bool {
 	all, err := n.agent.Members(ctx)
 	return err != nil || slices.ContainsFunc(all, func(n members.Node) bool { return n.ID == id })
