@@ -21,9 +21,9 @@ const (
 	bystanders = 10
 )
 
-// attack measures what a live notices while strangers attack: first without them, then with.
+// attack compares a stream's latency and the node's memory with and without hostile clients.
 func (b *bench) attack(ctx context.Context) error {
-	// A thin live: its own window in memory hardly grows meanwhile.
+	// Use a low bit rate, so that the stream's window adds little memory.
 	clip, err := encoder.Demo()
 	if err != nil {
 		return err
@@ -57,7 +57,7 @@ func (b *bench) attack(ctx context.Context) error {
 	})
 }
 
-// mob is attackers and what they did.
+// mob runs the attackers and counts their traffic.
 type mob struct {
 	connections, bytes atomic.Int64
 }
@@ -65,11 +65,11 @@ type mob struct {
 // assault is what an attacker does with a fresh connection until it fails or ctx ends.
 type assault struct {
 	name string
-	http bool // the HTTP port, else RTMP
+	http bool // target the HTTP port instead of RTMP
 	do   func(ctx context.Context, w io.Writer, random *rand.Rand) error
 }
 
-// drip writes a byte of text and then one a second: a slow loris.
+// drip writes text at one byte per second (a slowloris attack).
 func drip(text string) func(context.Context, io.Writer, *rand.Rand) error {
 	return func(ctx context.Context, w io.Writer, _ *rand.Rand) error {
 		for i := 0; ; i++ {
@@ -83,7 +83,7 @@ func drip(text string) func(context.Context, io.Writer, *rand.Rand) error {
 	}
 }
 
-// noise writes random bytes at a modest rate: the attackers share a core with who measures.
+// noise writes random bytes at a modest rate, because the attackers share a core with the viewers.
 func noise(ctx context.Context, w io.Writer, random *rand.Rand) error {
 	b := make([]byte, 4<<10)
 	for {
@@ -99,20 +99,22 @@ func noise(ctx context.Context, w io.Writer, random *rand.Rand) error {
 	}
 }
 
-// hello is a whole handshake from a client that does not care for the answer: version, C1 and C2 (RTMP 1.0, section 5.2).
+// hello returns a client's whole handshake, C0, C1 and C2, to be sent without reading the reply
+// (RTMP 1.0, section 5.2).
 func hello() []byte {
 	b := make([]byte, 1+2*1536)
 	b[0] = 3
 	return b
 }
 
-// chunk is the first chunk of a message (section 5.3.1), with a body that may be shorter than the announced length.
+// chunk is the first chunk of a message (section 5.3.1), with a body that may be shorter than the
+// announced length.
 func chunk(stream byte, kind byte, length int, body []byte) []byte {
 	b := []byte{stream, 0, 0, 0, byte(length >> 16), byte(length >> 8), byte(length), kind, 0, 0, 0, 0}
 	return append(b, body...)
 }
 
-// unfinished begins a message of 16 MB on one chunk stream after the other and ends none.
+// unfinished starts a 16 MB message on each chunk stream and completes none.
 func unfinished(ctx context.Context, w io.Writer, _ *rand.Rand) error {
 	const size, video = 256 << 10, 9
 	b := append(hello(), chunk(2, 1, 4, binary.BigEndian.AppendUint32(nil, size))...) // Set Chunk Size
@@ -131,7 +133,8 @@ func unfinished(ctx context.Context, w io.Writer, _ *rand.Rand) error {
 	return nil
 }
 
-// bomb connects with an array that claims two thousand million elements, then with arrays in arrays.
+// bomb sends a connect command with either an array that claims two billion elements or deeply
+// nested arrays.
 func bomb(_ context.Context, w io.Writer, random *rand.Rand) error {
 	const command = 20
 	body := amf0.Append(nil, "connect", 1.0)
@@ -156,7 +159,7 @@ var assaults = []assault{
 	{"garbage requests", true, noise},
 }
 
-// start lets n attackers loose. The function that it returns ends them and waits.
+// start runs count attackers. The returned function stops them and waits.
 func (m *mob) start(ctx context.Context, n *node, count int) (end func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
@@ -169,7 +172,8 @@ func (m *mob) start(ctx context.Context, n *node, count int) (end func()) {
 	}
 }
 
-// attacker attacks again and again, from a loopback address of its own so that it does not hide behind the others.
+// attacker repeats one assault. Each attacker has its own loopback address, so that per-address
+// limits do not hold them all back.
 func (m *mob) attacker(ctx context.Context, n *node, i int) {
 	random := rand.New(rand.NewPCG(uint64(i), 0))
 	a := assaults[i%len(assaults)]

@@ -13,7 +13,7 @@ import (
 	"shoal/internal/bench/viewer"
 )
 
-// seen is what an audience saw, and what it cost the server.
+// seen holds the viewers' statistics and the server's resource usage.
 type seen struct {
 	counts *viewer.Counters
 	server proc.Usage
@@ -27,7 +27,7 @@ func (s *seen) perThousand() float64 {
 	return s.server.CPU.Seconds() / (float64(s.counts.Requests.Load()) / 1000)
 }
 
-// note says under what circumstances something was measured.
+// note describes the conditions of the measurement.
 func (s *seen) note() string {
 	wall := s.server.Wall.Seconds()
 	text := fmt.Sprintf("%.0f requests/s, %.0f Mbit/s, node %.0f %% of a core, load generator %.0f %%, other programs %.0f %%",
@@ -40,12 +40,13 @@ func (s *seen) note() string {
 }
 
 const (
-	joinRate = 200             // viewers per second who join
-	settling = 3 * time.Second // between the last who joins and the window
-	lookers  = 50              // viewers who look for marks, about; all of a small audience
+	joinRate = 200             // viewers joining per second
+	settling = 3 * time.Second // delay from the last join until the measurement
+	lookers  = 50              // approximate number of viewers that read timestamp marks
 )
 
-// watch runs viewers of a live and measures for a window. keep, if set, gets what the first viewer fetches.
+// watch runs viewers of a stream and measures for one window. keep, if set, receives what the first
+// viewer fetches.
 func (b *bench) watch(ctx context.Context, n *node, l live, viewers int, keep func(bool, []byte)) (*seen, error) {
 	listed, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -89,7 +90,8 @@ func (b *bench) watch(ctx context.Context, n *node, l live, viewers int, keep fu
 	return s, nil
 }
 
-// window counts for the length of a window what viewers see, and what the server and this process use.
+// window enables the counters for one measurement window, and returns the resource usage of the
+// server and of this process.
 func (b *bench) window(ctx context.Context, pid int, c *viewer.Counters) (server, load proc.Usage, err error) {
 	own, other := proc.Start(os.Getpid(), pid), proc.Start(pid)
 	c.On()
@@ -100,7 +102,8 @@ func (b *bench) window(ctx context.Context, pid int, c *viewer.Counters) (server
 	return server, load, err
 }
 
-// others begins to watch what other programs than this one and its children use; what it returns gives the share of a core.
+// others starts measuring the CPU use of unrelated programs. stop returns it as a fraction of one
+// core.
 func (b *bench) others() (stop func() float64) {
 	s := proc.Start(os.Getpid())
 	return func() float64 {
@@ -110,7 +113,7 @@ func (b *bench) others() (stop func() float64) {
 	}
 }
 
-// or is the number of viewers that the flag says, else the usual one.
+// or returns the -viewers flag if it is set, and usual otherwise.
 func (b *bench) or(usual int) int {
 	if b.opt.viewers > 0 {
 		return b.opt.viewers
@@ -118,7 +121,7 @@ func (b *bench) or(usual int) int {
 	return usual
 }
 
-// withAudience runs f with what viewers saw of one live on a fresh node.
+// withAudience measures viewers of one stream on a new node and passes the result to f.
 func (b *bench) withAudience(ctx context.Context, viewers int, keep func(bool, []byte), f func(*seen) error) error {
 	return b.with(ctx, 1, func(n *node) (err error) {
 		in := b.publish(ctx, n, n.lives[0])

@@ -12,15 +12,15 @@ import (
 	"shoal/internal/live/encoder"
 )
 
-// The bit rates of the clips' video, in kbit/s. With 96 kbit/s of audio they have the 2 Mbit/s of a viewer and the
-// 2.5 Mbit/s of an input that the promises are about.
+// Video bit rates in kbit/s. With 96 kbit/s of audio, they match the targets' 2 Mbit/s per viewer
+// and 2.5 Mbit/s per input.
 const (
 	viewerVideo = 1900
 	inputVideo  = 2400
 )
 
-// clipArgs make 30 s of 720p at 30 frames/s with some noise, so that the bit rate is really used; keyframes every
-// second, as low-latency encoders are set.
+// clipArgs returns ffmpeg's arguments for 30 s of 720p at 30 fps. Noise makes the encoder use its
+// full bit rate. There is a keyframe every second, as is usual for low latency.
 func clipArgs(kbit int) []string {
 	return strings.Fields(fmt.Sprintf("-v error -y -f lavfi -i testsrc2=size=1280x720:rate=30,noise=alls=12:allf=t "+
 		"-f lavfi -i sine=frequency=440:beep_factor=4:sample_rate=48000 -t 30 "+
@@ -28,8 +28,8 @@ func clipArgs(kbit int) []string {
 		"-g 30 -keyint_min 30 -sc_threshold 0 -bf 0 -c:a aac -b:a 96k -ac 2 -shortest -f flv", kbit, kbit, kbit/2))
 }
 
-// clipFile returns the path of the clip to publish. The one that ffmpeg makes is kept among the system's temporary files,
-// under a name that stands for the command. -clip names another one, for all sections.
+// clipFile returns the path of the clip to publish. Generated clips are cached in the temporary
+// directory under a hash of the command. -clip overrides them for all sections.
 func (b *bench) clipFile(ctx context.Context, kbit int) (string, error) {
 	path := b.opt.clip
 	if path == "" {

@@ -11,12 +11,13 @@ import (
 
 const day = 24 * time.Hour
 
-// reserving is how often a live that runs writes numbers down at the latest: cluster/session reserves 512 segments of 2 s,
-// and renews when 64 are left. A shorter measurement may miss that write, so the extrapolation adds it.
+// reserving is the longest interval between a running stream's sequence number reservations:
+// cluster/session reserves 512 segments of 2 s and renews when 64 are left. A shorter measurement
+// may miss that write, so the extrapolation adds it.
 const reserving = (512 - 64) * 2 * time.Second
 
-// facts measures what a live costs the log and the state of a node. It is a witness: that has all of both, and no media, so that
-// all that it has written are facts.
+// facts measures a stream's writes to the Raft log and the replicated state. It measures a witness,
+// which stores both but no media.
 func (b *bench) facts(ctx context.Context) error {
 	clip, err := encoder.Demo()
 	if err != nil {
@@ -49,7 +50,7 @@ func (b *bench) facts(ctx context.Context) error {
 	})
 }
 
-// cost is what something has cost.
+// cost counts log entries and disk writes.
 type cost struct {
 	entries int64 // of the log
 	bytes   int64 // on one disk
@@ -57,7 +58,7 @@ type cost struct {
 
 func (c cost) String() string { return fmt.Sprintf("%d entries, %d KB", c.entries, c.bytes/1000) }
 
-// life is what a live costs: to begin, while it goes on, to end.
+// life is the cost of starting, running and ending a stream.
 type life struct{ begin, during, end cost }
 
 // perEntry is what an entry costs on average, in bytes.
@@ -69,7 +70,7 @@ func (l life) perEntry() float64 {
 	return float64(l.begin.bytes+l.during.bytes+l.end.bytes) / float64(entries)
 }
 
-// perDay is what a live of a day costs, in bytes, by one that was looked at for so long.
+// perDay extrapolates the bytes written for a 24-hour stream from one that ran for onAir.
 func (l life) perDay(onAir time.Duration) float64 {
 	all := float64(l.begin.bytes+l.end.bytes) + float64(l.during.bytes)*day.Seconds()/onAir.Seconds()
 	if onAir < reserving {
@@ -78,7 +79,7 @@ func (l life) perDay(onAir time.Duration) float64 {
 	return all
 }
 
-// observe has a live begin, go on and end.
+// observe starts, runs and ends a stream, and measures each phase.
 func (c *trio) observe(ctx context.Context, clip *encoder.Clip) (l life, err error) {
 	look := func() (at cost, err error) {
 		w, err := c.written()

@@ -22,15 +22,15 @@ import (
 )
 
 const (
-	// ofHost is how many videos of one instance there are: a node keeps 10,000 of each.
+	// ofHost is the number of videos per remote instance. A node keeps up to 10,000.
 	ofHost = 5000
-	// verified is how many activities the node gets, and senders how many instances send at once.
+	// verified is the number of activities sent to the node, and senders their concurrency.
 	verified, senders = 2000, 8
-	// spread is how long it may take until all have been told of everything before the benchmark gives up.
+	// spread is the timeout for delivering everything to all followers.
 	spread = 15 * time.Minute
 )
 
-// fediverse measures a node that knows many videos of other instances, and is followed by many.
+// fediverse measures a node with many remote videos and many followers.
 func (b *bench) fediverse(ctx context.Context) (err error) {
 	p, err := newPeers(b.dir, b.opt.peers)
 	if err != nil {
@@ -59,7 +59,7 @@ func (b *bench) fediverse(ctx context.Context) (err error) {
 	return nil
 }
 
-// discover puts other instances' videos into a node's data folder.
+// discover stores remote videos in a node's data directory.
 func (b *bench) discover(ctx context.Context, data string) error {
 	began := time.Now()
 	reg := state.NewRegistry()
@@ -77,7 +77,7 @@ func (b *bench) discover(ctx context.Context, data string) error {
 	for i := range all {
 		all[i] = foreign(i)
 	}
-	// Several at once share a write to the disk.
+	// Concurrent writes share an fsync.
 	writing, stop := errgroup.WithContext(ctx)
 	writing.SetLimit(senders)
 	for some := range slices.Chunk(all, 1000) {
@@ -95,7 +95,7 @@ func (b *bench) discover(ctx context.Context, data string) error {
 	return nil
 }
 
-// foreign is a video of another instance. Each account has fifty.
+// foreign returns the ith remote video. Each account has fifty.
 func foreign(i int) catalog.Video {
 	host := fmt.Sprintf("tube%d.example", i/ofHost)
 	at, who, id := "https://"+host, fmt.Sprint("person", i/50), uuid.NewString()
@@ -114,7 +114,7 @@ func foreign(i int) catalog.Video {
 	}
 }
 
-// search asks for videos by words.
+// search measures keyword searches.
 func (b *bench) search(ctx context.Context, n *node, _ *peers) error {
 	c := &client{base: "http://" + n.http}
 	var found struct {
@@ -143,7 +143,7 @@ func (b *bench) search(ctx context.Context, n *node, _ *peers) error {
 		figure{"fediverse", "RssAnon", anon, "MB", 120, with + ", after the searches"})
 }
 
-// tell measures how soon a follower hears that a live begins, and that it ends.
+// tell measures how soon a follower is notified that a stream has started or ended.
 func (b *bench) tell(ctx context.Context, n *node, p *peers) error {
 	if err := p.follow(ctx, n, 0, 1); err != nil {
 		return err
@@ -182,9 +182,10 @@ func (b *bench) tell(ctx context.Context, n *node, p *peers) error {
 	return b.addAll(median("start", starts, 10_000), median("end", ends, 1000))
 }
 
-// verify measures what it costs to take what other instances say.
+// verify measures the CPU cost of receiving signed activities.
 func (b *bench) verify(ctx context.Context, n *node, p *peers) error {
-	if err := p.follow(ctx, n, 1, len(p.hosts)); err != nil { // the node knows their keys from then on
+	// this also caches their keys on the node
+	if err := p.follow(ctx, n, 1, len(p.hosts)); err != nil {
 		return err
 	}
 	requests := make([]*http.Request, verified)
@@ -215,7 +216,8 @@ func (b *bench) verify(ctx context.Context, n *node, p *peers) error {
 	})
 }
 
-// deliver measures how long it takes to tell many of many lives, and what the viewers of one notice of it.
+// deliver measures the time to announce many streams to many followers, and its effect on viewers'
+// latency.
 func (b *bench) deliver(ctx context.Context, n *node, p *peers) (err error) {
 	in := b.publish(ctx, n, n.lives[0])
 	defer func() { err = errors.Join(err, in.stop()) }()

@@ -9,7 +9,7 @@ import (
 	"shoal/internal/live/encoder"
 )
 
-// feed is a publisher that runs.
+// feed is a running publisher.
 type feed struct {
 	cancel context.CancelFunc
 	done   chan struct{}
@@ -19,7 +19,7 @@ type feed struct {
 	bytes atomic.Int64 // of frames
 }
 
-// publish sends the marked clip to a live in a loop until stop.
+// publish loops the clip, with timestamp marks, to a stream until stop is called.
 func (b *bench) publish(ctx context.Context, n *node, l live) *feed {
 	return publish(ctx, n, l, b.clip)
 }
@@ -40,7 +40,7 @@ func publish(ctx context.Context, n *node, l live, clip *encoder.Clip) *feed {
 	return f
 }
 
-// stop ends the publishing. The error says why it did not last until now.
+// stop stops publishing. It returns an error if the publisher had ended early.
 func (f *feed) stop() error {
 	early := false
 	select {

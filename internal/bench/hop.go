@@ -9,13 +9,13 @@ import (
 )
 
 const (
-	// inflows is how many lives come in while changes are made: 20 Mbit/s.
+	// inflows is the number of streams ingested during the writes: 20 Mbit/s.
 	inflows = 8
-	// between is how long after a change the next one is made.
+	// between is the pause between writes.
 	between = 50 * time.Millisecond
 )
 
-// hop measures what the way from node to node adds, and what media does to changes.
+// hop measures the latency that relaying adds, and the effect of ingest on write latency.
 func (b *bench) hop(ctx context.Context) error {
 	s := shape{lives: 1 + inflows, others: []string{"media", "media"}}
 	return b.together(ctx, s, func(c *trio) error {
@@ -26,7 +26,7 @@ func (b *bench) hop(ctx context.Context) error {
 	})
 }
 
-// follow watches one live at the node where it comes in and at the others.
+// follow compares a stream's latency on its ingest node and on the other nodes.
 func (c *trio) follow(ctx context.Context) (err error) {
 	b, l := c.b, c.nodes[0].lives[0]
 	in := b.publish(ctx, c.nodes[0], l)
@@ -60,7 +60,7 @@ func (c *trio) follow(ctx context.Context) (err error) {
 		figure{"hop", "added relay latency, p99", quantile(later, 0.99), "ms", 60, fmt.Sprintf("max %.1f ms", slices.Max(later))})
 }
 
-// changes makes changes through all nodes, without media and then with it.
+// changes measures writes through all nodes, first without ingest and then with it.
 func (c *trio) changes(ctx context.Context) (err error) {
 	b := c.b
 	people, err := c.people(ctx)
@@ -83,7 +83,7 @@ func (c *trio) changes(ctx context.Context) (err error) {
 	}()
 	for i, l := range c.nodes[0].lives[1:] {
 		feeds = append(feeds, publish(ctx, c.nodes[i%len(c.nodes)], l, clip))
-		if err := rest(ctx, between); err != nil { // so that keyframes are not all at once
+		if err := rest(ctx, between); err != nil { // stagger the keyframes
 			return err
 		}
 	}
@@ -110,8 +110,8 @@ func (c *trio) changes(ctx context.Context) (err error) {
 			number(quantile(calm, 0.5)), number(quantile(calm, 0.95)))})
 }
 
-// change makes changes for a window, one after the other, and gives how long each took, in milliseconds. Foreign is what others
-// used of a core.
+// change makes sequential writes for one window and returns their durations in milliseconds.
+// foreign is the fraction of a core that other programs used.
 func (c *trio) change(ctx context.Context, people []*client) (took []float64, foreign float64, err error) {
 	others := c.b.others()
 	defer func() { foreign = others() }()

@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// idle measures three nodes that have nothing to do.
+// idle measures the disk writes and network traffic of three idle nodes.
 func (b *bench) idle(ctx context.Context) error {
 	return b.together(ctx, shape{others: []string{"media", "media"}}, func(c *trio) error {
 		if err := c.quiet(ctx); err != nil {
@@ -72,11 +72,12 @@ func (b *bench) idle(ctx context.Context) error {
 	})
 }
 
-// calm is how long nothing has changed when nodes are idle: within a minute they have read what they have last written, and the
-// kernel has noted that it was read (once for each change, with relatime).
+// calm is how long files must stay unchanged before nodes count as idle. Nodes reread their last
+// writes within a minute, and with relatime that updates the access time once per change.
 const calm = 80 * time.Second
 
-// quiet waits until the joining has left nothing more to write: nodes that have come say what they are, some of them again.
+// quiet waits for the writes caused by joining to end. New nodes register themselves, sometimes
+// more than once.
 func (c *trio) quiet(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()
@@ -102,7 +103,7 @@ func sum(values []int64) (all int64) {
 	return all
 }
 
-// changed is when a file of a node was changed last.
+// changed returns the latest modification time of any node's files.
 func (c *trio) changed() (newest time.Time, err error) {
 	for _, n := range c.nodes {
 		err = errors.Join(err, filepath.WalkDir(n.data, func(_ string, d fs.DirEntry, err error) error {
@@ -119,7 +120,7 @@ func (c *trio) changed() (newest time.Time, err error) {
 	return newest, err
 }
 
-// said is how many bytes the nodes have sent to each other so far.
+// said returns the total bytes that the nodes have sent to each other.
 func (c *trio) said(ctx context.Context) (all float64, err error) {
 	for _, n := range c.nodes {
 		v, err := n.metric(ctx, "shoal_transport_peer_sent_bytes_total")

@@ -11,17 +11,17 @@ import (
 )
 
 const (
-	// losses is how often the leader is killed.
+	// losses is how many times the leader is killed.
 	losses = 6
-	// ingests is how often the node is killed where a live comes in.
+	// ingests is how many times the ingest node is killed.
 	ingests = 3
-	// backAfter is an encoder's own patience before it goes to another node.
+	// backAfter is the encoder's delay before it reconnects to another node.
 	backAfter = 500 * time.Millisecond
 )
 
-// lost measures what it costs to lose a node.
+// lost measures failover times.
 func (b *bench) lost(ctx context.Context) error {
-	// A clip with a keyframe every two seconds, as encoders have that are not set for low latency.
+	// This clip has a keyframe every two seconds, the usual setting of encoders.
 	clip, err := encoder.Demo()
 	if err != nil {
 		return err
@@ -70,7 +70,7 @@ func each(of string, values []float64) string {
 	return text
 }
 
-// loseLeader kills the leader and gives how long it took until another node took a change, in milliseconds.
+// loseLeader kills the leader and returns the milliseconds until another node accepts a write.
 func (c *trio) loseLeader(ctx context.Context, people []*client, round int) (float64, error) {
 	i, err := c.leader(ctx)
 	if err != nil {
@@ -89,7 +89,7 @@ func (c *trio) loseLeader(ctx context.Context, people []*client, round int) (flo
 	return took.Seconds() * 1000, c.back(ctx, i, people)
 }
 
-// back runs a node that was killed, and waits until it knows all.
+// back restarts a killed node and waits until it has caught up.
 func (c *trio) back(ctx context.Context, i int, people []*client) error {
 	if err := c.b.boot(ctx, c.nodes[i]); err != nil {
 		return err
@@ -103,8 +103,8 @@ func (c *trio) back(ctx context.Context, i int, people []*client) error {
 	return rest(ctx, settle)
 }
 
-// loseIngest kills the node where a live comes in, has the encoder go to another one, and gives for how long viewers of the
-// two that are left saw nothing new, in seconds.
+// loseIngest kills a stream's ingest node and moves the encoder to another. It returns the longest
+// media gap, in seconds, on each of the two surviving nodes.
 func (c *trio) loseIngest(ctx context.Context, round int, clip *encoder.Clip) (stalls []float64, err error) {
 	at, err := c.leader(ctx)
 	if err != nil {
@@ -117,7 +117,7 @@ func (c *trio) loseIngest(ctx context.Context, round int, clip *encoder.Clip) (s
 	next := (at + 1) % len(c.nodes)
 	l := c.nodes[0].lives[round]
 	first := publish(ctx, c.nodes[at], l, clip)
-	defer func() { _ = first.stop() }() // it is cut off: that is what is measured
+	defer func() { _ = first.stop() }() // an error is expected, because its node is killed
 	var elsewhere []*node
 	for i, n := range c.nodes {
 		if i != at {

@@ -1,13 +1,14 @@
-// Command bench measures a node from outside and holds the figures against what is promised: it builds ./cmd/shoal, runs
-// it in a scratch folder, publishes to it, watches from it, attacks it, and serves the same bytes with nginx beside it. Then
-// it makes clusters of three, and kills nodes of them.
-// Run it in the root of the repository: go run ./internal/bench, or make bench.
-// With -compare, it measures this tree against an earlier revision instead.
+// Command bench measures a node from outside and compares the results with the project's targets.
+// It builds ./cmd/shoal, runs it in a temporary directory, and loads it with publishers, viewers
+// and hostile clients. For comparison it serves the same bytes with nginx. It then forms three-node
+// clusters and kills nodes in them.
 //
-// It owns the order of the sections and the processes that it starts (nodes, nginx, MediaMTX, ffmpeg once for the clip): all of
-// them, and the scratch folder, are gone when it ends, also by a signal. Its goroutines are viewers, publishers and
-// attackers; a section waits for those it started. It never speaks to anything but loopback addresses that it has just
-// made, and never measures a build that it did not make, unless -bin or -baseline-bin names one.
+// Run it from the repository root with go run ./internal/bench or make bench. With -compare, it
+// measures this tree against an earlier revision instead.
+//
+// Its child processes (nodes, nginx, MediaMTX, ffmpeg) and its temporary directory are removed when
+// it exits, even on a signal. It connects only to loopback addresses that it has just set up, and
+// measures only binaries that it built, unless -bin or -baseline-bin names one.
 package main
 
 import (
@@ -26,7 +27,7 @@ import (
 	"shoal/internal/live/encoder"
 )
 
-// options are what the flags say.
+// options holds the flag values.
 type options struct {
 	sections  string
 	window    time.Duration
@@ -83,20 +84,20 @@ func (o *options) register(fs *flag.FlagSet) {
 // bench is one run.
 type bench struct {
 	opt    options
-	dir    string // scratch, gone afterwards
+	dir    string // temporary directory
 	bin    string
 	clip   *encoder.Clip
 	report *report
 	errOut io.Writer
 }
 
-// section is one thing to measure.
+// section is one benchmark.
 type section struct {
 	name, about string
 	run         func(*bench, context.Context) error
 }
 
-// sections are in an order that shows early whether the node works at all.
+// sections is ordered so that basic failures show early.
 var sections = []section{
 	{"start", "start-up time and idle memory", (*bench).start},
 	{"first", "time from the first keyframe to the first part listed", (*bench).first},
@@ -133,13 +134,13 @@ func names() string {
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	// A second signal ends the process at once: the first has taken away the handler.
+	// Remove the handler after the first signal, so that a second one kills the process.
 	context.AfterFunc(ctx, stop)
 	os.Exit(run(ctx, os.Args[1:], os.Stdout, os.Stderr))
 }
 
-// run is main with everything it touches given. It returns the exit status: 0 if all was measured, kept promise or not;
-// 1 if something could not be, or if -compare found a regression; 2 for a wrong call.
+// run implements main and returns the exit status: 0 if everything was measured, even if targets
+// were missed; 1 if a measurement failed or -compare found a regression; 2 for a usage error.
 func run(ctx context.Context, args []string, out, errOut io.Writer) int {
 	fs := flag.NewFlagSet("bench", flag.ContinueOnError)
 	fs.SetOutput(errOut)
@@ -179,7 +180,7 @@ func errorText(err error) string {
 	return err.Error()
 }
 
-// choose finds the sections that a comma-separated list names, in their own order.
+// choose returns the sections named in a comma-separated list, in their standard order.
 func choose(list string) ([]section, error) {
 	if list == "" {
 		return sections, nil
@@ -201,7 +202,7 @@ func choose(list string) ([]section, error) {
 	return out, nil
 }
 
-// measure runs the sections and prints what they found, also when one of them failed.
+// measure runs the sections and prints their results, even if some fail.
 func measure(ctx context.Context, o options, chosen []section, out, errOut io.Writer) (err error) {
 	dir, err := os.MkdirTemp("", "shoal-bench-")
 	if err != nil {
@@ -247,7 +248,7 @@ func (b *bench) progress(format string, args ...any) {
 	fmt.Fprintf(b.errOut, "bench: "+format+"\n", args...)
 }
 
-// rest waits, or returns the error of ctx.
+// rest sleeps for d, or returns ctx's error if ctx ends first.
 func rest(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():

@@ -15,7 +15,7 @@ import (
 	"shoal/internal/bench/wire"
 )
 
-// nginxConf is a plain set-up for static files: one worker, sendfile, connections that stay, no log.
+// nginxConf is a basic static file setup: one worker, sendfile, keep-alive and no access log.
 const nginxConf = `worker_processes 1;
 worker_rlimit_nofile 8192;
 daemon off;
@@ -52,7 +52,7 @@ func (b *bench) nginxWith(ctx context.Context, servers func(dir, addr string) (s
 	if err != nil {
 		return fmt.Errorf("create nginx directory: %w", err)
 	}
-	// nginx cannot be given a socket: the kernel chooses a port that is free now.
+	// nginx cannot inherit a socket, so find a port that is free now.
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return fmt.Errorf("find a port for nginx: %w", err)
@@ -61,7 +61,7 @@ func (b *bench) nginxWith(ctx context.Context, servers func(dir, addr string) (s
 	_ = l.Close()
 	user := ""
 	if os.Getuid() == 0 {
-		user = "user root;" // else its worker is somebody who may not read the folder
+		user = "user root;" // the default worker user cannot read the directory
 	}
 	directives, err := servers(dir, addr)
 	if err != nil {
@@ -81,7 +81,7 @@ func (b *bench) nginxWith(ctx context.Context, servers func(dir, addr string) (s
 	}
 	defer func() {
 		cancel()
-		_ = cmd.Wait() // it was told to go
+		_ = cmd.Wait() // it was just canceled
 	}()
 	for deadline := time.Now().Add(patience); !dial(addr); {
 		if time.Now().After(deadline) {
@@ -95,8 +95,9 @@ func (b *bench) nginxWith(ctx context.Context, servers func(dir, addr string) (s
 	return f(addr, cmd.Process.Pid)
 }
 
-// replay measures nginx with a tape: the same bytes, the same number of clients, the same rate of requests. As with a
-// live, all clients ask at once when a part is there: its playlist and then its media.
+// replay measures nginx serving a tape, with the same bytes, client count and request rate as the
+// node. As with a live stream, all clients request a playlist and then its media at the same
+// moment.
 func (b *bench) replay(ctx context.Context, t *tape, clients int, ours *seen) (s *seen, err error) {
 	if len(t.turns) == 0 {
 		return nil, errors.New("no viewer fetched anything: there is nothing for nginx to serve")

@@ -19,7 +19,7 @@ import (
 	"shoal/internal/network/listen"
 )
 
-// build builds the node as it is shipped and returns the binary's path.
+// build builds the node with release settings and returns the binary's path.
 func build(ctx context.Context, dir string) (string, error) {
 	bin := filepath.Join(dir, "shoal")
 	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-ldflags", "-s -w", "-o", bin, "./cmd/shoal")
@@ -48,10 +48,10 @@ type node struct {
 	cancel context.CancelFunc
 	done   chan struct{} // closed when the process has ended
 	err    error         // of the process; read it after done
-	killed bool          // the last process was
+	killed bool          // the last process was killed
 }
 
-// live is one that a node's configuration declares.
+// live is a stream declared in a node's configuration.
 type live struct{ name, id string }
 
 func (n *node) publishURL(l live) string { return "rtmp://" + n.rtmp + "/live/" + key(l) }
@@ -60,15 +60,15 @@ func (l live) playlist() string { return "/static/streaming-playlists/hls/" + l.
 
 func key(l live) string { return "bench-stream-key-" + l.name }
 
-// patience is how long a node may take to come up, or to go.
+// patience is the timeout for a node to start or stop.
 const patience = 20 * time.Second
 
-// launch starts a node with a number of lives declared, and waits until it listens.
+// launch starts a node with the given number of streams, and waits until it listens.
 func (b *bench) launch(ctx context.Context, lives int) (*node, error) {
 	return b.launchOn(ctx, lives, func(string) error { return nil })
 }
 
-// launchOn is launch on a data folder that was prepared.
+// launchOn is like launch, but first calls prepare on the data directory.
 func (b *bench) launchOn(ctx context.Context, lives int, prepare func(data string) error) (*node, error) {
 	n, err := b.newNode(lives, false, prepare)
 	if err != nil {
@@ -78,7 +78,7 @@ func (b *bench) launchOn(ctx context.Context, lives int, prepare func(data strin
 	return n, b.boot(ctx, n)
 }
 
-// newNode makes the folder of a node, with a number of lives declared, which leave replays or do not.
+// newNode creates a node's directory and a configuration with the given number of streams.
 func (b *bench) newNode(lives int, replay bool, prepare func(data string) error) (*node, error) {
 	dir, err := os.MkdirTemp(b.dir, "node-")
 	if err != nil {
@@ -106,9 +106,9 @@ func (b *bench) newNode(lives int, replay bool, prepare func(data string) error)
 
 func (n *node) config() string { return filepath.Join(n.dir, "shoal.yaml") }
 
-// boot runs a node that does not run, on what its folder has, and waits until it listens.
+// boot starts a stopped node on its existing data, and waits until it listens.
 func (b *bench) boot(ctx context.Context, n *node) error {
-	// What a killed node has left would pass for the new one's.
+	// Remove any stale addresses file of a killed node.
 	if err := listen.RemoveAddresses(n.data); err != nil {
 		return err
 	}
@@ -159,7 +159,8 @@ func (n *node) exec(cmd *exec.Cmd, b *bench) error {
 	return nil
 }
 
-// listening waits until the node has told addresses, other ones than before, and takes connections there.
+// listening waits until the node's addresses file differs from before and its ports accept
+// connections.
 func (n *node) listening(ctx context.Context, before string, limit time.Duration) error {
 	began := time.Now()
 	var at struct{ HTTP, HTTPS, RTMP, Cluster string }
@@ -181,7 +182,7 @@ func (n *node) listening(ctx context.Context, before string, limit time.Duration
 	}
 }
 
-// addresses is what the node says of where it listens, empty while it does not.
+// addresses returns the contents of the node's addresses file, or "" if there is none.
 func (n *node) addresses() string {
 	b, err := os.ReadFile(filepath.Join(n.data, listen.AddressesFile))
 	if err != nil {
@@ -198,7 +199,7 @@ func dial(addr string) bool {
 	return err == nil
 }
 
-// stop ends the node, by a kill if it does not go within its patience, and removes its folder. It may be called again.
+// stop stops the node, killing it after patience, and removes its data directory. It is idempotent.
 func (n *node) stop() error {
 	n.cancel()
 	<-n.done
@@ -210,7 +211,7 @@ func (n *node) stop() error {
 	return nil
 }
 
-// kill ends the node as a pulled plug does; boot runs it again.
+// kill ends the node with SIGKILL. boot restarts it.
 func (n *node) kill() error {
 	n.killed = true
 	if err := syscall.Kill(n.pid, syscall.SIGKILL); err != nil {
@@ -221,7 +222,7 @@ func (n *node) kill() error {
 	return nil
 }
 
-// logs is the end of the node's log as an error, so that it stands beside what went wrong.
+// logs returns the end of the node's log as an error, for joining to another error.
 func (n *node) logs() error {
 	const most = 4 << 10
 	b, err := os.ReadFile(n.log)

@@ -8,16 +8,16 @@ import (
 	"shoal/internal/live/encoder/stamp"
 )
 
-// onlooker notes when one viewer had which frames, by the marks in them.
+// onlooker records when one viewer received each part, using the frames' timestamp marks.
 type onlooker struct {
 	mu     sync.Mutex
-	came   map[time.Time]time.Time // when a part was there, by when its first frame was sent
-	newest time.Time               // when the newest frame was sent that came
-	last   time.Time               // when it came
-	gap    time.Duration           // the longest time without a newer one
+	came   map[time.Time]time.Time // arrival of each part, by its first frame's send time
+	newest time.Time               // send time of the newest frame received
+	last   time.Time               // arrival of that frame
+	gap    time.Duration           // longest interval without a new frame
 }
 
-// keep takes what the viewer has fetched just now.
+// keep records a response that the viewer has just received.
 func (o *onlooker) keep(playlist bool, body []byte) {
 	if !playlist {
 		o.note(time.Now(), body)
@@ -55,7 +55,7 @@ func (o *onlooker) note(now time.Time, body []byte) {
 	o.came[first] = now
 }
 
-// reset forgets what was seen, as if the newest frame had come now.
+// reset clears the measurements, as if the newest frame had arrived at now.
 func (o *onlooker) reset(now time.Time) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -63,15 +63,15 @@ func (o *onlooker) reset(now time.Time) {
 	clear(o.came)
 }
 
-// longest is for how long nothing new came, until now at most.
+// longest returns the longest interval without a new frame, up to now.
 func (o *onlooker) longest(now time.Time) time.Duration {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return max(o.gap, now.Sub(o.last))
 }
 
-// behind gives by how much later than another onlooker this one had each part that both had, in milliseconds; less than 0
-// where it was earlier.
+// behind returns how many milliseconds after other o received each part that both have. Values are
+// negative where o was first.
 func (o *onlooker) behind(other *onlooker) (later []float64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -85,7 +85,7 @@ func (o *onlooker) behind(other *onlooker) (later []float64) {
 	return later
 }
 
-// quantile is the value that a share of all values do not pass: the nearest rank.
+// quantile returns the nearest-rank quantile of values.
 func quantile(values []float64, share float64) float64 {
 	sorted := slices.Sorted(slices.Values(values))
 	return sorted[min(int(share*float64(len(sorted))), len(sorted)-1)]

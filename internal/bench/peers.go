@@ -26,10 +26,12 @@ import (
 	"shoal/federation/httpsig"
 )
 
-// home is where the node is for its peers. Nobody looks the name up: what they send goes to the node's own address.
+// home is the node's public hostname. It is never resolved, because peers connect to the node's
+// address.
 const home = "shoal.test"
 
-// peers are other instances: each has a loopback address of its own, an actor, and an inbox that takes everything.
+// peers simulates remote instances. Each has its own loopback address, an actor and an inbox that
+// accepts everything.
 type peers struct {
 	hosts []string // host:port
 	cert  string   // PEM file, for the node
@@ -40,7 +42,7 @@ type peers struct {
 	serving sync.WaitGroup
 
 	mu   sync.Mutex
-	told map[string]int    // how often, by type of activity and object
+	told map[string]int    // delivery counts by activity type and object
 	late map[string]update // the first arrival of each Update, by its id
 }
 
@@ -50,7 +52,7 @@ type update struct {
 	start bool          // it announces a running stream
 }
 
-// newPeers starts so many.
+// newPeers starts count peers.
 func newPeers(dir string, count int) (*peers, error) {
 	p := &peers{cert: filepath.Join(dir, "peers.pem"), told: map[string]int{}, late: map[string]update{}}
 	var err error
@@ -86,7 +88,7 @@ func newPeers(dir string, count int) (*peers, error) {
 	return p, nil
 }
 
-// certify makes a certificate for all, and writes it down for the node.
+// certify creates one certificate for all peers and saves it for the node to trust.
 func (p *peers) certify(all []net.Listener) (tls.Certificate, error) {
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(1), NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour), IsCA: true, BasicConstraintsValid: true,
@@ -107,19 +109,19 @@ func (p *peers) certify(all []net.Listener) (tls.Certificate, error) {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, err
 }
 
-// stop ends them.
+// stop shuts the peers down.
 func (p *peers) stop() {
 	_ = p.server.Close()
 	p.serving.Wait()
 }
 
-// says are the words of a peer.
+// says returns the activity builder of peer i.
 func (p *peers) says(i int) (activitypub.Builder, error) {
 	at, err := activitypub.NewAddresses("https://" + p.hosts[i])
 	return activitypub.Builder{At: at}, err
 }
 
-// ServeHTTP gives out a peer's actor, and takes what comes to its inbox.
+// ServeHTTP serves a peer's actor and inbox.
 func (p *peers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	at, err := activitypub.NewAddresses("https://" + r.Host)
 	if err != nil {
@@ -167,7 +169,7 @@ func (p *peers) take(text []byte, now time.Time) error {
 	return nil
 }
 
-// heard is how often they were told of something: a type of activity, and what its objects begin with.
+// heard returns the number of deliveries whose activity type and object start with what.
 func (p *peers) heard(what string) (n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -179,7 +181,7 @@ func (p *peers) heard(what string) (n int) {
 	return n
 }
 
-// hear waits until they were told of something so many times.
+// hear waits until heard(what) reaches times.
 func (p *peers) hear(ctx context.Context, what string, times int, limit time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -191,7 +193,8 @@ func (p *peers) hear(ctx context.Context, what string, times int, limit time.Dur
 	return nil
 }
 
-// letter is a request of a peer to the node's inbox. Each comes from an address of its own: strangers of one are let in slowly.
+// letter builds a peer's signed request to the node's inbox. Each value of from has its own source
+// address, to avoid the per-address rate limit.
 func (p *peers) letter(ctx context.Context, n *node, from int, a *activitypub.Activity) (*http.Request, error) {
 	text, err := activitypub.Encode(a)
 	if err != nil {
@@ -207,7 +210,7 @@ func (p *peers) letter(ctx context.Context, n *node, from int, a *activitypub.Ac
 	return r, httpsig.Sign(r, text, a.Actor, p.key, time.Now())
 }
 
-// post sends one, which must be taken.
+// post sends an inbox request and checks that it is accepted.
 func post(r *http.Request) error {
 	res, err := http.DefaultClient.Do(r)
 	if err != nil {
@@ -220,7 +223,8 @@ func post(r *http.Request) error {
 	return errors.Join(err, res.Body.Close())
 }
 
-// follow has some of them follow the channel that the node's lives are in, and waits until they do.
+// follow makes the peers in [from, to) follow the node's channel, and waits until they are
+// accepted.
 func (p *peers) follow(ctx context.Context, n *node, from, to int) error {
 	for i := from; i < to; i++ {
 		b, err := p.says(i)

@@ -9,14 +9,14 @@ import (
 	"strconv"
 )
 
-// pinnable says whether a process can be pinned to the CPU.
+// pinnable reports whether a process can be pinned to cpu.
 func (b *bench) pinnable(cpu int) bool {
 	_, err := exec.LookPath("taskset")
 	return err == nil && cpu >= 0 && cpu < runtime.NumCPU() && runtime.NumCPU() > 1
 }
 
-// pinSelf moves this process to the load's CPU. One thread at a time runs Go code then: more would only be in each
-// other's way.
+// pinSelf pins this process to the load generator's CPU. It sets GOMAXPROCS to 1, because more
+// threads would only contend.
 func (b *bench) pinSelf(ctx context.Context) error {
 	if !b.pinnable(b.opt.loadCPU) {
 		b.progress("the load generator is not pinned to a CPU, so latencies will vary more")
@@ -30,7 +30,7 @@ func (b *bench) pinSelf(ctx context.Context) error {
 	return nil
 }
 
-// server is the command of a process that is pinned to the servers' CPU. taskset replaces itself: its pid is the
+// server returns a command pinned to the servers' CPU. taskset execs the program, so the PID is the
 // server's.
 func (b *bench) server(ctx context.Context, name string, args ...string) *exec.Cmd {
 	if b.pinnable(b.opt.serverCPU) {
@@ -40,7 +40,7 @@ func (b *bench) server(ctx context.Context, name string, args ...string) *exec.C
 	return exec.CommandContext(ctx, name, args...)
 }
 
-// anywhere is the command of a process that may run on every CPU. Without it, it would inherit the load's.
+// anywhere returns a command that may use all CPUs, instead of inheriting this process's affinity.
 func (b *bench) anywhere(ctx context.Context, name string, args ...string) *exec.Cmd {
 	if b.pinnable(b.opt.loadCPU) {
 		args = append([]string{"-c", fmt.Sprintf("0-%d", runtime.NumCPU()-1), name}, args...)

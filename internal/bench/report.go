@@ -9,21 +9,21 @@ import (
 	"strconv"
 )
 
-// figure is one thing that was measured.
+// figure is one measurement.
 type figure struct {
 	Section string  `json:"section"`
 	Name    string  `json:"name"`
 	Value   float64 `json:"value"`
 	Unit    string  `json:"unit"`
-	// Promise is the greatest value that keeps what was promised; 0 if nothing was.
+	// Promise is the target, as an upper limit; 0 means no target.
 	Promise float64 `json:"promise,omitempty"`
 	Note    string  `json:"note,omitempty"`
 }
 
-// none is the Promise of 0: anything is too much.
+// none is the Promise for a target of zero.
 const none = math.SmallestNonzeroFloat64
 
-// verdict is "ok", "miss", or "" where nothing was promised.
+// verdict returns "ok", "miss", or "" if there is no target.
 func (f figure) verdict() string {
 	switch {
 	case f.Promise == 0:
@@ -34,7 +34,7 @@ func (f figure) verdict() string {
 	return "miss"
 }
 
-// number writes a value with three significant digits, but never without those before the point.
+// number formats v with three significant digits, but keeps all digits before the point.
 func number(v float64) string {
 	digits := 0
 	for limit := 100.0; digits < 4 && v < limit && v > -limit; limit /= 10 {
@@ -43,17 +43,18 @@ func number(v float64) string {
 	return strconv.FormatFloat(v, 'f', digits, 64)
 }
 
-// disturbed is the share of a core above which others make delays worse than they would be.
+// disturbed is the fraction of a core above which other programs distort latencies.
 const disturbed = 0.25
 
 // report collects figures.
 type report struct {
 	jsonFile string
 	figures  []figure
-	others   float64 // the greatest share of a core that other programs used while something was measured
+	others   float64 // peak fraction of a core that other programs used in any measurement
 }
 
-// add keeps a figure, and writes it down at once, so that a run that is broken off is not lost.
+// add records a figure and appends it to the JSON file at once, so that an interrupted run keeps
+// its results.
 func (r *report) add(f figure) error {
 	r.figures = append(r.figures, f)
 	if r.jsonFile == "" {

@@ -11,7 +11,7 @@ import (
 	"shoal/internal/bench/viewer"
 )
 
-// tries is how often a short thing is measured; the median counts.
+// tries is how many times a short measurement is repeated to find its median.
 const tries = 5
 
 func median(values []float64) float64 {
@@ -43,7 +43,7 @@ func (b *bench) medianStartup(ctx context.Context) (float64, error) {
 	return median(listening), nil
 }
 
-// start measures nodes that do nothing.
+// start measures start-up time and idle memory.
 func (b *bench) start(ctx context.Context) error {
 	startup, err := b.medianStartup(ctx)
 	if err != nil {
@@ -67,7 +67,7 @@ func (b *bench) start(ctx context.Context) error {
 	})
 }
 
-// first measures how soon a live can be watched.
+// first measures how soon a stream becomes playable.
 func (b *bench) first(ctx context.Context) error {
 	var took []float64
 	err := b.with(ctx, tries, func(n *node) error {
@@ -90,7 +90,7 @@ func (b *bench) first(ctx context.Context) error {
 	})
 }
 
-// firstPart measures one live, in milliseconds.
+// firstPart returns the milliseconds from a stream's first keyframe to its first listed part.
 func (b *bench) firstPart(ctx context.Context, n *node, l live) (ms float64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -103,7 +103,7 @@ func (b *bench) firstPart(ctx context.Context, n *node, l live) (ms float64, err
 	return float64(at.UnixNano()-in.key.Load()) / 1e6, nil
 }
 
-// delay measures the way of a frame.
+// delay measures frame latency.
 func (b *bench) delay(ctx context.Context) error {
 	viewers := b.or(50)
 	return b.withAudience(ctx, viewers, nil, func(s *seen) error {
@@ -121,7 +121,7 @@ func (s *seen) stalls() string {
 		time.Duration(s.counts.Stalled.Load()).Round(time.Millisecond), s.counts.Skips.Load())
 }
 
-// cost measures what requests cost.
+// cost measures CPU time per request.
 func (b *bench) cost(ctx context.Context) error {
 	viewers := b.or(200)
 	return b.withAudience(ctx, viewers, nil, func(s *seen) error {
@@ -131,7 +131,8 @@ func (b *bench) cost(ctx context.Context) error {
 	})
 }
 
-// static measures requests, and then nginx with the same bytes as files, the same number of clients and requests.
+// static compares CPU time per request with nginx serving the same bytes from files, at the same
+// client count and request rate.
 func (b *bench) static(ctx context.Context) error {
 	viewers := b.or(400)
 	tape, err := newTape(b.dir)
@@ -156,7 +157,7 @@ func (b *bench) static(ctx context.Context) error {
 		figure{"static", "ratio of node to nginx", ours.perThousand() / theirs.perThousand(), "times", 1.5, "same bytes, clients and request rate, one run"})
 }
 
-// crowded measures the delay when the core is full.
+// crowded measures latency at the target viewer count for one core.
 func (b *bench) crowded(ctx context.Context) error {
 	return b.withAudience(ctx, b.opt.crowd, nil, func(s *seen) error {
 		with := fmt.Sprintf("%d viewers of %.1f Mbit/s, %s", b.opt.crowd, b.clipMbit(), s.note())
@@ -168,13 +169,14 @@ func (b *bench) crowded(ctx context.Context) error {
 }
 
 const (
-	// publishers is how many lives at once the section inputs measures.
+	// publishers is the number of concurrent streams in the inputs section.
 	publishers = 20
-	// pictured is how long it takes until each has its picture, which costs once what the live costs in half a minute.
+	// pictured is the time until every stream has its thumbnail, which costs as much CPU as half a
+	// minute of ingest.
 	pictured = 30 * time.Second
 )
 
-// inputs measures what lives cost that nobody watches.
+// inputs measures the cost of streams without viewers.
 func (b *bench) inputs(ctx context.Context) error {
 	clip, err := b.loadClip(ctx, inputVideo)
 	if err != nil {
@@ -189,7 +191,7 @@ func (b *bench) inputs(ctx context.Context) error {
 		}()
 		for _, l := range n.lives {
 			feeds = append(feeds, publish(ctx, n, l, clip))
-			if err := rest(ctx, 50*time.Millisecond); err != nil { // so that keyframes are not all at once
+			if err := rest(ctx, 50*time.Millisecond); err != nil { // stagger the keyframes
 				return err
 			}
 		}
@@ -217,10 +219,10 @@ func (b *bench) inputs(ctx context.Context) error {
 	})
 }
 
-// fullWindow is when a live's window in memory is full: 12 MB of 2 Mbit/s.
+// fullWindow is the time to fill a stream's in-memory window: 12 MB at 2 Mbit/s.
 const fullWindow = 50 * time.Second
 
-// memory measures what one live holds.
+// memory measures the memory use with one stream.
 func (b *bench) memory(ctx context.Context) error {
 	return b.with(ctx, 1, func(n *node) (err error) {
 		in := b.publish(ctx, n, n.lives[0])

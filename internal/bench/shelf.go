@@ -14,18 +14,20 @@ import (
 )
 
 const (
-	// writers make changes one after the other while a snapshot is made.
+	// writers is the number of concurrent writers during a snapshot.
 	writers = 4
-	// snapshotted is when a node that has enough new entries has made a snapshot: it looks every one to two minutes.
+	// snapshotted is the timeout for a snapshot. A node checks every one to two minutes whether one
+	// is due.
 	snapshotted = 140 * time.Second
-	// ahead is how long before its first line in the log a snapshot begins at most: the state is brought to the disk first.
+	// ahead is how long before its first log line a snapshot may start, because the state is
+	// flushed to disk first.
 	ahead = time.Second
 )
 
 // shelved measures three nodes with many videos.
 func (b *bench) shelved(ctx context.Context) error {
 	s := shape{
-		args:    []string{"--log.level", "debug"}, // raft tells of its snapshots
+		args:    []string{"--log.level", "debug"}, // Raft logs snapshots at this level
 		prepare: func(data string) error { return b.shelve(ctx, data) }, others: []string{"media", "media"},
 	}
 	return b.together(ctx, s, func(c *trio) error {
@@ -42,7 +44,7 @@ func (c *trio) comeBack(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// The first node lets others in; it and the leader stay.
+	// Keep the leader, and the first node, which admits new ones.
 	at := len(c.nodes) - 1
 	if at == lead {
 		at--
@@ -75,7 +77,7 @@ func (c *trio) comeBack(ctx context.Context) error {
 		figure{"shelf", "time until all state checksums match", took.Seconds(), "s", 0, "from exec"})
 }
 
-// snapshot makes changes through the leader until it has made a snapshot.
+// snapshot writes through the leader until it has taken a snapshot, and measures the pauses.
 func (c *trio) snapshot(ctx context.Context) error {
 	i, err := c.leader(ctx)
 	if err != nil {
@@ -122,7 +124,7 @@ func (c *trio) snapshot(ctx context.Context) error {
 		}
 	}
 	if len(taken) > 0 {
-		_ = rest(writing, time.Second) // what comes after it is to be compared
+		_ = rest(writing, time.Second) // also measure writes after the snapshot
 	}
 	end()
 	wg.Wait()
@@ -143,10 +145,11 @@ func (c *trio) snapshot(ctx context.Context) error {
 		figure{"shelf", "write pause outside snapshots, max", otherwise.Seconds() * 1000, "ms", 0, fmt.Sprintf("in %v", time.Since(began).Round(time.Second))})
 }
 
-// change is a time in which something was done.
+// change is the time span of a write or snapshot.
 type change struct{ began, ended time.Time }
 
-// pauses gives the longest time without an end of a change: the one that overlaps a snapshot, and the one that does not.
+// pauses returns the longest intervals between completed writes, during the snapshot and outside
+// it.
 func pauses(changes []change, snapshot change) (during, otherwise time.Duration) {
 	slices.SortFunc(changes, func(a, b change) int { return a.ended.Compare(b.ended) })
 	for i := 1; i < len(changes); i++ {
@@ -160,7 +163,7 @@ func pauses(changes []change, snapshot change) (during, otherwise time.Duration)
 	return during, otherwise
 }
 
-// snapshotsOf finds in a node's log when it has made snapshots, whole ones since a moment.
+// snapshotsOf reads from a node's log the completed snapshots that started after since.
 func snapshotsOf(path string, since time.Time) (all []change, err error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -185,7 +188,8 @@ func snapshotsOf(path string, since time.Time) (all []change, err error) {
 		case starts:
 			began = at.Add(-ahead)
 		case began.After(since):
-			all = append(all, change{began, at.Add(time.Millisecond)}) // lines have no more
+			// log times are truncated to milliseconds
+			all = append(all, change{began, at.Add(time.Millisecond)})
 		}
 	}
 	return all, lines.Err()

@@ -26,11 +26,11 @@ import (
 )
 
 const (
-	// asked is how often each question is put.
+	// asked is how many times each request is repeated.
 	asked = 200
-	// proposers make the shelf: so many share one fsync.
+	// proposers is the number of concurrent writers that create the videos. They share an fsync.
 	proposers = 256
-	// rootPassword is that of the node's first user.
+	// rootPassword is the root user's password.
 	rootPassword = "the-password-of-root"
 )
 
@@ -47,7 +47,7 @@ func (b *bench) state(ctx context.Context) error {
 	return err
 }
 
-// shelve puts the videos into a node's data folder. They are made once in a run.
+// shelve copies a catalog of videos, generated once per run, to a node's data directory.
 func (b *bench) shelve(ctx context.Context, data string) error {
 	made := filepath.Join(b.dir, "shelf")
 	if _, err := os.Stat(made); err != nil {
@@ -65,7 +65,7 @@ func (b *bench) shelve(ctx context.Context, data string) error {
 	return os.CopyFS(data, os.DirFS(made))
 }
 
-// fill makes the videos, in the way in which they come into being: as lives that end with a replay.
+// fill creates the videos the normal way, as streams that end with a replay.
 func (b *bench) fill(ctx context.Context, data string) error {
 	began := time.Now()
 	reg := state.NewRegistry()
@@ -103,7 +103,7 @@ func (b *bench) fill(ctx context.Context, data string) error {
 	return ctx.Err()
 }
 
-// put makes one video.
+// put creates one video.
 func put(ctx context.Context, cat *catalog.Catalog, channel int64, i int) error {
 	v, err := cat.CreateLive(ctx, catalog.NewLive{
 		ChannelID: channel, Name: fmt.Sprintf("Evening %d of the season", i), Description: strings.Repeat("About this evening. ", 10),
@@ -124,7 +124,7 @@ func put(ctx context.Context, cat *catalog.Catalog, channel int64, i int) error 
 	return err
 }
 
-// question asks the node, and changes things on it.
+// question measures reads and writes through the node's API.
 func (b *bench) question(ctx context.Context, n *node) error {
 	c := &client{base: "http://" + n.http}
 	if err := c.logIn(ctx); err != nil {
@@ -171,7 +171,7 @@ func (b *bench) question(ctx context.Context, n *node) error {
 		figure{"state", "RssAnon", anon, "MB", 60, with})
 }
 
-// timed does something again and again, and gives how long it took each time, in milliseconds.
+// timed calls do asked times and returns each duration in milliseconds.
 func timed(do func(i int) error) ([]float64, error) {
 	took := make([]float64, 0, asked)
 	for i := range asked {
@@ -184,7 +184,7 @@ func timed(do func(i int) error) ([]float64, error) {
 	return took, nil
 }
 
-// client calls a node's interface.
+// client is a client of a node's API.
 type client struct{ base, token string }
 
 func (c *client) logIn(ctx context.Context) error {

@@ -6,12 +6,12 @@ import (
 	"path/filepath"
 )
 
-// tape is what one viewer fetched, as files in a folder, in the order of its requests.
+// tape stores one viewer's responses as files, in request order.
 type tape struct {
 	dir   string
 	turns [][]string // names: a playlist and the media that followed it
 	n     int
-	err   error // the first that writing met
+	err   error // first write error
 }
 
 func newTape(parent string) (*tape, error) {
@@ -22,7 +22,7 @@ func newTape(parent string) (*tape, error) {
 	return &tape{dir: dir}, nil
 }
 
-// keep writes one body down. It is called by one goroutine.
+// keep stores one response body. It is not safe for concurrent use.
 func (t *tape) keep(playlist bool, body []byte) {
 	name := fmt.Sprintf("%05d.m4s", t.n)
 	if playlist {

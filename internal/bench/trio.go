@@ -13,27 +13,27 @@ import (
 	"shoal/internal/network/control"
 )
 
-// trio is nodes that are one instance, all with a vote; three, mostly. They share the CPUs, unpinned: each would have its own
-// machine elsewhere.
+// trio is a cluster of voters, usually three. Its nodes are unpinned by default, because each would
+// normally have its own machine.
 type trio struct {
 	b      *bench
 	nodes  []*node
 	pinned bool
 }
 
-// shape is what a cluster is made of.
+// shape describes a cluster to start.
 type shape struct {
-	lives   int // of the first node, which leave replays
+	lives   int // streams of the first node, saved as replays
 	args    []string
 	prepare func(data string) error // the first node's folder; nil for an empty one
-	others  []string                // the roles of those who join: "media", "witness"
+	others  []string                // roles of the joining nodes: "media", "witness"
 	pinned  bool                    // run all nodes on the servers' CPU
 }
 
-// settle is how long a node has for what it does in the background after a change: to write, to elect.
+// settle is the time allowed for background work after a change, such as writes and elections.
 const settle = 5 * time.Second
 
-// together runs f with a fresh cluster, and ends its nodes.
+// together runs f with a new cluster and then stops its nodes.
 func (b *bench) together(ctx context.Context, s shape, f func(*trio) error) (err error) {
 	c := &trio{b: b, pinned: s.pinned}
 	defer func() {
@@ -72,7 +72,7 @@ func (b *bench) together(ctx context.Context, s shape, f func(*trio) error) (err
 	return f(c)
 }
 
-// fresh starts a node that is no part of the cluster yet.
+// fresh starts a node that has not joined the cluster yet.
 func (c *trio) fresh(ctx context.Context, lives int, args []string, prepare func(string) error) (*node, error) {
 	n, err := c.b.newNode(lives, true, prepare)
 	if err != nil {
@@ -83,10 +83,10 @@ func (c *trio) fresh(ctx context.Context, lives int, args []string, prepare func
 	return n, c.b.boot(ctx, n)
 }
 
-// control is the way into a running node that its operator has.
+// control returns a client for the node's control socket.
 func (n *node) control() *control.Client { return control.Dial(n.data) }
 
-// join lets a node into the cluster of the first one, and waits until it listens again.
+// join adds n to the first node's cluster and waits until it listens again.
 func (c *trio) join(ctx context.Context, n *node, role string) error {
 	token, err := c.nodes[0].control().Token(ctx, control.TokenRequest{Role: role})
 	if err != nil {
@@ -99,7 +99,8 @@ func (c *trio) join(ctx context.Context, n *node, role string) error {
 	return n.listening(ctx, before, time.Minute) // it has the state by then
 }
 
-// vote gives all nodes a vote: two together, since two voters are refused.
+// vote promotes all nodes to voters. Two are promoted together, because a cluster of two voters is
+// rejected.
 func (c *trio) vote(ctx context.Context) error {
 	return c.await(ctx, "all nodes are voters", func(ctx context.Context) error {
 		s, err := c.nodes[0].control().Status(ctx, false)
@@ -121,7 +122,7 @@ func (c *trio) vote(ctx context.Context) error {
 	})
 }
 
-// await asks until something holds, for a minute at most.
+// await polls holds until it returns nil, for at most a minute.
 func (c *trio) await(ctx context.Context, what string, holds func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -136,7 +137,7 @@ func (c *trio) await(ctx context.Context, what string, holds func(context.Contex
 	}
 }
 
-// leader gives the number of the node that leads.
+// leader returns the index of the leader in c.nodes.
 func (c *trio) leader(ctx context.Context) (at int, err error) {
 	err = c.await(ctx, "a leader is elected", func(ctx context.Context) error {
 		for i, n := range c.nodes {
@@ -154,7 +155,8 @@ func (c *trio) leader(ctx context.Context) (at int, err error) {
 func (c *trio) equal(ctx context.Context) error {
 	return c.await(ctx, "the states are equal", func(ctx context.Context) error {
 		var all []control.Status
-		for _, hash := range []bool{false, true} { // the sum of the state is a look at all of it
+		// compare indexes first, because hashing reads the whole state
+		for _, hash := range []bool{false, true} {
 			all = all[:0]
 			for _, n := range c.nodes {
 				s, err := n.control().Status(ctx, hash)
@@ -171,7 +173,7 @@ func (c *trio) equal(ctx context.Context) error {
 	})
 }
 
-// same says what is different about nodes' states.
+// same returns an error if the nodes' states differ.
 func same(all []control.Status) error {
 	for _, s := range all {
 		switch first := all[0]; {
@@ -184,7 +186,7 @@ func same(all []control.Status) error {
 	return nil
 }
 
-// people gives for each node somebody who is logged in as root.
+// people returns a client for each node, logged in as root.
 func (c *trio) people(ctx context.Context) ([]*client, error) {
 	var all []*client
 	for _, n := range c.nodes {
@@ -197,12 +199,12 @@ func (c *trio) people(ctx context.Context) ([]*client, error) {
 	return all, nil
 }
 
-// rename is a change: it is on most nodes' disks when it returns.
+// rename makes a small write, which a majority has stored when it returns.
 func (c *client) rename(ctx context.Context, name string) error {
 	return c.call(ctx, http.MethodPut, "/api/v1/users/me", map[string]any{"displayName": name}, nil)
 }
 
-// written is what each node has had written to disks so far, in bytes.
+// written returns the bytes that each node has written to storage.
 func (c *trio) written() (all []int64, err error) {
 	for _, n := range c.nodes {
 		w, err := proc.ReadWritten(n.pid)
@@ -214,19 +216,19 @@ func (c *trio) written() (all []int64, err error) {
 	return all, nil
 }
 
-// entries is how many entries the log has, about: the index of the last one in the state.
+// entries returns the applied index, which approximates the number of log entries.
 func (c *trio) entries(ctx context.Context) (int64, error) {
 	s, err := c.nodes[0].control().Status(ctx, false)
 	return int64(s.Applied), err
 }
 
-// term counts elections: each term has a leader of its own. A machine whose CPUs are busy with other programs has some by itself.
+// term returns the Raft term, which counts elections. A busy machine can cause spurious ones.
 func (c *trio) term(ctx context.Context) (int64, error) {
 	s, err := c.nodes[0].control().Status(ctx, false)
 	return int64(s.Term), err
 }
 
-// wipe ends a node, takes it out of the cluster and removes its folder.
+// wipe stops a node, deletes its directory and removes it from the cluster.
 func (c *trio) wipe(ctx context.Context, i int) error {
 	s, err := c.nodes[i].control().Status(ctx, false)
 	if err != nil {

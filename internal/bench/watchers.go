@@ -8,7 +8,7 @@ import (
 	"shoal/internal/bench/viewer"
 )
 
-// watchers are viewers of one live, one on each of some nodes.
+// watchers is a set of viewers of one stream, one per node.
 type watchers struct {
 	all []*onlooker
 
@@ -16,20 +16,20 @@ type watchers struct {
 	cancel  context.CancelFunc
 }
 
-// end ends them and waits. It may be called again.
+// end stops the viewers and waits for them. It is idempotent.
 func (a *watchers) end() {
 	a.cancel()
 	a.running.Wait()
 }
 
-// reset begins to measure.
+// reset starts a new measurement.
 func (a *watchers) reset() {
 	for _, o := range a.all {
 		o.reset(time.Now())
 	}
 }
 
-// lookOn has one viewer on each of some nodes, who see media when it returns.
+// lookOn waits until the stream is playable on each node, and starts one viewer on each.
 func (b *bench) lookOn(ctx context.Context, l live, nodes ...*node) (*watchers, error) {
 	listed, listing := context.WithTimeout(ctx, patience)
 	defer listing()

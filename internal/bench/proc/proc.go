@@ -1,6 +1,6 @@
-// Package proc owns the reading of what processes use, from /proc (Linux; proc(5)).
+// Package proc reads the resource usage of processes from Linux's /proc; see proc(5).
 //
-// A Sampler has one goroutine from Start to Stop, which waits for it. The package never changes or signals a process.
+// A Sampler runs one goroutine from Start until Stop.
 package proc
 
 import (
@@ -19,14 +19,14 @@ import (
 // tick is the unit of CPU times in /proc: USER_HZ, which is 100 on every Linux that Go runs on.
 const tick = 10 * time.Millisecond
 
-// Memory is what a process holds, in bytes.
+// Memory is a process's memory use in bytes.
 type Memory struct {
-	RSS  int64 // resident, with what is shared and what is mapped from files
-	Anon int64 // RssAnon: heap and stacks, what nobody else can pay for
+	RSS  int64 // resident, including shared and file-backed pages
+	Anon int64 // RssAnon: heap and stacks
 }
 
-// ReadMemory reads the memory of a process alone, without its children. The error wraps fs.ErrNotExist if the process
-// has ended.
+// ReadMemory reads the memory of a process alone, without its children. The error wraps
+// fs.ErrNotExist if the process has ended.
 func ReadMemory(pid int) (Memory, error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
@@ -49,9 +49,9 @@ func parseMemory(status []byte) (m Memory) {
 	return m
 }
 
-// ReadWritten reads how many bytes a process has had written to disks since it was started: what it has made dirty in the
-// cache of files, in pages of 4 KiB, without the journal of the file system. The error wraps fs.ErrNotExist if the process
-// has ended.
+// ReadWritten returns the bytes that a process has written to storage. It counts dirtied 4 KiB
+// pages and excludes the file system's journal. The error wraps fs.ErrNotExist if the process has
+// exited.
 func ReadWritten(pid int) (int64, error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", pid))
 	if err != nil {
@@ -83,7 +83,8 @@ func cpu(pid int) time.Duration {
 }
 
 func parseCPU(stat []byte) time.Duration {
-	// The name, in parentheses, may hold anything; utime and stime are the 12th and 13th fields behind it.
+	// The name in parentheses may contain anything. utime and stime are the 12th and 13th fields
+	// after it.
 	f := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
 	if len(f) < 13 {
 		return 0
@@ -93,7 +94,7 @@ func parseCPU(stat []byte) time.Duration {
 	return time.Duration(user+system) * tick
 }
 
-// tree is a process with all its descendants, but for those that are named and theirs.
+// tree returns pid and its descendants, omitting the subtrees of except.
 func tree(pid int, except []int) []int {
 	out := []int{pid}
 	for i := 0; i < len(out); i++ {
@@ -128,22 +129,22 @@ func parseBusy(stat []byte) (sum time.Duration) {
 	return sum
 }
 
-// Usage is what a process with its descendants used over a window.
+// Usage is the resource usage of a process and its descendants over a period.
 type Usage struct {
 	Wall     time.Duration
 	CPU      time.Duration
 	RSSPeak  int64 // bytes
 	AnonPeak int64 // bytes
 	AnonMean int64 // bytes
-	// Foreign is the share of one core that others than the process and this one used: distrust delays when it is
-	// high. 1 is a whole core.
+	// Foreign is the CPU use, in cores, of everything but the sampled process and this one.
+	// Latencies are unreliable when it is high.
 	Foreign float64
 }
 
 // Cores is the share of one core that the process used; 1 is a whole core.
 func (u Usage) Cores() float64 { return u.CPU.Seconds() / u.Wall.Seconds() }
 
-// Sampler watches a process with its descendants.
+// Sampler measures a process and its descendants.
 type Sampler struct {
 	pid    int
 	except []int
@@ -156,16 +157,16 @@ type Sampler struct {
 	mu   sync.Mutex
 	last map[int]time.Duration
 	use  Usage
-	anon int64 // sum over looks
+	anon int64 // sum over all samples
 	n    int64
 
 	quit, done chan struct{}
 }
 
-// every is how often memory is looked at: a peak that is shorter is not seen.
+// every is the sampling interval. Shorter memory peaks may be missed.
 const every = 100 * time.Millisecond
 
-// Start begins to watch a process with its descendants, but for those that are named.
+// Start starts sampling pid and its descendants, omitting the subtrees of except.
 func Start(pid int, except ...int) *Sampler {
 	s := &Sampler{
 		pid: pid, except: except, began: time.Now(), busy: busy(), self: cpu(os.Getpid()), first: map[int]time.Duration{},
@@ -214,7 +215,7 @@ func (s *Sampler) look() {
 	s.n++
 }
 
-// Stop ends the watch. It is called once.
+// Stop ends sampling and returns the result. It must be called only once.
 func (s *Sampler) Stop() Usage {
 	close(s.quit)
 	<-s.done

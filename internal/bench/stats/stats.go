@@ -1,7 +1,4 @@
-// Package stats owns the histogram that the benchmarks collect durations in.
-//
-// It starts no goroutine and does no I/O. It never keeps single values: a histogram has a fixed size however much is
-// added.
+// Package stats provides the fixed-size histogram in which the benchmarks collect durations.
 package stats
 
 import (
@@ -16,8 +13,8 @@ const (
 	buckets = 40 * sub // up to 2^39 us, six days
 )
 
-// Histogram counts durations, to the microsecond up to 64 us and to 1.6 % above. Its zero value is ready, and it may be
-// used by many goroutines at once.
+// Histogram counts durations, exactly up to 64 us and to within 1.6% above that. The zero value is
+// ready to use. It is safe for concurrent use.
 type Histogram struct {
 	n, sum, max atomic.Int64 // microseconds
 	bucket      [buckets]atomic.Int64
@@ -55,7 +52,7 @@ func (h *Histogram) Add(d time.Duration) {
 	h.bucket[index(us)].Add(1)
 }
 
-// Summary is what a histogram says, in milliseconds. All is 0 if nothing was counted.
+// Summary holds a histogram's statistics in milliseconds. It is zero for an empty histogram.
 type Summary struct {
 	N    int64   `json:"n"`
 	Mean float64 `json:"mean_ms"`
@@ -65,7 +62,7 @@ type Summary struct {
 	Max  float64 `json:"max_ms"`
 }
 
-// Summary sums up. What is added meanwhile may be in it or not.
+// Summary computes the statistics. It may or may not include concurrent additions.
 func (h *Histogram) Summary() Summary {
 	n := h.n.Load()
 	if n == 0 {

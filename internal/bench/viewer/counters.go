@@ -10,25 +10,26 @@ import (
 	"shoal/internal/bench/stats"
 )
 
-// Counters are what all viewers of a run saw together, between On and Off. Its zero value is ready.
+// Counters aggregates all viewers' statistics between On and Off. The zero value is ready to use.
 type Counters struct {
 	on atomic.Bool
 
 	Requests  atomic.Int64
 	Bytes     atomic.Int64 // of bodies
 	ListBytes atomic.Int64 // the playlists' share of Bytes
-	Errors    atomic.Int64 // requests that failed, or had another status than 200
+	Errors    atomic.Int64 // requests that failed or had a status other than 200
 	Skips     atomic.Int64 // times that a viewer fell out of the window
 	Stalls    atomic.Int64
 	Stalled   atomic.Int64 // nanoseconds
 
-	// Frame is the time from a frame's sending to the arrival of its last byte's piece at a viewer that looks: video,
-	// or audio where there is no video.
+	// Frame is the time from sending a frame until a viewer with Options.Look has received its
+	// mark. It measures video, or audio if there is no video.
 	Frame stats.Histogram
-	// Player is the delay of the simulated player when a viewer that looks ends, stalls included. It counts whether
-	// On or Off.
+	// Player is the simulated player's latency, including stalls, when a viewer with Options.Look
+	// ends. It is recorded even after Off.
 	Player stats.Histogram
-	// PartFetch and ListFetch are the times of whole requests; a playlist's includes the wait for the part.
+	// PartFetch and ListFetch are the times of whole requests; a playlist's includes the wait for
+	// the part.
 	PartFetch, ListFetch stats.Histogram
 
 	mu     sync.Mutex
@@ -41,7 +42,7 @@ func (c *Counters) On() { c.on.Store(true) }
 // Off ends counting.
 func (c *Counters) Off() { c.on.Store(false) }
 
-// maxCauses bounds the kinds of errors that are kept apart.
+// maxCauses limits the number of distinct errors that are kept.
 const maxCauses = 20
 
 func (c *Counters) fail(err error) {
@@ -63,7 +64,7 @@ func (c *Counters) fail(err error) {
 	}
 }
 
-// Causes are the errors by their innermost text.
+// Causes returns the error counts by innermost message.
 func (c *Counters) Causes() map[string]int {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -9,8 +9,9 @@ import (
 	"shoal/internal/bench/wire"
 )
 
-// Cycle fetches files as a viewer would, one turn (a playlist and its media) after each interval since began, again and
-// again until ctx ends. A client that falls behind goes on at once. The names are relative to the root of the server.
+// Cycle imitates a viewer by fetching one turn (a playlist and its media) per interval after began,
+// looping until ctx ends. A client that falls behind continues without waiting. Names are relative
+// to the server's root.
 func (c *Counters) Cycle(ctx context.Context, client *wire.Client, turns [][]string, began time.Time, every time.Duration) {
 	for n := 0; ; n++ {
 		select {

@@ -2,15 +2,15 @@ package viewer
 
 import "time"
 
-// player is a simulated player: it starts with the first part it gets, plays in real time and stalls whenever it runs
-// dry.
+// player simulates playback. It starts with the first part, plays in real time and stalls when its
+// buffer is empty.
 type player struct {
 	began   time.Time
-	media   time.Duration // that it was given
+	media   time.Duration // total received
 	stalled time.Duration
 }
 
-// feed gives it media and returns how long it had stalled before.
+// feed adds d of media to the buffer and returns the length of any preceding stall.
 func (p *player) feed(now time.Time, d time.Duration) (stall time.Duration) {
 	if p.began.IsZero() {
 		p.began = now
@@ -23,5 +23,5 @@ func (p *player) feed(now time.Time, d time.Duration) (stall time.Duration) {
 	return stall
 }
 
-// delay is how far the player is behind a frame that was sent at the given time and was the first that it got.
+// delay returns the player's latency, given the send time of its first frame.
 func (p *player) delay(firstSent time.Time) time.Duration { return p.began.Sub(firstSent) + p.stalled }

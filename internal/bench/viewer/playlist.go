@@ -15,15 +15,16 @@ type part struct {
 	independent bool
 }
 
-// whole is the number of a part that is a segment.
+// whole is the part number of a complete segment.
 const whole = -1
 
-// after says whether p comes after q.
+// after reports whether p comes after q.
 func (p part) after(q part) bool {
 	return p.segment > q.segment || p.segment == q.segment && q.number != whole && p.number > q.number
 }
 
-// playlist is what a viewer must know of a media playlist (RFC 8216bis). Its strings share the text's memory.
+// playlist holds the fields of a media playlist (RFC 8216bis) that a viewer needs. Its strings
+// alias the parsed text.
 type playlist struct {
 	partTarget time.Duration
 	holdBack   time.Duration // PART-HOLD-BACK
@@ -34,12 +35,12 @@ type playlist struct {
 	parts      []part // in order; parts where they are listed, whole segments elsewhere
 	hint       string // URI of the part to come
 
-	// What comes next, as a blocking reload asks for it.
+	// The position for the next blocking reload.
 	nextSegment uint64
 	nextPart    int
 }
 
-// length is how much is listed.
+// length returns the total duration of the listed parts.
 func (p *playlist) length() (sum time.Duration) {
 	for _, q := range p.parts {
 		sum += q.duration
@@ -47,7 +48,7 @@ func (p *playlist) length() (sum time.Duration) {
 	return sum
 }
 
-// parse reads a media playlist. It reads what it knows and passes over the rest: judging playlists is for tests.
+// parse parses a media playlist. It skips unknown tags and does not validate.
 func parse(text string, reuse []part) playlist {
 	p := playlist{parts: reuse[:0]}
 	var duration time.Duration
@@ -130,7 +131,8 @@ func seconds(s string) time.Duration {
 	return time.Duration(f * float64(time.Second))
 }
 
-// firstVariant returns the URI of the first variant of a multivariant playlist, empty if the text is none.
+// firstVariant returns the URI of a multivariant playlist's first variant, or "" for any other
+// text.
 func firstVariant(text string) string {
 	stream := false
 	for line := range strings.Lines(text) {
@@ -145,8 +147,8 @@ func firstVariant(text string) string {
 	return ""
 }
 
-// resolve makes a request target of a URI that stands in the playlist with the target base. URIs with a scheme are not
-// followed: everything must come from the node that is measured.
+// resolve converts a URI from the playlist at base to a request target. It does not support
+// absolute URLs, because everything must come from the measured node.
 func resolve(base, uri string) string {
 	if strings.HasPrefix(uri, "/") {
 		return uri

@@ -1,8 +1,9 @@
-// Package viewer owns the part of the audience: viewers who follow a live by low-latency HLS (RFC 8216bis) over one
-// connection each, with a simulated player behind, and count what they see.
+// Package viewer simulates viewers of a live stream. Each follows the stream over one connection
+// with low-latency HLS (RFC 8216bis), models a player and collects statistics.
 //
-// Only RunHTTPS starts goroutines: the caller gives each Run one. A viewer reads frames' send times from the marks in their bytes
-// (internal/live/encoder/stamp) and never decodes anything.
+// The caller runs each Run on its own goroutine; only RunHTTPS starts more. A viewer decodes
+// nothing. It reads each frame's send time from the mark that internal/live/encoder/stamp put in
+// it.
 package viewer
 
 import (
@@ -16,14 +17,14 @@ import (
 	"shoal/internal/live/encoder/stamp"
 )
 
-// Options say what a viewer does.
+// Options configures a Viewer.
 type Options struct {
 	Addr     string // host:port, a loopback address
 	Playlist string // request target of a multivariant or media playlist
 	Hint     bool   // fetch the part of EXT-X-PRELOAD-HINT before it is listed
-	Look     bool   // look for marks in the media
-	// Keep, if set, gets every body that is fetched while the counters are on, in order; the bytes are only valid
-	// during the call.
+	Look     bool   // read the timestamp marks in the media
+	// Keep, if set, gets every body that is fetched while the counters are on, in order; the bytes
+	// are only valid during the call.
 	Keep func(playlist bool, body []byte)
 }
 
@@ -36,7 +37,7 @@ type connection interface {
 	Close()
 }
 
-// Viewer follows one live. It belongs to one goroutine.
+// Viewer follows one stream. It is not safe for concurrent use.
 type Viewer struct {
 	opt    Options
 	counts *Counters
@@ -48,7 +49,7 @@ type Viewer struct {
 	body   []byte
 	pieces []piece // of body
 
-	last    part // the newest part taken
+	last    part // newest part downloaded
 	initURI string
 
 	player    player
@@ -56,7 +57,7 @@ type Viewer struct {
 	marks     []mark
 }
 
-// piece says when the bytes before end had come.
+// piece records when the bytes before offset end had arrived.
 type piece struct {
 	end int
 	at  time.Time
@@ -67,7 +68,7 @@ type mark struct {
 	age  time.Duration
 }
 
-// New makes a viewer. The error wraps wire.ErrLoopback. When ctx ends, Run does.
+// New returns a viewer whose requests fail once ctx ends. An error wraps wire.ErrLoopback.
 func New(ctx context.Context, opt Options, c *Counters) (*Viewer, error) {
 	client, err := wire.New(ctx, opt.Addr)
 	if err != nil {
@@ -76,10 +77,11 @@ func New(ctx context.Context, opt Options, c *Counters) (*Viewer, error) {
 	return &Viewer{opt: opt, counts: c, client: client, media: opt.Playlist}, nil
 }
 
-// pause is how long a viewer waits after a failure before it starts over, as a player's retry would.
+// pause is how long a viewer waits after a failure before it starts over, as a player's retry
+// would.
 const pause = 300 * time.Millisecond
 
-// Run watches until ctx ends or the live does. Failures are counted, and the viewer joins again.
+// Run watches until ctx or the stream ends. After a failure, it counts the error and rejoins.
 func (v *Viewer) Run(ctx context.Context) {
 	defer v.client.Close()
 	for ctx.Err() == nil {
@@ -98,7 +100,7 @@ func (v *Viewer) Run(ctx context.Context) {
 	}
 }
 
-// follow joins at the live edge and keeps up until something fails; nil is the end of the live.
+// follow joins at the live edge and plays until an error. It returns nil at the end of the stream.
 func (v *Viewer) follow(ctx context.Context) error {
 	p, err := v.join()
 	if err != nil {
@@ -107,7 +109,8 @@ func (v *Viewer) follow(ctx context.Context) error {
 	for !p.ended && ctx.Err() == nil {
 		if v.opt.Hint && p.hint != "" {
 			err := v.take(part{p.nextSegment, p.nextPart, p.hint, p.partTarget, false}, true)
-			if err != nil && !errors.Is(err, errStatus) { // a false hint is no failure: the playlist will tell
+			// a wrong hint is not a failure; the playlist corrects it
+			if err != nil && !errors.Is(err, errStatus) {
 				return err
 			}
 		}
@@ -124,12 +127,12 @@ func (v *Viewer) follow(ctx context.Context) error {
 var (
 	errEmpty = errors.New("playlist is too short to start playback")
 	errBlock = errors.New("the playlist cannot be followed part by part")
-	// errStatus is an answer with another status than 200.
+	// errStatus reports a status other than 200.
 	errStatus = errors.New("unexpected status")
 )
 
-// join finds the media playlist and starts where a player would: at the hold-back, and from there at the last part
-// before where decoding can begin.
+// join loads the media playlist and starts like a player, at the last independent part at or before
+// the hold-back.
 func (v *Viewer) join() (playlist, error) {
 	text, err := v.text(v.media)
 	if err != nil {
@@ -161,7 +164,7 @@ func (v *Viewer) join() (playlist, error) {
 	for i > 0 && !p.parts[i].independent {
 		i--
 	}
-	v.player, v.firstSent = player{}, time.Time{} // a player that starts over
+	v.player, v.firstSent = player{}, time.Time{} // restart the player
 	for _, q := range p.parts[i:] {
 		if err := v.take(q, false); err != nil {
 			return p, err
@@ -170,7 +173,7 @@ func (v *Viewer) join() (playlist, error) {
 	return p, nil
 }
 
-// reload waits for the playlist that has what comes next.
+// reload makes a blocking reload for the next part.
 func (v *Viewer) reload(p playlist) (playlist, error) {
 	b := append(make([]byte, 0, len(v.media)+64), v.media...)
 	b = append(b, "?_HLS_msn="...)
@@ -193,7 +196,7 @@ func (v *Viewer) parse(text string) playlist {
 	return p
 }
 
-// catchUp takes what a playlist has beyond the last part taken.
+// catchUp downloads the listed parts after the last one downloaded.
 func (v *Viewer) catchUp(p playlist) error {
 	i := len(p.parts)
 	for i > 0 && p.parts[i-1].after(v.last) {
@@ -226,8 +229,8 @@ func (v *Viewer) takeInit(p playlist) error {
 	return nil
 }
 
-// take downloads one part and does all the accounting of it. live says that the part is new, so that its frames' ages
-// say something of the server.
+// take downloads a part and updates the statistics. live means that the part is new, so that its
+// frames' ages measure the server's latency.
 func (v *Viewer) take(q part, live bool) error {
 	if err := v.fetch(q.uri); err != nil {
 		return err
@@ -243,7 +246,7 @@ func (v *Viewer) take(q part, live bool) error {
 	return nil
 }
 
-// look reads the marks of the body at hand.
+// look reads the timestamp marks in v.body.
 func (v *Viewer) look(live bool) {
 	v.marks = v.marks[:0]
 	at, video := 0, false
@@ -285,7 +288,7 @@ func (v *Viewer) text(target string) (string, error) {
 	return string(v.list), nil
 }
 
-// fetch downloads media into body, if anybody wants to see it.
+// fetch downloads media, keeping it in v.body only if Look or Keep is set.
 func (v *Viewer) fetch(uri string) error {
 	var sink func([]byte)
 	if v.opt.Look || v.opt.Keep != nil {
@@ -310,8 +313,8 @@ func (v *Viewer) fetch(uri string) error {
 	return nil
 }
 
-// Await asks for a live's playlists every few milliseconds until media is listed, and returns when that was seen. The
-// error is that of ctx, or wraps wire.ErrLoopback.
+// Await polls a stream's playlists until media is listed, and returns the time at which it was. An
+// error wraps ctx's error or wire.ErrLoopback.
 func Await(ctx context.Context, addr, playlist string) (time.Time, error) {
 	v, err := New(ctx, Options{Addr: addr, Playlist: playlist}, &Counters{})
 	if err != nil {

@@ -1,8 +1,9 @@
-// Package wire owns a lean HTTP/1.1 client: one connection, one request at a time, one goroutine (the caller's) and
-// little work per request, so that a thousand viewers fit on one core beside the server that they measure.
+// Package wire is a minimal HTTP/1.1 client for benchmarks. It makes one request at a time over one
+// connection, on the caller's goroutine, and is cheap enough for a thousand viewers to share a core
+// with the server under test.
 //
-// Client starts no goroutine. It never follows redirects, keeps cookies, asks for compression or speaks to anything but a
-// loopback address: it measures nodes, it does not browse. [HTTP2] is its counterpart for HTTPS.
+// Client connects only to loopback addresses and does not support redirects, cookies or
+// compression. [HTTP2] is its counterpart for HTTPS.
 package wire
 
 import (
@@ -17,31 +18,31 @@ import (
 	"time"
 )
 
-// Errors of answers and addresses.
+// Errors for invalid addresses and responses.
 var (
 	ErrLoopback = errors.New("not a loopback address")
 	ErrHTTP     = errors.New("malformed HTTP response")
 )
 
-// Response is an answer whose body has gone to the sink.
+// Response describes a response whose body was passed to the sink.
 type Response struct {
 	Status int
 	Bytes  int64 // of the body
 }
 
-// Client is one connection to one server. It belongs to one goroutine.
+// Client is one connection to one server. It is not safe for concurrent use.
 type Client struct {
 	ctx  context.Context
 	addr string
 
 	conn    net.Conn
-	release func() bool // takes conn off the context
+	release func() bool // detaches conn from ctx
 	r       *bufio.Reader
 	out     []byte
 }
 
-// New returns a client that connects when it is first used. addr is host:port with a loopback host, else the error wraps
-// ErrLoopback. When ctx ends, a request under way fails at once, and so does every other.
+// New returns a client that connects on first use. addr must be a loopback host:port, or the error
+// wraps ErrLoopback. Once ctx ends, current and future requests fail immediately.
 func New(ctx context.Context, addr string) (*Client, error) {
 	if err := checkLoopback(addr); err != nil {
 		return nil, err
@@ -66,8 +67,9 @@ func (c *Client) Close() {
 	}
 }
 
-// Get fetches a request target ("/path?query") within the timeout. The body goes to sink as it comes, in pieces that are
-// only valid during the call; a nil sink throws it away. A status is no error.
+// Get fetches a request target ("/path?query") within timeout. It streams the body to sink, in
+// slices that are valid only during the call, or discards it if sink is nil. An HTTP error status
+// is not an error.
 func (c *Client) Get(target string, timeout time.Duration, sink func([]byte)) (Response, error) {
 	deadline := time.Now().Add(timeout)
 	for {
@@ -85,7 +87,7 @@ func (c *Client) Get(target string, timeout time.Duration, sink func([]byte)) (R
 		if !reused || begun || c.ctx.Err() != nil || !time.Now().Before(deadline) {
 			return res, fmt.Errorf("get %s: %w", target, err)
 		}
-		// The server ended a connection that was idle: once more on a new one.
+		// The server closed an idle connection, so retry on a new one.
 	}
 }
 
@@ -105,10 +107,10 @@ func (c *Client) dial(deadline time.Time) error {
 	return nil
 }
 
-// exchange sends one request and reads its answer. begun says that the server has answered something.
+// exchange sends one request and reads the response. begun reports whether any of it arrived.
 func (c *Client) exchange(target string, deadline time.Time, sink func([]byte)) (res Response, begun bool, err error) {
 	_ = c.conn.SetDeadline(deadline)
-	if err := c.ctx.Err(); err != nil { // it ended before the deadline was set: nothing else would break the wait
+	if err := c.ctx.Err(); err != nil { // SetDeadline may have overwritten the cancellation
 		return res, false, err
 	}
 	b := append(c.out[:0], "GET "...)
@@ -146,10 +148,10 @@ func (c *Client) exchange(target string, deadline time.Time, sink func([]byte)) 
 	return res, true, err
 }
 
-// head is what a client must know of an answer's head.
+// head holds the response header fields that the client needs.
 type head struct {
 	status  int
-	length  int64 // -1 if not said
+	length  int64 // -1 if unknown
 	chunked bool
 	closing bool
 }
@@ -190,7 +192,7 @@ func readHead(r *bufio.Reader) (head, error) {
 	}
 }
 
-// copyBody hands on n bytes of a body as they come.
+// copyBody streams n bytes of a body to sink.
 func copyBody(r *bufio.Reader, res *Response, sink func([]byte), n int64) error {
 	for n > 0 {
 		if _, err := r.Peek(1); err != nil { // wait for more
@@ -222,7 +224,7 @@ func chunks(r *bufio.Reader, res *Response, sink func([]byte)) error {
 		if err := copyBody(r, res, sink, n); err != nil {
 			return err
 		}
-		for { // the end of the line behind a chunk, or the trailer behind the last one
+		for { // the CRLF after a chunk, or the trailer after the last one
 			if line, err = r.ReadSlice('\n'); err != nil {
 				return err
 			}
