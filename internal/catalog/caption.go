@@ -11,17 +11,18 @@ import (
 	"shoal/cluster/state"
 )
 
-// Bounds of captions.
+// Caption limits.
 const (
-	// MaxCaption is how large a packed caption may be, in bytes: every node keeps it, and every change of the state carries it once.
+	// MaxCaption is the maximum size of a compressed caption file, in bytes. Every node stores it,
+	// and it must pass through the Raft log.
 	MaxCaption = 256 << 10
-	// maxCaptions is how many languages a video's captions may have.
+	// maxCaptions limits the caption languages per video.
 	maxCaptions = 30
-	// maxCaptionBytes is how large an account's captions may be together: those of 500 hours.
+	// maxCaptionBytes limits the total size of an account's captions. It is enough for 500 hours.
 	maxCaptionBytes = 16 << 20
 )
 
-// Caption is the text of a video in a language.
+// Caption describes a video's captions in one language.
 type Caption struct {
 	Language string
 	Updated  time.Time
@@ -53,7 +54,6 @@ func canonicalLanguage(code string) string {
 	return strings.ToLower(code)
 }
 
-// putCaption gives a video captions.
 type putCaption struct {
 	UUID     string `json:"uuid"`
 	Language string `json:"language"`
@@ -62,8 +62,9 @@ type putCaption struct {
 
 func (putCaption) Kind() string { return "catalog.caption.put/1" }
 
-// PutCaption gives a video captions in a language, instead of those that it may have. The body is kept as it is. ErrNotFound,
-// ErrElsewhere, ErrInvalid if it is too large or there are too many.
+// PutCaption stores a video's captions in a language, replacing any that exist. The body is stored
+// unchanged. It returns ErrNotFound, ErrElsewhere, or ErrInvalid if a size or count limit is
+// exceeded.
 func (c *Catalog) PutCaption(ctx context.Context, uuid, language string, body []byte) error {
 	var check checker
 	check.language(&language)
@@ -111,7 +112,6 @@ func (p putCaption) Apply(tx *state.Tx) (any, error) {
 	return nil, err
 }
 
-// dropCaption takes captions away.
 type dropCaption struct {
 	UUID     string `json:"uuid"`
 	Language string `json:"language"`
@@ -119,7 +119,8 @@ type dropCaption struct {
 
 func (dropCaption) Kind() string { return "catalog.caption.drop/1" }
 
-// DropCaption takes a video's captions in a language away. ErrNotFound if there are none, ErrElsewhere.
+// DropCaption deletes a video's captions in a language. It returns ErrNotFound if there are none,
+// and ErrElsewhere for a remote video.
 func (c *Catalog) DropCaption(ctx context.Context, uuid, language string) error {
 	language, err := c.captionTrack(ctx, uuid, language)
 	if err != nil {
@@ -141,7 +142,7 @@ func (d dropCaption) Apply(tx *state.Tx) (any, error) {
 	return nil, refuse(n == 0, ErrNotFound, err)
 }
 
-// Captions lists a video's captions by their languages.
+// Captions lists a video's captions, ordered by language.
 func (c *Catalog) Captions(ctx context.Context, uuid string) ([]Caption, error) {
 	return read(ctx, c, func(q state.Querier) ([]Caption, error) {
 		if ok, err := state.HasTable(ctx, q, "caption"); err != nil || !ok {
@@ -156,7 +157,7 @@ func (c *Catalog) Captions(ctx context.Context, uuid string) ([]Caption, error) 
 	})
 }
 
-// Caption reads captions as they were put. ErrNotFound.
+// Caption returns the body that PutCaption stored, or ErrNotFound.
 func (c *Catalog) Caption(ctx context.Context, uuid, language string) ([]byte, error) {
 	return read(ctx, c, func(q state.Querier) ([]byte, error) {
 		if ok, err := state.HasTable(ctx, q, "caption"); err != nil || !ok {

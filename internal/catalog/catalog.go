@@ -13,8 +13,8 @@ import (
 	"shoal/cluster/state"
 )
 
-// Catalog changes and reads the instance's facts. It is safe for concurrent use. What its methods return is the caller's to
-// read; slices in it are shared and not to be changed.
+// Catalog reads and changes the instance's users, channels, videos and settings. It is safe for
+// concurrent use. Slices in its results may be shared with a cache and must not be modified.
 type Catalog struct {
 	proposer state.Proposer
 	reader   state.Reader
@@ -28,11 +28,11 @@ type Catalog struct {
 	events        memo[string, Event]
 }
 
-// remembered is how many videos are kept between two changes of the state: each request for media of a live asks for its
-// video, and a node carries some dozens of lives.
+// remembered is the number of videos cached between two changes of the state. Every media request
+// looks up its video, and a node carries a few dozen streams.
 const remembered = 128
 
-// New makes a catalog over the state.
+// New returns a Catalog that writes through p and reads through r.
 func New(p state.Proposer, r state.Reader) *Catalog {
 	return &Catalog{
 		proposer: p, reader: r,
@@ -46,10 +46,11 @@ func New(p state.Proposer, r state.Reader) *Catalog {
 	}
 }
 
-// Index is the index of the last change of the state: what was read stays right while it stays the same.
+// Index returns the index of the last change to the replicated state. Earlier reads remain valid
+// for as long as it is unchanged.
 func (c *Catalog) Index() uint64 { return c.reader.Index() }
 
-// read gives f's result of one picture of the state.
+// read runs f on one consistent snapshot of the state and returns its result.
 func read[T any](ctx context.Context, c *Catalog, f func(state.Querier) (T, error)) (T, error) {
 	var v T
 	err := c.reader.Read(ctx, func(q state.Querier) (err error) {
@@ -63,9 +64,9 @@ func read[T any](ctx context.Context, c *Catalog, f func(state.Querier) (T, erro
 	return v, nil
 }
 
-// remember is read with a memory: what was read for a key stays right while the state is the same.
+// remember is like read, but caches the result under key until the state changes.
 func remember[K comparable, T any](ctx context.Context, c *Catalog, m *memo[K, T], key K, f func(state.Querier) (T, error)) (T, error) {
-	index := c.reader.Index() // before the read, which sees this change or a later one
+	index := c.reader.Index() // first, so the read sees this index or a later one
 	if v, ok := m.get(index, key); ok {
 		return v, nil
 	}
@@ -76,19 +77,19 @@ func remember[K comparable, T any](ctx context.Context, c *Catalog, m *memo[K, T
 	return v, err
 }
 
-// Page is a part of a list, as PeerTube's start and count.
+// Page selects part of a list, like PeerTube's start and count parameters.
 type Page struct {
-	Start int // how many to leave out, from 0
+	Start int // number of items to skip
 	Count int // 1 to 100; 0 for 15
 }
 
-// Bounds of a page's Count (PeerTube's server/core/initializers/constants.ts, PAGINATION).
+// Default and maximum of Page.Count (PeerTube's server/core/initializers/constants.ts, PAGINATION).
 const (
 	defaultCount = 15
 	maxCount     = 100
 )
 
-// limits gives LIMIT and OFFSET.
+// limits returns the values for LIMIT and OFFSET.
 func (p Page) limits() (limit, offset int) {
 	limit, offset = p.Count, max(p.Start, 0)
 	if limit <= 0 {
@@ -97,8 +98,9 @@ func (p Page) limits() (limit, offset int) {
 	return min(limit, maxCount), offset
 }
 
-// order makes an ORDER BY of a sort such as "-createdAt" and the columns that may be sorted by. Lists have a total order:
-// the last column is unique.
+// order builds an ORDER BY clause from a sort key such as "-createdAt", or from otherwise if sort
+// is empty. columns maps the allowed keys to SQL. The column unique breaks ties, so the order is
+// total.
 func order(sort, otherwise string, columns map[string]string, unique string) (string, error) {
 	if sort == "" {
 		sort = otherwise
@@ -114,16 +116,16 @@ func order(sort, otherwise string, columns map[string]string, unique string) (st
 	return " ORDER BY " + column + direction + ", " + unique + direction, nil
 }
 
-// list runs a query of many rows.
+// list runs a query and scans all its rows.
 func list[T any](ctx context.Context, q state.Querier, what string, scan func(scanner) (T, error), query string, args ...any) ([]T, error) {
 	all, err := state.List(ctx, q, what, scan, query, args...)
 	if err == nil && all == nil {
-		all = []T{} // results stand in logs of old, where an empty list is no null
+		all = []T{} // results stored in old logs encode this as [], not null
 	}
 	return all, err
 }
 
-// one runs a query of one row; ErrNotFound if there is none.
+// one runs a query and scans its first row. It returns ErrNotFound if there is none.
 func one[T any](ctx context.Context, q state.Querier, what string, scan func(scanner) (T, error), query string, args ...any) (T, error) {
 	v, err := scan(q.QueryRowContext(ctx, query, args...))
 	if errors.Is(err, sql.ErrNoRows) {
@@ -136,7 +138,7 @@ func one[T any](ctx context.Context, q state.Querier, what string, scan func(sca
 	return v, nil
 }
 
-// scanner is a row.
+// scanner is a row to scan.
 type scanner = state.Row
 
 // value scans a row of one column.
@@ -145,10 +147,10 @@ func value[T any](s scanner) (v T, err error) {
 	return v, err
 }
 
-// marks are n question marks.
+// marks returns n comma-separated SQL placeholders.
 func marks(n int) string { return strings.TrimSuffix(strings.Repeat("?, ", n), ", ") }
 
-// anys makes arguments of values.
+// anys converts values to query arguments.
 func anys[T any](values []T) []any {
 	all := make([]any, len(values))
 	for i, v := range values {
@@ -157,7 +159,7 @@ func anys[T any](values []T) []any {
 	return all
 }
 
-// millis is how a time stands in the state: Unix milliseconds, 0 for none.
+// millis converts a time to its stored form: Unix milliseconds, or 0 for the zero time.
 func millis(t time.Time) int64 {
 	if t.IsZero() {
 		return 0
@@ -165,7 +167,7 @@ func millis(t time.Time) int64 {
 	return t.UnixMilli()
 }
 
-// moment is millis' inverse.
+// moment is the inverse of millis.
 func moment(ms int64) time.Time {
 	if ms == 0 {
 		return time.Time{}
@@ -173,12 +175,12 @@ func moment(ms int64) time.Time {
 	return time.UnixMilli(ms).UTC()
 }
 
-// set overwrites a value with that of a change, if there is one.
+// set copies *change to *to, unless change is nil.
 func set[T any](to *T, change *T) {
 	if change != nil {
 		*to = *change
 	}
 }
 
-// newUUID makes a random UUID.
+// newUUID returns a random UUID.
 func newUUID() string { return uuid.NewString() }

@@ -7,32 +7,31 @@ import (
 	"shoal/cluster/state"
 )
 
-// maxChannels is how many channels an account may have (PeerTube's video_channels.max_per_user).
+// maxChannels limits the channels per account (PeerTube's video_channels.max_per_user).
 const maxChannels = 20
 
-// NewChannel is a channel to be made.
+// NewChannel describes a channel to create.
 type NewChannel struct {
 	AccountID   int64
 	Name        string // letters, digits, hyphen, dot, underscore and colon, at most 50
-	DisplayName string // "" for the name
+	DisplayName string // defaults to Name
 	Description string
 	Support     string
 }
 
-// ChannelChange is what shall be different; nil leaves it as it is.
+// ChannelChange is an update to a channel. Nil fields are left unchanged.
 type ChannelChange struct {
 	DisplayName *string
 	Description *string
 	Support     *string
 }
 
-// AccountChange is what shall be different; nil leaves it as it is.
+// AccountChange is an update to an account. Nil fields are left unchanged.
 type AccountChange struct {
 	DisplayName *string
 	Description *string
 }
 
-// updateAccount changes an account.
 type updateAccount struct {
 	Name        string  `json:"name"`
 	Display     *string `json:"display,omitempty"`
@@ -41,7 +40,7 @@ type updateAccount struct {
 
 func (updateAccount) Kind() string { return "catalog.account.update/1" }
 
-// UpdateAccount changes an account. ErrNotFound, ErrInvalid, ErrElsewhere.
+// UpdateAccount updates an account. It can return ErrNotFound, ErrInvalid or ErrElsewhere.
 func (c *Catalog) UpdateAccount(ctx context.Context, name string, a AccountChange) (Account, error) {
 	var check checker
 	check.line("display name", a.DisplayName, 1, maxDisplay)
@@ -63,7 +62,6 @@ func (u updateAccount) Apply(tx *state.Tx) (any, error) {
 	return accountByName(context.Background(), tx, u.Name)
 }
 
-// createChannel makes a channel.
 type createChannel struct {
 	Account     int64  `json:"account"`
 	Name        string `json:"name"`
@@ -74,7 +72,8 @@ type createChannel struct {
 
 func (createChannel) Kind() string { return "catalog.channel.create/1" }
 
-// CreateChannel makes a channel. ErrNotFound for an unknown account, ErrInvalid, ErrNameTaken, ErrLimitChannels.
+// CreateChannel creates a channel. It can return ErrNotFound for an unknown account, ErrInvalid,
+// ErrNameTaken or ErrLimitChannels.
 func (c *Catalog) CreateChannel(ctx context.Context, n NewChannel) (Channel, error) {
 	var check checker
 	check.channel(n.Name)
@@ -113,7 +112,7 @@ func (n createChannel) Apply(tx *state.Tx) (any, error) {
 	return channelByID(context.Background(), tx, id)
 }
 
-// insertChannel makes a channel whose name is free.
+// insertChannel inserts a channel. The caller must have checked that its name is free.
 func insertChannel(tx *state.Tx, n createChannel) (id int64, err error) {
 	if id, err = tx.NextID("channel"); err != nil {
 		return 0, err
@@ -124,7 +123,6 @@ func insertChannel(tx *state.Tx, n createChannel) (id int64, err error) {
 	return id, err
 }
 
-// updateChannel changes a channel.
 type updateChannel struct {
 	Name        string  `json:"name"`
 	Display     *string `json:"display,omitempty"`
@@ -134,7 +132,7 @@ type updateChannel struct {
 
 func (updateChannel) Kind() string { return "catalog.channel.update/1" }
 
-// UpdateChannel changes a channel. ErrNotFound, ErrInvalid, ErrElsewhere.
+// UpdateChannel updates a channel. It can return ErrNotFound, ErrInvalid or ErrElsewhere.
 func (c *Catalog) UpdateChannel(ctx context.Context, name string, u ChannelChange) (Channel, error) {
 	var check checker
 	check.line("display name", u.DisplayName, 1, maxDisplay)
@@ -158,15 +156,14 @@ func (u updateChannel) Apply(tx *state.Tx) (any, error) {
 	return channelByName(context.Background(), tx, u.Name)
 }
 
-// deleteChannel deletes a channel with its videos.
 type deleteChannel struct {
 	Name string `json:"name"`
 }
 
 func (deleteChannel) Kind() string { return "catalog.channel.delete/1" }
 
-// DeleteChannel deletes a channel with its videos. What lies outside of the catalog is the caller's to remove. ErrNotFound,
-// ErrLastChannel, ErrLiveRunning, ErrDeclared, ErrElsewhere.
+// DeleteChannel deletes a channel and its videos. The caller must delete the files that the result
+// lists. It can return ErrNotFound, ErrLastChannel, ErrLiveRunning, ErrDeclared or ErrElsewhere.
 func (c *Catalog) DeleteChannel(ctx context.Context, name string) (Removed, error) {
 	return state.Do[Removed](ctx, c.proposer, deleteChannel{name})
 }

@@ -8,29 +8,31 @@ import (
 	"shoal/cluster/state"
 )
 
-// ChannelFilter says which channels are listed.
+// ChannelFilter selects the channels to list.
 type ChannelFilter struct {
 	Whose   Whose
-	Account string // its name; "" for all
-	Search  string // words, each anywhere in name, display name or description
+	Account string // account name; "" for all
+	Search  string // words that must each occur in the name, display name or description
 	Start   int
-	Count   int    // as Page
-	Sort    string // id, name, displayName, createdAt, updatedAt, with - before it for descending; "" for -createdAt
+	Count   int // see Page
+	// Sort is id, name, displayName, createdAt or updatedAt, with a "-" prefix for descending
+	// order. The default is -createdAt.
+	Sort string
 }
 
 // channelColumns are scanned by scanChannel.
 const channelColumns = `c.id, c.name, c.display, c.description, c.support, c.created, c.updated, ` + accountColumns
 
-// channelTables go with channelColumns.
+// channelTables is the FROM clause for channelColumns.
 const channelTables = ` FROM channel c JOIN account a ON a.id = c.account_id`
 
-// into gives where channelColumns are scanned to; times holds four.
+// into returns the scan destinations for channelColumns. The timestamps go into times.
 func (c *Channel) into(times *[4]int64) []any {
 	return append([]any{&c.ID, &c.Name, &c.DisplayName, &c.Description, &c.Support, &times[0], &times[1]},
 		c.Account.into(&times[2], &times[3])...)
 }
 
-// at takes the times that were scanned.
+// at sets the channel's timestamps from the values that were scanned into times.
 func (c *Channel) at(times *[4]int64) {
 	c.Created, c.Updated = moment(times[0]), moment(times[1])
 	c.Account.Created, c.Account.Updated = moment(times[2]), moment(times[3])
@@ -66,7 +68,7 @@ func channelByID(ctx context.Context, q state.Querier, id int64) (Channel, error
 	return one(ctx, q, "the channel", scanChannel, `SELECT `+channelColumns+channelTables+` WHERE c.id = ?`, id)
 }
 
-// Account reads an account by its name, in either case of letters. ErrNotFound.
+// Account returns the account with a name, ignoring case, or ErrNotFound.
 func (c *Catalog) Account(ctx context.Context, name string) (Account, error) {
 	return read(ctx, c, func(q state.Querier) (Account, error) {
 		a, err := accountByName(ctx, q, name)
@@ -77,7 +79,7 @@ func (c *Catalog) Account(ctx context.Context, name string) (Account, error) {
 	})
 }
 
-// AccountByID reads an account by its number. ErrNotFound.
+// AccountByID returns the account with an ID, or ErrNotFound.
 func (c *Catalog) AccountByID(ctx context.Context, id int64) (Account, error) {
 	return read(ctx, c, func(q state.Querier) (Account, error) {
 		a, err := one(ctx, q, "the account", scanAccount, `SELECT `+accountColumns+` FROM account a WHERE a.id = ?`, id)
@@ -88,13 +90,13 @@ func (c *Catalog) AccountByID(ctx context.Context, id int64) (Account, error) {
 	})
 }
 
-// Accounts lists this instance's accounts, oldest first, and counts them all.
+// Accounts returns a page of local accounts, oldest first, and their total number.
 func (c *Catalog) Accounts(ctx context.Context, p Page) (accounts []Account, total int, err error) {
 	limit, offset := p.limits()
 	return pages(ctx, c, "the accounts", scanAccount, accountColumns, ` FROM account a WHERE `+ours("a.name"), nil, ` ORDER BY a.id`, limit, offset)
 }
 
-// Channel reads a channel by its name, in either case of letters. ErrNotFound.
+// Channel returns the channel with a name, ignoring case, or ErrNotFound.
 func (c *Catalog) Channel(ctx context.Context, name string) (Channel, error) {
 	return read(ctx, c, func(q state.Querier) (Channel, error) {
 		ch, err := channelByName(ctx, q, name)
@@ -107,7 +109,7 @@ func (c *Catalog) Channel(ctx context.Context, name string) (Channel, error) {
 	})
 }
 
-// ChannelsNamed reads those of some channels that are here, by their names in either case of letters.
+// ChannelsNamed returns the channels with the given names, ignoring case. It skips unknown names.
 func (c *Catalog) ChannelsNamed(ctx context.Context, names ...string) ([]Channel, error) {
 	text, err := json.Marshal(names)
 	if err != nil {
@@ -122,7 +124,7 @@ func (c *Catalog) ChannelsNamed(ctx context.Context, names ...string) ([]Channel
 	})
 }
 
-// ChannelByID reads a channel by its number. ErrNotFound.
+// ChannelByID returns the channel with an ID, or ErrNotFound.
 func (c *Catalog) ChannelByID(ctx context.Context, id int64) (Channel, error) {
 	return read(ctx, c, func(q state.Querier) (Channel, error) {
 		ch, err := channelByID(ctx, q, id)
@@ -139,7 +141,8 @@ var channelSorts = map[string]string{
 	"id": "c.id", "name": "c.name", "displayName": "c.display COLLATE NOCASE", "createdAt": "c.created", "updatedAt": "c.updated",
 }
 
-// Channels lists channels, and counts all that the filter lets through. ErrInvalid for an unknown sort.
+// Channels returns a page of the channels that match f, and the total number of matches. It returns
+// ErrInvalid for an unknown sort key.
 func (c *Catalog) Channels(ctx context.Context, f ChannelFilter) (channels []Channel, total int, err error) {
 	from, args := channelTables+` WHERE 1`, []any{}
 	switch f.Whose {

@@ -7,17 +7,18 @@ import (
 	"time"
 )
 
-// Chapter is a part of a video that its description names.
+// Chapter is a section of a video, as listed in its description.
 type Chapter struct {
 	Start, End time.Duration
 	Title      string
 }
 
-// chapterLine is a moment ("2:03", "1:02:03") and what begins there.
+// chapterLine matches a timestamp ("2:03", "1:02:03") followed by a title.
 var chapterLine = regexp.MustCompile(`^(?:(\d{1,2}):)?(\d{1,2}):(\d{2})\s+(\S.{0,99})`)
 
-// Chapters reads the parts of a recording from its description: the first lines that begin with a moment, one after another. They are
-// two at least, in their order, and within the video. PeerTube reads the same (packages/core-utils, parseChapters).
+// Chapters parses a recorded video's chapters from the first run of description lines that start
+// with a timestamp, as PeerTube does (packages/core-utils, parseChapters). It returns nil unless
+// there are at least two, in ascending order and within the video's duration.
 func (v *Video) Chapters() []Chapter {
 	if v.IsLive {
 		return nil
@@ -33,7 +34,7 @@ func (v *Video) Chapters() []Chapter {
 		}
 		var start time.Duration
 		for _, part := range m[1:4] {
-			n, _ := strconv.Atoi(part) // digits, or none
+			n, _ := strconv.Atoi(part) // digits, or empty for 0
 			start = start*60 + time.Duration(n)*time.Second
 		}
 		if n := len(all); start >= v.Duration || n > 0 && start <= all[n-1].Start {

@@ -14,20 +14,23 @@ import (
 
 // Patterns of names and keys.
 var (
-	// userName and channelName are what PeerTube takes (server/core/helpers/custom-validators/users.ts, video-channels.ts).
+	// userName and channelName match what PeerTube accepts
+	// (server/core/helpers/custom-validators/users.ts, video-channels.ts).
 	userName    = regexp.MustCompile(`^[a-z0-9._]{1,50}$`)
 	channelName = regexp.MustCompile(`^[a-zA-Z0-9\-_.:]{1,50}$`)
 	language    = regexp.MustCompile(`^[a-zA-Z0-9-]{1,10}$`)
-	// aliasName and streamKey are as the configuration has them.
+	// aliasName and streamKey match the rules of the configuration file.
 	aliasName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,62}$`)
 	streamKey = regexp.MustCompile(`^[A-Za-z0-9._~-]{1,128}$`)
 )
 
-// reserved are names that the instance has for itself: its ActivityPub actor, and the owner of lives while there is no user.
+// reserved lists the instance's own names: its ActivityPub actor, and the account that owns
+// configured streams until there is an administrator.
 var reserved = []string{"peertube", systemAccount}
 
-// Lengths, in UTF-16 code units, never fewer than PeerTube counts (server/core/initializers/constants.ts, CONSTRAINTS_FIELDS): other
-// instances refuse what is longer.
+// Length limits (PeerTube's server/core/initializers/constants.ts, CONSTRAINTS_FIELDS). Remote
+// instances reject longer values. Lengths are in UTF-16 code units, a count that is never lower
+// than PeerTube's.
 const (
 	minVideoName, maxVideoName = 3, 120
 	maxVideoDescription        = 10000
@@ -41,14 +44,15 @@ const (
 	maxShort                   = 250
 	maxLong                    = 50000
 	maxEmail                   = 320
-	maxPasswords               = 100 // of a video
+	maxPasswords               = 100 // per video
 	maxUnits                   = 1 << 40
 )
 
-// checker collects the first mistake of a change. Its methods tidy what they check.
+// checker validates input and records the first error. Some of its methods also normalize the value
+// in place. Those that take a pointer accept nil, which means that the field is unchanged.
 type checker struct{ mistake *state.Refusal }
 
-// err gives the mistake.
+// err returns the first error, or nil.
 func (c *checker) err() error {
 	if c.mistake == nil {
 		return nil
@@ -56,14 +60,14 @@ func (c *checker) err() error {
 	return c.mistake
 }
 
-// fail notes a mistake, unless there is one.
+// fail records an error, unless there already is one.
 func (c *checker) fail(format string, args ...any) {
 	if c.mistake == nil {
 		c.mistake = invalid(format, args...)
 	}
 }
 
-// units is the length of a text in UTF-16 code units.
+// units returns the length of text in UTF-16 code units.
 func units(text string) int {
 	n := 0
 	for _, r := range text {
@@ -74,7 +78,7 @@ func units(text string) int {
 	return n
 }
 
-// fit cuts a text to a number of UTF-16 code units.
+// fit truncates text to at most the given number of UTF-16 code units.
 func fit(text string, most int) string {
 	n := 0
 	for i, r := range text {
@@ -88,7 +92,7 @@ func fit(text string, most int) string {
 	return text
 }
 
-// text checks a text of several lines. nil is no change.
+// text trims and checks a multi-line text.
 func (c *checker) text(what string, text *string, least, most int) {
 	if text == nil {
 		return
@@ -102,7 +106,7 @@ func (c *checker) text(what string, text *string, least, most int) {
 	}
 }
 
-// line checks a text of one line.
+// line trims and checks a single-line text.
 func (c *checker) line(what string, text *string, least, most int) {
 	if text == nil {
 		return
@@ -114,11 +118,13 @@ func (c *checker) line(what string, text *string, least, most int) {
 	}
 }
 
-// turns says whether a character changes the order in which others are shown, which may go on behind the text: so a name could make
-// the host that follows it look like another one. Texts from right to left need none.
+// turns reports whether r is a bidirectional embedding, override or isolate control. Their effect
+// can extend past the text, so a name could disguise the host that follows it. Right-to-left text
+// does not need them.
 func turns(r rune) bool { return r >= 0x202A && r <= 0x202E || r >= 0x2066 && r <= 0x2069 }
 
-// characters refuses what cannot be shown: other machines, and the state's own checks, make something else of it.
+// characters rejects invalid UTF-8, and control characters other than those in allowed. They cannot
+// be displayed, and other machines and the state's own checks would alter them.
 func (c *checker) characters(what, text, allowed string) {
 	if !utf8.ValidString(text) {
 		c.fail("The %s is not valid UTF-8: type it again.", what)
@@ -130,7 +136,7 @@ func (c *checker) characters(what, text, allowed string) {
 	}
 }
 
-// plain makes a line of a text of the program's own, whatever is in it.
+// plain turns any program-generated text into a single line of valid UTF-8.
 func plain(text string) string {
 	return strings.TrimSpace(strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) {
@@ -140,7 +146,7 @@ func plain(text string) string {
 	}, strings.ToValidUTF8(text, "?")))
 }
 
-// user checks a user's name.
+// user checks a username.
 func (c *checker) user(name string) {
 	if !userName.MatchString(name) {
 		c.fail("Invalid username: use 1 to 50 characters from a-z, 0-9, dot and underscore.")
@@ -156,7 +162,7 @@ func (c *checker) channel(name string) {
 	c.unreserved(name)
 }
 
-// unreserved refuses the instance's own names.
+// unreserved rejects the instance's own names.
 func (c *checker) unreserved(name string) {
 	for _, r := range reserved {
 		if strings.EqualFold(name, r) {
@@ -165,7 +171,7 @@ func (c *checker) unreserved(name string) {
 	}
 }
 
-// email checks an address; "" is none.
+// email checks an email address, which may be empty.
 func (c *checker) email(address *string) {
 	if address == nil {
 		return
@@ -179,7 +185,6 @@ func (c *checker) email(address *string) {
 	}
 }
 
-// role checks a role.
 func (c *checker) role(r *Role) {
 	if r != nil && (*r < Admin || *r > Ordinary) {
 		c.fail("Invalid role %d: use 0 (administrator), 1 (moderator) or 2 (user).", *r)
@@ -193,49 +198,45 @@ func (c *checker) quota(what string, n *int64) {
 	}
 }
 
-// privacy checks a privacy.
 func (c *checker) privacy(what string, p *Privacy) {
 	if p != nil && (*p < Public || *p > Protected) {
 		c.fail("Invalid %s %d: use 1 (public), 2 (unlisted), 3 (private), 4 (internal) or 5 (password protected).", what, *p)
 	}
 }
 
-// latency checks a latency mode.
 func (c *checker) latency(l *Latency) {
 	if l != nil && (*l < DefaultLatency || *l > SmallLatency) {
 		c.fail("Invalid latency mode %d: use 1 (default), 2 (high) or 3 (low).", *l)
 	}
 }
 
-// takeover checks a rule of takeover.
 func (c *checker) takeover(t *Takeover) {
 	if t != nil && *t != RefuseSecond && *t != NewestWins {
 		c.fail("Invalid takeover policy %d: use 0 (reject a second encoder) or 1 (replace the current encoder).", *t)
 	}
 }
 
-// comments checks a comments policy.
 func (c *checker) comments(n *int) {
 	if n != nil && (*n < 1 || *n > 3) {
 		c.fail("Invalid comments policy %d: use 1 (enabled), 2 (disabled) or 3 (requires approval).", *n)
 	}
 }
 
-// number checks one of PeerTube's numbers of a category or licence; 0 is none.
+// number checks a PeerTube category or licence ID, or a similar number. 0 means none.
 func (c *checker) number(what string, n *int64) {
 	if n != nil && (*n < 0 || *n > maxUnits) {
 		c.fail("Invalid %s %d: use its numeric value, or 0 for none.", what, *n)
 	}
 }
 
-// language checks a language code; "" is none.
+// language checks a language code, which may be empty.
 func (c *checker) language(code *string) {
 	if code != nil && *code != "" && !language.MatchString(*code) {
 		c.fail("Invalid language %q: use a code such as en or fr.", *code)
 	}
 }
 
-// tags checks tags, and gives them without empty and repeated ones.
+// tags checks tags, and returns them without empty and duplicate ones.
 func (c *checker) tags(tags []string) []string {
 	tidy := []string{}
 	for _, t := range tags {
@@ -254,7 +255,7 @@ func (c *checker) tags(tags []string) []string {
 	return tidy
 }
 
-// containsFold says whether there is such a tag, as the state compares them: letters of ASCII in either case are the same.
+// containsFold reports whether tags contains tag, ignoring ASCII case as the database does.
 func containsFold(tags []string, tag string) bool {
 	for _, t := range tags {
 		if asciiLower(t) == asciiLower(tag) {
@@ -264,7 +265,7 @@ func containsFold(tags []string, tag string) bool {
 	return false
 }
 
-// asciiLower is SQLite's NOCASE.
+// asciiLower folds case like SQLite's NOCASE collation.
 func asciiLower(text string) string {
 	return strings.Map(func(r rune) rune {
 		if r >= 'A' && r <= 'Z' {
@@ -274,7 +275,7 @@ func asciiLower(text string) string {
 	}, text)
 }
 
-// uuid checks a UUID, and gives its canonical form. "" is a new one.
+// uuid checks a UUID and returns its canonical form. For "", it returns a new UUID.
 func (c *checker) uuid(text string) string {
 	if text == "" {
 		return newUUID()
@@ -293,21 +294,21 @@ func (c *checker) key(key string) {
 	}
 }
 
-// alias checks an alias; "" is none.
+// alias checks an alias, which may be empty.
 func (c *checker) alias(name string) {
 	if name != "" && !aliasName.MatchString(name) {
 		c.fail("Invalid stream name %q: use 1 to 63 characters from a-z, 0-9 and hyphen, not starting with a hyphen.", name)
 	}
 }
 
-// passwords checks how many passwords there are.
+// passwords checks the number of passwords.
 func (c *checker) passwords(hashes []string) {
 	if len(hashes) > maxPasswords {
 		c.fail("Too many passwords (%d): use at most %d.", len(hashes), maxPasswords)
 	}
 }
 
-// newVideo is what every new video says of itself.
+// newVideo points to the fields that new streams and uploads have in common.
 type newVideo struct {
 	name, description, support *string
 	category, licence          *int64
@@ -315,10 +316,10 @@ type newVideo struct {
 	tags                       *[]string
 	privacy                    *Privacy // 0 for Public
 	passwords                  *[]string
-	comments                   *int // 0 for 1, on
+	comments                   *int // 0 for 1 (enabled)
 }
 
-// newVideo checks a new video, and fills in what it does not say.
+// newVideo checks a new video and fills in its defaults.
 func (c *checker) newVideo(v newVideo) {
 	*v.privacy, *v.comments = cmp.Or(*v.privacy, Public), cmp.Or(*v.comments, 1)
 	c.line("name", v.name, minVideoName, maxVideoName)

@@ -7,10 +7,13 @@ import (
 	"shoal/cluster/state"
 )
 
-// departedTables are version 6. That an account or a channel of ours is gone is news as that of its videos: whoever follows this instance, or
-// it, is told, however long they were away. Whoever gets its name later is somebody else, and nothing is told of the one before.
+// departedTables is schema version 6. It records the deletion of a local account or channel in the
+// news table (see newsTables), so that followers of the instance or of the actor are notified
+// however long they were offline. If the name is reused, the new owner is a different actor, and
+// the deletion is no longer announced.
 //
-// The broadcasts of a live that others may see no more are remembered, the last of them: each was a post for who reads posts.
+// It also records the last 20 broadcasts of a stream that is deleted or stops being public. Each
+// was announced with a post, which must be deleted too.
 const departedTables = `
 CREATE TABLE withdrawn_broadcast (
 	video TEXT NOT NULL, -- UUID, as the other
@@ -36,21 +39,24 @@ CREATE TRIGGER news_channel_named AFTER INSERT ON channel WHEN instr(NEW.name, '
 END;
 `
 
-// withdrawBroadcasts comes before the video's row changes: its broadcasts go with it.
+// withdrawBroadcasts is a trigger body. It must run before the video's row changes, because
+// deleting a video deletes its sessions.
 const withdrawBroadcasts = ` BEGIN
 	INSERT INTO withdrawn_broadcast SELECT OLD.uuid, uuid FROM session WHERE video_id = OLD.id ORDER BY start_at DESC LIMIT 20 ON CONFLICT DO NOTHING;
 END;`
 
 const (
-	// departed is how the names of such news begin, before the actor's.
+	// departed is the prefix of an actor's key in the news table. The actor's name follows it.
 	departed     = "actor/"
 	departsAgain = ` ON CONFLICT (video) DO UPDATE SET seq = excluded.seq, gone = 1, account = excluded.account, channel = excluded.channel;`
 )
 
-// Departed says whether news are of an account or a channel, and not of a video. It stands in one of the two names.
+// Departed reports whether n is about an account or a channel instead of a video. The actor's name
+// is then in Account or Channel.
 func (n *News) Departed() bool { return strings.HasPrefix(n.Video, departed) }
 
-// HasDeparted says whether there was an account or a channel of ours of a name, and is none any more.
+// HasDeparted reports whether a local account or channel with this name was deleted, and the name
+// has not been reused.
 func (c *Catalog) HasDeparted(ctx context.Context, name string) (bool, error) {
 	return read(ctx, c, func(q state.Querier) (bool, error) {
 		if ok, err := hasNews(ctx, q); err != nil || !ok {
@@ -60,7 +66,7 @@ func (c *Catalog) HasDeparted(ctx context.Context, name string) (bool, error) {
 	})
 }
 
-// WithdrawnBroadcasts lists the UUIDs of the last broadcasts of a live that is Withdrawn.
+// WithdrawnBroadcasts returns the UUIDs of the last broadcasts of a stream that is Withdrawn.
 func (c *Catalog) WithdrawnBroadcasts(ctx context.Context, uuid string) ([]string, error) {
 	return read(ctx, c, func(q state.Querier) ([]string, error) {
 		if ok, err := state.HasTable(ctx, q, "withdrawn_broadcast"); err != nil || !ok {

@@ -1,6 +1,7 @@
-// Package catalog owns the instance's facts: users, accounts, channels, videos, lives and their keys, broadcasts, log-ins
-// and settings. It changes them by commands that go through the replicated log, and reads them from this node's copy.
+// Package catalog stores users, accounts, channels, videos, live streams and their keys,
+// broadcasts, logins and settings in the replicated state. Writes are commands that go through the
+// Raft log. Reads use this node's database.
 //
-// It starts no goroutine. It holds no media (see internal/storage/blob), checks no passwords (see internal/catalog/auth), and never asks who
-// is asking: whoever calls has looked whether the caller may.
+// The catalog holds no media (see internal/storage/blob) and checks no passwords (see
+// internal/catalog/auth). Callers are responsible for authorization.
 package catalog

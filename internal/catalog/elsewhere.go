@@ -9,8 +9,9 @@ import (
 	"shoal/cluster/state"
 )
 
-// elsewhereTables are version 3: what videos, accounts and channels of other instances have beside the rows of ours. An account or
-// a channel is here for as long as it has a video here.
+// elsewhereTables is schema version 3. "Elsewhere" means remote: these tables hold the extra fields
+// of videos, accounts and channels from other instances, whose main rows share the tables of local
+// ones. A remote account or channel is kept only while it has a video here.
 const elsewhereTables = `
 CREATE TABLE elsewhere_account (
 	account_id INTEGER PRIMARY KEY REFERENCES account ON DELETE CASCADE,
@@ -44,24 +45,28 @@ CREATE INDEX channel_ours ON channel (id) WHERE instr(name, '@') = 0;
 `
 
 const (
-	// maxElsewhere is how many videos of one host are kept: the newest. Most take one to four kilobytes, on every node.
+	// maxElsewhere limits the videos kept per remote host; the newest are kept. Most take 1 to 4 kB
+	// on every node.
 	maxElsewhere = 10_000
-	// maxElsewhereText is what is kept of a description, in UTF-16 code units: PeerTube's limit.
+	// maxElsewhereText is the length that remote descriptions are truncated to, in UTF-16 code
+	// units. It is PeerTube's limit.
 	maxElsewhereText = 10_000
-	// putAtOnce and forgetAtOnce bound what one command does: others wait for it.
+	// putAtOnce and forgetAtOnce limit the videos per command, because other commands wait for it.
 	putAtOnce    = 25
 	forgetAtOnce = 100
-	// confirmAfter is how old the note of when a video was fetched is at least before it alone is written anew.
+	// confirmAfter is how old a video's fetch time must be before an unchanged video is rewritten
+	// just to update it.
 	confirmAfter = 24 * time.Hour
 )
 
-// isElsewhere says whether the name of an account or a channel is one of another instance.
+// isElsewhere reports whether an account or channel name is remote.
 func isElsewhere(name string) bool { return strings.Contains(name, "@") }
 
-// ours is isElsewhere's opposite as a condition on a column. It is that of the indexes account_ours and channel_ours.
+// ours returns the SQL condition that the name in a column is local. It must match the condition of
+// the partial indexes account_ours and channel_ours.
 func ours(column string) string { return `instr(` + column + `, '@') = 0` }
 
-// ownVideo reads a video that is to be changed. ErrElsewhere if it is not this instance's.
+// ownVideo reads a video in order to change it. It returns ErrElsewhere for a remote video.
 func ownVideo(tx *state.Tx, uuid string) (Video, error) {
 	v, err := videoByUUID(context.Background(), tx, uuid)
 	if err == nil && v.Privacy == Elsewhere {
@@ -70,7 +75,8 @@ func ownVideo(tx *state.Tx, uuid string) (Video, error) {
 	return v, err
 }
 
-// ownChannel reads a channel that is to have a video. ErrNotFound too if it is not this instance's.
+// ownChannel reads a channel in order to add a video to it. It returns ErrNotFound for a remote
+// channel too.
 func ownChannel(tx *state.Tx, id int64) (Channel, error) {
 	ch, err := channelByID(context.Background(), tx, id)
 	if err == nil && isElsewhere(ch.Name) {
@@ -79,7 +85,8 @@ func ownChannel(tx *state.Tx, id int64) (Channel, error) {
 	return ch, err
 }
 
-// yield takes away a video of another instance that has the UUID of a new one of ours: nobody elsewhere can keep a UUID from us.
+// yield deletes any remote video that has the UUID of a new local one, so that a remote instance
+// cannot block a UUID.
 func yield(tx *state.Tx, uuid string) error {
 	id, err := one(context.Background(), tx, "owner of UUID", value[int64], `SELECT id FROM video WHERE uuid = ? AND privacy = ?`, uuid, Elsewhere)
 	if isNotFound(err) {
@@ -91,10 +98,11 @@ func yield(tx *state.Tx, uuid string) error {
 	return removeElsewhere(tx, id)
 }
 
-// elsewhereStep is the version of the schema with which the tables came.
+// elsewhereStep is the schema version that added elsewhereTables.
 const elsewhereStep = 3
 
-// errNotYet refuses what needs the tables of a step while nodes with an older program keep them away.
+// errNotYet returns state.ErrNotYet if a schema step has not been applied, because some nodes still
+// run an older release.
 func errNotYet(tx *state.Tx, step int) error {
 	if tx.Versions().Schemas["catalog"] < step {
 		return state.ErrNotYet
@@ -102,8 +110,8 @@ func errNotYet(tx *state.Tx, step int) error {
 	return nil
 }
 
-// locate adds to videos what those of other instances have beside. The tables are looked at only if there are some: before
-// that they may be missing.
+// locate fills in the extra fields of the remote videos in the slice. It queries the remote tables
+// only if there is such a video, because they may not exist otherwise.
 func locate(ctx context.Context, q state.Querier, videos []Video) error {
 	at := map[int64]*Video{}
 	for i := range videos {
@@ -142,7 +150,7 @@ func locate(ctx context.Context, q state.Querier, videos []Video) error {
 	return readFiles(ctx, q, at, numbers)
 }
 
-// locateChannels is locate for channels.
+// locateChannels fills in the URLs of the remote channels in the slice.
 func locateChannels(ctx context.Context, q state.Querier, channels []Channel) (err error) {
 	for i := range channels {
 		ch := &channels[i]
@@ -161,12 +169,12 @@ func locateChannels(ctx context.Context, q state.Querier, channels []Channel) (e
 	return nil
 }
 
-// locate adds to a channel what one of another instance has beside.
+// locate copies a remote channel's URLs to ch.
 func (a *elsewhereActor) locate(ch *Channel) {
 	ch.URL, ch.Avatar, ch.Banner = a.URL, a.Avatar, a.Banner
 }
 
-// locateAccount is locate for an account.
+// locateAccount fills in the URLs of an account, if it is remote.
 func locateAccount(ctx context.Context, q state.Querier, a *Account) error {
 	if !isElsewhere(a.Name) {
 		return nil
@@ -176,7 +184,7 @@ func locateAccount(ctx context.Context, q state.Querier, a *Account) error {
 	return err
 }
 
-// elsewhereByID gives where an "account" or a "channel" of another instance is, and its pictures.
+// elsewhereByID returns the URL and image URLs of a remote actor. kind is "account" or "channel".
 func elsewhereByID(ctx context.Context, q state.Querier, kind string, id int64) (elsewhereActor, error) {
 	return one(ctx, q, "remote "+kind, func(s scanner) (a elsewhereActor, err error) {
 		err = s.Scan(&a.URL, &a.Avatar, &a.Banner)
@@ -184,7 +192,7 @@ func elsewhereByID(ctx context.Context, q state.Querier, kind string, id int64) 
 	}, `SELECT url, avatar, banner FROM elsewhere_`+kind+` WHERE `+kind+`_id = ?`, id)
 }
 
-// VideoElsewhere reads a video of another instance by its id there. ErrNotFound.
+// VideoElsewhere returns the remote video with an ActivityPub ID, or ErrNotFound.
 func (c *Catalog) VideoElsewhere(ctx context.Context, url string) (Video, error) {
 	return read(ctx, c, func(q state.Querier) (Video, error) {
 		if some, err := anyElsewhere(ctx, q); err != nil || !some {
@@ -198,7 +206,8 @@ func (c *Catalog) VideoElsewhere(ctx context.Context, url string) (Video, error)
 	})
 }
 
-// VideoOfElsewhere reads some video of an account or a channel of another instance, by its id there. ErrNotFound.
+// VideoOfElsewhere returns any one video of the remote account or channel with an ActivityPub ID,
+// or ErrNotFound.
 func (c *Catalog) VideoOfElsewhere(ctx context.Context, actor string) (Video, error) {
 	return read(ctx, c, func(q state.Querier) (Video, error) {
 		if some, err := anyElsewhere(ctx, q); err != nil || !some {
@@ -212,7 +221,7 @@ func (c *Catalog) VideoOfElsewhere(ctx context.Context, actor string) (Video, er
 	})
 }
 
-// anyElsewhere says whether there are videos of other instances: before that, the tables may be missing.
+// anyElsewhere reports whether there are any remote videos. If not, their tables may not exist.
 func anyElsewhere(ctx context.Context, q state.Querier) (some bool, err error) {
 	return one(ctx, q, "video IDs", value[bool], `SELECT EXISTS (SELECT 1 FROM tally WHERE kind = 0 AND of = 0 AND class >= ?)`, Elsewhere*256)
 }

@@ -8,7 +8,8 @@ import (
 	"shoal/cluster/state"
 )
 
-// removeElsewhere deletes videos of other instances: in one statement, since making one costs as much as a deletion.
+// removeElsewhere deletes remote videos. It uses one statement for all, because preparing a
+// statement costs as much as a deletion.
 func removeElsewhere(tx *state.Tx, ids ...int64) error {
 	if len(ids) == 0 {
 		return nil
@@ -33,7 +34,7 @@ func removeElsewhere(tx *state.Tx, ids ...int64) error {
 	return nil
 }
 
-// tidyActors deletes a channel and an account of another instance that have no video here any more.
+// tidyActors deletes a remote channel and account if they have no videos left.
 func tidyActors(tx *state.Tx, channel, account int64) error {
 	if _, err := tx.Exec(`DELETE FROM channel WHERE id = ?1 AND NOT EXISTS (SELECT 1 FROM video WHERE channel_id = ?1)`, channel); err != nil {
 		return err
@@ -42,15 +43,15 @@ func tidyActors(tx *state.Tx, channel, account int64) error {
 	return err
 }
 
-// dropElsewhere deletes videos of other instances.
+// dropElsewhere deletes remote videos.
 type dropElsewhere struct {
 	URLs []string `json:"urls"`
 }
 
 func (dropElsewhere) Kind() string { return "catalog.elsewhere.drop/1" }
 
-// DropElsewhere deletes videos of other instances by their ids there, and says how many were here. Whether who asks for it may is
-// the caller's to see.
+// DropElsewhere deletes the remote videos with the given ActivityPub IDs, and returns how many
+// existed. The caller must check that the deletion is authorized.
 func (c *Catalog) DropElsewhere(ctx context.Context, urls ...string) (n int, err error) {
 	here, err := read(ctx, c, func(q state.Querier) (here []string, err error) {
 		if some, err := anyElsewhere(ctx, q); err != nil || !some {
@@ -92,16 +93,16 @@ func (d dropElsewhere) Apply(tx *state.Tx) (any, error) {
 	return len(ids), removeElsewhere(tx, ids...)
 }
 
-// forgetElsewhere deletes some videos of one host, or of one account or channel.
+// forgetElsewhere deletes up to Most videos of one remote host, account or channel.
 type forgetElsewhere struct {
 	Host  string `json:"host,omitempty"`
-	Actor string `json:"actor,omitempty"` // its id
+	Actor string `json:"actor,omitempty"` // ActivityPub ID
 	Most  int    `json:"most"`
-	// But are accounts and channels whose videos stay, by their ids.
+	// But lists the ActivityPub IDs of accounts and channels whose videos are kept.
 	But []string `json:"but,omitempty"`
 }
 
-// which gives their numbers, oldest first.
+// which returns the IDs of the videos to delete, oldest first.
 func (f forgetElsewhere) which(ctx context.Context, q state.Querier) ([]int64, error) {
 	of := func(actors string) string {
 		return `SELECT id FROM video WHERE account_id IN (SELECT account_id FROM elsewhere_account WHERE url IN (` + actors + `))
@@ -122,13 +123,15 @@ func (f forgetElsewhere) which(ctx context.Context, q state.Querier) ([]int64, e
 
 func (forgetElsewhere) Kind() string { return "catalog.elsewhere.forget/1" }
 
-// ForgetElsewhere deletes all videos of a host but those of some accounts and channels, by their ids, with their channels and
-// accounts, and says how many there were. Others' changes come in between.
+// ForgetElsewhere deletes a host's videos, along with their channels and accounts, and returns how
+// many videos it deleted. It keeps those of the accounts and channels whose ActivityPub IDs are in
+// but. It works in batches, so other commands can run in between.
 func (c *Catalog) ForgetElsewhere(ctx context.Context, host string, but ...string) (n int, err error) {
 	return c.forget(ctx, forgetElsewhere{Host: strings.ToLower(host), Most: forgetAtOnce, But: but})
 }
 
-// ForgetActorElsewhere deletes all videos of an account or a channel of another instance, by its id, as ForgetElsewhere.
+// ForgetActorElsewhere is like ForgetElsewhere, for the remote account or channel with an
+// ActivityPub ID.
 func (c *Catalog) ForgetActorElsewhere(ctx context.Context, url string, but ...string) (n int, err error) {
 	return c.forget(ctx, forgetElsewhere{Actor: url, Most: forgetAtOnce, But: but})
 }

@@ -8,7 +8,7 @@ import (
 	"shoal/cluster/state"
 )
 
-// filesTables are version 8: RemoteFiles, as JSON, of the videos that have any.
+// filesTables is schema version 8. It stores RemoteFiles as JSON, for the videos that have any.
 const filesTables = `
 CREATE TABLE elsewhere_files (
 	video_id INTEGER PRIMARY KEY REFERENCES video ON DELETE CASCADE,
@@ -18,32 +18,33 @@ CREATE TABLE elsewhere_files (
 
 const (
 	filesStep = 8
-	// maxCaptionURLs is how many bytes the addresses of a video's captions have together. One of PeerTube's has a hundred.
+	// maxCaptionURLs limits the total length of a video's caption URLs, in bytes. A PeerTube
+	// caption URL has about 100.
 	maxCaptionURLs = 4000
 )
 
-// RemoteFiles are what players take of another instance's video beside its playlist.
+// RemoteFiles holds the files of a remote video that players need besides its playlist.
 type RemoteFiles struct {
-	File     RemoteFile      `json:"file,omitzero"` // of one without a playlist
+	File     RemoteFile      `json:"file,omitzero"` // for a video without a playlist
 	Captions []RemoteCaption `json:"captions,omitempty"`
 }
 
-// RemoteFile is all of a video in one file: a "web video" of PeerTube.
+// RemoteFile is a whole video in one file, which PeerTube calls a "web video".
 type RemoteFile struct {
 	URL       string `json:"url"`
 	MediaType string `json:"mediaType"`
 	Width     int    `json:"width"`
-	Height    int    `json:"height"` // 0 for sound alone
+	Height    int    `json:"height"` // 0 for audio only
 	Bytes     int64  `json:"bytes"`
 }
 
-// RemoteCaption is where the WebVTT of a language is.
+// RemoteCaption locates the WebVTT file for one language.
 type RemoteCaption struct {
 	Language string `json:"language"`
 	URL      string `json:"url"`
 }
 
-// CaptionURL is where the captions in a language are; "" if there are none.
+// CaptionURL returns the URL of the captions in a language, or "" if there are none.
 func (f RemoteFiles) CaptionURL(language string) string {
 	if i := slices.IndexFunc(f.Captions, func(c RemoteCaption) bool { return c.Language == language }); i >= 0 {
 		return f.Captions[i].URL
@@ -51,7 +52,8 @@ func (f RemoteFiles) CaptionURL(language string) string {
 	return ""
 }
 
-// bounded gives what is kept: each language once, and the first ones of many.
+// bounded returns f without duplicate caption languages, and with only the first captions that fit
+// the limits.
 func (f RemoteFiles) bounded() RemoteFiles {
 	kept, room := RemoteFiles{File: f.File}, maxCaptionURLs
 	for _, c := range f.Captions {
@@ -62,7 +64,7 @@ func (f RemoteFiles) bounded() RemoteFiles {
 	return kept
 }
 
-// writeFiles notes those of a video, instead of what it had.
+// writeFiles replaces a remote video's files.
 func writeFiles(tx *state.Tx, id int64, f RemoteFiles) error {
 	if tx.Versions().Schemas["catalog"] < filesStep {
 		return nil
@@ -78,7 +80,7 @@ func writeFiles(tx *state.Tx, id int64, f RemoteFiles) error {
 	return err
 }
 
-// readFiles adds theirs to videos of other instances, by their numbers.
+// readFiles fills in the files of remote videos. numbers holds their IDs as query arguments.
 func readFiles(ctx context.Context, q state.Querier, videos map[int64]*Video, numbers []any) error {
 	if ok, err := state.HasTable(ctx, q, "elsewhere_files"); err != nil || !ok {
 		return err

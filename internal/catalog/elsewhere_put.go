@@ -13,7 +13,7 @@ import (
 	"shoal/cluster/state"
 )
 
-// elsewhereVideo is a video of another instance as it stands in a log.
+// elsewhereVideo is a remote video as encoded in the Raft log.
 type elsewhereVideo struct {
 	URL         string         `json:"url"`
 	Host        string         `json:"host"`
@@ -49,7 +49,7 @@ type elsewhereVideo struct {
 	Files       RemoteFiles    `json:"files,omitzero"`
 }
 
-// elsewhereActor is an account or a channel of another instance as it stands in a log.
+// elsewhereActor is a remote account or channel as encoded in the Raft log.
 type elsewhereActor struct {
 	Name        string `json:"name"`
 	URL         string `json:"url"`
@@ -60,8 +60,9 @@ type elsewhereActor struct {
 	Banner      string `json:"banner,omitempty"`
 }
 
-// Tidy brings a stranger's text into the form in which ours are: nobody is there to type it again.
-// It has at most so many characters, and no control characters, nor such as turn around what is read beside it.
+// Tidy sanitizes remote text to meet the rules for local text, because nobody can be asked to
+// correct it. It removes control characters and bidirectional controls, and truncates the text to
+// most UTF-16 code units. Newlines become spaces unless lines is set.
 func Tidy(text string, most int, lines bool) string {
 	text = strings.Map(func(r rune) rune {
 		switch {
@@ -77,7 +78,7 @@ func Tidy(text string, most int, lines bool) string {
 	return strings.TrimSpace(fit(strings.TrimSpace(text), most))
 }
 
-// elsewhereOf gives a video the form in which it stands in a log.
+// elsewhereOf sanitizes a remote video and converts it to its log encoding.
 func elsewhereOf(v *Video) elsewhereVideo {
 	r, account := v.Remote, &v.Channel.Account
 	e := elsewhereVideo{
@@ -102,14 +103,15 @@ func elsewhereOf(v *Video) elsewhereVideo {
 			e.Tags = append(e.Tags, t)
 		}
 	}
-	// The picture's version is a sum of its address: another picture has another one.
+	// The thumbnail's version is a hash of its URLs, which change when the image does.
 	sum := fnv.New32a()
-	_, _ = sum.Write([]byte(r.Thumbnail + " " + r.Preview)) // a sum does not fail
+	_, _ = sum.Write([]byte(r.Thumbnail + " " + r.Preview)) // never fails
 	e.Poster = int64(sum.Sum32()) + 1
 	return e
 }
 
-// elsewhere checks a video of another instance: what cannot be tidied is a mistake of the program that read it.
+// elsewhere validates a remote video. A fault that sanitizing cannot fix is a bug in the code that
+// parsed the video.
 func (c *checker) elsewhere(e *elsewhereVideo) {
 	if e.Host == "" || e.URL == "" || e.UUID == "" {
 		c.fail("A remote video requires an ID, a host and a UUID.")
@@ -131,17 +133,19 @@ func (c *checker) elsewhere(e *elsewhereVideo) {
 	c.comments(&e.Comments)
 }
 
-// putElsewhere writes videos of other instances.
+// putElsewhere inserts or updates remote videos.
 type putElsewhere struct {
 	Videos []elsewhereVideo `json:"videos"`
 }
 
 func (putElsewhere) Kind() string { return "catalog.elsewhere.put/1" }
 
-// PutElsewhere writes videos of other instances, new ones or changed ones, with their accounts and channels: each has Remote,
-// URLs and names of the form name@host. One that is as it stands here already writes nothing, nor does one that is older by its time
-// of update. It gives the ids of those that are left
-// out, since something in them is not allowed, another video has their UUID, or their host has as many newer ones as are kept.
+// PutElsewhere inserts or updates remote videos, with their accounts and channels. Each video must
+// have Remote set, and its actors must have URLs and names of the form name@host. A video that is
+// unchanged, or older than the stored version, causes no write.
+//
+// It returns the ActivityPub IDs of the videos that it skipped because they are invalid, their UUID
+// belongs to another video, or their host has reached its limit with newer videos.
 func (c *Catalog) PutElsewhere(ctx context.Context, videos []Video) (left []string, err error) {
 	all := make([]elsewhereVideo, 0, len(videos))
 	for i := range videos {
@@ -187,11 +191,11 @@ func (c *Catalog) PutElsewhere(ctx context.Context, videos []Video) (left []stri
 	return left, c.putRemoteSchedules(ctx, videos)
 }
 
-// known says whether a video stands here as it is told of.
+// known reports whether the stored video v makes writing e unnecessary.
 func (e elsewhereVideo) known(v *Video) bool {
 	is := elsewhereOf(v)
 	if e.Updated < is.Updated {
-		return true // a later word came first
+		return true // a newer version is already stored
 	}
 	if e.Fetched-is.Fetched >= confirmAfter.Milliseconds() {
 		return false
@@ -217,7 +221,7 @@ func (p putElsewhere) Apply(tx *state.Tx) (any, error) {
 	return left, nil
 }
 
-// put writes one video. ok is false if it is left out.
+// put writes one video. ok is false if it was skipped.
 func (e elsewhereVideo) put(tx *state.Tx) (ok bool, err error) {
 	ctx := context.Background()
 	now, err := elsewhereByURL(ctx, tx, e.URL)
@@ -225,11 +229,11 @@ func (e elsewhereVideo) put(tx *state.Tx) (ok bool, err error) {
 		return false, err
 	}
 	if now.ID != 0 && e.Updated < millis(now.Updated) {
-		return true, nil // a later word came first
+		return true, nil // a newer version is already stored
 	}
 	if now.UUID != e.UUID {
 		if _, err := videoByUUID(ctx, tx, e.UUID); !isNotFound(err) {
-			return false, err // another one's
+			return false, err // the UUID belongs to another video
 		}
 		if now.ID != 0 {
 			if err := removeElsewhere(tx, now.ID); err != nil {
@@ -279,7 +283,8 @@ func (e elsewhereVideo) put(tx *state.Tx) (ok bool, err error) {
 	return true, tidyActors(tx, now.Channel.ID, now.Channel.Account.ID)
 }
 
-// room says whether a new video may come: if its host has as many as are kept, the oldest goes, unless this one is older.
+// room reports whether a new video can be stored. If its host is at the limit, room deletes the
+// host's oldest video, unless the new one is no newer than that.
 func (e elsewhereVideo) room(tx *state.Tx) (bool, error) {
 	var n, oldest, published int64
 	if err := tx.QueryRow(`SELECT count(*) FROM elsewhere_video WHERE host = ?`, e.Host).Scan(&n); err != nil {
@@ -298,7 +303,8 @@ func (e elsewhereVideo) room(tx *state.Tx) (bool, error) {
 	return true, removeElsewhere(tx, oldest)
 }
 
-// put writes an account, or the channel of one, and gives its number.
+// put inserts or updates an actor and returns its ID. The actor is an account if account is 0, and
+// otherwise a channel of that account.
 func (a elsewhereActor) put(tx *state.Tx, account int64) (id int64, err error) {
 	table, same := "account", `display = ?1 AND description = ?2 AND ?3 = '' AND ?4 = 0`
 	if account != 0 {

@@ -6,7 +6,8 @@ import (
 	"shoal/cluster/state"
 )
 
-// foundTables are version 7: which videos of other instances are here only since somebody has looked for them by their address.
+// foundTables is schema version 7. It marks the remote videos that are stored only because someone
+// searched for their URL.
 const foundTables = `
 CREATE TABLE elsewhere_found (
 	video_id INTEGER PRIMARY KEY REFERENCES video ON DELETE CASCADE
@@ -15,11 +16,12 @@ CREATE TABLE elsewhere_found (
 
 const (
 	foundStep = 7
-	// maxFound is how many of them are kept, of all hosts: the last that were looked for. Anybody who may search can bring more.
+	// maxFound limits those videos across all hosts, because anyone who can search can add more.
+	// The most recently added are kept.
 	maxFound = 2000
 )
 
-// isFound says whether a video of another instance is here for that reason alone.
+// isFound reports whether a remote video is stored only because of a search.
 func isFound(ctx context.Context, q state.Querier, id int64) (bool, error) {
 	if ok, err := state.HasTable(ctx, q, "elsewhere_found"); err != nil || !ok {
 		return false, err
@@ -27,7 +29,8 @@ func isFound(ctx context.Context, q state.Querier, id int64) (bool, error) {
 	return one(ctx, q, "source of remote video", value[bool], `SELECT EXISTS (SELECT 1 FROM elsewhere_found WHERE video_id = ?)`, id)
 }
 
-// find notes why a video is here. One that is followed, too, stays for that; of those that are not the oldest goes, if there are too many.
+// find records why a video is stored. A video that also arrives through a follow loses its search
+// mark. If too many videos have the mark, the oldest are deleted.
 func (e *elsewhereVideo) find(tx *state.Tx, id int64, isNew bool) error {
 	if tx.Versions().Schemas["catalog"] < foundStep {
 		return nil

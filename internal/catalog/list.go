@@ -12,78 +12,84 @@ import (
 	"shoal/cluster/state"
 )
 
-// Viewer is who looks at a list. The zero Viewer is somebody who is not logged in.
+// Viewer identifies who is requesting a list. The zero Viewer is not logged in.
 type Viewer struct {
 	UserID   int64
 	Role     Role
 	LoggedIn bool
 }
 
-// moderates says whether the viewer may see everything.
+// moderates reports whether the viewer is a moderator or administrator, who may see everything.
 func (v Viewer) moderates() bool { return v.LoggedIn && v.Role <= Moderator }
 
-// VideoFilter says which videos are listed.
+// VideoFilter selects the videos to list.
 type VideoFilter struct {
 	Viewer Viewer
 	Whose  Whose
-	Host   string // of another instance, in lower case; "" for all
+	Host   string // remote host, in lower case; "" for all
 
-	Account string // its name; "" for all
-	Channel string // likewise
-	OwnedBy int64  // a user; 0 for all
-	// Channels are the names of those whose videos are listed; nil for all. With it the three before do not count.
+	Account string // account name; "" for all
+	Channel string // channel name; "" for all
+	OwnedBy int64  // user ID; 0 for all
+	// Channels, if not nil, limits the list to the channels with these names. It overrides Account,
+	// Channel and OwnedBy.
 	Channels []string
 
 	IsLive *bool
 	NSFW   *bool
-	// States are those wanted; none means Published alone, which leaves out lives that wait or have ended.
+	// States lists the states to include. The default is Published only, which omits streams that
+	// are waiting or have ended.
 	States []VideoState
 	// OnlyScheduled leaves out the waiting streams that have no upcoming start time.
 	OnlyScheduled bool
 	// ByNextStart replaces Sort and lists only streams: scheduled ones first, the earliest first, and
 	// then the others, the newest first.
 	ByNextStart bool
-	// Privacies are those wanted; none means all that are listed for the viewer: Public, Internal too for who is logged in,
-	// all for owners who list what is theirs. Others than these are only listed for moderators and admins.
+	// Privacies lists the privacy settings to include. The default is all that the viewer may list:
+	// Public, also Internal if logged in, and everything for owners listing their own videos. Only
+	// moderators and administrators can list more than that.
 	Privacies []Privacy
 
-	// Without leaves out whom the viewer mutes, unless it is them who are listed.
+	// Without omits the videos of muted accounts and hosts, unless the list is for one account,
+	// channel or owner.
 	Without Muted
 
-	Search     string   // words of name, tags and description, each by its beginning, in either case, with or without accents
-	Tags       []string // videos with any of them
-	AllTags    []string // videos with every one of them
+	// Search matches word prefixes in the name, tags and description, ignoring case and accents.
+	Search     string
+	Tags       []string // videos with any of these tags
+	AllTags    []string // videos with all of these tags
 	Categories []int64
 	Licences   []int64
 	Languages  []string
 	UUIDs      []string
-	// Published and Original are when the video was published, here and for the first time.
+	// Published and Original filter by publication date and by original publication date.
 	Published, Original Span
 	MinDuration         time.Duration
-	MaxDuration         time.Duration // 0 for any
+	MaxDuration         time.Duration // 0 for no limit
 
 	Start int
-	Count int // as Page
-	// Sort is publishedAt, createdAt, name, duration, views or originallyPublishedAt, with - before it for descending; ""
-	// is -publishedAt. With -match those come first whose names have all that is looked for. The other names that PeerTube has are
-	// sorted by what is nearest.
+	Count int // see Page
+	// Sort is publishedAt, createdAt, name, duration, views or originallyPublishedAt, with a "-"
+	// prefix for descending order. The default is -publishedAt. With -match, videos whose names
+	// contain all the search words come first. PeerTube's other sort keys map to the nearest of
+	// these.
 	Sort string
 }
 
-// Muted are those of whom a viewer wants to see nothing.
+// Muted lists the accounts and hosts that a viewer has muted.
 type Muted struct {
 	Accounts []string // names
-	Hosts    []string // of other instances, in lower case
+	Hosts    []string // remote hosts, in lower case
 }
 
-// Span is from a time to another, both in it; zero for no bound.
+// Span is an inclusive time range. A zero time leaves that end open.
 type Span struct{ From, Until time.Time }
 
-// videoSort is what a list is sorted by.
+// videoSort describes a sort key.
 type videoSort struct {
 	column  string
 	collate string
-	index   string // over all videos
+	index   string // index that covers all videos in this order
 }
 
 var (
@@ -91,7 +97,7 @@ var (
 	byViews     = videoSort{"v.views", "", "video_views"}
 	videoSorts  = map[string]videoSort{
 		"publishedAt": byPublished,
-		"createdAt":   {"v.id", "", "video_created"}, // numbers are given in the order of time
+		"createdAt":   {"v.id", "", "video_created"}, // IDs increase with creation time
 		"name":        {"v.name", " COLLATE NOCASE", "video_name"},
 		"duration":    {"v.duration", "", "video_duration"},
 		"views":       byViews,
@@ -101,21 +107,22 @@ var (
 	}
 )
 
-// The kinds of tally.
+// Values of the kind column of the tally table (see tables).
 const (
 	tallyAll     = 0
 	tallyAccount = 1
 	tallyChannel = 2
 )
 
-// scope is what a list is a part of: all videos, an account's, a channel's, or those of several channels.
+// scope is the set of videos that a list draws from: all videos, or those of one account, one
+// channel or several channels.
 type scope struct {
 	kind int
 	id   int64
-	some []int64 // channels; nil if it is id alone
+	some []int64 // channel IDs; nil to use id
 }
 
-// condition gives the scope as SQL, and the index that keeps it in order of publication.
+// condition returns the scope's SQL condition, and the index that orders it by publication date.
 func (s scope) condition() (sql, index string) {
 	switch s.kind {
 	case tallyAccount:
@@ -129,13 +136,14 @@ func (s scope) condition() (sql, index string) {
 	return "", "video_published"
 }
 
-// class is video.class with the number of its videos in the scope.
+// class is a value of video.class (see tables), with its number of videos in the scope.
 type class struct {
 	id, n int64
 }
 
-// Videos lists videos, and counts all that the filter lets through. The order is total: with ties, the later video comes
-// first where the sort descends. ErrInvalid for an unknown sort.
+// Videos returns a page of the videos that match f, and the total number of matches. Ties are
+// broken by ID, so in a descending sort the later video comes first. It returns ErrInvalid for an
+// unknown sort key.
 func (c *Catalog) Videos(ctx context.Context, f VideoFilter) (videos []Video, total int, err error) {
 	direction := ""
 	name := f.Sort
@@ -161,17 +169,17 @@ func (c *Catalog) Videos(ctx context.Context, f VideoFilter) (videos []Video, to
 	return videos, total, err
 }
 
-// lister finds the numbers of one list's videos.
+// lister finds the video IDs for one list request.
 type lister struct {
 	ctx       context.Context
 	q         state.Querier
 	filter    VideoFilter
 	by        videoSort
 	direction string
-	muted     []int64 // accounts whose videos are left out
+	muted     []int64 // IDs of the accounts to omit
 }
 
-// ids gives the numbers of a page, and how many videos there are.
+// ids returns the video IDs of the requested page, and the total number of matches.
 func (l *lister) ids() ([]int64, int, error) {
 	where, own, err := l.scope()
 	if err != nil || where == nil {
@@ -195,7 +203,8 @@ func (l *lister) ids() ([]int64, int, error) {
 	return l.all(*where, classes)
 }
 
-// scope finds what the list is a part of, and whether it is the viewer's own; nil if there is no such thing.
+// scope resolves the filter's scope, and reports whether the viewer owns it. The scope is nil if
+// its account or channel does not exist.
 func (l *lister) scope() (where *scope, own bool, err error) {
 	f := &l.filter
 	if f.Channels != nil {
@@ -204,7 +213,7 @@ func (l *lister) scope() (where *scope, own bool, err error) {
 	if f.Account == "" && f.Channel == "" && f.OwnedBy == 0 {
 		return &scope{}, false, nil
 	}
-	// The account and the channel, if all that is asked for belongs together.
+	// Find the account or channel, provided that all the given criteria agree.
 	from, args := ` FROM account a`, []any{}
 	columns := `SELECT ?, a.id, COALESCE(a.user_id, 0)`
 	args = append(args, tallyAccount)
@@ -234,7 +243,7 @@ func (l *lister) scope() (where *scope, own bool, err error) {
 	return &found[0], f.OwnedBy != 0 && f.Viewer.LoggedIn && user == f.Viewer.UserID, nil
 }
 
-// channels is scope for several of them, but for those of whom the viewer wants to see nothing.
+// channels returns the scope for VideoFilter.Channels, without the channels of muted accounts.
 func (l *lister) channels() (where *scope, own bool, err error) {
 	muted, err := l.mutes()
 	if err != nil {
@@ -252,7 +261,7 @@ func (l *lister) channels() (where *scope, own bool, err error) {
 	return &scope{kind: tallyChannel, some: some}, false, nil
 }
 
-// classes gives those of the scope's classes that the filter lets through.
+// classes returns the scope's classes that match the filter and that the viewer may list.
 func (l *lister) classes(where scope, own bool) ([]class, error) {
 	f := &l.filter
 	states := f.States
@@ -286,7 +295,7 @@ func (l *lister) classes(where scope, own bool) ([]class, error) {
 		privacy, state, isLive, nsfw := Privacy(c.id/256), VideoState(c.id%256/4), c.id&2 != 0, c.id&1 != 0
 		elsewhere := privacy == Elsewhere
 		if elsewhere {
-			privacy = Public // there
+			privacy = Public // on its own instance
 		}
 		if elsewhere && f.Whose == Ours || !elsewhere && (f.Whose == Others || f.Host != "") {
 			return true
@@ -296,7 +305,8 @@ func (l *lister) classes(where scope, own bool) ([]class, error) {
 	}), nil
 }
 
-// mutes finds the accounts whose videos are left out: those of a host are the ones that have videos here.
+// mutes returns the IDs of the muted accounts. For a muted host, those are the accounts that have
+// videos here.
 func (l *lister) mutes() ([]int64, error) {
 	m := l.filter.Without
 	if len(m.Accounts)+len(m.Hosts) == 0 {
@@ -314,7 +324,7 @@ func (l *lister) mutes() ([]int64, error) {
 	return list(l.ctx, l.q, "muted accounts", value[int64], query+` ORDER BY 1`, args...)
 }
 
-// unmuted is the condition that leaves out the videos of whom the viewer mutes.
+// unmuted returns the SQL condition that omits the videos of muted accounts.
 func (l *lister) unmuted() string {
 	if len(l.muted) == 0 {
 		return ""
@@ -322,11 +332,12 @@ func (l *lister) unmuted() string {
 	return ` AND v.account_id NOT IN (` + numbers(l.muted) + `)`
 }
 
-// walkShare is how many videos, at most, an index over all is walked through for one of the scope: beyond it the scope's own are
-// sorted.
+// walkShare decides between two query plans. If at least one in walkShare videos matches, a list
+// scans the sort's index over all videos. Otherwise it selects the matches and sorts them.
 const walkShare = 16
 
-// all lists whole classes: each is read in order from an index, and their total is known.
+// all lists whole classes, with no further conditions. The total comes from the tally table, and
+// each class can be read in order from an index.
 func (l *lister) all(where scope, classes []class) ([]int64, int, error) {
 	limit, offset := Page{l.filter.Start, l.filter.Count}.limits()
 	total := 0
@@ -365,7 +376,7 @@ func (l *lister) all(where scope, classes []class) ([]int64, int, error) {
 		ids, err := list(l.ctx, l.q, "a list of videos", value[int64], `SELECT v.id`+from+` IN (`+ids(classes)+`)`+condition+l.order()+page)
 		return ids, total, err
 	}
-	// SQLite merges what comes in order from the index for each class, and stops at the end of the page.
+	// SQLite merges the ordered index scans of the classes, and stops at the end of the page.
 	arms := make([]string, len(classes))
 	for i, c := range classes {
 		arms[i] = fmt.Sprintf(`SELECT v.id AS id, %s AS s%s = %d%s`, l.by.column+l.by.collate, from, c.id, condition)
@@ -378,18 +389,18 @@ func (l *lister) all(where scope, classes []class) ([]int64, int, error) {
 	return ids, total, err
 }
 
-// order is the list's order, which is total.
+// order returns the ORDER BY clause, with the ID as a tie-breaker.
 func (l *lister) order() string {
 	return ` ORDER BY ` + l.by.column + l.by.collate + l.direction + `, v.id` + l.direction
 }
 
-// everywhere counts the videos of these classes outside of the scope too.
+// everywhere counts all videos in the classes, ignoring the scope.
 func (l *lister) everywhere(classes []class) (n int64, err error) {
 	return one(l.ctx, l.q, "video IDs", value[int64],
 		`SELECT COALESCE(SUM(n), 0) FROM tally WHERE kind = 0 AND of = 0 AND class IN (`+ids(classes)+`)`)
 }
 
-// ids lists the classes for SQL.
+// ids formats the IDs of classes as an SQL list.
 func ids(classes []class) string {
 	all := make([]int64, len(classes))
 	for i, c := range classes {
@@ -398,7 +409,7 @@ func ids(classes []class) string {
 	return numbers(all)
 }
 
-// numbers lists numbers for SQL.
+// numbers formats integers as an SQL list.
 func numbers(all []int64) string {
 	texts := make([]string, len(all))
 	for i, n := range all {
@@ -407,7 +418,7 @@ func numbers(all []int64) string {
 	return strings.Join(texts, ", ")
 }
 
-// some lists the videos of classes for which other conditions hold.
+// some lists the videos in the classes that also satisfy the conditions in w.
 func (l *lister) some(where scope, classes []class, w words) ([]int64, int, error) {
 	limit, offset := Page{l.filter.Start, l.filter.Count}.limits()
 	condition, _ := where.condition()
@@ -425,7 +436,7 @@ func (l *lister) some(where scope, classes []class, w words) ([]int64, int, erro
 		all, err := list(l.ctx, l.q, "a list of videos", value[int64], `SELECT v.id`+from+order, w.args...)
 		return all[min(offset, len(all)):min(offset+limit, len(all))], len(all), err
 	}
-	// What was found is counted on the way: to look for it twice would cost twice as much.
+	// Count the matches in the same query, because searching twice would double the cost.
 	total := 0
 	found, err := list(l.ctx, l.q, "a list of videos", func(s scanner) (id int64, err error) {
 		err = s.Scan(&id, &total)
@@ -459,17 +470,20 @@ func (l *lister) filtered(classes []class, conditions string, args []any) ([]int
 	return found, total, err
 }
 
-// words are the conditions that no class knows of.
+// words holds the search and filter conditions that a video's class cannot express.
 type words struct {
-	from  string // what is looked at first: SQLite would look at all videos, for each whether it is among those found
+	// from is a subquery that drives the join. Without it, SQLite would scan all videos and test
+	// each against the subquery.
+	from  string
 	where string
 	args  []any
-	named bool // found.named says whether all words are in the name
+	named bool // found.named is true if the name has all the words
 
 	bounded bool // at most mostFound videos match
 }
 
-// drive makes a query of numbers of videos the one that is looked at first, or a condition if there is one already.
+// drive adds a subquery that selects video IDs. The first one drives the join, and later ones
+// become conditions.
 func (w *words) drive(query string, args ...any) {
 	if w.from == "" {
 		w.from = `(` + query + `) AS found CROSS JOIN `
@@ -481,7 +495,7 @@ func (w *words) drive(query string, args ...any) {
 	w.args = append(w.args, args...)
 }
 
-// words gives the conditions that no class knows of; ok is false if there are none.
+// words builds the conditions that a video's class cannot express. ok is false if there are none.
 func (l *lister) words(where scope) (w words, ok bool, err error) {
 	f := &l.filter
 	if text := strings.TrimSpace(f.Search); text != "" {
@@ -523,7 +537,7 @@ func (l *lister) words(where scope) (w words, ok bool, err error) {
 	return w, w.where != "", nil
 }
 
-// between bounds a column; 0 is no bound.
+// between adds an inclusive range condition on a column. A bound of 0 is open.
 func (w *words) between(column string, least, most int64) {
 	if least != 0 {
 		w.where += ` AND ` + column + ` >= ?`

@@ -12,12 +12,14 @@ import (
 	"shoal/cluster/state"
 )
 
-// maxWaiting is how many lives of an account may wait: one for each evening of most of a year.
+// maxWaiting limits an account's waiting streams. It allows one per evening for most of a year.
 const maxWaiting = 300
 
-// NewLive is a live to be made.
+// NewLive describes a live stream to create.
 type NewLive struct {
-	UUID      string // "" for a new one; one that is there already, of the same channel, is given as it is
+	// UUID is generated if empty. If the channel already has a stream with it, that stream is
+	// returned unchanged.
+	UUID      string
 	ChannelID int64
 
 	Name           string
@@ -30,13 +32,13 @@ type NewLive struct {
 	NSFW           bool
 	Privacy        Privacy
 	PasswordHashes []string
-	Comments       int // 0 for 1, on
+	Comments       int // 0 for 1 (enabled)
 	NoDownload     bool
 
-	Key           string // "" for a new one
+	Key           string // generated if empty
 	Permanent     bool
 	SaveReplay    bool
-	ReplayPrivacy Privacy // 0 for that of the live, then
+	ReplayPrivacy Privacy // 0 for FollowStream
 	Latency       Latency // 0 for DefaultLatency
 	Takeover      Takeover
 
@@ -45,7 +47,7 @@ type NewLive struct {
 	Poster   *int64     // likewise
 }
 
-// LiveChange is what shall be different; nil leaves it as it is.
+// LiveChange is an update to a stream's live settings. Nil fields are left unchanged.
 type LiveChange struct {
 	Permanent     *bool
 	SaveReplay    *bool
@@ -55,15 +57,15 @@ type LiveChange struct {
 	Event         *EventChange
 }
 
-// newKey makes a stream key: 128 random bits in 26 characters.
+// newKey returns a new stream key: 128 random bits in 26 characters.
 func newKey() string {
 	var b [16]byte
 	rand.Read(b[:]) // never fails
 	return strings.ToLower(base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(b[:]))
 }
 
-// keyHash is what a key is found by; nil for no key. The comparison of hashes tells nobody, by its time, how much of a key
-// was right.
+// keyHash returns the hash by which a stream key is looked up, or nil for an empty key. Comparing
+// hashes keeps the lookup time from revealing how much of a key was right.
 func keyHash(key string) []byte {
 	if key == "" {
 		return nil
@@ -72,7 +74,6 @@ func keyHash(key string) []byte {
 	return h[:]
 }
 
-// createLive makes a live.
 type createLive struct {
 	UUID          string   `json:"uuid"`
 	Channel       int64    `json:"channel"`
@@ -177,7 +178,7 @@ func (n createLive) Apply(tx *state.Tx) (any, error) {
 	return videoByUUID(ctx, tx, n.UUID)
 }
 
-// known gives the live with the command's UUID, if this command comes again.
+// known returns the stream with the command's UUID, if the command is a repeat.
 func (n createLive) known(tx *state.Tx) (v Video, ok bool, err error) {
 	v, err = videoByUUID(context.Background(), tx, n.UUID)
 	switch {
@@ -191,7 +192,7 @@ func (n createLive) known(tx *state.Tx) (v Video, ok bool, err error) {
 	return v, true, nil
 }
 
-// insertLive writes a new live, which waits.
+// insertLive inserts a new stream in the WaitingForLive state.
 func insertLive(tx *state.Tx, v *Video) error {
 	v.State, v.IsLive = WaitingForLive, true
 	v.Created, v.Updated, v.Published = tx.Now(), tx.Now(), tx.Now()
@@ -208,7 +209,7 @@ func insertLive(tx *state.Tx, v *Video) error {
 	return err
 }
 
-// keyTaken says whether another live has a key.
+// keyTaken reports whether a stream other than the one with ID but has the key.
 func keyTaken(tx *state.Tx, key string, but int64) (taken bool, err error) {
 	err = tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM live WHERE key_hash = ? AND video_id <> ?)`, keyHash(key), but).Scan(&taken)
 	if err != nil {
@@ -217,7 +218,7 @@ func keyTaken(tx *state.Tx, key string, but int64) (taken bool, err error) {
 	return taken, nil
 }
 
-// manyWait says whether as many of an account's lives wait as may.
+// manyWait reports whether an account has reached maxWaiting.
 func manyWait(tx *state.Tx, account int64) (many bool, err error) {
 	err = tx.QueryRow(`SELECT COALESCE(SUM(n), 0) >= ? FROM tally WHERE kind = ? AND of = ? AND class / 4 % 64 = ?`,
 		maxWaiting, tallyAccount, account, WaitingForLive).Scan(&many)
@@ -227,7 +228,7 @@ func manyWait(tx *state.Tx, account int64) (many bool, err error) {
 	return many, nil
 }
 
-// quotaUsed says whether a user has no room for another recording.
+// quotaUsed reports whether a user's total or daily quota is used up.
 func quotaUsed(tx *state.Tx, userID int64) (bool, error) {
 	if userID == 0 {
 		return false, nil
@@ -235,13 +236,12 @@ func quotaUsed(tx *state.Tx, userID int64) (bool, error) {
 	ctx := context.Background()
 	u, err := userByID(ctx, tx, userID)
 	if err != nil || u.Quota == Unlimited && u.DailyQuota == Unlimited {
-		return false, err // a sum over all recordings of a user with many costs more than all the rest
+		return false, err // skip the costly sum over the user's recordings
 	}
 	total, today, err := usedBytes(ctx, tx, userID, tx.Now())
 	return u.Quota != Unlimited && total >= u.Quota || u.DailyQuota != Unlimited && today >= u.DailyQuota, err
 }
 
-// updateLive changes a live.
 type updateLive struct {
 	UUID          string    `json:"uuid"`
 	Permanent     *bool     `json:"permanent,omitempty"`
@@ -253,9 +253,9 @@ type updateLive struct {
 
 func (updateLive) Kind() string { return "catalog.live.update/1" }
 
-// UpdateLive changes what a live has beside what every video has. What becomes of the recording cannot be changed on the air,
-// but who may see it can. ErrNotFound if there is no such live, ErrInvalid, ErrLiveRunning, ErrDeclared for what the
-// configuration says, ErrQuota as CreateLive.
+// UpdateLive updates a stream's live settings. Permanent and SaveReplay cannot change during a
+// broadcast (ErrLiveRunning) or for a stream from a configuration file (ErrDeclared), but the
+// replay's privacy can. It can also return ErrNotFound, ErrInvalid, or ErrQuota as CreateLive does.
 func (c *Catalog) UpdateLive(ctx context.Context, uuid string, u LiveChange) (Video, error) {
 	var check checker
 	if u.ReplayPrivacy != nil && *u.ReplayPrivacy != FollowStream {
@@ -308,7 +308,7 @@ func (u updateLive) Apply(tx *state.Tx) (any, error) {
 	return touch(tx, &v)
 }
 
-// liveByUUID reads a live; ErrNotFound if the video is none.
+// liveByUUID reads a local live stream. It returns ErrNotFound for any other video.
 func liveByUUID(tx *state.Tx, uuid string) (Video, error) {
 	v, err := videoByUUID(context.Background(), tx, uuid)
 	if err == nil && v.Live == nil {
@@ -317,7 +317,7 @@ func liveByUUID(tx *state.Tx, uuid string) (Video, error) {
 	return v, err
 }
 
-// touch notes that a video was changed, and reads it.
+// touch sets a video's update time and returns the updated video.
 func touch(tx *state.Tx, v *Video) (any, error) {
 	if _, err := tx.Exec(`UPDATE video SET updated = ? WHERE id = ?`, tx.Now().UnixMilli(), v.ID); err != nil {
 		return nil, err
@@ -325,7 +325,6 @@ func touch(tx *state.Tx, v *Video) (any, error) {
 	return videoByUUID(context.Background(), tx, v.UUID)
 }
 
-// rotateKey gives a live another key.
 type rotateKey struct {
 	UUID string `json:"uuid"`
 	Key  string `json:"key"`
@@ -333,7 +332,8 @@ type rotateKey struct {
 
 func (rotateKey) Kind() string { return "catalog.live.rotate-key/1" }
 
-// RotateKey gives a live a new stream key; the old one is void at once. ErrNotFound, ErrDeclared.
+// RotateKey gives a stream a new key, which invalidates the old one immediately. It can return
+// ErrNotFound or ErrDeclared.
 func (c *Catalog) RotateKey(ctx context.Context, uuid string) (Video, error) {
 	return state.Do[Video](ctx, c.proposer, rotateKey{uuid, newKey()})
 }
@@ -355,12 +355,13 @@ func (r rotateKey) Apply(tx *state.Tx) (any, error) {
 	return touch(tx, &v)
 }
 
-// LiveByKey finds a live by its stream key. It does not judge whether the live may be published to: see BeginSession. ErrNotFound.
+// LiveByKey returns the stream with a stream key, or ErrNotFound. It does not check whether
+// publishing is allowed; see BeginSession.
 func (c *Catalog) LiveByKey(ctx context.Context, key string) (Video, error) {
 	if key == "" {
 		return Video{}, ErrNotFound
 	}
-	// A key that is wrong costs little this way, and one that is right finds the live where Video left it.
+	// Look up only the UUID. That makes a wrong key cheap, and a valid one uses Video's cache.
 	uuid, err := read(ctx, c, func(q state.Querier) (string, error) {
 		return one(ctx, q, "stream by key", value[string],
 			`SELECT v.uuid FROM live l JOIN video v ON v.id = l.video_id WHERE l.key_hash = ?`, keyHash(key))
@@ -370,7 +371,7 @@ func (c *Catalog) LiveByKey(ctx context.Context, key string) (Video, error) {
 	}
 	v, err := c.Video(ctx, uuid)
 	if err == nil && (v.Live == nil || v.Live.Key != key) {
-		err = ErrNotFound // changed in between
+		err = ErrNotFound // changed between the two reads
 	}
 	return v, err
 }

@@ -2,7 +2,7 @@ package catalog
 
 import "sync"
 
-// memo keeps what was read at one index of the state, a bounded number of values.
+// memo is a bounded cache of values that were read at one index of the replicated state.
 type memo[K comparable, V any] struct {
 	limit int
 
@@ -11,7 +11,7 @@ type memo[K comparable, V any] struct {
 	values map[K]V
 }
 
-// get gives what was kept for a key at this index.
+// get returns the value cached for key at this index.
 func (m *memo[K, V]) get(index uint64, key K) (V, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -23,7 +23,7 @@ func (m *memo[K, V]) get(index uint64, key K) (V, bool) {
 	return v, ok
 }
 
-// put keeps a value. What belongs to an earlier index goes.
+// put caches a value. It clears the cache if the index is newer or the cache is full.
 func (m *memo[K, V]) put(index uint64, key K, v V) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

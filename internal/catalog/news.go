@@ -6,10 +6,14 @@ import (
 	"shoal/cluster/state"
 )
 
-// newsTables are version 2. The news are written by triggers: whatever changes a video, now or in a command that is yet to
-// come, tells of it. A number is never given twice, since no row goes away.
+// newsTables is schema version 2. The news table is the change log from which federation notifies
+// remote instances. It has one row for each video that is or was public. Later steps and other
+// packages add rows for actors, comments and playlists.
 //
-// The names stand in the row because a video may go with its account, which is gone before the video is.
+// Triggers maintain it, so every command that changes a video is covered, including future ones.
+// The row with the highest sequence number is never deleted, so a number is never reused. A row
+// stores the account and channel names, because deleting an account removes the account's row
+// before its videos.
 const newsTables = `
 CREATE TABLE news (
 	video TEXT PRIMARY KEY, -- UUID
@@ -40,8 +44,8 @@ INSERT INTO news (video, seq, first, since, gone, account, channel)
 		FROM video v JOIN account a ON a.id = v.account_id JOIN channel c ON c.id = v.channel_id WHERE v.privacy = 1);
 `
 
-// The columns of a video that other instances show. How often it was seen is told by viewsTables, and that it was changed
-// is no change.
+// The video columns that remote instances display. View counts are handled by viewsTables, and a
+// new update time alone is not a change.
 const (
 	newsworthy = `privacy, state, is_live, nsfw, channel_id, account_id, published, original, duration, category, licence, language,
 	comments, download, aspect, poster, name, tags, support, description`
@@ -51,8 +55,9 @@ const (
 	NEW.category, NEW.licence, NEW.language, NEW.comments, NEW.download, NEW.aspect, NEW.poster, NEW.name, NEW.tags, NEW.support, NEW.description`
 )
 
-// viewsTables are version 9. That a recording was watched is news when the first digit of its views changes, so some fifty times on the
-// way to a million; others count its ratings anew, too. Those of a live go with its end.
+// viewsTables is schema version 9. It announces a recorded video's view count whenever its leading
+// digit or its length changes, about fifty times on the way to a million. That also makes remote
+// instances recount its ratings. A live stream's views are announced when it ends.
 const viewsTables = `
 CREATE TRIGGER news_viewed AFTER UPDATE OF views ON video WHEN NEW.privacy = 1 AND NOT NEW.is_live
 	AND (length(OLD.views), substr(OLD.views, 1, 1)) <> (length(NEW.views), substr(NEW.views, 1, 1)) BEGIN
@@ -60,7 +65,7 @@ CREATE TRIGGER news_viewed AFTER UPDATE OF views ON video WHEN NEW.privacy = 1 A
 END;
 `
 
-// tellOf gives a video that others may know of the next number.
+// tellOf is a trigger body that gives a public video the next sequence number.
 const tellOf = ` BEGIN
 	INSERT INTO news (video, seq, first, since, gone, account, channel)
 		SELECT NEW.uuid, n, n, n, 0, a.name, c.name FROM (SELECT coalesce(max(seq), 0) + 1 AS n FROM news), account a, channel c
@@ -69,29 +74,31 @@ const tellOf = ` BEGIN
 			account = excluded.account, channel = excluded.channel;
 END;`
 
-// tellNoMore gives one that they may know of no more the next number.
+// tellNoMore is a trigger body that marks a video as gone and gives it the next sequence number.
 const tellNoMore = ` BEGIN
 	UPDATE news SET seq = (SELECT max(seq) + 1 FROM news), gone = 1 WHERE video = OLD.uuid;
 END;`
 
-// News is what other instances are to know of a video that is, or was, Public. There is one for each such video: a change gives
-// it a new Seq, so that whoever knows all up to a Seq lacks what comes after it, and nothing else.
+// News is an entry in the change log for remote instances. Each video that is or was Public has one
+// entry, which gets a new Seq on every change. A follower that is up to date at some Seq therefore
+// needs exactly the entries after it.
 type News struct {
-	Seq   int64  // from 1; grows with each change
+	Seq   int64  // starts at 1 and increases with each change
 	Video string // UUID
-	// Since is the Seq at which others could first see it: who knows less has not heard of the video. Of one that was gone
-	// and came back it is that of its return; of one that is gone it is the very first, since whoever was away meanwhile may
-	// know it from then.
+	// Since is the Seq at which the video became public: a follower that has not reached it does
+	// not know the video. For a video that was gone and came back, it is the Seq of its return. For
+	// one that is gone, it equals First, because a follower that was offline may know it from that
+	// time.
 	Since   int64
-	Gone    bool   // they may not any more: it is deleted, or not Public
-	Account string // names of who has it, or had it last
+	Gone    bool   // deleted, or no longer Public
+	Account string // name of the current or last owner
 	Channel string
-	// First is the Seq at which others could see it for the first time. Less than Since, it was gone and came back: who has missed
-	// that knows the video as it was.
+	// First is the Seq at which the video first became public. If it is less than Since, the video
+	// was gone and came back, and a follower that missed this still has the old version.
 	First int64
 }
 
-// News lists up to limit news after a Seq, by Seq.
+// News returns up to limit entries with a Seq greater than after, in order.
 func (c *Catalog) News(ctx context.Context, after int64, limit int) ([]News, error) {
 	return read(ctx, c, func(q state.Querier) ([]News, error) {
 		if ok, err := hasNews(ctx, q); err != nil || !ok {
@@ -107,7 +114,7 @@ func scanNews(s scanner) (n News, err error) {
 	return n, err
 }
 
-// LastNews is the Seq of the latest news, 0 if there are none.
+// LastNews returns the latest Seq, or 0 if there are no entries.
 func (c *Catalog) LastNews(ctx context.Context) (int64, error) {
 	return read(ctx, c, func(q state.Querier) (int64, error) {
 		if ok, err := hasNews(ctx, q); err != nil || !ok {
@@ -121,7 +128,7 @@ func hasNews(ctx context.Context, q state.Querier) (bool, error) {
 	return state.HasTable(ctx, q, "news")
 }
 
-// Withdrawn says whether others knew of a video that they may know of no more: it is deleted, or not Public.
+// Withdrawn reports whether a video that was once Public has been deleted or is no longer Public.
 func (c *Catalog) Withdrawn(ctx context.Context, uuid string) (bool, error) {
 	return read(ctx, c, func(q state.Querier) (bool, error) {
 		if ok, err := hasNews(ctx, q); err != nil || !ok {

@@ -9,26 +9,26 @@ import (
 	"shoal/cluster/state"
 )
 
-// systemAccount owns the lives of the configuration while there is no user.
+// systemAccount owns the streams from configuration files until there is an administrator.
 const systemAccount = "shoal"
 
-// Declared is a live of the configuration.
+// Declared is a stream that is defined in a node's configuration file.
 type Declared struct {
 	UUID       string
 	Name       string // the alias in links
-	Title      string // "" for the name; what is too short for other instances becomes "Live TITLE"
+	Title      string // defaults to Name; becomes "Live TITLE" if too short for remote instances
 	Key        string
 	Permanent  bool
 	SaveReplay bool
 }
 
-// provision brings the lives in line with a node's configuration.
+// provision updates the streams to match a node's configuration.
 type provision struct {
 	Node  string     `json:"node"`
 	Lives []declared `json:"lives"`
 }
 
-// declared is a Declared as it stands in a log.
+// declared is a Declared as encoded in the Raft log.
 type declared struct {
 	UUID       string `json:"uuid"`
 	Alias      string `json:"alias"`
@@ -40,10 +40,15 @@ type declared struct {
 
 func (provision) Kind() string { return "catalog.live.provision/1" }
 
-// Provision brings the lives in line with the configuration of a node, and leaves those alone that others declare. A new one belongs to the
-// first channel of the first admin, or, while there is no user, to the instance's own account, from which it goes to the first admin's
-// later. One that is declared no more stays, as anybody's, but its key is void. A short-lived one that has become a replay is left as it is. Nothing is proposed if nothing
-// differs. ErrInvalid, ErrKeyTaken by a live that is not declared, ErrUUIDTaken by a video that never was.
+// Provision updates the streams to match a node's configuration, and proposes no command if nothing
+// differs. It leaves other nodes' streams alone, unless lives reuses their UUID or key.
+//
+// A new stream belongs to the first channel of the first administrator. Until there is one, it
+// belongs to the instance's own account, and a later call moves it. A stream that is no longer
+// declared becomes an ordinary stream without a key. A local video that has one of the UUIDs but is
+// not a stream, such as the replay of a non-permanent one, is left as it is.
+//
+// Provision can return ErrInvalid, or ErrKeyTaken if an undeclared stream has one of the keys.
 func (c *Catalog) Provision(ctx context.Context, node string, lives []Declared) error {
 	var check checker
 	want := make([]declared, 0, len(lives))
@@ -73,7 +78,8 @@ func (c *Catalog) Provision(ctx context.Context, node string, lives []Declared) 
 	return err
 }
 
-// Release lets go of the lives that others than these nodes have declared, which are no more: they stay as they are, as anybody's.
+// Release turns the streams declared by former nodes into ordinary streams, and changes nothing
+// else about them. nodes lists the nodes that still exist.
 func (c *Catalog) Release(ctx context.Context, nodes []string) error {
 	none, err := read(ctx, c, func(q state.Querier) (bool, error) {
 		return one(ctx, q, "streams configured on other nodes", value[bool], `SELECT NOT EXISTS (SELECT 1 FROM live WHERE `+elsewhereDeclared(nodes)+`)`, anys(nodes)...)
@@ -85,9 +91,9 @@ func (c *Catalog) Release(ctx context.Context, nodes []string) error {
 	return err
 }
 
-// release lets go of the lives of nodes that are no more.
+// release undeclares the streams of nodes that no longer exist.
 type release struct {
-	Nodes []string `json:"nodes"` // that there are
+	Nodes []string `json:"nodes"` // the nodes that still exist
 }
 
 func (release) Kind() string { return "catalog.live.release/1" }
@@ -101,16 +107,17 @@ func elsewhereDeclared(nodes []string) string {
 	return `declared <> '' AND declared NOT IN (` + marks(len(nodes)) + `)`
 }
 
-// standing is a declared live as it is, with what decides whether it has to change.
+// standing is the stored state of a declared stream, for comparison with the configuration. systems
+// is true if the instance's own account owns it.
 type standing struct {
 	declared
 	id              int64
-	by              string // the node that declares it, "" for none
+	by              string // the declaring node; "" for none
 	isLive, systems bool
 }
 
-// stands reads the lives that a node has declared or is to, and those that other nodes have declared with a key that it gives another one, by
-// their UUIDs.
+// stands reads, by UUID, the streams that node declares now or declared before. It also includes
+// other nodes' declared streams that have one of the wanted keys.
 func stands(ctx context.Context, q state.Querier, node string, want []declared) (map[string]standing, error) {
 	uuids, keys := make([]string, len(want)), make([]string, len(want))
 	for i, d := range want {
@@ -135,13 +142,13 @@ func stands(ctx context.Context, q state.Querier, node string, want []declared) 
 	return by, nil
 }
 
-// fits says whether a live is as a node declares it, which is then the one that may let go of it. admin is the first admin's channel, 0 if
-// there is none.
+// fits reports whether the stream needs no update: it matches d and is recorded as declared by
+// node, or it has become a replay. admin is the first administrator's channel, or 0.
 func (s standing) fits(node string, d declared, admin int64) bool {
 	return !s.isLive || s.by == node && s.declared == d && !(s.systems && admin != 0)
 }
 
-// provisioned says whether the lives are as they are to be.
+// provisioned reports whether the streams already match a node's configuration.
 func provisioned(ctx context.Context, q state.Querier, node string, want []declared) (bool, error) {
 	now, err := stands(ctx, q, node, want)
 	if err != nil {
@@ -165,7 +172,7 @@ func provisioned(ctx context.Context, q state.Querier, node string, want []decla
 	return true, nil
 }
 
-// firstAdmin gives the first channel of the first admin; 0 if there is none.
+// firstAdmin returns the ID of the first administrator's first channel, or 0 if there is none.
 func firstAdmin(ctx context.Context, q state.Querier) (channel int64, err error) {
 	channel, err = one(ctx, q, "the first admin's channel", value[int64], `SELECT c.id FROM user u JOIN account a ON a.user_id = u.id
 		JOIN channel c ON c.account_id = a.id WHERE u.role = ? ORDER BY u.id, c.id LIMIT 1`, Admin)
@@ -214,8 +221,8 @@ func (p provision) Apply(tx *state.Tx) (any, error) {
 	return nil, nil
 }
 
-// retire takes the keys that change, so that they may be given anew in any way, and lets go of the lives that are declared no
-// more.
+// retire clears the keys that are about to change, so that streams can swap keys. It also clears
+// the keys of streams that are no longer declared, and undeclares them.
 func (p provision) retire(tx *state.Tx, now map[string]standing) error {
 	want := make(map[string]declared, len(p.Lives))
 	for _, d := range p.Lives {
@@ -234,7 +241,7 @@ func (p provision) retire(tx *state.Tx, now map[string]standing) error {
 	return nil
 }
 
-// create makes the live.
+// create inserts the stream, in the instance's own channel if channel is 0.
 func (d declared) create(tx *state.Tx, channel int64) (err error) {
 	if channel == 0 {
 		if channel, err = systemChannel(tx); err != nil {
@@ -249,7 +256,7 @@ func (d declared) create(tx *state.Tx, channel int64) (err error) {
 	return insertLive(tx, &v)
 }
 
-// systemChannel gives the channel of the instance's own account, which is made when it is first needed.
+// systemChannel returns the channel of the instance's own account, creating both on first use.
 func systemChannel(tx *state.Tx) (id int64, err error) {
 	id, err = one(context.Background(), tx, "the instance's channel", value[int64],
 		`SELECT c.id FROM account a JOIN channel c ON c.account_id = a.id WHERE a.name = ? ORDER BY c.id LIMIT 1`, systemAccount)
@@ -259,7 +266,7 @@ func systemChannel(tx *state.Tx) (id int64, err error) {
 	return id, err
 }
 
-// update brings the live in line.
+// update makes the stored stream match d.
 func (d declared) update(tx *state.Tx, s standing, admin int64) error {
 	if _, err := tx.Exec(`UPDATE live SET key = ?, key_hash = ?, permanent = ?, save_replay = ?
 		WHERE video_id = ?`, d.Key, keyHash(d.Key), d.Permanent, d.SaveReplay, s.id); err != nil {

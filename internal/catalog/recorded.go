@@ -8,15 +8,15 @@ import (
 	"shoal/cluster/state"
 )
 
-// Recording reads what is known of a broadcast's recording. ErrNotFound if no video shows one.
+// Recording returns the details of a session's recording, or ErrNotFound if no video uses it.
 func (c *Catalog) Recording(ctx context.Context, session string) (Recording, error) {
 	return read(ctx, c, func(q state.Querier) (Recording, error) {
 		return one(ctx, q, "a recording", scanRecording, `SELECT `+recordingColumns+` FROM recording WHERE session = ?`, session)
 	})
 }
 
-// Recordings lists the recordings that videos show, by their sessions: up to limit of those that come after a session in the
-// order of bytes.
+// Recordings lists the recordings that videos use, in byte order of their session UUIDs. It returns
+// up to limit that sort after the given session.
 func (c *Catalog) Recordings(ctx context.Context, after string, limit int) ([]Recording, error) {
 	return read(ctx, c, func(q state.Querier) ([]Recording, error) {
 		return list(ctx, q, "recordings", scanRecording,
@@ -24,7 +24,7 @@ func (c *Catalog) Recordings(ctx context.Context, after string, limit int) ([]Re
 	})
 }
 
-// correctRecording says more of a recording than was known when its broadcast ended.
+// correctRecording updates a recording that is longer than was known when its broadcast ended.
 type correctRecording struct {
 	Session   string   `json:"session"`
 	Recording recorded `json:"recording"`
@@ -32,8 +32,9 @@ type correctRecording struct {
 
 func (correctRecording) Kind() string { return "catalog.recording.correct/1" }
 
-// CorrectRecording notes that a recording is longer than was known: another node had pieces of it. The video's length
-// follows. One that is shorter than what is known changes nothing, nor does one that no video shows; then it says false.
+// CorrectRecording records that a recording is longer than was known, because another node had
+// parts of it, and updates the video's duration. It changes nothing and returns false if r is not
+// longer or no video uses it.
 func (c *Catalog) CorrectRecording(ctx context.Context, r Recording) (changed bool, err error) {
 	return state.Do[bool](ctx, c.proposer, correctRecording{r.Session, recorded{
 		int64(r.Duration), r.Bytes, r.Width, r.Height, r.Rate, r.HasVideo, r.HasAudio,

@@ -7,12 +7,13 @@ import (
 	"shoal/cluster/state"
 )
 
-// What commands and queries refuse. errors.Is compares their codes, so that an error with another text, such as every one
-// that invalid makes, is the same as the one here.
+// Errors returned by commands and queries. errors.Is compares their codes, so an error with a
+// different text, such as one from invalid, still matches.
 var (
 	ErrNotFound = &state.Refusal{Code: "not_found", Text: "The requested item was not found."}
 	ErrInvalid  = &state.Refusal{Code: "invalid", Text: "Invalid value."}
-	// ErrNameUsed refuses a name that somebody had who is gone: others would take whoever has it next for the same.
+	// ErrNameUsed rejects the name of a deleted account or channel, because remote instances would
+	// mistake its new owner for the old one.
 	ErrNameUsed    = &state.Refusal{Code: "name_used", Text: "This name belonged to a deleted account or channel. Choose another name or ask an administrator."}
 	ErrNameTaken   = &state.Refusal{Code: "name_taken", Text: "An account or channel with this name already exists. Choose another name."}
 	ErrEmailTaken  = &state.Refusal{Code: "email_taken", Text: "This email address is already in use. Enter another one or leave it empty."}
@@ -26,17 +27,17 @@ var (
 	ErrElsewhere   = &state.Refusal{Code: "elsewhere", Text: "This item belongs to a remote instance and can only be changed there."}
 	ErrBlocked     = &state.Refusal{Code: "blocked", Text: "This account is blocked. Contact an administrator."}
 	ErrQuota       = &state.Refusal{Code: "quota", Text: "Video quota exceeded. Delete some videos, turn off replays, or ask an administrator for a larger quota."}
-	// ErrLimitLives and the others that begin with ErrLimit say which limit of the instance is reached.
+	// ErrLimitLives and the other ErrLimit errors report which instance limit has been reached.
 	ErrLimitLives     = &state.Refusal{Code: "limit_lives", Text: "This instance has reached its limit of simultaneous live streams. Wait for one to end or contact an administrator."}
 	ErrLimitUserLives = &state.Refusal{Code: "limit_user_lives", Text: "You have reached your limit of simultaneous live streams. End one or contact an administrator."}
 	ErrLimitWaiting   = &state.Refusal{Code: "limit_waiting", Text: "You have reached the limit of 300 waiting streams. Delete one first."}
 	ErrLimitChannels  = &state.Refusal{Code: "limit_channels", Text: "You have reached the limit of 20 channels. Delete one first."}
 )
 
-// invalid is an ErrInvalid with a text of its own: what is wrong, and what to give instead.
+// invalid returns an ErrInvalid with its own text, which should say what is wrong and how to fix
+// it.
 func invalid(format string, args ...any) *state.Refusal {
 	return &state.Refusal{Code: ErrInvalid.Code, Text: fmt.Sprintf(format, args...)}
 }
 
-// isNotFound says whether there was no such row.
 func isNotFound(err error) bool { return errors.Is(err, ErrNotFound) }

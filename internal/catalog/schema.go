@@ -22,12 +22,14 @@ func Register(reg *state.Registry) {
 	reg.AddSince(7, createLiveV2{}, updateLiveV2{}, createUploadV2{})
 }
 
-// tables are version 1. Times are Unix milliseconds, durations nanoseconds, 0 is none.
+// tables is schema version 1. Times are Unix milliseconds and durations are nanoseconds, with 0 for
+// none.
 //
-// A video's class holds all that a list is filtered by but for its words: who may see it, where it is in its life, whether it
-// is a live, whether it is sensitive. A list is some classes, each in order; tally holds how many videos there are in each
-// class, in all (kind 0), of an account (1) and of a channel (2), so that a list of any length is counted at once. The long
-// texts are at the end of the row, where a scan does not read them.
+// A video's class packs the fields that most lists filter by: privacy, state, whether it is live
+// and whether it is sensitive. A list is a union of classes, each read in order from an index. The
+// tally table counts the videos in each class overall (kind 0), per account (1) and per channel
+// (2), so a list of any length is counted without a scan. Long text columns come last in a row,
+// where a scan does not read them.
 const tables = `
 CREATE TABLE user (
 	id INTEGER PRIMARY KEY,

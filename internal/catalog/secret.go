@@ -6,7 +6,7 @@ import (
 	"shoal/cluster/state"
 )
 
-// createSecret keeps a secret of the instance.
+// createSecret stores an instance secret, unless it already exists.
 type createSecret struct {
 	Name  string `json:"name"`
 	Value string `json:"value"`
@@ -14,7 +14,8 @@ type createSecret struct {
 
 func (createSecret) Kind() string { return "catalog.secret.create/1" }
 
-// Secret gives a secret of the instance, such as "media.token". Whoever asks first makes it; all get the same.
+// Secret returns an instance secret, such as "media.token". If it does not exist, Secret stores the
+// result of create. Concurrent callers on all nodes get the same value.
 func (c *Catalog) Secret(ctx context.Context, name string, create func() string) (string, error) {
 	v, err := read(ctx, c, func(q state.Querier) (string, error) { return secret(ctx, q, name) })
 	if !isNotFound(err) {

@@ -10,23 +10,24 @@ import (
 	"shoal/internal/media"
 )
 
-// NewSession is a broadcast that begins.
+// NewSession describes a broadcast that is starting.
 type NewSession struct {
-	UUID     string // "" for a new one
-	Video    string // the live's UUID
+	UUID     string // generated if empty
+	Video    string // the stream's UUID
 	At       time.Time
-	MaxLives int  // on the air at once, or Unlimited
-	MaxUser  int  // likewise, of the live's owner
-	NoReplay bool // whatever the live says
+	MaxLives int  // limit on simultaneous broadcasts, or Unlimited
+	MaxUser  int  // the same limit for the stream's owner
+	NoReplay bool // overrides the stream's setting
 }
 
-// EndSession is how a broadcast ended.
+// EndSession describes how a broadcast ended.
 type EndSession struct {
 	UUID      string
 	At        time.Time
-	Recording *Recording // nil if there is none to keep; its Session may be left out
-	Error     string     // why there is no replay, or only a part of one
-	// ReplayUUID and ReplayName are those of a permanent live's replay; "" for a new UUID, and the live's name with the date.
+	Recording *Recording // nil if there is none to keep; its Session may be empty
+	Error     string     // why the replay is missing or incomplete
+	// ReplayUUID and ReplayName apply to a permanent stream's replay. They default to a new UUID
+	// and to the stream's name with the date.
 	ReplayUUID string
 	ReplayName string
 	// Epoch is the broadcast's last epoch. It is zero if no node can still have its media in memory.
@@ -46,7 +47,6 @@ func (s *Session) ErrorMessage() string {
 	return s.Error
 }
 
-// beginSession opens a broadcast.
 type beginSession struct {
 	UUID     string `json:"uuid"`
 	Video    string `json:"video"`
@@ -58,9 +58,12 @@ type beginSession struct {
 
 func (beginSession) Kind() string { return "catalog.session.begin/1" }
 
-// BeginSession puts a live on the air. A live has one broadcast at a time: if one is open, it goes on and is given. If the
-// owner's quota is used up the live runs all the same, but its session says that there will be no replay, and why. ErrNotFound if
-// there is no such live, ErrLiveEnded, ErrBlocked for its owner unless the live is declared, ErrLimitLives, ErrLimitUserLives.
+// BeginSession starts a broadcast. A stream has one at a time, so if one is already open,
+// BeginSession returns it. If the owner's quota is used up, the broadcast still starts, but the
+// session records that there will be no replay and why.
+//
+// It can return ErrNotFound, ErrLiveEnded, ErrLimitLives, ErrLimitUserLives, or ErrBlocked if the
+// owner is blocked and the stream is not from a configuration file.
 func (c *Catalog) BeginSession(ctx context.Context, n NewSession) (Session, error) {
 	var check checker
 	n.UUID = check.uuid(n.UUID)
@@ -76,7 +79,8 @@ func (n beginSession) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	// One that is open goes on; this very one may have ended since, if the command comes again.
+	// Return the open session, if any. If the command is a repeat, return its session even if that
+	// has since ended.
 	s, err := sessionBy(ctx, tx, `s.video_id = ? AND (s.end_at = 0 OR s.uuid = ?) ORDER BY s.end_at, s.id LIMIT 1`, v.ID, n.UUID)
 	if !isNotFound(err) {
 		return s, err
@@ -111,7 +115,7 @@ func (n beginSession) Apply(tx *state.Tx) (any, error) {
 	return sessionBy(ctx, tx, `s.uuid = ?`, n.UUID)
 }
 
-// allowed looks at the limits.
+// allowed checks that the owner is not blocked and that no stream limit is reached.
 func (n beginSession) allowed(tx *state.Tx, v *Video) error {
 	var blocked bool
 	var all, users int
@@ -121,7 +125,7 @@ func (n beginSession) allowed(tx *state.Tx, v *Video) error {
 		return fmt.Errorf("count running streams: %w", err)
 	}
 	switch {
-	case blocked && !v.Live.Declared: // whoever writes the configuration may
+	case blocked && !v.Live.Declared: // the configuration file overrides a block
 		return ErrBlocked
 	case n.MaxLives != Unlimited && all >= n.MaxLives:
 		return ErrLimitLives
@@ -131,7 +135,6 @@ func (n beginSession) allowed(tx *state.Tx, v *Video) error {
 	return nil
 }
 
-// endSession closes a broadcast.
 type endSession struct {
 	UUID       string    `json:"uuid"`
 	At         int64     `json:"at"`
@@ -141,7 +144,7 @@ type endSession struct {
 	ReplayName string    `json:"replayName,omitempty"`
 }
 
-// recorded is a Recording as it stands in a log.
+// recorded is a Recording as encoded in the Raft log.
 type recorded struct {
 	Duration int64 `json:"duration"` // ns
 	Bytes    int64 `json:"bytes"`
@@ -154,16 +157,19 @@ type recorded struct {
 
 func (endSession) Kind() string { return "catalog.session.end/1" }
 
-// EndSession takes a live off the air, and gives the replay, if there is one. With a replay a short-lived live becomes it,
-// under the same UUID; a permanent one waits again, and its replay is a video of its own. A short-lived live without
-// replay has ended, unless e.Empty. What has ended before is left as it is. ErrNotFound.
+// EndSession ends a broadcast and returns its replay, if there is one. A non-permanent stream
+// becomes its own replay, under the same UUID; without a replay it moves to LiveEnded, unless
+// e.Empty is set. A permanent stream returns to WaitingForLive, and its replay is a new video. A
+// session that has already ended is left unchanged. EndSession returns ErrNotFound for an unknown
+// session.
 func (c *Catalog) EndSession(ctx context.Context, e EndSession) (replay *Video, err error) {
 	var check checker
 	e.ReplayUUID = check.uuid(e.ReplayUUID)
 	if err := check.err(); err != nil {
 		return nil, err
 	}
-	// No text keeps a broadcast from ending.
+	// Sanitize the texts instead of rejecting them, so that they cannot keep a broadcast from
+	// ending.
 	e.ReplayName = fit(plain(e.ReplayName), maxVideoName)
 	e.Error = fit(plain(e.Error), maxLong)
 	end := endSession{UUID: e.UUID, At: e.At.UnixMilli(), Error: e.Error, ReplayUUID: e.ReplayUUID, ReplayName: e.ReplayName}
@@ -226,7 +232,7 @@ func (e endSession) Apply(tx *state.Tx) (any, error) {
 	return e.replay(tx, uuid)
 }
 
-// replay reads the replay; nil if there is none.
+// replay returns the video with a UUID, or nil if uuid is empty.
 func (e endSession) replay(tx *state.Tx, uuid string) (*Video, error) {
 	if uuid == "" {
 		return nil, nil
@@ -235,13 +241,13 @@ func (e endSession) replay(tx *state.Tx, uuid string) (*Video, error) {
 	return &v, err
 }
 
-// wait leaves a live off the air.
+// wait sets the state of a stream whose broadcast has ended.
 func (e endSession) wait(tx *state.Tx, v *Video, next VideoState) error {
 	_, err := tx.Exec(`UPDATE video SET state = ?, updated = ? WHERE id = ?`, next, tx.Now().UnixMilli(), v.ID)
 	return err
 }
 
-// become makes the replay of a short-lived live.
+// become turns a non-permanent stream into its replay.
 func (e endSession) become(tx *state.Tx, v Video, s Session) error {
 	if _, err := tx.Exec(`DELETE FROM live WHERE video_id = ?`, v.ID); err != nil {
 		return err
@@ -264,7 +270,7 @@ func (e endSession) become(tx *state.Tx, v Video, s Session) error {
 	return e.keep(tx, &v, s)
 }
 
-// derive makes the replay of a permanent live.
+// derive creates a replay as a new video, copied from the stream.
 func (e endSession) derive(tx *state.Tx, live Video, s Session) error {
 	v := live
 	v.ID, v.UUID, v.Alias, v.Views, v.Access, v.Poster = 0, e.ReplayUUID, "", 0, 0, 0
@@ -290,7 +296,7 @@ func (e endSession) derive(tx *state.Tx, live Video, s Session) error {
 	return e.keep(tx, &v, s)
 }
 
-// show makes a video that can be watched of what was a live.
+// show changes a stream's fields into those of its published replay.
 func (e endSession) show(tx *state.Tx, v *Video, s Session) {
 	v.IsLive, v.Live, v.State = false, nil, Published
 	v.Privacy = s.ReplayPrivacy
@@ -301,8 +307,8 @@ func (e endSession) show(tx *state.Tx, v *Video, s Session) {
 	}
 }
 
-// passwordsFor gives the passwords of the live for a replay that is protected by them. Without any it is private: nobody shall
-// see what was to be protected.
+// passwordsFor returns the stream's password hashes if its replay is Protected. If there are none,
+// it makes the replay Private, so that it is not exposed.
 func passwordsFor(tx *state.Tx, replay *Video, live int64) ([]string, error) {
 	if replay.Privacy != Protected {
 		return nil, nil
@@ -315,7 +321,7 @@ func passwordsFor(tx *state.Tx, replay *Video, live int64) ([]string, error) {
 	return hashes, err
 }
 
-// keep notes the recording.
+// keep inserts the replay's recording row.
 func (e endSession) keep(tx *state.Tx, v *Video, s Session) error {
 	r := e.Recording
 	_, err := tx.Exec(`INSERT INTO recording (session, video_id, account_id, position, made, duration, bytes, width, height, rate, has_video, has_audio)

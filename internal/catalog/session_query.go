@@ -9,7 +9,7 @@ import (
 const (
 	sessionColumns = `s.id, s.uuid, v.uuid, s.start_at, s.end_at, s.save_replay, CASE s.replay_privacy WHEN 0 THEN v.privacy ELSE s.replay_privacy END, s.replay, s.error`
 	sessionTables  = ` FROM session s JOIN video v ON v.id = s.video_id`
-	// openSessions are the few that have not ended, among all that ever were.
+	// openSessions selects the few sessions that have not ended, without scanning the rest.
 	openSessions = ` FROM session s INDEXED BY session_open CROSS JOIN video v ON v.id = s.video_id WHERE s.end_at = 0`
 )
 
@@ -22,17 +22,18 @@ func scanSession(r scanner) (s Session, err error) {
 	return s, nil
 }
 
-// sessionBy reads the session that a condition on s names.
+// sessionBy reads the session that matches an SQL condition on s (session) or v (video).
 func sessionBy(ctx context.Context, q state.Querier, where string, args ...any) (Session, error) {
 	return one(ctx, q, "the broadcast", scanSession, `SELECT `+sessionColumns+sessionTables+` WHERE `+where, args...)
 }
 
-// Session reads a broadcast by its UUID. ErrNotFound.
+// Session returns the session with a UUID, or ErrNotFound.
 func (c *Catalog) Session(ctx context.Context, uuid string) (Session, error) {
 	return read(ctx, c, func(q state.Querier) (Session, error) { return sessionBy(ctx, q, `s.uuid = ?`, uuid) })
 }
 
-// SessionOf reads the broadcast that a replay shows, or the last one of a live. ErrNotFound.
+// SessionOf returns the session that a replay was recorded in, or a stream's latest session. It
+// returns ErrNotFound if there is none.
 func (c *Catalog) SessionOf(ctx context.Context, replayOrLiveUUID string) (Session, error) {
 	return read(ctx, c, func(q state.Querier) (Session, error) {
 		s, err := sessionBy(ctx, q, `s.replay = ? AND s.replay <> '' ORDER BY s.id DESC LIMIT 1`, replayOrLiveUUID)
@@ -43,14 +44,15 @@ func (c *Catalog) SessionOf(ctx context.Context, replayOrLiveUUID string) (Sessi
 	})
 }
 
-// Sessions lists the broadcasts of a live, the last first, and counts them all.
+// Sessions returns a page of a stream's sessions, newest first, and their total number.
 func (c *Catalog) Sessions(ctx context.Context, videoUUID string, p Page) (sessions []Session, total int, err error) {
 	limit, offset := p.limits()
 	return pages(ctx, c, "broadcasts of stream", scanSession, sessionColumns, sessionTables+` WHERE v.uuid = ?`, []any{videoUUID},
 		` ORDER BY s.start_at DESC, s.id DESC`, limit, offset)
 }
 
-// OpenSessions lists the broadcasts that have not ended, oldest first: those on the air, and those of a process before this one.
+// OpenSessions lists the sessions that have not ended, oldest first. That includes those left open
+// by an earlier process.
 func (c *Catalog) OpenSessions(ctx context.Context) ([]Session, error) {
 	return read(ctx, c, func(q state.Querier) ([]Session, error) {
 		return list(ctx, q, "the open broadcasts", scanSession, `SELECT `+sessionColumns+openSessions+` ORDER BY s.id`)

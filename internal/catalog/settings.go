@@ -9,15 +9,16 @@ import (
 	"shoal/cluster/state"
 )
 
-// updateSettings replaces the settings. Their text is made by the proposer, so that all nodes keep the same bytes whatever
-// fields their programs know.
+// updateSettings replaces the settings. The proposer encodes them, so that all nodes store the same
+// bytes even if their releases know different fields.
 type updateSettings struct {
 	Body string `json:"body"`
 }
 
 func (updateSettings) Kind() string { return "catalog.settings.update/1" }
 
-// DefaultSettings are those of a new instance. Where there is one, the limits are PeerTube's defaults.
+// DefaultSettings returns the settings of a new instance. Limits that PeerTube also has use its
+// defaults.
 func DefaultSettings() Settings {
 	return Settings{
 		Name:     "Shoal",
@@ -30,7 +31,7 @@ func DefaultSettings() Settings {
 	}
 }
 
-// Settings reads the settings.
+// Settings returns the instance settings.
 func (c *Catalog) Settings(ctx context.Context) (Settings, error) {
 	return remember(ctx, c, &c.settings, struct{}{}, func(q state.Querier) (Settings, error) {
 		s := DefaultSettings()
@@ -48,7 +49,7 @@ func (c *Catalog) Settings(ctx context.Context) (Settings, error) {
 	})
 }
 
-// UpdateSettings replaces the settings. ErrInvalid.
+// UpdateSettings replaces the instance settings. It returns ErrInvalid for an invalid value.
 func (c *Catalog) UpdateSettings(ctx context.Context, s Settings) error {
 	var check checker
 	check.line("instance name", &s.Name, 1, maxInstanceName)
@@ -74,7 +75,7 @@ func (c *Catalog) UpdateSettings(ctx context.Context, s Settings) error {
 	return err
 }
 
-// limits checks the settings' numbers.
+// limits checks the numeric settings.
 func (c *checker) limits(s Settings) {
 	if s.Live.MaxLives < Unlimited || s.Live.MaxUser < Unlimited {
 		c.fail("Invalid limit of simultaneous live streams: enter a number, or -1 for no limit.")
@@ -96,19 +97,19 @@ func (u updateSettings) Apply(tx *state.Tx) (any, error) {
 	return nil, err
 }
 
-// Stats count what the instance has. Of videos, only those that anybody can find and watch are counted.
+// Stats holds instance statistics. Only public, playable videos are counted.
 type Stats struct {
 	Users      int
 	Admins     int
 	Moderators int
-	Videos     int // with lives on the air
+	Videos     int // includes streams that are live now
 	Channels   int
 	Views      int64 // of all public videos
 	Bytes      int64 // of recordings
-	Elsewhere  int   // videos of other instances
+	Elsewhere  int   // remote videos
 }
 
-// Stats counts what the instance has.
+// Stats returns the instance statistics.
 func (c *Catalog) Stats(ctx context.Context) (Stats, error) {
 	scan := func(r scanner) (s Stats, err error) {
 		err = r.Scan(&s.Users, &s.Admins, &s.Moderators, &s.Videos, &s.Channels, &s.Views, &s.Bytes, &s.Elsewhere)

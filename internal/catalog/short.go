@@ -9,17 +9,18 @@ import (
 	"github.com/google/uuid"
 )
 
-// ErrShortUUID says that a text is not a UUID in the short form.
+// ErrShortUUID means that a string is not a short UUID.
 var ErrShortUUID = errors.New("not a short UUID such as gmm9Yb95Vh3tckPU6ZMY5H")
 
-// alphabet is flickr's base 58, as the npm module short-uuid has it.
+// alphabet is Flickr's base 58, as used by the npm module short-uuid.
 const alphabet = "123456789abcdefghijkmnopqrstuvwxyzABCDEFGHJKLMNPQRSTUVWXYZ"
 
-// shortLength is how many of its characters hold 128 bits.
+// shortLength is the number of base 58 digits needed for 128 bits.
 const shortLength = 22
 
-// ShortUUID is the form of a UUID that stands in links (PeerTube's server/core/helpers/uuid.ts, by the npm module
-// short-uuid): 22 characters of base 58, filled up with 1 in front. It is "" for a text that is no UUID.
+// ShortUUID returns the form of a UUID used in links: 22 base 58 digits, padded on the left with
+// "1" (PeerTube's server/core/helpers/uuid.ts, which uses the npm module short-uuid). It returns ""
+// if id is not a UUID.
 func ShortUUID(id string) string {
 	u, err := uuid.Parse(id)
 	if err != nil || len(id) != 36 {
@@ -36,7 +37,7 @@ func ShortUUID(id string) string {
 	return string(text[:])
 }
 
-// ParseShortUUID gives the UUID, in canonical form, of a short one. ErrShortUUID if the text is none.
+// ParseShortUUID converts a short UUID to canonical form, or returns ErrShortUUID.
 func ParseShortUUID(text string) (string, error) {
 	if len(text) != shortLength {
 		return "", ErrShortUUID

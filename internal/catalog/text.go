@@ -9,9 +9,10 @@ import (
 	"shoal/cluster/state"
 )
 
-// textTables are version 5: what people look for may be in a video's tags and in its description, too. A description counts by its
-// beginning: of a long one the rest is thanks, links and terms, and the index is on every node. What the index says of whose a
-// video is lets a search among ours pass by the many of others. It keeps no texts: they are in the videos.
+// textTables is schema version 5, which extends the search index to tags and descriptions. Only the
+// start of a description is indexed, because the rest of a long one is usually credits, links and
+// terms, and every node stores the index. The whose column lets a local search skip the many remote
+// videos. The index is contentless, since the video table has the text.
 var textTables = `
 DROP TRIGGER video_read;
 DROP TRIGGER video_forgotten;
@@ -32,7 +33,7 @@ END;
 INSERT INTO video_text (rowid, name, tags, description, whose) SELECT ` + textOf("video") + ` FROM video ORDER BY id;
 `
 
-// textOf gives a video's number and words, as they stand in the index.
+// textOf returns the SQL expressions for a video's ID and indexed columns.
 func textOf(row string) string {
 	return fmt.Sprintf(`%[1]s.id, %[1]s.name, %[1]s.tags, substr(%[1]s.description, 1, 500), CASE %[1]s.privacy WHEN 9 THEN 'others' ELSE 'ours' END`, row)
 }
@@ -62,8 +63,8 @@ END;
 const indexFoldedText = `INSERT INTO video_text (rowid, name, tags, description, whose)
 	SELECT id, search_fold(name), search_fold(tags), search_fold(substr(description, 1, 500)), CASE privacy WHEN 9 THEN 'others' ELSE 'ours' END FROM video`
 
-// mostFound is how many videos a search among all looks at: of those with words that very many have, the newest. It costs some 10 ms
-// of a processor, however many there are.
+// mostFound limits a search of all videos to the newest matches. That keeps its cost at about 10 ms
+// of CPU time, however many videos match.
 const mostFound = 5000
 
 // indexFeatures reports whether textTables and foldedTextTables have been applied. During a rolling
@@ -74,8 +75,9 @@ func indexFeatures(ctx context.Context, q state.Querier) (full, folded bool, err
 	return trigger != "", trigger == "video_text_update", err
 }
 
-// search adds what a person looks for. Words are found by their beginnings in the index of texts; in writing without spaces
-// a name is one word, and what is looked for may be anywhere in it.
+// search adds the conditions for a search text. Words are matched by prefix in the full-text index.
+// In scripts without spaces, a whole name is indexed as one word, so those are matched anywhere in
+// the name with LIKE.
 func (l *lister) search(w *words, where scope, text string) error {
 	full, folded, err := indexFeatures(l.ctx, l.q)
 	if err != nil {
@@ -100,7 +102,7 @@ func (l *lister) search(w *words, where scope, text string) error {
 	}
 	if len(match) == 0 {
 		if w.where == "" {
-			w.where = ` AND 0` // nothing but signs
+			w.where = ` AND 0` // only punctuation
 		}
 		return nil
 	}
@@ -132,7 +134,7 @@ func (l *lister) search(w *words, where scope, text string) error {
 	return nil
 }
 
-// spaceless says whether a character is of a script that is written without spaces between words.
+// spaceless reports whether r belongs to a script that has no spaces between words.
 func spaceless(r rune) bool {
 	return unicode.In(r, unicode.Han, unicode.Hiragana, unicode.Katakana, unicode.Thai, unicode.Lao, unicode.Khmer, unicode.Myanmar)
 }

@@ -7,9 +7,9 @@ import (
 	"shoal/cluster/state"
 )
 
-// NewToken is a log-in to be kept. Its hashes are SHA-256 of the secrets, in hex.
+// NewToken describes a login session to store. Its hashes are the hex SHA-256 of the secrets.
 type NewToken struct {
-	UserID         int64 // Refresh takes that of the old one
+	UserID         int64 // ignored by Refresh, which keeps the old user
 	AccessHash     string
 	RefreshHash    string
 	AccessExpires  time.Time
@@ -17,13 +17,13 @@ type NewToken struct {
 }
 
 const (
-	// maxTokens is how many log-ins a user may have: the oldest goes when there is another.
+	// maxTokens limits the logins per user. A new one beyond that replaces the oldest.
 	maxTokens = 100
-	// swept is how many expired log-ins a command that writes one takes away.
+	// swept is the most expired logins that are deleted each time one is stored.
 	swept = 16
 )
 
-// issueToken keeps a log-in.
+// issueToken stores a login.
 type issueToken struct {
 	User           int64  `json:"user"`
 	Access         string `json:"access"`
@@ -34,12 +34,12 @@ type issueToken struct {
 
 func (issueToken) Kind() string { return "catalog.token.issue/1" }
 
-// issue is the command for a new token.
+// issue returns the command that stores n.
 func issue(n NewToken) issueToken {
 	return issueToken{n.UserID, n.AccessHash, n.RefreshHash, millis(n.AccessExpires), millis(n.RefreshExpires)}
 }
 
-// Issue keeps a log-in. ErrNotFound for an unknown user, ErrBlocked.
+// Issue stores a login. It can return ErrNotFound for an unknown user, or ErrBlocked.
 func (c *Catalog) Issue(ctx context.Context, n NewToken) error {
 	_, err := c.proposer.Propose(ctx, issue(n))
 	return err
@@ -56,7 +56,7 @@ func (n issueToken) Apply(tx *state.Tx) (any, error) {
 	return nil, n.insert(tx)
 }
 
-// insert keeps the log-in, unless it is there, and takes away what is of no use.
+// insert stores the login unless it exists, and deletes excess and expired ones.
 func (n issueToken) insert(tx *state.Tx) error {
 	id, err := tx.NextID("token")
 	if err != nil {
@@ -76,7 +76,7 @@ func (n issueToken) insert(tx *state.Tx) error {
 	return err
 }
 
-// refreshToken puts a new log-in in an old one's place.
+// refreshToken replaces a login with a new one.
 type refreshToken struct {
 	Old string     `json:"old"`
 	New issueToken `json:"new"`
@@ -84,10 +84,12 @@ type refreshToken struct {
 
 func (refreshToken) Kind() string { return "catalog.token.refresh/1" }
 
-// Refresh puts a new log-in in the place of the one with a refresh hash, which is void at once. ErrNotFound if there is none
-// or it has expired, ErrBlocked.
+// Refresh replaces the login that has a refresh hash with a new one, and invalidates the old one
+// immediately. It returns ErrNotFound if that login is unknown or expired, and ErrBlocked if its
+// user is blocked.
 func (c *Catalog) Refresh(ctx context.Context, oldRefreshHash string, n NewToken) (Token, error) {
-	// Whoever tries tokens out must not make the node write. (The new one may be there: the call may come again.)
+	// Check locally first, so that guessing tokens cannot cause writes. Accept the new hash too,
+	// because the call may be a retry.
 	_, err := read(ctx, c, func(q state.Querier) (Token, error) {
 		return one(ctx, q, "login session", scanToken, `SELECT `+tokenColumns+tokenTables+` WHERE t.refresh IN (?, ?) LIMIT 1`, oldRefreshHash, n.RefreshHash)
 	})
@@ -100,7 +102,7 @@ func (c *Catalog) Refresh(ctx context.Context, oldRefreshHash string, n NewToken
 func (r refreshToken) Apply(tx *state.Tx) (any, error) {
 	ctx := context.Background()
 	old, err := one(ctx, tx, "login session", scanToken, `SELECT `+tokenColumns+tokenTables+` WHERE t.refresh = ?`, r.Old)
-	if isNotFound(err) { // or this command comes again
+	if isNotFound(err) { // unknown, unless the command is a repeat
 		return one(ctx, tx, "login session", scanToken, `SELECT `+tokenColumns+tokenTables+` WHERE t.access = ? AND t.refresh = ?`, r.New.Access, r.New.Refresh)
 	}
 	if err != nil {
@@ -122,17 +124,16 @@ func (r refreshToken) Apply(tx *state.Tx) (any, error) {
 	return tokenByAccess(ctx, tx, r.New.Access)
 }
 
-// revokeToken ends one log-in.
 type revokeToken struct {
 	Access string `json:"access"`
 }
 
 func (revokeToken) Kind() string { return "catalog.token.revoke/1" }
 
-// Revoke ends the log-in with an access hash; it is no error if there is none.
+// Revoke ends the login with an access hash. An unknown hash is not an error.
 func (c *Catalog) Revoke(ctx context.Context, accessHash string) error {
 	if _, err := c.TokenByAccess(ctx, accessHash); isNotFound(err) {
-		return nil // as for Refresh
+		return nil // avoid a write, as in Refresh
 	}
 	_, err := c.proposer.Propose(ctx, revokeToken{accessHash})
 	return err
@@ -143,14 +144,13 @@ func (r revokeToken) Apply(tx *state.Tx) (any, error) {
 	return nil, err
 }
 
-// revokeUser ends all log-ins of a user.
 type revokeUser struct {
 	User int64 `json:"user"`
 }
 
 func (revokeUser) Kind() string { return "catalog.token.revoke-user/1" }
 
-// RevokeUser ends all log-ins of a user.
+// RevokeUser ends all of a user's logins.
 func (c *Catalog) RevokeUser(ctx context.Context, userID int64) error {
 	_, err := c.proposer.Propose(ctx, revokeUser{userID})
 	return err
@@ -181,7 +181,8 @@ func tokenByAccess(ctx context.Context, q state.Querier, hash string) (Token, er
 	return one(ctx, q, "login session", scanToken, `SELECT `+tokenColumns+tokenTables+` WHERE t.access = ?`, hash)
 }
 
-// TokenByAccess reads a log-in by its access hash. It judges neither its time nor whether the user is blocked. ErrNotFound.
+// TokenByAccess returns the login with an access hash, or ErrNotFound. The caller must check
+// whether it has expired and whether the user is blocked.
 func (c *Catalog) TokenByAccess(ctx context.Context, hash string) (Token, error) {
 	return read(ctx, c, func(q state.Querier) (Token, error) { return tokenByAccess(ctx, q, hash) })
 }

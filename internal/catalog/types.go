@@ -6,53 +6,58 @@ import (
 	"shoal/internal/media"
 )
 
-// Role is what a user may do, with the numbers of PeerTube's API (packages/models/src/users/user-role.ts).
+// Role is a user's permission level. The values are those of PeerTube's API
+// (packages/models/src/users/user-role.ts).
 type Role int
 
 // The roles.
 const (
-	Admin     Role = 0 // everything
-	Moderator Role = 1 // other people's videos and lives too, but no settings and no users above it
-	Ordinary  Role = 2 // what is their own
+	Admin     Role = 0 // may do everything
+	Moderator Role = 1 // manages others' videos and streams, but not settings or higher users
+	Ordinary  Role = 2 // manages only their own content
 )
 
-// Privacy says who may see a video, with the numbers of PeerTube's API (packages/models/src/videos/video-privacy.enum.ts).
+// Privacy determines who may see a video. The values are those of PeerTube's API
+// (packages/models/src/videos/video-privacy.enum.ts).
 type Privacy int
 
-// The privacies.
+// The privacy settings.
 const (
 	Public    Privacy = 1
-	Unlisted  Privacy = 2 // whoever has the link
+	Unlisted  Privacy = 2 // anyone with the link
 	Private   Privacy = 3 // its owner, moderators and admins
-	Internal  Privacy = 4 // whoever is logged in here
-	Protected Privacy = 5 // whoever has one of its passwords
-	// Elsewhere is what a public video of another instance has here, and nothing else: no rule for our own takes it for one.
+	Internal  Privacy = 4 // anyone logged in to this instance
+	Protected Privacy = 5 // anyone with one of its passwords
+	// Elsewhere marks a public video of a remote instance. It is a separate value so that no rule
+	// for local public videos applies to it.
 	Elsewhere Privacy = 9
 )
 
-// Whose says whose videos or channels are listed.
+// Whose selects local or remote items in a list.
 type Whose int
 
-// The owners of what is listed.
+// The values of Whose.
 const (
-	Ours   Whose = iota // this instance's users
-	Others              // users of other instances
+	Ours   Whose = iota // local only
+	Others              // remote only
 	All
 )
 
-// VideoState is where a video is in its life, with the numbers of PeerTube's API (packages/models/src/videos/video-state.enum.ts).
+// VideoState is a video's lifecycle state. The values are those of PeerTube's API
+// (packages/models/src/videos/video-state.enum.ts).
 type VideoState int
 
-// The states that are used here.
+// The states that Shoal uses.
 const (
-	Published      VideoState = 1 // can be watched: a replay, an uploaded video, or a live that is on
-	InTheMaking    VideoState = 2 // uploaded, and not yet what players take
+	Published      VideoState = 1 // playable: a replay, an upload, or a stream that is live
+	InTheMaking    VideoState = 2 // uploaded and being processed
 	WaitingForLive VideoState = 4
 	LiveEnded      VideoState = 5
-	Unmade         VideoState = 7 // uploaded, and nothing came of it: see Upload.Error
+	Unmade         VideoState = 7 // processing failed; see Upload.Error
 )
 
-// Latency is what a live's page aims for, with the numbers of PeerTube's API. Shoal's own page is fast in any case.
+// Latency is a stream's latency mode. The values are those of PeerTube's API. Shoal's own player
+// uses low latency in every mode.
 type Latency int
 
 // The latency modes.
@@ -62,36 +67,36 @@ const (
 	SmallLatency   Latency = 3
 )
 
-// Takeover says what becomes of a second encoder that comes with a key in use.
+// Takeover determines what happens when a second encoder connects with a key that is in use.
 type Takeover int
 
-// The rules of takeover.
+// The takeover policies.
 const (
 	RefuseSecond Takeover = 0 // unless the first has been silent for a while
-	NewestWins   Takeover = 1 // the first is sent away
+	NewestWins   Takeover = 1 // the first is disconnected
 )
 
-// Unlimited is a limit or a quota that does not bind, as in PeerTube's API.
+// Unlimited disables a limit or quota, as in PeerTube's API.
 const Unlimited = -1
 
-// User is somebody who can log in. Every user has one account of the same name.
+// User is someone who can log in. Every user has one account with the same name.
 type User struct {
 	ID         int64
-	Name       string // of the account, too
+	Name       string // also the account's name
 	Email      string // "" if none was given
 	Role       Role
 	Blocked    bool
-	Reason     string // of the block
+	Reason     string // why the user is blocked
 	Quota      int64  // bytes of videos, or Unlimited
 	DailyQuota int64  // bytes in the last 24 hours, or Unlimited
-	// MustChange says that the password was set by somebody else, and is to be changed.
+	// MustChange means that someone else set the password, and the user must change it.
 	MustChange bool
 	Created    time.Time
 	Account    Account
 }
 
-// Account is who videos are by. A name is unique among accounts and channels; that of an account of another instance is
-// "name@host".
+// Account is the public identity that owns channels and videos. Names are unique across accounts
+// and channels. A remote account's name has the form "name@host".
 type Account struct {
 	ID          int64
 	Name        string
@@ -100,11 +105,13 @@ type Account struct {
 	UserID      int64
 	Created     time.Time
 	Updated     time.Time
-	URL         string `json:",omitempty"` // its id, for one of another instance
-	Avatar      string `json:",omitempty"` // likewise, where its picture is; see internal/catalog/faces for ours
+	URL         string `json:",omitempty"` // ActivityPub ID, if remote
+	// URL, if remote; see internal/catalog/faces for local ones
+	Avatar string `json:",omitempty"`
 }
 
-// Channel is where an account's videos are. Every account has at least one. Its name is as an account's.
+// Channel is a collection of an account's videos. Every account has at least one. Its name follows
+// the same rules as an account's.
 type Channel struct {
 	ID          int64
 	Name        string
@@ -114,21 +121,21 @@ type Channel struct {
 	Account     Account
 	Created     time.Time
 	Updated     time.Time
-	URL         string `json:",omitempty"` // its id, for one of another instance
-	Avatar      string `json:",omitempty"` // likewise, where its pictures are
+	URL         string `json:",omitempty"` // ActivityPub ID, if remote
+	Avatar      string `json:",omitempty"` // URL, if remote; likewise Banner
 	Banner      string `json:",omitempty"`
 }
 
-// Video is a video, a live, or the replay of one.
+// Video is an uploaded video, a live stream or a replay.
 type Video struct {
 	ID          int64
 	UUID        string
-	Alias       string // short name in links, "" for none: lives of the configuration have one
+	Alias       string // short name in links; set for streams from a configuration file
 	Name        string
 	Description string
 	Support     string
-	Category    int64 // PeerTube's number, 0 for none
-	Licence     int64 // likewise
+	Category    int64 // PeerTube's ID; 0 for none
+	Licence     int64 // PeerTube's ID; 0 for none
 	Language    string
 	Tags        []string
 	NSFW        bool
@@ -137,63 +144,67 @@ type Video struct {
 	Download    bool
 	State       VideoState
 	IsLive      bool
-	Duration    time.Duration // of what can be watched; 0 for a live
+	Duration    time.Duration // 0 for a live stream
 	Views       int64
-	// Access counts changes of who may see the video: a media token of an earlier count is void.
+	// Access counts the changes to the video's privacy and passwords. Media tokens issued at an
+	// earlier count are invalid.
 	Access  int64
 	Channel Channel
-	// Live is what a live has beside; nil for a video that is none.
+	// Live holds the settings of a local live stream, and is nil for other videos.
 	Live *Live
-	// Recordings are the broadcasts that a replay shows, in order; empty for a video without one.
+	// Recordings lists the recordings that make up the video, in order. It is empty if there are
+	// none.
 	Recordings []Recording
 	// Aspect is width / height times 10,000, 0 if unknown.
 	Aspect int64
-	// Poster is the version of its picture; 0 while it has none of its own.
+	// Poster is the version of the thumbnail, or 0 if the video has none of its own.
 	Poster    int64
 	Created   time.Time
 	Updated   time.Time
 	Published time.Time
 	Original  time.Time // originallyPublishedAt; zero for none
-	// Remote is what a video of another instance has beside; nil for ours. Such a one never has Live or Recordings.
+	// Remote holds the extra fields of a remote video, and is nil for a local one. A remote video
+	// never has Live or Recordings.
 	Remote *Remote `json:",omitempty"`
 }
 
-// LiveID is the UUID as the live path knows it.
+// LiveID returns the UUID as the type that the media packages use.
 func (v *Video) LiveID() media.LiveID { return media.LiveID(v.UUID) }
 
-// Live is what a live has beside what every video has.
+// Live holds the settings that only live streams have.
 type Live struct {
-	Key           string // the stream key: whoever has it can publish
+	Key           string // the stream key, a secret that allows publishing
 	Permanent     bool
 	SaveReplay    bool
 	ReplayPrivacy Privacy
 	Latency       Latency
 	Takeover      Takeover
-	// Declared says that the configuration sets the live up: only the configuration changes it.
+	// Declared means that the stream is defined in a configuration file and is changed only there.
 	Declared bool
 	// ReplayExplicit is true if the owner chose ReplayPrivacy, and false if the replay follows the
 	// stream. It is not encoded, because the results of released commands must not change.
 	ReplayExplicit bool `json:"-"`
 }
 
-// Remote is what a video of another instance has beside what every video has.
+// Remote holds the fields that only remote videos have.
 type Remote struct {
-	URL       string // its id
+	URL       string // ActivityPub ID
 	Host      string // in lower case, with a port if it has one
-	Page      string // for people
-	Playlist  string // HLS; "" while it has none
-	Thumbnail string // a picture
-	Preview   string // likewise, larger
-	Permanent bool   // a live that can be on the air again
+	Page      string // URL of the watch page
+	Playlist  string // HLS URL; "" if there is none
+	Thumbnail string // image URL
+	Preview   string // URL of a larger image
+	Permanent bool   // a stream that can go live again
 	Fetched   time.Time
 	RemoteFiles
-	// Found says that it is here since somebody has looked for it, and not since it is followed. VideoElsewhere alone tells it.
+	// Found means that the video is stored because of a search, not a follow. Of the read methods,
+	// only VideoElsewhere sets it.
 	Found bool
 	// Schedules are a stream's start times, for PutElsewhere. Catalog.Event reads them.
 	Schedules []time.Time `json:"-"`
 }
 
-// Recording is the media of one broadcast, as it lies in the store under its session's UUID.
+// Recording describes the media of one session, which is stored under the session's UUID.
 type Recording struct {
 	Session  string // UUID
 	Duration time.Duration
@@ -205,27 +216,28 @@ type Recording struct {
 	HasAudio bool
 }
 
-// Session is one broadcast of a live, from its first encoder to its end: PeerTube's live session.
+// Session is one broadcast of a stream, from the first encoder connection to the end. PeerTube
+// calls it a live session.
 type Session struct {
 	ID            int64
 	UUID          string
-	Video         string // the live's UUID
+	Video         string // the stream's UUID
 	Start         time.Time
 	End           time.Time // zero while it runs
 	SaveReplay    bool
 	ReplayPrivacy Privacy
-	Replay        string // UUID of the video that shows the recording; "" for none
-	Error         string // why there is no replay, or only a part of one; "" if nothing went wrong
+	Replay        string // the replay's UUID; "" for none
+	Error         string // why the replay is missing or incomplete; "" if it is not
 }
 
-// Settings are what an admin sets for the whole instance. They are replicated; what belongs to one machine is in its
-// configuration.
+// Settings holds the instance-wide settings that administrators change. They are replicated.
+// Settings for one machine are in its configuration file.
 type Settings struct {
 	Name        string // of the instance
 	Short       string // one sentence
 	Description string // Markdown
 	Terms       string // Markdown
-	// SetUp says that somebody has gone through the first set-up.
+	// SetUp means that the first-run setup has been completed.
 	SetUp bool
 
 	Live     LiveLimits
@@ -233,49 +245,50 @@ type Settings struct {
 	Users    UserDefaults
 	Follows  FollowRules
 	Sharing  Sharing
-	Language string // of the instance: "en"
+	Language string // the instance's language, such as "en"
 }
 
-// Sharing says which viewers may give each other what they watch. Whoever does learns the other's address.
+// Sharing determines which viewers may exchange media peer to peer. Viewers who do so learn each
+// other's IP addresses.
 type Sharing string
 
-// Who may share.
+// The sharing modes.
 const (
 	NobodyShares    Sharing = "off"
-	NeighboursShare Sharing = "local" // those of one network: no address leaves it
+	NeighboursShare Sharing = "local" // within one network, which no address leaves
 	EverybodyShares Sharing = "on"
 )
 
-// FollowRules say what becomes of other instances' wish to follow this one.
+// FollowRules determines how follow requests from remote instances are handled.
 type FollowRules struct {
-	Approve bool // followers wait until an admin accepts them
-	Back    bool // an instance that follows this one is followed
+	Approve bool // an administrator must approve new followers
+	Back    bool // follow back instances that follow this one
 }
 
-// LiveLimits bound lives.
+// LiveLimits limits live streaming.
 type LiveLimits struct {
-	Enabled     bool          // whether lives may be made and published
-	MaxLives    int           // on the air at once, or Unlimited
-	MaxUser     int           // likewise, of one user
+	Enabled     bool          // streams may be created and published
+	MaxLives    int           // simultaneous broadcasts, or Unlimited
+	MaxUser     int           // simultaneous broadcasts per user, or Unlimited
 	MaxDuration time.Duration // of a broadcast; 0 for no limit
-	MaxBitRate  int64         // bit/s; 0 for the configuration's
+	MaxBitRate  int64         // bit/s; 0 to use the configuration file's value
 }
 
-// ReplayLimits bound what is kept.
+// ReplayLimits limits replays and rewind.
 type ReplayLimits struct {
 	Allowed  bool
-	MaxBytes int64         // of all recordings, or Unlimited: beyond it the oldest replays go
+	MaxBytes int64         // total size, or Unlimited; the oldest replays are deleted to fit
 	MaxAge   time.Duration // of a replay; 0 for no limit
-	DVR      time.Duration // how far back viewers of a live may go
+	DVR      time.Duration // rewind window of live streams
 }
 
-// UserDefaults are what new users get.
+// UserDefaults holds the quotas of new users.
 type UserDefaults struct {
 	Quota      int64
 	DailyQuota int64
 }
 
-// Token is a log-in. Only hashes of its secrets are kept.
+// Token is a login session. Only hashes of its secrets are stored.
 type Token struct {
 	ID             int64
 	User           User

@@ -9,11 +9,15 @@ import (
 	"shoal/cluster/state"
 )
 
-// uploadTables are version 4. An upload's row stays with its video: what was uploaded is no replay, and no bound of replays is
-// for it. Others hear of an uploaded video when it can be watched; so the triggers of the news are made anew.
+// uploadTables is schema version 4, which adds uploads and captions.
 //
-// Captions are in the state because they are small (some 30 KB for an hour, packed), are written once, and belong to the video as
-// its description does: they are on every node and in every backup, and go with their video.
+// An upload's row is kept after processing, because it marks the video as exempt from the replay
+// limits. Remote instances are notified of an upload only once it is playable, so the news triggers
+// are recreated.
+//
+// Captions are in the replicated state because they are small (about 30 KB per hour, compressed),
+// are written once, and belong to the video as its description does. They are thus on every node
+// and in every backup, and are deleted with their video.
 const uploadTables = `
 CREATE TABLE upload (
 	video_id INTEGER PRIMARY KEY REFERENCES video ON DELETE CASCADE,
@@ -46,23 +50,23 @@ CREATE TRIGGER news_changed AFTER UPDATE OF ` + newsworthy + ` ON video
 WHEN NEW.privacy = 1 AND NEW.state NOT IN (2, 7) AND (` + newsworthyOld + `) <> (` + newsworthyNew + `)` + tellOf + `
 `
 
-// uploadStep is the version of the schema with which they came.
+// uploadStep is the schema version that added uploadTables.
 const uploadStep = 4
 
-// Upload is what an uploaded video has beside what every video has.
+// Upload holds the fields that only uploaded videos have.
 type Upload struct {
 	Video   string // UUID
-	Session string // UUID under which its recording lies, or will
-	Node    string // that has, or had, the file
-	Error   string // why nothing came of it; "" if nothing went wrong
+	Session string // UUID that its recording is or will be stored under
+	Node    string // the node that has, or had, the uploaded file
+	Error   string // why processing failed; "" if it has not
 }
 
-// NewUpload is a video of which a node has the file.
+// NewUpload describes a video whose file a node has received.
 type NewUpload struct {
-	UUID    string // one that is there already, of the same channel, is given as it is
+	UUID    string // if this upload already exists, it is returned unchanged
 	Session string // UUID for the recording
 	Node    string
-	Bytes   int64 // of the file
+	Bytes   int64 // file size
 
 	ChannelID      int64
 	Name           string
@@ -75,14 +79,14 @@ type NewUpload struct {
 	NSFW           bool
 	Privacy        Privacy // 0 for Public
 	PasswordHashes []string
-	Comments       int // 0 for 1, on
+	Comments       int // 0 for 1 (enabled)
 	NoDownload     bool
 	Original       time.Time
 	Poster         *int64 `json:"-"` // as in VideoChange
 }
 
-// Check tidies what is said of the video and reports the first mistake, as CreateUpload does: who is about to send gigabytes hears
-// of it before.
+// Check normalizes the metadata and returns the first error, as CreateUpload does. It lets a client
+// be refused before it sends gigabytes.
 func (n *NewUpload) Check() error {
 	var check checker
 	n.UUID, n.Session = check.uuid(n.UUID), check.uuid(n.Session)
@@ -92,7 +96,6 @@ func (n *NewUpload) Check() error {
 	return check.err()
 }
 
-// createUpload makes an uploaded video.
 type createUpload struct {
 	UUID        string   `json:"uuid"`
 	Session     string   `json:"session"`
@@ -116,8 +119,8 @@ type createUpload struct {
 
 func (createUpload) Kind() string { return "catalog.upload.create/1" }
 
-// CreateUpload makes a video that is InTheMaking. ErrInvalid, ErrNotFound for an unknown channel, ErrUUIDTaken, ErrQuota if its
-// owner has no room for the file.
+// CreateUpload creates a video in the InTheMaking state. It can return ErrInvalid, ErrNotFound for
+// an unknown channel, ErrUUIDTaken, or ErrQuota if the file exceeds the owner's quota.
 func (c *Catalog) CreateUpload(ctx context.Context, n NewUpload) (Video, error) {
 	if err := n.Check(); err != nil {
 		return Video{}, err
@@ -152,7 +155,7 @@ func (n createUpload) Apply(tx *state.Tx) (any, error) {
 		if u, err := uploadOf(ctx, tx, v.UUID); err != nil || u.Session != n.Session || v.Channel.ID != n.Channel {
 			return nil, ErrUUIDTaken
 		}
-		return v, nil // the command comes again
+		return v, nil // the command is a repeat
 	case err != nil && !isNotFound(err):
 		return nil, err
 	}
@@ -179,7 +182,8 @@ func (n createUpload) Apply(tx *state.Tx) (any, error) {
 	return videoByUUID(ctx, tx, n.UUID)
 }
 
-// noRoomFor says whether a user's quota is less than what there is, what is in the making, and so many bytes more.
+// noRoomFor reports whether storing this many more bytes would exceed a user's quota, counting
+// uploads that are still being processed.
 func noRoomFor(ctx context.Context, q state.Querier, userID, bytes int64, now time.Time) (bool, error) {
 	if userID == 0 {
 		return false, nil
@@ -202,7 +206,7 @@ func noRoomFor(ctx context.Context, q state.Querier, userID, bytes int64, now ti
 	return u.Quota != Unlimited && total+bytes > u.Quota || u.DailyQuota != Unlimited && today+bytes > u.DailyQuota, err
 }
 
-// RoomFor refuses with ErrQuota a file of so many bytes for which a user has no room.
+// RoomFor returns ErrQuota if a file of the given size would exceed a user's quota.
 func (c *Catalog) RoomFor(ctx context.Context, user, bytes int64, now time.Time) error {
 	full, err := read(ctx, c, func(q state.Querier) (bool, error) { return noRoomFor(ctx, q, user, bytes, now) })
 	return refuse(full, ErrQuota, err)
@@ -217,8 +221,9 @@ type finishUpload struct {
 
 func (finishUpload) Kind() string { return "catalog.upload.finish/1" }
 
-// FinishUpload says that the recording of an uploaded video is there: it can be watched from now on. What is finished stays as it
-// is. ErrNotFound, also if another node has taken it over meanwhile, for a recording under another session.
+// FinishUpload records that an upload's recording is ready, and publishes the video. A video that
+// is already published is left unchanged. It returns ErrNotFound if the upload does not exist, or
+// if another node has taken it over under a different session.
 func (c *Catalog) FinishUpload(ctx context.Context, uuid string, r Recording) (Video, error) {
 	return state.Do[Video](ctx, c.proposer, finishUpload{uuid, r.Session, recorded{int64(r.Duration), r.Bytes, r.Width, r.Height, r.Rate, r.HasVideo, r.HasAudio}})
 }
@@ -258,7 +263,7 @@ func (f finishUpload) Apply(tx *state.Tx) (any, error) {
 	return videoByUUID(ctx, tx, f.UUID)
 }
 
-// failUpload says that nothing comes of an uploaded video; without a reason, that it is tried again.
+// failUpload marks an upload as failed or, if Reason is empty, as being processed again.
 type failUpload struct {
 	UUID    string `json:"uuid"`
 	Session string `json:"session,omitempty"`
@@ -267,14 +272,14 @@ type failUpload struct {
 
 func (failUpload) Kind() string { return "catalog.upload.fail/1" }
 
-// FailUpload says why nothing comes of an uploaded video under a session. One that can be watched, that is gone, or that another node has
-// taken over, stays as it is.
+// FailUpload records why processing an upload under a session failed. It does nothing if the video
+// is already published, was deleted or was taken over by another node.
 func (c *Catalog) FailUpload(ctx context.Context, uuid, session, reason string) error {
 	_, err := c.proposer.Propose(ctx, failUpload{uuid, session, fit(plain(reason), maxLong)})
 	return err
 }
 
-// RetryUpload says that an uploaded video of which nothing came is in the making again.
+// RetryUpload returns a failed upload to the InTheMaking state.
 func (c *Catalog) RetryUpload(ctx context.Context, uuid string) error {
 	_, err := c.proposer.Propose(ctx, failUpload{UUID: uuid})
 	return err
@@ -305,7 +310,7 @@ func (f failUpload) Apply(tx *state.Tx) (any, error) {
 	return nil, err
 }
 
-// takeUpload has another node make a video of a file, of which it has a double.
+// takeUpload reassigns an upload's processing to a node that has a replica of the file.
 type takeUpload struct {
 	UUID    string `json:"uuid"`
 	From    string `json:"from"`
@@ -315,8 +320,9 @@ type takeUpload struct {
 
 func (takeUpload) Kind() string { return "catalog.upload.take/1" }
 
-// TakeUpload has a node go on with the file of a video that another one, which is lost, had; under a session of its own, since nobody knows
-// what the other one has. ErrNotFound if it has that no more, or the video is made.
+// TakeUpload reassigns an upload from the lost node from to the node by. The upload gets a new
+// session, because it is unknown what the lost node has written. TakeUpload returns ErrNotFound if
+// from no longer has the upload or processing has finished.
 func (c *Catalog) TakeUpload(ctx context.Context, video, from, by string) (Upload, error) {
 	return state.Do[Upload](ctx, c.proposer, takeUpload{video, from, by, uuid.NewString()})
 }
@@ -356,7 +362,7 @@ func uploadOf(ctx context.Context, q state.Querier, uuid string) (Upload, error)
 	return one(ctx, q, "an upload", scanUpload, uploadColumns+` WHERE v.uuid = ?`, uuid)
 }
 
-// Upload reads what an uploaded video has beside. ErrNotFound for every other.
+// Upload returns an uploaded video's details, or ErrNotFound for any other video.
 func (c *Catalog) Upload(ctx context.Context, uuid string) (Upload, error) {
 	return read(ctx, c, func(q state.Querier) (Upload, error) {
 		if ok, err := state.HasTable(ctx, q, "upload"); err != nil || !ok {
@@ -366,7 +372,7 @@ func (c *Catalog) Upload(ctx context.Context, uuid string) (Upload, error) {
 	})
 }
 
-// Unmade lists the uploaded videos that are in the making, or came to nothing.
+// Unmade lists the uploads that are being processed or have failed.
 func (c *Catalog) Unmade(ctx context.Context) ([]Upload, error) {
 	return read(ctx, c, func(q state.Querier) ([]Upload, error) {
 		if ok, err := state.HasTable(ctx, q, "upload"); err != nil || !ok {

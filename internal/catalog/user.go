@@ -8,11 +8,11 @@ import (
 	"shoal/cluster/state"
 )
 
-// NewUser is a user to be made.
+// NewUser describes a user to create.
 type NewUser struct {
 	Name         string // a-z, 0-9, dot and underscore, at most 50
 	Email        string // "" for none
-	Display      string // "" for the name
+	Display      string // defaults to Name
 	PasswordHash string
 	Role         Role
 	Quota        int64 // bytes, or Unlimited
@@ -20,29 +20,32 @@ type NewUser struct {
 	MustChange   bool
 }
 
-// UserChange is what shall be different; nil leaves it as it is. A new password, another role or a block ends the user's log-ins.
+// UserChange is an update to a user. Nil fields are left unchanged. A new password, a different
+// role or a block ends the user's logins.
 type UserChange struct {
 	Email        *string
 	Role         *Role
 	Blocked      *bool
-	Reason       *string // of the block
+	Reason       *string // why the user is blocked
 	Quota        *int64
 	DailyQuota   *int64
 	PasswordHash *string
 	MustChange   *bool
 	Display      *string // of the account
 	Description  *string // of the account
-	// KeepToken is the access hash of a log-in that stays: that of the user who changes the password. "" for none.
+	// KeepToken is the access hash of one login to keep, that of the user who is changing the
+	// password. It may be empty.
 	KeepToken string
 }
 
-// Removed is what a deletion leaves outside of the catalog: posters of the videos, files of the recordings.
+// Removed lists what a deletion leaves outside the catalog: the videos' thumbnails and the
+// recordings' files.
 type Removed struct {
 	Videos     []string // UUIDs
 	Recordings []string // UUIDs of their sessions
 }
 
-// createUser makes a user, the account of the same name and its first channel.
+// createUser creates a user, an account with the same name and its first channel.
 type createUser struct {
 	Name       string `json:"name"`
 	Email      string `json:"email,omitempty"`
@@ -56,7 +59,8 @@ type createUser struct {
 
 func (createUser) Kind() string { return "catalog.user.create/1" }
 
-// Check says what is wrong with a user who is to be made, but for what others have taken. ErrInvalid.
+// Check normalizes n and returns ErrInvalid if it is invalid. It does not check whether the name or
+// email address is taken.
 func (n *NewUser) Check() error {
 	var check checker
 	check.user(n.Name)
@@ -68,7 +72,8 @@ func (n *NewUser) Check() error {
 	return check.err()
 }
 
-// CreateUser makes a user with the account `name` and the channel `name_channel`. ErrInvalid, ErrNameTaken, ErrEmailTaken.
+// CreateUser creates a user with the account NAME and the channel NAME_channel. It can return
+// ErrInvalid, ErrNameTaken or ErrEmailTaken.
 func (c *Catalog) CreateUser(ctx context.Context, n NewUser) (User, error) {
 	if err := n.Check(); err != nil {
 		return User{}, err
@@ -104,7 +109,8 @@ func (n createUser) Apply(tx *state.Tx) (any, error) {
 	return userByID(context.Background(), tx, id)
 }
 
-// insertAccount makes an account with its first channel, and gives the channel's number. user is nil for the instance's own.
+// insertAccount inserts an account and its first channel, and returns the channel's ID. user is nil
+// for the instance's own account.
 func insertAccount(tx *state.Tx, name, display string, user *int64) (channel int64, err error) {
 	id, err := tx.NextID("account")
 	if err != nil {
@@ -129,7 +135,7 @@ func insertAccount(tx *state.Tx, name, display string, user *int64) (channel int
 	return insertChannel(tx, createChannel{Account: id, Name: free, Display: fit("Main "+display+" channel", maxDisplay)})
 }
 
-// nameTaken says whether an account or a channel has a name.
+// nameTaken reports whether an account or a channel has the name.
 func nameTaken(tx *state.Tx, name string) (taken bool, err error) {
 	err = tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM account WHERE name = ?1) OR EXISTS (SELECT 1 FROM channel WHERE name = ?1)`, name).Scan(&taken)
 	if err != nil {
@@ -138,7 +144,7 @@ func nameTaken(tx *state.Tx, name string) (taken bool, err error) {
 	return taken, nil
 }
 
-// emailTaken says whether another user has an address.
+// emailTaken reports whether a user other than the one with ID but has the address.
 func emailTaken(tx *state.Tx, email string, but int64) (taken bool, err error) {
 	err = tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM user WHERE email = ?1 AND email <> '' AND id <> ?2)`, email, but).Scan(&taken)
 	if err != nil {
@@ -147,7 +153,7 @@ func emailTaken(tx *state.Tx, email string, but int64) (taken bool, err error) {
 	return taken, nil
 }
 
-// refuse gives an error that comes first, else the refusal if it holds.
+// refuse returns err if it is not nil, otherwise r if holds is true, and otherwise nil.
 func refuse(holds bool, r *state.Refusal, err error) error {
 	if err != nil {
 		return err
@@ -158,7 +164,6 @@ func refuse(holds bool, r *state.Refusal, err error) error {
 	return nil
 }
 
-// updateUser changes a user.
 type updateUser struct {
 	ID          int64   `json:"id"`
 	Email       *string `json:"email,omitempty"`
@@ -176,7 +181,7 @@ type updateUser struct {
 
 func (updateUser) Kind() string { return "catalog.user.update/1" }
 
-// UpdateUser changes a user. ErrNotFound, ErrInvalid, ErrEmailTaken, ErrLastAdmin.
+// UpdateUser updates a user. It can return ErrNotFound, ErrInvalid, ErrEmailTaken or ErrLastAdmin.
 func (c *Catalog) UpdateUser(ctx context.Context, id int64, u UserChange) (User, error) {
 	var check checker
 	check.email(u.Email)
@@ -245,7 +250,7 @@ func (u updateUser) Apply(tx *state.Tx) (any, error) {
 	return userByID(ctx, tx, u.ID)
 }
 
-// lastAdmin says whether a user is the only admin who can log in.
+// lastAdmin reports whether u is the only administrator who can log in.
 func lastAdmin(tx *state.Tx, u User) (bool, error) {
 	if u.Role != Admin || u.Blocked {
 		return false, nil
@@ -258,15 +263,15 @@ func lastAdmin(tx *state.Tx, u User) (bool, error) {
 	return !others, nil
 }
 
-// deleteUser deletes a user with all that is theirs.
 type deleteUser struct {
 	ID int64 `json:"id"`
 }
 
 func (deleteUser) Kind() string { return "catalog.user.delete/1" }
 
-// DeleteUser deletes a user with the account, its channels, videos and log-ins. What lies outside of the catalog is the
-// caller's to remove. ErrNotFound, ErrLastAdmin, ErrLiveRunning, ErrDeclared.
+// DeleteUser deletes a user with their account, channels, videos and logins. The caller must delete
+// the files that the result lists. It can return ErrNotFound, ErrLastAdmin, ErrLiveRunning or
+// ErrDeclared.
 func (c *Catalog) DeleteUser(ctx context.Context, id int64) (Removed, error) {
 	return state.Do[Removed](ctx, c.proposer, deleteUser{id})
 }
@@ -287,7 +292,8 @@ func (d deleteUser) Apply(tx *state.Tx) (any, error) {
 	return gone, err
 }
 
-// leaving lists what goes with the videos of an account or channel. ErrLiveRunning and ErrDeclared if a live cannot go.
+// leaving lists the videos and recordings that deleting an account or channel would remove. It
+// returns ErrLiveRunning or ErrDeclared if one of its streams cannot be deleted.
 func leaving(tx *state.Tx, column string, id int64) (gone Removed, err error) {
 	var running, declared bool
 	if err := tx.QueryRow(`SELECT

@@ -7,34 +7,36 @@ import (
 	"shoal/cluster/state"
 )
 
-// UserFilter says which users are listed.
+// UserFilter selects the users to list.
 type UserFilter struct {
-	Search  string // in names and email addresses
+	Search  string // substring of the name or email address
 	Blocked *bool
 	Start   int
-	Count   int    // as Page
-	Sort    string // id, username, createdAt, role, videoQuotaUsed, with - before it for descending; "" for -createdAt
+	Count   int // see Page
+	// Sort is id, username, createdAt, role or videoQuotaUsed, with a "-" prefix for descending
+	// order. The default is -createdAt.
+	Sort string
 }
 
-// accountColumns are scanned by account.
+// accountColumns are scanned by scanAccount.
 const accountColumns = `a.id, a.name, a.display, a.description, COALESCE(a.user_id, 0), a.created, a.updated`
 
 // userColumns are scanned by scanUser.
 const userColumns = `u.id, u.name, u.email, u.role, u.blocked, u.reason, u.quota, u.daily_quota, u.must_change, u.created, ` + accountColumns
 
-// into gives where accountColumns are scanned to.
+// into returns the scan destinations for accountColumns.
 func (a *Account) into(created, updated *int64) []any {
 	return []any{&a.ID, &a.Name, &a.DisplayName, &a.Description, &a.UserID, created, updated}
 }
 
-// into gives where userColumns are scanned to; times holds three.
+// into returns the scan destinations for userColumns. The timestamps go into times.
 func (u *User) into(times *[3]int64) []any {
 	return append([]any{
 		&u.ID, &u.Name, &u.Email, &u.Role, &u.Blocked, &u.Reason, &u.Quota, &u.DailyQuota, &u.MustChange, &times[0],
 	}, u.Account.into(&times[1], &times[2])...)
 }
 
-// at takes the times that were scanned.
+// at sets the user's timestamps from the values that were scanned into times.
 func (u *User) at(times *[3]int64) {
 	u.Created, u.Account.Created, u.Account.Updated = moment(times[0]), moment(times[1]), moment(times[2])
 }
@@ -52,12 +54,13 @@ func userByID(ctx context.Context, q state.Querier, id int64) (User, error) {
 	return one(ctx, q, "the user", scanUser, `SELECT `+userColumns+` FROM user u JOIN account a ON a.user_id = u.id WHERE u.id = ?`, id)
 }
 
-// User reads a user. ErrNotFound.
+// User returns the user with an ID, or ErrNotFound.
 func (c *Catalog) User(ctx context.Context, id int64) (User, error) {
 	return remember(ctx, c, &c.users, id, func(q state.Querier) (User, error) { return userByID(ctx, q, id) })
 }
 
-// UserByName reads a user by name or email address, in either case of letters, with the hash of the password. ErrNotFound.
+// UserByName returns the user with a name or email address, ignoring case, and their password hash.
+// It returns ErrNotFound if there is none.
 func (c *Catalog) UserByName(ctx context.Context, nameOrEmail string) (u User, passwordHash string, err error) {
 	const columns = `SELECT u.password, ` + userColumns + ` FROM user u JOIN account a ON a.user_id = u.id WHERE `
 	scan := func(s scanner) (u User, err error) {
@@ -69,7 +72,7 @@ func (c *Catalog) UserByName(ctx context.Context, nameOrEmail string) (u User, p
 		return u, nil
 	}
 	where := `u.name = ?`
-	if strings.Contains(nameOrEmail, "@") { // which no name has
+	if strings.Contains(nameOrEmail, "@") { // usernames cannot contain @
 		where = `u.email = ? AND u.email <> ''`
 	}
 	u, err = read(ctx, c, func(q state.Querier) (User, error) { return one(ctx, q, "the user", scan, columns+where, nameOrEmail) })
@@ -81,7 +84,8 @@ var userSorts = map[string]string{
 	"videoQuotaUsed": "(SELECT COALESCE(SUM(r.bytes), 0) FROM recording r WHERE r.account_id = a.id)",
 }
 
-// Users lists users, and counts all that the filter lets through. ErrInvalid for an unknown sort.
+// Users returns a page of the users that match f, and the total number of matches. It returns
+// ErrInvalid for an unknown sort key.
 func (c *Catalog) Users(ctx context.Context, f UserFilter) (users []User, total int, err error) {
 	where, args := ` WHERE 1`, []any{}
 	if f.Search != "" {
@@ -100,7 +104,7 @@ func (c *Catalog) Users(ctx context.Context, f UserFilter) (users []User, total 
 	return pages(ctx, c, "the users", scanUser, userColumns, ` FROM user u JOIN account a ON a.user_id = u.id`+where, args, by, limit, offset)
 }
 
-// pages reads a part of a list and counts the whole, in one picture.
+// pages reads one page of a list and its total length from the same snapshot.
 func pages[T any](ctx context.Context, c *Catalog, what string, scan func(scanner) (T, error), columns, from string, args []any, by string, limit, offset int) (all []T, total int, err error) {
 	all, err = read(ctx, c, func(q state.Querier) ([]T, error) {
 		if total, err = one(ctx, q, what, value[int], `SELECT count(*)`+from, args...); err != nil {
@@ -111,7 +115,7 @@ func pages[T any](ctx context.Context, c *Catalog, what string, scan func(scanne
 	return all, total, err
 }
 
-// contains makes a LIKE pattern, with \ as its escape, of a text that is looked for.
+// contains returns a LIKE pattern that matches text anywhere, with \ as the escape character.
 func contains(text string) string {
 	return "%" + strings.NewReplacer(`\`, `\\`, `%`, `\%`, `_`, `\_`).Replace(text) + "%"
 }

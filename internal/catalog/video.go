@@ -11,7 +11,7 @@ import (
 	"shoal/cluster/state"
 )
 
-// VideoChange is what shall be different; nil leaves it as it is.
+// VideoChange is an update to a video. Nil fields are left unchanged.
 type VideoChange struct {
 	Name        *string
 	Description *string
@@ -32,7 +32,6 @@ type VideoChange struct {
 	PasswordHashes *[]string
 }
 
-// updateVideo changes a video.
 type updateVideo struct {
 	UUID        string    `json:"uuid"`
 	Name        *string   `json:"name,omitempty"`
@@ -55,8 +54,9 @@ type updateVideo struct {
 
 func (updateVideo) Kind() string { return "catalog.video.update/1" }
 
-// UpdateVideo changes a video. ErrNotFound for the video or the channel, ErrInvalid, ErrDeclared for another name of a live
-// that the configuration sets up, ErrElsewhere. Tightening a stream's privacy also tightens its pending replay.
+// UpdateVideo updates a video. Tightening a stream's privacy also tightens its pending replay. It
+// can return ErrNotFound for the video or the channel, ErrInvalid, ErrElsewhere, or ErrDeclared for
+// renaming a stream from a configuration file.
 func (c *Catalog) UpdateVideo(ctx context.Context, uuid string, u VideoChange) (Video, error) {
 	var check checker
 	check.line("name", u.Name, minVideoName, maxVideoName)
@@ -132,7 +132,7 @@ func (u updateVideo) Apply(tx *state.Tx) (any, error) {
 		v.Access++
 	}
 	if was.Privacy == Private && v.Privacy != Private {
-		v.Published = tx.Now() // nobody could see it before (PeerTube's VideoModel.setPrivacy)
+		v.Published = tx.Now() // first publication (PeerTube's VideoModel.setPrivacy)
 	}
 	v.Updated = tx.Now()
 	if err := writeVideo(tx, &v); err != nil {
@@ -146,7 +146,7 @@ func (u updateVideo) Apply(tx *state.Tx) (any, error) {
 	return videoByUUID(ctx, tx, u.UUID)
 }
 
-// passwords brings the passwords in line with the change, and says whether they are others.
+// passwords applies the update to the video's passwords, and reports whether they changed.
 func (u updateVideo) passwords(tx *state.Tx, v *Video) (changed bool, err error) {
 	had, err := list(context.Background(), tx, "the passwords of a video", value[string],
 		`SELECT hash FROM video_password WHERE video_id = ? ORDER BY position`, v.ID)
@@ -166,7 +166,7 @@ func (u updateVideo) passwords(tx *state.Tx, v *Video) (changed bool, err error)
 	return true, writePasswords(tx, v.ID, want)
 }
 
-// noPassword refuses to protect a video by no password.
+// noPassword is the error text for a Protected video without a password.
 const noPassword = "A password-protected video needs at least one password. Enter one or choose another privacy setting."
 
 // writePasswords replaces a video's passwords.
@@ -182,7 +182,8 @@ func writePasswords(tx *state.Tx, video int64, hashes []string) error {
 	return nil
 }
 
-// writeVideo writes a video's row, with the channel by its number. A number that is 0 is a new video's, which gets one.
+// writeVideo updates a video's row. If v.ID is 0, it inserts the row and sets v.ID. Of v.Channel,
+// it uses only the channel and account IDs.
 func writeVideo(tx *state.Tx, v *Video) (err error) {
 	tags, err := json.Marshal(v.Tags)
 	if err != nil {
@@ -216,7 +217,7 @@ func writeVideo(tx *state.Tx, v *Video) (err error) {
 	return err
 }
 
-// writeTags replaces what a video is found under by its tags.
+// writeTags replaces a video's rows in the tag lookup table.
 func writeTags(tx *state.Tx, v *Video) error {
 	if _, err := tx.Exec(`DELETE FROM video_tag WHERE video_id = ?`, v.ID); err != nil {
 		return err
@@ -229,15 +230,14 @@ func writeTags(tx *state.Tx, v *Video) error {
 	return nil
 }
 
-// deleteVideo deletes a video.
 type deleteVideo struct {
 	UUID string `json:"uuid"`
 }
 
 func (deleteVideo) Kind() string { return "catalog.video.delete/1" }
 
-// DeleteVideo deletes a video or a live. It gives the sessions whose recordings are the caller's to remove. ErrNotFound,
-// ErrLiveRunning, ErrDeclared, ErrElsewhere.
+// DeleteVideo deletes a video or stream. It returns the sessions whose recordings the caller must
+// delete. It can return ErrNotFound, ErrLiveRunning, ErrDeclared or ErrElsewhere.
 func (c *Catalog) DeleteVideo(ctx context.Context, uuid string) (recordings []string, err error) {
 	return state.Do[[]string](ctx, c.proposer, deleteVideo{uuid})
 }
@@ -260,7 +260,7 @@ func (d deleteVideo) Apply(tx *state.Tx) (any, error) {
 	return recordings, removeVideo(tx, &v, "")
 }
 
-// isRunning says whether a live is on the air.
+// isRunning reports whether a stream has an open session.
 func isRunning(tx *state.Tx, video int64) (running bool, err error) {
 	err = tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM session WHERE video_id = ? AND end_at = 0)`, video).Scan(&running)
 	if err != nil {
@@ -269,7 +269,8 @@ func isRunning(tx *state.Tx, video int64) (running bool, err error) {
 	return running, nil
 }
 
-// removeVideo deletes a video. The broadcasts that it was the replay of have none any more; reason says why.
+// removeVideo deletes a video, and unlinks it from the sessions whose replay it was. A non-empty
+// reason becomes their error text.
 func removeVideo(tx *state.Tx, v *Video, reason string) error {
 	if _, err := tx.Exec(`UPDATE session SET replay = '', error = CASE WHEN ?1 <> '' THEN ?1 ELSE error END WHERE replay = ?2 AND replay <> ''`, reason, v.UUID); err != nil {
 		return err
@@ -278,7 +279,7 @@ func removeVideo(tx *state.Tx, v *Video, reason string) error {
 	return err
 }
 
-// dropRecording takes a replay away that there is no room for.
+// dropRecording deletes a replay to free space.
 type dropRecording struct {
 	UUID   string `json:"uuid"`
 	Reason string `json:"reason,omitempty"`
@@ -286,8 +287,8 @@ type dropRecording struct {
 
 func (dropRecording) Kind() string { return "catalog.recording.drop/1" }
 
-// DropRecording deletes a replay to make room. The reason stands at the broadcasts of the permanent live that it was of. It is no
-// error if the video is gone; a live is left as it is.
+// DropRecording deletes a replay to free space, and records reason as the error of its session. It
+// does nothing if the video does not exist, or is a live stream or remote.
 func (c *Catalog) DropRecording(ctx context.Context, videoUUID, reason string) error {
 	_, err := c.proposer.Propose(ctx, dropRecording{videoUUID, fit(plain(reason), maxLong)})
 	return err
@@ -304,12 +305,11 @@ func (d dropRecording) Apply(tx *state.Tx) (any, error) {
 	return nil, removeVideo(tx, &v, d.Reason)
 }
 
-// addViews counts views.
 type addViews struct {
 	Views []viewsOf `json:"views"`
 }
 
-// viewsOf are the views of a video.
+// viewsOf is the number of new views of one video.
 type viewsOf struct {
 	UUID string `json:"uuid"`
 	N    int64  `json:"n"`
@@ -317,11 +317,11 @@ type viewsOf struct {
 
 func (addViews) Kind() string { return "catalog.video.views/1" }
 
-// viewsAtOnce bounds a command's size.
+// viewsAtOnce limits the videos per command.
 const viewsAtOnce = 250
 
-// AddViews adds to the views of videos, by their UUIDs. A video that is gone is left out, and so is one of
-// another instance, which counts them itself.
+// AddViews adds to the view counts of videos, given by UUID. It skips deleted videos, and remote
+// ones, whose own instances count their views.
 func (c *Catalog) AddViews(ctx context.Context, views map[string]int64) error {
 	all := make([]viewsOf, 0, len(views))
 	for u, n := range views {

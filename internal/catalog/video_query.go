@@ -12,12 +12,13 @@ import (
 	"shoal/cluster/state"
 )
 
-// videoColumns are scanned by scanVideo. A live has l.key and what follows; else they are NULL.
+// videoColumns are scanned by scanVideo. The l columns are NULL unless the video is a local live
+// stream.
 const videoColumns = `v.id, v.uuid, v.alias, v.name, v.description, v.support, v.category, v.licence, v.language, v.tags, v.nsfw, v.privacy,
 	v.comments, v.download, v.state, v.is_live, v.duration, v.views, v.access, v.aspect, v.poster, v.created, v.updated, v.published, v.original,
 	l.key, l.permanent, l.save_replay, l.replay_privacy, l.latency, l.takeover, l.declared <> '', ` + channelColumns
 
-// videoTables go with videoColumns.
+// videoTables is the FROM clause for videoColumns.
 const videoTables = ` FROM video v JOIN channel c ON c.id = v.channel_id JOIN account a ON a.id = c.account_id LEFT JOIN live l ON l.video_id = v.id`
 
 func scanVideo(s scanner) (v Video, err error) {
@@ -54,7 +55,7 @@ func scanVideo(s scanner) (v Video, err error) {
 	return v, nil
 }
 
-// videoBy reads the video that a condition on v or l names.
+// videoBy reads the video that matches an SQL condition on v (video) or l (live).
 func videoBy(ctx context.Context, q state.Querier, where string, args ...any) (Video, error) {
 	v, err := one(ctx, q, "the video", scanVideo, `SELECT `+videoColumns+videoTables+` WHERE `+where, args...)
 	if err == nil && v.Privacy == Elsewhere {
@@ -74,7 +75,7 @@ func videoByUUID(ctx context.Context, q state.Querier, uuid string) (Video, erro
 	return videoBy(ctx, q, `v.uuid = ?`, uuid)
 }
 
-// videosByID reads videos in the order of their numbers; one that is gone is left out.
+// videosByID reads videos in the order of ids, skipping those that do not exist.
 func videosByID(ctx context.Context, q state.Querier, ids []int64) ([]Video, error) {
 	if len(ids) == 0 {
 		return []Video{}, nil
@@ -118,7 +119,7 @@ func videosByID(ctx context.Context, q state.Querier, ids []int64) ([]Video, err
 	return sorted, nil
 }
 
-// scanFunc makes a scanner of a function.
+// scanFunc adapts a function to the scanner interface.
 type scanFunc func(into ...any) error
 
 func (f scanFunc) Scan(into ...any) error { return f(into...) }
@@ -132,7 +133,7 @@ func scanRecording(s scanner) (r Recording, err error) {
 	return r, err
 }
 
-// Video reads a video by its number, its UUID, the short form of it, or its alias. ErrNotFound.
+// Video returns the video with an ID, UUID, short UUID or alias, or ErrNotFound.
 func (c *Catalog) Video(ctx context.Context, ref string) (Video, error) {
 	return remember(ctx, c, &c.videos, ref, func(q state.Querier) (Video, error) {
 		if len(ref) == 36 {
@@ -140,7 +141,8 @@ func (c *Catalog) Video(ctx context.Context, ref string) (Video, error) {
 				return videoByUUID(ctx, q, u.String())
 			}
 		}
-		// In its one spelling: who judges by whether a reference is a number must not be got round by "+5".
+		// Accept only the canonical spelling of an ID. Otherwise "+5" would bypass a caller that
+		// restricts access by numeric ID.
 		if id, err := strconv.ParseInt(ref, 10, 64); err == nil && strconv.FormatInt(id, 10) == ref {
 			if v, err := videoBy(ctx, q, `v.id = ?`, id); !isNotFound(err) {
 				return v, err
@@ -158,7 +160,7 @@ func (c *Catalog) Video(ctx context.Context, ref string) (Video, error) {
 	})
 }
 
-// PasswordHashes reads the hashes of a video's passwords. It is no error if there is no such video.
+// PasswordHashes returns the hashes of a video's passwords. An unknown video is not an error.
 func (c *Catalog) PasswordHashes(ctx context.Context, uuid string) ([]string, error) {
 	return read(ctx, c, func(q state.Querier) ([]string, error) {
 		return list(ctx, q, "the passwords of a video", value[string],
@@ -166,7 +168,7 @@ func (c *Catalog) PasswordHashes(ctx context.Context, uuid string) ([]string, er
 	})
 }
 
-// UsedBytes counts what a user's recordings take: in all, and of those made in the last 24 hours.
+// UsedBytes returns the size of all of a user's recordings, and of those made in the last 24 hours.
 func (c *Catalog) UsedBytes(ctx context.Context, userID int64) (total, today int64, err error) {
 	_, err = read(ctx, c, func(q state.Querier) (struct{}, error) {
 		total, today, err = usedBytes(ctx, q, userID, time.Now())
@@ -184,8 +186,8 @@ func usedBytes(ctx context.Context, q state.Querier, userID int64, now time.Time
 	return total, today, nil
 }
 
-// Stored counts what the recordings of replays take, and gives those that were made first, up to 20, oldest first: what is trimmed
-// for room or age. What was uploaded is no replay: it stays.
+// Stored returns the total size of all replays, and up to 20 of the oldest, oldest first, as
+// candidates for deletion by size or age. Uploads are not replays and are excluded.
 func (c *Catalog) Stored(ctx context.Context) (bytes int64, oldest []Video, err error) {
 	oldest, err = read(ctx, c, func(q state.Querier) ([]Video, error) {
 		uploads, err := state.HasTable(ctx, q, "upload")
@@ -200,7 +202,7 @@ func (c *Catalog) Stored(ctx context.Context) (bytes int64, oldest []Video, err 
 		if bytes, err = one(ctx, q, "the size of recordings", value[int64], sum); err != nil {
 			return nil, err
 		}
-		// A replay of several broadcasts is as old as its last.
+		// A replay with several recordings is as old as its last one.
 		ids, err := list(ctx, q, "the oldest replays", value[int64], `SELECT r.video_id FROM recording r
 			WHERE NOT EXISTS (SELECT 1 FROM recording o WHERE o.video_id = r.video_id AND o.position > r.position)`+replay+`
 			ORDER BY r.made, r.video_id LIMIT 20`)

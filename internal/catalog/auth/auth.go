@@ -11,7 +11,8 @@ import (
 	"shoal/internal/catalog"
 )
 
-// Catalog keeps users, log-ins, passwords of videos and the instance's secrets. *catalog.Catalog is one.
+// Catalog stores users, logins, video passwords and the instance's secrets. *catalog.Catalog
+// implements it.
 type Catalog interface {
 	Index() uint64
 	CreateUser(context.Context, catalog.NewUser) (catalog.User, error)
@@ -27,7 +28,7 @@ type Catalog interface {
 	Secret(ctx context.Context, name string, create func() string) (string, error)
 }
 
-// Auth knows who somebody is. Safe for concurrent use.
+// Auth authenticates users and issues tokens. It is safe for concurrent use.
 type Auth struct {
 	cfg Config
 	cat Catalog
@@ -38,11 +39,11 @@ type Auth struct {
 
 	cost    params
 	hasher  *hasher
-	nobody  []byte // the salt of users who do not exist
+	nobody  []byte // salt for the dummy hash of an unknown user
 	logins  *throttle
 	unlocks *throttle
 	checked sessions
-	media   atomic.Pointer[[]byte] // the secret of media tokens, once it is known
+	media   atomic.Pointer[[]byte] // the media token secret, once loaded
 	metrics metrics
 
 	verifiers *verifiers
@@ -50,7 +51,7 @@ type Auth struct {
 	bindsMedia func() bool // see BindMediaTokensWhen; may be nil
 }
 
-// New makes an Auth. The configuration has been validated.
+// New returns an Auth. cfg must be valid.
 func New(cat Catalog, cfg Config, log *slog.Logger, reg prometheus.Registerer) *Auth {
 	a := &Auth{
 		cfg: cfg, cat: cat, log: log, now: time.Now,
@@ -63,10 +64,11 @@ func New(cat Catalog, cfg Config, log *slog.Logger, reg prometheus.Registerer) *
 	return a
 }
 
-// Clock has the ends of log-ins and media tokens told by another clock than the system's. It is to be called before all else.
+// Clock replaces the system clock for token expiry and throttling. It must be called before any
+// other method.
 func (a *Auth) Clock(now func() time.Time) { a.now = now }
 
-// metrics count what is tried. Never who tried it.
+// metrics count password attempts. They never identify the client.
 type metrics struct {
 	attempts *prometheus.CounterVec
 	hash     prometheus.Histogram
@@ -87,8 +89,9 @@ func newMetrics(reg prometheus.Registerer) metrics {
 	return m
 }
 
-// Hash makes the hash of a password, in the PHC string format, as the catalog keeps it. *ErrThrottled if too much is being
-// hashed, ErrPassword if the password is empty or longer than 1,024 bytes.
+// Hash returns a password's hash in the PHC string format that the catalog stores. It returns
+// *ErrThrottled if too many hashes are pending, and ErrPassword if the password is empty or longer
+// than 1,024 bytes.
 func (a *Auth) Hash(ctx context.Context, password string) (string, error) {
 	all, err := a.HashAll(ctx, []string{password})
 	if err != nil {
@@ -97,8 +100,8 @@ func (a *Auth) Hash(ctx context.Context, password string) (string, error) {
 	return all[0], nil
 }
 
-// HashAll makes the hashes of the passwords of one video. They have one salt, so that Unlock computes one hash however many
-// passwords there are.
+// HashAll hashes the passwords of one video. They share a salt, so that Unlock computes one hash
+// however many passwords there are.
 func (a *Auth) HashAll(ctx context.Context, passwords []string) ([]string, error) {
 	salt := random(saltSize)
 	hashes := make([]string, 0, len(passwords))
@@ -115,10 +118,10 @@ func (a *Auth) HashAll(ctx context.Context, passwords []string) ([]string, error
 	return hashes, nil
 }
 
-// Verify says whether one of the hashes is that of a password. It takes as long for no hash as for one. *ErrThrottled if too
-// much is being hashed.
+// Verify reports whether a password matches one of the hashes. It takes as long with no hashes as
+// with one. It returns *ErrThrottled if too many hashes are pending.
 func (a *Auth) Verify(ctx context.Context, password string, hashes ...string) (bool, error) {
-	if len(password) > maxPassword { // no hash is made of so much; it takes its time all the same
+	if len(password) > maxPassword { // cannot match, but must take the usual time
 		password, hashes = password[:maxPassword], nil
 	}
 	type group struct {

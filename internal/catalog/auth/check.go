@@ -11,10 +11,11 @@ import (
 	"shoal/internal/catalog"
 )
 
-// maxSessions bounds the log-ins that are remembered between two changes of the state, at some 400 bytes each.
+// maxSessions limits the logins cached between two changes of the state. Each takes about 400
+// bytes.
 const maxSessions = 1024
 
-// sessions remembers log-ins for as long as the state does not change.
+// sessions caches logins until the replicated state changes.
 type sessions struct {
 	mu    sync.Mutex
 	index uint64
@@ -23,7 +24,7 @@ type sessions struct {
 
 func (s *sessions) init() { s.known = newLRU[digest, catalog.Token](maxSessions) }
 
-// at empties the memory if the state has changed, and says whether what is known of an index belongs in it.
+// at clears the cache if index is newer, and reports whether the cache is now at that index.
 func (s *sessions) at(index uint64) bool {
 	if index > s.index {
 		s.index = index
@@ -55,13 +56,14 @@ func (s *sessions) put(index uint64, d digest, t catalog.Token) {
 // Check calls it before it rejects an unknown token. It must be set before first use.
 func (a *Auth) CatchUpWith(wait func(context.Context)) { a.catchUp = wait }
 
-// Check says whose an access token is. ErrToken for one that is not known or has expired, ErrBlocked.
+// Check returns the user that an access token belongs to. It returns ErrToken if the token is
+// unknown or expired, and ErrBlocked if the user is blocked.
 func (a *Auth) Check(ctx context.Context, access string) (catalog.User, error) {
 	d, ok := digestOf(access)
 	if !ok {
 		return catalog.User{}, ErrToken
 	}
-	index := a.cat.Index() // before the read, which sees this change or a later one
+	index := a.cat.Index() // first, so the read sees this index or a later one
 	t, ok := a.checked.get(index, d)
 	if !ok {
 		var err error

@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// Config says for how long tokens are good.
+// Config sets the lifetimes of tokens.
 type Config struct {
-	Access  time.Duration `yaml:"access"`  // of a log-in, until it is refreshed
-	Refresh time.Duration `yaml:"refresh"` // of a log-in that is not used
-	Media   time.Duration `yaml:"media"`   // of a link to media that is not public
+	Access  time.Duration `yaml:"access"`  // access tokens, which must then be refreshed
+	Refresh time.Duration `yaml:"refresh"` // refresh tokens; an unused login ends after this
+	Media   time.Duration `yaml:"media"`   // tokens in links to non-public media
 }
 
 // DefaultConfig has PeerTube's defaults (config/default.yaml, oauth2.token_lifetime, and VIDEO_TOKEN).
@@ -18,7 +18,7 @@ func DefaultConfig() Config {
 	return Config{Access: 24 * time.Hour, Refresh: 14 * 24 * time.Hour, Media: 8 * time.Hour}
 }
 
-// Validate reports all mistakes at once.
+// Validate reports all invalid fields at once.
 func (c Config) Validate() error {
 	var errs []error
 	check := func(name string, d, least, most time.Duration) {

@@ -1,6 +1,6 @@
-// Package auth owns the question who somebody is and what they may do: passwords and their hashes, log-ins and their tokens,
-// roles, the tokens that open media that is not public, and the throttle that keeps strangers from trying passwords.
+// Package auth authenticates and authorizes users. It handles password hashes, logins and their
+// tokens, roles, access tokens for non-public media, and the throttling of password guesses.
 //
-// It starts no goroutine, but for the one of a timer that gives memory back a second after passwords were hashed. It never
-// keeps a password or a token in the clear, never logs one, and never knows an address but as a hash with a salt of the process's own.
+// Passwords and tokens are never logged or stored in the clear. Client addresses are kept only as
+// hashes with a per-process salt. A timer releases memory one second after password hashing.
 package auth

@@ -10,23 +10,24 @@ import (
 )
 
 const (
-	// atOnce is how many hashes are computed at the same time: each takes 19 MiB and a core.
+	// atOnce limits the concurrent hashes. Each takes 19 MiB and a core.
 	atOnce = 2
-	// maxWaiting is how many may wait for that: with more, a board would need longer than a browser waits.
+	// maxWaiting limits the queue of hashes. A board could not finish a longer one before a browser
+	// times out.
 	maxWaiting = 32
-	// retryBusy is when to try again if more come.
+	// retryBusy is the retry delay given to clients when the queue is full.
 	retryBusy = 5 * time.Second
-	// rest is how long after the last hash its memory is given back to the system.
+	// rest is how long after the last hash its memory is returned to the operating system.
 	rest = time.Second
 )
 
-// hasher computes hashes, few at once. Safe for concurrent use.
+// hasher computes password hashes with limited concurrency. It is safe for concurrent use.
 type hasher struct {
 	slots   chan struct{}
 	seconds prometheus.Histogram
 
 	mu       sync.Mutex
-	inside   int // computing or waiting
+	inside   int // hashes running or queued
 	giveBack *time.Timer
 }
 
@@ -34,7 +35,8 @@ func newHasher(seconds prometheus.Histogram) *hasher {
 	return &hasher{slots: make(chan struct{}, atOnce), seconds: seconds}
 }
 
-// do computes a hash when there is room: *ErrThrottled if too many wait, or the context's error. What has begun is finished.
+// do waits for a free slot and computes a hash. It returns *ErrThrottled if the queue is full, or
+// the context's error if ctx ends first. A hash that has started always finishes.
 func (h *hasher) do(ctx context.Context, p params, password string, salt []byte, size int) ([]byte, error) {
 	if !h.enter() {
 		return nil, &ErrThrottled{retryBusy}
@@ -62,8 +64,8 @@ func (h *hasher) enter() bool {
 	return true
 }
 
-// leave is the last that a computation does. The memory of a hash is garbage then, and the runtime would keep what it has
-// once had: a small board has better use for it.
+// leave ends a computation, and schedules free if it was the last. Otherwise the runtime would hold
+// on to the hash's memory, which a small board needs for other things.
 func (h *hasher) leave() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -77,7 +79,8 @@ func (h *hasher) leave() {
 	h.giveBack.Reset(rest)
 }
 
-// free collects garbage and gives free memory back, if nothing is being computed: then leave will see to it.
+// free collects garbage and returns free memory to the operating system. If a hash is in progress,
+// it does nothing, because leave will schedule it again.
 func (h *hasher) free() {
 	h.mu.Lock()
 	busy := h.inside > 0

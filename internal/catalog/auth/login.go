@@ -11,15 +11,15 @@ import (
 	"shoal/internal/catalog"
 )
 
-// Pair is a log-in: two secrets for whoever logged in, which nobody else ever sees.
+// Pair holds the two secret tokens of a login. They are given only to the client that logged in.
 type Pair struct {
 	Access, Refresh       string
 	AccessTTL, RefreshTTL time.Duration
 	User                  catalog.User
 }
 
-// LogIn gives tokens to who knows a user's password, by name or email address. ErrWrong, ErrBlocked, *ErrThrottled, or what
-// the catalog says.
+// LogIn checks a username or email address and a password, and issues tokens. It can return
+// ErrWrong, ErrBlocked, *ErrThrottled or a catalog error.
 func (a *Auth) LogIn(ctx context.Context, name, password string, from netip.Addr) (Pair, error) {
 	u, err := a.authenticate(ctx, name, password, from)
 	if err != nil {
@@ -28,7 +28,7 @@ func (a *Auth) LogIn(ctx context.Context, name, password string, from netip.Addr
 	return a.issue(ctx, u)
 }
 
-// authenticate finds a user by name and password.
+// authenticate returns the user with the given name and password.
 func (a *Auth) authenticate(ctx context.Context, name, password string, from netip.Addr) (catalog.User, error) {
 	name = strings.TrimSpace(name)
 	try, wait := a.logins.begin(strings.ToLower(name), from, a.now())
@@ -41,7 +41,7 @@ func (a *Auth) authenticate(ctx context.Context, name, password string, from net
 		try.withdrawn()
 		return catalog.User{}, a.counted("login", fmt.Errorf("look up user: %w", err))
 	}
-	// A name that nobody has takes as long as a wrong password.
+	// Hash even for an unknown user, so that it takes as long as a wrong password.
 	right, err := a.Verify(ctx, password, hash)
 	switch {
 	case err != nil:
@@ -57,7 +57,7 @@ func (a *Auth) authenticate(ctx context.Context, name, password string, from net
 	return u, a.counted("login", err)
 }
 
-// counted counts an attempt by its result.
+// counted records the result of an attempt in the metrics, and returns err.
 func (a *Auth) counted(what string, err error) error {
 	result := "failed"
 	var throttled *ErrThrottled
@@ -73,8 +73,9 @@ func (a *Auth) counted(what string, err error) error {
 	return err
 }
 
-// Refresh gives new tokens for a refresh token, which is void at once, with its access token. ErrToken for one that is not
-// known, was used before, or has expired; ErrBlocked.
+// Refresh exchanges a refresh token for new tokens, and invalidates the old pair immediately. It
+// returns ErrToken if the token is unknown, already used or expired, and ErrBlocked if the user is
+// blocked.
 func (a *Auth) Refresh(ctx context.Context, refresh string) (Pair, error) {
 	old, ok := digestOf(refresh)
 	if !ok {
@@ -94,7 +95,7 @@ func (a *Auth) Refresh(ctx context.Context, refresh string) (Pair, error) {
 	return p, nil
 }
 
-// LogOut makes the tokens of a log-in void. It is no error if they are already.
+// LogOut invalidates a login's tokens. It is not an error if they are already invalid.
 func (a *Auth) LogOut(ctx context.Context, access string) error {
 	d, ok := digestOf(access)
 	if !ok {
@@ -123,7 +124,7 @@ func (a *Auth) ChangePassword(ctx context.Context, access, current, next string,
 	if err != nil {
 		return catalog.User{}, err
 	}
-	d, _ := digestOf(access) // which Check has accepted
+	d, _ := digestOf(access) // Check has accepted the token
 	change.PasswordHash, change.MustChange, change.KeepToken = &hash, new(false), d.String()
 	u, err = a.cat.UpdateUser(ctx, u.ID, change)
 	if err != nil {
@@ -136,7 +137,7 @@ func (a *Auth) ChangePassword(ctx context.Context, access, current, next string,
 // same request.
 func (a *Auth) Reissue(ctx context.Context, u catalog.User) (Pair, error) { return a.issue(ctx, u) }
 
-// issue makes a log-in.
+// issue creates and stores a login.
 func (a *Auth) issue(ctx context.Context, u catalog.User) (Pair, error) {
 	p, n := a.pair()
 	p.User, n.UserID = u, u.ID
@@ -146,7 +147,7 @@ func (a *Auth) issue(ctx context.Context, u catalog.User) (Pair, error) {
 	return p, nil
 }
 
-// pair makes tokens, and what the state knows of them.
+// pair generates new tokens, and the hashed form that the catalog stores.
 func (a *Auth) pair() (Pair, catalog.NewToken) {
 	p := Pair{Access: newToken(), Refresh: newToken(), AccessTTL: a.cfg.Access, RefreshTTL: a.cfg.Refresh}
 	access, _ := digestOf(p.Access)

@@ -140,7 +140,7 @@ func bigEndian(b []byte) (n int64) {
 func (t *mediaToken) sign(secret []byte, v *catalog.Video) []byte {
 	h := hmac.New(sha256.New, secret)
 	b := make([]byte, 0, 80)
-	b = append(b, v.UUID...) // 36 bytes, always
+	b = append(b, v.UUID...) // always 36 bytes
 	b = binary.BigEndian.AppendUint64(b, uint64(v.Access))
 	b = binary.BigEndian.AppendUint64(b, uint64(t.expires))
 	if v.Privacy == catalog.Elsewhere {
@@ -154,7 +154,7 @@ func (t *mediaToken) sign(secret []byte, v *catalog.Video) []byte {
 	return h.Sum(nil)[:macSize]
 }
 
-// mediaSecret is the same on all nodes.
+// mediaSecret returns the signing key, which all nodes share.
 func (a *Auth) mediaSecret(ctx context.Context) ([]byte, error) {
 	if s := a.media.Load(); s != nil {
 		return *s, nil

@@ -11,17 +11,18 @@ import (
 	"golang.org/x/crypto/argon2"
 )
 
-// What a hash costs: OWASP's second choice for argon2id (Password Storage Cheat Sheet), which a Raspberry Pi computes in some
-// 0.2 s, with the memory of two frames of 4K video.
+// cost is OWASP's second choice of argon2id parameters (Password Storage Cheat Sheet). A hash takes
+// about 0.2 s on a Raspberry Pi, and 19 MiB of memory.
 var cost = params{memory: 19 * 1024, time: 2, threads: 1}
 
 const (
 	saltSize, sumSize = 16, 32
-	// maxPassword bounds what is hashed, in bytes.
+	// maxPassword limits the input to a hash, in bytes.
 	maxPassword = 1024
-	// Of PeerTube's users (server/core/initializers/constants.ts, CONSTRAINTS_FIELDS.USERS), in characters.
+	// PeerTube's limits for user passwords, in characters (server/core/initializers/constants.ts,
+	// CONSTRAINTS_FIELDS.USERS).
 	minUserPassword, maxUserPassword = 6, 255
-	// maxPHC bounds the text of a hash.
+	// maxPHC limits the length of an encoded hash.
 	maxPHC = 256
 )
 
@@ -40,7 +41,8 @@ type phc struct {
 
 var base64PHC = base64.RawStdEncoding.Strict()
 
-// parsePHC reads a hash, but none that would cost more than eight of ours.
+// parsePHC parses an encoded hash. To bound the cost of verifying it, it rejects more than 64 MiB,
+// 8 passes or 4 lanes.
 func parsePHC(s string) (h phc, ok bool) {
 	if len(s) > maxPHC {
 		return phc{}, false
@@ -67,18 +69,18 @@ func parsePHC(s string) (h phc, ok bool) {
 	if h.sum, err = base64PHC.DecodeString(field[5]); err != nil || len(h.sum) < 16 || len(h.sum) > 64 {
 		return phc{}, false
 	}
-	// One hash has one text: no signs, leading zeros or line breaks.
+	// Accept only the canonical encoding: no signs, leading zeros or line breaks.
 	return h, h.String() == s
 }
 
-// number reads a number from 1 on behind its name.
+// number parses name followed by a decimal number from 1 to most.
 func number(s, name string, most uint32) (uint32, bool) {
 	digits, ok := strings.CutPrefix(s, name)
 	n, err := strconv.ParseUint(digits, 10, 32)
 	return uint32(n), ok && err == nil && n >= 1 && n <= uint64(most)
 }
 
-// String is the PHC string format.
+// String returns the hash in the PHC string format.
 func (h phc) String() string {
 	return "$argon2id$v=" + strconv.Itoa(argon2.Version) +
 		"$m=" + strconv.Itoa(int(h.memory)) + ",t=" + strconv.Itoa(int(h.time)) + ",p=" + strconv.Itoa(int(h.threads)) +
@@ -90,17 +92,17 @@ func (p params) compute(password string, salt []byte, size int) []byte {
 	return argon2.IDKey([]byte(password), salt, p.time, p.memory, p.threads, uint32(size))
 }
 
-// is compares in a time that does not depend on where the sums differ.
+// is compares sum with the hash in constant time.
 func (h phc) is(sum []byte) bool { return subtle.ConstantTimeCompare(h.sum, sum) == 1 }
 
-// random gives bytes that nobody can guess.
+// random returns n cryptographically random bytes.
 func random(n int) []byte {
 	b := make([]byte, n)
 	rand.Read(b) // never fails
 	return b
 }
 
-// CheckPassword says whether a user may have a password: ErrPassword if not.
+// CheckPassword returns ErrPassword if a password is not acceptable for a user.
 func CheckPassword(password string) error {
 	if n := utf8.RuneCountInString(password); n < minUserPassword || n > maxUserPassword || !utf8.ValidString(password) {
 		return ErrPassword

@@ -10,13 +10,14 @@ import (
 const (
 	accessCookie  = "shoal_access"
 	refreshCookie = "shoal_refresh"
-	// refreshPath is the only place that the refresh token is sent to.
+	// refreshPath is the only path that the refresh cookie is sent to.
 	refreshPath = "/api/v1/shoal/session"
 )
 
-// FromRequest finds the access token of a request: that of the Authorization header (RFC 6750, section 2.1), as programs send
-// it, or that of the pages' cookie. "" if there is none, or if the cookie does not count: browsers send cookies along whoever
-// makes them ask, so what changes something must come from our own pages.
+// FromRequest returns a request's access token, from the Authorization header (RFC 6750, section
+// 2.1) or else from the web UI's cookie. It returns "" if there is none. To prevent cross-site
+// request forgery, the cookie counts for methods other than GET and HEAD only if the request is
+// same-origin.
 func FromRequest(r *http.Request) string {
 	if h := r.Header.Get("Authorization"); h != "" {
 		if scheme, token, ok := strings.Cut(h, " "); ok && strings.EqualFold(scheme, "Bearer") {
@@ -27,7 +28,8 @@ func FromRequest(r *http.Request) string {
 	return fromCookie(r, accessCookie)
 }
 
-// RefreshFromRequest finds the refresh token of the pages' cookie, under the same rule.
+// RefreshFromRequest returns the refresh token from the web UI's cookie, under the same rule as
+// FromRequest.
 func RefreshFromRequest(r *http.Request) string { return fromCookie(r, refreshCookie) }
 
 func fromCookie(r *http.Request, name string) string {
@@ -38,28 +40,28 @@ func fromCookie(r *http.Request, name string) string {
 	return c.Value
 }
 
-// ownPage says whether a request comes from a page of this node, or changes nothing. Browsers say where a request comes from
-// (Fetch Metadata, section 2.3; RFC 6454, section 7.3) and let no page change that; who says nothing is no browser and has no
-// business with cookies.
+// ownPage reports whether a request is read-only or comes from a page of this node. Browsers report
+// a request's origin (Fetch Metadata, section 2.3; RFC 6454, section 7.3), and pages cannot forge
+// it. A client that reports none is not a browser and should not use cookies.
 func ownPage(r *http.Request) bool {
 	if r.Method == http.MethodGet || r.Method == http.MethodHead {
 		return true
 	}
-	if site := r.Header.Get("Sec-Fetch-Site"); site != "" { // only where TLS or loopback makes it trustworthy
+	if site := r.Header.Get("Sec-Fetch-Site"); site != "" { // sent only over TLS or to loopback
 		return site == "same-origin"
 	}
 	origin, err := url.Parse(r.Header.Get("Origin"))
 	return err == nil && origin.Host != "" && strings.EqualFold(origin.Host, r.Host)
 }
 
-// SetCookies gives a log-in to the pages.
+// SetCookies stores a login in the browser's cookies.
 func SetCookies(w http.ResponseWriter, r *http.Request, p Pair) {
 	setCookie(w, r, accessCookie, "/", p.Access, p.AccessTTL)
 	setCookie(w, r, refreshCookie, refreshPath, p.Refresh, p.RefreshTTL)
 }
 
-// ClearCookies takes a log-in from the pages. Not after a refresh that was refused: another tab may have been faster, and
-// then the browser has the new tokens already.
+// ClearCookies removes a login from the browser. Do not call it after a failed refresh: another tab
+// may have refreshed first, and the browser then already has the new tokens.
 func ClearCookies(w http.ResponseWriter, r *http.Request) {
 	setCookie(w, r, accessCookie, "/", "", 0)
 	setCookie(w, r, refreshCookie, refreshPath, "", 0)
@@ -68,7 +70,7 @@ func ClearCookies(w http.ResponseWriter, r *http.Request) {
 func setCookie(w http.ResponseWriter, r *http.Request, name, path, value string, ttl time.Duration) {
 	c := &http.Cookie{
 		Name: name, Value: value, Path: path, HttpOnly: true, SameSite: http.SameSiteStrictMode,
-		// A proxy in front may be the one that speaks TLS; whoever lies about it harms only themselves.
+		// A proxy may terminate TLS. A client that forges the header harms only itself.
 		Secure: r.TLS != nil || strings.EqualFold(r.Header.Get("X-Forwarded-Proto"), "https"),
 		MaxAge: int(ttl / time.Second),
 	}

@@ -2,27 +2,29 @@ package auth
 
 import "shoal/internal/catalog"
 
-// Nobody is who is not logged in: the zero User. Its Role is that of an admin, so what follows asks for the ID first.
+// Nobody is the zero User, which stands for a client that is not logged in. Its Role equals
+// catalog.Admin, so every check must test the ID first.
 var Nobody catalog.User
 
-// Access is what somebody needs for watching a video.
+// Access is what a viewer still needs in order to watch a video.
 type Access uint8
 
 // The kinds of access.
 const (
 	Open          Access = iota // nothing
 	NeedsPassword               // one of the video's passwords
-	NeedsLogIn                  // to be logged in
-	Closed                      // to be somebody else
+	NeedsLogIn                  // a login
+	Closed                      // a different user's login
 )
 
-// CanWatch says what a user needs for watching a video. What Open says without a token is for public and unlisted ones only:
-// media of the others needs a media token, which whoever may watch gets.
+// CanWatch returns what a user needs in order to watch a video. Open does not mean that no token is
+// needed: the media of a video that is not public or unlisted always requires a media token, which
+// is issued to those who may watch it.
 func CanWatch(u catalog.User, v *catalog.Video) Access {
 	if CanEdit(u, v) {
 		return Open
 	}
-	if v.State == catalog.InTheMaking || v.State == catalog.Unmade { // nothing to see yet: its owner alone knows of it
+	if v.State == catalog.InTheMaking || v.State == catalog.Unmade { // hidden until playable
 		if u.ID == 0 {
 			return NeedsLogIn
 		}
@@ -40,56 +42,59 @@ func CanWatch(u catalog.User, v *catalog.Video) Access {
 		return NeedsLogIn
 	}
 	if u.ID == 0 {
-		return NeedsLogIn // who knows whose
+		return NeedsLogIn // the viewer may be the owner
 	}
 	return Closed
 }
 
-// NeedsToken says whether the media of a video is only for who has a media token.
+// NeedsToken reports whether a video's media requires a media token.
 func NeedsToken(v *catalog.Video) bool {
 	return v.Privacy != catalog.Public && v.Privacy != catalog.Unlisted && v.Privacy != catalog.Elsewhere
 }
 
-// Owns says whether a video is a user's own.
+// Owns reports whether a user owns a video.
 func Owns(u catalog.User, v *catalog.Video) bool {
 	return u.ID != 0 && v.Channel.Account.UserID == u.ID
 }
 
-// CanEdit says whether a user may change, end and delete a video or live, and see its state. Nobody may here what is of another
-// instance.
+// CanEdit reports whether a user may edit, end or delete a video or stream, and see its status.
+// Nobody may edit a remote video.
 func CanEdit(u catalog.User, v *catalog.Video) bool {
 	return v.Privacy != catalog.Elsewhere && (Owns(u, v) || CanModerate(u))
 }
 
-// CanHoldKey says whether a user may see and change a live's stream key, with which one publishes in its owner's name.
+// CanHoldKey reports whether a user may see and change a stream's key, which allows publishing as
+// its owner.
 func CanHoldKey(u catalog.User, v *catalog.Video) bool {
 	return v.Privacy != catalog.Elsewhere && (Owns(u, v) || CanAdminister(u))
 }
 
-// CanEditChannel says whether a user may change a channel. Nobody may here what is of another instance.
+// CanEditChannel reports whether a user may edit a channel. Nobody may edit a remote channel.
 func CanEditChannel(u catalog.User, c *catalog.Channel) bool {
 	return c.URL == "" && (CanPublish(u, c) || CanModerate(u))
 }
 
-// CanPublish says whether a user may put lives and videos into a channel: only its own, since they count to its quota.
+// CanPublish reports whether a user may add streams and videos to a channel. Only the owner may,
+// because they count against the owner's quota.
 func CanPublish(u catalog.User, c *catalog.Channel) bool {
 	return u.ID != 0 && c.Account.UserID == u.ID
 }
 
-// CanModerate says whether a user may change what is others', and see all users.
+// CanModerate reports whether a user may change other users' content and list all users.
 func CanModerate(u catalog.User) bool {
 	return u.ID != 0 && !u.Blocked && (u.Role == catalog.Admin || u.Role == catalog.Moderator)
 }
 
-// CanAdminister says whether a user may change the instance's settings, and see how the node is.
+// CanAdminister reports whether a user may change the instance settings and see the node's status.
 func CanAdminister(u catalog.User) bool {
 	return u.ID != 0 && !u.Blocked && u.Role == catalog.Admin
 }
 
-// CanGrant says whether a user may make users of a role.
+// CanGrant reports whether a user may create users with a role.
 func CanGrant(u catalog.User, r catalog.Role) bool {
 	return CanAdminister(u) || CanModerate(u) && r == catalog.Ordinary
 }
 
-// CanManage says whether a user may change, block and delete another. The catalog sees to it that an admin remains.
+// CanManage reports whether a user may edit, block or delete another. The catalog ensures that an
+// administrator remains.
 func CanManage(u, other catalog.User) bool { return other.ID != 0 && CanGrant(u, other.Role) }

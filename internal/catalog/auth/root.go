@@ -11,13 +11,15 @@ import (
 	"shoal/internal/catalog"
 )
 
-// rootName is the first user's, as in PeerTube.
+// rootName is the name of the first user, as on PeerTube.
 const rootName = "root"
 
-// Root makes the user root, an admin, if there is no user at all. The password is the given one (SHOAL_ROOT_PASSWORD) or, if
-// that is "", a random one, which is returned to be printed: there is no other way to know it, and it must be changed at the
-// first log-in. It comes back with an error, too, if it is not known whether the user was made (state.ErrUnknownOutcome): print
-// it then as well.
+// Root creates the administrator root if there are no users. It uses the given password
+// (SHOAL_ROOT_PASSWORD) or, if that is empty, a random one that must be changed at the first login.
+//
+// A random password is returned, and the caller must print it, because it cannot be recovered. It
+// is also returned with state.ErrUnknownOutcome, when the user may have been created, and must be
+// printed then too.
 func (a *Auth) Root(ctx context.Context, password string) (printed string, err error) {
 	_, total, err := a.cat.Users(ctx, catalog.UserFilter{Count: 1})
 	if err != nil {
@@ -45,7 +47,7 @@ func (a *Auth) Root(ctx context.Context, password string) (printed string, err e
 	})
 	switch {
 	case errors.Is(err, catalog.ErrNameTaken):
-		return "", nil // another node was first
+		return "", nil // another node created it first
 	case errors.Is(err, state.ErrUnknownOutcome):
 		return printed, fmt.Errorf("create root user: %w", err)
 	case err != nil:
@@ -55,8 +57,9 @@ func (a *Auth) Root(ctx context.Context, password string) (printed string, err e
 	return printed, nil
 }
 
-// Reset sets a user's password for whoever has the machine, and ends all of the user's log-ins. If password is "" one is made, which is
-// returned and must be changed at the first log-in. catalog.ErrNotFound, ErrPassword.
+// Reset sets a user's password on behalf of the machine's operator, and ends all of the user's
+// logins. If password is empty, Reset generates and returns one, which must be changed at the next
+// login. It can return catalog.ErrNotFound or ErrPassword.
 func (a *Auth) Reset(ctx context.Context, name, password string) (made string, err error) {
 	u, _, err := a.cat.UserByName(ctx, name)
 	if errors.Is(err, catalog.ErrNotFound) {
@@ -82,7 +85,8 @@ func (a *Auth) Reset(ctx context.Context, name, password string) (made string, e
 	return made, nil
 }
 
-// newPassword makes a password that can be typed: 20 letters and digits in four groups, 100 bits.
+// newPassword returns a password that is easy to type: 20 letters and digits in four groups, or 100
+// random bits.
 func newPassword() string {
 	s := strings.ToLower(base32.StdEncoding.EncodeToString(random(15)))[:20]
 	return s[:5] + "-" + s[5:10] + "-" + s[10:15] + "-" + s[15:]

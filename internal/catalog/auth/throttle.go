@@ -12,32 +12,34 @@ import (
 	"shoal/internal/network/listen"
 )
 
-// pace says how failures slow down what comes next.
+// pace determines how failures delay further attempts.
 type pace struct {
-	free   int           // so many cost nothing
-	forget time.Duration // one is forgotten in this time
+	free   int           // failures allowed before delays start
+	forget time.Duration // time for one failure to expire
 }
 
-// The delay after the last free failure, doubled by each that follows, and the longest.
+// The delay starts at firstDelay after the last free failure, and doubles with each further one up
+// to longestDelay.
 const firstDelay, longestDelay = time.Second, 15 * time.Minute
 
 var (
-	// Of one address against one name: what somebody is allowed who does not remember.
+	// pairPace applies to one address trying one name. It allows for a forgetful user.
 	pairPace = pace{free: 5, forget: 10 * time.Minute}
-	// The same while the name is under attack: whoever comes from elsewhere still has a try of their own, so that strangers
-	// lock nobody out, but a thousand addresses have only a thousand.
+	// wary replaces pairPace while a name is under attack. Every address still gets one attempt, so
+	// attackers cannot lock a user out, but a thousand addresses get only a thousand attempts.
 	wary = pace{free: 1, forget: 10 * time.Minute}
-	// Of one address against all names: a hall of people may stand behind it.
+	// addressPace applies to one address across all names. A whole hall may share that address.
 	addressPace = pace{free: 20, forget: time.Minute}
-	// Of all addresses that one customer may have, against all names: with IPv6 that is 65,536 networks, each with tries of its own.
+	// sitePace applies to all the addresses that one ISP customer may have, across all names. With
+	// IPv6 that is 65,536 networks, each with its own allowance.
 	sitePace = pace{free: 100, forget: time.Minute}
 )
 
 const (
-	// attacked is how many failures from elsewhere make a name one under attack.
+	// attacked is the number of failures from other addresses at which a name is under attack.
 	attacked = 10
-	// remembered bounds each of the tables: at 100 bytes each, an attacker can fill 1 MB, and gains tries only by having as many
-	// addresses.
+	// remembered limits the entries in each table. At 100 bytes each, an attacker can fill about 1
+	// MB, and needs that many addresses to gain attempts by eviction.
 	remembered = 8192
 )
 
@@ -60,31 +62,32 @@ var (
 	}
 )
 
-// tally counts failures and forgets them slowly.
+// tally is a count of failures that decays over time.
 type tally struct {
 	level float64
 	last  time.Time
 }
 
-// now is how many failures there are still.
+// now returns the count that remains at a given time.
 func (t tally) now(at time.Time, p pace) float64 {
 	return max(0, t.level-max(0, at.Sub(t.last).Seconds())/p.forget.Seconds())
 }
 
-// wait is how long to wait after the last failure, seen from a moment; 0 if long enough was waited.
+// wait returns how much of the delay after the last failure remains at a given time, or 0.
 func (t tally) wait(at time.Time, p pace) time.Duration {
 	over := int(math.Round(t.now(at, p))) - p.free
 	if over < 0 || t.last.Sub(at) > longestDelay { // or the clock was set back
 		return 0
 	}
 	delay := longestDelay
-	if over < 10 { // 2^10 s are longer than that
+	if over < 10 { // 2^10 s exceeds longestDelay
 		delay = min(delay, firstDelay<<over)
 	}
 	return max(0, delay-at.Sub(t.last))
 }
 
-// throttle slows down who tries passwords. Safe for concurrent use. It knows names and addresses by hashes only.
+// throttle slows down password guessing. It stores names and addresses only as hashes, and is safe
+// for concurrent use.
 type throttle struct {
 	seed   maphash.Seed
 	policy policy
@@ -104,14 +107,14 @@ func newThrottle(p policy) *throttle {
 	}
 }
 
-// attempt is one try. It counts as a failure from its beginning, so that a thousand at once are a thousand; whoever made it says
-// how it ended, unless it failed.
+// attempt is one password attempt. It counts as a failure from the start, so that concurrent
+// attempts are all counted. The caller must report any outcome other than failure.
 type attempt struct {
 	throttle                  *throttle
 	pair, address, site, name uint64
 }
 
-// begin says how long to wait, or lets a try begin.
+// begin starts an attempt, or returns how long the client must wait first.
 func (t *throttle) begin(name string, from netip.Addr, at time.Time) (attempt, time.Duration) {
 	return t.check(name, from, at, true)
 }
@@ -158,8 +161,9 @@ func (t *throttle) check(name string, from netip.Addr, at time.Time, count bool)
 	return a, 0
 }
 
-// succeeded ends a try with the right password. What else came from the address is not forgotten: else a stranger could try
-// others' passwords between log-ins with their own.
+// succeeded ends an attempt with the correct password. The address's earlier failures still count
+// towards its overall limit, or an attacker could reset that by logging in to their own account
+// between guesses.
 func (a attempt) succeeded() {
 	t := a.throttle
 	t.mu.Lock()
@@ -186,7 +190,7 @@ func (a attempt) forgiveOne() {
 	}
 }
 
-// withdrawn ends a try whose password nobody looked at.
+// withdrawn cancels an attempt whose password was never checked.
 func (a attempt) withdrawn() {
 	t := a.throttle
 	t.mu.Lock()

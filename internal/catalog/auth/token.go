@@ -8,19 +8,19 @@ import (
 )
 
 const (
-	tokenSize = 32 // bytes: nobody can guess 256 bits, so that a plain hash protects them
+	tokenSize = 32 // bytes; 256 bits cannot be guessed, so a fast hash is enough
 	tokenText = 43 // characters
 )
 
-// newToken makes a token.
+// newToken returns a random token.
 func newToken() string { return base64.RawURLEncoding.EncodeToString(random(tokenSize)) }
 
-// digest is what the state knows of a token.
+// digest is the SHA-256 of a token, the only form in which it is stored.
 type digest [sha256.Size]byte
 
 func (d digest) String() string { return hex.EncodeToString(d[:]) }
 
-// digestOf reads a token; false if it cannot be one.
+// digestOf returns a token's digest, or false if the token is malformed.
 func digestOf(token string) (digest, bool) {
 	if len(token) != tokenText {
 		return digest{}, false

@@ -1,6 +1,8 @@
-// Package catalogtest owns the catalog's tables, and rows for them, in tests of what hangs on them.
+// Package catalogtest provides the catalog's tables and sample rows for tests of packages that
+// depend on them.
 //
-// It starts no goroutines, and never uses a command of the catalog: the recordings of other packages would hold that to its form of then.
+// It does not use the catalog's commands, because other packages' recorded command corpora would
+// then depend on those commands' encoding.
 package catalogtest
 
 import (
@@ -10,7 +12,8 @@ import (
 	"shoal/internal/catalog"
 )
 
-// Register adds the tables of the catalog, and of others whose rows a test needs, without their commands, and Rows.
+// Register adds the catalog's tables and those of the other given packages, without their commands.
+// It also adds the Rows command.
 func Register(reg *state.Registry, others ...func(*state.Registry)) {
 	whole := state.NewRegistry()
 	for _, register := range append([]func(*state.Registry){catalog.Register}, others...) {
@@ -22,7 +25,7 @@ func Register(reg *state.Registry, others ...func(*state.Registry)) {
 	reg.Add(Rows{})
 }
 
-// Rows changes them.
+// Rows is a command that executes SQL.
 type Rows struct{ SQL string }
 
 // Kind implements state.Command.
@@ -31,7 +34,8 @@ func (Rows) Kind() string { return "catalogtest.rows/1" }
 // Apply implements state.Command.
 func (r Rows) Apply(tx *state.Tx) (any, error) { return tx.Exec(r.SQL) }
 
-// Person makes a user with an account of the same name and a channel, NAME_channel, all of one number.
+// Person returns a command that creates a user, an account with the same name and a channel
+// NAME_channel, all with the given ID.
 func Person(id int64, name string) Rows {
 	return Rows{fmt.Sprintf(`
 INSERT INTO user (id, name, email, role, blocked, reason, quota, daily_quota, must_change, password, created) VALUES (%[1]d, '%[2]s', '', 2, 0, '', 0, 0, 0, '', 0);
@@ -39,7 +43,7 @@ INSERT INTO account (id, name, display, description, user_id, created, updated) 
 INSERT INTO channel (id, name, display, description, support, account_id, created, updated) VALUES (%[1]d, '%[2]s_channel', '%[2]s', '', '', %[1]d, 0, 0);`, id, name)}
 }
 
-// Video makes a public one of a Person.
+// Video returns a command that creates a public video owned by a Person.
 func Video(id int64, uuid string, person int64) Rows {
 	return Rows{fmt.Sprintf(`
 INSERT INTO video (id, uuid, channel_id, account_id, privacy, state, is_live, nsfw, created, updated, published, original, duration, views, category,

@@ -7,16 +7,16 @@ import (
 	"shoal/cluster/state"
 )
 
-// owners are the tables in which owners are; "" for the instance.
+// owners maps each kind of owner to its table. The instance has none.
 var owners = map[Whose]string{Instance: "", Account: "account", Channel: "channel"}
 
-// file is a picture in one of its sizes.
+// file is an image in one of its sizes.
 type file struct {
 	Width int    `json:"width"`
 	Body  []byte `json:"body"`
 }
 
-// put gives an owner a picture.
+// put sets or replaces an owner's image.
 type put struct {
 	Whose Whose  `json:"whose"`
 	Owner int64  `json:"owner,omitempty"`
@@ -60,7 +60,7 @@ func (p put) Apply(tx *state.Tx) (any, error) {
 	return Face{Name: p.Name, Kind: p.For, Updated: time.UnixMilli(now).UTC()}, nil
 }
 
-// drop takes a picture away.
+// drop deletes an image.
 type drop struct {
 	Whose Whose `json:"whose"`
 	Owner int64 `json:"owner,omitempty"`

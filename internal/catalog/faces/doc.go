@@ -1,11 +1,11 @@
-// Package faces owns the pictures by which accounts, channels and the instance are known: avatars, and banners above a page. They
-// are small and belong to who shows them, so the replicated state has them: each node gives them out, whichever node took them.
+// Package faces stores the avatars and banners of local accounts, channels and the instance. They
+// are small, so they are kept in the replicated state and every node can serve them.
 //
-// Each is kept as the files that are asked for, made when it comes (see internal/media/poster), so that no node computes when somebody
-// looks. A picture goes with its owner, and a changed one is news for others (see catalog.News), as is a changed name or text; the
-// news's subject is the path of the actor. Triggers see to that, whoever changes the catalog's rows: the package's tables come after
-// the catalog's.
+// Each image is rendered in all of its sizes on upload (see internal/media/poster), so serving it
+// needs no computation. Triggers delete an image with its owner, and add a changed image, name or
+// description to the change log (see catalog.News), with the actor's path as the subject. This
+// package's tables must therefore be registered after the catalog's.
 //
-// It starts no goroutine. It never knows of other instances' pictures, which are addresses in the catalog, and never judges who may
-// change what.
+// Remote actors' images are URLs in the catalog and are not stored here. Callers are responsible
+// for authorization.
 package faces

@@ -16,27 +16,27 @@ import (
 	"shoal/internal/media/poster"
 )
 
-// Whose says what kind of owner a picture has.
+// Whose is the kind of owner that an image has.
 type Whose int
 
-// The owners.
+// The kinds of owner.
 const (
 	Instance Whose = iota
 	Account
 	Channel
 )
 
-// Kind is what a picture is for.
+// Kind is the purpose of an image.
 type Kind int
 
-// The kinds.
+// The kinds of image.
 const (
-	Avatar Kind = iota // a square
-	Banner             // above a page
+	Avatar Kind = iota // square
+	Banner             // shown at the top of a page
 )
 
-// Fits are the files that are kept of each kind, the largest first: PeerTube's pages and apps ask for these dimensions
-// (server/core/initializers/constants.ts, ACTOR_IMAGES_SIZE).
+// Fits returns the sizes stored for this kind of image, largest first. PeerTube's pages and apps
+// request these dimensions (server/core/initializers/constants.ts, ACTOR_IMAGES_SIZE).
 func (k Kind) Fits() []poster.Fit {
 	if k == Banner {
 		return []poster.Fit{{Width: 1920, Height: 317, Most: 150_000}, {Width: 600, Height: 100, Most: 30_000}}
@@ -44,24 +44,24 @@ func (k Kind) Fits() []poster.Fit {
 	return []poster.Fit{{Width: 600, Height: 600, Most: 48_000}, {Width: 120, Height: 120, Most: 10_000}, {Width: 48, Height: 48, Most: 4_000}}
 }
 
-// Place is where a picture belongs.
+// Place identifies an image by its owner and kind.
 type Place struct {
 	Whose Whose
-	Owner int64 // its number in the catalog; 0 for the instance
+	Owner int64 // catalog ID; 0 for the instance
 	Kind  Kind
 }
 
-// Face is a picture, without its bytes.
+// Face describes an avatar or banner, without its data.
 type Face struct {
-	Name    string // in links: another picture has another one
+	Name    string // used in URLs; changes with the image
 	Kind    Kind
 	Updated time.Time
 }
 
-// ErrNotFound says that there is no such picture, or nobody here to have one.
+// ErrNotFound means that the image or its local owner does not exist.
 var ErrNotFound = &state.Refusal{Code: "face_not_found", Text: "Account, channel or image not found."}
 
-// Faces changes and reads them. It is safe for concurrent use.
+// Faces stores avatars and banners. It is safe for concurrent use.
 type Faces struct {
 	proposer state.Proposer
 	reader   state.Reader
@@ -70,18 +70,19 @@ type Faces struct {
 	have glance
 }
 
-// glance is what there was at an index of the state.
+// glance is the cached list of images at one index of the replicated state.
 type glance struct {
 	index      uint64
-	rows, last int64          // others after each change: no number is given twice
-	known      map[Place]Face // never changed, but replaced
+	rows, last int64          // count and highest ID; any change alters one of them
+	known      map[Place]Face // replaced, never modified
 }
 
-// New makes it over the state.
+// New returns a Faces for the replicated state.
 func New(p state.Proposer, r state.Reader) *Faces { return &Faces{proposer: p, reader: r} }
 
-// Put makes the files of a JPEG or PNG image, and gives them to an owner in place of what it has. The error wraps poster.ErrFormat or
-// poster.ErrSize if the image cannot be taken; ErrNotFound if there is no such owner here.
+// Put renders a JPEG or PNG image in all its sizes, and replaces the owner's current image with it.
+// The error wraps poster.ErrFormat or poster.ErrSize if the image is not acceptable, and is
+// ErrNotFound if there is no such local owner.
 func (f *Faces) Put(ctx context.Context, at Place, image io.Reader) (Face, error) {
 	fits := at.Kind.Fits()
 	var original bytes.Buffer
@@ -106,7 +107,7 @@ func (f *Faces) Put(ctx context.Context, at Place, image io.Reader) (Face, error
 	return state.Do[Face](ctx, f.proposer, p)
 }
 
-// Drop takes a picture away, if there is one.
+// Drop deletes an image, if it exists.
 func (f *Faces) Drop(ctx context.Context, at Place) error {
 	all, err := f.All(ctx)
 	if err != nil {
@@ -119,10 +120,10 @@ func (f *Faces) Drop(ctx context.Context, at Place) error {
 	return err
 }
 
-// All gives every picture's name. It is not to be changed. It comes from memory while no picture has changed: there are some for each
-// account here, of 150 bytes, and lists show many of them.
+// All returns the descriptions of all images. The caller must not modify the result. It is cached
+// until an image changes, because lists show many images and each entry takes only 150 bytes.
 func (f *Faces) All(ctx context.Context) (map[Place]Face, error) {
-	index := f.reader.Index() // before the read, which sees this change or a later one
+	index := f.reader.Index() // first, so the read sees this index or a later one
 	f.mu.Lock()
 	have := f.have
 	f.mu.Unlock()
@@ -170,7 +171,7 @@ func readAll(ctx context.Context, q state.Querier) (map[Place]Face, error) {
 	return known, err
 }
 
-// File reads a file of a picture: a JPEG. ErrNotFound.
+// File returns an image's JPEG data at the given width, or ErrNotFound.
 func (f *Faces) File(ctx context.Context, name string, kind Kind, width int) (body []byte, err error) {
 	err = f.reader.Read(ctx, func(q state.Querier) error {
 		there, err := state.HasTable(ctx, q, "face")

@@ -2,13 +2,13 @@ package faces
 
 import "shoal/cluster/state"
 
-// Register adds the tables and commands. The catalog's are registered before.
+// Register adds the tables and commands. The catalog must be registered first.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "faces", Steps: []string{tables}})
 	reg.Add(put{}, drop{})
 }
 
-// tables are version 1. Times are Unix milliseconds.
+// tables is schema version 1. Times are Unix milliseconds.
 var tables = `
 CREATE TABLE face (
 	id INTEGER PRIMARY KEY,
@@ -49,15 +49,17 @@ CREATE TRIGGER face_instance_changed AFTER UPDATE ON settings
 WHEN (OLD.body ->> '$.Name', OLD.body ->> '$.Short') IS NOT (NEW.body ->> '$.Name', NEW.body ->> '$.Short') BEGIN` + tellInstance + `1` + told + `END;
 `
 
-// What the names of actors among the news begin with: they are the paths of their ids.
+// Prefixes of actors' keys in the change log (see catalog.News). A key is the path of the actor's
+// ActivityPub ID.
 const (
 	accounts = "accounts/"
 	channels = "video-channels/"
-	// instance is the name of the instance's own actor, as activitypub has it.
+	// instance is the key of the instance's own actor, as package activitypub names it.
 	instance = accounts + "peertube"
 )
 
-// Whoever is of this instance is news again. Who follows knows the actor already, so that there is no first time.
+// SQL fragments that add a local actor to the change log. Followers already know the actor, so
+// first and since are 0.
 const (
 	tellAccount = `
 	INSERT INTO news (video, seq, first, since, gone, account, channel)
@@ -73,7 +75,7 @@ const (
 `
 )
 
-// tellOf makes the owner of a picture news; row is the trigger's.
+// tellOf returns the SQL that adds an image's owner to the change log. row is NEW or OLD.
 func tellOf(row string) string {
 	return tellInstance + row + `.whose = 0` + told + tellAccount + row + `.whose = 1 AND a.id = ` + row + `.owner` + told +
 		tellChannel + row + `.whose = 2 AND c.id = ` + row + `.owner` + told

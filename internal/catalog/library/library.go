@@ -1,8 +1,8 @@
-// Package library owns the answers, for every request of media, to what the ways out must know: whether there is such a video, whether
-// it may be had without asking or with the token that came along, and which recordings it is made of.
+// Package library answers the questions that precede every media request: whether the video exists,
+// whether it is public or the request's token grants access, and which recordings it consists of.
 //
-// What it has looked up stays good until the state changes. It starts no goroutine. It never serves anything, and never
-// learns who is asking.
+// Results are cached until the replicated state changes. The package never learns a viewer's
+// identity.
 package library
 
 import (
@@ -22,13 +22,13 @@ import (
 )
 
 const (
-	// most is how many videos are remembered; beyond, all are looked up anew. One takes about a kilobyte.
+	// most limits the cached videos, which take about 1 kB each. A full cache is cleared.
 	most = 4096
-	// patience bounds a look-up: a request for media waits no longer for the state.
+	// patience is the timeout of a lookup, and so the longest that a media request waits for one.
 	patience = 10 * time.Second
 )
 
-// Catalog is what the library needs of the catalog.
+// Catalog is the part of catalog.Catalog that a Library uses.
 type Catalog interface {
 	Index() uint64
 	Video(ctx context.Context, ref string) (catalog.Video, error)
@@ -40,7 +40,7 @@ type Tokens interface {
 	CheckMediaToken(ctx context.Context, v *catalog.Video, token string) error
 }
 
-// Library looks videos up. Safe for concurrent use.
+// Library looks up videos and checks access to their media. It is safe for concurrent use.
 type Library struct {
 	catalog Catalog
 	tokens  Tokens
@@ -59,12 +59,12 @@ type entry struct {
 	cutoff catalog.Cutoff
 }
 
-// New makes a library.
+// New returns a Library.
 func New(c Catalog, t Tokens, log *slog.Logger) *Library {
 	return &Library{catalog: c, tokens: t, log: log, known: map[string]*entry{}}
 }
 
-// Video finds a video by its UUID. What it points to is shared: it must not be changed.
+// Video returns the video with a UUID. The result is shared and must not be modified.
 func (l *Library) Video(uuid string) (*catalog.Video, bool) {
 	e, err := l.lookup(uuid)
 	if err != nil {
@@ -111,7 +111,7 @@ func (l *Library) load(uuid string, index uint64) (*entry, error) {
 		}
 		return nil, err
 	}
-	if v.UUID != uuid { // an address has one spelling, so that caches hold a file once
+	if v.UUID != uuid { // accept only one spelling, so that caches store each file once
 		return nil, catalog.ErrNotFound
 	}
 	l.remember(index, v)
@@ -123,7 +123,7 @@ func (l *Library) remember(index uint64, v *entry) {
 	defer l.mu.Unlock()
 	switch {
 	case l.index > index:
-		return // somebody has read a later state
+		return // the cache is already newer
 	case l.index < index || len(l.known) >= most:
 		l.index = index
 		clear(l.known)
@@ -131,26 +131,26 @@ func (l *Library) remember(index uint64, v *entry) {
 	l.known[v.UUID] = v
 }
 
-// Access is who may have media.
+// Access is the result of an access check for media.
 type Access uint8
 
-// The answers to who asks for media.
+// The results of Admit.
 const (
-	Unknown     Access = iota // there is no such video
-	Open                      // everybody may
-	Admitted                  // whoever has this token may
+	Unknown     Access = iota // the video does not exist
+	Open                      // no token is needed
+	Admitted                  // the token is valid
 	Forbidden                 // the token is missing, wrong or revoked
 	Unavailable               // the catalog could not be read
 	Expired                   // the token is valid except for its age
 )
 
-// Admit says whether the media of a video may be had with a media token, "" for none.
+// Admit checks access to a video's media. token is a media token, or "" for none.
 func (l *Library) Admit(id media.LiveID, token string) Access {
 	v, err := l.lookup(string(id))
 	switch {
 	case err != nil && !errors.Is(err, catalog.ErrNotFound):
 		return Unavailable
-	case err != nil || v.Privacy == catalog.Elsewhere: // its media is there
+	case err != nil || v.Privacy == catalog.Elsewhere: // remote media is not served here
 		return Unknown
 	case v.Privacy == catalog.Public || v.Privacy == catalog.Unlisted:
 		return Open

@@ -10,14 +10,14 @@ import (
 	"shoal/internal/catalog"
 )
 
-// Bounds. A playlist takes up to 1.2 kB on every node, a video in it some 60 bytes. The commands count by them, so that other bounds, once
-// these are released, are other commands.
+// Limits. On every node, a playlist takes up to 1.2 kB and an entry about 60 bytes. Released
+// commands enforce these values, so changing one requires a new command.
 const (
 	mostOfAccount = 200
-	mostVideos    = 1_000 // in one
+	mostVideos    = 1_000 // per playlist
 )
 
-// What is refused. errors.Is compares their codes.
+// Errors. errors.Is compares their codes.
 var (
 	ErrNotFound = &state.Refusal{Code: "playlist_not_found", Text: "Playlist or playlist entry not found."}
 	ErrLater    = &state.Refusal{Code: "playlist_later", Text: "The “Watch later” playlist cannot be edited or deleted. You can only change its videos."}
@@ -27,7 +27,7 @@ var (
 	}
 )
 
-// create makes a playlist. Its result is the number.
+// create creates a playlist. Its result is the new ID.
 type create struct {
 	UUID        string          `json:"uuid"`
 	Account     int64           `json:"account"`
@@ -64,7 +64,8 @@ func (c create) Apply(tx *state.Tx) (any, error) {
 	return id, err
 }
 
-// appears refuses a playlist that would be public without a channel, or in somebody else's.
+// appears returns ErrChannel for a public playlist without a channel, or for a channel of another
+// account.
 func appears(tx *state.Tx, account, channel int64, privacy catalog.Privacy) error {
 	var own bool
 	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM channel WHERE id = ? AND account_id = ?)`, channel, account).Scan(&own); err != nil {
@@ -76,7 +77,7 @@ func appears(tx *state.Tx, account, channel int64, privacy catalog.Privacy) erro
 	return nil
 }
 
-// change changes what comes.
+// change updates the fields that are not nil.
 type change struct {
 	ID          int64            `json:"id"`
 	Channel     *int64           `json:"channel,omitempty"` // 0 for none
@@ -109,13 +110,12 @@ func (c change) Apply(tx *state.Tx) (any, error) {
 	return nil, err
 }
 
-// playlist reads what commands ask for.
+// playlist reads the fields of a playlist that commands check.
 func playlist(tx *state.Tx, id int64) (p Playlist, err error) {
 	err = tx.QueryRow(`SELECT account, coalesce(channel, 0), later, privacy FROM playlist WHERE id = ?`, id).Scan(&p.Account, &p.Channel, &p.Later, &p.Privacy)
 	return p, unlessNone(err)
 }
 
-// drop deletes a playlist.
 type drop struct {
 	ID int64 `json:"id"`
 }
@@ -134,7 +134,7 @@ func (d drop) Apply(tx *state.Tx) (any, error) {
 	return nil, err
 }
 
-// add puts a video at the end. Its result is the number of its place.
+// add appends a video to a playlist. Its result is the new element's ID.
 type add struct {
 	Playlist int64  `json:"playlist"`
 	Video    int64  `json:"video"`
@@ -172,7 +172,7 @@ func touch(tx *state.Tx, playlist int64) error {
 	return err
 }
 
-// cut says from where to where a video is played.
+// cut sets an element's start and stop times.
 type cut struct {
 	Playlist int64  `json:"playlist"`
 	Element  int64  `json:"element"`
@@ -190,7 +190,7 @@ func (c cut) Apply(tx *state.Tx) (any, error) {
 	return nil, errors.Join(err, touch(tx, c.Playlist))
 }
 
-// remove takes a video out.
+// remove deletes an element.
 type remove struct {
 	Playlist int64 `json:"playlist"`
 	Element  int64 `json:"element"`
@@ -206,7 +206,8 @@ func (r remove) Apply(tx *state.Tx) (any, error) {
 	return nil, errors.Join(err, touch(tx, r.Playlist))
 }
 
-// move puts some videos that stand one after another behind another one. Positions count from 1; After is 0 for the beginning.
+// move moves Count consecutive elements, starting at position From, to follow position After.
+// Positions start at 1, and After is 0 for the beginning.
 type move struct {
 	Playlist int64 `json:"playlist"`
 	From     int   `json:"from"`
@@ -229,7 +230,7 @@ func (m move) Apply(tx *state.Tx) (any, error) {
 	}
 	first, last := m.From-1, m.From-1+m.Count
 	if m.After >= first && m.After <= last {
-		return nil, nil // they stand there
+		return nil, nil // already in place
 	}
 	moved := slices.Clone(all[first:last])
 	rest := slices.Delete(slices.Clone(all), first, last)

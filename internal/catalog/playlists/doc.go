@@ -1,10 +1,10 @@
-// Package playlists owns the lists of videos that accounts of this instance keep: "Watch later", which each has from the start and only
-// it sees, and those that they name.
+// Package playlists stores video playlists: each account's private "Watch later" list and the lists
+// that users create. Public playlists of remote accounts are in the same tables, with a privacy
+// value of their own, like remote videos in the catalog.
 //
-// A playlist goes with its account, and a video leaves all of them when it is gone. One whose channel is gone is private from then on.
-// What is public is news for others (see catalog.News), as a public video is. Triggers see to all of that, whoever changes the catalog's rows: the package's tables come after the catalog's.
+// Triggers delete a playlist with its account, remove a deleted video from all playlists, make a
+// playlist private when its channel is deleted, and add public playlists to the change log (see
+// catalog.News). This package's tables must therefore be registered after the catalog's.
 //
-// Public ones of other instances' accounts stand in the same tables, with a privacy of their own, as their videos do in the catalog.
-//
-// It starts no goroutine. It never judges who may see or change what.
+// Callers are responsible for authorization.
 package playlists

@@ -11,17 +11,17 @@ import (
 	"shoal/internal/catalog"
 )
 
-// mostElsewhere is how many playlists of other instances are kept.
+// mostElsewhere limits the number of remote playlists.
 const mostElsewhere = 10_000
 
-// foreign is a video in a playlist of another instance.
+// foreign is an element of a remote playlist.
 type foreign struct {
 	Video int64  `json:"video"`
 	Start *int64 `json:"start,omitempty"`
 	Stop  *int64 `json:"stop,omitempty"`
 }
 
-// putElsewhere keeps a playlist of another instance as it is now.
+// putElsewhere inserts or replaces a remote playlist.
 type putElsewhere struct {
 	URL         string    `json:"url"`
 	UUID        string    `json:"uuid"`
@@ -87,7 +87,7 @@ func (p putElsewhere) Apply(tx *state.Tx) (any, error) {
 	return nil, nil
 }
 
-// dropElsewhere forgets one.
+// dropElsewhere deletes a remote playlist.
 type dropElsewhere struct {
 	URL string `json:"url"`
 }
@@ -99,8 +99,9 @@ func (d dropElsewhere) Apply(tx *state.Tx) (any, error) {
 	return nil, err
 }
 
-// PutElsewhere keeps a playlist of another instance's account, by its URL, with those of its videos that are here, in their order.
-// ErrNotFound if the account is not here, ErrFull.
+// PutElsewhere inserts or replaces a remote playlist, identified by its URL. It keeps, in order,
+// the elements whose videos are in the catalog. It can return ErrFull, or ErrNotFound if the remote
+// account is not in the catalog or the UUID is unavailable.
 func (p *Playlists) PutElsewhere(ctx context.Context, list Playlist, videos []Element) error {
 	c := putElsewhere{
 		URL: list.URL, UUID: strings.ToLower(list.UUID), Account: list.Account, Channel: list.Channel, Name: nameOf(list.Name), Description: textOf(list.Description),
@@ -112,7 +113,7 @@ func (p *Playlists) PutElsewhere(ctx context.Context, list Playlist, videos []El
 	return p.do(ctx, c)
 }
 
-// DropElsewhere forgets a playlist of another instance, if it is here.
+// DropElsewhere deletes a remote playlist, if it exists.
 func (p *Playlists) DropElsewhere(ctx context.Context, url string) error {
 	there := false
 	if err := p.read(ctx, func(q state.Querier) error {

@@ -16,12 +16,12 @@ import (
 	"shoal/internal/catalog"
 )
 
-// Playlist is a list of videos that an account keeps.
+// Playlist is an account's list of videos.
 type Playlist struct {
 	ID          int64
 	UUID        string
-	Account     int64 // its number in the catalog
-	Channel     int64 // likewise; 0 for none
+	Account     int64 // catalog ID
+	Channel     int64 // catalog ID; 0 for none
 	Later       bool  // "Watch later"
 	Name        string
 	Description string
@@ -29,8 +29,8 @@ type Playlist struct {
 	Created     time.Time
 	Updated     time.Time
 	Videos      int
-	First       int64  // the number of the first video; 0 for none
-	URL         string // its id, for one of another instance
+	First       int64  // ID of the first video; 0 for none
+	URL         string // ActivityPub ID, if remote
 }
 
 // SharedAs reports whether anyone who requests the playlist by ref may see it. An unlisted
@@ -44,21 +44,22 @@ func (p *Playlist) SharedAs(ref string) bool {
 type Element struct {
 	ID       int64
 	Position int   // from 1
-	Video    int64 // its number in the catalog
+	Video    int64 // catalog ID
 	Start    *int64
-	Stop     *int64 // seconds; nil for all of it
+	Stop     *int64 // seconds, like Start; nil for no limit
 }
 
-// Playlists changes and reads them. It is safe for concurrent use.
+// Playlists stores playlists. It is safe for concurrent use.
 type Playlists struct {
 	proposer state.Proposer
 	reader   state.Reader
 }
 
-// New makes it over the state.
+// New returns a Playlists for the replicated state.
 func New(p state.Proposer, r state.Reader) *Playlists { return &Playlists{p, r} }
 
-// Create makes a playlist of an account's, and gives its number and UUID. ErrChannel, ErrFull.
+// Create creates a playlist and returns it with its ID and UUID set. It can return ErrChannel or
+// ErrFull.
 func (p *Playlists) Create(ctx context.Context, n Playlist) (Playlist, error) {
 	n.UUID = uuid.NewString()
 	id, err := propose[int64](ctx, p, create{n.UUID, n.Account, n.Channel, nameOf(n.Name), textOf(n.Description), n.Privacy})
@@ -66,11 +67,11 @@ func (p *Playlists) Create(ctx context.Context, n Playlist) (Playlist, error) {
 	return n, err
 }
 
-// nameOf and textOf are what is kept of what somebody has written.
+// nameOf and textOf sanitize and truncate a name and a description.
 func nameOf(text string) string { return cmp.Or(catalog.Tidy(text, 120, false), "?") }
 func textOf(text string) string { return catalog.Tidy(text, 1000, true) }
 
-// Change is a change of a playlist: nil leaves what is there.
+// Change is an update to a playlist. Nil fields are left unchanged.
 type Change struct {
 	Channel     *int64 // 0 for none
 	Name        *string
@@ -78,7 +79,7 @@ type Change struct {
 	Privacy     *catalog.Privacy
 }
 
-// Change changes a playlist. ErrNotFound, ErrLater, ErrChannel.
+// Change updates a playlist. It can return ErrNotFound, ErrLater or ErrChannel.
 func (p *Playlists) Change(ctx context.Context, id int64, c Change) error {
 	if c.Name != nil {
 		name := nameOf(*c.Name)
@@ -91,30 +92,32 @@ func (p *Playlists) Change(ctx context.Context, id int64, c Change) error {
 	return p.do(ctx, change{id, c.Channel, c.Name, c.Description, c.Privacy})
 }
 
-// Delete deletes one. ErrNotFound, ErrLater.
+// Delete deletes a playlist. It can return ErrNotFound or ErrLater.
 func (p *Playlists) Delete(ctx context.Context, id int64) error { return p.do(ctx, drop{id}) }
 
-// Add puts a video at the end of a playlist, and gives the number of its place. ErrNotFound, ErrFull.
+// Add appends a video to a playlist and returns the new element's ID. It can return ErrNotFound or
+// ErrFull.
 func (p *Playlists) Add(ctx context.Context, playlist, video int64, start, stop *int64) (int64, error) {
 	return propose[int64](ctx, p, add{playlist, video, start, stop})
 }
 
-// Cut says from where to where a video of a playlist is played. ErrNotFound.
+// Cut sets an element's start and stop times, in seconds. It can return ErrNotFound.
 func (p *Playlists) Cut(ctx context.Context, playlist, element int64, start, stop *int64) error {
 	return p.do(ctx, cut{playlist, element, start, stop})
 }
 
-// Remove takes a video out of a playlist. ErrNotFound.
+// Remove deletes an element from a playlist. It can return ErrNotFound.
 func (p *Playlists) Remove(ctx context.Context, playlist, element int64) error {
 	return p.do(ctx, remove{playlist, element})
 }
 
-// Move puts count videos from a position on behind the one at another position, which is 0 for the beginning. ErrNotFound.
+// Move moves count elements, starting at position from, to follow position after. Positions start
+// at 1, and after is 0 for the beginning. It returns ErrNotFound if a position is out of range.
 func (p *Playlists) Move(ctx context.Context, playlist int64, from, count, after int) error {
 	return p.do(ctx, move{playlist, from, count, after})
 }
 
-// do brings a command into the log.
+// do proposes a command, if the tables exist.
 func (p *Playlists) do(ctx context.Context, c state.Command) error {
 	err := p.ready(ctx)
 	if err == nil {
@@ -134,11 +137,11 @@ func scan(r state.Row) (p Playlist, err error) {
 	return p, err
 }
 
-// Get reads a playlist by its number, its UUID or the short form of that. ErrNotFound.
+// Get returns the playlist with an ID, UUID or short UUID, or ErrNotFound.
 func (p *Playlists) Get(ctx context.Context, ref string) (found Playlist, err error) {
 	id, err := strconv.ParseInt(ref, 10, 64)
 	if err != nil {
-		id = 0 // of none
+		id = 0 // matches no playlist
 		if long, err := catalog.ParseShortUUID(ref); err == nil {
 			ref = long
 		}
@@ -153,20 +156,22 @@ func (p *Playlists) Get(ctx context.Context, ref string) (found Playlist, err er
 	return found, unlessNone(err)
 }
 
-// Filter says which playlists are listed.
+// Filter selects the playlists to list.
 type Filter struct {
-	Account, Channel int64 // numbers; 0 for all
-	Hidden           bool  // those that are not public, too
-	Ours             bool  // none of other instances
+	Account, Channel int64 // catalog IDs; 0 for all
+	Hidden           bool  // include non-public playlists
+	Ours             bool  // omit remote playlists
 	Later            *bool
-	Search           string // a part of the name
-	Sort             string // createdAt, updatedAt or name, with - before it for descending; "" for -createdAt
-	Start, Count     int
+	Search           string // substring of the name
+	// Sort is createdAt, updatedAt or name, with a "-" prefix for descending order. The default is
+	// -createdAt.
+	Sort         string
+	Start, Count int
 }
 
 var sorts = map[string]string{"createdAt": "p.created", "updatedAt": "p.updated", "name": "p.name COLLATE NOCASE", "displayName": "p.name COLLATE NOCASE"}
 
-// List lists playlists, and says how many there are.
+// List returns a page of the playlists that match f, and the total number of matches.
 func (p *Playlists) List(ctx context.Context, f Filter) (all []Playlist, total int, err error) {
 	where, args := []string{"true"}, []any{}
 	and := func(condition string, values ...any) { where, args = append(where, condition), append(args, values...) }
@@ -208,7 +213,7 @@ func (p *Playlists) List(ctx context.Context, f Filter) (all []Playlist, total i
 	return all, total, err
 }
 
-// Videos lists what is in a playlist, in its order.
+// Videos returns a page of a playlist's elements, in order.
 func (p *Playlists) Videos(ctx context.Context, playlist int64, start, count int) (all []Element, err error) {
 	err = p.read(ctx, func(q state.Querier) (err error) {
 		all, err = state.List(ctx, q, "playlist videos", func(r state.Row) (e Element, err error) {
@@ -223,14 +228,14 @@ func (p *Playlists) Videos(ctx context.Context, playlist int64, start, count int
 	return all, err
 }
 
-// Place is where a video is in one of an account's playlists.
+// Place is an occurrence of a video in a playlist.
 type Place struct {
-	Playlist    Playlist // ID, UUID and Name
+	Playlist    Playlist // only ID, UUID and Name are set
 	Element     int64
 	Start, Stop *int64
 }
 
-// Having says in which of an account's playlists some videos are.
+// Having returns where each of the videos occurs in an account's playlists.
 func (p *Playlists) Having(ctx context.Context, account int64, videos ...int64) (map[int64][]Place, error) {
 	all := make(map[int64][]Place, len(videos))
 	err := p.read(ctx, func(q state.Querier) error {
@@ -250,7 +255,7 @@ func (p *Playlists) Having(ctx context.Context, account int64, videos ...int64) 
 	return all, err
 }
 
-// propose is do for a command with a result.
+// propose is like do, for a command with a result.
 func propose[R any](ctx context.Context, p *Playlists, c state.Command) (none R, err error) {
 	if err := p.ready(ctx); err != nil {
 		return none, err
@@ -258,7 +263,7 @@ func propose[R any](ctx context.Context, p *Playlists, c state.Command) (none R,
 	return state.Do[R](ctx, p.proposer, c)
 }
 
-// ready says whether the tables are there.
+// ready returns state.ErrNotYet if the tables do not exist yet.
 func (p *Playlists) ready(ctx context.Context) error {
 	there := false
 	if err := p.read(ctx, func(state.Querier) error { there = true; return nil }); err != nil || there {
@@ -267,7 +272,8 @@ func (p *Playlists) ready(ctx context.Context) error {
 	return state.ErrNotYet
 }
 
-// read runs queries, unless the tables are not there yet: in a cluster that is upgraded they come when all nodes know them.
+// read calls do, unless the tables do not exist yet. During a rolling upgrade, they are created
+// once every node supports them.
 func (p *Playlists) read(ctx context.Context, do func(state.Querier) error) error {
 	return p.reader.Read(ctx, func(q state.Querier) error {
 		if there, err := state.HasTable(ctx, q, "playlist"); err != nil || !there {

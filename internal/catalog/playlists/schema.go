@@ -2,13 +2,14 @@ package playlists
 
 import "shoal/cluster/state"
 
-// Register adds the tables and commands. The catalog's are registered before.
+// Register adds the tables and commands. The catalog must be registered first.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "playlists", Steps: []string{tables + news}})
 	reg.Add(create{}, change{}, drop{}, add{}, cut{}, remove{}, move{}, putElsewhere{}, dropElsewhere{})
 }
 
-// tables are version 1. Times are Unix milliseconds. A number in the address of "Watch later" is no secret: only its account sees it.
+// tables is schema version 1. Times are Unix milliseconds. The UUID of a "Watch later" playlist is
+// predictable, which is safe because only its account may see it.
 const tables = `
 CREATE TABLE playlist (
 	id INTEGER PRIMARY KEY,
@@ -55,10 +56,11 @@ INSERT INTO playlist (id, uuid, account, channel, later, name, description, priv
 INSERT INTO counter (series, last) SELECT 'playlist', max(id) FROM playlist WHERE true HAVING max(id) > 0;
 `
 
-// Subject is how the names of playlists among the news begin (see catalog.News), before the UUID: they are the paths of their ids.
+// Subject is the prefix of a playlist's key in the change log (see catalog.News). The UUID follows
+// it, forming the path of the playlist's ActivityPub ID.
 const Subject = "video-playlists/"
 
-// news are triggers by which others are told of public playlists, and of their end.
+// news holds the triggers that add public playlists, and their removal, to the change log.
 const news = `
 CREATE TRIGGER playlist_news_come AFTER INSERT ON playlist WHEN NEW.privacy = 1` + tell + `
 CREATE TRIGGER playlist_news_changed AFTER UPDATE ON playlist WHEN NEW.privacy = 1` + tell + `
@@ -82,8 +84,9 @@ END;`
 END;`
 )
 
-// Those of "Watch later" follow from their numbers, since a trigger knows no random ones. No other playlist may have such a UUID: the next
-// account could not be made.
+// The UUID of a "Watch later" playlist is derived from its ID, because a trigger cannot use random
+// values. No other playlist may have this prefix, or a collision would block the creation of an
+// account.
 const (
 	laterUUIDs = `00000000-0000-4000-8000-`
 	laterUUID  = `printf('` + laterUUIDs + `%012x', last)`

@@ -9,23 +9,26 @@ import (
 	"shoal/cluster/state"
 )
 
-// NewComment is a comment that somebody makes.
+// NewComment describes a comment to store.
 type NewComment struct {
 	Video   string // UUID
-	ReplyTo int64  // a comment on that video, 0 for the video itself
+	ReplyTo int64  // ID of the parent comment; 0 for a top-level comment
 	Author  Author
 	Text    string // see Tidy
-	Held    bool   // until it is approved; with another text, one that was approved is held again
-	// Of one of another instance: its id, when it was written, and, if others are to have it as it came, the activity that made it.
+	Held    bool   // needs approval; an approved comment whose text changes is held again
+	// For a remote comment: its ActivityPub ID, its creation time and, if it should be forwarded
+	// unchanged, the activity that created it.
 	URL    string
 	At     time.Time
 	Letter []byte
-	// Origin is the host of the video, "" for ours: beside the author, it may have taken the comment back before it came.
+	// Origin is the video's host, or "" for a local video. Like the author, that host may have
+	// deleted the comment before it arrived.
 	Origin string
 }
 
-// Put writes a comment. One of another instance that is here already is changed, if its author says so: its text, and the
-// activity; one that was deleted stays so. ErrInvalid, ErrVideo, ErrNotFound if what it answers is not there, ErrFull, ErrUndone.
+// Put stores a comment. If a remote comment already exists, its author can update the text and the
+// stored activity, but a deleted comment stays deleted. Put can return ErrInvalid, ErrVideo,
+// ErrFull, ErrUndone, or ErrNotFound if the parent comment does not exist.
 func (r *Remarks) Put(ctx context.Context, n NewComment) (Comment, error) {
 	c := putComment{
 		Video: n.Video, ReplyTo: n.ReplyTo, Who: n.Author.who(), Host: n.Author.host(), Name: n.Author.Name, Display: cut(n.Author.Display, maxDisplay),
@@ -41,7 +44,7 @@ func (r *Remarks) Put(ctx context.Context, n NewComment) (Comment, error) {
 		return Comment{}, ErrInvalid
 	}
 	if n.URL != "" {
-		// Others say the same again and again: only what is new is written.
+		// Remote instances often resend a comment, so write only if something changed.
 		have, err := r.CommentByURL(ctx, n.URL)
 		if err != nil && !errors.Is(err, ErrNotFound) {
 			return Comment{}, err
@@ -53,7 +56,7 @@ func (r *Remarks) Put(ctx context.Context, n NewComment) (Comment, error) {
 	return propose[Comment](ctx, r, c)
 }
 
-// putComment writes a comment.
+// putComment inserts a comment, or updates a remote one.
 type putComment struct {
 	Video   string `json:"video"`
 	ReplyTo int64  `json:"replyTo,omitempty"`
@@ -133,7 +136,7 @@ func (p putComment) Apply(tx *state.Tx) (any, error) {
 	return commentBy(tx, `id = ?`, id)
 }
 
-// change takes what an author says of a comment that is here.
+// change applies an author's edit to an existing comment.
 func (p putComment) change(tx *state.Tx, have *Comment) (any, error) {
 	if have.State == Deleted {
 		return *have, nil
@@ -142,11 +145,12 @@ func (p putComment) change(tx *state.Tx, have *Comment) (any, error) {
 		return nil, ErrInvalid
 	}
 	if p.Text != have.Text {
-		if _, err := tx.Exec(`DELETE FROM remark_letter WHERE remark = ?`, have.ID); err != nil { // it says what no longer stands there
+		// The stored activity has the old text.
+		if _, err := tx.Exec(`DELETE FROM remark_letter WHERE remark = ?`, have.ID); err != nil {
 			return nil, err
 		}
 		stands := have.State
-		if p.Held { // what was approved is what stood there
+		if p.Held { // only the old text was approved
 			stands = Held
 		}
 		if _, err := tx.Exec(`UPDATE remark SET text = ?, updated = ?, state = ? WHERE id = ?`, p.Text, tx.Now().UnixMilli(), stands, have.ID); err != nil {
@@ -159,7 +163,7 @@ func (p putComment) change(tx *state.Tx, have *Comment) (any, error) {
 	return commentBy(tx, `id = ?`, have.ID)
 }
 
-// keep puts the activity aside.
+// keep stores the activity for forwarding, and deletes those of old comments.
 func (p putComment) keep(tx *state.Tx, id int64) error {
 	if len(p.Letter) == 0 {
 		return nil
@@ -171,7 +175,8 @@ func (p putComment) keep(tx *state.Tx, id int64) error {
 	return err
 }
 
-// room refuses a comment on a video that is not there, and one more than there can be.
+// room returns ErrVideo if the video does not exist, and ErrFull if a comment limit has been
+// reached.
 func (p putComment) room(tx *state.Tx) error {
 	ctx := context.Background()
 	there, err := value[bool](ctx, tx, `SELECT EXISTS (SELECT 1 FROM video WHERE uuid = ?)`, p.Video)
@@ -192,8 +197,8 @@ func (p putComment) room(tx *state.Tx) error {
 	return err
 }
 
-// Approve shows a comment that was held. approval is the id of the activity that said so, of one of ours on another instance's
-// video; else "". ErrNotFound.
+// Approve makes a held comment visible. For a local comment on a remote video, approval is the ID
+// of the approving activity; otherwise it is "". Approve can return ErrNotFound.
 func (r *Remarks) Approve(ctx context.Context, id int64, approval string) (Comment, error) {
 	if len(approval) > maxURL {
 		return Comment{}, ErrInvalid
@@ -201,7 +206,7 @@ func (r *Remarks) Approve(ctx context.Context, id int64, approval string) (Comme
 	return propose[Comment](ctx, r, approveComment{id, approval})
 }
 
-// approveComment shows a comment.
+// approveComment makes a held comment visible.
 type approveComment struct {
 	ID       int64  `json:"id"`
 	Approval string `json:"approval,omitempty"`
@@ -216,12 +221,13 @@ func (a approveComment) Apply(tx *state.Tx) (any, error) {
 	return commentBy(tx, `id = ?`, a.ID)
 }
 
-// Delete empties a comment. Its place stays, for the answers and so that it does not come again. ErrNotFound.
+// Delete replaces a comment with a tombstone, which keeps its replies attached and stops it from
+// being stored again. It can return ErrNotFound.
 func (r *Remarks) Delete(ctx context.Context, id int64) (Comment, error) {
 	return propose[Comment](ctx, r, deleteComment{id})
 }
 
-// deleteComment empties a comment.
+// deleteComment replaces a comment with a tombstone.
 type deleteComment struct {
 	ID int64 `json:"id"`
 }
@@ -238,8 +244,8 @@ func (d deleteComment) Apply(tx *state.Tx) (any, error) {
 	return commentBy(tx, `id = ?`, d.ID)
 }
 
-// sweep gives up the places of those that were deleted first, unless answers hang on them. Where a deleted one answered another, the other
-// is enough for the answers to both.
+// sweep removes the oldest tombstones beyond mostDeleted, except those that have replies. If a
+// tombstone's parent is also one, its replies move to the parent, so that it can be removed.
 func sweep(tx *state.Tx) error {
 	old, err := rows(context.Background(), tx, func(s scanner) (id int64, err error) {
 		err = s.Scan(&id)
@@ -260,7 +266,8 @@ func sweep(tx *state.Tx) error {
 	return nil
 }
 
-// Forget takes back all that an author has said. That of an account here goes with it by itself.
+// Forget deletes all of an author's comments and ratings. For a local account, a trigger does this
+// when the account is deleted.
 func (r *Remarks) Forget(ctx context.Context, author Author) error {
 	known := false
 	if err := r.read(ctx, func(q state.Querier) (err error) {
@@ -273,7 +280,8 @@ func (r *Remarks) Forget(ctx context.Context, author Author) error {
 	return err
 }
 
-// ForgetNamed takes back all that was said under a name, "name" or "name@host", and says how many comments that were.
+// ForgetNamed deletes the comments and ratings of everyone who commented under a name, "name" or
+// "name@host". It returns the number of comments deleted.
 func (r *Remarks) ForgetNamed(ctx context.Context, name string) (n int, err error) {
 	var all []string
 	if err := r.read(ctx, func(q state.Querier) (err error) {
@@ -294,7 +302,7 @@ func (r *Remarks) ForgetNamed(ctx context.Context, name string) (n int, err erro
 	return n, nil
 }
 
-// forgetActor takes back what somebody said. Its result is how many comments that were.
+// forgetActor deletes an author's comments and ratings. Its result is the number of comments.
 type forgetActor struct {
 	Who string `json:"who"`
 }
@@ -303,7 +311,7 @@ func (forgetActor) Kind() string { return "remarks.actor.forget/1" }
 
 func (f forgetActor) Apply(tx *state.Tx) (any, error) {
 	if f.Who == "" {
-		return nil, ErrInvalid // it is that of all deleted comments
+		return nil, ErrInvalid // "" would match every deleted comment
 	}
 	if _, err := tx.Exec(`DELETE FROM remark_rating WHERE who = ?`, f.Who); err != nil {
 		return nil, err

@@ -1,10 +1,11 @@
-// Package remarks owns what people say of videos: comments in threads, and whether they like one. It keeps those of this
-// instance's accounts and those of others' actors, on its videos and on theirs, and counts them, so that lists can show how many
-// there are for the price of a row.
+// Package remarks stores threaded comments and ratings, by local and remote accounts on local and
+// remote videos. It maintains their counts, so that a list can show them by reading one row per
+// video.
 //
-// What is said goes with the video it was said of, and with the account that said it. A comment on a public video of this
-// instance is news for others (see catalog.News), under the name that Subject gives it, unless it is from elsewhere and not passed
-// on. Triggers see to all of that, whoever changes the catalog's rows: the package's tables come after the catalog's.
+// Triggers delete comments and ratings with their video or account. They also add a comment on a
+// public local video to the change log (see catalog.News and Subject), unless it is a remote
+// comment that is not forwarded. This package's tables must therefore be registered after the
+// catalog's.
 //
-// It starts no goroutine. It never sends or fetches anything, and never judges who may do what: whoever calls has looked.
+// The package does no network I/O. Callers are responsible for authorization.
 package remarks

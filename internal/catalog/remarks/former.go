@@ -6,7 +6,7 @@ import (
 	"shoal/cluster/state"
 )
 
-// formerTables are version 2: which account here had written a comment that is deleted.
+// formerTables is schema version 2. It records which local account wrote each deleted comment.
 const formerTables = `
 CREATE TABLE remark_former (
 	remark INTEGER PRIMARY KEY REFERENCES remark ON DELETE CASCADE,
@@ -18,7 +18,8 @@ CREATE TRIGGER remark_former_come AFTER UPDATE OF state ON remark WHEN NEW.state
 END;
 `
 
-// FormerAuthor names the account here that had written a deleted comment, in whose name others are told; "" if it was none, or is gone.
+// FormerAuthor returns the local account that wrote a deleted comment, in whose name the deletion
+// is federated. It returns "" if the author was remote or has been deleted.
 func (r *Remarks) FormerAuthor(ctx context.Context, id int64) (name string, err error) {
 	err = r.read(ctx, func(q state.Querier) error {
 		inForce, err := state.HasTable(ctx, q, "remark_former")

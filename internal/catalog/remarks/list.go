@@ -11,23 +11,25 @@ import (
 	"shoal/cluster/state"
 )
 
-// Viewer is who reads comments: held ones are for their author and for who may approve them.
+// Viewer identifies who is reading comments. Held comments are visible only to their author and to
+// those who may approve them.
 type Viewer struct {
-	Name  string // of an account here; "" for a visitor
+	Name  string // local account name; "" if not logged in
 	Judge bool   // the video's owner, or a moderator
 }
 
-// sees is a condition on a comment r, with the viewer's arguments: it can be seen, or is a place that answers hang on.
+// sees is the SQL condition that the viewer may see comment r. It takes Viewer.Judge as ?2 and
+// Viewer.Name as ?3.
 const sees = `(r.state = 0 OR r.state = 1 AND (?2 OR r.who = ?3 AND ?3 <> ''))`
 
 const (
 	defaultCount = 15
 	maxCount     = 100
-	// maxThread is how many comments of a thread are shown.
+	// maxThread limits the comments shown in one thread.
 	maxThread = 500
 )
 
-// Order is that of threads.
+// Order is a sort order for threads.
 type Order int
 
 // The orders.
@@ -37,8 +39,8 @@ const (
 	MostReplies
 )
 
-// Threads lists the comments on a video that began one, and says how many those are. A deleted one is there for as long as its
-// thread has others.
+// Threads returns a page of a video's top-level comments, and their total number. A deleted one is
+// included while its thread has visible replies.
 func (r *Remarks) Threads(ctx context.Context, video string, by Viewer, order Order, start, count int) (all []Comment, total int, err error) {
 	const from = ` FROM remark r WHERE r.video = ?1 AND r.id = r.thread AND (` + sees + `
 		OR r.state = 2 AND EXISTS (SELECT 1 FROM remark a WHERE a.video = r.video AND a.thread = r.id AND a.state = 0))`
@@ -57,8 +59,9 @@ func (r *Remarks) Threads(ctx context.Context, video string, by Viewer, order Or
 	return all, total, err
 }
 
-// Thread lists the comments of a thread, each after what it answers; the first has begun it. ErrNotFound. Deleted ones are there
-// for their answers.
+// Thread returns the comments of a thread, starting with the top-level one and with every reply
+// after its parent. Tombstones are included so that their replies have a parent. It returns
+// ErrNotFound if the thread does not exist.
 func (r *Remarks) Thread(ctx context.Context, video string, thread int64, by Viewer) (all []Comment, err error) {
 	err = ErrNotFound
 	if e := r.read(ctx, func(q state.Querier) error {
@@ -74,31 +77,32 @@ func (r *Remarks) Thread(ctx context.Context, video string, thread int64, by Vie
 	return all, err
 }
 
-// Filter says which comments are listed.
+// Filter selects the comments to list.
 type Filter struct {
-	Owner   string // only those on videos of this account
+	Owner   string // name of the account that owns the video
 	Video   string // UUID
 	Channel string // name
-	Ours    *bool  // whether their authors are of this instance
-	Here    *bool  // whether the videos are
+	Ours    *bool  // whether the author is local
+	Here    *bool  // whether the video is local
 	Held    *bool
-	Search  string // in the text, or in the names of who wrote it and of the video
-	Author  string // a part of its name
-	Title   string // a part of the video's name
-	Old     bool   // the oldest first
+	Search  string // substring of the text, the author's name or the video's name
+	Author  string // substring of the author's name or display name
+	Title   string // substring of the video's name
+	Old     bool   // oldest first
 	Start   int
 	Count   int // 1 to 100; 0 for 15
 }
 
-// Listed is a comment with the video that it is on.
+// Listed is a comment with details of its video.
 type Listed struct {
 	Comment
 	VideoID   int64
 	VideoName string
-	Elsewhere bool // the video is of another instance
+	Elsewhere bool // the video is remote
 }
 
-// List lists comments for who judges them, and says how many there are in all. Deleted ones are not in it.
+// List returns a page of comments for moderation, and the total number of matches. It omits deleted
+// comments.
 func (r *Remarks) List(ctx context.Context, f Filter) (all []Listed, total int, err error) {
 	conditions, args := []string{`r.state <> 2`}, []any{}
 	add := func(wanted bool, condition string, arg any) {
@@ -137,12 +141,12 @@ func (r *Remarks) List(ctx context.Context, f Filter) (all []Listed, total int, 
 	return all, total, err
 }
 
-// Comment gives a comment, deleted ones too. ErrNotFound.
+// Comment returns the comment with an ID, even if it is deleted, or ErrNotFound.
 func (r *Remarks) Comment(ctx context.Context, id int64) (Comment, error) {
 	return r.one(ctx, `id = ?`, id)
 }
 
-// CommentByURL gives one of another instance by its id there. ErrNotFound.
+// CommentByURL returns the remote comment with an ActivityPub ID, or ErrNotFound.
 func (r *Remarks) CommentByURL(ctx context.Context, url string) (Comment, error) {
 	return r.one(ctx, `url = ?`, url)
 }
@@ -158,7 +162,7 @@ func (r *Remarks) one(ctx context.Context, where string, arg any) (found Comment
 	return found, err
 }
 
-// Public lists the comments on a video that can be seen, the oldest first, and says how many there are.
+// Public returns a page of a video's visible comments, oldest first, and their total number.
 func (r *Remarks) Public(ctx context.Context, video string, start, count int) (all []Comment, total int, err error) {
 	err = r.read(ctx, func(q state.Querier) (err error) {
 		if total, err = value[int](ctx, q, `SELECT count(*) FROM remark WHERE video = ? AND state = 0`, video); err != nil {
@@ -171,7 +175,8 @@ func (r *Remarks) Public(ctx context.Context, video string, start, count int) (a
 	return all, total, err
 }
 
-// Letter gives the activity that made a comment of another instance, as it came; nil if it is not kept.
+// Letter returns the activity that created a remote comment, exactly as received, or nil if it is
+// not stored.
 func (r *Remarks) Letter(ctx context.Context, id int64) (body []byte, err error) {
 	err = r.read(ctx, func(q state.Querier) error {
 		err := q.QueryRowContext(ctx, `SELECT body FROM remark_letter WHERE remark = ?`, id).Scan(&body)
@@ -187,12 +192,12 @@ const columns = `r.id, r.video, r.thread, r.reply_to, r.state, r.name, CASE r.ho
 	coalesce((SELECT o.display FROM account o WHERE r.host = '' AND o.name = r.name), r.display), coalesce(r.url, ''), r.approval, r.created, r.updated, r.text,
 	coalesce((SELECT o.id FROM account o WHERE r.host = '' AND o.name = r.name), 0)`
 
-// counts are those of a thread, for the comment that began it.
+// counts selects Replies and OwnerReplies, which are 0 except for a top-level comment.
 const counts = `, CASE r.thread WHEN r.id THEN (SELECT count(*) FROM remark a WHERE a.video = r.video AND a.thread = r.id AND a.id <> r.id AND a.state = 0) ELSE 0 END AS replies,
 	CASE r.thread WHEN r.id THEN (SELECT count(*) FROM remark a WHERE a.video = r.video AND a.thread = r.id AND a.id <> r.id AND a.state = 0
 		AND a.name = (SELECT o.name FROM video v JOIN account o ON o.id = v.account_id WHERE v.uuid = r.video)) ELSE 0 END`
 
-// scanner is a row.
+// scanner is a row to scan.
 type scanner = state.Row
 
 func scan(s scanner, more ...any) (c Comment, err error) {
@@ -228,7 +233,7 @@ func rows[T any](ctx context.Context, q state.Querier, scan func(scanner) (T, er
 	return state.List(ctx, q, "comments", scan, query, args...)
 }
 
-// value reads one value.
+// value runs a query that returns one value.
 func value[T any](ctx context.Context, q state.Querier, query string, args ...any) (v T, err error) {
 	if err = q.QueryRowContext(ctx, query, args...).Scan(&v); err != nil {
 		err = fmt.Errorf("read comments and ratings: %w", err)

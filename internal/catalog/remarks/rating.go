@@ -9,7 +9,7 @@ import (
 	"shoal/cluster/state"
 )
 
-// Value is what somebody thinks of a video.
+// Value is a like, a dislike or neither.
 type Value int
 
 // The values.
@@ -19,21 +19,23 @@ const (
 	Like    Value = 1
 )
 
-// Rating is what an author thinks of a video; its zero value is nothing.
+// Rating is an author's rating of a video. The zero value means no rating.
 type Rating struct {
-	ID    int64 // another one for each change
+	ID    int64 // changes whenever the rating does
 	Value Value
 }
 
-// Change is a rating as it was and as it is.
+// Change holds a rating before and after an update.
 type Change struct{ Before, After Rating }
 
-// Rate notes what an author thinks of a video now, which takes the place of what it thought before. ErrVideo, ErrFull.
+// Rate sets an author's rating of a video, replacing any earlier one. It can return ErrVideo or
+// ErrFull.
 func (r *Remarks) Rate(ctx context.Context, video string, by Author, v Value) (Change, error) {
 	return r.RateBy(ctx, video, by, v, "")
 }
 
-// RateBy is Rate for an actor of another instance, by the id of its activity: if that was taken back before it came, nothing changes.
+// RateBy is like Rate for a remote actor, with the ID of the rating's activity. If that activity
+// was undone before it arrived (see Retract), nothing changes.
 func (r *Remarks) RateBy(ctx context.Context, video string, by Author, v Value, activity string) (Change, error) {
 	if !by.valid() || v < Dislike || v > Like {
 		return Change{}, ErrInvalid
@@ -45,13 +47,13 @@ func (r *Remarks) RateBy(ctx context.Context, video string, by Author, v Value, 
 	return propose[Change](ctx, r, putRating{video, by.who(), by.host(), v, activity})
 }
 
-// putRating notes what somebody thinks of a video.
+// putRating sets an author's rating of a video.
 type putRating struct {
 	Video string `json:"video"`
 	Who   string `json:"who"`
 	Host  string `json:"host,omitempty"`
 	Value Value  `json:"value"`
-	// Activity is its id, if another instance has said so.
+	// Activity is the ID of the activity, for a remote rating.
 	Activity string `json:"activity,omitempty"`
 }
 
@@ -63,7 +65,9 @@ func (p putRating) Apply(tx *state.Tx) (any, error) {
 	if err != nil || was.Value == p.Value {
 		return Change{was, was}, err
 	}
-	if p.Activity != "" { // what was taken back is forgotten with it: PeerTube gives each rating of a video the same id
+	// Consume the undo record, because PeerTube reuses one activity ID for an actor's ratings of a
+	// video.
+	if p.Activity != "" {
 		undone, err := tx.Exec(`DELETE FROM remark_undone WHERE what = ? AND who = ? AND at >= ?`, p.Activity, p.Who, since(tx))
 		if err != nil || undone > 0 {
 			return Change{was, was}, err
@@ -99,7 +103,7 @@ func (p putRating) Apply(tx *state.Tx) (any, error) {
 	return Change{was, Rating{id, p.Value}}, err
 }
 
-// RatingOf says what an author thinks of a video.
+// RatingOf returns an author's rating of a video.
 func (r *Remarks) RatingOf(ctx context.Context, video string, by Author) (found Rating, err error) {
 	err = r.read(ctx, func(q state.Querier) (err error) {
 		found, err = ratingOf(ctx, q, video, by.who())
@@ -116,14 +120,15 @@ func ratingOf(ctx context.Context, q state.Querier, video, who string) (found Ra
 	return found, nil
 }
 
-// Tally is how much was said of a video.
+// Tally holds a video's comment and rating counts.
 type Tally struct {
-	Comments int // that can be seen
+	Comments int // visible comments only
 	Likes    int
 	Dislikes int
 }
 
-// Tallies counts what was said of some videos, by their UUIDs. Those of which nothing was said are not in it.
+// Tallies returns the counts of the videos with the given UUIDs. Videos that never had a comment or
+// rating are omitted.
 func (r *Remarks) Tallies(ctx context.Context, videos ...string) (map[string]Tally, error) {
 	all := make(map[string]Tally, len(videos))
 	if len(videos) == 0 {
@@ -147,9 +152,10 @@ func (r *Remarks) Tallies(ctx context.Context, videos ...string) (map[string]Tal
 	return all, err
 }
 
-// Count says how many comments there are on all videos, held ones among them, and how many of those are by accounts here.
+// Count returns the number of comments on all videos, including held ones, and how many of them are
+// by local accounts.
 func (r *Remarks) Count(ctx context.Context) (all, ours int, err error) {
-	err = r.read(ctx, func(q state.Querier) error { // by indexes alone: anybody may ask
+	err = r.read(ctx, func(q state.Querier) error { // indexes only, since anyone can request this
 		return q.QueryRowContext(ctx, `SELECT n, n - (SELECT count(*) FROM remark WHERE host <> '')
 			FROM (SELECT (SELECT count(*) FROM remark) - (SELECT count(*) FROM remark WHERE state = 2) AS n)`).Scan(&all, &ours)
 	})

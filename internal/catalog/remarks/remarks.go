@@ -11,70 +11,77 @@ import (
 	"shoal/cluster/state"
 )
 
-// MaxText is how long a comment may be, in characters: a page of a book. One from elsewhere is cut.
+// MaxText is the maximum length of a comment, in characters. Longer remote comments are truncated.
 const MaxText = 3000
 
-// Bounds. What strangers say is kept on every node: rows of some 400 bytes, of 13,000 at most. The commands count by them, so that
-// other bounds, once these are released, are other commands. Nobody's share is so large that others find no room.
+// Limits. Remote comments are stored on every node, in rows of about 400 bytes and at most 13,000.
+// No author or host can use so much that others have no room. Released commands enforce these
+// values, so changing one requires a new command.
 const (
-	maxURL           = 2000  // characters, as in the field's validators
-	maxName          = 500   // of name@host
-	maxDisplay       = 120   // of what somebody is called
-	mostOfVideo      = 5_000 // comments
-	mostOfOthers     = 4_000 // places among them that comments from elsewhere can take: who speaks for many hosts silences nobody here
-	mostOfAuthor     = 200   // of one on a video
-	mostOfHostHere   = 1_000 // of one host on a video
-	mostOfHost       = 20_000
-	mostDeleted      = 10_000  // deleted ones, which the others do not count, whose places are kept; beside them those that answers hang on
-	sweepEach        = 1_000   // comments from one sweep of the deleted ones to the next
-	mostRatings      = 100_000 // of a video
-	mostRatingsThere = 50_000  // of one host
+	maxURL      = 2000  // characters, as in other ActivityPub servers
+	maxName     = 500   // of name@host
+	maxDisplay  = 120   // of a display name
+	mostOfVideo = 5_000 // comments per video
+	// Remote comments are refused from this count on, so that someone who controls many hosts
+	// cannot crowd out local users.
+	mostOfOthers   = 4_000
+	mostOfAuthor   = 200   // per author and video
+	mostOfHostHere = 1_000 // per host and video
+	mostOfHost     = 20_000
+	// Tombstones to keep, besides those with replies. They do not count towards the other limits.
+	mostDeleted      = 10_000
+	sweepEach        = 1_000   // comments between two sweeps of tombstones
+	mostRatings      = 100_000 // per video
+	mostRatingsThere = 50_000  // per host
 	mostRatingsInAll = 500_000
-	// maxLetter is how long an activity is that is passed on as it came, and letters how many are kept for that: who asks later
-	// finds the comment in the video's collection.
+	// maxLetter is the maximum size of an activity that is stored for forwarding, and letters is
+	// how many of the latest comments keep theirs. Instances that miss one find the comment in the
+	// video's collection.
 	maxLetter = 32 << 10
 	letters   = 1_000
-	// What was taken back before it came is remembered for a while: so much in all, and of one host.
+	// A deletion that arrives before its comment or rating is remembered for undoneFor. The other
+	// two values limit such records in total and per host.
 	undoneFor    = time.Hour
 	mostUndone   = 5_000
 	undoneOfHost = 100
 )
 
 // mostForeign must be the same on every node. It is a variable only so that tests can lower it.
-var mostForeign = 50_000 // from elsewhere, on all videos
+var mostForeign = 50_000 // remote comments on all videos
 
-// What is refused. errors.Is compares their codes.
+// Errors. errors.Is compares their codes.
 var (
 	ErrNotFound = &state.Refusal{Code: "comment_not_found", Text: "Comment not found. Reload the page."}
 	ErrInvalid  = &state.Refusal{Code: "comment_invalid", Text: fmt.Sprintf("A comment must be 1 to %d characters long.", MaxText)}
 	ErrFull     = &state.Refusal{Code: "comments_full", Text: "The comment limit has been reached. Delete some comments first."}
-	// ErrUndone refuses what was taken back before it came.
+	// ErrUndone rejects a comment whose deletion arrived first.
 	ErrUndone = &state.Refusal{Code: "comment_undone", Text: "This comment has already been deleted."}
 	ErrVideo  = &state.Refusal{Code: "comment_video", Text: "This video no longer exists."}
 )
 
-// State is how a comment stands.
+// State is a comment's moderation state.
 type State int
 
 // The states.
 const (
-	Seen    State = iota // by whoever may see the video
-	Held                 // until it is approved
-	Deleted              // a place that answers hang on
+	Seen    State = iota // visible to everyone who may see the video
+	Held                 // awaiting approval
+	Deleted              // a tombstone, kept as the parent of its replies
 )
 
-// Author is who said something.
+// Author is the author of a comment or rating.
 type Author struct {
-	// Name is that of an account here, or "name@host".
+	// Name is a local account's name, or "name@host".
 	Name string
-	// URL is the id of an actor of another instance, "" for ours.
+	// URL is the ActivityPub ID of a remote actor, or "" for a local account.
 	URL string
-	// Display is what it calls itself. For an account here it is read, as is ID, but not written: the catalog has both.
+	// Display is the display name. For a local account, it and ID are read from the catalog, and
+	// any stored value is ignored.
 	Display string
 	ID      int64
 }
 
-// who is what authors are told apart by.
+// who returns the key that identifies an author: a remote actor's URL or a local account's name.
 func (a Author) who() string {
 	if a.URL != "" {
 		return a.URL
@@ -82,7 +89,7 @@ func (a Author) who() string {
 	return a.Name
 }
 
-// host is that of an actor of another instance, "" for ours.
+// host returns a remote actor's host, or "" for a local account.
 func (a Author) host() string {
 	_, host, _ := strings.Cut(a.Name, "@")
 	return host
@@ -92,31 +99,33 @@ func (a Author) valid() bool {
 	return a.Name != "" && len(a.Name) <= maxName && len(a.URL) <= maxURL && (a.URL == "") == (a.host() == "")
 }
 
-// Comment is what somebody said of a video, or answered to a comment.
+// Comment is a comment on a video, or a reply to another comment.
 type Comment struct {
 	ID      int64
 	Video   string // UUID
-	Thread  int64  // the comment that it all began with; ID if it is that
-	ReplyTo int64  // the comment that is answered, 0 for none
+	Thread  int64  // ID of the top-level comment, which may be this one
+	ReplyTo int64  // ID of the parent comment; 0 for none
 	Author  Author // empty if State is Deleted
-	URL     string // its id, for one of another instance
+	URL     string // ActivityPub ID, if remote
 	State   State
-	Text    string // as it was typed; never HTML
-	// Approval is the id of the activity by which the video's instance approved one of ours; "" if there is none.
+	Text    string // as typed; never HTML
+	// Approval is the ID of the activity with which a remote video's instance approved a local
+	// comment, or "" if there is none.
 	Approval string
 	Created  time.Time
-	Updated  time.Time // likewise; when it was deleted, if it is
-	// Replies are how many comments of its thread can be seen beside it, if it has begun it, OwnerReplies those of the video's account.
+	Updated  time.Time // time of the last edit, or of the deletion
+	// For a top-level comment, Replies counts the visible replies in its thread, and OwnerReplies
+	// those by the video's owner.
 	Replies      int
 	OwnerReplies int
 }
 
-// Subject is the name of a comment among the news.
+// Subject returns the comment's key in the change log (see catalog.News).
 func (c *Comment) Subject() string { return c.Video + subject + strconv.FormatInt(c.ID, 10) }
 
 const subject = "/comments/"
 
-// ParseSubject takes a Subject apart; false for other news.
+// ParseSubject parses the result of Subject. It returns false for other keys of the change log.
 func ParseSubject(s string) (video string, id int64, ok bool) {
 	video, number, ok := strings.Cut(s, subject)
 	if !ok {
@@ -126,16 +135,16 @@ func ParseSubject(s string) (video string, id int64, ok bool) {
 	return video, id, err == nil
 }
 
-// Remarks changes and reads what is said. It is safe for concurrent use.
+// Remarks stores comments and ratings. It is safe for concurrent use.
 type Remarks struct {
 	proposer state.Proposer
 	reader   state.Reader
 }
 
-// New makes it over the state.
+// New returns a Remarks for the replicated state.
 func New(p state.Proposer, r state.Reader) *Remarks { return &Remarks{p, r} }
 
-// propose brings a command into the log, if the tables are there.
+// propose proposes a command, or returns state.ErrNotYet if the tables do not exist yet.
 func propose[R any](ctx context.Context, r *Remarks, c state.Command) (R, error) {
 	var none R
 	there := false
@@ -148,7 +157,8 @@ func propose[R any](ctx context.Context, r *Remarks, c state.Command) (R, error)
 	return state.Do[R](ctx, r.proposer, c)
 }
 
-// read runs queries, unless the tables are not there yet: in a cluster that is upgraded they come when all nodes know them.
+// read calls do, unless the tables do not exist yet. During a rolling upgrade, they are created
+// once every node supports them.
 func (r *Remarks) read(ctx context.Context, do func(state.Querier) error) error {
 	return r.reader.Read(ctx, func(q state.Querier) error {
 		there, err := state.HasTable(ctx, q, "remark")
@@ -159,8 +169,8 @@ func (r *Remarks) read(ctx context.Context, do func(state.Querier) error) error 
 	})
 }
 
-// Tidy brings a text into the form in which comments are kept: no control characters, no space around, no rows of empty lines, and
-// not longer than it may be.
+// Tidy normalizes a comment's text. It removes control characters, surrounding space and repeated
+// blank lines, and truncates the text to MaxText.
 func Tidy(text string) string {
 	text = strings.Map(func(r rune) rune {
 		if r != '\n' && r != '\t' && unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) {
@@ -175,7 +185,7 @@ func Tidy(text string) string {
 	return cut(text, MaxText)
 }
 
-// cut shortens a text to so many characters.
+// cut truncates text to at most the given number of characters.
 func cut(text string, most int) string {
 	n := 0
 	for i := range text {

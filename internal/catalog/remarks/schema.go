@@ -2,13 +2,14 @@ package remarks
 
 import "shoal/cluster/state"
 
-// Register adds the tables and commands. The catalog's are registered before.
+// Register adds the tables and commands. The catalog must be registered first.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "remarks", Steps: []string{tables, formerTables}})
 	reg.Add(putComment{}, approveComment{}, deleteComment{}, putRating{}, forgetActor{}, retract{})
 }
 
-// tables are version 1. Times are Unix milliseconds.
+// tables is schema version 1. Times are Unix milliseconds. A "remark" is a comment, a "letter" is a
+// remote activity kept for forwarding, and "news" is the change log (see catalog.News).
 var tables = `
 CREATE TABLE remark (
 	id INTEGER PRIMARY KEY,
@@ -107,17 +108,18 @@ CREATE TRIGGER remark_account_gone AFTER DELETE ON account WHEN instr(OLD.name, 
 END;
 `
 
-// emptied is what a comment becomes when it is deleted.
+// emptied is the SET clause that turns a comment into a tombstone.
 const emptied = `state = 2, who = '', host = '', name = '', display = '', text = '', approval = ''`
 
-// comes counts a comment that can be seen from now on, and tells of it.
+// comes is trigger SQL that counts a comment that has become visible and adds it to the change log.
 var comes = `
 	INSERT INTO remark_tally (video, comments, likes, dislikes) VALUES (NEW.video, 1, 0, 0)
 		ON CONFLICT (video) DO UPDATE SET comments = comments + 1;
 ` + tells("NEW.id")
 
-// tells makes a comment that can be seen news if its video is; one from elsewhere only if it is passed on. Of others nobody is told the
-// end, either: who makes and deletes comments all the time makes no news by that.
+// tells returns trigger SQL that adds a visible comment on a public local video to the change log.
+// A remote comment is added only if its activity is stored for forwarding. The deletion of any
+// other comment is not logged either, so creating and deleting those causes no federation traffic.
 func tells(id string) string {
 	return `
 	INSERT INTO news (video, seq, first, since, gone, account, channel)
@@ -129,12 +131,14 @@ func tells(id string) string {
 `
 }
 
-// goes is its opposite, but that others keep what they have: it may be held again, with a text that they do not know.
+// goes is trigger SQL that stops counting a comment that is no longer visible. It does not notify
+// remote instances, which keep their copy: the comment may only be held again, with a new text that
+// they have not seen.
 const goes = `
 	UPDATE remark_tally SET comments = comments - 1 WHERE video = OLD.video;
 `
 
-// untold tells who knows of a comment that it is deleted.
+// untold is trigger SQL that marks a comment as deleted in the change log, if it is there.
 const untold = `
 	UPDATE news SET seq = (SELECT max(seq) + 1 FROM news), gone = 1 WHERE video = OLD.video || '` + subject + `' || OLD.id;
 `

@@ -7,8 +7,9 @@ import (
 	"shoal/cluster/state"
 )
 
-// Retract notes that an actor of another instance has taken back what is not here: a comment, by its id, or a rating, by that of the
-// activity. What is told may come in any order, and so it is remembered for an hour. ErrInvalid.
+// Retract records that a remote actor has deleted a comment or undone a rating that is not stored
+// here. what is the ID of the comment or of the rating's activity. Activities can arrive in any
+// order, so the record is kept for an hour. Retract can return ErrInvalid.
 func (r *Remarks) Retract(ctx context.Context, by Author, what string) error {
 	if !by.valid() || by.URL == "" || what == "" || len(what) > maxURL {
 		return ErrInvalid
@@ -28,7 +29,7 @@ func (r *Remarks) RetractedAt(ctx context.Context, by Author, id string) (time.T
 	return time.UnixMilli(at), err
 }
 
-// retract remembers what was taken back.
+// retract records a deletion that arrived early.
 type retract struct {
 	Who  string `json:"who"`
 	Host string `json:"host"`
@@ -46,10 +47,11 @@ func (r retract) Apply(tx *state.Tx) (any, error) {
 		id, r.Who, r.Host, r.What, tx.Now().UnixMilli()); err != nil {
 		return nil, err
 	}
-	// The oldest go; what one host sends costs the others nothing until there are very many of them.
+	// Delete the oldest records. The per-host limit keeps one host from evicting those of others,
+	// unless there are very many hosts.
 	return tx.Exec(`DELETE FROM remark_undone WHERE at < ?1 OR id <= ?2
 		OR id IN (SELECT id FROM remark_undone WHERE host = ?3 ORDER BY id DESC LIMIT -1 OFFSET ?4)`, since(tx), id-mostUndone, r.Host, undoneOfHost)
 }
 
-// since is from when on it is remembered.
+// since returns the time, in Unix milliseconds, of the oldest retraction that still counts.
 func since(tx *state.Tx) int64 { return tx.Now().Add(-undoneFor).UnixMilli() }

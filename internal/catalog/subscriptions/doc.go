@@ -1,10 +1,10 @@
-// Package subscriptions owns which channels the users of this instance follow, here and on other instances, and the secret by which
-// somebody's feed reader gets the videos of theirs.
+// Package subscriptions stores local users' subscriptions to local and remote channels, and the
+// secret token of each user's subscription feed.
 //
-// A channel goes by the name that the catalog has for it: "name", or "name@host". A subscription goes with its user, and with a
-// channel of this instance. One of another instance stays though nothing of it is in the catalog; its address is kept beside, for as
-// long as somebody follows it. Triggers see to all of that, whoever changes the catalog's rows: the package's tables come after the
-// catalog's.
+// A channel is identified by its catalog name, "name" or "name@host". Triggers delete a
+// subscription with its user or its local channel, so this package's tables must be registered
+// after the catalog's. A subscription to a remote channel remains even if the catalog has nothing
+// from that channel, and the channel's URL is stored for as long as it has a subscriber.
 //
-// It starts no goroutine. It never sends or fetches anything, and tells nobody who follows what: others get to know numbers.
+// The package does no network I/O. Subscriptions are private: others see only counts.
 package subscriptions

@@ -8,7 +8,8 @@ import (
 	"shoal/cluster/state"
 )
 
-// Feed gives the token by which a user's feed reader gets what is new in their subscriptions. It is made when it is first asked for.
+// Feed returns the token with which a feed reader can read a user's subscription feed. It is
+// created on first use.
 func (s *Subscriptions) Feed(ctx context.Context, user int64) (token string, err error) {
 	if err := s.read(ctx, func(q state.Querier) (err error) {
 		token, err = value[string](ctx, q, `SELECT token FROM subscription_feed WHERE user = ?`, user)
@@ -19,12 +20,12 @@ func (s *Subscriptions) Feed(ctx context.Context, user int64) (token string, err
 	return propose[string](ctx, s, putFeed{User: user, Token: uuid.NewString()})
 }
 
-// RenewFeed gives a user another token: whoever has the former one reads nothing any more.
+// RenewFeed replaces a user's feed token, which invalidates the old one.
 func (s *Subscriptions) RenewFeed(ctx context.Context, user int64) (token string, err error) {
 	return propose[string](ctx, s, putFeed{user, uuid.NewString(), true})
 }
 
-// FeedOf says whose a token is; 0 for nobody's.
+// FeedOf returns the ID of the user with a feed token, or 0 if the token is unknown.
 func (s *Subscriptions) FeedOf(ctx context.Context, token string) (user int64, err error) {
 	err = s.read(ctx, func(q state.Querier) (err error) {
 		user, err = value[int64](ctx, q, `SELECT user FROM subscription_feed WHERE token = ?`, token)
@@ -33,11 +34,11 @@ func (s *Subscriptions) FeedOf(ctx context.Context, token string) (user int64, e
 	return user, err
 }
 
-// putFeed gives a user a token. Its result is the one that holds.
+// putFeed sets a user's feed token. Its result is the token now in effect.
 type putFeed struct {
 	User  int64  `json:"user"`
 	Token string `json:"token"`
-	Renew bool   `json:"renew,omitempty"` // though there is one
+	Renew bool   `json:"renew,omitempty"` // replace an existing token
 }
 
 func (putFeed) Kind() string { return "subscriptions.feed.put/1" }

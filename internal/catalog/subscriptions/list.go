@@ -9,13 +9,13 @@ import (
 	"shoal/cluster/state"
 )
 
-// Subscription is that a user follows a channel.
+// Subscription is a user's subscription to a channel.
 type Subscription struct {
 	Channel
 	Since time.Time
 }
 
-// Of lists what a user follows, by the channels' names.
+// Of returns a user's subscriptions, ordered by channel name.
 func (s *Subscriptions) Of(ctx context.Context, user int64) (all []Subscription, err error) {
 	err = s.read(ctx, func(q state.Querier) (err error) {
 		all, err = state.List(ctx, q, "subscriptions", func(r state.Row) (one Subscription, err error) {
@@ -30,7 +30,8 @@ func (s *Subscriptions) Of(ctx context.Context, user int64) (all []Subscription,
 	return all, err
 }
 
-// Names lists the channels that a user follows, by their names; never nil.
+// Names returns the names of the channels that a user subscribes to, in order. The result is never
+// nil.
 func (s *Subscriptions) Names(ctx context.Context, user int64) ([]string, error) {
 	names := []string{}
 	err := s.read(ctx, func(q state.Querier) error {
@@ -44,17 +45,19 @@ func (s *Subscriptions) Names(ctx context.Context, user int64) ([]string, error)
 	return names, err
 }
 
-// Has says which of some channels a user follows, by the names that are given.
+// Has reports which of the channels a user subscribes to. The result is keyed by the names as
+// given.
 func (s *Subscriptions) Has(ctx context.Context, user int64, channels ...string) (map[string]bool, error) {
 	return ask[bool](ctx, s, channels, `SELECT EXISTS (SELECT 1 FROM subscription WHERE channel = ?1 AND user = ?2)`, user)
 }
 
-// Count says how many users follow each of some channels, by the names that are given.
+// Count returns the number of local subscribers of each channel. The result is keyed by the names
+// as given.
 func (s *Subscriptions) Count(ctx context.Context, channels ...string) (map[string]int, error) {
 	return ask[int](ctx, s, channels, `SELECT count(*) FROM subscription WHERE channel = ?1`)
 }
 
-// ask answers a query about each of some channels.
+// ask runs a query for each channel, with its name as the first argument.
 func ask[T any](ctx context.Context, s *Subscriptions, channels []string, query string, args ...any) (map[string]T, error) {
 	all := make(map[string]T, len(channels))
 	if len(channels) == 0 {
@@ -71,7 +74,7 @@ func ask[T any](ctx context.Context, s *Subscriptions, channels []string, query 
 	return all, err
 }
 
-// Elsewhere lists the channels of other instances that somebody here follows, by their names.
+// Elsewhere returns the remote channels that have a local subscriber, ordered by name.
 func (s *Subscriptions) Elsewhere(ctx context.Context) (all []Channel, err error) {
 	err = s.read(ctx, func(q state.Querier) (err error) {
 		all, err = state.List(ctx, q, "remote channels", func(r state.Row) (c Channel, err error) {
@@ -83,7 +86,8 @@ func (s *Subscriptions) Elsewhere(ctx context.Context) (all []Channel, err error
 	return all, err
 }
 
-// Wanted says whether somebody here follows one of some channels of other instances, by their ids.
+// Wanted reports whether any of the remote channels with these ActivityPub IDs has a local
+// subscriber.
 func (s *Subscriptions) Wanted(ctx context.Context, urls ...string) (yes bool, err error) {
 	list, err := json.Marshal(urls)
 	if err != nil {

@@ -2,13 +2,13 @@ package subscriptions
 
 import "shoal/cluster/state"
 
-// Register adds the tables and commands. The catalog's are registered before.
+// Register adds the tables and commands. The catalog must be registered first.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "subscriptions", Steps: []string{tables}})
 	reg.Add(putSubscription{}, dropSubscription{}, forgetChannel{}, putFeed{})
 }
 
-// tables are version 1.
+// tables is schema version 1.
 const tables = `
 CREATE TABLE subscription (
 	user INTEGER NOT NULL REFERENCES user ON DELETE CASCADE,

@@ -10,17 +10,18 @@ import (
 	"shoal/cluster/state"
 )
 
-// Bounds. A subscription takes some 100 bytes on every node, a channel of another instance some 700 more, and a letter a day. The
-// commands count by them, so that other bounds, once these are released, are other commands.
+// Limits. A subscription takes about 100 bytes on every node. A remote channel takes about 700
+// more, and causes one activity a day. Released commands enforce these values, so changing one
+// requires a new command.
 const (
 	mostOfUser    = 1_000
 	most          = 100_000
-	mostElsewhere = 10_000 // channels
+	mostElsewhere = 10_000 // remote channels
 	maxName       = 500    // characters
-	maxURL        = 500    // as of whom we follow
+	maxURL        = 500    // the same limit as for followed actors
 )
 
-// What is refused. errors.Is compares their codes.
+// Errors. errors.Is compares their codes.
 var (
 	ErrChannel = &state.Refusal{Code: "channel_not_found", Text: "Channel not found."}
 	ErrFull    = &state.Refusal{
@@ -30,26 +31,27 @@ var (
 	ErrFullHere = &state.Refusal{Code: "subscriptions_full_here", Text: "This instance has reached its subscription limit. Contact an administrator."}
 )
 
-// Channel is one that can be followed.
+// Channel identifies a channel to subscribe to.
 type Channel struct {
-	Name string // as the catalog has it
-	URL  string // its id, if it is one of another instance; else ""
+	Name string // catalog name: "name" or "name@host"
+	URL  string // ActivityPub ID if remote, otherwise ""
 }
 
 func (c Channel) valid() bool {
 	return c.Name != "" && len(c.Name) <= maxName && len(c.URL) <= maxURL && strings.Contains(c.Name, "@") == (c.URL != "")
 }
 
-// Subscriptions changes and reads who follows what. It is safe for concurrent use.
+// Subscriptions stores users' subscriptions. It is safe for concurrent use.
 type Subscriptions struct {
 	proposer state.Proposer
 	reader   state.Reader
 }
 
-// New makes it over the state.
+// New returns a Subscriptions for the replicated state.
 func New(p state.Proposer, r state.Reader) *Subscriptions { return &Subscriptions{p, r} }
 
-// Subscribe has a user follow a channel; one who does already still does. ErrChannel, ErrFull, ErrFullHere.
+// Subscribe subscribes a user to a channel. An existing subscription is not an error. It can return
+// ErrChannel, ErrFull or ErrFullHere.
 func (s *Subscriptions) Subscribe(ctx context.Context, user int64, c Channel) error {
 	if !c.valid() {
 		return ErrChannel
@@ -58,7 +60,7 @@ func (s *Subscriptions) Subscribe(ctx context.Context, user int64, c Channel) er
 	return err
 }
 
-// putSubscription has a user follow a channel. Its result is whether that is new.
+// putSubscription adds a subscription. Its result is whether the subscription is new.
 type putSubscription struct {
 	User    int64  `json:"user"`
 	Channel string `json:"channel"`
@@ -82,7 +84,8 @@ func (p putSubscription) Apply(tx *state.Tx) (any, error) {
 	return n > 0, err
 }
 
-// room refuses what cannot be followed, and one more than there can be.
+// room returns an error if the user or the local channel does not exist, or if a new subscription
+// would exceed a limit.
 func (p putSubscription) room(tx *state.Tx) error {
 	var here, known, full, fullHere bool
 	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM user WHERE id = ?1) AND (?3 <> '' OR EXISTS (SELECT 1 FROM channel WHERE name = ?2)),
@@ -106,12 +109,12 @@ func (p putSubscription) room(tx *state.Tx) error {
 	return nil
 }
 
-// Unsubscribe has a user follow a channel no more, and says whether they did.
+// Unsubscribe removes a user's subscription, and reports whether it existed.
 func (s *Subscriptions) Unsubscribe(ctx context.Context, user int64, channel string) (did bool, err error) {
 	return propose[bool](ctx, s, dropSubscription{user, channel})
 }
 
-// dropSubscription has a user follow a channel no more. Its result is whether they did.
+// dropSubscription removes a subscription. Its result is whether the subscription existed.
 type dropSubscription struct {
 	User    int64  `json:"user"`
 	Channel string `json:"channel"`
@@ -124,7 +127,8 @@ func (d dropSubscription) Apply(tx *state.Tx) (any, error) {
 	return n > 0, err
 }
 
-// Forget ends all subscriptions to a channel of another instance, by its id: it is gone there.
+// Forget removes all subscriptions to a remote channel that has been deleted, given its ActivityPub
+// ID.
 func (s *Subscriptions) Forget(ctx context.Context, url string) error {
 	known, err := s.Wanted(ctx, url)
 	if err != nil || !known {
@@ -134,7 +138,8 @@ func (s *Subscriptions) Forget(ctx context.Context, url string) error {
 	return err
 }
 
-// forgetChannel ends all subscriptions to a channel of another instance. Its result is whether there were any.
+// forgetChannel removes all subscriptions to a remote channel. Its result is whether there were
+// any.
 type forgetChannel struct {
 	URL string `json:"url"`
 }
@@ -146,7 +151,7 @@ func (f forgetChannel) Apply(tx *state.Tx) (any, error) {
 	return n > 0, err
 }
 
-// propose brings a command into the log, if the tables are there.
+// propose proposes a command, or returns state.ErrNotYet if the tables do not exist yet.
 func propose[R any](ctx context.Context, s *Subscriptions, c state.Command) (R, error) {
 	var none R
 	there := false
@@ -159,7 +164,8 @@ func propose[R any](ctx context.Context, s *Subscriptions, c state.Command) (R, 
 	return state.Do[R](ctx, s.proposer, c)
 }
 
-// read runs queries, unless the tables are not there yet: in a cluster that is upgraded they come when all nodes know them.
+// read calls do, unless the tables do not exist yet. During a rolling upgrade, they are created
+// once every node supports them.
 func (s *Subscriptions) read(ctx context.Context, do func(state.Querier) error) error {
 	return s.reader.Read(ctx, func(q state.Querier) error {
 		there, err := state.HasTable(ctx, q, "subscription")
@@ -170,7 +176,7 @@ func (s *Subscriptions) read(ctx context.Context, do func(state.Querier) error) 
 	})
 }
 
-// value reads one value; its zero value if there is no row.
+// value runs a query that returns one value. It returns the zero value if there is no row.
 func value[T any](ctx context.Context, q state.Querier, query string, args ...any) (v T, err error) {
 	if err = q.QueryRowContext(ctx, query, args...).Scan(&v); err != nil && !errors.Is(err, sql.ErrNoRows) {
 		return v, fmt.Errorf("read subscriptions: %w", err)
