@@ -12,7 +12,7 @@ import (
 	"shoal/internal/network/httpd"
 )
 
-// Validate reports all mistakes at once, as Mistakes.
+// Validate reports all errors at once, as Mistakes.
 func (c *Config) Validate() error {
 	if m := c.check(nil); len(m) > 0 {
 		return m
@@ -20,8 +20,8 @@ func (c *Config) Validate() error {
 	return nil
 }
 
-// check finds what is wrong with values. What is known to be wrong already is not looked at again: a value that could not
-// be read is still the default, and a second mistake about it would only confuse.
+// check validates all values. It skips the keys in known: a value that failed to parse still has
+// its default, and a second error about it would be confusing.
 func (c *Config) check(known Mistakes) (found Mistakes) {
 	mistake := func(key, format string, args ...any) {
 		if slices.ContainsFunc(known, func(m Mistake) bool { return m.Key == key }) {
@@ -99,8 +99,8 @@ func (c *Config) checkAddresses(mistake func(key, format string, args ...any)) {
 	}
 }
 
-// about finds the key that a part's own complaint begins with ("floor is 3s: give 12s to 10m0s"): what is left is the
-// rest of the sentence. A complaint that begins otherwise is about the section.
+// about splits a section's error, such as "floor is 3s: ...", into the key that it starts with and
+// the remaining text. An error that starts with no key is attributed to the section.
 func (c *Config) about(section, complaint string) (key, text string) {
 	word, text, _ := strings.Cut(complaint, " ")
 	for _, k := range c.keys() {

@@ -11,25 +11,27 @@ import (
 	"shoal/internal/network/listen"
 )
 
-// Cluster says how this node meets the others.
+// Cluster configures how this node connects to other nodes.
 type Cluster struct {
-	Listen string `yaml:"listen"` // UDP host:port, "" for a node that will always be alone
-	Name   string `yaml:"name"`   // what people call the node; "" for the machine's name
-	Site   string `yaml:"site"`   // which local network it is on: nodes of a site take one copy of a live from elsewhere
+	Listen string `yaml:"listen"` // UDP host:port; "" disables clustering
+	Name   string `yaml:"name"`   // display name; "" for the hostname
+	Site   string `yaml:"site"`   // local network; its nodes share one copy of a remote stream
 	Timing string `yaml:"timing"` // lan, wifi or wan
-	// Advertise are the addresses, host:port, under which other nodes reach this one; none for those of the machine.
+	// Advertise lists the host:port addresses at which other nodes reach this one. If it is empty,
+	// the machine's addresses are used.
 	Advertise []string `yaml:"advertise"`
-	// URL is where viewers reach this node itself, "" for none: then nobody is steered to it in particular.
+	// URL is this node's own base URL for viewers. If it is "", viewers are not steered to this
+	// node.
 	URL string `yaml:"url"`
 	// RTMP is where encoders reach this node itself, host:port; "" for the machine's address.
 	RTMP string `yaml:"rtmp"`
-	// VirtualIP is the cluster's floating IP, or "" to set it in the web UI. VirtualName is its mDNS
-	// name, or "" for the default.
+	// VirtualIP is the cluster's floating IP, or "" to set it in the web UI. VirtualName is its
+	// mDNS name, or "" for the default.
 	VirtualIP   string `yaml:"virtual_ip"`
 	VirtualName string `yaml:"virtual_name"`
 }
 
-// Validate reports all mistakes at once.
+// Validate reports all invalid fields at once.
 func (c Cluster) Validate() error {
 	var errs []error
 	if c.Listen != "" {

@@ -20,13 +20,14 @@ import (
 	"shoal/relay/whep"
 )
 
-// Config is all that can be configured. deploy/shoal.yaml explains each key.
+// Config is a node's complete configuration. deploy/shoal.yaml explains each key.
 type Config struct {
 	Data  string `yaml:"data"`  // folder; after Load, an absolute path
 	HTTP  string `yaml:"http"`  // host:port
 	HTTPS string `yaml:"https"` // host:port, "" for off
-	HTTP3 bool   `yaml:"http3"` // on the UDP socket of Cluster.Listen, or, where that is "", on HTTPS's address
-	RTMP  string `yaml:"rtmp"`  // host:port
+	// on the UDP socket of Cluster.Listen or, if that is "", at the HTTPS address
+	HTTP3 bool   `yaml:"http3"`
+	RTMP  string `yaml:"rtmp"` // host:port
 	// RTMPS is host:port, or "" for off. It uses the certificates of HTTPS.
 	RTMPS string `yaml:"rtmps"`
 	// SRT is a UDP host:port, or "" for off.
@@ -39,11 +40,13 @@ type Config struct {
 	WebTransport string `yaml:"webtransport"`
 	// Icecast is host:port, or "" for off.
 	Icecast string `yaml:"icecast"`
-	// RTSP is host:port, or "" for off. RTP and RTCP use the UDP ports with the same and the next number.
+	// RTSP is host:port, or "" for off. RTP and RTCP use the UDP ports with the same and the next
+	// number.
 	RTSP string `yaml:"rtsp"`
-	// PublicURL is the address under which the world knows the instance, "" to take what each visitor asked for.
+	// PublicURL is the instance's public base URL. If it is "", each request's host is used.
 	PublicURL string `yaml:"public_url"`
-	// RootPassword is that of the user root when the node makes it, at its first start; "" to have one made and printed.
+	// RootPassword is the password for the root user, who is created at the first start. If it is
+	// "", one is generated and printed.
 	RootPassword Secret `yaml:"root_password"`
 
 	TLS        listen.TLSConfig `yaml:"tls"`
@@ -70,7 +73,7 @@ type Config struct {
 
 	RTSPPlayback rtsp.Config `yaml:"rtsp_playback"`
 
-	// Demo says that the node is there to be tried out: its pages tell everybody how to send to it. No key sets it.
+	// Demo marks a demo node, whose pages show everyone how to publish to it. No key sets it.
 	Demo bool `yaml:"-"`
 
 	origins      origins
@@ -88,18 +91,18 @@ func (c *Config) IsSet(key string) bool {
 	return ok
 }
 
-// Listen says what the sockets take, and from whom.
+// Listen configures the HTTP listeners.
 type Listen struct {
-	MaxConnections int            `yaml:"max_connections"` // open at once, for HTTP and again for HTTPS
-	Proxies        []netip.Prefix `yaml:"proxies"`         // whom X-Forwarded-For is believed
+	MaxConnections int            `yaml:"max_connections"` // applies to HTTP and HTTPS separately
+	Proxies        []netip.Prefix `yaml:"proxies"`         // trusted to set X-Forwarded-For
 }
 
-// Metrics says who may read /metrics.
+// Metrics restricts access to /metrics.
 type Metrics struct {
 	Allow []netip.Prefix `yaml:"allow"`
 }
 
-// Default is what holds where nothing is configured. Data is empty: Load fills it in.
+// Default returns the default configuration. Data is empty until Load sets it.
 func Default() *Config {
 	return &Config{
 		HTTP: ":8080",

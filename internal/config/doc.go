@@ -1,10 +1,9 @@
-// Package config owns the node's configuration: one struct that holds every part's own, read from one file, the
-// environment and the flags, which all have the same keys.
+// Package config loads a node's configuration into one struct that contains each component's
+// settings. The file, the environment and the flags use the same keys.
 //
-// A key such as log.level is "log: {level: info}" in the file, SHOAL_LOG_LEVEL in the environment and --log.level as a
-// flag. Flags win over the environment, the environment over the file, the file over the defaults. A key that nobody
-// knows is a mistake, wherever it stands, and all mistakes are reported at once.
+// The key log.level is "log: {level: info}" in the file, SHOAL_LOG_LEVEL in the environment and
+// --log.level as a flag. Flags override the environment, which overrides the file, which overrides
+// the defaults. An unknown key is an error in any of them, and all errors are reported together.
 //
-// It starts no goroutine. It never acts on what it reads, never reads a file that was not named, and never prints a
-// stream key.
+// The package reads only files that it is given, and never prints a stream key.
 package config

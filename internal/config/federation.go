@@ -10,22 +10,23 @@ import (
 	"strings"
 )
 
-// Federation says how the instance meets others. It does where PublicURL is an https URL with a name: that is its identity.
+// Federation configures ActivityPub federation. It requires PublicURL, the instance's identity, to
+// be an https URL with a hostname.
 type Federation struct {
 	Enabled bool `yaml:"enabled"`
-	// Private are networks in which other instances may be though they are internal; those may also be reached without TLS.
+	// Private lists internal networks in which other instances may be reached, even without TLS.
 	Private []netip.Prefix `yaml:"private"`
-	// Roots is a PEM file of authorities that other instances' certificates are held against; "" for the system's.
+	// Roots is a PEM file of CAs for verifying other instances; "" means the system's.
 	Roots string `yaml:"roots"`
 }
 
-// Validate reports all mistakes at once.
+// Validate checks that Roots can be loaded.
 func (f Federation) Validate() error {
 	_, err := f.Pool()
 	return err
 }
 
-// Pool reads Roots; nil for the system's authorities.
+// Pool loads Roots. It returns nil for the system's CAs.
 func (f Federation) Pool() (*x509.CertPool, error) {
 	if f.Roots == "" {
 		return nil, nil
@@ -41,8 +42,9 @@ func (f Federation) Pool() (*x509.CertPool, error) {
 	return pool, nil
 }
 
-// Federated is the address under which the instance meets others, "" if it does not: an https URL of a name that the world may
-// know, or, among instances of a private network, of anything in it.
+// Federated returns the instance's base URL for federation, or "" if it does not federate. The URL
+// must use https. Its host must be a domain name, unless Federation.Private allows an IP address or
+// a single-label name.
 func (c *Config) Federated() string {
 	u, err := url.Parse(c.PublicURL)
 	if !c.Federation.Enabled || err != nil || u.Scheme != "https" {

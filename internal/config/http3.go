@@ -7,17 +7,17 @@ import (
 	"strconv"
 )
 
-// lowPort is the first port that programs may use without a privilege.
+// lowPort is the first unprivileged port.
 const lowPort = 1024
 
-// http3Warnings are why browsers may not come to HTTP/3 though it is on.
+// http3Warnings lists reasons why browsers may not use HTTP/3 although it is enabled.
 func (c *Config) http3Warnings() (w []string) {
 	if !c.HTTP3 || c.HTTPS == "" || c.Cluster.Listen == "" {
 		return nil
 	}
 	httpsHost, httpsPort := place(c.HTTPS)
 	udpHost, udpPort := place(c.Cluster.Listen)
-	// Chromium takes what listens above for somebody else's than what listens below.
+	// Chromium assumes that an unprivileged port may belong to a different user.
 	if 0 < httpsPort && httpsPort < lowPort && udpPort >= lowPort {
 		w = append(w, fmt.Sprintf("https is on port %d and cluster.listen, which serves HTTP/3, is on port %d: Chromium does not switch from a port below %d "+
 			"to an unprivileged port; set cluster.listen to :%d", httpsPort, udpPort, lowPort, httpsPort))
@@ -28,7 +28,7 @@ func (c *Config) http3Warnings() (w []string) {
 	return w
 }
 
-// place is a host and a port; the host is "" for every address, the port 0 where it cannot be read or is the kernel's choice.
+// place splits an address. host is "" for a wildcard, and port is 0 if it is invalid or dynamic.
 func place(address string) (host string, port int) {
 	host, text, _ := net.SplitHostPort(address)
 	if ip, err := netip.ParseAddr(host); err == nil && ip.IsUnspecified() {

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// key is a place in the Config that can be set: a scalar or a list.
+// key is a settable value in the Config: a scalar or a list.
 type key struct {
 	path  string // "log.level"
 	value reflect.Value
@@ -21,7 +21,7 @@ func (k key) flag() string { return "--" + strings.ReplaceAll(k.path, "_", "-") 
 
 var textUnmarshaler = reflect.TypeFor[encoding.TextUnmarshaler]()
 
-// section says whether a type is a struct of keys, rather than a value that is written as one text.
+// section reports whether t is a struct of keys, rather than a value with a text form.
 func section(t reflect.Type) bool {
 	return t.Kind() == reflect.Struct && !reflect.PointerTo(t).Implements(textUnmarshaler)
 }
@@ -32,8 +32,8 @@ type field struct {
 	value reflect.Value
 }
 
-// fields gives the fields of a section that can be configured. A field without a yaml tag is a programmer's mistake: its
-// key would be a Go name. It panics, in every test that loads a configuration.
+// fields returns the configurable fields of a section. It panics if one has no yaml tag, which
+// every test that loads a configuration would catch.
 func fields(v reflect.Value) []field {
 	var fs []field
 	for i := range v.NumField() {

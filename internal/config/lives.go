@@ -12,10 +12,10 @@ import (
 	"shoal/internal/media"
 )
 
-// shortKey is the length, in characters, below which a stream key can be guessed by trying.
+// shortKey is the length, in characters, below which a stream key is considered guessable.
 const shortKey = 12
 
-// shortPassword is the length, in characters, that PeerTube's and our interface ask of a password.
+// shortPassword is the minimum password length in characters, as in PeerTube's API and Shoal's.
 const shortPassword = 6
 
 var (
@@ -23,22 +23,22 @@ var (
 	streamKey = regexp.MustCompile(`^[A-Za-z0-9._~-]{1,128}$`) // unreserved in a URI (RFC 3986, section 2.3): encoders put it into one
 )
 
-// Live is a live that the configuration declares.
+// Live is a stream declared in the configuration.
 type Live struct {
-	Name  string `yaml:"name"`            // stands in links: /w/<name>
+	Name  string `yaml:"name"`            // used in links: /w/<name>
 	Key   Secret `yaml:"key"`             // the stream key
-	UUID  string `yaml:"uuid,omitempty"`  // "" to have one made from the name
+	UUID  string `yaml:"uuid,omitempty"`  // "" to derive one from the name
 	Title string `yaml:"title,omitempty"` // for viewers, "" for the name
-	// Replay says that each broadcast leaves a replay of its own.
+	// Replay saves each broadcast as a separate replay.
 	Replay bool `yaml:"replay,omitempty"`
 }
 
-// ID is the live's UUID. It is meant for a Live that Validate accepts and that has one: see Identify.
+// ID returns the stream's UUID. l must be valid and have a UUID; see Identify.
 func (l Live) ID() media.LiveID { return media.LiveID(strings.ToLower(l.UUID)) }
 
-// Identify gives the lives that have no UUID one that is derived from the name, the same at every start and on every node of an instance,
-// and another one on each instance: the namespace is the instance's own. It is made as in RFC 9562, section 5.5, but says that it is random,
-// as it must (media.LiveID).
+// Identify derives a UUID from the name of each stream that has none. namespace is specific to the
+// instance, so the UUIDs are the same across restarts and nodes but differ between instances. They
+// are computed as in RFC 9562, section 5.5, but marked as version 4, which media.LiveID requires.
 func (c *Config) Identify(namespace uuid.UUID) {
 	for i := range c.Lives {
 		if l := &c.Lives[i]; l.UUID == "" {
@@ -47,7 +47,7 @@ func (c *Config) Identify(namespace uuid.UUID) {
 	}
 }
 
-// checkLives reports every mistake of lives as (key path, text).
+// checkLives reports each error in lives with its key path.
 func checkLives(lives []Live, mistake func(key, format string, args ...any)) {
 	names, keys, ids := map[string]int{}, map[Secret]int{}, map[media.LiveID]int{}
 	for i, l := range lives {
@@ -84,7 +84,7 @@ func note[K comparable](seen map[K]int, k K, i int) {
 	}
 }
 
-// Warnings are what is allowed and unwise, in words for an operator.
+// Warnings returns messages for the operator about settings that are valid but unwise.
 func (c *Config) Warnings() []string {
 	w := slices.Clone(c.warnings)
 	for _, l := range c.Lives {

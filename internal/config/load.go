@@ -25,10 +25,10 @@ const (
 	maxFile    = 1 << 20 // bytes; a file of this size is not a configuration
 )
 
-// Load reads the configuration from arguments (without the program's and the command's name), the environment ("K=V", as
-// os.Environ gives it) and the file that one of them names (--config FILE, SHOAL_CONFIG), and checks it. It gives the
-// arguments that are no flags as rest. The error is ErrHelp, Mistakes, or that the file cannot be read; there is a Config
-// only without one.
+// Load reads and validates the configuration. Its sources are args (without the program and command
+// names), environ ("K=V", as from os.Environ) and the file named by --config or SHOAL_CONFIG. It
+// returns the non-flag arguments as rest. The error is ErrHelp, Mistakes or a file error, and c is
+// then nil.
 func Load(args, environ []string) (c *Config, rest []string, err error) {
 	r := &reader{origins: origins{}}
 	for _, e := range environ {
@@ -84,7 +84,8 @@ func Load(args, environ []string) (c *Config, rest []string, err error) {
 	return c, rest, nil
 }
 
-// defaultData is where data goes when nobody says: where services keep theirs, or the user's own place.
+// defaultData returns the default data directory: a system directory for root, and the user's data
+// directory otherwise.
 func defaultData(environ []string) string {
 	if os.Geteuid() == 0 {
 		return "/var/lib/shoal"
@@ -113,8 +114,8 @@ func after(s, prefix, otherwise string) string {
 // argument is a flag with its value.
 type argument struct{ name, value string }
 
-// parseArgs takes flags apart from other arguments: --key value, --key=value, a bare --key for true. One dash is as good
-// as two. Behind "--" nothing is a flag.
+// parseArgs separates flags from other arguments. It accepts --key value, --key=value and, for
+// booleans, a bare --key. A single dash works too, and "--" ends the flags.
 func (r *reader) parseArgs(args []string, known map[string]key) (flags []argument, rest []string, err error) {
 	for len(args) > 0 {
 		arg := args[0]
@@ -149,7 +150,7 @@ func (r *reader) parseArgs(args []string, known map[string]key) (flags []argumen
 	return flags, rest, nil
 }
 
-// shoalEnv gives the part of an environment that is ours.
+// shoalEnv returns the variables that start with SHOAL_.
 func shoalEnv(environ []string) map[string]string {
 	env := map[string]string{}
 	for _, e := range environ {
@@ -171,7 +172,8 @@ func (r *reader) applyEnv(env map[string]string, known map[string]key) {
 	}
 }
 
-// sorted gives the keys of a map and others, in order: the same mistakes make the same report.
+// sorted returns the keys of m plus others in sorted order, so that error reports are
+// deterministic.
 func sorted[V any](m map[string]V, others ...string) []string {
 	all := slices.AppendSeq(others, maps.Keys(m))
 	slices.Sort(all)
@@ -194,7 +196,7 @@ func readFile(name string) ([]byte, error) {
 	return text, nil
 }
 
-// parseFile takes over what a file says. Nothing of a file that is not YAML is taken.
+// parseFile applies a YAML file to c. It applies nothing if the file has a syntax error.
 func (r *reader) parseFile(text []byte, name string, c *Config) {
 	at := func(line int) string { return fmt.Sprintf("%s:%d", name, line) }
 	r.seen = map[string]bool{}

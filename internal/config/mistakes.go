@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// Mistake is one thing that is wrong in a configuration.
+// Mistake is one configuration error.
 type Mistake struct {
-	Source string // "shoal.yaml:12", "SHOAL_HTTP", "--http"; "" if it is what holds without any of them
-	Key    string // "http", "lives[0].name"; "" if it is about no key
-	Text   string // what is wrong and what to do; together with Key, a sentence
+	Source string // "shoal.yaml:12", "SHOAL_HTTP", "--http"; "" for a default
+	Key    string // "http", "lives[0].name"; "" if it concerns no key
+	Text   string // the problem and its remedy, as a sentence that starts with Key
 }
 
 func (m Mistake) String() string {
@@ -23,7 +23,7 @@ func (m Mistake) String() string {
 	return b.String() + m.Text
 }
 
-// Mistakes are all that is wrong in a configuration. They are an error.
+// Mistakes is an error that lists all problems in a configuration.
 type Mistakes []Mistake
 
 func (m Mistakes) Error() string {
@@ -38,10 +38,10 @@ func (m Mistakes) Error() string {
 	return b.String()
 }
 
-// origins remembers, for each key that was set, where.
+// origins records the source of each key that was set.
 type origins map[string]string
 
-// of gives where a key was set, or the nearest thing that holds it: lives[0].key, lives[0], lives.
+// of returns the source of key or of its nearest parent: lives[0].key, lives[0], lives.
 func (o origins) of(key string) string {
 	for key != "" {
 		if source, ok := o[key]; ok {
@@ -52,7 +52,7 @@ func (o origins) of(key string) string {
 	return ""
 }
 
-// forget drops what was said of a key's own elements: a list that is set again is another list.
+// forget removes the origins of a list's elements, because setting a list replaces all of them.
 func (o origins) forget(key string) {
 	for k := range o {
 		if strings.HasPrefix(k, key+"[") {

@@ -4,7 +4,7 @@ import "shoal/internal/sys/spelling"
 
 var nearest = spelling.Nearest
 
-// didYouMean is the end of a sentence about a word that nobody knows.
+// didYouMean returns a suggestion to append to an error about an unknown word, or "".
 func didYouMean(word string, known []string) string {
 	if k := nearest(word, known); k != "" {
 		return "; did you mean " + k + "?"

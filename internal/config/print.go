@@ -7,8 +7,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Print writes the configuration in force as YAML, each value that is not the default with where it was set, and stream
-// keys redacted.
+// Print writes the effective configuration as YAML, with secrets redacted. Each value that was set
+// has a comment that names its source.
 func (c *Config) Print(w io.Writer) error {
 	var doc yaml.Node
 	if err := doc.Encode(c); err != nil {
@@ -23,7 +23,7 @@ func (c *Config) Print(w io.Writer) error {
 	return enc.Close()
 }
 
-// annotate writes origins behind values.
+// annotate adds each value's source as a line comment.
 func (c *Config) annotate(n *yaml.Node, prefix string) {
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		name, value := n.Content[i], n.Content[i+1]

@@ -2,18 +2,18 @@ package config
 
 import "shoal/internal/storage/objects"
 
-// S3 says where the bucket is that has a copy of every recording.
+// S3 configures the bucket that stores a copy of every recording.
 type S3 struct {
 	Endpoint  string `yaml:"endpoint"` // http or https URL, "" for no bucket
 	Bucket    string `yaml:"bucket"`
-	Region    string `yaml:"region"` // "" to ask the server for it
+	Region    string `yaml:"region"` // "" to query the server
 	AccessKey string `yaml:"access_key"`
 	SecretKey Secret `yaml:"secret_key"`
-	Prefix    string `yaml:"prefix"`     // in front of all names, such as shoal/
-	PathStyle bool   `yaml:"path_style"` // the bucket is named in the path of addresses, not in their host names
+	Prefix    string `yaml:"prefix"`     // prepended to object names, such as shoal/
+	PathStyle bool   `yaml:"path_style"` // put the bucket in the URL's path instead of its host
 }
 
-// Objects is the same for who talks to the server: with the secret.
+// Objects returns the client configuration, which includes the plain secret key.
 func (s S3) Objects() objects.Config {
 	return objects.Config{
 		Endpoint: s.Endpoint, Bucket: s.Bucket, Region: s.Region, AccessKey: s.AccessKey, SecretKey: string(s.SecretKey),
@@ -21,5 +21,5 @@ func (s S3) Objects() objects.Config {
 	}
 }
 
-// Validate reports all mistakes at once.
+// Validate reports all invalid fields at once.
 func (s S3) Validate() error { return s.Objects().Validate() }

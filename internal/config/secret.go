@@ -1,10 +1,10 @@
 package config
 
-// redacted stands for a secret wherever one would be shown.
+// redacted replaces a secret in all output.
 const redacted = "(redacted)"
 
-// Secret is a text that never shows itself: printed, logged or encoded, it is "(redacted)". Convert it to a string where
-// it is needed.
+// Secret is a string that is printed, logged and encoded as "(redacted)". Convert it to string to
+// use its value.
 type Secret string
 
 // String hides the secret.

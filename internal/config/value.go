@@ -13,10 +13,10 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// maxText bounds what a mistake quotes.
+// maxText limits the length of a value quoted in an error.
 const maxText = 60
 
-// reader sets keys of a Config, and gathers mistakes and origins.
+// reader sets the keys of a Config and records errors and origins.
 type reader struct {
 	mistakes Mistakes
 	origins  origins
@@ -29,8 +29,8 @@ func (r *reader) mistake(source, key, format string, args ...any) {
 	r.mistakes = append(r.mistakes, Mistake{source, key, fmt.Sprintf(format, args...)})
 }
 
-// setText sets a key from one text, as the environment and flags give it: a scalar as it stands, a list of scalars with
-// commas or as YAML, anything else as YAML.
+// setText sets a key from the text of a flag or environment variable. Scalars are taken literally,
+// lists of scalars are comma-separated or YAML, and other lists are YAML.
 func (r *reader) setText(k key, text, source string) {
 	r.seen = map[string]bool{}
 	t := k.value.Type()
@@ -56,7 +56,7 @@ func (r *reader) setText(k key, text, source string) {
 	}
 }
 
-// tag keeps a text that looks like something else (a number, a truth) what it is.
+// tag returns the YAML tag that keeps a string from being read as a number or boolean.
 func tag(t reflect.Type) string {
 	if t.Kind() == reflect.String {
 		return "!!str"
@@ -64,13 +64,13 @@ func tag(t reflect.Type) string {
 	return ""
 }
 
-// set gives a node's value to v, which is what path names. source says where a line of the file is.
+// set assigns n's value to v, the key at path. source formats the origin for a line number.
 func (r *reader) set(n *yaml.Node, v reflect.Value, path string, source func(line int) string) {
 	if n.Kind == yaml.AliasNode {
 		n = n.Alias
 	}
 	if n.Kind == yaml.ScalarNode && n.ShortTag() == "!!null" {
-		return // "key:" with nothing behind it: the default holds
+		return // an empty value keeps the default
 	}
 	switch {
 	case section(v.Type()):
@@ -148,7 +148,8 @@ func (r *reader) setSection(n *yaml.Node, v reflect.Value, path string, source f
 	}
 }
 
-// meant guesses among a section's keys, then among all: a key is often right but in the wrong section.
+// meant suggests a key for an unknown word. It tries the section's keys and then all keys, because
+// a correct key is often in the wrong section.
 func meant(word, prefix string, known []string) string {
 	if k := nearest(word, known); k != "" {
 		return "; did you mean " + prefix + k + "?"
@@ -185,9 +186,9 @@ func setScalar(n *yaml.Node, v reflect.Value, path string) error {
 		return nil
 	}
 	if t := n.ShortTag(); (v.CanInt() || v.CanUint()) && v.Type() != reflect.TypeFor[time.Duration]() && t != "!!int" {
-		return fmt.Errorf("not a whole number: %q", n.Value) // the decoder would cut 1.5 to 1
+		return fmt.Errorf("not a whole number: %q", n.Value) // the decoder would truncate 1.5 to 1
 	}
-	// Decoded beside v: the decoder leaves a part of a value behind when it fails.
+	// Decode into a temporary, because a failed decode can leave a partial value.
 	fresh := reflect.New(v.Type())
 	if err := n.Decode(fresh.Interface()); err != nil {
 		return err
@@ -196,7 +197,7 @@ func setScalar(n *yaml.Node, v reflect.Value, path string) error {
 	return nil
 }
 
-// isBytes says whether a key is a size: its last word is.
+// isBytes reports whether the key's name marks it as a size in bytes.
 func isBytes(path string) bool {
 	return strings.HasSuffix(path, "bytes") || strings.HasSuffix(path, "size")
 }
@@ -209,7 +210,7 @@ var units = map[string]int64{
 	"kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30,
 }
 
-// parseSize reads a number of bytes: 500000, 500kB (thousands), 12 MiB (1024s), in any case of letters.
+// parseSize parses a byte count such as 500000, 500kB (decimal) or 12 MiB (binary), ignoring case.
 func parseSize(s string) (int64, error) {
 	m := size.FindStringSubmatch(strings.ReplaceAll(s, "_", ""))
 	if m == nil {
@@ -231,7 +232,7 @@ func parseSize(s string) (int64, error) {
 	return whole.Int64(), nil
 }
 
-// expected says, in a mistake, what a value should look like.
+// expected describes the valid values of a key, for error messages.
 func expected(t reflect.Type, path string) string {
 	switch {
 	case t == reflect.TypeFor[time.Duration]():
@@ -250,7 +251,7 @@ func expected(t reflect.Type, path string) string {
 	return "a string"
 }
 
-// example is an item for a list.
+// example returns a sample list item, for error messages.
 func example(t reflect.Type) string {
 	switch {
 	case t == reflect.TypeFor[Live]():
@@ -271,7 +272,7 @@ func kind(n *yaml.Node) string {
 	return "single value"
 }
 
-// quote shows a text in a mistake, unless it may hold stream keys.
+// quote formats a value for an error message, hiding it if it may contain stream keys.
 func (r *reader) quote(path, text string) string {
 	if strings.HasPrefix(path, "lives") {
 		return "invalid"
@@ -279,7 +280,7 @@ func (r *reader) quote(path, text string) string {
 	return fmt.Sprintf("%q", cut(text))
 }
 
-// cut keeps a mistake readable.
+// cut truncates text to maxText runes.
 func cut(text string) string {
 	if runes := []rune(text); len(runes) > maxText {
 		return string(runes[:maxText]) + "…"
