@@ -1,9 +1,10 @@
-// Package live owns a live's index and bytes in memory and their fan-out: Hub > Stream > Window.
+// Package live holds the recent media of live streams in memory and distributes it to readers. A
+// Hub contains Streams, and a Stream has a Window for each rendition.
 //
-// A Stream is fed by one writer (a cutter, or another node) with inits and chunks; it puts them together to parts and
-// segments per rendition and publishes, after each change, a new immutable Window that any number of readers may hold.
-// The writer never waits for a reader. A Stream does not know who feeds it.
+// One writer, a cutter or a relay from another node, feeds a Stream with init segments and chunks.
+// The Stream assembles them into parts and segments, and after each change publishes a new
+// immutable Window, which any number of readers may hold. The writer never waits for a reader.
 //
-// It starts no goroutine. It never looks inside a chunk, never decides where a part of the main rendition or a segment
-// ends (the chunks' numbers say it), and never writes a playlist (see internal/live/m3u8 and relay/hls).
+// The package starts no goroutines and does not parse chunks. The chunks' numbers determine where
+// segments and the main rendition's parts end. For playlists, see internal/live/m3u8 and relay/hls.
 package live

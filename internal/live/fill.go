@@ -8,12 +8,12 @@ import (
 	"shoal/internal/media"
 )
 
-// ErrNoPart says that a stream does not have a part to fill, or no longer, or another one.
+// ErrNoPart means that the part to fill is not in the stream, or does not match the given chunks.
 var ErrNoPart = errors.New("part not found")
 
-// Fill gives an absent part its bytes. Readers of windows find them in the next that they take; nobody is woken, since
-// what is listed is the same. ErrNoPart if there is no such part, or if the chunks are not its; nothing happens if it is
-// not absent.
+// Fill supplies the bytes of an absent part, and does nothing if the part already has them. They
+// appear in the next window that a reader gets. Waiting readers are not woken, because the playlist
+// is unchanged. Fill returns ErrNoPart if the part does not exist or the chunks do not match it.
 func (s *Stream) Fill(id media.RenditionID, epoch media.Epoch, segment uint64, number uint32, chunks []*media.Chunk) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -60,7 +60,7 @@ func (r *rendition) fill(epoch media.Epoch, segment uint64, number uint32, chunk
 	return nil
 }
 
-// with is the window with another segment in place of the one with its number.
+// with returns a copy of w in which s replaces the segment with the same number and epoch.
 func (w *Window) with(s *media.Segment) *Window {
 	if w == nil {
 		return nil

@@ -9,7 +9,7 @@ import (
 	"shoal/internal/media"
 )
 
-// Hub holds the streams of a node. Safe for concurrent use.
+// Hub holds a node's streams. It is safe for concurrent use.
 type Hub struct {
 	cfg Config
 	// windowLimit is shared with the streams; see LimitWindows.
@@ -19,12 +19,12 @@ type Hub struct {
 	streams map[media.LiveID]*Stream
 }
 
-// NewHub makes an empty hub. The configuration has been validated.
+// NewHub returns an empty Hub. cfg must be valid.
 func NewHub(cfg Config) *Hub {
 	return &Hub{cfg: cfg, streams: map[media.LiveID]*Stream{}}
 }
 
-// Stream finds the stream of a live.
+// Stream returns the stream with the given ID, if the hub has it.
 func (h *Hub) Stream(id media.LiveID) (*Stream, bool) {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
@@ -32,7 +32,8 @@ func (h *Hub) Stream(id media.LiveID) (*Stream, bool) {
 	return s, ok
 }
 
-// Open finds the stream of a live, or makes one that takes the live up at the given position.
+// Open returns the stream with the given ID. If there is none, it creates one that starts at the
+// given position.
 func (h *Hub) Open(id media.LiveID, at media.Position) *Stream {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -45,14 +46,14 @@ func (h *Hub) Open(id media.LiveID, at media.Position) *Stream {
 	return s
 }
 
-// Remove forgets a live. Windows that readers hold stay readable; nothing newer will come.
+// Remove removes a stream from the hub. Windows that readers already hold stay valid.
 func (h *Hub) Remove(id media.LiveID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	delete(h.streams, id)
 }
 
-// Streams lists all streams by their identifiers.
+// Streams returns all streams, sorted by ID.
 func (h *Hub) Streams() []*Stream {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
@@ -64,7 +65,7 @@ func (h *Hub) Streams() []*Stream {
 	return all
 }
 
-// Drop forgets a stream, unless another one stands in its place already.
+// Drop removes s from the hub, unless another stream has already replaced it.
 func (h *Hub) Drop(s *Stream) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

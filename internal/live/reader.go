@@ -10,51 +10,54 @@ import (
 	"shoal/internal/media"
 )
 
-// Bounds of a Reader's queue.
+// Limits of a Reader's queue.
 const (
-	// readerLag is how old a chunk may get in the queue before its bytes are skipped: a second is what a viewer of a
-	// relay notices, and more than what a link that is good on the whole ever takes.
+	// readerLag is how long a chunk may be queued before its bytes are skipped. Viewers of a relay
+	// notice a second, and a healthy link never needs that long.
 	readerLag = time.Second
-	// readerBytes bounds what a queue keeps alive of a live with a huge bit rate: a second of 32 Mbit/s.
+	// readerBytes limits the memory that a queue retains at high bit rates. It is one second at 32
+	// Mbit/s.
 	readerBytes = 4 << 20
-	// readerPatience is how old even the index of a chunk may get: nobody takes anything any more.
+	// readerPatience is how long any event may be queued before the reader is closed as stalled.
 	readerPatience = 10 * time.Second
-	// readerEvents bounds the queue in any case: ten seconds of a live have some 500.
+	// readerEvents is the hard limit on a queue's length. Ten seconds of media are about 500
+	// events.
 	readerEvents = 16 << 10
 )
 
 // Errors that end a Reader.
 var (
-	// ErrBehind says that a reader took nothing for too long.
+	// ErrBehind means that the reader stalled for too long.
 	ErrBehind = errors.New("reader stalled for too long")
-	// ErrSkipped says that the live goes on where the stream has not been (see Stream.Skip): a new reader begins there.
+	// ErrSkipped means that the stream jumped to a later position (see Stream.Skip). The consumer
+	// must subscribe again.
 	ErrSkipped = errors.New("stream skipped to a later position")
-	// ErrReaderClosed says that Close was called.
+	// ErrReaderClosed means that Close was called.
 	ErrReaderClosed = errors.New("the reader is closed")
 )
 
-// Event is a step of a stream: exactly one of Init, Chunk, Interrupted, Ended and Seed is set. Another stream that is fed
-// the events in order has the same windows.
+// Event is one change to a stream. Exactly one of Init, Chunk, Interrupted, Ended and Seed is set.
+// Applying the events in order to another stream gives it the same windows.
 type Event struct {
-	Init  *media.Init  // Begin
-	Chunk *media.Chunk // Append; without its bytes (see media.Chunk.Elsewhere) where the reader was behind
+	Init  *media.Init  // from Begin
+	Chunk *media.Chunk // from Append; has no bytes (see media.Chunk.Elsewhere) if the reader lagged
 
-	Interrupted, Ended bool // Interrupt, End
+	Interrupted, Ended bool // from Interrupt and End
 	Epoch              media.Epoch
 
-	Seed *Snapshot // what the stream is now, whatever it was
+	Seed *Snapshot // from Seed; replaces all earlier state
 }
 
-// Reader takes the events of a stream, in order. The stream never waits for it: when it is more than a second behind, the
-// bytes of all that waits are skipped up to the next chunk at which a decoder may start, but never an event. One goroutine
-// uses it; the stream fills it.
+// Reader delivers a stream's events in order, to one goroutine. The stream never waits for it. If
+// it falls more than a second behind, it still gets every event, but chunks lose their bytes up to
+// the next keyframe.
 type Reader struct {
 	stream *Stream
 
-	mu       sync.Mutex // guards what follows; taken under the stream's
+	mu       sync.Mutex // guards the fields below; taken after the stream's lock
 	queue    []queued
 	bytes    int
-	skipping bool // up to the next independent chunk
+	skipping bool // dropping bytes until the next keyframe
 	err      error
 
 	wake  chan struct{}
@@ -64,16 +67,17 @@ type Reader struct {
 type queued struct {
 	Event
 	at   time.Time
-	bare bool // its bytes are skipped
+	bare bool // deliver the chunk without its bytes
 }
 
-// Ready has a value when there may be something to take, or the reader has been closed.
+// Ready receives a value when Next may have an event or an error to return.
 func (r *Reader) Ready() <-chan struct{} { return r.wake }
 
-// Skips is how many times the reader was so far behind that bytes were skipped.
+// Skips returns how many times the reader has fallen so far behind that bytes were skipped.
 func (r *Reader) Skips() int64 { return r.skips.Load() }
 
-// Next takes the next event; false if there is none now. The error says why there will be none.
+// Next returns the next event without blocking; ok is false if there is none. An error means that
+// there will be no more.
 func (r *Reader) Next() (e Event, ok bool, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -94,14 +98,14 @@ func (r *Reader) Next() (e Event, ok bool, err error) {
 	return q.Event, true, nil
 }
 
-// bare is the index of a chunk.
+// bare returns a copy of c without its bytes.
 func bare(c *media.Chunk) *media.Chunk {
 	b := *c
 	b.Data, b.Elsewhere = nil, c.Size()
 	return &b
 }
 
-// Close lets go of the stream. It may be called more than once.
+// Close unsubscribes the reader. It may be called more than once.
 func (r *Reader) Close() {
 	s := r.stream
 	s.mu.Lock()
@@ -110,7 +114,7 @@ func (r *Reader) Close() {
 	r.fail(ErrReaderClosed)
 }
 
-// fail drops what waits.
+// fail discards the queue and ends the reader with err.
 func (r *Reader) fail(err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -132,8 +136,8 @@ func (r *Reader) signal() {
 	}
 }
 
-// push adds an event; key says that it is a chunk at which a decoder may start. It returns false when the reader is of no
-// more use.
+// push queues an event. key is set for a chunk at which decoding can start. It returns false if the
+// reader has ended.
 func (r *Reader) push(e Event, key bool, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -167,7 +171,7 @@ func (r *Reader) push(e Event, key bool, now time.Time) bool {
 	return true
 }
 
-// late says whether the queue's bytes have become too old or too many.
+// late reports whether the queued bytes are too old, or would be too many with c.
 func (r *Reader) late(c *media.Chunk, now time.Time) bool {
 	if r.bytes+len(c.Data) > readerBytes && r.bytes > 0 {
 		return true
@@ -176,7 +180,7 @@ func (r *Reader) late(c *media.Chunk, now time.Time) bool {
 	return i >= 0 && now.Sub(r.queue[i].at) > readerLag
 }
 
-// skip takes the bytes from all that waits.
+// skip drops the bytes of all queued chunks.
 func (r *Reader) skip() {
 	for i := range r.queue {
 		r.queue[i].bare = r.queue[i].Chunk != nil
@@ -185,8 +189,8 @@ func (r *Reader) skip() {
 	r.skips.Add(1)
 }
 
-// restore gives back the bytes of the part that an independent chunk belongs to: audio of its time comes before it, and a
-// part that lacks a chunk is of no use.
+// restore keeps the bytes of the queued chunks in the same part as the keyframe c. The part's audio
+// may precede the keyframe, and an incomplete part is useless.
 func (r *Reader) restore(c *media.Chunk) {
 	if r.skipping {
 		return
@@ -203,7 +207,7 @@ func (r *Reader) restore(c *media.Chunk) {
 	}
 }
 
-// tell gives an event to all readers. The stream's lock is held; it costs nothing where there are none.
+// tell sends an event to all viewers and readers. The caller must hold s.mu.
 func (s *Stream) tell(e Event, now time.Time) {
 	for _, v := range s.viewers {
 		v.push(s.init, e, now)

@@ -8,42 +8,44 @@ import (
 	"shoal/internal/media"
 )
 
-// rendition puts chunks together to the parts and segments of one rendition. Its stream's lock guards it.
+// rendition assembles chunks into the parts and segments of one rendition. It is guarded by its
+// stream's lock.
 type rendition struct {
 	id     media.RenditionID
 	target time.Duration // PART-TARGET
-	init   *media.Init   // in force; nil while the rendition is not fed
-	disc   uint64        // discontinuity sequence of the init
+	init   *media.Init   // the current init; nil while it does not include this rendition
+	disc   uint64        // discontinuity sequence number of init
 
-	kept    []*media.Segment // complete, oldest first
-	size    int              // bytes of kept
-	segment *media.Segment   // open, nil between two; replaced, never changed, when it grows
-	fresh   bool             // no segment of the init in force has begun
+	kept    []*media.Segment // complete segments, oldest first
+	size    int              // total size of kept
+	segment *media.Segment   // the open segment, or nil; replaced instead of modified
+	fresh   bool             // no segment has started since init
 	chunks  []*media.Chunk   // of the open part
-	end     time.Duration    // of the last closed part of the init in force
+	end     time.Duration    // end of the last closed part under init
 	dirty   bool             // changed since the last window
-	first   uint64           // number of the first segment that is listed; it never goes back
-	hold    uint64           // nothing below this number may be listed; 0 if nothing is held back
+	first   uint64           // number of the first listed segment; never decreases
+	hold    uint64           // segments below this number must not be listed; 0 if none
 	window  *Window
 
 	measureFrom uint64 // the first segment that counts for usage
 
 	peak      int // bit/s
 	bytes     int64
-	listening time.Duration // that bytes last
+	listening time.Duration // total duration of the media counted in bytes
 }
 
-// begin puts an init in force.
+// begin makes i the current init.
 func (r *rendition) begin(i *media.Init, disc uint64) {
 	r.init, r.disc, r.fresh, r.end = i, disc, true, i.Start
 }
 
-// forget drops all segments.
+// forget drops all complete segments.
 func (r *rendition) forget() { r.kept, r.size, r.measureFrom = nil, 0, 0 }
 
 func (r *rendition) open() bool { return r.segment != nil }
 
-// follows says whether a chunk's numbers go on from the last one's; next is the number of a segment that begins.
+// follows reports whether a chunk's segment and part numbers continue from the previous chunk. next
+// is the number that a new segment must have.
 func (r *rendition) follows(c *media.Chunk, next uint64) bool {
 	if !r.open() {
 		return c.Segment == next && c.Part == 0
@@ -81,8 +83,8 @@ func (r *rendition) add(c *media.Chunk, newPart bool) {
 	}
 }
 
-// addAudio takes a chunk into a rendition that has parts of its own: longer ones, since audio chunks are small and
-// requests are what costs. The segment's number is the main rendition's.
+// addAudio adds a chunk to an audio-only rendition. Its parts are longer than the main rendition's,
+// because audio is small and the cost is per request. The segment numbers are the same.
 func (r *rendition) addAudio(c *media.Chunk) {
 	if _, n := r.span(); r.open() && n+c.Length() > r.target {
 		r.endPart()
@@ -112,7 +114,7 @@ func (r *rendition) beginSegment(c *media.Chunk) {
 	r.fresh = false
 }
 
-// endPart closes the open part, if it has a chunk.
+// endPart closes the open part, unless it is empty.
 func (r *rendition) endPart() {
 	if len(r.chunks) == 0 {
 		return
@@ -130,7 +132,7 @@ func (r *rendition) endPart() {
 		s.Independent = first.Independent
 	}
 	if slices.ContainsFunc(p.Chunks, func(c *media.Chunk) bool { return c.Elsewhere > 0 }) {
-		p.Chunks = nil // half of a part is of no use: it is fetched whole
+		p.Chunks = nil // an incomplete part is useless, so it is fetched as a whole
 	}
 	r.end = max(r.end, start+length)
 	s.Parts = append(slices.Clip(s.Parts), p)
@@ -141,8 +143,8 @@ func (r *rendition) endPart() {
 	r.listening += p.Duration
 }
 
-// part makes the open part's chunks immutable in their final order: by start time, audio first on a tie (a player that
-// meets video first loses the start of the audio).
+// part builds an immutable part from the open chunks. They are ordered by start time, with audio
+// first on a tie, because a player that gets video first loses the start of the audio.
 func (r *rendition) part(segment uint64, number uint32, length time.Duration) *media.Part {
 	p := &media.Part{Segment: segment, Number: number, Duration: length, Chunks: r.chunks}
 	slices.SortStableFunc(p.Chunks, func(a, b *media.Chunk) int {
@@ -177,11 +179,12 @@ func (r *rendition) rank(c *media.Chunk) int {
 	return 0
 }
 
-// span is where the open part begins and how long it lasts: its video, or its audio where it has none. It is summed in
-// ticks, since a third of a tenth of a second is not a whole number of nanoseconds.
+// span returns the start and duration of the open part, measured by its video or, if it has none,
+// its audio. It sums ticks, because durations such as 1/30 s are not whole nanoseconds.
 //
-// Beside video, audio alone goes on from where the part before has ended, so that no time is counted twice or lost: its
-// first frame hardly ever begins just there. If it does not reach beyond that, or leaves too much out, its own length counts.
+// In a rendition with video, an audio-only part starts where the previous part ended, so that no
+// time is lost or counted twice, although its first frame rarely starts exactly there. If that
+// gives a duration that is not positive or exceeds the target, the audio's own duration is used.
 func (r *rendition) span() (start, length time.Duration) {
 	var first *media.Chunk
 	var sum int64
@@ -208,7 +211,7 @@ func (r *rendition) span() (start, length time.Duration) {
 	return max(start, r.end), min(length, r.target)
 }
 
-// endSegment closes the open part and segment and returns the segment; nil if none was open.
+// endSegment closes the open part and segment. It returns the segment, or nil if none was open.
 func (r *rendition) endSegment() *media.Segment {
 	if !r.open() {
 		return nil
@@ -221,15 +224,15 @@ func (r *rendition) endSegment() *media.Segment {
 	return &s
 }
 
-// endWith ends the segment that goes with one of the main rendition. Where that had no chunk for this rendition, a gap
-// stands in its place, so that the numbers agree.
+// endWith closes the segment that corresponds to the main rendition's segment main. If this
+// rendition got no chunks for it, a gap is inserted, so that the numbers stay aligned.
 func (r *rendition) endWith(main *media.Segment) {
 	if r.open() && r.segment.Number == main.Number {
 		r.endSegment()
 		return
 	}
 	if len(r.kept) == 0 && r.window == nil {
-		return // it has not begun: there is nothing to keep in step
+		return // the rendition has not started yet
 	}
 	r.keep(&media.Segment{
 		Number: main.Number, Init: main.Init,
@@ -242,13 +245,13 @@ func (r *rendition) endWith(main *media.Segment) {
 func (r *rendition) keep(s *media.Segment) {
 	r.kept = append(r.kept, s)
 	r.size += s.Size
-	// Short segments say little about the bit rate: a keyframe alone would pass for a peak.
+	// In a short segment, the keyframe alone would look like a peak.
 	if s.Duration >= TargetDuration/2 {
 		r.peak = max(r.peak, int(float64(s.Size)*8/s.Duration.Seconds()))
 	}
 }
 
-// rate measures; before the first whole segment, by what is there.
+// rate returns the measured bit rates. Until a segment is complete, the peak equals the average.
 func (r *rendition) rate() Rate {
 	if r.listening == 0 {
 		return Rate{}
@@ -257,11 +260,11 @@ func (r *rendition) rate() Rate {
 	return Rate{Peak: max(r.peak, avg), Average: avg}
 }
 
-// ceiling is how many times Config.Bytes a live may keep for the sake of Config.Floor: 20 s of 20 Mbit/s, by default. An
-// encoder whose clock hardly moves would fill the memory otherwise.
+// ceiling is the multiple of Config.Bytes up to which Config.Floor is honored: by default, 20 s at
+// 20 Mbit/s. Without it, an encoder whose timestamps barely advance would exhaust memory.
 const ceiling = 4
 
-// opened is the size of the open segment, with its open part.
+// opened returns the size of the open segment, including its open part.
 func (r *rendition) opened() int {
 	if !r.open() {
 		return 0
@@ -273,7 +276,8 @@ func (r *rendition) opened() int {
 	return size
 }
 
-// expire drops what is above the limits and returns the number of the first segment that is kept.
+// expire drops the oldest segments that exceed the limits, and returns the number of the first one
+// kept.
 func (r *rendition) expire(cfg Config) uint64 {
 	var length time.Duration
 	for _, s := range r.kept {
@@ -295,19 +299,19 @@ func (r *rendition) expire(cfg Config) uint64 {
 	return 0
 }
 
-// drop forgets the segments before a number.
+// drop removes the segments numbered below first.
 func (r *rendition) drop(first uint64) {
 	n := 0
 	for ; n < len(r.kept) && r.kept[n].Number < first; n++ {
 		r.size -= r.kept[n].Size
 	}
 	if n > 0 {
-		// A new array: the old one is in the hands of readers, and would hold on to what is dropped.
+		// Copy, because windows share the old array and it would keep the dropped segments alive.
 		r.kept = append(make([]*media.Segment, 0, len(r.kept)+8), r.kept[n:]...)
 	}
 }
 
-// publish makes the next window and wakes who waits for it.
+// publish creates the next window and wakes the readers that wait for it.
 func (r *rendition) publish(version uint64, listed time.Duration, ended, dropped bool, groups []Group) {
 	r.dirty = false
 	all := slices.Clip(r.kept)
@@ -320,8 +324,8 @@ func (r *rendition) publish(version uint64, listed time.Duration, ended, dropped
 	if len(all) == 0 {
 		return
 	}
-	// What leaves the list must be there for a while yet (RFC 8216, section 6.2.2), so at most half of what is kept is
-	// listed. A delta update needs 12 s.
+	// Segments must stay available after they leave the playlist (RFC 8216, section 6.2.2), so list
+	// at most half of what is kept. Delta updates need 12 s.
 	var total time.Duration
 	for _, s := range all {
 		total += s.Duration
@@ -344,8 +348,9 @@ func (r *rendition) publish(version uint64, listed time.Duration, ended, dropped
 	}
 }
 
-// pass gives what may be listed of a rendition whose numbers began again below what was listed: nothing, until they are
-// above. Then it forgets what is below, and what goes on is a discontinuity.
+// pass filters the segments of a rendition whose numbering restarted below numbers that were
+// already listed. It returns nil until a segment reaches r.hold. It then drops the earlier ones and
+// marks that segment as a discontinuity.
 func (r *rendition) pass(all []*media.Segment) []*media.Segment {
 	i := slices.IndexFunc(all, func(s *media.Segment) bool { return s.Number >= r.hold })
 	if i < 0 {
@@ -365,8 +370,8 @@ func (r *rendition) pass(all []*media.Segment) []*media.Segment {
 	return append([]*media.Segment{&s}, all[i+1:]...)
 }
 
-// hint says which numbers the next part will have. After a segment that is as long as the one before, when both began
-// at a keyframe, a keyframe is due: the next part begins the next segment.
+// hint predicts the numbers of the next part. If the open segment is as long as the previous one
+// and both started with a keyframe, another keyframe is due, so the next part starts a new segment.
 func (r *rendition) hint(all []*media.Segment) (segment uint64, part uint32) {
 	s := all[len(all)-1]
 	if s.Complete {
@@ -374,8 +379,9 @@ func (r *rendition) hint(all []*media.Segment) (segment uint64, part uint32) {
 	}
 	if n := len(all); n > 1 && len(r.chunks) == 0 && r.init != nil && r.video() != nil {
 		before := all[n-2]
-		const tolerance = 20 * time.Millisecond // less than a frame at 50/s, more than what milliseconds round
-		// A segment behind a discontinuity follows one that was cut short: its length says nothing.
+		// less than a frame at 50 fps, more than millisecond rounding
+		const tolerance = 20 * time.Millisecond
+		// The segment before a discontinuity was cut short, so its length means nothing.
 		if s.Independent && before.Independent && !s.Discontinuity && s.Duration > before.Duration-tolerance {
 			return s.Number + 1, 0
 		}

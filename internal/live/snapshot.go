@@ -8,17 +8,18 @@ import (
 	"shoal/internal/media"
 )
 
-// Snapshot is all that a stream knows at one moment, but for the bytes of its parts: a stream that is seeded with it, and
-// fed what follows, has the same windows. It shares memory with the stream, and must not be changed.
+// Snapshot is a stream's complete state at one moment. A stream that is seeded with it and fed the
+// subsequent events has the same windows, although the parts' bytes may be absent. It shares memory
+// with the stream and must not be modified.
 type Snapshot struct {
 	Live     media.LiveID
 	Epoch    media.Epoch
-	Init     *media.Init // in force; nil before the first
+	Init     *media.Init // the current init; nil before the first
 	Chunks   uint64      // the next chunk's number within the epoch
 	Position media.Position
-	// Hold is the number below which nothing may be listed, 0 if nothing is held back (see Stream.Begin).
+	// Hold is the number below which segments must not be listed, or 0; see Stream.Begin.
 	Hold        uint64
-	Interrupted bool // nothing more of the run in force will follow
+	Interrupted bool // the current run has ended
 	Ended       bool
 	Renditions  []RenditionSnapshot // the main one first
 	Groups      []Group
@@ -27,33 +28,34 @@ type Snapshot struct {
 	Ungrouped bool
 }
 
-// RenditionSnapshot is a Snapshot's part of one rendition.
+// RenditionSnapshot is the state of one rendition in a Snapshot.
 type RenditionSnapshot struct {
 	ID            media.RenditionID
 	PartTarget    time.Duration
-	Fed           bool   // the init in force carries it
-	Fresh         bool   // no segment of the init in force has begun
-	Discontinuity uint64 // sequence number of the init in force
+	Fed           bool   // the current init includes the rendition
+	Fresh         bool   // no segment has started since the current init
+	Discontinuity uint64 // discontinuity sequence number of the current init
 	End           time.Duration
-	First         uint64 // number of the first segment that is listed
-	// Segments are all that are in memory, with consecutive numbers; only the last can be incomplete, and have no part
-	// though it is no gap.
+	First         uint64 // number of the first listed segment
+	// Segments holds all segments in memory, with consecutive numbers. Only the last can be
+	// incomplete, and it may then have no parts without being a gap.
 	Segments []*media.Segment
-	Pending  []*media.Chunk // of the part that is open
-	// Peak, Bytes and Listening are what bit rates are made of: bit/s, bytes and their duration.
+	Pending  []*media.Chunk // chunks of the open part
+	// Inputs of the bit rates: the peak in bit/s, and the total size and duration of the media.
 	Peak      int
 	Bytes     int64
 	Listening time.Duration
 }
 
-// Cursor is where in a live somebody stands: the next chunk's number within an epoch, under an init.
+// Cursor is a position in a stream: an epoch, an init and the number of the next chunk within the
+// epoch.
 type Cursor struct {
 	Epoch media.Epoch
 	Init  uint32
 	Chunk uint64
 }
 
-// Cursor is where the stream stands; false before its first init.
+// Cursor returns the stream's position, or false if the current epoch has no init yet.
 func (s *Stream) Cursor() (Cursor, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -63,7 +65,7 @@ func (s *Stream) Cursor() (Cursor, bool) {
 	return Cursor{s.epoch, s.init.Index, s.chunks}, s.init.Epoch == s.epoch
 }
 
-// Snapshot is what the stream knows now.
+// Snapshot returns the stream's current state.
 func (s *Stream) Snapshot() *Snapshot {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -89,8 +91,9 @@ func (s *Stream) snapshot() *Snapshot {
 	return n
 }
 
-// Subscribe makes a reader of all that follows. With a cursor from which the stream can go on, the reader gets all from
-// there, and there is no snapshot; else what the reader gets follows the snapshot. The caller closes the reader.
+// Subscribe returns a Reader of the stream's events, which the caller must close. If the stream can
+// resume at from, the Reader starts there and the snapshot is nil. Otherwise the events follow the
+// returned snapshot.
 func (s *Stream) Subscribe(from *Cursor) (*Snapshot, *Reader) {
 	r := &Reader{stream: s, wake: make(chan struct{}, 1)}
 	s.mu.Lock()
@@ -113,7 +116,7 @@ func (s *Stream) Subscribe(from *Cursor) (*Snapshot, *Reader) {
 	return nil, r
 }
 
-// since finds the chunks from a cursor on, if all of them are in memory.
+// since returns the chunks from a cursor onward, if all are in memory and fit in a Reader's queue.
 func (s *Stream) since(c *Cursor) ([]*media.Chunk, bool) {
 	if c == nil || s.init == nil || s.init.Epoch != s.epoch || c.Epoch != s.epoch || c.Init != s.init.Index || c.Chunk > s.chunks {
 		return nil, false
@@ -144,12 +147,13 @@ func (s *Stream) since(c *Cursor) ([]*media.Chunk, bool) {
 	return all, true
 }
 
-// Seed makes the stream what another one is, as far as that knows more: bytes that are here already stay, and so do listed
-// segments as they were listed. What is not here is Absent. ErrEpoch if this stream has seen a higher epoch; nothing
-// happens if it has seen as much.
+// Seed brings the stream up to date with another stream's snapshot. It keeps the bytes that it
+// already has, and does not change segments that it has listed. Parts without bytes are Absent.
+// Seed returns ErrEpoch if the stream has seen a higher epoch, and does nothing if the snapshot is
+// not ahead.
 //
-// Numbers never go back: where the snapshot's epoch numbers segments again that were listed here, nothing of it is listed
-// until it has got further, as for Begin.
+// Listed numbers never decrease. If the snapshot's epoch reuses segment numbers that were listed
+// here, it is not listed until it has passed them, as with Begin.
 func (s *Stream) Seed(n *Snapshot) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -179,20 +183,20 @@ func (s *Stream) seed(n *Snapshot) error {
 	return nil
 }
 
-// further says whether a snapshot of the stream's own epoch knows more than the stream.
+// further reports whether a snapshot of the same epoch is ahead of the stream.
 func (n *Snapshot) further(s *Stream) bool {
 	return n.Init != nil && (n.Chunks > s.chunks || n.Chunks == s.chunks && n.Init.Index > s.init.Index)
 }
 
-// continues says whether a snapshot has more of a segment that is open here: then what is open of a part here is a piece of a part
-// there.
+// continues reports whether the snapshot has more parts of the local open segment. The local open
+// part is then a prefix of one of them.
 func (n *Snapshot) continues(open *media.Segment) bool {
 	return open != nil && slices.ContainsFunc(n.Renditions[0].Segments, func(g *media.Segment) bool {
 		return g.Number == open.Number && g.Init.Epoch == open.Init.Epoch && g.Init.Index == open.Init.Index && len(g.Parts) > len(open.Parts)
 	})
 }
 
-// finish takes over from a snapshot with the same chunks that nothing will follow them.
+// finish applies the end or interruption from a snapshot that has no new chunks.
 func (s *Stream) finish(n *Snapshot) {
 	now := time.Now()
 	switch {
@@ -206,16 +210,16 @@ func (s *Stream) finish(n *Snapshot) {
 	}
 }
 
-// merge says how a snapshot goes into what was listed.
+// merge describes how a snapshot is fitted to the segments already listed.
 type merge struct {
-	hold  uint64 // number below which nothing of it may be listed; 0 if it goes on
-	shift uint64 // added to its discontinuity sequence numbers: they never go back either
+	hold  uint64 // segments below this number must not be listed; 0 if none
+	shift uint64 // added to its discontinuity sequence numbers, so that they never decrease
 }
 
 func (s *Stream) merging(n *Snapshot, newer bool) merge {
 	m := merge{hold: max(n.Hold, s.main.hold)}
 	var last *media.Segment
-	next := s.from // numbers below it are not free
+	next := s.from // lower numbers have already been used
 	for _, r := range s.all {
 		if r.window != nil && r.window.Last().Number >= next {
 			last = r.window.Last()
@@ -226,7 +230,7 @@ func (s *Stream) merging(n *Snapshot, newer bool) merge {
 		return m
 	}
 	again := n.Position.Segment < next
-	var begins *media.Segment // the first of what is new
+	var begins *media.Segment // the first segment of a newer epoch
 	for _, g := range n.Renditions[0].Segments {
 		if g.Init.Epoch.Compare(s.epoch) <= 0 {
 			continue
@@ -252,7 +256,7 @@ func (s *Stream) merging(n *Snapshot, newer bool) merge {
 	return m
 }
 
-// adopt makes the stream what a snapshot says.
+// adopt replaces the stream's state with a snapshot's.
 func (s *Stream) adopt(n *Snapshot, m merge) {
 	inits := s.known()
 	again := m.hold > n.Hold && m.hold > s.main.hold
@@ -264,7 +268,7 @@ func (s *Stream) adopt(n *Snapshot, m merge) {
 	if s.at.PartTarget != 0 {
 		at.PartTarget, at.AudioPartTarget = s.at.PartTarget, s.at.AudioPartTarget
 	}
-	next := at.Segment // that a rendition whose last segment is complete goes on with
+	next := at.Segment // the number that follows a rendition's last complete segment
 	before := s.epoch
 	s.epoch, s.chunks, s.at = n.Epoch, n.Chunks, at
 	s.init, s.ended, s.closed = inits.same(n.Init), n.Ended, n.Interrupted
@@ -288,7 +292,7 @@ func (s *Stream) adopt(n *Snapshot, m merge) {
 		}
 		r.disc = o.Discontinuity + m.shift
 		if len(o.Segments) > 0 && o.First > o.Segments[0].Number {
-			r.first = max(r.first, o.First) // what is older has left the list there; else there was nothing older
+			r.first = max(r.first, o.First) // the source has already unlisted the older segments
 		}
 		r.hold = max(r.hold, m.hold)
 		r.peak, r.bytes, r.listening = max(r.peak, o.Peak), max(r.bytes, o.Bytes), max(r.listening, o.Listening)
@@ -298,11 +302,11 @@ func (s *Stream) adopt(n *Snapshot, m merge) {
 		}
 		if n := len(all); n > 0 && r.init != nil && all[n-1].Complete &&
 			(all[n-1].Number+1 < next || r.fresh && r.init.Discontinuity && all[n-1].DiscontinuitySequence+1 != r.disc) {
-			all = nil // as in Begin: numbers in a playlist must not skip
+			all = nil // as in Begin: a playlist must not skip numbers
 		}
 		r.replace(unbroken(all), o.Pending)
 		if r == s.main && r.open() {
-			next = r.segment.Number // of which the others may have nothing yet
+			next = r.segment.Number // the other renditions may not have started it yet
 		}
 	}
 	s.adoptGroups(n)
@@ -311,7 +315,8 @@ func (s *Stream) adopt(n *Snapshot, m merge) {
 	s.finishChildren()
 }
 
-// segments are a snapshot's, with this stream's inits; those of epochs that are new here are counted on.
+// segments copies the snapshot's segments, reusing the stream's inits. It adds shift to the
+// discontinuity sequence numbers of epochs after epoch.
 func (o *RenditionSnapshot) segments(inits inits, epoch media.Epoch, shift uint64) []*media.Segment {
 	all := make([]*media.Segment, 0, len(o.Segments))
 	for _, g := range o.Segments {
@@ -325,8 +330,9 @@ func (o *RenditionSnapshot) segments(inits inits, epoch media.Epoch, shift uint6
 	return all
 }
 
-// join puts what is here and what a snapshot has together. What is here stands in front where the numbers go on, and stays
-// as it was listed; of a segment that grew, the snapshot has the rest.
+// join merges the local segments with the snapshot's. Earlier local segments are kept if the
+// numbers are contiguous. Listed segments stay unchanged, except that an open one gains the
+// snapshot's further parts.
 func (r *rendition) join(all []*media.Segment) []*media.Segment {
 	here := slices.Clone(r.kept)
 	if r.open() && len(r.segment.Parts) > 0 {
@@ -342,18 +348,19 @@ func (r *rendition) join(all []*media.Segment) []*media.Segment {
 		return here
 	}
 	if all[0].Number > next {
-		return all // what is between was lost, and numbers in a playlist must not skip
+		return all // there is a gap, and a playlist must not skip numbers
 	}
 	out := make([]*media.Segment, 0, len(all)+len(here))
 	if all[0].Number > first {
 		out = append(out, here[:all[0].Number-first]...)
 		out[len(out)-1] = closed(out[len(out)-1])
 	}
-	var listed *media.Segment // the last that is in both
+	var listed *media.Segment // the last segment that both have
 	for _, g := range all {
 		if g.Number < first || g.Number >= next {
 			if listed != nil && g.Init.Epoch == listed.Init.Epoch && g.Init.Index == listed.Init.Index {
-				g.DiscontinuitySequence = listed.DiscontinuitySequence // the other node may count on from elsewhere
+				// the source may count from a different base
+				g.DiscontinuitySequence = listed.DiscontinuitySequence
 			}
 			out = append(out, g)
 			continue
@@ -380,7 +387,7 @@ func (r *rendition) join(all []*media.Segment) []*media.Segment {
 	return out
 }
 
-// unlike leaves out what is up to a segment whose number was listed here for another one.
+// unlike drops all segments up to the last one whose number was listed here for a different epoch.
 func (r *rendition) unlike(all []*media.Segment) []*media.Segment {
 	if r.window == nil {
 		return all
@@ -395,8 +402,9 @@ func (r *rendition) unlike(all []*media.Segment) []*media.Segment {
 	return all
 }
 
-// unbroken leaves out what is before a jump in the count of discontinuities (of several, one would be seen) or before an epoch
-// that does not say that it is another one: two nodes have listed different things under the numbers before.
+// unbroken drops the segments before the last inconsistency: a jump in the discontinuity sequence,
+// which a playlist cannot express, or a change of epoch without a discontinuity. Either means that
+// two nodes listed different media under the earlier numbers.
 func unbroken(all []*media.Segment) []*media.Segment {
 	for i := len(all) - 1; i > 0; i-- {
 		count := all[i-1].DiscontinuitySequence
@@ -416,7 +424,7 @@ func closed(s *media.Segment) *media.Segment {
 	return &c
 }
 
-// replace puts other segments in place of those that there are.
+// replace replaces the rendition's segments and open part.
 func (r *rendition) replace(all []*media.Segment, pending []*media.Chunk) {
 	r.kept, r.size, r.segment, r.chunks, r.dirty = nil, 0, nil, nil, true
 	for _, g := range all {
@@ -429,7 +437,8 @@ func (r *rendition) replace(all []*media.Segment, pending []*media.Chunk) {
 	}
 }
 
-// inits are those of a stream's segments: an init that is here already is not another one when it comes again.
+// inits is the set of a stream's inits. It is used to deduplicate them, because inits are compared
+// by pointer.
 type inits []*media.Init
 
 func (s *Stream) known() inits {

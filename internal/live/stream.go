@@ -11,50 +11,52 @@ import (
 	"shoal/internal/media"
 )
 
-// Errors of the writer's side of a Stream.
+// Errors returned to a Stream's writer.
 var (
-	// ErrEpoch says that a writer's epoch is not the highest that the stream has seen: it must stop.
+	// ErrEpoch means that the stream has seen a higher epoch than the writer's, so the writer must
+	// stop.
 	ErrEpoch = errors.New("a newer epoch owns the stream")
-	// ErrOrder says that an init or a chunk does not follow the one before it.
+	// ErrOrder means that an init or chunk does not follow the previous one.
 	ErrOrder = errors.New("out of order")
-	// ErrTooLarge says that a segment has more bytes than a live may keep: the encoder's clock hardly moves.
+	// ErrTooLarge means that a segment exceeds Config.Bytes, because the encoder's timestamps
+	// barely advance.
 	ErrTooLarge = errors.New("segment too large: the encoder's timestamps are barely advancing")
 )
 
-// Info is what can be said of a live beside its windows.
+// Info describes a stream, apart from its windows.
 type Info struct {
 	Live    media.LiveID
-	Init    *media.Init // in force now; nil before the first
-	Ended   bool        // it was ended, and not taken up again
-	Updated time.Time   // when the last chunk came; zero before the first
+	Init    *media.Init // the current init; nil before the first
+	Ended   bool        // ended and not restarted
+	Updated time.Time   // when the last chunk arrived; zero before the first
 	Rates   map[media.RenditionID]Rate
 	Heights []int // of the active alternates
 }
 
 // Rate is the bit rate of a rendition, in bit/s.
 type Rate struct {
-	Peak    int // of the segment with the highest, since the live began
-	Average int // since the live began
+	Peak    int // of any segment since the stream started
+	Average int // since the stream started
 }
 
-// Stream is one live: its index and bytes in memory. One writer at a time feeds it; reading is safe for any number of
-// goroutines, and waits for the writer no longer than it takes to put a chunk in its place.
+// Stream holds the recent media of one live stream in memory. It has one writer at a time and any
+// number of concurrent readers. Readers wait for the writer only while it inserts a chunk.
 type Stream struct {
 	id   media.LiveID
 	cfg  Config
-	from uint64 // what is below was listed here before there was this stream, and is not listed again
+	from uint64 // an earlier Stream listed the segments below this number
 
 	windowLimit *atomic.Int64 // the hub's; nil in an alternate
 
 	alt *alternate // nil unless the stream is an alternate of another
 
-	mu      *sync.Mutex // guards what follows; no call leaves the package under it
+	mu      *sync.Mutex // guards the fields below; no callbacks run under it
 	epoch   media.Epoch
 	init    *media.Init
 	chunks  uint64 // the next chunk's number within the epoch
 	at      media.Position
 	ended   bool
-	closed  bool // the run in force was interrupted: nothing of it will follow
+	closed  bool // the current run was interrupted or ended
 	updated time.Time
 	version uint64
 	main    *rendition
@@ -79,10 +81,10 @@ func newStream(id media.LiveID, cfg Config, at media.Position) *Stream {
 	return s
 }
 
-// ID is the live that the stream carries.
+// ID returns the stream's ID.
 func (s *Stream) ID() media.LiveID { return s.id }
 
-// Window is the newest window of a rendition; nil if it has none yet.
+// Window returns a rendition's latest window, or nil if it has none yet.
 func (s *Stream) Window(id media.RenditionID) *Window {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -100,14 +102,14 @@ func (s *Stream) Renditions() []media.RenditionID {
 	return slices.Clone(s.names)
 }
 
-// Changed is closed at the next change of any rendition, or of Info.Ended.
+// Changed returns a channel that is closed at the next change to any rendition or to Info.Ended.
 func (s *Stream) Changed() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.changed
 }
 
-// Info is a consistent picture of the stream.
+// Info returns a consistent description of the stream.
 func (s *Stream) Info() Info {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -128,7 +130,7 @@ func (s *Stream) Info() Info {
 	return i
 }
 
-// Position is where the next epoch goes on.
+// Position returns the position at which the next epoch must continue.
 func (s *Stream) Position() media.Position {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -137,9 +139,9 @@ func (s *Stream) Position() media.Position {
 	return at
 }
 
-// Skip takes the stream to a position that is further than its own, for the next epoch: others have listed what this one has not
-// seen, so that nothing of what it lists can stay. The windows stay as they are until something comes. Readers end with
-// ErrSkipped.
+// Skip moves the stream ahead to at, for the next epoch. Other nodes have listed segments that this
+// stream never saw, so all of its own are dropped. The current windows remain until new media
+// arrives. Readers end with ErrSkipped.
 func (s *Stream) Skip(at media.Position) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -158,11 +160,12 @@ func (s *Stream) Skip(at media.Position) {
 	s.readers = nil
 }
 
-// Begin opens a run of chunks: a new epoch, or a discontinuity within one. What is open of the run before is closed.
-// ErrEpoch if a higher epoch has begun, ErrOrder if the init would number segments of its epoch again.
+// Begin starts a run of chunks, for a new epoch or after a discontinuity, and closes any open
+// segment. It returns ErrEpoch if a higher epoch has begun, and ErrOrder if the init would reuse
+// segment numbers of its own epoch.
 //
-// Where a new epoch numbers segments again (its node knew less than this one), nothing of it is listed until its numbers
-// are above all that were; until then, the windows stay as they are.
+// A new epoch can reuse segment numbers if its node knew less than this one. It is then not listed,
+// and the windows stay unchanged, until it has passed all numbers used before.
 func (s *Stream) Begin(i *media.Init) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -189,7 +192,7 @@ func (s *Stream) begin(i *media.Init) error {
 		s.at.Segment, s.groups = i.Segment, nil
 	}
 	if i.Segment > s.at.Segment {
-		// Numbers in a playlist must not skip: what was listed before cannot stay.
+		// A playlist must not skip numbers, so drop the earlier segments.
 		for _, r := range s.all {
 			r.forget()
 		}
@@ -198,7 +201,7 @@ func (s *Stream) begin(i *media.Init) error {
 	if s.at.PartTarget == 0 {
 		s.at.PartTarget, s.at.AudioPartTarget = i.PartTarget, i.AudioPartTarget
 	}
-	// Of two beginnings without a segment between them, a playlist shows one discontinuity.
+	// Two inits with no segment between them count as one discontinuity.
 	if counted := s.main.fresh && s.init != nil && s.init.Discontinuity; i.Discontinuity && !counted {
 		s.at.DiscontinuitySequence++
 	}
@@ -217,7 +220,7 @@ func (s *Stream) begin(i *media.Init) error {
 			continue
 		}
 		if r.init == nil {
-			r.forget() // it was not fed for a while: numbers in a playlist must not skip
+			r.forget() // it missed segments, and a playlist must not skip numbers
 		}
 		r.begin(i, s.at.DiscontinuitySequence)
 	}
@@ -226,9 +229,9 @@ func (s *Stream) begin(i *media.Init) error {
 	return nil
 }
 
-// Append adds the next chunk. The stream keeps it: the caller must not change it any more. ErrEpoch if a higher epoch
-// has begun, ErrOrder if the chunk does not follow the last one, ErrTooLarge if its segment would have more than
-// Config.Bytes.
+// Append adds the next chunk, which the caller must not modify afterwards. It returns ErrEpoch if a
+// higher epoch has begun, ErrOrder if the chunk does not follow the previous one, and ErrTooLarge
+// if its segment would exceed Config.Bytes.
 func (s *Stream) Append(c *media.Chunk) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -269,9 +272,9 @@ func (s *Stream) append(c *media.Chunk) error {
 	return nil
 }
 
-// Interrupt closes what is open because its encoder is gone: what was cut is listed now, and whatever follows begins
-// anew. Nothing happens if a higher epoch has begun. (A lower one may be in force: an encoder can go before its first
-// chunk.)
+// Interrupt closes and lists the open segment after the encoder has gone. Further media must start
+// with Begin. Interrupt does nothing if an epoch higher than e has begun. The current epoch may be
+// lower, because an encoder can leave before its first chunk.
 func (s *Stream) Interrupt(e media.Epoch) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -283,7 +286,8 @@ func (s *Stream) Interrupt(e media.Epoch) {
 	}
 }
 
-// End ends the live: playlists say EXT-X-ENDLIST until a new epoch begins. Nothing happens if a higher epoch has begun.
+// End ends the stream, so that playlists have EXT-X-ENDLIST until a new epoch begins. It does
+// nothing if an epoch higher than e has begun.
 func (s *Stream) End(e media.Epoch) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -309,7 +313,8 @@ func (s *Stream) close() {
 	s.publish()
 }
 
-// endSegment ends the open segment of the main rendition and with it, number for number, that of the others.
+// endSegment closes the main rendition's open segment, and the segment with the same number in
+// every other rendition.
 func (s *Stream) endSegment() {
 	done := s.main.endSegment()
 	if done == nil {
@@ -340,7 +345,7 @@ func (s *Stream) ensure(id media.RenditionID, partTarget time.Duration) {
 	}
 }
 
-// publish drops what is too old and gives readers a new window of each rendition that has changed.
+// publish expires old segments and creates a new window for each rendition that has changed.
 func (s *Stream) publish() {
 	any, root := false, s.root()
 	if s.main.dirty {

@@ -7,41 +7,43 @@ import (
 	"shoal/internal/media"
 )
 
-// TargetDuration is EXT-X-TARGETDURATION of every live: fixed for its life. A segment is shorter than 2.5 s, so that
-// it rounds to this (RFC 8216, section 4.3.3.1).
+// TargetDuration is the fixed EXT-X-TARGETDURATION of every stream. Segments are shorter than 2.5
+// s, so they round to at most this (RFC 8216, section 4.3.3.1).
 const TargetDuration = 2 * time.Second
 
-// Window is what a rendition of a live has at one moment. Immutable: Changed tells when there is a newer one.
+// Window is an immutable view of a rendition's segments at one moment. Changed signals that there
+// is a newer one.
 type Window struct {
 	Rendition  media.RenditionID
-	Version    uint64        // greater in every later window of the stream's life in this process
-	PartTarget time.Duration // PART-TARGET, fixed for the life of the live
-	Ended      bool          // nothing will follow, unless the live is taken up again: EXT-X-ENDLIST
+	Version    uint64        // increases with each window of the Stream
+	PartTarget time.Duration // PART-TARGET; fixed for the life of the stream
+	Ended      bool          // EXT-X-ENDLIST; nothing follows unless the stream restarts
 	Dropped    bool          // the alternate has been withdrawn: players must choose another rendition
-	// Segments are those to list, oldest first, at least one; only the last can be incomplete, and it is never
-	// without a part. A complete segment without parts is a gap (EXT-X-GAP).
+	// Segments holds the segments to list, oldest first, and is never empty. Only the last can be
+	// incomplete, and it then has at least one part. A complete segment without parts is a gap
+	// (EXT-X-GAP).
 	Segments []*media.Segment
-	// HintSegment and HintPart are the numbers that the next part will most probably have.
+	// HintSegment and HintPart are the predicted numbers of the next part.
 	HintSegment uint64
 	HintPart    uint32
 	// Groups cover the segments in memory, oldest first. The last one may still grow.
 	Groups []Group
 
-	kept    []*media.Segment // all that are in memory: Segments and those before
+	kept    []*media.Segment // all segments in memory, ending with Segments
 	changed chan struct{}
 }
 
-// Changed is closed when the stream has a newer window.
+// Changed returns a channel that is closed when there is a newer window.
 func (w *Window) Changed() <-chan struct{} { return w.changed }
 
-// First is the oldest segment that is listed.
+// First returns the oldest listed segment.
 func (w *Window) First() *media.Segment { return w.Segments[0] }
 
-// Last is the newest segment, complete or not.
+// Last returns the newest segment, which may be incomplete.
 func (w *Window) Last() *media.Segment { return w.Segments[len(w.Segments)-1] }
 
-// Segment finds a segment by its media sequence number among all that are in memory, listed or not; nil if there is
-// none.
+// Segment returns the segment with the given media sequence number, listed or not, or nil if it is
+// not in memory.
 func (w *Window) Segment(number uint64) *media.Segment {
 	kept := w.Kept()
 	i := sort.Search(len(kept), func(i int) bool { return kept[i].Number >= number })
@@ -67,8 +69,9 @@ func (w *Window) From(first uint64) *Window {
 	return &view
 }
 
-// Has says whether the window holds a part, or, with part < 0, the whole segment; also when it was dropped since. A part
-// past the last one of a complete segment means part 0 of the next (draft-pantos-hls-rfc8216bis, section 6.2.5.2).
+// Has reports whether the window has reached a part or, if part is negative, the end of the
+// segment. That includes media that has since expired. A part beyond the end of a complete segment
+// means part 0 of the next (draft-pantos-hls-rfc8216bis, section 6.2.5.2).
 func (w *Window) Has(segment uint64, part int) bool {
 	last := w.Last()
 	switch {

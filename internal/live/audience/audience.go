@@ -10,39 +10,39 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Address stands for where a viewer is: a hash that means nothing outside this process. See Audience.Address.
+// Address is a hash of a viewer's IP address that is meaningless outside this process. See
+// Audience.Address.
 type Address uint64
 
-// Sign is what a player says every Beat.
+// Sign is the heartbeat that a player sends every Beat.
 type Sign struct {
-	Video    string        // UUID of a video; the caller has looked whether there is such a one
-	Duration time.Duration // of the video; 0 for a live
-	// Session is what the player calls itself. A player that has no name for itself is known by its address while it
-	// watches.
+	Video    string        // UUID; the caller has checked that the video exists
+	Duration time.Duration // of the video; 0 for a live stream
+	// Session is the player's session ID. A player without one is identified by its address.
 	Session  string
 	From     Address
-	Position time.Duration // in the video: currentTime of PeerTube's API
+	Position time.Duration // playback position; currentTime in PeerTube's API
 
 	Transport Transport
 	// Counted reports that the viewer has come from another node, which counted its view.
 	Counted bool
 }
 
-// Audience counts viewers and views. Safe for concurrent use.
+// Audience counts viewers and views. It is safe for concurrent use.
 type Audience struct {
 	cfg     Config
 	seed    maphash.Seed
 	refused prometheus.Counter
 
 	mu      sync.Mutex
-	now     time.Time // the latest that was heard of: callers overtake each other
+	now     time.Time // the latest time seen; calls can arrive out of order
 	viewers viewers
 	counted generations
 	guests  guests
-	views   map[string]int64 // to be taken
+	views   map[string]int64 // counted since the last Take
 }
 
-// New makes an empty audience. The configuration has been validated.
+// New returns an empty Audience. cfg must be valid.
 func New(cfg Config, reg prometheus.Registerer) *Audience {
 	a := &Audience{
 		cfg:  cfg,
@@ -60,7 +60,8 @@ func New(cfg Config, reg prometheus.Registerer) *Audience {
 	return a
 }
 
-// Address makes of an address what a Sign may carry: of IPv6 the /64 counts, since one viewer may have all of it.
+// Address hashes an IP address for a Sign. An IPv6 address is reduced to its /64, which one viewer
+// may control entirely.
 func (a *Audience) Address(ip netip.Addr) Address {
 	ip = ip.Unmap().WithZone("")
 	if ip.Is6() {
@@ -70,8 +71,8 @@ func (a *Audience) Address(ip netip.Addr) Address {
 	return Address(maphash.Comparable(a.seed, ip))
 }
 
-// Watch takes a player's sign. It says whether this is a viewer who was not there before. A sign that is beyond a bound
-// changes nothing and is counted by a metric.
+// Watch records a heartbeat and reports whether it is from a new viewer. A heartbeat that exceeds a
+// limit is ignored and counted in a metric.
 func (a *Audience) Watch(s Sign, at time.Time) (first bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -98,7 +99,7 @@ func (a *Audience) Watch(s Sign, at time.Time) (first bool) {
 	return false
 }
 
-// Count is how many watch a video now.
+// Count returns a video's current number of viewers.
 func (a *Audience) Count(video string, at time.Time) int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -106,7 +107,7 @@ func (a *Audience) Count(video string, at time.Time) int {
 	return a.viewers.of[video]
 }
 
-// Counts is how many watch each video now that somebody watches.
+// Counts returns the current number of viewers of each video that has any.
 func (a *Audience) Counts(at time.Time) map[string]int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -114,7 +115,7 @@ func (a *Audience) Counts(at time.Time) map[string]int {
 	return maps.Clone(a.viewers.of)
 }
 
-// Total is how many watch anything now.
+// Total returns the current number of viewers of all videos.
 func (a *Audience) Total(at time.Time) int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -122,7 +123,8 @@ func (a *Audience) Total(at time.Time) int {
 	return a.viewers.len()
 }
 
-// Take gives the views since the last call, by video: nil if there are none. Whoever cannot keep them gives them back.
+// Take returns the views counted since the last call, by video, or nil if there are none. A caller
+// that cannot store them must call GiveBack.
 func (a *Audience) Take(at time.Time) map[string]int64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -135,21 +137,21 @@ func (a *Audience) Take(at time.Time) map[string]int64 {
 	return views
 }
 
-// GiveBack takes views that could not be kept: the next Take gives them again.
+// GiveBack returns views that could not be stored, so that the next Take includes them.
 func (a *Audience) GiveBack(views map[string]int64) {
 	for video, n := range views {
 		a.Add(video, n)
 	}
 }
 
-// Add takes views that somebody else has counted.
+// Add adds views that were counted elsewhere.
 func (a *Audience) Add(video string, n int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.views[video] += n
 }
 
-// advance forgets what is over, and gives a time that is not before the last one.
+// advance expires old entries and returns at, or the latest time seen if that is later.
 func (a *Audience) advance(at time.Time) time.Time {
 	if at.Before(a.now) {
 		return a.now
@@ -161,14 +163,14 @@ func (a *Audience) advance(at time.Time) time.Time {
 	return at
 }
 
-// key is what a session of a video is known by.
+// key returns the hash that identifies a viewer of a video.
 func (a *Audience) key(s Sign) uint64 {
 	type session struct {
 		video, name string
 		from        Address
 	}
 	if s.Session != "" {
-		s.From = 0 // a viewer may go from one network to another
+		s.From = 0 // a viewer may change networks
 	}
 	return maphash.Comparable(a.seed, session{s.Video, s.Session, s.From})
 }

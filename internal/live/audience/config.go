@@ -7,34 +7,36 @@ import (
 )
 
 const (
-	// Beat is how often a player says that it is watching: REST's config says so to players of our kind
-	// (views.videos.watchingInterval of PeerTube's API, whose default it is).
+	// Beat is the interval between a player's heartbeats. The REST API's configuration announces it
+	// as views.videos.watchingInterval, and it matches PeerTube's default.
 	Beat = 5 * time.Second
-	// stay is how long a viewer counts after a beat: one beat may be lost, and the next be a little late.
+	// stay is how long a viewer counts after a heartbeat. It tolerates one lost heartbeat and a
+	// slightly late one after it.
 	stay = 2*Beat + time.Second
-	// enough is what is to be watched for a view: PeerTube's default of views.videos.count_view_after. Of a video that is
-	// shorter, more than half (server/core/lib/views/shared/video-views.ts).
+	// enough is the watch time that counts as a view, PeerTube's default for
+	// views.videos.count_view_after. For a shorter video, more than half of it counts
+	// (server/core/lib/views/shared/video-views.ts).
 	enough = 10 * time.Second
-	// remember is for how long, at least, a session's view is not counted again: PeerTube's default of
-	// views.videos.view_expiration.
+	// remember is the minimum time before a session's view can be counted again, PeerTube's default
+	// for views.videos.view_expiration.
 	remember = time.Hour
-	// window is how long an address is known, as a hash: what it did in one minute is forgotten in the next.
+	// window is the period of the per-address limits, after which the address hashes are forgotten.
 	window = time.Minute
 )
 
-// Config bounds what strangers can make the node remember.
+// Config limits the memory that unauthenticated clients can make the node use.
 type Config struct {
-	// MaxViewers bounds the viewers of all videos together. Each costs about 150 bytes.
+	// MaxViewers limits the viewers of all videos together. Each uses about 150 bytes.
 	MaxViewers int
-	// MaxPerAddress bounds the new viewers of one address (of IPv6, a /64) in a minute, and, at twelve times as many, its
-	// beats. A hall or a provider may stand behind one address.
+	// MaxPerAddress limits the new viewers per minute from one address (for IPv6, one /64). Twelve
+	// times as many heartbeats are allowed. A whole venue or provider may share an address.
 	MaxPerAddress int
 }
 
-// DefaultConfig is for a board with 1 GB of memory.
+// DefaultConfig returns limits for a board with 1 GB of memory.
 func DefaultConfig() Config { return Config{MaxViewers: 100_000, MaxPerAddress: 500} }
 
-// Validate reports all mistakes at once.
+// Validate reports all errors in c.
 func (c Config) Validate() error {
 	var errs []error
 	if c.MaxViewers < 1 || c.MaxViewers > 10_000_000 {

@@ -1,6 +1,7 @@
-// Package audience owns who watches now, and which views are to be counted. It knows viewers by 8-byte hashes of what their
-// players call themselves, with a salt that is made anew at each start: nobody can be found again in it.
+// Package audience counts current viewers and decides which views to count. It identifies a viewer
+// by an 8-byte hash of the player's session ID. The salt changes at every start, so a hash cannot
+// be traced to a viewer.
 //
-// Only Join starts a goroutine; Run hands counts on to be kept. It never keeps an address, never writes
-// anything else down and never knows who is logged in.
+// Run passes the counts on to be stored. Only Join starts a goroutine. The package keeps no
+// addresses, stores nothing but counts and does not know who is logged in.
 package audience

@@ -2,10 +2,10 @@ package audience
 
 import "time"
 
-// beatsPerMinute is how many signs a viewer gives in a window.
+// beatsPerMinute is the number of heartbeats that one viewer sends per window.
 const beatsPerMinute = int(window / Beat)
 
-// guests says what came from each address in the minute that runs.
+// guests counts each address's new viewers and heartbeats in the current window.
 type guests struct {
 	from  map[Address]guest
 	since time.Time
@@ -13,8 +13,8 @@ type guests struct {
 
 type guest struct{ viewers, signs int32 }
 
-// admit counts a sign, and says whether it is within the limits. When the table is full, addresses that are not in it are
-// not counted: whoever has so many is bounded by the number of all viewers.
+// admit counts a heartbeat and reports whether it is within the limits. Once the table has size
+// entries, new addresses are not tracked, and only the total viewer limit applies to them.
 func (g *guests) admit(from Address, first bool, limit, size int) bool {
 	seen, known := g.from[from]
 	if int(seen.signs) >= limit*beatsPerMinute || first && int(seen.viewers) >= limit {
@@ -30,17 +30,17 @@ func (g *guests) admit(from Address, first bool, limit, size int) bool {
 	return true
 }
 
-// forget begins a new minute when one is over.
+// forget starts a new window if the current one has ended.
 func (g *guests) forget(at time.Time) {
 	if g.from == nil || at.Sub(g.since) >= window {
 		*g = guests{from: map[Address]guest{}, since: at}
 	}
 }
 
-// generations remember the sessions whose views were counted, for one to two hours.
+// generations remembers, for one to two hours, the sessions whose views have been counted.
 type generations struct {
 	present, past map[uint64]struct{}
-	since         time.Time // of the present one
+	since         time.Time // start of the present generation
 }
 
 func (g *generations) has(key uint64) bool {
@@ -49,7 +49,8 @@ func (g *generations) has(key uint64) bool {
 	return now || before
 }
 
-// add remembers a session. If there are more than limit, the oldest are forgotten earlier.
+// add remembers a session. If the present generation has reached limit, the past one is dropped
+// early.
 func (g *generations) add(key uint64, at time.Time, limit int) {
 	if len(g.present) >= limit {
 		g.turn(at)

@@ -7,19 +7,19 @@ import (
 )
 
 const (
-	// every is how often counted views are handed on: one change of the state for all videos together.
+	// every is the interval at which views are stored, in one write for all videos.
 	every = time.Minute
-	// handing is how long that may take.
+	// handing is the timeout for that write.
 	handing = 2 * time.Second
 )
 
-// Book keeps counted views. catalog.Catalog is one.
+// Book stores views; catalog.Catalog implements it.
 type Book interface {
 	AddViews(ctx context.Context, views map[string]int64) error
 }
 
-// Run hands counted views to a book, once a minute if there are any, until ctx ends, and once more then. Views that the
-// book does not take are handed to it again.
+// Run stores new views in b once a minute, and a last time when ctx ends. Views that could not be
+// stored are retried.
 func (a *Audience) Run(ctx context.Context, b Book, log *slog.Logger) error {
 	tick := time.NewTicker(every)
 	defer tick.Stop()

@@ -9,15 +9,15 @@ type viewer struct {
 	last     time.Time
 	position time.Duration
 	watched  time.Duration
-	counted  bool // its view is counted, or was a while ago
+	counted  bool // its view has been counted, possibly on an earlier visit
 
 	transport Transport
 
 	older, newer *viewer
 }
 
-// watch adds what was watched since the last sign: neither more than the time that passed, nor more than the video moved. A
-// player that stands still or was sent back has watched nothing.
+// watch adds the watch time since the last heartbeat: the lesser of the elapsed time and the change
+// of position. Pausing and seeking backward add nothing.
 func (v *viewer) watch(position time.Duration, at time.Time) {
 	if moved := position - v.position; moved > 0 {
 		v.watched += min(moved, at.Sub(v.last))
@@ -25,7 +25,7 @@ func (v *viewer) watch(position time.Duration, at time.Time) {
 	v.position = position
 }
 
-// enough says whether so much was watched that it is a view.
+// enough reports whether the watch time counts as a view.
 func (v *viewer) enough(duration time.Duration) bool {
 	if duration > 0 && duration < enough {
 		return v.watched > duration/2
@@ -33,13 +33,14 @@ func (v *viewer) enough(duration time.Duration) bool {
 	return v.watched >= enough
 }
 
-// viewers are all who watch now, in the order of their last signs, so that those who are gone stand together.
+// viewers holds the current viewers in a list ordered by their last heartbeat, so that expired ones
+// are at the front.
 type viewers struct {
 	by             map[uint64]*viewer
-	of             map[string]int // how many, by video
+	of             map[string]int // number of viewers, by video
 	using          map[videoTransport]int
 	oldest, newest *viewer
-	most           int // since the maps were made
+	most           int // peak size since the maps were allocated
 }
 
 func (s *viewers) reset() {
@@ -58,7 +59,7 @@ func (s *viewers) add(v *viewer) {
 	s.append(v)
 }
 
-// renew takes a sign of a viewer. Times do not go back.
+// renew moves a viewer to the end of the list. at must not decrease between calls.
 func (s *viewers) renew(v *viewer, at time.Time) {
 	v.last = at
 	if v == s.newest {
@@ -68,12 +69,12 @@ func (s *viewers) renew(v *viewer, at time.Time) {
 	s.append(v)
 }
 
-// forget leaves out whose last sign is older than since.
+// forget removes the viewers whose last heartbeat was before since.
 func (s *viewers) forget(since time.Time) {
 	for v := s.oldest; v != nil && v.last.Before(since); v = s.oldest {
 		s.remove(v)
 	}
-	// Maps do not shrink: after a great evening they are made anew.
+	// Maps never shrink, so reallocate them after a large audience.
 	if len(s.by) == 0 && s.most > 1000 {
 		s.reset()
 	}

@@ -16,39 +16,42 @@ import (
 )
 
 const (
-	// leaving is how long an encoder waits for the one whose key it has to be gone.
+	// leaving is how long a new encoder waits for the previous one with the same key to disconnect.
 	leaving = 250 * time.Millisecond
-	// doubt is how long it takes until a change whose outcome was not known is made, or never will be.
+	// doubt is the time after which a write with an unknown outcome has either been applied or
+	// never will be.
 	doubt = 15 * time.Second
-	// linger is how long a live that has ended stays in memory: viewers play its last seconds, and pages learn of the end.
+	// linger is how long an ended stream stays in memory, so that viewers can play its last seconds
+	// and pages notice the end.
 	linger = 2 * time.Minute
 )
 
-// errForgotten says that an actor was dropped between finding and using it.
+// errForgotten means that an actor was dropped between lookup and use. The caller starts over.
 var errForgotten = errors.New("stream state was released")
 
-// actor is the one owner of what becomes of a live. All changes of its state go through its lock; none of them waits
-// for a disk or a network.
+// actor owns the lifecycle of one stream. Its state changes only under mu, which is never held
+// during disk or network I/O.
 type actor struct {
 	id     media.LiveID
 	lives  *Lives
 	vitals *vitals.Monitor
 
-	// turn is held by whoever begins or ends a broadcast; taken before mu. It has one place.
+	// turn is a lock, with capacity 1, that is held while a broadcast is started or ended. It is
+	// taken before mu.
 	turn chan struct{}
 
 	mu        sync.Mutex
-	live      Live // as it was when the last encoder came
+	live      Live // settings at the time the last encoder connected
 	state     State
 	since     time.Time
-	session   *Session // while Running
+	session   *Session // set while Running
 	epoch     media.Epoch
 	stream    *live.Stream // nil before the first encoder
-	broadcast string       // UUID of the broadcast; stays after its end
+	broadcast string       // UUID of the current or last broadcast
 	started   time.Time    // of the broadcast
-	recording Recording    // nil if none is made
-	runs      meter        // of all sessions, so that an encoder that comes back has no more of them
-	timer     *time.Timer  // of what comes next: the end of the grace period, of the longest broadcast, of the memory
+	recording Recording    // nil if not recording
+	runs      meter        // counts runs across sessions, so that reconnecting does not reset it
+	timer     *time.Timer  // for the grace period, the duration limit or linger
 	stopped   bool
 	forgotten bool
 	unused    bool // the stream had carried no media when the last encoder connected
@@ -58,13 +61,13 @@ type actor struct {
 	rolling       atomic.Bool // a goroutine is checking for a rollover
 	rolloverRetry time.Time   // owned by that goroutine
 
-	// of several nodes
-	guarding bool   // the live is another node's, which is lost
-	owner    string // that node
-	unopened bool   // the register does not know of the broadcast yet
-	gone     bool   // another node has the live: nothing is ended here
-	busy     bool   // a goroutine settles the live, or opens its broadcast again
-	checked  uint64 // the index of the state in which the encoder's key was good; the watch's own
+	// These are used only in a cluster.
+	guarding bool   // standing in for an unreachable owner
+	owner    string // that owner
+	unopened bool   // the broadcast is not in the register yet
+	gone     bool   // another node has taken over, so this one must not end it
+	busy     bool   // a goroutine is settling the claim or reopening the broadcast
+	checked  uint64 // state index at which the key was last valid; owned by the watch
 }
 
 func newActor(l *Lives, d *Live) *actor {
@@ -101,14 +104,14 @@ func (a *actor) liveName() string {
 	return a.live.Name
 }
 
-// mayBegin counts a run that is not the first of its session, and says whether it is one too many.
+// mayBegin counts a run other than a session's first, and reports whether it is within the limit.
 func (a *actor) mayBegin(now time.Time) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.runs.pass(1, now)
 }
 
-// take waits for the turn.
+// take acquires the turn.
 func (a *actor) take(ctx context.Context) error {
 	select {
 	case a.turn <- struct{}{}:
@@ -120,7 +123,7 @@ func (a *actor) take(ctx context.Context) error {
 
 func (a *actor) give() { <-a.turn }
 
-// publish claims the live for an encoder, and opens a broadcast if none is open.
+// publish claims the stream for an encoder, and opens a broadcast unless one is open.
 func (a *actor) publish(ctx context.Context, d *Live, r Request) (*Session, error) {
 	if err := a.take(ctx); err != nil {
 		return nil, err
@@ -140,7 +143,7 @@ func (a *actor) publish(ctx context.Context, d *Live, r Request) (*Session, erro
 
 		unopened bool
 
-		both errgroup.Group // two writes that do not depend on each other, and share their way to the disk
+		both errgroup.Group // two independent writes, which can share a disk sync
 	)
 	both.Go(func() (err error) {
 		epoch, at, err = a.claim(ctx, d, r.Fallback)
@@ -152,7 +155,7 @@ func (a *actor) publish(ctx context.Context, d *Live, r Request) (*Session, erro
 	})
 	err := both.Wait()
 	if err == nil {
-		// The key may have been taken back while we were waiting for the disk.
+		// The key may have been revoked during the writes.
 		_, err = a.lives.Register.ByKey(ctx, r.Key)
 	}
 	if err != nil {
@@ -195,7 +198,7 @@ func (a *actor) publish(ctx context.Context, d *Live, r Request) (*Session, erro
 	return s, nil
 }
 
-// clearTheWay deals with an encoder that is there already.
+// clearTheWay disconnects the current encoder, or returns ErrKeyInUse if it may stay.
 func (a *actor) clearTheWay(ctx context.Context, d *Live, fallback bool) error {
 	if fallback {
 		return a.admitFallback(ctx)
@@ -208,7 +211,7 @@ func (a *actor) clearTheWay(ctx context.Context, d *Live, fallback bool) error {
 		return old == nil || old.request.Fallback || d.NewestWins || old.silent() >= a.lives.Config.Takeover
 	}
 	if !settled() {
-		// An encoder that was cut off and is back at once may be here before the end of its old connection is.
+		// An encoder that reconnects at once can arrive before its old connection has closed.
 		old.wait(ctx, leaving)
 		if old, err = a.incumbent(); err != nil {
 			return err
@@ -219,7 +222,7 @@ func (a *actor) clearTheWay(ctx context.Context, d *Live, fallback bool) error {
 		return ErrKeyInUse
 	case old != nil:
 		a.lives.Log.Warn("encoder replaced by a new connection", "live", d.Name, "silent", old.silent().Round(time.Second))
-		old.evict(ctx, leaving) // what it has not cut yet belongs before us
+		old.evict(ctx, leaving) // its remaining media must come before the new encoder's
 	}
 	return nil
 }
@@ -236,11 +239,13 @@ func (a *actor) incumbent() (*Session, error) {
 	return a.session, nil
 }
 
-// begin gives the open broadcast, or opens one. unopened says that the register does not know of it yet.
+// begin returns the open broadcast, or opens one. unopened reports that it is not in the register
+// yet.
 func (a *actor) begin(ctx context.Context, d *Live, now time.Time) (open Open, unopened bool, err error) {
 	a.mu.Lock()
 	open = Open{Session: a.broadcast, Live: *d, Start: a.started}
-	open.Live.Record, open.Live.Keep = a.live.Record, a.live.Keep // as it was decided when it began
+	// fixed when the broadcast started
+	open.Live.Record, open.Live.Keep = a.live.Record, a.live.Keep
 	going := a.state == Running || a.state == Interrupted
 	unopened = a.unopened
 	a.mu.Unlock()
@@ -250,16 +255,17 @@ func (a *actor) begin(ctx context.Context, d *Live, now time.Time) (open Open, u
 	return a.lives.begin(ctx, d, now)
 }
 
-// open finds or makes the stream, and says where its numbers go on.
+// open finds or creates the stream, and returns the position at which the new epoch starts.
 func (a *actor) open(ctx context.Context, at media.Position) (*live.Stream, media.Position) {
 	stream := a.lives.Hub.Open(a.id, at)
 	now := stream.Position()
 	if a.lives.cluster() == nil {
-		// A stream that is still in memory knows better than the claims where it stands.
+		// A stream that is still in memory has a more exact position than the claim.
 		return stream, now
 	}
 	if at.Segment > now.Segment && at.DiscontinuitySequence > now.DiscontinuitySequence {
-		// Others have listed what this stream has not seen. Nothing of what it lists can stay, and no count may go back.
+		// Other nodes have listed segments that this stream never saw. Drop its own, so that no
+		// sequence number decreases.
 		a.finish(ctx)
 		a.lives.abandon(ctx, a.id)
 		stream.Skip(at)
@@ -278,7 +284,8 @@ func (a *actor) dropPreviousBroadcast(ctx context.Context, stream *live.Stream, 
 	return from
 }
 
-// record begins a recording if there is to be one and none is made. Better a live without a recording than none.
+// record starts a recording if one is wanted and none is running. A failure is only logged, so that
+// the stream continues.
 func (a *actor) record(ctx context.Context, o *Open, stream *live.Stream) {
 	a.mu.Lock()
 	running := a.recording != nil
@@ -301,7 +308,7 @@ func (a *actor) record(ctx context.Context, o *Open, stream *live.Stream) {
 	a.mu.Unlock()
 }
 
-// left is called once by a session that ends, after its last chunk.
+// left is called once when a session ends, after its last chunk.
 func (a *actor) left(s *Session, d Departure) {
 	a.lives.count.WithLabelValues(d.String()).Inc()
 	fallback := s.FallbackFollows()
@@ -330,14 +337,15 @@ func (a *actor) left(s *Session, d Departure) {
 	}
 }
 
-// unsettled is called when an encoder is not let in although its broadcast may have been opened: somebody has to end it.
+// unsettled handles an encoder that was rejected after its broadcast may have been opened. Such a
+// broadcast must still be ended.
 func (a *actor) unsettled(open *Open, why error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	var no *Refusal
 	switch {
 	case a.stopped, a.state == Running, a.state == Interrupted:
-	case a.lives.cluster() != nil: // whoever guards the live ends it
+	case a.lives.cluster() != nil: // the stream's guardian ends it
 	case open.Session != "":
 		a.wait(open)
 	case !errors.As(why, &no):
@@ -345,7 +353,8 @@ func (a *actor) unsettled(open *Open, why error) {
 	}
 }
 
-// settle looks whether a broadcast was opened after all whose opening seemed to fail.
+// settle checks whether a broadcast was opened although the write seemed to fail, and if so waits
+// for an encoder.
 func (a *actor) settle() {
 	left, err := a.lives.Register.Left(a.lives.working)
 	a.mu.Lock()
@@ -363,7 +372,7 @@ func (a *actor) settle() {
 	}
 }
 
-// recover takes up a broadcast that was open when the process began.
+// recover resumes a broadcast that was open when the process started.
 func (a *actor) recover(o *Open) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -371,7 +380,7 @@ func (a *actor) recover(o *Open) {
 	a.lives.Log.Info("recovered open broadcast; waiting for the encoder to reconnect", "live", a.live.Name, "grace", a.lives.Config.Grace)
 }
 
-// wait takes up a broadcast as if its encoder had been lost now. The caller has the lock.
+// wait resumes a broadcast as if its encoder had just been lost. The caller must hold a.mu.
 func (a *actor) wait(o *Open) {
 	a.live, a.unused = o.Live, false
 	a.broadcast, a.started = o.Session, o.Start
@@ -381,7 +390,7 @@ func (a *actor) wait(o *Open) {
 
 func (a *actor) become(s State) { a.state, a.since = s, time.Now() }
 
-// expel sends the encoder away, if one is there.
+// expel disconnects the encoder, if there is one.
 func (a *actor) expel() {
 	a.mu.Lock()
 	s := a.session

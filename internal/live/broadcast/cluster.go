@@ -8,77 +8,88 @@ import (
 	"shoal/internal/media"
 )
 
-// Cluster is what one of several nodes needs to know of the others, and asks of them. cluster/session's Store is one. Safe
-// for concurrent use.
+// Cluster provides stream ownership across nodes; session.Store in cluster/session implements it.
+// It must be safe for concurrent use.
 type Cluster interface {
-	// Self is this node's ID.
+	// Self returns this node's ID.
 	Self() string
-	// Alone says that there are no other nodes now: then nothing else of this is asked for but the index.
+	// Alone reports whether there are currently no other nodes. In that case only Index is used.
 	Alone() bool
-	// Alive says whether a node is heard. This one always is.
+	// Alive reports whether a node is reachable. It is always true for this node.
 	Alive(node string) bool
-	// Media lists the living nodes that carry media, this one included if it does, by ID.
+	// Media returns the sorted IDs of the reachable media nodes, including this one if it carries
+	// media.
 	Media() []string
-	// Owner says who has a live, by the state as this node has it; the zero value if nobody ever had.
+	// Owner returns a stream's owner according to the local state, or the zero value if it was
+	// never claimed.
 	Owner(context.Context, media.LiveID) (Owner, error)
-	// Index changes with the state. It is cheap.
+	// Index returns the state's index, which changes with every write. It is cheap.
 	Index() uint64
-	// Certain returns when this node's state has all that was acknowledged anywhere before the call. An error without a
-	// majority.
+	// Certain returns once the local state includes every change acknowledged before the call. It
+	// fails without quorum.
 	Certain(context.Context) error
-	// Dead says whether neither this node nor anybody that it can ask hears a node.
+	// Dead reports whether a node is unreachable from this node and from all nodes that this one
+	// can ask.
 	Dead(ctx context.Context, node string) bool
-	// Take claims a live as Claimer.Claim does, after asking the other nodes how far its numbers have got. ErrSuperseded if
-	// another node has claimed it first, the error of Terms.May, or those of state.Proposer, within two seconds.
+	// Take is like Claimer.Claim, but first asks the other nodes for the stream's position. It
+	// returns within two seconds. The error is ErrSuperseded if another node claimed the stream
+	// first, the error of Terms.May, or one of state.Proposer's.
 	Take(context.Context, media.LiveID, Terms) (media.Epoch, media.Position, error)
-	// Provisional takes a live without a majority, above all that this node has seen of it.
+	// Provisional claims a stream without quorum, with an epoch and position above all that this
+	// node has seen.
 	Provisional(context.Context, media.LiveID) (media.Epoch, media.Position, error)
-	// Settle claims a live that this node has a provisional epoch of. ErrSuperseded if somebody else has claimed it since; then
-	// the provisional epoch is void. Other errors are those of Take: it may be tried again.
+	// Settle commits a claim to replace this node's provisional one. It returns ErrSuperseded, and
+	// the provisional epoch is void, if another node has taken over the stream since. Other errors
+	// are like Take's, and can be retried.
 	Settle(context.Context, media.LiveID, func([]Encoder) error) (media.Epoch, media.Position, error)
-	// Tend sees to it that a live of this node's has a living shadow. It writes only if that is to change.
+	// Tend ensures that a stream owned by this node has a reachable shadow. It writes only if the
+	// shadow changes.
 	Tend(context.Context, media.LiveID) error
 }
 
 // Terms are the conditions of a claim.
 type Terms struct {
-	// Last, if not nil, is the claim that the new one must follow: ErrSuperseded if there was another one.
+	// Last, if set, must still be the latest claim's epoch. Otherwise the claim fails with
+	// ErrSuperseded.
 	Last *media.Epoch
-	// May is asked with the encoders that feed the live on other nodes, before anything is claimed. It may be asked again. nil
-	// for a claim whatever there is.
+	// May, if set, is called before the claim with the stream's encoders on other nodes, and can
+	// veto it with an error. It may be called more than once.
 	May func([]Encoder) error
 }
 
-// Encoder is one that another node has.
+// Encoder is an encoder that is connected to another node.
 type Encoder struct {
 	Node   string
-	Epoch  media.Epoch   // the highest that the node has of the live
-	Silent time.Duration // since it sent something
+	Epoch  media.Epoch   // the highest epoch that the node has seen for the stream
+	Silent time.Duration // time since it last sent media
 }
 
-// Owner is who has a live.
+// Owner describes a stream's latest committed claim.
 type Owner struct {
-	Node   string      // "" if it was given back, or never claimed
-	Shadow string      // the node that takes its chunks whoever watches; "" for none
-	Epoch  media.Epoch // of the last settled claim
+	Node   string // "" if the stream was released or never claimed
+	Shadow string // the node that receives every chunk as a backup; "" if none
+	Epoch  media.Epoch
 }
 
-// ErrSuperseded says that another node has claimed the live.
+// ErrSuperseded means that another node has claimed the stream.
 var ErrSuperseded = errors.New("another node has taken over the stream")
 
-// ErrElsewhere says that another node has the live: what was asked for is to be asked there.
+// ErrElsewhere means that another node is responsible for the stream, and the request must go
+// there.
 type ErrElsewhere struct{ Node string }
 
-// Shadows takes the chunks of lives that this node shadows, whoever watches. relay/peer is one.
+// Shadows relays the streams that this node shadows, even without viewers; relay/peer implements
+// it.
 type Shadows interface {
-	// Hold takes a live's chunks from now on until Release. Their stream is in the hub as soon as there are any.
+	// Hold relays a stream until Release. It appears in the hub as soon as it has media.
 	Hold(media.LiveID)
 	Release(media.LiveID)
 }
 
-// Joiner is a Recorder that can make one recording of two: of a broadcast that could not be opened since another one was.
+// Joiner is a Recorder that can merge two recordings. It is needed when a broadcast without quorum
+// turns out to be a part of another.
 type Joiner interface {
-	// Join adds what is recorded of a broadcast to that of another.
+	// Join merges the recording of one broadcast (from) into that of another (into).
 	Join(ctx context.Context, from, into string) error
 }
 
@@ -96,14 +107,14 @@ func limitEpoch(r Recording, n uint64) {
 	}
 }
 
-// Catcher is a Recorder that can have the beginning of a broadcast that it began to record late.
+// Catcher is a Recorder that can fetch the start of a broadcast that it began to record late.
 type Catcher interface {
-	// Catch adds to a broadcast's recording, which is being made, what another node that records it has from before a media
-	// sequence number. An error if it is to be tried again.
+	// Catch adds the segments that precede a media sequence number to a running recording, from
+	// another node that is recording too. The caller retries after an error.
 	Catch(ctx context.Context, session, node string, before uint64) error
 }
 
-// Error is for logs.
+// Error implements error.
 func (e ErrElsewhere) Error() string {
 	return "the stream is running on node " + e.Node + "; send the request to that node"
 }

@@ -8,20 +8,23 @@ import (
 	"shoal/internal/media"
 )
 
-// Live is a live as it is set up: what a broadcast needs to know of it. It is read anew for each encoder.
+// Live holds the settings of a stream that a broadcast needs. It is read again for each encoder.
 type Live struct {
 	ID        media.LiveID
-	Name      string // for people and logs
-	Owner     int64  // the user
-	Permanent bool   // the same link for many broadcasts
-	// NewestWins lets a second encoder take over from one that is there; else it is refused, unless that one is silent.
+	Name      string // for display and logs
+	Owner     int64  // user ID
+	Permanent bool   // reusable for many broadcasts
+	// NewestWins lets a second encoder replace the current one. Otherwise it is rejected unless the
+	// current one is silent.
 	NewestWins bool
-	// Record says that a recording is wanted: for the replay, or for viewers who go back.
+	// Record is set if a recording is needed, for the replay or for rewind (DVR).
 	Record bool
-	// Keep bounds a recording that no replay is made of: what is older may go. 0 keeps all.
+	// Keep is the duration of media to retain in a recording that is only for rewind. Zero keeps
+	// everything.
 	Keep   time.Duration
 	Limits Limits
-	// Free says that limits on how many lives are on the air do not bind it: whoever runs the node has set it up.
+	// Free exempts the stream from the limits on concurrent streams, because the node's operator
+	// configured it.
 	Free bool
 	// RehearsalOf is set if this is the private rehearsal of that stream. ID is then no video's.
 	RehearsalOf media.LiveID `json:",omitempty"`
@@ -29,35 +32,38 @@ type Live struct {
 	Released bool `json:"-"`
 }
 
-// Limits hold while a live runs.
+// Limits are enforced while a stream is live.
 type Limits struct {
-	Duration time.Duration // of a broadcast; 0 for none
-	BitRate  int64         // bit/s, over ten seconds; 0 for none
+	Duration time.Duration // of a broadcast; 0 for no limit
+	BitRate  int64         // in bit/s, averaged over ten seconds; 0 for no limit
 }
 
-// Register is the instance's book of lives: what outlives the process. Safe for concurrent use.
+// Register is the persistent record of streams and broadcasts. It must be safe for concurrent use.
 type Register interface {
-	// ByKey finds a live by its stream key. ErrUnknownKey, or a *Refusal if it may not be published to.
+	// ByKey looks up a stream by its key. It returns ErrUnknownKey, or a *Refusal if publishing is
+	// not allowed.
 	ByKey(ctx context.Context, key string) (Live, error)
-	// Begin opens a broadcast under the given UUID. A live has one at a time: if one is open, its UUID and start come
-	// back. What is to be recorded may be less than the live asks for. A *Refusal if a limit is reached.
+	// Begin opens a broadcast with the UUID session. A stream has one broadcast at a time, so if
+	// one is already open, Begin returns that. The result may record less than l requests. Begin
+	// returns a *Refusal if a limit is reached.
 	Begin(ctx context.Context, l *Live, session string, at time.Time) (open Open, err error)
-	// End closes a broadcast and makes its replay, if there is to be one; an error if it could not be written, and is to be
-	// tried again.
+	// End closes a broadcast and creates its replay, if one is wanted. The caller retries after an
+	// error.
 	End(ctx context.Context, session string, o Outcome) error
-	// Left lists the broadcasts that are open: those of a process before this one.
+	// Left lists all open broadcasts, including those of other nodes and of a previous process.
 	Left(ctx context.Context) ([]Open, error)
-	// Around gives the UUID of a broadcast of a live that has ended, has a replay, and was on the air in a span of time; "" if there
-	// is none. The only broadcast of a live that is not permanent counts whenever it was.
+	// Around returns the UUID of an ended broadcast of l that has a replay and overlaps the given
+	// period, or "" if there is none. For a stream that is not permanent, its only broadcast
+	// matches at any time.
 	Around(ctx context.Context, l *Live, from, to time.Time) (session string, err error)
 }
 
-// Open is a broadcast that has not ended.
+// Open describes an open broadcast.
 type Open struct {
 	Session string // UUID
 	Live    Live
 	Start   time.Time
-	Ended   bool // it has ended since: Begin was told its UUID again
+	Ended   bool // Begin was repeated for a broadcast that has since ended
 	// Previous is the session that rolled over into this one at media sequence number Segment, if any.
 	Previous string `json:",omitempty"`
 	Segment  uint64 `json:",omitempty"`
@@ -65,11 +71,11 @@ type Open struct {
 	created bool // the connecting encoder starts this broadcast instead of resuming it
 }
 
-// Outcome is how a broadcast ended.
+// Outcome describes how a broadcast ended.
 type Outcome struct {
 	At       time.Time
 	Recorded *Recorded // nil if nothing was recorded
-	Error    string    // what went wrong, for its owner; "" if nothing did
+	Error    string    // for the stream's owner; "" if nothing went wrong
 	// Rejection explains why the server disconnected the last encoder, if it did.
 	Rejection string `json:",omitempty"`
 	// Empty means that the stream has never carried media, so its key must stay valid.
@@ -80,62 +86,65 @@ type Outcome struct {
 	Epoch media.Epoch `json:"-"`
 }
 
-// Recorder keeps what is broadcast. Safe for concurrent use.
+// Recorder records broadcasts. It must be safe for concurrent use.
 type Recorder interface {
-	// Record keeps the segments of a stream from a media sequence number on. If the broadcast has a recording already, of
-	// a process before this one, it is gone on with.
+	// Record records a stream, starting at the media sequence number from. It appends to the
+	// broadcast's existing recording, if a previous process left one.
 	Record(ctx context.Context, stream *live.Stream, l *Live, session string, from uint64) (Recording, error)
-	// Recover gives what a process before this one has recorded; nil if that is nothing.
+	// Recover returns what a previous process recorded of a broadcast, or nil if there is nothing.
 	Recover(ctx context.Context, session string) (*Recorded, error)
 }
 
-// Recording is one that runs.
+// Recording is a recording in progress.
 type Recording interface {
-	// Finish writes what the stream lists, and ends. It gives what there is even if it fails.
+	// Finish writes the stream's remaining segments and ends the recording. Even on failure, it
+	// returns what was recorded.
 	Finish(context.Context) (*Recorded, error)
-	// Progress is cheap.
+	// Progress returns the current status. It is cheap.
 	Progress() Progress
 }
 
-// Progress is how a recording stands.
+// Progress is the status of a running recording.
 type Progress struct {
 	Bytes    int64
 	Duration time.Duration
-	// Err is why nothing is written now, such as a full disk; nil if all is well. The live goes on.
+	// Err is the reason why nothing is being written, such as a full disk, or nil. The stream
+	// continues regardless.
 	Err error
 }
 
-// Recorded is what a finished recording holds.
+// Recorded describes a finished recording.
 type Recorded struct {
 	Duration      time.Duration
 	Bytes         int64
 	Width, Height int // 0 without video
 	FrameRate     int // rounded; 0 if unknown
 	Video, Audio  bool
-	Lost          time.Duration // of the broadcast, since it could not be written
+	Lost          time.Duration // duration of the media that could not be written
 }
 
-// Claimer hands out the right to feed a live. cluster/session is one.
+// Claimer grants the right to publish to a stream; cluster/session implements it.
 type Claimer interface {
-	// Claim takes the live for this node: a new epoch, and where its numbers go on.
+	// Claim claims the stream for this node, and returns a new epoch and the position at which it
+	// starts.
 	Claim(context.Context, media.LiveID) (media.Epoch, media.Position, error)
-	// Reached tells how far the numbers have got; it must not block.
+	// Reached reports the stream's current position. It must not block.
 	Reached(media.LiveID, media.Position)
 }
 
-// Cutter makes chunks of units. segmenter/cutter is one.
+// Cutter packages units as chunks; segmenter/cutter implements it.
 type Cutter interface {
 	Begin(media.Begin) error
 	Unit(media.Unit) error
-	// Close flushes what has not been cut yet.
+	// Close flushes any buffered units.
 	Close() error
 }
 
-// Output is where a cutter puts what it cuts.
+// Output receives a Cutter's inits and chunks.
 type Output interface {
 	Begin(*media.Init) error
 	Append(*media.Chunk) error
 }
 
-// NewCutter makes a cutter for one epoch of a live.
+// NewCutter returns a Cutter for one epoch of a stream.
 type NewCutter func(media.LiveID, media.Epoch, media.Position, Output) Cutter

@@ -6,19 +6,19 @@ import (
 	"time"
 )
 
-// Config says how patient a live is.
+// Config holds the timeouts for absent and silent encoders.
 type Config struct {
-	// Grace is how long a live waits for an encoder that was lost before it ends.
+	// Grace is how long a broadcast stays open after its encoder's connection is lost.
 	Grace time.Duration `yaml:"grace"`
-	// Takeover is how long an encoder may be silent before another one with the same key takes its place: a
-	// connection that died without a word must not keep its own encoder out when that comes back.
+	// Takeover is how long an encoder may be silent before another with the same key can replace
+	// it, so that a dead connection cannot lock out its own encoder.
 	Takeover time.Duration `yaml:"takeover"`
 }
 
-// DefaultConfig waits 60 s for a lost encoder and lets another take over after 3 s of silence.
+// DefaultConfig waits 60 s for a lost encoder and allows a takeover after 3 s of silence.
 func DefaultConfig() Config { return Config{Grace: time.Minute, Takeover: 3 * time.Second} }
 
-// Validate reports all mistakes at once.
+// Validate reports all errors in c.
 func (c Config) Validate() error {
 	var errs []error
 	if c.Grace < 0 || c.Grace > time.Hour {

@@ -9,23 +9,24 @@ import (
 	"shoal/cluster/state"
 )
 
-// Pauses between attempts to write an end down.
+// Bounds of the backoff between attempts to commit the end of a broadcast.
 const (
 	firstPause = 100 * time.Millisecond
 	lastPause  = 5 * time.Second
-	// mending is how long a recording is given to be finished.
+	// mending is how long finishing a recording is retried.
 	mending = 30 * time.Second
 )
 
-// Why a broadcast ends, for metrics and logs.
+// Reasons for the end of a broadcast, for metrics and logs.
 const (
-	goodbye   = "goodbye"   // its encoder said so
-	lost      = "lost"      // its encoder did not come back
-	longest   = "longest"   // it lasted as long as it may
-	organizer = "organizer" // somebody pressed the button
+	goodbye   = "goodbye"   // the encoder stopped cleanly
+	lost      = "lost"      // the encoder did not reconnect
+	longest   = "longest"   // the duration limit was reached
+	organizer = "organizer" // a user ended it
 )
 
-// after runs f when d has passed, unless something else is due before or the node stops. The caller has the lock.
+// after replaces the actor's timer with one that runs f after d, unless the node stops first. The
+// caller must hold a.mu.
 func (a *actor) after(d time.Duration, f func()) {
 	a.stopTimer()
 	var t *time.Timer
@@ -49,7 +50,7 @@ func (a *actor) stopTimer() {
 	a.timer = nil
 }
 
-// endSoon ends the broadcast after a while. The caller has the lock.
+// endSoon schedules the end of the broadcast after d. The caller must hold a.mu.
 func (a *actor) endSoon(d time.Duration, reason string) {
 	a.after(d, func() {
 		if a.extendBreak(reason) {
@@ -61,19 +62,21 @@ func (a *actor) endSoon(d time.Duration, reason string) {
 	})
 }
 
-// endLater ends the broadcast when it has lasted as long as it may. The caller has the lock.
+// endLater schedules the end of the broadcast at its duration limit, if it has one. The caller must
+// hold a.mu.
 func (a *actor) endLater() {
 	a.stopTimer()
 	if most := a.live.Limits.Duration; most > 0 {
 		left := time.Until(a.started.Add(most))
 		if left <= 0 || left > most {
-			left = most // another node began it, whose clock is wrong, or ours is
+			left = most // this node's clock or the starting node's is wrong
 		}
 		a.endSoon(left, longest)
 	}
 }
 
-// end ends the broadcast that runs: its encoder is sent away, its recording finished, its end written down.
+// end ends the open broadcast: it disconnects the encoder, finishes the recording and commits the
+// end.
 func (a *actor) end(ctx context.Context, reason string) error {
 	if err := a.take(ctx); err != nil {
 		return err
@@ -81,7 +84,7 @@ func (a *actor) end(ctx context.Context, reason string) error {
 	defer a.give()
 	a.mu.Lock()
 	going, s := a.state == Running || a.state == Interrupted, a.session
-	// An encoder may have come in while the end of the one before was on its way.
+	// A new encoder may have connected since the timer fired.
 	late := (reason == lost || reason == goodbye) && a.state != Interrupted
 	a.mu.Unlock()
 	if !going || late {
@@ -100,7 +103,7 @@ func (a *actor) end(ctx context.Context, reason string) error {
 		return ErrStopping
 	}
 	a.stopTimer()
-	a.session = nil // one that hangs feeds a dead epoch
+	a.session = nil // a hung session can only write to an ended epoch
 	if a.stream != nil {
 		a.stream.End(a.epoch)
 	}
@@ -128,8 +131,9 @@ func (a *actor) end(ctx context.Context, reason string) error {
 	return err
 }
 
-// writeEnd finishes the recording and tells the register, again and again until it holds or the node gives up.
-// It returns ErrSuperseded if the broadcast continues on another node.
+// writeEnd finishes the recording and commits the end to the register, retrying until it succeeds
+// or the node gives up. Without quorum it journals the end instead. It returns ErrSuperseded if the
+// broadcast continues on another node.
 func (a *actor) writeEnd(ctx context.Context, session string, at time.Time) error {
 	o, err := a.outcome(ctx, session, at)
 	if err != nil {
@@ -145,7 +149,7 @@ func (a *actor) writeEnd(ctx context.Context, session string, at time.Time) erro
 			unopened := a.unopened
 			a.mu.Unlock()
 			if unopened {
-				return cmp.Or(a.park(o), err) // its recording is a part of the other's
+				return cmp.Or(a.park(o), err) // its recording will be merged into the other one
 			}
 			return err
 		}
@@ -173,8 +177,8 @@ func (a *actor) writeEnd(ctx context.Context, session string, at time.Time) erro
 	}
 }
 
-// outcome finishes the recording. One that cannot be finished or read is tried again for a while: a card may have stumbled,
-// a disk may be full. Then the end is written without it, and it stays where it is.
+// outcome finishes the recording. It retries for mending, because an SD card error or a full disk
+// may be temporary. After that it returns an Outcome with the error, and the files stay on disk.
 func (a *actor) outcome(ctx context.Context, session string, at time.Time) (Outcome, error) {
 	o := Outcome{At: at}
 	until := time.Now().Add(mending)
@@ -190,12 +194,12 @@ func (a *actor) outcome(ctx context.Context, session string, at time.Time) (Outc
 		}
 		a.lives.Log.Warn("failed to finalize recording; retrying", "live", a.liveName(), "error", err)
 		if !a.lives.sleep(pause) {
-			return o, err // the next start does it
+			return o, err // the next start ends the broadcast
 		}
 	}
 }
 
-// recorded finishes the recording that runs, or finds what a process before this one has left.
+// recorded finishes the running recording, or recovers one that a previous process left.
 func (a *actor) recorded(ctx context.Context, session string) (*Recorded, error) {
 	a.mu.Lock()
 	r, records := a.recording, a.live.Record
@@ -209,16 +213,16 @@ func (a *actor) recorded(ctx context.Context, session string) (*Recorded, error)
 	return nil, nil
 }
 
-// finishRecording is for a node that stops: what is recorded is on disk, the broadcast stays open.
+// finishRecording flushes the recording at shutdown. The broadcast stays open.
 func (a *actor) finishRecording(ctx context.Context) {
 	if a.take(ctx) != nil {
-		return // an end is on its way, and has it
+		return // an end in progress holds the turn and finishes it
 	}
 	defer a.give()
 	a.finish(ctx)
 }
 
-// finish brings what is recorded to the disk. The caller has the turn.
+// finish finishes the running recording, if there is one. The caller must hold the turn.
 func (a *actor) finish(ctx context.Context) {
 	a.mu.Lock()
 	r, name := a.recording, a.live.Name
@@ -232,7 +236,7 @@ func (a *actor) finish(ctx context.Context) {
 	}
 }
 
-// forget drops the actor, unless a new broadcast has begun.
+// forget drops the actor, unless a new broadcast has started.
 func (a *actor) forget() {
 	a.turn <- struct{}{}
 	defer a.give()

@@ -14,24 +14,25 @@ import (
 	"shoal/internal/sys/atomicfile"
 )
 
-// pending is a broadcast of which the register is yet to be told something: it began without a majority of the nodes, or its end
-// could not be written.
+// pending is a broadcast whose start or end has not been committed to the register, usually for
+// lack of quorum.
 type pending struct {
 	Open
-	Opened  bool        `json:"opened"` // the register knows that it began
-	Epoch   media.Epoch `json:"epoch"`  // the last one that it was in here
-	Over    bool        `json:"over"`   // it has ended: what follows counts
+	Opened  bool        `json:"opened"` // the register has its start
+	Epoch   media.Epoch `json:"epoch"`  // its last epoch on this node
+	Over    bool        `json:"over"`   // it has ended, and Outcome is valid
 	Outcome Outcome     `json:"outcome"`
-	// Into is the broadcast that this one turned out to be a part of: all that is left to do is to add the recording to its.
+	// Into is the broadcast that this one turned out to be a part of. Only merging the recordings
+	// remains.
 	Into string `json:"into,omitempty"`
 }
 
-// journal keeps what is pending in a file, the oldest first, so that nothing of it is lost with the process. Safe for
-// concurrent use.
+// journal stores the pending broadcasts in a file, oldest first, so that they survive a restart. It
+// is safe for concurrent use.
 type journal struct {
-	path string // "" to keep it in memory
+	path string // "" keeps the journal only in memory
 
-	writing sync.Mutex // held for a change, with its way to the disk
+	writing sync.Mutex // serializes changes, including their disk writes
 	mu      sync.Mutex
 	all     []pending
 }
@@ -43,7 +44,7 @@ func newJournal(folder string) *journal {
 	return &journal{path: filepath.Join(folder, "broadcasts.json")}
 }
 
-// load reads what a process before this one has left.
+// load reads the journal that a previous process left.
 func (j *journal) load() error {
 	if j.path == "" {
 		return nil
@@ -65,7 +66,7 @@ func (j *journal) load() error {
 	return nil
 }
 
-// put notes a broadcast, in the place of what was noted of it before. When it returns nil it is on disk.
+// put adds or replaces a broadcast's entry. On success the entry is on disk.
 func (j *journal) put(p pending) error {
 	return j.change(func(all []pending) []pending {
 		if i := at(all, p.Session); i >= 0 {
@@ -76,7 +77,7 @@ func (j *journal) put(p pending) error {
 	})
 }
 
-// drop forgets a broadcast.
+// drop removes a broadcast's entry, if there is one.
 func (j *journal) drop(session string) error {
 	if _, ok := j.get(session); !ok {
 		return nil
@@ -105,14 +106,14 @@ func (j *journal) change(f func([]pending) []pending) error {
 	return nil
 }
 
-// list gives all, the oldest first.
+// list returns a copy of all entries, oldest first.
 func (j *journal) list() []pending {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return slices.Clone(j.all)
 }
 
-// over lists those that have ended; of all lives for "".
+// over returns the ended broadcasts of a stream, or of all streams if id is "".
 func (j *journal) over(id media.LiveID) []pending {
 	return slices.DeleteFunc(j.list(), func(p pending) bool { return !p.Over || id != "" && p.Live.ID != id })
 }
@@ -125,7 +126,7 @@ func (j *journal) get(session string) (pending, bool) {
 	return pending{}, false
 }
 
-// ended says whether a broadcast has ended, though the register may not know it.
+// ended reports whether the journal records a broadcast as ended.
 func (j *journal) ended(session string) bool {
 	p, ok := j.get(session)
 	return ok && p.Over

@@ -9,10 +9,10 @@ import (
 	"shoal/internal/media"
 )
 
-// retry is how often it is tried to tell the register what it could not be told before.
+// retry is the interval between attempts to commit journaled broadcasts.
 const retry = 2 * time.Second
 
-// late has what is pending be written, in a goroutine of its own.
+// late commits the journaled broadcasts and merges their recordings, in the background.
 func (w *watch) late(now time.Time) {
 	if now.Sub(w.tried) < retry || len(w.journal.over("")) == 0 {
 		return
@@ -23,7 +23,7 @@ func (w *watch) late(now time.Time) {
 		case w.joining <- struct{}{}:
 			defer func() { <-w.joining }()
 		default:
-			return // a large recording is being added to another
+			return // an earlier merge is still running
 		}
 		short, cancel := context.WithTimeout(ctx, mending)
 		err := w.settle(short, "")
@@ -36,14 +36,15 @@ func (w *watch) late(now time.Time) {
 				continue
 			}
 			if err := w.join(ctx, &p); err != nil && ctx.Err() == nil {
-				// Such as while the other one is recorded here, too.
+				// For example, the other broadcast is still being recorded here.
 				w.Log.Debug("cannot merge recordings yet", "session", p.Session, "into", p.Into, "error", err)
 			}
 		}
 	})
 }
 
-// settle tells the register what it could not be told when it was due, of one live or of all, the oldest first.
+// settle commits the ended broadcasts in the journal, oldest first. If id is not "", it commits
+// only that stream's.
 func (l *Lives) settle(ctx context.Context, id media.LiveID) error {
 	if len(l.journal.over(id)) == 0 {
 		return nil
@@ -56,7 +57,7 @@ func (l *Lives) settle(ctx context.Context, id media.LiveID) error {
 	}
 	for _, p := range l.journal.over(id) {
 		if p.Into != "" {
-			continue // whose recording is added to the other's when there is time
+			continue // late merges its recording
 		}
 		into, err := l.write(ctx, &p)
 		if err != nil {
@@ -75,7 +76,8 @@ func (l *Lives) settle(ctx context.Context, id media.LiveID) error {
 	return nil
 }
 
-// write writes down a broadcast that has ended. into is not empty if it is a part of that broadcast.
+// write commits an ended broadcast. If it turns out to be a part of another, write returns that
+// one's UUID.
 func (l *Lives) write(ctx context.Context, p *pending) (into string, err error) {
 	p.Outcome.Epoch, p.Outcome.Rehearsal = p.Epoch, p.Live.RehearsalOf != ""
 	c := l.cluster()
@@ -105,8 +107,9 @@ func (l *Lives) write(ctx context.Context, p *pending) (into string, err error) 
 	return "", l.Register.End(ctx, p.Session, p.Outcome)
 }
 
-// openAndEnd writes down a broadcast of which the register knows nothing, unless it was a part of another one: one that is open
-// now, or was on the air in the same while.
+// openAndEnd commits the start and end of a broadcast that the register does not have. If another
+// broadcast of the stream is open or overlapped with it, openAndEnd returns that one's UUID
+// instead.
 func (l *Lives) openAndEnd(ctx context.Context, p *pending) (into string, err error) {
 	if into, err = l.sameAs(ctx, p); into != "" || err != nil {
 		return into, err
@@ -115,13 +118,14 @@ func (l *Lives) openAndEnd(ctx context.Context, p *pending) (into string, err er
 	got, err := l.Register.Begin(ctx, &d, p.Session, p.Start)
 	var no *Refusal
 	if errors.As(err, &no) && strings.HasPrefix(no.Reason, limited) {
-		// It has been on the air, whatever the limit.
+		// The broadcast has already happened, so the limit no longer matters.
 		d.Free = true
 		got, err = l.Register.Begin(ctx, &d, p.Session, p.Start)
 	}
 	switch {
 	case errors.As(err, &no) && no.Reason == unknown:
-		return "", l.Register.End(ctx, p.Session, p.Outcome) // which has the recording be deleted, too
+		// the stream is gone, so End discards the recording
+		return "", l.Register.End(ctx, p.Session, p.Outcome)
 	case errors.As(err, &no):
 		l.Log.Error("cluster rejected a broadcast made without quorum; its recording is kept on disk but has no replay",
 			"live", p.Live.Name, "session", p.Session, "reason", no.Reason)
@@ -136,14 +140,14 @@ func (l *Lives) openAndEnd(ctx context.Context, p *pending) (into string, err er
 	return "", l.Register.End(ctx, p.Session, p.Outcome)
 }
 
-// Reasons of refusals by the register.
+// Values and prefixes of Refusal.Reason from the register.
 const (
 	limited = "limit_"
 	unknown = "not_found"
 	blocked = "blocked"
 )
 
-// sameAs finds the broadcast that another one was a part of; "" if there is none.
+// sameAs returns the UUID of the broadcast that p is a part of, or "".
 func (l *Lives) sameAs(ctx context.Context, p *pending) (string, error) {
 	left, err := l.Register.Left(ctx)
 	if err != nil {
@@ -157,7 +161,8 @@ func (l *Lives) sameAs(ctx context.Context, p *pending) (string, error) {
 	return l.Register.Around(ctx, &p.Live, p.Start, p.Outcome.At)
 }
 
-// Pending says how many broadcasts this node has yet to tell the others of.
+// Pending returns the number of broadcasts in the journal, which still need to be committed or
+// merged.
 func (l *Lives) Pending() int { return len(l.journal.list()) }
 
 // Uncommitted reports whether the cluster has yet to learn of a broadcast's start or end.
@@ -182,7 +187,7 @@ func (l *Lives) pendingEnd(id media.LiveID) (last pending, ok bool) {
 	return last, ok
 }
 
-// join adds the recording of a broadcast to that of the one that it is a part of.
+// join merges a broadcast's recording into that of p.Into, and removes it from the journal.
 func (l *Lives) join(ctx context.Context, p *pending) error {
 	if j, ok := l.Recorder.(Joiner); ok {
 		if err := j.Join(ctx, p.Session, p.Into); err != nil {
@@ -194,10 +199,11 @@ func (l *Lives) join(ctx context.Context, p *pending) error {
 	return l.journal.drop(p.Session)
 }
 
-// errOver refuses an encoder of a live whose only broadcast has ended, though the register was not told yet.
+// errOver rejects an encoder for a one-time stream whose broadcast has ended but is still in the
+// journal.
 var errOver = &Refusal{Reason: "ended", Text: "this stream has ended; create a new stream, or a permanent one to reuse its stream key"}
 
-// apart begins a broadcast without a majority, or goes on with one that is open.
+// apart resumes the stream's open broadcast without quorum, or starts an uncommitted one.
 func (l *Lives) apart(ctx context.Context, d *Live, session string, now time.Time) (open Open, unopened bool, err error) {
 	if len(l.journal.over(d.ID)) > 0 && !d.Permanent {
 		return Open{}, false, errOver
@@ -214,24 +220,24 @@ func (l *Lives) apart(ctx context.Context, d *Live, session string, now time.Tim
 	return Open{Session: session, Live: *d, Start: now}, true, nil
 }
 
-// resume takes up a broadcast that a process before this one began without a majority.
+// resume resumes a broadcast that a previous process started without quorum.
 func (a *actor) resume(p *pending) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	// Whoever ends it claims the live first, as for a node that is lost.
+	// As for a lost owner's broadcast, the stream must be claimed before it is ended.
 	a.guarding, a.owner, a.epoch = a.lives.cluster() != nil, "", media.Epoch{N: p.Epoch.N}
 	a.unopened = true
 	a.wait(&p.Open)
 	a.lives.Log.Info("recovered uncommitted broadcast; waiting for the encoder to reconnect", "live", a.live.Name)
 }
 
-// noteUnopened notes that the register is to be told of a broadcast. The caller has the turn.
+// noteUnopened journals a broadcast whose start is not committed. The caller must hold the turn.
 func (a *actor) noteUnopened(o *Open, e media.Epoch) error {
 	return a.lives.journal.put(pending{Open: *o, Epoch: e})
 }
 
-// park leaves the end of the broadcast for when there is a majority again, so that an encoder may come back meanwhile. The caller
-// has the turn.
+// park journals the end of the broadcast until there is quorum, so that a new encoder need not wait
+// for that. The caller must hold the turn.
 func (a *actor) park(o Outcome) error {
 	a.mu.Lock()
 	p := pending{
@@ -247,13 +253,13 @@ func (a *actor) park(o Outcome) error {
 	return nil
 }
 
-// surrender leaves the recording of a broadcast that the register does not know of to the broadcast that goes on elsewhere. The
-// caller has the turn.
+// surrender journals an uncommitted broadcast as ended, so that its recording is merged into that
+// of the broadcast on another node. The caller must hold the turn.
 func (a *actor) surrender(ctx context.Context) {
 	a.mu.Lock()
 	session, at := a.broadcast, a.since
 	if a.state == Running {
-		at = time.Now() // its encoder hangs
+		at = time.Now() // its session has not closed yet
 	}
 	a.mu.Unlock()
 	o := Outcome{At: at}
@@ -264,7 +270,7 @@ func (a *actor) surrender(ctx context.Context) {
 	a.mu.Lock()
 	a.recording = nil
 	a.mu.Unlock()
-	if err != nil { // the next start finds it in the journal
+	if err != nil { // the next start recovers it from the journal
 		a.lives.Log.Error("failed to hand over recording made without quorum; will retry at next startup",
 			"session", session, "error", err)
 	}

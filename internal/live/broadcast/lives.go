@@ -15,14 +15,14 @@ import (
 	"shoal/internal/media"
 )
 
-// Options are what Lives is made of.
+// Options configures Lives.
 type Options struct {
 	Config   Config
 	Hub      *live.Hub
 	Register Register
 	Claims   Claimer
 	Cut      NewCutter
-	Recorder Recorder // nil to record nothing
+	Recorder Recorder // nil disables recording
 	Log      *slog.Logger
 	Metrics  prometheus.Registerer
 	// HasFallback reports whether a stream has a fallback, which keeps its broadcast open. May be nil.
@@ -35,26 +35,27 @@ type Options struct {
 	// OnAir is called when a broadcast begins or resumes, before its first chunk; it must not block. May be nil.
 	OnAir func(Status)
 
-	// Cluster knows the other nodes; nil if there are none. Then what follows does not matter.
+	// Cluster is nil on a standalone node.
 	Cluster Cluster
-	// Provisional lets encoders in where no majority can be had: the live goes on, and who owns it is settled later.
+	// Provisional accepts encoders without quorum. Ownership of their streams is settled later.
 	Provisional bool
-	// Folder, which must exist, is where broadcasts are noted that the cluster could not be told of; "" notes them in memory.
+	// Folder is an existing directory for the journal of uncommitted broadcasts. If it is empty,
+	// the journal is kept in memory.
 	Folder string
 	// OnUncommittedEnd is called when the end of a broadcast must wait for quorum. May be nil.
 	OnUncommittedEnd func(ctx context.Context, id media.LiveID, session string)
-	// Draining says that the node is being emptied and takes no new encoders. May be nil.
+	// Draining reports whether the node is draining and rejects new encoders. May be nil.
 	Draining func() bool
 	// Fits reports whether the node has memory for a new broadcast, or one that was shed. May be nil.
 	Fits func(media.LiveID) bool
-	// Shadows takes the chunks of lives that this node shadows. May be nil.
+	// Shadows relays the streams that this node shadows. May be nil.
 	Shadows Shadows
-	// Held says that somebody else feeds or needs the stream of a live: it stays in the hub when the live is forgotten here.
-	// May be nil.
+	// Held reports whether another component feeds or needs a stream, which then stays in the hub
+	// after its actor is dropped. May be nil.
 	Held func(media.LiveID) bool
 }
 
-// Lives are the lives that are or were on the air here. Safe for concurrent use.
+// Lives manages the current and recent broadcasts on this node. It is safe for concurrent use.
 type Lives struct {
 	Options
 	count *prometheus.CounterVec
@@ -65,24 +66,24 @@ type Lives struct {
 	mu     sync.Mutex
 	actors map[media.LiveID]*actor
 	closed bool
-	// follows are the lives of other nodes that this one shadows, orphans the streams that nobody here feeds any more, and
-	// since when.
+	// follows holds the other nodes' streams that this one shadows. orphans holds the streams that
+	// no actor or shadow uses any more, and since when.
 	follows map[media.LiveID]*follow
 	orphans map[media.LiveID]time.Time
 
 	open open
 
 	journal  *journal
-	settling chan struct{} // held by whoever writes down what is pending
-	joining  chan struct{} // held by whoever adds recordings to others
+	settling chan struct{} // lock for committing journaled broadcasts
+	joining  chan struct{} // lock for merging recordings
 
-	// working ends when Close gives up waiting: ends that could not be written are left for the next start.
+	// working is canceled when Close stops waiting. Uncommitted ends are left for the next start.
 	working context.Context
 	giveUp  context.CancelFunc
-	ends    sync.WaitGroup // goroutines of ends, and of timers that have gone off
+	ends    sync.WaitGroup // background goroutines and pending timers
 }
 
-// New makes an empty set. The configuration has been validated.
+// New returns a Lives with no broadcasts. o.Config must be valid.
 func New(o Options) *Lives {
 	l := &Lives{
 		Options: o,
@@ -105,8 +106,9 @@ func New(o Options) *Lives {
 	return l
 }
 
-// Recover takes up the broadcasts that a process before this one has left open: each waits for its encoder as if it had
-// been lost now. Of several nodes, that is what this one owns, or nobody else that lives. It is called once, before Publish.
+// Recover resumes the broadcasts that a previous process left open. Each waits for its encoder as
+// if it had just been lost. In a cluster, Recover resumes only those that this node is responsible
+// for. It must be called once, before Publish.
 func (l *Lives) Recover(ctx context.Context) error {
 	left, err := l.Register.Left(ctx)
 	if err != nil {
@@ -121,7 +123,8 @@ func (l *Lives) Recover(ctx context.Context) error {
 			if p.Over {
 				continue
 			}
-			if err := l.journal.drop(p.Session); err != nil { // it was opened, and that was not noted
+			// the start was committed before the journal was updated
+			if err := l.journal.drop(p.Session); err != nil {
 				return err
 			}
 		}
@@ -152,7 +155,7 @@ func (l *Lives) Recover(ctx context.Context) error {
 		if !ok {
 			return ErrStopping
 		}
-		if a.going() { // another one of the live was taken up, of which this is a part
+		if a.going() { // the stream has another open broadcast, so this one is a part of it
 			p.Over, p.Outcome.At = true, time.Now()
 			if p.Outcome.Recorded, err = l.recovered(ctx, p.Session); err != nil {
 				return err
@@ -167,7 +170,7 @@ func (l *Lives) Recover(ctx context.Context) error {
 	return nil
 }
 
-// recovered gives what a process before this one has recorded.
+// recovered returns what a previous process recorded of a broadcast.
 func (l *Lives) recovered(ctx context.Context, session string) (*Recorded, error) {
 	if l.Recorder == nil {
 		return nil, nil
@@ -175,7 +178,7 @@ func (l *Lives) recovered(ctx context.Context, session string) (*Recorded, error
 	return l.Recorder.Recover(ctx, session)
 }
 
-// actor finds or makes the actor of a live; false when the node stops.
+// actor finds or creates a stream's actor. It returns false if the node is stopping.
 func (l *Lives) actor(d *Live) (*actor, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -196,7 +199,7 @@ func (l *Lives) find(id media.LiveID) *actor {
 	return l.actors[id]
 }
 
-// forget drops an actor and its stream.
+// forget drops an actor, and its stream unless that is still in use.
 func (l *Lives) forget(a *actor) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -211,8 +214,8 @@ func (l *Lives) forget(a *actor) {
 	l.Hub.Remove(a.id)
 }
 
-// Publish lets an encoder in. ErrUnknownKey, ErrKeyInUse, ErrStopping or a *Refusal if it may not; another error if the
-// claim failed, or the register.
+// Publish accepts an encoder and returns its session. It rejects the encoder with ErrUnknownKey,
+// ErrKeyInUse, ErrStopping or a *Refusal. Other errors come from the claim or the register.
 func (l *Lives) Publish(ctx context.Context, r Request) (*Session, error) {
 	for {
 		d, err := l.Register.ByKey(ctx, r.Key)
@@ -246,9 +249,9 @@ func (l *Lives) Publish(ctx context.Context, r Request) (*Session, error) {
 	}
 }
 
-// End ends a broadcast as its encoder's goodbye does, and sends the encoder away. It returns when the end is written down,
-// replay and all, or with the context; the end goes on then. ErrNotRunning if there is none; an ErrElsewhere if another node has
-// it.
+// End disconnects the encoder and ends the broadcast. It returns once the end and the replay are
+// committed. If ctx ends first, the work continues in the background. End returns ErrNotRunning if
+// there is no broadcast, and an ErrElsewhere if another node is responsible for it.
 func (l *Lives) End(ctx context.Context, id media.LiveID) error {
 	a := l.find(id)
 	if a == nil || !a.going() {
@@ -266,7 +269,7 @@ func (l *Lives) End(ctx context.Context, id media.LiveID) error {
 	}
 	l.ends.Add(1)
 	l.mu.Unlock()
-	// The end is not the caller's: what has begun to end is brought to its end.
+	// Once started, the end must complete even if the caller gives up.
 	done := make(chan error, 1)
 	go func() {
 		defer l.ends.Done()
@@ -288,8 +291,9 @@ func (l *Lives) End(ctx context.Context, id media.LiveID) error {
 	}
 }
 
-// Expel sends an encoder away, as when its key is void. The broadcast waits for another one. An ErrElsewhere if another node
-// has the live; nil if there is no encoder.
+// Expel disconnects a stream's encoder, if there is one, for example after its key was revoked. The
+// broadcast waits for another. Expel returns an ErrElsewhere if another node is responsible for the
+// stream.
 func (l *Lives) Expel(ctx context.Context, id media.LiveID) error {
 	a := l.find(id)
 	if a == nil || !a.going() {
@@ -303,8 +307,9 @@ func (l *Lives) Expel(ctx context.Context, id media.LiveID) error {
 	return nil
 }
 
-// Close refuses new encoders, expels those that are there, and finishes recordings; ends that are on their way have until
-// the context ends. Broadcasts that run are interrupted, not ended: they go on after a restart.
+// Close rejects new encoders, disconnects the current ones and finishes the recordings. It waits
+// for ends in progress until ctx is done. Running broadcasts are interrupted, not ended, and resume
+// after a restart.
 func (l *Lives) Close(ctx context.Context) {
 	l.mu.Lock()
 	l.closed = true
@@ -334,7 +339,7 @@ func (l *Lives) Close(ctx context.Context) {
 	l.giveUp()
 }
 
-// sleep waits for a while, or until Close gives up.
+// sleep waits for d. It returns false if Close gives up first.
 func (l *Lives) sleep(d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()

@@ -3,22 +3,24 @@ package broadcast
 import "time"
 
 const (
-	// meterSpan is over what time a bit rate counts: encoders send keyframes and scene changes in bursts.
+	// meterSpan is the period over which the bit rate is averaged, because keyframes and scene
+	// changes cause bursts.
 	meterSpan = 10 * time.Second
-	// maxRuns is how often in runsSpan a live's media may begin anew beside the beginnings of sessions. Each is a file of the recording. An
-	// encoder that pauses cannot do so more than twice a second; one whose clock jumps does with each picture.
+	// maxRuns limits a stream's discontinuities per runsSpan, not counting the starts of sessions,
+	// because each creates a recording file. Pauses cause at most two per second, but jumping
+	// timestamps can cause one per frame.
 	maxRuns, runsSpan = 150, time.Minute
 )
 
-// meter holds encoders to so much of something in a span of time.
+// meter is a fixed-window rate limit.
 type meter struct {
-	limit int64 // 0 for none
+	limit int64 // 0 for no limit
 	span  time.Duration
 	began time.Time
 	sum   int64
 }
 
-// pass counts and says whether that keeps to the limit.
+// pass adds n and reports whether the total is within the limit.
 func (m *meter) pass(n int64, now time.Time) bool {
 	if m.limit == 0 {
 		return true

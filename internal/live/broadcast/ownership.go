@@ -13,18 +13,19 @@ import (
 )
 
 const (
-	// opening is how long an encoder waits for a broadcast to be opened by a majority, where there may be none.
+	// opening is how long an encoder waits for its broadcast to be committed before it proceeds
+	// without quorum.
 	opening = 1300 * time.Millisecond
-	// vigil is how long a node waits at least before it ends the broadcast of another that it does not hear any more.
+	// vigil is the minimum wait before a node ends the broadcast of an unreachable node.
 	vigil = 5 * time.Second
 )
 
-// unavailable says that there was no majority, or that it was not to be had in time.
+// unavailable reports whether err means that there was no quorum in time.
 func unavailable(err error) bool {
 	return errors.Is(err, state.ErrUnavailable) || errors.Is(err, state.ErrUnknownOutcome) || errors.Is(err, context.DeadlineExceeded)
 }
 
-// patience is how long a broadcast waits for its encoder. The caller has the lock.
+// patience returns how long the broadcast waits for its encoder. The caller must hold a.mu.
 func (a *actor) patience() time.Duration {
 	if a.guarding {
 		return max(a.lives.Config.Grace, vigil)
@@ -32,7 +33,7 @@ func (a *actor) patience() time.Duration {
 	return a.lives.Config.Grace
 }
 
-// claim takes the live for this node.
+// claim claims the stream for this node, provisionally if there is no quorum and that is allowed.
 func (a *actor) claim(ctx context.Context, d *Live, fallback bool) (media.Epoch, media.Position, error) {
 	c := a.lives.cluster()
 	if c == nil {
@@ -51,7 +52,7 @@ func (a *actor) claim(ctx context.Context, d *Live, fallback bool) (media.Epoch,
 	}
 	e, at, err := c.Take(ctx, a.id, Terms{May: may})
 	if errors.Is(err, ErrKeyInUse) {
-		// As among encoders of one node: the other may be gone in a moment.
+		// As in clearTheWay, the other encoder may be about to disconnect.
 		if !sleep(ctx, leaving) {
 			return e, at, ctx.Err()
 		}
@@ -64,7 +65,7 @@ func (a *actor) claim(ctx context.Context, d *Live, fallback bool) (media.Epoch,
 	return e, at, err
 }
 
-// sleep waits for a while, or until ctx ends.
+// sleep waits for d. It returns false if ctx ends first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -76,8 +77,7 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// begin opens a broadcast. Without a majority it goes on with one that was open, or begins one that the register is told of
-// later.
+// begin opens a broadcast. Without quorum, it resumes the open one or starts an uncommitted one.
 func (l *Lives) begin(ctx context.Context, d *Live, now time.Time) (open Open, unopened bool, err error) {
 	name := uuid.NewString()
 	defer func() { open.created = open.Session == name }()
@@ -90,7 +90,7 @@ func (l *Lives) begin(ctx context.Context, d *Live, now time.Time) (open Open, u
 	}
 	short, cancel := context.WithTimeout(ctx, opening)
 	defer cancel()
-	// The one before must have ended, or the register would have it go on.
+	// Commit the previous broadcast's end first, or the register would resume that broadcast.
 	if err = l.settle(short, d.ID); err == nil {
 		open, err = l.Register.Begin(short, d, name, now)
 	}
@@ -100,8 +100,8 @@ func (l *Lives) begin(ctx context.Context, d *Live, now time.Time) (open Open, u
 	return l.apart(ctx, d, name, now)
 }
 
-// guard makes sure that a broadcast of a node that is lost may be ended here: nobody hears that node, no encoder feeds the
-// live anywhere, and this node is the one that claims it. The caller has the turn.
+// guard checks that this node may end a lost owner's broadcast: no node can reach the owner, no
+// node has an encoder for the stream, and this node wins the claim. The caller must hold the turn.
 func (a *actor) guard(ctx context.Context, reason string) error {
 	c := a.lives.cluster()
 	a.mu.Lock()
@@ -120,7 +120,7 @@ func (a *actor) guard(ctx context.Context, reason string) error {
 	if err != nil {
 		a.mu.Lock()
 		if !a.stopped {
-			a.endSoon(vigil, lost) // unless the watch lets go of it before
+			a.endSoon(vigil, lost) // retry, unless the watch releases the stream first
 		}
 		a.mu.Unlock()
 		if errors.Is(err, errAlive) || errors.Is(err, ErrSuperseded) {
@@ -137,10 +137,11 @@ func (a *actor) guard(ctx context.Context, reason string) error {
 	return nil
 }
 
-// errAlive says that a live is not this node's to end.
+// errAlive means that the stream's owner or an encoder is still active, so this node must not take
+// over.
 var errAlive = errors.New("the node that owns the stream is still reachable")
 
-// nobody is for claims that must not take the live from an encoder.
+// nobody is a Terms.May that fails if any other node has an encoder.
 func nobody(others []Encoder) error {
 	if len(others) > 0 {
 		return errAlive
@@ -148,15 +149,16 @@ func nobody(others []Encoder) error {
 	return nil
 }
 
-// owns makes sure that the live is still this node's, and that the register knows its broadcast, before its end is written
-// down: ErrSuperseded if it is not. The caller has the turn.
+// owns checks that this node still owns the stream, and commits its claim and its broadcast if
+// necessary. It returns ErrSuperseded if another node has taken over. The caller must hold the
+// turn.
 func (a *actor) owns(ctx context.Context) error {
 	a.mu.Lock()
 	epoch := a.epoch
 	a.mu.Unlock()
 	var err error
 	switch c := a.lives.cluster(); {
-	case c == nil: // nobody else can have it
+	case c == nil: // there are no other nodes
 	case epoch.P > 0:
 		err = a.settleEpoch(ctx, c)
 	default:
@@ -168,7 +170,7 @@ func (a *actor) owns(ctx context.Context) error {
 	return a.openLate(ctx)
 }
 
-// certain looks whether somebody else has claimed the live, as far as anybody was told.
+// certain checks, with a linearizable read, that no other node has claimed the stream.
 func (a *actor) certain(ctx context.Context, c Cluster, epoch media.Epoch) error {
 	ctx, cancel := context.WithTimeout(ctx, vigil)
 	defer cancel()
@@ -182,8 +184,9 @@ func (a *actor) certain(ctx context.Context, c Cluster, epoch media.Epoch) error
 	return err
 }
 
-// settleEpoch claims what was taken without a majority. An encoder that feeds the live elsewhere with everybody's consent stays,
-// unless the newest is to win. The caller has the turn.
+// settleEpoch replaces a provisional claim with a committed one. An active encoder with a committed
+// claim on another node wins, unless the stream has NewestWins and an encoder here. The caller must
+// hold the turn.
 func (a *actor) settleEpoch(ctx context.Context, c Cluster) error {
 	a.mu.Lock()
 	d, running := a.live, a.session != nil && !a.session.request.Fallback
@@ -208,8 +211,8 @@ func (a *actor) settleEpoch(ctx context.Context, c Cluster) error {
 	return nil
 }
 
-// openLate tells the register of a broadcast that began without a majority. ErrSuperseded if the live may not be on the air.
-// The caller has the turn.
+// openLate commits the start of a broadcast that began without quorum. It returns ErrSuperseded if
+// the register refuses it. The caller must hold the turn.
 func (a *actor) openLate(ctx context.Context) error {
 	a.mu.Lock()
 	unopened := a.unopened
@@ -219,7 +222,7 @@ func (a *actor) openLate(ctx context.Context) error {
 		return nil
 	}
 	if err := a.lives.settle(ctx, a.id); err != nil {
-		return err // the one before must have ended, or the register would have it go on
+		return err // otherwise the register would resume the previous broadcast
 	}
 	got, err := a.lives.Register.Begin(ctx, &o.Live, o.Session, o.Start)
 	var no *Refusal
@@ -238,8 +241,9 @@ func (a *actor) openLate(ctx context.Context) error {
 	return a.switchTo(ctx, &got, o.Session)
 }
 
-// switchTo goes on with another broadcast than the one so far. If that was never opened, what was recorded of it is added to the
-// other's recording: later, since what comes now must not wait for it. The caller has the turn.
+// switchTo leaves the current broadcast (before) and continues under o, or under a new one if o has
+// ended. If the current one was never committed, its recording is merged in later, so that new
+// media does not wait for that. The caller must hold the turn.
 func (a *actor) switchTo(ctx context.Context, o *Open, before string) error {
 	ended := o.Ended
 	if ended {
@@ -250,10 +254,10 @@ func (a *actor) switchTo(ctx context.Context, o *Open, before string) error {
 		o = &next
 	}
 	if a.going() {
-		a.finish(ctx) // of one that has ended, it is finished
+		a.finish(ctx) // an ended broadcast's recording is already finished
 	}
 	a.mu.Lock()
-	never := a.unopened && !ended // it may have been opened, and ended, before that was noted here
+	never := a.unopened && !ended // it may have been committed and ended without this node noticing
 	part := pending{Open: Open{Session: before, Live: a.live, Start: a.started}, Epoch: a.epoch, Over: true, Into: o.Session}
 	a.mu.Unlock()
 	if never {
@@ -273,14 +277,15 @@ func (a *actor) switchTo(ctx context.Context, o *Open, before string) error {
 	return nil
 }
 
-// name is the UUID of the broadcast.
+// name returns the broadcast's UUID.
 func (a *actor) name() string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.broadcast
 }
 
-// letGo hands a live over to the node that has claimed it: the encoder is sent away, and nothing is ended.
+// letGo yields the stream to the node that has claimed it. It disconnects the encoder but does not
+// end the broadcast.
 func (a *actor) letGo(why string) {
 	a.mu.Lock()
 	if a.gone || a.forgotten || a.stopped {
@@ -298,7 +303,7 @@ func (a *actor) letGo(why string) {
 	a.lives.aside(func(ctx context.Context) { a.handOver(ctx, s) })
 }
 
-// handOver ends what this node does for a live.
+// handOver finishes the local recording and drops the actor after letGo.
 func (a *actor) handOver(ctx context.Context, s *Session) {
 	if a.take(ctx) != nil {
 		return
@@ -308,7 +313,8 @@ func (a *actor) handOver(ctx context.Context, s *Session) {
 		s.evict(ctx, time.Second)
 	}
 	a.mu.Lock()
-	still := a.gone && !a.forgotten && !a.stopped // else an encoder has come with a newer claim
+	// false if a new encoder has claimed the stream here since
+	still := a.gone && !a.forgotten && !a.stopped
 	unopened := a.unopened
 	a.mu.Unlock()
 	if !still {

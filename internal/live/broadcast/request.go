@@ -1,19 +1,21 @@
-// Package broadcast owns the life of a live: who may publish to it, its claim, the grace period after a loss, the limits
-// that hold while it runs, its end and what is left of it.
+// Package broadcast manages the lifecycle of a live stream: authorizing the encoder, claiming the
+// stream, enforcing limits, waiting out the grace period after a disconnect, and ending the
+// broadcast. It reaches other components through interfaces and never touches media bytes.
 //
-// A live has an actor from its first encoder (or, after a restart, from the broadcast that was left open) until some time
-// after its end. It starts one goroutine per broadcast that ends, which finishes the recording and tells the register, and
-// waits for them in Close. It declares its collaborators as interfaces and never touches bytes of media.
+// Each stream has an actor, from its first encoder until some time after the broadcast ends. After
+// a restart, a broadcast that was left open also gets one. When a broadcast ends, a goroutine
+// finishes the recording and updates the register.
 //
-// Of several nodes, the one that claimed a live last owns it. Run, the caller's goroutine, watches the claims: it sends an
-// encoder away whose live another node has claimed, has this node shadow the lives that it should, and looks after
-// broadcasts whose owner is lost: the shadow, or else the living node with the lowest ID, waits for their encoder and ends them when
-// that does not come. It starts a goroutine for each live that is handed over, settled or opened again, and for recordings that
-// are completed; Close waits for them.
+// In a cluster, the node with the latest claim owns the stream. Run watches the claims. It
+// disconnects an encoder whose stream another node has claimed, and shadows the streams that are
+// assigned to this node. If an owner is lost, the shadow (or else the reachable node with the
+// lowest ID) waits for the encoder, and ends the broadcast if it does not return. Handing over,
+// settling and reopening a stream and completing a recording each run on their own goroutine. Close
+// waits for all goroutines.
 //
-// Without a majority a broadcast begins, and ends, that the register cannot be told of. It is noted in a file until it is: by
-// this process or the next one. If the live is on the air elsewhere by then, or was in the same while, it was a part of that
-// broadcast, and its recording becomes a part of that one's; else it is a broadcast of its own.
+// A broadcast that starts or ends without quorum is journaled in a file until this process or a
+// later one can commit it. If the stream was live on another node at the same time, or is by then,
+// the two broadcasts and their recordings are merged. Otherwise it becomes a separate broadcast.
 package broadcast
 
 import (
@@ -21,12 +23,12 @@ import (
 	"net/netip"
 )
 
-// Request asks to publish to a live.
+// Request is an encoder's request to publish to a stream.
 type Request struct {
-	Key      string         // the stream key, a secret: never logged
-	Protocol string         // "rtmp"
-	Remote   netip.AddrPort // where the encoder is
-	Encoder  string         // what it calls itself, "" if it does not
+	Key      string         // the secret stream key; never logged
+	Protocol string         // such as "rtmp"
+	Remote   netip.AddrPort // the encoder's address
+	Encoder  string         // the encoder's self-reported name, if any
 	// MaxBitRate is the limit that the protocol's server enforces, in bit/s, or 0.
 	MaxBitRate int64
 	// Fallback only continues a broadcast that has lost its source, and yields to any encoder.
@@ -35,27 +37,26 @@ type Request struct {
 	previous *Session // the same encoder's rehearsal, which the new session continues
 }
 
-// Reasons to refuse a Request. Their text is safe to show to whoever sends.
+// Reasons for rejecting a Request. Their text is safe to show to the sender.
 var (
 	ErrUnknownKey = errors.New("invalid stream key")
 	ErrKeyInUse   = errors.New("the stream key is in use by another encoder")
 	ErrStopping   = errors.New("the server is shutting down")
 )
 
-// Refusal is another reason to refuse a Request: a limit, a live that is over.
+// Refusal is any other reason for rejecting a Request, such as a limit or an ended stream.
 type Refusal struct {
-	Reason string // for metrics: "limit_lives", "ended", "disabled", "draining"
-	Text   string // safe to show to whoever sends
+	Reason string // for metrics, such as "limit_lives", "ended", "disabled" or "draining"
+	Text   string // safe to show to the sender
 	Limit  bool   // too many streams are live
 }
 
-// Error is the text.
+// Error returns r.Text.
 func (r *Refusal) Error() string { return r.Text }
 
-// errDraining asks to go elsewhere.
 var errDraining = &Refusal{Reason: "draining", Text: "this node is draining and accepts no new streams; publish to another node in the cluster"}
 
 var errNoMemory = &Refusal{Reason: "memory", Text: "the server does not have enough memory for another stream; end a stream or use another node"}
 
-// ErrNotRunning says that there is no broadcast to end.
+// ErrNotRunning means that there is no broadcast to end.
 var ErrNotRunning = errors.New("the stream is not live")

@@ -12,26 +12,27 @@ import (
 	"shoal/internal/media"
 )
 
-// ErrExpelled says that the session is over: another encoder has the live, or the node stops.
+// ErrExpelled means that the server has ended the session, for example because another encoder took
+// over or the node is stopping.
 var ErrExpelled = errors.New("the encoder session has ended")
 
-// ErrBitRate says that an encoder has sent more than its live may.
+// ErrBitRate means that the encoder exceeded the stream's bit rate limit.
 var ErrBitRate = errors.New("the bit rate exceeds this instance's limit: lower it in the encoder")
 
-// ErrRestless says that an encoder's media begin anew all the time.
+// ErrRestless means that the encoder's media has too many discontinuities.
 var ErrRestless = errors.New("the encoder's timestamps or settings change too often: restart it and send only one stream with this stream key")
 
-// Departure is how an encoder went away.
+// Departure is the way in which a session ended.
 type Departure uint8
 
-// The ways to go.
+// The departures.
 const (
-	Goodbye  Departure = iota + 1 // it said that it ends (RTMP FCUnpublish, deleteStream, closeStream)
-	Lost                          // the connection broke or fell silent
-	Expelled                      // we closed it: it broke a rule, another took over, or the node stops
+	Goodbye  Departure = iota + 1 // a clean stop, such as RTMP's FCUnpublish or deleteStream
+	Lost                          // the connection broke or timed out
+	Expelled                      // closed by the server: a violation, a takeover or shutdown
 )
 
-// String is the departure as metrics and logs name it.
+// String returns the name used in metrics and logs.
 func (d Departure) String() string {
 	switch d {
 	case Goodbye:
@@ -44,7 +45,8 @@ func (d Departure) String() string {
 	return "unknown"
 }
 
-// Session is one encoder's time on a live, in one epoch. Begin, Unit and Close are called from one goroutine.
+// Session is one encoder's connection to a stream. Begin, Unit and Close must be called from one
+// goroutine.
 type Session struct {
 	actor    *actor
 	stream   *live.Stream
@@ -54,13 +56,13 @@ type Session struct {
 	key      string
 	meter    meter
 	extra    meter  // of the alternate video tracks together
-	segment  uint64 // of the last chunk
+	segment  uint64 // number of the segment after the last chunk's
 	closed   bool
 	begun    bool
 	resumed  bool
 	flushing bool
-	run      media.Begin   // that is in force
-	shift    time.Duration // of its clock, where the cutter has begun in the middle of it
+	run      media.Begin   // the current run
+	shift    time.Duration // subtracted from timestamps if the cutter started in mid-run
 
 	next    atomic.Pointer[succession]
 	heard   atomic.Int64 // when the last unit came, in nanoseconds after opened
@@ -88,13 +90,14 @@ func newSession(a *actor, stream *live.Stream, epoch media.Epoch, r Request, lim
 	return s
 }
 
-// Done is closed when the session is over before its encoder is: whoever feeds it then closes it.
+// Done returns a channel that is closed when the server ends the session. The caller must then call
+// Close.
 func (s *Session) Done() <-chan struct{} { return s.done }
 
-// Name is what the session publishes to, for logs.
+// Name returns the stream's name, for logs.
 func (s *Session) Name() string { return s.actor.liveName() }
 
-// Begin takes the start of a run of units.
+// Begin starts a run of units.
 func (s *Session) Begin(b media.Begin) error {
 	if err := s.over(); err != nil {
 		return err
@@ -120,7 +123,7 @@ func (s *Session) Begin(b media.Begin) error {
 	return nil
 }
 
-// Unit takes the next unit.
+// Unit accepts the next unit.
 func (s *Session) Unit(u media.Unit) error {
 	if err := s.over(); err != nil && !s.flushing {
 		return err
@@ -147,7 +150,7 @@ func (s *Session) Unit(u media.Unit) error {
 	return nil
 }
 
-// Close ends the session; what was not cut yet is cut. Only the first call counts.
+// Close flushes the cutter and ends the session. Later calls do nothing.
 func (s *Session) Close(d Departure) {
 	if s.closed {
 		return
@@ -172,7 +175,7 @@ func (s *Session) over() error {
 	}
 }
 
-// wait returns when the session has ended, at the latest after d or when ctx ends.
+// wait waits for the session to close, for at most d or until ctx ends.
 func (s *Session) wait(ctx context.Context, d time.Duration) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -207,10 +210,10 @@ func (s *Session) write(add func() error) error {
 	return add()
 }
 
-// output is what a session's cutter writes to: the stream, with an eye on how far its numbers get.
+// output is the cutter's Output. It writes to the stream and reports the stream's position.
 type output struct{ *Session }
 
-// Begin passes an init on.
+// Begin implements Output.
 func (o output) Begin(i *media.Init) error {
 	if o.resumed || i.Index > 0 {
 		reuseInit(i, o.stream.Info().Init)
@@ -218,7 +221,8 @@ func (o output) Begin(i *media.Init) error {
 	return o.write(func() error { return o.stream.Begin(i) })
 }
 
-// Append passes a chunk on, and tells the claims about a new segment.
+// Append implements Output. At each new segment it updates the claim's position and checks for a
+// rollover.
 func (o output) Append(c *media.Chunk) error {
 	if err := o.write(func() error { return o.stream.Append(c) }); err != nil {
 		return err

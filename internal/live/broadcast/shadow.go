@@ -8,21 +8,22 @@ import (
 	"shoal/internal/media"
 )
 
-// follow is a live of another node that this one shadows.
+// follow is another node's stream that this node shadows.
 type follow struct {
 	session   string
 	stream    *live.Stream
 	recording Recording // nil until there is something to record
 
-	// of what was on the air before this node was the shadow
-	from     uint64 // the number with which the recording begins
-	caught   bool   // all is here
-	catching bool   // it is being fetched
+	// These track fetching the media from before this node became the shadow.
+	from     uint64 // the first segment recorded here
+	caught   bool   // nothing more needs to be fetched
+	catching bool   // a fetch is running
 	asked    time.Time
 }
 
-// shadow takes and records a live of another node, so that its window, its numbers and its recording outlive that.
-// epoch is the latest one known to belong to the broadcast, or 0 if that is uncertain.
+// shadow relays and records another node's stream, so that its window, sequence numbers and
+// recording survive the loss of that node. epoch is the latest one known to belong to the
+// broadcast, or 0 if that is uncertain.
 func (l *Lives) shadow(ctx context.Context, o *Open, owner string, epoch uint64) {
 	l.mu.Lock()
 	f := l.follows[o.Live.ID]
@@ -63,12 +64,13 @@ func (l *Lives) shadow(ctx context.Context, o *Open, owner string, epoch uint64)
 	limitEpoch(r, epoch)
 	l.mu.Lock()
 	f.session, f.stream, f.recording = o.Session, stream, r
-	f.from, f.caught, f.asked = from, o.Live.Keep > 0, time.Time{} // of what is not kept, the beginning is not wanted
+	// a rewind-only recording does not need its start
+	f.from, f.caught, f.asked = from, o.Live.Keep > 0, time.Time{}
 	l.mu.Unlock()
 }
 
-// catchUp has the recording of a live of another node be completed by what that recorded before this node was the shadow: if that
-// is lost for ever, nobody else has it.
+// catchUp fetches, in the background, what the owner recorded before this node became the shadow.
+// No other node has that media if the owner is lost.
 func (l *Lives) catchUp(f *follow, session, owner string) {
 	k, ok := l.Recorder.(Catcher)
 	l.mu.Lock()
@@ -95,14 +97,15 @@ func (l *Lives) catchUp(f *follow, session, owner string) {
 	})
 }
 
-// keeps says whether an actor may have a recording that it has not finished yet.
+// keeps reports whether the actor may still have an unfinished recording.
 func (a *actor) keeps() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return !a.forgotten && (a.state == Running || a.state == Interrupted || a.recording != nil)
 }
 
-// shadowed hands the recording of a live that this node has shadowed over to whoever goes on with it; nil if there is none.
+// shadowed hands the shadow's recording of a broadcast to the caller, which continues it. It
+// returns nil if there is none.
 func (l *Lives) shadowed(id media.LiveID, session string) Recording {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -111,14 +114,14 @@ func (l *Lives) shadowed(id media.LiveID, session string) Recording {
 		return nil
 	}
 	if s, ok := l.Hub.Stream(id); !ok || s != f.stream {
-		return nil // the next look ends it
+		return nil // the watch finishes it
 	}
 	r := f.recording
 	f.recording = nil
 	return r
 }
 
-// abandon finishes the recording of a live that this node has shadowed.
+// abandon finishes the shadow's recording of a stream, if there is one.
 func (l *Lives) abandon(ctx context.Context, id media.LiveID) {
 	l.mu.Lock()
 	var old follow
@@ -130,7 +133,7 @@ func (l *Lives) abandon(ctx context.Context, id media.LiveID) {
 	l.end(ctx, &old)
 }
 
-// unshadow ends what this node does for lives that it does not shadow any more.
+// unshadow stops shadowing all streams that are not in shadowed.
 func (l *Lives) unshadow(ctx context.Context, shadowed map[media.LiveID]bool) {
 	l.mu.Lock()
 	over := map[media.LiveID]*follow{}
@@ -148,13 +151,13 @@ func (l *Lives) unshadow(ctx context.Context, shadowed map[media.LiveID]bool) {
 			case a.turn <- struct{}{}:
 				l.leave(ctx, id, f)
 				a.give()
-			default: // an encoder is coming, whose recording goes on with this one
+			default: // an encoder is connecting, and will continue this recording
 			}
 		}
 	}
 }
 
-// leave ends what this node does for a live.
+// leave stops shadowing a stream.
 func (l *Lives) leave(ctx context.Context, id media.LiveID, f *follow) {
 	l.mu.Lock()
 	if l.follows[id] == f {
@@ -170,19 +173,20 @@ func (l *Lives) leave(ctx context.Context, id media.LiveID, f *follow) {
 	l.orphan(id)
 }
 
-// end finishes the recording of a live that this node has shadowed.
+// end finishes the recording in f, if there is one.
 func (l *Lives) end(ctx context.Context, f *follow) {
 	if f.recording == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, vigil) // the watch must not wait for a disk that hangs
+	ctx, cancel := context.WithTimeout(ctx, vigil) // the watch must not wait for a hung disk
 	defer cancel()
 	if _, err := f.recording.Finish(ctx); err != nil {
 		l.Log.Error("failed to finalize recording; keeping partial recording", "session", f.session, "error", err)
 	}
 }
 
-// drop forgets an actor. Its stream stays for a while: another node feeds the live now, and viewers here follow.
+// drop removes an actor. Its stream stays for a while, because local viewers continue to watch it
+// as relayed from the new owner.
 func (l *Lives) drop(a *actor) {
 	l.mu.Lock()
 	if l.actors[a.id] == a {
@@ -192,14 +196,14 @@ func (l *Lives) drop(a *actor) {
 	l.orphan(a.id)
 }
 
-// orphan has a stream removed after a while, unless somebody needs it.
+// orphan schedules a stream for removal after linger, unless it is in use by then.
 func (l *Lives) orphan(id media.LiveID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.orphans[id] = time.Now()
 }
 
-// sweep removes streams that nobody needs any more.
+// sweep removes the orphaned streams that are no longer in use.
 func (l *Lives) sweep() {
 	l.mu.Lock()
 	var over []media.LiveID
@@ -211,7 +215,7 @@ func (l *Lives) sweep() {
 			over = append(over, id)
 			continue
 		}
-		delete(l.orphans, id) // it has an owner again, who removes it
+		delete(l.orphans, id) // in use again; its new user removes it
 	}
 	l.mu.Unlock()
 	for _, id := range over {
@@ -226,7 +230,8 @@ func (l *Lives) sweep() {
 	}
 }
 
-// aside runs f in a goroutine that Close waits for, with a context that ends when Close gives up.
+// aside runs f on a goroutine that Close waits for. Its context ends when Close gives up. After
+// Close, f is not run.
 func (l *Lives) aside(f func(context.Context)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

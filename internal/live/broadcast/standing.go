@@ -12,14 +12,15 @@ import (
 )
 
 const (
-	// looking bounds a look at the state for the sake of a status.
+	// looking is the timeout for reading the state to build a Status.
 	looking = 2 * time.Second
-	// still is how old the last chunk of a live of another node may be while its encoder is taken to be there.
+	// still is how old the last chunk of another node's stream may be before the stream counts as
+	// interrupted.
 	still = 5 * time.Second
 )
 
-// Get says how a live stands, here or at another node; false for one that has not been on the air since the start, or not for
-// a while.
+// Get returns the status of a stream on any node. It returns false if the stream has not been live
+// recently.
 func (l *Lives) Get(id media.LiveID) (Status, bool) {
 	a := l.find(id)
 	if a == nil || !a.going() {
@@ -39,7 +40,7 @@ func (l *Lives) Get(id media.LiveID) (Status, bool) {
 	return l.placed(a.status()), true
 }
 
-// Running lists the lives that an encoder feeds or may come back to, on any node, the oldest broadcast first.
+// Running lists the open broadcasts on all nodes, including interrupted ones, oldest first.
 func (l *Lives) Running() []Status {
 	all := l.here()
 	for i := range all {
@@ -58,7 +59,7 @@ func (l *Lives) Running() []Status {
 	return all
 }
 
-// here lists those of this node.
+// here lists the open broadcasts on this node.
 func (l *Lives) here() []Status {
 	var all []Status
 	for _, a := range l.going() {
@@ -69,7 +70,7 @@ func (l *Lives) here() []Status {
 	return all
 }
 
-// placed says which nodes have a live.
+// placed fills in s.Node and s.Shadow.
 func (l *Lives) placed(s Status) Status {
 	c := l.cluster()
 	if c == nil {
@@ -87,8 +88,8 @@ func (l *Lives) placed(s Status) Status {
 	return s
 }
 
-// others lists the lives that run at other nodes, as the register and the claims have them: what only those nodes know, such
-// as what an encoder calls itself, is left out.
+// others lists the open broadcasts on other nodes, from the register and the claims. Details that
+// only those nodes have, such as the encoder's name, are missing.
 func (l *Lives) others() []Status {
 	c := l.cluster()
 	if c == nil {
@@ -98,7 +99,7 @@ func (l *Lives) others() []Status {
 	defer cancel()
 	left, err := l.left(ctx, c)
 	if err != nil {
-		return nil // those that run here are known all the same
+		return nil // the local broadcasts can still be listed
 	}
 	var all []Status
 	for i := range left {
@@ -111,7 +112,7 @@ func (l *Lives) others() []Status {
 	return all
 }
 
-// open is what was open when the state had an index.
+// open caches the open broadcasts at one index of the state.
 type open struct {
 	mu    sync.Mutex
 	known bool
@@ -119,8 +120,8 @@ type open struct {
 	left  []Open
 }
 
-// left lists the broadcasts that are open, from memory for as long as the state stays the same: it is asked for whoever looks
-// at a page.
+// left returns the open broadcasts. It caches them until the state changes, because every page view
+// needs them.
 func (l *Lives) left(ctx context.Context, c Cluster) ([]Open, error) {
 	l.open.mu.Lock()
 	defer l.open.mu.Unlock()
@@ -136,7 +137,7 @@ func (l *Lives) left(ctx context.Context, c Cluster) ([]Open, error) {
 	return left, nil
 }
 
-// remote is how a live of another node stands, as far as it can be told here.
+// remote builds the status of another node's broadcast from local information.
 func (l *Lives) remote(c Cluster, o *Open, owner Owner) Status {
 	s := Status{
 		Live: o.Live, State: Running, Since: o.Start, Session: o.Session, Started: o.Start,
@@ -154,7 +155,8 @@ func (l *Lives) remote(c Cluster, o *Open, owner Owner) Status {
 	return s
 }
 
-// elsewhere names the node that is to be asked about a live's broadcast; "" if there is none, or it is this one.
+// elsewhere returns the node that is responsible for a stream's broadcast, or "" if there is none
+// or it is this node.
 func (l *Lives) elsewhere(ctx context.Context, id media.LiveID) string {
 	c := l.cluster()
 	if c == nil {
@@ -176,7 +178,8 @@ func (l *Lives) elsewhere(ctx context.Context, id media.LiveID) string {
 	return ""
 }
 
-// Seen is the epoch that a live's stream was in last and where its numbers go on; false if there is no stream here.
+// Seen returns a stream's latest epoch and the position at which it would continue, or false if it
+// is not in the hub.
 func (l *Lives) Seen(id media.LiveID) (media.Epoch, media.Position, bool) {
 	s, ok := l.Hub.Stream(id)
 	if !ok {
@@ -189,7 +192,8 @@ func (l *Lives) Seen(id media.LiveID) (media.Epoch, media.Position, bool) {
 	return e, s.Position(), true
 }
 
-// Feeding says for how long the encoder that feeds a live here has been silent; false if there is none.
+// Feeding returns how long the stream's encoder on this node has been silent, or false if there is
+// none.
 func (l *Lives) Feeding(id media.LiveID) (silent time.Duration, ok bool) {
 	a := l.find(id)
 	if a == nil {

@@ -7,43 +7,43 @@ import (
 	"shoal/internal/live/vitals"
 )
 
-// Status is how a live stands.
+// Status describes a stream and its current or last broadcast.
 type Status struct {
 	Live
 	State     State
-	Since     time.Time // of the state
-	Session   string    // UUID of the broadcast that runs or ran last
+	Since     time.Time // when State last changed
+	Session   string    // UUID of the current or last broadcast
 	Started   time.Time // of that broadcast
-	Encoder   string    // what it calls itself, while one is there
-	Protocol  string    // likewise
+	Encoder   string    // the connected encoder's name
+	Protocol  string    // the connected encoder's protocol
 	Info      live.Info
 	Vitals    vitals.Report
 	Recording RecordingStatus
-	Node      string // that has the live; "" without a cluster
-	Shadow    string // the node that takes over if that one is lost; "" for none
+	Node      string // the owner; "" without a cluster
+	Shadow    string // the node that takes over if the owner is lost; "" if none
 
 	// Fallback reports that the stream is Running without an encoder, on its fallback.
 	Fallback bool
 }
 
-// RecordingStatus is how a broadcast's recording stands.
+// RecordingStatus describes a broadcast's recording.
 type RecordingStatus struct {
-	On bool // one is made
+	On bool // a recording is running
 	Progress
 }
 
-// State is where a live is in its life.
+// State is a stream's stage in its lifecycle.
 type State uint8
 
-// The states of a live.
+// The states.
 const (
-	Waiting     State = iota // no encoder has come yet
-	Running                  // an encoder feeds it
-	Interrupted              // its encoder was lost and may come back
-	Ended                    // it said goodbye, was ended, or did not come back in time
+	Waiting     State = iota // no encoder has connected yet
+	Running                  // an encoder is publishing
+	Interrupted              // the encoder was lost and may reconnect
+	Ended                    // stopped cleanly, ended by a user or timed out
 )
 
-// String is the state as the API names it.
+// String returns the name used in the API.
 func (s State) String() string {
 	return [...]string{"waiting", "live", "interrupted", "ended"}[s]
 }

@@ -7,17 +7,17 @@ import (
 	"shoal/internal/media"
 )
 
-// overdue is how long a session waits for a keyframe to go on in another epoch.
+// overdue is how long a session waits for a keyframe before it switches epochs at any frame.
 const overdue = 10 * time.Second
 
-// succession is the epoch in which a session goes on, without its encoder noticing.
+// succession is a pending switch to a new epoch, which the encoder does not notice.
 type succession struct {
 	epoch media.Epoch
 	at    media.Position
 	since time.Time
 }
 
-// succeed goes on in another epoch with another cutter. It is for the encoder's goroutine.
+// succeed switches to a new epoch and a new cutter. It must run on the encoder's goroutine.
 func (s *Session) succeed(n *succession) error {
 	s.next.CompareAndSwap(n, nil)
 	if err := s.cutter.Close(); err != nil {
@@ -29,10 +29,11 @@ func (s *Session) succeed(n *succession) error {
 	return nil
 }
 
-// turns says whether the next epoch may begin with a unit: a picture that a decoder may start at, if there are pictures.
+// turns reports whether the next epoch can start at u: a video keyframe, or any unit if there is no
+// video.
 func (s *Session) turns(u *media.Unit, n *succession, now time.Time) bool {
 	if len(s.run.Tracks) == 0 {
-		return false // no run has begun
+		return false // no run has started
 	}
 	video := false
 	for i := range s.run.Tracks {
@@ -47,7 +48,7 @@ func (s *Session) turns(u *media.Unit, n *succession, now time.Time) bool {
 	return !video
 }
 
-// turn begins the next epoch with a unit.
+// turn starts the next epoch at u.
 func (s *Session) turn(u *media.Unit, n *succession) error {
 	if err := s.succeed(n); err != nil {
 		return err
@@ -63,14 +64,15 @@ func (s *Session) turn(u *media.Unit, n *succession) error {
 	return nil
 }
 
-// move brings a unit onto the clock of its cutter. False for one from before that: what is left of sound before the picture.
+// move shifts a unit's timestamps to the cutter's clock. It returns false for a unit from before
+// the clock's start, such as audio that precedes the keyframe.
 func (s *Session) move(u *media.Unit) bool {
 	if s.shift == 0 {
 		return true
 	}
 	t := s.track(u.Track)
 	if t == nil {
-		return true // the cutter refuses it
+		return true // the cutter rejects it
 	}
 	ts := int64(t.Timescale)
 	by := int64(s.shift/time.Second)*ts + int64(s.shift%time.Second)*ts/int64(time.Second)
@@ -88,7 +90,7 @@ func (s *Session) track(id uint32) *media.Track {
 	return nil
 }
 
-// ahead is where numbers go on that are to be above both positions. What the stream has says all else.
+// ahead returns the stream's position, advanced to the claimed one if that is further.
 func ahead(stream, claimed media.Position) media.Position {
 	if stream.Segment < claimed.Segment {
 		stream.Segment = claimed.Segment

@@ -9,13 +9,14 @@ import (
 )
 
 const (
-	// fence is how soon an encoder is sent away whose live another node has claimed.
+	// fence is the interval at which a node with encoders checks whether another node has claimed
+	// their streams.
 	fence = 50 * time.Millisecond
-	// round is how often the rest is looked after.
+	// round is the interval for all other checks.
 	round = time.Second
 )
 
-// cluster is nil for a node that is alone, now or for ever.
+// cluster returns l.Cluster, or nil if there are currently no other nodes.
 func (l *Lives) cluster() Cluster {
 	if l.Cluster == nil || l.Cluster.Alone() {
 		return nil
@@ -23,8 +24,8 @@ func (l *Lives) cluster() Cluster {
 	return l.Cluster
 }
 
-// Run looks after the lives of several nodes until ctx ends; that of a single node needs it, too, if it may become one of
-// several. It is called once, after Recover.
+// Run watches the claims and the open broadcasts until ctx ends. A single node needs it too, if
+// others may join. It must be called once, after Recover.
 func (l *Lives) Run(ctx context.Context) error {
 	if l.Cluster == nil {
 		<-ctx.Done()
@@ -56,16 +57,16 @@ func (l *Lives) Run(ctx context.Context) error {
 	}
 }
 
-// watch is what Run remembers from look to look.
+// watch holds Run's state between checks.
 type watch struct {
 	*Lives
 	index   uint64
 	rounded time.Time
-	tried   time.Time // to write down what is pending
+	tried   time.Time // the last attempt to commit the journal
 	failing bool
 }
 
-// look looks once, and says when to look again.
+// look runs the checks that are due, and returns the time until the next.
 func (w *watch) look(ctx context.Context, c Cluster, now time.Time) time.Duration {
 	going := w.going()
 	for _, a := range going {
@@ -91,7 +92,7 @@ func (w *watch) look(ctx context.Context, c Cluster, now time.Time) time.Duratio
 	return round
 }
 
-// going lists the actors of broadcasts that have not ended.
+// going lists the actors whose broadcasts are open.
 func (l *Lives) going() []*actor {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -104,7 +105,7 @@ func (l *Lives) going() []*actor {
 	return all
 }
 
-// going says whether a broadcast runs here or waits here for its encoder.
+// going reports whether the actor's broadcast is open on this node, running or interrupted.
 func (a *actor) going() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -117,15 +118,16 @@ func (a *actor) running() bool {
 	return a.session != nil
 }
 
-// fence lets go of a live that another node has claimed.
+// fence releases the stream if another node has claimed it.
 func (a *actor) fence(ctx context.Context, c Cluster) {
 	o, err := c.Owner(ctx, a.id)
 	if err != nil {
-		return // the next look may tell; what is cut meanwhile carries an old epoch
+		return // retried soon; meanwhile, the old epoch fences off new chunks
 	}
 	a.mu.Lock()
 	newer := o.Node != c.Self() && o.Node != "" && o.Epoch.Compare(a.epoch) > 0
-	// Who has claimed it may have no encoder any more, and this one has, whose epoch everybody drops: it is to be settled at once.
+	// The claimant may have lost its encoder, while other nodes drop the provisional epoch of this
+	// one. Settle at once to find out.
 	unsettled := newer && a.epoch.P > 0 && a.session != nil
 	repair := unsettled && !a.busy && !a.stopped
 	a.busy = a.busy || repair
@@ -138,7 +140,8 @@ func (a *actor) fence(ctx context.Context, c Cluster) {
 	}
 }
 
-// round looks after all broadcasts that are open. due is false for one that a change of the state has brought about.
+// round checks all open broadcasts. due is false if a change of the state triggered it instead of
+// the timer.
 func (w *watch) round(ctx context.Context, c Cluster, going []*actor, due bool) error {
 	left, err := w.Register.Left(ctx)
 	if err != nil {
@@ -151,7 +154,7 @@ func (w *watch) round(ctx context.Context, c Cluster, going []*actor, due bool) 
 		o := &left[i]
 		open[o.Session] = true
 		if w.journal.ended(o.Session) {
-			continue // the register is yet to be told
+			continue // its end is not committed yet
 		}
 		owner, err := c.Owner(ctx, o.Live.ID)
 		if err != nil {
@@ -179,8 +182,9 @@ func (w *watch) round(ctx context.Context, c Cluster, going []*actor, due bool) 
 	return errors.Join(errs...)
 }
 
-// recheck sends an encoder away whose key is void, or whose owner is blocked, if the state has changed: whoever has done that may
-// not have been able to tell this node.
+// recheck disconnects an encoder whose key has been revoked or whose owner has been blocked. It
+// checks after each change of the state, because the node that made the change may not have reached
+// this one.
 func (w *watch) recheck(ctx context.Context, a *actor) {
 	if a.checked == w.index {
 		return
@@ -200,7 +204,8 @@ func (w *watch) recheck(ctx context.Context, a *actor) {
 	}
 }
 
-// attend takes up a broadcast that nobody else looks after, or lets go of one.
+// attend takes over a broadcast for which this node has become responsible, or releases one for
+// which it no longer is.
 func (w *watch) attend(o *Open, owner Owner, c Cluster) {
 	mine := responsible(c, owner)
 	a := w.find(o.Live.ID)
@@ -215,11 +220,11 @@ func (w *watch) attend(o *Open, owner Owner, c Cluster) {
 	}
 }
 
-// responsible says whether this node looks after a live's open broadcast: its owner, or, if that is lost or has given it
-// back, its shadow, or, if that is lost too, the living node with the lowest ID.
+// responsible reports whether this node is the guardian of a stream's open broadcast.
 func responsible(c Cluster, o Owner) bool { return guardian(c, o) == c.Self() }
 
-// guardian is who looks after a live's open broadcast; "" for nobody.
+// guardian returns the node that is responsible for a stream's open broadcast: the owner if it is
+// reachable, otherwise the shadow, otherwise the reachable media node with the lowest ID, or "".
 func guardian(c Cluster, o Owner) string {
 	switch {
 	case o.Node != "" && c.Alive(o.Node):
@@ -233,19 +238,19 @@ func guardian(c Cluster, o Owner) string {
 	return ""
 }
 
-// guards says whether the broadcast is that of another node, which is lost.
+// guards reports whether the actor is standing in for a lost owner and has no encoder.
 func (a *actor) guards() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.guarding && a.session == nil
 }
 
-// takeUp takes up a broadcast as if its encoder had been lost now.
+// takeUp takes over a broadcast as if its encoder had just been lost.
 func (a *actor) takeUp(o *Open, owner Owner, guarding bool) {
 	select {
 	case a.turn <- struct{}{}:
 	default:
-		return // an encoder is coming, or an end is on its way
+		return // an encoder is connecting, or the broadcast is ending
 	}
 	defer a.give()
 	a.mu.Lock()
@@ -265,8 +270,8 @@ func (a *actor) takeUp(o *Open, owner Owner, guarding bool) {
 	a.lives.Log.Info("ingest node lost; waiting for the encoder to reconnect", "live", a.live.Name, "node", owner.Node)
 }
 
-// mend brings the state and a broadcast that goes on here together again: a claim without a majority is settled, a broadcast
-// that the register does not know is opened, the live has a shadow.
+// mend reconciles a local broadcast with the state. It settles a provisional claim, commits an
+// uncommitted start, handles an end by another node, and keeps a shadow assigned.
 func (a *actor) mend(ctx context.Context, c Cluster, open map[string]bool, due bool) {
 	a.mu.Lock()
 	provisional := a.epoch.P > 0
@@ -312,7 +317,8 @@ func (a *actor) done() {
 	a.busy = false
 }
 
-// repair settles, and opens what is not open.
+// repair settles a provisional claim and makes sure that the register has an open broadcast for the
+// stream.
 func (a *actor) repair(ctx context.Context, c Cluster) {
 	defer a.done()
 	if a.take(ctx) != nil {
@@ -349,7 +355,8 @@ func (a *actor) mendEpoch(ctx context.Context, c Cluster) error {
 	return a.settleEpoch(ctx, c)
 }
 
-// reopen deals with a broadcast that another node has ended while it went on here: what comes is another broadcast.
+// reopen handles a broadcast that another node ended while it continued here. Any further media
+// belongs to a new broadcast.
 func (a *actor) reopen(ctx context.Context) error {
 	left, err := a.lives.Register.Left(ctx)
 	if err != nil {
@@ -373,7 +380,7 @@ func (a *actor) reopen(ctx context.Context) error {
 	if running {
 		var no *Refusal
 		if err = a.switchTo(ctx, &o, o.Session); errors.As(err, &no) {
-			return ErrSuperseded // a short-lived live is over
+			return ErrSuperseded // for example, a one-time stream has ended
 		}
 		return err
 	}

@@ -12,19 +12,19 @@ import (
 	"shoal/internal/media/amf0"
 )
 
-// Clip is a recording that can be published again and again. It is immutable and may be shared.
+// Clip is a recording that can be published repeatedly. It is immutable and can be shared.
 type Clip struct {
-	// Head is what is sent once, first: the metadata and the sequence headers, all at time 0.
+	// Head holds the metadata and the sequence headers, which are sent once, at time 0.
 	Head []Tag
-	// Frames are the frames in the order of the file. The earliest is at time 0.
+	// Frames holds the frames in file order. The earliest is at time 0.
 	Frames []Tag
-	// Duration is the length of one loop: that of the longest track, to the millisecond. Tracks of other lengths
-	// leave a gap at the seam.
+	// Duration is the length of one loop: that of the longest track, rounded to milliseconds.
+	// Shorter tracks have a gap at the loop point.
 	Duration time.Duration
 }
 
-// LoadFLV reads an FLV file. A file that is cut off is read as far as it goes. The error wraps ErrFLV, or is what the
-// reader said.
+// LoadFLV reads an FLV file, or as much of it as there is if it is truncated. The error wraps
+// ErrFLV or an error from r.
 func LoadFLV(r io.Reader) (*Clip, error) {
 	f, err := newReader(r)
 	if err != nil {
@@ -54,8 +54,8 @@ func LoadFLV(r io.Reader) (*Clip, error) {
 	return c, nil
 }
 
-// settle moves the clip to time 0 and finds its duration. A track's last frame lasts as long as its frames do on
-// average: single distances are rounded to milliseconds.
+// settle shifts the clip to start at time 0 and computes its duration. A track's last frame gets
+// the average frame duration, because individual intervals are rounded to milliseconds.
 func (c *Clip) settle() {
 	first := c.Frames[0].Time
 	for _, t := range c.Frames {
@@ -78,7 +78,7 @@ func (c *Clip) settle() {
 	}
 	var ms float64
 	for _, k := range tracks {
-		length := 1.0 // a single frame has no distance; time must go on
+		length := 1.0 // a single frame has no interval, but time must advance
 		if k.n > 1 {
 			length = max(1, float64(k.last-k.first)*float64(k.n)/float64(k.n-1))
 		}
@@ -87,7 +87,7 @@ func (c *Clip) settle() {
 	c.Duration = time.Duration(math.Round(ms)) * time.Millisecond
 }
 
-// Has says whether the clip has frames of a type.
+// Has reports whether the clip has frames of type t.
 func (c *Clip) Has(t Type) bool {
 	for _, f := range c.Frames {
 		if f.Type == t {
@@ -111,7 +111,7 @@ func (c *Clip) WriteFLV(w io.Writer) error {
 	return nil
 }
 
-// Only returns the clip with one track, announced as such: what an encoder sends that has no other.
+// Only returns a clip with only the track of type t, and metadata to match.
 func (c *Clip) Only(t Type) *Clip {
 	out := &Clip{}
 	for _, h := range c.Head {
@@ -133,7 +133,8 @@ func (c *Clip) Only(t Type) *Clip {
 	return out
 }
 
-// announce leaves out of onMetaData what it says of other tracks. Script data that it cannot read stays as it is.
+// announce removes the other tracks' properties from onMetaData. It returns unparsable script data
+// unchanged.
 func announce(script []byte, only Type) []byte {
 	values, err := amf0.Decode(script)
 	if err != nil {
@@ -155,7 +156,8 @@ func announce(script []byte, only Type) []byte {
 	return amf0.Append(nil, values...)
 }
 
-// subject is the track that a key of onMetaData is about, 0 if it is about the whole (section E.5).
+// subject returns the track that an onMetaData key describes, or 0 for the whole stream (FLV
+// specification, section E.5).
 func subject(key string) Type {
 	switch {
 	case strings.HasPrefix(key, "audio"), key == "stereo":
@@ -166,10 +168,11 @@ func subject(key string) Type {
 	return 0
 }
 
-// Once is the clip's packets from its head to its end, each due at its time.
+// Once yields the clip's head and then its frames, each due at its timestamp.
 func (c *Clip) Once() iter.Seq[Packet] { return c.play(1) }
 
-// Loop is the same without end: the frames again and again with times that go on by the clip's duration.
+// Loop is like Once but repeats the frames forever, advancing their timestamps by the clip's
+// duration each time.
 func (c *Clip) Loop() iter.Seq[Packet] { return c.play(math.MaxInt) }
 
 func (c *Clip) play(times int) iter.Seq[Packet] {

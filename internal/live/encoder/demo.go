@@ -9,8 +9,9 @@ import (
 //go:embed demo.flv
 var demoFLV []byte
 
-// Demo is our own clip: 16 s of a test card in 720p at 30 frames/s with a clock and a chime on every second, keyframes
-// every 2 s, H.264 and AAC, some 0.27 Mbit/s. demo.sh makes it.
+// Demo returns the embedded clip, which demo.sh generates: 16 s of a 720p test card at 30 fps, with
+// a clock and a chime every second. It is H.264 and AAC at about 0.27 Mbit/s, with a keyframe every
+// 2 s.
 func Demo() (*Clip, error) {
 	c, err := LoadFLV(bytes.NewReader(demoFLV))
 	if err != nil {

@@ -1,8 +1,8 @@
-// Package encoder owns the part of somebody who broadcasts: it publishes a clip over real RTMP as OBS or ffmpeg would.
-// `shoal demo` shows its embedded clip with it, the benchmarks send marked frames with it, and tests of other packages
-// make it misbehave in ways that ffmpeg refuses to.
+// Package encoder simulates an encoder: it publishes a clip over RTMP as OBS or ffmpeg would.
+// `shoal demo` uses it to play the embedded clip, benchmarks to send timestamped frames, and tests
+// to misbehave in ways that ffmpeg cannot.
 //
-// A Clip is an FLV file in memory. Clip.Loop is the endless sequence of its packets; a Transform bends such a sequence;
-// a Publisher sends one in real time. Publisher.Run starts no goroutine of its own but the one that reads the server's
-// answers (see encoder/rtmp), and waits for it. The package never encodes or decodes media, and never plays.
+// A Clip is an FLV file in memory. Clip.Loop repeats its packets endlessly, a Transform alters such
+// a sequence, and a Publisher sends one in real time. Publisher.Run starts only the goroutine that
+// reads the server's replies (see encoder/rtmp), and waits for it. No media is encoded or decoded.
 package encoder

@@ -9,7 +9,7 @@ import (
 	"io"
 )
 
-// ErrFLV says that bytes are not an FLV file, or that nothing in it can be published.
+// ErrFLV means that the input is not an FLV file or has no frames.
 var ErrFLV = errors.New("not an FLV file with audio or video")
 
 // reader reads the tags of an FLV file (Adobe Flash Video File Format 10.1, annex E).
@@ -21,7 +21,7 @@ func newReader(r io.Reader) (*reader, error) {
 	if _, err := io.ReadFull(f.r, h[:]); err != nil || string(h[:3]) != "FLV" {
 		return nil, errors.Join(ErrFLV, err)
 	}
-	// What is between the header and the first tag: the rest of a longer header, and PreviousTagSize0.
+	// Skip the rest of a longer header, and PreviousTagSize0.
 	skip := int64(binary.BigEndian.Uint32(h[5:])) - int64(len(h)) + 4
 	if skip < 4 {
 		return nil, fmt.Errorf("%w: header of %d bytes", ErrFLV, skip+5)
@@ -32,18 +32,19 @@ func newReader(r io.Reader) (*reader, error) {
 	return f, nil
 }
 
-// next returns the next tag, io.EOF at the end, io.ErrUnexpectedEOF where the file is cut off.
+// next returns the next tag. It returns io.EOF at the end, and io.ErrUnexpectedEOF if the file is
+// truncated.
 func (f *reader) next() (Tag, error) {
 	var h [11]byte
 	if _, err := io.ReadFull(f.r, h[:]); err != nil {
 		return Tag{}, err
 	}
 	size := int64(h[1])<<16 | int64(h[2])<<8 | int64(h[3])
-	var body bytes.Buffer // grows with what is there, not with what is announced
+	var body bytes.Buffer // grows with the actual data, not the declared size
 	if n, err := io.CopyN(&body, f.r, size+4); err != nil && n < size {
 		return Tag{}, io.ErrUnexpectedEOF
 	}
-	const typeBits = 0x1f // above them: reserved, and Filter, which nobody sets
+	const typeBits = 0x1f // the higher bits are reserved or the unused Filter flag
 	return Tag{
 		Type: Type(h[0] & typeBits),
 		Time: int64(h[7])<<24 | int64(h[4])<<16 | int64(h[5])<<8 | int64(h[6]),
@@ -51,7 +52,7 @@ func (f *reader) next() (Tag, error) {
 	}, nil
 }
 
-// appendTag appends a tag with the size that follows it.
+// appendTag appends a tag and its PreviousTagSize.
 func appendTag(b []byte, t Tag) []byte {
 	size, ms := len(t.Data), uint32(t.Time)
 	b = append(b, byte(t.Type), byte(size>>16), byte(size>>8), byte(size),
@@ -60,7 +61,7 @@ func appendTag(b []byte, t Tag) []byte {
 	return binary.BigEndian.AppendUint32(b, uint32(11+size))
 }
 
-// appendHeader appends the file's header with PreviousTagSize0.
+// appendHeader appends the file header and PreviousTagSize0.
 func appendHeader(b []byte, audio, video bool) []byte {
 	var flags byte
 	if audio {
@@ -72,8 +73,9 @@ func appendHeader(b []byte, audio, video bool) []byte {
 	return append(b, 'F', 'L', 'V', 1, flags, 0, 0, 0, 9, 0, 0, 0, 0)
 }
 
-// ReadFLV reads an FLV file of any length tag by tag, until each returns an error, which it gives back, or the file ends.
-// ErrFLV if it is none, io.ErrUnexpectedEOF where it is cut off.
+// ReadFLV calls each for every tag of an FLV file of any length. It stops at the first error from
+// each and returns it. It returns ErrFLV if the input is not FLV, and io.ErrUnexpectedEOF if it is
+// truncated.
 func ReadFLV(r io.Reader, each func(Tag) error) error {
 	f, err := newReader(r)
 	if err != nil {

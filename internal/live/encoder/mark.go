@@ -8,22 +8,23 @@ import (
 	"shoal/internal/live/encoder/stamp"
 )
 
-// marker puts marks into frames and counts them. It is owned by one run.
+// marker inserts numbered send-time marks into the frames of one run.
 type marker struct {
-	lengthSize int // bytes of a NAL unit's length, from the avcC
+	lengthSize int // size of a NAL unit's length prefix, from the avcC
 	seq        map[Type]uint32
 }
 
 func newMarker() *marker { return &marker{lengthSize: 4, seq: map[Type]uint32{}} }
 
-// errNAL says that a video tag's NAL units do not fill it.
+// errNAL means that a video tag's NAL unit lengths are inconsistent with its size.
 var errNAL = errors.New("NAL unit length exceeds the tag size")
 
-// mark returns the tag with a mark in its access unit. What is not a frame of H.264 or AAC comes back as it is.
+// mark returns the tag with a mark in its access unit. Tags other than H.264 and AAC frames are
+// returned unchanged.
 func (m *marker) mark(t Tag, now time.Time) (Tag, error) {
 	switch {
 	case t.isH264() && t.Header():
-		const lengthSizeAt = 5 + 4 // behind the tag's own header, in the avcC
+		const lengthSizeAt = 5 + 4 // in the avcC, after the tag's own header
 		if len(t.Data) > lengthSizeAt {
 			m.lengthSize = int(t.Data[lengthSizeAt]&3) + 1
 		}
@@ -52,8 +53,8 @@ func (m *marker) next(t Type, kind stamp.Kind, now time.Time) stamp.Mark {
 	return stamp.Mark{Kind: kind, Sent: now, Seq: n}
 }
 
-// firstSlice is where an SEI may stand: before the first NAL unit that is no access unit delimiter, SPS or PPS
-// (ITU-T H.264, 7.4.1.2.3).
+// firstSlice returns the offset at which an SEI can be inserted: before the first NAL unit that is
+// not an access unit delimiter, SPS or PPS (ITU-T H.264, 7.4.1.2.3).
 func firstSlice(b []byte, lengthSize int) (int, error) {
 	const sps, delimiter = 7, 9
 	for off := 5; off+lengthSize < len(b); {

@@ -10,26 +10,27 @@ import (
 	"shoal/internal/media/amf0"
 )
 
-// Publisher sends a sequence of packets in real time to an RTMP server. Its fields are set before Run, and each Run is a
-// connection of its own.
+// Publisher sends a sequence of packets to an RTMP server in real time. Its fields must be set
+// before Run. Each Run uses a new connection.
 type Publisher struct {
 	URL    string           // rtmp://HOST[:PORT]/live/KEY
-	Source iter.Seq[Packet] // what to send: Clip.Loop() or what Transforms made of it
+	Source iter.Seq[Packet] // such as Clip.Loop(), optionally transformed
 	Client rtmp.Options
-	Mark   bool // put the send time into every frame of H.264 and AAC (see encoder/stamp)
-	Rude   bool // end with a reset instead of a goodbye
+	Mark   bool // stamp each H.264 and AAC frame with its send time (see encoder/stamp)
+	Rude   bool // end with a TCP reset instead of unpublishing
 
-	// Accepted, if set, is called when the server has agreed, before the first packet.
+	// Accepted, if set, is called once the server has accepted the stream, before the first packet.
 	Accepted func()
-	// Sent, if set, is called after each packet with the moment before it was sent, which is also its mark.
+	// Sent, if set, is called after each packet with the time just before it was sent, which is
+	// also the time in its mark.
 	Sent func(p Packet, at time.Time)
 }
 
-// Run publishes until the source ends or ctx does, then says goodbye, or is Rude; then it returns nil. The error is a
-// *rtmp.Refused if the server said no, else what Dial or the network said.
+// Run publishes until the source or ctx ends, then disconnects and returns nil. It returns a
+// *rtmp.Refused if the server rejects the stream, and otherwise errors from Dial or the network.
 //
-// A packet is never sent before it is due, by the monotonic clock since the first packet; after a delay the late ones
-// follow at once, so that nothing drifts.
+// A packet is never sent before it is due, measured on the monotonic clock from the first packet.
+// After a delay, late packets are sent at once, so the stream does not drift.
 func (p *Publisher) Run(ctx context.Context) error {
 	c, err := rtmp.Dial(ctx, p.URL, p.Client)
 	if err != nil {
@@ -63,7 +64,7 @@ func (p *Publisher) send(c *rtmp.Client, m *marker, k Packet) error {
 		}
 	}
 	body := t.Data
-	if t.Type == Script { // the server keeps it for who comes later (as every encoder asks for)
+	if t.Type == Script { // like other encoders, ask the server to keep it for later viewers
 		body = append(amf0.Append(nil, "@setDataFrame"), body...)
 	}
 	if err := c.Send(t.Type, uint32(t.Time), body); err != nil {
@@ -75,8 +76,8 @@ func (p *Publisher) send(c *rtmp.Client, m *marker, k Packet) error {
 	return nil
 }
 
-// pace calls send for each packet when it is due. It returns nil when the packets or ctx end; when gone is closed it
-// calls send once more, at once, for the error that says why.
+// pace calls send for each packet when it is due. It returns nil when the packets or ctx end. If
+// gone is closed, it calls send at once, to get the error that explains why.
 func pace(ctx context.Context, gone <-chan struct{}, src iter.Seq[Packet], send func(Packet) error) error {
 	start := time.Now()
 	timer := time.NewTimer(0)
@@ -95,7 +96,7 @@ func pace(ctx context.Context, gone <-chan struct{}, src iter.Seq[Packet], send 
 		}
 		if err := send(p); err != nil {
 			if ctx.Err() != nil {
-				return nil // who ends does not care whether the last packet went out
+				return nil // errors no longer matter after cancellation
 			}
 			return fmt.Errorf("publish: %w", err)
 		}

@@ -6,7 +6,7 @@ import (
 	"shoal/internal/live/encoder/rtmp"
 )
 
-// Type says what a tag carries.
+// Type is the type of an FLV tag.
 type Type = rtmp.Type
 
 // The types of tags, which are also RTMP message types (Adobe Flash Video File Format 10.1, section E.4.1).
@@ -16,28 +16,28 @@ const (
 	Script = rtmp.Data
 )
 
-// Tag is one FLV tag. Its data is shared by everybody who got it: nobody changes it.
+// Tag is one FLV tag. Its Data is shared and must not be modified.
 type Tag struct {
 	Type Type
 	Time int64 // decode time in milliseconds; on the wire modulo 2^32
 	Data []byte
 }
 
-// Packet is a tag that is to be sent.
+// Packet is a tag and its send time.
 type Packet struct {
 	Tag
-	Due time.Duration // when, since the first
+	Due time.Duration // relative to the first packet
 }
 
 const (
-	codecH264 = 7  // low half of a video tag's first byte
-	codecAAC  = 10 // high half of an audio tag's first byte
-	exAudio   = 9  // likewise: Enhanced RTMP
-	frameKey  = 1  // high half of a video tag's first byte
-	exHeader  = 8  // set in a video tag's first byte high half: Enhanced RTMP, the codec is a FourCC
+	codecH264 = 7  // low nibble of a video tag's first byte
+	codecAAC  = 10 // high nibble of an audio tag's first byte
+	exAudio   = 9  // likewise; marks Enhanced RTMP
+	frameKey  = 1  // high nibble of a video tag's first byte
+	exHeader  = 8  // a bit in that nibble; marks Enhanced RTMP, with a FourCC codec
 )
 
-// Header says whether the tag tells parameters rather than carrying a frame: script data or a sequence header.
+// Header reports whether the tag is script data or a sequence header.
 func (t Tag) Header() bool {
 	switch t.Type {
 	case Script:
@@ -58,7 +58,7 @@ func (t Tag) Header() bool {
 	return false
 }
 
-// Frame says whether the tag carries a frame.
+// Frame reports whether the tag carries a frame.
 func (t Tag) Frame() bool {
 	if t.isH264() {
 		return t.Data[1] == 1 // 2 is the end of the sequence
@@ -66,7 +66,7 @@ func (t Tag) Frame() bool {
 	return len(t.Data) > 1 && (t.Type == Video || t.Type == Audio) && !t.Header()
 }
 
-// Key says whether the tag carries a video keyframe.
+// Key reports whether the tag carries a video keyframe.
 func (t Tag) Key() bool {
 	return t.Type == Video && t.Frame() && t.Data[0]>>4&^exHeader == frameKey
 }

@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// Transform bends a sequence of packets. Transforms compose: each sees what the one before it made.
+// Transform alters a sequence of packets. Transforms can be chained.
 type Transform func(iter.Seq[Packet]) iter.Seq[Packet]
 
-// Apply bends a sequence by each transform in turn.
+// Apply applies the transforms to src in order.
 func Apply(src iter.Seq[Packet], transforms ...Transform) iter.Seq[Packet] {
 	for _, t := range transforms {
 		src = t(src)
@@ -17,17 +17,17 @@ func Apply(src iter.Seq[Packet], transforms ...Transform) iter.Seq[Packet] {
 	return src
 }
 
-// Interval is a stretch of a run: packets that are due at From or later, and before To. A To of 0 is the end of time.
+// Interval selects the packets that are due at or after From and before To. A To of 0 means no end.
 type Interval struct{ From, To time.Duration }
 
-// Contains says whether something due at d is in the interval.
+// Contains reports whether d is in the interval.
 func (i Interval) Contains(d time.Duration) bool { return d >= i.From && (i.To == 0 || d < i.To) }
 
-// Always is the whole run.
+// Always is the interval that contains every packet.
 var Always = Interval{}
 
-// each makes a transform of a function that changes a packet, or drops it by saying false. make is called once per
-// run, so that a run has a state of its own.
+// each builds a Transform from a function that modifies a packet, or returns false to drop it.
+// start is called once per iteration, so that each has its own state.
 func each(start func() func(*Packet) bool) Transform {
 	return func(src iter.Seq[Packet]) iter.Seq[Packet] {
 		return func(yield func(Packet) bool) {
@@ -41,13 +41,13 @@ func each(start func() func(*Packet) bool) Transform {
 	}
 }
 
-// stateless is each for a function that remembers nothing.
+// stateless is like each, for a function without state.
 func stateless(change func(*Packet) bool) Transform {
 	return each(func() func(*Packet) bool { return change })
 }
 
-// StartAt moves the clock: times begin at ms. Any value will do; on the wire a time is taken modulo 2^32, so
-// 1<<32 - 5000 wraps after five seconds.
+// StartAt adds ms to all timestamps. They are sent modulo 2^32, so 1<<32 - 5000 wraps around after
+// five seconds.
 func StartAt(ms int64) Transform {
 	return stateless(func(p *Packet) bool {
 		p.Time += ms
@@ -55,8 +55,8 @@ func StartAt(ms int64) Transform {
 	})
 }
 
-// Jump moves the clock by the given milliseconds from a moment on, forwards or (negative) back. Packets stay due when
-// they were.
+// Jump adds ms, which may be negative, to the timestamps of all packets from the given time onward.
+// Their send times do not change.
 func Jump(at time.Duration, ms int64) Transform {
 	return stateless(func(p *Packet) bool {
 		if p.Due >= at {
@@ -66,12 +66,12 @@ func Jump(at time.Duration, ms int64) Transform {
 	})
 }
 
-// Drop leaves out the frames of a type. What announces them stays.
+// Drop removes the frames of type t in an interval, but keeps their headers and metadata.
 func Drop(t Type, in Interval) Transform {
 	return stateless(func(p *Packet) bool { return p.Type != t || !p.Frame() || !in.Contains(p.Due) })
 }
 
-// Late makes a track that comes later, its sequence header too. The metadata still announces it.
+// Late withholds a track, including its sequence header, until d. The metadata still announces it.
 func Late(t Type, d time.Duration) Transform {
 	return func(src iter.Seq[Packet]) iter.Seq[Packet] {
 		return func(yield func(Packet) bool) {
@@ -100,8 +100,8 @@ func Late(t Type, d time.Duration) Transform {
 	}
 }
 
-// Keep sends n of every m video frames: another frame rate. Keyframes always stay. Pictures that were predicted from
-// dropped ones will not decode well; this is for what looks at times.
+// Keep lowers the frame rate by keeping n of every m video frames, plus all keyframes. The result
+// does not decode correctly, so it is only for testing timing.
 func Keep(n, m int, in Interval) Transform {
 	return each(func() func(*Packet) bool {
 		i := -1
@@ -115,8 +115,8 @@ func Keep(n, m int, in Interval) Transform {
 	})
 }
 
-// Thin drops each video frame that is no keyframe with the given probability: a variable frame rate. The same seed
-// drops the same frames.
+// Thin simulates a variable frame rate by dropping each video frame other than a keyframe with the
+// given probability. The same seed drops the same frames.
 func Thin(probability float64, seed uint64, in Interval) Transform {
 	return each(func() func(*Packet) bool {
 		random := rand.New(rand.NewPCG(seed, 0))
@@ -129,21 +129,21 @@ func Thin(probability float64, seed uint64, in Interval) Transform {
 	})
 }
 
-// Thaw says how a frozen encoder comes back.
+// Thaw is the way in which a frozen encoder resumes.
 type Thaw int
 
-// The ways to come back.
+// The ways to resume.
 const (
-	// ClockStopped goes on where it stopped: the times have no gap (a paused encoder).
+	// ClockStopped resumes with no gap in the timestamps, like a paused encoder.
 	ClockStopped Thaw = iota
-	// ClockRan goes on with times as late as it is (a capture device that hung).
+	// ClockRan resumes with a gap in the timestamps, like a capture device that hung.
 	ClockRan
-	// Backlog sends at once what it could not send (a process that was stopped, a network that was down). Nothing is
-	// lost, and the times have no gap.
+	// Backlog sends the delayed packets at once, like a suspended process or a network outage.
+	// Nothing is lost, and the timestamps have no gap.
 	Backlog
 )
 
-// Freeze sends nothing for a while from a moment on.
+// Freeze stops sending at the given time, for the given length.
 func Freeze(at, length time.Duration, thaw Thaw) Transform {
 	return stateless(func(p *Packet) bool {
 		switch {
@@ -160,11 +160,12 @@ func Freeze(at, length time.Duration, thaw Thaw) Transform {
 	})
 }
 
-// Lag sends a track's frames later than their times say, behind the other's: bad interleaving.
+// Lag delays sending one track's frames without changing their timestamps, which simulates bad
+// interleaving.
 func Lag(t Type, by time.Duration) Transform {
 	return func(src iter.Seq[Packet]) iter.Seq[Packet] {
 		return func(yield func(Packet) bool) {
-			var late []Packet // due by in the order that they came
+			var late []Packet // in order of Due
 			release := func(now time.Duration) bool {
 				for len(late) > 0 && late[0].Due <= now {
 					if !yield(late[0]) {
@@ -194,7 +195,8 @@ func Lag(t Type, by time.Duration) Transform {
 	}
 }
 
-// Empty puts a tag without data behind every n-th frame of a type: what some encoders send as a sign of life.
+// Empty inserts an empty tag after every nth frame of type t, as some encoders do to keep the
+// connection alive.
 func Empty(t Type, n int) Transform {
 	return func(src iter.Seq[Packet]) iter.Seq[Packet] {
 		return func(yield func(Packet) bool) {
@@ -216,7 +218,7 @@ func Empty(t Type, n int) Transform {
 	}
 }
 
-// Until ends the sequence: nothing that is due at d or later is sent.
+// Until ends the sequence before the first packet that is due at or after d.
 func Until(d time.Duration) Transform {
 	return func(src iter.Seq[Packet]) iter.Seq[Packet] {
 		return func(yield func(Packet) bool) {
@@ -229,13 +231,15 @@ func Until(d time.Duration) Transform {
 	}
 }
 
-// Chain sends one sequence after another over the same connection, as an encoder does whose settings change: the next
-// begins, with its head, where the one before it ended. All but the last must end (see Until).
+// Chain concatenates sequences, like an encoder that changes its settings on one connection. Each
+// starts, with its headers, where the previous one ended. All but the last must be finite (see
+// Until).
 func Chain(seqs ...iter.Seq[Packet]) iter.Seq[Packet] {
 	return func(yield func(Packet) bool) {
 		var base, end Packet
 		for _, seq := range seqs {
-			var step time.Duration // between the last two moments: how long the last frame lasts
+			// the last interval between packets, used as the last frame's duration
+			var step time.Duration
 			for p := range seq {
 				p.Due += base.Due
 				p.Time += base.Time

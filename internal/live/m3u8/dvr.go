@@ -12,13 +12,14 @@ type Past struct {
 	Rendition media.RenditionID
 	// Segments are numbered consecutively. At least one is needed.
 	Segments []live.MergedSegment
-	Ended    bool // nothing will follow
+	Ended    bool // adds EXT-X-ENDLIST
 }
 
 // AppendPast appends a media playlist without parts.
 func AppendPast(dst []byte, p *Past) []byte {
-	// EXT-X-MAP needs version 6 and EXT-X-GAP version 8 (Apple, "About the EXT-X-VERSION tag"); players refuse what
-	// is newer than they, so it says no more than it must (the draft, section 6.2.1).
+	// EXT-X-MAP needs version 6 and EXT-X-GAP version 8 (Apple, "About the EXT-X-VERSION tag").
+	// Players reject versions that they do not know, so declare the lowest possible (the draft,
+	// section 6.2.1).
 	version, target := 6, live.TargetDuration
 	for _, s := range p.Segments {
 		if isGap(s.Segment) {

@@ -10,24 +10,24 @@ import (
 	"shoal/internal/media"
 )
 
-// What every live's playlists say.
+// Values that are the same in all live playlists.
 const (
-	// HoldBack is three target durations, the least that is allowed (the draft, section 4.4.3.8).
+	// HoldBack is three target durations, the minimum allowed (the draft, section 4.4.3.8).
 	HoldBack = 3 * live.TargetDuration
-	// SkipUntil is six target durations, the least that is allowed (the draft, section 4.4.3.8).
+	// SkipUntil is six target durations, the minimum allowed (the draft, section 4.4.3.8).
 	SkipUntil = 6 * live.TargetDuration
 	// PartsFor is how far from the playlist's end parts are listed (the draft, section 6.2.2).
 	PartsFor = 3 * live.TargetDuration
 )
 
-// Media is what a low-latency media playlist says.
+// Media describes a low-latency media playlist.
 type Media struct {
-	// Window is the rendition's: its segments have consecutive numbers.
+	// Window holds the rendition's segments, which must have consecutive numbers.
 	Window *live.Window
-	// PartHoldBack is how far from the end a player should stay; three part targets at least, which also stand
-	// where it is less.
+	// PartHoldBack is how far from the end players should stay. It is raised to at least three part
+	// targets.
 	PartHoldBack time.Duration
-	// Reports tell of the live's other renditions.
+	// Reports describe the stream's other renditions.
 	Reports []Report
 	// SharedPartTarget, if not zero, replaces the window's part target in PART-HOLD-BACK. All
 	// variants of a multivariant playlist must have the same EXT-X-SERVER-CONTROL (section 6.2.4).
@@ -36,22 +36,23 @@ type Media struct {
 	NoParts bool
 }
 
-// Report is where another rendition of the live ends (EXT-X-RENDITION-REPORT).
+// Report gives the end of another rendition's playlist (EXT-X-RENDITION-REPORT).
 type Report struct {
 	URI     string
-	Segment uint64 // the last that its playlist lists, complete or not
-	Part    int    // the last part of it; negative if it has none
+	Segment uint64 // the last listed segment, complete or not
+	Part    int    // its last part; negative if it has none
 }
 
 // AppendMedia appends a low-latency media playlist.
 func AppendMedia(dst []byte, m *Media) []byte { return m.append(dst, 0) }
 
-// AppendDelta appends a playlist delta update (the draft, section 6.2.5.1), or nothing and false where the whole
-// playlist must be sent: when no segment is old enough to be skipped, and when the live has ended.
+// AppendDelta appends a playlist delta update (the draft, section 6.2.5.1). It appends nothing and
+// returns false if no segment is old enough to skip or the stream has ended. The whole playlist
+// must then be sent.
 //
-// Of what is skipped, neither EXT-X-MAP nor EXT-X-DISCONTINUITY is repeated: both are tags of the segments that
-// EXT-X-SKIP stands for (section 4.4.5.2), and a client takes them from the playlist that it has (section 6.3.7);
-// EXT-X-DISCONTINUITY-SEQUENCE belongs to the first skipped segment, as EXT-X-MEDIA-SEQUENCE does.
+// EXT-X-MAP and EXT-X-DISCONTINUITY tags of skipped segments are not repeated, because EXT-X-SKIP
+// replaces them (section 4.4.5.2) and the client has them in its previous playlist (section 6.3.7).
+// EXT-X-MEDIA-SEQUENCE and EXT-X-DISCONTINUITY-SEQUENCE refer to the first skipped segment.
 func AppendDelta(dst []byte, m *Media) ([]byte, bool) {
 	n := skippable(m.Window)
 	if n == 0 {
@@ -60,14 +61,14 @@ func AppendDelta(dst []byte, m *Media) ([]byte, bool) {
 	return m.append(dst, n), true
 }
 
-// CanSkip says whether there is a delta update of a window's playlist.
+// CanSkip reports whether a window's playlist has a delta update.
 func CanSkip(w *live.Window) bool { return skippable(w) > 0 }
 
-// skippable counts the segments that lie wholly before the skip boundary. It is measured from the end of the last
-// complete segment (the draft, section 6.2.5.1).
+// skippable counts the segments that end before the skip boundary, which is measured from the end
+// of the last complete segment (the draft, section 6.2.5.1).
 func skippable(w *live.Window) int {
 	if w.Ended {
-		return 0 // _HLS_skip is ignored then (section 6.2.5.1)
+		return 0 // _HLS_skip must be ignored (section 6.2.5.1)
 	}
 	n := len(w.Segments)
 	if !w.Last().Complete {
@@ -84,10 +85,11 @@ func skippable(w *live.Window) int {
 	return n
 }
 
-// append writes the playlist without its first segments.
+// append appends the playlist, omitting the first skip segments.
 func (m *Media) append(dst []byte, skip int) []byte {
 	w := m.Window
-	// EXT-X-SKIP needs version 9 (the draft, section 8); a playlist and its updates say the same.
+	// EXT-X-SKIP needs version 9 (the draft, section 8), and a playlist must declare the same
+	// version as its delta updates.
 	dst = appendHead(dst, 9, live.TargetDuration)
 	dst = append(dst, "#EXT-X-SERVER-CONTROL:CAN-BLOCK-RELOAD=YES,PART-HOLD-BACK="...)
 	dst = appendPartHoldBack(dst, m.PartHoldBack, cmp.Or(m.SharedPartTarget, w.PartTarget))
@@ -137,11 +139,12 @@ func (m *Media) append(dst []byte, skip int) []byte {
 	return dst
 }
 
-// AppendClassic appends a media playlist for players that know no parts: segments merged from keyframe to
-// keyframe. It appends nothing and says false while there is none to list.
+// AppendClassic appends a media playlist for players that do not support parts, with segments
+// merged from keyframe to keyframe. It appends nothing and returns false if there is no segment to
+// list yet.
 //
-// A segment is listed when something follows it, a part later than it could be: players of PeerTube look up its hash, maybe
-// on another node, where it must be known by then.
+// A segment is listed only once the next has a part. PeerTube's players look up its hash, possibly
+// on another node, which must have it by then.
 func AppendClassic(dst []byte, w *live.Window) ([]byte, bool) {
 	segments := w.Classic()
 	if len(segments) == 0 {
@@ -150,7 +153,7 @@ func AppendClassic(dst []byte, w *live.Window) ([]byte, bool) {
 	return AppendPast(dst, &Past{Rendition: w.Rendition, Segments: segments, Ended: w.Ended}), true
 }
 
-// appendHead begins a playlist. The target duration is written in whole seconds, rounded up.
+// appendHead starts a playlist. The target duration is rounded up to whole seconds.
 func appendHead(dst []byte, version int, target time.Duration) []byte {
 	dst = append(dst, "#EXTM3U\n#EXT-X-VERSION:"...)
 	dst = strconv.AppendInt(dst, int64(version), 10)
@@ -163,12 +166,13 @@ func appendSequences(dst []byte, first *media.Segment) []byte {
 	return appendNumbers(dst, first.Number, first.DiscontinuitySequence, first.Discontinuity)
 }
 
-// appendNumbers writes both sequence numbers of a first segment, also where they are 0: a playlist that loses segments
-// must have them (the draft, section 6.2.2).
+// appendNumbers appends the first segment's media and discontinuity sequence numbers. A playlist
+// that drops segments needs both even when they are 0 (the draft, section 6.2.2).
 func appendNumbers(dst []byte, number, discontinuities uint64, cut bool) []byte {
 	dst = append(dst, "#EXT-X-MEDIA-SEQUENCE:"...)
 	dst = strconv.AppendUint(dst, number, 10)
-	// The header counts the discontinuities that are no longer listed; that of the first segment still is.
+	// The tag counts only discontinuities that are no longer listed, which excludes the first
+	// segment's own.
 	gone := discontinuities
 	if cut && gone > 0 {
 		gone--
@@ -178,8 +182,8 @@ func appendNumbers(dst []byte, number, discontinuities uint64, cut bool) []byte 
 	return append(dst, '\n')
 }
 
-// firstWithParts is the index of the first segment whose parts are listed: one of which something lies within PartsFor
-// of the end. A segment has all its parts or none, since players count them to number them.
+// firstWithParts returns the index of the first segment that ends within PartsFor of the playlist's
+// end. A segment's parts are listed all or not at all, because players number them by counting.
 func firstWithParts(w *live.Window) int {
 	i := len(w.Segments)
 	for after := time.Duration(0); i > 0 && after < PartsFor; i-- {
@@ -188,7 +192,8 @@ func firstWithParts(w *live.Window) int {
 	return i
 }
 
-// appendOpening writes the tags that stand before a segment and its parts. epoch and index name its init.
+// appendOpening appends the tags that precede a segment and its parts. epoch and index name its
+// init segment.
 func appendOpening(dst []byte, r media.RenditionID, s *media.Segment, before *media.Init, epoch media.Epoch, index uint32) []byte {
 	if s.Discontinuity {
 		dst = append(dst, "#EXT-X-DISCONTINUITY\n"...)

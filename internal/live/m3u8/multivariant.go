@@ -8,14 +8,16 @@ import (
 // Variant is an entry of a multivariant playlist (EXT-X-STREAM-INF).
 type Variant struct {
 	URI string
-	// Bandwidth is the highest bit rate of a segment, in bit/s; Average that of all, 0 if not known.
+	// Bandwidth is the peak segment bit rate and Average the mean, in bit/s. Average is 0 if
+	// unknown.
 	Bandwidth, Average int
 	Codecs             string  // RFC 6381
-	Width, Height      int     // in pixels; 0 if not known or without video
-	FrameRate          float64 // per second; 0 if not known or without video
+	Width, Height      int     // in pixels; 0 if unknown or audio only
+	FrameRate          float64 // frames per second; 0 if unknown or audio only
 }
 
-// AppendMultivariant appends a multivariant playlist of variants in the given order: players start with the first.
+// AppendMultivariant appends a multivariant playlist with the variants in the given order. Players
+// start with the first.
 func AppendMultivariant(dst []byte, variants ...Variant) []byte {
 	dst = append(dst, multivariantHead...)
 	for i := range variants {
@@ -24,16 +26,16 @@ func AppendMultivariant(dst []byte, variants ...Variant) []byte {
 	return dst
 }
 
-// What a multivariant playlist, and an entry of it, begin with.
+// Prefixes of a multivariant playlist and of each entry.
 const (
 	multivariantHead = "#EXTM3U\n#EXT-X-VERSION:6\n"
 	streamInf        = "#EXT-X-STREAM-INF:"
 )
 
-// append appends the entry, on a pathway if that has a name.
+// append appends the variant's entry, for the pathway on if that has an ID.
 func (v *Variant) append(dst []byte, on *Pathway) []byte {
 	dst = append(append(dst, streamInf...), "BANDWIDTH="...)
-	// Zero would say that the variant costs nothing: players that divide by it fail.
+	// Never write zero, because some players divide by the bandwidth.
 	dst = strconv.AppendInt(dst, int64(max(v.Bandwidth, v.Average, 1)), 10)
 	if v.Average > 0 {
 		dst = append(dst, ",AVERAGE-BANDWIDTH="...)

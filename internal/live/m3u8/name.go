@@ -8,7 +8,7 @@ import (
 	"shoal/internal/media"
 )
 
-// What a Name is the name of.
+// The kinds of media files.
 const (
 	InitFile Sort = iota + 1
 	SegmentFile
@@ -16,23 +16,23 @@ const (
 	MergedFile // the concatenation of two or more segments
 )
 
-// Sort is a sort of media file.
+// Sort is a kind of media file.
 type Sort uint8
 
-// Name is the name of a media file of a live. Names of one live differ in their last path element already, so that the
-// viewers' mesh, recordings and other nodes can use them without a folder:
+// Name is the file name of a stream's init segment, segment or part. It is unique within the
+// stream, so the viewer mesh, recordings and other nodes can use it without a directory:
 //
-//	main-7-init0.mp4      init 0 of epoch 7
-//	main-7-123.mp4        segment 123
-//	main-7-123.4.mp4      part 4 of it
-//	main-7-123x4.mp4      segments 123 to 126
-//	main-7.2.node-123.mp4 segment 123 of a provisional epoch
+//	main-7-init0.mp4        init segment 0 of epoch 7
+//	main-7-123.mp4          segment 123
+//	main-7-123.4.mp4        part 4 of segment 123
+//	main-7-123x4.mp4        segments 123 to 126
+//	main-7.2.node-123.mp4   segment 123 of a provisional epoch
 type Name struct {
 	Sort      Sort
 	Rendition media.RenditionID // letters and digits
 	Epoch     media.Epoch
-	Number    uint64 // media sequence number; of an init, its index in the epoch
-	Part      uint32 // of a part, its number in the segment; of a MergedFile, how many segments
+	Number    uint64 // media sequence number, or an init's index in the epoch
+	Part      uint32 // a part's number in its segment, or a MergedFile's segment count
 }
 
 // MaxMerged is the most segments in a MergedFile: about a minute.
@@ -58,8 +58,8 @@ func (n Name) Split() []Name {
 	return all
 }
 
-// Append appends the name's text. The epoch's node must be made of unreserved characters of a URI (RFC 3986, section
-// 2.3), the rendition of letters and digits.
+// Append appends the name to dst. The epoch's node must consist of unreserved URI characters (RFC
+// 3986, section 2.3), and the rendition of letters and digits.
 func (n Name) Append(dst []byte) []byte {
 	dst = append(dst, n.Rendition...)
 	dst = append(dst, '-')
@@ -79,12 +79,12 @@ func (n Name) Append(dst []byte) []byte {
 	return append(dst, extension...)
 }
 
-// String is the name's text.
+// String returns the file name.
 func (n Name) String() string { return string(n.Append(nil)) }
 
 const extension = ".mp4"
 
-// appendEpoch appends what media.Epoch.String gives, without its allocation.
+// appendEpoch is like media.Epoch.String but does not allocate.
 func appendEpoch(dst []byte, e media.Epoch) []byte {
 	dst = strconv.AppendUint(dst, e.N, 10)
 	if e.P != 0 {
@@ -96,8 +96,8 @@ func appendEpoch(dst []byte, e media.Epoch) []byte {
 	return dst
 }
 
-// ParseName reads the text of a name, and nothing but what Append writes: one file has one address, so that caches
-// hold it once. The name shares the text's memory.
+// ParseName is the inverse of Append. It accepts no other spelling, so that each file has one URL
+// and is cached once. The result's strings alias s.
 func ParseName(s string) (n Name, ok bool) {
 	s, ok = strings.CutSuffix(s, extension)
 	if !ok {
@@ -108,7 +108,7 @@ func ParseName(s string) (n Name, ok bool) {
 		return Name{}, false
 	}
 	n.Rendition = media.RenditionID(rendition)
-	// A node's name may hold dashes: the last one is ours.
+	// A node ID may contain dashes, so split at the last one.
 	at := strings.LastIndexByte(s, '-')
 	if at < 0 {
 		return Name{}, false
@@ -156,7 +156,7 @@ func parseEpoch(s string) (e media.Epoch, ok bool) {
 	return e, ok && n > 0
 }
 
-// ParseNumber reads a decimal integer of 0 to limit in its only form: no sign, no leading zero.
+// ParseNumber parses a decimal integer from 0 to limit, with no sign or leading zeros.
 func ParseNumber(s string, limit uint64) (n uint64, ok bool) {
 	if s == "" || len(s) > 1 && s[0] == '0' {
 		return 0, false
@@ -171,7 +171,7 @@ func ParseNumber(s string, limit uint64) (n uint64, ok bool) {
 	return n, n <= limit
 }
 
-// IsRendition says whether a text can be the name of a rendition.
+// IsRendition reports whether s is a valid rendition name.
 func IsRendition(s string) bool { return alphanumeric(s) }
 
 func alphanumeric(s string) bool {

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// appendSeconds writes a duration in seconds, cut off (not rounded) at whole microseconds. Cutting off keeps the order:
-// what is no longer than PART-TARGET does not print longer; and the parts of a segment, twelve or so, sum to its EXTINF
-// within as many microseconds.
+// appendSeconds appends a duration in seconds, truncated to microseconds. Truncation preserves
+// order, so a part never appears longer than PART-TARGET. The dozen or so parts of a segment add up
+// to its EXTINF within as many microseconds.
 func appendSeconds(dst []byte, d time.Duration) []byte {
 	micros := int64(max(d, 0) / time.Microsecond)
 	dst = strconv.AppendInt(dst, micros/1e6, 10)
@@ -21,8 +21,9 @@ func appendSeconds(dst []byte, d time.Duration) []byte {
 	}
 }
 
-// appendPartHoldBack writes PART-HOLD-BACK in whole milliseconds: at least three times the part target (the draft,
-// section 4.4.3.8) also to a player that computes in floating point, to which 3.15 is less than three times 1.05.
+// appendPartHoldBack appends PART-HOLD-BACK, rounded up to milliseconds. It must be at least three
+// times the part target (the draft, section 4.4.3.8), even in a player's floating-point arithmetic,
+// where 3.15 is less than 3 * 1.05.
 func appendPartHoldBack(dst []byte, d, target time.Duration) []byte {
 	d = max(d, 3*target)
 	millis := int64((d + time.Millisecond - 1) / time.Millisecond)

@@ -5,16 +5,17 @@ import (
 	"strconv"
 )
 
-// Pathway is one of several places that have the same variants (the draft, section 7).
+// Pathway is one of several servers that offer the same variants (the draft, section 7).
 type Pathway struct {
-	ID   string // by IsPathway
-	Base string // put before the variants' URIs; "" for the place of the playlist itself
+	ID   string // must satisfy IsPathway
+	Base string // prefix for the variants' URIs; "" for the playlist's own server
 }
 
-// MaxPathway is the most bytes that a pathway's name may have.
+// MaxPathway is the maximum length of a pathway ID in bytes.
 const MaxPathway = 64
 
-// IsPathway says whether a text may name a pathway (the draft, section 4.4.6.6: letters, digits, dot, dash, underscore).
+// IsPathway reports whether s is a valid pathway ID: letters, digits, dots, dashes and underscores
+// (the draft, section 4.4.6.6).
 func IsPathway(s string) bool {
 	for i := range len(s) {
 		if c := s[i]; !isAlphanumeric(c) && c != '-' && c != '.' && c != '_' {
@@ -24,9 +25,10 @@ func IsPathway(s string) bool {
 	return s != "" && len(s) <= MaxPathway
 }
 
-// AppendSteered appends a multivariant playlist whose variants are at several places. Players that know content steering
-// start with the first pathway and ask at server, a URI, which to take; to others the places are redundant streams in the
-// given order. The pathways have different IDs; there is at least one.
+// AppendSteered appends a multivariant playlist that lists the variants on each pathway. Players
+// that support content steering start with the first pathway, and request the steering manifest
+// from the URI server. Others treat the pathways as redundant streams, in order. There must be at
+// least one pathway, and their IDs must differ.
 func AppendSteered(dst []byte, server string, pathways []Pathway, variants ...Variant) []byte {
 	dst = appendSteering(dst, server, pathways)
 	for i := range pathways {
@@ -45,15 +47,16 @@ func appendSteering(dst []byte, server string, pathways []Pathway) []byte {
 	return append(pathways[0].append(dst), '\n')
 }
 
-// append appends the attribute that names the pathway.
+// append appends the PATHWAY-ID attribute.
 func (p *Pathway) append(dst []byte) []byte {
 	dst = append(dst, `,PATHWAY-ID="`...)
 	dst = append(dst, p.ID...)
 	return append(dst, '"')
 }
 
-// AppendPathways appends a multivariant playlist that AppendMultivariant has written, here or on another node, as AppendSteered
-// would have. Any other text is refused, and so is one whose variants are not beside it: then nothing is appended.
+// AppendPathways converts the output of AppendMultivariant, possibly from another node, to that of
+// AppendSteered. It appends nothing and returns false for any other text, or if a variant's URI is
+// not in the playlist's directory.
 func AppendPathways(dst, playlist []byte, server string, pathways []Pathway) ([]byte, bool) {
 	variants, ok := bytes.CutPrefix(playlist, []byte(multivariantHead))
 	if !ok || len(variants) == 0 {
@@ -79,7 +82,7 @@ func AppendPathways(dst, playlist []byte, server string, pathways []Pathway) ([]
 	return dst, true
 }
 
-// cutVariant takes the two lines of the first entry.
+// cutVariant splits off the two lines of the first entry.
 func cutVariant(playlist []byte) (attributes, uri, rest []byte, ok bool) {
 	attributes, rest, ok = bytes.Cut(playlist, []byte("\n"))
 	if ok {
@@ -90,9 +93,9 @@ func cutVariant(playlist []byte) (attributes, uri, rest []byte, ok bool) {
 
 // Manifest is a steering manifest (the draft, section 7.2).
 type Manifest struct {
-	TTL    int    // seconds until a player asks again
-	Reload string // the URI that it asks then: without what JSON must escape
-	// Priority are pathways by IsPathway, the best first. Those that are not named are not taken.
+	TTL    int    // seconds until the player reloads the manifest
+	Reload string // the URI to reload; must need no JSON escaping
+	// Priority lists pathway IDs, best first. Players do not use pathways that are missing from it.
 	Priority []string
 }
 

@@ -2,15 +2,16 @@ package m3u8
 
 import "bytes"
 
-// TokenKey is the name of the query parameter that admits a viewer to media that is not public, as PeerTube's players
-// and API have it.
+// TokenKey is the query parameter that carries the access token for non-public media. The name is
+// PeerTube's.
 const TokenKey = "videoFileToken"
 
-// MaxToken is the most bytes that a token may have: a playlist of hours repeats it some thousand times.
+// MaxToken is the maximum length of a token in bytes. A long playlist repeats it thousands of
+// times.
 const MaxToken = 512
 
-// IsToken says whether a text may be put behind TokenKey in a playlist's URIs as it is: it needs no escaping there, in a
-// query (RFC 3986, section 3.4) and in a quoted string (the draft, section 4.2).
+// IsToken reports whether s can be used as a token without escaping, both in a query (RFC 3986,
+// section 3.4) and in a quoted string (the draft, section 4.2).
 func IsToken(s string) bool {
 	for i := range len(s) {
 		if c := s[i]; !isAlphanumeric(c) && c != '-' && c != '.' && c != '_' && c != '~' && c != '%' {
@@ -20,9 +21,9 @@ func IsToken(s string) bool {
 	return s != "" && len(s) <= MaxToken
 }
 
-// AppendToken appends a playlist in which every URI, those in tags' URI attributes too, has the token in its query. The
-// URIs must have no fragment, the token must be one by IsToken. It looks at every byte once or twice, and at nothing
-// that a playlist of this package does not have: URI lines, and tags with a URI attribute.
+// AppendToken appends a copy of playlist with the token added to the query of every URI, including
+// those in tags' attributes. The URIs must have no fragment, and the token must satisfy IsToken. It
+// takes linear time, and handles only the syntax that this package writes.
 func AppendToken(dst, playlist []byte, token string) []byte {
 	for len(playlist) > 0 {
 		line := playlist
@@ -56,7 +57,8 @@ var (
 	server = []byte("SERVER-")
 )
 
-// appendTag appends a tag. Quotes come in pairs, and nothing between them is an attribute's name.
+// appendTag appends a tag, adding the token to its URI attributes. It does not look for attribute
+// names inside quoted strings.
 func appendTag(dst, line []byte, token string) []byte {
 	for {
 		open := bytes.IndexByte(line, '"')
@@ -79,8 +81,8 @@ func appendTag(dst, line []byte, token string) []byte {
 	}
 }
 
-// isURIAttribute says whether what stands before a quoted string ends with the name URI or SERVER-URI: "#EXT-X-MAP:URI=",
-// ",URI=".
+// isURIAttribute reports whether the text before a quoted string ends with the attribute name URI
+// or SERVER-URI, as in "#EXT-X-MAP:URI=" or ",URI=".
 func isURIAttribute(before []byte) bool {
 	before, ok := bytes.CutSuffix(before, named)
 	if !ok {

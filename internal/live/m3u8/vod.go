@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// File is a recorded file: an init segment, and behind it segments that are listed by their byte ranges.
+// File is a recorded file: an init segment followed by segments, which are listed as byte ranges.
 type File struct {
 	URI      string
-	InitSize int64 // the file's first bytes
+	InitSize int64 // size of the init segment at the start of the file
 	Segments []Span
 	// InitURI, if set, is the file that has the init segment, which this one then lacks.
 	InitURI string
@@ -21,20 +21,21 @@ type File struct {
 
 // Span is a segment of a File.
 type Span struct {
-	Offset, Size int64 // without media (Size 0) it is a gap
+	Offset, Size int64 // a Size of 0 is a gap
 	Duration     time.Duration
 	Date         time.Time // of its start
-	// Discontinuity says that the segment does not go on from what was before.
+	// Discontinuity is set if the segment does not continue the previous one.
 	Discontinuity bool
-	Independent   bool // a decoder may start at its first frame
+	Independent   bool // starts with a keyframe
 }
 
-// AppendVOD appends the media playlist of a recording: files one behind the other, whole and finished. Files without
-// segments are left out. It appends nothing and says false if no segment has media. The target
+// AppendVOD appends the media playlist of a finished recording, with its files in order. It skips
+// files without segments. If no segment has media, it appends nothing and returns false. The target
 // duration covers at least longest, so that renditions can share one.
 func AppendVOD(dst []byte, files []File, longest time.Duration) ([]byte, bool) {
-	// EXT-X-MAP needs version 6 and EXT-X-GAP version 8 (Apple, "About the EXT-X-VERSION tag"); players refuse what
-	// is newer than they, so it says no more than it must (the draft, section 6.2.1).
+	// EXT-X-MAP needs version 6 and EXT-X-GAP version 8 (Apple, "About the EXT-X-VERSION tag").
+	// Players reject versions that they do not know, so declare the lowest possible (the draft,
+	// section 6.2.1).
 	version, independent, any := 6, true, false
 	for i := range files {
 		for j := range files[i].Segments {
@@ -51,7 +52,7 @@ func AppendVOD(dst []byte, files []File, longest time.Duration) ([]byte, bool) {
 	if !any {
 		return dst, false
 	}
-	// What is below a microsecond is not written either.
+	// Durations are truncated to microseconds in the playlist too.
 	dst = appendHead(dst, version, max(longest.Truncate(time.Microsecond), time.Second))
 	dst = append(appendNumbers(dst, 0, 0, false), "#EXT-X-PLAYLIST-TYPE:VOD\n"...)
 	if independent {
@@ -84,8 +85,8 @@ func (f *File) appendSpan(dst []byte, s *Span) []byte {
 	dst = appendDate(dst, s.Date)
 	if size == 0 {
 		dst = append(dst, "#EXT-X-GAP\n"...)
-		// A gap needs an address all the same. A player that does not know the tag loads the init again, which has
-		// nothing to play; without a range it would load the whole file.
+		// A gap still needs a URI. A player that ignores the tag then reloads the init segment,
+		// which is harmless. Without a range it would load the whole file.
 		size, offset = f.InitSize, 0
 	}
 	dst = appendExtinf(dst, s.Duration)

@@ -3,27 +3,31 @@ package vitals
 import "slices"
 
 const (
-	// limitSpan is over how many seconds the bit rate is held against the limit, as ingest does.
+	// limitSpan is the number of seconds over which the bit rate is compared with the limit, as in
+	// ingest.
 	limitSpan = 10
 	// A rate of earlyExcess times the limit is judged after only earlySpan seconds, so that the
 	// warning appears before the encoder is disconnected.
 	earlySpan, earlyExcess = 2, 1.5
-	// usualSpan is how many seconds say what the bit rate usually is, usualLeast how many at least.
+	// The usual bit rate is the median of the last usualSpan seconds, and needs at least
+	// usualLeast.
 	usualSpan, usualLeast = 60, 20
-	// fallSpan is for how many seconds the bit rate must be low.
+	// fallSpan is the number of seconds for which the bit rate must be low.
 	fallSpan = 3
-	// The bit rate has fallen below 40 % of the usual, and has recovered above 60 %: as much as one second alone may have.
+	// The bit rate has collapsed if it is below 40 % of the usual rate and no single second reaches
+	// 60 %. It has recovered at 60 %.
 	fallen, recovered = 0.4, 0.6
-	// fallLeast is the usual rate, in bit/s, below which nothing can collapse.
+	// fallLeast is the lowest usual rate, in bit/s, for which a collapse is reported.
 	fallLeast = 32_000
-	// acceptance is after how many seconds a low rate is the usual one.
+	// acceptance is the number of seconds after which a low rate becomes the usual one.
 	acceptance = 120
-	// lateBy is how far media time must have fallen behind for frames to be late, in milliseconds.
+	// lateBy is how far media time must fall behind, in milliseconds, for frames to count as late.
 	lateBy = 1000
 )
 
-// rate is the bit rate of the n seconds that end with the open one, in bit/s: by the time that passed, or by media time if
-// that is more: what was held up and then comes at once is no higher rate.
+// rate returns the bit rate of the last n seconds, including the open one, in bit/s. It divides by
+// the elapsed time or the media time, whichever is longer, so that a burst after a stall does not
+// look like a high rate.
 func (s *seconds) rate(n, began int64) float64 {
 	time := float64(n)
 	if from, ok := s.position(s.last-n, began); ok {
@@ -33,8 +37,8 @@ func (s *seconds) rate(n, began int64) float64 {
 	return float64(s.sum(n).bytes*8) / time
 }
 
-// position is how far media time had come by the end of a second, in milliseconds, on a clock of its own: it stands still
-// while nothing comes. It is not known before a run began.
+// position returns the media time at the end of second n, in milliseconds from an arbitrary origin.
+// It does not advance while nothing arrives, and is unknown before the run began.
 func (s *seconds) position(n, began int64) (ms int64, ok bool) {
 	for ; n >= began && n > s.last-span; n-- {
 		if lead := s.at(n).lead; lead != none {
@@ -44,14 +48,14 @@ func (s *seconds) position(n, began int64) (ms int64, ok bool) {
 	return 0, false
 }
 
-// fall watches whether the bit rate collapses.
+// fall detects a collapse of the bit rate.
 type fall struct {
-	usual float64 // before it did; 0 while it has not
-	since int64   // the second in which it did
+	usual float64 // the rate before the collapse; 0 if there is none
+	since int64   // the second in which it collapsed
 }
 
-// look says whether the bit rate is low in the open second, and how much it is and was. first is the first whole second
-// since the encoder connected, first of the run or not.
+// look reports whether the bit rate has collapsed as of the open second, and returns the current
+// and usual rates. first is the first whole second since the encoder connected.
 func (f *fall) look(s *seconds, first int64) (low bool, actual, usual float64) {
 	actual = float64(s.sum(fallSpan).bytes) * 8 / fallSpan
 	if f.usual > 0 {
@@ -81,7 +85,7 @@ func (f *fall) look(s *seconds, first int64) (low bool, actual, usual float64) {
 	return true, actual, usual
 }
 
-// late says whether what comes is late, or nothing comes.
+// late reports whether media is arriving late or not at all.
 func (s *seconds) late(began int64) bool {
 	n := min(s.last-began+1, usualSpan)
 	if n <= fallSpan {

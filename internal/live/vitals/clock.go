@@ -1,18 +1,20 @@
 package vitals
 
 const (
-	// driftSpan and driftLeast are over how many seconds a clock is measured; edge is how many of them make up the
-	// beginning, the middle and the end.
+	// Drift is measured over driftLeast to driftSpan seconds, by comparing edge seconds each at the
+	// start, the middle and the end.
 	driftSpan, driftLeast, edge = 60, 30, 10
-	// settling is how many seconds of a run are left out: encoders begin with what they had kept.
+	// settling is the number of seconds ignored at the start of a run, when encoders send buffered
+	// media.
 	settling = 3
-	// A clock is wrong if it is off by so much of the time, in percent, and by so many milliseconds: the network's delay
-	// changes by less, unless it cannot carry the stream.
+	// Drift is reported if it reaches both this percentage and this many milliseconds. Network
+	// delay varies by less, unless the network cannot carry the stream.
 	driftPercent, driftMillis = 1.0, 500
 )
 
-// drift measures media time against the time that passed, over the seconds up to the open one, of a run that began in the
-// given second. It gives milliseconds (ahead is positive) and percent, and whether there was enough to measure.
+// drift compares media time with elapsed time, up to the open second, for a run that started in the
+// second began. It returns the difference in milliseconds and in percent, positive if media time is
+// ahead. ok is false if there is too little data.
 func (s *seconds) drift(began int64) (ms, percent float64, ok bool) {
 	n := min(s.last-began-settling+1, driftSpan)
 	if n < driftLeast {
@@ -24,8 +26,8 @@ func (s *seconds) drift(began int64) (ms, percent float64, ok bool) {
 		return 0, 0, false
 	}
 	all, first := float64(tail)-float64(head), float64(middle)-float64(head)
-	// A clock that is wrong is so all the time. A step (an encoder that paused, a network that became slower) falls into
-	// one half, and is none.
+	// Real drift is spread over both halves. A step, such as a pause or a change in network delay,
+	// falls into only one.
 	if share := first / all; all == 0 || share < 0.25 || share > 0.75 {
 		return 0, 0, true
 	}

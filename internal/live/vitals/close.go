@@ -3,24 +3,27 @@ package vitals
 import "time"
 
 const (
-	// Frames are missing if 1 % of the last 10 s is, in three seconds of them at least, or 10 % at once. When a rate changes,
-	// up to 5 % seem to be missing in two seconds.
+	// Missing frames are reported at 1 % of the last 10 s if they are spread over at least three
+	// seconds, and always at 10 %. A change of frame rate can look like up to 5 % missing over two
+	// seconds.
 	missingShare, missingSeconds, missingAtOnce = 0.01, 3, 0.10
-	// The frame rate is variable if a fifth of the distances is not the usual one.
+	// The frame rate is variable if more than a fifth of the frame intervals are irregular.
 	irregularShare = 0.2
-	// oddShare is how many distances that are no multiples of the usual one say that a rate is variable, rather than that
-	// frames are missing.
+	// oddShare is the share of intervals that are not multiples of the usual one, above which the
+	// cause is a variable frame rate rather than missing frames.
 	oddShare = 0.1
-	// nearLimit is the share of the limit that is close to it; margin is by how much a rate must be lower again.
+	// nearLimit is the fraction of the bit rate limit that counts as close to it. margin is the
+	// hysteresis.
 	nearLimit, margin = 0.85, 0.05
-	// reorderLong is how long frames may wait for others, in milliseconds: x264's default of three B-frames that refer to each
-	// other comes to 208 at 24 frames/s.
+	// reorderLong is the acceptable reordering delay in milliseconds. x264's default of three
+	// B-frames in a pyramid takes 208 ms at 24 fps.
 	reorderLong = 250
-	// silentFrame is the mean size of audio frames, in bytes, below which there is nothing in them, of any encoder.
+	// silentFrame is the mean audio frame size, in bytes, below which any encoder's output is
+	// silence.
 	silentFrame = 16
 )
 
-// close judges the second that is over.
+// close evaluates the second that has just ended.
 func (m *Monitor) close() {
 	s := &m.seconds
 	longest := m.pictures.time(m.pictures.longest)
@@ -42,14 +45,14 @@ func (m *Monitor) close() {
 	m.lookBits()
 }
 
-// end is when the second that is judged is over.
+// end returns the end of the second being evaluated.
 func (m *Monitor) end() time.Duration { return time.Duration(m.seconds.last+1) * time.Second }
 
 func (m *Monitor) look(i index, holds bool, values ...float64) {
 	m.conditions[i].look(&rules[i], holds, m.end(), values...)
 }
 
-// age is how many whole seconds the encoder has been connected.
+// age returns the number of whole seconds for which the encoder has been connected.
 func (m *Monitor) age() int64 { return m.seconds.last - m.first + 1 }
 
 func (m *Monitor) lookLosses() {
@@ -106,7 +109,7 @@ func (m *Monitor) lookTracks() {
 func (m *Monitor) lookClock() {
 	ms, share, ok := m.seconds.drift(m.run.began)
 	if !ok {
-		return // what was found before is as right as it was
+		return // keep the previous findings
 	}
 	wrong := func(i index, ms, share float64) {
 		least := 1.0

@@ -1,8 +1,8 @@
-// Package vitals owns what is known of an encoder's health: it looks at the units of a live as they come in and says, second
-// by second, what they are like and what is wrong with them. Every finding has to be true for a while before it is told, and
-// to be over for a while before it is taken back, so that nothing flickers in the studio.
+// Package vitals monitors an encoder's health. It examines a stream's media units as they arrive,
+// and reports statistics and problems for each second. A finding must persist for a while before it
+// is reported, and be absent for a while before it is cleared, so that the studio does not flicker.
 //
-// It starts no goroutine and no timer, and never reads a clock: every call brings its time. It never looks at the bytes of a
-// frame but for their number (and whether they are the silence that ingest fills in), and never changes what happens to a
-// live. A Monitor is of a fixed size.
+// The package has no goroutines or timers: every call supplies the time. It looks only at a frame's
+// size and at whether it is silence inserted by ingest, and never affects the stream. A Monitor has
+// a fixed size.
 package vitals

@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// Severity says how bad a finding is.
+// Severity is the seriousness of a finding.
 type Severity string
 
 // The severities.
 const (
-	Info    Severity = "info"    // good to know
-	Warning Severity = "warning" // viewers notice something
-	Error   Severity = "error"   // viewers see or hear nothing, or cannot join
+	Info    Severity = "info"    // informational
+	Warning Severity = "warning" // viewers notice a problem
+	Error   Severity = "error"   // viewers get no video or audio, or cannot join
 )
 
 func (s Severity) rank() int {
@@ -26,22 +26,26 @@ func (s Severity) rank() int {
 	return 2
 }
 
-// The codes of findings. The comment says which values come with each.
+// The codes of findings. Each comment lists the keys in Finding.Values.
 const (
-	NoKeyframe          = "no_keyframe"          // seconds: since the last one, at most
-	KeyframeDistance    = "keyframe_distance"    // seconds: between keyframes
-	FrameRateVariable   = "frame_rate_variable"  // rate: frames per second on average; percent: of the frames that come out of step
-	FramesMissing       = "frames_missing"       // count, percent: of the last 10 s
-	NoVideo             = "no_video"             // expected: 0 if the encoder announced sound alone, else 1
-	NoAudio             = "no_audio"             // track: 0 if there is no audio track, 1 if it has fallen silent
-	AudioSilent         = "audio_silent"         // none
-	ClockSlow           = "clock_slow"           // percent: of the time; seconds: so far behind
-	ClockFast           = "clock_fast"           // percent: of the time; seconds: so far ahead
-	BitRateOverLimit    = "bit_rate_over_limit"  // actual, limit: bit/s
-	BitRateNearLimit    = "bit_rate_near_limit"  // actual, limit: bit/s
-	BitRateCollapsed    = "bit_rate_collapsed"   // actual, usual: bit/s; late: 1 if frames are late or missing, too
-	EncoderReconnecting = "encoder_reconnecting" // count: of losses in the last 5 min
-	BFrames             = "b_frames"             // seconds: that frames wait for others
+	NoKeyframe        = "no_keyframe"         // seconds: longest time since a keyframe
+	KeyframeDistance  = "keyframe_distance"   // seconds: between keyframes
+	FrameRateVariable = "frame_rate_variable" // rate: average fps; percent: irregular frames
+	FramesMissing     = "frames_missing"      // count, percent: of the last 10 s
+	// expected: 0 if the encoder announced only audio, else 1
+	NoVideo = "no_video"
+	// track: 0 if there is no audio track, 1 if it has stopped
+	NoAudio     = "no_audio"
+	AudioSilent = "audio_silent" // none
+	// percent: of elapsed time; seconds: how far behind
+	ClockSlow        = "clock_slow"
+	ClockFast        = "clock_fast"          // percent: of elapsed time; seconds: how far ahead
+	BitRateOverLimit = "bit_rate_over_limit" // actual, limit: bit/s
+	BitRateNearLimit = "bit_rate_near_limit" // actual, limit: bit/s
+	// actual, usual: bit/s; late: 1 if frames are late or missing
+	BitRateCollapsed    = "bit_rate_collapsed"
+	EncoderReconnecting = "encoder_reconnecting" // count: lost connections in the last 5 min
+	BFrames             = "b_frames"             // seconds: reordering delay
 	PixelFormat         = "pixel_format"         // depth: bits per sample; Format is the chroma subsampling
 	OpenGOP             = "open_gop"             // none
 	CodecH265           = "codec_h265"           // none
@@ -54,7 +58,7 @@ const (
 	TrackMisaligned     = "track_misaligned"     // none
 )
 
-// Finding is something that the organizer should know.
+// Finding is a problem or observation to show to the stream's owner.
 type Finding struct {
 	Code     string
 	Severity Severity
@@ -63,11 +67,11 @@ type Finding struct {
 	Format   string             // the codec or pixel format at fault, such as "MP3" or "4:4:4"
 }
 
-// rule says how a code comes and goes.
+// rule defines when a finding is raised and cleared.
 type rule struct {
 	code string
-	// enter is how many seconds in a row it must be true, leave how many it must not be. Many conditions look at several
-	// seconds themselves.
+	// enter is the number of consecutive seconds for which the condition must hold, and leave the
+	// number for which it must not. Many conditions already cover several seconds.
 	enter, leave int
 	values       []string
 	severity     func(values [3]float64) Severity
@@ -75,7 +79,7 @@ type rule struct {
 
 func always(s Severity) func([3]float64) Severity { return func([3]float64) Severity { return s } }
 
-// index numbers the rules.
+// index is an index into rules.
 type index int
 
 const (
@@ -107,7 +111,8 @@ const (
 )
 
 var rules = [ruleCount]rule{
-	// A keyframe makes it untrue for up to 4 s even if the next comes after 10.
+	// Each keyframe clears the condition for up to 4 s, so leave bridges keyframes that are 10 s
+	// apart.
 	noKeyframe:        {NoKeyframe, 1, 6, []string{"seconds"}, always(Error)},
 	keyframeDistance:  {KeyframeDistance, 1, 10, []string{"seconds"}, always(Warning)},
 	frameRateVariable: {FrameRateVariable, 5, 10, []string{"rate", "percent"}, always(Warning)},
@@ -156,15 +161,15 @@ func Codes() []string {
 	return append(all, slices.Sorted(maps.Keys(rejectionTexts))...)
 }
 
-// condition is where a rule stands.
+// condition is the state of a rule.
 type condition struct {
 	active bool
-	streak int           // seconds in a row that spoke for a change
-	since  time.Duration // when it began to be true
+	streak int           // consecutive seconds that disagreed with active
+	since  time.Duration // when the condition started to hold
 	values [3]float64
 }
 
-// look takes whether the rule holds in the second that ends at now.
+// look records whether the rule holds in the second that ends at now.
 func (c *condition) look(r *rule, holds bool, now time.Duration, values ...float64) {
 	if holds {
 		copy(c.values[:], values)

@@ -9,65 +9,65 @@ import (
 )
 
 const (
-	// noKeyFor is without a keyframe for how long viewers cannot join.
+	// noKeyFor is the time without a keyframe that is reported, because viewers cannot join.
 	noKeyFor = 4 * time.Second
-	// quietSpan is for how many seconds a track must be silent to be missed.
+	// quietSpan is the number of seconds without data after which a track counts as missing.
 	quietSpan = 5
-	// pictureSpan is over how many seconds frames are judged.
+	// pictureSpan is the number of seconds over which frames are evaluated.
 	pictureSpan = 10
-	// losses within lossSpan make an encoder one that keeps reconnecting.
+	// An encoder is reported as reconnecting after this many lost connections within lossSpan.
 	losses   = 2
 	lossSpan = 5 * time.Minute
 )
 
-// Monitor looks at one live, over all its encoders. Safe for concurrent use.
+// Monitor tracks the health of one stream, across its encoders. It is safe for concurrent use.
 type Monitor struct {
 	mu   sync.Mutex
-	base time.Time     // time 0; zero before the first encoder
-	now  time.Duration // since base: the latest that was heard of
+	base time.Time     // the time origin; zero before the first encoder
+	now  time.Duration // the latest time seen, relative to base
 
 	seconds    seconds
 	pictures   pictures
 	fall       fall
 	conditions [ruleCount]condition
-	lost       [8]time.Duration // when encoders were lost, the latest first
+	lost       [8]time.Duration // when connections were lost, latest first
 	lostCount  int
 	format     format
-	rejection  Finding // no code if there is none
+	rejection  Finding // its Code is empty if there is none
 
 	connected   bool
 	connectedAt time.Duration
-	limit       int64 // bit/s, 0 for none
+	limit       int64 // in bit/s; 0 for no limit
 	first       int64 // the first whole second since the encoder connected
 	run         run
 }
 
-// run is what one media.Begin opened.
+// run is the state of the run that a media.Begin started.
 type run struct {
-	began   int64         // the second in which it did
-	at      time.Duration // when its first unit came
-	started bool          // one came
-	open    bool          // there is a run
-	late    bool          // the encoder's clock went on while it sent nothing: what came between is missing
-	picture time.Duration // when the last picture came, of whatever run
+	began   int64         // the second in which it started
+	at      time.Duration // when its first unit arrived
+	started bool          // a unit has arrived
+	open    bool          // a run is in progress
+	late    bool          // the encoder's clock advanced during a pause, so frames are missing
+	picture time.Duration // when the last video frame arrived, in any run
 
-	video, audio media.Track // of an ID of 0 if there is none
+	video, audio media.Track // the ID is 0 if there is no such track
 	expected     bool        // the encoder announced video
-	silence      []byte      // of the audio track, as ingest fills it in
+	silence      []byte      // the silent audio frame that ingest inserts
 
 	recovering  bool  // the last keyframe was not an IDR frame
 	recoveryPTS int64 // its presentation time
 }
 
-// New makes the monitor of a live that nobody has published to yet.
+// New returns a Monitor for a stream that has had no encoder yet.
 func New() *Monitor {
 	m := &Monitor{}
 	m.seconds.open().lead = none
 	return m
 }
 
-// Connected begins with an encoder. What was measured of the one before says nothing about it; charts go on, and losses are
-// remembered. The limit is in bit/s, 0 for none.
+// Connected records a new encoder. It resets the measurements, but keeps the samples and the
+// history of lost connections. The limit is in bit/s, or 0 for none.
 func (m *Monitor) Connected(at time.Time, bitRateLimit int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -80,8 +80,8 @@ func (m *Monitor) Connected(at time.Time, bitRateLimit int64) {
 	m.connectedAt, m.rejection = m.now, Finding{}
 }
 
-// Departed ends with an encoder. Whether it said goodbye, or was sent away, counts as a goodbye: only losses are a sign of a
-// bad network.
+// Departed records that the encoder has gone. goodbye is false only for a lost connection, which
+// suggests a bad network.
 func (m *Monitor) Departed(at time.Time, goodbye bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -98,7 +98,7 @@ func (m *Monitor) Departed(at time.Time, goodbye bool) {
 	}
 }
 
-// reset forgets what was measured of an encoder.
+// reset discards the current encoder's measurements.
 func (m *Monitor) reset() {
 	m.connected = false
 	m.pictures, m.fall, m.run, m.format = pictures{}, fall{}, run{}, format{}
@@ -109,7 +109,7 @@ func (m *Monitor) reset() {
 	}
 }
 
-// Begin takes the start of a run of units.
+// Begin records the start of a run of units.
 func (m *Monitor) Begin(b media.Begin, at time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -134,7 +134,7 @@ func (m *Monitor) Begin(b media.Begin, at time.Time) {
 	m.pictures.begin(r.video.Timescale)
 }
 
-// Unit takes the next unit, which arrived at the given time. It costs some 50 ns and keeps nothing of it.
+// Unit records a unit that arrived at the given time. It takes about 50 ns and does not retain u.
 func (m *Monitor) Unit(u *media.Unit, at time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -181,7 +181,7 @@ func (m *Monitor) picture(u *media.Unit, s *second) {
 	}
 }
 
-// lead takes how far media time is ahead of the time that passed.
+// lead records how far media time is ahead of elapsed time.
 func (m *Monitor) lead(dts int64, timescale uint32, s *second) {
 	r := &m.run
 	if !r.started {
@@ -191,11 +191,12 @@ func (m *Monitor) lead(dts int64, timescale uint32, s *second) {
 	s.lead = max(s.lead, int32(min(max(ms, none+1), 1<<31-1)))
 }
 
-// advance closes the seconds that are over. Times that go back, as callers overtake each other, stand still.
+// advance closes the seconds that have ended. It ignores a time earlier than the last, which
+// concurrent callers can cause.
 func (m *Monitor) advance(at time.Time) {
 	m.now = max(m.now, at.Sub(m.base))
 	now := int64(m.now / time.Second)
-	if now-m.seconds.last > 2*span { // nobody has looked for long: what is in between is not kept anyway
+	if now-m.seconds.last > 2*span { // skip the seconds that would not be kept anyway
 		m.seconds = seconds{last: now - span - 1}
 		m.seconds.turn()
 	}

@@ -6,49 +6,50 @@ import (
 )
 
 const (
-	// sampled is how many distances the usual one is found from: about a second.
+	// sampled is the number of frame intervals from which the usual one is computed, about a
+	// second's worth.
 	sampled = 32
-	// fewest is how many distances say what is usual.
+	// fewest is the minimum number of intervals for that.
 	fewest = 8
-	// longDistance is the distance of keyframes above which segments are cut without one (see the cutter), with room for
-	// times that are rounded to milliseconds.
+	// longDistance is the keyframe interval above which the cutter starts segments without a
+	// keyframe, plus a tolerance for timestamps rounded to milliseconds.
 	longDistance = 2500*time.Millisecond + 20*time.Millisecond
-	// distanceSpan is for how long a distance of keyframes says something, in seconds.
+	// distanceSpan is the number of seconds for which a keyframe interval stays relevant.
 	distanceSpan = 120
 )
 
-// pictures measures the distances of video frames and keyframes, in media time.
+// pictures measures the intervals between video frames and between keyframes, in media time.
 type pictures struct {
 	timescale int64
-	follows   bool  // there is a frame before, in the run
+	follows   bool  // the run has a previous frame
 	dts       int64 // its decode time
 
-	distances [256]uint32 // a ring, in ticks
-	count     int         // of all so far
-	fresh     int         // since the second began
+	distances [256]uint32 // ring of frame intervals, in ticks
+	count     int         // intervals so far
+	fresh     int         // intervals in the open second
 	usual     uint32      // 0 if not yet known
 
 	since   int64 // media time since the last keyframe, in ticks
-	longest int64 // the largest of it in the second
-	keyed   bool  // a keyframe came in the run: the distance to the next will be right
-	begun   bool  // a picture came since the encoder connected
+	longest int64 // the maximum of since in the open second
+	keyed   bool  // the run has had a keyframe, so the next interval is valid
+	begun   bool  // a frame has arrived since the encoder connected
 	keys    [6]distance
-	last    time.Duration // the last distance of keyframes
+	last    time.Duration // the last keyframe interval
 }
 
-// distance is one between keyframes, and the second in which it ended.
+// distance is a keyframe interval and the second in which it ended.
 type distance struct {
 	length time.Duration
 	at     int64
 }
 
-// begin starts a run: its times have nothing to do with those before.
+// begin starts a run, whose timestamps are unrelated to the previous run's.
 func (p *pictures) begin(timescale uint32) {
 	p.follows, p.keyed = false, false
 	p.timescale = int64(timescale)
 }
 
-// add takes a frame in the given second.
+// add records a frame that arrived in the second at.
 func (p *pictures) add(dts int64, independent bool, at int64) {
 	if p.follows {
 		d := dts - p.dts
@@ -59,7 +60,7 @@ func (p *pictures) add(dts int64, independent bool, at int64) {
 	}
 	p.follows, p.dts = true, dts
 	if !p.begun && !independent {
-		// Normalize has waited so long for a keyframe.
+		// Package normalize has already waited this long for a keyframe.
 		p.since = int64(noKeyFor/time.Second) * p.timescale
 	}
 	p.begun = true
@@ -75,8 +76,8 @@ func (p *pictures) add(dts int64, independent bool, at int64) {
 	p.keyed, p.since = true, 0
 }
 
-// close says of the frames of the second which are missing before them and which are out of step. It reports whether the
-// rate has changed: then frames that seemed to be missing lately were none.
+// close counts the second's missing and irregular frames in s. It reports whether the frame rate
+// has changed, in which case the recent counts are wrong.
 func (p *pictures) close(s *second) (changed bool) {
 	p.longest = p.since
 	fresh := p.fresh
@@ -104,7 +105,7 @@ func (p *pictures) close(s *second) (changed bool) {
 	return changed
 }
 
-// distance gives the last distance but i.
+// distance returns the ith most recent frame interval, starting at 0.
 func (p *pictures) distance(i int) int64 {
 	return int64(p.distances[(p.count-1-i)%len(p.distances)])
 }
@@ -119,8 +120,8 @@ func (p *pictures) median() uint32 {
 	return max(sorted[known/2], 1)
 }
 
-// room is by how much a distance may differ from the usual one. Times that are rounded to milliseconds are up to 1 ms off;
-// encoders that stamp frames as they come, some more.
+// room returns the tolerance around the usual interval. Rounding to milliseconds causes up to 1 ms
+// of jitter, and encoders that timestamp frames on arrival cause more.
 func (p *pictures) room() int64 { return max(int64(p.usual)/5, p.timescale/400) }
 
 func (p *pictures) regular(d int64) bool {
@@ -128,7 +129,7 @@ func (p *pictures) regular(d int64) bool {
 	return off <= p.room() && off >= -p.room()
 }
 
-// steady says whether nearly all of the distances that just were are the usual one.
+// steady reports whether nearly all recent intervals match the usual one.
 func (p *pictures) steady() bool {
 	known, n := min(p.count, sampled/2), 0
 	for i := range known {
@@ -139,7 +140,7 @@ func (p *pictures) steady() bool {
 	return n*8 >= known*7
 }
 
-// gap says how many frames a gap between two runs has swallowed.
+// gap estimates the number of frames lost in a gap of length d between two runs.
 func (p *pictures) gap(d time.Duration) int {
 	if p.usual == 0 || p.timescale == 0 {
 		return 0
@@ -147,7 +148,7 @@ func (p *pictures) gap(d time.Duration) int {
 	return int(min(max(int64(d.Seconds()*float64(p.timescale))/int64(p.usual)-1, 0), 1<<16))
 }
 
-// rate is the average of the last frames per second, 0 if unknown.
+// rate returns the recent average frame rate, or 0 if it is unknown.
 func (p *pictures) rate() float64 {
 	known := min(p.count, 2*sampled)
 	var sum int64
@@ -160,10 +161,12 @@ func (p *pictures) rate() float64 {
 	return float64(known) * float64(p.timescale) / float64(sum)
 }
 
-// interval is the last distance of keyframes, or what it is at least if the next is late.
+// interval returns the last keyframe interval, or the time since the last keyframe if that is
+// longer.
 func (p *pictures) interval() time.Duration { return max(p.last, p.time(p.since)) }
 
-// long is the mean of the distances of keyframes that are too long, 0 if less than two were so lately.
+// long returns the mean of the recent keyframe intervals that were too long, or 0 if there were
+// fewer than two.
 func (p *pictures) long(now int64) time.Duration {
 	var n, sum time.Duration
 	for _, k := range p.keys {

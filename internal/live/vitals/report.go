@@ -6,28 +6,30 @@ import (
 	"time"
 )
 
-// Sample is one second of a live, as it arrived.
+// Sample describes the media that arrived in one second.
 type Sample struct {
-	At          time.Time // when the second began
-	BitRate     int       // bit/s of media, without what carries it
+	At          time.Time // the start of the second
+	BitRate     int       // in bit/s, excluding protocol overhead
 	Frames      int       // of video
-	Keys        int       // pictures that a viewer can start at
-	AudioFrames int       // silence that was filled in is not counted
-	Missing     int       // frames that should have come, by the distances of the others
+	Keys        int       // keyframes
+	AudioFrames int       // excluding inserted silence
+	Missing     int       // video frames missing, judged by the intervals of the others
 }
 
-// Report is what is known of a live.
+// Report describes a stream's health.
 type Report struct {
-	Connected   bool          // there is an encoder
-	Findings    []Finding     // the worst first, then by the time since when
-	Samples     []Sample      // up to the last 5 min, one per second, the oldest first; seconds without an encoder too
-	BitRate     int           // bit/s, mean of the last 5 s
-	Limit       int           // bit/s, 0 for none
-	FrameRate   float64       // frames per second; 0 if unknown
-	KeyInterval time.Duration // between keyframes, or more if the next is late; 0 if unknown
+	Connected bool      // an encoder is connected
+	Findings  []Finding // sorted by severity, worst first, then by Since
+	// one per second for up to 5 min, oldest first, with or without an encoder
+	Samples   []Sample
+	BitRate   int     // in bit/s, averaged over the last 5 s
+	Limit     int     // in bit/s; 0 for no limit
+	FrameRate float64 // frames per second; 0 if unknown
+	// the last keyframe interval, or longer if one is overdue; 0 if unknown
+	KeyInterval time.Duration
 }
 
-// Report says what is known at the given time.
+// Report returns the stream's health at the given time.
 func (m *Monitor) Report(at time.Time) Report {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -62,7 +64,7 @@ func (m *Monitor) Report(at time.Time) Report {
 	return r
 }
 
-// samples are the seconds that are over.
+// samples returns the completed seconds.
 func (m *Monitor) samples() []Sample {
 	s := &m.seconds
 	from := max(0, s.last-span)

@@ -2,47 +2,48 @@ package vitals
 
 import "math"
 
-// span is how many seconds are kept, for charts: 5 min.
+// span is the number of seconds kept for charts: 5 min.
 const span = 300
 
-// none is the lead of a second in which nothing came.
+// none is the lead of a second in which nothing arrived.
 const none = math.MinInt32
 
-// second is what came in one second of arrival.
+// second holds the counts for the media that arrived in one second.
 type second struct {
 	bytes uint32
-	// lead is how far media time was ahead of the time that passed since the run began, at most, in milliseconds. What the
-	// network does can only make it smaller, so the largest of some seconds says what the encoder's clock does.
+	// lead is the most that media time was ahead of the time elapsed since the run started, in
+	// milliseconds. Network delay can only reduce it, so its maximum over several seconds reflects
+	// the encoder's clock.
 	lead      int32
 	frames    uint16 // of video
-	keys      uint16 // pictures that a decoder may start at
-	audio     uint16 // frames of audio, silence included
-	silent    uint16 // those that are the silence that ingest fills in
-	missing   uint16 // frames that should have been there, by the distances of the others
-	irregular uint16 // distances that are not those of the rate
-	odd       uint16 // those that are no multiple of it either
-	reorder   uint16 // by how much presentation is later than decoding, at most, in milliseconds
+	keys      uint16 // keyframes
+	audio     uint16 // audio frames, including silence
+	silent    uint16 // silent frames that ingest inserted
+	missing   uint16 // video frames missing, judged by the intervals of the others
+	irregular uint16 // frame intervals that differ from the usual one
+	odd       uint16 // irregular intervals that are not multiples of the usual one
+	reorder   uint16 // maximum of PTS minus DTS, in milliseconds
 	sound     uint32 // bytes of audio
 }
 
-// seconds are the last seconds: a ring.
+// seconds is a ring of the most recent seconds.
 type seconds struct {
 	ring [span + 1]second
-	last int64 // number of the second that is open
+	last int64 // number of the open second
 }
 
 func (s *seconds) open() *second { return &s.ring[s.last%int64(len(s.ring))] }
 
-// turn closes the second that is open.
+// turn opens the next second.
 func (s *seconds) turn() {
 	s.last++
 	*s.open() = second{lead: none}
 }
 
-// at gives a second by its number: the open one, or one of the span before it.
+// at returns second n, which must be the open one or one of the span before it.
 func (s *seconds) at(n int64) *second { return &s.ring[n%int64(len(s.ring))] }
 
-// sum adds up the n seconds that end with the open one.
+// sum totals the last n seconds, including the open one.
 func (s *seconds) sum(n int64) (t total) {
 	for i := s.last - n + 1; i <= s.last; i++ {
 		if i < 0 {
@@ -65,15 +66,15 @@ func (s *seconds) sum(n int64) (t total) {
 	return t
 }
 
-// total is the sum of some seconds.
+// total is the sum of several seconds.
 type total struct {
 	bytes, sound                                   int64
 	frames, audio, silent, missing, irregular, odd int
 	lossy                                          int // seconds with missing frames
-	reorder                                        int // the largest
+	reorder                                        int // the maximum
 }
 
-// lead is the largest of the n seconds from a number on; none if nothing came in them.
+// lead returns the maximum lead of n seconds starting at from, or none if nothing arrived in them.
 func (s *seconds) lead(from, n int64) int32 {
 	most := int32(none)
 	for i := from; i < from+n; i++ {
@@ -82,5 +83,5 @@ func (s *seconds) lead(from, n int64) int32 {
 	return most
 }
 
-// add counts up to the largest number that fits.
+// add adds more to n, saturating at the maximum.
 func add(n *uint16, more int) { *n = uint16(min(int(*n)+more, math.MaxUint16)) }

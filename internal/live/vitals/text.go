@@ -7,10 +7,12 @@ import (
 	"strings"
 )
 
-// text is what is said of a finding in English: what is wrong, and what to do. {name} stands for a value.
+// text is the English message for a finding: the problem and its remedy. {name} is replaced with a
+// value.
 type text struct {
 	code string
-	// when chooses between texts of a code by a value: the first that fits is taken. nil fits always.
+	// when selects among a code's texts by the finding's values. The first match is used, and nil
+	// always matches.
 	when func(map[string]float64) bool
 	text string
 }
@@ -55,7 +57,7 @@ const HealthUnknown = "health_unknown"
 
 const healthUnknownText = "Stream health is unknown, because the server that receives the stream does not respond or runs an older version. Check that server, or point the encoder at another one."
 
-// forms say how values are written.
+// forms holds the formatter for each value.
 var forms = map[string]func(float64) string{
 	"seconds": func(v float64) string { return fmt.Sprintf("%.1f s", v) },
 	"percent": func(v float64) string {
@@ -82,7 +84,8 @@ func bitRate(v float64) string {
 	return fmt.Sprintf("%.0f kbit/s", math.Round(v/1e3))
 }
 
-// Text says in plain English what a finding means and what to do about it; a code that is not known is its own text.
+// Text returns an English explanation of a finding and its remedy. For an unknown code it returns
+// the code.
 func Text(f Finding) string {
 	if f.Code == HealthUnknown {
 		return healthUnknownText

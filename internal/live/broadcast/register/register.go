@@ -1,7 +1,7 @@
-// Package register owns the book of lives that broadcast reads and writes, kept in the catalog: which key is whose, what the
-// instance's settings allow, when a broadcast began and ended, and what its replay is.
+// Package register implements package broadcast's persistent state on top of the catalog: stream
+// keys, the instance's limits, the start and end of each broadcast, and its replay.
 //
-// It starts no goroutine. It never touches media, but says which recordings nobody needs any more.
+// It does not touch media, but reports which recordings are no longer needed.
 package register
 
 import (
@@ -18,7 +18,7 @@ import (
 	"shoal/internal/live/broadcast"
 )
 
-// Catalog is what the register needs of the catalog.
+// Catalog is the part of the catalog that the register uses.
 type Catalog interface {
 	LiveByKey(ctx context.Context, key string) (catalog.Video, error)
 	Video(ctx context.Context, ref string) (catalog.Video, error)
@@ -31,22 +31,22 @@ type Catalog interface {
 	Continuation(ctx context.Context, session string) (catalog.Continuation, error)
 }
 
-// Register implements broadcast.Register. Safe for concurrent use.
+// Register implements broadcast.Register. It is safe for concurrent use.
 type Register struct {
 	// Now, if set before first use, returns the cluster's time, in which broadcasts are dated.
 	Now func() time.Time
 
 	catalog Catalog
-	// discard is told of a recording that no replay is made of.
+	// discard is called for each recording that produces no replay.
 	discard func(session string)
 }
 
-// New makes a register. discard must not block.
+// New returns a Register. discard must not block.
 func New(c Catalog, discard func(session string)) *Register {
 	return &Register{catalog: c, discard: discard}
 }
 
-// Refusals, beside limits, which the catalog words.
+// Refusals other than limits, whose messages come from the catalog.
 var (
 	errEnded    = &broadcast.Refusal{Reason: "ended", Text: "this stream has ended; create a new stream, or a permanent one to reuse its stream key"}
 	errDisabled = &broadcast.Refusal{Reason: "disabled", Text: "live streaming is disabled on this instance"}
@@ -70,7 +70,7 @@ func (r *Register) ByKey(ctx context.Context, key string) (broadcast.Live, error
 		return broadcast.Live{}, errEnded
 	}
 	if v.Live.Declared {
-		return l, nil // whoever writes the configuration may
+		return l, nil // streams in the configuration file are exempt from these checks
 	}
 	if !set.Live.Enabled {
 		return broadcast.Live{}, errDisabled
@@ -85,7 +85,8 @@ func (r *Register) ByKey(ctx context.Context, key string) (broadcast.Live, error
 	return l, nil
 }
 
-// live is what a broadcast needs to know of a live of the catalog.
+// live converts a stream's catalog row to a broadcast.Live, and also returns the settings that it
+// used.
 func (r *Register) live(ctx context.Context, v *catalog.Video) (broadcast.Live, *catalog.Settings, error) {
 	set, err := r.catalog.Settings(ctx)
 	if err != nil {
@@ -131,8 +132,8 @@ func (r *Register) Begin(ctx context.Context, l *broadcast.Live, session string,
 	return r.continued(ctx, opened(&s, *l, &set))
 }
 
-// opened is a broadcast as it was decided when it began: whether there will be a replay is the session's word, whatever the
-// live and the settings say by now.
+// opened converts a session to a broadcast.Open. Whether there is a replay was decided when the
+// session started, whatever the current settings say.
 func opened(s *catalog.Session, l broadcast.Live, set *catalog.Settings) broadcast.Open {
 	l.Record, l.Keep = true, 0
 	if !s.SaveReplay {
@@ -157,19 +158,19 @@ func (r *Register) End(ctx context.Context, session string, o broadcast.Outcome)
 	e.Error, e.Empty = cmp.Or(e.Error, o.Rejection), o.Empty
 	replay, err := r.catalog.EndSession(ctx, e)
 	switch {
-	case errors.Is(err, catalog.ErrNotFound): // the live was deleted while it ran
+	case errors.Is(err, catalog.ErrNotFound): // the stream was deleted while it was live
 		r.discard(session)
 		return nil
 	case err != nil:
 		return fmt.Errorf("close a broadcast: %w", err)
 	}
 	if replay == nil && (o.Recorded != nil || o.Error == "") {
-		r.discard(session) // what could not be read is left for somebody to look at
+		r.discard(session) // an unreadable recording is kept for inspection
 	}
 	return nil
 }
 
-// lately is among how many of a live's last broadcasts one is looked for.
+// lately is the number of a stream's recent broadcasts that Around searches.
 const lately = 50
 
 // Around implements broadcast.Register.
@@ -186,7 +187,7 @@ func (r *Register) Around(ctx context.Context, l *broadcast.Live, from, to time.
 		}
 		_, err := r.catalog.Video(ctx, s.Replay)
 		switch {
-		case errors.Is(err, catalog.ErrNotFound): // it was deleted
+		case errors.Is(err, catalog.ErrNotFound): // the replay was deleted
 		case err != nil:
 			return "", fmt.Errorf("look up a replay: %w", err)
 		default:
@@ -207,7 +208,7 @@ func (r *Register) Left(ctx context.Context) ([]broadcast.Open, error) {
 		v, err := r.catalog.Video(ctx, sessions[i].Video)
 		switch {
 		case errors.Is(err, catalog.ErrNotFound), err == nil && v.Live == nil:
-			continue // nothing can come of it
+			continue // the stream no longer exists
 		case err != nil:
 			return nil, fmt.Errorf("look up stream of open broadcast: %w", err)
 		}

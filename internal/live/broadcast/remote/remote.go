@@ -89,11 +89,12 @@ func (ctl *Controller) endUnlessRunning(ctx context.Context, id media.LiveID, en
 func (ctl *Controller) Expel(id media.LiveID) {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
-	// A node that cannot be asked finds out by itself: the key is void in the state.
+	// An unreachable node notices the revoked key in the replicated state.
 	_ = ctl.elsewhere(ctx, "expel", id, ctl.Lives.Expel(ctx, id))
 }
 
-// elsewhere asks the node that has the live, if that is another one.
+// elsewhere forwards a request to the responsible node if err is an ErrElsewhere, and otherwise
+// returns err.
 func (ctl *Controller) elsewhere(ctx context.Context, what string, id media.LiveID, err error) error {
 	var away broadcast.ErrElsewhere
 	if !errors.As(err, &away) {
@@ -104,7 +105,7 @@ func (ctl *Controller) elsewhere(ctx context.Context, what string, id media.Live
 	return ctl.ask(ctx, away.Node, what+" "+string(id))
 }
 
-// ask has another node do something, and waits until it has.
+// ask sends a request to another node and waits for the result.
 func (ctl *Controller) ask(ctx context.Context, node, what string) error {
 	c, err := ctl.o.Open(ctx, node, Service)
 	if err != nil {
@@ -151,7 +152,8 @@ func (ctl *Controller) Drain(ctx context.Context, node string) error {
 	return ctl.o.DrainRecordings(ctx)
 }
 
-// closed waits until this node knows that it is to be emptied: whoever asks may have heard of it sooner.
+// closed waits until this node knows that it is draining. The requester may have seen that change
+// first.
 func (ctl *Controller) closed(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -167,7 +169,7 @@ func (ctl *Controller) closed(ctx context.Context) error {
 	return nil
 }
 
-// line reads one of at most a kilobyte.
+// line reads a line of at most 1 KiB.
 func line(c net.Conn) (string, error) {
 	s, err := bufio.NewReader(io.LimitReader(c, 1<<10)).ReadString('\n')
 	return strings.TrimSuffix(s, "\n"), err
@@ -188,12 +190,12 @@ func (ctl *Controller) Serve(_ string, c net.Conn) {
 		ctl.serveHealth(c, media.LiveID(whose))
 		return
 	}
-	if what == "empty" { // which may take hours: until whoever asks is gone
+	if what == "empty" { // draining can take hours, so it runs until the requester disconnects
 		_ = c.SetReadDeadline(time.Time{})
 		gone := make(chan struct{})
 		go func() {
 			defer close(gone)
-			_, _ = c.Read(make([]byte, 1)) // nothing more is said
+			_, _ = c.Read(make([]byte, 1)) // returns when the stream closes
 			cancel()
 		}()
 		defer func() { _ = c.Close(); <-gone }()
@@ -213,7 +215,7 @@ func (ctl *Controller) Serve(_ string, c net.Conn) {
 	_, _ = fmt.Fprintln(c, answer)
 }
 
-// does what is asked of a live here.
+// does carries out a request on this node.
 func (ctl *Controller) does(ctx context.Context, what, whose string) error {
 	id, err := media.ParseLiveID(whose)
 	switch {

@@ -15,7 +15,7 @@ import (
 	"shoal/internal/media/amf0"
 )
 
-// Client is a connection that publishes. Send, Close and Abort are for one goroutine.
+// Client is a publishing connection. Send, Close and Abort must be called from one goroutine.
 type Client struct {
 	opt    Options
 	target Target
@@ -24,16 +24,16 @@ type Client struct {
 	in     *reader
 	out    *writer
 	buf    []byte
-	stream uint32 // message stream ID that createStream gave
+	stream uint32 // message stream ID from createStream
 
 	hurried atomic.Bool
 	closing sync.Once
-	done    chan struct{} // closed when the server's side has ended
-	err     error         // why; read it after done is closed
+	done    chan struct{} // closed when reading from the server has ended
+	err     error         // why; set before done is closed
 }
 
-// Dial connects, and publishes when the server agrees. The error wraps ErrURL, ErrProtocol, a *Refused, or what the
-// network said.
+// Dial connects to a server and starts publishing. The error wraps ErrURL, ErrProtocol, a *Refused
+// or a network error.
 func Dial(ctx context.Context, address string, opt Options) (*Client, error) {
 	target, err := ParseURL(address)
 	if err != nil {
@@ -56,7 +56,7 @@ func DialTarget(ctx context.Context, target Target, opt Options) (*Client, error
 		conn = tls.Client(conn, &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12})
 	}
 	c := &Client{opt: opt, target: target, conn: conn, in: newReader(conn), out: newWriter(opt), done: make(chan struct{})}
-	// A context that ends early or too late breaks the exchange by the deadline.
+	// When ctx is canceled or times out, an expired deadline interrupts the exchange.
 	stop := context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })
 	err = c.open()
 	if !stop() && err == nil {
@@ -73,12 +73,12 @@ func DialTarget(ctx context.Context, target Target, opt Options) (*Client, error
 	return c, nil
 }
 
-// open does all that comes before media.
+// open performs the handshake and the commands up to publish.
 func (c *Client) open() error {
 	if err := c.shake(); err != nil {
 		return fmt.Errorf("%w: %w", ErrHandshake, err)
 	}
-	// The size is in force from the next message on; until then it is 128, and this one is smaller.
+	// The new size applies from the next message. This one fits in the default of 128 bytes.
 	size := message{typ: SetChunkSize, body: binary.BigEndian.AppendUint32(nil, uint32(c.opt.ChunkSize))}
 	if err := c.write(size); err != nil {
 		return err
@@ -121,12 +121,12 @@ func (c *Client) open() error {
 	return c.started()
 }
 
-// shake does the simple handshake (section 5.2): C0 and C1, then C2 with what the server sent.
+// shake performs the simple handshake (section 5.2). It sends C0 and C1, and echoes S1 as C2.
 func (c *Client) shake() error {
 	const version, size = 3, 1536
 	hello := make([]byte, 1+size)
 	hello[0] = version
-	for i := 9; i < len(hello); i++ { // random in name only: a server may not depend on it
+	for i := 9; i < len(hello); i++ { // servers must not depend on these bytes being random
 		hello[i] = byte(i * 7)
 	}
 	if _, err := c.conn.Write(hello); err != nil {
@@ -166,7 +166,7 @@ func (c *Client) answer(command string, transaction float64) ([]any, error) {
 	}
 }
 
-// started waits for the status that says that media may come.
+// started waits for NetStream.Publish.Start.
 func (c *Client) started() error {
 	for {
 		name, id, values, err := c.nextCommand()
@@ -198,7 +198,7 @@ func refusal(command string, values []any) error {
 	return r
 }
 
-// nextCommand returns the next command with its transaction and all its values, of which there are at least two.
+// nextCommand returns the next command's name, transaction ID and values, which include those two.
 func (c *Client) nextCommand() (name string, transaction float64, values []any, err error) {
 	for {
 		m, err := c.receive()
@@ -223,8 +223,8 @@ func (c *Client) nextCommand() (name string, transaction float64, values []any, 
 	}
 }
 
-// receive returns the next message and answers what a peer must answer at once: a ping (section 7.1.7). Servers send
-// far less than a window, so acknowledgements are never due.
+// receive returns the next message, and responds to pings (section 7.1.7). It sends no
+// acknowledgements, because servers send a publisher far less than one window.
 func (c *Client) receive() (message, error) {
 	m, err := c.in.next()
 	if err != nil {
@@ -233,15 +233,15 @@ func (c *Client) receive() (message, error) {
 	const pingRequest, pingResponse = 6, 7
 	if m.typ == UserControl && len(m.body) >= 6 && binary.BigEndian.Uint16(m.body) == pingRequest {
 		pong := append([]byte{0, pingResponse}, m.body[2:6]...)
-		// A writer of its own: control messages have full headers, and one Write is one whole message, which the
-		// connection never mixes with another.
+		// A separate writer is safe here: the message has a full header and goes out in one Write,
+		// which the connection does not interleave with others.
 		w := newWriter(Options{ChunkSize: 128, FullHeaders: true})
 		_, err = c.conn.Write(w.append(nil, message{typ: UserControl, body: pong}))
 	}
 	return m, err
 }
 
-// drain reads until the server's side ends.
+// drain reads until the connection ends or the server reports an error.
 func (c *Client) drain() {
 	defer close(c.done)
 	for {
@@ -256,7 +256,7 @@ func (c *Client) drain() {
 	}
 }
 
-// statusError is the refusal in an onStatus that comes while media flows, nil if there is none.
+// statusError returns the error in an onStatus command, or nil if it has none.
 func statusError(body []byte) error {
 	values, err := amf0.Decode(body)
 	if err != nil || len(values) < 3 || values[0] != "onStatus" {
@@ -268,8 +268,9 @@ func statusError(body []byte) error {
 	return nil
 }
 
-// Send writes one message of type Audio, Video or Data with its time in milliseconds modulo 2^32. It returns when the
-// kernel has the bytes. When the server has closed, the error says why, as far as the server told.
+// Send writes one Audio, Video or Data message with a timestamp in milliseconds, modulo 2^32. It
+// returns once the kernel has the bytes. If the server has closed the connection, the error
+// includes any reason that it gave.
 func (c *Client) Send(t Type, ms uint32, body []byte) error {
 	select {
 	case <-c.done:
@@ -287,11 +288,11 @@ func (c *Client) write(m message) error {
 	return c.writeWithin(m)
 }
 
-// hurry is how long a server has to take a goodbye.
+// hurry is the I/O timeout while the client is closing.
 const hurry = time.Second
 
-// Hurry gives a Send that is under way, and those that follow, no more than a second each. Unlike the other methods it
-// may be called from any goroutine: it is for who wants to end.
+// Hurry limits the current Send and all later ones to one second each, in preparation for closing.
+// Unlike the other methods, it can be called from any goroutine.
 func (c *Client) Hurry() {
 	c.hurried.Store(true)
 	_ = c.conn.SetWriteDeadline(time.Now().Add(hurry))
@@ -305,10 +306,10 @@ func (c *Client) writeWithin(m message) error {
 	return nil
 }
 
-// Done is closed when the server has ended the connection, or sent an error.
+// Done returns a channel that is closed when the server ends the connection or sends an error.
 func (c *Client) Done() <-chan struct{} { return c.done }
 
-// Err says why Done is closed: io.EOF, a *Refused, or what the network said. It is nil before.
+// Err returns nil until Done is closed, and then io.EOF, a *Refused or a network error.
 func (c *Client) Err() error {
 	select {
 	case <-c.done:
@@ -318,8 +319,8 @@ func (c *Client) Err() error {
 	}
 }
 
-// Close says goodbye as encoders do (FCUnpublish, deleteStream), and waits up to a second for the server to end the
-// connection. It is safe to call it again, and after Abort.
+// Close unpublishes as encoders do (FCUnpublish, deleteStream), and waits up to a second for the
+// server to close the connection. It is safe to call more than once, and after Abort.
 func (c *Client) Close() error {
 	var err error
 	c.closing.Do(func() {
@@ -332,7 +333,7 @@ func (c *Client) Close() error {
 		<-c.done
 		_ = c.conn.Close()
 		if err != nil && c.err != nil && !errors.Is(c.err, io.EOF) {
-			err = c.err // why the goodbye could not be said
+			err = c.err // the underlying cause of the failed write
 		}
 	})
 	return err
@@ -343,7 +344,7 @@ func (c *Client) goodbye(name string, transaction float64, args ...any) error {
 	return c.writeWithin(message{typ: Command, body: amf0.Append(body, args...)})
 }
 
-// Abort ends the connection without a word, by a TCP reset: what the server sees when an encoder is lost.
+// Abort closes the connection with a TCP reset, so that the server sees a lost encoder.
 func (c *Client) Abort() error {
 	var err error
 	c.closing.Do(func() {

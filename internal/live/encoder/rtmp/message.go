@@ -5,7 +5,7 @@ import "encoding/binary"
 // Type is an RTMP message type (RTMP 1.0, sections 5.4, 6.2 and 7.1).
 type Type byte
 
-// The message types that a publisher meets.
+// The message types that a publisher uses.
 const (
 	SetChunkSize Type = 1
 	Ack          Type = 3
@@ -17,7 +17,7 @@ const (
 	Command      Type = 20 // AMF0
 )
 
-// message is what chunks are made of and make up.
+// message is a complete RTMP message.
 type message struct {
 	typ    Type
 	stream uint32 // message stream ID
@@ -25,7 +25,8 @@ type message struct {
 	body   []byte
 }
 
-// chunkStreams keeps each kind of message in a chunk stream of its own, as encoders do.
+// chunkStream returns the chunk stream ID for a message type. Like other encoders, the client uses
+// one for each kind of message.
 func chunkStream(t Type) byte {
 	switch t {
 	case Audio:
@@ -38,7 +39,7 @@ func chunkStream(t Type) byte {
 	return 2 // protocol control (section 5.4)
 }
 
-// writer turns messages into chunks. It is owned by whoever sends.
+// writer splits messages into chunks. It is not safe for concurrent use.
 type writer struct {
 	chunkSize  int
 	full       bool // no compressed headers
@@ -46,19 +47,20 @@ type writer struct {
 	last       map[byte]*lastHeader
 }
 
-// lastHeader is what the header of a chunk stream's last message said; a compressed header leaves out what is the same.
+// lastHeader is the header of a chunk stream's previous message, whose unchanged fields a
+// compressed header omits.
 type lastHeader struct {
 	message
 	size  int
 	delta uint32
-	first bool // the message had a full header, so delta does not count
+	first bool // it was a full header, so delta is not set
 }
 
 func newWriter(o Options) *writer {
 	return &writer{chunkSize: o.ChunkSize, full: o.FullHeaders, shortType3: o.ShortType3, last: map[byte]*lastHeader{}}
 }
 
-// extended says that a header field of 24 bits cannot hold the time (section 5.3.1.3).
+// extended is the timestamp value that signals an extended timestamp (section 5.3.1.3).
 const extended = 0xffffff
 
 // append appends the chunks of one message to b.
@@ -92,9 +94,9 @@ func (w *writer) append(b []byte, m message) []byte {
 	}
 }
 
-// header chooses the shortest header that says all (section 5.3.1.2) and its time field: the time itself in a full
-// header, else what was added to it. A new message behind a full header always says its delta: receivers disagree on
-// what it would be otherwise.
+// header returns the shortest sufficient header format (section 5.3.1.2) and its time field, which
+// is absolute in a full header and otherwise a delta. The message after a full header always states
+// its delta, because receivers disagree on the default.
 func (w *writer) header(cs byte, m message) (format byte, field uint32) {
 	l, known := w.last[cs]
 	now := &lastHeader{message: message{typ: m.typ, stream: m.stream, time: m.time}, size: len(m.body), first: true}

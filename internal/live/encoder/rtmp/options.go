@@ -9,25 +9,26 @@ import (
 	"time"
 )
 
-// Options say how a client behaves. The zero value is a well-behaved encoder.
+// Options configures a Client. The zero value behaves like a typical encoder.
 type Options struct {
-	// ChunkSize is what the client announces, in bytes; 4,096 if 0, as OBS does. 128 to 16,777,215.
+	// ChunkSize is the outgoing chunk size in bytes, from 128 to 16,777,215. The default is 4,096,
+	// as in OBS.
 	ChunkSize int
-	// Timeout bounds everything from dialling to the accepted publish; 10 s if 0.
+	// Timeout limits the time from dialing until publishing is accepted. The default is 10 s.
 	Timeout time.Duration
-	// WriteTimeout bounds the sending of one message to a server that does not read; 10 s if 0.
+	// WriteTimeout limits the time to send one message. The default is 10 s.
 	WriteTimeout time.Duration
-	// FlashVer names the encoder to the server; "FMLE/3.0 (compatible; Shoal)" if empty.
+	// FlashVer identifies the encoder to the server. The default is "FMLE/3.0 (compatible; Shoal)".
 	FlashVer string
-	// FullHeaders sends every message with a full header, as some hardware encoders do. Otherwise headers are
-	// compressed as ffmpeg does it.
+	// FullHeaders sends every message with a full header, as some hardware encoders do. By default,
+	// headers are compressed as in ffmpeg.
 	FullHeaders bool
-	// ShortType3 leaves the extended timestamp out of continuation chunks, as OBS did before late 2024 and librtmp
-	// does; the specification repeats it.
+	// ShortType3 omits the extended timestamp from continuation chunks, like librtmp and OBS before
+	// late 2024. The specification requires repeating it.
 	ShortType3 bool
 	// TLS selects RTMPS. The server's certificate is verified against the system's roots.
 	TLS bool
-	// Dialer opens the connection; the zero value if nil.
+	// Dialer opens the connection. If it is nil, a zero net.Dialer is used.
 	Dialer *net.Dialer
 }
 
@@ -50,14 +51,14 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// Refused is the error of a server that said no, with its own words.
+// Refused is a server's rejection of a command.
 type Refused struct {
-	Command     string // what was refused: "connect", "createStream" or "publish"
-	Code        string // "NetStream.Publish.BadName"; empty if the server gave none
+	Command     string // "connect", "createStream" or "publish"
+	Code        string // such as "NetStream.Publish.BadName"; may be empty
 	Description string
 }
 
-// Error names the command, the code and the description.
+// Error returns the command, the code and the description.
 func (r *Refused) Error() string {
 	return fmt.Sprintf("server rejected %s: %s %q", r.Command, r.Code, r.Description)
 }
@@ -65,17 +66,18 @@ func (r *Refused) Error() string {
 // ErrHandshake is wrapped by the error of a TLS or RTMP handshake that failed.
 var ErrHandshake = errors.New("handshake")
 
-// ErrURL says that an address is not rtmp://HOST[:PORT]/APP/KEY.
+// ErrURL means that an address does not have the form rtmp://HOST[:PORT]/APP/KEY.
 var ErrURL = errors.New("invalid RTMP URL: expected the form rtmp://127.0.0.1:1935/live/key")
 
-// Target is where to publish.
+// Target is a parsed RTMP URL.
 type Target struct {
 	Addr string // host:port
-	App  string // "live"; may have slashes
-	Key  string // the last part of the path, with the query if there is one
+	App  string // such as "live"; may contain slashes
+	Key  string // the last path element, with any query
 }
 
-// ParseURL takes an address of the form rtmp://HOST[:PORT]/APP/KEY[?QUERY] apart. The port is 1935 if none is named.
+// ParseURL parses an address of the form rtmp://HOST[:PORT]/APP/KEY[?QUERY]. The default port is
+// 1935.
 func ParseURL(s string) (Target, error) {
 	u, err := url.Parse(s)
 	if err != nil {

@@ -8,16 +8,16 @@ import (
 	"io"
 )
 
-// ErrProtocol says that the server broke the protocol, or used more of it than a publisher has to bear.
+// ErrProtocol means that the server violated the protocol or exceeded the client's limits.
 var ErrProtocol = errors.New("RTMP protocol violation by server")
 
-// What a server has to say to a publisher is small: answers and status messages.
+// Limits on what a server may send. A publisher receives only small replies and status messages.
 const (
 	maxMessage = 1 << 20
 	maxStreams = 64
 )
 
-// reader puts chunks together again. It is owned by one goroutine.
+// reader reassembles messages from chunks. It is not safe for concurrent use.
 type reader struct {
 	r         *bufio.Reader
 	n         uint32 // bytes read, modulo 2^32, as acknowledgements count them
@@ -25,7 +25,7 @@ type reader struct {
 	streams   map[uint32]*partial
 }
 
-// partial is a message of which not all chunks have come.
+// partial is a message that is still being reassembled.
 type partial struct {
 	message
 	length   int
@@ -42,8 +42,8 @@ func (r *reader) read(b []byte) error {
 	return err
 }
 
-// next returns the next whole message. The time of a message is not kept up: nothing that a server sends to a publisher
-// depends on it.
+// next returns the next complete message. It does not track timestamps, which a publisher does not
+// need.
 func (r *reader) next() (message, error) {
 	for {
 		p, err := r.chunk()
@@ -67,14 +67,14 @@ func (r *reader) next() (message, error) {
 	}
 }
 
-// chunk reads one chunk into the message that it belongs to (section 5.3.1).
+// chunk reads one chunk and returns the message that it belongs to (section 5.3.1).
 func (r *reader) chunk() (*partial, error) {
 	var b [11]byte
 	if err := r.read(b[:1]); err != nil {
 		return nil, err
 	}
 	format, id := b[0]>>6, uint32(b[0]&0x3f)
-	if id < 2 { // the number is in the next byte or two
+	if id < 2 { // the chunk stream ID is in the next one or two bytes
 		n := int(id) + 1
 		if err := r.read(b[:n]); err != nil {
 			return nil, err
@@ -120,7 +120,7 @@ func (r *reader) chunk() (*partial, error) {
 	return p, r.body(p)
 }
 
-// body reads the payload of one chunk. It grows with what arrives, not with what was announced.
+// body reads one chunk's payload. The buffer grows with the actual data, not the declared length.
 func (r *reader) body(p *partial) error {
 	for left := min(p.length-len(p.body), r.chunkSize); left > 0; {
 		n := min(left, 4<<10)

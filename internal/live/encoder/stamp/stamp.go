@@ -1,12 +1,10 @@
-// Package stamp owns the send-time mark: 31 bytes inside a coded frame that say when the frame was sent, so that a
-// receiver on the same machine can tell a frame's age from the bytes alone, without decoding anything.
+// Package stamp embeds a frame's send time in the coded frame as a 31-byte mark, so that a receiver
+// on the same machine can measure latency without decoding. A mark is found by searching for its
+// tag, so the container does not matter.
 //
-// It starts no goroutine and does no I/O. It never parses a container: a mark is found by its tag, wherever the bytes
-// around it come from.
-//
-// H.264 carries a mark as an SEI user_data_unregistered NAL unit (ITU-T H.264, D.1.7), AAC as a leading
-// data_stream_element (ISO/IEC 14496-3, 4.4.2.7). Decoders skip both and servers copy both through. Every byte of a mark
-// is non-zero, so that H.264 needs no emulation prevention bytes and the mark stays in one piece.
+// H.264 carries a mark in an SEI user_data_unregistered NAL unit (ITU-T H.264, D.1.7), and AAC in a
+// leading data_stream_element (ISO/IEC 14496-3, 4.4.2.7). Decoders skip both, and servers pass both
+// through. A mark has no zero bytes, so H.264's emulation prevention never splits it.
 package stamp
 
 import (
@@ -14,7 +12,7 @@ import (
 	"time"
 )
 
-// Kind says what kind of frame a mark is in.
+// Kind is the type of frame that carries a mark.
 type Kind byte
 
 // The kinds of marked frames.
@@ -23,7 +21,7 @@ const (
 	Audio Kind = 'a'
 )
 
-// tag opens every mark; in an SEI it stands where the UUID of the user data belongs.
+// tag starts every mark. In an SEI, it serves as the user data's UUID.
 const tag = "shoal-sent-at-us"
 
 const (
@@ -34,11 +32,11 @@ const (
 // Len is the number of bytes in a mark.
 const Len = len(tag) + 1 + timeLen + seqLen
 
-// Mark is what a frame says of its sending.
+// Mark records when a frame was sent.
 type Mark struct {
 	Kind Kind
 	Sent time.Time // to the microsecond, on the sender's wall clock
-	Seq  uint32    // of the frame among those of its kind, from 0
+	Seq  uint32    // the frame's number among those of its kind, from 0
 }
 
 // Append appends the bytes of the mark to b.
@@ -63,8 +61,9 @@ func (m Mark) AppendSEI(b []byte) []byte {
 // SEILen is the number of bytes that AppendSEI appends.
 const SEILen = Len + 4
 
-// AppendDSE appends the mark as a data_stream_element, to stand in front of a raw_data_block. Its header is exactly two
-// bytes (id_syn_ele 4, element_instance_tag 0, data_byte_align_flag 0, count), so what follows keeps its alignment.
+// AppendDSE appends the mark as a data_stream_element, to precede a raw_data_block. Its header is
+// exactly two bytes (id_syn_ele 4, element_instance_tag 0, data_byte_align_flag 0, count), so the
+// following data stays aligned.
 func (m Mark) AppendDSE(b []byte) []byte {
 	return m.Append(append(b, 4<<5, byte(Len)))
 }
@@ -72,8 +71,7 @@ func (m Mark) AppendDSE(b []byte) []byte {
 // DSELen is the number of bytes that AppendDSE appends.
 const DSELen = Len + 2
 
-// Scan calls f for each mark in b, in order, with the offset of its first byte. What only looks like a mark is passed
-// over.
+// Scan calls f for each valid mark in b, in order, with the offset of its first byte.
 func Scan(b []byte, f func(offset int, m Mark)) {
 	for off := 0; ; {
 		i := bytes.Index(b[off:], []byte(tag))
