@@ -2,29 +2,29 @@ package media
 
 import "time"
 
-// Begin opens a run of units: the first of a session, or what follows a discontinuity in it. Units of one run have one
-// clock, on which time zero is the run's start.
+// Begin starts a run of units, at the start of a session or after a discontinuity. The units of a
+// run share a clock that starts at zero.
 type Begin struct {
 	Tracks []Track
-	// VideoExpected says that the encoder announced video, whether or not it has shown its parameters yet. It
-	// decides the part target of a live that begins.
+	// VideoExpected reports that the encoder announced video, even if its parameters have not
+	// arrived yet. It determines the part target of a new stream.
 	VideoExpected bool
 	Reason        string // why a run begins: "start", "clock", "late", "parameters", "track"; for logs and metrics
 	// NotBefore is the earliest decode time of the run's chunks. It continues the timeline of an
 	// earlier epoch.
 	NotBefore time.Duration
-	// Origin is the run's time zero on the encoder's clock. Frames of alternate video tracks keep that
-	// clock, because they may arrive after their run has ended.
+	// Origin is the run's time zero on the encoder's clock. Frames of alternate video tracks keep
+	// that clock, because they may arrive after their run has ended.
 	Origin time.Duration
 }
 
-// Position is where a live goes on when somebody takes it up: the zero value for a live that never was.
+// Position is the playlist state from which a stream resumes. It is zero for a new stream.
 type Position struct {
 	Segment       uint64 // media sequence number of the next segment
-	Discontinuity bool   // something was listed before
+	Discontinuity bool   // segments were published before
 	// DiscontinuitySequence is the number of discontinuities so far.
 	DiscontinuitySequence uint64
-	PartTarget            time.Duration // of the main rendition, fixed for the life of a live; 0 if not yet fixed
+	PartTarget            time.Duration // of the main rendition; constant for a stream, 0 until set
 	// AudioPartTarget is the same for the audio-only rendition.
 	AudioPartTarget time.Duration
 	Omitted         Omitted

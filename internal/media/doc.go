@@ -1,5 +1,6 @@
-// Package media owns the nouns of a live: what a track, an access unit, a chunk, a part, a segment and a rendition are.
+// Package media defines the basic types of a live stream: tracks, access units, chunks, parts,
+// segments and renditions.
 //
-// It starts no goroutine and does no I/O. It never parses a codec's bytes (see internal/media/codec), never decides where a
-// part or a segment ends (see segmenter/cutter) and never imports another package of Shoal.
+// It imports no other Shoal package. Package internal/media/codec parses codec data, and
+// segmenter/cutter decides where parts and segments end.
 package media

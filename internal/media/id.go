@@ -10,11 +10,11 @@ import (
 	"github.com/google/uuid"
 )
 
-// LiveID names a live for its whole life: a UUID in its canonical, lower-case text form (RFC 9562, section 4). It is of version 4, since
-// PeerTube takes no video with another.
+// LiveID is a stream's permanent identifier: a UUID in canonical lower-case form (RFC 9562, section
+// 4). It is version 4, because PeerTube rejects other versions.
 type LiveID string
 
-// ErrLiveID says that a text is not such a UUID.
+// ErrLiveID reports an invalid LiveID.
 var ErrLiveID = errors.New("invalid stream ID: expected a version 4 UUID such as 7b1f3a52-9c1d-4e0a-8f5e-2f6a1c0d9e11")
 
 // ParseLiveID accepts a UUID of version 4 in the 36-character form, in either case.
@@ -29,15 +29,16 @@ func ParseLiveID(s string) (LiveID, error) {
 	return LiveID(u.String()), nil
 }
 
-// NewLiveID makes a random (version 4) identifier.
+// NewLiveID returns a random (version 4) identifier.
 func NewLiveID() LiveID { return LiveID(uuid.NewString()) }
 
-// Epoch says who owns a live, and since when in the order of claims. Only cluster/session makes epochs. Everything that
-// is cut carries its epoch; whoever has seen a higher one drops what carries a lower one.
+// Epoch is a fencing token that orders the ownership claims on a stream. Only cluster/session
+// creates epochs. All segmented media carries its epoch, and a receiver that has seen a higher
+// epoch drops media with a lower one.
 type Epoch struct {
 	N    uint64 // settled claims so far
 	P    uint32 // provisional claims on top of N; 0 when settled
-	Node string // who made a provisional claim; empty when settled
+	Node string // node that made a provisional claim; empty when settled
 }
 
 // Compare orders epochs by N, then P, then Node: (7,0) < (7,1,A) < (7,2,B) < (8,0).
@@ -45,7 +46,7 @@ func (e Epoch) Compare(o Epoch) int {
 	return cmp.Or(cmp.Compare(e.N, o.N), cmp.Compare(e.P, o.P), strings.Compare(e.Node, o.Node))
 }
 
-// String is the form that stands in file names: "7", or "7.2.node" for a provisional one.
+// String returns the form used in file names: "7", or "7.2.node" for a provisional epoch.
 func (e Epoch) String() string {
 	if e.P == 0 {
 		return strconv.FormatUint(e.N, 10)

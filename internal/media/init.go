@@ -5,36 +5,36 @@ import (
 	"time"
 )
 
-// RenditionID names a rendition within a live; it stands in file names.
+// RenditionID identifies a rendition within a stream. It appears in file names.
 type RenditionID string
 
-// The renditions of a live with one video and one audio track.
+// The renditions of a stream with one video and one audio track.
 const (
 	Main      RenditionID = "main"  // the first video and the first audio track, muxed
 	AudioOnly RenditionID = "audio" // the audio track alone, over the same chunks
 )
 
-// Init opens a run of chunks that one decoder set-up can play: the start of an epoch, or what follows a discontinuity.
-// All chunks between an Init and the next belong to it.
+// Init describes a run of chunks that share a decoder configuration. One starts each epoch and
+// follows each discontinuity, and it applies to all chunks until the next Init.
 type Init struct {
 	Live  LiveID
 	Epoch Epoch
-	Index uint32 // number of the init within its epoch, from 0; it stands in file names
+	Index uint32 // number within its epoch, from 0; appears in file names
 
 	Tracks []Track
 	// Alternates are the renditions other than Main and AudioOnly. They share Main's segment
 	// boundaries and, if they have video, its part boundaries. A live.Stream keeps each in a child
 	// stream with an Init of its own, so the Init of Main lists none and older nodes can relay it.
 	Alternates []Rendition
-	// PartTarget is PART-TARGET of the main rendition, AudioPartTarget that of the audio-only one. Fixed for the
-	// life of a live: only the first Init of a live decides.
+	// PartTarget and AudioPartTarget are the PART-TARGET of the main and audio-only renditions. A
+	// stream's first Init fixes them.
 	PartTarget, AudioPartTarget time.Duration
 	// Segment is the media sequence number of the first segment that follows.
 	Segment uint64
-	// Discontinuity says that what follows does not go on from what was before (always so but for the first of a
-	// live).
+	// Discontinuity reports that the following media does not continue the preceding media. It is
+	// set on every Init except a stream's first.
 	Discontinuity bool
-	// Reason is why, for logs and the studio: "start", "resolution", "clock", ...
+	// Reason explains the Init in logs and the studio: "start", "resolution", "clock", ...
 	Reason string
 	// Date is the wall-clock time of Start, from the arrival of the first unit, and the base of
 	// EXT-X-PROGRAM-DATE-TIME.

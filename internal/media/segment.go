@@ -6,40 +6,43 @@ import (
 	"time"
 )
 
-// Part is a run of whole chunks of a rendition: what EXT-X-PART names. Immutable.
+// Part is an immutable sequence of a rendition's chunks, listed as one EXT-X-PART.
 type Part struct {
 	Segment     uint64
 	Number      uint32
 	Duration    time.Duration
-	Independent bool     // it contains a frame that a decoder may start at (audio alone: always)
-	Chunks      []*Chunk // by start time, audio first on a tie; the part's bytes are theirs in this order
+	Independent bool     // contains a random access point; always true for audio only
+	Chunks      []*Chunk // in byte order: by start time, audio first on a tie
 	Size        int      // in bytes
 }
 
-// Absent says that the part is known, but its bytes are on other nodes only: it has a size, and no chunks.
+// Absent reports whether the part's data is only on other nodes, so that it has a size but no
+// chunks.
 func (p *Part) Absent() bool { return p.Chunks == nil && p.Size > 0 }
 
-// Segment is a run of parts of a rendition. A Segment is immutable: one that grows is replaced.
+// Segment is a sequence of a rendition's parts. It is immutable: adding a part creates a new
+// Segment.
 type Segment struct {
 	Number        uint64 // media sequence number
 	Init          *Init
-	Discontinuity bool // EXT-X-DISCONTINUITY stands before it
-	// DiscontinuitySequence is the number of discontinuities before the segment since the live began, its own
-	// included.
+	Discontinuity bool // preceded by EXT-X-DISCONTINUITY
+	// DiscontinuitySequence is the number of discontinuities before the segment since the live
+	// began, its own included.
 	DiscontinuitySequence uint64
 	Date                  time.Time // EXT-X-PROGRAM-DATE-TIME
 	Start                 time.Duration
 	Duration              time.Duration // of the parts that it has so far
 	Parts                 []*Part
 	Complete              bool // no part will be added
-	Independent           bool // its first video frame is one that a decoder may start at (audio alone: always)
-	Size                  int  // in bytes, of the parts that it has so far
+	// video starts with a random access point; always true for audio only
+	Independent bool
+	Size        int // in bytes, of the parts that it has so far
 
-	digest *digest // of its bytes, shared by all copies of the complete segment; nil before
+	digest *digest // shared by all copies of the complete segment; nil until complete
 }
 
-// digest is a hash that is computed when somebody asks first: boards without SHA instructions should not pay for it where
-// nobody checks it.
+// digest is a lazily computed hash. Hashing is expensive on boards without SHA instructions and
+// often unneeded.
 type digest struct {
 	mu    sync.Mutex // held while it is computed, so that it is computed once
 	known bool
@@ -48,7 +51,7 @@ type digest struct {
 	merged sync.Map // *digest of each merged segment that ends here, by its first segment's number
 }
 
-// Finish makes the segment a complete one. The caller has not published it yet.
+// Finish marks the segment complete. It must be called before the segment is published.
 func (s *Segment) Finish() {
 	s.Complete = true
 	if s.digest == nil {
@@ -56,15 +59,16 @@ func (s *Segment) Finish() {
 	}
 }
 
-// Learn takes over the hash of a segment that was finished from who has its bytes. All copies know it then.
+// Learn sets the hash of a finished segment, as reported by a node that has its data. It affects
+// all copies of the segment.
 func (s *Segment) Learn(sum [sha256.Size]byte) {
 	s.digest.mu.Lock()
 	defer s.digest.mu.Unlock()
 	s.digest.known, s.digest.sum = true, sum
 }
 
-// SHA256 is the hash of the segment's bytes. False if it is not complete, has none, or has them on other nodes, of which none
-// has told it.
+// SHA256 returns the hash of the segment's data. It returns false if the segment is incomplete or
+// empty, or if its data is on other nodes and Learn has not been called.
 func (s *Segment) SHA256() (sum [sha256.Size]byte, ok bool) {
 	d := s.digest
 	if d == nil || s.Size == 0 {
@@ -76,7 +80,7 @@ func (s *Segment) SHA256() (sum [sha256.Size]byte, ok bool) {
 		h := sha256.New()
 		for _, p := range s.Parts {
 			for _, c := range p.Chunks {
-				_, _ = h.Write(c.Data) // a hash takes everything
+				_, _ = h.Write(c.Data) // never fails
 			}
 		}
 		h.Sum(d.sum[:0])
@@ -85,7 +89,7 @@ func (s *Segment) SHA256() (sum [sha256.Size]byte, ok bool) {
 	return d.sum, d.known
 }
 
-// Absent says that bytes of one of the segment's parts are on other nodes only.
+// Absent reports whether the data of any part is only on other nodes.
 func (s *Segment) Absent() bool {
 	for _, p := range s.Parts {
 		if p.Absent() {

@@ -8,15 +8,15 @@ import (
 	"strings"
 )
 
-// The limits of Decode. What real encoders send stays far below: `connect` has about ten values of depth 1,
+// Limits of Decode. Real encoders stay far below them: connect has about ten values of depth 1, and
 // onMetaData about forty of depth 2.
 const (
-	MaxDepth    = 8    // of objects and arrays in each other
+	MaxDepth    = 8    // nesting of objects and arrays
 	MaxElements = 1024 // of a strict array
-	MaxValues   = 4096 // in all that is decoded at once, names of properties not counted
+	MaxValues   = 4096 // per Decode call, excluding property names
 )
 
-// Reasons for Decode to refuse bytes. MarkerError is another one.
+// Errors returned by Decode, in addition to MarkerError.
 var (
 	ErrShort  = errors.New("truncated AMF0 value")
 	ErrDepth  = fmt.Errorf("AMF0 values are nested deeper than %d", MaxDepth)
@@ -24,16 +24,17 @@ var (
 	ErrObject = errors.New("AMF0 object does not end with an object-end marker")
 )
 
-// MarkerError says that a value has a marker that the package does not read.
+// MarkerError reports an unsupported type marker.
 type MarkerError byte
 
 func (e MarkerError) Error() string {
 	return fmt.Sprintf("unsupported AMF0 marker 0x%02x", byte(e))
 }
 
-// Decode reads all values of b. Numbers become float64, strings (long ones too) string with invalid UTF-8 replaced,
-// booleans bool, null, undefined and "unsupported" nil; the others Object, Array and Date. Nothing of b is kept. The
-// error is ErrShort, ErrDepth, ErrSize, ErrObject or a MarkerError.
+// Decode decodes all values in b. Numbers become float64, booleans bool, and strings and long
+// strings string, with invalid UTF-8 replaced. Null, undefined and "unsupported" become nil, and
+// the rest Object, Array or Date. The result does not alias b. The error is ErrShort, ErrDepth,
+// ErrSize, ErrObject or a MarkerError.
 func Decode(b []byte) ([]any, error) {
 	d := decoder{rest: b}
 	var values []any
@@ -118,7 +119,7 @@ func (d *decoder) number() (float64, error) {
 	return math.Float64frombits(binary.BigEndian.Uint64(b)), nil
 }
 
-// text reads a string with a length of 2 or 4 bytes.
+// text reads a string with a length prefix of size (2 or 4) bytes.
 func (d *decoder) text(size int) (string, error) {
 	h, err := d.take(size)
 	if err != nil {
@@ -175,7 +176,7 @@ func (d *decoder) array(depth int) (Array, error) {
 		return nil, ErrSize
 	}
 	a := Array{}
-	for range n { // grows as elements arrive: the count is only a claim
+	for range n { // the count is untrusted, so do not preallocate
 		v, err := d.value(depth + 1)
 		if err != nil {
 			return nil, err

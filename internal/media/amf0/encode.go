@@ -6,12 +6,12 @@ import (
 	"unicode/utf8"
 )
 
-// maxString is the longest string with a length of 2 bytes.
+// maxString is the longest string that a 2-byte length prefix allows.
 const maxString = 1<<16 - 1
 
-// Append appends values to b in AMF0: float64, bool, string, nil, Object, ECMAArray, Array or Date. Anything else becomes null,
-// and a string of more than 65,535 bytes is cut there, at a rune: long strings are a marker of their own, which many
-// readers do not know.
+// Append appends the AMF0 encoding of values to b. It supports float64, bool, string, nil, Object,
+// ECMAArray, Array and Date, and encodes other types as null. Strings are truncated to 65,535 bytes
+// at a rune boundary, because many readers do not support long strings.
 func Append(b []byte, values ...any) []byte {
 	for _, v := range values {
 		b = appendValue(b, v)

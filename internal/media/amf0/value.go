@@ -1,13 +1,12 @@
-// Package amf0 owns the Action Message Format, version 0, as RTMP commands and FLV script tags use it: a decoder with
-// hard limits for bytes of strangers, and an encoder for the few values that we say ourselves.
+// Package amf0 implements Adobe's "Action Message Format -- AMF 0" (2007), as used in RTMP commands
+// and FLV script tags. The decoder has hard limits for untrusted input. The encoder supports the
+// few types that Shoal sends.
 //
-// Source: Adobe, "Action Message Format -- AMF 0" (2007). The package is pure: it starts no goroutine and does no I/O.
-// It never keeps a reference to what it decoded from, and what it hands out never needs more memory than a small
-// multiple of the bytes that were given.
+// Decoded values never alias the input, and use at most a small multiple of its size in memory.
 package amf0
 
-// The markers of section 2.1 of the specification that the package reads. All others are refused: movie clip and
-// record set are reserved, and no encoder sends references, XML documents or typed objects.
+// Supported type markers (section 2.1). All others are rejected: movie clip and record set are
+// reserved, and no encoder sends references, XML documents or typed objects.
 const (
 	markerNumber      = 0x00
 	markerBoolean     = 0x01
@@ -23,10 +22,12 @@ const (
 	markerUnsupported = 0x0d
 )
 
-// Object is an anonymous object (section 2.5) or, decoded, an ECMA array (section 2.10), in the order of the wire.
+// Object is an anonymous object (section 2.5) or a decoded ECMA array (section 2.10), with its
+// members in wire order.
 type Object []Member
 
-// ECMAArray is an object that is written as an ECMA array: the form in which encoders send onMetaData.
+// ECMAArray is an object that is written as an ECMA array: the form in which encoders send
+// onMetaData.
 type ECMAArray Object
 
 // Member is one property of an Object.
@@ -38,10 +39,10 @@ type Member struct {
 // Array is a strict array (section 2.12).
 type Array []any
 
-// Date is a point in time in milliseconds since 1970 (section 2.13); the time zone of the wire is not used.
+// Date is a time in milliseconds since 1970 (section 2.13). The encoded time zone is ignored.
 type Date float64
 
-// Get returns the value of a property, nil if the object has none of that name. Of several the last one counts.
+// Get returns the value of the last property with the given name, or nil.
 func (o Object) Get(name string) any {
 	for n := len(o) - 1; n >= 0; n-- {
 		if o[n].Name == name {
@@ -51,7 +52,7 @@ func (o Object) Get(name string) any {
 	return nil
 }
 
-// String returns the value of a property that is a string, "" if there is no such property or it is something else.
+// String returns the named property, or "" if it is missing or not a string.
 func (o Object) String(name string) string {
 	s, _ := o.Get(name).(string)
 	return s

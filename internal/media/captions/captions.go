@@ -1,8 +1,8 @@
-// Package captions owns the text of captions: it reads WebVTT and SubRip, whoever wrote it, and gives WebVTT that has times and text
-// and nothing else.
+// Package captions converts untrusted WebVTT and SubRip files to WebVTT that contains only timings
+// and text.
 //
-// It is pure: no goroutine, no I/O. What it gives may be shown by any player as it is: markup is limited to bold, italic and
-// underlined, and styles, regions and notes are left out. It never keeps anything (see internal/catalog).
+// The output is safe for any player to display. Markup is limited to bold, italic and underline,
+// and styles, regions and notes are dropped. Package internal/catalog stores captions.
 package captions
 
 import (
@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// Bounds of what is read: a film of three hours has some 3,000 cues in 200 KB.
+// Input limits. A three-hour film has about 3,000 cues in 200 KB.
 const (
 	MaxText   = 2 << 20 // bytes
 	maxCues   = 50000
@@ -24,7 +24,7 @@ const (
 	maxTime   = 100 * time.Hour
 )
 
-// ErrFormat says that a text holds no captions. Its text is for people.
+// ErrFormat reports an invalid caption file. Its text can be shown to the user.
 var ErrFormat = errors.New("invalid caption file: upload a WebVTT (.vtt) or SubRip (.srt) file")
 
 // formatError is an ErrFormat with a more specific message.
@@ -85,7 +85,7 @@ func stamp(d time.Duration) string {
 	return fmt.Sprintf("%02d:%02d:%02d.%03d", ms/3600000, ms/60000%60, ms/1000%60, ms%1000)
 }
 
-// Pack makes captions small enough to be kept on every node.
+// Pack compresses captions, which are stored on every node.
 func Pack(text []byte) ([]byte, error) {
 	var out bytes.Buffer
 	w, err := flate.NewWriter(&out, flate.BestCompression)
@@ -99,7 +99,7 @@ func Pack(text []byte) ([]byte, error) {
 	return out.Bytes(), nil
 }
 
-// Unpack is Pack's inverse. It gives up where there is more than Clean can have made.
+// Unpack reverses Pack. It fails if the result is larger than Clean can produce.
 func Unpack(packed []byte) ([]byte, error) {
 	text, err := io.ReadAll(io.LimitReader(flate.NewReader(bytes.NewReader(packed)), maxOutput+1))
 	if err == nil && len(text) > maxOutput {

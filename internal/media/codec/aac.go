@@ -12,20 +12,21 @@ import (
 )
 
 const (
-	// Sample rates of the standard's table (ISO/IEC 14496-3, table 1.18); an explicit rate outside is a mistake.
+	// The range of the standard sample rates (ISO/IEC 14496-3, table 1.18). Explicit rates outside
+	// it are rejected.
 	minSampleRate, maxSampleRate = 7350, 96000
-	// maxAACFrame is 6,144 bits for each of 8 channels (ISO/IEC 14496-3, section 4.5.3), and as much again, since
-	// some encoders pad.
+	// maxAACFrame is 6,144 bits for each of 8 channels (ISO/IEC 14496-3, section 4.5.3), doubled
+	// because some encoders add padding.
 	maxAACFrame = 2 * 8 * 6144 / 8
-	// syncExtension announces SBR behind an AAC-LC configuration (ISO/IEC 14496-3, section 1.6.5).
+	// syncExtension signals SBR after an AAC-LC configuration (ISO/IEC 14496-3, section 1.6.5).
 	syncExtension = 0x2b7
 )
 
-// Errors of AAC. They are wrapped with what was wrong.
+// AAC errors, which are wrapped with details.
 var (
-	// ErrAACConfig says that an AudioSpecificConfig cannot be used.
+	// ErrAACConfig reports an unusable AudioSpecificConfig.
 	ErrAACConfig = errors.New("invalid AAC configuration")
-	// ErrAACUnit says that an audio frame is damaged.
+	// ErrAACUnit reports a corrupt audio frame.
 	ErrAACUnit = errors.New("corrupt AAC frame")
 )
 
@@ -39,8 +40,8 @@ type AAC struct {
 
 var _ media.Codec = (*AAC)(nil)
 
-// ParseAAC reads an AudioSpecificConfig (ISO/IEC 14496-3, section 1.6.2.1), the payload of an FLV AAC sequence header.
-// The error wraps ErrAACConfig.
+// ParseAAC reads an AudioSpecificConfig (ISO/IEC 14496-3, section 1.6.2.1), the payload of an FLV
+// AAC sequence header. The error wraps ErrAACConfig.
 func ParseAAC(asc []byte) (*AAC, error) {
 	c := &AAC{}
 	if err := c.asc.Unmarshal(asc); err != nil {
@@ -67,8 +68,8 @@ func ParseAAC(asc []byte) (*AAC, error) {
 	return c, nil
 }
 
-// readExtension reads what stands behind an AAC-LC configuration, so that older decoders do not see it: SBR, and PS
-// behind that (ISO/IEC 14496-3, section 1.6.6.2). Damage there is as if nothing stood there.
+// readExtension parses the backward-compatible SBR and PS signaling that may follow an AAC-LC
+// configuration (ISO/IEC 14496-3, section 1.6.6.2). It ignores a corrupt extension.
 func (c *AAC) readExtension(asc []byte) {
 	pos := 5 + 4 + 4 + 1 + 1 + 1 // type, rate, channels, frame length, core coder, extension flag
 	if len(asc) > 1 && (asc[0]&7)<<1|asc[1]>>7 == 15 {
@@ -112,7 +113,8 @@ func (c *AAC) Kind() media.Kind { return media.Audio }
 // Name is "AAC".
 func (c *AAC) Name() string { return "AAC" }
 
-// RFC6381 is "mp4a.40." and the audio object type (RFC 6381, section 3.3): 2 for AAC-LC, 5 with SBR, 29 with SBR and PS.
+// RFC6381 is "mp4a.40." and the audio object type (RFC 6381, section 3.3): 2 for AAC-LC, 5 with
+// SBR, 29 with SBR and PS.
 func (c *AAC) RFC6381() string {
 	if c.asc.ExtensionType != 0 {
 		return fmt.Sprintf("mp4a.40.%d", c.asc.ExtensionType)
@@ -120,14 +122,15 @@ func (c *AAC) RFC6381() string {
 	return fmt.Sprintf("mp4a.40.%d", c.asc.Type)
 }
 
-// Config is the AudioSpecificConfig, written anew: SBR and PS stand in front (explicit signalling) however the encoder
-// announced them.
+// Config returns a re-encoded AudioSpecificConfig, which signals SBR and PS at the front (explicit
+// signaling) however the encoder signaled them.
 func (c *AAC) Config() []byte { return c.config }
 
-// SampleEntry is what the init says.
+// SampleEntry implements media.Codec.
 func (c *AAC) SampleEntry() codecs.Codec { return &c.entry }
 
-// FrameTicks is the duration of a frame: 1,024 samples, or 960 if the configuration says so, at SampleRate.
+// FrameTicks is the duration of a frame: 1,024 samples, or 960 if the configuration says so, at
+// SampleRate.
 func (c *AAC) FrameTicks(timescale uint32) int64 {
 	samples, rate := int64(1024), int64(c.asc.SampleRate)
 	if c.asc.FrameLengthFlag {
@@ -144,14 +147,15 @@ func (c *AAC) Access(data []byte) (media.Access, error) {
 	return media.Access{Payload: data, Key: len(data) > 0}, nil
 }
 
-// Silence is one frame of silence with the channels that the parameters have. The caller must not change it.
+// Silence returns one silent frame for the channel configuration. The caller must not modify it.
 func (c *AAC) Silence() []byte { return c.silence }
 
-// SampleRate is the sample rate of the AAC core in Hz, 7,350 to 96,000: the track's timescale. With SBR a decoder puts out
-// twice as many samples (see OutputRate); frames keep 1,024 samples of the core.
+// SampleRate returns the AAC core's sample rate, 7,350 to 96,000 Hz, which is the track's
+// timescale. With SBR a decoder outputs twice as many samples (see OutputRate), but a frame is
+// still 1,024 core samples.
 func (c *AAC) SampleRate() int { return c.asc.SampleRate }
 
-// OutputRate is the sample rate that a decoder puts out, in Hz.
+// OutputRate returns the decoded sample rate in Hz.
 func (c *AAC) OutputRate() int {
 	if c.asc.ExtensionType != 0 {
 		return c.asc.ExtensionSampleRate
@@ -159,7 +163,7 @@ func (c *AAC) OutputRate() int {
 	return c.asc.SampleRate
 }
 
-// Channels is the number of channels that a decoder puts out, 1 to 8.
+// Channels returns the number of decoded channels, 1 to 8.
 func (c *AAC) Channels() int {
 	switch {
 	case c.asc.ExtensionType == mpeg4audio.ObjectTypePS && c.asc.ChannelConfig == 1:
@@ -170,5 +174,5 @@ func (c *AAC) Channels() int {
 	return int(c.asc.ChannelConfig)
 }
 
-// Warning is "": all AAC that can be read can be played.
+// Warning returns "", because all AAC that ParseAAC accepts is playable.
 func (c *AAC) Warning() string { return "" }

@@ -1,7 +1,7 @@
-// Package codec owns what Shoal knows of the bytes of codecs: it reads decoder configurations and access units, and
-// says what an init segment and a playlist have to say of them. Formats lists the implementations of media.Codec.
+// Package codec parses decoder configurations and access units, and supplies the codec details that
+// init segments and playlists need. Formats lists the implementations of media.Codec.
 //
-// It starts no goroutine, does no I/O and keeps no state between access units: every value is immutable and may be used
-// from any goroutine. It never decodes a picture or a sample, never looks at time, and trusts no byte that it reads: a
-// damaged input is an error, never a panic.
+// All values are immutable and safe for concurrent use, and no state is kept between access units.
+// The package does not decode media or handle timestamps. Input is untrusted: damaged data causes
+// an error, never a panic.
 package codec

@@ -15,23 +15,25 @@ import (
 )
 
 const (
-	// maxParameterSets bounds the bytes of all parameter sets together: they are kept for each live and written into
-	// each init. Real ones have tens of bytes, the largest that the syntax allows about 2 KB.
+	// maxParameterSets limits the total bytes of parameter sets, which are kept per stream and
+	// written to every init segment. Real ones have tens of bytes, and the syntax allows about 2 KB
+	// each.
 	maxParameterSets = 64 << 10
-	// maxSPS and maxPPS are what a record has room for.
+	// maxSPS and maxPPS are the counts that an avcC record can hold.
 	maxSPS, maxPPS = 31, 255
-	// maxMacroblocks bounds the width and the height of a picture, in macroblocks of 16 pixels: no level of the
-	// standard allows a side of more than 16,880 pixels, and an MP4 sample entry holds 16 bits.
+	// maxMacroblocks bounds the width and the height of a picture, in macroblocks of 16 pixels: no
+	// level of the standard allows a side of more than 16,880 pixels, and an MP4 sample entry holds
+	// 16 bits.
 	maxMacroblocks = 1024
-	// Frame rates outside of these bounds are a time base in disguise (a variable rate declared as 1000), not a rate.
+	// A frame rate outside this range is really a time base, such as 1000 for a variable rate.
 	minFrameRate, maxFrameRate = 1, 240
 )
 
-// Errors of H.264 parameters. They are wrapped with what was wrong.
+// H.264 errors, which are wrapped with details.
 var (
-	// ErrH264Config says that an avcC record or the parameter sets in it cannot be used.
+	// ErrH264Config reports an unusable avcC record or parameter set.
 	ErrH264Config = errors.New("invalid H.264 configuration")
-	// ErrH264Unit says that an access unit is damaged.
+	// ErrH264Unit reports a corrupt access unit.
 	ErrH264Unit = errors.New("corrupt H.264 access unit")
 )
 
@@ -44,15 +46,15 @@ type H264 struct {
 	frameRate float64
 	config    []byte
 	entry     codecs.H264
-	others    []byte // parameter sets that entry has no room for, with lengths of 4 bytes
+	others    []byte // parameter sets that do not fit in entry, with 4-byte length prefixes
 }
 
 var _ media.Codec = (*H264)(nil)
 
-// ParseH264 reads an AVCDecoderConfigurationRecord (ISO/IEC 14496-15, section 5.3.3.1), the payload of an FLV AVC
-// sequence header. What stands behind the parameter sets is not read. The record is copied. Its lengths of NAL units
-// may have 1, 2 or 4 bytes; Access wants 4 in any case, and whoever reads the stream rewrites others. The error wraps
-// ErrH264Config.
+// ParseH264 parses an AVCDecoderConfigurationRecord (ISO/IEC 14496-15, section 5.3.3.1), the
+// payload of an FLV AVC sequence header. It copies the parameter sets and ignores anything after
+// them. The record may declare NAL length prefixes of 1, 2 or 4 bytes, but Access requires 4, so
+// the demuxer must convert the others. Errors wrap ErrH264Config.
 func ParseH264(avcC []byte) (*H264, error) {
 	if len(avcC) < 6 {
 		return nil, fmt.Errorf("%w: avcC record too short (%d bytes)", ErrH264Config, len(avcC))
@@ -74,9 +76,8 @@ func ParseH264(avcC []byte) (*H264, error) {
 	return H264FromParameterSets(sps, pps)
 }
 
-// H264FromParameterSets makes parameters of sequence and picture parameter sets, each a NAL unit without length or
-// start code. The first of each is the one that the init segment names. They are copied. The error wraps
-// ErrH264Config.
+// H264FromParameterSets builds an H264 from copies of SPS and PPS NAL units without length prefixes
+// or start codes. The init segment uses the first of each. Errors wrap ErrH264Config.
 func H264FromParameterSets(sps, pps [][]byte) (*H264, error) {
 	if len(sps) == 0 || len(pps) == 0 {
 		return nil, fmt.Errorf("%w: missing SPS or PPS", ErrH264Config)
@@ -125,7 +126,7 @@ func H264FromParameterSets(sps, pps [][]byte) (*H264, error) {
 	return c, nil
 }
 
-// readSets reads n parameter sets with lengths of 2 bytes; empty ones are left out.
+// readSets reads n parameter sets with 2-byte length prefixes, skipping empty ones.
 func readSets(b []byte, n int) (sets [][]byte, rest []byte, ok bool) {
 	for range n {
 		if len(b) < 2 {
@@ -143,8 +144,8 @@ func readSets(b []byte, n int) (sets [][]byte, rest []byte, ok bool) {
 	return sets, b, true
 }
 
-// record writes the avcC record. It is always written anew, so that equal parameters have equal records however the
-// encoder wrote them.
+// record encodes a canonical avcC record, so that equal parameters have equal records regardless of
+// the encoder.
 func (c *H264) record() []byte {
 	b := []byte{1, c.sps[0][1], c.sps[0][2], c.sps[0][3], 0b11111100 | 3, 0b11100000 | byte(len(c.sps))}
 	for _, s := range c.sps {
@@ -172,15 +173,16 @@ func (c *H264) Name() string { return "H.264" }
 // RFC6381 is "avc1." and profile, constraints and level in hexadecimal (RFC 6381, section 3.3).
 func (c *H264) RFC6381() string { return fmt.Sprintf("avc1.%x", c.sps[0][1:4]) }
 
-// Config is the avcC record, with NAL unit lengths of 4 bytes and all parameter sets. Equal parameters give equal
-// records.
+// Config is the avcC record, with NAL unit lengths of 4 bytes and all parameter sets. Equal
+// parameters give equal records.
 func (c *H264) Config() []byte { return c.config }
 
-// SampleEntry is what the init says. It has room for the first parameter set of each type; see Access for others.
+// SampleEntry implements media.Codec. The entry holds only the first SPS and PPS; see Access for
+// the others.
 func (c *H264) SampleEntry() codecs.Codec { return &c.entry }
 
-// FrameTicks is the frame duration that the sequence parameter set declares (VUI timing), 0 if it does not or if the
-// rate is not within 1 to 240 frames per second.
+// FrameTicks is the frame duration that the sequence parameter set declares (VUI timing), 0 if it
+// does not or if the rate is not within 1 to 240 frames per second.
 func (c *H264) FrameTicks(timescale uint32) int64 {
 	if c.frameRate == 0 {
 		return 0
@@ -188,7 +190,7 @@ func (c *H264) FrameTicks(timescale uint32) int64 {
 	return int64(math.Round(float64(timescale) / c.frameRate))
 }
 
-// Silence is nil: video has none.
+// Silence returns nil.
 func (c *H264) Silence() []byte { return nil }
 
 // Width is the width of the picture in pixels, cropped: 1 to 16,384.
@@ -197,13 +199,15 @@ func (c *H264) Width() int { return c.width }
 // Height is the height of the picture in pixels, cropped.
 func (c *H264) Height() int { return c.height }
 
-// FrameRate is what the sequence parameter set declares, in frames per second, 1 to 240; 0 if it does not tell.
+// FrameRate returns the rate declared in the SPS, 1 to 240 fps, or 0 if unknown.
 func (c *H264) FrameRate() float64 { return c.frameRate }
 
-// ParameterSets are the parameter sets in force, each a NAL unit without length. The caller must not change them.
+// ParameterSets returns the SPS and PPS NAL units without length prefixes. The caller must not
+// modify them.
 func (c *H264) ParameterSets() (sps, pps [][]byte) { return c.sps, c.pps }
 
-// Warning tells the organizer in plain words why many viewers will see nothing, and what to set; "" if all is well.
+// Warning returns advice for the organizer if most browsers cannot play the video, and ""
+// otherwise.
 func (c *H264) Warning() string {
 	const remedy = ", which most browsers cannot play. Set the encoder to 8-bit 4:2:0 (pixel format yuv420p or NV12)."
 	switch {

@@ -34,23 +34,25 @@ func nalType(nal []byte) byte {
 	return nal[0] & 31
 }
 
-// Access reads an access unit: NAL units, each with its length before it in 4 bytes.
+// Access parses an access unit of NAL units with 4-byte length prefixes.
 //
-// Out go delimiters, parameter sets, filler and ends of sequence and stream: an "avc1" sample must not hold parameter
-// sets (ISO/IEC 14496-15, section 5.4.2), the others say nothing to a player. If nothing, or only a beginning or an
-// end, goes out, the payload shares the memory of data, else it is a copy. A unit without a picture has an empty
-// payload, but may have a Next.
+// It removes parameter sets, which an "avc1" sample must not contain (ISO/IEC 14496-15, section
+// 5.4.2), and the delimiter, filler, end-of-sequence and end-of-stream units, which players do not
+// need. The payload aliases data if the remaining units are contiguous, and is a copy otherwise. A
+// unit without a picture has an empty payload, but may still set Next.
 //
-// An init names one parameter set of each type (see SampleEntry). Where there are more, the others stand in front of the
-// payload of each picture that a decoder can start at: not what the standard wants, but decoders take it, and without
-// them there would be no picture. The error wraps ErrH264Unit, or ErrH264Config for parameter sets that cannot be used.
+// An init segment holds one SPS and one PPS (see SampleEntry). Any others are prepended to each
+// random access point. That violates the standard, but decoders accept it and could not decode the
+// video otherwise.
+//
+// Errors wrap ErrH264Unit, or ErrH264Config for unusable parameter sets.
 func (c *H264) Access(data []byte) (media.Access, error) {
 	var (
 		a        media.Access
 		sets     sets
-		from, to int  // what stays, as long as it is one piece
-		apart    bool // it is not
-		size     int  // bytes of what stays, with lengths of 4 bytes
+		from, to int  // range of the kept units, while contiguous
+		apart    bool // the kept units are not contiguous
+		size     int  // bytes kept, including length prefixes
 		picture  bool
 	)
 	for pos := 0; pos < len(data); {
@@ -104,7 +106,7 @@ func (c *H264) Access(data []byte) (media.Access, error) {
 	return a, nil
 }
 
-// stays says whether a NAL unit belongs into a sample.
+// stays reports whether a NAL unit belongs in a sample.
 func stays(nal []byte) bool {
 	switch nalType(nal) {
 	case nalSPS, nalPPS, nalAUD, nalEndSequence, nalEndStream, nalFiller, nalSPSExt:
@@ -113,7 +115,7 @@ func stays(nal []byte) bool {
 	return len(nal) > 0
 }
 
-// nalAt is the NAL unit whose length stands at pos, and the position behind it.
+// nalAt returns the NAL unit whose length prefix is at pos, and the offset after it.
 func nalAt(data []byte, pos int) (nal []byte, end int, err error) {
 	rest := data[pos:]
 	if len(rest) < 4 {
@@ -126,7 +128,7 @@ func nalAt(data []byte, pos int) (nal []byte, end int, err error) {
 	return rest[:n:n], pos + 4 + int(n), nil
 }
 
-// gather copies what stays of data, which Access has checked, into a new slice.
+// gather copies the kept NAL units of data, which Access has validated, to a new slice.
 func gather(data []byte, size int) []byte {
 	out := make([]byte, 0, size)
 	for pos := 0; pos < len(data); {
@@ -142,7 +144,7 @@ func gather(data []byte, size int) []byte {
 	return out
 }
 
-// recoveryPoint says whether an SEI NAL unit holds a recovery point.
+// recoveryPoint reports whether an SEI NAL unit contains a recovery point.
 func recoveryPoint(nal []byte) bool {
 	r := rbsp{data: nal[1:]}
 	for {
@@ -154,7 +156,8 @@ func recoveryPoint(nal []byte) bool {
 		if !ok {
 			return false
 		}
-		// The payload of a recovery point has at least the bits of recovery_frame_cnt and three flags.
+		// The payload of a recovery point has at least the bits of recovery_frame_cnt and three
+		// flags.
 		if kind == seiRecoveryPoint && size > 0 {
 			_, ok = r.next()
 			return ok
@@ -167,7 +170,8 @@ func recoveryPoint(nal []byte) bool {
 	}
 }
 
-// seiNumber reads a payload type or size: bytes of 255 and a last one, added up (ITU-T H.264, section 7.3.2.3.1).
+// seiNumber reads a payload type or size: bytes of 255 and a last one, added up (ITU-T H.264,
+// section 7.3.2.3.1).
 func seiNumber(r *rbsp) (int, bool) {
 	n := 0
 	for {

@@ -2,20 +2,20 @@ package codec
 
 import "fmt"
 
-// sets are parameter sets that an access unit brought and that are not in force.
+// sets holds the new parameter sets found in an access unit.
 type sets struct{ sps, pps [][]byte }
 
-// next makes the parameters that are in force from an access unit on that brought new sets.
+// next returns the parameters that apply from an access unit with new parameter sets.
 //
-// A unit with a new sequence parameter set starts a new coded video sequence: only the sequence parameter sets that it
-// carries count (the first of them goes into the init), and what was in force before stays only as far as picture
-// parameter sets refer to them. A unit with new picture parameter sets alone changes those, by their identifiers.
+// A new SPS starts a new coded video sequence. Only the SPSs in this unit remain, the first of
+// which goes into the init segment, along with the earlier PPSs that refer to their IDs. A unit
+// with only new PPSs replaces or adds them by ID.
 func (c *H264) next(data []byte, changed sets) (*H264, error) {
 	sps := c.sps
 	if len(changed.sps) > 0 {
 		sps = carried(data)
 	}
-	// What stays keeps its place, so that going to other parameters and back gives the ones that were before.
+	// Keep the order, so that switching parameters and back restores the original record.
 	var pps [][]byte
 	for _, p := range c.pps {
 		id, refers, _ := ppsIDs(p)
@@ -37,7 +37,7 @@ func (c *H264) next(data []byte, changed sets) (*H264, error) {
 	return H264FromParameterSets(sps, pps)
 }
 
-// carried are the distinct sequence parameter sets of an access unit, which Access has checked, in their order.
+// carried returns the distinct SPSs, in order, of an access unit that Access has validated.
 func carried(data []byte) (sps [][]byte) {
 	for pos := 0; pos < len(data); {
 		nal, end, err := nalAt(data, pos)
@@ -52,7 +52,7 @@ func carried(data []byte) (sps [][]byte) {
 	return sps
 }
 
-// lastPPS is the last picture parameter set with an identifier, nil if there is none.
+// lastPPS returns the last PPS with the given ID, or nil.
 func lastPPS(pps [][]byte, id uint32) []byte {
 	for i := len(pps) - 1; i >= 0; i-- {
 		if n, _, ok := ppsIDs(pps[i]); ok && n == id {
@@ -62,7 +62,7 @@ func lastPPS(pps [][]byte, id uint32) []byte {
 	return nil
 }
 
-// hasSPS says whether there is a sequence parameter set with an identifier.
+// hasSPS reports whether there is an SPS with the given ID.
 func hasSPS(sps [][]byte, id uint32) bool {
 	for _, s := range sps {
 		if n, ok := spsID(s); ok && n == id {
@@ -77,7 +77,8 @@ func spsID(sps []byte) (uint32, bool) {
 	if len(sps) < 5 {
 		return 0, false
 	}
-	// The three bytes of profile, constraints and level may be followed by an emulation prevention byte.
+	// The three bytes of profile, constraints and level may be followed by an emulation prevention
+	// byte.
 	r := rbsp{data: sps[1:]}
 	for range 3 {
 		if _, ok := r.next(); !ok {
@@ -87,8 +88,8 @@ func spsID(sps []byte) (uint32, bool) {
 	return r.ue()
 }
 
-// ppsIDs are the identifiers of a picture parameter set and of the sequence parameter set that it refers to (ITU-T
-// H.264, section 7.3.2.2).
+// ppsIDs are the identifiers of a picture parameter set and of the sequence parameter set that it
+// refers to (ITU-T H.264, section 7.3.2.2).
 func ppsIDs(pps []byte) (id, sps uint32, ok bool) {
 	if len(pps) < 2 {
 		return 0, 0, false

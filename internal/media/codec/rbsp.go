@@ -1,10 +1,10 @@
 package codec
 
-// rbsp reads the payload of a NAL unit byte by byte or bit by bit, without the emulation prevention bytes (ITU-T
-// H.264, section 7.4.1), in place and without allocating.
+// rbsp reads the payload of a NAL unit byte by byte or bit by bit, without the emulation prevention
+// bytes (ITU-T H.264, section 7.4.1), in place and without allocating.
 type rbsp struct {
 	data  []byte
-	zeros int  // zero bytes in a row, just before data
+	zeros int  // consecutive zero bytes just before data
 	cur   byte // the byte that bits are taken from
 	left  int  // bits of cur not yet taken
 }
@@ -40,8 +40,8 @@ func (r *rbsp) bit() (uint32, bool) {
 	return uint32(r.cur>>r.left) & 1, true
 }
 
-// ue reads an unsigned Exp-Golomb code (ITU-T H.264, section 9.1), false if it ends early or is longer than any value
-// that the standard allows for an identifier (255: 8 leading zeros; 16 leave room).
+// ue reads an unsigned Exp-Golomb code (ITU-T H.264, section 9.1). It returns false if the code is
+// truncated or has more than 16 leading zeros. The largest valid ID, 255, needs 8.
 func (r *rbsp) ue() (uint32, bool) {
 	zeros := 0
 	for {

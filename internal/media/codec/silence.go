@@ -19,9 +19,9 @@ var layouts = [8][]uint32{
 	7: {elementSingle, elementPair, elementPair, elementPair, elementLFE},
 }
 
-// silence writes a raw AAC frame (ISO/IEC 14496-3, section 4.4.2) without any spectral data: a long window whose
-// number of scale factor bands (max_sfb) is 0, so that the frame is right for every sample rate and frame length. It
-// returns nil for a channel configuration without a layout.
+// silence encodes a raw AAC frame (ISO/IEC 14496-3, section 4.4.2) without spectral data. It uses a
+// long window with no scale factor bands (max_sfb 0), which is valid for every sample rate and
+// frame length. It returns nil for an unknown channel configuration.
 func silence(channelConfig uint8) []byte {
 	if int(channelConfig) >= len(layouts) || layouts[channelConfig] == nil {
 		return nil

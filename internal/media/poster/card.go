@@ -12,24 +12,24 @@ import (
 	"golang.org/x/image/math/fixed"
 )
 
-// Measures of a card, in pixels of the preview.
+// Card layout, in pixels of the preview image.
 const (
 	margin    = 56
 	textRight = PreviewWidth - margin
 	nameTop   = 72
-	nameEnd   = 368 // where the lines of the name end at the latest
+	nameEnd   = 368 // lower limit of the title
 	below     = 424 // baseline of the channel
-	maxText   = 300 // runes of a text that are looked at
+	maxText   = 300 // runes of a text that are used
 )
 
-// sizes of the name, largest first; maxLines is how many lines of each there may be.
+// sizes are the title's font sizes, largest first, with the line limit for each.
 var sizes = []struct {
 	points   float64
 	maxLines int
 }{{72, 2}, {60, 3}, {50, 4}, {42, 5}}
 
-// Card draws a set for a video that has no picture: its name, and its channel's. Of scripts that the font does not have,
-// there is a sign in the name's place, and initials if there are any. The same names give the same card.
+// Card draws placeholder thumbnails that show a video's name and channel. If the font lacks the
+// name's script, it draws a disc with initials or a play icon instead. The result is deterministic.
 func Card(name, channel string) (Set, error) { return CardIn(accent, name, channel) }
 
 // CardIn is like Card with another accent colour, which must be light.
@@ -62,14 +62,14 @@ func drawCard(accent color.RGBA, fonts *fonts, name, channel string) (_ *image.R
 	return c.image, err
 }
 
-// card is one that is being drawn.
+// card is a placeholder thumbnail being drawn.
 type card struct {
 	accent color.RGBA
 	fonts  *fonts
 	image  *image.RGBA
 }
 
-// background draws what tells one video's card from another's.
+// background draws a pattern derived from seed, so that cards look different.
 func (c *card) background(seed string) {
 	for y := range PreviewHeight {
 		shade := mix(raised, ground, float64(y)/PreviewHeight)
@@ -90,7 +90,7 @@ func (c *card) background(seed string) {
 	draw.Draw(c.image, image.Rect(0, 0, 10, PreviewHeight), image.NewUniform(c.accent), image.Point{}, draw.Src)
 }
 
-// title draws a name in the largest letters that leave it whole, or cuts it.
+// title draws name in the largest size that fits, truncating it if none does.
 func (c *card) title(name string) error {
 	for i, size := range sizes {
 		face, err := c.fonts.face(c.fonts.bold, size.points)
@@ -124,7 +124,7 @@ func (c *card) line(channel string) error {
 	return nil
 }
 
-// sign draws a disc with initials, or with the triangle that stands for playing.
+// sign draws a disc with initials, or with a play icon if there are none.
 func (c *card) sign(initials string) error {
 	const x, y, r = PreviewWidth / 2, 210, 120
 	c.disc(x, y, r, color.NRGBA{c.accent.R, c.accent.G, c.accent.B, 0xff})
@@ -148,8 +148,8 @@ func write(dst draw.Image, face font.Face, c color.Color, x, y int, s string) {
 
 const ellipsis = "…"
 
-// wrap breaks a text into lines of a width, between words where it can. The rest is cut off, which an ellipsis shows; then
-// it is false.
+// wrap breaks s into at most the given number of lines, at spaces where possible. If s does not
+// fit, the last line ends in an ellipsis and whole is false.
 func wrap(face font.Face, s string, width, most int) (lines []string, whole bool) {
 	fits := func(s string) bool { return font.MeasureString(face, s).Ceil() <= width }
 	words := strings.Fields(s)
@@ -163,7 +163,7 @@ func wrap(face font.Face, s string, width, most int) (lines []string, whole bool
 			return lines, false
 		}
 		line := words[0]
-		if !fits(line) { // a word that no line can hold is broken
+		if !fits(line) { // break a word that is wider than a line
 			n := holds(face, line, width)
 			lines = append(lines, line[:n])
 			if words[0] = line[n:]; words[0] == "" {
@@ -180,7 +180,7 @@ func wrap(face font.Face, s string, width, most int) (lines []string, whole bool
 	return lines, true
 }
 
-// holds is how much of a text a line of a width holds, in bytes; one rune at least.
+// holds returns how many bytes of s fit in width. It includes at least one rune.
 func holds(face font.Face, s string, width int) int {
 	var length fixed.Int26_6
 	before := rune(-1)

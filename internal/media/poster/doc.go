@@ -1,11 +1,11 @@
-// Package poster owns how a video gets its picture: from a keyframe, by ffmpeg where that is installed; from an image that
-// somebody sends; or drawn, from the video's name. The result is always a Set of two JPEG images of 16:9. Other pictures that people
-// send (see internal/catalog/faces) are made by the same rules, in the sizes that they are to have.
+// Package poster renders video thumbnails from a keyframe (if ffmpeg is installed), from an
+// uploaded image, or from the video's name. The result is always a Set of two 16:9 JPEG images.
+// Other uploaded images, such as avatars (see internal/catalog/faces), are rendered by the same
+// rules in their own sizes.
 //
-// Images and media are foreign bytes: their dimensions are read before they are decoded, nothing of them but the picture
-// reaches the result, and no two are decoded at the same time, so that memory is bounded. ffmpeg gets its input on
-// standard input, reads nothing else, and runs with little priority, memory and time.
+// Input is untrusted. Dimensions are checked before decoding, only pixels reach the output, and one
+// image is decoded at a time to bound memory. ffmpeg reads only its standard input, and runs at low
+// priority with limits on memory and time.
 //
-// It starts no goroutine of its own; those that os/exec needs have ended when a function returns. It never writes a file,
-// never speaks to the network, and never decides when a picture is due.
+// The package writes no files, does not use the network and leaves no goroutine running.
 package poster

@@ -10,17 +10,19 @@ import (
 	"golang.org/x/image/draw"
 )
 
-// Fit is what a picture is to be.
+// Fit is the target size of an image.
 type Fit struct {
 	Width, Height int // pixels
-	Most          int // bytes
+	Most          int // maximum file size in bytes
 }
 
-// qualities are tried one after another until the file is small enough. With the last one even noise is.
+// qualities are tried in order until the file is small enough. The last one suffices even for
+// noise.
 var qualities = []int{quality, 60, 40, 20, 5, 1}
 
-// Fill makes JPEGs of a JPEG or PNG image: the middle of it, as much as fills each form. What is transparent becomes white, for
-// which most signs are drawn. Each is made of the one before, so the largest comes first. Bounds and errors are those of FromImage.
+// Fill scales and center-crops an image to one JPEG per Fit. Transparent areas become white, which
+// most logos are designed for. Each result is derived from the previous one, so the largest must
+// come first. Formats, limits and errors are those of FromImage.
 func Fill(r io.Reader, fits ...Fit) ([][]byte, error) {
 	b, err := readAll(r)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/image/font/sfnt"
 )
 
-// fonts are those of the cards: Latin, Greek and Cyrillic letters.
+// fonts are the card fonts, which cover Latin, Greek and Cyrillic.
 type fonts struct{ bold, regular *sfnt.Font }
 
 var loadFonts = sync.OnceValues(func() (*fonts, error) {
@@ -36,8 +36,8 @@ func (f *fonts) face(of *sfnt.Font, points float64) (font.Face, error) {
 	return face, nil
 }
 
-// readable leaves out what the fonts do not have. It is whole if there is something left to read, and next to nothing is
-// missing: of letters and digits, fewer than one in five.
+// readable removes the characters that the fonts lack. whole reports whether the result is still
+// legible: some letters or digits remain, and fewer than one in five were removed.
 func (f *fonts) readable(s string) (left string, whole bool) {
 	var b strings.Builder
 	var buf sfnt.Buffer

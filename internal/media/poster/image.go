@@ -14,27 +14,29 @@ import (
 	"golang.org/x/image/webp"
 )
 
-// Bounds of an image that somebody sends.
+// Limits for uploaded images.
 const (
-	// MaxBytes is how large its file may be.
+	// MaxBytes is the maximum file size.
 	MaxBytes = 8 << 20
-	// MaxPixels is how many pixels it may have.
+	// MaxPixels is the maximum of width times height.
 	MaxPixels = 8_000_000
-	// minSide is the least that its sides may have: less is a tracking pixel, or a mistake.
+	// minSide is the minimum width and height. Anything smaller is a tracking pixel or a mistake.
 	minSide = 16
-	// maxScans is how many passes over its pixels a JPEG may have: each may cost 7 ms, and has 24 bytes. Encoders make some ten; the film
-	// that a phone hangs on behind may look like a hundred.
+	// maxScans limits the scans of a JPEG, each of which takes only 24 bytes but can cost 7 ms to
+	// decode. Encoders write about ten, and a video that a phone appends to a photo can look like a
+	// hundred more.
 	maxScans = 300
 )
 
-// Errors that are the sender's to mend.
+// Errors that the uploader can correct.
 var (
 	ErrFormat = errors.New("unsupported or corrupt image: upload a JPEG, PNG, WebP or GIF file")
 	ErrSize   = fmt.Errorf("the image must be at most 8 MB and 8 megapixels, and at least %d pixels wide and high", minSide)
 )
 
-// FromImage makes a set of a JPEG, PNG, WebP or GIF image. What it says beside the picture (place, time, camera) is dropped; only how
-// it is to be turned is heeded. The error wraps ErrFormat or ErrSize if the image cannot be taken, otherwise it is r's.
+// FromImage creates thumbnails from a JPEG, PNG, WebP or GIF image. It applies the Exif orientation
+// and drops all metadata, such as location, time and camera. An error wraps ErrFormat or ErrSize if
+// the image is rejected, and otherwise comes from r.
 func FromImage(r io.Reader) (Set, error) {
 	b, err := readAll(r)
 	if err != nil {
@@ -49,7 +51,7 @@ func FromImage(r io.Reader) (Set, error) {
 	return encode(frame(src))
 }
 
-// readAll reads an image's file, if it is not too large.
+// readAll reads an image file of at most MaxBytes.
 func readAll(r io.Reader) ([]byte, error) {
 	b, err := io.ReadAll(io.LimitReader(r, MaxBytes+1))
 	if err != nil {
@@ -61,14 +63,14 @@ func readAll(r io.Reader) ([]byte, error) {
 	return b, nil
 }
 
-// decode decodes an image, if its dimensions are such that it may be.
+// decode checks an image's dimensions and then decodes it.
 func decode(b []byte) (image.Image, error) {
 	header, read, turned := jpeg.DecodeConfig, jpeg.Decode, orientation(b)
 	switch {
 	case bytes.HasPrefix(b, []byte("\x89PNG")):
 		header, read, turned = png.DecodeConfig, png.Decode, upright
 	case bytes.HasPrefix(b, []byte("GIF8")):
-		header, read, turned = gif.DecodeConfig, gif.Decode, upright // its first picture
+		header, read, turned = gif.DecodeConfig, gif.Decode, upright // first frame only
 	case bytes.HasPrefix(b, []byte("RIFF")):
 		header, read, turned = webpConfig, webp.Decode, upright
 	}
@@ -82,7 +84,7 @@ func decode(b []byte) (image.Image, error) {
 	limit := MaxPixels
 	switch c.ColorModel {
 	case color.RGBA64Model, color.NRGBA64Model, color.Gray16Model:
-		limit /= 2 // each takes twice the memory
+		limit /= 2 // 16-bit pixels need twice the memory
 	}
 	if c.Width < minSide || c.Height < minSide || c.Height > limit/c.Width {
 		return nil, fmt.Errorf("%d x %d pixels: %w", c.Width, c.Height, ErrSize)
@@ -91,7 +93,8 @@ func decode(b []byte) (image.Image, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w (%w)", ErrFormat, err)
 	}
-	if r := i.Bounds(); r.Dx() < minSide || r.Dy() < minSide { // the first picture of a GIF may be a part
+	// a GIF's first frame can be smaller than its canvas
+	if r := i.Bounds(); r.Dx() < minSide || r.Dy() < minSide {
 		return nil, fmt.Errorf("%d x %d pixels: %w", r.Dx(), r.Dy(), ErrSize)
 	}
 	return turned.apply(i), nil

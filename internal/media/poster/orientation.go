@@ -7,13 +7,12 @@ import (
 	"image/color"
 )
 
-// turning is how an image is to be turned before it is shown: the value of Exif's tag Orientation (JEITA CP-3451, section
-// 4.6.4, tag 0x0112), 1 to 8.
+// turning is an Exif Orientation value, 1 to 8 (JEITA CP-3451, section 4.6.4, tag 0x0112).
 type turning uint16
 
 const upright turning = 1
 
-// orientation reads how a JPEG is to be turned; upright if it does not say.
+// orientation returns a JPEG's Exif orientation, or upright if it has none.
 func orientation(b []byte) turning {
 	const (
 		soi, sos, app1 = 0xd8, 0xda, 0xe1
@@ -60,7 +59,7 @@ func tiffOrientation(b []byte) turning {
 	return upright
 }
 
-// apply gives the image as it is to be shown.
+// apply returns i in display orientation.
 func (t turning) apply(i image.Image) image.Image {
 	if t == upright {
 		return i
@@ -68,13 +67,13 @@ func (t turning) apply(i image.Image) image.Image {
 	return &turned{i, t}
 }
 
-// turned is an image seen as it is to be shown.
+// turned is a rotated or mirrored view of an image.
 type turned struct {
 	image.Image
 	by turning
 }
 
-// Bounds swaps the sides of what lies.
+// Bounds swaps width and height for orientations that rotate by 90 degrees.
 func (t *turned) Bounds() image.Rectangle {
 	b := t.Image.Bounds()
 	if t.by >= 5 {
@@ -83,7 +82,7 @@ func (t *turned) Bounds() image.Rectangle {
 	return image.Rect(0, 0, b.Dx(), b.Dy())
 }
 
-// At finds the pixel that is shown at a place.
+// At maps display coordinates to the source pixel.
 func (t *turned) At(x, y int) color.Color {
 	b := t.Image.Bounds()
 	right, bottom := b.Dx()-1, b.Dy()-1

@@ -13,22 +13,23 @@ import (
 	"shoal/internal/sys/sandbox"
 )
 
-// ErrNoDecoder says that ffmpeg is not installed here: a picture can be sent, or drawn.
+// ErrNoDecoder reports that ffmpeg is not installed. Uploaded thumbnails and cards still work.
 var ErrNoDecoder = errors.New("ffmpeg is not installed on this node")
 
 // Limits of ffmpeg.
 const (
-	// decodeTime is what it has: a board needs about a second, most of it to start.
+	// decodeTime is the timeout. A board needs about a second, mostly for start-up.
 	decodeTime = 15 * time.Second
-	// maxSegment bounds its input in bytes: a segment of 2.5 s has more only above 100 Mbit/s.
+	// maxSegment limits the input in bytes. A 2.5 s segment exceeds it only above 100 Mbit/s.
 	maxSegment = 32 << 20
-	// maxSide bounds the picture that it gives, in pixels.
+	// maxSide limits the output's width and height in pixels.
 	maxSide = 1280
 	maxPPM  = 64 + 3*maxSide*maxSide
 )
 
-// FromSegment makes a set of the first picture of a segment: fragmented MP4 that begins at a keyframe, and its init.
-// ErrNoDecoder if there is no ffmpeg; the context's error if that ends before.
+// FromSegment creates thumbnails from the first frame of a fragmented MP4 segment that starts with
+// a keyframe. It returns ErrNoDecoder if ffmpeg is missing, and wraps the context's error if ctx
+// ends first.
 func FromSegment(ctx context.Context, box *sandbox.Sandbox, init, segment []byte) (Set, error) {
 	path, err := exec.LookPath("ffmpeg")
 	if err != nil {
@@ -54,22 +55,22 @@ func FromSegment(ctx context.Context, box *sandbox.Sandbox, init, segment []byte
 	return encode(frame(picture))
 }
 
-// limits are what ffmpeg may take. Pictures of 3840x2160 take it between 64 and 96 MB; decodeTime comes first unless it has more than one
-// core.
+// limits are ffmpeg's resource limits. A 3840x2160 frame needs 64 to 96 MB. decodeTime expires
+// before the CPU limit unless ffmpeg uses several cores.
 var limits = sandbox.Limits{Memory: 256 << 20, Time: 20 * time.Second, Nice: 15}
 
-// scale makes pixels square and the picture no larger than it must be.
+// scale is a filter that makes pixels square and fits the frame within maxSide.
 var scale = fmt.Sprintf("scale='max(2,iw*sar)':ih,setsar=1,scale='min(%d,iw)':'min(%d,ih)':force_original_aspect_ratio=decrease", maxSide, maxSide)
 
 var arguments = []string{
 	"-hide_banner", "-nostdin", "-v", "error",
-	// Its input is what we give it: no other file or address, whatever stands in there, and no other format.
+	// Accept only MP4 from the pipe, so that the input cannot reference other files or URLs.
 	"-protocol_whitelist", "pipe", "-f", "mp4", "-threads", "1", "-i", "pipe:0",
 	"-an", "-sn", "-dn", "-frames:v", "1", "-filter_threads", "1", "-vf", scale,
 	"-f", "image2pipe", "-c:v", "ppm", "-threads", "1", "pipe:1",
 }
 
-// decodeFrame has ffmpeg make a PPM image of a first picture.
+// decodeFrame runs ffmpeg to convert the first frame to a PPM image.
 func decodeFrame(ctx context.Context, box *sandbox.Sandbox, path string, init, segment []byte) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, decodeTime)
 	defer cancel()
@@ -86,7 +87,7 @@ func decodeFrame(ctx context.Context, box *sandbox.Sandbox, path string, init, s
 		_ = in.Close()
 		return nil, err
 	}
-	// It stops reading when it has its picture, and may end: what it says then counts.
+	// ffmpeg may exit as soon as it has a frame, so ignore write errors and check its exit status.
 	if _, err := in.Write(init); err == nil {
 		_, _ = in.Write(segment)
 	}

@@ -10,26 +10,27 @@ import (
 	"golang.org/x/image/draw"
 )
 
-// Dimensions of the two images in pixels: those that PeerTube's pages are made for (server/core/initializers/constants.ts,
-// THUMBNAILS_SIZE and PREVIEWS_SIZE).
+// Thumbnail dimensions in pixels. They match PeerTube's THUMBNAILS_SIZE and PREVIEWS_SIZE
+// (server/core/initializers/constants.ts).
 const (
 	MiniatureWidth, MiniatureHeight = 280, 157
 	PreviewWidth, PreviewHeight     = 850, 480
 )
 
-// Set is a video's picture in both sizes, as JPEG.
+// Set is a video's thumbnail in both sizes, as JPEG.
 type Set struct {
 	Miniature []byte // for lists
 	Preview   []byte // for the player before it plays
 }
 
-// quality is where another 10 would make the file a third larger for nothing that is seen.
+// quality is the JPEG quality. At 90, files are a third larger with no visible gain.
 const quality = 80
 
-// turn is held by who decodes, scales or has ffmpeg run: a picture of 8 megapixels takes up to 100 MB for a moment.
+// turn serializes decoding, scaling and ffmpeg runs, because an 8-megapixel image briefly needs up
+// to 100 MB.
 var turn = make(chan struct{}, 1)
 
-// frame fits a picture into the preview's size.
+// frame scales src to the preview size.
 func frame(src image.Image) *image.RGBA {
 	preview := image.NewRGBA(image.Rect(0, 0, PreviewWidth, PreviewHeight))
 	draw.Draw(preview, preview.Bounds(), image.NewUniform(ground), image.Point{}, draw.Src)
@@ -38,7 +39,7 @@ func frame(src image.Image) *image.RGBA {
 	return preview
 }
 
-// encode makes a set of a picture in the preview's size.
+// encode creates a Set from an image of the preview size.
 func encode(preview *image.RGBA) (Set, error) {
 	miniature := image.NewRGBA(image.Rect(0, 0, MiniatureWidth, MiniatureHeight))
 	draw.CatmullRom.Scale(miniature, miniature.Bounds(), preview, preview.Bounds(), draw.Src, nil)
@@ -56,16 +57,16 @@ func encode(preview *image.RGBA) (Set, error) {
 	return s, nil
 }
 
-// mostLost is how much of a picture may be cut off at its edges so that it fills the frame: 4:3, and the wide formats of
-// cinemas, are filled; squares and upright pictures stand whole between bars.
+// mostLost is the largest fraction of an image that may be cropped to fill the frame. 4:3 and
+// cinema formats are cropped, while square and portrait images get bars.
 const mostLost = 0.27
 
-// place says which part of a picture goes where in a frame.
+// place returns the part of src to draw and its position in frame.
 func place(src, frame image.Rectangle) (from, to image.Rectangle) {
 	w, h := float64(src.Dx()), float64(src.Dy())
 	fw, fh := float64(frame.Dx()), float64(frame.Dy())
 	wide := w*fh > h*fw
-	fills, lost := fw/w, 1-w*fh/(h*fw) // if its width decides
+	fills, lost := fw/w, 1-w*fh/(h*fw) // when scaled to the frame's width
 	fits := fh / h
 	if wide {
 		fills, lost = fh/h, 1-h*fw/(w*fh)
@@ -77,7 +78,7 @@ func place(src, frame image.Rectangle) (from, to image.Rectangle) {
 	return src, centred(frame, w*fits, h*fits)
 }
 
-// centred is a rectangle of a size in the middle of another.
+// centred returns a w by h rectangle centered within in.
 func centred(in image.Rectangle, w, h float64) image.Rectangle {
 	dx := min(max(int(w+0.5), 1), in.Dx())
 	dy := min(max(int(h+0.5), 1), in.Dy())
@@ -85,7 +86,7 @@ func centred(in image.Rectangle, w, h float64) image.Rectangle {
 	return image.Rectangle{at, at.Add(image.Pt(dx, dy))}
 }
 
-// The colours of the pages at night (internal/web/ui/style/base.css).
+// Colors of the dark theme (internal/web/ui/style/base.css).
 var (
 	ground = color.RGBA{0x05, 0x14, 0x1a, 0xff}
 	raised = color.RGBA{0x12, 0x30, 0x3a, 0xff}

@@ -28,7 +28,7 @@ func (c *card) disc(x, y, r float64, fill color.Color) {
 	c.fill(z, fill)
 }
 
-// triangle draws one that points to the right.
+// triangle draws a right-pointing triangle.
 func (c *card) triangle(x, y, r float64, fill color.Color) {
 	z := c.rasterizer()
 	z.MoveTo(float32(x-r*0.75), float32(y-r))

@@ -12,8 +12,8 @@ import (
 
 var errCanvas = errors.New("WebP canvas size does not match the image size")
 
-// webpConfig reads how large the picture of a WebP is. webp.DecodeConfig gives the size of the canvas instead, and webp.Decode does not
-// compare the two: in one of 16 x 16 pixels may lie a gigabyte.
+// webpConfig returns the size of a WebP's image data. webp.DecodeConfig returns the canvas size
+// instead, and webp.Decode does not compare the two, so a 16x16 canvas could hide a gigabyte image.
 func webpConfig(r io.Reader) (c image.Config, err error) {
 	_, chunks, err := riff.NewReader(r)
 	if err != nil {
@@ -27,7 +27,7 @@ func webpConfig(r io.Reader) (c image.Config, err error) {
 		}
 		switch string(id[:]) {
 		case "VP8X":
-			var b [10]byte // flags, then each side less one, in 24 bits
+			var b [10]byte // flags, then width-1 and height-1 in 24 bits each
 			if _, err := io.ReadFull(data, b[:]); err != nil || canvas != (image.Point{}) {
 				return c, errCanvas
 			}
