@@ -1,7 +1,7 @@
-// Package acme owns certificates that a public authority gives the instance by ACME (RFC 8555): when one is asked for and
-// renewed, and where accounts, keys and open challenges are kept: in the replicated state, so that all nodes serve the same
-// certificate, one of them renews it, and any of them answers the authority's question.
+// Package acme obtains and renews TLS certificates with ACME (RFC 8555). Accounts, keys and pending
+// challenges are in the replicated state, so all nodes serve the same certificate, one node renews
+// it, and any node can answer a challenge.
 //
-// It starts the goroutines of certmagic, which Close ends but for one per account that paces requests. It never opens a socket: challenges come in over the node's own
-// HTTP and HTTPS.
+// Challenges arrive on the node's own HTTP and HTTPS listeners. Close stops certmagic's goroutines,
+// except for one rate limiter per account.
 package acme

@@ -8,10 +8,10 @@ import (
 	"shoal/cluster/state"
 )
 
-// largest is how many bytes a file may have. A chain with its key has some 6 KB.
+// largest is the maximum file size in bytes. A chain with its key is about 6 KB.
 const largest = 256 << 10
 
-// Register makes the tables and commands known.
+// Register adds the package's tables and commands to reg.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "acme", Steps: []string{`
 CREATE TABLE acme_file (
@@ -27,7 +27,7 @@ CREATE TABLE acme_lock (
 	reg.Add(put{}, remove{}, take{}, release{})
 }
 
-// put keeps a file.
+// put stores a file.
 type put struct {
 	Key     string `json:"key"`
 	Content []byte `json:"content"`
@@ -58,10 +58,11 @@ func (r remove) Apply(tx *state.Tx) (any, error) {
 	return nil, err
 }
 
-// within bounds the keys of a folder: "a" has those from "a/" up to, but without, "a0", since 0 follows the slash.
+// within returns the half-open key range of a folder. For "a" it is ["a/", "a0"), because '0'
+// follows '/'.
 func within(folder string) (from, to string) { return folder + "/", folder + "0" }
 
-// take takes a lock, or prolongs one. Its result says whether it is the owner's now.
+// take acquires or renews a lock. Its result reports whether Owner now holds it.
 type take struct {
 	Name  string `json:"name"`
 	Owner string `json:"owner"`
@@ -87,7 +88,7 @@ func (t take) Apply(tx *state.Tx) (any, error) {
 	return true, err
 }
 
-// release gives a lock back, if it is the owner's yet.
+// release releases a lock if Owner still holds it.
 type release struct {
 	Name  string `json:"name"`
 	Owner string `json:"owner"`

@@ -7,7 +7,8 @@ import (
 	"go.uber.org/zap/zapcore"
 )
 
-// core brings what certmagic says to a slog.Logger. It says a lot: below a warning it is for debugging.
+// core forwards certmagic's zap logs to slog. certmagic is verbose, so anything below a warning is
+// logged at debug level.
 type core struct{ log *slog.Logger }
 
 func levelOf(l zapcore.Level) slog.Level {
@@ -45,7 +46,7 @@ func (c core) Write(e zapcore.Entry, fields []zapcore.Field) error {
 // Sync implements zapcore.Core.
 func (core) Sync() error { return nil }
 
-// attributes gives the fields that a line is worth: what is nested in them is for the library's authors.
+// attributes converts zap fields to slog arguments, omitting those that add no top-level key.
 func attributes(fields []zapcore.Field) []any {
 	m := zapcore.NewMapObjectEncoder()
 	var all []any

@@ -21,17 +21,17 @@ import (
 	"shoal/cluster/state"
 )
 
-// Config says which authority is asked for what.
+// Config selects the certificate authority (CA) and the hosts to certify.
 type Config struct {
-	Directory string   // the authority's directory (RFC 8555, section 7.1.1), a URL; "" for Let's Encrypt's
-	Email     string   // whom the authority may write to; may be ""
-	Roots     string   // a file with the certificates, in PEM, that the directory's own is checked with; "" for the system's
-	Hosts     []string // names to have certificates for
-	HTTPPort  int      // where the node itself listens for HTTP: the authority comes to port 80, which must lead there
-	HTTPSPort int      // and for HTTPS, likewise 443
+	Directory string   // directory URL (RFC 8555, section 7.1.1); "" for Let's Encrypt
+	Email     string   // contact address; may be ""
+	Roots     string   // PEM file of roots for verifying the directory; "" for the system's
+	Hosts     []string // names to obtain certificates for
+	HTTPPort  int      // local HTTP port, which public port 80 must reach
+	HTTPSPort int      // local HTTPS port, which public port 443 must reach
 }
 
-// Manager has certificates for the hosts, and keeps them fresh. Safe for concurrent use.
+// Manager obtains and renews certificates. It is safe for concurrent use.
 type Manager struct {
 	hosts   []string
 	log     *slog.Logger
@@ -41,8 +41,8 @@ type Manager struct {
 	issuer  *certmagic.ACMEIssuer
 }
 
-// New makes a manager. The commands of Register must be known to whoever takes the proposals. It asks nobody anything before
-// Run. The caller closes it.
+// New returns a manager, which makes no requests until Run. The state machine behind p must have
+// the commands from Register. The caller must call Close.
 func New(cfg Config, p state.Proposer, r state.Reader, log *slog.Logger) (*Manager, error) {
 	var roots *x509.CertPool
 	if cfg.Roots != "" {
@@ -69,12 +69,13 @@ func New(cfg Config, p state.Proposer, r state.Reader, log *slog.Logger) (*Manag
 	})
 	m.magic = certmagic.New(m.cache, certmagic.Config{
 		Storage: m.storage, Logger: zlog,
-		DisableStorageCheck: true, // a write for nothing at every start
+		DisableStorageCheck: true, // avoids a needless write at every start
 		OCSP:                certmagic.OCSPConfig{DisableStapling: true},
 	})
 	m.issuer = certmagic.NewACMEIssuer(m.magic, certmagic.ACMEIssuer{
 		CA: cfg.Directory, Email: cfg.Email, Agreed: true, TrustedRoots: roots, Logger: zlog,
-		// Those are our own sockets: certmagic finds them in use and leaves the challenges to Challenges and TLS.
+		// The node already listens on these ports. certmagic finds them in use and leaves the
+		// challenges to Challenges and TLS.
 		AltHTTPPort: cfg.HTTPPort, AltTLSALPNPort: cfg.HTTPSPort,
 	})
 	m.magic.Issuers = []certmagic.Issuer{m.issuer}
@@ -145,7 +146,7 @@ func (m *Manager) Ready(context.Context) error {
 	return nil
 }
 
-// TLS makes the configuration of a TLS listener, which also answers the challenge tls-alpn-01 (RFC 8737).
+// TLS returns a listener configuration that also answers the tls-alpn-01 challenge (RFC 8737).
 func (m *Manager) TLS() *tls.Config {
 	c := m.magic.TLSConfig()
 	c.MinVersion = tls.VersionTLS12
@@ -153,16 +154,16 @@ func (m *Manager) TLS() *tls.Config {
 	return c
 }
 
-// Has says whether there is a certificate for a name.
+// Has reports whether there is an unexpired certificate for name.
 func (m *Manager) Has(name string) bool {
 	return slices.ContainsFunc(m.cache.AllMatchingCertificates(name), func(c certmagic.Certificate) bool { return !c.Expired() })
 }
 
-// Challenges answers the challenge http-01 (RFC 8555, section 8.3), whichever node has asked for the certificate, and passes
-// everything else on.
+// Challenges answers http-01 challenges (RFC 8555, section 8.3) for any node's order, and passes
+// other requests to h.
 func (m *Manager) Challenges(h http.Handler) http.Handler { return m.issuer.HTTPChallengeHandler(h) }
 
-// Close ends all goroutines.
+// Close stops the manager's goroutines.
 func (m *Manager) Close() {
 	m.storage.close()
 	m.cache.Stop()

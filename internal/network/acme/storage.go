@@ -27,7 +27,7 @@ func newStorage(p state.Proposer, r state.Reader) *storage {
 	return &storage{proposer: p, reader: r, locker: newLocker(p, r)}
 }
 
-// Store keeps a file.
+// Store writes a file.
 func (s *storage) Store(ctx context.Context, key string, value []byte) error {
 	if len(value) > largest {
 		return fmt.Errorf("store %s: value of %d bytes exceeds the limit of %d", key, len(value), largest)
@@ -38,7 +38,7 @@ func (s *storage) Store(ctx context.Context, key string, value []byte) error {
 	return nil
 }
 
-// Load gives a file; fs.ErrNotExist if there is none.
+// Load reads a file. The error wraps fs.ErrNotExist if it is missing.
 func (s *storage) Load(ctx context.Context, key string) (content []byte, err error) {
 	err = s.row(ctx, `SELECT content FROM acme_file WHERE key = ?`, key, &content)
 	return content, err
@@ -56,10 +56,10 @@ func (s *storage) row(ctx context.Context, query, key string, into ...any) error
 	return nil
 }
 
-// Delete removes a file or a folder; it is no mistake if there is none.
+// Delete removes a file or folder, if it exists.
 func (s *storage) Delete(ctx context.Context, key string) error {
 	if !s.Exists(ctx, key) {
-		return nil // no write for nothing
+		return nil // avoid a needless write
 	}
 	if _, err := s.proposer.Propose(ctx, remove{key}); err != nil {
 		return fmt.Errorf("remove %s: %w", key, err)
@@ -67,13 +67,13 @@ func (s *storage) Delete(ctx context.Context, key string) error {
 	return nil
 }
 
-// Exists says whether there is a file or a folder of this name.
+// Exists reports whether key is a file or folder.
 func (s *storage) Exists(ctx context.Context, key string) bool {
 	all, err := s.keys(ctx, key)
 	return err == nil && len(all) > 0
 }
 
-// keys lists the file of a name and those under it.
+// keys returns key, if it is a file, and all files below it.
 func (s *storage) keys(ctx context.Context, key string) (all []string, err error) {
 	from, to := within(key)
 	query, args := `SELECT key FROM acme_file WHERE key = ? OR key >= ? AND key < ? ORDER BY key`, []any{key, from, to}
@@ -99,7 +99,7 @@ func (s *storage) keys(ctx context.Context, key string) (all []string, err error
 	return all, err
 }
 
-// List gives what is in a folder: files and folders, or with recursive also what is in those.
+// List returns the files and folders in path, including nested ones if recursive is set.
 func (s *storage) List(ctx context.Context, path string, recursive bool) ([]string, error) {
 	path = strings.Trim(path, "/")
 	keys, err := s.keys(ctx, path)
@@ -138,7 +138,7 @@ func (s *storage) List(ctx context.Context, path string, recursive bool) ([]stri
 	return all, nil
 }
 
-// Stat tells about a file or a folder.
+// Stat describes a file or folder.
 func (s *storage) Stat(ctx context.Context, key string) (certmagic.KeyInfo, error) {
 	i := certmagic.KeyInfo{Key: key, IsTerminal: true}
 	var modified int64

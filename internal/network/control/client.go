@@ -14,10 +14,10 @@ import (
 	"syscall"
 )
 
-// ErrNoNode says that no node runs on the data folder.
+// ErrNoNode reports that no node is running in the data directory.
 var ErrNoNode = errors.New("no node is running in this data directory; start the node, or specify its directory with --data")
 
-// Client asks the node that runs on a data folder. It implements Node.
+// Client calls the node running in a data directory. It implements Node.
 type Client struct {
 	data string
 	http http.Client
@@ -25,7 +25,7 @@ type Client struct {
 
 var _ Node = (*Client)(nil)
 
-// Dial makes a client; whether a node is there shows with the first question.
+// Dial returns a client. It does not connect until the first call.
 func Dial(data string) *Client {
 	c := &Client{data: data}
 	c.http.Transport = &http.Transport{
@@ -43,7 +43,7 @@ func Dial(data string) *Client {
 	return c
 }
 
-// ask sends a request; the caller closes the answer's body.
+// ask sends a request. The caller must close the response body.
 func (c *Client) ask(ctx context.Context, method, path string, body any) (*http.Response, error) {
 	var content io.Reader
 	if body != nil {

@@ -6,52 +6,56 @@ import (
 	"time"
 )
 
-// Node is what a running node does for its own command line. An error's text is shown to a person as it is.
+// Node is the set of operations that a running node offers to the CLI. Error texts are shown to the
+// user unchanged.
 type Node interface {
-	// Status tells how this node sees the cluster; with hash also the sum of its state, for which all of it is read.
+	// Status returns this node's view of the cluster. If hash is set, it also computes a checksum
+	// of the state, which reads all of it.
 	Status(ctx context.Context, hash bool) (Status, error)
-	// Token makes a token that lets nodes in, and the cluster's authority with the first one.
+	// Token creates a join token. The first call also creates the cluster's certificate authority.
 	Token(context.Context, TokenRequest) (Token, error)
-	// Join leaves what the node has and makes it part of another cluster; the node starts anew afterwards.
+	// Join abandons the node's own state and joins another cluster. The node then restarts.
 	Join(context.Context, Join) error
 	// Promote makes a node a voter.
 	Promote(ctx context.Context, node string) error
-	// PromoteAlone makes this node the only voter, in a new generation of the cluster; the node starts anew. For a standby
-	// whose voter is lost for good.
+	// PromoteAlone makes this node the only voter in a new generation of the cluster, and restarts
+	// it. It is for a standby whose voter is permanently lost.
 	PromoteAlone(context.Context) error
-	// Remove takes a node out of the cluster for good.
+	// Remove permanently removes a node from the cluster.
 	Remove(ctx context.Context, node string) error
-	// Drain empties a node of lives and recordings, or lets it take some again. It returns when nothing is left on it.
+	// Drain moves all streams and recordings off a node and returns when it is empty. If on is
+	// false, the node accepts them again.
 	Drain(ctx context.Context, node string, on bool) error
-	// Password sets a user's password, and ends the user's log-ins. Its answer has a password if none was given and one was made.
+	// Password sets a user's password and ends the user's sessions. If no password is given, it
+	// generates and returns one.
 	Password(context.Context, Password) (Password, error)
-	// Backup writes the instance's state, and with recordings all of those.
+	// Backup writes the instance's state to w, and optionally all recordings.
 	Backup(ctx context.Context, w io.Writer, recordings bool) error
 }
 
-// TokenRequest asks for a token.
+// TokenRequest holds the parameters of a new join token.
 type TokenRequest struct {
 	Role string        `json:"role"` // "media" or "witness"
 	TTL  time.Duration `json:"ttl"`  // nanoseconds, 0 for an hour
 	Uses int           `json:"uses"` // 0 for 1
 }
 
-// Token lets nodes in.
+// Token is a join token.
 type Token struct {
 	Token     string    `json:"token"`
 	Expires   time.Time `json:"expires"`
-	Addresses []string  `json:"addresses"` // host:port, where a node with the token may knock
+	Addresses []string  `json:"addresses"` // host:port addresses to join through
 }
 
-// Join says which cluster to join.
+// Join identifies the cluster to join.
 type Join struct {
 	Token     string   `json:"token"`
-	Addresses []string `json:"addresses"` // host:port; none to look around
-	// Discard puts the data that the node has aside; without it, a node with data of its own is refused.
+	Addresses []string `json:"addresses"` // host:port; empty for discovery
+	// Discard moves the node's existing data aside. Without it, a node that has data cannot join.
 	Discard bool `json:"discard"`
 }
 
-// Password is one of a user.
+// Password is a user's name and password.
 type Password struct {
 	User     string `json:"user"`
 	Password string `json:"password"`
@@ -64,11 +68,11 @@ type Status struct {
 	Quorum     bool     `json:"quorum"`
 	Term       uint64   `json:"term"`
 	Applied    uint64   `json:"applied"`
-	Hash       string   `json:"hash,omitempty"` // of the state, where it was asked for
+	Hash       string   `json:"hash,omitempty"` // checksum of the state, if requested
 	Generation uint64   `json:"generation"`
-	Commands   int      `json:"commands"` // the version of the set of commands in force
+	Commands   int      `json:"commands"` // active command set version
 	Error      string   `json:"error,omitempty"`
-	Advice     string   `json:"advice,omitempty"` // what is missing until the loss of a node is survived
+	Advice     string   `json:"advice,omitempty"` // what is needed to survive the loss of a node
 	Nodes      []Member `json:"nodes"`
 
 	FloatingIP *FloatingIP `json:"floating_ip,omitempty"`
@@ -101,8 +105,8 @@ type Member struct {
 	Site     string   `json:"site"`
 	URL      string   `json:"url"`
 	RTMP     []string `json:"rtmp"`
-	Address  string   `json:"address"` // of the link to it now
+	Address  string   `json:"address"` // of the current link
 	RTT      float64  `json:"rtt_ms"`
-	Commands int      `json:"commands"`           // up to which version of the set its program can go
-	Expected bool     `json:"expected,omitempty"` // it was let in and has not been there yet
+	Commands int      `json:"commands"`           // highest command set version that it supports
+	Expected bool     `json:"expected,omitempty"` // admitted, but not seen yet
 }

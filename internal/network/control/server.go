@@ -20,14 +20,14 @@ const File = "shoal.sock"
 // maxRequest bounds what the command line sends, in bytes.
 const maxRequest = 64 << 10
 
-// Server answers the command line.
+// Server serves the CLI's requests.
 type Server struct {
 	node Node
 	log  *slog.Logger
 	http http.Server
 }
 
-// NewServer makes a server for a node.
+// NewServer returns a server for n.
 func NewServer(n Node, log *slog.Logger) *Server {
 	s := &Server{node: n, log: log}
 	mux := http.NewServeMux()
@@ -42,7 +42,8 @@ func NewServer(n Node, log *slog.Logger) *Server {
 	return s
 }
 
-// Listen opens the socket in a data folder that this process has locked: one that is there is a dead process's.
+// Listen creates the control socket. The caller must hold the data directory's lock, so any
+// existing socket is stale and is removed.
 func Listen(data string) (net.Listener, error) {
 	path, done, err := short(data)
 	if err != nil {
@@ -56,7 +57,7 @@ func Listen(data string) (net.Listener, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listen on control socket: %w", err)
 	}
-	// The name is gone with the folder's descriptor: Close would not find it.
+	// The path may go through a descriptor that is closed by the time Close would unlink it.
 	l.SetUnlinkOnClose(false)
 	if err := os.Chmod(path, 0o600); err != nil {
 		_ = l.Close()
@@ -65,8 +66,8 @@ func Listen(data string) (net.Listener, error) {
 	return l, nil
 }
 
-// short gives a path to the socket that fits into a socket's address, which has 107 bytes (unix(7)), however long the
-// folder's is. It is good until done.
+// short returns a path to the socket that fits the 107-byte limit of unix(7), however long the
+// directory's path is. The path is valid until done is called.
 func short(data string) (path string, done func(), err error) {
 	path = filepath.Join(data, File)
 	if len(path) <= 100 {
@@ -79,7 +80,7 @@ func short(data string) (path string, done func(), err error) {
 	return fmt.Sprintf("/proc/self/fd/%d/%s", d.Fd(), File), func() { _ = d.Close() }, nil
 }
 
-// Serve answers until Close.
+// Serve handles requests until Close.
 func (s *Server) Serve(l net.Listener) error {
 	if err := s.http.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("serve control socket: %w", err)
@@ -87,7 +88,7 @@ func (s *Server) Serve(l net.Listener) error {
 	return nil
 }
 
-// Close lets requests that run come to their end until the context ends, and takes the socket away.
+// Close waits for running requests until ctx ends, and removes the socket.
 func (s *Server) Close(ctx context.Context, data string) error {
 	err := s.http.Shutdown(ctx)
 	if err != nil {
@@ -99,7 +100,7 @@ func (s *Server) Close(ctx context.Context, data string) error {
 	return err
 }
 
-// failure is the answer to what did not work.
+// failure is the body of an error response.
 type failure struct {
 	Error string `json:"error"`
 }
@@ -113,10 +114,10 @@ func answer(w http.ResponseWriter, v any, err error) {
 	if v == nil {
 		v = struct{}{}
 	}
-	_ = json.NewEncoder(w).Encode(v) // whoever asked may be gone
+	_ = json.NewEncoder(w).Encode(v) // the client may have disconnected
 }
 
-// read reads a request's body.
+// read decodes the request body into v. On failure it writes the error and returns false.
 func read(w http.ResponseWriter, r *http.Request, v any) bool {
 	d := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequest))
 	d.DisallowUnknownFields()
@@ -176,7 +177,8 @@ func (s *Server) act(w http.ResponseWriter, r *http.Request) {
 	answer(w, nil, err)
 }
 
-// backup streams. A failure in the middle cuts the connection, so that half a backup is not taken for a whole one.
+// backup streams a backup. If it fails midway, it aborts the connection so that the client does not
+// mistake the partial output for a complete backup.
 func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/octet-stream")
 	begun := &begun{ResponseWriter: w}
@@ -191,13 +193,13 @@ func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// begun knows whether something was written.
+// begun records whether any of the response was written.
 type begun struct {
 	http.ResponseWriter
 	yes bool
 }
 
-// Write writes on.
+// Write implements io.Writer.
 func (b *begun) Write(p []byte) (int, error) {
 	b.yes = true
 	return b.ResponseWriter.Write(p)

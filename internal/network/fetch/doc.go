@@ -1,7 +1,6 @@
-// Package fetch owns the way out to other people's hosts: an HTTP client that reaches no internal address, whatever a name
-// resolves to and wherever an answer leads, and whose answers are bounded in size and time. What is in this host's own network of IPv6
-// counts as internal, too.
+// Package fetch is the HTTP client for untrusted remote hosts. It prevents server-side request
+// forgery by refusing internal addresses, whatever a name resolves to and wherever a redirect
+// leads. This host's own IPv6 network counts as internal. Responses are limited in size and time.
 //
-// It starts no goroutine beside net/http's own, one or two per open connection. It never sends cookies or credentials of its
-// own, never uses a proxy, and keeps no answer.
+// The client adds no cookies or credentials, uses no proxy and caches nothing.
 package fetch

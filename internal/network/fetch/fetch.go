@@ -19,27 +19,27 @@ import (
 )
 
 const (
-	// Limit is how many bytes of an answer are taken where a request does not say.
+	// Limit is the default maximum response size in bytes.
 	Limit = 1 << 20
-	// Timeout is how long a request may take in all, redirects and answer included, where it does not say.
+	// Timeout is the default time limit for a request, including redirects and the response body.
 	Timeout = 10 * time.Second
 
 	redirects  = 3
 	maxHeader  = 32 << 10
-	maxAddress = 2000 // bytes, as the field's validators have it
+	maxAddress = 2000 // bytes, as in other fediverse validators
 )
 
-// Errors of Do, beside ErrForbidden, *StatusError and the network's own.
+// Errors returned by Do, in addition to ErrForbidden, *StatusError and network errors.
 var (
 	ErrTooLarge = errors.New("response is too large")
 	ErrRedirect = errors.New("redirect not allowed")
 	ErrAddress  = errors.New("invalid HTTP URL")
 )
 
-// StatusError is an answer other than 2xx.
+// StatusError reports a non-2xx response.
 type StatusError struct {
 	Status     int
-	RetryAfter time.Duration // what the answer asks for; 0 if nothing
+	RetryAfter time.Duration // from the Retry-After header, or 0
 }
 
 // Error names the status.
@@ -47,14 +47,15 @@ func (e *StatusError) Error() string {
 	return fmt.Sprintf("unexpected status %d %s", e.Status, http.StatusText(e.Status))
 }
 
-// Gone says whether an error is the host's word that there is nothing (404, 410).
+// Gone reports whether err is a 404 or 410 response.
 func Gone(err error) bool {
 	var s *StatusError
 	return errors.As(err, &s) && (s.Status == http.StatusNotFound || s.Status == http.StatusGone)
 }
 
-// Temporary says whether it makes sense to try again later. What is forbidden stays so; an answer 4xx does too, but for those
-// that say "later", or "not you" while our key may not be known there yet.
+// Temporary reports whether a request that failed with err is worth retrying. This package's own
+// rejections are permanent. So are 4xx responses, except those that mean "try later", and 401 and
+// 403, because the remote server may not know our key yet.
 func Temporary(err error) bool {
 	if s := (*StatusError)(nil); errors.As(err, &s) {
 		switch s.Status {
@@ -66,14 +67,14 @@ func Temporary(err error) bool {
 	return err != nil && !errors.Is(err, ErrForbidden) && !errors.Is(err, ErrTooLarge) && !errors.Is(err, ErrRedirect) && !errors.Is(err, ErrAddress)
 }
 
-// Options are a Client's.
+// Options configures a Client.
 type Options struct {
 	UserAgent string
-	// Roots are the authorities that hosts' certificates are held against; nil for the system's.
+	// Roots are the trusted certificate authorities; nil means the system's.
 	Roots *x509.CertPool
-	// Private are networks that may be reached though they are internal, also without TLS.
+	// Private lists internal networks that may be reached anyway, even without TLS.
 	Private []netip.Prefix
-	// PerHost is how many requests to one host run at once; 0 for 4.
+	// PerHost limits concurrent requests to one host; 0 means 4.
 	PerHost int
 }
 
@@ -84,7 +85,7 @@ type Client struct {
 	hosts gates
 }
 
-// New makes a client.
+// New returns a client.
 func New(o Options) *Client {
 	if o.PerHost == 0 {
 		o.PerHost = 4
@@ -101,14 +102,13 @@ func New(o Options) *Client {
 	return c
 }
 
-// Close ends connections that nobody uses.
+// Close closes idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
 // plain marks the context of a request without TLS.
 type plain struct{}
 
-// dial connects; what a name resolves to is judged when the address is known, and not before, so that it cannot change in
-// between.
+// dial checks the resolved IP address just before connecting, which prevents DNS rebinding.
 func (c *Client) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	clear, _ := ctx.Value(plain{}).(bool)
 	d := net.Dialer{Timeout: 5 * time.Second, Control: func(_, address string, _ syscall.RawConn) error {
@@ -117,32 +117,32 @@ func (c *Client) dial(ctx context.Context, network, address string) (net.Conn, e
 	return d.DialContext(ctx, network, address)
 }
 
-// Request is what is asked of a host.
+// Request describes an HTTP request.
 type Request struct {
 	Method      string // "" for GET
 	URL         string
 	Accept      string
 	ContentType string
 	Body        []byte
-	Range       string        // what is wanted of it, such as "bytes=0-99"; "" for all. The answer may have all the same
-	Limit       int64         // bytes of the answer; 0 for Limit
-	Timeout     time.Duration // of all; 0 for Timeout
-	// Straight takes no redirect: what is asked for is at its address, or nowhere.
+	Range       string        // such as "bytes=0-99", or ""; the server may ignore it
+	Limit       int64         // maximum response size in bytes; 0 for Limit
+	Timeout     time.Duration // for the whole request; 0 for Timeout
+	// Straight disables redirects.
 	Straight bool
-	// Sign puts a signature on the request, and again after each redirect; nil for none.
+	// Sign, if not nil, signs the request. It is called again after each redirect.
 	Sign func(*http.Request) error
 }
 
-// Response is an answer 2xx.
+// Response is a 2xx response.
 type Response struct {
-	URL    *url.URL // where it came from, after redirects
+	URL    *url.URL // final URL, after redirects
 	Status int
 	Header http.Header
 	Body   []byte
 }
 
-// Do makes a request and reads the whole answer. A GET follows up to three redirects, each judged as an address of its own; other
-// methods follow none.
+// Do sends a request and reads the whole response. A GET follows up to three redirects, checking
+// each destination. Other methods follow none.
 func (c *Client) Do(ctx context.Context, r Request) (*Response, error) {
 	limit := r.Limit
 	if limit == 0 {
@@ -176,7 +176,7 @@ func (c *Client) Do(ctx context.Context, r Request) (*Response, error) {
 	}
 }
 
-// address reads and judges an address, before anything is sent.
+// address parses and validates a URL.
 func (c *Client) address(s string) (*url.URL, error) {
 	u, err := url.Parse(s)
 	if err != nil || len(s) > maxAddress || u.Host == "" || u.Hostname() == "" || u.User != nil || u.Opaque != "" {
@@ -192,7 +192,7 @@ func (c *Client) address(s string) (*url.URL, error) {
 	return nil, ErrAddress
 }
 
-// once makes one request: an answer, or where it leads.
+// once sends one request and returns either the response or the redirect target.
 func (c *Client) once(ctx context.Context, r *Request, u *url.URL, limit int64) (next *url.URL, _ *Response, _ error) {
 	leave, err := c.hosts.enter(ctx, u.Host)
 	if err != nil {
@@ -227,7 +227,7 @@ func (c *Client) once(ctx context.Context, r *Request, u *url.URL, limit int64) 
 	if err != nil {
 		var outer *url.Error
 		if errors.As(err, &outer) {
-			err = outer.Err // it would name the whole address again
+			err = outer.Err // the wrapper repeats the full URL
 		}
 		return nil, nil, err
 	}
@@ -253,7 +253,7 @@ func (c *Client) once(ctx context.Context, r *Request, u *url.URL, limit int64) 
 		return nil, nil, ErrTooLarge
 	}
 	data, err := io.ReadAll(io.LimitReader(resp.Body, limit+1))
-	if err = cmp.Or(err, ctx.Err()); err != nil { // an answer that was cut off may seem to end
+	if err = cmp.Or(err, ctx.Err()); err != nil { // a canceled response can look complete
 		return nil, nil, fmt.Errorf("read response: %w", err)
 	}
 	if int64(len(data)) > limit {
@@ -262,7 +262,8 @@ func (c *Client) once(ctx context.Context, r *Request, u *url.URL, limit int64) 
 	return nil, &Response{u, resp.StatusCode, resp.Header, data}, nil
 }
 
-// retryAfter reads the seconds of a Retry-After (RFC 9110, section 10.2.3), a day at most; a date is not heeded.
+// retryAfter parses a Retry-After value in seconds (RFC 9110, section 10.2.3), capped at one day.
+// It ignores dates.
 func retryAfter(s string) time.Duration {
 	n, err := strconv.Atoi(s)
 	if err != nil || n < 0 {

@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// gates let a number of requests at once to each host.
+// gates limits the concurrent requests to each host to width.
 type gates struct {
 	width int
 
@@ -13,13 +13,13 @@ type gates struct {
 	hosts map[string]*gate
 }
 
-// gate is one host's; it is there while somebody uses it or waits.
+// gate is one host's semaphore. It exists while a request holds or awaits it.
 type gate struct {
 	places chan struct{}
 	users  int
 }
 
-// enter waits for a place at a host. Whoever got one calls leave.
+// enter waits for a slot for host. On success the caller must call leave.
 func (g *gates) enter(ctx context.Context, host string) (leave func(), _ error) {
 	g.mu.Lock()
 	h := g.hosts[host]

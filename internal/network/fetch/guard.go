@@ -8,20 +8,20 @@ import (
 	"slices"
 )
 
-// ErrForbidden says that an address is none that may be reached: it is internal, or the request would go there in the clear.
+// ErrForbidden reports a destination that is internal or would be reached without TLS.
 var ErrForbidden = errors.New("destination not allowed")
 
-// special are networks that are not the public Internet, beside those that netip knows (IANA's special-purpose address
-// registries; RFC 6890).
+// special lists the non-public networks that netip does not recognize (IANA's special-purpose
+// address registries; RFC 6890).
 var special = prefixes(
 	"0.0.0.0/8", "100.64.0.0/10", "192.0.0.0/24", "192.0.2.0/24", "192.88.99.0/24", "198.18.0.0/15", "198.51.100.0/24",
 	"203.0.113.0/24", "240.0.0.0/4", "2001::/23", "2001:db8::/32", "2002::/16", "3fff::/20",
 )
 
-// global is what of IPv6 is given out for the Internet: all else is reserved, or means something here alone.
+// global is the IPv6 global unicast range. All other IPv6 addresses are reserved or local.
 var global = netip.MustParsePrefix("2000::/3")
 
-// translated is where IPv6 holds an IPv4 address (RFC 6052), in the last four bytes.
+// translated is the NAT64 prefix, whose last four bytes are an IPv4 address (RFC 6052).
 var translated = netip.MustParsePrefix("64:ff9b::/96")
 
 func prefixes(all ...string) []netip.Prefix {
@@ -32,7 +32,7 @@ func prefixes(all ...string) []netip.Prefix {
 	return out
 }
 
-// internal says whether an address is not one of the public Internet.
+// internal reports whether ip is outside the public Internet.
 func internal(ip netip.Addr) bool {
 	ip = ip.Unmap().WithZone("")
 	if translated.Contains(ip) {
@@ -46,17 +46,18 @@ func within(all []netip.Prefix, ip netip.Addr) bool {
 	return slices.ContainsFunc(all, func(p netip.Prefix) bool { return p.Contains(ip) })
 }
 
-// addresses are this host's own, with their networks.
+// addresses returns this host's interface addresses with their prefixes.
 func addresses() []net.Addr {
 	all, err := net.InterfaceAddrs()
 	if err != nil {
-		return nil // then there is hardly a network to reach
+		return nil // the network is probably unusable anyway
 	}
 	return all
 }
 
-// beside says whether an address of IPv6 is in a network that this host is in. Things at home have public addresses there, and what keeps
-// strangers from them is a router that is not between them and us. Whoever has one of IPv4, too, is reached by that.
+// beside reports whether an IPv6 address is on one of this host's networks. Home devices have
+// public IPv6 addresses and rely on the router's firewall, which does not protect them from this
+// host. A neighbor that also has a public IPv4 address stays reachable through it.
 func beside(ip netip.Addr, own []net.Addr) bool {
 	return slices.ContainsFunc(own, func(a net.Addr) bool {
 		n, ok := a.(*net.IPNet)
@@ -64,7 +65,7 @@ func beside(ip netip.Addr, own []net.Addr) bool {
 	})
 }
 
-// judge says what is wrong with a connection to an address, which is what a name has resolved to.
+// judge returns an error if connecting to the resolved address is forbidden.
 func (c *Client) judge(address string, plain bool) error {
 	a, err := netip.ParseAddrPort(address)
 	if err != nil {

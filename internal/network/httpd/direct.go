@@ -5,21 +5,22 @@ import (
 	"net"
 )
 
-// Direct answers requests for what most requests are for (the playlists and parts of lives) without net/http, whose
-// general machinery costs about as much again as the kernel's work on the same request.
+// Direct is a fast path for the most frequent requests, live playlists and parts. It bypasses
+// net/http, whose overhead roughly equals the kernel's cost for such a request.
 //
-// The front of a Server reads each request's head. A plain GET or HEAD under Options.DirectPrefix is answered here; with
-// any other request, or anything unusual in a head, the connection goes to net/http for good, with every byte that was
-// read. So nothing is parsed twice in two ways, and no rule of HTTP is bent: what is not understood here is not answered
-// here.
+// A Server's front reads each request head, and passes a plain GET or HEAD under
+// Options.DirectPrefix to the Direct. For any other request, or anything unusual in the head, it
+// permanently hands the connection to net/http along with all bytes read. The fast path thus never
+// answers a request that it does not fully understand.
 type Direct interface {
-	// AnswerDirect answers a request into r. It may hold it, in the connection's own goroutine; nobody tells it that
-	// the client is gone meanwhile, so it must not hold for long. It returns false to decline: what it wrote into r is
-	// dropped then, and net/http gets the connection with the request as it came.
+	// AnswerDirect writes the response to r. It runs in the connection's goroutine and may block,
+	// but only briefly, because it is not notified if the client disconnects. If it returns false,
+	// r is discarded and net/http gets the connection with the original request.
 	AnswerDirect(ctx context.Context, h *Head, r *Raw) bool
 }
 
-// Head is what a Direct sees of a request. Path is as it came, and needs no decoding: one with a "%" is not plain.
+// Head is the part of a request that a Direct sees. Path needs no decoding, because requests with a
+// "%" go to net/http.
 type Head struct {
 	Method         string // GET or HEAD
 	Path           string
@@ -28,16 +29,17 @@ type Head struct {
 	Range          string // empty where the request has an If-Range
 }
 
-// Raw is an answer in the form in which it is sent.
+// Raw is a response in wire format.
 type Raw struct {
 	Status int
-	// Fields are header lines, each with its CRLF, Content-Length among them. Date, Connection and nosniff are added
-	// by the Server.
+	// Fields are header lines, each with its CRLF, Content-Length among them. Date, Connection and
+	// nosniff are added by the Server.
 	Fields []byte
-	// Body has the pieces of the content, in order; for HEAD as for GET. They are not changed.
+	// Body holds the content's buffers in order, for HEAD as well as GET. They are not modified.
 	Body net.Buffers
 	// Size is the length of Body in bytes.
 	Size int64
-	// Done, if set, is called when Body is no longer needed. A Direct that declines must not set it.
+	// Done, if set, is called when Body is no longer needed. A Direct that declines must not set
+	// it.
 	Done func()
 }

@@ -1,7 +1,10 @@
-// Package httpd owns how the node speaks HTTP: the server and its limits, what stands around every handler, and the one
-// way to answer an error.
+// Package httpd provides the node's HTTP server, its limits, the middleware around every handler,
+// and the common error response.
 //
-// Serve and ServeQUIC run in their caller's goroutine; net/http, the front before it (see Direct) and http3 start one for each
-// connection or request, and Shutdown returns when all of them have ended or its context has. It never knows a route (internal/app
-// puts the mux together), never opens a socket (see internal/network/listen), and never logs a viewer's address, path or query.
+// Serve and ServeQUIC block. Each connection or request runs on a goroutine of net/http, http3 or
+// the fast path in front of net/http (see Direct). Shutdown returns when all have ended or its
+// context is done.
+//
+// Package internal/app supplies the routes, and internal/network/listen the sockets. A viewer's
+// address, path and query are never logged.
 package httpd

@@ -8,18 +8,18 @@ import (
 	"time"
 )
 
-// Error is why a request cannot be answered.
+// Error is an HTTP error response.
 type Error struct {
 	Status  int           // 400 to 599
 	Message string        // safe to show; says what to do next, where there is something to do
 	Cause   error         // for the log, never shown; may be nil
-	MaxAge  time.Duration // how long caches may keep the answer, in whole seconds; 0 for not at all
+	MaxAge  time.Duration // cache lifetime, in whole seconds; 0 disables caching
 
 	Code       string        // identifies the error to programs; may be empty
 	RetryAfter time.Duration // sent as Retry-After, in whole seconds, if it is set
 }
 
-// Error is for the log: status, message and cause.
+// Error returns the status, message and cause, for logging.
 func (e *Error) Error() string {
 	if e.Cause == nil {
 		return fmt.Sprintf("%d: %s", e.Status, e.Message)
@@ -27,11 +27,11 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("%d: %s: %v", e.Status, e.Message, e.Cause)
 }
 
-// Unwrap gives the cause.
+// Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.Cause }
 
-// HandlerFunc answers a request, or writes nothing and returns why it cannot: an *Error, or anything else for a 500 whose
-// text is not shown.
+// HandlerFunc either writes a response or returns an error without writing. An error other than
+// *Error results in a 500 that hides its text.
 type HandlerFunc func(http.ResponseWriter, *http.Request) error
 
 // ServeHTTP makes a HandlerFunc an http.Handler.
@@ -41,7 +41,7 @@ func (f HandlerFunc) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// problem is the body of an error (RFC 9457, section 3.1), with "about:blank" as its type: the status says it all.
+// problem is an error body (RFC 9457, section 3.1). Its type is always "about:blank".
 type problem struct {
 	Type   string `json:"type"`
 	Title  string `json:"title"`
@@ -49,9 +49,9 @@ type problem struct {
 	Detail string `json:"detail,omitempty"`
 }
 
-// WriteError answers with err as application/problem+json (RFC 9457) and keeps its cause for the server's log. What was
-// said in headers of the answer that is not given (its type, length, coding, validators, caching) is taken back; others,
-// such as those of CORS, stay. It does nothing if the answer has begun.
+// WriteError sends err as application/problem+json (RFC 9457) and records its cause for the log. It
+// clears the headers that described the intended response (type, length, encoding, validators,
+// caching) and keeps others, such as CORS. It writes nothing if the response has already started.
 func WriteError(w http.ResponseWriter, err error) {
 	answer := &Error{Status: http.StatusInternalServerError, Message: "internal server error; see the server log for details"}
 	if e := (*Error)(nil); errors.As(err, &e) {
@@ -76,18 +76,18 @@ func WriteError(w http.ResponseWriter, err error) {
 		h.Set("Retry-After", fmt.Sprint(s))
 	}
 	w.WriteHeader(answer.Status)
-	// Whoever hung up has no use for the rest: the error has nobody to go to.
+	// A write fails only if the client is gone.
 	_, _ = w.Write(answer.Problem())
 }
 
-// Problem is the body of an answer of the type application/problem+json.
+// Problem returns an application/problem+json body.
 func Problem(status int, message string) []byte {
 	return (&Error{Status: status, Message: message}).Problem()
 }
 
 // Problem returns the error as application/problem+json.
 func (e *Error) Problem() []byte {
-	// A struct of texts and a number can always be written.
+	// Marshaling strings and an integer cannot fail.
 	text, _ := json.Marshal(struct {
 		problem
 		Code string `json:"code,omitempty"`

@@ -7,16 +7,16 @@ import (
 	"os"
 )
 
-// FileRange is a run of bytes of a file, for http.ServeContent: behind a Server the kernel sends it by itself, as it does
-// with a whole *os.File. It moves the file's own position, so the file must be nobody else's. It is not safe for
+// FileRange is a byte range of a file, for http.ServeContent. A Server sends it with sendfile, like
+// a whole *os.File. It moves the file's offset, so the file must not be shared. It is not safe for
 // concurrent use.
 type FileRange struct {
 	file       *os.File
 	from, size int64
-	at         int64 // where the next Read begins, from from on; never below 0
+	at         int64 // read position relative to from; never negative
 }
 
-// NewFileRange makes a FileRange of size bytes from from on, and goes to its start.
+// NewFileRange returns the range of size bytes at offset from, and seeks to its start.
 func NewFileRange(f *os.File, from, size int64) (*FileRange, error) {
 	r := &FileRange{file: f, from: from, size: size}
 	_, err := r.Seek(0, io.SeekStart)

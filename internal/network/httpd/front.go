@@ -18,15 +18,16 @@ import (
 )
 
 const (
-	// headBuffer is what a connection of the front reads into. A longer head is net/http's, which has a limit of its
-	// own; browsers send some 600 bytes.
+	// headBuffer is the size of a connection's read buffer. Longer request heads go to net/http,
+	// which has its own limit. Browsers send about 600 bytes.
 	headBuffer = 2 << 10
-	// rearm is how old a read deadline may be before it is set again: setting one costs a lock in the runtime.
+	// rearm is the minimum interval between updates of the idle deadline, each of which takes a
+	// runtime lock.
 	rearm = 10 * time.Second
 )
 
-// front takes the connections of plain HTTP/1.1 listeners: it answers what a Direct answers and hands the rest to
-// net/http. It starts a goroutine for each connection that it has.
+// front accepts connections from plaintext HTTP/1.1 listeners. It serves the requests that a Direct
+// can answer and hands other connections to net/http. It runs one goroutine per connection.
 type front struct {
 	routes       []*directRoute
 	ctx          context.Context // of every request
@@ -58,14 +59,15 @@ func newFront(ctx context.Context, o Options, m *middleware) *front {
 	}
 }
 
-// wrap makes a listener for net/http of one that takes connections: it gives those that the front does not keep.
+// wrap returns a listener for net/http that yields the connections that the front hands over.
 func (f *front) wrap(ln net.Listener) net.Listener {
 	h := &handover{Listener: ln, conns: make(chan net.Conn), failed: make(chan error, 1), closed: make(chan struct{})}
 	f.running.Go(func() { f.accept(ln, h) })
 	return h
 }
 
-// accept runs until the listener is closed. What Accept says beyond that is net/http's to judge: it waits and tries again.
+// accept runs until the listener is closed. It passes Accept errors to net/http, which backs off
+// and retries.
 func (f *front) accept(ln net.Listener, h *handover) {
 	for {
 		c, err := ln.Accept()
@@ -113,7 +115,7 @@ func (f *front) remove(c *frontConn) {
 	delete(f.conns, c)
 }
 
-// stop closes the connections that wait for a request, now; the others close behind their answers.
+// stop closes idle connections. Busy ones close after their current response.
 func (f *front) stop() {
 	f.mu.Lock()
 	f.stopping = true
@@ -129,7 +131,7 @@ func (f *front) stop() {
 	}
 }
 
-// wait returns when all connections have ended. When ctx ends before, they are cut off, and its error is returned.
+// wait waits for all connections to end. If ctx ends first, it closes them and returns ctx's error.
 func (f *front) wait(ctx context.Context) error {
 	done := make(chan struct{})
 	go func() { f.running.Wait(); close(done) }()
@@ -147,7 +149,7 @@ func (f *front) wait(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// begin marks a connection as busy with a request; false if the server stops.
+// begin marks a connection busy. It returns false if the server is stopping.
 func (f *front) begin(c *frontConn) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -155,7 +157,7 @@ func (f *front) begin(c *frontConn) bool {
 	return c.busy
 }
 
-// finish says whether the connection may wait for another request.
+// finish marks a connection idle and reports whether it may serve another request.
 func (f *front) finish(c *frontConn) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -163,7 +165,7 @@ func (f *front) finish(c *frontConn) bool {
 	return !f.stopping
 }
 
-// count accounts an answer as the middleware does for net/http's.
+// count records a response in the same metrics as the middleware.
 func (f *front) count(route *directRoute, method string, status int, size int64) {
 	f.metrics.bytes.Add(float64(size))
 	f.metrics.sent.Add(size)
@@ -180,15 +182,15 @@ func (f *front) count(route *directRoute, method string, status int, size int64)
 	(*p).Inc()
 }
 
-// frontConn is a connection of the front. Its goroutine owns all but busy.
+// frontConn is a connection served by the front. Its goroutine owns all fields except busy.
 type frontConn struct {
 	net.Conn
 	front *front
 	busy  bool // guarded by front.mu
 
 	buf    []byte
-	have   int      // bytes of buf that were read and not used
-	header []byte   // of the answer; this and what follows is kept for the next
+	have   int      // unconsumed bytes in buf
+	header []byte   // of the response; this, pieces and raw are reused
 	pieces [][]byte // header and body
 	raw    Raw
 	route  *directRoute // of the current request
@@ -196,8 +198,8 @@ type frontConn struct {
 	readArmed, writeArmed time.Time
 }
 
-// serve answers requests until the connection ends, or until one comes that is not for a Direct, or that it declines: then
-// it is true, and the bytes of that request lie in buf.
+// serve answers requests until the connection ends or no Direct handles a request. In the second
+// case it returns true and leaves the request's bytes in buf.
 func (c *frontConn) serve() (handOver bool) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -207,7 +209,7 @@ func (c *frontConn) serve() (handOver bool) {
 	}()
 	c.buf = make([]byte, headBuffer)
 	activity := activityOf(c.Conn)
-	timeout := headerTimeout // a connection that was just made is about to ask
+	timeout := headerTimeout // a new connection must send a request promptly
 	for {
 		n := c.read(timeout)
 		if n <= 0 {
@@ -241,8 +243,8 @@ func (c *frontConn) serve() (handOver bool) {
 	}
 }
 
-// read waits for a request's head and gives its length: 0 when the connection is over, -1 when it is longer than what the
-// front reads.
+// read waits for a request head and returns its length. It returns 0 if the connection ended, and
+// -1 if the head does not fit in buf.
 func (c *frontConn) read(timeout time.Duration) int {
 	looked := 0
 	started := c.have > 0
@@ -258,7 +260,7 @@ func (c *frontConn) read(timeout time.Duration) int {
 		if c.have == len(c.buf) {
 			return -1
 		}
-		if c.have > 0 && !started { // slow senders of heads hold a goroutine each
+		if c.have > 0 && !started { // do not let a slow client hold the goroutine
 			started = true
 			c.armRead(headerTimeout)
 		}
@@ -270,7 +272,7 @@ func (c *frontConn) read(timeout time.Duration) int {
 	}
 }
 
-// armRead sets the read deadline. The long one of a connection in use is left to run on for a while.
+// armRead sets the read deadline. It updates the idle deadline at most once per rearm.
 func (c *frontConn) armRead(timeout time.Duration) {
 	now := time.Now()
 	if timeout == idleTimeout && now.Sub(c.readArmed) < rearm {
@@ -283,7 +285,8 @@ func (c *frontConn) armRead(timeout time.Duration) {
 	_ = c.Conn.SetReadDeadline(now.Add(timeout))
 }
 
-// answer sends an answer: one system call, whatever its pieces. It is false, and nothing was sent, if the Direct declines.
+// answer sends the Direct's response with one vectored write. It returns false, having sent
+// nothing, if the Direct declines.
 func (c *frontConn) answer(r *plainRequest) (answered bool, err error) {
 	f, raw := c.front, &c.raw
 	f.metrics.inFlight.Inc()
@@ -298,7 +301,7 @@ func (c *frontConn) answer(r *plainRequest) (answered bool, err error) {
 		defer done()
 	}
 	if r.Method == http.MethodHead {
-		clear(raw.Body) // what is cut off is not sent, and must not be held on to
+		clear(raw.Body) // release the unsent buffers
 		raw.Body, raw.Size = raw.Body[:0], 0
 	}
 	h := append(c.header[:0], "HTTP/1.1 "...)
@@ -318,8 +321,8 @@ func (c *frontConn) answer(r *plainRequest) (answered bool, err error) {
 	} else {
 		c.pieces = append(append(c.pieces[:0], h), raw.Body...)
 		rest := net.Buffers(c.pieces)
-		_, err = rest.WriteTo(c.Conn) // it moves rest, and clears what it has sent
-		clear(c.pieces)               // a connection that waits must not hold on to media
+		_, err = rest.WriteTo(c.Conn) // consumes rest
+		clear(c.pieces)               // an idle connection must not retain media
 	}
 	clear(raw.Body)
 	c.header = h
@@ -327,7 +330,8 @@ func (c *frontConn) answer(r *plainRequest) (answered bool, err error) {
 	return true, err
 }
 
-// armWrite gives the reader the write timeout for each 256 KiB, less at most an eighth (see response.arm).
+// armWrite sets a deadline that allows the write timeout per 256 KiB, minus at most an eighth (see
+// response.arm).
 func (c *frontConn) armWrite(size int64) {
 	timeout := c.front.writeTimeout
 	now := time.Now()
@@ -342,7 +346,7 @@ func (c *frontConn) armWrite(size int64) {
 	_ = c.Conn.SetWriteDeadline(now.Add(timeout))
 }
 
-// stamp is a Date field's value, good for one second.
+// stamp caches the Date header value for one second.
 type stamp struct {
 	second int64
 	text   []byte
@@ -350,7 +354,7 @@ type stamp struct {
 
 var lastStamp atomic.Pointer[stamp]
 
-// date is the value of the Date field now (RFC 9110, section 6.6.1).
+// date returns the current Date header value (RFC 9110, section 6.6.1).
 func date() []byte {
 	now := time.Now()
 	s := lastStamp.Load()
@@ -361,7 +365,7 @@ func date() []byte {
 	return s.text
 }
 
-// handover is the listener that net/http sees behind a front.
+// handover is the listener through which net/http receives connections from a front.
 type handover struct {
 	net.Listener
 	conns  chan net.Conn
@@ -370,7 +374,7 @@ type handover struct {
 	closed chan struct{}
 }
 
-// give hands a connection to net/http, or closes it if that takes none any more.
+// give passes c to net/http, or closes it if the listener is closed.
 func (h *handover) give(c net.Conn) {
 	select {
 	case h.conns <- c:
@@ -379,7 +383,7 @@ func (h *handover) give(c net.Conn) {
 	}
 }
 
-// Accept gives the next connection that the front does not keep.
+// Accept returns the next connection that the front hands over.
 func (h *handover) Accept() (net.Conn, error) {
 	select {
 	case c := <-h.conns:
@@ -391,13 +395,13 @@ func (h *handover) Accept() (net.Conn, error) {
 	}
 }
 
-// Close closes the listener below too.
+// Close also closes the underlying listener.
 func (h *handover) Close() error {
 	h.once.Do(func() { close(h.closed) })
 	return h.Listener.Close()
 }
 
-// readConn is a connection of which some bytes were read already: they come first.
+// readConn is a connection that first replays the bytes that the front has read.
 type readConn struct {
 	net.Conn
 	unread []byte
@@ -407,7 +411,7 @@ func (c *readConn) Read(p []byte) (int, error) {
 	if len(c.unread) > 0 {
 		n := copy(p, c.unread)
 		if c.unread = c.unread[n:]; len(c.unread) == 0 {
-			c.unread = nil // the buffer is free
+			c.unread = nil // release the buffer
 		}
 		return n, nil
 	}
@@ -417,7 +421,8 @@ func (c *readConn) Read(p []byte) (int, error) {
 // NetConn returns the underlying connection, for setting socket options.
 func (c *readConn) NetConn() net.Conn { return c.Conn }
 
-// CloseWrite is what net/http does before it closes behind a refusal, so that the client can read it.
+// CloseWrite half-closes the connection. net/http calls it after an error response, so that the
+// client can read the response.
 func (c *readConn) CloseWrite() error {
 	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()
@@ -425,5 +430,5 @@ func (c *readConn) CloseWrite() error {
 	return c.Conn.Close()
 }
 
-// ReadFrom keeps what the connection below can do better than copying.
+// ReadFrom preserves the underlying connection's sendfile support.
 func (c *readConn) ReadFrom(r io.Reader) (int64, error) { return io.Copy(c.Conn, r) }

@@ -5,17 +5,18 @@ import (
 	"strings"
 )
 
-// plainRequest is a head that was read: what a Direct sees, and what the connection must know.
+// plainRequest is a parsed request head.
 type plainRequest struct {
 	Head
-	close bool // the client wants the connection to be closed behind the answer
+	close bool // the client sent "Connection: close"
 }
 
-// parseHead reads the head at the beginning of b, n bytes long up to and with its empty line. It is false for everything
-// that is not a plain GET or HEAD under prefix: a body, an upgrade, an expectation, a repeated or folded field, a path
-// that needs decoding, another version of HTTP. Such a request is net/http's, errors among them.
+// parseHead parses b, a request head including its final empty line. It returns false for anything
+// but a plain GET or HEAD under prefix: a body, an upgrade, an expectation, a repeated or folded
+// field, a path that needs decoding or another HTTP version. Those requests, and invalid ones, are
+// left to net/http.
 func parseHead(b []byte, prefix string) (r plainRequest, plain bool) {
-	head := string(b) // one copy: what the Direct gets points into it
+	head := string(b) // the only copy; all fields are substrings of it
 	line, rest, _ := strings.Cut(head, "\r\n")
 	method, line, _ := strings.Cut(line, " ")
 	target, version, _ := strings.Cut(line, " ")
@@ -41,7 +42,7 @@ func parseHead(b []byte, prefix string) (r plainRequest, plain bool) {
 		}
 		value = strings.Trim(value, " \t")
 		var once *string
-		switch len(name) { // few fields matter; most are told apart by their length
+		switch len(name) { // few fields matter, and the length rules out most
 		case len("Host"):
 			if strings.EqualFold(name, "Host") {
 				if host || !IsHost(value) {
@@ -53,7 +54,7 @@ func parseHead(b []byte, prefix string) (r plainRequest, plain bool) {
 			if strings.EqualFold(name, "Range") {
 				once = &r.Range
 			}
-		case len("Expect"): // as long as "Cookie", which means nothing here
+		case len("Expect"): // same length as "Cookie", which is ignored
 			if strings.EqualFold(name, "Expect") {
 				return r, false
 			}
@@ -98,9 +99,9 @@ func parseHead(b []byte, prefix string) (r plainRequest, plain bool) {
 	return r, host
 }
 
-// headLength is the length of the head at the beginning of b, its empty line included; 0 if it is not all there. from is
-// how much of b was looked at before. Lines that end with a bare line feed count too: such a head is not plain, but
-// net/http reads it.
+// headLength returns the length of the request head at the start of b, including its empty line, or
+// 0 if it is incomplete. The first from bytes were scanned before. Bare line feeds count as line
+// ends: such a head is not plain, but net/http accepts it.
 func headLength(b []byte, from int) int {
 	for i := max(0, from-2); ; i++ {
 		n := bytes.IndexByte(b[i:], '\n')
@@ -118,11 +119,12 @@ func headLength(b []byte, from int) int {
 	}
 }
 
-// maxHost is the longest name that DNS has (RFC 1035, section 2.3.4).
+// maxHost is the maximum length of a DNS name (RFC 1035, section 2.3.4).
 const maxHost = 255
 
-// IsHost says whether a text, such as a Host field, is a host and perhaps a port, and nothing that could lead a URL
-// elsewhere (RFC 9112, section 3.2). Rare characters that names may have are none.
+// IsHost reports whether s, such as a Host header, has only the characters of a host and port, so
+// that it is safe to put in a URL (RFC 9112, section 3.2). It rejects some rare characters that are
+// valid in names.
 func IsHost(s string) bool {
 	for i := range len(s) {
 		c := s[i]
@@ -136,7 +138,7 @@ func IsHost(s string) bool {
 	return s != "" && len(s) <= maxHost
 }
 
-// isToken says whether a field's name is one (RFC 9110, section 5.6.2).
+// isToken reports whether s is a valid field name (RFC 9110, section 5.6.2).
 func isToken(s string) bool {
 	for i := range len(s) {
 		c := s[i]
@@ -150,7 +152,7 @@ func isToken(s string) bool {
 	return s != ""
 }
 
-// isText says whether a field's value has no control characters (RFC 9110, section 5.5).
+// isText reports whether a field value is free of control characters (RFC 9110, section 5.5).
 func isText(s string) bool {
 	for i := range len(s) {
 		if c := s[i]; c < ' ' && c != '\t' || c == 0x7f {

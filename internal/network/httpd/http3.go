@@ -17,36 +17,39 @@ import (
 )
 
 const (
-	// farewell is how long a connection of HTTP/3 stays when it is to end and nothing is asked any more: for the last
-	// answer's lost packets, which closing would give up, and for the client to close it first.
+	// farewell is how long a draining HTTP/3 connection stays open after its last request. It lets
+	// lost packets be retransmitted and lets the client close first.
 	farewell = time.Second
-	// altAge is how long clients may believe an Alt-Svc field: not for long, since nothing takes it back when HTTP/3 is
-	// turned off.
+	// altAge is the lifetime of an Alt-Svc header. It is short, because nothing revokes it when
+	// HTTP/3 is disabled.
 	altAge = time.Hour
 )
 
-// HTTP3TLS makes the configuration of HTTP/3 of that of a TLS listener: the certificates are the same, asked for anew at each
-// handshake.
+// HTTP3TLS derives an HTTP/3 TLS configuration from a TLS listener's. It looks up the same
+// certificates at each handshake.
 func HTTP3TLS(cfg *tls.Config) *tls.Config {
 	cfg = http3.ConfigureTLSConfig(cfg)
 	cfg.MinVersion = tls.VersionTLS13 // RFC 9001, section 4.2
 	return cfg
 }
 
-// altSvc is the value of the field that sends clients to HTTP/3 on a port of the same host (RFC 7838, section 3).
+// altSvc returns the Alt-Svc value that advertises HTTP/3 on a port of the same host (RFC 7838,
+// section 3).
 func altSvc(port uint16) string {
 	return fmt.Sprintf(`%s=":%d"; ma=%d`, http3.NextProtoH3, port, int(altAge.Seconds()))
 }
 
-// RefuseQUIC closes a connection for which there is no room (RFC 9114, section 8.1): its client goes on over TCP.
+// RefuseQUIC closes a connection because of excessive load (RFC 9114, section 8.1). The client
+// falls back to TCP.
 func RefuseQUIC(conn *quic.Conn) {
-	_ = conn.CloseWithError(quic.ApplicationErrorCode(http3.ErrCodeExcessiveLoad), "") // says that it is closed already
+	// fails only if already closed
+	_ = conn.CloseWithError(quic.ApplicationErrorCode(http3.ErrCodeExcessiveLoad), "")
 }
 
-// quicSide is what a Server has of HTTP/3.
+// quicSide is a Server's HTTP/3 state.
 type quicSide struct {
 	handler  http.Handler
-	stopping context.Context // has the channel that Stopping gives
+	stopping context.Context // carries the channel that Stopping returns
 	faults   prometheus.Counter
 
 	headerTimeout, idleTimeout, farewell time.Duration
@@ -64,8 +67,8 @@ func newQUICSide(stopping context.Context, h http.Handler, faults prometheus.Cou
 	}
 }
 
-// ServeQUIC answers what comes over a connection that agreed on HTTP/3, until it ends, and closes it. Whoever accepts
-// connections bounds how many there are, what each may send unread, and the streams of each.
+// ServeQUIC serves an HTTP/3 connection until it ends, and closes it. The caller must limit the
+// number of connections, their flow control windows and their streams.
 func (s *Server) ServeQUIC(conn *quic.Conn) { s.quic.serve(conn) }
 
 func (s *quicSide) serve(conn *quic.Conn) {
@@ -77,8 +80,8 @@ func (s *quicSide) serve(conn *quic.Conn) {
 	c.end()
 }
 
-// count counts connections that broke the protocol. Those that were lost broke none, and those that a client gave up are its
-// own affair.
+// count records a protocol violation that this side detected. It ignores lost connections and
+// errors raised by the client.
 func (s *quicSide) count(err error) {
 	var h3 *http3.Error
 	var transport *quic.TransportError
@@ -106,8 +109,8 @@ func (s *quicSide) remove(c *quicConn) {
 	delete(s.conns, c)
 }
 
-// shutdown takes no connection any more, has the others end behind the requests that they have, and cuts off what is left
-// when ctx ends, whose error it returns then.
+// shutdown rejects new connections and drains the others. If ctx ends first, it closes them and
+// returns ctx's error.
 func (s *quicSide) shutdown(ctx context.Context) error {
 	s.mu.Lock()
 	s.stopped = true
@@ -129,16 +132,17 @@ func (s *quicSide) shutdown(ctx context.Context) error {
 	return err
 }
 
-// quicConn is a connection of HTTP/3. It has a http3.Server of its own, which can be told to end that connection alone.
+// quicConn is an HTTP/3 connection. It has its own http3.Server, so that it can be shut down
+// individually.
 type quicConn struct {
 	side *quicSide
 	conn *quic.Conn
 	http *http3.Server
 
 	mu    sync.Mutex
-	open  int           // requests that are being answered or held
-	spare time.Duration // how long it may be without any, from the next time on
-	idle  *time.Timer   // ends the connection
+	open  int           // requests in progress
+	spare time.Duration // timeout for the next idle period
+	idle  *time.Timer   // closes the connection
 }
 
 func newQUICConn(s *quicSide, conn *quic.Conn) *quicConn {
@@ -148,19 +152,22 @@ func newQUICConn(s *quicSide, conn *quic.Conn) *quicConn {
 		ConnContext: func(ctx context.Context, _ *quic.Conn) context.Context {
 			return context.WithValue(ctx, stoppingKey{}, Stopping(s.stopping))
 		},
-		// Its own IdleTimeout would keep what is left of a connection for so long after its end.
+		// IdleTimeout is not used, because it would keep a closed connection in memory for that
+		// long.
 	}
-	c.idle = time.AfterFunc(s.headerTimeout, c.expire) // a connection that was just made is about to ask
+	// a new connection must send a request promptly
+	c.idle = time.AfterFunc(s.headerTimeout, c.expire)
 	return c
 }
 
 // end closes the connection, if it is open.
 func (c *quicConn) end() {
 	c.idle.Stop()
-	_ = c.conn.CloseWithError(quic.ApplicationErrorCode(http3.ErrCodeNoError), "") // says that it is closed already
+	// fails only if already closed
+	_ = c.conn.CloseWithError(quic.ApplicationErrorCode(http3.ErrCodeNoError), "")
 }
 
-// expire ends a connection on which nothing is asked.
+// expire closes the connection if it is idle.
 func (c *quicConn) expire() {
 	c.mu.Lock()
 	busy := c.open > 0
@@ -170,8 +177,8 @@ func (c *quicConn) expire() {
 	}
 }
 
-// drain tells the client that no new request is answered (GOAWAY, RFC 9114, section 5.2) and returns when the connection has
-// ended; when ctx ends it is cut off.
+// drain sends GOAWAY (RFC 9114, section 5.2) and waits for the connection to end. It closes the
+// connection when ctx ends.
 func (c *quicConn) drain(ctx context.Context) error {
 	c.mu.Lock()
 	c.spare = c.side.farewell
@@ -182,8 +189,8 @@ func (c *quicConn) drain(ctx context.Context) error {
 	return c.http.Shutdown(ctx)
 }
 
-// begin counts a request. It is false if there are too many: the client has taken some back (RFC 9114, section 4.1.1) which
-// handlers have not noticed yet, and sent new ones in their place, faster than it makes sense.
+// begin counts a request. It returns false if too many are running, which means that the client is
+// canceling (RFC 9114, section 4.1.1) and replacing requests faster than their handlers return.
 func (c *quicConn) begin() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -200,7 +207,7 @@ func (c *quicConn) done() {
 	}
 }
 
-// ServeHTTP answers a request of the connection.
+// ServeHTTP handles one of the connection's requests.
 func (c *quicConn) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer c.done()
 	if !c.begin() {
@@ -208,13 +215,14 @@ func (c *quicConn) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		panic(http.ErrAbortHandler)
 	}
 	if err := settle(w, r, c.side.headerTimeout); err != nil {
-		panic(http.ErrAbortHandler) // nobody is there to hear what is wrong
+		panic(http.ErrAbortHandler) // no client is left to read an error
 	}
 	c.side.handler.ServeHTTP(w, r)
 }
 
-// settle finds out whether a request has a body, as is known of those of HTTP/1.1 and HTTP/2 from the first: a stream that
-// ends behind the header has none. Nearly all come so; what comes late has within to come.
+// settle determines whether a request has a body, which HTTP/1.1 and HTTP/2 show up front. Nearly
+// all request streams end right after the header and have none. settle waits at most within for the
+// first byte or the end.
 func settle(w http.ResponseWriter, r *http.Request, within time.Duration) error {
 	if r.ContentLength > 0 || r.Method == http.MethodConnect {
 		return nil
@@ -238,7 +246,7 @@ func settle(w http.ResponseWriter, r *http.Request, within time.Duration) error 
 	return nil
 }
 
-// rest is a body of which some bytes were read.
+// rest is a request body with the bytes that settle read put back.
 type rest struct {
 	io.Reader
 	io.Closer

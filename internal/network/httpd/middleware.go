@@ -16,7 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// middleware stands around the mux: limits, recovery, metrics and the log of what failed.
+// middleware wraps the handler with limits, panic recovery, metrics and error logging.
 type middleware struct {
 	next         http.Handler
 	log          *slog.Logger
@@ -26,7 +26,7 @@ type middleware struct {
 	long         func(*http.Request) bool
 	proxies      []netip.Prefix
 	sent         *atomic.Int64
-	altSvc       []string // the field's values, on answers over TLS; nil for none
+	altSvc       []string // header value for responses over TLS, or nil
 
 	requests *prometheus.CounterVec // by route, method and code
 	bytes    prometheus.Counter
@@ -70,7 +70,7 @@ func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		broken := m.recovered(rw, r, recover())
 		m.account(rw, r)
 		if broken {
-			panic(http.ErrAbortHandler) // the only way to tell the reader that the answer is not whole
+			panic(http.ErrAbortHandler) // the only way to signal a truncated response
 		}
 	}()
 
@@ -84,7 +84,7 @@ func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	conn := activityFrom(r.Context())
 	if r.Body != nil && r.Body != http.NoBody {
-		// A copy: net/http looks at its own request's body to see whether the client still waits for "100 Continue".
+		// Copy the request, because net/http inspects the original's body to handle "100 Continue".
 		own := *r
 		r = &own
 		body := &trackedBody{ReadCloser: r.Body, conn: conn}
@@ -106,13 +106,13 @@ func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	m.next.ServeHTTP(rw, r)
 	if h := w.Header(); r.Method == http.MethodHead && r.ProtoMajor == 3 && rw.bytes == 0 && len(h["Content-Length"]) == 0 {
-		h["Content-Length"] = nil // http3 would say 0, and not leave out what nobody has counted
+		h["Content-Length"] = nil // otherwise http3 reports an unknown length as 0
 	}
-	// An answer without a body is written after this returns.
+	// A response without a body is written after this returns.
 	rw.arm()
 }
 
-// patient is a body that may be long: each piece of it has its time, whoever reads it.
+// patient is a long request body whose read deadline restarts with each Read.
 type patient struct {
 	io.ReadCloser
 	control *http.ResponseController
@@ -124,7 +124,8 @@ func (p *patient) Read(b []byte) (int, error) {
 	return p.ReadCloser.Read(b)
 }
 
-// recovered turns a panic into a 500, and says whether the connection must be broken because an answer had begun.
+// recovered converts a panic to a 500. It reports whether the connection must be aborted instead,
+// because the response has started.
 func (m *middleware) recovered(w *response, r *http.Request, p any) (broken bool) {
 	if p == nil {
 		return false
@@ -138,24 +139,25 @@ func (m *middleware) recovered(w *response, r *http.Request, p any) (broken bool
 		return true
 	}
 	WriteError(w, &Error{Status: http.StatusInternalServerError, Message: "internal server error; see the server log for details"})
-	w.cause = nil // it is in the log already
+	w.cause = nil // already logged
 	return false
 }
 
 func (m *middleware) account(w *response, r *http.Request) {
 	status := w.status
 	if status == 0 {
-		status = http.StatusOK // what net/http makes of a handler that writes nothing
+		status = http.StatusOK // net/http's default
 	}
 	m.requests.WithLabelValues(route(r), method(r), strconv.Itoa(status)).Inc()
 	m.bytes.Add(float64(w.bytes))
-	// 503 is how a held request ends when nothing came: it is an answer, not a fault.
+	// 503 is the normal result of a blocking request that times out.
 	if w.cause != nil && status >= 500 && status != http.StatusServiceUnavailable {
 		m.log.Error("HTTP request failed", "route", route(r), "method", method(r), "status", status, "error", w.cause)
 	}
 }
 
-// route is the mux's pattern, never the path: a path holds names that are nobody's business, and has no bound.
+// route returns the mux pattern. The path is not used, because it can be private and has unbounded
+// cardinality.
 func route(r *http.Request) string {
 	if r.Pattern == "" {
 		return "none"
@@ -163,7 +165,7 @@ func route(r *http.Request) string {
 	return r.Pattern
 }
 
-// method bounds the label: a client may send any word as a method.
+// method returns the method's metric label. Clients can send arbitrary methods.
 func method(r *http.Request) string {
 	switch r.Method {
 	case http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete, http.MethodOptions:

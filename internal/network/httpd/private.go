@@ -5,8 +5,8 @@ import (
 	"net/netip"
 )
 
-// Private gives a handler's answers to the given networks only; others get 403. A request that came through a proxy is
-// refused too: behind one, everybody seems to come from the proxy's own address.
+// Private restricts h to the given networks and responds 403 to others. It also rejects proxied
+// requests, which all appear to come from the proxy's address.
 func Private(networks []netip.Prefix, h http.Handler) http.Handler {
 	return HandlerFunc(func(w http.ResponseWriter, r *http.Request) error {
 		if !within(networks, r.RemoteAddr) || proxied(r.Header) {

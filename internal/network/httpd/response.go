@@ -9,19 +9,21 @@ import (
 	"time"
 )
 
-// piece is how much is written under one deadline: a reader needs piece/WriteTimeout, some 9 kB/s, to be kept.
+// piece is how many bytes are written per deadline. A client must read at least piece/WriteTimeout,
+// about 9 kB/s.
 const piece = 256 << 10
 
-// response is a http.ResponseWriter that remembers what it answered and moves the connection's write deadline along: a
-// server-wide WriteTimeout would count the time that a request is held, and cut off whoever waits for a part.
+// response is an http.ResponseWriter that records the status and size, and extends the write
+// deadline as it writes. A server-wide WriteTimeout would include the time that a request blocks,
+// and cut off clients waiting for an HLS part.
 type response struct {
 	http.ResponseWriter
 	control *http.ResponseController
 	timeout time.Duration
 	sent    *atomic.Int64
 
-	// state, of the goroutine that answers
-	status int       // 0 until the answer begins
+	// Owned by the handler's goroutine.
+	status int       // 0 until the response starts
 	bytes  int64     // of the body, before transfer coding
 	armed  time.Time // when the write deadline was last set
 	cause  error     // given to WriteError
@@ -46,7 +48,7 @@ func (w *response) beginPiece() {
 	w.arm()
 }
 
-// find looks for the response under what other middleware may have wrapped around it; nil if there is none.
+// find unwraps w until it reaches a *response. It returns nil if there is none.
 func find(w http.ResponseWriter) *response {
 	for {
 		switch t := w.(type) {
@@ -60,7 +62,7 @@ func find(w http.ResponseWriter) *response {
 	}
 }
 
-// WriteHeader begins the answer; a second time, it does nothing.
+// WriteHeader sends the status. It does nothing once a final status was sent.
 func (w *response) WriteHeader(status int) {
 	if w.status != 0 {
 		return
@@ -72,7 +74,7 @@ func (w *response) WriteHeader(status int) {
 	w.ResponseWriter.WriteHeader(status)
 }
 
-// Write gives the reader timeout for each 256 KiB.
+// Write allows the client timeout for each 256 KiB.
 func (w *response) Write(p []byte) (int, error) {
 	if w.status == 0 {
 		w.status = http.StatusOK
@@ -90,10 +92,10 @@ func (w *response) Write(p []byte) (int, error) {
 	}
 }
 
-// ReadFrom lets the kernel send an *os.File or a FileRange by itself (sendfile), where net/http can; the reader has
-// timeout for each 256 KiB, as with Write.
+// ReadFrom sends an *os.File or a FileRange with sendfile where net/http supports it. Deadlines are
+// as for Write.
 func (w *response) ReadFrom(r io.Reader) (done int64, err error) {
-	limit, ok := r.(*io.LimitedReader) // io.CopyN makes one
+	limit, ok := r.(*io.LimitedReader) // from io.CopyN
 	if !ok {
 		limit = &io.LimitedReader{R: r, N: math.MaxInt64}
 	}
@@ -107,15 +109,16 @@ func (w *response) ReadFrom(r io.Reader) (done int64, err error) {
 	}
 	to, ok := w.ResponseWriter.(io.ReaderFrom)
 	if file == nil || !ok {
-		// What comes slowly must not run into the deadline of what goes slowly, so it is copied; and HTTP/2 knows no
-		// other way.
+		// Copy through Write, so that a slow source does not use up the write deadline. HTTP/2 has
+		// no sendfile.
 		return io.Copy(struct{ io.Writer }{w}, r)
 	}
 	if w.status == 0 {
 		w.status = http.StatusOK
 	}
 	for done < left {
-		next := &io.LimitedReader{R: file, N: min(piece, left-done)} // a limit around a limit would hide the file
+		// nested limits would hide the file from sendfile
+		next := &io.LimitedReader{R: file, N: min(piece, left-done)}
 		want := next.N
 		w.beginPiece()
 		n, err := to.ReadFrom(next)
@@ -125,7 +128,7 @@ func (w *response) ReadFrom(r io.Reader) (done int64, err error) {
 		if part != nil {
 			part.at += n
 		}
-		if err != nil || n < want { // a short one is the end of the file
+		if err != nil || n < want { // a short count means end of file
 			return done, err
 		}
 	}
@@ -154,8 +157,9 @@ func (w *response) Flush() { _ = w.FlushError() }
 // Unwrap lets http.ResponseController reach the connection.
 func (w *response) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
-// arm gives what is written next timeout to leave, less at most an eighth: setting a deadline costs a lock, and is not
-// done for each of many small writes. A writer that knows no deadline (in tests) goes without.
+// arm extends the write deadline to timeout from now. Setting a deadline takes a lock, so arm skips
+// it if it did so within the last timeout/8. Writers without deadlines, as in tests, are left
+// alone.
 func (w *response) arm() {
 	now := time.Now()
 	if now.Sub(w.armed) < w.timeout/8 {

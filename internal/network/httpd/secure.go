@@ -8,9 +8,10 @@ import (
 	"strings"
 )
 
-// Secure gives pages, and sends who asks for one without TLS by the name of base, such as https://live.example.org, there. Who came by
-// an address, by another name or through a proxy, which may speak TLS itself, is left alone; and so are all while ready, which may be nil,
-// says that there is no certificate for the name.
+// Secure wraps pages to redirect plain HTTP requests to HTTPS if they are for the host of base,
+// such as https://live.example.org. It does not redirect requests for an IP address or another
+// name, or those from a proxy, which may terminate TLS. If ready is not nil, it redirects only
+// while ready reports a certificate for the name.
 func Secure(base string, ready func(name string) bool, pages http.Handler) http.Handler {
 	u, err := url.Parse(base)
 	if err != nil || u.Scheme != "https" {
@@ -29,12 +30,12 @@ func Secure(base string, ready func(name string) bool, pages http.Handler) http.
 			pages.ServeHTTP(w, r)
 			return
 		}
-		// Not for good: browsers would remember it when the node has no certificate any more.
+		// Browsers would remember a permanent redirect even after the certificate is gone.
 		http.Redirect(w, r, "https://"+u.Host+r.URL.RequestURI(), http.StatusTemporaryRedirect)
 	})
 }
 
-// proxied says whether a proxy says so.
+// proxied reports whether h has a forwarding header.
 func proxied(h http.Header) bool {
 	return h.Get("Forwarded") != "" || h.Get("X-Forwarded-For") != "" || h.Get("X-Forwarded-Proto") != ""
 }

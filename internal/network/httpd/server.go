@@ -18,38 +18,39 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Limits of every server. They are not configurable: nothing that speaks to the node needs others.
+// Limits of every server. No client needs other values, so they are not configurable.
 const (
-	headerTimeout  = 5 * time.Second // to send a request's header: slow ones hold a goroutine each
+	headerTimeout  = 5 * time.Second // for the request header; each slow client holds a goroutine
 	idleTimeout    = 90 * time.Second
 	maxHeaderBytes = 16 << 10
-	// streams is how many requests one HTTP/2 connection may have open. A player holds a handful; a proxy in front of
-	// many players spreads them over connections.
+	// streams limits the concurrent requests on one HTTP/2 or HTTP/3 connection. A player needs a
+	// few, and a proxy spreads its players over several connections.
 	streams = 250
-	// pingAfter is how long an HTTP/2 connection may be silent before it is asked whether it lives: a held request is
-	// silence, and IdleTimeout does not count it.
+	// pingAfter is how long an HTTP/2 connection may be silent before it is pinged. IdleTimeout
+	// does not apply while a request blocks.
 	pingAfter   = 15 * time.Second
 	pingTimeout = 15 * time.Second
 )
 
-// Options of a Server. Handler, Log and Metrics must be given.
+// Options configures a Server. Handler, Log and Metrics are required.
 type Options struct {
 	Handler http.Handler
 	Log     *slog.Logger
 	Metrics prometheus.Registerer
 
-	WriteTimeout time.Duration // what a reader has for each 256 KiB; 0 means 30 s
-	BodyTimeout  time.Duration // what a client has to send a body, and the node to answer it; 0 means 30 s
-	MaxBody      int64         // bytes that a request's body may have; 0 means 64 KiB
-	// Long, if set, says of which requests the handler itself bounds the body. Each piece of it has BodyTimeout.
+	WriteTimeout time.Duration // per 256 KiB of a response; 0 means 30 s
+	BodyTimeout  time.Duration // for sending a body and handling its request; 0 means 30 s
+	MaxBody      int64         // maximum request body in bytes; 0 means 64 KiB
+	// Long, if set, reports whether the handler limits a request's body itself. BodyTimeout then
+	// applies to each read.
 	Long func(*http.Request) bool
 
-	// Proxies are the networks of proxies in front of the node. Of a request that comes from there, handlers find in
-	// RemoteAddr the visitor whom X-Forwarded-For names last.
+	// Proxies are the networks of trusted reverse proxies. For their requests, RemoteAddr is set to
+	// the last untrusted address in X-Forwarded-For.
 	Proxies []netip.Prefix
 
-	// Direct, if set, answers plain requests for paths that begin with DirectPrefix on listeners without TLS. The
-	// Handler must answer them too: over TLS, and whenever a request is not plain.
+	// Direct, if set, answers plain requests for paths that begin with DirectPrefix on listeners
+	// without TLS. The Handler must answer them too: over TLS, and whenever a request is not plain.
 	Direct       Direct
 	DirectPrefix string
 	// MoreDirect adds others to Direct, by prefix. The prefixes must not overlap.
@@ -58,33 +59,35 @@ type Options struct {
 	// Sent, if set, counts the bytes of response bodies while they are written.
 	Sent *atomic.Int64
 
-	// HTTP3Port, if set, is the UDP port at which this server answers HTTP/3: clients that come over TLS are told of it.
+	// HTTP3Port, if set, is the UDP port for HTTP/3, which is advertised to TLS clients.
 	HTTP3Port uint16
 }
 
-// Server answers HTTP/1.1, and HTTP/2 over TLS, on any number of listeners, and HTTP/3 on connections that it is given.
+// Server serves HTTP/1.1 and, over TLS, HTTP/2 on any number of listeners. It serves HTTP/3 on the
+// connections passed to ServeQUIC.
 type Server struct {
 	http     *http.Server
 	front    *front // nil without a Direct
 	quic     *quicSide
-	stop     context.CancelFunc // of the context that Stopping finds
-	cancel   context.CancelFunc // of the context of every request
+	stop     context.CancelFunc // closes the channel that Stopping returns
+	cancel   context.CancelFunc // cancels all request contexts
 	mu       sync.Mutex
-	silent   map[net.Conn]struct{} // accepted, and nothing was asked yet; guarded by mu
+	silent   map[net.Conn]struct{} // accepted, but without a request yet; guarded by mu
 	stopping bool                  // guarded by mu
 }
 
-// stoppingKey finds, in a request's context, the channel that Stopping gives.
+// stoppingKey is the context key of the channel that Stopping returns.
 type stoppingKey struct{}
 
-// Stopping gives a channel that is closed when the server that sent the request stops. A handler that holds a request
-// answers then: Shutdown waits for it. Outside a Server the channel is never closed.
+// Stopping returns a channel that is closed when the request's server starts to shut down. A
+// blocking handler should then respond, because Shutdown waits for it. Outside a Server the channel
+// is never closed.
 func Stopping(ctx context.Context) <-chan struct{} {
 	ch, _ := ctx.Value(stoppingKey{}).(<-chan struct{})
 	return ch
 }
 
-// New makes a Server, with its metrics registered.
+// New returns a Server and registers its metrics.
 func New(o Options) *Server {
 	if o.WriteTimeout == 0 {
 		o.WriteTimeout = 30 * time.Second
@@ -129,7 +132,7 @@ func New(o Options) *Server {
 	return s
 }
 
-// Serve answers what comes from ln until Shutdown, and closes ln. It returns nil after Shutdown.
+// Serve serves ln until Shutdown, then closes ln and returns nil.
 func (s *Server) Serve(ln net.Listener) error {
 	if s.front != nil {
 		ln = s.front.wrap(ln)
@@ -137,8 +140,7 @@ func (s *Server) Serve(ln net.Listener) error {
 	return served(s.http.Serve(ln), ln)
 }
 
-// ServeTLS answers what comes from ln over TLS, with HTTP/2 for clients that know it, until Shutdown, and closes ln. It
-// returns nil after Shutdown.
+// ServeTLS is like Serve, but uses TLS and supports HTTP/2.
 func (s *Server) ServeTLS(ln net.Listener, cfg *tls.Config) error {
 	ln = tls.NewListener(batchListener{ln}, cfg)
 	return served(s.http.Serve(ln), ln)
@@ -151,9 +153,9 @@ func served(err error, ln net.Listener) error {
 	return fmt.Errorf("serve HTTP on %s: %w", ln.Addr(), err)
 }
 
-// Shutdown stops in order: no new connection is taken, handlers that hold a request are told (see Stopping), those that
-// answer may finish, and when ctx ends the rest is cut off. It returns ctx's error if something was cut off. Clients of
-// HTTP/3 have a second, if ctx lasts, to close connections on which nothing is asked.
+// Shutdown stops accepting connections, notifies blocking handlers (see Stopping) and waits for
+// running requests. If ctx ends first, it closes the remaining connections and returns ctx's error.
+// Idle HTTP/3 clients get up to a second to close their connections.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.stop()
 	s.dropSilent()
@@ -174,8 +176,8 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	return nil
 }
 
-// track keeps the connections on which nothing was asked yet. Browsers open some ahead of need; net/http would wait five
-// seconds for each before it believes that nothing comes.
+// track records the connections that have not sent a request yet. Browsers open some in advance,
+// and net/http's Shutdown would wait five seconds for them.
 func (s *Server) track(c net.Conn, state http.ConnState) {
 	if state == http.StateHijacked {
 		activityOf(c).AddBusy(1) // WebSockets and radio listeners have their own limits
@@ -206,8 +208,8 @@ func (s *Server) dropSilent() {
 	}
 }
 
-// complaints takes what net/http has to say. Nearly all of it is about what a stranger did, with his address: it is
-// counted. What the node itself lacks is logged.
+// complaints receives net/http's error log. Most lines are about client errors and contain the
+// client's address, so they are only counted. Accept errors are logged.
 type complaints struct {
 	log    *slog.Logger
 	faults prometheus.Counter

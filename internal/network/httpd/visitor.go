@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// visitor is the address that a request comes from, in the form of RemoteAddr. A proxy adds to X-Forwarded-For whom it speaks
-// for, at the end: it is believed if it is in one of the networks, and so is the proxy before it. What stands further to the
-// left, the visitor may have written.
+// visitor returns the client's address in the form of RemoteAddr. Each proxy appends its peer to
+// X-Forwarded-For, so visitor walks the list from the right for as long as the addresses are
+// trusted proxies. Entries further left may be forged.
 func visitor(r *http.Request, proxies []netip.Prefix) string {
 	said := r.Header["X-Forwarded-For"]
 	if len(said) == 0 || !within(proxies, r.RemoteAddr) {

@@ -12,11 +12,11 @@ import (
 	"shoal/internal/sys/atomicfile"
 )
 
-// AddressesFile is the name, in the data folder, of the file that says where a running node listens.
+// AddressesFile is the file in the data directory that lists a running node's listen addresses.
 const AddressesFile = "addresses.json"
 
-// WriteAddresses puts addresses.json into the data folder in one step, so that whoever waits for the file never reads
-// half of it: {"http":"127.0.0.1:8080","rtmp":"127.0.0.1:1935"}. Call it when all listeners listen.
+// WriteAddresses atomically writes addresses.json to the data directory, for example
+// {"http":"127.0.0.1:8080","rtmp":"127.0.0.1:1935"}. Call it once all listeners are open.
 func WriteAddresses(data string, listeners map[string]net.Addr) error {
 	named := make(map[string]string, len(listeners))
 	for name, addr := range listeners {
@@ -32,7 +32,8 @@ func WriteAddresses(data string, listeners map[string]net.Addr) error {
 	return nil
 }
 
-// RemoveAddresses takes addresses.json away, when the node stops or before it listens; it may be gone already.
+// RemoveAddresses deletes addresses.json if it exists. Call it before listening and when the node
+// stops.
 func RemoveAddresses(data string) error {
 	if err := os.Remove(filepath.Join(data, AddressesFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("remove addresses file: %w", err)
@@ -40,8 +41,7 @@ func RemoveAddresses(data string) error {
 	return nil
 }
 
-// Usable gives the address in a form that a program on the same machine can connect to: for a listener on every address,
-// that is the loopback address.
+// Usable returns addr in a form that local programs can dial. A wildcard address becomes loopback.
 func Usable(addr net.Addr) string {
 	var ip net.IP
 	var port int
@@ -56,6 +56,6 @@ func Usable(addr net.Addr) string {
 	if ip != nil && !ip.IsUnspecified() {
 		return addr.String()
 	}
-	// A socket on [::] takes IPv4 too: Go clears IPV6_V6ONLY for it.
+	// A socket on [::] accepts IPv4 too, because Go clears IPV6_V6ONLY.
 	return net.JoinHostPort("127.0.0.1", fmt.Sprint(port))
 }

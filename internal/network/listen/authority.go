@@ -22,31 +22,34 @@ import (
 )
 
 const (
-	leafLife = 180 * 24 * time.Hour // browsers refuse more than 825 days even from an authority that the user added
-	skew     = time.Hour            // how far the clock of a viewer's device may be behind
+	// browsers reject more than 825 days, even from a user-installed CA
+	leafLife = 180 * 24 * time.Hour
+	skew     = time.Hour // how far the clock of a viewer's device may be behind
 )
 
-// AuthorityFile is, in the data folder, the certificate that viewers' devices must trust, if the node has a local authority.
+// AuthorityFile is the path, within the data directory, of the local CA certificate that viewers'
+// devices must trust.
 const AuthorityFile = "tls/ca.pem"
 
-// The life of an authority, and the earliest moment that a board without a clock can believe in after power-on.
+// The CA's validity period. epoch is also the earliest time assumed on a board without a clock.
 var (
 	epoch  = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
 	caEnds = epoch.AddDate(20, 0, 0)
 )
 
-// Shared gives the text that all nodes of the instance know by a name. It is made, if none of them knows any yet.
+// Shared returns the cluster-wide value stored under name. If there is none, it stores and returns
+// made.
 type Shared func(name, made string) (string, error)
 
-// authority is a certificate authority, which the nodes of an instance share, and the certificate that it gives this one. A folder has
-// what people and the next start need of it:
+// authority is the local certificate authority (CA), shared by all nodes of an instance, which
+// issues this node's certificate. Its directory contains:
 //
-//	ca.pem      to be trusted on viewers' devices, once
-//	server.pem  the node's certificate
-//	server-key.pem  mode 0600
+//	ca.pem          the CA certificate, to install on viewers' devices
+//	server.pem      the node's certificate
+//	server-key.pem  the node's key, mode 0600
 //
-// The authority is bound by name constraints (RFC 5280, section 4.2.1.10) to local networks and to the configured
-// hosts: whoever trusts it does not put other sites into the hands of whoever steals its key.
+// Name constraints (RFC 5280, section 4.2.1.10) restrict the CA to local networks and the
+// configured hosts, so that a stolen key cannot be used to impersonate other sites.
 type authority struct {
 	dir    string
 	hosts  []string
@@ -60,7 +63,7 @@ type authority struct {
 
 func (a *authority) path(name string) string { return filepath.Join(a.dir, name) }
 
-// time is the clock's, but never before the authority's own beginning.
+// time returns the current time, but never a time before the CA is valid.
 func (a *authority) time() time.Time {
 	if now := a.now(); now.After(epoch) {
 		return now
@@ -68,8 +71,8 @@ func (a *authority) time() time.Time {
 	return epoch.Add(skew)
 }
 
-// load gives the node's certificate from the folder, or a new one where that is missing, past half its life, or lacks a
-// name or an address that the node has now.
+// load returns the node's stored certificate. It issues a new one if that is missing, past half its
+// lifetime, or lacks one of the node's current names or addresses.
 func (a *authority) load() (*loaded, error) {
 	if err := os.MkdirAll(a.dir, 0o700); err != nil {
 		return nil, fmt.Errorf("create local CA directory: %w", err)
@@ -99,7 +102,7 @@ func (a *authority) serve(leaf *tls.Certificate, shared bool) *loaded {
 	}}
 }
 
-// good says whether a certificate names all that is wanted and is in the first half of its life.
+// good reports whether leaf covers all wanted names and is in the first half of its lifetime.
 func (a *authority) good(leaf *x509.Certificate, wanted names) bool {
 	half := leaf.NotBefore.Add(leaf.NotAfter.Sub(leaf.NotBefore) / 2)
 	// A clock that was never set cannot tell that the certificate was issued under one that was ahead.
@@ -107,7 +110,8 @@ func (a *authority) good(leaf *x509.Certificate, wanted names) bool {
 	return wanted.within(leaf) && a.time().Before(half) && !premature
 }
 
-// stored gives the certificate in the folder, nil if it is not there or not good: another one is made at no cost.
+// stored returns the certificate on disk, or nil if it is missing or unsuitable. Issuing another is
+// cheap.
 func (a *authority) stored(ca *x509.Certificate, wanted names) *tls.Certificate {
 	leaf, err := tls.LoadX509KeyPair(a.path("server.pem"), a.path("server-key.pem"))
 	if err != nil || leaf.Leaf.CheckSignatureFrom(ca) != nil || !a.good(leaf.Leaf, wanted) {
@@ -116,8 +120,9 @@ func (a *authority) stored(ca *x509.Certificate, wanted names) *tls.Certificate 
 	return &leaf
 }
 
-// authority gives the authority for the hosts: for others, which it may not vouch for, there is another one. While the nodes cannot agree on
-// one, it is one for the moment, which is not shared: better a warning in the browser than no node.
+// authority returns the CA for the configured hosts. Each set of hosts has its own CA, because of
+// the name constraints. If the cluster cannot agree on one yet, it returns a temporary, unshared
+// CA: a browser warning is better than a node that does not start.
 func (a *authority) authority() (_ *tls.Certificate, shared bool, _ error) {
 	made, err := a.found()
 	if err != nil {
@@ -148,7 +153,7 @@ func (a *authority) authority() (_ *tls.Certificate, shared bool, _ error) {
 	return &ca, true, nil
 }
 
-// found makes an authority: its certificate and its key.
+// found creates a CA and returns its certificate and key in PEM.
 func (a *authority) found() (string, error) {
 	dns, ips := constraints(a.hosts)
 	cert, key, err := certify(&x509.Certificate{
@@ -192,7 +197,8 @@ func (a *authority) issue(ca *tls.Certificate, wanted names) (*tls.Certificate, 
 	return &leaf, err
 }
 
-// certify makes a key and a certificate for it, signed by ca or, when that is nil, by itself, both in PEM.
+// certify generates a key and a certificate in PEM. The certificate is signed by ca, or self-signed
+// if ca is nil.
 func certify(template *x509.Certificate, ca *tls.Certificate) (cert, key []byte, err error) {
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

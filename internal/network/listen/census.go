@@ -8,10 +8,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Census bounds what others hold of a node, such as connections, by address and in all. It is as large as what is held, and
-// safe for concurrent use.
+// Census limits a resource that clients hold, such as connections, per address and in total. Its
+// memory use is proportional to what is held. It is safe for concurrent use.
 type Census struct {
-	Each int // of an IPv4 address, or of an IPv6 network of 64 bits, which is what a host can have
+	Each int // limit per IPv4 address or IPv6 /64
 	All  int
 
 	mu    sync.Mutex
@@ -19,7 +19,7 @@ type Census struct {
 	holds map[netip.Prefix]int
 }
 
-// Take counts one more, unless that is too many; leave gives it back, once.
+// Take reserves a slot unless a limit is reached. leave releases it and is idempotent.
 func (c *Census) Take(addr net.Addr) (leave func(), ok bool) {
 	from := origin(addr)
 	c.mu.Lock()
@@ -42,14 +42,14 @@ func (c *Census) Take(addr net.Addr) (leave func(), ok bool) {
 	}), true
 }
 
-// Held is how many are held now.
+// Held returns the number of slots in use.
 func (c *Census) Held() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.held
 }
 
-// origin is what counts as one address.
+// origin returns the network that counts as one client.
 func origin(addr net.Addr) netip.Prefix { return Network(HostOf(addr), Machine) }
 
 // HostOf is the IP address of a TCP or UDP address, without a zone; the zero Addr for others.
@@ -60,7 +60,8 @@ func HostOf(addr net.Addr) netip.Addr {
 	return netip.Addr{}
 }
 
-// Places limit and count connections that come over a socket which others share, where no TCP listener does: HTTP/3's.
+// Places limits and counts connections that have no TCP listener, such as HTTP/3 connections on a
+// shared UDP socket.
 type Places struct {
 	census Census
 
@@ -68,8 +69,8 @@ type Places struct {
 	accepted, refused prometheus.Counter
 }
 
-// Places makes a limit of all connections, each of them from one address (IPv6: a /64), which is counted by name as those of
-// listeners are.
+// Places returns a limit of all connections in total, and of each per IPv4 address or IPv6 /64. Its
+// metrics use name as the listener label.
 func (m *Metrics) Places(name string, all, each int) *Places {
 	return &Places{
 		census: Census{All: all, Each: each},
@@ -77,7 +78,7 @@ func (m *Metrics) Places(name string, all, each int) *Places {
 	}
 }
 
-// Take counts one connection more, unless that is too many; leave gives its place back, once.
+// Take reserves a slot unless a limit is reached. leave releases it and is idempotent.
 func (p *Places) Take(addr net.Addr) (leave func(), ok bool) {
 	given, ok := p.census.Take(addr)
 	if !ok {

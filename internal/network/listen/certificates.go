@@ -9,23 +9,23 @@ import (
 	"time"
 )
 
-// lookAgain is how long a certificate is served without a look at whether it is still the right one.
+// lookAgain is the interval between checks for a stale certificate.
 const lookAgain = 10 * time.Second
 
-// loaded is a certificate and whether it is still the right one to serve.
+// loaded is a certificate with a function that reports whether to reload it.
 type loaded struct {
 	cert  *tls.Certificate
 	stale func() bool // cheap: called every ten seconds
 }
 
-// certificates serves what load gave, and loads again when that is stale.
+// certificates caches the result of load and reloads it when it is stale.
 type certificates struct {
 	load func() (*loaded, error)
 	now  func() time.Time
 	log  *slog.Logger
 
 	current atomic.Pointer[loaded]
-	looked  atomic.Int64 // when last, in nanoseconds since 1970; who moves it on takes the look
+	looked  atomic.Int64 // last check in Unix nanoseconds; the goroutine that advances it checks
 }
 
 func newCertificates(load func() (*loaded, error), now func() time.Time, log *slog.Logger) (*certificates, error) {
@@ -39,8 +39,8 @@ func newCertificates(load func() (*loaded, error), now func() time.Time, log *sl
 	return c, nil
 }
 
-// get is a tls.Config's GetCertificate. One handshake in ten seconds looks whether there is something new; the others do
-// not wait for it.
+// get implements tls.Config.GetCertificate. One handshake per lookAgain checks for a new
+// certificate, and the others do not wait for it.
 func (c *certificates) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	current := c.current.Load()
 	now, last := c.now().UnixNano(), c.looked.Load()
@@ -52,7 +52,7 @@ func (c *certificates) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	}
 	fresh, err := c.load()
 	if err != nil {
-		// Half-written files are usual while somebody copies new ones: the old certificate still serves.
+		// The files may be in the middle of being replaced, so keep the old certificate.
 		c.log.Warn("failed to load new TLS certificate; keeping the current one", "error", err)
 		return current.cert, nil
 	}
@@ -61,10 +61,10 @@ func (c *certificates) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	return fresh.cert, nil
 }
 
-// files is a certificate that somebody else keeps up to date.
+// files loads an externally managed certificate and key.
 type files struct{ cert, key string }
 
-// state is what tells that a file was replaced or written to.
+// state detects that a file was replaced or modified.
 type state struct {
 	at   time.Time
 	size int64

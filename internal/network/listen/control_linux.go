@@ -5,10 +5,10 @@ import (
 	"syscall"
 )
 
-// tcpUserTimeout is TCP_USER_TIMEOUT of linux/tcp.h, which package syscall does not name.
+// tcpUserTimeout is TCP_USER_TIMEOUT from linux/tcp.h, which package syscall lacks.
 const tcpUserTimeout = 0x12
 
-// control sets what accepted connections inherit from the listening socket (tcp(7)).
+// control sets the socket options that accepted connections inherit (tcp(7)).
 func control(_, _ string, raw syscall.RawConn) error {
 	var set error
 	err := raw.Control(func(fd uintptr) {

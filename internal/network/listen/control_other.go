@@ -4,5 +4,6 @@ package listen
 
 import "syscall"
 
-// control does nothing: TCP_USER_TIMEOUT is Linux's, which is what a node runs on. Elsewhere one can still develop.
+// control does nothing, because TCP_USER_TIMEOUT is Linux-only. Other systems are supported only
+// for development.
 func control(_, _ string, _ syscall.RawConn) error { return nil }

@@ -1,6 +1,6 @@
-// Package listen owns the node's sockets: TCP listeners and UDP sockets, the limits of who comes over them, certificates, and
-// the file that says where the node listens.
+// Package listen opens the node's TCP listeners and UDP sockets, limits their connections, loads
+// TLS certificates, and writes the file that lists the node's addresses.
 //
-// It starts no goroutine: certificates are looked at again during handshakes, in the goroutine of the connection. It
-// never speaks a protocol above TLS and never decides which addresses to listen on.
+// It starts no goroutines: certificates are checked for changes during handshakes. Callers choose
+// the addresses and implement the protocols above TLS.
 package listen

@@ -7,9 +7,9 @@ import (
 	"slices"
 )
 
-// Hosts gives the addresses under which other devices reach this machine, the best first: that from which it would speak
-// to a stranger, then IPv4, then IPv6. Loopback and link-local addresses are left out: the first reach nobody, the
-// others need the name of the viewer's own interface. It is empty on a machine without a network.
+// Hosts returns the addresses at which other devices can reach this machine: the source address of
+// the default route, then other IPv4 addresses, then IPv6. It omits loopback addresses, and
+// link-local ones, which need the viewer's interface name. The result is empty without a network.
 func Hosts() []string {
 	addrs, err := OwnAddrs()
 	if err != nil {
@@ -44,8 +44,8 @@ func order(addrs []net.Addr, first netip.Addr) []netip.Addr {
 	return hosts
 }
 
-// outward asks the kernel which address it would send from. Connecting a UDP socket looks up the route and sends nothing;
-// the destination is one for documentation (RFC 5737).
+// outward returns the source address of the default route. Connecting a UDP socket looks up the
+// route without sending anything. The destination is a documentation address (RFC 5737).
 func outward() netip.Addr {
 	c, err := net.DialUDP("udp4", nil, &net.UDPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 9})
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-// local are the networks whose addresses a local authority may vouch for: those that are not routed in the Internet.
+// local lists the networks that the local CA may certify. None is routed on the Internet.
 var local = []netip.Prefix{
 	netip.MustParsePrefix("127.0.0.0/8"),    // RFC 1122, section 3.2.1.3
 	netip.MustParsePrefix("10.0.0.0/8"),     // RFC 1918
@@ -23,14 +23,16 @@ var local = []netip.Prefix{
 	netip.MustParsePrefix("fc00::/7"),       // RFC 4193
 }
 
-// localDomains are the domains that are not delegated in the Internet: localhost and local (RFC 6761, RFC 6762), home.arpa
-// (RFC 8375), internal (reserved for private use by ICANN's board in 2024).
+// localDomains are the domains that are not delegated in the Internet: localhost and local (RFC
+// 6761, RFC 6762), home.arpa (RFC 8375), internal (reserved for private use by ICANN's board in
+// 2024).
 var localDomains = []string{"localhost", "local", "home.arpa", "internal"}
 
-// dnsName is a host name of the preferred syntax (RFC 1123, section 2.1), in lower case as certificates have it.
+// dnsName is a host name of the preferred syntax (RFC 1123, section 2.1), in lower case as
+// certificates have it.
 var dnsName = regexp.MustCompile(`^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)*[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
 
-// checkHost says what is wrong with an entry of tls.hosts.
+// checkHost validates an entry of tls.hosts.
 func checkHost(h string) error {
 	if _, err := netip.ParseAddr(h); err == nil && !strings.Contains(h, "%") {
 		return nil
@@ -41,13 +43,14 @@ func checkHost(h string) error {
 	return nil
 }
 
-// names are what a certificate vouches for.
+// names holds a certificate's subject alternative names.
 type names struct {
 	dns []string
 	ips []net.IP
 }
 
-// names gives what the node is called now: localhost, its name under .local, its local addresses, and what is configured.
+// names returns the node's current names: localhost, its .local name, its local addresses and the
+// configured hosts.
 func (a *authority) names() (names, error) {
 	host, err := os.Hostname()
 	if err != nil {
@@ -99,7 +102,8 @@ func (n *names) addIP(addr netip.Addr) {
 	}
 }
 
-// within says whether a certificate has all the names. It may have more: an address that went away can come back.
+// within reports whether leaf covers all of n. Extra names are fine, because a removed address may
+// return.
 func (n names) within(leaf *x509.Certificate) bool {
 	for _, d := range n.dns {
 		if !slices.Contains(leaf.DNSNames, d) {
@@ -114,7 +118,7 @@ func (n names) within(leaf *x509.Certificate) bool {
 	return true
 }
 
-// constraints gives what an authority for these hosts may vouch for.
+// constraints returns the name constraints of a CA for hosts.
 func constraints(hosts []string) (dns []string, ips []*net.IPNet) {
 	dns = slices.Clone(localDomains)
 	nets := slices.Clone(local)

@@ -15,12 +15,12 @@ import (
 )
 
 const (
-	// keepIdle, keepEvery and keepCount find a peer that vanished in silence after 30 to 45 s.
+	// keepIdle, keepEvery and keepCount detect a dead peer after 30 to 45 s.
 	keepIdle  = 30 * time.Second
 	keepEvery = 5 * time.Second
 	keepCount = 3
-	// unacked is how long sent bytes may wait for their acknowledgement: the kernel's own limit is some 15 minutes, in
-	// which each vanished viewer would hold a full send buffer.
+	// unacked is how long sent data may stay unacknowledged. With the kernel's default of about 15
+	// minutes, each lost viewer would hold a full send buffer for that long.
 	unacked = 30 * time.Second
 )
 
@@ -32,7 +32,7 @@ type Metrics struct {
 	evicted  *prometheus.CounterVec
 }
 
-// NewMetrics makes and registers them.
+// NewMetrics creates the metrics and registers them on reg.
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	label := []string{"listener"}
 	m := &Metrics{
@@ -53,8 +53,8 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	return m
 }
 
-// TCP is a listener with a limit. Its connections have TCP_NODELAY (a part must leave when it is written), keep-alive
-// probes, and a limit on how long sent bytes may stay unacknowledged.
+// TCP is a listener with a limit. Its connections have TCP_NODELAY (a part must leave when it is
+// written), keep-alive probes, and a limit on how long sent bytes may stay unacknowledged.
 type TCP struct {
 	inner net.Listener
 	pool  pool
@@ -63,9 +63,9 @@ type TCP struct {
 	accepted, refused, evicted prometheus.Counter
 }
 
-// ListenTCP listens on address, "host:port"; port 0 is the kernel's choice, and an empty host means every address.
-// limit is how many connections may be open at once, at least 1: one more is closed as soon as it is taken, so that its
-// peer knows at once and need not wait in the kernel's queue.
+// ListenTCP listens on address, "host:port". Port 0 picks a free port, and an empty host means all
+// addresses. limit, at least 1, is the maximum number of open connections. Further ones are
+// accepted and closed immediately, so that clients do not wait in the kernel's backlog.
 func ListenTCP(ctx context.Context, name, address string, limit int, m *Metrics) (*TCP, error) {
 	if limit < 1 {
 		return nil, fmt.Errorf("listen for %s: connection limit must be at least 1, got %d", name, limit)
@@ -115,19 +115,19 @@ func (l *TCP) Accept() (net.Conn, error) {
 	}
 }
 
-// EvictIdle makes the listener close an idle connection, instead of refusing a new one, at the limit
-// or when the new one's client already has perClient idle connections. The server must report
+// EvictIdle makes the listener close an idle connection, instead of refusing a new one, at the
+// limit or when the new one's client already has perClient idle connections. The server must report
 // requests with its connections' AddBusy method. EvictIdle must be called before Accept.
 func (l *TCP) EvictIdle(perClient int) { l.pool.maxIdle = perClient }
 
-// Close stops listening. Connections that were taken stay open.
+// Close stops listening. Accepted connections stay open.
 func (l *TCP) Close() error { return l.inner.Close() }
 
-// Addr is where it listens, with the port that the kernel chose.
+// Addr returns the address that the listener is bound to.
 func (l *TCP) Addr() net.Addr { return l.inner.Addr() }
 
-// conn tells its listener when it is closed. It embeds the TCP connection, so that what it can do besides reading and
-// writing (ReadFrom for files, writev for net.Buffers, CloseWrite) is not lost.
+// conn notifies its listener when it is closed. It embeds *net.TCPConn to keep sendfile, writev and
+// CloseWrite.
 type conn struct {
 	*net.TCPConn
 	once     sync.Once
@@ -144,7 +144,7 @@ type conn struct {
 // delta of 0 only records activity.
 func (c *conn) AddBusy(delta int) { c.listener.pool.addBusy(c, delta) }
 
-// Close closes the connection; its place is free for another.
+// Close closes the connection and frees its slot.
 func (c *conn) Close() error {
 	err := c.TCPConn.Close()
 	c.once.Do(func() {

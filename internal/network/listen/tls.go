@@ -12,20 +12,23 @@ import (
 	"time"
 )
 
-// TLSConfig says where the node's certificate comes from: files, or a local authority that the node makes for itself.
+// TLSConfig selects the source of the node's certificate: files, a local certificate authority (CA)
+// or ACME.
 type TLSConfig struct {
-	Cert    string   `yaml:"cert"`     // file: certificate chain in PEM, leaf first
-	Key     string   `yaml:"key"`      // file: the leaf's private key in PEM
-	LocalCA bool     `yaml:"local_ca"` // have a CA of the instance make certificates, instead of files
-	Hosts   []string `yaml:"hosts"`    // with local_ca or acme: names (and, with local_ca, addresses) by which viewers know the node
-	ACME    bool     `yaml:"acme"`     // have a public authority certify the hosts, which must lead here on ports 80 and 443
-	// Directory is the authority's, a URL (RFC 8555, section 7.1.1); "" for Let's Encrypt's.
+	Cert    string `yaml:"cert"`     // file: certificate chain in PEM, leaf first
+	Key     string `yaml:"key"`      // file: the leaf's private key in PEM
+	LocalCA bool   `yaml:"local_ca"` // issue certificates from the instance's own CA
+	// the node's names, for local_ca or acme; local_ca also allows IP addresses
+	Hosts []string `yaml:"hosts"`
+	// use a public CA, which must reach the hosts on ports 80 and 443
+	ACME bool `yaml:"acme"`
+	// Directory is the ACME directory URL (RFC 8555, section 7.1.1); "" means Let's Encrypt.
 	Directory string `yaml:"acme_directory"`
-	Email     string `yaml:"acme_email"` // whom the authority may write to
-	Roots     string `yaml:"acme_roots"` // file: what an authority of one's own is checked with, in PEM
+	Email     string `yaml:"acme_email"` // contact address for the CA
+	Roots     string `yaml:"acme_roots"` // file: PEM roots for verifying a private ACME server
 }
 
-// Validate reports all mistakes at once.
+// Validate reports all invalid fields at once.
 func (c TLSConfig) Validate() error {
 	var errs []error
 	files := c.Cert != "" || c.Key != ""
@@ -58,14 +61,13 @@ func (c TLSConfig) Validate() error {
 	return errors.Join(errs...)
 }
 
-// Enabled says whether there is a certificate to serve with.
+// Enabled reports whether a certificate source is configured.
 func (c TLSConfig) Enabled() bool { return c.LocalCA || c.ACME || c.Cert != "" }
 
-// ServerTLS makes the configuration of a TLS listener: TLS 1.2 and later, HTTP/2 before HTTP/1.1. Certificates are looked
-// at again while the node runs: files when they change, those of the local authority when they are half through their
-// life or the machine's addresses change. data is the node's data folder; shared is for the local
-// authority alone. Not for ACME, whose certificates are in the state
-// (see internal/network/acme).
+// ServerTLS returns a listener configuration for TLS 1.2 or later that prefers HTTP/2. Certificate
+// files are reloaded when they change. Local CA certificates are reissued at half their lifetime or
+// when the machine's addresses change. data is the node's data directory, and shared is used only
+// for the local CA. For ACME, use internal/network/acme instead.
 func (c TLSConfig) ServerTLS(data string, shared Shared, log *slog.Logger) (*tls.Config, error) {
 	return c.ServerTLSWithAliases(data, shared, nil, log)
 }

@@ -8,7 +8,8 @@ import (
 	"syscall"
 )
 
-// ListenUDP opens a UDP socket on address, "host:port"; port 0 is the kernel's choice, and an empty host means every address.
+// ListenUDP opens a UDP socket on address, "host:port". Port 0 picks a free port, and an empty host
+// means all addresses.
 func ListenUDP(ctx context.Context, name, address string) (*net.UDPConn, error) {
 	var lc net.ListenConfig
 	c, err := lc.ListenPacket(ctx, "udp", address)

@@ -10,85 +10,86 @@ import (
 	"time"
 )
 
-// Every is how often a node looks at itself and at the others. Heartbeats carry what has changed.
+// Every is how often a node samples its own status and reads the others'. Heartbeats carry the
+// changes.
 const Every = time.Second
 
-// Member is a node of the cluster, as the replicated state has it.
+// Member is a cluster node as recorded in the replicated state.
 type Member struct {
 	ID, Name  string
 	Role      string   // Media or Witness
 	Addresses []string // where other nodes reach it, host:port
-	Site      string   // its local network; "" if that is not known
-	URL       string   // where viewers reach it; "" for nowhere
+	Site      string   // its local network; "" if unknown
+	URL       string   // base URL for viewers; "" if it has none
 	RTMP      []string // where encoders reach it: host:port or rtmp://host:port
-	Version   string   // of its program when it last wrote it down
-	Commands  int      // up to which version of the set of commands its program can go; 0 if that is not known
+	Version   string   // software version that it last registered
+	Commands  int      // highest command set version that it supports; 0 if unknown
 	Draining  bool
 	Joined    time.Time
 }
 
-// The roles.
+// Node roles.
 const (
 	Media   = "media"
 	Witness = "witness"
 )
 
-// Quorum is how the nodes stand that keep the replicated state.
+// Quorum is the status of the Raft cluster.
 type Quorum struct {
 	Leader     string // ID; "" while there is none
-	Reached    bool   // this node hears a majority
+	Reached    bool   // this node is in contact with a majority
 	Generation uint64
-	Commands   int // the version of the set of commands in force
+	Commands   int // active command set version
 	Servers    []Server
 }
 
-// Server is a node that keeps the replicated state.
+// Server is a member of the Raft configuration.
 type Server struct {
 	ID    string
 	Voter bool
 }
 
-// Link is the way from this node to another one.
+// Link is this node's connection to another node.
 type Link struct {
 	ID        string
 	Alive     bool
-	Since     time.Time // when Alive became so
+	Since     time.Time // when Alive last changed
 	LastHeard time.Time // zero if never
-	Address   string    // where the other's packets come from; "" without a connection
+	Address   string    // remote address; "" if not connected
 	RTT       time.Duration
-	// Bytes since the other became a peer.
+	// Byte counts since the node became a peer.
 	SentBytes, ReceivedBytes int64
 }
 
-// Network carries soft states. cluster/transport.Transport is one.
+// Network distributes each node's encoded Soft. cluster/transport.Transport implements it.
 type Network interface {
-	// SetSoft gives what the others are to know.
+	// SetSoft publishes this node's status.
 	SetSoft([]byte)
-	// Soft is what another node told last, and when it was last heard; nil if it told nothing.
+	// Soft returns a node's latest status, or nil, and when the node was last heard from.
 	Soft(node string) ([]byte, time.Time)
 	Alive(node string) bool
 }
 
-// Options are what a Board is made of. What says so may be nil: on a node that is alone all of it is.
+// Options configures a Board. A standalone node needs none of the fields that may be nil.
 type Options struct {
 	Self    string // this node's ID
-	Name    string // for people, as long as the replicated state has none
+	Name    string // display name, until the replicated state has one
 	Version string
-	URL     string // where viewers reach this node, as long as the replicated state has none
+	URL     string // base URL for viewers, until the replicated state has one
 	// Ports where this node listens; 0 for none.
 	RTMPPort, HTTPPort, HTTPSPort uint16
 	HTTPAddr                      netip.Addr // see Soft
 	Started                       time.Time
 
-	// Disk is where recordings are; low says that nothing is recorded. May be nil.
+	// Disk reports the space for recordings. low means that recording is suspended. May be nil.
 	Disk func() (free, total int64, low bool)
 	// Full reports whether this node refuses new viewers. May be nil.
 	Full func() bool
-	// Held lists the lives in this node's memory. May be nil.
+	// Held lists the streams in this node's memory. May be nil.
 	Held func() []Held
-	// Viewers is how many watch through this node. May be nil.
+	// Viewers returns this node's viewer count. May be nil.
 	Viewers func() int
-	// Told is what other instances have told this node of who watches there. May be nil.
+	// Told returns the viewer counts that remote instances have reported to this node. May be nil.
 	Told func() []Told
 
 	// Members lists the nodes of the cluster, this one among them. May be nil.
@@ -96,13 +97,13 @@ type Options struct {
 	Network Network       // may be nil
 	Quorum  func() Quorum // may be nil
 	Links   func() []Link // may be nil
-	// Claim says whose a live is, and which node stands ready to take it over ("" for none). May be nil.
+	// Claim returns a stream's owner and its standby node ("" for none). May be nil.
 	Claim func(live string) (owner, shadow string, ok bool)
 
 	Log *slog.Logger
 }
 
-// Board knows how the nodes are. Safe for concurrent use.
+// Board tracks the status of all nodes. It is safe for concurrent use.
 type Board struct {
 	o     Options
 	gauge gauge
@@ -114,10 +115,10 @@ type Board struct {
 	rates   rates
 	parsed  parsed
 
-	mute bool // Run's: that the members cannot be read has been logged
+	mute bool // a failure to list members was logged; owned by Run
 }
 
-// New makes one. It knows of this node only until Run has looked for the first time.
+// New returns a Board. It knows only this node until Run has taken its first sample.
 func New(o Options) *Board {
 	b := &Board{o: o, gauge: newGauge(), now: time.Now}
 	b.rates.of = map[string]*rate{}
@@ -128,7 +129,7 @@ func New(o Options) *Board {
 	return b
 }
 
-// Run looks every second until the context ends, and returns its error.
+// Run updates the board every second until ctx ends, and returns ctx's error.
 func (b *Board) Run(ctx context.Context) error {
 	tick := time.NewTicker(Every)
 	defer tick.Stop()
@@ -145,7 +146,7 @@ func (b *Board) Run(ctx context.Context) error {
 	}
 }
 
-// look measures this node, tells the others, and reads who they are.
+// look samples and publishes this node's status, and refreshes the member list.
 func (b *Board) look(ctx context.Context) {
 	defer b.gather()
 	own := b.measure()
@@ -193,14 +194,14 @@ func (b *Board) measure() Soft {
 	return s
 }
 
-// known is what was read of a node's soft state.
+// known is a node's status in raw and decoded form.
 type known struct {
 	raw  string
 	soft Soft
 	ok   bool
 }
 
-// parsed keeps what was read, so that it is read once for each change.
+// parsed caches decoded statuses, so that each is decoded only when it changes.
 type parsed struct {
 	mu sync.Mutex
 	of map[string]known
@@ -220,7 +221,7 @@ func (p *parsed) get(node string, raw []byte) (Soft, bool) {
 	return k.soft, k.ok
 }
 
-// keep forgets who is no member.
+// keep removes the entries of nodes that are not in all.
 func (p *parsed) keep(all []Member) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -235,7 +236,7 @@ func (p *parsed) keep(all []Member) {
 	}
 }
 
-// soft is what a node told of itself; false if nothing can be read.
+// soft returns a node's latest status, or false if it is missing or invalid.
 func (b *Board) soft(node string) (Soft, bool) {
 	if node == b.o.Self {
 		return *b.own.Load(), true
@@ -250,7 +251,7 @@ func (b *Board) soft(node string) (Soft, bool) {
 	return b.parsed.get(node, raw)
 }
 
-// alive says whether a node can be reached; this one can.
+// alive reports whether node is this node or is reachable.
 func (b *Board) alive(node string) bool {
 	return node == b.o.Self || b.o.Network != nil && b.o.Network.Alive(node)
 }

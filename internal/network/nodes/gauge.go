@@ -11,8 +11,8 @@ import (
 	"strings"
 )
 
-// gauge reads what the kernel tells of the machine. What a system does not tell is not known, which is no error: in a
-// container or on a desktop much of it is missing.
+// gauge reads system statistics from /proc and /sys. Missing values are not errors, because
+// containers and desktops lack many of them.
 type gauge struct {
 	root  fs.FS // of the machine: os.DirFS("/")
 	cores int
@@ -20,10 +20,10 @@ type gauge struct {
 
 func newGauge() gauge { return gauge{os.DirFS("/"), runtime.NumCPU()} }
 
-// maxKernelFile bounds what is read of a file that the kernel makes up.
+// maxKernelFile limits how much of a /proc or /sys file is read.
 const maxKernelFile = 64 << 10
 
-// read reads a small file; nil if it cannot.
+// read returns the contents of a small file, or nil if it cannot be opened.
 func (g gauge) read(name string) []byte {
 	f, err := g.root.Open(name)
 	if err != nil {
@@ -42,7 +42,7 @@ func (g gauge) read(name string) []byte {
 	return b[:n]
 }
 
-// load is the load average of the last minute for each processor (proc_loadavg(5)); 0 if it is not known.
+// load returns the one-minute load average per CPU (proc_loadavg(5)), or 0 if unknown.
 func (g gauge) load() float64 {
 	first, _, _ := bytes.Cut(g.read("proc/loadavg"), []byte(" "))
 	n, err := strconv.ParseFloat(string(first), 64)
@@ -52,7 +52,7 @@ func (g gauge) load() float64 {
 	return n / float64(g.cores)
 }
 
-// memory is what programs could still get, and all there is (proc_meminfo(5)).
+// memory returns the available and total memory (proc_meminfo(5)).
 func (g gauge) memory() (s Space) {
 	in := bufio.NewScanner(bytes.NewReader(g.read("proc/meminfo")))
 	for in.Scan() {
@@ -72,8 +72,9 @@ func (g gauge) memory() (s Space) {
 	return s
 }
 
-// temperature is that of the hottest thermal zone (Linux, Documentation/driver-api/thermal/sysfs-api.rst); NaN if there is
-// none. Zones that are switched off tell nonsense, so what no board survives does not count.
+// temperature returns the hottest thermal zone's temperature in degrees Celsius (Linux,
+// Documentation/driver-api/thermal/sysfs-api.rst), or NaN if there is none. It ignores the
+// implausible values that disabled zones report.
 func (g gauge) temperature() float64 {
 	hottest := math.NaN()
 	zones, _ := fs.Glob(g.root, "sys/class/thermal/thermal_zone*/temp")

@@ -7,64 +7,65 @@ import (
 	"time"
 )
 
-// Picture is how all nodes are, as one of them sees it.
+// Picture is a snapshot of the cluster as one node sees it.
 type Picture struct {
 	Self       string
 	Leader     string // "" while there is none
-	Quorum     bool   // this node hears a majority
+	Quorum     bool   // this node is in contact with a majority
 	Generation uint64
-	Commands   int    // the version of the set of commands in force
-	Nodes      []Node // by ID
+	Commands   int    // active command set version
+	Nodes      []Node // sorted by ID
 	Links      []Reach
-	Lives      []Live // by ID
+	Lives      []Live // sorted by ID
 }
 
-// Node is one of them.
+// Node is the status of one cluster member.
 type Node struct {
 	Member
 	Vote   Vote
 	Leader bool
 	Alive  bool
-	Heard  time.Time // when it was last heard; zero for this node and for one that never was
-	// Soft is what it told last; nil if it told nothing.
+	Heard  time.Time // last contact; zero for this node or if there was none
+	// Soft is the node's latest self-reported status, or nil.
 	Soft *Soft
 }
 
-// Vote is a node's part in keeping the replicated state.
+// Vote is a node's role in Raft.
 type Vote string
 
-// The parts.
+// Raft roles.
 const (
 	Voter   Vote = "voter"
-	Standby Vote = "standby" // has the state, but no vote
-	NoVote  Vote = "none"    // not yet, or no longer
+	Standby Vote = "standby" // replicates the state, but does not vote
+	NoVote  Vote = "none"    // not in the Raft configuration
 )
 
-// Reach is a link with what goes over it.
+// Reach is a Link with its throughput.
 type Reach struct {
 	Link
 	SentRate, ReceivedRate float64 // bytes per second
 }
 
-// Live is a live that is in the memory of some node.
+// Live is a stream that at least one node has in memory.
 type Live struct {
 	ID            string
 	Owner, Shadow string // IDs of nodes; "" for none
 	Holders       []Holder
-	Viewers       int // on all nodes that are alive
+	Viewers       int // summed over all reachable nodes
 }
 
-// Holder is a node that has a live in its memory.
+// Holder is a node that has a stream in memory.
 type Holder struct {
 	Node    string
-	From    string // the node from which it takes it; "" for the one that the encoder sends to, and where that is not known
-	Viewers int    // who watch through it
+	From    string // upstream node; "" on the ingest node or if unknown
+	Viewers int    // viewers on this node
 }
 
-// maxLives bounds the lives of a picture.
+// maxLives limits the streams in a Picture.
 const maxLives = 1000
 
-// Picture gives how the nodes are now. It reads the members anew; if that fails, the last list stays.
+// Picture returns a current snapshot. It rereads the members, and falls back to the previous list
+// if that fails.
 func (b *Board) Picture(ctx context.Context) (Picture, error) {
 	members := *b.members.Load()
 	if b.o.Members != nil {
@@ -95,7 +96,8 @@ func (b *Board) Picture(ctx context.Context) (Picture, error) {
 	return p, nil
 }
 
-// withSelf gives the members by ID, with this node among them: one that is alone has none.
+// withSelf returns members sorted by ID, adding this node if it is missing, as it is when
+// standalone.
 func (b *Board) withSelf(members []Member) []Member {
 	all := slices.Clone(members)
 	if !slices.ContainsFunc(all, func(m Member) bool { return m.ID == b.o.Self }) {
@@ -122,7 +124,7 @@ func (b *Board) node(m Member, q *Quorum) Node {
 	return n
 }
 
-// lives gathers what the living nodes hold.
+// lives collects the streams that the reachable nodes hold.
 func (b *Board) lives(all []Node) []Live {
 	by := map[string]*Live{}
 	for i := range all {

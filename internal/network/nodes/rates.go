@@ -5,23 +5,23 @@ import (
 	"time"
 )
 
-// span is what a rate is measured over.
+// span is the window over which a rate is measured.
 const span = 4 * time.Second
 
-// rate is what went over a link lately.
+// rate is a link's recent throughput.
 type rate struct {
 	at, next       time.Time // of the two samples that are kept
 	sent, received [2]int64
 	out, in        float64 // bytes per second
 }
 
-// rates are those of all links, by the other node's ID.
+// rates holds each link's rate by node ID.
 type rates struct {
 	mu sync.Mutex
 	of map[string]*rate
 }
 
-// sample takes the counters of all links at a time, and forgets links that are gone.
+// sample updates all rates from the links' counters and removes those of vanished links.
 func (r *rates) sample(links []Link, at time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -44,9 +44,10 @@ func (r *rates) sample(links []Link, at time.Time) {
 	}
 }
 
-// sample measures from the older of two earlier samples, so that a rate covers at least half of span once that has passed.
+// sample measures from the older of two earlier samples, so that a rate covers at least half of
+// span once that has passed.
 func (r *rate) sample(l *Link, at time.Time) {
-	if l.SentBytes < r.sent[0] || l.ReceivedBytes < r.received[0] { // it was counted anew
+	if l.SentBytes < r.sent[0] || l.ReceivedBytes < r.received[0] { // the counters were reset
 		*r = rate{at: at, next: at, sent: [2]int64{l.SentBytes, l.SentBytes}, received: [2]int64{l.ReceivedBytes, l.ReceivedBytes}}
 		return
 	}
@@ -59,7 +60,7 @@ func (r *rate) sample(l *Link, at time.Time) {
 	}
 }
 
-// get gives bytes per second to and from a node.
+// get returns the bytes per second sent to and received from a node.
 func (r *rates) get(node string) (out, in float64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -14,30 +14,32 @@ import (
 	"unicode/utf8"
 )
 
-// MaxSoft is the most bytes that an encoded Soft has: it travels in heartbeats.
+// MaxSoft is the maximum size of an encoded Soft in bytes. Heartbeats carry it.
 const MaxSoft = 8 << 10
 
-// MaxHeld is how many lives a Soft tells of: those that the node owns first, then those with the most viewers. An entry has
-// 22 bytes at most, and 3 more for where it comes from, so all of them and everything else are less than MaxSoft.
+// MaxHeld limits the streams in a Soft. Owned streams have priority, then those with the most
+// viewers. An entry takes at most 22 bytes plus 3 for its source, which leaves room in MaxSoft for
+// the other fields.
 const MaxHeld = 300
 
-// maxSources is from how many nodes a Soft says that lives are taken: more than a node is likely to take any from.
+// maxSources limits the upstream nodes in a Soft. A node is unlikely to have more.
 const maxSources = 16
 
-// maxVersion bounds the name of a version, in bytes.
+// maxVersion is the maximum length of a version string in bytes.
 const maxVersion = 64
 
-// ErrSoft says that what came as a node's soft state is none.
+// ErrSoft reports that a node's status cannot be decoded.
 var ErrSoft = errors.New("cannot decode node status: the nodes may be running incompatible versions")
 
-// Soft is what a node tells of itself twice a second at most. What is not known is zero, but for Temperature.
+// Soft is a node's soft state: the status that it reports in heartbeats, at most twice a second,
+// outside the replicated state. Unknown values are zero, except for Temperature.
 type Soft struct {
-	Load        float64 // processes that run or wait (the average of a minute) for each processor; 1 is busy
+	Load        float64 // one-minute load average per CPU; 1 is fully busy
 	Cores       int
 	Temperature float64 // of the hottest sensor, in degrees Celsius; NaN if there is none
 	Memory      Space
-	Disk        Space // where the recordings are
-	DiskLow     bool  // nothing is recorded
+	Disk        Space // space for recordings
+	DiskLow     bool  // recording is suspended
 	Full        bool  // new viewers are refused
 	Started     time.Time
 	Version     string
@@ -45,39 +47,41 @@ type Soft struct {
 	RTMPPort, HTTPPort, HTTPSPort uint16
 	// HTTPAddr is the address that HTTP is bound to; the zero Addr for all of them.
 	HTTPAddr netip.Addr
-	// Viewers is how many watch through this node, all lives and replays together.
+	// Viewers is this node's viewer count over all streams and replays.
 	Viewers int
-	// Held are lives that are in this node's memory, MaxHeld at most.
+	// Held lists up to MaxHeld streams in this node's memory.
 	Held []Held
-	// Told is who watches elsewhere, as other instances have told this node: as many as there is room for.
+	// Told lists the viewer counts that remote instances have reported to this node, as many as
+	// fit.
 	Told []Told
 }
 
 // Space is memory or a disk, in bytes.
 type Space struct{ Free, Total int64 }
 
-// Held is a live as one node has it.
+// Held is a stream in one node's memory.
 type Held struct {
 	Live     string // its UUID, in the canonical form
 	Owned    bool   // its encoder sends to this node
-	Followed bool   // it is taken from another node
-	Viewers  int    // who watch through this node
-	From     string // the node from which it is taken, a UUID; "" if it is not, or if that is not known
+	Followed bool   // it is relayed from another node
+	Viewers  int    // viewers on this node
+	From     string // UUID of the upstream node; "" if none or unknown
 	Delivery Delivery
 }
 
-// Told is who watches a video on other instances, as this node has heard.
+// Told is a video's viewer count on remote instances, as reported to this node.
 type Told struct {
 	Video   string // its UUID, in the canonical form
 	Viewers int
-	// Until is set if the video's own instance has counted all who watch, those here among them. Of two such counts the one that
-	// holds longer is the later one. The others are added up: each node has heard of other viewers.
+	// Until is the expiry time of a total reported by the video's origin instance, which includes
+	// the viewers here. Of two totals, the one that expires later is newer. Counts with a zero
+	// Until are summed, because each node hears of different viewers.
 	Until time.Time
 }
 
-// The fields of a Soft on the wire: a version, then a number, a length and bytes for each. A number that is not known is
-// passed over, so that nodes of a later version can tell more; a number never changes its meaning. Integers are unsigned
-// varints of Go's encoding/binary.
+// An encoded Soft is a version byte followed by fields, each with a number, a length and a value.
+// Unknown fields are skipped, so that later versions can add more. A field number never changes its
+// meaning. Integers are encoding/binary's unsigned varints.
 const (
 	softVersion = 1
 
@@ -86,18 +90,19 @@ const (
 	fieldTemperature = 3  // tenths of a degree above -273
 	fieldMemory      = 4  // free, total, in MiB
 	fieldDisk        = 5  // likewise
-	fieldDiskLow     = 6  // there if so
+	fieldDiskLow     = 6  // present if true
 	fieldHTTPAddr    = 20 // 4 or 16 bytes
-	fieldFull        = 24 // present if so
+	fieldFull        = 24 // present if true
 	fieldStarted     = 7  // Unix seconds
 	fieldVersion     = 8  // text
 	fieldPorts       = 9  // RTMP, HTTP, HTTPS
 	fieldViewers     = 10
-	fieldHeld        = 11 // of each: 16 bytes, flags, viewers
-	fieldSources     = 12 // behind it: how many nodes, 16 bytes of each; then pairs, of a live's place in the list, a node's
-	fieldTold        = 13 // of each: 16 bytes, viewers, Unix seconds or 0
-	fieldDelivery    = 15 // per stream: index in fieldHeld, then the fields of Delivery; 14 is retired
-	fieldPlayers     = 16 // likewise, for Icecast and RTSP
+	fieldHeld        = 11 // per stream: UUID, flags, viewers
+	// after fieldHeld: node count, node UUIDs, then (stream index, node index) pairs
+	fieldSources  = 12
+	fieldTold     = 13 // per video: UUID, viewers, Unix seconds or 0
+	fieldDelivery = 15 // per stream: index in fieldHeld, then the fields of Delivery; 14 is retired
+	fieldPlayers  = 16 // likewise, for Icecast and RTSP
 )
 
 const (
@@ -106,7 +111,7 @@ const (
 
 	absoluteZero = -273
 	mib          = 1 << 20
-	// Bounds of what is believed.
+	// Limits on decoded values.
 	maxCores   = 4096
 	maxLoad    = 10_000  // hundredths
 	maxTenths  = 10_000  // of a degree above absolute zero
@@ -115,8 +120,8 @@ const (
 	maxSeconds = 1 << 36 // of a Unix time: the year 4147
 )
 
-// Append appends the encoding, MaxSoft bytes at most. Figures are rounded as the wire has them, so that what changes little
-// is not sent again.
+// Append appends the encoding of s, at most MaxSoft bytes, to dst. Values are rounded, so that
+// small fluctuations do not cause the status to be resent.
 func (s *Soft) Append(dst []byte) []byte {
 	f := frame{dst: append(dst, softVersion)}
 	f.numbers(fieldLoad, clamp(math.Round(s.Load*100), maxLoad))
@@ -148,7 +153,7 @@ func (s *Soft) Append(dst []byte) []byte {
 	return f.dst
 }
 
-// clamp brings a figure between 0 and a limit; what is no number is 0.
+// clamp limits n to [0, limit]. NaN becomes 0.
 func clamp(n float64, limit uint64) uint64 {
 	switch {
 	case !(n > 0):
@@ -159,7 +164,7 @@ func clamp(n float64, limit uint64) uint64 {
 	return uint64(n)
 }
 
-// shorten cuts a version's name between characters.
+// shorten truncates a version string to maxVersion bytes at a rune boundary.
 func shorten(s string) string {
 	if len(s) <= maxVersion {
 		return s
@@ -192,7 +197,7 @@ func (f *frame) space(number uint64, s Space) {
 	f.numbers(number, clamp(float64(s.Free/mib), maxMiB), clamp(float64(s.Total/mib), maxMiB))
 }
 
-// held writes the lives that matter most. One whose UUID is none is left out: it could not be read again.
+// held writes up to MaxHeld streams by priority. It omits those with an invalid UUID.
 func (f *frame) held(all []Held) (written []Held) {
 	all = slices.DeleteFunc(slices.Clone(all), func(h Held) bool { _, ok := parseUUID(h.Live); return !ok })
 	if len(all) > MaxHeld {
@@ -213,7 +218,7 @@ func (f *frame) held(all []Held) (written []Held) {
 	return all
 }
 
-// sources writes from where lives are taken.
+// sources writes the upstream node of each stream.
 func (f *frame) sources(all []Held) {
 	var nodes, pairs []byte
 	places := map[string]uint64{}
@@ -238,10 +243,10 @@ func (f *frame) sources(all []Held) {
 	}
 }
 
-// sizeTold is what one takes at most, headTold what stands before all of them.
+// sizeTold is the maximum size of a Told entry, and headTold that of the field's header.
 const sizeTold, headTold = 16 + 5 + 6, 1 + 2
 
-// told writes whom others have told of, those with the most viewers if there is not room for all.
+// told writes the remote viewer counts that fit in room bytes, largest first.
 func (f *frame) told(all []Told, room int) {
 	all = slices.DeleteFunc(slices.Clone(all), func(t Told) bool { _, ok := parseUUID(t.Video); return !ok })
 	slices.SortFunc(all, func(a, b Told) int { return cmp.Or(-cmp.Compare(a.Viewers, b.Viewers), cmp.Compare(a.Video, b.Video)) })
@@ -271,8 +276,8 @@ func flags(h Held) (b byte) {
 	return b
 }
 
-// ParseSoft reads what Append has written, of this version or a later one. It comes from another node, so everything is
-// bounded. ErrSoft if it is anything else.
+// ParseSoft decodes the output of Append from this or a later release. The data comes from another
+// node, so all values are range-checked. It returns ErrSoft for invalid input.
 func ParseSoft(b []byte) (s Soft, err error) {
 	s.Temperature = math.NaN()
 	if len(b) == 0 || len(b) > MaxSoft || b[0] != softVersion {
@@ -295,7 +300,7 @@ func ParseSoft(b []byte) (s Soft, err error) {
 	return s, nil
 }
 
-// read takes one field. A later version may have put more behind what is known.
+// read decodes one field. It ignores trailing data, which later releases may add.
 func (s *Soft) read(number uint64, f *reader) {
 	switch number {
 	case fieldLoad:
@@ -335,7 +340,7 @@ func (s *Soft) read(number uint64, f *reader) {
 	}
 }
 
-// reader reads numbers until it has met one that is bad.
+// reader decodes varints and sets bad if one is invalid.
 type reader struct {
 	b   []byte
 	bad bool
@@ -373,7 +378,7 @@ func (r *reader) held() []Held {
 	return all
 }
 
-// sources takes from where lives are taken.
+// sources sets the upstream nodes of all.
 func (r *reader) sources(all []Held) {
 	n := int(r.number(maxSources))
 	if r.bad || len(r.b) < 16*n {
@@ -409,7 +414,7 @@ func (r *reader) told() (all []Told) {
 	return all
 }
 
-// printable is a text as it can be shown: without control characters, bounded.
+// printable returns b as valid UTF-8, truncated and without control characters.
 func printable(b []byte) string {
 	return strings.Map(func(c rune) rune {
 		if c < ' ' || c == 0x7f || c == utf8.RuneError {

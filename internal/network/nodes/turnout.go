@@ -2,18 +2,18 @@ package nodes
 
 import "time"
 
-// turnout is who watches otherwise than through this node, by the UUIDs of videos: as of the last look.
+// turnout holds the latest counts of viewers that this node does not serve, by video UUID.
 type turnout map[string]elsewhere
 
 type elsewhere struct {
-	viewers int       // through other nodes, and on other instances
-	all     int       // in all, if the video's own instance has said so,
-	until   time.Time // which it did for so long
+	viewers int       // on other nodes and remote instances
+	all     int       // total reported by the video's origin instance
+	until   time.Time // expiry of that total
 
 	delivery Delivery // on other nodes
 }
 
-// gather adds up what this node and the living others tell.
+// gather sums the counts reported by this node and the other reachable nodes.
 func (b *Board) gather() {
 	t := turnout{}
 	for _, m := range b.withSelf(*b.members.Load()) {
@@ -47,7 +47,7 @@ func (t turnout) add(told Told) {
 	t[told.Video] = e
 }
 
-// Watching is how many watch a video in all: here are those who do so through this node. It answers from memory.
+// Watching returns a video's total viewer count, given the count on this node. It does no I/O.
 func (b *Board) Watching(video string, here int) int {
 	e := (*b.turnout.Load())[video]
 	if !e.until.IsZero() {

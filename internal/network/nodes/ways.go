@@ -6,26 +6,26 @@ import (
 	"strings"
 )
 
-// Way is how encoders and viewers reach a node.
+// Way describes how encoders and viewers can reach a node.
 type Way struct {
 	Node string
 	Self bool
 	Site string
-	URL  string   // "" if viewers reach it nowhere
+	URL  string   // base URL for viewers; "" if it has none
 	RTMP []string // rtmp://host:port, the best first
-	// Alive says that it answers, Draining that it is to be left.
+	// Alive reports that the node is reachable, and Draining that clients should leave it.
 	Alive, Draining bool
 	Load            float64 // see Soft; 0 if it is not known
 	Full            bool    // it refuses new viewers
-	Short           string  // a name that is as short as it can be among the nodes: a part of Node
+	Short           string  // a short, unique prefix of Node
 
 	HTTP           []netip.AddrPort // IPv4 addresses on which it serves HTTP
 	Viewers, Cores int              // see Soft
 	OtherVersion   bool             // it runs a different version than this node
 }
 
-// Ways lists how the nodes for media are reached, those that are dead or draining too, this node first, then by ID. It
-// costs little: the members are as Run has read them last.
+// Ways lists all media nodes, including offline and draining ones. This node comes first, and the
+// rest are sorted by ID. It is cheap, because it uses the member list that Run last read.
 func (b *Board) Ways() []Way {
 	members := b.withSelf(*b.members.Load())
 	var all []Way
@@ -63,10 +63,10 @@ func (b *Board) Ways() []Way {
 	return all
 }
 
-// shortest is the least that a node's ID is shortened to.
+// shortest is the minimum length of a shortened node ID.
 const shortest = 8
 
-// short is the first characters of an ID, as many as tell it from the others.
+// short returns a prefix of id that no other member shares.
 func short(members []Member, id string) string {
 	n := shortest
 	for i := range members {
@@ -82,23 +82,23 @@ func short(members []Member, id string) string {
 }
 
 const (
-	// crowded is the load from which on whoever can wait is to wait. Such work takes half of the processors at the most: it is not that
-	// which crowds them.
+	// crowded is the load above which background work should wait. That work uses at most half of
+	// the CPUs, so it cannot cause this load by itself.
 	crowded = 1.5
-	// hot is from where on boards slow down, in degrees Celsius.
+	// hot is the temperature at which boards throttle, in degrees Celsius.
 	hot = 80
 )
 
-// Strained says whether this node has more to do than it can, or is about to slow down since it is hot.
+// Strained reports whether this node is overloaded or hot enough to throttle.
 func (b *Board) Strained() bool {
 	s := b.own.Load()
 	return s.Load > crowded || s.Temperature >= hot
 }
 
-// Memory is how much memory programs could still get, in bytes; 0 if it is not known.
+// Memory returns the available memory in bytes, or 0 if unknown.
 func (b *Board) Memory() int64 { return b.own.Load().Memory.Free }
 
-// NameOf is what people call a node: its ID, if it is not known.
+// NameOf returns a node's display name, or its ID if the name is unknown.
 func (b *Board) NameOf(id string) string {
 	for _, m := range b.withSelf(*b.members.Load()) {
 		if m.ID == id && m.Name != "" {

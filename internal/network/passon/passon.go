@@ -15,41 +15,42 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Service is the name of the streams between nodes that requests are passed on over.
+// Service is the cluster transport service that carries forwarded requests.
 const Service = "http"
 
 const (
-	// maxHeader bounds the header of a request and of an answer: the viewer's request was bounded by less.
+	// maxHeader limits request and response headers. The client's request already met a lower
+	// limit.
 	maxHeader = 64 << 10
-	// openFor bounds how long it takes to open a stream, answerFor how long until the answer begins. The other node is alive,
-	// and needs no longer than we do.
+	// openFor is the timeout for opening a stream, and answerFor the timeout for the response
+	// header. The other node is known to be reachable and is no slower than this one.
 	openFor   = 3 * time.Second
 	answerFor = 20 * time.Second
-	// stallFor bounds how long no byte of an answer comes.
+	// stallFor is the timeout for each read of a response body.
 	stallFor = 30 * time.Second
-	// pieceSize is how much of an answer is copied at once.
+	// pieceSize is the size of the copy buffer.
 	pieceSize = 64 << 10
 )
 
-// Errors of Pass. Nothing was written to the viewer.
+// Errors returned by Pass, which has then written nothing to the client.
 var (
-	// ErrLoop says that the request was passed on to here: it goes no further.
+	// ErrLoop reports that the request was already forwarded once.
 	ErrLoop = errors.New("request was already forwarded")
-	// ErrNoAnswer says that the other node could not be asked or gave no answer.
+	// ErrNoAnswer reports that the other node was unreachable or did not respond.
 	ErrNoAnswer = errors.New("no response from the other node")
 )
 
-// Open opens a stream to a node: the cluster's transport does.
+// Open opens a stream to a node. The cluster transport provides it.
 type Open func(ctx context.Context, node, service string) (net.Conn, error)
 
-// Proxy passes requests on. Safe for concurrent use.
+// Proxy forwards HTTP requests to other nodes. It is safe for concurrent use.
 type Proxy struct {
 	open   Open
 	passed *prometheus.CounterVec
 	bytes  prometheus.Counter
 }
 
-// New makes a proxy. Metrics are registered on reg; it fails if they are there already.
+// New returns a proxy. It fails if its metrics are already registered on reg.
 func New(open Open, reg prometheus.Registerer) (*Proxy, error) {
 	p := &Proxy{
 		open: open,
@@ -66,13 +67,14 @@ func New(open Open, reg prometheus.Registerer) (*Proxy, error) {
 	return p, nil
 }
 
-// hopByHop are the headers that are of one connection (RFC 9110, section 7.6.1), and those that say who asks.
+// hopByHop lists the hop-by-hop headers (RFC 9110, section 7.6.1) and those that identify the
+// client.
 var hopByHop = []string{
 	"Connection", "Proxy-Connection", "Keep-Alive", "Te", "Trailer", "Transfer-Encoding", "Upgrade", "Proxy-Authorization", "Proxy-Authenticate", "Expect",
 	"Forwarded", "X-Forwarded-For", "X-Real-Ip", "Via",
 }
 
-// strip takes out what does not go over.
+// strip removes the headers that must not be forwarded.
 func strip(h http.Header) {
 	for _, line := range h["Connection"] {
 		for name := range strings.SplitSeq(line, ",") {
@@ -84,10 +86,10 @@ func strip(h http.Header) {
 	}
 }
 
-// Pass has another node answer a request, and returns when the viewer has the answer. An error says that nothing was
-// written, so that another node may be tried: wrapping ErrLoop, or ErrNoAnswer. What breaks off later ends the viewer's
-// connection (http.ErrAbortHandler), so that half an answer is never taken for a whole one. When the viewer goes, so does
-// the stream.
+// Pass forwards r to node and copies the response to w. An error wraps ErrLoop or ErrNoAnswer and
+// means that nothing was written, so the caller may try another node. A failure after the response
+// has started panics with http.ErrAbortHandler, so that the client cannot mistake a partial
+// response for a complete one. The stream is closed if the client disconnects.
 func (p *Proxy) Pass(w http.ResponseWriter, r *http.Request, node string) error {
 	if Passed(r) {
 		return ErrLoop
@@ -116,7 +118,7 @@ func (p *Proxy) Pass(w http.ResponseWriter, r *http.Request, node string) error 
 	return nil
 }
 
-// ask sends the request, and reads the answer up to its body, which closes the stream.
+// ask sends the request and reads the response header. Closing the response body closes the stream.
 func (p *Proxy) ask(ctx context.Context, r *http.Request, node string) (*http.Response, error) {
 	opening, opened := context.WithTimeout(ctx, openFor)
 	c, err := p.open(opening, node, Service)
@@ -137,7 +139,7 @@ func (p *Proxy) ask(ctx context.Context, r *http.Request, node string) (*http.Re
 // stream is a connection for one request.
 type stream struct {
 	net.Conn
-	stop func() bool // the end of the request closes it no more
+	stop func() bool // stops the request's context from closing the stream
 }
 
 func (s *stream) Close() error {
@@ -152,7 +154,7 @@ func (s *stream) ask(r *http.Request) (*http.Response, error) {
 	}
 	strip(out.Header)
 	if out.Header["User-Agent"] == nil {
-		out.Header["User-Agent"] = nil // else the package adds its own
+		out.Header["User-Agent"] = nil // otherwise net/http adds its default
 	}
 	if r.ContentLength == 0 {
 		out.Body = nil
@@ -162,14 +164,14 @@ func (s *stream) ask(r *http.Request) (*http.Response, error) {
 	if err := s.SetDeadline(time.Now().Add(answerFor)); err != nil {
 		return nil, err
 	}
-	// Who needs no more of a body answers before it has all of it, and takes no more: the answer counts.
+	// The node may respond without reading the whole body, so a response overrides a write error.
 	unsent := out.Write(s.Conn)
 	head := &io.LimitedReader{R: s.Conn, N: maxHeader}
 	answer, err := http.ReadResponse(bufio.NewReader(head), out)
 	if err != nil && unsent != nil {
 		return nil, fmt.Errorf("send request: %w", unsent)
 	}
-	if err == nil && answer.StatusCode < 200 { // nothing was asked that has one
+	if err == nil && answer.StatusCode < 200 { // Expect and Upgrade were stripped
 		err = errors.Join(errors.New("unexpected 1xx response"), answer.Body.Close())
 	}
 	if err != nil {
@@ -181,7 +183,7 @@ func (s *stream) ask(r *http.Request) (*http.Response, error) {
 	return answer, nil
 }
 
-// sent is the body of a request, which may be long: each piece of it has its time.
+// sent is a request body of any length. Each Read extends the stream's deadline.
 type sent struct {
 	io.ReadCloser
 	s *stream
@@ -193,19 +195,19 @@ func (b *sent) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// body is that of an answer. It ends the stream, and does not wait for ever.
+// body is a response body with a read timeout. Closing it closes the stream.
 type body struct {
 	io.ReadCloser
 	s *stream
 }
 
 func (b *body) Read(p []byte) (int, error) {
-	// It fails if the other side has closed the stream, of which there may be something to read yet.
+	// This fails if the peer has closed the stream, but data may remain to be read.
 	_ = b.s.SetReadDeadline(time.Now().Add(stallFor))
 	return b.ReadCloser.Read(p)
 }
 
-// Close ends the stream first: what is left of the answer is not waited for.
+// Close closes the stream first, to avoid waiting for the rest of the response.
 func (b *body) Close() error { return errors.Join(b.s.Close(), ignoreClosed(b.ReadCloser.Close())) }
 
 func ignoreClosed(err error) error {
@@ -215,7 +217,7 @@ func ignoreClosed(err error) error {
 	return err
 }
 
-// deliver copies an answer to the viewer, each piece as it comes.
+// deliver copies a response body to the client, flushing after each read.
 func deliver(w http.ResponseWriter, from io.Reader) (sum int64, err error) {
 	b := make([]byte, pieceSize)
 	flusher := http.NewResponseController(w)

@@ -10,23 +10,22 @@ import (
 	"time"
 )
 
-// waiting is how many streams may wait to be served; they are taken at once, so it is only a bound.
+// waiting limits the accept queue, which is normally drained immediately.
 const waiting = 64
 
-// mark is the key under which a request's context says that another node passed it on. It is no header: viewers cannot send
-// it, whatever they send.
+// mark is the context key that flags a forwarded request. Unlike a header, clients cannot forge it.
 type mark struct{}
 
-// Passed says whether a request was passed on to here by another node.
+// Passed reports whether another node forwarded r.
 func Passed(r *http.Request) bool { return r.Context().Value(mark{}) != nil }
 
-// Server answers requests that other nodes pass on. Safe for concurrent use.
+// Server serves requests forwarded by other nodes. It is safe for concurrent use.
 type Server struct {
 	http    *http.Server
 	streams *streams
 }
 
-// NewServer makes a server of what the node answers.
+// NewServer returns a server that passes forwarded requests to h.
 func NewServer(h http.Handler, log *slog.Logger) *Server {
 	s := &Server{streams: &streams{arrive: make(chan net.Conn, waiting), closed: make(chan struct{})}}
 	s.http = &http.Server{
@@ -36,11 +35,12 @@ func NewServer(h http.Handler, log *slog.Logger) *Server {
 			return context.WithValue(ctx, mark{}, true)
 		},
 	}
-	s.http.SetKeepAlivesEnabled(false) // a stream is cheap, and is for one request
+	s.http.SetKeepAlivesEnabled(false) // streams are cheap, so each request has its own
 	return s
 }
 
-// Handle takes a stream of Service from another node, which it closes: to be given to the transport.
+// Handle accepts a stream from another node and takes ownership of it. Register it with the
+// transport under Service.
 func (s *Server) Handle(_ string, c net.Conn) {
 	select {
 	case s.streams.arrive <- c:
@@ -48,13 +48,13 @@ func (s *Server) Handle(_ string, c net.Conn) {
 		_ = c.Close()
 	}
 	select {
-	case <-s.streams.closed: // perhaps before it arrived
+	case <-s.streams.closed: // the listener may have been drained before c was queued
 		s.streams.drain()
 	default:
 	}
 }
 
-// Serve answers until ctx ends, and then has a few seconds for what was begun.
+// Serve handles requests until ctx ends, and then gives running requests two seconds to finish.
 func (s *Server) Serve(ctx context.Context) error {
 	done := make(chan error, 1)
 	go func() { done <- s.http.Serve(s.streams) }()
@@ -65,7 +65,7 @@ func (s *Server) Serve(ctx context.Context) error {
 	}
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
 	defer cancel()
-	if s.http.Shutdown(last) != nil { // somebody still reads
+	if s.http.Shutdown(last) != nil { // timed out
 		_ = s.http.Close()
 	}
 	if err := <-done; !errors.Is(err, http.ErrServerClosed) {
@@ -74,7 +74,7 @@ func (s *Server) Serve(ctx context.Context) error {
 	return nil
 }
 
-// streams are those that arrive, as a listener.
+// streams is a net.Listener for incoming streams.
 type streams struct {
 	arrive chan net.Conn
 	closed chan struct{}
@@ -96,7 +96,7 @@ func (s *streams) Close() error {
 	return nil
 }
 
-// drain closes streams that nobody will serve.
+// drain closes the queued streams.
 func (s *streams) drain() {
 	for {
 		select {
@@ -110,7 +110,7 @@ func (s *streams) drain() {
 
 func (s *streams) Addr() net.Addr { return address{} }
 
-// address is where streams arrive: nowhere in particular.
+// address is the listener's placeholder address.
 type address struct{}
 
 func (address) Network() string { return Service }

@@ -1,6 +1,5 @@
-// Package rendezvous owns the choice of nodes that all nodes make alike, without asking each other.
-//
-// It starts no goroutine and never keeps anything: who is there is told it each time.
+// Package rendezvous implements rendezvous hashing, with which all nodes choose the same node for a
+// key without communicating. It is stateless: each call receives the candidates.
 package rendezvous
 
 import (
@@ -10,8 +9,9 @@ import (
 	"slices"
 )
 
-// Rank orders nodes for a key (rendezvous hashing, Thaler and Ravishankar, 1998): each key has an order of its own, whatever
-// order they come in, and a node that comes or goes changes nothing among the others.
+// Rank orders nodes by preference for key (rendezvous hashing, Thaler and Ravishankar, 1998). The
+// result does not depend on the input order, and adding or removing a node does not reorder the
+// others.
 func Rank(key string, nodes []string) []string {
 	type scored struct {
 		node  string
