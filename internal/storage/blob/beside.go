@@ -8,8 +8,9 @@ import (
 	"strings"
 )
 
-// Beside is the folder in which what a recording lacks is put together, whether or not it is there. It outlasts a restart,
-// so that what another node has sent is not sent again. ErrName if the session is no UUID.
+// Beside returns the staging directory for a recording's missing pieces, whether or not it exists.
+// It survives a restart, so that transfers can resume. Beside returns ErrName if session is not a
+// UUID.
 func (s *Store) Beside(session string) (string, error) {
 	if err := check(session); err != nil {
 		return "", err
@@ -17,7 +18,7 @@ func (s *Store) Beside(session string) (string, error) {
 	return filepath.Join(s.recordings, parts+session), nil
 }
 
-// Clear removes the folder beside a recording. It is no mistake if there is none.
+// Clear removes a recording's staging directory, if there is one.
 func (s *Store) Clear(session string) error {
 	dir, err := s.Beside(session)
 	if err != nil {
@@ -29,10 +30,10 @@ func (s *Store) Clear(session string) error {
 	return nil
 }
 
-// Pending lists the sessions of which there is a folder beside.
+// Pending lists the sessions that have a staging directory.
 func (s *Store) Pending() ([]string, error) { return s.folders(parts) }
 
-// Sessions lists the recordings that are here, but for those that are written now.
+// Sessions lists the local recordings, except those being written.
 func (s *Store) Sessions() ([]string, error) {
 	all, err := s.folders("")
 	if err != nil {
@@ -41,7 +42,7 @@ func (s *Store) Sessions() ([]string, error) {
 	return slices.DeleteFunc(all, s.Growing), nil
 }
 
-// Writing lists the recordings that are written now.
+// Writing lists the recordings that are being written.
 func (s *Store) Writing() ([]string, error) {
 	all, err := s.folders("")
 	if err != nil {
@@ -50,10 +51,10 @@ func (s *Store) Writing() ([]string, error) {
 	return slices.DeleteFunc(all, func(session string) bool { return !s.Growing(session) }), nil
 }
 
-// Illustrated lists the videos of which there are posters here.
+// Illustrated lists the videos that have local thumbnails.
 func (s *Store) Illustrated() ([]string, error) { return folders(s.posters, "") }
 
-// folders lists sessions by folders whose names begin with a prefix.
+// folders lists the UUIDs that follow prefix in directory names.
 func (s *Store) folders(prefix string) ([]string, error) { return folders(s.recordings, prefix) }
 
 func folders(dir, prefix string) ([]string, error) {
@@ -70,7 +71,7 @@ func folders(dir, prefix string) ([]string, error) {
 	return all, nil
 }
 
-// Growing says whether a recording is written now.
+// Growing reports whether a recording is being written.
 func (s *Store) Growing(session string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -5,18 +5,18 @@ import (
 	"fmt"
 )
 
-// Config says how much of the disk is left alone.
+// Config sets how much disk space recordings leave free.
 type Config struct {
-	// Reserve is how many bytes recordings leave free, so that there is always room for the instance's state.
+	// Reserve is the number of bytes to leave free, so that the database always has room.
 	Reserve int64 `yaml:"reserve_bytes"`
-	// ReservePercent is the same as a share of the disk. Whichever of the two is more counts.
+	// ReservePercent is the same as a percentage of the disk. The larger of the two applies.
 	ReservePercent float64 `yaml:"reserve_percent"`
 }
 
-// DefaultConfig leaves 256 MiB free, or 2 % of the disk where that is more.
+// DefaultConfig reserves 256 MiB or 2 % of the disk, whichever is more.
 func DefaultConfig() Config { return Config{Reserve: 256 << 20, ReservePercent: 2} }
 
-// Validate reports all mistakes at once.
+// Validate reports all errors in c.
 func (c Config) Validate() error {
 	var errs []error
 	if c.Reserve < 0 || c.Reserve > 1<<50 {

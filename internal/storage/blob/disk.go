@@ -1,14 +1,14 @@
 package blob
 
-// Disk is how the disk of the recordings stands, in bytes.
+// Disk describes the space on the recordings disk, in bytes.
 type Disk struct {
 	Free, Total int64
-	Reserve     int64 // of Free, that recordings leave alone
-	Low         bool  // less than the reserve is free: nothing is recorded
-	Err         error // why nothing is known of it; then nothing stops recordings
+	Reserve     int64 // the part of Free that recordings must not use
+	Low         bool  // Free is below Reserve, so nothing is recorded
+	Err         error // why the space is unknown; recording continues in that case
 }
 
-// Disk asks the system, at most once a second.
+// Disk returns the disk's current space. The result is cached for a second.
 func (s *Store) Disk() Disk {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -26,7 +26,8 @@ func (s *Store) Disk() Disk {
 	return d
 }
 
-// Free is how many bytes recordings may take yet; ok is false if there is no room for them.
+// Free returns the number of bytes that recordings may still use. ok is false if the disk is below
+// its reserve.
 func (s *Store) Free() (bytes int64, ok bool) {
 	d := s.Disk()
 	return max(0, d.Free-d.Reserve), !d.Low

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// statfs asks the file system of a folder how much room it has, in bytes.
+// statfs returns the free and total bytes of the file system that contains dir.
 func statfs(dir string) (free, total int64, err error) {
 	var s unix.Statfs_t
 	if err := unix.Statfs(dir, &s); err != nil {

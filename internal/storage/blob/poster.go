@@ -16,23 +16,24 @@ import (
 	"shoal/internal/sys/atomicfile"
 )
 
-// PosterSize is one of the sizes in which a poster is kept.
+// PosterSize is one of the sizes in which a video's thumbnail is stored.
 type PosterSize string
 
-// The sizes of posters: PeerTube's.
+// The sizes match PeerTube's.
 const (
 	Thumbnail PosterSize = "thumbnail" // 280x157
 	Preview   PosterSize = "preview"   // 850x480
 )
 
 const (
-	// keptPosters is how many versions of a poster stay: the newest, and the one before for pages that still name it.
+	// keptPosters is the number of versions kept: the newest, and the previous one for pages that
+	// still refer to it.
 	keptPosters = 2
 	maxPoster   = 4 << 20
 	posterExt   = ".jpg"
 )
 
-// ErrPoster says that a poster cannot be kept.
+// ErrPoster means that the arguments of PutPoster are invalid.
 var ErrPoster = errors.New("invalid thumbnail: expected a JPEG of at most 4 MiB, in thumbnail or preview size, with a version of at least 1")
 
 func (p PosterSize) valid() bool { return p == Thumbnail || p == Preview }
@@ -41,7 +42,7 @@ func posterName(version int64, size PosterSize) string {
 	return strconv.FormatInt(version, 10) + "-" + string(size) + posterExt
 }
 
-// parsePoster reads what posterName writes.
+// parsePoster is the inverse of posterName.
 func parsePoster(name string) (version int64, size PosterSize, ok bool) {
 	stem, ok := strings.CutSuffix(name, posterExt)
 	if !ok {
@@ -55,7 +56,8 @@ func parsePoster(name string) (version int64, size PosterSize, ok bool) {
 	return int64(n), PosterSize(kind), ok && n > 0
 }
 
-// PutPoster keeps a poster of a video, and drops all but the newest versions. ErrPoster or ErrName if it cannot be one.
+// PutPoster stores a video's thumbnail and deletes all but the two newest versions. It returns
+// ErrPoster or ErrName for invalid arguments.
 func (s *Store) PutPoster(video string, version int64, size PosterSize, jpeg []byte) error {
 	if err := check(video); err != nil {
 		return err
@@ -75,7 +77,7 @@ func (s *Store) PutPoster(video string, version int64, size PosterSize, jpeg []b
 	return dropPosters(dir)
 }
 
-// dropPosters removes all versions but the newest.
+// dropPosters removes all but the newest keptPosters versions.
 func dropPosters(dir string) error {
 	files, err := os.ReadDir(dir)
 	if err != nil {
@@ -98,7 +100,8 @@ func dropPosters(dir string) error {
 	return errors.Join(errs...)
 }
 
-// Poster is the path of a poster's file. ErrNotFound if it is not there, ErrName if the video is no UUID.
+// Poster returns the path of a thumbnail. It returns ErrNotFound if the file does not exist, and
+// ErrName if video is not a UUID.
 func (s *Store) Poster(video string, version int64, size PosterSize) (string, error) {
 	if err := check(video); err != nil {
 		return "", err
@@ -117,7 +120,7 @@ func (s *Store) Poster(video string, version int64, size PosterSize) (string, er
 	return path, nil
 }
 
-// RemovePosters deletes all posters of a video. It is no mistake if there are none.
+// RemovePosters deletes all of a video's thumbnails, if it has any.
 func (s *Store) RemovePosters(video string) error {
 	if err := check(video); err != nil {
 		return err

@@ -21,31 +21,31 @@ import (
 
 // Errors of a Store.
 var (
-	// ErrName says that what should be a UUID is none.
+	// ErrName means that a session or video ID is not a canonical UUID.
 	ErrName = errors.New("not a canonical UUID")
-	// ErrNotFound says that there is no such recording or poster.
+	// ErrNotFound means that this node has no such recording or thumbnail.
 	ErrNotFound = errors.New("file not found on this node")
 )
 
-// How much is remembered.
+// Cache limits.
 const (
-	// openRecordings bounds the recordings that are kept open. One costs a few KB for its headers, and no file.
+	// openRecordings is the number of cached recordings. Each uses a few KB and no file descriptor.
 	openRecordings = 64
-	// diskTrust is how long an answer about free space is good: twenty recorders ask several times a second.
+	// diskTrust is how long the free space is cached. Each recorder asks several times a second.
 	diskTrust = time.Second
-	// growthTrust is the same for the size of recordings that grow.
+	// growthTrust is how long the sizes of growing recordings are cached.
 	growthTrust = 2 * time.Second
 )
 
-// How the names of folders begin that are no recordings.
+// Name prefixes of directories that are not recordings.
 const (
-	trash = ".trash-" // they are being deleted
-	parts = ".part-"  // they come from another node
+	trash = ".trash-" // being deleted
+	parts = ".part-"  // being received from another node
 )
 
-// Store keeps recordings and posters. Safe for concurrent use.
+// Store holds a node's recordings and thumbnails. It is safe for concurrent use.
 type Store struct {
-	recordings, posters string // folders
+	recordings, posters string // directories
 	cfg                 Config
 	log                 *slog.Logger
 	now                 func() time.Time
@@ -53,18 +53,18 @@ type Store struct {
 
 	mu      sync.Mutex
 	sizes   map[string]int64 // of recordings, by session
-	growing map[string]bool  // of which a recorder writes
-	grown   time.Time        // when those were measured
+	growing map[string]bool  // sessions that a recorder is writing
+	grown   time.Time        // when the growing recordings were last measured
 	open    *simplelru.LRU[string, *recording.Recording]
-	removed int // for names of trash
+	removed int // makes trash names unique
 	disk    Disk
-	looked  time.Time // when disk was asked for
+	looked  time.Time // when disk was last updated
 
-	writing sync.Mutex // posters are put one at a time
+	writing sync.Mutex // serializes changes to thumbnails
 }
 
-// Open opens the store in a data folder, makes its folders, finishes deletions that a crash cut off, and measures what is
-// there.
+// Open opens the store in a data directory. It creates the subdirectories, completes deletions that
+// a crash interrupted, and measures the recordings.
 func Open(data string, cfg Config, log *slog.Logger, reg prometheus.Registerer) (*Store, error) {
 	open, _ := simplelru.NewLRU[string, *recording.Recording](openRecordings, nil) // fails only if the size is not positive
 	s := &Store{
@@ -86,7 +86,7 @@ func Open(data string, cfg Config, log *slog.Logger, reg prometheus.Registerer) 
 	return s, nil
 }
 
-// measure walks the recordings once.
+// measure empties the trash and records the size of each recording.
 func (s *Store) measure() error {
 	files, err := os.ReadDir(s.recordings)
 	if err != nil {
@@ -121,7 +121,7 @@ func (s *Store) register(reg prometheus.Registerer) error {
 	)
 }
 
-// check accepts a UUID in canonical form: what is a name here and nothing else.
+// check returns ErrName unless id is a canonical UUID, which is safe to use in a path.
 func check(id string) error {
 	if got, err := media.ParseLiveID(id); err != nil || string(got) != id {
 		return fmt.Errorf("%q: %w", id, ErrName)
@@ -129,7 +129,8 @@ func check(id string) error {
 	return nil
 }
 
-// Recording is the folder of a session's recording, whether or not it is there. ErrName if the session is no UUID.
+// Recording returns the directory of a session's recording, whether or not it exists. It returns
+// ErrName if session is not a UUID.
 func (s *Store) Recording(session string) (string, error) {
 	if err := check(session); err != nil {
 		return "", err
@@ -137,7 +138,8 @@ func (s *Store) Recording(session string) (string, error) {
 	return filepath.Join(s.recordings, session), nil
 }
 
-// Begin gives the folder of a recording that is about to be written, and counts it as one that grows until Settle.
+// Begin returns the directory of a recording that is about to be written, and marks the recording
+// as growing until Settle.
 func (s *Store) Begin(session string) (string, error) {
 	dir, err := s.Recording(session)
 	if err != nil {
@@ -149,7 +151,7 @@ func (s *Store) Begin(session string) (string, error) {
 	return dir, nil
 }
 
-// Settle says that a recording grows no more.
+// Settle marks a recording as no longer growing and updates its size.
 func (s *Store) Settle(session string) error {
 	dir, err := s.Recording(session)
 	if err != nil {
@@ -168,7 +170,8 @@ func (s *Store) Settle(session string) error {
 	return nil
 }
 
-// Open opens a recording for reading: a cached one, if it was asked for lately. ErrNotFound if there is none.
+// Open opens a recording for reading, or returns it from the cache. It returns ErrNotFound if there
+// is none.
 func (s *Store) Open(session string) (*recording.Recording, error) {
 	dir, err := s.Recording(session)
 	if err != nil {
@@ -193,8 +196,8 @@ func (s *Store) Open(session string) (*recording.Recording, error) {
 	return r, nil
 }
 
-// Remove deletes a recording. Its name is gone at once and for good, also if a crash comes in between; who reads one of
-// its files reads on. It is no mistake if there is none.
+// Remove deletes a recording and its staging directory, if they exist. It renames the directory
+// first, so a crash leaves no partial recording. Files that are already open stay readable.
 func (s *Store) Remove(session string) error {
 	dir, err := s.Recording(session)
 	if err != nil {
@@ -209,7 +212,7 @@ func (s *Store) Remove(session string) error {
 		delete(s.growing, session)
 		s.open.Remove(session)
 	}
-	s.looked = time.Time{} // there is more room
+	s.looked = time.Time{} // the cached free space is stale
 	s.mu.Unlock()
 	if err == nil {
 		err = os.RemoveAll(away)
@@ -222,7 +225,7 @@ func (s *Store) Remove(session string) error {
 	return nil
 }
 
-// Size is what a recording takes, in bytes; 0 if there is none.
+// Size returns a recording's size in bytes, or 0 if there is none.
 func (s *Store) Size(session string) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -230,7 +233,8 @@ func (s *Store) Size(session string) int64 {
 	return s.sizes[session]
 }
 
-// Usage is what all recordings take, in bytes. It was walked once, at the start; those that grow are measured now and then.
+// Usage returns the total size of all recordings in bytes. It uses the sizes measured by Open and
+// Settle, and remeasures only growing recordings.
 func (s *Store) Usage() int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -242,7 +246,8 @@ func (s *Store) Usage() int64 {
 	return sum
 }
 
-// measureGrowing looks at the recordings that are written now. A folder has few files.
+// measureGrowing updates the sizes of growing recordings, which is cheap because each has few
+// files. The caller must hold s.mu.
 func (s *Store) measureGrowing() {
 	now := s.now()
 	if len(s.growing) == 0 || now.Sub(s.grown) < growthTrust {
@@ -256,15 +261,16 @@ func (s *Store) measureGrowing() {
 	}
 }
 
-// Orphan is a recording that nobody knows.
+// Orphan is a recording on disk that the catalog does not know.
 type Orphan struct {
 	Session  string
 	Bytes    int64
-	Modified time.Time // of its folder
+	Modified time.Time // of its directory
 }
 
-// Orphans lists the recordings that known does not know, for an administrator to look at. Nothing is deleted: a catalog that
-// came from a backup knows less than the disk. One that is written now is never listed.
+// Orphans lists the recordings for which known returns false, except those being written. They are
+// left for an administrator to review, because a catalog restored from a backup may lack recordings
+// that are still wanted.
 func (s *Store) Orphans(known func(session string) bool) ([]Orphan, error) {
 	files, err := os.ReadDir(s.recordings)
 	if err != nil {

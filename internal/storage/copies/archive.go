@@ -16,13 +16,14 @@ import (
 	"shoal/internal/storage/objects"
 )
 
-// Archive is the name under which the bucket stands among the holders of copies. No node has it.
+// Archive is the holder name of the S3 bucket's replicas. No node has this ID.
 const Archive = "s3"
 
-// Bucket is a place for recordings that is no node. objects.Bucket is one. Errors about what is not there wrap fs.ErrNotExist.
+// Bucket is an object store for recordings, such as objects.Bucket. Errors for missing objects must
+// wrap fs.ErrNotExist.
 type Bucket interface {
 	Check(ctx context.Context) error
-	// Put resumes what an earlier one of the same bytes has left.
+	// Put resumes an interrupted upload of the same bytes.
 	Put(ctx context.Context, name string, from io.ReaderAt, size int64, pace func(ctx context.Context, n int) error) error
 	PutBytes(ctx context.Context, name string, data []byte) error
 	Get(ctx context.Context, name string, offset, size int64) ([]byte, error)
@@ -31,11 +32,11 @@ type Bucket interface {
 	Remove(ctx context.Context, prefix string) error
 }
 
-// Names in the bucket are those of the data folder:
+// Object names mirror the data directory:
 //
 //	recordings/<session>/<run>.mp4 and <run>.idx    see internal/storage/recording
-//	recordings/<session>/manifest.json              see manifest; put last
-//	posters/<video>/<version>-preview.jpg           and -thumbnail.jpg
+//	recordings/<session>/manifest.json              see manifest; uploaded last
+//	posters/<video>/<version>-preview.jpg and -thumbnail.jpg
 const (
 	recordingsIn = "recordings/"
 	postersIn    = "posters/"
@@ -49,34 +50,36 @@ func (p picture) name() string {
 	return path.Join(postersIn, p.video, strconv.FormatInt(p.version, 10)+"-"+string(p.size)+".jpg")
 }
 
-// sizes are those in which pictures are kept.
+// sizes lists the sizes in which thumbnails are stored.
 var sizes = [...]blob.PosterSize{blob.Preview, blob.Thumbnail}
 
-// errResting says that the bucket failed a moment ago.
+// errResting means that requests are backing off after a recent failure.
 var errResting = errors.New("S3 bucket temporarily unavailable")
 
-// morePictures bounds the pictures that wait to be put. One too many is found by the next audit.
+// morePictures is the size of the thumbnail upload queue. The next audit finds any that did not
+// fit.
 const morePictures = 256
 
-// archive is the bucket, and how it stands. Safe for concurrent use, but for what is RunArchive's.
+// archive holds the bucket and its state. It is safe for concurrent use, except for the fields that
+// RunArchive owns.
 type archive struct {
 	bucket  Bucket
-	folder  string // of indexes
+	folder  string // cache directory for indexes
 	log     *slog.Logger
 	now     func() time.Time
 	metrics *archiveMetrics
 	pace    *pace
 	wake    chan struct{}
-	adds    chan picture  // whose sizes are to be put
-	reading chan struct{} // one for each block that may be fetched at once
+	adds    chan picture  // thumbnails to upload, in all sizes
+	reading chan struct{} // semaphore for block downloads
 	life    context.Context
 	end     context.CancelFunc
 
-	// of RunArchive's goroutine
+	// These belong to RunArchive.
 	checked         bool
-	audited         time.Time       // zero while another node looks after the bucket
-	told            int64           // up to when deletions are done, Unix milliseconds
-	cleared         map[string]bool // what was deleted at told
+	audited         time.Time       // zero while another node maintains the bucket
+	told            int64           // deletions are done up to this time, in Unix milliseconds
+	cleared         map[string]bool // deletions that were already processed at told
 	swept           uint64          // the state's index at the last sweep
 	last            glance
 	trouble         map[string]trouble
@@ -106,10 +109,10 @@ func newArchive(o Options) *archive {
 	return a
 }
 
-// errLocal marks what went wrong on this node's disk.
+// errLocal marks a failure of this node's disk, as opposed to the bucket.
 var errLocal = errors.New("local replica is unreadable")
 
-// stir has RunArchive look soon. It does not block.
+// stir wakes RunArchive without blocking.
 func (a *archive) stir() {
 	if a == nil {
 		return
@@ -120,7 +123,7 @@ func (a *archive) stir() {
 	}
 }
 
-// add has a picture put soon. It does not block.
+// add queues a thumbnail for upload without blocking.
 func (a *archive) add(p picture) {
 	if a == nil {
 		return

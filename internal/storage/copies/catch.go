@@ -10,19 +10,20 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// catching is how long one attempt to catch up may take. What is there is gone on with.
+// catching is the time limit for one call to Catch. The next call resumes the transfer.
 const catching = time.Hour
 
-// errEarly says that there is nothing yet that the beginning could be added to.
+// errEarly means that the local recording has no segments to prepend to yet.
 var errEarly = errors.New("no local data for the recording yet")
 
-// Catch adds to a recording that is being written here what another node that writes it, too, has of it from before the segment
-// with which it began here: so that the broadcast is whole here although this node came late. What is here stays as it is; what
-// is fetched are files of their own. It may be tried again, and goes on where it was.
+// Catch completes the start of a running recording that this node joined late. before is the
+// segment at which it joined. It fetches the earlier segments from node, which is recording too,
+// and stores them as separate runs without changing existing files. After a failure it can be
+// called again, and resumes the transfer.
 func (c *Copies) Catch(ctx context.Context, session, node string, before uint64) error {
 	release, ok := c.hold(session)
 	if !ok {
-		return errEarly // somebody is at it
+		return errEarly // another Catch is running
 	}
 	defer release()
 	ours, err := c.listings(session)
@@ -65,7 +66,8 @@ func (c *Copies) Catch(ctx context.Context, session, node string, before uint64)
 	return c.store.Clear(session)
 }
 
-// hold keeps others from adding to a recording until release. False if somebody does already.
+// hold reserves a recording for one Catch until release is called. It returns false if the
+// recording is already reserved.
 func (c *Copies) hold(session string) (release func(), ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -80,7 +82,7 @@ func (c *Copies) hold(session string) (release func(), ok bool) {
 	}, true
 }
 
-// growing says whether a recording is being written, or added to while it was.
+// growing reports whether a recorder or Catch is writing to a recording.
 func (c *Copies) growing(session string) bool {
 	c.mu.Lock()
 	catches := c.catches[session]
@@ -88,7 +90,7 @@ func (c *Copies) growing(session string) bool {
 	return catches || c.store.Growing(session)
 }
 
-// begun finds the first segment that is here of what began with a number.
+// begun returns the lowest local segment number that is at least the given one.
 func begun(ours []recording.Listing, before uint64) (first uint64, ok bool) {
 	first = math.MaxUint64
 	for i := range ours {
@@ -100,7 +102,7 @@ func begun(ours []recording.Listing, before uint64) (first uint64, ok bool) {
 	return first, ok
 }
 
-// earlier is what is lacking from before a segment. Nothing that is here is touched.
+// earlier returns the missing pieces that end before segment limit, with no cuts to existing runs.
 func earlier(ours, theirs []recording.Listing, limit uint64) recording.Merge {
 	m := recording.Missing(ours, theirs)
 	var pieces []recording.Piece

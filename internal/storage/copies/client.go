@@ -12,10 +12,10 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// openFor bounds how long it takes to open a stream.
+// openFor is the timeout for opening a stream.
 const openFor = 5 * time.Second
 
-// peer is a stream to another node. Not safe for concurrent use.
+// peer is a client stream to another node. It is not safe for concurrent use.
 type peer struct {
 	node string
 	conn net.Conn
@@ -24,7 +24,7 @@ type peer struct {
 	buf  []byte
 }
 
-// dial opens a stream, which ends with ctx.
+// dial opens a stream to node, which is closed when ctx ends.
 func (c *Copies) dial(ctx context.Context, node string) (*peer, error) {
 	opening, done := context.WithTimeout(ctx, openFor)
 	defer done()
@@ -42,7 +42,8 @@ func (p *peer) close() {
 	_ = p.conn.Close()
 }
 
-// ask sends a request and takes the answer, piece by piece. An answer longer than limit is refused.
+// ask sends a request and passes each block of the response to take. It rejects a response longer
+// than limit.
 func (p *peer) ask(r request, limit int64, take func([]byte) error) error {
 	if err := p.exchange(r, limit, take); err != nil {
 		return fmt.Errorf("node %s: %s request: %w", p.node, r.Ask, err)
@@ -86,13 +87,13 @@ func (p *peer) exchange(r request, limit int64, take func([]byte) error) error {
 	return nil
 }
 
-// all asks for an answer and gives it whole.
+// all is like ask but returns the whole response.
 func (p *peer) all(r request, limit int64) (b []byte, err error) {
 	err = p.ask(r, limit, func(some []byte) error { b = append(b, some...); return nil })
 	return b, err
 }
 
-// value asks for an answer that is JSON.
+// value is like all but decodes the response as JSON.
 func value[T any](p *peer, r request, limit int64) (v T, err error) {
 	b, err := p.all(r, limit)
 	if err != nil {
@@ -104,12 +105,13 @@ func value[T any](p *peer, r request, limit int64) (v T, err error) {
 	return v, nil
 }
 
-// listings gives the indexes of what the node has of a session. Those that ours has in the same words are not sent.
+// listings returns the indexes of the node's runs of a session. It downloads only those that differ
+// from ours.
 func (p *peer) listings(session string, ours []recording.Listing) ([]recording.Listing, error) {
 	return p.listingsOf(request{Ask: askOutline, Session: session}, ours)
 }
 
-// listingsOf is listings by another request for the outline.
+// listingsOf is like listings, with a custom outline request.
 func (p *peer) listingsOf(r request, ours []recording.Listing) ([]recording.Listing, error) {
 	session := r.Session
 	there, err := value[[]outline](p, r, maxOutline)

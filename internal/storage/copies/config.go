@@ -5,18 +5,21 @@ import (
 	"fmt"
 )
 
-// Config says how many copies there are to be, and how fast they are made.
+// Config sets the number of replicas and the rate of replication.
 type Config struct {
-	// Copies is on how many nodes a recording is to be, if there are so many: 1 to 8.
+	// Copies is the number of replicas of each recording, from 1 to 8, as far as there are enough
+	// nodes.
 	Copies int `yaml:"copies"`
-	// Rate bounds what this node fetches from others for that, in bytes/s: 16 KiB/s to 1 GiB/s. Viewers come first.
+	// Rate limits this node's replication transfers, in bytes per second, to leave bandwidth for
+	// viewers. The range is 16 KiB/s to 1 GiB/s.
 	Rate int64 `yaml:"copy_rate"`
 }
 
-// DefaultConfig is two copies, made with 4 MiB/s: an hour of 6 Mbit/s in 11 minutes, and a third of a board's 100 Mbit/s.
+// DefaultConfig returns two replicas and 4 MiB/s. That copies an hour at 6 Mbit/s in 11 minutes,
+// using a third of a board's 100 Mbit/s.
 func DefaultConfig() Config { return Config{Copies: 2, Rate: 4 << 20} }
 
-// Validate reports all mistakes at once.
+// Validate reports all errors in c.
 func (c Config) Validate() error {
 	var errs []error
 	if c.Copies < 1 || c.Copies > 8 {

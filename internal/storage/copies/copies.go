@@ -20,23 +20,23 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// Service is the name of the streams over which nodes hand recordings to each other.
+// Service is the node-to-node service that transfers recordings and thumbnails.
 const Service = "copy"
 
 // Node is a member of the cluster.
 type Node struct {
 	ID       string
-	Media    bool // it keeps recordings; a witness does not
-	Draining bool // it is to be emptied
+	Media    bool // stores recordings, unlike a witness
+	Draining bool
 }
 
-// Network reaches the other nodes. The cluster's transport is one.
+// Network connects to the other nodes. The cluster's transport implements it.
 type Network interface {
 	Alive(node string) bool
 	Open(ctx context.Context, node, service string) (net.Conn, error)
 }
 
-// Catalog is what copies needs of the catalog.
+// Catalog is the part of the catalog that this package uses.
 type Catalog interface {
 	Session(ctx context.Context, uuid string) (catalog.Session, error)
 	Recording(ctx context.Context, session string) (catalog.Recording, error)
@@ -45,7 +45,7 @@ type Catalog interface {
 	Video(ctx context.Context, ref string) (catalog.Video, error)
 }
 
-// Store is where this node's bytes are. blob.Store is one.
+// Store holds this node's files; blob.Store implements it.
 type Store interface {
 	Recording(session string) (dir string, err error)
 	Open(session string) (*recording.Recording, error)
@@ -64,12 +64,13 @@ type Store interface {
 	RemovePosters(video string) error
 }
 
-// Passer has another node answer a request; an error says that nothing was written. passon.Proxy is one.
+// Passer proxies a request to another node; passon.Proxy implements it. An error means that nothing
+// was written to the response.
 type Passer interface {
 	Pass(w http.ResponseWriter, r *http.Request, node string) error
 }
 
-// Options are what Copies is made of.
+// Options configures Copies.
 type Options struct {
 	Self     string // this node's ID
 	Config   Config
@@ -77,21 +78,22 @@ type Options struct {
 	Facts    state.Reader
 	Catalog  Catalog
 	Store    Store
-	Nodes    func(context.Context) ([]Node, error) // the members, with this one; one or none while it is alone
+	// Nodes lists the members, including this one. On a single node it may return none.
+	Nodes    func(context.Context) ([]Node, error)
 	Network  Network
-	Passer   Passer   // may be nil: then nothing is passed on
+	Passer   Passer   // if nil, requests are not proxied
 	Sections Sections // may be nil if nothing is trimmed
-	// Running names the nodes that record a broadcast that is on the air, the best first; it may be nil.
+	// Running, if set, lists the nodes that are recording a running broadcast, best first.
 	Running func(session string) []string
-	// Bucket, which may be nil, has a copy of every recording beside the nodes; Indexes is a folder for the indexes of those that
-	// are played from there. It is emptied.
+	// Bucket, if set, stores a replica of every recording. Indexes is a cache directory for the
+	// indexes of recordings that are played from it. New empties that directory.
 	Bucket  Bucket
 	Indexes string
 	Log     *slog.Logger
 	Metrics prometheus.Registerer
 }
 
-// Copies keeps the node's share of the recordings. Safe for concurrent use.
+// Copies maintains this node's share of the replicas. It is safe for concurrent use.
 type Copies struct {
 	self     string
 	cfg      Config
@@ -110,32 +112,32 @@ type Copies struct {
 	pace     *pace
 	archive  *archive // nil without a bucket
 
-	wake    chan struct{} // something has changed that nobody else tells of
-	serving chan struct{} // one for each stream that may be served
-	asking  chan struct{} // one for each picture that may be fetched
+	wake    chan struct{} // wakes Run
+	serving chan struct{} // semaphore for requests being served
+	asking  chan struct{} // semaphore for thumbnail fetches
 
-	// of Run's goroutine
+	// These belong to Run.
 	last    glance
-	told    int64                // up to when the deletions are done, Unix milliseconds
+	told    int64                // deletions are done up to this time, in Unix milliseconds
 	seen    map[string]time.Time // when each node was last alive
-	lacking map[string]time.Time // since when a recording has too few copies
-	looked  map[pair]time.Time   // the notes of others' copies that were compared with ours
-	mended  map[string]bool      // recordings that were repaired since the start
-	failing bool                 // the last pass failed, which was logged
+	lacking map[string]time.Time // since when each recording has had too few replicas
+	looked  map[pair]time.Time   // Copy.At of each remote replica already compared
+	mended  map[string]bool      // recordings repaired since startup
+	failing bool                 // the last pass failed and was logged
 
 	complete *lru.Cache[string, struct{}] // see lacksSegments
 
 	mu      sync.Mutex
-	trouble map[string]trouble // of recordings that could not be fetched
-	catches map[string]bool    // recordings that are being written, whose beginnings are fetched
-	known   known              // copies that were looked up
+	trouble map[string]trouble // backoff, by session
+	catches map[string]bool    // sessions with a Catch in progress
+	known   known              // cache of replica lookups
 	missing map[picture]time.Time
 }
 
-// pair is a recording on a node.
+// pair identifies a replica.
 type pair struct{ session, node string }
 
-// New makes Copies. It starts nothing and asks nobody.
+// New returns a Copies. It starts no goroutines and makes no requests.
 func New(o Options) (*Copies, error) {
 	c := &Copies{
 		self: o.Self, cfg: o.Config, propose: o.Proposer, facts: o.Facts, catalog: o.Catalog, store: o.Store, nodes: o.Nodes,
@@ -162,7 +164,8 @@ func New(o Options) (*Copies, error) {
 	return c, nil
 }
 
-// Wake has Run look soon: a broadcast has ended, a node has come or gone. It does not block.
+// Wake makes Run and RunArchive check for work, for example after a broadcast ends or a node's
+// status changes. It does not block.
 func (c *Copies) Wake() {
 	select {
 	case c.wake <- struct{}{}:
@@ -171,7 +174,7 @@ func (c *Copies) Wake() {
 	c.archive.stir()
 }
 
-// members are the nodes; with a bucket, one that is alone is a member too.
+// members returns the cluster's members. A standalone node with a bucket counts as a member.
 func (c *Copies) members(ctx context.Context) ([]Node, error) {
 	all, err := c.nodes(ctx)
 	if err != nil {
@@ -183,7 +186,7 @@ func (c *Copies) members(ctx context.Context) ([]Node, error) {
 	return all, nil
 }
 
-// alone says whether there is no other node.
+// alone reports whether there are no other nodes.
 func (c *Copies) alone(ctx context.Context) (bool, error) {
 	nodes, err := c.nodes(ctx)
 	if err != nil {
@@ -192,20 +195,21 @@ func (c *Copies) alone(ctx context.Context) (bool, error) {
 	return len(nodes) < 2, nil
 }
 
-// proposing bounds how long a deletion waits for the cluster to note it: less than a node has to stop.
+// proposing is the timeout for committing a deletion. It is shorter than a node's shutdown timeout.
 const proposing = 4 * time.Second
 
-// Remove deletes a recording on all nodes, also on those that are away. It is no mistake if there is none.
+// Remove deletes a recording from all nodes, including offline ones when they return. A missing
+// recording is not an error.
 func (c *Copies) Remove(session string) error {
 	return errors.Join(c.store.Remove(session), c.forget(session))
 }
 
-// RemovePosters deletes the pictures of a video that is gone on all nodes.
+// RemovePosters deletes a deleted video's thumbnails from all nodes.
 func (c *Copies) RemovePosters(video string) error {
 	return errors.Join(c.store.RemovePosters(video), c.forget(video))
 }
 
-// forget has all nodes delete what has a UUID.
+// forget commits a tombstone for a session or video, which makes all nodes delete its files.
 func (c *Copies) forget(uuid string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), proposing)
 	defer cancel()
@@ -218,10 +222,10 @@ func (c *Copies) forget(uuid string) error {
 	return nil
 }
 
-// Forget strikes out the copies of a node that will not come back.
+// Forget unregisters the replicas of a node that will not return.
 func (c *Copies) Forget(ctx context.Context, node string) error { return Forget(ctx, c.propose, node) }
 
-// Forget is Copies.Forget for who has no Copies: a cluster that is made of a backup.
+// Forget is like Copies.Forget, for callers without a Copies, such as a restore from a backup.
 func Forget(ctx context.Context, p state.Proposer, node string) error {
 	if _, err := p.Propose(ctx, forgetNode{node}); err != nil {
 		return fmt.Errorf("unregister node's replicas: %w", err)

@@ -1,15 +1,17 @@
-// Package copies owns that a recording is on more than one node: the facts of who has which, what a node fetches from others
-// or gives up so that there are as many copies as there should be, and how nodes hand recordings and pictures to each other.
+// Package copies replicates recordings and thumbnails across nodes and to an S3 bucket. The
+// replicated state records which holder has which replica. Each node fetches or removes replicas to
+// reach the configured number.
 //
-// A copy becomes a fact when its broadcast has ended, when what it lacked has come from other nodes, and when it goes: a
-// running broadcast writes nothing. What a copy lacks is found by comparing indexes, segment by segment, and is added as
-// further runs; nothing that is there is moved or changed (see recording.Missing). A copy is given up when as many others
-// as there should be are whole, answered just now, and have all that it has; the last one never.
+// A replica is registered when its broadcast ends, updated when it has been completed from other
+// nodes, and unregistered when it is removed. A running broadcast causes no writes to the state.
+// Missing segments are found by comparing indexes, and are added as further runs (see
+// recording.Missing). A node removes its replica only if enough others are complete and have just
+// confirmed that they contain all of its segments. The last replica is never removed.
 //
-// A bucket of an S3-compatible server may be one of the holders, under the name s3: one node puts each recording there, with a
-// manifest of the sum of every block, which comes last; any node reads what no node has from there, block by block, and one node
-// a day compares the bucket with the facts.
+// An S3-compatible bucket can be a holder, named "s3". One node uploads each recording, and
+// finishes with a manifest of block checksums. If no node has a recording, any node reads it from
+// the bucket block by block. Once a day, one node compares the bucket with the state.
 //
-// Run and RunArchive are a goroutine each, the caller's; Handle runs in the goroutine of each stream. It never reads a recording's media but
-// to hand it over, and never deletes a recording that the facts do not speak of.
+// The caller runs Run and RunArchive on a goroutine each, and the transport calls Handle for each
+// stream. A recording that the state does not mention is never deleted.
 package copies

@@ -13,24 +13,25 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// ErrAlone says that there is nobody to take a node's recordings and pictures.
+// ErrAlone means that no other node can take over a draining node's recordings and thumbnails.
 var ErrAlone = errors.New("no other node can store the recordings and thumbnails: add a node that stores media, then drain this one")
 
-// again is how often Drain looks.
+// again is Drain's polling interval.
 const again = 2 * time.Second
 
-// Left is what a node that is being drained has still to give away.
+// Left counts what a draining node has yet to hand over.
 type Left struct {
 	Recordings int
 	Bytes      int64 // of recordings
-	Pictures   int   // of videos
+	Pictures   int   // thumbnails
 }
 
-// Drain waits until every recording here is whole on a living node that stays, or in the bucket, and gives others the pictures of
-// videos; the node must have been marked as draining before, so that the others make their copies. progress, if not nil, is told
-// how much is left, whenever that was counted.
-// Recordings that no video shows are not waited for: those that are unknown, and those of broadcasts that came to nothing.
-// One that is being written is waited for. ErrAlone, or the context's error.
+// Drain waits until every local recording is complete on a reachable, non-draining node or in the
+// bucket, and hands the thumbnails to other nodes. The node must already be marked as draining, so
+// that the others fetch their replicas. If progress is not nil, it is called after each count.
+//
+// Drain waits for recordings that are being written, but ignores finished ones that belong to no
+// video. It returns ErrAlone if no node can take over, or the context's error.
 func (c *Copies) Drain(ctx context.Context, progress func(Left)) error {
 	safe, given := map[string]bool{}, map[picture]bool{}
 	tick := time.NewTicker(again)
@@ -54,7 +55,7 @@ func (c *Copies) Drain(ctx context.Context, progress func(Left)) error {
 	}
 }
 
-// left counts what is not safe yet.
+// left counts the recordings and thumbnails that are not yet stored elsewhere.
 func (c *Copies) left(ctx context.Context, safe map[string]bool, given map[picture]bool) (left Left, err error) {
 	members, err := c.nodes(ctx)
 	if err != nil {
@@ -86,7 +87,8 @@ func (c *Copies) left(ctx context.Context, safe map[string]bool, given map[pictu
 	return left, err
 }
 
-// handOver has a node that stays take each picture that is here and was not given yet, and counts those that nobody has taken.
+// handOver gives each local thumbnail that is not in given to one of the takers, and returns the
+// number that none accepted.
 func (c *Copies) handOver(ctx context.Context, takers map[string]bool, given map[picture]bool) (left int, err error) {
 	all, err := c.shown(ctx)
 	if err != nil {
@@ -112,7 +114,7 @@ func (c *Copies) handOver(ctx context.Context, takers map[string]bool, given map
 	return left, nil
 }
 
-// held are the recordings here that videos show, or will, with their sizes.
+// held returns the sizes of the local recordings that belong to a video or are being written.
 func (c *Copies) held(ctx context.Context) (map[string]int64, error) {
 	found := map[string]int64{}
 	here, err := c.store.Sessions()
@@ -139,7 +141,8 @@ func (c *Copies) held(ctx context.Context) (map[string]int64, error) {
 	return found, nil
 }
 
-// elsewhere says whether a node that stays, or the bucket, has all that is here of a recording.
+// elsewhere reports whether one of the takers, or the bucket, has every local segment of a
+// recording.
 func (c *Copies) elsewhere(ctx context.Context, session string, takers map[string]bool) bool {
 	if c.store.Growing(session) {
 		return false

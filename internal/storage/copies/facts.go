@@ -10,19 +10,19 @@ import (
 	"shoal/cluster/state"
 )
 
-// What commands refuse.
+// Refusals.
 var (
-	// ErrGone says that a recording was deleted: a copy of it is not to be kept.
+	// ErrGone means that the recording was deleted, so its replica must not be kept.
 	ErrGone = &state.Refusal{Code: "copy_gone", Text: "This recording was deleted."}
-	// ErrNeeded says that a copy cannot be given up: another one went meanwhile.
+	// ErrNeeded means that a replica cannot be removed, because another one was lost meanwhile.
 	ErrNeeded = &state.Refusal{Code: "copy_needed", Text: "This replica cannot be removed because the recording has too few others."}
 )
 
-// remembered is how long it is remembered that a recording was deleted, for nodes that were away. One that was away for
-// longer keeps what it has, and tells of it at its start.
+// remembered is how long tombstones are kept for offline nodes. A node that was offline for longer
+// keeps the deleted recordings, and reports them at startup.
 const remembered = 180 * 24 * time.Hour
 
-// Register adds the tables and commands of copies.
+// Register adds the package's tables and commands to reg.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "copies", Steps: []string{
 		`CREATE TABLE copy (
@@ -44,16 +44,16 @@ func Register(reg *state.Registry) {
 	reg.Add(putCopy{}, dropCopy{}, forget{}, forgetNode{})
 }
 
-// Copy is the fact that a node has a recording.
+// Copy records that a node, or the bucket, has a replica of a recording.
 type Copy struct {
 	Session string
 	Node    string
 	Bytes   int64
 	Whole   bool
-	At      time.Time // the cluster's time; later notes have later times
+	At      time.Time // cluster time of the last update; strictly increasing
 }
 
-// putCopy notes a copy.
+// putCopy registers or updates a replica.
 type putCopy struct {
 	Session string `json:"session"`
 	Node    string `json:"node"`
@@ -76,11 +76,12 @@ func (p putCopy) Apply(tx *state.Tx) (any, error) {
 	return nil, err
 }
 
-// dropCopy gives a copy up.
+// dropCopy unregisters a replica.
 type dropCopy struct {
 	Session string `json:"session"`
 	Node    string `json:"node"`
-	// Keep are the nodes whose whole copies make this one needless; empty if the copy is lost anyway.
+	// Keep lists the holders whose replicas must still be complete, or the result is ErrNeeded. It
+	// is empty if this replica is already lost.
 	Keep []string `json:"keep,omitempty"`
 }
 
@@ -101,7 +102,8 @@ func (d dropCopy) Apply(tx *state.Tx) (any, error) {
 	return nil, err
 }
 
-// forget notes that recordings, or pictures of videos, were deleted.
+// forget stores tombstones for deleted recordings or videos' thumbnails, and unregisters their
+// replicas.
 type forget struct {
 	UUIDs []string `json:"uuids"`
 }
@@ -124,7 +126,7 @@ func (f forget) Apply(tx *state.Tx) (any, error) {
 	return nil, nil
 }
 
-// forgetNode notes that a node will not come back.
+// forgetNode unregisters all replicas of a node.
 type forgetNode struct {
 	Node string `json:"node"`
 }
@@ -143,7 +145,7 @@ func isGone(ctx context.Context, q state.Querier, uuid string) (gone bool, err e
 	return gone, nil
 }
 
-// gone says whether a recording, or the pictures of a video, were deleted.
+// gone reports whether a recording or a video's thumbnails have a tombstone.
 func (c *Copies) gone(ctx context.Context, uuid string) (gone bool, err error) {
 	err = c.facts.Read(ctx, func(q state.Querier) error {
 		gone, err = isGone(ctx, q, uuid)
@@ -152,7 +154,8 @@ func (c *Copies) gone(ctx context.Context, uuid string) (gone bool, err error) {
 	return gone, err
 }
 
-// goneSince lists what was deleted at or after a moment, and the moment of the last of it.
+// goneSince returns the UUIDs deleted at or after since, and the time of the latest, in Unix
+// milliseconds.
 func (c *Copies) goneSince(ctx context.Context, since int64) (all []string, last int64, err error) {
 	last = since
 	err = c.facts.Read(ctx, func(q state.Querier) error {
@@ -176,7 +179,7 @@ func (c *Copies) goneSince(ctx context.Context, since int64) (all []string, last
 	return all, last, err
 }
 
-// between lists the copies of the sessions from one to another, by session.
+// between returns the replicas of the sessions from first to last inclusive, by session.
 func (c *Copies) between(ctx context.Context, first, last string) (map[string][]Copy, error) {
 	found := map[string][]Copy{}
 	err := c.copies(ctx, func(one Copy) { found[one.Session] = append(found[one.Session], one) },
@@ -184,13 +187,13 @@ func (c *Copies) between(ctx context.Context, first, last string) (map[string][]
 	return found, err
 }
 
-// of lists the copies of a session.
+// of returns the replicas of a session.
 func (c *Copies) of(ctx context.Context, session string) (all []Copy, err error) {
 	err = c.copies(ctx, func(one Copy) { all = append(all, one) }, `WHERE session = ? ORDER BY node`, session)
 	return all, err
 }
 
-// mine lists the sessions of which this node is said to have a copy.
+// mine returns the sessions for which this node has a registered replica.
 func (c *Copies) mine(ctx context.Context) (all []string, err error) {
 	err = c.copies(ctx, func(one Copy) { all = append(all, one.Session) }, `WHERE node = ? ORDER BY session`, c.self)
 	return all, err

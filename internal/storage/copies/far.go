@@ -16,26 +16,26 @@ import (
 )
 
 const (
-	// mostOpened is how many recordings are played from the bucket at once; one takes its indexes on the disk, some 100 KB an
-	// hour.
+	// mostOpened is the number of bucket recordings that can be open at once. Their indexes are
+	// cached on disk, at about 100 KB per hour.
 	mostOpened = 32
-	// mostBlocks is how many blocks are kept in memory for the viewers of one recording to share, and mostReading how many come
-	// at once.
+	// mostBlocks is the number of blocks cached in memory for viewers to share. mostReading limits
+	// concurrent block downloads.
 	mostBlocks  = 16
 	mostReading = 8
-	// openFarFor and blockFor bound how long a viewer waits for the bucket.
+	// openFarFor and blockFor are the timeouts for opening a recording and reading a block.
 	openFarFor = 10 * time.Second
 	blockFor   = 30 * time.Second
-	// failedFor is how long a recording that could not be opened is not tried again.
+	// failedFor is the delay before a recording that failed to open is tried again.
 	failedFor = 5 * time.Second
 )
 
-// ErrUnreachable says that a recording is in the bucket alone, which does not answer.
+// ErrUnreachable means that a recording is available only from the bucket, which is not responding.
 var ErrUnreachable = errors.New("the S3 bucket that stores the recording is unreachable")
 
-// Open opens a recording for reading: the one that is here; or, if no living node has all of it, the bucket's, whose media is
-// read from there, range by range, as it is asked for. blob.ErrNotFound if it is in neither, ErrUnreachable if the bucket cannot
-// be asked.
+// Open opens a recording for reading. It uses the local replica, unless only the bucket has a
+// complete and reachable one, whose media is then downloaded on demand. It returns blob.ErrNotFound
+// if neither has the recording, and ErrUnreachable if the bucket does not respond.
 func (c *Copies) Open(session string) (*recording.Recording, error) {
 	at, ok := c.onlyInBucket(session)
 	if !ok {
@@ -46,7 +46,7 @@ func (c *Copies) Open(session string) (*recording.Recording, error) {
 		return far, nil
 	}
 	if here, err := c.store.Open(session); err == nil {
-		return here, nil // a part of it is better than nothing
+		return here, nil // an incomplete replica is better than none
 	}
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, errBroken) || errors.Is(err, recording.ErrDamaged) {
 		return nil, fmt.Errorf("%w; open S3 replica: %w", blob.ErrNotFound, err)
@@ -54,8 +54,8 @@ func (c *Copies) Open(session string) (*recording.Recording, error) {
 	return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
 }
 
-// onlyInBucket says whether the bucket has a recording and no living node has all of it. at tells one note of the bucket's
-// from the next.
+// onlyInBucket reports whether the bucket has a complete replica and no reachable node does. at
+// identifies the version of the bucket's replica.
 func (c *Copies) onlyInBucket(session string) (at time.Time, ok bool) {
 	if c.archive == nil {
 		return at, false
@@ -68,7 +68,7 @@ func (c *Copies) onlyInBucket(session string) (at time.Time, ok bool) {
 		case o.Node == c.self:
 			if _, err := c.store.Open(session); err == nil {
 				return at, false
-			} // its files are gone; Run has not noticed yet
+			} // otherwise its files are gone, and Run has not noticed yet
 		case c.network.Alive(o.Node):
 			return at, false
 		}
@@ -76,19 +76,19 @@ func (c *Copies) onlyInBucket(session string) (at time.Time, ok bool) {
 	return at, ok
 }
 
-// far is a recording in the bucket.
+// far is an open recording in the bucket.
 type far struct {
 	archive *archive
 	session string
-	at      time.Time     // of the note that it was opened for
-	ready   chan struct{} // closed when the rest is there
+	at      time.Time     // Copy.At of the replica that was opened
+	ready   chan struct{} // closed once the fields below are set
 	failed  time.Time
 	err     error
 	stock   *manifest
 	rec     *recording.Recording
 }
 
-// open opens a recording in the bucket once, for all who ask.
+// open opens a recording in the bucket. Concurrent callers share one attempt.
 func (a *archive) open(session string, at time.Time) (*recording.Recording, error) {
 	a.mu.Lock()
 	f, cached := a.opened.Get(session)
@@ -105,7 +105,7 @@ func (a *archive) open(session string, at time.Time) (*recording.Recording, erro
 	}
 	a.mu.Unlock()
 	if old != "" {
-		_ = os.RemoveAll(filepath.Join(a.folder, old)) // what is read of it just now ends early
+		_ = os.RemoveAll(filepath.Join(a.folder, old)) // reads in progress on it end early
 	}
 	if mine {
 		ctx, cancel := context.WithTimeout(a.life, openFarFor)
@@ -125,7 +125,7 @@ func (a *archive) open(session string, at time.Time) (*recording.Recording, erro
 	return f.rec, f.err
 }
 
-// load brings the indexes here.
+// load downloads the indexes into dir and opens the recording.
 func (f *far) load(ctx context.Context, dir string) error {
 	s := &stock{ctx: ctx, archive: f.archive}
 	all, err := s.listings(f.session, nil)
@@ -162,7 +162,7 @@ func (f *far) Open(run string) (recording.Media, error) {
 	return &farFile{f, r}, nil
 }
 
-// farFile is the file of a run in the bucket.
+// farFile is a run's media file in the bucket.
 type farFile struct {
 	*far
 	run *inventory
@@ -190,21 +190,21 @@ func (f *farFile) ReadAt(p []byte, at int64) (n int, err error) {
 	return n, nil
 }
 
-// blockID names a block of a run; the sum is that of the run's index.
+// blockID identifies a block of a run. sum is the checksum of the run's index.
 type blockID struct {
 	session, run string
 	sum          uint32
 	i            int64
 }
 
-// loaded is one that is there or comes.
+// loaded is a block that is cached or being downloaded.
 type loaded struct {
 	once sync.Once
 	data []byte // immutable
 	err  error
 }
 
-// shared reads a block once, for all who ask.
+// shared returns a block from the cache. Concurrent callers share one download.
 func (a *archive) shared(session string, r *inventory, i int64) ([]byte, error) {
 	id := blockID{session, r.Run, r.Sum, i}
 	a.mu.Lock()
@@ -228,7 +228,7 @@ func (a *archive) shared(session string, r *inventory, i int64) ([]byte, error) 
 	if b.err != nil {
 		a.mu.Lock()
 		if cached, _ := a.blocks.Peek(id); cached == b {
-			a.blocks.Remove(id) // the next one tries again
+			a.blocks.Remove(id) // do not cache the failure
 		}
 		a.mu.Unlock()
 	}

@@ -12,28 +12,29 @@ import (
 )
 
 const (
-	// slice is how long a fetch goes on before everything is looked at anew: a large recording must not hold up small ones
-	// and deletions. It is resumed where it stopped.
+	// slice is how long a fetch runs before the next pass, so that a large recording does not delay
+	// small ones and deletions. The fetch then resumes where it stopped.
 	slice = 20 * time.Second
-	// spare is how much room there must be beyond what is fetched.
+	// spare is the disk space that must remain free after a fetch.
 	spare = 64 << 20
 )
 
-// errLater says that a fetch goes on in the next slice.
+// errLater means that a fetch will continue in the next slice.
 var errLater = errors.New("replication is incomplete")
 
-// errNoRoom says that the disk has no room for what is to be fetched.
+// errNoRoom means that there is not enough disk space for a fetch.
 var errNoRoom = errors.New("not enough disk space for a recording replica: delete videos or add a node")
 
-// offer is what another node has of a recording.
+// offer lists the runs that another holder has of a recording.
 type offer struct {
 	node string
 	all  []recording.Listing
 }
 
-// gather compares what is here of a recording with what other nodes have, fetches what is lacking, and notes the copy.
-// Nodes in from are asked, the best first, and so is, for what nobody has noted yet, everybody who is alive. errLater if it
-// is not done by the end of its slice.
+// gather compares the local replica with others, fetches the missing segments and registers the
+// replica. It queries the holders in s.from, best first. When settling, it also queries all other
+// reachable media nodes, which may have unregistered replicas. It returns errLater if its slice
+// ends first.
 func (c *Copies) gather(ctx context.Context, v *view, s *step) error {
 	if err := c.mend(v.session); err != nil {
 		return err
@@ -50,7 +51,7 @@ func (c *Copies) gather(ctx context.Context, v *view, s *step) error {
 	}
 	must := len(s.from)
 	if must > 1 && s.from[must-1] == Archive && slices.ContainsFunc(v.copies, func(o Copy) bool { return o.Whole && o.Node == s.from[0] }) {
-		must-- // it has what a whole copy had
+		must-- // the bucket need not respond if a node has a complete replica
 	}
 	offers, failed := c.offers(ctx, v.session, ours, from, must)
 	if c.needless(v, ours, offers) {
@@ -88,7 +89,8 @@ func (c *Copies) gather(ctx context.Context, v *view, s *step) error {
 	return c.note(ctx, v, ours, offers, changed, failed)
 }
 
-// mend repairs what a process before this one may have left half written: once.
+// mend repairs a recording that a previous process may have left half written. It does so once per
+// recording.
 func (c *Copies) mend(session string) error {
 	if c.mended[session] || c.store.Growing(session) {
 		return nil
@@ -108,8 +110,9 @@ func (c *Copies) mend(session string) error {
 	return nil
 }
 
-// offers asks nodes what they have. Whoever has nothing, or still writes, offers nothing: it will note what it has. Only the
-// first ones, which have noted something, must answer.
+// offers queries the holders for their runs, and skips those that have none or are still recording,
+// since these register their replicas later. Only failures of the first must holders, which have
+// registered replicas, count as errors.
 func (c *Copies) offers(ctx context.Context, session string, ours []recording.Listing, nodes []string, must int) (all []offer, failed error) {
 	for i, node := range nodes {
 		there, err := c.offered(ctx, session, ours, node)
@@ -132,7 +135,8 @@ func (c *Copies) offered(ctx context.Context, session string, ours []recording.L
 	return p.listings(session, ours)
 }
 
-// needless says whether what is here was never noted, and enough others have all of it.
+// needless reports whether the local replica is unregistered and enough other replicas contain all
+// of it.
 func (c *Copies) needless(v *view, ours []recording.Listing, offers []offer) bool {
 	if len(ours) == 0 || v.of(c.self) != nil {
 		return false
@@ -150,7 +154,7 @@ func (c *Copies) needless(v *view, ours []recording.Listing, offers []offer) boo
 	return enough >= v.want
 }
 
-// fetch adds what is lacking, from one node.
+// fetch copies the missing pieces from one holder.
 func (c *Copies) fetch(ctx context.Context, session string, from *offer, m *recording.Merge, until time.Time) error {
 	if free, ok := c.store.Free(); !ok || free < m.Bytes()+spare {
 		return errNoRoom
@@ -180,7 +184,7 @@ func (c *Copies) fetch(ctx context.Context, session string, from *offer, m *reco
 	return errors.Join(c.store.Settle(session), c.store.Clear(session))
 }
 
-// piece fetches one piece, or goes on with it.
+// piece fetches one piece, resuming an earlier transfer if there is one.
 func (c *Copies) piece(ctx context.Context, p source, session, dir, beside string, piece *recording.Piece, until time.Time) error {
 	g, err := recording.OpenGraft(beside, piece)
 	if err != nil {
@@ -192,7 +196,7 @@ func (c *Copies) piece(ctx context.Context, p source, session, dir, beside strin
 			break
 		}
 		offset, n := piece.Source(g.At())
-		// As much as goes in a second or two: a slice ends on time, whatever the rate.
+		// Request about a second's worth at a time, so that the slice ends on time at any rate.
 		n = min(n, maxRead, max(maxBlock, c.cfg.Rate))
 		err = p.media(session, piece.From, offset, n, func(b []byte) error {
 			c.metrics.received.Add(float64(len(b)))
@@ -211,11 +215,12 @@ func (c *Copies) piece(ctx context.Context, p source, session, dir, beside strin
 	return g.Finish(dir)
 }
 
-// note makes a fact of what is here, if it is not one already, and tells the catalog if the recording is longer than it
-// knows. It gives back what has failed.
+// note registers the local replica if it is new or has changed, and corrects the catalog if the
+// recording is longer than recorded there. It returns failed, if that is not nil.
 func (c *Copies) note(ctx context.Context, v *view, ours []recording.Listing, offers []offer, changed bool, failed error) error {
 	own := v.of(c.self)
-	whole := failed == nil || own != nil && own.Whole // what was whole is so still
+	// a failed query does not make a complete replica incomplete
+	whole := failed == nil || own != nil && own.Whole
 	for i := range offers {
 		if m := recording.Missing(ours, offers[i].all); !m.Empty() {
 			whole = false
@@ -263,7 +268,8 @@ func (c *Copies) note(ctx context.Context, v *view, ours []recording.Listing, of
 	return nil
 }
 
-// giveUp removes the copy here, if those that are kept have all that it has.
+// giveUp removes the local replica, after checking that each holder in s.keep has all of its
+// segments.
 func (c *Copies) giveUp(ctx context.Context, v *view, s *step) error {
 	ours, err := c.listings(v.session)
 	if err != nil {
@@ -275,7 +281,7 @@ func (c *Copies) giveUp(ctx context.Context, v *view, s *step) error {
 			return err
 		}
 		if m := recording.Missing(there, ours); !m.Empty() {
-			// They look at whatever was noted after they looked.
+			// Register the replica again, so that the others compare it with theirs.
 			_, err := c.propose.Propose(ctx, putCopy{v.session, c.self, recording.SummaryOf(ours).Bytes, true})
 			return errors.Join(fmt.Errorf("node %s has an incomplete replica of recording %s", node, v.session), err)
 		}
@@ -288,7 +294,7 @@ func (c *Copies) giveUp(ctx context.Context, v *view, s *step) error {
 	return c.store.Remove(v.session)
 }
 
-// able says whether a recording of a size could be taken here.
+// able reports whether this node could store a recording of the given size now.
 func (c *Copies) able(session string, size int64) bool {
 	c.mu.Lock()
 	failing := c.now().Before(c.trouble[session].until)

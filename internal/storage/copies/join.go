@@ -10,12 +10,12 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// errWritten says that a recording is being written.
+// errWritten means that a recording is still being written.
 var errWritten = errors.New("recording is in progress")
 
-// Join adds what this node has recorded of a broadcast to its recording of another, and removes the first: one was made while
-// no majority of the nodes was in reach, so that two broadcasts became of one. It does nothing if there is nothing to add. An
-// error leaves both as they are.
+// Join merges one local recording (from) into another (into), and removes the first. It is for a
+// broadcast that was split in two because one part ran without quorum. It does nothing if the first
+// is empty. After an error, neither recording has lost any segments.
 func (c *Copies) Join(ctx context.Context, from, into string) error {
 	if c.growing(from) || c.growing(into) {
 		return fmt.Errorf("append recording %s to %s: %w", from, into, errWritten)
@@ -53,7 +53,7 @@ func (c *Copies) Join(ctx context.Context, from, into string) error {
 	return c.store.Remove(from)
 }
 
-// graft copies one piece of a recording of this node.
+// graft copies one piece from a local recording.
 func (c *Copies) graft(ctx context.Context, from, dir, beside string, p *recording.Piece) (err error) {
 	g, err := recording.OpenGraft(beside, p)
 	if err != nil {

@@ -13,24 +13,24 @@ import (
 )
 
 const (
-	// lookFor bounds a look-up for a request of media.
+	// lookFor is the timeout for a lookup during a media request.
 	lookFor = 2 * time.Second
-	// tries is how many nodes a request is passed on to, one after the other.
+	// tries is the number of nodes to which a request is proxied in turn.
 	tries = 3
-	// mostKnown is how many sessions' copies are remembered between two changes of the state; one takes some 200 bytes.
+	// mostKnown is the number of sessions whose replicas are cached, at about 200 bytes each.
 	mostKnown = 4096
 )
 
-// known are copies that were looked up; they stay right while the state is the same.
+// known caches replica lookups until the state's index changes.
 type known struct {
 	mu     sync.Mutex
 	index  uint64
 	copies map[string][]Copy
 }
 
-// copiesOf is of, from memory.
+// copiesOf is like of, but cached.
 func (c *Copies) copiesOf(session string) []Copy {
-	index := c.facts.Index() // before the read, which sees this change or a later one
+	index := c.facts.Index() // taken before the read, so the result is at least this new
 	c.known.mu.Lock()
 	all, ok := c.known.copies[session]
 	fresh := c.known.index == index
@@ -57,7 +57,7 @@ func (c *Copies) copiesOf(session string) []Copy {
 	return all
 }
 
-// Better says whether a living node has more of a recording than this one, as far as is known.
+// Better reports whether another reachable node has a complete replica and this node does not.
 func (c *Copies) Better(session string) bool {
 	better := false
 	for _, o := range c.copiesOf(session) {
@@ -72,8 +72,8 @@ func (c *Copies) Better(session string) bool {
 	return better
 }
 
-// Holders names the living nodes but this one that have all of some recordings, the best first; of a broadcast that is on
-// the air, those that record it.
+// Holders returns the other reachable nodes that have replicas of all the sessions, best first. For
+// a running broadcast, these are the nodes that are recording it.
 func (c *Copies) Holders(sessions []string) []string {
 	type holder struct {
 		whole, has int
@@ -104,14 +104,14 @@ func (c *Copies) Holders(sessions []string) []string {
 			ids = append(ids, id)
 		}
 	}
-	// Everybody asks the same node for a recording, as long as it lives: there its index is in memory.
+	// All nodes prefer the same holder, which then has the recording's index in memory.
 	ids = rendezvous.Rank(sessions[0], ids)
 	slices.SortStableFunc(ids, func(a, b string) int { return found[b].whole - found[a].whole })
 	return ids
 }
 
-// Pass has another node that has some recordings answer a request for them. False if none can, or if the request was passed
-// on to here: then nothing was written.
+// Pass proxies a request to a node that has the sessions' recordings. It returns false, having
+// written nothing, if no node can serve the request or if it was already proxied to this one.
 func (c *Copies) Pass(w http.ResponseWriter, r *http.Request, sessions []string) bool {
 	if c.passer == nil || len(sessions) == 0 {
 		return false
@@ -129,8 +129,9 @@ func (c *Copies) Pass(w http.ResponseWriter, r *http.Request, sessions []string)
 	return false
 }
 
-// Best asks all living nodes, with this one, what they have of a recording, and gives the longest: for the end of a
-// broadcast whose node died. False if nobody has anything. It takes as long as the slowest answer, 3 s at most.
+// Best queries all reachable nodes, including this one, and returns the longest replica of a
+// recording, or false if there is none. It is used to end a broadcast whose node has died. It waits
+// for the slowest response, at most 3 s.
 func (c *Copies) Best(ctx context.Context, session string) (node string, best recording.Summary, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()

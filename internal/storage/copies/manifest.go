@@ -11,13 +11,16 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// blockSize is how much of a file one checksum of a manifest is of, and how much is read from the bucket at once, in bytes.
+// blockSize is the number of bytes that each manifest checksum covers, and the unit in which media
+// is read from the bucket.
 const blockSize = 1 << 20
 
-// maxManifest bounds a manifest: a day of 20 Mbit/s has 206,000 blocks, of 5.4 bytes each.
+// maxManifest is the maximum size of a manifest. A day at 20 Mbit/s has 206,000 blocks, which take
+// 5.4 bytes each.
 const maxManifest = 8 << 20
 
-// manifest says what the bucket has of a recording. It is put when all else is there: without one there is no copy.
+// manifest describes a recording in the bucket. It is uploaded last, and the replica does not exist
+// without it.
 type manifest struct {
 	Version int         `json:"version"`
 	Session string      `json:"session"`
@@ -27,14 +30,14 @@ type manifest struct {
 	Hashes []byte `json:"hashes,omitempty"`
 }
 
-// inventory is what it has of a run.
+// inventory describes one run in a manifest.
 type inventory struct {
 	outline
 	Bytes int64  `json:"bytes"` // of the media file
-	Sums  []byte `json:"sums"`  // CRC-32C of each of its blocks, 32 bits each, big-endian
+	Sums  []byte `json:"sums"`  // big-endian CRC-32C of each block
 }
 
-// parseManifest reads the manifest of a session. The error wraps errBroken.
+// parseManifest decodes and validates a session's manifest. Errors wrap errBroken.
 func parseManifest(session string, b []byte) (*manifest, error) {
 	var m manifest
 	if err := json.Unmarshal(b, &m); err != nil {
@@ -54,7 +57,7 @@ func parseManifest(session string, b []byte) (*manifest, error) {
 
 func (r *inventory) blocks() int64 { return (r.Bytes + blockSize - 1) / blockSize }
 
-// check looks whether the bytes of a block are what was put.
+// check verifies the checksum of block i.
 func (r *inventory) check(i int64, b []byte) error {
 	if crc32.Checksum(b, castagnoli) != binary.BigEndian.Uint32(r.Sums[4*i:]) {
 		return fmt.Errorf("checksum mismatch in block %d of run %s in S3: %w", i, r.Run, recording.ErrDamaged)
@@ -62,7 +65,7 @@ func (r *inventory) check(i int64, b []byte) error {
 	return nil
 }
 
-// find finds what is there of a run; nil if that is something else.
+// find returns the run that matches o exactly, or nil.
 func (m *manifest) find(o outline) *inventory {
 	if i := slices.IndexFunc(m.Runs, func(r inventory) bool { return r.outline == o }); i >= 0 {
 		return &m.Runs[i]
@@ -70,7 +73,7 @@ func (m *manifest) find(o outline) *inventory {
 	return nil
 }
 
-// named finds a run by its name.
+// named returns the run with the given name.
 func (m *manifest) named(run string) (*inventory, bool) {
 	i := slices.IndexFunc(m.Runs, func(r inventory) bool { return r.Run == run })
 	if i < 0 {
@@ -79,7 +82,7 @@ func (m *manifest) named(run string) (*inventory, bool) {
 	return &m.Runs[i], true
 }
 
-// sum makes the inventory of a run from its file.
+// sum computes a run's inventory from its media file.
 func sum(o outline, f io.ReaderAt, size int64) (inventory, error) {
 	r := inventory{outline: o, Bytes: size}
 	b := make([]byte, blockSize)

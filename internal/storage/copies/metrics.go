@@ -38,7 +38,6 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	return m, nil
 }
 
-// archiveMetrics are those of the bucket.
 type archiveMetrics struct {
 	working, waiting prometheus.Gauge
 	put, failed      prometheus.Counter

@@ -15,10 +15,11 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// between is how often deletions are looked at while a large file goes up.
+// between is the interval at which deletions are processed during a long upload.
 const between = 10 * time.Second
 
-// mirror puts what the bucket lacks of a recording, and notes the copy. It is for the node that has all of it.
+// mirror uploads the runs that the bucket lacks and registers its replica. This node must have a
+// complete replica.
 func (c *Copies) mirror(ctx context.Context, session string) error {
 	if c.store.Growing(session) {
 		return errWritten
@@ -69,14 +70,15 @@ func (c *Copies) mirror(ctx context.Context, session string) error {
 	return nil
 }
 
-// stocked reads what the bucket has. If that is more than is here, this node's copy is not whole: it is noted so, and
-// completed from the bucket before anything there is replaced.
+// stocked returns the bucket's manifest. If the bucket has segments that this node lacks, stocked
+// marks the local replica as incomplete and fails, so that it is completed from the bucket before
+// anything there is replaced.
 func (c *Copies) stocked(ctx context.Context, session string, ours []recording.Listing) (*manifest, error) {
 	s := &stock{ctx: ctx, archive: c.archive}
 	theirs, err := s.listings(session, ours)
 	switch {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, errBroken), errors.Is(err, recording.ErrDamaged):
-		return &manifest{}, nil // it is put anew
+		return &manifest{}, nil // upload everything again
 	case err != nil:
 		return nil, err
 	}
@@ -87,7 +89,7 @@ func (c *Copies) stocked(ctx context.Context, session string, ours []recording.L
 	return s.known, nil
 }
 
-// commit puts the manifest, and removes what it speaks of no more.
+// commit uploads the manifest and deletes the runs that it no longer lists.
 func (c *Copies) commit(ctx context.Context, before, next *manifest) error {
 	b, err := jsonOf(next)
 	if len(b) > maxManifest {
@@ -115,7 +117,7 @@ func (c *Copies) commit(ctx context.Context, before, next *manifest) error {
 	return nil
 }
 
-// putRun puts the two files of a run, the index last.
+// putRun uploads a run's media file and then its index.
 func (c *Copies) putRun(ctx context.Context, session string, o outline, l *recording.Listing) (*inventory, error) {
 	rec, err := c.store.Open(session)
 	if err != nil {
@@ -176,7 +178,8 @@ func (a *archive) putMedia(ctx context.Context, name string, o outline, from io.
 	return err
 }
 
-// illustrate puts the sizes of a picture that are here and not there, and removes those of versions before the last two.
+// illustrate uploads the sizes of a thumbnail that the bucket lacks, and deletes all but its two
+// newest versions.
 func (c *Copies) illustrate(ctx context.Context, p picture) error {
 	if gone, err := c.gone(ctx, p.video); gone || err != nil {
 		return err
@@ -192,7 +195,7 @@ func (c *Copies) illustrate(ctx context.Context, p picture) error {
 	for _, p.size = range sizes {
 		path, err := c.store.Poster(p.video, p.version, p.size)
 		if errors.Is(err, blob.ErrNotFound) {
-			continue // there is a newer one
+			continue // replaced by a newer version
 		}
 		if err != nil {
 			return err
@@ -212,7 +215,7 @@ func (c *Copies) illustrate(ctx context.Context, p picture) error {
 	return c.outdated(ctx, p.video, there)
 }
 
-// outdated removes the pictures of a video but for the last two versions.
+// outdated deletes all but the two newest versions of a video's thumbnail from the bucket.
 func (c *Copies) outdated(ctx context.Context, video string, there map[string]int64) error {
 	var versions []int64
 	for name := range there {

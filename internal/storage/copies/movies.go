@@ -18,15 +18,16 @@ import (
 )
 
 const (
-	// unknownFor is how long a size that no node could tell is not asked for again.
+	// unknownFor is how long a failed size lookup is cached.
 	unknownFor = 10 * time.Second
-	// mostSizes is how many sizes are remembered; one takes some 200 bytes.
+	// mostSizes is the number of cached sizes, at about 200 bytes each.
 	mostSizes = 4096
-	// maxClip bounds an init with a segment behind it: 2.5 s of 50 Mbit/s.
+	// maxClip is the maximum size of an init segment plus one segment: 2.5 s at 50 Mbit/s.
 	maxClip = 16 << 20
 )
 
-// Movies tells of recordings what can be seen of them, wherever they are. Safe for concurrent use.
+// Movies provides the download sizes and sample clips of recordings, wherever they are stored. It
+// is safe for concurrent use.
 type Movies struct {
 	c           *Copies
 	bucketReads *rate.Limiter
@@ -35,12 +36,13 @@ type Movies struct {
 	sizes map[string]cachedSizes // by session
 }
 
-// NewMovies makes Movies. It asks nobody.
+// NewMovies returns a Movies that uses c.
 func NewMovies(c *Copies) *Movies {
 	return &Movies{c: c, sizes: map[string]cachedSizes{}, bucketReads: rate.NewLimiter(rate.Every(bucketSizeInterval), 1)}
 }
 
-// movieSize is the length of a recording as one file: of its main rendition, or, without a picture, of its audio.
+// movieSize returns the size of a recording's MP4 download: the main rendition, or the audio-only
+// one if there is no video.
 func movieSize(rec *recording.Recording) (int64, error) {
 	r := media.Main
 	if !rec.Summary().HasVideo && slices.Contains(rec.Renditions(), media.AudioOnly) {
@@ -53,9 +55,10 @@ func movieSize(rec *recording.Recording) (int64, error) {
 	return m.Size(), nil
 }
 
-// Clip gives an init segment, and the first segment that begins with a keyframe a third into a recording, from the node that
-// has the most of it. Without a segment and an error there is no picture in it; blob.ErrNotFound if no node in reach has it. It
-// takes some seconds at most.
+// Clip returns an init segment and a segment for a thumbnail: the first that starts with a
+// keyframe, a third of the way into the longest replica. The segment is nil if the recording has no
+// video. Clip returns blob.ErrNotFound if no reachable node has the recording. Requests to other
+// nodes have timeouts.
 func (m *Movies) Clip(ctx context.Context, session string) (init, segment []byte, err error) {
 	node, _, ok := m.c.Best(ctx, session)
 	if !ok {
@@ -86,7 +89,7 @@ func (m *Movies) Clip(ctx context.Context, session string) (init, segment []byte
 	return splitClip(b)
 }
 
-// clipOf takes a clip of a recording.
+// clipOf extracts the clip from an open recording.
 func clipOf(rec *recording.Recording) (init, segment []byte, err error) {
 	runs := rec.Runs(media.Main)
 	if len(runs) == 0 {
@@ -99,7 +102,8 @@ func clipOf(rec *recording.Recording) (init, segment []byte, err error) {
 	return rec.Clip(run, rec.Len(run)/3)
 }
 
-// joinClip makes one of both: the init's length, 32 bits, big-endian, and then the bytes. Nothing if there is no picture.
+// joinClip encodes a clip as the init segment's length (32 bits, big-endian), the init segment and
+// the segment. It returns nil if there is no segment.
 func joinClip(init, segment []byte) ([]byte, error) {
 	if segment == nil {
 		return nil, nil
@@ -111,7 +115,7 @@ func joinClip(init, segment []byte) ([]byte, error) {
 	return append(append(b, init...), segment...), nil
 }
 
-// splitClip reads what joinClip has made.
+// splitClip is the inverse of joinClip.
 func splitClip(b []byte) (init, segment []byte, err error) {
 	if len(b) == 0 {
 		return nil, nil, nil
@@ -126,7 +130,7 @@ func splitClip(b []byte) (init, segment []byte, err error) {
 	return b[:n:n], b[n:], nil
 }
 
-// show answers what is asked for to show a recording.
+// show builds the response to an askMovie or askClip request.
 func show(rec *recording.Recording, ask string) ([]byte, error) {
 	if ask == askMovie {
 		n, err := movieSize(rec)

@@ -7,10 +7,10 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// burst is how far ahead of its rate a transfer may be: less would only cost wake-ups.
+// burst is how far a transfer may get ahead of its rate. A smaller value would only add wake-ups.
 const burst = 200 * time.Millisecond
 
-// pace holds transfers to a rate, that of all together. Safe for concurrent use.
+// pace limits the combined rate of several transfers. It is safe for concurrent use.
 type pace struct{ limiter *rate.Limiter }
 
 func newPace(bytesPerSecond int64) *pace {
@@ -18,7 +18,7 @@ func newPace(bytesPerSecond int64) *pace {
 	return &pace{rate.NewLimiter(rate.Limit(limit), max(1, int(limit*burst.Seconds())))}
 }
 
-// wait waits until n bytes more fit into the rate. The error is the context's.
+// wait blocks until the rate allows n more bytes, or returns the context's error.
 func (p *pace) wait(ctx context.Context, n int) error {
 	// WaitN does not fit: it rejects blocks larger than the burst, and it fails ahead of a
 	// deadline with an error that callers would mistake for a failed transfer.

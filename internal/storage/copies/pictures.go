@@ -12,25 +12,24 @@ import (
 )
 
 const (
-	// maxAsked bounds the pictures that are fetched at once: a list of videos shows some dozens.
+	// maxAsked limits concurrent thumbnail fetches. One list of videos requests dozens.
 	maxAsked = 4
-	// fetchFor bounds how long a viewer waits for a picture.
+	// fetchFor is the timeout for fetching a thumbnail while a viewer waits.
 	fetchFor = 2 * time.Second
-	// missingFor is how long a picture that nobody has is not asked for again, and mostMissing how many of those are
-	// remembered.
+	// missingFor is how long a failed thumbnail fetch is cached, and mostMissing limits that cache.
 	missingFor  = 30 * time.Second
 	mostMissing = 1024
 )
 
-// picture is a size of a version of a video's picture.
+// picture identifies one size of one version of a video's thumbnail.
 type picture struct {
 	video   string
 	version int64
 	size    blob.PosterSize
 }
 
-// Poster is the path of a picture. One that is only on another node is fetched, and kept like one of this node's.
-// blob.ErrNotFound if no living node has it.
+// Poster returns the path of a thumbnail. If necessary, it first fetches the thumbnail from another
+// node or the bucket and stores it locally. It returns blob.ErrNotFound if that fails.
 func (c *Copies) Poster(video string, version int64, size blob.PosterSize) (string, error) {
 	path, err := c.store.Poster(video, version, size)
 	if err == nil || version < 1 {
@@ -44,7 +43,7 @@ func (c *Copies) Poster(video string, version int64, size blob.PosterSize) (stri
 	case c.asking <- struct{}{}:
 		defer func() { <-c.asking }()
 	default:
-		return "", err // a drawn card will do until the next time
+		return "", err // the caller shows a title card for now
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), fetchFor)
 	defer cancel()
@@ -60,8 +59,8 @@ func (c *Copies) Poster(video string, version int64, size blob.PosterSize) (stri
 	return c.store.Poster(video, version, size)
 }
 
-// PutPoster keeps a picture here, and has other nodes keep it too, so that there are as many copies as of a recording: one that
-// somebody has chosen cannot be made again. A node that does not take it at once fetches it when somebody asks there.
+// PutPoster stores a thumbnail and replicates it to as many nodes as a recording, because one that
+// a user chose cannot be regenerated. A node that misses it fetches it on first request.
 func (c *Copies) PutPoster(video string, version int64, size blob.PosterSize, jpeg []byte) error {
 	if err := c.store.PutPoster(video, version, size, jpeg); err != nil {
 		return err
@@ -71,7 +70,7 @@ func (c *Copies) PutPoster(video string, version int64, size blob.PosterSize, jp
 	return nil
 }
 
-// spread has others take a picture from here.
+// spread asks other nodes to fetch a thumbnail.
 func (c *Copies) spread(p picture) {
 	ctx, cancel := context.WithTimeout(context.Background(), fetchFor)
 	defer cancel()
@@ -98,7 +97,7 @@ func (c *Copies) spread(p picture) {
 	}
 }
 
-// give has a node take a picture.
+// give asks one node to fetch a thumbnail.
 func (c *Copies) give(ctx context.Context, node string, p picture) error {
 	s, err := c.dial(ctx, node)
 	if err != nil {
@@ -109,7 +108,7 @@ func (c *Copies) give(ctx context.Context, node string, p picture) error {
 	return err
 }
 
-// shown finds the pictures here that videos have.
+// shown lists the local thumbnails that videos currently use.
 func (c *Copies) shown(ctx context.Context) (all []picture, err error) {
 	here, err := c.store.Illustrated()
 	if err != nil {
@@ -118,7 +117,7 @@ func (c *Copies) shown(ctx context.Context) (all []picture, err error) {
 	for _, video := range here {
 		v, err := c.catalog.Video(ctx, video)
 		if errors.Is(err, catalog.ErrNotFound) {
-			continue // it was deleted
+			continue // the video was deleted
 		}
 		if err != nil {
 			return nil, fmt.Errorf("read video: %w", err)
@@ -132,8 +131,8 @@ func (c *Copies) shown(ctx context.Context) (all []picture, err error) {
 	return all, nil
 }
 
-// accompany fetches the picture of a recording's replay to where the recording is: they are to be on as many nodes. It is done as
-// far as it can be; what does not come now comes when somebody asks for it.
+// accompany fetches the thumbnail of a recording's replay, so that it is stored wherever the
+// recording is. Failures are ignored, because a missing thumbnail is fetched on first request.
 func (c *Copies) accompany(ctx context.Context, session string) {
 	s, err := c.catalog.Session(ctx, session)
 	if err != nil || s.Replay == "" {

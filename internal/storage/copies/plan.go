@@ -8,55 +8,55 @@ import (
 	"shoal/internal/network/rendezvous"
 )
 
-// standing is how a member stands.
+// standing is a member and its liveness.
 type standing struct {
 	Node
 	alive  bool
-	lately bool // it is alive, or was until a moment ago and may be restarting
+	lately bool // alive now or within grace, so it may just be restarting
 }
 
-// counts says whether a copy there is one of those that there should be.
+// counts reports whether a replica on this node counts toward the target.
 func (s *standing) counts() bool { return s.Media && !s.Draining && s.lately }
 
-// view is what a node knows of one recording, and of who could have it.
+// view is one node's knowledge of a recording and its possible holders.
 type view struct {
 	self    string
 	want    int
 	nodes   []standing
 	session string
-	copies  []Copy               // of nodes
-	bucket  *Copy                // nil for none
-	here    bool                 // there are files of it here
-	looked  map[string]time.Time // the notes of other nodes' copies that were compared with ours
+	copies  []Copy               // replicas on nodes
+	bucket  *Copy                // the bucket's replica, or nil
+	here    bool                 // this node has files of the recording
+	looked  map[string]time.Time // Copy.At of each remote replica already compared
 }
 
-// act is what a node does about a recording.
+// act is the action that a node takes for a recording.
 type act uint8
 
 const (
 	nothing act = iota
-	// lost: this node was said to have a copy and has none.
+	// lost: this node has a registered replica but no files.
 	lost
-	// settle: what is here is compared with what others have, completed, and noted.
+	// settle: compare the local replica with the others, complete it and register it.
 	settle
-	// fetch: there are too few copies, and it is for this node to make one, unless one of before does.
+	// fetch: there are too few replicas, so create one, unless the nodes in step.before can.
 	fetch
-	// surplus: there are more copies than there should be, and this node's is the one to go once keep are seen to be whole.
+	// surplus: there are too many replicas, so remove the local one after verifying step.keep.
 	surplus
 )
 
-// step is what to do next about a recording.
+// step is the next action for a recording.
 type step struct {
 	session string
 	act     act
-	lacking int      // how many copies there are too few
-	bytes   int64    // of the largest
-	before  []string // fetch: nodes whose turn comes before ours
-	from    []string // settle, fetch: nodes that are said to have it, the best first, and last the bucket
-	keep    []string // surplus
+	lacking int      // number of replicas below the target
+	bytes   int64    // size of the largest replica
+	before  []string // fetch: nodes that rank before this one
+	from    []string // settle, fetch: registered holders, best first, the bucket last
+	keep    []string // surplus: holders whose replicas remain
 }
 
-// plan decides. It is the same on every node that knows the same.
+// plan chooses this node's next step. It is deterministic, so nodes with the same knowledge agree.
 func (v *view) plan() step {
 	s := step{session: v.session}
 	me := v.node(v.self)
@@ -101,7 +101,7 @@ func (v *view) plan() step {
 	return s
 }
 
-// archived says whether the bucket has all of it.
+// archived reports whether the bucket has a complete replica.
 func (v *view) archived() bool { return v.bucket != nil && v.bucket.Whole }
 
 func (v *view) node(id string) *standing {
@@ -113,7 +113,7 @@ func (v *view) node(id string) *standing {
 	return nil
 }
 
-// of is the copy of a node; nil if it has none.
+// of returns a node's replica, or nil.
 func (v *view) of(node string) *Copy {
 	for i := range v.copies {
 		if v.copies[i].Node == node {
@@ -123,7 +123,7 @@ func (v *view) of(node string) *Copy {
 	return nil
 }
 
-// sources are the other nodes that can be asked for a copy.
+// sources returns the other reachable nodes with a replica: complete ones first, then the largest.
 func (v *view) sources() []string {
 	var all []Copy
 	for _, c := range v.copies {
@@ -147,8 +147,8 @@ func (v *view) sources() []string {
 	return ids
 }
 
-// news says whether another node has noted something since ours was noted that was not looked at.
-// A larger replica counts too: its node may have been offline when ours was noted.
+// news reports whether a reachable node has a replica that has not been compared yet and is newer
+// than own. A larger replica counts too: its node may have been offline when own was registered.
 func (v *view) news(own *Copy) bool {
 	return slices.ContainsFunc(v.copies, func(c Copy) bool {
 		n := v.node(c.Node)
@@ -156,7 +156,7 @@ func (v *view) news(own *Copy) bool {
 	})
 }
 
-// surplus finds out whether this node's copy is one too many.
+// surplus sets s to remove the local replica if it is not needed.
 func (v *view) surplus(s *step) {
 	holders := v.ranked(func(n *standing) bool {
 		c := v.of(n.ID)
@@ -164,7 +164,7 @@ func (v *view) surplus(s *step) {
 	})
 	want := v.want
 	if v.archived() {
-		want = max(1, want-1) // the bucket's copy is one of them; one is always on a node
+		want = max(1, want-1) // the bucket counts, but one replica always stays on a node
 	}
 	if len(holders) <= want || !slices.Contains(holders[want:], v.self) {
 		return
@@ -175,7 +175,7 @@ func (v *view) surplus(s *step) {
 	}
 }
 
-// ranked lists the nodes for which f holds in the order in which they should have the recording.
+// ranked returns the nodes for which f is true, in order of preference for this recording.
 func (v *view) ranked(f func(*standing) bool) []string {
 	var all []string
 	for i := range v.nodes {

@@ -14,34 +14,36 @@ import (
 )
 
 const (
-	// every is how often it is looked whether anything has changed. It costs nothing when nothing has.
+	// every is the polling interval. A poll is cheap if nothing has changed.
 	every = 10 * time.Second
-	// anyway is how often everything is looked at although nothing has changed.
+	// anyway is the interval between full passes when nothing has changed.
 	anyway = time.Minute
-	// grace is how long a node may be away before its copies are replaced: a restart takes less.
+	// grace is how long a node may be offline before its replicas are replaced. A restart takes
+	// less.
 	grace = time.Minute
-	// patience is how long a recording may have too few copies before one is made: other nodes that recorded it are about
-	// to say so.
+	// patience is how long a recording may have too few replicas before one is created. Other nodes
+	// that recorded it may be about to register theirs.
 	patience = 10 * time.Second
-	// batch is how many recordings are read from the catalog at once.
+	// batch is the number of recordings read from the catalog at once.
 	batch = 500
-	// asked is how many recordings whose turn is another node's are asked about in one pass.
+	// asked limits the recordings per pass for which this node checks whether higher-ranked nodes
+	// can take them.
 	asked = 16
 )
 
-// After a failure a recording is left alone for a while, longer each time.
+// Bounds of the exponential backoff after a failure.
 const (
 	firstPause = 10 * time.Second
 	lastPause  = 10 * time.Minute
 )
 
-// trouble is a recording that could not be dealt with.
+// trouble is the backoff state of a recording.
 type trouble struct {
 	pause time.Duration
 	until time.Time
 }
 
-// glance is all that a pass depends on, but for time.
+// glance holds the inputs of a pass, so that the next one can be skipped if they are unchanged.
 type glance struct {
 	index uint64
 	nodes string
@@ -50,7 +52,7 @@ type glance struct {
 	idle  bool // the pass found nothing to do, now or soon
 }
 
-// Run keeps the node's share until ctx ends.
+// Run reconciles this node's replicas until ctx ends.
 func (c *Copies) Run(ctx context.Context) error {
 	tick := time.NewTicker(every)
 	defer tick.Stop()
@@ -75,8 +77,8 @@ func (c *Copies) Run(ctx context.Context) error {
 	}
 }
 
-// pass looks at everything once and does what there is to do, but for at most one slice of a fetch. more says that there
-// is something to do at once.
+// pass checks all recordings and takes the necessary steps, but stops when a fetch uses up its
+// slice. more reports whether another pass should follow at once.
 func (c *Copies) pass(ctx context.Context) (more bool, err error) {
 	index := c.facts.Index()
 	members, err := c.members(ctx)
@@ -115,7 +117,8 @@ func (c *Copies) pass(ctx context.Context) (more bool, err error) {
 	return more, err
 }
 
-// standings notes who is alive. The text tells it from another standing.
+// standings adds liveness to the members. It also returns the result as text, for detecting
+// changes.
 func (c *Copies) standings(members []Node) ([]standing, string) {
 	now := c.now()
 	nodes := make([]standing, len(members))
@@ -136,7 +139,7 @@ func (c *Copies) standings(members []Node) ([]standing, string) {
 	return nodes, text.String()
 }
 
-// deletions removes what was deleted since the last time.
+// deletions removes the local files of recordings and videos that were deleted since the last call.
 func (c *Copies) deletions(ctx context.Context) error {
 	all, last, err := c.goneSince(ctx, c.told)
 	if err != nil {
@@ -158,13 +161,14 @@ func (c *Copies) deletions(ctx context.Context) error {
 	return nil
 }
 
-// todo is a step with what it was decided on.
+// todo is a step and the view from which it was planned.
 type todo struct {
 	view
 	step
 }
 
-// look finds all steps. idle says that time alone will bring no other.
+// look plans the steps for all recordings. idle reports that no further step will become due with
+// time alone.
 func (c *Copies) look(ctx context.Context, nodes []standing, here []string) (steps []todo, idle bool, err error) {
 	local := map[string]bool{}
 	for _, session := range here {
@@ -235,7 +239,7 @@ func (c *Copies) look(ctx context.Context, nodes []standing, here []string) (ste
 	return steps, idle, nil
 }
 
-// split tells the nodes' copies from the bucket's.
+// split separates the nodes' replicas from the bucket's.
 func (c *Copies) split(all []Copy) (nodes []Copy, bucket *Copy) {
 	for i := range all {
 		switch {
@@ -261,8 +265,9 @@ func (c *Copies) lookedAt(copies []Copy) map[string]time.Time {
 	return at
 }
 
-// rest deals with recordings that are here and that no video shows: those that were deleted, or that came to nothing, go.
-// One that the facts do not speak of stays, and so does one that something went wrong with.
+// rest handles local recordings that belong to no video. It removes those that were deleted or
+// produced no replay. It keeps those that the state does not mention, and those whose broadcast
+// ended with an error.
 func (c *Copies) rest(ctx context.Context, local map[string]bool) error {
 	noted, err := c.mine(ctx)
 	if err != nil {
@@ -281,7 +286,7 @@ func (c *Copies) rest(ctx context.Context, local map[string]bool) error {
 		if !unknown && s.End.IsZero() {
 			continue
 		}
-		// The recording may have become a video's since the list was read.
+		// A video may have gained the recording since the list was read.
 		if _, err := c.catalog.Recording(ctx, session); !errors.Is(err, catalog.ErrNotFound) {
 			continue
 		}
@@ -302,7 +307,8 @@ func (c *Copies) rest(ctx context.Context, local map[string]bool) error {
 	return c.tidy(ctx, noted)
 }
 
-// tidy strikes out notes of what no video shows, and removes what was fetched for it.
+// tidy removes the staging directories and this node's replica records of recordings that belong to
+// no video.
 func (c *Copies) tidy(ctx context.Context, noted []string) error {
 	pending, err := c.store.Pending()
 	if err != nil {
@@ -325,7 +331,8 @@ func (c *Copies) tidy(ctx context.Context, noted []string) error {
 	return nil
 }
 
-// work does the steps: what is small first, and of what is large one slice.
+// work takes the steps, ordered by action, urgency and size. It returns early when a fetch uses up
+// its slice.
 func (c *Copies) work(ctx context.Context, steps []todo) (more bool, err error) {
 	slices.SortStableFunc(steps, func(a, b todo) int {
 		return cmp.Or(cmp.Compare(a.act, b.act), cmp.Compare(b.lacking, a.lacking), cmp.Compare(a.bytes, b.bytes))
@@ -371,7 +378,7 @@ func (c *Copies) do(ctx context.Context, t *todo) error {
 	return c.gather(ctx, &t.view, &t.step)
 }
 
-// ours says whether too few of those whose turn comes before ours can take a recording.
+// ours reports whether this node must fetch a recording because too few higher-ranked nodes can.
 func (c *Copies) ours(ctx context.Context, t *todo) bool {
 	able := 0
 	for _, node := range t.before {
@@ -392,7 +399,7 @@ func (c *Copies) ableThere(ctx context.Context, node, session string, size int64
 	return err == nil && able
 }
 
-// result notes how it went with a recording.
+// result updates a recording's backoff after an attempt.
 func (c *Copies) result(session string, err error) {
 	c.mu.Lock()
 	t := c.trouble[session]

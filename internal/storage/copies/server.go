@@ -14,11 +14,12 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// maxServed bounds the streams of other nodes that are served at once: each takes some 150 KB, and a small cluster has
-// less than that many nodes.
+// maxServed limits concurrent requests from other nodes. Each uses about 150 KB, and a small
+// cluster has fewer nodes than that.
 const maxServed = 16
 
-// Handle answers what another node asks over a stream of Service, and closes it: to be given to the transport.
+// Handle is the transport's handler for Service. It serves requests until the stream ends, and then
+// closes it.
 func (c *Copies) Handle(_ string, conn net.Conn) {
 	defer conn.Close()
 	read := bufio.NewReaderSize(conn, maxLine)
@@ -28,12 +29,12 @@ func (c *Copies) Handle(_ string, conn net.Conn) {
 		}
 		var r request
 		if line(read, &r) != nil || c.serve(conn, &r) != nil {
-			return // the other side is gone, or is none of ours
+			return // the peer has closed the stream or sent garbage
 		}
 	}
 }
 
-// serve answers a request. The error is the connection's.
+// serve answers one request. It returns an error only if the stream is no longer usable.
 func (c *Copies) serve(conn net.Conn, r *request) error {
 	select {
 	case c.serving <- struct{}{}:
@@ -78,7 +79,7 @@ func (c *Copies) answer(conn net.Conn, body io.Reader, size int64, err error) er
 	return err
 }
 
-// file opens the file of a run.
+// file opens a run's media file and checks the requested range.
 func (c *Copies) file(r *request) (*os.File, error) {
 	rec, err := c.store.Open(r.Session)
 	if err != nil {
@@ -102,7 +103,7 @@ func (c *Copies) file(r *request) (*os.File, error) {
 	return f, nil
 }
 
-// short makes an answer that is not media.
+// short builds the response to any request other than askBytes.
 func (c *Copies) short(r *request) ([]byte, error) {
 	switch r.Ask {
 	case askAble:
@@ -148,7 +149,7 @@ func (c *Copies) short(r *request) ([]byte, error) {
 	return nil, errBroken
 }
 
-// listings reads what is here of a session; none if there is no recording.
+// listings returns the indexes of a session's local runs, or nil if there is no recording.
 func (c *Copies) listings(session string) ([]recording.Listing, error) {
 	rec, err := c.store.Open(session)
 	if errors.Is(err, blob.ErrNotFound) {

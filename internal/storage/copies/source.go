@@ -8,16 +8,18 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// source is where a recording can be had: another node, or the bucket. Not safe for concurrent use.
+// source is a holder from which a recording can be read, such as another node or the bucket. It is
+// not safe for concurrent use.
 type source interface {
-	// listings gives the indexes of what is there of a session. Those that ours has in the same words need not be sent.
+	// listings returns the indexes of the holder's runs. It need not download those that match
+	// ours.
 	listings(session string, ours []recording.Listing) ([]recording.Listing, error)
-	// media gives size bytes of a run's file from a place on, piece by piece.
+	// media passes size bytes of a run's media file, starting at offset, to take in blocks.
 	media(session, run string, offset, size int64, take func([]byte) error) error
 	close()
 }
 
-// source opens one, which ends with ctx.
+// source connects to a holder. The connection ends with ctx.
 func (c *Copies) source(ctx context.Context, holder string) (source, error) {
 	if holder != Archive {
 		return c.dial(ctx, holder)
@@ -33,12 +35,12 @@ func (p *peer) media(session, run string, offset, size int64, take func([]byte) 
 	return p.ask(request{Ask: askBytes, Session: session, Run: run, Offset: offset, Size: size}, size, take)
 }
 
-// stock is the bucket as a source of one recording.
+// stock is the bucket as a source.
 type stock struct {
 	ctx     context.Context
 	archive *archive
 	known   *manifest
-	last    struct { // block that was read, of which a slow fetch takes a little at a time
+	last    struct { // the last block, which a slow fetch consumes in pieces
 		run  string
 		i    int64
 		data []byte
@@ -47,7 +49,7 @@ type stock struct {
 
 func (s *stock) close() {}
 
-// manifest reads what there is.
+// manifest downloads and caches a session's manifest.
 func (s *stock) manifest(session string) (*manifest, error) {
 	if s.known != nil && s.known.Session == session {
 		return s.known, nil
@@ -126,7 +128,7 @@ func (s *stock) media(session, run string, offset, size int64, take func([]byte)
 	return nil
 }
 
-// block reads a block of a run and checks it.
+// block downloads and verifies block i of a run.
 func (a *archive) block(ctx context.Context, session string, r *inventory, i int64) (b []byte, err error) {
 	at := i * blockSize
 	err = a.do(ctx, opRead, func(ctx context.Context) error {

@@ -16,12 +16,14 @@ import (
 	"shoal/internal/storage/blob"
 )
 
-// auditEvery is how often the whole bucket is listed and compared with the facts: a request for a thousand objects.
+// auditEvery is the interval at which the bucket is listed and compared with the state. That takes
+// one request per thousand objects.
 const auditEvery = 24 * time.Hour
 
-// RunArchive keeps the bucket's copies until ctx ends: it puts recordings of which this node has all, and of which it is this
-// node's turn, and, on one node of the cluster, removes what was deleted. It is one goroutine, the caller's, beside Run, so
-// that a slow bucket holds up no node.
+// RunArchive maintains the bucket's replicas until ctx ends. It uploads the complete local
+// recordings that are assigned to this node. On one node of the cluster it also deletes removed
+// recordings. It is separate from Run, so that a slow bucket does not delay replication between
+// nodes.
 func (c *Copies) RunArchive(ctx context.Context) error {
 	a := c.archive
 	if a == nil {
@@ -50,7 +52,7 @@ func (c *Copies) RunArchive(ctx context.Context) error {
 	}
 }
 
-// tend looks once, and does what there is to do.
+// tend does one pass of RunArchive.
 func (c *Copies) tend(ctx context.Context) error {
 	a := c.archive
 	if a.resting(opRead, opDelete) {
@@ -85,7 +87,7 @@ func (c *Copies) tend(ctx context.Context) error {
 	return a.confirmRecovery(ctx)
 }
 
-// keepers are the living nodes that keep recordings and stay.
+// keepers returns the reachable media nodes that are not draining.
 func (c *Copies) keepers(ctx context.Context) (ids []string, err error) {
 	members, err := c.members(ctx)
 	if err != nil {
@@ -99,7 +101,8 @@ func (c *Copies) keepers(ctx context.Context) (ids []string, err error) {
 	return ids, nil
 }
 
-// sweep removes what was deleted since the last time, where it is this node's turn.
+// sweep deletes from the bucket whatever was deleted since the last call, if this node maintains
+// the bucket.
 func (c *Copies) sweep(ctx context.Context) error {
 	a := c.archive
 	index := c.facts.Index()
@@ -129,7 +132,7 @@ func (c *Copies) sweep(ctx context.Context) error {
 	return nil
 }
 
-// clear removes what the bucket has under a UUID, unless something shows it.
+// clear deletes a UUID's objects, unless the catalog still has such a recording or video.
 func (c *Copies) clear(ctx context.Context, uuid string) error {
 	if _, err := c.catalog.Recording(ctx, uuid); errors.Is(err, catalog.ErrNotFound) {
 		if err := c.archive.remove(ctx, folderOf(uuid)); err != nil {
@@ -142,7 +145,7 @@ func (c *Copies) clear(ctx context.Context, uuid string) error {
 	return nil
 }
 
-// hang puts the pictures that wait.
+// hang uploads the queued thumbnails.
 func (c *Copies) hang(ctx context.Context) error {
 	a := c.archive
 	for len(a.adds) > 0 {
@@ -163,8 +166,8 @@ func (c *Copies) hang(ctx context.Context) error {
 	return nil
 }
 
-// putAll puts the recordings whose turn it is here. One that cannot be read is left alone for a while; a bucket that fails
-// ends it.
+// putAll uploads the recordings that are assigned to this node. An unreadable recording backs off,
+// and a bucket failure ends the pass.
 func (c *Copies) putAll(ctx context.Context, nodes []string) error {
 	a := c.archive
 	g := glance{index: c.facts.Index(), nodes: strings.Join(nodes, " "), at: c.now()}
@@ -195,7 +198,7 @@ func (c *Copies) putAll(ctx context.Context, nodes []string) error {
 		if err == nil {
 			delete(a.trouble, session)
 			a.metrics.waiting.Dec()
-			c.Wake() // there may be a copy too many now
+			c.Wake() // a node's replica may now be surplus
 			continue
 		}
 		if a.resting(opRead, opWrite, opDelete) || errors.Is(err, errResting) {
@@ -217,7 +220,8 @@ func (c *Copies) putAll(ctx context.Context, nodes []string) error {
 	return nil
 }
 
-// turns lists the recordings of which the bucket lacks something, and of those nodes that have all of it this one is first.
+// turns lists the recordings whose replica in the bucket is missing or outdated, and for which this
+// node ranks first among those with a complete replica.
 func (c *Copies) turns(ctx context.Context, nodes []string) (turns []string, err error) {
 	for after := ""; ; {
 		some, err := c.catalog.Recordings(ctx, after, batch)
@@ -265,9 +269,10 @@ func (c *Copies) ourTurn(session string, copies []Copy, nodes []string) bool {
 	return !there.Whole || newest.At.After(there.At) && newest.Bytes != there.Bytes
 }
 
-// audit lists the bucket and compares it with the facts: a copy that is not there, or not all of it, is struck out, so that
-// it is put again; what was deleted while nobody could reach the bucket goes; pictures that are not there are put. What the
-// facts do not speak of stays: a catalog that came from a backup knows less than the bucket.
+// audit lists the bucket and compares it with the state. It unregisters missing or incomplete
+// replicas so that they are uploaded again, applies deletions that were missed, and queues missing
+// thumbnails. It keeps objects that the state does not mention, because a catalog restored from a
+// backup may lack recordings that are still wanted.
 func (c *Copies) audit(ctx context.Context) error {
 	a := c.archive
 	_, told, err := c.goneSince(ctx, 0)
@@ -320,13 +325,13 @@ func (c *Copies) audit(ctx context.Context) error {
 	return nil
 }
 
-// holding is what the bucket has of a recording.
+// holding summarizes a recording's objects in the bucket.
 type holding struct {
 	bytes    int64
 	manifest bool
 }
 
-// compare holds the facts against what is stored.
+// compare reconciles the bucket's registered replicas with its listing.
 func (c *Copies) compare(ctx context.Context, stored map[string]*holding) error {
 	noted := map[string]int64{}
 	err := c.copies(ctx, func(o Copy) { noted[o.Session] = o.Bytes }, `WHERE node = ? ORDER BY session`, Archive)
@@ -352,7 +357,8 @@ func (c *Copies) compare(ctx context.Context, stored map[string]*holding) error 
 	return nil
 }
 
-// distrust has the bucket's copy of a recording put again. If no node has one, what there is of it is all that there is.
+// distrust causes a damaged replica in the bucket to be uploaded again. If no node has a complete
+// replica, it keeps what is left and logs an error.
 func (c *Copies) distrust(ctx context.Context, session string) error {
 	all, err := c.of(ctx, session)
 	if err != nil {
@@ -372,7 +378,7 @@ func (c *Copies) distrust(ctx context.Context, session string) error {
 	return nil
 }
 
-// unwanted removes what was deleted.
+// unwanted deletes a UUID's objects if it has a tombstone.
 func (c *Copies) unwanted(ctx context.Context, uuid string) error {
 	gone, err := c.gone(ctx, uuid)
 	if err != nil || !gone {
@@ -381,7 +387,7 @@ func (c *Copies) unwanted(ctx context.Context, uuid string) error {
 	return c.clear(ctx, uuid)
 }
 
-// undrawn finds the pictures of replays that the bucket lacks.
+// undrawn queues the replays' thumbnails that the bucket lacks.
 func (c *Copies) undrawn(ctx context.Context, drawn map[string]int64) error {
 	for after := ""; ; {
 		some, err := c.catalog.Recordings(ctx, after, batch)
@@ -402,7 +408,8 @@ func (c *Copies) undrawn(ctx context.Context, drawn map[string]int64) error {
 				continue
 			}
 			for _, size := range sizes {
-				if _, err := c.Poster(v.UUID, v.Poster, size); err == nil { // another node's is here now
+				// fetches it from another node if necessary
+				if _, err := c.Poster(v.UUID, v.Poster, size); err == nil {
 					c.archive.pictures[picture{v.UUID, v.Poster, ""}] = true
 				}
 			}
@@ -410,7 +417,7 @@ func (c *Copies) undrawn(ctx context.Context, drawn map[string]int64) error {
 	}
 }
 
-// parsePicture reads the name of a picture in the bucket.
+// parsePicture parses a thumbnail's object name.
 func parsePicture(name string) (p picture, ok bool) {
 	dir, file := path.Split(name)
 	video := path.Base(dir)

@@ -14,38 +14,38 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// What may be asked over a stream. A request is a line of JSON, and so is the head of an answer, which has a body of Size
-// bytes in blocks: length and CRC-32C (Castagnoli), 32 bits each, big-endian, then the bytes. A stream takes one request
-// after the other.
+// Request types. A request is one line of JSON. A response is one line of JSON, followed by a body
+// of Size bytes in blocks. Each block has a length and a CRC-32C (32 bits each, big-endian) and
+// then its bytes. A stream carries requests sequentially.
 const (
-	askOutline = "outline" // of a session: which runs there are, as JSON
-	askIndex   = "index"   // of a run: its Listing
-	askBytes   = "bytes"   // of a run's file, from Offset on, Size of them
-	askSummary = "summary" // of a session, as JSON; also while it grows
-	askAble    = "able"    // whether the node could take a session's recording
-	askPicture = "picture" // of a video
-	askTake    = "take"    // a video's picture: the node is to have it too
-	askMovie   = "movie"   // how long a session's recording is as one file, as JSON
+	askOutline = "outline" // a session's runs, as JSON
+	askIndex   = "index"   // a run's Listing
+	askBytes   = "bytes"   // Size bytes of a run's media file, from Offset
+	askSummary = "summary" // a session's Summary, as JSON; works while it grows
+	askAble    = "able"    // whether the node could store a session's recording
+	askPicture = "picture" // a video's thumbnail
+	askTake    = "take"    // makes the node fetch a video's thumbnail
+	askMovie   = "movie"   // the size of a session's MP4 download, as JSON
 	askSizes   = "sizes"   // a session's FileSizes, as JSON
-	askClip    = "clip"    // a segment of a session to take a picture of
+	askClip    = "clip"    // a segment from which to capture a thumbnail
 )
 
 const (
 	maxLine  = 4 << 10
 	maxBlock = 64 << 10
-	// maxRuns bounds the runs of an outline: an encoder that reconnects every 10 s for a day makes some 17,000.
+	// maxRuns limits the runs in an outline. An encoder that reconnects every 10 s for a day
+	// creates about 17,000.
 	maxRuns    = 32 << 10
 	maxOutline = 160 * maxRuns
-	maxAnswer  = 64 << 10 // of a summary and other short ones
+	maxAnswer  = 64 << 10 // for a summary and other short responses
 	maxPicture = 4 << 20
-	// maxRead is how much is asked for at once.
+	// maxRead is the maximum Size of an askBytes request.
 	maxRead = 16 << 20
 
-	idleFor  = time.Minute      // between two requests
-	stallFor = 20 * time.Second // within a request or an answer
+	idleFor  = time.Minute      // timeout between requests
+	stallFor = 20 * time.Second // timeout for progress within a request or response
 )
 
-// request is what one node asks another.
 type request struct {
 	Ask     string `json:"ask"`
 	Session string `json:"session,omitempty"`
@@ -55,21 +55,21 @@ type request struct {
 	Video   string `json:"video,omitempty"`
 	Version int64  `json:"version,omitempty"`
 	Picture string `json:"picture,omitempty"`
-	Growing bool   `json:"growing,omitempty"` // an outline is wanted even of what is being written
+	Growing bool   `json:"growing,omitempty"` // also return the outline of a growing recording
 	// Section limits the answers that describe a video: its sizes and its clip.
 	Section recording.Section `json:"section,omitzero"`
 }
 
-// answer is the head of an answer.
+// answer is the header of a response.
 type answer struct {
-	Error string `json:"error,omitempty"` // one of the words below, or a text for the log
+	Error string `json:"error,omitempty"` // one of the codes below, or text for the log
 	Size  int64  `json:"size,omitempty"`
 }
 
-// Errors that nodes tell each other.
+// Error codes in responses.
 const (
 	notHere = "not_here"
-	grows   = "grows" // it is written now
+	grows   = "grows" // the recording is being written
 	busy    = "busy"
 )
 
@@ -94,11 +94,11 @@ func (a *answer) err() error {
 	return fmt.Errorf("remote node error: %s", a.Error)
 }
 
-// outline tells a run from others, without its index.
+// outline identifies a run's contents without its index.
 type outline struct {
 	Run      string `json:"run"`
 	Segments int    `json:"segments"`
-	Sum      uint32 `json:"sum"` // of the index
+	Sum      uint32 `json:"sum"` // checksum of the index
 }
 
 func outlineOf(all []recording.Listing) []outline {
@@ -111,7 +111,7 @@ func outlineOf(all []recording.Listing) []outline {
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// line reads a line of JSON.
+// line reads and decodes one line of JSON.
 func line(r *bufio.Reader, into any) error {
 	b, err := r.ReadSlice('\n')
 	if errors.Is(err, bufio.ErrBufferFull) {
@@ -126,7 +126,7 @@ func line(r *bufio.Reader, into any) error {
 	return nil
 }
 
-// say writes a line of JSON.
+// say writes v as one line of JSON.
 func say(w io.Writer, v any) error {
 	b, err := json.Marshal(v)
 	if err != nil {
@@ -136,7 +136,7 @@ func say(w io.Writer, v any) error {
 	return err
 }
 
-// block reads a block into buf, of at least maxBlock bytes, and gives what was read.
+// block reads and verifies a block of at most left bytes. buf must hold maxBlock bytes.
 func block(r io.Reader, buf []byte, left int64) ([]byte, error) {
 	var head [8]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {

@@ -1,8 +1,9 @@
-// Package gallery owns the pictures of the instance's videos: it makes them when a live goes on the air or a replay appears,
-// takes those that people send, and finds them again. A video without one gets a drawn card, made when somebody asks.
+// Package gallery manages video thumbnails. It captures one when a stream goes live or a replay is
+// created, stores those that users upload, and serves them. A video without one gets a title card,
+// drawn on demand.
 //
-// It starts no goroutine but Run's caller's, which makes pictures one after the other. A picture that cannot be made is no
-// fault of the live: it is left out. It never looks inside a picture (see internal/media/poster).
+// Run captures thumbnails one at a time. A failure does not affect the stream. Package
+// internal/media/poster does the image processing.
 package gallery
 
 import (
@@ -26,44 +27,45 @@ import (
 )
 
 const (
-	// waiting is how many pictures may wait to be made: one for each live of a busy evening.
+	// waiting is the size of the capture queue, enough for every stream of a busy evening.
 	waiting = 64
-	// patience is how long a live may take to show its first whole segment.
+	// patience is the timeout for a stream's first complete segment.
 	patience = 15 * time.Second
-	// cards is how many drawn cards are kept, of some 40 KB each: several pages of a list.
+	// cards is the number of cached title cards, at about 40 KB each. It covers several pages of a
+	// list.
 	cards = 128
 	// recheckInterval is how often running streams that are not public are checked for a change.
 	recheckInterval = 2 * time.Second
 )
 
-// Catalog is what the gallery needs of the catalog.
+// Catalog is the part of the catalog that the gallery uses.
 type Catalog interface {
 	Video(ctx context.Context, ref string) (catalog.Video, error)
 	Cutoff(ctx context.Context, uuid string) (catalog.Cutoff, error)
 	UpdateVideo(ctx context.Context, uuid string, c catalog.VideoChange) (catalog.Video, error)
 }
 
-// Store keeps the bytes.
+// Store holds the image files.
 type Store interface {
 	PutPoster(uuid string, version int64, size blob.PosterSize, jpeg []byte) error
 	Poster(uuid string, version int64, size blob.PosterSize) (path string, err error)
 	RemovePosters(uuid string) error
 }
 
-// Streams finds what is on the air.
+// Streams looks up running streams.
 type Streams interface {
 	Stream(media.LiveID) (*live.Stream, bool)
 }
 
-// Clip is the start of what can be seen: an init segment and a segment that begins with a keyframe.
+// Clip is an init segment and a segment that starts with a keyframe.
 type Clip struct{ Init, Segment []byte }
 
-// Clips gives a clip of a replay, on whichever node its recording is.
+// Clips returns a clip of a replay from whichever node has its recording.
 type Clips interface {
 	Clip(ctx context.Context, v *catalog.Video) (Clip, error)
 }
 
-// Gallery is safe for concurrent use.
+// Gallery captures, stores and serves thumbnails. It is safe for concurrent use.
 type Gallery struct {
 	catalog Catalog
 	store   Store
@@ -80,7 +82,7 @@ type Gallery struct {
 	drawn map[string]poster.Set
 }
 
-// New makes a gallery.
+// New returns a Gallery.
 func New(c Catalog, s Store, streams Streams, clips Clips, box *sandbox.Sandbox, log *slog.Logger) *Gallery {
 	return &Gallery{
 		catalog: c, store: s, streams: streams, clips: clips, box: box, log: log,
@@ -93,7 +95,8 @@ func New(c Catalog, s Store, streams Streams, clips Clips, box *sandbox.Sandbox,
 // must be called before Get.
 func (g *Gallery) UseAccent(accent func() (color.RGBA, bool)) { g.accent = accent }
 
-// Want asks for a picture of a video that has none: a live that is going on the air, or a replay. It does not block.
+// Want queues the capture of a thumbnail for a starting stream or a replay, unless it has one. It
+// does not block.
 func (g *Gallery) Want(uuid string) {
 	select {
 	case g.wanted <- uuid:
@@ -102,7 +105,7 @@ func (g *Gallery) Want(uuid string) {
 	}
 }
 
-// Run makes pictures until ctx ends.
+// Run captures queued thumbnails until ctx ends.
 func (g *Gallery) Run(ctx context.Context) error {
 	postponed := map[string]bool{}
 	var recheck <-chan time.Time
@@ -162,14 +165,14 @@ func (g *Gallery) make(ctx context.Context, uuid string) error {
 		return err
 	}
 	if c.Segment == nil {
-		return nil // it has no pictures
+		return nil // audio only
 	}
 	set, err := poster.FromSegment(ctx, g.box, c.Init, c.Segment)
 	if err != nil {
 		return err
 	}
 	access, duration := v.Access, v.Duration
-	// Somebody may have chosen one meanwhile.
+	// A user may have uploaded a thumbnail meanwhile.
 	if v, err = g.catalog.Video(ctx, uuid); err != nil || v.Poster != 0 {
 		return err
 	}
@@ -207,7 +210,7 @@ func (g *Gallery) assign(ctx context.Context, uuid string, set poster.Set) error
 	return err
 }
 
-// first waits for the first whole segment of a live that begins with a keyframe.
+// first waits for a stream's first complete segment that starts with a keyframe.
 func (g *Gallery) first(ctx context.Context, id media.LiveID, running bool) (Clip, error) {
 	cutoff, err := g.catalog.Cutoff(ctx, string(id))
 	if err != nil {
@@ -237,7 +240,8 @@ func (g *Gallery) first(ctx context.Context, id media.LiveID, running bool) (Cli
 	}
 }
 
-// clipOf finds a segment to take a picture of; an empty clip and true if there will be none.
+// clipOf returns the window's first segment that is suitable for a thumbnail. done is false if
+// there is none yet. For an audio-only stream it returns an empty clip and true.
 func clipOf(w *live.Window) (c Clip, done bool) {
 	if w == nil {
 		return Clip{}, false
@@ -260,8 +264,8 @@ func clipOf(w *live.Window) (c Clip, done bool) {
 	return Clip{}, false
 }
 
-// Put keeps a JPEG or PNG that somebody sent, in both sizes, under a new version. The error is poster's if it is no such
-// picture.
+// Put stores an uploaded JPEG or PNG in both sizes, under a new version. For an invalid image it
+// returns package poster's error.
 func (g *Gallery) Put(uuid string, picture io.Reader) (version int64, err error) {
 	set, err := poster.FromImage(picture)
 	if err != nil {
@@ -271,7 +275,7 @@ func (g *Gallery) Put(uuid string, picture io.Reader) (version int64, err error)
 }
 
 func (g *Gallery) put(uuid string, set poster.Set) (version int64, err error) {
-	version = time.Now().UnixMilli() // names are cached for ever: a version never comes twice
+	version = time.Now().UnixMilli() // URLs are cached forever, so a version is never reused
 	err = errors.Join(
 		g.store.PutPoster(uuid, version, blob.Thumbnail, set.Miniature),
 		g.store.PutPoster(uuid, version, blob.Preview, set.Preview),
@@ -282,7 +286,8 @@ func (g *Gallery) put(uuid string, set poster.Set) (version int64, err error) {
 	return version, nil
 }
 
-// Get gives a version of a video's picture as JPEG; a drawn card if the version is 0 or gone.
+// Get returns a version of a video's thumbnail as a JPEG, or a title card if version is 0 or
+// unavailable.
 func (g *Gallery) Get(v *catalog.Video, version int64, preview bool) ([]byte, error) {
 	size := blob.Thumbnail
 	if preview {
@@ -317,7 +322,7 @@ func (g *Gallery) card(name, channel string) (poster.Set, error) {
 	if ok {
 		return set, nil
 	}
-	// Everybody asks for the card of a live that begins, in one moment: it is drawn once.
+	// When a stream starts, all viewers request its card at once. Draw it only once.
 	g.drawing.Lock()
 	defer g.drawing.Unlock()
 	g.mu.Lock()
@@ -336,7 +341,7 @@ func (g *Gallery) card(name, channel string) (poster.Set, error) {
 		if len(g.drawn) < cards {
 			break
 		}
-		delete(g.drawn, other) // any
+		delete(g.drawn, other) // evict an arbitrary card
 	}
 	g.drawn[key] = set
 	return set, nil

@@ -17,25 +17,25 @@ import (
 )
 
 const (
-	// dialFor bounds how long it takes to reach the server, headFor how long it thinks about a request.
+	// dialFor is the timeout for connecting, and headFor the timeout for the response header.
 	dialFor = 10 * time.Second
 	headFor = time.Minute
-	// stallFor is how long nothing may move within a request or an answer.
+	// stallFor is how long a transfer may make no progress.
 	stallFor = 30 * time.Second
 )
 
-// Bucket is a bucket, or what is under a prefix in one. Safe for concurrent use.
+// Bucket is an S3 bucket, or the objects under a prefix in one. It is safe for concurrent use.
 type Bucket struct {
 	core           *minio.Core
 	bucket, prefix string
 	secure         bool
-	part           int64 // size of the parts of large objects
+	part           int64 // part size for multipart uploads
 	transport      *http.Transport
 	redactor       *strings.Replacer // removes the keys from server messages
 	sent, received prometheus.Counter
 }
 
-// Open makes a Bucket. It asks the server nothing: Check does. Metrics are registered on reg.
+// Open returns a Bucket and registers its metrics with reg. It makes no request; see Check.
 func Open(cfg Config, reg prometheus.Registerer) (*Bucket, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("open S3 bucket: s3.%w", err)
@@ -51,7 +51,7 @@ func Open(cfg Config, reg prometheus.Registerer) (*Bucket, error) {
 		DialContext:         (&net.Dialer{Timeout: dialFor, KeepAlive: 15 * time.Second}).DialContext,
 		TLSHandshakeTimeout: dialFor, ResponseHeaderTimeout: headFor, ExpectContinueTimeout: time.Second,
 		MaxIdleConnsPerHost: 8, IdleConnTimeout: time.Minute,
-		DisableCompression: true, // a range is one of the bytes as they are
+		DisableCompression: true, // ranges must refer to the stored bytes
 	}
 	lookup := minio.BucketLookupDNS
 	if cfg.PathStyle {
@@ -72,16 +72,16 @@ func Open(cfg Config, reg prometheus.Registerer) (*Bucket, error) {
 	return b, nil
 }
 
-// Close lets go of connections that nobody uses.
+// Close closes idle connections.
 func (b *Bucket) Close() { b.transport.CloseIdleConnections() }
 
-// here lets requests out to one server alone.
+// here is a RoundTripper that allows requests only to the configured host and its subdomains.
 type here struct {
 	next http.RoundTripper
 	host string
 }
 
-// amazon is where the library turns to the region's own host names.
+// amazon is the domain within which the library switches to regional host names.
 const amazon = ".amazonaws.com"
 
 // RoundTrip implements http.RoundTripper.
@@ -96,7 +96,7 @@ func (h here) RoundTrip(r *http.Request) (*http.Response, error) {
 	return h.next.RoundTrip(r)
 }
 
-// request is one that ends when nothing moves.
+// request is a context that is canceled when the transfer stalls.
 type request struct {
 	context.Context
 	cancel context.CancelCauseFunc
@@ -106,12 +106,12 @@ type request struct {
 func begin(ctx context.Context) *request {
 	r := &request{}
 	r.Context, r.cancel = context.WithCancelCause(ctx)
-	// Before the first byte the server may think: the transport bounds that.
+	// The server may take longer before the first byte, which the transport limits.
 	r.stall = time.AfterFunc(dialFor+headFor, func() { r.cancel(ErrStalled) })
 	return r
 }
 
-// moves says that something has moved.
+// moves records progress and restarts the stall timer.
 func (r *request) moves() { r.stall.Reset(stallFor) }
 
 func (r *request) end() {
@@ -119,11 +119,11 @@ func (r *request) end() {
 	r.cancel(nil)
 }
 
-// Check says whether the bucket can be reached with these keys.
+// Check verifies that the bucket is reachable with the configured keys.
 func (b *Bucket) Check(ctx context.Context) error {
 	r := begin(ctx)
 	defer r.end()
-	// Not by HEAD, whose answer cannot say what is missing.
+	// A HEAD response would have no body to explain an error.
 	for o := range b.core.ListObjectsIter(r, b.bucket, minio.ListObjectsOptions{Prefix: b.prefix, MaxKeys: 1}) {
 		if o.Err != nil {
 			return fmt.Errorf("check S3 bucket: %w", b.explain(r, o.Err))
@@ -133,8 +133,8 @@ func (b *Bucket) Check(ctx context.Context) error {
 	return nil
 }
 
-// Get reads size bytes of an object from a place on. ErrNotFound if there is no such object; an object that ends before is an
-// error that wraps io.ErrUnexpectedEOF.
+// Get reads size bytes of an object, starting at offset. It returns ErrNotFound if the object does
+// not exist, and an error wrapping io.ErrUnexpectedEOF if it is too short.
 func (b *Bucket) Get(ctx context.Context, name string, offset, size int64) ([]byte, error) {
 	r := begin(ctx)
 	defer r.end()
@@ -171,7 +171,7 @@ func (b *Bucket) get(r *request, name string, offset, size int64) ([]byte, error
 	return data, nil
 }
 
-// Read reads an object whole. It may have limit bytes at most.
+// Read reads a whole object of at most limit bytes.
 func (b *Bucket) Read(ctx context.Context, name string, limit int64) ([]byte, error) {
 	r := begin(ctx)
 	defer r.end()
@@ -199,7 +199,7 @@ func (b *Bucket) read(r *request, name string, limit int64) ([]byte, error) {
 	return data, err
 }
 
-// moving notes that a transfer moves.
+// moving is a reader that reports its progress to a request.
 type moving struct {
 	io.Reader
 	request *request
@@ -211,8 +211,8 @@ func (m *moving) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// List tells of all objects whose names begin with a prefix, in the order of their names, with their sizes in bytes. An error
-// of each ends it.
+// List calls each for every object whose name starts with prefix, in order of name, with its size
+// in bytes. It stops if each returns an error.
 func (b *Bucket) List(ctx context.Context, prefix string, each func(name string, size int64) error) error {
 	r := begin(ctx)
 	defer r.end()
@@ -222,7 +222,7 @@ func (b *Bucket) List(ctx context.Context, prefix string, each func(name string,
 		}
 		r.moves()
 		if strings.HasSuffix(o.Key, "/") {
-			continue // what some servers make of a folder
+			continue // some servers list directories
 		}
 		if err := each(strings.TrimPrefix(o.Key, b.prefix), o.Size); err != nil {
 			return err
@@ -234,8 +234,9 @@ func (b *Bucket) List(ctx context.Context, prefix string, each func(name string,
 	return nil
 }
 
-// Remove removes all objects whose names begin with a prefix, and gives up what was being put there. It is no mistake if
-// there are none. It also deletes their versions, and returns ErrVersionsKept if only that is refused.
+// Remove deletes all objects whose names start with prefix, if there are any, and aborts their
+// multipart uploads. It also deletes their versions, and returns ErrVersionsKept if only that is
+// refused.
 func (b *Bucket) Remove(ctx context.Context, prefix string) error {
 	kept := b.removeVersions(ctx, prefix)
 	if kept != nil && !errors.Is(kept, ErrVersionsKept) {

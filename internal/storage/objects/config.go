@@ -9,18 +9,18 @@ import (
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 )
 
-// Config says where the bucket is. The zero value is none.
+// Config identifies a bucket. The zero value means that there is none.
 type Config struct {
 	Endpoint  string // http or https URL without a path; "" for no bucket
 	Bucket    string
 	Region    string // "" to ask the server for it
 	AccessKey string
-	SecretKey string // is shown nowhere
-	Prefix    string // in front of all names: "" or something that ends in a slash
-	PathStyle bool   // the bucket is named in the path, not in the host name
+	SecretKey string // never logged or shown
+	Prefix    string // prepended to all names; empty or ending in a slash
+	PathStyle bool   // put the bucket in the path instead of the host name
 }
 
-// Validate reports all mistakes at once; each begins with the key it is about.
+// Validate reports all errors in c. Each starts with the name of its key.
 func (c Config) Validate() error {
 	if c.Endpoint == "" {
 		if c.Bucket != "" || c.AccessKey != "" || c.SecretKey != "" {

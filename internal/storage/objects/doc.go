@@ -1,6 +1,6 @@
-// Package objects owns the way to a bucket of an S3-compatible object store: putting, resuming and verifying, reading by
-// ranges, listing and removing what is under a prefix, and what went wrong in words that a person can act on.
+// Package objects is a client for an S3-compatible bucket. It provides resumable, verified uploads,
+// range reads, listing and deletion by prefix, and errors that tell the operator what to do.
 //
-// Requests go to the configured endpoint alone: a redirect is an error. It starts no goroutine of its own, never tries again
-// by itself (whoever calls it knows when that is worth it), and never shows or logs a key.
+// Requests go only to the configured endpoint, and a redirect is an error. Retries are left to the
+// caller. Keys never appear in errors or logs.
 package objects

@@ -11,21 +11,21 @@ import (
 	"github.com/minio/minio-go/v7"
 )
 
-// Errors of a Bucket. Each says what to do.
+// Errors of a Bucket.
 var (
-	// ErrNotFound says that there is no such object. It is an fs.ErrNotExist.
+	// ErrNotFound means that the object does not exist. It wraps fs.ErrNotExist.
 	ErrNotFound = fmt.Errorf("S3 object not found: %w", fs.ErrNotExist)
-	// ErrNoBucket says that the configured bucket is not there.
+	// ErrNoBucket means that the configured bucket does not exist.
 	ErrNoBucket = errors.New("S3 bucket not found: create it or correct s3.bucket")
-	// ErrDenied says that the keys are wrong, or may not do what was asked.
+	// ErrDenied means that the keys are wrong or lack a permission.
 	ErrDenied = errors.New("S3 access denied: check s3.access_key, s3.secret_key, s3.region and the key's permissions on the bucket")
-	// ErrFull says that the server has no room.
+	// ErrFull means that the server is out of space or a quota is exceeded.
 	ErrFull = errors.New("S3 storage is full: free up space or raise the bucket's quota")
-	// ErrElsewhere says that the server pointed to another one.
+	// ErrElsewhere means that the server redirected the request.
 	ErrElsewhere = errors.New("S3 server returned a redirect, which is not followed: set s3.endpoint and s3.region to the bucket's location")
-	// ErrStalled says that nothing moved for a while.
+	// ErrStalled means that a transfer stopped making progress.
 	ErrStalled = errors.New("S3 request stalled")
-	// ErrDamaged says that what the server has is not what it was sent.
+	// ErrDamaged means that the stored object differs from what was uploaded.
 	ErrDamaged = errors.New("S3 object does not match the uploaded data")
 	// ErrVersionsKept means that objects were deleted, but the server refused to list or delete
 	// their versions.
@@ -68,7 +68,7 @@ func classify(r minio.ErrorResponse) error {
 	case minio.NoSuchBucket:
 		return ErrNoBucket
 	case minio.AccessDenied, "InvalidAccessKeyId", "SignatureDoesNotMatch", "AuthorizationHeaderMalformed", "InvalidRegion", "AllAccessDisabled",
-		"XAdminUserNotFound": // Versity's word for an unknown access key
+		"XAdminUserNotFound": // Versity's code for an unknown access key
 		return ErrDenied
 	case "QuotaExceeded", "XMinioStorageFull", "XMinioAdminBucketQuotaExceeded", "EntityTooLarge":
 		return ErrFull
@@ -88,7 +88,7 @@ func classify(r minio.ErrorResponse) error {
 	return nil
 }
 
-// clean bounds what a server says.
+// clean truncates a server's message and replaces all but printable ASCII.
 func clean(s string) string {
 	b := make([]byte, 0, min(len(s), 300))
 	for _, r := range []byte(s[:min(len(s), 300)]) {

@@ -16,19 +16,20 @@ import (
 )
 
 const (
-	// partSize is that of the parts in which a large object goes up, unless there would be more than mostParts: what is lost
-	// when the server goes away.
+	// partSize is the part size of multipart uploads, unless that would need more than mostParts.
+	// An interruption loses at most one part.
 	partSize = 16 << 20
-	// mostParts is below what S3 allows (10,000).
+	// mostParts is below S3's limit of 10,000.
 	mostParts = 9000
 )
 
-// contentType is that of all objects: nobody is to open them in a browser.
+// contentType is used for all objects, so that browsers do not render them.
 const contentType = "application/octet-stream"
 
-// Put puts the first size bytes of a source, and returns when the server has them and says that they are what was sent. A
-// large object goes in parts; what was there of it when an earlier Put of the same bytes broke off is not sent again, also
-// by another process. pace, which may be nil, is called for every few kilobytes, and ends the transfer with its error.
+// Put uploads the first size bytes of a source, and returns once the server has confirmed them. A
+// large object is sent in parts, skipping any that remain from an interrupted Put of the same
+// bytes, even in another process. If pace is not nil, it is called for every 64 KiB or less, and
+// can abort the transfer with an error.
 func (b *Bucket) Put(ctx context.Context, name string, from io.ReaderAt, size int64, pace func(ctx context.Context, n int) error) error {
 	p := &put{Bucket: b, key: b.prefix + name, from: from, size: size, pace: pace}
 	p.request = begin(ctx)
@@ -46,12 +47,12 @@ func (b *Bucket) Put(ctx context.Context, name string, from io.ReaderAt, size in
 	return nil
 }
 
-// PutBytes puts a small object.
+// PutBytes uploads a small object.
 func (b *Bucket) PutBytes(ctx context.Context, name string, data []byte) error {
 	return b.Put(ctx, name, bytes.NewReader(data), int64(len(data)), nil)
 }
 
-// put is an object on its way.
+// put is an upload in progress.
 type put struct {
 	*Bucket
 	request *request
@@ -59,12 +60,12 @@ type put struct {
 	from    io.ReaderAt
 	size    int64
 	pace    func(context.Context, int) error
-	failed  error // of the source or the pace, which the library would wrap beyond recognition
+	failed  error // from the source or pace; the library would obscure it
 }
 
-// send sends what is not there, and gives the entity tag that the object should have. The tag is
-// empty for a multipart upload, because servers compute it in different ways. There, the server
-// checks each part against its Content-MD5.
+// send uploads whatever is missing and returns the object's expected entity tag. The tag is empty
+// for a multipart upload, because servers compute it in different ways. There, the server checks
+// each part against its Content-MD5.
 func (p *put) send() (tag string, err error) {
 	part := max(p.part, (p.size/mostParts+1<<20)>>20<<20)
 	if p.size <= part {
@@ -102,12 +103,12 @@ func (p *put) send() (tag string, err error) {
 		}
 		parts = append(parts, minio.CompletePart{PartNumber: number, ETag: there.ETag})
 	}
-	p.request.stall.Reset(10 * headFor) // putting the parts together may take a while
+	p.request.stall.Reset(10 * headFor) // assembling the parts can be slow
 	_, err = p.core.CompleteMultipartUpload(p.request, p.bucket, p.key, id, parts, minio.PutObjectOptions{})
 	return "", err
 }
 
-// digest reads a part of the source and sums it up, so that the server can tell whether it got it.
+// digest returns the MD5 of a range of the source, with which the server verifies the upload.
 func (p *put) digest(at, size int64) ([]byte, error) {
 	h := md5.New()
 	n, err := io.Copy(h, &moving{Reader: io.NewSectionReader(p.from, at, size), request: p.request})
@@ -124,7 +125,8 @@ func (p *put) body(at, size int64) io.Reader {
 	return &body{put: p, from: io.NewSectionReader(p.from, at, size)}
 }
 
-// body is what goes out, at its pace. It cannot be rewound: the library would send it again by itself.
+// body is a paced request body. It is deliberately not seekable, or the library would retry on its
+// own.
 type body struct {
 	put  *put
 	from *io.SectionReader
@@ -144,12 +146,12 @@ func (b *body) Read(buf []byte) (int, error) {
 	b.put.request.moves()
 	b.put.sent.Add(float64(n))
 	if errors.Is(err, io.EOF) {
-		b.put.request.stall.Reset(dialFor + headFor) // the server's turn
+		b.put.request.stall.Reset(dialFor + headFor) // now wait for the response
 	}
 	return n, err
 }
 
-// broken finds the upload that an earlier Put of the object left, and its parts.
+// broken returns the ID and parts of the object's latest interrupted upload, if there is one.
 func (p *put) broken() (id string, have map[int]minio.ObjectPart, err error) {
 	all, err := p.uploads(p.request, p.key)
 	if err != nil {
@@ -164,7 +166,7 @@ func (p *put) broken() (id string, have map[int]minio.ObjectPart, err error) {
 	for marker := 0; ; {
 		some, err := p.core.ListObjectParts(p.request, p.bucket, p.key, last.UploadID, marker, 1000)
 		if errors.Is(p.explain(p.request, err), ErrNotFound) {
-			return "", nil, nil // it was given up just now
+			return "", nil, nil // it has just been aborted
 		}
 		if err != nil {
 			return "", nil, err
@@ -179,7 +181,7 @@ func (p *put) broken() (id string, have map[int]minio.ObjectPart, err error) {
 	}
 }
 
-// uploads lists the uploads that were begun and not ended, of keys that begin with a prefix.
+// uploads lists the incomplete multipart uploads whose keys start with prefix.
 func (b *Bucket) uploads(r *request, prefix string) (all []minio.ObjectMultipartInfo, err error) {
 	for key, id := "", ""; ; {
 		some, err := b.core.ListMultipartUploads(r, b.bucket, prefix, key, id, "", 1000)
@@ -194,8 +196,8 @@ func (b *Bucket) uploads(r *request, prefix string) (all []minio.ObjectMultipart
 	}
 }
 
-// verify asks what the server has: its size, and its sum where the server gives one of the kind that we know. With keys of
-// its own (SSE-KMS, SSE-C) a server's tags look the same and mean something else.
+// verify checks the stored object's size and, if its entity tag is an MD5, its checksum. With
+// SSE-KMS or SSE-C, the tag looks like an MD5 but is not one.
 func (p *put) verify(tag string) error {
 	o, err := p.core.StatObject(p.request, p.bucket, p.key, minio.StatObjectOptions{})
 	if err != nil {

@@ -6,40 +6,40 @@ import (
 	"math"
 )
 
-// assembly puts the chunks of a segment together to one fragment: moof and mdat, with one trun for each track, and the
-// samples track by track. A download has one for each segment, with a reference in sidx for each: players that seek, ffmpeg
-// among them, read one moof at a reference, and ffmpeg loses its way if a track has several trun boxes in it. Its memory is
-// used again.
+// assembly merges a segment's chunks into one fragment: a moof with one trun per track, and an mdat
+// with the samples track by track. A download has one fragment and one sidx reference per segment,
+// because seeking players such as ffmpeg read one moof per reference, and ffmpeg mishandles several
+// trun boxes in a track. An assembly reuses its buffers.
 type assembly struct {
 	tracks []assembled
-	chunks []placed // as they stand in mdat
-	head   []byte   // moof, and the header of mdat
-	size   int64    // of all
+	chunks []placed // in mdat order
+	head   []byte   // the moof and the mdat header
+	size   int64    // of the whole fragment
 }
 
-// assembled is what an assembly has of one track.
+// assembled is one track of an assembly.
 type assembled struct {
 	place   trackPlace
 	samples []timed
 	chunks  []placed
 }
 
-// timed is a sample with its time, as recorded.
+// timed is a sample with its recorded times.
 type timed struct {
 	fragmentSample
 	dts, end int64
-	before   bool // parameter sets stand before its bytes
+	before   bool // parameter sets precede its data
 }
 
-// placed is a chunk in an assembly.
+// placed is a chunk's location in the file and in an assembly.
 type placed struct {
-	src  int64 // of its samples in the file
-	out  int64 // of its samples, or what stands before them, from the start of the assembly
+	src  int64 // offset of its samples in the file
+	out  int64 // offset in the assembly, including any parameter sets
 	size int64 // of its samples
-	sets bool  // parameter sets stand before them
+	sets bool  // parameter sets precede the samples
 }
 
-// Sizes of what an assembly writes, in bytes.
+// Sizes in bytes of the boxes that an assembly writes.
 const (
 	mfhdBytes = boxHeader + 8
 	tfhdBytes = boxHeader + 12 // with a sample_description_index
@@ -49,14 +49,14 @@ const (
 	trunEach  = 16
 )
 
-// assemblySize is the size of the assemblies of segments that come to a tally: with so many tracks, and keyframes that get
-// so many bytes in front.
+// assemblySize returns the total size of the fragments for the segments counted in t, given the
+// number of tracks and the size of the parameter sets before each keyframe.
 func assemblySize(t tally, tracks, sets int) int64 {
 	each := int64(boxHeader + mfhdBytes + tracks*trafBytes + boxHeader)
 	return t.filled*each + t.samples*trunEach + t.payload + t.keys*int64(sets)
 }
 
-// read makes the assembly of a segment: it reads the heads of its chunks.
+// read builds the assembly of a segment from its chunks' headers.
 func (a *assembly) read(s *scanner, p *piece, e *entry) error {
 	a.begin(p)
 	var found tally
@@ -85,7 +85,7 @@ func (a *assembly) read(s *scanner, p *piece, e *entry) error {
 	return a.write(p, e)
 }
 
-// begin forgets the segment before.
+// begin resets the assembly for a new segment.
 func (a *assembly) begin(p *piece) {
 	if len(a.tracks) != len(p.places) {
 		a.tracks = make([]assembled, len(p.places))
@@ -96,7 +96,8 @@ func (a *assembly) begin(p *piece) {
 	}
 }
 
-// take adds a chunk whose samples are at a place in the file. key says that it is one of those that may get sets.
+// take adds a chunk whose samples are at offset src in the file. key reports whether it is a video
+// keyframe, which gets parameter sets if sets is true.
 func (a *assembly) take(c *scanned, src int64, sets bool) (key bool, err error) {
 	for i := range a.tracks {
 		t := &a.tracks[i]
@@ -121,7 +122,7 @@ func (a *assembly) take(c *scanned, src int64, sets bool) (key bool, err error) 
 	return false, fmt.Errorf("chunk refers to track %d, which is not in the init segment: %w", c.track, ErrDamaged)
 }
 
-// write writes the head, and places the chunks.
+// write generates a.head and computes the chunks' offsets.
 func (a *assembly) write(p *piece, e *entry) error {
 	moof := int64(boxHeader + mfhdBytes)
 	for i := range a.tracks {
@@ -153,8 +154,8 @@ func (a *assembly) write(p *piece, e *entry) error {
 	return nil
 }
 
-// traf writes what a track has, whose samples begin at a place in the assembly. A track that has nothing leaves its room
-// empty, so that the size does not depend on it.
+// traf appends the track's traf box, for samples that start at offset at in the assembly. An empty
+// track gets a free box of the same size, so that the total size stays predictable.
 func (t *assembled) traf(b []byte, p *piece, at int64) ([]byte, error) {
 	if len(t.samples) == 0 {
 		b = openBox(b, trafBytes, "free")
@@ -178,7 +179,7 @@ func (t *assembled) traf(b []byte, p *piece, at int64) ([]byte, error) {
 	b = put(b, 1<<24|trunDataOffset|trunDuration|trunSize|trunFlags|trunOffset, uint32(len(t.samples)), uint32(at))
 	for i := range t.samples {
 		s := &t.samples[i]
-		// A sample lasts until the next begins: what is between two chunks, or is rounded, is not lost.
+		// Each sample lasts until the next starts, which absorbs gaps between chunks and rounding.
 		end := time(s.end)
 		if i+1 < len(t.samples) {
 			end = time(t.samples[i+1].dts)
@@ -195,12 +196,12 @@ func (t *assembled) traf(b []byte, p *piece, at int64) ([]byte, error) {
 	return b, nil
 }
 
-// openBox appends the header of a box.
+// openBox appends a box header.
 func openBox(b []byte, size int64, name string) []byte {
 	return append(binary.BigEndian.AppendUint32(b, uint32(size)), name...)
 }
 
-// put appends 32-bit fields.
+// put appends big-endian 32-bit fields.
 func put(b []byte, fields ...uint32) []byte {
 	for _, v := range fields {
 		b = binary.BigEndian.AppendUint32(b, v)

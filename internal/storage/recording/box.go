@@ -7,16 +7,16 @@ import (
 
 const boxHeader = 8
 
-// box is one box of an MP4 (ISO/IEC 14496-12, section 4.2) in memory.
+// box is an MP4 box in memory (ISO/IEC 14496-12, section 4.2).
 type box struct {
 	name string
-	all  []byte // with its header
+	all  []byte // including the header
 }
 
 func (b box) body() []byte { return b.all[boxHeader:] }
 
-// boxes splits bytes into boxes. Boxes with 64-bit sizes and boxes up to the end of the file are not taken: nothing of ours
-// has them.
+// boxes splits b into boxes. It rejects 64-bit sizes and boxes that extend to the end of the file,
+// which Shoal never writes.
 func boxes(b []byte) ([]box, error) {
 	var all []box
 	for len(b) > 0 {
@@ -33,7 +33,7 @@ func boxes(b []byte) ([]box, error) {
 	return all, nil
 }
 
-// boxTop reads the header of a box: its size with the header, and its name.
+// boxTop parses a box header. The size includes the header.
 func boxTop(b []byte) (size int64, name string, err error) {
 	if len(b) < boxHeader {
 		return 0, "", fmt.Errorf("truncated box header (%d bytes): %w", len(b), ErrDamaged)
@@ -45,7 +45,7 @@ func boxTop(b []byte) (size int64, name string, err error) {
 	return size, name, nil
 }
 
-// child finds the first box of a name.
+// child returns the first box with the given name.
 func child(all []box, name string) (box, error) {
 	for _, b := range all {
 		if b.name == name {
@@ -55,7 +55,7 @@ func child(all []box, name string) (box, error) {
 	return box{}, fmt.Errorf("missing box %q: %w", name, ErrDamaged)
 }
 
-// descend finds a box by the names on the way to it.
+// descend returns the nested box at the given path of names.
 func descend(b []byte, names ...string) (box, error) {
 	var found box
 	for _, name := range names {
@@ -71,7 +71,7 @@ func descend(b []byte, names ...string) (box, error) {
 	return found, nil
 }
 
-// wrap puts a box around bytes.
+// wrap returns a box that contains the concatenation of body.
 func wrap(name string, body ...[]byte) []byte {
 	n := boxHeader
 	for _, b := range body {

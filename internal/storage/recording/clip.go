@@ -5,11 +5,11 @@ import (
 	"io"
 )
 
-// clipTries is how many segments Clip looks at for one that begins with a keyframe.
+// clipTries is the number of segments that Clip searches for a keyframe.
 const clipTries = 30
 
-// Clip gives the init segment of a run, and the first segment from a place on that begins with a keyframe: nil if there is
-// none near.
+// Clip returns a run's init segment and its first segment, at or after position from, that starts
+// with a keyframe. Both are nil if there is none nearby.
 func (r *Recording) Clip(run Run, from int) (init, segment []byte, err error) {
 	segments, err := r.Segments(run, from, min(from+clipTries, r.Len(run)))
 	if err != nil {

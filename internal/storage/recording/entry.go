@@ -8,23 +8,23 @@ import (
 	"time"
 )
 
-// entry is what the index says of a segment, and of all before it in its run: so the last one tells of the whole run, and
-// any one is found and placed in a download without reading the others.
+// entry is a segment's index record. It includes running totals, so the last entry describes the
+// whole run, and any segment can be located in a download without reading the others.
 type entry struct {
 	Segment
 	own  tally         // of the segment; own.filled is 1, or 0 for a gap
-	past tally         // of all segments of the run before it
+	past tally         // of all earlier segments in the run
 	low  time.Duration // lowest decode time of the run so far
-	high time.Duration // furthest end of a chunk of the run so far, with Run.overhang
-	peak uint32        // bit/s of the segment of the run so far with the highest rate
+	high time.Duration // latest end of a chunk in the run so far, including Run.overhang
+	peak uint32        // highest bit rate of a segment in the run so far, in bit/s
 }
 
-// tally counts what the size of a download depends on.
+// tally holds the counts that determine a download's size.
 type tally struct {
 	payload int64 // bytes of samples
 	samples int64
 	chunks  int64
-	keys    int64 // video chunks that a decoder may start at
+	keys    int64 // video chunks that start with a keyframe
 	filled  int64 // segments that are not gaps
 }
 
@@ -32,15 +32,15 @@ func (t tally) plus(o tally) tally {
 	return tally{t.payload + o.payload, t.samples + o.samples, t.chunks + o.chunks, t.keys + o.keys, t.filled + o.filled}
 }
 
-// Layout of an entry, little-endian:
+// Layout of an entry, little-endian, with offsets and field sizes in bytes:
 //
-//	  0  8 each  Number, Offset, Size, Start, Duration, Date (ns since 1970), low, high
-//	 64  8 each  of the segments before: payload, samples
-//	 80  4 each  of the segments before: chunks, keys, filled
-//	 92  4 each  of the segment: payload, samples, Chunks, keys
+//	0    8 each  Number, Offset, Size, Start, Duration, Date (Unix nanoseconds), low, high
+//	64   8 each  earlier segments: payload, samples
+//	80   4 each  earlier segments: chunks, keys, filled
+//	92   4 each  this segment: payload, samples, Chunks, keys
 //	108  4 each  peak, flags, 0, 0
-//	124 32       SHA-256 of the segment's bytes
-//	156  4       CRC-32C of all this and of the entry's own position, so that an old block in a wrong place is seen
+//	124  32      SHA-256 of the segment's bytes
+//	156  4       CRC-32C of the above and the entry's position, which detects a misplaced block
 const (
 	entrySize = 160
 	entryHash = 124
@@ -50,8 +50,8 @@ const (
 	flagIndependent   = 1 << 1
 )
 
-// What a segment may have at most: ten times what a segment of 2.5 s has at 120 pictures a second. A download holds as
-// much in memory.
+// Limits per segment, which bound a download's memory use. They are over ten times what 2.5 s at
+// 120 fps needs.
 const (
 	maxChunks  = 8 << 10
 	maxSamples = 16 << 10
@@ -59,10 +59,10 @@ const (
 
 func (e *entry) end() int64 { return e.Offset + e.Size }
 
-// total counts the run up to the end of the segment.
+// total returns the run's tally up to and including this segment.
 func (e *entry) total() tally { return e.past.plus(e.own) }
 
-// append writes the entry for position i.
+// append appends the encoding of the entry for position i.
 func (e *entry) append(dst []byte, i int) []byte {
 	at := len(dst)
 	le := binary.LittleEndian
@@ -95,7 +95,7 @@ func checksum(b []byte, i int) uint32 {
 	return crc32.Update(crc32.Checksum(b[:entryCRC], castagnoli), castagnoli, at[:])
 }
 
-// parseEntry reads the entry at position i of a run. The error wraps ErrDamaged.
+// parseEntry decodes and validates the entry at position i of a run. Errors wrap ErrDamaged.
 func parseEntry(b []byte, i int, r *Run) (entry, error) {
 	le := binary.LittleEndian
 	if len(b) < entrySize || le.Uint32(b[entryCRC:]) != checksum(b, i) {
@@ -124,13 +124,13 @@ func parseEntry(b []byte, i int, r *Run) (entry, error) {
 	return e, nil
 }
 
-// possible says whether the numbers are in bounds. A checksum protects from accidents, not from lies, and they are
-// computed with.
+// possible reports whether the entry's values are in range, and thus safe to compute with. The
+// checksum does not protect against a crafted file.
 func (e *entry) possible() bool {
 	const far = math.MaxInt64 / 4
 	within := func(n, limit int64) bool { return n >= 0 && n <= limit }
 	times := e.Duration >= 0 && e.Duration <= time.Hour && abs(e.Start) <= far && abs(e.low) <= far && abs(e.high) <= far && e.low <= e.high
-	place := within(e.Offset, far) && within(e.Size, math.MaxInt32) // a reference in sidx has 31 bits
+	place := within(e.Offset, far) && within(e.Size, math.MaxInt32) // a sidx reference has 31 bits
 	own := within(e.own.chunks, min(maxChunks, e.Size/minChunk)) && within(e.own.samples, maxSamples) && e.own.samples >= e.own.chunks &&
 		within(e.own.keys, e.own.chunks) && within(e.own.payload, e.Size-e.own.chunks*minChunk) && (e.own.chunks == 0) == (e.Size == 0)
 	past := within(e.past.payload, e.Offset) && within(e.past.samples, e.Offset) && within(e.past.chunks, e.past.samples) &&
@@ -140,9 +140,11 @@ func (e *entry) possible() bool {
 
 func abs(d time.Duration) time.Duration { return max(d, -d) }
 
-// follow sets what the entry says of the run so far; low and high are those of its own chunks.
+// follow computes the running totals from the previous entry, which may be nil. On entry, e.low and
+// e.high must cover the segment's own chunks.
 func (e *entry) follow(last *entry) {
-	if d := e.Duration.Seconds(); e.Duration >= time.Second { // shorter ones say little about the rate
+	// the rate of shorter segments is unreliable
+	if d := e.Duration.Seconds(); e.Duration >= time.Second {
 		e.peak = uint32(min(float64(e.Size)*8/d, math.MaxUint32))
 	}
 	if e.own.filled = 1; e.Size == 0 {

@@ -6,19 +6,20 @@ import (
 	"path/filepath"
 )
 
-// Far is where the media of a recording is that has nothing but its indexes in its folder.
+// Far provides the media of a recording whose directory contains only the indexes.
 type Far interface {
-	// Open opens the file of a run.
+	// Open opens a run's media file.
 	Open(run string) (Media, error)
 }
 
-// Media is the file of a run, to be read from any place.
+// Media is a run's media file, open for random access.
 type Media interface {
 	io.ReaderAt
 	io.Closer
 }
 
-// OpenFar opens a recording whose media is elsewhere: its folder has the indexes alone. All but File reads it like any other.
+// OpenFar opens a recording whose indexes are in dir and whose media is remote. All methods except
+// File work as for a local recording.
 func OpenFar(dir string, far Far) (*Recording, error) {
 	r := &Recording{dir: dir, far: far, known: map[string]Run{}}
 	if err := r.refresh(); err != nil {
@@ -27,10 +28,10 @@ func OpenFar(dir string, far Far) (*Recording, error) {
 	return r, nil
 }
 
-// Far says whether the media is elsewhere.
+// Far reports whether the media is remote.
 func (r *Recording) Far() bool { return r.far != nil }
 
-// Media opens the file of a run, wherever it is; the caller closes it.
+// Media opens a run's local or remote media file. The caller must close it.
 func (r *Recording) Media(run Run) (Media, error) { return openMedia(r.dir, r.far, run.Name) }
 
 func openMedia(dir string, far Far, run string) (Media, error) {

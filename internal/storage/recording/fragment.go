@@ -6,7 +6,8 @@ import (
 	"math"
 )
 
-// Flags of the boxes (ISO/IEC 14496-12, sections 8.8.7 and 8.8.8), and of samples (8.8.3.1).
+// Flags of the tfhd and trun boxes and of samples (ISO/IEC 14496-12, sections 8.8.7, 8.8.8 and
+// 8.8.3.1).
 const (
 	tfhdBaseOffset  = 0x000001
 	tfhdDescription = 0x000002
@@ -25,27 +26,27 @@ const (
 	nonSync = 0x010000
 )
 
-// Sizes of a moof, in bytes. The least that a chunk can have is a moof with all its boxes, and an empty mdat; the most
-// is far more than 100 ms of audio or one picture takes.
+// Size limits in bytes. The smallest chunk is a moof with its required boxes and an empty mdat.
+// maxMoof is far more than one video frame or 100 ms of audio needs.
 const (
 	minMoof  = boxHeader + 16 + boxHeader + 16 + 20 + 20
 	minChunk = minMoof + boxHeader
 	maxMoof  = 64 << 10
 )
 
-// fragment is what the moof of a chunk says: of one track, in one run of samples, as segmenter/cmaf writes it.
+// fragment is a chunk's parsed moof. It has one track and one trun, as segmenter/cmaf writes it.
 type fragment struct {
 	track       uint32
 	dts         int64
 	duration    int64 // of all samples, in the track's timescale
 	payload     int64 // bytes of all samples
 	samples     int
-	independent bool // a decoder may start at the first sample
+	independent bool // the first sample is a sync sample
 
-	// of all samples, where trun does not say it of each
+	// Defaults for sample fields that trun omits.
 	each, size, flags, first uint32
 	has                      uint32 // flags of trun
-	list                     []byte // the samples' fields in trun; shared with what was parsed
+	list                     []byte // trun's per-sample fields; aliases the input
 }
 
 // fragmentSample is one sample of a fragment.
@@ -56,7 +57,7 @@ type fragmentSample struct {
 
 var errLayout = fmt.Errorf("unexpected chunk layout: %w", ErrDamaged)
 
-// parseFragment reads a moof. What it returns shares the memory of b. The error wraps ErrDamaged.
+// parseFragment parses a moof. The result aliases b. Errors wrap ErrDamaged.
 func parseFragment(b []byte) (f fragment, err error) {
 	if err := f.read(b); err != nil {
 		return fragment{}, fmt.Errorf("read moof: %w", err)
@@ -65,7 +66,7 @@ func parseFragment(b []byte) (f fragment, err error) {
 }
 
 func (f *fragment) read(b []byte) error {
-	// moof{mfhd traf{tfhd tfdt trun}}, and nothing else: that is what can be handed out with other numbers.
+	// Accept only moof{mfhd traf{tfhd tfdt trun}}, the layout that a download can rewrite.
 	if len(b) < minMoof || string(b[4:8]) != "moof" || string(b[12:16]) != "mfhd" || string(b[28:32]) != "traf" {
 		return errLayout
 	}
@@ -90,7 +91,7 @@ func (f *fragment) read(b []byte) error {
 	return f.run(trun, len(b))
 }
 
-// cutBox gives the box at the start of b if it has a name; nil if it has not.
+// cutBox returns the box at the start of b, or nil if it is malformed or has another name.
 func cutBox(b []byte, name string) []byte {
 	if len(b) < boxHeader || string(b[4:boxHeader]) != name {
 		return nil
@@ -102,7 +103,7 @@ func cutBox(b []byte, name string) []byte {
 	return b[:size]
 }
 
-// header reads tfhd.
+// header parses the tfhd box.
 func (f *fragment) header(b []byte) error {
 	if len(b) < 16 {
 		return errLayout
@@ -132,7 +133,7 @@ func (f *fragment) header(b []byte) error {
 	return nil
 }
 
-// run reads trun, and sums up the samples. Their bytes begin right behind the moof and the header of mdat.
+// run parses the trun box and totals the samples, whose data must directly follow the mdat header.
 func (f *fragment) run(b []byte, moof int) error {
 	if len(b) < 20 {
 		return errLayout
@@ -162,7 +163,7 @@ func (f *fragment) run(b []byte, moof int) error {
 	return nil
 }
 
-// stride is how many bytes trun has for each sample.
+// stride returns the number of bytes per sample in trun.
 func (f *fragment) stride() int {
 	n := 0
 	for _, field := range [...]uint32{trunDuration, trunSize, trunFlags, trunOffset} {
@@ -173,7 +174,7 @@ func (f *fragment) stride() int {
 	return n
 }
 
-// sample is one of the samples.
+// sample returns sample i, with defaults applied.
 func (f *fragment) sample(i int) fragmentSample {
 	s := fragmentSample{duration: f.each, size: f.size, flags: f.flags}
 	if i == 0 {
@@ -194,7 +195,7 @@ func (f *fragment) sample(i int) fragmentSample {
 	return s
 }
 
-// scale converts ticks of one timescale to another's, rounding towards zero.
+// scale converts ticks from one timescale to another, rounding toward zero.
 func scale(n int64, from, to uint32) int64 {
 	if from == to || from == 0 {
 		return n

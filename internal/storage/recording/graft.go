@@ -10,16 +10,16 @@ import (
 	"path/filepath"
 )
 
-// Graft puts a Piece together in a folder beside the recording that lacks it, and goes on where one before it was broken
-// off. Not safe for concurrent use.
+// Graft receives a Piece into a staging directory, and resumes an interrupted transfer. It is not
+// safe for concurrent use.
 type Graft struct {
 	piece  *Piece
 	beside string
 	f      *os.File
-	at     int64 // bytes that are there
+	at     int64 // bytes received so far
 }
 
-// OpenGraft begins a piece in a folder, which is made if it is not there, or goes on with it.
+// OpenGraft starts or resumes receiving p in the directory beside, which it creates if necessary.
 func OpenGraft(beside string, p *Piece) (*Graft, error) {
 	if err := os.MkdirAll(beside, 0o750); err != nil {
 		return nil, fmt.Errorf("create recording staging directory: %w", err)
@@ -31,7 +31,7 @@ func OpenGraft(beside string, p *Piece) (*Graft, error) {
 	g := &Graft{piece: p, beside: beside, f: f}
 	info, err := f.Stat()
 	if err == nil {
-		if g.at = info.Size(); g.at > p.Bytes() { // of another plan
+		if g.at = info.Size(); g.at > p.Bytes() { // left over from a different piece
 			g.at = 0
 			err = f.Truncate(0)
 		}
@@ -42,10 +42,10 @@ func OpenGraft(beside string, p *Piece) (*Graft, error) {
 	return g, nil
 }
 
-// At is how many bytes of the piece are there.
+// At returns the number of bytes received so far.
 func (g *Graft) At() int64 { return g.at }
 
-// Write takes the bytes that follow. It fails if they are more than the piece has.
+// Write appends b. It fails if that would exceed the piece's size.
 func (g *Graft) Write(b []byte) (int, error) {
 	if int64(len(b)) > g.piece.Bytes()-g.at {
 		return 0, fmt.Errorf("piece %s: data exceeds the declared size: %w", g.piece.Run.Name, ErrDamaged)
@@ -58,12 +58,13 @@ func (g *Graft) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// Close lets go of the file. What is there stays, for the next Graft of the piece.
+// Close closes the file and keeps its contents, so that the transfer can resume.
 func (g *Graft) Close() error { return g.f.Close() }
 
-// Finish looks whether the media is what the other recording's index says, writes the piece's own index, and brings both
-// into the recording in a folder, which is made if it is not there: the index last, so that after a crash a run is there
-// or is not. It closes the graft. If the bytes are wrong the piece is thrown away, and the error wraps ErrDamaged.
+// Finish verifies the media against the source's index, writes the piece's own index, and moves
+// both into the recording in dir, which it creates if necessary. The index moves last, so the run
+// appears atomically. Finish closes the graft. If verification fails, the piece is discarded and
+// the error wraps ErrDamaged.
 func (g *Graft) Finish(dir string) error {
 	name := g.piece.Run.Name
 	path := filepath.Join(g.beside, name)
@@ -71,7 +72,7 @@ func (g *Graft) Finish(dir string) error {
 	err = errors.Join(err, g.f.Close())
 	if err == nil {
 		if err = os.MkdirAll(dir, 0o750); err == nil {
-			// A file of the name without an index, or with a worse one, begins with the same bytes.
+			// An existing file of this name starts with the same bytes, so it is safe to replace.
 			err = os.Rename(path+mediaExt, filepath.Join(dir, name+mediaExt))
 		}
 		if err == nil {
@@ -90,7 +91,7 @@ func (g *Graft) Finish(dir string) error {
 	return nil
 }
 
-// remove deletes a file that may not be there.
+// remove deletes a file if it exists.
 func remove(path string) error {
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -98,7 +99,7 @@ func remove(path string) error {
 	return nil
 }
 
-// index writes the index of what is there.
+// index verifies the received media and writes its index to path.
 func (g *Graft) index(path string) (err error) {
 	p := g.piece
 	if g.at != p.Bytes() {
@@ -125,7 +126,7 @@ func (g *Graft) index(path string) (err error) {
 	for i := range p.entries {
 		e := p.entries[i]
 		e.Offset -= shift
-		e.past, e.peak = tally{}, 0 // they are of the run that the entry is from
+		e.past, e.peak = tally{}, 0 // these refer to the source's run
 		if err := w.look(s, &e); err != nil {
 			return err
 		}
@@ -137,7 +138,7 @@ func (g *Graft) index(path string) (err error) {
 	return w.Sync()
 }
 
-// look checks the media of an entry, and says in it from when to when its chunks last.
+// look verifies an entry's media, and sets e.low and e.high from its chunks.
 func (w *Writer) look(s *scanner, e *entry) error {
 	if err := w.check(s, e); err != nil {
 		return err
@@ -157,7 +158,7 @@ func (w *Writer) look(s *scanner, e *entry) error {
 	return nil
 }
 
-// checkInit looks whether a file begins with an init segment of a size.
+// checkInit verifies that f starts with an init segment of the given size.
 func checkInit(f *os.File, size int64) error {
 	b, err := readInto(f, 0, size)
 	if err != nil {
@@ -173,7 +174,7 @@ func checkInit(f *os.File, size int64) error {
 	return nil
 }
 
-// Apply makes a merge's cuts in the recording in a folder. Its pieces must be there.
+// Apply makes the merge's cuts to the recording in dir. Its pieces must already have been added.
 func (m *Merge) Apply(dir string) error {
 	for _, c := range m.Cuts {
 		if err := cut(dir, &c.Run, c.N); err != nil {

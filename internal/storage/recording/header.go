@@ -9,27 +9,28 @@ import (
 	"math"
 )
 
-// ErrDamaged says that a file of a recording does not hold what it should.
+// ErrDamaged means that a recording's file is corrupt.
 var ErrDamaged = errors.New("corrupt recording")
 
-// The index begins with a header of one block, so that entries are appended to a page of their own:
+// An index starts with a header that fills one block, so that appending entries never rewrites it.
+// Offsets and sizes in bytes:
 //
 //	0   8  magic and version
 //	8   4  length of the description
 //	12  4  CRC-32C of the description
-//	16  …  description: a Run as JSON, then zeros
+//	16  …  description: a Run as JSON, padded with zeros
 const (
 	magic      = "ShoalIX\x02"
 	headerSize = 4096
 	headerTop  = 16
 )
 
-// maxInit bounds an init segment: ours have 1 to 2 KB.
+// maxInit is the maximum size of an init segment. Shoal's are 1 to 2 KB.
 const maxInit = 1 << 20
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// appendHeader writes the header of an index.
+// appendHeader appends the index header for r.
 func appendHeader(dst []byte, r *Run) ([]byte, error) {
 	text, err := json.Marshal(r)
 	if err != nil {
@@ -46,7 +47,7 @@ func appendHeader(dst []byte, r *Run) ([]byte, error) {
 	return append(dst, make([]byte, at+headerSize-len(dst))...), nil
 }
 
-// parseHeader reads the header of the index of a run with the given name. The error wraps ErrDamaged.
+// parseHeader decodes and validates the index header of the named run. Errors wrap ErrDamaged.
 func parseHeader(b []byte, name Name) (Run, error) {
 	var r Run
 	if len(b) < headerSize || string(b[:8]) != magic {
@@ -73,7 +74,7 @@ func parseHeader(b []byte, name Name) (Run, error) {
 	return r, nil
 }
 
-// check says what cannot be in a run's description.
+// check validates a run's description.
 func (r *Run) check() error {
 	if r.InitSize < 16 || r.InitSize > maxInit {
 		return fmt.Errorf("invalid init segment size %d", r.InitSize)

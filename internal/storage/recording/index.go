@@ -14,10 +14,10 @@ import (
 type index struct {
 	run Run
 	f   *os.File
-	n   int // entries, when it was opened or asked last
+	n   int // number of entries at the last call to count
 }
 
-// readHeader reads the header of an open index.
+// readHeader reads and validates an index header.
 func readHeader(f io.ReaderAt, name Name) (Run, error) {
 	b := make([]byte, headerSize)
 	if n, err := f.ReadAt(b, 0); err != nil && !errors.Is(err, io.EOF) {
@@ -28,7 +28,7 @@ func readHeader(f io.ReaderAt, name Name) (Run, error) {
 	return parseHeader(b, name)
 }
 
-// openIndex opens the index of a run whose header is known.
+// openIndex opens the index of a run whose header has already been read.
 func openIndex(dir string, run *Run) (*index, error) {
 	name := run.Name
 	if run.cut != nil {
@@ -47,7 +47,7 @@ func openIndex(dir string, run *Run) (*index, error) {
 
 func (x *index) close() { _ = x.f.Close() }
 
-// count finds how many whole entries there are. The one that is being written does not count.
+// count sets x.n to the number of complete entries.
 func (x *index) count() error {
 	if x.run.cut != nil {
 		x.n = x.run.cut.n
@@ -62,7 +62,7 @@ func (x *index) count() error {
 		return nil
 	}
 	if _, err := x.at(x.n - 1); errors.Is(err, ErrDamaged) {
-		x.n-- // half of it was there when we looked; if there is more damage than that, whoever reads it is told
+		x.n-- // still being written; readers report any other damage
 	} else if err != nil {
 		return err
 	}
@@ -95,7 +95,7 @@ func (x *index) parse(b []byte, i int) (entry, error) {
 	return parseEntry(b, i, &x.run)
 }
 
-// last reads the last entry; ok is false if there is none.
+// last reads the last entry. ok is false if there is none.
 func (x *index) last() (e entry, ok bool, err error) {
 	if x.n == 0 {
 		return e, false, nil
@@ -104,7 +104,7 @@ func (x *index) last() (e entry, ok bool, err error) {
 	return e, err == nil, err
 }
 
-// slice reads the entries from up to, but without, to.
+// slice reads the entries in the range [from, to).
 func (x *index) slice(from, to int) ([]entry, error) {
 	if from >= to {
 		return nil, nil
@@ -127,7 +127,7 @@ func (x *index) slice(from, to int) ([]entry, error) {
 	return all, nil
 }
 
-// search finds the first entry before n for which f holds, n if there is none. f must hold for all that follow.
+// search is like sort.Search over the first n entries.
 func (x *index) search(n int, f func(*entry) bool) (int, error) {
 	var failed error
 	i := sort.Search(n, func(i int) bool {

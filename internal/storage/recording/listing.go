@@ -11,17 +11,18 @@ import (
 	"shoal/internal/media"
 )
 
-// MaxListing is how long the text of a Listing may be, in bytes: the index of six days.
+// MaxListing is the maximum size of an encoded Listing in bytes. It holds about 200,000 segments.
 const MaxListing = 32 << 20
 
-// Listing is the index of a run, apart from its media: what another node must know to tell what it lacks. Immutable.
+// Listing is a run's index without its media, from which another node can tell which segments it
+// lacks. It is immutable.
 type Listing struct {
 	Run     Run
 	entries []entry
 }
 
-// Listings reads the indexes of all runs. A run that has no segment yet is left out, and one whose index does not hold
-// what it should is as good as not there: damaged counts those.
+// Listings reads the indexes of all runs. It skips empty runs, and skips and counts those with a
+// corrupt index.
 func (r *Recording) Listings() (all []Listing, damaged int, err error) {
 	for _, id := range r.Renditions() {
 		for _, run := range r.Runs(id) {
@@ -41,7 +42,7 @@ func (r *Recording) Listings() (all []Listing, damaged int, err error) {
 	return all, damaged, nil
 }
 
-// Listing reads the index of a run. It has no segment if the run has none.
+// Listing reads the index of the named run, which may be empty.
 func (r *Recording) Listing(name string) (Listing, error) {
 	run, ok := r.Run(name)
 	if !ok {
@@ -60,7 +61,8 @@ func (r *Recording) listing(run Run) (Listing, error) {
 	return Listing{run, entries}, err
 }
 
-// ParseListing reads what Append writes: what another node says. The error wraps ErrDamaged.
+// ParseListing decodes and validates the output of Append, as received from another node. Errors
+// wrap ErrDamaged.
 func ParseListing(name string, b []byte) (Listing, error) {
 	n, ok := ParseName(name)
 	if !ok || len(b) > MaxListing {
@@ -88,7 +90,7 @@ func ParseListing(name string, b []byte) (Listing, error) {
 	return l, nil
 }
 
-// Append writes the listing as ParseListing reads it: the index file of the run.
+// Append appends the listing to dst, in the format of an index file.
 func (l *Listing) Append(dst []byte) ([]byte, error) {
 	dst, err := appendHeader(dst, &l.Run)
 	if err != nil {
@@ -100,10 +102,10 @@ func (l *Listing) Append(dst []byte) ([]byte, error) {
 	return dst, nil
 }
 
-// Len is how many segments it lists.
+// Len returns the number of segments.
 func (l *Listing) Len() int { return len(l.entries) }
 
-// Bytes is how long the run's file is up to the last segment.
+// Bytes returns the size of the run's media file, up to the end of the last segment.
 func (l *Listing) Bytes() int64 {
 	if len(l.entries) == 0 {
 		return l.Run.InitSize
@@ -111,7 +113,7 @@ func (l *Listing) Bytes() int64 {
 	return l.entries[len(l.entries)-1].end()
 }
 
-// Sum tells a listing from others of the same run.
+// Sum returns a checksum of the entries, for comparing listings of the same run.
 func (l *Listing) Sum() uint32 {
 	var b []byte
 	sum := uint32(0)
@@ -122,7 +124,7 @@ func (l *Listing) Sum() uint32 {
 	return sum
 }
 
-// SummaryOf sums up listings as Recording.Summary does what is on disk. Bytes are those of media and indexes.
+// SummaryOf is like Recording.Summary, for listings. Bytes includes both media and indexes.
 func SummaryOf(all []Listing) Summary {
 	var s Summary
 	for i := range all {
@@ -139,7 +141,8 @@ func SummaryOf(all []Listing) Summary {
 	return s
 }
 
-// cut shortens a run to its first n segments: the index first, so that it never tells of what is not there.
+// cut truncates a run to its first n segments, or removes it if n is 0. The index is truncated
+// first, so that it never refers to missing media.
 func cut(dir string, run *Run, n int) (err error) {
 	path := filepath.Join(dir, run.Name)
 	if n == 0 {
@@ -160,7 +163,7 @@ func cut(dir string, run *Run, n int) (err error) {
 	return os.Truncate(path+mediaExt, e.end())
 }
 
-// readInto reads some bytes of a file that are to be there.
+// readInto reads size bytes at offset at. A short read is ErrDamaged.
 func readInto(f io.ReaderAt, at, size int64) ([]byte, error) {
 	b := make([]byte, size)
 	_, err := f.ReadAt(b, at)

@@ -6,26 +6,26 @@ import (
 	"slices"
 )
 
-// Piece is segments that one recording has and another lacks. They become a run of their own there: what is there stays as it
-// is, under the names that viewers know.
+// Piece is a range of segments that one replica has and another lacks. It is added as a separate
+// run, so that existing files keep their contents and the names that viewers know.
 type Piece struct {
-	Run  Run    // that they become
-	From string // name of the run that has them
+	Run  Run    // the new run
+	From string // name of the source run
 
-	entries []entry // of that run
+	entries []entry // as indexed in the source run
 }
 
-// Len is how many segments the piece has.
+// Len returns the number of segments.
 func (p *Piece) Len() int { return len(p.entries) }
 
-// Bytes is how long the piece's file will be: the init and the segments.
+// Bytes returns the size of the piece's media file, including the init segment.
 func (p *Piece) Bytes() int64 { return p.Run.InitSize + p.media() }
 
-// media is how many bytes the segments have.
+// media returns the total size of the segments.
 func (p *Piece) media() int64 { return p.entries[len(p.entries)-1].end() - p.entries[0].Offset }
 
-// Source says where the byte at a place of the piece's file is in the file that it is taken from, and how many follow it in
-// both.
+// Source maps an offset in the piece's file to one in the source file. n is the number of bytes
+// from there that are contiguous in both.
 func (p *Piece) Source(at int64) (offset, n int64) {
 	if at < p.Run.InitSize {
 		return at, p.Run.InitSize - at
@@ -34,22 +34,23 @@ func (p *Piece) Source(at int64) (offset, n int64) {
 	return p.entries[0].Offset + at, p.media() - at
 }
 
-// Cut is a run of which only the first N segments are good: others of the same numbers are better.
+// Cut truncates a run to its first N segments, because another replica has a better version of the
+// rest.
 type Cut struct {
 	Run Run
 	N   int
 }
 
-// Merge is what one recording lacks that another of the same session has.
+// Merge lists the changes that complete one replica from another.
 type Merge struct {
 	Pieces []Piece
-	Cuts   []Cut // to be made once the pieces are there
+	Cuts   []Cut // applied after the pieces have been added
 }
 
-// Empty says that it lacks nothing.
+// Empty reports whether no changes are needed.
 func (m *Merge) Empty() bool { return len(m.Pieces) == 0 && len(m.Cuts) == 0 }
 
-// Bytes is what there is to fetch.
+// Bytes returns the number of bytes to fetch.
 func (m *Merge) Bytes() (n int64) {
 	for i := range m.Pieces {
 		n += m.Pieces[i].Bytes()
@@ -57,8 +58,11 @@ func (m *Merge) Bytes() (n int64) {
 	return n
 }
 
-// Missing finds what a recording lacks. It does no I/O. Segments of one number are the same on every node, but for the last
-// ones of a node that died: there a cut was guessed (see Repair), and whichever has more media is right.
+// Missing compares two replicas, and returns the changes that complete the first from the second.
+// It does no I/O.
+//
+// Segments with the same number are identical on all nodes, except for the last few on a node that
+// crashed, where Repair guessed the boundaries. If they differ, the run with more media wins.
 func Missing(have, from []Listing) Merge {
 	var m Merge
 	inits := map[Name][2][]reach{}
@@ -85,7 +89,7 @@ func Missing(have, from []Listing) Merge {
 	return m
 }
 
-// reach is a run, of which the first n segments count.
+// reach is a run of which only the first n segments count.
 type reach struct {
 	*Listing
 	n int
@@ -93,17 +97,17 @@ type reach struct {
 
 func (r *reach) end() uint64 { return r.Run.First + uint64(r.n) }
 
-// bytes is how much media the run has from a segment on.
+// bytes returns the size of the run's media from position from onward.
 func (r *reach) bytes(from int) int64 { return r.entries[r.n-1].end() - r.entries[from].Offset }
 
-// init finds what is lacking under one init.
+// init plans the merge for the runs that share one init segment.
 func (m *Merge) init(have, from []reach) {
 	byFirst := func(a, b reach) int {
 		return cmp.Or(cmp.Compare(a.Run.First, b.Run.First), cmp.Compare(b.n, a.n), cmp.Compare(a.Run.Piece, b.Run.Piece))
 	}
 	slices.SortFunc(have, byFirst)
 	slices.SortFunc(from, byFirst)
-	// A crash may have come between a piece and the cut that it was for.
+	// Runs overlap if a crash came between adding a piece and making its cut.
 	for i := range have {
 		for j := i + 1; j < len(have); j++ {
 			if have[i].n > 0 && have[j].Run.First < have[i].end() {
@@ -122,7 +126,7 @@ func (m *Merge) init(have, from []reach) {
 	}
 	for i := range have {
 		if h := &have[i]; h.n < len(h.entries) {
-			// A piece of the same name takes the place of a run of which nothing is left.
+			// An emptied run needs no cut if a piece of the same name replaces it.
 			if h.n > 0 || !slices.ContainsFunc(m.Pieces, func(p Piece) bool { return p.Run.Name == h.Run.Name }) {
 				m.Cuts = append(m.Cuts, Cut{h.Run, h.n})
 			}
@@ -130,7 +134,8 @@ func (m *Merge) init(have, from []reach) {
 	}
 }
 
-// settle finds the first segment of which two runs say something else, and gives up the lesser one's from there on.
+// settle finds the first segment on which two runs disagree, and ends the run with less remaining
+// media there.
 func settle(h, f *reach) {
 	for n := max(h.Run.First, f.Run.First); n < min(h.end(), f.end()); n++ {
 		i, j := int(n-h.Run.First), int(n-f.Run.First)
@@ -147,7 +152,7 @@ func settle(h, f *reach) {
 	}
 }
 
-// take plans the segments of a run that nobody has.
+// take adds pieces for the segments of f that are neither in have nor already taken.
 func (m *Merge) take(have []reach, f *reach, taken map[uint64]bool) {
 	there := func(n uint64) bool {
 		return taken[n] || slices.ContainsFunc(have, func(h reach) bool { return n >= h.Run.First && n < h.end() })
@@ -166,7 +171,7 @@ func (m *Merge) take(have []reach, f *reach, taken map[uint64]bool) {
 	}
 }
 
-// piece makes a run of some segments of another.
+// piece returns the segments in [from, to) as a Piece.
 func (r *reach) piece(from, to int, have []reach) Piece {
 	p := Piece{Run: r.Run, From: r.Run.Name, entries: r.entries[from:to]}
 	if from > 0 {
@@ -174,7 +179,7 @@ func (r *reach) piece(from, to int, have []reach) Piece {
 		p.Run.Piece = pieceAt(p.Run.First)
 		p.Run.Discontinuity = p.entries[0].Discontinuity
 	}
-	// Runs of earlier versions counted their pieces: a name that is taken by another run is not used.
+	// Earlier versions numbered pieces sequentially, so the name may belong to another run.
 	for slices.ContainsFunc(have, func(h reach) bool { return h.Run.Piece == p.Run.Piece && h.Run.First != p.Run.First }) && p.Run.Piece < math.MaxUint32 {
 		p.Run.Piece++
 	}

@@ -11,27 +11,27 @@ import (
 	"shoal/internal/media/codec"
 )
 
-// video is the handler type of tracks of pictures (ISO/IEC 14496-12, section 12.1.2).
+// video is the handler type of video tracks (ISO/IEC 14496-12, section 12.1.2).
 const video = "vide"
 
-// trackInit is what an init segment says of a track.
+// trackInit is a track's description in an init segment.
 type trackInit struct {
 	id        uint32
-	handler   string // video, "soun"
+	handler   string // "vide" or "soun"
 	timescale uint32
-	trak      []byte   // the box
-	entries   [][]byte // of stsd
-	trex      []byte   // the box
+	trak      []byte   // the whole box
+	entries   [][]byte // sample entries from stsd
+	trex      []byte   // the whole box
 }
 
-// movieInit is an init segment, taken apart.
+// movieInit is a parsed init segment.
 type movieInit struct {
-	ftyp, mvhd []byte // boxes
+	ftyp, mvhd []byte // whole boxes
 	timescale  uint32 // of mvhd
 	tracks     []trackInit
 }
 
-// parseInit takes an init segment apart. The error wraps ErrDamaged. What it returns shares the memory of b.
+// parseInit parses an init segment. The result aliases b. Errors wrap ErrDamaged.
 func parseInit(b []byte) (*movieInit, error) {
 	m := &movieInit{}
 	if err := m.read(b); err != nil {
@@ -89,7 +89,8 @@ func (m *movieInit) read(b []byte) error {
 	return nil
 }
 
-// timescale reads that of mvhd or mdhd, which begin alike (ISO/IEC 14496-12, sections 8.2.2 and 8.4.2).
+// timescale returns the timescale of an mvhd or mdhd box, which start alike (ISO/IEC 14496-12,
+// sections 8.2.2 and 8.4.2).
 func timescale(b box) (uint32, error) {
 	at := 20
 	if len(b.all) > boxHeader && b.all[boxHeader] == 1 {
@@ -101,7 +102,7 @@ func timescale(b box) (uint32, error) {
 	return binary.BigEndian.Uint32(b.all[at:]), nil
 }
 
-// trackID is where tkhd has the track's number.
+// trackID returns the offset of the track ID in a tkhd box.
 func trackID(tkhd box) (at int, err error) {
 	at = 20
 	if len(tkhd.all) > boxHeader && tkhd.all[boxHeader] == 1 {
@@ -177,19 +178,19 @@ type outTrack struct {
 	id        uint32
 	handler   string
 	timescale uint32
-	model     trackInit // of the first run that has the track
-	entries   [][]byte  // of all runs, each once
+	model     trackInit // from the first run that has the track
+	entries   [][]byte  // the distinct sample entries of all runs
 }
 
-// movie is what goes before the media of a download.
+// movie builds the header of a download.
 type movie struct {
 	ftyp, mvhd []byte
 	timescale  uint32
 	tracks     []*outTrack
 }
 
-// take adds what the init segment of the next run says, and tells for each of its tracks which of the movie's it is and
-// which of its sample entries. A track that the runs before did not have is one more; tracks of a kind are one.
+// take merges the next run's init segment into the movie, and maps each of its tracks to a track
+// and sample entry there. The movie has one track per handler type.
 func (m *movie) take(i *movieInit) ([]trackPlace, error) {
 	if m.ftyp == nil {
 		m.ftyp, m.mvhd, m.timescale = bytes.Clone(i.ftyp), bytes.Clone(i.mvhd), i.timescale
@@ -221,19 +222,20 @@ func (m *movie) take(i *movieInit) ([]trackPlace, error) {
 	return places, nil
 }
 
-// trackPlace is where the chunks of a run's track go.
+// trackPlace maps a run's track to a track of the download.
 type trackPlace struct {
-	id          uint32 // of the track, as recorded
+	id          uint32 // the recorded track ID
 	track       *outTrack
 	description uint32 // sample_description_index
-	timescale   uint32 // of what was recorded
-	sets        []byte // parameter sets as they stand in a sample; nil unless the codec is H.264 or H.265
+	timescale   uint32 // the recorded timescale
+	sets        []byte // parameter sets in sample format; nil unless H.264 or H.265
 }
 
-// parameterSets gives those of an H.264 or H.265 sample entry (ISO/IEC 14496-15, section 5.3.3.1) as they stand in a sample: each
-// behind its length.
+// parameterSets returns the parameter sets of an H.264 or H.265 sample entry (ISO/IEC 14496-15,
+// section 5.3.3.1), each prefixed with its length as in a sample.
 func parameterSets(entry []byte) ([]byte, error) {
-	const children = boxHeader + 78 // of a visual sample entry (ISO/IEC 14496-12, section 12.1.3)
+	// offset in a visual sample entry (ISO/IEC 14496-12, section 12.1.3)
+	const children = boxHeader + 78
 	if string(entry[4:boxHeader]) == "hvc1" && len(entry) >= children {
 		return h265ParameterSets(entry[children:])
 	}
@@ -253,7 +255,7 @@ func parameterSets(entry []byte) ([]byte, error) {
 	var sets []byte
 
 	b = b[5:]
-	for _, mask := range [...]byte{31, 255} { // of how many: SPS, then PPS
+	for _, mask := range [...]byte{31, 255} { // masks for the SPS count and the PPS count
 		if len(b) == 0 {
 			return nil, short
 		}
@@ -290,7 +292,7 @@ func h265ParameterSets(children []byte) (sets []byte, err error) {
 	return sets, nil
 }
 
-// header writes ftyp and moov for a movie of a length.
+// header returns the ftyp and moov boxes for a movie of the given length.
 func (m *movie) header(length time.Duration) ([]byte, error) {
 	mehd := append(make([]byte, 0, 12), 1, 0, 0, 0)
 	mehd = binary.BigEndian.AppendUint64(mehd, uint64(ticksUp(length, m.timescale)))
@@ -304,14 +306,15 @@ func (m *movie) header(length time.Duration) ([]byte, error) {
 		body = append(body, trak)
 		trex := bytes.Clone(t.model.trex)
 		binary.BigEndian.PutUint32(trex[12:], t.id)
-		binary.BigEndian.PutUint32(trex[16:], 1) // what a chunk that names no sample entry has
+		binary.BigEndian.PutUint32(trex[16:], 1) // default_sample_description_index
 		mvex = append(mvex, trex)
 	}
 	body = append(body, wrap("mvex", mvex...))
 	return append(bytes.Clone(m.ftyp), wrap("moov", body...)...), nil
 }
 
-// trak writes the track's box: that of the first run which had it, with its own number and all sample entries.
+// trak returns the trak box of the first run that had the track, with the new track ID and all
+// sample entries.
 func (t *outTrack) trak() ([]byte, error) {
 	stsd := append(make([]byte, 0, 8), 0, 0, 0, 0)
 	stsd = binary.BigEndian.AppendUint32(stsd, uint32(len(t.entries)))
@@ -334,7 +337,8 @@ func (t *outTrack) trak() ([]byte, error) {
 	})
 }
 
-// replace writes a box anew. For each box in it f gives what stands in its place, or nil to have its own boxes asked for.
+// replace rebuilds a container box. For each child, f returns its replacement, or nil to recurse
+// into it.
 func replace(b []byte, f func(path string, b box) ([]byte, error)) ([]byte, error) {
 	var walk func(path string, b []byte) ([]byte, error)
 	walk = func(path string, b []byte) ([]byte, error) {
@@ -359,7 +363,8 @@ func replace(b []byte, f func(path string, b box) ([]byte, error)) ([]byte, erro
 	return walk("", b)
 }
 
-// ticksUp converts a duration to ticks, rounding up, so that what follows does not overlap what was before.
+// ticksUp converts a duration to ticks. It rounds up, so that a run never overlaps the previous
+// one.
 func ticksUp(d time.Duration, timescale uint32) int64 {
 	const second = int64(time.Second)
 	n, ts := int64(d), int64(timescale)
@@ -368,7 +373,7 @@ func ticksUp(d time.Duration, timescale uint32) int64 {
 		whole, rest = whole-1, rest+second
 	}
 	if whole > math.MaxInt64/4/ts || whole < -math.MaxInt64/4/ts {
-		return 0 // three centuries at least: no clock of ours says so
+		return 0 // out of range for any real recording
 	}
 	return whole*ts + (rest*ts+second-1)/second
 }

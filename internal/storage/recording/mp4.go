@@ -10,17 +10,18 @@ import (
 	"shoal/internal/media"
 )
 
-// ErrEmpty says that nothing was recorded of a rendition.
+// ErrEmpty means that a rendition has no recorded segments.
 var ErrEmpty = errors.New("nothing was recorded")
 
-// MP4 is a rendition as one file: ftyp and moov, an index (sidx) by which players seek, and all segments, with decode
-// times that go on from run to run. It is not on disk: its size follows from the index, and its bytes are made when they
-// are read. Immutable, safe for concurrent use; what is recorded later is not in it.
+// MP4 is a virtual file that contains a whole rendition: ftyp, moov, a sidx index for seeking, and
+// all segments, with decode times made continuous across runs. Its size is computed from the
+// indexes, and its bytes are generated as they are read. It is immutable and safe for concurrent
+// use, and excludes anything recorded after it was created.
 type MP4 struct {
 	dir      string
 	far      Far    // see Recording
 	head     []byte // ftyp and moov
-	sidx     []sidx // of each track
+	sidx     []sidx // one per track
 	pieces   []piece
 	size     int64
 	duration time.Duration
@@ -30,28 +31,29 @@ type MP4 struct {
 // piece is a run within a download.
 type piece struct {
 	run    Run
-	n      int // segments
+	n      int // number of segments
 	last   entry
 	start  time.Duration // of the first segment, on the run's clock
-	places []trackPlace  // of its tracks
-	sets   []byte        // parameter sets that each keyframe gets in front
+	places []trackPlace  // one per track
+	sets   []byte        // parameter sets to insert before each keyframe
 
-	offset int64         // of the first segment, from the first byte of all media
+	offset int64         // of the first segment, from the start of the media
 	size   int64         // of all segments, in the download
-	seq    int64         // sequence number of the first one's fragment
-	shift  time.Duration // of decode times
+	seq    int64         // sequence number of the first fragment
+	shift  time.Duration // added to decode times
 	begin  time.Duration // on the download's clock
 	end    time.Duration // where the next piece begins, or the last one ends
 
-	group     int // segments per reference of sidx
-	reference int // number of the first reference
+	group     int // segments per sidx reference
+	reference int // index of its first sidx reference
 }
 
-// MP4 plans the download of a rendition as it is now. It reads an entry and the init of each run. ErrEmpty if there is no
-// segment, an error that wraps ErrDamaged if a file does not hold what it should.
+// MP4 plans a download of the rendition as recorded so far. It reads only the init segment and two
+// index entries of each run. It returns ErrEmpty if there are no segments, and an error wrapping
+// ErrDamaged if a file is corrupt.
 func (r *Recording) MP4(id media.RenditionID) (*MP4, error) { return r.mp4(id, maxReferences) }
 
-// mp4 plans with at most so many references in sidx (and one more for each run).
+// mp4 is like MP4, with a limit on the number of sidx references.
 func (r *Recording) mp4(id media.RenditionID, references int) (*MP4, error) {
 	m := &MP4{dir: r.dir, far: r.far}
 	var mv movie
@@ -82,7 +84,8 @@ func (r *Recording) mp4(id media.RenditionID, references int) (*MP4, error) {
 	return m, nil
 }
 
-// plan looks at a run: its tracks, and its last entry. The piece has no segments if it has none.
+// plan reads a run's tracks and its first and last entries. For an empty run, the piece has no
+// segments.
 func (m *MP4) plan(run Run, mv *movie) (*piece, error) {
 	x, err := openIndex(m.dir, &run)
 	if err != nil {
@@ -117,14 +120,14 @@ func (m *MP4) plan(run Run, mv *movie) (*piece, error) {
 	return p, nil
 }
 
-// place says where each piece goes, in bytes and in time, and returns how many bytes all media is.
+// place computes each piece's byte offset and time shift, and returns the total size of the media.
 func (m *MP4) place() (media int64, err error) {
 	seq := int64(1)
 	for i := range m.pieces {
 		p := &m.pieces[i]
 		p.choose()
 		if i > 0 && !p.run.Discontinuity && m.pieces[i-1].run.Epoch == p.run.Epoch {
-			p.shift = m.pieces[i-1].shift // it goes on, on the same clock
+			p.shift = m.pieces[i-1].shift // continues on the same clock
 		} else {
 			p.shift = m.duration - p.last.low
 		}
@@ -150,9 +153,10 @@ func (m *MP4) place() (media int64, err error) {
 	return media, nil
 }
 
-// choose says what keyframes get in front. A run that needs another sample entry than the first names its own; but ffmpeg,
-// and with it Chromium, overlook that of a fragment. So where there are several of the video, each keyframe of all runs
-// carries its parameter sets: of all, since after a seek a decoder has the sets of where it was.
+// choose decides whether keyframes get in-band parameter sets. Each fragment names its sample
+// entry, but ffmpeg, and therefore Chromium, ignores that. If the video has several sample entries,
+// every keyframe of every run must carry its parameter sets, because after a seek the decoder still
+// has those of its previous position.
 func (p *piece) choose() {
 	for _, place := range p.places {
 		if len(place.track.entries) > 1 && place.sets != nil {
@@ -161,10 +165,10 @@ func (p *piece) choose() {
 	}
 }
 
-// bytes is the size in the download of segments that come to a tally.
+// bytes returns the size in the download of the segments counted in t.
 func (p *piece) bytes(t tally) int64 { return assemblySize(t, len(p.places), len(p.sets)) }
 
-// at is where a segment begins in the download, from the first byte of all media.
+// at returns a segment's offset from the start of the download's media.
 func (p *piece) at(e *entry) int64 { return p.offset + p.bytes(e.past) }
 
 func (m *MP4) init(run *Run) ([]byte, error) {
@@ -180,7 +184,7 @@ func (m *MP4) init(run *Run) ([]byte, error) {
 	return b, nil
 }
 
-// damage says that a file which ends too early is damaged.
+// damage converts an unexpected end of file to ErrDamaged.
 func damage(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
@@ -188,14 +192,15 @@ func damage(err error) error {
 	return err
 }
 
-// base is where the media begins.
+// base returns the offset at which the media starts.
 func (m *MP4) base() int64 { return int64(len(m.head)) + m.sidx[0].size() + m.sidx[0].behind }
 
-// Size is that of the whole file, in bytes.
+// Size returns the size of the file in bytes.
 func (m *MP4) Size() int64 { return m.size }
 
-// Duration is how long it plays.
+// Duration returns the playing time.
 func (m *MP4) Duration() time.Duration { return m.duration }
 
-// Modified is when the last of its media was cut: a time for Last-Modified.
+// Modified returns the time for Last-Modified: the end of the last segment or, for a section, when
+// it was chosen.
 func (m *MP4) Modified() time.Time { return m.modified }

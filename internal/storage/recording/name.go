@@ -16,20 +16,21 @@ const (
 	indexExt = ".idx"
 )
 
-// Name is the name of a run's files, without their extension:
+// Name identifies a run. Its string form is the name of the run's files, without the extension:
 //
-//	main-7-init0        init 0 of epoch 7
-//	main-7-init0.57     what follows under the same init from segment 57 on, after something could not be written
+//	main-7-init0      init segment 0 of epoch 7
+//	main-7-init0.57   a later run with the same init segment, starting at segment 57
 //
-// So the same name means the same bytes on every node, as far as their runs reach.
+// Files with the same name have the same bytes on every node, up to the length of the shorter one.
 type Name struct {
 	Rendition media.RenditionID
 	Epoch     media.Epoch
-	Index     uint32 // of the init within its epoch
-	Piece     uint32 // 0 for the run that begins with the init, else the number of its first segment
+	Index     uint32 // of the init segment within its epoch
+	Piece     uint32 // 0 for an init segment's first run; otherwise its first segment number
 }
 
-// String is the name's text: that of the init (see m3u8.Name) without its extension, and the piece unless it is 0.
+// String returns the init segment's name (see m3u8.Name) without its extension, followed by the
+// piece unless that is 0.
 func (n Name) String() string {
 	init := m3u8.Name{Sort: m3u8.InitFile, Rendition: n.Rendition, Epoch: n.Epoch, Number: uint64(n.Index)}.String()
 	s := strings.TrimSuffix(init, mediaExt)
@@ -39,10 +40,10 @@ func (n Name) String() string {
 	return s
 }
 
-// ParseName reads what String writes, and nothing else.
+// ParseName is the inverse of String, and accepts no other spelling.
 func ParseName(s string) (Name, bool) {
 	stem, piece := s, uint64(0)
-	// An epoch's node may have dots in its name: only what stands behind the last dash is ours.
+	// An epoch's node ID may contain dots, so only a dot after the last dash starts a piece.
 	if at, dash := strings.LastIndexByte(s, '.'), strings.LastIndexByte(s, '-'); at > dash {
 		var ok bool
 		if piece, ok = m3u8.ParseNumber(s[at+1:], math.MaxUint32); !ok || piece == 0 {
@@ -57,7 +58,7 @@ func ParseName(s string) (Name, bool) {
 	return Name{Rendition: init.Rendition, Epoch: init.Epoch, Index: uint32(init.Number), Piece: uint32(piece)}, true
 }
 
-// Compare orders the names of a rendition as their segments follow each other.
+// Compare orders names by rendition, epoch, init segment and piece.
 func (n Name) Compare(o Name) int {
 	return cmp.Or(
 		strings.Compare(string(n.Rendition), string(o.Rendition)),

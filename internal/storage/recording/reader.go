@@ -7,35 +7,37 @@ import (
 	"sort"
 )
 
-// windowSize is how much of a recorded file is read at once.
+// windowSize is the size of the read buffer for media files.
 const windowSize = 128 << 10
 
-// Reader reads an MP4 from any place on: an io.ReadSeekCloser, for http.ServeContent. It holds two files open and takes
-// some 200 KB of memory, whatever the length. It is not safe for concurrent use; any number of Readers read an MP4 at once.
+// Reader is an io.ReadSeekCloser over an MP4, for http.ServeContent. It keeps two files open and
+// uses about 200 KB of memory, whatever the length. A Reader is not safe for concurrent use, but an
+// MP4 can have any number of them.
 type Reader struct {
 	m   *MP4
 	pos int64
 
-	// of the piece that is read
+	// The current piece.
 	piece *piece
 	index *index
 	file  Media
 	scan  scanner
 
-	// of the segment that is read
-	i        int   // its number within the piece; -1 for none
-	out      int64 // where it begins, from the first byte of all media
+	// The current segment.
+	i        int   // its position in the piece, or -1
+	out      int64 // its offset from the start of the media
 	assembly assembly
-	chunk    int // of the assembly, that was read last
+	chunk    int // the assembly's most recently read chunk
 
-	window []byte // bytes of the file
-	at     int64  // where they begin
+	window []byte // buffered bytes of the media file
+	at     int64  // their offset in the file
 }
 
-// Open begins to read at the start. It opens no file yet. Close must be called.
+// Open returns a Reader at the start of the MP4. Files are opened on demand, and the caller must
+// call Close.
 func (m *MP4) Open() *Reader { return &Reader{m: m, i: -1} }
 
-// Close lets go of the files.
+// Close closes the open files.
 func (r *Reader) Close() error {
 	r.leave()
 	r.window = nil
@@ -68,12 +70,12 @@ func (r *Reader) Seek(offset int64, whence int) (int64, error) {
 	return offset, nil
 }
 
-// Read implements io.Reader. An error wraps ErrDamaged if a file does not hold what its index says.
+// Read implements io.Reader. The error wraps ErrDamaged if a file does not match its index.
 func (r *Reader) Read(p []byte) (n int, err error) {
 	for n < len(p) && r.pos < r.m.size {
 		k, err := r.some(p[n:])
 		if err != nil {
-			// What was read is good; the next call finds the same mistake.
+			// Return the good bytes first. The next call gets the same error.
 			if n > 0 {
 				return n, nil
 			}
@@ -87,7 +89,7 @@ func (r *Reader) Read(p []byte) (n int, err error) {
 	return n, nil
 }
 
-// some reads at least one byte from where we are, which is before the end.
+// some reads at least one byte at r.pos, which must be before the end.
 func (r *Reader) some(p []byte) (int, error) {
 	if r.pos < int64(len(r.m.head)) {
 		return copy(p, r.m.head[r.pos:]), nil
@@ -103,7 +105,7 @@ func (r *Reader) some(p []byte) (int, error) {
 	return r.media(p, at-r.out)
 }
 
-// media reads from a place in the segment.
+// media reads at an offset in the current segment.
 func (r *Reader) media(p []byte, at int64) (int, error) {
 	a := &r.assembly
 	if at < int64(len(a.head)) {
@@ -130,7 +132,7 @@ func (r *Reader) media(p []byte, at int64) (int, error) {
 	return copy(p, b[:min(int64(len(b)), c.size-at)]), nil
 }
 
-// readSidx reads from a place in a sidx box.
+// readSidx reads at an offset in a sidx box.
 func (r *Reader) readSidx(p []byte, s *sidx, at int64) (int, error) {
 	if at < sidxTop {
 		return copy(p, s.top(r.m.pieces[0].begin)[at:]), nil
@@ -150,7 +152,7 @@ func (r *Reader) readSidx(p []byte, s *sidx, at int64) (int, error) {
 	return copy(p, b[at%sidxReference:]), nil
 }
 
-// enter opens a piece's files, unless they are open.
+// enter makes p the current piece and opens its files.
 func (r *Reader) enter(p *piece) error {
 	if r.piece == p {
 		return nil
@@ -170,7 +172,7 @@ func (r *Reader) enter(p *piece) error {
 	return nil
 }
 
-// find makes the segment that holds a place the current one. Places count from the first byte of all media.
+// find loads the segment that contains at, an offset from the start of the media.
 func (r *Reader) find(at int64) error {
 	if r.i >= 0 && at >= r.out && at < r.out+r.assembly.size {
 		return nil
@@ -182,7 +184,7 @@ func (r *Reader) find(at int64) error {
 		return err
 	}
 	i := r.i + 1
-	if r.i < 0 || at != r.out+r.assembly.size { // else we read on
+	if r.i < 0 || at != r.out+r.assembly.size { // not a sequential read
 		n, err := r.index.search(p.n, func(e *entry) bool { return p.at(e) > at })
 		if err != nil {
 			return err
@@ -209,13 +211,13 @@ func (r *Reader) find(at int64) error {
 	return fmt.Errorf("index of %s: no segment contains offset %d: %w", p.run.Name, at, ErrDamaged)
 }
 
-// fill sees to it that the window has a byte of a chunk: with the rest of the chunk, and those that follow in the file
-// as well as in the download.
+// fill ensures that the buffer contains the byte at offset at of chunk c. It reads ahead through
+// the following chunks while they are close together in the file.
 func (r *Reader) fill(c *placed, at int64) error {
 	if skip := c.src + at - r.at; skip >= 0 && skip < int64(len(r.window)) {
 		return nil
 	}
-	// Between two chunks of video there is a little audio, but between two of audio there is a lot of video.
+	// Reading across the audio between two video chunks is cheap, but not the reverse.
 	const gap = 4 << 10
 	want := c.size - at
 	end := c.src + c.size

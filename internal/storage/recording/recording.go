@@ -16,25 +16,25 @@ import (
 	"shoal/internal/media"
 )
 
-// Recording is a recording on disk, to be read. It may grow meanwhile. It holds no file open, costs little to keep, and is
-// safe for concurrent use.
+// Recording reads a recording, which may still be growing. It keeps no files open, is cheap to
+// cache and is safe for concurrent use.
 type Recording struct {
 	dir string
-	far Far // nil if the media is in the folder
+	far Far // nil if the media is in dir
 
 	whole   *Recording // set for a section, whose runs never change
 	section Section
 
 	mu      sync.Mutex
-	known   map[string]Run // headers that were read, by name
+	known   map[string]Run // cached headers, by name
 	runs    []Run          // in order
-	changed time.Time      // the folder's time of change when it was last read
-	read    time.Time      // when that was
+	changed time.Time      // the directory's modification time when it was last listed
+	read    time.Time      // when it was last listed
 	hasher  weak.Pointer[Hasher]
 }
 
-// Open opens the recording in a folder. A file that is no run of a recording is left out, also one whose index has no
-// header: Repair tells of those. It fails if the folder cannot be read.
+// Open opens the recording in dir, and fails if the directory cannot be read. It ignores files that
+// are not runs, and indexes without a valid header. Repair reports those.
 func Open(dir string) (*Recording, error) {
 	r := &Recording{dir: dir, known: map[string]Run{}}
 	if err := r.refresh(); err != nil {
@@ -43,13 +43,14 @@ func Open(dir string) (*Recording, error) {
 	return r, nil
 }
 
-// Dir is the folder.
+// Dir returns the recording's directory.
 func (r *Recording) Dir() string { return r.dir }
 
-// fresh is how old a change of a folder must be for its time to tell it from a later one.
+// fresh is the assumed granularity of modification times. A change within that time may leave the
+// directory's timestamp the same.
 const fresh = time.Second
 
-// refresh looks for new runs.
+// refresh rereads the directory if it may have changed.
 func (r *Recording) refresh() error {
 	if r.whole != nil {
 		return nil
@@ -74,7 +75,7 @@ func (r *Recording) refresh() error {
 		run, ok := r.known[key]
 		if !ok {
 			if run, err = headerOf(r.dir, n); err != nil {
-				continue // it is just being made, or is damaged
+				continue // still being created, or corrupt
 			}
 			r.known[key] = run
 		}
@@ -85,7 +86,7 @@ func (r *Recording) refresh() error {
 	return nil
 }
 
-// list finds the names of the runs in a folder, in order.
+// list returns the sorted names of the runs in dir.
 func list(dir string) ([]Name, error) {
 	files, err := os.ReadDir(dir)
 	if err != nil {
@@ -105,7 +106,8 @@ func list(dir string) ([]Name, error) {
 	return names, nil
 }
 
-// compareRuns orders runs of an init by what is in them: what was added later may be of before.
+// compareRuns orders the runs of one init segment by their first segment, because a piece added
+// later may hold earlier media.
 func compareRuns(a, b Run) int {
 	n, o := a.name(), b.name()
 	n.Piece, o.Piece = 0, 0
@@ -121,9 +123,10 @@ func headerOf(dir string, n Name) (Run, error) {
 	return readHeader(f, n)
 }
 
-// Runs are those of a rendition, in order. One that has just begun may have no segment yet. The slice is the caller's.
+// Runs returns a rendition's runs in order, as a new slice. A run that has just started may be
+// empty.
 func (r *Recording) Runs(id media.RenditionID) []Run {
-	_ = r.refresh() // a folder that is gone: what was known is still what it was
+	_ = r.refresh() // if the directory is gone, use the cached runs
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var runs []Run
@@ -135,7 +138,7 @@ func (r *Recording) Runs(id media.RenditionID) []Run {
 	return runs
 }
 
-// Renditions are those that the recording has, the main one first.
+// Renditions returns the recorded renditions, the main one first.
 func (r *Recording) Renditions() []media.RenditionID {
 	_ = r.refresh()
 	r.mu.Lock()
@@ -158,7 +161,7 @@ func (r *Recording) Renditions() []media.RenditionID {
 	return ids
 }
 
-// Run finds a run by its name.
+// Run returns the run with the given name.
 func (r *Recording) Run(name string) (Run, bool) {
 	_ = r.refresh()
 	r.mu.Lock()
@@ -170,7 +173,7 @@ func (r *Recording) Run(name string) (Run, bool) {
 	return r.runs[i], true
 }
 
-// Len is how many segments a run has now; 0 also if it is gone.
+// Len returns the current number of segments in a run, or 0 if it cannot be read.
 func (r *Recording) Len(run Run) int {
 	x, err := openIndex(r.dir, &run)
 	if err != nil {
@@ -180,8 +183,8 @@ func (r *Recording) Len(run Run) int {
 	return x.n
 }
 
-// Segments reads the segments of a run from one position up to, but without, another; positions are from 0 and may be
-// beyond the end. The error wraps ErrDamaged if the index does not hold what it should.
+// Segments returns a run's segments at the positions [from, to), which start at 0 and are clamped
+// to the run. The error wraps ErrDamaged if the index is corrupt.
 func (r *Recording) Segments(run Run, from, to int) ([]Segment, error) {
 	x, err := openIndex(r.dir, &run)
 	if err != nil {
@@ -199,7 +202,7 @@ func (r *Recording) Segments(run Run, from, to int) ([]Segment, error) {
 	return s, nil
 }
 
-// Find finds a segment by its media sequence number. It reads one entry of the index.
+// Find looks up a segment by its media sequence number, without scanning the index.
 func (r *Recording) Find(id media.RenditionID, e media.Epoch, number uint64) (Run, Segment, bool) {
 	for _, run := range slices.Backward(r.Runs(id)) {
 		if run.Epoch != e || number < run.First {
@@ -212,7 +215,7 @@ func (r *Recording) Find(id media.RenditionID, e media.Epoch, number uint64) (Ru
 	return Run{}, Segment{}, false
 }
 
-// numbered finds the segment of a number in a run that begins before it.
+// numbered returns the run's segment with the given number, which must be at least run.First.
 func (r *Recording) numbered(run Run, number uint64) (Segment, bool) {
 	x, err := openIndex(r.dir, &run)
 	if err != nil {
@@ -227,7 +230,7 @@ func (r *Recording) numbered(run Run, number uint64) (Segment, bool) {
 	return e.Segment, err == nil
 }
 
-// FindInit finds a run that begins with an init: its first InitSize bytes.
+// FindInit returns a run whose first InitSize bytes are the given init segment.
 func (r *Recording) FindInit(id media.RenditionID, e media.Epoch, index uint32) (Run, bool) {
 	for _, run := range r.Runs(id) {
 		if run.Epoch == e && run.Index == index {
@@ -237,7 +240,8 @@ func (r *Recording) FindInit(id media.RenditionID, e media.Epoch, index uint32) 
 	return Run{}, false
 }
 
-// File opens the file of a run; the caller closes it. What it has read stays readable for it, whatever is deleted.
+// File opens a run's local media file. The caller must close it. It stays readable even if the
+// recording is deleted.
 func (r *Recording) File(run Run) (*os.File, error) {
 	f, err := os.Open(filepath.Join(r.dir, run.Name+mediaExt))
 	if err != nil {
@@ -246,15 +250,15 @@ func (r *Recording) File(run Run) (*os.File, error) {
 	return f, nil
 }
 
-// Extent is what a run, or all runs of a rendition, come to. The zero value is nothing.
+// Extent measures a run, or all runs of a rendition.
 type Extent struct {
 	Segments int
-	Bytes    int64         // of media, inits included
-	Duration time.Duration // from the first decode time to where the longest track ends
-	Peak     int           // bit/s of the segment with the highest rate
+	Bytes    int64         // of media, including init segments
+	Duration time.Duration // from the first decode time to the end of the longest track
+	Peak     int           // highest bit rate of a segment, in bit/s
 }
 
-// Average is the bit rate, in bit/s.
+// Average returns the average bit rate in bit/s.
 func (e Extent) Average() int {
 	if e.Duration <= 0 {
 		return 0
@@ -262,7 +266,7 @@ func (e Extent) Average() int {
 	return int(float64(e.Bytes) * 8 / e.Duration.Seconds())
 }
 
-// Extent measures a rendition. It reads one entry for each of its runs, and leaves out those that it cannot read.
+// Extent measures a rendition from the last entry of each run. It skips runs that cannot be read.
 func (r *Recording) Extent(id media.RenditionID) Extent {
 	var sum Extent
 	for _, run := range r.Runs(id) {
@@ -291,17 +295,17 @@ func (r *Recording) ExtentOf(run Run) (Extent, error) {
 	return Extent{Segments: x.n, Bytes: e.end(), Duration: e.high - e.low, Peak: int(min(int64(e.peak), 1<<31-1))}, nil
 }
 
-// Duration is how long a rendition lasts: that of its MP4.
+// Duration returns a rendition's duration, which is that of its MP4.
 func (r *Recording) Duration(id media.RenditionID) time.Duration { return r.Extent(id).Duration }
 
-// Bytes is what all files of the recording take.
+// Bytes returns the total size of the recording's files.
 func (r *Recording) Bytes() int64 {
 	n, _ := Size(r.dir)
 	return n
 }
 
-// Size is what the files in a recording's folder take, in bytes; 0 if there is no such folder.
-// HashCache is not counted, so that replicas have the same size.
+// Size returns the total size in bytes of the files in dir, or 0 if dir does not exist. HashCache
+// is not counted, so that replicas have the same size.
 func Size(dir string) (int64, error) {
 	files, err := os.ReadDir(dir)
 	if err != nil {

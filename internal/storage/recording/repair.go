@@ -15,27 +15,30 @@ import (
 	"shoal/internal/media"
 )
 
-// Report is what Repair has done.
+// Report describes what Repair did.
 type Report struct {
-	Segments int      // that were whole but not indexed, or begun, and are indexed now
-	Cut      int64    // bytes of half-written chunks and entries that were cut off
-	Removed  []string // runs in which nothing had been recorded
-	Damaged  []string // files that were left as they are, since they are not what they should be
+	Segments int      // complete or partial segments that were added to an index
+	Cut      int64    // bytes of partly written chunks and entries that were removed
+	Removed  []string // runs that were deleted because they were empty
+	Damaged  []string // corrupt or unknown files, which were left unchanged
 }
 
-// Clean says that there was nothing to do.
+// Clean reports whether there was nothing to repair.
 func (r *Report) Clean() bool {
 	return r.Segments == 0 && r.Cut == 0 && len(r.Removed) == 0 && len(r.Damaged) == 0
 }
 
-// checked is how many segments before the last are looked at again: more than are recorded between two syncs. After a power
-// cut the index may be on disk further than the media.
+// checked is the number of final segments that Repair verifies, which is more than are recorded
+// between two syncs. After a power failure, the index on disk may be ahead of the media.
 const checked = 12
 
-// Repair mends the recording in a folder after a crash: it cuts off what was half written, and indexes what is whole. The
-// last segment of a run may become shorter by that. Nobody may be writing. It takes bounded memory, and reads what was
-// written since the last sync, not more. What it cannot understand it leaves alone and reports: it never deletes media
-// that could be of use. A folder that does not exist is a recording without runs.
+// Repair recovers the recording in dir after a crash. It truncates partly written data and indexes
+// complete chunks, so a run's last segment may be shorter than the original. No writer may be
+// active.
+//
+// Repair uses bounded memory and reads only the end of each run. It reports files that it does not
+// understand and leaves them alone, so it never deletes usable media. A missing directory is not an
+// error.
 func Repair(dir string) (Report, error) {
 	var report Report
 	files, err := os.ReadDir(dir)
@@ -105,14 +108,15 @@ func repairRun(dir string, n Name, report *Report) error {
 	return errors.Join(err, file.Close(), index.Close())
 }
 
-// stillborn says whether a media file holds no media yet: a crash came before the header of its index was on disk.
+// stillborn reports whether a media file has no chunks, as after a crash before the index header
+// was on disk.
 func stillborn(f *os.File) bool {
 	b := make([]byte, 64<<10)
 	n, err := f.ReadAt(b, 0)
 	return errors.Is(err, io.EOF) && !bytes.Contains(b[:n], []byte("moof"))
 }
 
-// repair mends the run whose files the writer has. No entry is left if nothing in it is whole.
+// repair recovers the run whose files w has open. Afterwards w.n is 0 if it has no complete chunks.
 func (w *Writer) repair(n Name, report *Report) error {
 	var err error
 	if w.run, err = readHeader(w.index, n); err != nil {
@@ -147,13 +151,13 @@ func (w *Writer) repair(n Name, report *Report) error {
 		report.Cut += excess
 	}
 	if w.n == 0 {
-		return nil // its files are removed
+		return nil // the caller removes its files
 	}
 	return w.Back()
 }
 
-// trust finds how much of the index is right: entries that are whole, and whose media is there. The last ones are looked
-// into, the oldest first: what is behind the first mistake is scanned anew.
+// trust sets w.n and w.last to the valid prefix of the index. It verifies the last entries against
+// the media, oldest first, and stops at the first mismatch. The media after that is scanned again.
 func (w *Writer) trust(s *scanner, n int, size int64) error {
 	x := &index{run: w.run, f: w.index, n: n}
 	for ; n > 0; n-- {
@@ -169,7 +173,7 @@ func (w *Writer) trust(s *scanner, n int, size int64) error {
 	if w.n > 0 {
 		e, err := x.at(w.n - 1)
 		if err != nil {
-			return err // damage that far from the end is not of a crash
+			return err // a crash cannot cause damage this far from the end
 		}
 		w.last = &e
 	}
@@ -192,13 +196,13 @@ func (w *Writer) trust(s *scanner, n int, size int64) error {
 	return nil
 }
 
-// Lengths of segments where nobody remembers where they were cut: see segmenter/cutter.
+// Segment lengths for recovered media, whose original boundaries are unknown; see segmenter/cutter.
 const (
 	cutAfter  = 1900 * time.Millisecond // at a keyframe
-	cutBefore = 2400 * time.Millisecond // anywhere
+	cutBefore = 2400 * time.Millisecond // at any frame
 )
 
-// recover indexes the whole chunks behind the last entry.
+// recover groups the complete chunks after the last entry into segments and indexes them.
 func (w *Writer) recover(s *scanner, size int64) error {
 	var open recovered
 	finish := func() error {
@@ -230,7 +234,7 @@ func (w *Writer) recover(s *scanner, size int64) error {
 	}
 }
 
-// sum reads the media of an entry for its hash.
+// sum computes an entry's SHA-256 from the media file.
 func (w *Writer) sum(e *entry) error {
 	w.hash.Reset()
 	if _, err := io.Copy(w.hash, io.NewSectionReader(w.media, e.Offset, e.Size)); err != nil {
@@ -240,10 +244,10 @@ func (w *Writer) sum(e *entry) error {
 	return nil
 }
 
-// recovered is a segment that is put together from chunks.
+// recovered is a segment being rebuilt from chunks.
 type recovered struct {
 	e           entry
-	video       bool // it has some
+	video       bool // has a video chunk
 	start, sum  time.Duration
 	independent bool
 }
@@ -253,7 +257,7 @@ func (o *recovered) full(c *known) bool {
 		return true
 	}
 	if o.video && !c.video {
-		return false // audio goes where the pictures of its time are
+		return false // only video ends a segment that has video
 	}
 	length := c.start - o.start
 	return length >= cutAfter && c.independent || length >= cutBefore
@@ -280,7 +284,8 @@ func (o *recovered) take(c *known, at int64) {
 func (o *recovered) entry(run *Run, number uint64, first bool) entry {
 	e := o.e
 	length := o.sum
-	if all := e.high - o.start; all > length+time.Second { // the pictures stopped, the sound went on
+	// the video stopped but the audio continued
+	if all := e.high - o.start; all > length+time.Second {
 		length = all
 	}
 	e.Number, e.Start, e.Duration, e.Date = number, o.start, min(length, time.Hour), run.date(o.start)
@@ -288,7 +293,7 @@ func (o *recovered) entry(run *Run, number uint64, first bool) entry {
 	return e
 }
 
-// known is a chunk of one of the run's tracks.
+// known is a scanned chunk that belongs to one of the run's tracks.
 type known struct {
 	scanned
 	start, length time.Duration
@@ -296,7 +301,7 @@ type known struct {
 	overhang      time.Duration // see Run.overhang
 }
 
-// chunk reads the head of a chunk of the run.
+// chunk reads the header of a chunk and looks up its track.
 func (w *Writer) chunk(s *scanner, at, limit int64) (known, error) {
 	c, err := s.chunk(at, limit)
 	if err != nil {
@@ -310,7 +315,6 @@ func (w *Writer) chunk(s *scanner, at, limit int64) (known, error) {
 	return known{}, fmt.Errorf("chunk of unknown track %d: %w", c.track, ErrDamaged)
 }
 
-// tally counts one chunk.
 func (c *known) tally() tally {
 	t := tally{payload: c.payload, samples: int64(c.samples), chunks: 1}
 	if c.video && c.independent {
@@ -319,7 +323,7 @@ func (c *known) tally() tally {
 	return t
 }
 
-// check looks whether the media of an entry is what the entry says.
+// check verifies that an entry's chunks parse and match its tally.
 func (w *Writer) check(s *scanner, e *entry) error {
 	found := tally{filled: e.own.filled}
 	for at := e.Offset; at < e.end(); {

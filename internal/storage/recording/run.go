@@ -9,38 +9,39 @@ import (
 	"shoal/internal/media"
 )
 
-// Run is a file of segments of one rendition under one init, that follow each other without a hole. Media sequence
-// numbers go up by one from segment to segment.
+// Run is a file of consecutive segments of one rendition that share an init segment. Their media
+// sequence numbers increase by one.
 type Run struct {
-	Name string `json:"-"` // of its files, without their extensions; a Name's text
+	Name string `json:"-"` // the files' name without extension; see the type Name
 
 	Rendition media.RenditionID `json:"rendition"`
 	Epoch     media.Epoch       `json:"epoch"`
-	Index     uint32            `json:"init"`  // number of the init within its epoch
-	Piece     uint32            `json:"piece"` // tells the run from others of the init: see Name
+	Index     uint32            `json:"init"` // number of the init segment within its epoch
+	// distinguishes runs with the same init segment; see Name
+	Piece uint32 `json:"piece"`
 	// First is the media sequence number of the first segment.
 	First uint64 `json:"first"`
-	// Discontinuity says that the first segment does not go on from the run before it.
+	// Discontinuity is set if the first segment does not continue the previous run.
 	Discontinuity bool `json:"discontinuity"`
-	// Date is the wall-clock time that Start, a decode time on the epoch's clock, belongs to.
+	// Date is the wall-clock time that corresponds to Start, a decode time on the epoch's clock.
 	Date  time.Time     `json:"date"`
 	Start time.Duration `json:"start"` // in ns
 
-	InitSize int64   `json:"initSize"` // bytes of the init segment, with which the file begins
+	InitSize int64   `json:"initSize"` // size of the init segment at the start of the file
 	Codecs   string  `json:"codecs"`   // the CODECS attribute (RFC 8216, section 4.3.4.2)
 	Tracks   []Track `json:"tracks"`
 
 	Width, Height      int     `json:"-"` // of the video, in pixels; 0 if unknown
-	FrameRate          float64 `json:"-"` // of the video, declared, per second; 0 if unknown
+	FrameRate          float64 `json:"-"` // of the video, as declared; 0 if unknown
 	HasVideo, HasAudio bool    `json:"-"`
 
 	cut *runCut // set if a Section includes only a part of the recorded run
 }
 
-// Track is what is to be known of a track to read a run.
+// Track describes a track of a run.
 type Track struct {
 	ID        uint32  `json:"id"`
-	Kind      string  `json:"kind"`      // "video", "audio"
+	Kind      string  `json:"kind"`      // "video" or "audio"
 	Timescale uint32  `json:"timescale"` // ticks per second
 	Width     int     `json:"width,omitempty"`
 	Height    int     `json:"height,omitempty"`
@@ -48,23 +49,24 @@ type Track struct {
 	Channels  int     `json:"channels,omitempty"`
 }
 
-// Segment is one segment of a run. Times are those of the playlists that it stood in.
+// Segment is one segment of a run. Its times match those in the live playlists.
 type Segment struct {
 	Number uint64 // media sequence number
-	Offset int64  // of its first byte in the file
-	// Size is 0 for a gap: time of the rendition in which it had nothing (EXT-X-GAP).
+	Offset int64  // of its first byte in the media file
+	// Size is 0 for a gap, a period in which the rendition had no media (EXT-X-GAP).
 	Size          int64
 	Start         time.Duration // decode time on the epoch's clock
 	Duration      time.Duration
 	Date          time.Time
-	Discontinuity bool // it does not go on from the segment before, which is of another run
-	Independent   bool // its first video frame is one that a decoder may start at (audio alone: always)
+	Discontinuity bool // does not continue the previous segment, which is in another run
+	Independent   bool // starts with a keyframe; always true without video
 	Chunks        int  // moof+mdat pairs
-	// SHA256 is the hash of its bytes, so that who takes them from a stranger need not ask for them again; zero for a gap.
+	// SHA256 is the hash of the segment, with which a player can verify bytes from an untrusted
+	// peer. It is zero for a gap.
 	SHA256 [sha256.Size]byte
 }
 
-// RunOf describes the run that a segment of a live begins.
+// RunOf describes the run that starts with the live segment s.
 func RunOf(r media.RenditionID, s *media.Segment) Run {
 	run := Run{
 		Rendition: r, Epoch: s.Init.Epoch, Index: s.Init.Index, First: s.Number, Discontinuity: s.Discontinuity,
@@ -87,15 +89,14 @@ func RunOf(r media.RenditionID, s *media.Segment) Run {
 	return run
 }
 
-// pieceAt is the Piece of a run that begins with a segment in the middle of what its init is for.
+// pieceAt returns the Piece of a run whose first segment is not the first of its init segment.
 func pieceAt(first uint64) uint32 { return uint32(min(first, math.MaxUint32)) }
 
-// name is that of the run's files.
 func (r *Run) name() Name {
 	return Name{Rendition: r.Rendition, Epoch: r.Epoch, Index: r.Index, Piece: r.Piece}
 }
 
-// settle fills in what follows from other fields.
+// settle fills in the derived fields.
 func (r *Run) settle() {
 	r.Name = r.name().String()
 	if v := r.track(media.Video); v != nil {
@@ -115,7 +116,7 @@ func (r *Run) overhang(f *fragment) time.Duration {
 	return media.Ticks(int64(max(0, f.sample(f.samples-1).offset)), v.Timescale)
 }
 
-// track is the first of a kind, nil if there is none.
+// track returns the first track of kind k, or nil.
 func (r *Run) track(k media.Kind) *Track {
 	for i := range r.Tracks {
 		if r.Tracks[i].Kind == k.String() {
@@ -125,5 +126,5 @@ func (r *Run) track(k media.Kind) *Track {
 	return nil
 }
 
-// date is the wall-clock time of a decode time.
+// date converts a decode time to wall-clock time.
 func (r *Run) date(start time.Duration) time.Time { return r.Date.Add(start - r.Start) }

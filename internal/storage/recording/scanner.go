@@ -5,23 +5,23 @@ import (
 	"io"
 )
 
-// scanner reads the heads of chunks in a file, and skips their samples.
+// scanner reads chunk headers from a media file, skipping the samples.
 type scanner struct {
 	f      io.ReaderAt
 	buffer []byte
 }
 
-// scanned is a chunk that it found.
+// scanned is a chunk's parsed header.
 type scanned struct {
 	fragment       // valid until the next chunk is read
-	moof     int64 // bytes of the moof
+	moof     int64 // size of the moof
 	size     int64 // of moof and mdat
 }
 
-// chunk reads the head of the chunk at a place; it must end at or before a limit. The error wraps ErrDamaged if there is
-// no whole one.
+// chunk reads the header of the chunk at offset at, which must end at or before limit. The error
+// wraps ErrDamaged if there is no complete chunk.
 func (s *scanner) chunk(at, limit int64) (scanned, error) {
-	const first = 512 // takes the moof of nearly every chunk
+	const first = 512 // enough for nearly every moof
 	none := scanned{}
 	if s.buffer == nil {
 		s.buffer = make([]byte, first, maxMoof+boxHeader)

@@ -7,29 +7,31 @@ import (
 	"time"
 )
 
-// maxReferences is how many a sidx has room for: 36 hours of segments of 2 s. It could name other sidx boxes for more, but
-// ffmpeg refuses files with such: so a reference stands for several segments where there would be too many.
+// maxReferences is the capacity of a sidx box: 36 hours of 2 s segments. The format allows nested
+// sidx boxes, but ffmpeg rejects them, so in longer recordings each reference covers several
+// segments.
 const maxReferences = 65535
 
-// sidx is the box by which a player finds the place of a time without reading the whole file (ISO/IEC 14496-12, section
-// 8.16.3), for one track. Each track has one, to the same places: ffmpeg seeks each track by its own. The references are
-// made when they are read: their number, and with it the box's size, is known before.
+// sidx is one track's segment index (ISO/IEC 14496-12, section 8.16.3), with which a player seeks
+// without reading the whole file. Every track has one that points to the same offsets, because
+// ffmpeg seeks each track by its own. Only the number of references is computed in advance. The
+// references themselves are generated as they are read.
 type sidx struct {
 	track      uint32 // reference_ID
 	timescale  uint32
 	references int
-	behind     int64 // bytes of the other tracks' boxes that follow
+	behind     int64 // total size of the sidx boxes that follow
 }
 
 const (
-	sidxTop       = boxHeader + 4 + 8 + 16 + 4 // version 1: 64 bits
+	sidxTop       = boxHeader + 4 + 8 + 16 + 4 // version 1, with 64-bit fields
 	sidxReference = 12
 )
 
 func (s *sidx) size() int64 { return sidxTop + int64(s.references)*sidxReference }
 
-// planSidx says how many references there are, at most so many and one for each piece, and tells each piece which are its
-// own. None stands for segments of two.
+// planSidx groups the segments into about most references or fewer, assigns each piece its range,
+// and returns a sidx for each track. A reference never spans two pieces.
 func planSidx(pieces []piece, tracks []*outTrack, most int) []sidx {
 	total := int64(0)
 	for i := range pieces {
@@ -51,16 +53,16 @@ func planSidx(pieces []piece, tracks []*outTrack, most int) []sidx {
 	return all
 }
 
-// ticks converts a time of the download, which is not negative. It rounds down: a track is never said to begin later than
-// it does.
+// ticks converts a time in the download to the track's timescale. It rounds down, so that a track
+// never appears to start later than it does.
 func (s *sidx) ticks(d time.Duration) int64 {
 	const second = int64(time.Second)
 	d = max(d, 0)
-	// What was rounded down to a nanosecond is not rounded down a second time.
+	// Add a nanosecond, because d has already been rounded down once.
 	return int64(d)/second*int64(s.timescale) + (int64(d)%second*int64(s.timescale)+int64(s.timescale))/second
 }
 
-// top writes what stands before the references. start is where the first segment begins.
+// top returns the part of the box before the references. start is the time of the first segment.
 func (s *sidx) top(start time.Duration) []byte {
 	be := binary.BigEndian
 	b := openBox(make([]byte, 0, sidxTop), s.size(), "sidx")
@@ -70,7 +72,7 @@ func (s *sidx) top(start time.Duration) []byte {
 	return put(b, uint32(s.references)&0xffff)
 }
 
-// append writes the references of a piece from one of its own up to, but without, another.
+// append appends a piece's references in the range [from, to), counted within the piece.
 func (s *sidx) append(dst []byte, p *piece, x *index, from, to int) ([]byte, error) {
 	at, err := p.filled(x, from*p.group)
 	if err != nil {
@@ -91,9 +93,9 @@ func (s *sidx) append(dst []byte, p *piece, x *index, from, to int) ([]byte, err
 	return dst, nil
 }
 
-// filled finds the segment of a piece that is the n-th that is not a gap.
+// filled returns the position of a piece's nth segment that is not a gap.
 func (p *piece) filled(x *index, n int) (int, error) {
-	// Nearly always there are no gaps.
+	// Fast path: there are usually no gaps.
 	if n < p.n {
 		if e, err := x.at(n); err != nil {
 			return 0, err
@@ -105,7 +107,7 @@ func (p *piece) filled(x *index, n int) (int, error) {
 	return max(i-1, 0), err
 }
 
-// reference writes reference i, for the segments from one up to, but without, another.
+// reference appends reference i, which covers the segments in [from, to).
 func (s *sidx) reference(dst []byte, p *piece, x *index, i, from, to int) ([]byte, error) {
 	e, err := x.at(from)
 	if err != nil {
@@ -129,12 +131,12 @@ func (s *sidx) reference(dst []byte, p *piece, x *index, i, from, to int) ([]byt
 	}
 	sap := uint32(0)
 	if e.Independent {
-		sap = 1<<31 | 1<<28 // starts_with_SAP, of type 1: a decoder may begin
+		sap = 1<<31 | 1<<28 // starts_with_SAP, SAP_type 1
 	}
 	return put(dst, uint32(size), uint32(length), sap), nil // reference_type 0: media
 }
 
-// of finds the piece that a reference is of, and the piece's references.
+// of returns the piece that contains reference n, and the range [first, last) of its references.
 func (s *sidx) of(pieces []piece, n int) (p *piece, first, last int) {
 	k := sort.Search(len(pieces), func(i int) bool { return pieces[i].reference > n }) - 1
 	last = s.references

@@ -7,16 +7,16 @@ import (
 	"shoal/internal/media"
 )
 
-// Summary is what a catalog keeps of a recording.
+// Summary is the description of a recording that the catalog stores.
 type Summary struct {
 	Duration           time.Duration // of the main rendition
 	Bytes              int64         // of all files
-	Width, Height      int           // the largest of its pictures; 0 without video
+	Width, Height      int           // of the tallest run; 0 without video
 	Rate               int           // frames per second, rounded; 0 if unknown
 	HasVideo, HasAudio bool
 }
 
-// Summary sums up what is on disk now.
+// Summary describes the recording as it is now.
 func (r *Recording) Summary() Summary {
 	s := Summary{Bytes: r.Bytes()}
 	for _, run := range r.Runs(media.Main) {
@@ -29,7 +29,7 @@ func (r *Recording) Summary() Summary {
 	return s
 }
 
-// add counts a run of the main rendition.
+// add adds a run of duration d to the summary.
 func (s *Summary) add(run *Run, d time.Duration) {
 	s.Duration += d
 	s.HasVideo, s.HasAudio = s.HasVideo || run.HasVideo, s.HasAudio || run.HasAudio

@@ -33,7 +33,7 @@ func Trim(dir string, id media.RenditionID, keep time.Duration) (int64, error) {
 			}
 		}
 		_ = os.Remove(filepath.Join(dir, HashCache)) // only replays need it, and it would keep growing
-		// The index goes last: media without one would be nobody's.
+		// Delete the index last, because media without an index would never be cleaned up.
 		if err := errors.Join(os.Remove(path+mediaExt), os.Remove(path+indexExt)); err != nil {
 			return freed, fmt.Errorf("trim recording: %w", err)
 		}

@@ -6,11 +6,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// maxVector is IOV_MAX: how many slices the kernel takes at once.
+// maxVector is IOV_MAX, the most slices that one system call accepts.
 const maxVector = 1024
 
-// writeVector writes slices, at most maxVector, one behind the other, at an offset. It returns how much it wrote, which
-// can be less without an error.
+// writeVector writes at most maxVector slices consecutively at offset at. The write may be short
+// without an error.
 func writeVector(f *os.File, slices [][]byte, at int64) (n int, err error) {
 	raw, err := f.SyscallConn()
 	if err != nil {
@@ -32,7 +32,7 @@ func writeVector(f *os.File, slices [][]byte, at int64) (n int, err error) {
 	return n, nil
 }
 
-// syncData brings what was written to the disk, with as much of the file's attributes as it takes to read it.
+// syncData flushes f to disk with fdatasync.
 func syncData(f *os.File) error {
 	raw, err := f.SyscallConn()
 	if err != nil {

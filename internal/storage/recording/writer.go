@@ -12,33 +12,34 @@ import (
 	"shoal/internal/media"
 )
 
-// ErrOrder says that a segment does not follow the one before it.
+// ErrOrder means that a segment does not follow the previous one.
 var ErrOrder = errors.New("segment out of order")
 
-// Writer writes one run. It is not safe for concurrent use. After an error of Flush or End the same call may be tried
-// again, or Back called.
+// Writer writes one run. It is not safe for concurrent use. After Flush or End fails, the caller
+// can retry it or call Back.
 type Writer struct {
 	run   Run
 	media *os.File
 	index *os.File
 
-	end    int64  // of the media that was written
-	n      int    // entries that were written
-	last   *entry // of them, nil if there is none
-	dirty  bool   // something was written since the last Sync
-	buffer []byte // for entries
+	end    int64  // end of the media written so far
+	n      int    // number of entries written
+	last   *entry // the last entry written, or nil
+	dirty  bool   // written to since the last Sync
+	buffer []byte // for encoding entries
 
-	open    entry     // of the segment that is open: Size, own, low, high
-	hash    hash.Hash // of its bytes so far
-	strange error     // why its bytes cannot be recorded
-	batch   [][]byte  // taken, and not written yet
-	held    int64     // bytes of batch
+	open    entry     // the open segment; only Size, own, low and high are set
+	hash    hash.Hash // of the open segment so far
+	strange error     // why the open segment cannot be recorded
+	batch   [][]byte  // chunks that have not been written yet
+	held    int64     // total size of batch
 
 	merged runningHash
 }
 
-// Create begins a run in a folder, which is made if it is not there, and writes the init segment. If there are runs of
-// the same init already, the new one is its next piece. When it returns, the files' names and the header are on disk.
+// Create starts a run in dir, which it creates if necessary, and writes the init segment. If there
+// are already runs with the same init segment, the new one gets a higher piece number. The
+// directory entries and the header are on disk when Create returns.
 func Create(dir string, run Run, init []byte) (*Writer, error) {
 	run.InitSize = int64(len(init))
 	run.settle()
@@ -62,7 +63,8 @@ func Create(dir string, run Run, init []byte) (*Writer, error) {
 	return w, nil
 }
 
-// create makes the files, as the piece behind all that the init has: a number that was trimmed away is not used again.
+// create creates the run's files, with a piece number above all existing ones, so that the number
+// of a trimmed run is never reused.
 func (w *Writer) create(dir string) error {
 	names, err := list(dir)
 	if err != nil {
@@ -79,7 +81,7 @@ func (w *Writer) create(dir string) error {
 	if err != nil {
 		return fmt.Errorf("begin run: %w", err)
 	}
-	// Media without an index is nobody's: it is not made before it, and is not written over.
+	// Create the index first, so that media never exists without one, and never overwrite media.
 	file, err := os.OpenFile(path+mediaExt, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o640)
 	if err != nil {
 		return errors.Join(fmt.Errorf("begin run: %w", err), index.Close(), os.Remove(index.Name()))
@@ -88,7 +90,8 @@ func (w *Writer) create(dir string) error {
 	return nil
 }
 
-// begin writes the header and the init segment. They are on disk before any media is: without them it means nothing.
+// begin writes and syncs the header and the init segment, without which the media would be
+// unusable.
 func (w *Writer) begin(init []byte) error {
 	header, err := appendHeader(nil, &w.run)
 	if err != nil {
@@ -112,22 +115,22 @@ func syncFolder(dir string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// Run describes what is written.
+// Run describes the run being written.
 func (w *Writer) Run() Run { return w.run }
 
-// Len is how many segments were recorded.
+// Len returns the number of recorded segments.
 func (w *Writer) Len() int { return w.n }
 
-// Next is the media sequence number of the segment that is open or comes next.
+// Next returns the media sequence number of the open or next segment.
 func (w *Writer) Next() uint64 { return w.run.First + uint64(w.n) }
 
-// Bytes is what was written to both files.
+// Bytes returns the total size written to both files.
 func (w *Writer) Bytes() int64 { return w.end + headerSize + int64(w.n)*entrySize }
 
-// Held is how many bytes were taken and not written yet.
+// Held returns the number of bytes that are buffered but not yet written.
 func (w *Writer) Held() int64 { return w.held }
 
-// Duration is how long the recorded segments last.
+// Duration returns the duration of the recorded segments.
 func (w *Writer) Duration() time.Duration {
 	if w.last == nil {
 		return 0
@@ -135,21 +138,21 @@ func (w *Writer) Duration() time.Duration {
 	return w.last.high - w.last.low
 }
 
-// Part takes the next part of the open segment. It does no I/O: the chunks' bytes are held, not copied, until Flush or
-// End.
+// Part adds the next part to the open segment. It does no I/O, and keeps references to the chunks'
+// bytes until Flush or End.
 func (w *Writer) Part(p *media.Part) {
 	for _, c := range p.Chunks {
 		if err := w.count(c); err != nil && w.strange == nil {
 			w.strange = fmt.Errorf("chunk %d: %w", c.Seq, err)
 		}
 		w.open.Size += int64(len(c.Data))
-		_, _ = w.hash.Write(c.Data) // a hash takes everything
+		_, _ = w.hash.Write(c.Data) // never fails
 		w.batch = append(w.batch, c.Data)
 		w.held += int64(len(c.Data))
 	}
 }
 
-// count counts a chunk.
+// count validates a chunk and adds it to the open segment's totals.
 func (w *Writer) count(c *media.Chunk) error {
 	moof := cutBox(c.Data, "moof")
 	f, err := parseFragment(moof)
@@ -177,7 +180,7 @@ func (w *Writer) count(c *media.Chunk) error {
 
 var errCrowded = errors.New("too many frames in one segment: the encoder's timestamps are barely advancing")
 
-// Flush writes what was taken.
+// Flush writes the buffered chunks.
 func (w *Writer) Flush() error {
 	if w.held == 0 {
 		return nil
@@ -195,7 +198,7 @@ func (w *Writer) Flush() error {
 		for ; len(rest) > 0 && n >= len(rest[0]); rest = rest[1:] {
 			n -= len(rest[0])
 		}
-		if n > 0 { // within a slice: hardly ever but on a disk that is full
+		if n > 0 { // a short write within a slice, usually from a full disk
 			m, err := w.media.WriteAt(rest[0][n:], at)
 			if err != nil {
 				return fmt.Errorf("record: %w", err)
@@ -210,15 +213,15 @@ func (w *Writer) Flush() error {
 
 var errShort = errors.New("nothing was written")
 
-// forget lets go of what was taken.
+// forget drops the buffered chunks.
 func (w *Writer) forget() {
-	clear(w.batch) // the media must not stay in memory for the batch's sake
+	clear(w.batch) // do not keep the chunks alive
 	w.batch, w.held = w.batch[:0], 0
 }
 
-// End writes what was taken and then the entry of the segment, of which all parts were taken: it is recorded. ErrOrder if
-// it is not that of Next, or if the parts are not all; another error also if the bytes are not those of segmenter/cmaf, or
-// too many chunks for a segment.
+// End completes the open segment: it flushes the media and then writes the index entry. It returns
+// ErrOrder if s is not segment Next or not all of its parts were added. It also fails if the chunks
+// are not in segmenter/cmaf's format or there are too many.
 func (w *Writer) End(s *media.Segment) error {
 	if s.Number != w.Next() || int64(s.Size) != w.open.Size {
 		return fmt.Errorf("record segment %d (%d bytes): expected segment %d (%d bytes): %w", s.Number, s.Size, w.Next(), w.open.Size, ErrOrder)
@@ -245,7 +248,7 @@ func (w *Writer) End(s *media.Segment) error {
 	return nil
 }
 
-// add writes an entry whose media is there.
+// add writes the entry for a segment whose media has been written.
 func (w *Writer) add(e *entry) error {
 	e.follow(w.last)
 	w.buffer = e.append(w.buffer[:0], w.n)
@@ -259,13 +262,13 @@ func (w *Writer) add(e *entry) error {
 	return nil
 }
 
-// next makes room for another segment.
+// next resets the open segment.
 func (w *Writer) next() {
 	w.open, w.strange = entry{}, nil
 	w.hash = sha256.New()
 }
 
-// Back forgets the segment that is open, as if none of its parts had been taken, and cuts the files to what was recorded.
+// Back discards the open segment and truncates the files to the recorded segments.
 func (w *Writer) Back() error {
 	w.forget()
 	w.next()
@@ -280,7 +283,8 @@ func (w *Writer) Back() error {
 	return nil
 }
 
-// Sync brings what was written to the disk: the media first, so that the index never tells of what is not there.
+// Sync flushes both files to disk, the media first, so that the index does not refer to missing
+// media.
 func (w *Writer) Sync() error {
 	if !w.dirty {
 		return nil
@@ -292,8 +296,8 @@ func (w *Writer) Sync() error {
 	return nil
 }
 
-// Close cuts off a segment that is open, brings the rest to the disk, and lets go of the files. A run without a segment
-// leaves nothing.
+// Close discards the open segment, and syncs and closes the files. It deletes them if the run is
+// empty.
 func (w *Writer) Close() error {
 	w.merged.flush()
 	err := w.Back()

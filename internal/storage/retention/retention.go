@@ -1,8 +1,8 @@
-// Package retention owns the bounds that the admin has set to what is kept of recordings: replays that are too old go, and the
-// oldest ones where all of them together are too large. Recordings that nobody needs are removed.
+// Package retention enforces the admin's limits on recordings. It deletes replays that are too old,
+// and the oldest ones when the total size is too large. It also deletes recordings that are no
+// longer needed.
 //
-// It starts no goroutine but Run's caller's. It never removes what it does not know: a folder without an entry in the
-// catalog is somebody's to look at, not ours to delete.
+// A recording that the catalog does not know is reported but never deleted.
 package retention
 
 import (
@@ -16,30 +16,33 @@ import (
 	"shoal/internal/storage/blob"
 )
 
-// every is how often the bounds are looked at. It costs two reads when there is nothing to do.
+// every is the interval at which the limits are checked. That costs two reads if there is nothing
+// to do.
 const every = time.Minute
 
-// Catalog is what retention needs of the catalog.
+// Catalog is the part of the catalog that this package uses.
 type Catalog interface {
 	Settings(ctx context.Context) (catalog.Settings, error)
-	// Stored gives the bytes of all recordings, and some of the videos that have one, the oldest first.
+	// Stored returns the total size of all recordings, and the oldest videos that have one, oldest
+	// first.
 	Stored(ctx context.Context) (bytes int64, oldest []catalog.Video, err error)
 	ReplayDates(ctx context.Context) ([]catalog.ReplayDate, error)
 	DropRecording(ctx context.Context, video, reason string) error
 	Session(ctx context.Context, uuid string) (catalog.Session, error)
-	// Recording finds a recording that a video shows: one of a live that is gone, or an upload's, has no session.
+	// Recording finds a recording that belongs to a video. Those of uploads and of deleted streams
+	// have no session.
 	Recording(ctx context.Context, session string) (catalog.Recording, error)
 }
 
-// Store is where the bytes are.
+// Store holds the files.
 type Store interface {
 	Remove(session string) error
 	RemovePosters(video string) error
-	// Orphans lists the recordings that known denies.
+	// Orphans lists the recordings for which known returns false.
 	Orphans(known func(session string) bool) ([]blob.Orphan, error)
 }
 
-// Keeper holds the bounds.
+// Keeper enforces the limits.
 type Keeper struct {
 	// Uncommitted, if set before Run, reports whether a broadcast is waiting for quorum.
 	Uncommitted func(session string) bool
@@ -55,12 +58,13 @@ type Keeper struct {
 	measured time.Time // when the ages were last updated
 }
 
-// New makes a keeper.
+// New returns a Keeper.
 func New(c Catalog, s Store, t Time, log *slog.Logger) *Keeper {
 	return &Keeper{catalog: c, store: s, time: t, log: log, unwanted: make(chan string, 64), wake: make(chan struct{}, 1)}
 }
 
-// Discard has a recording removed soon. It does not block; one too many is found again by Sweep at the next start.
+// Discard queues a recording for deletion without blocking. If the queue is full, Sweep finds the
+// recording at the next start.
 func (k *Keeper) Discard(session string) {
 	select {
 	case k.unwanted <- session:
@@ -69,7 +73,7 @@ func (k *Keeper) Discard(session string) {
 	}
 }
 
-// Run works until ctx ends; what was discarded by then is removed.
+// Run enforces the limits until ctx ends, and then deletes the recordings that are still queued.
 func (k *Keeper) Run(ctx context.Context) error {
 	if err := k.Sweep(ctx); err != nil && ctx.Err() == nil {
 		k.log.Error("failed to reconcile recordings on disk with the catalog", "error", err)
@@ -105,8 +109,8 @@ func (k *Keeper) Run(ctx context.Context) error {
 	}
 }
 
-// Sweep removes the recordings of broadcasts that have ended without a replay, and that nothing went wrong with: what a stop
-// came before. Recordings that the catalog does not know are told of, and stay.
+// Sweep deletes the recordings of broadcasts that ended without a replay or an error, which a
+// shutdown can leave behind. It logs recordings that the catalog does not know, and keeps them.
 func (k *Keeper) Sweep(ctx context.Context) error {
 	var failed error
 	strangers, bytes := 0, int64(0)
@@ -150,7 +154,7 @@ func (k *Keeper) remove(session string) bool {
 	return err == nil
 }
 
-// Trim removes what is too old or too much.
+// Trim deletes the replays that exceed the age limit or the size limit.
 func (k *Keeper) Trim(ctx context.Context) error {
 	set, err := k.catalog.Settings(ctx)
 	if err != nil {
@@ -204,7 +208,8 @@ func (k *Keeper) Trim(ctx context.Context) error {
 	}
 }
 
-// drop removes a video's recordings: first from the catalog, so that nothing points at what is gone.
+// drop deletes a video's recordings. It updates the catalog first, so that nothing refers to
+// missing files.
 func (k *Keeper) drop(ctx context.Context, v *catalog.Video, why string) error {
 	err := k.catalog.DropRecording(ctx, v.UUID, why)
 	if err != nil && !errors.Is(err, catalog.ErrNotFound) {

@@ -14,16 +14,16 @@ import (
 	"shoal/internal/sys/sandbox"
 )
 
-// maxSaid bounds what a program says, in bytes.
+// maxSaid is the maximum output, in bytes, that ask accepts.
 const maxSaid = 1 << 20
 
-// child is a program that reads a file of somebody's.
+// child is a program that reads an uploaded file.
 type child struct {
 	*exec.Cmd
 	complaint said
 }
 
-// reads prepares a program that reads a file and nothing else: its arguments call that sandbox.Path(0).
+// reads prepares a program whose only input is file, which args must name as sandbox.Path(0).
 func reads(ctx context.Context, file *os.File, name string, args []string) (*child, error) {
 	path, err := exec.LookPath(name)
 	if err != nil {
@@ -34,13 +34,14 @@ func reads(ctx context.Context, file *os.File, name string, args []string) (*chi
 	return c, nil
 }
 
-// What programs may take: that which makes videos, with memory enough for 8K, where 4K needs less than half; and that which looks into files.
+// Resource limits for converting a file and for probing one. The memory is enough for 8K; 4K needs
+// less than half.
 var (
 	making  = sandbox.Limits{Memory: 1 << 30, Time: 4 * slownessMost, Nice: 19}
 	looking = sandbox.Limits{Memory: 1 << 30, Time: 2 * lookFor, Nice: 15}
 )
 
-// ask gives what a program says of a file.
+// ask runs a short-lived program on a file and returns its output.
 func (u *Uploads) ask(ctx context.Context, file *os.File, name string, args []string) ([]byte, error) {
 	c, err := reads(ctx, file, name, args)
 	if err != nil {
@@ -61,8 +62,8 @@ func (u *Uploads) ask(ctx context.Context, file *os.File, name string, args []st
 	return out.buf.Bytes(), nil
 }
 
-// run has a program read a file and write to take, which reads to the end. It may work for most, while it has its turn. An error of take
-// ends it.
+// run runs a program on a file and passes its output to take, which must read to the end or return
+// an error to stop it. The program may run for most, not counting the time that it is paused.
 func (u *Uploads) run(ctx context.Context, file *os.File, name string, args []string, most time.Duration, take func(context.Context, io.Reader) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -96,7 +97,7 @@ func (u *Uploads) run(ctx context.Context, file *os.File, name string, args []st
 	return nil
 }
 
-// errSaid is what ffmpeg said, for the log.
+// errSaid turns ffmpeg's error output, if any, into an error for the log.
 func errSaid(text string) error {
 	if text == "" {
 		return nil
@@ -104,7 +105,7 @@ func errSaid(text string) error {
 	return errors.New("ffmpeg: " + text)
 }
 
-// counted is an output that must go on.
+// counted counts a job's output, so that a stall can be detected.
 type counted struct {
 	io.Reader
 	of *job
@@ -116,7 +117,7 @@ func (c counted) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// said keeps the beginning of what a program says.
+// said keeps the first most bytes of a program's output.
 type said struct {
 	buf  bytes.Buffer // not embedded: io.Copy would use its ReadFrom and bypass the limit
 	most int

@@ -1,18 +1,23 @@
-// Package uploads owns what becomes of a file that somebody sends: it takes it in pieces, keeps it while it comes, and makes a
-// video of it, in the form that the recordings of lives have.
+// Package uploads receives video and audio files in resumable pieces, and converts them to
+// recordings in the same format as those of live streams.
 //
-//	uploads/<video>.json   what is known of it
-//	uploads/<video>.file   its bytes, as far as they came
+//	uploads/<video>.json    metadata (Note)
+//	uploads/<video>.file    the bytes received so far
 //
-// A file is on the node that took it, and goes when its video is made. What takes its time has a double on another node, which goes on with
-// it when the first one is lost (see Service). One of which nothing came, though not by its own fault, is kept for
-// a day, so that it can be tried again. What is H.264 and AAC is taken as it is, unless its pictures pause; all else is transcoded by
-// ffmpeg, to a steady rate, with bounds on time, size and memory. ffmpeg is told what the file is, by a look at its first bytes, and may
-// open nothing else: a playlist in disguise has nobody who reads it.
+// A file stays on the node that received it until its video is ready. If that takes long, a second
+// node gets a replica ("double") and takes over if the first is lost (see Service). A file that
+// failed for a reason other than its contents is kept for a day, so that it can be retried.
 //
-// Files wait in lanes, by how much there is to do for them, and in each users take turns: a clip waits for no film of a day. One of each
-// lane is in the making; of these one works, for some seconds, and the others stand still. All do while lives need the processor.
+// H.264 and AAC are copied as they are, unless the video has long pauses. Everything else is
+// transcoded by ffmpeg to a constant frame rate, with limits on time, size and memory. The format
+// is detected from the file's first bytes and forced on ffmpeg, which may open nothing else, so a
+// disguised playlist has no effect.
 //
-// Run works in the caller's goroutine, and starts one for each ffmpeg, for which it waits. The package never decides who may upload, and
-// never cuts (see segmenter/cutter).
+// Files are queued in lanes by the amount of work that they need, so a short clip never waits for a
+// day-long video. Within a lane, users take turns. Each lane processes one file at a time. Only one
+// lane's ffmpeg runs at any moment, in shifts of 20 s, and all are paused while live streams need
+// the CPU.
+//
+// Run starts a goroutine for each file in progress and waits for them. Callers are responsible for
+// authorization.
 package uploads

@@ -19,26 +19,29 @@ import (
 	"shoal/internal/catalog"
 )
 
-// Service is how a node gives another one the double of a file: a line with its note, an answer, the file, and an answer.
+// Service is the node-to-node service that replicates an upload. The sender writes the Note as a
+// line of JSON, reads a response, writes the file and reads another response.
 const Service = "upload"
 
 const (
-	// The answers. Any other line says why not.
+	// Responses. Any other line is an error message.
 	goOn, hasIt = "go on", "has it"
 
-	// lendAfter is how long a file has been here when another node gets a double of it: most are videos by then.
+	// lendAfter is how long after its arrival a file is replicated. Most are processed before that.
 	lendAfter = time.Minute
-	// lendAgain is after how long the node that has a double is asked whether it has it still: it may have needed the room.
+	// lendAgain is the interval at which the replica is checked, because its node may have deleted
+	// it to free space.
 	lendAgain = 10 * time.Minute
-	// lendRate is how many bytes go over in a second: lives use the same network, and the same disks.
+	// lendRate limits replication, in bytes per second, because live streams share the network and
+	// disks.
 	lendRate = 4 << 20
-	// stuck is how long a piece may take.
+	// stuck is the timeout for transferring one piece.
 	stuck = 30 * time.Second
-	// maxNote bounds a note, whose longest part is the video's description.
+	// maxNote is the maximum size of an encoded Note, most of which is the video's description.
 	maxNote = 256 << 10
 )
 
-// lend gives another node a double of the file that has been longest without one, or without a word of it.
+// lend replicates the file that has gone longest without a confirmed replica.
 func (u *Uploads) lend(ctx context.Context) {
 	nodes := u.Others()
 	f, note := u.lonely()
@@ -59,10 +62,10 @@ func (u *Uploads) lend(ctx context.Context) {
 		}
 		u.Log.Debug("failed to replicate upload", "node", node, "error", err)
 	}
-	f.sure = u.Now() // others come first now
+	f.sure = u.Now() // let other files go first
 }
 
-// lonely finds the file that lend is about; nil if there is none.
+// lonely returns the next file to replicate, or nil.
 func (u *Uploads) lonely() (f *file, n Note) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -75,7 +78,8 @@ func (u *Uploads) lonely() (f *file, n Note) {
 	return f, n
 }
 
-// give gives a node a double. It ends with errGone when the file's video is made.
+// give sends a replica to node. It returns errGone if the file is removed meanwhile, as when its
+// video is ready.
 func (u *Uploads) give(ctx context.Context, node string, f *file, n Note) error {
 	from, err := os.Open(f.path + fileExt)
 	if err != nil {
@@ -127,7 +131,7 @@ func (u *Uploads) give(ctx context.Context, node string, f *file, n Note) error 
 	return err
 }
 
-// ask says something, unless it is nothing, and reads the answer.
+// ask writes what, unless it is empty, and reads a response line.
 func ask(c net.Conn, answers *bufio.Reader, what []byte) (string, error) {
 	if err := c.SetDeadline(time.Now().Add(stuck)); err != nil {
 		return "", err
@@ -141,7 +145,7 @@ func ask(c net.Conn, answers *bufio.Reader, what []byte) (string, error) {
 	return string(bytes.TrimSuffix(said, []byte("\n"))), err
 }
 
-// Handle takes a double from another node of the cluster.
+// Handle receives a replica from another node.
 func (u *Uploads) Handle(_ string, c net.Conn) {
 	defer c.Close()
 	said := hasIt
@@ -150,7 +154,7 @@ func (u *Uploads) Handle(_ string, c net.Conn) {
 		said = err.Error()
 	}
 	_ = c.SetDeadline(time.Now().Add(stuck))
-	_, _ = fmt.Fprintln(c, said) // whoever gives it hears nothing else, either
+	_, _ = fmt.Fprintln(c, said) // the sender treats no response as a failure
 }
 
 func (u *Uploads) take(c net.Conn) error {
@@ -192,7 +196,8 @@ func (u *Uploads) take(c net.Conn) error {
 	f := &file{Note: n, path: filepath.Join(u.Folder, n.Video.UUID), have: n.Size, last: u.Now()}
 	to, err := os.OpenFile(f.path+fileExt, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
-		return fmt.Errorf("receive upload replica: %w", err) // it is coming already
+		// it may already be arriving on another stream
+		return fmt.Errorf("receive upload replica: %w", err)
 	}
 	for left := n.Size; left > 0 && err == nil; left -= piece {
 		if err = c.SetDeadline(time.Now().Add(stuck)); err == nil {
@@ -212,7 +217,8 @@ func (u *Uploads) take(c net.Conn) error {
 	return nil
 }
 
-// inherit makes this node's own what it has doubles of, if the node that has the files is lost, and drops those that nobody needs any more.
+// inherit takes over the uploads of lost nodes from their replicas, and deletes replicas that are
+// no longer needed.
 func (u *Uploads) inherit(ctx context.Context) error {
 	u.mu.Lock()
 	all := slices.SortedFunc(maps.Values(u.doubles), func(a, b *file) int { return a.last.Compare(b.last) })
@@ -248,7 +254,7 @@ func (u *Uploads) inheritOne(ctx context.Context, f *file) error {
 	u.Log.Info("taking over upload from unreachable node", "video", n.Video.UUID, "node", n.Of)
 	n.Of, n.Video.Node, n.Video.Session = "", u.Self, of.Session
 	if err := write(f.path, &n); err != nil {
-		return err // in a minute it is seen that it is ours
+		return err // the next check sees that this node owns it
 	}
 	u.mu.Lock()
 	f.Note = n

@@ -7,10 +7,11 @@ import (
 	"os"
 )
 
-// leastSize is how many bytes are needed to tell what a file is.
+// leastSize is the number of bytes needed to detect a file's format.
 const leastSize = 12
 
-// kindOf says which of ffmpeg's demuxers reads a file, by its first bytes; "" for a file that is not taken.
+// kindOf returns the ffmpeg demuxer for a file that starts with head, or "" if the format is
+// unsupported.
 func kindOf(head []byte) string {
 	if len(head) < leastSize {
 		return ""
@@ -36,26 +37,27 @@ func kindOf(head []byte) string {
 		return "flac"
 	case bytes.HasPrefix(head, []byte("FLV\x01")):
 		return "flv"
-	case isTS(head), isTS(head[4:]): // cameras put a time before each packet
+	case isTS(head), isTS(head[4:]): // camcorders put a timestamp before each packet
 		return "mpegts"
 	}
 	return ""
 }
 
-// isTS says whether packets of an MPEG transport stream begin here, as far as one can see (ISO/IEC 13818-1, 2.4.3.2).
+// isTS reports whether b appears to start with MPEG transport stream packets (ISO/IEC 13818-1,
+// 2.4.3.2).
 func isTS(b []byte) bool {
 	const packet, sync = 188, 0x47
 	return b[0] == sync && (len(b) <= packet || b[packet] == sync || len(b) > packet+4 && b[packet+4] == sync)
 }
 
-// isMP3 says whether a frame of MPEG audio, layer III, begins here (ISO/IEC 11172-3, 2.4.1.3).
+// isMP3 reports whether b starts with an MPEG layer III frame header (ISO/IEC 11172-3, 2.4.1.3).
 func isMP3(b []byte) bool {
 	const free, bad, reserved = 0, 15, 3
 	rate, sampling := b[2]>>4, b[2]>>2&3
 	return b[0] == 0xff && b[1]&0xe6 == 0xe2 && b[1]&0x18 != 0x08 && rate != free && rate != bad && sampling != reserved
 }
 
-// kindOfFile is kindOf of what lies on the disk.
+// kindOfFile is like kindOf for a file. It returns ErrKind if the format is unsupported.
 func kindOfFile(f *os.File) (string, error) {
 	head, offset, err := readHead(f)
 	if err != nil {

@@ -17,22 +17,27 @@ import (
 )
 
 const (
-	// every is how often it is looked for what was given up, and for uploads of nodes that are gone.
+	// every is the interval at which failed uploads, replicas and the uploads of lost nodes are
+	// checked.
 	every = time.Minute
-	// waited is how long the node that has a file may be out of reach before the file's owner is told.
+	// waited is how long a file's node may be unreachable before its upload is taken over or marked
+	// as failed.
 	waited = 10 * time.Minute
-	// again is how long after a write that failed it is tried again, and how often it is looked whether a video is still wanted.
+	// again is the delay before a failed write is retried, and the interval at which a video in
+	// progress is checked for deletion.
 	again = 5 * time.Second
 
-	// What a film may become at the most, as a multiple of its file and beyond that: speech in Opus takes as AAC ten times what it had.
-	// A file of some kilobytes can name the same picture a million times.
+	// The output may be at most swells times the size of the file, plus swellsFrom bytes. Speech
+	// grows tenfold from Opus to AAC, but a file of a few kilobytes can also repeat one frame a
+	// million times.
 	swells, swellsFrom = 30, 256 << 20
-	// slowness is how much longer than it lasts a film may take, slownessFrom what it may take in any case, and slownessMost the end.
+	// Processing may take slownessFrom plus slowness times the file's duration, but at most
+	// slownessMost.
 	slowness, slownessFrom, slownessMost = 4, time.Hour, 30 * time.Hour
 )
 
-// Run makes videos of the files that come until ctx ends: one of each lane is in the making, and they take turns. What it is at when it
-// ends begins anew at the next start.
+// Run processes uploaded files until ctx ends. Each lane works on one file, and the lanes take
+// turns. Work that is interrupted restarts from the beginning at the next start.
 func (u *Uploads) Run(ctx context.Context) error {
 	tick, look := time.NewTicker(shift), time.NewTicker(every)
 	defer tick.Stop()
@@ -77,10 +82,10 @@ func (u *Uploads) Run(ctx context.Context) error {
 	}
 }
 
-// memory is how much a program takes that transcodes a film of 1080 lines, and something to spare.
+// memory is what ffmpeg needs to transcode 1080p, with some headroom.
 const memory = 512 << 20
 
-// next gives a file that can begin now, and takes its lane; nil if there is none.
+// next returns a file that can start now and reserves its lane, or returns nil.
 func (u *Uploads) next() (*file, lane) {
 	whole, free := u.waiting(), u.Memory()
 	u.mu.Lock()
@@ -89,7 +94,7 @@ func (u *Uploads) next() (*file, lane) {
 	for _, f := range whole {
 		l := f.lane
 		if l >= quick && heavy && free > 0 && free < memory {
-			continue // one that stands still keeps what it has
+			continue // paused jobs still hold their memory
 		}
 		if !f.busy && !u.taken[l] {
 			u.turn++
@@ -100,7 +105,7 @@ func (u *Uploads) next() (*file, lane) {
 	return nil, unseen
 }
 
-// free gives a lane to the next file.
+// free releases a file's lane.
 func (u *Uploads) free(f *file, l lane) {
 	u.mu.Lock()
 	f.busy, f.began, u.taken[l] = false, time.Time{}, false
@@ -108,7 +113,7 @@ func (u *Uploads) free(f *file, l lane) {
 	u.stir()
 }
 
-// stir has Run look for work.
+// stir wakes Run without blocking.
 func (u *Uploads) stir() {
 	select {
 	case u.wake <- struct{}{}:
@@ -125,7 +130,7 @@ func pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// mourn says of uploads that their file is lost: this node has it no more, or the node that had it is gone.
+// mourn marks uploads as failed if their file is missing from this node or their node is lost.
 func (u *Uploads) mourn(ctx context.Context) error {
 	all, err := u.Catalog.Unmade(ctx)
 	if err != nil {
@@ -159,7 +164,7 @@ func (u *Uploads) mourn(ctx context.Context) error {
 	return nil
 }
 
-// unwanted removes files that were kept for another try, and whose video was deleted.
+// unwanted removes the files that were kept for a retry but whose video has been deleted.
 func (u *Uploads) unwanted(ctx context.Context) error {
 	u.mu.Lock()
 	failed := u.failed()
@@ -174,7 +179,7 @@ func (u *Uploads) unwanted(ctx context.Context) error {
 	return nil
 }
 
-// lost says whether a node has been out of reach for so long that its uploads are not waited for.
+// lost reports whether a node has been unreachable for at least waited.
 func (u *Uploads) lost(node string) bool {
 	if u.Alive(node) {
 		delete(u.silent, node)
@@ -187,7 +192,8 @@ func (u *Uploads) lost(node string) bool {
 	return ok && u.Now().Sub(since) >= waited
 }
 
-// work looks into a file, and makes a video of it when its turn comes again. An error says that the file must wait.
+// work takes the next step for a file: probing it if it is in the unseen lane, and otherwise
+// converting and publishing it. After an error, the file stays queued.
 func (u *Uploads) work(ctx context.Context, f *file, l lane) error {
 	u.mu.Lock()
 	note, came := f.Note, f.last
@@ -197,20 +203,20 @@ func (u *Uploads) work(ctx context.Context, f *file, l lane) error {
 	if err == nil {
 		var of catalog.Upload
 		if of, err = u.Catalog.Upload(ctx, video); err == nil && of.Session != note.Video.Session {
-			err = catalog.ErrNotFound // another node has gone on with it
+			err = catalog.ErrNotFound // another node has taken it over
 		}
 	}
 	switch {
-	case errors.Is(err, catalog.ErrNotFound): // it was deleted meanwhile, maybe while this node was away in the middle of it
+	case errors.Is(err, catalog.ErrNotFound): // deleted, perhaps while this node was offline
 		u.forget(f)
 		return u.Store.Remove(note.Video.Session)
 	case err != nil:
 		return err
-	case v.State == catalog.Published: // the answer that said so was lost, or the node was restarted
+	case v.State == catalog.Published: // the commit's result was lost, or the node restarted
 		u.forget(f)
 		u.Made(video)
 		return nil
-	case v.State == catalog.Unmade: // others gave it up while this node was away
+	case v.State == catalog.Unmade: // other nodes marked it as failed while this one was offline
 		if err := u.Catalog.RetryUpload(ctx, video); err != nil {
 			return err
 		}
@@ -237,7 +243,8 @@ func (u *Uploads) work(ctx context.Context, f *file, l lane) error {
 	return nil
 }
 
-// make looks into a file, or makes the recording and notes it. Without either, the file is dealt with.
+// make probes a file, or converts it and stores the result in note.Film. A file that has failed or
+// was deleted is cleaned up, and leaves note.Film nil.
 func (u *Uploads) make(ctx context.Context, f *file, l lane, note *Note) (err error) {
 	wanted, done := u.wanted(ctx, note.Video.UUID)
 	var sum recording.Summary
@@ -273,7 +280,8 @@ func (u *Uploads) make(ctx context.Context, f *file, l lane, note *Note) (err er
 	return write(f.path, note)
 }
 
-// wanted gives a context that ends when a video is deleted: others wait for their turn. done ends it, and what looks.
+// wanted returns a context that is canceled when the video is deleted, so that other files need not
+// wait for it. The caller must call done.
 func (u *Uploads) wanted(ctx context.Context, video string) (wanted context.Context, done func()) {
 	wanted, cancel := context.WithCancel(ctx)
 	over := make(chan struct{})
@@ -292,7 +300,8 @@ func (u *Uploads) wanted(ctx context.Context, video string) (wanted context.Cont
 	}
 }
 
-// fail tells the owner why nothing comes of a file. It is kept for another try, if it is not the file's own fault.
+// fail records why a file could not be processed, for its owner. Unless the file itself is at
+// fault, it is kept for a retry.
 func (u *Uploads) fail(ctx context.Context, f *file, n *Note, why error) error {
 	text := "Processing failed because of a server error. Try again. If it still fails, ask an administrator to check the server log."
 	known, refusal := errSource(""), (*state.Refusal)(nil)
@@ -317,12 +326,12 @@ func (u *Uploads) fail(ctx context.Context, f *file, n *Note, why error) error {
 	return u.keep(f)
 }
 
-// open opens a file that has come, and says what it is.
+// open opens an uploaded file and detects its format.
 func (f *file) open() (file *os.File, kind string, err error) {
 	if file, err = os.Open(f.path + fileExt); err != nil {
 		return nil, "", fmt.Errorf("open upload: %w", err)
 	}
-	err = file.Chmod(0o644) // see sandbox.Path; the folder is the node's alone
+	err = file.Chmod(0o644) // see sandbox.Path; the directory is private to the node
 	if err == nil {
 		kind, err = kindOfFile(file)
 	}
@@ -332,7 +341,7 @@ func (f *file) open() (file *os.File, kind string, err error) {
 	return file, kind, nil
 }
 
-// see finds out what is in a file, and so with which others it waits.
+// see probes a file and assigns it to a lane.
 func (u *Uploads) see(ctx context.Context, f *file) error {
 	file, kind, err := f.open()
 	if err != nil {
@@ -344,7 +353,7 @@ func (u *Uploads) see(ctx context.Context, f *file) error {
 	}
 	s, err := u.inspect(ctx, kind, file)
 	if err == nil {
-		_, _, err = s.recipe(kind) // what cannot be made needs not wait
+		_, _, err = s.recipe(kind) // reject an unsupported file before it is queued
 	}
 	if err != nil {
 		return err
@@ -355,20 +364,23 @@ func (u *Uploads) see(ctx context.Context, f *file) error {
 	return nil
 }
 
-// Uneven is the error of Options.Film for a film in which players would stop: its times jump, or a picture stays for long.
+// Uneven is the error of Options.Film for media on which players would stall, because its
+// timestamps jump or a frame lasts too long.
 type Uneven struct {
-	End time.Duration // of the film
+	End time.Duration // where the media ends
 }
 
 func (*Uneven) Error() string { return "irregular timestamps" }
 
 var (
-	// errAnew says that a film must be made in another way, for which it waits with others of that kind.
+	// errAnew means that a file must be converted differently, and has been moved to the matching
+	// lane.
 	errAnew   = errors.New("transcoding required")
 	errUneven = errSource("The file has invalid timestamps. Convert it to a constant frame rate and upload it again.")
 )
 
-// film makes the recording: without transcoding what need not be, and all anew if that does not go well.
+// film converts a file to a recording. It copies streams where possible. If that fails, it requeues
+// the file for full transcoding.
 func (u *Uploads) film(ctx context.Context, f *file, n *Note) (sum recording.Summary, err error) {
 	file, kind, err := f.open()
 	if err != nil {
@@ -421,10 +433,10 @@ func (u *Uploads) requeue(f *file) error {
 	return errAnew
 }
 
-// record makes the recording in one way.
+// record runs ffmpeg with args and records its output.
 func (u *Uploads) record(ctx context.Context, f *file, file *os.File, args []string, n *Note) (sum recording.Summary, err error) {
 	session := n.Video.Session
-	if err := u.Store.Remove(session); err != nil { // of an attempt before
+	if err := u.Store.Remove(session); err != nil { // left by an earlier attempt
 		return sum, err
 	}
 	dir, err := u.Store.Begin(session)
@@ -446,10 +458,11 @@ func (u *Uploads) record(ctx context.Context, f *file, file *os.File, args []str
 	return sum, u.Store.Settle(session)
 }
 
-// errGone says that the video was deleted while it was made.
+// errGone means that the video was deleted during processing.
 var errGone = errors.New("video was deleted")
 
-// growing is a film that is being made: it ends where its owner has no more room, or where it is out of all proportion to its file.
+// growing reads ffmpeg's output. It fails if the video is deleted, the owner's quota is exceeded or
+// the output is far larger than the file.
 type growing struct {
 	io.Reader
 	u         *Uploads
@@ -466,7 +479,7 @@ func (g *growing) Read(p []byte) (int, error) {
 		if _, err := g.u.Catalog.Video(g.ctx, g.of.Video.UUID); errors.Is(err, catalog.ErrNotFound) {
 			return 0, errGone
 		}
-		// As much as the file has counts already.
+		// The file's size already counts toward the quota.
 		if err := g.u.Catalog.RoomFor(g.ctx, g.of.User, max(g.has-g.of.Size, 0), g.u.Now()); err != nil {
 			return 0, err
 		}

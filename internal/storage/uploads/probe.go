@@ -17,26 +17,27 @@ import (
 	"shoal/internal/sys/sandbox"
 )
 
-// Bounds of what is made a video.
+// Limits on uploaded media.
 const (
-	// lookFor is how long it may take to see what is in a file.
+	// lookFor is the timeout for probing a file.
 	lookFor = time.Minute
-	// maxLength is how long it may be.
+	// maxLength is the maximum duration.
 	maxLength = 24 * time.Hour
-	// maxPixels bounds its pictures, which a decoder keeps a dozen of: 8K.
+	// maxPixels is the maximum frame size, 8K. A decoder keeps about a dozen frames in memory.
 	maxPixels = 8192 * 4352
-	// copyHeight is up to which height, or width of an upright one, pictures are taken as they are.
+	// Video is copied without transcoding only if its shorter side is at most copyHeight and its
+	// longer side at most copyWidth.
 	copyHeight, copyWidth = 2160, 4096
 )
 
-// installed says whether there is what makes videos.
+// installed reports whether ffmpeg and ffprobe are available.
 func installed() bool {
 	_, err1 := exec.LookPath("ffmpeg")
 	_, err2 := exec.LookPath("ffprobe")
 	return err1 == nil && err2 == nil
 }
 
-// source is what a file has, as ffprobe says.
+// source is ffprobe's description of a file.
 type source struct {
 	Streams []stream `json:"streams"`
 	Format  struct {
@@ -48,12 +49,13 @@ type source struct {
 	Packets []struct {
 		Stream int    `json:"stream_index"`
 		Flags  string `json:"flags"`
-	} `json:"packets"` // the first ones
+	} `json:"packets"` // only the first few
 
 	hidden map[int]int // see countHidden; nil until it has run
 
-	anew bool          // nothing of it is taken as it is
-	end  time.Duration // of an uneven film, until which its last picture stays; else 0
+	anew bool // transcode all streams
+	// for uneven media, the time until which the last frame is repeated; otherwise 0
+	end time.Duration
 }
 
 type stream struct {
@@ -90,8 +92,9 @@ type stream struct {
 	} `json:"side_data_list"`
 }
 
-// input says what a file is, and that nothing else may be opened, whatever stands in it: see "-protocol_whitelist" and the options
-// of the MOV demuxer in ffmpeg's documentation.
+// input returns the input options that force a file's format and stop ffmpeg from opening anything
+// that the file refers to. See "-protocol_whitelist" and the MOV demuxer's options in ffmpeg's
+// documentation.
 func input(kind string) []string {
 	args := []string{"-protocol_whitelist", "file,pipe", "-f", kind}
 	if kind == "mov" {
@@ -100,12 +103,12 @@ func input(kind string) []string {
 	return append(args, "-i", "file:"+sandbox.Path(0))
 }
 
-// errSource says that nothing can be made of a file. Its text is for its owner.
+// errSource means that the file itself is unusable. Its text is shown to the owner.
 type errSource string
 
 func (e errSource) Error() string { return string(e) }
 
-// inspect asks ffprobe what is in a file.
+// inspect runs ffprobe on a file.
 func (u *Uploads) inspect(ctx context.Context, kind string, file *os.File) (*source, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookFor)
 	defer cancel()
@@ -135,7 +138,7 @@ func (s *source) find(kind string) (found *stream) {
 	return found
 }
 
-// length is what the file says of itself.
+// length returns the duration that the file declares, or 0.
 func (s *source) length() time.Duration {
 	seconds, err := strconv.ParseFloat(s.Format.Duration, 64)
 	if err != nil || !(seconds > 0) {
@@ -144,7 +147,8 @@ func (s *source) length() time.Duration {
 	return time.Duration(min(seconds, math.MaxInt32) * float64(time.Second))
 }
 
-// plain says whether pictures can be taken as they are: browsers show them, FLV does not lose which side is up, and pixels are square.
+// plain reports whether a video stream can be copied: browsers can decode it, it has square pixels,
+// and it has no rotation, which FLV would lose.
 func (t *stream) plain() bool {
 	turned := t.Tags.Rotate != "" && t.Tags.Rotate != "0"
 	for _, s := range t.Side {
@@ -155,12 +159,13 @@ func (t *stream) plain() bool {
 		slices.Contains([]string{"", "unknown", "progressive"}, t.Order) && slices.Contains([]string{"", "0:1", "1:1"}, t.Aspect) && min(t.Width, t.Height) <= copyHeight && max(t.Width, t.Height) <= copyWidth
 }
 
-// taken says whether a file's pictures are taken as they are.
+// taken reports whether the video stream t is copied without transcoding.
 func (s *source) taken(t *stream) bool {
 	return !s.anew && t.plain() && !t.hdr() && !s.cut(t) && s.hidden[t.Index] <= maxHiddenVideo
 }
 
-// cut says whether a stream begins with what its owner has cut away: phones leave it in the file, and say from where on to show it.
+// cut reports whether a stream starts with packets that were trimmed away. Phones leave them in the
+// file and only mark where playback starts.
 func (s *source) cut(t *stream) bool {
 	for _, p := range s.Packets {
 		if p.Stream == t.Index {
@@ -170,7 +175,7 @@ func (s *source) cut(t *stream) bool {
 	return false
 }
 
-// fields is a filter that makes whole pictures of an interlaced film's halves.
+// fields returns a deinterlacing filter, with a trailing comma, or "" for progressive video.
 func (t *stream) fields() string {
 	if slices.Contains([]string{"tt", "bb", "tb", "bt"}, t.Order) {
 		return "yadif,"
@@ -178,12 +183,13 @@ func (t *stream) fields() string {
 	return ""
 }
 
-// simple says the same of sound.
+// simple reports whether an audio stream can be copied.
 func (t *stream) simple() bool {
 	return t.Codec == "aac" && t.Profile == "LC" && t.Channels <= 2 && slices.Contains([]string{"44100", "48000"}, t.Rate)
 }
 
-// recipe gives ffmpeg's arguments for a file. copied says whether some of it is not transcoded.
+// recipe returns ffmpeg's arguments for a file. copied reports whether any stream is copied instead
+// of transcoded.
 func (s *source) recipe(kind string) (args []string, copied bool, err error) {
 	video, audio := s.find("video"), s.find("audio")
 	switch {
@@ -199,7 +205,9 @@ func (s *source) recipe(kind string) (args []string, copied bool, err error) {
 	args = append([]string{"-hide_banner", "-nostdin", "-v", "error", "-threads", threads}, input(kind)...)
 	from := "0:"
 	if video != nil && audio != nil && !s.taken(video) {
-		args, from = append(args, input(kind)...), "1:" // read by itself, sound need not wait in memory for a picture that comes in an hour
+		// With its own input, audio is not buffered while ffmpeg waits for a frame that may be an
+		// hour away.
+		args, from = append(args, input(kind)...), "1:"
 		args = append(args, s.interleaving(audio)...)
 	}
 	length, padding := maxLength, ""
@@ -224,18 +232,18 @@ func (s *source) recipe(kind string) (args []string, copied bool, err error) {
 		} else {
 			args = append(args, strings.Fields("-c:a aac -b:a 160k -ac 2 -ar 48000")...)
 			if video == nil {
-				args = append(args, "-af", "asetpts=N/SR/TB") // what is missing in a song is left out
+				args = append(args, "-af", "asetpts=N/SR/TB") // close any gaps in the audio
 			}
 		}
 	}
 	return append(args, "-flvflags", "no_duration_filesize", "-f", "flv", "pipe:1"), copied, nil
 }
 
-// threads leaves half of a board's processors to its lives.
+// threads leaves half of the CPUs to live streams.
 var threads = strconv.Itoa(max(1, runtime.NumCPU()/2))
 
-// x264 makes what every browser plays, with a picture to start at every 2 s; shape gives even sides, square pixels and 1080 lines at
-// most: a board takes about as long for a film as that lasts.
+// x264 encodes video that every browser can play, with a keyframe every 2 s. shape scales to even
+// dimensions, square pixels and at most 1080p, which a board transcodes in about real time.
 const (
 	x264 = "-c:v libx264 -preset veryfast -crf 23 -maxrate 6M -bufsize 12M -profile:v high -pix_fmt yuv420p " +
 		"-force_key_frames expr:gte(t,n_forced*2) -sc_threshold 0"
@@ -243,8 +251,8 @@ const (
 		"force_original_aspect_ratio=decrease:force_divisible_by=2,setsar=1"
 )
 
-// Players stop where no picture comes, though in what was recorded of a screen one may stay for minutes: steady repeats it until the next
-// one, and stay the last one for ever.
+// Players stall when there are no frames, but a screen recording can hold one frame for minutes.
+// steady repeats each frame until the next, and stay repeats the last one indefinitely.
 const (
 	steady = ",fps=start_time=0:fps="
 	stay   = ",tpad=stop=-1:stop_mode=clone"

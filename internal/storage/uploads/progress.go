@@ -7,32 +7,33 @@ import (
 	"shoal/internal/catalog"
 )
 
-// Stage is how far a file has got on its way to a video.
+// Stage is the processing status of an uploaded file.
 type Stage string
 
 // The stages.
 const (
-	Waiting Stage = "waiting" // for other files
+	Waiting Stage = "waiting" // queued behind other files
 	Working Stage = "working"
-	Resting Stage = "resting" // lives need the processor
+	Resting Stage = "resting" // paused because live streams need the CPU
 	Failed  Stage = "failed"
-	Away    Stage = "away" // the node that has the file cannot be reached
+	Away    Stage = "away" // the file's node is unreachable
 	Made    Stage = "made"
 )
 
-// Progress is how it goes with a file that has come. It is known to the node that has the file, and written down nowhere.
+// Progress describes the processing of an uploaded file. It exists only in memory, on the node that
+// has the file.
 type Progress struct {
 	Stage Stage
-	Done  float64       // from 0 to 1; 0 if it is not known
-	Left  time.Duration // about; 0 if it is not known
-	Until time.Time     // until when a failed one can be tried again; zero if it cannot
-	Node  string        // that has the file
+	Done  float64       // from 0 to 1; 0 if unknown
+	Left  time.Duration // estimated; 0 if unknown
+	Until time.Time     // the deadline for retrying a failed file; zero if that is impossible
+	Node  string        // the name of the node that has the file
 }
 
-// early is how long a film works before it can be said how long it will take.
+// early is how long processing must run before the remaining time is estimated.
 const early = 10 * time.Second
 
-// Progress says how it goes with the making of a video. ErrNone if it was not uploaded.
+// Progress returns a video's processing status, or ErrNone if the video is not an upload.
 func (u *Uploads) Progress(ctx context.Context, video string) (p Progress, err error) {
 	u.mu.Lock()
 	f := u.files[video]
@@ -59,7 +60,7 @@ func (u *Uploads) Progress(ctx context.Context, video string) (p Progress, err e
 	return p, nil
 }
 
-// progress is called with mu held.
+// progress returns the status of a local file. The caller must hold u.mu.
 func (u *Uploads) progress(f *file) Progress {
 	p := Progress{Stage: Waiting, Node: u.NameOf(u.Self)}
 	switch {
@@ -83,7 +84,8 @@ func (u *Uploads) progress(f *file) Progress {
 	return p
 }
 
-// Again has a file tried again of which nothing came. ErrNone if it is there no more, ErrMaking if it is on its way.
+// Again retries a failed file. It returns ErrNone if the file is gone, and ErrMaking if it is
+// already being processed.
 func (u *Uploads) Again(ctx context.Context, video string) error {
 	if _, _, err := u.dropped(video, false); err != nil {
 		return err
@@ -91,7 +93,7 @@ func (u *Uploads) Again(ctx context.Context, video string) error {
 	if err := u.Catalog.RetryUpload(ctx, video); err != nil {
 		return err
 	}
-	f, note, err := u.dropped(video, true) // if it has gone meanwhile, mourn says so
+	f, note, err := u.dropped(video, true) // if it has been removed meanwhile, mourn reports that
 	if err != nil {
 		return err
 	}
@@ -100,7 +102,7 @@ func (u *Uploads) Again(ctx context.Context, video string) error {
 	return err
 }
 
-// dropped finds a file of which nothing came; with again, it waits for its turn from now on.
+// dropped looks up a failed file and, if again is set, queues it again.
 func (u *Uploads) dropped(video string, again bool) (*file, Note, error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -116,7 +118,7 @@ func (u *Uploads) dropped(video string, again bool) (*file, Note, error) {
 	return f, f.Note, nil
 }
 
-// keep keeps a file of which nothing came, since the cause may be gone tomorrow.
+// keep marks a file as failed but keeps it, because the cause may be temporary.
 func (u *Uploads) keep(f *file) error {
 	u.mu.Lock()
 	f.Failed = u.Now()
@@ -125,5 +127,5 @@ func (u *Uploads) keep(f *file) error {
 	return write(f.path, &note)
 }
 
-// kept is for how long.
+// kept is how long a failed file is kept.
 const kept = 24 * time.Hour

@@ -2,7 +2,7 @@ package uploads
 
 import "shoal/cluster/state"
 
-// What is refused, with what to do.
+// Refusals, with messages for the user.
 var (
 	ErrNoFFmpeg = &state.Refusal{Code: "upload_no_ffmpeg", Text: "Uploads are unavailable because ffmpeg is not installed on the server. Contact an administrator."}
 	ErrTooLarge = &state.Refusal{Code: "upload_too_large", Text: "The file is too large. The maximum size is 64 GB."}

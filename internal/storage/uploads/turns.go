@@ -8,12 +8,13 @@ import (
 	"time"
 )
 
-// lane is a kind of work. Films wait for others of their kind alone, so that nobody waits for a day behind somebody's long one.
+// lane is a queue for files that need a similar amount of work, so that a short file never waits
+// behind a long one.
 type lane int
 
 const (
-	unseen lane = iota // nobody has looked into the file yet
-	light              // there are no pictures to transcode
+	unseen lane = iota // not probed yet
+	light              // no video to transcode
 	quick
 	medium
 	long
@@ -21,13 +22,14 @@ const (
 )
 
 const (
-	// quickMost and mediumMost are how long a film of a lane is at the most: a board takes about as long to transcode it.
+	// quickMost and mediumMost are the longest durations in their lanes. A board transcodes in
+	// about real time.
 	quickMost, mediumMost = 10 * time.Minute, 2 * time.Hour
-	// shift is how long one film works before the next one does.
+	// shift is how long one job runs before the next gets a turn.
 	shift = 20 * time.Second
 )
 
-// lane says what kind of work a file is.
+// lane returns the lane for a probed file.
 func (s *source) lane() lane {
 	v, length := s.find("video"), s.length()
 	switch {
@@ -41,27 +43,28 @@ func (s *source) lane() lane {
 	return long
 }
 
-// worker is a program that can stand still. sandbox.Process is one.
+// worker is a process that can be paused, such as a sandbox.Process.
 type worker interface {
 	Pause() error
 	Resume() error
 }
 
-// job is a film that is in the making.
+// job is a conversion in progress.
 type job struct {
 	worker
-	most   time.Duration // it may work
+	most   time.Duration // limit on its running time
 	cancel context.CancelCauseFunc
-	bytes  atomic.Int64 // that came out of it
+	bytes  atomic.Int64 // output so far
 
 	// guarded by shifts.mu
 	worked, silent time.Duration
-	since          time.Time // zero while it stands still
+	since          time.Time // when it last started running; zero while paused
 	had            int64
 }
 
-// shifts has the films that are in the making take turns at the processor: the first works, the others stand still, and so do all while
-// lives need what there is. A film that is new works at once. What it is given counts, not how late it is.
+// shifts time-slices the jobs. The first job runs and the others are paused. All are paused while
+// live streams need the CPU. A new job runs at once. Time limits count only the time for which a
+// job runs.
 type shifts struct {
 	mu   sync.Mutex
 	jobs []*job
@@ -73,13 +76,13 @@ var (
 	errStuck = errors.New("ffmpeg produced no output for ten minutes")
 )
 
-// patience is how long ffmpeg may work without giving anything.
+// patience is how long ffmpeg may run without producing output.
 const patience = 10 * time.Minute
 
 func (s *shifts) join(j *job, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	j.since = now // it has begun
+	j.since = now // it is already running
 	s.stop(now)
 	s.jobs = append([]*job{j}, s.jobs...)
 	if s.rest {
@@ -99,7 +102,7 @@ func (s *shifts) leave(j *job, now time.Time) {
 	s.start(now)
 }
 
-// turn ends a shift. rest says that lives need the processor.
+// turn ends a shift and enforces the time limits. rest is set if live streams need the CPU.
 func (s *shifts) turn(now time.Time, rest bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -132,7 +135,7 @@ func (s *shifts) turn(now time.Time, rest bool) {
 	s.start(now)
 }
 
-// stop has the first stand still, start has it work: each does nothing if that is so.
+// stop pauses the first job, unless it is already paused.
 func (s *shifts) stop(now time.Time) {
 	if len(s.jobs) > 0 && !s.jobs[0].since.IsZero() {
 		s.halt(s.jobs[0], now)
@@ -141,7 +144,7 @@ func (s *shifts) stop(now time.Time) {
 
 func (s *shifts) halt(j *job, now time.Time) {
 	if err := j.Pause(); err != nil {
-		return // then it goes on, and the kernel shares the processor out
+		return // it keeps running, and the kernel shares the CPU
 	}
 	j.worked, j.since = j.worked+now.Sub(j.since), time.Time{}
 }
@@ -157,7 +160,7 @@ func (s *shifts) start(now time.Time) {
 	j.since = now
 }
 
-// resting says whether all stand still for the sake of lives.
+// resting reports whether all jobs are paused for live streams.
 func (s *shifts) resting() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

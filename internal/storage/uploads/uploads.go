@@ -27,24 +27,24 @@ import (
 )
 
 const (
-	// MaxSize is how large a file may be, in bytes.
+	// MaxSize is the maximum size of a file in bytes.
 	MaxSize = 64 << 30
-	// mostOfUser and most bound the files that come at once, and waitOfUser those of a user that are here at all. Each is a file on the
-	// disk, no more.
+	// mostOfUser limits a user's incomplete uploads, waitOfUser all of a user's files on this node,
+	// and most those of all users. Each costs only disk space.
 	mostOfUser = 10
 	waitOfUser = 40
 	most       = 200
-	// piece is how much is in memory of a file that comes.
+	// piece is the buffer size for receiving a file.
 	piece = 128 << 10
-	// glance is after how many bytes it is looked again whether there is room.
+	// glance is the number of bytes between checks of the quota and the disk space.
 	glance = 32 << 20
-	// abandoned is after how long a file of which nothing more comes is removed.
+	// abandoned is how long an incomplete upload is kept without new data.
 	abandoned = 24 * time.Hour
-	// idle is after how long no room is kept for the rest of a file that does not come.
+	// idle is how long disk space stays reserved for an incomplete upload without new data.
 	idle = 10 * time.Minute
 )
 
-// Catalog is what is written down of uploads. catalog.Catalog is one.
+// Catalog is the part of catalog.Catalog that this package uses.
 type Catalog interface {
 	RoomFor(ctx context.Context, user, bytes int64, now time.Time) error
 	CreateUpload(ctx context.Context, n catalog.NewUpload) (catalog.Video, error)
@@ -57,7 +57,7 @@ type Catalog interface {
 	Video(ctx context.Context, ref string) (catalog.Video, error)
 }
 
-// Store is where recordings are. blob.Store is one.
+// Store holds recordings; blob.Store implements it.
 type Store interface {
 	Begin(session string) (dir string, err error)
 	Settle(session string) error
@@ -65,87 +65,90 @@ type Store interface {
 	Free() (bytes int64, ok bool)
 }
 
-// Options are what Uploads is made of. All must be given.
+// Options configures Uploads. All fields are required.
 type Options struct {
-	Folder  string // is made if it is not there
+	Folder  string // created if necessary
 	Self    string // this node's ID
 	Catalog Catalog
 	Store   Store
 	Sandbox *sandbox.Sandbox // for ffmpeg
-	// Film records what an encoder would send, as FLV with H.264 and AAC, into a folder, and tells how far it is. What is not
-	// one run of pictures and sound is Uneven.
+	// Film records FLV with H.264 and AAC into dir, as if it came from an encoder, and calls at
+	// with its progress. It returns *Uneven if the media is not one continuous run.
 	Film func(ctx context.Context, flv io.Reader, dir string, at func(time.Duration)) (recording.Summary, error)
-	// Alive says whether another node is in reach, and NameOf what people call a node.
+	// Alive reports whether another node is reachable. NameOf returns a node's display name.
 	Alive  func(node string) bool
 	NameOf func(node string) string
-	// Busy says whether lives need the processor, and Memory how much memory is free, in bytes; 0 if that is not known.
+	// Busy reports whether live streams need the CPU. Memory returns the free memory in bytes, or 0
+	// if that is unknown.
 	Busy   func() bool
 	Memory func() int64
-	// Others are the nodes that can have a double of a file, the best first, and Open opens a stream to Handle of one.
+	// Others returns the nodes that can store a replica of a file, best first. Open opens a stream
+	// to such a node's Handle.
 	Others func() []string
 	Open   func(ctx context.Context, node string) (net.Conn, error)
 	// Cover receives the cover art of a file, before its video is published.
 	Cover func(ctx context.Context, video string, image io.Reader) error
-	// Made is told of a video that can be watched now.
+	// Made is called when a video is ready to watch.
 	Made func(video string)
 	Now  func() time.Time
 	Log  *slog.Logger
 }
 
-// Uploads takes files and makes videos of them. Safe for concurrent use.
+// Uploads receives files and converts them to videos. It is safe for concurrent use.
 type Uploads struct {
 	Options
 	wake   chan struct{}
-	silent map[string]time.Time // of Run's goroutine: since when nodes are out of reach
+	silent map[string]time.Time // since when each node has been unreachable; owned by Run
 	shifts shifts
 	ages   *clock.Ages // of Run's goroutine
 
 	mu      sync.Mutex
 	files   map[string]*file // by the video's UUID
-	doubles map[string]*file // likewise, of files that other nodes have
+	doubles map[string]*file // replicas of other nodes' files, by the video's UUID
 	taken   [lanes]bool
-	turn    int64           // how many files were begun with
-	served  map[int64]int64 // by user: the turn of the last one
+	turn    int64           // number of files started so far
+	served  map[int64]int64 // by user: the turn of the last file started
 }
 
-// file is one that comes, or has come.
+// file is an incomplete or complete upload.
 type file struct {
 	Note
 	path string // without its extension
 
 	// guarded by Uploads.mu
 	have    int64
-	turn    int // of whoever writes: the newest connection
+	turn    int // identifies the newest writer, which supersedes the others
 	checked int64
 	last    time.Time
-	busy    bool // somebody works on it
+	busy    bool // being probed or converted
 	lane    lane
-	length  time.Duration // as the file says
-	began   time.Time     // when the film began to be made; zero if it is not
+	length  time.Duration // as declared by the file
+	began   time.Time     // when the conversion started; zero if none is running
 
-	lent string    // the node that has a double; like sure, lend's alone
-	sure time.Time // when it said so
+	lent string    // the node with the replica; owned by lend
+	sure time.Time // when lend last checked the replica; owned by lend
 
-	source *source      // written before lane is, and read by whoever works on it
-	at     atomic.Int64 // how far the film is, in nanoseconds
+	source *source      // set before lane; read by the goroutine that works on the file
+	at     atomic.Int64 // conversion progress, in nanoseconds of media
 }
 
-// Note is what is written down of a file beside it.
+// Note is an upload's metadata, which is stored next to its file.
 type Note struct {
 	User  int64
 	Size  int64
 	Video catalog.NewUpload
-	// Whole says that all of it is here and that its video is in the catalog.
+	// Whole is set once the file is complete and its video is in the catalog.
 	Whole bool
-	// Film is the recording that was made of it, until the catalog surely has it: it may take minutes to say so, and hours to make another.
+	// Film is the finished recording, until it has definitely been committed to the catalog. That
+	// can take minutes, but converting the file again could take hours.
 	Film *catalog.Recording `json:",omitempty"`
-	// Failed is when nothing came of it, if it is kept for another try.
+	// Failed is when processing failed, for a file that is kept for a retry.
 	Failed time.Time `json:",omitzero"`
-	// Of is the node of whose file this is a double; "" for one of our own.
+	// Of is the node that owns the file if this is a replica, and otherwise empty.
 	Of string `json:",omitempty"`
 }
 
-// New makes Uploads, and finds the files that came before the node was restarted.
+// New returns an Uploads and loads the files that were received before a restart.
 func New(o Options) (*Uploads, error) {
 	u := &Uploads{Options: o, wake: make(chan struct{}, 1), silent: map[string]time.Time{}, served: map[int64]int64{}, files: map[string]*file{}, doubles: map[string]*file{}}
 	if err := os.MkdirAll(o.Folder, 0o700); err != nil {
@@ -159,7 +162,8 @@ func New(o Options) (*Uploads, error) {
 	for _, e := range all {
 		if id, ok := strings.CutSuffix(e.Name(), fileExt); ok {
 			if _, err := os.Stat(filepath.Join(o.Folder, id+noteExt)); errors.Is(err, fs.ErrNotExist) {
-				_ = os.Remove(filepath.Join(o.Folder, e.Name())) // it was coming when the node stopped
+				// a replica that was arriving when the node stopped
+				_ = os.Remove(filepath.Join(o.Folder, e.Name()))
 			}
 			continue
 		}
@@ -194,7 +198,7 @@ const (
 	fileExt = ".file"
 )
 
-// write notes what is known of a file beside it.
+// write stores a file's Note atomically.
 func write(path string, n *Note) error {
 	text, err := json.Marshal(n)
 	if err == nil {
@@ -208,8 +212,8 @@ func write(path string, n *Note) error {
 
 func (f *file) remove() { _ = errors.Join(os.Remove(f.path+fileExt), os.Remove(f.path+noteExt)) }
 
-// Begin makes room for a file of a size in bytes that a user will send, and gives the name of the upload. What is known of the
-// video is checked now; without a channel, Complete says all of it.
+// Begin starts an upload of size bytes for a user and returns its ID. It validates v at once. If v
+// has no channel, it is ignored and Complete must supply the video's details.
 func (u *Uploads) Begin(ctx context.Context, user, size int64, v catalog.NewUpload) (id string, err error) {
 	if !installed() {
 		return "", ErrNoFFmpeg
@@ -243,7 +247,7 @@ func (u *Uploads) Begin(ctx context.Context, user, size int64, v catalog.NewUplo
 	return v.UUID, nil
 }
 
-// coming is how large the files of a user are that are not here yet: they will take that much of the quota.
+// coming returns the total size of a user's incomplete uploads, which will count toward the quota.
 func (u *Uploads) coming(user int64) (sum int64) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -255,7 +259,8 @@ func (u *Uploads) coming(user int64) (sum int64) {
 	return sum
 }
 
-// admit counts a file among the others, if there is room for it. What is kept in case it is needed goes for it.
+// admit registers a new upload if the limits and the disk space allow it. It deletes failed files
+// and replicas if that makes enough room.
 func (u *Uploads) admit(f *file) error {
 	free, ok := u.Store.Free()
 	spared, err := u.enter(f, free, ok)
@@ -265,7 +270,7 @@ func (u *Uploads) admit(f *file) error {
 	return err
 }
 
-// enter is admit, but for the files that are to be removed.
+// enter does the locked part of admit, and returns the files to delete.
 func (u *Uploads) enter(f *file, free int64, ok bool) (spared []*file, err error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -286,7 +291,7 @@ func (u *Uploads) enter(f *file, free int64, ok bool) (spared []*file, err error
 	case !ok:
 		return nil, ErrRoom
 	}
-	if free -= 2 * f.Size; free < 0 { // the file, and the recording that is made of it
+	if free -= 2 * f.Size; free < 0 { // for the file and its recording
 		if spared = u.spare(-free); spared == nil {
 			return nil, ErrRoom
 		}
@@ -295,8 +300,8 @@ func (u *Uploads) enter(f *file, free int64, ok bool) (spared []*file, err error
 	return spared, nil
 }
 
-// spare gives up so many bytes of what is kept in case it is needed, the oldest first: files for another try, and doubles. Without enough of
-// them, all stay. It is called with mu held.
+// spare unregisters the oldest failed files and replicas that add up to at least bytes, and returns
+// them. If there are not enough, it changes nothing and returns nil. The caller must hold u.mu.
 func (u *Uploads) spare(bytes int64) (spared []*file) {
 	all := slices.AppendSeq(u.failed(), maps.Values(u.doubles))
 	slices.SortFunc(all, func(a, b *file) int { return a.last.Compare(b.last) })
@@ -313,7 +318,7 @@ func (u *Uploads) spare(bytes int64) (spared []*file) {
 	return spared
 }
 
-// failed lists what is kept for another try. It is called with mu held.
+// failed lists the files that are kept for a retry. The caller must hold u.mu.
 func (u *Uploads) failed() (all []*file) {
 	for _, f := range u.files {
 		if !f.Failed.IsZero() {
@@ -323,7 +328,7 @@ func (u *Uploads) failed() (all []*file) {
 	return all
 }
 
-// of finds a user's upload, and what is known of it now.
+// of returns a user's upload and a copy of its Note.
 func (u *Uploads) of(user int64, id string) (*file, Note, error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -334,7 +339,7 @@ func (u *Uploads) of(user int64, id string) (*file, Note, error) {
 	return f, f.Note, nil
 }
 
-// Have says how much has come of an upload, and how much there is to be.
+// Have returns the number of bytes received so far and the upload's total size.
 func (u *Uploads) Have(user int64, id string) (have, size int64, err error) {
 	f, note, err := u.of(user, id)
 	if err != nil {
@@ -345,8 +350,9 @@ func (u *Uploads) Have(user int64, id string) (have, size int64, err error) {
 	return f.have, note.Size, nil
 }
 
-// Write takes the bytes of a file from a place on, which is where those that came end, and says how much there is now. What has come
-// before an error stays. A later Write ends an earlier one: its connection is dead, or will be.
+// Write appends the data from r to an upload and returns the number of bytes received so far. at
+// must equal that number. Data received before an error is kept. A new Write supersedes a running
+// one, whose connection is presumed dead.
 func (u *Uploads) Write(ctx context.Context, user int64, id string, at int64, r io.Reader) (have int64, err error) {
 	f, note, err := u.of(user, id)
 	if err != nil {
@@ -372,7 +378,8 @@ func (u *Uploads) Write(ctx context.Context, user int64, id string, at int64, r 
 			return have, ErrPlace
 		}
 		if n > 0 {
-			// Whoever has lost the turn may write, too: the same bytes at the same place, which count once.
+			// A superseded writer may get here too. That is harmless: it writes the same bytes at
+			// the same offset, and count rejects it.
 			if _, err := to.WriteAt(b[:n], have); err != nil {
 				return have, errors.Join(ErrRoom, err)
 			}
@@ -392,7 +399,8 @@ func (u *Uploads) Write(ctx context.Context, user int64, id string, at int64, r 
 	}
 }
 
-// fill reads until b is full, and gives the reader's own error: half a body is no end.
+// fill reads until b is full. Unlike io.ReadFull, it returns the reader's own error, so that a
+// truncated body is not mistaken for the end.
 func fill(r io.Reader, b []byte) (n int, err error) {
 	for n < len(b) && err == nil {
 		var m int
@@ -402,7 +410,7 @@ func fill(r io.Reader, b []byte) (n int, err error) {
 	return n, err
 }
 
-// count notes how much there is, if it is still the turn of who says so.
+// count records the bytes received, or returns ErrTaken if a newer writer has taken over.
 func (u *Uploads) count(f *file, turn int, have int64) (int64, error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -413,7 +421,8 @@ func (u *Uploads) count(f *file, turn int, have int64) (int64, error) {
 	return have, nil
 }
 
-// look refuses a file that is no video as soon as that is known, and looks now and then whether there is room for the rest.
+// look rejects an unsupported format as soon as enough bytes have arrived, and periodically checks
+// the quota and the disk space.
 func (u *Uploads) look(ctx context.Context, f *file, note *Note, from *os.File) error {
 	u.mu.Lock()
 	have, checked := f.have, f.checked
@@ -440,15 +449,16 @@ func (u *Uploads) look(ctx context.Context, f *file, note *Note, from *os.File) 
 	return nil
 }
 
-// Complete says that all of a file has come, and gives the video that is being made of it. It may be called again. With a
-// description, that of Begin does not count, and the file is as long as what came.
+// Complete finishes an upload, queues it for processing and returns its video. It is idempotent. If
+// v is not nil, it replaces the details given to Begin, and the file's size is the number of bytes
+// received.
 func (u *Uploads) Complete(ctx context.Context, user int64, id string, v *catalog.NewUpload) (catalog.Video, error) {
 	f, note, err := u.of(user, id)
 	if err != nil {
 		return u.known(ctx, user, id, err)
 	}
 	u.mu.Lock()
-	f.turn++ // nothing is added from now on
+	f.turn++ // stop any running Write
 	if have := f.have; v != nil && !note.Whole {
 		v.UUID, v.Session, v.Node, v.Bytes = note.Video.UUID, note.Video.Session, u.Self, have
 		note.Video, note.Size = *v, have
@@ -477,7 +487,8 @@ func (u *Uploads) Complete(ctx context.Context, user int64, id string, v *catalo
 	return made, err
 }
 
-// known finds the video of an upload that is made already: the answer that said so was lost.
+// known returns the video of an upload that has already been processed, for a client that missed
+// the response.
 func (u *Uploads) known(ctx context.Context, user int64, id string, none error) (catalog.Video, error) {
 	if _, err := u.Catalog.Upload(ctx, id); err != nil {
 		return catalog.Video{}, none
@@ -500,20 +511,20 @@ func settle(path string) error {
 	return nil
 }
 
-// Cancel removes an upload of which no video was made yet.
+// Cancel removes an incomplete upload.
 func (u *Uploads) Cancel(user int64, id string) error {
 	f, note, err := u.of(user, id)
 	if err != nil {
 		return err
 	}
 	if note.Whole {
-		return ErrNone // its video is there: that can be deleted
+		return ErrNone // its video exists, and can be deleted instead
 	}
 	u.forget(f)
 	return nil
 }
 
-// forget removes a file.
+// forget unregisters and deletes a file.
 func (u *Uploads) forget(f *file) {
 	u.mu.Lock()
 	f.turn++
@@ -522,8 +533,9 @@ func (u *Uploads) forget(f *file) {
 	f.remove()
 }
 
-// waiting lists the files that have come whole and are to become videos: whoever was served longest ago comes first, and of each user the
-// oldest file. It removes those that nobody goes on with.
+// waiting returns the complete files that await processing, starting with the user who was served
+// longest ago, and with each user's oldest file. It also deletes abandoned uploads and expired
+// failed ones.
 func (u *Uploads) waiting() []*file {
 	free, ok := u.Store.Free()
 	u.mu.Lock()
@@ -541,7 +553,7 @@ func (u *Uploads) waiting() []*file {
 	slices.SortFunc(whole, func(a, b *file) int {
 		return cmp.Or(cmp.Compare(u.served[a.User], u.served[b.User]), a.last.Compare(b.last), strings.Compare(a.path, b.path))
 	})
-	// What is kept for another try has no more room than is left.
+	// Keep failed files only while they fit in the free space, newest first.
 	slices.SortFunc(failed, func(a, b *file) int { return b.Failed.Compare(a.Failed) })
 	for _, f := range failed {
 		if free -= f.have; !ok || free < 0 || u.Now().Sub(f.Failed) > kept {
