@@ -1,7 +1,5 @@
-// Package atomicfile owns how a small file is replaced so that after a crash, and for whoever reads it meanwhile, either
-// the old or the new content is there, whole.
-//
-// It starts no goroutine. It never appends to a file and never reads one.
+// Package atomicfile replaces small files atomically. Concurrent readers, and readers after a
+// crash, see either the complete old content or the complete new content.
 package atomicfile
 
 import (
@@ -11,8 +9,8 @@ import (
 	"path/filepath"
 )
 
-// Write puts content into the file at path by a new file beside it that takes its name. When it returns without an
-// error, the content is on disk, and so is the name.
+// Write replaces the file at path by writing a temporary file and renaming it. On success, both the
+// content and the directory entry are synced to disk.
 func Write(path string, content []byte, mode fs.FileMode) (err error) {
 	tmp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*")
 	if err != nil {

@@ -1,5 +1,5 @@
-// Package obs owns what an operator sees of a node: the logger, the metrics registry and the health of its components.
+// Package obs provides a node's logger, metrics registry and component health checks.
 //
-// It starts no goroutine. It never decides what is worth a log line or a metric (each package does, with the logger and
-// the registerer that it is given), never keeps a global logger or registry, and never imports another package of Shoal.
+// There is no global logger or registry: each package is given its own. Package obs imports no
+// other Shoal package.
 package obs

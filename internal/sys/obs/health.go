@@ -8,54 +8,54 @@ import (
 	"sync"
 )
 
-// Check says whether a component is well: nil, or why it is not, in words that are safe to show. It answers from memory,
-// at once: it is called for every probe.
+// Check returns nil if a component is healthy, or an error that is safe to show. It runs for every
+// probe, so it must not block or do I/O.
 type Check func(context.Context) error
 
-// Health knows whether the process lives and whether its components are ready. Safe for use by many goroutines.
+// Health holds the liveness and readiness checks. It is safe for concurrent use.
 type Health struct {
 	mu    sync.Mutex
 	alive map[string]Check // guarded by mu
 	ready map[string]Check // guarded by mu
 }
 
-// NewHealth makes a Health that knows of no component: alive and ready.
+// NewHealth returns a Health without checks, which is alive and ready.
 func NewHealth() *Health {
 	return &Health{alive: map[string]Check{}, ready: map[string]Check{}}
 }
 
-// Alive adds a check of a loop without which the process is of no use and must be started again; a check of the same
-// name is replaced.
+// Alive adds a liveness check, whose failure means that the process must be restarted. It replaces
+// any check with the same name.
 func (h *Health) Alive(name string, check Check) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.alive[name] = check
 }
 
-// Ready adds a check of a component that must be ready before the node is sent encoders and viewers; a check of the same
-// name is replaced.
+// Ready adds a check that must pass before the node receives encoders and viewers. It replaces any
+// check with the same name.
 func (h *Health) Ready(name string, check Check) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.ready[name] = check
 }
 
-// Report is the answer to a probe.
+// Report is the response to a probe.
 type Report struct {
 	OK         bool                 `json:"ok"`
 	Components map[string]Component `json:"components"`
 }
 
-// Component is what a Report says of one component.
+// Component is the result of one check.
 type Component struct {
 	OK     bool   `json:"ok"`
-	Reason string `json:"reason,omitempty"` // why it is not well
+	Reason string `json:"reason,omitempty"` // set if the check failed
 }
 
-// HandleAlive answers GET /healthz: 200 while the process lives, 503 when a loop that it cannot do without has ended.
+// HandleAlive serves GET /healthz: 200 if all liveness checks pass, and 503 otherwise.
 func (h *Health) HandleAlive(w http.ResponseWriter, r *http.Request) { h.answer(w, r, h.alive) }
 
-// HandleReady answers GET /readyz: 200 when every component is ready, 503 when one is not.
+// HandleReady serves GET /readyz: 200 if all readiness checks pass, and 503 otherwise.
 func (h *Health) HandleReady(w http.ResponseWriter, r *http.Request) { h.answer(w, r, h.ready) }
 
 func (h *Health) answer(w http.ResponseWriter, r *http.Request, of map[string]Check) {
@@ -78,6 +78,6 @@ func (h *Health) answer(w http.ResponseWriter, r *http.Request, of map[string]Ch
 	if !report.OK {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	}
-	// A prober that hung up has no use for the rest: the error has nobody to go to.
+	// A write fails only if the client is gone.
 	_ = json.NewEncoder(w).Encode(report)
 }

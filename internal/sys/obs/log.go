@@ -8,22 +8,22 @@ import (
 	"strings"
 )
 
-// LogConfig says what is logged, and how.
+// LogConfig sets the log level and format.
 type LogConfig struct {
-	Level  string `yaml:"level"`  // the least that is logged: debug, info, warn or error
-	Format string `yaml:"format"` // text, for people, or json, for machines
+	Level  string `yaml:"level"`  // minimum level: debug, info, warn or error
+	Format string `yaml:"format"` // text or json
 }
 
-// DefaultLogConfig logs what an operator wants to know, for people.
+// DefaultLogConfig returns text logging at info level.
 func DefaultLogConfig() LogConfig { return LogConfig{Level: "info", Format: "text"} }
 
-// Validate reports all mistakes at once.
+// Validate reports all invalid fields at once.
 func (c LogConfig) Validate() error {
 	_, level := parseLevel(c.Level)
 	return errors.Join(level, checkFormat(c.Format))
 }
 
-// NewLogger makes a logger that writes lines to w. It fails on a configuration that Validate refuses.
+// NewLogger returns a logger that writes to w. It fails if c is invalid.
 func NewLogger(w io.Writer, c LogConfig) (*slog.Logger, error) {
 	if err := c.Validate(); err != nil {
 		return nil, fmt.Errorf("create logger: %w", err)
@@ -36,7 +36,7 @@ func NewLogger(w io.Writer, c LogConfig) (*slog.Logger, error) {
 	return slog.New(slog.NewTextHandler(w, opts)), nil
 }
 
-// parseLevel knows four names only: slog's own parser also takes "INFO+2", which nobody would guess.
+// parseLevel accepts only the four level names. slog's parser also accepts forms such as "INFO+2".
 func parseLevel(s string) (slog.Level, error) {
 	switch strings.ToLower(s) {
 	case "debug":

@@ -10,11 +10,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
-// scrapesAtOnce bounds what metrics can cost: a scraper that does not wait for its answer gets 503.
+// scrapesAtOnce limits concurrent scrapes. Further ones get 503.
 const scrapesAtOnce = 4
 
-// NewRegistry makes the registry of a node, with what Go and the kernel say of the process and a constant
-// shoal_build_info{version,goversion,goos,goarch} of 1.
+// NewRegistry returns a node's registry, with the Go runtime and process collectors and
+// shoal_build_info{version,goversion,goos,goarch}, which is always 1.
 func NewRegistry(version string) *prometheus.Registry {
 	reg := prometheus.NewRegistry()
 	info := prometheus.NewGauge(prometheus.GaugeOpts{
@@ -33,8 +33,8 @@ func NewRegistry(version string) *prometheus.Registry {
 	return reg
 }
 
-// MetricsHandler answers with everything in the registry, in the format that the scraper asks for. A collector that
-// fails is logged and left out; the others are still served.
+// MetricsHandler serves the registry in the format that the scraper requests. A failing collector
+// is logged and omitted.
 func MetricsHandler(reg *prometheus.Registry, log *slog.Logger) http.Handler {
 	return promhttp.HandlerFor(reg, promhttp.HandlerOpts{
 		ErrorLog:            scrapeLog{log},
@@ -44,7 +44,7 @@ func MetricsHandler(reg *prometheus.Registry, log *slog.Logger) http.Handler {
 	})
 }
 
-// scrapeLog gives promhttp's errors to slog.
+// scrapeLog forwards promhttp's errors to slog.
 type scrapeLog struct{ log *slog.Logger }
 
 func (l scrapeLog) Println(v ...any) {

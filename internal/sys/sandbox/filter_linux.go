@@ -8,8 +8,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// refused are the system calls that make sockets (a ring of io_uring makes them, too), and those that look into other processes. A 64-bit
-// node may start a 32-bit program. See the tables of syscalls in the kernel's source.
+// refused lists the system calls that create sockets (io_uring can too) or inspect other processes.
+// It covers all architectures, because a 64-bit node may start a 32-bit program. The numbers are
+// from the kernel's syscall tables.
 var refused = []struct {
 	arch  uint32
 	calls []uint32
@@ -20,10 +21,10 @@ var refused = []struct {
 	{unix.AUDIT_ARCH_ARM, []uint32{281, 425, 26, 376, 377}},
 }
 
-// x32 is from which number on calls are those of another table, under the same architecture.
+// x32 is the first system call number of the x32 ABI, which shares x86-64's architecture value.
 const x32 = 0x40000000
 
-// sieve is the filter: what is refused gives EACCES; all else is as ever.
+// sieve returns a seccomp filter that fails refused calls with EACCES and allows the rest.
 func sieve() (p []unix.SockFilter) {
 	const deny = unix.SECCOMP_RET_ERRNO | uint32(unix.EACCES)
 	load := func(at uint32) { p = append(p, unix.SockFilter{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS, K: at}) }
@@ -45,7 +46,7 @@ func sieve() (p []unix.SockFilter) {
 	return p
 }
 
-// sift puts the filter before this thread.
+// sift installs the seccomp filter on the calling thread.
 func sift() error {
 	p := sieve()
 	program := unix.SockFprog{Len: uint16(len(p)), Filter: &p[0]}

@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// libraries are where a program may read and execute, if they are there; devices and tables what it may open beside. No data of a node
-// belongs there.
+// A program may read and execute the files under libraries, and read the files in tables, where
+// they exist. Node data must not be stored there.
 var (
 	libraries = []string{"/usr", "/bin", "/lib", "/lib32", "/lib64", "/opt/vc", "/nix/store", "/gnu/store", "/sys/devices/system/cpu"}
 	tables    = []string{"/etc/ld.so.cache", "/etc/ld.so.preload", "/proc/cpuinfo", "/dev/urandom"}
@@ -52,13 +52,15 @@ func landlockProtects(path string, private []string) (bool, error) {
 	return version >= 3, nil
 }
 
-// lock takes all files from this thread but the libraries and the program's ExtraFiles.
+// lock uses Landlock to restrict the calling thread to the program, its libraries, its ExtraFiles
+// and devices.
 func lock(cmd *exec.Cmd, devices []string) error {
 	version, err := landlockVersion()
 	if err != nil {
 		return err
 	}
-	rules := unix.LandlockRulesetAttr{Handled_access_fs: unix.LANDLOCK_ACCESS_FS_REFER - 1} // what the first version knows
+	// the rights of Landlock version 1
+	rules := unix.LandlockRulesetAttr{Handled_access_fs: unix.LANDLOCK_ACCESS_FS_REFER - 1}
 	for _, more := range []struct {
 		since   uintptr
 		fs, net uint64
@@ -79,7 +81,7 @@ func lock(cmd *exec.Cmd, devices []string) error {
 	}
 	set := os.NewFile(fd, "rules")
 	defer set.Close()
-	// The program may lie elsewhere, with its libraries beside.
+	// The program may be installed elsewhere, with its own libraries.
 	program, err := filepath.EvalSymlinks(cmd.Path)
 	if err != nil {
 		return fmt.Errorf("locate executable: %w", err)
@@ -106,7 +108,7 @@ func lock(cmd *exec.Cmd, devices []string) error {
 	return nil
 }
 
-// allow allows what is beneath a path; what is not there needs no rule.
+// allow grants access to everything beneath path. It skips a path that cannot be opened.
 func allow(rules uintptr, path string, access uint64) error {
 	fd, err := unix.Open(path, unix.O_PATH|unix.O_CLOEXEC, 0)
 	if err != nil {

@@ -11,21 +11,22 @@ import (
 	"time"
 )
 
-// Limits are what a program may take.
+// Limits are a program's resource limits.
 type Limits struct {
-	Memory int64         // that it makes for itself, in bytes
-	Time   time.Duration // of processor, in whole seconds
+	Memory int64         // data segment limit in bytes
+	Time   time.Duration // CPU time, rounded up to whole seconds
 	Nice   int           // added to the node's nice value, from 0 to 19
-	// Devices are the device files that the program may use, such as a camera or a hardware encoder.
+	// Devices are the device files that the program may use, such as a camera or a hardware
+	// encoder.
 	Devices []string
 }
 
-// Sandbox starts programs. Safe for concurrent use.
+// Sandbox starts programs in isolation. It is safe for concurrent use.
 type Sandbox struct {
 	log     *slog.Logger
 	private []string
 
-	mu    sync.Mutex // held over a trial: who comes meanwhile wants its result
+	mu    sync.Mutex // held during a probe, so that other callers wait for its result
 	tried map[string]Report
 }
 
@@ -44,15 +45,15 @@ func New(log *slog.Logger, private ...string) *Sandbox {
 // Logger returns the logger for events of the programs that s starts.
 func (s *Sandbox) Logger() *slog.Logger { return s.log }
 
-// wall is a set of what stands between a program and the node.
+// wall is a set of isolation mechanisms.
 type wall uint8
 
 const (
-	person     wall = 1 << iota // another user, or a namespace of users
-	namespaces                  // without a network, without other processes
-	landlock                    // files
-	filter                      // system calls: no sockets, and no look into other processes
-	shell                       // limits are set before the program begins
+	person     wall = 1 << iota // another user, or a user namespace
+	namespaces                  // network, PID and IPC namespaces
+	landlock                    // file access rules
+	filter                      // seccomp: no sockets or access to other processes
+	shell                       // resource limits set before the program starts
 	mounts                      // a root directory with only libraries and input files
 	all        = iota
 )
@@ -70,19 +71,20 @@ func (w wall) String() string {
 	return strings.Join(s, ", ")
 }
 
-// Path is the name by which a program opens the nth of its ExtraFiles. Where the node is root the program is not: others must be
-// allowed to read the file, though its folder keeps them out. The file must not be deleted or
-// renamed while the program starts.
+// Path returns the path at which a program can open ExtraFiles[n]. If the node runs as root, the
+// program runs as another user, so the file must be world-readable, though its directory need not
+// be. The file must not be deleted or renamed while the program starts.
 func Path(n int) string { return "/proc/self/fd/" + strconv.Itoa(3+n) }
 
-// Process is a program that runs.
+// Process is a running program.
 type Process struct {
 	cmd   *exec.Cmd
-	over  chan struct{} // closed when it has ended
-	ended chan struct{} // closed when its thread has, too
+	over  chan struct{} // closed when the program has exited
+	ended chan struct{} // closed when the thread that started it is done
 }
 
-// Start starts cmd, whose environment and folder it sets. Of files it can open its libraries and its ExtraFiles.
+// Start starts cmd, replacing its environment and working directory. The program can open only its
+// libraries, its ExtraFiles and l.Devices.
 func (s *Sandbox) Start(ctx context.Context, cmd *exec.Cmd, l Limits) (*Process, error) {
 	cmd.Env, cmd.Dir = []string{"LC_ALL=C"}, "/"
 	report, err := s.Protections(ctx, cmd.Path)
@@ -92,7 +94,7 @@ func (s *Sandbox) Start(ctx context.Context, cmd *exec.Cmd, l Limits) (*Process,
 	return start(cmd, l, report.active, s.private...)
 }
 
-// Wait waits for a program's end, as exec.Cmd does.
+// Wait waits for the program to exit, like exec.Cmd.Wait.
 func (p *Process) Wait() error {
 	err := p.cmd.Wait()
 	close(p.over)
@@ -100,6 +102,6 @@ func (p *Process) Wait() error {
 	return err
 }
 
-// trial is how long a program may take to say its version. A busy board needs much of it when ffmpeg's
-// two hundred libraries are not cached yet.
+// trial is the timeout for a probe, in which a program prints its version. A busy board needs much
+// of it when ffmpeg's two hundred libraries are not cached.
 const trial = time.Minute

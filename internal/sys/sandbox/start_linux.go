@@ -13,18 +13,20 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// possible is what this system may have.
+// possible is the set of mechanisms that this OS may support.
 const possible = wall(1<<all - 1)
 
 const (
-	// nobody is the user that programs run as where the node is root.
+	// nobody is the unprivileged user for programs that a root node starts.
 	nobody = 65534
-	// threads bounds a user's processes and threads, in all: a board's node has some dozens, and its kernel ends at some thousands.
+	// threads limits a user's total processes and threads. A node on a board has a few dozen, and
+	// its kernel allows a few thousand.
 	threads = 2000
 )
 
-// start starts a program behind walls. Most of them are of a thread, and go over to what that starts: so a thread is put behind them, and
-// ends with the program. It must not end before, since the program would, too.
+// start runs cmd with the given protections. Most of them apply to a thread and are inherited by
+// its children, so start restricts a dedicated thread. That thread must outlive the program, which
+// Pdeathsig would otherwise kill.
 func start(cmd *exec.Cmd, l Limits, walls wall, private ...string) (*Process, error) {
 	p := &Process{cmd: cmd, over: make(chan struct{}), ended: make(chan struct{})}
 	started := make(chan error)
@@ -42,16 +44,17 @@ func start(cmd *exec.Cmd, l Limits, walls wall, private ...string) (*Process, er
 		<-p.ended
 		return nil, fmt.Errorf("start %s: %w", cmd.Path, err)
 	}
-	// Where memory ends, this goes first, and not the node.
+	// Make the OOM killer choose the program instead of the node.
 	_ = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", cmd.Process.Pid), []byte("1000"), 0)
 	return p, nil
 }
 
-// onThread has f run on a thread that ends after it. The process's first one cannot: it is kept busy while another does it.
+// onThread runs f on a thread that exits afterwards. The main thread cannot exit, so onThread keeps
+// it occupied while another thread runs f.
 func onThread(f func()) {
 	runtime.LockOSThread()
 	if unix.Gettid() != unix.Getpid() {
-		f() // and the thread ends with the goroutine, since nobody unlocks it
+		f() // the thread stays locked, so it exits with the goroutine
 		return
 	}
 	defer runtime.UnlockOSThread()
@@ -138,7 +141,8 @@ func restrict(cmd *exec.Cmd, l Limits, walls wall) (err error) {
 	return err
 }
 
-// limited has a shell set the limits, and become the program. From outside, root may not set another user's in most containers.
+// limited wraps cmd in a shell that sets the limits and then execs the program. In most containers,
+// even root cannot set the limits of another user's process.
 func limited(cmd *exec.Cmd, l Limits) {
 	script := fmt.Sprintf(`ulimit -c 0 && ulimit -f 0 && ulimit -t %d && ulimit -d %d || exit; { ulimit -u %d || ulimit -p %[3]d; } 2>/dev/null; exec "$0" "$@"`,
 		capped(unix.RLIMIT_CPU, seconds(l.Time)), capped(unix.RLIMIT_DATA, uint64(l.Memory))>>10, threads)
@@ -146,7 +150,7 @@ func limited(cmd *exec.Cmd, l Limits) {
 	cmd.Path = "/bin/sh"
 }
 
-// limit does the same from outside as far as it goes, where there is no shell.
+// limit applies the limits to a running process, on a best-effort basis, where there is no shell.
 func limit(pid int, l Limits) {
 	for resource, n := range map[int]uint64{unix.RLIMIT_CORE: 0, unix.RLIMIT_FSIZE: 0, unix.RLIMIT_CPU: seconds(l.Time), unix.RLIMIT_DATA: uint64(l.Memory)} {
 		_ = unix.Prlimit(pid, resource, &unix.Rlimit{Cur: n, Max: n}, nil)
@@ -155,7 +159,7 @@ func limit(pid int, l Limits) {
 
 func seconds(d time.Duration) uint64 { return uint64((d + time.Second - 1) / time.Second) }
 
-// Pause has a program stand still, and Resume go on. Its memory stays.
+// Pause suspends the program until Resume. It keeps its memory.
 func (p *Process) Pause() error  { return p.signal(unix.SIGSTOP) }
 func (p *Process) Resume() error { return p.signal(unix.SIGCONT) }
 

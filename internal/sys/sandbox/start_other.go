@@ -7,7 +7,7 @@ import (
 	"os/exec"
 )
 
-// possible is nothing: boards run Linux.
+// possible is empty, because sandboxing is implemented only for Linux.
 const possible wall = 0
 
 func start(cmd *exec.Cmd, _ Limits, _ wall, _ ...string) (*Process, error) {

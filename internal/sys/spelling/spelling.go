@@ -1,8 +1,8 @@
 // Package spelling suggests the intended word for a mistyped key or flag.
 package spelling
 
-// Nearest gives the known word that somebody most probably meant, "" if none is near: a third of the letters, at least
-// one, may be wrong, missing or too many.
+// Nearest returns the known word closest to word, or "" if none is close. It allows edits to a
+// third of the letters, and at least one.
 func Nearest(word string, known []string) string {
 	best, at := "", max(1, len(word)/3)+1
 	for _, k := range known {
@@ -13,8 +13,8 @@ func Nearest(word string, known []string) string {
 	return best
 }
 
-// distance is how many letters must be changed, added or taken away to make b of a, two swapped neighbours counting as
-// one (optimal string alignment).
+// distance returns the edit distance between a and b, counting a swap of adjacent letters as one
+// edit (optimal string alignment).
 func distance(a, b string) int {
 	before, last, row := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
 	for j := range row {
