@@ -1,8 +1,8 @@
-// Package browser owns the headless Chromium that tests look at pages with: pages are opened as a phone or a desk would,
-// in a language and a theme, and what they complain about is collected.
+// Package browser drives headless Chromium for tests. It opens pages as a phone or desktop browser,
+// in a given language and theme, and collects their errors.
 //
-// It starts one Chromium per Browser, with a profile of its own, and the goroutines of chromedp; all of it ends with the
-// test, or with CloseShared. It never reaches another host than those that the pages under test name, and is never part of the binary.
+// Each Browser is one Chromium process with its own profile, which ends with the test or with
+// CloseShared. It contacts only the hosts that the pages under test refer to.
 package browser
 
 import (
@@ -30,7 +30,8 @@ const disabledFeatures = "Translate,MediaRouter,OptimizationHints,AutofillServer
 	"InitialWebUI,WebUIReloadButton,WebUIOmniboxPopup,WebUIOmniboxAimPopup,PreloadTopChromeWebUI," +
 	"SpareRendererForSitePerProcess,BackForwardCache,RenderDocument"
 
-// WithoutMDNS is a flag for Start that stops WebRTC from announcing itself on the machine's network.
+// WithoutMDNS is a flag for Start that stops WebRTC from announcing itself on the machine's
+// network.
 const WithoutMDNS = "disable-features=WebRtcHideLocalIpsWithMdns," + disabledFeatures
 
 // Browser is one running Chromium.
@@ -39,7 +40,7 @@ type Browser struct {
 	close func()
 }
 
-// Start runs Chromium until the test ends. Flags come on top of those that keep it quiet and headless, as "name" or
+// Start runs Chromium until the test ends. flags are added to the defaults, as "name" or
 // "name=value" without dashes.
 func Start(tb testing.TB, flags ...string) *Browser {
 	tb.Helper()
@@ -118,9 +119,9 @@ func launch(path string, flags []string, extra ...chromedp.ExecAllocatorOption) 
 		"disable-component-update", "disable-sync", "disable-default-apps", "disable-extensions", "disable-breakpad",
 		"disable-dev-shm-usage", "disable-features=" + disabledFeatures, "hide-scrollbars",
 		"force-color-profile=srgb", "autoplay-policy=no-user-gesture-required",
-		// A headless machine has no mouse, but the desk that a page is shown to has one: it can hover, and is fine.
+		// A headless machine has no mouse, so declare a fine pointer that can hover.
 		"blink-settings=primaryHoverType=2,availableHoverTypes=2,primaryPointerType=4,availablePointerTypes=4",
-		// A page under test is always in front, but Chromium cannot know that.
+		// Treat every page as being in the foreground.
 		"disable-background-timer-throttling", "disable-backgrounding-occluded-windows", "disable-renderer-backgrounding",
 	}, flags...) {
 		options = append(options, flag(f))
@@ -130,7 +131,7 @@ func launch(path string, flags []string, extra ...chromedp.ExecAllocatorOption) 
 	stop := func() {
 		polite, done := context.WithTimeout(ctx, 5*time.Second)
 		defer done()
-		_ = chromedp.Cancel(polite) // if it does not close by itself, the two below kill it
+		_ = chromedp.Cancel(polite) // if this fails, cancel and free kill it
 		cancel()
 		free()
 		chromedp.FromContext(allocated).Allocator.Wait()
@@ -152,5 +153,5 @@ func flag(s string) chromedp.ExecAllocatorOption {
 	return chromedp.Flag(s, true)
 }
 
-// discard takes what chromedp says about events that it does not know: newer Chromium has more of them.
+// discard drops chromedp's errors about events that newer Chromium versions add.
 func discard(string, ...any) {}

@@ -21,10 +21,10 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// Look is how a page is seen.
+// Look describes the device and preferences that a page is opened with.
 type Look struct {
 	Width, Height int    // in CSS pixels; 0 for 1280 by 800
-	Phone         bool   // a finger instead of a mouse, two device pixels per CSS pixel
+	Phone         bool   // touch input, two device pixels per CSS pixel
 	Dark          bool   // prefers-color-scheme: dark
 	Animated      bool   // no preference for reduced motion; animations are costly to draw in software
 	Language      string // Accept-Language and navigator.language; "" for "en"
@@ -41,7 +41,7 @@ type Page struct {
 	requests   []string
 }
 
-// Open makes a tab that looks as asked. It is closed when the test ends.
+// Open creates a tab that emulates look. It is closed when the test ends.
 func (b *Browser) Open(tb testing.TB, look Look) *Page {
 	tb.Helper()
 	p := &Page{tb: tb}
@@ -93,7 +93,7 @@ func call[P any](ctx context.Context, t *chromedp.Target, c cdp.Command[P, cdp.E
 	return err
 }
 
-// Goto opens an address and waits until the page has loaded.
+// Goto navigates to url and waits for the page to load.
 func (p *Page) Goto(url string) {
 	p.tb.Helper()
 	if f := p.firefox; f != nil {
@@ -103,7 +103,7 @@ func (p *Page) Goto(url string) {
 	p.do("open "+url, chromedp.Navigate(url))
 }
 
-// Reload opens the same address again.
+// Reload reloads the page.
 func (p *Page) Reload() {
 	p.tb.Helper()
 	if f := p.firefox; f != nil {
@@ -113,7 +113,7 @@ func (p *Page) Reload() {
 	p.do("reload", chromedp.Reload())
 }
 
-// Eval evaluates an expression of JavaScript, waits for it if it is a promise, and gives its value.
+// Eval returns the value of a JavaScript expression, awaiting it if it is a promise.
 func Eval[T any](p *Page, expression string) T {
 	p.tb.Helper()
 	v, err := evaluate[T](p, expression)
@@ -131,7 +131,7 @@ func evaluate[T any](p *Page, expression string) (v T, err error) {
 	return chromedp.Run(p.ctx, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
 }
 
-// Do evaluates an expression of JavaScript for its effect.
+// Do evaluates a JavaScript expression and discards its value.
 func (p *Page) Do(expression string) {
 	p.tb.Helper()
 	if p.firefox != nil {
@@ -143,9 +143,9 @@ func (p *Page) Do(expression string) {
 	p.do("evaluate "+expression, chromedp.Evaluate[chromedp.Void](expression, chromedp.EvalAwaitPromise))
 }
 
-// Wait waits until an expression of JavaScript is true, and fails the test if that takes longer than the limit. An
-// expression that throws is not true yet, and one that was cut off because the page went to another address is asked
-// there. Unlike chromedp.Poll it does not count as a gesture of the user, which would let pages play sound.
+// Wait waits until a JavaScript expression is true, and fails the test after limit. An exception
+// counts as false, and the wait continues across navigations. Unlike chromedp.Poll, it does not
+// count as a user gesture, which would allow audio to play.
 func (p *Page) Wait(limit time.Duration, condition string) {
 	p.tb.Helper()
 	late := time.Now().Add(limit)
@@ -155,7 +155,7 @@ func (p *Page) Wait(limit time.Duration, condition string) {
 		case err == nil && failure == "":
 			return
 		case err != nil && p.ctx.Err() == nil && time.Now().Before(late):
-			select { // the other address is on its way
+			select { // a navigation is in progress
 			case <-time.After(50 * time.Millisecond):
 			case <-p.ctx.Done():
 			}
@@ -190,14 +190,14 @@ func (p *Page) await(limit time.Duration, condition string) (failure string, err
 	})`)
 }
 
-// Press presses and releases keys: characters, or what package kb names.
+// Press types keys, which are characters or constants from package kb.
 func (p *Page) Press(keys string) {
 	p.tb.Helper()
 	p.do("press "+keys, chromedp.KeyEvent(keys))
 }
 
-// Click clicks into the middle of the first element that a CSS selector finds, once it is seen. What moves away under the pointer,
-// since the page was still filling, is clicked again, as a person would.
+// Click clicks the center of the first element that matches a CSS selector, once it is visible. It
+// retries if a layout shift makes the click miss.
 func (p *Page) Click(selector string) {
 	p.tb.Helper()
 	if p.firefox != nil {
@@ -214,7 +214,7 @@ func (p *Page) Click(selector string) {
 		if err := chromedp.Do(ctx, chromedp.Click(chromedp.CSS(selector), chromedp.NodeVisible)); err != nil {
 			p.tb.Fatalf("click %s: %v", selector, err)
 		}
-		// Another page, which the click has led to, knows nothing of it.
+		// If the click navigated, window.struck is undefined.
 		missed, err := chromedp.Run(ctx, chromedp.Evaluate[bool](`window.struck === false`))
 		if err != nil || !missed {
 			return
@@ -222,7 +222,7 @@ func (p *Page) Click(selector string) {
 	}
 }
 
-// Screenshot is what is seen of the page now, as a PNG.
+// Screenshot returns the visible part of the page as a PNG.
 func (p *Page) Screenshot() []byte {
 	p.tb.Helper()
 	if f := p.firefox; f != nil {
@@ -237,15 +237,15 @@ func (p *Page) Screenshot() []byte {
 	return shot
 }
 
-// Complaints lists what went wrong in the page so far: exceptions, errors on the console or in the log (a violated
-// Content-Security-Policy among them), and requests that failed.
+// Complaints lists the page's errors so far: exceptions, console and log errors (including
+// Content-Security-Policy violations) and failed requests.
 func (p *Page) Complaints() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return slices.Clone(p.complaints)
 }
 
-// Requests lists the addresses that the page asked for so far, in order.
+// Requests lists the URLs that the page has requested, in order.
 func (p *Page) Requests() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -307,5 +307,5 @@ func thrown(d *runtime.ExceptionDetails) string {
 	return d.Text
 }
 
-// Milliseconds is a duration as JavaScript's timers take it.
+// Milliseconds formats d for JavaScript's timers.
 func Milliseconds(d time.Duration) string { return strconv.FormatInt(d.Milliseconds(), 10) }

@@ -1,7 +1,5 @@
-// Package foreign owns the servers of others that tests run: it finds them where make has put them, starts them, and ends them with the
-// test.
-//
-// Each program has a goroutine that waits for its end. It never fakes an answer.
+// Package foreign runs third-party servers for tests. It finds the programs that make has
+// installed, starts them, and stops them when the test ends.
 package foreign
 
 import (
@@ -22,7 +20,7 @@ import (
 // tools is where make puts programs.
 const tools = "build/tools/"
 
-// Tool is the path of one of them, or of a folder with one.
+// Tool returns the path of a program or directory that make has installed.
 func Tool(tb testing.TB, name string) string {
 	tb.Helper()
 	path := testenv.Path(tools + name)
@@ -32,7 +30,7 @@ func Tool(tb testing.TB, name string) string {
 	return path
 }
 
-// Free finds an address of this machine that nobody uses, for who must know it before it starts.
+// Free returns an unused loopback address, for programs that need one before they start.
 func Free(tb testing.TB) string {
 	tb.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -43,7 +41,7 @@ func Free(tb testing.TB) string {
 	return l.Addr().String()
 }
 
-// Listens says whether somebody does at an address.
+// Listens returns a function that reports whether address accepts TCP connections.
 func Listens(address string) func() bool {
 	return func() bool {
 		conn, err := net.Dial("tcp", address)
@@ -54,7 +52,7 @@ func Listens(address string) func() bool {
 	}
 }
 
-// Program is one that runs. If the test fails, what it has said is told.
+// Program is a running process. Its output is logged if the test fails.
 type Program struct {
 	process *os.Process
 	ended   chan struct{}
@@ -63,7 +61,7 @@ type Program struct {
 	log bytes.Buffer
 }
 
-// Start starts a command, and waits until it is up; within bounds that on a busy machine.
+// Start starts c and waits until up returns true. It fails the test after within.
 func Start(tb testing.TB, c *exec.Cmd, up func() bool, within time.Duration) *Program {
 	tb.Helper()
 	p := &Program{ended: make(chan struct{})}
@@ -71,7 +69,7 @@ func Start(tb testing.TB, c *exec.Cmd, up func() bool, within time.Duration) *Pr
 	c.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	started := make(chan error)
 	go func() {
-		runtime.LockOSThread() // the program ends with the thread that has started it
+		runtime.LockOSThread() // Pdeathsig kills the program when this thread exits
 		defer close(p.ended)
 		err := c.Start()
 		started <- err
@@ -104,20 +102,20 @@ func Start(tb testing.TB, c *exec.Cmd, up func() bool, within time.Duration) *Pr
 	return p
 }
 
-// Kill ends it as a lost machine does. It is no mistake if it has ended.
+// Kill kills the process, if it is still running, and waits for it.
 func (p *Program) Kill() {
 	_ = p.process.Kill()
 	<-p.ended
 }
 
-// Log is what it has said.
+// Log returns the program's output so far.
 func (p *Program) Log() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.log.String()
 }
 
-// Write takes what it says.
+// Write records the program's output.
 func (p *Program) Write(b []byte) (int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

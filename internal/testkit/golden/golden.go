@@ -1,5 +1,5 @@
-// Package golden owns lists that change on purpose only: it compares them with files of testdata, and gives tests the flag
-// -update, with which they write these anew. It starts no goroutine, and never writes without the flag.
+// Package golden compares lists with golden files in testdata, so that they change only on purpose.
+// It rewrites the files when a test runs with -update.
 package golden
 
 import (
@@ -12,7 +12,8 @@ import (
 
 var update = flag.Bool("update", false, "rewrite testdata/*.golden")
 
-// Lines compares lines with a file of the package's testdata. Advice says what it means that they differ, and what to do.
+// Lines compares lines with a file in the package's testdata. advice is printed on a mismatch, and
+// should say what to do.
 func Lines(t testing.TB, name string, lines []string, advice string) {
 	t.Helper()
 	path := filepath.Join("testdata", name)

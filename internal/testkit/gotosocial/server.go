@@ -1,7 +1,5 @@
-// Package gotosocial owns a server of the fediverse that is not ours: GoToSocial, which is to its users what Mastodon is, started as a
-// test needs it.
-//
-// It starts the server's process, which ends with the test, and no goroutines. It never fakes an answer.
+// Package gotosocial runs GoToSocial, a Mastodon-like fediverse server, for interoperability tests.
+// The process ends with the test.
 package gotosocial
 
 import (
@@ -16,38 +14,39 @@ import (
 	"shoal/internal/testkit/foreign"
 )
 
-// folder has the server, with its pages.
+// folder is the tool directory with the server and its web assets.
 const folder = "gotosocial@v0.18.3"
 
-// startsWithin bounds a start on a busy machine: the server makes its tables first.
+// startsWithin is the start-up timeout. It allows for creating the database on a busy machine.
 const startsWithin = 2 * time.Minute
 
-// Options are what a server is started with.
+// Options configures a Server.
 type Options struct {
-	// Certificate and Key are files, PEM: of 127.0.0.1, and of the authority that other instances' certificates are checked with.
+	// Certificate and Key are PEM files for 127.0.0.1. Certificate is also the root that verifies
+	// other instances.
 	Certificate, Key string
-	// Client believes the certificate.
+	// Client must trust Certificate.
 	Client *http.Client
 }
 
-// Server is one, at an address of this machine.
+// Server is a GoToSocial instance on a loopback address.
 type Server struct {
 	tb      testing.TB
 	o       Options
 	program string
 	env     []string
 
-	Host string // as others know it, with its port
+	Host string // host:port
 }
 
-// Start starts one without users. It ends with the test.
+// Start runs a server without users until the test ends.
 func Start(tb testing.TB, o Options) *Server {
 	tb.Helper()
 	at := foreign.Tool(tb, folder)
 	s := &Server{tb: tb, o: o, program: filepath.Join(at, "gotosocial"), Host: foreign.Free(tb)}
 	_, port, _ := net.SplitHostPort(s.Host)
 	data := tb.TempDir()
-	near := filepath.Join(data, "config.yaml") // variables do not reach this one
+	near := filepath.Join(data, "config.yaml") // this setting has no environment variable
 	if err := os.WriteFile(near, []byte("http-client:\n  allow-ips: [127.0.0.1/32]\n"), 0o600); err != nil {
 		tb.Fatal(err)
 	}

@@ -11,7 +11,7 @@ import (
 	"os/exec"
 )
 
-// User is somebody with an account there, who uses Mastodon's interface.
+// User is an account on a Server, controlled through the Mastodon API.
 type User struct {
 	s     *Server
 	token string
@@ -21,11 +21,11 @@ type User struct {
 
 const (
 	password = "correct horse battery staple"
-	// nowhere is where a program without pages gets its code.
+	// nowhere is OAuth's out-of-band redirect URI.
 	nowhere = "urn:ietf:wg:oauth:2.0:oob"
 )
 
-// NewUser makes a user, who has logged in.
+// NewUser creates a user and logs in.
 func (s *Server) NewUser(name string) *User {
 	s.tb.Helper()
 	mail := name + "@example.org"
@@ -53,10 +53,10 @@ func (s *Server) NewUser(name string) *User {
 	return u
 }
 
-// consents logs in as a person does, and lets a program act for the user. It gives the program's code.
+// consents signs in through the web forms, authorizes app and returns the authorization code.
 func (u *User) consents(app, mail string) string {
 	u.s.tb.Helper()
-	jar, _ := cookiejar.New(nil) // it makes no mistake without options
+	jar, _ := cookiejar.New(nil) // cannot fail without options
 	browser := *u.s.o.Client
 	browser.Jar = jar
 	code := ""
@@ -94,7 +94,7 @@ func (u *User) consents(app, mail string) string {
 	return code
 }
 
-// Call asks the server for something in the name of the user, and reads the answer into reply unless that is nil.
+// Call sends an API request as the user and decodes the response into reply, unless that is nil.
 func (u *User) Call(method, path string, body, reply any) error {
 	text, err := json.Marshal(body)
 	if err != nil {
@@ -126,7 +126,7 @@ func (u *User) Call(method, path string, body, reply any) error {
 	return nil
 }
 
-// Does is Call; a mistake ends the test.
+// Does is like Call, but fails the test on error.
 func (u *User) Does(method, path string, body, reply any) {
 	u.s.tb.Helper()
 	if err := u.Call(method, path, body, reply); err != nil {

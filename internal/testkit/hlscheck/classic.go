@@ -14,7 +14,7 @@ import (
 
 const classicFile = "classic.m3u8"
 
-// classic is a media playlist for players that know no parts, as it was seen.
+// classic tracks a media playlist for players without low-latency support.
 type classic struct {
 	checker
 	url      string
@@ -22,7 +22,8 @@ type classic struct {
 	segments map[uint64]segment // all that were listed
 }
 
-// followClassic reloads the classic playlists once a second, as players that know no parts do more slowly, until done.
+// followClassic reloads the classic playlists once a second, faster than players do, until done is
+// closed.
 func (w *watch) followClassic(ctx context.Context, done <-chan struct{}) error {
 	u := w.beside(classicFile)
 	variants, err := w.loadMaster(ctx, u)
@@ -56,7 +57,7 @@ func (w *watch) followClassic(ctx context.Context, done <-chan struct{}) error {
 	}
 }
 
-// sameVariants holds the classic multivariant playlist against the low-latency one.
+// sameVariants compares the classic multivariant playlist with the low-latency one.
 func (w *watch) sameVariants(classics []variant) {
 	if len(classics) != len(w.variants) {
 		w.rec.fault(ruleMaster, classicFile, "%d variants, the low-latency one has %d", len(classics), len(w.variants))
@@ -76,7 +77,7 @@ func (c *classic) reload(ctx context.Context, cl *client) error {
 		return err
 	}
 	if c.now == nil && (res.status == http.StatusNotFound || res.status == http.StatusServiceUnavailable) {
-		return nil // no segment is complete yet, or none came while it was waited for
+		return nil // no segment is complete yet, or the wait for one timed out
 	}
 	if res.status != http.StatusOK {
 		c.fault(ruleClassic, "", "status %d", res.status)
@@ -99,7 +100,7 @@ func (c *classic) reload(ctx context.Context, cl *client) error {
 	return nil
 }
 
-// against holds what was listed against the low-latency playlist's segments.
+// against compares the listed segments with those of the low-latency playlist.
 func (c *classic) against(f, main *follower) {
 	byURI := map[string]*taken{}
 	for i := range f.taker.segments {

@@ -16,19 +16,19 @@ import (
 	"time"
 )
 
-// response is an answer, read to its end.
+// response is a fully read HTTP response.
 type response struct {
 	url      string
 	status   int
 	header   http.Header
 	body     []byte // decoded
 	began    time.Time
-	answered time.Time // when the header was there
+	answered time.Time // when the header arrived
 }
 
 func (r *response) took() time.Duration { return r.answered.Sub(r.began) }
 
-// client asks and remembers what it got, so that a file can be held against itself later.
+// client sends requests and remembers file hashes, to check that files never change.
 type client struct {
 	http      *http.Client
 	rec       *recorder
@@ -40,7 +40,7 @@ type client struct {
 
 var gzipReaders = sync.Pool{New: func() any { return new(gzip.Reader) }}
 
-// get asks for a URL and reads the answer. An error means that there was none.
+// get fetches a URL. It returns an error only if there is no readable response.
 func (c *client) get(ctx context.Context, u string, zip bool, header ...string) (*response, error) {
 	return c.do(ctx, http.MethodGet, u, zip, header...)
 }
@@ -90,7 +90,7 @@ func (c *client) do(ctx context.Context, method, u string, zip bool, header ...s
 	return r, nil
 }
 
-// general holds what every answer has.
+// general checks the headers that all responses must have.
 func (c *client) general(r *response, length int) {
 	if r.header.Get("Access-Control-Allow-Origin") != "*" {
 		c.rec.fault(ruleHeaders, name(r.url), "Access-Control-Allow-Origin is %q", r.header.Get("Access-Control-Allow-Origin"))
@@ -108,8 +108,8 @@ func (c *client) general(r *response, length int) {
 	}
 }
 
-// maxAge is for how many seconds an answer may be cached. An answer without Cache-Control may be for as long as a cache
-// likes.
+// maxAge returns a response's cache lifetime in seconds. ok is false if there is none, which lets
+// caches choose.
 func maxAge(cacheControl string) (seconds int, ok bool) {
 	for _, d := range strings.Split(cacheControl, ",") {
 		switch d = strings.TrimSpace(d); {
@@ -123,8 +123,8 @@ func maxAge(cacheControl string) (seconds int, ok bool) {
 	return 0, false
 }
 
-// playlistHeaders holds what answers with a playlist have. One that was asked for by a sequence number, and lists it, may
-// be cached for 12 s; others not.
+// playlistHeaders checks a playlist response's headers. The response to a blocking reload (named)
+// may be cached for 12 s, and others not at all.
 func (c *client) playlistHeaders(r *response, named, ended bool, zip bool) {
 	h := r.header
 	if ct := h.Get("Content-Type"); ct != "application/vnd.apple.mpegurl" {
@@ -145,7 +145,7 @@ func (c *client) playlistHeaders(r *response, named, ended bool, zip bool) {
 	}
 }
 
-// media gets an immutable file whole, and remembers what is in it.
+// media fetches an immutable file and records its hash.
 func (c *client) media(ctx context.Context, u string) (*response, error) {
 	r, err := c.get(ctx, u, false)
 	if err == nil && r.status == http.StatusOK {
@@ -154,7 +154,8 @@ func (c *client) media(ctx context.Context, u string) (*response, error) {
 	return r, err
 }
 
-// mediaAnswer holds an answer with an immutable file against the one before, if there was one.
+// mediaAnswer checks an immutable file's headers, and compares its content with any earlier
+// response.
 func (c *client) mediaAnswer(r *response) {
 	if cc := r.header.Get("Cache-Control"); !strings.Contains(cc, "immutable") || !strings.Contains(cc, "public") {
 		c.rec.fault(ruleHeaders, name(r.url), "Cache-Control is %q for what never changes", cc)
@@ -171,7 +172,7 @@ func (c *client) mediaAnswer(r *response) {
 	c.sums[r.url] = sum
 }
 
-// contentType holds what a media file is called.
+// contentType checks a media file's Content-Type.
 func (c *client) contentType(r *response, video bool) {
 	want := "audio/mp4"
 	if video {
@@ -182,7 +183,7 @@ func (c *client) contentType(r *response, video bool) {
 	}
 }
 
-// resolve is the URL of a name in a playlist.
+// resolve resolves a playlist's URI against base.
 func resolve(base, ref string) (string, error) {
 	b, err := url.Parse(base)
 	if err != nil {

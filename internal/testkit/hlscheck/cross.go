@@ -14,7 +14,7 @@ import (
 	"shoal/internal/media"
 )
 
-// crossChecks holds what was seen of the renditions against each other, behind the end.
+// crossChecks compares the renditions with each other once following has ended.
 func (w *watch) crossChecks(ctx context.Context) {
 	for _, f := range w.followers {
 		w.reported(f)
@@ -36,7 +36,8 @@ func (w *watch) crossChecks(ctx context.Context) {
 
 var serverControl = regexp.MustCompile(`#EXT-X-SERVER-CONTROL.*`)
 
-// sameControl checks that all variants have the same EXT-X-SERVER-CONTROL (the draft, section 6.2.4).
+// sameControl checks that all variants have the same EXT-X-SERVER-CONTROL (the draft, section
+// 6.2.4).
 func (w *watch) sameControl(ctx context.Context) {
 	var first string
 	for _, v := range w.variants {
@@ -56,7 +57,7 @@ func renditionOf(file string) media.RenditionID {
 	return media.RenditionID(strings.TrimSuffix(file, ".m3u8"))
 }
 
-// reported holds that rendition reports told of parts that were there, and not of the past.
+// reported checks that rendition reports named parts that existed and were current.
 func (w *watch) reported(f *follower) {
 	for _, r := range f.reported {
 		i := slices.IndexFunc(w.followers, func(o *follower) bool { return o.file == r.uri })
@@ -87,20 +88,21 @@ func (w *watch) reported(f *follower) {
 			}
 		case n == len(seen):
 			last := seen[n-1]
-			// The stream continues after the other follower has stopped, by up to a segment a second.
+			// The stream continues after the other follower has stopped, by up to a segment a
+			// second.
 			unseen := uint64(max(0, r.at.Sub(last.at)/time.Second))
 			if r.segment > last.segment+1+unseen || last.at.Sub(r.at) > w.opts.Tolerance {
 				w.rec.fault(ruleReport, where, "it never was; the last was segment %d part %d", last.segment, last.part)
 			}
 			continue
 		case n > 0:
-			// What comes in a rush, behind a pause, may be past the parts that are listed before they were seen.
+			// After a pause, a burst of parts can leave the playlist before they are seen.
 			if parts, known := w.followers[i].parts[r.segment]; known && r.part >= parts {
 				w.rec.fault(ruleReport, where, "there are only %d parts", parts)
 			}
 			continue
 		}
-		// It may be as old as the playlist that it stands in: one version of it.
+		// A report may be one playlist version old.
 		if n+1 < len(seen) {
 			if late := r.at.Sub(seen[n+1].at); late > r.slow+w.opts.Tolerance && !w.opts.Pauses {
 				w.rec.fault(ruleReport, where, "the next part was listed %v before", late)
@@ -109,7 +111,8 @@ func (w *watch) reported(f *follower) {
 	}
 }
 
-// audio holds that the audio-only rendition is a choice of the main one's chunks, with the same segments.
+// audio checks that the audio-only rendition has the main rendition's audio chunks and segment
+// boundaries.
 func (w *watch) audio(main, audio *follower) {
 	const apart = 150 * time.Millisecond // a chunk of audio is 60 to 100 ms long
 	byNumber := map[uint64]*taken{}
@@ -144,7 +147,7 @@ func (w *watch) audio(main, audio *follower) {
 	}
 }
 
-// variantsAreTrue holds the multivariant playlist against the media.
+// variantsAreTrue checks the multivariant playlist against the media.
 func (w *watch) variantsAreTrue(ctx context.Context) {
 	now, err := w.loadMaster(ctx, w.master)
 	if err != nil {
@@ -188,8 +191,8 @@ func (f *follower) lastInit() *initSegment {
 
 func (w *watch) variantIsTrue(v *variant, f *follower) {
 	for _, r := range f.taker.spans {
-		// Short segments say little: a keyframe alone would pass for a peak. A segment's rate is rounded in each of
-		// EXTINF and BANDWIDTH, hence the thousandth.
+		// Skip short segments, where a single keyframe looks like a peak. The 0.1% margin covers
+		// the rounding of EXTINF and BANDWIDTH.
 		if peak := float64(r.bytes) * 8 / r.duration.Seconds(); r.duration >= time.Second && peak > float64(v.bandwidth)*1.001 {
 			w.rec.fault(ruleMaster, v.uri, "BANDWIDTH is %d, but a segment has %.0f bit/s", v.bandwidth, peak)
 		}
@@ -214,7 +217,7 @@ func (w *watch) variantIsTrue(v *variant, f *follower) {
 	}
 }
 
-// immutable asks once more for some of what every rendition listed.
+// immutable refetches some of each rendition's files to check that they are unchanged.
 func (w *watch) immutable(ctx context.Context) {
 	for _, f := range w.followers {
 		if f.now == nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/Eyevinn/mp4ff/mp4"
 )
 
-// initSegment is what an init says.
+// initSegment is a parsed init segment.
 type initSegment struct {
 	brands []string
 	tracks map[uint32]track
@@ -21,7 +21,7 @@ type track struct {
 	video         bool
 	avc           bool
 	timescale     uint32
-	codec         string // RFC 6381, as far as we can tell; empty if not
+	codec         string // RFC 6381 string or its prefix; empty if unknown
 	width, height int
 	trex          *mp4.TrexBox
 }
@@ -59,12 +59,13 @@ func parseInit(data []byte) (*initSegment, error) {
 				c := x.AvcC
 				t.avc = true
 				t.codec = fmt.Sprintf("avc1.%02x%02x%02x", c.AVCProfileIndication, c.ProfileCompatibility, c.AVCLevelIndication)
-				// RESOLUTION is the display size, which differs from the coded size if pixels are not square.
+				// RESOLUTION is the display size, which differs from the coded size if pixels are
+				// not square.
 				t.width, t.height = int(trak.Tkhd.Width>>16), int(trak.Tkhd.Height>>16)
 			}
 		case "soun":
 			if stsd.Mp4a != nil {
-				t.codec = "mp4a.40." // what follows is the codec's own affair
+				t.codec = "mp4a.40." // the object type is not checked
 			}
 		default:
 			return nil, fmt.Errorf("track %d is of kind %q", id, trak.Mdia.Hdlr.HandlerType)
@@ -96,7 +97,7 @@ func ticks(n uint64, timescale uint32) time.Duration {
 	return time.Duration(n/ts)*time.Second + time.Duration(n%ts*uint64(time.Second)/ts)
 }
 
-// parseChunks reads a run of whole chunks. A chunk has one track.
+// parseChunks parses a sequence of complete chunks, each with one track.
 func parseChunks(init *initSegment, data []byte) ([]chunk, error) {
 	var all []chunk
 	r := bytes.NewReader(data)
@@ -173,8 +174,8 @@ func parseChunk(init *initSegment, f *mp4.Fragment) (c chunk, err error) {
 	return c, nil
 }
 
-// accessUnit looks for an IDR picture and for a recovery point SEI in H.264 NAL units with lengths of four bytes
-// (ISO/IEC 14496-10, sections 7.3.1 and D.1.8).
+// accessUnit looks for an IDR picture and for a recovery point SEI in H.264 NAL units with lengths
+// of four bytes (ISO/IEC 14496-10, sections 7.3.1 and D.1.8).
 func accessUnit(b []byte) (idr, recovery bool, err error) {
 	for len(b) > 0 {
 		if len(b) < 5 {
@@ -217,7 +218,7 @@ func hasRecoveryPoint(sei []byte) bool {
 	return false
 }
 
-// ordered says whether chunks stand by start time, audio first on a tie.
+// ordered reports whether chunks are sorted by start time, audio first on a tie.
 func ordered(chunks []chunk) bool {
 	return slices.IsSortedFunc(chunks, func(a, b chunk) int {
 		// Starts are compared as fractions: rounding must not make or break a tie.

@@ -10,26 +10,27 @@ import (
 	"time"
 )
 
-// Options say how to follow a live.
+// Options configures Follow.
 type Options struct {
-	// Client asks; nil means one of its own. Its transport must not compress by itself.
+	// Client sends the requests; nil means a new one. Its transport must have DisableCompression
+	// set.
 	Client *http.Client
-	// For is how long to follow; 0 means a minute. It ends earlier when the live does.
+	// For is how long to follow, unless the stream ends first; 0 means a minute.
 	For time.Duration
 	// Stop, if closed, ends the following early. Unlike cancellation, it lets the final checks run.
 	Stop <-chan struct{}
-	// Tolerance is how much later than due an answer may come; 0 means 50 ms. On a busy machine, give more.
+	// Tolerance is how late a response may be; 0 means 50 ms. Raise it on a busy machine.
 	Tolerance time.Duration
-	// Pauses says that the encoder is known to stop for a while: parts may be late then, and requests be held in vain.
+	// Pauses allows the encoder to stall, so that parts may be late and blocking requests may time
+	// out.
 	Pauses bool
-	// Changes says that the live's tracks are known to change, so that the multivariant playlist of the start need not
-	// be true of the end.
+	// Changes allows the stream's tracks, and so its multivariant playlist, to change.
 	Changes bool
 }
 
-// Follow follows a live from its multivariant playlist (the low-latency one; classic.m3u8 is looked for beside it) and
-// reports what it found. The error says why it could not go on; the report holds what was found until then. It returns
-// when all that it started has ended.
+// Follow plays a stream from its low-latency multivariant playlist, and from classic.m3u8 next to
+// it, and reports the violations that it finds. If it cannot continue, it returns an error with the
+// partial report. All of its goroutines have ended when it returns.
 func Follow(ctx context.Context, master string, opts Options) (*Report, error) {
 	if opts.For == 0 {
 		opts.For = time.Minute
@@ -57,7 +58,7 @@ func Follow(ctx context.Context, master string, opts Options) (*Report, error) {
 	return r, err
 }
 
-// watch is one Follow.
+// watch is the state of one call to Follow.
 type watch struct {
 	opts   *Options
 	rec    *recorder
@@ -98,7 +99,7 @@ func (w *watch) run(ctx context.Context) error {
 				w.awaitFirst(ctx, f)
 			}
 			if errs[i] = f.run(ctx, deadline); errs[i] != nil {
-				cancel() // the others would wait for nothing
+				cancel() // stop the other followers
 			}
 		})
 	}
@@ -111,7 +112,7 @@ func (w *watch) run(ctx context.Context) error {
 	beside.Wait()
 	for i, err := range errs {
 		if errors.Is(err, context.Canceled) {
-			errs[i] = nil // of another's error, or of our caller
+			errs[i] = nil // caused by another error or by the caller
 		}
 	}
 	if err := errors.Join(errs...); err != nil {
@@ -124,7 +125,7 @@ func (w *watch) run(ctx context.Context) error {
 	return nil
 }
 
-// awaitFirst waits until a rendition beside the first has something to show, at most a target duration.
+// awaitFirst waits up to a target duration for a secondary rendition's playlist to appear.
 func (w *watch) awaitFirst(ctx context.Context, f *follower) {
 	until := time.Now().Add(targetDuration)
 	for time.Now().Before(until) {
@@ -139,7 +140,7 @@ func (w *watch) awaitFirst(ctx context.Context, f *follower) {
 	}
 }
 
-// loadMaster gets a multivariant playlist.
+// loadMaster fetches and parses a multivariant playlist.
 func (w *watch) loadMaster(ctx context.Context, u string) ([]variant, error) {
 	res, err := w.client.get(ctx, u, true)
 	if err != nil {
@@ -157,7 +158,7 @@ func (w *watch) loadMaster(ctx context.Context, u string) ([]variant, error) {
 	return all, nil
 }
 
-// beside is the URL of a file beside the multivariant playlist.
+// beside returns the URL of a file in the multivariant playlist's directory.
 func (w *watch) beside(file string) string {
 	return w.master[:strings.LastIndexByte(w.master, '/')+1] + file
 }

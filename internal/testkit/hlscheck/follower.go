@@ -12,7 +12,8 @@ import (
 	"shoal/internal/media"
 )
 
-// follower follows one rendition: one goroutine reloads its playlist, another fetches and checks what it lists.
+// follower follows one rendition: one goroutine reloads its playlist, another fetches and checks
+// what it lists.
 type follower struct {
 	checker
 	opts   *Options
@@ -20,16 +21,16 @@ type follower struct {
 	url    string // of the playlist
 	others []string
 
-	// state of the goroutine that reloads; others read it behind the end
-	now      *playlist // the last version, whole
-	requests int       // so far, to vary them
+	// Owned by the reloading goroutine until following ends.
+	now      *playlist // latest version, with deltas merged
+	requests int       // count, used to vary the requests
 	stats    Stats
 	delays   []time.Duration
 	seen     []sighting
-	parts    map[uint64]int // how many a complete segment has, of those that were listed with their parts
+	parts    map[uint64]int // part counts of the complete segments that were listed with parts
 	reported []reported
 
-	taker taker // state of the goroutine that fetches, likewise
+	taker taker // owned by the fetching goroutine until following ends
 }
 
 // sighting is when a part was first known to be listed.
@@ -43,17 +44,17 @@ type sighting struct {
 type reported struct {
 	report
 	at   time.Time
-	slow time.Duration // part target of the playlist that it stood in
+	slow time.Duration // part target of the playlist that contained it
 }
 
-// version is what the goroutine that fetches is told.
+// version is a playlist version, as passed to the fetching goroutine.
 type version struct {
 	p    *playlist
-	hint *hint // that this version shows to be true or false
+	hint *hint // preload hint that this version confirms or refutes
 	at   time.Time
 }
 
-// hint is a request for a part that is not there yet.
+// hint is a request for a preload hint's part.
 type hint struct {
 	uri  string
 	done chan struct{}
@@ -71,12 +72,14 @@ func newFollower(rec *recorder, opts *Options, c *client, url string) *follower 
 	return f
 }
 
-// errOver says that there is nothing more to follow.
+// errOver signals the normal end of following.
 var errOver = errors.New("the live has ended, or the time is over")
 
-// run follows until the deadline or the end of the live. It reports an error if it cannot go on.
+// run follows until the deadline or the end of the stream. It returns an error if it cannot
+// continue.
 func (f *follower) run(ctx context.Context, deadline time.Time) error {
-	versions := make(chan version, 256) // a minute of parts: the one who reloads never waits for the one who fetches
+	// a minute of parts, so that fetching does not delay reloading
+	versions := make(chan version, 256)
 	var fetching sync.WaitGroup
 	fetching.Go(func() {
 		for v := range versions {
@@ -109,7 +112,7 @@ func (f *follower) reload(ctx context.Context, deadline time.Time, versions chan
 		f.accept(p, res)
 		v := version{p: p, at: res.answered}
 		if pending != nil && (pending.uri != p.hint || p.ended) {
-			v.hint, pending = pending, nil // what came is known now
+			v.hint, pending = pending, nil // the hint's outcome is now known
 		}
 		versions <- v
 		if p.ended {
@@ -138,7 +141,7 @@ func (f *follower) expired(deadline time.Time) bool {
 	}
 }
 
-// ask requests the part that is hinted at.
+// ask starts a request for a preload hint's part.
 func (f *follower) ask(ctx context.Context, uri string, hinting *sync.WaitGroup) *hint {
 	h := &hint{uri: uri, done: make(chan struct{})}
 	hinting.Go(func() {
@@ -153,7 +156,7 @@ func (f *follower) ask(ctx context.Context, uri string, hinting *sync.WaitGroup)
 	return h
 }
 
-// next holds a blocking reload for the part after the last, until there is an answer with it.
+// next repeats a blocking reload for the next part until it gets a playlist.
 func (f *follower) next(ctx context.Context, deadline time.Time) (*playlist, *response, error) {
 	for {
 		if err := ctx.Err(); err != nil {
@@ -197,7 +200,7 @@ func (f *follower) next(ctx context.Context, deadline time.Time) (*playlist, *re
 	}
 }
 
-// breathe keeps a server that answers at once with nothing new from being asked again at once.
+// breathe pauses briefly, to avoid a busy loop if the server responds at once with nothing new.
 func (f *follower) breathe(ctx context.Context) {
 	select {
 	case <-ctx.Done():
@@ -217,7 +220,8 @@ func (f *follower) pause(res *response) {
 	}
 }
 
-// load gets a version of the playlist; a delta update is merged. The playlist is nil if the answer is another one.
+// load fetches the playlist and merges any delta update. The playlist is nil unless the status is
+// 200.
 func (f *follower) load(ctx context.Context, query string, named bool) (*playlist, *response, error) {
 	zip := f.requests%3 != 0
 	res, err := f.client.get(ctx, f.url+query, zip)
@@ -259,7 +263,7 @@ func (f *follower) merged(p *playlist) (*playlist, error) {
 	return merge(f.now, p)
 }
 
-// delta holds a delta update, merged, against the whole playlist, if that is still the same version.
+// delta compares a merged delta update with the full playlist, if that is still the same version.
 func (f *follower) delta(ctx context.Context, query string, p *playlist) {
 	res, err := f.client.get(ctx, f.url+query, true)
 	if err != nil || res.status != http.StatusOK {
@@ -281,7 +285,7 @@ func (f *follower) delta(ctx context.Context, query string, p *playlist) {
 	}
 }
 
-// accept takes a new version.
+// accept checks and records a new version.
 func (f *follower) accept(p *playlist, res *response) {
 	f.whole(p)
 	if f.now != nil {
@@ -306,7 +310,7 @@ func (f *follower) accept(p *playlist, res *response) {
 	f.reports(p)
 }
 
-// reports holds that there is one rendition report for each other rendition.
+// reports checks that there is one rendition report for each other rendition.
 func (f *follower) reports(p *playlist) {
 	if p.ended {
 		return
@@ -319,14 +323,14 @@ func (f *follower) reports(p *playlist) {
 		}
 	}
 	for _, o := range f.others {
-		// At the start of a live, the other one may have nothing to report yet.
+		// At the start of a stream, the other rendition may have nothing to report yet.
 		if n := count[o]; n > 1 || n == 0 && len(p.segments) > 2 && !f.opts.Changes {
 			f.fault(ruleReport, o, "%d reports at segment %d", n, p.last().number)
 		}
 	}
 }
 
-// afterEnd holds what is true of a live that has ended.
+// afterEnd checks the responses for a stream that has ended.
 func (f *follower) afterEnd(ctx context.Context) {
 	segment, _ := f.now.next()
 	for _, query := range []string{"", "?_HLS_skip=YES", "?_HLS_msn=" + strconv.FormatUint(segment, 10) + "&_HLS_part=0"} {

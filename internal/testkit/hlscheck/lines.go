@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 )
 
-// tagLines splits a playlist into lines and refuses what no playlist may hold (the draft, section 4.1).
+// tagLines splits a playlist into lines and rejects invalid text (the draft, section 4.1).
 func tagLines(text string) ([]string, error) {
 	switch {
 	case !utf8.ValidString(text):
@@ -34,7 +34,7 @@ func tagLines(text string) ([]string, error) {
 	return lines, nil
 }
 
-// attributes are those of a tag, by name, as they are written, quotes removed.
+// attributes maps a tag's attribute names to their unquoted values.
 type attributes map[string]string
 
 // cutAttribute splits the first NAME=value off an attribute list. The value keeps its quotes. A
@@ -55,8 +55,8 @@ func cutAttribute(s string) (name, value, rest string, ok bool) {
 	return name, s[:end], rest, end > 0 && comma == (rest != "")
 }
 
-// parseAttributes reads an attribute list (the draft, section 4.2). Every name must be among the known; those in quoted
-// are strings, the others are not.
+// parseAttributes parses an attribute list (the draft, section 4.2). Attributes with quoted values
+// must be listed in quoted, and all others in plain.
 func parseAttributes(s string, quoted, plain []string) (attributes, error) {
 	a := attributes{}
 	for s != "" {
@@ -100,7 +100,7 @@ func (a attributes) need(names ...string) error {
 	return nil
 }
 
-// flag reads an attribute that is YES or not there.
+// flag reads an attribute that is either YES or absent.
 func (a attributes) flag(name string) (bool, error) {
 	v, ok := a[name]
 	if ok && v != "YES" {

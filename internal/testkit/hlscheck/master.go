@@ -35,7 +35,7 @@ var (
 	frameRate  = regexp.MustCompile(`^[0-9]{1,3}\.[0-9]{3}$`)
 )
 
-// parseMaster reads a multivariant playlist. Whatever we would not write is an error.
+// parseMaster parses a multivariant playlist. It rejects anything that Shoal would not write.
 func parseMaster(text string) ([]variant, error) {
 	lines, err := tagLines(text)
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// playlist is a media playlist, as strictly read.
+// playlist is a strictly parsed media playlist.
 type playlist struct {
 	version               uint64
 	target                uint64
@@ -15,7 +15,7 @@ type playlist struct {
 	partHoldBack          time.Duration
 	holdBack, skipUntil   time.Duration
 	canBlock              bool
-	lowLatency            bool // it has a tag of low latency
+	lowLatency            bool // it has a low-latency tag
 	sequence              uint64
 	discontinuities       uint64 // EXT-X-DISCONTINUITY-SEQUENCE
 	hasSequence, hasDisc  bool
@@ -27,7 +27,7 @@ type playlist struct {
 	hasControl, hasTarget bool
 }
 
-// segment is one of a playlist, with its parts.
+// segment is a playlist's segment with its parts.
 type segment struct {
 	number   uint64
 	disc     bool
@@ -76,7 +76,7 @@ func (s *segment) length() time.Duration {
 
 func (p *playlist) last() *segment { return &p.segments[len(p.segments)-1] }
 
-// find is a segment by its number, nil if it is not listed.
+// find returns the segment with the given number, or nil.
 func (p *playlist) find(number uint64) *segment {
 	if len(p.segments) == 0 || number < p.segments[0].number || number > p.last().number {
 		return nil
@@ -84,7 +84,7 @@ func (p *playlist) find(number uint64) *segment {
 	return &p.segments[number-p.segments[0].number]
 }
 
-// parsePlaylist reads a media playlist. Whatever we would not write is an error.
+// parsePlaylist parses a media playlist. It rejects anything that Shoal would not write.
 func parsePlaylist(text string) (*playlist, error) {
 	lines, err := tagLines(text)
 	if err != nil {
@@ -105,14 +105,14 @@ func parsePlaylist(text string) (*playlist, error) {
 // reader reads the lines of a media playlist.
 type reader struct {
 	p    *playlist
-	once map[string]bool // tags that stand once and have stood
+	once map[string]bool // single-use tags seen so far
 
-	open       segment // that the next lines belong to
-	begun      bool    // it has a tag
+	open       segment // segment being parsed
+	begun      bool    // open has a tag
 	hasExtinf  bool
 	currentMap string
 	discs      uint64
-	tail       bool // a tag that stands behind all segments has come
+	tail       bool // a tag that must follow all segments was seen
 }
 
 func (r *reader) line(l string) error {
@@ -280,7 +280,7 @@ func (r *reader) uri(l string) error {
 	return nil
 }
 
-// close ends the segment that the lines so far belong to.
+// close completes the segment being parsed.
 func (r *reader) close() {
 	s := r.open
 	if s.disc {
@@ -363,7 +363,7 @@ func (r *reader) finish() (*playlist, error) {
 	return p, nil
 }
 
-// merge makes a whole playlist of a delta update and the playlist before it (the draft, section 6.3.7).
+// merge applies a delta update to the previous playlist (the draft, section 6.3.7).
 func merge(old, delta *playlist) (*playlist, error) {
 	whole := *delta
 	whole.skipped = 0
@@ -374,7 +374,7 @@ func merge(old, delta *playlist) (*playlist, error) {
 			return nil, fmt.Errorf("segment %d is skipped, but was not known", delta.sequence+n)
 		}
 		kept := *s
-		kept.parts = nil // none is listed so far from the end
+		kept.parts = nil // parts are not listed this far from the end
 		whole.segments = append(whole.segments, kept)
 	}
 	whole.segments = append(whole.segments, delta.segments...)

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// probe asks for what must be refused, and for what is answered at once whatever it names.
+// probe sends invalid requests, and others that must be answered without blocking.
 func (w *watch) probe(ctx context.Context) error {
 	u, err := resolve(w.master, w.variants[0].uri)
 	if err != nil {
@@ -19,7 +19,7 @@ func (w *watch) probe(ctx context.Context) error {
 	}
 	p, err := parsePlaylist(string(res.body))
 	if err != nil || p.ended {
-		return nil // the follower reports it; of what has ended, directives mean nothing
+		return nil // the follower reports parse errors, and ended playlists ignore directives
 	}
 	far := p.last().number + 50
 	epoch := p.last().epoch().String()
@@ -66,7 +66,7 @@ func (w *watch) probe(ctx context.Context) error {
 	return w.probeRollOver(ctx, u, p)
 }
 
-// probeRollOver holds that a part past the last one of a complete segment means part 0 of the next.
+// probeRollOver checks that a part beyond the end of a complete segment means part 0 of the next.
 func (w *watch) probeRollOver(ctx context.Context, u string, p *playlist) error {
 	n := len(p.segments) - 1
 	if !p.segments[n].complete() {

@@ -47,7 +47,7 @@ func (c *checker) kept(s, t *segment, b *playlist) {
 		c.fault(ruleChanged, at(s), "it was %v; it is %v", s, t)
 	}
 	if len(t.parts) == 0 {
-		return // which parts are listed is another rule's affair
+		return // listedParts checks this
 	}
 	if len(t.parts) < len(s.parts) || s.complete() && len(s.parts) > 0 && len(t.parts) != len(s.parts) {
 		c.fault(ruleChanged, at(s), "it had %d parts and has %d", len(s.parts), len(t.parts))
@@ -66,13 +66,13 @@ func (p *playlist) position() (segment uint64, part int) {
 	return s.number, len(s.parts) - 1
 }
 
-// lists says whether a playlist has come as far as a part.
+// lists reports whether the playlist has reached the given part.
 func (p *playlist) lists(segment uint64, part int) bool {
 	n, last := p.position()
 	return n > segment || n == segment && last >= part
 }
 
-// next is what a player asks for after this playlist.
+// next returns the part that a player would request next.
 func (p *playlist) next() (segment uint64, part int) {
 	if s := p.last(); s.complete() {
 		return s.number + 1, 0
@@ -81,8 +81,8 @@ func (p *playlist) next() (segment uint64, part int) {
 	return n, last + 1
 }
 
-// same compares what a delta update, merged, must have in common with the whole playlist. Rendition reports tell of
-// other playlists, and of the moment when each was written.
+// same reports whether a merged delta update matches the full playlist. It ignores rendition
+// reports, which depend on when each playlist was written.
 func (p *playlist) same(o *playlist) bool {
 	if p.sequence != o.sequence || p.discontinuities != o.discontinuities || p.hint != o.hint || p.ended != o.ended ||
 		p.version != o.version || p.target != o.target || p.partTarget != o.partTarget || p.partHoldBack != o.partHoldBack ||

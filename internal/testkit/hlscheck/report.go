@@ -12,22 +12,22 @@ import (
 
 // Violation is a rule that was broken.
 type Violation struct {
-	Rule   string // a word for the rule, the same for all of its violations
+	Rule   string // the rule's name
 	Where  string // file or playlist
 	Detail string
 }
 
-// String is a line for people.
+// String formats the violation as one line.
 func (v Violation) String() string { return v.Rule + ": " + v.Where + ": " + v.Detail }
 
-// Report is what following a live found.
+// Report is the result of Follow.
 type Report struct {
-	// Violations are the first of each rule, at most maxPerRule; Counts has all of them.
+	// Violations holds the first maxPerRule violations of each rule. Counts has the totals.
 	Violations []Violation
 	Counts     map[string]int
-	// Renditions are by the name of their playlist ("main.m3u8").
+	// Renditions is keyed by playlist name ("main.m3u8").
 	Renditions map[string]*Stats
-	Ended      bool // the live ended while it was followed
+	Ended      bool // the stream ended while it was followed
 }
 
 // Stats count what was checked of a rendition.
@@ -36,11 +36,11 @@ type Stats struct {
 	Segments, Parts                   int // that were fetched and checked
 	Bytes                             int64
 	ShortParts                        int // below 85 % of the target, where that is allowed
-	Independent                       int // parts that say so
+	Independent                       int // parts marked INDEPENDENT
 	Discontinuities                   int
 	HintsTrue, HintsFalse             int
-	Pauses                            int // requests that were held in vain (503)
-	// Delay is how long answers to blocking reloads took.
+	Pauses                            int // blocking requests that timed out (503)
+	// Delay is the response time of blocking reloads.
 	Delay Delay
 }
 
@@ -56,7 +56,7 @@ func (s *Stats) add(o *Stats) {
 	s.HintsFalse += o.HintsFalse
 }
 
-// Delay sums up durations.
+// Delay summarizes a set of durations.
 type Delay struct{ P50, P95, Max time.Duration }
 
 func delayOf(all []time.Duration) Delay {
@@ -67,7 +67,7 @@ func delayOf(all []time.Duration) Delay {
 	return Delay{all[len(all)/2], all[len(all)*95/100], all[len(all)-1]}
 }
 
-// String is the report for people.
+// String formats the report as text.
 func (r *Report) String() string {
 	var b strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(r.Renditions)) {
@@ -94,7 +94,7 @@ const maxPerRule = 10
 type recorder struct {
 	mu   sync.Mutex
 	all  []Violation
-	seen map[[2]string]bool // by rule and where: a fault that stays is one fault
+	seen map[[2]string]bool // by rule and location, so that a lasting fault counts once
 	n    map[string]int
 }
 

@@ -1,6 +1,6 @@
 package hlscheck
 
-// The rules, as they stand in Violation.Rule.
+// Values of Violation.Rule.
 const (
 	ruleParse        = "playlist does not parse"
 	ruleHeaders      = "header fields"
@@ -41,7 +41,7 @@ const (
 	ruleEnd          = "end"
 )
 
-// Rules are all that a Report can name.
+// Rules returns all rules that a Report can name.
 func Rules() []string {
 	return []string{
 		ruleParse, ruleHeaders, ruleVersion, ruleTarget, ruleControl, ruleExtinf, ruleLongPart, ruleShortPart, rulePartSum,

@@ -8,18 +8,18 @@ import (
 	"shoal/internal/media"
 )
 
-// What Shoal's playlists say, whatever the live.
+// Values that all of Shoal's playlists share.
 const (
 	targetDuration = 2 * time.Second
 	holdBack       = 6 * time.Second
 	skipUntil      = 12 * time.Second
 	partsFor       = 6 * time.Second
-	// drift is how far a date may be from the one before and the duration between: dates are printed in milliseconds,
-	// and timestamps of RTMP come in them.
+	// drift is how far a date may differ from the previous date plus its segment's duration. Both
+	// dates and RTMP timestamps are rounded to milliseconds.
 	drift = 20 * time.Millisecond
 )
 
-// checker holds playlists of one rendition against the rules.
+// checker checks one rendition's playlists against the rules.
 type checker struct {
 	rec       *recorder
 	file      string // of the playlist
@@ -122,7 +122,7 @@ func (c *checker) segment(p *playlist, s *segment) {
 	}
 }
 
-// names holds that files are named flat, by rendition, epoch and number.
+// names checks that file names consist of rendition, epoch and number, without a directory.
 func (c *checker) names(s *segment) {
 	i, ok := m3u8.ParseName(s.init)
 	if !ok || i.Sort != m3u8.InitFile || i.Rendition != c.rendition {
@@ -167,7 +167,8 @@ func (c *checker) succession(a, b *segment) {
 	end := a.date.Add(a.length())
 	switch {
 	case b.disc && b.date.Before(end.Add(-time.Second)):
-		// Behind a discontinuity, dates may overlap by less than a second (the draft, section 6.2.1).
+		// After a discontinuity, dates may overlap by less than a second (the draft, section
+		// 6.2.1).
 		c.fault(ruleDate, at(b), "it begins %v before the end of the one before", end.Sub(b.date))
 	case c.classic: // it omits some discontinuities; against compares its dates
 	case !b.disc && b.date.Sub(end).Abs() > drift:
@@ -184,8 +185,8 @@ func (c *checker) succession(a, b *segment) {
 	}
 }
 
-// listedParts holds that parts are listed for the last three target durations, and only for segments of which something
-// lies there.
+// listedParts checks that parts are listed for exactly the segments that overlap the last three
+// target durations.
 func (c *checker) listedParts(p *playlist) {
 	var after time.Duration
 	for i := len(p.segments) - 1; i >= 0; i-- {
@@ -201,7 +202,7 @@ func (c *checker) listedParts(p *playlist) {
 	}
 }
 
-// hint holds that the next part is hinted at, by a name that it can have.
+// hint checks that the preload hint names a possible next part.
 func (c *checker) hint(p *playlist) {
 	if p.ended {
 		if p.hint != "" {

@@ -17,19 +17,19 @@ type taker struct {
 	client  *client
 	base    string // URL of the playlist
 	stats   Stats  // of what it fetched
-	pauses  bool   // of the encoder are known
+	pauses  bool   // see Options.Pauses
 	inits   map[string]*initSegment
 
-	// state: how far it has come
+	// Progress.
 	started bool
 	segment uint64 // the segment that the next part belongs to
 	part    int
 	begun   bool
-	lost    bool   // a part of it could not be had
+	lost    bool   // one of its parts could not be fetched
 	bytes   []byte // of its parts so far
 	chunks  []chunk
-	next    map[uint32]uint64 // decode time that each track goes on at
-	reached time.Duration     // where the part before ended, 0 if it was not seen
+	next    map[uint32]uint64 // expected next decode time of each track
+	reached time.Duration     // end of the previous part; 0 if it was not seen
 
 	segments []taken
 	spans    []rate
@@ -41,13 +41,13 @@ type taken struct {
 	chunks []chunk
 }
 
-// rate is what a segment weighs.
+// rate is a segment's size and duration.
 type rate struct {
 	bytes    int
 	duration time.Duration
 }
 
-// take fetches what a version lists beyond the one before.
+// take fetches what v lists beyond the previous version.
 func (t *taker) take(ctx context.Context, v version) {
 	t.hint(v)
 	for i := range v.p.segments {
@@ -59,8 +59,8 @@ func (t *taker) take(ctx context.Context, v version) {
 			continue
 		}
 		if t.pauses && (s.number > t.segment || s.complete() && len(s.parts) == 0 && !s.gap) {
-			// An encoder that comes back with all that it could not send: more came at once than has its parts
-			// listed. Where the tracks go on is seen again at the next part.
+			// A resuming encoder can send more at once than the playlist lists parts for.
+			// Resynchronize at the next part.
 			t.jump()
 			t.reset(s.number)
 		}
@@ -88,10 +88,10 @@ func (t *taker) reset(segment uint64) {
 	t.bytes, t.chunks = nil, nil
 }
 
-// jump takes note that what comes next need not go on from what was before.
+// jump resets the expected decode times.
 func (t *taker) jump() { t.next, t.reached = map[uint32]uint64{}, 0 }
 
-// begin sees to the init that a segment needs.
+// begin fetches and checks a segment's init segment, if it is new.
 func (t *taker) begin(ctx context.Context, s *segment) {
 	if s.disc {
 		t.jump()
@@ -117,7 +117,7 @@ func (t *taker) begin(ctx context.Context, s *segment) {
 	t.client.contentType(res, init.video() != nil)
 }
 
-// fetch gets a file; nil if it cannot be had.
+// fetch returns a file, or records a violation and returns nil.
 func (t *taker) fetch(ctx context.Context, uri string) *response {
 	u, err := resolve(t.base, uri)
 	if err != nil {
@@ -137,7 +137,7 @@ func (t *taker) fetch(ctx context.Context, uri string) *response {
 	return nil
 }
 
-// hint judges the answer to a request for what was hinted at, now that it is known what came.
+// hint checks the response to a preload hint once its outcome is known.
 func (t *taker) hint(v version) {
 	h := v.hint
 	if h == nil {
@@ -159,7 +159,7 @@ func (t *taker) hint(v version) {
 	case !listed && h.res.status == http.StatusNotFound:
 		t.stats.HintsFalse++
 	case t.pauses && (h.res.status == http.StatusServiceUnavailable || h.res.status == http.StatusOK):
-		// It was held in vain, or it came with so much else that it is not listed any more.
+		// The request timed out, or the part came in a burst and is no longer listed.
 	default:
 		t.checker.fault(ruleHint, h.uri, "listed: %v, but the request for it was answered with status %d", listed, h.res.status)
 		return
@@ -231,11 +231,11 @@ func (t *taker) media(init *initSegment, chunks []chunk, s *segment, n int, targ
 	lasts, reached := video, videoEnd
 	if video == 0 {
 		lasts, reached = audio, audioEnd
-		// Beside pictures, what sound takes the live on by counts: what lies before that was counted with them.
+		// In a stream with video, count only the audio beyond the end of the previous part.
 		if n := audioEnd - t.reached; init.video() != nil && t.reached > 0 && n > 0 && n <= target {
 			lasts = n
 		}
-		// Sound alone can be entered anywhere; in a live with pictures it gives no place to enter.
+		// Audio is independent only in an audio-only stream.
 		key = init.video() == nil
 		independent = key
 	}
@@ -278,8 +278,8 @@ func (t *taker) end(ctx context.Context, s *segment, p *playlist) {
 	}
 	t.segments = append(t.segments, taken{*s, t.chunks})
 	t.spans = append(t.spans, rate{len(res.body), s.duration})
-	// A part stays for three target durations after its tag is gone (the draft, section 6.2.2); one that is no longer
-	// listed now was a moment ago.
+	// A part must remain for three target durations after its tag is removed (the draft, section
+	// 6.2.2). The newest segment without parts lost them only just now.
 	for i := len(p.segments) - 1; i >= 0; i-- {
 		if old := &p.segments[i]; len(old.parts) == 0 && !old.gap && old.number >= t.segments[0].number {
 			part := firstPart(old.uri)
@@ -303,7 +303,7 @@ func firstPart(segment string) string {
 	return n.String()
 }
 
-// ranges holds that a file can be had in ranges.
+// ranges checks range requests for a file.
 func (t *taker) ranges(ctx context.Context, uri string, whole []byte) {
 	u, err := resolve(t.base, uri)
 	if err != nil {

@@ -19,7 +19,7 @@ type Stream struct {
 	Rate   string `json:"sample_rate"` // of audio, in Hz
 }
 
-// FFProbe opens a playlist or a file and says what is in it, and what ffprobe complains of on the way: "" if all is well.
+// FFProbe returns the streams of a playlist or file, and any warnings from ffprobe.
 func FFProbe(ctx context.Context, url string) (streams []Stream, complaint string, err error) {
 	out, complaint, err := run(ctx, "ffprobe", "-v", "warning", "-show_entries", "stream=codec_name,codec_type,width,height,sample_rate", "-of", "json", url)
 	if err != nil {
@@ -34,16 +34,19 @@ func FFProbe(ctx context.Context, url string) (streams []Stream, complaint strin
 	return found.Streams, complaint, nil
 }
 
-// Decoded is how much of each kind ffmpeg has decoded.
-type Decoded struct{ Video, Audio int } // pictures; audio frames
+// Decoded counts the frames that ffmpeg decoded.
+type Decoded struct{ Video, Audio int }
 
-// Decode plays a playlist for some seconds through ffmpeg's decoders, and says what they complain of: "" if all is well.
+// Decode decodes the given number of seconds of a playlist with ffmpeg, and returns any decoder
+// errors as complaint.
 func Decode(ctx context.Context, url string, seconds float64) (d Decoded, complaint string, err error) {
-	// Behind EXT-X-DISCONTINUITY time may go back. By itself ffmpeg overlooks steps of less than 10 s, and would play for
-	// ever what begins anew every few seconds: hence the threshold. The output is the checksums of decoded frames, one a
-	// line, behind comments: "0, dts, pts, duration, size, hash". One stream of each kind is taken, as a player does: ffmpeg
-	// corrects time for all of its input at once, so that two renditions whose time goes back at different moments would push
-	// it to and fro without end.
+	// Time may go backward after EXT-X-DISCONTINUITY. By default ffmpeg ignores jumps under 10 s,
+	// and would never finish a stream that restarts every few seconds, so lower the threshold.
+	//
+	// Select one stream of each kind, as a player does. ffmpeg corrects timestamps for its whole
+	// input at once, so two renditions that jump at different moments would make it oscillate.
+	//
+	// The output is comments followed by one line per frame: "0, dts, pts, duration, size, hash".
 	out, complaint, err := run(ctx, "ffmpeg", "-v", "error", "-nostdin", "-threads", "1", "-dts_delta_threshold", "1", "-i", url, "-t", strconv.FormatFloat(seconds, 'f', -1, 64),
 		"-map", "0:v:0?", "-map", "0:a:0?", "-fps_mode", "passthrough", "-f", "framecrc", "-")
 	if err != nil {
@@ -68,7 +71,7 @@ func Decode(ctx context.Context, url string, seconds float64) (d Decoded, compla
 	return d, complaint, nil
 }
 
-// run runs a program and gives its output, and apart from that what it says to people.
+// run runs a program and returns its standard output and standard error.
 func run(ctx context.Context, name string, args ...string) (out, complaint string, err error) {
 	cmd := exec.CommandContext(ctx, name, args...)
 	var stdout, stderr strings.Builder
@@ -79,7 +82,7 @@ func run(ctx context.Context, name string, args ...string) (out, complaint strin
 	return stdout.String(), stderr.String(), nil
 }
 
-// Duration is how long ffprobe finds a playlist or a file to be, and what it complains of on the way.
+// Duration returns the duration of a playlist or file, and any warnings from ffprobe.
 func Duration(ctx context.Context, url string) (d time.Duration, complaint string, err error) {
 	out, complaint, err := run(ctx, "ffprobe", "-v", "warning", "-show_entries", "format=duration", "-of", "csv=p=0", url)
 	if err != nil {

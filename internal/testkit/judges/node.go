@@ -14,42 +14,43 @@ import (
 	"shoal/internal/testkit/testenv"
 )
 
-// Playlist is a playlist to be judged.
+// Playlist is a playlist to validate.
 type Playlist struct {
-	Name string `json:"name"` // for whoever reads the verdict
+	Name string `json:"name"` // identifies it in messages
 	Text string `json:"text"`
 }
 
-// Movie is an init segment with some media behind it.
+// Movie is an init segment and the media that follows it.
 type Movie struct {
 	Name  string `json:"name"`
 	Init  []byte `json:"init"`
 	Media []byte `json:"media"`
 }
 
-// Reading is what a parser read in a playlist.
+// Reading is one parser's result for a playlist.
 type Reading struct {
-	// Complaints is what it does not accept; the rest says nothing if there are any.
+	// Complaints lists the parser's errors. If there are any, the other fields are meaningless.
 	Complaints []string `json:"complaints"`
 
-	Variants int `json:"variants"` // of a multivariant playlist; 0 says that it is another
+	Variants int `json:"variants"` // 0 unless it is a multivariant playlist
 
 	Segments        int     `json:"segments"` // one that is still open included
 	Parts           int     `json:"parts"`    // preload hints not included
 	PartTarget      float64 `json:"partTarget"`
 	Target          int     `json:"target"`
-	LowLatency      bool    `json:"lowLatency"` // it says what it asks of low-latency players
+	LowLatency      bool    `json:"lowLatency"` // it has low-latency server control
 	Discontinuities int     `json:"discontinuities"`
 	Ended           bool    `json:"ended"`
 
-	// SetAside says that hls-parser complained that more than three segments have parts, which no rule forbids: parts
-	// are listed by time, and segments may be short. It then read the playlist without the parts of the older ones.
+	// SetAside reports that hls-parser rejected the playlist because more than three segments have
+	// parts, and reparsed it without the older parts. No rule forbids that: parts are listed by
+	// time, and segments may be short.
 	SetAside bool `json:"setAside"`
 }
 
 // Footage is what mp4box found in a Movie.
 type Footage struct {
-	Complaints []string `json:"complaints"` // gaps and overlaps of decode times among them
+	Complaints []string `json:"complaints"` // includes gaps and overlaps in decode times
 	Fragments  int      `json:"fragments"`
 	Tracks     []Track  `json:"tracks"`
 }
@@ -68,17 +69,17 @@ type Track struct {
 	Duration  int64  `json:"duration"` // of all samples, in the timescale
 }
 
-// Verdicts are the answers, each list in the order of what was asked.
+// Verdicts holds the parsers' results, in the order of the inputs.
 type Verdicts struct {
 	HLSParser  []Reading `json:"hlsParser"`  // of the playlists, in strict mode
 	M3U8Parser []Reading `json:"m3u8Parser"` // of the playlists
 	MP4Box     []Footage `json:"mp4Box"`     // of the movies
 }
 
-// ErrNotInstalled says that the parsers are not there.
+// ErrNotInstalled reports that the Node.js parsers are not installed.
 var ErrNotInstalled = errors.New("the judges are not installed: run npm ci in internal/testkit/judges (make test does)")
 
-// Ask has all parsers judge playlists and movies, in one process.
+// Ask runs all parsers on playlists and movies in one Node.js process.
 func Ask(ctx context.Context, playlists []Playlist, movies []Movie) (*Verdicts, error) {
 	dir := home()
 	if _, err := os.Stat(filepath.Join(dir, "node_modules")); errors.Is(err, fs.ErrNotExist) {
@@ -115,7 +116,7 @@ func Ask(ctx context.Context, playlists []Playlist, movies []Movie) (*Verdicts, 
 	return &v, nil
 }
 
-// home is the folder of this file: tests run where the sources are.
+// home returns this package's source directory.
 func home() string {
 	return testenv.Path("internal/testkit/judges")
 }

@@ -12,8 +12,8 @@ import (
 //go:embed player.html
 var playerPage []byte
 
-// Players serves a page as another instance has it, on which viewers give each other what they watch: with the loaders of PeerTube's
-// players. Its query says what it plays; what it has seen is in the variable seen.
+// Players serves a page that imitates another instance's player and shares media over P2P with
+// PeerTube's loaders. The query selects what to play, and the variable seen holds the results.
 func Players() (http.Handler, error) {
 	modules := filepath.Join(home(), "node_modules")
 	if _, err := os.Stat(filepath.Join(modules, "p2p-media-loader-core")); errors.Is(err, fs.ErrNotExist) {

@@ -1,13 +1,15 @@
-// Package testnet is a network for tests: it owns machines that are network namespaces of the kernel's (hosts), and a switch
-// between them that delays, loses, doubles, slows down and cuts, by a seed, in each direction apart, and changeable at any
-// time. Programs run in a host as they would on a machine of their own, and the test process dials into and listens in any.
+// Package testnet simulates a network for tests. Each host is a Linux network namespace. The switch
+// between them can delay, drop, duplicate, throttle and block packets, with seeded randomness. Each
+// direction has its own settings, which can change at any time. Programs run in a host as on a
+// separate machine, and the test process can dial and listen in any host.
 //
-// A namespace has no name and no file: it is gone with the process, even one that is killed, and so are the programs in it.
-// Hosts have one interface, tun0, on which the switch is at the other end, with an address of 10.99.0.0/24; one behind a NAT
-// has 192.168.x.2. Multicast goes to all hosts that are not behind a NAT. There is no IPv6. The switch takes every packet
-// through this process: it is made for some 100 Mbit/s, not for measuring throughput.
+// Namespaces are anonymous, so they and their programs disappear with the test process, even if it
+// is killed. A host has one interface, tun0, with an address in 10.99.0.0/24, or 192.168.x.2 behind
+// a NAT. Multicast reaches all hosts that are not behind a NAT. There is no IPv6. Every packet
+// passes through the test process, so the switch handles about 100 Mbit/s and is not suitable for
+// measuring throughput.
 //
-// A Network has one goroutine that delivers, and each host one that reads and one that starts programs; Close ends all. It
-// needs root and Linux. It never touches the machine's own network, and never leaves it: nothing in a host reaches anything
-// but the other hosts.
+// A Network has one goroutine that delivers packets. Each host has one that reads packets and one
+// that starts programs. Close stops them all. The package needs root and Linux. It does not change
+// the machine's own network, and hosts can reach only each other.
 package testnet

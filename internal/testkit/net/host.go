@@ -17,18 +17,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Host is a machine of a network. Safe for concurrent use.
+// Host is a simulated machine with its own network namespace. It is safe for concurrent use.
 type Host struct {
 	Name    string
-	Addr    netip.Addr // its own
-	Outside netip.Addr // under which others see it; another one than Addr behind a NAT
+	Addr    netip.Addr // interface address
+	Outside netip.Addr // address that others see; differs from Addr behind a NAT
 
 	number int
-	nat    *nat      // under the network's mu; nil for a host without
+	nat    *nat      // guarded by the network's mu; nil without a NAT
 	uplink direction // shared by all that the host sends; under the network's mu
 	noUDP  bool      // under the network's mu
 	tun    *os.File
-	net    *os.File // keeps the namespace, and is what threads enter by
+	net    *os.File // keeps the namespace alive, and is used with setns
 	rooms  chan func()
 	gone   chan struct{} // closed when the thread that starts programs has ended
 
@@ -37,7 +37,7 @@ type Host struct {
 	closed  bool
 }
 
-// open makes the namespace.
+// open creates the namespace.
 func (h *Host) open() error {
 	h.rooms, h.gone = make(chan func()), make(chan struct{})
 	opened := make(chan error, 1)
@@ -45,8 +45,8 @@ func (h *Host) open() error {
 	return <-opened
 }
 
-// live makes the namespace and starts programs in it. All on one thread, which is never used for anything else and ends with
-// the host: programs are told by the kernel to end with it.
+// live creates the namespace and starts programs in it. It runs on a dedicated thread that ends
+// with the host, at which point the kernel kills those programs.
 func (h *Host) live(opened chan<- error) {
 	defer close(h.gone)
 	err := unix.Unshare(unix.CLONE_NEWNET)
@@ -66,7 +66,7 @@ func (h *Host) live(opened chan<- error) {
 	}
 }
 
-// close ends what runs in the host.
+// close kills the host's programs and releases its namespace.
 func (h *Host) close() error {
 	h.mu.Lock()
 	if h.closed || h.tun == nil {
@@ -83,11 +83,12 @@ func (h *Host) close() error {
 	return errors.Join(h.tun.Close(), h.net.Close())
 }
 
-// errClosed says that a host is gone.
+// errClosed reports that a host is closed.
 var errClosed = errors.New("the network is closed")
 
-// Start starts a program in the host, as cmd.Start does. It is killed when the network is closed or this process ends,
-// however that comes. Whoever starts it waits for it. cmd.Process takes signals: SIGSTOP holds the program, SIGCONT lets it go on.
+// Start is like cmd.Start, but runs the program on the host. The program is killed when the network
+// is closed or this process dies. The caller must wait for it, and may pause and resume it with
+// SIGSTOP and SIGCONT.
 func (h *Host) Start(cmd *exec.Cmd) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -99,7 +100,7 @@ func (h *Host) Start(cmd *exec.Cmd) error {
 	}
 	cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL
 	started := make(chan error)
-	h.rooms <- func() { started <- cmd.Start() } // a child is in the namespace of the thread that makes it
+	h.rooms <- func() { started <- cmd.Start() } // a child inherits the thread's namespace
 	if err := <-started; err != nil {
 		return fmt.Errorf("start a program on %s: %w", h.Name, err)
 	}
@@ -107,7 +108,8 @@ func (h *Host) Start(cmd *exec.Cmd) error {
 	return nil
 }
 
-// Do calls f on a thread in the host: sockets that f makes on its own goroutine are the host's, for as long as they live.
+// Do calls f on a thread in the host's namespace. Sockets that f creates on its own goroutine stay
+// in that namespace.
 func (h *Host) Do(f func()) error {
 	done := make(chan error, 1)
 	onThread(func() {
@@ -124,7 +126,7 @@ func (h *Host) Do(f func()) error {
 // Namespace returns a path to the host's network namespace, for nsenter.
 func (h *Host) Namespace() string { return fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), h.net.Fd()) }
 
-// enter brings the thread into the namespace.
+// enter moves the calling thread into the namespace.
 func (h *Host) enter() error {
 	raw, err := h.net.SyscallConn()
 	if err != nil {
@@ -149,7 +151,7 @@ func (h *Host) Dial(ctx context.Context, network, address string) (c net.Conn, e
 	return c, err
 }
 
-// Listen listens on the host. Port 0 is one of the kernel's choice.
+// Listen opens a TCP listener on the host. Port 0 picks a free port.
 func (h *Host) Listen(port uint16) (l net.Listener, err error) {
 	at := netip.AddrPortFrom(h.Addr, port)
 	if derr := h.Do(func() { l, err = net.ListenTCP("tcp4", net.TCPAddrFromAddrPort(at)) }); derr != nil {
@@ -158,7 +160,7 @@ func (h *Host) Listen(port uint16) (l net.Listener, err error) {
 	return l, err
 }
 
-// ListenUDP opens a socket on the host. Port 0 is one of the kernel's choice.
+// ListenUDP opens a UDP socket on the host. Port 0 picks a free port.
 func (h *Host) ListenUDP(port uint16) (c *net.UDPConn, err error) {
 	at := netip.AddrPortFrom(h.Addr, port)
 	if derr := h.Do(func() { c, err = net.ListenUDP("udp4", net.UDPAddrFromAddrPort(at)) }); derr != nil {
@@ -167,8 +169,8 @@ func (h *Host) ListenUDP(port uint16) (c *net.UDPConn, err error) {
 	return c, err
 }
 
-// HTTP gives a client that asks from the host. What is asked of the host's own address passes no switch: so a test talks with
-// a node that is cut off.
+// HTTP returns a client that connects from the host. Requests to the host's own address bypass the
+// switch, so a test can still reach an isolated node.
 func (h *Host) HTTP() *http.Client {
 	return &http.Client{Transport: &http.Transport{DialContext: h.Dial, MaxIdleConnsPerHost: 4}}
 }

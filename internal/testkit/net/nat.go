@@ -5,33 +5,33 @@ import (
 	"time"
 )
 
-// Protocols that are translated, by their numbers.
+// IP protocol numbers.
 const (
 	tcp = 6
 	udp = 17
 )
 
-// natIdle is how long a mapping lives without a packet from inside. Routers at home give UDP 30 s to 5 minutes (RFC 4787, 4.3,
-// asks for 2 at least).
+// natIdle is how long a mapping lasts without outbound packets. Home routers allow UDP 30 s to 5
+// minutes, and RFC 4787, section 4.3, requires at least 2.
 const natIdle = 2 * time.Minute
 
-// nat translates one host's addresses as routers at home do: the same port outside for all peers (RFC 4787, 4.1), and nobody
-// comes in who was not spoken to from the very port (5, address and port-dependent filtering).
+// nat translates one host's addresses like a home router, with endpoint-independent mapping and
+// address and port-dependent filtering (RFC 4787, sections 4.1 and 5).
 type nat struct {
 	inside, outside [4]byte
 
 	by   map[port]*mapping // by the port inside
 	back map[port]*mapping // by the port outside
-	next uint16            // the last port that was given
+	next uint16            // last port assigned
 }
 
-// port is one of a protocol.
+// port is a protocol and port number.
 type port struct {
 	protocol byte
 	number   uint16
 }
 
-// peer is an address and port of somebody outside.
+// peer is a remote address and port.
 type peer [6]byte
 
 type mapping struct {
@@ -44,16 +44,16 @@ func newNAT(inside, outside [4]byte) *nat {
 	return &nat{inside: inside, outside: outside, by: map[port]*mapping{}, back: map[port]*mapping{}, next: 40000}
 }
 
-// forget drops all mappings, as a router does that has started anew.
+// forget drops all mappings, like a router that restarts.
 func (n *nat) forget() {
 	clear(n.by)
 	clear(n.back)
 }
 
-// ports finds a packet's ports, 4 bytes at that offset; false if it has none that can be translated.
+// ports returns the offset of a packet's two ports, or false if it cannot be translated.
 func ports(p []byte) (at int, ok bool) {
 	at = int(p[0]&0xf) * 4
-	fragment := binary.BigEndian.Uint16(p[6:]) & 0x1fff // offset: the ports are in the first one only
+	fragment := binary.BigEndian.Uint16(p[6:]) & 0x1fff // only the first fragment has ports
 	if at < 20 || fragment != 0 {
 		return 0, false
 	}
@@ -66,7 +66,7 @@ func ports(p []byte) (at int, ok bool) {
 	return 0, false
 }
 
-// out translates a packet that leaves; false if it cannot.
+// out translates an outbound packet and reports whether it could.
 func (n *nat) out(p []byte, now time.Time) bool {
 	at, ok := ports(p)
 	if !ok || [4]byte(p[12:16]) != n.inside {
@@ -91,7 +91,7 @@ func (n *nat) out(p []byte, now time.Time) bool {
 	return true
 }
 
-// in translates a packet that comes; false if nobody inside has asked for it.
+// in translates an inbound packet. It returns false if no mapping allows it.
 func (n *nat) in(p []byte, now time.Time) bool {
 	at, ok := ports(p)
 	if !ok {
@@ -108,13 +108,14 @@ func (n *nat) in(p []byte, now time.Time) bool {
 	return true
 }
 
-// rewrite puts an address and a port into a packet whose transport header begins at head, and corrects its checksums.
+// rewrite puts an address and a port into a packet whose transport header begins at head, and
+// corrects its checksums.
 func rewrite(p []byte, head, address, at int, to [4]byte, number uint16) {
 	sum := head + 6
 	if p[9] == tcp {
 		sum = head + 16
 	}
-	// UDP may go without (RFC 768), and then zero means that.
+	// A zero UDP checksum means none (RFC 768).
 	none := p[9] == udp && p[sum] == 0 && p[sum+1] == 0
 	change := func(at int, now []byte) {
 		for i := 0; i < len(now); i += 2 {

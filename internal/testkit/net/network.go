@@ -20,11 +20,11 @@ type Network struct {
 	seed uint64
 	wg   sync.WaitGroup
 	stop chan struct{}
-	wake chan struct{} // has a token when something is queued that is due before all others
+	wake chan struct{} // signaled when a new packet is at the head of the queue
 
 	mu         sync.Mutex
 	hosts      []*Host
-	at         map[[4]byte]*Host // by the address outside
+	at         map[[4]byte]*Host // by Host.Outside
 	directions map[[2]int]*direction
 	queue      queue
 	sequence   uint64
@@ -32,8 +32,9 @@ type Network struct {
 	closed     bool
 }
 
-// New makes a network without hosts, which is closed when the test ends. The test is skipped if it does not run as root. What
-// the switch does to the packets of a direction depends on the seed and their order.
+// New returns an empty network, which is closed when the test ends. It requires root (see
+// testenv.Missing). Loss and jitter are determined by the seed and the order of each direction's
+// packets.
 func New(tb testing.TB, seed uint64) *Network {
 	tb.Helper()
 	if os.Geteuid() != 0 {
@@ -55,8 +56,8 @@ func New(tb testing.TB, seed uint64) *Network {
 // Host adds a machine, with the next address of 10.99.0.0/24. The name is for errors.
 func (n *Network) Host(tb testing.TB, name string) *Host { return n.add(tb, name, false) }
 
-// NAT adds a machine behind a router of its own: it reaches the others, and nobody reaches it who was not spoken to first.
-// Others see it under Outside, and under other ports. Only UDP and TCP pass; errors by ICMP do not.
+// NAT adds a machine behind its own NAT router, which admits only replies. Others see it at
+// Outside, with translated ports. Only UDP and TCP pass, not ICMP errors.
 func (n *Network) NAT(tb testing.TB, name string) *Host { return n.add(tb, name, true) }
 
 func (n *Network) add(tb testing.TB, name string, behind bool) *Host {
@@ -85,20 +86,20 @@ func (n *Network) add(tb testing.TB, name string, behind bool) *Host {
 	return h
 }
 
-// Set puts a rule on one direction. What is on its way stays.
+// Set applies a rule to one direction. Packets in flight are not affected.
 func (n *Network) Set(from, to *Host, r Rule) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.direction(from, to).rule = r
 }
 
-// Between puts a rule on both directions.
+// Between applies a rule to both directions.
 func (n *Network) Between(a, b *Host, r Rule) {
 	n.Set(a, b, r)
 	n.Set(b, a, r)
 }
 
-// All puts a rule on every direction between the hosts that there are.
+// All applies a rule to every direction between the existing hosts.
 func (n *Network) All(r Rule) {
 	n.each(func(_, _ *Host, d *direction) { d.rule = r })
 }
@@ -117,7 +118,7 @@ func (n *Network) BlockUDP(h *Host) {
 	h.noUDP = true
 }
 
-// Cut lets nothing pass in one direction any more.
+// Cut drops all further packets in one direction.
 func (n *Network) Cut(from, to *Host) { n.set(from, to, true) }
 
 // Mend undoes Cut.
@@ -134,7 +135,7 @@ func (n *Network) Isolate(h *Host) {
 	n.each(func(from, to *Host, d *direction) { d.cut = d.cut || from == h || to == h })
 }
 
-// Heal mends every direction. Rules stay.
+// Heal undoes all cuts. Rules are kept.
 func (n *Network) Heal() {
 	n.each(func(_, _ *Host, d *direction) { d.cut = false })
 }
@@ -146,15 +147,14 @@ func (n *Network) Traffic(from, to *Host) Traffic {
 	return n.direction(from, to).traffic
 }
 
-// Refused counts the packets that routers have turned away, of all hosts.
+// Refused returns the number of packets that all NATs have dropped.
 func (n *Network) Refused() int64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.refused
 }
 
-// Rebind has the router of a host behind a NAT forget everything, as when it starts anew: others see the host under other
-// ports from now on.
+// Rebind clears a host's NAT mappings, like a router restart, so that its external ports change.
 func (n *Network) Rebind(h *Host) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -176,7 +176,7 @@ func (n *Network) each(f func(from, to *Host, d *direction)) {
 	}
 }
 
-// direction gives one, under mu.
+// direction returns the state of one direction. The caller must hold mu.
 func (n *Network) direction(from, to *Host) *direction {
 	key := [2]int{from.number, to.number}
 	d := n.directions[key]
@@ -187,7 +187,8 @@ func (n *Network) direction(from, to *Host) *direction {
 	return d
 }
 
-// Close ends all programs that are left and takes the hosts away. Whoever has started a program waits for it.
+// Close kills the remaining programs and removes the hosts. Callers of Host.Start must still wait
+// for their programs.
 func (n *Network) Close() error {
 	n.mu.Lock()
 	again := n.closed
@@ -208,10 +209,10 @@ func (n *Network) Close() error {
 	return errors.Join(all...)
 }
 
-// longest is more than a packet may have: that is the interface's MTU.
+// longest is the read buffer size, which exceeds the MTU.
 const longest = 2 << 10
 
-// read takes a host's packets until it is closed.
+// read forwards a host's packets until the host is closed.
 func (n *Network) read(h *Host) {
 	b := make([]byte, longest)
 	for {
@@ -225,7 +226,7 @@ func (n *Network) read(h *Host) {
 	}
 }
 
-// send queues a packet for whom it is for.
+// send routes a packet to its destination.
 func (n *Network) send(from *Host, p []byte, now time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -258,7 +259,7 @@ func (n *Network) send(from *Host, p []byte, now time.Time) {
 	}
 }
 
-// carry queues a packet for a host, which is not changed any more, under mu.
+// carry schedules p, which must not be modified afterwards, for delivery. The caller must hold mu.
 func (n *Network) carry(from, to *Host, p []byte, now time.Time) {
 	for _, at := range n.direction(from, to).pass(now, len(p)) {
 		n.sequence++
@@ -272,7 +273,7 @@ func (n *Network) carry(from, to *Host, p []byte, now time.Time) {
 	}
 }
 
-// deliver hands over what is due, until the network is closed.
+// deliver writes packets to their hosts when they are due, until the network is closed.
 func (n *Network) deliver() {
 	var due []packet
 	for {
@@ -288,11 +289,11 @@ func (n *Network) deliver() {
 		}
 		n.mu.Unlock()
 		for _, p := range due {
-			// A host that is being taken away does not take it: it is lost, as on any line.
+			// The packet is lost if the host is closing.
 			_, _ = p.to.tun.Write(p.content)
 		}
 		if len(due) > 0 {
-			continue // that took a moment
+			continue // more may be due by now
 		}
 		select {
 		case <-wait:
@@ -303,7 +304,7 @@ func (n *Network) deliver() {
 	}
 }
 
-// packet is one on its way.
+// packet is a packet in flight.
 type packet struct {
 	at       time.Time
 	sequence uint64
@@ -311,7 +312,7 @@ type packet struct {
 	content  []byte
 }
 
-// queue has the packet that is due first in front: a heap.
+// queue is a min-heap of packets by delivery time.
 type queue []packet
 
 func (q queue) Len() int { return len(q) }

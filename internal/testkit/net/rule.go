@@ -5,34 +5,35 @@ import (
 	"time"
 )
 
-// Rule is what happens to packets of one direction between two hosts. The zero value passes everything at once.
+// Rule is what happens to packets of one direction between two hosts. The zero value passes
+// everything at once.
 type Rule struct {
 	Delay     time.Duration
-	Jitter    time.Duration // up to this is added to the delay, evenly: packets overtake each other
-	Loss      float64       // share of packets that are lost, 0 to 1
-	Duplicate float64       // share of packets that come twice
+	Jitter    time.Duration // maximum extra delay, uniformly distributed; reorders packets
+	Loss      float64       // fraction of packets that are lost, 0 to 1
+	Duplicate float64       // fraction of packets that are delivered twice
 	Rate      int64         // bits per second; 0 for no limit
-	Queue     time.Duration // how long a packet may wait for its turn at the rate, or it is lost; 0 for 200 ms
+	Queue     time.Duration // maximum queueing delay before a packet is dropped; 0 for 200 ms
 }
 
 // Traffic is what one direction has carried.
 type Traffic struct {
-	Packets    int64 // that came in, lost ones too
-	Bytes      int64 // of them, with IP headers
-	Lost       int64 // by loss, by a full queue, or since the direction was cut
+	Packets    int64 // sent, including lost ones
+	Bytes      int64 // sent, including IP headers
+	Lost       int64 // to Rule.Loss, a full queue or a cut
 	Duplicated int64
 }
 
-// queueing is Rule.Queue where nothing is said: that of a router at home.
+// queueing is the default Rule.Queue, typical of a home router.
 const queueing = 200 * time.Millisecond
 
-// direction is one way between two hosts. It has dice of its own, so that what happens to its packets depends on their order
-// and the seed, and on nothing that others do.
+// direction is a one-way link between two hosts. It has its own random source, so that its behavior
+// depends only on the seed and its own packets.
 type direction struct {
 	rule    Rule
 	cut     bool
 	dice    *rand.Rand
-	free    time.Time // when the line has sent what is queued
+	free    time.Time // when the queued packets will have been sent
 	traffic Traffic
 }
 
@@ -40,9 +41,9 @@ func newDirection(seed uint64, from, to int) *direction {
 	return &direction{dice: rand.New(rand.NewPCG(seed, uint64(from)<<32|uint64(to)))}
 }
 
-// pass says when a packet of so many bytes arrives that is sent now: never, once or twice.
+// pass returns the zero, one or two arrival times of a packet of size bytes sent at now.
 func (d *direction) pass(now time.Time, size int) (arrivals []time.Time) {
-	// The dice are thrown for every packet in the same number, whatever the rule, so that a rule changes no other's luck.
+	// Always draw four numbers, so that changing a rule does not shift the random sequence.
 	lost, twice := d.dice.Float64() < d.rule.Loss, d.dice.Float64() < d.rule.Duplicate
 	late, later := d.dice.Float64(), d.dice.Float64()
 	d.traffic.Packets++

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// onThread runs f in a goroutine of its own on a thread that nothing else ever runs on, and that ends with f.
+// onThread runs f in a new goroutine on a dedicated thread, which exits when f returns.
 func onThread(f func()) {
 	go func() {
 		runtime.LockOSThread()
@@ -16,8 +16,8 @@ func onThread(f func()) {
 			f()
 			return // still locked, so that the runtime ends the thread
 		}
-		// The process's first thread cannot end: the runtime would keep it, in f's namespace, for good. As long as this goroutine
-		// holds it, another one is on another thread.
+		// The main thread cannot exit, so it would stay in f's namespace forever. Hold it until
+		// another thread has been locked for f.
 		held := make(chan struct{})
 		go func() {
 			runtime.LockOSThread()

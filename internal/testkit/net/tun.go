@@ -12,10 +12,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// mtu is that of all interfaces: less than Ethernet's, as behind many DSL routers, and enough for QUIC.
+// mtu is below Ethernet's, as behind many DSL routers, and large enough for QUIC.
 const mtu = 1400
 
-// openTUN makes the interface tun0 with an address in the thread's namespace, and a default route to it.
+// openTUN creates tun0 in the thread's namespace, with address a and a default route.
 func openTUN(a netip.Addr) (_ *os.File, err error) {
 	fd, err := unix.Open("/dev/net/tun", unix.O_RDWR|unix.O_CLOEXEC|unix.O_NONBLOCK, 0)
 	if err != nil {
@@ -40,7 +40,7 @@ func openTUN(a netip.Addr) (_ *os.File, err error) {
 	return os.NewFile(uintptr(fd), "tun0"), nil
 }
 
-// configure gives the interfaces of the thread's namespace what they need (netdevice(7)).
+// configure sets up lo and tun0 in the thread's namespace (netdevice(7)).
 func configure(a netip.Addr) error {
 	s, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
@@ -91,7 +91,7 @@ func configure(a netip.Addr) error {
 	return nil
 }
 
-// routeAll makes an interface the way to everywhere (rtnetlink(7), RTM_NEWROUTE).
+// routeAll adds a default route through an interface (rtnetlink(7), RTM_NEWROUTE).
 func routeAll(index uint32) error {
 	s, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.NETLINK_ROUTE)
 	if err != nil {
@@ -105,7 +105,7 @@ func routeAll(index uint32) error {
 	m = order.AppendUint16(m, unix.NLM_F_REQUEST|unix.NLM_F_CREATE|unix.NLM_F_ACK)
 	m = order.AppendUint32(m, 1)
 	m = order.AppendUint32(m, 0)
-	// struct rtmsg: no bits of the destination count
+	// struct rtmsg, with a destination prefix length of 0
 	m = append(m, unix.AF_INET, 0, 0, 0, unix.RT_TABLE_MAIN, unix.RTPROT_BOOT, unix.RT_SCOPE_LINK, unix.RTN_UNICAST, 0, 0, 0, 0)
 	m = order.AppendUint16(m, 8) // struct rtattr: length, type; the interface's number
 	m = order.AppendUint16(m, unix.RTA_OIF)

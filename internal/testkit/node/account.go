@@ -12,10 +12,10 @@ import (
 	"strings"
 )
 
-// RootPassword is that of the user root on every node that is started here.
+// RootPassword is the root user's password on every test node.
 const RootPassword = "the-password-of-root"
 
-// Account is somebody who is logged in to a node, by the interface that PeerTube's clients use.
+// Account is a client of a node's PeerTube-compatible API.
 type Account struct {
 	node  *Node
 	token string
@@ -58,13 +58,13 @@ func (n *Node) Root(ctx context.Context) *Account {
 	return a
 }
 
-// At is the same log-in at another node of the cluster.
+// At returns the same session on another node of the cluster.
 func (a *Account) At(n *Node) *Account { return &Account{n, a.token} }
 
-// Anybody is who is not logged in.
+// Anybody returns an anonymous client.
 func (n *Node) Anybody() *Account { return &Account{node: n} }
 
-// StatusError is an answer that is no success.
+// StatusError reports a non-2xx response.
 type StatusError struct {
 	Status int
 	Body   string
@@ -72,11 +72,12 @@ type StatusError struct {
 
 func (e *StatusError) Error() string { return fmt.Sprintf("status %d: %s", e.Status, e.Body) }
 
-// Files is a body as browsers send it from a form that holds files, by the names of its fields.
+// Files is a multipart form body with file contents by field name.
 type Files map[string][]byte
 
-// Call calls the node's interface: body is sent as a form (url.Values, Files), as it is ([]byte) or as JSON; the answer is read
-// as JSON into reply. Both may be nil. A *StatusError if the answer is no success.
+// Call sends an API request. body is sent as a form (url.Values, Files), unchanged ([]byte) or as
+// JSON, and the JSON response is decoded into reply. Both may be nil. For a non-2xx response the
+// error wraps a *StatusError.
 func (a *Account) Call(ctx context.Context, method, path string, body, reply any) error {
 	status, text, err := a.ask(ctx, method, path, body)
 	switch {
@@ -144,7 +145,8 @@ func (a *Account) ask(ctx context.Context, method, path string, body any) (int, 
 	return res.StatusCode, text, err
 }
 
-// Send calls the node's interface with a body of any length, and gives the answer whatever it is. The caller closes its body.
+// Send sends an API request with a streamed body, and returns the response regardless of its
+// status. The caller must close its body.
 func (a *Account) Send(ctx context.Context, method, path string, header http.Header, body io.Reader, length int64) (*http.Response, error) {
 	q, err := http.NewRequestWithContext(ctx, method, a.node.URL(path), body)
 	if err != nil {

@@ -13,8 +13,8 @@ import (
 	"shoal/internal/testkit/testenv"
 )
 
-// raced builds the node with the race detector: it then takes several times the processor time and memory, so that
-// figures mean nothing.
+// raced builds the node with the race detector, which multiplies its CPU and memory use and makes
+// measurements meaningless.
 var raced = flag.Bool("node.race", false, "build the node under test with the race detector")
 
 // raceFlags must match the flags that the Makefile gives the package tests, or every package is
@@ -35,7 +35,7 @@ type sharedBinary struct {
 
 var plainBinary, raceBinary = &sharedBinary{}, &sharedBinary{race: true}
 
-// Main runs the tests of a package that starts nodes; its TestMain calls it. What was built for them is removed.
+// Main runs a package's tests and then removes the binaries built for them. Call it from TestMain.
 func Main(m *testing.M) int {
 	defer killOnInterrupt()()
 	defer func() {

@@ -14,7 +14,7 @@ import (
 	"shoal/internal/network/control"
 )
 
-// Shoal runs a command of the program on the node's data folder, and gives what it prints.
+// Shoal runs a CLI command on the node's data directory and returns its output.
 func (n *Node) Shoal(ctx context.Context, args ...string) (string, error) {
 	n.tb.Helper()
 	c := exec.CommandContext(ctx, Binary(n.tb), append(args, "--data", n.Data)...)
@@ -32,7 +32,7 @@ func (n *Node) ClusterStatus(ctx context.Context) (control.Status, error) {
 	return control.Dial(n.Data).Status(ctx, true)
 }
 
-// Joins has the node join the cluster of another one, as an operator does, and waits until it listens again.
+// Joins makes the node join other's cluster through the CLI, and waits until it listens again.
 func (n *Node) Joins(ctx context.Context, other *Node, role string) {
 	n.tb.Helper()
 	token, err := other.Shoal(ctx, "cluster", "token", "--role", role)
@@ -46,7 +46,7 @@ func (n *Node) Joins(ctx context.Context, other *Node, role string) {
 	n.again(began)
 }
 
-// again waits until a node that starts anew listens.
+// again waits until a restarting node listens.
 func (n *Node) again(began time.Time) {
 	n.tb.Helper()
 	for time.Since(began) < startLimit {
@@ -55,12 +55,12 @@ func (n *Node) again(began time.Time) {
 			n.HTTP, n.RTMP, n.Cluster = at["http"], at["rtmp"], at["cluster"]
 			return
 		}
-		time.Sleep(5 * time.Millisecond) // it is the old one's file yet
+		time.Sleep(5 * time.Millisecond) // the addresses file is still the old one
 	}
 	n.tb.Fatalf("the node did not start anew\n%s", n.log)
 }
 
-// Await asks until something holds.
+// Await polls holds until it returns nil or ctx ends.
 func Await(ctx context.Context, what string, holds func() error) error {
 	var last error
 	for delay := 20 * time.Millisecond; ; delay = min(delay*3/2, 250*time.Millisecond) {
@@ -86,7 +86,7 @@ func (n *Node) PromoteAlone(ctx context.Context) error {
 	return nil
 }
 
-// Unborn is a data folder on which no node has run yet, for commands.
+// Unborn returns a Node that has never run, for running commands on a new data directory.
 func Unborn(tb testing.TB) *Node {
 	tb.Helper()
 	return &Node{tb: tb, Data: filepath.Join(tb.TempDir(), "data")}

@@ -17,8 +17,7 @@ import (
 	"shoal/internal/testkit/testenv"
 )
 
-// Disk is a disk of its own for a node's data folder, with ext4 on it: a file behind a loop device. It takes no more room than
-// what is written to it.
+// Disk is an ext4 file system for a node's data, backed by a sparse file on a loop device.
 type Disk struct {
 	Data string // a folder on it, for Options.Data
 
@@ -27,12 +26,13 @@ type Disk struct {
 	frozen atomic.Bool
 }
 
-// guard is a shell's: when its input ends, with the test or with the test's process, however that ends, the disk is thawed and
-// taken away. Nothing else could: nobody ends a process that waits for a frozen disk, and a mount outlives who made it.
+// guard is a shell script that thaws and unmounts the disk when its input closes, even if the test
+// process is killed. Without it, the mount would outlive the test, and processes blocked on a
+// frozen disk could not be killed.
 const guard = `cat; fsfreeze -u "$1"; umount "$1" || umount -l "$1"`
 
-// NewDisk makes a disk of so many bytes (some 30 MB at least) until the test ends. Nodes on it are started afterwards, so that
-// they end before it does. It requires root.
+// NewDisk creates a disk of the given size, at least about 30 MB, until the test ends. Start nodes
+// afterwards, so that they stop before it is removed. It requires root.
 func NewDisk(tb testing.TB, bytes int64) *Disk {
 	tb.Helper()
 	if os.Geteuid() != 0 {
@@ -61,7 +61,7 @@ func NewDisk(tb testing.TB, bytes int64) *Disk {
 func (d *Disk) watch() {
 	d.tb.Helper()
 	c := exec.Command("sh", "-c", guard, "guard", d.root)
-	c.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // an interrupt from the keyboard is not for it
+	c.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // keep Ctrl-C from reaching it
 	in, err := c.StdinPipe()
 	if err == nil {
 		err = c.Start()
@@ -84,8 +84,8 @@ func (d *Disk) run(name string, args ...string) {
 	}
 }
 
-// Freeze has every write to the disk wait until Thaw, as a card does that hangs. It is thawed when the test ends, before the
-// nodes that were started until now are stopped.
+// Freeze blocks all writes until Thaw, like a stalled SD card. When the test ends, the disk is
+// thawed before the nodes started so far are stopped.
 func (d *Disk) Freeze() {
 	d.tb.Helper()
 	d.tb.Cleanup(d.Thaw)
@@ -101,10 +101,10 @@ func (d *Disk) Thaw() {
 	}
 }
 
-// filler is the file that takes the room.
+// filler is the file that Fill creates.
 const filler = "filler"
 
-// Fill takes all the room that there is on the disk.
+// Fill uses up all free space on the disk.
 func (d *Disk) Fill() {
 	d.tb.Helper()
 	f, err := os.Create(filepath.Join(d.root, filler))
@@ -126,7 +126,7 @@ func (d *Disk) Fill() {
 	}
 }
 
-// Relieve gives back what Fill took.
+// Relieve undoes Fill.
 func (d *Disk) Relieve() {
 	d.tb.Helper()
 	if err := os.Remove(filepath.Join(d.root, filler)); err != nil {

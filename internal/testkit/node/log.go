@@ -7,7 +7,7 @@ import (
 	"sync"
 )
 
-// log keeps what a node says. Safe for concurrent use.
+// log collects a node's output. It is safe for concurrent use.
 type log struct {
 	mu    sync.Mutex
 	text  []byte
@@ -26,7 +26,7 @@ func (l *log) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// String is all that was said.
+// String returns the output so far.
 func (l *log) String() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -39,10 +39,10 @@ func (l *log) state() (string, <-chan struct{}) {
 	return string(l.text), l.grown
 }
 
-// Log is all that the node has said so far.
+// Log returns the node's output so far.
 func (n *Node) Log() string { return n.log.String() }
 
-// AwaitLog waits until the node has said a line that has all of the words, and returns it.
+// AwaitLog waits for a log line that contains all of words, and returns it.
 func (n *Node) AwaitLog(ctx context.Context, words ...string) (string, error) {
 	for {
 		text, grown := n.log.state()

@@ -21,16 +21,17 @@ import (
 	"shoal/federation/rest/shape"
 )
 
-// clockTick is the unit of times in /proc: USER_HZ, which is 100 on every architecture that Go runs Linux on.
+// clockTick is the unit of times in /proc: USER_HZ, which is 100 on every architecture that Go runs
+// Linux on.
 const clockTick = time.Second / 100
 
-// Live is how the pages' interface sees a live or a replay.
+// Live is the web UI API's view of a stream or replay.
 type Live = shape.Live
 
-// State is where a live stands, in the words of that interface.
+// State is a stream's state in that API.
 type State = string
 
-// The states of a live.
+// Stream states.
 const (
 	Waiting     State = "waiting"
 	OnAir       State = "live"
@@ -39,7 +40,7 @@ const (
 	Replayed    State = "replay"
 )
 
-// Get asks for an address and reads the answer.
+// Get fetches a URL.
 func (n *Node) Get(ctx context.Context, url string) (status int, body []byte, err error) {
 	q, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
@@ -57,7 +58,7 @@ func (n *Node) Get(ctx context.Context, url string) (status int, body []byte, er
 	return res.StatusCode, body, nil
 }
 
-// Live is how the pages' interface sees a live.
+// Live fetches a stream's status from the web UI's API.
 func (n *Node) Live(ctx context.Context, name string) (Live, error) {
 	var l Live
 	status, body, err := n.Get(ctx, n.URL("/api/v1/shoal/lives/"+name))
@@ -73,7 +74,7 @@ func (n *Node) Live(ctx context.Context, name string) (Live, error) {
 	return l, nil
 }
 
-// AwaitState waits until a live is in a state.
+// AwaitState waits until a stream is in the given state.
 func (n *Node) AwaitState(ctx context.Context, name string, want State) error {
 	look := time.NewTicker(20 * time.Millisecond)
 	defer look.Stop()
@@ -94,7 +95,8 @@ func (n *Node) AwaitState(ctx context.Context, name string, want State) error {
 	}
 }
 
-// Metric is the sum of all samples of a metric whose labels have the given values (name, value, ...); 0 if there is none.
+// Metric is the sum of all samples of a metric whose labels have the given values (name, value,
+// ...); 0 if there is none.
 func (n *Node) Metric(ctx context.Context, name string, labels ...string) (float64, error) {
 	status, body, err := n.Get(ctx, n.URL("/metrics"))
 	if err != nil {
@@ -140,7 +142,7 @@ func (n *Node) Memory() (int64, error) {
 	return 0, fmt.Errorf("/proc tells no RssAnon of the node: %s", text)
 }
 
-// Goroutines is how many the node has.
+// Goroutines returns the node's goroutine count.
 func (n *Node) Goroutines(ctx context.Context) (int, error) {
 	v, err := n.Metric(ctx, "go_goroutines")
 	return int(v), err
@@ -152,7 +154,8 @@ func (n *Node) CPU() (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	// The name of the command may have spaces; it ends at the last parenthesis. utime and stime are fields 14 and 15.
+	// The name of the command may have spaces; it ends at the last parenthesis. utime and stime are
+	// fields 14 and 15.
 	_, rest, _ := strings.Cut(string(text), ") ")
 	f := strings.Fields(rest)
 	if len(f) < 13 {
@@ -169,7 +172,7 @@ func (n *Node) CPU() (time.Duration, error) {
 	return time.Duration(ticks) * clockTick, nil
 }
 
-// Written is how many bytes the node has had written to a disk so far.
+// Written returns how many bytes the node has written to storage.
 func (n *Node) Written() (int64, error) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", n.cmd.Process.Pid))
 	if err != nil {
@@ -183,7 +186,7 @@ func (n *Node) Written() (int64, error) {
 	return 0, fmt.Errorf("/proc does not tell what the node has written: %s", text)
 }
 
-// Hold has the programs that the node has started stand still.
+// Hold suspends the node's child processes.
 func (n *Node) Hold() error {
 	lists, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", n.cmd.Process.Pid))
 	for _, path := range lists {

@@ -21,21 +21,21 @@ import (
 )
 
 const (
-	// startLimit bounds the start of a node; the promise (300 ms) is held by a benchmark, not by every test.
+	// startLimit is the start-up timeout. A benchmark checks the 300 ms target.
 	startLimit = 30 * time.Second
-	// stopLimit bounds its end: three parts stop one after the other, each in at most 5 s.
+	// stopLimit is the shutdown timeout. It allows three components 5 s each, one after another.
 	stopLimit = 20 * time.Second
 )
 
-// Options say how a node is run. The zero value is a node without lives.
+// Options configures a node. The zero value is a node without streams.
 type Options struct {
-	Lives  []string // names of lives; Key and ID give what belongs to them
-	Replay bool     // whether their broadcasts leave replays
+	Lives  []string // names of configured streams; see Key and ID
+	Replay bool     // save their broadcasts as replays
 	Args   []string // more flags of "shoal serve"
 	Env    []string // more environment variables, as NAME=value
-	Data   string   // folder, to start a node on what another one left; a scratch folder if empty
-	Binary string   // the program, if it is to be another one than Binary's
-	// HTTP asks the node; nil for a client of its own. For a node on another network than the test.
+	Data   string   // existing data directory; empty for a temporary one
+	Binary string   // program to run; empty for the result of Binary
+	// HTTP is the client for reaching a node on another network; nil means a default client.
 	HTTP *http.Client
 }
 
@@ -44,7 +44,7 @@ type Node struct {
 	HTTP, RTMP string // host:port
 	Cluster    string // host:port, UDP
 	Data       string
-	Listening  time.Duration // from the start of the process to the addresses' being written
+	Listening  time.Duration // time from process start until the addresses file appeared
 
 	tb    testing.TB
 	cmd   *exec.Cmd
@@ -53,8 +53,8 @@ type Node struct {
 	lives map[string]config.Live
 	began time.Time     // when the process was started
 	ended chan struct{} // closed when the process has ended
-	err   error         // how; read it after ended is closed
-	over  bool          // Stop or Kill has dealt with the end
+	err   error         // result of Wait; valid once ended is closed
+	over  bool          // the exit has been handled
 }
 
 // Start runs a node until the test ends, and waits until it listens.
@@ -66,8 +66,8 @@ func Start(tb testing.TB, o Options) *Node {
 	return n
 }
 
-// Refused starts a node that must not start, waits until it has ended, and gives what it has said. That it listens, or ends
-// as if all were well, is a fault.
+// Refused starts a node that is expected to fail, waits for it to exit and returns its output. It
+// fails the test if the node keeps running or exits successfully.
 func Refused(tb testing.TB, o Options) (said string) {
 	tb.Helper()
 	n := launch(tb, o)
@@ -101,12 +101,12 @@ func launch(tb testing.TB, o Options) *Node {
 	}
 	args := []string{"serve", "--data", n.Data, "--http", "127.0.0.1:0", "--rtmp", "127.0.0.1:0", "--cluster.listen", "127.0.0.1:0", "--config", n.configure(o.Lives, o.Replay)}
 	n.cmd = exec.Command(o.Binary, append(args, o.Args...)...)
-	// Variables of the shell that the tests run in would be settings of the node.
+	// Keep the caller's SHOAL_ variables from configuring the node.
 	n.cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "SHOAL_") })
 	n.cmd.Env = append(n.cmd.Env, "SHOAL_ROOT_PASSWORD="+RootPassword)
 	n.cmd.Env = append(n.cmd.Env, o.Env...)
 	n.cmd.Stdout, n.cmd.Stderr = n.log, n.log
-	// What a killed node has left would pass for the new one's.
+	// Remove any stale addresses file of a killed node.
 	if err := listen.RemoveAddresses(n.Data); err != nil {
 		tb.Fatal(err)
 	}
@@ -118,7 +118,7 @@ func launch(tb testing.TB, o Options) *Node {
 	return n
 }
 
-// configure writes a configuration with the lives.
+// configure writes a configuration file with the named streams and returns its path.
 func (n *Node) configure(names []string, replay bool) string {
 	n.tb.Helper()
 	var text strings.Builder
@@ -173,17 +173,17 @@ func (n *Node) Signal(s os.Signal) {
 	}
 }
 
-// Stop ends the node by SIGTERM, as an operator does, and holds that it goes in order: within the limit, with status 0,
-// without leaving its addresses behind. It returns how long that took.
+// Stop sends SIGTERM and checks that the node exits within stopLimit, with status 0, and removes
+// its addresses file. It returns how long that took.
 func (n *Node) Stop() time.Duration {
 	n.tb.Helper()
 	n.over = true
 	began := time.Now()
-	_ = n.cmd.Process.Signal(syscall.SIGTERM) // one that has ended already fails below
+	_ = n.cmd.Process.Signal(syscall.SIGTERM) // an earlier exit is checked below
 	select {
 	case <-n.ended:
 	case <-time.After(stopLimit):
-		_ = n.cmd.Process.Signal(syscall.SIGQUIT) // its stacks say what it waits for
+		_ = n.cmd.Process.Signal(syscall.SIGQUIT) // dump the goroutine stacks
 		<-n.ended
 		n.tb.Fatalf("the node did not end within %v of SIGTERM\n%s", stopLimit, n.log)
 	}
@@ -198,7 +198,7 @@ func (n *Node) Stop() time.Duration {
 	return took
 }
 
-// Kill ends the node by SIGKILL, as a pulled plug does.
+// Kill ends the node with SIGKILL.
 func (n *Node) Kill() {
 	n.over = true
 	_ = n.cmd.Process.Kill()
@@ -206,18 +206,18 @@ func (n *Node) Kill() {
 	n.noPanics()
 }
 
-// finish ends what a test has left running.
+// finish stops the node if the test has not.
 func (n *Node) finish() {
 	n.tb.Helper()
 	defer n.http.CloseIdleConnections()
 	if n.over {
 		return
 	}
-	_ = n.cmd.Process.Signal(syscall.SIGCONT) // one that a test holds hears nothing else
+	_ = n.cmd.Process.Signal(syscall.SIGCONT) // a suspended process would not handle SIGTERM
 	n.Stop()
 }
 
-// noPanics holds that nothing went wrong inside that a recover has hidden. A race is one such thing.
+// noPanics checks the log for panics, including recovered ones, data races and fatal errors.
 func (n *Node) noPanics() {
 	n.tb.Helper()
 	text := n.log.String()
@@ -229,19 +229,19 @@ func (n *Node) noPanics() {
 	}
 }
 
-// URL is a path of the node as an address.
+// URL returns the URL of a path on the node.
 func (n *Node) URL(path string) string { return "http://" + n.HTTP + path }
 
-// Publish is where an encoder of a live sends to.
+// Publish returns a stream's RTMP URL, including its key.
 func (n *Node) Publish(name string) string { return n.Server() + "/" + n.Key(name) }
 
-// Server is Publish without the key, as encoders ask for it.
+// Server returns the RTMP URL without a key.
 func (n *Node) Server() string { return "rtmp://" + n.RTMP + "/live" }
 
-// Key is the stream key of a live.
+// Key returns a stream's key.
 func (n *Node) Key(name string) string { return string(n.live(name).Key) }
 
-// ID is the UUID of a live.
+// ID returns a stream's UUID.
 func (n *Node) ID(name string) string { return string(n.live(name).ID()) }
 
 func (n *Node) live(name string) config.Live {
@@ -253,12 +253,12 @@ func (n *Node) live(name string) config.Live {
 	return l
 }
 
-// HLS is the address of a file of a live: "master.m3u8", "main.m3u8", ...
+// HLS returns the URL of a stream's file, such as "master.m3u8" or "main.m3u8".
 func (n *Node) HLS(name, file string) string {
 	return n.URL("/static/streaming-playlists/hls/" + n.ID(name) + "/" + file)
 }
 
-// AwaitFile waits until a file of a live can be had, and returns it.
+// AwaitFile waits until a stream's file is available, and returns it.
 func (n *Node) AwaitFile(ctx context.Context, name, file string) ([]byte, error) {
 	look := time.NewTicker(20 * time.Millisecond)
 	defer look.Stop()

@@ -10,11 +10,11 @@ import (
 	"shoal/internal/testkit/testenv"
 )
 
-// Edit makes another source of one: it is "" for a file that is not there. Edits are keyed by
+// Edit transforms a source file. source is "" if the file does not exist. Edits are keyed by
 // slash-separated paths in the module, or by absolute paths.
 type Edit func(tb testing.TB, source string) string
 
-// Instead replaces a text that must be in the source once.
+// Instead returns an Edit that replaces old, which must occur exactly once.
 func Instead(old, by string) Edit {
 	return func(tb testing.TB, source string) string {
 		tb.Helper()
@@ -25,8 +25,8 @@ func Instead(old, by string) Edit {
 	}
 }
 
-// Variant builds another version of cmd/shoal, from its source with some edits, and gives the path of the binary. The source
-// itself is not touched: the compiler is shown the edited files in its place (go help build, -overlay).
+// Variant builds cmd/shoal with edits applied and returns the binary's path. It leaves the source
+// untouched by using an overlay (go help build, -overlay).
 func Variant(tb testing.TB, version string, edits map[string]Edit) string {
 	tb.Helper()
 	folder := tb.TempDir()

@@ -1,7 +1,5 @@
-// Package s3 owns the S3 server of tests: Versity's gateway over a folder, a real one, started and killed as a test needs it.
-//
-// It starts the server's process, which ends with the test, and never fakes an answer. Tests imitate other
-// providers with Server.Proxy.
+// Package s3 runs a real S3 server for tests: the Versity gateway, backed by a directory. The
+// process ends with the test. Tests imitate other providers with Server.Proxy.
 package s3
 
 import (
@@ -17,13 +15,13 @@ import (
 	"shoal/internal/testkit/foreign"
 )
 
-// program is the server's.
+// program is the server's name among the installed tools.
 const program = "versitygw@v1.8.0"
 
-// startsWithin bounds a start on a busy machine.
+// startsWithin is the start-up timeout, sized for a busy machine.
 const startsWithin = time.Minute
 
-// Keys and names of every server that is started here.
+// Credentials, bucket and region of every test server.
 const (
 	AccessKey = "test-access-key"
 	SecretKey = "test-secret-key-that-nobody-may-see"
@@ -38,10 +36,10 @@ type Server struct {
 	folder  string
 	address string
 
-	runs *foreign.Program // nil while it does not
+	runs *foreign.Program // nil while stopped
 }
 
-// Start starts one, with an empty bucket. It ends with the test.
+// Start runs a server with an empty bucket until the test ends.
 func Start(tb testing.TB) *Server {
 	tb.Helper()
 	s := &Server{tb: tb, program: foreign.Tool(tb, program), folder: tb.TempDir(), address: foreign.Free(tb)}
@@ -54,7 +52,7 @@ func Start(tb testing.TB) *Server {
 	return s
 }
 
-// URL is its endpoint.
+// URL returns the server's endpoint.
 func (s *Server) URL() string { return "http://" + s.address }
 
 // Proxy returns the URL of a proxy that passes each request to handle, with a handler that forwards
@@ -69,10 +67,10 @@ func (s *Server) Proxy(handle func(w http.ResponseWriter, r *http.Request, serve
 	return proxy.URL
 }
 
-// Folder has the bucket's objects as files.
+// Folder returns the directory that holds the bucket's objects as files.
 func (s *Server) Folder() string { return filepath.Join(s.folder, "buckets", Bucket) }
 
-// Kill ends the server as a lost machine does. It is no mistake if it does not run.
+// Kill kills the server if it is running.
 func (s *Server) Kill() {
 	if s.runs != nil {
 		s.runs.Kill()
@@ -80,11 +78,11 @@ func (s *Server) Kill() {
 	}
 }
 
-// Restart starts the server again at its address, with what it has.
+// Restart restarts the server with the same address and data.
 func (s *Server) Restart() {
 	s.tb.Helper()
 	s.Kill()
-	// Its notes about objects go into files of their own: not every file system has room for them beside a file.
+	// Store metadata in sidecar files, because not all file systems have extended attributes.
 	c := exec.Command(s.program, "--port", s.address, "--quiet", "--region", Region, "posix",
 		"--versioning-dir", filepath.Join(s.folder, "versions"),
 		"--sidecar", filepath.Join(s.folder, "notes"), filepath.Join(s.folder, "buckets"))

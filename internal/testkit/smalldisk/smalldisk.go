@@ -1,6 +1,6 @@
-// Package smalldisk owns the small disks on which tests show what happens when one is full. A test goes on in a process of
-// its own, in a mount namespace of its own, so that the disk is gone when the process is, however it ends. It starts no
-// goroutine, and never is part of a program.
+// Package smalldisk provides small file systems for testing full disks. The test continues in a
+// child process with its own mount namespace, so the file system disappears however the process
+// ends.
 package smalldisk
 
 import (
@@ -20,8 +20,9 @@ import (
 // variable names the test that a child process runs.
 const variable = "SHOAL_SMALL_DISK_TEST"
 
-// Run calls test, in another process, with the folder where a disk of so many bytes is mounted. It must be called by a
-// function Test..., not by a subtest. It calls testenv.Missing where the system does not let it mount.
+// Run calls test in a child process, with a directory on which a file system of the given size is
+// mounted. It must be called from a top-level test, not a subtest. It calls testenv.Missing if
+// mounting is not permitted.
 func Run(t *testing.T, bytes int64, test func(t *testing.T, folder string)) {
 	t.Helper()
 	if os.Getenv(variable) == t.Name() {
@@ -51,7 +52,7 @@ func Run(t *testing.T, bytes int64, test func(t *testing.T, folder string)) {
 	t.Logf("%s", out)
 }
 
-// Fill takes all the room that is left on the disk of a folder, and gives it back when relief is called.
+// Fill uses up all free space on folder's file system. relief frees it again.
 func Fill(t *testing.T, folder string) (relief func()) {
 	t.Helper()
 	path := filepath.Join(folder, "filler")

@@ -13,13 +13,14 @@ import (
 	"shoal/federation/actors/actorstest"
 )
 
-// Crowd are accounts of several instances, each with an inbox of its own. They take whatever comes, and count it. Safe for concurrent use.
+// Crowd is a set of accounts on several instances, each with its own inbox. The inboxes accept and
+// count all deliveries. It is safe for concurrent use.
 type Crowd struct {
 	tb   testing.TB
 	fans []fan
 
 	mu    sync.Mutex
-	got   map[string]map[string]int // how often, by inbox and by type and object
+	got   map[string]map[string]int // counts by inbox, then by activity type and object
 	quota int                       // deliveries still to be accepted; negative means unlimited
 }
 
@@ -28,7 +29,7 @@ type fan struct {
 	of *actorstest.Instance
 }
 
-// NewCrowd starts some instances with so many accounts each.
+// NewCrowd starts hosts instances with each accounts apiece.
 func NewCrowd(tb testing.TB, hosts, each int) *Crowd {
 	tb.Helper()
 	c := &Crowd{tb: tb, quota: -1, got: map[string]map[string]int{}}
@@ -85,14 +86,16 @@ func (c *Crowd) StallAfter(n int) {
 // Resume accepts new deliveries again. Requests that are already stalled stay unanswered.
 func (c *Crowd) Resume() { c.StallAfter(-1) }
 
-// Follow has all of them follow an actor, whose instance is asked at an address of a node's.
+// Follow makes all accounts follow actor, by sending their requests to the node at the given
+// address.
 func (c *Crowd) Follow(node, actor string) {
 	c.tb.Helper()
 	host := activitypub.HostOf(actor)
 	for i, f := range c.fans {
 		r := actorstest.Signed(c.tb, "https://"+host+"/inbox", f.ID, f.of.Follow(f.ID, actor, "1"), actorstest.Key(), time.Now())
 		r.Host, r.URL.Scheme, r.URL.Host = host, "http", node
-		r.Header.Set("X-Forwarded-For", fmt.Sprintf("198.51.%d.%d", i/250, i%250)) // strangers of one address are let in slowly
+		// avoid the per-address rate limit
+		r.Header.Set("X-Forwarded-For", fmt.Sprintf("198.51.%d.%d", i/250, i%250))
 		res, err := http.DefaultClient.Do(r)
 		if err != nil {
 			c.tb.Fatal(err)
@@ -104,7 +107,8 @@ func (c *Crowd) Follow(node, actor string) {
 	}
 }
 
-// Got counts in how many inboxes a type of activity has come, once for each of its objects, and how often that was in vain.
+// Got counts the distinct (inbox, object) pairs that received an activity of the given type, and
+// the duplicate deliveries.
 func (c *Crowd) Got(kind string) (subjects, repeats int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -7,23 +7,23 @@ import (
 	"shoal/federation/activitypub"
 )
 
-// Video is what an instance says of one, and Link where its media is.
+// Aliases for the ActivityPub video and media link types.
 type (
 	Video = activitypub.Video
 	Link  = activitypub.Link
 )
 
-// Playlist leads to a video's HLS.
+// Playlist returns a link to an HLS playlist.
 func Playlist(url string) Link {
 	return Link{Type: activitypub.TypeLink, MediaType: activitypub.MediaHLS, Href: url, Tag: []Link{}}
 }
 
-// File leads to all of a video as MP4.
+// File returns a link to an MP4 file.
 func File(url string, height int) Link {
 	return Link{Type: activitypub.TypeLink, MediaType: activitypub.MediaMP4, Href: url, Height: height, Size: 1}
 }
 
-// Caption gives a video captions that say one thing for its first hour.
+// Caption adds captions to v that show text for the first hour.
 func (t *Tube) Caption(v *Video, language, text string) {
 	path := "/" + v.UUID + "-" + language + ".vtt"
 	t.Handle(path, func(w http.ResponseWriter, _ *http.Request) {

@@ -1,9 +1,10 @@
-// Package tube owns the model of a PeerTube that follows the node under test, for tests: an instance of actorstest that does with what
-// it is told what PeerTube 6.3 does (its lib/activitypub and middlewares/activitypub.ts). It proves who has said something, fetches what is
-// announced with all that hangs on it, and notes what PeerTube would not have taken.
+// Package tube models a PeerTube 6.3 instance that follows the node under test (see PeerTube's
+// lib/activitypub and middlewares/activitypub.ts). Built on actorstest, it verifies signatures,
+// fetches announced objects and everything that they refer to, and records whatever PeerTube would
+// reject as a fault of the node.
 //
-// Beside those of net/http/httptest it starts a goroutine for each activity: like PeerTube it answers when the signature is proven, and works
-// off one after the other. All have ended with the test. It never forgives: what it notes as wrong is a fault of the node.
+// Like PeerTube, it responds once the signature is verified and then processes activities one at a
+// time. Each activity has a goroutine, which ends with the test at the latest.
 package tube
 
 import (
@@ -35,21 +36,21 @@ import (
 	"shoal/internal/network/fetch"
 )
 
-// picture is where films have theirs, and jpeg how one begins.
+// picture is the path of every video's thumbnail, and jpeg is the JPEG signature.
 const picture, jpeg = "/film.jpg", "\xff\xd8\xff"
 
-// patience is longer than PeerTube's: the machine may have other things to do.
+// patience is the request timeout. It is longer than PeerTube's, to allow for a busy machine.
 const patience = 30 * time.Second
 
-// Heard is an activity that came, whose signature is proven.
+// Heard is a received activity with a valid signature.
 type Heard struct {
 	*activitypub.Activity
 	Inbox string // path
 	At    time.Time
-	Video *activitypub.Video // that it tells of, as it was given out at that moment; nil for none
+	Video *activitypub.Video // the video that it concerns, as of that time, or nil
 }
 
-// Copy is the copy of a video that an activity offers or takes back, nil if it is about something else.
+// Copy returns the CacheFile for video that the activity creates or undoes, or nil.
 func (h Heard) Copy(video string) *activitypub.CacheFile {
 	object := h.Object.Object
 	if undone, ok := object.(*activitypub.Activity); ok {
@@ -61,23 +62,23 @@ func (h Heard) Copy(video string) *activitypub.CacheFile {
 	return nil
 }
 
-// Tube is a PeerTube of somebody else. Safe for concurrent use.
+// Tube is a simulated remote PeerTube instance. It is safe for concurrent use.
 type Tube struct {
 	*actorstest.Instance
 	tb     testing.TB
-	client *fetch.Client // as PeerTube asks
-	web    *http.Client  // as anybody does
+	client *fetch.Client // for PeerTube's own fetches
+	web    *http.Client  // for requests that tests send
 	rules  activitypub.Rules
 
 	mu     sync.Mutex
 	heard  []Heard
 	faults []string
-	owners map[string]string             // of videos that it knows: the accounts
-	actors map[string]*activitypub.Actor // that it knows, by id
-	last   chan struct{}                 // closed when all that came has been worked off
+	owners map[string]string             // owning account of each known video
+	actors map[string]*activitypub.Actor // cache by ID
+	last   chan struct{}                 // closed when all received activities are processed
 }
 
-// New starts one that trusts the certificates in a PEM file.
+// New starts an instance that trusts the certificates in the PEM file roots.
 func New(tb testing.TB, roots string) *Tube {
 	tb.Helper()
 	text, err := os.ReadFile(roots)
@@ -104,7 +105,8 @@ func New(tb testing.TB, roots string) *Tube {
 	return t
 }
 
-// Roots writes a PEM file with the certificate of all instances of this package, for a node's --federation.roots.
+// Roots writes a PEM file with the certificate of all instances of this package, for a node's
+// --federation.roots.
 func Roots(tb testing.TB) string {
 	tb.Helper()
 	path := filepath.Join(tb.TempDir(), "roots.pem")
@@ -114,7 +116,7 @@ func Roots(tb testing.TB) string {
 	return path
 }
 
-// Heard lists what came, of one type or, for "", of all, about an object or, for "", about any.
+// Heard lists the received activities with the given type and object. "" matches any.
 func (t *Tube) Heard(kind, object string) (all []Heard) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -126,7 +128,7 @@ func (t *Tube) Heard(kind, object string) (all []Heard) {
 	return all
 }
 
-// rest waits until all that came has been worked off.
+// rest waits until all received activities are processed.
 func (t *Tube) rest() {
 	t.mu.Lock()
 	last := t.last
@@ -134,7 +136,7 @@ func (t *Tube) rest() {
 	<-last
 }
 
-// Faults are what PeerTube would not have taken, of all that came.
+// Faults lists everything received that PeerTube would have rejected.
 func (t *Tube) Faults() []string {
 	t.rest()
 	t.mu.Lock()
@@ -142,10 +144,10 @@ func (t *Tube) Faults() []string {
 	return slices.Clone(t.faults)
 }
 
-// How a request is signed.
+// How selects the way in which a request is signed.
 type How int
 
-// The ways to sign a request: as it must be, by a key that is another's, and by a clock that goes too far wrong.
+// Signature variants: valid, with the wrong key, and with excessive clock skew in either direction.
 const (
 	Proper How = iota
 	Forged
@@ -153,7 +155,7 @@ const (
 	Early
 )
 
-// Signed makes a request to an inbox, as an actor of this instance; doc may be a text.
+// Signed builds an inbox request signed as an actor of this instance. doc may be a string.
 func (t *Tube) Signed(inbox, actor string, doc any, how How) *http.Request {
 	t.tb.Helper()
 	key, now := actorstest.Key(), time.Now()
@@ -168,19 +170,20 @@ func (t *Tube) Signed(inbox, actor string, doc any, how How) *http.Request {
 	return actorstest.Signed(t.tb, inbox, actor, doc, key, now)
 }
 
-// Beside starts another instance, which only speaks.
+// Beside starts another instance that only sends activities.
 func Beside(t *Tube) *actorstest.Instance {
 	t.tb.Helper()
 	return actorstest.New(t.tb)
 }
 
-// Says sends an activity to an inbox, signed as an actor of this instance, and gives the status of the answer.
+// Says sends an activity to an inbox, signed as an actor of this instance, and returns the response
+// status.
 func (t *Tube) Says(inbox, actor string, doc any) int {
 	t.tb.Helper()
 	return t.Sends(t.Signed(inbox, actor, doc, Proper))
 }
 
-// Sends makes a request as it is, and gives the status of the answer; 0 for none.
+// Sends sends r unchanged and returns the response status, or 0 if there is no response.
 func (t *Tube) Sends(r *http.Request) int {
 	res, err := t.web.Do(r)
 	if err != nil {
@@ -191,12 +194,13 @@ func (t *Tube) Sends(r *http.Request) int {
 	return res.StatusCode
 }
 
-// Film gives out a public video of the channel.
+// Film publishes a public video in the channel.
 func (t *Tube) Film(name string) *activitypub.Video {
 	return t.film(name, func(*activitypub.VideoFacts) {})
 }
 
-// Live gives out a permanent live of the channel as it is now: on the air with a playlist at a path, else with "".
+// Live publishes the current state of a permanent stream in the channel. playlist is its path, or
+// "" if the stream is off the air.
 func (t *Tube) Live(id, name, playlist string) *activitypub.Video {
 	return t.film(name, func(f *activitypub.VideoFacts) {
 		f.UUID, f.Seconds, f.HLS, f.Live = id, 0, nil, &activitypub.LiveFacts{Phase: activitypub.Waiting, Permanent: true}
@@ -226,7 +230,7 @@ func (t *Tube) film(name string, change func(*activitypub.VideoFacts)) *activity
 	return v
 }
 
-// Key is httpsig.KeySource's.
+// Key implements httpsig.KeySource.
 func (t *Tube) Key(ctx context.Context, name string, _ bool) (owner string, key *rsa.PublicKey, err error) {
 	a, err := t.actor(ctx, name)
 	if err != nil {
@@ -236,7 +240,7 @@ func (t *Tube) Key(ctx context.Context, name string, _ bool) (owner string, key 
 	return a.ID, key, err
 }
 
-// take is what an inbox does.
+// take handles an inbox request.
 func (t *Tube) take(w http.ResponseWriter, r *http.Request) {
 	h, err := t.hear(r)
 	t.mu.Lock()
@@ -256,7 +260,7 @@ func (t *Tube) take(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// work does what PeerTube's queue does.
+// work processes an activity like PeerTube's job queue.
 func (t *Tube) work(h Heard) {
 	var err error
 	h.Video, err = t.does(t.tb.Context(), h.Activity, h.Inbox)
@@ -269,7 +273,7 @@ func (t *Tube) work(h Heard) {
 	t.heard = append(t.heard, h)
 }
 
-// signed is what PeerTube signs and wants signed.
+// signed lists the headers that PeerTube signs and requires to be signed.
 var signed = []string{"(request-target)", "host", "date", "digest"}
 
 func (t *Tube) hear(r *http.Request) (h Heard, _ error) {
@@ -311,7 +315,8 @@ func (t *Tube) hear(r *http.Request) (h Heard, _ error) {
 	return Heard{Activity: a, Inbox: r.URL.Path, At: time.Now()}, nil
 }
 
-// passedOn says whether PeerTube passes an activity on to its followers, as it came: that somebody has a copy of a video, or no more.
+// passedOn reports whether PeerTube forwards a to its followers unchanged, as it does when a
+// CacheFile is created or undone.
 func passedOn(a *activitypub.Activity) bool {
 	if undone, ok := a.Object.Object.(*activitypub.Activity); ok {
 		a = undone
@@ -319,7 +324,7 @@ func passedOn(a *activitypub.Activity) bool {
 	return a.Object.Type() == activitypub.TypeCacheFile
 }
 
-// does what PeerTube does with an activity.
+// does applies PeerTube's checks to an activity and returns the video that it concerns, if any.
 func (t *Tube) does(ctx context.Context, a *activitypub.Activity, inbox string) (*activitypub.Video, error) {
 	switch a.Type {
 	case activitypub.TypeAccept, activitypub.TypeReject:
@@ -354,7 +359,7 @@ func (t *Tube) does(ctx context.Context, a *activitypub.Activity, inbox string) 
 	return nil, nil
 }
 
-// video takes a video with all that PeerTube fetches of it.
+// video validates a video and everything that PeerTube fetches with it.
 func (t *Tube) video(ctx context.Context, v *activitypub.Video) error {
 	if err := t.rules.Video(v, v.ID); err != nil {
 		return err
@@ -394,7 +399,8 @@ func (t *Tube) video(ctx context.Context, v *activitypub.Video) error {
 	return nil
 }
 
-// actor gets an actor that PeerTube takes. It is asked for once, since PeerTube remembers it for two days.
+// actor fetches and validates an actor. The result is cached, because PeerTube keeps actors for two
+// days.
 func (t *Tube) actor(ctx context.Context, id string) (*activitypub.Actor, error) {
 	t.mu.Lock()
 	known := t.actors[id]
@@ -431,7 +437,7 @@ func (t *Tube) collection(ctx context.Context, id string) (*activitypub.Collecti
 	return c, nil
 }
 
-// get asks for an object as PeerTube does: signed, and for its types alone.
+// get fetches an object like PeerTube: with a signature, and accepting only ActivityPub types.
 func (t *Tube) get(ctx context.Context, id string) (activitypub.Object, error) {
 	got, err := t.client.Do(ctx, fetch.Request{URL: id, Accept: activitypub.Accept, Timeout: patience, Sign: func(r *http.Request) error {
 		return httpsig.Sign(r, nil, t.Instance.Instance.ID, actorstest.Key(), time.Now())

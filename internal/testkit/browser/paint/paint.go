@@ -1,8 +1,7 @@
-// Package paint owns the measure of how old a frame is when a page paints it: it makes clips whose pictures carry their
-// number as blocks of black and white, and reads these numbers off a playing video element in the very callback that
-// announces the frame to be painted.
-//
-// It starts no goroutine. It never looks at a stream's bytes or timestamps: what counts is what is on the screen.
+// Package paint measures how old a frame is when a page displays it. It generates clips whose
+// frames show their number as black and white blocks, and reads the number from a playing video
+// element in the callback that announces the frame. The result depends only on what is on screen,
+// not on the stream's timestamps.
 package paint
 
 import (
@@ -21,22 +20,23 @@ import (
 	"shoal/internal/testkit/testenv"
 )
 
-// The pictures of a clip, in pixels. The number is a row of square blocks along the upper edge.
+// Frame layout in pixels. The frame number is a row of square blocks along the top edge.
 const (
 	width, height = 640, 360
 	bits          = 16
 	block         = width / bits
 )
 
-// Most is the number of pictures that can be told apart.
+// Most is the number of distinct frame numbers.
 const Most = 1 << (bits - checkBits)
 
 const checkBits = 4
 
-// code is a picture's number with a checksum: a picture that is not read rightly is not counted.
+// code appends a checksum to a frame number, so that misread frames can be discarded.
 func code(n int) int { return n<<checkBits | (n^n>>4^n>>8)&(1<<checkBits-1) }
 
-// Clip makes a clip with H.264 video, without B-frames, and AAC audio, by ffmpeg. Options are further output options of ffmpeg.
+// Clip uses ffmpeg to create a clip with H.264 video, without B-frames, and AAC audio. options are
+// extra ffmpeg output options.
 func Clip(tb testing.TB, length time.Duration, rate, keyframeDistance int, options ...string) *encoder.Clip {
 	tb.Helper()
 	frames := int(length.Seconds() * float64(rate))
@@ -62,7 +62,7 @@ func Clip(tb testing.TB, length time.Duration, rate, keyframeDistance int, optio
 	return clip
 }
 
-// pictures is the endless row of raw pictures, read by ffmpeg.
+// pictures generates the raw frames that ffmpeg reads.
 type pictures struct {
 	frames, next int
 	rest         []byte
@@ -108,7 +108,8 @@ func (p *pictures) draw(n int) {
 	}
 }
 
-// probe reads the numbers off the page's video element. It draws each frame, scaled down to one pixel per block.
+// probe reads the numbers off the page's video element. It draws each frame, scaled down to one
+// pixel per block.
 var probe = fmt.Sprintf(`(() => {
 	const video = document.querySelector('video');
 	const canvas = new OffscreenCanvas(%[1]d, 1);
@@ -129,7 +130,7 @@ var probe = fmt.Sprintf(`(() => {
 	video.addEventListener('waiting', () => { if (!video.seeking && !video.paused) seen.stalls++; });
 })()`, bits)
 
-// Frame is one picture that was painted.
+// Frame is a frame that the page displayed.
 type Frame struct {
 	Number int
 	At     time.Time // when it was expected on the screen
@@ -138,14 +139,14 @@ type Frame struct {
 // Seen is what a page has painted since Watch.
 type Seen struct {
 	Frames []Frame
-	Wrong  int // pictures whose number could not be read
+	Wrong  int // frames whose number was unreadable
 	Stalls int // times that the element waited for data
 }
 
-// Watch begins to read numbers off the first video element of a page.
+// Watch starts reading frame numbers from the page's first video element.
 func Watch(p *browser.Page) { p.Do(probe) }
 
-// Read gives what was painted so far.
+// Read returns the frames displayed so far.
 func Read(p *browser.Page) Seen {
 	raw := browser.Eval[struct {
 		Frames [][2]float64 `json:"frames"`
@@ -163,7 +164,7 @@ func Read(p *browser.Page) Seen {
 	return s
 }
 
-// Delays compares pictures with the times at which they were sent, by number, and sorts.
+// Delays returns the sorted latencies of the frames, given their send times by number.
 func (s Seen) Delays(sent map[int]time.Time) []time.Duration {
 	var all []time.Duration
 	for _, f := range s.Frames {
@@ -175,7 +176,7 @@ func (s Seen) Delays(sent map[int]time.Time) []time.Duration {
 	return all
 }
 
-// Course is how the delay went: the median of each interval since the first frame, in order of time.
+// Course yields the offset and median latency of each interval since the first frame.
 func (s Seen) Course(sent map[int]time.Time, interval time.Duration) iter.Seq2[time.Duration, time.Duration] {
 	return func(yield func(time.Duration, time.Duration) bool) {
 		for i := 0; i < len(s.Frames); {
@@ -191,7 +192,7 @@ func (s Seen) Course(sent map[int]time.Time, interval time.Duration) iter.Seq2[t
 	}
 }
 
-// Percentile of sorted durations; 0 of none.
+// Percentile returns the pth percentile of sorted, or 0 if it is empty.
 func Percentile(sorted []time.Duration, p float64) time.Duration {
 	if len(sorted) == 0 {
 		return 0
