@@ -1,6 +1,5 @@
-// Command notices owns THIRD_PARTY_NOTICES.md: it prints the licences of all works of others that the binary contains.
-//
-// It starts no goroutine, reads the module cache and the built pages only, and never asks the network.
+// Command notices prints THIRD_PARTY_NOTICES.md, the licences of all third-party code in the
+// binary. It reads only the module cache and the built web UI, and does not use the network.
 package main
 
 import (
@@ -31,7 +30,7 @@ func main() {
 	}
 }
 
-// listed is what go list says of a package of the binary.
+// listed is a package in the output of go list.
 type listed struct {
 	Dir      string
 	Standard bool
@@ -41,17 +40,16 @@ type listed struct {
 	}
 }
 
-// work is a module with the licence texts that hold for what is linked of it.
+// work is a module with the licence texts that apply to its linked packages.
 type work struct {
 	name  string
 	texts []string
 }
 
-// licenceName matches the files that modules keep their terms in. PATENTS files grant more than they ask, but belong to
-// the terms.
+// licenceName matches the names of licence files. PATENTS files are part of the terms too.
 var licenceName = regexp.MustCompile(`(?i)^(licen[cs]e|copying|notice|patents)([._-].*)?$`)
 
-// generate makes the notices of the module in the folder root.
+// generate returns the notices for the module at root.
 func generate(root string) ([]byte, error) {
 	works, err := modules(root)
 	if err != nil {
@@ -78,7 +76,7 @@ The binary ` + "`shoal`" + ` contains the following works of others, under their
 	return b.Bytes(), nil
 }
 
-// modules finds the modules of the binary, for the boards' kind of machine, and their licences.
+// modules returns the modules in the linux/arm64 binary, with their licences.
 func modules(root string) ([]work, error) {
 	cmd := exec.Command("go", "list", "-deps", "-json=Dir,Standard,Module", "./cmd/shoal")
 	cmd.Dir = root
@@ -150,19 +148,20 @@ func licences(dirs []string) (texts []string, err error) {
 	return texts, nil
 }
 
-// tidy keeps a text as it is, but for line ends and the blanks around it, and for what would end a code block.
+// tidy normalizes line ends, trims surrounding space and replaces Markdown code fences.
 func tidy(text []byte) string {
 	s := strings.ReplaceAll(string(text), "\r\n", "\n")
 	s = strings.ReplaceAll(s, "```", "'''")
 	return strings.Trim(s, "\n\t ")
 }
 
-// grouped are works with the same terms, word for word.
+// grouped is a set of modules with identical licence texts.
 type grouped struct {
 	names, texts []string
 }
 
-// goAuthors is a module of the Go authors; the standard library and the runtime have the same terms, word for word.
+// goAuthors is the prefix of modules whose licence is identical to that of the standard library and
+// runtime.
 const goAuthors = "golang.org/x/"
 
 func group(works []work) []grouped {
@@ -182,7 +181,7 @@ func group(works []work) []grouped {
 	return groups
 }
 
-// pageNotices gives what the build of the pages found out about what is bundled in them.
+// pageNotices returns the third-party notices that the web UI's build generated.
 func pageNotices(root string) ([]byte, error) {
 	names, err := filepath.Glob(filepath.Join(root, "internal", "web", "dist", "assets", "third-party-*.txt.gz"))
 	if err != nil {
