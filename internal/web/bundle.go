@@ -19,9 +19,9 @@ import (
 //go:embed dist
 var dist embed.FS
 
-// bundle is the index of the embedded files. The bytes stay where the binary has them: nothing is unpacked into memory.
+// bundle indexes the embedded files, without copying or decompressing them.
 type bundle struct {
-	languages []string         // that the pages exist in, the default first
+	languages []string         // available languages, the default first
 	pages     map[string]*file // by language and name: "fr/watch"
 	assets    map[string]*file // by name with hash: "watch-4F2A91CC.js"
 }
@@ -44,7 +44,7 @@ var pageNames = []string{
 	"users", "limits", "storage", "nodes", "federation", "instance",
 }
 
-// kinds are the types that the bundle holds; another one is a mistake of the build.
+// kinds maps file extensions to content types. Any other extension is a build error.
 var kinds = map[string]string{
 	".html": "text/html; charset=utf-8",
 	".js":   "text/javascript; charset=utf-8",
@@ -110,8 +110,8 @@ func openFile(fsys fs.FS, name string) (*file, error) {
 	return &file{fsys: fsys, name: name, kind: kind, size: size, etag: etag}, nil
 }
 
-// send writes the file as it lies there to whoever takes gzip, which is every browser, and unpacks it on the way to
-// others.
+// send writes the file, compressed if the client accepts gzip, as all browsers do, and decompressed
+// otherwise.
 func (f *file) send(w http.ResponseWriter, r *http.Request, status int) error {
 	src, err := f.fsys.Open(f.name)
 	if err != nil {
@@ -141,7 +141,8 @@ func (f *file) send(w http.ResponseWriter, r *http.Request, status int) error {
 	return err
 }
 
-// matches says whether an If-None-Match header names an entity tag (RFC 9110, section 13.1.2, weak comparison).
+// matches reports whether an If-None-Match header matches etag (RFC 9110, section 13.1.2, weak
+// comparison).
 func matches(header, etag string) bool {
 	return slices.ContainsFunc(strings.Split(header, ","), func(s string) bool {
 		s = strings.TrimSpace(s)

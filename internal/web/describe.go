@@ -12,14 +12,14 @@ import (
 	"github.com/klauspost/compress/gzip"
 )
 
-// DescribeWith lets pages about something say in their heads what that is, to whoever runs no script: the function gives elements
-// of HTML for the head, the title first, or "" for what the page says by itself. It must be set before the first request, escape
-// what people wrote, and be as cheap as Pages.
+// DescribeWith sets the function that supplies a page's metadata for clients that run no scripts.
+// head returns HTML elements for the page's head, title first, or "" to keep the default. It must
+// escape user content and be as cheap as Pages. Call DescribeWith before the first request.
 func (h *Handler) DescribeWith(head func(r *http.Request, kind Kind, ref string) string) {
 	h.describe = head
 }
 
-// sendCustomized sends a built page with changes. Its entity tag is made of both.
+// sendCustomized sends a page with c applied. The ETag depends on both.
 func (h *Handler) sendCustomized(w http.ResponseWriter, r *http.Request, f *file, c customization, status int) {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s %#v", f.etag, c))
 	etag := `W/"` + hex.EncodeToString(sum[:12]) + `"`
@@ -49,7 +49,7 @@ func (h *Handler) sendCustomized(w http.ResponseWriter, r *http.Request, f *file
 	out.Set("Content-Length", strconv.Itoa(len(page)))
 	w.WriteHeader(status)
 	if r.Method != http.MethodHead {
-		_, _ = w.Write(page) // an error here is a browser that went away
+		_, _ = w.Write(page) // fails only if the client is gone
 	}
 }
 
@@ -67,11 +67,12 @@ func (f *file) unpack() ([]byte, error) {
 	return io.ReadAll(unpacked)
 }
 
-// packed compresses a page without keeping the memory that better compression takes: it is some kilobytes.
+// packed compresses a page statelessly. Pages have only a few kilobytes, so better compression is
+// not worth its memory.
 func packed(page []byte) []byte {
 	var b bytes.Buffer
-	z, _ := gzip.NewWriterLevel(&b, gzip.StatelessCompression) // a level that there is
-	_, _ = z.Write(page)                                       // a buffer takes everything
+	z, _ := gzip.NewWriterLevel(&b, gzip.StatelessCompression) // the level is valid
+	_, _ = z.Write(page)                                       // a buffer cannot fail
 	_ = z.Close()
 	return b.Bytes()
 }

@@ -10,9 +10,9 @@ import (
 	"shoal/internal/network/httpd"
 )
 
-// policy is the Content-Security-Policy of every answer, with the origins of other nodes: nothing that this node did not send itself, nothing inline.
-// blob: is the MediaSource that the player hands to its video element. Media may come from the other nodes, too: see
-// AllowMediaFrom.
+// policy returns the Content-Security-Policy, which forbids inline content and other origins,
+// except for media and connections to others (see AllowMediaFrom). blob: is for the player's
+// MediaSource.
 func policy(others []string, sockets ...string) string {
 	from := strings.Join(append([]string{""}, others...), " ")
 	rules := []string{
@@ -29,17 +29,18 @@ func policy(others []string, sockets ...string) string {
 	return strings.Join(rules, "; ")
 }
 
-// AllowMediaFrom lets the pages' players take media from the nodes at some URLs, such as "https://node2.example.org:8443":
-// what is none is left out. It must be called before the first request. The function is asked for each answer, and must
-// answer from memory.
+// AllowMediaFrom lets players load media from the nodes at the returned URLs, such as
+// "https://node2.example.org:8443". Invalid URLs are ignored. urls is called for every response and
+// must not do I/O. Call AllowMediaFrom before the first request.
 func (h *Handler) AllowMediaFrom(urls func() []string) { h.others = urls }
 
 // AllowServers lets a page's player use the nodes that the function returns for its request, over
 // any transport. It must be called before the first request.
 func (h *Handler) AllowServers(urls func(*http.Request) []string) { h.servers = urls }
 
-// AllowMediaOf lets the page about a video take media from where that is, and no other page: the function gives URLs there, none
-// for a video of this instance. It must be set before the first request, and be as cheap as Pages.
+// AllowMediaOf lets a remote video's page, and no other, load media from the origins of the
+// returned URLs. urls returns none for a local video, and must be as cheap as Pages. Call
+// AllowMediaOf before the first request.
 func (h *Handler) AllowMediaOf(urls func(ctx context.Context, ref string) []string) {
 	h.elsewhere = urls
 }
@@ -48,7 +49,7 @@ func (h *Handler) AllowMediaOf(urls func(ctx context.Context, ref string) []stri
 // unless that is "". It must be called before the first request.
 func (h *Handler) AllowWebTransport(origin func(*http.Request) string) { h.webTransport = origin }
 
-// policy is the Content-Security-Policy as it is now, with the origins of more URLs.
+// policy returns the current Content-Security-Policy, extended with the origins of more.
 func (h *Handler) policy(r *http.Request, more []string) string {
 	webTransport := ""
 	if h.webTransport != nil {
@@ -89,7 +90,7 @@ func (h *Handler) serverURLs(r *http.Request) []string {
 	return h.servers(r)
 }
 
-// setHeaders sets what is the same for every answer.
+// setHeaders sets the headers that all responses share.
 func (h *Handler) setHeaders(head http.Header, r *http.Request) {
 	head.Set("Content-Security-Policy", h.policy(r, nil)+framed)
 	head.Set("X-Content-Type-Options", "nosniff")
@@ -102,10 +103,10 @@ func allowCapture(head http.Header) {
 	head.Set("Permissions-Policy", "camera=(self), microphone=(self), geolocation=()")
 }
 
-// framed keeps other pages from showing this one in a frame.
+// framed forbids embedding the page in a frame.
 const framed = "; frame-ancestors 'none'"
 
-// allowMedia lets the page take media of a video from elsewhere.
+// allowMedia lets the page load the media of the given remote videos.
 func (h *Handler) allowMedia(w http.ResponseWriter, r *http.Request, refs ...string) {
 	if h.elsewhere == nil {
 		return
@@ -122,12 +123,12 @@ func (h *Handler) allowMedia(w http.ResponseWriter, r *http.Request, refs ...str
 		rule += framed
 	}
 	w.Header().Set("Content-Security-Policy", rule)
-	// A browser that is told that nothing has changed keeps the policy that it had.
+	// Avoid a 304, after which the browser would keep its old policy.
 	r.Header.Del("If-None-Match")
 }
 
-// allowFraming lets any page show this one in a frame. A policy without frame-ancestors does, while "frame-ancestors *"
-// would still refuse pages opened from a file.
+// allowFraming lets any page show this one in a frame. A policy without frame-ancestors does, while
+// "frame-ancestors *" would still refuse pages opened from a file.
 func (h *Handler) allowFraming(head http.Header, r *http.Request) {
 	head.Set("Content-Security-Policy", h.policy(r, nil))
 }

@@ -13,8 +13,8 @@ type weighted struct {
 	q     float64
 }
 
-// parseAccept reads a list of values with weights (RFC 9110, section 12.4.2), the heaviest first; what weighs nothing
-// stays in the list, at its end. Entries that make no sense are left out.
+// parseAccept parses a weighted list (RFC 9110, section 12.4.2) and sorts it by descending weight.
+// It keeps entries of weight 0 and drops invalid ones.
 func parseAccept(header string) []weighted {
 	var list []weighted
 	for entry := range strings.SplitSeq(header, ",") {
@@ -36,8 +36,8 @@ func parseAccept(header string) []weighted {
 	return list
 }
 
-// preferred chooses among languages by an Accept-Language header; the first one if none of them is wanted. A region
-// does not matter: "fr-CA" gets "fr".
+// preferred picks a language for an Accept-Language header, defaulting to the first of languages.
+// It ignores regions: "fr-CA" selects "fr".
 func preferred(header string, languages []string) string {
 	for _, want := range parseAccept(header) {
 		primary, _, _ := strings.Cut(want.value, "-")
@@ -48,7 +48,7 @@ func preferred(header string, languages []string) string {
 	return languages[0]
 }
 
-// acceptsGzip reads an Accept-Encoding header: what it says of gzip, else what it says of all the rest.
+// acceptsGzip reports whether an Accept-Encoding header allows gzip, by name or through "*".
 func acceptsGzip(header string) bool {
 	rest := false
 	for _, want := range parseAccept(header) {

@@ -7,7 +7,8 @@ func (h *Handler) page(name string, status int) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) { h.servePage(w, r, name, status) }
 }
 
-// pageAbout serves a page about something, or the page for "not found" with its status if that is not there.
+// pageAbout serves the page for a video, channel or account, or the 404 page if that does not
+// exist.
 func (h *Handler) pageAbout(name string, kind Kind) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if name == "embed" {
@@ -33,13 +34,13 @@ func (h *Handler) pageAbout(name string, kind Kind) http.HandlerFunc {
 	}
 }
 
-// choose gives a page in the language that the reader prefers, and says so.
+// choose returns a page in the reader's preferred language and sets the matching headers.
 func (h *Handler) choose(w http.ResponseWriter, r *http.Request, name string) *file {
 	lang := preferred(r.Header.Get("Accept-Language"), h.files.languages)
 	head := w.Header()
 	head.Add("Vary", "Accept-Language")
 	head.Set("Content-Language", lang)
-	head.Set("Cache-Control", "no-cache") // may be kept, must be asked for: the ETag makes that cheap
+	head.Set("Cache-Control", "no-cache") // always revalidate, which the ETag makes cheap
 	return h.files.pages[lang+"/"+name]
 }
 
@@ -62,7 +63,7 @@ func (h *Handler) servePage(w http.ResponseWriter, r *http.Request, name string,
 	h.send(w, r, f, status)
 }
 
-// asset serves a file whose name holds the hash of its content: it can be kept for ever.
+// asset serves a file with a content hash in its name, which can be cached forever.
 func (h *Handler) asset(w http.ResponseWriter, r *http.Request) {
 	f, ok := h.files.assets[r.PathValue("name")]
 	if !ok {

@@ -1,11 +1,11 @@
-// Package web owns the pages of a node, in several languages: home, watch and embed, channels and accounts, the
-// log-in, the studio, one's own videos, and the administration. The pages' TypeScript source is in ui; what the binary
-// embeds is the built bundle in dist, compressed once at build time (npm run build), and "npm run check" shows that both
-// belong together. All that the pages show they read from the JSON interface of federation/rest.
+// Package web serves the web UI: the home, watch, embed, channel, account and login pages, the
+// studio, a user's videos and the admin pages, in several languages. The TypeScript source is in
+// ui. The binary embeds the precompressed bundle in dist, which "npm run build" generates and "npm
+// run check" compares with the source.
 //
-// It starts no goroutine. It knows no user and holds no secret: a page is the same for whoever asks, and what it shows is
-// decided where it reads. It never serves media or playlists (see relay/hls), and never loads anything from another host but
-// the media of a video that is there.
+// Pages are the same for every user and contain no secrets. They load their data from the API in
+// federation/rest, which checks access. They load nothing from other hosts except the media of
+// remote videos. Package relay/hls serves media and playlists.
 package web
 
 import (
@@ -16,24 +16,24 @@ import (
 	"strings"
 )
 
-// Kind is what a page is about.
+// Kind is the type of object that a page shows.
 type Kind string
 
-// The kinds.
+// Page kinds.
 const (
-	Video   Kind = "video"   // a live or a replay: by number, UUID, short UUID or alias
+	Video   Kind = "video"   // stream or replay, by ID, UUID, short UUID or alias
 	Channel Kind = "channel" // by name
 	Account Kind = "account" // by name
 )
 
-// Pages is what the pages must know to tell a page from none. It is called once per request and must be cheap.
+// Pages tells the handler which pages exist. It is called once per request and must be cheap.
 type Pages interface {
-	// Exists says whether there is such a thing, whoever may see it: the page itself says who may not.
+	// Exists reports whether the object exists, regardless of permissions. The page itself reports
+	// denied access.
 	Exists(ctx context.Context, kind Kind, ref string) bool
 }
 
-// Handler answers every request for a page and for a file of the bundle. All that it does not know is answered by the
-// page for "not found".
+// Handler serves the web UI's pages and assets, and a 404 page for all other paths.
 type Handler struct {
 	pages  Pages
 	log    *slog.Logger
@@ -57,10 +57,12 @@ type Handler struct {
 	mux   *http.ServeMux
 }
 
-// PlaylistFrames are pages of this handler below addresses that are not.
+// PlaylistFrames is the pattern of embedded playlists. This handler serves it, although another
+// handler owns the parent path.
 const PlaylistFrames = "/video-playlists/embed/{ref}"
 
-// New makes the handler. It fails only if the embedded bundle is not complete, which is a mistake of the build.
+// New returns the handler. It fails only if the embedded bundle is incomplete, which is a build
+// error.
 func New(pages Pages, log *slog.Logger) (*Handler, error) {
 	files, err := openBundle(dist)
 	if err != nil {
@@ -134,7 +136,8 @@ func New(pages Pages, log *slog.Logger) (*Handler, error) {
 	h.mux.Handle("GET /my", http.RedirectHandler("/my/videos", http.StatusFound))
 	h.mux.Handle("GET /admin", http.RedirectHandler("/admin/users", http.StatusFound))
 	h.mux.Handle("GET /moderation", http.RedirectHandler("/moderation/reports", http.StatusFound))
-	// Who wants to follow somebody elsewhere, and has said there that their account is here, is sent here with whom they mean.
+	// Remote instances send users here to follow the account in uri from their account on this
+	// instance.
 	h.mux.HandleFunc("GET /remote-interaction", func(w http.ResponseWriter, r *http.Request) {
 		whom := strings.TrimPrefix(r.URL.Query().Get("uri"), "acct:")
 		http.Redirect(w, r, "/search?search="+url.QueryEscape(whom), http.StatusFound)
