@@ -1,14 +1,17 @@
-// Package edge owns how this node helps another instance whose videos have more viewers than its server can bear: players get from here the
-// bytes that are there. Each is fetched once for all who wait for it, kept in memory for a while, and forgotten.
+// Package edge is a pull-through cache for the videos of other instances that have more viewers
+// than they can serve. Each file is fetched once for all waiting requests and kept in memory for a
+// while.
 //
-// Which videos are carried is somebody else's business (see federation/mirrors). Nobody can make the node fetch anything but what the
-// playlists of such a video list, from the folder in which they are. A file that a live does not list yet is waited for, since players drop
-// a server that once had nothing for them.
+// Package federation/mirrors decides which videos are mirrored. Only files that such a video's
+// playlists list, in the playlists' directory, can be fetched. A request for a file that a live
+// stream does not list yet is held, because players abandon a server after one miss.
 //
-// It starts a goroutine for each fetch, which Close waits for; how many there are is bounded by who waits, what they take by the memory
-// that each host may use, so that a slow one delays nobody else. It never tells the other instance anything of a viewer, never follows it
-// elsewhere, and never gives out what came as anything but media.
+// Each fetch has a goroutine, which Close waits for. The number of waiting requests bounds the
+// fetches, and each host has its own memory budget, so a slow host cannot delay others. A mirror
+// sends the origin nothing about viewers, follows no redirects to other places, and serves what it
+// fetched only as media.
 //
-// Proxy implements edge mode, in which an allow-listed origin redirects all of its players here. Unlike
-// a mirror, it is not told which videos exist or have been removed, so it revalidates what it caches.
+// Proxy implements edge mode, in which an allow-listed origin redirects all of its players here.
+// Unlike a mirror, it is not told which videos exist or have been removed, so it revalidates what
+// it caches.
 package edge

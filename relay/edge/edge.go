@@ -15,49 +15,53 @@ import (
 )
 
 const (
-	// patience is how long a viewer waits at most: then the video's own instance is the better choice. A player has a segment of 2 to 4 s in
-	// mind, and some seconds until it is missed.
+	// patience is the longest that a viewer waits. After that, the origin instance is the better
+	// choice. A player asks for a segment of 2 to 4 s a few seconds before it needs it.
 	patience = 8 * time.Second
-	// fetchFor is how long a fetch may take: longer than a viewer waits, since a server that is short of breath must not send all of it
-	// again to the next one.
+	// fetchFor is the timeout of a fetch. It is longer than patience, so that a struggling origin
+	// does not have to send the same data again for the next viewer.
 	fetchFor = 20 * time.Second
-	// fresh is how old a live's media playlist may be, and steady what changes with a new encoder at most.
+	// fresh is the maximum age of a live stream's media playlist. steady is that of other
+	// playlists, which change at most with a new encoder.
 	fresh, steady = time.Second, 30 * time.Second
-	// again is how long a fetch that failed is not repeated, so that nobody can have the other instance asked without end.
+	// again is the delay before a failed fetch is retried, so that clients cannot cause unlimited
+	// requests to the origin.
 	again = time.Second
-	// keepFor is how long is kept what nobody asks for: no player of a live is further behind.
+	// keepFor is how long unused data is cached. No live player lags further behind.
 	keepFor = 2 * time.Minute
-	// doubt is how long viewers of this instance are not sent here after a fetch has failed, or somebody found no room.
+	// doubt is how long this instance's viewers are sent to the origin after a fetch has failed or
+	// a limit was reached.
 	doubt = time.Minute
 
-	maxVideos = 100 // of which something is known at once: beyond, it is asked for anew
-	waitVideo = 500 // viewers of one video who wait at once
+	maxVideos = 100 // videos cached at once; an evicted one is fetched again
+	waitVideo = 500 // waiting requests per video
 	waitAll   = 1000
 )
 
-// Video is one that is carried.
+// Video is a mirrored remote video.
 type Video struct {
-	// Playlist is the address of its multivariant playlist. All files are in the same folder.
+	// Playlist is the URL of its multivariant playlist. All its files are in the same directory.
 	Playlist string
 	Live     bool
-	// Since tells a broadcast from the next under the same id: names of files may come again.
+	// Since distinguishes successive broadcasts with the same ID, which may reuse file names.
 	Since int64
 }
 
-// Client makes requests. fetch.Client is one.
+// Client makes HTTP requests. fetch.Client implements it.
 type Client interface {
 	Do(ctx context.Context, r fetch.Request) (*fetch.Response, error)
 }
 
-// Options are what an Edge is made of.
+// Options configures an Edge.
 type Options struct {
-	// Video gives a video by its UUID, if it is carried. It is asked for each request, and should answer from memory.
+	// Video returns the mirrored video with a UUID, if there is one. It is called for every request
+	// and should answer from memory.
 	Video   func(uuid string) (Video, bool)
 	Client  Client
 	Metrics prometheus.Registerer
 }
 
-// Edge serves other instances' videos. Safe for concurrent use.
+// Edge serves mirrored videos of remote instances. It is safe for concurrent use.
 type Edge struct {
 	o       Options
 	metrics *metrics
@@ -68,34 +72,34 @@ type Edge struct {
 	mu      sync.Mutex
 	closed  bool
 	videos  map[string]*video // by UUID
-	kept    map[string]int64  // bytes, by the host that they are of, with room for what comes
+	kept    map[string]int64  // bytes cached or reserved, by origin host
 	waiting int
 	sweep   *time.Timer
 }
 
-// video is what is known of one. Its fields are guarded by the Edge's mutex, but for those that never change.
+// video is the cached state of one video. Its mutable fields are guarded by Edge.mu.
 type video struct {
 	Video
 	at      *url.URL
-	files   map[string]*file // that its playlists list
+	files   map[string]*file // the files that its playlists list
 	lists   map[string]*list
-	look    *task // for what they do not list: the last one, or the one that runs
+	look    *task // the current or latest search for unlisted files
 	waiting int
-	asked   time.Time // when somebody wanted something, or had it, last
-	gone    bool      // it has been forgotten: nothing more is kept of it
-	failed  time.Time // when viewers were better off elsewhere last
+	asked   time.Time // when it was last requested or read
+	gone    bool      // evicted; nothing more may be cached for it
+	failed  time.Time // when a fetch last failed or a limit was reached
 }
 
-// task is something that several wait for.
+// task is an operation that several requests can wait for.
 type task struct {
 	done chan struct{}
-	err  error     // readable when it is done
-	at   time.Time // likewise: when that was
+	err  error     // valid once done is closed
+	at   time.Time // completion time; valid once done is closed
 }
 
 func newTask() task { return task{done: make(chan struct{})} }
 
-// over says whether it is done.
+// over reports whether the task is done.
 func (t *task) over() bool {
 	select {
 	case <-t.done:
@@ -105,13 +109,13 @@ func (t *task) over() bool {
 	}
 }
 
-// end notes that a task is done. The mutex is held.
+// end marks the task as done. The caller must hold the cache's mutex.
 func (t *task) end(err error) {
 	t.err, t.at = err, time.Now()
 	close(t.done)
 }
 
-// New makes an Edge, with its metrics registered.
+// New returns an Edge and registers its metrics.
 func New(o Options) (*Edge, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	e := &Edge{o: o, ctx: ctx, cancel: cancel, videos: map[string]*video{}, kept: map[string]int64{}}
@@ -123,7 +127,7 @@ func New(o Options) (*Edge, error) {
 	return e, nil
 }
 
-// Close ends all fetches. Whoever waits gets an answer.
+// Close cancels all fetches and waits for them. Waiting requests fail.
 func (e *Edge) Close() {
 	e.mu.Lock()
 	e.closed = true
@@ -135,7 +139,7 @@ func (e *Edge) Close() {
 	e.tasks.Wait()
 }
 
-// Why there is nothing. The texts are for people.
+// Reasons that a file cannot be served.
 var (
 	errMissing  = errors.New("video file not found")
 	errLate     = errors.New("remote instance timed out")
@@ -144,8 +148,8 @@ var (
 	errStopping = errors.New("server is shutting down")
 )
 
-// Path is where viewers of this instance find a video's playlist here; "" if it is not carried, or if it is better had from its own
-// instance now.
+// Path returns the local path of a video's playlist, for this instance's viewers. It returns "" if
+// the video is not mirrored or should be played from its origin for now.
 func (e *Edge) Path(uuid string) string {
 	now, ok := e.o.Video(uuid)
 	if !ok {
@@ -163,7 +167,7 @@ func (e *Edge) Path(uuid string) string {
 	return Prefix + uuid + "/" + path.Base(at.Path)
 }
 
-// video finds what is known of a video that is carried.
+// video returns the cached state of a mirrored video, creating it if necessary.
 func (e *Edge) video(uuid string) (*video, error) {
 	now, ok := e.o.Video(uuid)
 	if !ok {
@@ -189,7 +193,7 @@ func (e *Edge) video(uuid string) (*video, error) {
 	return v, nil
 }
 
-// enter takes a place among those who wait. Whoever got one calls leave.
+// enter reserves a slot for a waiting request. Unless it fails, the caller must call leave.
 func (e *Edge) enter(v *video) (leave func(), err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -207,7 +211,8 @@ func (e *Edge) enter(v *video) (leave func(), err error) {
 	}, nil
 }
 
-// wait waits until something is done; an error says that it is no use any more. ctx is a request's, with a deadline, or the Edge's own.
+// wait waits for done to be closed, and returns an error on timeout, cancellation or shutdown. ctx
+// is either a request's context with a deadline, or e.ctx.
 func (e *Edge) wait(ctx context.Context, done <-chan struct{}) error {
 	select {
 	case <-done:
@@ -224,21 +229,22 @@ func (e *Edge) wait(ctx context.Context, done <-chan struct{}) error {
 	return nil
 }
 
-// after is done after a pause.
+// after returns a channel that is closed after pause.
 func after(pause time.Duration) <-chan struct{} {
 	done := make(chan struct{})
 	time.AfterFunc(pause, func() { close(done) })
 	return done
 }
 
-// start begins a task, unless the Edge is closed: then nobody waits for it. The mutex is held.
+// start runs do on a new goroutine. It does nothing once the Edge is closed, when no request waits
+// any longer. The caller must hold e.mu.
 func (e *Edge) start(do func()) {
 	if !e.closed {
 		e.tasks.Go(do)
 	}
 }
 
-// ask gets something out of a video's folder.
+// ask fetches a file from the video's directory on the origin.
 func (e *Edge) ask(v *video, r fetch.Request, name string) (*fetch.Response, error) {
 	r.URL, r.Timeout, r.Straight = v.at.JoinPath("..", name).String(), fetchFor, true
 	got, err := fetchResuming(e.ctx, e.o.Client, r)

@@ -12,7 +12,8 @@ import (
 	"shoal/internal/network/httpd"
 )
 
-// Prefix is where files are served: the UUID of the video and a file's name follow. It is PeerTube's.
+// Prefix is the path of mirrored files, the same as on PeerTube. The video's UUID and a file name
+// follow it.
 const Prefix = "/static/redundancy/hls/"
 
 const (
@@ -26,7 +27,7 @@ func allowCrossOrigin(set func(name, value string)) {
 	set("Timing-Allow-Origin", "*")
 }
 
-// What is refused.
+// Error responses.
 var (
 	noFile    = &httpd.Error{Status: http.StatusNotFound, Message: "file not found on this mirror: play the video from its origin instance", MaxAge: time.Second}
 	badMethod = &httpd.Error{Status: http.StatusMethodNotAllowed, Message: "method not allowed: use GET, HEAD or OPTIONS"}
@@ -61,7 +62,7 @@ func (e *Edge) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch err := e.serve(&counted{w, e.metrics.sent}, r); {
 	case err == nil:
 		e.metrics.requests[served].Inc()
-	case r.Context().Err() != nil: // nobody is there any more
+	case r.Context().Err() != nil: // the client has disconnected
 	case errors.Is(err, errMissing):
 		e.metrics.requests[missing].Inc()
 		httpd.WriteError(w, noFile)
@@ -72,7 +73,7 @@ func (e *Edge) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// serve answers with a file, or writes nothing and says why.
+// serve sends a file, or writes nothing and returns an error.
 func (e *Edge) serve(w http.ResponseWriter, r *http.Request) error {
 	uuid, name, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, Prefix), "/")
 	if !plain.MatchString(name) {
@@ -84,7 +85,7 @@ func (e *Edge) serve(w http.ResponseWriter, r *http.Request) error {
 	}
 	h := w.Header()
 	kind := kinds[path.Ext(name)]
-	if kind == "" { // a playlist, or nothing
+	if kind == "" { // a playlist, or not found
 		ctx, cancel := context.WithTimeout(r.Context(), patience)
 		defer cancel()
 		text, err := e.text(ctx, v, name)
@@ -105,12 +106,13 @@ func (e *Edge) serve(w http.ResponseWriter, r *http.Request) error {
 	h.Set("Cache-Control", "public, max-age=12")
 	http.ServeContent(w, r, "", time.Time{}, file)
 	if file.err != nil {
-		panic(http.ErrAbortHandler) // the only way to tell the reader that the answer is not whole
+		panic(http.ErrAbortHandler) // the only way to signal a truncated response
 	}
 	return nil
 }
 
-// guard says what an answer is, so that no browser takes a stranger's bytes for something else.
+// guard sets the content type and the headers that stop a browser from interpreting remote content
+// as anything else.
 func guard(h http.Header, kind string) {
 	h.Set("Content-Type", kind)
 	h.Set("X-Content-Type-Options", "nosniff")

@@ -11,18 +11,19 @@ import (
 	"shoal/internal/network/fetch"
 )
 
-// maxFiles is how many files of a video are known at once. A live has some hundred; a recording is a file for each resolution.
+// maxFiles limits the files tracked per video. A live stream has about a hundred, and a recording
+// has one per resolution.
 const maxFiles = 2000
 
-// list is a playlist, as it is there or comes.
+// list is a playlist that is cached or being fetched.
 type list struct {
 	task
 	began time.Time
 	playlist
-	room int64 // that it takes
+	room int64 // bytes charged to the memory budget
 }
 
-// text gives a playlist of a video, as it is passed on.
+// text returns one of a video's playlists, rewritten for viewers.
 func (e *Edge) text(ctx context.Context, v *video, name string) (string, error) {
 	leave, err := e.enter(v)
 	if err != nil {
@@ -46,7 +47,7 @@ func (e *Edge) text(ctx context.Context, v *video, name string) (string, error) 
 	return l.text, nil
 }
 
-// list gives a playlist that is no older than it may be.
+// list returns a playlist, fetching it if the cached copy is missing or too old.
 func (e *Edge) list(ctx context.Context, v *video, name string) (*list, error) {
 	e.mu.Lock()
 	if v.gone {
@@ -67,7 +68,7 @@ func (e *Edge) list(ctx context.Context, v *video, name string) (*list, error) {
 	return l, l.err
 }
 
-// age is how old a playlist may be.
+// age returns the maximum age of a cached playlist.
 func (v *video) age(name string, l *list) time.Duration {
 	switch {
 	case l.err != nil:
@@ -78,7 +79,7 @@ func (v *video) age(name string, l *list) time.Duration {
 	return steady
 }
 
-// read fetches a playlist. What it lists may then be asked for.
+// read fetches a playlist, and allows requests for the files that it lists.
 func (e *Edge) read(v *video, name string, l *list) {
 	limit := int64(maxPlaylist)
 	if v.Live {
@@ -106,14 +107,15 @@ func (e *Edge) read(v *video, name string, l *list) {
 	l.end(err)
 }
 
-// search looks for a file that no playlist has listed, and gives what to wait for. The mutex is held.
+// search reloads the playlists, at a limited rate, to look for a file that none has listed yet. It
+// returns a channel to wait on before looking again. The caller must hold e.mu.
 func (e *Edge) search(v *video) (done <-chan struct{}, err error) {
 	switch t := v.look; {
 	case t == nil:
 	case !t.over():
 		return t.done, nil
 	case !v.Live && t.err == nil && time.Since(t.at) < steady:
-		return nil, errMissing // all of a recording is there
+		return nil, errMissing // a recording's playlists are complete
 	case time.Since(t.at) < fresh:
 		return after(fresh - time.Since(t.at)), nil
 	}
@@ -128,7 +130,7 @@ func (e *Edge) search(v *video) (done <-chan struct{}, err error) {
 	return t.done, nil
 }
 
-// all reads all playlists of a video.
+// all loads all of a video's playlists.
 func (e *Edge) all(v *video) error {
 	top, err := e.list(e.ctx, v, path.Base(v.at.Path))
 	if err != nil {

@@ -2,10 +2,11 @@ package edge
 
 import "time"
 
-// All of this is called with the mutex held, but for tidy, release and bytes.
+// The caller must hold e.mu for every function in this file except tidy, release, bytes and
+// CachedBytes.
 
-// makeRoom sees to it that so many bytes more of a host fit into memory. What nobody has used for the longest time goes first; false if
-// all of it is in use.
+// makeRoom evicts the least recently used pieces until n more bytes from host fit in memory. It
+// returns false if the remaining pieces are all in use.
 func (e *Edge) makeRoom(host string, n int64) bool {
 	for e.kept[host]+n > ofHost {
 		if !e.evict(host) {
@@ -20,7 +21,7 @@ func (e *Edge) makeRoom(host string, n int64) bool {
 	return true
 }
 
-// count notes that so many bytes more of a host are in memory.
+// count adds n bytes, which may be negative, to a host's memory use.
 func (e *Edge) count(host string, n int64) {
 	if e.kept[host] += n; e.kept[host] == 0 {
 		delete(e.kept, host)
@@ -34,7 +35,8 @@ func (e *Edge) total() (n int64) {
 	return n
 }
 
-// evict forgets the piece of a host, or of any for "", that was used first. False if there is none that nobody reads.
+// evict drops the least recently used piece from host, or from any host if host is "". It returns
+// false if all pieces are in use.
 func (e *Edge) evict(host string) bool {
 	var from *file
 	var number int64
@@ -58,7 +60,7 @@ func (e *Edge) evict(host string) bool {
 	return true
 }
 
-// forget drops a piece. Who reads it already may go on.
+// forget removes a piece from its file. Current readers can keep using it.
 func (e *Edge) forget(f *file, n int64) {
 	p := f.pieces[n]
 	delete(f.pieces, n)
@@ -67,23 +69,23 @@ func (e *Edge) forget(f *file, n int64) {
 	}
 }
 
-// free gives the room of a piece back that is gone.
+// free returns a removed piece's memory to the budget.
 func (e *Edge) free(p *piece) {
 	e.count(p.host, -p.room)
 	p.room = 0
 }
 
-// release lets go of a piece of a video.
+// release ends one reader's use of a piece.
 func (e *Edge) release(v *video, p *piece) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	v.asked = time.Now() // for the next one, perhaps
+	v.asked = time.Now() // the reader may want the next piece
 	if p.readers--; p.gone && p.readers == 0 {
 		e.free(p)
 	}
 }
 
-// drop forgets a video.
+// drop removes a video from the cache.
 func (e *Edge) drop(uuid string) {
 	v := e.videos[uuid]
 	if v == nil {
@@ -99,7 +101,7 @@ func (e *Edge) drop(uuid string) {
 	delete(e.videos, uuid)
 }
 
-// used says whether somebody waits for something of a video, or reads it.
+// used reports whether any request is waiting for the video or reading it.
 func (v *video) used() bool {
 	if v.waiting > 0 {
 		return true
@@ -114,7 +116,8 @@ func (v *video) used() bool {
 	return false
 }
 
-// dropIdle forgets the video for which nobody has asked for the longest time. False if somebody waits for something of each.
+// dropIdle drops the least recently requested video that has no waiting requests. It returns false
+// if there is none.
 func (e *Edge) dropIdle() bool {
 	idle := ""
 	for uuid, v := range e.videos {
@@ -126,7 +129,7 @@ func (e *Edge) dropIdle() bool {
 	return idle != ""
 }
 
-// shut forgets a playlist of a video.
+// shut removes a playlist from the cache.
 func (e *Edge) shut(v *video, name string) {
 	if l := v.lists[name]; l != nil {
 		e.count(v.at.Host, -l.room)
@@ -134,7 +137,7 @@ func (e *Edge) shut(v *video, name string) {
 	}
 }
 
-// close forgets a file of a video, with all of its pieces.
+// close removes a file and all its pieces from the cache.
 func (e *Edge) close(v *video, name string) {
 	for n := range v.files[name].pieces {
 		e.forget(v.files[name], n)
@@ -142,14 +145,14 @@ func (e *Edge) close(v *video, name string) {
 	delete(v.files, name)
 }
 
-// arm has the Edge tidied up later, as long as there is something to tidy.
+// arm schedules tidy, unless it is already scheduled.
 func (e *Edge) arm() {
 	if e.sweep == nil && !e.closed {
 		e.sweep = time.AfterFunc(keepFor/4, e.tidy)
 	}
 }
 
-// tidy forgets what nobody has asked for lately.
+// tidy drops everything that has not been used for keepFor.
 func (e *Edge) tidy() {
 	e.mu.Lock()
 	defer e.mu.Unlock()

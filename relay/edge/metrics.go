@@ -48,13 +48,13 @@ func newMetrics(reg prometheus.Registerer, kept func() int64) (*metrics, error) 
 	return m, nil
 }
 
-// counted counts what is written of an answer.
+// counted is a ResponseWriter that counts the body bytes written.
 type counted struct {
 	http.ResponseWriter
 	sent prometheus.Counter
 }
 
-// Write is io.Writer's.
+// Write implements io.Writer.
 func (c *counted) Write(p []byte) (int, error) {
 	n, err := c.ResponseWriter.Write(p)
 	c.sent.Add(float64(n))

@@ -14,36 +14,37 @@ import (
 )
 
 const (
-	// A file comes in pieces, so that nothing is too large for memory. That of a live is the whole segment almost always: 4 s of 8 Mbit/s.
-	// That of a recording is what somebody waits for who wants a few seconds.
+	// Files are fetched in pieces, so that none is too large for memory. A live piece (4 s at 8
+	// Mbit/s) is almost always a whole segment. A recording's piece is smaller, because a viewer
+	// who needs only a few seconds must wait for all of it.
 	livePiece, stillPiece = 4 << 20, 1 << 20
 	maxFile               = 1 << 40 // bytes
 
-	ofHost = 32 << 20 // bytes in memory that are of one host: some 30 s of a live
-	ofAll  = 96 << 20 // in all: a board has 1 GB
+	ofHost = 32 << 20 // cached bytes per host: about 30 s of a live stream
+	ofAll  = 96 << 20 // cached bytes in total, for a board with 1 GB
 )
 
-// file is one that a playlist lists.
+// file is a media file that a playlist lists.
 type file struct {
-	listed time.Time // last
-	size   int64     // 0 while it is not known
+	listed time.Time // when it was last listed
+	size   int64     // 0 if unknown
 	pieces map[int64]*piece
 }
 
-// piece is a part of a file that is there, or comes.
+// piece is a byte range of a file that is cached or being fetched.
 type piece struct {
 	task
-	data []byte // immutable, readable when it is done
-	all  int64  // likewise: how long its file was then
+	data []byte // immutable; valid once the task is done
+	all  int64  // the file's size when the piece was fetched
 
 	host    string
-	room    int64 // that it takes
+	room    int64 // bytes charged to the memory budget
 	readers int
 	used    time.Time
-	gone    bool // nobody can find it any more: its room is free when nobody reads it
+	gone    bool // removed from its file; freed when it has no readers
 }
 
-// size is how long a video's pieces are, but for the last one of a file.
+// size returns the size of the video's pieces. A file's last piece may be shorter.
 func (v *video) size() int64 {
 	if v.Live {
 		return livePiece
@@ -51,7 +52,8 @@ func (v *video) size() int64 {
 	return stillPiece
 }
 
-// piece gives a part of a file, and waits for it if it is to come. Whoever got it calls release.
+// piece returns piece n of a file, waiting for it if necessary. Unless it fails, the caller must
+// call release.
 func (e *Edge) piece(ctx context.Context, v *video, name string, n int64) (*piece, error) {
 	leave, err := e.enter(v)
 	if err != nil {
@@ -80,7 +82,8 @@ func (e *Edge) listed(v *video, name string) bool {
 	return v.files[name] != nil
 }
 
-// next gives a piece if it is there, else what to wait for. What is missing is begun.
+// next returns a cached piece, or else a channel to wait on before trying again. It starts a fetch
+// if one is needed.
 func (e *Edge) next(v *video, name string, n int64) (_ *piece, done <-chan struct{}, _ error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -114,7 +117,7 @@ func (e *Edge) next(v *video, name string, n int64) (_ *piece, done <-chan struc
 	return nil, p.done, nil
 }
 
-// fetch gets a piece.
+// fetch downloads a piece from the origin.
 func (e *Edge) fetch(v *video, name string, f *file, n int64, p *piece) {
 	from := n * v.size()
 	got, err := e.ask(v, fetch.Request{Limit: v.size(), Range: fmt.Sprintf("bytes=%d-%d", from, from+v.size()-1)}, name)
@@ -138,20 +141,21 @@ func (e *Edge) fetch(v *video, name string, f *file, n int64, p *piece) {
 		e.free(p)
 	}
 	if errors.Is(err, errChanged) && v.files[name] == f {
-		e.close(v, name) // it is another one now
+		e.close(v, name) // the cached pieces are of an older file
 	}
 }
 
-// What is wrong with an answer.
+// Errors for invalid responses from the origin.
 var (
 	errRange   = errors.New("response does not match the requested range")
 	errChanged = errors.New("the file has changed")
 )
 
-// whole says how long a file is of which a piece has come.
+// whole validates the response to a request for up to most bytes at offset from, and returns the
+// size of the whole file.
 func whole(got *fetch.Response, from, most int64) (size int64, err error) {
 	n := int64(len(got.Body))
-	if got.Status == http.StatusOK && from == 0 { // a server that knows no ranges
+	if got.Status == http.StatusOK && from == 0 { // the server ignores Range
 		size = n
 	} else if size, err = parseRange(got.Header.Get("Content-Range"), from, n); err != nil || got.Status != http.StatusPartialContent {
 		return 0, errRange
@@ -162,7 +166,8 @@ func whole(got *fetch.Response, from, most int64) (size int64, err error) {
 	return size, nil
 }
 
-// parseRange reads a Content-Range (RFC 9110, section 14.4) of n bytes from a place on, and gives the size of all.
+// parseRange checks that a Content-Range header (RFC 9110, section 14.4) describes n bytes at
+// offset from, and returns the size of the whole file.
 func parseRange(s string, from, n int64) (size int64, err error) {
 	all, ok := strings.CutPrefix(s, fmt.Sprintf("bytes %d-%d/", from, from+n-1))
 	if !ok {
@@ -174,7 +179,7 @@ func parseRange(s string, from, n int64) (size int64, err error) {
 	return size, nil
 }
 
-// reader reads a file as somebody takes it. It is not safe for concurrent use.
+// reader reads a file, fetching pieces on demand. It is not safe for concurrent use.
 type reader struct {
 	e    *Edge
 	ctx  context.Context // the request's
@@ -183,12 +188,12 @@ type reader struct {
 	size int64
 
 	at     int64
-	held   *piece // that at is in, or was
-	number int64  // its
-	err    error  // the last one, but for the end
+	held   *piece // the piece read last
+	number int64  // of the held piece
+	err    error  // the last error other than io.EOF
 }
 
-// open finds a file of a video, and how long it is.
+// open returns a reader for a video's file. If the size is unknown, it fetches the first piece.
 func (e *Edge) open(ctx context.Context, v *video, name string) (*reader, error) {
 	r := &reader{e: e, ctx: ctx, v: v, name: name}
 	e.mu.Lock()
@@ -206,7 +211,7 @@ func (e *Edge) open(ctx context.Context, v *video, name string) (*reader, error)
 	return r, nil
 }
 
-// take holds a piece, and lets go of the one before.
+// take acquires piece n and releases the previous one.
 func (r *reader) take(n int64) error {
 	if r.held != nil && r.number == n {
 		return nil
@@ -224,7 +229,7 @@ func (r *reader) close() {
 	}
 }
 
-// Read is io.Reader's.
+// Read implements io.Reader.
 func (r *reader) Read(b []byte) (int, error) {
 	if r.at >= r.size {
 		return 0, io.EOF
@@ -241,7 +246,7 @@ func (r *reader) Read(b []byte) (int, error) {
 	return done, nil
 }
 
-// Seek is io.Seeker's, as http.ServeContent needs it.
+// Seek implements io.Seeker, for http.ServeContent.
 func (r *reader) Seek(offset int64, whence int) (int64, error) {
 	switch whence {
 	case io.SeekCurrent:

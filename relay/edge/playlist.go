@@ -9,29 +9,29 @@ import (
 	"strings"
 )
 
-// What is read of a playlist.
+// Playlist limits.
 const (
-	maxLive     = 256 << 10 // bytes of a live's, which is read every second; it has some 2 kB
-	maxPlaylist = 2 << 20   // of a recording's: twenty hours
+	maxLive     = 256 << 10 // bytes; a live playlist is about 2 kB and is read every second
+	maxPlaylist = 2 << 20   // bytes; enough for a recording of twenty hours
 	maxLists    = 12
-	// maxText is how long it may be when it is passed on: what is elsewhere is named by its whole address, which is longer.
+	// maxText limits a rewritten playlist, which can grow because other URIs become absolute.
 	maxText = 2 * maxPlaylist
 )
 
-// kinds are the files that are served, with what they are said to be, whatever the other instance says: a browser must never take them
-// for a page of ours.
+// kinds maps the extensions that are served to their content types. The origin's content type is
+// ignored, because a browser must never treat a file as a page of this instance.
 var kinds = map[string]string{
 	".ts": "video/mp2t", ".mp4": "video/mp4", ".m4s": "video/iso.segment", ".m4v": "video/mp4", ".m4a": "audio/mp4", ".aac": "audio/aac",
 }
 
-// plain is how the names of files look. None leads out of its folder.
+// plain matches the allowed file names. None of them can escape its directory.
 var plain = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,199}$`)
 
-// playlist is what is passed on of one.
+// playlist is a parsed remote playlist, with its text rewritten for viewers.
 type playlist struct {
 	text  string
-	files []string // that it lists in its own folder
-	lists []string // likewise: further playlists
+	files []string // media files that it lists in its own directory
+	lists []string // playlists that it lists in its own directory
 }
 
 var (
@@ -39,15 +39,15 @@ var (
 	errLongPlaylist = errors.New("playlist is too long")
 )
 
-// quoted finds the address in an attribute list (EXT-X-MAP, EXT-X-MEDIA).
+// quoted matches the URI in an attribute list (EXT-X-MAP, EXT-X-MEDIA).
 var quoted = regexp.MustCompile(`([:,]URI=")([^"]*)"`)
 
-// own are tags that speak of the server that the playlist is from: what it can do beyond files (RFC 8216bis, low latency), and
-// where else it sends players.
+// own lists the tags that apply only to the origin server: its low-latency features (RFC 8216bis)
+// and content steering.
 var own = []string{"#EXT-X-PART", "#EXT-X-PRELOAD-HINT", "#EXT-X-RENDITION-REPORT", "#EXT-X-SERVER-CONTROL", "#EXT-X-CONTENT-STEERING"}
 
-// parse reads a playlist. at is the address of one in the same folder. What is elsewhere is named by its whole address, so that players
-// get it from there.
+// parse parses and rewrites a playlist. at is the URL of any playlist in the same directory. URIs
+// of files that are not mirrored become absolute, so that players fetch them directly.
 func parse(at *url.URL, text string) (p playlist, err error) {
 	folder := at.JoinPath("..").EscapedPath()
 	place := func(uri string) string {
@@ -59,10 +59,11 @@ func parse(at *url.URL, text string) (p playlist, err error) {
 		if u.Scheme != at.Scheme || u.Host != at.Host || u.User != nil || u.RawQuery != "" || dir != strings.TrimSuffix(folder, "/")+"/" || !plain.MatchString(name) {
 			return u.String()
 		}
-		name = strings.Clone(name) // it is kept longer than the address
+		name = strings.Clone(name) // do not keep the whole URL in memory
 		switch {
 		case kinds[path.Ext(name)] != "" && len(p.files) < maxFiles:
-			if n := len(p.files); n == 0 || p.files[n-1] != name { // a recording is one file, in ranges
+			// a recording repeats one file name
+			if n := len(p.files); n == 0 || p.files[n-1] != name {
 				p.files = append(p.files, name)
 			}
 		case path.Ext(name) == ".m3u8" && (slices.Contains(p.lists, name) || len(p.lists) < maxLists):
@@ -85,7 +86,7 @@ func rewrite(text string, place func(uri string) string) (string, error) {
 	if !strings.HasPrefix(text, "#EXTM3U") {
 		return "", errPlaylist
 	}
-	var last, lastPlace string // a recording is one file, named for each of its segments
+	var last, lastPlace string // a recording repeats one URI for every segment
 	var out strings.Builder
 	out.Grow(len(text))
 	for line := range strings.Lines(text) {

@@ -8,29 +8,29 @@ import (
 	"shoal/internal/media"
 )
 
-// Answer is what a Request gets. What it points to is shared and immutable.
+// Answer is the response to a Request. The data it points to is shared and must not be modified.
 type Answer struct {
 	Status int
 	Fields *Fields
-	// ContentLength is the value of the field: the length of Body. Nil for an answer without content (204).
+	// ContentLength is the Content-Length header value, the length of Body. It is nil for 204.
 	ContentLength []string
-	// ContentRange is the value of the field for parts of a file; nil where there is none.
+	// ContentRange is the Content-Range header value, or nil if there is none.
 	ContentRange []string
-	// Body is what a GET gets; a HEAD gets none of it.
+	// Body must be sent for GET and omitted for HEAD.
 	Body Body
 
 	kind      kind
-	gone      bool // nobody is there any more to take it
-	elsewhere bool // a refusal, but the archive may have what was asked for
-	absent    bool // a refusal, but another node has what was asked for
-	audio     bool // that is audio
+	gone      bool // the client has disconnected
+	elsewhere bool // an error, but the archive may have the file
+	absent    bool // an error, but another node has the file
+	audio     bool // the absent file has no video
 }
 
-// Body is the content of an answer: bytes in one piece, or a run of parts.
+// Body is the content of an Answer: either one byte slice or a sequence of parts.
 type Body struct {
 	piece    []byte
 	parts    []*media.Part
-	from, to int64 // which bytes of them
+	from, to int64 // selected byte range; to is exclusive
 }
 
 func pieceBody(b []byte) Body { return Body{piece: b, to: int64(len(b))} }
@@ -43,7 +43,7 @@ func partsBody(parts []*media.Part) Body {
 	return b
 }
 
-// Len is the length in bytes.
+// Len returns the body's length in bytes.
 func (b *Body) Len() int64 { return b.to - b.from }
 
 // Append appends the body's pieces, for a vectored write.
@@ -69,7 +69,7 @@ func (b *Body) Append(dst [][]byte) [][]byte {
 
 // WriteTo writes the body, chunk by chunk.
 func (b *Body) WriteTo(w io.Writer) (n int64, err error) {
-	var few [16][]byte // a part has some eight chunks, of audio alone some thirteen
+	var few [16][]byte // a part has about 8 chunks, an audio-only part about 13
 	for _, piece := range b.Append(few[:0]) {
 		m, err := w.Write(piece)
 		n += int64(m)
@@ -80,7 +80,7 @@ func (b *Body) WriteTo(w io.Writer) (n int64, err error) {
 	return n, nil
 }
 
-// mediaAnswer answers with a file, or with the range of it that was asked for.
+// mediaAnswer responds with a media file, or with the requested range of it.
 func mediaAnswer(t *target, f *mediaFields, b Body) Answer {
 	a := Answer{Status: http.StatusOK, Fields: f.of(t.token), Body: b, kind: t.kind}
 	if t.ranges != "" {

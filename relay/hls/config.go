@@ -9,26 +9,27 @@ import (
 	"shoal/internal/live"
 )
 
-// HoldFor is how long a request is held at most: three target durations (draft-pantos-hls-rfc8216bis, section 6.2.5.2).
+// HoldFor is the longest that a blocking request is held: three target durations
+// (draft-pantos-hls-rfc8216bis, section 6.2.5.2).
 const HoldFor = 3 * live.TargetDuration
 
-// Config says how lives go out by HLS.
+// Config holds the settings for live HLS.
 type Config struct {
-	// PartHoldBack is how far from the end of a playlist players should stay, in part targets. More than 3, the
-	// least that the standard allows, trades delay for smoothness on bad networks.
+	// PartHoldBack is how far players should stay from the end of a playlist, in part targets. The
+	// standard's minimum is 3. Higher values trade latency for smoother playback on bad networks.
 	PartHoldBack float64 `yaml:"part_hold_back"`
-	// MaxHeld bounds the requests that wait for something at the same time, MaxHeldPerLive those of one live: each
-	// costs a connection and about 20 KB. A viewer has one or two.
+	// MaxHeld limits the blocking requests held at one time, and MaxHeldPerLive those for one
+	// stream. Each costs a connection and about 20 KB, and a viewer has one or two.
 	MaxHeld        int `yaml:"max_held"`
 	MaxHeldPerLive int `yaml:"max_held_per_live"`
 }
 
-// DefaultConfig is for a board with 1 GB of memory.
+// DefaultConfig returns settings for a board with 1 GB of memory.
 func DefaultConfig() Config {
 	return Config{PartHoldBack: 3, MaxHeld: 10_000, MaxHeldPerLive: 5_000}
 }
 
-// Validate reports all mistakes at once.
+// Validate reports all invalid fields at once.
 func (c Config) Validate() error {
 	var errs []error
 	if !(c.PartHoldBack >= 3 && c.PartHoldBack <= 30) {

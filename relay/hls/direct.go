@@ -7,7 +7,8 @@ import (
 	"shoal/internal/network/httpd"
 )
 
-// AnswerDirect makes the server one that httpd asks without net/http. It declines what the archive is to answer.
+// AnswerDirect implements httpd.Direct, which bypasses net/http. It declines requests that the
+// archive must handle.
 func (s *Server) AnswerDirect(ctx context.Context, h *httpd.Head, r *httpd.Raw) bool {
 	a := s.Answer(ctx, &Request{
 		Method: h.Method, Path: h.Path, Query: h.Query, AcceptEncoding: h.AcceptEncoding, Range: h.Range,

@@ -1,13 +1,14 @@
-// Package hls owns how a live goes out over HTTP: which playlist, part, segment or init answers a request, which request
-// is held until there is an answer, for how long, and what caches may do with it. It serves addresses under Prefix from
-// memory, and leaves those that memory does not have to an archive (see relay/vod).
+// Package hls serves live streams over HLS and low-latency HLS. It maps requests under Prefix to
+// playlists, parts, segments and init segments in memory, holds blocking requests, and sets cache
+// headers. Requests for media that is not in memory go to an archive (see relay/vod).
 //
-// The way from a Request to an Answer knows nothing of net/http; Server.ServeHTTP is a thin adapter. Playlists are made
-// once for each state of a rendition, when they are first asked for, and shared by all viewers of the node; media is
-// never copied. A Gate says which lives are public; playlists of the others are written for each request, with the viewer's
-// token in every URI. Where there are several nodes, multivariant playlists name all of them, and players ask for a steering
-// manifest which to take (see Server.Steer).
+// The path from Request to Answer is independent of net/http, and Server.ServeHTTP is a thin
+// adapter. A playlist is rendered on first request, once per state of its rendition, and shared by
+// all viewers. Media is never copied. A Gate reports which streams are public. Playlists of other
+// streams are rendered per request, with the viewer's token in every URI. In a cluster,
+// multivariant playlists list every node, and players choose one from a steering manifest (see
+// Server.Steer).
 //
-// It starts no goroutine: a held request waits in the goroutine that brought it. It never cuts, never looks inside a
-// part, and never knows one viewer from another.
+// A held request waits on its own goroutine; the package starts none. It does not parse media or
+// identify viewers.
 package hls

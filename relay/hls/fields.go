@@ -2,23 +2,24 @@ package hls
 
 import "net/textproto"
 
-// Field is a header field: its canonical name and its values, as http.Header wants them.
+// Field is a header field in the form that http.Header uses: a canonical name and its values.
 type Field struct {
 	Name   string
 	Values []string
 }
 
-// Fields are the header fields that all answers of a sort share, but for Content-Length and what belongs to the
-// connection. Immutable.
+// Fields is an immutable set of header fields shared by all responses of one kind. It excludes
+// Content-Length and connection-specific fields.
 type Fields struct {
 	list  []Field
 	lines []byte
 }
 
-// newFields makes Fields of names and values in turn, with those that every answer has.
+// newFields builds Fields from alternating names and values, and adds the fields common to all
+// responses.
 func newFields(pairs ...string) *Fields {
-	// Pages of other sites may play what is public here, read how much they got, and measure it
-	// (Resource Timing, section 4.5.1).
+	// Let pages on other origins play public media, read its size and time its requests (Resource
+	// Timing, section 4.5.1).
 	pairs = append(pairs,
 		"Access-Control-Allow-Origin", "*",
 		"Access-Control-Expose-Headers", "Content-Length, Content-Range, Date",
@@ -33,29 +34,30 @@ func newFields(pairs ...string) *Fields {
 	return f
 }
 
-// List is the fields in order. The caller must not change it.
+// List returns the fields in order. The caller must not modify the result.
 func (f *Fields) List() []Field { return f.list }
 
 // Append appends the fields as lines of an HTTP/1.1 header section.
 func (f *Fields) Append(dst []byte) []byte { return append(dst, f.lines...) }
 
-// What caches are told.
+// Cache-Control values.
 const (
-	// forever is for bytes whose name will never mean anything else.
+	// forever is for files whose content never changes.
 	forever = "public, max-age=31536000, immutable"
-	// aWhile is for a playlist that a sequence number asked for: six target durations.
+	// aWhile is for a playlist requested with _HLS_msn. It lasts six target durations.
 	aWhile = "public, max-age=12"
-	// briefly is for refusals, and for answers that may soon be others.
+	// briefly is for errors and other responses that may change soon.
 	briefly = "max-age=1"
-	// fresh is for a playlist as it is now.
+	// fresh is for the current version of a playlist.
 	fresh = "no-cache"
-	// private is for playlists that carry somebody's token.
+	// private is for playlists that contain a viewer's token.
 	private = "private, no-store"
-	// privateWhile is for media that a token asked for: for who seeks back. The token does not last much longer.
+	// privateWhile is for media requested with a token. It lets the viewer seek back, and the token
+	// does not last much longer.
 	privateWhile = "private, max-age=3600, immutable"
 )
 
-// playlistFields are Fields of playlists, plain and compressed.
+// playlistFields holds the header fields of a playlist, uncompressed and gzipped.
 type playlistFields [2]*Fields
 
 func newPlaylistFields(cache string) playlistFields {
@@ -74,7 +76,7 @@ func (f *playlistFields) of(gzip bool) *Fields {
 	return f[0]
 }
 
-// mediaFields are Fields of media files: public ones, and those that a token asked for.
+// mediaFields holds the header fields of a media file, requested without and with a token.
 type mediaFields [2]*Fields
 
 func newMediaFields(contentType string) (f mediaFields) {
@@ -84,7 +86,7 @@ func newMediaFields(contentType string) (f mediaFields) {
 	return f
 }
 
-// hashFields are those of a list of hashes, which is another one with each segment.
+// hashFields holds the header fields of the hash list, which changes with every segment.
 var hashFields = mediaFields{
 	newFields("Content-Type", "application/json", "Cache-Control", fresh),
 	newFields("Content-Type", "application/json", "Cache-Control", private),

@@ -33,7 +33,8 @@ const (
 	Unavailable = relay.Unavailable
 )
 
-// TokenOf is the token in a query, as it came; "" if there is none that can stand in a playlist.
+// TokenOf returns the access token in a raw query, without decoding it. It returns "" if there is
+// none, or if the token is not safe to put in a playlist.
 func TokenOf(query string) string {
 	for query != "" {
 		var pair string
@@ -48,7 +49,8 @@ func TokenOf(query string) string {
 	return ""
 }
 
-// admit asks the gate. The token is that which admits; the refusal is nil if the request may go on.
+// admit checks a request with the gate. It returns the token that granted access ("" for a public
+// stream), or a refusal.
 func (s *Server) admit(id media.LiveID, query string) (token string, refused *refusal) {
 	switch s.gate.Admit(id, query) {
 	case Open:
@@ -65,7 +67,7 @@ func (s *Server) admit(id media.LiveID, query string) (token string, refused *re
 	return "", notPublic
 }
 
-// NotPublic is what somebody is told who asks for media that is not public.
+// NotPublic is the error message for a request for non-public media without a valid token.
 const NotPublic = "this video is not public: watch it on its page, or request new playback URLs (each includes a " +
 	m3u8.TokenKey + " that expires)"
 

@@ -8,25 +8,25 @@ import (
 	"github.com/klauspost/compress/gzip"
 )
 
-// gzipLevel is the last that costs next to nothing: 16 µs for a playlist, 4 % smaller than by level 3 and 2 % larger than
-// by level 8, which takes three times as long.
+// gzipLevel is the highest level that is almost free. A playlist takes 16 µs, and is 4 % smaller
+// than at level 3 and 2 % larger than at level 8, which takes three times as long.
 const gzipLevel = 5
 
-// Compressor makes gzip of playlists, one at a time: an encoder holds about a megabyte for the longest of playlists, and
-// a live's takes it a tenth of a millisecond. The zero value is ready. Safe for concurrent use.
+// Compressor gzips playlists one at a time, because an encoder holds about a megabyte and a live
+// playlist takes only 0.1 ms. The zero value is ready to use, and it is safe for concurrent use.
 type Compressor struct {
 	mu  sync.Mutex
-	enc *gzip.Writer // made when it is first needed
+	enc *gzip.Writer // created on first use
 	out bytes.Buffer
 }
 
-// Compress returns the gzip of data in a slice of its own.
+// Compress returns data, gzipped, in a new slice.
 func (c *Compressor) Compress(data []byte) []byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.out.Reset()
 	if c.enc == nil {
-		c.enc, _ = gzip.NewWriterLevel(&c.out, gzipLevel) // fails only for a level that does not exist
+		c.enc, _ = gzip.NewWriterLevel(&c.out, gzipLevel) // fails only for an invalid level
 	} else {
 		c.enc.Reset(&c.out)
 	}
@@ -36,7 +36,7 @@ func (c *Compressor) Compress(data []byte) []byte {
 	return bytes.Clone(c.out.Bytes())
 }
 
-// AcceptsGzip reads an Accept-Encoding header (RFC 9110, section 12.5.3).
+// AcceptsGzip reports whether an Accept-Encoding header allows gzip (RFC 9110, section 12.5.3).
 func AcceptsGzip(header string) bool {
 	any := false
 	for header != "" {
@@ -54,8 +54,8 @@ func AcceptsGzip(header string) bool {
 	return any
 }
 
-// positive says whether a weight ("q=0.5") is above 0. No weight means 1; one that makes no sense, none at all: plain
-// text is always understood.
+// positive reports whether a weight such as "q=0.5" is above 0. A missing weight means 1. A
+// malformed one means 0, because every client understands uncompressed text.
 func positive(weight string) bool {
 	weight = strings.TrimSpace(weight)
 	if weight == "" {

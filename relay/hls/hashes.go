@@ -12,21 +12,23 @@ import (
 	"shoal/internal/media"
 )
 
-// HashFile is the name of a live's list of hashes: a JSON object of the names of complete segments, each with the SHA-256 of its
-// bytes. Players of PeerTube check by it what others give them, and what we give them too.
+// HashFile is the name of a stream's hash list, a JSON object that maps the name of each complete
+// segment to its SHA-256. PeerTube players use it to verify segments from peers and from the
+// server.
 const HashFile = "segments-sha256.json"
 
-// hashFor bounds how long a list waits for segments whose bytes are on other nodes only, and whose hash none has told: players
-// ask again for what a list lacks.
+// hashFor limits how long the hash list waits for segments whose bytes and hash are only on other
+// nodes. Players request the list again if an entry is missing.
 const hashFor = 2 * time.Second
 
-// hashes answers with the hashes of all segments that are in memory, listed or not: who is behind has read of them.
+// hashes responds with the hashes of all segments in memory. That includes segments no longer
+// listed, because a lagging player may still be loading them.
 func (s *Server) hashes(ctx context.Context, t *target) Answer {
 	stream, ok := s.hub.Stream(t.live)
 	if !ok {
 		return noLive.answer(t.kind)
 	}
-	b := make([]byte, 0, 8<<10) // 30 s of both renditions in memory take some 3 KB
+	b := make([]byte, 0, 8<<10) // 30 s of both renditions take about 3 KB
 	b = append(b, '{')
 	var lacking []lack
 	for _, r := range stream.Renditions() {
@@ -51,19 +53,20 @@ func (s *Server) hashes(ctx context.Context, t *target) Answer {
 	if len(b) == 1 {
 		return nothingYet.answer(t.kind)
 	}
-	b[len(b)-1] = '}' // in place of the last comma
+	b[len(b)-1] = '}' // replaces the last comma
 	return Answer{
 		Status: http.StatusOK, Fields: hashFields.of(t.token), ContentLength: []string{decimal(int64(len(b)))}, Body: pieceBody(b), kind: t.kind,
 	}
 }
 
-// lack is a segment of which neither the bytes nor the hash are here.
+// lack is a segment for which this node has neither the bytes nor the hash.
 type lack struct {
 	segment *media.Segment
 	name    m3u8.Name
 }
 
-// lacking has the bytes come that are wanted for hashes, the newest first.
+// lacking fetches the given segments in order and appends their hashes to b. It omits those that it
+// cannot get in time.
 func (s *Server) lacking(ctx context.Context, b []byte, stream *live.Stream, all []lack) []byte {
 	f, ok := s.hub.(Fetcher)
 	if r := s.rooms.of(stream); !ok || len(all) == 0 || !s.enter(r) {
@@ -86,7 +89,7 @@ func (s *Server) lacking(ctx context.Context, b []byte, stream *live.Stream, all
 	return b
 }
 
-// appendHash appends a member of the list and a comma. A name needs no escaping.
+// appendHash appends one member of the JSON object and a comma. Names need no escaping.
 func appendHash(b []byte, name m3u8.Name, sum *[sha256.Size]byte) []byte {
 	b = append(name.Append(append(b, '"')), `":"`...)
 	return append(hex.AppendEncode(b, sum[:]), `",`...)

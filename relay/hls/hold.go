@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// hold waits until a target resolves, and answers.
+// hold blocks until the target can be answered or the wait times out, and returns the response.
 func (s *Server) hold(ctx context.Context, t *target, query string, r *room, changed <-chan struct{}) Answer {
 	if !s.enter(r) {
 		return tooManyHeld.answer(t.kind)
@@ -44,7 +44,8 @@ func (s *Server) hold(ctx context.Context, t *target, query string, r *room, cha
 	}
 }
 
-// enter takes a place among the held requests, if one is free.
+// enter reserves a slot for a held request, and reports whether one was free. If so, the caller
+// must call leave.
 func (s *Server) enter(r *room) bool {
 	if s.held.Add(1) > int64(s.cfg.MaxHeld) {
 		s.held.Add(-1)

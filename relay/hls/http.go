@@ -6,7 +6,7 @@ import (
 	"shoal/internal/network/httpd"
 )
 
-// ServeHTTP answers requests under Prefix, from memory or by the archive.
+// ServeHTTP serves requests under Prefix from memory, or passes them to the archive.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	q := Request{
 		Method: r.Method, Path: r.URL.Path, Query: r.URL.RawQuery,
@@ -34,11 +34,13 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method == http.MethodHead {
 		return
 	}
-	n, _ := httpd.WriteBody(w, r, a.Body.Append(make([][]byte, 0, 12))) // fails when the viewer is gone, which is no news
+	// An error only means that the viewer has left.
+	n, _ := httpd.WriteBody(w, r, a.Body.Append(make([][]byte, 0, 12)))
 	s.metrics.sent(a.kind, n)
 }
 
-// value is a header field whose values are one list (RFC 9110, section 5.3); the usual case allocates nothing.
+// value returns a header's values joined into one list (RFC 9110, section 5.3). The usual case does
+// not allocate.
 func value(h http.Header, name string) string {
 	v := h[name]
 	switch len(v) {

@@ -10,7 +10,7 @@ import (
 	"shoal/internal/live/m3u8"
 )
 
-// kind is what a request asks for, in metrics.
+// kind is the type of resource requested. It is also a metric label.
 type kind uint8
 
 const (
@@ -28,10 +28,11 @@ const (
 
 var kindNames = [...]string{"other", "playlist", "delta", "classic", "master", "init", "segment", "part", "steering", "hashes"}
 
-// kinds are those of media files.
+// kinds maps each type of media file to its kind.
 var kinds = [...]kind{m3u8.InitFile: initKind, m3u8.SegmentFile: segmentKind, m3u8.PartFile: partKind, m3u8.MergedFile: segmentKind}
 
-// classes of answers; a viewer who leaves while a request is held is no error.
+// classNames labels the response classes. A viewer who leaves during a held request counts as
+// "gone", not as an error.
 var classNames = [...]string{"2xx", "4xx", "5xx", "gone"}
 
 func class(a *Answer) int {
@@ -46,7 +47,7 @@ func class(a *Answer) int {
 	return 0
 }
 
-// metrics are counted for every request, so all label values are resolved beforehand.
+// metrics are updated on every request, so all label values are resolved in advance.
 type metrics struct {
 	requests [len(kindNames)][len(classNames)]prometheus.Counter
 	bytes    [len(kindNames)]prometheus.Counter

@@ -11,7 +11,7 @@ import (
 	"shoal/internal/media"
 )
 
-// sheet is a playlist that is made of a rendition's window.
+// sheet identifies one of the playlists that can be rendered from a rendition's window.
 type sheet uint8
 
 const (
@@ -20,26 +20,27 @@ const (
 	noPartsSheet
 	noPartsDeltaSheet
 	classicSheet
-	masterSheet        // of the main rendition's
-	classicMasterSheet // likewise
+	masterSheet        // main rendition only
+	classicMasterSheet // main rendition only
 	sheets
 )
 
-// page holds what has been written of one state of a rendition: each text is written when it is first asked for. It
-// does not hold the window, whose media weighs a thousand times as much.
+// page caches the playlists of one version of a rendition's window. Each is rendered on first
+// request. A page does not reference the window, whose media is a thousand times larger.
 type page struct {
 	version uint64 // of the window
 	first   uint64 // number of its oldest segment, which the gate can raise within a version
 
-	mu    sync.Mutex // held while a text is written, so that it is written once
+	mu    sync.Mutex // held while rendering, so that each text is rendered once
 	texts [sheets][2]atomic.Pointer[text]
 }
 
-// text is a finished playlist, plain or compressed. Immutable. Without data, there is no such playlist.
+// text is an immutable rendered playlist, plain or gzipped. Empty data means that the playlist does
+// not exist.
 type text struct {
 	data   []byte
-	length []string // as the value of Content-Length
-	route  *route   // of a multivariant playlist: what it lists beside this node
+	length []string // Content-Length value
+	route  *route   // the pathways that a multivariant playlist lists
 }
 
 func newText(data []byte, r *route) *text { return &text{data, []string{decimal(int64(len(data)))}, r} }
@@ -51,7 +52,7 @@ func encoding(gzip bool) int {
 	return 0
 }
 
-// writer writes the texts of pages.
+// writer renders and compresses playlists.
 type writer struct {
 	cfg     Config
 	gzip    Compressor
@@ -59,8 +60,8 @@ type writer struct {
 	steer   Steering
 }
 
-// text finds or writes a text of a page. The window is the one that the page is for; secure says whether it is asked for
-// over TLS.
+// text returns a playlist from page p, rendering it if necessary. w must be the page's window.
+// secure is true for a request over TLS.
 func (wr *writer) text(p *page, s *live.Stream, w *live.Window, sh sheet, gzip, secure bool) *text {
 	if sh == deltaSheet && !m3u8.CanSkip(w) {
 		sh = wholeSheet
@@ -90,7 +91,7 @@ func (wr *writer) text(p *page, s *live.Stream, w *live.Window, sh sheet, gzip, 
 	})
 }
 
-// write finds or makes a text. The caller has the page's lock.
+// write returns a cached text, or creates it by calling data. The caller must hold p.mu.
 func (p *page) write(sh sheet, gzip bool, r *route, data func() []byte) *text {
 	slot := &p.texts[sh][encoding(gzip)]
 	t := slot.Load()
@@ -101,7 +102,7 @@ func (p *page) write(sh sheet, gzip bool, r *route, data func() []byte) *text {
 	return t
 }
 
-// render writes a playlist; nothing if there is no such playlist now.
+// render renders a playlist. The result is empty if that playlist does not exist yet.
 func (wr *writer) render(s *live.Stream, w *live.Window, sh sheet, r *route) []byte {
 	switch sh {
 	case classicSheet:
@@ -139,7 +140,8 @@ func (wr *writer) render(s *live.Stream, w *live.Window, sh sheet, r *route) []b
 	return m3u8.AppendMedia(make([]byte, 0, roomFor(w, true)), &m)
 }
 
-// private answers with a playlist of which every URI has the viewer's token. It is his alone, and made for each request.
+// private responds with a playlist that has the viewer's token in every URI. It is built for each
+// request and never shared.
 func (wr *writer) private(t *target, shared *text) Answer {
 	data := m3u8.AppendToken(make([]byte, 0, len(shared.data)*3), shared.data, t.token)
 	if t.gzip {
@@ -151,7 +153,7 @@ func (wr *writer) private(t *target, shared *text) Answer {
 	}
 }
 
-// roomFor is a capacity in bytes that a playlist will not pass by much, if at all.
+// roomFor estimates a playlist's size in bytes, for use as a buffer capacity.
 func roomFor(w *live.Window, parts bool) int {
 	n := 600 + 120*len(w.Segments)
 	if parts {
@@ -163,7 +165,7 @@ func roomFor(w *live.Window, parts bool) int {
 	return n
 }
 
-// reports tells where the live's other renditions end.
+// reports appends the rendition reports (EXT-X-RENDITION-REPORT) for the stream's other renditions.
 func reports(dst []m3u8.Report, s *live.Stream, w *live.Window) []m3u8.Report {
 	init := w.Last().Init
 	if len(init.Alternates) > 0 { // an alternate's init does not list the audio-only rendition
@@ -215,9 +217,9 @@ func mediaPlaylist(r media.RenditionID, classic bool) string {
 	return string(r) + playlistEnd
 }
 
-// Variants describes the renditions of the live that a window of the main one is of, under addresses that uri gives. One
-// that has nothing to show yet is listed all the same: what a player has read at the start of a live must not lack it for
-// ever.
+// Variants describes a stream's renditions for a multivariant playlist. w is the main rendition's
+// window, and uri returns each rendition's URI. Renditions without media yet are included, because
+// a player that reads the playlist at the start of a stream never reloads it.
 func Variants(s *live.Stream, w *live.Window, uri func(media.RenditionID) string) []m3u8.Variant {
 	rates := s.Info().Rates
 	var all []m3u8.Variant

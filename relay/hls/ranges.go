@@ -7,15 +7,16 @@ import (
 	"shoal/internal/live/m3u8"
 )
 
-// What a Range header says.
+// Results of parseRange.
 const (
-	rangeNone = iota // nothing that we take note of: the whole file answers
-	rangeGood        // a range that the file has
-	rangeBad         // one that it does not have, or that is not well formed
+	rangeNone = iota // no range to apply: send the whole file
+	rangeGood        // a satisfiable range
+	rangeBad         // an unsatisfiable or malformed range
 )
 
-// parseRange reads a Range header for a file of a size (RFC 9110, section 14.2). Several ranges at once get the whole
-// file, which is allowed and what no player asks for.
+// parseRange parses a Range header for a file of the given size (RFC 9110, section 14.2). to is
+// exclusive. A request for several ranges gets the whole file, which the RFC allows; no player
+// makes one.
 func parseRange(s string, size int64) (from, to int64, found int) {
 	s, ok := strings.CutPrefix(s, "bytes=")
 	if !ok || strings.IndexByte(s, ',') >= 0 {

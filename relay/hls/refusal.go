@@ -7,7 +7,7 @@ import (
 	"shoal/internal/network/httpd"
 )
 
-// refusal is an answer that gives nothing but a reason. Its text is safe to show and says what to do.
+// refusal is a prebuilt error response. Its text is safe to show and tells the client what to do.
 type refusal struct {
 	status int
 	fields *Fields
@@ -20,7 +20,7 @@ func newRefusal(status int, text string, pairs ...string) *refusal {
 	return bodyRefusal(status, []byte(text+"\n"), pairs)
 }
 
-// newProblem makes a refusal that nobody may keep and that programs can read (RFC 9457).
+// newProblem returns an uncacheable refusal with a problem details body (RFC 9457).
 func newProblem(status int, text string) *refusal {
 	pairs := []string{"Content-Type", "application/problem+json", "Cache-Control", private}
 	return bodyRefusal(status, httpd.Problem(status, text), pairs)

@@ -9,65 +9,65 @@ import (
 	"shoal/internal/media"
 )
 
-// Prefix is what every address here begins with; the live's UUID and the name of a file follow. PeerTube's players know
-// it.
+// Prefix starts every path that this package serves, and is the one that PeerTube uses. The
+// stream's UUID and a file name follow it.
 const Prefix = "/static/streaming-playlists/hls/"
 
-// Names of the playlists that are not a rendition's.
+// File names, and parts of playlist names.
 const (
 	masterFile    = "master.m3u8"
 	classicFile   = "classic.m3u8"
 	steeringFile  = "steering.json"
 	classicPrefix = "classic-"
 	playlistEnd   = ".m3u8"
-	// pastFile is the archive's (see relay/vod), though it has the form of a rendition's.
+	// pastFile is the rewind playlist. It looks like a rendition's, but relay/vod serves it.
 	pastFile = "dvr.m3u8"
 )
 
-// Request is what of an HTTP request matters here.
+// Request holds the parts of an HTTP request that the server uses.
 type Request struct {
 	Method string
-	Path   string // decoded, the whole of it
-	Query  string // as it came
-	// AcceptEncoding and Range are the values of the header fields. Range must be empty where there is an If-Range:
-	// the answers have no validators, so it cannot hold (RFC 9110, section 13.1.5).
+	Path   string // the full path, decoded
+	Query  string // raw, not decoded
+	// AcceptEncoding and Range are header values. Range must be empty if the request has If-Range,
+	// which can never match because responses have no validators (RFC 9110, section 13.1.5).
 	AcceptEncoding string
 	Range          string
-	Secure         bool // it came over TLS
+	Secure         bool // received over TLS
 }
 
-// target is what a request asks for, understood, but not looked up.
+// target is a parsed request whose resource has not been looked up yet.
 type target struct {
 	kind      kind
 	live      media.LiveID
 	rendition media.RenditionID
-	token     string // that admits the viewer; empty for what is public
+	token     string // the viewer's access token; empty for a public stream
 
-	// Of media files.
+	// For media files.
 	name   m3u8.Name
 	ranges string
 
-	// Of playlists.
+	// For playlists.
 	sheet sheet
 	gzip  bool
 	directives
 
-	// Of multivariant playlists and steering manifests.
+	// For multivariant playlists and steering manifests.
 	secure  bool
-	pathway string // on which the player is; "" if it does not say
+	pathway string // the player's current pathway; "" if not given
 }
 
 // directives are the delivery directives of a playlist request (draft-pantos-hls-rfc8216bis, section 6.2.5).
 type directives struct {
-	named   bool // segment is given
+	named   bool // _HLS_msn was given
 	segment uint64
 	part    int // negative if not given
 	skip    bool
 	noParts bool // the query has noPartsQuery
 }
 
-// understand reads a request. With a live, but without a file of it, noFile says that the address is not one of those
-// that are served from memory.
+// understand parses a request. If it returns noFile with t.live set, the path names a stream but
+// not a file that is served from memory.
 func understand(q *Request) (t target, refused *refusal) {
 	t.kind, t.secure = otherKind, q.Secure
 	if q.Method != http.MethodGet && q.Method != http.MethodHead {
@@ -81,7 +81,7 @@ func understand(q *Request) (t target, refused *refusal) {
 	if name, ok := m3u8.ParseName(file); ok {
 		t.name, t.rendition = name, name.Rendition
 		t.kind = kinds[name.Sort]
-		if q.Method == http.MethodGet { // Range means nothing to another method (RFC 9110, section 14.2)
+		if q.Method == http.MethodGet { // other methods ignore Range (RFC 9110, section 14.2)
 			t.ranges = q.Range
 		}
 		return t, nil
@@ -122,8 +122,8 @@ func understand(q *Request) (t target, refused *refusal) {
 	return t, nil
 }
 
-// splitPath takes an address apart. The UUID is in its canonical form: an address has one spelling, so that caches hold
-// a file once.
+// splitPath splits a path into a stream ID and a file name. The UUID is not normalized, so only its
+// canonical form finds a stream and caches store each file once.
 func splitPath(path string) (id media.LiveID, file string, ok bool) {
 	rest, ok := strings.CutPrefix(path, Prefix)
 	if !ok {
@@ -133,8 +133,9 @@ func splitPath(path string) (id media.LiveID, file string, ok bool) {
 	return media.LiveID(uuid), file, ok && len(uuid) == 36
 }
 
-// parseDirectives reads a query by hand: it happens for every playlist request. Other parameters, and an _HLS_skip that
-// is neither YES nor v2, mean nothing here. Both mean the same: there are no date ranges to skip.
+// parseDirectives parses the query by hand, because it runs for every playlist request. It ignores
+// unknown parameters and _HLS_skip values other than YES and v2. Those two are equivalent, because
+// there are no date ranges to skip.
 func parseDirectives(query string) (directives, *refusal) {
 	d := directives{part: -1}
 	for query != "" {

@@ -10,17 +10,19 @@ import (
 	"shoal/internal/media"
 )
 
-// room is what the server keeps of one live.
+// room is the server's state for one stream.
 type room struct {
-	// stream is whose room it is. It is weak: a room must not keep the media of a live that the hub has forgotten.
+	// stream is a weak pointer, so that a room does not keep the media of a stream that the hub has
+	// dropped.
 	stream weak.Pointer[live.Stream]
-	held   atomic.Int64 // requests that wait
+	held   atomic.Int64 // number of held requests
 
 	mu    sync.Mutex
-	pages map[media.RenditionID]*page // of each rendition's newest state that was asked for
+	pages map[media.RenditionID]*page // for each rendition's newest requested window
 }
 
-// page finds or makes the page of a window; nil if a later window has one already.
+// page returns the page for a window, creating it if necessary. It returns nil if a newer window
+// already has one.
 func (r *room) page(w *live.Window) *page {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -35,14 +37,14 @@ func (r *room) page(w *live.Window) *page {
 	return p
 }
 
-// rooms are those of all lives that somebody asked for.
+// rooms holds the room of every stream that has been requested.
 type rooms struct {
 	mu  sync.RWMutex
 	all map[media.LiveID]*room
 }
 
-// of finds or makes the room of a stream. A live that was forgotten and came back is another stream, and gets another
-// room.
+// of returns a stream's room, creating it if necessary. A stream that was dropped and reopened is a
+// different live.Stream, and gets a new room.
 func (rs *rooms) of(s *live.Stream) *room {
 	rs.mu.RLock()
 	r := rs.all[s.ID()]

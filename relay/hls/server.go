@@ -19,17 +19,18 @@ type Hub = relay.Lives
 // Follower is an alias for [relay.Follower].
 type Follower = relay.Follower
 
-// Fetcher is a Hub that can have bytes of a stream come that are not here: parts that are Absent.
+// Fetcher is implemented by a Hub that can get Absent parts from other nodes.
 type Fetcher interface {
-	// Fetch waits for the bytes of a part or a segment that the live's window lists.
+	// Fetch returns the bytes of a part or segment that the stream's window lists, waiting for them
+	// if necessary.
 	Fetch(context.Context, media.LiveID, m3u8.Name) ([]byte, error)
 }
 
-// Server answers requests for the lives of a hub. Safe for concurrent use.
+// Server serves the streams of a hub over HLS. It is safe for concurrent use.
 type Server struct {
 	cfg     Config
 	hub     Hub
-	gate    Gate         // nil if all is open
+	gate    Gate         // nil if every stream is public
 	archive http.Handler // nil if there is none
 	metrics *metrics
 
@@ -37,16 +38,18 @@ type Server struct {
 
 	writer writer
 	rooms  rooms
-	held   atomic.Int64 // requests that wait
+	held   atomic.Int64 // number of held requests
 
-	stopping context.Context // ends with Close
+	stopping context.Context // canceled by Close
 	stop     context.CancelFunc
 }
 
-// New makes a server. The gate may be nil: then everything is open. The archive gets what is under Prefix and not in
-// memory: addresses of recordings, segments and inits that were dropped, lives without a stream. It asks the gate by
-// itself, and may be nil. The configuration has been validated; metrics are registered on reg. It fails if they are
-// there already.
+// New returns a Server. cfg must be valid. If gate is nil, every stream is public. New registers
+// metrics on reg, and fails if they are already registered.
+//
+// The archive, which may be nil, handles requests under Prefix that cannot be served from memory:
+// recordings, evicted segments and init segments, and streams that are not in the hub. It must
+// check access itself.
 func New(hub Hub, gate Gate, archive http.Handler, cfg Config, reg prometheus.Registerer) (*Server, error) {
 	s := &Server{cfg: cfg, hub: hub, gate: gate, archive: archive}
 	s.stopping, s.stop = context.WithCancel(context.Background())
@@ -59,12 +62,12 @@ func New(hub Hub, gate Gate, archive http.Handler, cfg Config, reg prometheus.Re
 	return s, nil
 }
 
-// Close ends all held requests with a refusal, now and from now on, so that an HTTP server can stop in good order. What
-// is there already is still served.
+// Close makes all current and future held requests fail, so that the HTTP server can shut down
+// gracefully. Requests that need not wait are still served.
 func (s *Server) Close() { s.stop() }
 
-// Answer answers a request from memory. It may hold it, in the caller's goroutine, for up to HoldFor (longer at the start
-// of a broadcast), or until the context ends: whoever asked is gone then.
+// Answer responds to a request from memory. It may block for up to HoldFor (longer at the start of
+// a broadcast), or until ctx ends, which is taken to mean that the client has left.
 func (s *Server) Answer(ctx context.Context, q *Request) Answer {
 	a := s.answer(ctx, q)
 	if s.refusesNewcomer(q, &a) {
@@ -112,8 +115,8 @@ func (s *Server) answer(ctx context.Context, q *Request) Answer {
 	return s.hold(ctx, &t, q.Query, r, changed)
 }
 
-// fetched answers with what a resolved target lacks here, if it does. It is held like all that waits: the other node may be
-// behind a slow link.
+// fetched returns a, unless its bytes must first be fetched from another node. The fetch counts as
+// a held request, because the link may be slow.
 func (s *Server) fetched(ctx context.Context, t *target, a Answer, r *room) Answer {
 	if !a.absent {
 		return a
@@ -147,7 +150,7 @@ func (s *Server) fetch(ctx context.Context, t *target, a Answer) Answer {
 	return mediaAnswer(t, fields, pieceBody(data))
 }
 
-// follow has a live come from the node that feeds it, if it is not here.
+// follow starts relaying a stream from another node, if this node does not have it.
 func (s *Server) follow(ctx context.Context, id media.LiveID) {
 	f, ok := s.hub.(Follower)
 	if !ok {
@@ -158,11 +161,12 @@ func (s *Server) follow(ctx context.Context, id media.LiveID) {
 	}
 	defer s.held.Add(-1)
 	if s.held.Add(1) <= int64(s.cfg.MaxHeld) {
-		_, _ = f.Follow(ctx, id) // what it could not get is not there
+		_, _ = f.Follow(ctx, id) // a failure shows as a missing stream
 	}
 }
 
-// resolve answers at once, or says what to wait for and in whose room.
+// resolve returns a response or, if the request must wait, the stream's room and a channel that is
+// closed on the next change.
 func (s *Server) resolve(t *target) (a Answer, r *room, changed <-chan struct{}) {
 	stream, ok := s.hub.Stream(t.live)
 	if !ok {
@@ -171,7 +175,8 @@ func (s *Server) resolve(t *target) (a Answer, r *room, changed <-chan struct{})
 	w := AdmittedWindow(s.gate, stream, t.rendition)
 	if w == nil {
 		a = nothingYet.answer(t.kind)
-		a.elsewhere = t.kind == initKind || t.kind == segmentKind // of an epoch that another node or process cut
+		// The archive may have media from an epoch that another node or process cut.
+		a.elsewhere = t.kind == initKind || t.kind == segmentKind
 		return a, nil, nil
 	}
 	r = s.rooms.of(stream)
@@ -194,14 +199,16 @@ func (s *Server) resolve(t *target) (a Answer, r *room, changed <-chan struct{})
 	return a, r, nil
 }
 
-// away refuses what the archive may have: parts are only in memory.
+// away returns an error that lets the archive try the request. Parts are excluded, because they
+// exist only in memory.
 func away(r *refusal, t *target) Answer {
 	a := r.answer(t.kind)
 	a.elsewhere = t.kind != partKind
 	return a
 }
 
-// playlist answers with a playlist, or says to wait until it lists what was named.
+// playlist responds with a playlist, or returns wait if it does not yet list the requested segment
+// or part.
 func (s *Server) playlist(t *target, r *room, stream *live.Stream, w *live.Window) (_ Answer, wait bool) {
 	if w.Dropped {
 		return withdrawn.answer(t.kind), false
@@ -211,21 +218,22 @@ func (s *Server) playlist(t *target, r *room, stream *live.Stream, w *live.Windo
 		cache = &namedPlaylist
 		switch has := w.Has(t.segment, t.part); {
 		case w.Ended:
-			// The directives mean nothing any more (draft-pantos-hls-rfc8216bis, section 6.2.5.2). What was
-			// named may still come, if the live is taken up again: caches must not hide that.
+			// Directives are ignored once the stream has ended (draft-pantos-hls-rfc8216bis,
+			// section 6.2.5.2). The requested segment may still appear if the stream resumes, so
+			// the response must not be cached for long.
 			if !has {
 				cache = &brieflyPlaylist
 			}
 		case t.segment > w.Last().Number+2:
 			return tooFarAhead.answer(t.kind), false
 		case !has:
-			// A part however far ahead is waited for: which number is past the last of an open segment, and
-			// so means the next one's first, is known when it ends.
+			// Wait for any part number, however high. A number past a segment's last part means the
+			// next segment's first, and that is known only when the segment ends.
 			return Answer{}, true
 		}
 	}
 	p := r.page(w)
-	for p == nil { // somebody was faster, and has shown a later window
+	for p == nil { // another request has already served a newer window
 		if w = AdmittedWindow(s.gate, stream, t.rendition); w == nil {
 			return withdrawn.answer(t.kind), false
 		}
@@ -245,8 +253,8 @@ func (s *Server) playlist(t *target, r *room, stream *live.Stream, w *live.Windo
 	}, false
 }
 
-// part answers with a part. It says to wait for the one that the playlist hints at; when it turns out that another one
-// comes, the answer is at once that there is none (section 6.2.6).
+// part responds with a part, or returns wait for the part in the playlist's preload hint. If a
+// different part arrives instead, the request fails at once (section 6.2.6).
 func (s *Server) part(t *target, w *live.Window) (_ Answer, wait bool) {
 	n := &t.name
 	if seg := w.Segment(n.Number); seg != nil && seg.Init.Epoch == n.Epoch && int64(n.Part) < int64(len(seg.Parts)) {
@@ -262,8 +270,8 @@ func (s *Server) part(t *target, w *live.Window) (_ Answer, wait bool) {
 	return notHere.answer(t.kind), false
 }
 
-// segment answers with a whole segment. One that still grows is listed by nobody; whoever asks for it knows how we name
-// files and waits until it is complete.
+// segment responds with a whole segment, or returns wait if it is incomplete. No playlist lists an
+// incomplete segment, but a client can predict its name.
 func (s *Server) segment(t *target, w *live.Window) (_ Answer, wait bool) {
 	seg := w.Segment(t.name.Number)
 	if seg == nil || seg.Init.Epoch != t.name.Epoch || len(seg.Parts) == 0 {
@@ -278,7 +286,7 @@ func (s *Server) segment(t *target, w *live.Window) (_ Answer, wait bool) {
 	return mediaAnswer(t, fieldsFor(seg.Init, w.Rendition), partsBody(seg.Parts)), false
 }
 
-// absent refuses what is known here but has to come from another node, or from the archive.
+// absent returns the error for listed media whose bytes must come from another node or the archive.
 func absent(t *target, seg *media.Segment, w *live.Window) Answer {
 	a := away(notCome, t)
 	a.absent, a.audio = true, fieldsFor(seg.Init, w.Rendition) == &audioFields

@@ -14,15 +14,16 @@ import (
 	"shoal/internal/network/httpd"
 )
 
-// Pathway is a node that serves the same lives and recordings (draft-pantos-hls-rfc8216bis, section 7).
+// Pathway is a node that serves the same streams and recordings, as a content steering pathway
+// (draft-pantos-hls-rfc8216bis, section 7).
 type Pathway struct {
-	ID   string // by m3u8.IsPathway; the same on all nodes
+	ID   string // must satisfy m3u8.IsPathway; the same on all nodes
 	Node string // the node's ID in the cluster
-	URL  string // where viewers reach it, "https://node.example.org"; "" for nowhere
-	Own  bool   // it is this node
-	Near bool   // it is on this node's site
-	Up   bool   // it answers, and is not to be left
-	// Leaving says that it answers, but is to be left: it is what players take when there is nothing else.
+	URL  string // public URL, such as "https://node.example.org"; "" if none
+	Own  bool   // is this node
+	Near bool   // is at this node's site
+	Up   bool   // is reachable and not being drained
+	// Leaving means that the node is reachable but being drained. Players use it as a last resort.
 	Leaving bool
 	Load    float64
 	// Full reports that it refuses new viewers. Its current viewers stay.
@@ -30,59 +31,63 @@ type Pathway struct {
 }
 
 const (
-	// steerAgain is after how many seconds a player asks again.
+	// steerAgain is the TTL of a steering manifest, in seconds.
 	steerAgain = 10
-	// busy is the load from which on players are led elsewhere, one in leave at a time: the load of a node is known as an
-	// average of a minute, and if all went at once, all would come back.
+	// At a load of busy or more, one in every leave players is steered to another node. Load is a
+	// one-minute average, so if all players moved at once, they would all move back.
 	busy  = 0.9
 	leave = 4
 )
 
-// Steer lets players go from one node to another: multivariant playlists name all pathways, and players ask here which to
-// take. It must be called before the first request. With fewer than two pathways that have an address nothing is different
-// from a node that is alone. The function is asked for each such request, and must answer from memory.
+// Steer enables content steering: multivariant playlists list every pathway, and players ask the
+// server which one to use. It must be called before the first request. Steering is inactive while
+// fewer than two pathways have a URL. pathways is called for every multivariant playlist and
+// steering manifest, and must answer from memory.
 func (s *Server) Steer(pathways func() []Pathway) { s.writer.steer.pathways = pathways }
 
-// Steering knows the pathways. Safe for concurrent use.
+// Steering produces steered playlists and steering manifests. It is safe for concurrent use.
 type Steering struct {
-	pathways func() []Pathway // nil for none
-	asked    atomic.Uint32    // manifests of busy pathways, to lead away one in leave
+	pathways func() []Pathway // nil if steering is off
+	asked    atomic.Uint32    // counts requests from busy pathways, to move one in leave
 
 	mu   sync.Mutex
-	last [2]*route // of lives, by scheme
+	last [2]*route // cached routes for live streams, by scheme
 }
 
-// NewSteering makes a Steering for what is not a live in memory; pathways is as for Server.Steer.
+// NewSteering returns a Steering for content other than live streams in memory. See Server.Steer
+// for pathways.
 func NewSteering(pathways func() []Pathway) *Steering { return &Steering{pathways: pathways} }
 
-// Show is what a player is steered through.
+// Show describes the video that a player is being steered for, and the player's request.
 type Show struct {
 	ID   media.LiveID
 	File string // the name of its steering manifest
-	// Holds says whether a node has it on its disk: those come before nodes that would have to fetch each piece. Nil if that makes
-	// no difference.
+	// Holds reports whether a node has the video on its disk. Such nodes rank above those that
+	// would have to fetch it. Holds is nil if that makes no difference.
 	Holds  func(*Pathway) bool
-	Secure bool   // it is asked for over TLS
-	Token  string // that admits the viewer; "" for what is public
+	Secure bool   // requested over TLS
+	Token  string // the viewer's access token; "" for a public video
 }
 
-// route is what multivariant playlists list. Immutable; as long as nothing changes it is the same one.
+// route is the immutable list of pathways in a multivariant playlist. The same pointer is reused
+// until the list changes.
 type route struct{ places []m3u8.Pathway }
 
-// candidate is a pathway that a player may be given.
+// candidate is a pathway that may be offered to a player.
 type candidate struct {
 	Pathway
 	holds bool
 }
 
-// candidates are the pathways that a player may be given, this node first, then those that answer: a page that came by https
-// gets nothing by http, which browsers would refuse. None if there is no choice.
+// candidates returns the pathways that may be offered to a player, this node first and then the
+// reachable ones. Other nodes must use the request's scheme, because browsers block HTTP on an
+// HTTPS page. It returns nil if there is no choice.
 func (st *Steering) candidates(s *Show) []candidate {
 	if st.pathways == nil {
 		return nil
 	}
 	known := st.pathways()
-	// Before this node may stand a proxy that does the TLS: then it is the node's own address that tells.
+	// A proxy may terminate TLS in front of this node, so also check the node's own URL.
 	scheme := "http"
 	if s.Secure || slices.ContainsFunc(known, func(p Pathway) bool { return p.Own && strings.HasPrefix(p.URL, "https:") }) {
 		scheme = "https"
@@ -111,7 +116,7 @@ func (st *Steering) candidates(s *Show) []candidate {
 	return all
 }
 
-// before orders what is so before what is not.
+// before is a comparison function that sorts true before false.
 func before(a, b bool) int {
 	switch {
 	case a == b:
@@ -122,12 +127,12 @@ func before(a, b bool) int {
 	return 1
 }
 
-// places are candidates as a playlist names them.
+// places converts candidates to playlist pathways.
 func places(all []candidate, id media.LiveID) []m3u8.Pathway {
 	out := make([]m3u8.Pathway, len(all))
 	for i := range all {
 		out[i].ID = all[i].ID
-		if !all[i].Own { // whoever got here by an address may go on by it
+		if !all[i].Own { // this node keeps the URL that the player already uses
 			out[i].Base = strings.TrimRight(all[i].URL, "/") + Prefix
 			if id != "" {
 				out[i].Base += string(id) + "/"
@@ -137,7 +142,7 @@ func places(all []candidate, id media.LiveID) []m3u8.Pathway {
 	return out
 }
 
-// route is what to list now of lives; nil for this node alone, without a word of others.
+// route returns the current pathways for live streams, or nil if playlists should not be steered.
 func (st *Steering) route(secure bool) *route {
 	all := st.candidates(&Show{Secure: secure})
 	if all == nil {
@@ -153,7 +158,7 @@ func (st *Steering) route(secure bool) *route {
 	return *last
 }
 
-// appendMaster writes a multivariant playlist of a live.
+// appendMaster renders a live stream's multivariant playlist. r may be nil.
 func (r *route) appendMaster(id media.LiveID, variants []m3u8.Variant) []byte {
 	if r == nil {
 		return m3u8.AppendMultivariant(nil, variants...)
@@ -167,11 +172,11 @@ func (r *route) appendMaster(id media.LiveID, variants []m3u8.Variant) []byte {
 	return m3u8.AppendSteered(nil, steeringFile, all, variants...)
 }
 
-// Steers says whether there is a choice of pathways.
+// Steers reports whether there is a choice of pathways.
 func (st *Steering) Steers(s *Show) bool { return st.candidates(s) != nil }
 
-// Playlist gives a multivariant playlist without pathways, as m3u8.AppendMultivariant has written it, those that there are. The
-// playlist itself is returned where there is no choice.
+// Playlist adds the pathways to a playlist from m3u8.AppendMultivariant. If there is no choice, it
+// returns the playlist unchanged.
 func (st *Steering) Playlist(s *Show, playlist []byte) []byte {
 	all := st.candidates(s)
 	if all == nil {
@@ -184,10 +189,11 @@ func (st *Steering) Playlist(s *Show, playlist []byte) []byte {
 	return steered
 }
 
-// ManifestType is the media type of what Manifest gives.
+// ManifestType is the media type of a steering manifest.
 const ManifestType = "application/vnd.apple.steering-list"
 
-// Manifest is the steering manifest for who asks with a query; false if there is no choice.
+// Manifest returns the steering manifest for a request with the given query, or false if there is
+// no choice of pathways.
 func (st *Steering) Manifest(s *Show, query string) ([]byte, bool) {
 	return st.manifest(s, pathwayOf(query))
 }
@@ -199,7 +205,7 @@ func (st *Steering) manifest(s *Show, pathway string) ([]byte, bool) {
 	}
 	order := st.order(all, pathway)
 	reload := s.File
-	if best := &order[0]; !all[0].Up && !best.Own { // this node is left by those who ask, too
+	if best := &order[0]; !all[0].Up && !best.Own { // move manifest reloads off this node too
 		reload = strings.TrimRight(best.URL, "/") + Prefix + string(s.ID) + "/" + s.File
 	}
 	if s.Token != "" {
@@ -212,7 +218,7 @@ func (st *Steering) manifest(s *Show, pathway string) ([]byte, bool) {
 	return m3u8.AppendManifest(nil, &m), true
 }
 
-// steering answers a player that asks which pathway to take.
+// steering responds with a steering manifest.
 func (s *Server) steering(t *target) Answer {
 	data, ok := s.writer.steer.manifest(&Show{ID: t.live, File: steeringFile, Secure: t.secure, Token: t.token}, t.pathway)
 	if !ok {
@@ -226,9 +232,10 @@ func (s *Server) steering(t *target) Answer {
 	}
 }
 
-// order gives the pathways to take, the best first: those that have what is played, those of this site, those with less load,
-// and last those that are to be left. A player stays where it is, if that is as good but for its load, unless that is busy and
-// another is not. current is "" for one that does not say where it is.
+// order ranks the pathways for a player, best first. It prefers, in order, nodes that are not full,
+// that hold the video, that are at this site and that have less load. Draining nodes come last. The
+// player's current pathway ("" if unknown) stays first if it is worse only in load, unless it is
+// busy and the best one is not.
 func (st *Steering) order(all []candidate, current string) []candidate {
 	var up, leaving []candidate
 	for _, c := range all {
@@ -246,7 +253,7 @@ func (st *Steering) order(all []candidate, current string) []candidate {
 	slices.SortFunc(up, best)
 	slices.SortFunc(leaving, best)
 	if len(up)+len(leaving) == 0 {
-		return all[:1] // this node: it answers, after all
+		return all[:1] // this node, which is evidently reachable
 	}
 	i := slices.IndexFunc(up, func(c candidate) bool { return c.ID == current })
 	if i > 0 && up[i].holds == up[0].holds && up[i].Near == up[0].Near &&
@@ -257,7 +264,8 @@ func (st *Steering) order(all []candidate, current string) []candidate {
 	return append(up, leaving...)
 }
 
-// pathwayOf is where a player says that it is; "" if it does not (the draft, section 7.1).
+// pathwayOf returns the pathway that a player reports in its query, or ""
+// (draft-pantos-hls-rfc8216bis, section 7.1).
 func pathwayOf(query string) string {
 	for query != "" {
 		var pair string
@@ -273,5 +281,5 @@ func pathwayOf(query string) string {
 	return ""
 }
 
-// steeringFields are those of steering manifests: each is for who asked.
+// steeringFields holds the header fields of steering manifests, which are specific to each player.
 var steeringFields = newFields("Content-Type", ManifestType, "Cache-Control", private)

@@ -1,24 +1,24 @@
-// Package peer owns how a live goes from node to node: a node that has viewers for a live that another one cuts follows it,
-// and has the same window with the same numbers.
+// Package peer relays live streams between nodes. A node with viewers for another node's stream
+// follows that stream, and holds the same window with the same sequence numbers.
 //
 //	follower                                     source
-//	   |--- which live, for whom, from where ------>|
-//	   |<-- over which nodes it came ---------------|
-//	   |<-- the window's index, or: go on -----------|
-//	   |<-- inits and chunks as they are cut --------|
-//	   |--- how much has come ---------------------->|
-//	   |--- these parts, please (another stream) --->|
+//	   |--- stream, follower, starting position --->|
+//	   |<-- nodes that the stream passed through ---|
+//	   |<-- the window's index, or "resume" --------|
+//	   |<-- init segments and chunks, as cut -------|
+//	   |--- acknowledgements ---------------------->|
+//	   |--- fetch parts (separate QUIC stream) ---->|
 //
-// A live is told first: the index of all that is in memory (see live.Snapshot), then every chunk. Bytes of what was cut before,
-// and of what a slow link had no room for, are Absent, and fetched when somebody asks for them: each once, the newest
-// first. How far a source may be ahead of a follower is bounded by what the follower says has come, so that no queue in the
-// network makes a live late.
+// The source first sends the index of everything in memory (see live.Snapshot), then each new
+// chunk. Older media, and media skipped on a slow link, is Absent and is fetched on demand, once,
+// newest first. The follower's acknowledgements bound how far ahead the source may be, so network
+// queues cannot add latency.
 //
-// The first request for a live begins to follow it; without requests for a while it ends. A live that moves to another node is
-// followed there, in the same stream: who waits for its next part goes on waiting. Lists of hops see to it that no live goes
-// in a circle.
+// A node follows a stream from the first request for it until it has been idle for a while. If the
+// stream moves to another node, the same live.Stream follows it there, and waiting requests keep
+// waiting. Hop lists prevent relay loops.
 //
-// It starts a goroutine for each live that somebody watches here, with two more while it takes it from another node; one for
-// each fetch; and one beside each follower that it serves. Close waits for all of them. It never decides who owns a live (see
-// cluster/session), and never looks inside a chunk.
+// Each followed stream has one goroutine, and two more while it is connected to a source. Each
+// fetch and each served follower has one. Close waits for all of them. Package cluster/session
+// decides which node owns a stream. Chunks are not parsed.
 package peer

@@ -15,20 +15,20 @@ import (
 )
 
 const (
-	// fetchFor bounds a fetch: whoever asked for a part has stopped waiting by then.
+	// fetchFor is the timeout of a fetch. By then, the requester has stopped waiting.
 	fetchFor = 5 * time.Second
-	// fetchAtOnce is how many fetches of a live may go on at a time: more would only share the link, and the newest would
-	// come as late as the rest.
+	// fetchAtOnce limits the concurrent fetches per stream. More would only share the link, and the
+	// newest media would arrive as late as the rest.
 	fetchAtOnce = 2
-	// fetchSilence is how long a node may send nothing of what it is asked for before another one is asked too: a node that
-	// no longer hears this one must not take all the time there is.
+	// fetchSilence is how long a node may send nothing before the next one is asked as well, so
+	// that an unreachable node cannot use up the whole timeout.
 	fetchSilence = time.Second
 )
 
-// ErrAbsent says that bytes could not be had from any node.
+// ErrAbsent means that no node could supply the requested media.
 var ErrAbsent = errors.New("not found on any reachable node")
 
-// key names a part.
+// key identifies a part.
 type key struct {
 	live      media.LiveID
 	rendition media.RenditionID
@@ -37,14 +37,15 @@ type key struct {
 	part      uint32
 }
 
-// fetch is a part that is on its way.
+// fetch is a part that is being fetched.
 type fetch struct {
 	done chan struct{}
-	part []*media.Chunk // when done; nil if it did not come
+	part []*media.Chunk // valid once done is closed; nil on failure
 }
 
-// Fetch gives the bytes of a part or a segment that the stream of a live lists, from memory or from another node. All that ask
-// for one get it by one transfer, and the stream has it from then on. ErrAbsent if it is not listed, or no node has it.
+// Fetch returns the bytes of a part or segment that the stream lists, from memory or from another
+// node. Concurrent callers share one transfer, and the stream keeps the result. Fetch returns
+// ErrAbsent if the name is not listed or no node has the bytes.
 func (r *Relay) Fetch(ctx context.Context, id media.LiveID, name m3u8.Name) ([]byte, error) {
 	s, ok := r.Stream(id)
 	if !ok {
@@ -90,7 +91,7 @@ func (r *Relay) Fetch(ctx context.Context, id media.LiveID, name m3u8.Name) ([]b
 	return data, nil
 }
 
-// load fetches parts that are absent here, and waits for them. Parts that are on their way already are waited for.
+// load fetches the given parts and waits for them, joining any fetches already in progress.
 func (r *Relay) load(ctx context.Context, a *asked) map[uint32][]*media.Chunk {
 	ctx, cancel := context.WithTimeout(ctx, fetchFor)
 	defer cancel()
@@ -128,7 +129,7 @@ func (r *Relay) load(ctx context.Context, a *asked) map[uint32][]*media.Chunk {
 	return got
 }
 
-// transfer fetches parts, from where the live comes from or from another node that may have them.
+// transfer fetches parts from the stream's current source, or from other nodes that may have them.
 func (r *Relay) transfer(f *follow, a *asked, wanted map[uint32]*fetch) {
 	ctx, cancel := context.WithTimeout(r.stopping, fetchFor)
 	defer cancel()
@@ -163,12 +164,13 @@ func (r *Relay) transfer(f *follow, a *asked, wanted map[uint32]*fetch) {
 	r.gather(ctx, nodes, s, a, wanted)
 }
 
-// gather asks one node after the other for parts, the next one as soon as what the last one is asked for is not on its way.
+// gather requests parts from each node in turn. It adds the next node when a request ends without
+// all of them, or when nothing has arrived for fetchSilence.
 func (r *Relay) gather(ctx context.Context, nodes []string, s *live.Stream, a *asked, wanted map[uint32]*fetch) {
 	ctx, cancel := context.WithCancel(ctx)
 	var asking sync.WaitGroup
 	defer asking.Wait()
-	defer cancel() // who has not answered by then is not waited for
+	defer cancel() // abort outstanding requests before waiting for them
 	come, over := make(chan arrival), make(chan struct{}, len(nodes))
 	silent := time.NewTimer(0)
 	defer silent.Stop()
@@ -204,7 +206,7 @@ func (r *Relay) gather(ctx context.Context, nodes []string, s *live.Stream, a *a
 	}
 }
 
-// requested counts how a request ended.
+// requested records the result of a request.
 func (r *Relay) requested(a *asked, node string, err error) {
 	if err == nil {
 		r.metrics.fetches.WithLabelValues("ok").Inc()
@@ -214,13 +216,13 @@ func (r *Relay) requested(a *asked, node string, err error) {
 	r.Log.Debug("failed to fetch stream parts", "live", a.live, "node", node, "segment", a.segment, "error", err)
 }
 
-// arrival is a part that has come, or word that something of it has.
+// arrival is a received part or, if chunks is nil, a sign of progress on it.
 type arrival struct {
 	number uint32
 	chunks []*media.Chunk
 }
 
-// request asks a node for parts, puts them into the stream and passes them on.
+// request fetches parts from one node, stores them in the stream and sends them on come.
 func (r *Relay) request(ctx context.Context, node string, s *live.Stream, a *asked, come chan<- arrival) error {
 	g := find(s, a)
 	if g == nil {
@@ -232,7 +234,8 @@ func (r *Relay) request(ctx context.Context, node string, s *live.Stream, a *ask
 	}
 	defer func() { _ = l.Close() }()
 	defer context.AfterFunc(ctx, func() { _ = l.Close() })()
-	// The other node may have to fetch them first, so what counts is the fetch's own time.
+	// The other node may have to fetch the parts itself, so use the deadline of the whole fetch
+	// instead of the silence timeout.
 	if at, ok := ctx.Deadline(); ok {
 		_ = l.SetReadDeadline(at)
 	}
@@ -265,7 +268,7 @@ func (r *Relay) request(ctx context.Context, node string, s *live.Stream, a *ask
 		if err != nil {
 			return err
 		}
-		// A part that has left the window meanwhile is still for who asked.
+		// A part that has since left the window is still returned to the requester.
 		if err := s.Fill(a.rendition, a.epoch, a.segment, n, chunks); err != nil && !errors.Is(err, live.ErrNoPart) {
 			return err
 		}
@@ -276,7 +279,8 @@ func (r *Relay) request(ctx context.Context, node string, s *live.Stream, a *ask
 	return nil
 }
 
-// readPart reads a part's chunks, which must be what its index says. Some is called for each.
+// readPart reads a part's chunks and checks them against its index entry p. It calls some after
+// each chunk.
 func (r *Relay) readPart(br *bufio.Reader, a *asked, p *media.Part, count int, some func() error) ([]*media.Chunk, error) {
 	size := 0
 	var chunks []*media.Chunk
@@ -308,8 +312,8 @@ func (r *Relay) readPart(br *bufio.Reader, a *asked, p *media.Part, count int, s
 	return chunks, nil
 }
 
-// backfill fetches what is absent of a live that is held, the newest first and one segment at a time: it must not be in the
-// way of what viewers ask for.
+// backfill fetches the missing media of a held stream (see Relay.Hold), newest first. It fetches
+// one segment at a time so as not to delay viewers' requests.
 func (f *follow) backfill(ctx context.Context) {
 	tick := time.NewTicker(look)
 	defer tick.Stop()
@@ -332,7 +336,7 @@ func (f *follow) backfill(ctx context.Context) {
 	}
 }
 
-// newestAbsent finds the newest segment of a window whose bytes are not all here.
+// newestAbsent returns a request for the missing parts of the newest segment that has any, or nil.
 func newestAbsent(id media.LiveID, w *live.Window) *asked {
 	if w == nil {
 		return nil
@@ -352,7 +356,7 @@ func newestAbsent(id media.LiveID, w *live.Window) *asked {
 	return nil
 }
 
-// turns lets a few go on at a time; of those that wait, the one with the highest number is next.
+// turns is a semaphore that admits the waiter with the highest number first.
 type turns struct {
 	mu      sync.Mutex
 	free    int
@@ -387,7 +391,7 @@ func (t *turns) enter(ctx context.Context, number uint64) bool {
 		t.waiting = slices.Delete(t.waiting, at, at+1)
 	}
 	t.mu.Unlock()
-	if at < 0 { // its turn came just now
+	if at < 0 { // admitted just as ctx ended
 		t.leave()
 	}
 	return false

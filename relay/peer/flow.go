@@ -6,30 +6,32 @@ import (
 )
 
 const (
-	// window is what may be on its way to a follower in any case: less than a keyframe of a modest live.
+	// window is the number of unacknowledged bytes that is always allowed. It is less than a
+	// keyframe of a modest stream.
 	window = 32 << 10
-	// transit is how long bytes beyond that may be on their way: more than the round trip of a link on which anybody would
-	// build a cluster, and than a follower takes to say what has come.
+	// transit is how long a larger amount may stay unacknowledged. It exceeds the round-trip time
+	// of any reasonable cluster link plus the follower's acknowledgement delay.
 	transit = 500 * time.Millisecond
 )
 
-// flow knows how much is on its way to a follower. Without it the queues of the network (megabytes) would fill before the
-// reader learns that a link is slow, and what is newest would wait behind them.
+// flow limits the unacknowledged data in flight to a follower. Without it, megabytes of network
+// buffers would fill before the stream reader noticed a slow link, and the newest media would wait
+// behind them.
 type flow struct {
 	acked atomic.Uint64
-	wake  chan struct{} // has one place
+	wake  chan struct{} // capacity 1
 
-	marks []mark // of what is on its way, oldest first; the sender's
+	marks []mark // unacknowledged writes, oldest first; owned by the sender
 }
 
 type mark struct {
-	sent uint64 // in all
+	sent uint64 // cumulative bytes
 	at   time.Time
 }
 
 func newFlow() *flow { return &flow{wake: make(chan struct{}, 1)} }
 
-// ack takes note of what a follower says has come, in all.
+// ack records the total number of bytes that the follower has received.
 func (f *flow) ack(n uint64) {
 	f.acked.Store(n)
 	select {
@@ -38,7 +40,7 @@ func (f *flow) ack(n uint64) {
 	}
 }
 
-// sent takes note of what was sent, in all.
+// sent records the total number of bytes sent.
 func (f *flow) sent(n uint64, now time.Time) {
 	if len(f.marks) == 0 || now.Sub(f.marks[len(f.marks)-1].at) > 10*time.Millisecond {
 		f.marks = append(f.marks, mark{n, now})
@@ -47,7 +49,7 @@ func (f *flow) sent(n uint64, now time.Time) {
 	f.marks[len(f.marks)-1].sent = n
 }
 
-// open says whether more may be sent.
+// open reports whether more may be sent.
 func (f *flow) open(now time.Time) bool {
 	acked := f.acked.Load()
 	for len(f.marks) > 0 && f.marks[0].sent <= acked {

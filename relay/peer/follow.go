@@ -11,33 +11,33 @@ import (
 	"shoal/internal/media"
 )
 
-// follow is a live that somebody asks for here, or that this node holds: it is taken from another node, unless this one feeds
-// it.
+// follow tracks a stream that is requested or held on this node. It relays the stream from another
+// node, unless this node is the ingest node.
 type follow struct {
 	relay *Relay
 	id    media.LiveID
-	ready chan struct{} // closed when there is a part
+	ready chan struct{} // closed once the stream has a part
 	first sync.Once     // closes ready
 	done  chan struct{}
-	turns *turns // of fetches
+	turns *turns // limits concurrent fetches
 
 	// Guarded by the relay's lock.
 	touched time.Time
-	held    bool     // by Hold
-	serves  []string // followers that take it from here
-	mine    bool     // this node feeds it
-	fed     bool     // another node has, since
-	source  string   // node that it is taken from, or asked for now
-	hops    []string // over which it comes; nil while it does not
-	waiting []string // nodes that wait for it to come here
+	held    bool     // set by Hold
+	serves  []string // nodes that follow the stream through this one
+	mine    bool     // this node is the ingest node
+	fed     bool     // another node has supplied the stream since mine was last true
+	source  string   // current or attempted upstream node
+	hops    []string // nodes that the stream passes through; nil while disconnected
+	waiting []string // nodes waiting for the stream to arrive here
 
-	// Of run's goroutine.
-	stream *live.Stream // that it feeds; nil before the first
-	gone   time.Time    // since when nothing has come
-	ended  time.Time    // when it was seen to have ended; zero if it goes on
+	// Owned by the run goroutine.
+	stream *live.Stream // nil until media first arrives
+	gone   time.Time    // when the stream last had a source
+	ended  time.Time    // when the stream was seen to end; zero while it runs
 }
 
-// Reasons to let go of a source.
+// Reasons to stop following a source.
 var (
 	errMine   = errors.New("this node is the stream's origin")
 	errMoved  = errors.New("stream source moved to another node")
@@ -49,7 +49,7 @@ func newFollow(r *Relay, id media.LiveID) *follow {
 	return &follow{relay: r, id: id, ready: make(chan struct{}), done: make(chan struct{}), turns: newTurns(fetchAtOnce)}
 }
 
-// run follows until nobody asks any more, or the live is over.
+// run follows the stream until it is no longer requested or has ended.
 func (f *follow) run() {
 	defer close(f.done)
 	r := f.relay
@@ -61,7 +61,7 @@ func (f *follow) run() {
 		if mine {
 			f.gone, f.ended, pause = time.Now(), time.Time{}, look
 		} else if f.asks(nodes) {
-			pause = 0 // it came from one of them: another one may have it at once
+			pause = 0 // a working source was lost; another may be ready now
 		} else if len(nodes) == 0 {
 			pause = look
 		}
@@ -76,7 +76,8 @@ func (f *follow) run() {
 	f.forget(false)
 }
 
-// asks asks nodes in turn; true when the live came from one for a while.
+// asks tries the nodes in order until one supplies the stream, and relays from that node until the
+// connection ends. It reports whether that lasted longer than the retry delay.
 func (f *follow) asks(nodes []string) (came bool) {
 	for _, n := range nodes {
 		began := time.Now()
@@ -96,7 +97,7 @@ func (f *follow) asks(nodes []string) (came bool) {
 	return false
 }
 
-// set takes note of who feeds the live, while it is not taken from anybody.
+// set records whether this node is the ingest node, and clears the current source.
 func (f *follow) set(mine bool) {
 	f.relay.mu.Lock()
 	defer f.relay.mu.Unlock()
@@ -104,7 +105,8 @@ func (f *follow) set(mine bool) {
 	f.fed = f.fed && !mine
 }
 
-// leave ends it, if it is time to: true if so.
+// leave removes the follow if it is idle, or its stream has ended or has no source. It reports
+// whether it did.
 func (f *follow) leave() bool {
 	now := time.Now()
 	if f.stream != nil && f.stream.Info().Ended {
@@ -126,7 +128,7 @@ func (f *follow) leave() bool {
 	return true
 }
 
-// idle says whether nobody asks for the live any more.
+// idle reports whether the stream is no longer requested, held or relayed to another node.
 func (f *follow) idle() bool {
 	f.relay.mu.Lock()
 	defer f.relay.mu.Unlock()
@@ -145,7 +147,8 @@ func (f *follow) forget(stream bool) {
 	f.remove(stream)
 }
 
-// remove takes it out of the relay's, and with stream the stream out of the hub. The caller has the lock.
+// remove deletes the follow from the relay and, if stream is set, drops its stream from the hub.
+// The caller must hold the relay's lock.
 func (f *follow) remove(stream bool) {
 	delete(f.relay.follows, f.id)
 	if stream && f.stream != nil {
@@ -153,21 +156,22 @@ func (f *follow) remove(stream bool) {
 	}
 }
 
-// opened makes the stream known, once there is one.
+// opened returns the stream, creating it in the hub if necessary.
 func (f *follow) opened() *live.Stream {
 	s := f.relay.Hub.Open(f.id, media.Position{})
 	f.stream = s
 	return s
 }
 
-// tell wakes who waits for the first part.
+// tell closes f.ready if the stream has its first part.
 func (f *follow) tell() {
 	if f.stream.Window(media.Main) != nil {
 		f.first.Do(func() { close(f.ready) })
 	}
 }
 
-// path is who waits for the live, this node first: no source may take it from one of them.
+// path returns the nodes that are waiting for the stream, starting with this one. To prevent loops,
+// a source must not get the stream from any of them.
 func (f *follow) path(source string) ([]string, error) {
 	f.relay.mu.Lock()
 	defer f.relay.mu.Unlock()
@@ -178,7 +182,7 @@ func (f *follow) path(source string) ([]string, error) {
 	return path[:min(len(path), mostHops)], nil
 }
 
-// asking takes note of the source that is asked, or that the live comes from by then.
+// asking records the upstream node. hops is nil until that node has accepted the request.
 func (f *follow) asking(source string, hops []string) {
 	f.relay.mu.Lock()
 	defer f.relay.mu.Unlock()
@@ -186,7 +190,8 @@ func (f *follow) asking(source string, hops []string) {
 	f.fed = f.fed || hops != nil
 }
 
-// watch ends a context when the live is to be taken from another node, or from none: it looks four times a second.
+// watch cancels ctx when the stream should come from a different node or is no longer needed. It
+// checks four times a second.
 func (f *follow) watch(ctx context.Context, cancel context.CancelCauseFunc, source string) {
 	best, _ := f.relay.Source(f.id)
 	tick := time.NewTicker(look)
@@ -212,5 +217,5 @@ func (f *follow) watch(ctx context.Context, cancel context.CancelCauseFunc, sour
 	}
 }
 
-// betterAfter is how often it is asked whether the best source has the live by now, while another one is taken.
+// betterAfter is the interval at which the preferred source is probed while a fallback is in use.
 const betterAfter = 10 * time.Second

@@ -15,17 +15,17 @@ import (
 
 type cursor = live.Cursor
 
-// Bounds of what an index may say. They are far above what a cutter makes.
+// Limits on decoded values, far above anything a cutter produces.
 const (
 	mostTracks   = 8
 	mostSegments = 8192
-	mostListed   = 4096 // parts of a segment
+	mostListed   = 4096 // parts per segment
 	mostPending  = 4096
 	mostConfig   = 64 << 10
 	mostInit     = 256 << 10
-	longest      = 10 * time.Minute // a segment
+	longest      = 10 * time.Minute // segment duration
 	mostTarget   = 10 * time.Second
-	mostTime     = time.Duration(math.MaxInt64 / 4) // on an epoch's clock
+	mostTime     = time.Duration(math.MaxInt64 / 4) // timestamp within an epoch
 )
 
 func appendInit(b []byte, i *media.Init) []byte {
@@ -105,7 +105,7 @@ func (r *reader) track() media.Track {
 	return t
 }
 
-// none stands for a codec that could not be read, until the frame is refused.
+// none is a placeholder for a codec that could not be parsed, used until the frame is rejected.
 type none struct{ media.Codec }
 
 func (none) Kind() media.Kind { return 0 }
@@ -115,10 +115,11 @@ const (
 	independent = 1 << iota
 	endsPart
 	endsSegment
-	elsewhere // its bytes do not follow, their number does
+	elsewhere // the chunk's size is sent instead of its bytes
 )
 
-// appendChunk appends all of a chunk but its bytes and what belongs to its run.
+// appendChunk appends a chunk's metadata, except for the stream ID and epoch, which the receiver
+// already knows.
 func appendChunk(b []byte, c *media.Chunk) []byte {
 	var flags byte
 	for n, f := range []bool{c.Independent, c.EndsPart, c.EndsSegment, c.Elsewhere > 0} {
@@ -140,7 +141,7 @@ func appendChunk(b []byte, c *media.Chunk) []byte {
 	return b
 }
 
-// readChunk reads a chunk's frame. The chunk keeps the frame's memory: it is hardly more than its own.
+// readChunk decodes a chunk frame. The chunk's data aliases b, which is only slightly larger.
 func readChunk(id media.LiveID, e media.Epoch, b []byte) (*media.Chunk, error) {
 	r := &reader{b: b}
 	c := r.chunk(id, e)
@@ -172,7 +173,8 @@ func (r *reader) chunk(id media.LiveID, e media.Epoch) *media.Chunk {
 	return c
 }
 
-// appendSeed appends a snapshot: inits first, each once, then what names them by their index.
+// appendSeed appends a snapshot. Each init is written once, ahead of the renditions, which refer to
+// it by index.
 func appendSeed(b []byte, n *live.Snapshot) []byte {
 	var inits []*media.Init
 	index := func(i *media.Init) uint64 {
@@ -234,7 +236,7 @@ func appendRendition(b []byte, o *live.RenditionSnapshot, index func(*media.Init
 			b = binary.AppendUvarint(b, uint64(p.Size))
 			b = appendFlag(b, p.Independent)
 		}
-		// Whoever takes the index has none of the bytes, and may be asked for their hash before they come.
+		// Include the hash, because the follower may be asked for it before it has the bytes.
 		var known []byte
 		if sum, ok := g.SHA256(); ok {
 			known = sum[:]
@@ -281,7 +283,7 @@ func readSeed(id media.LiveID, b []byte) (*live.Snapshot, error) {
 	return n, r.end("snapshot")
 }
 
-// known is one of the inits that stood in front.
+// known reads an index into inits and returns that init.
 func (r *reader) known(inits []*media.Init) *media.Init {
 	n := r.number(math.MaxInt32)
 	if n >= uint64(len(inits)) {

@@ -17,36 +17,39 @@ import (
 )
 
 const (
-	// lapse is how long a live is followed without anybody asking for it.
+	// lapse is how long a stream is still followed after the last request for it.
 	lapse = 30 * time.Second
-	// patience is how long the first request waits for the first part.
+	// patience is how long the first request waits for the first part. It is also the I/O timeout
+	// for setting up a follower's connection.
 	patience = 3 * time.Second
-	// again is when a source that is gone is looked for anew: a fail-over must not wait for it.
+	// again is the delay before retrying a lost source. It is short so as not to delay a failover.
 	again = 150 * time.Millisecond
-	// look is how often it is asked who feeds a live.
+	// look is the interval at which a stream's source is rechecked.
 	look = 250 * time.Millisecond
-	// linger is how long a live that has ended, or that nobody feeds any more, is kept: as long as where it was cut.
+	// linger is how long a stream is kept after it ends or loses its source, the same as on its
+	// ingest node.
 	linger = 2 * time.Minute
 )
 
-// ErrNowhere says that no node feeds the live, or none that is in reach.
+// ErrNowhere means that the stream has no ingest node, or none that is reachable.
 var ErrNowhere = errors.New("stream has no reachable origin node")
 
-// Network leads to the other nodes. transport.Transport is one.
+// Network opens connections to other nodes. transport.Transport implements it.
 type Network interface {
 	Open(ctx context.Context, node, service string) (net.Conn, error)
 }
 
-// Options are what a Relay is made of.
+// Options configures a Relay.
 type Options struct {
 	Self    string
 	Network Network
 	Hub     *live.Hub
-	// Source gives the node to take a live from now, this node's own ID if it feeds the live itself; false if there is none.
-	// It must answer from memory. Where nodes of a site chain, it is the one of the site that takes the live from outside.
+	// Source returns the node to relay a stream from: this node's own ID if it is the ingest node,
+	// or false if there is none. Within a site, it is the node that brings the stream in (see
+	// Route). Source must answer from memory.
 	Source func(media.LiveID) (node string, ok bool)
-	// Others gives nodes to take it from when Source's does not have it, best first; may be nil. This node's own ID, and
-	// Source's, are passed over.
+	// Others returns fallback nodes, best first, for when Source's node lacks the stream. This node
+	// and Source's are ignored in the result. Others may be nil.
 	Others func(media.LiveID) []string
 	// WireVersion returns the newest cluster wire version that a node speaks. It must answer from memory, and may be nil.
 	WireVersion func(node string) (version int, known bool)
@@ -54,7 +57,7 @@ type Options struct {
 	Metrics     prometheus.Registerer // may be nil
 }
 
-// Relay follows lives of other nodes, and lets other nodes follow. Safe for concurrent use.
+// Relay follows streams from other nodes and serves streams to them. It is safe for concurrent use.
 type Relay struct {
 	Options
 	metrics    *metrics
@@ -69,7 +72,7 @@ type Relay struct {
 	all      sync.WaitGroup
 }
 
-// New makes a relay. Serve is to be registered with the network under Service.
+// New returns a Relay. The caller must register its Serve method with the network under Service.
 func New(o Options) *Relay {
 	r := &Relay{Options: o, follows: map[media.LiveID]*follow{}, fetches: map[key]*fetch{}}
 	r.stopping, r.stop = context.WithCancel(context.Background())
@@ -78,7 +81,8 @@ func New(o Options) *Relay {
 	return r
 }
 
-// Following lists the lives that this node takes from others, with the node that each comes from ("" while it is looked for).
+// Following returns the streams that this node relays from other nodes, each with its upstream
+// node, or "" while it has none.
 func (r *Relay) Following() map[media.LiveID]string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -91,8 +95,8 @@ func (r *Relay) Following() map[media.LiveID]string {
 	return all
 }
 
-// Stream finds the stream of a live, whoever feeds it, and keeps one going that is followed. One that this node fed, and
-// another feeds by now, is followed from then on.
+// Stream returns a stream from the hub, whether local or relayed, and keeps a relayed one from
+// going idle. If a local stream has moved to another node, it is followed from then on.
 func (r *Relay) Stream(id media.LiveID) (*live.Stream, bool) {
 	s, ok := r.Hub.Stream(id)
 	if ok {
@@ -101,7 +105,7 @@ func (r *Relay) Stream(id media.LiveID) (*live.Stream, bool) {
 	return s, ok
 }
 
-// touch says that somebody asks for a live.
+// touch records a request for a stream.
 func (r *Relay) touch(id media.LiveID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -110,7 +114,8 @@ func (r *Relay) touch(id media.LiveID) {
 	}
 }
 
-// find finds or makes what follows a live. The caller has the lock.
+// find returns the follow for a stream, starting one if necessary, and resets its idle time. The
+// caller must hold r.mu.
 func (r *Relay) find(id media.LiveID) *follow {
 	f := r.follows[id]
 	if f == nil {
@@ -122,8 +127,9 @@ func (r *Relay) find(id media.LiveID) *follow {
 	return f
 }
 
-// Follow gives the stream of a live that another node feeds, and begins to follow it if need be. It waits up to three seconds
-// for the first part. ErrNowhere if nobody feeds it, or if nothing has come by then.
+// Follow returns a stream that another node ingests, and starts relaying it if necessary. It waits
+// up to three seconds for the first part. It returns ErrNowhere if the stream has no source or
+// nothing arrives in time.
 func (r *Relay) Follow(ctx context.Context, id media.LiveID) (*live.Stream, error) {
 	if s, ok := r.Stream(id); ok && s.Window(media.Main) != nil {
 		return s, nil
@@ -157,8 +163,8 @@ func (r *Relay) begin(id media.LiveID) (*follow, error) {
 	return r.find(id), nil
 }
 
-// Hold follows a live until Release, whoever asks for it and however long its source is away, and fetches what is absent: a
-// shadow has all that its owner has.
+// Hold follows a stream until Release, even without requests or a source, and fetches its missing
+// media. A standby (shadow) node uses it to keep everything that the ingest node has.
 func (r *Relay) Hold(id media.LiveID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -176,7 +182,8 @@ func (r *Relay) Release(id media.LiveID) {
 	}
 }
 
-// Follows says whether a live's stream is fed from here, or is to be: it is not to be taken out of the hub.
+// Follows reports whether the relay supplies a stream's media or holds the stream. If so, the
+// stream must not be removed from the hub.
 func (r *Relay) Follows(id media.LiveID) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -184,7 +191,7 @@ func (r *Relay) Follows(id media.LiveID) bool {
 	return f != nil && (f.held || f.fed)
 }
 
-// Close ends everything that follows, fetches and serves.
+// Close stops all following, fetching and serving, and waits for the goroutines to exit.
 func (r *Relay) Close() {
 	r.mu.Lock()
 	r.closed = true
@@ -193,7 +200,8 @@ func (r *Relay) Close() {
 	r.all.Wait()
 }
 
-// sources are the nodes to take a live from, best first; mine says that this node feeds it itself.
+// sources returns the nodes to relay a stream from, best first. mine is true if this node is the
+// ingest node.
 func (r *Relay) sources(id media.LiveID) (nodes []string, mine bool) {
 	best, ok := r.Source(id)
 	if ok && best == r.Self {

@@ -7,16 +7,18 @@ import (
 	"shoal/internal/network/rendezvous"
 )
 
-// Node is one that a live can be taken from.
+// Node is a node that a stream can be relayed from.
 type Node struct {
 	ID   string
-	Site string // the local network that it is on; "" if that is not known
+	Site string // its local network; "" if unknown
 }
 
-// Route says from which nodes this one, self, takes a live that owner feeds, the best first: the owner, unless that is on
-// another site and other nodes share this one's. Then one node of the site takes the live from the owner, and the others
-// from that one, so that one copy enters the site. living are the nodes that are in reach and carry media, in any order. All
-// nodes of a site that see the same nodes choose the same one, another for each live.
+// Route returns the nodes that self should relay a stream from, best first. That is normally just
+// owner, the ingest node. If owner is at another site, one node of self's site relays from owner
+// and the rest relay from that node, so that only one copy enters the site.
+//
+// living lists the reachable nodes that carry media, in any order. Nodes of a site that see the
+// same list choose the same entry node, which varies from stream to stream.
 func Route(live media.LiveID, self, owner string, living []Node) []string {
 	site := func(id string) string {
 		if i := slices.IndexFunc(living, func(n Node) bool { return n.ID == id }); i >= 0 {

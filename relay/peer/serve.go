@@ -15,16 +15,18 @@ import (
 )
 
 const (
-	// beat is how often a source says that it is alive.
+	// beat is the interval between a source's heartbeats.
 	beat = 250 * time.Millisecond
-	// relayed is how long a follower waits for a live that this node must take from another first.
+	// relayed is how long a follower is kept waiting for a stream that this node must first get
+	// from another.
 	relayed = 1500 * time.Millisecond
-	// stuck is how long a write may take: the other side takes nothing any more.
+	// stuck is the write timeout, after which the follower is assumed to have stopped reading.
 	stuck = 10 * time.Second
 )
 
-// Serve answers a node that asks for a live, or for parts of it. It is to be registered with the network under Service, and
-// closes the connection. It returns when the follower or the relay goes.
+// Serve answers another node's request for a stream or for parts of one, and closes the connection.
+// It must be registered with the network under Service. It returns when the request is complete,
+// the follower disconnects or the relay closes.
 func (r *Relay) Serve(node string, c net.Conn) {
 	defer func() { _ = c.Close() }()
 	r.mu.Lock()
@@ -64,7 +66,8 @@ func (r *Relay) Serve(node string, c net.Conn) {
 	_ = w.Flush()
 }
 
-// serve gives a live; false if it is not here, or not for this follower.
+// serve sends a stream to a follower. It returns false if the stream is unavailable or would form a
+// relay loop.
 func (r *Relay) serve(node string, c net.Conn, br *bufio.Reader, w *writer, q *question) bool {
 	s, ok := r.ensure(c, w, q)
 	if !ok {
@@ -109,7 +112,8 @@ func (r *Relay) serve(node string, c net.Conn, br *bufio.Reader, w *writer, q *q
 	return true
 }
 
-// ensure has a live come here that a follower asks for, if it is not.
+// ensure returns the requested stream. If this node lacks it, ensure starts following it and waits,
+// sending heartbeats to the follower.
 func (r *Relay) ensure(c net.Conn, w *writer, q *question) (*live.Stream, bool) {
 	if len(q.path) == 0 || slices.Contains(q.path, r.Self) {
 		return nil, false
@@ -128,7 +132,7 @@ func (r *Relay) ensure(c net.Conn, w *writer, q *question) (*live.Stream, bool) 
 	f := r.find(q.live)
 	if slices.Contains(q.path, f.source) {
 		r.mu.Unlock()
-		return nil, false // it waits for us, and we would wait for it
+		return nil, false // the two nodes would wait for each other
 	}
 	f.waiting = append(f.waiting, q.path...)
 	r.mu.Unlock()
@@ -161,7 +165,8 @@ func (r *Relay) ensure(c net.Conn, w *writer, q *question) (*live.Stream, bool) 
 	}
 }
 
-// offer says over which nodes a live would come from here, and that it is taken from here; false if it would go in a circle.
+// offer registers node as a follower and returns the hop list to send to it. It returns false if
+// that would form a loop.
 func (r *Relay) offer(node string, q *question) (f *follow, hops []string, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -182,10 +187,11 @@ func (r *Relay) offer(node string, q *question) (f *follow, hops []string, ok bo
 	return f, hops, true
 }
 
-// hops are the nodes over which a live comes to somebody who takes it from here. The caller has the lock.
+// hops returns the nodes that a stream passes through on its way to a follower, starting with this
+// one. The caller must hold r.mu.
 func (r *Relay) hops(f *follow) []string { return append([]string{r.Self}, f.hops...) }
 
-// server sends a live to a follower.
+// server sends a stream to one follower.
 type server struct {
 	relay  *Relay
 	follow *follow
@@ -195,11 +201,11 @@ type server struct {
 	stream *live.Stream
 	reader *live.Reader
 	flow   *flow
-	hops   []string      // that the follower knows
-	gone   chan struct{} // closed when the follower is
+	hops   []string      // as last sent to the follower
+	gone   chan struct{} // closed when the follower disconnects
 }
 
-// hear takes what the follower says: how much has come. It ends with the connection.
+// hear reads the follower's acknowledgements until the connection ends.
 func (v *server) hear(br *bufio.Reader) {
 	defer close(v.gone)
 	for {
@@ -221,7 +227,8 @@ func (v *server) route(hops []string) error {
 	return v.w.frame(routeFrame, func(b []byte) []byte { return appendTexts(b, hops) }, nil)
 }
 
-// pump sends what happens until the follower, the stream or the relay goes.
+// pump sends stream events until the follower disconnects, the stream is dropped or the relay
+// closes.
 func (v *server) pump() {
 	tick := time.NewTicker(beat)
 	defer tick.Stop()
@@ -244,7 +251,7 @@ func (v *server) pump() {
 	}
 }
 
-// drain sends what waits, as far as the link takes it.
+// drain sends queued events for as long as flow control allows.
 func (v *server) drain() error {
 	for v.flow.open(time.Now()) {
 		e, ok, err := v.reader.Next()
@@ -266,7 +273,8 @@ func (v *server) drain() error {
 	return v.w.Flush()
 }
 
-// goesOn says that the source is alive, and over which nodes the live comes by now; false if the live does not go on here.
+// goesOn sends a heartbeat, or the hop list if it has changed. It returns false if the stream has
+// left the hub, a loop has formed or the write fails.
 func (v *server) goesOn() bool {
 	if v.follow == nil { // an alternate, whose reader fails when it is dropped
 		_ = v.conn.SetWriteDeadline(time.Now().Add(stuck))
@@ -284,7 +292,7 @@ func (v *server) goesOn() bool {
 	}
 	_ = v.conn.SetWriteDeadline(time.Now().Add(stuck))
 	if !slices.Equal(hops, v.hops) {
-		_ = v.route(hops) // the writer keeps its error
+		_ = v.route(hops) // Flush reports any error
 	} else {
 		_ = v.beat()
 	}
@@ -312,14 +320,14 @@ func (v *server) send(e *live.Event) error {
 	return mark(interruptFrame, e.Epoch)
 }
 
-// give sends parts that are asked for; false if they are not here.
+// give sends the requested parts. It returns false if one is unavailable.
 func (r *Relay) give(c net.Conn, w *writer, a *asked) bool {
 	s, ok := r.Hub.Stream(a.live)
 	if !ok || a.hops >= mostHops {
 		return false
 	}
 	if missing := absent(s, a); len(missing) > 0 {
-		// It is a relay that has the index only, for now.
+		// This node is itself a relay, and so far has only the index.
 		more := *a
 		more.parts, more.hops = missing, a.hops+1
 		r.load(r.stopping, &more)
@@ -351,7 +359,7 @@ func (r *Relay) give(c net.Conn, w *writer, a *asked) bool {
 	return true
 }
 
-// find finds the segment whose parts are asked for; nil if it is not here.
+// find returns the segment that a request refers to, or nil if it is not in the window.
 func find(s *live.Stream, a *asked) *media.Segment {
 	w := s.Window(a.rendition)
 	if w == nil {
@@ -363,7 +371,7 @@ func find(s *live.Stream, a *asked) *media.Segment {
 	return nil
 }
 
-// absent are the parts of those asked for that are known here, but not their bytes.
+// absent returns the requested parts that the window lists but has no bytes for.
 func absent(s *live.Stream, a *asked) (parts []uint32) {
 	g := find(s, a)
 	if g == nil {

@@ -16,11 +16,11 @@ import (
 )
 
 const (
-	// opening is how long a source may take until it can be asked.
+	// opening is the timeout for connecting to a source, and again for sending the request.
 	opening = time.Second
-	// silence is how long a source may say nothing: three beats and a bit. Bytes that trickle in are not silence.
+	// silence is the read timeout, a little over three heartbeats. Any byte received resets it.
 	silence = 900 * time.Millisecond
-	// ackEvery is how often a source is told how much has come.
+	// ackEvery is the interval between acknowledgements.
 	ackEvery = 50 * time.Millisecond
 )
 
@@ -29,7 +29,7 @@ type line struct {
 	net.Conn
 	r     *bufio.Reader
 	w     *writer
-	taken uint64 // bytes of frames so far
+	taken uint64 // total frame bytes received
 	acked time.Time
 }
 
@@ -39,7 +39,7 @@ func (l *line) next() (kind byte, body []byte, err error) {
 	return kind, body, err
 }
 
-// Read gives up when nothing comes.
+// Read reads from the connection, and fails if nothing arrives within the silence timeout.
 func (l *line) Read(p []byte) (int, error) {
 	if err := l.SetReadDeadline(time.Now().Add(silence)); err != nil {
 		return 0, err
@@ -47,7 +47,7 @@ func (l *line) Read(p []byte) (int, error) {
 	return l.Conn.Read(p)
 }
 
-// dial asks a node.
+// dial connects to a node and sends a request frame.
 func (r *Relay) dial(ctx context.Context, node string, kind byte, question func([]byte) []byte) (*line, error) {
 	open, cancel := context.WithTimeout(ctx, opening)
 	defer cancel()
@@ -58,7 +58,7 @@ func (r *Relay) dial(ctx context.Context, node string, kind byte, question func(
 	l := &line{Conn: c, w: newWriter(c)}
 	l.r = bufio.NewReaderSize(l, 32<<10)
 	_ = c.SetWriteDeadline(time.Now().Add(opening))
-	_ = l.w.frame(kind, question, nil) // the writer keeps its error
+	_ = l.w.frame(kind, question, nil) // Flush reports any error
 	if err := l.w.Flush(); err != nil {
 		_ = c.Close()
 		return nil, fmt.Errorf("send request to node %s: %w", node, err)
@@ -66,7 +66,8 @@ func (r *Relay) dial(ctx context.Context, node string, kind byte, question func(
 	return l, nil
 }
 
-// route waits for the answer, which may take a while: the node may have to ask another.
+// route waits for the source's hop list, which means that it accepted the request. That can take a
+// while, because the source may have to get the stream from another node.
 func (l *line) route(self string) ([]string, error) {
 	for {
 		kind, body, err := l.next()
@@ -86,7 +87,7 @@ func (l *line) route(self string) ([]string, error) {
 	}
 }
 
-// offered says whether a node has the live.
+// offered reports whether a node can supply the stream.
 func (f *follow) offered(ctx context.Context, node string) bool {
 	q := question{live: f.id, path: []string{f.relay.Self}}
 	l, err := f.relay.dial(ctx, node, liveFrame, q.append)
@@ -98,8 +99,8 @@ func (f *follow) offered(ctx context.Context, node string) bool {
 	return err == nil
 }
 
-// take follows a source until it or the connection ends, nobody asks any more, or another one is better. It tells whether
-// anything came.
+// take relays the stream from source until the connection ends, the stream goes idle or a better
+// source appears. It reports whether anything was received.
 func (f *follow) take(source string) (came bool, err error) {
 	path, err := f.path(source)
 	if err != nil {
@@ -135,7 +136,7 @@ func (f *follow) take(source string) (came bool, err error) {
 	return came, err
 }
 
-// listen brings what a source says into the stream.
+// listen reads the source's frames and applies them to the stream.
 func (f *follow) listen(l *line, source string, from *cursor, alternates *alternateFollower) (came bool, err error) {
 	feed := feeder{follow: f}
 	if from != nil {
@@ -184,12 +185,12 @@ func (l *line) acknowledge() error {
 	return l.w.Flush()
 }
 
-// feeder puts frames into a follow's stream.
+// feeder applies frames to a follow's stream.
 type feeder struct {
 	*follow
-	epoch  media.Epoch // of what comes now
-	known  bool        // an init or a snapshot has come, or the source goes on where the stream stands
-	groups []byte      // of the next snapshot
+	epoch  media.Epoch // epoch of the incoming chunks
+	known  bool        // epoch is set, by an init, a snapshot or the resume position
+	groups []byte      // encoded groups of the next snapshot
 }
 
 func (f *feeder) snapshot(body []byte) (*live.Snapshot, error) {
@@ -219,7 +220,7 @@ func (f *feeder) event(s *live.Stream, kind byte, body []byte) error {
 		}
 		f.epoch, f.known = i.Epoch, true
 		if at, ok := s.Cursor(); ok && at.Epoch == i.Epoch && i.Index <= at.Init {
-			return nil // it is here already: the source was behind
+			return nil // duplicate from a source that is behind
 		}
 		return s.Begin(i)
 	case chunkFrame:
@@ -229,7 +230,7 @@ func (f *feeder) event(s *live.Stream, kind byte, body []byte) error {
 		if err != nil {
 			return err
 		}
-		// A source that is behind has not said all that came before it.
+		// Ignore the end of an older epoch, sent by a source that is behind.
 		if at, ok := s.Cursor(); ok && e.Compare(at.Epoch) < 0 {
 			return nil
 		}
@@ -254,7 +255,7 @@ func (f *feeder) chunk(s *live.Stream, body []byte) error {
 	}
 	f.relay.metrics.received.Add(float64(len(c.Data)))
 	if ok && at.Epoch == c.Epoch && c.Seq < at.Chunk {
-		return nil // it is here already: the source was behind
+		return nil // duplicate from a source that is behind
 	}
 	return s.Append(c)
 }

@@ -13,51 +13,54 @@ import (
 	"shoal/internal/media"
 )
 
-// Service is the name under which nodes ask each other for lives.
+// Service is the name of the cluster service through which nodes request streams.
 const Service = "peer"
 
-// version begins a question: what follows it may change with it.
+// version is the first byte of a stream or parts request, and determines the format of the rest.
 const version = 1
 
-// The frames: the length of the rest (4 bytes, big endian), what it is (a byte), the rest. Numbers are varints.
+// Frame kinds. A frame is a 4-byte big-endian length of the remainder, a kind byte and a body.
+// Numbers in the body are varints.
 const (
-	liveFrame      byte = 'Q' // question: which live
-	partsFrame     byte = 'F' // which parts of a segment
-	alternateFrame byte = 'V' // which alternate rendition of a live
-	noneFrame      byte = 'N' // what was asked for is not here, or not for this follower
-	routeFrame     byte = 'R' // over which nodes the live comes; also when that changes
+	liveFrame      byte = 'Q' // request for a stream
+	partsFrame     byte = 'F' // request for parts of a segment
+	alternateFrame byte = 'V' // request for an alternate rendition
+	noneFrame      byte = 'N' // not available, or not to this follower
+	routeFrame     byte = 'R' // hop list; sent again when it changes
 	seedFrame      byte = 'S' // a live.Snapshot
 	initFrame      byte = 'B' // a media.Init
-	chunkFrame     byte = 'C' // a media.Chunk, with its bytes or without
-	interruptFrame byte = 'I' // an epoch
-	endFrame       byte = 'E' // likewise
-	partFrame      byte = 'P' // number of a part, and of the chunks that follow
-	beatFrame      byte = 'L' // the source is alive; before a snapshot, its groups
-	ackFrame       byte = 'A' // how many bytes have come in all
+	chunkFrame     byte = 'C' // a media.Chunk, with or without its bytes
+	interruptFrame byte = 'I' // the epoch that was interrupted
+	endFrame       byte = 'E' // the epoch that ended
+	partFrame      byte = 'P' // a part's number, and how many chunks follow
+	beatFrame      byte = 'L' // heartbeat; before a snapshot, carries its groups
+	ackFrame       byte = 'A' // total bytes received
 )
 
 const (
-	// largest bounds a frame with a chunk: a keyframe of 100 Mbit/s has some 2 MB. The index of ten minutes has some 200 KB.
+	// largest limits chunk and snapshot frames. A keyframe at 100 Mbit/s is about 2 MB, and the
+	// index of ten minutes about 200 KB.
 	largest = 8 << 20
-	// largestOther bounds the frames that carry no media, but for snapshots.
+	// largestOther limits all other frames.
 	largestOther = 1 << 20
 	mostHops     = 16
 	headSize     = 5
 )
 
-// errFrame says that a peer sends what no peer of this version does.
+// errFrame means that a peer violated the protocol.
 var errFrame = errors.New("relay protocol error")
 
-// writer writes frames. It keeps its first error.
+// writer writes frames. After an error, all later writes and Flush return it.
 type writer struct {
 	*bufio.Writer
 	buf  []byte
-	sent uint64 // bytes of frames so far
+	sent uint64 // total frame bytes written
 }
 
 func newWriter(w io.Writer) *writer { return &writer{Writer: bufio.NewWriterSize(w, 32<<10)} }
 
-// frame writes a frame: what add appends, then data, which is not copied where it is large.
+// frame writes a frame whose body is the bytes that add appends, followed by data. Large data is
+// not copied.
 func (w *writer) frame(kind byte, add func([]byte) []byte, data []byte) error {
 	w.buf = append(w.buf[:0], 0, 0, 0, 0, kind)
 	if add != nil {
@@ -69,17 +72,16 @@ func (w *writer) frame(kind byte, add func([]byte) []byte, data []byte) error {
 	}
 	binary.BigEndian.PutUint32(w.buf, uint32(n))
 	w.sent += uint64(len(w.buf) + len(data))
-	_, _ = w.Write(w.buf) // the writer keeps its error
+	_, _ = w.Write(w.buf) // the next Write reports any error
 	_, err := w.Write(data)
 	return err
 }
 
-// chunk writes a chunk.
 func (w *writer) chunk(c *media.Chunk) error {
 	return w.frame(chunkFrame, func(b []byte) []byte { return appendChunk(b, c) }, c.Data)
 }
 
-// readFrame reads a frame. The body is the caller's.
+// readFrame reads a frame. The caller owns the returned body.
 func readFrame(r *bufio.Reader) (kind byte, body []byte, err error) {
 	var head [headSize]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
@@ -99,24 +101,25 @@ func readFrame(r *bufio.Reader) (kind byte, body []byte, err error) {
 	return kind, body, err
 }
 
-// question asks for a live.
+// question is a request for a stream.
 type question struct {
 	live media.LiveID
-	path []string // nodes that wait for it, the asking one first
-	from *cursor  // where the asking node stands; nil if nowhere
+	path []string // nodes waiting for the stream, the requester first
+	from *cursor  // the requester's position; nil if it has none
 }
 
-// asked asks for parts of a segment.
+// asked is a request for parts of a segment.
 type asked struct {
 	live      media.LiveID
 	rendition media.RenditionID
 	epoch     media.Epoch
 	segment   uint64
 	parts     []uint32
-	hops      uint64 // nodes that passed the question on
+	hops      uint64 // how many nodes have forwarded the request
 }
 
-// mostParts bounds what is asked for at once: a segment has a dozen, or some hundred if its encoder flickers.
+// mostParts limits the parts in one request. A segment usually has a dozen, but can have about a
+// hundred if the encoder is erratic.
 const mostParts = 256
 
 func (q *question) append(b []byte) []byte {
@@ -167,7 +170,7 @@ func readAsked(b []byte) (*asked, error) {
 	return a, r.end("parts request")
 }
 
-// reader takes a frame's body apart. Once it is bad, all it gives is zero.
+// reader decodes a frame body. After the first error, it returns only zero values.
 type reader struct {
 	b   []byte
 	bad bool
@@ -175,7 +178,7 @@ type reader struct {
 
 func (r *reader) fail() { r.b, r.bad = nil, true }
 
-// end says whether all was there, and nothing more.
+// end returns an error unless the body was valid and has been read completely.
 func (r *reader) end(what string) error {
 	if r.bad || len(r.b) > 0 {
 		return fmt.Errorf("%w: malformed %s", errFrame, what)
@@ -221,14 +224,14 @@ func (r *reader) signed() int64 {
 	return v
 }
 
-// count is a number of things of which each takes a byte at least.
+// count reads the length of a list whose elements take at least one byte each.
 func (r *reader) count(limit int) int { return int(r.number(uint64(min(limit, len(r.b))))) }
 
 func (r *reader) duration(limit time.Duration) time.Duration {
 	return time.Duration(r.number(uint64(limit)))
 }
 
-// bytes are a copy: what is read out of a frame must not keep all of it.
+// bytes reads a length-prefixed field. It returns a copy, so that the frame can be freed.
 func (r *reader) bytes(limit int) []byte {
 	n := int(r.number(uint64(limit)))
 	if n > len(r.b) {
@@ -267,7 +270,7 @@ func (r *reader) rendition() media.RenditionID {
 	return media.RenditionID(text)
 }
 
-// epoch reads one of which names can be made.
+// epoch reads an epoch, and checks that it can be used in segment names.
 func (r *reader) epoch() media.Epoch {
 	e := media.Epoch{N: r.number(math.MaxInt64), P: uint32(r.number(math.MaxUint32)), Node: r.text(64)}
 	n, ok := m3u8.ParseName(m3u8.Name{Sort: m3u8.SegmentFile, Rendition: media.Main, Epoch: e}.String())

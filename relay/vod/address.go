@@ -10,7 +10,7 @@ import (
 	"shoal/relay/hls"
 )
 
-// DownloadPrefix is what the addresses of downloads begin with; the name of a file follows. PeerTube's clients know it.
+// DownloadPrefix is the path of downloads, the same as on PeerTube. A file name follows it.
 const DownloadPrefix = "/download/streaming-playlists/hls/videos/"
 
 const (
@@ -20,38 +20,40 @@ const (
 	pastFile    = "dvr.m3u8"
 	pastPrefix  = "dvr-"
 	masterWord  = "master"
-	// steeringWord ends the names of steering manifests; relay/hls has those of lives.
+	// steeringWord ends the names of steering manifests. relay/hls serves those of live streams.
 	steeringWord = "steering.json"
 )
 
-// MasterFile is the name of a replay's multivariant playlist.
+// MasterFile returns the name of a replay's multivariant playlist.
 func MasterFile(uuid string) string { return uuid + "-" + masterWord + playlistEnd }
 
-// MovieFile is the name of a replay as one file. The height is that of its video in pixels, 0 for its audio alone.
+// MovieFile returns the name of a replay's single MP4 file. height is the video height in pixels,
+// or 0 for audio only.
 func MovieFile(uuid string, height int) string { return uuid + "-" + decimal(int64(height)) + fileEnd }
 
-// PastFile is the name of the multivariant playlist of a live's recorded past.
+// PastFile is the name of a live stream's multivariant playlist for rewind (DVR).
 const PastFile = pastFile
 
-// steeringFile is the name of a replay's steering manifest.
+// steeringFile returns the name of a replay's steering manifest.
 func steeringFile(uuid string) string { return uuid + "-" + steeringWord }
 
-// pastSteeringFile is the name of that of a live's recorded past.
+// pastSteeringFile is the name of the steering manifest for rewind.
 const pastSteeringFile = pastPrefix + steeringWord
 
-// HashFile is the name of a replay's list of hashes; relay/hls has those of lives.
+// HashFile returns the name of a replay's hash list. relay/hls serves those of live streams.
 func HashFile(uuid string) string { return uuid + "-" + hls.HashFile }
 
-// playlistFile is the name of a replay's media playlist.
+// playlistFile returns the name of a replay's media playlist.
 func playlistFile(uuid string, r media.RenditionID) string {
 	return uuid + "-" + string(r) + playlistEnd
 }
 
-// pastPlaylist is the name of the playlist of a rendition's recorded past.
+// pastPlaylist returns the name of a rendition's rewind playlist.
 func pastPlaylist(r media.RenditionID) string { return pastPrefix + string(r) + playlistEnd }
 
-// runFile is the name of a recorded file: the run's, without the word "init", between the video and what players of
-// fragmented files know. It is unique over all videos, which PeerTube asks for.
+// runFile returns the public name of a recorded file: the video's UUID, the run's name without
+// "init", and the suffix that players expect of fragmented MP4. PeerTube requires such names to be
+// unique across videos.
 func runFile(uuid string, run *recording.Run) string {
 	at := strings.LastIndexByte(run.Name, '-') + 1
 	return uuid + "-" + run.Name[:at] + strings.TrimPrefix(run.Name[at:], initWord) + fileEnd
@@ -59,18 +61,19 @@ func runFile(uuid string, run *recording.Run) string {
 
 const initWord = "init"
 
-// address is what a request asks for, understood, but not looked up.
+// address is a parsed request path whose resource has not been looked up yet.
 type address struct {
 	kind      kind
 	uuid      string
 	rendition media.RenditionID
-	name      m3u8.Name // of segments and inits
-	run       string    // of recorded files
-	height    int       // of movies
-	download  bool      // to be kept, not played
+	name      m3u8.Name // for segments and init segments
+	run       string    // for recorded files
+	height    int       // for single MP4 files
+	download  bool      // the path is under DownloadPrefix
 }
 
-// parse reads a path; false if nothing has it. An address has one spelling, so that caches hold a file once.
+// parse parses a path, and returns false if it names nothing. Only one spelling of each path is
+// accepted, so that caches store each file once.
 func parse(path string) (a address, ok bool) {
 	if file, ok := strings.CutPrefix(path, DownloadPrefix); ok {
 		if len(file) < uuidLength || !a.video(file[:uuidLength]) {
@@ -120,14 +123,14 @@ func parse(path string) (a address, ok bool) {
 
 const uuidLength = 36
 
-// video takes a UUID in its canonical form.
+// video sets a.uuid, and reports whether s is a UUID in canonical form.
 func (a *address) video(s string) bool {
 	id, err := media.ParseLiveID(s)
 	a.uuid = string(id)
 	return err == nil && a.uuid == s
 }
 
-// own takes what stands behind the UUID in the name of a video's own file.
+// own parses the rest of a file name that starts with the video's UUID.
 func (a *address) own(s string) bool {
 	s, ok := strings.CutPrefix(s, "-")
 	if !ok {
@@ -167,7 +170,7 @@ func (a *address) own(s string) bool {
 	return true
 }
 
-// playlist takes a rendition and the end of a playlist's name.
+// playlist parses a name of the form RENDITION.m3u8.
 func (a *address) playlist(s string) bool {
 	s, ok := strings.CutSuffix(s, playlistEnd)
 	a.rendition = media.RenditionID(s)

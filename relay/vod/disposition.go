@@ -6,11 +6,12 @@ import (
 	"unicode/utf8"
 )
 
-// maxName bounds a file's name in bytes; file systems take 255, and browsers add a number.
+// maxName limits a file name, in bytes. File systems allow 255, and browsers may add a number.
 const maxName = 200
 
-// attachment is a Content-Disposition field for a file that is to be kept under a name made of a video's (RFC 6266). The
-// name stands there twice: in ASCII for who knows no more, and whole (RFC 8187).
+// attachment returns a Content-Disposition value for a download named after the video, with the
+// suffix end (RFC 6266). A non-ASCII name is given twice: in ASCII for old clients, and in full
+// (RFC 8187).
 func attachment(video, end string) string {
 	name := fileName(video) + end
 	plain := ascii(name)
@@ -21,8 +22,8 @@ func attachment(video, end string) string {
 	return field
 }
 
-// fileName makes a file's name of a text by people: no path, nothing that a file system refuses (Windows' rules are the
-// strictest), nothing that changes what the end looks like.
+// fileName turns a user's text into a safe file name. It removes path separators, characters that
+// Windows (the strictest system) rejects, and characters that could disguise the extension.
 func fileName(s string) string {
 	s = strings.Map(func(r rune) rune {
 		switch {
@@ -31,7 +32,7 @@ func fileName(s string) string {
 		case unicode.IsSpace(r):
 			return ' '
 		case !unicode.IsPrint(r):
-			return -1 // also what turns the direction of writing
+			return -1 // includes bidirectional controls
 		case strings.ContainsRune(`/\:*?"<>|`, r):
 			return '-'
 		}
@@ -48,7 +49,8 @@ func fileName(s string) string {
 	return s
 }
 
-// ascii puts an underscore in place of what is not ASCII, and of "%", which some read as an escape (RFC 6266, appendix D).
+// ascii replaces non-ASCII characters with underscores. It also replaces "%", which some clients
+// read as an escape (RFC 6266, appendix D).
 func ascii(s string) string {
 	return strings.Map(func(r rune) rune {
 		if r >= 0x7f || r == '%' {
@@ -58,7 +60,7 @@ func ascii(s string) string {
 	}, s)
 }
 
-// extended escapes all but the attr-char of RFC 8187, section 3.2.1.
+// extended percent-encodes everything except the attr-char of RFC 8187, section 3.2.1.
 func extended(s string) string {
 	const hex = "0123456789ABCDEF"
 	var b strings.Builder

@@ -17,19 +17,20 @@ import (
 	"shoal/relay"
 )
 
-// What caches are told of media.
+// Cache-Control values for media.
 const (
-	// forever is for bytes whose name will never mean anything else.
+	// forever is for files whose content never changes.
 	forever = "public, max-age=31536000, immutable"
-	// privateWhile is for the same where a token asked: for who seeks back. The token does not last much longer.
+	// privateWhile is for such files when requested with a token. It lets the viewer seek back, and
+	// the token does not last much longer.
 	privateWhile = "private, max-age=3600, immutable"
-	// again is for what may be longer or shorter next time, which its entity tag tells.
+	// again is for files that may grow or shrink, which caches revalidate by ETag.
 	again = "no-cache"
-	// privateAgain is for the same where a token asked.
+	// privateAgain is for such files when requested with a token.
 	privateAgain = "private, no-cache"
 )
 
-// file answers with a recorded file of a video, or a range of it.
+// file responds with one of a video's recorded files, or a range of it.
 func (s *Server) file(v *visit, a *address) error {
 	_, recs, err := s.video(v, a)
 	if err != nil {
@@ -43,16 +44,17 @@ func (s *Server) file(v *visit, a *address) error {
 	return noAddress
 }
 
-// source is a recording from which segments may be had.
+// source is a recording that segments may be served from.
 type source struct {
 	session string
-	since   time.Time // older ones may not be had; zero for no bound
+	since   time.Time // older segments are not served; zero for no limit
 }
 
-// grown is how much older than the past that is listed a segment may be: players fetch some time after they have read.
+// grown is how far beyond the rewind window segments are still served, because players fetch them
+// some time after reading the playlist.
 const grown = 2 * time.Minute
 
-// segment answers with a segment or an init under the name that it had in memory.
+// segment responds with a segment or init segment, requested by the name that it had in memory.
 func (s *Server) segment(v *visit, a *address) error {
 	sources := make([]source, 0, 4)
 	_, first := relay.FirstSegment(s.gate, media.LiveID(a.uuid))
@@ -68,7 +70,7 @@ func (s *Server) segment(v *visit, a *address) error {
 			sources = append(sources, source{session: session})
 		}
 	}
-	var lacking []string // sessions of which there is more elsewhere
+	var lacking []string // sessions that another node may have more of
 	missing := noSegment
 	for _, from := range sources {
 		rec, err := s.open(from.session)
@@ -101,7 +103,8 @@ func (s *Server) segment(v *visit, a *address) error {
 		}
 	}
 	if len(sources) == 0 && !withheld {
-		if l, ok := s.library.Live(a.uuid); ok && l.Back > 0 { // nobody watches it here
+		// the stream is not in this node's memory
+		if l, ok := s.library.Live(a.uuid); ok && l.Back > 0 {
 			lacking = append(lacking, l.Session)
 		}
 	}
@@ -111,15 +114,16 @@ func (s *Server) segment(v *visit, a *address) error {
 	return missing
 }
 
-// run answers with a run of bytes of a recorded file, under a name of its own, or with all of it (size below 0). What is
-// there is never changed, so that session, name and size tell the bytes.
+// run responds with size bytes of a recorded file at offset from, as the resource called name. If
+// size is negative, it sends the whole file. Recorded bytes never change, so the session, name and
+// size form the ETag.
 func (v *visit) run(rec *recorded, run recording.Run, name string, from, size int64) error {
 	if rec.Far() {
 		return v.far(rec, run, name, from, size)
 	}
 	f, err := rec.File(run)
 	if errors.Is(err, fs.ErrNotExist) {
-		return noSegment // it was trimmed just now
+		return noSegment // just trimmed
 	}
 	if err != nil {
 		return fmt.Errorf("open run %s of session %s: %w", run.Name, rec.session, err)
@@ -159,7 +163,8 @@ func (v *visit) merged(rec *recorded, m recording.Merged, name string) error {
 	return nil
 }
 
-// far is run for a recording whose media is elsewhere: its index says how long the file is.
+// far is like run, for a recording whose media is stored remotely. The file's size comes from the
+// index.
 func (v *visit) far(rec *recorded, run recording.Run, name string, from, size int64) error {
 	if size < 0 {
 		extent, err := rec.ExtentOf(run)
@@ -173,7 +178,8 @@ func (v *visit) far(rec *recorded, run recording.Run, name string, from, size in
 		return fmt.Errorf("open run %s of session %s: %w", run.Name, rec.session, err)
 	}
 	defer f.Close()
-	// Its first byte comes with a block that is wanted anyway: once the answer has begun, nothing can be said any more.
+	// Read one byte first, because an error cannot be reported once the response has started. That
+	// loads a block which is needed anyway.
 	if _, err := f.ReadAt(make([]byte, 1), from); err != nil {
 		return errors.Join(notNow, fmt.Errorf("read run %s of session %s: %w", run.Name, rec.session, err))
 	}
@@ -190,10 +196,10 @@ func content(f *os.File, from, size int64) (io.ReadSeeker, error) {
 	return httpd.NewFileRange(f, from, size)
 }
 
-// information is what the header of an answer says of its content.
+// information holds the response headers that describe some content.
 type information struct {
 	kind           string // Content-Type
-	cache, private string // Cache-Control: of what is public, and where a token asked
+	cache, private string // Cache-Control, without and with a token
 	tag            string // ETag, without its quotes
 	modified       time.Time
 }
@@ -232,7 +238,7 @@ func (s *Server) complete(v *visit, a *address) (Video, []*recorded, error) {
 	return video, nil, notNow
 }
 
-// movie answers with a whole replay as one file, made while it is sent.
+// movie responds with a whole replay as one MP4 file, which is generated while it is sent.
 func (s *Server) movie(v *visit, a *address) error {
 	video, recs, err := s.complete(v, a)
 	if err != nil {
@@ -278,7 +284,8 @@ func (s *Server) truncated(session string) bool {
 	return ok && t.Truncated(session)
 }
 
-// renditionOf finds the rendition that has video of a height; with height 0, one that is audio alone.
+// renditionOf returns the rendition with video of the given height, or an audio-only one if height
+// is 0.
 func renditionOf(recs []*recorded, height int) (media.RenditionID, bool) {
 	all := renditions(recs)
 	if height == 0 && slices.Contains(all, media.AudioOnly) {
@@ -304,7 +311,7 @@ func renditionOf(recs []*recorded, height int) (media.RenditionID, bool) {
 	return "", false
 }
 
-// reading remembers why a content could not be read to its end: http.ServeContent keeps it to itself.
+// reading records a read error, which http.ServeContent does not report.
 type reading struct {
 	io.ReadSeeker
 	err error

@@ -9,9 +9,10 @@ import (
 	"strings"
 )
 
-// hashes answers with the SHA-256 of every segment of a replay: a JSON object of the recorded files' names, each with an object of
-// inclusive ranges of bytes, as PeerTube's players read it for playlists of ranges. The text is
-// written while it is sent, since it is long, hardly shrinks, and is asked for once by each player.
+// hashes responds with the SHA-256 of every segment of a replay. The format is PeerTube's for
+// byte-range playlists: a JSON object keyed by file name, then by inclusive byte range. The list is
+// streamed instead of cached, because it is long, compresses poorly and is requested once per
+// player.
 func (s *Server) hashes(v *visit, a *address) error {
 	_, recs, err := s.video(v, a)
 	if err != nil {
@@ -48,7 +49,7 @@ func (s *Server) hashes(v *visit, a *address) error {
 // writeHashes writes the list. Like the playlist, it omits runs whose index cannot be read.
 func (s *Server) writeHashes(v *visit, uuid string, recs []*recorded) error {
 	out := bufio.NewWriterSize(v.w, sendBuffer)
-	_ = out.WriteByte('{') // the writer keeps its first error
+	_ = out.WriteByte('{') // Flush reports any error
 	current, closing := "", ""
 	for _, rec := range recs {
 		hasher := rec.Hasher()

@@ -8,7 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// kind is what a request asks for, in metrics.
+// kind is the type of resource requested. It is also a metric label.
 type kind uint8
 
 const (
@@ -31,7 +31,7 @@ var kindNames = [...]string{"other", "master", "playlist", "file", "movie", "dvr
 // Results of requests.
 const (
 	served = iota
-	passed // on to another node
+	passed // forwarded to another node
 	refused
 	failed
 )

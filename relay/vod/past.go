@@ -17,23 +17,23 @@ import (
 	"shoal/relay/hls"
 )
 
-// past is what was known of a live when somebody asked for its past last.
+// past is the state of a live stream as of its latest rewind (DVR) request.
 type past struct {
-	// stream is weak: the live's memory must not be kept for it.
+	// stream is a weak pointer, so that it does not keep the stream's media in memory.
 	stream weak.Pointer[live.Stream]
 	Live
-	epoch media.Epoch // of the stream at that time; a later one may belong to another broadcast
-	said  bool        // that the recording cannot be read
+	epoch media.Epoch // a later epoch may belong to another broadcast
+	said  bool        // a read error has been logged
 }
 
-// pasts are those of all lives that somebody asked for. When a broadcast ends, the library forgets that its live was on
-// the air, while players still have to be told the end.
+// pasts remembers every stream that has had a rewind request. The library forgets a stream when its
+// broadcast ends, but players still need the final playlist.
 type pasts struct {
 	mu  sync.Mutex
 	all map[media.LiveID]past
 }
 
-// of finds what is recorded of a stream's broadcast.
+// of returns the recording details of a stream's broadcast, and whether it can be rewound.
 func (p *pasts) of(s *live.Stream, epoch media.Epoch, library Library) (Live, bool) {
 	now, running := library.Live(string(s.ID()))
 	p.mu.Lock()
@@ -49,7 +49,8 @@ func (p *pasts) of(s *live.Stream, epoch media.Epoch, library Library) (Live, bo
 	return old.Live, ok && old.stream.Value() == s && old.epoch == epoch && old.Back > 0
 }
 
-// complain says whether to log that a live's recording cannot be read: once for a broadcast, not for every segment.
+// complain reports whether to log that a stream's recording is unreadable. It returns true once per
+// broadcast, not for every segment.
 func (p *pasts) complain(uuid string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -64,8 +65,9 @@ func (p *pasts) complain(uuid string) bool {
 
 var nothingYet = &httpd.Error{Status: http.StatusNotFound, Message: "the stream has no media yet: try again in a second", MaxAge: time.Second}
 
-// running finds the stream and the window of a live that is in memory yet, and how far back its viewers may go. Afterwards
-// its recording is another video's, which may be for others.
+// running returns a stream that is still in memory, a rendition's window and the rewind settings.
+// Once the stream has left memory, its recording belongs to another video, which may have different
+// access rules.
 func (s *Server) running(a *address, r media.RenditionID) (*live.Stream, *live.Window, Live, error) {
 	stream, ok := s.hub.Stream(media.LiveID(a.uuid))
 	if !ok {
@@ -86,7 +88,8 @@ func (s *Server) running(a *address, r media.RenditionID) (*live.Stream, *live.W
 	return stream, w, l, nil
 }
 
-// awayPast gives the session of a live's past that is on other nodes, and not on this one; "" if it is here, or nowhere.
+// awayPast returns the session of a rewindable stream if its recording is not on this node, and
+// otherwise "".
 func (s *Server) awayPast(a *address) (session string) {
 	l, ok := s.library.Live(a.uuid)
 	if !ok || l.Back <= 0 {
@@ -98,7 +101,8 @@ func (s *Server) awayPast(a *address) (session string) {
 	return l.Session
 }
 
-// pastMaster answers with the multivariant playlist of a live's past. It is short, and made for each request.
+// pastMaster responds with the multivariant playlist for rewind. It is short, so it is rendered for
+// each request.
 func (s *Server) pastMaster(v *visit, a *address) error {
 	show := s.show(v, a, pastSteeringFile, s.sessions(a))
 	stream, w, l, err := s.running(a, media.Main)
@@ -113,7 +117,8 @@ func (s *Server) pastMaster(v *visit, a *address) error {
 	return s.steered(v, show, m3u8.AppendMultivariant(nil, s.pastVariants(stream, w, l)...))
 }
 
-// past answers with the playlist of a rendition's past: what was recorded before what is in memory, then that.
+// past responds with a rendition's rewind playlist: the recorded segments, followed by those in
+// memory.
 func (s *Server) past(v *visit, a *address) error {
 	if session := s.awayPast(a); session != "" && s.away.Pass(v.w, v.r, []string{session}) {
 		return errPassed

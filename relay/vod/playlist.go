@@ -12,7 +12,7 @@ import (
 	"shoal/relay/hls"
 )
 
-// playlist answers with a replay's media playlist.
+// playlist responds with a replay's media playlist.
 func (s *Server) playlist(v *visit, a *address) error {
 	video, recs, err := s.video(v, a)
 	if err != nil {
@@ -41,7 +41,7 @@ func (s *Server) playlist(v *visit, a *address) error {
 	return s.text(v, t)
 }
 
-// editionOf is what recordings have of some renditions now.
+// editionOf returns the current version of the given renditions in recs.
 func editionOf(recs []*recorded, renditions ...media.RenditionID) (of edition) {
 	var sessions []string
 	for _, rec := range recs {
@@ -69,7 +69,8 @@ func vodText(files []m3u8.File, longest time.Duration) ([]byte, error) {
 	return b, nil
 }
 
-// master answers with a replay's multivariant playlist. It is short, and made for each request.
+// master responds with a replay's multivariant playlist. It is short, so it is rendered for each
+// request.
 func (s *Server) master(v *visit, a *address) error {
 	video, recs, lacking, err := s.here(a)
 	if err != nil {
@@ -97,7 +98,7 @@ func (s *Server) master(v *visit, a *address) error {
 	return s.steered(v, show, m3u8.AppendMultivariant(nil, variants...))
 }
 
-// renditions are those that any of the recordings has, the main one first and audio last.
+// renditions returns the renditions found in any of the recordings, with main first and audio last.
 func renditions(recs []*recorded) (all []media.RenditionID) {
 	for _, rec := range recs {
 		for _, r := range rec.Renditions() {
@@ -118,7 +119,8 @@ func renditions(recs []*recorded) (all []media.RenditionID) {
 	return all
 }
 
-// variant describes a rendition; false if it has no segment.
+// variant describes a rendition for a multivariant playlist. It returns false if the rendition has
+// no segments.
 func variant(recs []*recorded, r media.RenditionID) (v m3u8.Variant, ok bool) {
 	var sum recording.Extent
 	var best recording.Run
@@ -140,7 +142,7 @@ func variant(recs []*recorded, r media.RenditionID) (v m3u8.Variant, ok bool) {
 						audio = codec
 					}
 				case video == "" || run.Height > best.Height:
-					// Of several, the one that asks most of a decoder: players take one codec of a kind.
+					// Players accept one codec of each kind, so list the most demanding.
 					video = codec
 				}
 			}
@@ -158,7 +160,7 @@ func variant(recs []*recorded, r media.RenditionID) (v m3u8.Variant, ok bool) {
 
 const mpegURL = "application/vnd.apple.mpegurl"
 
-// text answers with a playlist, with the viewer's token in it if there is one.
+// text responds with a playlist, adding the viewer's token if there is one.
 func (s *Server) text(v *visit, t *text) error {
 	h := v.w.Header()
 	zip := hls.AcceptsGzip(strings.Join(v.r.Header["Accept-Encoding"], ","))
@@ -170,7 +172,8 @@ func (s *Server) text(v *visit, t *text) error {
 	if v.token != "" {
 		h.Set("Cache-Control", "private, no-store")
 	} else {
-		// It may change: a replay is trimmed or deleted, a live goes on. So it is asked for again, which costs little.
+		// The playlist changes when a replay is trimmed or deleted, or a stream continues. Clients
+		// must therefore revalidate it, which is cheap.
 		tag := `"` + t.tag + `"`
 		if zip {
 			tag = `"` + t.tag + `-gzip"`
@@ -191,12 +194,12 @@ func (s *Server) text(v *visit, t *text) error {
 	}
 	v.w.WriteHeader(http.StatusOK)
 	if v.r.Method == http.MethodGet {
-		_ = t.send(v.w, v.token, zip) // fails when the viewer is gone, which is no news
+		_ = t.send(v.w, v.token, zip) // fails if the viewer has left
 	}
 	return nil
 }
 
-// matches reads an If-None-Match header (RFC 9110, section 13.1.2).
+// matches reports whether an If-None-Match header matches tag (RFC 9110, section 13.1.2).
 func matches(header []string, tag string) bool {
 	for _, line := range header {
 		for one := range strings.SplitSeq(line, ",") {

@@ -12,7 +12,7 @@ import (
 	"shoal/relay"
 )
 
-// batch is how many entries of an index are read at once: some five minutes.
+// batch is the number of index entries read at once, about five minutes' worth.
 const batch = 128
 
 // look returns the rewind playlist of a window, which must have a merged segment. Groups that have
@@ -83,7 +83,8 @@ func (s *Server) history(stream *live.Stream, r media.RenditionID, l Live, next 
 			err = b.read(rec, r)
 		}
 	}
-	// Whatever is wrong with the recording, the live itself goes on. One that is not there has just begun.
+	// A recording error must not affect the live stream. A recording that does not exist has only
+	// just started.
 	if uuid := string(stream.ID()); err != nil && !errors.Is(err, fs.ErrNotExist) && s.pasts.complain(uuid) {
 		s.log.Error("failed to read live stream recording; rewind is unavailable", "live", uuid, "session", l.Session, "error", err)
 	}
@@ -91,9 +92,9 @@ func (s *Server) history(stream *live.Stream, r media.RenditionID, l Live, next 
 	return b.found
 }
 
-// back goes from segment to segment, from the newest to the oldest.
+// back collects segments from newest to oldest.
 type back struct {
-	left   time.Duration // how far it goes yet
+	left   time.Duration // duration still to collect
 	first  uint64        // lowest number that may be read from a recording
 	oldest *media.Segment
 	found  []*media.Segment
@@ -108,11 +109,11 @@ func (b *back) take(g media.Segment) {
 	b.left -= g.Duration
 }
 
-// read goes on in a recording.
+// read continues collecting from a recording.
 func (b *back) read(rec *recorded, r media.RenditionID) error {
 	for _, run := range slices.Backward(rec.Runs(r)) {
 		if run.First >= b.oldest.Number {
-			continue // of what memory has
+			continue // already collected
 		}
 		wanted := b.oldest.Number - run.First
 		if b.left <= 0 || wanted > uint64(rec.Len(run)) {

@@ -18,11 +18,11 @@ import (
 	"shoal/relay/hls"
 )
 
-// Server answers requests for recordings. Safe for concurrent use.
+// Server serves recordings over HTTP. It is safe for concurrent use.
 type Server struct {
 	library Library
 	hub     hls.Hub
-	gate    hls.Gate // nil if all is open
+	gate    hls.Gate // nil if every video is public
 	away    Elsewhere
 	steer   *hls.Steering
 	log     *slog.Logger
@@ -34,8 +34,8 @@ type Server struct {
 	pasts pasts
 }
 
-// New makes a server. The gate may be nil: then everything is open. Metrics are registered on reg; it fails if they are
-// there already.
+// New returns a Server. If gate is nil, every video is public. New registers metrics on reg, and
+// fails if they are already registered.
 func New(library Library, hub hls.Hub, gate hls.Gate, log *slog.Logger, reg prometheus.Registerer) (*Server, error) {
 	s := &Server{library: library, hub: hub, gate: gate, away: alone{}, steer: hls.NewSteering(nil), log: log}
 	s.shelf = newShelf(func(began time.Time) { s.metrics.timeRender(began) })
@@ -47,18 +47,19 @@ func New(library Library, hub hls.Hub, gate hls.Gate, log *slog.Logger, reg prom
 	return s, nil
 }
 
-// PassOn has requests for what is not on this node's disk, or is better elsewhere, answered by other nodes, after the gate
-// has judged here. To be called before the server is used.
+// PassOn makes the server forward requests for recordings that it lacks, or that another node has
+// more of. Access is checked here first. PassOn must be called before the server is used.
 func (s *Server) PassOn(e Elsewhere) { s.away = e }
 
-// Steer lets players of recordings go from one node to another, as hls.Server.Steer does for lives: nodes that have a recording
-// come first, and any node can be taken, since it passes on what it lacks. To be called before the server is used.
+// Steer enables content steering for recordings, as hls.Server.Steer does for live streams. Nodes
+// that have a recording rank first, but any node works, because it forwards what it lacks. Steer
+// must be called before the server is used.
 func (s *Server) Steer(pathways func() []hls.Pathway) { s.steer = hls.NewSteering(pathways) }
 
-// errPassed says that another node has answered.
+// errPassed means that another node has answered the request.
 var errPassed = errors.New("request was forwarded to another node")
 
-// What is refused, and what to do then.
+// Error responses. Each message tells the client what to do.
 var (
 	noAddress = refusal(http.StatusNotFound, "file not found: start from the video's playlist")
 	noVideo   = refusal(http.StatusNotFound, "video not found or has no recording: check the URL on the video's page")
@@ -72,7 +73,7 @@ var (
 	badMethod = &httpd.Error{Status: http.StatusMethodNotAllowed, Message: "method not allowed: use GET, HEAD or OPTIONS"}
 )
 
-// refusal may be kept for a moment: players ask again at once.
+// refusal returns an error that may be cached for a second, because players retry immediately.
 func refusal(status int, message string) *httpd.Error {
 	return &httpd.Error{Status: status, Message: message, MaxAge: time.Second}
 }
@@ -81,7 +82,7 @@ const methods = "GET, HEAD, OPTIONS"
 
 // ServeHTTP answers requests under hls.Prefix and DownloadPrefix.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	// Pages of other sites may play what is public here, read how much they got, and measure it.
+	// Let pages on other origins play public media, read its size and time its requests.
 	h := w.Header()
 	h.Set("Access-Control-Allow-Origin", "*")
 	h.Set("Access-Control-Expose-Headers", "Content-Length, Content-Range, Date, ETag")
@@ -124,7 +125,7 @@ func result(err error) int {
 	return failed
 }
 
-// serve answers, or writes nothing and says why it cannot.
+// serve writes a response, or writes nothing and returns an error.
 func (s *Server) serve(w http.ResponseWriter, r *http.Request, a *address) error {
 	token, err := s.admit(w, a, r.URL.RawQuery)
 	if err != nil {
@@ -180,15 +181,15 @@ func (s *Server) admit(w http.ResponseWriter, a *address, query string) (token s
 	return token, nil
 }
 
-// visit is a request that was admitted, and where its answer goes.
+// visit is an authorized request and its response writer.
 type visit struct {
 	w     http.ResponseWriter
 	r     *http.Request
 	token string
 }
 
-// video finds the video of an address with the recordings that it still has, in order. errPassed if another node has
-// answered, since one of them is there and not here.
+// video returns the requested video and its remaining recordings, in order. If a recording is
+// missing here and another node has answered the request, it returns errPassed.
 func (s *Server) video(v *visit, a *address) (Video, []*recorded, error) {
 	video, all, lacking, err := s.here(a)
 	if err != nil {
@@ -203,9 +204,10 @@ func (s *Server) video(v *visit, a *address) (Video, []*recorded, error) {
 	return video, all, nil
 }
 
-// here finds the video of an address with those of its recordings that can be read here, in order. Lacking is nil if these are
-// all that is known of; else, what to answer if no other node has more and nothing is here: noVideo, or notNow, after which
-// nothing less is to be shown, since players keep a replay's playlist.
+// here returns the requested video and those of its recordings that this node can read, in order.
+// lacking is nil if they are complete. Otherwise it is the error to use if no other node can
+// answer. noVideo applies only if there are no recordings here at all. notNow always applies,
+// because players would keep an incomplete replay playlist.
 func (s *Server) here(a *address) (video Video, all []*recorded, lacking *httpd.Error, err error) {
 	video, ok := s.library.Video(a.uuid)
 	if !ok {

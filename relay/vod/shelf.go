@@ -11,38 +11,39 @@ import (
 	"shoal/relay/hls"
 )
 
-// Bounds of a shelf. A playlist of three hours takes about 100 KB, one of half an hour's past a fifth of that.
+// Limits of the playlist cache. A compressed three-hour playlist takes about 100 KB, and a
+// half-hour rewind playlist about 20 KB.
 const (
 	maxShelfBytes = 4 << 20
 	maxPlaylists  = 64
 )
 
-// title is what a playlist on a shelf is of.
+// title is the cache key of a playlist.
 type title struct {
 	kind      kind
 	uuid      string
 	rendition string
 }
 
-// edition is what a playlist says; when there is another, it is written anew.
+// edition is the version of a playlist's content. When it changes, the playlist is rendered again.
 type edition struct {
-	sessions string // whose recordings it lists
-	segments uint64 // how many, or the number of the last
-	bytes    int64  // of replays: a segment may have been replaced by a better one
+	sessions string // the sessions that it lists
+	segments uint64 // segment count, or the last segment number for rewind
+	bytes    int64  // for replays, where a segment may be replaced by a better copy
 	ended    bool
 	first    [2]uint64 // of rewind playlists: see relay.FirstSegment
 }
 
-// shelf keeps the compressed playlists that were asked for last. Safe for concurrent use.
+// shelf is an LRU cache of compressed playlists. It is safe for concurrent use.
 type shelf struct {
 	zip   hls.Compressor
 	limit int64                 // bytes
 	long  sync.Mutex            // held while a long playlist is rendered
-	wrote func(began time.Time) // told of every text that was written and compressed
+	wrote func(began time.Time) // called after each render and compression
 
 	mu    sync.Mutex
 	books *simplelru.LRU[title, *book]
-	size  int64 // bytes of all
+	size  int64 // total bytes cached
 }
 
 func newShelf(wrote func(began time.Time)) *shelf {
@@ -52,24 +53,25 @@ func newShelf(wrote func(began time.Time)) *shelf {
 	return s
 }
 
-// book is a place on a shelf.
+// book is one cache entry.
 type book struct {
 	title title
-	size  int64 // of what is counted for it; guarded by shelf.mu
+	size  int64 // bytes counted in shelf.size; guarded by shelf.mu
 
-	mu   sync.Mutex // held while the text is written, so that it is written once
+	mu   sync.Mutex // held while rendering, so that the text is rendered once
 	of   edition
-	text *text // nil before the first
+	text *text // nil until first rendered
 }
 
-// text is a finished playlist. Immutable.
+// text is an immutable rendered playlist.
 type text struct {
 	zipped []byte
-	length int    // of the plain text
-	tag    string // tells it from others of the same title: an entity tag without its quotes
+	length int    // uncompressed
+	tag    string // ETag, without quotes
 }
 
-// find gives a playlist; if it is not there in this edition, write makes it. What write refuses is not kept.
+// find returns a playlist, calling write to render it if this edition is not cached. Errors are not
+// cached.
 func (s *shelf) find(t title, of edition, write func() ([]byte, error)) (*text, error) {
 	b := s.book(t)
 	b.mu.Lock()
@@ -95,12 +97,12 @@ func (s *shelf) find(t title, of edition, write func() ([]byte, error)) (*text, 
 func (s *shelf) newText(plain []byte) *text {
 	return &text{
 		zipped: s.zip.Compress(plain), length: len(plain),
-		// It need not withstand anybody: who writes playlists is us.
+		// A CRC is enough, because the server itself writes the playlists.
 		tag: strconv.FormatUint(uint64(crc32.Checksum(plain, crc32.MakeTable(crc32.Castagnoli))), 16) + "-" + decimal(int64(len(plain))),
 	}
 }
 
-// book finds or makes a place, and makes it the last that was asked for.
+// book returns the entry for t, creating it if necessary, and marks it as most recently used.
 func (s *shelf) book(t title) *book {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -113,7 +115,8 @@ func (s *shelf) book(t title) *book {
 	return b
 }
 
-// keep counts a book's new size, and gives up others for it. One that was given up meanwhile is nobody's any more.
+// keep records an entry's new size and evicts others to make room. It ignores an entry that has
+// since been evicted.
 func (s *shelf) keep(b *book, size int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -125,14 +128,15 @@ func (s *shelf) keep(b *book, size int64) {
 	s.shrink()
 }
 
-// shrink gives up what was not asked for for the longest time, but for the last that was. The caller has the lock.
+// shrink evicts the least recently used entries until the cache fits its limit, but always keeps
+// the newest. The caller must hold s.mu.
 func (s *shelf) shrink() {
 	for s.books.Len() > 1 && s.size > s.limit {
 		s.books.RemoveOldest()
 	}
 }
 
-// bytes is the memory of all texts.
+// bytes returns the total size of the cached playlists.
 func (s *shelf) bytes() int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()

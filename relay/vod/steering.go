@@ -11,7 +11,8 @@ import (
 	"shoal/relay/hls"
 )
 
-// sessions are those whose recordings are played under an address: a video's, or that of a live on the air.
+// sessions returns the sessions played at an address: those of a video, or that of a running
+// stream.
 func (s *Server) sessions(a *address) []string {
 	if a.kind == pastMasterKind || a.kind == pastSteeringKind {
 		if l, ok := s.library.Live(a.uuid); ok {
@@ -23,14 +24,15 @@ func (s *Server) sessions(a *address) []string {
 	return video.Recordings
 }
 
-// show is what a player of some sessions' recordings is steered through; file is the name of its manifest.
+// show returns the steering description for the sessions' recordings. file is the name of the
+// steering manifest.
 func (s *Server) show(v *visit, a *address, file string, sessions []string) *hls.Show {
 	var others []string
 	var looked, here bool
 	return &hls.Show{
 		ID: media.LiveID(a.uuid), File: file, Secure: v.r.TLS != nil, Token: v.token,
 		Holds: func(p *hls.Pathway) bool {
-			if !looked { // only where there is a choice
+			if !looked { // look up only once, and only if needed
 				looked, here, others = true, s.has(sessions), s.away.Holders(sessions)
 			}
 			if p.Own {
@@ -41,7 +43,7 @@ func (s *Server) show(v *visit, a *address, file string, sessions []string) *hls
 	}
 }
 
-// has says whether all that is known of some recordings is on this node's disk.
+// has reports whether this node has the most complete known copy of all the recordings.
 func (s *Server) has(sessions []string) bool {
 	for _, session := range sessions {
 		if _, err := s.open(session); err != nil || s.away.Better(session) {
@@ -51,8 +53,9 @@ func (s *Server) has(sessions []string) bool {
 	return len(sessions) > 0
 }
 
-// steered answers with a multivariant playlist, to which it adds the nodes that players may go to. One that another node has
-// asked for is that node's to steer: the same words mean another place there.
+// steered responds with a multivariant playlist, adding the steering pathways. For a forwarded
+// request it leaves that to the forwarding node, because the player resolves relative URIs against
+// that node.
 func (s *Server) steered(v *visit, show *hls.Show, playlist []byte) error {
 	if !passon.Passed(v.r) {
 		playlist = s.steer.Playlist(show, playlist)
@@ -60,8 +63,8 @@ func (s *Server) steered(v *visit, show *hls.Show, playlist []byte) error {
 	return s.text(v, s.shelf.newText(playlist))
 }
 
-// masterElsewhere has a node answer that has what this one lacks; false if none can. Its multivariant playlist is as from this
-// node, which adds the pathways.
+// masterElsewhere gets the multivariant playlist from a node that has the recordings, and adds this
+// node's pathways. It returns false if no node can answer.
 func (s *Server) masterElsewhere(v *visit, show *hls.Show, sessions []string) (done bool, err error) {
 	if passon.Passed(v.r) || !s.steer.Steers(show) {
 		return s.away.Pass(v.w, v.r, sessions), errPassed
@@ -79,16 +82,16 @@ func (s *Server) masterElsewhere(v *visit, show *hls.Show, sessions []string) (d
 		return true, otherSays
 	}
 	playlist := c.body.Bytes()
-	if v.token != "" { // which text adds again
+	if v.token != "" { // Server.text adds it again
 		playlist = bytes.ReplaceAll(playlist, []byte("?"+m3u8.TokenKey+"="+v.token), nil)
 	}
 	return true, s.steered(v, show, playlist)
 }
 
-// otherSays is what is answered when the node that has a recording does not give its playlist.
+// otherSays is the error for when the node with a recording does not return its playlist.
 var otherSays = refusal(http.StatusServiceUnavailable, "the server that stores this recording is unavailable: try again in a second")
 
-// manifest answers a player that asks from which node to take a recording. Every node does.
+// manifest responds with a recording's steering manifest. Every node can serve it.
 func (s *Server) manifest(v *visit, a *address) error {
 	file := pastSteeringFile
 	if a.kind == steeringKind {
@@ -103,24 +106,24 @@ func (s *Server) manifest(v *visit, a *address) error {
 	}
 	h := v.w.Header()
 	h.Set("Content-Type", hls.ManifestType)
-	h.Set("Cache-Control", "private, no-store") // it is for who asked
+	h.Set("Cache-Control", "private, no-store") // specific to this player
 	h.Set("Content-Length", decimal(int64(len(data))))
 	if v.r.Method == http.MethodHead {
 		return nil
 	}
-	_, _ = v.w.Write(data) // fails when the viewer is gone, which is no news
+	_, _ = v.w.Write(data) // fails if the viewer has left
 	return nil
 }
 
-// maxMaster bounds a multivariant playlist: one of this program has some hundred bytes.
+// maxMaster limits a captured multivariant playlist. Shoal's are a few hundred bytes.
 const maxMaster = 64 << 10
 
-// capture takes another node's answer.
+// capture is a ResponseWriter that buffers another node's response.
 type capture struct {
 	header http.Header
 	status int
 	body   bytes.Buffer
-	cut    bool // there is more than is taken
+	cut    bool // the body exceeded maxMaster
 }
 
 // Header implements http.ResponseWriter.
