@@ -30,7 +30,7 @@ const (
 	nonSyncFlags = 0x01010000
 )
 
-// Sizes of the boxes without what is optional, in bytes.
+// Box sizes in bytes, without optional fields.
 const (
 	boxHeader = 8
 	mfhdSize  = boxHeader + 8
@@ -39,7 +39,8 @@ const (
 	trunSize0 = boxHeader + 12
 )
 
-// layout says what stands in a chunk's boxes once for all samples, and what for each.
+// layout records which fields a chunk writes once (in tfhd) and which per sample (in trun), and the
+// resulting box sizes.
 type layout struct {
 	tfhd, trun uint32 // flags
 	moof, traf int    // sizes in bytes
@@ -84,12 +85,14 @@ func (l *layout) tfhdSize() int {
 	return n
 }
 
-// Chunk appends one moof and one mdat to dst and returns the extended slice: samples of one track, of which the first is
-// decoded at dts, in the track's timescale. seq is mfhd's sequence_number. If dst has no room, the result has exactly the
-// size that it needs. The payloads are copied.
+// Chunk appends a moof and an mdat box with the samples of one track to dst and returns the
+// extended slice. dts is the decode time of the first sample, in the track's timescale, and seq is
+// mfhd's sequence_number. The payloads are copied. If dst is too small, the result is allocated
+// with exactly the capacity it needs.
 //
-// What is the same for all samples is written once (durations and flags in tfhd); composition offsets are signed, and
-// written only if one of them is not 0. A chunk of one video frame costs 108 bytes, 112 with a composition offset.
+// A duration or flags shared by all samples are written once, in tfhd. Composition offsets are
+// signed, and are written only if one is nonzero. The overhead for one video frame is 108 bytes, or
+// 112 with a composition offset.
 func Chunk(dst []byte, seq, track uint32, dts int64, samples []Sample) []byte {
 	l := plan(samples)
 	if need := len(dst) + l.moof + boxHeader + l.data; cap(dst) < need {
@@ -136,7 +139,7 @@ func (s *Sample) flags() uint32 {
 	return nonSyncFlags
 }
 
-// entry appends what trun says of one sample.
+// entry appends the sample's trun entry.
 func (s *Sample) entry(b []byte, flags uint32) []byte {
 	if flags&trunDuration != 0 {
 		b = put(b, uint32(s.Duration))

@@ -11,7 +11,7 @@ import (
 	"shoal/internal/media"
 )
 
-// ErrNoTracks says that an init segment was asked for without a track.
+// ErrNoTracks is returned by Init when it is given no tracks.
 var ErrNoTracks = errors.New("an init segment needs at least one track")
 
 // ftyp is the file type box of every init segment. The major brand is the one that defines the
@@ -19,8 +19,8 @@ var ErrNoTracks = errors.New("an init segment needs at least one track")
 // tracks.
 var ftyp = []byte("\x00\x00\x00\x18ftypiso6\x00\x00\x00\x00iso6mp41")
 
-// Init makes the init segment, ftyp+moov, for a set of tracks. It fails if there is no track or if a track's codec cannot
-// be described.
+// Init returns the init segment (ftyp+moov) for a set of tracks. It fails if there are no tracks or
+// a track's codec cannot be described.
 func Init(tracks []media.Track) ([]byte, error) {
 	if len(tracks) == 0 {
 		return nil, ErrNoTracks
@@ -41,7 +41,7 @@ func Init(tracks []media.Track) ([]byte, error) {
 		return nil, fmt.Errorf("write init segment: %w", err)
 	}
 	theirs := w.Bytes()
-	moov := theirs[binary.BigEndian.Uint32(theirs):] // what follows the library's own ftyp
+	moov := theirs[binary.BigEndian.Uint32(theirs):] // skip the library's own ftyp
 	for _, t := range tracks {
 		if t.Kind() == media.Video {
 			moov = withConfig(moov, t.Codec.Config())

@@ -9,13 +9,13 @@ import (
 )
 
 const (
-	// pauseAfter is how much audio of a time past the video's has to come without a picture, on top of a part target,
-	// before audio closes parts alone. Video that is late by up to 0.5 s still fills the time (more is a new run), and
-	// encoders exist that interleave by the second.
+	// pauseAfter, plus one part target, is how much audio must arrive beyond the last video frame
+	// before audio forms parts on its own. Video up to 0.5 s late still fills the time (later video
+	// starts a new run), and some encoders interleave tracks a second at a time.
 	pauseAfter = time.Second
-	// maxHeld is how much early audio waits for the video of its time. What is more goes into the open part.
+	// maxHeld limits how much early audio waits for its video. The excess goes into the open part.
 	maxHeld = 1500 * time.Millisecond
-	// maxPending bounds what is held whatever the reason. No encoder was seen to reach it.
+	// maxPending limits held audio in every case. No known encoder reaches it.
 	maxPending = 5 * time.Second
 )
 
@@ -30,13 +30,13 @@ func (q *queue) push(s cmaf.Sample) {
 	q.length += s.Duration
 }
 
-// drop forgets the first n frames, which last so long.
+// drop removes the first n frames, whose durations add up to length.
 func (q *queue) drop(n int, length int64) {
 	q.samples = slices.Delete(q.samples, 0, n)
 	q.length -= length
 }
 
-// sound takes a unit of the audio track.
+// sound handles a unit of the audio track.
 func (c *Cutter) sound(u *media.Unit) error {
 	a := c.audio
 	c.arrive(a, u)
@@ -54,15 +54,15 @@ func (c *Cutter) sound(u *media.Unit) error {
 	return c.addSound(false)
 }
 
-// videoPauses says that no picture has come for so long that audio has to go on alone. Audio that was behind and catches
-// up is no sign of it.
+// videoPauses reports whether video has been missing for so long that audio must continue without
+// it. Audio that is only catching up with the video does not count.
 func (c *Cutter) videoPauses() bool {
 	a, v := c.audio, c.video
 	ahead := a.written - a.ticks(v.time(v.written))
 	return min(c.quiet, ahead) > a.ticks(pauseAfter+c.target)
 }
 
-// planAudio settles how many audio frames go into a chunk, from how long they are.
+// planAudio chooses the number of audio frames per chunk from the frame duration.
 func (c *Cutter) planAudio() {
 	if c.planned == c.audio.frame {
 		return
@@ -82,8 +82,8 @@ func (c *Cutter) hold(u *media.Unit, duration int64) {
 	c.audio.advance(duration)
 }
 
-// soundAlone takes a unit of a run without a video track. Chunks are emitted as they are complete; a part ends with the
-// one after which another would not fit.
+// soundAlone handles an audio unit in a run without video. It emits each chunk as soon as it is
+// complete, and ends the part when another chunk would not fit.
 func (c *Cutter) soundAlone(u *media.Unit, length, target int64) error {
 	a := c.audio
 	if overflows(c.part.sound+c.held.length, length, target, a.lag(target)) {
@@ -102,7 +102,7 @@ func (c *Cutter) soundAlone(u *media.Unit, length, target int64) error {
 	return c.emitSound(len(c.held.samples), c.alone, flags{part: ends, segment: ends && c.segmentEnds(a.time(filled))})
 }
 
-// endAlone closes the open part of a run without a video track, and with final the segment.
+// endAlone closes the open part of a run without video. If final is set, it also ends the segment.
 func (c *Cutter) endAlone(final bool) error {
 	length := c.audio.time(c.part.sound + c.held.length)
 	err := c.emitSound(len(c.held.samples), c.alone, flags{part: true, segment: final || c.segmentEnds(length)})
@@ -110,7 +110,8 @@ func (c *Cutter) endAlone(final bool) error {
 	return err
 }
 
-// addSound puts the audio that is due into the open part: whole chunks, and, if the part ends, the rest.
+// addSound adds the audio that is due to the open part. It emits only whole chunks unless ends is
+// set, which means that the part is about to close.
 func (c *Cutter) addSound(ends bool) error {
 	if len(c.held.samples) == 0 || c.part.pictures == 0 {
 		return nil
@@ -122,8 +123,9 @@ func (c *Cutter) addSound(ends bool) error {
 	return c.emitSound(n, c.chunk, flags{})
 }
 
-// due counts the held frames that go into the open part: those that start before a time on the video's written clock, or
-// that have waited for too long, as far as the segment has room for them.
+// due returns how many held frames belong in the open part: those that start before video, a time
+// on the video's written clock, and those in excess of maxHeld. If the segment has no room for them
+// all, due stops early and marks the segment as full.
 func (c *Cutter) due(video int64) int {
 	a := c.audio
 	until, most, held := a.ticks(c.video.time(video)), a.ticks(maxHeld), c.held.length
@@ -142,25 +144,27 @@ func (c *Cutter) due(video int64) int {
 	return len(c.held.samples)
 }
 
-// soundParts closes the open part and makes parts of the held audio alone. Without final, whole parts: what is left
-// over waits for a picture, or for more audio. With final, all of it, and the last chunk ends the segment.
+// soundParts closes the open part and emits the held audio as audio-only parts. If final is set, it
+// emits everything and the last chunk ends the segment. Otherwise it emits only whole parts, and
+// the remainder waits for video or more audio.
 func (c *Cutter) soundParts(final bool) error {
 	a := c.audio
 	target := a.ticks(c.target)
 	if c.part.pictures > 0 {
-		// What would have had room in the part, had it become full, goes in: no splinter of a part for the last frame or two.
+		// Include the audio that would have fitted in a full part, to avoid a tiny extra part for
+		// the last frame or two.
 		end := a.ticks(c.video.time(c.video.written-c.part.pictures)) + target
 		if final && a.written <= end && c.segment.sound+c.held.length < a.ticks(limit) {
 			return c.emitSound(len(c.held.samples), c.chunk, flags{part: true, segment: true})
 		}
-		// More follows: a short part is the last of its segment.
+		// More parts follow, and only the last part of a segment may be short.
 		if err := c.endPart(!enough(c.partLength(), c.target)); err != nil {
 			return err
 		}
 	}
 	for len(c.held.samples) > 0 {
-		// Audio that was too late for the parts of its time goes along, and does not count. More than a part of it
-		// does, or the part could become as large as a segment.
+		// Audio that arrived too late for earlier parts is included without counting towards the
+		// target. At most one part's worth is exempt, or the part could grow as large as a segment.
 		start := a.written - c.held.length
 		room := target + min(a.ticks(c.end)-start, target)
 		if !final && c.held.length+a.frame <= room {
@@ -183,8 +187,9 @@ func (c *Cutter) soundParts(final bool) error {
 	return nil
 }
 
-// soundLength is how long a part without a picture is, of so much audio that ends at a time: where the live has video, it
-// goes on from where the part before has ended, whether its first frame began before or after that.
+// soundLength returns the duration of a part without video, given the length and end time of its
+// audio in ticks. If the run has video, the part is measured from the end of the previous part,
+// wherever its own first frame starts.
 func (c *Cutter) soundLength(sound, end int64) time.Duration {
 	length := c.audio.time(sound)
 	if c.video == nil {

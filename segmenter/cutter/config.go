@@ -7,21 +7,22 @@ import (
 	"time"
 )
 
-// Config says how long parts are.
+// Config sets the part durations.
 type Config struct {
-	// PartTarget is PART-TARGET of a live with video.
+	// PartTarget is the PART-TARGET of a stream with video.
 	PartTarget time.Duration `yaml:"part_target"`
-	// AudioPartTarget is PART-TARGET of audio alone: of the audio-only rendition, and of a live without video.
+	// AudioPartTarget is the PART-TARGET of the audio-only rendition and of streams without video.
 	AudioPartTarget time.Duration `yaml:"audio_part_target"`
 }
 
-// DefaultConfig has parts of 0.21 s, which 15, 20, 24, 25, 30, 50 and 60 frames/s fill to at least 95 %, and of 1.05 s
-// for audio alone, which 12 chunks of 4 AAC frames at 48 kHz fill to 97 % and 11 at 44.1 kHz also.
+// DefaultConfig returns a part target of 0.21 s, which video at 15, 20, 24, 25, 30, 50 or 60 fps
+// fills to at least 95 %. The audio part target is 1.05 s, which chunks of 4 AAC frames fill to 97
+// % (12 chunks at 48 kHz, 11 at 44.1 kHz).
 func DefaultConfig() Config {
 	return Config{PartTarget: 210 * time.Millisecond, AudioPartTarget: 1050 * time.Millisecond}
 }
 
-// Validate reports all mistakes at once.
+// Validate reports all invalid fields at once.
 func (c Config) Validate() error {
 	var errs []error
 	if c.PartTarget < 100*time.Millisecond || c.PartTarget > time.Second {
@@ -33,7 +34,7 @@ func (c Config) Validate() error {
 	return errors.Join(errs...)
 }
 
-// withDefaults fills in what is not set.
+// withDefaults replaces zero fields with their defaults.
 func (c Config) withDefaults() Config {
 	d := DefaultConfig()
 	return Config{

@@ -11,13 +11,14 @@ import (
 	"shoal/segmenter/cmaf"
 )
 
-// Output takes what is cut, in order. What it is given is immutable. *live.Stream is one.
+// Output receives a Cutter's init segments and chunks, in order. They must not be modified.
+// *live.Stream implements Output.
 type Output interface {
 	Begin(*media.Init) error
 	Append(*media.Chunk) error
 }
 
-// Mistakes of the caller.
+// Errors caused by incorrect use of a Cutter.
 var (
 	ErrNotBegun = errors.New("access unit received before the start of its run")
 	ErrClosed   = errors.New("segmenter is closed")
@@ -26,35 +27,36 @@ var (
 	ErrEmpty    = errors.New("empty access unit")
 )
 
-// Cutter cuts one epoch of a live. It is not safe for concurrent use: its owner is the goroutine of the encoder's
-// connection. After an error it is of no more use.
+// Cutter segments one epoch of a live stream. It belongs to the goroutine of the encoder's
+// connection and is not safe for concurrent use. It must not be used after an error.
 type Cutter struct {
 	live  media.LiveID
 	epoch media.Epoch
 	cfg   Config
 	out   Output
 
-	// of the epoch
+	// State of the epoch.
 	target, audioTarget time.Duration // part targets
-	fixed               bool          // they were told, and stay for the life of the live
-	listed              bool          // something was cut in the live before: what begins is a discontinuity
-	inits               uint32        // that were emitted
-	seq                 uint64        // of the next chunk
-	closed              bool
+	fixed               bool          // the targets were published and can no longer change
+	// listed is set if the stream has earlier media, so that a new run starts a discontinuity.
+	listed bool
+	inits  uint32 // number of inits emitted
+	seq    uint64 // sequence number of the next chunk
+	closed bool
 
-	// of the run
+	// State of the current run, which lasts from one Begin to the next.
 	init         *media.Init   // nil before the first Begin; emitted with the first chunk
-	dated        bool          // its first unit has come
-	told         bool          // it was emitted
-	zero         time.Duration // its time zero on the written clocks
+	dated        bool          // the first unit has arrived and set init.Date
+	told         bool          // init was emitted
+	zero         time.Duration // the run's time zero on the written clocks
 	video, audio *track        // nil if the run has none
-	planned      int64         // length of an audio frame that chunk and alone were chosen for; 0 before the first
-	chunk, alone int           // audio frames per chunk, with video and alone
+	planned      int64         // audio frame duration behind chunk and alone; 0 until planned
+	chunk, alone int           // audio frames per chunk, with and without video
 	hadKey       bool
-	lastKey      int64         // decode time of the last independent picture, as its unit said
-	distance     time.Duration // between the last two; 0 if unknown
-	quiet        int64         // audio that has come since the last picture, in its ticks
-	end          time.Duration // of the last closed part, on the written clocks
+	lastKey      int64         // DTS of the last keyframe, as given by its unit
+	distance     time.Duration // last keyframe interval; 0 if unknown
+	quiet        int64         // audio received since the last video frame, in audio ticks
+	end          time.Duration // end of the last closed part, on the written clocks
 
 	segment segment
 	part    part
@@ -64,11 +66,12 @@ type Cutter struct {
 	history        history
 	alternates     []*alternate
 	alternateOut   AlternateOutput              // nil if out takes no alternates
-	alternateInits uint32                       // that were emitted
-	nextAlternate  map[media.RenditionID]uint64 // first segment number that each has not used
+	alternateInits uint32                       // number of inits emitted
+	nextAlternate  map[media.RenditionID]uint64 // first unused segment number of each alternate
 }
 
-// New makes a cutter that goes on at a position of a live. Zero fields of cfg mean their defaults.
+// New returns a Cutter that continues a stream from position at. Zero fields of cfg take their
+// defaults.
 func New(live media.LiveID, epoch media.Epoch, at media.Position, out Output, cfg Config) *Cutter {
 	alternateOut, _ := out.(AlternateOutput)
 	return &Cutter{
@@ -80,8 +83,9 @@ func New(live media.LiveID, epoch media.Epoch, at media.Position, out Output, cf
 	}
 }
 
-// Begin opens a run of units. What is open of the run before is closed; its init goes out with its first chunk. ErrTracks
-// if the tracks do not fit, an error of the output, or one of a codec that an init segment cannot describe.
+// Begin closes the previous run of units and starts a new one, whose init segment is emitted with
+// its first chunk. It returns ErrTracks if the set of tracks is invalid. It also fails if the
+// output does, or if a codec cannot be described in an init segment.
 func (c *Cutter) Begin(b media.Begin) error {
 	if c.closed {
 		return ErrClosed
@@ -121,7 +125,7 @@ func (c *Cutter) Begin(b media.Begin) error {
 	return nil
 }
 
-// sort finds the tracks by their kinds.
+// sort validates the tracks and returns the video and the audio track. One of them may be nil.
 func sort(tracks []media.Track) (video, audio *media.Track, err error) {
 	for i := range tracks {
 		t := &tracks[i]
@@ -143,7 +147,7 @@ func sort(tracks []media.Track) (video, audio *media.Track, err error) {
 	return video, audio, nil
 }
 
-// chooseTargets sets the part targets, unless the live has them.
+// chooseTargets sets the part targets, unless the stream already has them.
 func (c *Cutter) chooseTargets(video bool) {
 	if c.audioTarget == 0 {
 		c.audioTarget = c.cfg.AudioPartTarget
@@ -157,7 +161,8 @@ func (c *Cutter) chooseTargets(video bool) {
 	}
 }
 
-// reached is the furthest that a track was written to, or that unpadded video is presented to.
+// reached returns the latest time that a track has been written to, or that unpadded video is
+// presented until.
 func (c *Cutter) reached() time.Duration {
 	most := c.zero
 	for _, t := range []*track{c.video, c.audio} {
@@ -174,7 +179,8 @@ func (c *Cutter) reached() time.Duration {
 	return most
 }
 
-// Unit takes the next unit of the run: ErrNotBegun, ErrTrack or ErrEmpty if it cannot be one, or an error of the output.
+// Unit adds the next unit of the run. It returns ErrNotBegun, ErrTrack or ErrEmpty for a unit that
+// it cannot accept, and passes on errors from the output.
 func (c *Cutter) Unit(u media.Unit) error {
 	switch {
 	case c.closed:
@@ -191,8 +197,8 @@ func (c *Cutter) Unit(u media.Unit) error {
 	return fmt.Errorf("unit of track %d: %w", u.Track, ErrTrack)
 }
 
-// Close flushes what is held. The last chunk that comes of it ends its segment; where none does, the end of the epoch says
-// that what is open ends. A second Close does nothing.
+// Close flushes the held audio, and the last chunk it emits ends the segment. If it emits no chunk,
+// the end of the epoch implicitly ends the open segment. Further calls do nothing.
 func (c *Cutter) Close() error {
 	if c.closed {
 		return nil
@@ -205,7 +211,7 @@ func (c *Cutter) Close() error {
 	return err
 }
 
-// finish closes the run in force.
+// finish closes the current run.
 func (c *Cutter) finish() error {
 	var err error
 	switch {
@@ -220,7 +226,8 @@ func (c *Cutter) finish() error {
 	return err
 }
 
-// arrive takes note of a unit; the first one of a run dates it.
+// arrive updates the track for a new unit. The first unit of a run also sets the run's date and
+// start time.
 func (c *Cutter) arrive(t *track, u *media.Unit) {
 	t.arrive(u)
 	if !c.dated {
@@ -230,11 +237,11 @@ func (c *Cutter) arrive(t *track, u *media.Unit) {
 	}
 }
 
-// flags say what ends with a chunk.
+// flags mark a chunk as the last of its part or segment.
 type flags struct{ part, segment bool }
 
-// emit makes a chunk of samples that are counted into the open part already, and hands it on.
-// u is the frame if the chunk is video.
+// emit builds a chunk from samples and sends it to the output. The caller must already have added
+// their duration to the open part. u is the frame for a video chunk, and nil for audio.
 func (c *Cutter) emit(t *track, dts int64, samples []cmaf.Sample, u *media.Unit, f flags) error {
 	if !c.told {
 		if err := c.tell(); err != nil {
@@ -264,7 +271,7 @@ func (c *Cutter) emit(t *track, dts int64, samples []cmaf.Sample, u *media.Unit,
 	return nil
 }
 
-// tell emits the init of the run.
+// tell emits the run's init segment, which fixes the part targets.
 func (c *Cutter) tell() error {
 	i := c.init
 	i.Index = c.inits
@@ -279,8 +286,8 @@ func (c *Cutter) tell() error {
 	return nil
 }
 
-// endPart closes the open part before what comes next, and with segment the segment. Audio that is due goes in first: it
-// can say what ends with it, which the pictures that were emitted could not.
+// endPart closes the open part, and also the segment if segment is set. It first emits the audio
+// that is due, so that a chunk can carry the end flags that the video chunks already emitted lack.
 func (c *Cutter) endPart(segment bool) error {
 	if c.audio != nil && c.part.pictures > 0 {
 		n := c.due(c.video.written)

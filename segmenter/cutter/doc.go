@@ -1,45 +1,53 @@
-// Package cutter owns the decision when to cut: it turns the units of a live into chunks, parts and segments.
+// Package cutter divides a live stream's media units into chunks, parts and segments.
 //
-// It is pure. A Cutter's output is a function of the units that it is given: the same units give the same inits and
-// chunks, byte for byte, on any node. It starts no goroutine, does no I/O, reads no clock and keeps no unit longer than
-// its chunk needs: a video frame not at all, audio for a few seconds at most. It never parses a codec's bytes, and never
-// decides how bytes are laid out (see segmenter/cmaf).
+// A Cutter is deterministic: the same units produce the same init segments and chunks, byte for
+// byte, on every node. It has no goroutines, I/O or clock. It never holds back a video frame, and
+// holds audio for a few seconds at most. It does not parse codec data, and leaves the byte layout
+// to segmenter/cmaf.
 //
 // # Time
 //
-// Each track has a written clock: the sum of the durations of the samples that were written, which is the decode time
-// (tfdt) of the next one. A unit says when it is due on the encoder's clock and how long it will probably last. Its
-// sample starts at the written clock, wherever that is, and ends when the next unit is due; so rounding and lateness
-// are absorbed by one sample and never add up. Nothing waits for the next unit to learn the length of this one. Decode
-// times are contiguous, but where frames last so long that lateness can never be made up for (see track.hole).
+// Each track has a written clock: the total duration of the samples written so far, which is the
+// decode time (tfdt) of the next one. A unit carries its time on the encoder's clock and an
+// estimated duration. Its sample starts at the written clock and ends when the next unit is
+// expected. One sample therefore absorbs any rounding error or lateness, errors do not accumulate,
+// and no unit waits for the next to learn its duration. Decode times are contiguous, unless frames
+// are so long that lateness can never be recovered (see track.hole).
 //
-// A run that begins later in the epoch (a discontinuity) goes on from the furthest written clock, so that decode times
-// never go back within an epoch. Begin.NotBefore carries the clock over from the epoch before.
+// After a discontinuity, the new run continues from the furthest written clock, so decode times
+// never decrease within an epoch. Begin.NotBefore carries the clock over from the previous epoch.
 //
 // # Parts
 //
-// A part of a live with video is a run of video frames with the audio of their time. It is closed after the frame with
-// which it is full, as soon as that frame is there, by predicting that one more would not fit. No part, and no sample,
-// is longer than the part target; a part is shorter than 85 % of it only as the last of its segment or of a run, or where
-// the encoder was late by more than we carry. That is 0.5 s, more than any gap within a run: a variable rate has full parts,
-// and after a gap its pictures are early, by less than the gap, until those have come whose time takes it up. Only frames
-// that fill parts by themselves (fewer than 5.6 in a second, in parts of 0.21 s) have no such room: after 0.1 s they
-// leave a part short, or a hole (see overflows and track.hole).
+// In a stream with video, a part is a sequence of video frames and the audio for the same period.
+// It is closed as soon as a frame arrives after which another is not expected to fit. No part or
+// sample is longer than the part target. A part is shorter than 85 % of the target only at the end
+// of a segment or run, or if the encoder was later than the cutter can carry over.
 //
-// Audio waits for the video of its time: a frame goes into the part whose pictures reach its start. Audio that comes
-// early is held until then, and audio that comes late goes into the part that is open. So a part that has begun always
-// has video, a chunk's numbers are final when it is emitted, and the audio of a segment is about as long as its video.
-// While no video comes, audio is held for pauseAfter, since video may still fill the pause (it returns late, or the
-// encoder sends in bursts) and time must not be counted twice; after that audio closes parts alone, until a picture
-// comes. So it does at the end of a run. A part of video that is closed short for it ends its segment. The first part of
-// audio alone lasts from where that part ended, since audio of its time may have come too late for it.
+// The cutter carries up to 0.5 s, which exceeds any gap within a run, so variable frame rates still
+// give full parts. After a gap, frames are early by less than the gap until later frames make up
+// for it. Frames that each fill a part (below 5.6 fps with 0.21 s parts) leave no room for that.
+// After 0.1 s they cause a short part or a hole (see overflows and track.hole).
+//
+// An audio frame belongs to the part whose video reaches the frame's start. Early audio is held
+// until then, and late audio goes into the open part. As a result, a started part always has video,
+// a chunk's numbers are final when it is emitted, and a segment's audio is about as long as its
+// video.
+//
+// If video stops, audio is held for pauseAfter, because late or bursty video may still fill the
+// pause and time must not be counted twice. After that, and at the end of a run, audio forms parts
+// on its own until video returns. A video part that is closed short for this reason ends its
+// segment. The first audio-only part is measured from the end of that part, because some of that
+// part's audio may have arrived too late for it.
 //
 // # Segments
 //
-// A segment ends before a keyframe, if there is one in good time, else at the close of a part. It is shorter than
-// 2.5 s, whatever the encoder does, in its video as in its audio: so it never rounds to more than EXT-X-TARGETDURATION.
+// A segment ends before a keyframe if one arrives in time, and otherwise at the end of a part. Its
+// video and its audio are each shorter than 2.5 s, whatever the encoder does, so the duration never
+// rounds to more than EXT-X-TARGETDURATION.
 //
 // # Alternates
 //
-// Additional video tracks follow the decisions made for the first one, part by part. See Cutter.Alternate.
+// Additional video tracks follow the decisions made for the first one, part by part. See
+// Cutter.Alternate.
 package cutter

@@ -3,10 +3,11 @@ package cutter
 import "time"
 
 const (
-	// targetDuration is EXT-X-TARGETDURATION (live.TargetDuration): what a segment is cut towards.
+	// targetDuration is EXT-X-TARGETDURATION (live.TargetDuration), the intended segment duration.
 	targetDuration = 2 * time.Second
-	// limit is what no segment reaches: one of 2.5 s would round to more than the target duration (RFC 8216,
-	// section 4.3.3.1). A millisecond is left for what playlists round.
+	// limit is the exclusive upper bound on a segment's duration. A segment of 2.5 s would round to
+	// more than the target duration (RFC 8216, section 4.3.3.1). One millisecond is reserved for
+	// rounding in playlists.
 	limit = targetDuration + 500*time.Millisecond - time.Millisecond
 )
 
@@ -14,22 +15,24 @@ const (
 type segment struct {
 	number uint64        // media sequence number
 	part   uint32        // number of the open part, or of the next
-	length time.Duration // of the closed parts in the main rendition
-	sound  int64         // audio in it, in ticks of the audio track
-	keyed  bool          // it began with an independent picture
-	full   bool          // audio that was due found no room
+	length time.Duration // duration of the closed parts in the main rendition
+	sound  int64         // audio duration, in audio ticks
+	keyed  bool          // starts with a keyframe
+	full   bool          // had no room for audio that was due
 }
 
-// part is the open part; the zero value if none is open. On the wire, an open part of a live with video has video.
+// part is the open part, or the zero value if none is open. In a stream with video, the output
+// never sees an open part without video.
 type part struct {
-	pictures int64 // video in it, in ticks of the video track
-	sound    int64 // audio in it, in ticks of the audio track
-	end      int64 // of that audio, as decode time
+	pictures int64 // video duration, in video ticks
+	sound    int64 // audio duration, in audio ticks
+	end      int64 // decode time at which the audio ends
 }
 
 func (p part) open() bool { return p.pictures > 0 || p.sound > 0 }
 
-// partLength is the duration of the open part in the main rendition: of its video, or of its audio if it has no video.
+// partLength returns the duration of the open part in the main rendition. That is the duration of
+// its video, or of its audio if it has no video.
 func (c *Cutter) partLength() time.Duration {
 	switch {
 	case c.part.pictures > 0:
@@ -40,13 +43,13 @@ func (c *Cutter) partLength() time.Duration {
 	return 0
 }
 
-// segmentEnds says whether the segment has to end with a part that is about to be closed with the given length: one more
-// part could pass the limit, or the segment has no room for more audio.
+// segmentEnds reports whether the segment must end with the part being closed, which has the given
+// length. It must if another part could reach the limit, or if there is no room for more audio.
 func (c *Cutter) segmentEnds(length time.Duration) bool {
 	return c.segment.length+length+c.target >= limit || c.segment.full
 }
 
-// closePart makes what comes next belong to the next part, and to the next segment where it has to.
+// closePart moves on to the next part, and to the next segment if this one must end.
 func (c *Cutter) closePart() {
 	if !c.part.open() {
 		return
@@ -66,7 +69,7 @@ func (c *Cutter) closePart() {
 	}
 }
 
-// closeSegment makes what comes next belong to the next segment. Nothing happens if the open one is empty.
+// closeSegment moves on to the next segment, unless the current one is empty.
 func (c *Cutter) closeSegment() {
 	if c.segment.part == 0 && !c.part.open() {
 		return
@@ -75,14 +78,14 @@ func (c *Cutter) closeSegment() {
 	c.part = part{}
 }
 
-// keyframeEnds says whether an independent picture begins a new segment: the open one is long enough (within half a
-// frame, since encoders round), or began without a keyframe, or would pass the limit before the next keyframe is due, if
-// it comes as soon as this one came.
+// keyframeEnds reports whether a keyframe should start a new segment. It should if the open segment
+// is long enough (to within half a frame, because encoders round), did not start with a keyframe,
+// or would reach the limit before the next keyframe, assuming the same keyframe interval.
 func (c *Cutter) keyframeEnds() bool {
 	length := c.segment.length + c.partLength()
 	switch {
 	case length == 0:
-		return false // empty: the picture begins this one
+		return false // the keyframe starts this empty segment
 	case !c.segment.keyed:
 		return true
 	case length+c.video.time(c.video.frame)/2 >= targetDuration:

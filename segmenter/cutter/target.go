@@ -2,17 +2,17 @@ package cutter
 
 import "time"
 
-// maxTarget is the longest that a part target is raised to: EXT-X-TARGETDURATION, which PART-TARGET may not pass
-// (draft-pantos-hls-rfc8216bis, section 4.4.3.7).
+// maxTarget is the most that a part target is raised to. PART-TARGET may not exceed
+// EXT-X-TARGETDURATION (draft-pantos-hls-rfc8216bis, section 4.4.3.7).
 const maxTarget = targetDuration
 
-// enough says that a part may be closed: all but the last of a segment are at least 85 % of the part target
-// (draft-pantos-hls-rfc8216bis, section 4.4.4.9).
+// enough reports whether a part is long enough to close. Every part but the last of a segment must
+// last at least 85 % of the part target (draft-pantos-hls-rfc8216bis, section 4.4.4.9).
 func enough[T int64 | time.Duration](length, target T) bool { return length*100 >= target*85 }
 
-// raise makes a part target fit the frames that a live begins with: one longer than the target raises it to itself, and
-// frames of which no whole number fills the target to 85 % (a camera of 6, 8 or 14 frames/s) to one more of them. It
-// happens once, before the target is told to anybody.
+// raise adapts a part target to the stream's initial frame duration. A target shorter than a frame
+// becomes one frame. If no whole number of frames fills 85 % of the target (at 6, 8 or 14 fps), the
+// target grows to fit one more frame. It must not be used once the target has been published.
 func raise(target, frame time.Duration) time.Duration {
 	if frame <= 0 {
 		return target
@@ -27,8 +27,8 @@ func raise(target, frame time.Duration) time.Duration {
 	return min(whole, maxTarget)
 }
 
-// audioChunk is how many audio frames make a chunk: as many as last 100 ms at most, if whole chunks fill 95 % of the
-// part target, else the number among those from 60 ms up that fills it best.
+// audioChunk returns the number of audio frames per chunk. It picks the longest chunk of 60 to 100
+// ms for which whole chunks fill 95 % of the part target, or else the one that fills it best.
 func audioChunk(frame, target time.Duration) int {
 	const least, most = 60 * time.Millisecond, 100 * time.Millisecond
 	if frame <= 0 {

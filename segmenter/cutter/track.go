@@ -7,22 +7,25 @@ import (
 )
 
 const (
-	// videoSlack is how far a picture may be off the written clock before its sample makes up for it: encoders send
-	// whole milliseconds (RTMP), and equal durations are worth more than a millisecond.
+	// videoSlack is how far a video frame may deviate from the written clock before its sample
+	// duration is adjusted. RTMP timestamps are whole milliseconds, and uniform durations matter
+	// more than one millisecond of accuracy.
 	videoSlack = time.Millisecond
-	// audioSlack is the same for audio. An AAC frame has a length of its own: writing another one makes a gap or an
-	// overlap. Some encoders stamp audio by when they captured it, and are off by some milliseconds; lips and sound
-	// may be off by 40 (EBU R37).
+	// audioSlack is the same for audio. An AAC frame has a fixed duration, so writing a different
+	// one causes a gap or an overlap. Some encoders use capture times, which vary by a few
+	// milliseconds, and lip sync tolerates 40 ms (EBU R37).
 	audioSlack = 10 * time.Millisecond
 
-	// maxLag is how late a written clock may stay for the sake of full parts: audio and video are off by as much. It is
-	// the lateness for which the units' maker begins a new run.
+	// maxLag is how far a written clock may lag in order to keep parts full. Audio and video are
+	// out of sync by that lag. It equals the lateness at which the producer of the units starts a
+	// new run.
 	maxLag = 500 * time.Millisecond
-	// maxSlowLag is the same for frames so long that the following ones do not make up for it.
+	// maxSlowLag replaces maxLag for frames so long that later ones cannot recover the lag.
 	maxSlowLag = 100 * time.Millisecond
 )
 
-// track is one track of the run in force, with its written clock. Times are in the track's timescale.
+// track is one track of the current run, with its written clock. Times are in the track's
+// timescale.
 type track struct {
 	media.Track
 	slack  int64
@@ -30,10 +33,10 @@ type track struct {
 
 	base      int64 // time zero of the run on the written clock
 	written   int64 // decode time of the next sample
-	started   bool  // a unit has come
-	frame     int64 // how long a unit lasts, as the last one said
+	started   bool  // a unit has arrived
+	frame     int64 // frame duration, from the last unit that gave one
 	last      int64 // duration of the last sample
-	reordered bool  // pictures are decoded in another order than they are shown in
+	reordered bool  // decode order differs from presentation order
 	presented int64 // latest end of a sample's presentation, where the next run must wait for it
 }
 
@@ -42,7 +45,7 @@ func newTrack(t media.Track, zero time.Duration) *track {
 	if t.Kind() == media.Audio {
 		slack = audioSlack
 	}
-	// Rounded up, so that the clock does not go back.
+	// Round up, so that the clock never goes backwards.
 	base := ticks(zero, t.Timescale)
 	for media.Ticks(base, t.Timescale) < zero {
 		base++
@@ -53,13 +56,14 @@ func newTrack(t media.Track, zero time.Duration) *track {
 	}
 }
 
-// ticks is a duration on the track's clock, rounded down.
+// ticks converts a duration to the track's timescale, rounding down.
 func (t *track) ticks(d time.Duration) int64 { return ticks(d, t.Timescale) }
 
-// time is the opposite of ticks.
+// time is the inverse of ticks.
 func (t *track) time(n int64) time.Duration { return media.Ticks(n, t.Timescale) }
 
-// arrive takes note of a unit. The first one of a run starts the track's clock: a track may begin later than another.
+// arrive updates the track for a new unit. The track's first unit in a run starts its clock,
+// because one track may start later than the other.
 func (t *track) arrive(u *media.Unit) {
 	if !t.started {
 		t.started = true
@@ -73,8 +77,9 @@ func (t *track) arrive(u *media.Unit) {
 	t.reordered = t.reordered || u.PTS != u.DTS
 }
 
-// nominal is how long the sample of a unit has to be: until the next unit is due. most is the longest that a sample may
-// be.
+// nominal returns the sample duration that makes a unit last until the next one is due. It first
+// advances the written clock over any hole. most is the maximum sample duration, which the caller
+// enforces.
 func (t *track) nominal(u *media.Unit, most int64) int64 {
 	late := t.base + u.DTS - t.written
 	hole := t.hole(late, most)
@@ -86,10 +91,10 @@ func (t *track) nominal(u *media.Unit, most int64) int64 {
 	return max(1, late+t.frame)
 }
 
-// slow says that a frame fills a part by itself, so that the following ones have no room to make up for lateness.
+// slow reports whether one frame fills a part, which leaves later frames no room to recover lag.
 func (t *track) slow(target int64) bool { return enough(t.frame, target) }
 
-// lag is how late the clock may stay.
+// lag returns how far the written clock may lag.
 func (t *track) lag(target int64) int64 {
 	if t.slow(target) {
 		return t.ticks(maxSlowLag)
@@ -97,12 +102,12 @@ func (t *track) lag(target int64) int64 {
 	return t.ticks(maxLag)
 }
 
-// hole is how much of a lateness is left out in front of a sample since it cannot be made up for: of what the longest
-// possible sample leaves.
-//
-// Frames that do not fill a part catch up in the next few, so they get no hole: their samples last. Slow ones would never.
-// They get a hole not longer than the sample before it: Media Source Extensions take a step in decode time of more than two
-// samples for a discontinuity, and drop all until the next keyframe (section 3.5.8, coded frame processing).
+// hole returns the gap to leave in decode time before a late sample, when even a sample of the
+// maximum duration would leave too much lag. Frames that do not fill a part catch up over the next
+// few samples, so within maxLag they get longer samples instead of a gap. Slow frames would never
+// catch up. Their gap is limited to the duration of the previous sample, because Media Source
+// Extensions treat a decode time step of more than two samples as a discontinuity and drop
+// everything until the next keyframe (section 3.5.8, coded frame processing).
 func (t *track) hole(late, most int64) int64 {
 	rest := late + t.frame - most
 	hole := rest - t.ticks(maxLag)
@@ -112,10 +117,11 @@ func (t *track) hole(late, most int64) int64 {
 	return max(0, min(hole, late))
 }
 
-// offset is presentation time minus decode time of the sample that is written next. Reordered pictures are shown exactly
-// when the encoder said, or else their order could break where the written clock is late; others when they are decoded,
-// so that there is no gap between them. What only rounding would show before it is decoded is shown then: ffmpeg moves a
-// whole track for the sake of one negative offset.
+// offset returns the composition offset (presentation minus decode time) of the next sample.
+// Reordered frames keep the encoder's exact presentation time, because a lagging written clock
+// could otherwise change their order. Other frames are presented at their decode time, which leaves
+// no gaps. An offset that is negative only through rounding becomes 0, because ffmpeg shifts a
+// whole track for a single negative offset.
 func (t *track) offset(u *media.Unit) int64 {
 	if !t.reordered {
 		return 0

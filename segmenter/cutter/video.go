@@ -5,7 +5,7 @@ import (
 	"shoal/segmenter/cmaf"
 )
 
-// picture takes a unit of the video track: it becomes a chunk at once.
+// picture handles a unit of the video track, emitting it as a chunk immediately.
 func (c *Cutter) picture(u *media.Unit) error {
 	v := c.video
 	c.arrive(v, u)
@@ -49,7 +49,7 @@ func (c *Cutter) picture(u *media.Unit) error {
 	return c.emit(v, dts, sample[:], u, flags{part: ends, segment: ends && c.segmentEnds(c.partLength())})
 }
 
-// measureKeyframes takes note of how far apart independent pictures are.
+// measureKeyframes records the interval since the previous keyframe.
 func (c *Cutter) measureKeyframes(dts int64) {
 	if c.hadKey {
 		c.distance = c.video.time(dts - c.lastKey)
@@ -57,11 +57,11 @@ func (c *Cutter) measureKeyframes(dts int64) {
 	c.lastKey, c.hadKey = dts, true
 }
 
-// overflows says whether the open part, filled so far, has to be closed before a sample joins that would be so long.
-//
-// A sample that is too long for the room in a part that is not full enough yet is cut to fill it; the following samples
-// make up for the rest. But where the rest is more than they can be asked to, the part stays short: a player does not mind
-// that, and does mind lips that are off.
+// overflows reports whether the open part, whose duration is filled, must be closed before a sample
+// of the given length is added. If the sample does not fit but the part is still too short to
+// close, the sample is shortened to fill it and later samples recover the difference. If that
+// difference would exceed lag, the part is closed short instead: players tolerate a short part
+// better than a lip sync error.
 func overflows(filled, length, target, lag int64) bool {
 	room := target - filled
 	return filled > 0 && length > room && (enough(filled, target) || length-room > lag)

@@ -4,41 +4,48 @@ import (
 	"time"
 )
 
-// Config says what is recorded, and who is asked and told. The zero value records everything that the stream has.
+// Config holds a recorder's options. The zero value records everything in the stream.
 type Config struct {
-	// From is the media sequence number of the first segment to record: those before it are of an earlier broadcast.
+	// From is the media sequence number of the first segment to record. Lower numbers belong to an
+	// earlier broadcast.
 	From uint64
-	// Keep bounds a recording that is only kept for viewers who go back: what is older may go. 0 keeps all.
+	// Keep limits a recording that exists only for rewind (DVR): older media may be deleted. Zero
+	// keeps everything.
 	Keep time.Duration
-	// Room says whether there is room to write: false stops the recording until it is true again. Called up to eight times
-	// a second from the recorder's goroutine; nil is always true.
+	// Room reports whether there is disk space. Recording pauses while it returns false. It is
+	// called up to eight times a second on the recorder's goroutine. Nil means that there always
+	// is.
 	Room func() bool
-	// Metrics count over all recordings; nil counts nothing.
+	// Metrics is shared by all recordings, and may be nil.
 	Metrics *Metrics
 }
 
-// How often things are done.
+// Intervals and batch limits.
 const (
-	// look is how often the windows are looked at. All recorders look in the same moment: wake-ups cost more than looks.
+	// look is the interval at which the stream's windows are polled. All recorders poll at the same
+	// instant, because a wake-up costs more than a poll.
 	look = 250 * time.Millisecond
-	// batch is how long parts are held before they are written, so that what is lost by a SIGKILL is less than
-	// look + batch: a second.
+	// batch is how long parts are buffered before they are written. A SIGKILL loses less than look
+	// + batch, which is under a second.
 	batch = 700 * time.Millisecond
-	// batchBytes is how much is held at most: what one write of a card's erase block takes.
+	// batchBytes is the amount of buffered media that forces a write. It is the size of an SD
+	// card's erase block.
 	batchBytes = 4 << 20
-	// settle is how often what was written is brought to the disk: what a pulled plug may cost.
+	// settle is the fsync interval, which bounds what a power failure can lose.
 	settle = 10 * time.Second
-	// retry is how long a recorder waits after something could not be written.
+	// retry is the delay after a failed write.
 	retry = 2 * time.Second
-	// hurry is how much media between two looks calls for looking at every change: an encoder that sends a file as fast
-	// as it can would outrun the window, which keeps 20 s at least, by 80 times real time.
+	// hurry is the amount of media per poll interval at which the recorder switches to polling on
+	// every change. The window holds at least 20 s, so an encoder that sends a file at 80 times
+	// real time would otherwise outrun the recorder.
 	hurry = 2 * time.Second
 )
 
-// pieces is in how many runs a recording with Config.Keep is divided, so that the oldest can be removed.
+// pieces is the number of runs that a recording with Config.Keep is split into, so that the oldest
+// can be deleted.
 const pieces = 6
 
-// piece is how long a run of such a recording is.
+// piece returns the duration of each such run, or 0 if Keep is not set.
 func (c *Config) piece() time.Duration {
 	if c.Keep <= 0 {
 		return 0

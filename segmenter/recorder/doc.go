@@ -1,8 +1,8 @@
-// Package recorder owns how a live gets into a recording: it follows the windows of a stream and appends what is complete
-// to the files of internal/storage/recording.
+// Package recorder records a live stream. It follows the stream's windows and appends completed
+// media to files in the format of internal/storage/recording.
 //
-// A Recorder starts one goroutine, which Finish waits for. It looks four times a second and writes about once, so that
-// twenty lives on a slow board cost few system calls and few wake-ups. It never holds up the live: a disk that stalls for
-// longer than the stream keeps its media leaves a gap, which is counted and said. It never parses a chunk, never deletes a
-// recording, and never decides what becomes of one.
+// A Recorder runs one goroutine, which Finish waits for. It polls four times a second and writes
+// about once a second, so twenty streams on a slow board cause few system calls and wake-ups. It
+// never blocks the stream. If the disk stalls until media has left the window, the recording has a
+// gap, which is counted and reported. The recorder does not parse chunks or delete recordings.
 package recorder

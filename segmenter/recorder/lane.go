@@ -11,7 +11,7 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// ErrNoRoom says that the disk is as full as it may get.
+// ErrNoRoom means that the disk is full or has reached its usage limit.
 var ErrNoRoom = errors.New("the disk is full: delete recordings to free up space; the stream continues, and recording resumes when space is available")
 
 // lane records one rendition. Only its recorder's goroutine uses it.
@@ -20,32 +20,31 @@ type lane struct {
 	dir string
 	cfg *Config
 
-	w      *recording.Writer // nil between two runs
-	init   *media.Init       // that w is under
-	window *live.Window      // that was looked at last
+	w      *recording.Writer // nil between runs
+	init   *media.Init       // init segment of w's run
+	window *live.Window      // window at the last poll
 
 	began bool
-	next  uint64 // number of the segment that is open or comes next
-	parts int    // of it that were taken
-	// gap says that what comes next does not go on from what was recorded.
+	next  uint64 // number of the open segment, or of the next one
+	parts int    // how many of its parts were passed to w
+	// gap is set if the next segment is not contiguous with what was recorded.
 	gap bool
-	// at and end are where the last segment that was recorded, or given up, ended: on the clock of at. tail is where the
-	// last one that was seen ended.
+	// end is the end time of the last segment that was recorded or skipped, and tail that of the
+	// last segment seen. Both are on the timeline of the init segment at.
 	at        *media.Init
 	end, tail time.Duration
 	lost      time.Duration
 
-	broken error     // why nothing is recorded now
-	retry  time.Time // when it is tried again
-	flush  time.Time // when it was last written
-	sync   time.Time // when it was last brought to the disk
+	broken error     // why recording is paused, if it is
+	retry  time.Time // time of the next attempt
+	flush  time.Time // time of the last write
+	sync   time.Time // time of the last fsync
 
-	bytes    int64         // of the runs that are closed
-	duration time.Duration // of those
+	bytes    int64         // total size of the closed runs
+	duration time.Duration // total duration of the closed runs
 }
 
-// look takes what a window has and the ones before had not. It returns how much media that was. last says that there will
-// be no other look.
+// look records the new media in a window and returns its duration. last marks the final poll.
 func (l *lane) look(w *live.Window, now time.Time, last bool) (took time.Duration) {
 	if w == nil {
 		return 0
@@ -71,7 +70,8 @@ func (l *lane) look(w *live.Window, now time.Time, last bool) (took time.Duratio
 	return took
 }
 
-// follow gives up what has left the window before it could be recorded.
+// follow finds the starting segment on first use. Later, it skips segments that left the window
+// before they could be recorded.
 func (l *lane) follow(w *live.Window) {
 	newest := w.Last()
 	if !l.began && newest.Number < l.cfg.From {
@@ -103,7 +103,7 @@ func (l *lane) follow(w *live.Window) {
 	}
 }
 
-// skip goes on with a segment although those before it were not recorded.
+// skip continues recording at s, and counts the unrecorded media before it as lost.
 func (l *lane) skip(s *media.Segment) {
 	lost := max(0, s.Start-l.end)
 	if l.at != s.Init {
@@ -111,7 +111,7 @@ func (l *lane) skip(s *media.Segment) {
 	}
 	l.next, l.at, l.end, l.tail = s.Number, s.Init, s.Start, s.Start
 	if l.parts > 0 && l.w != nil {
-		// Half of a segment is of no use: what was lost counts from its start.
+		// A partial segment is useless, so discard it. The loss counts from its start.
 		if err := l.w.Back(); err != nil {
 			l.abandon()
 		}
@@ -127,7 +127,7 @@ func (l *lane) lose(d time.Duration) {
 	}
 }
 
-// take takes the parts that are new, and records the segments that are complete.
+// take passes new parts to the writer and finishes the segments that are complete.
 func (l *lane) take(w *live.Window, last bool) (took time.Duration, err error) {
 	for s := w.Segment(l.next); s != nil && l.began; s = w.Segment(l.next) {
 		if s = l.there(w, s, last); s == nil || l.parts == len(s.Parts) && !s.Complete {
@@ -153,8 +153,9 @@ func (l *lane) take(w *live.Window, last bool) (took time.Duration, err error) {
 	return took, nil
 }
 
-// there is a segment whose bytes are here: they come from another node later than its index. Whoever will not look again goes
-// on with the first one that is whole.
+// there returns s if its bytes are on this node, and otherwise nil: on a relaying node, they can
+// arrive after the segment is listed. On the final poll, it skips ahead to the first segment that
+// has its bytes instead.
 func (l *lane) there(w *live.Window, s *media.Segment, last bool) *media.Segment {
 	if !s.Absent() {
 		return s
@@ -171,7 +172,7 @@ func (l *lane) there(w *live.Window, s *media.Segment, last bool) *media.Segment
 	return nil
 }
 
-// complete records a segment of which all parts were taken.
+// complete finishes a segment once all its parts have been passed to the writer.
 func (l *lane) complete(s *media.Segment) error {
 	before, began := l.w.Bytes(), time.Now()
 	if err := l.w.End(s); err != nil {
@@ -185,7 +186,7 @@ func (l *lane) complete(s *media.Segment) error {
 	return nil
 }
 
-// open begins a run for a segment, unless it goes into the one that is open.
+// open starts a new run for a segment, unless the segment continues the open run.
 func (l *lane) open(s *media.Segment) error {
 	if l.parts > 0 && l.w != nil {
 		return nil
@@ -199,7 +200,8 @@ func (l *lane) open(s *media.Segment) error {
 			return err
 		}
 	}
-	// Whenever a run begins: where an encoder keeps reconnecting, none is ever full.
+	// Trim at the start of every run, because no run ever fills up if the encoder keeps
+	// reconnecting.
 	if l.cfg.Keep > 0 {
 		freed, err := recording.Trim(l.dir, l.id, l.cfg.Keep)
 		l.bytes -= freed
@@ -217,7 +219,7 @@ func (l *lane) open(s *media.Segment) error {
 	return nil
 }
 
-// write writes what was taken, if it is time for that.
+// write flushes the buffered parts and syncs the files, each when it is due.
 func (l *lane) write(now time.Time, last bool) error {
 	if l.w == nil {
 		return nil
@@ -241,7 +243,8 @@ func (l *lane) write(now time.Time, last bool) error {
 	return nil
 }
 
-// fail stops recording for a while. What was recorded stays; the open segment is tried again as long as it is in memory.
+// fail pauses recording after an error. Completed segments are kept, and the open segment is
+// retried for as long as it is in memory.
 func (l *lane) fail(err error, now time.Time) {
 	if l.broken == nil {
 		l.cfg.Metrics.fault()
@@ -255,7 +258,7 @@ func (l *lane) fail(err error, now time.Time) {
 	}
 }
 
-// abandon lets go of files that can no longer be written. What is in them can be read.
+// abandon closes files that can no longer be written. Their contents remain readable.
 func (l *lane) abandon() { _ = l.close() }
 
 // close ends the run.
@@ -270,7 +273,7 @@ func (l *lane) close() error {
 	return err
 }
 
-// finish gives up what could not be recorded, and ends.
+// finish counts the unrecorded media as lost and closes the run.
 func (l *lane) finish() error {
 	if l.window != nil && l.began {
 		var rest time.Duration
@@ -285,7 +288,7 @@ func (l *lane) finish() error {
 	return l.close()
 }
 
-// progress is how much there is.
+// progress returns the size and duration recorded so far.
 func (l *lane) progress() (bytes int64, duration time.Duration) {
 	bytes, duration = l.bytes, l.duration
 	if l.w != nil {

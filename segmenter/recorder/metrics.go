@@ -8,7 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Metrics count what all recorders of a node do. Safe for concurrent use.
+// Metrics holds the metrics of all recorders on a node. It is safe for concurrent use.
 type Metrics struct {
 	written, lost, faults prometheus.Counter
 	running               prometheus.Gauge

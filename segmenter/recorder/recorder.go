@@ -15,22 +15,22 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// Progress is how a recording stands.
+// Progress is the current state of a recording.
 type Progress struct {
-	Bytes    int64         // in the folder
-	Duration time.Duration // of the main rendition, whole segments
-	Lost     time.Duration // that could not be written
-	Err      error         // why nothing is written now; nil if all is well
+	Bytes    int64         // size of the recording's directory
+	Duration time.Duration // of the main rendition's complete segments
+	Lost     time.Duration // media that could not be written
+	Err      error         // why recording is paused, or nil
 }
 
-// Summary is how a recording ended.
+// Summary describes a finished recording.
 type Summary struct {
-	recording.Summary               // of all that is in the folder
-	Lost              time.Duration // of the main rendition, by this recorder
-	Err               error         // why something was lost or is in doubt: the last fault; nil if there was none
+	recording.Summary               // covers the whole directory
+	Lost              time.Duration // main-rendition media that this recorder lost
+	Err               error         // the last fault that may have lost media, or nil
 }
 
-// Recorder records one live. Safe for concurrent use.
+// Recorder records one live stream. It is safe for concurrent use.
 type Recorder struct {
 	stream *live.Stream
 	dir    string
@@ -43,12 +43,12 @@ type Recorder struct {
 
 	maxEpoch atomic.Pointer[uint64] // nil means no limit
 
-	// of the goroutine
+	// Owned by the run goroutine.
 	lanes   []*lane             // in the order of Stream.Renditions
-	resumed []media.RenditionID // renditions that the folder already had
-	base    recording.Summary   // what was in the folder before
-	fault   error               // that was told last, and is not over
-	last    error               // the newest fault, over or not
+	resumed []media.RenditionID // renditions that the directory already had
+	base    recording.Summary   // the directory's earlier contents
+	fault   error               // the current fault, or nil
+	last    error               // the latest fault, even if resolved
 
 	mu       sync.Mutex
 	progress Progress
@@ -56,11 +56,12 @@ type Recorder struct {
 	failed   error
 }
 
-// Record records a live into a folder, which is made if it is not there; what it has already stays. It starts a goroutine
-// that runs until Finish. It fails if the folder cannot be made or read.
+// Record starts recording a stream into dir, on a goroutine that runs until Finish. It creates dir
+// if necessary and keeps its contents. It fails if dir cannot be created or read.
 //
-// faults, if not nil, is told when something cannot be written (the live goes on, and the recording tries to) and, with nil,
-// when that is over. It is called from the recorder's goroutine and must not block.
+// faults, if not nil, is called with the error when writing starts to fail, and with nil on
+// recovery. Meanwhile the stream continues and the recorder retries. faults runs on the recorder's
+// goroutine and must not block.
 func Record(stream *live.Stream, dir string, cfg Config, faults func(error)) (*Recorder, error) {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return nil, fmt.Errorf("create recording directory: %w", err)
@@ -81,20 +82,21 @@ func Record(stream *live.Stream, dir string, cfg Config, faults func(error)) (*R
 	return r, nil
 }
 
-// run looks at the windows until Finish.
+// run polls the stream's windows until Finish is called.
 func (r *Recorder) run() {
 	defer close(r.done)
 	defer r.cfg.Metrics.count(-1)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	// An encoder may begin, or come back, with a file that it sends as fast as it can.
+	// Start in fast mode, which polls on every change: an encoder may start or resume by sending a
+	// file as fast as it can.
 	fast, quiet, since, took := true, true, time.Now(), time.Duration(0)
 	for {
 		changed := r.stream.Changed()
 		now := time.Now()
 		took += r.look(now, false)
 		if now.Sub(since) >= look-look/10 {
-			// How fast it goes on after a pause is measured from where it begins, not over the pause.
+			// After a pause, measure the rate from when media resumes, not across the pause.
 			fast, quiet = quiet || took == 0 || took >= hurry, took == 0
 			since, took = now, 0
 		}
@@ -125,7 +127,7 @@ func (r *Recorder) addLanes() {
 	}
 }
 
-// look looks at all renditions.
+// look polls every rendition and returns the most new media that any of them had.
 func (r *Recorder) look(now time.Time, last bool) (took time.Duration) {
 	r.addLanes()
 	for _, l := range r.lanes {
@@ -139,7 +141,7 @@ func (r *Recorder) look(now time.Time, last bool) (took time.Duration) {
 	return took
 }
 
-// note tells how it goes.
+// note updates the progress, and calls r.faults when a fault starts or ends.
 func (r *Recorder) note() {
 	var broken error
 	p := Progress{Bytes: r.base.Bytes, Duration: r.base.Duration, Lost: r.lanes[0].lost}
@@ -171,14 +173,14 @@ func (r *Recorder) note() {
 // broadcast. If the limit is raised, the recorder catches up from the stream's memory.
 func (r *Recorder) LimitEpoch(n uint64) { r.maxEpoch.Store(&n) }
 
-// Progress is cheap.
+// Progress returns the state of the recording as of the last poll. It does no I/O.
 func (r *Recorder) Progress() Progress {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.progress
 }
 
-// finish records what the windows have, and closes the files.
+// finish records what remains in the windows and closes the files.
 func (r *Recorder) finish() {
 	r.look(time.Now(), true)
 	var errs []error
@@ -200,10 +202,12 @@ func (r *Recorder) finish() {
 	r.progress = Progress{Bytes: s.Bytes, Duration: s.Duration, Lost: s.Lost, Err: r.failed}
 }
 
-// Finish records what the stream has, brings it to the disk, and ends. To be called after the stream was ended or
-// interrupted: a segment that is still open is not recorded. A disk that hangs can outlast the context; then the error is
-// the context's, the goroutine ends when the disk answers, and Finish may be called again. The summary is good even if an
-// error says that the last seconds are in doubt.
+// Finish records the rest of the stream, syncs it to disk and stops the recorder. Call it after the
+// stream has been ended or interrupted, because an open segment is not recorded.
+//
+// If the disk hangs until ctx ends, Finish returns the context's error. The goroutine then exits
+// once the disk responds, and Finish may be called again. With any other error, the last seconds
+// may be missing but the summary is still valid.
 func (r *Recorder) Finish(ctx context.Context) (Summary, error) {
 	r.stopping.Do(func() { close(r.stop) })
 	select {

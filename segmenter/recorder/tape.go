@@ -11,8 +11,9 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// Tape records what is cut from a file, as fast as it is cut: nobody watches, and nothing may be lost. It is a cutter's output, for
-// one goroutine; it starts none. What it writes is what a Recorder writes of a live.
+// Tape is a cutter output that records media from a file, in the same format as a Recorder. There
+// are no viewers and nothing may be lost, so it writes synchronously. It starts no goroutine and is
+// not safe for concurrent use.
 type Tape struct {
 	stream *live.Stream
 	epoch  media.Epoch
@@ -22,13 +23,13 @@ type Tape struct {
 	open   uint64 // media sequence number of the last chunk
 }
 
-// tapeBytes bounds a segment, and with it what is in memory: 2.5 s at 100 Mbit/s.
+// tapeBytes limits the size of a segment, and therefore memory use. It fits 2.5 s at 100 Mbit/s.
 const tapeBytes = 32 << 20
 
-// errLost says that a segment left memory before it was written: a mistake of the program.
+// errLost means that a segment left memory before it was written, which is a bug.
 var errLost = errors.New("a segment was lost")
 
-// NewTape makes a tape in a folder, which must not be there, or be empty.
+// NewTape returns a Tape that writes to dir, which must be empty or not exist.
 func NewTape(dir string, epoch media.Epoch, cfg Config) (*Tape, error) {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return nil, fmt.Errorf("create recording directory: %w", err)
@@ -40,13 +41,13 @@ func NewTape(dir string, epoch media.Epoch, cfg Config) (*Tape, error) {
 	return t, nil
 }
 
-// Live and Position are what a cutter for the tape is made with.
+// Live returns the stream ID to create the tape's cutter with.
 func (t *Tape) Live() media.LiveID { return t.stream.ID() }
 
-// Position is where it begins.
+// Position returns the starting position to create the tape's cutter with.
 func (t *Tape) Position() media.Position { return t.stream.Position() }
 
-// Begin takes an init. An error says why nothing more can be recorded, like one of Append.
+// Begin adds an init segment. After an error from Begin or Append, nothing more can be recorded.
 func (t *Tape) Begin(i *media.Init) error {
 	if err := t.stream.Begin(i); err != nil {
 		return err
@@ -57,7 +58,7 @@ func (t *Tape) Begin(i *media.Init) error {
 	return t.look(false)
 }
 
-// Append takes a chunk.
+// Append adds a chunk, and writes any segment that it completes.
 func (t *Tape) Append(c *media.Chunk) error {
 	if err := t.stream.Append(c); err != nil {
 		return err
@@ -69,7 +70,7 @@ func (t *Tape) Append(c *media.Chunk) error {
 	return t.look(false)
 }
 
-// look writes what is complete.
+// look writes the complete segments.
 func (t *Tape) look(last bool) error {
 	for _, l := range t.lanes {
 		l.look(t.stream.Window(l.id), time.Now(), last)
@@ -83,7 +84,8 @@ func (t *Tape) look(last bool) error {
 	return nil
 }
 
-// Close records what is left, brings all to the disk, and sums it up. It is to be called also after an error.
+// Close records the remaining media, syncs it to disk and returns a summary. It must be called even
+// after an error.
 func (t *Tape) Close() (recording.Summary, error) {
 	t.stream.End(t.epoch)
 	err := t.look(true)
