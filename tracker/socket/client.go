@@ -15,31 +15,32 @@ import (
 )
 
 const (
-	// idle is how long a player may say nothing: he is to announce himself every half a minute.
+	// idle is the read timeout. Players announce every 30 seconds.
 	idle = 2 * time.Minute
-	// writeFor bounds how long a message takes to be written.
+	// writeFor is the write timeout for one message.
 	writeFor = 10 * time.Second
-	// queued is how many messages may wait for a player: the offers of a swarm that has just begun. What is more is lost, and
-	// made up for by the next announcements.
+	// queued limits a player's send queue. It holds the offers of a swarm that has just formed.
+	// Excess messages are dropped, and later announces make up for them.
 	queued = 32
-	// A player may say burst bytes at once, and then refill a second: some swarms' announcements, and an answer to each offer. A short
-	// message counts for least. It goes by connection, since all viewers of a venue may have one address.
+	// A player may send burst bytes at once and refill bytes per second, enough to announce to
+	// several swarms and answer each offer. A message counts as no fewer than least bytes. The
+	// limit is per connection, because all viewers at a venue may share an address.
 	burst  = 256 << 10
 	refill = 8 << 10
 	least  = 1 << 10
-	// usual is how long announcements are at most: ten offers have some 8 KB. Who says more must have room for it (see Server.long), and
-	// sayFor to do so.
+	// usual is the largest typical announce; ten offers are about 8 KB. A longer message must
+	// reserve memory from Server.long. Every message must arrive within sayFor of its start.
 	usual  = 16 << 10
 	sayFor = 10 * time.Second
 )
 
-// room bounds the bytes of many, all together.
+// room is a byte budget shared by all connections.
 type room struct {
 	size  int64
 	taken atomic.Int64
 }
 
-// take says whether there is room, and takes it.
+// take reserves bytes and reports whether they were available.
 func (r *room) take(bytes int) bool {
 	if r.taken.Add(int64(bytes)) <= r.size {
 		return true
@@ -64,11 +65,11 @@ type client struct {
 
 	mu      sync.Mutex
 	queue   [][]byte
-	writing bool // a goroutine writes what is in the queue
+	writing bool // a goroutine is draining the queue
 	gone    bool
 }
 
-// read hears the player until he goes.
+// read handles the player's messages until the connection ends.
 func (c *client) read() {
 	defer func() {
 		c.mu.Lock()
@@ -120,8 +121,9 @@ func (c *client) message() ([]byte, error) {
 	return append(text, rest...), err
 }
 
-// send has something written, and does not wait for it. What waits must have room, which players who do not read may have filled: one
-// message is for who does.
+// send queues a message without blocking. It drops the message if the queue is full or the shared
+// budget is exhausted. The first message needs no budget, so players that do not read cannot starve
+// those that do.
 func (c *client) send(text []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -129,24 +131,24 @@ func (c *client) send(text []byte) {
 	case c.gone || len(c.queue) >= queued:
 	case !c.writing:
 		c.writing = true
-		c.server.all.Go(func() { c.write(text) }) // the reader is still there, so that nobody has stopped waiting
+		c.server.all.Go(func() { c.write(text) }) // safe: the reader still holds the WaitGroup
 	case c.server.queued.take(len(text)):
 		c.queue = append(c.queue, text)
 	}
 }
 
-// write writes a message, and what has come into the queue meanwhile.
+// write sends text and then drains the queue.
 func (c *client) write(text []byte) {
 	for text != nil {
 		_ = c.conn.SetWriteDeadline(time.Now().Add(writeFor))
 		if c.conn.WriteMessage(websocket.TextMessage, text) != nil {
-			_ = c.conn.Close() // the reader sees to the rest
+			_ = c.conn.Close() // the reader cleans up
 		}
 		text = c.next()
 	}
 }
 
-// next takes a message out of the queue. Without one, nothing is written any more.
+// next dequeues a message. If the queue is empty, it returns nil and the writer must exit.
 func (c *client) next() (text []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

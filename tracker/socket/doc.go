@@ -1,7 +1,9 @@
-// Package socket owns the connections of players to the tracker (WebSocket, RFC 6455), and how the viewers of a cluster meet though
-// each is connected to another node: all that players say goes to one node, which all nodes choose alike; what it has to tell them
-// comes back the same way. When that node is another one, players meet again with their next announcements.
+// Package socket serves players' WebSocket connections (RFC 6455) to the tracker. So that viewers
+// on different nodes can find each other, every node forwards its players' messages to the same
+// coordinating node and relays the replies. If the coordinator changes, swarms form again as
+// players next announce.
 //
-// Each connection has a goroutine, and a second one while something is written to it; each node that sends its viewers' messages has
-// two. Run has one more, and ends them all. It never logs or passes on an address of a viewer, and never looks at who he is.
+// Each connection has one goroutine, and a second while it is being written to. Each forwarding
+// node has two. Run starts one more and stops them all. Viewers are not identified, and their
+// addresses are never logged or forwarded.
 package socket

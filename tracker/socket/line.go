@@ -13,31 +13,32 @@ import (
 	"shoal/tracker/wire"
 )
 
-// Service is the name under which a node takes what the players of another one say.
+// Service is the cluster transport service that carries tracker messages between nodes.
 const Service = "tracker"
 
 const (
-	// waiting is how many messages may wait for another node: a crowd that comes at once, while the network holds its breath. What is
-	// more is lost, and made up for by the next announcements.
+	// waiting limits the send queue to another node. It absorbs a burst of joining viewers during a
+	// network stall. Excess messages are dropped, and later announces make up for them.
 	waiting = 256
-	// openFor bounds how long it takes to reach the other node, and apart how soon it is tried again.
+	// openFor is the dial timeout, and apart is the minimum interval between dials.
 	openFor = 3 * time.Second
 	apart   = time.Second
 )
 
-// Network leads to the other nodes.
+// Network opens connections to other cluster nodes.
 type Network interface {
 	Open(ctx context.Context, node, service string) (net.Conn, error)
 }
 
-// frame is a message of or for a player of the node that has his connection; without a text, he is gone.
+// frame carries a message from or to a player, identified by its connection number on the node that
+// it is connected to. A frame without text means that the player disconnected.
 type frame struct {
 	number uint64
-	place  swarm.Place // of who speaks
+	place  swarm.Place // of the sender
 	text   []byte
 }
 
-// top is what stands before a frame's text: its length (4 bytes), the number, the place.
+// top is the size of a frame header: the text length (4 bytes), the number and the place.
 const top = 4 + 4*8 + 1
 
 var errFrame = errors.New("invalid tracker frame from cluster node")
@@ -62,7 +63,8 @@ func readFrame(r io.Reader) (f frame, err error) {
 	}
 	be := binary.BigEndian
 	size := be.Uint32(b[:])
-	if size > 2*wire.MaxMessage || b[top-1] > 1 { // an answer's text may be a little longer than what it was made of
+	// a reply can be longer than the message that caused it
+	if size > 2*wire.MaxMessage || b[top-1] > 1 {
 		return f, errFrame
 	}
 	word := func(n int) uint64 { return be.Uint64(b[4+8*n:]) }
@@ -74,13 +76,13 @@ func readFrame(r io.Reader) (f frame, err error) {
 	return f, err
 }
 
-// line is a connection with another node, written by one goroutine.
+// line is a connection to another node, with a send queue that one goroutine drains.
 type line struct {
 	conn  net.Conn
 	queue chan frame
 }
 
-// send has a frame written, if there is room for it to wait.
+// send queues f, or drops it if the queue is full.
 func (l *line) send(f frame) {
 	select {
 	case l.queue <- f:
@@ -96,7 +98,8 @@ func write(c net.Conn, f *frame) error {
 	return err
 }
 
-// Handle takes what the players of another node say, until that ends: to be given to the transport under Service.
+// Handle serves the messages that another node forwards from its players, until c ends. Register it
+// with the transport under Service.
 func (s *Server) Handle(node string, c net.Conn) {
 	defer c.Close()
 	l := &line{c, make(chan frame, waiting)}
@@ -152,17 +155,17 @@ func (s *Server) Handle(node string, c net.Conn) {
 	}
 }
 
-// home is the way to the node at which viewers meet, while that is another one.
+// home forwards messages to the node that hosts the swarms, if that is not this node.
 type home struct {
 	server *Server
 	queue  chan frame
 }
 
-// tell has a frame sent, if there is room for it to wait.
+// tell queues f, or drops it if the queue is full.
 func (h *home) tell(f frame) { (&line{queue: h.queue}).send(f) }
 
-// run sends what is told until the server stops. A connection is made when there is something to say, and ends when viewers meet
-// elsewhere.
+// run sends queued frames until the server stops. It connects on demand and disconnects when the
+// swarms move to a different node.
 func (h *home) run() {
 	s := h.server
 	var node string
@@ -206,7 +209,8 @@ func (h *home) run() {
 	}
 }
 
-// open connects to a node, and has its players told what comes from there; nil if it cannot be reached.
+// open connects to node and starts delivering its replies to local players. It returns nil if the
+// node is unreachable.
 func (h *home) open(node string) net.Conn {
 	s := h.server
 	ctx, cancel := context.WithTimeout(s.stopping, openFor)
@@ -216,7 +220,7 @@ func (h *home) open(node string) net.Conn {
 		return nil
 	}
 	s.all.Go(func() {
-		defer c.Close() // the next write finds it closed
+		defer c.Close() // makes the next write fail
 		for r := bufio.NewReader(c); ; {
 			f, err := readFrame(r)
 			if err != nil {

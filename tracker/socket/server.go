@@ -22,38 +22,40 @@ import (
 // Path is where players look for the tracker of an instance.
 const Path = "/tracker/socket"
 
-// Mode says which viewers may meet.
+// Mode selects which viewers may connect to each other.
 type Mode uint8
 
-// The modes.
+// Tracker modes.
 const (
-	Off   Mode = iota // none: there is no tracker
-	Local             // those of one network: no address of a viewer leaves it
-	On                // all
+	Off   Mode = iota // the tracker is disabled
+	Local             // viewers on the same network; their addresses never leave it
+	On                // all viewers
 )
 
 const (
-	// maxSockets bounds the viewers that are connected to a node: a board has 64 MB for them.
+	// maxSockets limits a node's player connections, to fit a 64 MB budget.
 	maxSockets = 4000
-	// maxQueued and maxLong bound, in bytes, what waits for all players together, and long messages while they come in.
+	// maxQueued limits the bytes in all send queues together, and maxLong the bytes reserved for
+	// long incoming messages.
 	maxQueued = 16 << 20
 	maxLong   = 16 << 20
 )
 
-// attend is how often it is looked who is gone, and whether the mode is another one.
+// attend is the interval for expiring peers and checking the mode.
 const attend = 10 * time.Second
 
-// Options are what a Server is made of.
+// Options configures a Server.
 type Options struct {
 	Self string
 	Mode func() Mode
-	// Home names the node at which the cluster's viewers meet; nil for a node that is alone, like Network.
+	// Home returns the node that hosts the cluster's swarms. Home and Network are nil on a
+	// standalone node.
 	Home    func() string
 	Network Network
 	Metrics prometheus.Registerer
 }
 
-// Server takes players' connections. Safe for concurrent use.
+// Server is the tracker's WebSocket endpoint. It is safe for concurrent use.
 type Server struct {
 	Options
 	upgrader websocket.Upgrader
@@ -65,28 +67,30 @@ type Server struct {
 
 	stopping context.Context
 	stop     context.CancelFunc
-	all      sync.WaitGroup // goroutines of connections
+	all      sync.WaitGroup // connection goroutines
 
-	mu      sync.Mutex // guards what follows; nothing is sent under it
+	mu      sync.Mutex // guards the fields below; never held during I/O
 	closed  bool
 	last    uint64 // number of the newest connection
 	clients map[uint64]*client
-	guests  map[string]*line // nodes whose viewers meet here
+	guests  map[string]*line // nodes that forward their players to this one
 
 	hall   sync.Mutex // guards swarms
 	swarms *swarm.Swarms
 }
 
-// New makes a server; Run must be called. It fails if its metrics are there already.
+// New returns a server, whose Run method must be called. It fails if the metrics are already
+// registered.
 func New(o Options) (*Server, error) {
 	s := &Server{Options: o, clients: map[uint64]*client{}, guests: map[string]*line{}, swarms: swarm.New()}
 	s.queued.size, s.long.size = maxQueued, maxLong
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	s.home = &home{queue: make(chan frame, waiting), server: s}
 	s.upgrader = websocket.Upgrader{
-		// Most of a connection's life nothing is said: what it holds for that is small.
+		// Connections are idle most of the time, so keep their buffers small.
 		ReadBufferSize: 512, WriteBufferSize: 4 << 10, WriteBufferPool: &sync.Pool{},
-		CheckOrigin: func(*http.Request) bool { return true }, // players of other instances come too, and nobody is known by a cookie
+		// players of other instances connect too, and no cookies are used
+		CheckOrigin: func(*http.Request) bool { return true },
 		Error: func(w http.ResponseWriter, _ *http.Request, status int, reason error) {
 			httpd.WriteError(w, &httpd.Error{Status: status, Message: "the P2P tracker requires a WebSocket connection: " + reason.Error()})
 		},
@@ -128,7 +132,7 @@ var (
 	full      = &httpd.Error{Status: http.StatusServiceUnavailable, Message: "too many players are connected: try again in a minute"}
 )
 
-// ServeHTTP takes a player's connection. It returns when that stands.
+// ServeHTTP upgrades a player's request to a WebSocket and serves it in a new goroutine.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case s.Mode() == Off:
@@ -141,12 +145,12 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	conn, err := s.upgrader.Upgrade(hijacker{w}, r, nil)
 	if err != nil {
-		return // who asked has been told
+		return // Upgrade has sent the error response
 	}
 	c := &client{server: s, conn: conn, place: placeOf(r)}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closed || len(s.clients) >= maxSockets { // others came at the same time
+	if s.closed || len(s.clients) >= maxSockets { // recheck under the lock
 		_ = conn.Close()
 		return
 	}
@@ -156,7 +160,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.all.Go(c.read)
 }
 
-// hijacker gives the connection of an answer that others stand around.
+// hijacker makes Hijack available through middleware that wraps the ResponseWriter.
 type hijacker struct{ http.ResponseWriter }
 
 // Hijack implements http.Hijacker.
@@ -164,7 +168,8 @@ func (h hijacker) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	return http.NewResponseController(h.ResponseWriter).Hijack()
 }
 
-// placeOf says where a player is. Behind a proxy all have its address, and what it says of them anybody can say: nothing is known.
+// placeOf returns a player's network location. It is unknown behind a proxy, where all players
+// share an address and forwarding headers can be forged.
 func placeOf(r *http.Request) swarm.Place {
 	at, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil || len(r.Header["Forwarded"])+len(r.Header["X-Forwarded-For"])+len(r.Header["X-Real-Ip"]) > 0 {
@@ -173,7 +178,7 @@ func placeOf(r *http.Request) swarm.Place {
 	return swarm.PlaceOf(at.Addr())
 }
 
-// Run keeps order until ctx ends, and then ends all connections.
+// Run expires peers until ctx ends, and then closes all connections.
 func (s *Server) Run(ctx context.Context) error {
 	s.all.Go(s.home.run)
 	t := time.NewTicker(attend)
@@ -199,7 +204,7 @@ func (s *Server) Run(ctx context.Context) error {
 	return nil
 }
 
-// dismiss ends all connections.
+// dismiss closes all player connections and, at shutdown, those from other nodes.
 func (s *Server) dismiss() {
 	s.mu.Lock()
 	clients := make([]*client, 0, len(s.clients))
@@ -221,7 +226,7 @@ func (s *Server) dismiss() {
 	}
 }
 
-// hear takes what a player of this node says to where it is heard.
+// hear routes a local player's message to the node that hosts the swarms.
 func (s *Server) hear(c *client, text []byte) {
 	if s.away() {
 		s.home.tell(frame{c.number, c.place, text})
@@ -230,7 +235,7 @@ func (s *Server) hear(c *client, text []byte) {
 	s.meet(swarm.Socket{Node: s.Self, Number: c.number}, c.place, text)
 }
 
-// away says whether viewers meet at another node.
+// away reports whether another node hosts the swarms.
 func (s *Server) away() bool {
 	if s.Home == nil {
 		return false
@@ -239,7 +244,7 @@ func (s *Server) away() bool {
 	return node != "" && node != s.Self
 }
 
-// meet hears a message here, and tells whom it concerns.
+// meet applies a message to the local swarms and delivers the resulting messages.
 func (s *Server) meet(from swarm.Socket, place swarm.Place, text []byte) {
 	mode := s.Mode()
 	if mode == Off {
@@ -262,7 +267,7 @@ func (s *Server) meet(from swarm.Socket, place swarm.Place, text []byte) {
 	}
 }
 
-// deliver tells a player something, wherever he is connected.
+// deliver sends a message to a player on this or another node.
 func (s *Server) deliver(l swarm.Letter) {
 	s.mu.Lock()
 	c, guest := s.clients[l.To.Number], s.guests[l.To.Node]
@@ -275,7 +280,7 @@ func (s *Server) deliver(l swarm.Letter) {
 	}
 }
 
-// leave forgets a player whose connection has ended.
+// leave removes a player whose connection has ended.
 func (s *Server) leave(c *client) {
 	s.mu.Lock()
 	delete(s.clients, c.number)

@@ -1,6 +1,8 @@
-// Package swarm owns who meets whom: which peers a swarm has, and which of them gets whose offer of a connection. Peers of one
-// network come first, so that a segment enters it once, and some are always strangers, so that no island is left.
+// Package swarm tracks the peers of each swarm and decides which of them receive a peer's
+// connection offers. Peers on the same network are preferred, so that a segment enters that network
+// only once. Some offers always go to other peers, so that no group is isolated.
 //
-// It is pure: it is told the time and what a peer has said, and gives what others are to be told. It starts no goroutine, and is
-// not safe for concurrent use. It never keeps an address (see Place), and nothing of a peer once that is gone.
+// The package has no I/O, clock or goroutines: it takes the time and a peer's message, and returns
+// the messages to send. It is not safe for concurrent use. It stores no addresses (see Place) and
+// forgets a peer that has left.
 package swarm

@@ -6,17 +6,17 @@ import (
 	"net/netip"
 )
 
-// Place is where a peer is, as far as that matters for who is near: hashes, from which no address is read at a glance. The zero
-// Place is one of which nothing is known.
+// Place is a peer's network location, used to find nearby peers. It holds hashes instead of
+// readable addresses. The zero value means unknown.
 type Place struct {
-	Link   uint64 // its network of 64 bits, or of 24 where addresses are private
-	Host   uint64 // its address: whoever shares a public one sits behind the same router
-	Region uint64 // its provider, more or less
-	Local  bool   // it is on a network of the node's own: its address is private
+	Link   uint64 // IPv6 /64, private IPv4 /24 or public IPv4 address
+	Host   uint64 // address; peers with the same public one share a router
+	Region uint64 // prefix that approximates the ISP
+	Local  bool   // the address is private, so the peer is on one of the node's networks
 }
 
-// PlaceOf makes the place of an address. The zero Addr has none, nor has the node's own machine: whoever comes from there comes by a
-// proxy.
+// PlaceOf returns the Place of an address. It returns the zero Place for the zero Addr and for
+// loopback addresses, which indicate a proxy.
 func PlaceOf(a netip.Addr) Place {
 	a = a.Unmap().WithZone("")
 	if !a.IsValid() || a.IsLoopback() {
@@ -27,7 +27,7 @@ func PlaceOf(a netip.Addr) Place {
 	case a.Is6():
 		p.Link, p.Region = hash(a, 64), hash(a, 32)
 		if !p.Local {
-			p.Host = p.Link // one machine has many
+			p.Host = p.Link // an IPv6 host has many addresses
 		}
 	case p.Local:
 		p.Link, p.Region = hash(a, 24), 1
@@ -38,12 +38,12 @@ func PlaceOf(a netip.Addr) Place {
 }
 
 func hash(a netip.Addr, bits int) uint64 {
-	network, _ := a.Prefix(bits) // the bits are fewer than it has
+	network, _ := a.Prefix(bits) // bits never exceeds a.BitLen()
 	sum := sha256.Sum256([]byte("place " + network.String()))
 	return binary.BigEndian.Uint64(sum[:]) | 1
 }
 
-// Nearness of two places, the nearest first.
+// Distances between two places, nearest first.
 const (
 	sameLink = iota
 	sameHost
@@ -66,8 +66,9 @@ func nearness(a, b *Place) int {
 	return apart
 }
 
-// together says whether two peers may know each other's address where none may leave its network: they share the router's, or each has
-// one on the node's own networks. Two that share a private one are not known to be near: it may be that of a proxy.
+// together reports whether two peers may learn each other's addresses in local mode: they share a
+// public address, or both are on the node's private networks. Peers with the same private address
+// are excluded, because it may be a proxy's.
 func together(a, b *Place) bool {
 	if a.Local || b.Local {
 		return a.Local && b.Local && a.Host != b.Host

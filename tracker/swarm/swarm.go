@@ -8,62 +8,63 @@ import (
 	"shoal/tracker/wire"
 )
 
-// Bounds. A peer here takes less than a kilobyte. Swarms are not held against a list of names: each release of a player makes its
-// names of other things (URLs, bit rates, sizes, codecs), and a list would shut out the next one. What a stranger gets here by a
-// name of his own is a place to meet, within these bounds.
+// Limits. A peer uses less than a kilobyte. Swarm IDs are not checked against an allowlist, because
+// each player release derives them from different inputs (URLs, bit rates, sizes, codecs). Any
+// client can therefore create a swarm, within these limits.
 const (
-	maxSwarms   = 2000
-	maxPeers    = 32_000 // as many as the connections that a node takes may be: a few of them cannot keep others out
-	maxOfSocket = 8      // swarms of one page: a player is in one for each rendition that it has tried
-	maxPending  = 16     // offers that a peer may still answer
-	// maxLinks is how many connections a peer gets by way of us before it is left alone; they are forgotten by half every
-	// linksFor, since nobody says when one ends.
+	maxSwarms = 2000
+	// enough for a node's connection limit, so that a few clients cannot exhaust it
+	maxPeers    = 32_000
+	maxOfSocket = 8  // swarms per connection; a player joins one per rendition that it tries
+	maxPending  = 16 // offers that a peer may still answer
+	// maxLinks is the number of connections after which a peer is no longer matched. Peers do not
+	// report disconnects, so the count is halved every linksFor.
 	maxLinks = 12
 	linksFor = 5 * time.Minute
-	// look is how many peers are looked at for near ones.
+	// look is how many peers are scanned for nearby ones.
 	look = 1000
 )
 
-// How often peers are to announce themselves, and for how long one counts that says nothing.
+// Announce intervals, and the time after which a silent peer expires.
 const (
 	Interval      = 30 * time.Second
-	smallInterval = 20 * time.Second // while there are less than small
+	smallInterval = 20 * time.Second // for swarms with fewer than small peers
 	small         = 10
 	silence       = 75 * time.Second
 )
 
-// Socket is a peer's connection, wherever in the cluster it ends.
+// Socket identifies a peer's connection within the cluster.
 type Socket struct {
 	Node   string
 	Number uint64
 }
 
-// Letter is what somebody is to be told.
+// Letter is an outgoing message and its recipient.
 type Letter struct {
 	To   Socket
 	Text []byte
 }
 
-// Swarms are all there are.
+// Swarms is the set of all swarms.
 type Swarms struct {
 	all     map[wire.ID]*swarm
 	sockets map[Socket][]*peer
 	peers   int
 }
 
-// New makes room for swarms.
+// New returns an empty set of swarms.
 func New() *Swarms { return &Swarms{all: map[wire.ID]*swarm{}, sockets: map[Socket][]*peer{}} }
 
 type swarm struct {
 	id    wire.ID
 	peers map[wire.ID]*peer
-	list  []*peer // the same, in no order
-	whole int     // that have all there is
+	list  []*peer // the same peers, unordered
+	whole int     // number of seeders
 }
 
 type peer struct {
 	swarm  *swarm
-	at     int // in its list
+	at     int // index in swarm.list
 	id     wire.ID
 	socket Socket
 	place  Place
@@ -71,8 +72,8 @@ type peer struct {
 	seen   time.Time
 
 	links   int
-	since   time.Time // links were halved last
-	pending []pending // offers that it was given, the newest last
+	since   time.Time // when links was last halved
+	pending []pending // offers sent to this peer, oldest first
 }
 
 // pending is an offer that its receiver may answer.
@@ -81,11 +82,11 @@ type pending struct {
 	offer wire.ID
 }
 
-// Len is how many swarms and peers there are.
+// Len returns the number of swarms and peers.
 func (s *Swarms) Len() (swarms, peers int) { return len(s.all), s.peers }
 
-// Hear takes what a peer says, and gives what is to be told to whom. With local, nobody is told of a peer that is on another
-// network.
+// Hear handles a peer's message and returns the messages to send. If local is set, only peers on
+// the same network are matched.
 func (s *Swarms) Hear(now time.Time, from Socket, place Place, m *wire.Message, local bool) []Letter {
 	if m.Scrape != nil {
 		return []Letter{{from, wire.AppendScraped(nil, m.Scrape, s.count(m.Scrape))}}
@@ -130,7 +131,8 @@ func (s *Swarms) count(ids []wire.ID) []wire.Count {
 	return counts
 }
 
-// peer finds or makes who speaks; nil if he was not here and has nothing to say that would make him a peer.
+// peer finds or creates the sender of m. It returns nil for an unknown sender that is only leaving
+// or answering.
 func (s *Swarms) peer(now time.Time, from Socket, place Place, m *wire.Message) (p *peer, refused string) {
 	w := s.all[m.Swarm]
 	if w != nil {
@@ -138,7 +140,7 @@ func (s *Swarms) peer(now time.Time, from Socket, place Place, m *wire.Message) 
 	}
 	switch {
 	case p != nil && p.socket != from:
-		// Everybody learns the identifiers of others: nobody gets answers by giving another's for his own.
+		// Peer IDs are public. Do not let a client receive answers by using another's ID.
 		return nil, "peer_id is in use by another connection: generate a new one or try again in a minute"
 	case p != nil:
 		p.seen = now
@@ -162,12 +164,12 @@ func (s *Swarms) peer(now time.Time, from Socket, place Place, m *wire.Message) 
 	return p, ""
 }
 
-// makeRoom gives up a swarm for a new one: the smallest of some, in which there is the least to lose. Its peers are back with their
-// next announcement, if there is room.
+// makeRoom evicts the smallest of a sample of swarms. Its peers rejoin with their next announce, if
+// there is room.
 func (s *Swarms) makeRoom() {
 	var least *swarm
 	seen := 0
-	for _, w := range s.all { // in another order each time
+	for _, w := range s.all { // map order is random
 		if least == nil || len(w.list) < len(least.list) {
 			least = w
 		}
@@ -180,7 +182,7 @@ func (s *Swarms) makeRoom() {
 	}
 }
 
-// remove forgets a peer. Offers of his that others have are not answered any more.
+// remove deletes a peer. Answers to its outstanding offers will be dropped.
 func (s *Swarms) remove(p *peer) {
 	w := p.swarm
 	if w.peers[p.id] != p {
@@ -204,14 +206,14 @@ func (s *Swarms) remove(p *peer) {
 	p.pending = nil
 }
 
-// Leave forgets the peers of a connection that has ended.
+// Leave removes the peers of a closed connection.
 func (s *Swarms) Leave(from Socket) {
 	for _, p := range slices.Clone(s.sockets[from]) {
 		s.remove(p)
 	}
 }
 
-// LeaveAll forgets the peers of all connections to a node.
+// LeaveAll removes all peers that are connected through node.
 func (s *Swarms) LeaveAll(node string) {
 	for from := range s.sockets {
 		if from.Node == node {
@@ -220,7 +222,7 @@ func (s *Swarms) LeaveAll(node string) {
 	}
 }
 
-// Expire forgets peers that have said nothing for long.
+// Expire removes peers that have stopped announcing.
 func (s *Swarms) Expire(now time.Time) {
 	for _, w := range s.all {
 		for _, p := range slices.Clone(w.list) {
@@ -231,7 +233,7 @@ func (s *Swarms) Expire(now time.Time) {
 	}
 }
 
-// full says whether a peer has connections enough.
+// full reports whether p has reached maxLinks.
 func (p *peer) full(now time.Time) bool {
 	for ; p.links > 0 && now.Sub(p.since) >= linksFor; p.since = p.since.Add(linksFor) {
 		p.links /= 2
@@ -239,7 +241,7 @@ func (p *peer) full(now time.Time) bool {
 	return p.links >= maxLinks
 }
 
-// given notes an offer that a peer may answer, in place of the oldest where there are many.
+// given records an offer that p may answer, evicting the oldest at maxPending.
 func (p *peer) given(o pending) {
 	if len(p.pending) == maxPending {
 		p.pending = slices.Delete(p.pending, 0, 1)
@@ -247,7 +249,8 @@ func (p *peer) given(o pending) {
 	p.pending = append(p.pending, o)
 }
 
-// answer passes an answer on, once, to whoever made the offer, if the peer was given that.
+// answer forwards an answer to the peer that made the offer. It does so only once, and only if the
+// offer was sent to p.
 func (p *peer) answer(now time.Time, m *wire.Message) []Letter {
 	i := slices.IndexFunc(p.pending, func(o pending) bool { return o.from.id == m.To && o.offer == m.OfferID })
 	if i < 0 {
@@ -256,7 +259,7 @@ func (p *peer) answer(now time.Time, m *wire.Message) []Letter {
 	to := p.pending[i].from
 	p.pending = slices.Delete(p.pending, i, i+1)
 	if p.swarm.peers[to.id] != to {
-		return nil // he is gone
+		return nil // the offering peer has left
 	}
 	for _, one := range []*peer{p, to} {
 		if one.links == 0 {
@@ -267,7 +270,8 @@ func (p *peer) answer(now time.Time, m *wire.Message) []Letter {
 	return []Letter{{to.socket, wire.AppendAnswer(nil, m)}}
 }
 
-// choose finds who gets a peer's offers: two of five go to whoever it is, the others to the nearest.
+// choose selects up to n recipients for p's offers: two in five at random, and the rest nearest
+// first.
 func (w *swarm) choose(now time.Time, p *peer, n int, local bool) []*peer {
 	n = min(n, len(w.list)-1)
 	if n <= 0 || p.full(now) {

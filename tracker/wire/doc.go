@@ -1,6 +1,7 @@
-// Package wire owns the messages between a player and a tracker of WebTorrent, as p2p-media-loader and bittorrent-tracker send
-// them: JSON texts in which a binary string has a character of U+0000 to U+00FF for each byte.
+// Package wire encodes and decodes WebTorrent tracker messages, as sent by p2p-media-loader and
+// bittorrent-tracker. They are JSON, and a binary string has one character from U+0000 to U+00FF
+// per byte.
 //
-// It does no I/O and starts no goroutine. It never takes what is longer, deeper or more than a player sends, and never passes on a
-// field that it does not know.
+// Messages that are longer, deeper or have more items than a player would send are rejected.
+// Unknown fields are never forwarded.
 package wire

@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 )
 
-// Bounds of what a player may say. A browser's offer has half a kilobyte, and some more for each network of its machine.
+// Message limits. A browser's offer is about 500 bytes, plus some for each network interface.
 const (
 	MaxMessage = 64 << 10
 	MaxOffers  = 10
@@ -18,13 +18,13 @@ const (
 	idLength   = 20
 )
 
-// ErrMessage says that a message is none that a player sends. Its text can be shown.
+// ErrMessage reports an invalid message. Its text is safe to show to the client.
 var ErrMessage = errors.New("invalid WebTorrent tracker message")
 
-// ID is the name of a swarm (its info_hash), a peer or an offer: 20 bytes.
+// ID is the 20-byte identifier of a swarm (its info_hash), a peer or an offer.
 type ID [idLength]byte
 
-// String is the ID in hexadecimal, as people write an info_hash.
+// String returns the ID in hexadecimal.
 func (id ID) String() string { return hex.EncodeToString(id[:]) }
 
 // MarshalJSON writes the ID as a binary string.
@@ -56,34 +56,35 @@ func (id *ID) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// Description is a session description (RFC 8866) on its way from one browser to another.
+// Description is a session description (RFC 8866) relayed between browsers.
 type Description struct {
 	Type string `json:"type"`
 	SDP  string `json:"sdp"`
 }
 
-// Offer is an offer of a connection, to whoever the tracker chooses.
+// Offer is a WebRTC offer for a peer that the tracker chooses.
 type Offer struct {
 	ID    ID          `json:"offer_id"`
 	Offer Description `json:"offer"`
 }
 
-// Message is what a player says: an announcement of itself with offers, an answer to an offer, or a question for numbers.
+// Message is a player's request: an announce with offers, an answer to an offer, or a scrape (a
+// query for peer counts).
 type Message struct {
-	Scrape []ID // swarms whose numbers are asked for; else nil
+	Scrape []ID // swarms to count; nil unless this is a scrape
 
 	Swarm  ID
 	Peer   ID
-	Gone   bool // it leaves the swarm
-	Whole  bool // it has all there is
+	Gone   bool // the peer leaves the swarm
+	Whole  bool // the peer is a seeder
 	Offers []Offer
 
-	Answer  *Description // to an offer; else nil
-	To      ID           // whose offer
-	OfferID ID           // which one
+	Answer  *Description // nil unless this is an answer
+	To      ID           // peer that made the offer
+	OfferID ID           // offer being answered
 }
 
-// text is a message as it comes.
+// text is the JSON form of a Message.
 type text struct {
 	Action string          `json:"action"`
 	Hash   json.RawMessage `json:"info_hash"`
@@ -141,7 +142,8 @@ func (t *text) announce() (*Message, error) {
 	return m, nil
 }
 
-// is says whether it is a text that a browser may be given: RFC 8866 knows no control characters but those that end lines.
+// is reports whether d has the given type and a non-empty SDP of at most maxSDP bytes, with no
+// character below U+0020 other than CR, LF and tab.
 func (d *Description) is(kind string) bool {
 	return d.Type == kind && d.SDP != "" && len(d.SDP) <= maxSDP && !strings.ContainsFunc(d.SDP, func(r rune) bool { return r < ' ' && r != '\r' && r != '\n' && r != '\t' })
 }

@@ -5,9 +5,10 @@ import (
 	"strconv"
 )
 
-// SwarmOf is the name that players of PeerTube up to 7 give the swarm of a variant: the SHA-1 of the protocol's version, the
-// multivariant playlist's URL and the variant's place in it. It is told in ActivityPub objects. Later players make names of other
-// things, and of others again with each release; the tracker takes whatever name they agree on.
+// SwarmOf returns the swarm ID that players of PeerTube up to version 7 use for a variant: the
+// SHA-1 of the protocol version, the multivariant playlist's URL and the variant's index.
+// ActivityPub objects publish it. Later players derive IDs differently in each release, so the
+// tracker accepts any ID.
 func SwarmOf(playlist string, variant int) ID {
 	return sha1.Sum([]byte("2" + playlist + "+V" + strconv.Itoa(variant)))
 }

@@ -8,11 +8,11 @@ import (
 
 // Count is how many peers a swarm has.
 type Count struct {
-	Whole   int // that have all there is
-	Partial int // that have not
+	Whole   int // seeders
+	Partial int // leechers
 }
 
-// AppendAnnounced appends the reply to an announcement: when to announce again, and how many there are.
+// AppendAnnounced appends the reply to an announce, with the next interval and the peer counts.
 func AppendAnnounced(b []byte, swarm ID, again time.Duration, n Count) []byte {
 	return appendJSON(b, struct {
 		Action     string `json:"action"`
@@ -23,7 +23,7 @@ func AppendAnnounced(b []byte, swarm ID, again time.Duration, n Count) []byte {
 	}{"announce", int(again / time.Second), swarm, n.Whole, n.Partial})
 }
 
-// passed is an offer or an answer as the other one gets it.
+// passed is the JSON form of a relayed offer or answer.
 type passed struct {
 	Action string       `json:"action"`
 	Hash   ID           `json:"info_hash"`
@@ -33,17 +33,17 @@ type passed struct {
 	Answer *Description `json:"answer,omitempty"`
 }
 
-// AppendOffer appends an offer as its receiver gets it.
+// AppendOffer appends the message that relays an offer.
 func AppendOffer(b []byte, swarm, from ID, o *Offer) []byte {
 	return appendJSON(b, passed{Action: "announce", Hash: swarm, Peer: from, ID: o.ID, Offer: &o.Offer})
 }
 
-// AppendAnswer appends an answer as whoever made the offer gets it.
+// AppendAnswer appends the message that relays an answer to the offering peer.
 func AppendAnswer(b []byte, m *Message) []byte {
 	return appendJSON(b, passed{Action: "announce", Hash: m.Swarm, Peer: m.Peer, ID: m.OfferID, Answer: m.Answer})
 }
 
-// AppendScraped appends the reply to a question for numbers.
+// AppendScraped appends the reply to a scrape.
 func AppendScraped(b []byte, swarms []ID, counts []Count) []byte {
 	type file struct {
 		Complete   int `json:"complete"`
@@ -61,7 +61,7 @@ func AppendScraped(b []byte, swarms []ID, counts []Count) []byte {
 	return appendJSON(b, map[string]any{"action": "scrape", "files": files})
 }
 
-// AppendFailure appends a refusal; its text is shown to people who look into their browser's console.
+// AppendFailure appends an error reply. The reason appears in the browser's console.
 func AppendFailure(b []byte, swarm *ID, reason string) []byte {
 	return appendJSON(b, struct {
 		Action string `json:"action"`
@@ -70,12 +70,12 @@ func AppendFailure(b []byte, swarm *ID, reason string) []byte {
 	}{"announce", swarm, reason})
 }
 
-// appendJSON writes what is said to players alone: nothing is escaped for a page, so that a text is at most twice as long as what
-// another one has said.
+// appendJSON encodes v without HTML escaping, which players do not need. This keeps a relayed
+// message within twice its original size.
 func appendJSON(b []byte, v any) []byte {
 	text := bytes.NewBuffer(b)
 	e := json.NewEncoder(text)
 	e.SetEscapeHTML(false)
-	_ = e.Encode(v) // there is nothing in these types that cannot be written
+	_ = e.Encode(v) // these types always encode
 	return bytes.TrimSuffix(text.Bytes(), []byte("\n"))
 }
