@@ -55,7 +55,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g.add(untilCanceled("expiry", n.expireRecords))
 	g.add(untilCanceled("retention", n.keeper.Run))
 	g.add(untilCanceled("thumbnails", n.gallery.Run))
-	g.add(untilCanceled("uploads", n.uploads.Run))
+	g.add(untilCanceled("uploads", n.runUploads))
 	if n.floating != nil { // released after the servers have closed their connections
 		g.add(untilCanceled("floating IP", n.floating.run))
 	}

@@ -52,6 +52,16 @@ func (n *Node) setUpUploads(context.Context) (err error) {
 	return err
 }
 
+// runUploads processes uploads once the state is current. After a power cut, the local state can lack
+// the video of a recent upload, whose file would then be removed as if the video had been deleted.
+func (n *Node) runUploads(ctx context.Context) error {
+	if n.setupPending && retrySetup(ctx, n.cluster.Consistent) != nil {
+		<-ctx.Done()
+		return nil
+	}
+	return n.uploads.Run(ctx)
+}
+
 // lenders returns the nodes that can store a replica of an upload, least loaded first. It returns
 // nil if replication is off.
 func (n *Node) lenders() (all []string) {
