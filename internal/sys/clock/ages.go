@@ -31,6 +31,7 @@ type Ages struct {
 	entries  map[string]age
 	fresh    bool // there is no file yet
 	stored   int  // entries in the file
+	dirty    bool // the file lacks something that a confirmed clock could not restore
 	counted  time.Time
 	saved    time.Time
 	interval time.Duration
@@ -66,16 +67,18 @@ func (a *Ages) Update(dates map[string]time.Time) error {
 	first := a.fresh && a.entries == nil
 	entries := make(map[string]age, len(dates))
 	for key, date := range dates {
-		entries[key] = a.entries[key]
+		e, known := a.entries[key]
+		entries[key], a.dirty = e, a.dirty || !known
 		if first && Plausible(date) && date.Before(a.trusted) {
 			entries[key] = age{a.trusted.Sub(date), date.Unix() + 1}
 		}
 	}
+	a.dirty = a.dirty || len(entries) != len(a.entries)
 	a.entries = entries
 	if first {
 		return a.write() // even if it is empty, so that the next process trusts no dates
 	}
-	if time.Since(a.saved) < a.interval {
+	if !a.dirty || time.Since(a.saved) < a.interval {
 		return nil
 	}
 	a.interval = min(2*a.interval, lastSaveInterval)
@@ -100,6 +103,7 @@ func (a *Ages) count() {
 	a.counted = a.counted.Add(elapsed)
 	for key, e := range a.entries {
 		e.Elapsed += elapsed
+		a.dirty = a.dirty || !confirmed || e.Existed == 0
 		switch {
 		case confirmed && e.Existed == 0:
 			e.Existed = wall.Add(-e.Elapsed).Unix() + 1
@@ -118,6 +122,6 @@ func (a *Ages) write() error {
 	if err != nil {
 		return fmt.Errorf("save ages: %w", err)
 	}
-	a.fresh, a.stored = false, len(a.entries)
+	a.fresh, a.dirty, a.stored = false, false, len(a.entries)
 	return nil
 }

@@ -91,6 +91,20 @@ func TestAges(t *testing.T) {
 			}
 			b.boot()
 		}, 3 * time.Hour},
+		"writes nothing while the clock is confirmed": {0, true, func(b *board) {
+			if err := os.Remove(b.path); err != nil {
+				b.Fatal(err)
+			}
+			b.run(5 * time.Hour)
+			if _, err := os.Stat(b.path); err == nil {
+				b.Error("the ages were saved again")
+			}
+		}, 7 * time.Hour},
+		"loses power, with a time server": {0, true, func(b *board) {
+			b.run(day)
+			b.boot()
+			b.run(time.Hour)
+		}, day + 3*time.Hour},
 		"damaged file": {0, true, func(b *board) {
 			if err := os.WriteFile(b.path, []byte(`{"replay":{"elapsed":1000000000000000},`), 0o600); err != nil {
 				b.Fatal(err)
