@@ -171,8 +171,12 @@ func (a *API) postUnlock(c *call, _ *none, b *shape.Unlock) (shape.Token, error)
 		if err := c.maySee(&c.video, c.r.PathValue("id")); err != nil {
 			return shape.Token{}, err
 		}
-	} else if err := c.checkVideoPassword(&c.video, b.Password); err != nil {
+		return c.tokenReply()
+	}
+	if err := c.checkVideoPassword(&c.video, b.Password); err != nil {
 		return shape.Token{}, err
 	}
-	return c.tokenReply()
+	// The password grants access, not the caller's account, so the token must not name the user.
+	token, expires, err := c.api.auth.MediaToken(c.ctx(), &c.video, 0)
+	return shape.Token{Token: token, Expires: expires}, err
 }

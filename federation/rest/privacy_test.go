@@ -126,7 +126,8 @@ func TestVideoPassword(t *testing.T) {
 	byHeader := s.do("", "POST", path+"/token", nil, right).want(200).at("files.token").(string)
 	byBody := s.do("", "POST", path+"/token", map[string]any{"password": "open sesame"}).want(200).at("files.token").(string)
 	unlocked := s.do("", "POST", "/api/v1/shoal/lives/"+uuid+"/unlock", map[string]any{"password": "open sesame"}).want(200).at("token").(string)
-	for _, token := range []string{byHeader, byBody, unlocked} {
+	loggedIn := s.do("bob", "POST", "/api/v1/shoal/lives/"+uuid+"/unlock", map[string]any{"password": "open sesame"}).want(200).at("token").(string)
+	for _, token := range []string{byHeader, byBody, unlocked, loggedIn} {
 		live := s.do("", "GET", "/api/v1/shoal/lives/"+uuid+"?videoFileToken="+token, nil).want(200)
 		if !strings.Contains(live.at("classicUrl").(string), "videoFileToken=") {
 			t.Errorf("the playlist is %v", live.at("classicUrl"))
