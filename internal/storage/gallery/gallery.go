@@ -216,6 +216,7 @@ func (g *Gallery) first(ctx context.Context, id media.LiveID, running bool) (Cli
 	if err != nil {
 		return Clip{}, err
 	}
+	buffered, _ := cutoff.FirstSegment() // earlier segments belong to a withdrawn replay
 	late := time.NewTimer(patience)
 	defer late.Stop()
 	look := time.NewTicker(500 * time.Millisecond)
@@ -223,6 +224,9 @@ func (g *Gallery) first(ctx context.Context, id media.LiveID, running bool) (Cli
 	for {
 		if s, ok := g.streams.Stream(id); ok {
 			w := s.Window(media.Main)
+			if w != nil {
+				w = w.From(buffered)
+			}
 			switch c, done := clipOf(w); {
 			case done && cutoff.Allows(w.Last().Init.Epoch, w.Ended):
 				return c, nil

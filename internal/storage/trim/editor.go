@@ -74,31 +74,39 @@ func (e *Editor) Set(ctx context.Context, v *catalog.Video, rec *recording.Recor
 	}
 	c.NewDescription = shiftChapters(c.BaseDescription, c.BaseStart-next.Start, c.Duration, recorded)
 	removes := next.Start > old.Start || next.End > 0 && (old.End == 0 || next.End < old.End)
+	var running string
 	if removes && v.Recordings[0].HasVideo {
-		c.DropThumbnails = e.staleThumbnails(ctx, v, r.KeepThumbnail)
+		c.DropThumbnails, running = e.staleThumbnails(ctx, v, r.KeepThumbnail)
 	}
 	if _, err := e.proposer.Propose(ctx, c); err != nil {
 		return err
 	}
 	e.Thumbnails.Want(v.UUID)
+	if running != "" {
+		e.Thumbnails.Want(running)
+	}
 	return nil
 }
 
 // staleThumbnails returns the video's thumbnail unless it is to be kept, and that of its permanent
-// stream if it was captured during the broadcast.
-func (e *Editor) staleThumbnails(ctx context.Context, v *catalog.Video, keep *bool) (all [][2]int64) {
+// stream if it was captured during the broadcast. running is that stream's UUID if it loses its
+// thumbnail while it is live.
+func (e *Editor) staleThumbnails(ctx context.Context, v *catalog.Video, keep *bool) (all [][2]int64, running string) {
 	if keep == nil && !e.Thumbnails.IsUploaded(v) || keep != nil && !*keep {
 		all = append(all, [2]int64{v.ID, v.Poster})
 	}
 	s, err := e.Catalog.Session(ctx, v.Recordings[0].Session)
 	if err != nil || s.Video == v.UUID {
-		return all // an upload has no session, and the stream may have been deleted
+		return all, "" // an upload has no session, and the stream may have been deleted
 	}
 	live, err := e.Catalog.Video(ctx, s.Video)
 	if captured := time.UnixMilli(live.Poster); err == nil && captured.After(s.Start) && captured.Before(s.End) && !e.Thumbnails.IsUploaded(&live) {
 		all = append(all, [2]int64{live.ID, live.Poster})
+		if live.State == catalog.Published {
+			running = live.UUID
+		}
 	}
-	return all
+	return all, running
 }
 
 // snap returns the longest trim within start and end.
