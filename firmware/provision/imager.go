@@ -59,7 +59,12 @@ func (s *System) applyImagerFiles(st *state) error {
 		settings, parsed = next, append(parsed, name)
 		sum.Write(doc.raw)
 	}
-	if digest := fmt.Sprintf("%x", sum.Sum(nil)); len(parsed) > 0 && digest != st.UnerasedImager {
+	_, trial := s.runningSlot()
+	if digest := fmt.Sprintf("%x", sum.Sum(nil)); len(parsed) > 0 && trial {
+		// This is the first boot of an update, so the files are left from a release that ignored them.
+		// Applying them now would replace newer settings and could enable SSH.
+		s.note("Ignored the settings from Raspberry Pi Imager, because they are older than this update.")
+	} else if len(parsed) > 0 && digest != st.UnerasedImager {
 		next, applied, mistakes := settings.apply(*st)
 		next.UnerasedImager = digest
 		if err := s.saveState(next); err != nil {

@@ -124,6 +124,18 @@ func TestImagerFilesWithMistakes(t *testing.T) {
 	}
 }
 
+func TestImagerFilesAfterUpdate(t *testing.T) {
+	b := newBoard(t)
+	b.write("/proc/cmdline", "rauc.slot=B shoal.trial=1 ro\n")
+	for name, content := range imagerCards["script"] {
+		b.write(cardDir+"/"+name, content)
+	}
+	if got := b.boot(); !reflect.DeepEqual(got, state{}) {
+		t.Errorf("old files were applied: %+v", got)
+	}
+	b.wantMissing(cardDir+"/firstrun.sh", authorizedKeysFile, errorsPath)
+}
+
 // fuzzImager checks that no file yields settings that the setup file would reject.
 func fuzzImager(f *testing.F, names ...string) {
 	for _, form := range slices.Sorted(maps.Keys(imagerCards)) {
