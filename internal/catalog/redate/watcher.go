@@ -136,7 +136,9 @@ func (w *Watcher) rewind(ctx context.Context, system clock.Reading, by time.Dura
 	if !w.since.IsZero() && w.since.Before(from) {
 		from = w.since
 	}
-	if w.propose(ctx, shift{from.UnixMilli(), math.MaxInt64, by.Milliseconds(), system.Wall.UnixMilli()}) != nil {
+	if err := w.propose(ctx, shift{from.UnixMilli(), math.MaxInt64, by.Milliseconds(), system.Wall.UnixMilli()}); err != nil {
+		// If it was applied after all, the next check must not take it for a step and shift again.
+		w.leading = !errors.Is(err, state.ErrUnknownOutcome)
 		return
 	}
 	w.log.Warn("moved the cluster's time back to this node's clock", "by", by.Round(time.Second))
