@@ -21,11 +21,17 @@ func (l *TCP) ResetStale(local netip.Addr, peer netip.AddrPort) error {
 	if local.Is6() {
 		family = unix.AF_INET6
 	}
-	fd, err := unix.Socket(family, unix.SOCK_STREAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
+	syscall.ForkLock.RLock() // macOS has no SOCK_CLOEXEC
+	fd, err := unix.Socket(family, unix.SOCK_STREAM, 0)
+	if err == nil {
+		unix.CloseOnExec(fd)
+		defer unix.Close(fd)
+		err = unix.SetNonblock(fd, true)
+	}
+	syscall.ForkLock.RUnlock()
 	if err != nil {
 		return fmt.Errorf("open socket: %w", err)
 	}
-	defer unix.Close(fd)
 	port := l.Addr().(interface{ AddrPort() netip.AddrPort }).AddrPort().Port()
 	if err := l.bindBeside(fd, netip.AddrPortFrom(local, port)); err != nil {
 		return fmt.Errorf("bind to port %d of %s: %w", port, local, err)
