@@ -27,7 +27,7 @@ on_trial() (
 test_cluster() (
 	local boards=() join sum order='' deadline n
 	patience=900 interval=2 token=
-	trap '[ $? -eq 0 ] || { tail -n 30 "$work"/console[12].log; api $updates; }; kill -KILL "${boards[@]}"; wait' EXIT
+	trap '[ $? -eq 0 ] || { tail -n 30 "$work"/console[12].log; api $updates; }; { kill -KILL "${boards[@]}"; wait; } 2>/dev/null' EXIT
 	bundle good
 	ip link add lan up type bridge
 	ip address add 192.168.78.1/24 dev lan
