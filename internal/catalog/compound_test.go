@@ -43,17 +43,7 @@ func compoundScript(t *testing.T, s *fsmtest.State) {
 
 func TestCompound(t *testing.T) { compoundScript(t, fsmtest.New(t, Register)) }
 
-func TestCompoundWithOlderNodes(t *testing.T) {
-	register := func(reg *state.Registry) { Register(reg); RegisterEvents(reg) }
-	reg := state.NewRegistry()
-	register(reg)
-	older := reg.Versions()
-	older.Commands = 6
-	s := fsmtest.NewAt(t, register, older)
-	c := New(s, s)
-	createWithPosters(t, c)
-	v, err := c.UpdateLive(t.Context(), compoundLive, LiveChange{Permanent: new(true), Event: &EventChange{Rehearsal: new(true)}})
-	if e, _ := c.Event(t.Context(), compoundLive); err != nil || !v.Live.Permanent || !e.Rehearsal {
-		t.Errorf("got %+v, %+v and error %v", v.Live, e, err)
-	}
-}
+// TestCompoundWithOlderNodes is in the external package, because streamconfig imports this one.
+const CompoundLive = compoundLive
+
+var CreateWithPosters = createWithPosters

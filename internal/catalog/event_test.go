@@ -137,3 +137,26 @@ func eventScript(t *testing.T, db *fsmtest.State) {
 		t.Errorf("releasing a replay: %v", err)
 	}
 }
+
+func TestCompoundWithOlderNodes(t *testing.T) {
+	register := func(reg *state.Registry) {
+		catalog.Register(reg)
+		streamconfig.Register(reg)
+		catalog.RegisterEvents(reg)
+	}
+	reg := state.NewRegistry()
+	register(reg)
+	older := reg.Versions()
+	older.Commands = 6
+	s := fsmtest.NewAt(t, register, older)
+	c := catalog.New(s, s)
+	catalog.CreateWithPosters(t, c)
+	change := catalog.LiveChange{Permanent: new(true), Event: &catalog.EventChange{Rehearsal: new(true)}}
+	v, err := c.UpdateLive(t.Context(), catalog.CompoundLive, change)
+	if err != nil || !v.Live.Permanent {
+		t.Fatalf("got %+v and error %v", v.Live, err)
+	}
+	if e, err := c.Event(t.Context(), catalog.CompoundLive); err != nil || !e.Rehearsal {
+		t.Errorf("got the event %+v and error %v", e, err)
+	}
+}
