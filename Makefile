@@ -127,7 +127,7 @@ SLOWEST := ./federation/rest ./relay/hls ./cluster ./segmenter/recorder ./ingest
 # slow them down, so it runs on them only if PKG names them.
 SEQUENTIAL := deploy firmware/board internal/app/doctor \
 	segmenter/cutter ingest/normalize federation/activitypub tracker/swarm \
-	internal/catalog/playlists internal/catalog/remarks internal/archtest internal/tools/notices
+	internal/catalog/playlists internal/catalog/comments internal/archtest internal/tools/notices
 NOT_RACED := internal/acceptance internal/web $(SEQUENTIAL)
 PACKAGES = $(if $(filter ./...,$(PKG)),$$(go list $(SLOWEST) ./... | grep -vxF $(NOT_RACED:%=-e shoal/%)),$(PKG))
 

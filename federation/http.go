@@ -27,7 +27,7 @@ func (s *Service) ConfigureAPI(o *rest.Options) {
 	o.Remarks, o.Subscriptions, o.Playlists = s.remarks, s.subscriptions, s.playlists
 	o.Notices = notices.New(s.o.State, s.o.State, s.o.State.Now)
 	o.Podcasts = podcasts.New(s.o.State, s.o.State)
-	comments := spoken{Remarks: s.remarks}
+	comments := spoken{Store: s.remarks}
 	o.Moderator = rest.Moderator{
 		Moderation: s.moderation, Comments: comments,
 		Flags: &moderation.Flags{Moderation: s.moderation, Facts: s.o.Catalog, Comments: comments},

@@ -9,7 +9,7 @@ import (
 	"shoal/federation/follows"
 	"shoal/federation/moderation"
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/remarks"
+	"shoal/internal/catalog/comments"
 )
 
 // quiet omits blocked instances from the delivery audience.
@@ -34,13 +34,13 @@ func heard(m *moderation.Moderation) func(context.Context, string) (bool, error)
 
 // spoken adapts the comment store to moderation.Comments.
 type spoken struct {
-	*remarks.Remarks
+	*comments.Store
 	at activitypub.Addresses // zero if federation is disabled
 }
 
 // Comment implements moderation.Comments.
 func (s spoken) Comment(ctx context.Context, number int64, id string) (moderation.Comment, error) {
-	var c remarks.Comment
+	var c comments.Comment
 	var err error
 	if p, ours := s.at.Place(id); ours && p.Kind == activitypub.VideoPlace && p.At(0) == "comments" && len(p.Below) == 2 {
 		if number, err = strconv.ParseInt(p.At(1), 10, 64); err != nil {
@@ -49,11 +49,11 @@ func (s spoken) Comment(ctx context.Context, number int64, id string) (moderatio
 		id = ""
 	}
 	if id == "" {
-		c, err = s.Remarks.Comment(ctx, number)
+		c, err = s.Store.Comment(ctx, number)
 	} else {
 		c, err = s.CommentByURL(ctx, id)
 	}
-	if errors.Is(err, remarks.ErrNotFound) || err == nil && c.State == remarks.Deleted {
+	if errors.Is(err, comments.ErrNotFound) || err == nil && c.State == comments.Deleted {
 		err = catalog.ErrNotFound
 	}
 	return moderation.Comment{ID: c.ID, URL: c.URL, Text: c.Text, Account: c.Author.Name, Video: c.Video}, err

@@ -30,9 +30,9 @@ import (
 	"shoal/federation/selections"
 	"shoal/federation/views"
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/avatars"
+	"shoal/internal/catalog/comments"
 	"shoal/internal/catalog/playlists"
-	"shoal/internal/catalog/remarks"
 	"shoal/internal/catalog/subscriptions"
 	"shoal/internal/network/fetch"
 	"shoal/internal/network/nodes"
@@ -69,7 +69,7 @@ type Options struct {
 
 	State   State
 	Catalog *catalog.Catalog
-	Faces   *faces.Faces
+	Faces   *avatars.Store
 
 	// EarliestTime returns a lower bound for the true time. Nothing is signed while the system
 	// clock is far behind it.
@@ -101,7 +101,7 @@ type Service struct {
 	Icon func(context.Context) string
 
 	o             Options
-	remarks       *remarks.Remarks
+	remarks       *comments.Store
 	moderation    *moderation.Moderation
 	subscriptions *subscriptions.Subscriptions
 	playlists     *playlists.Playlists
@@ -135,7 +135,7 @@ type Service struct {
 func New(ctx context.Context, o Options) (*Service, error) {
 	s := &Service{
 		o:             o,
-		remarks:       remarks.New(o.State, o.State),
+		remarks:       comments.New(o.State, o.State),
 		moderation:    moderation.New(o.State, o.State),
 		subscriptions: subscriptions.New(o.State, o.State),
 		playlists:     playlists.New(o.State, o.State),

@@ -9,7 +9,7 @@ import (
 
 	"shoal/federation/links"
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/avatars"
 )
 
 // Facts is the part of the catalog that Cards reads. catalog.Catalog implements it.
@@ -20,9 +20,9 @@ type Facts interface {
 	Settings(ctx context.Context) (catalog.Settings, error)
 }
 
-// Faces lists the avatars and banners of accounts and channels. faces.Faces implements it.
+// Faces lists the avatars and banners of accounts and channels. avatars.Store implements it.
 type Faces interface {
-	All(ctx context.Context) (map[faces.Place]faces.Face, error)
+	All(ctx context.Context) (map[avatars.Slot]avatars.Image, error)
 }
 
 // Cards generates link previews. It is safe for concurrent use.
@@ -92,7 +92,7 @@ func (c *Cards) Channel(r *http.Request, name string) string {
 		return ""
 	}
 	h.owner("/c/", ch.Name, "videoChannelName", ch.DisplayName)
-	c.face(r.Context(), h, faces.Place{Whose: faces.Channel, Owner: ch.ID, Kind: faces.Avatar})
+	c.face(r.Context(), h, avatars.Slot{Whose: avatars.Channel, Owner: ch.ID, Kind: avatars.Avatar})
 	if ch.URL == "" {
 		h.feed("/feeds/podcast/videos.xml?videoChannelId="+strconv.FormatInt(ch.ID, 10), ch.DisplayName+" (podcast)")
 	}
@@ -110,12 +110,12 @@ func (c *Cards) Account(r *http.Request, name string) string {
 		return ""
 	}
 	h.owner("/a/", a.Name, "accountName", a.DisplayName)
-	c.face(r.Context(), h, faces.Place{Whose: faces.Account, Owner: a.ID, Kind: faces.Avatar})
+	c.face(r.Context(), h, avatars.Slot{Whose: avatars.Account, Owner: a.ID, Kind: avatars.Avatar})
 	return h.String()
 }
 
 // face adds an avatar as the preview image. Errors are ignored, since the image is optional.
-func (c *Cards) face(ctx context.Context, h *head, at faces.Place) {
+func (c *Cards) face(ctx context.Context, h *head, at avatars.Slot) {
 	all, err := c.faces.All(ctx)
 	if path := links.FaceOf(all, at); err == nil && path != "" {
 		fit := at.Kind.Fits()[0]

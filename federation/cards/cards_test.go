@@ -17,7 +17,7 @@ import (
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/avatars"
 	"shoal/internal/catalog/playlists"
 )
 
@@ -39,9 +39,9 @@ type stand struct {
 
 func newStand(t *testing.T) *stand {
 	t.Helper()
-	s := &stand{T: t, state: fsmtest.New(t, func(reg *state.Registry) { catalog.Register(reg); faces.Register(reg); playlists.Register(reg) })}
+	s := &stand{T: t, state: fsmtest.New(t, func(reg *state.Registry) { catalog.Register(reg); avatars.Register(reg); playlists.Register(reg) })}
 	s.catalog = catalog.New(s.state, s.state)
-	s.cards = New(s.catalog, faces.New(s.state, s.state), func(r *http.Request) (string, error) {
+	s.cards = New(s.catalog, avatars.New(s.state, s.state), func(r *http.Request) (string, error) {
 		if r.Host == "bad" {
 			return "", errors.New("no host")
 		}

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/avatars"
 )
 
 // TestFace: the page of a channel shows its picture where somebody pastes its address.
@@ -24,7 +24,7 @@ func TestFace(t *testing.T) {
 	if err := png.Encode(&picture, image.NewGray(image.Rect(0, 0, 20, 20))); err != nil {
 		t.Fatal(err)
 	}
-	face, err := faces.New(s.state, s.state).Put(t.Context(), faces.Place{Whose: faces.Channel, Owner: s.channel.ID, Kind: faces.Avatar}, &picture)
+	face, err := avatars.New(s.state, s.state).Put(t.Context(), avatars.Slot{Whose: avatars.Channel, Owner: s.channel.ID, Kind: avatars.Avatar}, &picture)
 	if err != nil {
 		t.Fatal(err)
 	}

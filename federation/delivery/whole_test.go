@@ -15,7 +15,7 @@ import (
 	"shoal/federation/httpsig"
 	"shoal/federation/publish"
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/avatars"
 	"shoal/internal/catalog/playlists"
 )
 
@@ -31,7 +31,7 @@ func TestWhole(t *testing.T) {
 		}), noted: make(chan struct{})}
 		cat, followers, o := catalog.New(w, w), follows.New(w, w), &others{}
 		opts := options(t, w, o)
-		teller := publish.New(opts.At, cat, faces.New(w, w), playlists.New(w, w), time.Now)
+		teller := publish.New(opts.At, cat, avatars.New(w, w), playlists.New(w, w), time.Now)
 		opts.Catalog, opts.Follows, opts.Teller, opts.Viewers = cat, followers, teller, func(string) int { return 3 }
 		opts.Sign = func(r *http.Request, body []byte, actor string) error {
 			key, err := teller.Key(r.Context())

@@ -11,7 +11,7 @@ import (
 	"shoal/federation/ldsig"
 	"shoal/federation/publish"
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/remarks"
+	"shoal/internal/catalog/comments"
 )
 
 // Videos looks up local and remote videos. catalog.Catalog implements it.
@@ -39,7 +39,7 @@ type Teller interface {
 type Options struct {
 	At      activitypub.Addresses
 	Rules   activitypub.Rules
-	Remarks *remarks.Remarks
+	Remarks *comments.Store
 	Videos  Videos
 	Actors  Actors
 	Letters Letters
@@ -50,10 +50,13 @@ type Options struct {
 	Log *slog.Logger
 }
 
-// Discussion wraps the comment and rating store, remarks.Remarks, and federates its changes. It is
+// Remarks is the store of comments and ratings.
+type Remarks = comments.Store
+
+// Discussion wraps the store of comments and ratings, and federates its changes. It is
 // safe for concurrent use.
 type Discussion struct {
-	*remarks.Remarks
+	*Remarks
 	o     Options
 	build activitypub.Builder
 
@@ -113,7 +116,7 @@ func (d *Discussion) courtesy(ctx context.Context, actor string, a *activitypub.
 }
 
 // id returns the ActivityPub ID of a local or remote comment.
-func (d *Discussion) id(c *remarks.Comment) string {
+func (d *Discussion) id(c *comments.Comment) string {
 	if c.URL != "" {
 		return c.URL
 	}

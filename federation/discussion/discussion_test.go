@@ -9,7 +9,7 @@ import (
 
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/remarks"
+	"shoal/internal/catalog/comments"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -147,9 +147,9 @@ func TestHeld(t *testing.T) {
 }
 
 // says has an account here comment.
-func (s *stand) says(who string, v *catalog.Video, to int64, text string, held bool) remarks.Comment {
+func (s *stand) says(who string, v *catalog.Video, to int64, text string, held bool) comments.Comment {
 	s.t.Helper()
-	c, err := s.Put(s.t.Context(), remarks.NewComment{Video: v.UUID, ReplyTo: to, Author: remarks.Author{Name: who}, Text: text, Held: held})
+	c, err := s.Put(s.t.Context(), comments.NewComment{Video: v.UUID, ReplyTo: to, Author: comments.Author{Name: who}, Text: text, Held: held})
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -174,8 +174,8 @@ func TestOnTheirs(t *testing.T) {
 	s.hears("https://third.example/accounts/cat", s.comment(bea, "7", there, "Around its instance"))
 	same(t, "said", s.said(&s.afar), "bob<0: Nice boats; boats@far.example<1: Thank you; cat@third.example<2: Me too {3 0 0}")
 
-	for _, v := range []remarks.Value{remarks.Like, remarks.Like, remarks.Dislike, remarks.None} {
-		if _, err := s.Rate(t.Context(), s.afar.UUID, remarks.Author{Name: "bob"}, v); err != nil {
+	for _, v := range []comments.Value{comments.Like, comments.Like, comments.Dislike, comments.None} {
+		if _, err := s.Rate(t.Context(), s.afar.UUID, comments.Author{Name: "bob"}, v); err != nil {
 			t.Error(err)
 		}
 	}
@@ -189,16 +189,16 @@ func TestOnTheirs(t *testing.T) {
 	second := s.says("bob", &s.afar, 0, "Another", false)
 	s.sent()
 	s.hears("https://evil.example/accounts/eve", s.at.Delete("https://evil.example/accounts/eve", s.id(&second)))
-	if c, _ := s.Comment(t.Context(), second.ID); c.State != remarks.Seen {
+	if c, _ := s.Comment(t.Context(), second.ID); c.State != comments.Seen {
 		t.Error("anybody deletes it")
 	}
 	s.hears(owner, s.at.Delete(owner, s.id(&second)))
-	if c, _ := s.Comment(t.Context(), second.ID); c.State != remarks.Deleted {
+	if c, _ := s.Comment(t.Context(), second.ID); c.State != comments.Deleted {
 		t.Error("the video's owner cannot delete it")
 	}
 
 	s.off = true
-	if _, err := s.Put(t.Context(), remarks.NewComment{Video: s.afar.UUID, Author: remarks.Author{Name: "bob"}, Text: "Lost"}); err == nil {
+	if _, err := s.Put(t.Context(), comments.NewComment{Video: s.afar.UUID, Author: comments.Author{Name: "bob"}, Text: "Lost"}); err == nil {
 		t.Error("it was taken, though nobody will know of it")
 	}
 	same(t, "nothing is left", s.said(&s.afar), "boats@far.example<1: Thank you; cat@third.example<2: Me too {2 0 0}")
@@ -376,7 +376,7 @@ func TestInOnesOwnName(t *testing.T) {
 		if _, err := s.Take(t.Context(), eve, a); err != nil && !errors.Is(err, activitypub.ErrRefused) {
 			t.Errorf("%s: %v", about, err)
 		}
-		all, _, err := s.List(t.Context(), remarks.Filter{Video: s.here.UUID, Old: true, Count: 100})
+		all, _, err := s.List(t.Context(), comments.Filter{Video: s.here.UUID, Old: true, Count: 100})
 		if err != nil || len(all) == 0 || all[0].Text != "Bravo" || all[0].Author.URL != bea {
 			t.Fatalf("%s: %+v, %v", about, all, err)
 		}

@@ -19,7 +19,7 @@ import (
 	"shoal/federation/activitypub"
 	"shoal/federation/ldsig"
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/remarks"
+	"shoal/internal/catalog/comments"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -55,12 +55,12 @@ type stand struct {
 
 func start(t testing.TB) *stand {
 	t.Helper()
-	facts := fsmtest.New(t, func(reg *state.Registry) { catalog.Register(reg); remarks.Register(reg) })
+	facts := fsmtest.New(t, func(reg *state.Registry) { catalog.Register(reg); comments.Register(reg) })
 	s := &stand{t: t, catalog: catalog.New(facts, facts), state: facts}
 	at, _ := activitypub.NewAddresses(us)
 	s.at.At, _ = activitypub.NewAddresses(far)
 	s.Discussion = New(Options{
-		At: at, Remarks: remarks.New(facts, facts), Videos: s.catalog, Actors: s, Letters: s, Now: facts.Now, Log: slog.New(slog.DiscardHandler),
+		At: at, Remarks: comments.New(facts, facts), Videos: s.catalog, Actors: s, Letters: s, Now: facts.Now, Log: slog.New(slog.DiscardHandler),
 		Key: func(context.Context) (*rsa.PrivateKey, error) { return secret(), nil },
 	})
 	for _, name := range []string{"alice", "bob"} {
@@ -151,7 +151,7 @@ func (s *stand) hears(bearer string, a *activitypub.Activity) (mine bool) {
 		s.t.Fatal(err)
 	}
 	a.Text = body
-	if mine, err = s.Take(s.t.Context(), bearer, a); err != nil && !errors.Is(err, activitypub.ErrRefused) && !errors.Is(err, remarks.ErrUndone) {
+	if mine, err = s.Take(s.t.Context(), bearer, a); err != nil && !errors.Is(err, activitypub.ErrRefused) && !errors.Is(err, comments.ErrUndone) {
 		s.t.Errorf("%s: %v", a.Type, err)
 	}
 	return mine
@@ -160,14 +160,14 @@ func (s *stand) hears(bearer string, a *activitypub.Activity) (mine bool) {
 // said lists what was said of a video, with who judges it looking.
 func (s *stand) said(v *catalog.Video) string {
 	s.t.Helper()
-	all, _, err := s.List(s.t.Context(), remarks.Filter{Video: v.UUID, Old: true})
+	all, _, err := s.List(s.t.Context(), comments.Filter{Video: v.UUID, Old: true})
 	if err != nil {
 		s.t.Fatal(err)
 	}
 	var lines []string
 	for _, c := range all {
 		held := ""
-		if c.State == remarks.Held {
+		if c.State == comments.Held {
 			held = " (held)"
 		}
 		lines = append(lines, fmt.Sprintf("%s<%d: %s%s", c.Author.Name, c.ReplyTo, c.Text, held))

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/avatars"
 	"shoal/internal/media/poster"
 )
 
@@ -24,9 +24,9 @@ const artworkPrefix = Pattern + "podcast/artwork/"
 const cachedArtwork = 16
 
 // artworkOf returns the path of a channel's artwork, and its avatar if it has one.
-func (h *Handler) artworkOf(ctx context.Context, c *catalog.Channel) (path string, avatar faces.Face, err error) {
+func (h *Handler) artworkOf(ctx context.Context, c *catalog.Channel) (path string, avatar avatars.Image, err error) {
 	all, err := h.Faces(ctx)
-	avatar = all[faces.Place{Whose: faces.Channel, Owner: c.ID, Kind: faces.Avatar}]
+	avatar = all[avatars.Slot{Whose: avatars.Channel, Owner: c.ID, Kind: avatars.Avatar}]
 	version := avatar.Name
 	if version == "" {
 		sum := sha256.Sum256([]byte(c.DisplayName))
@@ -79,15 +79,15 @@ func (h *Handler) serveArtwork(w http.ResponseWriter, r *http.Request) error {
 }
 
 // renderArtwork enlarges an avatar that was uploaded before avatars were stored in this size.
-func (h *Handler) renderArtwork(ctx context.Context, c *catalog.Channel, avatar faces.Face) ([]byte, error) {
+func (h *Handler) renderArtwork(ctx context.Context, c *catalog.Channel, avatar avatars.Image) ([]byte, error) {
 	if avatar.Name == "" || h.FaceFile == nil {
 		return poster.ArtworkCard(c.DisplayName)
 	}
-	body, err := h.FaceFile(ctx, avatar.Name, faces.Avatar, poster.ArtworkSize)
-	if !errors.Is(err, faces.ErrNotFound) {
+	body, err := h.FaceFile(ctx, avatar.Name, avatars.Avatar, poster.ArtworkSize)
+	if !errors.Is(err, avatars.ErrNotFound) {
 		return body, err
 	}
-	if body, err = h.FaceFile(ctx, avatar.Name, faces.Avatar, faces.Avatar.Fits()[0].Width); err != nil {
+	if body, err = h.FaceFile(ctx, avatar.Name, avatars.Avatar, avatars.Avatar.Fits()[0].Width); err != nil {
 		return nil, err
 	}
 	return poster.Artwork(bytes.NewReader(body))

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/avatars"
 )
 
 // TestFace: a channel's feed has its picture.
@@ -21,7 +21,7 @@ func TestFace(t *testing.T) {
 	if err := png.Encode(&picture, image.NewGray(image.Rect(0, 0, 20, 20))); err != nil {
 		t.Fatal(err)
 	}
-	face, err := faces.New(s.state, s.state).Put(t.Context(), faces.Place{Whose: faces.Channel, Owner: s.channel.ID, Kind: faces.Avatar}, &picture)
+	face, err := avatars.New(s.state, s.state).Put(t.Context(), avatars.Slot{Whose: avatars.Channel, Owner: s.channel.ID, Kind: avatars.Avatar}, &picture)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/avatars"
 	"shoal/internal/catalog/podcasts"
 	"shoal/internal/network/httpd"
 )
@@ -50,7 +50,7 @@ type Options struct {
 	Facts         Facts
 	Subscriptions Subscriptions
 	// Faces returns the avatars and banners of accounts and channels.
-	Faces func(ctx context.Context) (map[faces.Place]faces.Face, error)
+	Faces func(ctx context.Context) (map[avatars.Slot]avatars.Image, error)
 	// Icon returns the path of the instance's logo, or "". It may be nil.
 	Icon func(context.Context) string
 	// Mutes returns the accounts and hosts that a user mutes.
@@ -59,7 +59,7 @@ type Options struct {
 	// "https://live.example.org".
 	Origin func(*http.Request) (string, error)
 	// FaceFile reads a picture of the given width. If it is nil, artwork shows the channel's name.
-	FaceFile func(ctx context.Context, name string, kind faces.Kind, width int) ([]byte, error)
+	FaceFile func(ctx context.Context, name string, kind avatars.Kind, width int) ([]byte, error)
 	// Podcast returns a channel's podcast settings. If it is nil, the defaults apply.
 	Podcast func(ctx context.Context, channel int64) (podcasts.Settings, error)
 	// Size is the length in bytes of a replay's file; 0 if it is not known. It is used if Sizes is nil.

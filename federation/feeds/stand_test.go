@@ -14,7 +14,7 @@ import (
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/avatars"
 	"shoal/internal/catalog/podcasts"
 	"shoal/internal/catalog/subscriptions"
 )
@@ -41,13 +41,13 @@ func newStand(t *testing.T) *stand {
 	s := &stand{T: t, state: fsmtest.New(t, func(r *state.Registry) {
 		catalog.Register(r)
 		subscriptions.Register(r)
-		faces.Register(r)
+		avatars.Register(r)
 		podcasts.Register(r)
 	})}
 	s.catalog, s.subscriptions = catalog.New(s.state, s.state), subscriptions.New(s.state, s.state)
 	s.feeds = New(Options{
-		Facts: s.catalog, Subscriptions: s.subscriptions, Faces: faces.New(s.state, s.state).All, Version: "1.2.3",
-		FaceFile: faces.New(s.state, s.state).File, Podcast: podcasts.New(s.state, s.state).Get,
+		Facts: s.catalog, Subscriptions: s.subscriptions, Faces: avatars.New(s.state, s.state).All, Version: "1.2.3",
+		FaceFile: avatars.New(s.state, s.state).File, Podcast: podcasts.New(s.state, s.state).Get,
 		Sizes: func(*catalog.Video) (main, audio int64) { return s.sizes[0], s.sizes[1] },
 		Mutes: func(context.Context, int64) (catalog.Muted, error) { return s.muted, nil },
 		Origin: func(r *http.Request) (string, error) {

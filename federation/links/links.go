@@ -9,7 +9,7 @@ import (
 	"strconv"
 
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/avatars"
 )
 
 // Path prefixes. The lazy-static paths and image sizes are PeerTube's.
@@ -139,17 +139,17 @@ func Caption(v *catalog.Video, language string) string {
 }
 
 // Face returns the path of an avatar or banner at the given width. Each new image has a new path.
-func Face(f faces.Face, width int) string {
+func Face(f avatars.Image, width int) string {
 	prefix := Avatars
-	if f.Kind == faces.Banner {
+	if f.Kind == avatars.Banner {
 		prefix = Banners
 	}
 	return prefix + f.Name + "-" + strconv.Itoa(width) + ".jpg"
 }
 
-// FaceOf returns the path of the largest size of an avatar or banner in all (see faces.Faces), or
+// FaceOf returns the path of the largest size of an avatar or banner in all (see avatars.Store), or
 // "" if there is none.
-func FaceOf(all map[faces.Place]faces.Face, at faces.Place) string {
+func FaceOf(all map[avatars.Slot]avatars.Image, at avatars.Slot) string {
 	face, ok := all[at]
 	if !ok {
 		return ""

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/avatars"
 )
 
 func TestPaths(t *testing.T) {
@@ -28,7 +28,7 @@ func TestPaths(t *testing.T) {
 			t.Errorf("%s: %q; want %q", name, got, tc.playlist)
 		}
 	}
-	if got := Face(faces.Face{Name: "abc", Kind: faces.Banner}, 600); got != "/lazy-static/banners/abc-600.jpg" {
+	if got := Face(avatars.Image{Name: "abc", Kind: avatars.Banner}, 600); got != "/lazy-static/banners/abc-600.jpg" {
 		t.Errorf("a banner is at %s", got)
 	}
 	v := catalog.Video{UUID: id, Poster: 7, Recordings: recordings}

@@ -15,7 +15,7 @@ import (
 	"shoal/federation/follows"
 	"shoal/federation/moderation"
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/remarks"
+	"shoal/internal/catalog/comments"
 	"shoal/internal/catalog/subscriptions"
 )
 
@@ -27,7 +27,7 @@ type stand struct {
 	*Notices
 	state         *fsmtest.State
 	catalog       *catalog.Catalog
-	remarks       *remarks.Remarks
+	remarks       *comments.Store
 	follows       *follows.Follows
 	moderation    *moderation.Moderation
 	subscriptions *subscriptions.Subscriptions
@@ -40,12 +40,12 @@ func start(t testing.TB) *stand {
 		catalog.Register(reg)
 		follows.Register(reg)
 		moderation.Register(reg)
-		remarks.Register(reg)
+		comments.Register(reg)
 		subscriptions.Register(reg)
 		Register(reg)
 	})
 	s := &stand{
-		t, New(f, f, f.Now), f, catalog.New(f, f), remarks.New(f, f), follows.New(f, f), moderation.New(f, f), subscriptions.New(f, f), map[string]Reader{},
+		t, New(f, f, f.Now), f, catalog.New(f, f), comments.New(f, f), follows.New(f, f), moderation.New(f, f), subscriptions.New(f, f), map[string]Reader{},
 	}
 	for name, role := range map[string]catalog.Role{"root": catalog.Admin, "alice": catalog.Ordinary, "bob": catalog.Ordinary} {
 		u, err := s.catalog.CreateUser(t.Context(), catalog.NewUser{Name: name, Role: role, PasswordHash: "x", MustChange: true, Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited})
@@ -113,9 +113,9 @@ func (s *stand) begin(v catalog.Video) (end func(reason string)) {
 }
 
 // says has somebody comment; one of another instance by "name@host".
-func (s *stand) says(who, text, video string, to int64, held bool) remarks.Comment {
+func (s *stand) says(who, text, video string, to int64, held bool) comments.Comment {
 	s.Helper()
-	n := remarks.NewComment{Video: video, ReplyTo: to, Author: remarks.Author{Name: who}, Text: text, Held: held}
+	n := comments.NewComment{Video: video, ReplyTo: to, Author: comments.Author{Name: who}, Text: text, Held: held}
 	if name, host, far := strings.Cut(who, "@"); far {
 		n.Author.URL, n.URL, n.At = "https://"+host+"/"+name, fmt.Sprintf("https://%s/%d", host, s.state.Now().UnixNano()), s.state.Now().Add(-time.Hour)
 	}
@@ -137,7 +137,7 @@ func TestComments(t *testing.T) {
 
 	// One from elsewhere comes an hour late, and waits.
 	held := s.says("bea@far.example", "Well", v.UUID, first.ID, true)
-	if got := s.told("alice", "*comment bea@far.example*, comment bob"); got[0].State != int(remarks.Held) || got[0].Video != v.UUID || got[0].Ref != held.ID || got[0].Thread != first.ID {
+	if got := s.told("alice", "*comment bea@far.example*, comment bob"); got[0].State != int(comments.Held) || got[0].Video != v.UUID || got[0].Ref != held.ID || got[0].Thread != first.ID {
 		t.Errorf("the comment: %+v", got[0])
 	}
 	s.told("bob", "*answer alice*")
@@ -145,7 +145,7 @@ func TestComments(t *testing.T) {
 	s.ok(err)
 	s.told("bob", "*answer bea@far.example*, *answer alice*")
 	// It becomes another one, which waits again.
-	_, err = s.remarks.Put(t.Context(), remarks.NewComment{Video: v.UUID, Author: held.Author, Text: "Not so well", Held: true, URL: held.URL})
+	_, err = s.remarks.Put(t.Context(), comments.NewComment{Video: v.UUID, Author: held.Author, Text: "Not so well", Held: true, URL: held.URL})
 	s.ok(err)
 	s.told("alice", "*comment bea@far.example*, *comment bea@far.example*, comment bob")
 	_, err = s.remarks.Delete(t.Context(), held.ID)

@@ -11,7 +11,7 @@ import (
 	"shoal/federation/httpsig"
 	"shoal/federation/links"
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/avatars"
 	"shoal/internal/catalog/playlists"
 )
 
@@ -33,9 +33,9 @@ type Facts interface {
 	Secret(ctx context.Context, name string, create func() string) (string, error)
 }
 
-// Faces lists the avatars and banners of local actors. faces.Faces implements it.
+// Faces lists the avatars and banners of local actors. avatars.Store implements it.
 type Faces interface {
-	All(ctx context.Context) (map[faces.Place]faces.Face, error)
+	All(ctx context.Context) (map[avatars.Slot]avatars.Image, error)
 }
 
 // Playlists reads accounts' playlists. playlists.Playlists implements it.
@@ -97,7 +97,7 @@ func (p *Publisher) instance(ctx context.Context) (*activitypub.Actor, error) {
 		return nil, err
 	}
 	f := activitypub.ActorFacts{DisplayName: settings.Name, Description: settings.Short}
-	if err := p.complete(ctx, &f, faces.Instance, 0); err != nil {
+	if err := p.complete(ctx, &f, avatars.Instance, 0); err != nil {
 		return nil, err
 	}
 	return p.build.Application(f), nil
@@ -116,7 +116,7 @@ func (p *Publisher) Account(ctx context.Context, name string) (*activitypub.Acto
 		return nil, err
 	}
 	f := activitypub.ActorFacts{Name: a.Name, DisplayName: a.DisplayName, Description: a.Description, Created: a.Created}
-	if err := p.complete(ctx, &f, faces.Account, a.ID); err != nil {
+	if err := p.complete(ctx, &f, avatars.Account, a.ID); err != nil {
 		return nil, err
 	}
 	return p.build.Person(f), nil
@@ -134,7 +134,7 @@ func (p *Publisher) Channel(ctx context.Context, name string) (*activitypub.Acto
 	f := activitypub.ActorFacts{
 		Name: c.Name, DisplayName: c.DisplayName, Description: c.Description, Support: c.Support, Created: c.Created, Account: c.Account.Name,
 	}
-	if err := p.complete(ctx, &f, faces.Channel, c.ID); err != nil {
+	if err := p.complete(ctx, &f, avatars.Channel, c.ID); err != nil {
 		return nil, err
 	}
 	return p.build.Group(f), nil
@@ -144,7 +144,7 @@ func (p *Publisher) Channel(ctx context.Context, name string) (*activitypub.Acto
 func isLocal(name string) bool { return name != "" && !strings.Contains(name, "@") }
 
 // complete adds the public key, avatar and banner to f.
-func (p *Publisher) complete(ctx context.Context, f *activitypub.ActorFacts, whose faces.Whose, owner int64) (err error) {
+func (p *Publisher) complete(ctx context.Context, f *activitypub.ActorFacts, whose avatars.Whose, owner int64) (err error) {
 	if f.PublicKey, err = p.publicKey(ctx); err != nil {
 		return err
 	}
@@ -152,13 +152,13 @@ func (p *Publisher) complete(ctx context.Context, f *activitypub.ActorFacts, who
 	if err != nil {
 		return err
 	}
-	f.Avatar = p.images(all, faces.Place{Whose: whose, Owner: owner, Kind: faces.Avatar})
-	f.Banner = p.images(all, faces.Place{Whose: whose, Owner: owner, Kind: faces.Banner})
+	f.Avatar = p.images(all, avatars.Slot{Whose: whose, Owner: owner, Kind: avatars.Avatar})
+	f.Banner = p.images(all, avatars.Slot{Whose: whose, Owner: owner, Kind: avatars.Banner})
 	return nil
 }
 
 // images returns an avatar or banner in each of its sizes.
-func (p *Publisher) images(all map[faces.Place]faces.Face, at faces.Place) (images []activitypub.Image) {
+func (p *Publisher) images(all map[avatars.Slot]avatars.Image, at avatars.Slot) (images []activitypub.Image) {
 	face, ok := all[at]
 	if !ok {
 		return nil

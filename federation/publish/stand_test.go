@@ -12,7 +12,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/avatars"
 	"shoal/internal/catalog/playlists"
 )
 
@@ -25,7 +25,7 @@ type stand struct {
 	*testing.T
 	state   *fsmtest.State
 	catalog *catalog.Catalog
-	faces   *faces.Faces
+	faces   *avatars.Store
 	lists   *playlists.Playlists
 	channel catalog.Channel
 	clock   func() time.Time // long after the last change, unless a test says otherwise
@@ -45,10 +45,10 @@ func newStand(t *testing.T) *stand {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &stand{T: t, state: fsmtest.New(t, func(reg *state.Registry) { catalog.Register(reg); faces.Register(reg); playlists.Register(reg) })}
+	s := &stand{T: t, state: fsmtest.New(t, func(reg *state.Registry) { catalog.Register(reg); avatars.Register(reg); playlists.Register(reg) })}
 	s.clock = func() time.Time { return s.state.Now().Add(time.Minute) }
 	s.catalog = catalog.New(s.state, s.state)
-	s.faces = faces.New(s.state, s.state)
+	s.faces = avatars.New(s.state, s.state)
 	s.lists = playlists.New(s.state, s.state)
 	s.Publisher = New(at, keyed{s.catalog}, s.faces, s.lists, func() time.Time { return s.clock() })
 	s.channel = s.user("alice")

@@ -10,7 +10,7 @@ import (
 	"shoal/federation/rest/shape"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
-	"shoal/internal/catalog/remarks"
+	"shoal/internal/catalog/comments"
 )
 
 func (a *API) abuseCalls() []operation {
@@ -216,7 +216,7 @@ func (c *call) mayReport(comment int64) error {
 		return missing(err, "Comment not found")
 	}
 	if auth.CanWatch(*c.user, &v) == auth.Closed || v.Comments == commentsOff || c.hides(&r, &v) {
-		return remarks.ErrNotFound
+		return comments.ErrNotFound
 	}
 	return nil
 }

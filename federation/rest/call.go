@@ -16,9 +16,9 @@ import (
 	"shoal/federation/moderation"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
-	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/avatars"
+	"shoal/internal/catalog/comments"
 	"shoal/internal/catalog/playlists"
-	"shoal/internal/catalog/remarks"
 )
 
 // call holds the state of one API request.
@@ -46,10 +46,10 @@ type call struct {
 	without catalog.Muted   // the caller's mutes, for listing streams
 	deed    moderation.Deed // audit log entry; see tells
 
-	faces map[faces.Place]faces.Face // see known
+	faces map[avatars.Slot]avatars.Image // see known
 
 	// tallies holds the comment and rating counts of the videos in the reply; see count.
-	tallies map[string]remarks.Tally
+	tallies map[string]comments.Tally
 	// followers holds the follower counts of the channels in the reply, by name; see
 	// countFollowers.
 	followers map[string]int

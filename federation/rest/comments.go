@@ -10,24 +10,24 @@ import (
 	"shoal/federation/rest/shape"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
-	"shoal/internal/catalog/remarks"
+	"shoal/internal/catalog/comments"
 )
 
-// Remarks stores comments and ratings. remarks.Remarks implements it locally, and
+// Remarks stores comments and ratings. comments.Store implements it locally, and
 // discussion.Discussion also federates the changes.
 type Remarks interface {
-	Threads(ctx context.Context, video string, by remarks.Viewer, order remarks.Order, start, count int) ([]remarks.Comment, int, error)
-	Thread(ctx context.Context, video string, thread int64, by remarks.Viewer) ([]remarks.Comment, error)
-	List(context.Context, remarks.Filter) ([]remarks.Listed, int, error)
-	Comment(ctx context.Context, id int64) (remarks.Comment, error)
+	Threads(ctx context.Context, video string, by comments.Viewer, order comments.Order, start, count int) ([]comments.Comment, int, error)
+	Thread(ctx context.Context, video string, thread int64, by comments.Viewer) ([]comments.Comment, error)
+	List(context.Context, comments.Filter) ([]comments.Listed, int, error)
+	Comment(ctx context.Context, id int64) (comments.Comment, error)
 	Count(context.Context) (all, ours int, err error)
-	Tallies(ctx context.Context, videos ...string) (map[string]remarks.Tally, error)
-	RatingOf(ctx context.Context, video string, by remarks.Author) (remarks.Rating, error)
+	Tallies(ctx context.Context, videos ...string) (map[string]comments.Tally, error)
+	RatingOf(ctx context.Context, video string, by comments.Author) (comments.Rating, error)
 
-	Put(context.Context, remarks.NewComment) (remarks.Comment, error)
-	Approve(ctx context.Context, id int64, approval string) (remarks.Comment, error)
-	Delete(ctx context.Context, id int64) (remarks.Comment, error)
-	Rate(ctx context.Context, video string, by remarks.Author, v remarks.Value) (remarks.Change, error)
+	Put(context.Context, comments.NewComment) (comments.Comment, error)
+	Approve(ctx context.Context, id int64, approval string) (comments.Comment, error)
+	Delete(ctx context.Context, id int64) (comments.Comment, error)
+	Rate(ctx context.Context, video string, by comments.Author, v comments.Value) (comments.Change, error)
 }
 
 // Rate limit per user for comments, ratings and reports: the burst and the refill interval.
@@ -59,11 +59,11 @@ func (a *API) commentCalls() []operation {
 }
 
 // author returns the caller as the author of a comment or rating.
-func (c *call) author() remarks.Author { return remarks.Author{Name: c.user.Account.Name} }
+func (c *call) author() comments.Author { return comments.Author{Name: c.user.Account.Name} }
 
 // reader returns the caller as a viewer of c.video's comments.
-func (c *call) reader() remarks.Viewer {
-	v := remarks.Viewer{Judge: c.manages(&c.video)}
+func (c *call) reader() comments.Viewer {
+	v := comments.Viewer{Judge: c.manages(&c.video)}
 	if c.user != nil {
 		v.Name = c.user.Account.Name
 	}
@@ -81,12 +81,12 @@ func (a *API) getThreads(c *call, q *threadsQuery, _ *none) (shape.Threads, erro
 	if c.video.Comments == commentsOff {
 		return reply, nil
 	}
-	order := remarks.Newest
+	order := comments.Newest
 	switch q.Sort {
 	case "createdAt":
-		order = remarks.Oldest
+		order = comments.Oldest
 	case "-totalReplies", "totalReplies":
-		order = remarks.MostReplies
+		order = comments.MostReplies
 	}
 	start, count := q.cut()
 	all, total, err := a.Remarks.Threads(c.ctx(), c.video.UUID, c.reader(), order, start, count)
@@ -107,10 +107,10 @@ func (a *API) getThreads(c *call, q *threadsQuery, _ *none) (shape.Threads, erro
 }
 
 // comment converts a comment on v.
-func (c *call) comment(r *remarks.Comment, v *catalog.Video) shape.Comment {
+func (c *call) comment(r *comments.Comment, v *catalog.Video) shape.Comment {
 	s := shape.Comment{
 		ID: r.ID, URL: r.URL, Text: r.Text, ThreadID: r.Thread, VideoID: v.ID, CreatedAt: r.Created, UpdatedAt: r.Updated,
-		IsDeleted: r.State == remarks.Deleted, Held: r.State == remarks.Held, AuthorReplies: r.OwnerReplies, Replies: r.Replies, AutomaticTags: []string{},
+		IsDeleted: r.State == comments.Deleted, Held: r.State == comments.Held, AuthorReplies: r.OwnerReplies, Replies: r.Replies, AutomaticTags: []string{},
 	}
 	if r.ReplyTo != 0 {
 		s.InReplyTo = &r.ReplyTo
@@ -129,7 +129,7 @@ func (c *call) comment(r *remarks.Comment, v *catalog.Video) shape.Comment {
 
 // speaker returns a comment's author as an account. A remote author has an avatar only if its
 // videos are stored here.
-func (c *call) speaker(by *remarks.Author) *catalog.Account {
+func (c *call) speaker(by *comments.Author) *catalog.Account {
 	a := catalog.Account{ID: by.ID, Name: by.Name, DisplayName: by.Display, URL: by.URL}
 	if a.URL != "" {
 		if known, err := c.api.catalog.Account(c.ctx(), a.Name); err == nil && known.URL == a.URL {
@@ -141,7 +141,7 @@ func (c *call) speaker(by *remarks.Author) *catalog.Account {
 
 // mayDelete reports whether the caller is the comment's author, manages the video or is a
 // moderator.
-func (c *call) mayDelete(r *remarks.Comment, v *catalog.Video) bool {
+func (c *call) mayDelete(r *comments.Comment, v *catalog.Video) bool {
 	if c.user == nil {
 		return false
 	}
@@ -149,28 +149,28 @@ func (c *call) mayDelete(r *remarks.Comment, v *catalog.Video) bool {
 }
 
 // judges adds an audit log entry if the caller owns neither the comment nor the video.
-func (c *call) judges(r *remarks.Comment) {
+func (c *call) judges(r *comments.Comment) {
 	if (r.Author.URL != "" || r.Author.Name != c.user.Account.Name) && !auth.Owns(*c.user, &c.video) {
 		c.tells("comment "+strconv.FormatInt(r.ID, 10), r.Text)
 	}
 }
 
 // commentNamed returns the comment that the path names.
-func (c *call) commentNamed() (remarks.Comment, error) {
+func (c *call) commentNamed() (comments.Comment, error) {
 	id, err := strconv.ParseInt(c.r.PathValue("comment"), 10, 64)
 	if err != nil {
-		return remarks.Comment{}, remarks.ErrNotFound
+		return comments.Comment{}, comments.ErrNotFound
 	}
 	r, err := c.api.Remarks.Comment(c.ctx(), id)
 	if err == nil && (r.Video != c.video.UUID || c.hides(&r, &c.video)) {
-		err = remarks.ErrNotFound
+		err = comments.ErrNotFound
 	}
 	return r, err
 }
 
 // hides reports whether a comment is held for review and therefore hidden from the caller.
-func (c *call) hides(r *remarks.Comment, v *catalog.Video) bool {
-	return r.State == remarks.Held && !c.manages(v) && (c.user == nil || r.Author.Name != c.user.Account.Name)
+func (c *call) hides(r *comments.Comment, v *catalog.Video) bool {
+	return r.State == comments.Held && !c.manages(v) && (c.user == nil || r.Author.Name != c.user.Account.Name)
 }
 
 func (a *API) getThread(c *call, _ *none, _ *none) (shape.CommentTree, error) {
@@ -179,13 +179,13 @@ func (a *API) getThread(c *call, _ *none, _ *none) (shape.CommentTree, error) {
 		return shape.CommentTree{}, err
 	}
 	if c.video.Comments == commentsOff {
-		return shape.CommentTree{}, remarks.ErrNotFound
+		return shape.CommentTree{}, comments.ErrNotFound
 	}
 	all, err := a.Remarks.Thread(c.ctx(), c.video.UUID, r.Thread, c.reader())
 	if err != nil {
 		return shape.CommentTree{}, err
 	}
-	answers := map[int64][]*remarks.Comment{}
+	answers := map[int64][]*comments.Comment{}
 	for i := range all {
 		answers[all[i].ReplyTo] = append(answers[all[i].ReplyTo], &all[i])
 	}
@@ -194,7 +194,7 @@ func (a *API) getThread(c *call, _ *none, _ *none) (shape.CommentTree, error) {
 
 // tree returns a comment with its replies, omitting deleted ones that have no replies. The
 // recursion ends because a reply is always newer than its parent.
-func (c *call) tree(r *remarks.Comment, answers map[int64][]*remarks.Comment) shape.CommentTree {
+func (c *call) tree(r *comments.Comment, answers map[int64][]*comments.Comment) shape.CommentTree {
 	t := shape.CommentTree{Comment: c.comment(r, &c.video), Children: []shape.CommentTree{}}
 	for _, answer := range answers[r.ID] {
 		if child := c.tree(answer, answers); !child.Comment.IsDeleted || len(child.Children) > 0 {
@@ -213,7 +213,7 @@ func (a *API) postAnswer(c *call, _ *none, b *shape.NewComment) (shape.CreatedCo
 	if err != nil {
 		return shape.CreatedComment{}, err
 	}
-	if to.State != remarks.Seen {
+	if to.State != comments.Seen {
 		return shape.CreatedComment{}, refuseAs(http.StatusConflict, codeCommentNotRepliable,
 			"You cannot reply to a comment that is deleted or awaiting approval.")
 	}
@@ -225,13 +225,13 @@ func (c *call) say(text string, to int64) (reply shape.CreatedComment, err error
 	if c.video.Comments == commentsOff {
 		return reply, refuseAs(http.StatusConflict, codeCommentsDisabled, "Comments are disabled for this video.")
 	}
-	if text = remarks.Tidy(text); text == "" {
+	if text = comments.Tidy(text); text == "" {
 		return reply, mistake("text", "must not be empty")
 	}
 	if err := c.api.saying.take(c.user.ID, c.now); err != nil {
 		return reply, err
 	}
-	r, err := c.api.Remarks.Put(c.ctx(), remarks.NewComment{
+	r, err := c.api.Remarks.Put(c.ctx(), comments.NewComment{
 		Video: c.video.UUID, ReplyTo: to, Author: c.author(), Text: text, Held: c.video.Comments == commentsApproval && !c.manages(&c.video),
 	})
 	if err != nil {
@@ -246,7 +246,7 @@ func (a *API) deleteComment(c *call, _ *none, _ *none) (none, error) {
 	if err != nil {
 		return none{}, err
 	}
-	if r.State == remarks.Deleted {
+	if r.State == comments.Deleted {
 		return none{}, nil
 	}
 	if !c.mayDelete(&r, &c.video) {
@@ -265,7 +265,7 @@ func (a *API) postApprove(c *call, _ *none, _ *none) (none, error) {
 	if !c.manages(&c.video) {
 		return none{}, refuse(http.StatusForbidden, "Only the video's owner or a moderator can approve this comment.")
 	}
-	if r.State != remarks.Held {
+	if r.State != comments.Held {
 		return none{}, nil
 	}
 	c.judges(&r)
@@ -297,13 +297,13 @@ func (a *API) getMyComments(c *call, q *commentsQuery, _ *none) (shape.Page[shap
 // listComments returns a page of the comments on an account's videos, or on all videos if owner is
 // "".
 func (c *call) listComments(q *commentsQuery, owner string) (shape.Page[shape.Comment], error) {
-	f := remarks.Filter{
+	f := comments.Filter{
 		Owner: owner, Search: q.Search, Author: q.SearchAccount, Title: q.SearchVideo, Ours: q.IsLocal, Here: q.OnLocalVideo, Held: q.IsHeld,
 		Old: !strings.HasPrefix(q.Sort, "-"),
 	}
 	f.Start, f.Count = q.cut()
 	all, total, err := c.api.Remarks.List(c.ctx(), f)
-	return paged(&q.page, false, total, all, func(l *remarks.Listed) shape.Comment {
+	return paged(&q.page, false, total, all, func(l *comments.Listed) shape.Comment {
 		s := c.comment(&l.Comment, &catalog.Video{ID: l.VideoID, UUID: l.Video})
 		// only moderators and the videos' owner get this list
 		s.MayDelete, s.MayApprove = true, !l.Elsewhere
@@ -313,7 +313,7 @@ func (c *call) listComments(q *commentsQuery, owner string) (shape.Page[shape.Co
 }
 
 // ratings maps PeerTube's rating names to values.
-var ratings = map[string]remarks.Value{"like": remarks.Like, "dislike": remarks.Dislike, "none": remarks.None}
+var ratings = map[string]comments.Value{"like": comments.Like, "dislike": comments.Dislike, "none": comments.None}
 
 func (a *API) putRate(c *call, _ *none, b *shape.Rate) (none, error) {
 	if err := a.saying.take(c.user.ID, c.now); err != nil {

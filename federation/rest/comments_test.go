@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/remarks"
+	"shoal/internal/catalog/comments"
 )
 
 type text map[string]any
@@ -137,7 +137,7 @@ func TestBusyUser(t *testing.T) {
 	}
 	s.do("bob", "PUT", "/api/v1/videos/"+v.UUID+"/rate", text{"rating": "like"}).wantProblem(http.StatusTooManyRequests, codeTooManyRequests)
 	s.do("alice", "PUT", "/api/v1/videos/"+v.UUID+"/rate", text{"rating": "like"}).want(204)
-	if all, err := s.api.Remarks.Tallies(t.Context(), v.UUID); err != nil || all[v.UUID] != (remarks.Tally{Likes: 2}) {
+	if all, err := s.api.Remarks.Tallies(t.Context(), v.UUID); err != nil || all[v.UUID] != (comments.Tally{Likes: 2}) {
 		t.Error(all, err)
 	}
 }

@@ -15,10 +15,10 @@ import (
 	"shoal/federation/rest/shape"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
-	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/avatars"
+	"shoal/internal/catalog/comments"
 	"shoal/internal/catalog/playlists"
 	"shoal/internal/catalog/plugins"
-	"shoal/internal/catalog/remarks"
 	"shoal/internal/catalog/subscriptions"
 	"shoal/internal/network/httpd"
 	"shoal/internal/storage/uploads"
@@ -115,10 +115,10 @@ var statuses = map[string]int{
 	catalog.ErrLimitUserLives.Code: http.StatusForbidden,
 	catalog.ErrLimitWaiting.Code:   http.StatusForbidden,
 	catalog.ErrQuota.Code:          http.StatusForbidden,
-	remarks.ErrNotFound.Code:       http.StatusNotFound,
-	remarks.ErrVideo.Code:          http.StatusNotFound,
-	remarks.ErrFull.Code:           http.StatusForbidden,
-	faces.ErrNotFound.Code:         http.StatusNotFound,
+	comments.ErrNotFound.Code:      http.StatusNotFound,
+	comments.ErrVideo.Code:         http.StatusNotFound,
+	comments.ErrFull.Code:          http.StatusForbidden,
+	avatars.ErrNotFound.Code:       http.StatusNotFound,
 	playlists.ErrNotFound.Code:     http.StatusNotFound,
 	plugins.ErrTooLarge.Code:       http.StatusRequestEntityTooLarge,
 	playlists.ErrFull.Code:         http.StatusForbidden,

@@ -6,7 +6,7 @@ import (
 	"shoal/federation/moderation"
 	"shoal/federation/rest/shape"
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/avatars"
 	"shoal/internal/live/audience"
 	"shoal/internal/media/captions"
 )
@@ -103,8 +103,8 @@ func (a *API) fixedConfig() (s shape.Config) {
 	return s
 }
 
-func (c *call) instanceImages() (avatars, banners []shape.Image) {
-	return c.images(faces.Place{Kind: faces.Avatar}, "", time.Time{}), c.images(faces.Place{Kind: faces.Banner}, "", time.Time{})
+func (c *call) instanceImages() (avatar, banner []shape.Image) {
+	return c.images(avatars.Slot{Kind: avatars.Avatar}, "", time.Time{}), c.images(avatars.Slot{Kind: avatars.Banner}, "", time.Time{})
 }
 
 func noTranscoding() shape.Profiles {

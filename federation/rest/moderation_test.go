@@ -364,19 +364,19 @@ func TestDoorsOfSites(t *testing.T) {
 	}
 }
 
-// comments are those of a stand.
-type comments struct{ of *stand }
+// commentLookup are those of a stand.
+type commentLookup struct{ of *stand }
 
-func (c *comments) Comment(ctx context.Context, id int64, _ string) (moderation.Comment, error) {
+func (c *commentLookup) Comment(ctx context.Context, id int64, _ string) (moderation.Comment, error) {
 	r, err := c.of.api.Remarks.Comment(ctx, id)
 	return moderation.Comment{ID: r.ID, Text: r.Text, Account: r.Author.Name, Video: r.Video}, err
 }
-func (c *comments) RemoveComments(context.Context, string) (int, error) { return 0, nil }
+func (c *commentLookup) RemoveComments(context.Context, string) (int, error) { return 0, nil }
 
 // TestCommentAbusesTellNothing: nor does who reports a comment by its number learn what they may not read.
 func TestCommentAbusesTellNothing(t *testing.T) {
 	t.Parallel()
-	said := &comments{}
+	said := &commentLookup{}
 	s := newStand(t, func(o *Options) { o.Moderator.Flags.Comments = said })
 	said.of = s
 	report := func(as string, comment any) answer {

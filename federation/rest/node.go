@@ -8,7 +8,7 @@ import (
 	"shoal/federation/links"
 	"shoal/federation/rest/shape"
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/avatars"
 	"shoal/internal/live/broadcast"
 )
 
@@ -27,7 +27,7 @@ func (a *API) getNode(c *call, _ *none, _ *none) (shape.Node, error) {
 	n := shape.Node{
 		Name: settings.Name, Short: settings.Short, Version: a.Version, Source: a.Source, RTMPPort: a.RTMPPort,
 		Language: settings.Language, SetUp: settings.SetUp,
-		Avatar: c.path(faces.Place{Kind: faces.Avatar}, ""), Banner: c.path(faces.Place{Kind: faces.Banner}, ""),
+		Avatar: c.path(avatars.Slot{Kind: avatars.Avatar}, ""), Banner: c.path(avatars.Slot{Kind: avatars.Banner}, ""),
 	}
 	if a.Flows != nil {
 		n.Host = c.at.host

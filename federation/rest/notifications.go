@@ -13,7 +13,7 @@ import (
 	"shoal/federation/rest/shape"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
-	"shoal/internal/catalog/remarks"
+	"shoal/internal/catalog/comments"
 )
 
 func (a *API) notificationCalls() []operation {
@@ -129,11 +129,11 @@ func (c *call) noticed(v *catalog.Video) *shape.NoticedVideo {
 
 func (c *call) noticedComment(n *notices.Notice, v *shape.NoticedVideo) (*shape.NoticedComment, error) {
 	r, err := c.api.Remarks.Comment(c.ctx(), n.Ref)
-	if errors.Is(err, remarks.ErrNotFound) || r.State == remarks.Deleted {
+	if errors.Is(err, comments.ErrNotFound) || r.State == comments.Deleted {
 		return nil, nil // deleted since the list was read
 	}
 	return &shape.NoticedComment{
-		ID: r.ID, ThreadID: r.Thread, Account: c.accountActor(c.speaker(&r.Author)), Video: *v, Held: r.State == remarks.Held,
+		ID: r.ID, ThreadID: r.Thread, Account: c.accountActor(c.speaker(&r.Author)), Video: *v, Held: r.State == comments.Held,
 	}, err
 }
 
@@ -149,7 +149,7 @@ func (c *call) noticedAbuse(id int64) (*shape.NoticedAbuse, error) {
 	case moderation.OfComment:
 		number, _ := strconv.ParseInt(r.About.Ref, 10, 64) // Ref was formatted from a number
 		said, e := c.api.Remarks.Comment(c.ctx(), number)
-		if errors.Is(e, remarks.ErrNotFound) {
+		if errors.Is(e, comments.ErrNotFound) {
 			return s, nil
 		}
 		v, err := c.reportedVideo(r.About.Video)

@@ -16,7 +16,7 @@ import (
 	"shoal/federation/webhooks"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
-	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/avatars"
 	"shoal/internal/catalog/offline"
 	"shoal/internal/catalog/playlists"
 	"shoal/internal/catalog/plugins"
@@ -43,7 +43,7 @@ type Options struct {
 	Posters   Posters
 	Storage   Storage
 	Remarks   Remarks
-	Faces     *faces.Faces
+	Faces     *avatars.Store
 	Playlists *playlists.Playlists
 	Podcasts  *podcasts.Store
 	Trims     *trim.Store // may be nil

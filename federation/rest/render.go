@@ -9,7 +9,7 @@ import (
 	"shoal/federation/links"
 	"shoal/federation/rest/shape"
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/avatars"
 )
 
 // truncated is the maximum length of a description in lists, in characters, as in PeerTube.
@@ -37,7 +37,7 @@ func (c *call) channelOf(ch *catalog.Channel) shape.Channel {
 		Actor:        c.channelActor(ch),
 		CreatedAt:    ch.Created,
 		UpdatedAt:    ch.Updated,
-		Banners:      c.images(faces.Place{Whose: faces.Channel, Owner: ch.ID, Kind: faces.Banner}, ch.Banner, ch.Updated),
+		Banners:      c.images(avatars.Slot{Whose: avatars.Channel, Owner: ch.ID, Kind: avatars.Banner}, ch.Banner, ch.Updated),
 		Description:  shape.Text(ch.Description),
 		Support:      shape.Text(ch.Support),
 		IsLocal:      ch.URL == "",
@@ -50,14 +50,14 @@ func (c *call) channelOf(ch *catalog.Channel) shape.Channel {
 // accountActor converts an account to its summary.
 func (c *call) accountActor(a *catalog.Account) shape.Actor {
 	s := c.actor(a.ID, a.Name, a.DisplayName, a.URL, "/accounts/")
-	s.Avatars = c.images(faces.Place{Whose: faces.Account, Owner: a.ID, Kind: faces.Avatar}, a.Avatar, a.Updated)
+	s.Avatars = c.images(avatars.Slot{Whose: avatars.Account, Owner: a.ID, Kind: avatars.Avatar}, a.Avatar, a.Updated)
 	return s
 }
 
 // channelActor converts a channel to its summary.
 func (c *call) channelActor(ch *catalog.Channel) shape.Actor {
 	s := c.actor(ch.ID, ch.Name, ch.DisplayName, ch.URL, "/video-channels/")
-	s.Avatars = c.images(faces.Place{Whose: faces.Channel, Owner: ch.ID, Kind: faces.Avatar}, ch.Avatar, ch.Updated)
+	s.Avatars = c.images(avatars.Slot{Whose: avatars.Channel, Owner: ch.ID, Kind: avatars.Avatar}, ch.Avatar, ch.Updated)
 	return s
 }
 
@@ -75,7 +75,7 @@ func (c *call) actor(id int64, name, display, url, path string) shape.Actor {
 // channelRef converts a channel to the summary that the web UI shows with a video.
 func (c *call) channelRef(ch *catalog.Channel) shape.ChannelRef {
 	return shape.ChannelRef{
-		Name: ch.Name, DisplayName: ch.DisplayName, Avatar: c.path(faces.Place{Whose: faces.Channel, Owner: ch.ID, Kind: faces.Avatar}, ch.Avatar),
+		Name: ch.Name, DisplayName: ch.DisplayName, Avatar: c.path(avatars.Slot{Whose: avatars.Channel, Owner: ch.ID, Kind: avatars.Avatar}, ch.Avatar),
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"shoal/federation/rest/shape"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
-	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/avatars"
 )
 
 func (a *API) sessionCalls() []operation {
@@ -53,7 +53,7 @@ func (c *call) me() (shape.Me, error) {
 	m := shape.Me{
 		ID: u.ID, Username: u.Name, Role: int64(u.Role), MustChange: u.MustChange,
 		Account: shape.MyAccount{
-			ChannelRef:  shape.ChannelRef{Name: u.Account.Name, DisplayName: u.Account.DisplayName, Avatar: c.path(faces.Place{Whose: faces.Account, Owner: u.Account.ID, Kind: faces.Avatar}, "")},
+			ChannelRef:  shape.ChannelRef{Name: u.Account.Name, DisplayName: u.Account.DisplayName, Avatar: c.path(avatars.Slot{Whose: avatars.Account, Owner: u.Account.ID, Kind: avatars.Avatar}, "")},
 			Description: u.Account.Description,
 		},
 		Channels: []shape.MyChannel{}, Quota: u.Quota, DailyQuota: u.DailyQuota,
@@ -68,7 +68,7 @@ func (c *call) me() (shape.Me, error) {
 	for _, ch := range channels {
 		m.Channels = append(m.Channels, shape.MyChannel{
 			ID: ch.ID, ChannelRef: c.channelRef(&ch), Description: ch.Description,
-			Banner: c.path(faces.Place{Whose: faces.Channel, Owner: ch.ID, Kind: faces.Banner}, ""),
+			Banner: c.path(avatars.Slot{Whose: avatars.Channel, Owner: ch.ID, Kind: avatars.Banner}, ""),
 		})
 	}
 	m.Used, m.UsedToday, err = c.api.catalog.UsedBytes(c.ctx(), u.ID)

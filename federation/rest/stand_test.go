@@ -31,10 +31,10 @@ import (
 	"shoal/federation/notices"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
-	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/avatars"
+	"shoal/internal/catalog/comments"
 	"shoal/internal/catalog/playlists"
 	"shoal/internal/catalog/podcasts"
-	"shoal/internal/catalog/remarks"
 	"shoal/internal/catalog/siteconfig"
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/catalog/subscriptions"
@@ -137,11 +137,11 @@ func newStand(t testing.TB, change ...func(*Options)) *stand {
 		catalog.Register(r)
 		follows.Register(r)
 		moderation.Register(r)
-		remarks.Register(r)
+		comments.Register(r)
 		mirrors.Register(r)
 		subscriptions.Register(r)
 		notices.Register(r)
-		faces.Register(r)
+		avatars.Register(r)
 		playlists.Register(r)
 		podcasts.Register(r)
 		streamconfig.Register(r)
@@ -161,8 +161,8 @@ func newStand(t testing.TB, change ...func(*Options)) *stand {
 	s.flows = &fakeFlows{Follows: follows.New(fsmState, fsmState)}
 	o := Options{
 		Catalog: cat, Auth: s.auth, Audience: audience.New(audience.DefaultConfig(), reg),
-		Lives: s.lives, Posters: s.posters, Storage: s.storage, Remarks: remarks.New(fsmState, fsmState), Subscriptions: subscriptions.New(fsmState, fsmState),
-		Faces: faces.New(fsmState, fsmState), Playlists: playlists.New(fsmState, fsmState), Podcasts: podcasts.New(fsmState, fsmState), Node: fakeNode{}, Downloads: fakeDownloads{}, Cluster: s.cluster,
+		Lives: s.lives, Posters: s.posters, Storage: s.storage, Remarks: comments.New(fsmState, fsmState), Subscriptions: subscriptions.New(fsmState, fsmState),
+		Faces: avatars.New(fsmState, fsmState), Playlists: playlists.New(fsmState, fsmState), Podcasts: podcasts.New(fsmState, fsmState), Node: fakeNode{}, Downloads: fakeDownloads{}, Cluster: s.cluster,
 		Follows: s.flows.Follows, Flows: s.flows, Deliveries: s.flows, Moderator: s.moderator(fsmState), Mirrors: mirrors.New(fsmState, fsmState, fsmState.Now),
 		Notices: notices.New(fsmState, fsmState, fsmState.Now),
 		Log:     slog.New(slog.NewTextHandler(testLog{t}, &slog.HandlerOptions{Level: slog.LevelWarn})), Version: "1.2.3", RTMPPort: 1935,

@@ -12,8 +12,8 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/media/captions"
 	"shoal/internal/storage/blob"
-	"shoal/internal/storage/copies"
 	"shoal/internal/storage/recording"
+	"shoal/internal/storage/replica"
 	"shoal/internal/storage/trim"
 )
 
@@ -22,7 +22,7 @@ const typeMP4 = "video/mp4"
 // Trimming describes the routes under /api/v1/shoal/videos/{id}/trim.
 type Trimming struct {
 	Editor *trim.Editor
-	Copies *copies.Copies
+	Copies *replica.Manager
 }
 
 type trimChange struct {
@@ -77,7 +77,7 @@ func (t Trimming) onHolder(run func(*call) error) func(*call) error {
 
 func (t Trimming) open(c *call) (*recording.Recording, error) {
 	rec, err := t.Copies.Open(c.video.Recordings[0].Session)
-	if errors.Is(err, blob.ErrNotFound) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, copies.ErrUnreachable) {
+	if errors.Is(err, blob.ErrNotFound) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, replica.ErrUnreachable) {
 		return nil, recordingUnavailable()
 	}
 	return rec, err

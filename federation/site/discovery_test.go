@@ -11,7 +11,7 @@ import (
 
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/remarks"
+	"shoal/internal/catalog/comments"
 )
 
 // TestFoundByHost goes the way of an admin elsewhere who types our host: from NodeInfo to the instance's actor.
@@ -32,7 +32,7 @@ func TestFoundByHost(t *testing.T) {
 		t.Errorf("%+v", actor)
 	}
 
-	if _, err := s.remarks.Put(t.Context(), remarks.NewComment{Video: s.live(catalog.Public).UUID, Author: remarks.Author{Name: "alice"}, Text: "Hello"}); err != nil {
+	if _, err := s.remarks.Put(t.Context(), comments.NewComment{Video: s.live(catalog.Public).UUID, Author: comments.Author{Name: "alice"}, Text: "Hello"}); err != nil {
 		t.Fatal(err)
 	}
 	a = s.get(strings.TrimPrefix(links.Link("http://nodeinfo.diaspora.software/ns/schema/2.0"), base), "application/json")

@@ -12,7 +12,7 @@ import (
 	"shoal/federation/links"
 	"shoal/federation/publish"
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/remarks"
+	"shoal/internal/catalog/comments"
 	"shoal/internal/network/httpd"
 )
 
@@ -40,7 +40,7 @@ type Follows interface {
 // Remarks provides comments and ratings. discussion.Discussion implements it.
 type Remarks interface {
 	Count(context.Context) (all, ours int, err error)
-	Tallies(ctx context.Context, videos ...string) (map[string]remarks.Tally, error)
+	Tallies(ctx context.Context, videos ...string) (map[string]comments.Tally, error)
 	// Comments returns a page of the comment IDs of a local video.
 	Comments(ctx context.Context, video string, start, count int) (ids []string, total int, err error)
 	// Object returns a local comment on any video as a *Note or *Tombstone, or catalog.ErrNotFound.

@@ -18,9 +18,9 @@ import (
 	"shoal/federation/discussion"
 	"shoal/federation/publish"
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/avatars"
+	"shoal/internal/catalog/comments"
 	"shoal/internal/catalog/playlists"
-	"shoal/internal/catalog/remarks"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -50,7 +50,7 @@ type stand struct {
 	*testing.T
 	state   *fsmtest.State
 	catalog *catalog.Catalog
-	remarks *remarks.Remarks
+	remarks *comments.Store
 	channel catalog.Channel
 	site    *Handler
 	mux     *http.ServeMux
@@ -62,11 +62,11 @@ func newStand(t *testing.T, at string) *stand {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &stand{T: t, state: fsmtest.New(t, func(reg *state.Registry) { catalog.Register(reg); remarks.Register(reg); playlists.Register(reg) }), mux: http.NewServeMux()}
+	s := &stand{T: t, state: fsmtest.New(t, func(reg *state.Registry) { catalog.Register(reg); comments.Register(reg); playlists.Register(reg) }), mux: http.NewServeMux()}
 	s.catalog = catalog.New(s.state, s.state)
-	s.remarks = remarks.New(s.state, s.state)
+	s.remarks = comments.New(s.state, s.state)
 	said := discussion.New(discussion.Options{At: addresses, Remarks: s.remarks, Videos: s.catalog})
-	s.site = New(Options{Remarks: said, Publisher: publish.New(addresses, keyed{s.catalog}, faces.New(s.state, s.state), playlists.New(s.state, s.state), s.state.Now), Facts: s.catalog, Follows: follows{}, Version: "1.2.3"})
+	s.site = New(Options{Remarks: said, Publisher: publish.New(addresses, keyed{s.catalog}, avatars.New(s.state, s.state), playlists.New(s.state, s.state), s.state.Now), Facts: s.catalog, Follows: follows{}, Version: "1.2.3"})
 	s.site.Open = func(context.Context) (bool, error) { return true, nil }
 	for _, p := range Patterns {
 		s.mux.Handle(p, s.site)

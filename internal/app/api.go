@@ -10,7 +10,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/network/listen"
 	"shoal/internal/network/nodes"
-	"shoal/internal/storage/copies"
+	"shoal/internal/storage/replica"
 )
 
 // mountAPI builds the REST API and registers its routes.
@@ -18,7 +18,7 @@ func (n *Node) mountAPI() (*rest.API, error) {
 	o := rest.Options{
 		Catalog: n.catalog, Auth: n.auth, Faces: n.faces, Audience: n.audience, Lives: n.controller,
 		Posters: n.gallery, Storage: storage{n.store, n.copies}, Uploads: n.uploads,
-		Downloads: downloads{copies.NewMovies(n.copies)},
+		Downloads: downloads{replica.NewMovies(n.copies)},
 		Node:      nodeStatus{n.cluster, n.started}, Nodes: n.board, Ways: ways(n.board), Mesh: n.mesh,
 		Version: n.opts.Version, Source: n.opts.SourceURL, PublicURL: n.cfg.PublicURL,
 		RTMPAddr: n.Addr("rtmp").(*net.TCPAddr).AddrPort().Addr(),

@@ -21,7 +21,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/config"
 	"shoal/internal/storage/blob"
-	"shoal/internal/storage/copies"
+	"shoal/internal/storage/replica"
 )
 
 // Backup implements control.Node.
@@ -47,7 +47,7 @@ func (c console) Backup(ctx context.Context, w io.Writer, recordings bool) error
 func (c console) remoteRecordings(ctx context.Context) ([]backup.Remote, error) {
 	c.cluster.CatchUp(ctx)
 	exports, err := c.copies.Exports(ctx)
-	if offline := (*copies.OfflineError)(nil); errors.As(err, &offline) {
+	if offline := (*replica.OfflineError)(nil); errors.As(err, &offline) {
 		for i, id := range offline.Nodes {
 			offline.Nodes[i] = c.board.NameOf(id)
 		}
@@ -78,7 +78,7 @@ func Restore(ctx context.Context, cfg *config.Config, version string, r io.Reade
 // instance's domain as unconfirmed.
 func adopt(ctx context.Context, p state.Proposer, r state.Reader, gone []members.Node) error {
 	for _, n := range gone {
-		if err := copies.Forget(ctx, p, n.ID); err != nil {
+		if err := replica.Forget(ctx, p, n.ID); err != nil {
 			return err
 		}
 	}
@@ -93,7 +93,7 @@ type shown interface {
 	Videos(ctx context.Context, f catalog.VideoFilter) ([]catalog.Video, int, error)
 }
 
-// illustrations locates thumbnails, even on other nodes. copies.Copies implements it.
+// illustrations locates thumbnails, even on other nodes. replica.Manager implements it.
 type illustrations interface {
 	Poster(video string, version int64, size blob.PosterSize) (path string, err error)
 }

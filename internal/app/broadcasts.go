@@ -17,8 +17,8 @@ import (
 	"shoal/internal/live/broadcast/remote"
 	"shoal/internal/live/titles"
 	"shoal/internal/media"
-	"shoal/internal/storage/copies"
 	"shoal/internal/storage/gallery"
+	"shoal/internal/storage/replica"
 	"shoal/relay/hls"
 	"shoal/relay/peer"
 	"shoal/segmenter/cutter"
@@ -66,7 +66,7 @@ func (n *Node) setUpBroadcasts(ctx context.Context) error {
 	n.onClose(n.closeBroadcasts)
 	if !n.agent.Standalone() {
 		// Both services read n.lives, and other nodes may need them to finish their own recovery.
-		n.agent.Handle(copies.Service, n.copies.Handle)
+		n.agent.Handle(replica.Service, n.copies.Handle)
 		n.agent.Handle(peer.Service, n.relay.Serve)
 	}
 	n.claims.Attend(n.lives)

@@ -13,19 +13,19 @@ import (
 	"shoal/firmware/update/rollout"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/attendance"
+	"shoal/internal/catalog/avatars"
+	"shoal/internal/catalog/comments"
 	"shoal/internal/catalog/expiry"
-	"shoal/internal/catalog/faces"
 	"shoal/internal/catalog/playlists"
 	"shoal/internal/catalog/plugins"
 	"shoal/internal/catalog/podcasts"
 	"shoal/internal/catalog/redate"
-	"shoal/internal/catalog/remarks"
 	"shoal/internal/catalog/shortlinks"
 	"shoal/internal/catalog/siteconfig"
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/catalog/subscriptions"
 	"shoal/internal/network/acme"
-	"shoal/internal/storage/copies"
+	"shoal/internal/storage/replica"
 	"shoal/internal/storage/trim"
 )
 
@@ -37,16 +37,16 @@ func commands(version string) *state.Registry {
 	session.Register(reg)
 	acme.Register(reg)
 	members.Register(reg)
-	copies.Register(reg)
+	replica.Register(reg)
 	follows.Register(reg)
 	delivery.Register(reg)
 	moderation.Register(reg)
-	remarks.Register(reg)
+	comments.Register(reg)
 	subscriptions.Register(reg)
 	mirrors.Register(reg)
 	notices.Register(reg)
 	follows.RegisterDepartures(reg)
-	faces.Register(reg)
+	avatars.Register(reg)
 	playlists.Register(reg)
 	podcasts.Register(reg)
 	trim.Register(reg)

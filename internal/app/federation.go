@@ -7,12 +7,12 @@ import (
 	"shoal/federation"
 	"shoal/federation/mirrors"
 	"shoal/internal/network/fetch"
-	"shoal/internal/storage/copies"
+	"shoal/internal/storage/replica"
 	"shoal/relay/edge"
 )
 
 func (n *Node) setUpFederation(ctx context.Context) (err error) {
-	files := downloads{copies.NewMovies(n.copies)}
+	files := downloads{replica.NewMovies(n.copies)}
 	o := federation.Options{
 		BaseURL: n.cfg.Federated(), Version: n.opts.Version, Private: n.cfg.Federation.Private,
 		State: n.cluster, Catalog: n.catalog, Faces: n.faces, EarliestTime: n.agent.Now,

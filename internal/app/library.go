@@ -12,8 +12,8 @@ import (
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 	"shoal/internal/storage/blob"
-	"shoal/internal/storage/copies"
 	"shoal/internal/storage/recording"
+	"shoal/internal/storage/replica"
 	"shoal/relay"
 	"shoal/relay/hls"
 	"shoal/relay/vod"
@@ -41,7 +41,7 @@ func (g gate) Admit(id media.LiveID, query string) hls.Verdict {
 type shelf struct {
 	library *library.Library
 	lives   *broadcast.Lives
-	copies  *copies.Copies
+	copies  *replica.Manager
 	back    back
 	self    string // this node's ID
 }
@@ -75,7 +75,7 @@ func (s shelf) Open(session string) (*recording.Recording, error) {
 	switch {
 	case errors.Is(err, blob.ErrNotFound):
 		err = fmt.Errorf("%w: %w", fs.ErrNotExist, err)
-	case errors.Is(err, copies.ErrUnreachable):
+	case errors.Is(err, replica.ErrUnreachable):
 		err = fmt.Errorf("%w: %w", vod.ErrAway, err)
 	}
 	return r, err

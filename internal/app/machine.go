@@ -15,8 +15,8 @@ import (
 	"shoal/federation/rest/shape"
 	"shoal/firmware/board"
 	"shoal/firmware/helper"
+	"shoal/internal/network/forward"
 	"shoal/internal/network/httpd"
-	"shoal/internal/network/passon"
 )
 
 // reportTimeout is how long the node waits for the helper before it reads the sensors itself.
@@ -43,7 +43,7 @@ func (n *Node) configureBoardAPI(o *rest.Options) {
 func (n *Node) mountBoardAPI(api http.Handler) {
 	forward := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		node := r.URL.Query().Get("node")
-		if node == "" || node == n.agent.ID() || n.proxy == nil || passon.Passed(r) || !n.knows(r.Context(), node) {
+		if node == "" || node == n.agent.ID() || n.proxy == nil || forward.IsForwarded(r) || !n.knows(r.Context(), node) {
 			api.ServeHTTP(w, r)
 			return
 		}

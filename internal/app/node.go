@@ -32,7 +32,7 @@ import (
 	"shoal/ingest/ladder"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
-	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/avatars"
 	"shoal/internal/catalog/library"
 	"shoal/internal/catalog/offline"
 	"shoal/internal/catalog/plugins"
@@ -48,13 +48,13 @@ import (
 	"shoal/internal/live/jobs"
 	"shoal/internal/live/titles"
 	"shoal/internal/network/acme"
+	"shoal/internal/network/forward"
 	"shoal/internal/network/listen"
 	"shoal/internal/network/nodes"
-	"shoal/internal/network/passon"
 	"shoal/internal/network/webrtc"
 	"shoal/internal/storage/blob"
-	"shoal/internal/storage/copies"
 	"shoal/internal/storage/gallery"
+	"shoal/internal/storage/replica"
 	"shoal/internal/storage/retention"
 	"shoal/internal/storage/trim"
 	"shoal/internal/storage/uploads"
@@ -136,7 +136,7 @@ type Node struct {
 	board      *nodes.Board
 	catalog    *catalog.Catalog
 	offline    *offline.Store
-	faces      *faces.Faces
+	faces      *avatars.Store
 	auth       *auth.Auth
 	library    *library.Library
 	federation *federation.Service
@@ -151,8 +151,8 @@ type Node struct {
 	endpoints   []rest.Endpoint   // see advertise
 
 	store   *blob.Store
-	copies  *copies.Copies
-	proxy   *passon.Proxy // nil on a standalone node
+	copies  *replica.Manager
+	proxy   *forward.Proxy // nil on a standalone node
 	keeper  *retention.Keeper
 	sandbox *sandbox.Sandbox
 	gallery *gallery.Gallery

@@ -12,15 +12,15 @@ import (
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 	"shoal/internal/storage/blob"
-	"shoal/internal/storage/copies"
 	"shoal/internal/storage/recording"
+	"shoal/internal/storage/replica"
 	"shoal/segmenter/recorder"
 )
 
 // recordings implements broadcast.Recorder with segmenter/recorder and the blob store.
 type recordings struct {
 	store   *blob.Store
-	copies  *copies.Copies
+	copies  *replica.Manager
 	agent   *agent.Agent
 	metrics *recorder.Metrics
 	log     *slog.Logger

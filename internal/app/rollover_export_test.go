@@ -6,7 +6,7 @@ import (
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/storage/blob"
-	"shoal/internal/storage/copies"
+	"shoal/internal/storage/replica"
 )
 
 // RecordingParts gives tests the path from a source to the disk.
@@ -16,7 +16,7 @@ type RecordingParts struct {
 	Catalog  *catalog.Catalog
 	Settings *streamconfig.Store
 	Store    *blob.Store
-	Copies   *copies.Copies
+	Copies   *replica.Manager
 }
 
 func (n *Node) RecordingParts() RecordingParts {

@@ -7,8 +7,8 @@ import (
 	"syscall"
 
 	"shoal/internal/network/control"
+	"shoal/internal/network/forward"
 	"shoal/internal/network/listen"
-	"shoal/internal/network/passon"
 )
 
 // Run serves until ctx ends or a part fails, then stops the parts and closes the node. Protocols
@@ -42,8 +42,8 @@ func (n *Node) Run(ctx context.Context) error {
 	g.add(untilCanceled("recording replication", n.copies.Run))
 	g.add(untilCanceled("S3 archive", n.copies.RunArchive))
 	if !n.agent.Standalone() {
-		forwarded := passon.NewServer(n.handler(), n.log)
-		n.agent.Handle(passon.Service, forwarded.Handle)
+		forwarded := forward.NewServer(n.handler(), n.log)
+		n.agent.Handle(forward.Service, forwarded.Handle)
 		g.add(untilCanceled("forwarded requests", forwarded.Serve))
 		g.add(onStop("stream relay", n.relay.Close))
 	}

@@ -11,7 +11,7 @@ import (
 	"shoal/federation/webhooks"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
-	"shoal/internal/catalog/faces"
+	"shoal/internal/catalog/avatars"
 	"shoal/internal/catalog/offline"
 	"shoal/internal/catalog/plugins"
 	"shoal/internal/catalog/siteconfig"
@@ -41,7 +41,7 @@ func (n *Node) openState(ctx context.Context) (err error) {
 	n.health.Ready("state", stateReady(n.cluster))
 	n.catalog = catalog.New(n.cluster, n.cluster)
 	n.offline = offline.Open(n.catalog, filepath.Join(n.cfg.Data, "cluster", "offline.json"), n.log)
-	n.faces = faces.New(n.cluster, n.cluster)
+	n.faces = avatars.New(n.cluster, n.cluster)
 	n.plugins = plugins.New(n.cluster, n.cluster)
 	n.webhooks = webhooks.New(n.cluster, n.cluster)
 	n.settings = streamconfig.New(n.cluster, n.cluster)

@@ -11,11 +11,11 @@ import (
 	"shoal/ingest/convert"
 	"shoal/internal/catalog"
 	"shoal/internal/config"
-	"shoal/internal/network/passon"
+	"shoal/internal/network/forward"
 	"shoal/internal/storage/blob"
-	"shoal/internal/storage/copies"
 	"shoal/internal/storage/gallery"
 	"shoal/internal/storage/objects"
+	"shoal/internal/storage/replica"
 	"shoal/internal/storage/retention"
 	"shoal/internal/storage/trim"
 	"shoal/internal/sys/ffmpeg"
@@ -28,13 +28,13 @@ func (n *Node) setUpStorage(context.Context) (err error) {
 		return err
 	}
 	n.trims = trim.NewStore(n.cluster, n.cluster)
-	o := copies.Options{
+	o := replica.Options{
 		Sections: n.trims.Section,
 		Self:     n.agent.ID(), Config: n.cfg.Copies, Proposer: n.cluster, Facts: n.cluster, Catalog: n.catalog,
 		Store: n.store, Nodes: n.shelves, Network: n.agent, Running: n.recordingNodes, Log: n.log, Metrics: n.metrics,
 	}
 	if !n.agent.Standalone() {
-		if n.proxy, err = passon.New(n.agent.Open, n.metrics); err != nil {
+		if n.proxy, err = forward.New(n.agent.Open, n.metrics); err != nil {
 			return err
 		}
 		o.Passer = n.proxy
@@ -42,7 +42,7 @@ func (n *Node) setUpStorage(context.Context) (err error) {
 	if err := archived(&o, n.cfg, n.metrics); err != nil {
 		return err
 	}
-	if n.copies, err = copies.New(o); err != nil {
+	if n.copies, err = replica.New(o); err != nil {
 		return err
 	}
 	n.keeper = retention.New(n.catalog, storage{n.store, n.copies}, retention.Time{
@@ -51,7 +51,7 @@ func (n *Node) setUpStorage(context.Context) (err error) {
 	n.sandbox = sandbox.New(n.log, n.cfg.Data)
 	n.converter = convert.New(n.sandbox)
 	n.encoders = ffmpeg.NewEncoders(n.sandbox, n.log)
-	n.gallery = gallery.New(n.catalog, n.copies, n.hub, clips{copies.NewMovies(n.copies)}, n.sandbox, n.log)
+	n.gallery = gallery.New(n.catalog, n.copies, n.hub, clips{replica.NewMovies(n.copies)}, n.sandbox, n.log)
 	return nil
 }
 
@@ -66,14 +66,14 @@ func (n *Node) recordingNodes(session string) []string {
 }
 
 // shelves lists the cluster's nodes for recording replication.
-func (n *Node) shelves(ctx context.Context) ([]copies.Node, error) {
+func (n *Node) shelves(ctx context.Context) ([]replica.Node, error) {
 	all, err := n.agent.Members(ctx)
 	if err != nil {
 		return nil, err
 	}
-	out := make([]copies.Node, len(all))
+	out := make([]replica.Node, len(all))
 	for i, n := range all {
-		out[i] = copies.Node{ID: n.ID, Media: n.Role == members.Media, Draining: n.Draining}
+		out[i] = replica.Node{ID: n.ID, Media: n.Role == members.Media, Draining: n.Draining}
 	}
 	return out, nil
 }
@@ -81,7 +81,7 @@ func (n *Node) shelves(ctx context.Context) ([]copies.Node, error) {
 // storage wraps the blob store so that deletions apply to all nodes.
 type storage struct {
 	*blob.Store
-	copies *copies.Copies
+	copies *replica.Manager
 }
 
 // Remove implements rest.Storage.
@@ -91,7 +91,7 @@ func (s storage) Remove(session string) error { return s.copies.Remove(session) 
 func (s storage) RemovePosters(video string) error { return s.copies.RemovePosters(video) }
 
 // archived adds the S3 bucket to o, if one is configured.
-func archived(o *copies.Options, cfg *config.Config, reg prometheus.Registerer) error {
+func archived(o *replica.Options, cfg *config.Config, reg prometheus.Registerer) error {
 	if cfg.S3.Endpoint == "" {
 		return nil
 	}
@@ -105,7 +105,7 @@ func archived(o *copies.Options, cfg *config.Config, reg prometheus.Registerer) 
 
 // downloads computes the download sizes of replays for the API. It reads their indexes, locally or
 // on the node that would serve them.
-type downloads struct{ movies *copies.Movies }
+type downloads struct{ movies *replica.Movies }
 
 // Size implements rest.Downloads.
 func (d downloads) Size(v *catalog.Video) int64 {
@@ -132,7 +132,7 @@ func (d downloads) Qualities(v *catalog.Video) (all []links.Quality) {
 }
 
 // clips supplies the gallery with replay segments for thumbnails.
-type clips struct{ movies *copies.Movies }
+type clips struct{ movies *replica.Movies }
 
 // Clip implements gallery.Clips. It returns a segment of the first recording that has video.
 func (c clips) Clip(ctx context.Context, v *catalog.Video) (gallery.Clip, error) {

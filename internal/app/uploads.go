@@ -17,9 +17,9 @@ import (
 	"shoal/ingest/file"
 	"shoal/ingest/normalize"
 	"shoal/internal/media"
+	"shoal/internal/network/forward"
 	"shoal/internal/network/httpd"
 	"shoal/internal/network/nodes"
-	"shoal/internal/network/passon"
 	"shoal/internal/storage/recording"
 	"shoal/internal/storage/uploads"
 	"shoal/segmenter/cutter"
@@ -111,7 +111,7 @@ func (n *Node) homeward(api http.Handler) http.Handler {
 		if about != "" {
 			at, ok = n.fileOf(r.Context(), about)
 		}
-		if !ok || at == n.agent.ID() || passon.Passed(r) || !n.knows(r.Context(), at) {
+		if !ok || at == n.agent.ID() || forward.IsForwarded(r) || !n.knows(r.Context(), at) {
 			api.ServeHTTP(w, r)
 			return
 		}

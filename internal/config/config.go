@@ -10,7 +10,7 @@ import (
 	"shoal/internal/network/listen"
 	"shoal/internal/network/webrtc"
 	"shoal/internal/storage/blob"
-	"shoal/internal/storage/copies"
+	"shoal/internal/storage/replica"
 	"shoal/internal/sys/budget"
 	"shoal/internal/sys/obs"
 	"shoal/relay/hls"
@@ -64,7 +64,7 @@ type Config struct {
 	Radio      icecast.Config   `yaml:"radio"`
 	Auth       auth.Config      `yaml:"auth"`
 	Storage    blob.Config      `yaml:"storage"`
-	Copies     copies.Config    `yaml:"recordings"`
+	Copies     replica.Config   `yaml:"recordings"`
 	S3         S3               `yaml:"s3"`
 	Cluster    Cluster          `yaml:"cluster"`
 	Federation Federation       `yaml:"federation"`
@@ -132,7 +132,7 @@ func Default() *Config {
 		ICE:        webrtc.Config{Advertise: []string{}},
 		Auth:       auth.DefaultConfig(),
 		Storage:    blob.DefaultConfig(),
-		Copies:     copies.DefaultConfig(),
+		Copies:     replica.DefaultConfig(),
 		S3:         S3{PathStyle: true},
 		Cluster:    Cluster{Listen: ":4433", Timing: "lan", Advertise: []string{}},
 		Federation: Federation{Enabled: true, Private: []netip.Prefix{}},

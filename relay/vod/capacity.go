@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"shoal/internal/media"
-	"shoal/internal/network/passon"
+	"shoal/internal/network/forward"
 	"shoal/relay"
 )
 
@@ -31,7 +31,7 @@ func (s *Server) BitRate(uuid string) int64 {
 // admitNewcomer returns relay.ErrFull for a request that starts playback or a download on a full
 // node. A request from another node was admitted there.
 func (s *Server) admitNewcomer(r *http.Request, a *address) error {
-	if s.capacity.Reserve == nil || r.Method != http.MethodGet || passon.Passed(r) {
+	if s.capacity.Reserve == nil || r.Method != http.MethodGet || forward.IsForwarded(r) {
 		return nil
 	}
 	ranges := r.Header.Get("Range")

@@ -7,7 +7,7 @@ import (
 
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
-	"shoal/internal/network/passon"
+	"shoal/internal/network/forward"
 	"shoal/relay/hls"
 )
 
@@ -57,7 +57,7 @@ func (s *Server) has(sessions []string) bool {
 // request it leaves that to the forwarding node, because the player resolves relative URIs against
 // that node.
 func (s *Server) steered(v *visit, show *hls.Show, playlist []byte) error {
-	if !passon.Passed(v.r) {
+	if !forward.IsForwarded(v.r) {
 		playlist = s.steer.Playlist(show, playlist)
 	}
 	return s.text(v, s.shelf.newText(playlist))
@@ -66,7 +66,7 @@ func (s *Server) steered(v *visit, show *hls.Show, playlist []byte) error {
 // masterElsewhere gets the multivariant playlist from a node that has the recordings, and adds this
 // node's pathways. It returns false if no node can answer.
 func (s *Server) masterElsewhere(v *visit, show *hls.Show, sessions []string) (done bool, err error) {
-	if passon.Passed(v.r) || !s.steer.Steers(show) {
+	if forward.IsForwarded(v.r) || !s.steer.Steers(show) {
 		return s.away.Pass(v.w, v.r, sessions), errPassed
 	}
 	r := v.r.Clone(v.r.Context())

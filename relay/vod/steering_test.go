@@ -18,7 +18,7 @@ import (
 	"github.com/klauspost/compress/gzip"
 
 	"shoal/internal/live/m3u8"
-	"shoal/internal/network/passon"
+	"shoal/internal/network/forward"
 	"shoal/internal/testkit/judges"
 	"shoal/relay/hls"
 )
@@ -171,7 +171,7 @@ func TestSteeredOverTLS(t *testing.T) {
 func passedOn(t *testing.T, h http.Handler, target string, header http.Header) *httptest.ResponseRecorder {
 	t.Helper()
 	here, there := net.Pipe()
-	s := passon.NewServer(h, slog.New(slog.DiscardHandler))
+	s := forward.NewServer(h, slog.New(slog.DiscardHandler))
 	s.Handle("node-a", there)
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"shoal/internal/live/m3u8"
+	"shoal/internal/network/forward"
 	"shoal/internal/network/httpd"
-	"shoal/internal/network/passon"
 	"shoal/internal/storage/recording"
 	"shoal/relay/hls"
 )
@@ -74,7 +74,7 @@ func (t *torrentServer) serveTorrent(w http.ResponseWriter, r *http.Request) err
 	if err != nil {
 		return err
 	}
-	if !passon.Passed(r) {
+	if !forward.IsForwarded(r) {
 		origin, err := t.opts.Origin(r)
 		if err != nil {
 			return &httpd.Error{Status: http.StatusBadRequest, Message: "invalid Host header", Cause: err}

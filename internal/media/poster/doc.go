@@ -1,6 +1,6 @@
 // Package poster renders video thumbnails from a keyframe (if ffmpeg is installed), from an
 // uploaded image, or from the video's name. The result is always a Set of two 16:9 JPEG images.
-// Other uploaded images, such as avatars (see internal/catalog/faces), are rendered by the same
+// Other uploaded images, such as avatars (see internal/catalog/avatars), are rendered by the same
 // rules in their own sizes.
 //
 // Input is untrusted. Dimensions are checked before decoding, only pixels reach the output, and one

@@ -1,0 +1,156 @@
+package discussion
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strconv"
+
+	"shoal/federation/activitypub"
+	"shoal/federation/publish"
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/comments"
+)
+
+// note builds the Note for a local account's comment.
+func (d *Discussion) note(ctx context.Context, v *catalog.Video, c *comments.Comment) (*activitypub.Note, error) {
+	if c.URL != "" || c.State != comments.Seen && v.Remote == nil || c.State == comments.Deleted || !told(v) {
+		return nil, catalog.ErrNotFound
+	}
+	video, owner := d.video(v)
+	account := d.o.At.Account(c.Author.Name)
+	f := activitypub.CommentFacts{
+		ID: d.id(c), Account: account, Video: video, Content: c.Text, Markdown: true, Published: c.Created, Updated: c.Updated,
+		To: []string{owner}, Cc: []string{activitypub.Followers(account)}, Approval: c.Approval,
+	}
+	var answered *comments.Comment
+	if c.ReplyTo != 0 {
+		to, err := d.Comment(ctx, c.ReplyTo)
+		if err != nil {
+			return nil, err
+		}
+		if f.InReplyTo = d.id(&to); to.Author.URL != "" {
+			answered = &to
+			f.To = append(f.To, to.Author.URL)
+		}
+	}
+	n := d.build.Comment(f)
+	if answered != nil { // Microblogging software notifies users through mentions.
+		n.Tag = append(n.Tag, activitypub.Tag{Type: activitypub.TypeMention, Name: "@" + answered.Author.Name, Href: answered.Author.URL})
+	}
+	return n, nil
+}
+
+// create builds the Create for a local account's comment.
+func (d *Discussion) create(ctx context.Context, v *catalog.Video, c *comments.Comment) (*activitypub.Activity, error) {
+	n, err := d.note(ctx, v, c)
+	if err != nil {
+		return nil, err
+	}
+	return d.build.Create(n.AttributedTo, n)
+}
+
+// Tell renders a news entry about a comment, and delegates all others to Options.Teller. A comment
+// that the inbox already knows is sent again, because it has changed.
+func (d *Discussion) Tell(ctx context.Context, n catalog.News, cursor int64) ([]publish.Message, error) {
+	uuid, id, ok := comments.ParseSubject(n.Video)
+	if !ok {
+		return d.o.Teller.Tell(ctx, n, cursor)
+	}
+	m := publish.Message{Locals: []string{activitypub.InstanceName, n.Channel, n.Account}}
+	c, err := d.Comment(ctx, id)
+	if errors.Is(err, comments.ErrNotFound) {
+		return nil, nil // the video was deleted, which has its own entry
+	}
+	if err != nil {
+		return nil, err
+	}
+	if n.Gone && n.Since > cursor || !n.Gone && c.State != comments.Seen {
+		return nil, nil
+	}
+	v, err := d.o.Videos.Video(ctx, uuid)
+	if err != nil || !n.Gone && v.Privacy != catalog.Public {
+		return nil, unlessMissing(err) // comments must not reveal a non-public video
+	}
+	var a *activitypub.Activity
+	switch {
+	case n.Gone:
+		// Mastodon accepts a Delete only from the author. PeerTube also accepts it from the video's
+		// account.
+		author, err := d.FormerAuthor(ctx, id)
+		if err != nil {
+			return nil, err
+		}
+		by := d.o.At.Account(cmp.Or(author, n.Account))
+		a = d.build.Delete(by, d.id(&c), activitypub.Followers(by))
+	case c.URL != "":
+		if m.Body, err = d.Letter(ctx, id); err != nil || m.Body == nil {
+			return nil, err
+		}
+		m.Actor, m.Except = d.o.At.Instance(), activitypub.HostOf(c.URL)
+		return []publish.Message{m}, nil
+	default:
+		if a, err = d.create(ctx, &v, &c); err != nil {
+			return nil, unlessMissing(err)
+		}
+	}
+	m.Actor = a.Actor
+	m.Body, err = activitypub.Encode(a)
+	return []publish.Message{m}, err
+}
+
+func unlessMissing(err error) error {
+	if errors.Is(err, catalog.ErrNotFound) {
+		return nil
+	}
+	return err
+}
+
+// Object returns a local comment as a *Note, or as a *Tombstone if it was deleted. uuid and number
+// are the video's UUID and the comment's number from the URL. It returns catalog.ErrNotFound if
+// there is no such visible comment.
+func (d *Discussion) Object(ctx context.Context, uuid, number string) (activitypub.Object, error) {
+	id, err := strconv.ParseInt(number, 10, 64)
+	if err != nil {
+		return nil, catalog.ErrNotFound
+	}
+	c, err := d.Comment(ctx, id)
+	if errors.Is(err, comments.ErrNotFound) || err == nil && (c.Video != uuid || c.URL != "") {
+		err = catalog.ErrNotFound
+	}
+	if err != nil {
+		return nil, err
+	}
+	v, err := d.o.Videos.Video(ctx, uuid)
+	if err != nil {
+		return nil, err
+	}
+	if c.State == comments.Deleted && told(&v) {
+		return d.deleted(ctx, &v, &c)
+	}
+	return d.note(ctx, &v, &c)
+}
+
+// deleted builds the Tombstone for a deleted local comment.
+func (d *Discussion) deleted(ctx context.Context, v *catalog.Video, c *comments.Comment) (*activitypub.Tombstone, error) {
+	f := activitypub.CommentFacts{ID: d.id(c), Published: c.Created, Updated: c.Updated}
+	f.Video, _ = d.video(v)
+	if c.ReplyTo != 0 {
+		to, err := d.Comment(ctx, c.ReplyTo)
+		if err != nil {
+			return nil, err
+		}
+		f.InReplyTo = d.id(&to)
+	}
+	return d.build.DeletedComment(f), nil
+}
+
+// Comments returns a page of the comment IDs of a local video, and their total number.
+func (d *Discussion) Comments(ctx context.Context, uuid string, start, count int) ([]string, int, error) {
+	all, total, err := d.Public(ctx, uuid, start, count)
+	ids := make([]string, len(all))
+	for i := range all {
+		ids[i] = d.id(&all[i])
+	}
+	return ids, total, err
+}

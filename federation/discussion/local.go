@@ -1,0 +1,186 @@
+package discussion
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"shoal/cluster/state"
+	"shoal/federation/activitypub"
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/comments"
+)
+
+// errFar returns the refusal for a remote video whose instance is unreachable.
+func errFar(v *catalog.Video, err error) error {
+	return fmt.Errorf("%w: %w", &state.Refusal{
+		Code: "instance_unreachable", Text: "The video's instance, " + v.Remote.Host + ", is unreachable. Try again later.",
+	}, err)
+}
+
+// origin returns the inbox of a remote video's instance, or "" for a local video.
+func (d *Discussion) origin(ctx context.Context, v *catalog.Video) (string, error) {
+	if v.Remote == nil {
+		return "", nil
+	}
+	inbox, err := d.inbox(ctx, v.Channel.Account.URL)
+	if err != nil {
+		return "", errFar(v, err)
+	}
+	return inbox, nil
+}
+
+// Put stores a local account's comment, like Remarks.Put, and federates it.
+func (d *Discussion) Put(ctx context.Context, n comments.NewComment) (comments.Comment, error) {
+	v, err := d.o.Videos.Video(ctx, n.Video)
+	if err != nil {
+		return comments.Comment{}, err
+	}
+	inbox, err := d.origin(ctx, &v)
+	if err != nil {
+		return comments.Comment{}, err
+	}
+	c, err := d.Remarks.Put(ctx, n)
+	if err != nil {
+		return c, err
+	}
+	if inbox != "" {
+		a, err := d.create(ctx, &v, &c)
+		if err == nil {
+			err = d.post(ctx, inbox, a)
+		}
+		if err != nil { // The origin would never see the comment, so delete it again.
+			_, undone := d.Remarks.Delete(ctx, c.ID)
+			return comments.Comment{}, errors.Join(err, undone)
+		}
+		return c, nil
+	}
+	if c.State == comments.Seen {
+		d.answered(ctx, &v, &c)
+	}
+	return c, nil
+}
+
+// answered sends a local reply on a local video to the parent comment's remote author, whose
+// instance may not be a follower.
+func (d *Discussion) answered(ctx context.Context, v *catalog.Video, c *comments.Comment) {
+	if to := d.answers(ctx, c); to != "" && c.URL == "" && v.Remote == nil && told(v) {
+		a, err := d.create(ctx, v, c)
+		d.courtesy(ctx, to, a, err)
+	}
+}
+
+// answers returns the ID of the remote actor that c replies to, or "".
+func (d *Discussion) answers(ctx context.Context, c *comments.Comment) string {
+	if c.ReplyTo == 0 {
+		return ""
+	}
+	to, err := d.Comment(ctx, c.ReplyTo)
+	if err != nil {
+		return ""
+	}
+	return to.Author.URL
+}
+
+// Approve publishes a held comment on a local video and notifies its author.
+func (d *Discussion) Approve(ctx context.Context, id int64, approval string) (comments.Comment, error) {
+	c, err := d.Remarks.Approve(ctx, id, approval)
+	if err != nil {
+		return c, err
+	}
+	v, err := d.o.Videos.Video(ctx, c.Video)
+	if err != nil || v.Remote != nil {
+		return c, err
+	}
+	if c.Author.URL == "" {
+		d.answered(ctx, &v, &c)
+		return c, nil
+	}
+	d.judged(ctx, &v, &c, d.build.ApproveReply)
+	return c, nil
+}
+
+// judged notifies a remote author that a held comment was approved or rejected.
+func (d *Discussion) judged(ctx context.Context, v *catalog.Video, c *comments.Comment, say func(account, comment, inReplyTo, id string) *activitypub.Activity) {
+	video, owner := d.video(v)
+	about := video
+	if to, err := d.Comment(ctx, c.ReplyTo); c.ReplyTo != 0 && err == nil {
+		about = d.id(&to)
+	}
+	d.courtesy(ctx, c.Author.URL, say(owner, c.URL, about, strconv.FormatInt(c.ID, 10)), nil)
+}
+
+// Delete erases a comment's content and notifies the remote actors concerned.
+func (d *Discussion) Delete(ctx context.Context, id int64) (comments.Comment, error) {
+	was, err := d.Comment(ctx, id)
+	if err != nil || was.State == comments.Deleted {
+		return was, err
+	}
+	v, err := d.o.Videos.Video(ctx, was.Video)
+	if err != nil {
+		return was, err
+	}
+	to := d.answers(ctx, &was)
+	c, err := d.Remarks.Delete(ctx, id)
+	if err != nil || !told(&v) {
+		return c, err
+	}
+	_, owner := d.video(&v)
+	author := was.Author.URL
+	if author == "" {
+		author = d.o.At.Account(was.Author.Name)
+	}
+	switch {
+	case v.Remote != nil:
+		if was.Author.URL == "" {
+			d.courtesy(ctx, owner, d.build.Delete(author, d.id(&was), owner), nil)
+		}
+	case was.Author.URL != "":
+		if was.State == comments.Held {
+			d.judged(ctx, &v, &was, d.build.RejectReply) // PeerTube ignores it
+		}
+		d.courtesy(ctx, author, d.build.Delete(owner, d.id(&was), author), nil)
+	case to != "":
+		d.courtesy(ctx, to, d.build.Delete(author, d.id(&was), to), nil)
+	}
+	return c, nil
+}
+
+// Rate stores a local account's rating and sends it to the origin of a remote video.
+func (d *Discussion) Rate(ctx context.Context, video string, by comments.Author, value comments.Value) (comments.Change, error) {
+	v, err := d.o.Videos.Video(ctx, video)
+	if err != nil {
+		return comments.Change{}, err
+	}
+	inbox, err := d.origin(ctx, &v)
+	if err != nil {
+		return comments.Change{}, err
+	}
+	change, err := d.Remarks.Rate(ctx, video, by, value)
+	if err != nil || inbox == "" || change.Before == change.After {
+		return change, err
+	}
+	if was := d.rating(&v, by, change.Before); was != nil {
+		if err := d.post(ctx, inbox, d.build.Undo(was)); err != nil {
+			return change, err
+		}
+	}
+	if is := d.rating(&v, by, change.After); is != nil {
+		return change, d.post(ctx, inbox, is)
+	}
+	return change, nil
+}
+
+// rating builds the Like or Dislike for r, or returns nil if r is neither.
+func (d *Discussion) rating(v *catalog.Video, by comments.Author, r comments.Rating) *activitypub.Activity {
+	video, owner := d.video(v)
+	account, id := d.o.At.Account(by.Name), strconv.FormatInt(r.ID, 10)
+	switch r.Value {
+	case comments.Like:
+		return d.build.Like(account, video, owner, id)
+	case comments.Dislike:
+		return d.build.Dislike(account, video, owner, id)
+	}
+	return nil
+}

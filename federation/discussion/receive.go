@@ -1,0 +1,321 @@
+package discussion
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"strings"
+
+	"shoal/federation/activitypub"
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/comments"
+)
+
+// Take processes an authenticated activity and reports whether it concerned a comment or rating.
+// bearer is the actor that delivered it. An activity without effect returns nil or an error that
+// wraps activitypub.ErrRefused.
+func (d *Discussion) Take(ctx context.Context, bearer string, a *activitypub.Activity) (mine bool, err error) {
+	switch a.Type + " " + a.Object.Type() {
+	case "Create Note", "Update Note":
+		if err := d.o.Rules.Activity(a); err != nil {
+			return true, err
+		}
+		return true, d.comment(ctx, bearer, a)
+	case "Undo Like", "Undo Dislike":
+		if err := d.o.Rules.Activity(a); err != nil {
+			return true, err
+		}
+		return true, d.unrate(ctx, bearer, a)
+	}
+	switch a.Type {
+	case activitypub.TypeLike, activitypub.TypeDislike:
+		if err := d.o.Rules.Activity(a); err != nil {
+			return true, err
+		}
+		value := comments.Like
+		if a.Type == activitypub.TypeDislike {
+			value = comments.Dislike
+		}
+		return true, d.rate(ctx, bearer, a, value)
+	case activitypub.TypeApproveReply, activitypub.TypeRejectReply:
+		if err := d.o.Rules.Activity(a); err != nil {
+			return true, err
+		}
+		return true, d.verdict(ctx, bearer, a)
+	case activitypub.TypeDelete:
+		return d.delete(ctx, bearer, a)
+	}
+	return false, nil
+}
+
+// find returns the local or remote comment with the given ActivityPub ID, or comments.ErrNotFound.
+func (d *Discussion) find(ctx context.Context, id string) (comments.Comment, error) {
+	if !d.o.At.Owns(id) {
+		return d.CommentByURL(ctx, id)
+	}
+	p, ok := d.o.At.Place(id)
+	if !ok || p.Kind != activitypub.VideoPlace || len(p.Below) != 2 || p.At(0) != "comments" {
+		return comments.Comment{}, comments.ErrNotFound
+	}
+	number, err := strconv.ParseInt(p.At(1), 10, 64)
+	if err != nil {
+		return comments.Comment{}, comments.ErrNotFound
+	}
+	c, err := d.Comment(ctx, number)
+	if err == nil && (c.Video != p.Name || c.URL != "") {
+		err = comments.ErrNotFound
+	}
+	return c, err
+}
+
+// subject resolves the ID of a video, a comment or an "is live" post to the video and the parent
+// comment, if any. It returns catalog.ErrNotFound for an unknown ID.
+func (d *Discussion) subject(ctx context.Context, id string) (v catalog.Video, replyTo int64, err error) {
+	to, err := d.find(ctx, id)
+	switch {
+	case err == nil:
+		v, err = d.o.Videos.Video(ctx, to.Video)
+		return v, to.ID, err
+	case !errors.Is(err, comments.ErrNotFound):
+		return v, 0, err
+	case !d.o.At.Owns(id):
+		v, err = d.o.Videos.VideoElsewhere(ctx, id)
+		return v, 0, err
+	}
+	p, ok := d.o.At.Place(id)
+	if !ok || p.Kind != activitypub.VideoPlace || len(p.Below) != 0 && (len(p.Below) != 2 || p.At(0) != "posts") {
+		return v, 0, catalog.ErrNotFound
+	}
+	v, err = d.o.Videos.Video(ctx, p.Name)
+	// Remote videos have their own IDs, and numeric references can be guessed.
+	if err == nil && (v.Remote != nil || v.UUID != p.Name) {
+		err = catalog.ErrNotFound
+	}
+	return v, 0, err
+}
+
+// heard reports whether bearer may deliver actor's activity about v. For a local video, which must
+// be public or unlisted, that is the actor itself. For a remote video it is the origin instance.
+func heard(v *catalog.Video, bearer, actor string) bool {
+	if v.Remote != nil {
+		return activitypub.SameHost(bearer, v.Remote.URL)
+	}
+	return bearer == actor && (v.Privacy == catalog.Public || v.Privacy == catalog.Unlisted)
+}
+
+// comment stores a new or edited remote comment.
+func (d *Discussion) comment(ctx context.Context, bearer string, a *activitypub.Activity) error {
+	n := a.Object.Object.(*activitypub.Note) // checked by Take
+	if n.InReplyTo == "" {
+		return nil // a top-level post
+	}
+	if err := d.o.Rules.Note(n); err != nil {
+		return err
+	}
+	v, replyTo, err := d.subject(ctx, n.InReplyTo)
+	if err != nil {
+		return unlessMissing(err)
+	}
+	if !heard(&v, bearer, a.Actor) || v.Comments == activitypub.CommentsOff {
+		return nil
+	}
+	names, err := d.spokenTo(ctx, &v, replyTo)
+	if err != nil {
+		return unlessGone(err)
+	}
+	text := comments.Tidy(unaddressed(plain(n), names))
+	if text == "" {
+		return nil
+	}
+	by, err := d.o.Actors.Get(ctx, a.Actor, false)
+	if err != nil {
+		return err
+	}
+	if by.Type != activitypub.TypePerson && by.Type != activitypub.TypeService {
+		return nil
+	}
+	c := comments.NewComment{
+		Video: v.UUID, ReplyTo: replyTo, Author: author(by), Text: text, URL: n.ID, At: n.Published.Time,
+		Held: v.Remote == nil && v.Comments == activitypub.CommentsApproval,
+	}
+	if v.Remote != nil {
+		c.Origin = v.Remote.Host
+	}
+	known, err := d.CommentByURL(ctx, n.ID)
+	if err != nil && !errors.Is(err, comments.ErrNotFound) {
+		return err
+	}
+	// Forward the comment only if its author signed it, and again when it is edited or carries the
+	// approval.
+	fresh := err != nil || n.ReplyApproval != "" || known.Text != text
+	if fresh && a.Creator != "" && v.Remote == nil && d.passes.take(activitypub.HostOf(bearer), d.o.Now()) == nil {
+		c.Letter = a.Text
+	}
+	if err := d.pace.take(activitypub.HostOf(bearer), d.o.Now()); err != nil {
+		return err
+	}
+	_, err = d.Remarks.Put(ctx, c)
+	return err
+}
+
+// spokenTo returns the implicit addressees of a comment as "name@host": the video's channel and
+// account, and the parent's author.
+func (d *Discussion) spokenTo(ctx context.Context, v *catalog.Video, replyTo int64) ([]string, error) {
+	names := []string{v.Channel.Name, v.Channel.Account.Name}
+	if replyTo != 0 {
+		to, err := d.Comment(ctx, replyTo)
+		if err != nil {
+			return nil, err
+		}
+		names = append(names, to.Author.Name)
+	}
+	for i, name := range names {
+		if !strings.Contains(name, "@") {
+			names[i] = name + "@" + activitypub.HostOf(d.o.At.Instance())
+		}
+	}
+	return names, nil
+}
+
+// author converts a remote actor to a comment author.
+func author(a *activitypub.Actor) comments.Author {
+	display := a.Name
+	if display == "" {
+		display = a.PreferredUsername
+	}
+	return comments.Author{Name: a.PreferredUsername + "@" + activitypub.HostOf(a.ID), URL: a.ID, Display: comments.Tidy(display)}
+}
+
+// overtakes remembers the removal of an unknown comment or rating, which may still be in transit.
+// It ignores IDs that are local or belong to the actor or a stored video.
+func (d *Discussion) overtakes(ctx context.Context, bearer, actor, what string) error {
+	if what == actor || d.o.At.Owns(what) {
+		return nil
+	}
+	if _, err := d.o.Videos.VideoElsewhere(ctx, what); !errors.Is(err, catalog.ErrNotFound) {
+		return err
+	}
+	if d.pace.take(activitypub.HostOf(bearer), d.o.Now()) != nil {
+		return nil // over the limit: drop it instead of requesting a retry
+	}
+	return d.Retract(ctx, nameless(actor), what)
+}
+
+// nameless returns an Author for a remote actor of which only the ID matters.
+func nameless(actor string) comments.Author {
+	return comments.Author{Name: "?@" + activitypub.HostOf(actor), URL: actor}
+}
+
+// delete removes a comment at the request of its author or the video's origin. It returns false if
+// the object is not a known comment.
+func (d *Discussion) delete(ctx context.Context, bearer string, a *activitypub.Activity) (bool, error) {
+	c, err := d.find(ctx, a.Object.ID())
+	if errors.Is(err, comments.ErrNotFound) {
+		return false, d.overtakes(ctx, bearer, a.Actor, a.Object.ID())
+	}
+	if err != nil || c.State == comments.Deleted {
+		return true, err
+	}
+	v, err := d.o.Videos.Video(ctx, c.Video)
+	if err != nil {
+		return true, unlessMissing(err)
+	}
+	if theirs := v.Remote != nil && activitypub.SameHost(a.Actor, v.Remote.URL); !theirs && c.Author.URL != a.Actor || !heard(&v, bearer, a.Actor) && c.Author.URL != bearer {
+		return true, nil
+	}
+	_, err = d.Remarks.Delete(ctx, c.ID)
+	return true, err
+}
+
+// verdict processes an origin's approval or rejection of a local comment on its video.
+func (d *Discussion) verdict(ctx context.Context, bearer string, a *activitypub.Activity) error {
+	c, err := d.find(ctx, a.Object.ID())
+	if err != nil || c.URL != "" || c.State == comments.Deleted {
+		return unlessGone(err)
+	}
+	v, err := d.o.Videos.Video(ctx, c.Video)
+	if err != nil || v.Remote == nil || !heard(&v, bearer, a.Actor) || !activitypub.SameHost(a.Actor, v.Remote.URL) {
+		return unlessMissing(err)
+	}
+	if a.Type == activitypub.TypeRejectReply {
+		_, err := d.Remarks.Delete(ctx, c.ID)
+		return err
+	}
+	if c.State == comments.Seen && c.Approval == a.ID {
+		return nil
+	}
+	if err := d.pace.take(activitypub.HostOf(bearer), d.o.Now()); err != nil {
+		return err
+	}
+	held := c.State == comments.Held
+	if c, err = d.Remarks.Approve(ctx, c.ID, a.ID); err != nil || !held {
+		return err
+	}
+	// Resend the comment with the approval. Other instances show the forwarded comment only if it
+	// has one.
+	again, err := d.create(ctx, &v, &c)
+	if err != nil {
+		return err
+	}
+	inbox, err := d.inbox(ctx, v.Channel.Account.URL)
+	if err != nil {
+		return err
+	}
+	return d.post(ctx, inbox, again)
+}
+
+func unlessGone(err error) error {
+	if errors.Is(err, comments.ErrNotFound) {
+		return nil
+	}
+	return err
+}
+
+// rate stores a remote rating of a local video.
+func (d *Discussion) rate(ctx context.Context, bearer string, a *activitypub.Activity, value comments.Value) error {
+	v, replyTo, err := d.subject(ctx, a.Object.ID())
+	if err != nil || replyTo != 0 || v.Remote != nil || !heard(&v, bearer, a.Actor) {
+		return unlessMissing(err)
+	}
+	by, err := d.o.Actors.Get(ctx, a.Actor, false)
+	if err != nil {
+		return err
+	}
+	if err := d.pace.take(activitypub.HostOf(bearer), d.o.Now()); err != nil {
+		return err
+	}
+	id, err := d.undoableID(ctx, a)
+	if err != nil {
+		return err
+	}
+	_, err = d.RateBy(ctx, v.UUID, author(by), value, id)
+	return err
+}
+
+// unrate removes a remote rating if it still has the undone value.
+func (d *Discussion) unrate(ctx context.Context, bearer string, a *activitypub.Activity) error {
+	done := a.Object.Object.(*activitypub.Activity) // checked by Rules
+	v, replyTo, err := d.subject(ctx, done.Object.ID())
+	if err != nil || replyTo != 0 || v.Remote != nil || !heard(&v, bearer, a.Actor) {
+		return unlessMissing(err)
+	}
+	by := nameless(a.Actor)
+	value := comments.Like
+	if done.Type == activitypub.TypeDislike {
+		value = comments.Dislike
+	}
+	is, err := d.RatingOf(ctx, v.UUID, by)
+	if err == nil && is.Value == comments.None && done.ID != "" {
+		return d.overtakes(ctx, bearer, a.Actor, done.ID)
+	}
+	if err != nil || is.Value != value {
+		return err
+	}
+	_, err = d.Remarks.Rate(ctx, v.UUID, by, comments.None)
+	return err
+}
+
+// Forget removes all comments and ratings by a remote actor.
+func (d *Discussion) Forget(ctx context.Context, actor string) error {
+	return d.Remarks.Forget(ctx, comments.Author{URL: actor})
+}

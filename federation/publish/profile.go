@@ -1,0 +1,107 @@
+package publish
+
+import (
+	"context"
+	"strconv"
+	"strings"
+	"time"
+
+	"shoal/federation/activitypub"
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/avatars"
+)
+
+// quiet is how long an actor or playlist must be unchanged before it is announced. Profile fields
+// and images are often edited in quick succession, and the delay lets images reach all nodes.
+const quiet = 3 * time.Second
+
+// calm waits until the subject of n has been unchanged for quiet, or only for spreading if other
+// entries are waiting. It reports whether n is still the subject's latest entry. If not, a later
+// entry announces the change.
+func (p *Publisher) calm(ctx context.Context, n *catalog.News, changed time.Time) (latest bool, err error) {
+	before, begun := max(p.now().Sub(changed), 0), time.Now()
+	for {
+		news, err := p.facts.News(ctx, n.Seq-1, 2)
+		if err != nil || len(news) == 0 || news[0].Seq != n.Seq {
+			return false, err
+		}
+		enough := quiet
+		if len(news) > 1 {
+			enough = spreading
+		}
+		left := enough - before - time.Since(begun)
+		if left <= 0 {
+			return true, nil
+		}
+		if err := sleep(ctx, min(left, spreading)); err != nil {
+			return false, err
+		}
+	}
+}
+
+// introduce builds the Update of a local actor's profile. n.Video holds the path of the actor's ID
+// (see internal/catalog/avatars). Followers of the instance also get it, because they store the
+// actor's videos.
+func (p *Publisher) introduce(ctx context.Context, n catalog.News) ([]Message, error) {
+	changed, err := p.changed(ctx, n)
+	if err != nil {
+		return nil, unlessMissing(err)
+	}
+	if latest, err := p.calm(ctx, &n, changed); err != nil || !latest {
+		return nil, err
+	}
+	a, err := p.Actor(ctx, n.Video[strings.LastIndexByte(n.Video, '/')+1:])
+	if err != nil {
+		return nil, unlessMissing(err)
+	}
+	u, err := p.build.Update(a.ID, a, p.now())
+	if err != nil {
+		return nil, err
+	}
+	// Not every change has a timestamp, so the sequence number gives each entry a stable ID.
+	u.ID = a.ID + "/updates/" + strconv.FormatInt(n.Seq, 10)
+	body, err := activitypub.Encode(u)
+	if err != nil {
+		return nil, err
+	}
+	locals := []string{activitypub.InstanceName}
+	for _, name := range []string{n.Channel, n.Account} {
+		if name != "" {
+			locals = append(locals, name)
+		}
+	}
+	return []Message{{Actor: a.ID, Locals: locals, Body: body}}, nil
+}
+
+// changed returns when the profile text or images of n's actor last changed. The instance's text
+// has no timestamp, so its changes are sent without delay.
+func (p *Publisher) changed(ctx context.Context, n catalog.News) (last time.Time, err error) {
+	at := avatars.Slot{Whose: avatars.Instance}
+	switch {
+	case n.Channel != "":
+		var c catalog.Channel
+		c, err = p.facts.Channel(ctx, n.Channel)
+		at, last = avatars.Slot{Whose: avatars.Channel, Owner: c.ID}, c.Updated
+	case n.Account != "":
+		var a catalog.Account
+		a, err = p.facts.Account(ctx, n.Account)
+		at, last = avatars.Slot{Whose: avatars.Account, Owner: a.ID}, a.Updated
+	}
+	if err != nil {
+		return last, err
+	}
+	all, err := p.faces.All(ctx)
+	for _, at.Kind = range []avatars.Kind{avatars.Avatar, avatars.Banner} {
+		if f, ok := all[at]; ok && f.Updated.After(last) {
+			last = f.Updated
+		}
+	}
+	return last, err
+}
+
+func unlessMissing(err error) error {
+	if isNotFound(err) {
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,60 @@
+package site
+
+import (
+	"net/http"
+	"testing"
+
+	"shoal/federation/activitypub"
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/comments"
+)
+
+// TestComments: the comments on a video are told by their ids, and what was written here is there.
+func TestComments(t *testing.T) {
+	t.Parallel()
+	s := newStand(t, base)
+	v := s.live(catalog.Public)
+	video := "/videos/watch/" + v.UUID
+	bea := comments.Author{Name: "bea@far.example", URL: "https://far.example/accounts/bea"}
+	for _, n := range []comments.NewComment{
+		{Author: comments.Author{Name: "alice"}, Text: "First"},
+		{Author: bea, Text: "Second", URL: "https://far.example/notes/2", ReplyTo: 1},
+		{Author: comments.Author{Name: "alice"}, Text: "Third", ReplyTo: 2},
+		{Author: comments.Author{Name: "alice"}, Text: "Held", Held: true},
+	} {
+		n.Video = v.UUID
+		if _, err := s.remarks.Put(t.Context(), n); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := s.remarks.Rate(t.Context(), v.UUID, bea, comments.Like); err != nil {
+		t.Fatal(err)
+	}
+	page := s.object(video + "/comments?page=1").(*activitypub.Collection)
+	if len(page.Items) != 3 || page.Items[0].ID != base+video+"/comments/1" || page.Items[1].ID != "https://far.example/notes/2" {
+		t.Errorf("%+v", page)
+	}
+	if c := s.collection(video + "/likes"); *c.TotalItems != 1 {
+		t.Errorf("%+v", c)
+	}
+	n := s.object(video + "/comments/3").(*activitypub.Note)
+	if n.InReplyTo != "https://far.example/notes/2" || n.Content != "Third" || n.AttributedTo != base+"/accounts/alice" || len(n.Tag) != 1 || n.Tag[0].Href != bea.URL {
+		t.Errorf("%+v", n)
+	}
+	if a := s.object(video + "/comments/3/activity").(*activitypub.Activity); a.Type != "Create" || a.ObjectID() != base+video+"/comments/3/activity" {
+		t.Errorf("%+v", a)
+	}
+	for _, none := range []string{"/comments/2", "/comments/4", "/comments/5", "/comments/x", "/comments/1/2", "/comments/1/activity/3"} {
+		s.asks(video+none, http.StatusNotFound)
+	}
+	// By what is left of a deleted one PeerTube finds its way up from the answers: it wants all of this, and no error.
+	for id, answers := range map[string]string{"1": base + video, "3": "https://far.example/notes/2"} {
+		if _, err := s.remarks.Delete(t.Context(), int64(id[0]-'0')); err != nil {
+			t.Fatal(err)
+		}
+		o, ok := s.object(video + "/comments/" + id).(*activitypub.Tombstone)
+		if !ok || o.ID != base+video+"/comments/"+id || o.FormerType != "Note" || o.InReplyTo != answers || o.Published.IsZero() || o.Updated.IsZero() || o.Deleted.IsZero() {
+			t.Errorf("%+v", o)
+		}
+	}
+}

@@ -1,0 +1,75 @@
+package avatars
+
+import (
+	"fmt"
+	"time"
+
+	"shoal/cluster/state"
+)
+
+// owners maps each kind of owner to its table. The instance has none.
+var owners = map[Whose]string{Instance: "", Account: "account", Channel: "channel"}
+
+// file is an image in one of its sizes.
+type file struct {
+	Width int    `json:"width"`
+	Body  []byte `json:"body"`
+}
+
+// put sets or replaces an owner's image.
+type put struct {
+	Whose Whose  `json:"whose"`
+	Owner int64  `json:"owner,omitempty"`
+	For   Kind   `json:"for"`
+	Name  string `json:"name"`
+	Files []file `json:"files"`
+}
+
+func (put) Kind() string { return "faces.put/1" }
+
+func (p put) Apply(tx *state.Tx) (any, error) {
+	table, known := owners[p.Whose]
+	if !known || table == "" && p.Owner != 0 {
+		return nil, ErrNotFound
+	}
+	if table != "" {
+		var there bool
+		if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM `+table+` WHERE id = ? AND instr(name, '@') = 0)`, p.Owner).Scan(&there); err != nil {
+			return nil, fmt.Errorf("look up image owner: %w", err)
+		}
+		if !there {
+			return nil, ErrNotFound
+		}
+	}
+	if _, err := (drop{p.Whose, p.Owner, p.For}).Apply(tx); err != nil {
+		return nil, err
+	}
+	id, err := tx.NextID("face")
+	if err != nil {
+		return nil, err
+	}
+	now := tx.Now().UnixMilli()
+	if _, err := tx.Exec(`INSERT INTO face (id, whose, owner, kind, name, updated) VALUES (?, ?, ?, ?, ?, ?)`, id, p.Whose, p.Owner, p.For, p.Name, now); err != nil {
+		return nil, err
+	}
+	for _, f := range p.Files {
+		if _, err := tx.Exec(`INSERT INTO face_file (face, width, body) VALUES (?, ?, ?)`, id, f.Width, f.Body); err != nil {
+			return nil, err
+		}
+	}
+	return Image{Name: p.Name, Kind: p.For, Updated: time.UnixMilli(now).UTC()}, nil
+}
+
+// drop deletes an image.
+type drop struct {
+	Whose Whose `json:"whose"`
+	Owner int64 `json:"owner,omitempty"`
+	For   Kind  `json:"for"`
+}
+
+func (drop) Kind() string { return "faces.drop/1" }
+
+func (d drop) Apply(tx *state.Tx) (any, error) {
+	_, err := tx.Exec(`DELETE FROM face WHERE whose = ? AND owner = ? AND kind = ?`, d.Whose, d.Owner, d.For)
+	return nil, err
+}

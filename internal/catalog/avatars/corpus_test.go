@@ -1,0 +1,56 @@
+package avatars
+
+import (
+	"errors"
+	"flag"
+	"testing"
+
+	"shoal/cluster/fsm/fsmtest"
+	"shoal/cluster/state"
+	"shoal/internal/catalog/catalogtest"
+)
+
+var update = flag.Bool("update", false, "record what is not recorded yet")
+
+func register(reg *state.Registry) {
+	catalogtest.Register(reg)
+	Register(reg)
+}
+
+// TestCorpus replays what earlier versions have written. A script that is recorded and released is not changed: add another one.
+func TestCorpus(t *testing.T) {
+	fsmtest.Corpus(t, "testdata", *update, register, fsmtest.Script{Name: "faces-1", Run: script})
+}
+
+func script(t *testing.T, s *fsmtest.State) {
+	propose := func(c state.Command, want error) {
+		t.Helper()
+		if _, err := s.Propose(t.Context(), c); !errors.Is(err, want) || want == nil && err != nil {
+			t.Errorf("%s: %v; want %v", c.Kind(), err, want)
+		}
+	}
+	files := []file{{600, []byte("large")}, {48, []byte("small")}}
+	propose(catalogtest.Person(1, "alice"), nil)
+	propose(catalogtest.Person(2, "bob"), nil)
+	propose(catalogtest.Person(3, "eve@far.example"), nil)
+	propose(put{Account, 1, Avatar, "one", files}, nil)
+	propose(put{Channel, 1, Avatar, "two", files}, nil)
+	propose(put{Channel, 1, Banner, "three", files}, nil)
+	propose(put{Instance, 0, Banner, "four", files}, nil)
+	propose(put{Channel, 2, Avatar, "five", files}, nil)
+	propose(put{Channel, 1, Avatar, "six", files}, nil) // instead
+	propose(put{Account, 3, Avatar, "seven", files}, ErrNotFound)
+	propose(put{Account, 9, Avatar, "eight", files}, ErrNotFound)
+	propose(put{Instance, 1, Avatar, "nine", files}, ErrNotFound)
+	propose(put{Whose(9), 1, Avatar, "ten", files}, ErrNotFound)
+	propose(drop{Channel, 1, Banner}, nil)
+	propose(drop{Channel, 1, Banner}, nil)
+	propose(catalogtest.Rows{SQL: `UPDATE account SET display = 'Bob' WHERE id = 2`}, nil)
+	propose(catalogtest.Rows{SQL: `UPDATE account SET updated = 7 WHERE id = 1`}, nil)
+	propose(catalogtest.Rows{SQL: `UPDATE channel SET description = 'Music' WHERE id = 2`}, nil)
+	propose(catalogtest.Rows{SQL: `INSERT INTO settings (id, body) VALUES (1, '{"Name":"One","Short":""}')`}, nil)
+	propose(catalogtest.Rows{SQL: `UPDATE settings SET body = '{"Name":"Two"}'`}, nil)
+	propose(catalogtest.Rows{SQL: `UPDATE settings SET body = '{"Name":"Two","SetUp":true}'`}, nil)
+	propose(catalogtest.Rows{SQL: `DELETE FROM account WHERE id = 1`}, nil)
+	propose(catalogtest.Rows{SQL: `DELETE FROM channel WHERE id = 2`}, nil)
+}

@@ -1,0 +1,197 @@
+package avatars
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"database/sql"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+	"time"
+
+	"shoal/cluster/state"
+	"shoal/internal/media/poster"
+)
+
+// Whose is the kind of owner that an image has.
+type Whose int
+
+// The kinds of owner.
+const (
+	Instance Whose = iota
+	Account
+	Channel
+)
+
+// Kind is the purpose of an image.
+type Kind int
+
+// The kinds of image.
+const (
+	Avatar Kind = iota // square
+	Banner             // shown at the top of a page
+)
+
+// Fits returns the sizes stored for this kind of image, largest first. PeerTube's pages and apps
+// request these dimensions (server/core/initializers/constants.ts, ACTOR_IMAGES_SIZE).
+func (k Kind) Fits() []poster.Fit {
+	if k == Banner {
+		return []poster.Fit{{Width: 1920, Height: 317, Most: 150_000}, {Width: 600, Height: 100, Most: 30_000}}
+	}
+	return []poster.Fit{{Width: 600, Height: 600, Most: 48_000}, {Width: 120, Height: 120, Most: 10_000}, {Width: 48, Height: 48, Most: 4_000}}
+}
+
+// Slot identifies an image by its owner and kind.
+type Slot struct {
+	Whose Whose
+	Owner int64 // catalog ID; 0 for the instance
+	Kind  Kind
+}
+
+// Image describes an avatar or banner, without its data.
+type Image struct {
+	Name    string // used in URLs; changes with the image
+	Kind    Kind
+	Updated time.Time
+}
+
+// ErrNotFound means that the image or its local owner does not exist.
+var ErrNotFound = &state.Refusal{Code: "face_not_found", Text: "Account, channel or image not found."}
+
+// Store stores avatars and banners. It is safe for concurrent use.
+type Store struct {
+	proposer state.Proposer
+	reader   state.Reader
+
+	mu   sync.Mutex
+	have glance
+}
+
+// glance is the cached list of images at one index of the replicated state.
+type glance struct {
+	index      uint64
+	rows, last int64          // count and highest ID; any change alters one of them
+	known      map[Slot]Image // replaced, never modified
+}
+
+// New returns a Store for the replicated state.
+func New(p state.Proposer, r state.Reader) *Store { return &Store{proposer: p, reader: r} }
+
+// Put renders a JPEG or PNG image in all its sizes, and replaces the owner's current image with it.
+// The error wraps poster.ErrFormat or poster.ErrSize if the image is not acceptable, and is
+// ErrNotFound if there is no such local owner.
+func (f *Store) Put(ctx context.Context, at Slot, image io.Reader) (Image, error) {
+	fits := at.Kind.Fits()
+	var original bytes.Buffer
+	bodies, err := poster.Fill(io.TeeReader(image, &original), fits...)
+	if err != nil {
+		return Image{}, err
+	}
+	p := put{Whose: at.Whose, Owner: at.Owner, For: at.Kind, Name: strings.ToLower(rand.Text())}
+	for i, b := range bodies {
+		p.Files = append(p.Files, file{fits[i].Width, b})
+	}
+	if at.Whose == Channel && at.Kind == Avatar { // it is also the channel's podcast artwork
+		artwork, err := poster.Artwork(&original)
+		if err != nil {
+			return Image{}, err
+		}
+		p.Files = append(p.Files, file{poster.ArtworkSize, artwork})
+	}
+	if there, err := f.there(ctx); err != nil || !there {
+		return Image{}, errors.Join(err, state.ErrNotYet)
+	}
+	return state.Do[Image](ctx, f.proposer, p)
+}
+
+// Drop deletes an image, if it exists.
+func (f *Store) Drop(ctx context.Context, at Slot) error {
+	all, err := f.All(ctx)
+	if err != nil {
+		return err
+	}
+	if _, ok := all[at]; !ok {
+		return nil
+	}
+	_, err = f.proposer.Propose(ctx, drop{at.Whose, at.Owner, at.Kind})
+	return err
+}
+
+// All returns the descriptions of all images. The caller must not modify the result. It is cached
+// until an image changes, because lists show many images and each entry takes only 150 bytes.
+func (f *Store) All(ctx context.Context) (map[Slot]Image, error) {
+	index := f.reader.Index() // first, so the read sees this index or a later one
+	f.mu.Lock()
+	have := f.have
+	f.mu.Unlock()
+	if have.known != nil && have.index == index {
+		return have.known, nil
+	}
+	now := glance{index: index, known: map[Slot]Image{}}
+	err := f.reader.Read(ctx, func(q state.Querier) error {
+		there, err := state.HasTable(ctx, q, "face")
+		if err != nil || !there {
+			return err
+		}
+		if err := q.QueryRowContext(ctx, `SELECT count(*), coalesce(max(id), 0) FROM face`).Scan(&now.rows, &now.last); err != nil {
+			return err
+		}
+		if have.known != nil && have.rows == now.rows && have.last == now.last {
+			now.known = have.known
+			return nil
+		}
+		now.known, err = readAll(ctx, q)
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("list avatars: %w", err)
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if now.index >= f.have.index {
+		f.have = now
+	}
+	return now.known, nil
+}
+
+func readAll(ctx context.Context, q state.Querier) (map[Slot]Image, error) {
+	known := map[Slot]Image{}
+	_, err := state.List(ctx, q, "avatars", func(r state.Row) (none struct{}, err error) {
+		var at Slot
+		var face Image
+		var updated int64
+		err = r.Scan(&at.Whose, &at.Owner, &at.Kind, &face.Name, &updated)
+		face.Kind, face.Updated = at.Kind, time.UnixMilli(updated).UTC()
+		known[at] = face
+		return none, err
+	}, `SELECT whose, owner, kind, name, updated FROM face`)
+	return known, err
+}
+
+// File returns an image's JPEG data at the given width, or ErrNotFound.
+func (f *Store) File(ctx context.Context, name string, kind Kind, width int) (body []byte, err error) {
+	err = f.reader.Read(ctx, func(q state.Querier) error {
+		there, err := state.HasTable(ctx, q, "face")
+		if err != nil || !there {
+			return errors.Join(err, ErrNotFound)
+		}
+		err = q.QueryRowContext(ctx, `SELECT b.body FROM face f JOIN face_file b ON b.face = f.id WHERE f.name = ? AND f.kind = ? AND b.width = ?`,
+			name, kind, width).Scan(&body)
+		if errors.Is(err, sql.ErrNoRows) {
+			return ErrNotFound
+		}
+		return err
+	})
+	return body, err
+}
+
+func (f *Store) there(ctx context.Context) (ok bool, err error) {
+	err = f.reader.Read(ctx, func(q state.Querier) (err error) {
+		ok, err = state.HasTable(ctx, q, "face")
+		return err
+	})
+	return ok, err
+}

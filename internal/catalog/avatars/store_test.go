@@ -1,0 +1,106 @@
+package avatars
+
+import (
+	"bytes"
+	"errors"
+	"image"
+	"image/jpeg"
+	"image/png"
+	"slices"
+	"testing"
+
+	"go.uber.org/goleak"
+
+	"shoal/cluster/fsm/fsmtest"
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/catalogtest"
+	"shoal/internal/media/poster"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+func picture(t *testing.T, w, h int) *bytes.Reader {
+	t.Helper()
+	var b bytes.Buffer
+	if err := png.Encode(&b, image.NewGray(image.Rect(0, 0, w, h))); err != nil {
+		t.Fatal(err)
+	}
+	return bytes.NewReader(b.Bytes())
+}
+
+// news lists what is news, in order.
+func news(t *testing.T, s *fsmtest.State) (all []string) {
+	t.Helper()
+	list, err := catalog.New(s, s).News(t.Context(), 0, 100)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, n := range list {
+		if n.Gone || n.Since != 0 || n.First != 0 {
+			t.Errorf("news: %+v", n)
+		}
+		all = append(all, n.Video)
+	}
+	return all
+}
+
+func TestFaces(t *testing.T) {
+	s := fsmtest.New(t, register)
+	f := New(s, s)
+	for _, c := range []catalogtest.Rows{catalogtest.Person(1, "alice"), catalogtest.Person(2, "bob")} {
+		if _, err := s.Propose(t.Context(), c); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if all, err := f.All(t.Context()); err != nil || len(all) != 0 {
+		t.Errorf("at first: %v, %v", all, err)
+	}
+	avatar, banner := Slot{Account, 1, Avatar}, Slot{Channel, 1, Banner}
+	one, err := f.Put(t.Context(), avatar, picture(t, 200, 100))
+	if err != nil {
+		t.Fatal(err)
+	}
+	two, err := f.Put(t.Context(), banner, picture(t, 200, 100))
+	if err != nil {
+		t.Fatal(err)
+	}
+	again, err := f.Put(t.Context(), avatar, picture(t, 20, 20))
+	if err != nil || again.Name == one.Name {
+		t.Errorf("another picture is %+v, as %+v; %v", again, one, err)
+	}
+	all, err := f.All(t.Context())
+	if err != nil || len(all) != 2 || all[avatar] != again || all[banner] != two {
+		t.Errorf("%v, %v; want %v and %v", all, err, again, two)
+	}
+	for _, face := range []Image{again, two} {
+		for _, fit := range face.Kind.Fits() {
+			body, err := f.File(t.Context(), face.Name, face.Kind, fit.Width)
+			if c, is := jpeg.DecodeConfig(bytes.NewReader(body)); err != nil || is != nil || c.Width != fit.Width || c.Height != fit.Height {
+				t.Errorf("%+v: %v, %v, %+v", fit, err, is, c)
+			}
+		}
+	}
+	if _, err := f.File(t.Context(), one.Name, Avatar, 48); !errors.Is(err, ErrNotFound) {
+		t.Errorf("the picture that was: %v", err)
+	}
+	if got := news(t, s); !slices.Equal(got, []string{"video-channels/alice_channel", "accounts/alice"}) {
+		t.Errorf("news: %v", got)
+	}
+	for range 2 {
+		if err := f.Drop(t.Context(), avatar); err != nil {
+			t.Error(err)
+		}
+	}
+	if _, err := s.Propose(t.Context(), catalogtest.Rows{SQL: `DELETE FROM account WHERE id = 1`}); err != nil {
+		t.Fatal(err)
+	}
+	if all, err := f.All(t.Context()); err != nil || len(all) != 0 {
+		t.Errorf("the account is gone, its pictures are %v, %v", all, err)
+	}
+	if _, err := f.Put(t.Context(), avatar, picture(t, 20, 20)); !errors.Is(err, ErrNotFound) {
+		t.Errorf("a picture for nobody: %v", err)
+	}
+	if _, err := f.Put(t.Context(), Slot{}, bytes.NewReader([]byte("no picture"))); !errors.Is(err, poster.ErrFormat) {
+		t.Errorf("no picture: %v", err)
+	}
+}

@@ -1,0 +1,323 @@
+package comments
+
+import (
+	"context"
+	"errors"
+	"time"
+	"unicode/utf8"
+
+	"shoal/cluster/state"
+)
+
+// NewComment describes a comment to store.
+type NewComment struct {
+	Video   string // UUID
+	ReplyTo int64  // ID of the parent comment; 0 for a top-level comment
+	Author  Author
+	Text    string // see Tidy
+	Held    bool   // needs approval; an approved comment whose text changes is held again
+	// For a remote comment: its ActivityPub ID, its creation time and, if it should be forwarded
+	// unchanged, the activity that created it.
+	URL    string
+	At     time.Time
+	Letter []byte
+	// Origin is the video's host, or "" for a local video. Like the author, that host may have
+	// deleted the comment before it arrived.
+	Origin string
+}
+
+// Put stores a comment. If a remote comment already exists, its author can update the text and the
+// stored activity, but a deleted comment stays deleted. Put can return ErrInvalid, ErrVideo,
+// ErrFull, ErrUndone, or ErrNotFound if the parent comment does not exist.
+func (r *Store) Put(ctx context.Context, n NewComment) (Comment, error) {
+	c := putComment{
+		Video: n.Video, ReplyTo: n.ReplyTo, Who: n.Author.who(), Host: n.Author.host(), Name: n.Author.Name, Display: cut(n.Author.Display, maxDisplay),
+		Text: n.Text, Held: n.Held, URL: n.URL, Origin: n.Origin,
+	}
+	if !n.At.IsZero() {
+		c.At = n.At.UnixMilli()
+	}
+	if len(n.Letter) <= maxLetter {
+		c.Letter = n.Letter
+	}
+	if !n.Author.valid() || len(n.URL) > maxURL || (n.URL == "") != (c.Host == "") || n.Text == "" || utf8.RuneCountInString(n.Text) > MaxText {
+		return Comment{}, ErrInvalid
+	}
+	if n.URL != "" {
+		// Remote instances often resend a comment, so write only if something changed.
+		have, err := r.CommentByURL(ctx, n.URL)
+		if err != nil && !errors.Is(err, ErrNotFound) {
+			return Comment{}, err
+		}
+		if err == nil && (have.State == Deleted || have.Text == n.Text && c.Letter == nil) {
+			return have, nil
+		}
+	}
+	return propose[Comment](ctx, r, c)
+}
+
+// putComment inserts a comment, or updates a remote one.
+type putComment struct {
+	Video   string `json:"video"`
+	ReplyTo int64  `json:"replyTo,omitempty"`
+	Who     string `json:"who"`
+	Host    string `json:"host,omitempty"`
+	Name    string `json:"name"`
+	Display string `json:"display,omitempty"`
+	Text    string `json:"text"`
+	Held    bool   `json:"held,omitempty"`
+	URL     string `json:"url,omitempty"`
+	At      int64  `json:"at,omitempty"`
+	Letter  []byte `json:"letter,omitempty"`
+	Origin  string `json:"origin,omitempty"`
+}
+
+func (putComment) Kind() string { return "remarks.comment.put/1" }
+
+func (p putComment) Apply(tx *state.Tx) (any, error) {
+	if p.URL != "" {
+		have, err := commentBy(tx, `url = ?`, p.URL)
+		if err == nil {
+			return p.change(tx, &have)
+		}
+		if !errors.Is(err, ErrNotFound) {
+			return nil, err
+		}
+		undone, err := value[bool](context.Background(), tx, `SELECT EXISTS (SELECT 1 FROM remark_undone
+			WHERE what = ?1 AND at >= ?2 AND (who = ?3 OR host = ?4))`, p.URL, since(tx), p.Who, p.Origin)
+		if err != nil {
+			return nil, err
+		}
+		if undone {
+			return nil, ErrUndone
+		}
+	}
+	if err := p.room(tx); err != nil {
+		return nil, err
+	}
+	id, err := tx.NextID("remark")
+	if err != nil {
+		return nil, err
+	}
+	thread := id
+	if p.ReplyTo != 0 {
+		to, err := commentBy(tx, `id = ? AND video = ?`, p.ReplyTo, p.Video)
+		if err != nil {
+			return nil, err
+		}
+		thread = to.Thread
+	}
+	now := tx.Now().UnixMilli()
+	at := p.At
+	if at <= 0 || at > now {
+		at = now
+	}
+	var url any
+	if p.URL != "" {
+		url = p.URL
+	}
+	stands := Seen
+	if p.Held {
+		stands = Held
+	}
+	if _, err := tx.Exec(`INSERT INTO remark (id, video, thread, reply_to, state, who, host, name, display, url, approval, created, updated, text)
+		VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, '', ?, ?, ?)`,
+		id, p.Video, thread, p.ReplyTo, stands, p.Who, p.Host, p.Name, p.Display, url, at, at, p.Text); err != nil {
+		return nil, err
+	}
+	if err := p.keep(tx, id); err != nil {
+		return nil, err
+	}
+	if id%sweepEach == 0 {
+		if err := sweep(tx); err != nil {
+			return nil, err
+		}
+	}
+	return commentBy(tx, `id = ?`, id)
+}
+
+// change applies an author's edit to an existing comment.
+func (p putComment) change(tx *state.Tx, have *Comment) (any, error) {
+	if have.State == Deleted {
+		return *have, nil
+	}
+	if have.Author.who() != p.Who {
+		return nil, ErrInvalid
+	}
+	if p.Text != have.Text {
+		// The stored activity has the old text.
+		if _, err := tx.Exec(`DELETE FROM remark_letter WHERE remark = ?`, have.ID); err != nil {
+			return nil, err
+		}
+		stands := have.State
+		if p.Held { // only the old text was approved
+			stands = Held
+		}
+		if _, err := tx.Exec(`UPDATE remark SET text = ?, updated = ?, state = ? WHERE id = ?`, p.Text, tx.Now().UnixMilli(), stands, have.ID); err != nil {
+			return nil, err
+		}
+	}
+	if err := p.keep(tx, have.ID); err != nil {
+		return nil, err
+	}
+	return commentBy(tx, `id = ?`, have.ID)
+}
+
+// keep stores the activity for forwarding, and deletes those of old comments.
+func (p putComment) keep(tx *state.Tx, id int64) error {
+	if len(p.Letter) == 0 {
+		return nil
+	}
+	if _, err := tx.Exec(`INSERT INTO remark_letter (remark, body) VALUES (?, ?) ON CONFLICT (remark) DO UPDATE SET body = excluded.body`, id, p.Letter); err != nil {
+		return err
+	}
+	_, err := tx.Exec(`DELETE FROM remark_letter WHERE remark <= ?`, id-letters)
+	return err
+}
+
+// room returns ErrVideo if the video does not exist, and ErrFull if a comment limit has been
+// reached.
+func (p putComment) room(tx *state.Tx) error {
+	ctx := context.Background()
+	there, err := value[bool](ctx, tx, `SELECT EXISTS (SELECT 1 FROM video WHERE uuid = ?)`, p.Video)
+	if err != nil {
+		return err
+	}
+	if !there {
+		return ErrVideo
+	}
+	full, err := value[bool](ctx, tx, `SELECT (SELECT count(*) FROM remark WHERE video = ?1 AND state <> 2) >= CASE ?5 WHEN '' THEN ?2 ELSE ?8 END
+		OR (SELECT count(*) FROM remark WHERE who = ?3 AND video = ?1) >= ?4
+		OR ?5 <> '' AND ((SELECT count(*) FROM remark WHERE host <> '' AND host = ?5 AND video = ?1) >= ?6
+			OR (SELECT count(*) FROM remark WHERE host <> '' AND host = ?5) >= min(?7, ?9 - (SELECT count(*) FROM remark WHERE host <> '')))`,
+		p.Video, mostOfVideo, p.Who, mostOfAuthor, p.Host, mostOfHostHere, mostOfHost, mostOfOthers, mostForeign)
+	if err == nil && full {
+		return ErrFull
+	}
+	return err
+}
+
+// Approve makes a held comment visible. For a local comment on a remote video, approval is the ID
+// of the approving activity; otherwise it is "". Approve can return ErrNotFound.
+func (r *Store) Approve(ctx context.Context, id int64, approval string) (Comment, error) {
+	if len(approval) > maxURL {
+		return Comment{}, ErrInvalid
+	}
+	return propose[Comment](ctx, r, approveComment{id, approval})
+}
+
+// approveComment makes a held comment visible.
+type approveComment struct {
+	ID       int64  `json:"id"`
+	Approval string `json:"approval,omitempty"`
+}
+
+func (approveComment) Kind() string { return "remarks.comment.approve/1" }
+
+func (a approveComment) Apply(tx *state.Tx) (any, error) {
+	if _, err := tx.Exec(`UPDATE remark SET state = ?, approval = ? WHERE id = ? AND state <> ?`, Seen, a.Approval, a.ID, Deleted); err != nil {
+		return nil, err
+	}
+	return commentBy(tx, `id = ?`, a.ID)
+}
+
+// Delete replaces a comment with a tombstone, which keeps its replies attached and stops it from
+// being stored again. It can return ErrNotFound.
+func (r *Store) Delete(ctx context.Context, id int64) (Comment, error) {
+	return propose[Comment](ctx, r, deleteComment{id})
+}
+
+// deleteComment replaces a comment with a tombstone.
+type deleteComment struct {
+	ID int64 `json:"id"`
+}
+
+func (deleteComment) Kind() string { return "remarks.comment.delete/1" }
+
+func (d deleteComment) Apply(tx *state.Tx) (any, error) {
+	if _, err := tx.Exec(`UPDATE remark SET `+emptied+`, updated = ? WHERE id = ? AND state <> ?`, tx.Now().UnixMilli(), d.ID, Deleted); err != nil {
+		return nil, err
+	}
+	if _, err := tx.Exec(`DELETE FROM remark_letter WHERE remark = ?`, d.ID); err != nil {
+		return nil, err
+	}
+	return commentBy(tx, `id = ?`, d.ID)
+}
+
+// sweep removes the oldest tombstones beyond mostDeleted, except those that have replies. If a
+// tombstone's parent is also one, its replies move to the parent, so that it can be removed.
+func sweep(tx *state.Tx) error {
+	old, err := rows(context.Background(), tx, func(s scanner) (id int64, err error) {
+		err = s.Scan(&id)
+		return id, err
+	}, `SELECT id FROM remark WHERE state = 2 ORDER BY updated DESC, id DESC LIMIT -1 OFFSET ?`, mostDeleted)
+	if err != nil {
+		return err
+	}
+	for _, id := range old {
+		if _, err := tx.Exec(`UPDATE remark SET reply_to = above.id FROM remark here JOIN remark above ON above.id = here.reply_to
+			WHERE remark.reply_to = ?1 AND here.id = ?1 AND above.state = 2`, id); err != nil {
+			return err
+		}
+		if _, err := tx.Exec(`DELETE FROM remark WHERE id = ?1 AND NOT EXISTS (SELECT 1 FROM remark WHERE reply_to = ?1)`, id); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Forget deletes all of an author's comments and ratings. For a local account, a trigger does this
+// when the account is deleted.
+func (r *Store) Forget(ctx context.Context, author Author) error {
+	known := false
+	if err := r.read(ctx, func(q state.Querier) (err error) {
+		known, err = value[bool](ctx, q, `SELECT EXISTS (SELECT 1 FROM remark WHERE who = ?1) OR EXISTS (SELECT 1 FROM remark_rating WHERE who = ?1)`, author.who())
+		return err
+	}); err != nil || !known || author.who() == "" {
+		return err
+	}
+	_, err := propose[int64](ctx, r, forgetActor{author.who()})
+	return err
+}
+
+// ForgetNamed deletes the comments and ratings of everyone who commented under a name, "name" or
+// "name@host". It returns the number of comments deleted.
+func (r *Store) ForgetNamed(ctx context.Context, name string) (n int, err error) {
+	var all []string
+	if err := r.read(ctx, func(q state.Querier) (err error) {
+		all, err = rows(ctx, q, func(s scanner) (who string, err error) {
+			err = s.Scan(&who)
+			return who, err
+		}, `SELECT DISTINCT who FROM remark WHERE name = ? AND who <> ''`, name)
+		return err
+	}); err != nil {
+		return 0, err
+	}
+	for _, who := range all {
+		some, err := propose[int64](ctx, r, forgetActor{who})
+		if n += int(some); err != nil {
+			return n, err
+		}
+	}
+	return n, nil
+}
+
+// forgetActor deletes an author's comments and ratings. Its result is the number of comments.
+type forgetActor struct {
+	Who string `json:"who"`
+}
+
+func (forgetActor) Kind() string { return "remarks.actor.forget/1" }
+
+func (f forgetActor) Apply(tx *state.Tx) (any, error) {
+	if f.Who == "" {
+		return nil, ErrInvalid // "" would match every deleted comment
+	}
+	if _, err := tx.Exec(`DELETE FROM remark_rating WHERE who = ?`, f.Who); err != nil {
+		return nil, err
+	}
+	if _, err := tx.Exec(`DELETE FROM remark_letter WHERE remark IN (SELECT id FROM remark WHERE who = ?)`, f.Who); err != nil {
+		return nil, err
+	}
+	return tx.Exec(`UPDATE remark SET `+emptied+`, updated = ? WHERE who = ?`, tx.Now().UnixMilli(), f.Who)
+}

@@ -1,0 +1,32 @@
+package comments
+
+import (
+	"context"
+
+	"shoal/cluster/state"
+)
+
+// formerTables is schema version 2. It records which local account wrote each deleted comment.
+const formerTables = `
+CREATE TABLE remark_former (
+	remark INTEGER PRIMARY KEY REFERENCES remark ON DELETE CASCADE,
+	account INTEGER NOT NULL REFERENCES account ON DELETE CASCADE
+) STRICT;
+CREATE INDEX remark_former_account ON remark_former (account);
+CREATE TRIGGER remark_former_come AFTER UPDATE OF state ON remark WHEN NEW.state = 2 AND OLD.state <> 2 AND OLD.host = '' BEGIN
+	INSERT INTO remark_former (remark, account) SELECT OLD.id, id FROM account WHERE name = OLD.who;
+END;
+`
+
+// FormerAuthor returns the local account that wrote a deleted comment, in whose name the deletion
+// is federated. It returns "" if the author was remote or has been deleted.
+func (r *Store) FormerAuthor(ctx context.Context, id int64) (name string, err error) {
+	err = r.read(ctx, func(q state.Querier) error {
+		inForce, err := state.HasTable(ctx, q, "remark_former")
+		if inForce {
+			name, err = value[string](ctx, q, `SELECT coalesce((SELECT a.name FROM remark_former f JOIN account a ON a.id = f.account WHERE f.remark = ?), '')`, id)
+		}
+		return err
+	})
+	return name, err
+}

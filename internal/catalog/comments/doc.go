@@ -1,0 +1,11 @@
+// Package comments stores threaded comments and ratings, by local and remote accounts on local and
+// remote videos. It maintains their counts, so that a list can show them by reading one row per
+// video.
+//
+// Triggers delete comments and ratings with their video or account. They also add a comment on a
+// public local video to the change log (see catalog.News and Subject), unless it is a remote
+// comment that is not forwarded. This package's tables must therefore be registered after the
+// catalog's.
+//
+// The package does no network I/O. Callers are responsible for authorization.
+package comments

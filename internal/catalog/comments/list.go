@@ -1,0 +1,242 @@
+package comments
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"shoal/cluster/state"
+)
+
+// Viewer identifies who is reading comments. Held comments are visible only to their author and to
+// those who may approve them.
+type Viewer struct {
+	Name  string // local account name; "" if not logged in
+	Judge bool   // the video's owner, or a moderator
+}
+
+// sees is the SQL condition that the viewer may see comment r. It takes Viewer.Judge as ?2 and
+// Viewer.Name as ?3.
+const sees = `(r.state = 0 OR r.state = 1 AND (?2 OR r.who = ?3 AND ?3 <> ''))`
+
+const (
+	defaultCount = 15
+	maxCount     = 100
+	// maxThread limits the comments shown in one thread.
+	maxThread = 500
+)
+
+// Order is a sort order for threads.
+type Order int
+
+// The orders.
+const (
+	Newest Order = iota
+	Oldest
+	MostReplies
+)
+
+// Threads returns a page of a video's top-level comments, and their total number. A deleted one is
+// included while its thread has visible replies.
+func (r *Store) Threads(ctx context.Context, video string, by Viewer, order Order, start, count int) (all []Comment, total int, err error) {
+	const from = ` FROM remark r WHERE r.video = ?1 AND r.id = r.thread AND (` + sees + `
+		OR r.state = 2 AND EXISTS (SELECT 1 FROM remark a WHERE a.video = r.video AND a.thread = r.id AND a.state = 0))`
+	if count <= 0 {
+		count = defaultCount
+	}
+	err = r.read(ctx, func(q state.Querier) (err error) {
+		if total, err = value[int](ctx, q, `SELECT count(*)`+from, video, by.Judge, by.Name); err != nil {
+			return err
+		}
+		all, err = many(ctx, q, `SELECT `+columns+counts+from+map[Order]string{
+			Newest: ` ORDER BY r.id DESC`, Oldest: ` ORDER BY r.id`, MostReplies: ` ORDER BY replies DESC, r.id DESC`,
+		}[order]+` LIMIT ?4 OFFSET ?5`, video, by.Judge, by.Name, min(count, maxCount), max(start, 0))
+		return err
+	})
+	return all, total, err
+}
+
+// Thread returns the comments of a thread, starting with the top-level one and with every reply
+// after its parent. Tombstones are included so that their replies have a parent. It returns
+// ErrNotFound if the thread does not exist.
+func (r *Store) Thread(ctx context.Context, video string, thread int64, by Viewer) (all []Comment, err error) {
+	err = ErrNotFound
+	if e := r.read(ctx, func(q state.Querier) error {
+		all, err = many(ctx, q, `SELECT `+columns+counts+` FROM remark r WHERE r.video = ?1 AND (`+sees+` OR r.state = 2) AND r.thread = ?4
+			ORDER BY r.id LIMIT ?5`, video, by.Judge, by.Name, thread, maxThread)
+		return nil
+	}); e != nil {
+		return nil, e
+	}
+	if err == nil && (len(all) == 0 || all[0].ID != thread) {
+		return nil, ErrNotFound
+	}
+	return all, err
+}
+
+// Filter selects the comments to list.
+type Filter struct {
+	Owner   string // name of the account that owns the video
+	Video   string // UUID
+	Channel string // name
+	Ours    *bool  // whether the author is local
+	Here    *bool  // whether the video is local
+	Held    *bool
+	Search  string // substring of the text, the author's name or the video's name
+	Author  string // substring of the author's name or display name
+	Title   string // substring of the video's name
+	Old     bool   // oldest first
+	Start   int
+	Count   int // 1 to 100; 0 for 15
+}
+
+// Listed is a comment with details of its video.
+type Listed struct {
+	Comment
+	VideoID   int64
+	VideoName string
+	Elsewhere bool // the video is remote
+}
+
+// List returns a page of comments for moderation, and the total number of matches. It omits deleted
+// comments.
+func (r *Store) List(ctx context.Context, f Filter) (all []Listed, total int, err error) {
+	conditions, args := []string{`r.state <> 2`}, []any{}
+	add := func(wanted bool, condition string, arg any) {
+		if wanted {
+			args = append(args, arg)
+			conditions = append(conditions, strings.ReplaceAll(condition, "?", fmt.Sprintf("?%d", len(args))))
+		}
+	}
+	add(f.Owner != "", `v.account_id = (SELECT id FROM account WHERE name = ?)`, f.Owner)
+	add(f.Video != "", `r.video = ?`, f.Video)
+	add(f.Channel != "", `v.channel_id = (SELECT id FROM channel WHERE name = ?)`, f.Channel)
+	add(f.Ours != nil, `(r.host = '') = ?`, f.Ours)
+	add(f.Here != nil, `(v.privacy <> 9) = ?`, f.Here)
+	add(f.Held != nil, `(r.state = 1) = ?`, f.Held)
+	add(f.Search != "", `(instr(search_fold(r.text), search_fold(?)) > 0 OR instr(search_fold(r.name), search_fold(?)) > 0 OR instr(search_fold(v.name), search_fold(?)) > 0)`, f.Search)
+	add(f.Author != "", `(instr(search_fold(r.name), search_fold(?)) > 0 OR instr(search_fold(r.display), search_fold(?)) > 0)`, f.Author)
+	add(f.Title != "", `instr(search_fold(v.name), search_fold(?)) > 0`, f.Title)
+	from := ` FROM remark r JOIN video v ON v.uuid = r.video WHERE ` + strings.Join(conditions, " AND ")
+	order := ` ORDER BY r.id DESC`
+	if f.Old {
+		order = ` ORDER BY r.id`
+	}
+	if f.Count <= 0 {
+		f.Count = defaultCount
+	}
+	err = r.read(ctx, func(q state.Querier) (err error) {
+		if total, err = value[int](ctx, q, `SELECT count(*)`+from, args...); err != nil {
+			return err
+		}
+		all, err = rows(ctx, q, func(s scanner) (l Listed, err error) {
+			l.Comment, err = scan(s, &l.VideoID, &l.VideoName, &l.Elsewhere)
+			return l, err
+		}, `SELECT `+columns+`, 0, 0, v.id, v.name, v.privacy = 9`+from+order+fmt.Sprintf(` LIMIT %d OFFSET %d`, min(f.Count, maxCount), max(f.Start, 0)), args...)
+		return err
+	})
+	return all, total, err
+}
+
+// Comment returns the comment with an ID, even if it is deleted, or ErrNotFound.
+func (r *Store) Comment(ctx context.Context, id int64) (Comment, error) {
+	return r.one(ctx, `id = ?`, id)
+}
+
+// CommentByURL returns the remote comment with an ActivityPub ID, or ErrNotFound.
+func (r *Store) CommentByURL(ctx context.Context, url string) (Comment, error) {
+	return r.one(ctx, `url = ?`, url)
+}
+
+func (r *Store) one(ctx context.Context, where string, arg any) (found Comment, err error) {
+	err = ErrNotFound
+	if e := r.read(ctx, func(q state.Querier) error {
+		found, err = commentOf(ctx, q, where, arg)
+		return nil
+	}); e != nil {
+		err = e
+	}
+	return found, err
+}
+
+// Public returns a page of a video's visible comments, oldest first, and their total number.
+func (r *Store) Public(ctx context.Context, video string, start, count int) (all []Comment, total int, err error) {
+	err = r.read(ctx, func(q state.Querier) (err error) {
+		if total, err = value[int](ctx, q, `SELECT count(*) FROM remark WHERE video = ? AND state = 0`, video); err != nil {
+			return err
+		}
+		all, err = many(ctx, q, `SELECT `+columns+`, 0, 0 FROM remark r WHERE r.video = ? AND r.state = 0 ORDER BY r.id LIMIT ? OFFSET ?`,
+			video, min(count, maxCount), max(start, 0))
+		return err
+	})
+	return all, total, err
+}
+
+// Letter returns the activity that created a remote comment, exactly as received, or nil if it is
+// not stored.
+func (r *Store) Letter(ctx context.Context, id int64) (body []byte, err error) {
+	err = r.read(ctx, func(q state.Querier) error {
+		err := q.QueryRowContext(ctx, `SELECT body FROM remark_letter WHERE remark = ?`, id).Scan(&body)
+		if err != nil && !errors.Is(err, sql.ErrNoRows) {
+			return fmt.Errorf("read comment activity: %w", err)
+		}
+		return nil
+	})
+	return body, err
+}
+
+const columns = `r.id, r.video, r.thread, r.reply_to, r.state, r.name, CASE r.host WHEN '' THEN '' ELSE r.who END,
+	coalesce((SELECT o.display FROM account o WHERE r.host = '' AND o.name = r.name), r.display), coalesce(r.url, ''), r.approval, r.created, r.updated, r.text,
+	coalesce((SELECT o.id FROM account o WHERE r.host = '' AND o.name = r.name), 0)`
+
+// counts selects Replies and OwnerReplies, which are 0 except for a top-level comment.
+const counts = `, CASE r.thread WHEN r.id THEN (SELECT count(*) FROM remark a WHERE a.video = r.video AND a.thread = r.id AND a.id <> r.id AND a.state = 0) ELSE 0 END AS replies,
+	CASE r.thread WHEN r.id THEN (SELECT count(*) FROM remark a WHERE a.video = r.video AND a.thread = r.id AND a.id <> r.id AND a.state = 0
+		AND a.name = (SELECT o.name FROM video v JOIN account o ON o.id = v.account_id WHERE v.uuid = r.video)) ELSE 0 END`
+
+// scanner is a row to scan.
+type scanner = state.Row
+
+func scan(s scanner, more ...any) (c Comment, err error) {
+	var created, updated int64
+	err = s.Scan(append([]any{
+		&c.ID, &c.Video, &c.Thread, &c.ReplyTo, &c.State, &c.Author.Name, &c.Author.URL, &c.Author.Display, &c.URL,
+		&c.Approval, &created, &updated, &c.Text, &c.Author.ID, &c.Replies, &c.OwnerReplies,
+	}, more...)...)
+	c.Created, c.Updated = time.UnixMilli(created).UTC(), time.UnixMilli(updated).UTC()
+	return c, err
+}
+
+func commentBy(tx *state.Tx, where string, args ...any) (Comment, error) {
+	return commentOf(context.Background(), tx, where, args...)
+}
+
+func commentOf(ctx context.Context, q state.Querier, where string, args ...any) (Comment, error) {
+	c, err := scan(q.QueryRowContext(ctx, `SELECT `+columns+`, 0, 0 FROM remark r WHERE `+where, args...))
+	switch {
+	case errors.Is(err, sql.ErrNoRows):
+		return Comment{}, ErrNotFound
+	case err != nil:
+		return Comment{}, fmt.Errorf("read comment: %w", err)
+	}
+	return c, nil
+}
+
+func many(ctx context.Context, q state.Querier, query string, args ...any) ([]Comment, error) {
+	return rows(ctx, q, func(s scanner) (Comment, error) { return scan(s) }, query, args...)
+}
+
+func rows[T any](ctx context.Context, q state.Querier, scan func(scanner) (T, error), query string, args ...any) ([]T, error) {
+	return state.List(ctx, q, "comments", scan, query, args...)
+}
+
+// value runs a query that returns one value.
+func value[T any](ctx context.Context, q state.Querier, query string, args ...any) (v T, err error) {
+	if err = q.QueryRowContext(ctx, query, args...).Scan(&v); err != nil {
+		err = fmt.Errorf("read comments and ratings: %w", err)
+	}
+	return v, err
+}

@@ -1,0 +1,163 @@
+package comments
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+
+	"shoal/cluster/state"
+)
+
+// Value is a like, a dislike or neither.
+type Value int
+
+// The values.
+const (
+	Dislike Value = -1
+	None    Value = 0
+	Like    Value = 1
+)
+
+// Rating is an author's rating of a video. The zero value means no rating.
+type Rating struct {
+	ID    int64 // changes whenever the rating does
+	Value Value
+}
+
+// Change holds a rating before and after an update.
+type Change struct{ Before, After Rating }
+
+// Rate sets an author's rating of a video, replacing any earlier one. It can return ErrVideo or
+// ErrFull.
+func (r *Store) Rate(ctx context.Context, video string, by Author, v Value) (Change, error) {
+	return r.RateBy(ctx, video, by, v, "")
+}
+
+// RateBy is like Rate for a remote actor, with the ID of the rating's activity. If that activity
+// was undone before it arrived (see Retract), nothing changes.
+func (r *Store) RateBy(ctx context.Context, video string, by Author, v Value, activity string) (Change, error) {
+	if !by.valid() || v < Dislike || v > Like {
+		return Change{}, ErrInvalid
+	}
+	have, err := r.RatingOf(ctx, video, by)
+	if err != nil || have.Value == v {
+		return Change{have, have}, err
+	}
+	return propose[Change](ctx, r, putRating{video, by.who(), by.host(), v, activity})
+}
+
+// putRating sets an author's rating of a video.
+type putRating struct {
+	Video string `json:"video"`
+	Who   string `json:"who"`
+	Host  string `json:"host,omitempty"`
+	Value Value  `json:"value"`
+	// Activity is the ID of the activity, for a remote rating.
+	Activity string `json:"activity,omitempty"`
+}
+
+func (putRating) Kind() string { return "remarks.rating.put/1" }
+
+func (p putRating) Apply(tx *state.Tx) (any, error) {
+	ctx := context.Background()
+	was, err := ratingOf(ctx, tx, p.Video, p.Who)
+	if err != nil || was.Value == p.Value {
+		return Change{was, was}, err
+	}
+	// Consume the undo record, because PeerTube reuses one activity ID for an actor's ratings of a
+	// video.
+	if p.Activity != "" {
+		undone, err := tx.Exec(`DELETE FROM remark_undone WHERE what = ? AND who = ? AND at >= ?`, p.Activity, p.Who, since(tx))
+		if err != nil || undone > 0 {
+			return Change{was, was}, err
+		}
+	}
+	if _, err := tx.Exec(`DELETE FROM remark_rating WHERE id = ?`, was.ID); err != nil {
+		return nil, err
+	}
+	if p.Value == None {
+		return Change{Before: was}, nil
+	}
+	there, err := value[bool](ctx, tx, `SELECT EXISTS (SELECT 1 FROM video WHERE uuid = ?)`, p.Video)
+	if err != nil {
+		return nil, err
+	}
+	if !there {
+		return nil, ErrVideo
+	}
+	full, err := value[bool](ctx, tx, `SELECT coalesce((SELECT likes + dislikes FROM remark_tally WHERE video = ?1), 0) >= ?2
+		OR ?3 <> '' AND (SELECT count(*) FROM remark_rating WHERE host <> '' AND host = ?3)
+			>= min(?4, ?5 - (SELECT coalesce(sum(likes + dislikes), 0) FROM remark_tally))`, p.Video, mostRatings, p.Host, mostRatingsThere, mostRatingsInAll)
+	if err != nil {
+		return nil, err
+	}
+	if full {
+		return nil, ErrFull
+	}
+	id, err := tx.NextID("remark_rating")
+	if err != nil {
+		return nil, err
+	}
+	_, err = tx.Exec(`INSERT INTO remark_rating (id, video, who, host, value) VALUES (?, ?, ?, ?, ?)`, id, p.Video, p.Who, p.Host, p.Value)
+	return Change{was, Rating{id, p.Value}}, err
+}
+
+// RatingOf returns an author's rating of a video.
+func (r *Store) RatingOf(ctx context.Context, video string, by Author) (found Rating, err error) {
+	err = r.read(ctx, func(q state.Querier) (err error) {
+		found, err = ratingOf(ctx, q, video, by.who())
+		return err
+	})
+	return found, err
+}
+
+func ratingOf(ctx context.Context, q state.Querier, video, who string) (found Rating, err error) {
+	err = q.QueryRowContext(ctx, `SELECT id, value FROM remark_rating WHERE video = ? AND who = ?`, video, who).Scan(&found.ID, &found.Value)
+	if err != nil && !errors.Is(err, sql.ErrNoRows) {
+		return Rating{}, fmt.Errorf("read rating: %w", err)
+	}
+	return found, nil
+}
+
+// Tally holds a video's comment and rating counts.
+type Tally struct {
+	Comments int // visible comments only
+	Likes    int
+	Dislikes int
+}
+
+// Tallies returns the counts of the videos with the given UUIDs. Videos that never had a comment or
+// rating are omitted.
+func (r *Store) Tallies(ctx context.Context, videos ...string) (map[string]Tally, error) {
+	all := make(map[string]Tally, len(videos))
+	if len(videos) == 0 {
+		return all, nil
+	}
+	err := r.read(ctx, func(q state.Querier) error {
+		clear(all)
+		for _, v := range videos {
+			var t Tally
+			err := q.QueryRowContext(ctx, `SELECT comments, likes, dislikes FROM remark_tally WHERE video = ?`, v).Scan(&t.Comments, &t.Likes, &t.Dislikes)
+			if errors.Is(err, sql.ErrNoRows) {
+				continue
+			}
+			if err != nil {
+				return fmt.Errorf("count comments and ratings: %w", err)
+			}
+			all[v] = t
+		}
+		return nil
+	})
+	return all, err
+}
+
+// Count returns the number of comments on all videos, including held ones, and how many of them are
+// by local accounts.
+func (r *Store) Count(ctx context.Context) (all, ours int, err error) {
+	err = r.read(ctx, func(q state.Querier) error { // indexes only, since anyone can request this
+		return q.QueryRowContext(ctx, `SELECT n, n - (SELECT count(*) FROM remark WHERE host <> '')
+			FROM (SELECT (SELECT count(*) FROM remark) - (SELECT count(*) FROM remark WHERE state = 2) AS n)`).Scan(&all, &ours)
+	})
+	return all, ours, err
+}

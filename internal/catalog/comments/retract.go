@@ -1,0 +1,57 @@
+package comments
+
+import (
+	"context"
+	"time"
+
+	"shoal/cluster/state"
+)
+
+// Retract records that a remote actor has deleted a comment or undone a rating that is not stored
+// here. what is the ID of the comment or of the rating's activity. Activities can arrive in any
+// order, so the record is kept for an hour. Retract can return ErrInvalid.
+func (r *Store) Retract(ctx context.Context, by Author, what string) error {
+	if !by.valid() || by.URL == "" || what == "" || len(what) > maxURL {
+		return ErrInvalid
+	}
+	_, err := propose[int64](ctx, r, retract{by.URL, by.host(), what})
+	return err
+}
+
+// RetractedAt returns when Retract was first called for an ID, or the Unix epoch if there is no
+// record of that.
+func (r *Store) RetractedAt(ctx context.Context, by Author, id string) (time.Time, error) {
+	var at int64
+	err := r.read(ctx, func(q state.Querier) (err error) {
+		at, err = value[int64](ctx, q, `SELECT coalesce(max(at), 0) FROM remark_undone WHERE what = ? AND who = ?`, id, by.URL)
+		return err
+	})
+	return time.UnixMilli(at), err
+}
+
+// retract records a deletion that arrived early.
+type retract struct {
+	Who  string `json:"who"`
+	Host string `json:"host"`
+	What string `json:"what"`
+}
+
+func (retract) Kind() string { return "remarks.undone.put/1" }
+
+func (r retract) Apply(tx *state.Tx) (any, error) {
+	id, err := tx.NextID("remark undone")
+	if err != nil {
+		return nil, err
+	}
+	if _, err := tx.Exec(`INSERT INTO remark_undone (id, who, host, what, at) VALUES (?, ?, ?, ?, ?) ON CONFLICT (what, who) DO NOTHING`,
+		id, r.Who, r.Host, r.What, tx.Now().UnixMilli()); err != nil {
+		return nil, err
+	}
+	// Delete the oldest records. The per-host limit keeps one host from evicting those of others,
+	// unless there are very many hosts.
+	return tx.Exec(`DELETE FROM remark_undone WHERE at < ?1 OR id <= ?2
+		OR id IN (SELECT id FROM remark_undone WHERE host = ?3 ORDER BY id DESC LIMIT -1 OFFSET ?4)`, since(tx), id-mostUndone, r.Host, undoneOfHost)
+}
+
+// since returns the time, in Unix milliseconds, of the oldest retraction that still counts.
+func since(tx *state.Tx) int64 { return tx.Now().Add(-undoneFor).UnixMilli() }

@@ -1,0 +1,144 @@
+package comments
+
+import "shoal/cluster/state"
+
+// Register adds the tables and commands. The catalog must be registered first.
+func Register(reg *state.Registry) {
+	reg.AddSchema(state.Schema{Package: "remarks", Steps: []string{tables, formerTables}})
+	reg.Add(putComment{}, approveComment{}, deleteComment{}, putRating{}, forgetActor{}, retract{})
+}
+
+// tables is schema version 1. Times are Unix milliseconds. A "remark" is a comment, a "letter" is a
+// remote activity kept for forwarding, and "news" is the change log (see catalog.News).
+var tables = `
+CREATE TABLE remark (
+	id INTEGER PRIMARY KEY,
+	video TEXT NOT NULL, -- UUID
+	thread INTEGER NOT NULL,
+	reply_to INTEGER NOT NULL, -- 0 for the video
+	state INTEGER NOT NULL,
+	who TEXT NOT NULL, -- name of an account here, URL of an actor elsewhere; '' if deleted
+	host TEXT NOT NULL, -- '' for ours
+	name TEXT NOT NULL,
+	display TEXT NOT NULL,
+	url TEXT UNIQUE, -- NULL for ours
+	approval TEXT NOT NULL,
+	created INTEGER NOT NULL,
+	updated INTEGER NOT NULL,
+	text TEXT NOT NULL
+) STRICT;
+CREATE INDEX remark_thread ON remark (video, thread, id, state);
+CREATE INDEX remark_answer ON remark (reply_to);
+CREATE INDEX remark_who ON remark (who, video);
+CREATE INDEX remark_host ON remark (host, video) WHERE host <> '';
+CREATE INDEX remark_held ON remark (video) WHERE state = 1;
+CREATE INDEX remark_oldest ON remark (updated) WHERE state = 2;
+
+-- Activities of others that made comments, as they came: they are passed on.
+CREATE TABLE remark_letter (
+	remark INTEGER PRIMARY KEY REFERENCES remark ON DELETE CASCADE,
+	body BLOB NOT NULL
+) STRICT;
+
+-- One that changes is news again.
+CREATE TRIGGER remark_letter_changed AFTER UPDATE ON remark_letter WHEN OLD.body <> NEW.body BEGIN
+	UPDATE news SET seq = (SELECT max(seq) + 1 FROM news)
+		WHERE gone = 0 AND video = (SELECT r.video || '` + subject + `' || r.id FROM remark r WHERE r.id = NEW.remark);
+END;
+
+CREATE TABLE remark_rating (
+	id INTEGER PRIMARY KEY,
+	video TEXT NOT NULL,
+	who TEXT NOT NULL,
+	host TEXT NOT NULL,
+	value INTEGER NOT NULL, -- 1 for a like, -1 for a dislike
+	UNIQUE (video, who)
+) STRICT;
+CREATE INDEX remark_rating_who ON remark_rating (who);
+CREATE INDEX remark_rating_host ON remark_rating (host) WHERE host <> '';
+
+-- What was taken back before it came.
+CREATE TABLE remark_undone (
+	id INTEGER PRIMARY KEY,
+	who TEXT NOT NULL, -- URL of the actor that took it back
+	host TEXT NOT NULL,
+	what TEXT NOT NULL, -- id of a comment, or of the activity that rated
+	at INTEGER NOT NULL,
+	UNIQUE (what, who)
+) STRICT;
+CREATE INDEX remark_undone_host ON remark_undone (host, id);
+
+-- How many there are of a video.
+CREATE TABLE remark_tally (
+	video TEXT PRIMARY KEY,
+	comments INTEGER NOT NULL, -- that can be seen
+	likes INTEGER NOT NULL,
+	dislikes INTEGER NOT NULL
+) STRICT, WITHOUT ROWID;
+
+CREATE TRIGGER remark_letter_come AFTER INSERT ON remark_letter BEGIN` + tells("NEW.remark") + `END;
+CREATE TRIGGER remark_come AFTER INSERT ON remark WHEN NEW.state = 0 BEGIN` + comes + `END;
+CREATE TRIGGER remark_shown AFTER UPDATE OF state ON remark WHEN NEW.state = 0 AND OLD.state <> 0 BEGIN` + comes + `END;
+CREATE TRIGGER remark_hidden AFTER UPDATE OF state ON remark WHEN NEW.state <> 0 AND OLD.state = 0 BEGIN` + goes + `END;
+CREATE TRIGGER remark_deleted AFTER UPDATE OF state ON remark WHEN NEW.state = 2 AND OLD.state <> 2 BEGIN` + untold + `END;
+CREATE TRIGGER remark_gone AFTER DELETE ON remark WHEN OLD.state = 0 BEGIN` + goes + untold + `END;
+CREATE TRIGGER remark_swept AFTER DELETE ON remark WHEN OLD.state = 2 BEGIN
+	DELETE FROM news WHERE video = OLD.video || '` + subject + `' || OLD.id AND seq < (SELECT max(seq) FROM news);
+END;
+
+CREATE TRIGGER remark_rated AFTER INSERT ON remark_rating BEGIN
+	INSERT INTO remark_tally (video, comments, likes, dislikes) VALUES (NEW.video, 0, NEW.value = 1, NEW.value = -1)
+		ON CONFLICT (video) DO UPDATE SET likes = likes + excluded.likes, dislikes = dislikes + excluded.dislikes;
+END;
+CREATE TRIGGER remark_unrated AFTER DELETE ON remark_rating BEGIN
+	UPDATE remark_tally SET likes = likes - (OLD.value = 1), dislikes = dislikes - (OLD.value = -1) WHERE video = OLD.video;
+END;
+
+-- What was said goes with its video. The latest of the news stays, since no number is given twice.
+CREATE TRIGGER remark_video_gone AFTER DELETE ON video BEGIN
+	DELETE FROM remark WHERE video = OLD.uuid;
+	DELETE FROM remark_rating WHERE video = OLD.uuid;
+	DELETE FROM remark_tally WHERE video = OLD.uuid;
+	DELETE FROM news WHERE video > OLD.uuid || '/' AND video < OLD.uuid || '0' AND seq < (SELECT max(seq) FROM news);
+END;
+-- And with its account. An actor of another instance has a row there only while it has videos here.
+CREATE TRIGGER remark_account_gone AFTER DELETE ON account WHEN instr(OLD.name, '@') = 0 BEGIN
+	UPDATE remark SET ` + emptied + ` WHERE who = OLD.name;
+	DELETE FROM remark_rating WHERE who = OLD.name;
+END;
+`
+
+// emptied is the SET clause that turns a comment into a tombstone.
+const emptied = `state = 2, who = '', host = '', name = '', display = '', text = '', approval = ''`
+
+// comes is trigger SQL that counts a comment that has become visible and adds it to the change log.
+var comes = `
+	INSERT INTO remark_tally (video, comments, likes, dislikes) VALUES (NEW.video, 1, 0, 0)
+		ON CONFLICT (video) DO UPDATE SET comments = comments + 1;
+` + tells("NEW.id")
+
+// tells returns trigger SQL that adds a visible comment on a public local video to the change log.
+// A remote comment is added only if its activity is stored for forwarding. The deletion of any
+// other comment is not logged either, so creating and deleting those causes no federation traffic.
+func tells(id string) string {
+	return `
+	INSERT INTO news (video, seq, first, since, gone, account, channel)
+		SELECT v.uuid || '` + subject + `' || r.id, n, n, n, 0, a.name, c.name
+		FROM (SELECT coalesce(max(seq), 0) + 1 AS n FROM news), remark r, video v, account a, channel c
+		WHERE r.id = ` + id + ` AND r.state = 0 AND (r.host = '' OR EXISTS (SELECT 1 FROM remark_letter WHERE remark = r.id))
+			AND v.uuid = r.video AND v.privacy = 1 AND a.id = v.account_id AND c.id = v.channel_id
+		ON CONFLICT (video) DO UPDATE SET seq = excluded.seq;
+`
+}
+
+// goes is trigger SQL that stops counting a comment that is no longer visible. It does not notify
+// remote instances, which keep their copy: the comment may only be held again, with a new text that
+// they have not seen.
+const goes = `
+	UPDATE remark_tally SET comments = comments - 1 WHERE video = OLD.video;
+`
+
+// untold is trigger SQL that marks a comment as deleted in the change log, if it is there.
+const untold = `
+	UPDATE news SET seq = (SELECT max(seq) + 1 FROM news), gone = 1 WHERE video = OLD.video || '` + subject + `' || OLD.id;
+`

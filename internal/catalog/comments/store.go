@@ -1,0 +1,197 @@
+package comments
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+
+	"shoal/cluster/state"
+)
+
+// MaxText is the maximum length of a comment, in characters. Longer remote comments are truncated.
+const MaxText = 3000
+
+// Limits. Remote comments are stored on every node, in rows of about 400 bytes and at most 13,000.
+// No author or host can use so much that others have no room. Released commands enforce these
+// values, so changing one requires a new command.
+const (
+	maxURL      = 2000  // characters, as in other ActivityPub servers
+	maxName     = 500   // of name@host
+	maxDisplay  = 120   // of a display name
+	mostOfVideo = 5_000 // comments per video
+	// Remote comments are refused from this count on, so that someone who controls many hosts
+	// cannot crowd out local users.
+	mostOfOthers   = 4_000
+	mostOfAuthor   = 200   // per author and video
+	mostOfHostHere = 1_000 // per host and video
+	mostOfHost     = 20_000
+	// Tombstones to keep, besides those with replies. They do not count towards the other limits.
+	mostDeleted      = 10_000
+	sweepEach        = 1_000   // comments between two sweeps of tombstones
+	mostRatings      = 100_000 // per video
+	mostRatingsThere = 50_000  // per host
+	mostRatingsInAll = 500_000
+	// maxLetter is the maximum size of an activity that is stored for forwarding, and letters is
+	// how many of the latest comments keep theirs. Instances that miss one find the comment in the
+	// video's collection.
+	maxLetter = 32 << 10
+	letters   = 1_000
+	// A deletion that arrives before its comment or rating is remembered for undoneFor. The other
+	// two values limit such records in total and per host.
+	undoneFor    = time.Hour
+	mostUndone   = 5_000
+	undoneOfHost = 100
+)
+
+// mostForeign must be the same on every node. It is a variable only so that tests can lower it.
+var mostForeign = 50_000 // remote comments on all videos
+
+// Errors. errors.Is compares their codes.
+var (
+	ErrNotFound = &state.Refusal{Code: "comment_not_found", Text: "Comment not found. Reload the page."}
+	ErrInvalid  = &state.Refusal{Code: "comment_invalid", Text: fmt.Sprintf("A comment must be 1 to %d characters long.", MaxText)}
+	ErrFull     = &state.Refusal{Code: "comments_full", Text: "The comment limit has been reached. Delete some comments first."}
+	// ErrUndone rejects a comment whose deletion arrived first.
+	ErrUndone = &state.Refusal{Code: "comment_undone", Text: "This comment has already been deleted."}
+	ErrVideo  = &state.Refusal{Code: "comment_video", Text: "This video no longer exists."}
+)
+
+// State is a comment's moderation state.
+type State int
+
+// The states.
+const (
+	Seen    State = iota // visible to everyone who may see the video
+	Held                 // awaiting approval
+	Deleted              // a tombstone, kept as the parent of its replies
+)
+
+// Author is the author of a comment or rating.
+type Author struct {
+	// Name is a local account's name, or "name@host".
+	Name string
+	// URL is the ActivityPub ID of a remote actor, or "" for a local account.
+	URL string
+	// Display is the display name. For a local account, it and ID are read from the catalog, and
+	// any stored value is ignored.
+	Display string
+	ID      int64
+}
+
+// who returns the key that identifies an author: a remote actor's URL or a local account's name.
+func (a Author) who() string {
+	if a.URL != "" {
+		return a.URL
+	}
+	return a.Name
+}
+
+// host returns a remote actor's host, or "" for a local account.
+func (a Author) host() string {
+	_, host, _ := strings.Cut(a.Name, "@")
+	return host
+}
+
+func (a Author) valid() bool {
+	return a.Name != "" && len(a.Name) <= maxName && len(a.URL) <= maxURL && (a.URL == "") == (a.host() == "")
+}
+
+// Comment is a comment on a video, or a reply to another comment.
+type Comment struct {
+	ID      int64
+	Video   string // UUID
+	Thread  int64  // ID of the top-level comment, which may be this one
+	ReplyTo int64  // ID of the parent comment; 0 for none
+	Author  Author // empty if State is Deleted
+	URL     string // ActivityPub ID, if remote
+	State   State
+	Text    string // as typed; never HTML
+	// Approval is the ID of the activity with which a remote video's instance approved a local
+	// comment, or "" if there is none.
+	Approval string
+	Created  time.Time
+	Updated  time.Time // time of the last edit, or of the deletion
+	// For a top-level comment, Replies counts the visible replies in its thread, and OwnerReplies
+	// those by the video's owner.
+	Replies      int
+	OwnerReplies int
+}
+
+// Subject returns the comment's key in the change log (see catalog.News).
+func (c *Comment) Subject() string { return c.Video + subject + strconv.FormatInt(c.ID, 10) }
+
+const subject = "/comments/"
+
+// ParseSubject parses the result of Subject. It returns false for other keys of the change log.
+func ParseSubject(s string) (video string, id int64, ok bool) {
+	video, number, ok := strings.Cut(s, subject)
+	if !ok {
+		return "", 0, false
+	}
+	id, err := strconv.ParseInt(number, 10, 64)
+	return video, id, err == nil
+}
+
+// Store stores comments and ratings. It is safe for concurrent use.
+type Store struct {
+	proposer state.Proposer
+	reader   state.Reader
+}
+
+// New returns a Store for the replicated state.
+func New(p state.Proposer, r state.Reader) *Store { return &Store{p, r} }
+
+// propose proposes a command, or returns state.ErrNotYet if the tables do not exist yet.
+func propose[R any](ctx context.Context, r *Store, c state.Command) (R, error) {
+	var none R
+	there := false
+	if err := r.read(ctx, func(state.Querier) error { there = true; return nil }); err != nil {
+		return none, err
+	}
+	if !there {
+		return none, state.ErrNotYet
+	}
+	return state.Do[R](ctx, r.proposer, c)
+}
+
+// read calls do, unless the tables do not exist yet. During a rolling upgrade, they are created
+// once every node supports them.
+func (r *Store) read(ctx context.Context, do func(state.Querier) error) error {
+	return r.reader.Read(ctx, func(q state.Querier) error {
+		there, err := state.HasTable(ctx, q, "remark")
+		if err != nil || !there {
+			return err
+		}
+		return do(q)
+	})
+}
+
+// Tidy normalizes a comment's text. It removes control characters, surrounding space and repeated
+// blank lines, and truncates the text to MaxText.
+func Tidy(text string) string {
+	text = strings.Map(func(r rune) rune {
+		if r != '\n' && r != '\t' && unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) {
+			return -1
+		}
+		return r
+	}, strings.ToValidUTF8(strings.ReplaceAll(text, "\r\n", "\n"), "\uFFFD"))
+	text = strings.TrimSpace(text)
+	for strings.Contains(text, "\n\n\n") {
+		text = strings.ReplaceAll(text, "\n\n\n", "\n\n")
+	}
+	return cut(text, MaxText)
+}
+
+// cut truncates text to at most the given number of characters.
+func cut(text string, most int) string {
+	n := 0
+	for i := range text {
+		if n++; n > most {
+			return strings.TrimSpace(text[:i])
+		}
+	}
+	return text
+}

@@ -1,0 +1,389 @@
+package comments
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"go.uber.org/goleak"
+
+	"shoal/cluster/fsm/fsmtest"
+	"shoal/cluster/state"
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/catalogtest"
+	"shoal/internal/testkit/testenv"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// stand is an instance with alice, who has a public video, and bob.
+type stand struct {
+	*Store
+	catalog *catalog.Catalog
+	state   *fsmtest.State
+	users   map[string]catalog.User
+	video   string
+}
+
+func start(t testing.TB) *stand {
+	t.Helper()
+	facts := fsmtest.New(t, func(reg *state.Registry) { catalog.Register(reg); Register(reg); reg.Add(fill{}, catalogtest.Rows{}) })
+	s := &stand{New(facts, facts), catalog.New(facts, facts), facts, map[string]catalog.User{}, ""}
+	for _, name := range []string{"alice", "bob"} {
+		u, err := s.catalog.CreateUser(t.Context(), catalog.NewUser{Name: name, Role: catalog.Ordinary, PasswordHash: "x", Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited})
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.users[name] = u
+	}
+	s.video = s.live(t, "alice", catalog.Public).UUID
+	return s
+}
+
+func (s *stand) live(t testing.TB, owner string, p catalog.Privacy) catalog.Video {
+	t.Helper()
+	ch, err := s.catalog.Channel(t.Context(), owner+"_channel")
+	if err != nil {
+		t.Fatal(err)
+	}
+	v, err := s.catalog.CreateLive(t.Context(), catalog.NewLive{ChannelID: ch.ID, Name: "Concert", Privacy: p})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return v
+}
+
+// says has somebody of this instance comment.
+func (s *stand) says(t testing.TB, who, text string, to int64) Comment {
+	t.Helper()
+	c, err := s.Put(t.Context(), NewComment{Video: s.video, ReplyTo: to, Author: Author{Name: who}, Text: text})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+var bea = Author{Name: "bea@far.example", URL: "https://far.example/accounts/bea", Display: "Bea"}
+
+// shown lists a thread as a viewer sees it.
+func (s *stand) shown(t testing.TB, thread int64, by Viewer) string {
+	t.Helper()
+	all, err := s.Thread(t.Context(), s.video, thread, by)
+	if err != nil {
+		return err.Error()
+	}
+	var lines []string
+	for _, c := range all {
+		lines = append(lines, fmt.Sprintf("%d<%d %s: %s", c.ID, c.ReplyTo, c.Author.Name, c.Text))
+	}
+	return strings.Join(lines, "; ")
+}
+
+func (s *stand) tally(t testing.TB) string {
+	t.Helper()
+	all, err := s.Tallies(t.Context(), s.video)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return fmt.Sprint(all[s.video])
+}
+
+// news lists what others are to know, but for the videos.
+func (s *stand) news(t testing.TB) string {
+	t.Helper()
+	all, err := s.catalog.News(t.Context(), 0, 100)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var lines []string
+	for _, n := range all {
+		if video, id, ok := ParseSubject(n.Video); ok && video == s.video {
+			lines = append(lines, fmt.Sprintf("%d %v by %s", id, n.Gone, n.Account))
+		}
+	}
+	return strings.Join(lines, "; ")
+}
+
+func same(t testing.TB, what, got, want string) {
+	t.Helper()
+	if got != want {
+		t.Errorf("%s:\n got %s\nwant %s", what, got, want)
+	}
+}
+
+func TestThreads(t *testing.T) {
+	s := start(t)
+	first := s.says(t, "bob", "Bravo", 0)
+	answer := s.says(t, "alice", "Thank you", first.ID)
+	s.says(t, "bob", "Welcome", answer.ID)
+	held, err := s.Put(t.Context(), NewComment{Video: s.video, ReplyTo: first.ID, Author: bea, Text: "Me too", Held: true, URL: "https://far.example/1", Letter: []byte("{}")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.says(t, "alice", "Another thread", 0)
+
+	const seen = "1<0 bob: Bravo; 2<1 alice: Thank you; 3<2 bob: Welcome"
+	same(t, "a visitor", s.shown(t, 1, Viewer{}), seen)
+	same(t, "who judges", s.shown(t, 1, Viewer{Judge: true}), seen+"; 4<1 bea@far.example: Me too")
+	same(t, "counted", s.tally(t), "{4 0 0}")
+	same(t, "told", s.news(t), "1 false by alice; 2 false by alice; 3 false by alice; 5 false by alice")
+	all, total, err := s.Threads(t.Context(), s.video, Viewer{}, MostReplies, 0, 10)
+	if err != nil || total != 2 || len(all) != 2 || all[0].ID != 1 || all[0].Replies != 2 || all[0].OwnerReplies != 1 {
+		t.Errorf("%v %d: %+v", err, total, all)
+	}
+
+	if _, err := s.Approve(t.Context(), held.ID, ""); err != nil {
+		t.Error(err)
+	}
+	same(t, "approved", s.shown(t, 1, Viewer{}), seen+"; 4<1 bea@far.example: Me too")
+	if body, err := s.Letter(t.Context(), held.ID); err != nil || string(body) != "{}" {
+		t.Errorf("%v: %s", err, body)
+	}
+	for _, id := range []int64{first.ID, held.ID} {
+		if c, err := s.Delete(t.Context(), id); err != nil || c.State != Deleted || c.Text != "" || c.Author != (Author{}) {
+			t.Errorf("%v: %+v", err, c)
+		}
+	}
+	same(t, "deleted", s.shown(t, 1, Viewer{}), "1<0 : ; 2<1 alice: Thank you; 3<2 bob: Welcome; 4<1 : ")
+	same(t, "counted", s.tally(t), "{3 0 0}")
+	same(t, "told", s.news(t), "2 false by alice; 3 false by alice; 5 false by alice; 1 true by alice; 4 true by alice")
+	again, err := s.Put(t.Context(), NewComment{Video: s.video, Author: bea, Text: "Again", URL: "https://far.example/1"})
+	if err != nil || again.State != Deleted {
+		t.Errorf("what was deleted comes again: %v %+v", err, again)
+	}
+	if all, total, err := s.List(t.Context(), Filter{Owner: "alice", Search: "thank"}); err != nil || total != 1 || all[0].VideoName != "Concert" {
+		t.Errorf("%v %d: %+v", err, total, all)
+	}
+}
+
+// TestChanged: what was approved is a text, not whatever its author makes of it; others keep what they know until the new one is approved.
+func TestChanged(t *testing.T) {
+	s := start(t)
+	put := func(text, letter, shown, told string) {
+		t.Helper()
+		if _, err := s.Put(t.Context(), NewComment{Video: s.video, Author: bea, Text: text, Held: true, URL: "https://far.example/1", Letter: []byte(letter)}); err != nil {
+			t.Fatal(err)
+		}
+		same(t, text, s.shown(t, 1, Viewer{})+" "+s.tally(t)+" "+s.news(t), shown+" "+told)
+	}
+	approve := func() {
+		t.Helper()
+		if _, err := s.Approve(t.Context(), 1, ""); err != nil {
+			t.Fatal(err)
+		}
+	}
+	put("Nice!", "1", ErrNotFound.Text, "{0 0 0} ")
+	approve()
+	put("Nice!", "2", "1<0 bea@far.example: Nice!", "{1 0 0} 1 false by alice")
+	put("Buy pills", "3", ErrNotFound.Text, "{0 0 0} 1 false by alice")
+	put("Buy pills", "4", ErrNotFound.Text, "{0 0 0} 1 false by alice")
+	approve()
+	put("Buy pills", "5", "1<0 bea@far.example: Buy pills", "{1 0 0} 1 false by alice")
+	put("Buy more", "6", ErrNotFound.Text, "{0 0 0} 1 false by alice")
+	if _, err := s.Delete(t.Context(), 1); err != nil {
+		t.Fatal(err)
+	}
+	same(t, "deleted", s.tally(t)+" "+s.news(t), "{0 0 0} 1 true by alice")
+}
+
+// TestGone: what was said goes with who said it, and with what it was said of.
+func TestGone(t *testing.T) {
+	s := start(t)
+	s.says(t, "bob", "Bravo", 0)
+	s.says(t, "alice", "Thank you", 1)
+	for _, who := range []Author{{Name: "bob"}, {Name: "alice"}, bea} {
+		if _, err := s.Rate(t.Context(), s.video, who, Like); err != nil {
+			t.Error(err)
+		}
+	}
+	same(t, "before", s.tally(t), "{2 3 0}")
+	if err := s.Forget(t.Context(), bea); err != nil {
+		t.Error(err)
+	}
+	if _, err := s.catalog.DeleteUser(t.Context(), s.users["bob"].ID); err != nil {
+		t.Fatal(err)
+	}
+	same(t, "without bob", s.shown(t, 1, Viewer{}), "1<0 : ; 2<1 alice: Thank you")
+	same(t, "counted", s.tally(t), "{1 1 0}")
+	last, _ := s.catalog.LastNews(t.Context())
+	if _, err := s.catalog.DeleteVideo(t.Context(), s.video); err != nil {
+		t.Fatal(err)
+	}
+	same(t, "without the video", s.shown(t, 1, Viewer{Judge: true})+s.tally(t), ErrNotFound.Text+"{0 0 0}")
+	if now, _ := s.catalog.LastNews(t.Context()); now <= last {
+		t.Errorf("the news went back from %d to %d", last, now)
+	}
+	if _, err := s.Put(t.Context(), NewComment{Video: s.video, Author: Author{Name: "alice"}, Text: "Late"}); !errors.Is(err, ErrVideo) {
+		t.Error(err)
+	}
+}
+
+func TestRatings(t *testing.T) {
+	s := start(t)
+	for _, tc := range []struct {
+		value Value
+		want  string
+	}{{Like, "{{0 0} {1 1}} {0 1 0}"}, {Like, "{{1 1} {1 1}} {0 1 0}"}, {Dislike, "{{1 1} {2 -1}} {0 0 1}"}, {None, "{{2 -1} {0 0}} {0 0 0}"}, {Like, "{{0 0} {3 1}} {0 1 0}"}} {
+		got, err := s.Rate(t.Context(), s.video, Author{Name: "bob"}, tc.value)
+		if err != nil {
+			t.Error(err)
+		}
+		same(t, fmt.Sprint(tc.value), fmt.Sprint(got)+" "+s.tally(t), tc.want)
+	}
+}
+
+// TestPrivate: nobody elsewhere hears of what is said of a video that is not public.
+func TestPrivate(t *testing.T) {
+	s := start(t)
+	s.video = s.live(t, "alice", catalog.Unlisted).UUID
+	s.says(t, "bob", "Hush", 0)
+	same(t, "told", s.news(t), "")
+}
+
+// fill writes many comments at once: one by one it would take seconds. Nothing but tests knows it.
+type fill struct {
+	Video, Who string
+	N          int
+	Host       string
+	State      State
+}
+
+func (fill) Kind() string { return "remarkstest.comments.fill/1" }
+
+func (f fill) Apply(tx *state.Tx) (any, error) {
+	return tx.Exec(`WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ?3)
+		INSERT INTO remark (id, video, thread, reply_to, state, who, host, name, display, approval, created, updated, text)
+		SELECT first + i, ?1, first + i, 0, ?5, ?2, ?4, ?2, '', '', 0, ?6, 'Spam' FROM n, (SELECT max(1000000, coalesce(max(id), 0)) AS first FROM remark)`,
+		f.Video, f.Who, f.N, f.Host, f.State, tx.Now().UnixMilli())
+}
+
+func TestBounds(t *testing.T) {
+	s := start(t)
+	if _, err := s.state.Propose(t.Context(), fill{Video: s.video, Who: "bob", N: mostOfAuthor}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.Put(t.Context(), NewComment{Video: s.video, Author: Author{Name: "bob"}, Text: "More"}); !errors.Is(err, ErrFull) {
+		t.Error(err)
+	}
+	s.says(t, "alice", "Others have room", 0)
+	if _, err := s.state.Propose(t.Context(), fill{Video: s.video, Who: "carol", N: mostOfOthers - mostOfAuthor}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.Put(t.Context(), NewComment{Video: s.video, Author: bea, Text: "More", URL: "https://far.example/1"}); !errors.Is(err, ErrFull) {
+		t.Errorf("from elsewhere: %v", err)
+	}
+	s.says(t, "alice", "Those who are here have room yet", 0)
+	for _, n := range []NewComment{
+		{Author: Author{Name: "bob"}},
+		{Text: "x"},
+		{Author: Author{Name: "bob"}, Text: strings.Repeat("é", MaxText+1)},
+		{Author: bea, Text: "without an id"},
+		{Author: Author{Name: "bob"}, Text: "x", URL: "https://far.example/2"},
+		{Author: Author{Name: "bea", URL: bea.URL}, Text: "x", URL: "https://far.example/2"},
+	} {
+		n.Video = s.video
+		if _, err := s.Put(t.Context(), n); !errors.Is(err, ErrInvalid) {
+			t.Errorf("%+v: %v", n, err)
+		}
+	}
+}
+
+// TestRoom: what is deleted makes room, however much of it there was.
+func TestRoom(t *testing.T) {
+	s := start(t)
+	eve := Author{Name: "eve@far.example", URL: "https://far.example/accounts/eve"}
+	for _, f := range []fill{
+		{Who: "bob", N: mostOfVideo - mostOfHostHere, State: Deleted},
+		{Who: eve.URL, Host: "far.example", N: mostOfHostHere},
+	} {
+		f.Video = s.video
+		if _, err := s.state.Propose(t.Context(), f); err != nil {
+			t.Fatal(err)
+		}
+	}
+	fromBea := NewComment{Video: s.video, Author: bea, Text: "More", URL: "https://far.example/1"}
+	if _, err := s.Put(t.Context(), fromBea); !errors.Is(err, ErrFull) {
+		t.Error(err)
+	}
+	if err := s.Forget(t.Context(), eve); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.Put(t.Context(), fromBea); err != nil {
+		t.Errorf("from elsewhere: %v", err)
+	}
+}
+
+// TestSwept: of what was deleted long ago nothing is left but what answers hang on.
+func TestSwept(t *testing.T) {
+	s := start(t)
+	for i, to := range []int64{0, 1, 2, 3, 4, 5, 0, 7} { // two threads, in which each answers the one before
+		s.says(t, "alice", fmt.Sprint("No. ", i+1), to)
+	}
+	for _, id := range []int64{1, 3, 4, 5, 7, 8} {
+		if _, err := s.Delete(t.Context(), id); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.state.Advance(time.Hour)
+	for _, c := range []state.Command{
+		fill{Video: "another", N: mostDeleted, State: Deleted}, catalogtest.Rows{SQL: fmt.Sprintf(`UPDATE counter SET last = %d WHERE series = 'remark'`, sweepEach-2)},
+	} {
+		if _, err := s.state.Propose(t.Context(), c); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.says(t, "alice", "Before", 0)
+	same(t, "before", s.shown(t, 1, Viewer{}), "1<0 : ; 2<1 alice: No. 2; 3<2 : ; 4<3 : ; 5<4 : ; 6<5 alice: No. 6")
+	s.says(t, "alice", "After", 0)
+	same(t, "after", s.shown(t, 1, Viewer{}), "1<0 : ; 2<1 alice: No. 2; 3<2 : ; 6<3 alice: No. 6")
+	same(t, "the other thread", s.shown(t, 7, Viewer{}), ErrNotFound.Text)
+	same(t, "told", s.news(t), "2 false by alice; 6 false by alice; 1 true by alice; 3 true by alice; 999 false by alice; 1000 false by alice")
+}
+
+// TestForeignBounds has very many say something elsewhere: what comes from other instances has an end in all.
+func TestForeignBounds(t *testing.T) {
+	original := mostForeign
+	t.Cleanup(func() { mostForeign = original })
+	mostForeign /= testenv.Scale(100, 1)
+	s := start(t)
+	put := func(n string) error {
+		_, err := s.Put(t.Context(), NewComment{Video: s.video, Author: bea, Text: "More", URL: "https://far.example/" + n})
+		return err
+	}
+	if _, err := s.state.Propose(t.Context(), fill{Video: "another", N: mostForeign - 1, Host: "many.example", State: Held}); err != nil {
+		t.Fatal(err)
+	}
+	if err := put("1"); err != nil {
+		t.Error(err)
+	}
+	if err := put("2"); !errors.Is(err, ErrFull) {
+		t.Error(err)
+	}
+	s.says(t, "alice", "Those who are here have room", 0)
+}
+
+func TestTidy(t *testing.T) {
+	for text, want := range map[string]string{
+		"  a\r\nb\x00\u202e \n\n\n\n\nc\n": "a\nb \n\nc", "\xff": "\uFFFD", " \n": "", strings.Repeat("é", 2*MaxText): strings.Repeat("é", MaxText),
+	} {
+		same(t, text[:1], Tidy(text), want)
+	}
+}
+
+// TestBefore: in a cluster that is upgraded the tables come later, and until then nothing was said.
+func TestBefore(t *testing.T) {
+	register := func(reg *state.Registry) { catalog.Register(reg); Register(reg) }
+	reg := state.NewRegistry()
+	catalog.Register(reg)
+	v := reg.Versions()
+	facts := fsmtest.NewAt(t, register, v)
+	r := New(facts, facts)
+	if _, total, err := r.Threads(t.Context(), "x", Viewer{}, Newest, 0, 10); err != nil || total != 0 {
+		t.Error(total, err)
+	}
+	if _, err := r.Put(t.Context(), NewComment{Video: "x", Author: Author{Name: "bob"}, Text: "Early", At: time.Now()}); !errors.Is(err, state.ErrNotYet) {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,117 @@
+package forward
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"net/http"
+	"sync"
+	"time"
+)
+
+// waiting limits the accept queue, which is normally drained immediately.
+const waiting = 64
+
+// mark is the context key that flags a forwarded request. Unlike a header, clients cannot forge it.
+type mark struct{}
+
+// IsForwarded reports whether another node forwarded r.
+func IsForwarded(r *http.Request) bool { return r.Context().Value(mark{}) != nil }
+
+// Server serves requests forwarded by other nodes. It is safe for concurrent use.
+type Server struct {
+	http    *http.Server
+	streams *streams
+}
+
+// NewServer returns a server that passes forwarded requests to h.
+func NewServer(h http.Handler, log *slog.Logger) *Server {
+	s := &Server{streams: &streams{arrive: make(chan net.Conn, waiting), closed: make(chan struct{})}}
+	s.http = &http.Server{
+		Handler: h, ReadHeaderTimeout: answerFor, MaxHeaderBytes: maxHeader,
+		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug),
+		ConnContext: func(ctx context.Context, _ net.Conn) context.Context {
+			return context.WithValue(ctx, mark{}, true)
+		},
+	}
+	s.http.SetKeepAlivesEnabled(false) // streams are cheap, so each request has its own
+	return s
+}
+
+// Handle accepts a stream from another node and takes ownership of it. Register it with the
+// transport under Service.
+func (s *Server) Handle(_ string, c net.Conn) {
+	select {
+	case s.streams.arrive <- c:
+	case <-s.streams.closed:
+		_ = c.Close()
+	}
+	select {
+	case <-s.streams.closed: // the listener may have been drained before c was queued
+		s.streams.drain()
+	default:
+	}
+}
+
+// Serve handles requests until ctx ends, and then gives running requests two seconds to finish.
+func (s *Server) Serve(ctx context.Context) error {
+	done := make(chan error, 1)
+	go func() { done <- s.http.Serve(s.streams) }()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+	}
+	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
+	defer cancel()
+	if s.http.Shutdown(last) != nil { // timed out
+		_ = s.http.Close()
+	}
+	if err := <-done; !errors.Is(err, http.ErrServerClosed) {
+		return err
+	}
+	return nil
+}
+
+// streams is a net.Listener for incoming streams.
+type streams struct {
+	arrive chan net.Conn
+	closed chan struct{}
+	once   sync.Once
+}
+
+func (s *streams) Accept() (net.Conn, error) {
+	select {
+	case c := <-s.arrive:
+		return c, nil
+	case <-s.closed:
+		return nil, net.ErrClosed
+	}
+}
+
+func (s *streams) Close() error {
+	s.once.Do(func() { close(s.closed) })
+	s.drain()
+	return nil
+}
+
+// drain closes the queued streams.
+func (s *streams) drain() {
+	for {
+		select {
+		case c := <-s.arrive:
+			_ = c.Close()
+		default:
+			return
+		}
+	}
+}
+
+func (s *streams) Addr() net.Addr { return address{} }
+
+// address is the listener's placeholder address.
+type address struct{}
+
+func (address) Network() string { return Service }
+func (address) String() string  { return "cluster node" }

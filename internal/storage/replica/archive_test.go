@@ -1,0 +1,545 @@
+package replica
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/testutil"
+
+	"shoal/internal/media"
+	"shoal/internal/storage/blob"
+	"shoal/internal/storage/objects"
+	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/s3"
+)
+
+// archived is a cluster with a bucket at a real server.
+type archived struct {
+	*cluster
+	server *s3.Server
+	config objects.Config
+	said   said
+}
+
+// said counts what is logged.
+type said struct {
+	slog.Handler
+	mu   sync.Mutex
+	all  map[string]int // by level and message
+	text strings.Builder
+}
+
+func (s *said) Enabled(context.Context, slog.Level) bool { return true }
+
+func (s *said) Handle(_ context.Context, r slog.Record) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.all[r.Level.String()+" "+r.Message]++
+	fmt.Fprintf(&s.text, "%v %s", r.Level, r.Message)
+	r.Attrs(func(a slog.Attr) bool { fmt.Fprintf(&s.text, " %v", a); return true })
+	s.text.WriteByte('\n')
+	return nil
+}
+
+func (s *said) count(message string) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.all[message]
+}
+
+const (
+	cannotBeUsed = "ERROR S3 bucket unavailable; keeping recordings on disk and retrying"
+	usedAgain    = "INFO S3 bucket is available again"
+)
+
+func newArchived(t *testing.T, ids ...string) *archived {
+	t.Helper()
+	a := &archived{cluster: newCluster(t, ids...), server: s3.Start(t), said: said{all: map[string]int{}}}
+	a.config = objects.Config{
+		Endpoint: a.server.URL(), Bucket: s3.Bucket, Region: s3.Region, AccessKey: s3.AccessKey, SecretKey: s3.SecretKey, PathStyle: true,
+	}
+	for _, n := range a.nodes {
+		a.equip(n)
+	}
+	return a
+}
+
+// equip gives a node the bucket.
+func (a *archived) equip(n *node) {
+	a.t.Helper()
+	bucket, err := objects.Open(a.config, prometheus.NewRegistry())
+	if err != nil {
+		a.t.Fatal(err)
+	}
+	n.archive = newArchive(Options{Bucket: bucket, Indexes: filepath.Join(a.folder(), "indexes"), Config: Config{Rate: 1 << 30}, Log: slog.New(&a.said)})
+	if n.archive.metrics, err = newArchiveMetrics(prometheus.NewRegistry()); err != nil {
+		a.t.Fatal(err)
+	}
+	n.archive.now = func() time.Time { return a.now }
+	a.t.Cleanup(func() {
+		n.archive.end()
+		bucket.Close()
+	})
+}
+
+// restart starts a node again: on its data, or on an empty disk.
+func (a *archived) restart(id string, empty bool) *node {
+	a.t.Helper()
+	data := filepath.Dir(must(a.nodes[id].store.Recording("7b1f3a52-9c1d-4e0a-8f5e-000000000001"))(a.t))
+	data = filepath.Dir(data)
+	if empty {
+		data = a.folder()
+	}
+	n := a.open(id, data)
+	a.equip(n)
+	return n
+}
+
+func must[T any](v T, err error) func(testing.TB) T {
+	return func(t testing.TB) T {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return v
+	}
+}
+
+// rounds has every living node look at nodes and at the bucket; what the bucket answers is not failed for.
+func (a *archived) rounds(n int) (failed error) {
+	a.t.Helper()
+	for range n {
+		a.round()
+		for _, m := range a.members {
+			if !a.gone[m.ID] {
+				failed = errors.Join(failed, a.nodes[m.ID].tend(a.t.Context()))
+			}
+		}
+	}
+	return failed
+}
+
+// settled does some rounds that must not fail.
+func (a *archived) settled(n int) {
+	a.t.Helper()
+	if err := a.rounds(n); err != nil {
+		a.t.Fatalf("%v\n%s", err, a.said.text.String())
+	}
+}
+
+// stored lists the files that the server has of something.
+func (a *archived) stored(folder string) (text string) {
+	a.t.Helper()
+	err := filepath.WalkDir(filepath.Join(a.server.Folder(), folder), func(path string, d fs.DirEntry, err error) error {
+		if err == nil && !d.IsDir() {
+			text += filepath.Base(path) + " "
+		}
+		return err
+	})
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		a.t.Fatal(err)
+	}
+	return text
+}
+
+// plays reads a recording from a node as viewers do: every segment, and the whole as one file.
+func (a *archived) plays(n *node, session string) (far bool) {
+	a.t.Helper()
+	rec, err := n.Open(session)
+	if err != nil {
+		a.t.Fatalf("%v\n%s", err, a.said.text.String())
+	}
+	for _, run := range rec.Runs(media.Main) {
+		f, err := rec.Media(run)
+		if err != nil {
+			a.t.Fatal(err)
+		}
+		segments, err := rec.Segments(run, 0, rec.Len(run))
+		if err != nil || len(segments) == 0 {
+			a.t.Fatal(len(segments), err)
+		}
+		for _, s := range segments {
+			got := make([]byte, s.Size)
+			if _, err := f.ReadAt(got, s.Offset); err != nil || !bytes.Equal(got, served(clip(a.t, run.Epoch.N)[s.Number-run.Epoch.N*100])) {
+				a.t.Errorf("segment %d is not what was sent, %v", s.Number, err)
+			}
+		}
+		if err := f.Close(); err != nil {
+			a.t.Error(err)
+		}
+	}
+	m, err := rec.MP4(media.Main)
+	if err != nil {
+		a.t.Fatal(err)
+	}
+	r := m.Open()
+	defer r.Close()
+	if n, err := io.Copy(io.Discard, r); err != nil || n != m.Size() {
+		a.t.Errorf("%d bytes of %d can be downloaded, %v", n, m.Size(), err)
+	}
+	return rec.Far()
+}
+
+// TestArchive is a node alone with a bucket: it has two copies of a recording. Its disk is lost; the recording is played
+// from the bucket, and comes back. Then it is deleted.
+func TestArchive(t *testing.T) {
+	a := newArchived(t, "a")
+	n := a.nodes["a"] // which has no cluster
+	n.nodes = func(context.Context) ([]Node, error) { return nil, nil }
+	b := a.begin()
+	a.record(n, b.session, 7, 0, length)
+	a.settled(2)
+	if got := a.stored(""); got != "" {
+		t.Errorf("of a broadcast that is on the air the bucket has %s", got)
+	}
+	a.end(b, 2*length*time.Second)
+	video, version, jpeg := a.illustrated(n, b)
+	a.settled(2)
+	if got := a.noted(b.session); got != "a+s3+" {
+		t.Fatalf("the copies are %s\n%s", got, a.said.text.String())
+	}
+	if got := a.stored("recordings/" + b.session); got != "main-7-init0.idx main-7-init0.mp4 manifest.json " {
+		t.Errorf("the bucket has %s", got)
+	}
+	if got := a.stored("posters/" + video); got != "3-preview.jpg 3-thumbnail.jpg " {
+		t.Errorf("the bucket has the pictures %s", got)
+	}
+	if a.plays(n, b.session) {
+		t.Error("a recording that is here is played from the bucket")
+	}
+	index := a.state.Index()
+	a.settled(3)
+	if a.state.Index() != index {
+		t.Error("something is written although nothing happens")
+	}
+
+	n = a.restart("a", true)
+	n.nodes = func(context.Context) ([]Node, error) { return nil, nil }
+	a.server.Kill()
+	if _, err := n.Open(b.session); !errors.Is(err, ErrUnreachable) || errors.Is(err, blob.ErrNotFound) {
+		t.Errorf("a recording of a bucket that is away: %v", err)
+	}
+	a.server.Restart()
+	a.now = a.now.Add(lastPause) // of the bucket's rest, and before what failed is tried again
+	if !a.plays(n, b.session) {
+		t.Error("a recording that is nowhere else is not played from the bucket")
+	}
+	path, err := n.Poster(video, version, blob.Preview)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := os.ReadFile(path); err != nil || !bytes.Equal(got, jpeg) {
+		t.Errorf("the picture is %q, %v", got, err)
+	}
+	a.settled(4)
+	if got := a.holders(b.session, [2]uint64{700, 700 + length}); got != "a" {
+		t.Errorf("%q has it again\n%s", got, a.said.text.String())
+	}
+	if got := a.noted(b.session); got != "a+s3+" {
+		t.Errorf("the copies are %s", got)
+	}
+	if a.plays(n, b.session) {
+		t.Error("a recording that is here again is played from the bucket")
+	}
+
+	if err := errors.Join(deleteReplay(a, n, video, b.session)); err != nil {
+		t.Fatal(err)
+	}
+	a.settled(1)
+	if got := a.stored("recordings") + a.stored("posters"); got != "" {
+		t.Errorf("of what was deleted the bucket has %s", got)
+	}
+	if _, err := n.Open(b.session); !errors.Is(err, blob.ErrNotFound) {
+		t.Errorf("what was deleted: %v", err)
+	}
+}
+
+func deleteReplay(a *archived, n *node, video, session string) error {
+	_, err := a.books.DeleteVideo(a.t.Context(), video)
+	return errors.Join(err, n.Remove(session), n.RemovePosters(video))
+}
+
+// TestArchiveOfNodes is a cluster: one node puts a recording, the bucket's copy is one of two, and when the nodes that had it
+// are gone, another one plays it and takes it.
+func TestArchiveOfNodes(t *testing.T) {
+	a := newArchived(t, "a", "b", "c")
+	b := a.begin()
+	a.record(a.nodes["a"], b.session, 7, 0, length)
+	a.record(a.nodes["b"], b.session, 7, 0, length)
+	a.end(b, 2*length*time.Second)
+	a.settled(4)
+	puts := 0.0
+	for _, n := range a.nodes {
+		puts += testutil.ToFloat64(n.archive.metrics.put)
+	}
+	one := a.holders(b.session, [2]uint64{700, 700 + length})
+	if puts != 1 || len(one) != 1 || a.noted(b.session) != one+"+s3+" {
+		t.Fatalf("%v puts; %q have it, and noted are %s\n%s", puts, one, a.noted(b.session), a.said.text.String())
+	}
+	if rec, err := a.nodes["c"].Open(b.session); err == nil {
+		t.Errorf("while a node has it, another reads it from the bucket: %v", rec.Far())
+	}
+	a.away(one, true)
+	other := a.nodes["c"]
+	if one == "c" {
+		other = a.nodes["b"]
+	}
+	if !a.plays(other, b.session) {
+		t.Error("it is not played from the bucket")
+	}
+	a.settled(10) // until it is lost for good, and patience has an end
+	if got := a.noted(b.session); strings.Count(got, "+") != 3 || !strings.Contains(got, "s3+") {
+		t.Errorf("the copies are %s\n%s", got, a.said.text.String())
+	}
+	a.away(one, false)
+	a.settled(4)
+	if got := a.noted(b.session); strings.Count(got, "+") != 2 || !strings.Contains(got, "s3+") {
+		t.Errorf("when all are back, the copies are %s", got)
+	}
+}
+
+// TestArchiveGrows completes what the bucket has when nodes have put their pieces together, and completes a node's copy from
+// the bucket if that has more.
+func TestArchiveGrows(t *testing.T) {
+	a := newArchived(t, "a", "b")
+	b := a.begin()
+	a.record(a.nodes["a"], b.session, 7, 0, 4)
+	a.end(b, 2*length*time.Second)
+	a.away("b", true)
+	a.settled(2)
+	if got := a.noted(b.session); got != "a+s3+" {
+		t.Fatalf("the copies are %s", got)
+	}
+	a.record(a.nodes["b"], b.session, 7, 4, length)
+	a.away("b", false)
+	a.settled(6)
+	if got := a.holders(b.session, [2]uint64{700, 700 + length}); len(got) != 1 {
+		t.Fatalf("%q have all of it; noted are %s\n%s", got, a.noted(b.session), a.said.text.String())
+	}
+	if got := a.stored("recordings/" + b.session); got != "main-7-init0.704.idx main-7-init0.704.mp4 main-7-init0.idx main-7-init0.mp4 manifest.json " {
+		t.Errorf("the bucket has %s", got)
+	}
+	holder := a.holders(b.session, [2]uint64{700, 700 + length})
+	n := a.nodes[holder]
+	dir, err := n.store.Recording(b.session)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(os.Remove(filepath.Join(dir, "main-7-init0.704.idx")), os.Remove(filepath.Join(dir, "main-7-init0.704.mp4"))); err != nil {
+		t.Fatal(err)
+	}
+	n = a.restart(holder, false)
+	if _, err := a.state.Propose(t.Context(), putCopy{b.session, Archive, 1, true}); err != nil {
+		t.Fatal(err)
+	}
+	if err := n.mirror(t.Context(), b.session); err == nil {
+		t.Error("what the bucket has more is lost")
+	}
+	if err := a.rounds(3); err != nil {
+		t.Log(err)
+	}
+	if got := a.has(n, b.session); len(got) != length {
+		t.Errorf("the node has %v\n%s", got, a.said.text.String())
+	}
+}
+
+// TestArchiveAway is what happens while the bucket cannot be used: nothing else, said once.
+func TestArchiveAway(t *testing.T) {
+	for name, tt := range map[string]struct {
+		spoil  func(*archived)
+		repair func(*archived)
+		want   string
+	}{
+		"away": {func(a *archived) { a.server.Kill() }, func(a *archived) { a.server.Restart() }, "connection refused"},
+		"wrong key": {
+			func(a *archived) { a.config.SecretKey = "another-secret-key" }, func(a *archived) { a.config.SecretKey = s3.SecretKey },
+			objects.ErrDenied.Error(),
+		},
+		"no bucket": {func(a *archived) { a.config.Bucket = "another" }, func(a *archived) { a.config.Bucket = s3.Bucket }, objects.ErrNoBucket.Error()},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a := newArchived(t, "a", "b")
+			tt.spoil(a)
+			for _, n := range a.nodes {
+				a.equip(n)
+			}
+			b := a.begin()
+			a.record(a.nodes["a"], b.session, 7, 0, length)
+			a.end(b, 2*length*time.Second)
+			_ = a.rounds(12) // two minutes
+			if got := a.noted(b.session); got != "a+b+" {
+				t.Errorf("the nodes' copies are %s", got)
+			}
+			text := a.said.text.String()
+			if n := a.said.count(cannotBeUsed); n < 1 || n > 2 || !strings.Contains(text, tt.want) {
+				t.Errorf("it was told of %d times by 2 nodes:\n%s", n, text)
+			}
+			if strings.Contains(text, a.config.SecretKey) {
+				t.Error("the secret key is in the log")
+			}
+			for id, n := range a.nodes {
+				if testutil.ToFloat64(n.archive.metrics.working) != 0 || testutil.ToFloat64(n.archive.metrics.failed) > 15 {
+					t.Errorf("node %s: %v failures", id, testutil.ToFloat64(n.archive.metrics.failed))
+				}
+			}
+			tt.repair(a)
+			if name != "away" {
+				for _, n := range a.nodes {
+					a.equip(n)
+				}
+			}
+			a.now = a.now.Add(lastPause)
+			_ = a.rounds(3)
+			if got := a.noted(b.session); !strings.Contains(got, "s3+") {
+				t.Errorf("afterwards the copies are %s\n%s", got, a.said.text.String())
+			}
+			if name == "away" && a.said.count(usedAgain) == 0 {
+				t.Error("it is not told that the bucket can be used again")
+			}
+		})
+	}
+}
+
+// TestAudit compares the bucket with the facts.
+func TestAudit(t *testing.T) {
+	a := newArchived(t, "a")
+	n := a.nodes["a"]
+	first, second := a.begin(), a.begin()
+	for _, b := range []broadcast{first, second} {
+		a.record(n, b.session, 7, 0, length)
+		a.end(b, 2*length*time.Second)
+	}
+	video, _, _ := a.illustrated(n, second)
+	a.settled(2)
+	stranger := filepath.Join(a.server.Folder(), "recordings", "7b1f3a52-9c1d-4e0a-8f5e-999999999999", "x.mp4")
+	err := errors.Join(
+		os.MkdirAll(filepath.Dir(stranger), 0o750), os.WriteFile(stranger, []byte("x"), 0o640),
+		os.Remove(filepath.Join(a.server.Folder(), "recordings", first.session, "main-7-init0.idx")),
+		os.RemoveAll(filepath.Join(a.server.Folder(), "posters", video)),
+	)
+	if err != nil {
+		t.Fatal(err)
+	}
+	n = a.restart("a", false)
+	a.settled(2)
+	if got := a.stored("recordings/" + first.session); got != "main-7-init0.idx main-7-init0.mp4 manifest.json " {
+		t.Errorf("the bucket has %s\n%s", got, a.said.text.String())
+	}
+	if got := a.stored("posters/" + video); got != "3-preview.jpg 3-thumbnail.jpg " {
+		t.Errorf("the bucket has the pictures %s", got)
+	}
+
+	s, err := a.books.Session(t.Context(), first.session)
+	if err != nil {
+		t.Fatal(err)
+	}
+	a.server.Kill()
+	if err := deleteReplay(a, n, s.Replay, first.session); err != nil {
+		t.Fatal(err)
+	}
+	_ = a.rounds(1)
+	a.server.Restart()
+	a.restart("a", false) // it has nothing in memory
+	a.settled(1)
+	if got := a.stored("recordings/" + first.session); got != "" {
+		t.Errorf("of what was deleted while the bucket was away it has %s", got)
+	}
+	if got := a.stored("recordings/" + second.session); got == "" {
+		t.Error("what was not deleted is gone")
+	}
+	if _, err := os.Stat(stranger); err != nil {
+		t.Errorf("what the facts do not speak of: %v", err)
+	}
+}
+
+// TestArchiveDamaged has the bucket lose a bit: nobody takes it for what was sent.
+func TestArchiveDamaged(t *testing.T) {
+	a := newArchived(t, "a")
+	n := a.nodes["a"]
+	b := a.begin()
+	a.record(n, b.session, 7, 0, length)
+	a.end(b, 2*length*time.Second)
+	a.settled(2)
+	path := filepath.Join(a.server.Folder(), "recordings", b.session, "main-7-init0.mp4")
+	file, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	file[len(file)-100] ^= 1
+	f, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := f.Write(file); err != nil {
+		t.Fatal(err)
+	}
+	if err := f.Close(); err != nil {
+		t.Fatal(err)
+	}
+	n = a.restart("a", true)
+	rec, err := n.Open(b.session)
+	if err != nil {
+		t.Fatal(err)
+	}
+	m, err := rec.Media(rec.Runs(media.Main)[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := m.ReadAt(make([]byte, len(file)), 0); !errors.Is(err, recording.ErrDamaged) {
+		t.Errorf("it is played: %v", err)
+	}
+	_ = a.rounds(4)
+	if got := a.has(n, b.session); got != nil {
+		t.Errorf("it was taken: %v", got)
+	}
+}
+
+// FuzzManifest reads what says that it is a manifest.
+func FuzzManifest(f *testing.F) {
+	const session = "7b1f3a52-9c1d-4e0a-8f5e-000000000001"
+	for _, text := range []string{
+		`{"version":1,"session":"` + session + `","block":1048576,"runs":[{"run":"main-7-init0","segments":1,"sum":2,"bytes":3,"sums":"AAAAAA=="}]}`,
+		`{"version":1,"session":"` + session + `","block":1048576,"runs":[{"run":"main-7-init0","bytes":9223372036854775807,"sums":""}]}`,
+		`{"version":1,"session":"` + session + `","block":1048576,"runs":[{"run":"../x","bytes":0}]}`,
+		`{}`, `[`,
+	} {
+		f.Add([]byte(text))
+	}
+	f.Fuzz(func(t *testing.T, b []byte) {
+		m, err := parseManifest(session, b)
+		if err != nil {
+			if !errors.Is(err, errBroken) {
+				t.Errorf("%v", err)
+			}
+			return
+		}
+		for i := range m.Runs {
+			r := &m.Runs[i]
+			for at := range r.blocks() {
+				_ = r.check(at, nil)
+			}
+			if strings.ContainsAny(r.Run, "/\\") {
+				t.Errorf("a run named %q", r.Run)
+			}
+		}
+		again, err := jsonOf(m)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := parseManifest(session, again); err != nil {
+			t.Errorf("what was read is written as %s: %v", again, err)
+		}
+	})
+}

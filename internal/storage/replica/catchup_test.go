@@ -1,0 +1,57 @@
+package replica
+
+import (
+	"errors"
+	"testing"
+)
+
+// TestCatch has a node come to a broadcast that is on the air for a while: what was before it is fetched while both write, so that
+// the loss of the other one for ever loses nothing of it.
+func TestCatch(t *testing.T) {
+	c := newCluster(t, "a", "b")
+	a, b, live := c.nodes["a"], c.nodes["b"], c.begin()
+	c.record(a, live.session, 6, 0, length)
+	c.record(a, live.session, 7, 0, length)
+	first := uint64(700) + 5
+	grow := func() {
+		for _, n := range []*node{a, b} {
+			if _, err := n.store.Begin(live.session); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	grow()
+	if err := b.Catch(t.Context(), live.session, "a", first); !errors.Is(err, errEarly) || len(c.has(b, live.session)) != 0 {
+		t.Errorf("before it has anything itself: %v", err)
+	}
+	c.record(b, live.session, 7, 5, length-1) // it lags behind
+	grow()
+	c.mu.Lock()
+	c.gone["a"] = true
+	c.mu.Unlock()
+	if err := b.Catch(t.Context(), live.session, "a", first); err == nil {
+		t.Error("from a node that is not there")
+	}
+	c.mu.Lock()
+	clear(c.gone)
+	c.cut = 2000 // and then its streams break
+	c.mu.Unlock()
+	if err := b.Catch(t.Context(), live.session, "a", first); err == nil {
+		t.Error("over a stream that breaks")
+	}
+	c.mu.Lock()
+	c.cut = 0
+	c.mu.Unlock()
+	for range 2 { // the second time there is nothing to fetch
+		if err := b.Catch(t.Context(), live.session, "a", first); err != nil {
+			t.Fatal(err)
+		}
+	}
+	got := c.has(b, live.session)
+	if len(got) != 2*length-1 || got[0] != 600 || got[len(got)-1] != 700+uint64(length)-2 {
+		t.Errorf("it has %v", got)
+	}
+	if left, err := b.store.Pending(); err != nil || len(left) != 0 {
+		t.Errorf("%v is left beside, %v", left, err)
+	}
+}

@@ -1,0 +1,51 @@
+package replica
+
+import (
+	"errors"
+	"flag"
+	"testing"
+	"time"
+
+	"shoal/cluster/fsm/fsmtest"
+	"shoal/cluster/state"
+)
+
+var update = flag.Bool("update", false, "record what is not recorded yet")
+
+// TestCorpus replays what earlier versions have written. A script that is recorded and released is not changed: add another one.
+func TestCorpus(t *testing.T) {
+	fsmtest.Corpus(t, "testdata", *update, Register, fsmtest.Script{Name: "copies-1", Run: script})
+}
+
+func script(t *testing.T, s *fsmtest.State) {
+	const first, second = "7b1f3a52-9c1d-4e0a-8f5e-000000000001", "7b1f3a52-9c1d-4e0a-8f5e-000000000002"
+	propose := func(c state.Command, want error) {
+		t.Helper()
+		if _, err := s.Propose(t.Context(), c); !errors.Is(err, want) || want == nil && err != nil {
+			t.Errorf("%s: %v; want %v", c.Kind(), err, want)
+		}
+	}
+	for _, node := range []string{"a", "b", "c"} {
+		propose(putCopy{first, node, 100, true}, nil)
+		propose(putCopy{second, node, 10, node != "b"}, nil)
+	}
+	s.Advance(time.Minute)
+	propose(putCopy{first, "a", 120, true}, nil)
+	propose(dropCopy{first, "c", []string{"a", "b"}}, nil)
+	propose(dropCopy{first, "b", []string{"a", "c"}}, ErrNeeded)  // c has none any more
+	propose(dropCopy{first, "b", []string{"a", "b"}}, ErrNeeded)  // it counts itself
+	propose(dropCopy{second, "a", []string{"c", "b"}}, ErrNeeded) // b's is not whole
+	propose(dropCopy{Session: second, Node: "a"}, nil)
+	propose(forgetNode{"c"}, nil)
+	propose(forget{[]string{first, "7b1f3a52-9c1d-4e0a-8f5e-000000000003"}}, nil)
+	propose(forget{[]string{first}}, nil)
+	propose(putCopy{first, "a", 120, true}, ErrGone)
+	s.Advance(remembered + time.Hour)
+	propose(forget{[]string{"7b1f3a52-9c1d-4e0a-8f5e-000000000004"}}, nil)
+	propose(putCopy{first, "a", 120, true}, nil) // it is too long ago
+	check, err := s.Machine().CheckCommand(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	propose(check, nil)
+}

@@ -1,0 +1,147 @@
+package replica
+
+import (
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"shoal/internal/media"
+	"shoal/internal/storage/blob"
+	"shoal/internal/storage/recording"
+)
+
+const (
+	// unknownFor is how long a failed size lookup is cached.
+	unknownFor = 10 * time.Second
+	// mostSizes is the number of cached sizes, at about 200 bytes each.
+	mostSizes = 4096
+	// maxClip is the maximum size of an init segment plus one segment: 2.5 s at 50 Mbit/s.
+	maxClip = 16 << 20
+)
+
+// Movies provides the download sizes and sample clips of recordings, wherever they are stored. It
+// is safe for concurrent use.
+type Movies struct {
+	c           *Manager
+	bucketReads *rate.Limiter
+
+	mu    sync.Mutex
+	sizes map[string]cachedSizes // by session
+}
+
+// NewMovies returns a Movies that uses c.
+func NewMovies(c *Manager) *Movies {
+	return &Movies{c: c, sizes: map[string]cachedSizes{}, bucketReads: rate.NewLimiter(rate.Every(bucketSizeInterval), 1)}
+}
+
+// movieSize returns the size of a recording's MP4 download: the main rendition, or the audio-only
+// one if there is no video.
+func movieSize(rec *recording.Recording) (int64, error) {
+	r := media.Main
+	if !rec.Summary().HasVideo && slices.Contains(rec.Renditions(), media.AudioOnly) {
+		r = media.AudioOnly
+	}
+	m, err := rec.MP4(r)
+	if err != nil {
+		return 0, err
+	}
+	return m.Size(), nil
+}
+
+// Clip returns an init segment and a segment for a thumbnail: the first that starts with a
+// keyframe, a third of the way into the longest replica. The segment is nil if the recording has no
+// video. Clip returns blob.ErrNotFound if no reachable node has the recording. Requests to other
+// nodes have timeouts.
+func (m *Movies) Clip(ctx context.Context, session string) (init, segment []byte, err error) {
+	node, _, ok := m.c.Best(ctx, session)
+	if !ok {
+		return nil, nil, fmt.Errorf("read clip of recording %s: no reachable replica: %w", session, blob.ErrNotFound)
+	}
+	section, err := m.c.section(session)
+	if err != nil {
+		return nil, nil, err
+	}
+	if node == m.c.self {
+		rec, err := m.c.openSection(session, section)
+		if err != nil {
+			return nil, nil, err
+		}
+		return clipOf(rec)
+	}
+	ctx, cancel := context.WithTimeout(ctx, openFor+stallFor)
+	defer cancel()
+	p, err := m.c.dial(ctx, node)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer p.close()
+	b, err := p.all(request{Ask: askClip, Session: session, Section: section}, maxClip)
+	if err != nil {
+		return nil, nil, err
+	}
+	return splitClip(b)
+}
+
+// clipOf extracts the clip from an open recording.
+func clipOf(rec *recording.Recording) (init, segment []byte, err error) {
+	runs := rec.Runs(media.Main)
+	if len(runs) == 0 {
+		return nil, nil, nil
+	}
+	run := runs[len(runs)/3]
+	if !run.HasVideo {
+		return nil, nil, nil
+	}
+	return rec.Clip(run, rec.Len(run)/3)
+}
+
+// joinClip encodes a clip as the init segment's length (32 bits, big-endian), the init segment and
+// the segment. It returns nil if there is no segment.
+func joinClip(init, segment []byte) ([]byte, error) {
+	if segment == nil {
+		return nil, nil
+	}
+	if 4+int64(len(init))+int64(len(segment)) > maxClip {
+		return nil, errors.New("segment too large for thumbnail extraction")
+	}
+	b := binary.BigEndian.AppendUint32(make([]byte, 0, 4+len(init)+len(segment)), uint32(len(init)))
+	return append(append(b, init...), segment...), nil
+}
+
+// splitClip is the inverse of joinClip.
+func splitClip(b []byte) (init, segment []byte, err error) {
+	if len(b) == 0 {
+		return nil, nil, nil
+	}
+	if len(b) < 4 {
+		return nil, nil, errBroken
+	}
+	n := binary.BigEndian.Uint32(b)
+	if b = b[4:]; n == 0 || uint64(n) >= uint64(len(b)) {
+		return nil, nil, errBroken
+	}
+	return b[:n:n], b[n:], nil
+}
+
+// show builds the response to an askMovie or askClip request.
+func show(rec *recording.Recording, ask string) ([]byte, error) {
+	if ask == askMovie {
+		n, err := movieSize(rec)
+		if err != nil {
+			return nil, err
+		}
+		return json.Marshal(n)
+	}
+	init, segment, err := clipOf(rec)
+	if err != nil {
+		return nil, err
+	}
+	return joinClip(init, segment)
+}

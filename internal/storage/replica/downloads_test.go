@@ -1,0 +1,142 @@
+package replica
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"reflect"
+	"testing"
+	"time"
+
+	"shoal/internal/storage/blob"
+)
+
+// TestMovies asks every node for the length of a download, and for a clip of it, wherever the recording is.
+func TestMovies(t *testing.T) {
+	c := newCluster(t, "a", "b", "c")
+	b := c.begin()
+	c.record(c.nodes["a"], b.session, 7, 0, length)
+	movies := map[string]*Movies{}
+	for id, n := range c.nodes {
+		movies[id] = NewMovies(n.Manager)
+	}
+	// The broadcast has just ended: nobody has written down yet where it is, but a clip is found.
+	init, segment, err := movies["a"].Clip(t.Context(), b.session)
+	if err != nil || len(init) == 0 || len(segment) == 0 {
+		t.Fatalf("%d and %d bytes, %v", len(init), len(segment), err)
+	}
+	for _, id := range []string{"b", "c"} {
+		i, s, err := movies[id].Clip(t.Context(), b.session)
+		if err != nil || !bytes.Equal(i, init) || !bytes.Equal(s, segment) {
+			t.Errorf("%s: %d and %d bytes, %v", id, len(i), len(s), err)
+		}
+	}
+	want := movies["a"].Size(b.session)
+	if want == 0 || !reflect.DeepEqual(movies["b"].Sizes(b.session), movies["a"].Sizes(b.session)) {
+		t.Errorf("%d bytes; elsewhere %d before it is known where it is", want, movies["b"].Size(b.session))
+	}
+	c.end(b, 2*length*time.Second)
+	c.rounds(5)
+	holders := map[string]bool{}
+	for id, n := range c.nodes {
+		_, err := n.store.Open(b.session)
+		holders[id] = err == nil
+		if got := movies[id].Size(b.session); got != want {
+			t.Errorf("%s, which has it: %v, says %d bytes; want %d", id, err == nil, got, want)
+		}
+	}
+	// Who has none of it and hears of nobody remembers what it was told, and asks nobody.
+	for id := range c.nodes {
+		if holders[id] {
+			c.away(id, true)
+			continue
+		}
+		defer func() {
+			if got := movies[id].Size(b.session); got != want {
+				t.Errorf("%s says %d bytes when the others are away; want %d", id, got, want)
+			}
+			if _, _, err := movies[id].Clip(t.Context(), b.session); !errors.Is(err, blob.ErrNotFound) {
+				t.Errorf("a clip of what is away: %v", err)
+			}
+			if got := NewMovies(c.nodes[id].Manager).Size(b.session); got != 0 {
+				t.Errorf("%d bytes of what is away", got)
+			}
+		}()
+	}
+}
+
+func TestJoinClip(t *testing.T) {
+	b, err := joinClip([]byte("init"), []byte("segment"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if init, segment, err := splitClip(b); err != nil || string(init) != "init" || string(segment) != "segment" {
+		t.Errorf("%q, %q, %v", init, segment, err)
+	}
+	if b, err := joinClip(nil, nil); len(b) != 0 || err != nil {
+		t.Errorf("no picture: %q, %v", b, err)
+	}
+	if init, segment, err := splitClip(nil); init != nil || segment != nil || err != nil {
+		t.Errorf("no picture: %q, %q, %v", init, segment, err)
+	}
+	if _, err := joinClip(nil, make([]byte, maxClip)); err == nil {
+		t.Error("it is too long")
+	}
+	for _, bad := range []string{"\x00", "\x00\x00\x00\x00x", "\x00\x00\x00\x01x", "\xff\xff\xff\xffxx"} {
+		if _, _, err := splitClip([]byte(bad)); !errors.Is(err, errBroken) {
+			t.Errorf("%q: %v", bad, err)
+		}
+	}
+}
+
+func FuzzSplitClip(f *testing.F) {
+	f.Add([]byte("\x00\x00\x00\x04initsegment"))
+	f.Add([]byte("\xff\xff\xff\xff"))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		init, segment, err := splitClip(b)
+		if err != nil || segment == nil {
+			return
+		}
+		if again, err := joinClip(init, segment); err != nil || !bytes.Equal(again, b) {
+			t.Errorf("%q has become %q, %v", b, again, err)
+		}
+	})
+}
+
+// TestPicturesAreTwice has a second node keep a picture at once: it cannot be made again.
+func TestPicturesAreTwice(t *testing.T) {
+	c := newCluster(t, "a", "b", "c")
+	const video = "7b1f3a52-9c1d-4e0a-8f5e-2f6a1c0d9e11"
+	jpeg := append([]byte("\xff\xd8\xff\xe0"), make([]byte, 100_000)...)
+	have := func(version int64) (all string) {
+		for _, id := range []string{"a", "b", "c"} {
+			path, err := c.nodes[id].store.Poster(video, version, blob.Preview)
+			if err != nil {
+				continue
+			}
+			if b, err := os.ReadFile(path); err != nil || !bytes.Equal(b, jpeg) {
+				t.Errorf("%s has %d bytes, %v", id, len(b), err)
+			}
+			all += id
+		}
+		return all
+	}
+	for i, where := range []string{"a", "b", "c"} {
+		version := int64(i + 1)
+		if err := c.nodes[where].PutPoster(video, version, blob.Preview, jpeg); err != nil {
+			t.Fatal(err)
+		}
+		if all := have(version); len(all) != 2 {
+			t.Errorf("put on %s it is on %q", where, all)
+		}
+	}
+	// A node that is to be emptied takes none, and who is alone is not held up.
+	c.change("b", func(n *Node) { n.Draining = true })
+	if err := c.nodes["a"].PutPoster(video, 4, blob.Preview, jpeg); err != nil || have(4) != "ac" {
+		t.Errorf("it is on %q, %v", have(4), err)
+	}
+	c.away("c", true)
+	if err := c.nodes["a"].PutPoster(video, 5, blob.Preview, jpeg); err != nil || have(5) != "a" {
+		t.Errorf("it is on %q, %v", have(5), err)
+	}
+}

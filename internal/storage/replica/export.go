@@ -1,0 +1,185 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+	"strings"
+	"time"
+
+	"shoal/internal/storage/recording"
+)
+
+// Export is a finished recording that is missing or incomplete on this node.
+type Export struct {
+	Session string
+	Files   []File
+
+	copies *Manager
+	holder string
+}
+
+// File is a file of a recording.
+type File struct {
+	Name  string // SESSION/FILE
+	Bytes int64
+}
+
+// OfflineError reports recordings whose complete replicas are all unreachable.
+type OfflineError struct {
+	Recordings int
+	Nodes      []string // IDs, or Archive
+}
+
+func (e *OfflineError) Error() string {
+	return fmt.Sprintf("cannot fetch %d of the recordings: no response from %s", e.Recordings, strings.Join(e.Nodes, ", "))
+}
+
+// Exports finds a source for each finished recording that this node cannot supply in full. It
+// returns an *OfflineError if any has none in reach. Recordings that exist nowhere are logged.
+func (c *Manager) Exports(ctx context.Context) ([]Export, error) {
+	members, err := c.members(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var all []Export
+	var offline OfflineError
+	for after := ""; ; {
+		page, err := c.catalog.Recordings(ctx, after, batch)
+		if err != nil {
+			return nil, fmt.Errorf("list recordings: %w", err)
+		}
+		if len(page) == 0 {
+			break
+		}
+		after = page[len(page)-1].Session
+		for _, r := range page {
+			e, silent := c.export(ctx, r.Session, r.Duration, members)
+			if e != nil {
+				all = append(all, *e)
+			} else if len(silent) > 0 {
+				offline.Recordings++
+				offline.Nodes = append(offline.Nodes, silent...)
+			}
+		}
+	}
+	if offline.Recordings > 0 {
+		slices.Sort(offline.Nodes)
+		offline.Nodes = slices.Compact(offline.Nodes)
+		return nil, &offline
+	}
+	return all, ctx.Err()
+}
+
+// export picks the longest replica of a recording. It returns nil if that is the local one. If no
+// reachable replica is complete, it returns the unreachable holders that may have more instead.
+func (c *Manager) export(ctx context.Context, session string, want time.Duration, members []Node) (best *Export, silent []string) {
+	var have time.Duration
+	if rec, err := c.store.Open(session); err == nil {
+		have = rec.Summary().Duration
+	}
+	complete := func() bool { return have > 0 && have+durationTolerance >= want }
+	for _, holder := range c.possibleHolders(session, members) {
+		if complete() {
+			break
+		}
+		src, runs, err := c.openHolder(ctx, holder, session)
+		if err != nil {
+			if !errors.Is(err, errNotHere) && !errors.Is(err, fs.ErrNotExist) {
+				silent = append(silent, holder)
+			}
+			continue
+		}
+		src.close()
+		if d := recording.SummaryOf(runs).Duration; d > have {
+			have, best = d, &Export{Session: session, Files: filesOf(session, runs), copies: c, holder: holder}
+		}
+	}
+	switch {
+	case complete():
+		return best, nil
+	case len(silent) > 0:
+		return nil, silent
+	}
+	c.log.Warn("backup lacks all or part of a recording, because no complete replica exists", "session", session)
+	return best, nil
+}
+
+// possibleHolders lists the registered holders of a recording, the bucket last. Until a complete
+// replica is registered, any media node may have one.
+func (c *Manager) possibleHolders(session string, members []Node) (ids []string) {
+	replicas := c.copiesOf(session)
+	settled := slices.ContainsFunc(replicas, func(o Copy) bool { return o.Whole })
+	holds := func(id string) bool { return slices.ContainsFunc(replicas, func(o Copy) bool { return o.Node == id }) }
+	for _, m := range members {
+		if m.ID != c.self && (holds(m.ID) || m.Media && !settled) {
+			ids = append(ids, m.ID)
+		}
+	}
+	if holds(Archive) {
+		ids = append(ids, Archive)
+	}
+	return ids
+}
+
+func (c *Manager) openHolder(ctx context.Context, holder, session string) (source, []recording.Listing, error) {
+	if holder != Archive && !c.network.Alive(holder) {
+		return nil, nil, errors.New("node is offline")
+	}
+	src, err := c.source(ctx, holder)
+	if err != nil {
+		return nil, nil, err
+	}
+	runs, err := src.listings(session, nil)
+	if err != nil {
+		src.close()
+		return nil, nil, err
+	}
+	return src, runs, nil
+}
+
+func filesOf(session string, runs []recording.Listing) (files []File) {
+	for i := range runs {
+		index, _ := runs[i].Append(nil) // Fetch reports the error
+		name := session + "/" + runs[i].Run.Name
+		files = append(files, File{name + ".mp4", runs[i].Bytes()}, File{name + ".idx", int64(len(index))})
+	}
+	return files
+}
+
+// Fetch calls add for each file, with a function that streams its content. It adds nothing if the
+// recording has been deleted meanwhile.
+func (e *Export) Fetch(ctx context.Context, add func(name string, write func(io.Writer) error) error) error {
+	src, runs, err := e.copies.openHolder(ctx, e.holder, e.Session)
+	if err != nil {
+		if gone, _ := e.copies.gone(ctx, e.Session); gone {
+			return nil
+		}
+		return fmt.Errorf("fetch recording %s: %w", e.Session, err)
+	}
+	defer src.close()
+	for i := range runs {
+		run, name := &runs[i], e.Session+"/"+runs[i].Run.Name
+		err := add(name+".mp4", func(w io.Writer) (err error) {
+			take := func(b []byte) error { _, err := w.Write(b); return err }
+			for at := int64(0); at < run.Bytes() && err == nil; at += maxRead {
+				err = src.media(e.Session, run.Run.Name, at, min(run.Bytes()-at, maxRead), take)
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		index, err := run.Append(nil)
+		if err != nil {
+			return err
+		}
+		if err := add(name+".idx", func(w io.Writer) error { _, err := w.Write(index); return err }); err != nil {
+			return err
+		}
+	}
+	return nil
+}

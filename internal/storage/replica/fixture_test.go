@@ -1,0 +1,502 @@
+package replica
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4"
+	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4/seekablebuffer"
+	"github.com/prometheus/client_golang/prometheus"
+	"go.uber.org/goleak"
+
+	"shoal/cluster/fsm/fsmtest"
+	"shoal/cluster/state"
+	"shoal/internal/catalog"
+	"shoal/internal/media"
+	"shoal/internal/media/codec"
+	"shoal/internal/network/forward"
+	"shoal/internal/storage/blob"
+	"shoal/internal/storage/recording"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// cluster is some nodes in one process, with one state: what is replicated is not what is tested.
+type cluster struct {
+	t     testing.TB
+	state *fsmtest.State
+	books *catalog.Catalog
+	nodes map[string]*node
+	now   time.Time
+
+	mu       sync.Mutex
+	members  []Node
+	gone     map[string]bool // nodes that cannot be reached
+	cut      int64           // bytes after which a stream breaks; 0 for never
+	sessions int
+	serving  sync.WaitGroup
+}
+
+// node is one of them.
+type node struct {
+	*Manager
+	id    string
+	store *blob.Store
+	full  bool
+	web   *forward.Server
+}
+
+func register(reg *state.Registry) {
+	catalog.Register(reg)
+	Register(reg)
+}
+
+func newCluster(t testing.TB, ids ...string) *cluster {
+	t.Helper()
+	if t, ok := t.(*testing.T); ok {
+		t.Parallel() // the state takes most of the time
+	}
+	c := &cluster{t: t, state: fsmtest.New(t, register), nodes: map[string]*node{}, now: time.Now(), gone: map[string]bool{}}
+	c.books = catalog.New(c.state, c.state)
+	t.Cleanup(c.serving.Wait)
+	if _, err := c.books.CreateUser(t.Context(), catalog.NewUser{Name: "root", Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited}); err != nil {
+		t.Fatal(err)
+	}
+	for _, id := range ids {
+		c.members = append(c.members, Node{ID: id, Media: true})
+		c.open(id, c.folder())
+	}
+	return c
+}
+
+// folder is one in memory, that ends with the test: hundreds of syncs are not what is tested.
+func (c *cluster) folder() string {
+	dir, err := os.MkdirTemp("/dev/shm", "shoal-copies-")
+	if err != nil {
+		return c.t.TempDir()
+	}
+	c.t.Cleanup(func() {
+		if err := os.RemoveAll(dir); err != nil {
+			c.t.Error(err)
+		}
+	})
+	return dir
+}
+
+// limited is a store whose disk can be full.
+type limited struct {
+	*blob.Store
+	of *node
+}
+
+func (l limited) Free() (int64, bool) {
+	if l.of.full {
+		return 0, false
+	}
+	return l.Store.Free()
+}
+
+// open starts a node on a folder.
+func (c *cluster) open(id, data string) *node {
+	c.t.Helper()
+	log := slog.New(slog.DiscardHandler)
+	n := &node{id: id}
+	var err error
+	if n.store, err = blob.Open(data, blob.Config{}, log, prometheus.NewRegistry()); err != nil {
+		c.t.Fatal(err)
+	}
+	net := network{c, id}
+	proxy, err := forward.New(net.Open, prometheus.NewRegistry())
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	n.Manager, err = New(Options{
+		Self: id, Config: Config{Copies: 2, Rate: 1 << 30}, Proposer: c.state, Facts: c.state, Catalog: c.books, Store: limited{n.store, n},
+		Nodes: c.Nodes, Network: net, Passer: proxy, Log: log, Metrics: prometheus.NewRegistry(),
+	})
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	n.now = func() time.Time { return c.now }
+	c.nodes[id] = n
+	return n
+}
+
+// Nodes are the members.
+func (c *cluster) Nodes(context.Context) ([]Node, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.members), nil
+}
+
+func (c *cluster) change(id string, f func(*Node)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	i := slices.IndexFunc(c.members, func(n Node) bool { return n.ID == id })
+	f(&c.members[i])
+}
+
+// away makes a node unreachable, or brings it back.
+func (c *cluster) away(id string, gone bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.gone[id] = gone
+}
+
+// breakAfter has streams of media break after some bytes.
+func (c *cluster) breakAfter(n int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.cut = n
+}
+
+// network is the network as a node sees it.
+type network struct {
+	c    *cluster
+	self string
+}
+
+func (n network) Alive(id string) bool {
+	n.c.mu.Lock()
+	defer n.c.mu.Unlock()
+	return !n.c.gone[id] && !n.c.gone[n.self]
+}
+
+var errUnreachable = errors.New("the node cannot be reached")
+
+// Open makes a stream to a node.
+func (n network) Open(_ context.Context, id, service string) (net.Conn, error) {
+	if !n.Alive(id) {
+		return nil, errUnreachable
+	}
+	n.c.mu.Lock()
+	to, cut := n.c.nodes[id], n.c.cut
+	n.c.mu.Unlock()
+	here, there := net.Pipe()
+	if service == forward.Service {
+		to.web.Handle(n.self, there)
+		return here, nil
+	}
+	n.c.serving.Go(func() { to.Handle(n.self, there) })
+	if cut > 0 {
+		return &fragile{here, cut}, nil
+	}
+	return here, nil
+}
+
+// fragile is a stream that breaks.
+type fragile struct {
+	net.Conn
+	left int64
+}
+
+func (f *fragile) Read(p []byte) (int, error) {
+	if f.left <= 0 {
+		return 0, net.ErrClosed
+	}
+	n, err := f.Conn.Read(p[:min(int64(len(p)), f.left)])
+	f.left -= int64(n)
+	return n, err
+}
+
+// round has every living node look once, and time pass.
+func (c *cluster) round() {
+	c.t.Helper()
+	ids := make([]string, 0, len(c.nodes))
+	for id := range c.nodes {
+		ids = append(ids, id)
+	}
+	slices.Sort(ids)
+	for _, id := range ids {
+		c.mu.Lock()
+		gone := c.gone[id]
+		c.mu.Unlock()
+		if gone {
+			continue
+		}
+		for range 100 {
+			more, err := c.nodes[id].pass(c.t.Context())
+			if err != nil {
+				c.t.Fatalf("node %s: %v", id, err)
+			}
+			if !more {
+				break
+			}
+		}
+	}
+	c.now = c.now.Add(every)
+}
+
+func (c *cluster) rounds(n int) {
+	c.t.Helper()
+	for range n {
+		c.round()
+	}
+}
+
+// broadcast is one that has been on the air, with a replay of a length that the catalog is told.
+type broadcast struct{ session, video string }
+
+// begin puts a live on the air.
+func (c *cluster) begin() broadcast {
+	c.t.Helper()
+	c.sessions++
+	ctx := c.t.Context()
+	channel, err := c.books.Channel(ctx, "root_channel")
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	v, err := c.books.CreateLive(ctx, catalog.NewLive{ChannelID: channel.ID, Name: "Live", Key: fmt.Sprintf("key-%d", c.sessions), SaveReplay: true})
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	s, err := c.books.BeginSession(ctx, catalog.NewSession{
+		UUID: fmt.Sprintf("7b1f3a52-9c1d-4e0a-8f5e-%012d", c.sessions), Video: v.UUID, At: c.state.Now(), MaxLives: 99, MaxUser: 99,
+	})
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return broadcast{s.UUID, v.UUID}
+}
+
+// end takes it off the air; without a length there is no replay.
+func (c *cluster) end(b broadcast, length time.Duration) {
+	c.t.Helper()
+	e := catalog.EndSession{UUID: b.session, At: c.state.Now()}
+	if length > 0 {
+		e.Recording = &catalog.Recording{Duration: length, Bytes: 1000, HasVideo: true}
+	}
+	if _, err := c.books.EndSession(c.t.Context(), e); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+// delete deletes a video as somebody does at a node.
+func (c *cluster) delete(at *node, b broadcast) {
+	c.t.Helper()
+	sessions, err := c.books.DeleteVideo(c.t.Context(), b.video)
+	if err != nil || !slices.Equal(sessions, []string{b.session}) {
+		c.t.Fatal(sessions, err)
+	}
+	if err := errors.Join(at.Remove(b.session), at.RemovePosters(b.video)); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+// record puts some segments of the clip of an epoch into a node's store.
+func (c *cluster) record(n *node, session string, epoch uint64, from, to int) {
+	c.t.Helper()
+	dir, err := n.store.Begin(session)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	all := clip(c.t, epoch)[from:to]
+	w, err := recording.Create(dir, recording.RunOf(media.Main, all[0]), all[0].Init.Data[media.Main])
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	for _, s := range all {
+		for _, p := range s.Parts {
+			w.Part(p)
+		}
+		if err := w.End(s); err != nil {
+			c.t.Fatal(err)
+		}
+	}
+	if err := errors.Join(w.Close(), n.store.Settle(session)); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+// has is the numbers of the segments that a node has, each checked against what was sent.
+func (c *cluster) has(n *node, session string) (numbers []uint64) {
+	c.t.Helper()
+	dir, err := n.store.Recording(session)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	r, err := recording.Open(dir)
+	if err != nil {
+		return nil
+	}
+	for _, run := range r.Runs(media.Main) {
+		segments, err := r.Segments(run, 0, r.Len(run))
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		file, err := os.ReadFile(filepath.Join(dir, run.Name+".mp4"))
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		for _, s := range segments {
+			want := served(clip(c.t, run.Epoch.N)[s.Number-run.Epoch.N*100])
+			if !bytes.Equal(file[s.Offset:s.Offset+s.Size], want) {
+				c.t.Errorf("node %s: segment %d is not what was sent", n.id, s.Number)
+			}
+			numbers = append(numbers, s.Number)
+		}
+	}
+	return numbers
+}
+
+// holders are the nodes that have all the segments from one number up to another, and nothing else.
+func (c *cluster) holders(session string, ranges ...[2]uint64) string {
+	c.t.Helper()
+	var want []uint64
+	for _, r := range ranges {
+		for n := r[0]; n < r[1]; n++ {
+			want = append(want, n)
+		}
+	}
+	ids := ""
+	for _, m := range c.members {
+		if slices.Equal(c.has(c.nodes[m.ID], session), want) {
+			ids += m.ID
+		}
+	}
+	return ids
+}
+
+// noted are the copies that are facts: "a+" is whole.
+func (c *cluster) noted(session string) (text string) {
+	c.t.Helper()
+	all, err := c.nodes[c.members[0].ID].of(c.t.Context(), session)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	for _, o := range all {
+		text += o.Node
+		if o.Whole {
+			text += "+"
+		}
+	}
+	return text
+}
+
+// length is how many segments of 2 s a clip has; its first number is 100 times its epoch.
+const length = 8
+
+const avcC180 = "0164000dffe1001a6764000dacd941419f9f0110000003001000000303c0f142996001000468efbcb0fdf8f800"
+
+// clips are those that were made, by epoch.
+var clips sync.Map
+
+// clip is the segments of an epoch: the same wherever they were recorded.
+func clip(t testing.TB, epoch uint64) []*media.Segment {
+	t.Helper()
+	if made, ok := clips.Load(epoch); ok {
+		return made.([]*media.Segment)
+	}
+	made := makeClip(t, epoch)
+	clips.Store(epoch, made)
+	return made
+}
+
+func makeClip(t testing.TB, epoch uint64) []*media.Segment {
+	t.Helper()
+	raw, err := hex.DecodeString(avcC180)
+	if err != nil {
+		t.Fatal(err)
+	}
+	h264, err := codec.ParseH264(raw)
+	if err != nil {
+		t.Fatal(err)
+	}
+	first := epoch * 100
+	init := &media.Init{
+		Epoch: media.Epoch{N: epoch}, Segment: first, Discontinuity: true, Date: time.Unix(int64(epoch)*1000, 0).UTC(), Data: map[media.RenditionID][]byte{},
+		Tracks: []media.Track{{ID: 1, Codec: h264, Timescale: 90000, Width: h264.Width(), Height: h264.Height(), FrameRate: 25}},
+	}
+	var buf seekablebuffer.Buffer
+	box := fmp4.Init{Tracks: []*fmp4.InitTrack{{ID: 1, TimeScale: 90000, Codec: h264.SampleEntry()}}}
+	if err := box.Marshal(&buf); err != nil {
+		t.Fatal(err)
+	}
+	init.Data[media.Main] = bytes.Clone(buf.Bytes())
+	var all []*media.Segment
+	for n := range length {
+		key := epoch != longGOPEpoch || n%2 == 0
+		s := &media.Segment{
+			Number: first + uint64(n), Init: init, Start: time.Duration(n) * 2 * time.Second, Duration: 2 * time.Second,
+			Date: init.Date.Add(time.Duration(n) * 2 * time.Second), Discontinuity: n == 0, Independent: key, Complete: true,
+		}
+		p := &media.Part{Segment: s.Number, Duration: s.Duration, Independent: true}
+		for f := range 50 {
+			dts := int64(n*50+f) * 3600
+			c := &media.Chunk{Track: 1, DTS: dts, Duration: 3600, Timescale: 90000, Independent: key && f == 0, Data: chunk(dts, key && f == 0, byte(epoch))}
+			p.Chunks = append(p.Chunks, c)
+			p.Size += len(c.Data)
+		}
+		s.Parts, s.Size = []*media.Part{p}, p.Size
+		all = append(all, s)
+	}
+	return all
+}
+
+// chunk is a moof and mdat of one picture of a kilobyte, as segmenter/cmaf writes them.
+func chunk(dts int64, key bool, fill byte) []byte {
+	be := binary.BigEndian
+	flags := uint32(0x01010000)
+	if key {
+		flags = 0x02000000
+	}
+	put := func(b []byte, v ...uint32) []byte {
+		for _, v := range v {
+			b = be.AppendUint32(b, v)
+		}
+		return b
+	}
+	name := func(b []byte, size uint32, name string) []byte { return append(put(b, size), name...) }
+	const picture = 1024
+	b := name(nil, 104, "moof")
+	b = put(name(b, 16, "mfhd"), 0, uint32(dts/3600))
+	b = name(b, 80, "traf")
+	b = put(name(b, 24, "tfhd"), 0x020000|0x08|0x20, 1, 3600, flags)
+	b = be.AppendUint64(put(name(b, 20, "tfdt"), 1<<24), uint64(dts))
+	b = put(name(b, 28, "trun"), 1<<24|0x01|0x200|0x800, 1, 112, picture, 0)
+	b = name(b, 8+picture, "mdat")
+	return append(b, bytes.Repeat([]byte{fill, byte(dts / 3600)}, picture/2)...)
+}
+
+func served(s *media.Segment) (b []byte) {
+	for _, p := range s.Parts {
+		for _, c := range p.Chunks {
+			b = append(b, c.Data...)
+		}
+	}
+	return b
+}
+
+// illustrated gives the replay of a broadcast a picture, and returns the replay's UUID.
+func (c *cluster) illustrated(put interface {
+	PutPoster(video string, version int64, size blob.PosterSize, jpeg []byte) error
+}, b broadcast,
+) (video string, version int64, jpeg []byte) {
+	c.t.Helper()
+	s, err := c.books.Session(c.t.Context(), b.session)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	jpeg, version = append([]byte{0xff, 0xd8, 0xff}, "a picture"...), 3
+	for _, size := range sizes {
+		if err := put.PutPoster(s.Replay, version, size, jpeg); err != nil {
+			c.t.Fatal(err)
+		}
+	}
+	if _, err := c.books.UpdateVideo(c.t.Context(), s.Replay, catalog.VideoChange{Poster: &version}); err != nil {
+		c.t.Fatal(err)
+	}
+	return s.Replay, version, jpeg
+}

@@ -1,0 +1,124 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"slices"
+	"time"
+
+	"shoal/internal/storage/objects"
+)
+
+// An operation is a class of bucket requests that fail together. A full bucket, for example,
+// rejects writes but still serves reads and deletions.
+type operation int
+
+const (
+	opRead operation = iota
+	opWrite
+	opDelete
+	operations
+)
+
+func (op operation) String() string { return [...]string{"read", "upload", "delete"}[op] }
+
+// maxRejectedDelay bounds the delay between uploads that the server rejects. It is long because
+// some servers check their quota only after receiving the whole recording.
+const maxRejectedDelay = 6 * time.Hour
+
+// probeName is the temporary object that confirmRecovery writes.
+const probeName = recordingsIn + "write-test"
+
+// A backoff delays an operation after a failure. The zero value means that the operation works.
+type backoff struct {
+	delay    time.Duration
+	until    time.Time
+	rejected bool // the server is reachable, but refuses uploads
+}
+
+// do runs a request and records its result, or returns errResting if op is backing off. Success
+// clears only a read failure; see confirmRecovery for the others.
+func (a *archive) do(ctx context.Context, op operation, f func(context.Context) error) error {
+	if a.resting(op) {
+		return errResting
+	}
+	err := f(ctx)
+	switch {
+	case errors.Is(ctx.Err(), context.Canceled), errors.Is(err, ErrGone), errors.Is(err, errLocal), errors.Is(err, errResting):
+		// The bucket is not at fault.
+	case err == nil, op != opWrite && errors.Is(err, fs.ErrNotExist):
+		a.markWorking(opRead)
+	default:
+		a.markFailed(op, err)
+	}
+	return err
+}
+
+// confirmRecovery clears write and delete failures by writing and deleting a small object. Call it
+// only after trying all pending work, since a nearly full bucket still accepts small objects.
+func (a *archive) confirmRecovery(ctx context.Context) error {
+	a.mu.Lock()
+	writeFailed, deleteFailed := a.backoff[opWrite].delay > 0, a.backoff[opDelete].delay > 0
+	a.mu.Unlock()
+	if !writeFailed && !deleteFailed || a.resting(opWrite, opDelete) {
+		return nil
+	}
+	if err := a.put(ctx, probeName, []byte("ok")); err != nil {
+		return err
+	}
+	a.markWorking(opWrite)
+	if err := a.remove(ctx, probeName); err != nil {
+		return err
+	}
+	a.markWorking(opDelete)
+	return nil
+}
+
+func (a *archive) markWorking(op operation) {
+	a.mu.Lock()
+	failed := a.backoff[op].delay > 0
+	a.backoff[op] = backoff{}
+	healthy := a.backoff == [operations]backoff{}
+	if healthy {
+		a.metrics.working.Set(1)
+	}
+	a.mu.Unlock()
+	if failed && healthy {
+		a.log.Info("S3 bucket is available again")
+	}
+}
+
+// markFailed doubles the delay of op. It logs the first failure and any change in its kind.
+func (a *archive) markFailed(op operation, err error) {
+	rejected := op == opWrite &&
+		(errors.Is(err, objects.ErrFull) || errors.Is(err, objects.ErrDenied) || errors.Is(err, objects.ErrDamaged))
+	limit := lastPause
+	if rejected {
+		limit = maxRejectedDelay
+	}
+	a.mu.Lock()
+	before := a.backoff[op]
+	delay := min(max(2*before.delay, firstPause), limit)
+	a.backoff[op] = backoff{delay: delay, until: a.now().Add(delay), rejected: rejected}
+	a.metrics.working.Set(0)
+	a.mu.Unlock()
+	a.metrics.failed.Inc()
+	if before.delay == 0 || before.rejected != rejected {
+		a.log.Error("S3 bucket unavailable; keeping recordings on disk and retrying", "operation", op.String(), "error", err)
+	}
+}
+
+// resting reports whether any of the operations is backing off.
+func (a *archive) resting(ops ...operation) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return slices.ContainsFunc(ops, func(op operation) bool { return a.now().Before(a.backoff[op].until) })
+}
+
+// retryUploads allows the next upload at once, without clearing a failure.
+func (a *archive) retryUploads() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.backoff[opWrite].until = time.Time{}
+}

@@ -1,0 +1,38 @@
+package replica
+
+import (
+	"errors"
+	"testing"
+)
+
+// TestJoin makes one recording of two that are of one broadcast.
+func TestJoin(t *testing.T) {
+	c := newCluster(t, "a")
+	n, settled, lone := c.nodes["a"], c.begin(), c.begin()
+	c.record(n, lone.session, 8, 0, 4)
+	c.record(n, settled.session, 7, 0, length)
+	if err := n.Join(t.Context(), lone.session, settled.session); err != nil {
+		t.Fatal(err)
+	}
+	if got := c.holders(settled.session, allOf7, [2]uint64{800, 804}); got != "a" {
+		t.Errorf("it has %v", c.has(n, settled.session))
+	}
+	if got := c.has(n, lone.session); len(got) > 0 {
+		t.Errorf("%v is left of the other", got)
+	}
+	if left, err := n.store.Pending(); err != nil || len(left) != 0 {
+		t.Errorf("%v is left beside, %v", left, err)
+	}
+	// There is nothing to add any more.
+	if err := n.Join(t.Context(), lone.session, settled.session); err != nil {
+		t.Error(err)
+	}
+	grows := c.begin()
+	c.record(n, lone.session, 8, 0, 4)
+	if _, err := n.store.Begin(grows.session); err != nil {
+		t.Fatal(err)
+	}
+	if err := n.Join(t.Context(), lone.session, grows.session); !errors.Is(err, errWritten) || len(c.has(n, lone.session)) == 0 {
+		t.Errorf("into one that is written: %v", err)
+	}
+}

@@ -1,0 +1,234 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"sync"
+	"time"
+
+	lru "github.com/hashicorp/golang-lru/v2"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/cluster/state"
+	"shoal/internal/catalog"
+	"shoal/internal/storage/blob"
+	"shoal/internal/storage/recording"
+)
+
+// Service is the node-to-node service that transfers recordings and thumbnails.
+const Service = "copy"
+
+// Node is a member of the cluster.
+type Node struct {
+	ID       string
+	Media    bool // stores recordings, unlike a witness
+	Draining bool
+}
+
+// Network connects to the other nodes. The cluster's transport implements it.
+type Network interface {
+	Alive(node string) bool
+	Open(ctx context.Context, node, service string) (net.Conn, error)
+}
+
+// Catalog is the part of the catalog that this package uses.
+type Catalog interface {
+	Session(ctx context.Context, uuid string) (catalog.Session, error)
+	Recording(ctx context.Context, session string) (catalog.Recording, error)
+	Recordings(ctx context.Context, after string, limit int) ([]catalog.Recording, error)
+	CorrectRecording(ctx context.Context, r catalog.Recording) (changed bool, err error)
+	Video(ctx context.Context, ref string) (catalog.Video, error)
+}
+
+// Store holds this node's files; blob.Store implements it.
+type Store interface {
+	Recording(session string) (dir string, err error)
+	Open(session string) (*recording.Recording, error)
+	Sessions() ([]string, error)
+	Writing() ([]string, error)
+	Growing(session string) bool
+	Settle(session string) error
+	Remove(session string) error
+	Beside(session string) (dir string, err error)
+	Clear(session string) error
+	Pending() ([]string, error)
+	Free() (bytes int64, ok bool)
+	Poster(video string, version int64, size blob.PosterSize) (path string, err error)
+	PutPoster(video string, version int64, size blob.PosterSize, jpeg []byte) error
+	Illustrated() ([]string, error)
+	RemovePosters(video string) error
+}
+
+// Passer proxies a request to another node; forward.Proxy implements it. An error means that nothing
+// was written to the response.
+type Passer interface {
+	Pass(w http.ResponseWriter, r *http.Request, node string) error
+}
+
+// Options configures a Manager.
+type Options struct {
+	Self     string // this node's ID
+	Config   Config
+	Proposer state.Proposer
+	Facts    state.Reader
+	Catalog  Catalog
+	Store    Store
+	// Nodes lists the members, including this one. On a single node it may return none.
+	Nodes    func(context.Context) ([]Node, error)
+	Network  Network
+	Passer   Passer   // if nil, requests are not proxied
+	Sections Sections // may be nil if nothing is trimmed
+	// Running, if set, lists the nodes that are recording a running broadcast, best first.
+	Running func(session string) []string
+	// Bucket, if set, stores a replica of every recording. Indexes is a cache directory for the
+	// indexes of recordings that are played from it. New empties that directory.
+	Bucket  Bucket
+	Indexes string
+	Log     *slog.Logger
+	Metrics prometheus.Registerer
+}
+
+// Manager maintains this node's share of the replicas. It is safe for concurrent use.
+type Manager struct {
+	self     string
+	cfg      Config
+	propose  state.Proposer
+	facts    state.Reader
+	catalog  Catalog
+	store    Store
+	nodes    func(context.Context) ([]Node, error)
+	network  Network
+	passer   Passer
+	sections Sections
+	running  func(session string) []string
+	log      *slog.Logger
+	metrics  *metrics
+	now      func() time.Time
+	pace     *pace
+	archive  *archive // nil without a bucket
+
+	wake    chan struct{} // wakes Run
+	serving chan struct{} // semaphore for requests being served
+	asking  chan struct{} // semaphore for thumbnail fetches
+
+	// These belong to Run.
+	last    glance
+	told    int64                // deletions are done up to this time, in Unix milliseconds
+	seen    map[string]time.Time // when each node was last alive
+	lacking map[string]time.Time // since when each recording has had too few replicas
+	looked  map[pair]time.Time   // Copy.At of each remote replica already compared
+	mended  map[string]bool      // recordings repaired since startup
+	failing bool                 // the last pass failed and was logged
+
+	complete *lru.Cache[string, struct{}] // see lacksSegments
+
+	mu      sync.Mutex
+	trouble map[string]trouble // backoff, by session
+	catches map[string]bool    // sessions with a Catch in progress
+	known   known              // cache of replica lookups
+	missing map[picture]time.Time
+}
+
+// pair identifies a replica.
+type pair struct{ session, node string }
+
+// New returns a Manager. It starts no goroutines and makes no requests.
+func New(o Options) (*Manager, error) {
+	c := &Manager{
+		self: o.Self, cfg: o.Config, propose: o.Proposer, facts: o.Facts, catalog: o.Catalog, store: o.Store, nodes: o.Nodes,
+		network: o.Network, passer: o.Passer, sections: o.Sections, running: o.Running, log: o.Log, now: time.Now, pace: newPace(o.Config.Rate),
+		wake: make(chan struct{}, 1), serving: make(chan struct{}, maxServed), asking: make(chan struct{}, maxAsked),
+		seen: map[string]time.Time{}, lacking: map[string]time.Time{}, looked: map[pair]time.Time{}, mended: map[string]bool{},
+		trouble: map[string]trouble{}, catches: map[string]bool{}, missing: map[picture]time.Time{},
+	}
+	c.complete, _ = lru.New[string, struct{}](256) // the size is valid
+	var err error
+	if c.metrics, err = newMetrics(o.Metrics); err != nil {
+		return nil, err
+	}
+	if o.Bucket == nil {
+		return c, nil
+	}
+	if err := os.RemoveAll(o.Indexes); err != nil {
+		return nil, fmt.Errorf("clear index cache directory: %w", err)
+	}
+	c.archive = newArchive(o)
+	if c.archive.metrics, err = newArchiveMetrics(o.Metrics); err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+// Wake makes Run and RunArchive check for work, for example after a broadcast ends or a node's
+// status changes. It does not block.
+func (c *Manager) Wake() {
+	select {
+	case c.wake <- struct{}{}:
+	default:
+	}
+	c.archive.stir()
+}
+
+// members returns the cluster's members. A standalone node with a bucket counts as a member.
+func (c *Manager) members(ctx context.Context) ([]Node, error) {
+	all, err := c.nodes(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("list cluster members: %w", err)
+	}
+	if len(all) == 0 && c.archive != nil {
+		all = []Node{{ID: c.self, Media: true}}
+	}
+	return all, nil
+}
+
+// alone reports whether there are no other nodes.
+func (c *Manager) alone(ctx context.Context) (bool, error) {
+	nodes, err := c.nodes(ctx)
+	if err != nil {
+		return false, fmt.Errorf("list cluster members: %w", err)
+	}
+	return len(nodes) < 2, nil
+}
+
+// proposing is the timeout for committing a deletion. It is shorter than a node's shutdown timeout.
+const proposing = 4 * time.Second
+
+// Remove deletes a recording from all nodes, including offline ones when they return. A missing
+// recording is not an error.
+func (c *Manager) Remove(session string) error {
+	return errors.Join(c.store.Remove(session), c.forget(session))
+}
+
+// RemovePosters deletes a deleted video's thumbnails from all nodes.
+func (c *Manager) RemovePosters(video string) error {
+	return errors.Join(c.store.RemovePosters(video), c.forget(video))
+}
+
+// forget commits a tombstone for a session or video, which makes all nodes delete its files.
+func (c *Manager) forget(uuid string) error {
+	ctx, cancel := context.WithTimeout(context.Background(), proposing)
+	defer cancel()
+	if alone, err := c.alone(ctx); alone && c.archive == nil || err != nil {
+		return err
+	}
+	if _, err := c.propose.Propose(ctx, forget{[]string{uuid}}); err != nil {
+		return fmt.Errorf("delete replicas: %w", err)
+	}
+	return nil
+}
+
+// Forget unregisters the replicas of a node that will not return.
+func (c *Manager) Forget(ctx context.Context, node string) error { return Forget(ctx, c.propose, node) }
+
+// Forget is like Manager.Forget, for callers without a Manager, such as a restore from a backup.
+func Forget(ctx context.Context, p state.Proposer, node string) error {
+	if _, err := p.Propose(ctx, forgetNode{node}); err != nil {
+		return fmt.Errorf("unregister node's replicas: %w", err)
+	}
+	return nil
+}

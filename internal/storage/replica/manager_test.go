@@ -1,0 +1,455 @@
+package replica
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus/testutil"
+
+	"shoal/internal/storage/blob"
+	"shoal/internal/storage/recording"
+)
+
+var allOf7 = [2]uint64{700, 708}
+
+// expect compares who has a whole recording, and what the facts say, with what should be.
+func (c *cluster) expect(b broadcast, holders, noted string, ranges ...[2]uint64) {
+	c.t.Helper()
+	if got := c.holders(b.session, ranges...); got != holders {
+		c.t.Errorf("%q have the whole recording; want %q", got, holders)
+		for id, n := range c.nodes {
+			c.t.Logf("node %s has %v", id, c.has(n, b.session))
+		}
+	}
+	if got := c.noted(b.session); got != noted {
+		c.t.Errorf("the facts say %q; want %q", got, noted)
+	}
+}
+
+// TestSecondCopy makes one of a recording that one node has, on the node whose turn it is, and no third one.
+func TestSecondCopy(t *testing.T) {
+	c := newCluster(t, "a", "b", "c", "d")
+	b := c.begin()
+	c.record(c.nodes["a"], b.session, 7, 0, length)
+	c.round()
+	if got := c.noted(b.session); got != "" {
+		t.Errorf("a broadcast on the air is noted: %s", got)
+	}
+	c.end(b, 2*length*time.Second)
+	c.rounds(5)
+	second := slices.DeleteFunc((&view{session: b.session, nodes: standings(t, "a b c d")}).ranked(func(*standing) bool { return true }), func(id string) bool { return id == "a" })[0]
+	c.expect(b, "a"+second, "a+"+second+"+", allOf7)
+	if n := testutil.ToFloat64(c.nodes[second].metrics.received); n < 8*50*1024 {
+		t.Errorf("%v bytes came", n)
+	}
+	dir, err := c.nodes[second].store.Recording(b.session)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if report, err := recording.Repair(dir); err != nil || !report.Clean() {
+		t.Errorf("the copy is not clean: %+v, %v", report, err)
+	}
+	if left, err := c.nodes[second].store.Pending(); err != nil || len(left) != 0 {
+		t.Errorf("%v is left beside, %v", left, err)
+	}
+	// Nothing changes, nothing is written.
+	index := c.state.Index()
+	c.rounds(20)
+	if c.state.Index() != index {
+		t.Error("an idle cluster writes")
+	}
+	// A copy whose files are gone is struck out, and made anew.
+	if err := c.nodes["a"].store.Remove(b.session); err != nil {
+		t.Fatal(err)
+	}
+	c.rounds(1)
+	if got := c.noted(b.session); got != second+"+" {
+		t.Errorf("the facts say %q when a has lost its copy", got)
+	}
+	c.rounds(5)
+	if got := c.noted(b.session); len(got) != 4 || !strings.Contains(got, second+"+") {
+		t.Errorf("the facts say %q after a copy was lost", got)
+	}
+}
+
+// TestAlone notes nothing while there is one node, and copies when there is another that keeps media.
+func TestAlone(t *testing.T) {
+	c := newCluster(t, "a")
+	b := c.begin()
+	c.record(c.nodes["a"], b.session, 7, 0, length)
+	c.end(b, 2*length*time.Second)
+	gone := c.begin()
+	c.record(c.nodes["a"], gone.session, 7, 0, length)
+	c.end(gone, 2*length*time.Second)
+	c.delete(c.nodes["a"], gone)
+	index := c.state.Index()
+	c.rounds(3)
+	if c.state.Index() != index {
+		t.Error("a single node writes")
+	}
+	c.members = append(c.members, Node{ID: "b"}) // a witness
+	c.open("b", c.folder())
+	c.rounds(5)
+	c.expect(b, "a", "a+", allOf7)
+	c.change("b", func(n *Node) { n.Media = true })
+	c.rounds(5)
+	c.expect(b, "ab", "a+b+", allOf7)
+}
+
+// TestDeath makes another copy when a node has been dead for a minute, and removes one too many when it is back.
+func TestDeath(t *testing.T) {
+	c := newCluster(t, "a", "b", "c")
+	b := c.begin()
+	c.record(c.nodes["b"], b.session, 7, 0, length)
+	c.record(c.nodes["c"], b.session, 7, 0, length)
+	c.end(b, 2*length*time.Second)
+	c.rounds(3)
+	c.expect(b, "bc", "b+c+", allOf7)
+	c.away("b", true)
+	c.rounds(5)
+	c.expect(b, "bc", "b+c+", allOf7)
+	c.rounds(5)
+	c.expect(b, "abc", "a+b+c+", allOf7)
+	c.away("b", false)
+	c.rounds(3)
+	order := (&view{session: b.session, nodes: standings(t, "a b c")}).ranked(func(*standing) bool { return true })[:2]
+	slices.Sort(order)
+	c.expect(b, order[0]+order[1], order[0]+"+"+order[1]+"+", allOf7)
+}
+
+// TestPieces has a broadcast of which no node has all: the one that took the encoder died, another went on, a third one
+// came late to the first's.
+func TestPieces(t *testing.T) {
+	c := newCluster(t, "a", "b", "c")
+	b := c.begin()
+	c.record(c.nodes["a"], b.session, 7, 0, 6) // and died
+	c.away("a", true)
+	c.record(c.nodes["b"], b.session, 7, 2, 5)
+	c.record(c.nodes["b"], b.session, 8, 0, length)
+	c.record(c.nodes["c"], b.session, 8, 4, length)
+	if node, best, ok := c.nodes["c"].Best(t.Context(), b.session); !ok || node != "b" || best.Duration != 22*time.Second || !best.HasVideo {
+		t.Errorf("the best is %q: %+v, %v", node, best, ok)
+	}
+	c.end(b, 22*time.Second)
+	c.rounds(3)
+	c.expect(b, "bc", "b+c+", [2]uint64{702, 705}, [2]uint64{800, 808})
+	c.away("a", false)
+	c.rounds(5)
+	// The one that was dead has the start: all have it now, and one is one too many.
+	order := (&view{session: b.session, nodes: standings(t, "a b c")}).ranked(func(*standing) bool { return true })[:2]
+	slices.Sort(order)
+	c.expect(b, order[0]+order[1], order[0]+"+"+order[1]+"+", [2]uint64{700, 706}, [2]uint64{800, 808})
+	r, err := c.books.Recording(t.Context(), b.session)
+	if err != nil || r.Duration != 28*time.Second || r.Width != 320 {
+		t.Errorf("the catalog says %+v, %v", r, err)
+	}
+	if v, err := c.books.Video(t.Context(), b.video); err != nil || v.Duration != 28*time.Second {
+		t.Errorf("the video lasts %v, %v", v.Duration, err)
+	}
+}
+
+// TestTorn has a node that died while it wrote: its copy is mended, and then completed.
+func TestTorn(t *testing.T) {
+	c := newCluster(t, "a", "b")
+	b := c.begin()
+	for _, id := range []string{"a", "b"} {
+		c.record(c.nodes[id], b.session, 7, 0, length)
+	}
+	dir, err := c.nodes["a"].store.Recording(b.session)
+	if err != nil {
+		t.Fatal(err)
+	}
+	info, err := os.Stat(filepath.Join(dir, "main-7-init0.mp4"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Truncate(filepath.Join(dir, "main-7-init0.mp4"), info.Size()-30_000); err != nil {
+		t.Fatal(err)
+	}
+	c.end(b, 2*length*time.Second)
+	c.rounds(3)
+	c.expect(b, "ab", "a+b+", allOf7)
+}
+
+// TestInterrupted breaks every stream after some bytes, stops the node in between, and counts what comes in all.
+func TestInterrupted(t *testing.T) {
+	c := newCluster(t, "a", "b")
+	b := c.begin()
+	c.record(c.nodes["a"], b.session, 7, 0, length)
+	c.end(b, 2*length*time.Second)
+	c.breakAfter(130 << 10)
+	data := c.folder()
+	c.open("b", data)
+	var sum float64
+	for range 20 {
+		c.rounds(2)
+		sum += testutil.ToFloat64(c.nodes["b"].metrics.received)
+		c.open("b", data) // a restart
+		if c.holders(b.session, allOf7) == "ab" {
+			break
+		}
+	}
+	c.rounds(2)
+	c.expect(b, "ab", "a+b+", allOf7)
+	if r := float64(c.nodes["a"].store.Size(b.session)); sum < r*0.9 || sum > r {
+		t.Errorf("%v bytes came for a recording of %v", sum, r)
+	}
+}
+
+// TestLiar gets media from a node whose index says something else: it is not taken, and the other one's is.
+func TestLiar(t *testing.T) {
+	c := newCluster(t, "a", "b", "c")
+	c.change("a", func(n *Node) { n.Draining = true }) // else a and b are enough
+	b := c.begin()
+	c.record(c.nodes["a"], b.session, 7, 0, length)
+	c.record(c.nodes["b"], b.session, 7, 0, length)
+	dir, err := c.nodes["a"].store.Recording(b.session)
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(dir, "main-7-init0.mp4")
+	f, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	at := strings.Index(string(f[1000:]), "trun") + 1000
+	f[at+18]++
+	c.nodes["a"].mended[b.session] = true // nobody has noticed
+	if err := os.WriteFile(path, f, 0o640); err != nil {
+		t.Fatal(err)
+	}
+	c.end(b, 2*length*time.Second)
+	c.rounds(6)
+	if got := c.has(c.nodes["c"], b.session); len(got) != length {
+		t.Errorf("c has %v", got)
+	}
+	if got := c.noted(b.session); got != "a+b+c+" {
+		t.Errorf("the facts say %s", got)
+	}
+}
+
+// TestFull passes a node over whose disk is full, and comes back to it.
+func TestFull(t *testing.T) {
+	c := newCluster(t, "a", "b", "c")
+	b := c.begin()
+	order := slices.DeleteFunc((&view{session: b.session, nodes: standings(t, "a b c")}).ranked(func(*standing) bool { return true }), func(id string) bool { return id == "a" })
+	for _, n := range c.nodes {
+		n.full = n.id != "a"
+	}
+	c.record(c.nodes["a"], b.session, 7, 0, length)
+	c.end(b, 2*length*time.Second)
+	c.rounds(5)
+	c.expect(b, "a", "a+", allOf7)
+	c.nodes[order[1]].full = false
+	c.rounds(70)
+	c.expect(b, min("a"+order[1], order[1]+"a"), "a+"+order[1]+"+", allOf7)
+}
+
+// TestFullTells has a node without room say what it has: the others take it.
+func TestFullTells(t *testing.T) {
+	c := newCluster(t, "a", "b")
+	b := c.begin()
+	c.record(c.nodes["a"], b.session, 7, 0, length)
+	c.record(c.nodes["b"], b.session, 8, 0, 2)
+	c.nodes["b"].full = true
+	c.end(b, 2*length*time.Second)
+	c.rounds(4)
+	c.expect(b, "a", "a+b", allOf7, [2]uint64{800, 802})
+	c.nodes["b"].full = false
+	c.rounds(20)
+	c.expect(b, "ab", "a+b+", allOf7, [2]uint64{800, 802})
+}
+
+// TestDeletion removes all copies, also on a node that was away, and what it never noted.
+func TestDeletion(t *testing.T) {
+	c := newCluster(t, "a", "b", "c")
+	noted, unnoted := c.begin(), c.begin()
+	for _, b := range []broadcast{noted, unnoted} {
+		c.record(c.nodes["a"], b.session, 7, 0, length)
+		c.record(c.nodes["b"], b.session, 7, 0, length)
+	}
+	c.end(noted, 2*length*time.Second)
+	c.rounds(3)
+	c.expect(noted, "ab", "a+b+", allOf7)
+	jpeg := []byte("\xff\xd8\xff\xe0 a picture")
+	for _, id := range []string{"a", "b"} {
+		if err := c.nodes[id].PutPoster(noted.video, 1, blob.Preview, jpeg); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.away("b", true)
+	c.end(unnoted, 2*length*time.Second)
+	c.rounds(2)
+	for _, b := range []broadcast{noted, unnoted} {
+		c.delete(c.nodes["a"], b)
+	}
+	c.rounds(2)
+	if got := c.has(c.nodes["b"], noted.session); len(got) == 0 {
+		t.Fatal("a node that is away deleted something")
+	}
+	c.away("b", false)
+	c.rounds(2)
+	for _, b := range []broadcast{noted, unnoted} {
+		c.expect(b, "", "", allOf7)
+		for id, n := range c.nodes {
+			if got := c.has(n, b.session); len(got) > 0 {
+				t.Errorf("node %s has %v of a recording that was deleted", id, got)
+			}
+		}
+	}
+	if _, err := c.nodes["b"].store.Poster(noted.video, 1, blob.Preview); !errors.Is(err, blob.ErrNotFound) {
+		t.Errorf("the picture is there: %v", err)
+	}
+	// A copy that comes too late is not taken.
+	if _, err := c.state.Propose(t.Context(), putCopy{noted.session, "b", 1, true}); !errors.Is(err, ErrGone) {
+		t.Errorf("a copy of what was deleted is noted: %v", err)
+	}
+}
+
+// TestKept leaves alone what the facts do not speak of, what went wrong, and what is on the air, and removes what came to
+// nothing.
+func TestKept(t *testing.T) {
+	c := newCluster(t, "a", "b")
+	stranger := broadcast{session: "7b1f3a52-9c1d-4e0a-8f5e-999999999999"}
+	running, nothing := c.begin(), c.begin()
+	for _, b := range []broadcast{stranger, running, nothing} {
+		c.record(c.nodes["b"], b.session, 7, 0, length)
+	}
+	c.end(nothing, 0)
+	c.rounds(3)
+	for b, want := range map[broadcast]int{stranger: length, running: length, nothing: 0} {
+		if got := c.has(c.nodes["b"], b.session); len(got) != want {
+			t.Errorf("%v of %s are left; want %d", got, b.session, want)
+		}
+	}
+}
+
+// TestLastCopy never goes: not while the other one lacks something, and not when two would go at once.
+func TestLastCopy(t *testing.T) {
+	c := newCluster(t, "a", "b", "c")
+	b := c.begin()
+	for id := range c.nodes {
+		c.record(c.nodes[id], b.session, 7, 0, length)
+	}
+	c.end(b, 2*length*time.Second)
+	for _, id := range []string{"a", "b", "c"} {
+		if _, err := c.state.Propose(t.Context(), putCopy{b.session, id, 1, true}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	last := (&view{session: b.session, nodes: standings(t, "a b c")}).ranked(func(*standing) bool { return true })[2]
+	others := strings.Trim(strings.Replace("abc", last, "", 1), " ")
+	// One of those that would be kept has lost its end, and says it is whole.
+	dir, err := c.nodes[others[:1]].store.Recording(b.session)
+	if err != nil {
+		t.Fatal(err)
+	}
+	l, _, err := open(t, dir).Listings()
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := recording.Merge{Cuts: []recording.Cut{{Run: l[0].Run, N: 3}}}
+	if err := m.Apply(dir); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := c.nodes[last].pass(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if got := c.has(c.nodes[last], b.session); len(got) != length {
+		t.Fatalf("%v are left on %s", got, last)
+	}
+	c.rounds(5) // it is completed first
+	c.expect(b, others, others[:1]+"+"+others[1:]+"+", allOf7)
+	// Two that believe of each other that they stay.
+	if _, err := c.state.Propose(t.Context(), dropCopy{b.session, others[:1], []string{others[1:]}}); err != nil {
+		t.Error(err)
+	}
+	if _, err := c.state.Propose(t.Context(), dropCopy{b.session, others[1:], []string{others[:1]}}); !errors.Is(err, ErrNeeded) {
+		t.Errorf("the last copy went: %v", err)
+	}
+}
+
+func open(t testing.TB, dir string) *recording.Recording {
+	t.Helper()
+	r, err := recording.Open(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+// TestForget strikes out a node that will not come back.
+func TestForget(t *testing.T) {
+	c := newCluster(t, "a", "b", "c")
+	b := c.begin()
+	c.record(c.nodes["a"], b.session, 7, 0, length)
+	c.record(c.nodes["b"], b.session, 7, 0, length)
+	c.end(b, 2*length*time.Second)
+	c.rounds(3)
+	c.away("b", true)
+	c.members = slices.DeleteFunc(c.members, func(n Node) bool { return n.ID == "b" })
+	if err := c.nodes["a"].Forget(t.Context(), "b"); err != nil {
+		t.Fatal(err)
+	}
+	c.rounds(4)
+	c.expect(b, "ac", "a+c+", allOf7)
+}
+
+// TestPicturesGoAlong has a recording's copy bring the picture of its replay.
+func TestPicturesGoAlong(t *testing.T) {
+	c := newCluster(t, "a", "b")
+	b := c.begin()
+	c.record(c.nodes["a"], b.session, 7, 0, length)
+	c.end(b, 2*length*time.Second)
+	video, version, _ := c.illustrated(c.nodes["a"].store, b) // from when it was alone
+	c.rounds(4)
+	c.expect(b, "ab", "a+b+", allOf7)
+	for _, size := range sizes {
+		if _, err := c.nodes["b"].store.Poster(video, version, size); err != nil {
+			t.Errorf("the %s is not where the copy is: %v", size, err)
+		}
+	}
+}
+
+// TestPictures fetches one from another node once, and keeps it.
+func TestPictures(t *testing.T) {
+	c := newCluster(t, "a", "b", "c")
+	const video = "7b1f3a52-9c1d-4e0a-8f5e-2f6a1c0d9e11"
+	jpeg := append([]byte("\xff\xd8\xff\xe0"), make([]byte, 100_000)...)
+	if err := c.nodes["c"].PutPoster(video, 5, blob.Preview, jpeg); err != nil {
+		t.Fatal(err)
+	}
+	path, err := c.nodes["a"].Poster(video, 5, blob.Preview)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := os.ReadFile(path); err != nil || len(got) != len(jpeg) {
+		t.Errorf("%d bytes, %v", len(got), err)
+	}
+	c.away("c", true)
+	if _, err := c.nodes["a"].Poster(video, 5, blob.Preview); err != nil {
+		t.Errorf("it was not kept: %v", err)
+	}
+	for range 2 {
+		if _, err := c.nodes["b"].Poster(video, 4, blob.Preview); !errors.Is(err, blob.ErrNotFound) {
+			t.Errorf("one that nobody has: %v", err)
+		}
+	}
+	c.away("c", false)
+	if _, err := c.nodes["b"].Poster(video, 5, blob.Thumbnail); !errors.Is(err, blob.ErrNotFound) {
+		t.Errorf("a size that nobody has: %v", err)
+	}
+	if len(c.nodes["b"].missing) != 2 {
+		t.Errorf("%d are remembered as missing", len(c.nodes["b"].missing))
+	}
+	for _, bad := range []string{"", "../x", "x"} {
+		if _, err := c.nodes["b"].Poster(bad, 1, blob.Preview); err == nil {
+			t.Errorf("a picture of %q", bad)
+		}
+	}
+}

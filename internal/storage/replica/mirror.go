@@ -1,0 +1,234 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"shoal/internal/storage/blob"
+	"shoal/internal/storage/recording"
+)
+
+// between is the interval at which deletions are processed during a long upload.
+const between = 10 * time.Second
+
+// mirror uploads the runs that the bucket lacks and registers its replica. This node must have a
+// complete replica.
+func (c *Manager) mirror(ctx context.Context, session string) error {
+	if c.store.Growing(session) {
+		return errWritten
+	}
+	ours, err := c.listings(session)
+	if err == nil && len(ours) == 0 {
+		err = errLocal
+	}
+	if err != nil {
+		return fmt.Errorf("read recording %s: %w", session, err)
+	}
+	there, err := c.stocked(ctx, session, ours)
+	if err != nil {
+		return err
+	}
+	next := &manifest{Version: 1, Session: session, Block: blockSize}
+	changed := len(there.Runs) != len(ours)
+	for i := range ours {
+		o := outlineOf(ours[i : i+1])[0]
+		r := there.find(o)
+		if r == nil {
+			changed = true
+			if r, err = c.putRun(ctx, session, o, &ours[i]); err != nil {
+				return err
+			}
+		}
+		next.Runs = append(next.Runs, *r)
+	}
+	if changed {
+		if rec, err := c.store.Open(session); err == nil {
+			next.Hashes = rec.FillHashCache(ctx)
+		}
+		if err := c.commit(ctx, there, next); err != nil {
+			return err
+		}
+	}
+	again, err := c.listings(session)
+	if err != nil || !slices.Equal(outlineOf(again), outlineOf(ours)) {
+		return errors.Join(fmt.Errorf("recording %s changed during upload to S3", session), err)
+	}
+	if _, err := c.propose.Propose(ctx, putCopy{session, Archive, recording.SummaryOf(ours).Bytes, true}); err != nil {
+		if errors.Is(err, ErrGone) {
+			return c.archive.remove(ctx, folderOf(session))
+		}
+		return fmt.Errorf("register S3 replica of recording %s: %w", session, err)
+	}
+	c.archive.metrics.put.Inc()
+	return nil
+}
+
+// stocked returns the bucket's manifest. If the bucket has segments that this node lacks, stocked
+// marks the local replica as incomplete and fails, so that it is completed from the bucket before
+// anything there is replaced.
+func (c *Manager) stocked(ctx context.Context, session string, ours []recording.Listing) (*manifest, error) {
+	s := &stock{ctx: ctx, archive: c.archive}
+	theirs, err := s.listings(session, ours)
+	switch {
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, errBroken), errors.Is(err, recording.ErrDamaged):
+		return &manifest{}, nil // upload everything again
+	case err != nil:
+		return nil, err
+	}
+	if m := recording.Missing(ours, theirs); !m.Empty() {
+		_, err := c.propose.Propose(ctx, putCopy{session, c.self, recording.SummaryOf(ours).Bytes, false})
+		return nil, errors.Join(fmt.Errorf("S3 replica of recording %s has segments that are missing locally", session), err)
+	}
+	return s.known, nil
+}
+
+// commit uploads the manifest and deletes the runs that it no longer lists.
+func (c *Manager) commit(ctx context.Context, before, next *manifest) error {
+	b, err := jsonOf(next)
+	if len(b) > maxManifest {
+		next.Hashes = nil
+		b, err = jsonOf(next)
+	}
+	if err != nil {
+		return err
+	}
+	if err := c.archive.put(ctx, folderOf(next.Session)+manifestName, b); err != nil {
+		return err
+	}
+	for i := range next.Runs {
+		delete(c.archive.uploaded, mediaOf(next.Session, next.Runs[i].Run))
+	}
+	for i := range before.Runs {
+		run := before.Runs[i].Run
+		if _, ok := next.named(run); ok {
+			continue
+		}
+		if err := errors.Join(c.archive.remove(ctx, mediaOf(next.Session, run)), c.archive.remove(ctx, indexOf(next.Session, run))); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// putRun uploads a run's media file and then its index.
+func (c *Manager) putRun(ctx context.Context, session string, o outline, l *recording.Listing) (*inventory, error) {
+	rec, err := c.store.Open(session)
+	if err != nil {
+		return nil, err
+	}
+	run, ok := rec.Run(o.Run)
+	if !ok {
+		return nil, fmt.Errorf("run %s of recording %s: %w", o.Run, session, errLocal)
+	}
+	f, err := rec.File(run)
+	if err != nil {
+		return nil, errors.Join(errLocal, err)
+	}
+	defer f.Close()
+	r, err := sum(o, f, l.Bytes())
+	if err != nil {
+		return nil, err
+	}
+	looked := c.now()
+	pace := func(ctx context.Context, n int) error {
+		if now := c.now(); now.Sub(looked) >= between {
+			looked = now
+			if err := c.sweep(ctx); err != nil {
+				return err
+			}
+			if gone, err := c.gone(ctx, session); gone || err != nil {
+				return errors.Join(ErrGone, err)
+			}
+		}
+		return c.archive.pace.wait(ctx, n)
+	}
+	if err := c.archive.putMedia(ctx, mediaOf(session, o.Run), o, f, r.Bytes, pace); err != nil {
+		return nil, err
+	}
+	index, err := l.Append(nil)
+	if err != nil {
+		return nil, err
+	}
+	return &r, c.archive.put(ctx, indexOf(session, o.Run), index)
+}
+
+// putMedia uploads a run's media, unless it is still there from an attempt that failed later on.
+func (a *archive) putMedia(ctx context.Context, name string, o outline, from io.ReaderAt, size int64, pace func(context.Context, int) error) error {
+	if a.uploaded[name] == o {
+		found := false
+		err := a.list(ctx, name, func(listed string, n int64) error {
+			found = found || listed == name && n == size
+			return nil
+		})
+		if err != nil || found {
+			return err
+		}
+	}
+	err := a.do(ctx, opWrite, func(ctx context.Context) error { return a.bucket.Put(ctx, name, from, size, pace) })
+	if err == nil {
+		a.uploaded[name] = o
+	}
+	return err
+}
+
+// illustrate uploads the sizes of a thumbnail that the bucket lacks, and deletes all but its two
+// newest versions.
+func (c *Manager) illustrate(ctx context.Context, p picture) error {
+	if gone, err := c.gone(ctx, p.video); gone || err != nil {
+		return err
+	}
+	there := map[string]int64{}
+	err := c.archive.list(ctx, postersIn+p.video+"/", func(name string, size int64) error {
+		there[name] = size
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	for _, p.size = range sizes {
+		path, err := c.store.Poster(p.video, p.version, p.size)
+		if errors.Is(err, blob.ErrNotFound) {
+			continue // replaced by a newer version
+		}
+		if err != nil {
+			return err
+		}
+		jpeg, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		if size, ok := there[p.name()]; ok && size == int64(len(jpeg)) {
+			continue
+		}
+		if err := c.archive.put(ctx, p.name(), jpeg); err != nil {
+			return err
+		}
+		there[p.name()] = int64(len(jpeg))
+	}
+	return c.outdated(ctx, p.video, there)
+}
+
+// outdated deletes all but the two newest versions of a video's thumbnail from the bucket.
+func (c *Manager) outdated(ctx context.Context, video string, there map[string]int64) error {
+	var versions []int64
+	for name := range there {
+		if p, ok := parsePicture(name); ok && !slices.Contains(versions, p.version) {
+			versions = append(versions, p.version)
+		}
+	}
+	slices.Sort(versions)
+	for _, version := range versions[:max(0, len(versions)-2)] {
+		name := (picture{video, version, ""}).name()
+		if err := c.archive.remove(ctx, strings.TrimSuffix(name, ".jpg")); err != nil {
+			return err
+		}
+	}
+	return nil
+}

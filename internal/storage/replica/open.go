@@ -1,0 +1,236 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"shoal/internal/storage/blob"
+	"shoal/internal/storage/recording"
+)
+
+const (
+	// mostOpened is the number of bucket recordings that can be open at once. Their indexes are
+	// cached on disk, at about 100 KB per hour.
+	mostOpened = 32
+	// mostBlocks is the number of blocks cached in memory for viewers to share. mostReading limits
+	// concurrent block downloads.
+	mostBlocks  = 16
+	mostReading = 8
+	// openFarFor and blockFor are the timeouts for opening a recording and reading a block.
+	openFarFor = 10 * time.Second
+	blockFor   = 30 * time.Second
+	// failedFor is the delay before a recording that failed to open is tried again.
+	failedFor = 5 * time.Second
+)
+
+// ErrUnreachable means that a recording is available only from the bucket, which is not responding.
+var ErrUnreachable = errors.New("the S3 bucket that stores the recording is unreachable")
+
+// Open opens a recording for reading. It uses the local replica, unless only the bucket has a
+// complete and reachable one, whose media is then downloaded on demand. It returns blob.ErrNotFound
+// if neither has the recording, and ErrUnreachable if the bucket does not respond.
+func (c *Manager) Open(session string) (*recording.Recording, error) {
+	at, ok := c.onlyInBucket(session)
+	if !ok {
+		return c.store.Open(session)
+	}
+	far, err := c.archive.open(session, at)
+	if err == nil {
+		return far, nil
+	}
+	if here, err := c.store.Open(session); err == nil {
+		return here, nil // an incomplete replica is better than none
+	}
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, errBroken) || errors.Is(err, recording.ErrDamaged) {
+		return nil, fmt.Errorf("%w; open S3 replica: %w", blob.ErrNotFound, err)
+	}
+	return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
+}
+
+// onlyInBucket reports whether the bucket has a complete replica and no reachable node does. at
+// identifies the version of the bucket's replica.
+func (c *Manager) onlyInBucket(session string) (at time.Time, ok bool) {
+	if c.archive == nil {
+		return at, false
+	}
+	for _, o := range c.copiesOf(session) {
+		switch {
+		case !o.Whole:
+		case o.Node == Archive:
+			at, ok = o.At, true
+		case o.Node == c.self:
+			if _, err := c.store.Open(session); err == nil {
+				return at, false
+			} // otherwise its files are gone, and Run has not noticed yet
+		case c.network.Alive(o.Node):
+			return at, false
+		}
+	}
+	return at, ok
+}
+
+// far is an open recording in the bucket.
+type far struct {
+	archive *archive
+	session string
+	at      time.Time     // Copy.At of the replica that was opened
+	ready   chan struct{} // closed once the fields below are set
+	failed  time.Time
+	err     error
+	stock   *manifest
+	rec     *recording.Recording
+}
+
+// open opens a recording in the bucket. Concurrent callers share one attempt.
+func (a *archive) open(session string, at time.Time) (*recording.Recording, error) {
+	a.mu.Lock()
+	f, cached := a.opened.Get(session)
+	if cached && (!f.at.Equal(at) || !f.failed.IsZero() && a.now().Sub(f.failed) > failedFor) {
+		f = nil
+	}
+	mine, old := f == nil, ""
+	if mine {
+		f = &far{archive: a, session: session, at: at, ready: make(chan struct{})}
+		if !cached && a.opened.Len() == mostOpened {
+			old, _, _ = a.opened.RemoveOldest()
+		}
+		a.opened.Add(session, f)
+	}
+	a.mu.Unlock()
+	if old != "" {
+		_ = os.RemoveAll(filepath.Join(a.folder, old)) // reads in progress on it end early
+	}
+	if mine {
+		ctx, cancel := context.WithTimeout(a.life, openFarFor)
+		err := f.load(ctx, filepath.Join(a.folder, session))
+		cancel()
+		a.mu.Lock()
+		if f.err = err; err != nil {
+			f.failed = a.now()
+		}
+		a.mu.Unlock()
+		close(f.ready)
+		if err != nil && !errors.Is(err, errResting) {
+			a.log.Warn("failed to open recording in S3", "session", session, "error", err)
+		}
+	}
+	<-f.ready
+	return f.rec, f.err
+}
+
+// load downloads the indexes into dir and opens the recording.
+func (f *far) load(ctx context.Context, dir string) error {
+	s := &stock{ctx: ctx, archive: f.archive}
+	all, err := s.listings(f.session, nil)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o750)); err != nil {
+		return fmt.Errorf("create index cache directory: %w", err)
+	}
+	for i := range all {
+		b, err := all[i].Append(nil)
+		if err != nil {
+			return err
+		}
+		if err := os.WriteFile(filepath.Join(dir, all[i].Run.Name+".idx"), b, 0o640); err != nil {
+			return fmt.Errorf("cache index: %w", err)
+		}
+	}
+	f.stock = s.known
+	if err := os.WriteFile(filepath.Join(dir, recording.HashCache), f.stock.Hashes, 0o640); err != nil {
+		return fmt.Errorf("cache segment hashes: %w", err)
+	}
+	f.stock.Hashes = nil
+	f.rec, err = recording.OpenFar(dir, f)
+	return err
+}
+
+// Open implements recording.Far.
+func (f *far) Open(run string) (recording.Media, error) {
+	r, ok := f.stock.named(run)
+	if !ok {
+		return nil, fmt.Errorf("run %s in the bucket: %w", run, os.ErrNotExist)
+	}
+	return &farFile{f, r}, nil
+}
+
+// farFile is a run's media file in the bucket.
+type farFile struct {
+	*far
+	run *inventory
+}
+
+func (f *farFile) Close() error { return nil }
+
+// ReadAt implements io.ReaderAt.
+func (f *farFile) ReadAt(p []byte, at int64) (n int, err error) {
+	if at < 0 {
+		return 0, os.ErrInvalid
+	}
+	for n < len(p) {
+		if at >= f.run.Bytes {
+			return n, io.EOF
+		}
+		i := at / blockSize
+		b, err := f.archive.shared(f.session, f.run, i)
+		if err != nil {
+			return n, fmt.Errorf("read recording %s from the bucket: %w", f.session, err)
+		}
+		k := copy(p[n:], b[at-i*blockSize:])
+		n, at = n+k, at+int64(k)
+	}
+	return n, nil
+}
+
+// blockID identifies a block of a run. sum is the checksum of the run's index.
+type blockID struct {
+	session, run string
+	sum          uint32
+	i            int64
+}
+
+// loaded is a block that is cached or being downloaded.
+type loaded struct {
+	once sync.Once
+	data []byte // immutable
+	err  error
+}
+
+// shared returns a block from the cache. Concurrent callers share one download.
+func (a *archive) shared(session string, r *inventory, i int64) ([]byte, error) {
+	id := blockID{session, r.Run, r.Sum, i}
+	a.mu.Lock()
+	b, ok := a.blocks.Get(id)
+	if !ok {
+		b = &loaded{}
+		a.blocks.Add(id, b)
+	}
+	a.mu.Unlock()
+	b.once.Do(func() {
+		ctx, cancel := context.WithTimeout(a.life, blockFor)
+		defer cancel()
+		select {
+		case a.reading <- struct{}{}:
+			defer func() { <-a.reading }()
+			b.data, b.err = a.block(ctx, session, r, i)
+		case <-ctx.Done():
+			b.err = ctx.Err()
+		}
+	})
+	if b.err != nil {
+		a.mu.Lock()
+		if cached, _ := a.blocks.Peek(id); cached == b {
+			a.blocks.Remove(id) // do not cache the failure
+		}
+		a.mu.Unlock()
+	}
+	return b.data, b.err
+}

@@ -1,0 +1,154 @@
+package replica
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// TestPlan decides about one recording. Nodes are a to e; of the tests' session their order is that of ranked below. A node
+// is written with what is wrong with it: "b!" is dead, "b~" was alive a moment ago, "b-" is draining, "b." keeps no media. A
+// copy is written as node (s: the bucket), whole (+) or not (?), and when it was noted.
+func TestPlan(t *testing.T) {
+	const session = "7b1f3a52-9c1d-4e0a-8f5e-2f6a1c0d9e11"
+	order := (&view{session: session, nodes: standings(t, "a b c d e")}).ranked(func(*standing) bool { return true })
+	if got := strings.Join(order, ""); got != "becda" {
+		t.Fatalf("the order of the nodes is %s: that must never change", got)
+	}
+	for _, tt := range []struct {
+		name   string
+		self   string
+		nodes  string
+		copies string
+		here   bool
+		looked string
+		want   string
+	}{
+		{"nobody has it", "a", "a b c", "", false, "", "nothing 2"},
+		{"enough have it", "a", "a b c", "b+1 c+2", false, "", "nothing 0"},
+		{"one has it, and it is our turn", "b", "a b c", "c+1", false, "", "fetch 1 from c"},
+		{"one has it, and it is another's turn", "a", "a b c", "c+1", false, "", "fetch 1 after b from c"},
+		{"one has it, and the first is dead", "a", "a b! c", "c+1", false, "", "fetch 1 from c"},
+		{"one has it, and the first is draining", "a", "a b- c", "c+1", false, "", "fetch 1 from c"},
+		{"one has it, and the first keeps no media", "a", "a b. c", "c+1", false, "", "fetch 1 from c"},
+		{"we keep no media", "a", "a. b c", "c+1", false, "", "nothing 0"},
+		{"we are draining", "b", "a b- c", "c+1", false, "", "nothing 1"},
+		{"we are no member", "x", "a b c", "c+1", false, "", "nothing 0"},
+		{"one of two was alive a moment ago", "a", "a b~ c", "b+1 c+1", false, "", "nothing 0"},
+		{"one of two is dead", "a", "a b! c d", "b+1 c+1", false, "", "fetch 1 after d from c"},
+		{"the only one is dead", "a", "a b! c", "b+1", false, "", "nothing 2"},
+		{"one of two is draining", "a", "a b- c", "b+1 c+2", false, "", "fetch 1 from b c"},
+		{"half a copy counts for nothing", "d", "a b d", "a+1 b?2", false, "", "fetch 1 after b from a b"},
+		{"the whole one first", "d", "c d e", "c?9 e+1", false, "", "fetch 1 after c from e c"},
+		{"we have files, and nobody knows", "a", "a b c", "", true, "", "settle 2"},
+		{"we have files, and others copies", "a", "a b c", "b+1 c+1", true, "", "settle 0 from b c"},
+		{"ours is not whole", "a", "a b c", "a?2 b+1", true, "", "settle 1 from b"},
+		{"another has noted something since", "a", "a b c", "a+1 b+2", true, "", "settle 0 from b"},
+		{"and we looked", "a", "a b c", "a+1 b+2", true, "b2", "nothing 0"},
+		{"and again since", "a", "a b c", "a+1 b+3", true, "b2", "settle 0 from b"},
+		{"and is dead", "a", "a b! c", "a+1 b+3", true, "", "nothing 1"},
+		{"we are draining, and know all", "a", "a- b c", "a+1 b+3", true, "", "nothing 1"},
+		{"we lost it", "a", "a b c", "a+1 b+1", false, "", "lost 0 from b"},
+		{"one too many, and it is not ours", "b", "a b c", "a+1 b+1 c+1", true, "", "nothing 0"},
+		{"one too many, and it is ours", "a", "a b c", "a+1 b+1 c+1", true, "", "surplus 0 keep b c"},
+		{"two too many", "c", "a b c d e", "a+1 b+1 c+1 e+1", true, "", "surplus 0 keep b e"},
+		{"one too many, but one is dead", "a", "a b! c", "a+1 b+1 c+1", true, "", "nothing 0"},
+		{"one too many, but one was alive a moment ago", "a", "a b~ c", "a+1 b+1 c+1", true, "", "nothing 0"},
+		{"one too many, but one is draining", "a", "a b- c", "a+1 b+1 c+1", true, "", "nothing 0"},
+		{"one too many, but one is not whole", "a", "a b c", "a+1 b?1 c+1", true, "", "nothing 0"},
+		{"the bucket has one of two", "b", "a b", "a+1 s+2", false, "", "nothing 0"},
+		{"the bucket has half of one", "b", "a b", "a+1 s?2", false, "", "fetch 1 from a"},
+		{"only the bucket has it", "a", "a", "s+1", false, "", "fetch 1 from s3"},
+		{"only the bucket and a dead node have it", "a", "a b!", "b+1 s+1", false, "", "fetch 1 from s3"},
+		{"the bucket has it, and our files are gone", "a", "a", "a+1 s+2", false, "", "lost 0"},
+		{"the bucket has it, and ours is not whole", "a", "a", "a?1 s+2", true, "", "settle 1 from s3"},
+		{"the bucket has it, and we have files that nobody knows", "a", "a", "s+2", true, "", "settle 1 from s3"},
+		{"the bucket has it, and we have it", "a", "a", "a+1 s+2", true, "", "nothing 0"},
+		{"with the bucket's one too many, and it is ours", "a", "a b", "a+1 b+1 s+2", true, "", "surplus 0 keep b s3"},
+		{"with the bucket's one too many, and it is another's", "b", "a b", "a+1 b+1 s+2", true, "", "nothing 0"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			v := view{self: tt.self, want: 2, nodes: standings(t, tt.nodes), session: session, here: tt.here, looked: map[string]time.Time{}}
+			for one := range strings.FieldsSeq(tt.copies) {
+				if one[0] == 's' {
+					v.bucket = &Copy{Session: session, Node: Archive, Bytes: 10, Whole: one[1] == '+', At: note(one[2])}
+					continue
+				}
+				v.copies = append(v.copies, Copy{Session: session, Node: one[:1], Bytes: 10, Whole: one[1] == '+', At: note(one[2])})
+			}
+			for one := range strings.FieldsSeq(tt.looked) {
+				v.looked[one[:1]] = note(one[1])
+			}
+			s := v.plan()
+			got := fmt.Sprint([...]string{"nothing", "lost", "settle", "fetch", "surplus"}[s.act], " ", s.lacking)
+			for _, l := range []struct {
+				word  string
+				nodes []string
+				shown bool
+			}{{"after", s.before, true}, {"from", s.from, s.act != nothing && s.act != surplus}, {"keep", s.keep, true}} {
+				if len(l.nodes) > 0 && l.shown {
+					got += " " + l.word + " " + strings.Join(l.nodes, " ")
+				}
+			}
+			if got != tt.want {
+				t.Errorf("%s; want %s", got, tt.want)
+			}
+		})
+	}
+}
+
+func note(digit byte) time.Time { return time.Unix(int64(digit), 0) }
+
+func standings(t *testing.T, text string) (all []standing) {
+	for one := range strings.FieldsSeq(text) {
+		s := standing{Node{ID: one[:1], Media: true}, true, true}
+		switch one[1:] {
+		case "":
+		case "!":
+			s.alive, s.lately = false, false
+		case "~":
+			s.alive = false
+		case "-":
+			s.Draining = true
+		case ".":
+			s.Media = false
+		default:
+			t.Fatalf("node %q", one)
+		}
+		all = append(all, s)
+	}
+	return all
+}
+
+// TestSpread gives each of five nodes its share, and moves little when one goes.
+func TestSpread(t *testing.T) {
+	nodes := standings(t, "a b c d e")
+	count := map[string]int{}
+	moved := 0
+	const sessions = 2000
+	all := func(*standing) bool { return true }
+	for n := range sessions {
+		v := view{session: fmt.Sprintf("7b1f3a52-9c1d-4e0a-8f5e-%012d", n), nodes: nodes}
+		two := v.ranked(all)[:2]
+		for _, id := range two {
+			count[id]++
+		}
+		v.nodes = nodes[:4]
+		if now := v.ranked(all)[:2]; !slices.Equal(now, two) {
+			moved++
+			if !slices.Contains(two, "e") {
+				t.Fatalf("%v became %v though e had nothing", two, now)
+			}
+		}
+	}
+	for id, n := range count {
+		if n < sessions*2/5*85/100 || n > sessions*2/5*115/100 {
+			t.Errorf("%s has %d of %d", id, n, sessions*2)
+		}
+	}
+	if moved != count["e"] {
+		t.Errorf("%d recordings moved, %d were on the node that went", moved, count["e"])
+	}
+}

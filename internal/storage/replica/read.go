@@ -1,0 +1,97 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+
+	"shoal/internal/media"
+	"shoal/internal/storage/recording"
+)
+
+// Fragments yields the segments of a finished recording in order, from whichever node or bucket has
+// it. It reads the given rendition, or the main one if there is none such. An error ends the sequence.
+func (c *Manager) Fragments(ctx context.Context, session string, id media.RenditionID) iter.Seq2[recording.Fragment, error] {
+	return func(yield func(recording.Fragment, error) bool) {
+		src, all, err := c.openSource(ctx, session)
+		if err != nil {
+			yield(recording.Fragment{}, fmt.Errorf("open recording %s: %w", session, err))
+			return
+		}
+		defer src.close()
+		section, err := c.section(session)
+		if err != nil {
+			yield(recording.Fragment{}, err)
+			return
+		}
+		if !slices.ContainsFunc(all, func(l recording.Listing) bool { return l.Run.Rendition == id }) {
+			id = media.Main
+		}
+		for i := range all {
+			if all[i].Run.Rendition != id {
+				continue
+			}
+			read := func(offset, size int64) (b []byte, err error) {
+				for int64(len(b)) < size && err == nil {
+					at := int64(len(b))
+					err = src.media(session, all[i].Run.Name, offset+at, min(size-at, maxRead), func(p []byte) error {
+						b = append(b, p...)
+						return nil
+					})
+				}
+				return b, err
+			}
+			for f, err := range all[i].Fragments(section, read) {
+				if !yield(f, err) || err != nil {
+					return
+				}
+			}
+		}
+	}
+}
+
+// openSource prefers this node's copy, unless another node has more.
+func (c *Manager) openSource(ctx context.Context, session string) (source, []recording.Listing, error) {
+	rec, err := c.Open(session)
+	if err != nil || c.Better(session) {
+		for _, node := range c.Holders([]string{session}) {
+			p, dialErr := c.dial(ctx, node)
+			if dialErr != nil {
+				continue
+			}
+			if all, err := p.listings(session, nil); err == nil {
+				return p, all, nil
+			}
+			p.close()
+		}
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	all, err := localSource{rec}.listings(session, nil)
+	return localSource{rec}, all, err
+}
+
+// localSource is a recording that this node can open.
+type localSource struct{ rec *recording.Recording }
+
+func (localSource) close() {}
+
+func (s localSource) listings(string, []recording.Listing) ([]recording.Listing, error) {
+	all, _, err := s.rec.Listings()
+	return all, err
+}
+
+func (s localSource) media(_, run string, offset, size int64, take func([]byte) error) error {
+	f, err := s.rec.Media(recording.Run{Name: run})
+	if err != nil {
+		return err
+	}
+	b := make([]byte, size)
+	if n, err := f.ReadAt(b, offset); n < len(b) {
+		return errors.Join(err, f.Close())
+	}
+	return errors.Join(take(b), f.Close())
+}

@@ -1,0 +1,35 @@
+package replica
+
+import "shoal/internal/storage/recording"
+
+// Sections returns the part of a session's recording that viewers may see.
+type Sections func(session string) (recording.Section, error)
+
+func (c *Manager) section(session string) (recording.Section, error) {
+	if c.sections == nil {
+		return recording.Section{}, nil
+	}
+	return c.sections(session)
+}
+
+// OpenTrimmed is like Open, but returns only the part that viewers may see.
+func (c *Manager) OpenTrimmed(session string) (*recording.Recording, error) {
+	s, err := c.section(session)
+	if err != nil {
+		return nil, err
+	}
+	rec, err := c.Open(session)
+	if err != nil {
+		return nil, err
+	}
+	return rec.Section(s)
+}
+
+// openSection opens a section of this node's replica.
+func (c *Manager) openSection(session string, s recording.Section) (*recording.Recording, error) {
+	rec, err := c.store.Open(session)
+	if err != nil {
+		return nil, err
+	}
+	return rec.Section(s)
+}

@@ -1,0 +1,354 @@
+package replica
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"shoal/internal/network/forward"
+	"shoal/internal/storage/blob"
+	"shoal/internal/storage/recording"
+)
+
+// serve has every node answer requests with its name, or with a refusal.
+func (c *cluster) serve() {
+	ctx, stop := context.WithCancel(context.Background())
+	c.t.Cleanup(stop)
+	for id, n := range c.nodes {
+		n.web = forward.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if n.Pass(w, r, []string{strings.TrimPrefix(r.URL.Path, "/")}) {
+				c.t.Error("a request was passed on twice")
+			}
+			_, _ = io.WriteString(w, id)
+		}), slog.New(slog.DiscardHandler))
+		c.serving.Go(func() {
+			if err := n.web.Serve(ctx); err != nil {
+				c.t.Error(err)
+			}
+		})
+	}
+}
+
+// TestPass has nodes without a recording pass requests on to one that has it, and always to the same.
+func TestPass(t *testing.T) {
+	c := newCluster(t, "a", "b", "c", "d")
+	b := c.begin()
+	c.record(c.nodes["a"], b.session, 7, 0, length)
+	c.record(c.nodes["b"], b.session, 7, 0, length)
+	c.record(c.nodes["c"], b.session, 7, 0, 2)
+	c.end(b, 2*length*time.Second)
+	for _, id := range []string{"a", "b"} {
+		if _, err := c.nodes[id].pass(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.serve()
+	ask := func(id string) (string, bool) {
+		w := httptest.NewRecorder()
+		ok := c.nodes[id].Pass(w, httptest.NewRequest(http.MethodGet, "/"+b.session, nil), []string{b.session})
+		return w.Body.String(), ok
+	}
+	first, ok := ask("d")
+	if second, _ := ask("c"); !ok || first != second || first != "a" && first != "b" {
+		t.Errorf("d is answered by %q, c by %q", first, second)
+	}
+	for id, want := range map[string]bool{"a": false, "b": false, "c": true, "d": true} {
+		if got := c.nodes[id].Better(b.session); got != want {
+			t.Errorf("that another node has more than %s is %v", id, got)
+		}
+	}
+	c.away(first, true)
+	other, ok := ask("d")
+	if !ok || other == first || other != "a" && other != "b" {
+		t.Errorf("when %s is dead, %q answers", first, other)
+	}
+	c.away(other, true)
+	if who, ok := ask("d"); ok {
+		t.Errorf("when all are dead, %q answers", who)
+	}
+	if c.nodes["c"].Better(b.session) {
+		t.Error("dead nodes have more")
+	}
+	if w := httptest.NewRecorder(); c.nodes["d"].Pass(w, httptest.NewRequest(http.MethodGet, "/", nil), []string{"7b1f3a52-9c1d-4e0a-8f5e-999999999999"}) {
+		t.Errorf("a recording that nobody has: %s", w.Body)
+	}
+	c.away(first, false)
+	c.nodes["d"].running = func(string) []string { return []string{"c", "d"} }
+	running := c.begin()
+	if got := c.nodes["d"].Holders([]string{running.session}); len(got) != 1 || got[0] != "c" {
+		t.Errorf("a running broadcast is on %v", got)
+	}
+	if got := c.nodes["d"].Holders([]string{running.session, b.session}); len(got) != 0 {
+		t.Errorf("nobody has both, but %v", got)
+	}
+}
+
+// TestHandle asks for what there is not, and says what is no request.
+func TestHandle(t *testing.T) {
+	c := newCluster(t, "a", "b")
+	b := c.begin()
+	c.record(c.nodes["a"], b.session, 7, 0, length)
+	for name, tt := range map[string]struct {
+		ask  request
+		want string
+	}{
+		"another session":    {request{Ask: askOutline, Session: "7b1f3a52-9c1d-4e0a-8f5e-999999999999"}, notHere},
+		"no session":         {request{Ask: askSummary, Session: "../x"}, notHere},
+		"another run":        {request{Ask: askIndex, Session: b.session, Run: "main-9-init0"}, notHere},
+		"a path":             {request{Ask: askBytes, Session: b.session, Run: "../x", Size: 1}, notHere},
+		"before the file":    {request{Ask: askBytes, Session: b.session, Run: "main-7-init0", Offset: -1, Size: 1}, "read failed"},
+		"behind the file":    {request{Ask: askBytes, Session: b.session, Run: "main-7-init0", Offset: 1 << 30, Size: 1}, "read failed"},
+		"an overflow":        {request{Ask: askBytes, Session: b.session, Run: "main-7-init0", Offset: 1<<63 - 1, Size: 9}, "read failed"},
+		"too much":           {request{Ask: askBytes, Session: b.session, Run: "main-7-init0", Size: maxRead + 1}, "read failed"},
+		"a negative size":    {request{Ask: askBytes, Session: b.session, Run: "main-7-init0", Size: -1}, "read failed"},
+		"something else":     {request{Ask: "delete", Session: b.session}, "read failed"},
+		"a picture":          {request{Ask: askPicture, Video: b.video, Version: 1, Picture: "preview"}, notHere},
+		"a picture's size":   {request{Ask: askPicture, Video: b.video, Version: 1, Picture: "../x"}, notHere},
+		"the index of a run": {request{Ask: askIndex, Session: b.session, Run: "main-7-init0"}, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			here, err := network{c, "b"}.Open(t.Context(), "a", Service)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer here.Close()
+			if err := say(here, tt.ask); err != nil {
+				t.Fatal(err)
+			}
+			var a answer
+			if err := line(bufio.NewReaderSize(here, maxLine), &a); err != nil || a.Error != tt.want {
+				t.Errorf("%+v, %v; want %q", a, err, tt.want)
+			}
+		})
+	}
+	if err := c.nodes["a"].store.Settle(b.session); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := c.nodes["a"].store.Begin(b.session); err != nil { // it goes on
+		t.Fatal(err)
+	}
+	if _, err := c.nodes["b"].offered(t.Context(), b.session, nil, "a"); !errors.Is(err, errGrows) {
+		t.Errorf("what is written now is offered: %v", err)
+	}
+	if s, err := c.nodes["b"].summary(t.Context(), "a", b.session); err != nil || s.Duration != 2*length*time.Second {
+		t.Errorf("its summary is %+v, %v", s, err)
+	}
+	c.busy(t)
+}
+
+// busy has a node serve as many streams as it may.
+func (c *cluster) busy(t *testing.T) {
+	for range maxServed {
+		c.nodes["a"].serving <- struct{}{}
+	}
+	p, err := c.nodes["b"].dial(t.Context(), "a")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.close()
+	if _, err := value[bool](p, request{Ask: askAble}, 10); !errors.Is(err, errBusy) {
+		t.Errorf("%v", err)
+	}
+	<-c.nodes["a"].serving
+	if able, err := value[bool](p, request{Ask: askAble, Size: 1}, 10); err != nil || !able {
+		t.Errorf("the stream goes on: %v, %v", able, err)
+	}
+}
+
+// TestPace holds a transfer to its rate.
+func TestPace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPace(1 << 20)
+		began := time.Now()
+		for range 160 {
+			if err := p.wait(t.Context(), 64<<10); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if took := time.Since(began); took < 10*time.Second-burst || took > 10*time.Second {
+			t.Errorf("10 MiB at 1 MiB/s took %v", took)
+		}
+		time.Sleep(time.Hour)
+		began = time.Now()
+		for range 32 {
+			if err := p.wait(t.Context(), 64<<10); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if took := time.Since(began); took < 2*time.Second-burst {
+			t.Errorf("after a pause, 2 MiB took %v", took)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if err := p.wait(ctx, 1<<30); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("%v", err)
+		}
+	})
+}
+
+// TestDrain waits until all is elsewhere.
+func TestDrain(t *testing.T) {
+	c := newCluster(t, "a", "b", "c")
+	b, lonely := c.begin(), c.begin()
+	for _, id := range []string{"a", "b"} {
+		c.record(c.nodes[id], b.session, 7, 0, length)
+	}
+	c.record(c.nodes["a"], lonely.session, 8, 0, length)
+	c.end(b, 2*length*time.Second)
+	c.end(lonely, 2*length*time.Second)
+	video, version, jpeg := c.illustrated(c.nodes["a"].store, b) // from when it was alone
+	c.round()
+	c.change("a", func(n *Node) { n.Draining = true })
+	for _, id := range []string{"b", "c"} {
+		c.change(id, func(n *Node) { n.Media = false })
+	}
+	if err := c.nodes["a"].Drain(t.Context(), nil); !errors.Is(err, ErrAlone) {
+		t.Errorf("when nobody can take it: %v", err)
+	}
+	for _, id := range []string{"b", "c"} {
+		c.change(id, func(n *Node) { n.Media = true })
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	var seen Left
+	err := c.nodes["a"].Drain(ctx, func(l Left) { seen = l; cancel() })
+	if !errors.Is(err, context.Canceled) || seen.Recordings != 1 || seen.Bytes != 1000 || seen.Pictures != 0 {
+		t.Errorf("%+v is left, %v", seen, err)
+	}
+	c.rounds(4)
+	if err := c.nodes["a"].Drain(t.Context(), func(l Left) { seen = l }); err != nil || seen.Recordings != 0 {
+		t.Errorf("%+v is left, %v", seen, err)
+	}
+	c.away("a", true)
+	for _, size := range sizes {
+		path, err := c.nodes["b"].Poster(video, version, size)
+		if got, err2 := os.ReadFile(path); err != nil || err2 != nil || !bytes.Equal(got, jpeg) {
+			t.Errorf("a picture is %q without it, %v, %v", got, err, err2)
+		}
+	}
+	c.away("a", false)
+	// Each is on two nodes that stay; what is here stays too.
+	c.expect(b, "abc", "a+b+c+", allOf7)
+	c.expect(lonely, "abc", "a+b+c+", [2]uint64{800, 808})
+}
+
+// TestDrainOfPictures has a node that has nothing but a picture, and nobody who could take it.
+func TestDrainOfPictures(t *testing.T) {
+	c := newCluster(t, "a", "b")
+	b := c.begin()
+	c.record(c.nodes["b"], b.session, 7, 0, length)
+	c.end(b, 2*length*time.Second)
+	c.illustrated(c.nodes["a"].store, b)
+	c.change("a", func(n *Node) { n.Draining = true })
+	c.change("b", func(n *Node) { n.Media = false })
+	ctx, cancel := context.WithTimeout(t.Context(), 3*again)
+	defer cancel()
+	if err := c.nodes["a"].Drain(ctx, nil); !errors.Is(err, ErrAlone) {
+		t.Errorf("when nobody can take it: %v", err)
+	}
+	c.change("b", func(n *Node) { n.Media = true })
+	if err := c.nodes["a"].Drain(ctx, nil); err != nil {
+		t.Error(err)
+	}
+}
+
+// TestRun looks until it is stopped, and when it is woken.
+func TestRun(t *testing.T) {
+	c := newCluster(t, "a", "b")
+	b := c.begin()
+	c.record(c.nodes["a"], b.session, 7, 0, length)
+	c.end(b, 2*length*time.Second)
+	ctx, stop := context.WithCancel(t.Context())
+	done := make(chan error, 1)
+	go func() { done <- c.nodes["a"].Run(ctx) }()
+	for c.noted(b.session) == "" {
+		time.Sleep(time.Millisecond)
+	}
+	again := c.begin()
+	c.record(c.nodes["a"], again.session, 7, 0, length)
+	c.end(again, 2*length*time.Second)
+	c.nodes["a"].Wake()
+	for c.noted(again.session) == "" {
+		time.Sleep(time.Millisecond)
+	}
+	stop()
+	if err := <-done; err != nil {
+		t.Error(err)
+	}
+}
+
+func TestConfig(t *testing.T) {
+	if err := DefaultConfig().Validate(); err != nil {
+		t.Error(err)
+	}
+	if err := (Config{}).Validate(); err == nil || strings.Count(err.Error(), "\n") != 1 {
+		t.Errorf("two mistakes: %v", err)
+	}
+}
+
+// FuzzPeer has the other node answer anything.
+func FuzzPeer(f *testing.F) {
+	f.Add([]byte("{\"size\":3}\n\x00\x00\x00\x03\x00\x00\x00\x00abc"))
+	f.Add([]byte("{\"error\":\"busy\"}\n{\"size\":0}\n"))
+	f.Add([]byte("{\"size\":-1}\n"))
+	f.Add([]byte(strings.Repeat("x", 2*maxLine)))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		here, there := net.Pipe()
+		go func() {
+			_, _ = bufio.NewReader(there).ReadString('\n')
+			_, _ = there.Write(b)
+			_ = there.Close()
+		}()
+		p := &peer{node: "x", conn: here, read: bufio.NewReaderSize(here, maxLine), stop: func() bool { return true }}
+		defer p.close()
+		got, err := p.all(request{Ask: askOutline}, 100)
+		if err == nil && len(got) > 100 {
+			t.Errorf("%d bytes were taken", len(got))
+		}
+		if err != nil {
+			return
+		}
+		var o []outline
+		if json.Unmarshal(got, &o) == nil && len(o) > 0 {
+			if _, err := recording.ParseListing(o[0].Run, got); err == nil {
+				t.Error("JSON is a listing")
+			}
+		}
+	})
+}
+
+// FuzzHandle has the other node ask anything.
+func FuzzHandle(f *testing.F) {
+	f.Add([]byte("{\"ask\":\"outline\",\"session\":\"7b1f3a52-9c1d-4e0a-8f5e-999999999999\"}\n"))
+	f.Add([]byte("{}\n"))
+	f.Add([]byte("\n"))
+	c := newCluster(f, "a")
+	f.Fuzz(func(t *testing.T, b []byte) {
+		here, there := net.Pipe()
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			c.nodes["a"].Handle("b", there)
+		}()
+		go func() {
+			_, _ = here.Write(b)
+			_ = here.Close()
+		}()
+		_, _ = io.Copy(io.Discard, here)
+		<-done
+		if _, err := c.nodes["a"].store.Open("x"); !errors.Is(err, blob.ErrName) {
+			t.Error(err)
+		}
+	})
+}

@@ -1,0 +1,169 @@
+package replica
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"io"
+	"net"
+	"os"
+	"time"
+
+	"shoal/internal/storage/blob"
+	"shoal/internal/storage/recording"
+)
+
+// maxServed limits concurrent requests from other nodes. Each uses about 150 KB, and a small
+// cluster has fewer nodes than that.
+const maxServed = 16
+
+// Handle is the transport's handler for Service. It serves requests until the stream ends, and then
+// closes it.
+func (c *Manager) Handle(_ string, conn net.Conn) {
+	defer conn.Close()
+	read := bufio.NewReaderSize(conn, maxLine)
+	for {
+		if conn.SetReadDeadline(time.Now().Add(idleFor)) != nil {
+			return
+		}
+		var r request
+		if line(read, &r) != nil || c.serve(conn, &r) != nil {
+			return // the peer has closed the stream or sent garbage
+		}
+	}
+}
+
+// serve answers one request. It returns an error only if the stream is no longer usable.
+func (c *Manager) serve(conn net.Conn, r *request) error {
+	select {
+	case c.serving <- struct{}{}:
+		defer func() { <-c.serving }()
+	default:
+		return c.answer(conn, nil, 0, errBusy)
+	}
+	if r.Ask == askBytes {
+		f, err := c.file(r)
+		if err != nil {
+			return c.answer(conn, nil, 0, err)
+		}
+		defer f.Close()
+		return c.answer(conn, io.NewSectionReader(f, r.Offset, r.Size), r.Size, nil)
+	}
+	b, err := c.short(r)
+	return c.answer(conn, bytes.NewReader(b), int64(len(b)), err)
+}
+
+func (c *Manager) answer(conn net.Conn, body io.Reader, size int64, err error) error {
+	a := answer{Size: size}
+	switch {
+	case err == nil:
+	case errors.Is(err, errBusy):
+		a = answer{Error: busy}
+	case errors.Is(err, errGrows):
+		a = answer{Error: grows}
+	case errors.Is(err, blob.ErrNotFound), errors.Is(err, blob.ErrName), errors.Is(err, os.ErrNotExist):
+		a = answer{Error: notHere}
+	default:
+		a = answer{Error: "read failed"}
+		c.log.Warn("failed to send recording to node", "error", err)
+	}
+	if err := conn.SetWriteDeadline(time.Now().Add(stallFor)); err != nil {
+		return err
+	}
+	if err := say(conn, a); err != nil || body == nil || a.Error != "" {
+		return err
+	}
+	n, err := send(conn, body, size)
+	c.metrics.sent.Add(float64(n))
+	return err
+}
+
+// file opens a run's media file and checks the requested range.
+func (c *Manager) file(r *request) (*os.File, error) {
+	rec, err := c.store.Open(r.Session)
+	if err != nil {
+		return nil, err
+	}
+	run, ok := rec.Run(r.Run)
+	if !ok {
+		return nil, os.ErrNotExist
+	}
+	f, err := rec.File(run)
+	if err != nil {
+		return nil, err
+	}
+	info, err := f.Stat()
+	if err == nil && (r.Offset < 0 || r.Size < 0 || r.Size > maxRead || r.Offset > info.Size()-r.Size) {
+		err = errBroken
+	}
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
+// short builds the response to any request other than askBytes.
+func (c *Manager) short(r *request) ([]byte, error) {
+	switch r.Ask {
+	case askAble:
+		return json.Marshal(c.able(r.Session, r.Size))
+	case askPicture:
+		path, err := c.store.Poster(r.Video, r.Version, blob.PosterSize(r.Picture))
+		if err != nil {
+			return nil, err
+		}
+		return os.ReadFile(path)
+	}
+	if r.Ask == askTake {
+		_, err := c.Poster(r.Video, r.Version, blob.PosterSize(r.Picture))
+		return nil, err
+	}
+	rec, err := c.openSection(r.Session, r.Section)
+	if err != nil {
+		return nil, err
+	}
+	switch r.Ask {
+	case askMovie, askClip:
+		return show(rec, r.Ask)
+	case askSizes:
+		return json.Marshal(fileSizes(rec))
+	case askSummary:
+		return json.Marshal(rec.Summary())
+	case askOutline:
+		if c.store.Growing(r.Session) && !r.Growing {
+			return nil, errGrows
+		}
+		all, _, err := rec.Listings()
+		if err != nil {
+			return nil, err
+		}
+		return json.Marshal(outlineOf(all))
+	case askIndex:
+		l, err := rec.Listing(r.Run)
+		if err != nil {
+			return nil, err
+		}
+		return l.Append(nil)
+	}
+	return nil, errBroken
+}
+
+// listings returns the indexes of a session's local runs, or nil if there is no recording.
+func (c *Manager) listings(session string) ([]recording.Listing, error) {
+	rec, err := c.store.Open(session)
+	if errors.Is(err, blob.ErrNotFound) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	all, damaged, err := rec.Listings()
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, nil // it was removed meanwhile
+	}
+	if damaged > 0 {
+		c.log.Warn("recording is partly unreadable; restoring from other nodes", "session", session, "files", damaged)
+	}
+	return all, err
+}

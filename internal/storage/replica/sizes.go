@@ -1,0 +1,130 @@
+package replica
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"shoal/internal/media"
+	"shoal/internal/storage/recording"
+)
+
+// bucketSizeInterval limits how often a recording's index is downloaded from S3 only to learn its
+// sizes, because one feed asks for many.
+const bucketSizeInterval = 5 * time.Second
+
+// FileSizes holds the lengths in bytes of a recording's MP4 downloads, or zeros if they are unknown.
+type FileSizes struct {
+	Main  int64 `json:"main"`
+	Audio int64 `json:"audio"` // of the audio-only download, if the main one has video
+	// Qualities are the downloads in other resolutions.
+	Qualities []recording.Quality `json:"qualities,omitempty"`
+}
+
+type cachedSizes struct {
+	FileSizes
+	replicas []Copy // these change when the recording does
+	section  recording.Section
+	at       time.Time
+}
+
+// Size returns the length in bytes of a recording's main download, or 0 if it is unknown.
+func (m *Movies) Size(session string) int64 { return m.Sizes(session).Main }
+
+// Sizes returns the lengths of a recording's downloads as this node would serve them. It waits at
+// most 2 s for another node or the bucket, and caches the answer until the recording changes.
+func (m *Movies) Sizes(session string) FileSizes {
+	section, err := m.c.section(session)
+	if err != nil {
+		return FileSizes{}
+	}
+	var local FileSizes
+	if rec, err := m.c.openSection(session, section); err == nil {
+		if local = fileSizes(rec); local.Main > 0 && !m.c.Better(session) {
+			return local
+		}
+	}
+	replicas := m.c.copiesOf(session)
+	m.mu.Lock()
+	cached, ok := m.sizes[session]
+	m.mu.Unlock()
+	if !ok || cached.section != section || !slices.Equal(cached.replicas, replicas) || cached.Main == 0 && m.c.now().Sub(cached.at) >= unknownFor {
+		cached = cachedSizes{m.remoteSizes(session, section), replicas, section, m.c.now()}
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		if len(m.sizes) >= mostSizes {
+			clear(m.sizes)
+		}
+		m.sizes[session] = cached
+	}
+	if cached.Main == 0 {
+		return local
+	}
+	return cached.FileSizes
+}
+
+func (m *Movies) remoteSizes(session string, section recording.Section) FileSizes {
+	ctx, cancel := context.WithTimeout(context.Background(), lookFor)
+	defer cancel()
+	if _, ok := m.c.onlyInBucket(session); ok {
+		return m.bucketSizes(ctx, session)
+	}
+	holders := m.c.Holders([]string{session})
+	if len(holders) == 0 && len(m.c.copiesOf(session)) == 0 { // a replay is announced before its replicas are recorded
+		if node, _, ok := m.c.Best(ctx, session); ok {
+			holders = []string{node}
+		}
+	}
+	for _, node := range holders[:min(len(holders), tries)] {
+		sizes, err := queryNode[FileSizes](ctx, m.c, node, request{Ask: askSizes, Session: session, Section: section})
+		if err != nil { // the node may run an older release
+			sizes.Main, err = queryNode[int64](ctx, m.c, node, request{Ask: askMovie, Session: session, Section: section})
+		}
+		if err == nil && sizes.Main > 0 {
+			return sizes
+		}
+		m.c.log.Debug("failed to get download size from node", "node", node, "session", session, "error", err)
+	}
+	return FileSizes{}
+}
+
+func (m *Movies) bucketSizes(ctx context.Context, session string) FileSizes {
+	if !m.bucketReads.Allow() {
+		return FileSizes{}
+	}
+	// Open is shared with viewers and cannot be canceled. It ends by its own timeout or on shutdown.
+	result := make(chan FileSizes, 1)
+	go func() {
+		defer close(result)
+		if rec, err := m.c.OpenTrimmed(session); err == nil && rec.Whole().Far() {
+			result <- fileSizes(rec)
+		}
+	}()
+	select {
+	case sizes := <-result:
+		return sizes
+	case <-ctx.Done():
+		return FileSizes{}
+	}
+}
+
+func queryNode[T any](ctx context.Context, c *Manager, node string, r request) (zero T, err error) {
+	p, err := c.dial(ctx, node)
+	if err != nil {
+		return zero, err
+	}
+	defer p.close()
+	return value[T](p, r, maxAnswer)
+}
+
+func fileSizes(rec *recording.Recording) FileSizes {
+	main, err := movieSize(rec)
+	if err != nil {
+		return FileSizes{}
+	}
+	sizes := FileSizes{Main: main, Qualities: rec.Qualities()}
+	if audio, err := rec.MP4(media.AudioOnly); err == nil && rec.Summary().HasVideo {
+		sizes.Audio = audio.Size()
+	}
+	return sizes
+}

@@ -1,0 +1,142 @@
+package replica
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+
+	"shoal/internal/storage/recording"
+)
+
+// source is a holder from which a recording can be read, such as another node or the bucket. It is
+// not safe for concurrent use.
+type source interface {
+	// listings returns the indexes of the holder's runs. It need not download those that match
+	// ours.
+	listings(session string, ours []recording.Listing) ([]recording.Listing, error)
+	// media passes size bytes of a run's media file, starting at offset, to take in blocks.
+	media(session, run string, offset, size int64, take func([]byte) error) error
+	close()
+}
+
+// source connects to a holder. The connection ends with ctx.
+func (c *Manager) source(ctx context.Context, holder string) (source, error) {
+	if holder != Archive {
+		return c.dial(ctx, holder)
+	}
+	if c.archive == nil {
+		return nil, errNotHere
+	}
+	return &stock{ctx: ctx, archive: c.archive}, nil
+}
+
+// media implements source.
+func (p *peer) media(session, run string, offset, size int64, take func([]byte) error) error {
+	return p.ask(request{Ask: askBytes, Session: session, Run: run, Offset: offset, Size: size}, size, take)
+}
+
+// stock is the bucket as a source.
+type stock struct {
+	ctx     context.Context
+	archive *archive
+	known   *manifest
+	last    struct { // the last block, which a slow fetch consumes in pieces
+		run  string
+		i    int64
+		data []byte
+	}
+}
+
+func (s *stock) close() {}
+
+// manifest downloads and caches a session's manifest.
+func (s *stock) manifest(session string) (*manifest, error) {
+	if s.known != nil && s.known.Session == session {
+		return s.known, nil
+	}
+	b, err := s.archive.read(s.ctx, folderOf(session)+manifestName, maxManifest)
+	if err != nil {
+		return nil, err
+	}
+	s.known, err = parseManifest(session, b)
+	return s.known, err
+}
+
+func (s *stock) listings(session string, ours []recording.Listing) ([]recording.Listing, error) {
+	m, err := s.manifest(session)
+	if err != nil {
+		return nil, err
+	}
+	here := outlineOf(ours)
+	all := make([]recording.Listing, 0, len(m.Runs))
+	for i := range m.Runs {
+		l, err := s.listing(session, &m.Runs[i], ours, here)
+		if err != nil {
+			return nil, fmt.Errorf("read from S3: %w", err)
+		}
+		all = append(all, l)
+	}
+	return all, nil
+}
+
+func (s *stock) listing(session string, r *inventory, ours []recording.Listing, here []outline) (recording.Listing, error) {
+	for i := range here {
+		if here[i] == r.outline {
+			return ours[i], nil
+		}
+	}
+	b, err := s.archive.read(s.ctx, indexOf(session, r.Run), recording.MaxListing)
+	if err != nil {
+		return recording.Listing{}, err
+	}
+	l, err := recording.ParseListing(r.Run, b)
+	if err == nil && (l.Sum() != r.Sum || l.Bytes() != r.Bytes) {
+		err = fmt.Errorf("index of run %s does not match the manifest: %w", r.Run, recording.ErrDamaged)
+	}
+	return l, err
+}
+
+func (s *stock) media(session, run string, offset, size int64, take func([]byte) error) error {
+	m, err := s.manifest(session)
+	if err != nil {
+		return err
+	}
+	r, ok := m.named(run)
+	if !ok || offset < 0 || size < 0 || offset > r.Bytes-size {
+		return fmt.Errorf("run %s in the bucket: %w", run, fs.ErrNotExist)
+	}
+	for size > 0 {
+		i := offset / blockSize
+		if l := &s.last; l.data == nil || l.run != run || l.i != i {
+			if l.data, err = s.archive.block(s.ctx, session, r, i); err != nil {
+				l.data = nil
+				return err
+			}
+			l.run, l.i = run, i
+		}
+		b := s.last.data[offset-i*blockSize:]
+		b = b[:min(int64(len(b)), size)]
+		offset, size = offset+int64(len(b)), size-int64(len(b))
+		for len(b) > 0 {
+			n := min(len(b), maxBlock)
+			if err := take(b[:n]); err != nil {
+				return err
+			}
+			b = b[n:]
+		}
+	}
+	return nil
+}
+
+// block downloads and verifies block i of a run.
+func (a *archive) block(ctx context.Context, session string, r *inventory, i int64) (b []byte, err error) {
+	at := i * blockSize
+	err = a.do(ctx, opRead, func(ctx context.Context) error {
+		b, err = a.bucket.Get(ctx, mediaOf(session, r.Run), at, min(blockSize, r.Bytes-at))
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return b, r.check(i, b)
+}

@@ -1,0 +1,99 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"shoal/internal/storage/blob"
+	"shoal/internal/storage/recording"
+)
+
+// durationTolerance covers the overlap of audio and video at the ends of runs, which makes the
+// durations of complete replicas differ slightly.
+const durationTolerance = 500 * time.Millisecond
+
+// Truncated reports whether this node lacks some or all of a finished recording while the rest may
+// exist elsewhere, as after a failover or a restart. Unlike Better, it also counts nodes that are
+// offline or have not registered their replica yet. It takes up to lookFor.
+func (c *Manager) Truncated(session string) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), lookFor)
+	defer cancel()
+	if alone, err := c.alone(ctx); alone && c.archive == nil || err != nil {
+		return false
+	}
+	want, err := c.catalog.Recording(ctx, session)
+	if err != nil {
+		return false
+	}
+	var have recording.Summary
+	switch rec, err := c.Open(session); {
+	case errors.Is(err, blob.ErrNotFound):
+	case err != nil || rec.Far():
+		return false
+	default:
+		have = rec.Summary()
+	}
+	replicas := c.copiesOf(session)
+	short := have.Duration+durationTolerance < want.Duration
+	compared := slices.ContainsFunc(replicas, func(o Copy) bool { return o.Node == c.self && o.Whole })
+	larger := slices.ContainsFunc(replicas, func(o Copy) bool { return o.Node != c.self && o.Bytes > have.Bytes })
+	if short && (larger || !compared && have.Duration > 0) {
+		return true
+	}
+	// The replicated state is not enough: after a failover, its duration is that of one node's part,
+	// and a replica is registered as whole even if another node was still writing.
+	lacks, err := c.lacksSegments(ctx, session, have)
+	if lacks {
+		c.Wake()
+	}
+	return lacks || err != nil && (short || !compared)
+}
+
+// lacksSegments asks the reachable nodes whether they have segments that this one, whose replica
+// has the given summary, does not. A no is cached until the state or the set of nodes changes.
+func (c *Manager) lacksSegments(ctx context.Context, session string, have recording.Summary) (bool, error) {
+	index := c.facts.Index()
+	peers, err := c.livingPeers(ctx)
+	if err != nil {
+		return false, err
+	}
+	key := fmt.Sprint(index, have.Bytes, session, strings.Join(peers, " "))
+	if c.complete.Contains(key) {
+		return false, nil
+	}
+	var failed error
+	for _, a := range c.summaries(ctx, session, peers) {
+		lacks := false
+		if a.err == nil && a.Summary != have {
+			lacks, a.err = c.lacksSegmentsOf(ctx, session, a.node)
+		}
+		if lacks {
+			return true, nil
+		}
+		if !errors.Is(a.err, errNotHere) {
+			failed = errors.Join(failed, a.err)
+		}
+	}
+	if failed == nil {
+		c.complete.Add(key, struct{}{})
+	}
+	return false, failed
+}
+
+func (c *Manager) lacksSegmentsOf(ctx context.Context, session, node string) (bool, error) {
+	ours, err := c.listings(session)
+	if err != nil {
+		return false, err
+	}
+	p, err := c.dial(ctx, node)
+	if err != nil {
+		return false, err
+	}
+	defer p.close()
+	theirs, err := p.listingsOf(request{Ask: askOutline, Session: session, Growing: true}, ours)
+	return len(recording.Missing(ours, theirs).Pieces) > 0, err
+}
