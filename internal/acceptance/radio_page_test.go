@@ -39,7 +39,8 @@ func TestRadioPage(t *testing.T) {
 	})
 
 	b := browser.Shared(t)
-	phone := b.Open(t, browser.Look{Width: 360, Height: 800, Phone: true, Language: "fr"})
+	phoneLook := browser.Look{Width: 360, Height: 800, Phone: true, Language: "fr"}
+	phone := b.Open(t, phoneLook)
 	phone.Goto(h.node.URL("/w/" + v.UUID))
 	phone.Wait(patience, radioPlays+` && `+showsRadioTitle(first))
 	setTitle(h, in.Key, url.QueryEscape(second))
@@ -49,7 +50,7 @@ func TestRadioPage(t *testing.T) {
 		document.querySelector('.radio-links code').textContent === location.origin + '/listen/`+v.UUID+`'`) {
 		t.Error("the page overflows, interprets a title as HTML or lacks the stream URL")
 	}
-	phone.Goto("about:blank")
+	leavePage(t, phone)
 
 	// Safari's vendor string makes the player use /listen.
 	embed := b.Open(t, browser.Look{Width: 560, Height: 200})
@@ -59,28 +60,35 @@ func TestRadioPage(t *testing.T) {
 	keepScreenshot(t, "radio-embed.png", embed)
 	embed.Click(".begin")
 	embed.Wait(patience, radioPlays+` && document.querySelector('video').src.includes('/listen/')`)
-	embed.Goto("about:blank")
+	leavePage(t, embed)
 
 	if *keep != "" {
 		desktop := b.Open(t, browser.Look{Dark: true})
 		desktop.Goto(h.node.URL("/w/" + v.UUID))
 		desktop.Wait(patience, radioPlays+` && `+showsRadioTitle(second))
 		keepScreenshot(t, "radio-desktop.png", desktop)
-		desktop.Goto("about:blank")
+		leavePage(t, desktop)
 	}
 
 	h.does(http.MethodPost, "/api/v1/shoal/studio/"+v.UUID+"/end", nil, nil)
 	h.becomes(v.UUID, "a replay", replayed)
 	uploadArtwork(h, v.UUID)
+	phone = b.Open(t, phoneLook)
 	phone.Goto(h.node.URL("/w/" + v.UUID))
 	phone.Wait(patience, `document.querySelector('video')?.currentTime > 0 && document.querySelector('#radio').hidden && `+showsRadioTitle("Harbour Radio"))
 	phone.Wait(patience, `(i => i?.naturalWidth > 0 && navigator.mediaSession.metadata.artwork[0].src === i.src)(document.querySelector('.radio-artwork img'))`)
 	keepScreenshot(t, "radio-replay.png", phone)
-	for _, p := range []*browser.Page{phone, embed} {
-		if complaints := p.Complaints(); len(complaints) > 0 {
-			t.Errorf("browser errors: %q", complaints)
-		}
+	leavePage(t, phone)
+}
+
+// leavePage checks the page for errors and stops its playback. The tab must not be checked again:
+// Chromium may still request the media session's artwork, from the blank page, which may not load it.
+func leavePage(t *testing.T, p *browser.Page) {
+	t.Helper()
+	if complaints := p.Complaints(); len(complaints) > 0 {
+		t.Errorf("browser errors: %q", complaints)
 	}
+	p.Goto("about:blank")
 }
 
 func uploadArtwork(h *house, uuid string) {
