@@ -8,21 +8,22 @@ import (
 
 	"shoal/federation/moderation"
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/catalog/comments"
 )
 
-func (a *API) abuseCalls() []operation {
-	return []operation{
-		answered(operation{id: "listAbuses", method: "GET", path: "/abuses", access: moderator, summary: "List abuse reports."}, a.getAbuses),
-		answered(operation{id: "reportAbuse", method: "POST", path: "/abuses", access: user, summary: "Report a video, a comment or an account to the moderators."}, a.postAbuse),
-		answered(operation{id: "updateAbuse", method: "PUT", path: "/abuses/{id}", of: ofReport, access: moderator, summary: "Update a report's state or moderation comment."}, a.putAbuse),
-		answered(operation{id: "deleteAbuse", method: "DELETE", path: "/abuses/{id}", of: ofReport, access: moderator, summary: "Delete a report."}, a.deleteAbuse),
-		answered(operation{id: "listAbuseMessages", method: "GET", path: "/abuses/{id}/messages", of: ofReport, access: user, summary: "List the messages between the reporter and the moderators."}, a.getMessages),
-		answered(operation{id: "addAbuseMessage", method: "POST", path: "/abuses/{id}/messages", of: ofReport, access: user, summary: "Add a message to a report."}, a.postMessage),
-		answered(operation{id: "deleteAbuseMessage", method: "DELETE", path: "/abuses/{id}/messages/{message}", of: ofReport, access: user, summary: "Delete your own message. Moderators can delete any message."}, a.deleteMessage),
-		answered(operation{id: "listMyAbuses", method: "GET", path: "/users/me/abuses", access: user, summary: "List your reports."}, a.getMyAbuses),
+func (a *API) abuseCalls() []api.Operation {
+	return []api.Operation{
+		handle(api.Operation{ID: "listAbuses", Method: "GET", Path: "/abuses", Access: api.Moderator, Summary: "List abuse reports."}, a.getAbuses),
+		handle(api.Operation{ID: "reportAbuse", Method: "POST", Path: "/abuses", Access: api.User, Summary: "Report a video, a comment or an account to the moderators."}, a.postAbuse),
+		handle(api.Operation{ID: "updateAbuse", Method: "PUT", Path: "/abuses/{id}", Subject: reportSubject, Access: api.Moderator, Summary: "Update a report's state or moderation comment."}, a.putAbuse),
+		handle(api.Operation{ID: "deleteAbuse", Method: "DELETE", Path: "/abuses/{id}", Subject: reportSubject, Access: api.Moderator, Summary: "Delete a report."}, a.deleteAbuse),
+		handle(api.Operation{ID: "listAbuseMessages", Method: "GET", Path: "/abuses/{id}/messages", Subject: reportSubject, Access: api.User, Summary: "List the messages between the reporter and the moderators."}, a.getMessages),
+		handle(api.Operation{ID: "addAbuseMessage", Method: "POST", Path: "/abuses/{id}/messages", Subject: reportSubject, Access: api.User, Summary: "Add a message to a report."}, a.postMessage),
+		handle(api.Operation{ID: "deleteAbuseMessage", Method: "DELETE", Path: "/abuses/{id}/messages/{message}", Subject: reportSubject, Access: api.User, Summary: "Delete your own message. Moderators can delete any message."}, a.deleteMessage),
+		handle(api.Operation{ID: "listMyAbuses", Method: "GET", Path: "/users/me/abuses", Access: api.User, Summary: "List your reports."}, a.getMyAbuses),
 	}
 }
 
@@ -51,19 +52,19 @@ func (q *abusesQuery) filter() moderation.ReportFilter {
 	return f
 }
 
-func (a *API) getAbuses(c *call, q *abusesQuery, _ *none) (shape.Page[shape.Abuse], error) {
+func (a *API) getAbuses(c *call, q *abusesQuery, _ *None) (shape.Page[shape.Abuse], error) {
 	return c.abuses(q, q.filter(), true)
 }
 
-func (a *API) getMyAbuses(c *call, q *abusesQuery, _ *none) (shape.Page[shape.Abuse], error) {
+func (a *API) getMyAbuses(c *call, q *abusesQuery, _ *None) (shape.Page[shape.Abuse], error) {
 	f := q.filter()
-	f.Reporter = c.user.Name
+	f.Reporter = c.User.Name
 	return c.abuses(q, f, false)
 }
 
 // abuses returns a page of reports. full includes the fields for moderators.
 func (c *call) abuses(q *abusesQuery, f moderation.ReportFilter, full bool) (shape.Page[shape.Abuse], error) {
-	all, total, err := c.api.Moderator.Moderation.Reports(c.ctx(), f)
+	all, total, err := c.api.Moderator.Moderation.Reports(c.Context(), f)
 	reply := paged(&q.page, false, total, all, func(r *moderation.Report) shape.Abuse {
 		s, e := c.abuse(r, full)
 		err = errors.Join(err, e)
@@ -84,12 +85,12 @@ func (c *call) abuse(r *moderation.Report, full bool) (s shape.Abuse, err error)
 		if r.About.Kind == moderation.OfComment {
 			video = r.About.Video
 		}
-		v, err := c.api.catalog.Video(c.ctx(), video)
+		v, err := c.api.catalog.Video(c.Context(), video)
 		if err != nil && !errors.Is(err, catalog.ErrNotFound) {
 			return s, err
 		}
 		// The video's ID may have been guessed, or the video hidden since, so reveal nothing.
-		if err != nil || !c.lists(&v) {
+		if err != nil || !c.CanList(&v) {
 			s.Shoal = shape.AbuseExtra{Kind: s.Shoal.Kind}
 			if r.About.Kind == moderation.OfVideo {
 				s.Video = &shape.AbuseVideo{Deleted: err != nil}
@@ -102,7 +103,7 @@ func (c *call) abuse(r *moderation.Report, full bool) (s shape.Abuse, err error)
 	if s.FlaggedAccount, err = c.accountNamed(r.About.Account); err != nil {
 		return s, err
 	}
-	n, err := c.api.Moderator.Moderation.Counts(c.ctx(), r)
+	n, err := c.api.Moderator.Moderation.Counts(c.Context(), r)
 	if err != nil {
 		return s, err
 	}
@@ -120,7 +121,7 @@ func (c *call) abuse(r *moderation.Report, full bool) (s shape.Abuse, err error)
 		s.Comment = &shape.AbuseComment{ID: id, Text: r.About.Title, Account: s.FlaggedAccount}
 		s.Comment.Video.UUID = r.About.Video
 		if f := c.api.Moderator.Flags; f != nil {
-			_, e := f.Comment(c.ctx(), id, "")
+			_, e := f.Comment(c.Context(), id, "")
 			s.Comment.Deleted = errors.Is(e, catalog.ErrNotFound)
 		}
 	}
@@ -135,7 +136,7 @@ func (c *call) abuseVideo(r *moderation.Report, n moderation.Counts) (*shape.Abu
 		return &n
 	}
 	s := &shape.AbuseVideo{UUID: r.About.Ref, Name: r.About.Title, StartAt: seconds(r.Start), EndAt: seconds(r.Until), CountReports: n.Same, NthReport: n.Nth}
-	v, err := c.api.catalog.Video(c.ctx(), r.About.Ref)
+	v, err := c.api.catalog.Video(c.Context(), r.About.Ref)
 	if errors.Is(err, catalog.ErrNotFound) {
 		s.Deleted = true
 		return s, nil
@@ -150,7 +151,7 @@ func (c *call) abuseVideo(r *moderation.Report, n moderation.Counts) (*shape.Abu
 
 // accountNamed returns the named account, or a stub with only the name if it is not stored.
 func (c *call) accountNamed(name string) (*shape.Account, error) {
-	a, err := c.api.catalog.Account(c.ctx(), name)
+	a, err := c.api.catalog.Account(c.Context(), name)
 	if errors.Is(err, catalog.ErrNotFound) {
 		a, err = catalog.Account{Name: name, DisplayName: name}, nil
 		if _, host, far := strings.Cut(name, "@"); far {
@@ -161,17 +162,17 @@ func (c *call) accountNamed(name string) (*shape.Account, error) {
 	return &s, err
 }
 
-func (a *API) postAbuse(c *call, _ *none, b *shape.NewAbuse) (reply shape.CreatedAbuse, err error) {
-	r := moderation.Report{Reporter: c.user.Name, Text: b.Reason, Categories: b.PredefinedReasons, Start: -1, Until: -1}
+func (a *API) postAbuse(c *call, _ *None, b *shape.NewAbuse) (reply shape.CreatedAbuse, err error) {
+	r := moderation.Report{Reporter: c.User.Name, Text: b.Reason, Categories: b.PredefinedReasons, Start: -1, Until: -1}
 	switch {
 	case b.Video != nil && b.Comment == nil && b.Account == nil:
 		ref := strconv.FormatInt(b.Video.ID, 10)
-		v, err := a.catalog.Video(c.ctx(), ref)
+		v, err := a.catalog.Video(c.Context(), ref)
 		if err != nil {
-			return reply, missing(err, "Video not found")
+			return reply, api.NotFound(err, "Video not found")
 		}
-		if access := auth.CanWatch(*c.user, &v); access == auth.Closed {
-			return reply, refuse(http.StatusNotFound, "Video not found")
+		if access := auth.CanWatch(*c.User, &v); access == auth.Closed {
+			return reply, api.Errorf(http.StatusNotFound, "Video not found")
 		}
 		r.About = moderation.Video(&v)
 		if b.Video.StartAt != nil {
@@ -184,22 +185,22 @@ func (a *API) postAbuse(c *call, _ *none, b *shape.NewAbuse) (reply shape.Create
 		if err := c.mayReport(b.Comment.ID); err != nil {
 			return reply, err
 		}
-		if r.About, err = a.Moderator.Flags.Comment(c.ctx(), b.Comment.ID, ""); err != nil {
-			return reply, missing(err, "Comment not found")
+		if r.About, err = a.Moderator.Flags.Comment(c.Context(), b.Comment.ID, ""); err != nil {
+			return reply, api.NotFound(err, "Comment not found")
 		}
 	case b.Account != nil && b.Video == nil && b.Comment == nil:
-		account, err := a.catalog.AccountByID(c.ctx(), b.Account.ID)
+		account, err := a.catalog.AccountByID(c.Context(), b.Account.ID)
 		if err != nil {
-			return reply, missing(err, "Account not found")
+			return reply, api.NotFound(err, "Account not found")
 		}
 		r.About = moderation.Subject{Kind: moderation.OfAccount, Ref: account.Name, Title: account.DisplayName, Account: account.Name, URL: account.URL}
 	default:
-		return reply, mistake("video", "is required unless comment or account is set; specify exactly one of the three")
+		return reply, api.Invalid("video", "is required unless comment or account is set; specify exactly one of the three")
 	}
-	if err := a.saying.take(c.user.ID, c.now); err != nil {
+	if err := a.saying.take(c.User.ID, c.Now); err != nil {
 		return reply, err
 	}
-	r, err = a.Moderator.Moderation.Report(c.ctx(), r)
+	r, err = a.Moderator.Moderation.Report(c.Context(), r)
 	reply.Abuse.ID = r.ID
 	return reply, err
 }
@@ -207,37 +208,37 @@ func (a *API) postAbuse(c *call, _ *none, b *shape.NewAbuse) (reply shape.Create
 // mayReport rejects a comment that the caller cannot see, because its ID can be guessed and the
 // report would reveal its text.
 func (c *call) mayReport(comment int64) error {
-	r, err := c.api.Remarks.Comment(c.ctx(), comment)
+	r, err := c.api.Remarks.Comment(c.Context(), comment)
 	if err != nil {
 		return err
 	}
-	v, err := c.api.catalog.Video(c.ctx(), r.Video)
+	v, err := c.api.catalog.Video(c.Context(), r.Video)
 	if err != nil {
-		return missing(err, "Comment not found")
+		return api.NotFound(err, "Comment not found")
 	}
-	if auth.CanWatch(*c.user, &v) == auth.Closed || v.Comments == commentsOff || c.hides(&r, &v) {
+	if auth.CanWatch(*c.User, &v) == auth.Closed || v.Comments == commentsOff || c.hides(&r, &v) {
 		return comments.ErrNotFound
 	}
 	return nil
 }
 
-func (a *API) putAbuse(c *call, _ *none, b *shape.AbuseChange) (none, error) {
+func (a *API) putAbuse(c *call, _ *None, b *shape.AbuseChange) (None, error) {
 	var s *moderation.State
 	if b.State != nil {
 		state := moderation.State(*b.State)
 		s = &state
-		c.tells("", strings.ToLower(shape.Moderated[*b.State])+": "+c.report.About.Title)
+		c.Audit("", strings.ToLower(shape.Moderated[*b.State])+": "+c.report.About.Title)
 	}
-	_, err := a.Moderator.Moderation.Judge(c.ctx(), c.report.ID, s, b.ModerationComment)
-	return none{}, err
+	_, err := a.Moderator.Moderation.Judge(c.Context(), c.report.ID, s, b.ModerationComment)
+	return None{}, err
 }
 
-func (a *API) deleteAbuse(c *call, _ *none, _ *none) (none, error) {
-	return none{}, a.Moderator.Moderation.DropReport(c.ctx(), c.report.ID)
+func (a *API) deleteAbuse(c *call, _ *None, _ *None) (None, error) {
+	return None{}, a.Moderator.Moderation.DropReport(c.Context(), c.report.ID)
 }
 
-func (a *API) getMessages(c *call, _ *none, _ *none) (shape.Page[shape.AbuseMessage], error) {
-	all, err := a.Moderator.Moderation.Messages(c.ctx(), c.report.ID)
+func (a *API) getMessages(c *call, _ *None, _ *None) (shape.Page[shape.AbuseMessage], error) {
+	all, err := a.Moderator.Moderation.Messages(c.Context(), c.report.ID)
 	reply := paged(&page{Count: 1}, false, len(all), all, func(m *moderation.Message) shape.AbuseMessage {
 		account, e := c.accountNamed(m.Writer)
 		err = errors.Join(err, e)
@@ -246,34 +247,34 @@ func (a *API) getMessages(c *call, _ *none, _ *none) (shape.Page[shape.AbuseMess
 	return reply, err
 }
 
-func (a *API) postMessage(c *call, _ *none, b *shape.NewAbuseMessage) (reply shape.CreatedAbuseMessage, err error) {
+func (a *API) postMessage(c *call, _ *None, b *shape.NewAbuseMessage) (reply shape.CreatedAbuseMessage, err error) {
 	if host := c.report.Host(); host != "" {
-		return reply, refuseAs(http.StatusConflict, codeReporterRemote,
+		return reply, api.CodeErrorf(http.StatusConflict, codeReporterRemote,
 			"The reporter is on the remote instance %s and cannot receive messages.", host)
 	}
-	if err := a.saying.take(c.user.ID, c.now); err != nil {
+	if err := a.saying.take(c.User.ID, c.Now); err != nil {
 		return reply, err
 	}
-	m, err := a.Moderator.Moderation.Say(c.ctx(), c.report.ID, moderation.Message{
-		Writer: c.user.Name, Moderator: c.report.Reporter != c.user.Name, Text: b.Message,
+	m, err := a.Moderator.Moderation.Say(c.Context(), c.report.ID, moderation.Message{
+		Writer: c.User.Name, Moderator: c.report.Reporter != c.User.Name, Text: b.Message,
 	})
 	reply.AbuseMessage.ID = m.ID
 	return reply, err
 }
 
-func (a *API) deleteMessage(c *call, _ *none, _ *none) (none, error) {
-	all, err := a.Moderator.Moderation.Messages(c.ctx(), c.report.ID)
+func (a *API) deleteMessage(c *call, _ *None, _ *None) (None, error) {
+	all, err := a.Moderator.Moderation.Messages(c.Context(), c.report.ID)
 	if err != nil {
-		return none{}, err
+		return None{}, err
 	}
 	for _, m := range all {
-		if strconv.FormatInt(m.ID, 10) != c.r.PathValue("message") {
+		if strconv.FormatInt(m.ID, 10) != c.Request.PathValue("message") {
 			continue
 		}
-		if m.Writer != c.user.Name && !auth.CanModerate(*c.user) {
-			return none{}, refuse(http.StatusForbidden, "You don't have permission to manage another user's content.")
+		if m.Writer != c.User.Name && !auth.CanModerate(*c.User) {
+			return None{}, api.Errorf(http.StatusForbidden, "You don't have permission to manage another user's content.")
 		}
-		return none{}, a.Moderator.Moderation.DropMessage(c.ctx(), c.report.ID, m.ID)
+		return None{}, a.Moderator.Moderation.DropMessage(c.Context(), c.report.ID, m.ID)
 	}
-	return none{}, moderation.ErrNotFound
+	return None{}, moderation.ErrNotFound
 }

@@ -7,21 +7,22 @@ import (
 	"time"
 
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 )
 
-func (a *API) adminCalls() []operation {
-	return []operation{
-		answered(operation{id: "getSettings", method: "GET", path: "/settings", access: admin, summary: "Get the instance's settings."}, a.getSettings),
-		answered(operation{id: "updateSettings", method: "PUT", path: "/settings", access: admin, summary: "Replace all instance settings."}, a.putSettings),
-		answered(operation{id: "setUp", method: "PUT", path: "/setup", access: admin, summary: "Complete the initial setup."}, a.putSetUp),
-		answered(operation{id: "getStorage", method: "GET", path: "/storage", access: admin, summary: "Get disk usage."}, a.getStorage),
-		answered(operation{id: "getStatus", method: "GET", path: "/status", access: admin, summary: "Get the status of the node and its replicated state."}, a.getStatus),
+func (a *API) adminCalls() []api.Operation {
+	return []api.Operation{
+		handle(api.Operation{ID: "getSettings", Method: "GET", Path: "/settings", Access: api.Admin, Summary: "Get the instance's settings."}, a.getSettings),
+		handle(api.Operation{ID: "updateSettings", Method: "PUT", Path: "/settings", Access: api.Admin, Summary: "Replace all instance settings."}, a.putSettings),
+		handle(api.Operation{ID: "setUp", Method: "PUT", Path: "/setup", Access: api.Admin, Summary: "Complete the initial setup."}, a.putSetUp),
+		handle(api.Operation{ID: "getStorage", Method: "GET", Path: "/storage", Access: api.Admin, Summary: "Get disk usage."}, a.getStorage),
+		handle(api.Operation{ID: "getStatus", Method: "GET", Path: "/status", Access: api.Admin, Summary: "Get the status of the node and its replicated state."}, a.getStatus),
 	}
 }
 
-func (a *API) getSettings(c *call, _ *none, _ *none) (shape.Settings, error) {
-	s, err := a.catalog.Settings(c.ctx())
+func (a *API) getSettings(c *call, _ *None, _ *None) (shape.Settings, error) {
+	s, err := a.catalog.Settings(c.Context())
 	return settingsOf(&s), err
 }
 
@@ -43,8 +44,8 @@ func settingsOf(s *catalog.Settings) shape.Settings {
 
 func seconds(d time.Duration) int64 { return int64(d / time.Second) }
 
-func (a *API) putSettings(c *call, _ *none, b *shape.Settings) (shape.Settings, error) {
-	s, err := a.catalog.Settings(c.ctx())
+func (a *API) putSettings(c *call, _ *None, b *shape.Settings) (shape.Settings, error) {
+	s, err := a.catalog.Settings(c.Context())
 	if err != nil {
 		return shape.Settings{}, err
 	}
@@ -60,44 +61,44 @@ func (a *API) putSettings(c *call, _ *none, b *shape.Settings) (shape.Settings, 
 	s.Users = catalog.UserDefaults{Quota: b.Users.Quota, DailyQuota: b.Users.DailyQuota}
 	s.Follows = catalog.FollowRules{Approve: b.Follows.Approve, Back: b.Follows.Back}
 	s.Sharing = catalog.Sharing(b.Sharing)
-	if err := a.catalog.UpdateSettings(c.ctx(), s); err != nil {
+	if err := a.catalog.UpdateSettings(c.Context(), s); err != nil {
 		return shape.Settings{}, err
 	}
 	return settingsOf(&s), nil
 }
 
-func (a *API) putSetUp(c *call, _ *none, b *shape.SetUp) (none, error) {
-	s, err := a.catalog.Settings(c.ctx())
+func (a *API) putSetUp(c *call, _ *None, b *shape.SetUp) (None, error) {
+	s, err := a.catalog.Settings(c.Context())
 	if err != nil {
-		return none{}, err
+		return None{}, err
 	}
 	if s.SetUp {
-		return none{}, refuseAs(http.StatusConflict, codeAlreadySetUp, "Setup is already complete. Make further changes in the settings.")
+		return None{}, api.CodeErrorf(http.StatusConflict, codeAlreadySetUp, "Setup is already complete. Make further changes in the settings.")
 	}
 	if b.Channel != nil {
 		if err := a.firstChannel(c, b.Channel); err != nil {
-			return none{}, err
+			return None{}, err
 		}
 	}
 	if b.Password != nil {
 		if err := c.setPassword(*b.Password); err != nil {
-			return none{}, err
+			return None{}, err
 		}
 	}
 	if b.Sharing != nil {
 		s.Sharing = catalog.Sharing(*b.Sharing)
 	}
 	s.Name, s.Short, s.Replays.Allowed, s.SetUp = b.InstanceName, b.Short, b.Replays, true
-	return none{}, a.catalog.UpdateSettings(c.ctx(), s)
+	return None{}, a.catalog.UpdateSettings(c.Context(), s)
 }
 
 // firstChannel creates the admin's channel during setup, or sets its display name if it exists, and
 // makes it the default.
 func (a *API) firstChannel(c *call, ch *shape.SetUpChannel) error {
-	there, err := a.catalog.Channel(c.ctx(), ch.Name)
+	there, err := a.catalog.Channel(c.Context(), ch.Name)
 	switch {
-	case err == nil && there.Account.ID == c.user.Account.ID:
-		if _, err = a.catalog.UpdateChannel(c.ctx(), ch.Name, catalog.ChannelChange{DisplayName: &ch.DisplayName}); err != nil {
+	case err == nil && there.Account.ID == c.User.Account.ID:
+		if _, err = a.catalog.UpdateChannel(c.Context(), ch.Name, catalog.ChannelChange{DisplayName: &ch.DisplayName}); err != nil {
 			return err
 		}
 		return c.makeDefault(&there)
@@ -106,19 +107,19 @@ func (a *API) firstChannel(c *call, ch *shape.SetUpChannel) error {
 	case !errors.Is(err, catalog.ErrNotFound):
 		return err
 	}
-	created, err := a.catalog.CreateChannel(c.ctx(), catalog.NewChannel{AccountID: c.user.Account.ID, Name: ch.Name, DisplayName: ch.DisplayName})
+	created, err := a.catalog.CreateChannel(c.Context(), catalog.NewChannel{AccountID: c.User.Account.ID, Name: ch.Name, DisplayName: ch.DisplayName})
 	if err != nil {
 		return err
 	}
 	return c.makeDefault(&created)
 }
 
-func (a *API) getStorage(c *call, _ *none, _ *none) (shape.Storage, error) {
+func (a *API) getStorage(c *call, _ *None, _ *None) (shape.Storage, error) {
 	disk := a.Storage.Disk()
 	if disk.Err != nil {
 		return shape.Storage{}, fmt.Errorf("read disk usage: %w", disk.Err)
 	}
-	_, oldest, err := a.catalog.Stored(c.ctx())
+	_, oldest, err := a.catalog.Stored(c.Context())
 	if err != nil {
 		return shape.Storage{}, err
 	}
@@ -137,10 +138,10 @@ func (a *API) getStorage(c *call, _ *none, _ *none) (shape.Storage, error) {
 	return s, nil
 }
 
-func (a *API) getStatus(c *call, _ *none, _ *none) (shape.Status, error) {
+func (a *API) getStatus(c *call, _ *None, _ *None) (shape.Status, error) {
 	n := a.Node.Status()
 	return shape.Status{
 		Node: n.Node, Leader: n.Leader, Term: n.Term, Applied: n.Applied, DiskFull: n.DiskFull, Error: n.Error,
-		Uptime: c.now.Sub(n.Started).Seconds(), Version: a.Version,
+		Uptime: c.Now.Sub(n.Started).Seconds(), Version: a.Version,
 	}, nil
 }

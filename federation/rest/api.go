@@ -1,18 +1,17 @@
 package rest
 
 import (
-	"cmp"
+	"context"
 	"log/slog"
 	"net/http"
 	"slices"
-	"strings"
-	"sync"
-	"time"
 
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/catalog/offline"
 	"shoal/internal/live/audience"
+	"shoal/internal/media"
 )
 
 // API serves the HTTP API. It is safe for concurrent use.
@@ -22,16 +21,9 @@ type API struct {
 	auth     *auth.Auth
 	audience *audience.Audience
 	log      *slog.Logger
-	public   origin // zero to use each request's Host
-	now      func() time.Time
+	server   *api.Server
 
-	operations []operation
-	mux        *http.ServeMux         // all routes except those in lives
-	lives      *http.ServeMux         // routes below livesPrefix
-	document   func() ([]byte, error) // the OpenAPI document, built on first use
-
-	images    slots
-	passwords slots // for hashing video passwords
+	passwords *api.Slots // for hashing video passwords
 	newcomers doors
 	saying    *pace // limits comments, ratings and reports
 	finding   *pace // limits remote lookups
@@ -39,13 +31,13 @@ type API struct {
 	making    *pace // limits the creation of replicated content
 }
 
-// livesPrefix is served by a second mux. "/videos/live/{id}" and "/videos/{id}/token" both match
-// "/videos/live/token", and a ServeMux rejects overlapping patterns if neither is more specific.
-const livesPrefix = "/api/v1/videos/live/"
-
 // MaxBody is the largest body in bytes that an operation accepts, apart from uploads (see
 // IsUpload). The HTTP server must allow this size.
-const MaxBody = maxText + 2*maxImage + slack
+const MaxBody = api.MaxText + 2*api.MaxImage + api.FormOverhead
+
+// passwordSlots limits the requests that hash video passwords at once. Each hashes one password at
+// a time, which leaves the rest of auth's queue for logins.
+const passwordSlots = 2
 
 // Prefixes are the paths at which an API must be mounted.
 var Prefixes = []string{"/api/v1/", "/lazy-static/"}
@@ -54,11 +46,7 @@ var Prefixes = []string{"/api/v1/", "/lazy-static/"}
 func New(o Options) (*API, error) {
 	a := &API{
 		Options: o, catalog: o.Catalog, auth: o.Auth, audience: o.Audience, log: o.Log,
-		now:       time.Now,
-		mux:       http.NewServeMux(),
-		lives:     http.NewServeMux(),
-		images:    newSlots(imageSlots, "The server is busy processing other images. Try again in a moment."),
-		passwords: newSlots(passwordSlots, "The server is busy processing other video passwords. Try again in a moment."),
+		passwords: api.NewSlots(passwordSlots, "The server is busy processing other video passwords. Try again in a moment."),
 		saying:    newPace(remarksAtOnce, remarkEach), finding: newPace(findsAtOnce, findEach), posing: newPace(facesAtOnce, faceEach), making: newPace(madeAtOnce, madeEach),
 	}
 	if a.Offline == nil {
@@ -67,119 +55,52 @@ func New(o Options) (*API, error) {
 	if a.Isolated == nil {
 		a.Isolated = func() bool { return false }
 	}
-	if o.PublicURL != "" {
-		var err error
-		if a.public, err = parsePublicURL(o.PublicURL); err != nil {
-			return nil, err
-		}
+	var err error
+	a.server, err = api.New(api.Options{
+		Catalog: o.Catalog, Auth: o.Auth, Settings: o.Settings, JobStatus: a.jobStatus, SiteConfig: o.SiteConfig,
+		PublicURL: o.PublicURL, Version: o.Version, Errors: errorMap, Log: o.Log,
+		NewState: func(c *api.Call) any { return &call{Call: c, api: a} },
+		Audit:    func(c *api.Call) error { return callOf(c).audit() },
+	})
+	if err != nil {
+		return nil, err
 	}
-	a.operations = a.table()
-	for i := range a.operations {
-		op := &a.operations[i]
-		a.muxOf(op.path).Handle(op.method+" "+op.path, a.handler(op))
-	}
-	for _, m := range []*http.ServeMux{a.mux, a.lives} {
-		m.HandleFunc("/", a.noSuchCall)
-	}
-	a.document = sync.OnceValues(func() ([]byte, error) { return describe(a.operations, o.Version) })
+	a.server.Add(a.table()...)
 	return a, nil
 }
 
+// Mount adds the routes of features. It must be called before the API serves requests.
+func (a *API) Mount(settings ...AnySetting) { a.server.Mount(settings...) }
+
+// ServeHTTP answers a request.
+func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.server.ServeHTTP(w, r) }
+
+func (a *API) jobStatus(ctx context.Context, stream media.LiveID, name string) (all []api.JobStatus) {
+	for _, j := range a.Jobs.Status(ctx, stream, name) {
+		all = append(all, api.JobStatus{
+			Part: j.Part, State: string(j.State), Since: api.OptionalTime(j.Since), Node: j.Node, Reason: j.Reason, Error: j.Error,
+		})
+	}
+	return all
+}
+
 // table lists all operations.
-func (a *API) table() []operation {
+func (a *API) table() []api.Operation {
 	return slices.Concat(
 		peertube(a.oauthCalls()...), peertube(a.meCalls()...), peertube(a.subscriptionCalls()...), peertube(a.notificationCalls()...), peertube(a.userCalls()...),
 		peertube(a.videoCalls()...), peertube(a.uploadCalls()...), peertube(a.captionCalls()...), peertube(a.liveCalls()...), peertube(a.commentCalls()...),
 		peertube(a.channelCalls()...), peertube(a.accountCalls()...), peertube(a.faceCalls()...), peertube(a.playlistCalls()...), peertube(a.instanceCalls()...), peertube(a.followCalls()...), peertube(a.helpCalls()...),
-		peertube(a.abuseCalls()...), peertube(a.blockCalls()...), peertube(a.registrationCalls()...), shoal(a.moderationCalls()...),
+		peertube(a.abuseCalls()...), peertube(a.blockCalls()...), peertube(a.registrationCalls()...), api.Native(a.moderationCalls()...),
 		peertube(a.searchCalls()...),
-		shoal(a.boardCalls()...),
-		shoal(a.captureCalls()...),
-		shoal(a.nodeCalls()...), shoal(a.pageCalls()...), shoal(a.sessionCalls()...), shoal(a.studioCalls()...), shoal(a.adminCalls()...), shoal(a.clusterCalls()...), shoal(a.federationCalls()...), shoal(a.mirrorCalls()...),
-		shoal(a.claimCalls()...),
-		shoal(a.eventCalls()...),
-		shoal(a.serverCalls()...),
-		shoal(a.updateCalls()...),
-		shoal(a.podcastCalls()...),
-		shoal(a.pluginCalls()...), shoal(a.webhookCalls()...),
+		api.Native(a.boardCalls()...),
+		api.Native(a.captureCalls()...),
+		api.Native(a.nodeCalls()...), api.Native(a.pageCalls()...), api.Native(a.sessionCalls()...), api.Native(a.studioCalls()...), api.Native(a.adminCalls()...), api.Native(a.clusterCalls()...), api.Native(a.federationCalls()...), api.Native(a.mirrorCalls()...),
+		api.Native(a.claimCalls()...),
+		api.Native(a.eventCalls()...),
+		api.Native(a.serverCalls()...),
+		api.Native(a.updateCalls()...),
+		api.Native(a.podcastCalls()...),
+		api.Native(a.pluginCalls()...), api.Native(a.webhookCalls()...),
 		a.pictureCalls(), a.captionFileCalls(), a.faceFileCalls(), a.searchImageCalls(),
 	)
-}
-
-func (a *API) muxOf(path string) *http.ServeMux {
-	if strings.HasPrefix(path, livesPrefix) {
-		return a.lives
-	}
-	return a.mux
-}
-
-// ServeHTTP answers a request. Like PeerTube, it ignores a trailing slash, which yt-dlp sends.
-func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if strings.HasSuffix(r.URL.EscapedPath(), "/") && strings.HasPrefix(r.URL.Path, "/api/") {
-		r = r.Clone(r.Context())
-		r.URL.Path, r.URL.RawPath = strings.TrimSuffix(r.URL.Path, "/"), strings.TrimSuffix(r.URL.RawPath, "/")
-	}
-	a.muxOf(r.URL.Path).ServeHTTP(w, r)
-}
-
-// handler returns the HTTP handler for an operation.
-func (a *API) handler(op *operation) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		if op.open {
-			allowOrigins(w.Header())
-		}
-		if err := op.serve(a, w, r); err != nil {
-			a.fail(w, r, op.id, err)
-		}
-	}
-}
-
-// fail writes an error response, and logs server errors other than 503.
-func (a *API) fail(w http.ResponseWriter, r *http.Request, id string, err error) {
-	f := toFault(err)
-	if f.status >= http.StatusInternalServerError && f.status != http.StatusServiceUnavailable {
-		a.log.ErrorContext(r.Context(), "API request failed", "call", id, "status", f.status, "error", cmp.Or(f.cause, err))
-	}
-	f.write(w)
-}
-
-// allowOrigins lets any origin read the response. Cross-origin requests carry no cookies, so they
-// get only public data or what their own token allows.
-func allowOrigins(h http.Header) {
-	h.Set("Access-Control-Allow-Origin", "*")
-	h.Set("Access-Control-Expose-Headers", "Retry-After, Location, Range")
-}
-
-// methods lists the HTTP methods that operations use.
-var methods = []string{http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete}
-
-// noSuchCall handles requests that match no operation, with 404, 405 or a CORS preflight response.
-func (a *API) noSuchCall(w http.ResponseWriter, r *http.Request) {
-	var allowed []string
-	open := false
-	for _, m := range methods {
-		probe := r.Clone(r.Context())
-		probe.Method = m
-		if _, pattern := a.muxOf(r.URL.Path).Handler(probe); pattern != "/" && pattern != "" {
-			allowed = append(allowed, m)
-			i := slices.IndexFunc(a.operations, func(o operation) bool { return o.method+" "+o.path == pattern })
-			open = open || i >= 0 && a.operations[i].open
-		}
-	}
-	switch {
-	case len(allowed) == 0:
-		a.fail(w, r, "", refuse(http.StatusNotFound, "Unknown API endpoint. See /api/v1/shoal/openapi.json for the available endpoints."))
-	case r.Method == http.MethodOptions:
-		w.Header().Set("Allow", strings.Join(allowed, ", "))
-		if open {
-			allowOrigins(w.Header())
-			w.Header().Set("Access-Control-Allow-Methods", strings.Join(allowed, ", "))
-			w.Header().Set("Access-Control-Allow-Headers", "Authorization, Content-Type, Content-Range, X-Upload-Content-Length, X-Upload-Content-Type, "+headerVideoPassword)
-			w.Header().Set("Access-Control-Max-Age", "86400")
-		}
-		w.WriteHeader(http.StatusNoContent)
-	default:
-		w.Header().Set("Allow", strings.Join(allowed, ", "))
-		a.fail(w, r, "", refuse(http.StatusMethodNotAllowed, "This endpoint only supports %s.", strings.Join(allowed, " and ")))
-	}
 }

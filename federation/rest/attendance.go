@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/attendance"
 )
@@ -25,23 +26,24 @@ type audienceReply struct {
 	PeakAt   *time.Time `json:"peakAt" doc:"The first minute with that many viewers."`
 }
 
-func (h AudienceHistory) operations(*API) []operation {
-	return []operation{answered(operation{
-		id: "getAudience", method: "GET", path: "/videos/{id}/audience", of: ofVideo, access: owner,
-		summary: "Get the audience of a replay's broadcast, or of a stream's latest one.",
+// Operations implements api.Routes.
+func (h AudienceHistory) Operations() []api.Operation {
+	return []api.Operation{handle(api.Operation{
+		ID: "getAudience", Method: "GET", Path: "/videos/{id}/audience", Subject: api.VideoSubject, Access: api.Owner,
+		Summary: "Get the audience of a replay's broadcast, or of a stream's latest one.",
 	}, h.get)}
 }
 
-func (h AudienceHistory) get(c *call, _, _ *none) (audienceReply, error) {
+func (h AudienceHistory) get(c *call, _, _ *None) (audienceReply, error) {
 	reply := audienceReply{Interval: 60, Viewers: []int{}}
-	s, err := c.api.catalog.SessionOf(c.ctx(), c.video.UUID)
+	s, err := c.api.catalog.SessionOf(c.Context(), c.Video.UUID)
 	if err != nil && !errors.Is(err, catalog.ErrNotFound) {
 		return reply, err
 	}
-	if s.UUID == "" && len(c.video.Recordings) > 0 { // its stream was deleted
-		s.UUID = c.video.Recordings[0].Session
+	if s.UUID == "" && len(c.Video.Recordings) > 0 { // its stream was deleted
+		s.UUID = c.Video.Recordings[0].Session
 	}
-	counts, err := h.Recorder.Counts(c.ctx(), s.UUID)
+	counts, err := h.Recorder.Counts(c.Context(), s.UUID)
 	if err != nil || len(counts) == 0 {
 		return reply, err
 	}

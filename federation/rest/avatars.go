@@ -11,8 +11,9 @@ import (
 	"time"
 
 	"shoal/federation/links"
-	"shoal/federation/rest/schema"
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
+	"shoal/internal/api/schema"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/avatars"
 	"shoal/internal/media/poster"
@@ -27,61 +28,61 @@ type bannerBody struct {
 	File *schema.File `json:"bannerfile" rule:"required" doc:"A JPEG or PNG of at most 4 MB, in a multipart body. Center-cropped to a 6:1 aspect ratio."`
 }
 
-func (a *API) faceCalls() []operation {
+func (a *API) faceCalls() []api.Operation {
 	account := func(c *call) avatars.Slot {
-		return avatars.Slot{Whose: avatars.Account, Owner: c.user.Account.ID, Kind: avatars.Avatar}
+		return avatars.Slot{Whose: avatars.Account, Owner: c.User.Account.ID, Kind: avatars.Avatar}
 	}
 	channel := func(k avatars.Kind) func(*call) avatars.Slot {
-		return func(c *call) avatars.Slot { return avatars.Slot{Whose: avatars.Channel, Owner: c.channel.ID, Kind: k} }
+		return func(c *call) avatars.Slot { return avatars.Slot{Whose: avatars.Channel, Owner: c.Channel.ID, Kind: k} }
 	}
 	instance := func(k avatars.Kind) func(*call) avatars.Slot {
 		return func(*call) avatars.Slot { return avatars.Slot{Kind: k} }
 	}
-	return []operation{
-		answered(operation{id: "pickMyAvatar", method: "POST", path: "/users/me/avatar/pick", access: user, images: true, summary: "Set your avatar."}, pickAvatar(account)),
-		answered(operation{id: "deleteMyAvatar", method: "DELETE", path: "/users/me/avatar", access: user, summary: "Delete your avatar."}, dropFace(account)),
-		answered(operation{id: "pickChannelAvatar", method: "POST", path: "/video-channels/{id}/avatar/pick", of: ofChannel, access: owner, images: true, summary: "Set a channel's avatar."}, pickAvatar(channel(avatars.Avatar))),
-		answered(operation{id: "deleteChannelAvatar", method: "DELETE", path: "/video-channels/{id}/avatar", of: ofChannel, access: owner, summary: "Delete a channel's avatar."}, dropFace(channel(avatars.Avatar))),
-		answered(operation{id: "pickChannelBanner", method: "POST", path: "/video-channels/{id}/banner/pick", of: ofChannel, access: owner, images: true, summary: "Set a channel's banner."}, pickBanner(channel(avatars.Banner))),
-		answered(operation{id: "deleteChannelBanner", method: "DELETE", path: "/video-channels/{id}/banner", of: ofChannel, access: owner, summary: "Delete a channel's banner."}, dropFace(channel(avatars.Banner))),
-		answered(operation{id: "pickInstanceAvatar", method: "POST", path: "/config/instance-avatar/pick", access: admin, images: true, summary: "Set the instance's avatar."}, silently(pickAvatar(instance(avatars.Avatar)))),
-		answered(operation{id: "deleteInstanceAvatar", method: "DELETE", path: "/config/instance-avatar", access: admin, summary: "Delete the instance's avatar."}, dropFace(instance(avatars.Avatar))),
-		answered(operation{id: "pickInstanceBanner", method: "POST", path: "/config/instance-banner/pick", access: admin, images: true, summary: "Set the instance's banner."}, silently(pickBanner(instance(avatars.Banner)))),
-		answered(operation{id: "deleteInstanceBanner", method: "DELETE", path: "/config/instance-banner", access: admin, summary: "Delete the instance's banner."}, dropFace(instance(avatars.Banner))),
+	return []api.Operation{
+		handle(api.Operation{ID: "pickMyAvatar", Method: "POST", Path: "/users/me/avatar/pick", Access: api.User, Images: true, Summary: "Set your avatar."}, pickAvatar(account)),
+		handle(api.Operation{ID: "deleteMyAvatar", Method: "DELETE", Path: "/users/me/avatar", Access: api.User, Summary: "Delete your avatar."}, dropFace(account)),
+		handle(api.Operation{ID: "pickChannelAvatar", Method: "POST", Path: "/video-channels/{id}/avatar/pick", Subject: api.ChannelSubject, Access: api.Owner, Images: true, Summary: "Set a channel's avatar."}, pickAvatar(channel(avatars.Avatar))),
+		handle(api.Operation{ID: "deleteChannelAvatar", Method: "DELETE", Path: "/video-channels/{id}/avatar", Subject: api.ChannelSubject, Access: api.Owner, Summary: "Delete a channel's avatar."}, dropFace(channel(avatars.Avatar))),
+		handle(api.Operation{ID: "pickChannelBanner", Method: "POST", Path: "/video-channels/{id}/banner/pick", Subject: api.ChannelSubject, Access: api.Owner, Images: true, Summary: "Set a channel's banner."}, pickBanner(channel(avatars.Banner))),
+		handle(api.Operation{ID: "deleteChannelBanner", Method: "DELETE", Path: "/video-channels/{id}/banner", Subject: api.ChannelSubject, Access: api.Owner, Summary: "Delete a channel's banner."}, dropFace(channel(avatars.Banner))),
+		handle(api.Operation{ID: "pickInstanceAvatar", Method: "POST", Path: "/config/instance-avatar/pick", Access: api.Admin, Images: true, Summary: "Set the instance's avatar."}, silently(pickAvatar(instance(avatars.Avatar)))),
+		handle(api.Operation{ID: "deleteInstanceAvatar", Method: "DELETE", Path: "/config/instance-avatar", Access: api.Admin, Summary: "Delete the instance's avatar."}, dropFace(instance(avatars.Avatar))),
+		handle(api.Operation{ID: "pickInstanceBanner", Method: "POST", Path: "/config/instance-banner/pick", Access: api.Admin, Images: true, Summary: "Set the instance's banner."}, silently(pickBanner(instance(avatars.Banner)))),
+		handle(api.Operation{ID: "deleteInstanceBanner", Method: "DELETE", Path: "/config/instance-banner", Access: api.Admin, Summary: "Delete the instance's banner."}, dropFace(instance(avatars.Banner))),
 	}
 }
 
-func (a *API) faceFileCalls() []operation {
-	return []operation{
-		answered(operation{id: "getAvatar", method: "GET", path: links.Avatars + "{file}", open: true, replyType: typeJPEG, summary: "Get the avatar of an account, a channel or the instance."}, a.faceFile(avatars.Avatar)),
-		answered(operation{id: "getBanner", method: "GET", path: links.Banners + "{file}", open: true, replyType: typeJPEG, summary: "Get the banner of a channel or the instance."}, a.faceFile(avatars.Banner)),
+func (a *API) faceFileCalls() []api.Operation {
+	return []api.Operation{
+		handle(api.Operation{ID: "getAvatar", Method: "GET", Path: links.Avatars + "{file}", CORS: true, ReplyType: api.TypeJPEG, Summary: "Get the avatar of an account, a channel or the instance."}, a.faceFile(avatars.Avatar)),
+		handle(api.Operation{ID: "getBanner", Method: "GET", Path: links.Banners + "{file}", CORS: true, ReplyType: api.TypeJPEG, Summary: "Get the banner of a channel or the instance."}, a.faceFile(avatars.Banner)),
 	}
 }
 
-func pickAvatar(at func(*call) avatars.Slot) func(*call, *none, *avatarBody) (shape.Avatars, error) {
-	return func(c *call, _ *none, b *avatarBody) (shape.Avatars, error) {
+func pickAvatar(at func(*call) avatars.Slot) func(*call, *None, *avatarBody) (shape.Avatars, error) {
+	return func(c *call, _ *None, b *avatarBody) (shape.Avatars, error) {
 		all, err := c.putFace(at(c), b.File, "avatarfile")
 		return shape.Avatars{Avatars: all}, err
 	}
 }
 
-func pickBanner(at func(*call) avatars.Slot) func(*call, *none, *bannerBody) (shape.Banners, error) {
-	return func(c *call, _ *none, b *bannerBody) (shape.Banners, error) {
+func pickBanner(at func(*call) avatars.Slot) func(*call, *None, *bannerBody) (shape.Banners, error) {
+	return func(c *call, _ *None, b *bannerBody) (shape.Banners, error) {
 		all, err := c.putFace(at(c), b.File, "bannerfile")
 		return shape.Banners{Banners: all}, err
 	}
 }
 
 // silently discards f's reply, as PeerTube does for the instance's images.
-func silently[B, R any](f func(*call, *none, *B) (R, error)) func(*call, *none, *B) (none, error) {
-	return func(c *call, q *none, b *B) (none, error) {
+func silently[B, R any](f func(*call, *None, *B) (R, error)) func(*call, *None, *B) (None, error) {
+	return func(c *call, q *None, b *B) (None, error) {
 		_, err := f(c, q, b)
-		return none{}, err
+		return None{}, err
 	}
 }
 
-func dropFace(at func(*call) avatars.Slot) func(*call, *none, *none) (none, error) {
-	return func(c *call, _, _ *none) (none, error) { return none{}, c.api.Faces.Drop(c.ctx(), at(c)) }
+func dropFace(at func(*call) avatars.Slot) func(*call, *None, *None) (None, error) {
+	return func(c *call, _, _ *None) (None, error) { return None{}, c.api.Faces.Drop(c.Context(), at(c)) }
 }
 
 // Each image takes about 200 kB on every node, so a user may upload facesAtOnce in a burst and then
@@ -93,13 +94,13 @@ const (
 
 // putFace stores an avatar or banner. field is its name in the body, for error messages.
 func (c *call) putFace(at avatars.Slot, file *schema.File, field string) ([]shape.Image, error) {
-	if err := c.api.posing.take(c.user.ID, c.now); err != nil {
+	if err := c.api.posing.take(c.User.ID, c.Now); err != nil {
 		return nil, err
 	}
-	face, err := c.api.Faces.Put(c.ctx(), at, bytes.NewReader(file.Data))
+	face, err := c.api.Faces.Put(c.Context(), at, bytes.NewReader(file.Data))
 	for _, wrong := range []error{poster.ErrFormat, poster.ErrSize} {
 		if errors.Is(err, wrong) {
-			return nil, mistake(field, "is invalid: "+wrong.Error())
+			return nil, api.Invalid(field, "is invalid: "+wrong.Error())
 		}
 	}
 	if err != nil {
@@ -137,9 +138,9 @@ func (c *call) images(at avatars.Slot, elsewhere string, updated time.Time) []sh
 // has no images rather than failing.
 func (c *call) known() map[avatars.Slot]avatars.Image {
 	if c.faces == nil {
-		all, err := c.api.Faces.All(c.ctx())
+		all, err := c.api.Faces.All(c.Context())
 		if err != nil {
-			c.api.log.WarnContext(c.ctx(), "failed to load avatars for API response", "error", err)
+			c.api.log.WarnContext(c.Context(), "failed to load avatars for API response", "error", err)
 			all = map[avatars.Slot]avatars.Image{}
 		}
 		c.faces = all
@@ -180,26 +181,26 @@ var (
 )
 
 // faceFile returns the handler that serves avatars or banners.
-func (a *API) faceFile(k avatars.Kind) func(*call, *none, *none) (raw, error) {
-	nothing := refuse(http.StatusNotFound, "Image not found")
-	return func(c *call, _ *none, _ *none) (raw, error) {
-		name := c.r.PathValue("file")
+func (a *API) faceFile(k avatars.Kind) func(*call, *None, *None) (api.Raw, error) {
+	nothing := api.Errorf(http.StatusNotFound, "Image not found")
+	return func(c *call, _ *None, _ *None) (api.Raw, error) {
+		name := c.Request.PathValue("file")
 		if m := foreignName.FindStringSubmatch(name); m != nil {
 			return c.foreignFile(k, m[1], m[2])
 		}
 		m := faceName.FindStringSubmatch(name)
 		if m == nil {
-			return raw{}, nothing
+			return api.Raw{}, nothing
 		}
 		width, err := strconv.Atoi(m[2])
 		if err != nil {
-			return raw{}, nothing
+			return api.Raw{}, nothing
 		}
-		data, err := a.Faces.File(c.ctx(), m[1], k, width)
+		data, err := a.Faces.File(c.Context(), m[1], k, width)
 		if errors.Is(err, avatars.ErrNotFound) {
-			return raw{}, nothing
+			return api.Raw{}, nothing
 		}
-		return raw{data: data, cache: forEver}, err
+		return api.Raw{Data: data, Cache: forEver}, err
 	}
 }
 
@@ -207,37 +208,37 @@ func (a *API) faceFile(k avatars.Kind) func(*call, *none, *none) (raw, error) {
 const forEver = "public, max-age=31536000, immutable"
 
 // foreignFile serves the current avatar or banner of a remote account or channel.
-func (c *call) foreignFile(k avatars.Kind, whose, number string) (raw, error) {
-	nothing := refuse(http.StatusNotFound, "Image not found")
+func (c *call) foreignFile(k avatars.Kind, whose, number string) (api.Raw, error) {
+	nothing := api.Errorf(http.StatusNotFound, "Image not found")
 	id, err := strconv.ParseInt(number, 10, 64)
 	if err != nil || c.api.Assets == nil {
-		return raw{}, nothing
+		return api.Raw{}, nothing
 	}
 	at, url := avatars.Slot{Whose: avatars.Account, Owner: id, Kind: k}, ""
 	if whose == "channel" {
 		at.Whose = avatars.Channel
 		var ch catalog.Channel
-		ch, err = c.api.catalog.ChannelByID(c.ctx(), id)
+		ch, err = c.api.catalog.ChannelByID(c.Context(), id)
 		if url = ch.Avatar; k == avatars.Banner {
 			url = ch.Banner
 		}
 	} else {
 		var owner catalog.Account
-		owner, err = c.api.catalog.AccountByID(c.ctx(), id)
+		owner, err = c.api.catalog.AccountByID(c.Context(), id)
 		if k == avatars.Avatar {
 			url = owner.Avatar
 		}
 	}
 	if err != nil {
-		return raw{}, missing(err, nothing.detail)
+		return api.Raw{}, api.NotFound(err, nothing.Detail)
 	}
-	data, kind, err := c.api.Assets.Picture(c.ctx(), url)
+	data, kind, err := c.api.Assets.Picture(c.Context(), url)
 	if err != nil {
-		return raw{}, nothing
+		return api.Raw{}, nothing
 	}
 	cache := forEver
-	if foreignFace(at, url) != c.r.URL.Path {
+	if foreignFace(at, url) != c.Request.URL.Path {
 		cache = "public, max-age=60"
 	}
-	return raw{data, cache, kind}, nil
+	return api.Raw{data, cache, kind}, nil
 }

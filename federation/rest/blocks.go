@@ -7,24 +7,25 @@ import (
 
 	"shoal/federation/moderation"
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/network/httpd"
 )
 
-func (a *API) blockCalls() []operation {
-	return []operation{
-		answered(operation{id: "listAccountBlocks", method: "GET", path: "/server/blocklist/accounts", access: moderator, summary: "List blocked accounts."}, a.getAccountBlocks(false)),
-		answered(operation{id: "blockAccount", method: "POST", path: "/server/blocklist/accounts", access: moderator, summary: "Block a remote account, removing its videos and ignoring its activities."}, a.postAccountBlock(false)),
-		answered(operation{id: "unblockAccount", method: "DELETE", path: "/server/blocklist/accounts/{id}", of: ofBlocked, access: moderator, summary: "Unblock an account."}, a.deleteBlock(false, false)),
-		answered(operation{id: "listServerBlocks", method: "GET", path: "/server/blocklist/servers", access: moderator, summary: "List blocked instances."}, a.getServerBlocks(false)),
-		answered(operation{id: "blockServer", method: "POST", path: "/server/blocklist/servers", access: moderator, summary: "Block an instance, removing its videos and follows and ignoring its activities."}, a.postServerBlock(false)),
-		answered(operation{id: "unblockServer", method: "DELETE", path: "/server/blocklist/servers/{id}", of: ofHost, access: moderator, summary: "Unblock an instance. Previous follows are not restored."}, a.deleteBlock(false, true)),
-		answered(operation{id: "listMutedAccounts", method: "GET", path: "/users/me/blocklist/accounts", access: user, summary: "List your muted accounts."}, a.getAccountBlocks(true)),
-		answered(operation{id: "muteAccount", method: "POST", path: "/users/me/blocklist/accounts", access: user, summary: "Mute an account, hiding its videos from your lists."}, a.postAccountBlock(true)),
-		answered(operation{id: "unmuteAccount", method: "DELETE", path: "/users/me/blocklist/accounts/{id}", of: ofBlocked, access: user, summary: "Unmute an account."}, a.deleteBlock(true, false)),
-		answered(operation{id: "listMutedServers", method: "GET", path: "/users/me/blocklist/servers", access: user, summary: "List your muted instances."}, a.getServerBlocks(true)),
-		answered(operation{id: "muteServer", method: "POST", path: "/users/me/blocklist/servers", access: user, summary: "Mute an instance, hiding its videos from your lists."}, a.postServerBlock(true)),
-		answered(operation{id: "unmuteServer", method: "DELETE", path: "/users/me/blocklist/servers/{id}", of: ofHost, access: user, summary: "Unmute an instance."}, a.deleteBlock(true, true)),
+func (a *API) blockCalls() []api.Operation {
+	return []api.Operation{
+		handle(api.Operation{ID: "listAccountBlocks", Method: "GET", Path: "/server/blocklist/accounts", Access: api.Moderator, Summary: "List blocked accounts."}, a.getAccountBlocks(false)),
+		handle(api.Operation{ID: "blockAccount", Method: "POST", Path: "/server/blocklist/accounts", Access: api.Moderator, Summary: "Block a remote account, removing its videos and ignoring its activities."}, a.postAccountBlock(false)),
+		handle(api.Operation{ID: "unblockAccount", Method: "DELETE", Path: "/server/blocklist/accounts/{id}", Subject: blockedSubject, Access: api.Moderator, Summary: "Unblock an account."}, a.deleteBlock(false, false)),
+		handle(api.Operation{ID: "listServerBlocks", Method: "GET", Path: "/server/blocklist/servers", Access: api.Moderator, Summary: "List blocked instances."}, a.getServerBlocks(false)),
+		handle(api.Operation{ID: "blockServer", Method: "POST", Path: "/server/blocklist/servers", Access: api.Moderator, Summary: "Block an instance, removing its videos and follows and ignoring its activities."}, a.postServerBlock(false)),
+		handle(api.Operation{ID: "unblockServer", Method: "DELETE", Path: "/server/blocklist/servers/{id}", Subject: hostSubject, Access: api.Moderator, Summary: "Unblock an instance. Previous follows are not restored."}, a.deleteBlock(false, true)),
+		handle(api.Operation{ID: "listMutedAccounts", Method: "GET", Path: "/users/me/blocklist/accounts", Access: api.User, Summary: "List your muted accounts."}, a.getAccountBlocks(true)),
+		handle(api.Operation{ID: "muteAccount", Method: "POST", Path: "/users/me/blocklist/accounts", Access: api.User, Summary: "Mute an account, hiding its videos from your lists."}, a.postAccountBlock(true)),
+		handle(api.Operation{ID: "unmuteAccount", Method: "DELETE", Path: "/users/me/blocklist/accounts/{id}", Subject: blockedSubject, Access: api.User, Summary: "Unmute an account."}, a.deleteBlock(true, false)),
+		handle(api.Operation{ID: "listMutedServers", Method: "GET", Path: "/users/me/blocklist/servers", Access: api.User, Summary: "List your muted instances."}, a.getServerBlocks(true)),
+		handle(api.Operation{ID: "muteServer", Method: "POST", Path: "/users/me/blocklist/servers", Access: api.User, Summary: "Mute an instance, hiding its videos from your lists."}, a.postServerBlock(true)),
+		handle(api.Operation{ID: "unmuteServer", Method: "DELETE", Path: "/users/me/blocklist/servers/{id}", Subject: hostSubject, Access: api.User, Summary: "Unmute an instance."}, a.deleteBlock(true, true)),
 	}
 }
 
@@ -37,7 +38,7 @@ type blocksQuery struct {
 
 // mutes returns the accounts and hosts that the caller mutes.
 func (c *call) mutes() (catalog.Muted, error) {
-	accounts, hosts, err := c.api.Moderator.Moderation.Mutes(c.ctx(), c.who().ID)
+	accounts, hosts, err := c.api.Moderator.Moderation.Mutes(c.Context(), c.Caller().ID)
 	return catalog.Muted{Accounts: accounts, Hosts: hosts}, err
 }
 
@@ -45,7 +46,7 @@ func (c *call) mutes() (catalog.Muted, error) {
 // instance.
 func (c *call) owns(mine bool) int64 {
 	if mine {
-		return c.user.ID
+		return c.User.ID
 	}
 	return moderation.Instance
 }
@@ -54,7 +55,7 @@ func (c *call) owns(mine bool) int64 {
 func blocks[S any](c *call, q *blocksQuery, mine, hosts bool, each func(*moderation.Block, *shape.Account, shape.BlockExtra) (S, error)) (shape.Page[S], error) {
 	f := moderation.BlockFilter{Owner: c.owns(mine), Hosts: hosts, Search: q.Search}
 	f.Start, f.Count = q.cut()
-	all, total, err := c.api.Moderator.Moderation.Blocks(c.ctx(), f)
+	all, total, err := c.api.Moderator.Moderation.Blocks(c.Context(), f)
 	return paged(&q.page, false, total, all, func(b *moderation.Block) S {
 		setter, e := c.accountNamed(b.Setter)
 		s, e2 := each(b, setter, shape.BlockExtra{Name: b.Account + b.Host, Reason: b.Reason})
@@ -63,8 +64,8 @@ func blocks[S any](c *call, q *blocksQuery, mine, hosts bool, each func(*moderat
 	}), err
 }
 
-func (a *API) getAccountBlocks(mine bool) func(*call, *blocksQuery, *none) (shape.Page[shape.AccountBlock], error) {
-	return func(c *call, q *blocksQuery, _ *none) (shape.Page[shape.AccountBlock], error) {
+func (a *API) getAccountBlocks(mine bool) func(*call, *blocksQuery, *None) (shape.Page[shape.AccountBlock], error) {
+	return func(c *call, q *blocksQuery, _ *None) (shape.Page[shape.AccountBlock], error) {
 		return blocks(c, q, mine, false, func(b *moderation.Block, by *shape.Account, x shape.BlockExtra) (shape.AccountBlock, error) {
 			account, err := c.accountNamed(b.Account)
 			return shape.AccountBlock{ByAccount: by, BlockedAccount: *account, CreatedAt: b.Created, Shoal: x}, err
@@ -72,8 +73,8 @@ func (a *API) getAccountBlocks(mine bool) func(*call, *blocksQuery, *none) (shap
 	}
 }
 
-func (a *API) getServerBlocks(mine bool) func(*call, *blocksQuery, *none) (shape.Page[shape.ServerBlock], error) {
-	return func(c *call, q *blocksQuery, _ *none) (shape.Page[shape.ServerBlock], error) {
+func (a *API) getServerBlocks(mine bool) func(*call, *blocksQuery, *None) (shape.Page[shape.ServerBlock], error) {
+	return func(c *call, q *blocksQuery, _ *None) (shape.Page[shape.ServerBlock], error) {
 		return blocks(c, q, mine, true, func(b *moderation.Block, by *shape.Account, x shape.BlockExtra) (shape.ServerBlock, error) {
 			s := shape.ServerBlock{ByAccount: by, CreatedAt: b.Created, Shoal: x}
 			s.BlockedServer.Host = b.Host
@@ -82,54 +83,54 @@ func (a *API) getServerBlocks(mine bool) func(*call, *blocksQuery, *none) (shape
 	}
 }
 
-func (a *API) postAccountBlock(mine bool) func(*call, *none, *shape.NewAccountBlock) (none, error) {
-	return func(c *call, _ *none, b *shape.NewAccountBlock) (none, error) {
-		name := c.named(strings.TrimPrefix(strings.TrimSpace(b.AccountName), "@"))
+func (a *API) postAccountBlock(mine bool) func(*call, *None, *shape.NewAccountBlock) (None, error) {
+	return func(c *call, _ *None, b *shape.NewAccountBlock) (None, error) {
+		name := c.LocalName(strings.TrimPrefix(strings.TrimSpace(b.AccountName), "@"))
 		if _, host, far := strings.Cut(name, "@"); !far {
-			account, err := a.catalog.Account(c.ctx(), name)
+			account, err := a.catalog.Account(c.Context(), name)
 			switch {
 			case errors.Is(err, catalog.ErrNotFound):
-				return none{}, mistake("accountName", "does not match a local account; use name@host for a remote account")
+				return None{}, api.Invalid("accountName", "does not match a local account; use name@host for a remote account")
 			case err != nil:
-				return none{}, err
+				return None{}, err
 			case !mine:
-				return none{}, refuseAs(http.StatusConflict, codeBlockLocalUser, "%s is a local user. Block them from the user list instead.", name)
-			case account.ID == c.user.Account.ID:
-				return none{}, refuseAs(http.StatusConflict, codeMuteSelf, "You cannot mute yourself.")
+				return None{}, api.CodeErrorf(http.StatusConflict, codeBlockLocalUser, "%s is a local user. Block them from the user list instead.", name)
+			case account.ID == c.User.Account.ID:
+				return None{}, api.CodeErrorf(http.StatusConflict, codeMuteSelf, "You cannot mute yourself.")
 			}
 		} else if !httpd.IsHost(host) {
-			return none{}, mistake("accountName", "must have the form name or name@host")
+			return None{}, api.Invalid("accountName", "must have the form name or name@host")
 		}
 		return c.block(moderation.Block{Account: name, Reason: b.Reason}, mine)
 	}
 }
 
-func (a *API) postServerBlock(mine bool) func(*call, *none, *shape.NewServerBlock) (none, error) {
-	return func(c *call, _ *none, b *shape.NewServerBlock) (none, error) {
+func (a *API) postServerBlock(mine bool) func(*call, *None, *shape.NewServerBlock) (None, error) {
+	return func(c *call, _ *None, b *shape.NewServerBlock) (None, error) {
 		host := strings.ToLower(strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(b.Host), "https://"), "/"))
 		switch {
 		case !httpd.IsHost(host):
-			return none{}, mistake("host", "must be a hostname, such as peertube.example.org")
-		case host == c.at.host:
-			return none{}, refuseAs(http.StatusConflict, codeBlockOwnInstance, "You cannot block or mute your own instance.")
+			return None{}, api.Invalid("host", "must be a hostname, such as peertube.example.org")
+		case host == c.Origin.Host:
+			return None{}, api.CodeErrorf(http.StatusConflict, codeBlockOwnInstance, "You cannot block or mute your own instance.")
 		}
 		return c.block(moderation.Block{Host: host, Reason: b.Reason}, mine)
 	}
 }
 
 // block adds an instance-wide block or, if mine is set, a mute for the caller.
-func (c *call) block(b moderation.Block, mine bool) (none, error) {
-	c.tells(blocked(&b), b.Reason)
-	b.Owner, b.Setter = c.owns(mine), c.user.Name
+func (c *call) block(b moderation.Block, mine bool) (None, error) {
+	c.Audit(blocked(&b), b.Reason)
+	b.Owner, b.Setter = c.owns(mine), c.User.Name
 	m := c.api.Moderator
 	if mine || m.Office == nil {
-		_, err := m.Moderation.Block(c.ctx(), b)
-		return none{}, err
+		_, err := m.Moderation.Block(c.Context(), b)
+		return None{}, err
 	}
 	ctx, cancel := c.toTheEnd()
 	defer cancel()
 	_, err := m.Office.Block(ctx, b)
-	return none{}, err
+	return None{}, err
 }
 
 // blocked returns a block's target for the audit log.
@@ -140,20 +141,20 @@ func blocked(b *moderation.Block) string {
 	return "account " + b.Account
 }
 
-func (a *API) deleteBlock(mine, host bool) func(*call, *none, *none) (none, error) {
-	return func(c *call, _ *none, _ *none) (none, error) {
+func (a *API) deleteBlock(mine, host bool) func(*call, *None, *None) (None, error) {
+	return func(c *call, _ *None, _ *None) (None, error) {
 		b := moderation.Block{Owner: c.owns(mine)}
 		if host {
-			b.Host = c.r.PathValue("id")
+			b.Host = c.Request.PathValue("id")
 		} else {
-			b.Account = c.named(strings.TrimPrefix(c.r.PathValue("id"), "@"))
+			b.Account = c.LocalName(strings.TrimPrefix(c.Request.PathValue("id"), "@"))
 		}
-		c.tells(blocked(&b), "")
+		c.Audit(blocked(&b), "")
 		if m := c.api.Moderator; mine || m.Office == nil {
-			return none{}, m.Moderation.Unblock(c.ctx(), b)
+			return None{}, m.Moderation.Unblock(c.Context(), b)
 		}
 		ctx, cancel := c.toTheEnd()
 		defer cancel()
-		return none{}, c.api.Moderator.Office.Unblock(ctx, b)
+		return None{}, c.api.Moderator.Office.Unblock(ctx, b)
 	}
 }

@@ -2,13 +2,9 @@ package rest
 
 import (
 	"bytes"
-	"context"
-	"errors"
 	"io"
-	"mime/multipart"
 	"net/http"
 	"net/http/httptest"
-	"net/url"
 	"os"
 	"slices"
 	"strings"
@@ -17,48 +13,8 @@ import (
 	"time"
 
 	"shoal/cluster/fsm/fsmtest"
-	"shoal/federation/rest/schema"
-	"shoal/federation/rest/shape"
-	"shoal/internal/network/httpd"
+	"shoal/internal/api"
 )
-
-// FuzzMultipart reads foreign forms.
-func FuzzMultipart(f *testing.F) {
-	const head = "--b\r\nContent-Disposition: form-data; name=\"name\"\r\n\r\nA concert\r\n"
-	f.Add([]byte(head+"--b--\r\n"), true)
-	f.Add([]byte(head+"--b\r\nContent-Disposition: form-data; name=\"thumbnailfile\"; filename=\"a.jpg\"\r\n\r\n\xff\xd8\xff\r\n--b--\r\n"), true)
-	f.Add([]byte("--b\r\nContent-Disposition: form-data; name=\"tags[0]\"\r\n\r\naa\r\n--b\r\nContent-Disposition: form-data; name=\"tags[]\"\r\n\r\nbb\r\n--b--"), false)
-	f.Add([]byte("--b\r\n\r\n\r\n--b--"), false)
-	f.Fuzz(func(t *testing.T, data []byte, images bool) {
-		tree, err := readMultipart(multipart.NewReader(bytes.NewReader(data), "b"), maxText, images)
-		if err != nil {
-			if s := toFault(misread(err, "body")).status; s < 400 || s > 499 {
-				t.Errorf("%q: %v is the node's fault", data, err)
-			}
-			return
-		}
-		var b shape.VideoChange
-		if err := schema.Decode(tree, &b, schema.Mode{Lenient: true, Form: true}); err == nil && !images && (b.Thumbnail != nil || b.Preview != nil) {
-			t.Errorf("%q: a file that is not taken", data)
-		}
-	})
-}
-
-// FuzzHost sees that what passes for a host cannot lead a URL elsewhere.
-func FuzzHost(f *testing.F) {
-	for _, seed := range []string{"live.example:8080", "[::1]:80", "user@host", "a/b", "a?b", "", "-"} {
-		f.Add(seed)
-	}
-	f.Fuzz(func(t *testing.T, host string) {
-		if !httpd.IsHost(host) {
-			return
-		}
-		u, err := url.Parse(origin{"https", host}.String() + "/videos/watch/x")
-		if err == nil && (u.Host != host || u.User != nil || u.Path != "/videos/watch/x") {
-			t.Errorf("%q leads to %v", host, u)
-		}
-	})
-}
 
 // testForms bounds what a multipart body may hold.
 func testForms(t *testing.T, s *stand) {
@@ -66,13 +22,13 @@ func testForms(t *testing.T, s *stand) {
 	send := func(body *bytes.Buffer, kind option) answer {
 		return s.do("alice", "PUT", "/api/v1/videos/"+v.UUID, body, kind)
 	}
-	many := make([][2]string, maxParts+1)
+	many := make([][2]string, api.MaxParts+1)
 	for i := range many {
 		many[i] = [2]string{"more", "x"}
 	}
 	body, kind := form(t, many, nil)
 	send(body, kind).wantProblem(http.StatusBadRequest, "")
-	body, kind = form(t, [][2]string{{"a", strings.Repeat("x", maxText/2)}, {"b", strings.Repeat("x", maxText/2+1)}}, nil)
+	body, kind = form(t, [][2]string{{"a", strings.Repeat("x", api.MaxText/2)}, {"b", strings.Repeat("x", api.MaxText/2+1)}}, nil)
 	send(body, kind).wantProblem(http.StatusRequestEntityTooLarge, "")
 	body, kind = form(t, [][2]string{{"name", "Another"}}, map[string][]byte{"unknownfile": make([]byte, 1<<20)})
 	send(body, kind).want(204)
@@ -89,7 +45,7 @@ func TestImageSlots(t *testing.T) {
 		s := newStand(t)
 		v := s.live("alice")
 		put := func() answer {
-			return s.do("alice", "PUT", "/api/v1/shoal/videos/"+v.UUID+"/poster", bytes.NewReader(picture(t)), header("Content-Type", typeJPEG))
+			return s.do("alice", "PUT", "/api/v1/shoal/videos/"+v.UUID+"/poster", bytes.NewReader(picture(t)), header("Content-Type", api.TypeJPEG))
 		}
 		for what, users := range map[string][]int64{
 			"all places": {1001, 1002},
@@ -97,7 +53,7 @@ func TestImageSlots(t *testing.T) {
 		} {
 			var done []func()
 			for _, user := range users {
-				d, err := s.api.images.take(t.Context(), user)
+				d, err := s.api.server.Images.Acquire(t.Context(), user)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -116,30 +72,6 @@ func TestImageSlots(t *testing.T) {
 		}
 		put().want(200) // the places come back
 	})
-}
-
-// TestImageSlotGivenUp sees that a place is not waited for by who has gone, and that one place stays for another user.
-func TestImageSlotGivenUp(t *testing.T) {
-	t.Parallel()
-	s := newSlots(imageSlots, "full")
-	done, err := s.take(t.Context(), 7)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	if _, err := s.take(ctx, 7); !errors.Is(err, context.Canceled) {
-		t.Errorf("a user's second body: %v", err)
-	}
-	other, err := s.take(t.Context(), 8)
-	if err != nil {
-		t.Fatal(err)
-	}
-	done()
-	other()
-	if len(s.taken) != 0 {
-		t.Errorf("taken are %v", s.taken)
-	}
 }
 
 // deadlines is an answer on a connection that has deadlines for reading.
@@ -179,20 +111,21 @@ func TestSlowPictures(t *testing.T) {
 			s.api.ServeHTTP(w, r)
 		}
 		slow := &deadlines{ResponseRecorder: httptest.NewRecorder()}
-		put(slow, stalled{slow}, typeMultipart+"; boundary=b")
-		if slow.Code != http.StatusRequestTimeout || !slices.Equal(slow.set, []time.Duration{pictureTime}) || len(s.api.images.taken) != 0 {
-			t.Errorf("%d, with %v for reading; taken are %v", slow.Code, slow.set, s.api.images.taken)
+		put(slow, stalled{slow}, api.TypeMultipart+"; boundary=b")
+		if slow.Code != http.StatusRequestTimeout || !slices.Equal(slow.set, []time.Duration{api.ImageTimeout}) {
+			t.Errorf("%d, with %v for reading", slow.Code, slow.set)
 		}
+		// A user holds at most one slot, so this succeeds only if the slow body released its own.
 		good := &deadlines{ResponseRecorder: httptest.NewRecorder()}
 		body, kind := form(t, nil, map[string][]byte{"previewfile": picture(t)})
 		r := http.Request{Header: http.Header{}}
 		kind(&r)
 		put(good, body, r.Header.Get("Content-Type"))
-		if good.Code != http.StatusNoContent || !slices.Equal(good.set, []time.Duration{pictureTime, restTime}) {
+		if good.Code != http.StatusNoContent || !slices.Equal(good.set, []time.Duration{api.ImageTimeout, api.ReadTimeout}) {
 			t.Errorf("%d, with %v for reading", good.Code, good.set)
 		}
 		text := &deadlines{ResponseRecorder: httptest.NewRecorder()}
-		put(text, strings.NewReader(`{"name":"Another"}`), typeJSON)
+		put(text, strings.NewReader(`{"name":"Another"}`), api.TypeJSON)
 		if text.Code != http.StatusNoContent || len(text.set) != 0 {
 			t.Errorf("without pictures: %d, with %v for reading", text.Code, text.set)
 		}
@@ -203,14 +136,14 @@ func TestSlowPictures(t *testing.T) {
 func testOpenBodies(t *testing.T, s *stand) {
 	v := s.live("alice")
 	path := "/api/v1/videos/" + v.UUID
-	filler := strings.Repeat("x", maxOpenText)
+	filler := strings.Repeat("x", api.MaxAnonymousText)
 	multi, kind := form(t, [][2]string{{"currentTime", "1"}, {"viewEvent", filler}}, nil)
 	for _, tc := range []struct {
 		body string
 		kind option
 	}{
-		{`{"currentTime":1,"other":"` + filler + `"}`, header("Content-Type", typeJSON)},
-		{"currentTime=1&other=" + filler, header("Content-Type", typeForm)},
+		{`{"currentTime":1,"other":"` + filler + `"}`, header("Content-Type", api.TypeJSON)},
+		{"currentTime=1&other=" + filler, header("Content-Type", api.TypeForm)},
 		{multi.String(), kind},
 	} {
 		s.do("", "POST", path+"/views", strings.NewReader(tc.body), tc.kind).wantProblem(http.StatusRequestEntityTooLarge, "")
@@ -218,5 +151,5 @@ func testOpenBodies(t *testing.T, s *stand) {
 		s.do("alice", "PUT", path, strings.NewReader(tc.body), tc.kind).want(204)
 	}
 	few := `{"currentTime":1,"other":[` + strings.Repeat(`{"a":0},`, 6000) + `0]}`
-	s.do("", "POST", path+"/views", strings.NewReader(few), header("Content-Type", typeJSON)).wantProblem(http.StatusBadRequest, "")
+	s.do("", "POST", path+"/views", strings.NewReader(few), header("Content-Type", api.TypeJSON)).wantProblem(http.StatusBadRequest, "")
 }

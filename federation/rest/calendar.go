@@ -10,6 +10,7 @@ import (
 
 	ics "github.com/arran4/golang-ical"
 
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 )
 
@@ -18,21 +19,21 @@ const typeCalendar = "text/calendar" // UTF-8 by default (RFC 5545, section 3.1.
 // eventLength is how long an event appears in calendars. Streams have no scheduled end.
 const eventLength = time.Hour
 
-func (a *API) getCalendar(c *call, _, _ *none) (raw, error) {
-	v := &c.video
-	e, err := a.catalog.Event(c.ctx(), v.UUID)
+func (a *API) getCalendar(c *call, _, _ *None) (api.Raw, error) {
+	v := &c.Video
+	e, err := a.catalog.Event(c.Context(), v.UUID)
 	if err != nil {
-		return raw{}, err
+		return api.Raw{}, err
 	}
 	if len(e.Schedules) == 0 {
-		return raw{}, refuse(http.StatusNotFound, "This video has no scheduled start time.")
+		return api.Raw{}, api.Errorf(http.StatusNotFound, "This video has no scheduled start time.")
 	}
 	page := c.absolute("/w/" + v.UUID)
 	if v.Remote != nil {
 		page = v.Remote.Page
 	}
-	c.w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": catalog.ShortUUID(v.UUID) + ".ics"}))
-	return raw{data: calendar(v, e.Schedules, page), cache: "private, no-store"}, nil
+	c.Writer.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": catalog.ShortUUID(v.UUID) + ".ics"}))
+	return api.Raw{Data: calendar(v, e.Schedules, page), Cache: "private, no-store"}, nil
 }
 
 // calendar returns an RFC 5545 file with one event per start time.

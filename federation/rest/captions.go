@@ -10,6 +10,7 @@ import (
 
 	"shoal/federation/links"
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/media/captions"
@@ -17,42 +18,42 @@ import (
 
 const typeVTT = "text/vtt"
 
-func (a *API) captionCalls() []operation {
-	return []operation{
-		answered(operation{id: "listCaptions", method: "GET", path: "/videos/{id}/captions", of: ofVideo, summary: "List a video's captions."}, a.getCaptions),
+func (a *API) captionCalls() []api.Operation {
+	return []api.Operation{
+		handle(api.Operation{ID: "listCaptions", Method: "GET", Path: "/videos/{id}/captions", Subject: api.VideoSubject, Summary: "List a video's captions."}, a.getCaptions),
 		{
-			id: "putCaption", method: "PUT", path: "/videos/{id}/captions/{language}", of: ofVideo, access: owner, status: http.StatusNoContent,
-			summary: "Add or replace captions for a language. Send WebVTT or SubRip as the multipart field captionfile or as the request body.",
-			run:     a.putCaption,
+			ID: "putCaption", Method: "PUT", Path: "/videos/{id}/captions/{language}", Subject: api.VideoSubject, Access: api.Owner, Status: http.StatusNoContent,
+			Summary: "Add or replace captions for a language. Send WebVTT or SubRip as the multipart field captionfile or as the request body.",
+			Run:     run(a.putCaption),
 		},
-		answered(operation{id: "deleteCaption", method: "DELETE", path: "/videos/{id}/captions/{language}", of: ofVideo, access: owner, summary: "Delete a video's captions for a language."}, a.deleteCaption),
+		handle(api.Operation{ID: "deleteCaption", Method: "DELETE", Path: "/videos/{id}/captions/{language}", Subject: api.VideoSubject, Access: api.Owner, Summary: "Delete a video's captions for a language."}, a.deleteCaption),
 	}
 }
 
 // captionFileCalls lists the caption routes outside /api/v1.
-func (a *API) captionFileCalls() []operation {
-	return []operation{
-		answered(operation{id: "getCaptionFile", method: "GET", path: links.Captions + "{file}", open: true, replyType: typeVTT, summary: "Get captions as WebVTT."}, a.getCaptionFile),
+func (a *API) captionFileCalls() []api.Operation {
+	return []api.Operation{
+		handle(api.Operation{ID: "getCaptionFile", Method: "GET", Path: links.Captions + "{file}", CORS: true, ReplyType: typeVTT, Summary: "Get captions as WebVTT."}, a.getCaptionFile),
 	}
 }
 
-func (a *API) getCaptions(c *call, _ *none, _ *none) (shape.Page[shape.Caption], error) {
+func (a *API) getCaptions(c *call, _ *None, _ *None) (shape.Page[shape.Caption], error) {
 	page := shape.Page[shape.Caption]{Data: []shape.Caption{}}
-	all, err := a.catalog.Captions(c.ctx(), c.video.UUID)
+	all, err := a.catalog.Captions(c.Context(), c.Video.UUID)
 	if err != nil {
 		return page, err
 	}
-	if r := c.video.Remote; r != nil {
+	if r := c.Video.Remote; r != nil {
 		for _, p := range r.Captions {
-			all = append(all, catalog.Caption{Language: p.Language, Updated: c.video.Updated})
+			all = append(all, catalog.Caption{Language: p.Language, Updated: c.Video.Updated})
 		}
 	}
-	query, err := c.tokenQuery(&c.video)
+	query, err := c.tokenQuery(&c.Video)
 	if err != nil {
 		return page, err
 	}
 	for _, p := range all {
-		path := links.Caption(&c.video, p.Language) + query
+		path := links.Caption(&c.Video, p.Language) + query
 		page.Data = append(page.Data, shape.Caption{Language: shape.Spoken(p.Language), Path: path, FileURL: c.absolute(path), UpdatedAt: p.Updated})
 	}
 	total := len(page.Data)
@@ -61,16 +62,16 @@ func (a *API) getCaptions(c *call, _ *none, _ *none) (shape.Page[shape.Caption],
 }
 
 func (a *API) putCaption(c *call) error {
-	if err := a.making.take(c.user.ID, c.now); err != nil {
+	if err := a.making.take(c.User.ID, c.Now); err != nil {
 		return err
 	}
 	text, err := c.captionText()
 	if err != nil {
 		return err
 	}
-	clean, err := captions.Convert(text, c.r.PathValue("language"))
+	clean, err := captions.Convert(text, c.Request.PathValue("language"))
 	if errors.Is(err, captions.ErrFormat) {
-		return mistake("captionfile", "is invalid: "+err.Error())
+		return api.Invalid("captionfile", "is invalid: "+err.Error())
 	}
 	if err != nil {
 		return err
@@ -82,72 +83,72 @@ func (a *API) putCaption(c *call) error {
 	if err != nil {
 		return err
 	}
-	if err := a.catalog.PutCaption(c.ctx(), c.video.UUID, c.r.PathValue("language"), packed); err != nil {
+	if err := a.catalog.PutCaption(c.Context(), c.Video.UUID, c.Request.PathValue("language"), packed); err != nil {
 		return err
 	}
-	if err := c.note(); err != nil {
+	if err := c.audit(); err != nil {
 		return err
 	}
-	return c.answer(none{})
+	return c.Respond(None{})
 }
 
 // captionText reads the uploaded caption file from a multipart form or the raw body.
 func (c *call) captionText() ([]byte, error) {
-	kind, params, err := mime.ParseMediaType(c.r.Header.Get("Content-Type"))
-	if err != nil || kind != typeMultipart || params["boundary"] == "" {
-		return readAtMost(c.r.Body, captions.MaxText)
+	kind, params, err := mime.ParseMediaType(c.Request.Header.Get("Content-Type"))
+	if err != nil || kind != api.TypeMultipart || params["boundary"] == "" {
+		return api.ReadAtMost(c.Request.Body, captions.MaxText)
 	}
-	form := multipart.NewReader(http.MaxBytesReader(c.w, c.r.Body, captions.MaxText+slack), params["boundary"])
-	for range maxParts {
+	form := multipart.NewReader(http.MaxBytesReader(c.Writer, c.Request.Body, captions.MaxText+api.FormOverhead), params["boundary"])
+	for range api.MaxParts {
 		part, err := form.NextRawPart()
 		if err == io.EOF { //nolint:errorlint // bare at the last boundary; wrapped where a body ends before it
 			break
 		}
 		if err != nil {
-			return nil, unread(err)
+			return nil, api.ReadError(err)
 		}
 		if part.FormName() == "captionfile" {
-			return readAtMost(part, captions.MaxText)
+			return api.ReadAtMost(part, captions.MaxText)
 		}
 	}
-	return nil, mistake("captionfile", "is required")
+	return nil, api.Invalid("captionfile", "is required")
 }
 
-func (a *API) deleteCaption(c *call, _ *none, _ *none) (none, error) {
-	return none{}, missing(a.catalog.DropCaption(c.ctx(), c.video.UUID, c.r.PathValue("language")), "Video caption not found")
+func (a *API) deleteCaption(c *call, _ *None, _ *None) (None, error) {
+	return None{}, api.NotFound(a.catalog.DropCaption(c.Context(), c.Video.UUID, c.Request.PathValue("language")), "Video caption not found")
 }
 
 var captionName = regexp.MustCompile(`^([0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12})-([a-zA-Z0-9-]{1,10})\.vtt$`)
 
-func (a *API) getCaptionFile(c *call, _ *none, _ *none) (raw, error) {
-	none := refuse(http.StatusNotFound, "Captions not found")
-	m := captionName.FindStringSubmatch(c.r.PathValue("file"))
+func (a *API) getCaptionFile(c *call, _ *None, _ *None) (api.Raw, error) {
+	none := api.Errorf(http.StatusNotFound, "Captions not found")
+	m := captionName.FindStringSubmatch(c.Request.PathValue("file"))
 	if m == nil {
-		return raw{}, none
+		return api.Raw{}, none
 	}
-	v, err := a.catalog.Video(c.ctx(), m[1])
+	v, err := a.catalog.Video(c.Context(), m[1])
 	if err != nil {
-		return raw{}, missing(err, none.detail)
+		return api.Raw{}, api.NotFound(err, none.Detail)
 	}
 	switch ok, err := c.mayHavePicture(&v); { // captions have the same access rules as thumbnails
 	case err != nil:
-		return raw{}, err
+		return api.Raw{}, err
 	case !ok:
-		return raw{}, none
+		return api.Raw{}, none
 	}
 	if v.Remote != nil && a.Assets != nil {
-		text, err := a.Assets.Caption(c.ctx(), v.Remote.CaptionURL(m[2]))
+		text, err := a.Assets.Caption(c.Context(), v.Remote.CaptionURL(m[2]))
 		if err != nil {
-			return raw{}, none
+			return api.Raw{}, none
 		}
-		return raw{data: text, cache: "public, no-cache"}, nil
+		return api.Raw{Data: text, Cache: "public, no-cache"}, nil
 	}
-	packed, err := a.catalog.Caption(c.ctx(), v.UUID, m[2])
+	packed, err := a.catalog.Caption(c.Context(), v.UUID, m[2])
 	if errors.Is(err, catalog.ErrNotFound) {
-		return raw{}, none
+		return api.Raw{}, none
 	}
 	if err != nil {
-		return raw{}, err
+		return api.Raw{}, err
 	}
 	text, err := captions.Unpack(packed)
 	if err == nil {
@@ -157,5 +158,5 @@ func (a *API) getCaptionFile(c *call, _ *none, _ *none) (raw, error) {
 	if auth.NeedsToken(&v) {
 		cache = "private, no-cache"
 	}
-	return raw{data: text, cache: cache}, err
+	return api.Raw{Data: text, Cache: cache}, err
 }

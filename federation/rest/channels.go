@@ -1,20 +1,21 @@
 package rest
 
 import (
-	"shoal/federation/rest/schema"
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
+	"shoal/internal/api/schema"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 )
 
-func (a *API) channelCalls() []operation {
-	return []operation{
-		answered(operation{id: "listChannels", method: "GET", path: "/video-channels", summary: "List channels."}, a.getChannels),
-		answered(operation{id: "createChannel", method: "POST", path: "/video-channels", access: user, summary: "Create a channel."}, a.postChannel),
-		answered(operation{id: "getChannel", method: "GET", path: "/video-channels/{id}", of: ofChannel, summary: "Get a channel."}, a.getChannel),
-		answered(operation{id: "updateChannel", method: "PUT", path: "/video-channels/{id}", of: ofChannel, access: owner, summary: "Update a channel."}, a.putChannel),
-		answered(operation{id: "deleteChannel", method: "DELETE", path: "/video-channels/{id}", of: ofChannel, access: owner, summary: "Delete a channel and all its videos."}, a.deleteChannel),
-		answered(operation{id: "listChannelVideos", method: "GET", path: "/video-channels/{id}/videos", of: ofChannel, summary: "List a channel's videos."}, a.getChannelVideos),
+func (a *API) channelCalls() []api.Operation {
+	return []api.Operation{
+		handle(api.Operation{ID: "listChannels", Method: "GET", Path: "/video-channels", Summary: "List channels."}, a.getChannels),
+		handle(api.Operation{ID: "createChannel", Method: "POST", Path: "/video-channels", Access: api.User, Summary: "Create a channel."}, a.postChannel),
+		handle(api.Operation{ID: "getChannel", Method: "GET", Path: "/video-channels/{id}", Subject: api.ChannelSubject, Summary: "Get a channel."}, a.getChannel),
+		handle(api.Operation{ID: "updateChannel", Method: "PUT", Path: "/video-channels/{id}", Subject: api.ChannelSubject, Access: api.Owner, Summary: "Update a channel."}, a.putChannel),
+		handle(api.Operation{ID: "deleteChannel", Method: "DELETE", Path: "/video-channels/{id}", Subject: api.ChannelSubject, Access: api.Owner, Summary: "Delete a channel and all its videos."}, a.deleteChannel),
+		handle(api.Operation{ID: "listChannelVideos", Method: "GET", Path: "/video-channels/{id}/videos", Subject: api.ChannelSubject, Summary: "List a channel's videos."}, a.getChannelVideos),
 	}
 }
 
@@ -32,7 +33,7 @@ type channelChange struct {
 	Support     schema.Clearable[string] `json:"support" rule:"max=1000"`
 }
 
-func (a *API) getChannels(c *call, q *channelsQuery, _ *none) (shape.Page[shape.Channel], error) {
+func (a *API) getChannels(c *call, q *channelsQuery, _ *None) (shape.Page[shape.Channel], error) {
 	return c.listChannels(q, "", catalog.Ours)
 }
 
@@ -42,7 +43,7 @@ func (c *call) listChannels(q *channelsQuery, account string, whose catalog.Whos
 		f.Sort = ""
 	}
 	f.Start, f.Count = q.cut()
-	channels, total, err := c.api.catalog.Channels(c.ctx(), f)
+	channels, total, err := c.api.catalog.Channels(c.Context(), f)
 	if err != nil {
 		return shape.Page[shape.Channel]{}, err
 	}
@@ -52,42 +53,42 @@ func (c *call) listChannels(q *channelsQuery, account string, whose catalog.Whos
 	return paged(&q.page, false, total, channels, c.channelOf), nil
 }
 
-func (a *API) postChannel(c *call, _ *none, b *shape.NewChannel) (reply shape.CreatedChannel, err error) {
-	if err := a.making.take(c.user.ID, c.now); err != nil {
+func (a *API) postChannel(c *call, _ *None, b *shape.NewChannel) (reply shape.CreatedChannel, err error) {
+	if err := a.making.take(c.User.ID, c.Now); err != nil {
 		return reply, err
 	}
-	if !auth.CanAdminister(*c.user) {
+	if !auth.CanAdminister(*c.User) {
 		if err := c.unused(b.Name); err != nil {
 			return reply, err
 		}
 	}
-	ch, err := a.catalog.CreateChannel(c.ctx(), catalog.NewChannel{
-		AccountID: c.user.Account.ID, Name: b.Name, DisplayName: b.DisplayName, Description: b.Description, Support: b.Support,
+	ch, err := a.catalog.CreateChannel(c.Context(), catalog.NewChannel{
+		AccountID: c.User.Account.ID, Name: b.Name, DisplayName: b.DisplayName, Description: b.Description, Support: b.Support,
 	})
 	reply.VideoChannel.ID = ch.ID
 	return reply, err
 }
 
-func (a *API) getChannel(c *call, _ *none, _ *none) (shape.Channel, error) {
-	err := c.countFollowers(c.channel)
-	return c.channelOf(&c.channel), err
+func (a *API) getChannel(c *call, _ *None, _ *None) (shape.Channel, error) {
+	err := c.countFollowers(c.Channel)
+	return c.channelOf(&c.Channel), err
 }
 
-func (a *API) putChannel(c *call, _ *none, b *channelChange) (none, error) {
-	_, err := a.catalog.UpdateChannel(c.ctx(), c.channel.Name, catalog.ChannelChange{
+func (a *API) putChannel(c *call, _ *None, b *channelChange) (None, error) {
+	_, err := a.catalog.UpdateChannel(c.Context(), c.Channel.Name, catalog.ChannelChange{
 		DisplayName: b.DisplayName, Description: b.Description.Pointer(), Support: b.Support.Pointer(),
 	})
-	return none{}, err
+	return None{}, err
 }
 
-func (a *API) deleteChannel(c *call, _ *none, _ *none) (none, error) {
+func (a *API) deleteChannel(c *call, _ *None, _ *None) (None, error) {
 	ctx, cancel := c.toTheEnd()
 	defer cancel()
-	gone, err := a.catalog.DeleteChannel(ctx, c.channel.Name)
+	gone, err := a.catalog.DeleteChannel(ctx, c.Channel.Name)
 	if err == nil {
 		a.remove(gone)
 	}
-	return none{}, err
+	return None{}, err
 }
 
 // remove deletes the files of deleted videos. Failures are only logged, because a later scan of the
@@ -105,6 +106,6 @@ func (a *API) remove(gone catalog.Removed) {
 	}
 }
 
-func (a *API) getChannelVideos(c *call, q *videosQuery, _ *none) (shape.Page[shape.Video], error) {
-	return c.listVideos(q, func(f *catalog.VideoFilter) { f.Channel = c.channel.Name })
+func (a *API) getChannelVideos(c *call, q *videosQuery, _ *None) (shape.Page[shape.Video], error) {
+	return c.listVideos(q, func(f *catalog.VideoFilter) { f.Channel = c.Channel.Name })
 }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
 )
 
 const codeLocalNetworkOnly = "local_network_only"
@@ -22,43 +23,43 @@ type FirstAdmin interface {
 	Claim(ctx context.Context, password string) error
 }
 
-func (a *API) claimCalls() []operation {
-	return []operation{
-		answered(operation{
-			id: "checkClaim", method: "GET", path: "/appliance/claim", logsIn: true, cache: "no-store",
-			summary: "Check whether this client may choose the first password of a new appliance.",
+func (a *API) claimCalls() []api.Operation {
+	return []api.Operation{
+		handle(api.Operation{
+			ID: "checkClaim", Method: "GET", Path: "/appliance/claim", SkipAuth: true, Cache: "no-store",
+			Summary: "Check whether this client may choose the first password of a new appliance.",
 		}, a.getClaim),
-		answered(operation{
-			id: "claimAppliance", method: "POST", path: "/appliance/claim", logsIn: true,
-			summary: "Choose the password of root on a new appliance. Works once, and only from the local network.",
+		handle(api.Operation{
+			ID: "claimAppliance", Method: "POST", Path: "/appliance/claim", SkipAuth: true,
+			Summary: "Choose the password of root on a new appliance. Works once, and only from the local network.",
 		}, a.postClaim),
 	}
 }
 
-func (a *API) getClaim(c *call, _ *none, _ *none) (none, error) {
+func (a *API) getClaim(c *call, _ *None, _ *None) (None, error) {
 	if a.FirstAdmin == nil {
-		return none{}, claimFault(ErrClaimed)
+		return None{}, claimFault(ErrClaimed)
 	}
-	if err := a.FirstAdmin.Unclaimed(c.ctx()); err != nil {
-		return none{}, claimFault(err)
+	if err := a.FirstAdmin.Unclaimed(c.Context()); err != nil {
+		return None{}, claimFault(err)
 	}
-	if !a.FirstAdmin.IsLocal(c.r) {
-		return none{}, refuseAs(http.StatusForbidden, codeLocalNetworkOnly,
+	if !a.FirstAdmin.IsLocal(c.Request) {
+		return None{}, api.CodeErrorf(http.StatusForbidden, codeLocalNetworkOnly,
 			"This board can only be set up from its own network, without a proxy. Open its .local name or its IP address.")
 	}
-	return none{}, nil
+	return None{}, nil
 }
 
-func (a *API) postClaim(c *call, _ *none, b *shape.Claim) (none, error) {
+func (a *API) postClaim(c *call, _ *None, b *shape.Claim) (None, error) {
 	if _, err := a.getClaim(c, nil, nil); err != nil {
-		return none{}, err
+		return None{}, err
 	}
-	return none{}, claimFault(a.FirstAdmin.Claim(c.ctx(), b.Password))
+	return None{}, claimFault(a.FirstAdmin.Claim(c.Context(), b.Password))
 }
 
 func claimFault(err error) error {
 	if errors.Is(err, ErrClaimed) {
-		return refuseAs(http.StatusConflict, codeAlreadySetUp, "The administrator already has a password. Log in instead.")
+		return api.CodeErrorf(http.StatusConflict, codeAlreadySetUp, "The administrator already has a password. Log in instead.")
 	}
 	return err
 }

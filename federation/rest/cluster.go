@@ -13,6 +13,7 @@ import (
 	"github.com/skip2/go-qrcode"
 
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/network/nodes"
 )
@@ -58,20 +59,20 @@ const (
 	codeNoToken  = "token_unknown"
 )
 
-func (a *API) clusterCalls() []operation {
-	return []operation{
-		answered(operation{id: "listNodes", method: "GET", path: "/nodes", access: admin, summary: "Get the cluster's nodes, their connections and the streams they serve."}, a.getNodes),
-		answered(operation{id: "promoteNode", method: "POST", path: "/nodes/{id}/promote", of: ofNode, access: admin, summary: "Promote a node to voter."}, a.postPromote),
-		answered(operation{id: "drainNode", method: "POST", path: "/nodes/{id}/drain", of: ofNode, access: admin, summary: "Drain a node, moving its encoders, viewers and recordings to other nodes."}, a.postDrain),
-		answered(operation{id: "undrainNode", method: "POST", path: "/nodes/{id}/undrain", of: ofNode, access: admin, summary: "Return a drained node to service."}, a.postUndrain),
-		answered(operation{id: "removeNode", method: "DELETE", path: "/nodes/{id}", of: ofNode, access: admin, summary: "Permanently remove a node from the cluster."}, a.deleteNode),
-		answered(operation{id: "createJoinToken", method: "POST", path: "/cluster/tokens", access: admin, summary: "Create a cluster join token."}, a.postJoinToken),
-		answered(operation{id: "revokeJoinToken", method: "DELETE", path: "/cluster/tokens/{id}", of: ofToken, access: admin, summary: "Revoke a join token."}, a.deleteJoinToken),
+func (a *API) clusterCalls() []api.Operation {
+	return []api.Operation{
+		handle(api.Operation{ID: "listNodes", Method: "GET", Path: "/nodes", Access: api.Admin, Summary: "Get the cluster's nodes, their connections and the streams they serve."}, a.getNodes),
+		handle(api.Operation{ID: "promoteNode", Method: "POST", Path: "/nodes/{id}/promote", Subject: nodeSubject, Access: api.Admin, Summary: "Promote a node to voter."}, a.postPromote),
+		handle(api.Operation{ID: "drainNode", Method: "POST", Path: "/nodes/{id}/drain", Subject: nodeSubject, Access: api.Admin, Summary: "Drain a node, moving its encoders, viewers and recordings to other nodes."}, a.postDrain),
+		handle(api.Operation{ID: "undrainNode", Method: "POST", Path: "/nodes/{id}/undrain", Subject: nodeSubject, Access: api.Admin, Summary: "Return a drained node to service."}, a.postUndrain),
+		handle(api.Operation{ID: "removeNode", Method: "DELETE", Path: "/nodes/{id}", Subject: nodeSubject, Access: api.Admin, Summary: "Permanently remove a node from the cluster."}, a.deleteNode),
+		handle(api.Operation{ID: "createJoinToken", Method: "POST", Path: "/cluster/tokens", Access: api.Admin, Summary: "Create a cluster join token."}, a.postJoinToken),
+		handle(api.Operation{ID: "revokeJoinToken", Method: "DELETE", Path: "/cluster/tokens/{id}", Subject: tokenSubject, Access: api.Admin, Summary: "Revoke a join token."}, a.deleteJoinToken),
 	}
 }
 
 // errAlone rejects an operation that needs clustering.
-var errAlone = refuseAs(http.StatusConflict, codeClusterDisabled,
+var errAlone = api.CodeErrorf(http.StatusConflict, codeClusterDisabled,
 	"Clustering is disabled on this node. Set cluster.listen in its configuration and restart it.")
 
 // clusterPicture returns the status of all nodes. A standalone node reports only itself.
@@ -89,8 +90,8 @@ func (a *API) clusterPicture(ctx context.Context) (nodes.Picture, error) {
 	}, nil
 }
 
-func (a *API) getNodes(c *call, _ *none, _ *none) (shape.Nodes, error) {
-	p, err := a.clusterPicture(c.ctx())
+func (a *API) getNodes(c *call, _ *None, _ *None) (shape.Nodes, error) {
+	p, err := a.clusterPicture(c.Context())
 	if err != nil {
 		return shape.Nodes{}, err
 	}
@@ -118,7 +119,7 @@ func (a *API) getNodes(c *call, _ *none, _ *none) (shape.Nodes, error) {
 	if a.Cluster == nil {
 		return reply, nil
 	}
-	tokens, err := a.Cluster.Tokens(c.ctx())
+	tokens, err := a.Cluster.Tokens(c.Context())
 	for i := range tokens {
 		reply.Tokens = append(reply.Tokens, tokenOf(&tokens[i]))
 	}
@@ -161,7 +162,7 @@ func (c *call) nodeLive(l *nodes.Live) (shape.NodeLive, error) {
 			s.Followers = append(s.Followers, h.Node)
 		}
 	}
-	v, err := c.api.catalog.Video(c.ctx(), l.ID)
+	v, err := c.api.catalog.Video(c.Context(), l.ID)
 	if errors.Is(err, catalog.ErrNotFound) {
 		return s, nil // deleted, or not yet replicated to this node
 	}
@@ -176,11 +177,11 @@ func tokenOf(t *JoinToken) shape.JoinToken {
 // qrSize is the side of a token's QR code in pixels: about five per module, which phones scan well.
 const qrSize = 320
 
-func (a *API) postJoinToken(c *call, _ *none, b *shape.NewJoinToken) (shape.CreatedJoinToken, error) {
+func (a *API) postJoinToken(c *call, _ *None, b *shape.NewJoinToken) (shape.CreatedJoinToken, error) {
 	if a.Cluster == nil {
 		return shape.CreatedJoinToken{}, errAlone
 	}
-	t, err := a.Cluster.CreateToken(c.ctx(), b.Role, time.Duration(b.TTL)*time.Second, int(or(b.Uses, 1)))
+	t, err := a.Cluster.CreateToken(c.Context(), b.Role, time.Duration(b.TTL)*time.Second, int(or(b.Uses, 1)))
 	if err != nil {
 		return shape.CreatedJoinToken{}, err
 	}
@@ -189,41 +190,41 @@ func (a *API) postJoinToken(c *call, _ *none, b *shape.NewJoinToken) (shape.Crea
 		return shape.CreatedJoinToken{}, fmt.Errorf("encode join token as QR code: %w", err)
 	}
 	return shape.CreatedJoinToken{
-		JoinToken: tokenOf(&t), Token: t.Text, QR: "data:" + typePNG + ";base64," + base64.StdEncoding.EncodeToString(code),
+		JoinToken: tokenOf(&t), Token: t.Text, QR: "data:" + api.TypePNG + ";base64," + base64.StdEncoding.EncodeToString(code),
 	}, nil
 }
 
-func (a *API) deleteJoinToken(c *call, _ *none, _ *none) (none, error) {
-	return a.manage(c, func(cl Cluster, id string) error { return cl.RevokeToken(c.ctx(), id) })
+func (a *API) deleteJoinToken(c *call, _ *None, _ *None) (None, error) {
+	return a.manage(c, func(cl Cluster, id string) error { return cl.RevokeToken(c.Context(), id) })
 }
 
-func (a *API) postPromote(c *call, _ *none, _ *none) (none, error) {
-	return a.manage(c, func(cl Cluster, id string) error { return cl.Promote(c.ctx(), id) })
+func (a *API) postPromote(c *call, _ *None, _ *None) (None, error) {
+	return a.manage(c, func(cl Cluster, id string) error { return cl.Promote(c.Context(), id) })
 }
 
-func (a *API) postDrain(c *call, _ *none, _ *none) (none, error) {
-	return a.manage(c, func(cl Cluster, id string) error { return cl.Drain(c.ctx(), id, true) })
+func (a *API) postDrain(c *call, _ *None, _ *None) (None, error) {
+	return a.manage(c, func(cl Cluster, id string) error { return cl.Drain(c.Context(), id, true) })
 }
 
-func (a *API) postUndrain(c *call, _ *none, _ *none) (none, error) {
-	return a.manage(c, func(cl Cluster, id string) error { return cl.Drain(c.ctx(), id, false) })
+func (a *API) postUndrain(c *call, _ *None, _ *None) (None, error) {
+	return a.manage(c, func(cl Cluster, id string) error { return cl.Drain(c.Context(), id, false) })
 }
 
-func (a *API) deleteNode(c *call, _ *none, _ *none) (none, error) {
+func (a *API) deleteNode(c *call, _ *None, _ *None) (None, error) {
 	return a.manage(c, func(cl Cluster, id string) error {
 		if id == a.Node.Status().Node {
-			return refuseAs(http.StatusConflict, codeRemoveOwnNode, "A node cannot remove itself. Remove it from another node's admin page.")
+			return api.CodeErrorf(http.StatusConflict, codeRemoveOwnNode, "A node cannot remove itself. Remove it from another node's admin page.")
 		}
-		return cl.Remove(c.ctx(), id)
+		return cl.Remove(c.Context(), id)
 	})
 }
 
 // manage calls do with the node or token ID in the path.
-func (a *API) manage(c *call, do func(Cluster, string) error) (none, error) {
+func (a *API) manage(c *call, do func(Cluster, string) error) (None, error) {
 	if a.Cluster == nil {
-		return none{}, errAlone
+		return None{}, errAlone
 	}
-	return none{}, do(a.Cluster, c.r.PathValue("id"))
+	return None{}, do(a.Cluster, c.Request.PathValue("id"))
 }
 
 // Way holds the addresses of a media node that is not draining.

@@ -1,8 +1,22 @@
 package rest
 
+import (
+	"net/http"
+	"time"
+
+	"shoal/internal/api"
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/avatars"
+	"shoal/internal/catalog/comments"
+	"shoal/internal/catalog/playlists"
+	"shoal/internal/catalog/plugins"
+	"shoal/internal/catalog/subscriptions"
+	"shoal/internal/storage/uploads"
+)
+
 // Error codes specific to Shoal. Clients translate errors by code, so a released code never changes.
 const (
-	codeAdminRequired       = "admin_required"
 	codeAlreadySetUp        = "already_set_up"
 	codeBlockLocalUser      = "block_local_user"
 	codeBlockOwnInstance    = "block_own_instance"
@@ -15,17 +29,75 @@ const (
 	codeInstanceBlocked     = "instance_blocked"
 	codeInstancePending     = "instance_pending"
 	codeInstanceUnreachable = "instance_unreachable"
-	codeInvalidImage        = "invalid_image"
 	codeModerationLogFailed = "moderation_log_failed"
 	codeMuteSelf            = "mute_self"
 	codePurgeForbidden      = "purge_forbidden"
 	codeRemoveOwnNode       = "remove_own_node"
 	codeReporterRemote      = "reporter_remote"
-	codeServerBusy          = "server_busy"
-	codeUnavailable         = "unavailable"
-	codeUnknownOutcome      = "unknown_outcome"
 	codeUploadsDisabled     = "uploads_disabled"
 )
 
-// codeNoQuorum is sent as the reason for codeUnavailable.
-const codeNoQuorum = "no_quorum"
+// Error codes from PeerTube (packages/models/src/server/server-error-code.enum.ts) and OAuth (RFC
+// 6749, section 5.2).
+const (
+	codeInvalidClient    = "invalid_client"
+	codeInvalidGrant     = "invalid_grant"
+	codeInvalidRequest   = "invalid_request"
+	codeUnsupportedGrant = "unsupported_grant_type"
+	codeAccessDenied     = "access_denied"
+	codeLivesOff         = "live_not_enabled"
+	codeReplaysOff       = "live_not_allowing_replay"
+	codeInstanceLives    = "max_instance_lives_limit_reached"
+	codeUserLives        = "max_user_lives_limit_reached"
+	codeQuota            = "quota_reached"
+)
+
+const unreachableRetryAfter = 2 * time.Minute
+
+var errorMap = api.ErrorMap{Statuses: statuses, Codes: codes}
+
+// statuses maps refusal codes to HTTP statuses. The default is 400.
+var statuses = map[string]int{
+	catalog.ErrNotFound.Code:       http.StatusNotFound,
+	codeNoMember:                   http.StatusNotFound,
+	codeNoToken:                    http.StatusNotFound,
+	catalog.ErrNameTaken.Code:      http.StatusConflict,
+	catalog.ErrNameUsed.Code:       http.StatusConflict,
+	catalog.ErrEmailTaken.Code:     http.StatusConflict,
+	catalog.ErrUUIDTaken.Code:      http.StatusConflict,
+	catalog.ErrKeyTaken.Code:       http.StatusConflict,
+	catalog.ErrDeclared.Code:       http.StatusConflict,
+	catalog.ErrLastChannel.Code:    http.StatusConflict,
+	catalog.ErrLimitChannels.Code:  http.StatusBadRequest,
+	catalog.ErrBlocked.Code:        http.StatusForbidden,
+	catalog.ErrLimitLives.Code:     http.StatusForbidden,
+	catalog.ErrLimitUserLives.Code: http.StatusForbidden,
+	catalog.ErrLimitWaiting.Code:   http.StatusForbidden,
+	catalog.ErrQuota.Code:          http.StatusForbidden,
+	comments.ErrNotFound.Code:      http.StatusNotFound,
+	comments.ErrVideo.Code:         http.StatusNotFound,
+	comments.ErrFull.Code:          http.StatusForbidden,
+	avatars.ErrNotFound.Code:       http.StatusNotFound,
+	playlists.ErrNotFound.Code:     http.StatusNotFound,
+	plugins.ErrTooLarge.Code:       http.StatusRequestEntityTooLarge,
+	playlists.ErrFull.Code:         http.StatusForbidden,
+	playlists.ErrLater.Code:        http.StatusForbidden,
+	playlists.ErrChannel.Code:      http.StatusBadRequest,
+	codeInstanceUnreachable:        http.StatusServiceUnavailable,
+	subscriptions.ErrChannel.Code:  http.StatusNotFound,
+	subscriptions.ErrFull.Code:     http.StatusForbidden,
+	subscriptions.ErrFullHere.Code: http.StatusForbidden,
+	auth.ErrWrong.Code:             http.StatusUnauthorized,
+	auth.ErrToken.Code:             http.StatusUnauthorized,
+	auth.ErrMediaToken.Code:        http.StatusForbidden,
+	auth.ErrVideoPassword.Code:     http.StatusForbidden,
+}
+
+// codes maps refusal codes to PeerTube's error codes.
+var codes = map[string]string{
+	catalog.ErrLimitLives.Code:     codeInstanceLives,
+	catalog.ErrLimitUserLives.Code: codeUserLives,
+	catalog.ErrLimitWaiting.Code:   codeUserLives,
+	catalog.ErrQuota.Code:          codeQuota,
+	uploads.ErrMaking.Code:         "video_already_being_transcoded",
+}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/catalog/comments"
@@ -43,29 +44,29 @@ const (
 	commentsApproval = 3
 )
 
-func (a *API) commentCalls() []operation {
-	return []operation{
-		answered(operation{id: "listThreads", method: "GET", path: "/videos/{id}/comment-threads", of: ofVideo, summary: "List a video's comment threads, without replies."}, a.getThreads),
-		answered(operation{id: "createThread", method: "POST", path: "/videos/{id}/comment-threads", of: ofVideo, access: user, status: http.StatusOK, summary: "Comment on a video."}, a.postThread),
-		answered(operation{id: "getThread", method: "GET", path: "/videos/{id}/comment-threads/{comment}", of: ofVideo, summary: "Get a comment and its replies."}, a.getThread),
-		answered(operation{id: "answerComment", method: "POST", path: "/videos/{id}/comments/{comment}", of: ofVideo, access: user, summary: "Reply to a comment."}, a.postAnswer),
-		answered(operation{id: "deleteComment", method: "DELETE", path: "/videos/{id}/comments/{comment}", of: ofVideo, access: user, summary: "Delete your own comment, or a comment on one of your videos."}, a.deleteComment),
-		answered(operation{id: "approveComment", method: "POST", path: "/videos/{id}/comments/{comment}/approve", of: ofVideo, access: user, summary: "Approve a comment that is held for review."}, a.postApprove),
-		answered(operation{id: "listComments", method: "GET", path: "/videos/comments", access: moderator, summary: "List comments on all videos."}, a.getComments),
-		answered(operation{id: "listMyComments", method: "GET", path: "/users/me/videos/comments", access: user, summary: "List the comments on your videos."}, a.getMyComments),
-		answered(operation{id: "rateVideo", method: "PUT", path: "/videos/{id}/rate", of: ofVideo, access: user, summary: "Like or dislike a video, or clear your rating."}, a.putRate),
-		answered(operation{id: "getMyRating", method: "GET", path: "/users/me/videos/{id}/rating", of: ofVideo, access: user, summary: "Get your rating of a video."}, a.getRating),
+func (a *API) commentCalls() []api.Operation {
+	return []api.Operation{
+		handle(api.Operation{ID: "listThreads", Method: "GET", Path: "/videos/{id}/comment-threads", Subject: api.VideoSubject, Summary: "List a video's comment threads, without replies."}, a.getThreads),
+		handle(api.Operation{ID: "createThread", Method: "POST", Path: "/videos/{id}/comment-threads", Subject: api.VideoSubject, Access: api.User, Status: http.StatusOK, Summary: "Comment on a video."}, a.postThread),
+		handle(api.Operation{ID: "getThread", Method: "GET", Path: "/videos/{id}/comment-threads/{comment}", Subject: api.VideoSubject, Summary: "Get a comment and its replies."}, a.getThread),
+		handle(api.Operation{ID: "answerComment", Method: "POST", Path: "/videos/{id}/comments/{comment}", Subject: api.VideoSubject, Access: api.User, Summary: "Reply to a comment."}, a.postAnswer),
+		handle(api.Operation{ID: "deleteComment", Method: "DELETE", Path: "/videos/{id}/comments/{comment}", Subject: api.VideoSubject, Access: api.User, Summary: "Delete your own comment, or a comment on one of your videos."}, a.deleteComment),
+		handle(api.Operation{ID: "approveComment", Method: "POST", Path: "/videos/{id}/comments/{comment}/approve", Subject: api.VideoSubject, Access: api.User, Summary: "Approve a comment that is held for review."}, a.postApprove),
+		handle(api.Operation{ID: "listComments", Method: "GET", Path: "/videos/comments", Access: api.Moderator, Summary: "List comments on all videos."}, a.getComments),
+		handle(api.Operation{ID: "listMyComments", Method: "GET", Path: "/users/me/videos/comments", Access: api.User, Summary: "List the comments on your videos."}, a.getMyComments),
+		handle(api.Operation{ID: "rateVideo", Method: "PUT", Path: "/videos/{id}/rate", Subject: api.VideoSubject, Access: api.User, Summary: "Like or dislike a video, or clear your rating."}, a.putRate),
+		handle(api.Operation{ID: "getMyRating", Method: "GET", Path: "/users/me/videos/{id}/rating", Subject: api.VideoSubject, Access: api.User, Summary: "Get your rating of a video."}, a.getRating),
 	}
 }
 
 // author returns the caller as the author of a comment or rating.
-func (c *call) author() comments.Author { return comments.Author{Name: c.user.Account.Name} }
+func (c *call) author() comments.Author { return comments.Author{Name: c.User.Account.Name} }
 
 // reader returns the caller as a viewer of c.video's comments.
 func (c *call) reader() comments.Viewer {
-	v := comments.Viewer{Judge: c.manages(&c.video)}
-	if c.user != nil {
-		v.Name = c.user.Account.Name
+	v := comments.Viewer{Judge: c.CanManage(&c.Video)}
+	if c.User != nil {
+		v.Name = c.User.Account.Name
 	}
 	return v
 }
@@ -76,9 +77,9 @@ type threadsQuery struct {
 	Sort string `json:"sort" rule:"line,max=40" default:"-createdAt" doc:"createdAt or totalReplies. Prefix with - for descending order."`
 }
 
-func (a *API) getThreads(c *call, q *threadsQuery, _ *none) (shape.Threads, error) {
+func (a *API) getThreads(c *call, q *threadsQuery, _ *None) (shape.Threads, error) {
 	reply := shape.Threads{Data: []shape.Comment{}}
-	if c.video.Comments == commentsOff {
+	if c.Video.Comments == commentsOff {
 		return reply, nil
 	}
 	order := comments.Newest
@@ -89,18 +90,18 @@ func (a *API) getThreads(c *call, q *threadsQuery, _ *none) (shape.Threads, erro
 		order = comments.MostReplies
 	}
 	start, count := q.cut()
-	all, total, err := a.Remarks.Threads(c.ctx(), c.video.UUID, c.reader(), order, start, count)
+	all, total, err := a.Remarks.Threads(c.Context(), c.Video.UUID, c.reader(), order, start, count)
 	if err != nil {
 		return reply, err
 	}
-	tallies, err := a.Remarks.Tallies(c.ctx(), c.video.UUID)
+	tallies, err := a.Remarks.Tallies(c.Context(), c.Video.UUID)
 	if err != nil {
 		return reply, err
 	}
-	reply.Total, reply.NotDeleted = total, tallies[c.video.UUID].Comments
+	reply.Total, reply.NotDeleted = total, tallies[c.Video.UUID].Comments
 	if q.Count > 0 {
 		for i := range all {
-			reply.Data = append(reply.Data, c.comment(&all[i], &c.video))
+			reply.Data = append(reply.Data, c.comment(&all[i], &c.Video))
 		}
 	}
 	return reply, nil
@@ -116,14 +117,14 @@ func (c *call) comment(r *comments.Comment, v *catalog.Video) shape.Comment {
 		s.InReplyTo = &r.ReplyTo
 	}
 	if s.URL == "" {
-		s.URL = c.at.String() + "/videos/watch/" + r.Video + "/comments/" + strconv.FormatInt(r.ID, 10)
+		s.URL = c.Origin.String() + "/videos/watch/" + r.Video + "/comments/" + strconv.FormatInt(r.ID, 10)
 	}
 	if s.IsDeleted {
 		s.DeletedAt = &r.Updated
 		return s
 	}
 	account := c.accountActor(c.speaker(&r.Author))
-	s.Account, s.MayDelete, s.MayApprove = &account, c.mayDelete(r, v), c.manages(v)
+	s.Account, s.MayDelete, s.MayApprove = &account, c.mayDelete(r, v), c.CanManage(v)
 	return s
 }
 
@@ -132,7 +133,7 @@ func (c *call) comment(r *comments.Comment, v *catalog.Video) shape.Comment {
 func (c *call) speaker(by *comments.Author) *catalog.Account {
 	a := catalog.Account{ID: by.ID, Name: by.Name, DisplayName: by.Display, URL: by.URL}
 	if a.URL != "" {
-		if known, err := c.api.catalog.Account(c.ctx(), a.Name); err == nil && known.URL == a.URL {
+		if known, err := c.api.catalog.Account(c.Context(), a.Name); err == nil && known.URL == a.URL {
 			a.ID, a.Avatar, a.Updated = known.ID, known.Avatar, known.Updated
 		}
 	}
@@ -142,27 +143,27 @@ func (c *call) speaker(by *comments.Author) *catalog.Account {
 // mayDelete reports whether the caller is the comment's author, manages the video or is a
 // moderator.
 func (c *call) mayDelete(r *comments.Comment, v *catalog.Video) bool {
-	if c.user == nil {
+	if c.User == nil {
 		return false
 	}
-	return r.Author.URL == "" && r.Author.Name == c.user.Account.Name || c.manages(v) || auth.CanModerate(*c.user)
+	return r.Author.URL == "" && r.Author.Name == c.User.Account.Name || c.CanManage(v) || auth.CanModerate(*c.User)
 }
 
 // judges adds an audit log entry if the caller owns neither the comment nor the video.
 func (c *call) judges(r *comments.Comment) {
-	if (r.Author.URL != "" || r.Author.Name != c.user.Account.Name) && !auth.Owns(*c.user, &c.video) {
-		c.tells("comment "+strconv.FormatInt(r.ID, 10), r.Text)
+	if (r.Author.URL != "" || r.Author.Name != c.User.Account.Name) && !auth.Owns(*c.User, &c.Video) {
+		c.Audit("comment "+strconv.FormatInt(r.ID, 10), r.Text)
 	}
 }
 
 // commentNamed returns the comment that the path names.
 func (c *call) commentNamed() (comments.Comment, error) {
-	id, err := strconv.ParseInt(c.r.PathValue("comment"), 10, 64)
+	id, err := strconv.ParseInt(c.Request.PathValue("comment"), 10, 64)
 	if err != nil {
 		return comments.Comment{}, comments.ErrNotFound
 	}
-	r, err := c.api.Remarks.Comment(c.ctx(), id)
-	if err == nil && (r.Video != c.video.UUID || c.hides(&r, &c.video)) {
+	r, err := c.api.Remarks.Comment(c.Context(), id)
+	if err == nil && (r.Video != c.Video.UUID || c.hides(&r, &c.Video)) {
 		err = comments.ErrNotFound
 	}
 	return r, err
@@ -170,18 +171,18 @@ func (c *call) commentNamed() (comments.Comment, error) {
 
 // hides reports whether a comment is held for review and therefore hidden from the caller.
 func (c *call) hides(r *comments.Comment, v *catalog.Video) bool {
-	return r.State == comments.Held && !c.manages(v) && (c.user == nil || r.Author.Name != c.user.Account.Name)
+	return r.State == comments.Held && !c.CanManage(v) && (c.User == nil || r.Author.Name != c.User.Account.Name)
 }
 
-func (a *API) getThread(c *call, _ *none, _ *none) (shape.CommentTree, error) {
+func (a *API) getThread(c *call, _ *None, _ *None) (shape.CommentTree, error) {
 	r, err := c.commentNamed()
 	if err != nil {
 		return shape.CommentTree{}, err
 	}
-	if c.video.Comments == commentsOff {
+	if c.Video.Comments == commentsOff {
 		return shape.CommentTree{}, comments.ErrNotFound
 	}
-	all, err := a.Remarks.Thread(c.ctx(), c.video.UUID, r.Thread, c.reader())
+	all, err := a.Remarks.Thread(c.Context(), c.Video.UUID, r.Thread, c.reader())
 	if err != nil {
 		return shape.CommentTree{}, err
 	}
@@ -195,7 +196,7 @@ func (a *API) getThread(c *call, _ *none, _ *none) (shape.CommentTree, error) {
 // tree returns a comment with its replies, omitting deleted ones that have no replies. The
 // recursion ends because a reply is always newer than its parent.
 func (c *call) tree(r *comments.Comment, answers map[int64][]*comments.Comment) shape.CommentTree {
-	t := shape.CommentTree{Comment: c.comment(r, &c.video), Children: []shape.CommentTree{}}
+	t := shape.CommentTree{Comment: c.comment(r, &c.Video), Children: []shape.CommentTree{}}
 	for _, answer := range answers[r.ID] {
 		if child := c.tree(answer, answers); !child.Comment.IsDeleted || len(child.Children) > 0 {
 			t.Children = append(t.Children, child)
@@ -204,17 +205,17 @@ func (c *call) tree(r *comments.Comment, answers map[int64][]*comments.Comment) 
 	return t
 }
 
-func (a *API) postThread(c *call, _ *none, b *shape.NewComment) (shape.CreatedComment, error) {
+func (a *API) postThread(c *call, _ *None, b *shape.NewComment) (shape.CreatedComment, error) {
 	return c.say(b.Text, 0)
 }
 
-func (a *API) postAnswer(c *call, _ *none, b *shape.NewComment) (shape.CreatedComment, error) {
+func (a *API) postAnswer(c *call, _ *None, b *shape.NewComment) (shape.CreatedComment, error) {
 	to, err := c.commentNamed()
 	if err != nil {
 		return shape.CreatedComment{}, err
 	}
 	if to.State != comments.Seen {
-		return shape.CreatedComment{}, refuseAs(http.StatusConflict, codeCommentNotRepliable,
+		return shape.CreatedComment{}, api.CodeErrorf(http.StatusConflict, codeCommentNotRepliable,
 			"You cannot reply to a comment that is deleted or awaiting approval.")
 	}
 	return c.say(b.Text, to.ID)
@@ -222,55 +223,55 @@ func (a *API) postAnswer(c *call, _ *none, b *shape.NewComment) (shape.CreatedCo
 
 // say posts the caller's comment. to is the parent comment's ID, or 0.
 func (c *call) say(text string, to int64) (reply shape.CreatedComment, err error) {
-	if c.video.Comments == commentsOff {
-		return reply, refuseAs(http.StatusConflict, codeCommentsDisabled, "Comments are disabled for this video.")
+	if c.Video.Comments == commentsOff {
+		return reply, api.CodeErrorf(http.StatusConflict, codeCommentsDisabled, "Comments are disabled for this video.")
 	}
 	if text = comments.Tidy(text); text == "" {
-		return reply, mistake("text", "must not be empty")
+		return reply, api.Invalid("text", "must not be empty")
 	}
-	if err := c.api.saying.take(c.user.ID, c.now); err != nil {
+	if err := c.api.saying.take(c.User.ID, c.Now); err != nil {
 		return reply, err
 	}
-	r, err := c.api.Remarks.Put(c.ctx(), comments.NewComment{
-		Video: c.video.UUID, ReplyTo: to, Author: c.author(), Text: text, Held: c.video.Comments == commentsApproval && !c.manages(&c.video),
+	r, err := c.api.Remarks.Put(c.Context(), comments.NewComment{
+		Video: c.Video.UUID, ReplyTo: to, Author: c.author(), Text: text, Held: c.Video.Comments == commentsApproval && !c.CanManage(&c.Video),
 	})
 	if err != nil {
 		return reply, err
 	}
-	reply.Comment = c.comment(&r, &c.video)
+	reply.Comment = c.comment(&r, &c.Video)
 	return reply, nil
 }
 
-func (a *API) deleteComment(c *call, _ *none, _ *none) (none, error) {
+func (a *API) deleteComment(c *call, _ *None, _ *None) (None, error) {
 	r, err := c.commentNamed()
 	if err != nil {
-		return none{}, err
+		return None{}, err
 	}
 	if r.State == comments.Deleted {
-		return none{}, nil
+		return None{}, nil
 	}
-	if !c.mayDelete(&r, &c.video) {
-		return none{}, refuse(http.StatusForbidden, "Only the author, the video's owner or a moderator can delete this comment.")
+	if !c.mayDelete(&r, &c.Video) {
+		return None{}, api.Errorf(http.StatusForbidden, "Only the author, the video's owner or a moderator can delete this comment.")
 	}
 	c.judges(&r)
-	_, err = a.Remarks.Delete(c.ctx(), r.ID)
-	return none{}, err
+	_, err = a.Remarks.Delete(c.Context(), r.ID)
+	return None{}, err
 }
 
-func (a *API) postApprove(c *call, _ *none, _ *none) (none, error) {
+func (a *API) postApprove(c *call, _ *None, _ *None) (None, error) {
 	r, err := c.commentNamed()
 	if err != nil {
-		return none{}, err
+		return None{}, err
 	}
-	if !c.manages(&c.video) {
-		return none{}, refuse(http.StatusForbidden, "Only the video's owner or a moderator can approve this comment.")
+	if !c.CanManage(&c.Video) {
+		return None{}, api.Errorf(http.StatusForbidden, "Only the video's owner or a moderator can approve this comment.")
 	}
 	if r.State != comments.Held {
-		return none{}, nil
+		return None{}, nil
 	}
 	c.judges(&r)
-	_, err = a.Remarks.Approve(c.ctx(), r.ID, "")
-	return none{}, err
+	_, err = a.Remarks.Approve(c.Context(), r.ID, "")
+	return None{}, err
 }
 
 // commentsQuery is PeerTube's query for comments across videos
@@ -286,12 +287,12 @@ type commentsQuery struct {
 	IsHeld        *bool  `json:"isHeldForReview"`
 }
 
-func (a *API) getComments(c *call, q *commentsQuery, _ *none) (shape.Page[shape.Comment], error) {
+func (a *API) getComments(c *call, q *commentsQuery, _ *None) (shape.Page[shape.Comment], error) {
 	return c.listComments(q, "")
 }
 
-func (a *API) getMyComments(c *call, q *commentsQuery, _ *none) (shape.Page[shape.Comment], error) {
-	return c.listComments(q, c.user.Account.Name)
+func (a *API) getMyComments(c *call, q *commentsQuery, _ *None) (shape.Page[shape.Comment], error) {
+	return c.listComments(q, c.User.Account.Name)
 }
 
 // listComments returns a page of the comments on an account's videos, or on all videos if owner is
@@ -302,7 +303,7 @@ func (c *call) listComments(q *commentsQuery, owner string) (shape.Page[shape.Co
 		Old: !strings.HasPrefix(q.Sort, "-"),
 	}
 	f.Start, f.Count = q.cut()
-	all, total, err := c.api.Remarks.List(c.ctx(), f)
+	all, total, err := c.api.Remarks.List(c.Context(), f)
 	return paged(&q.page, false, total, all, func(l *comments.Listed) shape.Comment {
 		s := c.comment(&l.Comment, &catalog.Video{ID: l.VideoID, UUID: l.Video})
 		// only moderators and the videos' owner get this list
@@ -315,17 +316,17 @@ func (c *call) listComments(q *commentsQuery, owner string) (shape.Page[shape.Co
 // ratings maps PeerTube's rating names to values.
 var ratings = map[string]comments.Value{"like": comments.Like, "dislike": comments.Dislike, "none": comments.None}
 
-func (a *API) putRate(c *call, _ *none, b *shape.Rate) (none, error) {
-	if err := a.saying.take(c.user.ID, c.now); err != nil {
-		return none{}, err
+func (a *API) putRate(c *call, _ *None, b *shape.Rate) (None, error) {
+	if err := a.saying.take(c.User.ID, c.Now); err != nil {
+		return None{}, err
 	}
-	_, err := a.Remarks.Rate(c.ctx(), c.video.UUID, c.author(), ratings[b.Rating])
-	return none{}, err
+	_, err := a.Remarks.Rate(c.Context(), c.Video.UUID, c.author(), ratings[b.Rating])
+	return None{}, err
 }
 
-func (a *API) getRating(c *call, _ *none, _ *none) (shape.Rating, error) {
-	r, err := a.Remarks.RatingOf(c.ctx(), c.video.UUID, c.author())
-	reply := shape.Rating{VideoID: c.video.ID}
+func (a *API) getRating(c *call, _ *None, _ *None) (shape.Rating, error) {
+	r, err := a.Remarks.RatingOf(c.Context(), c.Video.UUID, c.author())
+	reply := shape.Rating{VideoID: c.Video.ID}
 	for name, v := range ratings {
 		if v == r.Value {
 			reply.Rating = name
@@ -340,6 +341,6 @@ func (c *call) count(videos []catalog.Video) (err error) {
 	for i := range videos {
 		names[i] = videos[i].UUID
 	}
-	c.tallies, err = c.api.Remarks.Tallies(c.ctx(), names...)
+	c.tallies, err = c.api.Remarks.Tallies(c.Context(), names...)
 	return err
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/comments"
 )
@@ -114,7 +115,7 @@ func TestPace(t *testing.T) {
 	if fmt.Sprint(got) != "[3 3 2 3]" {
 		t.Error(got)
 	}
-	if wait := toFault(p.take(1, now.Add(time.Second/4))).retry; wait != 750*time.Millisecond {
+	if wait := errorMap.Convert(p.take(1, now.Add(time.Second/4))).RetryAfter; wait != 750*time.Millisecond {
 		t.Errorf("retry after %v, want 750ms", wait)
 	}
 	for u := range int64(3 * mostPaced) {
@@ -130,12 +131,12 @@ func TestPace(t *testing.T) {
 func TestBusyUser(t *testing.T) {
 	t.Parallel()
 	s := newStand(t)
-	s.api.now = func() time.Time { return remarksBegan }
+	s.api.server.Now = func() time.Time { return remarksBegan }
 	v := s.live("alice")
 	for range remarksAtOnce {
 		s.do("bob", "PUT", "/api/v1/videos/"+v.UUID+"/rate", text{"rating": "like"}).want(204)
 	}
-	s.do("bob", "PUT", "/api/v1/videos/"+v.UUID+"/rate", text{"rating": "like"}).wantProblem(http.StatusTooManyRequests, codeTooManyRequests)
+	s.do("bob", "PUT", "/api/v1/videos/"+v.UUID+"/rate", text{"rating": "like"}).wantProblem(http.StatusTooManyRequests, api.CodeTooManyRequests)
 	s.do("alice", "PUT", "/api/v1/videos/"+v.UUID+"/rate", text{"rating": "like"}).want(204)
 	if all, err := s.api.Remarks.Tallies(t.Context(), v.UUID); err != nil || all[v.UUID] != (comments.Tally{Likes: 2}) {
 		t.Error(all, err)

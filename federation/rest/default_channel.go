@@ -17,7 +17,7 @@ func (c *call) makeDefault(ch *catalog.Channel) error {
 	if c.api.SiteConfig == nil {
 		return nil
 	}
-	if err := c.api.SiteConfig.Set(c.ctx(), setUpChannelSetting, ch.ID); !errors.Is(err, state.ErrNotYet) {
+	if err := c.api.SiteConfig.Set(c.Context(), setUpChannelSetting, ch.ID); !errors.Is(err, state.ErrNotYet) {
 		return err
 	}
 	return nil // setup must work during a rolling upgrade
@@ -25,11 +25,11 @@ func (c *call) makeDefault(ch *catalog.Channel) error {
 
 // channelsOf lists a user's channels: the default, then the others from the oldest.
 func (c *call) channelsOf(u *catalog.User) ([]catalog.Channel, error) {
-	channels, _, err := c.api.catalog.Channels(c.ctx(), catalog.ChannelFilter{Account: u.Account.Name, Count: maxChannels, Sort: "createdAt"})
+	channels, _, err := c.api.catalog.Channels(c.Context(), catalog.ChannelFilter{Account: u.Account.Name, Count: maxChannels, Sort: "createdAt"})
 	if err != nil || len(channels) < 2 || c.api.SiteConfig == nil {
 		return channels, err
 	}
-	id, err := siteconfig.Get[int64](c.ctx(), c.api.SiteConfig, setUpChannelSetting)
+	id, err := siteconfig.Get[int64](c.Context(), c.api.SiteConfig, setUpChannelSetting)
 	if i := slices.IndexFunc(channels, func(ch catalog.Channel) bool { return id != nil && ch.ID == *id }); i > 0 {
 		channels = slices.Concat(channels[i:i+1], channels[:i], channels[i+1:])
 	}

@@ -16,7 +16,7 @@ func (c *call) showTransports(l *shape.Live, query string) {
 		}
 	}
 	if c.api.MoQ != nil {
-		l.MoQ = c.api.MoQ(c.r, media.LiveID(l.UUID), query)
+		l.MoQ = c.api.MoQ(c.Request, media.LiveID(l.UUID), query)
 	}
 }
 

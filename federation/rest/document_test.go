@@ -9,11 +9,14 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
+
+	"shoal/internal/api"
 )
 
 var update = flag.Bool("update", false, "write the golden files anew")
@@ -34,9 +37,11 @@ type document struct {
 	} `json:"components"`
 }
 
+var pathParameter = regexp.MustCompile(`\{(\w+)\}`)
+
 // parsedDocument is shared by all tests: the document does not depend on an API's state.
 var parsedDocument = sync.OnceValues(func() (*document, error) {
-	text, err := describe(new(API).table(), "1.2.3")
+	text, err := api.Describe(new(API).table(), "1.2.3")
 	if err != nil {
 		return nil, err
 	}
@@ -58,7 +63,7 @@ func (s *stand) document() *document {
 // holdAgainstDocument fails if the document does not foresee an answer.
 func (s *stand) holdAgainstDocument(r *http.Request, a answer) {
 	s.t.Helper()
-	_, pattern := s.api.muxOf(r.URL.Path).Handler(r)
+	pattern := s.api.server.Pattern(r)
 	method, path, ok := strings.Cut(pattern, " ")
 	if !ok || a.Code == http.StatusNotModified || r.Method == http.MethodHead {
 		return
@@ -195,31 +200,31 @@ func isWhole(v any) bool {
 // testDocument holds the document against the table, and the table against the golden list of calls.
 func testDocument(t *testing.T, s *stand) {
 	served := s.do("", "GET", "/api/v1/shoal/openapi.json", nil).want(http.StatusOK).Body.Bytes()
-	again, err := describe(s.api.operations, "1.2.3")
+	again, err := api.Describe(s.api.server.Operations(), "1.2.3")
 	if err != nil || !bytes.Equal(again, served) {
 		t.Fatalf("the same table makes another document: %v", err)
 	}
 	d := s.document()
 	ids := map[string]bool{}
 	var list strings.Builder
-	for i := range s.api.operations {
-		o := &s.api.operations[i]
-		op, ok := d.Paths[o.path][strings.ToLower(o.method)]
-		if !ok || op.OperationID != o.id || ids[o.id] {
-			t.Errorf("%s %s: %q in the document, want %q, and each once", o.method, o.path, op.OperationID, o.id)
+	for i := range s.api.server.Operations() {
+		o := &s.api.server.Operations()[i]
+		op, ok := d.Paths[o.Path][strings.ToLower(o.Method)]
+		if !ok || op.OperationID != o.ID || ids[o.ID] {
+			t.Errorf("%s %s: %q in the document, want %q, and each once", o.Method, o.Path, op.OperationID, o.ID)
 		}
-		ids[o.id] = true
-		if (op.Security != nil) != (o.access != anyone) {
-			t.Errorf("%s: the document does not say who may call", o.id)
+		ids[o.ID] = true
+		if (op.Security != nil) != (o.Access != api.Anyone) {
+			t.Errorf("%s: the document does not say who may call", o.ID)
 		}
-		for _, m := range wildcard.FindAllStringSubmatch(o.path, -1) {
+		for _, m := range pathParameter.FindAllStringSubmatch(o.Path, -1) {
 			if !slices.ContainsFunc(op.Parameters, func(p map[string]any) bool { return p["in"] == "path" && p["name"] == m[1] }) {
-				t.Errorf("%s: the parameter %s is missing", o.id, m[1])
+				t.Errorf("%s: the parameter %s is missing", o.ID, m[1])
 			}
 		}
-		fmt.Fprintf(&list, "%s %s %s %d", o.method, o.path, op.Access, o.status)
-		if o.body != nil {
-			fmt.Fprintf(&list, " takes %s", strings.Join(o.bodyTypes, ", "))
+		fmt.Fprintf(&list, "%s %s %s %d", o.Method, o.Path, op.Access, o.Status)
+		if o.Body != nil {
+			fmt.Fprintf(&list, " takes %s", strings.Join(o.BodyTypes, ", "))
 		}
 		list.WriteByte('\n')
 	}

@@ -30,13 +30,13 @@ type Field struct {
 // endpoints fills in the endpoints for the stream in the request's path.
 func (c *call) endpoints() []shape.Endpoint {
 	all := []shape.Endpoint{}
-	if c.api.Endpoints == nil || !c.holdsKey(&c.video) {
+	if c.api.Endpoints == nil || !c.CanHoldKey(&c.Video) {
 		return all
 	}
 	for _, e := range c.api.Endpoints() {
 		shown := shape.Endpoint{Protocol: e.Protocol, Fields: []shape.EndpointField{}}
 		for _, f := range e.Fields {
-			if (f.Name == "play" || f.Name == "listen") && auth.NeedsToken(&c.video) {
+			if (f.Name == "play" || f.Name == "listen") && auth.NeedsToken(&c.Video) {
 				continue // the URL would not work without a token
 			}
 			field := shape.EndpointField{Name: f.Name, Value: f.Value, Secret: true}
@@ -53,7 +53,7 @@ func (c *call) endpoints() []shape.Endpoint {
 }
 
 func (c *call) expand(template string, listener netip.AddrPort) string {
-	host, port, key := c.at.name(), strconv.Itoa(int(listener.Port())), c.video.Live.Key
+	host, port, key := c.Origin.Hostname(), strconv.Itoa(int(listener.Port())), c.Video.Live.Key
 	if addr, ok := c.preferredFloatingIP(); ok && (!listener.IsValid() || listener.Addr().IsUnspecified()) {
 		host = addr.String()
 	}
@@ -66,6 +66,6 @@ func (c *call) expand(template string, listener netip.AddrPort) string {
 	}
 	return strings.NewReplacer(
 		"{host}", host, "{port}", port, "{addr}", net.JoinHostPort(host, port),
-		"{origin}", c.shareOrigin().String(), "{uuid}", c.video.UUID, "{key}", key,
+		"{origin}", c.shareOrigin().String(), "{uuid}", c.Video.UUID, "{key}", key,
 	).Replace(template)
 }

@@ -7,6 +7,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/live/broadcast"
 )
@@ -16,35 +17,35 @@ const codeAlreadyLive = "already_live"
 // releaseTimeout bounds how long End waits for the stream to return to rehearsal.
 const releaseTimeout = 3 * time.Second
 
-func (a *API) eventCalls() []operation {
-	return []operation{
-		answered(operation{id: "goLive", method: "POST", path: "/studio/{id}/release", of: ofLive, access: owner, summary: "Go live: end the rehearsal and broadcast from the encoder's next keyframe, or as soon as it connects."}, a.postRelease),
-		answered(operation{id: "cancelGoLive", method: "DELETE", path: "/studio/{id}/release", of: ofLive, access: owner, summary: "Return to rehearsal, unless the broadcast has started."}, a.deleteRelease),
-		answered(operation{id: "listUpcoming", method: "GET", path: "/upcoming", open: true, summary: "List the streams that are waiting to start, the earliest first."}, a.getUpcoming),
-		answered(operation{id: "getCalendar", method: "GET", path: "/lives/{id}/calendar.ics", of: ofVideo, open: true, replyType: typeCalendar, summary: "Get a stream's start times as an iCalendar file."}, a.getCalendar),
+func (a *API) eventCalls() []api.Operation {
+	return []api.Operation{
+		handle(api.Operation{ID: "goLive", Method: "POST", Path: "/studio/{id}/release", Subject: api.LiveSubject, Access: api.Owner, Summary: "Go live: end the rehearsal and broadcast from the encoder's next keyframe, or as soon as it connects."}, a.postRelease),
+		handle(api.Operation{ID: "cancelGoLive", Method: "DELETE", Path: "/studio/{id}/release", Subject: api.LiveSubject, Access: api.Owner, Summary: "Return to rehearsal, unless the broadcast has started."}, a.deleteRelease),
+		handle(api.Operation{ID: "listUpcoming", Method: "GET", Path: "/upcoming", CORS: true, Summary: "List the streams that are waiting to start, the earliest first."}, a.getUpcoming),
+		handle(api.Operation{ID: "getCalendar", Method: "GET", Path: "/lives/{id}/calendar.ics", Subject: api.VideoSubject, CORS: true, ReplyType: typeCalendar, Summary: "Get a stream's start times as an iCalendar file."}, a.getCalendar),
 	}
 }
 
-func (a *API) postRelease(c *call, _, _ *none) (none, error) {
-	if err := c.mayConfigure(); err != nil {
-		return none{}, err
+func (a *API) postRelease(c *call, _, _ *None) (None, error) {
+	if err := c.CheckConfigure(); err != nil {
+		return None{}, err
 	}
-	if c.video.State == catalog.LiveEnded {
-		return none{}, catalog.ErrLiveEnded
+	if c.Video.State == catalog.LiveEnded {
+		return None{}, catalog.ErrLiveEnded
 	}
-	return none{}, c.release(c.ctx(), true)
+	return None{}, c.release(c.Context(), true)
 }
 
-func (a *API) deleteRelease(c *call, _, _ *none) (none, error) {
-	if c.onAir(&c.video) {
-		return none{}, refuseAs(http.StatusConflict, codeAlreadyLive, "The broadcast has already started. End it to return to rehearsal.")
+func (a *API) deleteRelease(c *call, _, _ *None) (None, error) {
+	if c.onAir(&c.Video) {
+		return None{}, api.CodeErrorf(http.StatusConflict, codeAlreadyLive, "The broadcast has already started. End it to return to rehearsal.")
 	}
-	return none{}, c.release(c.ctx(), false)
+	return None{}, c.release(c.Context(), false)
 }
 
 // release does nothing for a stream without rehearsals.
 func (c *call) release(ctx context.Context, released bool) error {
-	return c.api.Offline.SetReleased(ctx, &c.video, c.who().ID, released)
+	return c.api.Offline.SetReleased(ctx, &c.Video, c.Caller().ID, released)
 }
 
 // onAir reports whether a stream has an open broadcast. Without quorum, this node knows of a start
@@ -84,7 +85,7 @@ func (c *call) eventChange(b *shape.LiveChange, old catalog.Event) (*catalog.Eve
 	if err := e.Validate(); err != nil {
 		return nil, err
 	}
-	ok, err := c.api.catalog.HasEvents(c.ctx())
+	ok, err := c.api.catalog.HasEvents(c.Context())
 	if err == nil && !ok {
 		err = state.ErrNotYet
 	}
@@ -93,13 +94,13 @@ func (c *call) eventChange(b *shape.LiveChange, old catalog.Event) (*catalog.Eve
 
 // putEventChange validates the event settings of a request to change c.video.
 func (c *call) putEventChange(b *shape.LiveChange) (*catalog.EventChange, error) {
-	old, err := c.api.catalog.Event(c.ctx(), c.video.UUID)
+	old, err := c.api.catalog.Event(c.Context(), c.Video.UUID)
 	if err != nil {
 		return nil, err
 	}
 	e, err := c.eventChange(b, old)
 	if err == nil && e != nil && e.Rehearsal != nil {
-		err = c.mayConfigure() // turning it off publishes a running rehearsal
+		err = c.CheckConfigure() // turning it off publishes a running rehearsal
 	}
 	return e, err
 }
@@ -110,7 +111,7 @@ func (c *call) schedules(v *catalog.Video) ([]shape.LiveSchedule, error) {
 	if !v.IsLive {
 		return all, nil
 	}
-	e, err := c.api.catalog.Event(c.ctx(), v.UUID)
+	e, err := c.api.catalog.Event(c.Context(), v.UUID)
 	for _, t := range e.Schedules {
 		all = append(all, shape.LiveSchedule{StartAt: t})
 	}
@@ -118,7 +119,7 @@ func (c *call) schedules(v *catalog.Video) ([]shape.LiveSchedule, error) {
 }
 
 func (c *call) eventSettings(v *catalog.Video) (shape.EventSettings, error) {
-	e, err := c.api.Offline.Event(c.ctx(), v.UUID)
+	e, err := c.api.Offline.Event(c.Context(), v.UUID)
 	return shape.EventSettings{Rehearsal: e.Rehearsal, Rehearsing: e.Rehearsing(), AbsenceTimeout: seconds(e.Absence)}, err
 }
 
@@ -132,13 +133,13 @@ func (c *call) showEvent(l *shape.Live, v *catalog.Video, s *broadcast.Status) e
 	if !v.IsLive {
 		return nil
 	}
-	e, err := c.api.catalog.Event(c.ctx(), v.UUID)
+	e, err := c.api.catalog.Event(c.Context(), v.UUID)
 	if lives, ok := c.api.Lives.(breakReporter); ok && e.Absence > 0 && lives.Interrupted(s) {
 		l.State = broadcast.Interrupted.String()
 	}
 	l.OnBreak = e.Absence > 0 && l.State == broadcast.Interrupted.String()
 	if v.State == catalog.WaitingForLive {
-		l.ScheduledAt = shape.Time(e.NextStart(c.now))
+		l.ScheduledAt = shape.Time(e.NextStart(c.Now))
 	}
 	return err
 }
@@ -149,7 +150,7 @@ func (c *call) rehearsal(v *catalog.Video, enabled bool) (broadcast.Status, bool
 	if _, known := c.api.Lives.Get(id); !known && !enabled || !c.mayRehearse(v) {
 		return broadcast.Status{}, false
 	}
-	s, ok := c.api.inspect(c.ctx(), id)
+	s, ok := c.api.inspect(c.Context(), id)
 	if !ok {
 		return s, len(s.Vitals.Findings) > 0 // another node has rejected the encoder
 	}
@@ -159,7 +160,7 @@ func (c *call) rehearsal(v *catalog.Video, enabled bool) (broadcast.Status, bool
 
 // showRehearsal adds the health of a rehearsal's encoder. The stream's state stays what viewers see.
 func (c *call) showRehearsal(s *shape.Studio) error {
-	status, ok := c.rehearsal(&c.video, s.Rehearsal)
+	status, ok := c.rehearsal(&c.Video, s.Rehearsal)
 	if !ok {
 		return nil
 	}
@@ -187,11 +188,11 @@ type shownQuery struct {
 
 // selectPreview replaces c.video with its running rehearsal for those who may see that.
 func (c *call) selectPreview() {
-	if !c.manages(&c.video) || !c.mayRehearse(&c.video) {
+	if !c.CanManage(&c.Video) || !c.mayRehearse(&c.Video) {
 		return
 	}
-	if s, ok := c.api.Lives.Get(catalog.RehearsalID(c.video.LiveID())); ok && s.State == broadcast.Running {
-		c.video = c.video.Rehearsal()
+	if s, ok := c.api.Lives.Get(catalog.RehearsalID(c.Video.LiveID())); ok && s.State == broadcast.Running {
+		c.Video = c.Video.Rehearsal()
 	}
 }
 
@@ -202,10 +203,10 @@ type upcomingQuery struct {
 	Count   int    `json:"count" rule:"min=1,max=100" default:"12"`
 }
 
-func (a *API) getUpcoming(c *call, q *upcomingQuery, _ *none) (shape.Lives, error) {
+func (a *API) getUpcoming(c *call, q *upcomingQuery, _ *None) (shape.Lives, error) {
 	all := shape.Lives{Lives: []shape.Live{}}
 	f := catalog.VideoFilter{
-		Viewer: c.viewer(), Channel: c.named(q.Channel), Account: c.named(q.Account), Start: q.Start, Count: q.Count,
+		Viewer: c.Viewer(), Channel: c.LocalName(q.Channel), Account: c.LocalName(q.Account), Start: q.Start, Count: q.Count,
 		States: []catalog.VideoState{catalog.WaitingForLive}, ByNextStart: true,
 	}
 	if q.Channel != "" || q.Account != "" {
@@ -215,7 +216,7 @@ func (a *API) getUpcoming(c *call, q *upcomingQuery, _ *none) (shape.Lives, erro
 	if f.Without, err = c.mutes(); err != nil {
 		return all, err
 	}
-	videos, _, err := a.catalog.Videos(c.ctx(), f)
+	videos, _, err := a.catalog.Videos(c.Context(), f)
 	if err != nil {
 		return all, err
 	}

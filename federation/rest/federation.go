@@ -12,29 +12,30 @@ import (
 	"shoal/federation/activitypub"
 	"shoal/federation/follows"
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
 	"shoal/internal/catalog/auth"
 )
 
-func (a *API) followCalls() []operation {
-	return []operation{
-		answered(operation{id: "listFollowing", method: "GET", path: "/server/following", summary: "List the actors this instance follows, excluding channels followed only for user subscriptions."}, a.getFollowing),
-		answered(operation{id: "followInstances", method: "POST", path: "/server/following", access: admin, summary: "Follow instances, accounts or channels. If some fail, the rest are still followed."}, a.postFollowing),
-		answered(operation{id: "unfollowInstance", method: "DELETE", path: "/server/following/{id}", of: ofFollow, access: admin, summary: "Unfollow an instance and remove its videos from this one."}, a.deleteFollowing),
-		answered(operation{id: "listFollowers", method: "GET", path: "/server/followers", summary: "List this instance's followers. Administrators also see followers of its accounts and channels."}, a.getFollowers),
-		answered(operation{id: "acceptFollower", method: "POST", path: "/server/followers/{id}/accept", of: ofFollow, access: admin, summary: "Accept a follower."}, a.postAccept),
-		answered(operation{id: "rejectFollower", method: "POST", path: "/server/followers/{id}/reject", of: ofFollow, access: admin, summary: "Reject a follower, including future requests."}, a.postReject),
-		answered(operation{id: "removeFollower", method: "DELETE", path: "/server/followers/{id}", of: ofFollow, access: admin, summary: "Remove a follower. They can send a new follow request."}, a.deleteFollower),
+func (a *API) followCalls() []api.Operation {
+	return []api.Operation{
+		handle(api.Operation{ID: "listFollowing", Method: "GET", Path: "/server/following", Summary: "List the actors this instance follows, excluding channels followed only for user subscriptions."}, a.getFollowing),
+		handle(api.Operation{ID: "followInstances", Method: "POST", Path: "/server/following", Access: api.Admin, Summary: "Follow instances, accounts or channels. If some fail, the rest are still followed."}, a.postFollowing),
+		handle(api.Operation{ID: "unfollowInstance", Method: "DELETE", Path: "/server/following/{id}", Subject: followSubject, Access: api.Admin, Summary: "Unfollow an instance and remove its videos from this one."}, a.deleteFollowing),
+		handle(api.Operation{ID: "listFollowers", Method: "GET", Path: "/server/followers", Summary: "List this instance's followers. Administrators also see followers of its accounts and channels."}, a.getFollowers),
+		handle(api.Operation{ID: "acceptFollower", Method: "POST", Path: "/server/followers/{id}/accept", Subject: followSubject, Access: api.Admin, Summary: "Accept a follower."}, a.postAccept),
+		handle(api.Operation{ID: "rejectFollower", Method: "POST", Path: "/server/followers/{id}/reject", Subject: followSubject, Access: api.Admin, Summary: "Reject a follower, including future requests."}, a.postReject),
+		handle(api.Operation{ID: "removeFollower", Method: "DELETE", Path: "/server/followers/{id}", Subject: followSubject, Access: api.Admin, Summary: "Remove a follower. They can send a new follow request."}, a.deleteFollower),
 	}
 }
 
-func (a *API) federationCalls() []operation {
-	return []operation{
-		answered(operation{id: "getFederation", method: "GET", path: "/federation", access: admin, summary: "Get the federation status and the list of unreachable inboxes."}, a.getFederation),
+func (a *API) federationCalls() []api.Operation {
+	return []api.Operation{
+		handle(api.Operation{ID: "getFederation", Method: "GET", Path: "/federation", Access: api.Admin, Summary: "Get the federation status and the list of unreachable inboxes."}, a.getFederation),
 	}
 }
 
 // errNotFederated rejects an operation that needs federation.
-var errNotFederated = refuseAs(http.StatusConflict, codeFederationDisabled,
+var errNotFederated = api.CodeErrorf(http.StatusConflict, codeFederationDisabled,
 	"Federation is disabled. Set public_url to this instance's public HTTPS URL and restart the server.")
 
 // followsQuery is PeerTube's query for listing follows
@@ -60,7 +61,7 @@ func (c *call) followFilter(q *followsQuery) (f follows.Filter, empty bool) {
 			f.State = &s
 		}
 	}
-	if auth.CanAdminister(c.who()) {
+	if auth.CanAdminister(c.Caller()) {
 		return f, false
 	}
 	accepted := follows.Accepted
@@ -78,14 +79,14 @@ func (c *call) follows(q *followsQuery, ours bool) (reply shape.Page[shape.Follo
 	case empty || c.api.Follows == nil:
 	case ours:
 		f.Quiet = new(bool) // users' subscriptions are private
-		list, total, err = c.api.Follows.Following(c.ctx(), f)
+		list, total, err = c.api.Follows.Following(c.Context(), f)
 	default:
-		list, total, err = c.api.Follows.Followers(c.ctx(), f)
+		list, total, err = c.api.Follows.Followers(c.Context(), f)
 	}
 	return paged(&q.page, false, total, list, func(f *follows.Follow) shape.Follow { return c.followOf(f, ours) }), err
 }
 
-func (a *API) getFollowing(c *call, q *followsQuery, _ *none) (shape.Page[shape.Follow], error) {
+func (a *API) getFollowing(c *call, q *followsQuery, _ *None) (shape.Page[shape.Follow], error) {
 	reply, err := c.follows(q, true)
 	if err != nil {
 		return reply, err
@@ -93,7 +94,7 @@ func (a *API) getFollowing(c *call, q *followsQuery, _ *none) (shape.Page[shape.
 	return reply, c.helped(reply.Data)
 }
 
-func (a *API) getFollowers(c *call, q *followsQuery, _ *none) (shape.Page[shape.Follow], error) {
+func (a *API) getFollowers(c *call, q *followsQuery, _ *None) (shape.Page[shape.Follow], error) {
 	return c.follows(q, false)
 }
 
@@ -104,7 +105,7 @@ const mostScore = 10_000
 func (c *call) followOf(f *follows.Follow, ours bool) shape.Follow {
 	r := f.Remote
 	there := shape.FollowActor{ID: f.ID, URL: r.URL, Name: r.Name, Host: r.Host, Avatars: []shape.Image{}, CreatedAt: f.Created, UpdatedAt: f.Created}
-	here := shape.FollowActor{URL: c.at.String() + "/accounts/" + f.Local, Name: f.Local, Host: c.at.host, Avatars: []shape.Image{}, CreatedAt: f.Created, UpdatedAt: f.Created}
+	here := shape.FollowActor{URL: c.Origin.String() + "/accounts/" + f.Local, Name: f.Local, Host: c.Origin.Host, Avatars: []shape.Image{}, CreatedAt: f.Created, UpdatedAt: f.Created}
 	if f.Local == activitypub.InstanceName {
 		here.Avatars, _ = c.instanceImages()
 	}
@@ -115,19 +116,19 @@ func (c *call) followOf(f *follows.Follow, ours bool) shape.Follow {
 	return s
 }
 
-func (a *API) postFollowing(c *call, _ *none, b *shape.NewFollows) (none, error) {
+func (a *API) postFollowing(c *call, _ *None, b *shape.NewFollows) (None, error) {
 	switch {
 	case a.Flows == nil:
-		return none{}, errNotFederated
+		return None{}, errNotFederated
 	case len(b.Hosts)+len(b.Handles) == 0:
-		return none{}, mistake("hosts", "must list at least one instance when handles is empty")
+		return None{}, api.Invalid("hosts", "must list at least one instance when handles is empty")
 	}
-	c.tells("instance "+strings.Join(slices.Concat(b.Hosts, b.Handles), ", "), "")
+	c.Audit("instance "+strings.Join(slices.Concat(b.Hosts, b.Handles), ", "), "")
 	var refused []string
 	var last *state.Refusal
 	follow := func(all []string, ask func(context.Context, string) (follows.Follow, error)) error {
 		for _, one := range all {
-			_, err := ask(c.ctx(), one)
+			_, err := ask(c.Context(), one)
 			if err != nil && !errors.As(err, &last) {
 				return err
 			}
@@ -138,12 +139,12 @@ func (a *API) postFollowing(c *call, _ *none, b *shape.NewFollows) (none, error)
 		return nil
 	}
 	if err := errors.Join(follow(b.Hosts, a.Flows.FollowHost), follow(b.Handles, a.Flows.FollowActor)); err != nil {
-		return none{}, err
+		return None{}, err
 	}
 	if len(refused) > 0 {
-		return none{}, refuseAs(http.StatusBadRequest, last.Code, strings.Join(refused, " "))
+		return None{}, api.CodeErrorf(http.StatusBadRequest, last.Code, strings.Join(refused, " "))
 	}
-	return none{}, nil
+	return None{}, nil
 }
 
 // mostAtOnce limits the follows that one request changes.
@@ -151,7 +152,7 @@ const mostAtOnce = 100
 
 // followsNamed returns the follows of the "name@host" in the path, or of all actors on a bare host.
 func (c *call) followsNamed(list func(follows.Filter) ([]follows.Follow, int, error)) ([]follows.Follow, error) {
-	f := follows.Filter{Host: c.r.PathValue("id"), Count: mostAtOnce}
+	f := follows.Filter{Host: c.Request.PathValue("id"), Count: mostAtOnce}
 	if name, host, ok := strings.Cut(f.Host, "@"); ok {
 		f.Name, f.Host = name, host
 	}
@@ -162,66 +163,66 @@ func (c *call) followsNamed(list func(follows.Filter) ([]follows.Follow, int, er
 	return all, err
 }
 
-func (a *API) deleteFollowing(c *call, _ *none, _ *none) (none, error) {
+func (a *API) deleteFollowing(c *call, _ *None, _ *None) (None, error) {
 	if a.Flows == nil {
-		return none{}, errNotFederated
+		return None{}, errNotFederated
 	}
 	all, err := c.followsNamed(func(f follows.Filter) ([]follows.Follow, int, error) {
 		f.Quiet = new(bool)
-		return a.Follows.Following(c.ctx(), f)
+		return a.Follows.Following(c.Context(), f)
 	})
 	for i := range all {
-		err = errors.Join(err, a.Flows.Unfollow(c.ctx(), all[i].ID))
+		err = errors.Join(err, a.Flows.Unfollow(c.Context(), all[i].ID))
 	}
-	return none{}, err
+	return None{}, err
 }
 
 // judge calls do for each follow by the remote actor that the path names.
-func (a *API) judge(c *call, do func(*follows.Follow) error) (none, error) {
+func (a *API) judge(c *call, do func(*follows.Follow) error) (None, error) {
 	if a.Flows == nil {
-		return none{}, errNotFederated
+		return None{}, errNotFederated
 	}
-	if !strings.Contains(c.r.PathValue("id"), "@") {
-		return none{}, follows.ErrNotFound // a bare host is ambiguous
+	if !strings.Contains(c.Request.PathValue("id"), "@") {
+		return None{}, follows.ErrNotFound // a bare host is ambiguous
 	}
-	all, err := c.followsNamed(func(f follows.Filter) ([]follows.Follow, int, error) { return a.Follows.Followers(c.ctx(), f) })
+	all, err := c.followsNamed(func(f follows.Filter) ([]follows.Follow, int, error) { return a.Follows.Followers(c.Context(), f) })
 	for i := range all {
 		err = errors.Join(err, do(&all[i]))
 	}
-	return none{}, err
+	return None{}, err
 }
 
-func (a *API) postAccept(c *call, _ *none, _ *none) (none, error) {
-	return a.judge(c, func(f *follows.Follow) error { return a.Flows.Accept(c.ctx(), f.ID) })
+func (a *API) postAccept(c *call, _ *None, _ *None) (None, error) {
+	return a.judge(c, func(f *follows.Follow) error { return a.Flows.Accept(c.Context(), f.ID) })
 }
 
-func (a *API) postReject(c *call, _ *none, _ *none) (none, error) {
-	return a.judge(c, func(f *follows.Follow) error { return a.Flows.Reject(c.ctx(), f.ID) })
+func (a *API) postReject(c *call, _ *None, _ *None) (None, error) {
+	return a.judge(c, func(f *follows.Follow) error { return a.Flows.Reject(c.Context(), f.ID) })
 }
 
-func (a *API) deleteFollower(c *call, _ *none, _ *none) (none, error) {
+func (a *API) deleteFollower(c *call, _ *None, _ *None) (None, error) {
 	return a.judge(c, func(f *follows.Follow) error {
 		if f.State != follows.Rejected {
-			if err := a.Flows.Reject(c.ctx(), f.ID); err != nil {
+			if err := a.Flows.Reject(c.Context(), f.ID); err != nil {
 				return err
 			}
 		}
-		return a.Follows.Unfollowed(c.ctx(), f.Remote.URL, f.Local, "")
+		return a.Follows.Unfollowed(c.Context(), f.Remote.URL, f.Local, "")
 	})
 }
 
 // mostInboxes limits the list of unreachable inboxes.
 const mostInboxes = 1000
 
-func (a *API) getFederation(c *call, _ *none, _ *none) (shape.Federation, error) {
+func (a *API) getFederation(c *call, _ *None, _ *None) (shape.Federation, error) {
 	s := shape.Federation{On: a.Flows != nil, Trouble: a.Stranded, Inboxes: []shape.Inbox{}}
 	if s.On {
-		s.Host = c.at.host
+		s.Host = c.Origin.Host
 	}
 	if a.Deliveries == nil {
 		return s, nil
 	}
-	all, err := a.Deliveries.Health(c.ctx())
+	all, err := a.Deliveries.Health(c.Context())
 	if err != nil {
 		return s, err
 	}

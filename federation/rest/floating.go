@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
 )
 
 // floatingIP returns the cluster's floating IP while a node holds it.
@@ -24,10 +25,10 @@ func (c *call) floatingIP() (netip.Addr, bool) {
 // other devices. A DNS name or a public address stays: its users may be outside the local network.
 func (c *call) preferredFloatingIP() (netip.Addr, bool) {
 	addr, ok := c.floatingIP()
-	if !ok || c.api.public.host != "" {
+	if !ok || c.api.PublicURL != "" {
 		return addr, false
 	}
-	name := c.at.name()
+	name := c.Origin.Hostname()
 	if host, err := netip.ParseAddr(name); err == nil {
 		return addr, !host.IsGlobalUnicast() || host.IsPrivate() || !addr.IsPrivate()
 	}
@@ -35,13 +36,13 @@ func (c *call) preferredFloatingIP() (netip.Addr, bool) {
 }
 
 // shareOrigin returns the origin for links that other devices open.
-func (c *call) shareOrigin() origin {
+func (c *call) shareOrigin() api.Origin {
 	addr, ok := c.preferredFloatingIP()
 	if !ok {
-		return c.at
+		return c.Origin
 	}
-	_, port, _ := net.SplitHostPort(c.at.host)
-	return origin{c.at.scheme, strings.TrimSuffix(net.JoinHostPort(addr.String(), port), ":")}
+	_, port, _ := net.SplitHostPort(c.Origin.Host)
+	return api.Origin{Scheme: c.Origin.Scheme, Host: strings.TrimSuffix(net.JoinHostPort(addr.String(), port), ":")}
 }
 
 // withFloatingIP adds the floating IP to RTMP URLs: first if it is preferred, and otherwise second.
@@ -61,7 +62,7 @@ func (c *call) withFloatingIP(urls []string) []string {
 // so it is listed only if the client came over loopback too.
 func (c *call) reachableRTMP(w Way) (urls []string) {
 	for _, text := range w.RTMP {
-		if u, err := url.Parse(text); err == nil && (!isLoopback(u.Hostname()) || isLoopback(c.at.name())) {
+		if u, err := url.Parse(text); err == nil && (!isLoopback(u.Hostname()) || isLoopback(c.Origin.Hostname())) {
 			urls = append(urls, text+"/live")
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"net/netip"
 	"testing"
+
+	"shoal/internal/api"
 )
 
 func TestFloatingIPInURLs(t *testing.T) {
@@ -19,11 +21,11 @@ func TestFloatingIPInURLs(t *testing.T) {
 		{"203.0.113.7", "", private, "203.0.113.7", "203.0.113.7"},
 		{"live.local", "live.local", private, "live.local", "live.local"},
 	} {
-		a := &API{public: origin{host: test.public}}
+		a := &API{Options: Options{PublicURL: test.public}}
 		a.RTMPPort = 1935
 		a.FloatingIP = func() netip.Addr { addr, _ := netip.ParseAddr(test.floating); return addr }
-		c := &call{api: a, at: origin{"http", test.host}}
-		if origin, rtmp := c.shareOrigin().host, c.publishURLs()[0]; origin != test.origin || rtmp != "rtmp://"+test.rtmp+":1935/live" {
+		c := &call{api: a, Call: &api.Call{Origin: api.Origin{Scheme: "http", Host: test.host}}}
+		if origin, rtmp := c.shareOrigin().Host, c.publishURLs()[0]; origin != test.origin || rtmp != "rtmp://"+test.rtmp+":1935/live" {
 			t.Errorf("%+v: got %s and %s", test, origin, rtmp)
 		}
 	}
@@ -43,7 +45,7 @@ func TestBackupServers(t *testing.T) {
 		"10.0.0.1":  "[{lan [rtmp://10.0.0.2:1935/live]}]",
 		"localhost": "[{lan [rtmp://10.0.0.2:1935/live]} {loopback [rtmp://127.0.0.1:1936/live]}]",
 	} {
-		if got := fmt.Sprint((&call{api: a, at: origin{"http", host}}).backupServers()); got != want {
+		if got := fmt.Sprint((&call{api: a, Call: &api.Call{Origin: api.Origin{Scheme: "http", Host: host}}}).backupServers()); got != want {
 			t.Errorf("from %s: got %s, want %s", host, got, want)
 		}
 	}

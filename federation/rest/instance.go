@@ -5,17 +5,18 @@ import (
 
 	"shoal/federation/moderation"
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/avatars"
 	"shoal/internal/live/audience"
 	"shoal/internal/media/captions"
 )
 
-func (a *API) instanceCalls() []operation {
-	return []operation{
-		answered(operation{id: "getConfig", method: "GET", path: "/config", summary: "Get the instance's public configuration."}, a.getConfig),
-		answered(operation{id: "getAbout", method: "GET", path: "/config/about", summary: "Get the instance's description and terms."}, a.getAbout),
-		answered(operation{id: "getStats", method: "GET", path: "/server/stats", summary: "Get instance statistics."}, a.getStats),
+func (a *API) instanceCalls() []api.Operation {
+	return []api.Operation{
+		handle(api.Operation{ID: "getConfig", Method: "GET", Path: "/config", Summary: "Get the instance's public configuration."}, a.getConfig),
+		handle(api.Operation{ID: "getAbout", Method: "GET", Path: "/config/about", Summary: "Get the instance's description and terms."}, a.getAbout),
+		handle(api.Operation{ID: "getStats", Method: "GET", Path: "/server/stats", Summary: "Get instance statistics."}, a.getStats),
 	}
 }
 
@@ -27,8 +28,8 @@ const compatibleVersion = "6.3.3"
 // default.
 const maxChannels = 20
 
-func (a *API) getConfig(c *call, _ *none, _ *none) (shape.Config, error) {
-	settings, err := a.catalog.Settings(c.ctx())
+func (a *API) getConfig(c *call, _ *None, _ *None) (shape.Config, error) {
+	settings, err := a.catalog.Settings(c.Context())
 	if err != nil {
 		return shape.Config{}, err
 	}
@@ -45,7 +46,7 @@ func (a *API) getConfig(c *call, _ *none, _ *none) (shape.Config, error) {
 	shares := shape.Enabled{Enabled: settings.Sharing != catalog.NobodyShares}
 	s.Tracker, s.Defaults.P2P.Webapp, s.Defaults.P2P.Embed = shares, shares, shares
 	s.User.VideoQuota, s.User.VideoQuotaDaily = settings.Users.Quota, settings.Users.DailyQuota
-	rules, err := a.Moderator.Moderation.Rules(c.ctx())
+	rules, err := a.Moderator.Moderation.Rules(c.Context())
 	if err != nil {
 		return s, err
 	}
@@ -81,10 +82,10 @@ func (a *API) fixedConfig() (s shape.Config) {
 	s.Live.Transcoding.Profiles = noTranscoding()
 	s.Live.RTMP.Port = a.RTMPPort
 	pictures := []string{".png", ".jpg", ".jpeg"}
-	s.Avatar.File.Extensions, s.Avatar.File.Size.Max = pictures, maxImage
+	s.Avatar.File.Extensions, s.Avatar.File.Size.Max = pictures, api.MaxImage
 	s.Banner.File = s.Avatar.File
 	s.Video.Image.Extensions = pictures
-	s.Video.Image.Size.Max = maxImage
+	s.Video.Image.Size.Max = api.MaxImage
 	s.Video.File.Extensions = []string{}
 	if a.Uploads != nil {
 		s.Video.File.Extensions = []string{".mp4", ".m4v", ".mov", ".mkv", ".webm", ".avi", ".ts", ".mts", ".m2ts", ".flv", ".mp3", ".m4a", ".ogg", ".ogv", ".flac", ".wav"}
@@ -111,8 +112,8 @@ func noTranscoding() shape.Profiles {
 	return shape.Profiles{EnabledResolutions: []int{}, Profile: "default", AvailableProfiles: []string{"default"}}
 }
 
-func (a *API) getAbout(c *call, _ *none, _ *none) (s shape.About, err error) {
-	settings, err := a.catalog.Settings(c.ctx())
+func (a *API) getAbout(c *call, _ *None, _ *None) (s shape.About, err error) {
+	settings, err := a.catalog.Settings(c.Context())
 	if err != nil {
 		return s, err
 	}

@@ -10,24 +10,25 @@ import (
 	"strconv"
 
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/media"
 )
 
-func (a *API) liveCalls() []operation {
-	return []operation{
-		answered(operation{id: "createLive", method: "POST", path: "/videos/live", access: user, images: true, summary: "Create a live stream."}, a.postLive),
-		answered(operation{id: "getLive", method: "GET", path: "/videos/live/{id}", of: ofLive, summary: "Get a stream's settings. Users who can manage it also get its RTMP URL; its owner and administrators get its stream key."}, a.getLive),
-		answered(operation{id: "updateLive", method: "PUT", path: "/videos/live/{id}", of: ofLive, access: owner, summary: "Update a stream's settings. saveReplay and permanentLive cannot change during a broadcast."}, a.putLive),
-		answered(operation{id: "listLiveSessions", method: "GET", path: "/videos/live/{id}/sessions", of: ofLive, access: owner, summary: "List a stream's broadcasts."}, a.getSessions),
+func (a *API) liveCalls() []api.Operation {
+	return []api.Operation{
+		handle(api.Operation{ID: "createLive", Method: "POST", Path: "/videos/live", Access: api.User, Images: true, Summary: "Create a live stream."}, a.postLive),
+		handle(api.Operation{ID: "getLive", Method: "GET", Path: "/videos/live/{id}", Subject: api.LiveSubject, Summary: "Get a stream's settings. Users who can manage it also get its RTMP URL; its owner and administrators get its stream key."}, a.getLive),
+		handle(api.Operation{ID: "updateLive", Method: "PUT", Path: "/videos/live/{id}", Subject: api.LiveSubject, Access: api.Owner, Summary: "Update a stream's settings. saveReplay and permanentLive cannot change during a broadcast."}, a.putLive),
+		handle(api.Operation{ID: "listLiveSessions", Method: "GET", Path: "/videos/live/{id}/sessions", Subject: api.LiveSubject, Access: api.Owner, Summary: "List a stream's broadcasts."}, a.getSessions),
 	}
 }
 
-func (a *API) postLive(c *call, _ *none, b *shape.NewLive) (shape.CreatedVideo, error) {
-	if err := a.making.take(c.user.ID, c.now); err != nil {
+func (a *API) postLive(c *call, _ *None, b *shape.NewLive) (shape.CreatedVideo, error) {
+	if err := a.making.take(c.User.ID, c.Now); err != nil {
 		return shape.CreatedVideo{}, err
 	}
-	settings, err := a.catalog.Settings(c.ctx())
+	settings, err := a.catalog.Settings(c.Context())
 	if err != nil {
 		return shape.CreatedVideo{}, err
 	}
@@ -45,10 +46,10 @@ func (a *API) postLive(c *call, _ *none, b *shape.NewLive) (shape.CreatedVideo, 
 		return shape.CreatedVideo{}, err
 	}
 	n.Original, n.Poster = b.OriginallyAt.Pointer(), change.Poster
-	v, err := a.catalog.CreateLive(c.ctx(), n)
+	v, err := a.catalog.CreateLive(c.Context(), n)
 	if err != nil && v.UUID != "" {
 		// Without its settings, the stream would broadcast a rehearsal.
-		return shape.CreatedVideo{}, errors.Join(err, a.destroy(context.WithoutCancel(c.ctx()), &v))
+		return shape.CreatedVideo{}, errors.Join(err, a.destroy(context.WithoutCancel(c.Context()), &v))
 	} else if err != nil {
 		a.remove(catalog.Removed{Videos: []string{n.UUID}})
 		return shape.CreatedVideo{}, err
@@ -59,7 +60,7 @@ func (a *API) postLive(c *call, _ *none, b *shape.NewLive) (shape.CreatedVideo, 
 // newLive validates a request to create a stream against the instance's settings.
 func (c *call) newLive(b *shape.NewLive, settings *catalog.Settings) (n catalog.NewLive, err error) {
 	if !settings.Live.Enabled {
-		return n, refuseAs(http.StatusForbidden, codeLivesOff, "Live streaming is disabled on this instance.")
+		return n, api.CodeErrorf(http.StatusForbidden, codeLivesOff, "Live streaming is disabled on this instance.")
 	}
 	if err := c.mayPublish(b.ChannelID); err != nil {
 		return n, err
@@ -76,7 +77,7 @@ func (c *call) newLive(b *shape.NewLive, settings *catalog.Settings) (n catalog.
 		return n, err
 	}
 	if n.SaveReplay && !settings.Replays.Allowed {
-		return n, refuseAs(http.StatusForbidden, codeReplaysOff, "Replays are disabled on this instance.")
+		return n, api.CodeErrorf(http.StatusForbidden, codeReplaysOff, "Replays are disabled on this instance.")
 	}
 	change := catalog.VideoChange{Privacy: &n.Privacy}
 	if err := c.passwords(&change, b.VideoPasswords, catalog.Public); err != nil {
@@ -91,14 +92,14 @@ func (c *call) newLive(b *shape.NewLive, settings *catalog.Settings) (n catalog.
 // replayPrivacy returns the requested privacy of the replay, or 0 if the request sets none.
 func replayPrivacy(b *shape.LiveChange, ofLive catalog.Privacy) (catalog.Privacy, error) {
 	if f := b.ReplayFollowsStream; f != nil && *f != (b.ReplaySettings == nil) {
-		return 0, mistake("replayFollowsStream", "must be false with replaySettings and true without it")
+		return 0, api.Invalid("replayFollowsStream", "must be false with replaySettings and true without it")
 	}
 	if b.ReplaySettings == nil {
 		return 0, nil
 	}
 	p := catalog.Privacy(b.ReplaySettings.Privacy)
 	if p == catalog.Protected && ofLive != catalog.Protected {
-		return 0, mistake("replaySettings.privacy", "can be 5 only if the stream is password protected")
+		return 0, api.Invalid("replaySettings.privacy", "can be 5 only if the stream is password protected")
 	}
 	return p, nil
 }
@@ -111,11 +112,11 @@ func replayStatus(v *catalog.Video) shape.ReplayStatus {
 // next is more public than the stream. The owner considers that broadcast over, but until its end
 // is committed, its media and its replay would take on the new privacy.
 func (c *call) endBeforeLoosening(next *catalog.Privacy) error {
-	v := &c.video
+	v := &c.Video
 	if next == nil || v.Live == nil || !v.Live.Permanent || !next.MorePublicThan(v.Privacy) {
 		return nil
 	}
-	return c.api.Lives.EndInterrupted(c.ctx(), v.LiveID())
+	return c.api.Lives.EndInterrupted(c.Context(), v.LiveID())
 }
 
 // is reports whether b is set and true.
@@ -129,36 +130,36 @@ func or(n *int64, otherwise int64) int64 {
 	return *n
 }
 
-func (a *API) getLive(c *call, _ *none, _ *none) (shape.LiveVideo, error) {
-	schedules, err := c.schedules(&c.video)
+func (a *API) getLive(c *call, _ *None, _ *None) (shape.LiveVideo, error) {
+	schedules, err := c.schedules(&c.Video)
 	if err != nil {
 		return shape.LiveVideo{}, err
 	}
-	l := c.video.Live
+	l := c.Video.Live
 	if l == nil { // a remote stream
 		return shape.LiveVideo{
-			PermanentLive: c.video.Remote != nil && c.video.Remote.Permanent, LatencyMode: int64(catalog.DefaultLatency), Shoal: shape.LiveExtra{RTMPURLs: []string{}},
+			PermanentLive: c.Video.Remote != nil && c.Video.Remote.Permanent, LatencyMode: int64(catalog.DefaultLatency), Shoal: shape.LiveExtra{RTMPURLs: []string{}},
 			Schedules: schedules,
 		}, nil
 	}
 	s := shape.LiveVideo{
 		PermanentLive: l.Permanent, SaveReplay: l.SaveReplay, LatencyMode: int64(l.Latency), Schedules: schedules,
-		Shoal: shape.LiveExtra{RTMPURLs: []string{}, Takeover: int64(l.Takeover), Declared: l.Declared, ReplayStatus: replayStatus(&c.video)},
+		Shoal: shape.LiveExtra{RTMPURLs: []string{}, Takeover: int64(l.Takeover), Declared: l.Declared, ReplayStatus: replayStatus(&c.Video)},
 	}
 	if l.SaveReplay {
 		s.ReplaySettings = &shape.ReplaySettings{Privacy: int64(l.ReplayPrivacy)}
 	}
-	if c.manages(&c.video) {
-		if s.Shoal.EventSettings, err = c.eventSettings(&c.video); err != nil {
+	if c.CanManage(&c.Video) {
+		if s.Shoal.EventSettings, err = c.eventSettings(&c.Video); err != nil {
 			return s, err
 		}
 		s.Shoal.RTMPURLs = c.publishURLs()
 		s.RTMPURL = &s.Shoal.RTMPURLs[0]
 		if a.RTMPSPort != 0 { // under a name that the certificate covers
-			s.RTMPSURL = new("rtmps://" + net.JoinHostPort(c.shareOrigin().name(), strconv.Itoa(a.RTMPSPort)) + "/live")
+			s.RTMPSURL = new("rtmps://" + net.JoinHostPort(c.shareOrigin().Hostname(), strconv.Itoa(a.RTMPSPort)) + "/live")
 		}
 	}
-	if c.holdsKey(&c.video) {
+	if c.CanHoldKey(&c.Video) {
 		s.StreamKey = &l.Key
 	}
 	return s, nil
@@ -169,7 +170,7 @@ const maxRTMPURLs = 8
 
 // rtmpURLs returns this node's RTMP URLs, starting with the host that the request used.
 func (c *call) rtmpURLs() []string {
-	names := []string{c.at.name()}
+	names := []string{c.Origin.Hostname()}
 	if bound := c.api.RTMPAddr.Unmap(); bound.IsValid() && !bound.IsUnspecified() {
 		// The requested host may reach the listener through NAT or a proxy, but an IP address
 		// other than its own does not reach a loopback listener.
@@ -190,18 +191,18 @@ func (c *call) rtmpURLs() []string {
 	return urls
 }
 
-func (a *API) putLive(c *call, _ *none, b *shape.LiveChange) (none, error) {
-	settings, err := a.catalog.Settings(c.ctx())
+func (a *API) putLive(c *call, _ *None, b *shape.LiveChange) (None, error) {
+	settings, err := a.catalog.Settings(c.Context())
 	if err != nil {
-		return none{}, err
+		return None{}, err
 	}
 	if is(b.SaveReplay) && !settings.Replays.Allowed {
-		return none{}, refuseAs(http.StatusForbidden, codeReplaysOff, "Replays are disabled on this instance.")
+		return None{}, api.CodeErrorf(http.StatusForbidden, codeReplaysOff, "Replays are disabled on this instance.")
 	}
 	change := catalog.LiveChange{SaveReplay: b.SaveReplay, Permanent: b.PermanentLive}
-	p, err := replayPrivacy(b, c.video.Privacy)
+	p, err := replayPrivacy(b, c.Video.Privacy)
 	if err != nil {
-		return none{}, err
+		return None{}, err
 	}
 	if p != 0 || is(b.ReplayFollowsStream) {
 		change.ReplayPrivacy = &p
@@ -215,10 +216,10 @@ func (a *API) putLive(c *call, _ *none, b *shape.LiveChange) (none, error) {
 		change.Takeover = &t
 	}
 	if change.Event, err = c.putEventChange(b); err != nil {
-		return none{}, err
+		return None{}, err
 	}
-	_, err = a.catalog.UpdateLive(c.ctx(), c.video.UUID, change)
-	return none{}, err
+	_, err = a.catalog.UpdateLive(c.Context(), c.Video.UUID, change)
+	return None{}, err
 }
 
 // sessionsQuery is the query for listing a stream's broadcasts.
@@ -229,9 +230,9 @@ type sessionsQuery struct {
 
 // getSessions lists broadcasts oldest first, as PeerTube does. The catalog returns them newest
 // first.
-func (a *API) getSessions(c *call, q *sessionsQuery, _ *none) (reply shape.Page[shape.LiveSession], err error) {
+func (a *API) getSessions(c *call, q *sessionsQuery, _ *None) (reply shape.Page[shape.LiveSession], err error) {
 	reply.Data = []shape.LiveSession{}
-	_, total, err := a.catalog.Sessions(c.ctx(), c.video.UUID, catalog.Page{Count: 1})
+	_, total, err := a.catalog.Sessions(c.Context(), c.Video.UUID, catalog.Page{Count: 1})
 	if err != nil {
 		return reply, err
 	}
@@ -240,7 +241,7 @@ func (a *API) getSessions(c *call, q *sessionsQuery, _ *none) (reply shape.Page[
 	if n <= 0 {
 		return reply, nil
 	}
-	sessions, _, err := a.catalog.Sessions(c.ctx(), c.video.UUID, catalog.Page{Start: total - q.Start - n, Count: n})
+	sessions, _, err := a.catalog.Sessions(c.Context(), c.Video.UUID, catalog.Page{Start: total - q.Start - n, Count: n})
 	if err != nil {
 		return reply, err
 	}
@@ -259,7 +260,7 @@ func (c *call) replayOf(s *catalog.Session) (*shape.VideoID, error) {
 	if s.Replay == "" {
 		return nil, nil
 	}
-	v, err := c.api.catalog.Video(c.ctx(), s.Replay)
+	v, err := c.api.catalog.Video(c.Context(), s.Replay)
 	if errors.Is(err, catalog.ErrNotFound) {
 		return nil, nil
 	}

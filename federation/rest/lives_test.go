@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/live/broadcast"
 )
@@ -39,7 +40,7 @@ func form(t testing.TB, fields [][2]string, files map[string][]byte) (body *byte
 	}
 	for name, data := range files {
 		part, err := w.CreatePart(textproto.MIMEHeader{
-			"Content-Disposition": {`form-data; name="` + name + `"; filename="../../etc/picture.jpg"`}, "Content-Type": {typeJPEG},
+			"Content-Disposition": {`form-data; name="` + name + `"; filename="../../etc/picture.jpg"`}, "Content-Type": {api.TypeJPEG},
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -148,7 +149,7 @@ func TestCreateLiveRefused(t *testing.T) {
 	body, kind := form(t, [][2]string{{"name", "A concert"}, {"channelId", strconv.FormatInt(s.channel("alice"), 10)}},
 		map[string][]byte{"thumbnailfile": []byte("no picture")})
 	s.do("alice", "POST", "/api/v1/videos/live", body, kind).wantMistake("thumbnailfile")
-	body, kind = form(t, nil, map[string][]byte{"thumbnailfile": make([]byte, maxImage+1)})
+	body, kind = form(t, nil, map[string][]byte{"thumbnailfile": make([]byte, api.MaxImage+1)})
 	s.do("alice", "POST", "/api/v1/videos/live", body, kind).wantProblem(http.StatusRequestEntityTooLarge, "")
 	s.do("", "GET", "/api/v1/videos?include=1", nil).wantProblem(http.StatusUnauthorized, "")
 	if n := s.do("mod", "GET", "/api/v1/videos?include=1&privacyOneOf=1&privacyOneOf=3", nil).want(200).at("total"); n != float64(0) {

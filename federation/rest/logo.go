@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 
+	"shoal/internal/api"
 	"shoal/internal/catalog/branding"
 	"shoal/internal/media/poster"
 )
@@ -17,32 +18,33 @@ type logoReply struct {
 	Plate string `json:"plate" doc:"The background that it is shown on: light, dark, or empty for none."`
 }
 
-func (l Logo) operations(a *API) []operation {
+// Operations implements api.Routes.
+func (l Logo) Operations() []api.Operation {
 	const path = "/settings/" + branding.LogoSetting
-	return []operation{
-		answered(operation{id: "getLogo", method: "GET", path: path, access: admin, summary: "Get the instance's logo."}, l.get),
-		answered(operation{id: "putLogo", method: "PUT", path: path, access: admin, images: true, summary: "Set the instance's logo."}, l.put),
-		answered(operation{id: "deleteLogo", method: "DELETE", path: path, access: admin, summary: "Remove the instance's logo."},
-			func(c *call, _, _ *none) (none, error) {
-				return none{}, a.SiteConfig.Delete(c.ctx(), branding.LogoSetting)
+	return []api.Operation{
+		handle(api.Operation{ID: "getLogo", Method: "GET", Path: path, Access: api.Admin, Summary: "Get the instance's logo."}, l.get),
+		handle(api.Operation{ID: "putLogo", Method: "PUT", Path: path, Access: api.Admin, Images: true, Summary: "Set the instance's logo."}, l.put),
+		handle(api.Operation{ID: "deleteLogo", Method: "DELETE", Path: path, Access: api.Admin, Summary: "Remove the instance's logo."},
+			func(c *call, _, _ *None) (None, error) {
+				return None{}, c.api.SiteConfig.Delete(c.Context(), branding.LogoSetting)
 			}),
 	}
 }
 
-func (l Logo) get(c *call, _, _ *none) (reply logoReply, _ error) {
-	if b := l.Source.Brand(c.ctx()); b.Logo != nil {
+func (l Logo) get(c *call, _, _ *None) (reply logoReply, _ error) {
+	if b := l.Source.Brand(c.Context()); b.Logo != nil {
 		reply = logoReply{b.LogoPath, b.Logo.Plate}
 	}
 	return reply, nil
 }
 
-func (l Logo) put(c *call, _ *none, b *imageBody) (logoReply, error) {
+func (l Logo) put(c *call, _ *None, b *api.ImageBody) (logoReply, error) {
 	logo, err := branding.NewLogo(bytes.NewReader(*b))
 	if errors.Is(err, poster.ErrFormat) || errors.Is(err, poster.ErrSize) {
-		return logoReply{}, refuseAs(http.StatusBadRequest, codeInvalidImage, "Invalid logo: %v.", err)
+		return logoReply{}, api.CodeErrorf(http.StatusBadRequest, api.CodeInvalidImage, "Invalid logo: %v.", err)
 	}
 	if err == nil {
-		err = c.api.SiteConfig.Set(c.ctx(), branding.LogoSetting, logo)
+		err = c.api.SiteConfig.Set(c.Context(), branding.LogoSetting, logo)
 	}
 	if err != nil {
 		return logoReply{}, err

@@ -5,63 +5,64 @@ import (
 	"net/http"
 
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 )
 
-func (a *API) meCalls() []operation {
-	return []operation{
-		answered(operation{id: "getMe", method: "GET", path: "/users/me", access: user, summary: "Get the current user."}, a.getMe),
-		answered(operation{id: "updateMe", method: "PUT", path: "/users/me", access: user, summary: "Update your account. Changing the password logs out all other sessions."}, a.putMe),
-		answered(operation{id: "listMyVideos", method: "GET", path: "/users/me/videos", access: user, summary: "List your videos and live streams, regardless of privacy."}, a.getMyVideos),
-		answered(operation{id: "getMyQuota", method: "GET", path: "/users/me/video-quota-used", access: user, summary: "Get your video quota usage."}, a.getMyQuota),
+func (a *API) meCalls() []api.Operation {
+	return []api.Operation{
+		handle(api.Operation{ID: "getMe", Method: "GET", Path: "/users/me", Access: api.User, Summary: "Get the current user."}, a.getMe),
+		handle(api.Operation{ID: "updateMe", Method: "PUT", Path: "/users/me", Access: api.User, Summary: "Update your account. Changing the password logs out all other sessions."}, a.putMe),
+		handle(api.Operation{ID: "listMyVideos", Method: "GET", Path: "/users/me/videos", Access: api.User, Summary: "List your videos and live streams, regardless of privacy."}, a.getMyVideos),
+		handle(api.Operation{ID: "getMyQuota", Method: "GET", Path: "/users/me/video-quota-used", Access: api.User, Summary: "Get your video quota usage."}, a.getMyQuota),
 	}
 }
 
-func (a *API) getMe(c *call, _ *none, _ *none) (shape.User, error) {
-	s, err := c.fullUser(c.user)
+func (a *API) getMe(c *call, _ *None, _ *None) (shape.User, error) {
+	s, err := c.fullUser(c.User)
 	if err == nil {
 		s.NotificationSettings, err = c.notificationSettings()
 	}
 	return s, err
 }
 
-func (a *API) putMe(c *call, _ *none, b *shape.MeChange) (none, error) {
-	if b.Email != nil && *b.Email == c.user.Email {
+func (a *API) putMe(c *call, _ *None, b *shape.MeChange) (None, error) {
+	if b.Email != nil && *b.Email == c.User.Email {
 		b.Email = nil
 	}
 	if (b.Password != nil || b.Email != nil) && b.CurrentPassword == nil {
-		return none{}, mistake("currentPassword", "is required")
+		return None{}, api.Invalid("currentPassword", "is required")
 	}
 	change := catalog.UserChange{Email: b.Email, Display: b.DisplayName, Description: b.Description.Pointer()}
 	if b.Password != nil {
-		return none{}, unauthorized(c.changePassword(*b.CurrentPassword, *b.Password, "password", change))
+		return None{}, unauthorized(c.changePassword(*b.CurrentPassword, *b.Password, "password", change))
 	}
 	if b.Email != nil {
 		if err := c.confirm(*b.CurrentPassword); err != nil {
-			return none{}, unauthorized(err)
+			return None{}, unauthorized(err)
 		}
 	}
 	if b.DisplayName == nil && !b.Description.Set && b.Email == nil {
-		return none{}, nil
+		return None{}, nil
 	}
-	_, err := a.catalog.UpdateUser(c.ctx(), c.user.ID, change)
-	return none{}, err
+	_, err := a.catalog.UpdateUser(c.Context(), c.User.ID, change)
+	return None{}, err
 }
 
 // unauthorized converts a wrong password to the 401 that PeerTube's clients expect.
 func unauthorized(err error) error {
 	if errors.Is(err, auth.ErrWrong) {
-		return refuseAs(http.StatusUnauthorized, codeInvalidGrant, "Current password is incorrect.")
+		return api.CodeErrorf(http.StatusUnauthorized, codeInvalidGrant, "Current password is incorrect.")
 	}
 	return err
 }
 
 // changePassword sets the caller's password and applies change; field is where the new one came.
 func (c *call) changePassword(current, next, field string, change catalog.UserChange) error {
-	_, err := c.api.auth.ChangePassword(c.ctx(), auth.FromRequest(c.r), current, next, remoteAddr(c.r), change)
+	_, err := c.api.auth.ChangePassword(c.Context(), auth.FromRequest(c.Request), current, next, api.RemoteAddr(c.Request), change)
 	if errors.Is(err, auth.ErrPassword) {
-		return mistake(field, "must have 6 to 255 characters")
+		return api.Invalid(field, "must have 6 to 255 characters")
 	}
 	return err
 }
@@ -69,11 +70,11 @@ func (c *call) changePassword(current, next, field string, change catalog.UserCh
 // confirm verifies the caller's password by logging in and out again, so that the login rate limit
 // applies.
 func (c *call) confirm(password string) error {
-	p, err := c.api.auth.LogIn(c.ctx(), c.user.Name, password, remoteAddr(c.r))
+	p, err := c.api.auth.LogIn(c.Context(), c.User.Name, password, api.RemoteAddr(c.Request))
 	if err != nil {
 		return err
 	}
-	return c.api.auth.LogOut(c.ctx(), p.Access)
+	return c.api.auth.LogOut(c.Context(), p.Access)
 }
 
 // myVideosQuery is the query for listing the caller's videos.
@@ -86,19 +87,19 @@ type myVideosQuery struct {
 	SkipCount bool   `json:"skipCount"`
 }
 
-func (a *API) getMyVideos(c *call, q *myVideosQuery, _ *none) (shape.Page[shape.Video], error) {
+func (a *API) getMyVideos(c *call, q *myVideosQuery, _ *None) (shape.Page[shape.Video], error) {
 	f := catalog.VideoFilter{
-		Viewer: c.viewer(), OwnedBy: c.user.ID, States: allStates(), IsLive: q.IsLive, Search: q.Search, Sort: q.Sort,
+		Viewer: c.Viewer(), OwnedBy: c.User.ID, States: allStates(), IsLive: q.IsLive, Search: q.Search, Sort: q.Sort,
 	}
 	f.Start, f.Count = q.cut()
 	if q.ChannelID != nil {
-		ch, err := a.catalog.ChannelByID(c.ctx(), *q.ChannelID)
+		ch, err := a.catalog.ChannelByID(c.Context(), *q.ChannelID)
 		if err != nil {
-			return shape.Page[shape.Video]{}, missing(err, "Video channel not found")
+			return shape.Page[shape.Video]{}, api.NotFound(err, "Video channel not found")
 		}
 		f.Channel = ch.Name
 	}
-	videos, total, err := a.catalog.Videos(c.ctx(), f)
+	videos, total, err := a.catalog.Videos(c.Context(), f)
 	if err != nil {
 		return shape.Page[shape.Video]{}, err
 	}
@@ -108,7 +109,7 @@ func (a *API) getMyVideos(c *call, q *myVideosQuery, _ *none) (shape.Page[shape.
 	return paged(&q.page, q.SkipCount, total, videos, c.managed), nil
 }
 
-func (a *API) getMyQuota(c *call, _ *none, _ *none) (shape.QuotaUsed, error) {
-	total, today, err := a.catalog.UsedBytes(c.ctx(), c.user.ID)
+func (a *API) getMyQuota(c *call, _ *None, _ *None) (shape.QuotaUsed, error) {
+	total, today, err := a.catalog.UsedBytes(c.Context(), c.User.ID)
 	return shape.QuotaUsed{VideoQuotaUsed: total, VideoQuotaUsedDaily: today}, err
 }

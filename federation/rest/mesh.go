@@ -17,10 +17,10 @@ type Mesh interface {
 }
 
 func (c *call) meshOffer() *shape.Mesh {
-	if c.api.Mesh == nil || !c.video.IsLive || c.video.Remote != nil {
+	if c.api.Mesh == nil || !c.Video.IsLive || c.Video.Remote != nil {
 		return nil
 	}
-	path, preferred := c.api.Mesh.Offer(c.r, media.LiveID(c.video.UUID))
+	path, preferred := c.api.Mesh.Offer(c.Request, media.LiveID(c.Video.UUID))
 	if path == "" {
 		return nil
 	}
@@ -29,16 +29,16 @@ func (c *call) meshOffer() *shape.Mesh {
 
 // swarmOffer lets a viewer share a replay on the same conditions as a live stream.
 func (c *call) swarmOffer() *shape.Swarm {
-	v := &c.video
+	v := &c.Video
 	if c.api.Mesh == nil || v.IsLive || v.Remote != nil || links.Playlist(v) == "" {
 		return nil
 	}
-	path, preferred := c.api.Mesh.Offer(c.r, media.LiveID(v.UUID))
+	path, preferred := c.api.Mesh.Offer(c.Request, media.LiveID(v.UUID))
 	if path == "" {
 		return nil
 	}
 	return &shape.Swarm{
 		ID: c.absolute(links.Playlist(v)), TrackerURL: links.Tracker, HashesURL: links.Hashes(v),
-		STUN: c.api.Mesh.STUN(c.r), Preferred: preferred,
+		STUN: c.api.Mesh.STUN(c.Request), Preferred: preferred,
 	}
 }

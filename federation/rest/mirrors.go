@@ -7,39 +7,40 @@ import (
 	"shoal/federation/follows"
 	"shoal/federation/mirrors"
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 )
 
-func (a *API) mirrorCalls() []operation {
-	return []operation{
-		answered(operation{id: "getMirrorRules", method: "GET", path: "/federation/mirrors", access: admin, summary: "Get the policy for which instances can mirror local videos."}, a.getMirrorRules),
-		answered(operation{id: "setMirrorRules", method: "PUT", path: "/federation/mirrors", access: admin, summary: "Set which instances can mirror local videos. Mirrors on any other instance are no longer used."}, a.putMirrorRules),
+func (a *API) mirrorCalls() []api.Operation {
+	return []api.Operation{
+		handle(api.Operation{ID: "getMirrorRules", Method: "GET", Path: "/federation/mirrors", Access: api.Admin, Summary: "Get the policy for which instances can mirror local videos."}, a.getMirrorRules),
+		handle(api.Operation{ID: "setMirrorRules", Method: "PUT", Path: "/federation/mirrors", Access: api.Admin, Summary: "Set which instances can mirror local videos. Mirrors on any other instance are no longer used."}, a.putMirrorRules),
 	}
 }
 
-func (a *API) helpCalls() []operation {
-	return []operation{
-		answered(operation{id: "updateRedundancy", method: "PUT", path: "/server/redundancy/{id}", of: ofFollow, access: admin, summary: "Enable or disable mirroring of a followed instance's live streams and newest videos."}, a.putRedundancy),
+func (a *API) helpCalls() []api.Operation {
+	return []api.Operation{
+		handle(api.Operation{ID: "updateRedundancy", Method: "PUT", Path: "/server/redundancy/{id}", Subject: followSubject, Access: api.Admin, Summary: "Enable or disable mirroring of a followed instance's live streams and newest videos."}, a.putRedundancy),
 	}
 }
 
-func (a *API) putRedundancy(c *call, _ *none, b *shape.RedundancyChange) (none, error) {
+func (a *API) putRedundancy(c *call, _ *None, b *shape.RedundancyChange) (None, error) {
 	if a.Mirrors == nil {
-		return none{}, errNotFederated
+		return None{}, errNotFederated
 	}
-	all, err := c.followsNamed(func(f follows.Filter) ([]follows.Follow, int, error) { return a.Follows.Following(c.ctx(), f) })
+	all, err := c.followsNamed(func(f follows.Filter) ([]follows.Follow, int, error) { return a.Follows.Following(c.Context(), f) })
 	if err != nil {
-		return none{}, err
+		return None{}, err
 	}
 	if b.Allowed == nil {
-		return none{}, mistake("redundancyAllowed", "is required")
+		return None{}, api.Invalid("redundancyAllowed", "is required")
 	}
 	host, what := all[0].Remote.Host, "its videos are carried here"
 	if !*b.Allowed {
 		what = "its videos are carried here no more"
 	}
-	c.tells("instance "+host, what)
-	return none{}, a.Mirrors.Help(c.ctx(), host, *b.Allowed)
+	c.Audit("instance "+host, what)
+	return None{}, a.Mirrors.Help(c.Context(), host, *b.Allowed)
 }
 
 // helped marks the hosts that this instance mirrors in a list of outgoing follows.
@@ -47,7 +48,7 @@ func (c *call) helped(list []shape.Follow) error {
 	if c.api.Mirrors == nil || len(list) == 0 {
 		return nil
 	}
-	hosts, err := c.api.Mirrors.Helped(c.ctx())
+	hosts, err := c.api.Mirrors.Helped(c.Context())
 	for i := range list {
 		there := &list[i].Following
 		there.HostRedundancyAllowed = slices.Contains(hosts, there.Host)
@@ -55,20 +56,20 @@ func (c *call) helped(list []shape.Follow) error {
 	return err
 }
 
-func (a *API) getMirrorRules(c *call, _ *none, _ *none) (shape.MirrorRules, error) {
+func (a *API) getMirrorRules(c *call, _ *None, _ *None) (shape.MirrorRules, error) {
 	if a.Mirrors == nil {
 		return shape.MirrorRules{Accept: string(mirrors.Nobody), Hosts: []string{}}, nil
 	}
-	r, err := a.Mirrors.Rules(c.ctx())
+	r, err := a.Mirrors.Rules(c.Context())
 	return shape.MirrorRules{Accept: string(r.Accept), Hosts: notNil(r.Hosts)}, err
 }
 
-func (a *API) putMirrorRules(c *call, _ *none, b *shape.MirrorRules) (none, error) {
+func (a *API) putMirrorRules(c *call, _ *None, b *shape.MirrorRules) (None, error) {
 	if a.Mirrors == nil {
-		return none{}, errNotFederated
+		return None{}, errNotFederated
 	}
-	c.tells("", "copies are taken from "+b.Accept+" "+strings.Join(b.Hosts, ", "))
-	return none{}, a.Mirrors.SetRules(c.ctx(), mirrors.Rules{Accept: mirrors.Accept(b.Accept), Hosts: b.Hosts})
+	c.Audit("", "copies are taken from "+b.Accept+" "+strings.Join(b.Hosts, ", "))
+	return None{}, a.Mirrors.SetRules(c.Context(), mirrors.Rules{Accept: mirrors.Accept(b.Accept), Hosts: b.Hosts})
 }
 
 // addMirrors adds a video's mirrors to its streaming playlist.
@@ -76,7 +77,7 @@ func (c *call) addMirrors(v *catalog.Video, to []shape.StreamingPlaylist) error 
 	if c.api.Mirrors == nil || len(to) == 0 {
 		return nil
 	}
-	all, err := c.api.Mirrors.Of(c.ctx(), v.UUID)
+	all, err := c.api.Mirrors.Of(c.Context(), v.UUID)
 	for _, base := range all {
 		to[0].Redundancies = append(to[0].Redundancies, shape.Redundancy{BaseURL: base})
 	}

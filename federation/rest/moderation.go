@@ -12,6 +12,7 @@ import (
 	"shoal/federation/follows"
 	"shoal/federation/moderation"
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 )
@@ -36,109 +37,110 @@ type Office interface {
 	Pass(ctx context.Context, report int64, by string) error
 }
 
-func (a *API) moderationCalls() []operation {
-	return []operation{
-		answered(operation{id: "passAbuse", method: "POST", path: "/abuses/{id}/pass", of: ofReport, access: moderator, summary: "Forward a report to the content's origin instance. The original reporter is not disclosed."}, a.postPass),
-		answered(operation{id: "purgeAccount", method: "POST", path: "/purge/{id}", of: ofBlocked, access: moderator, summary: "Remove all of an account's content from this instance, and optionally block the account."}, a.postPurge),
-		answered(operation{id: "getModerationRules", method: "GET", path: "/moderation/rules", access: moderator, summary: "Get the registration and instance approval policies."}, a.getRules),
-		answered(operation{id: "setModerationRules", method: "PUT", path: "/moderation/rules", access: admin, summary: "Set the registration and instance approval policies."}, a.putRules),
-		answered(operation{id: "listWaitingHosts", method: "GET", path: "/moderation/hosts", access: moderator, summary: "List the instances awaiting approval."}, a.getWaiting),
-		answered(operation{id: "acceptHost", method: "POST", path: "/moderation/hosts/{id}/accept", of: ofHost, access: moderator, summary: "Approve an instance and show its videos."}, a.acceptHost),
-		answered(operation{id: "rejectHost", method: "POST", path: "/moderation/hosts/{id}/reject", of: ofHost, access: moderator, summary: "Reject an instance and keep its videos hidden."}, a.rejectHost),
-		answered(operation{id: "listDeeds", method: "GET", path: "/moderation/log", access: moderator, summary: "List the entries of the read-only audit log."}, a.getDeeds),
+func (a *API) moderationCalls() []api.Operation {
+	return []api.Operation{
+		handle(api.Operation{ID: "passAbuse", Method: "POST", Path: "/abuses/{id}/pass", Subject: reportSubject, Access: api.Moderator, Summary: "Forward a report to the content's origin instance. The original reporter is not disclosed."}, a.postPass),
+		handle(api.Operation{ID: "purgeAccount", Method: "POST", Path: "/purge/{id}", Subject: blockedSubject, Access: api.Moderator, Summary: "Remove all of an account's content from this instance, and optionally block the account."}, a.postPurge),
+		handle(api.Operation{ID: "getModerationRules", Method: "GET", Path: "/moderation/rules", Access: api.Moderator, Summary: "Get the registration and instance approval policies."}, a.getRules),
+		handle(api.Operation{ID: "setModerationRules", Method: "PUT", Path: "/moderation/rules", Access: api.Admin, Summary: "Set the registration and instance approval policies."}, a.putRules),
+		handle(api.Operation{ID: "listWaitingHosts", Method: "GET", Path: "/moderation/hosts", Access: api.Moderator, Summary: "List the instances awaiting approval."}, a.getWaiting),
+		handle(api.Operation{ID: "acceptHost", Method: "POST", Path: "/moderation/hosts/{id}/accept", Subject: hostSubject, Access: api.Moderator, Summary: "Approve an instance and show its videos."}, a.acceptHost),
+		handle(api.Operation{ID: "rejectHost", Method: "POST", Path: "/moderation/hosts/{id}/reject", Subject: hostSubject, Access: api.Moderator, Summary: "Reject an instance and keep its videos hidden."}, a.rejectHost),
+		handle(api.Operation{ID: "listDeeds", Method: "GET", Path: "/moderation/log", Access: api.Moderator, Summary: "List the entries of the read-only audit log."}, a.getDeeds),
 	}
 }
 
-// tells sets the target and text of the request's audit log entry. Use it if the path does not name
-// the target, or to log an operation that is open to all users.
-func (c *call) tells(about, text string) { c.deed.About, c.deed.Text = about, text }
-
-// note writes the audit log entry for a moderator's or admin's action. Changes to their own content
+// audit writes the audit log entry for a moderator's or admin's action. Changes to their own content
 // are not logged.
-func (c *call) note() error {
-	if c.r.Method == http.MethodGet || c.r.Method == http.MethodHead || c.user == nil || c.api.Moderator.Moderation == nil {
+func (c *call) audit() error {
+	if c.Request.Method == http.MethodGet || c.Request.Method == http.MethodHead || c.User == nil || c.api.Moderator.Moderation == nil {
 		return nil
 	}
-	switch c.op.access {
-	case moderator, admin:
-	case owner:
-		if auth.Owns(*c.user, &c.video) || c.channel.ID != 0 && c.channel.Account.UserID == c.user.ID || c.playlist.Account == c.user.Account.ID {
+	switch c.Op.Access {
+	case api.Moderator, api.Admin:
+	case api.Owner:
+		if auth.Owns(*c.User, &c.Video) || c.Channel.ID != 0 && c.Channel.Account.UserID == c.User.ID || c.playlist.Account == c.User.Account.ID {
 			return nil
 		}
 	default:
-		if c.deed.About == "" {
+		if c.AuditTarget == "" {
 			return nil
 		}
 	}
-	about, text := c.subjectNamed()
-	d := moderation.Deed{Who: c.user.Name, Deed: c.op.id, About: cmp.Or(c.deed.About, about), Text: cmp.Or(c.deed.Text, text)}
-	if c.op.of == ofVideo || c.op.of == ofLive {
-		d.Account = c.video.Channel.Account.Name
+	about, text := c.describeSubject()
+	d := moderation.Deed{Who: c.User.Name, Deed: c.Op.ID, About: cmp.Or(c.AuditTarget, about), Text: cmp.Or(c.AuditText, text)}
+	if c.Op.Subject == api.VideoSubject || c.Op.Subject == api.LiveSubject {
+		d.Account = c.Video.Channel.Account.Name
 	}
 	// The action has happened, so log it even if the client has disconnected.
-	if err := c.api.Moderator.Moderation.Note(context.WithoutCancel(c.ctx()), d); err != nil {
-		return &fault{
-			status: http.StatusServiceUnavailable, code: codeModerationLogFailed, cause: err,
-			detail: "The action succeeded but could not be recorded in the audit log.",
+	if err := c.api.Moderator.Moderation.Note(context.WithoutCancel(c.Context()), d); err != nil {
+		return &api.Error{
+			Status: http.StatusServiceUnavailable, Code: codeModerationLogFailed, Cause: err,
+			Detail: "The action succeeded but could not be recorded in the audit log.",
 		}
 	}
 	return nil
 }
 
-// subjectNamed describes the resource in the path for the audit log.
-func (c *call) subjectNamed() (about, text string) {
-	switch c.op.of {
-	case nothing:
+// describeSubject describes the resource in the path for the audit log.
+func (c *call) describeSubject() (about, text string) {
+	switch c.Op.Subject {
+	case nil:
 		return "", ""
-	case ofVideo, ofLive:
-		return "video " + c.video.UUID, c.video.Name
-	case ofChannel:
-		return "channel " + c.channel.Name, ""
-	case ofPlaylist:
+	case api.VideoSubject, api.LiveSubject:
+		return "video " + c.Video.UUID, c.Video.Name
+	case api.ChannelSubject:
+		return "channel " + c.Channel.Name, ""
+	case playlistSubject:
 		return "playlist " + c.playlist.UUID, c.playlist.Name
-	case ofAccount:
-		return "account " + c.account.Name, ""
-	case ofUser:
-		return "account " + c.subject.Name, ""
-	case ofReport:
+	case api.AccountSubject:
+		return "account " + c.Account.Name, ""
+	case api.UserSubject:
+		return "account " + c.TargetUser.Name, ""
+	case reportSubject:
 		return "report " + strconv.FormatInt(c.report.ID, 10), c.report.About.Title
-	case ofRequest:
-		return "registration " + c.request.Name, ""
+	case registrationSubject:
+		return "registration " + c.registration.Name, ""
 	}
-	return c.r.PathValue("id"), ""
+	return c.Request.PathValue("id"), ""
 }
 
-// moderated loads the report or registration request that the path names. Reporters may access
-// their own reports.
-func (c *call) moderated() error {
-	id, err := strconv.ParseInt(c.r.PathValue("id"), 10, 64)
+// loadReport lets reporters access their own reports.
+func loadReport(base *api.Call, ref string) error {
+	id, err := strconv.ParseInt(ref, 10, 64)
 	if err != nil {
 		return moderation.ErrNotFound
 	}
-	m := c.api.Moderator.Moderation
-	if c.op.of == ofRequest {
-		c.request, err = m.RequestByID(c.ctx(), id)
+	c := callOf(base)
+	if c.report, err = c.api.Moderator.Moderation.ReportByID(c.Context(), id); err != nil {
 		return err
 	}
-	if c.report, err = m.ReportByID(c.ctx(), id); err != nil {
-		return err
-	}
-	if !auth.CanModerate(c.who()) && c.report.Reporter != c.who().Name {
-		return refuse(http.StatusForbidden, "You don't have permission to manage another user's content.")
+	if !auth.CanModerate(c.Caller()) && c.report.Reporter != c.Caller().Name {
+		return api.Errorf(http.StatusForbidden, "You don't have permission to manage another user's content.")
 	}
 	return nil
 }
 
-func (a *API) postPass(c *call, _ *none, _ *none) (none, error) {
-	if a.Moderator.Office == nil {
-		return none{}, errNotFederated
+func loadRegistration(base *api.Call, ref string) error {
+	id, err := strconv.ParseInt(ref, 10, 64)
+	if err != nil {
+		return moderation.ErrNotFound
 	}
-	return none{}, a.Moderator.Office.Pass(c.ctx(), c.report.ID, c.user.Account.Name)
+	c := callOf(base)
+	c.registration, err = c.api.Moderator.Moderation.RequestByID(c.Context(), id)
+	return err
 }
 
-func (a *API) postPurge(c *call, _ *none, b *shape.Purge) (gone shape.Purged, err error) {
-	name := c.named(strings.TrimPrefix(c.r.PathValue("id"), "@"))
-	c.tells("account "+name, b.Reason)
+func (a *API) postPass(c *call, _ *None, _ *None) (None, error) {
+	if a.Moderator.Office == nil {
+		return None{}, errNotFederated
+	}
+	return None{}, a.Moderator.Office.Pass(c.Context(), c.report.ID, c.User.Account.Name)
+}
+
+func (a *API) postPurge(c *call, _ *None, b *shape.Purge) (gone shape.Purged, err error) {
+	name := c.LocalName(strings.TrimPrefix(c.Request.PathValue("id"), "@"))
+	c.Audit("account "+name, b.Reason)
 	ctx, cancel := c.toTheEnd()
 	defer cancel()
 	account, err := a.catalog.Account(ctx, name)
@@ -155,7 +157,7 @@ func (a *API) postPurge(c *call, _ *none, b *shape.Purge) (gone shape.Purged, er
 		return gone, errNotFederated
 	default:
 		if b.Block {
-			if _, err := a.Moderator.Office.Block(ctx, moderation.Block{Account: name, Reason: b.Reason, Setter: c.user.Name}); err != nil {
+			if _, err := a.Moderator.Office.Block(ctx, moderation.Block{Account: name, Reason: b.Reason, Setter: c.User.Name}); err != nil {
 				return gone, err
 			}
 		}
@@ -172,11 +174,11 @@ func (a *API) postPurge(c *call, _ *none, b *shape.Purge) (gone shape.Purged, er
 
 // purge deletes a local user's videos, after blocking the user if requested.
 func (a *API) purge(c *call, ctx context.Context, of *catalog.Account, b *shape.Purge) (n int, err error) {
-	if c.subject, err = a.catalog.User(ctx, of.UserID); err != nil {
+	if c.TargetUser, err = a.catalog.User(ctx, of.UserID); err != nil {
 		return 0, err
 	}
-	if !auth.CanManage(*c.user, c.subject) || c.subject.ID == c.user.ID {
-		return 0, refuseAs(http.StatusForbidden, codePurgeForbidden,
+	if !auth.CanManage(*c.User, c.TargetUser) || c.TargetUser.ID == c.User.ID {
+		return 0, api.CodeErrorf(http.StatusForbidden, codePurgeForbidden,
 			"You cannot purge your own account, and only administrators can purge moderators or other administrators.")
 	}
 	if b.Block {
@@ -203,24 +205,24 @@ func (a *API) purge(c *call, ctx context.Context, of *catalog.Account, b *shape.
 	}
 }
 
-func (a *API) getRules(c *call, _ *none, _ *none) (shape.ModerationRules, error) {
-	r, err := a.Moderator.Moderation.Rules(c.ctx())
+func (a *API) getRules(c *call, _ *None, _ *None) (shape.ModerationRules, error) {
+	r, err := a.Moderator.Moderation.Rules(c.Context())
 	return shape.ModerationRules{Registration: string(r.Registration), MostUsers: r.MostUsers, NewHosts: r.NewHosts}, err
 }
 
-func (a *API) putRules(c *call, _ *none, b *shape.ModerationRules) (none, error) {
+func (a *API) putRules(c *call, _ *None, b *shape.ModerationRules) (None, error) {
 	m := a.Moderator.Moderation
-	was, err := m.Rules(c.ctx())
+	was, err := m.Rules(c.Context())
 	if err != nil {
-		return none{}, err
+		return None{}, err
 	}
 	if b.NewHosts && !was.NewHosts {
 		if err := c.keepHosts(); err != nil {
-			return none{}, err
+			return None{}, err
 		}
 	}
-	c.tells("", "registration "+b.Registration+", new instances wait: "+strconv.FormatBool(b.NewHosts))
-	return none{}, m.SetRules(c.ctx(), moderation.Rules{Registration: moderation.Registration(b.Registration), MostUsers: b.MostUsers, NewHosts: b.NewHosts})
+	c.Audit("", "registration "+b.Registration+", new instances wait: "+strconv.FormatBool(b.NewHosts))
+	return None{}, m.SetRules(c.Context(), moderation.Rules{Registration: moderation.Registration(b.Registration), MostUsers: b.MostUsers, NewHosts: b.NewHosts})
 }
 
 // keepHosts accepts the instances that are followed already: they are not new. Rejected ones stay rejected.
@@ -228,12 +230,12 @@ func (c *call) keepHosts() error {
 	if c.api.Follows == nil {
 		return nil
 	}
-	rejected, err := c.api.Moderator.Moderation.Hosts(c.ctx(), moderation.Rejected)
+	rejected, err := c.api.Moderator.Moderation.Hosts(c.Context(), moderation.Rejected)
 	if err != nil {
 		return err
 	}
 	for f := (follows.Filter{Count: 100}); ; f.Start += f.Count {
-		all, _, err := c.api.Follows.Following(c.ctx(), f)
+		all, _, err := c.api.Follows.Following(c.Context(), f)
 		if err != nil || len(all) == 0 {
 			return err
 		}
@@ -241,43 +243,43 @@ func (c *call) keepHosts() error {
 			if slices.ContainsFunc(rejected, func(h moderation.Host) bool { return h.Host == all[i].Remote.Host }) {
 				continue
 			}
-			if err := c.api.Moderator.Moderation.Admit(c.ctx(), all[i].Remote.Host, moderation.Accepted); err != nil {
+			if err := c.api.Moderator.Moderation.Admit(c.Context(), all[i].Remote.Host, moderation.Accepted); err != nil {
 				return err
 			}
 		}
 	}
 }
 
-func (a *API) getWaiting(c *call, _ *none, _ *none) (shape.Page[shape.WaitingHost], error) {
-	all, err := a.Moderator.Moderation.Hosts(c.ctx(), moderation.Pending)
+func (a *API) getWaiting(c *call, _ *None, _ *None) (shape.Page[shape.WaitingHost], error) {
+	all, err := a.Moderator.Moderation.Hosts(c.Context(), moderation.Pending)
 	return paged(&page{Count: 1}, false, len(all), all, func(h *moderation.Host) shape.WaitingHost {
 		return shape.WaitingHost{Host: h.Host, State: shape.Named(shape.Moderated, int64(h.State)), CreatedAt: h.Created}
 	}), err
 }
 
-func (a *API) acceptHost(c *call, _ *none, _ *none) (none, error) {
+func (a *API) acceptHost(c *call, _ *None, _ *None) (None, error) {
 	return c.judgeHost(moderation.Accepted)
 }
 
-func (a *API) rejectHost(c *call, _ *none, _ *none) (none, error) {
+func (a *API) rejectHost(c *call, _ *None, _ *None) (None, error) {
 	return c.judgeHost(moderation.Rejected)
 }
 
-func (c *call) judgeHost(s moderation.State) (none, error) {
+func (c *call) judgeHost(s moderation.State) (None, error) {
 	if c.api.Moderator.Office == nil {
-		return none{}, errNotFederated
+		return None{}, errNotFederated
 	}
-	host := strings.ToLower(c.r.PathValue("id"))
-	all, err := c.api.Moderator.Moderation.Hosts(c.ctx(), 0)
+	host := strings.ToLower(c.Request.PathValue("id"))
+	all, err := c.api.Moderator.Moderation.Hosts(c.Context(), 0)
 	if err != nil {
-		return none{}, err
+		return None{}, err
 	}
 	for _, h := range all {
 		if h.Host == host {
-			return none{}, c.api.Moderator.Office.Admit(c.ctx(), host, s)
+			return None{}, c.api.Moderator.Office.Admit(c.Context(), host, s)
 		}
 	}
-	return none{}, moderation.ErrNotFound
+	return None{}, moderation.ErrNotFound
 }
 
 // deedsQuery is the query for listing the audit log.
@@ -288,10 +290,10 @@ type deedsQuery struct {
 	Search string `json:"search" rule:"line,max=255"`
 }
 
-func (a *API) getDeeds(c *call, q *deedsQuery, _ *none) (shape.Page[shape.Deed], error) {
+func (a *API) getDeeds(c *call, q *deedsQuery, _ *None) (shape.Page[shape.Deed], error) {
 	f := moderation.DeedFilter{Who: q.Who, About: q.About, Search: q.Search}
 	f.Start, f.Count = q.cut()
-	all, total, err := a.Moderator.Moderation.Deeds(c.ctx(), f)
+	all, total, err := a.Moderator.Moderation.Deeds(c.Context(), f)
 	return paged(&q.page, false, total, all, func(d *moderation.Deed) shape.Deed {
 		return shape.Deed{ID: d.ID, At: d.At, Who: d.Who, Deed: d.Deed, About: d.About, Text: logEntryText(d)}
 	}), err

@@ -7,20 +7,21 @@ import (
 
 	"shoal/federation/links"
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/avatars"
 	"shoal/internal/live/broadcast"
 )
 
-func (a *API) nodeCalls() []operation {
-	return []operation{
-		answered(operation{id: "getNode", method: "GET", path: "/node", summary: "Get the server information used by the web UI."}, a.getNode),
-		answered(operation{id: "getOpenAPI", method: "GET", path: "/openapi.json", open: true, summary: "Get this OpenAPI document."}, a.getDocument),
+func (a *API) nodeCalls() []api.Operation {
+	return []api.Operation{
+		handle(api.Operation{ID: "getNode", Method: "GET", Path: "/node", Summary: "Get the server information used by the web UI."}, a.getNode),
+		handle(api.Operation{ID: "getOpenAPI", Method: "GET", Path: "/openapi.json", CORS: true, Summary: "Get this OpenAPI document."}, a.getDocument),
 	}
 }
 
-func (a *API) getNode(c *call, _ *none, _ *none) (shape.Node, error) {
-	settings, err := a.catalog.Settings(c.ctx())
+func (a *API) getNode(c *call, _ *None, _ *None) (shape.Node, error) {
+	settings, err := a.catalog.Settings(c.Context())
 	if err != nil {
 		return shape.Node{}, err
 	}
@@ -30,7 +31,7 @@ func (a *API) getNode(c *call, _ *none, _ *none) (shape.Node, error) {
 		Avatar: c.path(avatars.Slot{Kind: avatars.Avatar}, ""), Banner: c.path(avatars.Slot{Kind: avatars.Banner}, ""),
 	}
 	if a.Flows != nil {
-		n.Host = c.at.host
+		n.Host = c.Origin.Host
 	}
 	if settings.Sharing != catalog.NobodyShares {
 		n.Sharing = string(settings.Sharing)
@@ -38,30 +39,30 @@ func (a *API) getNode(c *call, _ *none, _ *none) (shape.Node, error) {
 	for _, e := range a.Encoders {
 		n.Encoder = append(n.Encoder, shape.Encoder{Live: string(e.Live), Key: e.Key})
 	}
-	if o := c.shareOrigin(); o != c.at {
+	if o := c.shareOrigin(); o != c.Origin {
 		n.ShareOrigin = o.String()
 	}
-	if a.Hosts != nil && fromLoopback(c.r) {
+	if a.Hosts != nil && fromLoopback(c.Request) {
 		n.Hosts = a.Hosts()
 	}
 	return n, nil
 }
 
-func (a *API) getDocument(*call, *none, *none) (raw, error) {
-	data, err := a.document()
-	return raw{data: data, cache: "no-cache"}, err
+func (a *API) getDocument(*call, *None, *None) (api.Raw, error) {
+	data, err := a.server.Document()
+	return api.Raw{Data: data, Cache: "no-cache"}, err
 }
 
-func (a *API) pageCalls() []operation {
-	return []operation{
-		answered(operation{id: "listShownLives", method: "GET", path: "/lives", open: true, summary: "List the streams that are live or defined in the configuration file."}, a.getLives),
-		answered(operation{id: "getShownLive", method: "GET", path: "/lives/{id}", of: ofVideo, open: true, summary: "Get the playback details of a live stream or replay."}, a.getShown),
-		answered(operation{id: "unlockLive", method: "POST", path: "/lives/{id}/unlock", of: ofVideo, unlocks: true, open: true, summary: "Exchange a video password for a media token."}, a.postUnlock),
-		answered(operation{id: "getAccessLink", method: "GET", path: "/lives/{id}/access-link", of: ofVideo, access: owner, summary: "Get the URL fragment that opens a password-protected video without the password."}, a.getAccessLink),
+func (a *API) pageCalls() []api.Operation {
+	return []api.Operation{
+		handle(api.Operation{ID: "listShownLives", Method: "GET", Path: "/lives", CORS: true, Summary: "List the streams that are live or defined in the configuration file."}, a.getLives),
+		handle(api.Operation{ID: "getShownLive", Method: "GET", Path: "/lives/{id}", Subject: api.VideoSubject, CORS: true, Summary: "Get the playback details of a live stream or replay."}, a.getShown),
+		handle(api.Operation{ID: "unlockLive", Method: "POST", Path: "/lives/{id}/unlock", Subject: api.VideoSubject, SkipVideoCheck: true, CORS: true, Summary: "Exchange a video password for a media token."}, a.postUnlock),
+		handle(api.Operation{ID: "getAccessLink", Method: "GET", Path: "/lives/{id}/access-link", Subject: api.VideoSubject, Access: api.Owner, Summary: "Get the URL fragment that opens a password-protected video without the password."}, a.getAccessLink),
 	}
 }
 
-func (a *API) getLives(c *call, _ *none, _ *none) (shape.Lives, error) {
+func (a *API) getLives(c *call, _ *None, _ *None) (shape.Lives, error) {
 	all := shape.Lives{Lives: []shape.Live{}}
 	var err error
 	if c.without, err = c.mutes(); err != nil {
@@ -102,7 +103,7 @@ func btoi(b bool) int {
 
 // addLive appends a stream to all if it exists and may be listed for the caller.
 func (a *API) addLive(c *call, all *shape.Lives, id string, status *broadcast.Status, known bool) error {
-	v, err := a.catalog.Video(c.ctx(), id)
+	v, err := a.catalog.Video(c.Context(), id)
 	if errors.Is(err, catalog.ErrNotFound) {
 		return nil // deleted in the meantime
 	}
@@ -110,7 +111,7 @@ func (a *API) addLive(c *call, all *shape.Lives, id string, status *broadcast.St
 		return err
 	}
 	// A remote instance can give its video the ID of a rehearsal.
-	if status.RehearsalOf != "" || !c.lists(&v) || slices.Contains(c.without.Accounts, v.Channel.Account.Name) {
+	if status.RehearsalOf != "" || !c.CanList(&v) || slices.Contains(c.without.Accounts, v.Channel.Account.Name) {
 		return nil
 	}
 	l, err := c.showStatus(&v, status, known)
@@ -120,39 +121,39 @@ func (a *API) addLive(c *call, all *shape.Lives, id string, status *broadcast.St
 	return err
 }
 
-func (a *API) getShown(c *call, q *shownQuery, _ *none) (shape.Live, error) {
+func (a *API) getShown(c *call, q *shownQuery, _ *None) (shape.Live, error) {
 	if q.Preview {
 		c.selectPreview()
 	}
 	c.look()
-	l, err := c.show(&c.video)
+	l, err := c.show(&c.Video)
 	l.Mesh, l.Swarm = c.meshOffer(), c.swarmOffer()
 	l.Plugins = c.hasPlugins()
-	if c.video.Remote == nil {
+	if c.Video.Remote == nil {
 		l.Node = a.self()
 	}
-	c.showDownloads(&l, &c.video)
-	l.Full = a.Full != nil && c.video.Remote == nil && a.Full(&c.video)
-	if err == nil && !c.video.IsLive && c.video.Remote == nil {
-		_, noUpload := a.catalog.Upload(c.ctx(), c.video.UUID)
+	c.showDownloads(&l, &c.Video)
+	l.Full = a.Full != nil && c.Video.Remote == nil && a.Full(&c.Video)
+	if err == nil && !c.Video.IsLive && c.Video.Remote == nil {
+		_, noUpload := a.catalog.Upload(c.Context(), c.Video.UUID)
 		l.Uploaded = noUpload == nil
 	}
-	if err != nil || !l.Permanent || links.OnAir(&c.video) {
+	if err != nil || !l.Permanent || links.OnAir(&c.Video) {
 		return l, err
 	}
-	l.NextRef, err = c.lastReplay(&c.video)
+	l.NextRef, err = c.lastReplay(&c.Video)
 	return l, err
 }
 
 // lastReplay returns the UUID of the replay of a stream's last broadcast, or "" unless the caller
 // may list or manage it. A public stream must not reveal the link to an unlisted replay.
 func (c *call) lastReplay(live *catalog.Video) (string, error) {
-	s, err := c.api.catalog.SessionOf(c.ctx(), live.UUID)
+	s, err := c.api.catalog.SessionOf(c.Context(), live.UUID)
 	if err != nil || s.Replay == "" {
 		return "", orNothing(err)
 	}
-	v, err := c.api.catalog.Video(c.ctx(), s.Replay)
-	if err != nil || !c.lists(&v) && !c.manages(&v) {
+	v, err := c.api.catalog.Video(c.Context(), s.Replay)
+	if err != nil || !c.CanList(&v) && !c.CanManage(&v) {
 		return "", orNothing(err)
 	}
 	return v.UUID, nil
@@ -166,17 +167,17 @@ func orNothing(err error) error {
 	return err
 }
 
-func (a *API) postUnlock(c *call, _ *none, b *shape.Unlock) (shape.Token, error) {
-	if c.video.Privacy != catalog.Protected {
-		if err := c.maySee(&c.video, c.r.PathValue("id")); err != nil {
+func (a *API) postUnlock(c *call, _ *None, b *shape.Unlock) (shape.Token, error) {
+	if c.Video.Privacy != catalog.Protected {
+		if err := c.CheckVideo(&c.Video, c.Request.PathValue("id")); err != nil {
 			return shape.Token{}, err
 		}
 		return c.tokenReply()
 	}
-	if err := c.checkVideoPassword(&c.video, b.Password); err != nil {
+	if err := c.CheckVideoPassword(&c.Video, b.Password); err != nil {
 		return shape.Token{}, err
 	}
 	// The password grants access, not the caller's account, so the token must not name the user.
-	token, expires, err := c.api.auth.MediaToken(c.ctx(), &c.video, 0)
+	token, expires, err := c.api.auth.MediaToken(c.Context(), &c.Video, 0)
 	return shape.Token{Token: token, Expires: expires}, err
 }

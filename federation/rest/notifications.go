@@ -11,17 +11,18 @@ import (
 	"shoal/federation/moderation"
 	"shoal/federation/notices"
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/catalog/comments"
 )
 
-func (a *API) notificationCalls() []operation {
-	return []operation{
-		answered(operation{id: "listNotifications", method: "GET", path: "/users/me/notifications", access: user, summary: "List your notifications."}, a.getNotifications),
-		answered(operation{id: "readNotifications", method: "POST", path: "/users/me/notifications/read", access: user, summary: "Mark notifications as read."}, a.postRead),
-		answered(operation{id: "readAllNotifications", method: "POST", path: "/users/me/notifications/read-all", access: user, summary: "Mark all notifications as read."}, a.postReadAll),
-		answered(operation{id: "updateNotificationSettings", method: "PUT", path: "/users/me/notification-settings", access: user, summary: "Update your web notification settings. Email notifications are not supported."}, a.putNotificationSettings),
+func (a *API) notificationCalls() []api.Operation {
+	return []api.Operation{
+		handle(api.Operation{ID: "listNotifications", Method: "GET", Path: "/users/me/notifications", Access: api.User, Summary: "List your notifications."}, a.getNotifications),
+		handle(api.Operation{ID: "readNotifications", Method: "POST", Path: "/users/me/notifications/read", Access: api.User, Summary: "Mark notifications as read."}, a.postRead),
+		handle(api.Operation{ID: "readAllNotifications", Method: "POST", Path: "/users/me/notifications/read-all", Access: api.User, Summary: "Mark all notifications as read."}, a.postReadAll),
+		handle(api.Operation{ID: "updateNotificationSettings", Method: "PUT", Path: "/users/me/notification-settings", Access: api.User, Summary: "Update your web notification settings. Email notifications are not supported."}, a.putNotificationSettings),
 	}
 }
 
@@ -35,10 +36,10 @@ type notificationsQuery struct {
 
 // told returns the caller as a recipient of notifications.
 func (c *call) told() notices.Reader {
-	return notices.Reader{User: c.user.ID, Name: c.user.Account.Name, Moderates: auth.CanModerate(*c.user)}
+	return notices.Reader{User: c.User.ID, Name: c.User.Account.Name, Moderates: auth.CanModerate(*c.User)}
 }
 
-func (a *API) getNotifications(c *call, q *notificationsQuery, _ *none) (reply shape.Page[shape.Notification], err error) {
+func (a *API) getNotifications(c *call, q *notificationsQuery, _ *None) (reply shape.Page[shape.Notification], err error) {
 	f := notices.Filter{Old: !strings.HasPrefix(q.Sort, "-"), Start: q.Start, Count: q.Count}
 	if q.Unread != nil {
 		read := !*q.Unread
@@ -47,7 +48,7 @@ func (a *API) getNotifications(c *call, q *notificationsQuery, _ *none) (reply s
 	for _, t := range q.TypeOneOf {
 		f.Kinds = append(f.Kinds, notices.Kind(t))
 	}
-	all, total, err := a.Notices.List(c.ctx(), c.told(), f)
+	all, total, err := a.Notices.List(c.Context(), c.told(), f)
 	if err != nil {
 		return reply, err
 	}
@@ -58,12 +59,12 @@ func (a *API) getNotifications(c *call, q *notificationsQuery, _ *none) (reply s
 	}), err
 }
 
-func (a *API) postRead(c *call, _ *none, b *shape.ReadNotifications) (none, error) {
-	return none{}, a.Notices.Read(c.ctx(), c.told(), b.IDs...)
+func (a *API) postRead(c *call, _ *None, b *shape.ReadNotifications) (None, error) {
+	return None{}, a.Notices.Read(c.Context(), c.told(), b.IDs...)
 }
 
-func (a *API) postReadAll(c *call, _ *none, _ *none) (none, error) {
-	return none{}, a.Notices.ReadAll(c.ctx(), c.told())
+func (a *API) postReadAll(c *call, _ *None, _ *None) (None, error) {
+	return None{}, a.Notices.ReadAll(c.Context(), c.told())
 }
 
 // notification converts a notification, including its subject if that still exists.
@@ -103,8 +104,8 @@ func (c *call) notification(n *notices.Notice) (s shape.Notification, err error)
 
 // noticedVideo returns a video's summary, or nil if it is deleted or hidden from the caller.
 func (c *call) noticedVideo(ref string) (*shape.NoticedVideo, error) {
-	v, err := c.api.catalog.Video(c.ctx(), ref)
-	if errors.Is(err, catalog.ErrNotFound) || err == nil && auth.CanWatch(*c.user, &v) == auth.Closed {
+	v, err := c.api.catalog.Video(c.Context(), ref)
+	if errors.Is(err, catalog.ErrNotFound) || err == nil && auth.CanWatch(*c.User, &v) == auth.Closed {
 		return nil, nil
 	}
 	return c.noticed(&v), err
@@ -113,8 +114,8 @@ func (c *call) noticedVideo(ref string) (*shape.NoticedVideo, error) {
 // reportedVideo is a stricter noticedVideo for a reported video, whose ID the reporter may have
 // guessed.
 func (c *call) reportedVideo(ref string) (*shape.NoticedVideo, error) {
-	v, err := c.api.catalog.Video(c.ctx(), ref)
-	if errors.Is(err, catalog.ErrNotFound) || err == nil && !auth.CanModerate(*c.user) && !c.lists(&v) {
+	v, err := c.api.catalog.Video(c.Context(), ref)
+	if errors.Is(err, catalog.ErrNotFound) || err == nil && !auth.CanModerate(*c.User) && !c.CanList(&v) {
 		return nil, nil
 	}
 	return c.noticed(&v), err
@@ -128,7 +129,7 @@ func (c *call) noticed(v *catalog.Video) *shape.NoticedVideo {
 }
 
 func (c *call) noticedComment(n *notices.Notice, v *shape.NoticedVideo) (*shape.NoticedComment, error) {
-	r, err := c.api.Remarks.Comment(c.ctx(), n.Ref)
+	r, err := c.api.Remarks.Comment(c.Context(), n.Ref)
 	if errors.Is(err, comments.ErrNotFound) || r.State == comments.Deleted {
 		return nil, nil // deleted since the list was read
 	}
@@ -138,7 +139,7 @@ func (c *call) noticedComment(n *notices.Notice, v *shape.NoticedVideo) (*shape.
 }
 
 func (c *call) noticedAbuse(id int64) (*shape.NoticedAbuse, error) {
-	r, err := c.api.Moderator.Moderation.ReportByID(c.ctx(), id)
+	r, err := c.api.Moderator.Moderation.ReportByID(c.Context(), id)
 	if err != nil {
 		return nil, err
 	}
@@ -148,7 +149,7 @@ func (c *call) noticedAbuse(id int64) (*shape.NoticedAbuse, error) {
 		s.Video, err = c.reportedVideo(r.About.Ref)
 	case moderation.OfComment:
 		number, _ := strconv.ParseInt(r.About.Ref, 10, 64) // Ref was formatted from a number
-		said, e := c.api.Remarks.Comment(c.ctx(), number)
+		said, e := c.api.Remarks.Comment(c.Context(), number)
 		if errors.Is(e, comments.ErrNotFound) {
 			return s, nil
 		}
@@ -178,16 +179,16 @@ func (c *call) noticedFollow(n *notices.Notice) (*shape.NoticedFollow, error) {
 	}
 	s := &shape.NoticedFollow{
 		ID: n.Ref, Follower: by.Actor, State: followStates[follows.State(n.State)],
-		Following: shape.NoticedActors{Type: "instance", Name: n.Name, DisplayName: n.Name, Host: c.at.host},
+		Following: shape.NoticedActors{Type: "instance", Name: n.Name, DisplayName: n.Name, Host: c.Origin.Host},
 	}
 	if n.Name == activitypub.InstanceName {
 		return s, nil
 	}
 	s.Following.Type = "account"
-	a, err := c.api.catalog.Account(c.ctx(), n.Name)
+	a, err := c.api.catalog.Account(c.Context(), n.Name)
 	if errors.Is(err, catalog.ErrNotFound) {
 		var ch catalog.Channel
-		ch, err = c.api.catalog.Channel(c.ctx(), n.Name)
+		ch, err = c.api.catalog.Channel(c.Context(), n.Name)
 		s.Following.Type, a.DisplayName = "channel", ch.DisplayName
 	}
 	s.Following.DisplayName = a.DisplayName
@@ -232,7 +233,7 @@ const (
 )
 
 func (c *call) notificationSettings() (*shape.Notifications, error) {
-	unwanted, err := c.api.Notices.Unwanted(c.ctx(), c.user.ID)
+	unwanted, err := c.api.Notices.Unwanted(c.Context(), c.User.ID)
 	s := &shape.Notifications{}
 	for _, one := range switches(s) {
 		value := int64(0)
@@ -244,10 +245,10 @@ func (c *call) notificationSettings() (*shape.Notifications, error) {
 	return s, err
 }
 
-func (a *API) putNotificationSettings(c *call, _ *none, b *shape.NotificationsChange) (none, error) {
-	unwanted, err := a.Notices.Unwanted(c.ctx(), c.user.ID)
+func (a *API) putNotificationSettings(c *call, _ *None, b *shape.NotificationsChange) (None, error) {
+	unwanted, err := a.Notices.Unwanted(c.Context(), c.User.ID)
 	if err != nil {
-		return none{}, err
+		return None{}, err
 	}
 	for _, one := range switches(&b.Notifications) {
 		value := *one.value
@@ -255,12 +256,12 @@ func (a *API) putNotificationSettings(c *call, _ *none, b *shape.NotificationsCh
 			continue
 		}
 		if *value&byMail != 0 {
-			return none{}, mistake(one.name, "must be 0 or 1 because email notifications are not supported")
+			return None{}, api.Invalid(one.name, "must be 0 or 1 because email notifications are not supported")
 		}
 		unwanted = slices.DeleteFunc(unwanted, func(k notices.Kind) bool { return slices.Contains(one.kinds, k) })
 		if *value == 0 {
 			unwanted = append(unwanted, one.kinds...)
 		}
 	}
-	return none{}, a.Notices.SetUnwanted(c.ctx(), c.user.ID, unwanted)
+	return None{}, a.Notices.SetUnwanted(c.Context(), c.User.ID, unwanted)
 }

@@ -11,21 +11,24 @@ import (
 	"time"
 
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 )
 
-func (a *API) oauthCalls() []operation {
-	return []operation{
-		answered(operation{id: "getOAuthClient", method: "GET", path: "/oauth-clients/local", summary: "Get the OAuth client credentials needed to log in.", cache: "no-store"}, a.getOAuthClient),
-		answered(operation{id: "createToken", method: "POST", path: "/users/token", logsIn: true, summary: "Log in or refresh an access token."}, a.postToken),
-		answered(operation{id: "revokeToken", method: "POST", path: "/users/revoke-token", access: user, summary: "Log out."}, a.postRevoke),
+func (a *API) oauthCalls() []api.Operation {
+	return []api.Operation{
+		handle(api.Operation{ID: "getOAuthClient", Method: "GET", Path: "/oauth-clients/local", Summary: "Get the OAuth client credentials needed to log in.", Cache: "no-store"}, a.getOAuthClient),
+		handle(api.Operation{ID: "createToken", Method: "POST", Path: "/users/token", SkipAuth: true, Summary: "Log in or refresh an access token."}, a.postToken),
+		handle(api.Operation{ID: "revokeToken", Method: "POST", Path: "/users/revoke-token", Access: api.User, Summary: "Log out."}, a.postRevoke),
 	}
 }
 
 // oauthClient returns the OAuth client that all programs share, as in PeerTube. Its credentials are
 // public.
-func (a *API) oauthClient(c *call) (shape.OAuthClient, error) { return OAuthClient(c.ctx(), a.catalog) }
+func (a *API) oauthClient(c *call) (shape.OAuthClient, error) {
+	return OAuthClient(c.Context(), a.catalog)
+}
 
 // OAuthClient returns the instance's client credentials, and creates them on first use.
 func OAuthClient(ctx context.Context, cat *catalog.Catalog) (s shape.OAuthClient, err error) {
@@ -43,22 +46,22 @@ func clientWord() string {
 	return strings.ToLower(base32.StdEncoding.EncodeToString(b[:]))
 }
 
-func (a *API) getOAuthClient(c *call, _ *none, _ *none) (shape.OAuthClient, error) {
+func (a *API) getOAuthClient(c *call, _ *None, _ *None) (shape.OAuthClient, error) {
 	return a.oauthClient(c)
 }
 
 // postToken issues tokens like PeerTube's server/core/lib/auth/oauth.ts (RFC 6749, sections 4.3, 5
 // and 6).
-func (a *API) postToken(c *call, _ *none, b *shape.TokenGrant) (shape.OAuthToken, error) {
+func (a *API) postToken(c *call, _ *None, b *shape.TokenGrant) (shape.OAuthToken, error) {
 	if b.ClientID == "" || b.ClientSecret == "" {
-		return shape.OAuthToken{}, refuseAs(http.StatusBadRequest, codeInvalidClient, "Invalid client: cannot retrieve client credentials")
+		return shape.OAuthToken{}, api.CodeErrorf(http.StatusBadRequest, codeInvalidClient, "Invalid client: cannot retrieve client credentials")
 	}
 	known, err := a.oauthClient(c)
 	if err != nil {
 		return shape.OAuthToken{}, err
 	}
 	if subtle.ConstantTimeCompare([]byte(b.ClientID+" "+b.ClientSecret), []byte(known.ClientID+" "+known.ClientSecret)) != 1 {
-		return shape.OAuthToken{}, refuseAs(http.StatusBadRequest, codeInvalidClient, "Invalid client: client is invalid")
+		return shape.OAuthToken{}, api.CodeErrorf(http.StatusBadRequest, codeInvalidClient, "Invalid client: client is invalid")
 	}
 	p, err := a.grant(c, b)
 	if err != nil {
@@ -72,7 +75,7 @@ func (a *API) postToken(c *call, _ *none, b *shape.TokenGrant) (shape.OAuthToken
 
 func (a *API) grant(c *call, b *shape.TokenGrant) (auth.Pair, error) {
 	lacks := func(name string) error {
-		return refuseAs(http.StatusBadRequest, codeInvalidRequest, "Missing parameter: `"+name+"`")
+		return api.CodeErrorf(http.StatusBadRequest, codeInvalidRequest, "Missing parameter: `"+name+"`")
 	}
 	switch b.GrantType {
 	case "":
@@ -84,28 +87,28 @@ func (a *API) grant(c *call, b *shape.TokenGrant) (auth.Pair, error) {
 		case b.Password == "":
 			return auth.Pair{}, lacks("password")
 		}
-		p, err := a.auth.LogIn(c.ctx(), b.Username, b.Password, remoteAddr(c.r))
+		p, err := a.auth.LogIn(c.Context(), b.Username, b.Password, api.RemoteAddr(c.Request))
 		switch {
 		case errors.Is(err, auth.ErrWrong):
-			err = refuseAs(http.StatusBadRequest, codeInvalidGrant, "Invalid grant: user credentials are invalid")
+			err = api.CodeErrorf(http.StatusBadRequest, codeInvalidGrant, "Invalid grant: user credentials are invalid")
 		case errors.Is(err, auth.ErrBlocked):
-			err = refuseAs(http.StatusBadRequest, codeAccessDenied, "User is blocked.")
+			err = api.CodeErrorf(http.StatusBadRequest, codeAccessDenied, "User is blocked.")
 		}
 		return p, err
 	case "refresh_token":
 		if b.RefreshToken == "" {
 			return auth.Pair{}, lacks("refresh_token")
 		}
-		p, err := a.auth.Refresh(c.ctx(), b.RefreshToken)
+		p, err := a.auth.Refresh(c.Context(), b.RefreshToken)
 		if errors.Is(err, auth.ErrToken) || errors.Is(err, auth.ErrBlocked) {
-			err = refuseAs(http.StatusBadRequest, codeInvalidGrant, "Invalid grant: refresh token is invalid")
+			err = api.CodeErrorf(http.StatusBadRequest, codeInvalidGrant, "Invalid grant: refresh token is invalid")
 		}
 		return p, err
 	}
-	return auth.Pair{}, refuseAs(http.StatusBadRequest, codeUnsupportedGrant, "Unsupported grant type: `grant_type` is invalid")
+	return auth.Pair{}, api.CodeErrorf(http.StatusBadRequest, codeUnsupportedGrant, "Unsupported grant type: `grant_type` is invalid")
 }
 
-func (a *API) postRevoke(c *call, _ *none, _ *none) (shape.Revoked, error) {
-	err := a.auth.LogOut(c.ctx(), auth.FromRequest(c.r))
+func (a *API) postRevoke(c *call, _ *None, _ *None) (shape.Revoked, error) {
+	err := a.auth.LogOut(c.Context(), auth.FromRequest(c.Request))
 	return shape.Revoked{Success: err == nil}, err
 }

@@ -10,13 +10,14 @@ import (
 	"time"
 
 	"shoal/cluster/fsm/fsmtest"
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 )
 
 // grant asks for tokens as PeerTube's clients do.
 func (s *stand) grant(change url.Values) answer {
 	s.t.Helper()
-	client, err := s.api.oauthClient(&call{r: s.request()})
+	client, err := s.api.oauthClient(&call{Call: &api.Call{Request: s.request()}})
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -28,7 +29,7 @@ func (s *stand) grant(change url.Values) answer {
 			v[k] = all
 		}
 	}
-	return s.do("", "POST", "/api/v1/users/token", strings.NewReader(v.Encode()), header("Content-Type", typeForm))
+	return s.do("", "POST", "/api/v1/users/token", strings.NewReader(v.Encode()), header("Content-Type", api.TypeForm))
 }
 
 func (s *stand) request() *http.Request {
@@ -133,13 +134,13 @@ func TestThrottled(t *testing.T) {
 		if a.Code == http.StatusBadRequest && n < 20 {
 			continue
 		}
-		a.wantProblem(http.StatusTooManyRequests, codeTooManyRequests)
+		a.wantProblem(http.StatusTooManyRequests, api.CodeTooManyRequests)
 		if wait, err := strconv.Atoi(a.Header().Get("Retry-After")); err != nil || wait < 1 {
 			t.Errorf("Retry-After: %q", a.Header().Get("Retry-After"))
 		}
 		break
 	}
-	s.do("", "POST", "/api/v1/shoal/session", map[string]any{"username": "alice", "password": password}).wantProblem(http.StatusTooManyRequests, codeTooManyRequests)
+	s.do("", "POST", "/api/v1/shoal/session", map[string]any{"username": "alice", "password": password}).wantProblem(http.StatusTooManyRequests, api.CodeTooManyRequests)
 	s.from = "198.51.100.9:5"
 	s.do("", "POST", "/api/v1/shoal/session", map[string]any{"username": "alice", "password": password}).want(200)
 }

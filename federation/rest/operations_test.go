@@ -7,99 +7,100 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 )
 
 // path fills in an operation's path with things of alice's.
-func (s *stand) path(o *operation, live catalog.Video) string {
-	id := map[subject]string{
-		ofVideo: live.UUID, ofLive: live.UUID, ofChannel: "alice_channel", ofAccount: "alice",
-		ofUser: fmt.Sprint(s.users["alice"].ID), ofNode: "n2", ofToken: "TOKEN1", ofFollow: "peertube@a.example",
-		ofBlocked: "eve@a.example", ofHost: "a.example", ofSubscription: "boats@a.example",
-	}[o.of]
-	switch o.of {
-	case ofReport:
+func (s *stand) path(o *api.Operation, live catalog.Video) string {
+	id := map[*api.Subject]string{
+		api.VideoSubject: live.UUID, api.LiveSubject: live.UUID, api.ChannelSubject: "alice_channel", api.AccountSubject: "alice",
+		api.UserSubject: fmt.Sprint(s.users["alice"].ID), nodeSubject: "n2", tokenSubject: "TOKEN1", followSubject: "peertube@a.example",
+		blockedSubject: "eve@a.example", hostSubject: "a.example", subscriptionSubject: "boats@a.example",
+	}[o.Subject]
+	switch o.Subject {
+	case reportSubject:
 		id = fmt.Sprint(s.report().ID)
-	case ofRequest:
+	case registrationSubject:
 		id = fmt.Sprint(s.newcomer().ID)
-	case ofPlaylist:
+	case playlistSubject:
 		id = s.playlist()
 	}
-	p := strings.NewReplacer("{id}", id, "{message}", "1", "{file}", live.UUID+"-0.jpg").Replace(o.path)
+	p := strings.NewReplacer("{id}", id, "{message}", "1", "{file}", live.UUID+"-0.jpg").Replace(o.Path)
 	return p
 }
 
 // testEveryOperation walks the table: each call is in the mux, and wants of its callers what it says.
 func testEveryOperation(t *testing.T, s *stand) {
 	live := s.live("alice")
-	for i := range s.api.operations {
-		o := &s.api.operations[i]
+	for i := range s.api.server.Operations() {
+		o := &s.api.server.Operations()[i]
 		path := s.path(o, live)
-		r, err := http.NewRequest(o.method, path, nil)
+		r, err := http.NewRequest(o.Method, path, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, pattern := s.api.muxOf(path).Handler(r); pattern != o.method+" "+o.path {
-			t.Errorf("%s: the mux finds %q", o.id, pattern)
+		if pattern := s.api.server.Pattern(r); pattern != o.Method+" "+o.Path {
+			t.Errorf("%s: the mux finds %q", o.ID, pattern)
 		}
-		if o.access != anyone {
-			s.do("", o.method, path, nil).wantProblem(http.StatusUnauthorized, codeUnauthorized)
-			s.do("no-such-token", o.method, path, nil).wantProblem(http.StatusUnauthorized, codeInvalidToken)
+		if o.Access != api.Anyone {
+			s.do("", o.Method, path, nil).wantProblem(http.StatusUnauthorized, api.CodeUnauthorized)
+			s.do("no-such-token", o.Method, path, nil).wantProblem(http.StatusUnauthorized, api.CodeInvalidToken)
 		}
-		switch o.access {
-		case owner, moderator, admin:
-			s.do("bob", o.method, path, nil).wantProblem(http.StatusForbidden, "")
+		switch o.Access {
+		case api.Owner, api.Moderator, api.Admin:
+			s.do("bob", o.Method, path, nil).wantProblem(http.StatusForbidden, "")
 		}
-		if o.access == admin {
-			s.do("mod", o.method, path, nil).wantProblem(http.StatusForbidden, "")
+		if o.Access == api.Admin {
+			s.do("mod", o.Method, path, nil).wantProblem(http.StatusForbidden, "")
 		}
 	}
 }
 
 // strangers are paths of things that are not there.
-var strangers = map[subject]string{
-	ofVideo: "6b1f3a52-9c1d-4e0a-8f5e-2f6a1c0d9e11", ofLive: "12345", ofChannel: "nobodys_channel", ofAccount: "nobody@elsewhere.example", ofUser: "4711",
-	ofNode: "n9", ofToken: "TOKEN9", ofFollow: "peertube@nowhere.example",
-	ofReport: "4711", ofRequest: "4711", ofBlocked: "nobody@nowhere.example", ofHost: "nowhere.example", ofSubscription: "nobody@nowhere.example", ofPlaylist: "4711",
+var strangers = map[*api.Subject]string{
+	api.VideoSubject: "6b1f3a52-9c1d-4e0a-8f5e-2f6a1c0d9e11", api.LiveSubject: "12345", api.ChannelSubject: "nobodys_channel", api.AccountSubject: "nobody@elsewhere.example", api.UserSubject: "4711",
+	nodeSubject: "n9", tokenSubject: "TOKEN9", followSubject: "peertube@nowhere.example",
+	reportSubject: "4711", registrationSubject: "4711", blockedSubject: "nobody@nowhere.example", hostSubject: "nowhere.example", subscriptionSubject: "nobody@nowhere.example", playlistSubject: "4711",
 }
 
 func testNothingThere(t *testing.T, s *stand) {
-	for i := range s.api.operations {
-		o := &s.api.operations[i]
-		if o.of != nothing {
-			s.do("root", o.method, strings.ReplaceAll(o.path, "{id}", strangers[o.of]), nil).wantProblem(http.StatusNotFound, "")
+	for i := range s.api.server.Operations() {
+		o := &s.api.server.Operations()[i]
+		if o.Subject != nil {
+			s.do("root", o.Method, strings.ReplaceAll(o.Path, "{id}", strangers[o.Subject]), nil).wantProblem(http.StatusNotFound, "")
 		}
 	}
 }
 
 // testWrongBodies sends every call that takes a body others than it takes.
 func testWrongBodies(t *testing.T, s *stand) {
-	oversized := `{"a":"` + strings.Repeat("x", maxText) + `"}`
+	oversized := `{"a":"` + strings.Repeat("x", api.MaxText) + `"}`
 	live := s.live("root")
-	for i := range s.api.operations {
-		o := &s.api.operations[i]
-		if o.body == nil || o.body == reflect.TypeFor[imageBody]() || o.body == reflect.TypeFor[fileBody]() || o.body == reflect.TypeFor[jsonBody]() {
+	for i := range s.api.server.Operations() {
+		o := &s.api.server.Operations()[i]
+		if o.Body == nil || o.Body == reflect.TypeFor[api.ImageBody]() || o.Body == reflect.TypeFor[api.FileBody]() || o.Body == reflect.TypeFor[api.JSONBody]() {
 			continue
 		}
-		t.Run(o.id, func(t *testing.T) {
+		t.Run(o.ID, func(t *testing.T) {
 			outer := s.t
 			s.t = t
 			defer func() { s.t = outer }()
 			path := s.path(o, live)
 			as := "root"
-			if o.logsIn {
+			if o.SkipAuth {
 				as = ""
 			}
 			send := func(kind, body string) answer {
-				return s.do(as, o.method, path, strings.NewReader(body), header("Content-Type", kind))
+				return s.do(as, o.Method, path, strings.NewReader(body), header("Content-Type", kind))
 			}
-			send(typeJSON, `{"a":`).wantProblem(http.StatusBadRequest, "")
-			send(typeJSON, `[]`).wantProblem(http.StatusBadRequest, "")
-			send(typeJSON, `{} {}`).wantProblem(http.StatusBadRequest, "")
-			send(typeJSON, strings.Repeat(`{"a":`, 100)+"1"+strings.Repeat("}", 100)).wantProblem(http.StatusBadRequest, "")
-			send(typeJSON, oversized).wantProblem(http.StatusRequestEntityTooLarge, "")
+			send(api.TypeJSON, `{"a":`).wantProblem(http.StatusBadRequest, "")
+			send(api.TypeJSON, `[]`).wantProblem(http.StatusBadRequest, "")
+			send(api.TypeJSON, `{} {}`).wantProblem(http.StatusBadRequest, "")
+			send(api.TypeJSON, strings.Repeat(`{"a":`, 100)+"1"+strings.Repeat("}", 100)).wantProblem(http.StatusBadRequest, "")
+			send(api.TypeJSON, oversized).wantProblem(http.StatusRequestEntityTooLarge, "")
 			send("text/plain", "hello").wantProblem(http.StatusUnsupportedMediaType, "")
-			field, name := firstField(o.body)
+			field, name := firstField(o.Body)
 			wrong := map[reflect.Kind]string{
 				reflect.String: `{"x":1}`, reflect.Bool: `"perhaps"`, reflect.Int64: `"many"`, reflect.Int: `"many"`, reflect.Float64: `"much"`, reflect.Struct: `7`, reflect.Slice: `{"x":1}`,
 			}[field.Kind()]
@@ -110,15 +111,15 @@ func testWrongBodies(t *testing.T, s *stand) {
 			if field.Kind() == reflect.Slice {
 				mistaken += "[0]" // one value is a list of one
 			}
-			send(typeJSON, fmt.Sprintf(`{%q:%s}`, name, wrong)).wantMistake(mistaken)
-			if o.own {
-				send(typeJSON, `{"noSuchField":1}`).wantMistake("noSuchField")
-				send(typeForm, "a=b").wantProblem(http.StatusUnsupportedMediaType, "")
+			send(api.TypeJSON, fmt.Sprintf(`{%q:%s}`, name, wrong)).wantMistake(mistaken)
+			if o.Native {
+				send(api.TypeJSON, `{"noSuchField":1}`).wantMistake("noSuchField")
+				send(api.TypeForm, "a=b").wantProblem(http.StatusUnsupportedMediaType, "")
 			} else {
-				send(typeForm, "%zz").wantProblem(http.StatusBadRequest, "")
-				send(typeForm, "a[=b").wantMistake("a[")
-				send(typeMultipart, "x").wantProblem(http.StatusUnsupportedMediaType, "") // no boundary
-				send(typeMultipart+"; boundary=b", "x").wantProblem(http.StatusBadRequest, "")
+				send(api.TypeForm, "%zz").wantProblem(http.StatusBadRequest, "")
+				send(api.TypeForm, "a[=b").wantMistake("a[")
+				send(api.TypeMultipart, "x").wantProblem(http.StatusUnsupportedMediaType, "") // no boundary
+				send(api.TypeMultipart+"; boundary=b", "x").wantProblem(http.StatusBadRequest, "")
 			}
 		})
 	}
@@ -146,12 +147,12 @@ func firstField(t reflect.Type) (kind reflect.Type, name string) {
 // testWrongQueries sends every list a query that it does not take.
 func testWrongQueries(t *testing.T, s *stand) {
 	live := s.live("root")
-	for i := range s.api.operations {
-		o := &s.api.operations[i]
-		if o.query == nil || o.method != http.MethodGet {
+	for i := range s.api.server.Operations() {
+		o := &s.api.server.Operations()[i]
+		if o.Query == nil || o.Method != http.MethodGet {
 			continue
 		}
-		if _, isList := o.query.FieldByName("Count"); !isList {
+		if _, isList := o.Query.FieldByName("Count"); !isList {
 			continue
 		}
 		path := s.path(o, live)

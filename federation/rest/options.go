@@ -26,6 +26,7 @@ import (
 	"shoal/internal/catalog/subscriptions"
 	"shoal/internal/live/audience"
 	"shoal/internal/live/broadcast"
+	"shoal/internal/live/jobs"
 	"shoal/internal/media"
 	"shoal/internal/network/nodes"
 	"shoal/internal/storage/blob"
@@ -162,6 +163,11 @@ type Lives interface {
 	EndInterrupted(context.Context, media.LiveID) error
 	// Expel disconnects the encoder. The broadcast waits for another.
 	Expel(media.LiveID)
+}
+
+// Jobs reports the background work that settings cause. jobs.Supervisor implements it.
+type Jobs interface {
+	Status(ctx context.Context, stream media.LiveID, name string) []jobs.Status
 }
 
 // Posters stores video thumbnails. gallery.Gallery implements it.

@@ -7,30 +7,31 @@ import (
 	"strings"
 
 	"shoal/federation/links"
-	"shoal/federation/rest/schema"
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
+	"shoal/internal/api/schema"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/catalog/playlists"
 )
 
-func (a *API) playlistCalls() []operation {
+func (a *API) playlistCalls() []api.Operation {
 	const at = "/video-playlists"
-	return []operation{
-		answered(operation{id: "listPlaylists", method: "GET", path: at, summary: "List the public playlists."}, a.getPlaylists),
-		answered(operation{id: "listPlaylistPrivacies", method: "GET", path: at + "/privacies", summary: "List playlist privacy levels.", cache: forAnHour}, labels(shape.PlaylistPrivacies)),
-		answered(operation{id: "createPlaylist", method: "POST", path: at, access: user, status: http.StatusOK, summary: "Create a playlist."}, a.postPlaylist),
-		answered(operation{id: "getPlaylist", method: "GET", path: at + "/{id}", of: ofPlaylist, summary: "Get a playlist."}, a.getPlaylist),
-		answered(operation{id: "updatePlaylist", method: "PUT", path: at + "/{id}", of: ofPlaylist, access: owner, summary: "Update a playlist."}, a.putPlaylist),
-		answered(operation{id: "deletePlaylist", method: "DELETE", path: at + "/{id}", of: ofPlaylist, access: owner, summary: "Delete a playlist without deleting its videos."}, a.deletePlaylist),
-		answered(operation{id: "listPlaylistVideos", method: "GET", path: at + "/{id}/videos", of: ofPlaylist, summary: "List a playlist's videos in order."}, a.getPlaylistVideos),
-		answered(operation{id: "addToPlaylist", method: "POST", path: at + "/{id}/videos", of: ofPlaylist, access: owner, status: http.StatusOK, summary: "Append a video to a playlist."}, a.postPlaylistVideo),
-		answered(operation{id: "reorderPlaylist", method: "POST", path: at + "/{id}/videos/reorder", of: ofPlaylist, access: owner, status: http.StatusNoContent, summary: "Reorder a playlist."}, a.postPlaylistOrder),
-		answered(operation{id: "updatePlaylistElement", method: "PUT", path: at + "/{id}/videos/{element}", of: ofPlaylist, access: owner, summary: "Set the start and stop times of a playlist element."}, a.putPlaylistVideo),
-		answered(operation{id: "removeFromPlaylist", method: "DELETE", path: at + "/{id}/videos/{element}", of: ofPlaylist, access: owner, summary: "Remove a video from a playlist."}, a.deletePlaylistVideo),
-		answered(operation{id: "listAccountPlaylists", method: "GET", path: "/accounts/{id}/video-playlists", of: ofAccount, summary: "List an account's playlists. The owner also sees non-public playlists."}, a.getAccountPlaylists),
-		answered(operation{id: "listChannelPlaylists", method: "GET", path: "/video-channels/{id}/video-playlists", of: ofChannel, summary: "List a channel's playlists."}, a.getChannelPlaylists),
-		answered(operation{id: "knowsPlaylistVideos", method: "GET", path: "/users/me/video-playlists/videos-exist", access: user, summary: "Check which of your playlists contain the given videos."}, a.getPlaylistPlaces),
+	return []api.Operation{
+		handle(api.Operation{ID: "listPlaylists", Method: "GET", Path: at, Summary: "List the public playlists."}, a.getPlaylists),
+		handle(api.Operation{ID: "listPlaylistPrivacies", Method: "GET", Path: at + "/privacies", Summary: "List playlist privacy levels.", Cache: forAnHour}, labels(shape.PlaylistPrivacies)),
+		handle(api.Operation{ID: "createPlaylist", Method: "POST", Path: at, Access: api.User, Status: http.StatusOK, Summary: "Create a playlist."}, a.postPlaylist),
+		handle(api.Operation{ID: "getPlaylist", Method: "GET", Path: at + "/{id}", Subject: playlistSubject, Summary: "Get a playlist."}, a.getPlaylist),
+		handle(api.Operation{ID: "updatePlaylist", Method: "PUT", Path: at + "/{id}", Subject: playlistSubject, Access: api.Owner, Summary: "Update a playlist."}, a.putPlaylist),
+		handle(api.Operation{ID: "deletePlaylist", Method: "DELETE", Path: at + "/{id}", Subject: playlistSubject, Access: api.Owner, Summary: "Delete a playlist without deleting its videos."}, a.deletePlaylist),
+		handle(api.Operation{ID: "listPlaylistVideos", Method: "GET", Path: at + "/{id}/videos", Subject: playlistSubject, Summary: "List a playlist's videos in order."}, a.getPlaylistVideos),
+		handle(api.Operation{ID: "addToPlaylist", Method: "POST", Path: at + "/{id}/videos", Subject: playlistSubject, Access: api.Owner, Status: http.StatusOK, Summary: "Append a video to a playlist."}, a.postPlaylistVideo),
+		handle(api.Operation{ID: "reorderPlaylist", Method: "POST", Path: at + "/{id}/videos/reorder", Subject: playlistSubject, Access: api.Owner, Status: http.StatusNoContent, Summary: "Reorder a playlist."}, a.postPlaylistOrder),
+		handle(api.Operation{ID: "updatePlaylistElement", Method: "PUT", Path: at + "/{id}/videos/{element}", Subject: playlistSubject, Access: api.Owner, Summary: "Set the start and stop times of a playlist element."}, a.putPlaylistVideo),
+		handle(api.Operation{ID: "removeFromPlaylist", Method: "DELETE", Path: at + "/{id}/videos/{element}", Subject: playlistSubject, Access: api.Owner, Summary: "Remove a video from a playlist."}, a.deletePlaylistVideo),
+		handle(api.Operation{ID: "listAccountPlaylists", Method: "GET", Path: "/accounts/{id}/video-playlists", Subject: api.AccountSubject, Summary: "List an account's playlists. The owner also sees non-public playlists."}, a.getAccountPlaylists),
+		handle(api.Operation{ID: "listChannelPlaylists", Method: "GET", Path: "/video-channels/{id}/video-playlists", Subject: api.ChannelSubject, Summary: "List a channel's playlists."}, a.getChannelPlaylists),
+		handle(api.Operation{ID: "knowsPlaylistVideos", Method: "GET", Path: "/users/me/video-playlists/videos-exist", Access: api.User, Summary: "Check which of your playlists contain the given videos."}, a.getPlaylistPlaces),
 	}
 }
 
@@ -61,20 +62,20 @@ type playlistChange struct {
 // findPlaylist loads the playlist that ref names and checks the caller's access. Moderators have
 // access to other users' playlists, except Watch later.
 func (c *call) findPlaylist(ref string) error {
-	p, err := c.api.Playlists.Get(c.ctx(), ref)
+	p, err := c.api.Playlists.Get(c.Context(), ref)
 	if err != nil {
 		return err
 	}
 	c.playlist = p
-	mine := c.user != nil && (c.user.Account.ID == p.Account || auth.CanModerate(*c.user) && !p.Later)
+	mine := c.User != nil && (c.User.Account.ID == p.Account || auth.CanModerate(*c.User) && !p.Later)
 	switch {
-	case p.URL != "" && c.op.access == owner:
-		return refuse(http.StatusForbidden, "Playlists from remote instances cannot be modified.")
+	case p.URL != "" && c.Op.Access == api.Owner:
+		return api.Errorf(http.StatusForbidden, "Playlists from remote instances cannot be modified.")
 	case mine:
 	case !p.SharedAs(ref):
 		return playlists.ErrNotFound
-	case c.op.access == owner:
-		return refuse(http.StatusForbidden, "You don't have permission to manage another user's content.")
+	case c.Op.Access == api.Owner:
+		return api.Errorf(http.StatusForbidden, "You don't have permission to manage another user's content.")
 	}
 	return nil
 }
@@ -86,7 +87,7 @@ func (c *call) listPlaylists(q *playlistsQuery, f playlists.Filter) (shape.Page[
 		f.Later = &later
 	}
 	f.Start, f.Count = q.cut()
-	all, total, err := c.api.Playlists.List(c.ctx(), f)
+	all, total, err := c.api.Playlists.List(c.Context(), f)
 	if err != nil {
 		return shape.Page[shape.Playlist]{}, err
 	}
@@ -99,25 +100,25 @@ func (c *call) listPlaylists(q *playlistsQuery, f playlists.Filter) (shape.Page[
 	return paged(&q.page, false, total, shown, func(p *shape.Playlist) shape.Playlist { return *p }), nil
 }
 
-func (a *API) getPlaylists(c *call, q *playlistsQuery, _ *none) (shape.Page[shape.Playlist], error) {
+func (a *API) getPlaylists(c *call, q *playlistsQuery, _ *None) (shape.Page[shape.Playlist], error) {
 	return c.listPlaylists(q, playlists.Filter{})
 }
 
-func (a *API) getAccountPlaylists(c *call, q *playlistsQuery, _ *none) (shape.Page[shape.Playlist], error) {
-	return c.listPlaylists(q, playlists.Filter{Account: c.account.ID, Hidden: c.user != nil && c.user.Account.ID == c.account.ID})
+func (a *API) getAccountPlaylists(c *call, q *playlistsQuery, _ *None) (shape.Page[shape.Playlist], error) {
+	return c.listPlaylists(q, playlists.Filter{Account: c.Account.ID, Hidden: c.User != nil && c.User.Account.ID == c.Account.ID})
 }
 
-func (a *API) getChannelPlaylists(c *call, q *playlistsQuery, _ *none) (shape.Page[shape.Playlist], error) {
-	return c.listPlaylists(q, playlists.Filter{Channel: c.channel.ID, Hidden: auth.CanEditChannel(c.who(), &c.channel)})
+func (a *API) getChannelPlaylists(c *call, q *playlistsQuery, _ *None) (shape.Page[shape.Playlist], error) {
+	return c.listPlaylists(q, playlists.Filter{Channel: c.Channel.ID, Hidden: auth.CanEditChannel(c.Caller(), &c.Channel)})
 }
 
-func (a *API) getPlaylist(c *call, _ *none, _ *none) (shape.Playlist, error) {
+func (a *API) getPlaylist(c *call, _ *None, _ *None) (shape.Playlist, error) {
 	return c.playlistOf(&c.playlist)
 }
 
 // playlistOf converts a playlist.
 func (c *call) playlistOf(p *playlists.Playlist) (s shape.Playlist, err error) {
-	account, err := c.api.catalog.AccountByID(c.ctx(), p.Account)
+	account, err := c.api.catalog.AccountByID(c.Context(), p.Account)
 	if err != nil {
 		return s, err
 	}
@@ -133,14 +134,14 @@ func (c *call) playlistOf(p *playlists.Playlist) (s shape.Playlist, err error) {
 		s.Type = shape.Named(shape.PlaylistKinds, 2)
 	}
 	if p.Channel != 0 {
-		ch, err := c.api.catalog.ChannelByID(c.ctx(), p.Channel)
+		ch, err := c.api.catalog.ChannelByID(c.Context(), p.Channel)
 		if err != nil {
 			return s, err
 		}
 		actor := c.channelActor(&ch)
 		s.VideoChannel = &actor
 	}
-	if v, err := c.api.catalog.Video(c.ctx(), strconv.FormatInt(p.First, 10)); err == nil && auth.CanWatch(c.who(), &v) == auth.Open {
+	if v, err := c.api.catalog.Video(c.Context(), strconv.FormatInt(p.First, 10)); err == nil && auth.CanWatch(c.Caller(), &v) == auth.Open {
 		path := links.Picture(&v, false)
 		url := c.absolute(path)
 		s.ThumbnailPath, s.ThumbnailURL = &path, &url
@@ -148,30 +149,30 @@ func (c *call) playlistOf(p *playlists.Playlist) (s shape.Playlist, err error) {
 	return s, nil
 }
 
-func (a *API) postPlaylist(c *call, _ *none, b *newPlaylist) (reply shape.CreatedPlaylist, err error) {
-	if err := a.making.take(c.user.ID, c.now); err != nil {
+func (a *API) postPlaylist(c *call, _ *None, b *newPlaylist) (reply shape.CreatedPlaylist, err error) {
+	if err := a.making.take(c.User.ID, c.Now); err != nil {
 		return reply, err
 	}
-	n := playlists.Playlist{Account: c.user.Account.ID, Name: b.DisplayName, Description: b.Description, Privacy: catalog.Privacy(b.Privacy)}
+	n := playlists.Playlist{Account: c.User.Account.ID, Name: b.DisplayName, Description: b.Description, Privacy: catalog.Privacy(b.Privacy)}
 	if b.ChannelID != nil {
 		n.Channel = *b.ChannelID
 	}
-	p, err := a.Playlists.Create(c.ctx(), n)
+	p, err := a.Playlists.Create(c.Context(), n)
 	reply.VideoPlaylist.ID, reply.VideoPlaylist.UUID, reply.VideoPlaylist.ShortUUID = p.ID, p.UUID, catalog.ShortUUID(p.UUID)
 	return reply, err
 }
 
-func (a *API) putPlaylist(c *call, _ *none, b *playlistChange) (none, error) {
+func (a *API) putPlaylist(c *call, _ *None, b *playlistChange) (None, error) {
 	change := playlists.Change{Name: b.DisplayName, Description: b.Description.Pointer(), Channel: b.ChannelID.Pointer()}
 	if b.Privacy != nil {
 		privacy := catalog.Privacy(*b.Privacy)
 		change.Privacy = &privacy
 	}
-	return none{}, a.Playlists.Change(c.ctx(), c.playlist.ID, change)
+	return None{}, a.Playlists.Change(c.Context(), c.playlist.ID, change)
 }
 
-func (a *API) deletePlaylist(c *call, _ *none, _ *none) (none, error) {
-	return none{}, a.Playlists.Delete(c.ctx(), c.playlist.ID)
+func (a *API) deletePlaylist(c *call, _ *None, _ *None) (None, error) {
+	return None{}, a.Playlists.Delete(c.Context(), c.playlist.ID)
 }
 
 // PeerTube's types of playlist elements.
@@ -181,10 +182,10 @@ const (
 	elementUnavailable = 3
 )
 
-func (a *API) getPlaylistVideos(c *call, q *page, _ *none) (shape.Page[shape.PlaylistElement], error) {
+func (a *API) getPlaylistVideos(c *call, q *page, _ *None) (shape.Page[shape.PlaylistElement], error) {
 	none := shape.Page[shape.PlaylistElement]{}
 	start, count := q.cut()
-	all, err := a.Playlists.Videos(c.ctx(), c.playlist.ID, start, count)
+	all, err := a.Playlists.Videos(c.Context(), c.playlist.ID, start, count)
 	if err != nil {
 		return none, err
 	}
@@ -195,9 +196,9 @@ func (a *API) getPlaylistVideos(c *call, q *page, _ *none) (shape.Page[shape.Pla
 	videos := make([]catalog.Video, len(all))
 	kinds := make([]int, len(all))
 	for i := range all {
-		v, err := a.catalog.Video(c.ctx(), strconv.FormatInt(all[i].Video, 10))
+		v, err := a.catalog.Video(c.Context(), strconv.FormatInt(all[i].Video, 10))
 		switch {
-		case err != nil || auth.CanWatch(c.who(), &v) != auth.Open: // it may have just been deleted
+		case err != nil || auth.CanWatch(c.Caller(), &v) != auth.Open: // it may have just been deleted
 			kinds[i] = elementPrivate
 		case slices.Contains(muted.Accounts, v.Channel.Account.Name) || v.Remote != nil && slices.Contains(muted.Hosts, strings.ToLower(v.Remote.Host)):
 			kinds[i] = elementUnavailable
@@ -221,42 +222,42 @@ func (a *API) getPlaylistVideos(c *call, q *page, _ *none) (shape.Page[shape.Pla
 	return paged(q, false, c.playlist.Videos, shown, func(e *shape.PlaylistElement) shape.PlaylistElement { return *e }), nil
 }
 
-func (a *API) postPlaylistVideo(c *call, _ *none, b *shape.NewPlaylistElement) (reply shape.CreatedPlaylistElement, err error) {
-	v, err := a.catalog.Video(c.ctx(), string(b.VideoID))
+func (a *API) postPlaylistVideo(c *call, _ *None, b *shape.NewPlaylistElement) (reply shape.CreatedPlaylistElement, err error) {
+	v, err := a.catalog.Video(c.Context(), string(b.VideoID))
 	if err != nil {
-		return reply, missing(err, "Video not found")
+		return reply, api.NotFound(err, "Video not found")
 	}
-	if access := c.accessTo(&v, string(b.VideoID)); access != auth.Open && access != auth.NeedsPassword {
-		return reply, refuse(http.StatusNotFound, "Video not found")
+	if access := c.VideoAccess(&v, string(b.VideoID)); access != auth.Open && access != auth.NeedsPassword {
+		return reply, api.Errorf(http.StatusNotFound, "Video not found")
 	}
-	reply.Element.ID, err = a.Playlists.Add(c.ctx(), c.playlist.ID, v.ID, b.Start, b.Stop)
+	reply.Element.ID, err = a.Playlists.Add(c.Context(), c.playlist.ID, v.ID, b.Start, b.Stop)
 	return reply, err
 }
 
 // element returns the playlist element ID in the path.
 func (c *call) element() int64 {
-	id, _ := strconv.ParseInt(c.r.PathValue("element"), 10, 64)
+	id, _ := strconv.ParseInt(c.Request.PathValue("element"), 10, 64)
 	return id // 0 matches nothing
 }
 
-func (a *API) putPlaylistVideo(c *call, _ *none, b *shape.PlaylistElementCut) (none, error) {
-	return none{}, a.Playlists.Cut(c.ctx(), c.playlist.ID, c.element(), b.Start, b.Stop)
+func (a *API) putPlaylistVideo(c *call, _ *None, b *shape.PlaylistElementCut) (None, error) {
+	return None{}, a.Playlists.Cut(c.Context(), c.playlist.ID, c.element(), b.Start, b.Stop)
 }
 
-func (a *API) deletePlaylistVideo(c *call, _ *none, _ *none) (none, error) {
-	return none{}, a.Playlists.Remove(c.ctx(), c.playlist.ID, c.element())
+func (a *API) deletePlaylistVideo(c *call, _ *None, _ *None) (None, error) {
+	return None{}, a.Playlists.Remove(c.Context(), c.playlist.ID, c.element())
 }
 
-func (a *API) postPlaylistOrder(c *call, _ *none, b *shape.PlaylistOrder) (none, error) {
-	return none{}, a.Playlists.Move(c.ctx(), c.playlist.ID, b.From, b.Count, *b.After)
+func (a *API) postPlaylistOrder(c *call, _ *None, b *shape.PlaylistOrder) (None, error) {
+	return None{}, a.Playlists.Move(c.Context(), c.playlist.ID, b.From, b.Count, *b.After)
 }
 
 type playlistPlacesQuery struct {
 	VideoIDs []int64 `json:"videoIds" rule:"required,max=100"`
 }
 
-func (a *API) getPlaylistPlaces(c *call, q *playlistPlacesQuery, _ *none) (map[string][]shape.PlaylistPlace, error) {
-	all, err := a.Playlists.Having(c.ctx(), c.user.Account.ID, q.VideoIDs...)
+func (a *API) getPlaylistPlaces(c *call, q *playlistPlacesQuery, _ *None) (map[string][]shape.PlaylistPlace, error) {
+	all, err := a.Playlists.Having(c.Context(), c.User.Account.ID, q.VideoIDs...)
 	reply := make(map[string][]shape.PlaylistPlace, len(all))
 	for id, places := range all {
 		shown := make([]shape.PlaylistPlace, len(places))

@@ -1,20 +1,16 @@
 package rest
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
 	"mime"
 	"net/http"
 	"slices"
-	"unicode/utf8"
 
+	"shoal/internal/api"
 	"shoal/internal/catalog/plugins"
 )
-
-// jsonBody is a request body that can be any JSON value.
-type jsonBody struct{}
 
 type pluginReply struct {
 	Name        string          `json:"name"`
@@ -54,59 +50,33 @@ type videoPlugins struct {
 	Plugins []videoPlugin `json:"plugins"`
 }
 
-func (a *API) pluginCalls() []operation {
+func (a *API) pluginCalls() []api.Operation {
 	const one = "/plugins/{name}"
-	return []operation{
-		answered(operation{id: "listPlugins", method: "GET", path: "/plugins", access: admin, summary: "List the installed plugins and themes."}, a.listPlugins),
+	return []api.Operation{
+		handle(api.Operation{ID: "listPlugins", Method: "GET", Path: "/plugins", Access: api.Admin, Summary: "List the installed plugins and themes."}, a.listPlugins),
 		{
-			id: "installPlugin", method: "POST", path: "/plugins", access: admin, status: http.StatusOK,
-			body: typeOf[fileBody](), bodyTypes: []string{typeBinary}, reply: typeOf[pluginReply](), replyType: typeJSON,
-			summary: "Install or upgrade a plugin or theme. The body is its zip or tar.gz archive.", run: a.installPlugin,
+			ID: "installPlugin", Method: "POST", Path: "/plugins", Access: api.Admin, Status: http.StatusOK,
+			Body: api.TypeOf[api.FileBody](), BodyTypes: []string{api.TypeBinary}, Reply: api.TypeOf[pluginReply](), ReplyType: api.TypeJSON,
+			Summary: "Install or upgrade a plugin or theme. The body is its zip or tar.gz archive.", Run: run(a.installPlugin),
 		},
-		answered(operation{id: "updatePlugin", method: "PUT", path: one, access: admin, summary: "Enable or disable a plugin. Enabling a theme disables the others."},
-			func(c *call, _ *none, b *pluginChange) (none, error) {
-				return none{}, a.Plugins.Configure(c.ctx(), c.pluginName(), &b.Enabled, nil)
+		handle(api.Operation{ID: "updatePlugin", Method: "PUT", Path: one, Access: api.Admin, Summary: "Enable or disable a plugin. Enabling a theme disables the others."},
+			func(c *call, _ *None, b *pluginChange) (None, error) {
+				return None{}, a.Plugins.Configure(c.Context(), c.pluginName(), &b.Enabled, nil)
 			}),
-		withJSON(operation{id: "configurePlugin", method: "PUT", path: one + "/settings", access: admin, summary: "Replace a plugin's settings with a JSON object of keys and values."},
-			maxOpenText, a.configurePlugin),
-		answered(operation{id: "removePlugin", method: "DELETE", path: one, access: admin, summary: "Remove a plugin with its settings and its data for all videos."},
-			func(c *call, _, _ *none) (none, error) { return none{}, a.Plugins.Remove(c.ctx(), c.pluginName()) }),
-		answered(operation{id: "getVideoPlugins", method: "GET", path: "/videos/{id}/plugins", of: ofVideo, summary: "List the enabled plugins with their data for a video."}, a.getVideoPlugins),
-		withJSON(operation{id: "putPluginData", method: "PUT", path: "/videos/{id}/plugins/{name}", of: ofVideo, access: owner, summary: "Replace a plugin's data for a video with any JSON value. Null deletes it."},
+		api.HandleJSON(api.Operation{ID: "configurePlugin", Method: "PUT", Path: one + "/settings", Access: api.Admin, Summary: "Replace a plugin's settings with a JSON object of keys and values."},
+			api.MaxAnonymousText, a.configurePlugin),
+		handle(api.Operation{ID: "removePlugin", Method: "DELETE", Path: one, Access: api.Admin, Summary: "Remove a plugin with its settings and its data for all videos."},
+			func(c *call, _, _ *None) (None, error) { return None{}, a.Plugins.Remove(c.Context(), c.pluginName()) }),
+		handle(api.Operation{ID: "getVideoPlugins", Method: "GET", Path: "/videos/{id}/plugins", Subject: api.VideoSubject, Summary: "List the enabled plugins with their data for a video."}, a.getVideoPlugins),
+		api.HandleJSON(api.Operation{ID: "putPluginData", Method: "PUT", Path: "/videos/{id}/plugins/{name}", Subject: api.VideoSubject, Access: api.Owner, Summary: "Replace a plugin's data for a video with any JSON value. Null deletes it."},
 			plugins.MaxDataSize, a.putPluginData),
 	}
 }
 
-// withJSON makes an operation whose body has no fixed shape. It passes compact JSON to run.
-func withJSON(o operation, limit int64, run func(*call, json.RawMessage) error) operation {
-	o.body, o.bodyTypes, o.status = typeOf[jsonBody](), []string{typeJSON}, http.StatusNoContent
-	o.run = func(c *call) error {
-		if kind, _, _ := mime.ParseMediaType(c.r.Header.Get("Content-Type")); kind != typeJSON {
-			return c.wrongType()
-		}
-		data, err := readAtMost(c.r.Body, limit)
-		if err != nil {
-			return err
-		}
-		var compact bytes.Buffer
-		if !utf8.Valid(data) || json.Compact(&compact, bytes.TrimPrefix(data, []byte("\ufeff"))) != nil {
-			return refuse(http.StatusBadRequest, "The request body is not valid JSON in UTF-8.")
-		}
-		if err := run(c, compact.Bytes()); err != nil {
-			return err
-		}
-		if err := c.note(); err != nil {
-			return err
-		}
-		return c.answer(none{})
-	}
-	return o
-}
-
 // pluginName returns the name in the path, and makes it the subject of the audit log entry.
 func (c *call) pluginName() string {
-	c.deed.About = "plugin " + c.r.PathValue("name")
-	return c.r.PathValue("name")
+	c.AuditTarget = "plugin " + c.Request.PathValue("name")
+	return c.Request.PathValue("name")
 }
 
 func showPlugin(p *plugins.Plugin) pluginReply {
@@ -123,8 +93,8 @@ func showPlugin(p *plugins.Plugin) pluginReply {
 	return reply
 }
 
-func (a *API) listPlugins(c *call, _, _ *none) (pluginList, error) {
-	all, err := a.Plugins.List(c.ctx())
+func (a *API) listPlugins(c *call, _, _ *None) (pluginList, error) {
+	all, err := a.Plugins.List(c.Context())
 	list := pluginList{Plugins: []pluginReply{}}
 	for i := range all {
 		list.Plugins = append(list.Plugins, showPlugin(&all[i]))
@@ -133,13 +103,13 @@ func (a *API) listPlugins(c *call, _, _ *none) (pluginList, error) {
 }
 
 func (a *API) installPlugin(c *call) error {
-	if c.r.ContentLength > plugins.MaxArchiveSize {
+	if c.Request.ContentLength > plugins.MaxArchiveSize {
 		return plugins.ErrTooLarge
 	}
-	if kind, _, _ := mime.ParseMediaType(c.r.Header.Get("Content-Type")); kind == typeMultipart {
-		return c.wrongType()
+	if kind, _, _ := mime.ParseMediaType(c.Request.Header.Get("Content-Type")); kind == api.TypeMultipart {
+		return c.UnsupportedType()
 	}
-	archive, err := readAtMost(c.r.Body, plugins.MaxArchiveSize)
+	archive, err := api.ReadAtMost(c.Request.Body, plugins.MaxArchiveSize)
 	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return plugins.ErrTooLarge
 	} else if err != nil {
@@ -149,33 +119,33 @@ func (a *API) installPlugin(c *call) error {
 	if err != nil {
 		return err
 	}
-	if err := a.Plugins.Install(c.ctx(), pkg); err != nil {
+	if err := a.Plugins.Install(c.Context(), pkg); err != nil {
 		return err
 	}
-	c.deed.About, c.deed.Text = "plugin "+pkg.Manifest.Name, pkg.Manifest.Version
-	p, err := a.Plugins.Get(c.ctx(), pkg.Manifest.Name)
-	if err := cmp.Or(err, c.note()); err != nil {
+	c.AuditTarget, c.AuditText = "plugin "+pkg.Manifest.Name, pkg.Manifest.Version
+	p, err := a.Plugins.Get(c.Context(), pkg.Manifest.Name)
+	if err := cmp.Or(err, c.audit()); err != nil {
 		return err
 	}
-	return c.answer(showPlugin(&p))
+	return c.Respond(showPlugin(&p))
 }
 
-func (a *API) configurePlugin(c *call, body json.RawMessage) error {
+func (a *API) configurePlugin(c *api.Call, body json.RawMessage) error {
 	var values map[string]any
 	if json.Unmarshal(body, &values) != nil || values == nil {
-		return refuse(http.StatusBadRequest, "The request body must be a JSON object.")
+		return api.Errorf(http.StatusBadRequest, "The request body must be a JSON object.")
 	}
-	return a.Plugins.Configure(c.ctx(), c.pluginName(), nil, values)
+	return a.Plugins.Configure(c.Context(), callOf(c).pluginName(), nil, values)
 }
 
-func (a *API) getVideoPlugins(c *call, _, _ *none) (videoPlugins, error) {
-	reply := videoPlugins{CanEdit: c.manages(&c.video), Plugins: []videoPlugin{}}
-	all, err := a.Plugins.List(c.ctx())
+func (a *API) getVideoPlugins(c *call, _, _ *None) (videoPlugins, error) {
+	reply := videoPlugins{CanEdit: c.CanManage(&c.Video), Plugins: []videoPlugin{}}
+	all, err := a.Plugins.List(c.Context())
 	for _, p := range all {
 		if !runsInPlayer(p) {
 			continue
 		}
-		data, err := a.Plugins.Data(c.ctx(), p.Name, c.video.ID)
+		data, err := a.Plugins.Data(c.Context(), p.Name, c.Video.ID)
 		if err != nil {
 			return reply, err
 		}
@@ -184,11 +154,11 @@ func (a *API) getVideoPlugins(c *call, _, _ *none) (videoPlugins, error) {
 	return reply, err
 }
 
-func (a *API) putPluginData(c *call, body json.RawMessage) error {
-	if err := a.making.take(c.user.ID, c.now); err != nil {
+func (a *API) putPluginData(c *api.Call, body json.RawMessage) error {
+	if err := a.making.take(c.User.ID, c.Now); err != nil {
 		return err
 	}
-	return missing(a.Plugins.SetData(c.ctx(), c.r.PathValue("name"), c.video.ID, body), "The plugin is not installed or is disabled.")
+	return api.NotFound(a.Plugins.SetData(c.Context(), c.Request.PathValue("name"), c.Video.ID, body), "The plugin is not installed or is disabled.")
 }
 
 func runsInPlayer(p plugins.Plugin) bool { return p.Enabled && p.Module != "" }
@@ -198,6 +168,6 @@ func (c *call) hasPlugins() bool {
 	if c.api.Plugins == nil {
 		return false
 	}
-	all, _ := c.api.Plugins.List(c.ctx())
+	all, _ := c.api.Plugins.List(c.Context())
 	return slices.ContainsFunc(all, runsInPlayer)
 }

@@ -3,14 +3,15 @@ package rest
 import (
 	"errors"
 
+	"shoal/internal/api"
 	"shoal/internal/catalog/podcasts"
 )
 
-func (a *API) podcastCalls() []operation {
+func (a *API) podcastCalls() []api.Operation {
 	const path = "/video-channels/{id}/podcast"
-	return []operation{
-		answered(operation{id: "getPodcast", method: "GET", path: path, of: ofChannel, access: owner, summary: "Get a channel's podcast settings."}, a.getPodcast),
-		answered(operation{id: "updatePodcast", method: "PUT", path: path, of: ofChannel, access: owner, summary: "Set a channel's podcast settings."}, a.putPodcast),
+	return []api.Operation{
+		handle(api.Operation{ID: "getPodcast", Method: "GET", Path: path, Subject: api.ChannelSubject, Access: api.Owner, Summary: "Get a channel's podcast settings."}, a.getPodcast),
+		handle(api.Operation{ID: "updatePodcast", Method: "PUT", Path: path, Subject: api.ChannelSubject, Access: api.Owner, Summary: "Set a channel's podcast settings."}, a.putPodcast),
 	}
 }
 
@@ -33,8 +34,8 @@ type podcastReply struct {
 	Categories []podcastCategory `json:"categories" doc:"The categories to choose from."`
 }
 
-func (a *API) getPodcast(c *call, _, _ *none) (podcastReply, error) {
-	s, err := a.Podcasts.Get(c.ctx(), c.channel.ID)
+func (a *API) getPodcast(c *call, _, _ *None) (podcastReply, error) {
+	s, err := a.Podcasts.Get(c.Context(), c.Channel.ID)
 	reply := podcastReply{Settings: podcastSettings(s)}
 	for _, category := range podcasts.Categories {
 		reply.Categories = append(reply.Categories, podcastCategory{category.Name, append([]string{}, category.Subcategories...)})
@@ -42,13 +43,13 @@ func (a *API) getPodcast(c *call, _, _ *none) (podcastReply, error) {
 	return reply, err
 }
 
-func (a *API) putPodcast(c *call, _ *none, b *podcastChange) (none, error) {
-	err := a.Podcasts.Set(c.ctx(), c.channel.ID, podcasts.Settings(*b))
+func (a *API) putPodcast(c *call, _ *None, b *podcastChange) (None, error) {
+	err := a.Podcasts.Set(c.Context(), c.Channel.ID, podcasts.Settings(*b))
 	switch {
 	case errors.Is(err, podcasts.ErrCategory):
-		err = mistake("category", `must be an Apple Podcasts category, such as "Music"`)
+		err = api.Invalid("category", `must be an Apple Podcasts category, such as "Music"`)
 	case errors.Is(err, podcasts.ErrSubcategory):
-		err = mistake("subcategory", "must be empty or belong to the category")
+		err = api.Invalid("subcategory", "must be empty or belong to the category")
 	}
-	return none{}, err
+	return None{}, err
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"shoal/federation/links"
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/media"
 )
@@ -115,8 +116,8 @@ func TestVideoPassword(t *testing.T) {
 	}).want(200)
 	uuid := a.at("video.uuid").(string)
 	path := "/api/v1/videos/" + uuid
-	s.do("", "GET", path, nil).wantProblem(http.StatusUnauthorized, codeNeedsPassword)
-	s.do("bob", "GET", path, nil).wantProblem(http.StatusForbidden, codeNeedsPassword)
+	s.do("", "GET", path, nil).wantProblem(http.StatusUnauthorized, api.CodePasswordRequired)
+	s.do("bob", "GET", path, nil).wantProblem(http.StatusForbidden, api.CodePasswordRequired)
 	s.do("", "GET", path, nil, header("X-PeerTube-Video-Password", "closed")).wantProblem(http.StatusForbidden, "incorrect_video_password")
 	right := header("x-peertube-video-password", "let me in")
 	if got := s.do("", "GET", path, nil, right).want(200); got.Header().Get("Cache-Control") != "private, no-store" {
@@ -147,7 +148,7 @@ func TestVideoPassword(t *testing.T) {
 		if a.Code == http.StatusForbidden && n < 70 {
 			continue
 		}
-		a.wantProblem(http.StatusTooManyRequests, codeTooManyRequests)
+		a.wantProblem(http.StatusTooManyRequests, api.CodeTooManyRequests)
 		break
 	}
 
@@ -170,7 +171,7 @@ func TestPasswordsOfMany(t *testing.T) {
 		body := fmt.Sprintf(`{"privacy": %d, "videoPasswords": ["open sesame"%s]}`, privacy, strings.Repeat(`, "let me in"`, 19))
 		r := httptest.NewRequestWithContext(ctx, "PUT", "/api/v1/videos/"+v.UUID, strings.NewReader(body))
 		r.Header.Set("Authorization", "Bearer "+token)
-		r.Header.Set("Content-Type", typeJSON)
+		r.Header.Set("Content-Type", api.TypeJSON)
 		w := httptest.NewRecorder()
 		s.api.ServeHTTP(w, r)
 		return w.Code
@@ -190,7 +191,7 @@ func TestPasswordsOfMany(t *testing.T) {
 	cancel()
 	all.Wait()
 
-	done, err := s.api.passwords.take(t.Context(), s.users["alice"].ID)
+	done, err := s.api.passwords.Acquire(t.Context(), s.users["alice"].ID)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -300,7 +301,7 @@ func TestTokensDoNotRenew(t *testing.T) {
 		}
 		s.do("alice", "GET", "/api/v1/videos/"+v.UUID+query, nil).want(200).is("previewPath", links.Picture(&v, true))
 	}
-	for _, link := range s.pictureLinks(v.UUID, "", header(headerVideoPassword, "open sesame")) {
+	for _, link := range s.pictureLinks(v.UUID, "", header(api.HeaderVideoPassword, "open sesame")) {
 		s.do("", "GET", link, nil).want(200)
 	}
 }

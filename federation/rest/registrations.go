@@ -9,19 +9,20 @@ import (
 
 	"shoal/federation/moderation"
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/network/listen"
 )
 
-func (a *API) registrationCalls() []operation {
-	return []operation{
-		answered(operation{id: "register", method: "POST", path: "/users/register", summary: "Register an account when registration is open."}, a.postRegister),
-		answered(operation{id: "requestRegistration", method: "POST", path: "/users/registrations/request", summary: "Request an account when registration requires approval."}, a.postRequest),
-		answered(operation{id: "listRegistrations", method: "GET", path: "/users/registrations", access: moderator, summary: "List registration requests."}, a.getRegistrations),
-		answered(operation{id: "acceptRegistration", method: "POST", path: "/users/registrations/{id}/accept", of: ofRequest, access: moderator, summary: "Accept a registration request and create the account."}, a.acceptRegistration),
-		answered(operation{id: "rejectRegistration", method: "POST", path: "/users/registrations/{id}/reject", of: ofRequest, access: moderator, summary: "Reject a registration request."}, a.rejectRegistration),
-		answered(operation{id: "deleteRegistration", method: "DELETE", path: "/users/registrations/{id}", of: ofRequest, access: moderator, summary: "Delete a registration request."}, a.deleteRegistration),
+func (a *API) registrationCalls() []api.Operation {
+	return []api.Operation{
+		handle(api.Operation{ID: "register", Method: "POST", Path: "/users/register", Summary: "Register an account when registration is open."}, a.postRegister),
+		handle(api.Operation{ID: "requestRegistration", Method: "POST", Path: "/users/registrations/request", Summary: "Request an account when registration requires approval."}, a.postRequest),
+		handle(api.Operation{ID: "listRegistrations", Method: "GET", Path: "/users/registrations", Access: api.Moderator, Summary: "List registration requests."}, a.getRegistrations),
+		handle(api.Operation{ID: "acceptRegistration", Method: "POST", Path: "/users/registrations/{id}/accept", Subject: registrationSubject, Access: api.Moderator, Summary: "Accept a registration request and create the account."}, a.acceptRegistration),
+		handle(api.Operation{ID: "rejectRegistration", Method: "POST", Path: "/users/registrations/{id}/reject", Subject: registrationSubject, Access: api.Moderator, Summary: "Reject a registration request."}, a.rejectRegistration),
+		handle(api.Operation{ID: "deleteRegistration", Method: "DELETE", Path: "/users/registrations/{id}", Subject: registrationSubject, Access: api.Moderator, Summary: "Delete a registration request."}, a.deleteRegistration),
 	}
 }
 
@@ -30,7 +31,7 @@ const codeClosed = "signup_not_allowed"
 
 // mayRegister returns an error unless registration is currently possible in the given way.
 func (c *call) mayRegister(way moderation.Registration) error {
-	rules, err := c.api.Moderator.Moderation.Rules(c.ctx())
+	rules, err := c.api.Moderator.Moderation.Rules(c.Context())
 	if err != nil {
 		return err
 	}
@@ -39,18 +40,18 @@ func (c *call) mayRegister(way moderation.Registration) error {
 	case err != nil:
 		return err
 	case rules.Registration == moderation.Closed || full:
-		return refuseAs(http.StatusForbidden, codeClosed, "Registration is closed on this instance.")
+		return api.CodeErrorf(http.StatusForbidden, codeClosed, "Registration is closed on this instance.")
 	case rules.Registration != way && way == moderation.Open:
-		return refuseAs(http.StatusForbidden, codeClosed, "Registration requires approval. Submit a registration request instead.")
+		return api.CodeErrorf(http.StatusForbidden, codeClosed, "Registration requires approval. Submit a registration request instead.")
 	case rules.Registration != way:
-		return refuseAs(http.StatusForbidden, codeClosed, "Registration does not require approval. Register directly instead.")
+		return api.CodeErrorf(http.StatusForbidden, codeClosed, "Registration does not require approval. Register directly instead.")
 	}
 	return nil
 }
 
 // full reports whether the user limit for registration has been reached.
 func (c *call) full(r *moderation.Rules) (bool, error) {
-	stats, err := c.api.catalog.Stats(c.ctx())
+	stats, err := c.api.catalog.Stats(c.Context())
 	return stats.Users >= r.MostUsers, err
 }
 
@@ -58,9 +59,9 @@ func (c *call) full(r *moderation.Rules) (bool, error) {
 // rate-limited per address.
 func (c *call) newcomer(b *shape.Register) (n catalog.NewUser, err error) {
 	if auth.CheckPassword(b.Password) != nil {
-		return n, mistake("password", "must have 6 to 255 characters")
+		return n, api.Invalid("password", "must have 6 to 255 characters")
 	}
-	settings, err := c.api.catalog.Settings(c.ctx())
+	settings, err := c.api.catalog.Settings(c.Context())
 	if err != nil {
 		return n, err
 	}
@@ -73,18 +74,18 @@ func (c *call) newcomer(b *shape.Register) (n catalog.NewUser, err error) {
 	if err := errors.Join(c.free(n.Name), c.unused(n.Name), c.unused(n.Name+"_channel")); err != nil {
 		return n, err
 	}
-	if !c.api.newcomers.enters(remoteAddr(c.r), c.now) {
-		return n, &fault{status: http.StatusTooManyRequests, code: codeTooManyRequests, retry: newcomersIn, detail: "Too many registrations from this IP address. Try again in an hour."}
+	if !c.api.newcomers.enters(api.RemoteAddr(c.Request), c.Now) {
+		return n, &api.Error{Status: http.StatusTooManyRequests, Code: api.CodeTooManyRequests, RetryAfter: newcomersIn, Detail: "Too many registrations from this IP address. Try again in an hour."}
 	}
-	n.PasswordHash, err = c.api.auth.Hash(c.ctx(), b.Password)
+	n.PasswordHash, err = c.api.auth.Hash(c.Context(), b.Password)
 	return n, err
 }
 
 // free rejects a name that an account or channel already has.
 func (c *call) free(name string) error {
-	_, err := c.api.catalog.Account(c.ctx(), name)
+	_, err := c.api.catalog.Account(c.Context(), name)
 	if errors.Is(err, catalog.ErrNotFound) {
-		_, err = c.api.catalog.Channel(c.ctx(), name)
+		_, err = c.api.catalog.Channel(c.Context(), name)
 	}
 	switch {
 	case err == nil:
@@ -97,25 +98,25 @@ func (c *call) free(name string) error {
 
 // unused rejects the name of a deleted account or channel.
 func (c *call) unused(name string) error {
-	gone, err := c.api.catalog.HasDeparted(c.ctx(), name)
+	gone, err := c.api.catalog.HasDeparted(c.Context(), name)
 	if err == nil && gone {
 		err = catalog.ErrNameUsed
 	}
 	return err
 }
 
-func (a *API) postRegister(c *call, _ *none, b *shape.Register) (none, error) {
+func (a *API) postRegister(c *call, _ *None, b *shape.Register) (None, error) {
 	if err := c.mayRegister(moderation.Open); err != nil {
-		return none{}, err
+		return None{}, err
 	}
 	n, err := c.newcomer(b)
 	if err == nil {
-		_, err = a.catalog.CreateUser(c.ctx(), n)
+		_, err = a.catalog.CreateUser(c.Context(), n)
 	}
-	return none{}, err
+	return None{}, err
 }
 
-func (a *API) postRequest(c *call, _ *none, b *shape.Register) (shape.Registration, error) {
+func (a *API) postRequest(c *call, _ *None, b *shape.Register) (shape.Registration, error) {
 	if err := c.mayRegister(moderation.Approval); err != nil {
 		return shape.Registration{}, err
 	}
@@ -123,7 +124,7 @@ func (a *API) postRequest(c *call, _ *none, b *shape.Register) (shape.Registrati
 	if err != nil {
 		return shape.Registration{}, err
 	}
-	r, err := a.Moderator.Moderation.Request(c.ctx(), moderation.Request{
+	r, err := a.Moderator.Moderation.Request(c.Context(), moderation.Request{
 		Name: n.Name, Display: n.Display, Email: n.Email, Password: n.PasswordHash, Text: b.RegistrationReason,
 	})
 	return registrationOf(&r), err
@@ -144,21 +145,21 @@ type registrationsQuery struct {
 	State  int64  `json:"state" rule:"min=0,max=3" default:"0" doc:"1 pending, 2 rejected, 3 accepted."`
 }
 
-func (a *API) getRegistrations(c *call, q *registrationsQuery, _ *none) (shape.Page[shape.Registration], error) {
+func (a *API) getRegistrations(c *call, q *registrationsQuery, _ *None) (shape.Page[shape.Registration], error) {
 	f := moderation.RequestFilter{State: moderation.State(q.State), Search: q.Search}
 	f.Start, f.Count = q.cut()
-	all, total, err := a.Moderator.Moderation.Requests(c.ctx(), f)
+	all, total, err := a.Moderator.Moderation.Requests(c.Context(), f)
 	return paged(&q.page, false, total, all, registrationOf), err
 }
 
-func (a *API) acceptRegistration(c *call, _ *none, b *shape.Decision) (none, error) {
-	r := &c.request
+func (a *API) acceptRegistration(c *call, _ *None, b *shape.Decision) (None, error) {
+	r := &c.registration
 	if r.State != moderation.Pending {
-		return none{}, moderation.ErrNotFound
+		return None{}, moderation.ErrNotFound
 	}
-	settings, err := a.catalog.Settings(c.ctx())
+	settings, err := a.catalog.Settings(c.Context())
 	if err != nil {
-		return none{}, err
+		return None{}, err
 	}
 	ctx, cancel := c.toTheEnd()
 	defer cancel()
@@ -168,20 +169,20 @@ func (a *API) acceptRegistration(c *call, _ *none, b *shape.Decision) (none, err
 			Name: r.Name, Email: r.Email, Display: r.Display, PasswordHash: r.Password, Role: catalog.Ordinary,
 			Quota: settings.Users.Quota, DailyQuota: settings.Users.DailyQuota,
 		}); err != nil {
-			return none{}, err
+			return None{}, err
 		}
 	}
 	_, err = a.Moderator.Moderation.Decide(ctx, r.ID, moderation.Accepted, b.ModerationResponse)
-	return none{}, err
+	return None{}, err
 }
 
-func (a *API) rejectRegistration(c *call, _ *none, b *shape.Decision) (none, error) {
-	_, err := a.Moderator.Moderation.Decide(c.ctx(), c.request.ID, moderation.Rejected, b.ModerationResponse)
-	return none{}, err
+func (a *API) rejectRegistration(c *call, _ *None, b *shape.Decision) (None, error) {
+	_, err := a.Moderator.Moderation.Decide(c.Context(), c.registration.ID, moderation.Rejected, b.ModerationResponse)
+	return None{}, err
 }
 
-func (a *API) deleteRegistration(c *call, _ *none, _ *none) (none, error) {
-	return none{}, a.Moderator.Moderation.DropRequest(c.ctx(), c.request.ID)
+func (a *API) deleteRegistration(c *call, _ *None, _ *None) (None, error) {
+	return None{}, a.Moderator.Moderation.DropRequest(c.Context(), c.registration.ID)
 }
 
 const (

@@ -6,14 +6,15 @@ import (
 
 	"shoal/federation/links"
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/live/broadcast"
 )
 
 // look reports that c.video is being viewed, so that a stale remote video is refreshed.
 func (c *call) look() {
-	if c.video.Remote != nil && c.api.Elsewhere != nil {
-		c.api.Elsewhere.Look(&c.video)
+	if c.Video.Remote != nil && c.api.Elsewhere != nil {
+		c.api.Elsewhere.Look(&c.Video)
 	}
 }
 
@@ -22,7 +23,7 @@ func (c *call) look() {
 func (c *call) viewers(v *catalog.Video) (here int) {
 	switch {
 	case v.Remote == nil:
-		here = c.api.audience.Count(v.UUID, c.now)
+		here = c.api.audience.Count(v.UUID, c.Now)
 	case !links.OnAir(v):
 		return 0
 	}
@@ -74,19 +75,19 @@ func filesElsewhere(v *catalog.Video) []shape.VideoFile {
 
 // pictureElsewhere serves a remote video's thumbnail or preview, or a briefly cached placeholder if
 // that is unavailable.
-func (a *API) pictureElsewhere(c *call, v *catalog.Video, preview bool, cache string) (raw, error) {
+func (a *API) pictureElsewhere(c *call, v *catalog.Video, preview bool, cache string) (api.Raw, error) {
 	url := v.Remote.Thumbnail
 	if preview {
 		url = v.Remote.Preview
 	}
 	if a.Assets != nil {
-		if data, kind, err := a.Assets.Picture(c.ctx(), url); err == nil {
-			return raw{data, cache, kind}, nil
+		if data, kind, err := a.Assets.Picture(c.Context(), url); err == nil {
+			return api.Raw{data, cache, kind}, nil
 		}
 	}
 	data, err := a.Posters.Get(v, 0, preview)
 	if err != nil {
-		return raw{}, fmt.Errorf("generate placeholder thumbnail for %s: %w", v.UUID, err)
+		return api.Raw{}, fmt.Errorf("generate placeholder thumbnail for %s: %w", v.UUID, err)
 	}
-	return raw{data: data, cache: "public, max-age=60"}, nil
+	return api.Raw{Data: data, Cache: "public, max-age=60"}, nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"shoal/federation/links"
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/live/audience"
 )
@@ -163,17 +164,17 @@ func TestElsewhereStays(t *testing.T) {
 	t.Parallel()
 	s := newStand(t)
 	v := s.elsewhere("1", func(v *catalog.Video) { v.IsLive = true })
-	for i := range s.api.operations {
-		op := &s.api.operations[i]
-		if op.access != owner || op.of == ofPlaylist { // those of others are not here
+	for i := range s.api.server.Operations() {
+		op := &s.api.server.Operations()[i]
+		if op.Access != api.Owner || op.Subject == playlistSubject { // those of others are not here
 			continue
 		}
-		path := strings.Replace(op.path, "{id}", v.UUID, 1)
-		if op.of == ofChannel {
-			path = strings.Replace(op.path, "{id}", v.Channel.Name, 1)
+		path := strings.Replace(op.Path, "{id}", v.UUID, 1)
+		if op.Subject == api.ChannelSubject {
+			path = strings.Replace(op.Path, "{id}", v.Channel.Name, 1)
 		}
-		if got := s.do("root", op.method, path, nil); got.Code != 403 {
-			t.Errorf("%s %s: %d", op.method, path, got.Code)
+		if got := s.do("root", op.Method, path, nil); got.Code != 403 {
+			t.Errorf("%s %s: %d", op.Method, path, got.Code)
 		}
 	}
 	s.do("", "POST", "/api/v1/videos/"+v.UUID+"/views", map[string]any{"currentTime": 1}).want(204)

@@ -64,7 +64,7 @@ func (c *call) channelActor(ch *catalog.Channel) shape.Actor {
 // actor returns the fields common to accounts and channels. url is set only for a remote actor,
 // whose name includes its host.
 func (c *call) actor(id int64, name, display, url, path string) shape.Actor {
-	a := shape.Actor{ID: id, Name: name, DisplayName: display, URL: c.at.String() + path + name, Host: c.at.host}
+	a := shape.Actor{ID: id, Name: name, DisplayName: display, URL: c.Origin.String() + path + name, Host: c.Origin.Host}
 	if url != "" {
 		a.URL = url
 		a.Name, a.Host, _ = strings.Cut(name, "@")
@@ -86,7 +86,7 @@ func (c *call) videoBase(v *catalog.Video) shape.VideoBase {
 		published = v.Created
 	}
 	b := shape.VideoBase{
-		ID: v.ID, UUID: v.UUID, ShortUUID: catalog.ShortUUID(v.UUID), URL: c.at.String() + "/videos/watch/" + v.UUID,
+		ID: v.ID, UUID: v.UUID, ShortUUID: catalog.ShortUUID(v.UUID), URL: c.Origin.String() + "/videos/watch/" + v.UUID,
 		Name:                  v.Name,
 		Category:              shape.Chosen(shape.Categories, v.Category),
 		Licence:               shape.Chosen(shape.Licences, v.Licence),
@@ -201,7 +201,7 @@ func (c *call) details(v *catalog.Video) (shape.VideoDetails, error) {
 // share adds what players need for P2P and mirrors: the segment hashes and, if sharing is allowed,
 // the tracker.
 func (c *call) share(v *catalog.Video, d *shape.VideoDetails) error {
-	settings, err := c.api.catalog.Settings(c.ctx())
+	settings, err := c.api.catalog.Settings(c.Context())
 	if err != nil || len(d.StreamingPlaylists) == 0 {
 		return err
 	}
@@ -221,7 +221,7 @@ func (c *call) absolute(path string) string {
 	if path == "" {
 		return ""
 	}
-	return c.at.String() + path
+	return c.Origin.String() + path
 }
 
 // playlists returns the HLS playlist for third-party players, if there is one. For a remote video

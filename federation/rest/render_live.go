@@ -77,7 +77,7 @@ func (c *call) showBroadcast(l *shape.Live, s *broadcast.Status, at, query strin
 	// Only the ingest node knows whether the recording works, but any node can serve it.
 	elsewhere := c.api.self() != "" && s.Node != "" && !strings.HasPrefix(s.Node, c.api.self())
 	if (s.Recording.On || s.Record && elsewhere) && (s.State == broadcast.Running || s.State == broadcast.Interrupted) {
-		settings, err := c.api.catalog.Settings(c.ctx())
+		settings, err := c.api.catalog.Settings(c.Context())
 		if err != nil {
 			return err
 		}
@@ -112,7 +112,7 @@ func (c *call) showReplay(l *shape.Live, v *catalog.Video, query string) {
 	switch {
 	case v.Download:
 		l.DownloadURL = links.Download(v) + query
-	case c.manages(v): // with downloads disabled, managers can still use the playback file
+	case c.CanManage(v): // with downloads disabled, managers can still use the playback file
 		l.DownloadURL = links.File(v) + query
 	}
 	for _, r := range v.Recordings {
@@ -135,7 +135,7 @@ func (c *call) tokenQuery(v *catalog.Video) (string, error) {
 	if !auth.NeedsToken(v) {
 		return "", nil
 	}
-	token, _, err := c.mediaToken(v)
+	token, _, err := c.MediaToken(v)
 	if err != nil {
 		return "", err
 	}

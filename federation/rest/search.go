@@ -10,6 +10,7 @@ import (
 	"shoal/federation/activitypub"
 	"shoal/federation/links"
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 )
 
@@ -28,11 +29,11 @@ const (
 	findEach    = 20 * time.Second
 )
 
-func (a *API) searchCalls() []operation {
-	return []operation{
-		answered(operation{id: "searchVideos", method: "GET", path: "/search/videos", summary: "Search videos. Logged-in users can fetch a remote video by searching for its URL."}, a.searchAllVideos),
-		answered(operation{id: "searchChannels", method: "GET", path: "/search/video-channels", summary: "Search local and remote channels. Logged-in users can fetch a remote channel by searching for its URL or name@host."}, a.searchAllChannels),
-		answered(operation{id: "searchPlaylists", method: "GET", path: "/search/video-playlists", summary: "Search public playlists. Logged-in users can fetch a remote playlist by searching for its URL."}, a.searchAllPlaylists),
+func (a *API) searchCalls() []api.Operation {
+	return []api.Operation{
+		handle(api.Operation{ID: "searchVideos", Method: "GET", Path: "/search/videos", Summary: "Search videos. Logged-in users can fetch a remote video by searching for its URL."}, a.searchAllVideos),
+		handle(api.Operation{ID: "searchChannels", Method: "GET", Path: "/search/video-channels", Summary: "Search local and remote channels. Logged-in users can fetch a remote channel by searching for its URL or name@host."}, a.searchAllChannels),
+		handle(api.Operation{ID: "searchPlaylists", Method: "GET", Path: "/search/video-playlists", Summary: "Search public playlists. Logged-in users can fetch a remote playlist by searching for its URL."}, a.searchAllPlaylists),
 	}
 }
 
@@ -50,7 +51,7 @@ type searchQuery struct {
 	UUIDs         []string   `json:"uuids" rule:"max=100" item:"line,max=36"`
 }
 
-func (a *API) searchVideos(c *call, q *searchQuery, _ *none) (shape.Page[shape.Video], error) {
+func (a *API) searchVideos(c *call, q *searchQuery, _ *None) (shape.Page[shape.Video], error) {
 	if q.Sort == "" && q.Search != "" {
 		q.Sort = "-match"
 	}
@@ -98,17 +99,17 @@ func (c *call) videoAt(text string) (string, error) {
 	if err != nil {
 		return nobodys, nil
 	}
-	if strings.EqualFold(u.Host, c.at.host) {
-		v, err := c.api.catalog.Video(c.ctx(), lastOf(u.Path))
+	if strings.EqualFold(u.Host, c.Origin.Host) {
+		v, err := c.api.catalog.Video(c.Context(), lastOf(u.Path))
 		return orNobodys(v.UUID, err)
 	}
-	if v, err := c.api.catalog.VideoElsewhere(c.ctx(), text); c.user == nil || c.api.Finder == nil || !errors.Is(err, catalog.ErrNotFound) {
+	if v, err := c.api.catalog.VideoElsewhere(c.Context(), text); c.User == nil || c.api.Finder == nil || !errors.Is(err, catalog.ErrNotFound) {
 		return orNobodys(v.UUID, err)
 	}
-	if err := c.api.finding.take(c.user.ID, c.now); err != nil {
+	if err := c.api.finding.take(c.User.ID, c.Now); err != nil {
 		return "", err
 	}
-	uuid, err := c.api.Finder.FindVideo(c.ctx(), text)
+	uuid, err := c.api.Finder.FindVideo(c.Context(), text)
 	if err != nil {
 		c.api.log.Debug("remote search lookup failed", "address", text, "error", err)
 		return nobodys, nil
@@ -129,7 +130,7 @@ func orNobodys(uuid string, err error) (string, error) {
 	return uuid, err
 }
 
-func (a *API) searchChannels(c *call, q *channelsQuery, _ *none) (shape.Page[shape.Channel], error) {
+func (a *API) searchChannels(c *call, q *channelsQuery, _ *None) (shape.Page[shape.Channel], error) {
 	if _, _, ok := activitypub.ParseHandle(q.Search); !ok && !isAddress(q.Search) {
 		return c.listChannels(q, "", catalog.All)
 	}
@@ -154,7 +155,7 @@ func (c *call) handleOf(text string) (name, host string) {
 			name, host = lastOf(links.TrimTab(u.Path)), u.Host
 		}
 	}
-	if strings.EqualFold(host, c.at.host) {
+	if strings.EqualFold(host, c.Origin.Host) {
 		return name, ""
 	}
 	return name, strings.ToLower(host)
@@ -165,23 +166,23 @@ func (c *call) channelAt(text string) (catalog.Channel, error) {
 	text = strings.TrimPrefix(strings.TrimSpace(text), "@")
 	name, host := c.handleOf(text)
 	if host == "" {
-		return c.api.catalog.Channel(c.ctx(), name)
+		return c.api.catalog.Channel(c.Context(), name)
 	}
-	ch, err := c.api.catalog.Channel(c.ctx(), name+"@"+host)
-	if !errors.Is(err, catalog.ErrNotFound) || c.user == nil || c.api.Finder == nil {
+	ch, err := c.api.catalog.Channel(c.Context(), name+"@"+host)
+	if !errors.Is(err, catalog.ErrNotFound) || c.User == nil || c.api.Finder == nil {
 		return ch, err
 	}
-	if err := c.api.finding.take(c.user.ID, c.now); err != nil {
+	if err := c.api.finding.take(c.User.ID, c.Now); err != nil {
 		return ch, err
 	}
-	found, err := c.api.Finder.FindChannel(c.ctx(), text)
+	found, err := c.api.Finder.FindChannel(c.Context(), text)
 	if found == nil || found.Type != activitypub.TypeGroup {
 		c.api.log.Debug("remote search lookup failed", "channel", text, "error", err)
 		return catalog.Channel{}, catalog.ErrNotFound
 	}
 	name = found.PreferredUsername + "@" + activitypub.HostOf(found.ID)
-	if ch, err = c.api.catalog.Channel(c.ctx(), name); errors.Is(err, catalog.ErrNotFound) {
-		return stranger(name, found.Name, found.ID, c.now), nil // users can still subscribe to it
+	if ch, err = c.api.catalog.Channel(c.Context(), name); errors.Is(err, catalog.ErrNotFound) {
+		return stranger(name, found.Name, found.ID, c.Now), nil // users can still subscribe to it
 	}
 	return ch, err
 }

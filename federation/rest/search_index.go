@@ -14,6 +14,7 @@ import (
 
 	"shoal/federation/rest/shape"
 	"shoal/federation/search/sepia"
+	"shoal/internal/api"
 )
 
 // SearchIndex searches the fediverse. *search.Service implements it.
@@ -79,7 +80,7 @@ func (c *call) searchIndex(kind sepia.Kind, q *sepia.Query) (sign imageSigner, i
 	if err != nil || indexURL == "" {
 		return nil, nil, 0, cmp.Or(err, errNoSearchIndex)
 	}
-	accounts, hosts, err := c.api.Moderator.Moderation.InstanceBlocks(c.ctx())
+	accounts, hosts, err := c.api.Moderator.Moderation.InstanceBlocks(c.Context())
 	if err != nil {
 		return nil, nil, 0, err
 	}
@@ -90,7 +91,7 @@ func (c *call) searchIndex(kind sepia.Kind, q *sepia.Query) (sign imageSigner, i
 	// A user's mutes are private, so they are not sent to the index.
 	q.BlockedAccounts, q.BlockedHosts = c.fullHandles(accounts), hosts
 	accounts, hosts = c.fullHandles(slices.Concat(accounts, muted.Accounts)), slices.Concat(hosts, muted.Hosts)
-	page, err := c.api.SearchIndex.Search(c.ctx(), kind, q)
+	page, err := c.api.SearchIndex.Search(c.Context(), kind, q)
 	if err != nil {
 		return nil, nil, 0, err
 	}
@@ -112,7 +113,7 @@ func (c *call) searchIndexURL() (string, error) {
 	if c.api.SearchIndex == nil {
 		return "", nil
 	}
-	return c.api.SearchIndex.IndexURL(c.ctx(), c.at.String())
+	return c.api.SearchIndex.IndexURL(c.Context(), c.Origin.String())
 }
 
 // fullHandles adds this instance's host to the names of local accounts.
@@ -120,7 +121,7 @@ func (c *call) fullHandles(names []string) []string {
 	names = slices.Clone(names)
 	for i, name := range names {
 		if !strings.Contains(name, "@") {
-			names[i] = name + "@" + c.at.host
+			names[i] = name + "@" + c.Origin.Host
 		}
 	}
 	return names
@@ -130,7 +131,7 @@ func (c *call) fullHandles(names []string) []string {
 type imageSigner []byte
 
 func (c *call) imageSigner() (imageSigner, error) {
-	key, err := c.api.catalog.Secret(c.ctx(), "search.image", rand.Text)
+	key, err := c.api.catalog.Secret(c.Context(), "search.image", rand.Text)
 	return imageSigner(key), err
 }
 
@@ -146,31 +147,31 @@ func (key imageSigner) path(url string) string {
 
 const imageMACSize = 16
 
-func (a *API) searchImageCalls() []operation {
-	return []operation{answered(operation{
-		id: "getSearchImage", method: "GET", path: searchImagePath + "{file}", open: true, replyType: typeJPEG,
-		summary: "Get a thumbnail or an avatar of a fediverse search result.",
+func (a *API) searchImageCalls() []api.Operation {
+	return []api.Operation{handle(api.Operation{
+		ID: "getSearchImage", Method: "GET", Path: searchImagePath + "{file}", CORS: true, ReplyType: api.TypeJPEG,
+		Summary: "Get a thumbnail or an avatar of a fediverse search result.",
 	}, a.getSearchImage)}
 }
 
-func (a *API) getSearchImage(c *call, _, _ *none) (raw, error) {
-	notFound := refuse(http.StatusNotFound, "Image not found")
-	file := c.r.PathValue("file")
+func (a *API) getSearchImage(c *call, _, _ *None) (api.Raw, error) {
+	notFound := api.Errorf(http.StatusNotFound, "Image not found")
+	file := c.Request.PathValue("file")
 	signed, err := base64.RawURLEncoding.DecodeString(file)
 	if indexURL, _ := c.searchIndexURL(); indexURL == "" || err != nil || len(signed) <= imageMACSize {
-		return raw{}, notFound
+		return api.Raw{}, notFound
 	}
 	key, err := c.imageSigner()
 	if err != nil {
-		return raw{}, err
+		return api.Raw{}, err
 	}
 	url := string(signed[imageMACSize:])
 	if !hmac.Equal([]byte(key.path(url)), []byte(searchImagePath+file)) {
-		return raw{}, notFound
+		return api.Raw{}, notFound
 	}
-	data, contentType, err := a.SearchIndex.Picture(c.ctx(), url)
+	data, contentType, err := a.SearchIndex.Picture(c.Context(), url)
 	if err != nil {
-		return raw{}, notFound
+		return api.Raw{}, notFound
 	}
-	return raw{data: data, kind: contentType, cache: "public, max-age=86400"}, nil
+	return api.Raw{Data: data, Type: contentType, Cache: "public, max-age=86400"}, nil
 }

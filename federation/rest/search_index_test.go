@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"shoal/federation/search/sepia"
+	"shoal/internal/api"
 	"shoal/internal/testkit/searchtest"
 )
 
@@ -23,7 +24,7 @@ type carelessIndex struct {
 func (x *carelessIndex) IndexURL(context.Context, string) (string, error) { return x.url, nil }
 
 func (x *carelessIndex) Picture(_ context.Context, url string) ([]byte, string, error) {
-	return []byte(url), typeJPEG, nil
+	return []byte(url), api.TypeJPEG, nil
 }
 
 func (x *carelessIndex) Search(_ context.Context, kind sepia.Kind, q *sepia.Query) (page sepia.Page, err error) {

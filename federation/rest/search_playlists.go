@@ -15,7 +15,7 @@ import (
 // playlistPath matches the paths of a playlist on PeerTube and captures its UUID or short UUID.
 var playlistPath = regexp.MustCompile(`^/(?:w/p|videos/watch/playlist|video-playlists(?:/embed)?)/([\w-]{20,36})/?$`)
 
-func (a *API) searchPlaylists(c *call, q *playlistsQuery, _ *none) (page shape.Page[shape.Playlist], err error) {
+func (a *API) searchPlaylists(c *call, q *playlistsQuery, _ *None) (page shape.Page[shape.Playlist], err error) {
 	if !isAddress(q.Search) {
 		return c.listPlaylists(q, playlists.Filter{})
 	}
@@ -46,16 +46,16 @@ func (c *call) playlistByURL(text string) (p playlists.Playlist, err error) {
 		uuid = long
 	}
 	id := u.Scheme + "://" + strings.ToLower(u.Host) + "/video-playlists/" + uuid
-	local := strings.EqualFold(u.Host, c.at.host)
-	if !local && c.user != nil && c.api.FindPlaylist != nil {
-		if err := c.api.finding.take(c.user.ID, c.now); err != nil {
+	local := strings.EqualFold(u.Host, c.Origin.Host)
+	if !local && c.User != nil && c.api.FindPlaylist != nil {
+		if err := c.api.finding.take(c.User.ID, c.Now); err != nil {
 			return p, err
 		}
-		if err := c.api.FindPlaylist(c.ctx(), id); err != nil {
+		if err := c.api.FindPlaylist(c.Context(), id); err != nil {
 			c.api.log.Debug("remote search lookup failed", "playlist", id, "error", err)
 		}
 	}
-	if p, err = c.api.Playlists.Get(c.ctx(), uuid); err != nil {
+	if p, err = c.api.Playlists.Get(c.Context(), uuid); err != nil {
 		return p, err
 	}
 	if activitypub.SameHost(p.URL, id) || local && (p.Privacy == catalog.Public || p.Privacy == catalog.Elsewhere) {

@@ -11,7 +11,7 @@ func isHandle(text string) bool {
 	return ok
 }
 
-func (a *API) searchAllVideos(c *call, q *searchQuery, _ *none) (shape.Page[shape.Video], error) {
+func (a *API) searchAllVideos(c *call, q *searchQuery, _ *None) (shape.Page[shape.Video], error) {
 	query := sepia.Query{
 		Search: q.Search, Start: q.Start, Count: q.Count, Sort: q.Sort, Host: q.Host, UUIDs: q.UUIDs,
 		NSFW: q.NSFW, IsLive: q.IsLive, Categories: q.CategoryOneOf, Licences: q.LicenceOneOf, Languages: q.LanguageOneOf,
@@ -22,20 +22,20 @@ func (a *API) searchAllVideos(c *call, q *searchQuery, _ *none) (shape.Page[shap
 		func() (shape.Page[shape.Video], error) { return a.searchVideos(c, q, nil) })
 }
 
-func (a *API) searchAllChannels(c *call, q *channelSearchQuery, _ *none) (shape.Page[shape.Channel], error) {
+func (a *API) searchAllChannels(c *call, q *channelSearchQuery, _ *None) (shape.Page[shape.Channel], error) {
 	query := sepia.Query{Search: q.Search, Start: q.Start, Count: q.Count, Sort: c.indexSort(), Host: q.Host, Handles: q.Handles}
 	return orIndex(c, q.searchTarget, sepia.Channels, query, c.indexedChannel,
 		func() (shape.Page[shape.Channel], error) { return a.searchChannels(c, &q.channelsQuery, nil) })
 }
 
-func (a *API) searchAllPlaylists(c *call, q *playlistSearchQuery, _ *none) (shape.Page[shape.Playlist], error) {
+func (a *API) searchAllPlaylists(c *call, q *playlistSearchQuery, _ *None) (shape.Page[shape.Playlist], error) {
 	query := sepia.Query{Search: q.Search, Start: q.Start, Count: q.Count, Sort: c.indexSort(), Host: q.Host, UUIDs: q.UUIDs}
 	return orIndex(c, q.searchTarget, sepia.Playlists, query, c.indexedPlaylist,
 		func() (shape.Page[shape.Playlist], error) { return a.searchPlaylists(c, &q.playlistsQuery, nil) })
 }
 
 // indexSort returns the requested sort without the default of local lists: an index sorts by relevance.
-func (c *call) indexSort() string { return c.r.URL.Query().Get("sort") }
+func (c *call) indexSort() string { return c.Request.URL.Query().Get("sort") }
 
 // The following functions convert results of the index. Their images are served by this node, so
 // that remote instances do not see who searches.
@@ -47,7 +47,7 @@ func (c *call) indexedVideo(sign imageSigner, item sepia.Item) shape.Video {
 		EmbedURL: v.EmbedURL,
 	}
 	out.ThumbnailPath, out.PreviewPath = sign.path(v.ThumbnailURL), sign.path(v.PreviewURL)
-	out.IsLocal = v.Account.Host == c.at.host
+	out.IsLocal = v.Account.Host == c.Origin.Host
 	return out
 }
 
@@ -56,7 +56,7 @@ func (c *call) indexedChannel(sign imageSigner, item sepia.Item) shape.Channel {
 	return shape.Channel{
 		Actor: c.indexedActor(sign, &ch.Actor), OwnerAccount: &shape.Account{Actor: c.indexedActor(sign, &ch.OwnerAccount)},
 		FollowersCount: ch.FollowersCount, FollowingCount: ch.FollowingCount, CreatedAt: ch.CreatedAt, UpdatedAt: ch.UpdatedAt,
-		Banners: []shape.Image{}, Description: ch.Description, Support: ch.Support, IsLocal: ch.Host == c.at.host,
+		Banners: []shape.Image{}, Description: ch.Description, Support: ch.Support, IsLocal: ch.Host == c.Origin.Host,
 	}
 }
 
@@ -66,7 +66,7 @@ func (c *call) indexedPlaylist(sign imageSigner, item sepia.Item) shape.Playlist
 		ID: p.ID, UUID: p.UUID, ShortUUID: p.ShortUUID, URL: p.URL, DisplayName: p.DisplayName, Description: p.Description,
 		Privacy: p.Privacy, Type: p.Type, VideosLength: p.VideosLength, EmbedPath: p.EmbedPath,
 		ThumbnailPath: shape.Text(sign.path(p.ThumbnailURL)), OwnerAccount: c.indexedActor(sign, &p.OwnerAccount),
-		IsLocal: p.OwnerAccount.Host == c.at.host, CreatedAt: p.CreatedAt, UpdatedAt: p.UpdatedAt,
+		IsLocal: p.OwnerAccount.Host == c.Origin.Host, CreatedAt: p.CreatedAt, UpdatedAt: p.UpdatedAt,
 	}
 	if p.VideoChannel != nil {
 		out.VideoChannel = new(c.indexedActor(sign, p.VideoChannel))
@@ -78,7 +78,7 @@ func (c *call) indexedActor(sign imageSigner, a *sepia.Actor) shape.Actor {
 	out := shape.Actor{ID: a.ID, DisplayName: a.DisplayName, Name: a.Name, URL: a.URL, Host: a.Host, Avatars: []shape.Image{}}
 	for _, image := range a.Avatars {
 		path := sign.path(image.URL)
-		out.Avatars = append(out.Avatars, shape.Image{Path: path, FileURL: c.at.String() + path, Width: image.Width, Height: image.Width})
+		out.Avatars = append(out.Avatars, shape.Image{Path: path, FileURL: c.Origin.String() + path, Width: image.Width, Height: image.Width})
 	}
 	return out
 }

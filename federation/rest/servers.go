@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 )
 
@@ -17,21 +18,21 @@ type Servers interface {
 	Assign(v *catalog.Video, reachable []string, current string) string
 }
 
-func (a *API) serverCalls() []operation {
-	return []operation{
-		answered(operation{id: "listServers", method: "GET", path: "/servers", open: true, logsIn: true, summary: "List the nodes that a player can use. Players also call this to test a node."}, a.getServers),
-		answered(operation{id: "chooseServer", method: "POST", path: "/lives/{id}/server", of: ofVideo, open: true, summary: "Choose the node to play a video from."}, a.postServer),
+func (a *API) serverCalls() []api.Operation {
+	return []api.Operation{
+		handle(api.Operation{ID: "listServers", Method: "GET", Path: "/servers", CORS: true, SkipAuth: true, Summary: "List the nodes that a player can use. Players also call this to test a node."}, a.getServers),
+		handle(api.Operation{ID: "chooseServer", Method: "POST", Path: "/lives/{id}/server", Subject: api.VideoSubject, CORS: true, Summary: "Choose the node to play a video from."}, a.postServer),
 	}
 }
 
-func (a *API) getServers(c *call, _ *none, _ *none) (shape.Servers, error) {
+func (a *API) getServers(c *call, _ *None, _ *None) (shape.Servers, error) {
 	if a.Servers == nil {
 		return shape.Servers{Servers: []shape.Server{}}, nil
 	}
-	return a.Servers.List(c.r), nil
+	return a.Servers.List(c.Request), nil
 }
 
-func (a *API) postServer(c *call, _ *none, b *shape.ServerRequest) (shape.ServerChoice, error) {
+func (a *API) postServer(c *call, _ *None, b *shape.ServerRequest) (shape.ServerChoice, error) {
 	if a.Servers == nil {
 		return shape.ServerChoice{}, nil
 	}
@@ -39,7 +40,7 @@ func (a *API) postServer(c *call, _ *none, b *shape.ServerRequest) (shape.Server
 	if b.Current != nil {
 		current = *b.Current
 	}
-	return shape.ServerChoice{Node: a.Servers.Assign(&c.video, b.Reachable, current)}, nil
+	return shape.ServerChoice{Node: a.Servers.Assign(&c.Video, b.Reachable, current)}, nil
 }
 
 // self returns this node's short ID, or "" outside a cluster.

@@ -7,31 +7,32 @@ import (
 	"net/http"
 
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/catalog/avatars"
 )
 
-func (a *API) sessionCalls() []operation {
-	return []operation{
-		answered(operation{id: "logIn", method: "POST", path: "/session", logsIn: true, summary: "Log in from a browser. Tokens are returned as HttpOnly cookies."}, a.postSession),
-		answered(operation{id: "refreshSession", method: "POST", path: "/session/refresh", logsIn: true, summary: "Refresh a browser session using its cookie."}, a.postRefresh),
-		answered(operation{id: "getSession", method: "GET", path: "/session", access: user, summary: "Get the current user."}, a.getSession),
-		answered(operation{id: "logOut", method: "DELETE", path: "/session", logsIn: true, summary: "Log out."}, a.deleteSession),
-		answered(operation{id: "changePassword", method: "PUT", path: "/password", access: user, summary: "Change your password and log out all other sessions."}, a.putPassword),
+func (a *API) sessionCalls() []api.Operation {
+	return []api.Operation{
+		handle(api.Operation{ID: "logIn", Method: "POST", Path: "/session", SkipAuth: true, Summary: "Log in from a browser. Tokens are returned as HttpOnly cookies."}, a.postSession),
+		handle(api.Operation{ID: "refreshSession", Method: "POST", Path: "/session/refresh", SkipAuth: true, Summary: "Refresh a browser session using its cookie."}, a.postRefresh),
+		handle(api.Operation{ID: "getSession", Method: "GET", Path: "/session", Access: api.User, Summary: "Get the current user."}, a.getSession),
+		handle(api.Operation{ID: "logOut", Method: "DELETE", Path: "/session", SkipAuth: true, Summary: "Log out."}, a.deleteSession),
+		handle(api.Operation{ID: "changePassword", Method: "PUT", Path: "/password", Access: api.User, Summary: "Change your password and log out all other sessions."}, a.putPassword),
 	}
 }
 
-func (a *API) postSession(c *call, _ *none, b *shape.LogIn) (shape.Me, error) {
-	p, err := a.auth.LogIn(c.ctx(), b.Username, b.Password, remoteAddr(c.r))
+func (a *API) postSession(c *call, _ *None, b *shape.LogIn) (shape.Me, error) {
+	p, err := a.auth.LogIn(c.Context(), b.Username, b.Password, api.RemoteAddr(c.Request))
 	if err != nil {
 		return shape.Me{}, err
 	}
 	return c.enter(p)
 }
 
-func (a *API) postRefresh(c *call, _ *none, _ *none) (shape.Me, error) {
-	p, err := a.auth.Refresh(c.ctx(), auth.RefreshFromRequest(c.r))
+func (a *API) postRefresh(c *call, _ *None, _ *None) (shape.Me, error) {
+	p, err := a.auth.Refresh(c.Context(), auth.RefreshFromRequest(c.Request))
 	if err != nil {
 		return shape.Me{}, err
 	}
@@ -40,16 +41,16 @@ func (a *API) postRefresh(c *call, _ *none, _ *none) (shape.Me, error) {
 
 // enter sets the session cookies and returns the logged-in user.
 func (c *call) enter(p auth.Pair) (shape.Me, error) {
-	auth.SetCookies(c.w, c.r, p)
-	c.user = &p.User
+	auth.SetCookies(c.Writer, c.Request, p)
+	c.User = &p.User
 	return c.me()
 }
 
-func (a *API) getSession(c *call, _ *none, _ *none) (shape.Me, error) { return c.me() }
+func (a *API) getSession(c *call, _ *None, _ *None) (shape.Me, error) { return c.me() }
 
 // me returns the current user's details.
 func (c *call) me() (shape.Me, error) {
-	u := c.user
+	u := c.User
 	m := shape.Me{
 		ID: u.ID, Username: u.Name, Role: int64(u.Role), MustChange: u.MustChange,
 		Account: shape.MyAccount{
@@ -59,7 +60,7 @@ func (c *call) me() (shape.Me, error) {
 		Channels: []shape.MyChannel{}, Quota: u.Quota, DailyQuota: u.DailyQuota,
 		UnsynchronizedTime: c.unsynchronizedTime(),
 		NoQuorum:           c.api.Isolated(),
-		Appliance:          c.api.BoardControl != nil && auth.CanAdminister(c.who()),
+		Appliance:          c.api.BoardControl != nil && auth.CanAdminister(c.Caller()),
 	}
 	channels, err := c.channelsOf(u)
 	if err != nil {
@@ -71,39 +72,39 @@ func (c *call) me() (shape.Me, error) {
 			Banner: c.path(avatars.Slot{Whose: avatars.Channel, Owner: ch.ID, Kind: avatars.Banner}, ""),
 		})
 	}
-	m.Used, m.UsedToday, err = c.api.catalog.UsedBytes(c.ctx(), u.ID)
+	m.Used, m.UsedToday, err = c.api.catalog.UsedBytes(c.Context(), u.ID)
 	return m, err
 }
 
-func (a *API) deleteSession(c *call, _ *none, _ *none) (none, error) {
-	auth.ClearCookies(c.w, c.r)
-	if token := auth.FromRequest(c.r); token != "" {
-		return none{}, a.auth.LogOut(c.ctx(), token)
+func (a *API) deleteSession(c *call, _ *None, _ *None) (None, error) {
+	auth.ClearCookies(c.Writer, c.Request)
+	if token := auth.FromRequest(c.Request); token != "" {
+		return None{}, a.auth.LogOut(c.Context(), token)
 	}
-	return none{}, nil
+	return None{}, nil
 }
 
-func (a *API) putPassword(c *call, _ *none, b *shape.Password) (none, error) {
+func (a *API) putPassword(c *call, _ *None, b *shape.Password) (None, error) {
 	err := c.changePassword(b.Current, b.New, "new", catalog.UserChange{})
 	if errors.Is(err, auth.ErrWrong) {
 		// Not 401, because the session is still valid.
-		err = refuseAs(http.StatusForbidden, codeInvalidGrant, "Current password is incorrect.")
+		err = api.CodeErrorf(http.StatusForbidden, codeInvalidGrant, "Current password is incorrect.")
 	}
-	return none{}, err
+	return None{}, err
 }
 
 // setPassword sets the caller's initial password and logs out all other sessions.
 func (c *call) setPassword(password string) error {
 	if auth.CheckPassword(password) != nil {
-		return mistake("password", "must have 6 to 255 characters")
+		return api.Invalid("password", "must have 6 to 255 characters")
 	}
-	hash, err := c.api.auth.Hash(c.ctx(), password)
+	hash, err := c.api.auth.Hash(c.Context(), password)
 	if err != nil {
 		return err
 	}
-	sum := sha256.Sum256([]byte(auth.FromRequest(c.r)))
+	sum := sha256.Sum256([]byte(auth.FromRequest(c.Request)))
 	no := false
-	_, err = c.api.catalog.UpdateUser(c.ctx(), c.user.ID, catalog.UserChange{
+	_, err = c.api.catalog.UpdateUser(c.Context(), c.User.ID, catalog.UserChange{
 		PasswordHash: &hash, MustChange: &no, KeepToken: hex.EncodeToString(sum[:]),
 	})
 	return err

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/live/jobs"
@@ -28,8 +29,7 @@ func TestSetting(t *testing.T) {
 		Password string `json:"password,omitempty"`
 		Mute     bool   `json:"mute"`
 	}
-	s := newStand(t)
-	s.api.Settings, s.api.Jobs = streamconfig.New(s.state, s.state), runningJobs{}
+	s := newStand(t, func(o *Options) { o.Jobs = runningJobs{} })
 	s.api.Mount(Setting[camera, camera, camera]{
 		Name: "camera", Summary: "camera",
 		Save: func(_ context.Context, r SettingRequest, in camera, old *camera) (camera, error) {
@@ -47,7 +47,7 @@ func TestSetting(t *testing.T) {
 		KeepsTarget: func(in, _ camera) bool { return in.Host == "" },
 		Show:        func(c camera) camera { return camera{Host: c.Host} },
 	})
-	if text, err := s.api.document(); err != nil || json.Unmarshal(text, &s.mounted) != nil {
+	if text, err := s.api.server.Document(); err != nil || json.Unmarshal(text, &s.mounted) != nil {
 		t.Fatalf("invalid OpenAPI document (error: %v)", err)
 	}
 	v := s.live("alice")
@@ -61,12 +61,12 @@ func TestSetting(t *testing.T) {
 	}
 	s.do("alice", "GET", path, nil).want(http.StatusOK).is("value", nil)
 	s.do("alice", "PUT", path, camera{}).wantMistake("host")
-	s.do("alice", "PUT", path, camera{Host: "127.0.0.1"}).wantProblem(http.StatusForbidden, codePrivateAddress)
+	s.do("alice", "PUT", path, camera{Host: "127.0.0.1"}).wantProblem(http.StatusForbidden, api.CodePrivateAddress)
 	s.do("alice", "PUT", path, camera{Host: "camera.example"}).want(http.StatusOK)
 	mute("root", false)
 	saved := s.do("root", "PUT", path, camera{Host: "127.0.0.1", Password: "hunter2"}).want(http.StatusOK)
 	mute("alice", true)
-	s.do("alice", "PUT", path, camera{Host: "127.0.0.2"}).wantProblem(http.StatusForbidden, codePrivateAddress)
+	s.do("alice", "PUT", path, camera{Host: "127.0.0.2"}).wantProblem(http.StatusForbidden, api.CodePrivateAddress)
 	read := s.do("alice", "GET", path, nil).want(http.StatusOK)
 	read.is("value.host", "127.0.0.1", "status.0.state", "running")
 	if strings.Contains(saved.Body.String()+read.Body.String(), "hunter2") {

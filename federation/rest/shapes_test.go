@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/internal/api"
 	"shoal/internal/live/broadcast"
 )
 
@@ -29,7 +30,7 @@ func TestShapes(t *testing.T) {
 	}
 	for name, a := range map[string]answer{
 		"client":       client,
-		"token":        s.do("", "POST", "/api/v1/users/token", strings.NewReader(form.Encode()), header("Content-Type", typeForm)).want(200),
+		"token":        s.do("", "POST", "/api/v1/users/token", strings.NewReader(form.Encode()), header("Content-Type", api.TypeForm)).want(200),
 		"config":       s.do("", "GET", "/api/v1/config", nil).want(200),
 		"about":        s.do("", "GET", "/api/v1/config/about", nil).want(200),
 		"stats":        s.do("", "GET", "/api/v1/server/stats", nil).want(200),

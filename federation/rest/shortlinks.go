@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/shortlinks"
 )
@@ -23,38 +24,39 @@ type shortLinkList struct {
 	Links []shortLink `json:"links" doc:"Newest first."`
 }
 
-func (s ShortLinks) operations(*API) []operation {
+// Operations implements api.Routes.
+func (s ShortLinks) Operations() []api.Operation {
 	const path = "/videos/{id}/links"
-	all := []operation{
-		answered(operation{id: "listShortLinks", method: "GET", path: path, summary: "List a video's short links."}, s.list),
-		answered(operation{id: "addShortLink", method: "POST", path: path, summary: "Add a short link to a video."}, s.add),
-		answered(operation{id: "deleteShortLink", method: "DELETE", path: path + "/{name}", summary: "Remove a short link."}, s.remove),
+	all := []api.Operation{
+		handle(api.Operation{ID: "listShortLinks", Method: "GET", Path: path, Summary: "List a video's short links."}, s.list),
+		handle(api.Operation{ID: "addShortLink", Method: "POST", Path: path, Summary: "Add a short link to a video."}, s.add),
+		handle(api.Operation{ID: "deleteShortLink", Method: "DELETE", Path: path + "/{name}", Summary: "Remove a short link."}, s.remove),
 	}
 	for i := range all {
-		all[i].of, all[i].access = ofVideo, owner
+		all[i].Subject, all[i].Access = api.VideoSubject, api.Owner
 	}
 	return all
 }
 
-func (s ShortLinks) list(c *call, _, _ *none) (shortLinkList, error) {
-	links, err := s.Store.List(c.ctx(), c.video.ID)
+func (s ShortLinks) list(c *call, _, _ *None) (shortLinkList, error) {
+	links, err := s.Store.List(c.Context(), c.Video.ID)
 	reply := shortLinkList{Links: []shortLink{}}
 	for _, l := range links {
-		reply.Links = append(reply.Links, shortLink{l.Name, shortlinks.Prefix + l.Name, l.Opens(c.video.Privacy)})
+		reply.Links = append(reply.Links, shortLink{l.Name, shortlinks.Prefix + l.Name, l.Opens(c.Video.Privacy)})
 	}
 	return reply, err
 }
 
-func (s ShortLinks) add(c *call, _ *none, b *newShortLink) (shortLinkList, error) {
-	if c.video.Remote != nil {
+func (s ShortLinks) add(c *call, _ *None, b *newShortLink) (shortLinkList, error) {
+	if c.Video.Remote != nil {
 		return shortLinkList{}, catalog.ErrElsewhere
 	}
-	if err := s.Store.Add(c.ctx(), &c.video, shortlinks.Link(*b)); err != nil {
+	if err := s.Store.Add(c.Context(), &c.Video, shortlinks.Link(*b)); err != nil {
 		return shortLinkList{}, err
 	}
 	return s.list(c, nil, nil)
 }
 
-func (s ShortLinks) remove(c *call, _, _ *none) (none, error) {
-	return none{}, s.Store.Remove(c.ctx(), c.video.ID, c.r.PathValue("name"))
+func (s ShortLinks) remove(c *call, _, _ *None) (None, error) {
+	return None{}, s.Store.Remove(c.Context(), c.Video.ID, c.Request.PathValue("name"))
 }

@@ -5,8 +5,6 @@ import (
 	"encoding/json"
 	"net/http"
 	"testing"
-
-	"shoal/internal/catalog/siteconfig"
 )
 
 func TestSiteSetting(t *testing.T) {
@@ -16,7 +14,6 @@ func TestSiteSetting(t *testing.T) {
 		Password string `json:"password"`
 	}
 	s := newStand(t)
-	s.api.SiteConfig = siteconfig.New(s.state, s.state)
 	s.api.Mount(SiteSetting[mail, mail, mail]{
 		Name: "mail", Summary: "mail server",
 		Save: func(_ context.Context, in mail, _ *mail) (mail, error) {
@@ -30,7 +27,7 @@ func TestSiteSetting(t *testing.T) {
 		ID: "getMail", Method: "GET", Path: "/mail", Summary: "Get the mail status.",
 		Run: func(*http.Request, None) (mail, error) { return mail{Host: "b"}, nil },
 	})
-	if text, err := s.api.document(); err != nil || json.Unmarshal(text, &s.mounted) != nil {
+	if text, err := s.api.server.Document(); err != nil || json.Unmarshal(text, &s.mounted) != nil {
 		t.Fatalf("invalid OpenAPI document (error: %v)", err)
 	}
 	const path = "/api/v1/shoal/settings/mail"

@@ -29,6 +29,7 @@ import (
 	"shoal/federation/mirrors"
 	"shoal/federation/moderation"
 	"shoal/federation/notices"
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/catalog/avatars"
@@ -164,6 +165,7 @@ func newStand(t testing.TB, change ...func(*Options)) *stand {
 		Lives: s.lives, Posters: s.posters, Storage: s.storage, Remarks: comments.New(fsmState, fsmState), Subscriptions: subscriptions.New(fsmState, fsmState),
 		Faces: avatars.New(fsmState, fsmState), Playlists: playlists.New(fsmState, fsmState), Podcasts: podcasts.New(fsmState, fsmState), Node: fakeNode{}, Downloads: fakeDownloads{}, Cluster: s.cluster,
 		Follows: s.flows.Follows, Flows: s.flows, Deliveries: s.flows, Moderator: s.moderator(fsmState), Mirrors: mirrors.New(fsmState, fsmState, fsmState.Now),
+		Settings: streamconfig.New(fsmState, fsmState), SiteConfig: siteconfig.New(fsmState, fsmState),
 		Notices: notices.New(fsmState, fsmState, fsmState.Now),
 		Log:     slog.New(slog.NewTextHandler(testLog{t}, &slog.HandlerOptions{Level: slog.LevelWarn})), Version: "1.2.3", RTMPPort: 1935,
 	}
@@ -193,8 +195,8 @@ func newStand(t testing.TB, change ...func(*Options)) *stand {
 // freezeClock stops the clock, so that rate limits do not refill during a slow test run.
 func (s *stand) freezeClock() {
 	now := time.Now()
-	s.api.now = func() time.Time { return now }
-	s.auth.Clock(s.api.now)
+	s.api.server.Now = func() time.Time { return now }
+	s.auth.Clock(s.api.server.Now)
 }
 
 // testLog is where the API logs; what it logs is the node's own fault, and no test is to make one unasked.
@@ -259,7 +261,7 @@ func (s *stand) do(as, method, path string, body any, options ...option) answer 
 		if err != nil {
 			s.t.Fatal(err)
 		}
-		reader, kind = bytes.NewReader(text), typeJSON
+		reader, kind = bytes.NewReader(text), api.TypeJSON
 	}
 	r := httptest.NewRequestWithContext(s.t.Context(), method, path, reader)
 	r.Host, r.RemoteAddr = s.host, s.from
@@ -293,7 +295,7 @@ func (a answer) wantProblem(status int, code string) map[string]any {
 	a.t.Helper()
 	a.want(status)
 	p := a.object()
-	if a.Header().Get("Content-Type") != typeProblem || p["status"] != float64(status) || p["error"] != p["detail"] || p["detail"] == "" {
+	if a.Header().Get("Content-Type") != api.TypeProblem || p["status"] != float64(status) || p["error"] != p["detail"] || p["detail"] == "" {
 		a.t.Errorf("%s: not a problem: %s", a.call, a.Body)
 	}
 	if got, _ := p["code"].(string); code != "" && got != code {

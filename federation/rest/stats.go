@@ -9,8 +9,8 @@ import (
 	"shoal/internal/catalog/playlists"
 )
 
-func (a *API) getStats(c *call, _ *none, _ *none) (shape.Stats, error) {
-	n, err := a.catalog.Stats(c.ctx())
+func (a *API) getStats(c *call, _ *None, _ *None) (shape.Stats, error) {
+	n, err := a.catalog.Stats(c.Context())
 	if err != nil {
 		return shape.Stats{}, err
 	}
@@ -19,7 +19,7 @@ func (a *API) getStats(c *call, _ *none, _ *none) (shape.Stats, error) {
 		TotalLocalVideos: n.Videos, TotalVideos: n.Videos + n.Elsewhere, TotalLocalVideoViews: n.Views, TotalLocalVideoFilesSize: n.Bytes,
 		TotalLocalVideoChannels: n.Channels,
 	}
-	m, err := a.Moderator.Moderation.Stats(c.ctx())
+	m, err := a.Moderator.Moderation.Stats(c.Context())
 	if err != nil {
 		return s, err
 	}
@@ -28,16 +28,16 @@ func (a *API) getStats(c *call, _ *none, _ *none) (shape.Stats, error) {
 	if a.InboxStats != nil {
 		addInboxStats(&s, a.InboxStats())
 	}
-	if s.VideosRedundancy, err = a.mirrorStats(c.ctx()); err != nil {
+	if s.VideosRedundancy, err = a.mirrorStats(c.Context()); err != nil {
 		return s, err
 	}
-	if s.TotalVideoComments, s.TotalLocalVideoComments, err = a.Remarks.Count(c.ctx()); err != nil {
+	if s.TotalVideoComments, s.TotalLocalVideoComments, err = a.Remarks.Count(c.Context()); err != nil {
 		return s, err
 	}
-	if _, s.TotalLocalPlaylists, err = a.Playlists.List(c.ctx(), playlists.Filter{Ours: true, Count: 1}); err != nil || a.Follows == nil {
+	if _, s.TotalLocalPlaylists, err = a.Playlists.List(c.Context(), playlists.Filter{Ours: true, Count: 1}); err != nil || a.Follows == nil {
 		return s, err
 	}
-	s.TotalInstanceFollowers, s.TotalInstanceFollowing, err = a.Follows.Count(c.ctx(), activitypub.InstanceName)
+	s.TotalInstanceFollowers, s.TotalInstanceFollowing, err = a.Follows.Count(c.Context(), activitypub.InstanceName)
 	return s, err
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/vitals"
 	"shoal/internal/media"
@@ -15,18 +16,18 @@ import (
 
 const codeLiveNotRunning = "live_not_running"
 
-func (a *API) studioCalls() []operation {
-	return []operation{
-		answered(operation{id: "getStudio", method: "GET", path: "/studio/{id}", of: ofLive, access: owner, summary: "Get a stream's status, health and settings for the studio."}, a.getStudio),
-		answered(operation{id: "endLive", method: "POST", path: "/studio/{id}/end", of: ofLive, access: owner, summary: "End the current broadcast and disconnect its encoder."}, a.postEnd),
-		answered(operation{id: "rotateKey", method: "POST", path: "/studio/{id}/key", of: ofLive, access: owner, summary: "Reset the stream key and disconnect any encoder that uses the old one."}, a.postKey),
-		answered(operation{id: "putPoster", method: "PUT", path: "/videos/{id}/poster", of: ofVideo, access: owner, images: true, summary: "Set a video's thumbnail."}, a.putPoster),
+func (a *API) studioCalls() []api.Operation {
+	return []api.Operation{
+		handle(api.Operation{ID: "getStudio", Method: "GET", Path: "/studio/{id}", Subject: api.LiveSubject, Access: api.Owner, Summary: "Get a stream's status, health and settings for the studio."}, a.getStudio),
+		handle(api.Operation{ID: "endLive", Method: "POST", Path: "/studio/{id}/end", Subject: api.LiveSubject, Access: api.Owner, Summary: "End the current broadcast and disconnect its encoder."}, a.postEnd),
+		handle(api.Operation{ID: "rotateKey", Method: "POST", Path: "/studio/{id}/key", Subject: api.LiveSubject, Access: api.Owner, Summary: "Reset the stream key and disconnect any encoder that uses the old one."}, a.postKey),
+		handle(api.Operation{ID: "putPoster", Method: "PUT", Path: "/videos/{id}/poster", Subject: api.VideoSubject, Access: api.Owner, Images: true, Summary: "Set a video's thumbnail."}, a.putPoster),
 	}
 }
 
-func (a *API) getStudio(c *call, _ *none, _ *none) (shape.Studio, error) {
-	v := &c.video
-	status, known := a.inspect(c.ctx(), v.LiveID())
+func (a *API) getStudio(c *call, _ *None, _ *None) (shape.Studio, error) {
+	v := &c.Video
+	status, known := a.inspect(c.Context(), v.LiveID())
 	live, err := c.showStatus(v, &status, known)
 	if err != nil {
 		return shape.Studio{}, err
@@ -39,7 +40,7 @@ func (a *API) getStudio(c *call, _ *none, _ *none) (shape.Studio, error) {
 		ReplayPrivacy: int64(v.Live.ReplayPrivacy), Declared: v.Live.Declared, ReplayStatus: replayStatus(v),
 	}
 	s.RTMPURL, s.NoQuorum = s.RTMPURLs[0], a.Isolated()
-	if c.holdsKey(v) {
+	if c.CanHoldKey(v) {
 		s.StreamKey = v.Live.Key
 	}
 	if known || len(status.Vitals.Findings) > 0 {
@@ -72,7 +73,7 @@ func (c *call) broadcast(s *shape.Studio, b *broadcast.Status) {
 	s.Since = shape.Time(b.Since)
 	s.Encoder, s.Protocol = b.Encoder, b.Protocol
 	if !b.Started.IsZero() {
-		end := c.now
+		end := c.Now
 		if b.State == broadcast.Ended {
 			end = b.Since
 		}
@@ -96,29 +97,29 @@ func (c *call) broadcast(s *shape.Studio, b *broadcast.Status) {
 	}
 }
 
-func (a *API) postEnd(c *call, _ *none, _ *none) (none, error) {
+func (a *API) postEnd(c *call, _ *None, _ *None) (None, error) {
 	// First, so that an encoder that reconnects at once is in rehearsal. A failure must not keep
 	// the broadcast running.
-	ctx, cancel := context.WithTimeout(c.ctx(), releaseTimeout)
+	ctx, cancel := context.WithTimeout(c.Context(), releaseTimeout)
 	defer cancel()
 	if err := c.release(ctx, false); err != nil {
-		a.Log.Warn("failed to return stream to rehearsal before ending it", "video", c.video.UUID, "error", err)
+		a.Log.Warn("failed to return stream to rehearsal before ending it", "video", c.Video.UUID, "error", err)
 	}
-	err := a.Lives.End(c.ctx(), c.video.LiveID())
+	err := a.Lives.End(c.Context(), c.Video.LiveID())
 	if errors.Is(err, broadcast.ErrNotRunning) {
-		return none{}, refuseAs(http.StatusConflict, codeLiveNotRunning, "The stream is not live.")
+		return None{}, api.CodeErrorf(http.StatusConflict, codeLiveNotRunning, "The stream is not live.")
 	}
 	if errors.Is(err, state.ErrNoQuorum) { // an unreachable node has the broadcast, which stays open
-		err = errors.Join(err, c.release(c.ctx(), true))
+		err = errors.Join(err, c.release(c.Context(), true))
 	}
-	return none{}, err
+	return None{}, err
 }
 
-func (a *API) postKey(c *call, _ *none, _ *none) (shape.StreamKey, error) {
-	if !c.holdsKey(&c.video) {
-		return shape.StreamKey{}, refuse(http.StatusForbidden, "Only the stream's owner or an administrator can change its stream key.")
+func (a *API) postKey(c *call, _ *None, _ *None) (shape.StreamKey, error) {
+	if !c.CanHoldKey(&c.Video) {
+		return shape.StreamKey{}, api.Errorf(http.StatusForbidden, "Only the stream's owner or an administrator can change its stream key.")
 	}
-	v, err := a.catalog.RotateKey(c.ctx(), c.video.UUID)
+	v, err := a.catalog.RotateKey(c.Context(), c.Video.UUID)
 	if err != nil {
 		return shape.StreamKey{}, err
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/api"
 	"shoal/internal/live"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/vitals"
@@ -71,14 +72,14 @@ func testPictures(t *testing.T, s *stand) {
 		return s.do("alice", "PUT", "/api/v1/shoal/videos/"+v.UUID+"/poster"+query, bytes.NewReader(body), header("Content-Type", kind))
 	}
 	put("", picture(t), "image/tiff").wantProblem(http.StatusUnsupportedMediaType, "")
-	put("", []byte("no picture"), typeJPEG).wantProblem(http.StatusBadRequest, "")
-	put("", nil, typeJPEG).wantProblem(http.StatusBadRequest, "")
-	put("", make([]byte, maxImage+1), typePNG).wantProblem(http.StatusRequestEntityTooLarge, "")
-	put("?auto=perhaps", picture(t), typeJPEG).wantMistake("auto")
-	first := put("?auto=1", picture(t), typeJPEG).want(200)
+	put("", []byte("no picture"), api.TypeJPEG).wantProblem(http.StatusBadRequest, "")
+	put("", nil, api.TypeJPEG).wantProblem(http.StatusBadRequest, "")
+	put("", make([]byte, api.MaxImage+1), api.TypePNG).wantProblem(http.StatusRequestEntityTooLarge, "")
+	put("?auto=perhaps", picture(t), api.TypeJPEG).wantMistake("auto")
+	first := put("?auto=1", picture(t), api.TypeJPEG).want(200)
 	first.is("poster", "/lazy-static/previews/"+v.UUID+"-1.jpg", "changed", true)
-	put("?auto=1", picture(t), typeJPEG).want(200).is("poster", "/lazy-static/previews/"+v.UUID+"-1.jpg", "changed", false)
-	put("", picture(t), typeJPEG).want(200).is("poster", "/lazy-static/previews/"+v.UUID+"-2.jpg")
+	put("?auto=1", picture(t), api.TypeJPEG).want(200).is("poster", "/lazy-static/previews/"+v.UUID+"-1.jpg", "changed", false)
+	put("", picture(t), api.TypeJPEG).want(200).is("poster", "/lazy-static/previews/"+v.UUID+"-2.jpg")
 
 	forEver, forNow := "public, max-age=31536000, immutable", "public, max-age=60"
 	for path, want := range map[string][2]string{
@@ -88,13 +89,13 @@ func testPictures(t *testing.T, s *stand) {
 		"/lazy-static/previews/" + v.UUID + "-0.jpg":   {"jpeg of Concert 2 true", forNow},
 	} {
 		a := s.do("", "GET", path, nil).want(200)
-		if a.Body.String() != want[0] || a.Header().Get("Cache-Control") != want[1] || a.Header().Get("Content-Type") != typeJPEG {
+		if a.Body.String() != want[0] || a.Header().Get("Cache-Control") != want[1] || a.Header().Get("Content-Type") != api.TypeJPEG {
 			t.Errorf("%s: %s, %v; want %v", path, a.Body, a.Header(), want)
 		}
 		s.do("", "GET", path, nil, header("If-None-Match", a.Header().Get("Etag"))).want(http.StatusNotModified)
 	}
 	for _, name := range []string{
-		"x.jpg", v.UUID + ".jpg", v.UUID + "-x.jpg", v.UUID + "-1.png", strings.ToUpper(v.UUID) + "-1.jpg", strangers[ofVideo] + "-1.jpg", v.UUID + "-9999999999999999999.jpg",
+		"x.jpg", v.UUID + ".jpg", v.UUID + "-x.jpg", v.UUID + "-1.png", strings.ToUpper(v.UUID) + "-1.jpg", strangers[api.VideoSubject] + "-1.jpg", v.UUID + "-9999999999999999999.jpg",
 	} {
 		s.do("", "GET", "/lazy-static/thumbnails/"+name, nil).wantProblem(404, "")
 	}
@@ -110,7 +111,7 @@ func testViews(t *testing.T, s *stand) {
 		for _, session := range []string{"one", "two"} {
 			s.do("", "POST", path+"/views", map[string]any{"currentTime": 12.5, "sessionId": session, "viewEvent": "seek"}).want(204)
 		}
-		s.do("", "POST", path+"/views", strings.NewReader("currentTime=3"), header("Content-Type", typeForm)).want(204)
+		s.do("", "POST", path+"/views", strings.NewReader("currentTime=3"), header("Content-Type", api.TypeForm)).want(204)
 	}
 	s.do("", "GET", path, nil).want(200).is("viewers", 3)
 	s.do("", "GET", "/api/v1/videos", nil).want(200).is("data.0.viewers", 3)

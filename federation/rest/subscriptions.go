@@ -10,22 +10,23 @@ import (
 	"shoal/federation/activitypub"
 	"shoal/federation/follows"
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/subscriptions"
 	"shoal/internal/network/fetch"
 )
 
-func (a *API) subscriptionCalls() []operation {
+func (a *API) subscriptionCalls() []api.Operation {
 	const at = "/users/me/subscriptions"
-	return []operation{
-		answered(operation{id: "listSubscriptions", method: "GET", path: at, access: user, summary: "List your subscriptions."}, a.getSubscriptions),
-		answered(operation{id: "subscribe", method: "POST", path: at, access: user, summary: "Subscribe to a local or remote channel."}, a.postSubscription),
-		answered(operation{id: "knowsSubscriptions", method: "GET", path: at + "/exist", access: user, summary: "Check whether you are subscribed to the given channels."}, a.getSubscribed),
-		answered(operation{id: "listSubscriptionVideos", method: "GET", path: at + "/videos", access: user, summary: "List videos from your subscriptions."}, a.getSubscriptionVideos),
-		answered(operation{id: "getSubscription", method: "GET", path: at + "/{id}", of: ofSubscription, access: user, summary: "Get a subscription."}, a.getSubscription),
-		answered(operation{id: "unsubscribe", method: "DELETE", path: at + "/{id}", of: ofSubscription, access: user, summary: "Unsubscribe from a channel."}, a.deleteSubscription),
-		answered(operation{id: "getFeedToken", method: "GET", path: "/users/me/scoped-tokens", access: user, summary: "Get the token for /feeds/subscriptions.xml, .atom and .json."}, a.getFeedToken),
-		answered(operation{id: "renewFeedToken", method: "POST", path: "/users/me/scoped-tokens", access: user, status: http.StatusOK, summary: "Generate a new feed token and revoke the previous one."}, a.postFeedToken),
+	return []api.Operation{
+		handle(api.Operation{ID: "listSubscriptions", Method: "GET", Path: at, Access: api.User, Summary: "List your subscriptions."}, a.getSubscriptions),
+		handle(api.Operation{ID: "subscribe", Method: "POST", Path: at, Access: api.User, Summary: "Subscribe to a local or remote channel."}, a.postSubscription),
+		handle(api.Operation{ID: "knowsSubscriptions", Method: "GET", Path: at + "/exist", Access: api.User, Summary: "Check whether you are subscribed to the given channels."}, a.getSubscribed),
+		handle(api.Operation{ID: "listSubscriptionVideos", Method: "GET", Path: at + "/videos", Access: api.User, Summary: "List videos from your subscriptions."}, a.getSubscriptionVideos),
+		handle(api.Operation{ID: "getSubscription", Method: "GET", Path: at + "/{id}", Subject: subscriptionSubject, Access: api.User, Summary: "Get a subscription."}, a.getSubscription),
+		handle(api.Operation{ID: "unsubscribe", Method: "DELETE", Path: at + "/{id}", Subject: subscriptionSubject, Access: api.User, Summary: "Unsubscribe from a channel."}, a.deleteSubscription),
+		handle(api.Operation{ID: "getFeedToken", Method: "GET", Path: "/users/me/scoped-tokens", Access: api.User, Summary: "Get the token for /feeds/subscriptions.xml, .atom and .json."}, a.getFeedToken),
+		handle(api.Operation{ID: "renewFeedToken", Method: "POST", Path: "/users/me/scoped-tokens", Access: api.User, Status: http.StatusOK, Summary: "Generate a new feed token and revoke the previous one."}, a.postFeedToken),
 	}
 }
 
@@ -36,8 +37,8 @@ type subscriptionsQuery struct {
 	Search string `json:"search" rule:"line,max=255" doc:"A substring of the channel's name."`
 }
 
-func (a *API) getSubscriptions(c *call, q *subscriptionsQuery, _ *none) (shape.Page[shape.Subscription], error) {
-	all, err := a.Subscriptions.Of(c.ctx(), c.user.ID)
+func (a *API) getSubscriptions(c *call, q *subscriptionsQuery, _ *None) (shape.Page[shape.Subscription], error) {
+	all, err := a.Subscriptions.Of(c.Context(), c.User.ID)
 	if err != nil {
 		return shape.Page[shape.Subscription]{}, err
 	}
@@ -67,7 +68,7 @@ func (c *call) channelsFollowed(all ...subscriptions.Subscription) ([]catalog.Ch
 	for i := range all {
 		names[i] = all[i].Name
 	}
-	here, err := c.api.catalog.ChannelsNamed(c.ctx(), names...)
+	here, err := c.api.catalog.ChannelsNamed(c.Context(), names...)
 	if err != nil {
 		return nil, err
 	}
@@ -99,7 +100,7 @@ func (c *call) subscriptionsOf(channels ...catalog.Channel) ([]shape.Subscriptio
 	stands := map[string]follows.State{}
 	if c.api.Follows != nil && len(away) > 0 {
 		var err error
-		if stands, err = c.api.Follows.Stands(c.ctx(), away...); err != nil {
+		if stands, err = c.api.Follows.Stands(c.Context(), away...); err != nil {
 			return nil, err
 		}
 	}
@@ -114,12 +115,12 @@ func (c *call) subscriptionsOf(channels ...catalog.Channel) ([]shape.Subscriptio
 	return all, nil
 }
 
-func (a *API) postSubscription(c *call, _ *none, b *shape.NewSubscription) (none, error) {
+func (a *API) postSubscription(c *call, _ *None, b *shape.NewSubscription) (None, error) {
 	ch, err := c.channelToFollow(b.URI)
 	if err != nil {
-		return none{}, err
+		return None{}, err
 	}
-	return none{}, a.Subscriptions.Subscribe(c.ctx(), c.user.ID, ch)
+	return None{}, a.Subscriptions.Subscribe(c.Context(), c.User.ID, ch)
 }
 
 // channelToFollow finds a channel by name, "name@host" or URL. It looks up an unknown remote
@@ -134,56 +135,56 @@ func (c *call) channelToFollow(text string) (found subscriptions.Channel, err er
 			return found, err
 		}
 	}
-	ch, err := c.api.catalog.Channel(c.ctx(), handle)
+	ch, err := c.api.catalog.Channel(c.Context(), handle)
 	if err == nil || host == "" || !errors.Is(err, catalog.ErrNotFound) {
-		return subscriptions.Channel{Name: ch.Name, URL: ch.URL}, missing(err, "Video channel not found")
+		return subscriptions.Channel{Name: ch.Name, URL: ch.URL}, api.NotFound(err, "Video channel not found")
 	}
 	if c.api.Finder == nil {
 		return found, errNotFederated
 	}
-	if err := c.api.finding.take(c.user.ID, c.now); err != nil {
+	if err := c.api.finding.take(c.User.ID, c.Now); err != nil {
 		return found, err
 	}
-	there, err := c.api.Finder.FindChannel(c.ctx(), text)
+	there, err := c.api.Finder.FindChannel(c.Context(), text)
 	switch {
 	case there != nil && there.Type == activitypub.TypeGroup: // even if importing its videos failed
 		return subscriptions.Channel{Name: there.PreferredUsername + "@" + activitypub.HostOf(there.ID), URL: there.ID}, nil
-	case c.ctx().Err() != nil:
+	case c.Context().Err() != nil:
 		return found, err
 	case errors.Is(err, activitypub.ErrRefused) || !fetch.Temporary(err) && !errors.Is(err, context.DeadlineExceeded):
-		return found, refuseAs(http.StatusNotFound, subscriptions.ErrChannel.Code,
+		return found, api.CodeErrorf(http.StatusNotFound, subscriptions.ErrChannel.Code,
 			"Channel %s was not found on %s. Check the spelling.", name, host)
 	}
 	c.api.log.Debug("failed to fetch remote channel for subscription", "channel", text, "error", err)
-	f := refuseAs(http.StatusServiceUnavailable, codeInstanceUnreachable,
+	f := api.CodeErrorf(http.StatusServiceUnavailable, codeInstanceUnreachable,
 		"Could not subscribe because %s is not responding. Try again in a few minutes.", host)
-	f.retry = unreachableRetryAfter
+	f.RetryAfter = unreachableRetryAfter
 	return found, f
 }
 
 // admits rejects a channel that is blocked, or whose host is blocked or not approved.
 func (c *call) admits(host, channel string) error {
 	judges := c.api.Moderator.Moderation
-	muted, err := judges.Muted(c.ctx(), host, channel)
+	muted, err := judges.Muted(c.Context(), host, channel)
 	if err != nil {
 		return err
 	}
 	if muted {
-		return refuseAs(http.StatusForbidden, codeInstanceBlocked, "This instance blocks content from %s.", host)
+		return api.CodeErrorf(http.StatusForbidden, codeInstanceBlocked, "This instance blocks content from %s.", host)
 	}
-	ok, err := judges.Admits(c.ctx(), host, channel)
+	ok, err := judges.Admits(c.Context(), host, channel)
 	if err == nil && !ok {
-		err = refuseAs(http.StatusForbidden, codeInstancePending, "%s is awaiting moderator approval. Try again once it has been approved.", host)
+		err = api.CodeErrorf(http.StatusForbidden, codeInstancePending, "%s is awaiting moderator approval. Try again once it has been approved.", host)
 	}
 	return err
 }
 
-func (a *API) getSubscribed(c *call, q *shape.SubscriptionsAsked, _ *none) (map[string]bool, error) {
+func (a *API) getSubscribed(c *call, q *shape.SubscriptionsAsked, _ *None) (map[string]bool, error) {
 	names := make([]string, len(q.URIs))
 	for i, uri := range q.URIs {
-		names[i] = c.named(uri)
+		names[i] = c.LocalName(uri)
 	}
-	has, err := a.Subscriptions.Has(c.ctx(), c.user.ID, names...)
+	has, err := a.Subscriptions.Has(c.Context(), c.User.ID, names...)
 	reply := make(map[string]bool, len(names))
 	for i, uri := range q.URIs {
 		reply[uri] = has[names[i]]
@@ -191,22 +192,22 @@ func (a *API) getSubscribed(c *call, q *shape.SubscriptionsAsked, _ *none) (map[
 	return reply, err
 }
 
-func (a *API) getSubscriptionVideos(c *call, q *videosQuery, _ *none) (shape.Page[shape.Video], error) {
-	names, err := a.Subscriptions.Names(c.ctx(), c.user.ID)
+func (a *API) getSubscriptionVideos(c *call, q *videosQuery, _ *None) (shape.Page[shape.Video], error) {
+	names, err := a.Subscriptions.Names(c.Context(), c.User.ID)
 	if err != nil {
 		return shape.Page[shape.Video]{}, err
 	}
 	return c.listVideos(q, func(f *catalog.VideoFilter) { f.Channels = names })
 }
 
-var errNotSubscribed = refuse(http.StatusNotFound, "You are not subscribed to this channel.")
+var errNotSubscribed = api.Errorf(http.StatusNotFound, "You are not subscribed to this channel.")
 
-func (a *API) getSubscription(c *call, _ *none, _ *none) (shape.Subscription, error) {
-	all, err := a.Subscriptions.Of(c.ctx(), c.user.ID)
+func (a *API) getSubscription(c *call, _ *None, _ *None) (shape.Subscription, error) {
+	all, err := a.Subscriptions.Of(c.Context(), c.User.ID)
 	if err != nil {
 		return shape.Subscription{}, err
 	}
-	name := c.named(c.r.PathValue("id"))
+	name := c.LocalName(c.Request.PathValue("id"))
 	i := slices.IndexFunc(all, func(s subscriptions.Subscription) bool { return strings.EqualFold(s.Name, name) })
 	if i < 0 {
 		return shape.Subscription{}, errNotSubscribed
@@ -222,21 +223,21 @@ func (a *API) getSubscription(c *call, _ *none, _ *none) (shape.Subscription, er
 	return shown[0], nil
 }
 
-func (a *API) deleteSubscription(c *call, _ *none, _ *none) (none, error) {
-	did, err := a.Subscriptions.Unsubscribe(c.ctx(), c.user.ID, c.named(c.r.PathValue("id")))
+func (a *API) deleteSubscription(c *call, _ *None, _ *None) (None, error) {
+	did, err := a.Subscriptions.Unsubscribe(c.Context(), c.User.ID, c.LocalName(c.Request.PathValue("id")))
 	if err == nil && !did {
-		return none{}, errNotSubscribed
+		return None{}, errNotSubscribed
 	}
-	return none{}, err
+	return None{}, err
 }
 
-func (a *API) getFeedToken(c *call, _ *none, _ *none) (shape.ScopedTokens, error) {
-	token, err := a.Subscriptions.Feed(c.ctx(), c.user.ID)
+func (a *API) getFeedToken(c *call, _ *None, _ *None) (shape.ScopedTokens, error) {
+	token, err := a.Subscriptions.Feed(c.Context(), c.User.ID)
 	return shape.ScopedTokens{FeedToken: token}, err
 }
 
-func (a *API) postFeedToken(c *call, _ *none, _ *none) (shape.ScopedTokens, error) {
-	token, err := a.Subscriptions.RenewFeed(c.ctx(), c.user.ID)
+func (a *API) postFeedToken(c *call, _ *None, _ *None) (shape.ScopedTokens, error) {
+	token, err := a.Subscriptions.RenewFeed(c.Context(), c.User.ID)
 	return shape.ScopedTokens{FeedToken: token}, err
 }
 
@@ -253,12 +254,12 @@ func (c *call) countFollowers(channels ...catalog.Channel) error {
 	if len(names) == 0 {
 		return nil
 	}
-	here, err := c.api.Subscriptions.Count(c.ctx(), names...)
+	here, err := c.api.Subscriptions.Count(c.Context(), names...)
 	if err != nil {
 		return err
 	}
 	if c.api.Follows != nil {
-		elsewhere, err := c.api.Follows.HowMany(c.ctx(), names...)
+		elsewhere, err := c.api.Follows.HowMany(c.Context(), names...)
 		if err != nil {
 			return err
 		}

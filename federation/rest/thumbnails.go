@@ -11,15 +11,16 @@ import (
 
 	"shoal/federation/links"
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/media/poster"
 )
 
-func (a *API) pictureCalls() []operation {
-	return []operation{
-		answered(operation{id: "getThumbnail", method: "GET", path: links.Thumbnails + "{file}", open: true, replyType: typeJPEG, summary: "Get a video's thumbnail (280 x 157)."}, a.picture(false)),
-		answered(operation{id: "getPreview", method: "GET", path: links.Previews + "{file}", open: true, replyType: typeJPEG, summary: "Get a video's preview image (850 x 480)."}, a.picture(true)),
+func (a *API) pictureCalls() []api.Operation {
+	return []api.Operation{
+		handle(api.Operation{ID: "getThumbnail", Method: "GET", Path: links.Thumbnails + "{file}", CORS: true, ReplyType: api.TypeJPEG, Summary: "Get a video's thumbnail (280 x 157)."}, a.picture(false)),
+		handle(api.Operation{ID: "getPreview", Method: "GET", Path: links.Previews + "{file}", CORS: true, ReplyType: api.TypeJPEG, Summary: "Get a video's preview image (850 x 480)."}, a.picture(true)),
 	}
 }
 
@@ -27,18 +28,18 @@ func (a *API) pictureCalls() []operation {
 // whenever the media does, so a caller admitted by a token or password gets the token appended.
 func (c *call) posterLink(v *catalog.Video, preview bool) string {
 	path := links.Picture(v, preview)
-	if c.pass.token != "" && v.UUID == c.video.UUID {
-		path += asQuery(c.pass.token)
+	if c.Grant.Token != "" && v.UUID == c.Video.UUID {
+		path += asQuery(c.Grant.Token)
 	}
 	return path
 }
 
 // mayHavePicture reports whether the caller may see a video's thumbnail.
 func (c *call) mayHavePicture(v *catalog.Video) (bool, error) {
-	if !auth.NeedsToken(v) || auth.CanWatch(c.who(), v) == auth.Open {
+	if !auth.NeedsToken(v) || auth.CanWatch(c.Caller(), v) == auth.Open {
 		return true, nil
 	}
-	err := c.api.auth.CheckMediaToken(c.ctx(), v, c.tokenShown())
+	err := c.api.auth.CheckMediaToken(c.Context(), v, c.RequestToken())
 	if errors.Is(err, auth.ErrMediaToken) {
 		return false, nil
 	}
@@ -48,25 +49,25 @@ func (c *call) mayHavePicture(v *catalog.Video) (bool, error) {
 var pictureName = regexp.MustCompile(`^([0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12})-(\d{1,18})\.jpg$`)
 
 // picture returns the handler that serves thumbnails or previews.
-func (a *API) picture(preview bool) func(*call, *none, *none) (raw, error) {
-	return func(c *call, _ *none, _ *none) (raw, error) {
-		m := pictureName.FindStringSubmatch(c.r.PathValue("file"))
+func (a *API) picture(preview bool) func(*call, *None, *None) (api.Raw, error) {
+	return func(c *call, _ *None, _ *None) (api.Raw, error) {
+		m := pictureName.FindStringSubmatch(c.Request.PathValue("file"))
 		if m == nil {
-			return raw{}, refuse(http.StatusNotFound, "Image not found")
+			return api.Raw{}, api.Errorf(http.StatusNotFound, "Image not found")
 		}
-		v, err := a.catalog.Video(c.ctx(), m[1])
+		v, err := a.catalog.Video(c.Context(), m[1])
 		if err != nil {
-			return raw{}, missing(err, "Image not found")
+			return api.Raw{}, api.NotFound(err, "Image not found")
 		}
 		switch ok, err := c.mayHavePicture(&v); {
 		case err != nil:
-			return raw{}, err
+			return api.Raw{}, err
 		case !ok: // do not reveal that the video exists
-			return raw{}, refuse(http.StatusNotFound, "Image not found")
+			return api.Raw{}, api.Errorf(http.StatusNotFound, "Image not found")
 		}
 		version, err := strconv.ParseInt(m[2], 10, 64)
 		if err != nil {
-			return raw{}, refuse(http.StatusNotFound, "Image not found")
+			return api.Raw{}, api.Errorf(http.StatusNotFound, "Image not found")
 		}
 		// For an outdated or not yet replicated version, serve the current one with a short cache
 		// lifetime.
@@ -82,9 +83,9 @@ func (a *API) picture(preview bool) func(*call, *none, *none) (raw, error) {
 		}
 		data, err := a.Posters.Get(&v, version, preview)
 		if err != nil {
-			return raw{}, fmt.Errorf("load thumbnail of %s: %w", v.UUID, err)
+			return api.Raw{}, fmt.Errorf("load thumbnail of %s: %w", v.UUID, err)
 		}
-		return raw{data: data, cache: cache}, nil
+		return api.Raw{Data: data, Cache: cache}, nil
 	}
 }
 
@@ -93,15 +94,15 @@ type posterQuery struct {
 	Auto bool `json:"auto" default:"false" doc:"Marks an automatically captured frame. It is ignored if the video has a thumbnail or is a stream that is not public."`
 }
 
-func (a *API) putPoster(c *call, q *posterQuery, b *imageBody) (shape.Poster, error) {
-	if q.Auto && (c.video.Poster != 0 || !c.video.AllowsFrameCapture()) {
-		return shape.Poster{Poster: links.Picture(&c.video, true)}, nil
+func (a *API) putPoster(c *call, q *posterQuery, b *api.ImageBody) (shape.Poster, error) {
+	if q.Auto && (c.Video.Poster != 0 || !c.Video.AllowsFrameCapture()) {
+		return shape.Poster{Poster: links.Picture(&c.Video, true)}, nil
 	}
-	version, err := c.keepPicture(c.video.UUID, *b, "", q.Auto)
+	version, err := c.keepPicture(c.Video.UUID, *b, "", q.Auto)
 	if err != nil {
 		return shape.Poster{}, err
 	}
-	v, err := a.catalog.UpdateVideo(c.ctx(), c.video.UUID, catalog.VideoChange{Poster: &version})
+	v, err := a.catalog.UpdateVideo(c.Context(), c.Video.UUID, catalog.VideoChange{Poster: &version})
 	if err != nil {
 		return shape.Poster{}, err
 	}
@@ -125,9 +126,9 @@ func (c *call) keepPicture(video string, picture []byte, field string, captured 
 		switch {
 		case !errors.Is(err, wrong):
 		case field == "":
-			return 0, refuseAs(http.StatusBadRequest, codeInvalidImage, "Invalid image: "+wrong.Error()+".")
+			return 0, api.CodeErrorf(http.StatusBadRequest, api.CodeInvalidImage, "Invalid image: "+wrong.Error()+".")
 		default:
-			return 0, mistake(field, "is invalid: "+wrong.Error())
+			return 0, api.Invalid(field, "is invalid: "+wrong.Error())
 		}
 	}
 	if err != nil {

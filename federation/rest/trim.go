@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"time"
 
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/media"
 	"shoal/internal/media/captions"
@@ -16,8 +17,6 @@ import (
 	"shoal/internal/storage/replica"
 	"shoal/internal/storage/trim"
 )
-
-const typeMP4 = "video/mp4"
 
 // Trimming describes the routes under /api/v1/shoal/videos/{id}/trim.
 type Trimming struct {
@@ -41,31 +40,32 @@ type trimReply struct {
 	UploadedThumbnail bool    `json:"uploadedThumbnail"`
 }
 
-func (t Trimming) operations(*API) []operation {
+// Operations implements api.Routes.
+func (t Trimming) Operations() []api.Operation {
 	const path = "/videos/{id}/trim"
-	all := []operation{
-		answered(operation{id: "getTrim", method: "GET", path: path, summary: "Get the part of a recording that viewers see."}, t.get),
-		answered(operation{id: "putTrim", method: "PUT", path: path, summary: "Trim a video. The original is kept: send 0 and 0 to restore it."}, t.put),
+	all := []api.Operation{
+		handle(api.Operation{ID: "getTrim", Method: "GET", Path: path, Summary: "Get the part of a recording that viewers see."}, t.get),
+		handle(api.Operation{ID: "putTrim", Method: "PUT", Path: path, Summary: "Trim a video. The original is kept: send 0 and 0 to restore it."}, t.put),
 		{
-			id: "getOriginal", method: "GET", path: path + "/original.mp4", summary: "Get the untrimmed recording.",
-			status: http.StatusOK, also: http.StatusPartialContent, reply: reflect.TypeFor[raw](), replyType: typeMP4, run: t.original,
+			ID: "getOriginal", Method: "GET", Path: path + "/original.mp4", Summary: "Get the untrimmed recording.",
+			Status: http.StatusOK, AltStatus: http.StatusPartialContent, Reply: reflect.TypeFor[api.Raw](), ReplyType: api.TypeMP4, Run: run(t.original),
 		},
 	}
 	for i := range all {
-		all[i].of, all[i].access, all[i].run = ofVideo, owner, t.onHolder(all[i].run)
+		all[i].Subject, all[i].Access, all[i].Run = api.VideoSubject, api.Owner, t.onHolder(all[i].Run)
 	}
 	return all
 }
 
 // onHolder runs a call on a node that has the video's recording.
-func (t Trimming) onHolder(run func(*call) error) func(*call) error {
-	return func(c *call) error {
-		if len(c.video.Recordings) != 1 {
-			return refuse(http.StatusConflict, "Only a replay or a processed upload can be trimmed.")
+func (t Trimming) onHolder(run func(*api.Call) error) func(*api.Call) error {
+	return func(c *api.Call) error {
+		if len(c.Video.Recordings) != 1 {
+			return api.Errorf(http.StatusConflict, "Only a replay or a processed upload can be trimmed.")
 		}
-		session := c.video.Recordings[0].Session
+		session := c.Video.Recordings[0].Session
 		truncated := t.Copies.Truncated(session)
-		if _, err := t.Copies.Open(session); (err != nil || truncated || t.Copies.Better(session)) && t.Copies.Pass(c.w, c.r, []string{session}) {
+		if _, err := t.Copies.Open(session); (err != nil || truncated || t.Copies.Better(session)) && t.Copies.Pass(c.Writer, c.Request, []string{session}) {
 			return nil
 		}
 		if truncated {
@@ -76,7 +76,7 @@ func (t Trimming) onHolder(run func(*call) error) func(*call) error {
 }
 
 func (t Trimming) open(c *call) (*recording.Recording, error) {
-	rec, err := t.Copies.Open(c.video.Recordings[0].Session)
+	rec, err := t.Copies.Open(c.Video.Recordings[0].Session)
 	if errors.Is(err, blob.ErrNotFound) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, replica.ErrUnreachable) {
 		return nil, recordingUnavailable()
 	}
@@ -84,10 +84,10 @@ func (t Trimming) open(c *call) (*recording.Recording, error) {
 }
 
 func recordingUnavailable() error {
-	return refuse(http.StatusServiceUnavailable, "The recording is still being copied, or is on a server that cannot be reached. Try again later.")
+	return api.Errorf(http.StatusServiceUnavailable, "The recording is still being copied, or is on a server that cannot be reached. Try again later.")
 }
 
-func (t Trimming) get(c *call, _, _ *none) (reply trimReply, err error) {
+func (t Trimming) get(c *call, _, _ *None) (reply trimReply, err error) {
 	rec, err := t.open(c)
 	if err != nil {
 		return reply, err
@@ -98,7 +98,7 @@ func (t Trimming) get(c *call, _, _ *none) (reply trimReply, err error) {
 	}
 	reply = trimReply{
 		End: end.Milliseconds(), Duration: end.Milliseconds(), Starts: []int64{0},
-		HasVideo: c.video.Recordings[0].HasVideo, UploadedThumbnail: t.Editor.Thumbnails.IsUploaded(&c.video),
+		HasVideo: c.Video.Recordings[0].HasVideo, UploadedThumbnail: t.Editor.Thumbnails.IsUploaded(&c.Video),
 	}
 	for _, p := range points[1:] {
 		reply.Ends = append(reply.Ends, p.Time.Milliseconds())
@@ -107,21 +107,21 @@ func (t Trimming) get(c *call, _, _ *none) (reply trimReply, err error) {
 		}
 	}
 	reply.Ends = append(reply.Ends, reply.Duration)
-	current, err := c.trimOf(&c.video)
+	current, err := c.trimOf(&c.Video)
 	if reply.Start = current.Start.Milliseconds(); current.End > 0 {
 		reply.End = current.End.Milliseconds()
 	}
 	return reply, err
 }
 
-func (t Trimming) put(c *call, _ *none, b *trimChange) (trimReply, error) {
+func (t Trimming) put(c *call, _ *None, b *trimChange) (trimReply, error) {
 	rec, err := t.open(c)
 	if err != nil {
 		return trimReply{}, err
 	}
 	r := trim.Request{Start: time.Duration(b.Start) * time.Millisecond, End: time.Duration(b.End) * time.Millisecond, KeepThumbnail: b.KeepThumbnail}
-	if err := t.Editor.Set(c.ctx(), &c.video, rec, r); errors.Is(err, trim.ErrEmpty) {
-		return trimReply{}, mistake("start", "must be followed by a keyframe and a whole segment before the end")
+	if err := t.Editor.Set(c.Context(), &c.Video, rec, r); errors.Is(err, trim.ErrEmpty) {
+		return trimReply{}, api.Invalid("start", "must be followed by a keyframe and a whole segment before the end")
 	} else if err != nil {
 		return trimReply{}, err
 	}
@@ -139,9 +139,9 @@ func (t Trimming) original(c *call) error {
 	}
 	content := m.Open()
 	defer content.Close()
-	c.w.Header().Set("Content-Type", typeMP4)
-	c.w.Header().Set("Cache-Control", "private, no-store")
-	http.ServeContent(c.w, c.r, "", time.Time{}, content)
+	c.Writer.Header().Set("Content-Type", api.TypeMP4)
+	c.Writer.Header().Set("Cache-Control", "private, no-store")
+	http.ServeContent(c.Writer, c.Request, "", time.Time{}, content)
 	return nil
 }
 
@@ -149,7 +149,7 @@ func (c *call) trimOf(v *catalog.Video) (trim.Trim, error) {
 	if c.api.Trims == nil || len(v.Recordings) == 0 {
 		return trim.Trim{}, nil
 	}
-	return c.api.Trims.Get(c.ctx(), v.Recordings[0].Session)
+	return c.api.Trims.Get(c.Context(), v.Recordings[0].Session)
 }
 
 // trimCaptions converts stored captions, which have the original's times, to those of the video.
@@ -163,7 +163,7 @@ func (c *call) trimCaptions(v *catalog.Video, vtt []byte) ([]byte, error) {
 
 // untrimCaptions is the inverse of trimCaptions, for a file that is being uploaded.
 func (c *call) untrimCaptions(vtt []byte) ([]byte, error) {
-	t, err := c.trimOf(&c.video)
+	t, err := c.trimOf(&c.Video)
 	if err != nil || t.Start == 0 {
 		return vtt, err
 	}

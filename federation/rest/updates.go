@@ -8,12 +8,12 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
 )
 
 const (
 	updatesPath = "/appliance/updates"
 	bundlePath  = "/api/v1/shoal" + updatesPath + "/bundle"
-	typeBinary  = "application/octet-stream"
 )
 
 // Updates installs updates on appliances. An empty node ID means this node. A *state.Refusal carries
@@ -28,72 +28,69 @@ type Updates interface {
 	Cancel(context.Context) error
 }
 
-// fileBody is a request body that the handler streams.
-type fileBody struct{}
-
 type updateQuery struct {
 	Node string `json:"node" rule:"line,max=100" doc:"Node ID. The default is the responding node."`
 }
 
-func (a *API) updateCalls() []operation {
-	return []operation{
-		answered(operation{id: "getUpdates", method: "GET", path: updatesPath, access: admin, summary: "Get every node's image version and the progress of updates."}, a.getUpdates),
+func (a *API) updateCalls() []api.Operation {
+	return []api.Operation{
+		handle(api.Operation{ID: "getUpdates", Method: "GET", Path: updatesPath, Access: api.Admin, Summary: "Get every node's image version and the progress of updates."}, a.getUpdates),
 		{
-			id: "uploadBundle", method: "PUT", path: updatesPath + "/bundle", access: admin, status: http.StatusOK,
-			query: typeOf[updateQuery](), body: typeOf[fileBody](), bodyTypes: []string{typeBinary}, reply: typeOf[shape.UpdateBundle](), replyType: typeJSON,
-			summary: "Store and verify an update bundle on a node. Content-Length is required.",
-			run:     a.putBundle,
+			ID: "uploadBundle", Method: "PUT", Path: updatesPath + "/bundle", Access: api.Admin, Status: http.StatusOK,
+			Query: api.TypeOf[updateQuery](), Body: api.TypeOf[api.FileBody](), BodyTypes: []string{api.TypeBinary}, Reply: api.TypeOf[shape.UpdateBundle](), ReplyType: api.TypeJSON,
+			Summary: "Store and verify an update bundle on a node. Content-Length is required.",
+			Run:     run(a.putBundle),
 		},
-		answered(operation{id: "discardBundle", method: "DELETE", path: updatesPath + "/bundle", access: admin, summary: "Stop a node's bundle transfer, or remove its stored bundle."},
-			func(c *call, q *updateQuery, _ *none) (none, error) {
-				return a.withUpdates(func(u Updates) error { return u.Discard(c.ctx(), q.Node) })
+		handle(api.Operation{ID: "discardBundle", Method: "DELETE", Path: updatesPath + "/bundle", Access: api.Admin, Summary: "Stop a node's bundle transfer, or remove its stored bundle."},
+			func(c *call, q *updateQuery, _ *None) (None, error) {
+				return a.withUpdates(func(u Updates) error { return u.Discard(c.Context(), q.Node) })
 			}),
-		answered(operation{id: "downloadBundle", method: "POST", path: updatesPath + "/download", access: admin, status: http.StatusAccepted, summary: "Make a node download the bundle at its configured URL."},
-			func(c *call, q *updateQuery, _ *none) (none, error) {
-				return a.withUpdates(func(u Updates) error { return u.Download(c.ctx(), q.Node) })
+		handle(api.Operation{ID: "downloadBundle", Method: "POST", Path: updatesPath + "/download", Access: api.Admin, Status: http.StatusAccepted, Summary: "Make a node download the bundle at its configured URL."},
+			func(c *call, q *updateQuery, _ *None) (None, error) {
+				return a.withUpdates(func(u Updates) error { return u.Download(c.Context(), q.Node) })
 			}),
-		answered(operation{id: "startRollout", method: "POST", path: updatesPath + "/rollout", access: admin, status: http.StatusAccepted, summary: "Install a stored bundle on every node that it fits, one node at a time."},
-			func(c *call, _ *none, b *shape.NewRollout) (none, error) {
-				return a.withUpdates(func(u Updates) error { return u.Start(c.ctx(), b.SHA256, is(b.Force), is(b.Reinstall)) })
+		handle(api.Operation{ID: "startRollout", Method: "POST", Path: updatesPath + "/rollout", Access: api.Admin, Status: http.StatusAccepted, Summary: "Install a stored bundle on every node that it fits, one node at a time."},
+			func(c *call, _ *None, b *shape.NewRollout) (None, error) {
+				return a.withUpdates(func(u Updates) error { return u.Start(c.Context(), b.SHA256, is(b.Force), is(b.Reinstall)) })
 			}),
-		answered(operation{id: "forceRollout", method: "POST", path: updatesPath + "/rollout/force", access: admin, summary: "Continue the running rollout even while a stream is live."},
-			func(c *call, _ *none, _ *none) (none, error) {
-				return a.withUpdates(func(u Updates) error { return u.Force(c.ctx()) })
+		handle(api.Operation{ID: "forceRollout", Method: "POST", Path: updatesPath + "/rollout/force", Access: api.Admin, Summary: "Continue the running rollout even while a stream is live."},
+			func(c *call, _ *None, _ *None) (None, error) {
+				return a.withUpdates(func(u Updates) error { return u.Force(c.Context()) })
 			}),
-		answered(operation{id: "cancelRollout", method: "DELETE", path: updatesPath + "/rollout", access: admin, summary: "Cancel the running rollout. A node that has rebooted finishes its trial."},
-			func(c *call, _ *none, _ *none) (none, error) {
-				return a.withUpdates(func(u Updates) error { return u.Cancel(c.ctx()) })
+		handle(api.Operation{ID: "cancelRollout", Method: "DELETE", Path: updatesPath + "/rollout", Access: api.Admin, Summary: "Cancel the running rollout. A node that has rebooted finishes its trial."},
+			func(c *call, _ *None, _ *None) (None, error) {
+				return a.withUpdates(func(u Updates) error { return u.Cancel(c.Context()) })
 			}),
 	}
 }
 
-func (a *API) getUpdates(c *call, _ *none, _ *none) (shape.Updates, error) {
+func (a *API) getUpdates(c *call, _ *None, _ *None) (shape.Updates, error) {
 	if a.Updates == nil {
 		return shape.Updates{Self: a.Node.Status().Node, Nodes: []shape.UpdateNode{}}, nil
 	}
-	return a.Updates.Overview(c.ctx())
+	return a.Updates.Overview(c.Context())
 }
 
 func (a *API) putBundle(c *call) error {
 	var q updateQuery
-	if err := c.readQuery(&q); err != nil {
+	if err := c.ReadQuery(&q); err != nil {
 		return err
 	}
 	var bundle shape.UpdateBundle
 	if _, err := a.withUpdates(func(u Updates) (err error) {
-		if c.r.ContentLength < 0 {
-			return refuse(http.StatusLengthRequired, "Set the Content-Length header.")
+		if c.Request.ContentLength < 0 {
+			return api.Errorf(http.StatusLengthRequired, "Set the Content-Length header.")
 		}
 		// Verification can outlast the request's read deadline. A disconnect still ends the body.
-		bundle, err = u.Upload(context.WithoutCancel(c.ctx()), q.Node, c.r.ContentLength, c.r.Body)
+		bundle, err = u.Upload(context.WithoutCancel(c.Context()), q.Node, c.Request.ContentLength, c.Request.Body)
 		return err
 	}); err != nil {
 		return err
 	}
-	if err := c.note(); err != nil {
+	if err := c.audit(); err != nil {
 		return err
 	}
-	return c.answer(bundle)
+	return c.Respond(bundle)
 }
 
 // updateStatuses are the statuses of refusals other than 409.
@@ -107,9 +104,9 @@ var updateStatuses = map[string]int{
 	"update_helper_failed": http.StatusServiceUnavailable,
 }
 
-func (a *API) withUpdates(do func(Updates) error) (none, error) {
+func (a *API) withUpdates(do func(Updates) error) (None, error) {
 	if a.Updates == nil {
-		return none{}, refuseAs(http.StatusConflict, "update_not_appliance", "This node does not run the appliance image. Update it the way you installed it.")
+		return None{}, api.CodeErrorf(http.StatusConflict, "update_not_appliance", "This node does not run the appliance image. Update it the way you installed it.")
 	}
 	err := do(a.Updates)
 	if refusal, ok := errors.AsType[*state.Refusal](err); ok {
@@ -117,7 +114,7 @@ func (a *API) withUpdates(do func(Updates) error) (none, error) {
 		if !ok {
 			status = http.StatusConflict
 		}
-		err = refuseAs(status, refusal.Code, refusal.Text)
+		err = api.CodeErrorf(status, refusal.Code, refusal.Text)
 	}
-	return none{}, err
+	return None{}, err
 }

@@ -14,8 +14,9 @@ import (
 	"strings"
 
 	"shoal/cluster/state"
-	"shoal/federation/rest/schema"
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
+	"shoal/internal/api/schema"
 	"shoal/internal/catalog"
 	"shoal/internal/storage/uploads"
 )
@@ -49,27 +50,27 @@ type Uploads interface {
 	Again(ctx context.Context, video string) error
 }
 
-func (a *API) uploadCalls() []operation {
-	created := typeOf[shape.CreatedVideo]()
-	return []operation{
-		answered(operation{
-			id: "beginUpload", method: "POST", path: "/videos/upload-resumable", access: user, status: http.StatusCreated,
-			summary: "Start a resumable upload. Set X-Upload-Content-Length to the file size. The Location response header is the upload URL.",
+func (a *API) uploadCalls() []api.Operation {
+	created := api.TypeOf[shape.CreatedVideo]()
+	return []api.Operation{
+		handle(api.Operation{
+			ID: "beginUpload", Method: "POST", Path: "/videos/upload-resumable", Access: api.User, Status: http.StatusCreated,
+			Summary: "Start a resumable upload. Set X-Upload-Content-Length to the file size. The Location response header is the upload URL.",
 		}, a.postUpload),
 		{
-			id: "continueUpload", method: "PUT", path: "/videos/upload-resumable", access: user, query: typeOf[uploadQuery](), reply: created, replyType: typeJSON, status: http.StatusOK, also: http.StatusPermanentRedirect,
-			summary: "Upload the chunk specified by Content-Range, or query progress with bytes */SIZE. " +
+			ID: "continueUpload", Method: "PUT", Path: "/videos/upload-resumable", Access: api.User, Query: api.TypeOf[uploadQuery](), Reply: created, ReplyType: api.TypeJSON, Status: http.StatusOK, AltStatus: http.StatusPermanentRedirect,
+			Summary: "Upload the chunk specified by Content-Range, or query progress with bytes */SIZE. " +
 				"An incomplete upload returns 308 with the received bytes in the Range header.",
-			run: a.putUpload,
+			Run: run(a.putUpload),
 		},
-		answered(operation{id: "cancelUpload", method: "DELETE", path: "/videos/upload-resumable", access: user, summary: "Cancel an upload."}, a.cancelUpload),
+		handle(api.Operation{ID: "cancelUpload", Method: "DELETE", Path: "/videos/upload-resumable", Access: api.User, Summary: "Cancel an upload."}, a.cancelUpload),
 		{
-			id: "uploadVideo", method: "POST", path: "/videos/upload", access: user, reply: created, replyType: typeJSON, status: http.StatusOK,
-			summary: "Upload a video in one request: a multipart form with the fields of beginUpload and the file in videofile.",
-			run:     a.postWhole,
+			ID: "uploadVideo", Method: "POST", Path: "/videos/upload", Access: api.User, Reply: created, ReplyType: api.TypeJSON, Status: http.StatusOK,
+			Summary: "Upload a video in one request: a multipart form with the fields of beginUpload and the file in videofile.",
+			Run:     run(a.postWhole),
 		},
-		answered(operation{id: "getTranscoding", method: "GET", path: "/videos/{id}/transcoding", of: ofVideo, access: owner, summary: "Get an upload's processing stage, progress, estimated time remaining and node."}, a.getTranscoding),
-		answered(operation{id: "createTranscoding", method: "POST", path: "/videos/{id}/transcoding", of: ofVideo, access: owner, summary: "Retry processing a failed upload. The source file is kept for one day if disk space allows."}, a.postTranscoding),
+		handle(api.Operation{ID: "getTranscoding", Method: "GET", Path: "/videos/{id}/transcoding", Subject: api.VideoSubject, Access: api.Owner, Summary: "Get an upload's processing stage, progress, estimated time remaining and node."}, a.getTranscoding),
+		handle(api.Operation{ID: "createTranscoding", Method: "POST", Path: "/videos/{id}/transcoding", Subject: api.VideoSubject, Access: api.Owner, Summary: "Retry processing a failed upload. The source file is kept for one day if disk space allows."}, a.postTranscoding),
 	}
 }
 
@@ -81,7 +82,7 @@ type uploadQuery struct {
 // noUploads returns an error if uploads are disabled.
 func (a *API) noUploads() error {
 	if a.Uploads == nil {
-		return refuseAs(http.StatusForbidden, codeUploadsDisabled, "Uploads are disabled on this instance.")
+		return api.CodeErrorf(http.StatusForbidden, codeUploadsDisabled, "Uploads are disabled on this instance.")
 	}
 	return nil
 }
@@ -94,37 +95,37 @@ var uploadStatuses = map[string]int{
 	uploads.ErrNoFFmpeg.Code: http.StatusServiceUnavailable, uploads.ErrMaking.Code: http.StatusConflict,
 }
 
-// unuploaded converts an upload's refusal to a fault. Other errors are returned unchanged.
+// unuploaded converts an upload's refusal to an API error. Other errors are returned unchanged.
 func unuploaded(err error) error {
 	refusal := (*state.Refusal)(nil)
 	if !errors.As(err, &refusal) || uploadStatuses[refusal.Code] == 0 {
 		return err
 	}
-	f := refuseAs(uploadStatuses[refusal.Code], refusal.Code, refusal.Text)
+	f := api.CodeErrorf(uploadStatuses[refusal.Code], refusal.Code, refusal.Text)
 	if code, ok := codes[refusal.Code]; ok {
-		f.code = code
+		f.Code = code
 	}
 	return f
 }
 
-func (a *API) postUpload(c *call, _ *none, b *shape.NewUpload) (none, error) {
+func (a *API) postUpload(c *call, _ *None, b *shape.NewUpload) (None, error) {
 	if err := a.noUploads(); err != nil {
-		return none{}, err
+		return None{}, err
 	}
-	size, err := strconv.ParseInt(c.r.Header.Get("X-Upload-Content-Length"), 10, 64)
+	size, err := strconv.ParseInt(c.Request.Header.Get("X-Upload-Content-Length"), 10, 64)
 	if err != nil || size < 1 {
-		return none{}, refuse(http.StatusBadRequest, "The X-Upload-Content-Length header must specify the file size in bytes.")
+		return None{}, api.Errorf(http.StatusBadRequest, "The X-Upload-Content-Length header must specify the file size in bytes.")
 	}
 	n, err := c.newUpload(b)
 	if err != nil {
-		return none{}, err
+		return None{}, err
 	}
-	id, err := a.Uploads.Begin(c.ctx(), c.user.ID, size, n)
+	id, err := a.Uploads.Begin(c.Context(), c.User.ID, size, n)
 	if err != nil {
-		return none{}, unuploaded(err)
+		return None{}, unuploaded(err)
 	}
-	c.w.Header().Set("Location", ResumablePath+"?"+UploadKey+"="+url.QueryEscape(id+"."+a.Node.Status().Node))
-	return none{}, nil
+	c.Writer.Header().Set("Location", ResumablePath+"?"+UploadKey+"="+url.QueryEscape(id+"."+a.Node.Status().Node))
+	return None{}, nil
 }
 
 // newUpload validates and converts the metadata of an upload.
@@ -150,7 +151,7 @@ func (c *call) newUpload(b *shape.NewUpload) (n catalog.NewUpload, err error) {
 
 // uploadID returns the upload's ID from the query, without the node suffix.
 func (c *call) uploadID() (string, error) {
-	m := uploadName.FindStringSubmatch(c.r.URL.Query().Get(UploadKey))
+	m := uploadName.FindStringSubmatch(c.Request.URL.Query().Get(UploadKey))
 	if m == nil {
 		return "", unuploaded(uploads.ErrNone)
 	}
@@ -174,63 +175,63 @@ func (a *API) putUpload(c *call) error {
 	}
 	var at int64
 	asks := false
-	if text := c.r.Header.Get("Content-Range"); text != "" {
+	if text := c.Request.Header.Get("Content-Range"); text != "" {
 		m := contentRange.FindStringSubmatch(text)
 		if m == nil {
-			return refuse(http.StatusBadRequest, "Invalid Content-Range header. Use the form bytes 0-1023/4096, or bytes */4096 to query progress.")
+			return api.Errorf(http.StatusBadRequest, "Invalid Content-Range header. Use the form bytes 0-1023/4096, or bytes */4096 to query progress.")
 		}
 		asks = m[1] == ""
 		at, _ = strconv.ParseInt(m[1], 10, 64) // digits or empty
 	}
 	if !asks {
-		_, err = a.Uploads.Write(c.ctx(), c.user.ID, id, at, c.r.Body)
+		_, err = a.Uploads.Write(c.Context(), c.User.ID, id, at, c.Request.Body)
 		if err != nil && !errors.Is(err, uploads.ErrPlace) && !errors.Is(err, uploads.ErrNone) {
 			return c.cutShort(err)
 		}
 	}
-	have, size, err := a.Uploads.Have(c.user.ID, id)
+	have, size, err := a.Uploads.Have(c.User.ID, id)
 	if err == nil && have < size {
 		if have > 0 {
-			c.w.Header().Set("Range", fmt.Sprintf("bytes=0-%d", have-1))
+			c.Writer.Header().Set("Range", fmt.Sprintf("bytes=0-%d", have-1))
 		}
-		c.w.Header().Set("Cache-Control", "no-store")
+		c.Writer.Header().Set("Cache-Control", "no-store")
 		// means "Resume Incomplete" in Google's resumable upload protocol
-		c.w.WriteHeader(http.StatusPermanentRedirect)
+		c.Writer.WriteHeader(http.StatusPermanentRedirect)
 		return nil
 	}
 	return c.complete(id, nil)
 }
 
-// cutShort converts an error from receiving a file to a fault.
+// cutShort converts an error from receiving a file to an API error.
 func (c *call) cutShort(err error) error {
 	known := unuploaded(err)
-	if f := (*fault)(nil); errors.As(known, &f) {
+	if f := (*api.Error)(nil); errors.As(known, &f) {
 		return f
 	}
-	if c.ctx().Err() != nil {
+	if c.Context().Err() != nil {
 		return err
 	}
-	return unread(err)
+	return api.ReadError(err)
 }
 
 // complete finishes a fully received upload and responds with the new video.
 func (c *call) complete(id string, n *catalog.NewUpload) error {
-	v, err := c.api.Uploads.Complete(c.ctx(), c.user.ID, id, n)
+	v, err := c.api.Uploads.Complete(c.Context(), c.User.ID, id, n)
 	if err != nil {
 		return unuploaded(err)
 	}
-	return c.answer(shape.CreatedVideo{Video: videoID(&v)})
+	return c.Respond(shape.CreatedVideo{Video: videoID(&v)})
 }
 
-func (a *API) cancelUpload(c *call, _ *uploadQuery, _ *none) (none, error) {
+func (a *API) cancelUpload(c *call, _ *uploadQuery, _ *None) (None, error) {
 	if err := a.noUploads(); err != nil {
-		return none{}, err
+		return None{}, err
 	}
 	id, err := c.uploadID()
 	if err == nil {
-		err = unuploaded(a.Uploads.Cancel(c.user.ID, id))
+		err = unuploaded(a.Uploads.Cancel(c.User.ID, id))
 	}
-	return none{}, err
+	return None{}, err
 }
 
 // postWhole accepts an upload as one multipart form. The fields may precede or follow the file.
@@ -238,49 +239,49 @@ func (a *API) postWhole(c *call) error {
 	if err := a.noUploads(); err != nil {
 		return err
 	}
-	kind, params, err := mime.ParseMediaType(c.r.Header.Get("Content-Type"))
-	if err != nil || kind != typeMultipart || params["boundary"] == "" {
-		return refuse(http.StatusUnsupportedMediaType, "Content-Type must be %s.", typeMultipart)
+	kind, params, err := mime.ParseMediaType(c.Request.Header.Get("Content-Type"))
+	if err != nil || kind != api.TypeMultipart || params["boundary"] == "" {
+		return api.Errorf(http.StatusUnsupportedMediaType, "Content-Type must be %s.", api.TypeMultipart)
 	}
-	size := c.r.ContentLength
+	size := c.Request.ContentLength
 	if size < 0 {
-		return refuse(http.StatusLengthRequired, "Set the Content-Length header or use a resumable upload.")
+		return api.Errorf(http.StatusLengthRequired, "Set the Content-Length header or use a resumable upload.")
 	}
 	// Beginning first makes the limit on concurrent uploads also bound the thumbnails in memory.
-	id, err := a.Uploads.Begin(c.ctx(), c.user.ID, size, catalog.NewUpload{})
+	id, err := a.Uploads.Begin(c.Context(), c.User.ID, size, catalog.NewUpload{})
 	if err != nil {
 		return unuploaded(err)
 	}
-	defer func() { _ = a.Uploads.Cancel(c.user.ID, id) }() // no effect once the upload is complete
+	defer func() { _ = a.Uploads.Cancel(c.User.ID, id) }() // no effect once the upload is complete
 	values, hasFile := url.Values{}, false
 	var thumbnail []byte
 	text := int64(0)
-	for form, n := multipart.NewReader(c.r.Body, params["boundary"]), 0; ; n++ {
+	for form, n := multipart.NewReader(c.Request.Body, params["boundary"]), 0; ; n++ {
 		part, err := form.NextRawPart()
 		if err == io.EOF { //nolint:errorlint // bare at the last boundary; wrapped where a body ends before it
 			break
 		}
 		if err != nil {
-			return unread(err)
+			return api.ReadError(err)
 		}
 		switch {
-		case n == maxParts:
-			return refuse(http.StatusBadRequest, "The form has more than %d parts.", maxParts)
+		case n == api.MaxParts:
+			return api.Errorf(http.StatusBadRequest, "The form has more than %d parts.", api.MaxParts)
 		case part.FormName() == "videofile" && !hasFile:
 			hasFile = true
-			if _, err := a.Uploads.Write(c.ctx(), c.user.ID, id, 0, part); err != nil {
+			if _, err := a.Uploads.Write(c.Context(), c.User.ID, id, 0, part); err != nil {
 				return c.cutShort(err)
 			}
 		case part.FormName() == "previewfile", part.FormName() == "thumbnailfile" && len(thumbnail) == 0:
-			if thumbnail, err = readAtMost(part, maxImage); err != nil {
+			if thumbnail, err = api.ReadAtMost(part, api.MaxImage); err != nil {
 				return err
 			}
 		case part.FileName() != "":
-			if _, err := io.Copy(io.Discard, io.LimitReader(part, maxImage)); err != nil {
-				return unread(err)
+			if _, err := io.Copy(io.Discard, io.LimitReader(part, api.MaxImage)); err != nil {
+				return api.ReadError(err)
 			}
 		default:
-			data, err := readAtMost(part, maxText-text)
+			data, err := api.ReadAtMost(part, api.MaxText-text)
 			if err != nil {
 				return err
 			}
@@ -294,10 +295,10 @@ func (a *API) postWhole(c *call) error {
 		err = schema.Decode(tree, &b, schema.Mode{Lenient: true, Form: true})
 	}
 	if err != nil {
-		return misread(err, "body")
+		return api.DecodeError(err, "body")
 	}
 	if !hasFile {
-		return mistake("videofile", "is required")
+		return api.Invalid("videofile", "is required")
 	}
 	video, err := c.newUpload(&b)
 	if err != nil {
@@ -312,7 +313,7 @@ func (a *API) postWhole(c *call) error {
 // completeWithThumbnail stores the image first, so that an invalid one leaves no video behind. An
 // upload's ID is the UUID of its video.
 func (c *call) completeWithThumbnail(id string, n *catalog.NewUpload, image []byte) error {
-	release, err := c.api.images.take(c.ctx(), c.user.ID)
+	release, err := c.api.server.Images.Acquire(c.Context(), c.User.ID)
 	if err != nil {
 		return err
 	}
@@ -322,11 +323,11 @@ func (c *call) completeWithThumbnail(id string, n *catalog.NewUpload, image []by
 		return err
 	}
 	n.Poster = &version
-	v, err := c.api.Uploads.Complete(c.ctx(), c.user.ID, id, n)
+	v, err := c.api.Uploads.Complete(c.Context(), c.User.ID, id, n)
 	if err != nil {
 		return errors.Join(unuploaded(err), c.api.Storage.RemovePosters(id))
 	}
-	return c.answer(shape.CreatedVideo{Video: videoID(&v)})
+	return c.Respond(shape.CreatedVideo{Video: videoID(&v)})
 }
 
 // uploadPiece is the chunk size suggested to clients. It limits what is resent after a broken
@@ -336,34 +337,34 @@ const uploadPiece = 16 << 20
 // unmade returns the reason why processing an upload failed, or "" if it did not fail or the caller
 // cannot manage the video.
 func (c *call) unmade(v *catalog.Video) string {
-	if v.State != catalog.Unmade || !c.manages(v) {
+	if v.State != catalog.Unmade || !c.CanManage(v) {
 		return ""
 	}
-	u, err := c.api.catalog.Upload(c.ctx(), v.UUID)
+	u, err := c.api.catalog.Upload(c.Context(), v.UUID)
 	if err != nil {
 		return ""
 	}
 	return u.Error
 }
 
-func (a *API) getTranscoding(c *call, _, _ *none) (s shape.UploadProgress, err error) {
+func (a *API) getTranscoding(c *call, _, _ *None) (s shape.UploadProgress, err error) {
 	if err := a.noUploads(); err != nil {
 		return s, err
 	}
-	p, err := a.Uploads.Progress(c.ctx(), c.video.UUID)
+	p, err := a.Uploads.Progress(c.Context(), c.Video.UUID)
 	if err != nil {
 		return s, unuploaded(err)
 	}
-	s = shape.UploadProgress{Stage: string(p.Stage), Percent: int(100 * p.Done), SecondsLeft: int64(p.Left.Seconds()), Node: p.Node, Reason: c.unmade(&c.video)}
+	s = shape.UploadProgress{Stage: string(p.Stage), Percent: int(100 * p.Done), SecondsLeft: int64(p.Left.Seconds()), Node: p.Node, Reason: c.unmade(&c.Video)}
 	if !p.Until.IsZero() {
 		s.RetryUntil = &p.Until
 	}
 	return s, nil
 }
 
-func (a *API) postTranscoding(c *call, _ *none, _ *shape.NewTranscoding) (none, error) {
+func (a *API) postTranscoding(c *call, _ *None, _ *shape.NewTranscoding) (None, error) {
 	if err := a.noUploads(); err != nil {
-		return none{}, err
+		return None{}, err
 	}
-	return none{}, unuploaded(a.Uploads.Again(c.ctx(), c.video.UUID))
+	return None{}, unuploaded(a.Uploads.Again(c.Context(), c.Video.UUID))
 }

@@ -4,20 +4,21 @@ import (
 	"net/http"
 
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/catalog/playlists"
 )
 
-func (a *API) userCalls() []operation {
-	return []operation{
-		answered(operation{id: "listUsers", method: "GET", path: "/users", access: moderator, summary: "List users."}, a.getUsers),
-		answered(operation{id: "createUser", method: "POST", path: "/users", access: moderator, summary: "Create a user with a temporary password."}, a.postUser),
-		answered(operation{id: "getUser", method: "GET", path: "/users/{id}", of: ofUser, access: moderator, summary: "Get a user."}, a.getUser),
-		answered(operation{id: "updateUser", method: "PUT", path: "/users/{id}", of: ofUser, access: moderator, summary: "Update a user. Changing the password or role logs out the user's sessions."}, a.putUser),
-		answered(operation{id: "deleteUser", method: "DELETE", path: "/users/{id}", of: ofUser, access: moderator, summary: "Delete a user and all their channels and videos."}, a.deleteUser),
-		answered(operation{id: "blockUser", method: "POST", path: "/users/{id}/block", of: ofUser, access: moderator, summary: "Block a user and end their broadcasts."}, a.blockUser),
-		answered(operation{id: "unblockUser", method: "POST", path: "/users/{id}/unblock", of: ofUser, access: moderator, summary: "Unblock a user."}, a.unblockUser),
+func (a *API) userCalls() []api.Operation {
+	return []api.Operation{
+		handle(api.Operation{ID: "listUsers", Method: "GET", Path: "/users", Access: api.Moderator, Summary: "List users."}, a.getUsers),
+		handle(api.Operation{ID: "createUser", Method: "POST", Path: "/users", Access: api.Moderator, Summary: "Create a user with a temporary password."}, a.postUser),
+		handle(api.Operation{ID: "getUser", Method: "GET", Path: "/users/{id}", Subject: api.UserSubject, Access: api.Moderator, Summary: "Get a user."}, a.getUser),
+		handle(api.Operation{ID: "updateUser", Method: "PUT", Path: "/users/{id}", Subject: api.UserSubject, Access: api.Moderator, Summary: "Update a user. Changing the password or role logs out the user's sessions."}, a.putUser),
+		handle(api.Operation{ID: "deleteUser", Method: "DELETE", Path: "/users/{id}", Subject: api.UserSubject, Access: api.Moderator, Summary: "Delete a user and all their channels and videos."}, a.deleteUser),
+		handle(api.Operation{ID: "blockUser", Method: "POST", Path: "/users/{id}/block", Subject: api.UserSubject, Access: api.Moderator, Summary: "Block a user and end their broadcasts."}, a.blockUser),
+		handle(api.Operation{ID: "unblockUser", Method: "POST", Path: "/users/{id}/unblock", Subject: api.UserSubject, Access: api.Moderator, Summary: "Unblock a user."}, a.unblockUser),
 	}
 }
 
@@ -29,10 +30,10 @@ type usersQuery struct {
 	Blocked *bool  `json:"blocked"`
 }
 
-func (a *API) getUsers(c *call, q *usersQuery, _ *none) (shape.Page[shape.User], error) {
+func (a *API) getUsers(c *call, q *usersQuery, _ *None) (shape.Page[shape.User], error) {
 	f := catalog.UserFilter{Search: q.Search, Blocked: q.Blocked, Sort: q.Sort}
 	f.Start, f.Count = q.cut()
-	users, total, err := a.catalog.Users(c.ctx(), f)
+	users, total, err := a.catalog.Users(c.Context(), f)
 	if err != nil {
 		return shape.Page[shape.User]{}, err
 	}
@@ -65,29 +66,31 @@ func (c *call) fullUser(u *catalog.User) (shape.User, error) {
 		s.VideoChannels = append(s.VideoChannels, c.channelOf(&channels[i]))
 	}
 	later := true
-	special, _, err := c.api.Playlists.List(c.ctx(), playlists.Filter{Account: u.Account.ID, Hidden: true, Later: &later, Count: 1})
+	special, _, err := c.api.Playlists.List(c.Context(), playlists.Filter{Account: u.Account.ID, Hidden: true, Later: &later, Count: 1})
 	if err != nil {
 		return s, err
 	}
 	for _, p := range special {
 		s.SpecialPlaylists = append(s.SpecialPlaylists, shape.SpecialPlaylist{ID: p.ID, Name: p.Name, Type: 2})
 	}
-	total, today, err := c.api.catalog.UsedBytes(c.ctx(), u.ID)
+	total, today, err := c.api.catalog.UsedBytes(c.Context(), u.ID)
 	s.VideoQuotaUsed, s.VideoQuotaUsedDaily = &total, &today
 	return s, err
 }
 
-func (a *API) getUser(c *call, _ *none, _ *none) (shape.User, error) { return c.fullUser(&c.subject) }
+func (a *API) getUser(c *call, _ *None, _ *None) (shape.User, error) {
+	return c.fullUser(&c.TargetUser)
+}
 
-func (a *API) postUser(c *call, _ *none, b *shape.NewUser) (reply shape.CreatedUser, err error) {
+func (a *API) postUser(c *call, _ *None, b *shape.NewUser) (reply shape.CreatedUser, err error) {
 	role := catalog.Ordinary
 	if b.Role != nil {
 		role = catalog.Role(*b.Role)
 	}
-	if !auth.CanGrant(*c.user, role) {
-		return reply, refuseAs(http.StatusForbidden, codeAdminRequired, "Only administrators can create moderators and administrators.")
+	if !auth.CanGrant(*c.User, role) {
+		return reply, api.CodeErrorf(http.StatusForbidden, api.CodeAdminRequired, "Only administrators can create moderators and administrators.")
 	}
-	settings, err := a.catalog.Settings(c.ctx())
+	settings, err := a.catalog.Settings(c.Context())
 	if err != nil {
 		return reply, err
 	}
@@ -100,71 +103,71 @@ func (a *API) postUser(c *call, _ *none, b *shape.NewUser) (reply shape.CreatedU
 	if b.VideoQuotaDaily != nil {
 		n.DailyQuota = *b.VideoQuotaDaily
 	}
-	if n.PasswordHash, err = a.auth.Hash(c.ctx(), b.Password); err != nil {
+	if n.PasswordHash, err = a.auth.Hash(c.Context(), b.Password); err != nil {
 		return reply, err
 	}
-	u, err := a.catalog.CreateUser(c.ctx(), n)
-	c.tells("account "+u.Name, "")
+	u, err := a.catalog.CreateUser(c.Context(), n)
+	c.Audit("account "+u.Name, "")
 	reply.User.ID, reply.User.Account.ID = u.ID, u.Account.ID
 	return reply, err
 }
 
-func (a *API) putUser(c *call, _ *none, b *shape.UserChange) (none, error) {
+func (a *API) putUser(c *call, _ *None, b *shape.UserChange) (None, error) {
 	change := catalog.UserChange{Email: b.Email, Quota: b.VideoQuota, DailyQuota: b.VideoQuotaDaily}
 	if b.Role != nil {
 		role := catalog.Role(*b.Role)
-		if !auth.CanGrant(*c.user, role) {
-			return none{}, refuseAs(http.StatusForbidden, codeAdminRequired, "Only administrators can create moderators and administrators.")
+		if !auth.CanGrant(*c.User, role) {
+			return None{}, api.CodeErrorf(http.StatusForbidden, api.CodeAdminRequired, "Only administrators can create moderators and administrators.")
 		}
 		change.Role = &role
 	}
 	if b.Password != nil {
-		hash, err := a.auth.Hash(c.ctx(), *b.Password)
+		hash, err := a.auth.Hash(c.Context(), *b.Password)
 		if err != nil {
-			return none{}, err
+			return None{}, err
 		}
-		must := c.subject.ID != c.user.ID
+		must := c.TargetUser.ID != c.User.ID
 		change.PasswordHash, change.MustChange = &hash, &must
 	}
-	_, err := a.catalog.UpdateUser(c.ctx(), c.subject.ID, change)
-	return none{}, err
+	_, err := a.catalog.UpdateUser(c.Context(), c.TargetUser.ID, change)
+	return None{}, err
 }
 
-func (a *API) deleteUser(c *call, _ *none, _ *none) (none, error) {
-	if c.subject.ID == c.user.ID {
-		return none{}, refuseAs(http.StatusBadRequest, codeDeleteSelf, "You cannot delete your own account. Ask another administrator.")
+func (a *API) deleteUser(c *call, _ *None, _ *None) (None, error) {
+	if c.TargetUser.ID == c.User.ID {
+		return None{}, api.CodeErrorf(http.StatusBadRequest, codeDeleteSelf, "You cannot delete your own account. Ask another administrator.")
 	}
 	ctx, cancel := c.toTheEnd()
 	defer cancel()
-	gone, err := a.catalog.DeleteUser(ctx, c.subject.ID)
+	gone, err := a.catalog.DeleteUser(ctx, c.TargetUser.ID)
 	if err == nil {
 		a.remove(gone)
-		err = a.Moderator.Moderation.Forget(ctx, c.subject.ID)
+		err = a.Moderator.Moderation.Forget(ctx, c.TargetUser.ID)
 	}
-	return none{}, err
+	return None{}, err
 }
 
-func (a *API) blockUser(c *call, _ *none, b *shape.Block) (none, error) {
-	if c.subject.ID == c.user.ID {
-		return none{}, refuseAs(http.StatusBadRequest, codeBlockSelf, "You cannot block yourself.")
+func (a *API) blockUser(c *call, _ *None, b *shape.Block) (None, error) {
+	if c.TargetUser.ID == c.User.ID {
+		return None{}, api.CodeErrorf(http.StatusBadRequest, codeBlockSelf, "You cannot block yourself.")
 	}
-	c.tells("", b.Reason)
+	c.Audit("", b.Reason)
 	blocked := true
-	if _, err := a.catalog.UpdateUser(c.ctx(), c.subject.ID, catalog.UserChange{Blocked: &blocked, Reason: &b.Reason}); err != nil {
-		return none{}, err
+	if _, err := a.catalog.UpdateUser(c.Context(), c.TargetUser.ID, catalog.UserChange{Blocked: &blocked, Reason: &b.Reason}); err != nil {
+		return None{}, err
 	}
 	for _, s := range a.Lives.Running() {
-		if s.Owner == c.subject.ID {
-			if err := a.endLive(c.ctx(), s.ID); err != nil {
-				return none{}, err
+		if s.Owner == c.TargetUser.ID {
+			if err := a.endLive(c.Context(), s.ID); err != nil {
+				return None{}, err
 			}
 		}
 	}
-	return none{}, nil
+	return None{}, nil
 }
 
-func (a *API) unblockUser(c *call, _ *none, _ *none) (none, error) {
+func (a *API) unblockUser(c *call, _ *None, _ *None) (None, error) {
 	blocked := false
-	_, err := a.catalog.UpdateUser(c.ctx(), c.subject.ID, catalog.UserChange{Blocked: &blocked})
-	return none{}, err
+	_, err := a.catalog.UpdateUser(c.Context(), c.TargetUser.ID, catalog.UserChange{Blocked: &blocked})
+	return None{}, err
 }

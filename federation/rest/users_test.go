@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/internal/api"
 	"shoal/internal/live/broadcast"
 )
 
@@ -66,7 +67,7 @@ func TestBlock(t *testing.T) {
 	if st, _ := s.lives.Get(other.LiveID()); st.State != broadcast.Running {
 		t.Error("somebody else's live was ended")
 	}
-	s.do("alice", "GET", "/api/v1/users/me", nil).wantProblem(http.StatusUnauthorized, codeInvalidToken)
+	s.do("alice", "GET", "/api/v1/users/me", nil).wantProblem(http.StatusUnauthorized, api.CodeInvalidToken)
 	s.do("mod", "GET", path, nil).want(200).is("blocked", true, "blockedReason", "Noise.")
 	s.do("mod", "GET", "/api/v1/users?blocked=true", nil).want(200).is("total", 1)
 	s.do("", "POST", "/api/v1/shoal/session", map[string]any{"username": "alice", "password": password}).wantProblem(http.StatusForbidden, "blocked")
@@ -131,7 +132,7 @@ func TestPageSession(t *testing.T) {
 	s := newStand(t)
 	b := &browser{s, map[string]*http.Cookie{}}
 	own := header("Origin", "http://"+s.host)
-	b.do("GET", "/api/v1/shoal/session", nil).wantProblem(http.StatusUnauthorized, codeUnauthorized)
+	b.do("GET", "/api/v1/shoal/session", nil).wantProblem(http.StatusUnauthorized, api.CodeUnauthorized)
 	b.do("POST", "/api/v1/shoal/session", map[string]any{"username": "alice", "password": "wrong"}, own).wantProblem(http.StatusUnauthorized, "invalid_grant")
 	a := b.do("POST", "/api/v1/shoal/session", map[string]any{"username": "alice", "password": password}, own).want(200)
 	a.is("username", "alice", "role", 2, "mustChange", false, "channels.0.name", "alice_channel", "quota", -1, "used", 0)
@@ -147,9 +148,9 @@ func TestPageSession(t *testing.T) {
 
 	// Another site's page cannot make the browser change anything.
 	channel := map[string]any{"name": "evil", "displayName": "Evil"}
-	b.do("POST", "/api/v1/video-channels", channel, header("Origin", "https://evil.example")).wantProblem(http.StatusUnauthorized, codeUnauthorized)
-	b.do("POST", "/api/v1/video-channels", channel, header("Sec-Fetch-Site", "cross-site")).wantProblem(http.StatusUnauthorized, codeUnauthorized)
-	b.do("POST", "/api/v1/video-channels", channel).wantProblem(http.StatusUnauthorized, codeUnauthorized)
+	b.do("POST", "/api/v1/video-channels", channel, header("Origin", "https://evil.example")).wantProblem(http.StatusUnauthorized, api.CodeUnauthorized)
+	b.do("POST", "/api/v1/video-channels", channel, header("Sec-Fetch-Site", "cross-site")).wantProblem(http.StatusUnauthorized, api.CodeUnauthorized)
+	b.do("POST", "/api/v1/video-channels", channel).wantProblem(http.StatusUnauthorized, api.CodeUnauthorized)
 	b.do("POST", "/api/v1/video-channels", channel, own).want(200)
 
 	old := *b.cookies["shoal_refresh"]
@@ -175,5 +176,5 @@ func TestPageSession(t *testing.T) {
 	if len(b.cookies) != 0 {
 		t.Errorf("cookies stay: %v", b.cookies)
 	}
-	s.do(access, "GET", "/api/v1/users/me", nil).wantProblem(http.StatusUnauthorized, codeInvalidToken)
+	s.do(access, "GET", "/api/v1/users/me", nil).wantProblem(http.StatusUnauthorized, api.CodeInvalidToken)
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 )
@@ -65,7 +66,7 @@ const notPublished = 1
 // filter converts a query to a catalog filter. empty means that nothing can match.
 func (c *call) filter(q *videosQuery) (f catalog.VideoFilter, empty bool, err error) {
 	f = catalog.VideoFilter{
-		Viewer: c.viewer(), IsLive: q.IsLive, Search: q.Search, Sort: q.Sort,
+		Viewer: c.Viewer(), IsLive: q.IsLive, Search: q.Search, Sort: q.Sort,
 		Tags: q.TagsOneOf, AllTags: q.TagsAllOf,
 		Categories: q.CategoryOneOf, Licences: q.LicenceOneOf, Languages: q.LanguageOneOf,
 	}
@@ -74,8 +75,8 @@ func (c *call) filter(q *videosQuery) (f catalog.VideoFilter, empty bool, err er
 		only := q.NSFW == "true"
 		f.NSFW = &only
 	}
-	if (q.Include != 0 || len(q.PrivacyOneOf) > 0) && !auth.CanModerate(c.who()) {
-		return f, false, refuse(http.StatusUnauthorized, "You are not allowed to see all videos.")
+	if (q.Include != 0 || len(q.PrivacyOneOf) > 0) && !auth.CanModerate(c.Caller()) {
+		return f, false, api.Errorf(http.StatusUnauthorized, "You are not allowed to see all videos.")
 	}
 	for _, p := range q.PrivacyOneOf {
 		f.Privacies = append(f.Privacies, catalog.Privacy(p))
@@ -86,7 +87,7 @@ func (c *call) filter(q *videosQuery) (f catalog.VideoFilter, empty bool, err er
 		f.States, f.OnlyScheduled = []catalog.VideoState{catalog.Published, catalog.WaitingForLive}, true
 	}
 	f.Whose = whose(q.IsLocal)
-	if host := strings.ToLower(q.Host); host == c.at.host && f.Whose != catalog.Others {
+	if host := strings.ToLower(q.Host); host == c.Origin.Host && f.Whose != catalog.Others {
 		f.Whose = catalog.Ours
 	} else if host != "" {
 		f.Host = host
@@ -124,7 +125,7 @@ func (c *call) listVideos(q *videosQuery, narrow func(*catalog.VideoFilter)) (sh
 	var videos []catalog.Video
 	var total int
 	if !empty {
-		if videos, total, err = c.api.catalog.Videos(c.ctx(), f); err != nil {
+		if videos, total, err = c.api.catalog.Videos(c.Context(), f); err != nil {
 			return shape.Page[shape.Video]{}, err
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"shoal/federation/rest/shape"
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/live/audience"
@@ -16,86 +17,86 @@ import (
 // forAnHour is the Cache-Control value for lists of constants.
 const forAnHour = "public, max-age=3600"
 
-func (a *API) videoCalls() []operation {
-	return []operation{
-		answered(operation{id: "listVideos", method: "GET", path: "/videos", summary: "List videos."}, a.getVideos),
-		answered(operation{id: "listCategories", method: "GET", path: "/videos/categories", summary: "List video categories.", cache: forAnHour}, labels(shape.Categories)),
-		answered(operation{id: "listLicences", method: "GET", path: "/videos/licences", summary: "List video licences.", cache: forAnHour}, labels(shape.Licences)),
-		answered(operation{id: "listPrivacies", method: "GET", path: "/videos/privacies", summary: "List video privacy levels.", cache: forAnHour}, labels(shape.Privacies)),
-		answered(operation{id: "listLanguages", method: "GET", path: "/videos/languages", summary: "List video languages.", cache: forAnHour}, a.getLanguages),
-		answered(operation{id: "getVideo", method: "GET", path: "/videos/{id}", of: ofVideo, summary: "Get a video, live stream or replay."}, a.getVideo),
-		answered(operation{id: "updateVideo", method: "PUT", path: "/videos/{id}", of: ofVideo, access: owner, images: true, summary: "Update a video."}, a.putVideo),
-		answered(operation{id: "deleteVideo", method: "DELETE", path: "/videos/{id}", of: ofVideo, access: owner, summary: "Delete a video, ending its broadcast if it is live."}, a.deleteVideo),
-		answered(operation{id: "getVideoDescription", method: "GET", path: "/videos/{id}/description", of: ofVideo, summary: "Get a video's full description."}, a.getDescription),
-		answered(operation{id: "listChapters", method: "GET", path: "/videos/{id}/chapters", of: ofVideo, summary: "List the chapters defined in a video's description."}, a.getChapters),
-		answered(operation{id: "listStoryboards", method: "GET", path: "/videos/{id}/storyboards", of: ofVideo, summary: "List a video's storyboards (always empty)."}, a.getStoryboards),
-		answered(operation{id: "createVideoToken", method: "POST", path: "/videos/{id}/token", of: ofVideo, unlocks: true, summary: "Get a token that grants access to a video's media."}, a.postVideoToken),
-		answered(operation{id: "addView", method: "POST", path: "/videos/{id}/views", of: ofVideo, summary: "Report that a viewer is watching. Send every 5 seconds."}, a.postView),
-		answered(operation{id: "getReplaySession", method: "GET", path: "/videos/{id}/live-session", of: ofVideo, summary: "Get the live session that a replay was recorded from."}, a.getLiveSession),
+func (a *API) videoCalls() []api.Operation {
+	return []api.Operation{
+		handle(api.Operation{ID: "listVideos", Method: "GET", Path: "/videos", Summary: "List videos."}, a.getVideos),
+		handle(api.Operation{ID: "listCategories", Method: "GET", Path: "/videos/categories", Summary: "List video categories.", Cache: forAnHour}, labels(shape.Categories)),
+		handle(api.Operation{ID: "listLicences", Method: "GET", Path: "/videos/licences", Summary: "List video licences.", Cache: forAnHour}, labels(shape.Licences)),
+		handle(api.Operation{ID: "listPrivacies", Method: "GET", Path: "/videos/privacies", Summary: "List video privacy levels.", Cache: forAnHour}, labels(shape.Privacies)),
+		handle(api.Operation{ID: "listLanguages", Method: "GET", Path: "/videos/languages", Summary: "List video languages.", Cache: forAnHour}, a.getLanguages),
+		handle(api.Operation{ID: "getVideo", Method: "GET", Path: "/videos/{id}", Subject: api.VideoSubject, Summary: "Get a video, live stream or replay."}, a.getVideo),
+		handle(api.Operation{ID: "updateVideo", Method: "PUT", Path: "/videos/{id}", Subject: api.VideoSubject, Access: api.Owner, Images: true, Summary: "Update a video."}, a.putVideo),
+		handle(api.Operation{ID: "deleteVideo", Method: "DELETE", Path: "/videos/{id}", Subject: api.VideoSubject, Access: api.Owner, Summary: "Delete a video, ending its broadcast if it is live."}, a.deleteVideo),
+		handle(api.Operation{ID: "getVideoDescription", Method: "GET", Path: "/videos/{id}/description", Subject: api.VideoSubject, Summary: "Get a video's full description."}, a.getDescription),
+		handle(api.Operation{ID: "listChapters", Method: "GET", Path: "/videos/{id}/chapters", Subject: api.VideoSubject, Summary: "List the chapters defined in a video's description."}, a.getChapters),
+		handle(api.Operation{ID: "listStoryboards", Method: "GET", Path: "/videos/{id}/storyboards", Subject: api.VideoSubject, Summary: "List a video's storyboards (always empty)."}, a.getStoryboards),
+		handle(api.Operation{ID: "createVideoToken", Method: "POST", Path: "/videos/{id}/token", Subject: api.VideoSubject, SkipVideoCheck: true, Summary: "Get a token that grants access to a video's media."}, a.postVideoToken),
+		handle(api.Operation{ID: "addView", Method: "POST", Path: "/videos/{id}/views", Subject: api.VideoSubject, Summary: "Report that a viewer is watching. Send every 5 seconds."}, a.postView),
+		handle(api.Operation{ID: "getReplaySession", Method: "GET", Path: "/videos/{id}/live-session", Subject: api.VideoSubject, Summary: "Get the live session that a replay was recorded from."}, a.getLiveSession),
 	}
 }
 
-func (a *API) getVideos(c *call, q *videosQuery, _ *none) (shape.Page[shape.Video], error) {
+func (a *API) getVideos(c *call, q *videosQuery, _ *None) (shape.Page[shape.Video], error) {
 	return c.listVideos(q, func(*catalog.VideoFilter) {})
 }
 
 // labels returns a handler that lists labels by ID.
-func labels(all map[int64]string) func(*call, *none, *none) (map[string]string, error) {
+func labels(all map[int64]string) func(*call, *None, *None) (map[string]string, error) {
 	texts := make(map[string]string, len(all))
 	for id, label := range all {
 		texts[strconv.FormatInt(id, 10)] = label
 	}
-	return func(*call, *none, *none) (map[string]string, error) { return texts, nil }
+	return func(*call, *None, *None) (map[string]string, error) { return texts, nil }
 }
 
-func (a *API) getLanguages(*call, *none, *none) (map[string]string, error) {
+func (a *API) getLanguages(*call, *None, *None) (map[string]string, error) {
 	return shape.Languages, nil
 }
 
-func (a *API) getVideo(c *call, _ *none, _ *none) (shape.VideoDetails, error) {
+func (a *API) getVideo(c *call, _ *None, _ *None) (shape.VideoDetails, error) {
 	c.look()
-	if err := errors.Join(c.count([]catalog.Video{c.video}), c.countFollowers(c.video.Channel)); err != nil {
+	if err := errors.Join(c.count([]catalog.Video{c.Video}), c.countFollowers(c.Video.Channel)); err != nil {
 		return shape.VideoDetails{}, err
 	}
-	return c.details(&c.video)
+	return c.details(&c.Video)
 }
 
-func (a *API) getChapters(c *call, _ *none, _ *none) (shape.Chapters, error) {
+func (a *API) getChapters(c *call, _ *None, _ *None) (shape.Chapters, error) {
 	all := shape.Chapters{Chapters: []shape.Chapter{}}
-	for _, part := range c.video.Chapters() {
+	for _, part := range c.Video.Chapters() {
 		all.Chapters = append(all.Chapters, shape.Chapter{Timecode: int64(part.Start.Seconds()), Title: part.Title})
 	}
 	return all, nil
 }
 
-func (a *API) getStoryboards(*call, *none, *none) (shape.Storyboards, error) {
+func (a *API) getStoryboards(*call, *None, *None) (shape.Storyboards, error) {
 	return shape.Storyboards{Storyboards: []struct{}{}}, nil
 }
 
-func (a *API) getDescription(c *call, _ *none, _ *none) (shape.Description, error) {
-	return shape.Description{Description: shape.Text(c.video.Description)}, nil
+func (a *API) getDescription(c *call, _ *None, _ *None) (shape.Description, error) {
+	return shape.Description{Description: shape.Text(c.Video.Description)}, nil
 }
 
-func (a *API) putVideo(c *call, _ *none, b *shape.VideoChange) (none, error) {
+func (a *API) putVideo(c *call, _ *None, b *shape.VideoChange) (None, error) {
 	change := videoChange(&b.VideoText)
 	change.Name = b.Name
-	if b.ChannelID != nil && *b.ChannelID != c.video.Channel.ID {
+	if b.ChannelID != nil && *b.ChannelID != c.Video.Channel.ID {
 		if err := c.mayMove(*b.ChannelID); err != nil {
-			return none{}, err
+			return None{}, err
 		}
 		change.ChannelID = b.ChannelID
 	}
-	if err := c.passwords(&change, b.VideoPasswords, c.video.Privacy); err != nil {
-		return none{}, err
+	if err := c.passwords(&change, b.VideoPasswords, c.Video.Privacy); err != nil {
+		return None{}, err
 	}
-	if err := c.poster(&change, &b.VideoText, c.video.UUID); err != nil {
-		return none{}, err
+	if err := c.poster(&change, &b.VideoText, c.Video.UUID); err != nil {
+		return None{}, err
 	}
 	if err := c.endBeforeLoosening(change.Privacy); err != nil {
-		return none{}, err
+		return None{}, err
 	}
-	_, err := a.catalog.UpdateVideo(c.ctx(), c.video.UUID, change)
-	return none{}, err
+	_, err := a.catalog.UpdateVideo(c.Context(), c.Video.UUID, change)
+	return None{}, err
 }
 
 // videoChange converts a request's metadata, except for passwords and images.
@@ -132,8 +133,8 @@ func commentsOf(t *shape.VideoText) int {
 // its owner's quota.
 func (c *call) mayPublish(id int64) error {
 	ch, err := c.channelNamed(id)
-	if err == nil && !auth.CanPublish(c.who(), &ch) {
-		err = mistake("channelId", "belongs to another user")
+	if err == nil && !auth.CanPublish(c.Caller(), &ch) {
+		err = api.Invalid("channelId", "belongs to another user")
 	}
 	return err
 }
@@ -142,17 +143,17 @@ func (c *call) mayPublish(id int64) error {
 // over a video nor charge it to a third party's quota.
 func (c *call) mayMove(id int64) error {
 	ch, err := c.channelNamed(id)
-	if err == nil && ch.Account.ID != c.video.Channel.Account.ID {
-		err = mistake("channelId", "belongs to another user")
+	if err == nil && ch.Account.ID != c.Video.Channel.Account.ID {
+		err = api.Invalid("channelId", "belongs to another user")
 	}
 	return err
 }
 
 // channelNamed returns the channel for a body's channelId.
 func (c *call) channelNamed(id int64) (catalog.Channel, error) {
-	ch, err := c.api.catalog.ChannelByID(c.ctx(), id)
+	ch, err := c.api.catalog.ChannelByID(c.Context(), id)
 	if errors.Is(err, catalog.ErrNotFound) {
-		err = mistake("channelId", "does not match a local channel")
+		err = api.Invalid("channelId", "does not match a local channel")
 	}
 	return ch, err
 }
@@ -169,16 +170,16 @@ func (c *call) passwords(change *catalog.VideoChange, given *[]string, was catal
 	}
 	if given == nil || len(*given) == 0 {
 		if was != catalog.Protected {
-			return mistake("videoPasswords", "is required for a password-protected video (privacy 5)")
+			return api.Invalid("videoPasswords", "is required for a password-protected video (privacy 5)")
 		}
 		return nil
 	}
-	done, err := c.api.passwords.take(c.ctx(), c.user.ID)
+	done, err := c.api.passwords.Acquire(c.Context(), c.User.ID)
 	if err != nil {
 		return err
 	}
 	defer done()
-	hashes, err := c.api.auth.HashAll(c.ctx(), *given)
+	hashes, err := c.api.auth.HashAll(c.Context(), *given)
 	if err != nil {
 		return err
 	}
@@ -192,16 +193,16 @@ const deletePatience = 20 * time.Second
 // toTheEnd returns a context that outlives a client's disconnect, for work that must not stop
 // halfway. For example, a video deleted from the catalog must also be deleted from disk.
 func (c *call) toTheEnd() (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.WithoutCancel(c.ctx()), deletePatience)
+	return context.WithTimeout(context.WithoutCancel(c.Context()), deletePatience)
 }
 
-func (a *API) deleteVideo(c *call, _ *none, _ *none) (none, error) {
-	if c.video.Live != nil && c.video.Live.Declared {
-		return none{}, catalog.ErrDeclared
+func (a *API) deleteVideo(c *call, _ *None, _ *None) (None, error) {
+	if c.Video.Live != nil && c.Video.Live.Declared {
+		return None{}, catalog.ErrDeclared
 	}
 	ctx, cancel := c.toTheEnd()
 	defer cancel()
-	return none{}, a.destroy(ctx, &c.video)
+	return None{}, a.destroy(ctx, &c.Video)
 }
 
 // destroy ends a video's broadcast, if any, and deletes the video and its files.
@@ -219,11 +220,11 @@ func (a *API) destroy(ctx context.Context, v *catalog.Video) error {
 	return nil
 }
 
-func (a *API) postVideoToken(c *call, _ *none, b *shape.TokenRequest) (shape.VideoToken, error) {
-	if b.Password != nil && c.r.Header.Get(headerVideoPassword) == "" {
-		c.r.Header.Set(headerVideoPassword, *b.Password)
+func (a *API) postVideoToken(c *call, _ *None, b *shape.TokenRequest) (shape.VideoToken, error) {
+	if b.Password != nil && c.Request.Header.Get(api.HeaderVideoPassword) == "" {
+		c.Request.Header.Set(api.HeaderVideoPassword, *b.Password)
 	}
-	if err := c.maySee(&c.video, c.r.PathValue("id")); err != nil {
+	if err := c.CheckVideo(&c.Video, c.Request.PathValue("id")); err != nil {
 		return shape.VideoToken{}, err
 	}
 	t, err := c.tokenReply()
@@ -231,13 +232,13 @@ func (a *API) postVideoToken(c *call, _ *none, b *shape.TokenRequest) (shape.Vid
 }
 
 func (c *call) tokenReply() (shape.Token, error) {
-	token, expires, err := c.mediaToken(&c.video)
+	token, expires, err := c.MediaToken(&c.Video)
 	return shape.Token{Token: token, Expires: expires}, err
 }
 
-func (a *API) postView(c *call, _ *none, b *shape.View) (none, error) {
+func (a *API) postView(c *call, _ *None, b *shape.View) (None, error) {
 	s := audience.Sign{
-		Video: c.video.UUID, Duration: c.video.Duration, From: a.audience.Address(remoteAddr(c.r)),
+		Video: c.Video.UUID, Duration: c.Video.Duration, From: a.audience.Address(api.RemoteAddr(c.Request)),
 		Position: time.Duration(b.CurrentTime * float64(time.Second)),
 	}
 	if b.Transport != nil {
@@ -248,22 +249,22 @@ func (a *API) postView(c *call, _ *none, b *shape.View) (none, error) {
 		s.Session = *b.SessionID
 	}
 	switch {
-	case c.video.Remote == nil:
-		a.audience.Watch(s, c.now)
+	case c.Video.Remote == nil:
+		a.audience.Watch(s, c.Now)
 	case a.Views != nil:
 		a.Views.Watch(s) // its origin counts the view
 	}
-	return none{}, nil
+	return None{}, nil
 }
 
-func (a *API) getLiveSession(c *call, _ *none, _ *none) (shape.LiveSession, error) {
-	if c.video.IsLive {
-		return shape.LiveSession{}, refuse(http.StatusNotFound, "No live replay found")
+func (a *API) getLiveSession(c *call, _ *None, _ *None) (shape.LiveSession, error) {
+	if c.Video.IsLive {
+		return shape.LiveSession{}, api.Errorf(http.StatusNotFound, "No live replay found")
 	}
-	s, err := a.catalog.SessionOf(c.ctx(), c.video.UUID)
+	s, err := a.catalog.SessionOf(c.Context(), c.Video.UUID)
 	if err != nil {
-		return shape.LiveSession{}, missing(err, "No live replay found")
+		return shape.LiveSession{}, api.NotFound(err, "No live replay found")
 	}
-	id := videoID(&c.video)
+	id := videoID(&c.Video)
 	return sessionOf(&s, &id), nil
 }

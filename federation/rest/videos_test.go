@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"shoal/cluster/state"
+	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/network/httpd"
 )
@@ -31,7 +32,7 @@ func testUpdateVideo(t *testing.T, s *stand) {
 	s.do("alice", "PUT", path, body, kind).want(204)
 	s.do("", "GET", path, nil).want(200).is("support", nil, "language.id", nil, "tags.0", nil, "nsfw", false, "commentsPolicy.id", 2,
 		"thumbnailPath", "/lazy-static/thumbnails/"+v.UUID+"-1.jpg")
-	s.do("alice", "PUT", path, strings.NewReader("tags[]=cc&tags[]=dd"), header("Content-Type", typeForm)).want(204)
+	s.do("alice", "PUT", path, strings.NewReader("tags[]=cc&tags[]=dd"), header("Content-Type", api.TypeForm)).want(204)
 	s.do("", "GET", path, nil).want(200).is("tags.0", "cc", "tags.1", "dd")
 
 	s.do("alice", "PUT", path, map[string]any{"channelId": s.channel("bob")}).wantMistake("channelId")
@@ -187,8 +188,8 @@ func TestFaults(t *testing.T) {
 		{&http.MaxBytesError{Limit: 5}, 413, ""},
 		{secret, 500, ""},
 	} {
-		f := toFault(tc.err)
-		p := f.problem()
+		f := errorMap.Convert(tc.err)
+		p := f.Problem()
 		if p.Status != tc.status || p.Code != tc.code || p.Title == "" || p.Detail == "" || p.Error != p.Detail || strings.Contains(p.Detail, "/var/lib") {
 			t.Errorf("%v: %+v; want %d %s", tc.err, p, tc.status, tc.code)
 		}

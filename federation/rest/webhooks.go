@@ -7,6 +7,7 @@ import (
 
 	"shoal/federation/rest/shape"
 	"shoal/federation/webhooks"
+	"shoal/internal/api"
 )
 
 type newWebhook struct {
@@ -51,31 +52,33 @@ type webhookList struct {
 	Webhooks []webhookReply `json:"webhooks"`
 }
 
-func (a *API) webhookCalls() []operation {
+func (a *API) webhookCalls() []api.Operation {
 	const one = "/webhooks/{webhook}"
-	return []operation{
-		answered(operation{id: "listWebhooks", method: "GET", path: "/webhooks", access: admin, summary: "List webhooks and their latest deliveries."}, a.listWebhooks),
-		answered(operation{id: "createWebhook", method: "POST", path: "/webhooks", access: admin, summary: "Add a webhook."},
-			func(c *call, _ *none, b *newWebhook) (webhookSecret, error) {
-				id, secret, err := a.Webhooks.Create(c.ctx(), b.Name, b.URL, b.Events, c.at.String())
-				c.deed.About, c.deed.Text = "webhook "+id, b.Name
+	return []api.Operation{
+		handle(api.Operation{ID: "listWebhooks", Method: "GET", Path: "/webhooks", Access: api.Admin, Summary: "List webhooks and their latest deliveries."}, a.listWebhooks),
+		handle(api.Operation{ID: "createWebhook", Method: "POST", Path: "/webhooks", Access: api.Admin, Summary: "Add a webhook."},
+			func(c *call, _ *None, b *newWebhook) (webhookSecret, error) {
+				id, secret, err := a.Webhooks.Create(c.Context(), b.Name, b.URL, b.Events, c.Origin.String())
+				c.AuditTarget, c.AuditText = "webhook "+id, b.Name
 				return webhookSecret{id, secret}, webhookMistake(err)
 			}),
-		answered(operation{id: "updateWebhook", method: "PUT", path: one, access: admin, summary: "Change a webhook. Omitted fields keep their value."},
-			func(c *call, _ *none, b *webhookChange) (none, error) {
+		handle(api.Operation{ID: "updateWebhook", Method: "PUT", Path: one, Access: api.Admin, Summary: "Change a webhook. Omitted fields keep their value."},
+			func(c *call, _ *None, b *webhookChange) (None, error) {
 				change := webhooks.Change{Name: b.Name, URL: b.URL, Enabled: b.Enabled}
 				if b.Events != nil {
 					change.Events = notNil(*b.Events)
 				}
-				return none{}, webhookMistake(a.Webhooks.Update(c.ctx(), c.webhookID(), change))
+				return None{}, webhookMistake(a.Webhooks.Update(c.Context(), c.webhookID(), change))
 			}),
-		answered(operation{id: "deleteWebhook", method: "DELETE", path: one, access: admin, summary: "Delete a webhook."},
-			func(c *call, _, _ *none) (none, error) { return none{}, a.Webhooks.Delete(c.ctx(), c.webhookID()) }),
-		answered(operation{id: "testWebhook", method: "POST", path: one + "/test", access: admin, status: http.StatusAccepted, summary: "Queue a webhook.test event."},
-			func(c *call, _, _ *none) (none, error) { return none{}, a.Webhooks.SendTest(c.ctx(), c.webhookID()) }),
-		answered(operation{id: "rotateWebhookSecret", method: "POST", path: one + "/secret", access: admin, summary: "Replace a webhook's signing secret."},
-			func(c *call, _, _ *none) (webhookSecret, error) {
-				secret, err := a.Webhooks.RotateSecret(c.ctx(), c.webhookID())
+		handle(api.Operation{ID: "deleteWebhook", Method: "DELETE", Path: one, Access: api.Admin, Summary: "Delete a webhook."},
+			func(c *call, _, _ *None) (None, error) { return None{}, a.Webhooks.Delete(c.Context(), c.webhookID()) }),
+		handle(api.Operation{ID: "testWebhook", Method: "POST", Path: one + "/test", Access: api.Admin, Status: http.StatusAccepted, Summary: "Queue a webhook.test event."},
+			func(c *call, _, _ *None) (None, error) {
+				return None{}, a.Webhooks.SendTest(c.Context(), c.webhookID())
+			}),
+		handle(api.Operation{ID: "rotateWebhookSecret", Method: "POST", Path: one + "/secret", Access: api.Admin, Summary: "Replace a webhook's signing secret."},
+			func(c *call, _, _ *None) (webhookSecret, error) {
+				secret, err := a.Webhooks.RotateSecret(c.Context(), c.webhookID())
 				return webhookSecret{c.webhookID(), secret}, err
 			}),
 	}
@@ -83,12 +86,12 @@ func (a *API) webhookCalls() []operation {
 
 // webhookID returns the ID in the path, and makes it the subject of the audit log entry.
 func (c *call) webhookID() string {
-	c.deed.About = "webhook " + c.r.PathValue("webhook")
-	return c.r.PathValue("webhook")
+	c.AuditTarget = "webhook " + c.Request.PathValue("webhook")
+	return c.Request.PathValue("webhook")
 }
 
-func (a *API) listWebhooks(c *call, _, _ *none) (webhookList, error) {
-	all, err := a.Webhooks.List(c.ctx())
+func (a *API) listWebhooks(c *call, _, _ *None) (webhookList, error) {
+	all, err := a.Webhooks.List(c.Context())
 	list := webhookList{Webhooks: []webhookReply{}}
 	for _, w := range all {
 		reply := webhookReply{w.ID, w.Name, w.Host, w.Events, w.Enabled, []webhookDelivery{}}
@@ -105,9 +108,9 @@ func (a *API) listWebhooks(c *call, _, _ *none) (webhookList, error) {
 func webhookMistake(err error) error {
 	switch {
 	case errors.Is(err, webhooks.ErrURL):
-		return mistake("url", err.Error())
+		return api.Invalid("url", err.Error())
 	case errors.Is(err, webhooks.ErrEvents):
-		return mistake("events", err.Error())
+		return api.Invalid("events", err.Error())
 	}
 	return err
 }

@@ -10,9 +10,9 @@ import (
 	"net/url"
 	"strconv"
 
-	"shoal/federation/rest/schema"
 	"shoal/federation/search/index"
 	"shoal/federation/search/sepia"
+	"shoal/internal/api/schema"
 	"shoal/internal/network/httpd"
 )
 

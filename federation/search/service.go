@@ -23,6 +23,7 @@ import (
 	"shoal/federation/search/crawl"
 	"shoal/federation/search/index"
 	"shoal/federation/search/sepia"
+	"shoal/internal/api"
 	"shoal/internal/catalog/siteconfig"
 	"shoal/internal/network/fetch"
 	"shoal/internal/network/rendezvous"
@@ -105,7 +106,7 @@ func (s *Service) Prepare(ctx context.Context, settings Settings, old *Settings)
 	}
 	var err error
 	if settings.Node, err = s.owner(ctx, &settings); err == nil && requested != "" && requested != settings.Node {
-		err = &FieldError{"node", "is not a node of this cluster"}
+		err = api.Invalid("node", "is not a node of this cluster")
 	}
 	return settings, err
 }

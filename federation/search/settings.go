@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"shoal/internal/api"
 )
 
 // SettingName is the name of Settings in siteconfig.
@@ -29,9 +31,7 @@ type Settings struct {
 }
 
 // FieldError is an invalid field of Settings. Its text continues the field's name.
-type FieldError struct{ Field, Text string }
-
-func (e *FieldError) Error() string { return e.Field + " " + e.Text }
+type FieldError = api.FieldError
 
 // Normalize trims the URLs and returns a *FieldError if a field is invalid.
 func (s *Settings) Normalize() error {
@@ -40,7 +40,7 @@ func (s *Settings) Normalize() error {
 	case ModeRemote:
 		u, err := parseWebURL(s.IndexURL)
 		if err != nil {
-			return &FieldError{"indexUrl", "must be the URL of a search index, such as https://search.example.org"}
+			return api.Invalid("indexUrl", "must be the URL of a search index, such as https://search.example.org")
 		}
 		path, _, _ := strings.Cut(u.EscapedPath()+"/", "/api/v1/")
 		s.IndexURL = u.Scheme + "://" + u.Host + strings.TrimRight(path, "/")
@@ -48,15 +48,15 @@ func (s *Settings) Normalize() error {
 		if s.ListURL != "" {
 			u, err := parseWebURL(s.ListURL)
 			if err != nil {
-				return &FieldError{"listUrl", "must be an https:// URL without a password"}
+				return api.Invalid("listUrl", "must be an https:// URL without a password")
 			}
 			s.ListURL = u.String()
 		}
 		if err := checkList(s.Instances); err != nil {
-			return &FieldError{"instances", err.Error()}
+			return api.Invalid("instances", err.Error())
 		}
 		if err := checkList(s.Excluded); err != nil {
-			return &FieldError{"excluded", err.Error()}
+			return api.Invalid("excluded", err.Error())
 		}
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"shoal/ingest"
+	"shoal/internal/api"
 )
 
 // Request is a change of a stream's camera.
@@ -40,13 +41,11 @@ type View struct {
 }
 
 // FieldError reports an invalid field of a Request. It never quotes the value.
-type FieldError struct{ Field, Text string }
-
-func (e *FieldError) Error() string { return e.Field + " " + e.Text }
+type FieldError = api.FieldError
 
 var (
-	errURL       = &FieldError{"url", "must be an rtsp:// or rtsps:// URL with a host"}
-	errAmbiguous = &FieldError{"url", "is ambiguous: enter the username and password separately, and write @ in the path as %40"}
+	errURL       = api.Invalid("url", "must be an rtsp:// or rtsps:// URL with a host")
+	errAmbiguous = api.Invalid("url", "is ambiguous: enter the username and password separately, and write @ in the path as %40")
 )
 
 // View returns what may be shown of s.
@@ -84,13 +83,13 @@ func (r Request) Apply(old *Setting) (s Setting, err error) {
 		s.Password, s.LiteralPassword = strings.TrimSpace(r.Password), r.Password
 	}
 	if s.Username == "" && s.Password != "" || strings.ContainsFunc(s.Username, func(r rune) bool { return r < ' ' || r == '"' }) {
-		return Setting{}, &FieldError{"username", "is required with a password, and must not contain quotes or control characters"}
+		return Setting{}, api.Invalid("username", "is required with a password, and must not contain quotes or control characters")
 	}
 	// openssl prints "sha256 Fingerprint=AB:CD:...".
 	digits := r.Fingerprint[strings.LastIndex(r.Fingerprint, "=")+1:]
 	s.Mute, s.Fingerprint = r.Mute, strings.ToLower(strings.Join(strings.Fields(strings.ReplaceAll(digits, ":", "")), ""))
 	if sum, err := hex.DecodeString(s.Fingerprint); err != nil || len(sum) != 0 && len(sum) != 32 {
-		return Setting{}, &FieldError{"fingerprint", "must be a SHA-256 checksum of 64 hexadecimal digits"}
+		return Setting{}, api.Invalid("fingerprint", "must be a SHA-256 checksum of 64 hexadecimal digits")
 	}
 	return s, nil
 }

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"shoal/federation/rest"
-	"shoal/federation/rest/schema"
 	"shoal/federation/rest/shape"
 	"shoal/firmware/board"
 	"shoal/firmware/helper"
+	"shoal/internal/api/schema"
 	"shoal/internal/network/forward"
 	"shoal/internal/network/httpd"
 )
@@ -110,7 +110,7 @@ func (m machine) SetClock(ctx context.Context, t time.Time) error {
 	if e, ok := errors.AsType[*helper.Error](err); ok {
 		switch e.Code {
 		case helper.CodeInvalid:
-			return schema.Mistakes{{Field: "unixMilli", Text: e.Message}}
+			return schema.FieldErrors{{Field: "unixMilli", Text: e.Message}}
 		case board.CodeSynchronized:
 			return rest.ErrClockSynchronized
 		}

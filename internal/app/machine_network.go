@@ -6,11 +6,11 @@ import (
 	"errors"
 	"net/http"
 
-	"shoal/federation/rest/schema"
 	"shoal/federation/rest/shape"
 	"shoal/firmware/helper"
 	"shoal/firmware/portal"
 	netconfig "shoal/firmware/provision"
+	"shoal/internal/api/schema"
 	"shoal/internal/catalog"
 )
 
@@ -43,9 +43,9 @@ func (m machine) SetNetwork(ctx context.Context, c shape.NetworkChange) (shape.N
 		change.Network.AccessPoint.Password = *c.AccessPointPassword
 	}
 	// The helper validates again, but its error does not list the fields.
-	var mistakes schema.Mistakes
+	var mistakes schema.FieldErrors
 	for _, e := range change.Network.FieldErrors() {
-		mistakes = append(mistakes, schema.Mistake{Field: cmp.Or(networkFields[e.Field], e.Field), Text: e.Problem})
+		mistakes = append(mistakes, schema.FieldError{Field: cmp.Or(networkFields[e.Field], e.Field), Text: e.Problem})
 	}
 	if len(mistakes) > 0 {
 		return shape.Network{}, mistakes
@@ -53,7 +53,7 @@ func (m machine) SetNetwork(ctx context.Context, c shape.NetworkChange) (shape.N
 	var status netconfig.NetworkStatus
 	err := m.helper.Call(ctx, netconfig.CallNetworkSet, change, &status)
 	if e, ok := errors.AsType[*helper.Error](err); ok && e.Code == netconfig.CodeInvalid {
-		err = schema.Mistakes{{Text: e.Message}}
+		err = schema.FieldErrors{{Text: e.Message}}
 	}
 	return networkReply(status), err
 }

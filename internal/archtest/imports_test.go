@@ -14,9 +14,14 @@ var leaves = []string{"tracker/wire", "cluster/state"}
 
 // only holds the packages that may import nothing of ours but what is listed.
 var only = map[string][]string{
-	"internal/media":   {},
-	"internal/sys/obs": {},
-	"internal/live":    {"internal/media"},
+	"internal/media":      {},
+	"internal/sys/obs":    {},
+	"internal/live":       {"internal/media"},
+	"internal/api/schema": {},
+	"internal/api": {
+		"cluster/state", "internal/api/schema", "internal/media", "internal/network/fetch", "internal/network/httpd",
+		"internal/catalog", "internal/catalog/auth", "internal/catalog/siteconfig", "internal/catalog/streamconfig",
+	},
 }
 
 // under says whether a path is a folder or in it.
@@ -131,6 +136,12 @@ func TestObjections(t *testing.T) {
 		{"internal/catalog", "internal/config", false, true},
 		{"internal/network/httpd", "internal/media", false, true},
 		{"internal/sys/sandbox", "internal/network/listen", false, true},
+		{"ingest/pull", "internal/api", true, true},
+		{"internal/catalog/plugins", "internal/api", true, true},
+		{"internal/api", "internal/catalog/auth", true, true},
+		{"internal/api", "internal/catalog/plugins", false, true},
+		{"internal/api", "federation/rest", false, false},
+		{"internal/network/httpd", "internal/api", false, true},
 		{"internal/app", "relay/hls", true, true},
 		{"internal/app", "internal/testkit/node", false, true},
 		{"internal/web", "internal/app", false, true},

@@ -6,8 +6,10 @@ import (
 	"testing"
 )
 
-// layers ranks the folders of internal/. Folders of equal rank do not import each other.
-var layers = map[string]int{"sys": 1, "network": 2, "media": 2, "catalog": 3, "live": 4, "storage": 5}
+// layers ranks the folders of internal/. Folders of equal rank do not import each other, except
+// catalog and api: api builds on the core of catalog (see only), and the other catalog packages
+// declare their routes with it.
+var layers = map[string]int{"sys": 1, "network": 2, "media": 2, "catalog": 3, "api": 3, "live": 4, "storage": 5}
 
 // aboveLayers lists the remaining folders of internal/, which no layer may import.
 var aboveLayers = []string{"app", "config", "web", "testkit", "acceptance", "archtest", "bench", "tools"}
@@ -26,6 +28,9 @@ func internalFolder(path string) string {
 func breaksLayers(from, to string) bool {
 	importer, imported := internalFolder(from), internalFolder(to)
 	if layers[importer] == 0 || importer == imported || to == "cluster/state" {
+		return false
+	}
+	if layers[importer] == layers["api"] && layers[imported] == layers["api"] {
 		return false
 	}
 	return layers[imported] == 0 || layers[imported] >= layers[importer]

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"shoal/internal/api"
 	"shoal/internal/network/httpd"
 )
 
@@ -47,9 +48,7 @@ type Origin struct {
 }
 
 // SettingError reports an invalid field. Text continues the field's name.
-type SettingError struct{ Field, Text string }
-
-func (e *SettingError) Error() string { return e.Field + " " + e.Text }
+type SettingError = api.FieldError
 
 // Normalize validates s and returns it in the form that Proxy expects. allowHTTP permits plain HTTP
 // for host names, which may then resolve into a configured private network.
@@ -61,7 +60,7 @@ func (s Setting) Normalize(allowHTTP bool) (Setting, *SettingError) {
 			return s, err
 		}
 		if slices.ContainsFunc(origins, func(other Origin) bool { return other.route() == o.route() }) {
-			return s, &SettingError{"origins", "lists " + o.Base() + " twice"}
+			return s, &SettingError{Field: "origins", Text: "lists " + o.Base() + " twice"}
 		}
 		origins = append(origins, o)
 	}
@@ -77,16 +76,16 @@ func (o Origin) normalize(allowHTTP bool) (Origin, *SettingError) {
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "" || !httpd.IsHost(u.Host) ||
 		u.User != nil || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" {
-		return o, &SettingError{"url", "must be a server's URL without a path, such as https://tube.example.org"}
+		return o, &SettingError{Field: "url", Text: "must be a server's URL without a path, such as https://tube.example.org"}
 	}
 	defaultPort := map[string]string{"http": ":80", "https": ":443"}[u.Scheme]
 	o.URL = u.Scheme + "://" + strings.TrimSuffix(strings.ToLower(u.Host), defaultPort)
 	if u.Scheme == "http" && !allowHTTP && o.localNetworks() == nil {
-		return o, &SettingError{"url", "must use HTTPS, unless its host is a private IP address"}
+		return o, &SettingError{Field: "url", Text: "must use HTTPS, unless its host is a private IP address"}
 	}
 	dirs := strings.FieldsFunc(cmp.Or(strings.TrimSpace(o.Path), peerTubePath), func(r rune) bool { return r == '/' })
 	if slices.ContainsFunc(dirs, func(dir string) bool { return !plain.MatchString(dir) || strings.EqualFold(dir, privateFolder) }) {
-		return o, &SettingError{"path", `must be a directory such as /hls/, named with letters, digits, ".", "_" and "-", and not "private"`}
+		return o, &SettingError{Field: "path", Text: `must be a directory such as /hls/, named with letters, digits, ".", "_" and "-", and not "private"`}
 	}
 	o.Path = "/" + strings.Join(append(dirs, ""), "/")
 	return o, nil

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"unicode"
 
+	"shoal/internal/api"
 	"shoal/internal/network/fetch"
 )
 
@@ -72,9 +73,7 @@ func (s Setting) View() (v View) {
 }
 
 // FieldError reports an invalid field of a Request. Text continues the field's name.
-type FieldError struct{ Field, Text string }
-
-func (e *FieldError) Error() string { return e.Field + " " + e.Text }
+type FieldError = api.FieldError
 
 // Apply validates the request and returns the new setting. ownKey is the key of the stream itself.
 // The error is a *FieldError or wraps fetch.ErrForbidden.
@@ -84,9 +83,9 @@ func (r Request) Apply(old Setting, ownKey string, admin bool) (s Setting, err e
 		switch {
 		case err != nil:
 		case t.Key == ownKey:
-			err = &FieldError{"key", "must be the target's key, not the key of this stream"}
+			err = api.Invalid("key", "must be the target's key, not the key of this stream")
 		case slices.ContainsFunc(s.Targets, func(o Target) bool { return o.ID == t.ID || o.URL == t.URL && o.Key == t.Key }):
-			err = &FieldError{"key", "is already used by another target"}
+			err = api.Invalid("key", "is already used by another target")
 		}
 		if invalid, ok := errors.AsType[*FieldError](err); ok {
 			invalid.Field = fmt.Sprintf("targets[%d].%s", i, invalid.Field)
@@ -129,7 +128,7 @@ func trim(s string) string {
 // splitAddress moves the secret parts of an address to the key: the query and, if there is no
 // separate key, the last path segment.
 func splitAddress(address, key string) (*url.URL, string, error) {
-	errURL := &FieldError{"url", "must have the form rtmp://HOST/APP or rtmps://HOST/APP, without a username or password"}
+	errURL := api.Invalid("url", "must have the form rtmp://HOST/APP or rtmps://HOST/APP, without a username or password")
 	u, err := url.Parse(address)
 	if err != nil || u.Scheme != "rtmp" && u.Scheme != "rtmps" || u.Hostname() == "" || u.User != nil || u.Fragment != "" {
 		return nil, "", errURL
@@ -145,7 +144,7 @@ func splitAddress(address, key string) (*url.URL, string, error) {
 		return nil, "", errURL
 	}
 	if key == "" {
-		return nil, "", &FieldError{"key", "is required"}
+		return nil, "", api.Invalid("key", "is required")
 	}
 	if u.RawQuery != "" && strings.Contains(key, "?") {
 		key += "&" + u.RawQuery

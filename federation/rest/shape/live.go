@@ -3,7 +3,7 @@ package shape
 import (
 	"time"
 
-	"shoal/federation/rest/schema"
+	"shoal/internal/api/schema"
 )
 
 // ReplaySettings are the settings applied to a stream's replay.

@@ -1,6 +1,10 @@
 package shape
 
-import "time"
+import (
+	"time"
+
+	"shoal/internal/api"
+)
 
 // Page is one page of a list.
 type Page[T any] struct {
@@ -11,12 +15,7 @@ type Page[T any] struct {
 }
 
 // Time returns a pointer to t, or nil for the zero time.
-func Time(t time.Time) *time.Time {
-	if t.IsZero() {
-		return nil
-	}
-	return &t
-}
+func Time(t time.Time) *time.Time { return api.OptionalTime(t) }
 
 // Text returns a pointer to s, or nil if s is empty.
 func Text(s string) *string {

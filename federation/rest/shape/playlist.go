@@ -3,7 +3,7 @@ package shape
 import (
 	"time"
 
-	"shoal/federation/rest/schema"
+	"shoal/internal/api/schema"
 )
 
 // Playlist is an account's playlist.

@@ -3,7 +3,7 @@ package shape
 import (
 	"time"
 
-	"shoal/federation/rest/schema"
+	"shoal/internal/api/schema"
 )
 
 // VideoBase holds the fields common to Video and VideoDetails.

@@ -1,10 +1,14 @@
 package m3u8
 
-import "bytes"
+import (
+	"bytes"
+
+	"shoal/internal/media"
+)
 
 // TokenKey is the query parameter that carries the access token for non-public media. The name is
 // PeerTube's.
-const TokenKey = "videoFileToken"
+const TokenKey = media.TokenKey
 
 // MaxToken is the maximum length of a token in bytes. A long playlist repeats it thousands of
 // times.

@@ -20,12 +20,13 @@ function readGo(dir: string): string[] {
 
 const { SHOAL_UI = "" } = process.env;
 const server = readGo(join(SHOAL_UI, "../../..")).join("\n");
-const findAll = (pattern: RegExp) => [...server.matchAll(pattern)].map((match) => match[1] ?? "");
+const findAll = (pattern: RegExp, text = server) => [...text.matchAll(pattern)].map((match) => match[1] ?? "");
 
 test("every server error code has an English and a French text", () => {
   const codes = findAll(
-    /(?:\bCode: +|\bcode[A-Z]\w* += |\bCode[A-Z]\w* += (?="update_)|refuseAs\([^,]*, )"([a-z_]+)"/g,
+    /(?:\bCode: +|\bcode[A-Z]\w* += |\bCode[A-Z]\w* += (?="update_)|CodeErrorf\([^,]*, )"([a-z_]+)"/g,
   );
+  codes.push(...findAll(/\bCode\w+ += "([a-z_]+)"/g, readFileSync(join(SHOAL_UI, "../../api/codes.go"), "utf8")));
   const keys = [...new Set(codes)].map((code) => `error.${code}`).sort();
   // Only Admin > Updates loads its errors. locales.test.ts checks that French has the same keys.
   const updateKeys = Object.keys(updates).filter((key) => key.startsWith("error."));

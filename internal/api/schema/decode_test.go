@@ -130,7 +130,7 @@ func TestDecodeMistakes(t *testing.T) {
 		strings.Repeat("[", 17) + strings.Repeat("]", 17): "must not be nested more than 16 levels deep",
 	} {
 		_, err := decodeJSON(t, text, Mode{Strict: true})
-		var m Mistakes
+		var m FieldErrors
 		if !errors.As(err, &m) || err.Error() != want {
 			t.Errorf("%s: %v; want %s", text, err, want)
 		}
@@ -143,9 +143,9 @@ func TestDecodeMistakes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var m Mistakes
-	if err := Decode(tree, &long{}, Mode{}); !errors.As(err, &m) || len(m) != maxMistakes {
-		t.Errorf("%d mistakes are told; want %d", len(m), maxMistakes)
+	var m FieldErrors
+	if err := Decode(tree, &long{}, Mode{}); !errors.As(err, &m) || len(m) != maxErrors {
+		t.Errorf("%d mistakes are told; want %d", len(m), maxErrors)
 	}
 }
 

@@ -33,7 +33,7 @@ func text(t *testing.T, v any) string {
 }
 
 func TestReplies(t *testing.T) {
-	b := Book{At: "#/s/"}
+	b := Generator{At: "#/s/"}
 	if got := text(t, b.Reply(reflect.TypeFor[listOf[answer]]())); got != `{"$ref":"#/s/AnswerListOf"}` {
 		t.Errorf("a list: %s", got)
 	}
@@ -47,7 +47,7 @@ func TestReplies(t *testing.T) {
 }
 
 func TestBodies(t *testing.T) {
-	b := Book{At: "#/s/"}
+	b := Generator{At: "#/s/"}
 	if got := text(t, b.Body(reflect.TypeFor[sample]())); got != `{"$ref":"#/s/Sample"}` {
 		t.Errorf("a body: %s", got)
 	}
@@ -69,9 +69,9 @@ func TestBodies(t *testing.T) {
 
 // TestOneTypeTwoSchemas refuses a type whose answer has fields that its body need not have.
 func TestOneTypeTwoSchemas(t *testing.T) {
-	for name, f := range map[string]func(b *Book){
-		"otherwise sent": func(b *Book) { b.Reply(reflect.TypeFor[sample]()); b.Body(reflect.TypeFor[sample]()) },
-		"same name": func(b *Book) {
+	for name, f := range map[string]func(b *Generator){
+		"otherwise sent": func(b *Generator) { b.Reply(reflect.TypeFor[sample]()); b.Body(reflect.TypeFor[sample]()) },
+		"same name": func(b *Generator) {
 			type answer struct {
 				X int `json:"x"`
 			}
@@ -86,12 +86,12 @@ func TestOneTypeTwoSchemas(t *testing.T) {
 					t.Errorf("%s: no panic", name)
 				}
 			}()
-			f(&Book{At: "#/s/"})
+			f(&Generator{At: "#/s/"})
 		}()
 	}
-	b := Book{}
+	b := Generator{}
 	b.Reply(reflect.TypeFor[inner]())
 	b.Body(reflect.TypeFor[inner]()) // the same both ways
 }
 
-func other(b *Book) { b.Reply(reflect.TypeFor[answer]()) }
+func other(b *Generator) { b.Reply(reflect.TypeFor[answer]()) }

@@ -26,29 +26,29 @@ type Mode struct {
 }
 
 // Decode fills into, a pointer to a struct, from a tree returned by FromJSON or FromValues, and
-// validates it against the struct's tags. The error is a Mistakes.
+// validates it against the struct's tags. The error is a FieldErrors.
 func Decode(tree any, into any, mode Mode) error {
 	d := decoder{Mode: mode}
 	out := reflect.ValueOf(into).Elem()
 	m, ok := tree.(map[string]any)
 	if !ok {
-		return wrong("must be an object")
+		return invalid("must be an object")
 	}
 	d.object("", m, out)
-	if len(d.mistakes) > 0 {
-		return d.mistakes
+	if len(d.errs) > 0 {
+		return d.errs
 	}
 	return nil
 }
 
 type decoder struct {
 	Mode
-	mistakes Mistakes
+	errs FieldErrors
 }
 
-func (d *decoder) wrong(path, format string, args ...any) {
-	if len(d.mistakes) < maxMistakes {
-		d.mistakes = append(d.mistakes, Mistake{path, fmt.Sprintf(format, args...)})
+func (d *decoder) invalid(path, format string, args ...any) {
+	if len(d.errs) < maxErrors {
+		d.errs = append(d.errs, FieldError{path, fmt.Sprintf(format, args...)})
 	}
 }
 
@@ -80,7 +80,7 @@ func (d *decoder) object(path string, in map[string]any, out reflect.Value) {
 	}
 	slices.Sort(unknown)
 	for _, name := range unknown {
-		d.wrong(join(path, shorten(name)), "is not a known field")
+		d.invalid(join(path, shorten(name)), "is not a known field")
 	}
 }
 
@@ -115,9 +115,9 @@ func (d *decoder) field(path string, in any, there bool, out reflect.Value, f *f
 	if in == nil {
 		switch {
 		case f.rule.required:
-			d.wrong(path, "is required")
+			d.invalid(path, "is required")
 		case there && !d.Lenient && out.Kind() != reflect.Pointer:
-			d.wrong(path, "must not be null")
+			d.invalid(path, "must not be null")
 		}
 		return
 	}
@@ -140,7 +140,7 @@ func (d *decoder) value(path string, in any, out reflect.Value, f *field) {
 		if file, ok := in.(*File); ok {
 			out.Set(reflect.ValueOf(file))
 		} else {
-			d.wrong(path, "must be a file")
+			d.invalid(path, "must be a file")
 		}
 		return
 	case t == timeType:
@@ -156,7 +156,7 @@ func (d *decoder) value(path string, in any, out reflect.Value, f *field) {
 		if m, ok := in.(map[string]any); ok {
 			d.object(path, m, out)
 		} else {
-			d.wrong(path, "must be an object")
+			d.invalid(path, "must be an object")
 		}
 	case reflect.Slice:
 		d.list(path, in, out, f)
@@ -177,13 +177,13 @@ func (d *decoder) list(path string, in any, out reflect.Value, f *field) {
 	items, ok := in.([]any)
 	if !ok {
 		if !d.Lenient {
-			d.wrong(path, "must be an array")
+			d.invalid(path, "must be an array")
 			return
 		}
 		items = []any{in}
 	}
 	if !bounded(float64(len(items)), &f.rule) {
-		d.wrong(path, "must have %s", span(&f.rule, "item", "items"))
+		d.invalid(path, "must have %s", span(&f.rule, "item", "items"))
 		return
 	}
 	list := reflect.MakeSlice(out.Type(), len(items), len(items))
@@ -192,7 +192,7 @@ func (d *decoder) list(path string, in any, out reflect.Value, f *field) {
 	for i, item := range items {
 		at := path + "[" + strconv.Itoa(i) + "]"
 		if item == nil {
-			d.wrong(at, "must not be null")
+			d.invalid(at, "must not be null")
 			continue
 		}
 		d.value(at, item, list.Index(i), &each)
@@ -207,13 +207,13 @@ func (d *decoder) text(path string, in any, out reflect.Value, r *rule) {
 	s, ok := in.(string)
 	switch {
 	case !ok:
-		d.wrong(path, "must be a string")
+		d.invalid(path, "must be a string")
 		return
 	case !bounded(float64(utf8.RuneCountInString(s)), r):
-		d.wrong(path, "must have %s", span(r, "character", "characters"))
+		d.invalid(path, "must have %s", span(r, "character", "characters"))
 		return
 	case strings.ContainsFunc(s, func(c rune) bool { return forbidden(c, r.line) }):
-		d.wrong(path, "must not contain control characters")
+		d.invalid(path, "must not contain control characters")
 		return
 	}
 	if d.allowed(path, s, r) {
@@ -231,7 +231,7 @@ func (d *decoder) allowed(path, s string, r *rule) bool {
 	if len(r.enum) == 0 || slices.Contains(r.enum, s) {
 		return true
 	}
-	d.wrong(path, "must be one of %s", strings.Join(r.enum, ", "))
+	d.invalid(path, "must be one of %s", strings.Join(r.enum, ", "))
 	return false
 }
 
@@ -250,7 +250,7 @@ func (d *decoder) boolean(path string, in any, out reflect.Value) {
 			return
 		}
 	}
-	d.wrong(path, "must be true or false")
+	d.invalid(path, "must be true or false")
 }
 
 // spelled returns the text of a number, and whether the mode accepts in as one.
@@ -268,11 +268,11 @@ func (d *decoder) integer(path string, in any, out reflect.Value, r *rule) {
 	s, ok := d.spelled(in)
 	n, err := strconv.ParseInt(s, 10, 64)
 	if !ok || err != nil || tooLarge(out, n) {
-		d.wrong(path, "must be an integer")
+		d.invalid(path, "must be an integer")
 		return
 	}
 	if !bounded(float64(n), r) {
-		d.wrong(path, "must be %s", span(r, "", ""))
+		d.invalid(path, "must be %s", span(r, "", ""))
 		return
 	}
 	if !d.allowed(path, s, r) {
@@ -296,11 +296,11 @@ func (d *decoder) number(path string, in any, out reflect.Value, r *rule) {
 	s, ok := d.spelled(in)
 	n, err := strconv.ParseFloat(s, 64)
 	if !ok || err != nil || math.IsNaN(n) || math.IsInf(n, 0) {
-		d.wrong(path, "must be a number")
+		d.invalid(path, "must be a number")
 		return
 	}
 	if !bounded(n, r) {
-		d.wrong(path, "must be %s", span(r, "", ""))
+		d.invalid(path, "must be %s", span(r, "", ""))
 		return
 	}
 	out.SetFloat(n)
@@ -314,7 +314,7 @@ func (d *decoder) time(path string, in any, out reflect.Value) {
 			return
 		}
 	}
-	d.wrong(path, "must be a timestamp such as 2026-01-31T20:00:00Z")
+	d.invalid(path, "must be a timestamp such as 2026-01-31T20:00:00Z")
 }
 
 // bounded reports whether n is within a rule's bounds.

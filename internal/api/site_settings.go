@@ -1,4 +1,4 @@
-package rest
+package api
 
 import (
 	"context"
@@ -24,42 +24,40 @@ type siteSettingReply[Out any] struct {
 	Value *Out `json:"value" doc:"Null if it is not set. Secrets are omitted."`
 }
 
-func (s SiteSetting[In, Stored, Out]) operations(a *API) []operation {
-	describe := func(method, verb string) operation {
-		return operation{
-			id:     strings.ToLower(method) + strings.ToUpper(s.Name[:1]) + s.Name[1:] + "SiteSetting",
-			method: method, path: "/settings/" + s.Name, summary: verb + " the " + s.Summary + ".", access: admin,
+// Operations implements Routes.
+func (s SiteSetting[In, Stored, Out]) Operations() []Operation {
+	describe := func(method, verb string) Operation {
+		return Operation{
+			ID:     strings.ToLower(method) + strings.ToUpper(s.Name[:1]) + s.Name[1:] + "SiteSetting",
+			Method: method, Path: "/settings/" + s.Name, Summary: verb + " the " + s.Summary + ".", Access: Admin,
 		}
 	}
-	return []operation{
-		answered(describe("GET", "Get"), s.get),
-		answered(describe("PUT", "Set"), s.put),
-		answered(describe("DELETE", "Remove"), func(c *call, _, _ *none) (none, error) {
-			return none{}, a.SiteConfig.Delete(c.ctx(), s.Name)
+	return []Operation{
+		Handle(describe("GET", "Get"), s.get),
+		Handle(describe("PUT", "Set"), s.put),
+		Handle(describe("DELETE", "Remove"), func(c *Call, _, _ *None) (None, error) {
+			return None{}, c.Server.SiteConfig.Delete(c.Context(), s.Name)
 		}),
 	}
 }
 
-func (s SiteSetting[In, Stored, Out]) get(c *call, _, _ *none) (reply siteSettingReply[Out], err error) {
-	stored, err := siteconfig.Get[Stored](c.ctx(), c.api.SiteConfig, s.Name)
+func (s SiteSetting[In, Stored, Out]) get(c *Call, _, _ *None) (reply siteSettingReply[Out], err error) {
+	stored, err := siteconfig.Get[Stored](c.Context(), c.Server.SiteConfig, s.Name)
 	if stored != nil {
 		reply.Value = new(s.Show(*stored))
 	}
 	return reply, err
 }
 
-func (s SiteSetting[In, Stored, Out]) put(c *call, _ *none, in *In) (reply siteSettingReply[Out], err error) {
-	stored, err := siteconfig.Update(c.ctx(), c.api.SiteConfig, s.Name, func(old *Stored) (Stored, error) {
-		return s.Save(c.ctx(), *in, old)
+func (s SiteSetting[In, Stored, Out]) put(c *Call, _ *None, in *In) (reply siteSettingReply[Out], err error) {
+	stored, err := siteconfig.Update(c.Context(), c.Server.SiteConfig, s.Name, func(old *Stored) (Stored, error) {
+		return s.Save(c.Context(), *in, old)
 	})
 	if err == nil {
 		reply.Value = new(s.Show(stored))
 	}
 	return reply, err
 }
-
-// None is the In or Out of an AdminCall that has no request or response body.
-type None = none
 
 // AdminCall describes a route under /api/v1/shoal that only administrators may call, such as a
 // feature's status. In and Out are the JSON bodies.
@@ -71,7 +69,8 @@ type AdminCall[In, Out any] struct {
 	Run     func(r *http.Request, in In) (Out, error)
 }
 
-func (s AdminCall[In, Out]) operations(*API) []operation {
-	op := operation{id: s.ID, method: s.Method, path: s.Path, summary: s.Summary, access: admin}
-	return []operation{answered(op, func(c *call, _ *none, in *In) (Out, error) { return s.Run(c.r, *in) })}
+// Operations implements Routes.
+func (s AdminCall[In, Out]) Operations() []Operation {
+	op := Operation{ID: s.ID, Method: s.Method, Path: s.Path, Summary: s.Summary, Access: Admin}
+	return []Operation{Handle(op, func(c *Call, _ *None, in *In) (Out, error) { return s.Run(c.Request, *in) })}
 }

@@ -21,23 +21,23 @@ const (
 )
 
 // FromJSON parses JSON into a tree of nil, bool, string, json.Number, []any and map[string]any. The
-// error is a Mistakes.
+// error is a FieldErrors.
 func FromJSON(data []byte) (any, error) {
 	deepest, marks := measure(data)
 	if deepest > maxDepth {
-		return nil, wrong("must not be nested more than %d levels deep", maxDepth)
+		return nil, invalid("must not be nested more than %d levels deep", maxDepth)
 	}
 	if marks > maxMarks {
-		return nil, wrong("must not have more than %d values", maxMarks)
+		return nil, invalid("must not have more than %d values", maxMarks)
 	}
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.UseNumber()
 	var tree any
 	if err := d.Decode(&tree); err != nil {
-		return nil, wrong("must be valid JSON")
+		return nil, invalid("must be valid JSON")
 	}
 	if _, err := d.Token(); err != io.EOF {
-		return nil, wrong("must be a single JSON value with no trailing data")
+		return nil, invalid("must be a single JSON value with no trailing data")
 	}
 	return tree, nil
 }
@@ -70,17 +70,17 @@ func measure(data []byte) (deepest, marks int) {
 
 // FromValues converts a query or form to a tree of string, []any and map[string]any. Names may be
 // paths in the style of qs and jQuery: a[b], a[0] or a[]. A repeated name becomes a list. The error
-// is a Mistakes.
+// is a FieldErrors.
 func FromValues(values url.Values) (any, error) {
 	var root branch
 	keys := 0
 	for _, name := range slices.Sorted(mapKeys(values)) {
 		if keys += max(1, len(values[name])); keys > maxKeys {
-			return nil, wrong("must not have more than %d fields", maxKeys)
+			return nil, invalid("must not have more than %d fields", maxKeys)
 		}
 		path, ok := splitName(name)
 		if !ok {
-			return nil, Mistakes{{Field: shorten(name), Text: "is not a valid field name"}}
+			return nil, FieldErrors{{Field: shorten(name), Text: "is not a valid field name"}}
 		}
 		at := &root
 		for _, step := range path {
@@ -97,7 +97,7 @@ func FromValues(values url.Values) (any, error) {
 	for step, c := range root.children {
 		v, ok := c.tree()
 		if !ok {
-			return nil, Mistakes{{Field: shorten(step), Text: "must be either a value or a group of fields"}}
+			return nil, FieldErrors{{Field: shorten(step), Text: "must be either a value or a group of fields"}}
 		}
 		m[step] = v
 	}

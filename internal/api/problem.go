@@ -1,4 +1,4 @@
-package shape
+package api
 
 // Problem is an error response (RFC 9457) with PeerTube's extensions.
 type Problem struct {

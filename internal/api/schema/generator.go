@@ -12,9 +12,9 @@ import (
 // Object is a JSON object in an OpenAPI document.
 type Object = map[string]any
 
-// Book generates JSON schemas from Go types and collects those of named structs. It is not safe for
+// Generator generates JSON schemas from Go types and collects those of named structs. It is not safe for
 // concurrent use.
-type Book struct {
+type Generator struct {
 	// At is the prefix of references, such as "#/components/schemas/".
 	At string
 	// Inline writes structs in place instead of adding entries for them.
@@ -30,25 +30,25 @@ type entry struct {
 }
 
 // Entries returns the struct schemas collected so far, by name.
-func (b *Book) Entries() Object {
+func (g *Generator) Entries() Object {
 	all := Object{}
-	for name, e := range b.entries {
+	for name, e := range g.entries {
 		all[name] = e.schema
 	}
 	return all
 }
 
 // Reply returns the schema of a response. All fields are required except those with omitempty.
-func (b *Book) Reply(t reflect.Type) Object { return b.schema(t, false) }
+func (g *Generator) Reply(t reflect.Type) Object { return g.schema(t, false) }
 
 // Body returns the schema of a request body. Only fields tagged as required are required.
-func (b *Book) Body(t reflect.Type) Object { return b.schema(t, true) }
+func (g *Generator) Body(t reflect.Type) Object { return g.schema(t, true) }
 
 // Parameters returns the fields of a query struct as OpenAPI Parameter Objects.
-func (b *Book) Parameters(t reflect.Type) []any {
+func (g *Generator) Parameters(t reflect.Type) []any {
 	var all []any
 	for _, f := range fieldsOf(t) {
-		p := Object{"name": f.name, "in": "query", "schema": b.ruled(b.schema(f.typ, true), &f)}
+		p := Object{"name": f.name, "in": "query", "schema": g.ruled(g.schema(f.typ, true), &f)}
 		if f.rule.required {
 			p["required"] = true
 		}
@@ -60,7 +60,7 @@ func (b *Book) Parameters(t reflect.Type) []any {
 	return all
 }
 
-func (b *Book) schema(t reflect.Type, body bool) Object {
+func (g *Generator) schema(t reflect.Type, body bool) Object {
 	switch t {
 	case timeType:
 		return Object{"type": "string", "format": "date-time"}
@@ -71,19 +71,19 @@ func (b *Book) schema(t reflect.Type, body bool) Object {
 	}
 	switch t.Kind() {
 	case reflect.Pointer:
-		return nullable(b.schema(t.Elem(), body))
+		return nullable(g.schema(t.Elem(), body))
 	case reflect.Struct:
 		if c, ok := reflect.New(t).Interface().(clearable); ok {
-			return nullable(b.schema(c.inner(), body))
+			return nullable(g.schema(c.inner(), body))
 		}
-		if t.Name() == "" || b.Inline {
-			return b.object(t, body)
+		if t.Name() == "" || g.Inline {
+			return g.object(t, body)
 		}
-		return b.reference(t, body)
+		return g.reference(t, body)
 	case reflect.Slice:
-		return Object{"type": "array", "items": b.schema(t.Elem(), body)}
+		return Object{"type": "array", "items": g.schema(t.Elem(), body)}
 	case reflect.Map:
-		return Object{"type": "object", "additionalProperties": b.schema(t.Elem(), body)}
+		return Object{"type": "object", "additionalProperties": g.schema(t.Elem(), body)}
 	case reflect.Interface:
 		return Object{}
 	case reflect.String:
@@ -114,34 +114,34 @@ func nullable(s Object) Object {
 }
 
 // reference returns a $ref to a struct's entry, creating the entry if needed.
-func (b *Book) reference(t reflect.Type, body bool) Object {
+func (g *Generator) reference(t reflect.Type, body bool) Object {
 	name := Name(t)
-	ref := Object{"$ref": b.At + name}
-	if e, ok := b.entries[name]; ok {
+	ref := Object{"$ref": g.At + name}
+	if e, ok := g.entries[name]; ok {
 		if e.typ != t {
 			panic(fmt.Sprintf("schema: %s and %s have the same name", e.typ, t))
 		}
 		if e.body == body || e.schema == nil {
 			return ref
 		}
-		if other := b.object(t, body); !equal(other, e.schema) {
+		if other := g.object(t, body); !equal(other, e.schema) {
 			panic(fmt.Sprintf("schema: %s has different request and response schemas", t))
 		}
 		return ref
 	}
-	if b.entries == nil {
-		b.entries = map[string]entry{}
+	if g.entries == nil {
+		g.entries = map[string]entry{}
 	}
-	b.entries[name] = entry{typ: t, body: body} // placeholder for recursive types
-	b.entries[name] = entry{t, b.object(t, body), body}
+	g.entries[name] = entry{typ: t, body: body} // placeholder for recursive types
+	g.entries[name] = entry{t, g.object(t, body), body}
 	return ref
 }
 
-func (b *Book) object(t reflect.Type, body bool) Object {
+func (g *Generator) object(t reflect.Type, body bool) Object {
 	properties := Object{}
 	var required []any
 	for _, f := range fieldsOf(t) {
-		properties[f.name] = b.ruled(b.schema(f.typ, body), &f)
+		properties[f.name] = g.ruled(g.schema(f.typ, body), &f)
 		if f.rule.required || !body && !f.omitempty {
 			required = append(required, f.name)
 		}
@@ -154,7 +154,7 @@ func (b *Book) object(t reflect.Type, body bool) Object {
 }
 
 // ruled adds the constraints and documentation in a field's tags to its schema.
-func (b *Book) ruled(s Object, f *field) Object {
+func (g *Generator) ruled(s Object, f *field) Object {
 	if s["$ref"] == nil && s["anyOf"] == nil {
 		switch typeOf(s) {
 		case "array":

@@ -1,0 +1,33 @@
+// Package schema keeps the released names of package internal/api/schema, which new code imports.
+package schema
+
+import (
+	"net/url"
+	"reflect"
+
+	"shoal/internal/api/schema"
+)
+
+// Aliases of the types in internal/api/schema.
+type (
+	Book             = schema.Generator
+	Clearable[T any] = schema.Clearable[T]
+	File             = schema.File
+	Mistake          = schema.FieldError
+	Mistakes         = schema.FieldErrors
+	Mode             = schema.Mode
+	Object           = schema.Object
+	Ref              = schema.Ref
+)
+
+// Decode calls [schema.Decode].
+func Decode(tree, into any, mode Mode) error { return schema.Decode(tree, into, mode) }
+
+// FromJSON calls [schema.FromJSON].
+func FromJSON(data []byte) (any, error) { return schema.FromJSON(data) }
+
+// FromValues calls [schema.FromValues].
+func FromValues(values url.Values) (any, error) { return schema.FromValues(values) }
+
+// Name calls [schema.Name].
+func Name(t reflect.Type) string { return schema.Name(t) }

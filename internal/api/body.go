@@ -1,0 +1,228 @@
+package api
+
+import (
+	"errors"
+	"io"
+	"mime"
+	"mime/multipart"
+	"net/http"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"shoal/internal/api/schema"
+)
+
+// FormOverhead allows for a form's overhead, such as field names and boundaries.
+const FormOverhead = 64 << 10
+
+// ImageFields are the form fields that hold an image.
+var ImageFields = map[string]bool{"thumbnailfile": true, "previewfile": true, "avatarfile": true, "bannerfile": true}
+
+// MaxParts bounds the parts of a multipart body.
+const MaxParts = 200
+
+// ReadQuery fills q from the request's query.
+func (c *Call) ReadQuery(q any) error {
+	if c.Op.Query == nil {
+		return nil
+	}
+	values, err := url.ParseQuery(c.Request.URL.RawQuery)
+	if err != nil {
+		return Errorf(http.StatusBadRequest, "The query string is malformed.")
+	}
+	tree, err := schema.FromValues(values)
+	if err == nil {
+		err = schema.Decode(tree, q, schema.Mode{Lenient: true, Form: true})
+	}
+	return DecodeError(err, "query")
+}
+
+// DecodeError converts validation errors to an Error. where is "body" or "query".
+func DecodeError(err error, where string) error {
+	var m schema.FieldErrors
+	if errors.As(err, &m) {
+		return InvalidFields(m, where)
+	}
+	return err
+}
+
+// readBody fills b from the request's body. The caller must call done when it no longer needs b.
+func (c *Call) readBody(b any) (done func(), err error) {
+	done = func() {}
+	if c.Op.Body == nil {
+		return done, nil
+	}
+	kind, params, err := mime.ParseMediaType(c.Request.Header.Get("Content-Type"))
+	if err != nil && c.Request.ContentLength != 0 {
+		return done, c.UnsupportedType()
+	}
+	limit := c.Op.maxText()
+	if c.Op.Images {
+		limit += 2 * MaxImage
+	}
+	// The server has its own limit. This one also counts the parts that are discarded.
+	c.Request.Body = http.MaxBytesReader(c.Writer, c.Request.Body, limit+FormOverhead)
+	if c.Op.Images && kind != TypeJSON {
+		if done, err = c.Server.Images.Acquire(c.Request.Context(), c.Caller().ID); err != nil {
+			return done, err
+		}
+		c.SetReadTimeout(ImageTimeout)
+	}
+	err = c.decodeBody(kind, params["boundary"], b)
+	if err != nil {
+		done()
+		return func() {}, DecodeError(err, "body")
+	}
+	if c.Op.Images && kind != TypeJSON {
+		c.SetReadTimeout(ReadTimeout)
+	}
+	return done, nil
+}
+
+const (
+	// ImageTimeout is the timeout for reading a body that holds an image slot: 8 MB at 8 Mbit/s.
+	ImageTimeout = 8 * time.Second
+	// ReadTimeout is the read timeout for the rest of the request, during which net/http keeps reading
+	// to detect a disconnect.
+	ReadTimeout = 30 * time.Second
+)
+
+// SetReadTimeout sets the connection's read deadline to d from now.
+func (c *Call) SetReadTimeout(d time.Duration) {
+	// If the connection does not support deadlines, the server's timeouts apply.
+	_ = http.NewResponseController(c.Writer).SetReadDeadline(time.Now().Add(d))
+}
+
+// UnsupportedType returns the 415 error for a body of the wrong content type.
+func (c *Call) UnsupportedType() error {
+	return Errorf(http.StatusUnsupportedMediaType, "Content-Type must be %s.", strings.Join(c.Op.BodyTypes, " or "))
+}
+
+func (c *Call) decodeBody(kind, boundary string, b any) error {
+	if image, ok := b.(*ImageBody); ok {
+		if !slices.Contains(imageTypes, kind) {
+			return c.UnsupportedType()
+		}
+		data, err := ReadAtMost(c.Request.Body, MaxImage)
+		*image = data
+		return err
+	}
+	mode := schema.Mode{Strict: c.Op.Native, Lenient: !c.Op.Native}
+	var tree any
+	var err error
+	switch {
+	case c.Request.ContentLength == 0 && kind == "":
+		tree = map[string]any{}
+	case kind == TypeJSON:
+		var data []byte
+		if data, err = ReadAtMost(c.Request.Body, c.Op.maxText()); err == nil {
+			tree, err = schema.FromJSON(data)
+		}
+	case c.Op.Native:
+		return c.UnsupportedType()
+	case kind == TypeForm:
+		mode.Form = true
+		tree, err = readForm(c.Request.Body, c.Op.maxText())
+	case kind == TypeMultipart && boundary != "":
+		mode.Form = true
+		tree, err = readMultipart(multipart.NewReader(c.Request.Body, boundary), c.Op.maxText(), c.Op.Images)
+	default:
+		return c.UnsupportedType()
+	}
+	if err != nil {
+		return err
+	}
+	return schema.Decode(tree, b, mode)
+}
+
+// ReadAtMost reads all of r, or fails if it is longer than limit.
+func ReadAtMost(r io.Reader, limit int64) ([]byte, error) {
+	data, err := io.ReadAll(io.LimitReader(r, limit+1))
+	if err != nil {
+		return nil, ReadError(err)
+	}
+	if int64(len(data)) > limit {
+		return nil, &http.MaxBytesError{Limit: limit}
+	}
+	return data, nil
+}
+
+// ReadError converts an error from reading a body to an Error. A timeout becomes 408, so that the
+// client may retry. A size limit error is returned unchanged.
+func ReadError(err error) error {
+	if tooLarge := (*http.MaxBytesError)(nil); errors.As(err, &tooLarge) {
+		return err
+	}
+	status := http.StatusBadRequest
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		status = http.StatusRequestTimeout
+	}
+	return &Error{Status: status, Detail: "The request body is incomplete.", Cause: err}
+}
+
+func readForm(r io.Reader, limit int64) (any, error) {
+	data, err := ReadAtMost(r, limit)
+	if err != nil {
+		return nil, err
+	}
+	values, err := url.ParseQuery(string(data))
+	if err != nil {
+		return nil, Errorf(http.StatusBadRequest, "The form data is malformed.")
+	}
+	return schema.FromValues(values)
+}
+
+// readMultipart reads a multipart form with at most limit bytes of text. It keeps image files if
+// Images is set and discards all other files.
+func readMultipart(r *multipart.Reader, limit int64, images bool) (any, error) {
+	values := url.Values{}
+	files := map[string]*schema.File{}
+	var text int64
+	for n := 0; ; n++ {
+		part, err := r.NextRawPart()
+		if err == io.EOF { //nolint:errorlint // bare at the last boundary; wrapped where a body ends before it
+			break
+		}
+		if err != nil {
+			return nil, ReadError(err)
+		}
+		if n == MaxParts {
+			return nil, Errorf(http.StatusBadRequest, "The form has more than %d parts.", MaxParts)
+		}
+		name := part.FormName()
+		if name == "" {
+			return nil, Errorf(http.StatusBadRequest, "Every part of a multipart form must have a name.")
+		}
+		if part.FileName() == "" {
+			data, err := ReadAtMost(part, limit-text)
+			if err != nil {
+				return nil, err
+			}
+			text += int64(len(data))
+			values.Add(name, string(data))
+			continue
+		}
+		if !images || !ImageFields[name] {
+			if _, err := io.Copy(io.Discard, io.LimitReader(part, MaxImage)); err != nil {
+				return nil, ReadError(err)
+			}
+			continue
+		}
+		data, err := ReadAtMost(part, MaxImage)
+		if err != nil {
+			return nil, err
+		}
+		files[name] = &schema.File{Name: part.FileName(), Type: part.Header.Get("Content-Type"), Data: data}
+	}
+	tree, err := schema.FromValues(values)
+	if err != nil {
+		return nil, err
+	}
+	for name, f := range files {
+		tree.(map[string]any)[name] = f
+	}
+	return tree, nil
+}

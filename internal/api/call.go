@@ -1,0 +1,155 @@
+package api
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/auth"
+)
+
+// Call holds the state of one API request.
+type Call struct {
+	Server  *Server
+	Op      *Operation
+	Writer  http.ResponseWriter
+	Request *http.Request
+	Now     time.Time
+	Origin  Origin // the instance's origin as the client sees it
+
+	User *catalog.User // nil for an anonymous caller
+	// Grant is set by CheckVideo for a caller who has access only through a media token or password.
+	Grant Grant
+
+	// The resource that the path names, set by the operation's Subject.
+	Video      catalog.Video
+	Channel    catalog.Channel
+	Account    catalog.Account
+	TargetUser catalog.User
+
+	AuditTarget, AuditText string // see Audit
+	State                  any    // see Options.NewState
+}
+
+// Grant is a media token.
+type Grant struct {
+	Token   string // "" for none
+	Expires time.Time
+}
+
+// Context returns the request's context.
+func (c *Call) Context() context.Context { return c.Request.Context() }
+
+// serve authenticates, authorizes and runs one request.
+func (s *Server) serve(op *Operation, w http.ResponseWriter, r *http.Request) (err error) {
+	c := &Call{Server: s, Op: op, Writer: w, Request: r, Now: s.Now()}
+	if s.NewState != nil {
+		c.State = s.NewState(c)
+	}
+	if c.Origin, err = s.Origin(r); err != nil {
+		return err
+	}
+	if err := c.authenticate(); err != nil {
+		return err
+	}
+	if err := c.authorize(); err != nil {
+		return err
+	}
+	if op.Subject != nil && op.Subject.Load != nil {
+		if err := op.Subject.Load(c, r.PathValue("id")); err != nil {
+			return err
+		}
+	}
+	return op.Run(c)
+}
+
+// Audit sets the target and text of the request's audit log entry. Use it if the path does not name
+// the target, or to log an operation that is open to all users.
+func (c *Call) Audit(target, text string) { c.AuditTarget, c.AuditText = target, text }
+
+// Finish writes the audit log entry and the reply of a request that has succeeded.
+func (c *Call) Finish(reply any) error {
+	if c.Server.Audit != nil {
+		if err := c.Server.Audit(c); err != nil {
+			return err
+		}
+	}
+	return c.Respond(reply)
+}
+
+// Respond writes a reply.
+func (c *Call) Respond(reply any) error {
+	switch v := reply.(type) {
+	case None:
+		c.Writer.Header().Set("Cache-Control", "no-store")
+		c.Writer.WriteHeader(c.Op.Status)
+		return nil
+	case Raw:
+		return c.send(v.Data, v.Cache, v.Type)
+	}
+	var body bytes.Buffer
+	e := json.NewEncoder(&body)
+	e.SetEscapeHTML(false)
+	if err := e.Encode(reply); err != nil {
+		return fmt.Errorf("encode %s response: %w", c.Op.ID, err)
+	}
+	cache := "private, no-store"
+	if c.Request.Method == http.MethodGet || c.Request.Method == http.MethodHead {
+		if c.User == nil && c.Op.Access == Anyone && !c.isSecret() {
+			if cache = c.Op.Cache; cache == "" {
+				cache = "no-cache"
+			}
+		}
+	}
+	return c.send(body.Bytes(), cache, "")
+}
+
+// isSecret reports whether the response may depend on a video's password or token, and so must not
+// be cached.
+func (c *Call) isSecret() bool {
+	return c.Op.Subject == VideoSubject && auth.NeedsToken(&c.Video) || c.Op.Subject == LiveSubject
+}
+
+// send writes a body with the content type kind, or by default the operation's. A cacheable
+// response gets an ETag, which makes revalidation cheap.
+func (c *Call) send(body []byte, cache, kind string) error {
+	h := c.Writer.Header()
+	h.Set("Content-Type", cmp.Or(kind, c.Op.ReplyType))
+	h.Set("Cache-Control", cache)
+	if !strings.Contains(cache, "no-store") {
+		h.Add("Vary", "Authorization, Cookie, Host")
+		sum := sha256.Sum256(body)
+		tag := `"` + base64.RawURLEncoding.EncodeToString(sum[:12]) + `"`
+		h.Set("Etag", tag)
+		if matches(c.Request.Header.Get("If-None-Match"), tag) {
+			c.Writer.WriteHeader(http.StatusNotModified)
+			return nil
+		}
+	}
+	h.Set("Content-Length", strconv.Itoa(len(body)))
+	c.Writer.WriteHeader(c.Op.Status)
+	if c.Request.Method != http.MethodHead {
+		_, _ = c.Writer.Write(body) // fails only if the client has gone
+	}
+	return nil
+}
+
+// matches reports whether an If-None-Match header matches an entity tag (RFC 9110, section 13.1.2).
+func matches(field, tag string) bool {
+	for one := range strings.SplitSeq(field, ",") {
+		one = strings.TrimPrefix(strings.TrimSpace(one), "W/")
+		if one == tag || one == "*" {
+			return true
+		}
+	}
+	return false
+}

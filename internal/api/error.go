@@ -1,0 +1,187 @@
+package api
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"shoal/cluster/state"
+	"shoal/internal/api/schema"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/network/httpd"
+)
+
+const (
+	errorDocsURL          = "https://docs.joinpeertube.org/api-rest-reference.html#section/Errors/"
+	unavailableRetryAfter = 2 * time.Second
+	internalErrorMessage  = "Internal server error. See the server log for details."
+)
+
+// Error is an API error with its HTTP response.
+type Error struct {
+	Status     int
+	Code       string // machine-readable; may be ""
+	Detail     string // message for the user, including what to do next
+	Fields     schema.FieldErrors
+	Location   string // of Fields: "body" or "query"
+	RetryAfter time.Duration
+	Cause      error // for the log
+}
+
+// Error returns the text for the log, which includes the cause.
+func (e *Error) Error() string {
+	if e.Cause != nil {
+		return fmt.Sprintf("%d: %s: %v", e.Status, e.Detail, e.Cause)
+	}
+	return fmt.Sprintf("%d: %s", e.Status, e.Detail)
+}
+
+// Unwrap returns the cause.
+func (e *Error) Unwrap() error { return e.Cause }
+
+// Errorf returns an Error. detail is a format string if there are args.
+func Errorf(status int, detail string, args ...any) *Error {
+	if len(args) > 0 {
+		detail = fmt.Sprintf(detail, args...)
+	}
+	return &Error{Status: status, Detail: detail}
+}
+
+// CodeErrorf returns an Error with a code.
+func CodeErrorf(status int, code, detail string, args ...any) *Error {
+	e := Errorf(status, detail, args...)
+	e.Code = code
+	return e
+}
+
+// InvalidFields returns a 400 error for the validation errors of a query or body.
+func InvalidFields(fields schema.FieldErrors, location string) *Error {
+	return &Error{
+		Status: http.StatusBadRequest, Fields: fields, Location: location,
+		Detail: "Incorrect request parameters: " + fields.Error() + ".",
+	}
+}
+
+// FieldError reports an invalid field of a request's body. A handler that returns one responds
+// with 400.
+type FieldError = schema.FieldError
+
+// Invalid returns a *FieldError. The text continues the field's name, as in "must be an rtsp:// URL",
+// and must not repeat secrets.
+func Invalid(field, text string) error { return &FieldError{Field: field, Text: text} }
+
+// ErrorMap translates the codes of a *state.Refusal.
+type ErrorMap struct {
+	Statuses map[string]int    // the default is 400
+	Codes    map[string]string // the default is the refusal's code
+}
+
+// Convert converts any error to an Error.
+func (m ErrorMap) Convert(err error) *Error {
+	var (
+		e        *Error
+		field    *FieldError
+		refusal  *state.Refusal
+		tooLarge *http.MaxBytesError
+		known    *httpd.Error
+		throttle *auth.ErrThrottled
+	)
+	switch {
+	case errors.As(err, &e):
+		return e
+	case errors.As(err, &field):
+		return InvalidFields(schema.FieldErrors{*field}, "body")
+	case errors.As(err, &throttle):
+		return &Error{
+			Status: http.StatusTooManyRequests, Code: CodeTooManyRequests, RetryAfter: throttle.RetryAfter,
+			Detail: "Too many attempts. Try again later.",
+		}
+	case errors.As(err, &refusal):
+		e = CodeErrorf(http.StatusBadRequest, refusal.Code, refusal.Text)
+		if s, ok := m.Statuses[refusal.Code]; ok {
+			e.Status = s
+		}
+		if c, ok := m.Codes[refusal.Code]; ok {
+			e.Code = c
+		}
+		return e
+	case errors.Is(err, state.ErrUnavailable) && errors.Is(err, state.ErrDiskFull):
+		return &Error{
+			Status: http.StatusServiceUnavailable, Code: CodeUnavailable, RetryAfter: unavailableRetryAfter, Cause: err,
+			Detail: "The server's disk is full. Delete videos, or ask an administrator to free up space.",
+		}
+	case errors.Is(err, state.ErrUnavailable) && errors.Is(err, state.ErrNoQuorum):
+		return &Error{
+			Status: http.StatusServiceUnavailable, Code: CodeUnavailable, RetryAfter: unavailableRetryAfter, Cause: err,
+			Detail: "This server cannot reach the rest of its cluster (no quorum), so the change was not saved. Try again when the connection is back.",
+		}
+	case errors.Is(err, state.ErrUnavailable):
+		return &Error{
+			Status: http.StatusServiceUnavailable, Code: CodeUnavailable, RetryAfter: unavailableRetryAfter, Cause: err,
+			Detail: "The server cannot save changes right now. Try again in a moment. If the problem persists, ask an administrator to check Admin > Nodes.",
+		}
+	case errors.Is(err, state.ErrUnknownOutcome):
+		return &Error{
+			Status: http.StatusServiceUnavailable, Code: CodeUnknownOutcome, Cause: err,
+			Detail: "The server could not confirm the change. Check whether it was saved before trying again.",
+		}
+	case errors.As(err, &tooLarge):
+		return Errorf(http.StatusRequestEntityTooLarge, "The request body is too large. The limit is %d bytes.", tooLarge.Limit)
+	case errors.As(err, &known):
+		return &Error{Status: known.Status, Detail: known.Message, Cause: known.Cause}
+	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
+		return &Error{Status: http.StatusServiceUnavailable, Detail: "The request was canceled or timed out.", Cause: err}
+	}
+	return &Error{Status: http.StatusInternalServerError, Detail: internalErrorMessage, Cause: err}
+}
+
+// Problem returns the response body for e.
+func (e *Error) Problem() Problem {
+	p := Problem{
+		Type: "about:blank", Title: http.StatusText(e.Status), Status: e.Status, Detail: e.Detail, Error: e.Detail, Code: e.Code,
+	}
+	if e.Code != "" {
+		p.Type = errorDocsURL + e.Code
+	}
+	if e.Code == CodeUnavailable && errors.Is(e.Cause, state.ErrNoQuorum) {
+		p.Reason = codeNoQuorum
+	}
+	for _, m := range e.Fields {
+		if m.Field == "" {
+			continue
+		}
+		if p.InvalidParams == nil {
+			p.InvalidParams = map[string]InvalidParam{}
+		}
+		p.InvalidParams[m.Field] = InvalidParam{Msg: m.Text, Path: m.Field, Location: e.Location}
+	}
+	return p
+}
+
+// write sends e as the response.
+func (e *Error) write(w http.ResponseWriter) {
+	h := w.Header()
+	for _, name := range []string{"Content-Length", "Etag", "Last-Modified"} {
+		h.Del(name)
+	}
+	h.Set("Content-Type", TypeProblem)
+	h.Set("Cache-Control", "no-store")
+	if e.RetryAfter > 0 {
+		h.Set("Retry-After", strconv.FormatInt(int64((e.RetryAfter+time.Second-1)/time.Second), 10))
+	}
+	if e.Status == http.StatusUnauthorized {
+		challenge := "Bearer"
+		if strings.HasPrefix(e.Code, "invalid_") {
+			challenge += ` error="` + e.Code + `"`
+		}
+		h.Set("WWW-Authenticate", challenge)
+	}
+	w.WriteHeader(e.Status)
+	// This fails only if the client has gone.
+	_ = json.NewEncoder(w).Encode(e.Problem())
+}

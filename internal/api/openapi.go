@@ -1,0 +1,190 @@
+package api
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"reflect"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"shoal/internal/api/schema"
+	"shoal/internal/media"
+)
+
+// Describe returns the OpenAPI 3.1 document for ops. The output is deterministic.
+func Describe(ops []Operation, version string) ([]byte, error) {
+	gen := schema.Generator{At: "#/components/schemas/"}
+	problem := gen.Reply(reflect.TypeFor[Problem]())
+	paths := schema.Object{}
+	for i := range ops {
+		o := &ops[i]
+		item, ok := paths[o.Path].(schema.Object)
+		if !ok {
+			item = schema.Object{}
+			paths[o.Path] = item
+		}
+		gen.Inline = o.Inline
+		item[strings.ToLower(o.Method)] = describeOperation(o, &gen)
+	}
+	doc := schema.Object{
+		"openapi": "3.1.0",
+		"info": schema.Object{
+			"title":   "Shoal",
+			"version": version,
+			"description": "Shoal's REST API: PeerTube-compatible endpoints, plus Shoal's own under /api/v1/shoal. " +
+				"Moderators and administrators can also use endpoints that are restricted to a resource's owner.",
+			"license": schema.Object{"name": "AGPL-3.0-or-later", "identifier": "AGPL-3.0-or-later"},
+		},
+		"servers": []any{schema.Object{"url": "/"}},
+		"paths":   paths,
+		"components": schema.Object{
+			"schemas":         gen.Entries(),
+			"securitySchemes": securitySchemes(),
+			"responses": schema.Object{"Problem": schema.Object{
+				"description": "Error response.",
+				"content":     schema.Object{TypeProblem: schema.Object{"schema": problem}},
+			}},
+		},
+	}
+	out, err := json.MarshalIndent(doc, "", " ")
+	if err != nil {
+		return nil, fmt.Errorf("encode OpenAPI document: %w", err)
+	}
+	return append(out, '\n'), nil
+}
+
+func securitySchemes() schema.Object {
+	return schema.Object{
+		"bearer": schema.Object{"type": "http", "scheme": "bearer", "description": "An access token from POST /api/v1/users/token."},
+		"cookie": schema.Object{
+			"type": "apiKey", "in": "cookie", "name": "shoal_access",
+			"description": "The web UI's session cookie, from POST /api/v1/shoal/session. Requests that modify data must be same-origin.",
+		},
+		"oauth": schema.Object{"type": "oauth2", "flows": schema.Object{"password": schema.Object{
+			"tokenUrl": "/api/v1/users/token", "refreshUrl": "/api/v1/users/token", "scopes": schema.Object{},
+		}}},
+	}
+}
+
+// accessNames are the values of x-access in the document.
+var accessNames = map[Access]string{Anyone: "anyone", User: "user", Owner: "owner", Moderator: "moderator", Admin: "admin"}
+
+func describeOperation(o *Operation, gen *schema.Generator) schema.Object {
+	d := schema.Object{
+		"operationId": o.ID,
+		"summary":     o.Summary,
+		"tags":        []any{tag(o)},
+		"responses":   describeResponses(o, gen),
+		"x-access":    accessNames[o.Access],
+	}
+	if o.Access != Anyone {
+		d["security"] = []any{schema.Object{"bearer": []any{}}, schema.Object{"cookie": []any{}}, schema.Object{"oauth": []any{}}}
+	}
+	if parameters := describeParameters(o, gen); len(parameters) > 0 {
+		d["parameters"] = parameters
+	}
+	if o.Body == nil {
+		return d
+	}
+	content := schema.Object{}
+	for _, t := range o.BodyTypes {
+		content[t] = schema.Object{"schema": bodySchema(o, gen)}
+	}
+	d["requestBody"] = schema.Object{"required": true, "content": content}
+	return d
+}
+
+func bodySchema(o *Operation, gen *schema.Generator) schema.Object {
+	if o.Body == reflect.TypeFor[ImageBody]() {
+		return schema.Object{"type": "string", "contentMediaType": "image/*", "maxLength": MaxImage}
+	}
+	if o.Body == reflect.TypeFor[FileBody]() {
+		return schema.Object{"type": "string", "contentMediaType": TypeBinary}
+	}
+	if o.Body == reflect.TypeFor[JSONBody]() {
+		return schema.Object{}
+	}
+	return gen.Body(o.Body)
+}
+
+// tag returns the OpenAPI tag that groups an operation.
+func tag(o *Operation) string {
+	if o.Native {
+		return "shoal"
+	}
+	path := strings.TrimPrefix(strings.TrimPrefix(o.Path, "/api/v1"), "/")
+	name, _, _ := strings.Cut(path, "/")
+	return name
+}
+
+var wildcard = regexp.MustCompile(`\{(\w+)\}`)
+
+func describeParameters(o *Operation, gen *schema.Generator) []any {
+	var all []any
+	for _, m := range wildcard.FindAllStringSubmatch(o.Path, -1) {
+		p := schema.Object{"name": m[1], "in": "path", "required": true, "schema": schema.Object{"type": "string"}}
+		if o.Subject != nil && o.Subject.Description != "" && m[1] == "id" {
+			p["description"] = o.Subject.Description
+		}
+		all = append(all, p)
+	}
+	if o.Query != nil {
+		all = append(all, gen.Parameters(o.Query)...)
+	}
+	if o.Subject == VideoSubject || o.Subject == LiveSubject {
+		all = append(all, schema.Object{
+			"name": HeaderVideoPassword, "in": "header", "schema": schema.Object{"type": "string"}, "description": "The password of a password-protected video (privacy 5).",
+		}, schema.Object{
+			"name": media.TokenKey, "in": "query", "schema": schema.Object{"type": "string"}, "description": "A media token, used instead of a login or video password.",
+		})
+	}
+	return all
+}
+
+// describeResponses lists an operation's successful response and its foreseeable errors.
+func describeResponses(o *Operation, gen *schema.Generator) schema.Object {
+	good := schema.Object{"description": http.StatusText(o.Status)}
+	switch {
+	case o.Reply == nil:
+	case o.Reply == reflect.TypeFor[Raw]() && o.ReplyType == TypeJPEG:
+		content := schema.Object{}
+		// Local images are JPEG, and remote ones keep their type.
+		for _, kind := range []string{TypeJPEG, TypePNG, TypeWebP} {
+			content[kind] = schema.Object{"schema": schema.Object{"type": "string", "contentMediaType": kind}}
+		}
+		good["content"] = content
+	case o.ReplyType == TypeMP4:
+		good["content"] = schema.Object{o.ReplyType: schema.Object{}}
+	case o.Reply == reflect.TypeFor[Raw]() && o.ReplyType == TypeText:
+		good["content"] = schema.Object{o.ReplyType: schema.Object{"schema": schema.Object{"type": "string"}}}
+	case o.Reply == reflect.TypeFor[Raw]():
+		good["content"] = schema.Object{o.ReplyType: schema.Object{"schema": schema.Object{"type": "object"}}}
+	default:
+		good["content"] = schema.Object{o.ReplyType: schema.Object{"schema": gen.Reply(o.Reply)}}
+	}
+	all := schema.Object{strconv.Itoa(o.Status): good}
+	problem := schema.Object{"$ref": "#/components/responses/Problem"}
+	for _, p := range []struct {
+		status int
+		so     bool
+	}{
+		{http.StatusBadRequest, o.Query != nil || o.Body != nil},
+		{http.StatusUnauthorized, o.Access != Anyone || o.Subject == VideoSubject || o.Subject == LiveSubject || o.SkipAuth},
+		{http.StatusForbidden, o.Access != Anyone && o.Access != User || o.Subject == VideoSubject || o.Subject == LiveSubject},
+		{http.StatusNotFound, strings.Contains(o.Path, "{")},
+		{http.StatusRequestEntityTooLarge, o.Body != nil},
+		{http.StatusUnsupportedMediaType, o.Body != nil},
+		{http.StatusTooManyRequests, o.SkipAuth},
+	} {
+		if p.so {
+			all[strconv.Itoa(p.status)] = problem
+		}
+	}
+	if o.AltStatus != 0 {
+		all[strconv.Itoa(o.AltStatus)] = schema.Object{"description": "The upload is incomplete. Send the next chunk."}
+	}
+	all["default"] = problem
+	return all
+}

@@ -1,0 +1,200 @@
+package api
+
+import (
+	"bytes"
+	"encoding/json"
+	"mime"
+	"net/http"
+	"reflect"
+	"slices"
+	"time"
+	"unicode/utf8"
+)
+
+// Access is the permission that an operation requires.
+type Access uint8
+
+// Access levels.
+const (
+	Anyone    Access = iota
+	User             // any logged-in user
+	Owner            // the owner of the resource in the path, moderators and admins
+	Moderator        // moderators and admins
+	Admin
+)
+
+// Content types of bodies.
+const (
+	TypeJSON      = "application/json"
+	TypeForm      = "application/x-www-form-urlencoded"
+	TypeMultipart = "multipart/form-data"
+	TypeJPEG      = "image/jpeg"
+	TypePNG       = "image/png"
+	TypeWebP      = "image/webp"
+	TypeGIF       = "image/gif"
+	TypeBinary    = "application/octet-stream"
+	TypeMP4       = "video/mp4"
+	TypeText      = "text/plain; charset=utf-8"
+	TypeProblem   = "application/problem+json"
+)
+
+// imageTypes are the accepted types of a raw image body.
+var imageTypes = []string{TypeJPEG, TypePNG, TypeWebP, TypeGIF}
+
+// Body size limits, in bytes.
+const (
+	MaxText          = 1 << 20
+	MaxAnonymousText = 64 << 10 // for operations that need no login
+	MaxImage         = 4 << 20
+)
+
+// Operation describes one API endpoint.
+type Operation struct {
+	ID      string // OpenAPI operation ID, such as getVideo
+	Method  string
+	Path    string // ServeMux pattern
+	Summary string
+	Access  Access
+	Subject *Subject // nil if the path names none
+	// CORS allows cross-origin requests. They carry no session, because the cookies are SameSite.
+	CORS bool
+	// Native marks Shoal's own endpoints, which accept only JSON bodies and reject unknown fields.
+	Native bool
+	// Inline keeps the schemas of its types out of the document's shared components.
+	Inline bool
+	// SkipAuth skips authentication, so that an invalid token cannot prevent logging in or out.
+	SkipAuth bool
+	// SkipVideoCheck means that the handler checks access to the video itself, because the password is in
+	// the body.
+	SkipVideoCheck bool
+	// Images means that the body may contain images. Few such bodies are read concurrently.
+	Images bool
+	// Cache is the Cache-Control value for anonymous callers. The default is no-cache.
+	Cache string
+
+	Query, Body, Reply reflect.Type // nil for none
+	BodyTypes          []string
+	ReplyType          string
+	Status             int
+	AltStatus          int // a second successful status, without a body; 0 for none
+
+	// Run is the handler. Handle and HandleJSON set it.
+	Run func(*Call) error
+}
+
+// maxText returns the limit in bytes on the text in the body.
+func (o *Operation) maxText() int64 {
+	if o.Access == Anyone {
+		return MaxAnonymousText
+	}
+	return MaxText
+}
+
+// None is the query, body or reply type of an operation that has none.
+type None struct{}
+
+// Raw is a reply that is sent as it is, without JSON encoding.
+type Raw struct {
+	Data  []byte
+	Cache string
+	Type  string // content type; "" for the operation's
+}
+
+// ImageBody is a request body that consists of an image.
+type ImageBody []byte
+
+// TypeOf returns the type of T for a field of Operation, which is nil for None.
+func TypeOf[T any]() reflect.Type {
+	if t := reflect.TypeFor[T](); t != reflect.TypeFor[None]() {
+		return t
+	}
+	return nil
+}
+
+// Handle completes o with a typed handler. Q, B and R are the types of the query, body and reply.
+func Handle[Q, B, R any](o Operation, f func(*Call, *Q, *B) (R, error)) Operation {
+	o.Query, o.Body, o.Reply = TypeOf[Q](), TypeOf[B](), TypeOf[R]()
+	switch o.Body {
+	case nil:
+	case reflect.TypeFor[ImageBody]():
+		o.BodyTypes = imageTypes
+	default:
+		o.BodyTypes = []string{TypeJSON, TypeForm, TypeMultipart}
+	}
+	if o.Status == 0 {
+		o.Status = http.StatusOK
+		if o.Reply == nil {
+			o.Status = http.StatusNoContent
+		}
+	}
+	if o.ReplyType == "" && o.Reply != nil {
+		o.ReplyType = TypeJSON
+	}
+	o.Run = func(c *Call) error {
+		var q Q
+		var b B
+		if err := c.ReadQuery(&q); err != nil {
+			return err
+		}
+		done, err := c.readBody(&b)
+		if err != nil {
+			return err
+		}
+		defer done()
+		reply, err := f(c, &q, &b)
+		if err != nil {
+			return err
+		}
+		return c.Finish(reply)
+	}
+	return o
+}
+
+// Native places Shoal's own operations under /api/v1/shoal and restricts their bodies to JSON.
+func Native(all ...Operation) []Operation {
+	for i := range all {
+		all[i].Native = true
+		if slices.Contains(all[i].BodyTypes, TypeForm) {
+			all[i].BodyTypes = []string{TypeJSON}
+		}
+		all[i].Path = "/api/v1/shoal" + all[i].Path
+	}
+	return all
+}
+
+// FileBody is a request body that the handler streams.
+type FileBody struct{}
+
+// JSONBody is a request body that can be any JSON value.
+type JSONBody struct{}
+
+// HandleJSON makes an operation whose body has no fixed shape. It passes compact JSON to run.
+func HandleJSON(o Operation, limit int64, run func(*Call, json.RawMessage) error) Operation {
+	o.Body, o.BodyTypes, o.Status = TypeOf[JSONBody](), []string{TypeJSON}, http.StatusNoContent
+	o.Run = func(c *Call) error {
+		if kind, _, _ := mime.ParseMediaType(c.Request.Header.Get("Content-Type")); kind != TypeJSON {
+			return c.UnsupportedType()
+		}
+		data, err := ReadAtMost(c.Request.Body, limit)
+		if err != nil {
+			return err
+		}
+		var compact bytes.Buffer
+		if !utf8.Valid(data) || json.Compact(&compact, bytes.TrimPrefix(data, []byte("\ufeff"))) != nil {
+			return Errorf(http.StatusBadRequest, "The request body is not valid JSON in UTF-8.")
+		}
+		if err := run(c, compact.Bytes()); err != nil {
+			return err
+		}
+		return c.Finish(None{})
+	}
+	return o
+}
+
+// OptionalTime returns a pointer to t for a reply, or nil if t is zero.
+func OptionalTime(t time.Time) *time.Time {
+	if t.IsZero() {
+		return nil
+	}
+	return &t
+}

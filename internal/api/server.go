@@ -1,0 +1,187 @@
+// Package api is the machinery of the HTTP API: routing, access checks, input validation, error
+// responses and the OpenAPI document, all derived from typed operations.
+//
+// It declares no routes. A feature describes its own as a [Setting], a [SiteSetting], an [AdminCall]
+// or a list of [Operation] values, and package federation/rest adds PeerTube's.
+package api
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/siteconfig"
+	"shoal/internal/catalog/streamconfig"
+	"shoal/internal/media"
+)
+
+// Options configures a Server.
+type Options struct {
+	Catalog *catalog.Catalog
+	Auth    *auth.Auth
+	// Settings and JobStatus are needed for a Setting, and SiteConfig for a SiteSetting.
+	Settings   *streamconfig.Store
+	JobStatus  func(ctx context.Context, stream media.LiveID, name string) []JobStatus
+	SiteConfig *siteconfig.Store
+	// PublicURL is the instance's URL. If it is "", each request's Host is used.
+	PublicURL string
+	Version   string
+	Errors    ErrorMap
+	// NewState, if set, returns the value of Call.State.
+	NewState func(*Call) any
+	// Audit, if set, runs after a handler has succeeded and before the reply is sent.
+	Audit func(*Call) error
+	Log   *slog.Logger
+}
+
+// Server routes requests to operations. Once they are all added, it is safe for concurrent use.
+type Server struct {
+	Options
+	Now func() time.Time // replaced in tests
+	// Images limits the images that are decoded at once.
+	Images *Slots
+	// Document returns the OpenAPI document, which is built on first use.
+	Document func() ([]byte, error)
+
+	public     Origin // zero to use each request's Host
+	operations []Operation
+	mux        *http.ServeMux // all routes except those in lives
+	lives      *http.ServeMux // routes below livesPrefix
+}
+
+// New returns a Server without operations. It fails if the public URL is invalid.
+func New(o Options) (s *Server, err error) {
+	s = &Server{
+		Options: o, Now: time.Now, mux: http.NewServeMux(), lives: http.NewServeMux(),
+		Images: NewSlots(imageSlots, "The server is busy processing other images. Try again in a moment."),
+	}
+	if o.PublicURL != "" {
+		if s.public, err = parsePublicURL(o.PublicURL); err != nil {
+			return nil, err
+		}
+	}
+	s.mux.HandleFunc("/", s.notFound)
+	s.lives.HandleFunc("/", s.notFound)
+	s.Document = sync.OnceValues(func() ([]byte, error) { return Describe(s.operations, o.Version) })
+	return s, nil
+}
+
+// Add adds operations whose paths are complete.
+func (s *Server) Add(ops ...Operation) {
+	for _, op := range ops {
+		s.operations = append(s.operations, op)
+		s.muxOf(op.Path).Handle(op.Method+" "+op.Path, s.handler(&op))
+	}
+}
+
+// Routes is the API of a feature, such as a Setting. Its paths are relative to /api/v1/shoal.
+type Routes interface{ Operations() []Operation }
+
+// Mount adds the routes of features. Their type names need not be unique, because their schemas
+// are inlined in the OpenAPI document.
+func (s *Server) Mount(features ...Routes) {
+	for _, f := range features {
+		for _, op := range Native(f.Operations()...) {
+			op.Inline = true
+			s.Add(op)
+		}
+	}
+}
+
+// Operations returns the operations that were added, in order.
+func (s *Server) Operations() []Operation { return s.operations }
+
+// livesPrefix is served by a second mux. "/videos/live/{id}" and "/videos/{id}/token" both match
+// "/videos/live/token", and a ServeMux rejects overlapping patterns if neither is more specific.
+const livesPrefix = "/api/v1/videos/live/"
+
+func (s *Server) muxOf(path string) *http.ServeMux {
+	if strings.HasPrefix(path, livesPrefix) {
+		return s.lives
+	}
+	return s.mux
+}
+
+// Pattern returns the method and path of the operation that matches r, or "/" if there is none.
+func (s *Server) Pattern(r *http.Request) string {
+	_, pattern := s.muxOf(r.URL.Path).Handler(r)
+	return pattern
+}
+
+// ServeHTTP answers a request. Like PeerTube, it ignores a trailing slash, which yt-dlp sends.
+func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if strings.HasSuffix(r.URL.EscapedPath(), "/") && strings.HasPrefix(r.URL.Path, "/api/") {
+		r = r.Clone(r.Context())
+		r.URL.Path, r.URL.RawPath = strings.TrimSuffix(r.URL.Path, "/"), strings.TrimSuffix(r.URL.RawPath, "/")
+	}
+	s.muxOf(r.URL.Path).ServeHTTP(w, r)
+}
+
+// handler returns the HTTP handler for an operation.
+func (s *Server) handler(op *Operation) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if op.CORS {
+			allowOrigins(w.Header())
+		}
+		if err := s.serve(op, w, r); err != nil {
+			s.fail(w, r, op.ID, err)
+		}
+	}
+}
+
+// fail writes an error response, and logs server errors other than 503.
+func (s *Server) fail(w http.ResponseWriter, r *http.Request, id string, err error) {
+	f := s.Errors.Convert(err)
+	if f.Status >= http.StatusInternalServerError && f.Status != http.StatusServiceUnavailable {
+		s.Log.ErrorContext(r.Context(), "API request failed", "call", id, "status", f.Status, "error", cmp.Or(f.Cause, err))
+	}
+	f.write(w)
+}
+
+// allowOrigins lets any origin read the response. Cross-origin requests carry no cookies, so they
+// get only public data or what their own token allows.
+func allowOrigins(h http.Header) {
+	h.Set("Access-Control-Allow-Origin", "*")
+	h.Set("Access-Control-Expose-Headers", "Retry-After, Location, Range")
+}
+
+// methods lists the HTTP methods that operations use.
+var methods = []string{http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete}
+
+// notFound handles requests that match no operation, with 404, 405 or a CORS preflight response.
+func (s *Server) notFound(w http.ResponseWriter, r *http.Request) {
+	var allowed []string
+	open := false
+	for _, m := range methods {
+		probe := r.Clone(r.Context())
+		probe.Method = m
+		if pattern := s.Pattern(probe); pattern != "/" && pattern != "" {
+			allowed = append(allowed, m)
+			i := slices.IndexFunc(s.operations, func(o Operation) bool { return o.Method+" "+o.Path == pattern })
+			open = open || i >= 0 && s.operations[i].CORS
+		}
+	}
+	switch {
+	case len(allowed) == 0:
+		s.fail(w, r, "", Errorf(http.StatusNotFound, "Unknown API endpoint. See /api/v1/shoal/openapi.json for the available endpoints."))
+	case r.Method == http.MethodOptions:
+		w.Header().Set("Allow", strings.Join(allowed, ", "))
+		if open {
+			allowOrigins(w.Header())
+			w.Header().Set("Access-Control-Allow-Methods", strings.Join(allowed, ", "))
+			w.Header().Set("Access-Control-Allow-Headers", "Authorization, Content-Type, Content-Range, X-Upload-Content-Length, X-Upload-Content-Type, "+HeaderVideoPassword)
+			w.Header().Set("Access-Control-Max-Age", "86400")
+		}
+		w.WriteHeader(http.StatusNoContent)
+	default:
+		w.Header().Set("Allow", strings.Join(allowed, ", "))
+		s.fail(w, r, "", Errorf(http.StatusMethodNotAllowed, "This endpoint only supports %s.", strings.Join(allowed, " and ")))
+	}
+}

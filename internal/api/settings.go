@@ -1,0 +1,124 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+	"time"
+
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/streamconfig"
+	"shoal/internal/network/fetch"
+)
+
+// Setting describes GET, PUT and DELETE /api/v1/shoal/lives/{id}/NAME, which the stream's owner and
+// administrators may call. In is the request body, Stored is what streamconfig keeps, and Out is
+// what replies show. In and Out are structs with the tags of package schema.
+type Setting[In, Stored, Out any] struct {
+	Name      string
+	Summary   string // completes "Get a stream's ...", for the OpenAPI document
+	AdminOnly bool   // only administrators may save it
+	// Save validates a request and returns the value to store. old is nil if there is none. Save
+	// should return an error from Invalid, or one that wraps fetch.ErrForbidden.
+	Save func(ctx context.Context, r SettingRequest, in In, old *Stored) (Stored, error)
+	// KeepsTarget, if set, reports whether a request leaves the setting's address and credentials
+	// alone. The setting then keeps the privileges that it was saved with, whoever changes it.
+	KeepsTarget func(in In, old Stored) bool
+	// Show returns the value without its secrets.
+	Show func(Stored) Out
+}
+
+// SettingRequest identifies the stream and the caller of a change.
+type SettingRequest struct {
+	Video *catalog.Video
+	User  catalog.User
+	Admin bool // the value may name private addresses; see Setting.KeepsTarget
+}
+
+type settingReply[Out any] struct {
+	Value  *Out        `json:"value" doc:"Null if the setting is off. Secrets are omitted."`
+	Status []JobStatus `json:"status"`
+}
+
+// Operations implements Routes.
+func (s Setting[In, Stored, Out]) Operations() []Operation {
+	path, id := "/lives/{id}/"+s.Name, strings.ToUpper(s.Name[:1])+s.Name[1:]+"Setting"
+	put := Operation{ID: "put" + id, Method: "PUT", Path: path, Summary: "Set a stream's " + s.Summary + "."}
+	if s.AdminOnly {
+		put.Access = Admin
+	}
+	ops := []Operation{
+		Handle(Operation{ID: "get" + id, Method: "GET", Path: path, Summary: "Get a stream's " + s.Summary + "."}, s.get),
+		Handle(put, s.put),
+		Handle(Operation{ID: "delete" + id, Method: "DELETE", Path: path, Summary: "Remove a stream's " + s.Summary + "."},
+			func(c *Call, _, _ *None) (None, error) {
+				if err := c.CheckConfigure(); err != nil {
+					return None{}, err
+				}
+				return None{}, c.Server.Settings.Delete(c.Context(), c.Video.LiveID(), s.Name)
+			}),
+	}
+	for i := range ops {
+		ops[i].Subject, ops[i].Access = LiveSubject, max(ops[i].Access, Owner)
+	}
+	return ops
+}
+
+// CheckConfigure rejects a caller who may not configure c.Video. That includes moderators, because
+// settings can redirect a stream's media.
+func (c *Call) CheckConfigure() error {
+	if !c.CanHoldKey(&c.Video) {
+		return Errorf(http.StatusForbidden, "Only the stream's owner or an administrator can access this setting.")
+	}
+	return nil
+}
+
+func (s Setting[In, Stored, Out]) load(c *Call) (stored *Stored, byAdmin bool, err error) {
+	if err := c.CheckConfigure(); err != nil {
+		return nil, false, err
+	}
+	return streamconfig.Lookup[Stored](c.Context(), c.Server.Settings, c.Video.LiveID(), s.Name)
+}
+
+func (s Setting[In, Stored, Out]) get(c *Call, _, _ *None) (settingReply[Out], error) {
+	reply := settingReply[Out]{Status: []JobStatus{}}
+	stored, _, err := s.load(c)
+	if stored == nil {
+		return reply, err
+	}
+	reply.Value = new(s.Show(*stored))
+	reply.Status = append(reply.Status, c.Server.JobStatus(c.Context(), c.Video.LiveID(), s.Name)...)
+	return reply, nil
+}
+
+func (s Setting[In, Stored, Out]) put(c *Call, _ *None, in *In) (settingReply[Out], error) {
+	reply := settingReply[Out]{Status: []JobStatus{}}
+	old, byAdmin, err := s.load(c)
+	if err != nil {
+		return reply, err
+	}
+	r := SettingRequest{Video: &c.Video, User: c.Caller(), Admin: auth.CanAdminister(c.Caller())}
+	if old != nil && s.KeepsTarget != nil && s.KeepsTarget(*in, *old) {
+		r.Admin = byAdmin
+	}
+	stored, err := s.Save(c.Context(), r, *in, old)
+	if errors.Is(err, fetch.ErrForbidden) {
+		return reply, CodeErrorf(http.StatusForbidden, CodePrivateAddress, "Only an administrator can use an address on a private network.")
+	} else if err != nil {
+		return reply, err
+	}
+	reply.Value = new(s.Show(stored))
+	return reply, c.Server.Settings.Set(c.Context(), c.Video.LiveID(), s.Name, stored, r.Admin)
+}
+
+// JobStatus is the state of the background work for a stream's setting.
+type JobStatus struct {
+	Part   string     `json:"part" doc:"Identifies the job if the setting has several, such as restream targets."`
+	State  string     `json:"state" enum:"waiting,starting,running,retrying,offline"`
+	Since  *time.Time `json:"since" doc:"Time of the last state change; null if unknown."`
+	Node   string     `json:"node" doc:"Name of the node that runs the job; empty without a cluster."`
+	Reason string     `json:"reason" doc:"Short identifier of the last failure; may be empty."`
+	Error  string     `json:"error" doc:"Description of the last failure; empty while the job works."`
+}

@@ -1,0 +1,70 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"sync"
+	"time"
+)
+
+// imageSlots limits the bodies with images that are in memory at once. Each may take 8 MB, and as
+// much again when decoded.
+const imageSlots = 2
+
+// Slots is a semaphore for expensive work. A user holds at most one slot, so no single user can
+// Acquire them all. It is safe for concurrent use.
+type Slots struct {
+	size int
+	busy string // error message for a wait that times out
+
+	mu       sync.Mutex
+	held     map[int64]bool // by user ID
+	released chan struct{}  // closed when a slot is freed
+}
+
+// NewSlots returns a semaphore of the given size. busy is the message for a wait that times out.
+func NewSlots(size int, busy string) *Slots {
+	return &Slots{size: size, busy: busy, held: map[int64]bool{}, released: make(chan struct{})}
+}
+
+// Acquire waits for a slot for user. done releases it.
+func (s *Slots) Acquire(ctx context.Context, user int64) (done func(), err error) {
+	timeout := time.NewTimer(10 * time.Second)
+	defer timeout.Stop()
+	for {
+		ok, change := s.tryAcquire(user)
+		if ok {
+			return func() { s.release(user) }, nil
+		}
+		select {
+		case <-change:
+		case <-ctx.Done():
+			return func() {}, ctx.Err()
+		case <-timeout.C:
+			return func() {}, &Error{
+				Status: http.StatusServiceUnavailable, RetryAfter: 5 * time.Second,
+				Code: CodeServerBusy, Detail: s.busy, Cause: errors.New("timed out waiting for a processing slot"),
+			}
+		}
+	}
+}
+
+// tryAcquire acquires a slot for user if possible. Otherwise change is closed when it is worth retrying.
+func (s *Slots) tryAcquire(user int64) (ok bool, change <-chan struct{}) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.held[user] || len(s.held) >= s.size {
+		return false, s.released
+	}
+	s.held[user] = true
+	return true, nil
+}
+
+func (s *Slots) release(user int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.held, user)
+	close(s.released)
+	s.released = make(chan struct{})
+}

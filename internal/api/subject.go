@@ -1,0 +1,76 @@
+package api
+
+import (
+	"net/http"
+	"strconv"
+
+	"shoal/internal/catalog/auth"
+)
+
+// Subject is a type of resource that {id} names in a path.
+type Subject struct {
+	Description string // of the parameter, for the OpenAPI document
+	// Load, if set, runs before the handler and stores the resource in the call. It rejects a caller
+	// Caller may not see the resource or, for an Owner's operation, may not manage it.
+	Load func(c *Call, id string) error
+}
+
+// The subjects in the catalog.
+var (
+	VideoSubject   = &Subject{"Video ID, UUID, short UUID or alias.", func(c *Call, id string) error { return c.loadVideo(id, false) }}
+	LiveSubject    = &Subject{"Live stream ID, UUID, short UUID or alias.", func(c *Call, id string) error { return c.loadVideo(id, true) }}
+	ChannelSubject = &Subject{"Channel handle: name or name@host.", (*Call).loadChannel}
+	AccountSubject = &Subject{"Account handle: name or name@host.", (*Call).loadAccount}
+	UserSubject    = &Subject{"User ID.", (*Call).loadUser}
+)
+
+// CheckOwner rejects an Owner's operation unless the caller manages its subject.
+func (c *Call) CheckOwner(manages bool) error {
+	if c.Op.Access == Owner && !manages {
+		return Errorf(http.StatusForbidden, "You don't have permission to manage another user's content.")
+	}
+	return nil
+}
+
+func (c *Call) loadVideo(id string, live bool) (err error) {
+	c.Video, err = c.Server.Catalog.Video(c.Context(), id)
+	switch {
+	case err != nil:
+		return NotFound(err, "Video not found")
+	case live && !c.Video.IsLive:
+		return Errorf(http.StatusNotFound, "Live video not found")
+	case c.Op.SkipVideoCheck:
+		return nil
+	case c.Op.Access != Owner:
+		return c.CheckVideo(&c.Video, id)
+	}
+	return c.CheckOwner(c.CanManage(&c.Video))
+}
+
+func (c *Call) loadChannel(id string) (err error) {
+	if c.Channel, err = c.Server.Catalog.Channel(c.Context(), c.LocalName(id)); err != nil {
+		return NotFound(err, "Video channel not found")
+	}
+	return c.CheckOwner(auth.CanEditChannel(c.Caller(), &c.Channel))
+}
+
+func (c *Call) loadAccount(id string) (err error) {
+	if c.Account, err = c.Server.Catalog.Account(c.Context(), c.LocalName(id)); err != nil {
+		return NotFound(err, "Account not found")
+	}
+	return c.CheckOwner(false)
+}
+
+func (c *Call) loadUser(id string) error {
+	n, err := strconv.ParseInt(id, 10, 64)
+	if err != nil {
+		return Errorf(http.StatusNotFound, "User not found")
+	}
+	if c.TargetUser, err = c.Server.Catalog.User(c.Context(), n); err != nil {
+		return NotFound(err, "User not found")
+	}
+	if !auth.CanManage(c.Caller(), c.TargetUser) {
+		return CodeErrorf(http.StatusForbidden, CodeAdminRequired, "Only administrators can manage moderators and other administrators.")
+	}
+	return nil
+}
