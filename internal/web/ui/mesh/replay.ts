@@ -8,8 +8,8 @@ import type { ByteRange, DynamicCoreConfig } from "p2p-media-loader-core";
 import { HlsJsP2PEngine } from "p2p-media-loader-hlsjs";
 import type { Swarm } from "../api/lives.ts";
 import type { Peers } from "../player/hls.ts";
-import type { Player } from "../player/player.ts";
 import type { SourceListener } from "../player/source.ts";
+import type { PlayerContext } from "../player/transport.ts";
 import { lookahead, SegmentCache } from "./cache.ts";
 import { fileName } from "./playlist.ts";
 import { mayUpload } from "./sharing.ts";
@@ -39,7 +39,7 @@ export class ReplaySwarm implements Peers {
 
   constructor(
     private readonly swarm: Swarm,
-    private readonly player: Player,
+    private readonly player: PlayerContext,
     private readonly listener: SourceListener,
   ) {
     this.engine = new HlsJsP2PEngine({

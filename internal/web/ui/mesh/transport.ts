@@ -1,5 +1,5 @@
 // The player's transport for shared replays. It downloads p2p-media-loader only when selected.
-import type { Transport } from "../player/transports.ts";
+import type { Transport } from "../player/transport.ts";
 
 export const sharedReplay: Transport = {
   name: "swarm",

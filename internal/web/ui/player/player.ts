@@ -7,14 +7,16 @@ import { CatchUp } from "./catchup.ts";
 import { Meter } from "./meter.ts";
 import { reachable } from "./origins.ts";
 import { Pass, Shut } from "./pass.ts";
-import { asked, reconnectAsked, reconnectSoon, recordedAsked, replayAsked, replaySoon, type Phase } from "./phase.ts";
+import type { Phase } from "./phase.ts";
+import { Poller, type PollState } from "./poller.ts";
 import { Recovery, type Remedy, type Trouble } from "./recovery.ts";
 import { Rewind } from "./rewind.ts";
 import { resumeLive, resumeUrl, Seat } from "./seat.ts";
 import { retryTransportAfter, Selector } from "./selector.ts";
 import { Servers, silenceTimeout } from "./servers.ts";
 import type { Mode, Position, QualityWish, Source, SourceListener } from "./source.ts";
-import { appleWebKit, prefetchFallback, type Request } from "./transports.ts";
+import type { PlayerContext, Request } from "./transport.ts";
+import { appleWebKit, prefetchFallback } from "./transports.ts";
 
 /** ms between two corrections of the speed. */
 const tick = 200;
@@ -40,7 +42,7 @@ const weakWithin = 20;
 /** How fast a replay can be played. */
 export const speeds = [0.5, 0.75, 1, 1.25, 1.5, 2];
 
-export class Player {
+export class Player implements PlayerContext {
   phase: Phase = "connecting";
   live: Live | undefined;
   audioOnly = false;
@@ -62,6 +64,12 @@ export class Player {
   private readonly catchUp = new CatchUp({ fixedRate: appleWebKit });
   private readonly seat = new Seat();
   private readonly recovery = new Recovery();
+  private readonly poller = new Poller({
+    request: () => this.requestStatus(),
+    received: (live) => this.heard(live),
+    failed: (error) => this.unheard(error),
+    state: () => this.pollState(),
+  });
   private readonly listeners = new Set<() => void>();
   private first: Live | undefined;
   private source: Source | undefined;
@@ -77,12 +85,10 @@ export class Player {
   private lastStallAt = -Infinity;
   private openedWith = "";
   private suspended = false;
-  private asking = 0;
   private troubleSince = 0;
   private mediaAt = 0;
   private stalledSince: number | undefined;
   private unansweredAt = -Infinity;
-  private askTimer: ReturnType<typeof setTimeout> | undefined;
   private pauseTimer: ReturnType<typeof setTimeout> | undefined;
   private stallTimer: ReturnType<typeof setTimeout> | undefined;
 
@@ -105,12 +111,12 @@ export class Player {
     video.addEventListener("play", () => this.onPlay());
     video.addEventListener("pause", () => this.onPause());
     setInterval(() => this.steer(), tick);
-    addEventListener("online", () => this.ask(0));
+    addEventListener("online", () => this.poller.schedule(0));
     document.addEventListener("visibilitychange", () => {
-      if (document.visibilityState === "visible" && this.phase !== "playing") this.ask(0);
+      if (document.visibilityState === "visible" && this.phase !== "playing") this.poller.schedule(0);
     });
     prefetchFallback();
-    this.ask(0);
+    this.poller.schedule(0);
   }
 
   /** Switches to another video in the same element. Volume, speed and quality are kept. */
@@ -124,11 +130,10 @@ export class Player {
     this.audioOnly = false;
     this.wanted = autoplay;
     this.from = from;
-    this.asking++;
     this.rewind.release();
     this.phase = "connecting";
     this.changed();
-    this.ask(0);
+    this.poller.restart();
   }
 
   /** Calls back after every change of phase, of what is known of the live, or of a choice. The result unsubscribes. */
@@ -160,7 +165,7 @@ export class Player {
   async play(): Promise<void> {
     this.wanted = true;
     if (!this.source) {
-      this.ask(0);
+      this.poller.schedule(0);
       return;
     }
     try {
@@ -231,7 +236,6 @@ export class Player {
     return { height: this.quality, weak: now() - this.weakAt < retryTransportAfter };
   }
 
-  /** Whether only a transport that can switch renditions will do. */
   needsRenditions(): boolean {
     const heights = this.live?.heights;
     return !!heights && (this.wish().weak || heights.includes(this.quality));
@@ -309,40 +313,26 @@ export class Player {
 
   // ---- what the node says
 
-  private ask(after: number): void {
-    clearTimeout(this.askTimer);
-    this.askTimer = setTimeout(() => void this.askNow(), after);
+  private async requestStatus(): Promise<Live> {
+    const live = await this.pass.ask();
+    await this.servers.prepare(live);
+    return live;
   }
 
-  private async askNow(): Promise<void> {
-    const turn = ++this.asking;
-    let live: Live | undefined;
-    let failure: unknown;
-    try {
-      live = await this.pass.ask();
-      await this.servers.prepare(live);
-    } catch (e) {
-      failure = e;
-    }
-    if (turn !== this.asking) return; // asked again meanwhile
-    if (live) this.heard(live);
-    else this.unheard(failure);
-    this.ask(this.nextAsk() * (0.85 + 0.3 * Math.random()));
-  }
-
-  private nextAsk(): number {
-    const justStalled = now() - (this.stalledSince ?? -Infinity) < reconnectSoon;
-    const justFailed = (this.servers.failedOver && justStalled) || now() - this.unansweredAt < reconnectSoon;
-    if (this.phase === "interrupted" && justFailed) return reconnectAsked;
-    if (this.pending) return asked.interrupted;
-    if (this.recorded && this.phase === "playing") return recordedAsked;
-    if (this.phase === "ended" && now() - this.endedAt < replaySoon) return replayAsked;
-    return asked[this.phase];
+  private pollState(): PollState {
+    const stalledAt = this.servers.failedOver ? this.stalledSince : undefined;
+    return {
+      phase: this.phase,
+      recovering: !!this.pending,
+      rewound: this.recorded,
+      sinceNodeFailed: now() - Math.max(stalledAt ?? -Infinity, this.unansweredAt),
+      sinceEnded: now() - this.endedAt,
+    };
   }
 
   /** The viewer may be let in now. */
   knock(): void {
-    this.ask(0);
+    this.poller.schedule(0);
   }
 
   private heard(live: Live): void {
@@ -417,7 +407,6 @@ export class Player {
 
   /** Each node offers its own transports, so a source is opened again only after the new node has replied. */
   private onMove(): void {
-    this.asking++; // discards the old node's reply
     this.opening = undefined;
     if (this.source && !this.source.movable) {
       this.source.suspend();
@@ -425,7 +414,7 @@ export class Player {
       if (this.source.realtime) this.source.realtime.flowing = false;
       this.onWaiting();
     }
-    this.ask(0);
+    this.poller.restart(); // discards the old node's reply
   }
 
   /** The HLS loader notices silence by itself, but only while it has requests pending. */
@@ -549,7 +538,7 @@ export class Player {
     this.rewind.release();
     if (phase === "ended" && this.phase !== "ended") this.endedAt = now();
     this.enter(phase);
-    this.ask(this.nextAsk());
+    this.poller.schedule();
   }
 
   private trouble(trouble: Trouble, detail: string): void {
@@ -558,7 +547,7 @@ export class Player {
     this.pending = plan.remedy;
     this.troubleSince = now();
     if (plan.remedy === "mend") this.apply();
-    else this.ask(plan.wait * 1000);
+    else this.poller.schedule(plan.wait * 1000);
   }
 
   private apply(): void {
@@ -590,7 +579,7 @@ export class Player {
   }
 
   private onPlaying(): void {
-    if (!this.played && this.mode.kind === "live" && !this.live?.host && !this.pending) this.ask(renditionsAsked);
+    if (!this.played && this.mode.kind === "live" && !this.live?.host && !this.pending) this.poller.schedule(renditionsAsked);
     this.played = true;
     this.rewind.arrived();
     this.resolveStall();
@@ -612,7 +601,7 @@ export class Player {
     this.stallTimer = setTimeout(() => {
       if (this.stalledSince === undefined) return;
       this.enter("buffering");
-      this.ask(0);
+      this.poller.schedule(0);
     }, lastingStall);
   }
 

@@ -1,5 +1,6 @@
 // Selector picks the transport for a request, and avoids those that have recently failed.
-import { candidates, type Open, type Request } from "./transports.ts";
+import type { Open, Request } from "./transport.ts";
+import { candidates } from "./transports.ts";
 
 /** A transport that failed is not tried again for this long. In s. */
 export const retryTransportAfter = 60;

@@ -1,31 +1,8 @@
 // The ways to play a video, best first. The player uses the first one that supports a request, and
 // moves to the next if it fails. Each transport's code is a separate download.
-import type { Live } from "../api/lives.ts";
 import { sharedReplay } from "../mesh/transport.ts";
 import { NativeSource } from "./native.ts";
-import type { Player } from "./player.ts";
-import type { Mode, Source, SourceListener } from "./source.ts";
-
-export interface Request {
-  player: Player;
-  live: Live;
-  /** The HLS playlist or the file for this mode. */
-  url: string;
-  mode: Mode;
-  /** Another transport has just failed, so little time is left for this one. */
-  fallback?: boolean;
-}
-
-export type Open = (request: Request, listener: SourceListener) => Source;
-
-export interface Transport {
-  name: string;
-  /** When one transport that prefers UDP fails, the others are not tried. */
-  udp?: boolean;
-  supports(request: Request): boolean;
-  /** Resolves to undefined if the loaded code finds that the browser lacks something. */
-  load(request: Request): Promise<Open | undefined>;
-}
+import type { Request, Transport } from "./transport.ts";
 
 const hasMediaSource = () => "MediaSource" in window || "ManagedMediaSource" in window;
 

@@ -5,8 +5,8 @@ import { el, refill } from "../dom.ts";
 import type { Player } from "../player/player.ts";
 import { school } from "../school.ts";
 import { showDetails } from "./details.ts";
+import { isRadio } from "./detect.ts";
 import { listenUrl, type Titles } from "./listen.ts";
-import { isRadio } from "./load.ts";
 import { handleMediaKeys, showOnLockScreen } from "./session.ts";
 
 /** In ms. */

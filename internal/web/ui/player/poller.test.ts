@@ -1,0 +1,52 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Poller, type PollState, pollInterval } from "./poller.ts";
+
+const playing: PollState = {
+  phase: "playing",
+  recovering: false,
+  rewound: false,
+  sinceNodeFailed: Infinity,
+  sinceEnded: Infinity,
+};
+
+test("polls faster while a change is expected", () => {
+  const cases: [Partial<PollState>, number][] = [
+    [{}, 30_000],
+    [{ rewound: true }, 10_000],
+    [{ recovering: true }, 1000],
+    [{ phase: "interrupted", sinceNodeFailed: 7 }, 400],
+    [{ phase: "interrupted", sinceNodeFailed: 9 }, 1000],
+    [{ phase: "ended", sinceEnded: 19 }, 1500],
+    [{ phase: "ended", sinceEnded: 21 }, 5000],
+  ];
+  for (const [state, want] of cases) assert.equal(pollInterval({ ...playing, ...state }), want, JSON.stringify(state));
+});
+
+test("reports only the latest request, and continues after a failure", async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const requests: { resolve(status: string): void; reject(error: string): void }[] = [];
+  const results: unknown[] = [];
+  const poller = new Poller<string>({
+    request: () => new Promise((resolve, reject) => requests.push({ resolve, reject })),
+    received: (status) => results.push(status),
+    failed: (error) => results.push(error),
+    state: () => playing,
+  });
+  const advance = async (ms: number) => {
+    await new Promise(setImmediate);
+    t.mock.timers.tick(ms);
+  };
+  poller.schedule(0);
+  await advance(1);
+  poller.restart();
+  requests[0]?.resolve("stale");
+  await advance(1);
+  requests[1]?.reject("failure");
+  await advance(25_000);
+  assert.equal(requests.length, 2);
+  await advance(10_000);
+  requests[2]?.resolve("fresh");
+  await advance(1);
+  assert.deepEqual(results, ["failure", "fresh"]);
+});

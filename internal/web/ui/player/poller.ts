@@ -1,0 +1,89 @@
+// Polls a stream's status, at an interval that depends on what the player is doing.
+import type { Phase } from "./phase.ts";
+
+/** In ms. During playback, the media reports most changes sooner than a poll would. */
+const intervals: Record<Phase, number> = {
+  connecting: 1000,
+  waiting: 2000,
+  playing: 30_000,
+  buffering: 1500,
+  interrupted: 1000,
+  unreachable: 1500,
+  ended: 5000,
+  offered: 30_000,
+  gone: 10_000,
+  unsupported: 30_000,
+  full: 5000,
+  locked: 60_000,
+  login: 15_000,
+  forbidden: 15_000,
+};
+
+/** After a node has failed, an encoder usually reconnects within this time. In s. */
+const reconnectWindow = 8;
+const reconnectInterval = 400; // ms
+
+/** A viewer who has rewound learns only from the status that the stream has ended. In ms. */
+const rewindInterval = 10_000;
+
+/** A replay is usually ready within this time after the stream's end. In s. */
+const replayWindow = 20;
+const replayInterval = 1500; // ms
+
+/** Durations are in s, and Infinity if the event has not happened. */
+export interface PollState {
+  phase: Phase;
+  /** Playback has failed, and recovery waits for the next status. */
+  recovering: boolean;
+  /** A live stream is played from its recording. */
+  rewound: boolean;
+  sinceNodeFailed: number;
+  sinceEnded: number;
+}
+
+/** Returns the time until the next poll, in ms. */
+export function pollInterval({ phase, recovering, rewound, sinceNodeFailed, sinceEnded }: PollState): number {
+  if (phase === "interrupted" && sinceNodeFailed < reconnectWindow) return reconnectInterval;
+  if (recovering) return intervals.interrupted;
+  if (rewound && phase === "playing") return rewindInterval;
+  if (phase === "ended" && sinceEnded < replayWindow) return replayInterval;
+  return intervals[phase];
+}
+
+export interface PollTarget<T> {
+  request(): Promise<T>;
+  received(status: T): void;
+  failed(error: unknown): void;
+  state(): PollState;
+}
+
+/** Once started, it polls until the page is closed. Only the result of the latest request is reported. */
+export class Poller<T> {
+  private latest = 0;
+  private timer: ReturnType<typeof setTimeout> | undefined;
+
+  constructor(private readonly target: PollTarget<T>) {}
+
+  /** Replaces the next poll with one after a delay in ms, by default the current interval. */
+  schedule(delay = pollInterval(this.target.state())): void {
+    clearTimeout(this.timer);
+    this.timer = setTimeout(() => void this.poll(), delay);
+  }
+
+  /** Polls now, and ignores the reply to a request that is under way. */
+  restart(): void {
+    this.latest++;
+    this.schedule(0);
+  }
+
+  private async poll(): Promise<void> {
+    const { target } = this;
+    const id = ++this.latest;
+    const [result] = await Promise.allSettled([target.request()]);
+    if (id !== this.latest) return;
+    if (result.status === "fulfilled") target.received(result.value);
+    else target.failed(result.reason);
+    // Jitter keeps viewers who lost the same node from polling in step.
+    this.schedule(pollInterval(target.state()) * (0.85 + 0.3 * Math.random()));
+  }
+}

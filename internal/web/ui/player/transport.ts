@@ -1,0 +1,39 @@
+// The contract between the player and its transports, which transports.ts lists.
+import type { Live } from "../api/lives.ts";
+import type { Sharing } from "../mesh/sharing.ts";
+import type { Servers } from "./servers.ts";
+import type { Mode, QualityWish, Source, SourceListener } from "./source.ts";
+
+/** The part of the player that a transport may use. */
+export interface PlayerContext {
+  readonly video: HTMLVideoElement;
+  readonly servers: Servers;
+  readonly sharing: Sharing;
+  /** The latest status, which can be newer than the request's. */
+  readonly live: Live | undefined;
+  readonly audioOnly: boolean;
+  wish(): QualityWish;
+  /** Whether only a transport that can switch renditions will do. */
+  needsRenditions(): boolean;
+}
+
+export interface Request {
+  player: PlayerContext;
+  live: Live;
+  /** The HLS playlist or the file for this mode. */
+  url: string;
+  mode: Mode;
+  /** Another transport has just failed, so little time is left for this one. */
+  fallback?: boolean;
+}
+
+export type Open = (request: Request, listener: SourceListener) => Source;
+
+export interface Transport {
+  name: string;
+  /** When one transport that prefers UDP fails, the others are not tried. */
+  udp?: boolean;
+  supports(request: Request): boolean;
+  /** Resolves to undefined if the loaded code finds that the browser lacks something. */
+  load(request: Request): Promise<Open | undefined>;
+}
