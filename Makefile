@@ -136,8 +136,8 @@ test: stage-test-stages ## install the prerequisites, then run the linters and a
 
 test-stages:
 	@$(MAKE) stage-deps
-	@$(MAKE) -j2 --output-sync=recurse stage-test-binaries stage-lint-web stage-test-web
-	@$(MAKE) stage-lint-go
+	@$(MAKE) -j2 --output-sync=recurse stage-test-binaries stage-test-web
+	@$(MAKE) -j2 --output-sync=recurse stage-lint-go stage-lint-web
 	@$(MAKE) -j2 stage-test-browser stage-test-go stage-test-sequential
 	@$(MAKE) stage-test-acceptance
 
@@ -208,7 +208,7 @@ lint-go: deps
 	@unformatted=$$($(GOFILES) | xargs $(GOFUMPT) -l); \
 		[ -z "$$unformatted" ] || { printf 'Run "make fmt" to format these files:\n%s\n' "$$unformatted"; exit 1; }
 
-lint-web: deps
+lint-web: deps api-types
 	$(BIOME) check --error-on-warnings
 	cd internal/web && npm run check
 
@@ -219,7 +219,7 @@ fmt: deps-tools deps-npm ## format Go, TypeScript and JavaScript files
 	@$(GOFILES) | xargs $(GOFUMPT) -w
 	@$(BIOME) check --write --linter-enabled=false
 
-.PHONY: deps web notices clean
+.PHONY: deps web api-types notices clean
 deps: ## install the test prerequisites that are missing
 	@$(MAKE) -j3 deps-apt deps-tools deps-npm
 	@$(DEPS) promtool
@@ -229,6 +229,10 @@ deps-%:
 
 web: deps-npm ## rebuild the web UI bundle after a change in internal/web/ui
 	cd internal/web && npm run build
+
+api-types: deps-go deps-npm ## generate the web UI's API types from the OpenAPI document
+	go build -ldflags='-s -w' -o build/test/shoal ./cmd/shoal
+	node internal/web/apitypes.mjs build/test/shoal
 
 notices: ## regenerate THIRD_PARTY_NOTICES.md after a dependency change
 	@mkdir -p build

@@ -1,6 +1,8 @@
 // Admin > Instance: the logo, the colour and the front page.
+
 import { call } from "./api/call.ts";
 import { getLives, privacy } from "./api/lives.ts";
+import type { SettingOf } from "./api/types.ts";
 import { getAll, getVideos, type List, type Owner } from "./api/videos.ts";
 import { el, find } from "./dom.ts";
 import { showFailure } from "./failure.ts";
@@ -8,11 +10,7 @@ import { field, Mistake, onSubmit, showFilled } from "./form.ts";
 import { t } from "./i18n.ts";
 import "./words/brand.ts";
 
-interface Appearance {
-  color: string;
-  frontChannel: string;
-  frontVideo: string;
-}
+type Appearance = SettingOf<"getAppearanceSiteSetting">;
 
 const appearancePath = "/api/v1/shoal/settings/appearance";
 const logoPath = "/api/v1/shoal/settings/logo";

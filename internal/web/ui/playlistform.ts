@@ -1,5 +1,5 @@
 // What is asked of a playlist: its name, its description, who may see it, and in which channel it appears.
-import { privacy, type Privacy } from "./api/lives.ts";
+import { privacy } from "./api/lives.ts";
 import type { Playlist, PlaylistChange } from "./api/playlists.ts";
 import type { MyChannel } from "./api/session.ts";
 import { privacyWords } from "./choices.ts";
@@ -42,7 +42,7 @@ export class PlaylistForm {
   }
 
   get value(): PlaylistChange {
-    const chosen = Number(this.who.value) as Privacy;
+    const chosen = Number(this.who.value) as PlaylistChange["privacy"];
     return {
       displayName: field(this.form, "displayName").value.trim(),
       description: field(this.form, "description").value,

@@ -1,6 +1,8 @@
 // A channel's podcast settings, on the account page.
+
 import { call, path } from "./api/call.ts";
 import type { MyChannel } from "./api/session.ts";
+import type { Reply } from "./api/types.ts";
 import { words } from "./buttons.ts";
 import { copyField } from "./clipboard.ts";
 import { el } from "./dom.ts";
@@ -8,10 +10,7 @@ import { onSubmit, showFilled } from "./form.ts";
 import { say } from "./i18n.ts";
 import "./words/podcast.ts";
 
-interface Podcast {
-  settings: { category: string; subcategory: string; audioOnly: boolean };
-  categories: { name: string; subcategories: string[] }[];
-}
+type Podcast = Reply<"getPodcast">;
 
 /** Creates a collapsed form, which loads when it is first opened. */
 export function podcastSettings(channel: MyChannel): HTMLElement {

@@ -8,9 +8,13 @@ export type State = "waiting" | "live" | "interrupted" | "ended" | "replay" | "m
 export const privacy = { public: 1, unlisted: 2, private: 3, internal: 4, protected: 5 } as const;
 export type Privacy = (typeof privacy)[keyof typeof privacy];
 
-export interface Named {
+export interface Actor {
   name: string;
   displayName: string;
+}
+
+/** Only Shoal's own routes have this shape. PeerTube's list `avatars` instead. */
+export interface Named extends Actor {
   /** The path of its picture. */
   avatar?: string;
 }

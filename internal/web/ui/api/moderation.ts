@@ -22,7 +22,7 @@ export interface Report {
   reason: string;
   predefinedReasons: Reason[];
   reporterAccount?: Who;
-  flaggedAccount: Who;
+  flaggedAccount: Who | null;
   state: Labelled<Standing>;
   /** For moderators. */
   moderationComment?: string | null;
@@ -68,7 +68,7 @@ export interface Message {
   id: number;
   message: string;
   byModerator: boolean;
-  account: Who;
+  account: Who | null;
   createdAt: string;
 }
 
@@ -90,7 +90,7 @@ export type Whose = "server" | "users/me";
 
 export interface Block {
   createdAt: string;
-  byAccount: Who;
+  byAccount: Who | null;
   shoal: { name: string; reason: string };
 }
 

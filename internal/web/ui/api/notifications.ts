@@ -71,7 +71,7 @@ export function markAllRead(): Promise<void> {
 }
 
 /** 1 for what is told here, 0 for what is not, by PeerTube's names. */
-export type Wanted = Record<string, number>;
+export type Wanted = Record<string, number | null>;
 
 export async function getWanted(): Promise<Wanted> {
   return (await call<{ notificationSettings: Wanted }>("GET", "/api/v1/users/me")).notificationSettings;

@@ -1,6 +1,7 @@
 // Playlists, in PeerTube's shapes.
 import { call, path, query } from "./call.ts";
-import type { Named, Privacy } from "./lives.ts";
+import type { Picture } from "./faces.ts";
+import type { Actor, Privacy } from "./lives.ts";
 import { getAll, type Labelled, type List, type Range, type Video } from "./videos.ts";
 
 export interface Playlist {
@@ -13,8 +14,8 @@ export interface Playlist {
   type: Labelled;
   videosLength: number;
   thumbnailPath: string | null;
-  ownerAccount: Named & { host?: string };
-  videoChannel: (Named & { id: number; host?: string }) | null;
+  ownerAccount: Actor & { host?: string; avatars?: Picture[] };
+  videoChannel: (Actor & { id: number; host?: string; avatars?: Picture[] }) | null;
   /** false for one of another instance. */
   isLocal?: boolean;
 }
@@ -54,7 +55,7 @@ export function getElements(ref: string, range: Range): Promise<List<Element>> {
 export interface PlaylistChange {
   displayName: string;
   description?: string;
-  privacy: Privacy;
+  privacy: Exclude<Privacy, 4 | 5>;
   /** null for none. */
   videoChannelId?: number | null;
 }

@@ -2,7 +2,7 @@
 // one, and what to call whom, so that the header need not wait and a page that nobody logged in to asks nothing.
 import { forget, remember, remembered } from "../i18n.ts";
 import { call, failed, loggedIn, sessionKey } from "./call.ts";
-import type { Named } from "./lives.ts";
+import type { Actor, Named } from "./lives.ts";
 
 /** PeerTube's numbers. */
 export const role = { admin: 0, moderator: 1, user: 2 } as const;
@@ -98,7 +98,7 @@ export function changePassword(current: string, next: string): Promise<void> {
 export interface SetUp {
   instanceName: string;
   short: string;
-  channel: Named;
+  channel: Actor;
   password?: string;
   replays: boolean;
   sharing: string;

@@ -1,7 +1,7 @@
 // Videos, channels and accounts in PeerTube's shapes.
 import { call, path, query } from "./call.ts";
 import { pathOf, type Picture } from "./faces.ts";
-import type { Live, Named, Privacy, State } from "./lives.ts";
+import type { Actor, Live, Privacy, State } from "./lives.ts";
 
 export interface Labelled<T = number> {
   id: T;
@@ -26,16 +26,19 @@ export interface Video {
   thumbnailPath?: string | null;
   publishedAt: string | null;
   createdAt: string;
-  channel: Named & { id: number; host?: string; avatars?: Picture[] };
-  account: Named & { host?: string };
+  channel: Actor & { id: number; host?: string; avatars?: Picture[] };
+  account: Actor & { host?: string };
+  language?: Labelled<string | null>;
+  /** false for a video of another instance. */
+  isLocal?: boolean;
+}
+
+/** Lists omit these fields. */
+export interface VideoDetails extends Video {
   tags?: string[];
   downloadEnabled?: boolean;
   /** 1 on, 2 off, 3 with approval. */
   commentsPolicy?: Labelled;
-  shoal?: { unmade?: string };
-  language?: Labelled<string | null>;
-  /** false for a video of another instance. */
-  isLocal?: boolean;
 }
 
 export interface List<T> {
@@ -68,10 +71,10 @@ export function getVideosOf(kind: "c" | "a", name: string, range: Range): Promis
   return call("GET", `${of}/videos${query({ ...range, sort: "-publishedAt" })}`);
 }
 
-export interface Owner extends Named {
+export interface Owner extends Actor {
   id: number;
   description?: string | null;
-  ownerAccount?: Named | null;
+  ownerAccount?: Actor | null;
   followersCount?: number;
   avatars?: Picture[];
   banners?: Picture[];
@@ -89,7 +92,7 @@ export function getMyVideos(filter: Range & { search?: string; isLive?: boolean;
   return call("GET", `/api/v1/users/me/videos${query({ sort: "-createdAt", ...filter })}`);
 }
 
-export function getVideo(ref: string): Promise<Video> {
+export function getVideo(ref: string): Promise<VideoDetails> {
   return call("GET", path`/api/v1/videos/${ref}`);
 }
 
@@ -154,7 +157,7 @@ export function changeLive(ref: string, setting: Partial<LiveSetting>): Promise<
   return call("PUT", path`/api/v1/videos/live/${ref}`, { json: setting });
 }
 
-export function addChannel(channel: Named & { description: string }): Promise<void> {
+export function addChannel(channel: Actor & { description: string }): Promise<void> {
   return call("POST", "/api/v1/video-channels", { json: channel });
 }
 

@@ -1,4 +1,5 @@
 import { call, path } from "./call.ts";
+import type { Body } from "./types.ts";
 
 export const webhookEvents = [
   "stream.started",
@@ -47,7 +48,7 @@ export async function listWebhooks(): Promise<Webhook[]> {
   return (await call<{ webhooks: Webhook[] }>("GET", "/api/v1/shoal/webhooks")).webhooks;
 }
 
-export function createWebhook(fields: WebhookFields): Promise<WebhookSecret> {
+export function createWebhook(fields: Body<"createWebhook">): Promise<WebhookSecret> {
   return call("POST", "/api/v1/shoal/webhooks", { json: fields });
 }
 

@@ -41,7 +41,7 @@ function row(whose: Whose, what: "accounts" | "servers", b: Block): HTMLElement 
   });
   back.setAttribute("aria-describedby", `${what}-${name}`);
   const since = words("span", "blocks.since", { time: time(new Date(b.createdAt)) });
-  const by = whose === "server" && words("span", "blocks.by", { name: b.byAccount.name });
+  const by = whose === "server" && !!b.byAccount && words("span", "blocks.by", { name: b.byAccount.name });
   return el(
     "li",
     { class: "row" },

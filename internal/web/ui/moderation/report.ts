@@ -64,7 +64,7 @@ export function talk(r: Report, name: Key): HTMLElement {
     const { data } = await getMessages(r.id);
     list.replaceChildren(
       ...data.map((m) =>
-        el("li", { class: "row" }, el("div", {}, el("p", { class: "facts" }, el("strong", {}, m.account.name), el("span", {}, time(new Date(m.createdAt)))), ...render(m.message))),
+        el("li", { class: "row" }, el("div", {}, el("p", { class: "facts" }, el("strong", {}, m.account?.name ?? ""), el("span", {}, time(new Date(m.createdAt)))), ...render(m.message))),
       ),
     );
   };

@@ -1,4 +1,5 @@
 // A playlist (/w/p/UUID): its videos in their order; whose it is changes it here.
+import { pathOf } from "../api/faces.ts";
 import { changePlaylist, deletePlaylist, getElements, getPlaylist, moveIn, removeFrom, type Element, type Playlist } from "../api/playlists.ts";
 import { getMe, knownSession } from "../api/session.ts";
 import { cardOf } from "../api/videos.ts";
@@ -103,7 +104,7 @@ async function begin(): Promise<void> {
     mine = !away && knownSession()?.account === owner.name;
     showName();
     const [href, whose] = channel ? [`/c/${handle(channel)}`, channel] : [`/a/${handle(owner)}`, owner];
-    find("#whose").replaceChildren(face(whose), el("a", { href }, whose.displayName));
+    find("#whose").replaceChildren(face({ ...whose, avatar: pathOf(whose.avatars) }), el("a", { href }, whose.displayName));
     await show();
     find("#playlist").hidden = false;
     showFailure(find("#failure"), undefined);

@@ -1,7 +1,7 @@
 // One of my videos: what is said of it, who may see it, its poster, and its end.
 import { getLive } from "../api/lives.ts";
 import { privacy } from "../api/lives.ts";
-import { changeVideo, cardOf, deleteVideo, getVideo, putPoster, stateOf, type Video } from "../api/videos.ts";
+import { changeVideo, cardOf, deleteVideo, getVideo, putPoster, stateOf, type Video, type VideoDetails } from "../api/videos.ts";
 import { startCaptions } from "../captions.ts";
 import { picture } from "../card.ts";
 import { fillChannels, PrivacyChoice } from "../choices.ts";
@@ -24,7 +24,7 @@ const form = find<HTMLFormElement>("#video-form");
 const value = (name: string) => field(form, name).value;
 
 async function begin(): Promise<void> {
-  let video: Video;
+  let video: VideoDetails;
   try {
     video = await getVideo(ref);
     showFailure(find("#failure"), undefined);

@@ -1,5 +1,7 @@
 // The panel in which an administrator picks a node's sound card and camera.
+
 import { call } from "../api/call.ts";
+import type { Reply, SettingOf } from "../api/types.ts";
 import { el } from "../dom.ts";
 import { showFailure } from "../failure.ts";
 import { Mistake } from "../form.ts";
@@ -7,25 +9,9 @@ import type { Key } from "../i18n.ts";
 import { type Context, type Panel, row, settingPanel, text } from "./panel.ts";
 import "../words/capture.ts";
 
-interface Capture {
-  node: string;
-  audio: string;
-  video: string;
-  height: number;
-  frameRate: number;
-}
-
-interface Device {
-  id: string;
-  name: string;
-}
-
-interface CaptureNode extends Device {
-  reachable: boolean;
-  audio: Device[];
-  video: Device[];
-  denied: string[];
-}
+type Capture = SettingOf<"getCaptureSetting">;
+type CaptureNode = Reply<"listCaptureDevices">["nodes"][number];
+type Device = CaptureNode["audio"][number];
 
 const defaults: Capture = { node: "", audio: "", video: "", height: 720, frameRate: 30 };
 

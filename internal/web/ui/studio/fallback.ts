@@ -1,17 +1,15 @@
 // The panel that chooses what plays while a stream's source is absent.
+
 import { getPlaylistsOf } from "../api/playlists.ts";
 import { getMe } from "../api/session.ts";
+import type { SettingOf } from "../api/types.ts";
 import { getMyVideos } from "../api/videos.ts";
 import { el, find, refill } from "../dom.ts";
 import { say, t } from "../i18n.ts";
 import "../words/unattended.ts";
 import { describeJob, type MakePanel, row, settingPanel, text } from "./panel.ts";
 
-interface Fallback {
-  video: string;
-  playlist: string;
-  includePrivate: boolean;
-}
+type Fallback = SettingOf<"getFallbackSetting">;
 
 /** Lists the user's playlists and videos. Of the videos, only the newest 1000 are loaded. */
 async function choices(): Promise<HTMLOptGroupElement[]> {

@@ -1,12 +1,11 @@
 // The panel that adds lower qualities to a stream by transcoding.
+import type { SettingOf } from "../api/types.ts";
 import { el, refill } from "../dom.ts";
 import { say } from "../i18n.ts";
 import { type Context, describeJob, type JobStatus, type Panel, settingPanel, showState, text } from "./panel.ts";
 import "../words/ladder.ts";
 
-interface Ladder {
-  sizes: number[];
-}
+type Ladder = SettingOf<"getLadderSetting">;
 
 const usualSizes = [720, 480, 360, 240];
 

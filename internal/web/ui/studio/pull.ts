@@ -1,16 +1,12 @@
 // The panel for pulling a stream from an IP camera.
+import type { SettingOf } from "../api/types.ts";
 import { el } from "../dom.ts";
 import { Mistake } from "../form.ts";
 import { say } from "../i18n.ts";
 import "../words/pull.ts";
 import { type MakePanel, row, settingPanel } from "./panel.ts";
 
-interface Camera {
-  address: string;
-  hasCredentials: boolean;
-  mute: boolean;
-  fingerprint: string;
-}
+type Camera = SettingOf<"getPullSetting">;
 
 const makePanel: MakePanel = (context) => {
   const plain = { type: "text", autocomplete: "off", autocapitalize: "none", spellcheck: "false" };

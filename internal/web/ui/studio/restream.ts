@@ -1,4 +1,5 @@
 // The studio's list of restream targets.
+import type { SettingOf } from "../api/types.ts";
 import { el, refill } from "../dom.ts";
 import { Mistake } from "../form.ts";
 import { say } from "../i18n.ts";
@@ -7,11 +8,7 @@ import { type Context, describeJob, type JobStatus, type Panel, row, settingPane
 
 const maxTargets = 5;
 
-interface Target {
-  id: string;
-  url: string;
-  paused: boolean;
-}
+type Target = SettingOf<"getRestreamSetting">["targets"][number];
 
 class TargetFields {
   private readonly title = el("span");

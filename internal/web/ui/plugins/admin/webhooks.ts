@@ -146,7 +146,7 @@ function webhookForm(webhook: Webhook | undefined, save: (fields: WebhookFields)
 
 export function startWebhooks(): void {
   const form = webhookForm(undefined, async (fields) => {
-    const created = await createWebhook(fields);
+    const created = await createWebhook({ ...fields, url: fields.url ?? "" });
     await refresh();
     showSecret(created);
   });
