@@ -62,9 +62,13 @@ install_bundle() {
 	api $updates/rollout --json "{\"sha256\": \"$sum\", \"reinstall\": true}" >/dev/null
 }
 
-# outcome STATE waits for an update to end, across its reboots.
+# after_update COMMAND... waits for COMMAND across an installation and its reboots. It polls slowly,
+# because each poll takes time from the emulated CPU.
+after_update() { patience=$((3 * ${patience:-300})) interval=$((${interval:-1} * 6)) eventually "$@"; }
+
+# outcome STATE waits for an update to end.
 outcome() {
-	patience=900 eventually node_has '.last.state | IN("committed", "rolled_back", "interrupted", "failed")'
+	after_update node_has '.last.state | IN("committed", "rolled_back", "interrupted", "failed")'
 	expect_node ".last.state == \"$1\" and (.trial | not)"
 }
 
@@ -99,7 +103,7 @@ test_update() {
 	install_bundle good
 	eventually node_has '.last | .state == "installing" and .percent > 55'
 	guest systemctl restart shoal-helper
-	patience=900 eventually node_has '.slot == "A"'
+	after_update node_has '.slot == "A"'
 	outcome committed
 	check_data
 }
@@ -111,7 +115,7 @@ rolls_back() {
 	ready
 	save_title "before $1"
 	install_bundle "$1"
-	patience=900 eventually node_has ".last | .version == \"$1\" and .state == \"rolled_back\""
+	after_update node_has ".last | .version == \"$1\" and .state == \"rolled_back\""
 	expect_node ".slot == \"${3:-A}\" and .version == \"${4:-1.0}\" and .last.error.code == \"$2\""
 	check_data
 }
