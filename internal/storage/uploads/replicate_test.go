@@ -3,6 +3,7 @@ package uploads
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"net"
 	"os"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
+	"shoal/internal/testkit/rpctest"
 )
 
 // TestDouble has a node be lost with a file in the making: another one goes on with it, and the first one drops what it has when it is back.
@@ -143,4 +145,26 @@ func TestSpared(t *testing.T) {
 			}
 		}
 	}
+}
+
+// The framing is that of release 9f09750f.
+func TestReplicaWireFormat(t *testing.T) {
+	t.Parallel()
+	w, data := newWorld(t), song(t)
+	first, second := w.open(t), w.openAs(t, "n2", "others")
+	f := first.files[w.sends(t, first, data)]
+	note := f.Note
+	note.Of = first.Self
+	text, err := json.Marshal(&note)
+	if err != nil {
+		t.Fatal(err)
+	}
+	request, reply := string(text)+"\n"+string(data), "go on\nhas it\n"
+	open := rpctest.Peer(t, "upload", request, reply)
+	first.Open = func(ctx context.Context, node string) (net.Conn, error) { return open(ctx, node, Service) }
+	if err := first.give(t.Context(), "n2", f, f.Note); err != nil {
+		t.Error(err)
+	}
+	rpctest.Ask(t, second.Handle, request, reply)
+	rpctest.Ask(t, second.Handle, request, "has it\n")
 }
