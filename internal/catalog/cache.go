@@ -2,25 +2,29 @@ package catalog
 
 import "sync"
 
-// memo is a bounded cache of values that were read at one index of the replicated state.
+// memo is a bounded cache of values that were read at one index of the replicated state. A hit takes
+// no lock, because the user of a media token is looked up for every chunk that a viewer receives.
 type memo[K comparable, V any] struct {
-	limit int
+	limit  int
+	values sync.Map // from K to memoValue[V]
 
-	mu     sync.Mutex
-	index  uint64
-	values map[K]V
+	mu    sync.Mutex // for put
+	index uint64
+	count int
+}
+
+type memoValue[V any] struct {
+	index uint64
+	value V
 }
 
 // get returns the value cached for key at this index.
-func (m *memo[K, V]) get(index uint64, key K) (V, bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.index != index {
-		var none V
-		return none, false
+func (m *memo[K, V]) get(index uint64, key K) (value V, ok bool) {
+	cached, _ := m.values.Load(key)
+	if v, ok := cached.(memoValue[V]); ok && v.index == index {
+		return v.value, true
 	}
-	v, ok := m.values[key]
-	return v, ok
+	return value, false
 }
 
 // put caches a value. It clears the cache if the index is newer or the cache is full.
@@ -30,8 +34,11 @@ func (m *memo[K, V]) put(index uint64, key K, v V) {
 	if index < m.index {
 		return
 	}
-	if index > m.index || m.values == nil || len(m.values) >= m.limit {
-		m.index, m.values = index, make(map[K]V)
+	if index > m.index || m.count >= m.limit {
+		m.index, m.count = index, 0
+		m.values.Clear()
 	}
-	m.values[key] = v
+	if _, replaced := m.values.Swap(key, memoValue[V]{index, v}); !replaced {
+		m.count++
+	}
 }

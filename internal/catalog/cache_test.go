@@ -3,6 +3,7 @@ package catalog
 import (
 	"strconv"
 	"testing"
+	"time"
 )
 
 func TestMemo(t *testing.T) {
@@ -31,8 +32,33 @@ func TestMemo(t *testing.T) {
 	}
 	for i := range 100 {
 		m.put(6, strconv.Itoa(i), i)
-		if len(m.values) > 3 {
-			t.Fatalf("%d values are kept; want 3 at most", len(m.values))
+		n := 0
+		for range m.values.Range {
+			n++
 		}
+		if n > 3 {
+			t.Fatalf("%d values are kept; want 3 at most", n)
+		}
+	}
+}
+
+// The token of a restricted viewer is checked for every chunk, which looks up its user.
+func TestMemoHitTakesNoLock(t *testing.T) {
+	m := memo[int64, int]{limit: 3}
+	m.put(5, 1000, 1)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	hit := make(chan bool, 1)
+	go func() {
+		_, ok := m.get(5, 1000)
+		hit <- ok
+	}()
+	select {
+	case ok := <-hit:
+		if !ok {
+			t.Error("the value is not cached")
+		}
+	case <-time.After(20 * time.Second):
+		t.Error("get waits for the mutex")
 	}
 }
