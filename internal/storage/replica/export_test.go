@@ -1,11 +1,14 @@
 package replica
 
 import (
+	"context"
 	"errors"
 	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -81,6 +84,34 @@ func TestTruncatedAfterFailover(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestTruncatedIgnoresUnrelatedChanges(t *testing.T) {
+	c := newCluster(t, "a", "b")
+	session := interrupted(c).session
+	c.rounds(4)
+	a := c.nodes["a"]
+	counted := &countingNetwork{network: network{c, "a"}}
+	a.network = counted
+	for i := range 3 {
+		if a.Truncated(session) {
+			t.Fatal("a complete replica is truncated")
+		}
+		if asked := counted.opened.Swap(0) > 0; asked != (i == 0) {
+			t.Errorf("after %d unrelated changes, the other node was asked: %v", i, asked)
+		}
+		c.begin()
+	}
+}
+
+type countingNetwork struct {
+	network
+	opened atomic.Int32
+}
+
+func (n *countingNetwork) Open(ctx context.Context, id, service string) (net.Conn, error) {
+	n.opened.Add(1)
+	return n.network.Open(ctx, id, service)
 }
 
 func TestNotTruncatedIfTheRestIsLost(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"shoal/internal/storage/blob"
@@ -46,7 +45,7 @@ func (c *Manager) Truncated(session string) bool {
 	}
 	// The replicated state is not enough: after a failover, its duration is that of one node's part,
 	// and a replica is registered as whole even if another node was still writing.
-	lacks, err := c.lacksSegments(ctx, session, have)
+	lacks, err := c.lacksSegments(ctx, session, have, fmt.Sprint(want, replicas))
 	if lacks {
 		c.Wake()
 	}
@@ -54,14 +53,14 @@ func (c *Manager) Truncated(session string) bool {
 }
 
 // lacksSegments asks the reachable nodes whether they have segments that this one, whose replica
-// has the given summary, does not. A no is cached until the state or the set of nodes changes.
-func (c *Manager) lacksSegments(ctx context.Context, session string, have recording.Summary) (bool, error) {
-	index := c.facts.Index()
+// has the given summary, does not. A no is cached until the set of nodes or the recording's
+// replicated state changes, as it does when a node registers more segments.
+func (c *Manager) lacksSegments(ctx context.Context, session string, have recording.Summary, state string) (bool, error) {
 	peers, err := c.livingPeers(ctx)
 	if err != nil {
 		return false, err
 	}
-	key := fmt.Sprint(index, have.Bytes, session, strings.Join(peers, " "))
+	key := fmt.Sprint(state, have.Bytes, session, peers)
 	if c.complete.Contains(key) {
 		return false, nil
 	}
