@@ -67,6 +67,8 @@ type Stream struct {
 	viewers []*Viewer
 	order   frameOrder
 
+	retained []*atomic.Uint64 // see Retain
+
 	children []*Stream           // the alternates
 	names    []media.RenditionID // of all and children, in order of appearance
 }

@@ -1,6 +1,10 @@
 package live
 
-import "time"
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+)
 
 // Usage describes the media that a stream holds in memory. The rates are 0 until the first segment
 // is complete.
@@ -47,8 +51,21 @@ func (r *rendition) usage() (size, bitRate int64) {
 	return int64(r.size), int64(float64(measured) * 8 / length.Seconds())
 }
 
-// Shrink drops all but the last complete segment of a stream that has no source. Usage then measures
-// the next source's rate from the start.
+// Retain stops Shrink from dropping the segments numbered from or higher, until release is called.
+// A recorder uses it for what it has yet to write. The window's limits still apply.
+func (s *Stream) Retain(from *atomic.Uint64) (release func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.retained = append(s.retained, from)
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.retained = slices.DeleteFunc(s.retained, func(other *atomic.Uint64) bool { return other == from })
+	}
+}
+
+// Shrink drops all but the last complete segment, and those retained, of a stream that has no source.
+// Usage then measures the next source's rate from the start.
 func (s *Stream) Shrink() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -57,11 +74,14 @@ func (s *Stream) Shrink() {
 		if len(kept) == 0 {
 			continue
 		}
-		last := kept[len(kept)-1]
-		q.main.measureFrom = last.Number + 1
-		if len(kept) > 1 {
+		first := kept[len(kept)-1].Number
+		q.main.measureFrom = first + 1
+		for _, from := range s.retained {
+			first = min(first, from.Load())
+		}
+		if kept[0].Number < first {
 			for _, r := range q.all {
-				r.drop(last.Number)
+				r.drop(first)
 				r.dirty = true
 			}
 			q.publish()

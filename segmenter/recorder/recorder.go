@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"slices"
 	"sync"
@@ -42,6 +43,7 @@ type Recorder struct {
 	done     chan struct{} // closed when the goroutine has ended
 
 	maxEpoch atomic.Pointer[uint64] // nil means no limit
+	backlog  atomic.Uint64          // the first segment that has yet to be written
 
 	// Owned by the run goroutine.
 	lanes   []*lane             // in the order of Stream.Renditions
@@ -78,13 +80,14 @@ func Record(stream *live.Stream, dir string, cfg Config, faults func(error)) (*R
 	r.addLanes()
 	r.note()
 	cfg.Metrics.count(1)
-	go r.run()
+	go r.run(stream.Retain(&r.backlog))
 	return r, nil
 }
 
 // run polls the stream's windows until Finish is called.
-func (r *Recorder) run() {
+func (r *Recorder) run(release func()) {
 	defer close(r.done)
+	defer release()
 	defer r.cfg.Metrics.count(-1)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -155,7 +158,11 @@ func (r *Recorder) note() {
 			broken = l.broken
 		}
 	}
-	p.Err = broken
+	if p.Err = broken; broken == nil {
+		r.backlog.Store(max(r.lanes[0].next, r.cfg.From))
+	} else {
+		r.backlog.Store(math.MaxUint64) // a full or failed disk must not tie up scarce memory
+	}
 	r.mu.Lock()
 	r.progress = p
 	r.mu.Unlock()

@@ -233,6 +233,35 @@ func TestFast(t *testing.T) {
 	})
 }
 
+// A node that is short of memory shrinks the stream of an encoder that it has disconnected.
+func TestShrinkKeepsTheBacklog(t *testing.T) {
+	for name, full := range map[string]bool{"slow disk": false, "full disk": true} {
+		synctest.Test(t, func(t *testing.T) {
+			k, stalled := newCutting(t), make(chan struct{})
+			r := start(t, k, tempDir(t), Config{Room: func() bool {
+				if !full {
+					<-stalled
+				}
+				return !full
+			}}, nil)
+			k.begin(demoClip(t))
+			k.feed(12*time.Second, true)
+			k.goes()
+			before := k.stream.Usage().Bytes
+			k.stream.Shrink()
+			close(stalled)
+			time.Sleep(time.Second)
+			k.stream.Shrink()
+			if after := k.stream.Usage().Bytes; after > before/3 {
+				t.Errorf("%s: the stream still holds %d of %d bytes", name, after, before)
+			}
+			if s := finish(t, r); !full && (s.Lost != 0 || s.Duration < 11*time.Second) {
+				t.Errorf("%s: %v recorded and %v lost", name, s.Duration, s.Lost)
+			}
+		})
+	}
+}
+
 // TestStall has a disk that hangs for longer than the live keeps its media.
 func TestStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
