@@ -12,10 +12,7 @@ import (
 	"shoal/relay/edge"
 )
 
-const (
-	edgeSetting   = "edge"
-	edgeCacheSize = 128 << 20
-)
+const edgeSetting = "edge"
 
 // attachEdge sets up edge mode, which is idle until an administrator adds an origin.
 func attachEdge(n *Node) error {
@@ -25,10 +22,10 @@ func attachEdge(n *Node) error {
 	}
 	private := n.cfg.Federation.Private
 	proxy := edge.NewProxy(edge.ProxyOptions{
-		Setting:   siteconfig.Cached[edge.Setting](n.siteConfig, edgeSetting),
-		Fetch:     fetch.Options{UserAgent: "Shoal/" + n.opts.Version, Roots: roots, Private: private},
-		CacheSize: min(edgeCacheSize, n.cfg.Limits.MemoryBytes()/4),
-		Cluster:   edgeCluster{n.agent}, TotalsFile: filepath.Join(n.cfg.Data, "edge-totals.json"), Log: n.log,
+		Setting: siteconfig.Cached[edge.Setting](n.siteConfig, edgeSetting),
+		Fetch:   fetch.Options{UserAgent: "Shoal/" + n.opts.Version, Roots: roots, Private: private},
+		Cache:   n.edgeCache,
+		Cluster: edgeCluster{n.agent}, TotalsFile: filepath.Join(n.cfg.Data, "edge-totals.json"), Log: n.log,
 	})
 	n.edge = proxy
 	n.onClose(proxy.Close)

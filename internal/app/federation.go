@@ -13,6 +13,7 @@ import (
 
 func (n *Node) setUpFederation(ctx context.Context) (err error) {
 	files := downloads{replica.NewMovies(n.copies)}
+	n.edgeCache = edge.NewCache(min(edge.MaxCacheSize, n.cfg.Limits.MemoryBytes()/4))
 	o := federation.Options{
 		BaseURL: n.cfg.Federated(), Version: n.opts.Version, Private: n.cfg.Federation.Private,
 		State: n.cluster, Catalog: n.catalog, Faces: n.faces, EarliestTime: n.agent.Now,
@@ -39,7 +40,7 @@ func (n *Node) setUpFederation(ctx context.Context) (err error) {
 }
 
 func (n *Node) newEdge(client *fetch.Client, m *mirrors.Mirrors) (federation.Edge, error) {
-	return edge.New(edge.Options{Client: client, Metrics: n.metrics, Video: func(uuid string) (edge.Video, bool) {
+	return edge.New(edge.Options{Client: client, Cache: n.edgeCache, Metrics: n.metrics, Video: func(uuid string) (edge.Video, bool) {
 		v, ok := m.Carried(uuid)
 		return edge.Video{Playlist: v.Playlist, Live: v.Live, Since: v.Since.UnixMilli()}, ok
 	}})

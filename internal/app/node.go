@@ -177,6 +177,7 @@ type Node struct {
 	publish         ingest.Open  // where sources hand in a stream
 	source          relay.Source // where outputs find a stream and check access to it
 	edge            *edge.Proxy
+	edgeCache       *edge.Cache // of edge mode and mirrors
 	hls             *hls.Server
 	replays         *vod.Server
 	whep            *whep.Server // nil if WHEP is off

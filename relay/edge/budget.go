@@ -1,6 +1,7 @@
 package edge
 
 import (
+	"context"
 	"sync"
 	"time"
 )
@@ -47,6 +48,34 @@ func (p *Proxy) spend(limit, n int64) bool {
 		}
 	}
 	return ok
+}
+
+// payer returns a transfer's pay function. A segment is charged whole at its start, so that it is
+// never delayed. The rest of a long download waits for the budget.
+func (p *Proxy) payer(ctx context.Context, limit *int64) func(n, remaining int64) *failure {
+	begun, prepaid := false, int64(0)
+	return func(n, remaining int64) *failure {
+		if !begun {
+			begun, prepaid = true, min(remaining, maxWhole)
+			if !p.spend(*limit, prepaid) {
+				return errDeclined
+			}
+		}
+		if prepaid -= n; prepaid >= 0 {
+			return nil
+		}
+		for deadline := time.Now().Add(fetchFor); !p.spend(*limit, n); {
+			select {
+			case <-time.After(budgetPollInterval):
+			case <-ctx.Done():
+				return errShutdown
+			}
+			if time.Now().After(deadline) {
+				return errDeclined
+			}
+		}
+		return nil
+	}
 }
 
 func (p *Proxy) syncBudget() {

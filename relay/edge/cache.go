@@ -1,229 +1,251 @@
 package edge
 
 import (
-	"bytes"
 	lru "container/list"
 	"context"
-	"path"
+	"sync"
 	"time"
 
 	"shoal/internal/network/httpd"
 )
 
 const (
+	// MaxCacheSize is the size of the cache on a node with enough memory, in bytes.
+	MaxCacheSize = 128 << 20
+
 	entryOverhead = 4 << 10 // also bounds the number of cached failures
 	sweepInterval = time.Minute
-	// One stalled stream cannot use all of its origin's connections.
-	maxStreamFetches = 16
-	maxOriginFetches = 32
 )
 
+// Cache is the memory that an Edge and a Proxy share. When it is full, the least recently used block
+// of either is evicted.
+type Cache struct {
+	limit int64
+
+	mu    sync.Mutex // also guards the state of the stores and their owners
+	order lru.List   // of entries, most recently used first
+	size  int64
+}
+
+// NewCache returns a Cache of limit bytes.
+func NewCache(limit int64) *Cache { return &Cache{limit: limit} }
+
+// store holds the blocks of one user of a Cache, and runs their fetches.
+type store struct {
+	*Cache
+	hostLimit   int64         // bytes per host; 0 for no limit
+	idleTimeout time.Duration // after which a sweep drops an entry
+	afterSweep  func()
+	ctx         context.Context // of all fetches; canceled under mu
+	cancel      context.CancelFunc
+	tasks       sync.WaitGroup
+
+	entries map[cacheKey]*entry
+	hosts   map[string]int64 // bytes cached or reserved
+	sweeper *time.Timer
+}
+
 type cacheKey struct {
-	origin *upstream
+	source any // an *upstream or a *video
+	host   string
 	block
 }
 
-// entry is a block that is cached or being fetched. Its object is immutable once the task is done.
-// The other fields are guarded by Proxy.mu.
+// entry is a block that is cached or being fetched. Its object is immutable once done is closed.
+// The other fields are guarded by Cache.mu.
 type entry struct {
-	task
 	object
+	done    chan struct{}
+	store   *store
 	key     cacheKey
-	owner   string // the node that is asked for it; empty for the origin
+	owner   string // the node that a Proxy asks for it; empty for the origin
 	expires time.Time
 	used    time.Time
 	readers int
-	size    int64        // counted in Proxy.size until the entry is removed and has no readers
+	size    int64        // counted until the entry is removed and has no readers
 	element *lru.Element // nil once removed
 }
 
-// acquire returns the entry for a block, and starts to fetch it from owner if necessary. The caller
-// must call release.
-func (p *Proxy) acquire(key cacheKey, owner func() string) (*entry, *failure) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	now, e := time.Now(), p.entries[key]
-	if e == nil || e.over() && !now.Before(e.expires) {
-		if p.ctx.Err() != nil {
-			return nil, errShutdown
-		}
-		u, total := key.origin, 0
-		for _, n := range u.pending {
-			total += n
-		}
-		if u.pending[key.stream()] >= maxStreamFetches || total >= maxOriginFetches || !p.evict() {
-			return nil, errOverloaded
-		}
-		var old object
-		if e != nil {
-			old = e.object
-			p.remove(e)
-		}
-		e = &entry{task: newTask(), key: key, readers: 1} // load holds a reference
-		e.element, p.entries[key] = p.order.PushFront(e), e
-		u.pending[key.stream()]++
-		p.tasks.Go(func() { p.load(e, old, owner()) })
-		p.scheduleSweep()
+func (e *entry) loaded() bool {
+	select {
+	case <-e.done:
+		return true
+	default:
+		return false
+	}
+}
+
+func newStore(c *Cache, hostLimit int64, idleTimeout time.Duration, afterSweep func()) *store {
+	s := &store{
+		Cache: c, hostLimit: hostLimit, idleTimeout: idleTimeout, afterSweep: afterSweep,
+		entries: map[cacheKey]*entry{}, hosts: map[string]int64{},
+	}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	return s
+}
+
+// close cancels all fetches and waits for them.
+func (s *store) close() {
+	s.mu.Lock()
+	s.cancel()
+	if s.sweeper != nil {
+		s.sweeper.Stop()
+	}
+	s.mu.Unlock()
+	s.tasks.Wait()
+}
+
+// cached returns the entry for a block unless it is missing or has expired. The caller holds s.mu,
+// and must release the entry.
+func (s *store) cached(key cacheKey) *entry {
+	now, e := time.Now(), s.entries[key]
+	if e == nil || e.loaded() && !now.Before(e.expires) {
+		return nil
 	}
 	e.readers++
 	e.used = now
-	p.order.MoveToFront(e.element)
-	return e, nil
+	s.order.MoveToFront(e.element)
+	return e
 }
 
-func (p *Proxy) release(e *entry) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	e.readers--
-	p.free(e)
-}
-
-// get returns a block for a viewer. Unless it fails, the caller must call release.
-func (p *Proxy) get(ctx context.Context, u *upstream, b block) (*entry, *failure) {
-	e, f := p.await(ctx, u, b, patience)
-	if f == errTimeout || f == errOverloaded { // load reports the others
-		p.report(u, b.Name, f)
+// start is like cached, but adds an entry and fills it with the result of load, which gets the
+// expired copy if there is one. Until then, the entry counts as reserve bytes.
+func (s *store) start(key cacheKey, reserve int64, load func(e *entry, old object) object) (*entry, *failure) {
+	if s.ctx.Err() != nil {
+		return nil, errShutdown
 	}
-	return e, f
+	if !s.makeRoom(key.host, reserve) {
+		return nil, errOverloaded
+	}
+	var old object
+	if e := s.entries[key]; e != nil {
+		old = e.object
+		e.remove()
+	}
+	e := &entry{done: make(chan struct{}), store: s, key: key, readers: 1} // the fetch holds a reference
+	e.element, s.entries[key] = s.order.PushFront(e), e
+	e.resize(reserve)
+	s.tasks.Go(func() {
+		defer e.release()
+		o := load(e, old)
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		e.object, e.expires = o, time.Now().Add(o.TTL)
+		e.resize(int64(cap(o.data)) + entryOverhead)
+		close(e.done)
+		s.makeRoom(key.host, 0)
+	})
+	s.scheduleSweep()
+	return s.cached(key), nil
 }
 
-// await is get with the given timeout. The fetch outlasts it, for the viewer's next attempt.
-func (p *Proxy) await(ctx context.Context, u *upstream, b block, timeout time.Duration) (*entry, *failure) {
-	e, f := p.acquire(cacheKey{u, b}, func() string { return p.owner(u, b) })
-	if f != nil {
-		return nil, f
-	}
-	if !e.over() {
-		select {
-		case <-e.done:
-		case <-time.After(timeout):
-			f = errTimeout
-		case <-httpd.Stopping(ctx):
-			f = errShutdown
-		case <-ctx.Done():
-			f = errShutdown
-		}
+// await waits until an entry is loaded, and releases it if that fails. The fetch outlasts the
+// timeout, for the viewer's next attempt.
+func (s *store) await(ctx context.Context, e *entry, timeout time.Duration) (f *failure) {
+	if !e.loaded() {
+		f = s.wait(ctx, e.done, timeout)
 	}
 	if f == nil {
 		f = e.Failure
 	}
 	if f != nil {
-		p.release(e)
-		return nil, f
+		e.release()
 	}
-	return e, nil
+	return f
 }
 
-// load fills an entry from the node that owns its stream, or else from the origin.
-func (p *Proxy) load(e *entry, old object, owner string) {
-	defer p.release(e)
-	u, b := e.key.origin, e.key.block
-	p.mu.Lock()
-	e.owner = owner
-	p.mu.Unlock()
-	o, err := p.fetchFromPeer(owner, e.key, old)
-	if err != nil {
-		ctx, cancel := context.WithTimeout(p.ctx, fetchFor)
-		defer cancel()
-		if o, err = u.fetch(ctx, b, old); err != nil {
-			o = object{Failure: classify(err), TTL: failureTTL}
-			p.report(u, b.Name, o.Failure)
-		}
+// wait waits for done to be closed, on behalf of the request with the given context.
+func (s *store) wait(ctx context.Context, done <-chan struct{}, timeout time.Duration) *failure {
+	select {
+	case <-done:
+		return nil
+	case <-time.After(timeout):
+		return errTimeout
+	case <-httpd.Stopping(ctx):
+	case <-ctx.Done():
+	case <-s.ctx.Done():
 	}
-	if o.Failure != nil && b.Number > 0 {
-		p.expire(u, b.Name)
-	} else if o.Failure == nil && path.Ext(b.Name) == ".m3u8" && o.Version != old.Version {
-		p.expireListed(u, b.Name, old.data, o.data)
-	}
-
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if u.pending[b.stream()]--; u.pending[b.stream()] == 0 {
-		delete(u.pending, b.stream())
-	}
-	e.object, e.expires, e.size = o, time.Now().Add(o.TTL), int64(cap(o.data))+entryOverhead
-	p.size += e.size
-	e.end(nil)
-	p.evict()
+	return errShutdown
 }
 
-// expireListed revalidates the files that a changed playlist may have made stale. A name that is
-// cached before it is listed was incomplete, or belongs to an earlier broadcast whose initialization
-// segment is stale too. A live stream with byte ranges appends to its files.
-func (p *Proxy) expireListed(u *upstream, name string, before, after []byte) {
-	p.expire(u, path.Join(path.Dir(name), hashesName))
-	known, listed := u.listed(name, before), u.listed(name, after)
-	stale := bytes.Contains(after, []byte("#EXT-X-BYTERANGE"))
-	for file := range listed {
-		if !known[file] && p.expire(u, file) {
-			stale = true
-		}
-	}
-	if stale {
-		for file := range listed {
-			p.expire(u, file)
-		}
-	}
+func (e *entry) release() {
+	e.store.mu.Lock()
+	defer e.store.mu.Unlock()
+	e.readers--
+	e.free()
 }
 
-// expire makes the next request revalidate a file, and reports whether the file is cached.
-func (p *Proxy) expire(u *upstream, name string) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	e := p.entries[cacheKey{u, block{Name: name}}]
+// expire makes the next request fetch a block again, and reports whether the block is cached.
+func (s *store) expire(key cacheKey) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e := s.entries[key]
 	if e != nil {
 		e.expires = time.Time{}
 	}
 	return e != nil
 }
 
-// evict removes the least recently used entries that have no readers until the cache is within its
-// size, and reports whether it is. The caller holds p.mu, as for remove, free and scheduleSweep.
-func (p *Proxy) evict() bool {
-	for element := p.order.Back(); element != nil && p.size > p.o.CacheSize; {
+// makeRoom evicts the least recently used entries that have no readers until n more bytes from host
+// fit, and reports whether they do. The caller holds s.mu, as for remove, free, resize and
+// scheduleSweep.
+func (s *store) makeRoom(host string, n int64) bool {
+	for element := s.order.Back(); ; {
+		full, hostFull := s.size+n > s.limit, s.hostLimit > 0 && s.hosts[host]+n > s.hostLimit
+		if element == nil || !full && !hostFull {
+			return !full && !hostFull
+		}
 		e := element.Value.(*entry)
-		if element = element.Prev(); e.readers == 0 {
-			p.remove(e)
+		element = element.Prev()
+		if e.readers == 0 && (full || e.store == s && e.key.host == host) {
+			e.remove()
 		}
 	}
-	return p.size <= p.o.CacheSize
 }
 
-func (p *Proxy) remove(e *entry) {
-	if e.element != nil {
-		p.order.Remove(e.element)
-		delete(p.entries, e.key)
-		e.element = nil
-		p.free(e)
-	}
+// remove takes an entry out of the cache. Its readers can keep using it.
+func (e *entry) remove() {
+	e.store.order.Remove(e.element)
+	delete(e.store.entries, e.key)
+	e.element = nil
+	e.free()
 }
 
-func (p *Proxy) free(e *entry) {
+func (e *entry) free() {
 	if e.element == nil && e.readers == 0 {
-		p.size -= e.size
+		e.resize(0)
 	}
 }
 
-func (p *Proxy) scheduleSweep() {
-	if p.sweeper == nil {
-		p.sweeper = time.AfterFunc(sweepInterval, p.sweep)
+func (e *entry) resize(size int64) {
+	s, host := e.store, e.key.host
+	s.size += size - e.size
+	if s.hosts[host] += size - e.size; s.hosts[host] == 0 {
+		delete(s.hosts, host)
+	}
+	e.size = size
+}
+
+func (s *store) scheduleSweep() {
+	if s.sweeper == nil {
+		s.sweeper = time.AfterFunc(sweepInterval, s.sweep)
 	}
 }
 
-// sweep drops idle entries and saves the totals. It stops running once the cache is empty.
-func (p *Proxy) sweep() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.sweeper = nil; p.ctx.Err() != nil {
+// sweep drops idle entries. It stops running once the store is empty.
+func (s *store) sweep() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.sweeper = nil; s.ctx.Err() != nil {
 		return
 	}
-	for _, e := range p.entries {
-		if e.readers == 0 && time.Since(e.used) >= sweepInterval {
-			p.remove(e)
+	for _, e := range s.entries {
+		if e.readers == 0 && time.Since(e.used) >= s.idleTimeout {
+			e.remove()
 		}
 	}
-	if len(p.entries) > 0 {
-		p.scheduleSweep()
+	if len(s.entries) > 0 {
+		s.scheduleSweep()
 	}
-	p.tasks.Go(p.saveTotals)
+	s.tasks.Go(s.afterSweep)
 }

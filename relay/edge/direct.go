@@ -22,7 +22,7 @@ func (p *Proxy) AnswerDirect(ctx context.Context, h *httpd.Head, r *httpd.Raw) b
 	if f != nil || t.paused || !p.spend(t.budget, 0) {
 		return false
 	}
-	e, f := p.await(ctx, t.upstream, block{Name: t.name}, directTimeout)
+	e, f := p.getWithin(ctx, t.upstream, block{Name: t.name}, directTimeout)
 	if f != nil {
 		return false
 	}
@@ -31,13 +31,13 @@ func (p *Proxy) AnswerDirect(ctx context.Context, h *httpd.Head, r *httpd.Raw) b
 	}
 	size := t.describe(e, set)
 	if size != int64(len(e.data)) || !p.spend(t.budget, size) {
-		p.release(e)
+		e.release()
 		return false
 	}
 	allowCrossOrigin(set)
 	set("Accept-Ranges", "bytes")
 	set("Content-Length", strconv.FormatInt(size, 10))
-	r.Status, r.Body, r.Size, r.Done = http.StatusOK, append(r.Body, e.data), size, func() { p.release(e) }
+	r.Status, r.Body, r.Size, r.Done = http.StatusOK, append(r.Body, e.data), size, e.release
 	t.sent.Add(size)
 	return true
 }

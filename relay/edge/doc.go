@@ -7,11 +7,11 @@
 // stream does not list yet is held, because players abandon a server after one miss.
 //
 // Each fetch has a goroutine, which Close waits for. The number of waiting requests bounds the
-// fetches, and each host has its own memory budget, so a slow host cannot delay others. A mirror
-// sends the origin nothing about viewers, follows no redirects to other places, and serves what it
-// fetched only as media.
+// fetches, and each host may use only a part of the Cache, so a slow host cannot delay others. A
+// mirror sends the origin nothing about viewers, follows no redirects to other places, and serves
+// what it fetched only as media.
 //
 // Proxy implements edge mode, in which an allow-listed origin redirects all of its players here.
 // Unlike a mirror, it is not told which videos exist or have been removed, so it revalidates what
-// it caches.
+// it caches. A node's Proxy and its mirror, Edge, share one Cache.
 package edge

@@ -1,17 +1,15 @@
 package edge
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"net/url"
 	"path"
-	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/internal/network/fetch"
-	"shoal/internal/network/httpd"
 )
 
 const (
@@ -21,21 +19,16 @@ const (
 	// fetchFor is the timeout of a fetch. It is longer than patience, so that a struggling origin
 	// does not have to send the same data again for the next viewer.
 	fetchFor = 20 * time.Second
-	// fresh is the maximum age of a live stream's media playlist. steady is that of other
-	// playlists, which change at most with a new encoder.
-	fresh, steady = time.Second, 30 * time.Second
-	// again is the delay before a failed fetch is retried, so that clients cannot cause unlimited
-	// requests to the origin.
-	again = time.Second
 	// keepFor is how long unused data is cached. No live player lags further behind.
 	keepFor = 2 * time.Minute
 	// doubt is how long this instance's viewers are sent to the origin after a fetch has failed or
 	// a limit was reached.
 	doubt = time.Minute
 
-	maxVideos = 100 // videos cached at once; an evicted one is fetched again
-	waitVideo = 500 // waiting requests per video
-	waitAll   = 1000
+	maxHostBytes = 32 << 20 // cached bytes per host: about 30 s of a live stream
+	maxVideos    = 100      // videos cached at once; an evicted one is fetched again
+	waitVideo    = 500      // waiting requests per video
+	waitAll      = 1000
 )
 
 // Video is a mirrored remote video.
@@ -59,94 +52,68 @@ type Options struct {
 	Video   func(uuid string) (Video, bool)
 	Client  Client
 	Metrics prometheus.Registerer
+	// Cache may be shared with a Proxy. If it is nil, the Edge has its own, of MaxCacheSize bytes.
+	Cache *Cache
 }
 
 // Edge serves mirrored videos of remote instances. It is safe for concurrent use.
 type Edge struct {
+	*store
 	o       Options
 	metrics *metrics
-	ctx     context.Context // of all fetches
-	cancel  context.CancelFunc
-	tasks   sync.WaitGroup
 
-	mu      sync.Mutex
-	closed  bool
+	// Guarded by mu.
 	videos  map[string]*video // by UUID
-	kept    map[string]int64  // bytes cached or reserved, by origin host
 	waiting int
-	sweep   *time.Timer
 }
 
-// video is the cached state of one video. Its mutable fields are guarded by Edge.mu.
+// video is the state of one video. Its mutable fields are guarded by Cache.mu.
 type video struct {
 	Video
-	at      *url.URL
-	files   map[string]*file // the files that its playlists list
-	lists   map[string]*list
-	look    *task // the current or latest search for unlisted files
-	waiting int
-	asked   time.Time // when it was last requested or read
-	gone    bool      // evicted; nothing more may be cached for it
-	failed  time.Time // when a fetch last failed or a limit was reached
+	at        *url.URL
+	playlists []string             // that its multivariant playlist lists; replaced, never modified
+	files     map[string]time.Time // that its playlists list, and when each was last listed or requested
+	waiting   int
+	asked     time.Time // when it was last requested or read
+	failed    time.Time // when a fetch last failed or a limit was reached
 }
 
-// task is an operation that several requests can wait for.
-type task struct {
-	done chan struct{}
-	err  error     // valid once done is closed
-	at   time.Time // completion time; valid once done is closed
-}
+// top returns the name of the multivariant playlist.
+func (v *video) top() string { return path.Base(v.at.Path) }
 
-func newTask() task { return task{done: make(chan struct{})} }
+func (v *video) key(b block) cacheKey { return cacheKey{v, v.at.Host, b} }
 
-// over reports whether the task is done.
-func (t *task) over() bool {
-	select {
-	case <-t.done:
-		return true
-	default:
-		return false
+func (v *video) blockSize() int64 {
+	if v.Live {
+		return liveBlockSize
 	}
-}
-
-// end marks the task as done. The caller must hold the cache's mutex.
-func (t *task) end(err error) {
-	t.err, t.at = err, time.Now()
-	close(t.done)
+	return blockSize
 }
 
 // New returns an Edge and registers its metrics.
 func New(o Options) (*Edge, error) {
-	ctx, cancel := context.WithCancel(context.Background())
-	e := &Edge{o: o, ctx: ctx, cancel: cancel, videos: map[string]*video{}, kept: map[string]int64{}}
+	e := &Edge{o: o, videos: map[string]*video{}}
+	e.store = newStore(cmp.Or(o.Cache, NewCache(MaxCacheSize)), maxHostBytes, keepFor, e.dropUnused)
 	var err error
-	if e.metrics, err = newMetrics(o.Metrics, e.bytes); err != nil {
-		cancel()
+	if e.metrics, err = newMetrics(o.Metrics, e.CachedBytes); err != nil {
+		e.Close()
 		return nil, err
 	}
 	return e, nil
 }
 
 // Close cancels all fetches and waits for them. Waiting requests fail.
-func (e *Edge) Close() {
-	e.mu.Lock()
-	e.closed = true
-	if e.sweep != nil {
-		e.sweep.Stop()
-	}
-	e.mu.Unlock()
-	e.cancel()
-	e.tasks.Wait()
-}
+func (e *Edge) Close() { e.close() }
 
-// Reasons that a file cannot be served.
-var (
-	errMissing  = errors.New("video file not found")
-	errLate     = errors.New("remote instance timed out")
-	errBusy     = errors.New("too many pending requests")
-	errGone     = errors.New("video was evicted from the cache")
-	errStopping = errors.New("server is shutting down")
-)
+// CachedBytes returns the memory used by cached files of mirrored videos.
+func (e *Edge) CachedBytes() (total int64) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, n := range e.hosts {
+		total += n
+	}
+	return total
+}
 
 // Path returns the local path of a video's playlist, for this instance's viewers. It returns "" if
 // the video is not mirrored or should be played from its origin for now.
@@ -167,11 +134,11 @@ func (e *Edge) Path(uuid string) string {
 	return Prefix + uuid + "/" + path.Base(at.Path)
 }
 
-// video returns the cached state of a mirrored video, creating it if necessary.
-func (e *Edge) video(uuid string) (*video, error) {
+// video returns the state of a mirrored video, creating it if necessary.
+func (e *Edge) video(uuid string) (*video, *failure) {
 	now, ok := e.o.Video(uuid)
 	if !ok {
-		return nil, errMissing
+		return nil, errNotFound
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -179,84 +146,68 @@ func (e *Edge) video(uuid string) (*video, error) {
 	if v == nil || v.Video != now {
 		at, err := url.Parse(now.Playlist)
 		if err != nil || at.Host == "" {
-			return nil, errMissing
+			return nil, errNotFound
 		}
 		at.RawQuery, at.Fragment = "", ""
-		if e.drop(uuid); len(e.videos) >= maxVideos && !e.dropIdle() {
-			return nil, errBusy
+		if e.drop(uuid); len(e.videos) >= maxVideos && !e.dropOldest() {
+			return nil, errOverloaded
 		}
-		v = &video{Video: now, at: at, files: map[string]*file{}, lists: map[string]*list{}}
+		v = &video{Video: now, at: at, files: map[string]time.Time{}}
 		e.videos[uuid] = v
-		e.arm()
 	}
 	v.asked = time.Now()
 	return v, nil
 }
 
-// enter reserves a slot for a waiting request. Unless it fails, the caller must call leave.
-func (e *Edge) enter(v *video) (leave func(), err error) {
+// drop forgets a video and its blocks. The caller holds e.mu.
+func (e *Edge) drop(uuid string) {
+	for key, cached := range e.entries {
+		if key.source == e.videos[uuid] {
+			cached.remove()
+		}
+	}
+	delete(e.videos, uuid)
+}
+
+// dropOldest drops the least recently requested video that has no waiting requests. It returns false
+// if there is none. The caller holds e.mu.
+func (e *Edge) dropOldest() bool {
+	oldest := ""
+	for uuid, v := range e.videos {
+		if v.waiting == 0 && (oldest == "" || v.asked.Before(e.videos[oldest].asked)) {
+			oldest = uuid
+		}
+	}
+	e.drop(oldest)
+	return oldest != ""
+}
+
+func (e *Edge) dropUnused() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for uuid, v := range e.videos {
+		if time.Since(v.asked) >= keepFor {
+			e.drop(uuid)
+		}
+	}
+}
+
+// enter reserves a slot for a waiting request. If it succeeds, the caller must call leave.
+func (e *Edge) enter(v *video) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if v.waiting >= waitVideo || e.waiting >= waitAll {
 		v.failed = time.Now()
-		return nil, errBusy
+		return false
 	}
 	v.waiting++
 	e.waiting++
-	return func() {
-		e.mu.Lock()
-		defer e.mu.Unlock()
-		v.waiting--
-		e.waiting--
-	}, nil
+	return true
 }
 
-// wait waits for done to be closed, and returns an error on timeout, cancellation or shutdown. ctx
-// is either a request's context with a deadline, or e.ctx.
-func (e *Edge) wait(ctx context.Context, done <-chan struct{}) error {
-	select {
-	case <-done:
-	case <-httpd.Stopping(ctx):
-		return errStopping
-	case <-e.ctx.Done():
-		return errStopping
-	case <-ctx.Done():
-		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			return errLate
-		}
-		return ctx.Err()
-	}
-	return nil
-}
-
-// after returns a channel that is closed after pause.
-func after(pause time.Duration) <-chan struct{} {
-	done := make(chan struct{})
-	time.AfterFunc(pause, func() { close(done) })
-	return done
-}
-
-// start runs do on a new goroutine. It does nothing once the Edge is closed, when no request waits
-// any longer. The caller must hold e.mu.
-func (e *Edge) start(do func()) {
-	if !e.closed {
-		e.tasks.Go(do)
-	}
-}
-
-// ask fetches a file from the video's directory on the origin.
-func (e *Edge) ask(v *video, r fetch.Request, name string) (*fetch.Response, error) {
-	r.URL, r.Timeout, r.Straight = v.at.JoinPath("..", name).String(), fetchFor, true
-	got, err := fetchResuming(e.ctx, e.o.Client, r)
-	if err == nil {
-		e.metrics.fetched.Add(float64(len(got.Body)))
-		return got, nil
-	}
-	e.metrics.failures.Inc()
-	if !fetch.Gone(err) && e.ctx.Err() == nil {
-		e.mu.Lock()
-		defer e.mu.Unlock()
-		v.failed = time.Now()
-	}
-	return nil, err
+func (e *Edge) leave(v *video) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	v.waiting--
+	e.waiting--
 }

@@ -3,9 +3,7 @@ package edge
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -44,14 +42,16 @@ type world struct {
 	slow   map[string]time.Duration // by address or host
 }
 
-func start(t *testing.T) *world {
+func start(t *testing.T) *world { return startWith(t, nil) }
+
+func startWith(t *testing.T, cache *Cache) *world {
 	w := &world{t: t, asked: map[string]int{}, slow: map[string]time.Duration{}, files: map[string][]byte{}, videos: map[string]Video{
 		concert: {Playlist: "https://far.example/hls/concert/master.m3u8", Live: true, Since: 1},
 		film:    {Playlist: "https://far.example/hls/film/master.m3u8"},
 		other:   {Playlist: "https://other.example/hls/master.m3u8", Live: true},
 	}}
 	var err error
-	w.Edge, err = New(Options{Client: w, Metrics: prometheus.NewRegistry(), Video: func(uuid string) (Video, bool) {
+	w.Edge, err = New(Options{Cache: cache, Client: w, Metrics: prometheus.NewRegistry(), Video: func(uuid string) (Video, bool) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		v, ok := w.videos[uuid]
@@ -238,7 +238,7 @@ func TestFresh(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
 		for n := range 20 {
 			w.lists(concert, fmt.Sprintf("0-%d.ts", n))
-			time.Sleep(fresh)
+			time.Sleep(liveTTL)
 			w.want(concert, "0.m3u8")
 			w.want(concert, "0.m3u8")
 		}
@@ -246,7 +246,7 @@ func TestFresh(t *testing.T) {
 			t.Errorf("asked for %v", got)
 		}
 		w.slow["far.example"] = time.Minute
-		time.Sleep(fresh)
+		time.Sleep(liveTTL)
 		w.refuses(http.StatusServiceUnavailable, concert, "0.m3u8") // rather than an old one
 	})
 }
@@ -255,12 +255,12 @@ func TestFresh(t *testing.T) {
 func TestRecording(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
 		w.lists(film, "film.mp4")
-		data := make([]byte, 3*stillPiece+1000)
+		data := make([]byte, 3*blockSize+1000)
 		for i := range data {
 			data[i] = byte(i / 1000)
 		}
 		w.put("https://far.example/hls/film/film.mp4", string(data))
-		for _, r := range [][2]int{{0, 999}, {stillPiece - 10, stillPiece + 9}, {3*stillPiece - 1, len(data) - 1}, {0, len(data) - 1}} {
+		for _, r := range [][2]int{{0, 999}, {blockSize - 10, blockSize + 9}, {3*blockSize - 1, len(data) - 1}, {0, len(data) - 1}} {
 			rec := w.get(film, "film.mp4", fmt.Sprintf("bytes=%d-%d", r[0], r[1]))
 			if rec.Code != http.StatusPartialContent || !bytes.Equal(rec.Body.Bytes(), data[r[0]:r[1]+1]) {
 				t.Errorf("%v: status %d, %d bytes", r, rec.Code, rec.Body.Len())
@@ -274,7 +274,7 @@ func TestRecording(t *testing.T) {
 			t.Errorf("beyond the end: status %d", rec.Code)
 		}
 		time.Sleep(2 * keepFor)
-		w.put("https://far.example/hls/film/film.mp4", string(data[:2*stillPiece]))
+		w.put("https://far.example/hls/film/film.mp4", string(data[:2*blockSize]))
 		w.want(film, "film.mp4")
 	})
 }
@@ -310,8 +310,11 @@ func TestStrangers(t *testing.T) {
 // TestHostile has the other instance answer with what makes no sense.
 func TestHostile(t *testing.T) {
 	for what, wrong := range map[string]func(r *fetch.Request, got *fetch.Response) error{
-		"nothing":          func(_ *fetch.Request, got *fetch.Response) error { got.Body = nil; return nil },
-		"too much":         func(_ *fetch.Request, got *fetch.Response) error { got.Body = make([]byte, livePiece+1); return nil },
+		"nothing": func(_ *fetch.Request, got *fetch.Response) error { got.Body = nil; return nil },
+		"too much": func(_ *fetch.Request, got *fetch.Response) error {
+			got.Body = make([]byte, liveBlockSize+1)
+			return nil
+		},
 		"it leads away":    func(*fetch.Request, *fetch.Response) error { return fetch.ErrRedirect },
 		"an inner address": func(*fetch.Request, *fetch.Response) error { return fetch.ErrForbidden },
 		"another part": func(_ *fetch.Request, got *fetch.Response) error {
@@ -335,13 +338,13 @@ func TestHostile(t *testing.T) {
 					t.Error("viewers are not sent here")
 				}
 				w.counts()
-				before := w.bytes()
+				before := w.CachedBytes()
 				w.wrong = wrong
 				w.refuses(http.StatusServiceUnavailable, concert, "0-1.ts")
 				if got := w.counts(); got["0-1.ts"] < 2 || got["0-1.ts"] > 8 {
 					t.Errorf("it was asked for %d times", got["0-1.ts"])
 				}
-				if n := w.bytes() - before; n != 0 {
+				if n := w.CachedBytes() - before; n > entryOverhead {
 					t.Errorf("%d bytes are kept of it", n)
 				}
 				w.wrong = nil
@@ -358,7 +361,7 @@ func TestHostile(t *testing.T) {
 				t.Errorf("it is given out as %v", h)
 			}
 			w.put("https://far.example/hls/concert/master.m3u8", "<html>")
-			time.Sleep(steady)
+			time.Sleep(playlistTTL)
 			w.refuses(http.StatusServiceUnavailable, concert, "master.m3u8")
 		})
 	})
@@ -408,114 +411,149 @@ func TestMemory(t *testing.T) {
 			names = append(names, fmt.Sprintf("0-%d.ts", i))
 		}
 		w.lists(concert, names...)
-		segment := bytes.Repeat([]byte("x"), livePiece)
+		segment := bytes.Repeat([]byte("x"), liveBlockSize)
 		for _, name := range names {
 			w.files["https://far.example/hls/concert/"+name] = segment // shared, because put would copy it
 		}
-		v, err := w.video(concert)
-		if err != nil {
-			t.Fatal(err)
+		const most = (maxHostBytes - 1) / liveBlockSize // beside the playlists
+		var held []*download
+		for _, name := range names[:most] {
+			held = append(held, w.download(concert, name))
 		}
-		const most = (ofHost - 1) / livePiece // beside the playlists
-		var held []*reader                    // by viewers who take it slowly
-		for i, name := range names {
-			r, err := w.open(t.Context(), v, name)
-			switch {
-			case i < most && err != nil:
-				t.Fatal(err)
-			case i >= most && !errors.Is(err, errBusy):
-				t.Errorf("there is room for %s: %v", name, err)
-			case err == nil:
-				held = append(held, r)
-			}
+		for _, name := range names[most:] {
+			w.refuses(http.StatusServiceUnavailable, concert, name)
 		}
 		w.lists(other, "0-1.ts")
 		w.want(other, "0-1.ts")
-		for _, r := range held {
-			if n, err := io.Copy(io.Discard, r); err != nil || n != livePiece {
-				t.Errorf("%d bytes, %v", n, err)
+		for _, d := range held {
+			if n, aborted := d.finish(); aborted || n != liveBlockSize {
+				t.Errorf("%d bytes, aborted: %v", n, aborted)
 			}
-			r.close()
 		}
 		for _, name := range names {
 			w.want(concert, name)
-			if n := w.bytes(); n > ofHost+livePiece {
+			if n := w.CachedBytes(); n > maxHostBytes+liveBlockSize {
 				t.Fatalf("%d bytes are kept", n)
 			}
 		}
 		time.Sleep(2 * keepFor)
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		if w.bytes() != 0 || len(w.Edge.videos) > 0 || len(w.kept) > 0 {
-			t.Errorf("%d bytes are kept for nobody, of %d videos", w.bytes(), len(w.Edge.videos))
-		}
+		w.wantEmpty()
 	})
 }
 
-// reads has somebody read a film of so many pieces.
-func (w *world) reads(t *testing.T, pieces int) (*video, *reader) {
-	t.Helper()
-	w.lists(film, "film.mp4")
-	w.put("https://far.example/hls/film/film.mp4", strings.Repeat("x", pieces*stillPiece))
-	v, err := w.video(film)
-	if err != nil {
-		t.Fatal(err)
+func (w *world) wantEmpty() {
+	w.t.Helper()
+	synctest.Wait()
+	w.Edge.mu.Lock()
+	defer w.Edge.mu.Unlock()
+	if w.size != 0 || len(w.hosts) > 0 || len(w.Edge.videos) > 0 || w.sweeper != nil {
+		w.t.Errorf("the idle cache holds %d bytes of %d videos, timer %v", w.size, len(w.Edge.videos), w.sweeper)
 	}
-	r, err := w.open(t.Context(), v, "film.mp4")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return v, r
 }
 
-// TestChanged has a file become another one while somebody reads it.
+// download is a viewer who receives a block only when the test allows it.
+type download struct {
+	*httptest.ResponseRecorder
+	next    chan struct{}
+	bytes   int
+	aborted chan bool
+}
+
+func (d *download) Write(b []byte) (int, error) {
+	<-d.next
+	d.bytes += len(b)
+	return len(b), nil
+}
+
+// download returns once the viewer has been offered the file's first block.
+func (w *world) download(uuid, name string) *download {
+	d := &download{ResponseRecorder: httptest.NewRecorder(), next: make(chan struct{}), aborted: make(chan bool, 1)}
+	go func() {
+		defer func() { d.aborted <- recover() != nil }()
+		w.ServeHTTP(d, httptest.NewRequest(http.MethodGet, Prefix+uuid+"/"+name, nil))
+	}()
+	time.Sleep(100 * time.Millisecond)
+	return d
+}
+
+func (d *download) finish() (bytes int, aborted bool) {
+	close(d.next)
+	aborted = <-d.aborted
+	return d.bytes, aborted
+}
+
+func (w *world) downloadFilm(blocks int) *download {
+	w.lists(film, "film.mp4")
+	w.put("https://far.example/hls/film/film.mp4", strings.Repeat("x", blocks*blockSize))
+	return w.download(film, "film.mp4")
+}
+
+// A response never mixes two versions of a file.
 func TestChanged(t *testing.T) {
-	for what, length := range map[string]int{"shorter": stillPiece + 100, "longer": 3 * stillPiece} {
+	for what, length := range map[string]int{"shorter": blockSize + 100, "longer": 3 * blockSize} {
 		t.Run(what, func(t *testing.T) {
 			bubble(t, func(t *testing.T, w *world) {
-				v, r := w.reads(t, 2)
-				defer r.close()
+				d := w.downloadFilm(2)
 				w.put("https://far.example/hls/film/film.mp4", strings.Repeat("y", length))
-				if _, err := w.piece(t.Context(), v, "film.mp4", 1); err == nil { // somebody else comes upon it
-					t.Error("nobody notices")
+				if rec := w.get(film, "film.mp4", fmt.Sprintf("bytes=%d-", blockSize)); rec.Code != http.StatusServiceUnavailable {
+					t.Errorf("a later block of the new file: status %d", rec.Code)
 				}
-				time.Sleep(steady)
-				w.want(film, "0.m3u8")
 				w.want(film, "film.mp4")
-				if n, err := io.Copy(io.Discard, io.LimitReader(r, 2*stillPiece)); n != stillPiece || !errors.Is(err, errChanged) {
-					t.Errorf("%d bytes, %v", n, err)
+				if n, aborted := d.finish(); n != blockSize || !aborted {
+					t.Errorf("%d bytes, aborted: %v", n, aborted)
 				}
 			})
 		})
 	}
 }
 
-// TestPatience has a viewer take minutes for each piece of a recording, which is not forgotten meanwhile; when it is, nothing more of it is
-// kept.
+// A viewer may take minutes for each block of a recording, until the video is replaced.
 func TestPatience(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {
-		v, r := w.reads(t, 5)
-		defer r.close()
+		d := w.downloadFilm(5)
 		for range 3 {
 			time.Sleep(2 * keepFor)
-			if _, err := io.CopyN(io.Discard, r, stillPiece); err != nil {
-				t.Fatal(err)
-			}
+			d.next <- struct{}{}
 		}
+		time.Sleep(time.Second)
 		w.mu.Lock()
 		w.videos[film] = Video{Playlist: w.videos[film].Playlist, Since: 1}
 		w.mu.Unlock()
 		w.want(film, "0.m3u8")
-		if n, err := io.Copy(io.Discard, r); n > stillPiece || !errors.Is(err, errGone) {
-			t.Errorf("%d bytes more, %v", n, err)
+		if n, aborted := d.finish(); n != 4*blockSize || !aborted {
+			t.Errorf("%d bytes, aborted: %v", n, aborted)
 		}
-		if _, err := w.text(t.Context(), v, "0.m3u8"); !errors.Is(err, errGone) {
-			t.Errorf("its playlist: %v", err)
-		}
-		r.close()
 		time.Sleep(2 * keepFor)
-		if n := w.bytes(); n != 0 {
-			t.Errorf("%d bytes are kept for nobody", n)
+		w.wantEmpty()
+	})
+}
+
+func TestSharedCache(t *testing.T) {
+	runCluster(t, func(t *testing.T, c *testCluster) {
+		const limit = 3*blockSize + blockSize/2
+		p := c.nodes[0]
+		p.limit = limit
+		c.stopped = map[string]bool{"1": true, "2": true}
+		fillProxy := func() {
+			for i := range 4 {
+				name := fmt.Sprintf("a/%d.ts", i)
+				c.put(name, make([]byte, blockSize-blockSize/4))
+				if rec := c.request(0, edgeBase+name); rec.Code != http.StatusOK {
+					t.Errorf("%s: status %d", name, rec.Code)
+				}
+			}
+		}
+		w := startWith(t, p.Cache)
+		fillProxy()
+		w.downloadFilm(3).finish()
+		synctest.Wait()
+		if n := w.CachedBytes(); n < 3*blockSize || p.size > limit {
+			t.Errorf("the mirror holds %d of %d bytes", n, p.size)
+		}
+		fillProxy()
+		synctest.Wait()
+		if n := w.CachedBytes(); n > blockSize || p.size > limit {
+			t.Errorf("after edge mode was used, the mirror holds %d of %d bytes", n, p.size)
 		}
 	})
 }
@@ -530,13 +568,13 @@ func TestMany(t *testing.T) {
 			w.videos[id] = Video{Playlist: at}
 			w.mu.Unlock()
 			w.put(at, "#EXTM3U\n")
-			if i <= 2*ofHost/maxPlaylist {
+			if i <= 2*maxHostBytes/maxPlaylist {
 				w.put(at, long)
 			}
-			if rec := w.get(id, "master.m3u8", ""); rec.Code != http.StatusOK && i < ofHost/maxPlaylist {
+			if rec := w.get(id, "master.m3u8", ""); rec.Code != http.StatusOK && i < maxHostBytes/maxPlaylist {
 				t.Errorf("video %d: status %d", i, rec.Code)
 			}
-			if n := w.bytes(); n > ofHost || len(w.Edge.videos) > maxVideos {
+			if n := w.CachedBytes(); n > maxHostBytes || len(w.Edge.videos) > maxVideos {
 				t.Fatalf("%d bytes are kept of %d videos", n, len(w.Edge.videos))
 			}
 		}

@@ -43,7 +43,7 @@ var (
 	errRedirected  = &failure{Reason: "redirect", Status: http.StatusBadGateway, Message: "the origin server redirected the cache's own request"}
 )
 
-// classify turns an error of upstream.fetch into a failure.
+// classify turns the error of a fetch into a failure.
 func classify(err error) *failure {
 	if f, ok := errors.AsType[*failure](err); ok {
 		return f

@@ -1,9 +1,7 @@
 package edge
 
 import (
-	"context"
-	"errors"
-	"io"
+	"cmp"
 	"net/http"
 	"path"
 	"strings"
@@ -59,11 +57,11 @@ func (e *Edge) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !acceptRead(w, r) {
 		return
 	}
-	switch err := e.serve(&counted{w, e.metrics.sent}, r); {
-	case err == nil:
+	switch f := e.serve(w, r); {
+	case f == nil:
 		e.metrics.requests[served].Inc()
 	case r.Context().Err() != nil: // the client has disconnected
-	case errors.Is(err, errMissing):
+	case f == errNotFound:
 		e.metrics.requests[missing].Inc()
 		httpd.WriteError(w, noFile)
 	default:
@@ -73,50 +71,39 @@ func (e *Edge) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// serve sends a file, or writes nothing and returns an error.
-func (e *Edge) serve(w http.ResponseWriter, r *http.Request) error {
+// serve sends a file, or writes nothing and returns the reason.
+func (e *Edge) serve(w http.ResponseWriter, r *http.Request) *failure {
 	uuid, name, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, Prefix), "/")
 	if !plain.MatchString(name) {
-		return errMissing
+		return errNotFound
 	}
-	v, err := e.video(uuid)
-	if err != nil {
-		return err
+	v, f := e.video(uuid)
+	if f != nil {
+		return f
 	}
+	first, f := e.get(r.Context(), v, block{Name: name})
+	if f != nil {
+		return f
+	}
+	// These headers stop a browser from interpreting remote content as anything else.
 	h := w.Header()
-	kind := kinds[path.Ext(name)]
-	if kind == "" { // a playlist, or not found
-		ctx, cancel := context.WithTimeout(r.Context(), patience)
-		defer cancel()
-		text, err := e.text(ctx, v, name)
-		if err != nil {
-			return err
-		}
-		guard(h, "application/vnd.apple.mpegurl")
-		h.Set("Cache-Control", "no-cache")
-		http.ServeContent(w, r, "", time.Time{}, strings.NewReader(text))
-		return nil
-	}
-	file, err := e.open(r.Context(), v, name)
-	if err != nil {
-		return err
-	}
-	defer file.close()
-	guard(h, kind)
-	h.Set("Cache-Control", "public, max-age=12")
-	http.ServeContent(w, r, "", time.Time{}, file)
-	if file.err != nil {
-		panic(http.ErrAbortHandler) // the only way to signal a truncated response
-	}
-	return nil
-}
-
-// guard sets the content type and the headers that stop a browser from interpreting remote content
-// as anything else.
-func guard(h http.Header, kind string) {
-	h.Set("Content-Type", kind)
+	h.Set("Content-Type", cmp.Or(kinds[path.Ext(name)], playlistType))
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Content-Security-Policy", sandboxPolicy)
+	h.Set("Cache-Control", "no-cache")
+	if isMedia(name) {
+		h.Set("Cache-Control", "public, max-age=12")
+	}
+	out := &transfer{
+		ResponseWriter: w, held: first, blockSize: v.blockSize(),
+		count: func(n int) { e.metrics.sent.Add(float64(n)) },
+		later: func(b block) (*entry, *failure) {
+			current, f := e.video(uuid)
+			if f != nil || current.Video != v.Video {
+				return nil, cmp.Or(f, errReplaced)
+			}
+			return e.get(r.Context(), current, b)
+		},
+	}
+	return out.serve(r, first.Version.Size)
 }
-
-var _ io.ReadSeeker = (*reader)(nil)

@@ -3,7 +3,6 @@ package edge
 import (
 	"errors"
 	"fmt"
-	"net/http"
 
 	"github.com/prometheus/client_golang/prometheus"
 )
@@ -47,19 +46,3 @@ func newMetrics(reg prometheus.Registerer, kept func() int64) (*metrics, error) 
 	}
 	return m, nil
 }
-
-// counted is a ResponseWriter that counts the body bytes written.
-type counted struct {
-	http.ResponseWriter
-	sent prometheus.Counter
-}
-
-// Write implements io.Writer.
-func (c *counted) Write(p []byte) (int, error) {
-	n, err := c.ResponseWriter.Write(p)
-	c.sent.Add(float64(n))
-	return n, err
-}
-
-// Unwrap is for http.ResponseController.
-func (c *counted) Unwrap() http.ResponseWriter { return c.ResponseWriter }

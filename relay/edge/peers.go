@@ -52,11 +52,11 @@ func (p *Proxy) owner(u *upstream, b block) string {
 
 // fetchFromPeer returns an error if the caller has to ask the origin itself. The origin's own
 // failures are part of the object.
-func (p *Proxy) fetchFromPeer(node string, key cacheKey, old object) (object, error) {
+func (p *Proxy) fetchFromPeer(node string, u *upstream, b block, old object) (object, error) {
 	if node == "" {
 		return object{}, errors.ErrUnsupported
 	}
-	reply, err := p.call(p.ctx, node, peerRequest{key.origin.route(), key.block, old.Version}, fetchFor+peerTimeout)
+	reply, err := p.call(p.ctx, node, peerRequest{u.route(), b, old.Version}, fetchFor+peerTimeout)
 	if reply.Length == 0 && reply.Object.Failure == nil {
 		reply.Object.data = old.data
 	}
@@ -137,13 +137,13 @@ func (p *Proxy) ServePeer(_ string, c net.Conn) {
 	if f != nil || t.name != request.Block.Name {
 		return
 	}
-	e, f := p.acquire(cacheKey{t.upstream, request.Block}, func() string { return "" })
+	e, f := p.acquire(t.upstream, request.Block, func() string { return "" })
 	if f != nil {
 		return
 	}
-	defer p.release(e)
+	defer e.release()
 	p.mu.Lock()
-	forwarded := !e.over() && e.owner != ""
+	forwarded := !e.loaded() && e.owner != ""
 	p.mu.Unlock()
 	if forwarded {
 		return // the nodes disagree about the owner, and might wait for each other

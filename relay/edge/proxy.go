@@ -1,16 +1,13 @@
 package edge
 
 import (
-	lru "container/list"
+	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
-	"time"
 
 	"shoal/internal/network/fetch"
 	"shoal/internal/network/httpd"
@@ -27,9 +24,11 @@ type ProxyOptions struct {
 	// Setting returns the normalized setting, or nil. It is called for every request.
 	Setting func(context.Context) (*Setting, error)
 	// Fetch configures the HTTP clients. The nginx lines expect a UserAgent that begins with "Shoal/".
-	Fetch     fetch.Options
-	Cluster   Cluster
-	CacheSize int64 // bytes
+	Fetch   fetch.Options
+	Cluster Cluster
+	// Cache may be shared with an Edge. If it is nil, the Proxy has its own, of CacheSize bytes.
+	Cache     *Cache
+	CacheSize int64
 	// TotalsFile keeps the byte counts across restarts.
 	TotalsFile string
 	Log        *slog.Logger
@@ -38,39 +37,25 @@ type ProxyOptions struct {
 // Proxy serves the HLS files of allow-listed origins under ProxyPrefix. It has no goroutines, timers
 // or buffers while it gets no requests. It is safe for concurrent use.
 type Proxy struct {
+	*store
 	o         ProxyOptions
 	newClient func(fetch.Options) Client
-	ctx       context.Context // of all fetches; canceled under mu
-	cancel    context.CancelFunc
-	tasks     sync.WaitGroup
 	budget    budget
-
-	mu      sync.Mutex
-	origins map[Origin]*upstream // with Paused unset
-	entries map[cacheKey]*entry
-	order   lru.List // of entries, most recently used first
-	size    int64
-	sweeper *time.Timer
+	origins   map[Origin]*upstream // with Paused unset; guarded by mu
 }
 
 // NewProxy returns a Proxy, which the caller must close.
 func NewProxy(o ProxyOptions) *Proxy {
-	p := &Proxy{o: o, origins: map[Origin]*upstream{}, entries: map[cacheKey]*entry{}}
+	p := &Proxy{o: o, origins: map[Origin]*upstream{}}
 	p.newClient = func(o fetch.Options) Client { return fetch.New(o) }
-	p.ctx, p.cancel = context.WithCancel(context.Background())
+	p.store = newStore(cmp.Or(o.Cache, NewCache(o.CacheSize)), 0, sweepInterval, p.saveTotals)
 	p.loadTotals()
 	return p
 }
 
 // Close ends all fetches and saves the totals.
 func (p *Proxy) Close() {
-	p.mu.Lock()
-	p.cancel()
-	if p.sweeper != nil {
-		p.sweeper.Stop()
-	}
-	p.mu.Unlock()
-	p.tasks.Wait()
+	p.close()
 	p.saveTotals()
 	for _, u := range p.upstreams() {
 		if c, ok := u.client.(*fetch.Client); ok {
@@ -137,9 +122,6 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	h := w.Header()
-	for _, name := range []string{"Content-Length", "Content-Range", "Content-Type", "Etag"} {
-		h.Del(name)
-	}
 	h.Set("Cache-Control", "no-store")
 	if f.Status == http.StatusTemporaryRedirect {
 		t.returned.Add(1)
@@ -165,20 +147,31 @@ func (p *Proxy) serve(w http.ResponseWriter, r *http.Request, t target) *failure
 	if f != nil {
 		return f
 	}
-	defer p.release(first)
+	out := &transfer{
+		ResponseWriter: w, held: first, blockSize: blockSize, pay: p.payer(r.Context(), &t.budget),
+		later: func(b block) (*entry, *failure) { return p.laterBlock(r, &t, b) },
+		count: func(n int) { t.sent.Add(int64(n)) },
+	}
+	return out.serve(r, t.describe(first, w.Header().Set))
+}
 
-	size := t.describe(first, w.Header().Set)
-	if strings.Contains(r.Header.Get("Range"), ",") {
-		r.Header.Del("Range") // players do not use multipart ranges, and RFC 9110 lets us ignore them
+// laterBlock first checks that the file is still served, so that a long download ends when it is
+// not. It updates the target's budget.
+func (p *Proxy) laterBlock(r *http.Request, t *target, b block) (*entry, *failure) {
+	current, f := p.resolve(r.Context(), r.URL.Path)
+	if f != nil {
+		return nil, f
 	}
-	out := &transfer{ResponseWriter: w, p: p, r: r, target: t, first: first, position: io.NewSectionReader(nil, 0, size)}
-	http.ServeContent(out, r, "", time.Time{}, out.position)
-	if out.failure == nil {
-		out.begin()
-	} else if out.begun {
-		panic(http.ErrAbortHandler)
+	t.budget = current.budget
+	first, f := p.get(r.Context(), t.upstream, block{Name: b.Name})
+	if f != nil {
+		return nil, f
 	}
-	return out.failure
+	first.release()
+	if first.Version != b.Version {
+		return nil, errReplaced
+	}
+	return p.get(r.Context(), t.upstream, b)
 }
 
 // describe sets the header fields of a file, given its first block, and returns its size.

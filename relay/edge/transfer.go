@@ -4,23 +4,55 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"strings"
 	"time"
 )
 
-// transfer lets http.ServeContent handle ranges and conditions, but writes the body itself, without
-// copying it. It holds the status back until the first bytes are available.
+// transfer sends a file from the cache. It lets http.ServeContent handle ranges and conditions, but
+// writes the body itself, without copying it. It holds the status back until the first bytes are
+// available.
 type transfer struct {
 	http.ResponseWriter
-	p        *Proxy
-	r        *http.Request
-	target   target
-	first    *entry
-	position *io.SectionReader // only seeks
+	held      *entry // the block that is being sent; at first, block 0
+	blockSize int64
+	// later returns a block after the first.
+	later func(block) (*entry, *failure)
+	// pay, if set, is called before n of the remaining bytes are sent, and may refuse them.
+	pay   func(n, remaining int64) *failure
+	count func(sent int)
 
-	status  int
-	begun   bool
-	prepaid int64 // bytes already charged to the budget
-	failure *failure
+	position *io.SectionReader // only seeks
+	status   int
+	begun    bool
+	failure  *failure
+}
+
+// serve sends the file, or writes nothing and returns the reason. It releases the first block.
+func (t *transfer) serve(r *http.Request, size int64) *failure {
+	defer t.release()
+	if strings.Contains(r.Header.Get("Range"), ",") {
+		r.Header.Del("Range") // players do not use multipart ranges, and RFC 9110 lets us ignore them
+	}
+	t.position = io.NewSectionReader(nil, 0, size)
+	http.ServeContent(t, r, "", time.Time{}, t.position)
+	switch {
+	case t.failure == nil:
+		t.begin()
+	case t.begun:
+		panic(http.ErrAbortHandler) // the only way to signal a truncated response
+	default:
+		for _, name := range []string{"Content-Length", "Content-Range", "Content-Type", "Etag"} {
+			t.Header().Del(name)
+		}
+	}
+	return t.failure
+}
+
+func (t *transfer) release() {
+	if t.held != nil {
+		t.held.release()
+		t.held = nil
+	}
 }
 
 func (t *transfer) WriteHeader(status int) { t.status = status }
@@ -44,72 +76,33 @@ func (t *transfer) ReadFrom(r io.Reader) (sent int64, err error) {
 		return 0, errors.ErrUnsupported
 	}
 	offset, _ := t.position.Seek(0, io.SeekCurrent)
+	file := block{Name: t.held.key.Name, Version: t.held.Version}
 	for sent < selected.N && err == nil {
 		var n int
-		n, err = t.sendBlock(offset+sent, selected.N-sent)
+		n, err = t.sendBlock(file, offset+sent, selected.N-sent)
 		sent += int64(n)
 	}
 	return sent, err
 }
 
 // sendBlock sends up to length bytes from the block that contains offset.
-func (t *transfer) sendBlock(offset, length int64) (int, error) {
-	e := t.first
-	if offset >= int64(len(e.data)) {
-		if e, t.failure = t.laterBlock(offset / blockSize); t.failure != nil {
+func (t *transfer) sendBlock(b block, offset, length int64) (int, error) {
+	if t.held.key.Number > 0 || offset >= int64(len(t.held.data)) {
+		t.release() // first, so that a full cache has room for the next
+		b.Number, offset = offset/t.blockSize, offset%t.blockSize
+		e, f := t.later(b)
+		if t.failure = f; f != nil {
+			return 0, f
+		}
+		t.held = e
+	}
+	data := t.held.data[offset:min(int64(len(t.held.data)), offset+length)]
+	if t.pay != nil {
+		if t.failure = t.pay(int64(len(data)), length); t.failure != nil {
 			return 0, t.failure
 		}
-		defer t.p.release(e)
-		offset %= blockSize
-	}
-	data := e.data[offset:min(int64(len(e.data)), offset+length)]
-	if t.failure = t.pay(int64(len(data)), length); t.failure != nil {
-		return 0, t.failure
 	}
 	n, err := t.Write(data)
-	t.target.sent.Add(int64(n))
+	t.count(n)
 	return n, err
-}
-
-// laterBlock first checks that the file is still served, so that a long download ends when it is not.
-func (t *transfer) laterBlock(number int64) (*entry, *failure) {
-	ctx := t.r.Context()
-	current, f := t.p.resolve(ctx, t.r.URL.Path)
-	if f != nil {
-		return nil, f
-	}
-	t.target.budget = current.budget
-	first, f := t.p.get(ctx, t.target.upstream, block{Name: t.target.name})
-	if f != nil {
-		return nil, f
-	}
-	t.p.release(first)
-	if first.Version != t.first.Version {
-		return nil, errReplaced
-	}
-	return t.p.get(ctx, t.target.upstream, block{t.target.name, number, first.Version})
-}
-
-// pay charges the next n bytes to the budget. A segment is charged whole at its start, so that it is
-// never delayed. The rest of a long download waits for the budget.
-func (t *transfer) pay(n, remaining int64) *failure {
-	if !t.begun {
-		if t.prepaid = min(remaining, maxWhole); !t.p.spend(t.target.budget, t.prepaid) {
-			return errDeclined
-		}
-	}
-	if t.prepaid -= n; t.prepaid >= 0 {
-		return nil
-	}
-	for deadline := time.Now().Add(fetchFor); !t.p.spend(t.target.budget, n); {
-		select {
-		case <-time.After(budgetPollInterval):
-		case <-t.r.Context().Done():
-			return errShutdown
-		}
-		if time.Now().After(deadline) {
-			return errDeclined
-		}
-	}
-	return nil
 }

@@ -19,7 +19,9 @@ import (
 )
 
 const (
+	// Files are fetched in blocks, so that none is too large for memory.
 	blockSize = 1 << 20
+	maxFile   = 1 << 40 // bytes
 	// maxWhole limits playlists, hash lists, and files from servers that ignore Range.
 	maxWhole = 8 << 20
 	// Text up to this size is fetched again instead of being revalidated.
@@ -29,7 +31,8 @@ const (
 	mediaTTL     = 20 * time.Second
 	viewerMaxAge = "10"
 	textTTL      = 500 * time.Millisecond // PeerTube's player retries a missing hash at this interval
-	failureTTL   = time.Second
+	// Failures are cached, so that clients cannot cause unlimited requests to the origin.
+	failureTTL = time.Second
 	// Later blocks are valid for as long as the first one has the same version.
 	blockTTL = time.Hour
 )
@@ -43,6 +46,8 @@ type upstream struct {
 	sent, fetched, returned atomic.Int64
 	problem                 atomic.Pointer[Problem]
 }
+
+func (u *upstream) key(b block) cacheKey { return cacheKey{source: u, block: b} }
 
 // version identifies the content of a file.
 type version struct {
@@ -71,6 +76,8 @@ type object struct {
 	Failure *failure
 	data    []byte // immutable
 }
+
+func failed(err error) object { return object{Failure: classify(err), TTL: failureTTL} }
 
 // fetch requests a block from the origin. old is the expired copy, if there is one.
 func (u *upstream) fetch(ctx context.Context, b block, old object) (object, error) {
@@ -186,4 +193,34 @@ func (u *upstream) listed(name string, data []byte) map[string]bool {
 		return ""
 	})
 	return names
+}
+
+var errRange = errors.New("response does not match the requested range")
+
+// whole validates the response to a request for up to most bytes at offset from, and returns the
+// size of the whole file.
+func whole(got *fetch.Response, from, most int64) (size int64, err error) {
+	n := int64(len(got.Body))
+	if got.Status == http.StatusOK && from == 0 { // the server ignores Range
+		size = n
+	} else if size, err = parseRange(got.Header.Get("Content-Range"), from, n); err != nil || got.Status != http.StatusPartialContent {
+		return 0, errRange
+	}
+	if n == 0 || n != min(most, size-from) {
+		return 0, errRange
+	}
+	return size, nil
+}
+
+// parseRange checks that a Content-Range header (RFC 9110, section 14.4) describes n bytes at
+// offset from, and returns the size of the whole file.
+func parseRange(s string, from, n int64) (size int64, err error) {
+	all, ok := strings.CutPrefix(s, fmt.Sprintf("bytes %d-%d/", from, from+n-1))
+	if !ok {
+		return 0, errRange
+	}
+	if size, err = strconv.ParseInt(all, 10, 64); err != nil || size < from+n || size > maxFile {
+		return 0, errRange
+	}
+	return size, nil
 }

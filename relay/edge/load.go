@@ -1,0 +1,102 @@
+package edge
+
+import (
+	"bytes"
+	"context"
+	"path"
+	"time"
+)
+
+// One stalled stream cannot use all of its origin's connections.
+const (
+	maxStreamFetches = 16
+	maxOriginFetches = 32
+)
+
+// acquire returns the entry for a block, and starts to fetch it from owner if necessary. Unless it
+// fails, the caller must release the entry.
+func (p *Proxy) acquire(u *upstream, b block, owner func() string) (*entry, *failure) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if e := p.cached(u.key(b)); e != nil {
+		return e, nil
+	}
+	total := 0
+	for _, n := range u.pending {
+		total += n
+	}
+	if u.pending[b.stream()] >= maxStreamFetches || total >= maxOriginFetches {
+		return nil, errOverloaded
+	}
+	e, f := p.start(u.key(b), 0, func(e *entry, old object) object { return p.load(u, e, old, owner()) })
+	if f == nil {
+		u.pending[b.stream()]++
+	}
+	return e, f
+}
+
+// get returns a block for a viewer. Unless it fails, the caller must release it.
+func (p *Proxy) get(ctx context.Context, u *upstream, b block) (*entry, *failure) {
+	e, f := p.getWithin(ctx, u, b, patience)
+	if f == errTimeout || f == errOverloaded { // load reports the others
+		p.report(u, b.Name, f)
+	}
+	return e, f
+}
+
+func (p *Proxy) getWithin(ctx context.Context, u *upstream, b block, timeout time.Duration) (*entry, *failure) {
+	e, f := p.acquire(u, b, func() string { return p.owner(u, b) })
+	if f != nil {
+		return nil, f
+	}
+	return e, p.await(ctx, e, timeout)
+}
+
+// load fetches an entry's block from the node that owns its stream, or else from the origin.
+func (p *Proxy) load(u *upstream, e *entry, old object, owner string) object {
+	b := e.key.block
+	p.mu.Lock()
+	e.owner = owner
+	p.mu.Unlock()
+	o, err := p.fetchFromPeer(owner, u, b, old)
+	if err != nil {
+		ctx, cancel := context.WithTimeout(p.ctx, fetchFor)
+		defer cancel()
+		if o, err = u.fetch(ctx, b, old); err != nil {
+			o = failed(err)
+			p.report(u, b.Name, o.Failure)
+		}
+	}
+	if o.Failure != nil && b.Number > 0 {
+		p.expire(u.key(block{Name: b.Name}))
+	} else if o.Failure == nil && path.Ext(b.Name) == ".m3u8" && o.Version != old.Version {
+		p.expireListed(u, b.Name, old.data, o.data)
+	}
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if u.pending[b.stream()]--; u.pending[b.stream()] == 0 {
+		delete(u.pending, b.stream())
+	}
+	return o
+}
+
+// expireListed revalidates the files that a changed playlist may have made stale. A name that is
+// cached before it is listed was incomplete, or belongs to an earlier broadcast whose initialization
+// segment is stale too. A live stream with byte ranges appends to its files.
+func (p *Proxy) expireListed(u *upstream, name string, before, after []byte) {
+	expire := func(file string) bool { return p.expire(u.key(block{Name: file})) }
+	expire(path.Join(path.Dir(name), hashesName))
+	known, listed := u.listed(name, before), u.listed(name, after)
+	stale := bytes.Contains(after, []byte("#EXT-X-BYTERANGE"))
+	for file := range listed {
+		if !known[file] && expire(file) {
+			stale = true
+		}
+	}
+	if stale {
+		for file := range listed {
+			expire(file)
+		}
+	}
+}

@@ -1,0 +1,243 @@
+package edge
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"time"
+
+	"shoal/internal/network/fetch"
+)
+
+const (
+	// liveBlockSize (4 s at 8 Mbit/s) is almost always a whole segment. A recording's blocks are
+	// smaller, because a viewer who needs only a few seconds must wait for a whole one.
+	liveBlockSize = 4 << 20
+	// liveTTL is the maximum age of a live stream's media playlist. playlistTTL is that of other
+	// playlists, which change at most with a new encoder.
+	liveTTL, playlistTTL = time.Second, 30 * time.Second
+	// maxFiles limits the files tracked per video. A live stream has about a hundred, and a
+	// recording has one per resolution.
+	maxFiles = 2000
+)
+
+// request is a viewer's wait for one block of a mirrored video.
+type request struct {
+	*Edge
+	video    *video
+	viewer   context.Context
+	deadline time.Time
+}
+
+// get returns a block of a media file or a playlist. Unless it fails, the caller must release it.
+func (e *Edge) get(ctx context.Context, v *video, b block) (*entry, *failure) {
+	if !e.enter(v) {
+		return nil, errOverloaded
+	}
+	defer e.leave(v)
+	r := request{e, v, ctx, time.Now().Add(patience)}
+	if !isMedia(b.Name) {
+		return r.playlist(b.Name)
+	}
+	if b.Number == 0 {
+		if f := r.awaitListing(b.Name); f != nil {
+			return nil, f
+		}
+	}
+	for {
+		got, f := r.block(b)
+		if f == nil || f == errOverloaded || f == errReplaced || f == errShutdown {
+			return got, f
+		}
+		// The file is listed, so the origin may yet deliver it.
+		if f := r.pause(failureTTL); f != nil {
+			return nil, f
+		}
+	}
+}
+
+// playlist returns the multivariant playlist, or one that it lists.
+func (r request) playlist(name string) (*entry, *failure) {
+	if name != r.video.top() {
+		names, f := r.mediaPlaylists()
+		if f != nil || !slices.Contains(names, name) {
+			return nil, cmp.Or(f, errNotFound)
+		}
+	}
+	return r.block(block{Name: name})
+}
+
+func (r request) mediaPlaylists() ([]string, *failure) {
+	top, f := r.block(block{Name: r.video.top()})
+	if f != nil {
+		return nil, f
+	}
+	top.release()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.video.playlists, nil
+}
+
+// awaitListing waits until a playlist lists a file. The playlists' TTL limits how often that makes
+// the origin send them.
+func (r request) awaitListing(name string) *failure {
+	for !r.listed(name) {
+		complete := r.refreshPlaylists() == nil && !r.video.Live // a recording's playlists do not grow
+		if r.listed(name) {
+			break
+		}
+		if complete {
+			return errNotFound
+		}
+		if f := r.pause(liveTTL); f == errTimeout {
+			return errNotFound
+		} else if f != nil {
+			return f
+		}
+	}
+	return nil
+}
+
+// listed reports whether a file may be fetched. It stays listed while viewers request it.
+func (r request) listed(name string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if time.Since(r.video.files[name]) >= keepFor {
+		return false
+	}
+	r.video.files[name] = time.Now()
+	return true
+}
+
+// refreshPlaylists loads the video's expired playlists concurrently.
+func (r request) refreshPlaylists() *failure {
+	names, failure := r.mediaPlaylists()
+	var loading []*entry
+	for _, name := range names {
+		if e, f := r.acquire(r.video, block{Name: name}); f != nil {
+			failure = f
+		} else {
+			loading = append(loading, e)
+		}
+	}
+	for _, e := range loading {
+		if f := r.await(r.viewer, e, time.Until(r.deadline)); f != nil {
+			failure = f
+		} else {
+			e.release()
+		}
+	}
+	return failure
+}
+
+func (r request) block(b block) (*entry, *failure) {
+	e, f := r.acquire(r.video, b)
+	if f != nil {
+		return nil, f
+	}
+	return e, r.await(r.viewer, e, time.Until(r.deadline))
+}
+
+// pause waits for d, and fails if the request must end first.
+func (r request) pause(d time.Duration) *failure {
+	left := time.Until(r.deadline)
+	if f := r.wait(r.viewer, nil, min(d, left)); f != errTimeout || left <= d {
+		return f
+	}
+	return nil
+}
+
+// acquire returns the entry for a block, and starts to fetch it if necessary. Unless it fails, the
+// caller must release the entry.
+func (e *Edge) acquire(v *video, b block) (*entry, *failure) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if cached := e.cached(v.key(b)); cached != nil {
+		return cached, nil
+	}
+	load, reserve := e.loadPlaylist, int64(0)
+	if isMedia(b.Name) {
+		load, reserve = e.loadMedia, v.blockSize() // which limits the fetches from a slow host
+	}
+	started, f := e.start(v.key(b), reserve, func(*entry, object) object { return load(v, b) })
+	if f == errOverloaded {
+		v.failed = time.Now()
+	}
+	return started, f
+}
+
+// loadPlaylist fetches and rewrites a playlist, and allows requests for what it lists.
+func (e *Edge) loadPlaylist(v *video, b block) object {
+	began, limit, ttl := time.Now(), int64(maxPlaylist), playlistTTL
+	if v.Live {
+		limit = maxLive
+		if b.Name != v.top() {
+			ttl = liveTTL
+		}
+	}
+	got, err := e.fetch(v, fetch.Request{Limit: limit}, b.Name)
+	if err != nil {
+		return failed(err)
+	}
+	p, err := parse(v.at, string(got.Body))
+	if err != nil {
+		return failed(err)
+	}
+	data := []byte(p.text)
+
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if !e.makeRoom(v.at.Host, int64(cap(data))) {
+		return failed(errOverloaded)
+	}
+	if b.Name == v.top() {
+		v.playlists = p.lists
+	}
+	maps.DeleteFunc(v.files, func(_ string, at time.Time) bool { return time.Since(at) >= keepFor })
+	for _, name := range p.files {
+		if _, known := v.files[name]; known || len(v.files) < maxFiles {
+			v.files[name] = time.Now()
+		}
+	}
+	return object{Version: version{Size: int64(len(data))}, TTL: ttl - time.Since(began), data: data}
+}
+
+// loadMedia fetches a block of a media file, whose version is its size.
+func (e *Edge) loadMedia(v *video, b block) object {
+	from, n := b.Number*v.blockSize(), v.blockSize()
+	got, err := e.fetch(v, fetch.Request{Limit: n, Range: fmt.Sprintf("bytes=%d-%d", from, from+n-1)}, b.Name)
+	if err != nil {
+		return failed(err)
+	}
+	size, err := whole(got, from, n)
+	if err != nil {
+		return failed(err)
+	}
+	if b.Number > 0 && size != b.Version.Size {
+		e.expire(v.key(block{Name: b.Name}))
+		return failed(errReplaced)
+	}
+	return object{Version: version{Size: size}, TTL: blockTTL, data: got.Body}
+}
+
+// fetch requests a file from the video's directory on the origin.
+func (e *Edge) fetch(v *video, r fetch.Request, name string) (*fetch.Response, error) {
+	r.URL, r.Timeout, r.Straight = v.at.JoinPath("..", name).String(), fetchFor, true
+	got, err := fetchResuming(e.ctx, e.o.Client, r)
+	if err == nil {
+		e.metrics.fetched.Add(float64(len(got.Body)))
+		return got, nil
+	}
+	e.metrics.failures.Inc()
+	if !fetch.Gone(err) && e.ctx.Err() == nil {
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		v.failed = time.Now()
+	}
+	return nil, err
+}
+
+func isMedia(name string) bool { return kinds[path.Ext(name)] != "" }
