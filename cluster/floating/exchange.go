@@ -2,11 +2,11 @@ package floating
 
 import (
 	"context"
-	"encoding/json"
-	"io"
 	"net"
 	"net/netip"
 	"time"
+
+	"shoal/internal/network/rpc"
 )
 
 // Service is the node-to-node service on which Keeper.Serve receives reports.
@@ -20,6 +20,11 @@ const (
 	maxMessageSize = 4 << 10
 )
 
+var (
+	sending   = rpc.Service{Name: Service, Timeout: sendTimeout}
+	receiving = rpc.Service{Timeout: reportLifetime, MaxSize: maxMessageSize}
+)
+
 // message carries one report on a stream of its own. Streams can overtake each other.
 type message struct {
 	Sequence uint64 `json:"sequence"`
@@ -30,10 +35,8 @@ type message struct {
 
 // Serve receives one report from a node.
 func (k *Keeper) Serve(node string, c net.Conn) {
-	defer c.Close()
-	_ = c.SetReadDeadline(time.Now().Add(reportLifetime))
 	var m message
-	if json.NewDecoder(io.LimitReader(c, maxMessageSize)).Decode(&m) != nil {
+	if receiving.Accept(c, &m) != nil {
 		return
 	}
 	m.received = time.Now()
@@ -75,13 +78,6 @@ func (k *Keeper) send(ctx context.Context, r report) {
 	k.sent, k.sentAt = r, time.Now()
 	k.sequence++
 	for _, id := range k.o.Peers() {
-		ctx, cancel := context.WithTimeout(ctx, sendTimeout)
-		c, err := k.o.Open(ctx, id, Service)
-		cancel()
-		if err == nil {
-			_ = c.SetWriteDeadline(time.Now().Add(sendTimeout))
-			_ = json.NewEncoder(c).Encode(message{Sequence: k.sequence, report: r})
-			_ = c.Close()
-		}
+		_ = sending.Call(ctx, k.o.Open, id, message{Sequence: k.sequence, report: r}, nil)
 	}
 }

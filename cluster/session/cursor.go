@@ -1,13 +1,11 @@
 package session
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"slices"
 	"sync"
@@ -15,6 +13,7 @@ import (
 
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
+	"shoal/internal/network/rpc"
 )
 
 const (
@@ -23,11 +22,11 @@ const (
 	// asking is the timeout for a response. It is short because an encoder and its viewers are
 	// waiting.
 	asking = 300 * time.Millisecond
-	// largest is the maximum size of a request or response in bytes.
-	largest = 4 << 10
 	// highest exceeds any real sequence number: it allows one segment per nanosecond for a month.
 	highest = 1 << 52
 )
+
+var cursorService = rpc.Service{Name: Service, Timeout: 2 * asking, MaxSize: 4 << 10}
 
 // Peers provides access to the other nodes. It must be safe for concurrent use.
 type Peers interface {
@@ -107,20 +106,14 @@ func parseAnswer(line []byte) (answer, error) {
 
 // serve handles one request from another node.
 func (s *Store) serve(_ string, c net.Conn) {
-	defer c.Close()
-	_ = c.SetDeadline(time.Now().Add(2 * asking))
-	line, err := bufio.NewReader(io.LimitReader(c, largest)).ReadBytes('\n')
-	if err != nil {
-		return
-	}
-	q, err := parseQuestion(line)
-	if err != nil {
-		s.log.Warn("invalid stream cursor request from another node", "error", err)
-		return
-	}
-	if text, err := json.Marshal(s.reply(q)); err == nil {
-		_, _ = c.Write(append(text, '\n')) // the requester copes with a missing response
-	}
+	rpc.Serve(cursorService, c, func(line rpc.Line) any {
+		q, err := parseQuestion([]byte(line))
+		if err != nil {
+			s.log.Warn("invalid stream cursor request from another node", "error", err)
+			return nil
+		}
+		return s.reply(q)
+	})
 }
 
 // reply builds the response to q.
@@ -173,27 +166,11 @@ func further(a, b media.Position) media.Position {
 
 // ask sends q to one node.
 func (s *Store) ask(ctx context.Context, node string, q question) (answer, error) {
-	c, err := s.peers.Open(ctx, node, Service)
-	if err != nil {
+	var line rpc.Line
+	if err := cursorService.Call(ctx, s.peers.Open, node, q, &line); err != nil {
 		return answer{}, err
 	}
-	defer c.Close()
-	if deadline, ok := ctx.Deadline(); ok {
-		_ = c.SetDeadline(deadline)
-	}
-	defer context.AfterFunc(ctx, func() { _ = c.SetDeadline(time.Unix(1, 0)) })()
-	text, err := json.Marshal(q)
-	if err != nil {
-		return answer{}, err
-	}
-	if _, err := c.Write(append(text, '\n')); err != nil {
-		return answer{}, err
-	}
-	line, err := bufio.NewReader(io.LimitReader(c, largest)).ReadBytes('\n')
-	if err != nil {
-		return answer{}, err
-	}
-	return parseAnswer(line)
+	return parseAnswer([]byte(line))
 }
 
 // survey combines the other nodes' responses.

@@ -2,26 +2,23 @@ package search
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"slices"
-	"time"
 
 	"shoal/federation/search/sepia"
+	"shoal/internal/network/rpc"
 )
 
 // PeerService is the name of the streams on which nodes query the index. Each carries one request
 // and one reply, as JSON.
 const PeerService = "search"
 
-const (
-	maxPeerMessage = 16 << 20
-	// maxRequests bounds the requests that run or wait for one of the index's connections.
-	maxRequests = 64
-)
+// maxRequests bounds the requests that run or wait for one of the index's connections.
+const maxRequests = 64
+
+var peerService = rpc.Service{Name: PeerService, Timeout: searchTimeout, MaxSize: 16 << 20}
 
 var errBusy = errors.New("the search index is busy")
 
@@ -67,33 +64,24 @@ func (s *Service) call(ctx context.Context, req request) (reply, error) {
 }
 
 func (s *Service) forward(ctx context.Context, node string, req request) (r reply, err error) {
-	conn, err := s.o.Open(ctx, node, PeerService)
-	if err != nil {
-		return r, err
-	}
-	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Now()) })()
-	if err = json.NewEncoder(conn).Encode(req); err == nil {
-		err = json.NewDecoder(io.LimitReader(conn, maxPeerMessage)).Decode(&r)
-	}
+	err = peerService.Call(ctx, s.o.Open, node, req, &r)
 	return r, err
 }
 
 // ServePeer answers another node's request and closes the stream.
 func (s *Service) ServePeer(_ string, conn net.Conn) {
-	defer conn.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), searchTimeout)
 	defer cancel()
-	_ = conn.SetDeadline(time.Now().Add(searchTimeout))
-	var req request
-	if json.NewDecoder(io.LimitReader(conn, maxPeerMessage)).Decode(&req) != nil || !slices.Contains(sepia.Kinds[:], req.Kind) {
-		return
-	}
-	r, err := s.answer(ctx, req)
-	if err != nil {
-		r.Error = err.Error()
-	}
-	_ = json.NewEncoder(conn).Encode(r) // the other node reports a broken stream
+	rpc.Serve(peerService, conn, func(req request) any {
+		if !slices.Contains(sepia.Kinds[:], req.Kind) {
+			return nil
+		}
+		r, err := s.answer(ctx, req)
+		if err != nil {
+			r.Error = err.Error()
+		}
+		return r
+	})
 }
 
 func (s *Service) answer(ctx context.Context, req request) (r reply, err error) {

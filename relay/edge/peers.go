@@ -2,7 +2,6 @@ package edge
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"io"
 	"net"
@@ -10,6 +9,7 @@ import (
 	"time"
 
 	"shoal/internal/network/rendezvous"
+	"shoal/internal/network/rpc"
 )
 
 const (
@@ -17,6 +17,12 @@ const (
 	Service = "edge"
 
 	peerTimeout = 2 * time.Second // to open a stream, or to get totals
+)
+
+// The largest message is the totals, with up to 35 kB for the problem of each origin.
+var (
+	blockService  = rpc.Service{Timeout: fetchFor + peerTimeout, MaxSize: maxWhole, NoNewline: true}
+	totalsService = rpc.Service{Name: Service, Timeout: peerTimeout, MaxSize: maxWhole, NoNewline: true}
 )
 
 // Cluster connects a Proxy to those of the other nodes.
@@ -56,8 +62,26 @@ func (p *Proxy) fetchFromPeer(node string, u *upstream, b block, old object) (ob
 	if node == "" {
 		return object{}, errors.ErrUnsupported
 	}
-	reply, err := p.call(p.ctx, node, peerRequest{u.route(), b, old.Version}, fetchFor+peerTimeout)
-	if reply.Length == 0 && reply.Object.Failure == nil {
+	opening, cancel := context.WithTimeout(p.ctx, peerTimeout)
+	defer cancel()
+	stream, err := p.o.Cluster.Open(opening, node, Service)
+	if err != nil {
+		return object{}, err
+	}
+	c := blockService.Attach(p.ctx, stream)
+	defer c.Close()
+	var reply peerReply
+	if err = c.Send(peerRequest{u.route(), b, old.Version}); err == nil {
+		err = c.Receive(&reply)
+	}
+	switch {
+	case err != nil:
+	case reply.Length < 0 || reply.Length > maxWhole:
+		err = errTooLarge
+	case reply.Length > 0:
+		reply.Object.data = make([]byte, reply.Length)
+		_, err = io.ReadFull(c, reply.Object.data)
+	case reply.Object.Failure == nil:
 		reply.Object.data = old.data
 	}
 	return reply.Object, err
@@ -73,7 +97,8 @@ func (p *Proxy) peerTotals(ctx context.Context) map[string][]Totals {
 			continue
 		}
 		calls.Go(func() {
-			if reply, err := p.call(ctx, node, peerRequest{}, peerTimeout); err == nil {
+			var reply peerReply
+			if totalsService.Call(ctx, p.o.Cluster.Open, node, peerRequest{}, &reply) == nil {
 				mu.Lock()
 				defer mu.Unlock()
 				all[node] = reply.Totals
@@ -84,53 +109,17 @@ func (p *Proxy) peerTotals(ctx context.Context) map[string][]Totals {
 	return all
 }
 
-func (p *Proxy) call(ctx context.Context, node string, request peerRequest, timeout time.Duration) (reply peerReply, err error) {
-	opening, cancel := context.WithTimeout(ctx, peerTimeout)
-	defer cancel()
-	c, err := p.o.Cluster.Open(opening, node, Service)
-	if err != nil {
-		return reply, err
-	}
-	defer c.Close()
-	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
-	_ = c.SetDeadline(time.Now().Add(timeout))
-	if err := send(c, request, nil); err != nil {
-		return reply, err
-	}
-	decoder := json.NewDecoder(c)
-	if err := decoder.Decode(&reply); err != nil || reply.Length == 0 {
-		return reply, err
-	}
-	if reply.Length < 0 || reply.Length > maxWhole {
-		return reply, errTooLarge
-	}
-	reply.Object.data = make([]byte, reply.Length)
-	_, err = io.ReadFull(io.MultiReader(decoder.Buffered(), c), reply.Object.data)
-	return reply, err
-}
-
-func send(c net.Conn, message any, data []byte) error {
-	text, err := json.Marshal(message)
-	if err == nil {
-		_, err = c.Write(text)
-	}
-	if err == nil && len(data) > 0 {
-		_, err = c.Write(data)
-	}
-	return err
-}
-
 // ServePeer answers one request of another node. If it closes the stream without a reply, that node
 // asks the origin.
-func (p *Proxy) ServePeer(_ string, c net.Conn) {
+func (p *Proxy) ServePeer(_ string, stream net.Conn) {
+	c := blockService.Attach(context.Background(), stream)
 	defer c.Close()
-	_ = c.SetDeadline(time.Now().Add(fetchFor + peerTimeout))
 	var request peerRequest
-	if json.NewDecoder(c).Decode(&request) != nil {
+	if c.Receive(&request) != nil {
 		return
 	}
 	if request.Route == "" {
-		_ = send(c, peerReply{Totals: p.localTotals()}, nil)
+		_ = c.Send(peerReply{Totals: p.localTotals()})
 		return
 	}
 	t, f := p.resolve(p.ctx, request.Route+request.Block.Name)
@@ -156,5 +145,7 @@ func (p *Proxy) ServePeer(_ string, c net.Conn) {
 	if e.Version != request.Have {
 		reply.Length = len(e.data)
 	}
-	_ = send(c, reply, e.data[:reply.Length])
+	if c.Send(reply) == nil && reply.Length > 0 {
+		_, _ = c.Write(e.data)
+	}
 }

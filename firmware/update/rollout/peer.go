@@ -1,17 +1,15 @@
 package rollout
 
 import (
-	"bufio"
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"time"
 
 	"shoal/firmware/helper"
 	"shoal/firmware/update"
+	"shoal/internal/network/rpc"
 )
 
 // PeerService names the streams between nodes. Each carries one request and one response: a line of
@@ -25,10 +23,11 @@ const (
 	opDiscard  = "discard"
 	opExport   = "export"
 
-	maxMessage = 32 << 10
 	// stallTimeout limits how long a transfer may make no progress.
 	stallTimeout = 2 * time.Minute
 )
+
+var peerService = rpc.Service{Name: PeerService, Timeout: stallTimeout, Streaming: true, MaxSize: 32 << 10}
 
 var errNotAppliance = update.Errorf(CodeNotAppliance, "This node does not run the appliance image. Update it the way you installed it.")
 
@@ -53,10 +52,10 @@ func toError(err error) *helper.Error {
 
 // Handle serves a stream from another node and closes it.
 func (s *Service) Handle(_ string, conn net.Conn) {
-	c := newPeerConn(context.Background(), conn)
+	c := peerService.Attach(context.Background(), conn)
 	defer c.Close()
 	var q request
-	if c.decode(&q) != nil {
+	if c.Receive(&q) != nil {
 		return
 	}
 	// The context needs no deadline for a transfer, which ends when the stream stalls or closes.
@@ -72,7 +71,7 @@ func (s *Service) Handle(_ string, conn net.Conn) {
 	if err != nil {
 		r.Error = toError(err)
 	}
-	_ = json.NewEncoder(c).Encode(r) // the other node reports a broken stream
+	_ = c.Send(r) // the other node reports a broken stream
 	if bundle != nil {
 		_, _ = io.Copy(c, bundle)
 		_ = bundle.Close()
@@ -110,13 +109,13 @@ func (s *Service) call(ctx context.Context, node string, q request, body io.Read
 	}
 	r, c, err := s.send(ctx, node, q, body)
 	if err == nil {
-		_ = c.Close()
+		c.Close()
 	}
 	return r, err
 }
 
 // send sends a request to another node. On success the caller must close the stream.
-func (s *Service) send(ctx context.Context, node string, q request, body io.Reader) (r response, c *peerConn, err error) {
+func (s *Service) send(ctx context.Context, node string, q request, body io.Reader) (r response, c *rpc.Conn, err error) {
 	if !s.o.Alive(node) {
 		return r, nil, update.Errorf(CodeNodeOffline, "The node is offline, or is not in the cluster.")
 	}
@@ -124,16 +123,16 @@ func (s *Service) send(ctx context.Context, node string, q request, body io.Read
 	if err != nil {
 		return r, nil, update.Errorf(CodeNodeOffline, "The node is unreachable: %v", err)
 	}
-	c = newPeerConn(ctx, conn)
+	c = peerService.Attach(ctx, conn)
 	// A node that refuses a bundle stops reading it, so its response matters more than a write error.
-	writeErr := json.NewEncoder(c).Encode(q)
+	writeErr := c.Send(q)
 	if writeErr == nil && body != nil {
 		_, writeErr = io.Copy(c, body)
 	}
 	if half, ok := conn.(interface{ CloseWrite() error }); ok {
 		_ = half.CloseWrite() // ends a short upload at once
 	}
-	switch err = c.decode(&r); {
+	switch err = c.Receive(&r); {
 	case err != nil && errors.Is(err, s.o.ErrNoService):
 		err = errNotAppliance // every image has the service
 	case err != nil:
@@ -142,43 +141,8 @@ func (s *Service) send(ctx context.Context, node string, q request, body io.Read
 		err = r.Error
 	}
 	if err != nil {
-		_ = c.Close()
+		c.Close()
 		return r, nil, err
 	}
 	return r, c, nil
-}
-
-// peerConn is a stream that fails when it stalls or its context ends.
-type peerConn struct {
-	conn net.Conn
-	r    *bufio.Reader
-	stop func() bool
-}
-
-func newPeerConn(ctx context.Context, conn net.Conn) *peerConn {
-	return &peerConn{conn, bufio.NewReaderSize(conn, maxMessage), context.AfterFunc(ctx, func() { _ = conn.Close() })}
-}
-
-func (c *peerConn) Read(p []byte) (int, error) {
-	_ = c.conn.SetReadDeadline(time.Now().Add(stallTimeout))
-	return c.r.Read(p)
-}
-
-func (c *peerConn) Write(p []byte) (int, error) {
-	_ = c.conn.SetWriteDeadline(time.Now().Add(stallTimeout))
-	return c.conn.Write(p)
-}
-
-func (c *peerConn) Close() error {
-	c.stop()
-	return c.conn.Close()
-}
-
-func (c *peerConn) decode(v any) error {
-	_ = c.conn.SetReadDeadline(time.Now().Add(stallTimeout))
-	line, err := c.r.ReadSlice('\n')
-	if err != nil {
-		return fmt.Errorf("read message: %w", err)
-	}
-	return json.Unmarshal(line, v)
 }

@@ -2,24 +2,20 @@ package jobs
 
 import (
 	"context"
-	"encoding/json"
-	"io"
 	"maps"
 	"net"
 	"slices"
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/network/rpc"
 )
 
 // Service names the node-to-node service that reports job status. The request and the reply are one
 // JSON value each.
 const Service = "jobs"
 
-const (
-	statusTimeout  = 2 * time.Second
-	maxMessageSize = 64 << 10
-)
+var service = rpc.Service{Name: Service, Timeout: 2 * time.Second, MaxSize: 64 << 10}
 
 type statusRequest struct {
 	Stream media.LiveID `json:"stream"`
@@ -83,27 +79,11 @@ func (s *Supervisor) localStatus(stream media.LiveID, name string) map[string]St
 }
 
 func (s *Supervisor) remoteStatus(ctx context.Context, node string, r statusRequest) (all map[string]Status, err error) {
-	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
-	defer cancel()
-	c, err := s.cluster.Open(ctx, node, Service)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = c.Close() }()
-	_ = c.SetDeadline(time.Now().Add(statusTimeout))
-	if err := json.NewEncoder(c).Encode(r); err != nil {
-		return nil, err
-	}
-	err = json.NewDecoder(io.LimitReader(c, maxMessageSize)).Decode(&all)
+	err = service.Call(ctx, s.cluster.Open, node, r, &all)
 	return all, err
 }
 
 // Serve answers one status request from another node.
 func (s *Supervisor) Serve(_ string, c net.Conn) {
-	defer func() { _ = c.Close() }()
-	_ = c.SetDeadline(time.Now().Add(statusTimeout))
-	var r statusRequest
-	if json.NewDecoder(io.LimitReader(c, maxMessageSize)).Decode(&r) == nil {
-		_ = json.NewEncoder(c).Encode(s.localStatus(r.Stream, r.Name))
-	}
+	rpc.Serve(service, c, func(r statusRequest) any { return s.localStatus(r.Stream, r.Name) })
 }

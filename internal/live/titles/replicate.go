@@ -2,25 +2,22 @@ package titles
 
 import (
 	"context"
-	"encoding/json"
-	"io"
 	"maps"
 	"net"
 	"sync"
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/network/rpc"
 )
 
 // Service is the name of the node-to-node service. Each connection carries one JSON update.
 const Service = "titles"
 
-const (
-	// resendInterval is how soon a node that restarted or missed an update catches up.
-	resendInterval = 10 * time.Second
-	sendTimeout    = 2 * time.Second
-	maxUpdateSize  = 64 << 10
-)
+// resendInterval is how soon a node that restarted or missed an update catches up.
+const resendInterval = 10 * time.Second
+
+var service = rpc.Service{Name: Service, Timeout: 2 * time.Second, MaxSize: 64 << 10}
 
 // update carries a new title to the ingest node, or the history from it.
 type update struct {
@@ -94,25 +91,15 @@ func (s *Store) distribute(ctx context.Context, updates []update) {
 }
 
 func (s *Store) send(ctx context.Context, node string, u update) {
-	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
-	defer cancel()
-	c, err := s.opts.Open(ctx, node, Service)
-	if err == nil {
-		defer c.Close()
-		_ = c.SetDeadline(time.Now().Add(sendTimeout))
-		err = json.NewEncoder(c).Encode(u)
-	}
-	if err != nil { // expected if the node runs an older release
+	if err := service.Call(ctx, s.opts.Open, node, u, nil); err != nil { // expected if the node runs an older release
 		s.opts.Log.Debug("failed to send titles", "node", node, "error", err)
 	}
 }
 
 // Serve receives an update from another node.
 func (s *Store) Serve(_ string, c net.Conn) {
-	defer c.Close()
-	_ = c.SetDeadline(time.Now().Add(sendTimeout))
 	var u update
-	if err := json.NewDecoder(io.LimitReader(c, maxUpdateSize)).Decode(&u); err != nil {
+	if service.Accept(c, &u) != nil {
 		return
 	}
 	if u.Title != nil {

@@ -1,11 +1,8 @@
 package uploads
 
 import (
-	"bufio"
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -17,6 +14,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
+	"shoal/internal/network/rpc"
 )
 
 // Service is the node-to-node service that replicates an upload. The sender writes the Note as a
@@ -35,11 +33,10 @@ const (
 	// lendRate limits replication, in bytes per second, because live streams share the network and
 	// disks.
 	lendRate = 4 << 20
-	// stuck is the timeout for transferring one piece.
-	stuck = 30 * time.Second
-	// maxNote is the maximum size of an encoded Note, most of which is the video's description.
-	maxNote = 256 << 10
 )
+
+// The largest message is a Note, most of which is the video's description.
+var replication = rpc.Service{Timeout: 30 * time.Second, Streaming: true, MaxSize: 256 << 10}
 
 // lend replicates the file that has gone longest without a confirmed replica.
 func (u *Uploads) lend(ctx context.Context) {
@@ -86,22 +83,21 @@ func (u *Uploads) give(ctx context.Context, node string, f *file, n Note) error 
 		return fmt.Errorf("open upload: %w", err)
 	}
 	defer from.Close()
-	c, err := u.Open(ctx, node)
+	stream, err := u.Open(ctx, node)
 	if err != nil {
 		return err
 	}
+	c := replication.Attach(ctx, stream)
 	defer c.Close()
-	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
 	n.Of = u.Self
-	text, err := json.Marshal(&n)
-	if err != nil {
+	if err := c.Send(&n); err != nil {
 		return fmt.Errorf("send upload: %w", err)
 	}
-	answers := bufio.NewReader(c)
-	if said, err := ask(c, answers, append(text, '\n')); err != nil || said == hasIt {
+	var reply rpc.Line
+	if err := c.Receive(&reply); err != nil || reply == hasIt {
 		return err
-	} else if said != goOn {
-		return errors.New(said)
+	} else if reply != goOn {
+		return errors.New(string(reply))
 	}
 	b := make([]byte, piece)
 	for began, sent := time.Now(), int64(0); sent < n.Size; {
@@ -115,59 +111,33 @@ func (u *Uploads) give(ctx context.Context, node string, f *file, n Note) error 
 		if _, err := io.ReadFull(from, some); err != nil {
 			return fmt.Errorf("read upload: %w", err)
 		}
-		if err := c.SetDeadline(time.Now().Add(stuck)); err != nil {
-			return err
-		}
 		if _, err := c.Write(some); err != nil {
 			return err
 		}
 		sent += int64(len(some))
 		pause(ctx, time.Duration(sent)*time.Second/lendRate-time.Since(began))
 	}
-	said, err := ask(c, answers, nil)
-	if err == nil && said != hasIt {
-		err = errors.New(said)
+	if err = c.Receive(&reply); err == nil && reply != hasIt {
+		err = errors.New(string(reply))
 	}
 	return err
 }
 
-// ask writes what, unless it is empty, and reads a response line.
-func ask(c net.Conn, answers *bufio.Reader, what []byte) (string, error) {
-	if err := c.SetDeadline(time.Now().Add(stuck)); err != nil {
-		return "", err
-	}
-	if len(what) > 0 {
-		if _, err := c.Write(what); err != nil {
-			return "", err
-		}
-	}
-	said, err := answers.ReadSlice('\n')
-	return string(bytes.TrimSuffix(said, []byte("\n"))), err
-}
-
 // Handle receives a replica from another node.
-func (u *Uploads) Handle(_ string, c net.Conn) {
+func (u *Uploads) Handle(_ string, stream net.Conn) {
+	c := replication.Attach(context.Background(), stream)
 	defer c.Close()
-	said := hasIt
+	reply := hasIt
 	if err := u.take(c); err != nil {
 		u.Log.Debug("failed to receive upload replica", "error", err)
-		said = err.Error()
+		reply = err.Error()
 	}
-	_ = c.SetDeadline(time.Now().Add(stuck))
-	_, _ = fmt.Fprintln(c, said) // the sender treats no response as a failure
+	_ = c.Send(rpc.Line(reply)) // the sender treats no response as a failure
 }
 
-func (u *Uploads) take(c net.Conn) error {
-	if err := c.SetDeadline(time.Now().Add(stuck)); err != nil {
-		return err
-	}
-	from := bufio.NewReaderSize(c, maxNote)
-	text, err := from.ReadSlice('\n')
-	if err != nil {
-		return fmt.Errorf("read upload metadata: %w", err)
-	}
+func (u *Uploads) take(c *rpc.Conn) error {
 	var n Note
-	if err := json.Unmarshal(text, &n); err != nil {
+	if err := c.Receive(&n); err != nil {
 		return fmt.Errorf("read upload metadata: %w", err)
 	}
 	if err := n.Video.Check(); err != nil {
@@ -190,7 +160,7 @@ func (u *Uploads) take(c net.Conn) error {
 	case !ok || free < 2*n.Size:
 		return ErrRoom
 	}
-	if _, err := fmt.Fprintln(c, goOn); err != nil {
+	if err := c.Send(rpc.Line(goOn)); err != nil {
 		return err
 	}
 	f := &file{Note: n, path: filepath.Join(u.Folder, n.Video.UUID), have: n.Size, last: u.Now()}
@@ -199,11 +169,7 @@ func (u *Uploads) take(c net.Conn) error {
 		// it may already be arriving on another stream
 		return fmt.Errorf("receive upload replica: %w", err)
 	}
-	for left := n.Size; left > 0 && err == nil; left -= piece {
-		if err = c.SetDeadline(time.Now().Add(stuck)); err == nil {
-			_, err = io.CopyN(to, from, min(piece, left))
-		}
-	}
+	_, err = io.CopyN(to, c, n.Size)
 	if err = errors.Join(err, to.Sync(), to.Close()); err == nil {
 		err = write(f.path, &n)
 	}

@@ -2,11 +2,8 @@ package remote
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -15,13 +12,16 @@ import (
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/vitals"
 	"shoal/internal/media"
+	"shoal/internal/network/rpc"
 )
 
 const (
 	healthRequest = "health"
 	healthTimeout = 1500 * time.Millisecond
-	maxHealthSize = 256 << 10 // five minutes of samples take 40 KB
 )
+
+// Five minutes of samples take 40 KB.
+var healthService = rpc.Service{Name: Service, Timeout: healthTimeout, MaxSize: 256 << 10}
 
 // health is the part of a broadcast.Status that only the ingest node knows.
 type health struct {
@@ -98,17 +98,8 @@ func (ctl *Controller) latestRejections(ctx context.Context, id media.LiveID, fi
 }
 
 func (ctl *Controller) askHealth(ctx context.Context, node string, id media.LiveID) (h health, err error) {
-	c, err := ctl.o.Open(ctx, node, Service)
-	if err != nil {
-		return h, err
-	}
-	defer c.Close()
-	defer context.AfterFunc(ctx, func() { _ = c.SetDeadline(time.Unix(1, 0)) })()
-	if _, err := fmt.Fprintln(c, healthRequest, id); err != nil {
-		return h, err
-	}
 	// An older release replies with an error message, which is not JSON.
-	if err := json.NewDecoder(io.LimitReader(c, maxHealthSize)).Decode(&h); err != nil {
+	if err := healthService.Call(ctx, ctl.o.Open, node, rpc.Line(healthRequest+" "+id), &h); err != nil {
 		return health{}, err
 	}
 	if h.State > broadcast.Ended {
@@ -127,9 +118,4 @@ func (ctl *Controller) localHealth(id media.LiveID) health {
 		h.RecordingError = s.Recording.Err.Error()
 	}
 	return h
-}
-
-func (ctl *Controller) serveHealth(c net.Conn, id media.LiveID) {
-	_ = c.SetWriteDeadline(time.Now().Add(requestTimeout))
-	_ = json.NewEncoder(c).Encode(ctl.localHealth(id)) // the other node reports a missing reply
 }

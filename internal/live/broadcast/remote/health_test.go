@@ -1,9 +1,11 @@
 package remote
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"testing"
 	"testing/synctest"
@@ -30,9 +32,9 @@ func TestInspect(t *testing.T) {
 		"healthy":     {running, serving(running), ""},
 		"broken":      {running, serving(withFinding(running, vitals.NoAudio, 1)), vitals.NoAudio},
 		"unreachable": {running, nil, vitals.HealthUnknown},
-		"silent":      {running, func(c net.Conn) { _, _ = line(c); _, _ = line(c) }, vitals.HealthUnknown},
+		"silent":      {running, func(c net.Conn) { _, _ = io.Copy(io.Discard, c) }, vitals.HealthUnknown},
 		"older release": {running, func(c net.Conn) {
-			_, _ = line(c)
+			_, _ = bufio.NewReader(c).ReadString('\n')
 			_, _ = fmt.Fprintln(c, "request not supported by this version of Shoal")
 		}, vitals.HealthUnknown},
 		"rejected elsewhere": {broadcast.Status{}, serving(withFinding(broadcast.Status{}, vitals.RejectedVideoCodec, 1)), vitals.RejectedVideoCodec},

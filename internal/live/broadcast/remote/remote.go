@@ -6,17 +6,16 @@
 package remote
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"strings"
 	"time"
 
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
+	"shoal/internal/network/rpc"
 )
 
 // Service is the name of the node-to-node service.
@@ -24,6 +23,15 @@ const Service = "desk"
 
 // requestTimeout bounds an end or expel request. Ending a broadcast includes saving its replay.
 const requestTimeout = 20 * time.Second
+
+const maxLineSize = 1 << 10
+
+// A request can take hours, so the requester's context limits it, and the other node limits only
+// its own reads and writes.
+var (
+	requesting = rpc.Service{Name: Service, MaxSize: maxLineSize}
+	serving    = rpc.Service{Timeout: requestTimeout, Streaming: true, MaxSize: maxLineSize}
+)
 
 // Lives is the part of *broadcast.Lives that a Controller extends to the whole cluster.
 type Lives interface {
@@ -107,25 +115,16 @@ func (ctl *Controller) elsewhere(ctx context.Context, what string, id media.Live
 
 // ask sends a request to another node and waits for the result.
 func (ctl *Controller) ask(ctx context.Context, node, what string) error {
-	c, err := ctl.o.Open(ctx, node, Service)
-	if err != nil {
-		return fmt.Errorf("request to node %.8s: %w", node, err)
-	}
-	defer func() { _ = c.Close() }()
-	defer context.AfterFunc(ctx, func() { _ = c.SetDeadline(time.Unix(1, 0)) })()
-	if _, err := fmt.Fprintln(c, what); err != nil {
-		return fmt.Errorf("request to node %.8s: %w", node, err)
-	}
-	switch said, err := line(c); {
+	var reply rpc.Line
+	switch err := requesting.Call(ctx, ctl.o.Open, node, rpc.Line(what), &reply); {
 	case err != nil:
-		return fmt.Errorf("request to node %.8s: %w", node, errors.Join(ctx.Err(), err))
-	case said == "done":
+		return fmt.Errorf("request to node %.8s: %w", node, err)
+	case reply == "done":
 		return nil
-	case said == "none":
+	case reply == "none":
 		return broadcast.ErrNotRunning
-	default:
-		return errors.New(said)
 	}
+	return errors.New(string(reply))
 }
 
 // Drain waits until a draining node has no broadcasts and no unreplicated recordings.
@@ -169,36 +168,31 @@ func (ctl *Controller) closed(ctx context.Context) error {
 	return nil
 }
 
-// line reads a line of at most 1 KiB.
-func line(c net.Conn) (string, error) {
-	s, err := bufio.NewReader(io.LimitReader(c, 1<<10)).ReadString('\n')
-	return strings.TrimSuffix(s, "\n"), err
-}
-
 // Serve handles one request from another node. It does not forward the request again.
-func (ctl *Controller) Serve(_ string, c net.Conn) {
-	defer func() { _ = c.Close() }()
-	_ = c.SetReadDeadline(time.Now().Add(requestTimeout))
-	said, err := line(c)
+func (ctl *Controller) Serve(_ string, stream net.Conn) {
+	c := serving.Attach(context.Background(), stream)
+	defer c.Close()
+	var request rpc.Line
+	err := c.Receive(&request)
 	if err != nil {
 		return
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	what, whose, _ := strings.Cut(said, " ")
+	what, whose, _ := strings.Cut(string(request), " ")
 	if what == healthRequest {
-		ctl.serveHealth(c, media.LiveID(whose))
+		_ = c.Send(ctl.localHealth(media.LiveID(whose))) // the other node reports a missing reply
 		return
 	}
 	if what == "empty" { // draining can take hours, so it runs until the requester disconnects
-		_ = c.SetReadDeadline(time.Time{})
+		_ = stream.SetReadDeadline(time.Time{})
 		gone := make(chan struct{})
 		go func() {
 			defer close(gone)
-			_, _ = c.Read(make([]byte, 1)) // returns when the stream closes
+			_, _ = stream.Read(make([]byte, 1)) // returns when the stream closes
 			cancel()
 		}()
-		defer func() { _ = c.Close(); <-gone }()
+		defer func() { c.Close(); <-gone }()
 		err = ctl.Drain(ctx, ctl.o.Self)
 	} else {
 		time.AfterFunc(requestTimeout, cancel)
@@ -211,8 +205,7 @@ func (ctl *Controller) Serve(_ string, c net.Conn) {
 	case err != nil:
 		answer = strings.ReplaceAll(err.Error(), "\n", "; ")
 	}
-	_ = c.SetWriteDeadline(time.Now().Add(requestTimeout))
-	_, _ = fmt.Fprintln(c, answer)
+	_ = c.Send(rpc.Line(answer))
 }
 
 // does carries out a request on this node.
