@@ -17,6 +17,7 @@ import (
 	"shoal/federation/httpsig"
 	"shoal/internal/network/httpd"
 	"shoal/internal/network/listen"
+	"shoal/internal/sys/keyed"
 )
 
 // maxBody limits an activity's size in bytes. PeerTube's largest, the Update of a video with ten
@@ -69,9 +70,9 @@ type Inbox struct {
 	o    Options
 	seed maphash.Seed // for the keys of all tables
 
-	visits, asksByAddress, asksBySite, asksByHost, letters, remarks *meter
+	visits, asksByAddress, asksBySite, asksByHost, letters, remarks *keyed.Limiter[uint64]
 	bodies, asking                                                  places
-	names, hosts, subjects                                          queues
+	names, hosts, subjects                                          keyed.Semaphore[uint64]
 	repeats                                                         repeats
 
 	activities *prometheus.CounterVec // by outcome
@@ -86,7 +87,10 @@ func New(o Options) *Inbox {
 		visits:   newMeter(visits, visitsIn), asksByAddress: newMeter(asksByAddress, asksIn), asksBySite: newMeter(asksBySite, asksIn),
 		asksByHost: newMeter(asksByHost, asksIn),
 		letters:    newMeter(letters, lettersIn), remarks: newMeter(remarks, remarksIn),
-		names: queues{width: 1}, hosts: queues{width: atOnce}, subjects: queues{width: 1}, repeats: repeats{done: map[uint64]deed{}},
+		names:    keyed.Semaphore[uint64]{Slots: 1, MaxWaiting: waiting},
+		hosts:    keyed.Semaphore[uint64]{Slots: atOnce, MaxWaiting: waiting},
+		subjects: keyed.Semaphore[uint64]{Slots: 1, MaxWaiting: waiting},
+		repeats:  repeats{done: map[uint64]deed{}},
 		activities: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "shoal_inbox_activities_total",
 			Help: "Activities received from remote instances, by outcome: taken (accepted), repeated (duplicate), refused (rejected) or later (sender asked to retry).",
@@ -134,7 +138,7 @@ func refuse(status int, message string, cause error) (string, error) {
 
 func (in *Inbox) answer(r *http.Request) (outcome string, _ error) {
 	from := in.origin(r)
-	if !in.visits.allow(from, in.o.Now()) {
+	if !in.visits.Allow(from, in.o.Now()) {
 		return refuse(http.StatusTooManyRequests, "too many activities from this IP address; retry later", nil)
 	}
 	leave, ok := in.bodies.take(from, bodiesAtOnce)
@@ -191,17 +195,17 @@ func (in *Inbox) work(r *http.Request, body []byte, a *activitypub.Activity, bea
 	// The key includes the bearer, so that a forwarded copy cannot displace the actor's own
 	// delivery.
 	about, host := in.hash("about", bearer, a.Actor, subject(a)), in.hash("host", activitypub.HostOf(bearer))
-	if now := in.o.Now(); isLetter(a) && (!in.letters.allow(in.origin(r), now) || !in.letters.allow(host, now)) {
+	if now := in.o.Now(); isLetter(a) && (!in.letters.Allow(in.origin(r), now) || !in.letters.Allow(host, now)) {
 		return refuse(http.StatusServiceUnavailable, "too many follows and reports from this instance; retry later", nil)
 	}
-	if isRemark(a) && !in.remarks.allow(in.origin(r), in.o.Now()) {
+	if isRemark(a) && !in.remarks.Allow(in.origin(r), in.o.Now()) {
 		return refuse(http.StatusServiceUnavailable, "too many comments and ratings from this IP address; retry later", nil)
 	}
 	for _, queue := range []struct {
-		of  *queues
+		of  *keyed.Semaphore[uint64]
 		key uint64
 	}{{&in.subjects, about}, {&in.hosts, host}} {
-		leave, err := queue.of.enter(r.Context(), queue.key)
+		leave, err := enter(r.Context(), queue.of, queue.key)
 		if err != nil {
 			return refuse(http.StatusServiceUnavailable, "too many queued activities from this instance; retry later", err)
 		}

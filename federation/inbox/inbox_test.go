@@ -361,7 +361,7 @@ func TestTogether(t *testing.T) {
 	if got := s.took(); strings.Count(got, "Follow") != 1 {
 		t.Error(got)
 	}
-	if len(s.names.keys) != 0 || len(s.hosts.keys) != 0 || len(s.subjects.keys) != 0 || len(s.bodies.taken) != 0 || len(s.asking.taken) != 0 {
+	if s.names.Len() != 0 || s.hosts.Len() != 0 || s.subjects.Len() != 0 || len(s.bodies.taken) != 0 || len(s.asking.taken) != 0 {
 		t.Error("places are left taken")
 	}
 }

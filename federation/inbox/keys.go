@@ -37,7 +37,7 @@ func (a asker) key(ctx context.Context, name string, fresh bool) (string, *rsa.P
 	if in.o.Keys.Near(name, fresh) {
 		return in.o.Keys.Key(ctx, name, fresh)
 	}
-	leave, err := in.names.enter(ctx, in.hash("name", name))
+	leave, err := enter(ctx, &in.names, in.hash("name", name))
 	if err != nil {
 		return "", nil, fmt.Errorf("%w: %w", httpsig.ErrKeyUnavailable, err)
 	}
@@ -71,7 +71,7 @@ func (a asker) ask(ctx context.Context, name string) (leave func(), _ error) {
 	if !ok {
 		return nil, fmt.Errorf("%w: %w", httpsig.ErrKeyUnavailable, errBusy)
 	}
-	if !a.in.asksByAddress.allow(a.from, now) || !a.in.asksBySite.allow(a.site, now) || !a.in.asksByHost.allow(to, now) {
+	if !a.in.asksByAddress.Allow(a.from, now) || !a.in.asksBySite.Allow(a.site, now) || !a.in.asksByHost.Allow(to, now) {
 		leave()
 		return nil, fmt.Errorf("%w: %w", httpsig.ErrKeyUnavailable, errBusy)
 	}

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/time/rate"
+	"shoal/internal/sys/keyed"
 )
 
 const (
@@ -53,29 +53,9 @@ func put[K comparable, V any](table map[K]V, key K, value V) {
 	table[key] = value
 }
 
-// meter is a rate limiter per key. It is safe for concurrent use.
-type meter struct {
-	most int
-	in   time.Duration
-
-	mu    sync.Mutex
-	known map[uint64]*rate.Limiter
-}
-
-func newMeter(most int, in time.Duration) *meter {
-	return &meter{most: most, in: in, known: map[uint64]*rate.Limiter{}}
-}
-
-// allow reports whether key is within its rate limit, and if so counts one event.
-func (m *meter) allow(key uint64, now time.Time) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	l := m.known[key]
-	if l == nil {
-		l = rate.NewLimiter(rate.Limit(float64(m.most)/m.in.Seconds()), m.most)
-		put(m.known, key, l)
-	}
-	return l.AllowN(now, 1)
+// newMeter returns a limiter that allows each key most events per period.
+func newMeter(most int, period time.Duration) *keyed.Limiter[uint64] {
+	return keyed.NewLimiter[uint64](most, period/time.Duration(most), remembered)
 }
 
 // places is a non-blocking semaphore per key. It is safe for concurrent use.
@@ -132,54 +112,15 @@ func takeAll(of *places, all ...place) (leave func(), ok bool) {
 // errBusy means that a concurrency or rate limit was reached.
 var errBusy = errors.New("too many concurrent requests")
 
-// queues is a blocking FIFO semaphore per key, with width slots each. It is safe for concurrent
-// use.
-type queues struct {
-	width int
-
-	mu   sync.Mutex
-	keys map[uint64]*queue
-}
-
-type queue struct {
-	places chan struct{}
-	users  int // holding a slot or waiting
-}
-
-// enter waits for a slot, or returns errBusy if the queue is full or the wait times out. On success
-// the caller must call leave.
-func (q *queues) enter(ctx context.Context, key uint64) (leave func(), _ error) {
-	q.mu.Lock()
-	at := q.keys[key]
-	if at == nil {
-		if q.keys == nil {
-			q.keys = map[uint64]*queue{}
-		}
-		at = &queue{places: make(chan struct{}, q.width)}
-		q.keys[key] = at
-	}
-	if at.users >= q.width+waiting {
-		q.mu.Unlock()
-		return nil, errBusy
-	}
-	at.users++
-	q.mu.Unlock()
-	left := func() {
-		q.mu.Lock()
-		defer q.mu.Unlock()
-		if at.users--; at.users == 0 {
-			delete(q.keys, key)
-		}
-	}
+// enter waits for one of key's slots, or returns errBusy if its queue is full or the wait times out.
+// On success the caller must call leave.
+func enter(ctx context.Context, s *keyed.Semaphore[uint64], key uint64) (leave func(), err error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	select {
-	case at.places <- struct{}{}:
-		return func() { <-at.places; left() }, nil
-	case <-ctx.Done():
-		left()
+	if leave, err = s.Acquire(ctx, key); err != nil {
 		return nil, errBusy
 	}
+	return leave, nil
 }
 
 // hash returns a table key for the given strings. It is seeded, so clients cannot predict it.

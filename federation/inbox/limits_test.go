@@ -13,35 +13,15 @@ import (
 
 	"shoal/federation/activitypub"
 	"shoal/federation/actors/actorstest"
+	"shoal/internal/sys/keyed"
 )
-
-func TestMeter(t *testing.T) {
-	m, now := newMeter(10, 10*time.Second), time.Unix(1e9, 0)
-	for i := range 10 {
-		if !m.allow(1, now) {
-			t.Errorf("%d is too many", i)
-		}
-	}
-	if m.allow(1, now.Add(time.Second-time.Millisecond)) {
-		t.Error("allowed an event before a token was refilled")
-	}
-	if !m.allow(2, now) || !m.allow(1, now.Add(time.Second)) || m.allow(1, now.Add(time.Second)) {
-		t.Error("another one is held up, or nothing is forgotten")
-	}
-	for i := range 3 * remembered {
-		m.allow(uint64(i), now)
-	}
-	if len(m.known) != remembered {
-		t.Errorf("%d are remembered", len(m.known))
-	}
-}
 
 func TestQueues(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := queues{width: 2}
+		q := keyed.Semaphore[uint64]{Slots: 2, MaxWaiting: waiting}
 		var leave []func()
 		for range 2 {
-			l, err := q.enter(t.Context(), 1)
+			l, err := enter(t.Context(), &q, 1)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -50,17 +30,17 @@ func TestQueues(t *testing.T) {
 		var all sync.WaitGroup
 		for range waiting {
 			all.Go(func() {
-				if _, err := q.enter(t.Context(), 1); !errors.Is(err, errBusy) {
+				if _, err := enter(t.Context(), &q, 1); !errors.Is(err, errBusy) {
 					t.Error(err)
 				}
 			})
 		}
 		synctest.Wait()
 		begin := time.Now()
-		if _, err := q.enter(t.Context(), 1); !errors.Is(err, errBusy) || time.Since(begin) != 0 {
+		if _, err := enter(t.Context(), &q, 1); !errors.Is(err, errBusy) || time.Since(begin) != 0 {
 			t.Errorf("one too many: %v after %v", err, time.Since(begin))
 		}
-		if l, err := q.enter(t.Context(), 2); err != nil {
+		if l, err := enter(t.Context(), &q, 2); err != nil {
 			t.Error(err)
 		} else {
 			l()
@@ -71,14 +51,11 @@ func TestQueues(t *testing.T) {
 		}
 		gone, cancel := context.WithCancel(t.Context())
 		cancel()
-		if _, err := q.enter(gone, 1); !errors.Is(err, errBusy) {
+		if _, err := enter(gone, &q, 1); !errors.Is(err, errBusy) {
 			t.Error(err)
 		}
 		for _, l := range leave {
 			l()
-		}
-		if len(q.keys) != 0 {
-			t.Errorf("%d queues are left", len(q.keys))
 		}
 	})
 }
@@ -131,7 +108,7 @@ func TestRemarks(t *testing.T) {
 	like := s.request(t, s.far.Account.ID, s.far.Like(s.far.Account.ID, us+"/videos/watch/1", us+"/accounts/alice", "1"))
 	like.RemoteAddr = "198.51.100.1:1"
 	for range remarks {
-		s.remarks.allow(s.origin(like), s.now())
+		s.remarks.Allow(s.origin(like), s.now())
 	}
 	if w := s.send(like); w.Code != http.StatusServiceUnavailable {
 		t.Errorf("one more: %d", w.Code)

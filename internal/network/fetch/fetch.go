@@ -16,6 +16,8 @@ import (
 	"strconv"
 	"syscall"
 	"time"
+
+	"shoal/internal/sys/keyed"
 )
 
 const (
@@ -82,7 +84,7 @@ type Options struct {
 type Client struct {
 	o     Options
 	http  *http.Client
-	hosts gates
+	hosts keyed.Semaphore[string]
 }
 
 // New returns a client.
@@ -90,7 +92,7 @@ func New(o Options) *Client {
 	if o.PerHost == 0 {
 		o.PerHost = 4
 	}
-	c := &Client{o: o, hosts: gates{width: o.PerHost}}
+	c := &Client{o: o, hosts: keyed.Semaphore[string]{Slots: o.PerHost}}
 	c.http = &http.Client{
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Transport: &http.Transport{
@@ -194,7 +196,7 @@ func (c *Client) address(s string) (*url.URL, error) {
 
 // once sends one request and returns either the response or the redirect target.
 func (c *Client) once(ctx context.Context, r *Request, u *url.URL, limit int64) (next *url.URL, _ *Response, _ error) {
-	leave, err := c.hosts.enter(ctx, u.Host)
+	leave, err := c.hosts.Acquire(ctx, u.Host)
 	if err != nil {
 		return nil, nil, err
 	}

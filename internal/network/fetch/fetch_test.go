@@ -256,7 +256,7 @@ func TestPerHost(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if len(c.hosts.hosts) != 0 {
-		t.Errorf("%d gates are left", len(c.hosts.hosts))
+	if c.hosts.Len() != 0 {
+		t.Errorf("%d gates are left", c.hosts.Len())
 	}
 }
