@@ -12,6 +12,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -19,10 +20,12 @@ import (
 
 	"shoal/ingest"
 	"shoal/internal/network/listen"
+	"shoal/internal/sys/keyed"
 )
 
 const (
-	// evictAfter is how long a connection may stay unauthenticated before a new one can replace it.
+	// evictAfter is how long a connection may stay unauthenticated before a new one can replace it:
+	// about twenty times what a real encoder needs on a loaded board.
 	evictAfter = time.Second
 	// Unauthenticated clients can cause logBurst log lines at once, then one per second.
 	logBurst = 20
@@ -40,7 +43,8 @@ type Limiter struct {
 	open     ingest.Open
 	log      *slog.Logger
 	logRate  *rate.Limiter
-	guesses  throttle
+	unlogged atomic.Int64
+	guesses  *keyed.Limiter[netip.Prefix] // wrong secrets
 
 	mu      sync.Mutex
 	total   int
@@ -53,6 +57,7 @@ func New(protocol string, cfg Config, open ingest.Open, log *slog.Logger, reg pr
 	return &Limiter{
 		Metrics: NewMetrics(protocol, reg), protocol: protocol, cfg: cfg, open: open,
 		log: log.With("protocol", protocol), logRate: rate.NewLimiter(1, logBurst),
+		guesses: keyed.NewLimiter[netip.Prefix](wrongKeyBurst, wrongKeyInterval, maxThrottled),
 	}
 }
 
@@ -63,7 +68,7 @@ type Peer struct {
 	network    netip.Prefix
 	admitted   time.Time
 	disconnect func()
-	deadline   *time.Timer
+	deadline   *time.Timer // nil after AdmitUntimed
 	release    sync.Once
 }
 
@@ -73,6 +78,21 @@ type Peer struct {
 // The Limiter calls disconnect, from any goroutine and possibly more than once, if the peer does not
 // authenticate in time, must make room for another, or stops sending media. It must not block.
 func (l *Limiter) Admit(remote netip.AddrPort, disconnect func()) (*Peer, error) {
+	p, err := l.AdmitUntimed(remote, disconnect)
+	if err != nil {
+		return nil, err
+	}
+	p.deadline = time.AfterFunc(l.cfg.PublishTimeout, func() {
+		if l.removePending(p) {
+			p.Refuse("timeout", errors.New("the client did not authenticate in time"))
+			disconnect()
+		}
+	})
+	return p, nil
+}
+
+// AdmitUntimed is like Admit, for a listener that enforces the publish timeout itself.
+func (l *Limiter) AdmitUntimed(remote netip.AddrPort, disconnect func()) (*Peer, error) {
 	remote = netip.AddrPortFrom(remote.Addr().Unmap(), remote.Port())
 	p := &Peer{
 		limiter: l, remote: remote, network: listen.Network(remote.Addr(), listen.Machine),
@@ -88,12 +108,6 @@ func (l *Limiter) Admit(remote netip.AddrPort, disconnect func()) (*Peer, error)
 		evicted.disconnect()
 	}
 	l.Metrics.Connections.Inc()
-	p.deadline = time.AfterFunc(l.cfg.PublishTimeout, func() {
-		if l.removePending(p) {
-			p.Refuse("timeout", errors.New("the client did not authenticate in time"))
-			disconnect()
-		}
-	})
 	return p, nil
 }
 
@@ -134,11 +148,16 @@ func (l *Limiter) removePending(p *Peer) bool {
 	return i >= 0
 }
 
+// Remote returns the peer's address.
+func (p *Peer) Remote() netip.AddrPort { return p.remote }
+
 // Authenticated lifts the publish timeout and the limits on unauthenticated connections. Open calls
 // it. A listener calls it for connections that do not publish, such as players.
 func (p *Peer) Authenticated() {
 	p.limiter.removePending(p)
-	p.deadline.Stop()
+	if p.deadline != nil {
+		p.deadline.Stop()
+	}
 }
 
 // Release frees the connection's slot. It may be called more than once.
@@ -164,16 +183,28 @@ func (p *Peer) Refuse(reason string, err error) {
 	p.limiter.refuse("connection rejected", reason, "why", err)
 }
 
-// refuseEncoder is like Refuse for a client that has presented a stream key, and logs its address.
-func (p *Peer) refuseEncoder(reason string, err error) {
-	p.limiter.refuse("encoder rejected", reason, "why", err, "remote", p.remote)
+// RefuseEncoder is like Refuse for a client that cannot be a viewer, such as one that has presented
+// a stream key. It logs the address and attrs too.
+func (p *Peer) RefuseEncoder(reason string, err error, attrs ...any) {
+	p.limiter.refuse("encoder rejected", reason, append([]any{"why", err, "remote", p.remote}, attrs...)...)
 }
 
 func (l *Limiter) refuse(message, reason string, attrs ...any) {
 	l.Metrics.Refused.WithLabelValues(reason).Inc()
-	if l.logRate.Allow() {
-		l.log.With("reason", reason).Warn(message, attrs...)
+	l.Warn(message, append([]any{"reason", reason}, attrs...)...)
+}
+
+// Warn logs an event that unauthenticated clients can cause, at a limited rate, so that a port scan
+// cannot fill the disk. Each line reports how many were suppressed before it.
+func (l *Limiter) Warn(message string, attrs ...any) {
+	if !l.logRate.Allow() {
+		l.unlogged.Add(1)
+		return
 	}
+	if n := l.unlogged.Swap(0); n > 0 {
+		attrs = append(attrs, "not_logged", n)
+	}
+	l.log.Warn(message, attrs...)
 }
 
 // AddrPort returns the IP address and port of a TCP or UDP address, or the zero value.

@@ -139,8 +139,24 @@ func TestOnlyEncoderAddressesAreLogged(t *testing.T) {
 	defer viewer.Release()
 	defer encoder.Release()
 	viewer.Refuse("malformed", &net.OpError{Op: "read", Addr: net.TCPAddrFromAddrPort(viewer.remote), Err: io.ErrUnexpectedEOF})
-	encoder.refuseEncoder("unknown_key", broadcast.ErrUnknownKey)
+	encoder.RefuseEncoder("unknown_key", broadcast.ErrUnknownKey)
 	if got := log.String(); strings.Contains(got, "127.0.0.1") || !strings.Contains(got, "unexpected EOF") || !strings.Contains(got, "127.0.0.2") {
 		t.Errorf("want both errors and only the encoder's address in the log:\n%s", got)
 	}
+}
+
+func TestWarningsAreRateLimited(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		l := New("test", DefaultConfig(), nil, slog.New(slog.NewTextHandler(&log, nil)), nil)
+		for range 2 {
+			for range 100 {
+				l.Warn("refused")
+			}
+			time.Sleep(2 * time.Second)
+		}
+		if got := log.String(); strings.Count(got, "refused") != logBurst+2 || !strings.Contains(got, "not_logged=80") {
+			t.Errorf("want %d lines and a count of the suppressed ones:\n%s", logBurst+2, got)
+		}
+	})
 }

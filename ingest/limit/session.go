@@ -17,26 +17,32 @@ import (
 	"shoal/internal/media"
 )
 
-// Open starts a session for the peer. It fills in the request's Protocol, Remote and MaxBitRate,
-// and counts and logs a refusal. Errors are those of ingest.Open; see [Reason].
-func (p *Peer) Open(ctx context.Context, r broadcast.Request) (*Session, error) {
+// Authorize checks the stream key and returns the bare session, for a listener that enforces the
+// limits on publishing and counts refusals itself. It fills in the request's Protocol, Remote and
+// MaxBitRate. Errors are those of ingest.Open; see [Reason].
+func (p *Peer) Authorize(ctx context.Context, r broadcast.Request) (s ingest.Session, err error) {
 	l := p.limiter
 	r.Key, r.Protocol, r.Remote, r.MaxBitRate = ingest.TrimKey(r.Key), l.protocol, p.remote, int64(l.cfg.MaxBitRate)
-	ctx, cancel := context.WithTimeout(ctx, l.cfg.PublishTimeout)
-	defer cancel()
-	if err := l.guesses.wait(ctx, p.network); err != nil {
-		return nil, err
+	err = p.throttle(ctx, func(ctx context.Context) error {
+		s, err = l.open(ctx, r)
+		return err
+	})
+	if err == nil {
+		p.Authenticated()
 	}
-	inner, err := l.open(ctx, r)
+	return s, err
+}
+
+// Open is like Authorize, but counts and logs a refusal, and applies the limits to the session.
+func (p *Peer) Open(ctx context.Context, r broadcast.Request) (*Session, error) {
+	inner, err := p.Authorize(ctx, r)
 	if err != nil {
-		if errors.Is(err, broadcast.ErrUnknownKey) {
-			l.guesses.fail(p.network)
+		if reason, _ := Reason(err); !errors.Is(err, errAbandoned) {
+			p.RefuseEncoder(reason, err)
 		}
-		reason, _ := Reason(err)
-		p.refuseEncoder(reason, err)
 		return nil, err
 	}
-	p.Authenticated()
+	l := p.limiter
 	l.Metrics.Sessions.Inc()
 	s := &Session{
 		Session: inner, limiter: l, meter: NewMeter(l.cfg.MaxBitRate), wire: NewMeter(l.cfg.MaxBitRate + l.cfg.MaxBitRate/2),

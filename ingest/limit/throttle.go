@@ -2,11 +2,12 @@ package limit
 
 import (
 	"context"
-	"net/netip"
-	"sync"
+	"errors"
+	"fmt"
 	"time"
 
-	"golang.org/x/time/rate"
+	"shoal/internal/live/broadcast"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -20,35 +21,38 @@ const (
 	maxThrottled = 4096
 )
 
-// throttle slows down networks that keep sending wrong keys.
-type throttle struct {
-	mu       sync.Mutex
-	failures map[netip.Prefix]*rate.Limiter
+// ErrPassphrase reports a wrong passphrase, for a protocol that has one besides the stream key.
+var ErrPassphrase = errors.New("incorrect passphrase")
+
+var errAbandoned = errors.New("connection ended during the delay for wrong keys")
+
+// Verify runs check, which tests a secret without publishing. Wrong secrets, for which check returns
+// broadcast.ErrUnknownKey or ErrPassphrase, are throttled and logged as in Open.
+func (p *Peer) Verify(ctx context.Context, check func(context.Context) error) error {
+	err := p.throttle(ctx, check)
+	switch {
+	case errors.Is(err, broadcast.ErrUnknownKey):
+		p.RefuseEncoder("unknown_key", err)
+	case errors.Is(err, ErrPassphrase):
+		p.RefuseEncoder("passphrase", err)
+	}
+	return err
 }
 
-func (t *throttle) wait(ctx context.Context, network netip.Prefix) error {
-	t.mu.Lock()
-	failures := t.failures[network]
-	t.mu.Unlock()
-	if failures == nil || failures.Tokens() >= 1 {
-		return nil
-	}
-	select {
-	case <-time.After(wrongKeyDelay):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-func (t *throttle) fail(network netip.Prefix) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.failures[network] == nil {
-		if t.failures == nil || len(t.failures) >= maxThrottled {
-			t.failures = map[netip.Prefix]*rate.Limiter{}
+// throttle runs check within the publish timeout, after a delay if the peer's network keeps sending
+// wrong secrets.
+func (p *Peer) throttle(ctx context.Context, check func(context.Context) error) error {
+	l := p.limiter
+	ctx, cancel := context.WithTimeout(ctx, l.cfg.PublishTimeout)
+	defer cancel()
+	if l.guesses.Delay(p.network, time.Now()) > 0 {
+		if err := retry.Sleep(ctx, wrongKeyDelay); err != nil {
+			return fmt.Errorf("%w: %w", errAbandoned, err)
 		}
-		t.failures[network] = rate.NewLimiter(rate.Every(wrongKeyInterval), wrongKeyBurst)
 	}
-	t.failures[network].Allow()
+	err := check(ctx)
+	if errors.Is(err, broadcast.ErrUnknownKey) || errors.Is(err, ErrPassphrase) {
+		l.guesses.Allow(p.network, time.Now())
+	}
+	return err
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"net"
-	"net/netip"
 	"runtime/debug"
 	"strings"
 	"time"
@@ -30,7 +29,8 @@ const maxMalformed = 100
 type connection struct {
 	server *Server
 	guard  *guard.Conn
-	remote netip.AddrPort
+	peer   *limit.Peer
+	detach func() bool // from the server's shutdown
 	born   time.Time
 
 	app, encoder string
@@ -46,8 +46,8 @@ type connection struct {
 	watched chan struct{} // closed when the watch goroutine exits
 }
 
-func newConnection(s *Server, conn net.Conn, remote netip.AddrPort) *connection {
-	c := &connection{server: s, remote: remote, born: time.Now()}
+func newConnection(s *Server, conn net.Conn) *connection {
+	c := &connection{server: s, born: time.Now()}
 	c.guard = guard.New(conn, guard.Config{PublishTimeout: s.cfg.PublishTimeout, IdleTimeout: s.cfg.IdleTimeout, Tick: tickFor(conn)}, c)
 	return c
 }
@@ -59,7 +59,9 @@ func (c *connection) Write(p []byte) (int, error) { return c.guard.Write(p) }
 // Close is the library's last call.
 func (c *connection) Close() error {
 	err := c.guard.Close()
-	c.server.left(c)
+	c.detach()
+	c.peer.Release()
+	c.server.running.Done()
 	return err
 }
 
@@ -81,19 +83,15 @@ func (c *connection) publish(name string) (err error) {
 	}
 	ctx, cancel := context.WithDeadline(c.server.ctx, c.born.Add(c.server.cfg.PublishTimeout))
 	defer cancel()
-	session, err := c.server.open(ctx, broadcast.Request{
-		Key: key, Protocol: "rtmp", Remote: c.remote, Encoder: c.encoder,
-		MaxBitRate: int64(c.server.cfg.MaxBitRate),
-	})
+	session, err := c.peer.Authorize(ctx, broadcast.Request{Key: key, Encoder: c.encoder})
 	if err != nil {
 		return c.refuse(refusedKey(err))
 	}
 	c.session = session
 	c.meter = limit.NewMeter(c.server.cfg.MaxBitRate)
 	c.guard.Accept()
-	c.server.published(c)
-	c.server.metrics.sessions.Inc()
-	c.server.log.Info("encoder started publishing", "remote", c.remote, "encoder", c.encoder)
+	c.server.metrics.Sessions.Inc()
+	c.server.log.Info("encoder started publishing", "remote", c.peer.Remote(), "encoder", c.encoder)
 	c.watch()
 	return nil
 }
@@ -130,16 +128,14 @@ func (c *connection) closing() {
 	if cause == nil {
 		cause = errConversation
 	}
-	departure := broadcast.Lost
-	reason := reasonOf(cause)
-	if reason != "" {
-		departure = broadcast.Expelled
-		c.server.metrics.refused.WithLabelValues(reason).Inc()
-	}
-	if c.session != nil {
-		c.leave(departure, cause)
-	} else if reason != "" {
-		c.server.quiet.warn("encoder rejected", "reason", reason, "why", cause, "remote", c.remote, "encoder", c.encoder)
+	switch reason := reasonOf(cause); {
+	case reason == "":
+		c.leave(broadcast.Lost, cause)
+	case c.session == nil:
+		c.peer.RefuseEncoder(reason, cause, "encoder", c.encoder)
+	default:
+		c.server.metrics.Refused.WithLabelValues(reason).Inc()
+		c.leave(broadcast.Expelled, cause)
 	}
 	if !c.guard.Refused() {
 		c.guard.Abort(cause)
@@ -161,9 +157,9 @@ func (c *connection) leave(d broadcast.Departure, cause error) {
 		}
 	}
 	c.session.Close(d)
-	c.server.metrics.sessions.Dec()
-	c.server.metrics.departures.WithLabelValues(d.String()).Inc()
-	log := c.server.log.With("departure", d.String(), "remote", c.remote, "encoder", c.encoder)
+	c.server.metrics.Sessions.Dec()
+	c.server.metrics.Departures.WithLabelValues(d.String()).Inc()
+	log := c.server.log.With("departure", d.String(), "remote", c.peer.Remote(), "encoder", c.encoder)
 	if errors.Is(cause, broadcast.ErrStopping) {
 		log.Info("encoder disconnected for shutdown", "why", cause)
 	} else if reason := reasonOf(cause); reason != "" {
@@ -184,7 +180,7 @@ func (c *connection) refuse(r *refusal) error {
 
 // Received is called by the guard after each read of the socket.
 func (c *connection) Received(n int, at time.Time) error {
-	c.server.metrics.bytes.Add(float64(n))
+	c.server.metrics.Bytes.Add(float64(n))
 	if c.over != nil && !c.meter.AllowN(at, n) {
 		return c.refuse(&refusal{"bit_rate", codeRejected, errBitRate})
 	}
@@ -194,7 +190,7 @@ func (c *connection) Received(n int, at time.Time) error {
 // Dropped is called by the guard.
 func (c *connection) Dropped(why guard.Drop) { c.drop(string(why)) }
 
-func (c *connection) drop(why string) { c.server.metrics.dropped.WithLabelValues(why).Inc() }
+func (c *connection) drop(why string) { c.server.metrics.Dropped.WithLabelValues(why).Inc() }
 
 // rescue converts a panic to an error that ends only this connection. The library recovers too, but
 // would report the panic only in its own log.
@@ -225,7 +221,7 @@ func (c *connection) Media(m guard.Message) (err error) {
 	c.packets, err = parse(c.packets[:0], m.Payload, m.Timestamp, m.Arrival)
 	defer clear(c.packets)
 	for _, p := range c.packets {
-		c.server.metrics.packets[m.Kind].Inc()
+		c.server.packets[m.Kind].Inc()
 		if err := c.session.Packet(p); err != nil {
 			return c.refuse(refusedPacket(err))
 		}
@@ -256,7 +252,7 @@ func (c *connection) announce(b []byte) {
 		return
 	}
 	if ok {
-		c.server.metrics.packets[guard.Data].Inc()
+		c.server.packets[guard.Data].Inc()
 		c.session.Announce(a)
 	}
 }

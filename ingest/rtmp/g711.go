@@ -50,7 +50,7 @@ func (c *connection) sendConverted(p ingest.Packet) {
 	ms, _ := p.Millis()
 	p.Time, p.Timescale = uint32(ms), 0
 	if c.g711.err == nil {
-		c.server.metrics.packets[guard.Audio].Inc()
+		c.server.packets[guard.Audio].Inc()
 		c.g711.err = c.session.Packet(p)
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"shoal/ingest/flv"
 	"shoal/ingest/guard"
+	"shoal/ingest/limit"
 	"shoal/internal/live/broadcast"
 )
 
@@ -42,7 +43,6 @@ var (
 	errApplication = errors.New("the URL must be rtmp://HOST/live/KEY")
 	errBitRate     = errors.New("bit rate limit exceeded: lower the encoder's bit rate")
 	errSuperseded  = errors.New("session ended: another encoder took over or the stream was stopped on the server")
-	errEvicted     = errors.New("too many connections are not publishing; the oldest was closed")
 	errMalformed   = errors.New("too many consecutive malformed FLV tags")
 	errPanic       = errors.New("internal server error")
 )
@@ -53,19 +53,17 @@ var errConversation = errors.New("RTMP protocol error")
 
 // refusedKey returns the refusal for an error from Open.
 func refusedKey(err error) *refusal {
-	switch {
-	case errors.Is(err, broadcast.ErrUnknownKey):
-		return &refusal{"unknown_key", codeDenied, broadcast.ErrUnknownKey}
-	case errors.Is(err, broadcast.ErrKeyInUse):
-		return &refusal{"key_in_use", codeBadName, broadcast.ErrKeyInUse}
-	case errors.Is(err, broadcast.ErrStopping):
-		return &refusal{"stopping", codeFailed, broadcast.ErrStopping}
+	reason, text := limit.Reason(err)
+	code := codeDenied
+	switch reason {
+	case "failed":
+		return &refusal{reason, codeFailed, err}
+	case "stopping":
+		return &refusal{reason, codeFailed, broadcast.ErrStopping}
+	case "key_in_use":
+		code = codeBadName
 	}
-	var refused *broadcast.Refusal
-	if errors.As(err, &refused) {
-		return &refusal{refused.Reason, codeDenied, refused}
-	}
-	return &refusal{"failed", codeFailed, err}
+	return &refusal{reason, code, errors.New(text)}
 }
 
 // refusedMedia returns the refusal for a parse error, or nil if the tag should only be dropped.

@@ -6,14 +6,16 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"net/netip"
 	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/ingest/convert"
+	"shoal/ingest/guard"
+	"shoal/ingest/limit"
 	"shoal/internal/live/broadcast"
+	"shoal/internal/sys/retry"
 )
 
 // Server accepts streams from RTMP encoders.
@@ -22,76 +24,72 @@ type Server struct {
 	Converter *convert.Converter
 
 	cfg     Config
-	open    Open
 	log     *slog.Logger
-	quiet   *quiet
-	metrics *metrics
+	limiter *limit.Limiter
+	metrics *limit.Metrics
+	packets map[guard.Kind]prometheus.Counter
 	library library
 
 	// ctx is canceled by Shutdown. The contexts passed to Open derive from it.
 	ctx  context.Context
 	stop context.CancelFunc
 
-	mu        sync.Mutex
-	listeners map[net.Listener]struct{}
-	visitors  visitors
-	running   sync.WaitGroup // connections
+	mu      sync.Mutex     // orders the start of Serve and Shutdown
+	running sync.WaitGroup // listeners and connections
 }
 
 // New returns a server. cfg must be valid. Metrics are registered on reg, which may be nil.
 func New(cfg Config, open Open, log *slog.Logger, reg prometheus.Registerer) *Server {
-	ctx, stop := context.WithCancel(context.Background())
-	return &Server{
-		cfg:       cfg,
-		open:      open,
-		log:       log,
-		quiet:     newQuiet(log),
-		metrics:   newMetrics(reg),
-		library:   newLibrary(log),
-		ctx:       ctx,
-		stop:      stop,
-		listeners: make(map[net.Listener]struct{}),
-		visitors:  newVisitors(cfg),
+	l := limit.New("rtmp", cfg, open, log, reg)
+	s := &Server{
+		cfg: cfg, log: log, limiter: l, metrics: l.Metrics, library: newLibrary(log),
+		packets: map[guard.Kind]prometheus.Counter{
+			guard.Audio: l.Metrics.Packets.WithLabelValues("audio"),
+			guard.Video: l.Metrics.Packets.WithLabelValues("video"),
+			guard.Data:  l.Metrics.Packets.WithLabelValues("data"),
+		},
 	}
+	s.ctx, s.stop = context.WithCancel(context.Background())
+	return s
 }
-
-const (
-	firstPause = 5 * time.Millisecond // after a failed Accept
-	lastPause  = time.Second
-)
 
 // Serve accepts connections from l until Shutdown, then closes l and returns nil. It retries
 // temporary Accept errors, such as too many open files, and returns an error if l is closed
 // elsewhere. It may be called for several listeners, including TLS listeners.
 func (s *Server) Serve(l net.Listener) error {
 	defer l.Close()
-	if !s.listen(l) {
+	if !s.begin() {
 		return nil
 	}
-	defer s.unlisten(l)
-	pause := firstPause
+	defer s.running.Done()
+	defer context.AfterFunc(s.ctx, func() { _ = l.Close() })()
+	backoff := retry.Backoff{Min: 5 * time.Millisecond, Max: time.Second}
 	for {
 		conn, err := l.Accept()
 		switch {
 		case err == nil:
-			pause = firstPause
-			s.take(conn)
+			backoff.Reset()
+			s.accept(conn)
 		case s.ctx.Err() != nil:
 			return nil
 		case errors.Is(err, net.ErrClosed):
 			return fmt.Errorf("accept RTMP connections: %w", err)
 		default:
-			s.quiet.warn("failed to accept RTMP connection; retrying", "err", err, "pause", pause)
-			timer := time.NewTimer(pause)
-			select {
-			case <-s.ctx.Done():
-				timer.Stop()
-				return nil
-			case <-timer.C:
-			}
-			pause = min(2*pause, lastPause)
+			s.limiter.Warn("failed to accept RTMP connection; retrying", "err", err)
+			_ = backoff.Wait(s.ctx)
 		}
 	}
+}
+
+// begin makes Shutdown wait for a call of Serve. It returns false after Shutdown.
+func (s *Server) begin() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.ctx.Err() != nil {
+		return false
+	}
+	s.running.Add(1)
+	return true
 }
 
 // Shutdown closes all listeners and connections. Sessions end as broadcast.Expelled. It waits for
@@ -99,19 +97,7 @@ func (s *Server) Serve(l net.Listener) error {
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.mu.Lock()
 	s.stop()
-	listeners := make([]net.Listener, 0, len(s.listeners))
-	for l := range s.listeners {
-		listeners = append(listeners, l)
-	}
-	connections := s.visitors.all()
 	s.mu.Unlock()
-
-	for _, l := range listeners {
-		_ = l.Close()
-	}
-	for _, c := range connections {
-		c.guard.Abort(&refusal{"stopping", codeFailed, broadcast.ErrStopping})
-	}
 	done := make(chan struct{})
 	go func() {
 		s.running.Wait()
@@ -125,71 +111,16 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	}
 }
 
-// listen registers a listener. It returns false after Shutdown.
-func (s *Server) listen(l net.Listener) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.ctx.Err() != nil {
-		return false
-	}
-	s.listeners[l] = struct{}{}
-	return true
-}
-
-func (s *Server) unlisten(l net.Listener) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.listeners, l)
-}
-
-// take starts serving conn, or closes it if a limit is reached.
-func (s *Server) take(conn net.Conn) {
-	remote := remoteOf(conn)
-	c := newConnection(s, conn, remote)
-	s.mu.Lock()
-	var out *connection
-	reason := "stopping"
-	if s.ctx.Err() == nil {
-		out, reason = s.visitors.enter(c)
-	}
-	if reason == "" {
-		s.running.Add(1)
-	}
-	s.mu.Unlock()
-	if out != nil {
-		out.guard.Abort(&refusal{"evicted", codeFailed, errEvicted})
-	}
-	if reason != "" {
+// accept starts serving conn, or closes it if a limit is reached.
+func (s *Server) accept(conn net.Conn) {
+	c := newConnection(s, conn)
+	var err error
+	// The guard enforces the publish timeout, and the limiter counts evictions.
+	if c.peer, err = s.limiter.AdmitUntimed(limit.AddrPort(conn.RemoteAddr()), func() { c.guard.Abort(limit.ErrTooMany) }); err != nil {
 		_ = conn.Close()
-		s.metrics.refused.WithLabelValues(reason).Inc()
-		s.quiet.warn("RTMP connection rejected", "reason", reason, "remote", remote)
 		return
 	}
-	s.metrics.connections.Inc()
+	s.running.Add(1)
+	c.detach = context.AfterFunc(s.ctx, func() { c.guard.Abort(refusedKey(broadcast.ErrStopping)) })
 	s.library.start(c, c)
-}
-
-// published records that a connection is no longer pending.
-func (s *Server) published(c *connection) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.visitors.publish(c)
-}
-
-// left unregisters a connection. It is the connection's last action.
-func (s *Server) left(c *connection) {
-	s.mu.Lock()
-	s.visitors.leave(c)
-	s.mu.Unlock()
-	s.metrics.connections.Dec()
-	s.running.Done()
-}
-
-// remoteOf returns the remote address of conn, or the zero value if conn is not TCP.
-func remoteOf(conn net.Conn) netip.AddrPort {
-	if a, ok := conn.RemoteAddr().(*net.TCPAddr); ok {
-		p := a.AddrPort()
-		return netip.AddrPortFrom(p.Addr().Unmap(), p.Port())
-	}
-	return netip.AddrPort{}
 }

@@ -11,11 +11,13 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"go.uber.org/goleak"
 
 	"shoal/ingest"
 	"shoal/internal/live/broadcast"
+	"shoal/internal/testkit/testenv"
 )
 
 func TestMain(m *testing.M) {
@@ -295,4 +297,35 @@ func TestTLS(t *testing.T) {
 		t.Errorf("the answer was %q", code)
 	}
 	refused.closed()
+}
+
+func TestWrongKeysAreThrottled(t *testing.T) {
+	const delay = time.Second
+	h := start(t, func(c *Config) { c.PublishTimeout = time.Minute })
+	// An address gains less than a fifth of a guess while one is answered without the delay, so it
+	// runs out however slow the machine is.
+	for guesses, took := 0, time.Duration(0); took < delay; guesses++ {
+		if guesses == 20 {
+			t.Fatalf("%d wrong keys were answered without a delay", guesses)
+		}
+		c, began := dial(t, h.addr), time.Now()
+		c.createStream("live")
+		c.command(1, "publish", 3.0, nil, "guess", "live")
+		if code := c.code("onStatus"); code != codeDenied {
+			t.Fatalf("guess %d: got %q, want %q", guesses, code, codeDenied)
+		}
+		took = time.Since(began)
+		c.conn.Close()
+		h.refused(t, "unknown_key", float64(guesses+1))
+	}
+
+	// An encoder at another address is not delayed, however often it reconnects.
+	for range 15 {
+		c, began := dialFrom(t, h.addr, &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}), time.Now()
+		c.publish(goodKey)
+		testenv.Within(t, "publishing from another address", time.Since(began), delay/2)
+		c.conn.Close()
+		h.session(t).left(t, broadcast.Lost)
+	}
+	h.works(t) // from the guesser's address
 }

@@ -4,12 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"math"
-	"net/netip"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -18,7 +15,6 @@ import (
 	"shoal/ingest/guard"
 	"shoal/ingest/limit"
 	"shoal/internal/live/broadcast"
-	"shoal/internal/network/listen"
 )
 
 func TestConfig(t *testing.T) {
@@ -103,67 +99,6 @@ func TestMeter(t *testing.T) {
 	}
 }
 
-func TestQuiet(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var out strings.Builder
-		q := newQuiet(slog.New(slog.NewTextHandler(&out, nil)))
-		for range 100 {
-			q.warn("refused")
-		}
-		time.Sleep(2 * time.Second)
-		for range 100 {
-			q.warn("refused")
-		}
-		if n := strings.Count(out.String(), "refused"); n != logBurst+2 {
-			t.Errorf("%d lines", n)
-		}
-		if !strings.Contains(out.String(), "not_logged=80") {
-			t.Errorf("what was left out is not counted:\n%s", out.String())
-		}
-	})
-}
-
-func TestVisitors(t *testing.T) {
-	start := time.Unix(1000, 0)
-	v := newVisitors(Config{MaxConnections: 6, MaxPending: 3, MaxPendingPerAddress: 2})
-	at := func(address string, seconds int) *connection {
-		return &connection{remote: netip.AddrPortFrom(netip.MustParseAddr(address), 1), born: start.Add(time.Duration(seconds) * time.Second)}
-	}
-	enter := func(c *connection, want *connection, reason string) *connection {
-		t.Helper()
-		if out, why := v.enter(c); out != want || why != reason {
-			t.Fatalf("got %v, %q; want %v, %q", out, why, want, reason)
-		}
-		return c
-	}
-	a := enter(at("2001:db8::1", 0), nil, "")
-	b := enter(at("2001:db8::2:1", 0), nil, "") // the same /64
-	enter(at("2001:db8::3", 0), nil, "too_many_from_address")
-	v.publish(a)
-	v.publish(a)
-	c := enter(at("2001:db8::3", 0), nil, "")
-	c.born = c.born.Add(time.Millisecond)
-	d := enter(at("10.0.0.1", 0), nil, "")
-	enter(at("10.0.0.2", 0), nil, "too_many_pending")
-	d.born = d.born.Add(-time.Millisecond)
-	e := enter(at("10.0.0.2", 1), d, "") // the oldest makes room
-	f := enter(at("2001:db8::4", 1), b, "")
-	if f == nil || v.pending != 3 || len(v.known) != 6 {
-		t.Fatalf("%d of %d are pending", v.pending, len(v.known))
-	}
-	enter(at("10.0.0.3", 60), nil, "too_many")
-	for _, c := range []*connection{a, b, c, d, e, f} {
-		v.leave(c)
-		v.leave(c)
-	}
-	if v.pending != 0 || len(v.known) != 0 || len(v.from) != 0 {
-		t.Errorf("left is %+v", v)
-	}
-	if n := listen.Network(netip.Addr{}, listen.Machine); n.IsValid() {
-		t.Errorf("no address is in %v", n)
-	}
-}
-
 func TestReason(t *testing.T) {
 	tests := []struct {
 		err  error
@@ -193,7 +128,7 @@ func TestReason(t *testing.T) {
 // TestSharedRegistry holds that another way in can register the same metrics.
 func TestSharedRegistry(t *testing.T) {
 	reg := prometheus.NewRegistry()
-	newMetrics(reg)
+	limit.NewMetrics("rtmp", reg)
 	other := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "shoal_ingest_refused_total", Help: "Connections rejected or closed by the server, by reason.",
 	}, []string{"reason"})
