@@ -37,7 +37,7 @@ type Source struct {
 		Gate
 		WindowGate
 	}
-	// Capacity is for the outputs to consult. Find and Subscribe do not.
+	// Capacity is consulted by Admit, but not by Find or Subscribe.
 	Capacity Capacity
 	// OnViewer, if set, is called when a subscription starts, and returns a function to call when
 	// it ends.
@@ -72,6 +72,26 @@ func (s *Source) Find(ctx context.Context, r Request) (*live.Stream, error) {
 	}
 	if i := stream.Info(); i.Ended || i.Init == nil || !s.Gate.AdmitEpoch(r.Stream, i.Init.Epoch, false) {
 		return nil, ErrNotLive
+	}
+	return stream, nil
+}
+
+// Admit is Find for a viewer who starts to watch: once the viewer has access, it also reserves
+// capacity, or returns ErrFull. need returns the viewer's bit rate in bit/s, or an error if the
+// output cannot serve the stream. If it is nil, the viewer needs the main quality.
+func (s *Source) Admit(ctx context.Context, r Request, need func(*live.Stream) (int64, error)) (*live.Stream, error) {
+	stream, err := s.Find(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	bitRate := BitRate(stream)
+	if need != nil {
+		if bitRate, err = need(stream); err != nil {
+			return nil, err
+		}
+	}
+	if err := s.Capacity.Admit(r.Query, bitRate); err != nil {
+		return nil, err
 	}
 	return stream, nil
 }

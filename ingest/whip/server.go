@@ -8,8 +8,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"io"
-	"mime"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -29,9 +27,6 @@ import (
 const Path = "/whip"
 
 const (
-	sdpType       = "application/sdp"
-	fragmentType  = "application/trickle-ice-sdpfrag"
-	maxOfferSize  = 32 << 10 // browsers send under 10 KiB
 	maxClientName = 60
 	maxExpelled   = 256
 	// retryAfter is sent with 503, in seconds.
@@ -79,9 +74,7 @@ func (s *Server) Close() {
 // ServeHTTP creates a session on POST /whip and ends it on DELETE /whip/SESSION.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
-	h.Set("Access-Control-Allow-Origin", "*")
-	h.Set("Access-Control-Expose-Headers", "Location, Retry-After")
-	h.Set("Cache-Control", "no-store")
+	webrtc.SetHeaders(h, r, "GET, POST, PATCH, DELETE")
 	id := strings.TrimPrefix(strings.TrimPrefix(r.URL.Path, Path), "/")
 	allowed := []string{"GET", "HEAD", "OPTIONS", "POST"}
 	if id != "" {
@@ -93,9 +86,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.Set("Allow", strings.Join(allowed, ", "))
 		err = refuse(http.StatusMethodNotAllowed, "POST the offer to "+Path+", with the stream key as the bearer token")
 	case r.Method == http.MethodOptions:
-		h.Set("Access-Control-Allow-Methods", "GET, POST, PATCH, DELETE")
-		h.Set("Access-Control-Allow-Headers", "Authorization, Content-Type, If-Match")
-		h.Set("Accept-Post", sdpType)
+		w.WriteHeader(http.StatusOK)
 	case id != "":
 		err = s.serveSession(w, r, id)
 	case r.Method == http.MethodPost:
@@ -118,7 +109,7 @@ func (s *Server) post(w http.ResponseWriter, r *http.Request) error {
 	if !strings.EqualFold(scheme, "Bearer") {
 		return refuse(http.StatusUnauthorized, "send the stream key as the bearer token")
 	}
-	body, err := readBody(r, sdpType)
+	body, err := webrtc.ReadOffer(r)
 	if err != nil {
 		return err
 	}
@@ -136,10 +127,7 @@ func (s *Server) post(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	go p.run()
-	w.Header().Set("Content-Type", sdpType)
-	w.Header().Set("Location", Path+"/"+p.id)
-	w.WriteHeader(http.StatusCreated)
-	_, _ = w.Write(answer) // a session that never connects times out
+	webrtc.WriteAnswer(w, Path+"/"+p.id, answer)
 	return nil
 }
 
@@ -202,32 +190,10 @@ func (s *Server) serveSession(w http.ResponseWriter, r *http.Request, id string)
 		}
 		return nil
 	case r.Method == http.MethodPatch:
-		fragment, err := readBody(r, fragmentType)
-		if err != nil {
-			return err
-		}
-		for line := range strings.Lines(string(fragment)) {
-			if strings.HasPrefix(line, "a=ice-ufrag:") && !strings.Contains(p.pc.RemoteDescription().SDP, strings.TrimSpace(line)+"\r") {
-				return refuse(http.StatusUnprocessableEntity, "ICE restarts are not supported; create a new session")
-			}
-		}
+		return webrtc.Patch(w, r, p.pc)
 	}
 	w.WriteHeader(http.StatusNoContent)
 	return nil
-}
-
-func readBody(r *http.Request, contentType string) ([]byte, error) {
-	if t, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); t != contentType {
-		return nil, refuse(http.StatusUnsupportedMediaType, "Content-Type must be "+contentType)
-	}
-	body, err := io.ReadAll(io.LimitReader(r.Body, maxOfferSize+1))
-	if len(body) > maxOfferSize {
-		return nil, refuse(http.StatusRequestEntityTooLarge, "SDP is larger than 32 KiB")
-	}
-	if err != nil {
-		return nil, refuse(http.StatusBadRequest, "request body is incomplete")
-	}
-	return body, nil
 }
 
 func refuse(status int, message string) error { return &httpd.Error{Status: status, Message: message} }

@@ -37,6 +37,8 @@ import (
 	"shoal/internal/testkit/testenv"
 )
 
+const sdpType, fragmentType = "application/sdp", "application/trickle-ice-sdpfrag"
+
 const testOffer = "v=0\r\no=- 1 1 IN IP4 127.0.0.1\r\ns=-\r\nt=0 0\r\na=group:BUNDLE 0 1\r\n" +
 	"a=ice-ufrag:user\r\na=ice-pwd:0123456789abcdefghijkl\r\na=fingerprint:sha-256 00:11\r\na=setup:actpass\r\n" +
 	"m=audio 9 UDP/TLS/RTP/SAVPF 111\r\na=mid:0\r\na=sendonly\r\na=rtpmap:111 OPUS/48000/2\r\na=fmtp:111 minptime=10\r\n" +

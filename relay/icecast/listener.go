@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"shoal/internal/live"
 	"shoal/internal/media"
 	"shoal/relay"
 )
@@ -99,15 +100,13 @@ const maxAudioBitRate = 320_000
 
 // admit checks access and limits. The caller must close the listener.
 func (s *Server) admit(ctx context.Context, request relay.Request, mp3Only bool) (*listener, error) {
-	stream, err := s.opts.Source.Find(ctx, request)
-	if err != nil {
-		return nil, err
-	}
-	track := stream.Info().Init.Track(media.Audio)
-	if track == nil {
-		return nil, errNoAudio
-	}
-	if err := s.opts.Source.Capacity.Admit(request.Query, min(relay.BitRate(stream), maxAudioBitRate)); err != nil {
+	var track *media.Track
+	if _, err := s.opts.Source.Admit(ctx, request, func(stream *live.Stream) (int64, error) {
+		if track = stream.Info().Init.Track(media.Audio); track == nil {
+			return 0, errNoAudio
+		}
+		return min(relay.BitRate(stream), maxAudioBitRate), nil
+	}); err != nil {
 		return nil, err
 	}
 	release, ok := s.listeners.Take(net.TCPAddrFromAddrPort(netip.AddrPortFrom(request.From, 0)))

@@ -138,11 +138,8 @@ func (s *Server) accept(r *http.Request, transport string, upgrade func() (Conn,
 	}
 	from, _ := netip.ParseAddrPort(r.RemoteAddr)
 	viewer := relay.Request{Stream: id, Query: r.URL.RawQuery, From: from.Addr()}
-	stream, err := s.opts.Source.Find(r.Context(), viewer)
+	stream, err := s.opts.Source.Admit(r.Context(), viewer, nil)
 	if err != nil {
-		return err
-	}
-	if err := s.opts.Source.Capacity.AdmitLive(viewer.Query, stream); err != nil {
 		return err
 	}
 	if !s.acquire() {

@@ -71,12 +71,9 @@ func (o *Output) Open(ctx context.Context, server *gortsplib.Server, r *base.Req
 			}
 		}
 	}
-	stream, err := o.source.Find(ctx, viewer)
+	stream, err := o.source.Admit(ctx, viewer, nil)
 	if err != nil {
 		return nil, refuse(err)
-	}
-	if o.source.Capacity.AdmitLive(viewer.Query, stream) != nil {
-		return nil, &base.Response{StatusCode: base.StatusNotEnoughBandwidth, StatusMessage: relay.ErrFull.Message}
 	}
 	select {
 	case o.slots <- struct{}{}:
@@ -94,6 +91,8 @@ func (o *Output) Open(ctx context.Context, server *gortsplib.Server, r *base.Req
 func refuse(err error) *base.Response {
 	r := &base.Response{StatusCode: base.StatusServiceUnavailable, StatusMessage: err.Error()}
 	switch {
+	case errors.Is(err, relay.ErrFull):
+		r.StatusCode, r.StatusMessage = base.StatusNotEnoughBandwidth, relay.ErrFull.Message
 	case errors.Is(err, relay.ErrNotLive):
 		r.StatusCode = base.StatusNotFound
 	case errors.Is(err, relay.ErrForbidden):

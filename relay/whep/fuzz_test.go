@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/binary"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -39,13 +41,16 @@ func FuzzOffer(f *testing.F) {
 	f.Add(strings.Replace(valid, "recvonly", "sendonly", 1))
 	f.Add(strings.Replace(valid, "a=mid:0\n", "", 1))
 	f.Fuzz(func(t *testing.T, text string) {
-		if line := iceUfrag(text); !strings.Contains(text, line) {
-			t.Errorf("iceUfrag returned %q", line)
-		}
 		offer, k, err := parseOffer([]byte(text))
 		if err == nil {
 			v := &session{server: s, kinds: k, cancel: func() {}}
 			_, err = v.negotiate(t.Context(), offer)
+			if err == nil {
+				// The offer's own credentials are not an ICE restart.
+				r := httptest.NewRequest(http.MethodPatch, "/", strings.NewReader(text))
+				r.Header.Set("Content-Type", "application/trickle-ice-sdpfrag")
+				err = webrtc.Patch(httptest.NewRecorder(), r, v.pc)
+			}
 			_ = v.pc.GracefulClose()
 		}
 		if text == valid && err != nil {

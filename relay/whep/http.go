@@ -3,32 +3,25 @@ package whep
 import (
 	"crypto/rand"
 	"errors"
-	"io"
-	"mime"
 	"net/http"
 	"net/netip"
 	"strings"
 
+	"shoal/internal/live"
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
 	"shoal/internal/network/httpd"
+	"shoal/internal/network/webrtc"
 	"shoal/relay"
 )
 
 // Prefix is where a Server is mounted. A stream's endpoint is Prefix followed by its UUID.
 const Prefix = "/whep/"
 
-const (
-	sdpType      = "application/sdp"
-	maxOfferSize = 32 << 10 // browsers send under 10 KiB
-)
-
 // ServeHTTP creates a session on POST /whep/UUID and ends it on DELETE /whep/UUID/SESSION.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
-	h.Set("Access-Control-Allow-Origin", "*")
-	h.Set("Access-Control-Expose-Headers", "Location, Retry-After")
-	h.Set("Cache-Control", "no-store")
+	webrtc.SetHeaders(h, r, "POST, PATCH, DELETE")
 	name, session, isSession := strings.Cut(strings.TrimPrefix(r.URL.Path, Prefix), "/")
 	method := http.MethodPost
 	if isSession {
@@ -39,9 +32,6 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case err != nil:
 		err = relay.ErrNotLive
 	case r.Method == http.MethodOptions:
-		h.Set("Access-Control-Allow-Methods", "POST, PATCH, DELETE")
-		h.Set("Access-Control-Allow-Headers", "Authorization, Content-Type, If-Match")
-		h.Set("Accept-Post", sdpType)
 		w.WriteHeader(http.StatusNoContent)
 	case r.Method == http.MethodPatch && isSession:
 		err = s.patch(w, r, id, session)
@@ -65,7 +55,7 @@ func (s *Server) post(w http.ResponseWriter, r *http.Request, id media.LiveID) e
 	if err := s.opts.Source.Authorize(request); err != nil {
 		return err
 	}
-	body, err := readBody(r, sdpType)
+	body, err := webrtc.ReadOffer(r)
 	if err != nil {
 		return err
 	}
@@ -73,19 +63,18 @@ func (s *Server) post(w http.ResponseWriter, r *http.Request, id media.LiveID) e
 	if err != nil {
 		return err
 	}
-	stream, err := s.opts.Source.Find(r.Context(), request)
+	var want kinds
+	stream, err := s.opts.Source.Admit(r.Context(), request, func(stream *live.Stream) (int64, error) {
+		init := stream.Info().Init
+		if want = offered.and(kindsOf(init)); want == (kinds{}) {
+			return 0, refuse(http.StatusNotAcceptable, "the offer receives none of the stream's tracks")
+		}
+		if reason := s.check(stream, init, want); reason != "" {
+			return 0, reason
+		}
+		return relay.BitRate(stream), nil
+	})
 	if err != nil {
-		return err
-	}
-	init := stream.Info().Init
-	want := offered.and(kindsOf(init))
-	if want == (kinds{}) {
-		return refuse(http.StatusNotAcceptable, "the offer receives none of the stream's tracks")
-	}
-	if reason := s.check(stream, init, want); reason != "" {
-		return reason
-	}
-	if err := s.opts.Source.Capacity.AdmitLive(request.Query, stream); err != nil {
 		return err
 	}
 	v := &session{server: s, id: rand.Text(), request: request, kinds: want, closed: make(chan struct{})}
@@ -98,30 +87,17 @@ func (s *Server) post(w http.ResponseWriter, r *http.Request, id media.LiveID) e
 		return refuse(http.StatusBadRequest, "invalid offer: "+err.Error())
 	}
 	go v.run()
-	w.Header().Set("Content-Type", sdpType)
-	w.Header().Set("Location", Prefix+string(id)+"/"+v.id)
 	w.Header().Set("ETag", `"`+v.id+`"`)
-	w.WriteHeader(http.StatusCreated)
-	_, _ = w.Write(answer) // a session that never connects times out
+	webrtc.WriteAnswer(w, Prefix+string(id)+"/"+v.id, answer)
 	return nil
 }
 
-// patch accepts and discards trickled candidates. An ICE-lite server does not need them, but some
-// clients give up if they are refused.
 func (s *Server) patch(w http.ResponseWriter, r *http.Request, id media.LiveID, session string) error {
 	v, err := s.find(id, session)
 	if err != nil {
 		return err
 	}
-	body, err := readBody(r, "application/trickle-ice-sdpfrag")
-	if err != nil {
-		return err
-	}
-	if ufrag := iceUfrag(string(body)); ufrag != "" && !strings.Contains(v.pc.RemoteDescription().SDP, ufrag) {
-		return refuse(http.StatusUnprocessableEntity, "ICE restarts are not supported; create a new session")
-	}
-	w.WriteHeader(http.StatusNoContent)
-	return nil
+	return webrtc.Patch(w, r, v.pc)
 }
 
 func (s *Server) delete(id media.LiveID, session string) error {
@@ -155,20 +131,6 @@ func viewerRequest(r *http.Request, id media.LiveID) relay.Request {
 		request.Transport = Transport
 	}
 	return request
-}
-
-func readBody(r *http.Request, contentType string) ([]byte, error) {
-	if t, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); t != contentType {
-		return nil, refuse(http.StatusUnsupportedMediaType, "Content-Type must be "+contentType)
-	}
-	body, err := io.ReadAll(io.LimitReader(r.Body, maxOfferSize+1))
-	if len(body) > maxOfferSize {
-		return nil, refuse(http.StatusRequestEntityTooLarge, "SDP is larger than 32 KiB")
-	}
-	if err != nil {
-		return nil, refuse(http.StatusBadRequest, "request body is incomplete")
-	}
-	return body, nil
 }
 
 func refuse(status int, message string) error { return &httpd.Error{Status: status, Message: message} }

@@ -77,13 +77,3 @@ func parseOffer(body []byte) (offer *sdp.SessionDescription, k kinds, err error)
 	}
 	return offer, k, nil
 }
-
-// iceUfrag returns the first ice-ufrag line of an SDP fragment (RFC 8840), or "".
-func iceUfrag(fragment string) string {
-	for line := range strings.Lines(fragment) {
-		if strings.HasPrefix(line, "a=ice-ufrag:") {
-			return strings.TrimSpace(line)
-		}
-	}
-	return ""
-}

@@ -1,14 +1,10 @@
 package whep
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
-	"os/exec"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -16,6 +12,7 @@ import (
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/mp4/codecs"
 
 	"shoal/internal/media"
+	"shoal/internal/sys/ffmpeg"
 	"shoal/internal/sys/sandbox"
 )
 
@@ -23,7 +20,7 @@ import (
 // which would hold packets back. aresample replaces undecodable input with silence, so the number
 // of packets gives the time.
 const (
-	ffmpegArgs = "-v fatal -nostdin -threads 1 -probesize 32 -analyzeduration 0 -f aac -i pipe:0 -map 0:a " +
+	ffmpegArgs = "-threads 1 -probesize 32 -analyzeduration 0 -f aac -i pipe:0 -map 0:a " +
 		"-filter_threads 1 -af aresample=48000:async=1:min_hard_comp=0.01:first_pts=0 -ac 2 " +
 		"-c:a libopus -b:a 128k -vbr off -application lowdelay -frame_duration 20 -compression_level 3 " +
 		"-flush_packets 1 -f data pipe:1"
@@ -66,48 +63,12 @@ func startTranscoder(ctx context.Context, s *Server, c media.Codec, publish func
 	go func() {
 		defer close(t.done)
 		defer s.metrics.transcoders.Dec()
-		t.err = t.run(ctx, s.opts.Sandbox, publish)
+		t.err = ffmpeg.Run(ctx, s.opts.Sandbox, ffmpeg.Command{
+			Args: strings.Fields(ffmpegArgs), Limits: ffmpegLimits, Input: t.input,
+			Output: func(out io.Reader) error { return t.read(out, publish) },
+		})
 	}()
 	return t
-}
-
-func (t *transcoder) run(ctx context.Context, box *sandbox.Sandbox, publish func(*frame)) error {
-	cmd := exec.CommandContext(ctx, "ffmpeg", strings.Fields(ffmpegArgs)...)
-	if cmd.Err != nil {
-		return cmd.Err
-	}
-	var stderr lastMessage
-	cmd.Stderr, cmd.WaitDelay = &stderr, time.Second
-	in, err := cmd.StdinPipe()
-	if err != nil {
-		return err
-	}
-	defer in.Close()
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		return err
-	}
-	defer out.Close()
-	process, err := box.Start(ctx, cmd, ffmpegLimits)
-	if err != nil {
-		return err
-	}
-	var writer sync.WaitGroup
-	writer.Go(func() {
-		for {
-			select {
-			case b := <-t.input:
-				_, _ = in.Write(b) // if ffmpeg has exited, read reports it
-			case <-ctx.Done():
-				return
-			}
-		}
-	})
-	err = t.read(out, publish)
-	t.cancel()
-	err = cmp.Or(process.Wait(), err)
-	writer.Wait()
-	return fmt.Errorf("ffmpeg: %w: %s", err, stderr)
 }
 
 func (t *transcoder) read(out io.Reader, publish func(*frame)) error {
@@ -174,12 +135,4 @@ func adts(c media.Codec, sample []byte) ([]byte, error) {
 	return mpeg4audio.ADTSPackets{{
 		Type: mpeg4audio.ObjectTypeAACLC, SampleRate: entry.Config.SampleRate, ChannelConfig: entry.Config.ChannelConfig, AU: sample,
 	}}.Marshal()
-}
-
-// lastMessage keeps the start of the latest write.
-type lastMessage string
-
-func (m *lastMessage) Write(p []byte) (int, error) {
-	*m = lastMessage(strings.TrimSpace(string(p[:min(len(p), 512)])))
-	return len(p), nil
 }
