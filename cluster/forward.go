@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"shoal/cluster/state"
+	"shoal/internal/sys/retry"
 )
 
 var (
@@ -105,12 +106,8 @@ func (n *Node) follow(ctx context.Context, leader string, s stamp, data []byte) 
 func (n *Node) committed(ctx context.Context, leader string, term, index uint64) {
 	ctx, cancel := context.WithTimeout(ctx, commitSaid)
 	defer cancel()
-	look := time.NewTicker(2 * time.Millisecond)
-	defer look.Stop()
 	for n.raft.LastIndex() < index {
-		select {
-		case <-look.C:
-		case <-ctx.Done():
+		if retry.Sleep(ctx, 2*time.Millisecond) != nil {
 			return
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"shoal/cluster/fsm"
 	"shoal/cluster/logstore"
+	"shoal/internal/sys/retry"
 )
 
 // Bounds of the backoff between attempts to write to a full disk.
@@ -50,7 +51,8 @@ func (g *guardedLog) broken(err error, panics bool) error {
 // whenRoom retries write while the disk is full. It gives up if the node closes or another voter
 // could take over.
 func (g *guardedLog) whenRoom(write func() error) error {
-	for wait := firstWait; ; wait = min(2*wait, lastWait) {
+	backoff := retry.Backoff{Min: firstWait, Max: lastWait}
+	for {
 		done := g.n.dog.watch("log")
 		g.n.adjustBallast(headroom)
 		err := write()
@@ -64,7 +66,7 @@ func (g *guardedLog) whenRoom(write func() error) error {
 			return err
 		}
 		select {
-		case <-time.After(wait):
+		case <-time.After(backoff.Next()):
 		case <-g.n.stop:
 			return err
 		}

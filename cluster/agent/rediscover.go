@@ -13,6 +13,7 @@ import (
 	"shoal/cluster/discover"
 	"shoal/cluster/members"
 	"shoal/cluster/transport"
+	"shoal/internal/sys/retry"
 )
 
 // rediscoverInterval is the pause between mDNS searches while a member is unreachable.
@@ -35,12 +36,7 @@ func (a *Agent) runDiscovery(ctx context.Context) {
 			a.log.Warn("mDNS discovery is off", "error", err)
 		}
 	})
-	for {
-		select {
-		case <-time.After(rediscoverInterval):
-		case <-ctx.Done():
-			return
-		}
+	for retry.Sleep(ctx, rediscoverInterval) == nil {
 		if !slices.ContainsFunc(a.network.Status(), func(p transport.PeerStatus) bool { return !p.Alive }) {
 			continue
 		}

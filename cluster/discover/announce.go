@@ -15,6 +15,8 @@ import (
 
 	"github.com/hashicorp/mdns"
 	"github.com/miekg/dns"
+
+	"shoal/internal/sys/retry"
 )
 
 // look is the interval between scans for new and removed interfaces. A board's Wi-Fi can come up
@@ -88,16 +90,10 @@ func (a *Announcer) Run(ctx context.Context) error {
 		return fmt.Errorf("announce node over mDNS: %w", err)
 	}
 	defer a.stop()
-	t := time.NewTicker(look)
-	defer t.Stop()
-	for {
+	for range retry.Poll(ctx, look) {
 		a.refresh()
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-			return nil
-		}
 	}
+	return nil
 }
 
 // refresh starts a server on each new interface and stops those whose interface is gone.

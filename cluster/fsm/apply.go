@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"shoal/cluster/state"
+	"shoal/internal/sys/retry"
 )
 
 // Bounds of the backoff between attempts to write a batch to a full disk.
@@ -92,7 +93,8 @@ func (m *Machine) read(logs []*raft.Log, results []any) []entry {
 // means that the machine has stopped or is closed.
 func (m *Machine) persist(entries []entry, results []any) error {
 	full := false
-	for wait := firstWait; ; wait = min(2*wait, lastWait) {
+	backoff := retry.Backoff{Min: firstWait, Max: lastWait}
+	for {
 		err := m.attempt(entries, results)
 		if err != nil && passes(err, m.path) {
 			if !full {
@@ -101,7 +103,7 @@ func (m *Machine) persist(entries []entry, results []any) error {
 				m.full(err)
 			}
 			select {
-			case <-time.After(wait):
+			case <-time.After(backoff.Next()):
 				continue
 			case <-m.closing:
 				return ErrClosed

@@ -17,6 +17,7 @@ import (
 	"shoal/cluster/members"
 	"shoal/cluster/state"
 	"shoal/internal/network/listen"
+	"shoal/internal/sys/retry"
 )
 
 // again is the delay before retrying an admission whose outcome is unknown.
@@ -242,9 +243,7 @@ func (s *Server) enter(ctx context.Context, token string, key, request []byte, n
 		if !errors.Is(err, state.ErrUnknownOutcome) {
 			return err
 		}
-		select {
-		case <-time.After(again):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, again) != nil {
 			return err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -138,10 +139,7 @@ func (s *Store) insist(ctx context.Context, c take) (media.Epoch, media.Position
 			}
 			return e, at, err
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(50 * time.Millisecond):
-		}
+		_ = retry.Sleep(ctx, 50*time.Millisecond)
 	}
 }
 

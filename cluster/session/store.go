@@ -20,6 +20,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/media"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -176,10 +177,7 @@ func (s *Store) Run(ctx context.Context, log *slog.Logger) error {
 		if err == nil {
 			continue
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(again):
-		}
+		_ = retry.Sleep(ctx, again)
 		s.ring()
 	}
 }

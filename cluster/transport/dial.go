@@ -11,6 +11,7 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"shoal/internal/network/listen"
+	"shoal/internal/sys/retry"
 )
 
 // dialed is the result of dialing one address.
@@ -36,7 +37,7 @@ func (p *peer) dial(ctx context.Context, k kind, targets []string) (*link, error
 	for i, addr := range addrs {
 		p.t.wg.Go(func() {
 			var d dialed
-			if d.err = sleep(ctx, time.Duration(i)*stagger); d.err == nil {
+			if d.err = retry.Sleep(ctx, time.Duration(i)*stagger); d.err == nil {
 				var conn *quic.Conn
 				if conn, d.err = p.t.quic.Dial(ctx, addr, conf, p.t.dialing); d.err == nil {
 					d.link, d.err = p.approach(ctx, conn, k)
@@ -137,19 +138,4 @@ func resolve(ctx context.Context, pc net.PacketConn, names []string) ([]net.Addr
 		return nil, fmt.Errorf("resolve %v: %w", names, errors.Join(failures...))
 	}
 	return addrs, nil
-}
-
-// sleep waits for d or until ctx ends.
-func sleep(ctx context.Context, d time.Duration) error {
-	if d == 0 {
-		return ctx.Err()
-	}
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"shoal/internal/sys/retry"
 )
 
 // keep maintains the connection of kind k, and dials it with backoff whenever it is missing and
@@ -14,20 +16,21 @@ func (p *peer) keep(ctx context.Context, k kind) {
 	if k == kindPeer && !p.preferred(true) && !p.pause(ctx, k, yieldFor, false) {
 		return
 	}
-	backoff := backoffMin
-	more := func() {
-		most := backoffMax
-		if k == kindRaft {
-			most = backoffRaft
-		}
-		backoff = min(2*backoff, most*2/3) // so that the delay with jitter is at most most
+	most := backoffMax
+	if k == kindRaft {
+		most = backoffRaft
+	}
+	backoff := retry.Backoff{Min: backoffMin, Max: most * 2 / 3} // so that the delay with jitter is at most most
+	jittered := func() time.Duration {
+		d := backoff.Next()
+		return d/2 + rand.N(d)
 	}
 	var made time.Time // when the last attempt succeeded
 	for ctx.Err() == nil {
 		targets := p.targets(k)
 		if targets == nil {
 			if time.Since(made) >= settled {
-				backoff = backoffMin
+				backoff.Reset()
 			}
 			select {
 			case <-ctx.Done():
@@ -38,10 +41,9 @@ func (p *peer) keep(ctx context.Context, k kind) {
 		}
 		if time.Since(made) < settled { // closed at once, so back off as after a failure
 			made = time.Time{}
-			if !p.pause(ctx, k, backoff/2+rand.N(backoff), false) {
+			if !p.pause(ctx, k, jittered(), false) {
 				return
 			}
-			more()
 			continue
 		}
 		l, err := p.attempt(ctx, k, targets)
@@ -59,10 +61,9 @@ func (p *peer) keep(ctx context.Context, k kind) {
 		if k == kindPeer && ctx.Err() == nil {
 			p.fail(err)
 		}
-		if !p.pause(ctx, k, backoff/2+rand.N(backoff), true) {
+		if !p.pause(ctx, k, jittered(), true) {
 			return
 		}
-		more()
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"shoal/internal/live/encoder"
 	"shoal/internal/network/listen"
 	"shoal/internal/sys/obs"
+	"shoal/internal/sys/retry"
 )
 
 // The demo's streams: one plays the embedded clip, and the other waits for the user's encoder.
@@ -132,10 +133,8 @@ func keepPublishing(ctx context.Context, p *encoder.Publisher, log *slog.Logger)
 			return nil
 		}
 		log.Warn("demo encoder disconnected; reconnecting", "error", err)
-		select {
-		case <-ctx.Done():
+		if retry.Sleep(ctx, time.Second) != nil {
 			return nil
-		case <-time.After(time.Second):
 		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"shoal/federation/publish"
 	"shoal/internal/catalog"
 	"shoal/internal/network/fetch"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -185,10 +186,7 @@ func (l *leader) breathe(ctx context.Context, took time.Duration) {
 	if l.o.Busy == nil || !l.o.Busy() {
 		return
 	}
-	select {
-	case <-time.After(min(8*took, 15*time.Millisecond)):
-	case <-ctx.Done():
-	}
+	_ = retry.Sleep(ctx, min(8*took, 15*time.Millisecond))
 }
 
 func outcome(f fate, err error) string {

@@ -9,6 +9,7 @@ import (
 	"shoal/federation/activitypub"
 	"shoal/federation/publish"
 	"shoal/internal/catalog"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -39,14 +40,7 @@ func (l *leader) count(ctx context.Context) {
 		return
 	}
 	told := map[string]viewed{}
-	tick := time.NewTicker(countLook)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
+	for range retry.Every(ctx, countLook) {
 		if l.o.Sane() {
 			once, cancel := context.WithTimeout(ctx, countEvery)
 			l.countOnce(once, told)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -157,10 +158,8 @@ func (i *Intake) write(ctx context.Context) {
 			}
 		}
 		failing = err != nil
-		select {
-		case <-ctx.Done():
+		if retry.Sleep(ctx, pause) != nil {
 			return
-		case <-time.After(pause):
 		}
 	}
 }

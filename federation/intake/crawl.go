@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"shoal/federation/activitypub"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -62,10 +63,8 @@ func (i *Intake) reportAccounts(ctx context.Context, ids map[string]bool) {
 	accounts := map[string]bool{}
 	for id := range ids {
 		for _, queued := i.desk.latest(id); queued; _, queued = i.desk.latest(id) {
-			select {
-			case <-ctx.Done():
+			if retry.Sleep(ctx, pause/4) != nil {
 				return
-			case <-time.After(pause / 4):
 			}
 		}
 		if v, err := i.o.Shelf.VideoElsewhere(ctx, id); err == nil {
@@ -97,12 +96,7 @@ func (i *Intake) rounds(ctx context.Context) {
 	if i.o.Rounds == nil {
 		return
 	}
-	for wait := firstRound; ; wait = round {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(wait):
-		}
+	for wait := firstRound; retry.Sleep(ctx, wait) == nil; wait = round {
 		ids, err := i.o.Rounds(ctx)
 		if err != nil {
 			i.o.Log.Warn("failed to list followed actors", "error", err)

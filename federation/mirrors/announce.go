@@ -11,6 +11,7 @@ import (
 
 	"shoal/federation/activitypub"
 	"shoal/federation/ldsig"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -54,16 +55,9 @@ func NewHerald(o HeraldOptions) *Herald { return &Herald{o} }
 
 // Run maintains and announces offers while this node is the leader, until ctx ends.
 func (h *Herald) Run(ctx context.Context) error {
-	tick := time.NewTicker(look)
-	defer tick.Stop()
 	var done uint64     // state index at which no work was left
 	var again time.Time // when to check again even if the index is unchanged
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
+	for range retry.Every(ctx, look) {
 		index := h.Mirrors.reader.Index()
 		if !h.Leader.Leads() || !h.Sane() || index == done && time.Now().Before(again) {
 			continue
@@ -79,6 +73,7 @@ func (h *Herald) Run(ctx context.Context) error {
 			done, again = index, time.Now().Add(time.Hour)
 		}
 	}
+	return nil
 }
 
 // round reconciles the stored offers with the wanted ones and notifies the origins. An offer is

@@ -11,6 +11,7 @@ import (
 	"shoal/federation/links"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/playlists"
+	"shoal/internal/sys/retry"
 )
 
 // Message is an activity, ready to be sent.
@@ -86,21 +87,7 @@ const spreading = 500 * time.Millisecond
 // settled waits until a change has had time to reach all nodes. Clocks may differ, so the wait is
 // capped at spreading.
 func (p *Publisher) settled(ctx context.Context, changed time.Time) error {
-	return sleep(ctx, spreading-max(p.now().Sub(changed), 0))
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	if d <= 0 {
-		return nil
-	}
-	wait := time.NewTimer(d)
-	defer wait.Stop()
-	select {
-	case <-wait.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return retry.Sleep(ctx, spreading-max(p.now().Sub(changed), 0))
 }
 
 // withdraw builds the Deletes for a video that was deleted or is no longer public, and for its

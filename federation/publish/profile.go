@@ -9,6 +9,7 @@ import (
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/avatars"
+	"shoal/internal/sys/retry"
 )
 
 // quiet is how long an actor or playlist must be unchanged before it is announced. Profile fields
@@ -33,7 +34,7 @@ func (p *Publisher) calm(ctx context.Context, n *catalog.News, changed time.Time
 		if left <= 0 {
 			return true, nil
 		}
-		if err := sleep(ctx, min(left, spreading)); err != nil {
+		if err := retry.Sleep(ctx, min(left, spreading)); err != nil {
 			return false, err
 		}
 	}

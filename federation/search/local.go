@@ -12,6 +12,7 @@ import (
 	"shoal/federation/search/crawl"
 	"shoal/federation/search/index"
 	"shoal/federation/search/sepia"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -85,9 +86,7 @@ func (l *localIndex) crawl(ctx context.Context) {
 			return
 		}
 		l.service.report(l.check(err))
-		select {
-		case <-time.After(checkInterval):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, checkInterval) != nil {
 			return
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/live/audience"
 	"shoal/internal/network/fetch"
+	"shoal/internal/sys/retry"
 )
 
 // Videos looks up local and remote videos. catalog.Catalog implements it.
@@ -74,16 +75,10 @@ func (v *Views) Watch(s audience.Sign) { v.here.Watch(s, v.o.Now()) }
 
 // Run reports local viewers to the origins of remote videos until ctx ends.
 func (v *Views) Run(ctx context.Context) error {
-	tick := time.NewTicker(audience.Beat)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
-		if ctx.Err() == nil && v.o.Sane() {
+	for range retry.Every(ctx, audience.Beat) {
+		if v.o.Sane() {
 			v.round(ctx)
 		}
 	}
+	return nil
 }

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -42,20 +44,13 @@ func (s *Sender) Run(ctx context.Context) error {
 	}
 	var workers sync.WaitGroup
 	defer workers.Wait()
-	ticker := time.NewTicker(pollInterval)
-	defer ticker.Stop()
 	var (
 		watcher = nodeWatcher{store: s.Store, nodes: s.Nodes}
 		busy    sync.Map  // IDs of the webhooks that have a worker
 		heads   []message // the next delivery of each webhook
 		index   uint64    // of the state that heads was read from
 	)
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-ticker.C:
-		}
+	for range retry.Every(ctx, pollInterval) {
 		if !s.Cluster.Leads() {
 			clear(watcher.missing)
 			continue
@@ -84,6 +79,7 @@ func (s *Sender) Run(ctx context.Context) error {
 			}
 		}
 	}
+	return nil
 }
 
 // due also accepts a retry that is further away than any delay, which means the clock was set back.
@@ -133,10 +129,8 @@ func (s *Sender) record(ctx context.Context, a attempt) {
 		if err == nil {
 			return
 		}
-		select {
-		case <-ctx.Done():
+		if retry.Sleep(ctx, time.Second) != nil {
 			return
-		case <-time.After(time.Second):
 		}
 	}
 }

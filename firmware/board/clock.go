@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"shoal/firmware/helper"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -72,17 +73,11 @@ func (c *Clock) Set(ctx context.Context, t time.Time) error {
 
 // Keep saves the time every hour, after a jump, and when ctx ends.
 func (c *Clock) Keep(ctx context.Context) error {
-	ticker := time.NewTicker(clockPollInterval)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ticker.C:
-			c.saveIfMoved(saveInterval)
-		case <-ctx.Done():
-			c.saveIfMoved(0)
-			return nil
-		}
+	for range retry.Every(ctx, clockPollInterval) {
+		c.saveIfMoved(saveInterval)
 	}
+	c.saveIfMoved(0)
+	return nil
 }
 
 // saveIfMoved saves the time if it is at least distance from the saved one. Only a synchronized clock

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -85,7 +87,7 @@ func (s *System) awaitDevices(ctx context.Context, wait time.Duration, choose fu
 		for _, d := range disks {
 			found = append(found, choose(d)...)
 		}
-		if err != nil || len(found) > 0 || !time.Now().Before(deadline) || !sleep(ctx, diskPollInterval) {
+		if err != nil || len(found) > 0 || !time.Now().Before(deadline) || retry.Sleep(ctx, diskPollInterval) != nil {
 			return found, err
 		}
 	}
@@ -106,7 +108,7 @@ func (s *System) findDisk(ctx context.Context, wait time.Duration) (string, erro
 
 func (s *System) formatDisk(ctx context.Context, wait time.Duration) (string, error) {
 	disks, err := s.awaitDevices(ctx, wait, func(d blockDevice) []blockDevice { return []blockDevice{d} })
-	if len(disks) == 1 && sleep(ctx, diskSettleDelay) {
+	if len(disks) == 1 && retry.Sleep(ctx, diskSettleDelay) == nil {
 		disks, err = s.usbDisks(ctx)
 	}
 	if err = errors.Join(err, ctx.Err()); err != nil {

@@ -77,13 +77,3 @@ func (s *System) writeOrRemove(name, content string, mode fs.FileMode) error {
 	}
 	return nil
 }
-
-// sleep waits for d and reports whether ctx is still active.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"shoal/firmware/helper"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -104,6 +105,7 @@ func (r TaskRunner) Run(ctx context.Context, tasks Tasks) (joined bool) {
 
 // run reports whether the task succeeded.
 func (r TaskRunner) run(ctx context.Context, task string, do func() error) bool {
+	backoff := retry.Backoff{Min: 2 * retryUnit, Max: 64 * retryUnit}
 	for attempt := 1; ctx.Err() == nil; attempt++ {
 		err := do()
 		result := taskResult{Task: task, Retry: errors.Is(err, ErrRetry)}
@@ -117,7 +119,7 @@ func (r TaskRunner) run(ctx context.Context, task string, do func() error) bool 
 		if !result.Retry {
 			return err == nil
 		}
-		sleep(ctx, retryUnit<<min(attempt, 6))
+		_ = backoff.Wait(ctx)
 	}
 	return false
 }
@@ -132,6 +134,6 @@ func (r TaskRunner) call(ctx context.Context, name string, in, out any) {
 		if attempt == quietAttempts {
 			r.Log.Warn("waiting for the appliance helper", "call", name, "error", err)
 		}
-		sleep(ctx, retryUnit)
+		_ = retry.Sleep(ctx, retryUnit)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"shoal/firmware/helper"
+	"shoal/internal/sys/retry"
 )
 
 // rebootTimeout is how long the helper waits to be stopped after systemctl has reported a failure.
@@ -220,10 +221,8 @@ func (in *Installer) reboot(ctx context.Context) {
 	if err == nil {
 		return
 	}
-	select {
-	case <-time.After(rebootTimeout):
+	if retry.Sleep(ctx, rebootTimeout) == nil {
 		in.enter(Failed, Errorf(CodeInstallFailed, "The board could not reboot: %v", errors.Join(err, in.mark(ctx, "mark-bad", "other"))))
-	case <-ctx.Done():
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"shoal/firmware/helper"
+	"shoal/internal/sys/retry"
 )
 
 // Follow is the Options.Follow that starts real programs.
@@ -67,10 +68,8 @@ func raucWait(ctx context.Context, run helper.Runner) error {
 		if failures == maxFailures || bytes.Contains(out, []byte(`"idle"`)) {
 			return err
 		}
-		select {
-		case <-time.After(pollInterval):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := retry.Sleep(ctx, pollInterval); err != nil {
+			return err
 		}
 	}
 }

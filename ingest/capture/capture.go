@@ -19,6 +19,7 @@ import (
 	"shoal/internal/live/encoder"
 	"shoal/internal/media"
 	"shoal/internal/sys/ffmpeg"
+	"shoal/internal/sys/retry"
 	"shoal/internal/sys/sandbox"
 )
 
@@ -68,10 +69,7 @@ func Wait(ctx context.Context, s Setting) {
 		if _, _, err := s.devices(List()); !errors.Is(err, ErrNotConnected) {
 			return
 		}
-		select {
-		case <-time.After(pollInterval):
-		case <-ctx.Done():
-		}
+		_ = retry.Sleep(ctx, pollInterval)
 	}
 }
 

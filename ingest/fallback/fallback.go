@@ -16,6 +16,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/storage/recording"
 	"shoal/internal/sys/ffmpeg"
+	"shoal/internal/sys/retry"
 	"shoal/internal/sys/sandbox"
 )
 
@@ -54,21 +55,16 @@ func (p *Player) Run(ctx context.Context) error {
 	if _, err := p.Library.items(ctx, p.Stream, &p.Setting); err != nil {
 		return err
 	}
-	ticker := time.NewTicker(pollInterval)
-	defer ticker.Stop()
-	for p.OnIdle(); ; {
+	p.OnIdle()
+	for range retry.Poll(ctx, pollInterval) {
 		if p.Needed() {
 			if err := p.loop(ctx); !errors.Is(err, broadcast.ErrExpelled) && !errors.Is(err, broadcast.ErrFallbackNotNeeded) {
 				return err
 			}
 			p.OnIdle()
 		}
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
 	}
+	return ctx.Err()
 }
 
 // loop plays items in one session until it ends. It reads the playlist again for each item.

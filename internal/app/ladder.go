@@ -17,6 +17,7 @@ import (
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/jobs"
 	"shoal/internal/media"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -66,10 +67,7 @@ func attachLadder(n *Node) error {
 		},
 		Run: func(ctx context.Context, job *jobs.Job, s shape.LadderSetting) error {
 			if job.Status().Reason == "overloaded" {
-				select {
-				case <-time.After(overloadDelay):
-				case <-ctx.Done():
-				}
+				_ = retry.Sleep(ctx, overloadDelay)
 			}
 			err := n.ladder.Run(ctx, job.Stream, int(s.Sizes[0]), job)
 			if errors.Is(err, ladder.ErrOverloaded) {

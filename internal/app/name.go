@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"shoal/federation/follows"
+	"shoal/internal/sys/retry"
 )
 
 // takeName sets PublicURL from the cluster's stored domain if it is not configured. A node that has
@@ -35,14 +36,8 @@ func (n *Node) silent(ctx context.Context) error {
 // until the node has no streams.
 func (n *Node) followName(ctx context.Context) error {
 	known := follows.New(n.cluster, n.cluster)
-	t := time.NewTicker(time.Second)
-	defer t.Stop()
-	for seen := uint64(0); ; {
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-			return nil
-		}
+	seen := uint64(0)
+	for range retry.Every(ctx, time.Second) {
 		now := n.cluster.Index()
 		if now == seen || len(n.hub.Streams()) > 0 {
 			continue
@@ -54,4 +49,5 @@ func (n *Node) followName(ctx context.Context) error {
 			return ErrRestart
 		}
 	}
+	return nil
 }

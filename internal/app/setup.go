@@ -13,6 +13,7 @@ import (
 	"shoal/federation/rest"
 	"shoal/internal/catalog"
 	"shoal/internal/config"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -108,9 +109,7 @@ func retrySetup(ctx context.Context, step func(context.Context) error) error {
 		if !isTemporary(err) || errors.Is(err, cluster.ErrRemoved) {
 			return err
 		}
-		select {
-		case <-time.After(setupRetryDelay):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, setupRetryDelay) != nil {
 			return err
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -38,10 +39,8 @@ func (s *Server) awaitStart(ctx context.Context, t *target) bool {
 	defer cancel()
 	defer context.AfterFunc(s.stopping, cancel)()
 	for ctx.Err() == nil && s.starting(t) {
-		select {
-		case <-time.After(startPollInterval):
+		if retry.Sleep(ctx, startPollInterval) == nil {
 			s.follow(ctx, t.live)
-		case <-ctx.Done():
 		}
 	}
 	return true

@@ -7,6 +7,7 @@ import (
 
 	"shoal/internal/media"
 	"shoal/internal/sys/ffmpeg"
+	"shoal/internal/sys/retry"
 	"shoal/relay"
 )
 
@@ -79,10 +80,7 @@ func (f *feed) run() {
 	}
 	if errors.Is(err, errConversion) && s.ctx.Err() == nil {
 		s.opts.Log.Warn("cannot convert audio for radio listeners", "live", f.stream, "error", err)
-		select {
-		case <-time.After(idleTimeout):
-		case <-s.ctx.Done():
-		}
+		_ = retry.Sleep(s.ctx, idleTimeout)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/quic-go/quic-go/quicvarint"
 
 	"shoal/internal/live"
+	"shoal/internal/sys/retry"
 	"shoal/relay"
 	"shoal/relay/moq/qmux"
 )
@@ -98,10 +99,7 @@ func (s *session) watch(ctx context.Context) error {
 	for {
 		item, err := sub.Next(ctx)
 		if errors.Is(err, io.EOF) {
-			select {
-			case <-time.After(drainTimeout):
-			case <-ctx.Done():
-			}
+			_ = retry.Sleep(ctx, drainTimeout)
 			return errEnded
 		}
 		if err != nil {

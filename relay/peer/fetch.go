@@ -12,6 +12,7 @@ import (
 	"shoal/internal/live"
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -315,14 +316,7 @@ func (r *Relay) readPart(br *bufio.Reader, a *asked, p *media.Part, count int, s
 // backfill fetches the missing media of a held stream (see Relay.Hold), newest first. It fetches
 // one segment at a time so as not to delay viewers' requests.
 func (f *follow) backfill(ctx context.Context) {
-	tick := time.NewTicker(look)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
+	for range retry.Every(ctx, look) {
 		s, ok := f.relay.Hub.Stream(f.id)
 		if !ok || !f.isHeld() {
 			continue

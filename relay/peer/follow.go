@@ -9,6 +9,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/sys/retry"
 )
 
 // follow tracks a stream that is requested or held on this node. It relays the stream from another
@@ -194,15 +195,8 @@ func (f *follow) asking(source string, hops []string) {
 // checks four times a second.
 func (f *follow) watch(ctx context.Context, cancel context.CancelCauseFunc, source string) {
 	best, _ := f.relay.Source(f.id)
-	tick := time.NewTicker(look)
-	defer tick.Stop()
 	probe := time.Now()
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
+	for range retry.Every(ctx, look) {
 		now, ok := f.relay.Source(f.id)
 		switch {
 		case ok && now == f.relay.Self:

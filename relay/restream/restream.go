@@ -23,6 +23,7 @@ import (
 	"shoal/internal/live/jobs"
 	"shoal/internal/media"
 	"shoal/internal/network/fetch"
+	"shoal/internal/sys/retry"
 	"shoal/relay"
 )
 
@@ -88,10 +89,7 @@ func (f *Forwarder) awaitMedia(ctx context.Context, job *jobs.Job) *live.Stream 
 	for ctx.Err() == nil {
 		stream, ok := f.streams.Stream(job.Stream)
 		if !ok || stream.Info().Ended {
-			select {
-			case <-time.After(pollInterval):
-			case <-ctx.Done():
-			}
+			_ = retry.Sleep(ctx, pollInterval)
 			continue
 		}
 		if hasNewMedia(ctx, stream) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"shoal/internal/live"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -63,7 +64,7 @@ func (p *pacer) next(ctx context.Context) (live.Item, error) {
 				return item, ctx.Err()
 			}
 			// An earlier chunk may arrive meanwhile.
-			if err := sleep(ctx, min(wait, jitterMargin)); err != nil {
+			if err := retry.Sleep(ctx, min(wait, jitterMargin)); err != nil {
 				return live.Item{}, err
 			}
 		case p.restart != nil:

@@ -19,6 +19,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/sys/retry"
 	"shoal/relay"
 )
 
@@ -224,20 +225,10 @@ func write(ctx context.Context, s *gortsplib.ServerSession, m *description.Media
 		if _, full := errors.AsType[liberrors.ErrServerWriteQueueFull](err); !full {
 			return err
 		}
-		if err := sleep(ctx, queueRetryDelay); err != nil {
+		if err := retry.Sleep(ctx, queueRetryDelay); err != nil {
 			return err
 		}
 	}
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	if d > 0 {
-		select {
-		case <-time.After(d):
-		case <-ctx.Done():
-		}
-	}
-	return ctx.Err()
 }
 
 // Close frees the player's place. It must be called once, after Run has returned.

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
+
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -66,10 +68,8 @@ func (h *pieceHasher) extend(ctx context.Context, f fileVersion, sums string, op
 	if cached, _ := h.sums.Get(f); len(cached) > len(sums) {
 		return cached, nil
 	}
-	select {
-	case <-ctx.Done():
-		return "", ctx.Err()
-	case <-time.After(time.Until(resume)):
+	if err := retry.Sleep(ctx, time.Until(resume)); err != nil {
+		return "", err
 	}
 
 	began, r := time.Now(), open()

@@ -10,6 +10,7 @@ import (
 	pion "github.com/pion/webrtc/v4"
 
 	"shoal/internal/media"
+	"shoal/internal/sys/retry"
 	"shoal/relay"
 )
 
@@ -140,10 +141,7 @@ func (v *session) send(f *frame) {
 			return
 		}
 		at = v.edge + elapsed
-		select {
-		case <-time.After(time.Until(v.started.Add(elapsed))):
-		case <-v.ctx.Done():
-		}
+		_ = retry.Sleep(v.ctx, time.Until(v.started.Add(elapsed)))
 	}
 	if v.active() {
 		v.track(f.kind).write(f, at)

@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/internal/network/httpd"
+	"shoal/internal/sys/retry"
 	"shoal/tracker/swarm"
 	"shoal/tracker/wire"
 )
@@ -181,18 +182,12 @@ func placeOf(r *http.Request) swarm.Place {
 // Run expires peers until ctx ends, and then closes all connections.
 func (s *Server) Run(ctx context.Context) error {
 	s.all.Go(s.home.run)
-	t := time.NewTicker(attend)
-	defer t.Stop()
-	for ctx.Err() == nil {
-		select {
-		case <-t.C:
-			s.hall.Lock()
-			s.swarms.Expire(time.Now())
-			s.hall.Unlock()
-			if s.Mode() == Off {
-				s.dismiss()
-			}
-		case <-ctx.Done():
+	for range retry.Every(ctx, attend) {
+		s.hall.Lock()
+		s.swarms.Expire(time.Now())
+		s.hall.Unlock()
+		if s.Mode() == Off {
+			s.dismiss()
 		}
 	}
 	s.mu.Lock()

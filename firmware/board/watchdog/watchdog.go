@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
+
+	"shoal/internal/sys/retry"
 )
 
 // startTimeout is how long a start may take without progress. Pings are needed before Ready, because
@@ -72,9 +74,7 @@ func (w *Watchdog) Ready(check Check) {
 func (w *Watchdog) Stop() { w.cancel() }
 
 func (w *Watchdog) run(ctx context.Context, interval time.Duration) {
-	ticker := time.NewTicker(interval)
-	defer ticker.Stop()
-	for {
+	for range retry.Poll(ctx, interval) {
 		var err error
 		if check := w.check.Load(); check != nil {
 			err = (*check)(ctx)
@@ -88,11 +88,6 @@ func (w *Watchdog) run(ctx context.Context, interval time.Duration) {
 			w.log.Error("health check failed; systemd will restart the node if this persists", "error", err)
 		default:
 			w.send(daemon.SdNotifyWatchdog)
-		}
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"shoal/firmware/helper"
 	"shoal/firmware/update"
+	"shoal/internal/sys/retry"
 )
 
 const healthReportInterval = time.Second
@@ -53,9 +54,7 @@ func (t *Trial) Run(ctx context.Context, healthy, migrate func(context.Context) 
 			lastError = err.Error()
 			t.log.Warn("migrations are postponed; retrying", "error", err)
 		}
-		select {
-		case <-time.After(healthReportInterval):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, healthReportInterval) != nil {
 			return
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"shoal/internal/bench/proc"
 	"shoal/internal/bench/viewer"
+	"shoal/internal/sys/retry"
 )
 
 // Capacity measures how many LL-HLS viewers this machine's CPU can serve. It starts a temporary node
@@ -66,9 +67,9 @@ func (c Capacity) Run(ctx context.Context, w io.Writer) error {
 				return err
 			}
 			wg.Go(func() { v.Run(ctx) })
-			sleep(ctx, c.Step/2/time.Duration(joining))
+			_ = retry.Sleep(ctx, c.Step/2/time.Duration(joining))
 		}
-		sleep(ctx, c.Step/4)
+		_ = retry.Sleep(ctx, c.Step/4)
 		if last = c.measure(ctx, n.pid, size, &counters); ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -84,7 +85,7 @@ func (c Capacity) Run(ctx context.Context, w io.Writer) error {
 func (c Capacity) measure(ctx context.Context, pid, viewers int, counters *viewer.Counters) step {
 	sampler := proc.Start(pid)
 	counters.On()
-	sleep(ctx, c.Step)
+	_ = retry.Sleep(ctx, c.Step)
 	counters.Off()
 	usage := sampler.Stop()
 	s := step{viewers: viewers, cores: usage.Cores(), memory: usage.AnonPeak}
@@ -124,11 +125,4 @@ func conclude(w io.Writer, best, last step, budget float64) error {
 	}
 	_, err := fmt.Fprintln(w, "HTTPS and WebRTC cost more. The network may be the limit: 1 Gbit/s carries about 400 viewers.")
 	return err
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
 }

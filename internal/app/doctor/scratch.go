@@ -17,6 +17,7 @@ import (
 	"shoal/internal/bench/viewer"
 	"shoal/internal/live/encoder"
 	"shoal/internal/media"
+	"shoal/internal/sys/retry"
 	"shoal/relay/hls"
 )
 
@@ -79,7 +80,7 @@ func startScratchNode(ctx context.Context, program string) (_ *scratchNode, err 
 	defer time.AfterFunc(2*time.Minute, func() { cancel(errors.New("timed out")) }).Stop()
 	var addrs map[string]string
 	for addrs == nil {
-		if sleep(ctx, 50*time.Millisecond); ctx.Err() != nil {
+		if retry.Sleep(ctx, 50*time.Millisecond) != nil {
 			return nil, context.Cause(ctx)
 		}
 		addrs, _ = readAddresses(dir)
@@ -90,7 +91,7 @@ func startScratchNode(ctx context.Context, program string) (_ *scratchNode, err 
 	if _, err := viewer.Await(ctx, n.http, n.playlist); err != nil {
 		return nil, errors.Join(err, context.Cause(ctx))
 	}
-	sleep(ctx, 2*time.Second) // players start some parts behind the live edge
+	_ = retry.Sleep(ctx, 2*time.Second) // players start some parts behind the live edge
 	return n, nil
 }
 

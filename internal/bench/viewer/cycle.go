@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"shoal/internal/bench/wire"
+	"shoal/internal/sys/retry"
 )
 
 // Cycle imitates a viewer by fetching one turn (a playlist and its media) per interval after began,
@@ -14,10 +15,8 @@ import (
 // to the server's root.
 func (c *Counters) Cycle(ctx context.Context, client *wire.Client, turns [][]string, began time.Time, every time.Duration) {
 	for n := 0; ; n++ {
-		select {
-		case <-ctx.Done():
+		if retry.Sleep(ctx, time.Until(began.Add(time.Duration(n+1)*every))) != nil {
 			return
-		case <-time.After(time.Until(began.Add(time.Duration(n+1) * every))):
 		}
 		for _, name := range turns[n%len(turns)] {
 			if ctx.Err() != nil {

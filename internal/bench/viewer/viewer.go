@@ -15,6 +15,7 @@ import (
 
 	"shoal/internal/bench/wire"
 	"shoal/internal/live/encoder/stamp"
+	"shoal/internal/sys/retry"
 )
 
 // Options configures a Viewer.
@@ -90,10 +91,7 @@ func (v *Viewer) Run(ctx context.Context) {
 			break
 		}
 		v.counts.fail(err)
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
+		_ = retry.Sleep(ctx, pause)
 	}
 	if !v.firstSent.IsZero() {
 		v.counts.Player.Add(v.player.delay(v.firstSent))

@@ -11,6 +11,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -65,18 +66,12 @@ func New(o Options) *Recorder {
 
 // Run samples until ctx ends.
 func (r *Recorder) Run(ctx context.Context) error {
-	tick := time.NewTicker(sampleInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-			r.sample(ctx, r.o.Now())
-			r.flush(ctx, r.o.Now())
-		case <-ctx.Done():
-			r.flush(context.WithoutCancel(ctx), r.o.Now().Add(saveInterval))
-			return nil
-		}
+	for range retry.Every(ctx, sampleInterval) {
+		r.sample(ctx, r.o.Now())
+		r.flush(ctx, r.o.Now())
 	}
+	r.flush(context.WithoutCancel(ctx), r.o.Now().Add(saveInterval))
+	return nil
 }
 
 // Counts returns a broadcast's history, including what is not saved yet.

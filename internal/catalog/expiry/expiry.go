@@ -13,6 +13,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/sys/clock"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -63,21 +64,15 @@ type Job struct {
 
 // Run works until ctx ends.
 func (j *Job) Run(ctx context.Context) error {
-	ticker := time.NewTicker(interval)
-	defer ticker.Stop()
-	for {
+	for range retry.Poll(ctx, interval) {
 		if err := j.expire(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, state.ErrNotYet) {
 			j.Log.Warn("failed to delete expired notifications and moderation records; retrying", "error", err)
 		}
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			if err := j.Ages.Save(); err != nil {
-				j.Log.Warn("failed to save the age of notifications and moderation records", "error", err)
-			}
-			return nil
-		}
 	}
+	if err := j.Ages.Save(); err != nil {
+		j.Log.Warn("failed to save the age of notifications and moderation records", "error", err)
+	}
+	return nil
 }
 
 // group is a table's rows of one day, which expire together with the last of them.

@@ -15,6 +15,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog/internal/watch"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -72,10 +73,8 @@ func Update[T any](ctx context.Context, s *Store, name string, change func(old *
 		if err = s.write(ctx, name, value, &text); !errors.Is(err, ErrConflict) || attempt == updateAttempts {
 			return value, err
 		}
-		select {
-		case <-time.After(retryInterval):
-		case <-ctx.Done():
-			return value, ctx.Err()
+		if err := retry.Sleep(ctx, retryInterval); err != nil {
+			return value, err
 		}
 	}
 }

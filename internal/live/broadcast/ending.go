@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"shoal/cluster/state"
+	"shoal/internal/sys/retry"
 )
 
 // Bounds of the backoff between attempts to commit the end of a broadcast.
@@ -141,7 +142,8 @@ func (a *actor) writeEnd(ctx context.Context, session string, at time.Time) erro
 	}
 	o.Rejection, o.Empty = a.vitals.RejectionText(), a.neverStarted(&o)
 	began := time.Now()
-	for pause := firstPause; ; pause = min(2*pause, lastPause) {
+	backoff := retry.Backoff{Min: firstPause, Max: lastPause}
+	for {
 		err := a.owns(ctx)
 		if errors.Is(err, ErrSuperseded) {
 			a.lives.Log.Info("broadcast continues on another node; not ending it", "live", a.liveName())
@@ -171,7 +173,7 @@ func (a *actor) writeEnd(ctx context.Context, session string, at time.Time) erro
 			return nil
 		}
 		a.lives.Log.Warn("failed to commit end of broadcast; retrying", "live", a.liveName(), "error", err)
-		if !a.lives.sleep(pause) {
+		if backoff.Wait(a.lives.working) != nil {
 			return err
 		}
 	}
@@ -182,7 +184,8 @@ func (a *actor) writeEnd(ctx context.Context, session string, at time.Time) erro
 func (a *actor) outcome(ctx context.Context, session string, at time.Time) (Outcome, error) {
 	o := Outcome{At: at}
 	until := time.Now().Add(mending)
-	for pause := firstPause; ; pause = min(2*pause, lastPause) {
+	backoff := retry.Backoff{Min: firstPause, Max: lastPause}
+	for {
 		var err error
 		if o.Recorded, err = a.recorded(ctx, session); err == nil {
 			return o, nil
@@ -193,7 +196,7 @@ func (a *actor) outcome(ctx context.Context, session string, at time.Time) (Outc
 			return o, nil
 		}
 		a.lives.Log.Warn("failed to finalize recording; retrying", "live", a.liveName(), "error", err)
-		if !a.lives.sleep(pause) {
+		if backoff.Wait(a.lives.working) != nil {
 			return o, err // the next start ends the broadcast
 		}
 	}

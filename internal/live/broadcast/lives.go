@@ -338,15 +338,3 @@ func (l *Lives) Close(ctx context.Context) {
 	}
 	l.giveUp()
 }
-
-// sleep waits for d. It returns false if Close gives up first.
-func (l *Lives) sleep(d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-l.working.Done():
-		return false
-	}
-}

@@ -10,6 +10,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/media"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -53,7 +54,7 @@ func (a *actor) claim(ctx context.Context, d *Live, fallback bool) (media.Epoch,
 	e, at, err := c.Take(ctx, a.id, Terms{May: may})
 	if errors.Is(err, ErrKeyInUse) {
 		// As in clearTheWay, the other encoder may be about to disconnect.
-		if !sleep(ctx, leaving) {
+		if retry.Sleep(ctx, leaving) != nil {
 			return e, at, ctx.Err()
 		}
 		e, at, err = c.Take(ctx, a.id, Terms{May: may})
@@ -63,18 +64,6 @@ func (a *actor) claim(ctx context.Context, d *Live, fallback bool) (media.Epoch,
 		return c.Provisional(ctx, a.id)
 	}
 	return e, at, err
-}
-
-// sleep waits for d. It returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // begin opens a broadcast. Without quorum, it resumes the open one or starts an uncommitted one.

@@ -12,6 +12,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/sys/retry"
 )
 
 // A rollover splits the recording at a keyframe that is still in memory:
@@ -200,7 +201,7 @@ func (a *actor) split(ctx context.Context, r Recording, stream *live.Stream, pol
 func awaitFirstSegment(ctx context.Context, r Recording) {
 	ctx, cancel := context.WithTimeout(ctx, rolloverTimeout)
 	defer cancel()
-	for p := r.Progress(); p.Duration == 0 && p.Err == nil && sleep(ctx, time.Millisecond); {
+	for p := r.Progress(); p.Duration == 0 && p.Err == nil && retry.Sleep(ctx, time.Millisecond) == nil; {
 		p = r.Progress()
 	}
 }

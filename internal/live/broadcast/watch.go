@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -31,19 +32,9 @@ func (l *Lives) Run(ctx context.Context) error {
 		<-ctx.Done()
 		return nil
 	}
-	t := time.NewTimer(0)
-	defer t.Stop()
 	w := watch{Lives: l}
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-t.C:
-		}
-		if ctx.Err() != nil {
-			return nil
-		}
-		next := round
+	for next := time.Duration(0); retry.Sleep(ctx, next) == nil; {
+		next = round
 		w.late(time.Now())
 		if c := l.cluster(); c != nil {
 			next = w.look(ctx, c, time.Now())
@@ -53,8 +44,8 @@ func (l *Lives) Run(ctx context.Context) error {
 				w.recheck(ctx, a)
 			}
 		}
-		t.Reset(next)
 	}
+	return nil
 }
 
 // watch holds Run's state between checks.

@@ -15,6 +15,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -88,16 +89,10 @@ func New(o Options) *Limiter {
 
 // Run samples the node's usage until ctx ends.
 func (l *Limiter) Run(ctx context.Context) error {
-	tick := time.NewTicker(sampleInterval)
-	defer tick.Stop()
-	for {
+	for range retry.Poll(ctx, sampleInterval) {
 		l.sample(ctx)
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
 	}
+	return nil
 }
 
 func (l *Limiter) sample(ctx context.Context) {

@@ -14,6 +14,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -97,18 +98,12 @@ func New(o Options) *Monitor {
 
 // Run monitors until ctx ends.
 func (m *Monitor) Run(ctx context.Context) error {
-	ticker := time.NewTicker(checkInterval)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-ticker.C:
-		}
+	for range retry.Every(ctx, checkInterval) {
 		if streams, err := m.Streams(ctx); err == nil { // otherwise the last result stands
 			m.check(ctx, streams)
 		}
 	}
+	return nil
 }
 
 func (m *Monitor) check(ctx context.Context, streams []Stream) {

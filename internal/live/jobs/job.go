@@ -11,6 +11,7 @@ import (
 
 	"shoal/internal/media"
 	"shoal/internal/network/fetch"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -111,14 +112,15 @@ func (j *Job) Status() Status {
 
 // retry calls run until ctx ends, with exponential backoff.
 func (j *Job) retry(ctx context.Context, run func(context.Context, *Job) error, log *slog.Logger) {
-	for delay := minRetryDelay; ctx.Err() == nil; delay = min(2*delay, maxRetryDelay) {
+	backoff := retry.Backoff{Min: minRetryDelay, Max: maxRetryDelay}
+	for ctx.Err() == nil {
 		err := run(ctx, j)
 		if ctx.Err() != nil {
 			return
 		}
 		before := j.Status()
 		if err == nil || before.State == Running && time.Since(before.Since) >= stableAfter {
-			delay = minRetryDelay
+			backoff.Reset()
 		}
 		if err == nil {
 			j.setStatus(Starting, nil)
@@ -129,9 +131,6 @@ func (j *Job) retry(ctx context.Context, run func(context.Context, *Job) error, 
 				log.Warn("stream job failed; retrying", "error", now.Error)
 			}
 		}
-		select {
-		case <-time.After(delay):
-		case <-ctx.Done():
-		}
+		_ = backoff.Wait(ctx)
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/network/rendezvous"
+	"shoal/internal/sys/retry"
 )
 
 // The leader assigns onAnyNode jobs through Raft, so nodes agree on the placement even if they
@@ -86,8 +87,5 @@ func (s *Supervisor) assign(ctx context.Context, moves []move) {
 		}
 		s.log.Info("stream job assigned", "job", m.Name, "stream", m.Stream, "node", m.to)
 	}
-	select {
-	case <-time.After(pause):
-	case <-ctx.Done():
-	}
+	_ = retry.Sleep(ctx, pause)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"shoal/cluster/state"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -65,7 +66,7 @@ func (l *locker) Lock(ctx context.Context, name string) error {
 	h := &heldLock{owner: uuid.NewString(), stop: stop}
 	request := take{name, h.owner, lease.Milliseconds()}
 	for !l.reserve(name, h) {
-		if !sleep(ctx, pollInterval) {
+		if retry.Sleep(ctx, pollInterval) != nil {
 			stop()
 			return fmt.Errorf("wait for lock %s: %w", name, ctx.Err())
 		}
@@ -78,7 +79,7 @@ func (l *locker) Lock(ctx context.Context, name string) error {
 		if err == nil {
 			l.awaitRelease(ctx, name)
 		}
-		if !sleep(ctx, pollInterval) {
+		if retry.Sleep(ctx, pollInterval) != nil {
 			l.remove(name)
 			return fmt.Errorf("wait for lock %s: %w", name, errors.Join(ctx.Err(), err))
 		}
@@ -129,7 +130,7 @@ func (l *locker) awaitRelease(ctx context.Context, name string) {
 		if expires != previous {
 			previous, renewed = expires, time.Now()
 		}
-		if err != nil || !sleep(ctx, pollInterval) {
+		if err != nil || retry.Sleep(ctx, pollInterval) != nil {
 			return
 		}
 	}
@@ -139,7 +140,7 @@ func (l *locker) awaitRelease(ctx context.Context, name string) {
 // renew extends a lease until ctx ends. It returns errLockLost once another node has, or may have
 // had, the lock.
 func (l *locker) renew(ctx context.Context, request take) error {
-	for renewed := time.Now(); sleep(ctx, renewInterval); {
+	for renewed := time.Now(); retry.Sleep(ctx, renewInterval) == nil; {
 		attempt, cancel := context.WithTimeout(ctx, renewInterval)
 		held, err := state.Do[bool](attempt, l.proposer, request)
 		cancel()
@@ -165,14 +166,4 @@ func (l *locker) Unlock(ctx context.Context, name string) error {
 		return fmt.Errorf("release lock %s: %w", name, err)
 	}
 	return nil
-}
-
-// sleep waits for d. It returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }

@@ -19,6 +19,7 @@ import (
 	"golang.org/x/net/idna"
 
 	"shoal/cluster/state"
+	"shoal/internal/sys/retry"
 )
 
 // Config selects the certificate authority (CA) and the hosts to certify.
@@ -97,7 +98,8 @@ func (m *Manager) Run(ctx context.Context) error {
 // obtainWithRetry never gives up. certmagic retries most errors from the certificate authority
 // itself, but only for 30 days, and not errors from storage.
 func (m *Manager) obtainWithRetry(ctx context.Context, host string) {
-	for delay := time.Minute; ; {
+	backoff := retry.Backoff{Min: time.Minute, Max: 6 * time.Hour}
+	for {
 		attempt, cancel := cancelOnLockLoss(ctx)
 		err := m.obtain(attempt, host)
 		cancel(nil)
@@ -107,11 +109,11 @@ func (m *Manager) obtainWithRetry(ctx context.Context, host string) {
 		if errors.Is(context.Cause(attempt), errLockLost) {
 			continue // another node may have the certificate by now
 		}
+		delay := backoff.Next()
 		m.log.Error("failed to obtain certificate; retrying", "host", host, "delay", delay, "error", err)
-		if !sleep(ctx, delay) {
+		if retry.Sleep(ctx, delay) != nil {
 			return
 		}
-		delay = min(2*delay, 6*time.Hour)
 	}
 }
 

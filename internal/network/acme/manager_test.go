@@ -13,6 +13,7 @@ import (
 	"github.com/caddyserver/certmagic"
 
 	"shoal/cluster/fsm/fsmtest"
+	"shoal/internal/sys/retry"
 )
 
 // run runs a manager until the test ends.
@@ -27,7 +28,7 @@ func waitFor(t *testing.T, what string, done func() bool) {
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Second)
 	defer cancel()
 	for !done() {
-		if !sleep(ctx, 20*time.Millisecond) {
+		if retry.Sleep(ctx, 20*time.Millisecond) != nil {
 			t.Fatalf("timed out waiting for %s", what)
 		}
 	}

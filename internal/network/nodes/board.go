@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"shoal/internal/sys/retry"
 )
 
 // Every is how often a node samples its own status and reads the others'. Heartbeats carry the
@@ -131,19 +133,10 @@ func New(o Options) *Board {
 
 // Run updates the board every second until ctx ends, and returns ctx's error.
 func (b *Board) Run(ctx context.Context) error {
-	tick := time.NewTicker(Every)
-	defer tick.Stop()
-	for {
+	for range retry.Poll(ctx, Every) {
 		b.look(ctx)
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-tick.C:
-		}
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
 	}
+	return ctx.Err()
 }
 
 // look samples and publishes this node's status, and refreshes the member list.

@@ -11,6 +11,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/network/rendezvous"
 	"shoal/internal/storage/recording"
+	"shoal/internal/sys/retry"
 )
 
 // ErrAlone means that no other node can take over a draining node's recordings and thumbnails.
@@ -34,11 +35,10 @@ type Left struct {
 // video. It returns ErrAlone if no node can take over, or the context's error.
 func (c *Manager) Drain(ctx context.Context, progress func(Left)) error {
 	safe, given := map[string]bool{}, map[picture]bool{}
-	tick := time.NewTicker(again)
-	defer tick.Stop()
-	for {
-		left, err := c.left(ctx, safe, given)
-		if err != nil {
+	var left Left
+	for range retry.Poll(ctx, again) {
+		var err error
+		if left, err = c.left(ctx, safe, given); err != nil {
 			return fmt.Errorf("drain: %w", err)
 		}
 		if progress != nil {
@@ -47,12 +47,8 @@ func (c *Manager) Drain(ctx context.Context, progress func(Left)) error {
 		if left.Recordings == 0 && left.Pictures == 0 {
 			return nil
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return fmt.Errorf("drain: %d recordings and %d thumbnails are not yet replicated: %w", left.Recordings, left.Pictures, ctx.Err())
-		}
 	}
+	return fmt.Errorf("drain: %d recordings and %d thumbnails are not yet replicated: %w", left.Recordings, left.Pictures, ctx.Err())
 }
 
 // left counts the recordings and thumbnails that are not yet stored elsewhere.

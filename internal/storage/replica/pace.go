@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"golang.org/x/time/rate"
+
+	"shoal/internal/sys/retry"
 )
 
 // burst is how far a transfer may get ahead of its rate. A smaller value would only add wake-ups.
@@ -29,12 +31,5 @@ func (p *pace) wait(ctx context.Context, n int) error {
 	if ahead <= 0 {
 		return ctx.Err()
 	}
-	t := time.NewTimer(ahead)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return retry.Sleep(ctx, ahead)
 }

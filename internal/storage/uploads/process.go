@@ -14,6 +14,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/storage/recording"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -52,7 +53,7 @@ func (u *Uploads) Run(ctx context.Context) error {
 				defer u.free(f, l)
 				if err := u.work(ctx, f, l); err != nil && ctx.Err() == nil {
 					u.Log.Error("failed to save upload status; retrying", "error", err)
-					pause(ctx, again)
+					_ = retry.Sleep(ctx, again)
 				}
 			})
 		}
@@ -118,15 +119,6 @@ func (u *Uploads) stir() {
 	select {
 	case u.wake <- struct{}{}:
 	default:
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
 	}
 }
 

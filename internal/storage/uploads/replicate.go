@@ -15,6 +15,7 @@ import (
 
 	"shoal/internal/catalog"
 	"shoal/internal/network/rpc"
+	"shoal/internal/sys/retry"
 )
 
 // Service is the node-to-node service that replicates an upload. The sender writes the Note as a
@@ -115,7 +116,7 @@ func (u *Uploads) give(ctx context.Context, node string, f *file, n Note) error 
 			return err
 		}
 		sent += int64(len(some))
-		pause(ctx, time.Duration(sent)*time.Second/lendRate-time.Since(began))
+		_ = retry.Sleep(ctx, time.Duration(sent)*time.Second/lendRate-time.Since(began))
 	}
 	if err = c.Receive(&reply); err == nil && reply != hasIt {
 		err = errors.New(string(reply))

@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"shoal/internal/sys/retry"
 	"shoal/internal/sys/sandbox"
 )
 
@@ -28,9 +29,7 @@ type Restarter struct {
 func (r *Restarter) Run(ctx context.Context, box *sandbox.Sandbox, c Command) error {
 	if !r.started.IsZero() {
 		box.Logger().Warn("ffmpeg exited during a live conversion; restarting it", "error", r.err)
-		select {
-		case <-time.After(restartInterval - time.Since(r.started)):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, restartInterval-time.Since(r.started)) != nil {
 			return context.Cause(ctx)
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"shoal/internal/sys/retry"
 )
 
 // Options configures Follow.
@@ -132,10 +134,8 @@ func (w *watch) awaitFirst(ctx context.Context, f *follower) {
 		if res, err := w.client.get(ctx, f.url, false); err != nil || res.status != http.StatusNotFound {
 			return
 		}
-		select {
-		case <-ctx.Done():
+		if retry.Sleep(ctx, 50*time.Millisecond) != nil {
 			return
-		case <-time.After(50 * time.Millisecond):
 		}
 	}
 }

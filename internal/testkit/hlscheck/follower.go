@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/sys/retry"
 )
 
 // follower follows one rendition: one goroutine reloads its playlist, another fetches and checks
@@ -202,10 +203,7 @@ func (f *follower) next(ctx context.Context, deadline time.Time) (*playlist, *re
 
 // breathe pauses briefly, to avoid a busy loop if the server responds at once with nothing new.
 func (f *follower) breathe(ctx context.Context) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(50 * time.Millisecond):
-	}
+	_ = retry.Sleep(ctx, 50*time.Millisecond)
 }
 
 func (f *follower) pause(res *response) {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"shoal/internal/network/control"
+	"shoal/internal/sys/retry"
 )
 
 // Shoal runs a CLI command on the node's data directory and returns its output.
@@ -67,10 +68,8 @@ func Await(ctx context.Context, what string, holds func() error) error {
 		if last = holds(); last == nil {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
-			return errors.Join(fmt.Errorf("wait until %s: %w", what, ctx.Err()), last)
-		case <-time.After(delay):
+		if err := retry.Sleep(ctx, delay); err != nil {
+			return errors.Join(fmt.Errorf("wait until %s: %w", what, err), last)
 		}
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"shoal/federation/rest/shape"
+	"shoal/internal/sys/retry"
 )
 
 // clockTick is the unit of times in /proc: USER_HZ, which is 100 on every architecture that Go runs
@@ -76,10 +77,8 @@ func (n *Node) Live(ctx context.Context, name string) (Live, error) {
 
 // AwaitState waits until a stream is in the given state.
 func (n *Node) AwaitState(ctx context.Context, name string, want State) error {
-	look := time.NewTicker(20 * time.Millisecond)
-	defer look.Stop()
 	var seen State
-	for {
+	for range retry.Poll(ctx, 20*time.Millisecond) {
 		l, err := n.Live(ctx, name)
 		if err == nil {
 			seen = l.State
@@ -87,12 +86,8 @@ func (n *Node) AwaitState(ctx context.Context, name string, want State) error {
 		if seen == want {
 			return nil
 		}
-		select {
-		case <-look.C:
-		case <-ctx.Done():
-			return fmt.Errorf("live %s is %q, not %q: %w", name, seen, want, ctx.Err())
-		}
 	}
+	return fmt.Errorf("live %s is %q, not %q: %w", name, seen, want, ctx.Err())
 }
 
 // Metric is the sum of all samples of a metric whose labels have the given values (name, value,

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"shoal/cluster/state"
+	"shoal/internal/sys/retry"
 )
 
 const interval = 250 * time.Millisecond
@@ -13,11 +14,10 @@ const interval = 250 * time.Millisecond
 // Run calls changed with the result of read, at first and whenever the result differs from the last
 // one, until ctx ends. It reads only after the state has changed, and retries failed reads.
 func Run[T any](ctx context.Context, r state.Reader, read func() (T, error), equal func(a, b T) bool, changed func(T)) {
-	ticker := time.NewTicker(interval)
-	defer ticker.Stop()
 	var last T
 	var seen uint64
-	for first := true; ; {
+	first := true
+	for range retry.Poll(ctx, interval) {
 		if index := r.Index(); first || index != seen {
 			if value, err := read(); err == nil {
 				if first || !equal(value, last) {
@@ -25,11 +25,6 @@ func Run[T any](ctx context.Context, r state.Reader, read func() (T, error), equ
 				}
 				first, seen, last = false, index, value
 			}
-		}
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 	"shoal/internal/network/rpc"
+	"shoal/internal/sys/retry"
 )
 
 // Service is the name of the node-to-node service.
@@ -142,10 +143,8 @@ func (ctl *Controller) Drain(ctx context.Context, node string) error {
 				left++
 			}
 		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("wait for the node's streams to end: %w", ctx.Err())
-		case <-time.After(200 * time.Millisecond):
+		if err := retry.Sleep(ctx, 200*time.Millisecond); err != nil {
+			return fmt.Errorf("wait for the node's streams to end: %w", err)
 		}
 	}
 	return ctl.o.DrainRecordings(ctx)
@@ -156,13 +155,9 @@ func (ctl *Controller) Drain(ctx context.Context, node string) error {
 func (ctl *Controller) closed(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
 	for !ctl.o.Draining() {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return fmt.Errorf("wait for the node to start draining: %w", ctx.Err())
+		if err := retry.Sleep(ctx, 20*time.Millisecond); err != nil {
+			return fmt.Errorf("wait for the node to start draining: %w", err)
 		}
 	}
 	return nil
