@@ -47,7 +47,7 @@ func (n *Node) Ready(ctx context.Context) error {
 	// Members that are leaving or joining may not support the new versions. The node then continues
 	// with the old ones, and the autopilot retries. A migration must not use up the disk reserve
 	// either, and only an empty state is unusable without it.
-	if err := n.Raise(ctx); err != nil && !isRefusal(err) && (!errors.Is(err, ErrDiskFull) || len(n.Versions().Schemas) == 0) {
+	if err := n.Raise(ctx); err != nil && !state.IsRefusal(err) && (!errors.Is(err, ErrDiskFull) || len(n.Versions().Schemas) == 0) {
 		return err
 	} else if err != nil {
 		n.log.Warn("schema migration postponed", "reason", err)
@@ -112,11 +112,6 @@ func (n *Node) Can() state.Versions {
 		return can.Common(active)
 	}
 	return can
-}
-
-func isRefusal(err error) bool {
-	var no *state.Refusal
-	return errors.As(err, &no)
 }
 
 // led waits until a leader is known. On a single node, it waits until that node is the leader.

@@ -140,25 +140,11 @@ func whole(ctx context.Context, q state.Querier, path string, reg *state.Registr
 
 // integrity runs SQLite's integrity_check.
 func integrity(ctx context.Context, q state.Querier, path string) error {
-	rows, err := q.QueryContext(ctx, `PRAGMA integrity_check(3)`)
+	found, err := state.List(ctx, q, "integrity report", state.Column[string], `PRAGMA integrity_check(3)`)
 	if err != nil {
 		return explain(path, "inspect database", err)
 	}
-	defer rows.Close()
-	var found []string
-	for rows.Next() {
-		var s string
-		if err := rows.Scan(&s); err != nil {
-			return explain(path, "inspect database", err)
-		}
-		if s != "ok" {
-			found = append(found, s)
-		}
-	}
-	if err := rows.Err(); err != nil {
-		return explain(path, "inspect database", err)
-	}
-	if found != nil {
+	if found = slices.DeleteFunc(found, func(s string) bool { return s == "ok" }); len(found) > 0 {
 		return damaged(path, strings.Join(found, "; "))
 	}
 	return nil
@@ -188,11 +174,8 @@ func readPoint(ctx context.Context, q state.Querier) (p point, err error) {
 	var applied int64
 	var s, seal []byte
 	err = q.QueryRowContext(ctx, `SELECT applied, time, sum, seal FROM meta`).Scan(&applied, &p.time, &s, &seal)
-	switch {
-	case errors.Is(err, sql.ErrNoRows):
-		return p, errSeal
-	case err != nil:
-		return p, fmt.Errorf("read metadata: %w", err)
+	if err != nil {
+		return p, state.RowError(err, "metadata", errSeal)
 	}
 	p.applied = uint64(applied)
 	if p.sum, err = parseSum(s); err != nil || !p.sealed(seal) {
@@ -204,24 +187,16 @@ func readPoint(ctx context.Context, q state.Querier) (p point, err error) {
 // readVersions reads the active versions.
 func readVersions(ctx context.Context, q state.Querier) (v state.Versions, err error) {
 	v = state.Versions{Commands: 1, Schemas: map[string]int{}}
-	rows, err := q.QueryContext(ctx, `SELECT package, version FROM schema ORDER BY package`)
-	if err != nil {
-		return v, fmt.Errorf("read schema versions: %w", err)
-	}
-	defer rows.Close()
-	for rows.Next() {
+	if err := state.Each(ctx, q, "schema versions", func(r state.Row) error {
 		var name string
 		var version int
-		if err := rows.Scan(&name, &version); err != nil {
-			return v, fmt.Errorf("read schema versions: %w", err)
-		}
+		err := r.Scan(&name, &version)
 		v.Schemas[name] = version
+		return err
+	}, `SELECT package, version FROM schema ORDER BY package`); err != nil {
+		return v, err
 	}
-	if err := rows.Err(); err != nil {
-		return v, fmt.Errorf("read schema versions: %w", err)
-	}
-	var raised bool
-	err = q.QueryRowContext(ctx, `SELECT count(*) > 0 FROM sqlite_schema WHERE type = 'table' AND name = 'active'`).Scan(&raised)
+	raised, err := state.HasTable(ctx, q, "active")
 	if err == nil && raised {
 		err = q.QueryRowContext(ctx, `SELECT commands, program FROM active`).Scan(&v.Commands, &v.Program)
 	}

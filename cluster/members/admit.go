@@ -2,10 +2,9 @@ package members
 
 import (
 	"bytes"
+	"context"
 	"crypto/subtle"
-	"database/sql"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"time"
 
@@ -112,10 +111,8 @@ func (a admit) shown(tx *state.Tx) (role string, uses int64, err error) {
 	var expires int64
 	err = tx.QueryRow(`SELECT key, role, expires, uses FROM member_token WHERE id = ?`, a.Token).Scan(&key, &role, &expires, &uses)
 	switch {
-	case errors.Is(err, sql.ErrNoRows):
-		return "", 0, ErrNoToken
 	case err != nil:
-		return "", 0, fmt.Errorf("read join token: %w", err)
+		return "", 0, state.RowError(err, "join token", ErrNoToken)
 	case subtle.ConstantTimeCompare(key, a.Key) != 1:
 		return "", 0, ErrNoToken
 	case expires <= tx.Now().UnixMilli():
@@ -129,11 +126,8 @@ func (a admit) shown(tx *state.Tx) (role string, uses int64, err error) {
 func (a admit) there(tx *state.Tx) (there, again bool, err error) {
 	var text string
 	err = tx.QueryRow(`SELECT facts FROM member WHERE id = ?`, a.ID).Scan(&text)
-	switch {
-	case errors.Is(err, sql.ErrNoRows):
-		return false, false, nil
-	case err != nil:
-		return false, false, fmt.Errorf("look up node: %w", err)
+	if err != nil {
+		return false, false, state.RowError(err, "node", nil)
 	}
 	var was entry
 	if err := json.Unmarshal([]byte(text), &was); err != nil {
@@ -163,26 +157,17 @@ func (removeAbsent) Apply(tx *state.Tx) (any, error) {
 // absent returns the sorted IDs of the nodes that have not connected within absence of their
 // admission.
 func absent(tx *state.Tx) (all []string, err error) {
-	rows, err := tx.Query(`SELECT id, facts FROM member WHERE joined <= ? ORDER BY id`, tx.Now().Add(-absence).UnixMilli())
-	if err != nil {
-		return nil, fmt.Errorf("find nodes that never finished joining: %w", err)
-	}
-	defer func() { _ = rows.Close() }()
-	for rows.Next() {
+	err = state.Each(context.Background(), tx, "nodes that never finished joining", func(r state.Row) error {
 		var id, text string
 		var e entry
-		if err := rows.Scan(&id, &text); err != nil {
-			return nil, fmt.Errorf("find nodes that never finished joining: %w", err)
+		if err := r.Scan(&id, &text); err != nil {
+			return err
 		}
-		if err := json.Unmarshal([]byte(text), &e); err != nil {
-			return nil, fmt.Errorf("decode node metadata: %w", err)
-		}
+		err := json.Unmarshal([]byte(text), &e)
 		if e.Token != "" {
 			all = append(all, id)
 		}
-	}
-	if err := rows.Err(); err != nil {
-		return nil, fmt.Errorf("find nodes that never finished joining: %w", err)
-	}
-	return all, nil
+		return err
+	}, `SELECT id, facts FROM member WHERE joined <= ? ORDER BY id`, tx.Now().Add(-absence).UnixMilli())
+	return all, err
 }

@@ -1,6 +1,7 @@
 package members
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 
@@ -99,20 +100,8 @@ func (f facts) fits(tx *state.Tx) error {
 	if v := tx.Versions(); max(f.Command[1], 1) < v.Commands || f.Schemas != nil && !f.can().Covers(v) {
 		return tooOld(v.Program)
 	}
-	rows, err := tx.Query(`SELECT facts FROM member ORDER BY id`)
-	if err != nil {
-		return fmt.Errorf("read node versions: %w", err)
-	}
-	defer func() { _ = rows.Close() }()
-	for rows.Next() {
-		var text string
-		var of facts
-		if err := rows.Scan(&text); err != nil {
-			return fmt.Errorf("read node versions: %w", err)
-		}
-		if err := json.Unmarshal([]byte(text), &of); err != nil {
-			return fmt.Errorf("read node versions: %w", err)
-		}
+	members, err := state.List(context.Background(), tx, "node versions", scanFacts, `SELECT facts FROM member ORDER BY id`)
+	for _, of := range members {
 		switch {
 		case f.Wire[1] < of.Wire[0] || f.Command[1] < of.Command[0]:
 			return ErrTooOld
@@ -120,10 +109,7 @@ func (f facts) fits(tx *state.Tx) error {
 			return ErrTooNew
 		}
 	}
-	if err := rows.Err(); err != nil {
-		return fmt.Errorf("read node versions: %w", err)
-	}
-	return nil
+	return err
 }
 
 func (f facts) text() (string, error) {

@@ -2,10 +2,7 @@ package members
 
 import (
 	"context"
-	"database/sql"
 	"encoding/json"
-	"errors"
-	"fmt"
 	"reflect"
 	"time"
 
@@ -81,34 +78,20 @@ func New(p state.Proposer, r state.Reader) *Members { return &Members{p, r} }
 
 // Nodes returns the members, sorted by ID. There are none until the cluster is founded.
 func (m *Members) Nodes(ctx context.Context) (all []Node, err error) {
-	err = m.reader.Read(ctx, func(q state.Querier) error {
-		all = nil
-		rows, err := q.QueryContext(ctx, `SELECT id, facts, role, draining, joined FROM member ORDER BY id`)
-		if err != nil {
-			return err
-		}
-		defer func() { _ = rows.Close() }()
-		for rows.Next() {
-			var n Node
+	return state.Get(ctx, m.reader, func(q state.Querier) ([]Node, error) {
+		return state.List(ctx, q, "nodes", func(r state.Row) (n Node, err error) {
 			var text string
 			var joined int64
 			var f entry
-			if err := rows.Scan(&n.ID, &text, &n.Role, &n.Draining, &joined); err != nil {
-				return err
+			if err := r.Scan(&n.ID, &text, &n.Role, &n.Draining, &joined); err != nil {
+				return n, err
 			}
-			if err := json.Unmarshal([]byte(text), &f); err != nil {
-				return err
-			}
+			err = json.Unmarshal([]byte(text), &f)
 			n.Name, n.Addresses, n.Site, n.URL, n.RTMP, n.Version, n.Wire, n.Command, n.Schemas = f.Name, f.Addresses, f.Site, f.URL, f.RTMP, f.Version, f.Wire, f.Command, f.Schemas
 			n.Joined, n.Expected = time.UnixMilli(joined).UTC(), f.Token != ""
-			all = append(all, n)
-		}
-		return rows.Err()
+			return n, err
+		}, `SELECT id, facts, role, draining, joined FROM member ORDER BY id`)
 	})
-	if err != nil {
-		return nil, fmt.Errorf("list nodes: %w", err)
-	}
-	return all, nil
 }
 
 // Authority returns the cluster's CA, or false if the cluster has not been founded.
@@ -116,13 +99,7 @@ func (m *Members) Authority(ctx context.Context) (a Authority, ok bool, err erro
 	err = m.reader.Read(ctx, func(q state.Querier) error {
 		return q.QueryRowContext(ctx, `SELECT cluster, certificate, sealed FROM member_authority`).Scan(&a.Cluster, &a.Certificate, &a.Sealed)
 	})
-	switch {
-	case errors.Is(err, sql.ErrNoRows):
-		return a, false, nil
-	case err != nil:
-		return a, false, fmt.Errorf("read cluster CA: %w", err)
-	}
-	return a, true, nil
+	return a, err == nil, state.RowError(err, "cluster CA", nil)
 }
 
 // Found creates a cluster with self as its only member. It returns ErrFounded if there already is
@@ -153,42 +130,21 @@ func (m *Members) RevokeToken(ctx context.Context, id string) error {
 
 // Tokens returns the tokens that have uses left and have not expired at now.
 func (m *Members) Tokens(ctx context.Context, now time.Time) (all []Token, err error) {
-	err = m.reader.Read(ctx, func(q state.Querier) error {
-		all = nil
-		rows, err := q.QueryContext(ctx, `SELECT id, role, expires, uses FROM member_token WHERE uses > 0 AND expires > ? ORDER BY expires, id`, now.UnixMilli())
-		if err != nil {
-			return err
-		}
-		defer func() { _ = rows.Close() }()
-		for rows.Next() {
-			var t Token
+	return state.Get(ctx, m.reader, func(q state.Querier) ([]Token, error) {
+		return state.List(ctx, q, "join tokens", func(r state.Row) (t Token, err error) {
 			var expires int64
-			if err := rows.Scan(&t.ID, &t.Role, &expires, &t.Uses); err != nil {
-				return err
-			}
+			err = r.Scan(&t.ID, &t.Role, &expires, &t.Uses)
 			t.Expires = time.UnixMilli(expires).UTC()
-			all = append(all, t)
-		}
-		return rows.Err()
+			return t, err
+		}, `SELECT id, role, expires, uses FROM member_token WHERE uses > 0 AND expires > ? ORDER BY expires, id`, now.UnixMilli())
 	})
-	if err != nil {
-		return nil, fmt.Errorf("list join tokens: %w", err)
-	}
-	return all, nil
 }
 
 // Key returns the SHA-256 of a token's secret, or ErrNoToken if the token does not exist.
 func (m *Members) Key(ctx context.Context, id string) (key []byte, err error) {
-	err = m.reader.Read(ctx, func(q state.Querier) error {
-		return q.QueryRowContext(ctx, `SELECT key FROM member_token WHERE id = ?`, id).Scan(&key)
+	return state.Get(ctx, m.reader, func(q state.Querier) ([]byte, error) {
+		return state.One(ctx, q, "join token", ErrNoToken, state.Column[[]byte], `SELECT key FROM member_token WHERE id = ?`, id)
 	})
-	switch {
-	case errors.Is(err, sql.ErrNoRows):
-		return nil, ErrNoToken
-	case err != nil:
-		return nil, fmt.Errorf("read join token: %w", err)
-	}
-	return key, nil
 }
 
 // Admit adds a node with the token's role. The node is Expected until it calls Update. A rejection

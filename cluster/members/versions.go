@@ -1,8 +1,8 @@
 package members
 
 import (
+	"context"
 	"encoding/json"
-	"fmt"
 
 	"shoal/cluster/state"
 )
@@ -26,26 +26,19 @@ func guard(tx *state.Tx, to state.Versions, by string) error {
 	if tx.Versions().Schemas["members"] == 0 {
 		return nil // the member table does not exist yet
 	}
-	rows, err := tx.Query(`SELECT facts FROM member WHERE id <> ? ORDER BY id`, by)
-	if err != nil {
-		return fmt.Errorf("read node versions: %w", err)
-	}
-	defer func() { _ = rows.Close() }()
-	for rows.Next() {
-		var text string
-		var f facts
-		if err := rows.Scan(&text); err != nil {
-			return fmt.Errorf("read node versions: %w", err)
-		}
-		if err := json.Unmarshal([]byte(text), &f); err != nil {
-			return fmt.Errorf("read node versions: %w", err)
-		}
+	members, err := state.List(context.Background(), tx, "node versions", scanFacts, `SELECT facts FROM member WHERE id <> ? ORDER BY id`, by)
+	for _, f := range members {
 		if !f.can().Covers(to) {
 			return ErrBehind
 		}
 	}
-	if err := rows.Err(); err != nil {
-		return fmt.Errorf("read node versions: %w", err)
+	return err
+}
+
+func scanFacts(r state.Row) (f facts, err error) {
+	text, err := state.Column[[]byte](r)
+	if err == nil {
+		err = json.Unmarshal(text, &f)
 	}
-	return nil
+	return f, err
 }

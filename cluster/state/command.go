@@ -3,6 +3,7 @@ package state
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"time"
 )
@@ -32,6 +33,12 @@ func (r *Refusal) Error() string { return r.Text }
 func (r *Refusal) Is(target error) bool {
 	t, ok := target.(*Refusal)
 	return ok && t.Code == r.Code
+}
+
+// IsRefusal reports whether err is or wraps a *Refusal.
+func IsRefusal(err error) bool {
+	_, ok := errors.AsType[*Refusal](err)
+	return ok
 }
 
 // Tx is the transaction in which one command is applied.
@@ -69,6 +76,15 @@ func (t *Tx) Exec(query string, args ...any) (rows int64, err error) {
 		return 0, fmt.Errorf("update database: %w", err)
 	}
 	return rows, nil
+}
+
+// Change is like Exec, but returns refusal if the statement changes no row.
+func (t *Tx) Change(refusal error, query string, args ...any) error {
+	rows, err := t.Exec(query, args...)
+	if err == nil && rows == 0 {
+		return refusal
+	}
+	return err
 }
 
 // Query runs a SELECT. The caller must close the rows.

@@ -12,7 +12,8 @@
 //   - A Kind or field that is added after a release belongs to a new command set
 //     (Registry.AddSince), because older nodes must not meet commands that they cannot apply during
 //     a rolling upgrade. The proposer needs a fallback for ErrNotYet (see Newest). Likewise, a
-//     schema step is applied only once all nodes have it, so queries must tolerate its absence.
+//     schema step is applied only once all nodes have it, so queries must tolerate its absence
+//     (see TableReader and Tx.RequireTable).
 //   - The proposer generates times, random values, UUIDs, hashes and keys, and puts them in the
 //     command. Apply uses Tx.Now and Tx.NextID.
 //   - A SELECT whose result is written must have a total ORDER BY. Apply must not use floats in

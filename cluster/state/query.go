@@ -1,40 +1,115 @@
 package state
 
 import (
+	"cmp"
 	"context"
+	"database/sql"
+	"errors"
 	"fmt"
+	"time"
 )
 
 // Row is a row of a query's result.
 type Row interface{ Scan(into ...any) error }
 
-// List runs a query and scans all of its rows. It returns nil if there are none. Errors name the
-// data with what, such as "comments".
-func List[T any](ctx context.Context, q Querier, what string, scan func(Row) (T, error), query string, args ...any) ([]T, error) {
+// Column scans a row of one column.
+func Column[T any](r Row) (v T, err error) {
+	err = r.Scan(&v)
+	return v, err
+}
+
+// Get runs f on a consistent view of the state. It returns the zero value with an error, and if r
+// does not call f (see TableReader).
+func Get[T any](ctx context.Context, r Reader, f func(Querier) (T, error)) (T, error) {
+	return Find(ctx, r, nil, f)
+}
+
+// Find is like Get, but returns the error missing if r does not call f.
+func Find[T any](ctx context.Context, r Reader, missing error, f func(Querier) (T, error)) (T, error) {
+	var v, zero T
+	if err := r.Read(ctx, func(q Querier) (err error) {
+		missing = nil
+		v, err = f(q)
+		return err
+	}); err != nil {
+		return zero, err
+	}
+	return v, missing
+}
+
+// Each runs a query and calls row for each of its rows. Errors name the data with what, such as
+// "comments".
+func Each(ctx context.Context, q Querier, what string, row func(Row) error, query string, args ...any) error {
 	rows, err := q.QueryContext(ctx, query, args...)
-	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", what, err)
-	}
-	defer func() { _ = rows.Close() }()
-	var all []T
-	for rows.Next() {
-		v, err := scan(rows)
-		if err != nil {
-			return nil, fmt.Errorf("read %s: %w", what, err)
+	if err == nil {
+		defer func() { _ = rows.Close() }()
+		for err == nil && rows.Next() {
+			err = row(rows)
 		}
-		all = append(all, v)
+		err = cmp.Or(err, rows.Err())
 	}
-	if err := rows.Err(); err != nil {
-		return nil, fmt.Errorf("read %s: %w", what, err)
+	if err != nil {
+		return fmt.Errorf("read %s: %w", what, err)
+	}
+	return nil
+}
+
+// List is like Each, but scans all rows. It returns nil if there are none.
+func List[T any](ctx context.Context, q Querier, what string, scan func(Row) (T, error), query string, args ...any) ([]T, error) {
+	var all []T
+	if err := Each(ctx, q, what, func(r Row) error {
+		v, err := scan(r)
+		all = append(all, v)
+		return err
+	}, query, args...); err != nil {
+		return nil, err
 	}
 	return all, nil
 }
 
-// HasTable reports whether a table exists. During a rolling upgrade, a new table appears only once
-// all nodes support it.
-func HasTable(ctx context.Context, q Querier, name string) (there bool, err error) {
-	if err := q.QueryRowContext(ctx, `SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name = ?)`, name).Scan(&there); err != nil {
-		return false, fmt.Errorf("look up table %s: %w", name, err)
+// One is like List for the first row. If there is none, it returns the zero value and the error
+// missing, which may be nil.
+func One[T any](ctx context.Context, q Querier, what string, missing error, scan func(Row) (T, error), query string, args ...any) (T, error) {
+	v, err := scan(q.QueryRowContext(ctx, query, args...))
+	if err != nil {
+		var zero T
+		return zero, RowError(err, what, missing)
 	}
-	return there, nil
+	return v, nil
+}
+
+// Value runs a query that always returns one value, such as a count.
+func Value[T any](ctx context.Context, q Querier, what, query string, args ...any) (T, error) {
+	v, err := Column[T](q.QueryRowContext(ctx, query, args...))
+	if err != nil {
+		err = fmt.Errorf("read %s: %w", what, err)
+	}
+	return v, err
+}
+
+// RowError translates the error of scanning a single row, as One does.
+func RowError(err error, what string, missing error) error {
+	switch {
+	case errors.Is(err, sql.ErrNoRows):
+		return missing
+	case err != nil:
+		return fmt.Errorf("read %s: %w", what, err)
+	}
+	return nil
+}
+
+// Millis converts a time to its stored form: Unix milliseconds, or 0 for the zero time.
+func Millis(t time.Time) int64 {
+	if t.IsZero() {
+		return 0
+	}
+	return t.UnixMilli()
+}
+
+// Time is the inverse of Millis.
+func Time(ms int64) time.Time {
+	if ms == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(ms).UTC()
 }

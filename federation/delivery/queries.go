@@ -2,8 +2,6 @@ package delivery
 
 import (
 	"context"
-	"database/sql"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -21,18 +19,13 @@ type letter struct {
 
 // each runs a query, scans each row into the same destinations and calls row.
 func each(ctx context.Context, q state.Querier, row func(), into []any, query string, args ...any) error {
-	rows, err := q.QueryContext(ctx, query, args...)
-	if err != nil {
-		return err
-	}
-	defer rows.Close()
-	for rows.Next() {
-		if err := rows.Scan(into...); err != nil {
-			return err
+	return state.Each(ctx, q, "delivery queue", func(r state.Row) error {
+		err := r.Scan(into...)
+		if err == nil {
+			row()
 		}
-		row()
-	}
-	return rows.Err()
+		return err
+	}, query, args...)
 }
 
 func readCursors(ctx context.Context, q state.Querier) (all []cursor, err error) {
@@ -64,13 +57,7 @@ func (d *Delivery) open(ctx context.Context, id int64) (actor string, body []byt
 	err = d.o.Facts.Read(ctx, func(q state.Querier) error {
 		return q.QueryRowContext(ctx, `SELECT actor, body FROM delivery_letter WHERE id = ?`, id).Scan(&actor, &body)
 	})
-	switch {
-	case errors.Is(err, sql.ErrNoRows):
-		return "", nil, false, nil
-	case err != nil:
-		return "", nil, false, fmt.Errorf("read queued activity: %w", err)
-	}
-	return actor, body, true, nil
+	return actor, body, err == nil, state.RowError(err, "queued activity", nil)
 }
 
 // Inbox is the delivery status of a remote inbox.

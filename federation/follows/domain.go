@@ -10,9 +10,9 @@ import (
 // Domain returns the host name recorded by Settle, or "", and whether it may belong to another
 // instance (see Doubt).
 func (f *Follows) Domain(ctx context.Context) (host string, doubtful bool, err error) {
-	err = f.read(ctx, func(q state.Querier) (err error) {
-		if host, err = value[string](ctx, q, `SELECT coalesce((SELECT host FROM follow_domain), '')`); err == nil {
-			doubtful, err = value[bool](ctx, q, `SELECT EXISTS (SELECT 1 FROM follow_domain WHERE doubtful = 1)`)
+	err = f.reader.Read(ctx, func(q state.Querier) (err error) {
+		if host, err = state.Value[string](ctx, q, "follows", `SELECT coalesce((SELECT host FROM follow_domain), '')`); err == nil {
+			doubtful, err = state.Value[bool](ctx, q, "follows", `SELECT EXISTS (SELECT 1 FROM follow_domain WHERE doubtful = 1)`)
 		}
 		return err
 	})
@@ -22,7 +22,7 @@ func (f *Follows) Domain(ctx context.Context) (host string, doubtful bool, err e
 // Doubt marks the recorded host name as unconfirmed until the next Settle. The state may be a copy
 // of another instance that still uses the name.
 func (f *Follows) Doubt(ctx context.Context) error {
-	_, err := propose[bool](ctx, f, doubtDomain{})
+	_, err := state.Do[bool](ctx, f.proposer, doubtDomain{})
 	return err
 }
 
@@ -41,13 +41,13 @@ func (doubtDomain) Apply(tx *state.Tx) (any, error) {
 // any follow exists.
 func (f *Follows) Settle(ctx context.Context, host string) error {
 	same := false
-	if err := f.read(ctx, func(q state.Querier) (err error) {
-		same, err = value[bool](ctx, q, `SELECT EXISTS (SELECT 1 FROM follow_domain WHERE host = ? AND doubtful = 0)`, host)
+	if err := f.reader.Read(ctx, func(q state.Querier) (err error) {
+		same, err = state.Value[bool](ctx, q, "follows", `SELECT EXISTS (SELECT 1 FROM follow_domain WHERE host = ? AND doubtful = 0)`, host)
 		return err
 	}); err != nil || same {
 		return err
 	}
-	_, err := propose[string](ctx, f, settleDomain{host})
+	_, err := state.Do[string](ctx, f.proposer, settleDomain{host})
 	return err
 }
 
@@ -60,11 +60,11 @@ func (settleDomain) Kind() string { return "follows.domain.settle/1" }
 
 func (s settleDomain) Apply(tx *state.Tx) (any, error) {
 	ctx := context.Background()
-	was, err := value[string](ctx, tx, `SELECT coalesce((SELECT host FROM follow_domain), '')`)
+	was, err := state.Value[string](ctx, tx, "follows", `SELECT coalesce((SELECT host FROM follow_domain), '')`)
 	if err != nil {
 		return nil, err
 	}
-	known, err := value[bool](ctx, tx, `SELECT EXISTS (SELECT 1 FROM follow)`)
+	known, err := state.Value[bool](ctx, tx, "follows", `SELECT EXISTS (SELECT 1 FROM follow)`)
 	switch {
 	case err != nil:
 		return nil, err

@@ -28,7 +28,7 @@ func (f *Follows) Followed(ctx context.Context, remote Actor, local, activity st
 	if err == nil && have.Remote == remote && have.Activity == activity && have.State == have.State.next(s) {
 		return have, nil
 	}
-	put, err := propose[follower](ctx, f, putFollower{remote.described(), local, activity, s})
+	put, err := state.Do[follower](ctx, f.proposer, putFollower{remote.described(), local, activity, s})
 	if err == nil && put.Undone {
 		err = ErrUndone
 	}
@@ -125,7 +125,7 @@ func (f *Follows) Unfollowed(ctx context.Context, remote, local, activity string
 	if err != nil && !errors.Is(err, ErrNotFound) {
 		return err
 	}
-	_, err = propose[bool](ctx, f, undoFollower{remote, activitypub.HostOf(remote), local, activity})
+	_, err = state.Do[bool](ctx, f.proposer, undoFollower{remote, activitypub.HostOf(remote), local, activity})
 	return err
 }
 
@@ -177,7 +177,7 @@ func (u undoFollower) remember(tx *state.Tx) error {
 
 // Judge accepts or rejects a follower. It returns ErrNotFound if there is none.
 func (f *Follows) Judge(ctx context.Context, id int64, s State) (Follow, error) {
-	return propose[Follow](ctx, f, judgeFollower{id, s})
+	return state.Do[Follow](ctx, f.proposer, judgeFollower{id, s})
 }
 
 // judgeFollower sets a follower's state.

@@ -17,7 +17,7 @@ func (f *Follows) Follow(ctx context.Context, remote Actor, local string) (Follo
 	if err != nil {
 		return Follow{}, err
 	}
-	return propose[Follow](ctx, f, putFollowing{Remote: remote.described(), Local: local, Activity: uuid.NewString()})
+	return state.Do[Follow](ctx, f.proposer, putFollowing{Remote: remote.described(), Local: local, Activity: uuid.NewString()})
 }
 
 // FollowQuietly is like Follow, but on behalf of subscribers. It does not make an admin's follow
@@ -27,7 +27,7 @@ func (f *Follows) FollowQuietly(ctx context.Context, remote Actor, local string)
 	if err != nil {
 		return Follow{}, err
 	}
-	return propose[Follow](ctx, f, putFollowing{remote.described(), local, uuid.NewString(), true})
+	return state.Do[Follow](ctx, f.proposer, putFollowing{remote.described(), local, uuid.NewString(), true})
 }
 
 // putFollowing adds or updates an outgoing follow.
@@ -73,7 +73,7 @@ func (f *Follows) Answered(ctx context.Context, remote, local string, s State) e
 	if err == nil && have.State == s || err != nil && !errors.Is(err, ErrNotFound) {
 		return err
 	}
-	_, err = propose[Follow](ctx, f, answerFollowing{remote, local, s})
+	_, err = state.Do[Follow](ctx, f.proposer, answerFollowing{remote, local, s})
 	return err
 }
 
@@ -96,7 +96,7 @@ func (a answerFollowing) Apply(tx *state.Tx) (any, error) {
 // Unfollow removes an outgoing follow and returns it, so that the caller can notify the remote
 // actor. It returns ErrNotFound if there is none.
 func (f *Follows) Unfollow(ctx context.Context, id int64) (Follow, error) {
-	return propose[Follow](ctx, f, dropFollowing{id})
+	return state.Do[Follow](ctx, f.proposer, dropFollowing{id})
 }
 
 // dropFollowing removes an outgoing follow.
@@ -118,13 +118,13 @@ func (d dropFollowing) Apply(tx *state.Tx) (any, error) {
 // Forget removes all follows of and by a deleted remote actor.
 func (f *Follows) Forget(ctx context.Context, remoteActor string) error {
 	known := false
-	if err := f.read(ctx, func(q state.Querier) (err error) {
-		known, err = value[bool](ctx, q, `SELECT EXISTS (SELECT 1 FROM follow WHERE remote = ?)`, remoteActor)
+	if err := f.reader.Read(ctx, func(q state.Querier) (err error) {
+		known, err = state.Value[bool](ctx, q, "follows", `SELECT EXISTS (SELECT 1 FROM follow WHERE remote = ?)`, remoteActor)
 		return err
 	}); err != nil || !known {
 		return err
 	}
-	_, err := propose[bool](ctx, f, forgetActor{remoteActor})
+	_, err := state.Do[bool](ctx, f.proposer, forgetActor{remoteActor})
 	return err
 }
 

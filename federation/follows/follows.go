@@ -1,7 +1,6 @@
 package follows
 
 import (
-	"context"
 	"time"
 
 	"shoal/cluster/state"
@@ -111,7 +110,9 @@ type Follows struct {
 }
 
 // New returns a Follows backed by the replicated state.
-func New(p state.Proposer, r state.Reader) *Follows { return &Follows{p, r} }
+func New(p state.Proposer, r state.Reader) *Follows {
+	return &Follows{state.TableProposer(p, r, "follow"), state.TableReader(r, "follow")}
+}
 
 // Register adds the tables and commands.
 func Register(reg *state.Registry) {
@@ -159,27 +160,3 @@ CREATE TABLE follow_domain (
 	doubtful INTEGER NOT NULL -- 1 from a restored backup until a configuration gives the name again
 ) STRICT;
 `
-
-// propose commits a command. It returns state.ErrNotYet if the tables do not exist yet.
-func propose[R any](ctx context.Context, f *Follows, c state.Command) (R, error) {
-	var none R
-	there := false
-	if err := f.read(ctx, func(state.Querier) error { there = true; return nil }); err != nil {
-		return none, err
-	}
-	if !there {
-		return none, state.ErrNotYet
-	}
-	return state.Do[R](ctx, f.proposer, c)
-}
-
-// read calls do unless the tables do not exist yet. During a rolling upgrade they are created only
-// when all nodes support them.
-func (f *Follows) read(ctx context.Context, do func(state.Querier) error) error {
-	return f.reader.Read(ctx, func(q state.Querier) error {
-		if there, err := state.HasTable(ctx, q, "follow"); err != nil || !there {
-			return err
-		}
-		return do(q)
-	})
-}

@@ -2,8 +2,6 @@ package follows
 
 import (
 	"context"
-	"database/sql"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -59,8 +57,8 @@ func (f *Follows) list(ctx context.Context, by Filter, direction int) (all []Fol
 	if by.Count <= 0 {
 		by.Count = defaultCount
 	}
-	err = f.read(ctx, func(q state.Querier) (err error) {
-		if total, err = value[int](ctx, q, `SELECT count(*) FROM follow`+where, args...); err != nil {
+	err = f.reader.Read(ctx, func(q state.Querier) (err error) {
+		if total, err = state.Value[int](ctx, q, "follows", `SELECT count(*) FROM follow`+where, args...); err != nil {
 			return err
 		}
 		all, err = many(ctx, q, scan, `SELECT `+columns+` FROM follow`+where+order+` LIMIT ? OFFSET ?`,
@@ -95,7 +93,7 @@ func (by *Filter) where(direction int) (where string, args []any) {
 // Count returns a local actor's numbers of accepted followers and of accepted follows that are not
 // quiet.
 func (f *Follows) Count(ctx context.Context, local string) (followers, following int, err error) {
-	err = f.read(ctx, func(q state.Querier) error {
+	err = f.reader.Read(ctx, func(q state.Querier) error {
 		const query = `SELECT (SELECT count(*) FROM follow WHERE ours = 0 AND local = ?1 AND state = ?2),
 			(SELECT count(*) FROM follow WHERE ours = 1 AND local = ?1 AND state = ?2 AND quiet = 0)`
 		if err := q.QueryRowContext(ctx, query, local, Accepted).Scan(&followers, &following); err != nil {
@@ -108,34 +106,30 @@ func (f *Follows) Count(ctx context.Context, local string) (followers, following
 
 // Follows reports whether there is an accepted or pending follow of the host's instance or of one
 // of the given actor IDs.
-func (f *Follows) Follows(ctx context.Context, host string, actors ...string) (yes bool, err error) {
+func (f *Follows) Follows(ctx context.Context, host string, actors ...string) (bool, error) {
 	args := []any{Rejected, activitypub.TypeApplication, host}
 	for _, a := range actors {
 		args = append(args, a)
 	}
-	err = f.read(ctx, func(q state.Querier) (err error) {
-		yes, err = value[bool](ctx, q, `SELECT EXISTS (SELECT 1 FROM follow WHERE ours = 1 AND state <> ?1 AND type = ?2 AND host = ?3)
+	return state.Get(ctx, f.reader, func(q state.Querier) (bool, error) {
+		return state.Value[bool](ctx, q, "follows", `SELECT EXISTS (SELECT 1 FROM follow WHERE ours = 1 AND state <> ?1 AND type = ?2 AND host = ?3)
 			OR EXISTS (SELECT 1 FROM follow WHERE ours = 1 AND state <> ?1 AND remote IN (`+strings.TrimSuffix(strings.Repeat("?, ", len(actors)), ", ")+`))`, args...)
-		return err
 	})
-	return yes, err
 }
 
 // Related reports whether there is an accepted follow with a host, in either direction.
-func (f *Follows) Related(ctx context.Context, host string) (yes bool, err error) {
-	err = f.read(ctx, func(q state.Querier) (err error) {
-		yes, err = value[bool](ctx, q, `SELECT EXISTS (SELECT 1 FROM follow WHERE ours IN (0, 1) AND host = ? AND state = ?)`, host, Accepted)
-		return err
+func (f *Follows) Related(ctx context.Context, host string) (bool, error) {
+	return state.Get(ctx, f.reader, func(q state.Querier) (bool, error) {
+		return state.Value[bool](ctx, q, "follows", `SELECT EXISTS (SELECT 1 FROM follow WHERE ours IN (0, 1) AND host = ? AND state = ?)`, host, Accepted)
 	})
-	return yes, err
 }
 
 // HowMany returns the number of accepted followers of each local actor, by name.
 func (f *Follows) HowMany(ctx context.Context, locals ...string) (map[string]int, error) {
 	all := make(map[string]int, len(locals))
-	err := f.read(ctx, func(q state.Querier) (err error) {
+	err := f.reader.Read(ctx, func(q state.Querier) (err error) {
 		for _, l := range locals {
-			if all[l], err = value[int](ctx, q, `SELECT count(*) FROM follow WHERE ours = 0 AND local = ? AND state = ?`, l, Accepted); err != nil {
+			if all[l], err = state.Value[int](ctx, q, "follows", `SELECT count(*) FROM follow WHERE ours = 0 AND local = ? AND state = ?`, l, Accepted); err != nil {
 				return err
 			}
 		}
@@ -148,9 +142,9 @@ func (f *Follows) HowMany(ctx context.Context, locals ...string) (map[string]int
 // its instance. It is Pending if there is no follow yet.
 func (f *Follows) Stands(ctx context.Context, actors ...string) (map[string]State, error) {
 	all := make(map[string]State, len(actors))
-	err := f.read(ctx, func(q state.Querier) (err error) {
+	err := f.reader.Read(ctx, func(q state.Querier) (err error) {
 		for _, a := range actors {
-			if all[a], err = value[State](ctx, q, `SELECT coalesce((SELECT state FROM follow WHERE ours = 1 AND host = ?1 AND (remote = ?2 OR type = ?3)
+			if all[a], err = state.Value[State](ctx, q, "follows", `SELECT coalesce((SELECT state FROM follow WHERE ours = 1 AND host = ?1 AND (remote = ?2 OR type = ?3)
 				ORDER BY state <> ?4, state LIMIT 1), ?5)`, activitypub.HostOf(a), a, activitypub.TypeApplication, Accepted, Pending); err != nil {
 				return err
 			}
@@ -161,18 +155,16 @@ func (f *Follows) Stands(ctx context.Context, actors ...string) (map[string]Stat
 }
 
 // Ours lists all outgoing follows in any state, oldest first.
-func (f *Follows) Ours(ctx context.Context) (all []Follow, err error) {
-	err = f.read(ctx, func(q state.Querier) (err error) {
-		all, err = many(ctx, q, scan, `SELECT `+columns+` FROM follow WHERE ours = 1 ORDER BY id`)
-		return err
+func (f *Follows) Ours(ctx context.Context) ([]Follow, error) {
+	return state.Get(ctx, f.reader, func(q state.Querier) ([]Follow, error) {
+		return many(ctx, q, scan, `SELECT `+columns+` FROM follow WHERE ours = 1 ORDER BY id`)
 	})
-	return all, err
 }
 
 // Actors returns the IDs of the actors on a host with an accepted or pending outgoing follow, and
 // whether they include its instance actor.
 func (f *Follows) Actors(ctx context.Context, host string) (ids []string, whole bool, err error) {
-	err = f.read(ctx, func(q state.Querier) (err error) {
+	err = f.reader.Read(ctx, func(q state.Querier) (err error) {
 		ids, err = many(ctx, q, func(s scanner) (id string, err error) {
 			var instance bool
 			err = s.Scan(&id, &instance)
@@ -195,7 +187,7 @@ type Receiver struct {
 func (f *Follows) Audience(ctx context.Context) (all []Receiver, err error) {
 	type one struct{ inbox, host, local string }
 	var rows []one
-	err = f.read(ctx, func(q state.Querier) (err error) {
+	err = f.reader.Read(ctx, func(q state.Querier) (err error) {
 		rows, err = many(ctx, q, func(s scanner) (o one, err error) {
 			err = s.Scan(&o.inbox, &o.host, &o.local)
 			return o, err
@@ -213,15 +205,10 @@ func (f *Follows) Audience(ctx context.Context) (all []Receiver, err error) {
 }
 
 // pair returns the follow between two actors, or ErrNotFound.
-func (f *Follows) pair(ctx context.Context, remote, local string, direction int) (found Follow, err error) {
-	err = ErrNotFound
-	if e := f.read(ctx, func(q state.Querier) error {
-		found, err = pair(ctx, q, remote, local, direction)
-		return nil
-	}); e != nil {
-		err = e
-	}
-	return found, err
+func (f *Follows) pair(ctx context.Context, remote, local string, direction int) (Follow, error) {
+	return state.Find(ctx, f.reader, ErrNotFound, func(q state.Querier) (Follow, error) {
+		return pair(ctx, q, remote, local, direction)
+	})
 }
 
 func pair(ctx context.Context, q state.Querier, remote, local string, direction int) (Follow, error) {
@@ -259,28 +246,13 @@ func scan(s scanner) (f Follow, err error) {
 }
 
 func one(ctx context.Context, q state.Querier, where string, args ...any) (Follow, error) {
-	f, err := scan(q.QueryRowContext(ctx, `SELECT `+columns+` FROM follow WHERE `+where, args...))
-	switch {
-	case errors.Is(err, sql.ErrNoRows):
-		return Follow{}, ErrNotFound
-	case err != nil:
-		return Follow{}, fmt.Errorf("read follow: %w", err)
-	}
-	return f, nil
+	return state.One(ctx, q, "follow", ErrNotFound, scan, `SELECT `+columns+` FROM follow WHERE `+where, args...)
 }
 
 func many[T any](ctx context.Context, q state.Querier, scan func(scanner) (T, error), query string, args ...any) ([]T, error) {
 	return state.List(ctx, q, "follows", scan, query, args...)
 }
 
-// value runs a query that returns a single value.
-func value[T any](ctx context.Context, q state.Querier, query string, args ...any) (v T, err error) {
-	if err = q.QueryRowContext(ctx, query, args...).Scan(&v); err != nil {
-		err = fmt.Errorf("read follows: %w", err)
-	}
-	return v, err
-}
-
 func count(tx *state.Tx, query string, args ...any) (int, error) {
-	return value[int](context.Background(), tx, query, args...)
+	return state.Value[int](context.Background(), tx, "follows", query, args...)
 }

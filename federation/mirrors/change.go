@@ -25,7 +25,7 @@ func (m *Mirrors) Put(ctx context.Context, is Mirror, letter []byte) error {
 	} else if err != nil && !errors.Is(err, ErrNotFound) {
 		return err
 	}
-	_, err := propose[bool](ctx, m, putMirror{is.URL, is.Video, is.Actor, is.Name, is.Base, millis(is.Expires), letter})
+	_, err := state.Do[bool](ctx, m.proposer, putMirror{is.URL, is.Video, is.Actor, is.Name, is.Base, state.Millis(is.Expires), letter})
 	return err
 }
 
@@ -47,18 +47,18 @@ func (p putMirror) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	ctx := context.Background()
-	there, err := value[bool](ctx, tx, `SELECT EXISTS (SELECT 1 FROM video WHERE uuid = ? AND state = ? AND privacy IN (?, ?, ?))`,
+	there, err := state.Value[bool](ctx, tx, "mirrors", `SELECT EXISTS (SELECT 1 FROM video WHERE uuid = ? AND state = ? AND privacy IN (?, ?, ?))`,
 		p.Video, catalog.Published, catalog.Public, catalog.Unlisted, catalog.Elsewhere)
 	if err != nil || !there {
 		return nil, refused(ErrVideo, err)
 	}
 	host := (&Mirror{Name: p.Name}).Host()
-	was, err := value[string](ctx, tx, `SELECT coalesce((SELECT actor FROM mirror WHERE url = ?), '')`, p.URL)
+	was, err := state.Value[string](ctx, tx, "mirrors", `SELECT coalesce((SELECT actor FROM mirror WHERE url = ?), '')`, p.URL)
 	switch {
 	case err != nil:
 		return nil, err
 	case was == "":
-		full, err := value[bool](ctx, tx, `SELECT (SELECT count(*) FROM mirror WHERE video = ?) >= ? OR (SELECT count(*) FROM mirror WHERE host = ?) >= ?
+		full, err := state.Value[bool](ctx, tx, "mirrors", `SELECT (SELECT count(*) FROM mirror WHERE video = ?) >= ? OR (SELECT count(*) FROM mirror WHERE host = ?) >= ?
 			OR (SELECT count(*) FROM mirror) >= ?`, p.Video, mostOfVideo, host, mostOfHost, mostAtAll)
 		if err != nil || full {
 			return nil, refused(ErrFull, err)
@@ -91,7 +91,7 @@ func keep(tx *state.Tx, video, url, host string, letter []byte) error {
 	var place int
 	err := tx.QueryRow(`SELECT place FROM mirror_letter WHERE url = ? AND video = ?`, url, video).Scan(&place)
 	if errors.Is(err, sql.ErrNoRows) {
-		place, err = value[int](context.Background(), tx, `WITH RECURSIVE places (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM places WHERE n < ?1)
+		place, err = state.Value[int](context.Background(), tx, "mirrors", `WITH RECURSIVE places (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM places WHERE n < ?1)
 			SELECT coalesce(
 				(SELECT min(n) FROM places WHERE n NOT IN (SELECT place FROM mirror_letter WHERE video = ?2)),
 				(SELECT min(place) FROM mirror_letter WHERE video = ?2 AND url NOT IN (SELECT url FROM mirror)), 0)`, mostOfVideo, video)
@@ -119,7 +119,7 @@ func (m *Mirrors) Drop(ctx context.Context, url, actor string, letter []byte) er
 	if len(letter) > maxLetter {
 		letter = nil
 	}
-	_, err := propose[bool](ctx, m, dropMirror{url, actor, letter})
+	_, err := state.Do[bool](ctx, m.proposer, dropMirror{url, actor, letter})
 	return err
 }
 
@@ -146,13 +146,10 @@ func (d dropMirror) Apply(tx *state.Tx) (any, error) {
 // letter returns the activity to forward from one of a video's slots, and its origin host. body is
 // nil if the activity is obsolete.
 func (m *Mirrors) letter(ctx context.Context, video string, place int) (body []byte, host string, err error) {
-	err = m.read(ctx, func(q state.Querier) error {
+	err = m.reader.Read(ctx, func(q state.Querier) error {
 		err := q.QueryRowContext(ctx, `SELECT body, host FROM mirror_letter l WHERE video = ? AND place = ?
 			AND (undone = 1 OR EXISTS (SELECT 1 FROM mirror m WHERE m.url = l.url AND (m.expires = 0 OR m.expires > ?)))`, video, place, m.now().UnixMilli()).Scan(&body, &host)
-		if err != nil && !errors.Is(err, sql.ErrNoRows) {
-			return fmt.Errorf("read mirror activity: %w", err)
-		}
-		return nil
+		return state.RowError(err, "mirror activity", nil)
 	})
 	return body, host, err
 }

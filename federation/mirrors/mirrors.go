@@ -2,8 +2,6 @@ package mirrors
 
 import (
 	"context"
-	"database/sql"
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -66,46 +64,21 @@ func parseSubject(s string) (video string, place int, ok bool) {
 type Mirrors struct {
 	proposer state.Proposer
 	reader   state.Reader
-	now      func() time.Time
-	shelf    shelf
+	// The tables of offers were added in schema version 2.
+	offerProposer state.Proposer
+	offerReader   state.Reader
+
+	now   func() time.Time
+	shelf shelf
 }
 
 // New returns a Mirrors backed by the replicated state. now is the clock used for expiry.
 func New(p state.Proposer, r state.Reader, now func() time.Time) *Mirrors {
-	return &Mirrors{proposer: p, reader: r, now: now}
-}
-
-// propose commits a command. It returns state.ErrNotYet if the tables do not exist yet.
-func propose[R any](ctx context.Context, m *Mirrors, c state.Command) (R, error) {
-	var none R
-	there := false
-	if err := m.read(ctx, func(state.Querier) error { there = true; return nil }); err != nil {
-		return none, err
+	return &Mirrors{
+		proposer: state.TableProposer(p, r, "mirror"), reader: state.TableReader(r, "mirror"),
+		offerProposer: state.TableProposer(p, r, "mirror_offer"), offerReader: state.TableReader(r, "mirror_offer"),
+		now: now,
 	}
-	if !there {
-		return none, state.ErrNotYet
-	}
-	return state.Do[R](ctx, m.proposer, c)
-}
-
-// read calls do unless the tables do not exist yet. During a rolling upgrade they are created only
-// when all nodes support them.
-func (m *Mirrors) read(ctx context.Context, do func(state.Querier) error) error {
-	return m.reader.Read(ctx, func(q state.Querier) error {
-		there, err := state.HasTable(ctx, q, "mirror")
-		if err != nil || !there {
-			return err
-		}
-		return do(q)
-	})
-}
-
-// value runs a query that returns a single value.
-func value[T any](ctx context.Context, q state.Querier, query string, args ...any) (v T, err error) {
-	if err = q.QueryRowContext(ctx, query, args...).Scan(&v); err != nil {
-		err = fmt.Errorf("read mirrors: %w", err)
-	}
-	return v, err
 }
 
 const columns = `url, video, actor, name, base, expires`
@@ -113,42 +86,23 @@ const columns = `url, video, actor, name, base, expires`
 func scan(r state.Row) (m Mirror, err error) {
 	var expires int64
 	err = r.Scan(&m.URL, &m.Video, &m.Actor, &m.Name, &m.Base, &expires)
-	if expires != 0 {
-		m.Expires = time.UnixMilli(expires).UTC()
-	}
+	m.Expires = state.Time(expires)
 	return m, err
 }
 
 // Of returns the base URLs of the unexpired mirrors of the video with the given UUID.
-func (m *Mirrors) Of(ctx context.Context, video string) (bases []string, err error) {
-	err = m.read(ctx, func(q state.Querier) (err error) {
-		bases, err = state.List(ctx, q, "mirrors", func(r state.Row) (base string, err error) {
+func (m *Mirrors) Of(ctx context.Context, video string) ([]string, error) {
+	return state.Get(ctx, m.reader, func(q state.Querier) ([]string, error) {
+		return state.List(ctx, q, "mirrors", func(r state.Row) (base string, err error) {
 			err = r.Scan(&base)
 			return base, err
 		}, `SELECT base FROM mirror WHERE video = ? AND (expires = 0 OR expires > ?) ORDER BY url`, video, m.now().UnixMilli())
-		return err
 	})
-	return bases, err
 }
 
 // get returns a mirror by ID, or ErrNotFound.
-func (m *Mirrors) get(ctx context.Context, url string) (found Mirror, err error) {
-	err = ErrNotFound
-	if e := m.read(ctx, func(q state.Querier) error {
-		found, err = scan(q.QueryRowContext(ctx, `SELECT `+columns+` FROM mirror WHERE url = ?`, url))
-		return nil
-	}); e != nil {
-		return found, e
-	}
-	if errors.Is(err, sql.ErrNoRows) {
-		err = ErrNotFound
-	}
-	return found, err
-}
-
-func millis(t time.Time) int64 {
-	if t.IsZero() {
-		return 0
-	}
-	return t.UnixMilli()
+func (m *Mirrors) get(ctx context.Context, url string) (Mirror, error) {
+	return state.Find(ctx, m.reader, ErrNotFound, func(q state.Querier) (Mirror, error) {
+		return state.One(ctx, q, "mirror", ErrNotFound, scan, `SELECT `+columns+` FROM mirror WHERE url = ?`, url)
+	})
 }

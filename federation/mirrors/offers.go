@@ -36,36 +36,25 @@ type Carried struct {
 }
 
 // CountMirrored returns the number of remote videos that this instance mirrors.
-func (m *Mirrors) CountMirrored(ctx context.Context) (n int, err error) {
-	err = m.readOffers(ctx, func(q state.Querier) (err error) {
-		n, err = value[int](ctx, q, `SELECT count(DISTINCT video) FROM mirror_offer`)
-		return err
+func (m *Mirrors) CountMirrored(ctx context.Context) (int, error) {
+	return state.Get(ctx, m.offerReader, func(q state.Querier) (int, error) {
+		return state.Value[int](ctx, q, "mirrors", `SELECT count(DISTINCT video) FROM mirror_offer`)
 	})
-	return n, err
 }
 
 // Helped lists the hosts whose videos this instance mirrors.
-func (m *Mirrors) Helped(ctx context.Context) (hosts []string, err error) {
-	err = m.readOffers(ctx, func(q state.Querier) (err error) {
-		hosts, err = state.List(ctx, q, "mirrored instances", func(r state.Row) (host string, err error) {
+func (m *Mirrors) Helped(ctx context.Context) ([]string, error) {
+	return state.Get(ctx, m.offerReader, func(q state.Querier) ([]string, error) {
+		return state.List(ctx, q, "mirrored instances", func(r state.Row) (host string, err error) {
 			err = r.Scan(&host)
 			return host, err
 		}, `SELECT host FROM mirror_helped ORDER BY host`)
-		return err
 	})
-	return hosts, err
 }
 
 // Help starts or stops mirroring a followed host. It may return ErrStranger or ErrHelps.
 func (m *Mirrors) Help(ctx context.Context, host string, on bool) error {
-	there := false
-	if err := m.readOffers(ctx, func(state.Querier) error { there = true; return nil }); err != nil {
-		return err
-	}
-	if !there {
-		return state.ErrNotYet
-	}
-	_, err := state.Do[bool](ctx, m.proposer, helpHost{strings.ToLower(host), on})
+	_, err := state.Do[bool](ctx, m.offerProposer, helpHost{strings.ToLower(host), on})
 	return err
 }
 
@@ -79,7 +68,7 @@ func (helpHost) Kind() string { return "mirrors.host.help/1" }
 
 func (h helpHost) Apply(tx *state.Tx) (any, error) {
 	ctx := context.Background()
-	followed, err := value[bool](ctx, tx, `SELECT EXISTS (SELECT 1 FROM follow WHERE ours = 1 AND state = 1 AND type = 'Application' AND host = ?)`, h.Host)
+	followed, err := state.Value[bool](ctx, tx, "mirrors", `SELECT EXISTS (SELECT 1 FROM follow WHERE ours = 1 AND state = 1 AND type = 'Application' AND host = ?)`, h.Host)
 	if err != nil || !followed {
 		return nil, refused(ErrStranger, err)
 	}
@@ -87,7 +76,7 @@ func (h helpHost) Apply(tx *state.Tx) (any, error) {
 		_, err := tx.Exec(`DELETE FROM mirror_helped WHERE host = ?`, h.Host)
 		return true, err
 	}
-	full, err := value[bool](ctx, tx, `SELECT count(*) >= ? FROM mirror_helped WHERE host <> ?`, mostHelped, h.Host)
+	full, err := state.Value[bool](ctx, tx, "mirrors", `SELECT count(*) >= ? FROM mirror_helped WHERE host <> ?`, mostHelped, h.Host)
 	if err != nil || full {
 		return nil, refused(ErrHelps, err)
 	}
@@ -116,12 +105,10 @@ func scanOffer(r state.Row) (o offer, err error) {
 }
 
 // offers lists the stored offers.
-func (m *Mirrors) offers(ctx context.Context) (all []offer, err error) {
-	err = m.readOffers(ctx, func(q state.Querier) (err error) {
-		all, err = state.List(ctx, q, "mirrored videos", scanOffer, `SELECT `+offerColumns+` FROM mirror_offer ORDER BY url`)
-		return err
+func (m *Mirrors) offers(ctx context.Context) ([]offer, error) {
+	return state.Get(ctx, m.offerReader, func(q state.Querier) ([]offer, error) {
+		return state.List(ctx, q, "mirrored videos", scanOffer, `SELECT `+offerColumns+` FROM mirror_offer ORDER BY url`)
 	})
-	return all, err
 }
 
 // wanted lists the offers that should exist, with URL unset.
@@ -130,7 +117,7 @@ func (m *Mirrors) wanted(ctx context.Context) (all []offer, err error) {
 	if err != nil || len(hosts) == 0 {
 		return nil, err
 	}
-	err = m.readOffers(ctx, func(q state.Querier) error {
+	err = m.offerReader.Read(ctx, func(q state.Querier) error {
 		for _, host := range hosts {
 			some, err := state.List(ctx, q, "videos to mirror", scanOffer, `SELECT '', uuid, url, account,
 					(SELECT CASE shared WHEN '' THEN inbox ELSE shared END FROM follow WHERE ours = 1 AND state = 1 AND type = 'Application' AND host = ?1 LIMIT 1),
@@ -170,17 +157,6 @@ func (w writeOffers) Apply(tx *state.Tx) (any, error) {
 		}
 	}
 	return true, nil
-}
-
-// readOffers calls do unless the tables of schema version 2 do not exist yet.
-func (m *Mirrors) readOffers(ctx context.Context, do func(state.Querier) error) error {
-	return m.reader.Read(ctx, func(q state.Querier) error {
-		there, err := state.HasTable(ctx, q, "mirror_offer")
-		if err != nil || !there {
-			return err
-		}
-		return do(q)
-	})
 }
 
 // shelf caches the mirrored videos, which are looked up on every media request.

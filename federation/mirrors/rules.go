@@ -32,7 +32,7 @@ type Rules struct {
 // Rules returns the current settings.
 func (m *Mirrors) Rules(ctx context.Context) (r Rules, err error) {
 	r.Accept = Nobody
-	err = m.read(ctx, func(q state.Querier) error {
+	err = m.reader.Read(ctx, func(q state.Querier) error {
 		return readRules(ctx, q, &r)
 	})
 	return r, err
@@ -58,7 +58,7 @@ func readRules(ctx context.Context, q state.Querier, r *Rules) error {
 
 // admits reports whether mirrors are accepted from host.
 func (m *Mirrors) admits(ctx context.Context, host string) (yes bool, err error) {
-	err = m.read(ctx, func(q state.Querier) error {
+	err = m.reader.Read(ctx, func(q state.Querier) error {
 		var r Rules
 		if err := readRules(ctx, q, &r); err != nil {
 			return err
@@ -69,7 +69,7 @@ func (m *Mirrors) admits(ctx context.Context, host string) (yes bool, err error)
 		case Chosen:
 			yes = slices.Contains(r.Hosts, host)
 		case Followings:
-			yes, err = value[bool](ctx, q, `SELECT EXISTS (SELECT 1 FROM follow WHERE ours = 1 AND state = 1 AND host = ?)`, host)
+			yes, err = state.Value[bool](ctx, q, "mirrors", `SELECT EXISTS (SELECT 1 FROM follow WHERE ours = 1 AND state = 1 AND host = ?)`, host)
 			return err
 		}
 		return nil
@@ -95,7 +95,7 @@ func (m *Mirrors) SetRules(ctx context.Context, r Rules) error {
 	if err != nil {
 		return fmt.Errorf("encode mirror policy: %w", err)
 	}
-	_, err = propose[bool](ctx, m, setRules{r.Accept, string(text)})
+	_, err = state.Do[bool](ctx, m.proposer, setRules{r.Accept, string(text)})
 	return err
 }
 

@@ -54,7 +54,7 @@ func (m *Moderation) Block(ctx context.Context, b Block) (Block, error) {
 	if (b.Account == "") == (b.Host == "") || len(b.Account+b.Host) > maxURL {
 		return Block{}, ErrInvalid
 	}
-	return propose[Block](ctx, m, putBlock{b.Owner, b.Account, b.Host, clean(b.Reason, maxLine), b.Setter})
+	return state.Do[Block](ctx, m.proposer, putBlock{b.Owner, b.Account, b.Host, clean(b.Reason, maxLine), b.Setter})
 }
 
 func (p putBlock) Apply(tx *state.Tx) (any, error) {
@@ -63,7 +63,7 @@ func (p putBlock) Apply(tx *state.Tx) (any, error) {
 		most = mostBlocks
 	}
 	ctx := context.Background()
-	full, err := value[bool](ctx, tx, `SELECT (SELECT count(*) FROM moderation_block WHERE owner = ?1) >= ?2
+	full, err := state.Value[bool](ctx, tx, "moderation data", `SELECT (SELECT count(*) FROM moderation_block WHERE owner = ?1) >= ?2
 		AND NOT EXISTS (SELECT 1 FROM moderation_block WHERE owner = ?1 AND account = ?3 AND host = ?4)`, p.Owner, most, p.Account, p.Host)
 	if err != nil || full {
 		return nil, refused(full, err)
@@ -100,12 +100,12 @@ func (dropBlock) Kind() string { return "moderation.block.drop/1" }
 // Unblock removes the block with b's owner and account or host, or returns ErrNotFound.
 func (m *Moderation) Unblock(ctx context.Context, b Block) error {
 	b = b.tidy()
-	_, err := propose[bool](ctx, m, dropBlock{b.Owner, b.Account, b.Host})
+	_, err := state.Do[bool](ctx, m.proposer, dropBlock{b.Owner, b.Account, b.Host})
 	return err
 }
 
 func (d dropBlock) Apply(tx *state.Tx) (any, error) {
-	return true, gone(tx.Exec(`DELETE FROM moderation_block WHERE owner = ? AND account = ? AND host = ?`, d.Owner, d.Account, d.Host))
+	return true, tx.Change(ErrNotFound, `DELETE FROM moderation_block WHERE owner = ? AND account = ? AND host = ?`, d.Owner, d.Account, d.Host)
 }
 
 // forgetOwner deletes a user's mutes.
@@ -120,7 +120,7 @@ func (m *Moderation) Forget(ctx context.Context, user int64) error {
 	if accounts, hosts, err := m.Mutes(ctx, user); err != nil || len(accounts)+len(hosts) == 0 {
 		return err
 	}
-	_, err := propose[bool](ctx, m, forgetOwner{user})
+	_, err := state.Do[bool](ctx, m.proposer, forgetOwner{user})
 	return err
 }
 
@@ -130,17 +130,15 @@ func (f forgetOwner) Apply(tx *state.Tx) (any, error) {
 }
 
 // Muted reports whether the instance blocks the host or one of the named accounts.
-func (m *Moderation) Muted(ctx context.Context, host string, accounts ...string) (yes bool, err error) {
+func (m *Moderation) Muted(ctx context.Context, host string, accounts ...string) (bool, error) {
 	args := []any{strings.ToLower(host)}
 	for _, a := range accounts {
 		args = append(args, a)
 	}
-	err = m.read(ctx, func(q state.Querier) (err error) {
-		yes, err = value[bool](ctx, q, `SELECT EXISTS (SELECT 1 FROM moderation_block WHERE owner = 0 AND account = '' AND host = ? AND host <> '')
+	return state.Get(ctx, m.reader, func(q state.Querier) (bool, error) {
+		return state.Value[bool](ctx, q, "moderation data", `SELECT EXISTS (SELECT 1 FROM moderation_block WHERE owner = 0 AND account = '' AND host = ? AND host <> '')
 			OR EXISTS (SELECT 1 FROM moderation_block WHERE owner = 0 AND account <> '' AND account IN (`+strings.TrimSuffix(strings.Repeat("?, ", len(accounts)), ", ")+`))`, args...)
-		return err
 	})
-	return yes, err
 }
 
 // Mutes lists the accounts and hosts that a user mutes.
@@ -158,7 +156,7 @@ func (m *Moderation) InstanceBlocks(ctx context.Context) (accounts, hosts []stri
 
 // whom lists the accounts and the hosts of an owner's blocks.
 func (m *Moderation) whom(ctx context.Context, owner int64) (accounts, hosts []string, err error) {
-	err = m.read(ctx, func(q state.Querier) error {
+	err = m.reader.Read(ctx, func(q state.Querier) error {
 		all, err := many(ctx, q, scanBlock, `SELECT `+blockColumns+` FROM moderation_block WHERE owner = ? ORDER BY id`, owner)
 		for _, b := range all {
 			if b.Host != "" {
@@ -195,6 +193,6 @@ const blockColumns = `id, owner, account, host, reason, setter, created`
 func scanBlock(s scanner) (b Block, err error) {
 	var created int64
 	err = s.Scan(&b.ID, &b.Owner, &b.Account, &b.Host, &b.Reason, &b.Setter, &created)
-	b.Created = moment(created)
+	b.Created = state.Time(created)
 	return b, err
 }

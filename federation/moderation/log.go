@@ -40,7 +40,7 @@ func (noteDeed) Kind() string { return "moderation.log.note/1" }
 // Note appends d to the audit log, ignoring ID and At. Entries cannot be changed or deleted.
 func (m *Moderation) Note(ctx context.Context, d Deed) error {
 	n := noteDeed{d.Who, d.Deed, clean(d.About, maxLine), clean(d.Account, maxURL), clean(d.Text, maxText)}
-	_, err := propose[int64](ctx, m, noteDeedV2(n), n)
+	_, err := state.Newest(ctx, m.proposer, noteDeedV2(n), n)
 	return err
 }
 
@@ -84,7 +84,7 @@ func (m *Moderation) Deeds(ctx context.Context, by DeedFilter) ([]Deed, int, err
 	return list(ctx, m, func(s scanner) (d Deed, err error) {
 		var at int64
 		err = s.Scan(&d.ID, &at, &d.Who, &d.Deed, &d.About, &d.Account, &d.Text)
-		d.At = moment(at)
+		d.At = state.Time(at)
 		return d, err
 	}, "id, at, who, deed, about, account, text", "moderation_log", f, by.Part)
 }

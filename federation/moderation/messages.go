@@ -32,7 +32,7 @@ func (m *Moderation) Say(ctx context.Context, report int64, by Message) (Message
 	if by.Text == "" {
 		return Message{}, ErrInvalid
 	}
-	return propose[Message](ctx, m, putMessage{report, by.Writer, by.Moderator, by.Text})
+	return state.Do[Message](ctx, m.proposer, putMessage{report, by.Writer, by.Moderator, by.Text})
 }
 
 func (p putMessage) Apply(tx *state.Tx) (any, error) {
@@ -64,21 +64,19 @@ func (dropMessage) Kind() string { return "moderation.message.drop/1" }
 
 // DropMessage deletes a message, or returns ErrNotFound.
 func (m *Moderation) DropMessage(ctx context.Context, report, id int64) error {
-	_, err := propose[bool](ctx, m, dropMessage{report, id})
+	_, err := state.Do[bool](ctx, m.proposer, dropMessage{report, id})
 	return err
 }
 
 func (d dropMessage) Apply(tx *state.Tx) (any, error) {
-	return true, gone(tx.Exec(`DELETE FROM moderation_message WHERE id = ? AND report_id = ?`, d.ID, d.Report))
+	return true, tx.Change(ErrNotFound, `DELETE FROM moderation_message WHERE id = ? AND report_id = ?`, d.ID, d.Report)
 }
 
 // Messages lists a report's messages, oldest first.
-func (m *Moderation) Messages(ctx context.Context, report int64) (all []Message, err error) {
-	err = m.read(ctx, func(q state.Querier) (err error) {
-		all, err = many(ctx, q, scanMessage, `SELECT `+messageColumns+` FROM moderation_message WHERE report_id = ? ORDER BY id`, report)
-		return err
+func (m *Moderation) Messages(ctx context.Context, report int64) ([]Message, error) {
+	return state.Get(ctx, m.reader, func(q state.Querier) ([]Message, error) {
+		return many(ctx, q, scanMessage, `SELECT `+messageColumns+` FROM moderation_message WHERE report_id = ? ORDER BY id`, report)
 	})
-	return all, err
 }
 
 const messageColumns = `id, writer, moderator, text, created`
@@ -86,6 +84,6 @@ const messageColumns = `id, writer, moderator, text, created`
 func scanMessage(s scanner) (m Message, err error) {
 	var created int64
 	err = s.Scan(&m.ID, &m.Writer, &m.Moderator, &m.Text, &created)
-	m.Created = moment(created)
+	m.Created = state.Time(created)
 	return m, err
 }

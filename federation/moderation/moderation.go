@@ -2,11 +2,7 @@ package moderation
 
 import (
 	"context"
-	"database/sql"
-	"errors"
-	"fmt"
 	"strings"
-	"time"
 	"unicode"
 	"unicode/utf8"
 
@@ -46,7 +42,9 @@ type Moderation struct {
 }
 
 // New returns a Moderation backed by the replicated state.
-func New(p state.Proposer, r state.Reader) *Moderation { return &Moderation{p, r} }
+func New(p state.Proposer, r state.Reader) *Moderation {
+	return &Moderation{state.TableProposer(p, r, "moderation_log"), state.TableReader(r, "moderation_log")}
+}
 
 // Register adds the tables and commands.
 func Register(reg *state.Registry) {
@@ -158,55 +156,11 @@ func clean(text string, most int) string {
 	return text
 }
 
-// propose commits a command. It returns state.ErrNotYet if the tables do not exist yet.
-func propose[R any](ctx context.Context, m *Moderation, c state.Command, older ...state.Command) (R, error) {
-	var none R
-	there := false
-	if err := m.read(ctx, func(state.Querier) error { there = true; return nil }); err != nil {
-		return none, err
-	}
-	if !there {
-		return none, state.ErrNotYet
-	}
-	r, err := state.Do[R](ctx, m.proposer, c)
-	if errors.Is(err, state.ErrNotYet) && len(older) > 0 {
-		return propose[R](ctx, m, older[0], older[1:]...)
-	}
-	return r, err
-}
-
-// read calls do unless the tables do not exist yet. During a rolling upgrade they are created only
-// when all nodes support them.
-func (m *Moderation) read(ctx context.Context, do func(state.Querier) error) error {
-	return m.reader.Read(ctx, func(q state.Querier) error {
-		there, err := state.HasTable(ctx, q, "moderation_log")
-		if err != nil || !there {
-			return err
-		}
-		return do(q)
-	})
-}
-
 type scanner = state.Row
-
-// value runs a query that returns a single value.
-func value[T any](ctx context.Context, q state.Querier, query string, args ...any) (v T, err error) {
-	if err = q.QueryRowContext(ctx, query, args...).Scan(&v); err != nil {
-		err = fmt.Errorf("read moderation data: %w", err)
-	}
-	return v, err
-}
 
 // one reads a single row, or returns ErrNotFound.
 func one[T any](ctx context.Context, q state.Querier, scan func(scanner) (T, error), query string, args ...any) (T, error) {
-	v, err := scan(q.QueryRowContext(ctx, query, args...))
-	switch {
-	case errors.Is(err, sql.ErrNoRows):
-		return v, ErrNotFound
-	case err != nil:
-		return v, fmt.Errorf("read moderation data: %w", err)
-	}
-	return v, nil
+	return state.One(ctx, q, "moderation data", ErrNotFound, scan, query, args...)
 }
 
 func many[T any](ctx context.Context, q state.Querier, scan func(scanner) (T, error), query string, args ...any) ([]T, error) {
@@ -242,8 +196,8 @@ func list[T any](ctx context.Context, m *Moderation, scan func(scanner) (T, erro
 	if p.Count <= 0 || p.Count > maxCount {
 		p.Count = maxCount
 	}
-	err = m.read(ctx, func(q state.Querier) (err error) {
-		if total, err = value[int](ctx, q, `SELECT count(*)`+from, f.args...); err != nil {
+	err = m.reader.Read(ctx, func(q state.Querier) (err error) {
+		if total, err = state.Value[int](ctx, q, "moderation data", `SELECT count(*)`+from, f.args...); err != nil {
 			return err
 		}
 		all, err = many(ctx, q, scan, `SELECT `+columns+from+` ORDER BY id DESC LIMIT ? OFFSET ?`, append(f.args, p.Count, max(p.Start, 0))...)
@@ -253,28 +207,8 @@ func list[T any](ctx context.Context, m *Moderation, scan func(scanner) (T, erro
 }
 
 // fetch reads a row by ID.
-func fetch[T any](ctx context.Context, m *Moderation, scan func(scanner) (T, error), columns, table string, id int64) (found T, err error) {
-	err = ErrNotFound
-	if e := m.read(ctx, func(q state.Querier) error {
-		found, err = one(ctx, q, scan, `SELECT `+columns+` FROM `+table+` WHERE id = ?`, id)
-		return nil
-	}); e != nil {
-		err = e
-	}
-	return found, err
-}
-
-func moment(ms int64) time.Time {
-	if ms == 0 {
-		return time.Time{}
-	}
-	return time.UnixMilli(ms).UTC()
-}
-
-// gone returns ErrNotFound if a statement affected no rows.
-func gone(n int64, err error) error {
-	if err == nil && n == 0 {
-		return ErrNotFound
-	}
-	return err
+func fetch[T any](ctx context.Context, m *Moderation, scan func(scanner) (T, error), columns, table string, id int64) (T, error) {
+	return state.Find(ctx, m.reader, ErrNotFound, func(q state.Querier) (T, error) {
+		return one(ctx, q, scan, `SELECT `+columns+` FROM `+table+` WHERE id = ?`, id)
+	})
 }

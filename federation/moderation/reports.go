@@ -113,7 +113,7 @@ func (m *Moderation) Report(ctx context.Context, r Report) (Report, error) {
 	if origin == "" {
 		origin = "@" + r.Reporter
 	}
-	return propose[Report](ctx, m, putReport{
+	return state.Do[Report](ctx, m.proposer, putReport{
 		Reporter: r.Reporter, Origin: origin, Activity: r.Activity, Text: r.Text, Categories: strings.Join(known, ","), Of: r.About.Kind,
 		Ref: r.About.Ref, Title: clean(r.About.Title, maxLine), Account: r.About.Account, Video: r.About.Video, URL: r.About.URL,
 		Start: max(r.Start, -1), Until: max(r.Until, -1),
@@ -146,30 +146,22 @@ func (p putReport) Apply(tx *state.Tx) (any, error) {
 // host with the most loses its oldest, so a sender with many hosts cannot keep other reports out.
 func (p putReport) room(tx *state.Tx) error {
 	ctx := context.Background()
-	n, err := value[int](ctx, tx, `SELECT count(*) FROM moderation_report WHERE origin = ?`, p.Origin)
+	n, err := state.Value[int](ctx, tx, "moderation data", `SELECT count(*) FROM moderation_report WHERE origin = ?`, p.Origin)
 	if err != nil {
 		return err
 	}
 	if n >= mostOfOrigin {
-		return fullUnless(tx.Exec(`DELETE FROM moderation_report WHERE id = (SELECT id FROM moderation_report WHERE origin = ? AND state <> ? ORDER BY id LIMIT 1)`, p.Origin, Pending))
+		return tx.Change(ErrFull, `DELETE FROM moderation_report WHERE id = (SELECT id FROM moderation_report WHERE origin = ? AND state <> ? ORDER BY id LIMIT 1)`, p.Origin, Pending)
 	}
 	if strings.HasPrefix(p.Origin, "@") {
 		return nil
 	}
-	n, err = value[int](ctx, tx, `SELECT count(*) FROM moderation_report WHERE origin >= 'A' OR origin < '@'`)
+	n, err = state.Value[int](ctx, tx, "moderation data", `SELECT count(*) FROM moderation_report WHERE origin >= 'A' OR origin < '@'`)
 	if err != nil || n < mostForeign {
 		return err
 	}
 	_, err = tx.Exec(`DELETE FROM moderation_report WHERE id = (SELECT id FROM moderation_report WHERE origin =
 		(SELECT origin FROM moderation_report WHERE origin >= 'A' OR origin < '@' GROUP BY origin ORDER BY count(*) DESC, origin LIMIT 1) ORDER BY id LIMIT 1)`)
-	return err
-}
-
-// fullUnless returns ErrFull if a statement deleted no rows.
-func fullUnless(n int64, err error) error {
-	if err == nil && n == 0 {
-		return ErrFull
-	}
 	return err
 }
 
@@ -189,7 +181,7 @@ func (m *Moderation) Judge(ctx context.Context, id int64, s *State, note *string
 		text := clean(*note, maxText)
 		note = &text
 	}
-	return propose[Report](ctx, m, judgeReport{id, s, note})
+	return state.Do[Report](ctx, m.proposer, judgeReport{id, s, note})
 }
 
 func (j judgeReport) Apply(tx *state.Tx) (any, error) {
@@ -209,7 +201,7 @@ func (passReport) Kind() string { return "moderation.report.pass/1" }
 
 // Passed marks a report as forwarded to its subject's instance, or returns ErrNotFound.
 func (m *Moderation) Passed(ctx context.Context, id int64) (Report, error) {
-	return propose[Report](ctx, m, passReport{id})
+	return state.Do[Report](ctx, m.proposer, passReport{id})
 }
 
 func (p passReport) Apply(tx *state.Tx) (any, error) {
@@ -228,12 +220,12 @@ func (dropReport) Kind() string { return "moderation.report.drop/1" }
 
 // DropReport deletes a report and its messages, or returns ErrNotFound.
 func (m *Moderation) DropReport(ctx context.Context, id int64) error {
-	_, err := propose[bool](ctx, m, dropReport{id})
+	_, err := state.Do[bool](ctx, m.proposer, dropReport{id})
 	return err
 }
 
 func (d dropReport) Apply(tx *state.Tx) (any, error) {
-	return true, gone(tx.Exec(`DELETE FROM moderation_report WHERE id = ?`, d.ID))
+	return true, tx.Change(ErrNotFound, `DELETE FROM moderation_report WHERE id = ?`, d.ID)
 }
 
 // ReportFilter selects the reports to list.
@@ -280,7 +272,7 @@ type Counts struct {
 
 // Counts counts the reports related to r.
 func (m *Moderation) Counts(ctx context.Context, r *Report) (n Counts, err error) {
-	err = m.read(ctx, func(q state.Querier) error {
+	err = m.reader.Read(ctx, func(q state.Querier) error {
 		if err := q.QueryRowContext(ctx, `SELECT count(*) FILTER (WHERE kind = ?1 AND ref = ?2), count(*) FILTER (WHERE kind = ?1 AND ref = ?2 AND id <= ?3),
 			count(*) FILTER (WHERE reporter = ?4), count(*) FILTER (WHERE account = ?5) FROM moderation_report`,
 			r.About.Kind, r.About.Ref, r.ID, r.Reporter, r.About.Account).Scan(&n.Same, &n.Nth, &n.Reporter, &n.Account); err != nil {
@@ -306,6 +298,6 @@ func scanReport(s scanner) (r Report, err error) {
 	if categories != "" {
 		r.Categories = strings.Split(categories, ",")
 	}
-	r.Passed, r.Created, r.Updated = moment(passed), moment(created), moment(updated)
+	r.Passed, r.Created, r.Updated = state.Time(passed), state.Time(created), state.Time(updated)
 	return r, err
 }

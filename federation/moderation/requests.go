@@ -43,7 +43,9 @@ func (putRequest) Kind() string { return "moderation.request.put/1" }
 // ErrFull.
 func (m *Moderation) Request(ctx context.Context, r Request) (Request, error) {
 	p := putRequest{r.Name, r.Display, r.Email, r.Password, clean(r.Text, maxText)}
-	return propose[Request](ctx, m, putRequestV2(p), p)
+	v, err := state.Newest(ctx, m.proposer, putRequestV2(p), p)
+	request, _ := v.(Request)
+	return request, err
 }
 
 func (p putRequest) Apply(tx *state.Tx) (any, error) {
@@ -60,14 +62,14 @@ func (putRequestV2) Kind() string { return "moderation.request.put/2" }
 
 func (p putRequestV2) Apply(tx *state.Tx) (any, error) {
 	ctx, now := context.Background(), tx.Now()
-	taken, err := value[bool](ctx, tx, `SELECT EXISTS (SELECT 1 FROM moderation_request WHERE state = ? AND name = ?)`, Pending, p.Name)
+	taken, err := state.Value[bool](ctx, tx, "moderation data", `SELECT EXISTS (SELECT 1 FROM moderation_request WHERE state = ? AND name = ?)`, Pending, p.Name)
 	if err == nil && taken {
 		err = ErrTaken
 	}
 	if err != nil {
 		return nil, err
 	}
-	n, err := value[int](ctx, tx, `SELECT count(*) FROM moderation_request WHERE state = ?`, Pending)
+	n, err := state.Value[int](ctx, tx, "moderation data", `SELECT count(*) FROM moderation_request WHERE state = ?`, Pending)
 	if err != nil || n >= mostRequests {
 		return nil, refused(n >= mostRequests, err)
 	}
@@ -94,12 +96,12 @@ func (judgeRequest) Kind() string { return "moderation.request.judge/1" }
 // Decide accepts or rejects a request and erases its password hash, so the caller must create the
 // user first. It returns ErrNotFound unless the request is pending.
 func (m *Moderation) Decide(ctx context.Context, id int64, s State, answer string) (Request, error) {
-	return propose[Request](ctx, m, judgeRequest{id, s, clean(answer, maxText)})
+	return state.Do[Request](ctx, m.proposer, judgeRequest{id, s, clean(answer, maxText)})
 }
 
 func (j judgeRequest) Apply(tx *state.Tx) (any, error) {
-	if err := gone(tx.Exec(`UPDATE moderation_request SET state = ?, answer = ?, password = '', updated = ? WHERE id = ? AND state = ?`,
-		j.State, j.Answer, tx.Now().UnixMilli(), j.ID, Pending)); err != nil {
+	if err := tx.Change(ErrNotFound, `UPDATE moderation_request SET state = ?, answer = ?, password = '', updated = ? WHERE id = ? AND state = ?`,
+		j.State, j.Answer, tx.Now().UnixMilli(), j.ID, Pending); err != nil {
 		return nil, err
 	}
 	if _, err := tx.Exec(`DELETE FROM moderation_request WHERE id IN (SELECT id FROM moderation_request WHERE state <> ? ORDER BY id DESC LIMIT -1 OFFSET ?)`,
@@ -118,12 +120,12 @@ func (dropRequest) Kind() string { return "moderation.request.drop/1" }
 
 // DropRequest deletes a registration request, or returns ErrNotFound.
 func (m *Moderation) DropRequest(ctx context.Context, id int64) error {
-	_, err := propose[bool](ctx, m, dropRequest{id})
+	_, err := state.Do[bool](ctx, m.proposer, dropRequest{id})
 	return err
 }
 
 func (d dropRequest) Apply(tx *state.Tx) (any, error) {
-	return true, gone(tx.Exec(`DELETE FROM moderation_request WHERE id = ?`, d.ID))
+	return true, tx.Change(ErrNotFound, `DELETE FROM moderation_request WHERE id = ?`, d.ID)
 }
 
 // RequestFilter selects the registration requests to list.
@@ -155,6 +157,6 @@ const requestColumns = `id, state, name, display, email, password, text, answer,
 func scanRequest(s scanner) (r Request, err error) {
 	var created, updated int64
 	err = s.Scan(&r.ID, &r.State, &r.Name, &r.Display, &r.Email, &r.Password, &r.Text, &r.Answer, &created, &updated)
-	r.Created, r.Updated = moment(created), moment(updated)
+	r.Created, r.Updated = state.Time(created), state.Time(updated)
 	return r, err
 }

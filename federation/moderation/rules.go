@@ -39,8 +39,8 @@ func (m *Moderation) Registers(ctx context.Context) (bool, error) {
 // Rules returns the current settings.
 func (m *Moderation) Rules(ctx context.Context) (Rules, error) {
 	rules := DefaultRules
-	err := m.read(ctx, func(q state.Querier) error {
-		body, err := value[string](ctx, q, `SELECT coalesce((SELECT body FROM moderation_rules), '{}')`)
+	err := m.reader.Read(ctx, func(q state.Querier) error {
+		body, err := state.Value[string](ctx, q, "moderation data", `SELECT coalesce((SELECT body FROM moderation_rules), '{}')`)
 		if err != nil {
 			return err
 		}
@@ -68,7 +68,7 @@ func (m *Moderation) SetRules(ctx context.Context, r Rules) error {
 	if err != nil {
 		return fmt.Errorf("encode moderation policy: %w", err)
 	}
-	_, err = propose[bool](ctx, m, setRules{string(body)})
+	_, err = state.Do[bool](ctx, m.proposer, setRules{string(body)})
 	return err
 }
 
@@ -101,8 +101,8 @@ func (m *Moderation) Admits(ctx context.Context, host string, accounts ...string
 		return false, err
 	}
 	s := State(0)
-	if err := m.read(ctx, func(q state.Querier) (err error) {
-		s, err = value[State](ctx, q, `SELECT coalesce((SELECT state FROM moderation_host WHERE host = ?), 0)`, host)
+	if err := m.reader.Read(ctx, func(q state.Querier) (err error) {
+		s, err = state.Value[State](ctx, q, "moderation data", `SELECT coalesce((SELECT state FROM moderation_host WHERE host = ?), 0)`, host)
 		return err
 	}); err != nil {
 		return false, err
@@ -110,7 +110,7 @@ func (m *Moderation) Admits(ctx context.Context, host string, accounts ...string
 	if s != 0 || !rules.NewHosts {
 		return s == Accepted || s == 0 || !rules.NewHosts && s == Pending, nil
 	}
-	_, err = propose[bool](ctx, m, seeHost{host})
+	_, err = state.Do[bool](ctx, m.proposer, seeHost{host})
 	return false, err
 }
 
@@ -140,7 +140,7 @@ func (m *Moderation) Admit(ctx context.Context, host string, s State) error {
 	if host == "" || len(host) > maxURL {
 		return ErrInvalid
 	}
-	_, err := propose[bool](ctx, m, judgeHost{strings.ToLower(host), s})
+	_, err := state.Do[bool](ctx, m.proposer, judgeHost{strings.ToLower(host), s})
 	return err
 }
 
@@ -151,15 +151,13 @@ func (j judgeHost) Apply(tx *state.Tx) (any, error) {
 }
 
 // Hosts lists the hosts in state s, or all hosts if s is 0, sorted by name.
-func (m *Moderation) Hosts(ctx context.Context, s State) (all []Host, err error) {
-	err = m.read(ctx, func(q state.Querier) (err error) {
-		all, err = many(ctx, q, func(s scanner) (h Host, err error) {
+func (m *Moderation) Hosts(ctx context.Context, s State) ([]Host, error) {
+	return state.Get(ctx, m.reader, func(q state.Querier) ([]Host, error) {
+		return many(ctx, q, func(s scanner) (h Host, err error) {
 			var created int64
 			err = s.Scan(&h.Host, &h.State, &created)
-			h.Created = moment(created)
+			h.Created = state.Time(created)
 			return h, err
 		}, `SELECT host, state, created FROM moderation_host WHERE ?1 IN (0, state) ORDER BY host LIMIT ?2`, s, mostHosts)
-		return err
 	})
-	return all, err
 }

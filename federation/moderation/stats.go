@@ -14,7 +14,7 @@ type Stats struct {
 
 // Stats returns the current counts.
 func (m *Moderation) Stats(ctx context.Context) (s Stats, err error) {
-	err = m.read(ctx, func(q state.Querier) error {
+	err = m.reader.Read(ctx, func(q state.Querier) error {
 		return q.QueryRowContext(ctx, `SELECT * FROM
 			(SELECT count(*), count(nullif(state, ?1)) FROM moderation_report),
 			(SELECT count(*), count(nullif(state, ?1)) FROM moderation_request)`, Pending).

@@ -43,7 +43,7 @@ func (n *Notices) List(ctx context.Context, to Reader, f Filter) (some []Notice,
 // all returns all of a user's notifications, newest first.
 func (n *Notices) all(ctx context.Context, to Reader) (all []Notice, err error) {
 	now := n.now()
-	err = n.read(ctx, func(q state.Querier) error {
+	err = n.reader.Read(ctx, func(q state.Querier) error {
 		told, err := list(ctx, q, written, to.User, to.Name, to.Moderates, now.Add(-kept).UnixMilli())
 		if err != nil {
 			return err

@@ -2,7 +2,6 @@ package notices
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"shoal/cluster/state"
@@ -73,37 +72,11 @@ type Notices struct {
 }
 
 // New returns a Notices backed by the replicated state. now returns the cluster's time.
-func New(p state.Proposer, r state.Reader, now func() time.Time) *Notices { return &Notices{p, r, now} }
+func New(p state.Proposer, r state.Reader, now func() time.Time) *Notices {
+	return &Notices{state.TableProposer(p, r, "notice"), state.TableReader(r, "notice"), now}
+}
 
-// propose commits a command. It returns state.ErrNotYet if the tables do not exist yet.
 func (n *Notices) propose(ctx context.Context, c state.Command) error {
-	there := false
-	if err := n.read(ctx, func(state.Querier) error { there = true; return nil }); err != nil {
-		return err
-	}
-	if !there {
-		return state.ErrNotYet
-	}
 	_, err := n.proposer.Propose(ctx, c)
 	return err
-}
-
-// read calls do unless the tables do not exist yet. During a rolling upgrade they are created only
-// when all nodes support them.
-func (n *Notices) read(ctx context.Context, do func(state.Querier) error) error {
-	return n.reader.Read(ctx, func(q state.Querier) error {
-		there, err := state.HasTable(ctx, q, "notice")
-		if err != nil || !there {
-			return err
-		}
-		return do(q)
-	})
-}
-
-// value runs a query that returns a single value.
-func value[T any](ctx context.Context, q state.Querier, query string, args ...any) (v T, err error) {
-	if err = q.QueryRowContext(ctx, query, args...).Scan(&v); err != nil {
-		err = fmt.Errorf("read notifications: %w", err)
-	}
-	return v, err
 }

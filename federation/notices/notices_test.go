@@ -228,7 +228,7 @@ func TestVideos(t *testing.T) {
 	v := s.live("alice")
 	end := s.begin(v)
 	s.ok(s.state.Read(ctx, func(q state.Querier) error {
-		if n, err := value[int](ctx, q, `SELECT count(*) FROM notice WHERE user = ?`, s.readers["bob"].User); err != nil || n > 0 {
+		if n, err := state.Value[int](ctx, q, "notifications", `SELECT count(*) FROM notice WHERE user = ?`, s.readers["bob"].User); err != nil || n > 0 {
 			t.Errorf("%d rows are written for who follows a channel: %v", n, err)
 		}
 		return nil

@@ -76,15 +76,13 @@ func (m markAll) Apply(tx *state.Tx) (any, error) {
 }
 
 // Unwanted lists the notification kinds that a user has disabled.
-func (n *Notices) Unwanted(ctx context.Context, user int64) (all []Kind, err error) {
-	err = n.read(ctx, func(q state.Querier) (err error) {
-		all, err = state.List(ctx, q, "notification types", func(r state.Row) (k Kind, err error) {
+func (n *Notices) Unwanted(ctx context.Context, user int64) ([]Kind, error) {
+	return state.Get(ctx, n.reader, func(q state.Querier) ([]Kind, error) {
+		return state.List(ctx, q, "notification types", func(r state.Row) (k Kind, err error) {
 			err = r.Scan(&k)
 			return k, err
 		}, `SELECT kind FROM notice_unwanted WHERE user = ? ORDER BY kind`, user)
-		return err
 	})
-	return all, err
 }
 
 // SetUnwanted replaces the notification kinds that a user has disabled.

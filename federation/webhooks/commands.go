@@ -1,7 +1,6 @@
 package webhooks
 
 import (
-	"context"
 	"time"
 
 	"shoal/cluster/state"
@@ -19,16 +18,10 @@ var ErrLimit = &state.Refusal{Code: "webhook_limit", Text: "You can have at most
 
 // change runs a statement, and returns refusal if it affects no row.
 func change(tx *state.Tx, refusal error, query string, args ...any) error {
-	if ok, err := state.HasTable(context.Background(), tx, "webhook"); err != nil {
+	if err := tx.RequireTable("webhook"); err != nil {
 		return err
-	} else if !ok {
-		return state.ErrNotYet
 	}
-	rows, err := tx.Exec(query, args...)
-	if err == nil && rows == 0 {
-		return refusal
-	}
-	return err
+	return tx.Change(refusal, query, args...)
 }
 
 type create struct {

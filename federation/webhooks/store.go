@@ -61,7 +61,9 @@ type Store struct {
 }
 
 // New returns a Store for the replicated state.
-func New(p state.Proposer, r state.Reader) *Store { return &Store{p, r} }
+func New(p state.Proposer, r state.Reader) *Store {
+	return &Store{p, state.TableReader(r, "webhook")}
+}
 
 // Webhook is a webhook without its secrets.
 type Webhook struct {
@@ -191,10 +193,7 @@ func (s *Store) propose(ctx context.Context, c state.Command) error {
 
 func query[T any](ctx context.Context, s *Store, scan func(state.Row) (T, error), sql string, args ...any) (rows []T, err error) {
 	err = s.reader.Read(ctx, func(q state.Querier) error {
-		ok, err := state.HasTable(ctx, q, "webhook")
-		if ok {
-			rows, err = state.List(ctx, q, "webhooks", scan, sql, args...)
-		}
+		rows, err = state.List(ctx, q, "webhooks", scan, sql, args...)
 		return err
 	})
 	return rows, err

@@ -19,11 +19,11 @@ func BenchmarkRead(b *testing.B) {
 	for name, f := range map[string]func(i int) error{
 		"nothing": func(int) error { return c.reader.Read(ctx, func(state.Querier) error { return nil }) },
 		"1": func(int) error {
-			_, err := read(ctx, c, func(q state.Querier) (int, error) { return one(ctx, q, "1", value[int], `SELECT 1`) })
+			_, err := state.Get(ctx, c.reader, func(q state.Querier) (int, error) { return one(ctx, q, "1", state.Column[int], `SELECT 1`) })
 			return err
 		},
 		"video": func(i int) error {
-			_, err := read(ctx, c, func(q state.Querier) (Video, error) { return videoByUUID(ctx, q, v[i%100].UUID) })
+			_, err := state.Get(ctx, c.reader, func(q state.Querier) (Video, error) { return videoByUUID(ctx, q, v[i%100].UUID) })
 			return err
 		},
 		"channel":    func(int) error { _, err := c.Channel(ctx, "user3_channel"); return err },

@@ -144,14 +144,11 @@ func (d dropCaption) Apply(tx *state.Tx) (any, error) {
 
 // Captions lists a video's captions, ordered by language.
 func (c *Catalog) Captions(ctx context.Context, uuid string) ([]Caption, error) {
-	return read(ctx, c, func(q state.Querier) ([]Caption, error) {
-		if ok, err := state.HasTable(ctx, q, "caption"); err != nil || !ok {
-			return nil, err
-		}
+	return state.Get(ctx, state.TableReader(c.reader, "caption"), func(q state.Querier) ([]Caption, error) {
 		return list(ctx, q, "captions", func(s scanner) (p Caption, err error) {
 			var updated int64
 			err = s.Scan(&p.Language, &updated)
-			p.Updated = moment(updated)
+			p.Updated = state.Time(updated)
 			return p, err
 		}, `SELECT p.language, p.updated FROM caption p JOIN video v ON v.id = p.video_id WHERE v.uuid = ? ORDER BY p.language`, uuid)
 	})
@@ -159,11 +156,8 @@ func (c *Catalog) Captions(ctx context.Context, uuid string) ([]Caption, error) 
 
 // Caption returns the body that PutCaption stored, or ErrNotFound.
 func (c *Catalog) Caption(ctx context.Context, uuid, language string) ([]byte, error) {
-	return read(ctx, c, func(q state.Querier) ([]byte, error) {
-		if ok, err := state.HasTable(ctx, q, "caption"); err != nil || !ok {
-			return nil, refuse(!ok, ErrNotFound, err)
-		}
-		return one(ctx, q, "captions", value[[]byte],
+	return state.Find(ctx, state.TableReader(c.reader, "caption"), ErrNotFound, func(q state.Querier) ([]byte, error) {
+		return one(ctx, q, "captions", state.Column[[]byte],
 			`SELECT p.body FROM caption p JOIN video v ON v.id = p.video_id WHERE v.uuid = ? AND p.language = ?`, uuid, language)
 	})
 }

@@ -2,11 +2,7 @@ package catalog
 
 import (
 	"context"
-	"database/sql"
-	"errors"
-	"fmt"
 	"strings"
-	"time"
 
 	"github.com/google/uuid"
 
@@ -50,27 +46,13 @@ func New(p state.Proposer, r state.Reader) *Catalog {
 // for as long as it is unchanged.
 func (c *Catalog) Index() uint64 { return c.reader.Index() }
 
-// read runs f on one consistent snapshot of the state and returns its result.
-func read[T any](ctx context.Context, c *Catalog, f func(state.Querier) (T, error)) (T, error) {
-	var v T
-	err := c.reader.Read(ctx, func(q state.Querier) (err error) {
-		v, err = f(q)
-		return err
-	})
-	if err != nil {
-		var none T
-		return none, err
-	}
-	return v, nil
-}
-
 // remember is like read, but caches the result under key until the state changes.
 func remember[K comparable, T any](ctx context.Context, c *Catalog, m *memo[K, T], key K, f func(state.Querier) (T, error)) (T, error) {
 	index := c.reader.Index() // first, so the read sees this index or a later one
 	if v, ok := m.get(index, key); ok {
 		return v, nil
 	}
-	v, err := read(ctx, c, f)
+	v, err := state.Get(ctx, c.reader, f)
 	if err == nil {
 		m.put(index, key, v)
 	}
@@ -127,25 +109,11 @@ func list[T any](ctx context.Context, q state.Querier, what string, scan func(sc
 
 // one runs a query and scans its first row. It returns ErrNotFound if there is none.
 func one[T any](ctx context.Context, q state.Querier, what string, scan func(scanner) (T, error), query string, args ...any) (T, error) {
-	v, err := scan(q.QueryRowContext(ctx, query, args...))
-	if errors.Is(err, sql.ErrNoRows) {
-		var none T
-		return none, ErrNotFound
-	}
-	if err != nil {
-		return v, fmt.Errorf("read %s: %w", what, err)
-	}
-	return v, nil
+	return state.One(ctx, q, what, ErrNotFound, scan, query, args...)
 }
 
 // scanner is a row to scan.
 type scanner = state.Row
-
-// value scans a row of one column.
-func value[T any](s scanner) (v T, err error) {
-	err = s.Scan(&v)
-	return v, err
-}
 
 // marks returns n comma-separated SQL placeholders.
 func marks(n int) string { return strings.TrimSuffix(strings.Repeat("?, ", n), ", ") }
@@ -157,22 +125,6 @@ func anys[T any](values []T) []any {
 		all[i] = v
 	}
 	return all
-}
-
-// millis converts a time to its stored form: Unix milliseconds, or 0 for the zero time.
-func millis(t time.Time) int64 {
-	if t.IsZero() {
-		return 0
-	}
-	return t.UnixMilli()
-}
-
-// moment is the inverse of millis.
-func moment(ms int64) time.Time {
-	if ms == 0 {
-		return time.Time{}
-	}
-	return time.UnixMilli(ms).UTC()
 }
 
 // set copies *change to *to, unless change is nil.

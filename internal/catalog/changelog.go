@@ -100,7 +100,7 @@ type News struct {
 
 // News returns up to limit entries with a Seq greater than after, in order.
 func (c *Catalog) News(ctx context.Context, after int64, limit int) ([]News, error) {
-	return read(ctx, c, func(q state.Querier) ([]News, error) {
+	return state.Get(ctx, c.reader, func(q state.Querier) ([]News, error) {
 		if ok, err := hasNews(ctx, q); err != nil || !ok {
 			return nil, err
 		}
@@ -116,11 +116,11 @@ func scanNews(s scanner) (n News, err error) {
 
 // LastNews returns the latest Seq, or 0 if there are no entries.
 func (c *Catalog) LastNews(ctx context.Context) (int64, error) {
-	return read(ctx, c, func(q state.Querier) (int64, error) {
+	return state.Get(ctx, c.reader, func(q state.Querier) (int64, error) {
 		if ok, err := hasNews(ctx, q); err != nil || !ok {
 			return 0, err
 		}
-		return one(ctx, q, "latest video activity", value[int64], `SELECT coalesce(max(seq), 0) FROM news`)
+		return one(ctx, q, "latest video activity", state.Column[int64], `SELECT coalesce(max(seq), 0) FROM news`)
 	})
 }
 
@@ -130,10 +130,10 @@ func hasNews(ctx context.Context, q state.Querier) (bool, error) {
 
 // Withdrawn reports whether a video that was once Public has been deleted or is no longer Public.
 func (c *Catalog) Withdrawn(ctx context.Context, uuid string) (bool, error) {
-	return read(ctx, c, func(q state.Querier) (bool, error) {
+	return state.Get(ctx, c.reader, func(q state.Querier) (bool, error) {
 		if ok, err := hasNews(ctx, q); err != nil || !ok {
 			return false, err
 		}
-		return one(ctx, q, "video activity", value[bool], `SELECT EXISTS (SELECT 1 FROM news WHERE video = ? AND gone <> 0)`, uuid)
+		return one(ctx, q, "video activity", state.Column[bool], `SELECT EXISTS (SELECT 1 FROM news WHERE video = ? AND gone <> 0)`, uuid)
 	})
 }

@@ -34,8 +34,8 @@ func (c *Channel) into(times *[4]int64) []any {
 
 // at sets the channel's timestamps from the values that were scanned into times.
 func (c *Channel) at(times *[4]int64) {
-	c.Created, c.Updated = moment(times[0]), moment(times[1])
-	c.Account.Created, c.Account.Updated = moment(times[2]), moment(times[3])
+	c.Created, c.Updated = state.Time(times[0]), state.Time(times[1])
+	c.Account.Created, c.Account.Updated = state.Time(times[2]), state.Time(times[3])
 }
 
 func scanChannel(s scanner) (c Channel, err error) {
@@ -52,7 +52,7 @@ func scanAccount(s scanner) (a Account, err error) {
 	if err := s.Scan(a.into(&created, &updated)...); err != nil {
 		return Account{}, err
 	}
-	a.Created, a.Updated = moment(created), moment(updated)
+	a.Created, a.Updated = state.Time(created), state.Time(updated)
 	return a, nil
 }
 
@@ -70,7 +70,7 @@ func channelByID(ctx context.Context, q state.Querier, id int64) (Channel, error
 
 // Account returns the account with a name, ignoring case, or ErrNotFound.
 func (c *Catalog) Account(ctx context.Context, name string) (Account, error) {
-	return read(ctx, c, func(q state.Querier) (Account, error) {
+	return state.Get(ctx, c.reader, func(q state.Querier) (Account, error) {
 		a, err := accountByName(ctx, q, name)
 		if err == nil {
 			err = locateAccount(ctx, q, &a)
@@ -81,7 +81,7 @@ func (c *Catalog) Account(ctx context.Context, name string) (Account, error) {
 
 // AccountByID returns the account with an ID, or ErrNotFound.
 func (c *Catalog) AccountByID(ctx context.Context, id int64) (Account, error) {
-	return read(ctx, c, func(q state.Querier) (Account, error) {
+	return state.Get(ctx, c.reader, func(q state.Querier) (Account, error) {
 		a, err := one(ctx, q, "the account", scanAccount, `SELECT `+accountColumns+` FROM account a WHERE a.id = ?`, id)
 		if err == nil {
 			err = locateAccount(ctx, q, &a)
@@ -98,7 +98,7 @@ func (c *Catalog) Accounts(ctx context.Context, p Page) (accounts []Account, tot
 
 // Channel returns the channel with a name, ignoring case, or ErrNotFound.
 func (c *Catalog) Channel(ctx context.Context, name string) (Channel, error) {
-	return read(ctx, c, func(q state.Querier) (Channel, error) {
+	return state.Get(ctx, c.reader, func(q state.Querier) (Channel, error) {
 		ch, err := channelByName(ctx, q, name)
 		if err != nil {
 			return ch, err
@@ -115,7 +115,7 @@ func (c *Catalog) ChannelsNamed(ctx context.Context, names ...string) ([]Channel
 	if err != nil {
 		return nil, fmt.Errorf("read channels: %w", err)
 	}
-	return read(ctx, c, func(q state.Querier) ([]Channel, error) {
+	return state.Get(ctx, c.reader, func(q state.Querier) ([]Channel, error) {
 		all, err := list(ctx, q, "the channels", scanChannel, `SELECT `+channelColumns+channelTables+` WHERE c.name IN (SELECT value FROM json_each(?)) ORDER BY c.name`, string(text))
 		if err != nil {
 			return nil, err
@@ -126,7 +126,7 @@ func (c *Catalog) ChannelsNamed(ctx context.Context, names ...string) ([]Channel
 
 // ChannelByID returns the channel with an ID, or ErrNotFound.
 func (c *Catalog) ChannelByID(ctx context.Context, id int64) (Channel, error) {
-	return read(ctx, c, func(q state.Querier) (Channel, error) {
+	return state.Get(ctx, c.reader, func(q state.Querier) (Channel, error) {
 		ch, err := channelByID(ctx, q, id)
 		if err != nil {
 			return ch, err
@@ -167,6 +167,6 @@ func (c *Catalog) Channels(ctx context.Context, f ChannelFilter) (channels []Cha
 	if channels, total, err = pages(ctx, c, "the channels", scanChannel, channelColumns, from, args, by, limit, offset); err != nil {
 		return nil, 0, err
 	}
-	_, err = read(ctx, c, func(q state.Querier) (struct{}, error) { return struct{}{}, locateChannels(ctx, q, channels) })
+	_, err = state.Get(ctx, c.reader, func(q state.Querier) (struct{}, error) { return struct{}{}, locateChannels(ctx, q, channels) })
 	return channels, total, err
 }

@@ -58,7 +58,7 @@ func (c Cutoff) Allows(epoch media.Epoch, ended bool) bool {
 
 // Cutoff returns the cutoff for a video's buffered live media, or ErrNotFound.
 func (c *Catalog) Cutoff(ctx context.Context, uuid string) (Cutoff, error) {
-	return read(ctx, c, func(q state.Querier) (Cutoff, error) {
+	return state.Get(ctx, c.reader, func(q state.Querier) (Cutoff, error) {
 		v, err := videoByUUID(ctx, q, uuid)
 		if err != nil {
 			return Cutoff{}, err

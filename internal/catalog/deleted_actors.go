@@ -58,20 +58,17 @@ func (n *News) Departed() bool { return strings.HasPrefix(n.Video, departed) }
 // HasDeparted reports whether a local account or channel with this name was deleted, and the name
 // has not been reused.
 func (c *Catalog) HasDeparted(ctx context.Context, name string) (bool, error) {
-	return read(ctx, c, func(q state.Querier) (bool, error) {
+	return state.Get(ctx, c.reader, func(q state.Querier) (bool, error) {
 		if ok, err := hasNews(ctx, q); err != nil || !ok {
 			return false, err
 		}
-		return one(ctx, q, "actor activities", value[bool], `SELECT EXISTS (SELECT 1 FROM news WHERE video = ? || lower(?) AND gone <> 0)`, departed, name)
+		return one(ctx, q, "actor activities", state.Column[bool], `SELECT EXISTS (SELECT 1 FROM news WHERE video = ? || lower(?) AND gone <> 0)`, departed, name)
 	})
 }
 
 // WithdrawnBroadcasts returns the UUIDs of the last broadcasts of a stream that is Withdrawn.
 func (c *Catalog) WithdrawnBroadcasts(ctx context.Context, uuid string) ([]string, error) {
-	return read(ctx, c, func(q state.Querier) ([]string, error) {
-		if ok, err := state.HasTable(ctx, q, "withdrawn_broadcast"); err != nil || !ok {
-			return nil, err
-		}
-		return list(ctx, q, "broadcasts of deleted video", value[string], `SELECT session FROM withdrawn_broadcast WHERE video = ? ORDER BY session`, uuid)
+	return state.Get(ctx, state.TableReader(c.reader, "withdrawn_broadcast"), func(q state.Querier) ([]string, error) {
+		return list(ctx, q, "broadcasts of deleted video", state.Column[string], `SELECT session FROM withdrawn_broadcast WHERE video = ? ORDER BY session`, uuid)
 	})
 }

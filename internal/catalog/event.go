@@ -117,8 +117,8 @@ func (c *Catalog) Event(ctx context.Context, uuid string) (Event, error) {
 		if err != nil {
 			return Event{}, ignoreNotFound(err)
 		}
-		e.lastEnd = moment(lastEnd)
-		starts, err := list(ctx, q, "start times", value[int64], `SELECT start_at FROM live_schedule WHERE video_id = ? ORDER BY 1`, id)
+		e.lastEnd = state.Time(lastEnd)
+		starts, err := list(ctx, q, "start times", state.Column[int64], `SELECT start_at FROM live_schedule WHERE video_id = ? ORDER BY 1`, id)
 		for _, ms := range starts {
 			e.Schedules = append(e.Schedules, time.UnixMilli(ms).UTC())
 		}
@@ -135,7 +135,7 @@ func ignoreNotFound(err error) error {
 
 // HasEvents reports whether every node supports events.
 func (c *Catalog) HasEvents(ctx context.Context) (bool, error) {
-	return read(ctx, c, func(q state.Querier) (bool, error) { return hasEvents(ctx, q) })
+	return state.Get(ctx, c.reader, func(q state.Querier) (bool, error) { return hasEvents(ctx, q) })
 }
 
 func hasEvents(ctx context.Context, q state.Querier) (bool, error) {

@@ -157,7 +157,7 @@ func (c *Catalog) Videos(ctx context.Context, f VideoFilter) (videos []Video, to
 	if !ok {
 		return nil, 0, invalid("Videos cannot be sorted by %q.", name)
 	}
-	videos, err = read(ctx, c, func(q state.Querier) ([]Video, error) {
+	videos, err = state.Get(ctx, c.reader, func(q state.Querier) ([]Video, error) {
 		l := lister{ctx: ctx, q: q, filter: f, by: by, direction: direction}
 		ids, n, err := l.ids()
 		if err != nil {
@@ -253,7 +253,7 @@ func (l *lister) channels() (where *scope, own bool, err error) {
 	if err != nil {
 		return nil, false, fmt.Errorf("look up owner of video list: %w", err)
 	}
-	some, err := list(l.ctx, l.q, "owner of video list", value[int64],
+	some, err := list(l.ctx, l.q, "owner of video list", state.Column[int64],
 		`SELECT id FROM channel WHERE name IN (SELECT value FROM json_each(?)) AND account_id NOT IN (`+numbers(muted)+`) ORDER BY id`, string(names))
 	if err != nil || len(some) == 0 {
 		return nil, false, err
@@ -321,7 +321,7 @@ func (l *lister) mutes() ([]int64, error) {
 		query += ` UNION SELECT v.account_id FROM elsewhere_video e CROSS JOIN video v ON v.id = e.video_id WHERE e.host IN (` + marks(len(m.Hosts)) + `)`
 		args = append(args, anys(m.Hosts)...)
 	}
-	return list(l.ctx, l.q, "muted accounts", value[int64], query+` ORDER BY 1`, args...)
+	return list(l.ctx, l.q, "muted accounts", state.Column[int64], query+` ORDER BY 1`, args...)
 }
 
 // unmuted returns the SQL condition that omits the videos of muted accounts.
@@ -345,7 +345,7 @@ func (l *lister) all(where scope, classes []class) ([]int64, int, error) {
 		total += int(c.n)
 	}
 	if len(l.muted) > 0 {
-		n, err := one(l.ctx, l.q, "video IDs", value[int], `SELECT COALESCE(SUM(n), 0) FROM tally WHERE kind = ? AND of IN (`+numbers(l.muted)+`)
+		n, err := one(l.ctx, l.q, "video IDs", state.Column[int], `SELECT COALESCE(SUM(n), 0) FROM tally WHERE kind = ? AND of IN (`+numbers(l.muted)+`)
 			AND class IN (`+ids(classes)+`)`, tallyAccount)
 		if err != nil {
 			return nil, 0, err
@@ -373,7 +373,7 @@ func (l *lister) all(where scope, classes []class) ([]int64, int, error) {
 	from := ` FROM video v INDEXED BY ` + index + ` WHERE v.class`
 	page := fmt.Sprintf(` LIMIT %d OFFSET %d`, limit, offset)
 	if !sorted {
-		ids, err := list(l.ctx, l.q, "a list of videos", value[int64], `SELECT v.id`+from+` IN (`+ids(classes)+`)`+condition+l.order()+page)
+		ids, err := list(l.ctx, l.q, "a list of videos", state.Column[int64], `SELECT v.id`+from+` IN (`+ids(classes)+`)`+condition+l.order()+page)
 		return ids, total, err
 	}
 	// SQLite merges the ordered index scans of the classes, and stops at the end of the page.
@@ -396,7 +396,7 @@ func (l *lister) order() string {
 
 // everywhere counts all videos in the classes, ignoring the scope.
 func (l *lister) everywhere(classes []class) (n int64, err error) {
-	return one(l.ctx, l.q, "video IDs", value[int64],
+	return one(l.ctx, l.q, "video IDs", state.Column[int64],
 		`SELECT COALESCE(SUM(n), 0) FROM tally WHERE kind = 0 AND of = 0 AND class IN (`+ids(classes)+`)`)
 }
 
@@ -433,7 +433,7 @@ func (l *lister) some(where scope, classes []class, w words) ([]int64, int, erro
 		order = ` ORDER BY found.named DESC, v.published DESC, v.id DESC`
 	}
 	if w.bounded { // a window function costs more than reading the few IDs
-		all, err := list(l.ctx, l.q, "a list of videos", value[int64], `SELECT v.id`+from+order, w.args...)
+		all, err := list(l.ctx, l.q, "a list of videos", state.Column[int64], `SELECT v.id`+from+order, w.args...)
 		return all[min(offset, len(all)):min(offset+limit, len(all))], len(all), err
 	}
 	// Count the matches in the same query, because searching twice would double the cost.
@@ -445,7 +445,7 @@ func (l *lister) some(where scope, classes []class, w words) ([]int64, int, erro
 	if err != nil || len(found) > 0 || offset == 0 {
 		return found, total, err
 	}
-	total, err = one(l.ctx, l.q, "the number of videos", value[int], `SELECT count(*)`+from, w.args...)
+	total, err = one(l.ctx, l.q, "the number of videos", state.Column[int], `SELECT count(*)`+from, w.args...)
 	return nil, total, err
 }
 
@@ -454,7 +454,7 @@ func (l *lister) some(where scope, classes []class, w words) ([]int64, int, erro
 // index fills the page after a few rows.
 func (l *lister) filtered(classes []class, conditions string, args []any) ([]int64, int, error) {
 	limit, offset := Page{l.filter.Start, l.filter.Count}.limits()
-	total, err := one(l.ctx, l.q, "the number of videos", value[int], `SELECT count(*) FROM video v`+conditions, args...)
+	total, err := one(l.ctx, l.q, "the number of videos", state.Column[int], `SELECT count(*) FROM video v`+conditions, args...)
 	if err != nil || offset >= total {
 		return nil, total, err
 	}
@@ -466,7 +466,7 @@ func (l *lister) filtered(classes []class, conditions string, args []any) ([]int
 	if int64(total)*walkShare >= all {
 		query += ` INDEXED BY ` + l.by.index
 	}
-	found, err := list(l.ctx, l.q, "a list of videos", value[int64], query+conditions+l.order()+fmt.Sprintf(` LIMIT %d OFFSET %d`, limit, offset), args...)
+	found, err := list(l.ctx, l.q, "a list of videos", state.Column[int64], query+conditions+l.order()+fmt.Sprintf(` LIMIT %d OFFSET %d`, limit, offset), args...)
 	return found, total, err
 }
 
@@ -531,8 +531,8 @@ func (l *lister) words(where scope) (w words, ok bool, err error) {
 	if err := l.scheduled(&w); err != nil {
 		return w, false, err
 	}
-	w.between("v.published", millis(f.Published.From), millis(f.Published.Until))
-	w.between("v.original", millis(f.Original.From), millis(f.Original.Until))
+	w.between("v.published", state.Millis(f.Published.From), state.Millis(f.Published.Until))
+	w.between("v.original", state.Millis(f.Original.From), state.Millis(f.Original.Until))
 	w.between("v.duration", int64(f.MinDuration), int64(f.MaxDuration))
 	return w, w.where != "", nil
 }

@@ -131,7 +131,7 @@ func (c *Catalog) CreateLive(ctx context.Context, n NewLive) (Video, error) {
 	if n.Original != nil || n.Poster != nil {
 		video = &updateVideo{UUID: n.UUID, Poster: n.Poster}
 		if n.Original != nil {
-			video.Original = new(millis(*n.Original))
+			video.Original = new(state.Millis(*n.Original))
 		}
 	}
 	create := createLive{
@@ -362,8 +362,8 @@ func (c *Catalog) LiveByKey(ctx context.Context, key string) (Video, error) {
 		return Video{}, ErrNotFound
 	}
 	// Look up only the UUID. That makes a wrong key cheap, and a valid one uses Video's cache.
-	uuid, err := read(ctx, c, func(q state.Querier) (string, error) {
-		return one(ctx, q, "stream by key", value[string],
+	uuid, err := state.Get(ctx, c.reader, func(q state.Querier) (string, error) {
+		return one(ctx, q, "stream by key", state.Column[string],
 			`SELECT v.uuid FROM live l JOIN video v ON v.id = l.video_id WHERE l.key_hash = ?`, keyHash(key))
 	})
 	if err != nil {

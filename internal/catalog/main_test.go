@@ -219,8 +219,8 @@ var moderator = Viewer{LoggedIn: true, Role: Moderator}
 // count counts the rows of a table.
 func count(t testing.TB, c *Catalog, table string) int {
 	t.Helper()
-	n, err := read(t.Context(), c, func(q state.Querier) (int, error) {
-		return one(t.Context(), q, table, value[int], `SELECT count(*) FROM `+table)
+	n, err := state.Get(t.Context(), c.reader, func(q state.Querier) (int, error) {
+		return one(t.Context(), q, table, state.Column[int], `SELECT count(*) FROM `+table)
 	})
 	if err != nil {
 		t.Fatal(err)

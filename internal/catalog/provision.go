@@ -70,7 +70,7 @@ func (c *Catalog) Provision(ctx context.Context, node string, lives []Declared) 
 	if err := check.err(); err != nil {
 		return err
 	}
-	same, err := read(ctx, c, func(q state.Querier) (bool, error) { return provisioned(ctx, q, node, want) })
+	same, err := state.Get(ctx, c.reader, func(q state.Querier) (bool, error) { return provisioned(ctx, q, node, want) })
 	if err != nil || same {
 		return err
 	}
@@ -81,8 +81,8 @@ func (c *Catalog) Provision(ctx context.Context, node string, lives []Declared) 
 // Release turns the streams declared by former nodes into ordinary streams, and changes nothing
 // else about them. nodes lists the nodes that still exist.
 func (c *Catalog) Release(ctx context.Context, nodes []string) error {
-	none, err := read(ctx, c, func(q state.Querier) (bool, error) {
-		return one(ctx, q, "streams configured on other nodes", value[bool], `SELECT NOT EXISTS (SELECT 1 FROM live WHERE `+elsewhereDeclared(nodes)+`)`, anys(nodes)...)
+	none, err := state.Get(ctx, c.reader, func(q state.Querier) (bool, error) {
+		return one(ctx, q, "streams configured on other nodes", state.Column[bool], `SELECT NOT EXISTS (SELECT 1 FROM live WHERE `+elsewhereDeclared(nodes)+`)`, anys(nodes)...)
 	})
 	if err != nil || none {
 		return err
@@ -174,7 +174,7 @@ func provisioned(ctx context.Context, q state.Querier, node string, want []decla
 
 // firstAdmin returns the ID of the first administrator's first channel, or 0 if there is none.
 func firstAdmin(ctx context.Context, q state.Querier) (channel int64, err error) {
-	channel, err = one(ctx, q, "the first admin's channel", value[int64], `SELECT c.id FROM user u JOIN account a ON a.user_id = u.id
+	channel, err = one(ctx, q, "the first admin's channel", state.Column[int64], `SELECT c.id FROM user u JOIN account a ON a.user_id = u.id
 		JOIN channel c ON c.account_id = a.id WHERE u.role = ? ORDER BY u.id, c.id LIMIT 1`, Admin)
 	if isNotFound(err) {
 		return 0, nil
@@ -258,7 +258,7 @@ func (d declared) create(tx *state.Tx, channel int64) (err error) {
 
 // systemChannel returns the channel of the instance's own account, creating both on first use.
 func systemChannel(tx *state.Tx) (id int64, err error) {
-	id, err = one(context.Background(), tx, "the instance's channel", value[int64],
+	id, err = one(context.Background(), tx, "the instance's channel", state.Column[int64],
 		`SELECT c.id FROM account a JOIN channel c ON c.account_id = a.id WHERE a.name = ? ORDER BY c.id LIMIT 1`, systemAccount)
 	if isNotFound(err) {
 		return insertAccount(tx, systemAccount, "Shoal", nil)

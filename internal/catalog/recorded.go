@@ -10,7 +10,7 @@ import (
 
 // Recording returns the details of a session's recording, or ErrNotFound if no video uses it.
 func (c *Catalog) Recording(ctx context.Context, session string) (Recording, error) {
-	return read(ctx, c, func(q state.Querier) (Recording, error) {
+	return state.Get(ctx, c.reader, func(q state.Querier) (Recording, error) {
 		return one(ctx, q, "a recording", scanRecording, `SELECT `+recordingColumns+` FROM recording WHERE session = ?`, session)
 	})
 }
@@ -18,7 +18,7 @@ func (c *Catalog) Recording(ctx context.Context, session string) (Recording, err
 // Recordings lists the recordings that videos use, in byte order of their session UUIDs. It returns
 // up to limit that sort after the given session.
 func (c *Catalog) Recordings(ctx context.Context, after string, limit int) ([]Recording, error) {
-	return read(ctx, c, func(q state.Querier) ([]Recording, error) {
+	return state.Get(ctx, c.reader, func(q state.Querier) ([]Recording, error) {
 		return list(ctx, q, "recordings", scanRecording,
 			`SELECT `+recordingColumns+` FROM recording WHERE session > ? ORDER BY session LIMIT ?`, after, limit)
 	})

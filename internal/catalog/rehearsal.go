@@ -47,13 +47,13 @@ const rehearsalQuery = `SELECT r.uuid, v.uuid, r.start_at FROM rehearsal r CROSS
 func scanRehearsal(s scanner) (r OpenRehearsal, err error) {
 	var start int64
 	err = s.Scan(&r.UUID, &r.Video, &start)
-	r.Start = moment(start)
+	r.Start = state.Time(start)
 	return r, err
 }
 
 // OpenRehearsals lists the rehearsals of all nodes.
 func (c *Catalog) OpenRehearsals(ctx context.Context) ([]OpenRehearsal, error) {
-	return read(ctx, c, func(q state.Querier) ([]OpenRehearsal, error) {
+	return state.Get(ctx, c.reader, func(q state.Querier) ([]OpenRehearsal, error) {
 		if ok, err := hasEvents(ctx, q); err != nil || !ok {
 			return nil, err
 		}
@@ -102,7 +102,7 @@ func (n beginRehearsal) Apply(tx *state.Tx) (any, error) {
 		return nil, ErrLimitUserLives
 	}
 	_, err = tx.Exec(`INSERT INTO rehearsal VALUES (?, ?, ?)`, v.ID, n.UUID, n.At)
-	return OpenRehearsal{n.UUID, v.UUID, moment(n.At)}, err
+	return OpenRehearsal{n.UUID, v.UUID, state.Time(n.At)}, err
 }
 
 // EndRehearsal closes a rehearsal if it is open.

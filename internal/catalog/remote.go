@@ -88,7 +88,7 @@ func ownChannel(tx *state.Tx, id int64) (Channel, error) {
 // yield deletes any remote video that has the UUID of a new local one, so that a remote instance
 // cannot block a UUID.
 func yield(tx *state.Tx, uuid string) error {
-	id, err := one(context.Background(), tx, "owner of UUID", value[int64], `SELECT id FROM video WHERE uuid = ? AND privacy = ?`, uuid, Elsewhere)
+	id, err := one(context.Background(), tx, "owner of UUID", state.Column[int64], `SELECT id FROM video WHERE uuid = ? AND privacy = ?`, uuid, Elsewhere)
 	if isNotFound(err) {
 		return nil
 	}
@@ -136,7 +136,7 @@ func locate(ctx context.Context, q state.Querier, videos []Video) error {
 			&account.URL, &account.Avatar, &channel.URL, &channel.Avatar, &channel.Banner); err != nil {
 			return none, err
 		}
-		r.Fetched = moment(fetched)
+		r.Fetched = state.Time(fetched)
 		at[id].Remote = &r
 		channel.locate(&at[id].Channel)
 		at[id].Channel.Account.URL, at[id].Channel.Account.Avatar = account.URL, account.Avatar
@@ -194,7 +194,7 @@ func elsewhereByID(ctx context.Context, q state.Querier, kind string, id int64) 
 
 // VideoElsewhere returns the remote video with an ActivityPub ID, or ErrNotFound.
 func (c *Catalog) VideoElsewhere(ctx context.Context, url string) (Video, error) {
-	return read(ctx, c, func(q state.Querier) (Video, error) {
+	return state.Get(ctx, c.reader, func(q state.Querier) (Video, error) {
 		if some, err := anyElsewhere(ctx, q); err != nil || !some {
 			return Video{}, cmp.Or(err, error(ErrNotFound))
 		}
@@ -209,7 +209,7 @@ func (c *Catalog) VideoElsewhere(ctx context.Context, url string) (Video, error)
 // VideoOfElsewhere returns any one video of the remote account or channel with an ActivityPub ID,
 // or ErrNotFound.
 func (c *Catalog) VideoOfElsewhere(ctx context.Context, actor string) (Video, error) {
-	return read(ctx, c, func(q state.Querier) (Video, error) {
+	return state.Get(ctx, c.reader, func(q state.Querier) (Video, error) {
 		if some, err := anyElsewhere(ctx, q); err != nil || !some {
 			return Video{}, cmp.Or(err, error(ErrNotFound))
 		}
@@ -223,7 +223,7 @@ func (c *Catalog) VideoOfElsewhere(ctx context.Context, actor string) (Video, er
 
 // anyElsewhere reports whether there are any remote videos. If not, their tables may not exist.
 func anyElsewhere(ctx context.Context, q state.Querier) (some bool, err error) {
-	return one(ctx, q, "video IDs", value[bool], `SELECT EXISTS (SELECT 1 FROM tally WHERE kind = 0 AND of = 0 AND class >= ?)`, Elsewhere*256)
+	return one(ctx, q, "video IDs", state.Column[bool], `SELECT EXISTS (SELECT 1 FROM tally WHERE kind = 0 AND of = 0 AND class >= ?)`, Elsewhere*256)
 }
 
 func elsewhereByURL(ctx context.Context, q state.Querier, url string) (Video, error) {

@@ -53,7 +53,7 @@ func (dropElsewhere) Kind() string { return "catalog.elsewhere.drop/1" }
 // DropElsewhere deletes the remote videos with the given ActivityPub IDs, and returns how many
 // existed. The caller must check that the deletion is authorized.
 func (c *Catalog) DropElsewhere(ctx context.Context, urls ...string) (n int, err error) {
-	here, err := read(ctx, c, func(q state.Querier) (here []string, err error) {
+	here, err := state.Get(ctx, c.reader, func(q state.Querier) (here []string, err error) {
 		if some, err := anyElsewhere(ctx, q); err != nil || !some {
 			return nil, err
 		}
@@ -85,7 +85,7 @@ func (d dropElsewhere) Apply(tx *state.Tx) (any, error) {
 	if len(d.URLs) == 0 {
 		return 0, nil
 	}
-	ids, err := list(context.Background(), tx, "videos to delete", value[int64],
+	ids, err := list(context.Background(), tx, "videos to delete", state.Column[int64],
 		`SELECT video_id FROM elsewhere_video WHERE url IN (`+marks(len(d.URLs))+`) ORDER BY video_id`, anys(d.URLs)...)
 	if err != nil {
 		return nil, err
@@ -118,7 +118,7 @@ func (f forgetElsewhere) which(ctx context.Context, q state.Querier) ([]int64, e
 	}
 	last := len(args) - 1
 	args = slices.Concat(args[:last], anys(f.But), anys(f.But), args[last:])
-	return list(ctx, q, "videos to delete", value[int64], query, args...)
+	return list(ctx, q, "videos to delete", state.Column[int64], query, args...)
 }
 
 func (forgetElsewhere) Kind() string { return "catalog.elsewhere.forget/1" }
@@ -138,7 +138,7 @@ func (c *Catalog) ForgetActorElsewhere(ctx context.Context, url string, but ...s
 
 func (c *Catalog) forget(ctx context.Context, f forgetElsewhere) (n int, err error) {
 	for {
-		left, err := read(ctx, c, func(q state.Querier) ([]int64, error) {
+		left, err := state.Get(ctx, c.reader, func(q state.Querier) ([]int64, error) {
 			if some, err := anyElsewhere(ctx, q); err != nil || !some {
 				return nil, err
 			}

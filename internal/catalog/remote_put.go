@@ -94,8 +94,8 @@ func elsewhereOf(v *Video) elsewhereVideo {
 		Name: Tidy(v.Name, maxVideoName, false), Description: Tidy(v.Description, maxElsewhereText, true), Support: Tidy(v.Support, maxSupport, true),
 		Category: v.Category, Licence: v.Licence, Language: v.Language, NSFW: v.NSFW, Comments: v.Comments, Download: v.Download,
 		State: v.State, IsLive: v.IsLive, Permanent: r.Permanent, Duration: int64(v.Duration), Views: v.Views, Aspect: v.Aspect,
-		Updated: millis(v.Updated), Published: millis(v.Published), Original: millis(v.Original),
-		Page: r.Page, Playlist: r.Playlist, Thumbnail: r.Thumbnail, Preview: r.Preview, Fetched: millis(r.Fetched), Found: r.Found,
+		Updated: state.Millis(v.Updated), Published: state.Millis(v.Published), Original: state.Millis(v.Original),
+		Page: r.Page, Playlist: r.Playlist, Thumbnail: r.Thumbnail, Preview: r.Preview, Fetched: state.Millis(r.Fetched), Found: r.Found,
 		Files: r.bounded(),
 	}
 	for _, t := range v.Tags {
@@ -157,7 +157,7 @@ func (c *Catalog) PutElsewhere(ctx context.Context, videos []Video) (left []stri
 		}
 		all = append(all, e)
 	}
-	all, err = read(ctx, c, func(q state.Querier) (news []elsewhereVideo, err error) {
+	all, err = state.Get(ctx, c.reader, func(q state.Querier) (news []elsewhereVideo, err error) {
 		if some, err := anyElsewhere(ctx, q); err != nil || !some {
 			return all, err
 		}
@@ -228,7 +228,7 @@ func (e elsewhereVideo) put(tx *state.Tx) (ok bool, err error) {
 	if err != nil && !isNotFound(err) {
 		return false, err
 	}
-	if now.ID != 0 && e.Updated < millis(now.Updated) {
+	if now.ID != 0 && e.Updated < state.Millis(now.Updated) {
 		return true, nil // a newer version is already stored
 	}
 	if now.UUID != e.UUID {
@@ -251,7 +251,7 @@ func (e elsewhereVideo) put(tx *state.Tx) (ok bool, err error) {
 		ID: now.ID, UUID: e.UUID, Name: e.Name, Description: e.Description, Support: e.Support, Category: e.Category, Licence: e.Licence,
 		Language: e.Language, Tags: e.Tags, NSFW: e.NSFW, Privacy: Elsewhere, Comments: e.Comments, Download: e.Download, State: e.State,
 		IsLive: e.IsLive, Duration: time.Duration(e.Duration), Views: e.Views, Aspect: e.Aspect, Poster: e.Poster,
-		Created: tx.Now(), Updated: moment(e.Updated), Published: moment(e.Published), Original: moment(e.Original),
+		Created: tx.Now(), Updated: state.Time(e.Updated), Published: state.Time(e.Published), Original: state.Time(e.Original),
 	}
 	if v.Channel.Account.ID, err = e.Account.put(tx, 0); err != nil {
 		return false, err

@@ -329,7 +329,7 @@ func (f fillElsewhere) Apply(tx *state.Tx) (any, error) {
 			return nil, fmt.Errorf("%v, %w", ok, err)
 		}
 	}
-	first, err := one(context.Background(), tx, "the last", value[int64], `SELECT max(id) FROM video`)
+	first, err := one(context.Background(), tx, "the last", state.Column[int64], `SELECT max(id) FROM video`)
 	if err != nil {
 		return nil, err
 	}

@@ -16,7 +16,7 @@ type ReplayDate struct {
 
 // ReplayDates lists all replays. Uploads are not included.
 func (c *Catalog) ReplayDates(ctx context.Context) ([]ReplayDate, error) {
-	return read(ctx, c, func(q state.Querier) ([]ReplayDate, error) {
+	return state.Get(ctx, c.reader, func(q state.Querier) ([]ReplayDate, error) {
 		uploads, err := state.HasTable(ctx, q, "upload")
 		if err != nil {
 			return nil, err
@@ -28,7 +28,7 @@ func (c *Catalog) ReplayDates(ctx context.Context) ([]ReplayDate, error) {
 		return list(ctx, q, "replay dates", func(s scanner) (d ReplayDate, err error) {
 			var recorded, published int64
 			err = s.Scan(&d.Video, &recorded, &published)
-			d.Recorded, d.Published = moment(recorded), moment(published)
+			d.Recorded, d.Published = state.Time(recorded), state.Time(published)
 			return d, err
 		}, query+` GROUP BY r.video_id`)
 	})

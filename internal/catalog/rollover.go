@@ -56,7 +56,7 @@ func continuationOf(ctx context.Context, q state.Querier, session string) (Conti
 	scan := func(s scanner) (k Continuation, err error) {
 		var start int64
 		err = s.Scan(&k.Previous, &k.PreviousBytes, &k.First, &start, &k.Segment)
-		k.FirstStart = moment(start)
+		k.FirstStart = state.Time(start)
 		return k, err
 	}
 	k, err := one(ctx, q, "previous session", scan,
@@ -73,7 +73,7 @@ func hasContinuations(ctx context.Context, q state.Querier) (bool, error) {
 
 // CanRollOver reports whether every node of the cluster supports RollOver.
 func (c *Catalog) CanRollOver(ctx context.Context) (bool, error) {
-	return read(ctx, c, func(q state.Querier) (bool, error) { return hasContinuations(ctx, q) })
+	return state.Get(ctx, c.reader, func(q state.Querier) (bool, error) { return hasContinuations(ctx, q) })
 }
 
 // Rollover describes the end of one session and the start of the next within a broadcast.
@@ -183,14 +183,14 @@ func (r rollOver) begin(tx *state.Tx, v *Video, previous *Session) error {
 		return fmt.Errorf("open next session: %w", err)
 	}
 	_, err = tx.Exec(`INSERT INTO session_continuation (session, previous, previous_bytes, first, first_start, segment) VALUES (?, ?, ?, ?, ?, ?)`,
-		r.Next, previous.UUID, r.End.Recording.Bytes, k.First, millis(k.FirstStart), int64(r.Segment))
+		r.Next, previous.UUID, r.End.Recording.Bytes, k.First, state.Millis(k.FirstStart), int64(r.Segment))
 	return err
 }
 
 // RolledSessions lists the sessions of a stream that rolled over and still have their replay, oldest
 // first. It includes only broadcasts that lasted at least minLength, or have by now.
 func (c *Catalog) RolledSessions(ctx context.Context, stream string, minLength time.Duration, now time.Time) ([]Session, error) {
-	return read(ctx, c, func(q state.Querier) ([]Session, error) {
+	return state.Get(ctx, c.reader, func(q state.Querier) ([]Session, error) {
 		if ok, err := hasContinuations(ctx, q); err != nil || !ok {
 			return nil, err
 		}

@@ -26,7 +26,7 @@ func isFound(ctx context.Context, q state.Querier, id int64) (bool, error) {
 	if ok, err := state.HasTable(ctx, q, "elsewhere_found"); err != nil || !ok {
 		return false, err
 	}
-	return one(ctx, q, "source of remote video", value[bool], `SELECT EXISTS (SELECT 1 FROM elsewhere_found WHERE video_id = ?)`, id)
+	return one(ctx, q, "source of remote video", state.Column[bool], `SELECT EXISTS (SELECT 1 FROM elsewhere_found WHERE video_id = ?)`, id)
 }
 
 // find records why a video is stored. A video that also arrives through a follow loses its search
@@ -45,7 +45,7 @@ func (e *elsewhereVideo) find(tx *state.Tx, id int64, isNew bool) error {
 	if _, err := tx.Exec(`INSERT INTO elsewhere_found (video_id) VALUES (?)`, id); err != nil {
 		return err
 	}
-	old, err := list(context.Background(), tx, "expired search results", value[int64],
+	old, err := list(context.Background(), tx, "expired search results", state.Column[int64],
 		`SELECT video_id FROM elsewhere_found ORDER BY video_id DESC LIMIT -1 OFFSET ?`, maxFound)
 	if err != nil {
 		return err

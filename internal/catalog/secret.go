@@ -17,7 +17,7 @@ func (createSecret) Kind() string { return "catalog.secret.create/1" }
 // Secret returns an instance secret, such as "media.token". If it does not exist, Secret stores the
 // result of create. Concurrent callers on all nodes get the same value.
 func (c *Catalog) Secret(ctx context.Context, name string, create func() string) (string, error) {
-	v, err := read(ctx, c, func(q state.Querier) (string, error) { return secret(ctx, q, name) })
+	v, err := state.Get(ctx, c.reader, func(q state.Querier) (string, error) { return secret(ctx, q, name) })
 	if !isNotFound(err) {
 		return v, err
 	}
@@ -32,5 +32,5 @@ func (s createSecret) Apply(tx *state.Tx) (any, error) {
 }
 
 func secret(ctx context.Context, q state.Querier, name string) (string, error) {
-	return one(ctx, q, "a secret", value[string], `SELECT value FROM secret WHERE name = ?`, name)
+	return one(ctx, q, "a secret", state.Column[string], `SELECT value FROM secret WHERE name = ?`, name)
 }

@@ -301,7 +301,7 @@ func (e endSession) show(tx *state.Tx, v *Video, s Session) {
 	v.IsLive, v.Live, v.State = false, nil, Published
 	v.Privacy = s.ReplayPrivacy
 	v.Duration = time.Duration(e.Recording.Duration)
-	v.Published, v.Updated = moment(e.At), tx.Now()
+	v.Published, v.Updated = state.Time(e.At), tx.Now()
 	if e.Recording.Height > 0 {
 		v.Aspect = (int64(e.Recording.Width)*10000 + int64(e.Recording.Height)/2) / int64(e.Recording.Height)
 	}
@@ -313,7 +313,7 @@ func passwordsFor(tx *state.Tx, replay *Video, live int64) ([]string, error) {
 	if replay.Privacy != Protected {
 		return nil, nil
 	}
-	hashes, err := list(context.Background(), tx, "stream passwords", value[string],
+	hashes, err := list(context.Background(), tx, "stream passwords", state.Column[string],
 		`SELECT hash FROM video_password WHERE video_id = ? ORDER BY position`, live)
 	if len(hashes) == 0 {
 		replay.Privacy = Private

@@ -18,7 +18,7 @@ func scanSession(r scanner) (s Session, err error) {
 	if err := r.Scan(&s.ID, &s.UUID, &s.Video, &start, &end, &s.SaveReplay, &s.ReplayPrivacy, &s.Replay, &s.Error); err != nil {
 		return Session{}, err
 	}
-	s.Start, s.End = moment(start), moment(end)
+	s.Start, s.End = state.Time(start), state.Time(end)
 	return s, nil
 }
 
@@ -29,13 +29,13 @@ func sessionBy(ctx context.Context, q state.Querier, where string, args ...any) 
 
 // Session returns the session with a UUID, or ErrNotFound.
 func (c *Catalog) Session(ctx context.Context, uuid string) (Session, error) {
-	return read(ctx, c, func(q state.Querier) (Session, error) { return sessionBy(ctx, q, `s.uuid = ?`, uuid) })
+	return state.Get(ctx, c.reader, func(q state.Querier) (Session, error) { return sessionBy(ctx, q, `s.uuid = ?`, uuid) })
 }
 
 // SessionOf returns the session that a replay was recorded in, or a stream's latest session. It
 // returns ErrNotFound if there is none.
 func (c *Catalog) SessionOf(ctx context.Context, replayOrLiveUUID string) (Session, error) {
-	return read(ctx, c, func(q state.Querier) (Session, error) {
+	return state.Get(ctx, c.reader, func(q state.Querier) (Session, error) {
 		s, err := sessionBy(ctx, q, `s.replay = ? AND s.replay <> '' ORDER BY s.id DESC LIMIT 1`, replayOrLiveUUID)
 		if isNotFound(err) {
 			return sessionBy(ctx, q, `v.uuid = ? ORDER BY s.start_at DESC, s.id DESC LIMIT 1`, replayOrLiveUUID)
@@ -54,7 +54,7 @@ func (c *Catalog) Sessions(ctx context.Context, videoUUID string, p Page) (sessi
 // OpenSessions lists the sessions that have not ended, oldest first. That includes those left open
 // by an earlier process.
 func (c *Catalog) OpenSessions(ctx context.Context) ([]Session, error) {
-	return read(ctx, c, func(q state.Querier) ([]Session, error) {
+	return state.Get(ctx, c.reader, func(q state.Querier) ([]Session, error) {
 		return list(ctx, q, "the open broadcasts", scanSession, `SELECT `+sessionColumns+openSessions+` ORDER BY s.id`)
 	})
 }

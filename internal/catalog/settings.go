@@ -35,7 +35,7 @@ func DefaultSettings() Settings {
 func (c *Catalog) Settings(ctx context.Context) (Settings, error) {
 	return remember(ctx, c, &c.settings, struct{}{}, func(q state.Querier) (Settings, error) {
 		s := DefaultSettings()
-		body, err := one(ctx, q, "the settings", value[string], `SELECT body FROM settings WHERE id = 1`)
+		body, err := one(ctx, q, "the settings", state.Column[string], `SELECT body FROM settings WHERE id = 1`)
 		if isNotFound(err) {
 			return s, nil
 		}

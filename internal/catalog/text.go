@@ -70,7 +70,7 @@ const mostFound = 5000
 // indexFeatures reports whether textTables and foldedTextTables have been applied. During a rolling
 // upgrade, a step waits until every node has it.
 func indexFeatures(ctx context.Context, q state.Querier) (full, folded bool, err error) {
-	trigger, err := one(ctx, q, "search index", value[string],
+	trigger, err := one(ctx, q, "search index", state.Column[string],
 		`SELECT coalesce(max(name), '') FROM sqlite_schema WHERE name IN ('video_rewritten', 'video_text_update')`)
 	return trigger != "", trigger == "video_text_update", err
 }

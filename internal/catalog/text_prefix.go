@@ -25,7 +25,7 @@ func matchPrefix(ctx context.Context, q state.Querier, prefix string) (string, e
 	}
 	var completions []string
 	for from := prefix; len(completions) <= maxCompletions; {
-		next, err := list(ctx, q, "search terms", value[string], `SELECT term FROM video_term WHERE term >= ? LIMIT 1`, from)
+		next, err := list(ctx, q, "search terms", state.Column[string], `SELECT term FROM video_term WHERE term >= ? LIMIT 1`, from)
 		if err != nil {
 			return "", err
 		}

@@ -36,7 +36,7 @@ func (issueToken) Kind() string { return "catalog.token.issue/1" }
 
 // issue returns the command that stores n.
 func issue(n NewToken) issueToken {
-	return issueToken{n.UserID, n.AccessHash, n.RefreshHash, millis(n.AccessExpires), millis(n.RefreshExpires)}
+	return issueToken{n.UserID, n.AccessHash, n.RefreshHash, state.Millis(n.AccessExpires), state.Millis(n.RefreshExpires)}
 }
 
 // Issue stores a login. It can return ErrNotFound for an unknown user, or ErrBlocked.
@@ -90,7 +90,7 @@ func (refreshToken) Kind() string { return "catalog.token.refresh/1" }
 func (c *Catalog) Refresh(ctx context.Context, oldRefreshHash string, n NewToken) (Token, error) {
 	// Check locally first, so that guessing tokens cannot cause writes. Accept the new hash too,
 	// because the call may be a retry.
-	_, err := read(ctx, c, func(q state.Querier) (Token, error) {
+	_, err := state.Get(ctx, c.reader, func(q state.Querier) (Token, error) {
 		return one(ctx, q, "login session", scanToken, `SELECT `+tokenColumns+tokenTables+` WHERE t.refresh IN (?, ?) LIMIT 1`, oldRefreshHash, n.RefreshHash)
 	})
 	if err != nil {
@@ -173,7 +173,7 @@ func scanToken(s scanner) (t Token, err error) {
 		return Token{}, err
 	}
 	t.User.at(&times)
-	t.AccessExpires, t.RefreshExpires = moment(access), moment(refresh)
+	t.AccessExpires, t.RefreshExpires = state.Time(access), state.Time(refresh)
 	return t, nil
 }
 
@@ -184,5 +184,5 @@ func tokenByAccess(ctx context.Context, q state.Querier, hash string) (Token, er
 // TokenByAccess returns the login with an access hash, or ErrNotFound. The caller must check
 // whether it has expired and whether the user is blocked.
 func (c *Catalog) TokenByAccess(ctx context.Context, hash string) (Token, error) {
-	return read(ctx, c, func(q state.Querier) (Token, error) { return tokenByAccess(ctx, q, hash) })
+	return state.Get(ctx, c.reader, func(q state.Querier) (Token, error) { return tokenByAccess(ctx, q, hash) })
 }

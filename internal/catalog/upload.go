@@ -132,7 +132,7 @@ func (c *Catalog) CreateUpload(ctx context.Context, n NewUpload) (Video, error) 
 	create := createUpload{
 		UUID: n.UUID, Session: n.Session, Node: n.Node, Bytes: n.Bytes, Channel: n.ChannelID, Name: n.Name, Description: n.Description,
 		Support: n.Support, Category: n.Category, Licence: n.Licence, Language: n.Language, Tags: n.Tags, NSFW: n.NSFW, Privacy: n.Privacy,
-		Passwords: n.PasswordHashes, Comments: n.Comments, Download: !n.NoDownload, Original: millis(n.Original),
+		Passwords: n.PasswordHashes, Comments: n.Comments, Download: !n.NoDownload, Original: state.Millis(n.Original),
 	}
 	v, err := c.proposeCompound(ctx, createUploadV2{create, video})
 	if v.UUID != "" {
@@ -165,7 +165,7 @@ func (n createUpload) Apply(tx *state.Tx) (any, error) {
 	v := Video{
 		UUID: n.UUID, Name: n.Name, Description: n.Description, Support: n.Support, Category: n.Category, Licence: n.Licence,
 		Language: n.Language, Tags: n.Tags, NSFW: n.NSFW, Privacy: n.Privacy, Comments: n.Comments, Download: n.Download,
-		Channel: channel, State: InTheMaking, Created: tx.Now(), Updated: tx.Now(), Published: tx.Now(), Original: moment(n.Original),
+		Channel: channel, State: InTheMaking, Created: tx.Now(), Updated: tx.Now(), Published: tx.Now(), Original: state.Time(n.Original),
 	}
 	if err := writeVideo(tx, &v); err != nil {
 		return nil, err
@@ -195,7 +195,7 @@ func noRoomFor(ctx context.Context, q state.Querier, userID, bytes int64, now ti
 	if ok, err := state.HasTable(ctx, q, "upload"); err != nil {
 		return false, err
 	} else if ok {
-		making, err := one(ctx, q, "uploads being processed", value[int64], `SELECT COALESCE(SUM(u.bytes), 0) FROM upload u JOIN video v ON v.id = u.video_id
+		making, err := one(ctx, q, "uploads being processed", state.Column[int64], `SELECT COALESCE(SUM(u.bytes), 0) FROM upload u JOIN video v ON v.id = u.video_id
 			JOIN account a ON a.id = v.account_id WHERE u.made = 0 AND u.error = '' AND a.user_id = ?`, userID)
 		if err != nil {
 			return false, err
@@ -208,7 +208,7 @@ func noRoomFor(ctx context.Context, q state.Querier, userID, bytes int64, now ti
 
 // RoomFor returns ErrQuota if a file of the given size would exceed a user's quota.
 func (c *Catalog) RoomFor(ctx context.Context, user, bytes int64, now time.Time) error {
-	full, err := read(ctx, c, func(q state.Querier) (bool, error) { return noRoomFor(ctx, q, user, bytes, now) })
+	full, err := state.Get(ctx, c.reader, func(q state.Querier) (bool, error) { return noRoomFor(ctx, q, user, bytes, now) })
 	return refuse(full, ErrQuota, err)
 }
 
@@ -364,20 +364,14 @@ func uploadOf(ctx context.Context, q state.Querier, uuid string) (Upload, error)
 
 // Upload returns an uploaded video's details, or ErrNotFound for any other video.
 func (c *Catalog) Upload(ctx context.Context, uuid string) (Upload, error) {
-	return read(ctx, c, func(q state.Querier) (Upload, error) {
-		if ok, err := state.HasTable(ctx, q, "upload"); err != nil || !ok {
-			return Upload{}, refuse(!ok, ErrNotFound, err)
-		}
+	return state.Find(ctx, state.TableReader(c.reader, "upload"), ErrNotFound, func(q state.Querier) (Upload, error) {
 		return uploadOf(ctx, q, uuid)
 	})
 }
 
 // Unmade lists the uploads that are being processed or have failed.
 func (c *Catalog) Unmade(ctx context.Context) ([]Upload, error) {
-	return read(ctx, c, func(q state.Querier) ([]Upload, error) {
-		if ok, err := state.HasTable(ctx, q, "upload"); err != nil || !ok {
-			return nil, err
-		}
+	return state.Get(ctx, state.TableReader(c.reader, "upload"), func(q state.Querier) ([]Upload, error) {
 		return list(ctx, q, "the uploads", scanUpload, uploadColumns+` WHERE u.made = 0 ORDER BY u.video_id`)
 	})
 }

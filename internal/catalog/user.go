@@ -309,10 +309,10 @@ func leaving(tx *state.Tx, column string, id int64) (gone Removed, err error) {
 		return gone, ErrDeclared
 	}
 	ctx := context.Background()
-	if gone.Videos, err = list(ctx, tx, "videos to delete", value[string], `SELECT uuid FROM video WHERE `+column+` = ? ORDER BY id`, id); err != nil {
+	if gone.Videos, err = list(ctx, tx, "videos to delete", state.Column[string], `SELECT uuid FROM video WHERE `+column+` = ? ORDER BY id`, id); err != nil {
 		return gone, err
 	}
-	gone.Recordings, err = list(ctx, tx, "recordings to delete", value[string],
+	gone.Recordings, err = list(ctx, tx, "recordings to delete", state.Column[string],
 		`SELECT r.session FROM recording r JOIN video v ON v.id = r.video_id WHERE v.`+column+` = ? ORDER BY v.id, r.position`, id)
 	return gone, err
 }

@@ -38,7 +38,7 @@ func (u *User) into(times *[3]int64) []any {
 
 // at sets the user's timestamps from the values that were scanned into times.
 func (u *User) at(times *[3]int64) {
-	u.Created, u.Account.Created, u.Account.Updated = moment(times[0]), moment(times[1]), moment(times[2])
+	u.Created, u.Account.Created, u.Account.Updated = state.Time(times[0]), state.Time(times[1]), state.Time(times[2])
 }
 
 func scanUser(s scanner) (u User, err error) {
@@ -75,7 +75,7 @@ func (c *Catalog) UserByName(ctx context.Context, nameOrEmail string) (u User, p
 	if strings.Contains(nameOrEmail, "@") { // usernames cannot contain @
 		where = `u.email = ? AND u.email <> ''`
 	}
-	u, err = read(ctx, c, func(q state.Querier) (User, error) { return one(ctx, q, "the user", scan, columns+where, nameOrEmail) })
+	u, err = state.Get(ctx, c.reader, func(q state.Querier) (User, error) { return one(ctx, q, "the user", scan, columns+where, nameOrEmail) })
 	return u, passwordHash, err
 }
 
@@ -106,8 +106,8 @@ func (c *Catalog) Users(ctx context.Context, f UserFilter) (users []User, total 
 
 // pages reads one page of a list and its total length from the same snapshot.
 func pages[T any](ctx context.Context, c *Catalog, what string, scan func(scanner) (T, error), columns, from string, args []any, by string, limit, offset int) (all []T, total int, err error) {
-	all, err = read(ctx, c, func(q state.Querier) ([]T, error) {
-		if total, err = one(ctx, q, what, value[int], `SELECT count(*)`+from, args...); err != nil {
+	all, err = state.Get(ctx, c.reader, func(q state.Querier) ([]T, error) {
+		if total, err = one(ctx, q, what, state.Column[int], `SELECT count(*)`+from, args...); err != nil {
 			return nil, err
 		}
 		return list(ctx, q, what, scan, `SELECT `+columns+from+by+` LIMIT ? OFFSET ?`, append(args[:len(args):len(args)], limit, offset)...)

@@ -80,7 +80,7 @@ func (c *Catalog) UpdateVideo(ctx context.Context, uuid string, u VideoChange) (
 	}
 	var original *int64
 	if u.Original != nil {
-		ms := millis(*u.Original)
+		ms := state.Millis(*u.Original)
 		original = &ms
 	}
 	return c.proposeVideoUpdate(ctx, updateVideo{
@@ -111,7 +111,7 @@ func (u updateVideo) Apply(tx *state.Tx) (any, error) {
 	set(&v.Aspect, u.Aspect)
 	set(&v.Poster, u.Poster)
 	if u.Original != nil {
-		v.Original = moment(*u.Original)
+		v.Original = state.Time(*u.Original)
 	}
 	if v.Live != nil && v.Live.Declared && v.Name != was.Name {
 		return nil, ErrDeclared
@@ -148,7 +148,7 @@ func (u updateVideo) Apply(tx *state.Tx) (any, error) {
 
 // passwords applies the update to the video's passwords, and reports whether they changed.
 func (u updateVideo) passwords(tx *state.Tx, v *Video) (changed bool, err error) {
-	had, err := list(context.Background(), tx, "the passwords of a video", value[string],
+	had, err := list(context.Background(), tx, "the passwords of a video", state.Column[string],
 		`SELECT hash FROM video_password WHERE video_id = ? ORDER BY position`, v.ID)
 	if err != nil {
 		return false, err
@@ -193,7 +193,7 @@ func writeVideo(tx *state.Tx, v *Video) (err error) {
 		tags = []byte("[]")
 	}
 	fields := []any{
-		v.Channel.ID, v.Channel.Account.ID, v.Privacy, v.State, v.IsLive, v.NSFW, millis(v.Updated), millis(v.Published), millis(v.Original),
+		v.Channel.ID, v.Channel.Account.ID, v.Privacy, v.State, v.IsLive, v.NSFW, state.Millis(v.Updated), state.Millis(v.Published), state.Millis(v.Original),
 		int64(v.Duration), v.Views, v.Category, v.Licence, v.Language, v.Comments, v.Download, v.Access, v.Aspect, v.Poster, v.Alias, v.Name,
 		string(tags), v.Support, v.Description, v.UUID,
 	}
@@ -213,7 +213,7 @@ func writeVideo(tx *state.Tx, v *Video) (err error) {
 	}
 	_, err = tx.Exec(`INSERT INTO video (channel_id, account_id, privacy, state, is_live, nsfw, updated, published, original, duration, views,
 		category, licence, language, comments, download, access, aspect, poster, alias, name, tags, support, description, uuid, id, created)
-		VALUES (`+marks(len(fields)+2)+`)`, append(fields, v.ID, millis(v.Created))...)
+		VALUES (`+marks(len(fields)+2)+`)`, append(fields, v.ID, state.Millis(v.Created))...)
 	return err
 }
 

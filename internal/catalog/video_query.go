@@ -40,7 +40,7 @@ func scanVideo(s scanner) (v Video, err error) {
 	}
 	v.Channel.at(&channelTimes)
 	v.Duration = time.Duration(duration)
-	v.Created, v.Updated, v.Published, v.Original = moment(times[0]), moment(times[1]), moment(times[2]), moment(times[3])
+	v.Created, v.Updated, v.Published, v.Original = state.Time(times[0]), state.Time(times[1]), state.Time(times[2]), state.Time(times[3])
 	if len(tags) > len("[]") {
 		if err := json.Unmarshal(tags, &v.Tags); err != nil {
 			return Video{}, fmt.Errorf("read the tags of %s: %w", v.UUID, err)
@@ -162,15 +162,15 @@ func (c *Catalog) Video(ctx context.Context, ref string) (Video, error) {
 
 // PasswordHashes returns the hashes of a video's passwords. An unknown video is not an error.
 func (c *Catalog) PasswordHashes(ctx context.Context, uuid string) ([]string, error) {
-	return read(ctx, c, func(q state.Querier) ([]string, error) {
-		return list(ctx, q, "the passwords of a video", value[string],
+	return state.Get(ctx, c.reader, func(q state.Querier) ([]string, error) {
+		return list(ctx, q, "the passwords of a video", state.Column[string],
 			`SELECT p.hash FROM video_password p JOIN video v ON v.id = p.video_id WHERE v.uuid = ? ORDER BY p.position`, uuid)
 	})
 }
 
 // UsedBytes returns the size of all of a user's recordings, and of those made in the last 24 hours.
 func (c *Catalog) UsedBytes(ctx context.Context, userID int64) (total, today int64, err error) {
-	_, err = read(ctx, c, func(q state.Querier) (struct{}, error) {
+	_, err = state.Get(ctx, c.reader, func(q state.Querier) (struct{}, error) {
 		total, today, err = usedBytes(ctx, q, userID, time.Now())
 		return struct{}{}, err
 	})
@@ -189,7 +189,7 @@ func usedBytes(ctx context.Context, q state.Querier, userID int64, now time.Time
 // Stored returns the total size of all replays, and up to 20 of the oldest, oldest first, as
 // candidates for deletion by size or age. Uploads are not replays and are excluded.
 func (c *Catalog) Stored(ctx context.Context) (bytes int64, oldest []Video, err error) {
-	oldest, err = read(ctx, c, func(q state.Querier) ([]Video, error) {
+	oldest, err = state.Get(ctx, c.reader, func(q state.Querier) ([]Video, error) {
 		uploads, err := state.HasTable(ctx, q, "upload")
 		if err != nil {
 			return nil, err
@@ -199,11 +199,11 @@ func (c *Catalog) Stored(ctx context.Context) (bytes int64, oldest []Video, err 
 			sum += ` WHERE session NOT IN (SELECT session FROM upload)`
 			replay = ` AND NOT EXISTS (SELECT 1 FROM upload u WHERE u.session = r.session)`
 		}
-		if bytes, err = one(ctx, q, "the size of recordings", value[int64], sum); err != nil {
+		if bytes, err = one(ctx, q, "the size of recordings", state.Column[int64], sum); err != nil {
 			return nil, err
 		}
 		// A replay with several recordings is as old as its last one.
-		ids, err := list(ctx, q, "the oldest replays", value[int64], `SELECT r.video_id FROM recording r
+		ids, err := list(ctx, q, "the oldest replays", state.Column[int64], `SELECT r.video_id FROM recording r
 			WHERE NOT EXISTS (SELECT 1 FROM recording o WHERE o.video_id = r.video_id AND o.position > r.position)`+replay+`
 			ORDER BY r.made, r.video_id LIMIT 20`)
 		if err != nil {

@@ -2,9 +2,7 @@ package rollout
 
 import (
 	"context"
-	"database/sql"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -113,20 +111,14 @@ func (c putPlan) Apply(tx *state.Tx) (any, error) {
 
 // load returns the latest plan that this node has applied. Its ID is empty if there is none.
 func (s *Service) load(ctx context.Context) (p Plan, err error) {
-	err = s.o.State.Read(ctx, func(q state.Querier) error {
-		if exists, err := state.HasTable(ctx, q, "rollout"); err != nil || !exists {
-			return err
-		}
+	err = state.TableReader(s.o.State, "rollout").Read(ctx, func(q state.Querier) error {
 		var text []byte
 		if err := q.QueryRowContext(ctx, `SELECT revision, plan FROM rollout`).Scan(&p.revision, &text); err != nil {
 			return err
 		}
 		return json.Unmarshal(text, &p)
 	})
-	if err != nil && !errors.Is(err, sql.ErrNoRows) {
-		return p, fmt.Errorf("read rollout: %w", err)
-	}
-	return p, nil
+	return p, state.RowError(err, "rollout", nil)
 }
 
 // loadLatest is load with a linearizable read. It fails without a quorum.

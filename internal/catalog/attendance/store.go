@@ -39,10 +39,7 @@ func minuteOf(t time.Time) int64 { return t.Unix() / 60 }
 
 func load(ctx context.Context, r state.Reader, session string, from int64) (Counts, error) {
 	counts := Counts{}
-	err := r.Read(ctx, func(q state.Querier) error {
-		if ok, err := state.HasTable(ctx, q, "attendance"); err != nil || !ok {
-			return err
-		}
+	err := state.TableReader(r, "attendance").Read(ctx, func(q state.Querier) error {
 		_, err := state.List(ctx, q, "audience history", func(r state.Row) (minute int64, err error) {
 			var viewers int
 			err = r.Scan(&minute, &viewers)
@@ -63,10 +60,8 @@ type save struct {
 func (save) Kind() string { return "attendance.save/1" }
 
 func (c save) Apply(tx *state.Tx) (any, error) {
-	if ok, err := state.HasTable(context.Background(), tx, "attendance"); err != nil {
+	if err := tx.RequireTable("attendance"); err != nil {
 		return nil, err
-	} else if !ok {
-		return nil, state.ErrNotYet
 	}
 	for _, count := range c.Counts {
 		if _, err := tx.Exec(`INSERT INTO attendance (session, minute, viewers) SELECT ?1, ?2, ?3

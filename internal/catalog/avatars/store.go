@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
-	"database/sql"
-	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -78,7 +76,9 @@ type glance struct {
 }
 
 // New returns a Store for the replicated state.
-func New(p state.Proposer, r state.Reader) *Store { return &Store{proposer: p, reader: r} }
+func New(p state.Proposer, r state.Reader) *Store {
+	return &Store{proposer: state.TableProposer(p, r, "face"), reader: state.TableReader(r, "face")}
+}
 
 // Put renders a JPEG or PNG image in all its sizes, and replaces the owner's current image with it.
 // The error wraps poster.ErrFormat or poster.ErrSize if the image is not acceptable, and is
@@ -100,9 +100,6 @@ func (f *Store) Put(ctx context.Context, at Slot, image io.Reader) (Image, error
 			return Image{}, err
 		}
 		p.Files = append(p.Files, file{poster.ArtworkSize, artwork})
-	}
-	if there, err := f.there(ctx); err != nil || !there {
-		return Image{}, errors.Join(err, state.ErrNotYet)
 	}
 	return state.Do[Image](ctx, f.proposer, p)
 }
@@ -132,10 +129,6 @@ func (f *Store) All(ctx context.Context) (map[Slot]Image, error) {
 	}
 	now := glance{index: index, known: map[Slot]Image{}}
 	err := f.reader.Read(ctx, func(q state.Querier) error {
-		there, err := state.HasTable(ctx, q, "face")
-		if err != nil || !there {
-			return err
-		}
 		if err := q.QueryRowContext(ctx, `SELECT count(*), coalesce(max(id), 0) FROM face`).Scan(&now.rows, &now.last); err != nil {
 			return err
 		}
@@ -172,26 +165,9 @@ func readAll(ctx context.Context, q state.Querier) (map[Slot]Image, error) {
 }
 
 // File returns an image's JPEG data at the given width, or ErrNotFound.
-func (f *Store) File(ctx context.Context, name string, kind Kind, width int) (body []byte, err error) {
-	err = f.reader.Read(ctx, func(q state.Querier) error {
-		there, err := state.HasTable(ctx, q, "face")
-		if err != nil || !there {
-			return errors.Join(err, ErrNotFound)
-		}
-		err = q.QueryRowContext(ctx, `SELECT b.body FROM face f JOIN face_file b ON b.face = f.id WHERE f.name = ? AND f.kind = ? AND b.width = ?`,
-			name, kind, width).Scan(&body)
-		if errors.Is(err, sql.ErrNoRows) {
-			return ErrNotFound
-		}
-		return err
+func (f *Store) File(ctx context.Context, name string, kind Kind, width int) ([]byte, error) {
+	return state.Find(ctx, f.reader, ErrNotFound, func(q state.Querier) ([]byte, error) {
+		return state.One(ctx, q, "image", ErrNotFound, state.Column[[]byte],
+			`SELECT b.body FROM face f JOIN face_file b ON b.face = f.id WHERE f.name = ? AND f.kind = ? AND b.width = ?`, name, kind, width)
 	})
-	return body, err
-}
-
-func (f *Store) there(ctx context.Context) (ok bool, err error) {
-	err = f.reader.Read(ctx, func(q state.Querier) (err error) {
-		ok, err = state.HasTable(ctx, q, "face")
-		return err
-	})
-	return ok, err
 }

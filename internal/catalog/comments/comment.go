@@ -53,7 +53,7 @@ func (r *Store) Put(ctx context.Context, n NewComment) (Comment, error) {
 			return have, nil
 		}
 	}
-	return propose[Comment](ctx, r, c)
+	return state.Do[Comment](ctx, r.proposer, c)
 }
 
 // putComment inserts a comment, or updates a remote one.
@@ -83,7 +83,7 @@ func (p putComment) Apply(tx *state.Tx) (any, error) {
 		if !errors.Is(err, ErrNotFound) {
 			return nil, err
 		}
-		undone, err := value[bool](context.Background(), tx, `SELECT EXISTS (SELECT 1 FROM remark_undone
+		undone, err := state.Value[bool](context.Background(), tx, "comments and ratings", `SELECT EXISTS (SELECT 1 FROM remark_undone
 			WHERE what = ?1 AND at >= ?2 AND (who = ?3 OR host = ?4))`, p.URL, since(tx), p.Who, p.Origin)
 		if err != nil {
 			return nil, err
@@ -179,14 +179,14 @@ func (p putComment) keep(tx *state.Tx, id int64) error {
 // reached.
 func (p putComment) room(tx *state.Tx) error {
 	ctx := context.Background()
-	there, err := value[bool](ctx, tx, `SELECT EXISTS (SELECT 1 FROM video WHERE uuid = ?)`, p.Video)
+	there, err := state.Value[bool](ctx, tx, "comments and ratings", `SELECT EXISTS (SELECT 1 FROM video WHERE uuid = ?)`, p.Video)
 	if err != nil {
 		return err
 	}
 	if !there {
 		return ErrVideo
 	}
-	full, err := value[bool](ctx, tx, `SELECT (SELECT count(*) FROM remark WHERE video = ?1 AND state <> 2) >= CASE ?5 WHEN '' THEN ?2 ELSE ?8 END
+	full, err := state.Value[bool](ctx, tx, "comments and ratings", `SELECT (SELECT count(*) FROM remark WHERE video = ?1 AND state <> 2) >= CASE ?5 WHEN '' THEN ?2 ELSE ?8 END
 		OR (SELECT count(*) FROM remark WHERE who = ?3 AND video = ?1) >= ?4
 		OR ?5 <> '' AND ((SELECT count(*) FROM remark WHERE host <> '' AND host = ?5 AND video = ?1) >= ?6
 			OR (SELECT count(*) FROM remark WHERE host <> '' AND host = ?5) >= min(?7, ?9 - (SELECT count(*) FROM remark WHERE host <> '')))`,
@@ -203,7 +203,7 @@ func (r *Store) Approve(ctx context.Context, id int64, approval string) (Comment
 	if len(approval) > maxURL {
 		return Comment{}, ErrInvalid
 	}
-	return propose[Comment](ctx, r, approveComment{id, approval})
+	return state.Do[Comment](ctx, r.proposer, approveComment{id, approval})
 }
 
 // approveComment makes a held comment visible.
@@ -224,7 +224,7 @@ func (a approveComment) Apply(tx *state.Tx) (any, error) {
 // Delete replaces a comment with a tombstone, which keeps its replies attached and stops it from
 // being stored again. It can return ErrNotFound.
 func (r *Store) Delete(ctx context.Context, id int64) (Comment, error) {
-	return propose[Comment](ctx, r, deleteComment{id})
+	return state.Do[Comment](ctx, r.proposer, deleteComment{id})
 }
 
 // deleteComment replaces a comment with a tombstone.
@@ -270,13 +270,13 @@ func sweep(tx *state.Tx) error {
 // when the account is deleted.
 func (r *Store) Forget(ctx context.Context, author Author) error {
 	known := false
-	if err := r.read(ctx, func(q state.Querier) (err error) {
-		known, err = value[bool](ctx, q, `SELECT EXISTS (SELECT 1 FROM remark WHERE who = ?1) OR EXISTS (SELECT 1 FROM remark_rating WHERE who = ?1)`, author.who())
+	if err := r.reader.Read(ctx, func(q state.Querier) (err error) {
+		known, err = state.Value[bool](ctx, q, "comments and ratings", `SELECT EXISTS (SELECT 1 FROM remark WHERE who = ?1) OR EXISTS (SELECT 1 FROM remark_rating WHERE who = ?1)`, author.who())
 		return err
 	}); err != nil || !known || author.who() == "" {
 		return err
 	}
-	_, err := propose[int64](ctx, r, forgetActor{author.who()})
+	_, err := state.Do[int64](ctx, r.proposer, forgetActor{author.who()})
 	return err
 }
 
@@ -284,7 +284,7 @@ func (r *Store) Forget(ctx context.Context, author Author) error {
 // "name@host". It returns the number of comments deleted.
 func (r *Store) ForgetNamed(ctx context.Context, name string) (n int, err error) {
 	var all []string
-	if err := r.read(ctx, func(q state.Querier) (err error) {
+	if err := r.reader.Read(ctx, func(q state.Querier) (err error) {
 		all, err = rows(ctx, q, func(s scanner) (who string, err error) {
 			err = s.Scan(&who)
 			return who, err
@@ -294,7 +294,7 @@ func (r *Store) ForgetNamed(ctx context.Context, name string) (n int, err error)
 		return 0, err
 	}
 	for _, who := range all {
-		some, err := propose[int64](ctx, r, forgetActor{who})
+		some, err := state.Do[int64](ctx, r.proposer, forgetActor{who})
 		if n += int(some); err != nil {
 			return n, err
 		}

@@ -21,10 +21,10 @@ END;
 // FormerAuthor returns the local account that wrote a deleted comment, in whose name the deletion
 // is federated. It returns "" if the author was remote or has been deleted.
 func (r *Store) FormerAuthor(ctx context.Context, id int64) (name string, err error) {
-	err = r.read(ctx, func(q state.Querier) error {
+	err = r.reader.Read(ctx, func(q state.Querier) error {
 		inForce, err := state.HasTable(ctx, q, "remark_former")
 		if inForce {
-			name, err = value[string](ctx, q, `SELECT coalesce((SELECT a.name FROM remark_former f JOIN account a ON a.id = f.account WHERE f.remark = ?), '')`, id)
+			name, err = state.Value[string](ctx, q, "comments and ratings", `SELECT coalesce((SELECT a.name FROM remark_former f JOIN account a ON a.id = f.account WHERE f.remark = ?), '')`, id)
 		}
 		return err
 	})

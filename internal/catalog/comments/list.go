@@ -2,8 +2,6 @@ package comments
 
 import (
 	"context"
-	"database/sql"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -47,8 +45,8 @@ func (r *Store) Threads(ctx context.Context, video string, by Viewer, order Orde
 	if count <= 0 {
 		count = defaultCount
 	}
-	err = r.read(ctx, func(q state.Querier) (err error) {
-		if total, err = value[int](ctx, q, `SELECT count(*)`+from, video, by.Judge, by.Name); err != nil {
+	err = r.reader.Read(ctx, func(q state.Querier) (err error) {
+		if total, err = state.Value[int](ctx, q, "comments and ratings", `SELECT count(*)`+from, video, by.Judge, by.Name); err != nil {
 			return err
 		}
 		all, err = many(ctx, q, `SELECT `+columns+counts+from+map[Order]string{
@@ -64,7 +62,7 @@ func (r *Store) Threads(ctx context.Context, video string, by Viewer, order Orde
 // ErrNotFound if the thread does not exist.
 func (r *Store) Thread(ctx context.Context, video string, thread int64, by Viewer) (all []Comment, err error) {
 	err = ErrNotFound
-	if e := r.read(ctx, func(q state.Querier) error {
+	if e := r.reader.Read(ctx, func(q state.Querier) error {
 		all, err = many(ctx, q, `SELECT `+columns+counts+` FROM remark r WHERE r.video = ?1 AND (`+sees+` OR r.state = 2) AND r.thread = ?4
 			ORDER BY r.id LIMIT ?5`, video, by.Judge, by.Name, thread, maxThread)
 		return nil
@@ -128,8 +126,8 @@ func (r *Store) List(ctx context.Context, f Filter) (all []Listed, total int, er
 	if f.Count <= 0 {
 		f.Count = defaultCount
 	}
-	err = r.read(ctx, func(q state.Querier) (err error) {
-		if total, err = value[int](ctx, q, `SELECT count(*)`+from, args...); err != nil {
+	err = r.reader.Read(ctx, func(q state.Querier) (err error) {
+		if total, err = state.Value[int](ctx, q, "comments and ratings", `SELECT count(*)`+from, args...); err != nil {
 			return err
 		}
 		all, err = rows(ctx, q, func(s scanner) (l Listed, err error) {
@@ -151,21 +149,16 @@ func (r *Store) CommentByURL(ctx context.Context, url string) (Comment, error) {
 	return r.one(ctx, `url = ?`, url)
 }
 
-func (r *Store) one(ctx context.Context, where string, arg any) (found Comment, err error) {
-	err = ErrNotFound
-	if e := r.read(ctx, func(q state.Querier) error {
-		found, err = commentOf(ctx, q, where, arg)
-		return nil
-	}); e != nil {
-		err = e
-	}
-	return found, err
+func (r *Store) one(ctx context.Context, where string, arg any) (Comment, error) {
+	return state.Find(ctx, r.reader, ErrNotFound, func(q state.Querier) (Comment, error) {
+		return commentOf(ctx, q, where, arg)
+	})
 }
 
 // Public returns a page of a video's visible comments, oldest first, and their total number.
 func (r *Store) Public(ctx context.Context, video string, start, count int) (all []Comment, total int, err error) {
-	err = r.read(ctx, func(q state.Querier) (err error) {
-		if total, err = value[int](ctx, q, `SELECT count(*) FROM remark WHERE video = ? AND state = 0`, video); err != nil {
+	err = r.reader.Read(ctx, func(q state.Querier) (err error) {
+		if total, err = state.Value[int](ctx, q, "comments and ratings", `SELECT count(*) FROM remark WHERE video = ? AND state = 0`, video); err != nil {
 			return err
 		}
 		all, err = many(ctx, q, `SELECT `+columns+`, 0, 0 FROM remark r WHERE r.video = ? AND r.state = 0 ORDER BY r.id LIMIT ? OFFSET ?`,
@@ -178,12 +171,9 @@ func (r *Store) Public(ctx context.Context, video string, start, count int) (all
 // Letter returns the activity that created a remote comment, exactly as received, or nil if it is
 // not stored.
 func (r *Store) Letter(ctx context.Context, id int64) (body []byte, err error) {
-	err = r.read(ctx, func(q state.Querier) error {
+	err = r.reader.Read(ctx, func(q state.Querier) error {
 		err := q.QueryRowContext(ctx, `SELECT body FROM remark_letter WHERE remark = ?`, id).Scan(&body)
-		if err != nil && !errors.Is(err, sql.ErrNoRows) {
-			return fmt.Errorf("read comment activity: %w", err)
-		}
-		return nil
+		return state.RowError(err, "comment activity", nil)
 	})
 	return body, err
 }
@@ -215,14 +205,7 @@ func commentBy(tx *state.Tx, where string, args ...any) (Comment, error) {
 }
 
 func commentOf(ctx context.Context, q state.Querier, where string, args ...any) (Comment, error) {
-	c, err := scan(q.QueryRowContext(ctx, `SELECT `+columns+`, 0, 0 FROM remark r WHERE `+where, args...))
-	switch {
-	case errors.Is(err, sql.ErrNoRows):
-		return Comment{}, ErrNotFound
-	case err != nil:
-		return Comment{}, fmt.Errorf("read comment: %w", err)
-	}
-	return c, nil
+	return state.One(ctx, q, "comment", ErrNotFound, func(s scanner) (Comment, error) { return scan(s) }, `SELECT `+columns+`, 0, 0 FROM remark r WHERE `+where, args...)
 }
 
 func many(ctx context.Context, q state.Querier, query string, args ...any) ([]Comment, error) {
@@ -231,12 +214,4 @@ func many(ctx context.Context, q state.Querier, query string, args ...any) ([]Co
 
 func rows[T any](ctx context.Context, q state.Querier, scan func(scanner) (T, error), query string, args ...any) ([]T, error) {
 	return state.List(ctx, q, "comments", scan, query, args...)
-}
-
-// value runs a query that returns one value.
-func value[T any](ctx context.Context, q state.Querier, query string, args ...any) (v T, err error) {
-	if err = q.QueryRowContext(ctx, query, args...).Scan(&v); err != nil {
-		err = fmt.Errorf("read comments and ratings: %w", err)
-	}
-	return v, err
 }

@@ -44,7 +44,7 @@ func (r *Store) RateBy(ctx context.Context, video string, by Author, v Value, ac
 	if err != nil || have.Value == v {
 		return Change{have, have}, err
 	}
-	return propose[Change](ctx, r, putRating{video, by.who(), by.host(), v, activity})
+	return state.Do[Change](ctx, r.proposer, putRating{video, by.who(), by.host(), v, activity})
 }
 
 // putRating sets an author's rating of a video.
@@ -79,14 +79,14 @@ func (p putRating) Apply(tx *state.Tx) (any, error) {
 	if p.Value == None {
 		return Change{Before: was}, nil
 	}
-	there, err := value[bool](ctx, tx, `SELECT EXISTS (SELECT 1 FROM video WHERE uuid = ?)`, p.Video)
+	there, err := state.Value[bool](ctx, tx, "comments and ratings", `SELECT EXISTS (SELECT 1 FROM video WHERE uuid = ?)`, p.Video)
 	if err != nil {
 		return nil, err
 	}
 	if !there {
 		return nil, ErrVideo
 	}
-	full, err := value[bool](ctx, tx, `SELECT coalesce((SELECT likes + dislikes FROM remark_tally WHERE video = ?1), 0) >= ?2
+	full, err := state.Value[bool](ctx, tx, "comments and ratings", `SELECT coalesce((SELECT likes + dislikes FROM remark_tally WHERE video = ?1), 0) >= ?2
 		OR ?3 <> '' AND (SELECT count(*) FROM remark_rating WHERE host <> '' AND host = ?3)
 			>= min(?4, ?5 - (SELECT coalesce(sum(likes + dislikes), 0) FROM remark_tally))`, p.Video, mostRatings, p.Host, mostRatingsThere, mostRatingsInAll)
 	if err != nil {
@@ -104,20 +104,15 @@ func (p putRating) Apply(tx *state.Tx) (any, error) {
 }
 
 // RatingOf returns an author's rating of a video.
-func (r *Store) RatingOf(ctx context.Context, video string, by Author) (found Rating, err error) {
-	err = r.read(ctx, func(q state.Querier) (err error) {
-		found, err = ratingOf(ctx, q, video, by.who())
-		return err
+func (r *Store) RatingOf(ctx context.Context, video string, by Author) (Rating, error) {
+	return state.Get(ctx, r.reader, func(q state.Querier) (Rating, error) {
+		return ratingOf(ctx, q, video, by.who())
 	})
-	return found, err
 }
 
 func ratingOf(ctx context.Context, q state.Querier, video, who string) (found Rating, err error) {
 	err = q.QueryRowContext(ctx, `SELECT id, value FROM remark_rating WHERE video = ? AND who = ?`, video, who).Scan(&found.ID, &found.Value)
-	if err != nil && !errors.Is(err, sql.ErrNoRows) {
-		return Rating{}, fmt.Errorf("read rating: %w", err)
-	}
-	return found, nil
+	return found, state.RowError(err, "rating", nil)
 }
 
 // Tally holds a video's comment and rating counts.
@@ -134,7 +129,7 @@ func (r *Store) Tallies(ctx context.Context, videos ...string) (map[string]Tally
 	if len(videos) == 0 {
 		return all, nil
 	}
-	err := r.read(ctx, func(q state.Querier) error {
+	err := r.reader.Read(ctx, func(q state.Querier) error {
 		clear(all)
 		for _, v := range videos {
 			var t Tally
@@ -155,7 +150,7 @@ func (r *Store) Tallies(ctx context.Context, videos ...string) (map[string]Tally
 // Count returns the number of comments on all videos, including held ones, and how many of them are
 // by local accounts.
 func (r *Store) Count(ctx context.Context) (all, ours int, err error) {
-	err = r.read(ctx, func(q state.Querier) error { // indexes only, since anyone can request this
+	err = r.reader.Read(ctx, func(q state.Querier) error { // indexes only, since anyone can request this
 		return q.QueryRowContext(ctx, `SELECT n, n - (SELECT count(*) FROM remark WHERE host <> '')
 			FROM (SELECT (SELECT count(*) FROM remark) - (SELECT count(*) FROM remark WHERE state = 2) AS n)`).Scan(&all, &ours)
 	})

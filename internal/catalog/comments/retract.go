@@ -14,7 +14,7 @@ func (r *Store) Retract(ctx context.Context, by Author, what string) error {
 	if !by.valid() || by.URL == "" || what == "" || len(what) > maxURL {
 		return ErrInvalid
 	}
-	_, err := propose[int64](ctx, r, retract{by.URL, by.host(), what})
+	_, err := state.Do[int64](ctx, r.proposer, retract{by.URL, by.host(), what})
 	return err
 }
 
@@ -22,8 +22,8 @@ func (r *Store) Retract(ctx context.Context, by Author, what string) error {
 // record of that.
 func (r *Store) RetractedAt(ctx context.Context, by Author, id string) (time.Time, error) {
 	var at int64
-	err := r.read(ctx, func(q state.Querier) (err error) {
-		at, err = value[int64](ctx, q, `SELECT coalesce(max(at), 0) FROM remark_undone WHERE what = ? AND who = ?`, id, by.URL)
+	err := r.reader.Read(ctx, func(q state.Querier) (err error) {
+		at, err = state.Value[int64](ctx, q, "comments and ratings", `SELECT coalesce(max(at), 0) FROM remark_undone WHERE what = ? AND who = ?`, id, by.URL)
 		return err
 	})
 	return time.UnixMilli(at), err

@@ -1,7 +1,6 @@
 package comments
 
 import (
-	"context"
 	"fmt"
 	"strconv"
 	"strings"
@@ -142,31 +141,8 @@ type Store struct {
 }
 
 // New returns a Store for the replicated state.
-func New(p state.Proposer, r state.Reader) *Store { return &Store{p, r} }
-
-// propose proposes a command, or returns state.ErrNotYet if the tables do not exist yet.
-func propose[R any](ctx context.Context, r *Store, c state.Command) (R, error) {
-	var none R
-	there := false
-	if err := r.read(ctx, func(state.Querier) error { there = true; return nil }); err != nil {
-		return none, err
-	}
-	if !there {
-		return none, state.ErrNotYet
-	}
-	return state.Do[R](ctx, r.proposer, c)
-}
-
-// read calls do, unless the tables do not exist yet. During a rolling upgrade, they are created
-// once every node supports them.
-func (r *Store) read(ctx context.Context, do func(state.Querier) error) error {
-	return r.reader.Read(ctx, func(q state.Querier) error {
-		there, err := state.HasTable(ctx, q, "remark")
-		if err != nil || !there {
-			return err
-		}
-		return do(q)
-	})
+func New(p state.Proposer, r state.Reader) *Store {
+	return &Store{state.TableProposer(p, r, "remark"), state.TableReader(r, "remark")}
 }
 
 // Tidy normalizes a comment's text. It removes control characters, surrounding space and repeated

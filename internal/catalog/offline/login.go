@@ -95,7 +95,7 @@ func (s *Store) commitLogin(ctx context.Context, l login) error {
 	if err == nil { // the password may have changed just before the session was committed
 		_, err = s.verify(ctx, l.Credential)
 	}
-	if !isRefusal(err) {
+	if !state.IsRefusal(err) {
 		return err
 	}
 	s.log.Warn("ending a login made without quorum: the user was blocked or deleted, or has a new password or role", "user", l.Credential.User)

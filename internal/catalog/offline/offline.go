@@ -141,13 +141,8 @@ func (s *Store) credentialOf(ctx context.Context, id int64) (credential, catalog
 // verify returns the user, or catalog.ErrNotFound if c is no longer valid.
 func (s *Store) verify(ctx context.Context, c credential) (catalog.User, error) {
 	current, u, err := s.credentialOf(ctx, c.User)
-	if isRefusal(err) || err == nil && current != c {
+	if state.IsRefusal(err) || err == nil && current != c {
 		err = catalog.ErrNotFound
 	}
 	return u, err
-}
-
-func isRefusal(err error) bool {
-	_, ok := errors.AsType[*state.Refusal](err)
-	return ok
 }

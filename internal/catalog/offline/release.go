@@ -55,7 +55,7 @@ func (s *Store) applies(ctx context.Context, r release, e catalog.Event) (bool, 
 	}
 	u, userErr := s.verify(ctx, r.By)
 	v, videoErr := s.Video(ctx, r.Video)
-	if err := errors.Join(userErr, videoErr); isRefusal(err) {
+	if err := errors.Join(userErr, videoErr); state.IsRefusal(err) {
 		return false, nil
 	} else if err != nil {
 		return false, err
@@ -129,7 +129,7 @@ func (s *Store) commitRelease(ctx context.Context, r release) error {
 	if valid && err == nil {
 		err = s.UpdateEvent(ctx, r.Video, catalog.EventChange{Released: r.Released})
 	}
-	if isRefusal(err) || !valid && err == nil {
+	if state.IsRefusal(err) || !valid && err == nil {
 		s.log.Warn("dropping a change to a rehearsal made without quorum: the stream or the user has changed", "video", r.Video)
 		return nil
 	}

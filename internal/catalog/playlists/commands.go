@@ -113,7 +113,7 @@ func (c change) Apply(tx *state.Tx) (any, error) {
 // playlist reads the fields of a playlist that commands check.
 func playlist(tx *state.Tx, id int64) (p Playlist, err error) {
 	err = tx.QueryRow(`SELECT account, coalesce(channel, 0), later, privacy FROM playlist WHERE id = ?`, id).Scan(&p.Account, &p.Channel, &p.Later, &p.Privacy)
-	return p, unlessNone(err)
+	return p, state.RowError(err, "playlist", ErrNotFound)
 }
 
 type drop struct {

@@ -3,8 +3,6 @@ package playlists
 import (
 	"cmp"
 	"context"
-	"database/sql"
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -56,13 +54,15 @@ type Playlists struct {
 }
 
 // New returns a Playlists for the replicated state.
-func New(p state.Proposer, r state.Reader) *Playlists { return &Playlists{p, r} }
+func New(p state.Proposer, r state.Reader) *Playlists {
+	return &Playlists{state.TableProposer(p, r, "playlist"), state.TableReader(r, "playlist")}
+}
 
 // Create creates a playlist and returns it with its ID and UUID set. It can return ErrChannel or
 // ErrFull.
 func (p *Playlists) Create(ctx context.Context, n Playlist) (Playlist, error) {
 	n.UUID = uuid.NewString()
-	id, err := propose[int64](ctx, p, create{n.UUID, n.Account, n.Channel, nameOf(n.Name), textOf(n.Description), n.Privacy})
+	id, err := state.Do[int64](ctx, p.proposer, create{n.UUID, n.Account, n.Channel, nameOf(n.Name), textOf(n.Description), n.Privacy})
 	n.ID = id
 	return n, err
 }
@@ -98,7 +98,7 @@ func (p *Playlists) Delete(ctx context.Context, id int64) error { return p.do(ct
 // Add appends a video to a playlist and returns the new element's ID. It can return ErrNotFound or
 // ErrFull.
 func (p *Playlists) Add(ctx context.Context, playlist, video int64, start, stop *int64) (int64, error) {
-	return propose[int64](ctx, p, add{playlist, video, start, stop})
+	return state.Do[int64](ctx, p.proposer, add{playlist, video, start, stop})
 }
 
 // Cut sets an element's start and stop times, in seconds. It can return ErrNotFound.
@@ -117,12 +117,9 @@ func (p *Playlists) Move(ctx context.Context, playlist int64, from, count, after
 	return p.do(ctx, move{playlist, from, count, after})
 }
 
-// do proposes a command, if the tables exist.
+// do proposes a command that has no result.
 func (p *Playlists) do(ctx context.Context, c state.Command) error {
-	err := p.ready(ctx)
-	if err == nil {
-		_, err = p.proposer.Propose(ctx, c)
-	}
+	_, err := p.proposer.Propose(ctx, c)
 	return err
 }
 
@@ -138,7 +135,7 @@ func scan(r state.Row) (p Playlist, err error) {
 }
 
 // Get returns the playlist with an ID, UUID or short UUID, or ErrNotFound.
-func (p *Playlists) Get(ctx context.Context, ref string) (found Playlist, err error) {
+func (p *Playlists) Get(ctx context.Context, ref string) (Playlist, error) {
 	id, err := strconv.ParseInt(ref, 10, 64)
 	if err != nil {
 		id = 0 // matches no playlist
@@ -146,14 +143,9 @@ func (p *Playlists) Get(ctx context.Context, ref string) (found Playlist, err er
 			ref = long
 		}
 	}
-	err = ErrNotFound
-	if failed := p.read(ctx, func(q state.Querier) error {
-		found, err = scan(q.QueryRowContext(ctx, `SELECT `+columns+` FROM playlist p WHERE p.id = ? OR p.uuid = ?`, id, strings.ToLower(ref)))
-		return nil
-	}); failed != nil {
-		return found, failed
-	}
-	return found, unlessNone(err)
+	return state.Find(ctx, p.reader, ErrNotFound, func(q state.Querier) (Playlist, error) {
+		return state.One(ctx, q, "playlist", ErrNotFound, scan, `SELECT `+columns+` FROM playlist p WHERE p.id = ? OR p.uuid = ?`, id, strings.ToLower(ref))
+	})
 }
 
 // Filter selects the playlists to list.
@@ -202,7 +194,7 @@ func (p *Playlists) List(ctx context.Context, f Filter) (all []Playlist, total i
 		order += " DESC"
 	}
 	condition := strings.Join(where, " AND ")
-	err = p.read(ctx, func(q state.Querier) (err error) {
+	err = p.reader.Read(ctx, func(q state.Querier) (err error) {
 		if err = q.QueryRowContext(ctx, `SELECT count(*) FROM playlist p WHERE `+condition, args...).Scan(&total); err != nil {
 			return fmt.Errorf("count playlists: %w", err)
 		}
@@ -215,7 +207,7 @@ func (p *Playlists) List(ctx context.Context, f Filter) (all []Playlist, total i
 
 // Videos returns a page of a playlist's elements, in order.
 func (p *Playlists) Videos(ctx context.Context, playlist int64, start, count int) (all []Element, err error) {
-	err = p.read(ctx, func(q state.Querier) (err error) {
+	err = p.reader.Read(ctx, func(q state.Querier) (err error) {
 		all, err = state.List(ctx, q, "playlist videos", func(r state.Row) (e Element, err error) {
 			err = r.Scan(&e.ID, &e.Video, &e.Start, &e.Stop)
 			return e, err
@@ -238,7 +230,7 @@ type Place struct {
 // Having returns where each of the videos occurs in an account's playlists.
 func (p *Playlists) Having(ctx context.Context, account int64, videos ...int64) (map[int64][]Place, error) {
 	all := make(map[int64][]Place, len(videos))
-	err := p.read(ctx, func(q state.Querier) error {
+	err := p.reader.Read(ctx, func(q state.Querier) error {
 		for _, v := range videos {
 			places, err := state.List(ctx, q, "playlists containing video", func(r state.Row) (at Place, err error) {
 				err = r.Scan(&at.Playlist.ID, &at.Playlist.UUID, &at.Playlist.Name, &at.Element, &at.Start, &at.Stop)
@@ -253,39 +245,4 @@ func (p *Playlists) Having(ctx context.Context, account int64, videos ...int64) 
 		return nil
 	})
 	return all, err
-}
-
-// propose is like do, for a command with a result.
-func propose[R any](ctx context.Context, p *Playlists, c state.Command) (none R, err error) {
-	if err := p.ready(ctx); err != nil {
-		return none, err
-	}
-	return state.Do[R](ctx, p.proposer, c)
-}
-
-// ready returns state.ErrNotYet if the tables do not exist yet.
-func (p *Playlists) ready(ctx context.Context) error {
-	there := false
-	if err := p.read(ctx, func(state.Querier) error { there = true; return nil }); err != nil || there {
-		return err
-	}
-	return state.ErrNotYet
-}
-
-// read calls do, unless the tables do not exist yet. During a rolling upgrade, they are created
-// once every node supports them.
-func (p *Playlists) read(ctx context.Context, do func(state.Querier) error) error {
-	return p.reader.Read(ctx, func(q state.Querier) error {
-		if there, err := state.HasTable(ctx, q, "playlist"); err != nil || !there {
-			return err
-		}
-		return do(q)
-	})
-}
-
-func unlessNone(err error) error {
-	if errors.Is(err, sql.ErrNoRows) {
-		return ErrNotFound
-	}
-	return err
 }

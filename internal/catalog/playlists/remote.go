@@ -116,7 +116,7 @@ func (p *Playlists) PutElsewhere(ctx context.Context, list Playlist, videos []El
 // DropElsewhere deletes a remote playlist, if it exists.
 func (p *Playlists) DropElsewhere(ctx context.Context, url string) error {
 	there := false
-	if err := p.read(ctx, func(q state.Querier) error {
+	if err := p.reader.Read(ctx, func(q state.Querier) error {
 		return q.QueryRowContext(ctx, `SELECT EXISTS (SELECT 1 FROM playlist_elsewhere WHERE url = ?)`, url).Scan(&there)
 	}); err != nil || !there {
 		return err

@@ -14,6 +14,8 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 	"golang.org/x/text/unicode/norm"
+
+	"shoal/cluster/state"
 )
 
 // Limits of an archive. Sizes are in bytes.
@@ -48,7 +50,7 @@ func unpack(archive []byte) (map[string][]byte, error) {
 	default:
 		return nil, ErrArchive
 	}
-	if err != nil && !isRefusal(err) {
+	if err != nil && !state.IsRefusal(err) {
 		err = refuse(ErrArchive, "The archive is damaged or incomplete (%v).", err)
 	}
 	return u.files, err

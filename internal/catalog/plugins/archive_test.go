@@ -158,7 +158,7 @@ func FuzzReadArchive(f *testing.F) {
 		// Mutations rarely get past an archive's checksums, so the input is also tried as a manifest.
 		for _, archive := range [][]byte{data, in("").with("plugin.json", string(data)).tar()} {
 			p, err := ReadArchive(archive)
-			if err != nil && !isRefusal(err) {
+			if err != nil && !state.IsRefusal(err) {
 				t.Fatalf("not a refusal: %v", err)
 			}
 			if err == nil && len(p.Files[p.Manifest.Module+p.Manifest.Theme]) == 0 {

@@ -1,7 +1,6 @@
 package plugins
 
 import (
-	"context"
 	"maps"
 	"slices"
 
@@ -42,16 +41,10 @@ CREATE TABLE plugin_data (
 
 // change runs a statement, and returns refusal if it affects no row.
 func change(tx *state.Tx, refusal error, query string, args ...any) error {
-	if ok, err := state.HasTable(context.Background(), tx, "plugin"); err != nil {
+	if err := tx.RequireTable("plugin"); err != nil {
 		return err
-	} else if !ok {
-		return state.ErrNotYet
 	}
-	rows, err := tx.Exec(query, args...)
-	if err == nil && rows == 0 {
-		return refusal
-	}
-	return err
+	return tx.Change(refusal, query, args...)
 }
 
 // disableOtherThemes keeps at most one theme enabled.

@@ -1,7 +1,6 @@
 package plugins
 
 import (
-	"errors"
 	"fmt"
 
 	"shoal/cluster/state"
@@ -21,9 +20,4 @@ var (
 
 func refuse(kind *state.Refusal, format string, args ...any) error {
 	return &state.Refusal{Code: kind.Code, Text: fmt.Sprintf(format, args...)}
-}
-
-func isRefusal(err error) bool {
-	_, ok := errors.AsType[*state.Refusal](err)
-	return ok
 }

@@ -36,7 +36,9 @@ type snapshot struct {
 }
 
 // New returns a Store for the replicated state.
-func New(p state.Proposer, r state.Reader) *Store { return &Store{proposer: p, reader: r} }
+func New(p state.Proposer, r state.Reader) *Store {
+	return &Store{proposer: p, reader: state.TableReader(r, "plugin")}
+}
 
 // Plugin is an installed plugin or theme.
 type Plugin struct {
@@ -59,11 +61,8 @@ func (s *Store) List(ctx context.Context) ([]Plugin, error) {
 		return c.plugins, nil
 	}
 	var all []Plugin
-	err := s.reader.Read(ctx, func(q state.Querier) error {
-		ok, err := state.HasTable(ctx, q, "plugin")
-		if ok {
-			all, err = state.List(ctx, q, "plugins", scanPlugin, `SELECT enabled, digest, manifest, settings FROM plugin ORDER BY name`)
-		}
+	err := s.reader.Read(ctx, func(q state.Querier) (err error) {
+		all, err = state.List(ctx, q, "plugins", scanPlugin, `SELECT enabled, digest, manifest, settings FROM plugin ORDER BY name`)
 		return err
 	})
 	if err == nil {
@@ -158,9 +157,6 @@ func (s *Store) SetData(ctx context.Context, name string, video int64, data json
 
 func (s *Store) readValue(ctx context.Context, query string, args ...any) (value []byte, found bool, err error) {
 	err = s.reader.Read(ctx, func(q state.Querier) error {
-		if ok, err := state.HasTable(ctx, q, "plugin"); err != nil || !ok {
-			return err
-		}
 		rows, err := state.List(ctx, q, "plugin content", func(r state.Row) (b []byte, err error) { err = r.Scan(&b); return b, err }, query, args...)
 		if found = len(rows) > 0; found {
 			value = rows[0]

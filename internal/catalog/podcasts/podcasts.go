@@ -3,9 +3,7 @@ package podcasts
 
 import (
 	"context"
-	"database/sql"
 	"errors"
-	"fmt"
 	"slices"
 
 	"shoal/cluster/state"
@@ -49,22 +47,18 @@ type Store struct {
 }
 
 // New returns a Store for the replicated state.
-func New(p state.Proposer, r state.Reader) *Store { return &Store{p, r} }
+func New(p state.Proposer, r state.Reader) *Store {
+	return &Store{p, state.TableReader(r, "podcast")}
+}
 
 // Get returns a channel's settings, or Default.
 func (s *Store) Get(ctx context.Context, channel int64) (Settings, error) {
 	p := Default
 	err := s.reader.Read(ctx, func(q state.Querier) error {
-		if ok, err := state.HasTable(ctx, q, "podcast"); err != nil || !ok {
-			return err
-		}
 		return q.QueryRowContext(ctx, `SELECT category, subcategory, audio_only FROM podcast WHERE channel_id = ?`, channel).
 			Scan(&p.Category, &p.Subcategory, &p.AudioOnly)
 	})
-	if err != nil && !errors.Is(err, sql.ErrNoRows) {
-		return Settings{}, fmt.Errorf("read podcast settings: %w", err)
-	}
-	return p, nil
+	return p, state.RowError(err, "podcast settings", nil)
 }
 
 // Set replaces a channel's settings. The error is ErrCategory, ErrSubcategory, catalog.ErrNotFound, or
@@ -91,15 +85,9 @@ type set struct {
 func (set) Kind() string { return "podcasts.set/1" }
 
 func (c set) Apply(tx *state.Tx) (any, error) {
-	if ok, err := state.HasTable(context.Background(), tx, "podcast"); err != nil {
+	if err := tx.RequireTable("podcast"); err != nil {
 		return nil, err
-	} else if !ok {
-		return nil, state.ErrNotYet
 	}
-	rows, err := tx.Exec(`INSERT OR REPLACE INTO podcast (channel_id, category, subcategory, audio_only)
+	return nil, tx.Change(catalog.ErrNotFound, `INSERT OR REPLACE INTO podcast (channel_id, category, subcategory, audio_only)
 		SELECT id, ?, ?, ? FROM channel WHERE id = ?`, c.Category, c.Subcategory, c.AudioOnly, c.Channel)
-	if err == nil && rows == 0 {
-		return nil, catalog.ErrNotFound
-	}
-	return nil, err
 }

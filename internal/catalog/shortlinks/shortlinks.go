@@ -63,7 +63,9 @@ type Store struct {
 }
 
 // New returns a Store for the replicated state.
-func New(p state.Proposer, r state.Reader) *Store { return &Store{p, r} }
+func New(p state.Proposer, r state.Reader) *Store {
+	return &Store{p, state.TableReader(r, "short_link")}
+}
 
 // Add gives a video a link, or updates the one it has by that name. An empty name is replaced by a
 // random one. Add returns state.ErrNotYet until all nodes support links.
@@ -90,18 +92,13 @@ func (s *Store) Remove(ctx context.Context, video int64, name string) error {
 }
 
 // List returns a video's links, newest first.
-func (s *Store) List(ctx context.Context, video int64) (all []Link, err error) {
-	err = s.reader.Read(ctx, func(q state.Querier) error {
-		if ok, err := state.HasTable(ctx, q, "short_link"); err != nil || !ok {
-			return err
-		}
-		all, err = state.List(ctx, q, "short links", func(r state.Row) (l Link, err error) {
+func (s *Store) List(ctx context.Context, video int64) ([]Link, error) {
+	return state.Get(ctx, s.reader, func(q state.Querier) ([]Link, error) {
+		return state.List(ctx, q, "short links", func(r state.Row) (l Link, err error) {
 			err = r.Scan(&l.Name, &l.AnyPrivacy)
 			return l, err
 		}, `SELECT name, any_privacy FROM short_link WHERE video_id = ? ORDER BY seq DESC`, video)
-		return err
 	})
-	return all, err
 }
 
 // Resolve returns the UUID of the video that a name leads to, or "" if it leads nowhere.
@@ -110,9 +107,6 @@ func (s *Store) Resolve(ctx context.Context, name string) (uuid string, err erro
 	var privacy catalog.Privacy
 	name, _ = Normalize(name)
 	err = s.reader.Read(ctx, func(q state.Querier) error {
-		if ok, err := state.HasTable(ctx, q, "short_link"); err != nil || !ok {
-			return err
-		}
 		return q.QueryRowContext(ctx, `SELECT v.uuid, v.privacy, l.any_privacy FROM short_link l JOIN video v ON v.id = l.video_id WHERE l.name = ?`, name).
 			Scan(&uuid, &privacy, &l.AnyPrivacy)
 	})
@@ -125,14 +119,6 @@ func (s *Store) Resolve(ctx context.Context, name string) (uuid string, err erro
 	return uuid, nil
 }
 
-func checkTable(tx *state.Tx) error {
-	ok, err := state.HasTable(context.Background(), tx, "short_link")
-	if err == nil && !ok {
-		return state.ErrNotYet
-	}
-	return err
-}
-
 type add struct {
 	Video      int64  `json:"video"`
 	Name       string `json:"name"`
@@ -142,7 +128,7 @@ type add struct {
 func (add) Kind() string { return "shortlinks.add/1" }
 
 func (c add) Apply(tx *state.Tx) (any, error) {
-	if err := checkTable(tx); err != nil {
+	if err := tx.RequireTable("short_link"); err != nil {
 		return nil, err
 	}
 	var taken bool
@@ -157,12 +143,8 @@ func (c add) Apply(tx *state.Tx) (any, error) {
 	case others >= maxLinks:
 		return nil, ErrLimit
 	}
-	rows, err := tx.Exec(`INSERT OR REPLACE INTO short_link (name, video_id, any_privacy, seq) SELECT ?, id, ?, ? FROM video WHERE id = ?`,
+	return nil, tx.Change(catalog.ErrNotFound, `INSERT OR REPLACE INTO short_link (name, video_id, any_privacy, seq) SELECT ?, id, ?, ? FROM video WHERE id = ?`,
 		c.Name, c.AnyPrivacy, last+1, c.Video)
-	if err == nil && rows == 0 {
-		return nil, catalog.ErrNotFound
-	}
-	return nil, err
 }
 
 type remove struct {
@@ -173,7 +155,7 @@ type remove struct {
 func (remove) Kind() string { return "shortlinks.remove/1" }
 
 func (c remove) Apply(tx *state.Tx) (any, error) {
-	if err := checkTable(tx); err != nil {
+	if err := tx.RequireTable("short_link"); err != nil {
 		return nil, err
 	}
 	_, err := tx.Exec(`DELETE FROM short_link WHERE video_id = ? AND name = ?`, c.Video, c.Name)

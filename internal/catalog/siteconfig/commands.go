@@ -30,10 +30,8 @@ func (set) Kind() string { return "siteconfig.set/1" }
 
 func (c set) Apply(tx *state.Tx) (any, error) {
 	ctx := context.Background()
-	if ok, err := state.HasTable(ctx, tx, "site_config"); err != nil {
+	if err := tx.RequireTable("site_config"); err != nil {
 		return nil, err
-	} else if !ok {
-		return nil, state.ErrNotYet
 	}
 	if c.Old != nil {
 		if current, err := load(ctx, tx, c.Name); err != nil {

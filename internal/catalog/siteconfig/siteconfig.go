@@ -33,7 +33,9 @@ type Store struct {
 }
 
 // New returns a Store for the replicated state.
-func New(p state.Proposer, r state.Reader) *Store { return &Store{p, r} }
+func New(p state.Proposer, r state.Reader) *Store {
+	return &Store{p, state.TableReader(r, "site_config")}
+}
 
 // Get returns a setting, or nil if it is not set.
 func Get[T any](ctx context.Context, s *Store, name string) (*T, error) {
@@ -119,9 +121,6 @@ func Cached[T any](s *Store, name string) func(context.Context) (*T, error) {
 
 func (s *Store) read(ctx context.Context, name string) (text string, err error) {
 	err = s.reader.Read(ctx, func(q state.Querier) error {
-		if ok, err := state.HasTable(ctx, q, "site_config"); err != nil || !ok {
-			return err
-		}
 		text, err = load(ctx, q, name)
 		return err
 	})

@@ -36,22 +36,16 @@ type set struct {
 func (set) Kind() string { return "streamconfig.set/1" }
 
 func (c set) Apply(tx *state.Tx) (any, error) {
-	if ok, err := state.HasTable(context.Background(), tx, "stream_config"); err != nil {
+	if err := tx.RequireTable("stream_config"); err != nil {
 		return nil, err
-	} else if !ok {
-		return nil, state.ErrNotYet
 	}
 	if c.Value == "" {
 		_, err := tx.Exec(`DELETE FROM stream_config WHERE video_id = `+liveID+` AND name = ?2`, c.Stream, c.Name)
 		return nil, err
 	}
-	rows, err := tx.Exec(`INSERT INTO stream_config (video_id, name, value, admin, node)
+	return nil, tx.Change(catalog.ErrNotFound, `INSERT INTO stream_config (video_id, name, value, admin, node)
 		SELECT video_id, ?2, ?3, ?4, '' FROM live WHERE video_id = `+liveID+`
 		ON CONFLICT DO UPDATE SET value = excluded.value, admin = excluded.admin`, c.Stream, c.Name, c.Value, c.Admin)
-	if err == nil && rows == 0 {
-		return nil, catalog.ErrNotFound
-	}
-	return nil, err
 }
 
 // assign moves a setting's job to node To, if it is still assigned to From.

@@ -22,7 +22,9 @@ type Store struct {
 }
 
 // New returns a Store for the replicated state.
-func New(p state.Proposer, r state.Reader) *Store { return &Store{p, r} }
+func New(p state.Proposer, r state.Reader) *Store {
+	return &Store{p, state.TableReader(r, "stream_config")}
+}
 
 // Entry is one setting of one stream.
 type Entry struct {
@@ -97,18 +99,13 @@ func (s *Store) Watch(ctx context.Context, name string, changed func([]Entry)) {
 	watch.Run(ctx, s.reader, list, slices.Equal, func(entries []Entry) { changed(slices.Clone(entries)) })
 }
 
-func (s *Store) query(ctx context.Context, where string, args ...any) (entries []Entry, err error) {
-	err = s.reader.Read(ctx, func(q state.Querier) error {
-		if ok, err := state.HasTable(ctx, q, "stream_config"); err != nil || !ok {
-			return err
-		}
-		entries, err = state.List(ctx, q, "stream settings", func(r state.Row) (e Entry, err error) {
+func (s *Store) query(ctx context.Context, where string, args ...any) ([]Entry, error) {
+	return state.Get(ctx, s.reader, func(q state.Querier) ([]Entry, error) {
+		return state.List(ctx, q, "stream settings", func(r state.Row) (e Entry, err error) {
 			err = r.Scan(&e.Stream, &e.Name, &e.JSON, &e.Admin, &e.Node, &e.Key)
 			return e, err
 		}, `SELECT v.uuid, c.name, c.value, c.admin, c.node, l.key
 			FROM stream_config c CROSS JOIN live l USING (video_id) CROSS JOIN video v ON v.id = c.video_id
 			WHERE `+where+` ORDER BY c.video_id, c.name`, args...)
-		return err
 	})
-	return entries, err
 }

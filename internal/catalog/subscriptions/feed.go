@@ -11,27 +11,25 @@ import (
 // Feed returns the token with which a feed reader can read a user's subscription feed. It is
 // created on first use.
 func (s *Subscriptions) Feed(ctx context.Context, user int64) (token string, err error) {
-	if err := s.read(ctx, func(q state.Querier) (err error) {
+	if err := s.reader.Read(ctx, func(q state.Querier) (err error) {
 		token, err = value[string](ctx, q, `SELECT token FROM subscription_feed WHERE user = ?`, user)
 		return err
 	}); err != nil || token != "" {
 		return token, err
 	}
-	return propose[string](ctx, s, putFeed{User: user, Token: uuid.NewString()})
+	return state.Do[string](ctx, s.proposer, putFeed{User: user, Token: uuid.NewString()})
 }
 
 // RenewFeed replaces a user's feed token, which invalidates the old one.
 func (s *Subscriptions) RenewFeed(ctx context.Context, user int64) (token string, err error) {
-	return propose[string](ctx, s, putFeed{user, uuid.NewString(), true})
+	return state.Do[string](ctx, s.proposer, putFeed{user, uuid.NewString(), true})
 }
 
 // FeedOf returns the ID of the user with a feed token, or 0 if the token is unknown.
-func (s *Subscriptions) FeedOf(ctx context.Context, token string) (user int64, err error) {
-	err = s.read(ctx, func(q state.Querier) (err error) {
-		user, err = value[int64](ctx, q, `SELECT user FROM subscription_feed WHERE token = ?`, token)
-		return err
+func (s *Subscriptions) FeedOf(ctx context.Context, token string) (int64, error) {
+	return state.Get(ctx, s.reader, func(q state.Querier) (int64, error) {
+		return value[int64](ctx, q, `SELECT user FROM subscription_feed WHERE token = ?`, token)
 	})
-	return user, err
 }
 
 // putFeed sets a user's feed token. Its result is the token now in effect.

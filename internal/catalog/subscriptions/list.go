@@ -16,25 +16,23 @@ type Subscription struct {
 }
 
 // Of returns a user's subscriptions, ordered by channel name.
-func (s *Subscriptions) Of(ctx context.Context, user int64) (all []Subscription, err error) {
-	err = s.read(ctx, func(q state.Querier) (err error) {
-		all, err = state.List(ctx, q, "subscriptions", func(r state.Row) (one Subscription, err error) {
+func (s *Subscriptions) Of(ctx context.Context, user int64) ([]Subscription, error) {
+	return state.Get(ctx, s.reader, func(q state.Querier) ([]Subscription, error) {
+		return state.List(ctx, q, "subscriptions", func(r state.Row) (one Subscription, err error) {
 			var since int64
 			err = r.Scan(&one.Name, &one.URL, &since)
 			one.Since = time.UnixMilli(since).UTC()
 			return one, err
 		}, `SELECT s.channel, coalesce(e.url, ''), s.since FROM subscription s LEFT JOIN subscription_elsewhere e ON e.channel = s.channel
 			WHERE s.user = ? ORDER BY s.channel`, user)
-		return err
 	})
-	return all, err
 }
 
 // Names returns the names of the channels that a user subscribes to, in order. The result is never
 // nil.
 func (s *Subscriptions) Names(ctx context.Context, user int64) ([]string, error) {
 	names := []string{}
-	err := s.read(ctx, func(q state.Querier) error {
+	err := s.reader.Read(ctx, func(q state.Querier) error {
 		all, err := state.List(ctx, q, "subscriptions", func(r state.Row) (name string, err error) {
 			err = r.Scan(&name)
 			return name, err
@@ -63,7 +61,7 @@ func ask[T any](ctx context.Context, s *Subscriptions, channels []string, query 
 	if len(channels) == 0 {
 		return all, nil
 	}
-	err := s.read(ctx, func(q state.Querier) (err error) {
+	err := s.reader.Read(ctx, func(q state.Querier) (err error) {
 		for _, c := range channels {
 			if all[c], err = value[T](ctx, q, query, append([]any{c}, args...)...); err != nil {
 				return err
@@ -75,15 +73,13 @@ func ask[T any](ctx context.Context, s *Subscriptions, channels []string, query 
 }
 
 // Elsewhere returns the remote channels that have a local subscriber, ordered by name.
-func (s *Subscriptions) Elsewhere(ctx context.Context) (all []Channel, err error) {
-	err = s.read(ctx, func(q state.Querier) (err error) {
-		all, err = state.List(ctx, q, "remote channels", func(r state.Row) (c Channel, err error) {
+func (s *Subscriptions) Elsewhere(ctx context.Context) ([]Channel, error) {
+	return state.Get(ctx, s.reader, func(q state.Querier) ([]Channel, error) {
+		return state.List(ctx, q, "remote channels", func(r state.Row) (c Channel, err error) {
 			err = r.Scan(&c.Name, &c.URL)
 			return c, err
 		}, `SELECT channel, url FROM subscription_elsewhere ORDER BY channel`)
-		return err
 	})
-	return all, err
 }
 
 // Wanted reports whether any of the remote channels with these ActivityPub IDs has a local
@@ -93,7 +89,7 @@ func (s *Subscriptions) Wanted(ctx context.Context, urls ...string) (yes bool, e
 	if err != nil {
 		return false, fmt.Errorf("look up subscriptions: %w", err)
 	}
-	err = s.read(ctx, func(q state.Querier) (err error) {
+	err = s.reader.Read(ctx, func(q state.Querier) (err error) {
 		yes, err = value[bool](ctx, q, `SELECT EXISTS (SELECT 1 FROM subscription_elsewhere WHERE url IN (SELECT value FROM json_each(?)))`, string(list))
 		return err
 	})

@@ -2,8 +2,6 @@ package subscriptions
 
 import (
 	"context"
-	"database/sql"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -48,7 +46,9 @@ type Subscriptions struct {
 }
 
 // New returns a Subscriptions for the replicated state.
-func New(p state.Proposer, r state.Reader) *Subscriptions { return &Subscriptions{p, r} }
+func New(p state.Proposer, r state.Reader) *Subscriptions {
+	return &Subscriptions{state.TableProposer(p, r, "subscription"), state.TableReader(r, "subscription")}
+}
 
 // Subscribe subscribes a user to a channel. An existing subscription is not an error. It can return
 // ErrChannel, ErrFull or ErrFullHere.
@@ -56,7 +56,7 @@ func (s *Subscriptions) Subscribe(ctx context.Context, user int64, c Channel) er
 	if !c.valid() {
 		return ErrChannel
 	}
-	_, err := propose[bool](ctx, s, putSubscription{user, c.Name, c.URL})
+	_, err := state.Do[bool](ctx, s.proposer, putSubscription{user, c.Name, c.URL})
 	return err
 }
 
@@ -111,7 +111,7 @@ func (p putSubscription) room(tx *state.Tx) error {
 
 // Unsubscribe removes a user's subscription, and reports whether it existed.
 func (s *Subscriptions) Unsubscribe(ctx context.Context, user int64, channel string) (did bool, err error) {
-	return propose[bool](ctx, s, dropSubscription{user, channel})
+	return state.Do[bool](ctx, s.proposer, dropSubscription{user, channel})
 }
 
 // dropSubscription removes a subscription. Its result is whether the subscription existed.
@@ -134,7 +134,7 @@ func (s *Subscriptions) Forget(ctx context.Context, url string) error {
 	if err != nil || !known {
 		return err
 	}
-	_, err = propose[bool](ctx, s, forgetChannel{url})
+	_, err = state.Do[bool](ctx, s.proposer, forgetChannel{url})
 	return err
 }
 
@@ -151,35 +151,7 @@ func (f forgetChannel) Apply(tx *state.Tx) (any, error) {
 	return n > 0, err
 }
 
-// propose proposes a command, or returns state.ErrNotYet if the tables do not exist yet.
-func propose[R any](ctx context.Context, s *Subscriptions, c state.Command) (R, error) {
-	var none R
-	there := false
-	if err := s.read(ctx, func(state.Querier) error { there = true; return nil }); err != nil {
-		return none, err
-	}
-	if !there {
-		return none, state.ErrNotYet
-	}
-	return state.Do[R](ctx, s.proposer, c)
-}
-
-// read calls do, unless the tables do not exist yet. During a rolling upgrade, they are created
-// once every node supports them.
-func (s *Subscriptions) read(ctx context.Context, do func(state.Querier) error) error {
-	return s.reader.Read(ctx, func(q state.Querier) error {
-		there, err := state.HasTable(ctx, q, "subscription")
-		if err != nil || !there {
-			return err
-		}
-		return do(q)
-	})
-}
-
 // value runs a query that returns one value. It returns the zero value if there is no row.
-func value[T any](ctx context.Context, q state.Querier, query string, args ...any) (v T, err error) {
-	if err = q.QueryRowContext(ctx, query, args...).Scan(&v); err != nil && !errors.Is(err, sql.ErrNoRows) {
-		return v, fmt.Errorf("read subscriptions: %w", err)
-	}
-	return v, nil
+func value[T any](ctx context.Context, q state.Querier, query string, args ...any) (T, error) {
+	return state.One(ctx, q, "subscriptions", nil, state.Column[T], query, args...)
 }

@@ -80,23 +80,9 @@ func (s *storage) keys(ctx context.Context, key string) (all []string, err error
 	if key == "" {
 		query, args = `SELECT key FROM acme_file ORDER BY key`, nil
 	}
-	err = s.reader.Read(ctx, func(q state.Querier) error {
-		all = nil
-		rows, err := q.QueryContext(ctx, query, args...)
-		if err != nil {
-			return err
-		}
-		defer func() { _ = rows.Close() }()
-		for rows.Next() {
-			var k string
-			if err := rows.Scan(&k); err != nil {
-				return err
-			}
-			all = append(all, k)
-		}
-		return rows.Err()
+	return state.Get(ctx, s.reader, func(q state.Querier) ([]string, error) {
+		return state.List(ctx, q, "certificate files", state.Column[string], query, args...)
 	})
-	return all, err
 }
 
 // List returns the files and folders in path, including nested ones if recursive is set.

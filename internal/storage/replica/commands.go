@@ -146,12 +146,10 @@ func isGone(ctx context.Context, q state.Querier, uuid string) (gone bool, err e
 }
 
 // gone reports whether a recording or a video's thumbnails have a tombstone.
-func (c *Manager) gone(ctx context.Context, uuid string) (gone bool, err error) {
-	err = c.facts.Read(ctx, func(q state.Querier) error {
-		gone, err = isGone(ctx, q, uuid)
-		return err
+func (c *Manager) gone(ctx context.Context, uuid string) (bool, error) {
+	return state.Get(ctx, c.facts, func(q state.Querier) (bool, error) {
+		return isGone(ctx, q, uuid)
 	})
-	return gone, err
 }
 
 // goneSince returns the UUIDs deleted at or after since, and the time of the latest, in Unix
@@ -159,22 +157,11 @@ func (c *Manager) gone(ctx context.Context, uuid string) (gone bool, err error) 
 func (c *Manager) goneSince(ctx context.Context, since int64) (all []string, last int64, err error) {
 	last = since
 	err = c.facts.Read(ctx, func(q state.Querier) error {
-		rows, err := q.QueryContext(ctx, `SELECT uuid, at FROM copy_gone WHERE at >= ? ORDER BY at, uuid`, since)
-		if err != nil {
-			return fmt.Errorf("read deletion records: %w", err)
-		}
-		defer rows.Close()
-		for rows.Next() {
-			var uuid string
-			if err := rows.Scan(&uuid, &last); err != nil {
-				return fmt.Errorf("read deletion records: %w", err)
-			}
-			all = append(all, uuid)
-		}
-		if err := rows.Err(); err != nil {
-			return fmt.Errorf("read deletion records: %w", err)
-		}
-		return nil
+		all, err = state.List(ctx, q, "deletion records", func(r state.Row) (uuid string, err error) {
+			err = r.Scan(&uuid, &last)
+			return uuid, err
+		}, `SELECT uuid, at FROM copy_gone WHERE at >= ? ORDER BY at, uuid`, since)
+		return err
 	})
 	return all, last, err
 }
@@ -201,23 +188,15 @@ func (c *Manager) mine(ctx context.Context) (all []string, err error) {
 
 func (c *Manager) copies(ctx context.Context, each func(Copy), where string, args ...any) error {
 	return c.facts.Read(ctx, func(q state.Querier) error {
-		rows, err := q.QueryContext(ctx, `SELECT session, node, bytes, whole, at FROM copy `+where, args...)
-		if err != nil {
-			return fmt.Errorf("list replicas: %w", err)
-		}
-		defer rows.Close()
-		for rows.Next() {
+		return state.Each(ctx, q, "replicas", func(r state.Row) error {
 			var one Copy
 			var at int64
-			if err := rows.Scan(&one.Session, &one.Node, &one.Bytes, &one.Whole, &at); err != nil {
-				return fmt.Errorf("list replicas: %w", err)
+			if err := r.Scan(&one.Session, &one.Node, &one.Bytes, &one.Whole, &at); err != nil {
+				return err
 			}
 			one.At = time.UnixMilli(at).UTC()
 			each(one)
-		}
-		if err := rows.Err(); err != nil {
-			return fmt.Errorf("list replicas: %w", err)
-		}
-		return nil
+			return nil
+		}, `SELECT session, node, bytes, whole, at FROM copy `+where, args...)
 	})
 }

@@ -1,7 +1,6 @@
 package trim
 
 import (
-	"context"
 	"database/sql"
 	"errors"
 	"time"
@@ -56,10 +55,8 @@ type set struct {
 func (set) Kind() string { return "trim.set/1" }
 
 func (c set) Apply(tx *state.Tx) (any, error) {
-	if ok, err := state.HasTable(context.Background(), tx, "trim"); err != nil {
+	if err := tx.RequireTable("trim"); err != nil {
 		return nil, err
-	} else if !ok {
-		return nil, state.ErrNotYet
 	}
 	var video int64
 	if err := tx.QueryRow(`SELECT video_id FROM recording WHERE session = ?`, c.Session).Scan(&video); errors.Is(err, sql.ErrNoRows) {

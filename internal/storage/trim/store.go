@@ -7,10 +7,7 @@ package trim
 
 import (
 	"context"
-	"database/sql"
 	"encoding/json"
-	"errors"
-	"fmt"
 	"sync"
 	"time"
 
@@ -49,15 +46,12 @@ type Store struct {
 
 // NewStore returns a Store for the replicated state.
 func NewStore(p state.Proposer, r state.Reader) *Store {
-	return &Store{proposer: p, reader: r, sections: map[string]recording.Section{}}
+	return &Store{proposer: p, reader: state.TableReader(r, "trim"), sections: map[string]recording.Section{}}
 }
 
 // Get returns the trim of a session's recording.
 func (s *Store) Get(ctx context.Context, session string) (t Trim, err error) {
 	err = s.reader.Read(ctx, func(q state.Querier) error {
-		if ok, err := state.HasTable(ctx, q, "trim"); err != nil || !ok {
-			return err
-		}
 		var section []byte
 		err := q.QueryRowContext(ctx, `SELECT section, modified, start_at, end_at, description, description_start FROM trim WHERE session = ?`, session).
 			Scan(&section, &t.Section.Modified, &t.Start, &t.End, &t.description, &t.descriptionStart)
@@ -66,10 +60,7 @@ func (s *Store) Get(ctx context.Context, session string) (t Trim, err error) {
 		}
 		return json.Unmarshal(section, &t.Section)
 	})
-	if err != nil && !errors.Is(err, sql.ErrNoRows) {
-		return Trim{}, fmt.Errorf("read trim: %w", err)
-	}
-	return t, nil
+	return t, state.RowError(err, "trim", nil)
 }
 
 // Section returns the part of a session's recording that viewers may see. It answers from memory

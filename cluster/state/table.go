@@ -1,0 +1,59 @@
+package state
+
+import (
+	"context"
+	"fmt"
+)
+
+// HasTable reports whether a table exists. During a rolling upgrade, a new table appears only once
+// all nodes support it.
+func HasTable(ctx context.Context, q Querier, name string) (there bool, err error) {
+	if err := q.QueryRowContext(ctx, `SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name = ?)`, name).Scan(&there); err != nil {
+		return false, fmt.Errorf("look up table %s: %w", name, err)
+	}
+	return there, nil
+}
+
+// RequireTable returns ErrNotYet if a table does not exist yet.
+func (t *Tx) RequireTable(name string) error {
+	if ok, err := HasTable(context.Background(), t, name); err != nil || ok {
+		return err
+	}
+	return ErrNotYet
+}
+
+// TableReader returns a Reader whose Read succeeds without calling its function until the table
+// exists.
+func TableReader(r Reader, table string) Reader { return tableReader{r, table} }
+
+type tableReader struct {
+	Reader
+	table string
+}
+
+func (r tableReader) Read(ctx context.Context, f func(Querier) error) error {
+	return r.Reader.Read(ctx, func(q Querier) error {
+		if ok, err := HasTable(ctx, q, r.table); err != nil || !ok {
+			return err
+		}
+		return f(q)
+	})
+}
+
+// TableProposer returns a Proposer that returns ErrNotYet until r has the table. It is for commands
+// that do not call Tx.RequireTable.
+func TableProposer(p Proposer, r Reader, table string) Proposer {
+	return tableProposer{p, TableReader(r, table)}
+}
+
+type tableProposer struct {
+	next  Proposer
+	table Reader
+}
+
+func (p tableProposer) Propose(ctx context.Context, c Command) (any, error) {
+	if _, err := Find(ctx, p.table, ErrNotYet, func(Querier) (any, error) { return nil, nil }); err != nil {
+		return nil, err
+	}
+	return p.next.Propose(ctx, c)
+}
