@@ -6,6 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/cluster/state"
+	"shoal/internal/sys/obs"
 )
 
 // meters holds a node's metrics.
@@ -17,32 +18,18 @@ type meters struct {
 
 // newMeters creates a node's metrics and registers them, unless r is nil.
 func newMeters(r prometheus.Registerer, n *Node) meters {
+	f := obs.Must(r)
 	m := meters{
-		propose: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "shoal_cluster_propose_seconds", Help: "Time to commit and apply a Raft proposal, in seconds.",
-			Buckets: prometheus.ExponentialBuckets(0.001, 2, 14),
-		}),
-		proposals: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_cluster_proposals_total", Help: "Raft proposals by result: applied, refused (failed validation), unavailable (not applied), unknown or failed.",
-		}, []string{"result"}),
-		stalls: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_cluster_disk_stalls_total", Help: "Disk writes that took longer than two seconds, by target (log or state).",
-		}, []string{"writing"}),
+		propose: f.Histogram("shoal_cluster_propose_seconds", "Time to commit and apply a Raft proposal, in seconds.",
+			prometheus.ExponentialBuckets(0.001, 2, 14)),
+		proposals: f.CounterVec("shoal_cluster_proposals_total",
+			"Raft proposals by result: applied, refused (failed validation), unavailable (not applied), unknown or failed.", "result"),
+		stalls: f.CounterVec("shoal_cluster_disk_stalls_total", "Disk writes that took longer than two seconds, by target (log or state).", "writing"),
 	}
-	if r != nil {
-		r.MustRegister(m.propose, m.proposals, m.stalls,
-			prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-				Name: "shoal_cluster_applied_index", Help: "Index of the last Raft log entry applied to the database.",
-			}, func() float64 { return float64(n.Index()) }),
-			prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-				Name: "shoal_cluster_disk_full", Help: "1 if changes are being rejected because the disk is full, otherwise 0.",
-			}, func() float64 {
-				if n.room() != nil {
-					return 1
-				}
-				return 0
-			}))
-	}
+	f.GaugeFunc("shoal_cluster_applied_index", "Index of the last Raft log entry applied to the database.",
+		func() float64 { return float64(n.Index()) })
+	f.GaugeFunc("shoal_cluster_disk_full", "1 if changes are being rejected because the disk is full, otherwise 0.",
+		func() float64 { return obs.OneIf(n.room() != nil) })
 	return m
 }
 

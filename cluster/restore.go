@@ -15,6 +15,7 @@ import (
 	"shoal/cluster/fsm"
 	"shoal/cluster/logstore"
 	"shoal/cluster/state"
+	"shoal/internal/sys/atomicfile"
 )
 
 // ErrNotEmpty means that the data directory already belongs to a node.
@@ -49,7 +50,7 @@ func Restore(data, path string, generation uint64, reg *state.Registry) (id stri
 		return "", 0, fmt.Errorf("restore database: %w", err)
 	}
 	file := filepath.Join(folder, stateName)
-	if err := errors.Join(os.Rename(path, file), syncFile(file)); err != nil {
+	if err := errors.Join(os.Rename(path, file), atomicfile.Sync(file)); err != nil {
 		return "", 0, fmt.Errorf("restore database: %w", err)
 	}
 	index, reference, err := inspectCopy(file, reg)
@@ -64,15 +65,6 @@ func Restore(data, path string, generation uint64, reg *state.Registry) (id stri
 		return "", 0, fmt.Errorf("initialize raft log: %w", err)
 	}
 	return i.ID, index, nil
-}
-
-// syncFile flushes the file at path to disk.
-func syncFile(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
 }
 
 // inspectCopy verifies a database copy by opening it. It returns the index of the last command in

@@ -76,3 +76,33 @@ func TestSubscriptionEnds(t *testing.T) {
 		})
 	}
 }
+
+func TestAdmitChecksAccessBeforeCapacity(t *testing.T) {
+	const id = media.LiveID("stream")
+	hub, epoch := live.NewHub(live.DefaultConfig()), media.Epoch{N: 1}
+	stream := hub.Open(id, media.Position{})
+	if err := errors.Join(stream.Begin(&media.Init{Epoch: epoch}), stream.Append(&media.Chunk{Epoch: epoch, Track: 1, Independent: true, Data: []byte{1}})); err != nil {
+		t.Fatal(err)
+	}
+	for _, tc := range []struct {
+		name     string
+		verdict  Verdict
+		need     func(*live.Stream) (int64, error)
+		reserved int64
+		want     error
+	}{
+		{"no access", Forbidden, nil, 0, ErrForbidden},
+		{"unsupported", Open, func(*live.Stream) (int64, error) { return 1, errors.ErrUnsupported }, 0, errors.ErrUnsupported},
+		{"main quality", Open, nil, BitRate(stream), ErrFull},
+		{"audio only", Open, func(*live.Stream) (int64, error) { return 1, nil }, 1, nil},
+	} {
+		var reserved int64
+		source := Source{Lives: hub, Gate: &switchGate{verdict: tc.verdict}, Capacity: Capacity{Reserve: func(bitRate int64) bool {
+			reserved = bitRate
+			return bitRate == 1
+		}}}
+		if got, err := source.Admit(t.Context(), Request{Stream: id}, tc.need); !errors.Is(err, tc.want) || reserved != tc.reserved || (got == stream) != (err == nil) {
+			t.Errorf("%s: got %v after reserving %d bit/s; want %v after %d", tc.name, err, reserved, tc.want, tc.reserved)
+		}
+	}
+}

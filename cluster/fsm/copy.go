@@ -14,6 +14,7 @@ import (
 	"modernc.org/sqlite"
 
 	"shoal/cluster/state"
+	"shoal/internal/sys/atomicfile"
 )
 
 // Suffixes of temporary files next to the database.
@@ -94,7 +95,7 @@ func (m *Machine) restoreCopy(r io.Reader) error {
 	}
 	m.open.Lock()
 	defer m.open.Unlock()
-	if err := errors.Join(os.Rename(m.path+incoming, m.path+ready), syncFolder(filepath.Dir(m.path))); err != nil {
+	if err := errors.Join(os.Rename(m.path+incoming, m.path+ready), atomicfile.Sync(filepath.Dir(m.path))); err != nil {
 		return fmt.Errorf("restore database copy: %w", err)
 	}
 	// This is the point of no return. After a crash, Open completes the restore.
@@ -171,11 +172,11 @@ func finishRestore(path string) error {
 			return fmt.Errorf("restore database copy: %w", err)
 		}
 	}
-	if err := syncFolder(folder); err != nil {
+	if err := atomicfile.Sync(folder); err != nil {
 		return err
 	}
 	if err := os.Rename(path+ready, path); err != nil {
 		return fmt.Errorf("restore database copy: %w", err)
 	}
-	return syncFolder(folder)
+	return atomicfile.Sync(folder)
 }

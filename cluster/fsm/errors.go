@@ -3,7 +3,6 @@ package fsm
 import (
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -134,17 +133,4 @@ func passes(err error, path string) bool {
 		}
 	}
 	return false
-}
-
-// syncFolder flushes a directory's entries to disk.
-func syncFolder(folder string) error {
-	d, err := os.Open(folder)
-	if err != nil {
-		return fmt.Errorf("open database directory: %w", err)
-	}
-	defer d.Close()
-	if err := d.Sync(); err != nil {
-		return fmt.Errorf("sync database directory: %w", err)
-	}
-	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"shoal/cluster/state"
+	"shoal/internal/sys/atomicfile"
 )
 
 // readers is the maximum number of concurrent read transactions; further ones wait. Each may use 1
@@ -151,7 +152,7 @@ func (m *Machine) create() error {
 	if err := tx.Commit(); err != nil {
 		return err
 	}
-	return syncFolder(filepath.Dir(m.path))
+	return atomicfile.Sync(filepath.Dir(m.path))
 }
 
 // load reads the database's position and versions, and resets the writer to match.

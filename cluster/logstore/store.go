@@ -15,6 +15,8 @@ import (
 	"github.com/hashicorp/raft"
 	"go.etcd.io/bbolt"
 	"golang.org/x/sys/unix"
+
+	"shoal/internal/sys/atomicfile"
 )
 
 const (
@@ -150,11 +152,7 @@ func create(path string) error {
 	if err := os.Rename(temporary, path); err != nil {
 		return err
 	}
-	d, err := os.Open(filepath.Dir(path))
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
+	return atomicfile.Sync(filepath.Dir(path))
 }
 
 // Err returns the permanent error that makes the store reject all calls, or nil.

@@ -1,6 +1,10 @@
 package transport
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/sys/obs"
+)
 
 // meters holds a transport's metrics.
 type meters struct {
@@ -9,16 +13,14 @@ type meters struct {
 }
 
 func newMeters(r prometheus.Registerer, t *Transport) meters {
+	f := obs.Must(r)
 	m := meters{
-		refused: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_transport_refused_total", Help: "Rejected cluster connections by reason: busy, not_member, generation, version, severed or protocol.",
-		}, []string{"reason"}),
-		failed: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "shoal_transport_dial_failures_total", Help: "Connection attempts that failed on all addresses of a node.",
-		}),
+		refused: f.CounterVec("shoal_transport_refused_total",
+			"Rejected cluster connections by reason: busy, not_member, generation, version, severed or protocol.", "reason"),
+		failed: f.Counter("shoal_transport_dial_failures_total", "Connection attempts that failed on all addresses of a node."),
 	}
 	if r != nil {
-		r.MustRegister(m.refused, m.failed, &collector{t: t})
+		r.MustRegister(&collector{t: t})
 	}
 	return m
 }

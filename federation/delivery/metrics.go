@@ -1,10 +1,9 @@
 package delivery
 
 import (
-	"errors"
-	"fmt"
-
 	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/sys/obs"
 )
 
 type metrics struct {
@@ -14,26 +13,14 @@ type metrics struct {
 }
 
 func newMetrics(reg prometheus.Registerer) (*metrics, error) {
-	gauge := func(name, help string) prometheus.Gauge {
-		return prometheus.NewGauge(prometheus.GaugeOpts{Name: "shoal_delivery_" + name + "_inboxes", Help: help})
-	}
+	f := obs.Try(reg)
 	m := &metrics{
-		messages: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_delivery_messages_total", Help: "Activity deliveries to remote instances, by result: taken (accepted), refused (permanently rejected) or failed (will be retried).",
-		}, []string{"result"}),
-		seconds: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "shoal_delivery_request_seconds", Help: "Duration of activity delivery requests in seconds.",
-			Buckets: []float64{.01, .03, .1, .3, 1, 3, 10},
-		}),
-		waiting: gauge("waiting", "Number of remote inboxes with pending activities. Reported by the leader."),
-		failing: gauge("failing", "Number of remote inboxes that are currently unreachable."),
+		messages: f.CounterVec("shoal_delivery_messages_total",
+			"Activity deliveries to remote instances, by result: taken (accepted), refused (permanently rejected) or failed (will be retried).", "result"),
+		seconds: f.Histogram("shoal_delivery_request_seconds", "Duration of activity delivery requests in seconds.",
+			[]float64{.01, .03, .1, .3, 1, 3, 10}),
+		waiting: f.Gauge("shoal_delivery_waiting_inboxes", "Number of remote inboxes with pending activities. Reported by the leader."),
+		failing: f.Gauge("shoal_delivery_failing_inboxes", "Number of remote inboxes that are currently unreachable."),
 	}
-	var errs []error
-	for _, one := range []prometheus.Collector{m.messages, m.seconds, m.waiting, m.failing} {
-		errs = append(errs, reg.Register(one))
-	}
-	if err := errors.Join(errs...); err != nil {
-		return nil, fmt.Errorf("register delivery metrics: %w", err)
-	}
-	return m, nil
+	return m, f.Err()
 }

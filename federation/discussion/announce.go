@@ -70,7 +70,7 @@ func (d *Discussion) Tell(ctx context.Context, n catalog.News, cursor int64) ([]
 	}
 	v, err := d.o.Videos.Video(ctx, uuid)
 	if err != nil || !n.Gone && v.Privacy != catalog.Public {
-		return nil, unlessMissing(err) // comments must not reveal a non-public video
+		return nil, catalog.IgnoreNotFound(err) // comments must not reveal a non-public video
 	}
 	var a *activitypub.Activity
 	switch {
@@ -91,19 +91,12 @@ func (d *Discussion) Tell(ctx context.Context, n catalog.News, cursor int64) ([]
 		return []publish.Message{m}, nil
 	default:
 		if a, err = d.create(ctx, &v, &c); err != nil {
-			return nil, unlessMissing(err)
+			return nil, catalog.IgnoreNotFound(err)
 		}
 	}
 	m.Actor = a.Actor
 	m.Body, err = activitypub.Encode(a)
 	return []publish.Message{m}, err
-}
-
-func unlessMissing(err error) error {
-	if errors.Is(err, catalog.ErrNotFound) {
-		return nil
-	}
-	return err
 }
 
 // Object returns a local comment as a *Note, or as a *Tombstone if it was deleted. uuid and number

@@ -114,7 +114,7 @@ func (d *Discussion) comment(ctx context.Context, bearer string, a *activitypub.
 	}
 	v, replyTo, err := d.subject(ctx, n.InReplyTo)
 	if err != nil {
-		return unlessMissing(err)
+		return catalog.IgnoreNotFound(err)
 	}
 	if !heard(&v, bearer, a.Actor) || v.Comments == activitypub.CommentsOff {
 		return nil
@@ -218,7 +218,7 @@ func (d *Discussion) delete(ctx context.Context, bearer string, a *activitypub.A
 	}
 	v, err := d.o.Videos.Video(ctx, c.Video)
 	if err != nil {
-		return true, unlessMissing(err)
+		return true, catalog.IgnoreNotFound(err)
 	}
 	if theirs := v.Remote != nil && activitypub.SameHost(a.Actor, v.Remote.URL); !theirs && c.Author.URL != a.Actor || !heard(&v, bearer, a.Actor) && c.Author.URL != bearer {
 		return true, nil
@@ -235,7 +235,7 @@ func (d *Discussion) verdict(ctx context.Context, bearer string, a *activitypub.
 	}
 	v, err := d.o.Videos.Video(ctx, c.Video)
 	if err != nil || v.Remote == nil || !heard(&v, bearer, a.Actor) || !activitypub.SameHost(a.Actor, v.Remote.URL) {
-		return unlessMissing(err)
+		return catalog.IgnoreNotFound(err)
 	}
 	if a.Type == activitypub.TypeRejectReply {
 		_, err := d.Remarks.Delete(ctx, c.ID)
@@ -275,7 +275,7 @@ func unlessGone(err error) error {
 func (d *Discussion) rate(ctx context.Context, bearer string, a *activitypub.Activity, value comments.Value) error {
 	v, replyTo, err := d.subject(ctx, a.Object.ID())
 	if err != nil || replyTo != 0 || v.Remote != nil || !heard(&v, bearer, a.Actor) {
-		return unlessMissing(err)
+		return catalog.IgnoreNotFound(err)
 	}
 	by, err := d.o.Actors.Get(ctx, a.Actor, false)
 	if err != nil {
@@ -297,7 +297,7 @@ func (d *Discussion) unrate(ctx context.Context, bearer string, a *activitypub.A
 	done := a.Object.Object.(*activitypub.Activity) // checked by Rules
 	v, replyTo, err := d.subject(ctx, done.Object.ID())
 	if err != nil || replyTo != 0 || v.Remote != nil || !heard(&v, bearer, a.Actor) {
-		return unlessMissing(err)
+		return catalog.IgnoreNotFound(err)
 	}
 	by := nameless(a.Actor)
 	value := comments.Like

@@ -18,6 +18,7 @@ import (
 	"shoal/internal/network/httpd"
 	"shoal/internal/network/listen"
 	"shoal/internal/sys/keyed"
+	"shoal/internal/sys/obs"
 )
 
 // maxBody limits an activity's size in bytes. PeerTube's largest, the Update of a video with ten
@@ -81,7 +82,7 @@ type Inbox struct {
 
 // New returns an Inbox.
 func New(o Options) *Inbox {
-	in := &Inbox{
+	return &Inbox{
 		o: o, seed: maphash.MakeSeed(),
 		counters: counters{started: o.Now(), successes: map[string]int{}, errors: map[string]int{}},
 		visits:   newMeter(visits, visitsIn), asksByAddress: newMeter(asksByAddress, asksIn), asksBySite: newMeter(asksBySite, asksIn),
@@ -91,13 +92,9 @@ func New(o Options) *Inbox {
 		hosts:    keyed.Semaphore[uint64]{Slots: atOnce, MaxWaiting: waiting},
 		subjects: keyed.Semaphore[uint64]{Slots: 1, MaxWaiting: waiting},
 		repeats:  repeats{done: map[uint64]deed{}},
-		activities: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_inbox_activities_total",
-			Help: "Activities received from remote instances, by outcome: taken (accepted), repeated (duplicate), refused (rejected) or later (sender asked to retry).",
-		}, []string{"outcome"}),
+		activities: obs.Must(o.Metrics).CounterVec("shoal_inbox_activities_total",
+			"Activities received from remote instances, by outcome: taken (accepted), repeated (duplicate), refused (rejected) or later (sender asked to retry).", "outcome"),
 	}
-	o.Metrics.MustRegister(in.activities)
-	return in
 }
 
 // ServeHTTP responds with 204 to an authentic activity, whatever its effect, as PeerTube does. It

@@ -2,7 +2,6 @@ package mirrors
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"strings"
 
@@ -106,7 +105,7 @@ func (x *Exchange) put(ctx context.Context, bearer string, a *activitypub.Activi
 	}
 	v, err := x.video(ctx, file.Object)
 	if err != nil || !heard(&v, bearer, a.Actor) {
-		return unlessMissing(err)
+		return catalog.IgnoreNotFound(err)
 	}
 	is := Mirror{URL: file.ID, Video: v.UUID, Actor: a.Actor, Base: strings.TrimRight(file.URL.Href, "/")}
 	if file.Expires != nil {
@@ -131,7 +130,7 @@ func (x *Exchange) usable(base string) bool {
 func (x *Exchange) drop(ctx context.Context, bearer string, a *activitypub.Activity, file *activitypub.CacheFile) error {
 	v, err := x.video(ctx, file.Object)
 	if err != nil || !heard(&v, bearer, a.Actor) {
-		return unlessMissing(err)
+		return catalog.IgnoreNotFound(err)
 	}
 	return x.Drop(ctx, file.ID, a.Actor, letter(&v, a))
 }
@@ -158,11 +157,4 @@ func (x *Exchange) Tell(ctx context.Context, n catalog.News, cursor int64) ([]pu
 	return []publish.Message{{
 		Actor: x.o.At.Instance(), Locals: []string{activitypub.InstanceName, n.Channel, n.Account}, Body: body, Except: host,
 	}}, nil
-}
-
-func unlessMissing(err error) error {
-	if errors.Is(err, catalog.ErrNotFound) {
-		return nil
-	}
-	return err
 }

@@ -93,10 +93,7 @@ func scan(r state.Row) (m Mirror, err error) {
 // Of returns the base URLs of the unexpired mirrors of the video with the given UUID.
 func (m *Mirrors) Of(ctx context.Context, video string) ([]string, error) {
 	return state.Get(ctx, m.reader, func(q state.Querier) ([]string, error) {
-		return state.List(ctx, q, "mirrors", func(r state.Row) (base string, err error) {
-			err = r.Scan(&base)
-			return base, err
-		}, `SELECT base FROM mirror WHERE video = ? AND (expires = 0 OR expires > ?) ORDER BY url`, video, m.now().UnixMilli())
+		return state.List(ctx, q, "mirrors", state.Column[string], `SELECT base FROM mirror WHERE video = ? AND (expires = 0 OR expires > ?) ORDER BY url`, video, m.now().UnixMilli())
 	})
 }
 

@@ -78,10 +78,7 @@ func (m markAll) Apply(tx *state.Tx) (any, error) {
 // Unwanted lists the notification kinds that a user has disabled.
 func (n *Notices) Unwanted(ctx context.Context, user int64) ([]Kind, error) {
 	return state.Get(ctx, n.reader, func(q state.Querier) ([]Kind, error) {
-		return state.List(ctx, q, "notification types", func(r state.Row) (k Kind, err error) {
-			err = r.Scan(&k)
-			return k, err
-		}, `SELECT kind FROM notice_unwanted WHERE user = ? ORDER BY kind`, user)
+		return state.List(ctx, q, "notification types", state.Column[Kind], `SELECT kind FROM notice_unwanted WHERE user = ? ORDER BY kind`, user)
 	})
 }
 

@@ -24,14 +24,14 @@ func (p *Publisher) tellPlaylist(ctx context.Context, n *catalog.News, uuid stri
 	}
 	list, err := p.lists.Get(ctx, uuid)
 	if err != nil {
-		return nil, unlessMissing(missing(err))
+		return nil, catalog.IgnoreNotFound(missing(err))
 	}
 	if latest, err := p.calm(ctx, n, list.Updated); err != nil || !latest {
 		return nil, err
 	}
 	o, err := p.Playlist(ctx, uuid)
 	if err != nil {
-		return nil, unlessMissing(err)
+		return nil, catalog.IgnoreNotFound(err)
 	}
 	a, err := p.build.Create(account, o)
 	if known {
@@ -154,7 +154,7 @@ func seconds(n *int64) *float64 {
 func (p *Publisher) PlaylistsOf(ctx context.Context, account string, start, count int) (ids []string, total int, err error) {
 	a, err := p.facts.Account(ctx, account)
 	if err != nil {
-		return nil, 0, unlessMissing(err) // the instance has none
+		return nil, 0, catalog.IgnoreNotFound(err) // the instance has none
 	}
 	all, total, err := p.lists.List(ctx, playlists.Filter{Account: a.ID, Start: start, Count: count})
 	for _, list := range all {

@@ -46,14 +46,14 @@ func (p *Publisher) calm(ctx context.Context, n *catalog.News, changed time.Time
 func (p *Publisher) introduce(ctx context.Context, n catalog.News) ([]Message, error) {
 	changed, err := p.changed(ctx, n)
 	if err != nil {
-		return nil, unlessMissing(err)
+		return nil, catalog.IgnoreNotFound(err)
 	}
 	if latest, err := p.calm(ctx, &n, changed); err != nil || !latest {
 		return nil, err
 	}
 	a, err := p.Actor(ctx, n.Video[strings.LastIndexByte(n.Video, '/')+1:])
 	if err != nil {
-		return nil, unlessMissing(err)
+		return nil, catalog.IgnoreNotFound(err)
 	}
 	u, err := p.build.Update(a.ID, a, p.now())
 	if err != nil {
@@ -98,11 +98,4 @@ func (p *Publisher) changed(ctx context.Context, n catalog.News) (last time.Time
 		}
 	}
 	return last, err
-}
-
-func unlessMissing(err error) error {
-	if isNotFound(err) {
-		return nil
-	}
-	return err
 }

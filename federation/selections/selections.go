@@ -111,7 +111,7 @@ func (s *Selections) Told(ctx context.Context, by string, p *activitypub.Playlis
 		return s.Gone(ctx, by, p.ID)
 	}
 	if _, err := s.o.Videos.VideoOfElsewhere(ctx, by); err != nil {
-		return unlessMissing(err)
+		return catalog.IgnoreNotFound(err)
 	}
 	s.enqueue(&told{by: by, list: p, limit: mostVideos}, settles)
 	return nil
@@ -222,7 +222,7 @@ func (s *Selections) take(ctx context.Context, t *told) error {
 	p := t.list
 	of, err := s.o.Videos.VideoOfElsewhere(ctx, t.by)
 	if err != nil || of.Channel.Account.URL != t.by {
-		return unlessMissing(err)
+		return catalog.IgnoreNotFound(err)
 	}
 	list := playlists.Playlist{
 		URL: p.ID, UUID: p.UUID, Account: of.Channel.Account.ID, Name: p.Name, Description: p.Content, Created: p.Published.Time, Updated: p.Updated.Time,
@@ -298,7 +298,7 @@ func (s *Selections) element(ctx context.Context, id string, t *told) (*playlist
 		v, err = s.find(ctx, e.URL)
 	}
 	if err != nil {
-		return nil, unlessMissing(err)
+		return nil, catalog.IgnoreNotFound(err)
 	}
 	return &playlists.Element{Video: v.ID, Start: seconds(e.Start), Stop: seconds(e.Stop)}, nil
 }
@@ -328,11 +328,4 @@ func seconds(f *float64) *int64 {
 	}
 	n := int64(*f)
 	return &n
-}
-
-func unlessMissing(err error) error {
-	if errors.Is(err, catalog.ErrNotFound) {
-		return nil
-	}
-	return err
 }

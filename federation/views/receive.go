@@ -2,7 +2,6 @@ package views
 
 import (
 	"context"
-	"errors"
 
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
@@ -22,7 +21,7 @@ func (v *Views) Heard(ctx context.Context, bearer string, a *activitypub.Activit
 		}
 		video, err := v.o.Videos.Video(ctx, p.Name)
 		if err != nil || video.Remote != nil || video.Privacy != catalog.Public && video.Privacy != catalog.Unlisted {
-			return unlessMissing(err)
+			return catalog.IgnoreNotFound(err)
 		}
 		host := activitypub.HostOf(bearer)
 		if a.ViewForm() != activitypub.ViewCount {
@@ -37,7 +36,7 @@ func (v *Views) Heard(ctx context.Context, bearer string, a *activitypub.Activit
 	}
 	video, err := v.o.Videos.VideoElsewhere(ctx, id)
 	if err != nil {
-		return unlessMissing(err)
+		return catalog.IgnoreNotFound(err)
 	}
 	if a.ViewForm() == activitypub.ViewCounter && activitypub.SameHost(a.Actor, id) {
 		v.ledger.count(video.UUID, a.Result.Count, a.Expires.Time, now)
@@ -45,11 +44,4 @@ func (v *Views) Heard(ctx context.Context, bearer string, a *activitypub.Activit
 		v.ledger.put(activitypub.HostOf(bearer), video.UUID, a.ID, a.Stands(), a.Expires.Time, now)
 	}
 	return nil
-}
-
-func unlessMissing(err error) error {
-	if errors.Is(err, catalog.ErrNotFound) {
-		return nil
-	}
-	return err
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"shoal/internal/sys/atomicfile"
 	"shoal/internal/sys/retry"
 )
 
@@ -229,5 +230,5 @@ func (s *System) copyRecording(ctx context.Context, from, to string) error {
 	if err := os.Rename(staging, to); err != nil {
 		return err
 	}
-	return syncDir(to[:strings.LastIndexByte(to, '/')])
+	return atomicfile.Sync(to[:strings.LastIndexByte(to, '/')])
 }

@@ -6,6 +6,8 @@ import (
 	"os"
 	"regexp"
 	"strings"
+
+	"shoal/internal/sys/atomicfile"
 )
 
 // stagedConfig has the base name of the file on the card, which appears in the check's messages.
@@ -71,14 +73,5 @@ func (s *System) installNodeConfig(ctx context.Context, content []byte, check bo
 	if err := os.Rename(s.path(next), s.path(configFile)); err != nil {
 		return err
 	}
-	return syncDir(s.path(configDir))
-}
-
-func syncDir(path string) error {
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer dir.Close()
-	return dir.Sync()
+	return atomicfile.Sync(s.path(configDir))
 }

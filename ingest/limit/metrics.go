@@ -4,6 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/internal/live/broadcast"
+	"shoal/internal/sys/obs"
 )
 
 // Metrics are the shoal_ingest_* series of one protocol.
@@ -19,28 +20,19 @@ type Metrics struct {
 
 // NewMetrics registers a protocol's metrics on reg, which may be nil.
 func NewMetrics(protocol string, reg prometheus.Registerer) *Metrics {
-	opts := func(name, help string) prometheus.Opts {
-		return prometheus.Opts{Namespace: "shoal", Subsystem: "ingest", Name: name, Help: help}
-	}
-	counters := func(name, label, help string) *prometheus.CounterVec {
-		return prometheus.NewCounterVec(prometheus.CounterOpts(opts(name, help)), []string{label})
-	}
+	f := obs.Must(prometheus.WrapRegistererWith(prometheus.Labels{"protocol": protocol}, reg))
 	m := &Metrics{
-		Connections: prometheus.NewGauge(prometheus.GaugeOpts(opts("connections", "Open ingest connections, whether or not they are publishing."))),
-		Sessions:    prometheus.NewGauge(prometheus.GaugeOpts(opts("sessions", "Encoders currently publishing."))),
-		Bytes:       prometheus.NewCounter(prometheus.CounterOpts(opts("received_bytes_total", "Bytes received, including unauthenticated and dropped data."))),
-		Packets:     counters("packets_total", "kind", "Access units, sequence headers and metadata messages received from encoders."),
-		Refused:     counters("refused_total", "reason", "Connections rejected or closed by the server, by reason."),
-		Dropped:     counters("dropped_total", "reason", "Messages dropped without closing the connection."),
-		Departures: counters("departures_total", "departure",
-			"Publishing sessions ended, by outcome: goodbye (clean stop), lost (connection lost), expelled (closed by the server)."),
+		Connections: f.Gauge("shoal_ingest_connections", "Open ingest connections, whether or not they are publishing."),
+		Sessions:    f.Gauge("shoal_ingest_sessions", "Encoders currently publishing."),
+		Bytes:       f.Counter("shoal_ingest_received_bytes_total", "Bytes received, including unauthenticated and dropped data."),
+		Packets:     f.CounterVec("shoal_ingest_packets_total", "Access units, sequence headers and metadata messages received from encoders.", "kind"),
+		Refused:     f.CounterVec("shoal_ingest_refused_total", "Connections rejected or closed by the server, by reason.", "reason"),
+		Dropped:     f.CounterVec("shoal_ingest_dropped_total", "Messages dropped without closing the connection.", "reason"),
+		Departures: f.CounterVec("shoal_ingest_departures_total",
+			"Publishing sessions ended, by outcome: goodbye (clean stop), lost (connection lost), expelled (closed by the server).", "departure"),
 	}
 	for _, d := range []broadcast.Departure{broadcast.Goodbye, broadcast.Lost, broadcast.Expelled} {
 		m.Departures.WithLabelValues(d.String()) // start at zero, so that rate() sees the first one
-	}
-	if reg != nil {
-		prometheus.WrapRegistererWith(prometheus.Labels{"protocol": protocol}, reg).
-			MustRegister(m.Connections, m.Sessions, m.Bytes, m.Packets, m.Refused, m.Dropped, m.Departures)
 	}
 	return m
 }

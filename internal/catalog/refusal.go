@@ -41,3 +41,11 @@ func invalid(format string, args ...any) *state.Refusal {
 }
 
 func isNotFound(err error) bool { return errors.Is(err, ErrNotFound) }
+
+// IgnoreNotFound returns err, or nil if it is ErrNotFound.
+func IgnoreNotFound(err error) error {
+	if isNotFound(err) {
+		return nil
+	}
+	return err
+}

@@ -1,13 +1,12 @@
 package hls
 
 import (
-	"errors"
-	"fmt"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/internal/live/m3u8"
+	"shoal/internal/sys/obs"
 )
 
 // kind is the type of resource requested. It is also a metric label.
@@ -56,30 +55,15 @@ type metrics struct {
 }
 
 func newMetrics(reg prometheus.Registerer, held func() int64) (*metrics, error) {
-	requests := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "shoal_hls_requests_total", Help: "Live HLS requests, by resource type and response class.",
-	}, []string{"kind", "class"})
-	bytes := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "shoal_hls_sent_bytes_total", Help: "Content bytes sent over HLS.",
-	}, []string{"kind"})
-	waiting := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "shoal_hls_held_requests", Help: "Blocking requests waiting for a playlist update or part.",
-	}, func() float64 { return float64(held()) })
+	f := obs.Try(reg)
+	requests := f.CounterVec("shoal_hls_requests_total", "Live HLS requests, by resource type and response class.", "kind", "class")
+	bytes := f.CounterVec("shoal_hls_sent_bytes_total", "Content bytes sent over HLS.", "kind")
+	f.GaugeFunc("shoal_hls_held_requests", "Blocking requests waiting for a playlist update or part.",
+		func() float64 { return float64(held()) })
 	buckets := prometheus.ExponentialBuckets(10e-6, 2, 12) // 10 µs to 20 ms
 	m := &metrics{
-		render: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "shoal_hls_render_seconds", Help: "Time taken to render a playlist.", Buckets: buckets,
-		}),
-		compress: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "shoal_hls_compress_seconds", Help: "Time taken to compress a playlist.", Buckets: buckets,
-		}),
-	}
-	var errs []error
-	for _, c := range []prometheus.Collector{requests, bytes, waiting, m.render, m.compress} {
-		errs = append(errs, reg.Register(c))
-	}
-	if err := errors.Join(errs...); err != nil {
-		return nil, fmt.Errorf("register HLS metrics: %w", err)
+		render:   f.Histogram("shoal_hls_render_seconds", "Time taken to render a playlist.", buckets),
+		compress: f.Histogram("shoal_hls_compress_seconds", "Time taken to compress a playlist.", buckets),
 	}
 	for k, kind := range kindNames {
 		m.bytes[k] = bytes.WithLabelValues(kind)
@@ -87,7 +71,7 @@ func newMetrics(reg prometheus.Registerer, held func() int64) (*metrics, error) 
 			m.requests[k][c] = requests.WithLabelValues(kind, class)
 		}
 	}
-	return m, nil
+	return m, f.Err()
 }
 
 func (m *metrics) count(a *Answer) { m.requests[a.kind][class(a)].Inc() }

@@ -3,6 +3,7 @@ package mesh
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
+	"shoal/internal/sys/obs"
 	"shoal/relay/mesh/wire"
 )
 
@@ -13,21 +14,16 @@ type metrics struct {
 }
 
 func newMetrics(reg prometheus.Registerer) *metrics {
-	counter := func(name, help string) prometheus.Counter {
-		return prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
-	}
+	f := obs.Must(reg)
 	m := &metrics{
-		peers:   prometheus.NewGauge(prometheus.GaugeOpts{Name: "shoal_mesh_peers", Help: "Viewers connected to this node's mesh."}),
-		refused: counter("shoal_mesh_refused_total", "Mesh connections refused, or closed for invalid or excessive messages."),
-		sent:    counter("shoal_mesh_sent_bytes_total", "Bytes of playlists, hashes and signaling sent to mesh peers."),
-		saved:   counter("shoal_mesh_saved_bytes_total", "Media bytes that viewers report receiving from each other."),
-		drops: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_mesh_dropped_links_total", Help: "Links that viewers closed, by reported reason.",
-		}, []string{"reason"}),
+		peers:   f.Gauge("shoal_mesh_peers", "Viewers connected to this node's mesh."),
+		refused: f.Counter("shoal_mesh_refused_total", "Mesh connections refused, or closed for invalid or excessive messages."),
+		sent:    f.Counter("shoal_mesh_sent_bytes_total", "Bytes of playlists, hashes and signaling sent to mesh peers."),
+		saved:   f.Counter("shoal_mesh_saved_bytes_total", "Media bytes that viewers report receiving from each other."),
+		drops:   f.CounterVec("shoal_mesh_dropped_links_total", "Links that viewers closed, by reported reason.", "reason"),
 	}
 	for _, reason := range wire.Reasons {
 		m.drops.WithLabelValues(string(reason))
 	}
-	reg.MustRegister(m.peers, m.refused, m.sent, m.saved, m.drops)
 	return m
 }

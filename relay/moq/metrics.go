@@ -2,7 +2,8 @@ package moq
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"shoal/internal/sys/obs"
 )
 
 // metrics are those of one transport.
@@ -12,15 +13,12 @@ type metrics struct {
 }
 
 func newMetrics(reg prometheus.Registerer, transport string) *metrics {
-	f := promauto.With(prometheus.WrapRegistererWith(prometheus.Labels{"transport": transport}, reg))
-	counter := func(name, help string) prometheus.Counter {
-		return f.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
-	}
+	f := obs.Must(prometheus.WrapRegistererWith(prometheus.Labels{"transport": transport}, reg))
 	return &metrics{
-		sessions:   f.NewGauge(prometheus.GaugeOpts{Name: "shoal_moq_sessions", Help: "Open moq-lite sessions."}),
-		refused:    counter("shoal_moq_refused_sessions_total", "Session requests answered with an error."),
-		violations: counter("shoal_moq_protocol_errors_total", "Sessions closed for a malformed or oversized message."),
-		sentBytes:  counter("shoal_moq_sent_bytes_total", "Media and catalog bytes sent."),
-		skips:      counter("shoal_moq_skips_total", "Times that a slow viewer's track skipped to a keyframe."),
+		sessions:   f.Gauge("shoal_moq_sessions", "Open moq-lite sessions."),
+		refused:    f.Counter("shoal_moq_refused_sessions_total", "Session requests answered with an error."),
+		violations: f.Counter("shoal_moq_protocol_errors_total", "Sessions closed for a malformed or oversized message."),
+		sentBytes:  f.Counter("shoal_moq_sent_bytes_total", "Media and catalog bytes sent."),
+		skips:      f.Counter("shoal_moq_skips_total", "Times that a slow viewer's track skipped to a keyframe."),
 	}
 }

@@ -1,6 +1,10 @@
 package peer
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/sys/obs"
+)
 
 type metrics struct {
 	received, sent  prometheus.Counter
@@ -10,25 +14,16 @@ type metrics struct {
 }
 
 func newMetrics(r *Relay) *metrics {
-	counter := func(name, help string) prometheus.Counter {
-		return prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
-	}
+	f := obs.Must(r.Metrics)
 	m := &metrics{
-		received: counter("shoal_peer_received_bytes_total", "Media bytes received from other nodes."),
-		sent:     counter("shoal_peer_sent_bytes_total", "Media bytes sent to other nodes."),
-		restarts: counter("shoal_peer_restarts_total", "Relay restarts caused by a lost or changed source node."),
-		skips:    counter("shoal_peer_skips_total", "Skips to the next keyframe caused by a slow link to another node."),
-		fetches: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_peer_fetches_total", Help: "Fetches of missing parts from other nodes, by result.",
-		}, []string{"result"}),
-		followers: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "shoal_peer_followers_count", Help: "Nodes relaying from this node, counted once per stream.",
-		}),
+		received:  f.Counter("shoal_peer_received_bytes_total", "Media bytes received from other nodes."),
+		sent:      f.Counter("shoal_peer_sent_bytes_total", "Media bytes sent to other nodes."),
+		restarts:  f.Counter("shoal_peer_restarts_total", "Relay restarts caused by a lost or changed source node."),
+		skips:     f.Counter("shoal_peer_skips_total", "Skips to the next keyframe caused by a slow link to another node."),
+		fetches:   f.CounterVec("shoal_peer_fetches_total", "Fetches of missing parts from other nodes, by result.", "result"),
+		followers: f.Gauge("shoal_peer_followers_count", "Nodes relaying from this node, counted once per stream."),
 	}
-	if r.Metrics != nil {
-		r.Metrics.MustRegister(m.received, m.sent, m.restarts, m.skips, m.fetches, m.followers, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "shoal_peer_followed_lives", Help: "Streams that this node relays from other nodes.",
-		}, func() float64 { return float64(len(r.Following())) }))
-	}
+	f.GaugeFunc("shoal_peer_followed_lives", "Streams that this node relays from other nodes.",
+		func() float64 { return float64(len(r.Following())) })
 	return m
 }

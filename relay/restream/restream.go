@@ -16,13 +16,13 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"shoal/internal/live"
 	"shoal/internal/live/encoder/rtmp"
 	"shoal/internal/live/jobs"
 	"shoal/internal/media"
 	"shoal/internal/network/fetch"
+	"shoal/internal/sys/obs"
 	"shoal/internal/sys/retry"
 	"shoal/relay"
 )
@@ -56,15 +56,13 @@ type Forwarder struct {
 
 // New returns a Forwarder for the streams that this node ingests. reg may be nil.
 func New(streams relay.Lives, reg prometheus.Registerer) *Forwarder {
-	metrics := promauto.With(reg)
+	f := obs.Must(reg)
 	return &Forwarder{
-		streams: streams,
-		targets: metrics.NewGauge(prometheus.GaugeOpts{Name: "shoal_restream_connections", Help: "Open connections to restream targets."}),
-		bytes:   metrics.NewCounter(prometheus.CounterOpts{Name: "shoal_restream_sent_bytes_total", Help: "Media bytes sent to restream targets."}),
-		skips:   metrics.NewCounter(prometheus.CounterOpts{Name: "shoal_restream_skips_total", Help: "Times that a slow restream target skipped to the next keyframe."}),
-		failures: metrics.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_restream_failures_total", Help: "Failed or lost connections to restream targets, by reason.",
-		}, []string{"reason"}),
+		streams:  streams,
+		targets:  f.Gauge("shoal_restream_connections", "Open connections to restream targets."),
+		bytes:    f.Counter("shoal_restream_sent_bytes_total", "Media bytes sent to restream targets."),
+		skips:    f.Counter("shoal_restream_skips_total", "Times that a slow restream target skipped to the next keyframe."),
+		failures: f.CounterVec("shoal_restream_failures_total", "Failed or lost connections to restream targets, by reason.", "reason"),
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
+	"shoal/internal/sys/obs"
 	"shoal/relay"
 )
 
@@ -54,9 +55,7 @@ type Output struct {
 // New returns an Output and registers its metrics on reg.
 func New(cfg Config, source *relay.Source, unlock Unlock, reg prometheus.Registerer) *Output {
 	o := &Output{source: source, unlock: unlock, slots: make(chan struct{}, cfg.MaxConnections)}
-	reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "shoal_rtsp_players", Help: "Connected RTSP players.",
-	}, func() float64 { return float64(len(o.slots)) }))
+	obs.Must(reg).GaugeFunc("shoal_rtsp_players", "Connected RTSP players.", func() float64 { return float64(len(o.slots)) })
 	return o
 }
 

@@ -2,7 +2,8 @@ package whep
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"shoal/internal/sys/obs"
 )
 
 type metrics struct {
@@ -12,13 +13,13 @@ type metrics struct {
 }
 
 func newMetrics(reg prometheus.Registerer, countSent func(int)) metrics {
-	f := promauto.With(reg)
+	f := obs.Must(reg)
 	return metrics{
-		sessions:      f.NewGauge(prometheus.GaugeOpts{Name: "shoal_whep_sessions", Help: "WHEP sessions, including those still connecting."}),
-		transcoders:   f.NewGauge(prometheus.GaugeOpts{Name: "shoal_whep_transcoders", Help: "ffmpeg processes converting audio to Opus."}),
-		refused:       f.NewCounter(prometheus.CounterOpts{Name: "shoal_whep_refused_offers_total", Help: "WHEP offers answered with an error."}),
+		sessions:      f.Gauge("shoal_whep_sessions", "WHEP sessions, including those still connecting."),
+		transcoders:   f.Gauge("shoal_whep_transcoders", "ffmpeg processes converting audio to Opus."),
+		refused:       f.Counter("shoal_whep_refused_offers_total", "WHEP offers answered with an error."),
 		countSent:     countSent,
-		sentBytes:     f.NewCounter(prometheus.CounterOpts{Name: "shoal_whep_sent_bytes_total", Help: "RTP payload bytes sent, including retransmissions."}),
-		retransmitted: f.NewCounter(prometheus.CounterOpts{Name: "shoal_whep_retransmitted_packets_total", Help: "RTP packets sent again after a NACK."}),
+		sentBytes:     f.Counter("shoal_whep_sent_bytes_total", "RTP payload bytes sent, including retransmissions."),
+		retransmitted: f.Counter("shoal_whep_retransmitted_packets_total", "RTP packets sent again after a NACK."),
 	}
 }

@@ -1,11 +1,11 @@
 package recorder
 
 import (
-	"errors"
-	"fmt"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/sys/obs"
 )
 
 // Metrics holds the metrics of all recorders on a node. It is safe for concurrent use.
@@ -17,35 +17,17 @@ type Metrics struct {
 
 // NewMetrics registers the metrics.
 func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
+	f := obs.Try(reg)
 	buckets := prometheus.ExponentialBuckets(50e-6, 4, 10) // 50 µs to 13 s
 	m := &Metrics{
-		written: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "shoal_recorder_written_bytes_total", Help: "Bytes of media and index written to recordings.",
-		}),
-		lost: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "shoal_recorder_lost_seconds_total", Help: "Seconds of main-rendition media that could not be recorded.",
-		}),
-		faults: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "shoal_recorder_faults_total", Help: "Recording interruptions caused by write failures.",
-		}),
-		running: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "shoal_recorder_running_recordings", Help: "Recordings in progress.",
-		}),
-		write: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "shoal_recorder_write_seconds", Help: "Time taken to write a batch of media.", Buckets: buckets,
-		}),
-		sync: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "shoal_recorder_sync_seconds", Help: "Time taken to sync written media to disk.", Buckets: buckets,
-		}),
+		written: f.Counter("shoal_recorder_written_bytes_total", "Bytes of media and index written to recordings."),
+		lost:    f.Counter("shoal_recorder_lost_seconds_total", "Seconds of main-rendition media that could not be recorded."),
+		faults:  f.Counter("shoal_recorder_faults_total", "Recording interruptions caused by write failures."),
+		running: f.Gauge("shoal_recorder_running_recordings", "Recordings in progress."),
+		write:   f.Histogram("shoal_recorder_write_seconds", "Time taken to write a batch of media.", buckets),
+		sync:    f.Histogram("shoal_recorder_sync_seconds", "Time taken to sync written media to disk.", buckets),
 	}
-	var errs []error
-	for _, c := range []prometheus.Collector{m.written, m.lost, m.faults, m.running, m.write, m.sync} {
-		errs = append(errs, reg.Register(c))
-	}
-	if err := errors.Join(errs...); err != nil {
-		return nil, fmt.Errorf("register recorder metrics: %w", err)
-	}
-	return m, nil
+	return m, f.Err()
 }
 
 func (m *Metrics) wrote(bytes int64, took time.Duration) {

@@ -3,8 +3,6 @@ package socket
 import (
 	"bufio"
 	"context"
-	"errors"
-	"fmt"
 	"net"
 	"net/http"
 	"net/netip"
@@ -15,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/internal/network/httpd"
+	"shoal/internal/sys/obs"
 	"shoal/internal/sys/retry"
 	"shoal/tracker/swarm"
 	"shoal/tracker/wire"
@@ -96,30 +95,18 @@ func New(o Options) (*Server, error) {
 			httpd.WriteError(w, &httpd.Error{Status: status, Message: "the P2P tracker requires a WebSocket connection: " + reason.Error()})
 		},
 	}
-	s.passed = prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "shoal_tracker_passed_total", Help: "WebRTC offers and answers relayed between viewers.",
+	f := obs.Try(o.Metrics)
+	s.passed = f.Counter("shoal_tracker_passed_total", "WebRTC offers and answers relayed between viewers.")
+	s.refused = f.Counter("shoal_tracker_refused_total", "Connections and messages rejected as invalid or over a limit.")
+	f.GaugeFunc("shoal_tracker_sockets", "Players connected to this node's tracker.",
+		func() float64 { return float64(s.sockets()) })
+	f.GaugeFunc("shoal_tracker_peers", "Peers in all swarms hosted on this node.", func() float64 {
+		s.hall.Lock()
+		defer s.hall.Unlock()
+		_, peers := s.swarms.Len()
+		return float64(peers)
 	})
-	s.refused = prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "shoal_tracker_refused_total", Help: "Connections and messages rejected as invalid or over a limit.",
-	})
-	gauge := func(name, help string, value func() int) prometheus.Collector {
-		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 { return float64(value()) })
-	}
-	err := errors.Join(
-		o.Metrics.Register(s.passed),
-		o.Metrics.Register(s.refused),
-		o.Metrics.Register(gauge("shoal_tracker_sockets", "Players connected to this node's tracker.", s.sockets)),
-		o.Metrics.Register(gauge("shoal_tracker_peers", "Peers in all swarms hosted on this node.", func() int {
-			s.hall.Lock()
-			defer s.hall.Unlock()
-			_, peers := s.swarms.Len()
-			return peers
-		})),
-	)
-	if err != nil {
-		return nil, fmt.Errorf("register tracker metrics: %w", err)
-	}
-	return s, nil
+	return s, f.Err()
 }
 
 func (s *Server) sockets() int {

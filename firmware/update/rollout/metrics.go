@@ -4,6 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/firmware/update"
+	"shoal/internal/sys/obs"
 )
 
 type metrics struct{ attempt, rollout *prometheus.GaugeVec }
@@ -27,19 +28,12 @@ func (m metrics) setAttempt(a *update.Attempt) {
 		update.Installing, update.Installed, update.Rebooting, update.Trial,
 		update.Committed, update.RolledBack, update.Interrupted, update.Failed, update.Canceled,
 	} {
-		m.attempt.WithLabelValues(string(s)).Set(oneIf(a != nil && a.State == s))
+		m.attempt.WithLabelValues(string(s)).Set(obs.OneIf(a != nil && a.State == s))
 	}
 }
 
 func (m metrics) setRollout(state string) {
 	for _, s := range []string{Running, Succeeded, Failed, Canceled} {
-		m.rollout.WithLabelValues(s).Set(oneIf(s == state))
+		m.rollout.WithLabelValues(s).Set(obs.OneIf(s == state))
 	}
-}
-
-func oneIf(condition bool) float64 {
-	if condition {
-		return 1
-	}
-	return 0
 }

@@ -11,6 +11,7 @@ import (
 
 	"shoal/firmware/helper"
 	"shoal/firmware/update"
+	"shoal/internal/sys/obs"
 	"shoal/internal/sys/retry"
 )
 
@@ -27,9 +28,8 @@ type Trial struct {
 // NewTrial returns a Trial that holds migrations until Run releases them.
 func NewTrial(h *helper.Client, log *slog.Logger, metrics prometheus.Registerer) *Trial {
 	t := &Trial{helper: update.Client{Helper: h}, log: log}
-	metrics.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "shoal_update_migrations_held", Help: "1 until shoal-helper confirms that the running version is not on trial.",
-	}, func() float64 { return oneIf(t.Held()) }))
+	obs.Must(metrics).GaugeFunc("shoal_update_migrations_held", "1 until shoal-helper confirms that the running version is not on trial.",
+		func() float64 { return obs.OneIf(t.Held()) })
 	return t
 }
 

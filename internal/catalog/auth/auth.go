@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/internal/catalog"
+	"shoal/internal/sys/obs"
 )
 
 // Catalog stores users, logins, video passwords and the instance's secrets. *catalog.Catalog
@@ -75,17 +76,13 @@ type metrics struct {
 }
 
 func newMetrics(reg prometheus.Registerer) metrics {
+	f := obs.Must(reg)
 	m := metrics{
-		attempts: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Namespace: "shoal", Subsystem: "auth", Name: "attempts_total",
-			Help: "Password attempts, by purpose (login, video) and result (right, wrong, throttled, failed).",
-		}, []string{"for", "result"}),
-		hash: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Namespace: "shoal", Subsystem: "auth", Name: "hash_seconds",
-			Help: "Password hashing time in seconds, excluding time in the queue.", Buckets: []float64{0.025, 0.05, 0.1, 0.2, 0.4, 0.8, 1.6},
-		}),
+		attempts: f.CounterVec("shoal_auth_attempts_total",
+			"Password attempts, by purpose (login, video) and result (right, wrong, throttled, failed).", "for", "result"),
+		hash: f.Histogram("shoal_auth_hash_seconds", "Password hashing time in seconds, excluding time in the queue.",
+			[]float64{0.025, 0.05, 0.1, 0.2, 0.4, 0.8, 1.6}),
 	}
-	reg.MustRegister(m.attempts, m.hash)
 	return m
 }
 

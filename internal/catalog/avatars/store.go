@@ -128,7 +128,7 @@ func (f *Store) All(ctx context.Context) (map[Slot]Image, error) {
 		return have.known, nil
 	}
 	now := glance{index: index, known: map[Slot]Image{}}
-	err := f.reader.Read(ctx, func(q state.Querier) error {
+	err := f.reader.Read(ctx, func(q state.Querier) (err error) {
 		if err := q.QueryRowContext(ctx, `SELECT count(*), coalesce(max(id), 0) FROM face`).Scan(&now.rows, &now.last); err != nil {
 			return err
 		}

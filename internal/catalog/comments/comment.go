@@ -247,10 +247,7 @@ func (d deleteComment) Apply(tx *state.Tx) (any, error) {
 // sweep removes the oldest tombstones beyond mostDeleted, except those that have replies. If a
 // tombstone's parent is also one, its replies move to the parent, so that it can be removed.
 func sweep(tx *state.Tx) error {
-	old, err := rows(context.Background(), tx, func(s scanner) (id int64, err error) {
-		err = s.Scan(&id)
-		return id, err
-	}, `SELECT id FROM remark WHERE state = 2 ORDER BY updated DESC, id DESC LIMIT -1 OFFSET ?`, mostDeleted)
+	old, err := rows(context.Background(), tx, state.Column[int64], `SELECT id FROM remark WHERE state = 2 ORDER BY updated DESC, id DESC LIMIT -1 OFFSET ?`, mostDeleted)
 	if err != nil {
 		return err
 	}
@@ -285,10 +282,7 @@ func (r *Store) Forget(ctx context.Context, author Author) error {
 func (r *Store) ForgetNamed(ctx context.Context, name string) (n int, err error) {
 	var all []string
 	if err := r.reader.Read(ctx, func(q state.Querier) (err error) {
-		all, err = rows(ctx, q, func(s scanner) (who string, err error) {
-			err = s.Scan(&who)
-			return who, err
-		}, `SELECT DISTINCT who FROM remark WHERE name = ? AND who <> ''`, name)
+		all, err = rows(ctx, q, state.Column[string], `SELECT DISTINCT who FROM remark WHERE name = ? AND who <> ''`, name)
 		return err
 	}); err != nil {
 		return 0, err

@@ -218,10 +218,7 @@ type move struct {
 func (move) Kind() string { return "playlists.video.move/1" }
 
 func (m move) Apply(tx *state.Tx) (any, error) {
-	all, err := state.List(context.Background(), tx, "playlist order", func(r state.Row) (id int64, err error) {
-		err = r.Scan(&id)
-		return id, err
-	}, `SELECT id FROM playlist_video WHERE playlist = ? ORDER BY place`, m.Playlist)
+	all, err := state.List(context.Background(), tx, "playlist order", state.Column[int64], `SELECT id FROM playlist_video WHERE playlist = ? ORDER BY place`, m.Playlist)
 	if err != nil {
 		return nil, err
 	}

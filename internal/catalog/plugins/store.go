@@ -157,7 +157,7 @@ func (s *Store) SetData(ctx context.Context, name string, video int64, data json
 
 func (s *Store) readValue(ctx context.Context, query string, args ...any) (value []byte, found bool, err error) {
 	err = s.reader.Read(ctx, func(q state.Querier) error {
-		rows, err := state.List(ctx, q, "plugin content", func(r state.Row) (b []byte, err error) { err = r.Scan(&b); return b, err }, query, args...)
+		rows, err := state.List(ctx, q, "plugin content", state.Column[[]byte], query, args...)
 		if found = len(rows) > 0; found {
 			value = rows[0]
 		}

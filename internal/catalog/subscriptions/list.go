@@ -33,10 +33,7 @@ func (s *Subscriptions) Of(ctx context.Context, user int64) ([]Subscription, err
 func (s *Subscriptions) Names(ctx context.Context, user int64) ([]string, error) {
 	names := []string{}
 	err := s.reader.Read(ctx, func(q state.Querier) error {
-		all, err := state.List(ctx, q, "subscriptions", func(r state.Row) (name string, err error) {
-			err = r.Scan(&name)
-			return name, err
-		}, `SELECT channel FROM subscription WHERE user = ? ORDER BY channel`, user)
+		all, err := state.List(ctx, q, "subscriptions", state.Column[string], `SELECT channel FROM subscription WHERE user = ? ORDER BY channel`, user)
 		names = append(names[:0], all...)
 		return err
 	})

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/sys/obs"
 )
 
 // Address is a hash of a viewer's IP address that is meaningless outside this process. See
@@ -44,19 +46,17 @@ type Audience struct {
 
 // New returns an empty Audience. cfg must be valid.
 func New(cfg Config, reg prometheus.Registerer) *Audience {
+	f := obs.Must(reg)
 	a := &Audience{
 		cfg:  cfg,
 		seed: maphash.MakeSeed(),
-		refused: prometheus.NewCounter(prometheus.CounterOpts{
-			Namespace: "shoal", Subsystem: "audience", Name: "refused_signs_total",
-			Help: "Viewer heartbeats ignored because the per-address or total viewer limit was reached.",
-		}),
+		refused: f.Counter("shoal_audience_refused_signs_total",
+			"Viewer heartbeats ignored because the per-address or total viewer limit was reached."),
 		views: map[string]int64{},
 	}
 	a.viewers.reset()
-	reg.MustRegister(a.refused, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Namespace: "shoal", Subsystem: "audience", Name: "viewers", Help: "Current viewers across all videos.",
-	}, func() float64 { return float64(a.Total(time.Now())) }))
+	f.GaugeFunc("shoal_audience_viewers", "Current viewers across all videos.",
+		func() float64 { return float64(a.Total(time.Now())) })
 	return a
 }
 

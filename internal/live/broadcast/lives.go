@@ -13,6 +13,7 @@ import (
 	"shoal/internal/live"
 	"shoal/internal/live/vitals"
 	"shoal/internal/media"
+	"shoal/internal/sys/obs"
 )
 
 // Options configures Lives.
@@ -85,24 +86,19 @@ type Lives struct {
 
 // New returns a Lives with no broadcasts. o.Config must be valid.
 func New(o Options) *Lives {
+	f := obs.Must(o.Metrics)
 	l := &Lives{
 		Options: o,
-		count: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_broadcast_sessions_total", Help: "Ended encoder sessions, by departure: goodbye (clean stop), lost (connection lost) or expelled (closed by the server).",
-		}, []string{"departure"}),
-		ended: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_broadcast_ends_total", Help: "Ended broadcasts, by reason.",
-		}, []string{"reason"}),
-		rolled: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "shoal_broadcast_rollovers_total", Help: "Recordings that rolled over into a replay while their broadcast continued.",
-		}),
+		count: f.CounterVec("shoal_broadcast_sessions_total",
+			"Ended encoder sessions, by departure: goodbye (clean stop), lost (connection lost) or expelled (closed by the server).", "departure"),
+		ended:   f.CounterVec("shoal_broadcast_ends_total", "Ended broadcasts, by reason.", "reason"),
+		rolled:  f.Counter("shoal_broadcast_rollovers_total", "Recordings that rolled over into a replay while their broadcast continued."),
 		journal: newJournal(o.Folder), settling: make(chan struct{}, 1), joining: make(chan struct{}, 1),
 		actors: map[media.LiveID]*actor{}, follows: map[media.LiveID]*follow{}, orphans: map[media.LiveID]time.Time{},
 	}
 	l.working, l.giveUp = context.WithCancel(context.Background())
-	o.Metrics.MustRegister(l.count, l.ended, l.rolled, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "shoal_broadcast_lives", Help: "Streams on this node that are live or waiting for their encoder to reconnect.",
-	}, func() float64 { return float64(len(l.here())) }))
+	f.GaugeFunc("shoal_broadcast_lives", "Streams on this node that are live or waiting for their encoder to reconnect.",
+		func() float64 { return float64(len(l.here())) })
 	return l
 }
 

@@ -9,12 +9,12 @@ import (
 	"shoal/internal/media"
 )
 
-// retry is the interval between attempts to commit journaled broadcasts.
-const retry = 2 * time.Second
+// retryInterval is the interval between attempts to commit journaled broadcasts.
+const retryInterval = 2 * time.Second
 
 // late commits the journaled broadcasts and merges their recordings, in the background.
 func (w *watch) late(now time.Time) {
-	if now.Sub(w.tried) < retry || len(w.journal.over("")) == 0 {
+	if now.Sub(w.tried) < retryInterval || len(w.journal.over("")) == 0 {
 		return
 	}
 	w.tried = now

@@ -74,7 +74,7 @@ func (l *Lives) shadow(ctx context.Context, o *Open, owner string, epoch uint64)
 func (l *Lives) catchUp(f *follow, session, owner string) {
 	k, ok := l.Recorder.(Catcher)
 	l.mu.Lock()
-	ok = ok && !f.caught && !f.catching && time.Since(f.asked) >= retry
+	ok = ok && !f.caught && !f.catching && time.Since(f.asked) >= retryInterval
 	if ok {
 		f.catching, f.asked = true, time.Now()
 	}

@@ -14,6 +14,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/sys/obs"
 	"shoal/internal/sys/retry"
 )
 
@@ -79,20 +80,16 @@ type state struct {
 
 // New returns a Monitor.
 func New(o Options) *Monitor {
+	f := obs.Must(o.Metrics)
 	m := &Monitor{
 		Options: o, states: map[media.LiveID]*state{},
-		active: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "shoal_deadair_streams", Help: "Streams that have dead air now, by reason: no_source or silence.",
-		}, []string{"reason"}),
-		total: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_deadair_incidents_total", Help: "Times that dead air was detected, by reason.",
-		}, []string{"reason"}),
+		active: f.GaugeVec("shoal_deadair_streams", "Streams that have dead air now, by reason: no_source or silence.", "reason"),
+		total:  f.CounterVec("shoal_deadair_incidents_total", "Times that dead air was detected, by reason.", "reason"),
 	}
 	for _, r := range []Reason{NoSource, Silence} {
 		m.active.WithLabelValues(string(r))
 		m.total.WithLabelValues(string(r))
 	}
-	o.Metrics.MustRegister(m.active, m.total)
 	return m
 }
 

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/sys/obs"
 )
 
 // Service is the cluster transport service that carries forwarded requests.
@@ -52,19 +54,13 @@ type Proxy struct {
 
 // New returns a proxy. It fails if its metrics are already registered on reg.
 func New(open Open, reg prometheus.Registerer) (*Proxy, error) {
+	f := obs.Try(reg)
 	p := &Proxy{
-		open: open,
-		passed: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_passon_requests_total", Help: "Requests forwarded to another node, by result.",
-		}, []string{"result"}),
-		bytes: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "shoal_passon_answers_bytes_total", Help: "Response bytes proxied from other nodes to clients.",
-		}),
+		open:   open,
+		passed: f.CounterVec("shoal_passon_requests_total", "Requests forwarded to another node, by result.", "result"),
+		bytes:  f.Counter("shoal_passon_answers_bytes_total", "Response bytes proxied from other nodes to clients."),
 	}
-	if err := errors.Join(reg.Register(p.passed), reg.Register(p.bytes)); err != nil {
-		return nil, fmt.Errorf("register request forwarding metrics: %w", err)
-	}
-	return p, nil
+	return p, f.Err()
 }
 
 // hopByHop lists the hop-by-hop headers (RFC 9110, section 7.6.1) and those that identify the

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/sys/obs"
 )
 
 // middleware wraps the handler with limits, panic recovery, metrics and error logging.
@@ -35,30 +37,18 @@ type middleware struct {
 }
 
 func newMiddleware(o Options) *middleware {
+	f := obs.Must(o.Metrics)
 	m := &middleware{
 		next: o.Handler, log: o.Log, sent: cmp.Or(o.Sent, new(atomic.Int64)),
 		writeTimeout: o.WriteTimeout, bodyTimeout: o.BodyTimeout, maxBody: o.MaxBody, long: o.Long, proxies: o.Proxies,
-		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_httpd_requests_total",
-			Help: "HTTP requests by route, method and status.",
-		}, []string{"route", "method", "code"}),
-		bytes: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "shoal_httpd_response_bytes_total",
-			Help: "Bytes sent in HTTP response bodies.",
-		}),
-		inFlight: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "shoal_httpd_requests_in_flight",
-			Help: "HTTP requests in flight, including blocking requests.",
-		}),
-		panics: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "shoal_httpd_panics_total",
-			Help: "Panics in HTTP handlers. Stack traces are logged.",
-		}),
+		requests: f.CounterVec("shoal_httpd_requests_total", "HTTP requests by route, method and status.", "route", "method", "code"),
+		bytes:    f.Counter("shoal_httpd_response_bytes_total", "Bytes sent in HTTP response bodies."),
+		inFlight: f.Gauge("shoal_httpd_requests_in_flight", "HTTP requests in flight, including blocking requests."),
+		panics:   f.Counter("shoal_httpd_panics_total", "Panics in HTTP handlers. Stack traces are logged."),
 	}
 	if o.HTTP3Port != 0 {
 		m.altSvc = []string{altSvc(o.HTTP3Port)}
 	}
-	o.Metrics.MustRegister(m.requests, m.bytes, m.inFlight, m.panics)
 	return m
 }
 

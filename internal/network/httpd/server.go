@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/sys/obs"
 )
 
 // Limits of every server. No client needs other values, so they are not configurable.
@@ -98,11 +100,7 @@ func New(o Options) *Server {
 	if o.MaxBody == 0 {
 		o.MaxBody = 64 << 10
 	}
-	faults := prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "shoal_httpd_connection_faults_total",
-		Help: "Connections with protocol errors, such as failed TLS handshakes.",
-	})
-	o.Metrics.MustRegister(faults)
+	faults := obs.Must(o.Metrics).Counter("shoal_httpd_connection_faults_total", "Connections with protocol errors, such as failed TLS handshakes.")
 
 	base, cancel := context.WithCancel(context.Background())
 	stopping, stop := context.WithCancel(base)

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/sys/obs"
 )
 
 const (
@@ -34,23 +36,13 @@ type Metrics struct {
 
 // NewMetrics creates the metrics and registers them on reg.
 func NewMetrics(reg prometheus.Registerer) *Metrics {
-	label := []string{"listener"}
-	m := &Metrics{
-		open: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "shoal_listen_connections", Help: "Open connections.",
-		}, label),
-		accepted: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_listen_accepted_connections_total", Help: "Accepted connections.",
-		}, label),
-		refused: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_listen_refused_connections_total", Help: "Connections rejected because the connection limit was reached.",
-		}, label),
-		evicted: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "shoal_listen_evicted_connections_total", Help: "Idle connections closed to make room for new ones.",
-		}, label),
+	f := obs.Must(reg)
+	return &Metrics{
+		open:     f.GaugeVec("shoal_listen_connections", "Open connections.", "listener"),
+		accepted: f.CounterVec("shoal_listen_accepted_connections_total", "Accepted connections.", "listener"),
+		refused:  f.CounterVec("shoal_listen_refused_connections_total", "Connections rejected because the connection limit was reached.", "listener"),
+		evicted:  f.CounterVec("shoal_listen_evicted_connections_total", "Idle connections closed to make room for new ones.", "listener"),
 	}
-	reg.MustRegister(m.open, m.accepted, m.refused, m.evicted)
-	return m
 }
 
 // TCP is a listener with a limit. Its connections have TCP_NODELAY (a part must leave when it is

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"shoal/internal/network/listen"
+	"shoal/internal/sys/obs"
 )
 
 // STUN responses are limited per source, so that forged requests cannot flood a third party.
@@ -33,10 +34,7 @@ type stunConn struct {
 var _ ice.AddrPortReaderWriter = (*stunConn)(nil)
 
 func newSTUNConn(udp *listen.ReplyConn, reg prometheus.Registerer) *stunConn {
-	requests := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "shoal_webrtc_stun_requests_total", Help: "STUN binding requests, by result.",
-	}, []string{"result"})
-	reg.MustRegister(requests)
+	requests := obs.Must(reg).CounterVec("shoal_webrtc_stun_requests_total", "STUN binding requests, by result.", "result")
 	c := &stunConn{
 		ReplyConn: udp, seed: maphash.MakeSeed(),
 		answered: requests.WithLabelValues("answered"), limited: requests.WithLabelValues("limited"),

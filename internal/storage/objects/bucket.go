@@ -14,6 +14,8 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/sys/obs"
 )
 
 const (
@@ -64,12 +66,10 @@ func Open(cfg Config, reg prometheus.Registerer) (*Bucket, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open S3 bucket: %w", err)
 	}
-	b.sent = prometheus.NewCounter(prometheus.CounterOpts{Name: "shoal_objects_sent_bytes_total", Help: "Bytes uploaded to the S3 bucket."})
-	b.received = prometheus.NewCounter(prometheus.CounterOpts{Name: "shoal_objects_received_bytes_total", Help: "Bytes downloaded from the S3 bucket."})
-	if err := errors.Join(reg.Register(b.sent), reg.Register(b.received)); err != nil {
-		return nil, fmt.Errorf("register S3 metrics: %w", err)
-	}
-	return b, nil
+	f := obs.Try(reg)
+	b.sent = f.Counter("shoal_objects_sent_bytes_total", "Bytes uploaded to the S3 bucket.")
+	b.received = f.Counter("shoal_objects_received_bytes_total", "Bytes downloaded from the S3 bucket.")
+	return b, f.Err()
 }
 
 // Close closes idle connections.

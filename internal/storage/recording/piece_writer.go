@@ -8,6 +8,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"shoal/internal/sys/atomicfile"
 )
 
 // Graft receives a Piece into a staging directory, and resumes an interrupted transfer. It is not
@@ -76,7 +78,7 @@ func (g *Graft) Finish(dir string) error {
 			err = os.Rename(path+mediaExt, filepath.Join(dir, name+mediaExt))
 		}
 		if err == nil {
-			err = errors.Join(os.Rename(path+indexExt, filepath.Join(dir, name+indexExt)), syncFolder(dir), syncFolder(filepath.Dir(dir)))
+			err = errors.Join(os.Rename(path+indexExt, filepath.Join(dir, name+indexExt)), atomicfile.Sync(dir), atomicfile.Sync(filepath.Dir(dir)))
 		}
 	}
 	if errors.Is(err, ErrDamaged) {

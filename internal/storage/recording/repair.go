@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/sys/atomicfile"
 )
 
 // Report describes what Repair did.
@@ -67,7 +68,7 @@ func Repair(dir string) (Report, error) {
 			return report, fmt.Errorf("repair run %v: %w", n, err)
 		}
 	}
-	return report, syncFolder(dir)
+	return report, atomicfile.Sync(dir)
 }
 
 func hasIndex(files []fs.DirEntry, stem string) bool {

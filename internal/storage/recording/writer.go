@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/sys/atomicfile"
 )
 
 // ErrOrder means that a segment does not follow the previous one.
@@ -55,7 +56,7 @@ func Create(dir string, run Run, init []byte) (*Writer, error) {
 	}
 	err := w.begin(init)
 	if err == nil {
-		err = syncFolder(dir)
+		err = atomicfile.Sync(dir)
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("begin run %s: %w", w.run.Name, err), w.discard())
@@ -105,14 +106,6 @@ func (w *Writer) begin(init []byte) error {
 	}
 	w.end = w.run.InitSize
 	return errors.Join(syncData(w.index), syncData(w.media))
-}
-
-func syncFolder(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }
 
 // Run describes the run being written.

@@ -1,10 +1,9 @@
 package replica
 
 import (
-	"errors"
-	"fmt"
-
 	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/sys/obs"
 )
 
 type metrics struct {
@@ -14,28 +13,17 @@ type metrics struct {
 }
 
 func newMetrics(reg prometheus.Registerer) (*metrics, error) {
-	counter := func(name, help string) prometheus.Counter {
-		return prometheus.NewCounter(prometheus.CounterOpts{Name: "shoal_copies_" + name + "_total", Help: help})
-	}
+	f := obs.Try(reg)
 	m := &metrics{
-		received:  counter("received_bytes", "Recording bytes received from other nodes."),
-		sent:      counter("sent_bytes", "Recording bytes sent to other nodes."),
-		merged:    counter("merged_recordings", "Recordings into which missing segments were merged."),
-		removed:   counter("removed_recordings", "Local replicas removed because the recording was deleted or has enough other replicas."),
-		failed:    counter("failures", "Failed attempts to fetch, compare or remove a replica. Failures are retried."),
-		corrected: counter("corrected_recordings", "Recordings found to be longer than their duration in the catalog."),
-		lacking: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "shoal_copies_lacking_recordings", Help: "Recordings with too few complete replicas on reachable nodes.",
-		}),
+		received:  f.Counter("shoal_copies_received_bytes_total", "Recording bytes received from other nodes."),
+		sent:      f.Counter("shoal_copies_sent_bytes_total", "Recording bytes sent to other nodes."),
+		merged:    f.Counter("shoal_copies_merged_recordings_total", "Recordings into which missing segments were merged."),
+		removed:   f.Counter("shoal_copies_removed_recordings_total", "Local replicas removed because the recording was deleted or has enough other replicas."),
+		failed:    f.Counter("shoal_copies_failures_total", "Failed attempts to fetch, compare or remove a replica. Failures are retried."),
+		corrected: f.Counter("shoal_copies_corrected_recordings_total", "Recordings found to be longer than their duration in the catalog."),
+		lacking:   f.Gauge("shoal_copies_lacking_recordings", "Recordings with too few complete replicas on reachable nodes."),
 	}
-	var errs []error
-	for _, one := range []prometheus.Collector{m.received, m.sent, m.merged, m.removed, m.failed, m.corrected, m.lacking} {
-		errs = append(errs, reg.Register(one))
-	}
-	if err := errors.Join(errs...); err != nil {
-		return nil, fmt.Errorf("register replication metrics: %w", err)
-	}
-	return m, nil
+	return m, f.Err()
 }
 
 type archiveMetrics struct {
@@ -44,24 +32,12 @@ type archiveMetrics struct {
 }
 
 func newArchiveMetrics(reg prometheus.Registerer) (*archiveMetrics, error) {
-	gauge := func(name, help string) prometheus.Gauge {
-		return prometheus.NewGauge(prometheus.GaugeOpts{Name: "shoal_copies_bucket_" + name, Help: help})
-	}
-	counter := func(name, help string) prometheus.Counter {
-		return prometheus.NewCounter(prometheus.CounterOpts{Name: "shoal_copies_bucket_" + name + "_total", Help: help})
-	}
+	f := obs.Try(reg)
 	m := &archiveMetrics{
-		working: gauge("working", "Whether S3 reads, uploads and deletions all work (1) or not (0)."),
-		waiting: gauge("waiting_recordings", "Recordings waiting to be uploaded to S3 by this node."),
-		put:     counter("put_recordings", "Recordings uploaded to S3 or completed there."),
-		failed:  counter("failures", "Failed S3 requests. Failures are retried."),
+		working: f.Gauge("shoal_copies_bucket_working", "Whether S3 reads, uploads and deletions all work (1) or not (0)."),
+		waiting: f.Gauge("shoal_copies_bucket_waiting_recordings", "Recordings waiting to be uploaded to S3 by this node."),
+		put:     f.Counter("shoal_copies_bucket_put_recordings_total", "Recordings uploaded to S3 or completed there."),
+		failed:  f.Counter("shoal_copies_bucket_failures_total", "Failed S3 requests. Failures are retried."),
 	}
-	var errs []error
-	for _, one := range []prometheus.Collector{m.working, m.waiting, m.put, m.failed} {
-		errs = append(errs, reg.Register(one))
-	}
-	if err := errors.Join(errs...); err != nil {
-		return nil, fmt.Errorf("register S3 replication metrics: %w", err)
-	}
-	return m, nil
+	return m, f.Err()
 }

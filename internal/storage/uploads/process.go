@@ -280,7 +280,7 @@ func (u *Uploads) wanted(ctx context.Context, video string) (wanted context.Cont
 	go func() {
 		defer close(over)
 		for wanted.Err() == nil {
-			pause(wanted, again)
+			_ = retry.Sleep(wanted, again)
 			if _, err := u.Catalog.Video(wanted, video); errors.Is(err, catalog.ErrNotFound) {
 				cancel()
 			}
