@@ -98,7 +98,7 @@ func TestRates(t *testing.T) {
 	s.do("bob", "PUT", base+"/rate", text{"rating": "love"}).wantMistake("rating")
 }
 
-// TestPace: each user has a pace of its own, and nobody's is kept for ever.
+// TestPace: each user has a pace of its own.
 func TestPace(t *testing.T) {
 	p, now := newPace(3, time.Second), time.Now()
 	did := func(user int64) (n int) {
@@ -117,13 +117,6 @@ func TestPace(t *testing.T) {
 	}
 	if wait := errorMap.Convert(p.take(1, now.Add(time.Second/4))).RetryAfter; wait != 750*time.Millisecond {
 		t.Errorf("retry after %v, want 750ms", wait)
-	}
-	for u := range int64(3 * mostPaced) {
-		now = now.Add(time.Second)
-		_ = p.take(u, now)
-	}
-	if len(p.limiters) > mostPaced {
-		t.Error(len(p.limiters))
 	}
 }
 

@@ -25,6 +25,7 @@ import (
 	"time"
 
 	"shoal/internal/live/encoder"
+	"shoal/internal/sys/retry"
 )
 
 // options holds the flag values.
@@ -249,11 +250,4 @@ func (b *bench) progress(format string, args ...any) {
 }
 
 // rest sleeps for d, or returns ctx's error if ctx ends first.
-func rest(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
-	}
-}
+func rest(ctx context.Context, d time.Duration) error { return retry.Sleep(ctx, d) }

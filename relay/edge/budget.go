@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -65,9 +67,7 @@ func (p *Proxy) payer(ctx context.Context, limit *int64) func(n, remaining int64
 			return nil
 		}
 		for deadline := time.Now().Add(fetchFor); !p.spend(*limit, n); {
-			select {
-			case <-time.After(budgetPollInterval):
-			case <-ctx.Done():
+			if retry.Sleep(ctx, budgetPollInterval) != nil {
 				return errShutdown
 			}
 			if time.Now().After(deadline) {

@@ -1,10 +1,9 @@
 package edge
 
 import (
-	"errors"
-	"fmt"
-
 	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/sys/obs"
 )
 
 // Results of requests.
@@ -22,27 +21,16 @@ type metrics struct {
 }
 
 func newMetrics(reg prometheus.Registerer, kept func() int64) (*metrics, error) {
-	counter := func(name, help string) prometheus.Counter {
-		return prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
-	}
-	requests := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "shoal_edge_requests_total", Help: "Requests for files of mirrored remote videos, by result.",
-	}, []string{"result"})
+	f := obs.Try(reg)
+	requests := f.CounterVec("shoal_edge_requests_total", "Requests for files of mirrored remote videos, by result.", "result")
 	m := &metrics{
-		sent:     counter("shoal_edge_sent_bytes_total", "Bytes of mirrored videos sent to viewers."),
-		fetched:  counter("shoal_edge_fetched_bytes_total", "Bytes of mirrored videos fetched from remote instances."),
-		failures: counter("shoal_edge_failures_total", "Failed requests to remote instances for mirrored videos."),
+		sent:     f.Counter("shoal_edge_sent_bytes_total", "Bytes of mirrored videos sent to viewers."),
+		fetched:  f.Counter("shoal_edge_fetched_bytes_total", "Bytes of mirrored videos fetched from remote instances."),
+		failures: f.Counter("shoal_edge_failures_total", "Failed requests to remote instances for mirrored videos."),
 	}
 	for i, r := range results {
 		m.requests[i] = requests.WithLabelValues(r)
 	}
-	memory := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "shoal_edge_kept_bytes", Help: "Memory used by cached files of mirrored videos."}, func() float64 { return float64(kept()) })
-	var errs []error
-	for _, c := range []prometheus.Collector{requests, m.sent, m.fetched, m.failures, memory} {
-		errs = append(errs, reg.Register(c))
-	}
-	if err := errors.Join(errs...); err != nil {
-		return nil, fmt.Errorf("register mirror metrics: %w", err)
-	}
-	return m, nil
+	f.GaugeFunc("shoal_edge_kept_bytes", "Memory used by cached files of mirrored videos.", func() float64 { return float64(kept()) })
+	return m, f.Err()
 }
