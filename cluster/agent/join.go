@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"crypto/ecdsa"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -80,6 +81,27 @@ func (a *Agent) Join(ctx context.Context, j control.Join, hasData bool) error {
 		return err
 	}
 	return errors.Join(cluster.Enlist(beside, got.Generation), creds.Save(got))
+}
+
+// Joined reports whether this node has joined a cluster that another node founded.
+func (a *Agent) Joined() bool { return a.Credentials().Joined }
+
+// Issued reports whether a join token is for this node's cluster.
+func (a *Agent) Issued(token string) (bool, error) {
+	t, err := ca.ParseToken(token)
+	if err != nil {
+		return false, err
+	}
+	authority, err := x509.ParseCertificate(a.Credentials().Authority)
+	return err == nil && ca.Digest(authority) == t.Digest, nil
+}
+
+// IsJoinRefused reports whether an error from Join would recur on another attempt.
+func IsJoinRefused(err error) bool {
+	// A refusal crosses the network as text. The temporary ones ask the client to try again.
+	refusal, refused := errors.AsType[*join.RefusedError](err)
+	return errors.Is(err, ErrStandalone) || errors.Is(err, join.ErrOtherCluster) ||
+		refused && !strings.Contains(strings.ToLower(refusal.Text), "try again")
 }
 
 // nearby returns the addresses of cluster members on the local networks.

@@ -42,6 +42,43 @@ func (a *Agent) MediaNodes() (online, offline []members.Node) {
 	return online, offline
 }
 
+// OnlinePeers returns the IDs of the other media nodes that are reachable.
+func (a *Agent) OnlinePeers() (ids []string) {
+	online, _ := a.MediaNodes()
+	for _, n := range online {
+		if n.ID != a.id {
+			ids = append(ids, n.ID)
+		}
+	}
+	return ids
+}
+
+// Available returns the IDs of the reachable nodes that accept new streams.
+func (a *Agent) Available() []string {
+	ids := slices.DeleteFunc(a.Nodes(), func(id string) bool { return !a.Alive(id) })
+	if !a.RefusesEncoders() {
+		ids = append(ids, a.id)
+	}
+	return ids
+}
+
+// MediaNode returns the member with this ID, if it carries media.
+func (a *Agent) MediaNode(id string) (members.Node, bool) {
+	for _, n := range a.known() {
+		if n.ID == id && n.Role == members.Media {
+			return n, true
+		}
+	}
+	return members.Node{}, false
+}
+
+// Knows is like IsMember, but reads the state instead of a cached list. It returns true if the read
+// fails.
+func (a *Agent) Knows(ctx context.Context, id string) bool {
+	all, err := a.Members(ctx)
+	return err != nil || slices.ContainsFunc(all, func(n members.Node) bool { return n.ID == id })
+}
+
 // RefusesEncoders reports whether this node is draining or is a witness.
 func (a *Agent) RefusesEncoders() bool {
 	me, _ := a.me()

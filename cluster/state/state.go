@@ -58,3 +58,8 @@ type Reader interface {
 	// results can be cached until it changes.
 	Index() uint64
 }
+
+// IsTemporary reports whether a proposal that failed with err may succeed if it is repeated.
+func IsTemporary(err error) bool {
+	return errors.Is(err, ErrUnavailable) || errors.Is(err, ErrUnknownOutcome)
+}

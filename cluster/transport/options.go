@@ -124,6 +124,18 @@ type Credentials interface {
 	Now() time.Time
 }
 
+// NoCredentials implements Credentials for a node that belongs to no cluster.
+type NoCredentials struct{}
+
+// Certificate implements Credentials.
+func (NoCredentials) Certificate() (*tls.Certificate, error) { return nil, ErrNotReady }
+
+// Roots implements Credentials.
+func (NoCredentials) Roots() *x509.CertPool { return nil }
+
+// Now implements Credentials.
+func (NoCredentials) Now() time.Time { return time.Now() }
+
 // Peer is another member of the cluster.
 type Peer struct {
 	ID        string

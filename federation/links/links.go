@@ -25,7 +25,7 @@ const (
 )
 
 // OnAir reports whether v is a stream that is currently live.
-func OnAir(v *catalog.Video) bool { return v.IsLive && v.State == catalog.Published }
+func OnAir(v *catalog.Video) bool { return v.OnAir() }
 
 // Page returns the path of a video's watch page.
 func Page(v *catalog.Video) string { return "/w/" + catalog.ShortUUID(v.UUID) }

@@ -7,12 +7,13 @@ import (
 
 	"shoal/federation/rest/shape"
 	"shoal/internal/api"
+	"shoal/internal/catalog/auth"
 )
 
 const codeLocalNetworkOnly = "local_network_only"
 
 // ErrClaimed is returned by FirstAdmin once the administrator has a password.
-var ErrClaimed = errors.New("the administrator already has a password")
+var ErrClaimed = auth.ErrClaimed
 
 // FirstAdmin lets the first local visitor of a new appliance choose the administrator's password.
 type FirstAdmin interface {

@@ -44,14 +44,8 @@ type Cluster interface {
 	Remove(ctx context.Context, node string) error
 }
 
-// JoinToken allows nodes to join the cluster.
-type JoinToken struct {
-	ID      string
-	Role    string
-	Expires time.Time
-	Uses    int
-	Text    string // the secret to enter on the new node; set only by CreateToken
-}
+// JoinToken is an alias for [nodes.JoinToken].
+type JoinToken = nodes.JoinToken
 
 // Refusal codes of a Cluster.
 const (

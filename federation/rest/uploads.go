@@ -26,7 +26,7 @@ const (
 	// ResumablePath accepts files in chunks. Its query parameter UploadKey identifies the upload as
 	// ID.NODE, where NODE stores the data received so far.
 	ResumablePath = "/api/v1/videos/upload-resumable"
-	UploadKey     = "upload_id"
+	UploadKey     = uploads.IDParam
 	wholePath     = "/api/v1/videos/upload"
 	// MakingPath reports the processing status of an upload, whose file is on one node.
 	MakingPath = "/api/v1/videos/{id}/transcoding"

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"shoal/cluster"
+	"shoal/cluster/admin"
+	"shoal/federation"
 	"shoal/federation/rest"
 	"shoal/internal/config"
 	"shoal/internal/media"
@@ -18,14 +20,14 @@ func (n *Node) mountAPI() (*rest.API, error) {
 	o := rest.Options{
 		Catalog: n.catalog, Auth: n.auth, Faces: n.faces, Audience: n.audience, Lives: n.controller,
 		Posters: n.gallery, Storage: storage{n.store, n.copies}, Uploads: n.uploads,
-		Downloads: downloads{replica.NewMovies(n.copies)},
+		Downloads: federation.Downloads{Movies: replica.NewMovies(n.copies)},
 		Node:      nodeStatus{n.cluster, n.started}, Nodes: n.board, Ways: ways(n.board), Mesh: n.mesh,
 		Version: n.opts.Version, Source: n.opts.SourceURL, PublicURL: n.cfg.PublicURL,
 		RTMPAddr: n.Addr("rtmp").(*net.TCPAddr).AddrPort().Addr(),
 		RTMPPort: int(n.port("rtmp")), Hosts: listen.Hosts, Declared: declared(n.cfg), Log: n.log,
 		CaptureDevices: n.captureDevices,
 		Full:           n.fullFor,
-		FloatingIP:     n.heldFloatingIP,
+		FloatingIP:     n.floating.Held,
 		Trims:          n.trims,
 
 		Plugins: n.plugins, Webhooks: n.webhooks, Offline: n.offline, Isolated: n.cluster.Isolated,
@@ -40,8 +42,8 @@ func (n *Node) mountAPI() (*rest.API, error) {
 		}
 	}
 	if !n.agent.Standalone() {
-		o.Cluster = office{console{n}}
-		o.Servers = &servers{n: n}
+		o.Cluster = admin.API{Service: n.admin()}
+		o.Servers = &rest.Balancer{Board: n.board, Holders: n.copies.VideoHolders}
 	}
 	if n.firstBoot != nil {
 		o.FirstAdmin = n.firstBoot
@@ -60,9 +62,10 @@ func (n *Node) mountAPI() (*rest.API, error) {
 		n.mux.Handle(prefix, api)
 	}
 	n.mountBoardAPI(api)
+	uploads := n.uploads.ForwardToOwner(api, n.proxy, n.agent.Knows)
 	for _, path := range []string{rest.ResumablePath, rest.MakingPath} {
-		n.mux.Handle(path, n.homeward(api))
-		n.mux.Handle(path+"/{$}", n.homeward(api))
+		n.mux.Handle(path, uploads)
+		n.mux.Handle(path+"/{$}", uploads)
 	}
 	n.mountTorrents(api)
 	return api, nil

@@ -16,17 +16,9 @@ func (n *Node) countViewer(r relay.Request) (leave func()) {
 
 // delivery returns how this node's viewers receive a stream.
 func (n *Node) delivery(id media.LiveID) nodes.Delivery {
-	now := time.Now()
-	return nodes.Delivery{
-		WHEP: n.audience.CountUsing(string(id), audience.WHEP, now),
-		Mesh: n.audience.CountUsing(string(id), audience.Mesh, now),
-
-		WebTransport: n.audience.CountUsing(string(id), audience.WebTransport, now),
-		WebSocket:    n.audience.CountUsing(string(id), audience.WebSocket, now),
-		Icecast:      n.audience.CountUsing(string(id), audience.Icecast, now),
-		RTSP:         n.audience.CountUsing(string(id), audience.RTSP, now),
-		SavedBitrate: n.savedBitrate(id),
-	}
+	d := n.audience.Delivery(string(id), time.Now())
+	d.SavedBitrate = n.savedBitrate(id)
+	return d
 }
 
 // clusterDelivery is like delivery, for the viewers of all nodes.

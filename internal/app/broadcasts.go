@@ -3,13 +3,11 @@ package app
 import (
 	"context"
 	"path/filepath"
-	"slices"
 	"sync"
 
 	"shoal/ingest"
 	"shoal/ingest/ladder"
 	"shoal/ingest/normalize"
-	"shoal/internal/catalog"
 	"shoal/internal/catalog/library"
 	"shoal/internal/live/audience"
 	"shoal/internal/live/broadcast"
@@ -20,9 +18,11 @@ import (
 	"shoal/internal/storage/gallery"
 	"shoal/internal/storage/replica"
 	"shoal/relay/hls"
+	"shoal/relay/lookup"
 	"shoal/relay/peer"
 	"shoal/segmenter/cutter"
 	"shoal/segmenter/recorder"
+	"shoal/segmenter/replay"
 )
 
 // setUpBroadcasts builds the live path between sources and outputs, and recovers the broadcasts
@@ -31,22 +31,25 @@ func (n *Node) setUpBroadcasts(ctx context.Context) error {
 	n.audience = audience.New(audience.DefaultConfig(), n.metrics)
 	n.titles = n.newTitles()
 	n.library = library.New(n.catalog, n.auth, n.log)
-	n.source.Lives, n.source.Gate = n.hub, gate{n.library}
+	n.source.Lives, n.source.Gate = n.hub, lookup.Gate{Library: n.library}
 	n.source.OnViewer = n.countViewer
 	recorded, err := recorder.NewMetrics(n.metrics)
 	if err != nil {
 		return err
 	}
-	reg := register.New(illustrated{n.catalog, n.gallery}, n.keeper.Discard)
-	reg.Now = n.cluster.Now
+	reg := register.New(n.catalog, n.keeper.Discard)
+	reg.Now, reg.OnReplay = n.cluster.Now, n.gallery.Want
 	rehearsals := register.Rehearsals{Register: reg, Catalog: n.offline}
 	o := broadcast.Options{
 		Config: n.cfg.Broadcast, Hub: n.hub, Claims: n.claims, Cut: cut,
 		Register: rehearsals, HasFallback: n.hasFallback, Absence: rehearsals.Absence,
-		Recorder: recordings{n.store, n.copies, n.agent, recorded, n.log},
-		Fits:     n.capacity.AdmitStream,
-		OnAir:    onAir(n.gallery, n.titles),
-		Log:      n.log, Metrics: n.metrics,
+		Recorder: replay.Recorder{
+			Store: n.store, Replicas: n.copies, Catalog: n.catalog, Metrics: recorded, Log: n.log,
+			NodeOffline: func() bool { _, offline := n.agent.MediaNodes(); return len(offline) > 0 },
+		},
+		Fits:  n.capacity.AdmitStream,
+		OnAir: onAir(n.gallery, n.titles),
+		Log:   n.log, Metrics: n.metrics,
 	}
 	n.setUpRollover(&o, reg)
 	if !n.agent.Standalone() {
@@ -76,7 +79,7 @@ func (n *Node) setUpBroadcasts(ctx context.Context) error {
 	n.setUpLadder()
 	n.publish = opener(n.lives, n.ladder, normalize.NewMetrics(n.metrics))
 	n.controller = remote.New(n.lives, remote.Options{
-		Self: n.agent.ID(), Open: n.agent.Open, Draining: n.agent.RefusesEncoders, Peers: n.onlinePeers,
+		Self: n.agent.ID(), Open: n.agent.Open, Draining: n.agent.RefusesEncoders, Peers: n.agent.OnlinePeers,
 		DrainRecordings: func(ctx context.Context) error { return n.copies.Drain(ctx, nil) },
 	})
 	n.agent.Handle(remote.Service, n.controller.Serve)
@@ -122,12 +125,8 @@ func (n *Node) newRelay() *peer.Relay {
 	return peer.New(peer.Options{
 		Self: n.agent.ID(), Network: n.agent, Hub: n.hub, Source: router.Source, Others: router.Others,
 		WireVersion: func(node string) (int, bool) {
-			for _, m := range slices.Concat(n.agent.MediaNodes()) {
-				if m.ID == node {
-					return m.Wire[1], true
-				}
-			}
-			return 0, false
+			m, ok := n.agent.MediaNode(node)
+			return m.Wire[1], ok
 		},
 		Log: n.log, Metrics: n.metrics,
 	})
@@ -176,21 +175,6 @@ func (s encoderSession) Close(d broadcast.Departure) {
 	s.Feed.Close(d)
 }
 
-// illustrated wraps the catalog to request a thumbnail for each new replay.
-type illustrated struct {
-	*catalog.Catalog
-	gallery *gallery.Gallery
-}
-
-// EndSession ends a broadcast in the catalog.
-func (i illustrated) EndSession(ctx context.Context, e catalog.EndSession) (*catalog.Video, error) {
-	v, err := i.Catalog.EndSession(ctx, e)
-	if err == nil && v != nil {
-		i.gallery.Want(v.UUID)
-	}
-	return v, err
-}
-
 // onAir returns a callback that requests a thumbnail for a starting stream and clears the previous
 // encoder's title.
 func onAir(g *gallery.Gallery, t *titles.Store) func(broadcast.Status) {
@@ -200,4 +184,9 @@ func onAir(g *gallery.Gallery, t *titles.Store) func(broadcast.Status) {
 	}
 }
 
-var _ broadcast.EpochLimiter = taping{}
+// endedOffline implements broadcast.Options.OnUncommittedEnd.
+func (n *Node) endedOffline(ctx context.Context, id media.LiveID, session string) {
+	if err := n.offline.BroadcastEnded(ctx, string(id), session); err != nil {
+		n.log.Warn("failed to return stream to rehearsal", "video", id, "error", err)
+	}
+}

@@ -3,7 +3,6 @@ package app
 import (
 	"context"
 	"net/http"
-	"syscall"
 
 	"shoal/federation/rest"
 	"shoal/federation/rest/shape"
@@ -14,15 +13,7 @@ import (
 	"shoal/relay"
 )
 
-const (
-	uplinkSetting = "uplink"
-	// idleConnectionBytes is the memory of an idle HTTP/2 connection, the most expensive kind.
-	idleConnectionBytes = 48 << 10
-	// minIdleConnections lets a hall's browsers connect all at once.
-	minIdleConnections = 1024
-	// spareFiles are the descriptors kept for recordings, the database and other listeners.
-	spareFiles = 1024
-)
+const uplinkSetting = "uplink"
 
 // setUpCapacity applies the node's memory and uplink budgets.
 func (n *Node) setUpCapacity(context.Context) error {
@@ -72,24 +63,4 @@ func (n *Node) fullFor(v *catalog.Video) bool {
 		return !n.capacity.Fits(relay.BitRate(stream))
 	}
 	return !n.capacity.Fits(n.replays.BitRate(v.UUID))
-}
-
-// httpLimits returns the connections that each HTTP listener may have, and how many of them one
-// client may leave idle: an eighth of the memory budget.
-func (n *Node) httpLimits() (limit, idle int) {
-	listeners := 1
-	if n.cfg.HTTPS != "" {
-		listeners = 2
-	}
-	limit = n.cfg.Listen.MaxConnections
-	// Without descriptors, the listener could not accept the connection that evicts an idle one.
-	var files syscall.Rlimit
-	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files) == nil {
-		allowed := int(min(files.Cur, 1<<30))
-		if most := (allowed - min(spareFiles, allowed/4)) / listeners; most < limit {
-			n.log.Info("listen.max_connections is reduced to fit the open file limit", "max_connections", most, "open_files", allowed)
-			limit = most
-		}
-	}
-	return limit, int(max(minIdleConnections, min(1<<30, n.cfg.Limits.MemoryBytes()/8/idleConnectionBytes/int64(listeners))))
 }

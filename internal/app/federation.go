@@ -6,20 +6,22 @@ import (
 
 	"shoal/federation"
 	"shoal/federation/mirrors"
+	"shoal/internal/media"
 	"shoal/internal/network/fetch"
 	"shoal/internal/storage/replica"
+	"shoal/relay"
 	"shoal/relay/edge"
 )
 
 func (n *Node) setUpFederation(ctx context.Context) (err error) {
-	files := downloads{replica.NewMovies(n.copies)}
 	n.edgeCache = edge.NewCache(min(edge.MaxCacheSize, n.cfg.Limits.MemoryBytes()/4))
+	files := federation.Downloads{Movies: replica.NewMovies(n.copies)}
 	o := federation.Options{
 		BaseURL: n.cfg.Federated(), Version: n.opts.Version, Private: n.cfg.Federation.Private,
 		State: n.cluster, Catalog: n.catalog, Faces: n.faces, EarliestTime: n.agent.Now,
 		Busy:    func() bool { return len(n.hub.Streams()) > 0 },
 		Viewers: n.watching, AddViews: n.audience.Add, NewEdge: n.newEdge, EdgePrefix: edge.Prefix,
-		FileSizes:      files.fileSizes,
+		FileSizes:      files.FileSizes,
 		Qualities:      files.Qualities,
 		ListedSegments: n.listedSegments,
 		Log:            n.log, Metrics: n.metrics,
@@ -49,4 +51,20 @@ func (n *Node) newEdge(client *fetch.Client, m *mirrors.Mirrors) (federation.Edg
 // watching returns a stream's viewer count over all nodes and remote instances.
 func (n *Node) watching(live string) int {
 	return n.board.Watching(live, n.audience.Count(live, time.Now()))
+}
+
+// listedSegments returns the length of a running stream's classic playlist, pulling the stream from
+// another node if necessary. It returns false if this node cannot get the stream.
+func (n *Node) listedSegments(ctx context.Context, uuid string) (int, bool) {
+	if !n.agent.Standalone() && !n.agent.Carries() {
+		return 0, false
+	}
+	stream, err := n.source.Find(ctx, relay.Request{Stream: media.LiveID(uuid)})
+	if err != nil {
+		return 0, false
+	}
+	if w := stream.Window(media.Main); w != nil && !w.Ended {
+		return len(w.Classic()), true
+	}
+	return 0, true
 }

@@ -13,10 +13,10 @@ import (
 	"shoal/internal/network/listen"
 )
 
-func (f *floatingIP) mountAPI() {
-	f.n.mountSetting(rest.SiteSetting[shape.FloatingIP, storedFloatingIP, shape.FloatingIP]{
-		Name: floatingSetting, Summary: "cluster's floating IP", Save: f.save,
-		Show: func(s storedFloatingIP) shape.FloatingIP {
+func (f floatingIP) mountAPI() {
+	f.n.mountSetting(rest.SiteSetting[shape.FloatingIP, floating.StoredSetting, shape.FloatingIP]{
+		Name: floating.SettingName, Summary: "cluster's floating IP", Save: f.save,
+		Show: func(s floating.StoredSetting) shape.FloatingIP {
 			return shape.FloatingIP{Address: s.Address.String(), Name: s.Name}
 		},
 	})
@@ -27,8 +27,8 @@ func (f *floatingIP) mountAPI() {
 	})
 }
 
-func (f *floatingIP) save(ctx context.Context, in shape.FloatingIP, old *storedFloatingIP) (s storedFloatingIP, err error) {
-	if f.fromConfig(old) {
+func (f floatingIP) save(ctx context.Context, in shape.FloatingIP, old *floating.StoredSetting) (s floating.StoredSetting, err error) {
+	if f.FromConfig(old) {
 		return s, rest.Invalid("address", "is set by cluster.virtual_ip on "+f.n.board.NameOf(old.Node))
 	}
 	if s.Address, err = listen.ParseFloatingIP(in.Address); err != nil {
@@ -51,7 +51,7 @@ func (f *floatingIP) save(ctx context.Context, in shape.FloatingIP, old *storedF
 	return s, err
 }
 
-func (f *floatingIP) status(ctx context.Context) (shape.FloatingIPStatus, error) {
+func (f floatingIP) status(ctx context.Context) (shape.FloatingIPStatus, error) {
 	reply, s := shape.FloatingIPStatus{Nodes: []shape.FloatingIPNode{}}, f.Status()
 	if !s.Address.IsValid() {
 		return reply, nil
@@ -63,10 +63,10 @@ func (f *floatingIP) status(ctx context.Context) (shape.FloatingIPStatus, error)
 			ID: w.Node, Name: f.n.board.NameOf(w.Node), Holder: w.Node == s.Holder, Problem: p.Code, Detail: p.Detail,
 		})
 	}
-	stored, err := f.stored(ctx)
-	if f.fromConfig(stored) {
+	stored, err := f.Stored(ctx)
+	if f.FromConfig(stored) {
 		reply.ConfiguredBy = f.n.board.NameOf(stored.Node)
-	} else if f.configured.Address.IsValid() {
+	} else if f.Configured.Address.IsValid() {
 		reply.ConfiguredBy = f.n.board.NameOf(f.n.agent.ID())
 	}
 	return reply, err
@@ -77,7 +77,7 @@ func (n *Node) floatingIPForCLI(ctx context.Context) *control.FloatingIP {
 	if n.floating == nil {
 		return nil
 	}
-	s, _ := n.floating.status(ctx) // an error concerns only ConfiguredBy
+	s, _ := floatingIP{n.floating, n}.status(ctx) // an error concerns only ConfiguredBy
 	if s.Address == "" {
 		return nil
 	}

@@ -80,6 +80,15 @@ func untilCanceled(name string, run func(context.Context) error) actor {
 	return actor{name, func() error { return run(ctx) }, func(context.Context) error { cancel(); return nil }}
 }
 
+// task returns an actor for work that may finish while the node continues to run.
+func task(name string, run func(context.Context)) actor {
+	return untilCanceled(name, func(ctx context.Context) error {
+		run(ctx)
+		<-ctx.Done()
+		return nil
+	})
+}
+
 // onStop returns an actor that only calls f when it is stopped.
 func onStop(name string, f func()) actor {
 	return untilCanceled(name, func(ctx context.Context) error {

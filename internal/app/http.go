@@ -14,7 +14,11 @@ import (
 
 // listenHTTP serves n.mux over HTTP and, if configured, HTTPS and HTTP/3.
 func listenHTTP(ctx context.Context, n *Node) (func() error, error) {
-	limit, idle := n.httpLimits()
+	listeners := 1
+	if n.cfg.HTTPS != "" {
+		listeners = 2
+	}
+	limit, idle := httpd.ConnectionLimits(n.cfg.Listen.MaxConnections, listeners, n.cfg.Limits.MemoryBytes(), n.log)
 	plain, err := n.listenTCP(ctx, "http", n.cfg.HTTP, limit)
 	if err != nil {
 		return nil, err
@@ -53,7 +57,7 @@ func listenHTTP(ctx context.Context, n *Node) (func() error, error) {
 			n.serve(actor{"https", func() error { return server.ServeTLS(secure, n.tls) }, shutdown})
 		}
 		if h3 != nil {
-			n.serve(untilCanceled("http3", func(ctx context.Context) error { return h3.serve(ctx, server, n.tls) }))
+			n.serve(untilCanceled("http3", func(ctx context.Context) error { return h3.Run(ctx, server, n.tls) }))
 		}
 		if n.acme != nil {
 			n.serve(untilCanceled("certificates", n.acme.Run))

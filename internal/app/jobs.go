@@ -3,7 +3,6 @@ package app
 import (
 	"cmp"
 	"context"
-	"net"
 	"net/netip"
 	"slices"
 
@@ -45,44 +44,27 @@ func (n *Node) advertise(protocol, listener string, fields ...rest.Field) {
 
 // jobCluster implements jobs.Cluster.
 type jobCluster struct {
-	agent *agent.Agent
+	*agent.Agent
 	lives *broadcast.Lives
 }
 
-func (c jobCluster) Self() string { return c.agent.ID() }
-func (c jobCluster) Leads() bool  { return c.agent.Node().Leads() }
-func (c jobCluster) Quorum() bool { return c.agent.Node().Quorum() }
-
-func (c jobCluster) Available() []string {
-	nodes := slices.DeleteFunc(c.agent.Nodes(), func(id string) bool { return !c.agent.Alive(id) })
-	if !c.agent.RefusesEncoders() {
-		nodes = append(nodes, c.Self())
-	}
-	return nodes
-}
+func (c jobCluster) Self() string { return c.ID() }
+func (c jobCluster) Leads() bool  { return c.Node().Leads() }
+func (c jobCluster) Quorum() bool { return c.Node().Quorum() }
 
 func (c jobCluster) IngestNode(id media.LiveID) string {
 	if c.lives.Local(id) { // also in place of a failed node
 		return c.Self()
 	}
-	if s, ok := c.lives.Get(id); ok && (s.State == broadcast.Running || s.State == broadcast.Interrupted) {
+	if s, ok := c.lives.Get(id); ok && s.State.IsOpen() {
 		return cmp.Or(s.Node, c.Self())
 	}
 	return ""
 }
 
 func (c jobCluster) NodeName(id string) string {
-	if c.agent.Several() {
-		online, offline := c.agent.MediaNodes()
-		for _, m := range slices.Concat(online, offline) {
-			if m.ID == id {
-				return m.Name
-			}
-		}
+	if m, _ := c.MediaNode(id); c.Several() {
+		return m.Name
 	}
 	return ""
-}
-
-func (c jobCluster) Open(ctx context.Context, node, service string) (net.Conn, error) {
-	return c.agent.Open(ctx, node, service)
 }

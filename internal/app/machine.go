@@ -43,7 +43,7 @@ func (n *Node) configureBoardAPI(o *rest.Options) {
 func (n *Node) mountBoardAPI(api http.Handler) {
 	forward := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		node := r.URL.Query().Get("node")
-		if node == "" || node == n.agent.ID() || n.proxy == nil || forward.IsForwarded(r) || !n.knows(r.Context(), node) {
+		if node == "" || node == n.agent.ID() || n.proxy == nil || forward.IsForwarded(r) || !n.agent.Knows(r.Context(), node) {
 			api.ServeHTTP(w, r)
 			return
 		}

@@ -4,10 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"net"
-	"net/http"
-	"net/url"
-	"strconv"
 
 	"shoal/internal/catalog"
 	"shoal/internal/media"
@@ -21,7 +17,7 @@ func attachMesh(n *Node) error {
 	scopes := map[socket.Mode]mesh.Scope{socket.Local: mesh.SameNetwork, socket.On: mesh.Everybody}
 	n.mesh = mesh.New(mesh.Options{
 		Source: &n.source, Scope: func() mesh.Scope { return scopes[mode()] }, Busy: n.board.Strained,
-		STUN: n.stunURI, PartHoldBack: n.cfg.HLS.PartHoldBack, Metrics: n.metrics,
+		STUN: n.webrtc.STUNURI, PartHoldBack: n.cfg.HLS.PartHoldBack, Metrics: n.metrics,
 	})
 	n.mux.Handle(mesh.Pattern, n.mesh)
 	n.serve(onStop("mesh", n.mesh.Close))
@@ -33,18 +29,6 @@ func (n *Node) savedBitrate(id media.LiveID) int {
 		return 0
 	}
 	return int(min(n.mesh.SavedBitrate(id), math.MaxInt))
-}
-
-// stunURI returns where a viewer reaches this node's STUN server, or "" if WebRTC is off.
-func (n *Node) stunURI(r *http.Request) string {
-	port := n.port("webrtc")
-	if port == 0 {
-		return ""
-	}
-	if public := n.webrtc.Advertised(); len(public) > 0 {
-		return "stun:" + public[0]
-	}
-	return "stun:" + net.JoinHostPort((&url.URL{Host: r.Host}).Hostname(), strconv.Itoa(int(port)))
 }
 
 // EnableSharing changes the instance's P2P sharing setting to all viewers.

@@ -19,12 +19,14 @@ import (
 
 	"shoal/cluster"
 	"shoal/cluster/agent"
+	"shoal/cluster/floating"
 	"shoal/cluster/session"
 	"shoal/cluster/transport"
 	"shoal/federation"
 	"shoal/federation/rest"
 	"shoal/federation/webhooks"
 	"shoal/firmware/board"
+	"shoal/firmware/firstboot"
 	"shoal/firmware/helper"
 	"shoal/firmware/update/rollout"
 	"shoal/ingest"
@@ -114,9 +116,9 @@ type Node struct {
 
 	helper *helper.Client // nil unless this is an appliance
 
-	floating *floatingIP // nil on a standalone node
+	floating *floating.Manager // nil on a standalone node
 
-	firstBoot *firstBoot // nil unless this is an appliance
+	firstBoot *firstboot.Service // nil unless this is an appliance
 
 	mux           routes
 	addrs         map[string]net.Addr // by listener name

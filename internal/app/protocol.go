@@ -118,3 +118,13 @@ func (r *routes) Handle(pattern string, h http.Handler) {
 	r.patterns = append(r.patterns, pattern)
 	r.handler.Handle(pattern, h)
 }
+
+// boundAddr returns the address of a listener, or the zero Addr if it listens on all addresses.
+func (n *Node) boundAddr(name string) netip.Addr {
+	if a, ok := n.Addr(name).(interface{ AddrPort() netip.AddrPort }); ok {
+		if ip := a.AddrPort().Addr().Unmap(); !ip.IsUnspecified() {
+			return ip
+		}
+	}
+	return netip.Addr{}
+}

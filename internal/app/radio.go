@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"time"
 
 	"shoal/federation/rest"
 	icecastin "shoal/ingest/icecast"
@@ -14,30 +13,18 @@ import (
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/titles"
 	"shoal/internal/media"
-	"shoal/relay"
 	"shoal/relay/icecast"
+	"shoal/relay/lookup"
 )
 
 // newTitles returns the store of track titles. It must exist before broadcasts can begin.
 func (n *Node) newTitles() *titles.Store {
 	self := n.agent.ID()
 	return titles.New(titles.Options{
-		Self: self, Open: n.agent.Open, Log: n.log,
+		Self: self, Peers: n.agent.OnlinePeers, Open: n.agent.Open, Log: n.log,
 		Owner: func(id media.LiveID) (string, bool) {
 			s, ok := n.lives.Get(id)
-			return cmp.Or(s.Node, self), ok && (s.State == broadcast.Running || s.State == broadcast.Interrupted)
-		},
-		Peers: func() (ids []string) {
-			if n.agent.Standalone() {
-				return nil
-			}
-			online, _ := n.agent.MediaNodes()
-			for _, m := range online {
-				if m.ID != self {
-					ids = append(ids, m.ID)
-				}
-			}
-			return ids
+			return cmp.Or(s.Node, self), ok && s.State.IsOpen()
 		},
 	})
 }
@@ -49,8 +36,9 @@ func attachRadio(n *Node) error {
 	if n.cfg.Radio.MaxListeners == 0 {
 		return nil
 	}
+	stations := lookup.Stations{Library: n.library, Lives: n.lives, Viewers: n.watching}
 	n.radio = icecast.New(icecast.Options{
-		Config: n.cfg.Radio, Source: &n.source, Titles: n.titles, Describe: n.station, Public: n.publicStations,
+		Config: n.cfg.Radio, Source: &n.source, Titles: n.titles, Describe: stations.Describe, Public: stations.Public,
 		PlainPort: cmp.Or(n.port("icecast"), n.port("http")), Sandbox: n.sandbox, Log: n.log, Metrics: n.metrics,
 	})
 	n.mux.Handle(icecast.Prefix, n.radio)
@@ -58,30 +46,6 @@ func attachRadio(n *Node) error {
 	n.advertise("icecast", "", rest.Field{Name: "listen", Value: "{origin}" + icecast.Prefix + "{uuid}"})
 	n.serve(onStop("radio listeners", n.radio.Close))
 	return nil
-}
-
-func (n *Node) station(id media.LiveID) icecast.Station {
-	s := icecast.Station{ID: id}
-	if v, ok := n.library.Video(string(id)); ok {
-		s.Name, s.Description = v.Name, v.Description
-	}
-	return s
-}
-
-func (n *Node) publicStations() (all []icecast.Station) {
-	for _, running := range n.lives.Running() {
-		id := running.ID
-		if v, ok := n.library.Video(string(id)); !ok || v.Privacy != catalog.Public || n.source.Gate.Admit(id, "") != relay.Open {
-			continue
-		}
-		s := n.station(id)
-		s.Started, s.Audience = running.Started, n.board.Watching(string(id), n.audience.Count(string(id), time.Now()))
-		if stream, ok := n.hub.Stream(id); ok { // n.source would keep a stream from another node arriving
-			s.Init = stream.Info().Init
-		}
-		all = append(all, s)
-	}
-	return all
 }
 
 // listenIcecast accepts Icecast sources, and listeners on the same port.

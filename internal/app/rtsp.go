@@ -2,9 +2,7 @@ package app
 
 import (
 	"context"
-	"errors"
 	"net/netip"
-	"time"
 
 	"github.com/bluenviron/gortsplib/v4"
 	"github.com/bluenviron/gortsplib/v4/pkg/base"
@@ -12,15 +10,12 @@ import (
 	"shoal/federation/rest"
 	"shoal/ingest/limit"
 	"shoal/ingest/rtsp"
-	"shoal/internal/catalog"
 	"shoal/internal/media"
 	"shoal/internal/network/listen"
 	"shoal/relay"
+	"shoal/relay/lookup"
 	rtspout "shoal/relay/rtsp"
 )
-
-// rtspTokenLifetime is long, because an RTSP player cannot renew its token.
-const rtspTokenLifetime = 7 * 24 * time.Hour
 
 // listenRTSP opens the RTSP port, and the UDP ports for RTP and RTCP next to it.
 func listenRTSP(ctx context.Context, n *Node) (func() error, error) {
@@ -37,7 +32,7 @@ func listenRTSP(ctx context.Context, n *Node) (func() error, error) {
 	}
 	n.onClose(func() { _, _ = rtp.Close(), rtcp.Close() })
 	return func() error {
-		output := rtspout.New(n.cfg.RTSPPlayback, &n.source, n.unlockStream, n.metrics)
+		output := rtspout.New(n.cfg.RTSPPlayback, &n.source, lookup.Passwords{Library: n.library, Auth: n.auth}.Unlock, n.metrics)
 		server := rtsp.New(rtsp.Options{
 			Listener: l, RTP: rtp, RTCP: rtcp, Converter: n.converter,
 			Limiter: limit.New("rtsp", n.cfg.Ingest, n.publish, n.log, n.metrics),
@@ -53,17 +48,4 @@ func listenRTSP(ctx context.Context, n *Node) (func() error, error) {
 		n.advertise("rtsp", "rtsp", fields...)
 		return nil
 	}, nil
-}
-
-// unlockStream implements rtspout.Unlock.
-func (n *Node) unlockStream(ctx context.Context, id media.LiveID, password string, from netip.Addr) (string, error) {
-	v, ok := n.library.Video(string(id))
-	if !ok || v.Privacy != catalog.Protected {
-		return "", errors.New("the stream has no password")
-	}
-	if err := n.auth.Unlock(ctx, v, password, from); err != nil {
-		return "", err
-	}
-	token, _, err := n.auth.MediaToken(ctx, v, rtspTokenLifetime)
-	return token, err
 }

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"shoal/internal/media"
 	"shoal/internal/network/control"
 	"shoal/internal/network/forward"
 	"shoal/internal/network/listen"
@@ -19,13 +20,13 @@ func (n *Node) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	cli := control.NewServer(console{n}, n.log)
+	cli := control.NewServer(n.admin(), n.log)
 
 	g := group{log: n.log}
 	g.add(untilCanceled("replicated state", n.cluster.Run))
 	g.add(untilCanceled("cluster membership", n.agent.Run))
 	if n.setupPending {
-		g.add(untilCanceled("deferred setup", n.finishSetup))
+		g.add(task("deferred setup", n.finishSetup))
 	}
 	g.add(actor{"control socket", func() error { return cli.Serve(socket) }, func(ctx context.Context) error {
 		return cli.Close(ctx, n.cfg.Data)
@@ -48,7 +49,9 @@ func (n *Node) Run(ctx context.Context) error {
 		g.add(onStop("stream relay", n.relay.Close))
 	}
 	g.add(untilCanceled("broadcasts", n.lives.Run))
-	g.add(untilCanceled("changes without quorum", n.commitOffline))
+	g.add(untilCanceled("changes without quorum", func(ctx context.Context) error {
+		return n.offline.Run(ctx, n.cluster, func(video string) bool { return n.lives.EndPending(media.LiveID(video)) })
+	}))
 	g.add(untilCanceled("view counts", func(ctx context.Context) error { return n.audience.Run(ctx, n.catalog, n.log) }))
 	g.add(untilCanceled("capacity", n.capacity.Run))
 	g.add(untilCanceled("clock", n.dates.Run))
@@ -57,7 +60,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g.add(untilCanceled("thumbnails", n.gallery.Run))
 	g.add(untilCanceled("uploads", n.runUploads))
 	if n.floating != nil { // released after the servers have closed their connections
-		g.add(untilCanceled("floating IP", n.floating.run))
+		g.add(untilCanceled("floating IP", n.runFloatingIP))
 	}
 	for _, server := range n.servers {
 		g.add(server)

@@ -23,7 +23,7 @@ func attachSite(n *Node) error {
 		return err
 	}
 	pages.AllowMediaFrom(places(n.board))
-	pages.AllowServers(n.serverURLs)
+	pages.AllowServers(n.board.URLsFor)
 	pages.AllowWebTransport(n.webTransportOrigin)
 	pages.AllowMediaOf(known{n.catalog}.mediaOf)
 	n.mountShortLinks(pages)

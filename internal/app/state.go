@@ -2,10 +2,10 @@ package app
 
 import (
 	"context"
-	"errors"
 	"path/filepath"
 
 	"shoal/cluster"
+	"shoal/cluster/admin"
 	"shoal/cluster/agent"
 	"shoal/cluster/session"
 	"shoal/federation/webhooks"
@@ -38,7 +38,7 @@ func (n *Node) openState(ctx context.Context) (err error) {
 		}
 	})
 	n.cluster = n.agent.Node()
-	n.health.Ready("state", stateReady(n.cluster))
+	n.health.Ready("state", n.agent.CheckReady)
 	n.catalog = catalog.New(n.cluster, n.cluster)
 	n.offline = offline.Open(n.catalog, filepath.Join(n.cfg.Data, "cluster", "offline.json"), n.log)
 	n.faces = avatars.New(n.cluster, n.cluster)
@@ -50,7 +50,7 @@ func (n *Node) openState(ctx context.Context) (err error) {
 	n.auth.Clock(n.cluster.Now)
 	n.auth.CatchUpWith(n.cluster.CatchUp)
 	n.auth.BindMediaTokensWhen(func() bool { return n.cluster.Versions().Commands >= 7 }) // all nodes run 0.3.0 or later
-	if err := n.reportProgress(n.setupActivity, func() error { return n.setUpState(ctx) }); err != nil {
+	if err := n.reportProgress(n.agent.StartActivity, func() error { return n.setUpState(ctx) }); err != nil {
 		return err
 	}
 	claims := session.Options{Proposer: n.cluster, Reader: n.cluster, Self: n.agent.ID(), Log: n.log}
@@ -62,21 +62,10 @@ func (n *Node) openState(ctx context.Context) (err error) {
 	return nil
 }
 
-// stateReady is a readiness check.
-func stateReady(n *cluster.Node) func(context.Context) error {
-	return func(context.Context) error {
-		switch s := n.Status(); {
-		case s.Err != nil:
-			return s.Err
-		case s.DiskFull:
-			return errors.New("disk is full: most changes are rejected until space is freed")
-		case s.Stalled:
-			return errors.New("disk is not responding")
-		case n.Isolated():
-			return errors.New("no quorum: serving local state; most changes are rejected until other nodes are reachable")
-		case s.Leader == "":
-			return errors.New("cluster has no leader")
-		}
-		return nil
+// admin returns the operations of the command line and the admin pages.
+func (n *Node) admin() *admin.Service {
+	return &admin.Service{
+		Agent: n.agent, Data: n.cfg.Data, Version: n.opts.Version, Catalog: n.catalog, Auth: n.auth, Store: n.store,
+		Replicas: n.copies, Broadcasts: n.controller, Board: n.board, FloatingIP: n.floatingIPForCLI, Restart: n.requestRestart,
 	}
 }

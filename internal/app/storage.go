@@ -7,9 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/cluster/members"
-	"shoal/federation/links"
 	"shoal/ingest/convert"
-	"shoal/internal/catalog"
 	"shoal/internal/config"
 	"shoal/internal/network/forward"
 	"shoal/internal/storage/blob"
@@ -51,7 +49,7 @@ func (n *Node) setUpStorage(context.Context) (err error) {
 	n.sandbox = sandbox.New(n.log, n.cfg.Data)
 	n.converter = convert.New(n.sandbox)
 	n.encoders = ffmpeg.NewEncoders(n.sandbox, n.log)
-	n.gallery = gallery.New(n.catalog, n.copies, n.hub, clips{replica.NewMovies(n.copies)}, n.sandbox, n.log)
+	n.gallery = gallery.New(n.catalog, n.copies, n.hub, replica.NewMovies(n.copies), n.sandbox, n.log)
 	return nil
 }
 
@@ -101,46 +99,4 @@ func archived(o *replica.Options, cfg *config.Config, reg prometheus.Registerer)
 	}
 	o.Bucket, o.Indexes = b, filepath.Join(cfg.Data, "cache", "s3")
 	return nil
-}
-
-// downloads computes the download sizes of replays for the API. It reads their indexes, locally or
-// on the node that would serve them.
-type downloads struct{ movies *replica.Movies }
-
-// Size implements rest.Downloads.
-func (d downloads) Size(v *catalog.Video) int64 {
-	main, _ := d.fileSizes(v)
-	return main
-}
-
-func (d downloads) fileSizes(v *catalog.Video) (main, audio int64) {
-	if len(v.Recordings) != 1 {
-		return 0, 0
-	}
-	sizes := d.movies.Sizes(v.Recordings[0].Session)
-	return sizes.Main, sizes.Audio
-}
-
-// Qualities implements rest.QualityDownloads.
-func (d downloads) Qualities(v *catalog.Video) (all []links.Quality) {
-	if len(v.Recordings) == 1 {
-		for _, q := range d.movies.Sizes(v.Recordings[0].Session).Qualities {
-			all = append(all, links.Quality(q))
-		}
-	}
-	return all
-}
-
-// clips supplies the gallery with replay segments for thumbnails.
-type clips struct{ movies *replica.Movies }
-
-// Clip implements gallery.Clips. It returns a segment of the first recording that has video.
-func (c clips) Clip(ctx context.Context, v *catalog.Video) (gallery.Clip, error) {
-	for _, of := range v.Recordings {
-		init, segment, err := c.movies.Clip(ctx, of.Session)
-		if err != nil || segment != nil {
-			return gallery.Clip{Init: init, Segment: segment}, err
-		}
-	}
-	return gallery.Clip{}, nil
 }

@@ -24,7 +24,7 @@ func (n *Node) setUpTLS(context.Context) (err error) {
 	case n.cfg.HTTPS == "":
 		return nil
 	case !c.ACME:
-		n.tls, err = c.ServerTLSWithAliases(n.cfg.Data, n.shared, n.floatingAliases, n.log)
+		n.tls, err = c.ServerTLSWithAliases(n.cfg.Data, n.shared, n.floating.Aliases, n.log)
 		return err
 	}
 	n.acme, err = acme.New(acme.Config{

@@ -2,15 +2,8 @@ package app
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"maps"
 	"net"
-	"net/http"
-	"slices"
 
-	"shoal/cluster/state"
 	"shoal/cluster/transport"
 	"shoal/firmware/update/rollout"
 	"shoal/internal/sys/obs"
@@ -50,11 +43,9 @@ func (n *Node) addUpdateActors(g *group) {
 		g.add(untilCanceled("updates", n.updates.Run))
 	}
 	if n.updateTrial != nil {
-		g.add(untilCanceled("update trial", func(ctx context.Context) error {
-			n.updateTrial.Run(ctx, n.probeReadiness, n.migrateAlone)
-			<-ctx.Done()
-			return nil
-		}))
+		// Through the node's own listener, so that a version that cannot serve HTTP is not healthy.
+		healthy := func(ctx context.Context) error { return obs.ProbeReady(ctx, *n.Addr("http").(*net.TCPAddr)) }
+		g.add(task("update trial", func(ctx context.Context) { n.updateTrial.Run(ctx, healthy, n.agent.MigrateAlone) }))
 	}
 }
 
@@ -68,47 +59,4 @@ func (n *Node) rolloutMembers(ctx context.Context) ([]rollout.Member, error) {
 		all[i] = rollout.Member{ID: m.ID, Name: m.Name}
 	}
 	return all, nil
-}
-
-// migrateAlone runs the migrations that a single node skipped at its start. In a cluster the leader
-// runs them once every node has announced its versions.
-func (n *Node) migrateAlone(ctx context.Context) error {
-	if n.agent.Several() {
-		return nil
-	}
-	err := n.cluster.Raise(ctx)
-	if _, refused := errors.AsType[*state.Refusal](err); refused {
-		return nil // a member is still joining, and the leader tries again
-	}
-	return err
-}
-
-// probeReadiness requests /readyz through the node's own listener, so that a version that cannot
-// serve HTTP does not count as healthy.
-func (n *Node) probeReadiness(ctx context.Context) error {
-	addr := *n.Addr("http").(*net.TCPAddr)
-	if addr.IP.IsUnspecified() {
-		addr.IP = net.IPv4(127, 0, 0, 1)
-	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://localhost/readyz", nil)
-	if err != nil {
-		return err
-	}
-	req.URL.Host = addr.String()
-	res, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(req)
-	if err != nil {
-		return fmt.Errorf("request /readyz: %w", err)
-	}
-	defer res.Body.Close()
-	if res.StatusCode == http.StatusOK {
-		return nil
-	}
-	var report obs.Report
-	_ = json.NewDecoder(res.Body).Decode(&report) // the status is enough without it
-	for _, name := range slices.Sorted(maps.Keys(report.Components)) {
-		if c := report.Components[name]; !c.OK {
-			return fmt.Errorf("%s: %s", name, c.Reason)
-		}
-	}
-	return fmt.Errorf("/readyz returned status %d", res.StatusCode)
 }

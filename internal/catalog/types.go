@@ -171,6 +171,9 @@ type Video struct {
 // LiveID returns the UUID as the type that the media packages use.
 func (v *Video) LiveID() media.LiveID { return media.LiveID(v.UUID) }
 
+// OnAir reports whether v is a stream that is currently live.
+func (v *Video) OnAir() bool { return v.IsLive && v.State == Published }
+
 // Live holds the settings that only live streams have.
 type Live struct {
 	Key           string // the stream key, a secret that allows publishing

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -35,3 +36,6 @@ type ErrThrottled struct {
 func (e *ErrThrottled) Error() string {
 	return fmt.Sprintf("Too many attempts. Try again in %s.", e.RetryAfter.Round(time.Second))
 }
+
+// ErrClaimed refuses to set the first password of an appliance that already has one.
+var ErrClaimed = errors.New("the administrator already has a password")

@@ -17,11 +17,15 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/sys/atomicfile"
+	"shoal/internal/sys/retry"
 )
+
+const commitInterval = 500 * time.Millisecond
 
 // Store is a catalog whose logins and Go live also work without quorum. It is safe for concurrent use.
 type Store struct {
@@ -94,6 +98,30 @@ func (s *Store) save(c *changes) error {
 		return err
 	}
 	return atomicfile.Write(s.path, text, 0o600)
+}
+
+// Cluster is the replicated state's connection to its leader.
+type Cluster interface {
+	Quorum() bool
+	// Consistent waits until reads include every committed change.
+	Consistent(context.Context) error
+}
+
+// Run calls Commit whenever there are changes and the node has quorum, until ctx ends.
+func (s *Store) Run(ctx context.Context, c Cluster, ending func(video string) bool) error {
+	for range retry.Every(ctx, commitInterval) {
+		if !s.Pending() || !c.Quorum() {
+			continue
+		}
+		err := c.Consistent(ctx)
+		if err == nil {
+			err = s.Commit(ctx, ending)
+		}
+		if err != nil && !state.IsTemporary(err) && ctx.Err() == nil {
+			s.log.Warn("failed to commit changes made without quorum; retrying", "error", err)
+		}
+	}
+	return nil
 }
 
 // Commit proposes the pending changes that are still valid and drops the others. The catalog must

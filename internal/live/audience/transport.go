@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"shoal/internal/network/nodes"
 )
 
 // Transport is how a viewer receives a stream.
@@ -38,6 +40,15 @@ func ParseTransport(name string) Transport {
 		return RTSP
 	}
 	return HLS
+}
+
+// Delivery returns a video's viewer counts by transport.
+func (a *Audience) Delivery(video string, at time.Time) nodes.Delivery {
+	count := func(t Transport) int { return a.CountUsing(video, t, at) }
+	return nodes.Delivery{
+		WHEP: count(WHEP), Mesh: count(Mesh), WebTransport: count(WebTransport), WebSocket: count(WebSocket),
+		Icecast: count(Icecast), RTSP: count(RTSP),
+	}
 }
 
 // CountUsing returns the number of a video's viewers who use a transport.

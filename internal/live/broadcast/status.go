@@ -43,6 +43,9 @@ const (
 	Ended                    // stopped cleanly, ended by a user or timed out
 )
 
+// IsOpen reports whether the stream has a broadcast.
+func (s State) IsOpen() bool { return s == Running || s == Interrupted }
+
 // String returns the name used in the API.
 func (s State) String() string {
 	return [...]string{"waiting", "live", "interrupted", "ended"}[s]

@@ -51,6 +51,15 @@ type Server struct {
 	Voter bool
 }
 
+// JoinToken allows nodes to join the cluster.
+type JoinToken struct {
+	ID      string
+	Role    string
+	Expires time.Time
+	Uses    int
+	Text    string // the secret to enter on the new node; set only when the token is created
+}
+
 // Link is this node's connection to another node.
 type Link struct {
 	ID        string

@@ -1,6 +1,7 @@
 package nodes
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"strings"
@@ -106,4 +107,16 @@ func (b *Board) NameOf(id string) string {
 		}
 	}
 	return id
+}
+
+// PeersByLoad returns the other media nodes that are online and not draining, least loaded first.
+func (b *Board) PeersByLoad() (ids []string) {
+	ways := b.Ways()
+	slices.SortStableFunc(ways, func(x, y Way) int { return cmp.Compare(x.Load, y.Load) })
+	for _, w := range ways {
+		if !w.Self && w.Alive && !w.Draining {
+			ids = append(ids, w.Node)
+		}
+	}
+	return ids
 }

@@ -141,3 +141,14 @@ func httpAddresses(m *Member, s *Soft) (all []netip.AddrPort) {
 	}
 	return all
 }
+
+// URLsFor returns every node URL that a page's player may be given later, so it includes offline nodes.
+func (b *Board) URLsFor(r *http.Request) (urls []string) {
+	ways, viewer := b.Ways(), ViewerOf(r)
+	for _, w := range ways {
+		if url := viewer.URL(&w); url != "" && len(ways) > 1 {
+			urls = append(urls, url)
+		}
+	}
+	return urls
+}

@@ -11,7 +11,9 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"net/netip"
+	"net/url"
 	"slices"
 	"strconv"
 	"time"
@@ -99,6 +101,17 @@ func (e *Endpoint) Advertised() (all []string) {
 		all = append(all, net.JoinHostPort(host, strconv.Itoa(int(port))))
 	}
 	return all
+}
+
+// STUNURI returns where the sender of r reaches the STUN server, or "" if e is nil.
+func (e *Endpoint) STUNURI(r *http.Request) string {
+	if e == nil {
+		return ""
+	}
+	if public := e.Advertised(); len(public) > 0 {
+		return "stun:" + public[0]
+	}
+	return "stun:" + net.JoinHostPort((&url.URL{Host: r.Host}).Hostname(), strconv.Itoa(int(e.port)))
 }
 
 // Answer applies an offer and returns an answer with all candidates. It removes the offer's own

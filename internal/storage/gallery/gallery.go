@@ -60,9 +60,9 @@ type Streams interface {
 // Clip is an init segment and a segment that starts with a keyframe.
 type Clip struct{ Init, Segment []byte }
 
-// Clips returns a clip of a replay from whichever node has its recording.
+// Clips returns a clip of a recording from whichever node has it. The segment is nil without video.
 type Clips interface {
-	Clip(ctx context.Context, v *catalog.Video) (Clip, error)
+	Clip(ctx context.Context, session string) (init, segment []byte, err error)
 }
 
 // Gallery captures, stores and serves thumbnails. It is safe for concurrent use.
@@ -159,7 +159,11 @@ func (g *Gallery) make(ctx context.Context, uuid string) error {
 	if v.IsLive {
 		c, err = g.first(ctx, v.LiveID(), v.State == catalog.Published)
 	} else {
-		c, err = g.clips.Clip(ctx, &v)
+		for _, r := range v.Recordings {
+			if c.Init, c.Segment, err = g.clips.Clip(ctx, r.Session); err != nil || c.Segment != nil {
+				break
+			}
+		}
 	}
 	if err != nil {
 		return err

@@ -42,7 +42,9 @@ func (s *shelf) UpdateVideo(_ context.Context, _ string, c catalog.VideoChange) 
 	return s.video, nil
 }
 
-func (s *shelf) Clip(context.Context, *catalog.Video) (Clip, error) { return s.clip, nil }
+func (s *shelf) Clip(context.Context, string) (init, segment []byte, err error) {
+	return s.clip.Init, s.clip.Segment, nil
+}
 
 func newGallery(t *testing.T, s *shelf) *Gallery {
 	t.Helper()
@@ -79,7 +81,7 @@ func size(t *testing.T, g *Gallery, v *catalog.Video, preview bool) (width, heig
 }
 
 func TestPictureOfAReplay(t *testing.T) {
-	s := &shelf{video: catalog.Video{UUID: id, Name: "An evening"}, clip: filmed(t)}
+	s := &shelf{video: catalog.Video{UUID: id, Name: "An evening", Recordings: []catalog.Recording{{Session: id}}}, clip: filmed(t)}
 	g := newGallery(t, s)
 	card, err := g.Get(&s.video, 0, true)
 	if err != nil {
@@ -107,7 +109,7 @@ func TestPictureOfAReplay(t *testing.T) {
 }
 
 func TestChosenPictureStays(t *testing.T) {
-	s := &shelf{video: catalog.Video{UUID: id, Name: "An evening"}, clip: filmed(t)}
+	s := &shelf{video: catalog.Video{UUID: id, Name: "An evening", Recordings: []catalog.Recording{{Session: id}}}, clip: filmed(t)}
 	g := newGallery(t, s)
 	set, err := poster.Card("chosen", "")
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"shoal/internal/catalog"
 	"shoal/internal/network/rendezvous"
 	"shoal/internal/storage/recording"
 )
@@ -197,4 +198,22 @@ func (c *Manager) summary(ctx context.Context, node, session string) (recording.
 	}
 	defer p.close()
 	return value[recording.Summary](p, request{Ask: askSummary, Session: session}, maxAnswer)
+}
+
+// VideoHolders lists the reachable nodes, including this one, that store all recordings of a video.
+func (c *Manager) VideoHolders(v *catalog.Video) []string {
+	if v.IsLive {
+		return nil
+	}
+	var sessions []string
+	local := true
+	for _, r := range v.Recordings {
+		sessions = append(sessions, r.Session)
+		_, err := c.store.Open(r.Session)
+		local = local && err == nil && !c.Better(r.Session)
+	}
+	if local {
+		return append(c.Holders(sessions), c.self)
+	}
+	return c.Holders(sessions)
 }

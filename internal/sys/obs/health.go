@@ -3,8 +3,11 @@ package obs
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"maps"
+	"net"
 	"net/http"
+	"slices"
 	"sync"
 )
 
@@ -80,4 +83,32 @@ func (h *Health) answer(w http.ResponseWriter, r *http.Request, of map[string]Ch
 	}
 	// A write fails only if the client is gone.
 	_ = json.NewEncoder(w).Encode(report)
+}
+
+// ProbeReady requests /readyz from a local listener, and returns the first failed check.
+func ProbeReady(ctx context.Context, addr net.TCPAddr) error {
+	if addr.IP.IsUnspecified() {
+		addr.IP = net.IPv4(127, 0, 0, 1)
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://localhost/readyz", nil)
+	if err != nil {
+		return err
+	}
+	req.URL.Host = addr.String()
+	res, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(req)
+	if err != nil {
+		return fmt.Errorf("request /readyz: %w", err)
+	}
+	defer res.Body.Close()
+	if res.StatusCode == http.StatusOK {
+		return nil
+	}
+	var report Report
+	_ = json.NewDecoder(res.Body).Decode(&report) // the status is enough without it
+	for _, name := range slices.Sorted(maps.Keys(report.Components)) {
+		if c := report.Components[name]; !c.OK {
+			return fmt.Errorf("%s: %s", name, c.Reason)
+		}
+	}
+	return fmt.Errorf("/readyz returned status %d", res.StatusCode)
 }

@@ -35,6 +35,8 @@ type Catalog interface {
 type Register struct {
 	// Now, if set before first use, returns the cluster's time, in which broadcasts are dated.
 	Now func() time.Time
+	// OnReplay, if set before first use, receives the UUID of the replay that End creates.
+	OnReplay func(video string)
 
 	catalog Catalog
 	// discard is called for each recording that produces no replay.
@@ -163,6 +165,9 @@ func (r *Register) End(ctx context.Context, session string, o broadcast.Outcome)
 		return nil
 	case err != nil:
 		return fmt.Errorf("close a broadcast: %w", err)
+	}
+	if replay != nil && r.OnReplay != nil {
+		r.OnReplay(replay.UUID)
 	}
 	if replay == nil && (o.Recorded != nil || o.Error == "") {
 		r.discard(session) // an unreadable recording is kept for inspection

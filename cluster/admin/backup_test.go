@@ -1,4 +1,4 @@
-package app
+package admin
 
 import (
 	"context"
@@ -15,7 +15,7 @@ import (
 	"shoal/internal/storage/blob"
 )
 
-// album is a catalog of videos, the newest first, to which one is added whenever it is looked at; and their pictures.
+// album lists videos, newest first, and their thumbnails. It adds a video after each listing.
 type album struct {
 	videos []catalog.Video
 	asked  []catalog.VideoFilter
@@ -42,14 +42,13 @@ func (a *album) Poster(video string, version int64, size blob.PosterSize) (strin
 	return path, os.WriteFile(path, fmt.Appendf(nil, "%s %d %s", video, version, size), 0o600)
 }
 
-// TestPicturesOfABackup lists each picture that a video has now, once, also while videos come.
-func TestPicturesOfABackup(t *testing.T) {
+func TestBackupListsEachThumbnailOnce(t *testing.T) {
 	a := &album{folder: t.TempDir()}
 	for i := range 250 {
 		a.videos = append(a.videos, catalog.Video{UUID: fmt.Sprint("v", i), Poster: int64(i)}) // the first has none
 	}
 	seen := map[string]bool{}
-	for p, err := range albumOf(t.Context(), a, a) {
+	for p, err := range thumbnails(t.Context(), a, a) {
 		if err != nil || seen[p.Name] {
 			t.Fatalf("%s again (%v)", p.Name, err)
 		}
@@ -78,13 +77,13 @@ func TestPicturesOfABackup(t *testing.T) {
 	if f := a.asked[0]; len(f.Privacies) != 5 || len(f.States) != 3 || f.Viewer.Role != catalog.Admin {
 		t.Errorf("asked for %+v", f)
 	}
-	// It ends early where nobody takes more, and with what is broken.
-	for range albumOf(t.Context(), a, a) {
+	// The sequence can be stopped early, and ends with an error.
+	for range thumbnails(t.Context(), a, a) {
 		break
 	}
 	a.broken, a.asked = errors.New("broken"), nil
 	var last error
-	for _, err := range albumOf(t.Context(), a, a) {
+	for _, err := range thumbnails(t.Context(), a, a) {
 		last = err
 	}
 	if !errors.Is(last, a.broken) {

@@ -1,4 +1,4 @@
-package app
+package floating
 
 import (
 	"context"
@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// floatingEncodersSetting lists the holder's encoders. It is replicated, so that the next holder
+	// encodersSetting lists the holder's encoders. It is replicated, so that the next holder
 	// knows them even after a power cut of all nodes.
-	floatingEncodersSetting = "floating-encoders"
+	encodersSetting = "floating-encoders"
 	// resetAttempts covers lost packets, and encoders that miss the first ARP announcement.
 	resetAttempts = 6
 )
@@ -27,23 +27,24 @@ type encoderConn struct {
 // staleEncoders ends the connections that encoders had to the previous holder. Otherwise they would
 // notice the failover only at their next retransmission, whose delay doubles during the outage.
 type staleEncoders struct {
-	f      *floatingIP
+	m      *Manager
+	node   Node
 	stored func(context.Context) (*[]encoderConn, error)
 	// remaining counts the resets still to send. It is 0 for this node's own encoders.
 	remaining map[encoderConn]int
 }
 
 func (s *staleEncoders) run(ctx context.Context) {
-	s.stored = siteconfig.Cached[[]encoderConn](s.f.n.siteConfig, floatingEncodersSetting)
-	for tick := time.Tick(floatingSampleInterval); ; {
+	s.stored = siteconfig.Cached[[]encoderConn](s.m.settings, encodersSetting)
+	for tick := time.Tick(sampleInterval); ; {
 		select {
-		case <-s.f.acquired:
+		case <-s.m.acquired:
 			s.remaining = map[encoderConn]int{}
 		case <-tick:
 		case <-ctx.Done():
 			return
 		}
-		if status := s.f.Status(); status.Holder == s.f.n.agent.ID() && s.remaining != nil {
+		if status := s.m.Status(); status.Holder == s.m.agent.ID() && s.remaining != nil {
 			s.step(ctx, status.Address)
 		}
 	}
@@ -52,7 +53,6 @@ func (s *staleEncoders) run(ctx context.Context) {
 // step resets the stored connections that are not this node's, and then stores its own. It reads
 // them each time, because a node that has just started may still be replaying its log.
 func (s *staleEncoders) step(ctx context.Context, addr netip.Addr) {
-	n := s.f.n
 	value, err := s.stored(ctx)
 	if err != nil {
 		return
@@ -77,25 +77,25 @@ func (s *staleEncoders) step(ctx context.Context, addr netip.Addr) {
 		remaining[c] = max(left-1, 0)
 	}
 	s.remaining = remaining
-	if busy || slices.Equal(own, stored) || !n.cluster.Quorum() {
+	if busy || slices.Equal(own, stored) || !s.m.agent.Node().Quorum() {
 		return
 	}
-	if err := n.cluster.Consistent(ctx); err != nil {
+	if err := s.m.agent.Node().Consistent(ctx); err != nil {
 		return
 	}
 	if current, err := s.stored(ctx); err != nil || current != value {
 		return // the next step sees the newer list
 	}
-	if err := n.siteConfig.Set(ctx, floatingEncodersSetting, own); err != nil {
-		n.log.Debug("failed to replicate the floating IP's encoders; retrying", "error", err)
+	if err := s.m.settings.Set(ctx, encodersSetting, own); err != nil {
+		s.m.o.Log.Debug("failed to replicate the floating IP's encoders; retrying", "error", err)
 		return
 	}
-	n.log.Debug("floating IP's encoders replicated", "count", len(own))
+	s.m.o.Log.Debug("floating IP's encoders replicated", "count", len(own))
 }
 
 // own lists this node's encoders that may have connected to addr over TCP.
 func (s *staleEncoders) own(addr netip.Addr) (all []encoderConn) {
-	for _, r := range s.f.n.lives.Encoders() {
+	for _, r := range s.node.Lives.Encoders() {
 		remote := netip.AddrPortFrom(r.Remote.Addr().Unmap(), r.Remote.Port())
 		if len(s.listeners(r.Protocol)) > 0 && remote.Addr().IsGlobalUnicast() && remote.Addr().Is4() == addr.Is4() {
 			all = append(all, encoderConn{r.Protocol, remote})
@@ -107,7 +107,7 @@ func (s *staleEncoders) own(addr netip.Addr) (all []encoderConn) {
 
 // listeners names the TCP listeners of a protocol. RTMP has a second one for TLS.
 func (s *staleEncoders) listeners(protocol string) (names []string) {
-	for name := range s.f.n.tcpListeners {
+	for name := range s.node.Listeners {
 		if strings.HasPrefix(name, protocol) {
 			names = append(names, name)
 		}
@@ -117,8 +117,8 @@ func (s *staleEncoders) listeners(protocol string) (names []string) {
 
 func (s *staleEncoders) reset(addr netip.Addr, c encoderConn) {
 	for _, name := range s.listeners(c.Protocol) {
-		if err := s.f.n.tcpListeners[name].ResetStale(addr, c.Remote); err != nil {
-			s.f.n.log.Debug("failed to reset an encoder's stale connection", "listener", name, "error", err)
+		if err := s.node.Listeners[name].ResetStale(addr, c.Remote); err != nil {
+			s.m.o.Log.Debug("failed to reset an encoder's stale connection", "listener", name, "error", err)
 		}
 	}
 }

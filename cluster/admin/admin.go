@@ -1,0 +1,140 @@
+// Package admin performs the operations on a node and its cluster that the command line and the
+// admin pages offer: join, promote, drain, remove, password reset and backup.
+package admin
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"shoal/cluster/agent"
+	"shoal/cluster/ca"
+	"shoal/cluster/state"
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/live/broadcast/remote"
+	"shoal/internal/network/control"
+	"shoal/internal/network/nodes"
+	"shoal/internal/storage/blob"
+	"shoal/internal/storage/replica"
+)
+
+// Service implements control.Node. All fields are required.
+type Service struct {
+	*agent.Agent
+	Data       string // the data directory
+	Version    string
+	Catalog    *catalog.Catalog
+	Auth       *auth.Auth
+	Store      *blob.Store
+	Replicas   *replica.Manager
+	Broadcasts *remote.Controller
+	Board      *nodes.Board
+	// FloatingIP returns the state of the floating IP, or nil if the cluster has none.
+	FloatingIP func(context.Context) *control.FloatingIP
+	// Restart restarts the node, which completes a join or a forced promotion.
+	Restart func()
+}
+
+// Status implements control.Node.
+func (s *Service) Status(ctx context.Context, hash bool) (control.Status, error) {
+	status, err := s.Agent.Status(ctx, hash)
+	status.FloatingIP = s.FloatingIP(ctx)
+	return status, err
+}
+
+// Join implements control.Node.
+func (s *Service) Join(ctx context.Context, j control.Join) error {
+	untouched, err := s.Catalog.Untouched(ctx)
+	if err != nil && !j.Discard {
+		return err
+	}
+	if err := s.Agent.Join(ctx, j, !untouched || s.Store.Usage() > 0); err != nil {
+		return err
+	}
+	s.Restart()
+	return nil
+}
+
+// PromoteAlone implements control.Node.
+func (s *Service) PromoteAlone(context.Context) error {
+	if err := s.Agent.PromoteAlone(); err != nil {
+		return err
+	}
+	s.Restart()
+	return nil
+}
+
+// Remove implements control.Node.
+func (s *Service) Remove(ctx context.Context, id string) error {
+	remaining, err := s.Agent.Remove(ctx, id)
+	if err != nil {
+		return err
+	}
+	return errors.Join(s.Replicas.Forget(ctx, id), s.Catalog.Release(ctx, remaining))
+}
+
+// Drain implements control.Node.
+func (s *Service) Drain(ctx context.Context, id string, on bool) error {
+	if err := s.Agent.SetDraining(ctx, id, on); err != nil || !on {
+		return err
+	}
+	return s.Broadcasts.Drain(ctx, id)
+}
+
+// Password implements control.Node.
+func (s *Service) Password(ctx context.Context, p control.Password) (control.Password, error) {
+	generated, err := s.Auth.Reset(ctx, p.User, p.Password)
+	return control.Password{User: p.User, Password: generated}, err
+}
+
+// API implements rest.Cluster, which offers the cluster operations on the admin pages.
+type API struct{ *Service }
+
+// Tokens implements rest.Cluster.
+func (a API) Tokens(ctx context.Context) ([]nodes.JoinToken, error) {
+	all, err := a.Agent.Tokens(ctx)
+	if err != nil {
+		return nil, err
+	}
+	out := make([]nodes.JoinToken, len(all))
+	for i, t := range all {
+		out[i] = nodes.JoinToken{ID: t.ID, Role: string(t.Role), Expires: t.Expires, Uses: t.Uses}
+	}
+	return out, nil
+}
+
+// CreateToken implements rest.Cluster.
+func (a API) CreateToken(ctx context.Context, role string, ttl time.Duration, uses int) (nodes.JoinToken, error) {
+	t, err := a.Token(ctx, control.TokenRequest{Role: role, TTL: ttl, Uses: uses})
+	if err != nil {
+		return nodes.JoinToken{}, err
+	}
+	k, err := ca.ParseToken(t.Token)
+	return nodes.JoinToken{ID: k.ID, Role: role, Expires: t.Expires, Uses: max(uses, 1), Text: t.Token}, err
+}
+
+// refusal converts an error to a state.Refusal, so that the user sees its text.
+func refusal(err error) error {
+	var known *state.Refusal
+	if err == nil || errors.As(err, &known) || state.IsTemporary(err) {
+		return err
+	}
+	return &state.Refusal{Code: "cluster", Text: err.Error()}
+}
+
+// Promote implements rest.Cluster.
+func (a API) Promote(ctx context.Context, id string) error {
+	return refusal(a.Service.Promote(ctx, id))
+}
+
+// Drain implements rest.Cluster. It does not wait for the node to empty, because the page shows the
+// progress.
+func (a API) Drain(ctx context.Context, id string, on bool) error {
+	return a.Agent.SetDraining(ctx, id, on)
+}
+
+// Remove implements rest.Cluster.
+func (a API) Remove(ctx context.Context, id string) error {
+	return refusal(a.Service.Remove(ctx, id))
+}

@@ -1,0 +1,119 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"iter"
+	"os"
+	"path/filepath"
+	"time"
+
+	"shoal/cluster/backup"
+	"shoal/internal/catalog"
+	"shoal/internal/storage/blob"
+	"shoal/internal/storage/replica"
+)
+
+// Backup implements control.Node.
+func (s *Service) Backup(ctx context.Context, w io.Writer, recordings bool) error {
+	src := backup.Source{
+		Generation: s.Node().Generation(), Program: s.Version, Now: time.Now(), State: s.Node().WriteCopy,
+		Pictures:   thumbnails(ctx, s.Catalog, s.Replicas),
+		Recordings: os.DirFS(filepath.Join(s.Data, "recordings")), Include: recordings,
+	}
+	if recordings {
+		var err error
+		if src.Remote, err = s.remoteRecordings(ctx); err != nil {
+			return err
+		}
+	}
+	have := s.Credentials()
+	src.Cluster, src.Secret = have.Cluster, have.Secret
+	_, err := backup.Write(ctx, w, src)
+	return err
+}
+
+// remoteRecordings lists the recordings that a backup has to fetch.
+func (s *Service) remoteRecordings(ctx context.Context) ([]backup.Remote, error) {
+	s.Node().CatchUp(ctx)
+	exports, err := s.Replicas.Exports(ctx)
+	if offline := (*replica.OfflineError)(nil); errors.As(err, &offline) {
+		for i, id := range offline.Nodes {
+			offline.Nodes[i] = s.Board.NameOf(id)
+		}
+		return nil, fmt.Errorf("%w; restore the connection, remove a node that is lost for good, or back up without --recordings", offline)
+	}
+	var all []backup.Remote
+	for _, e := range exports {
+		r := backup.Remote{Dir: e.Session, Fetch: func(add func(string, func(io.Writer) error) error) error { return e.Fetch(ctx, add) }}
+		for _, f := range e.Files {
+			r.Files = append(r.Files, backup.Recording(f))
+		}
+		all = append(all, r)
+	}
+	return all, err
+}
+
+type videoLister interface {
+	Videos(ctx context.Context, f catalog.VideoFilter) ([]catalog.Video, int, error)
+}
+
+// thumbnailStore locates thumbnails, even on other nodes. replica.Manager implements it.
+type thumbnailStore interface {
+	Poster(video string, version int64, size blob.PosterSize) (path string, err error)
+}
+
+// thumbnails yields the current thumbnails of all videos, newest video first.
+func thumbnails(ctx context.Context, videos videoLister, from thumbnailStore) iter.Seq2[backup.Picture, error] {
+	return func(yield func(backup.Picture, error) bool) {
+		seen := map[string]bool{} // a new video can shift others to the next page
+		f := catalog.VideoFilter{
+			Viewer: catalog.Viewer{LoggedIn: true, Role: catalog.Admin}, Sort: "-createdAt", Count: 100,
+			States:    []catalog.VideoState{catalog.Published, catalog.WaitingForLive, catalog.LiveEnded},
+			Privacies: []catalog.Privacy{catalog.Public, catalog.Unlisted, catalog.Private, catalog.Internal, catalog.Protected},
+		}
+		for {
+			page, _, err := videos.Videos(ctx, f)
+			if err != nil {
+				yield(backup.Picture{}, fmt.Errorf("list the videos: %w", err))
+				return
+			}
+			for i := range page {
+				v := &page[i]
+				if v.Poster == 0 || seen[v.UUID] {
+					continue
+				}
+				seen[v.UUID] = true
+				for _, size := range []blob.PosterSize{blob.Thumbnail, blob.Preview} {
+					if !yield(thumbnail(from, v, size), nil) {
+						return
+					}
+				}
+			}
+			if len(page) < f.Count {
+				return
+			}
+			f.Start += len(page)
+		}
+	}
+}
+
+func thumbnail(from thumbnailStore, v *catalog.Video, size blob.PosterSize) backup.Picture {
+	uuid, version := v.UUID, v.Poster
+	return backup.Picture{
+		Name: uuid + "/" + fmt.Sprintf("%d-%s.jpg", version, size),
+		Open: func() (io.ReadCloser, error) {
+			path, err := from.Poster(uuid, version, size)
+			if errors.Is(err, blob.ErrNotFound) {
+				return nil, fmt.Errorf("%w: %w", fs.ErrNotExist, err)
+			}
+			if err != nil {
+				return nil, err
+			}
+			return os.Open(path)
+		},
+	}
+}

@@ -1,0 +1,124 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"shoal/cluster"
+	"shoal/cluster/state"
+	"shoal/internal/sys/retry"
+)
+
+const (
+	// leaderTimeout is how long a starting node looks for a leader before it serves local state.
+	leaderTimeout = 1500 * time.Millisecond
+	// catchUpTimeout is how long a starting node that has a leader waits for the changes it missed.
+	catchUpTimeout = 30 * time.Second
+
+	commitRetryDelay = time.Second
+)
+
+// AwaitState waits for the replicated state and then calls setUp. A cluster member that has a copy
+// of the state does not wait for quorum: it returns deferred, and the caller completes its set-up later.
+func (a *Agent) AwaitState(ctx context.Context, setUp func(context.Context) error) (deferred bool, err error) {
+	waiting, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if a.Several() && a.node.Index() > 0 {
+		go a.limitWait(waiting, cancel)
+	}
+	err = a.node.Ready(waiting)
+	ready := err == nil
+	if ready {
+		err = setUp(ctx)
+	}
+	if err == nil || ctx.Err() != nil || a.node.Err() != nil || !a.Several() || a.node.Index() == 0 {
+		return false, err
+	}
+	if ready && !state.IsTemporary(err) {
+		return false, err
+	}
+	if a.node.Quorum() {
+		a.log.Warn("cluster is slow to respond; starting with local state", "error", err)
+	} else {
+		a.log.Warn("no quorum; starting with local state",
+			"available", "playback, stream keys, login, going live", "unavailable", "other changes")
+	}
+	return true, nil
+}
+
+// limitWait calls giveUp when the node has no leader in time, or takes too long to catch up.
+func (a *Agent) limitWait(ctx context.Context, giveUp func()) {
+	defer giveUp()
+	limit := time.After(catchUpTimeout)
+	for check := time.After(leaderTimeout); ; check = time.After(leaderTimeout / 10) {
+		select {
+		case <-check:
+			if !a.node.Quorum() {
+				return
+			}
+		case <-limit:
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// StartActivity describes what AwaitState is waiting for.
+func (a *Agent) StartActivity() string {
+	switch s := a.node.Status(); {
+	case s.DiskFull:
+		return "waiting for free disk space"
+	case s.Migrating:
+		return "migrating the database"
+	case s.Stalled || len(s.Servers) == 1:
+		return "writing to the disk"
+	case s.Quorum:
+		return "copying the cluster's state"
+	}
+	return "waiting for the other nodes"
+}
+
+// RetryCommit repeats step for as long as the cluster cannot commit it.
+func RetryCommit(ctx context.Context, step func(context.Context) error) error {
+	for {
+		err := step(ctx)
+		if !state.IsTemporary(err) || errors.Is(err, cluster.ErrRemoved) {
+			return err
+		}
+		if retry.Sleep(ctx, commitRetryDelay) != nil {
+			return err
+		}
+	}
+}
+
+// MigrateAlone runs the migrations that a single node skipped at its start. In a cluster the leader
+// runs them once every node has announced its versions.
+func (a *Agent) MigrateAlone(ctx context.Context) error {
+	if a.Several() {
+		return nil
+	}
+	err := a.node.Raise(ctx)
+	if _, refused := errors.AsType[*state.Refusal](err); refused {
+		return nil // a member is still joining, and the leader tries again
+	}
+	return err
+}
+
+// CheckReady is the readiness check of the replicated state.
+func (a *Agent) CheckReady(context.Context) error {
+	switch s := a.node.Status(); {
+	case s.Err != nil:
+		return s.Err
+	case s.DiskFull:
+		return errors.New("disk is full: most changes are rejected until space is freed")
+	case s.Stalled:
+		return errors.New("disk is not responding")
+	case a.node.Isolated():
+		return errors.New("no quorum: serving local state; most changes are rejected until other nodes are reachable")
+	case s.Leader == "":
+		return errors.New("cluster has no leader")
+	}
+	return nil
+}

@@ -1,0 +1,194 @@
+package floating
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"shoal/cluster/agent"
+	"shoal/internal/catalog/siteconfig"
+	"shoal/internal/live/audience"
+	"shoal/internal/live/broadcast"
+	"shoal/internal/network/listen"
+	"shoal/internal/sys/retry"
+)
+
+// SettingName is the name of the instance-wide setting, whose value is a StoredSetting.
+const SettingName = "floating"
+
+const (
+	sampleInterval = 500 * time.Millisecond
+	syncInterval   = 2 * time.Second
+)
+
+// StoredSetting is the replicated setting.
+type StoredSetting struct {
+	Setting
+	// Node is the node whose configuration file sets it, or "" if an administrator did.
+	Node string `json:"node,omitempty"`
+}
+
+// Manager runs a cluster node's Keeper with the replicated setting.
+type Manager struct {
+	*Keeper
+	// Configured is the setting in this node's configuration.
+	Configured Setting
+	// Stored returns the replicated setting, or nil if there is none.
+	Stored func(context.Context) (*StoredSetting, error)
+
+	agent    *agent.Agent
+	settings *siteconfig.Store
+	acquired chan struct{} // has a token once the node has taken the address
+	// The keeper reads a sample, because renewing the address must not wait for a lock or a disk.
+	sample atomic.Pointer[sample]
+}
+
+type sample struct {
+	activity Activity
+	problem  Problem
+}
+
+// Node holds the parts of a node whose activity decides the election.
+type Node struct {
+	Listeners map[string]*listen.TCP // by name, with at least "http" and "rtmp"
+	Lives     *broadcast.Lives
+	Audience  *audience.Audience
+	// LocalSources names the source protocols that do not connect to the node, such as camera pulls.
+	LocalSources []string
+}
+
+// NewManager returns a Manager that receives the other nodes' reports. address and name come from
+// the node's validated configuration, and may be empty.
+func NewManager(ctx context.Context, a *agent.Agent, settings *siteconfig.Store, address, name string, log *slog.Logger) (*Manager, error) {
+	m := &Manager{Stored: siteconfig.Cached[StoredSetting](settings, SettingName), agent: a, settings: settings, acquired: make(chan struct{}, 1)}
+	if address != "" {
+		m.Configured.Address, _ = listen.ParseFloatingIP(address)
+		m.Configured.Name, _ = listen.ParseLocalName(name)
+	}
+	m.sample.Store(&sample{})
+	m.Keeper = New(Options{
+		Self: a.ID(), Peers: a.Reachable, PeersChanged: a.Transport().Changed, Open: a.Open, Log: log,
+		Local: func() (Activity, Problem) {
+			s := m.sample.Load()
+			return s.activity, s.problem
+		},
+		Acquired: func() {
+			select {
+			case m.acquired <- struct{}{}:
+			default:
+			}
+		},
+	})
+	a.Handle(Service, m.Serve)
+	stored, err := m.Stored(ctx)
+	m.apply(stored)
+	return m, err
+}
+
+// apply prefers the replicated setting. The configuration stands in until it is replicated.
+func (m *Manager) apply(stored *StoredSetting) {
+	if stored == nil || stored.Node == m.agent.ID() {
+		m.Set(m.Configured)
+	} else {
+		m.Set(stored.Setting)
+	}
+}
+
+// Run is like Keeper.Run. It also follows the setting and resets stale encoder connections.
+func (m *Manager) Run(ctx context.Context, n Node) error {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	repeat := func(interval time.Duration, step func()) {
+		for range retry.Poll(ctx, interval) {
+			step()
+		}
+	}
+	wg.Go(func() { siteconfig.Watch(ctx, m.settings, SettingName, m.apply) })
+	wg.Go(func() { repeat(sampleInterval, func() { m.measure(n) }) })
+	wg.Go(func() { repeat(syncInterval, func() { m.replicateConfig(ctx) }) })
+	wg.Go(func() { (&staleEncoders{m: m, node: n}).run(ctx) })
+	return m.Keeper.Run(ctx)
+}
+
+// replicateConfig makes cluster.virtual_ip apply to all nodes, and withdraws it once the key is
+// removed. If several nodes set the key, the first one wins.
+func (m *Manager) replicateConfig(ctx context.Context) {
+	stored, err := m.Stored(ctx)
+	if err != nil || !m.agent.Node().Quorum() {
+		return
+	}
+	want := StoredSetting{m.Configured, m.agent.ID()}
+	switch mine := stored != nil && stored.Node == want.Node; {
+	case !want.Address.IsValid() && mine:
+		err = m.settings.Delete(ctx, SettingName)
+	case want.Address.IsValid() && (mine && *stored != want || !m.FromConfig(stored)):
+		err = m.settings.Set(ctx, SettingName, want)
+	}
+	if err != nil { // also while a node has an older version
+		m.o.Log.Debug("failed to replicate cluster.virtual_ip; retrying", "error", err)
+	}
+}
+
+// FromConfig reports whether the setting belongs to the configuration of a current member.
+func (m *Manager) FromConfig(stored *StoredSetting) bool {
+	return stored != nil && (stored.Node == m.agent.ID() || m.agent.IsMember(stored.Node))
+}
+
+func (m *Manager) measure(n Node) {
+	if !m.Setting().Address.IsValid() {
+		return
+	}
+	address := func(listener string) (a netip.AddrPort) {
+		if l := n.Listeners[listener]; l != nil {
+			a = l.Addr().(*net.TCPAddr).AddrPort()
+		}
+		return a
+	}
+	bound := func(listener string) bool { return !listen.HostOf(n.Listeners[listener].Addr()).IsUnspecified() }
+	state := m.agent.Node().Status()
+	s := sample{activity: Activity{
+		Healthy: !m.agent.RefusesEncoders() && state.Err == nil && !state.Stalled && !state.DiskFull,
+		Viewers: n.Audience.Total(time.Now()) > 0,
+		Ports:   fmt.Sprint(address("http").Port(), address("https").Port(), address("rtmp").Port()),
+	}}
+	for _, l := range n.Lives.Running() {
+		if n.Lives.HasSource(l.ID) && !slices.Contains(n.LocalSources, l.Protocol) {
+			s.activity.Streams++
+		}
+	}
+	switch {
+	case state.Removed || m.agent.Rejected():
+		s.problem.Code = Removed
+	case !m.agent.Carries():
+		s.problem.Code = Witness
+	case bound("http") || bound("rtmp"):
+		s.problem.Code = Listener
+	}
+	m.sample.Store(&s)
+}
+
+// Held returns the floating IP if a reachable node holds it, and the zero Addr otherwise. m may be nil.
+func (m *Manager) Held() netip.Addr {
+	if m != nil {
+		if s := m.Status(); s.Holder != "" {
+			return s.Address
+		}
+	}
+	return netip.Addr{}
+}
+
+// Aliases returns what the local CA's certificates must cover before a takeover. m may be nil.
+func (m *Manager) Aliases() []string {
+	if m != nil {
+		if s := m.Setting(); s.Address.IsValid() {
+			return []string{s.Address.String(), s.Name}
+		}
+	}
+	return nil
+}

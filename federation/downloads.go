@@ -1,0 +1,36 @@
+package federation
+
+import (
+	"shoal/federation/links"
+	"shoal/internal/catalog"
+	"shoal/internal/storage/replica"
+)
+
+// Downloads computes the download sizes of replays. It reads their indexes, locally or
+// on the node that would serve them.
+type Downloads struct{ Movies *replica.Movies }
+
+// Size implements rest.Downloads.
+func (d Downloads) Size(v *catalog.Video) int64 {
+	main, _ := d.FileSizes(v)
+	return main
+}
+
+// FileSizes implements Options.FileSizes.
+func (d Downloads) FileSizes(v *catalog.Video) (main, audio int64) {
+	if len(v.Recordings) != 1 {
+		return 0, 0
+	}
+	sizes := d.Movies.Sizes(v.Recordings[0].Session)
+	return sizes.Main, sizes.Audio
+}
+
+// Qualities implements rest.QualityDownloads.
+func (d Downloads) Qualities(v *catalog.Video) (all []links.Quality) {
+	if len(v.Recordings) == 1 {
+		for _, q := range d.Movies.Sizes(v.Recordings[0].Session).Qualities {
+			all = append(all, links.Quality(q))
+		}
+	}
+	return all
+}

@@ -1,0 +1,209 @@
+// Package firstboot applies the admin password and the join token from an appliance's card. If there
+// are none, it lets the first local visitor choose the password.
+package firstboot
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"shoal/cluster/state"
+	"shoal/firmware/helper"
+	"shoal/firmware/provision"
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/network/control"
+)
+
+const (
+	rootUser = "root"
+	// helperWaitTimeout limits how long a claim waits to learn whether the card has set a password.
+	helperWaitTimeout = 7 * time.Second
+	// helperStartTimeout limits how long readiness waits for the same. A node works without its helper.
+	helperStartTimeout = 2 * time.Minute
+)
+
+// Cluster is the node's membership of a cluster. agent.Agent implements it.
+type Cluster interface {
+	// Joined reports whether the node has joined another's cluster, and Several whether it has peers.
+	Joined() bool
+	Several() bool
+	// Issued reports whether a join token is for the node's own cluster.
+	Issued(token string) (bool, error)
+	Join(ctx context.Context, j control.Join, hasData bool) error
+}
+
+// Options holds the dependencies of a Service.
+type Options struct {
+	Helper  *helper.Client
+	Catalog *catalog.Catalog
+	Auth    *auth.Auth
+	Cluster Cluster
+	// IsJoinRefused reports whether an error from Cluster.Join is permanent.
+	IsJoinRefused func(error) bool
+	// Restart restarts the node, which completes a join.
+	Restart func()
+	Log     *slog.Logger
+}
+
+// Service sets up a new appliance. It is safe for concurrent use.
+type Service struct {
+	o        Options
+	created  time.Time
+	fetched  chan struct{} // closed once pending is known
+	pending  atomic.Bool   // values from the card are still being applied
+	claiming chan struct{} // held during a claim, so that only one succeeds
+
+	passwordPending atomic.Bool // the card's password does not work yet
+}
+
+// New returns a Service that is not ready until Run has heard from the helper.
+func New(o Options) *Service {
+	return &Service{o: o, created: time.Now(), fetched: make(chan struct{}), claiming: make(chan struct{}, 1)}
+}
+
+// Run applies the values from the card. It returns when they are applied or ctx ends.
+func (s *Service) Run(ctx context.Context) {
+	runner := provision.TaskRunner{Helper: s.o.Helper, Node: s, Log: s.o.Log}
+	tasks, err := runner.Fetch(ctx)
+	if err != nil {
+		return
+	}
+	s.pending.Store(tasks.AdminPassword != "" || tasks.JoinToken != "")
+	s.passwordPending.Store(tasks.AdminPassword != "")
+	close(s.fetched)
+	if runner.Run(ctx, tasks) && !s.o.Cluster.Joined() {
+		s.o.Restart()
+	} else if ctx.Err() == nil {
+		s.pending.Store(false)
+	}
+}
+
+// Ready fails until the password from the card works. It ignores a join, which can wait for its
+// cluster indefinitely.
+func (s *Service) Ready(context.Context) error {
+	select {
+	case <-s.fetched:
+		if s.passwordPending.Load() {
+			return errors.New("applying the password from the setup file")
+		}
+	default:
+		if time.Since(s.created) < helperStartTimeout {
+			return errors.New("waiting for shoal-helper")
+		}
+	}
+	return nil
+}
+
+// SetAdminPassword implements provision.Node.
+func (s *Service) SetAdminPassword(ctx context.Context, password string) error {
+	_, err := s.o.Auth.Reset(ctx, rootUser, password)
+	if err == nil || errors.Is(err, catalog.ErrNotFound) {
+		s.passwordPending.Store(false)
+		return err
+	}
+	return fmt.Errorf("%w (%w)", err, provision.ErrRetry)
+}
+
+// Join implements provision.Node.
+func (s *Service) Join(ctx context.Context, token string, addresses []string) error {
+	own, err := s.o.Cluster.Issued(token)
+	if err != nil {
+		return err
+	}
+	if s.inCluster() {
+		if own { // after a power cut, the helper may not have learned that this token was used
+			return nil
+		}
+		return errors.New(`this board belongs to another cluster; enter the token again with "factory_reset: yes"`)
+	}
+	// Recordings without a video, such as those on a USB disk after a reset, are kept by a join.
+	untouched, err := s.o.Catalog.Untouched(ctx)
+	if err == nil && !untouched {
+		return errors.New(`this board has its own videos or users; to erase them, enter the token again with "factory_reset: yes"`)
+	}
+	if err == nil {
+		err = s.o.Cluster.Join(ctx, control.Join{Token: token, Addresses: addresses}, false)
+	}
+	if err == nil || s.o.IsJoinRefused(err) {
+		return err
+	}
+	return fmt.Errorf("%w (%w)", err, provision.ErrRetry)
+}
+
+func (s *Service) inCluster() bool { return s.o.Cluster.Joined() || s.o.Cluster.Several() }
+
+// IsLocal implements rest.FirstAdmin.
+func (s *Service) IsLocal(r *http.Request) bool {
+	own, _ := net.InterfaceAddrs() // without them, only private addresses are accepted
+	return provision.IsLocalRequest(r, own)
+}
+
+// Unclaimed implements rest.FirstAdmin.
+func (s *Service) Unclaimed(ctx context.Context) error {
+	if err := s.neverUsed(ctx); err != nil {
+		return err
+	}
+	select {
+	case <-s.fetched:
+		if s.pending.Load() {
+			return auth.ErrClaimed
+		}
+		return s.neverUsed(ctx)
+	case <-time.After(helperWaitTimeout):
+		return state.ErrUnavailable
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// neverUsed returns auth.ErrClaimed unless root still has the password generated at the first start
+// and the instance holds nothing. A later temporary password therefore does not reopen the page.
+func (s *Service) neverUsed(ctx context.Context) error {
+	root, _, err := s.o.Catalog.UserByName(ctx, rootUser)
+	if errors.Is(err, catalog.ErrNotFound) || err == nil && !root.MustChange || s.inCluster() {
+		return auth.ErrClaimed
+	}
+	settings, settingsErr := s.o.Catalog.Settings(ctx)
+	untouched, untouchedErr := s.o.Catalog.Untouched(ctx)
+	if err := errors.Join(err, settingsErr, untouchedErr); err != nil {
+		return err
+	}
+	if settings.SetUp || !untouched {
+		return auth.ErrClaimed
+	}
+	return nil
+}
+
+// Claim implements rest.FirstAdmin.
+func (s *Service) Claim(ctx context.Context, password string) error {
+	select {
+	case s.claiming <- struct{}{}:
+		defer func() { <-s.claiming }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if err := s.Unclaimed(ctx); err != nil {
+		return err
+	}
+	// If the client disconnects, the change must still finish before the next claim is checked.
+	_, err := s.o.Auth.Reset(context.WithoutCancel(ctx), rootUser, password)
+	return err
+}
+
+// RedirectToWelcome sends visitors of an unclaimed appliance to the page that asks for a password.
+func (s *Service) RedirectToWelcome(pages http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if (r.URL.Path == "/" || r.URL.Path == "/login") && s.Unclaimed(r.Context()) == nil {
+			w.Header().Set("Cache-Control", "no-store")
+			http.Redirect(w, r, "/welcome", http.StatusFound)
+			return
+		}
+		pages.ServeHTTP(w, r)
+	})
+}

@@ -1,0 +1,59 @@
+package httpd
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"sync/atomic"
+
+	"github.com/quic-go/quic-go"
+
+	"shoal/internal/network/listen"
+)
+
+// Limits on viewers' HTTP/3 connections. They leave room on the shared socket for joining nodes and
+// those behind NAT. Rejected viewers stay on TCP.
+const (
+	maxHTTP3           = 256
+	maxHTTP3PerAddress = 96
+)
+
+// HTTP3Acceptor takes HTTP/3 connections from a QUIC socket that may be open before the Server is.
+type HTTP3Acceptor struct {
+	places *listen.Places
+	tls    atomic.Pointer[tls.Config] // nil while connections are rejected
+	server atomic.Pointer[Server]     // set before tls is
+}
+
+// NewHTTP3Acceptor returns an acceptor of at most limit connections. It rejects them until Run is called.
+func NewHTTP3Acceptor(limit int, m *listen.Metrics) *HTTP3Acceptor {
+	return &HTTP3Acceptor{places: m.Places("http3", min(limit, maxHTTP3), min(limit, maxHTTP3PerAddress))}
+}
+
+// ConfigForClient implements tls.Config.GetConfigForClient.
+func (a *HTTP3Acceptor) ConfigForClient(*tls.ClientHelloInfo) (*tls.Config, error) {
+	if c := a.tls.Load(); c != nil {
+		return c, nil
+	}
+	return nil, errors.New("HTTP/3 is unavailable")
+}
+
+// Serve serves a connection that was accepted with ConfigForClient.
+func (a *HTTP3Acceptor) Serve(conn *quic.Conn) {
+	leave, ok := a.places.Take(conn.RemoteAddr())
+	if !ok {
+		RefuseQUIC(conn)
+		return
+	}
+	defer leave()
+	a.server.Load().ServeQUIC(conn)
+}
+
+// Run accepts connections until ctx ends. s is responsible for closing the accepted ones.
+func (a *HTTP3Acceptor) Run(ctx context.Context, s *Server, c *tls.Config) error {
+	a.server.Store(s)
+	a.tls.Store(HTTP3TLS(c))
+	<-ctx.Done()
+	a.tls.Store(nil)
+	return nil
+}

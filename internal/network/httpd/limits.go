@@ -1,0 +1,31 @@
+package httpd
+
+import (
+	"log/slog"
+	"syscall"
+)
+
+const (
+	// idleConnectionBytes is the memory of an idle HTTP/2 connection, the most expensive kind.
+	idleConnectionBytes = 48 << 10
+	// minIdleConnections lets a hall's browsers connect all at once.
+	minIdleConnections = 1024
+	// spareFiles are the descriptors kept for recordings, the database and other listeners.
+	spareFiles = 1024
+)
+
+// ConnectionLimits returns the connections that each of a node's HTTP listeners may have, at most
+// configured, and how many of them one client may leave idle: an eighth of the memory budget.
+func ConnectionLimits(configured, listeners int, memory int64, log *slog.Logger) (limit, idle int) {
+	limit = configured
+	// Without descriptors, the listener could not accept the connection that evicts an idle one.
+	var files syscall.Rlimit
+	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files) == nil {
+		allowed := int(min(files.Cur, 1<<30))
+		if most := (allowed - min(spareFiles, allowed/4)) / listeners; most < limit {
+			log.Info("listen.max_connections is reduced to fit the open file limit", "max_connections", most, "open_files", allowed)
+			limit = most
+		}
+	}
+	return limit, int(max(minIdleConnections, min(1<<30, memory/8/idleConnectionBytes/int64(listeners))))
+}

@@ -1,0 +1,69 @@
+package lookup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"time"
+
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/library"
+	"shoal/internal/live/broadcast"
+	"shoal/internal/media"
+	"shoal/internal/storage/blob"
+	"shoal/internal/storage/recording"
+	"shoal/internal/storage/replica"
+	"shoal/relay/vod"
+)
+
+// Recordings implements vod.Library.
+type Recordings struct {
+	Self     string // this node's ID
+	Library  *library.Library
+	Catalog  *catalog.Catalog
+	Lives    *broadcast.Lives
+	Replicas *replica.Manager
+}
+
+// Video implements vod.Library.
+func (s Recordings) Video(uuid string) (vod.Video, bool) {
+	v, ok := s.Library.Video(uuid)
+	if !ok || len(v.Recordings) == 0 {
+		return vod.Video{}, false
+	}
+	out := vod.Video{Name: v.Name, Download: v.Download}
+	for _, r := range v.Recordings {
+		out.Recordings = append(out.Recordings, r.Session)
+	}
+	return out, true
+}
+
+// Live implements vod.Library.
+func (s Recordings) Live(uuid string) (vod.Live, bool) {
+	st, ok := s.Lives.Get(media.LiveID(uuid))
+	remote := ok && st.Node != "" && st.Node != s.Self // the owner does the recording
+	if !ok || !st.Recording.On && !(remote && st.Record) {
+		return vod.Live{}, false
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+	defer cancel()
+	c, _ := s.Catalog.Continuation(ctx, st.Session) // without it, rewinding stops at the rollover
+	l := vod.Live{Session: st.Session, Previous: c.Previous}
+	if settings, err := s.Catalog.Settings(ctx); err == nil {
+		l.Back = settings.Replays.DVR
+	}
+	return l, true
+}
+
+// Open implements vod.Library.
+func (s Recordings) Open(session string) (*recording.Recording, error) {
+	r, err := s.Replicas.OpenTrimmed(session)
+	switch {
+	case errors.Is(err, blob.ErrNotFound):
+		err = fmt.Errorf("%w: %w", fs.ErrNotExist, err)
+	case errors.Is(err, replica.ErrUnreachable):
+		err = fmt.Errorf("%w: %w", vod.ErrAway, err)
+	}
+	return r, err
+}

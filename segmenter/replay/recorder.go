@@ -1,0 +1,221 @@
+// Package replay records broadcasts for replay and rewind, and recovers the recordings that a crash
+// or a failover left unfinished.
+package replay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+
+	"shoal/internal/catalog"
+	"shoal/internal/live"
+	"shoal/internal/live/broadcast"
+	"shoal/internal/media"
+	"shoal/internal/storage/blob"
+	"shoal/internal/storage/recording"
+	"shoal/internal/storage/replica"
+	"shoal/segmenter/recorder"
+)
+
+// Recorder implements broadcast.Recorder. All fields are required.
+type Recorder struct {
+	Store    *blob.Store
+	Replicas *replica.Manager
+	Catalog  *catalog.Catalog
+	// NodeOffline reports whether a node that stores recordings is unreachable.
+	NodeOffline func() bool
+	Metrics     *recorder.Metrics
+	Log         *slog.Logger
+}
+
+var (
+	_ broadcast.Truncater    = (*active)(nil)
+	_ broadcast.EpochLimiter = (*active)(nil)
+	_ broadcast.Joiner       = Recorder{}
+	_ broadcast.Catcher      = Recorder{}
+)
+
+// Catch implements broadcast.Catcher.
+func (r Recorder) Catch(ctx context.Context, session, node string, before uint64) error {
+	return r.Replicas.Catch(ctx, session, node, before)
+}
+
+// Join implements broadcast.Joiner.
+func (r Recorder) Join(ctx context.Context, from, into string) error {
+	return r.Replicas.Join(ctx, from, into)
+}
+
+// Record implements broadcast.Recorder.
+func (r Recorder) Record(ctx context.Context, stream *live.Stream, l *broadcast.Live, session string, from uint64) (broadcast.Recording, error) {
+	if err := r.rejoin(ctx, session); err != nil {
+		r.Log.Error("failed to restore the end of a recording; its files were kept", "session", session, "error", err)
+	}
+	if _, err := r.repair(session); err != nil {
+		return nil, err
+	}
+	dir, err := r.Store.Begin(session)
+	if err != nil {
+		return nil, err
+	}
+	cfg := recorder.Config{
+		From: from, Keep: l.Keep, Metrics: r.Metrics,
+		Room: func() bool { _, ok := r.Store.Free(); return ok },
+	}
+	rec, err := recorder.Record(stream, dir, cfg, r.logFaults(l.Name))
+	if err != nil {
+		return nil, err
+	}
+	return &active{rec, r, session}, nil
+}
+
+func (r Recorder) logFaults(live string) func(error) {
+	return func(err error) {
+		if err != nil {
+			r.Log.Error("recording interrupted; the stream continues", "live", live, "error", err)
+			return
+		}
+		r.Log.Info("recording resumed", "live", live)
+	}
+}
+
+// repair fixes a recording that an earlier process left damaged.
+func (r Recorder) repair(session string) (report recording.Report, err error) {
+	dir, err := r.Store.Recording(session)
+	if err != nil {
+		return report, err
+	}
+	report, err = recording.Repair(dir)
+	if err == nil && !report.Clean() {
+		r.Log.Warn("recording repaired", "session", session, "segments", report.Segments, "bytes_cut", report.Cut, "damaged", report.Damaged)
+	}
+	return report, err
+}
+
+// rejoin undoes a rollover that was never committed.
+func (r Recorder) rejoin(ctx context.Context, session string) error {
+	next := broadcast.NextSession(session)
+	dir, err := r.Store.Recording(next)
+	if err != nil {
+		return err
+	}
+	if _, err := os.Stat(dir); errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	if _, err := r.Catalog.Session(ctx, next); !errors.Is(err, catalog.ErrNotFound) {
+		return err
+	}
+	for _, s := range []string{session, next} {
+		if _, err := r.repair(s); err != nil {
+			return err
+		}
+	}
+	if err := r.Replicas.Join(ctx, next, session); err != nil {
+		return err
+	}
+	return r.Store.Remove(next) // Join leaves an empty recording
+}
+
+// Recover implements broadcast.Recorder.
+func (r Recorder) Recover(ctx context.Context, session string) (*broadcast.Recorded, error) {
+	rejoinErr := r.rejoin(ctx, session)
+	longest, err := r.longest(ctx, session)
+	return longest, errors.Join(rejoinErr, err)
+}
+
+// longest describes the longest replica, which may be on another node.
+func (r Recorder) longest(ctx context.Context, session string) (*broadcast.Recorded, error) {
+	local, err := r.local(session)
+	if _, best, ok := r.Replicas.Best(ctx, session); ok && (local == nil || best.Duration > local.Duration) {
+		return recorded(best), nil
+	}
+	if local == nil && err == nil && r.NodeOffline() {
+		// Fail, because ending the broadcast without a recording would be permanent.
+		return nil, errors.New("no reachable node has the recording, but an offline node may")
+	}
+	return local, err
+}
+
+// local describes this node's replica, or returns nil if there is none.
+func (r Recorder) local(session string) (*broadcast.Recorded, error) {
+	report, err := r.repair(session)
+	if err != nil {
+		return nil, err
+	}
+	dir, err := r.Store.Recording(session)
+	if err != nil {
+		return nil, err
+	}
+	rec, err := recording.Open(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil // the process died before the first frame
+	}
+	if err != nil {
+		return nil, err
+	}
+	s := recorded(rec.Summary())
+	if s == nil && (len(report.Damaged) > 0 || len(rec.Runs(media.Main)) > 0) {
+		return nil, fmt.Errorf("recording in %s is unreadable; its files were kept", dir)
+	}
+	return s, nil
+}
+
+// recorded converts a summary. It returns nil for an empty recording.
+func recorded(s recording.Summary) *broadcast.Recorded {
+	if s.Duration == 0 {
+		return nil
+	}
+	return &broadcast.Recorded{
+		Duration: s.Duration, Bytes: s.Bytes, Width: s.Width, Height: s.Height, FrameRate: s.Rate, Video: s.HasVideo, Audio: s.HasAudio,
+	}
+}
+
+// active is a recording in progress. Package broadcast compares them, so it is used as a pointer.
+type active struct {
+	*recorder.Recorder
+	owner   Recorder
+	session string
+}
+
+// Finish implements broadcast.Recording.
+func (a *active) Finish(ctx context.Context) (*broadcast.Recorded, error) {
+	s, err := a.Recorder.Finish(ctx)
+	if err := a.owner.Store.Settle(a.session); err != nil {
+		a.owner.Log.Error("failed to measure recording size", "session", a.session, "error", err)
+	}
+	a.owner.Replicas.Wake()
+	r := recorded(s.Summary)
+	if r != nil {
+		r.Lost = s.Lost
+	}
+	return r, err
+}
+
+// Progress implements broadcast.Recording.
+func (a *active) Progress() broadcast.Progress {
+	p := a.Recorder.Progress()
+	return broadcast.Progress{Bytes: p.Bytes, Duration: p.Duration, Err: p.Err}
+}
+
+// FinishBefore implements broadcast.Truncater. Other nodes can copy the recording only after Finish,
+// so they never see the part that is cut off.
+func (a *active) FinishBefore(ctx context.Context, n uint64) (*broadcast.Recorded, error) {
+	dir, err := a.owner.Store.Recording(a.session)
+	if err != nil {
+		return nil, err
+	}
+	_, _ = a.Recorder.Finish(ctx) // the second call reports its error
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	summary, cutErr := recording.Truncate(dir, n)
+	whole, err := a.Finish(ctx)
+	r := recorded(summary)
+	if r == nil || whole == nil {
+		return whole, errors.Join(cutErr, err)
+	}
+	r.Lost = whole.Lost
+	return r, err
+}
