@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"shoal/internal/api"
+	"shoal/internal/api/appliance"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/catalog/offline"
@@ -75,6 +76,8 @@ func (a *API) Mount(settings ...AnySetting) { a.server.Mount(settings...) }
 // ServeHTTP answers a request.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.server.ServeHTTP(w, r) }
 
+func (a *API) nodeID() string { return a.Node.Status().Node }
+
 func (a *API) jobStatus(ctx context.Context, stream media.LiveID, name string) (all []api.JobStatus) {
 	for _, j := range a.Jobs.Status(ctx, stream, name) {
 		all = append(all, api.JobStatus{
@@ -92,15 +95,15 @@ func (a *API) table() []api.Operation {
 		peertube(a.channelCalls()...), peertube(a.accountCalls()...), peertube(a.faceCalls()...), peertube(a.playlistCalls()...), peertube(a.instanceCalls()...), peertube(a.followCalls()...), peertube(a.helpCalls()...),
 		peertube(a.abuseCalls()...), peertube(a.blockCalls()...), peertube(a.registrationCalls()...), api.Native(a.moderationCalls()...),
 		peertube(a.searchCalls()...),
-		api.Native(a.boardCalls()...),
+		api.Native(appliance.BoardRoutes{Node: a.nodeID, Board: a.Board, BoardControl: a.BoardControl}.Operations()...),
 		api.Native(a.captureCalls()...),
 		api.Native(a.nodeCalls()...), api.Native(a.pageCalls()...), api.Native(a.sessionCalls()...), api.Native(a.studioCalls()...), api.Native(a.adminCalls()...), api.Native(a.clusterCalls()...), api.Native(a.federationCalls()...), api.Native(a.mirrorCalls()...),
 		api.Native(a.claimCalls()...),
 		api.Native(a.eventCalls()...),
 		api.Native(a.serverCalls()...),
-		api.Native(a.updateCalls()...),
-		api.Native(a.podcastCalls()...),
-		api.Native(a.pluginCalls()...), api.Native(a.webhookCalls()...),
+		api.Native(appliance.UpdateRoutes{Node: a.nodeID, Updates: a.Updates}.Operations()...),
+		api.Native(a.Podcasts.Operations()...),
+		api.Native(a.Plugins.Operations(func(c *api.Call) error { return a.making.take(c.User.ID, c.Now) })...), api.Native(a.Webhooks.Operations()...),
 		a.pictureCalls(), a.captionFileCalls(), a.faceFileCalls(), a.searchImageCalls(),
 	)
 }

@@ -34,7 +34,7 @@ func TestBoard(t *testing.T) {
 	force := map[string]any{"force": true}
 
 	s.do("root", "GET", BoardPath, nil).want(200).is("appliance", true, "version", "1.2.3")
-	s.do("root", "POST", BoardPath+"/reboot", map[string]any{}).wantProblem(409, codeBoardStreaming)
+	s.do("root", "POST", BoardPath+"/reboot", map[string]any{}).wantProblem(409, "board_streaming")
 	s.do("root", "POST", BoardPath+"/reboot?node=another", force).wantProblem(404, "")
 	s.do("root", "POST", BoardPath+"/reboot?node="+s.api.Node.Status().Node, force).want(204)
 	if b.reboots != 1 {
@@ -67,11 +67,16 @@ func TestBoard(t *testing.T) {
 	s.do("", "GET", BoardPath, nil, browser).want(200)
 
 	b.err = ErrClockSynchronized
-	jump(0).wantProblem(409, codeClockSynchronized)
+	jump(0).wantProblem(409, "clock_synchronized")
 	b.err = errors.New("date: exit status 1")
-	jump(0).wantProblem(503, codeBoardFailed)
+	jump(0).wantProblem(503, "board_failed")
 
-	s.api.BoardControl = nil
+	o := s.api.Options
+	o.BoardControl = nil
+	var err error
+	if s.api, err = New(o); err != nil {
+		t.Fatal(err)
+	}
 	s.do("", "GET", BoardPath, nil, browser).want(200).is("appliance", false)
-	jump(0).wantProblem(409, codeBoardUnsupported)
+	jump(0).wantProblem(409, "board_unsupported")
 }

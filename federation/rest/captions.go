@@ -14,6 +14,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/media/captions"
+	"shoal/internal/storage/trim"
 )
 
 const typeVTT = "text/vtt"
@@ -159,4 +160,29 @@ func (a *API) getCaptionFile(c *call, _ *None, _ *None) (api.Raw, error) {
 		cache = "private, no-cache"
 	}
 	return api.Raw{Data: text, Cache: cache}, err
+}
+
+func (c *call) trimOf(v *catalog.Video) (trim.Trim, error) {
+	if c.api.Trims == nil || len(v.Recordings) == 0 {
+		return trim.Trim{}, nil
+	}
+	return c.api.Trims.Get(c.Context(), v.Recordings[0].Session)
+}
+
+// trimCaptions converts stored captions, which have the original's times, to those of the video.
+func (c *call) trimCaptions(v *catalog.Video, vtt []byte) ([]byte, error) {
+	t, err := c.trimOf(v)
+	if err != nil || t.Start+t.End == 0 {
+		return vtt, err
+	}
+	return captions.Shift(vtt, -t.Start, t.Length()), nil
+}
+
+// untrimCaptions is the inverse of trimCaptions, for a file that is being uploaded.
+func (c *call) untrimCaptions(vtt []byte) ([]byte, error) {
+	t, err := c.trimOf(&c.Video)
+	if err != nil || t.Start == 0 {
+		return vtt, err
+	}
+	return captions.Shift(vtt, t.Start, 0), nil
 }

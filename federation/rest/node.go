@@ -128,7 +128,7 @@ func (a *API) getShown(c *call, q *shownQuery, _ *None) (shape.Live, error) {
 	c.look()
 	l, err := c.show(&c.Video)
 	l.Mesh, l.Swarm = c.meshOffer(), c.swarmOffer()
-	l.Plugins = c.hasPlugins()
+	l.Plugins = c.api.Plugins != nil && c.api.Plugins.HasModules(c.Context())
 	if c.Video.Remote == nil {
 		l.Node = a.self()
 	}

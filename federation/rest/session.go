@@ -1,10 +1,12 @@
 package rest
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"net/http"
+	"time"
 
 	"shoal/federation/rest/shape"
 	"shoal/internal/api"
@@ -108,4 +110,20 @@ func (c *call) setPassword(password string) error {
 		PasswordHash: &hash, MustChange: &no, KeepToken: hex.EncodeToString(sum[:]),
 	})
 	return err
+}
+
+// unsynchronizedTime returns the clock of an appliance that has no time server if the caller is an
+// admin, and nil otherwise.
+func (c *call) unsynchronizedTime() *time.Time {
+	if c.api.BoardControl == nil || !auth.CanAdminister(c.Caller()) {
+		return nil
+	}
+	// Every admin page waits for this, so a stuck helper must not hold it up.
+	ctx, cancel := context.WithTimeout(c.Context(), 3*time.Second)
+	defer cancel()
+	b := c.api.Board.Status(ctx)
+	if b.HelperError != "" || b.Synchronized != nil && *b.Synchronized {
+		return nil
+	}
+	return &b.Time
 }

@@ -16,6 +16,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/federation/rest/shape"
 	"shoal/internal/api"
+	"shoal/internal/api/appliance"
 	"shoal/internal/api/schema"
 	"shoal/internal/catalog"
 	"shoal/internal/storage/uploads"
@@ -35,7 +36,7 @@ const (
 // IsUpload reports whether a request's body is a file upload, whose size the handler limits.
 func IsUpload(r *http.Request) bool {
 	path := strings.TrimSuffix(r.URL.Path, "/")
-	return (path == ResumablePath || path == bundlePath) && r.Method == http.MethodPut || path == wholePath && r.Method == http.MethodPost
+	return (path == ResumablePath || path == appliance.BundlePath) && r.Method == http.MethodPut || path == wholePath && r.Method == http.MethodPost
 }
 
 // Uploads receives files and processes them into videos. uploads.Uploads implements it, and

@@ -76,12 +76,18 @@ func (s *Server) serve(op *Operation, w http.ResponseWriter, r *http.Request) (e
 // the target, or to log an operation that is open to all users.
 func (c *Call) Audit(target, text string) { c.AuditTarget, c.AuditText = target, text }
 
+// WriteAudit writes the request's audit log entry, if it needs one.
+func (c *Call) WriteAudit() error {
+	if c.Server.Audit == nil {
+		return nil
+	}
+	return c.Server.Audit(c)
+}
+
 // Finish writes the audit log entry and the reply of a request that has succeeded.
 func (c *Call) Finish(reply any) error {
-	if c.Server.Audit != nil {
-		if err := c.Server.Audit(c); err != nil {
-			return err
-		}
+	if err := c.WriteAudit(); err != nil {
+		return err
 	}
 	return c.Respond(reply)
 }

@@ -26,7 +26,7 @@ type Setting[In, Stored, Out any] struct {
 	// KeepsTarget, if set, reports whether a request leaves the setting's address and credentials
 	// alone. The setting then keeps the privileges that it was saved with, whoever changes it.
 	KeepsTarget func(in In, old Stored) bool
-	// Show returns the value without its secrets.
+	// Show returns the value without its secrets. It may be nil if Stored has none and is Out.
 	Show func(Stored) Out
 }
 
@@ -35,6 +35,13 @@ type SettingRequest struct {
 	Video *catalog.Video
 	User  catalog.User
 	Admin bool // the value may name private addresses; see Setting.KeepsTarget
+}
+
+func show[Stored, Out any](f func(Stored) Out, value Stored) *Out {
+	if f == nil {
+		return any(&value).(*Out)
+	}
+	return new(f(value))
 }
 
 type settingReply[Out any] struct {
@@ -88,7 +95,7 @@ func (s Setting[In, Stored, Out]) get(c *Call, _, _ *None) (settingReply[Out], e
 	if stored == nil {
 		return reply, err
 	}
-	reply.Value = new(s.Show(*stored))
+	reply.Value = show(s.Show, *stored)
 	reply.Status = append(reply.Status, c.Server.JobStatus(c.Context(), c.Video.LiveID(), s.Name)...)
 	return reply, nil
 }
@@ -109,7 +116,7 @@ func (s Setting[In, Stored, Out]) put(c *Call, _ *None, in *In) (settingReply[Ou
 	} else if err != nil {
 		return reply, err
 	}
-	reply.Value = new(s.Show(stored))
+	reply.Value = show(s.Show, stored)
 	return reply, c.Server.Settings.Set(c.Context(), c.Video.LiveID(), s.Name, stored, r.Admin)
 }
 

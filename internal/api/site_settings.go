@@ -16,7 +16,7 @@ type SiteSetting[In, Stored, Out any] struct {
 	// Save validates a request and returns the value to store, or an error from Invalid. old is nil
 	// if there is none. Save is called again if the setting is changed concurrently.
 	Save func(ctx context.Context, in In, old *Stored) (Stored, error)
-	// Show returns the value without its secrets.
+	// Show returns the value without its secrets. It may be nil if Stored has none and is Out.
 	Show func(Stored) Out
 }
 
@@ -44,7 +44,7 @@ func (s SiteSetting[In, Stored, Out]) Operations() []Operation {
 func (s SiteSetting[In, Stored, Out]) get(c *Call, _, _ *None) (reply siteSettingReply[Out], err error) {
 	stored, err := siteconfig.Get[Stored](c.Context(), c.Server.SiteConfig, s.Name)
 	if stored != nil {
-		reply.Value = new(s.Show(*stored))
+		reply.Value = show(s.Show, *stored)
 	}
 	return reply, err
 }
@@ -54,7 +54,7 @@ func (s SiteSetting[In, Stored, Out]) put(c *Call, _ *None, in *In) (reply siteS
 		return s.Save(c.Context(), *in, old)
 	})
 	if err == nil {
-		reply.Value = new(s.Show(stored))
+		reply.Value = show(s.Show, stored)
 	}
 	return reply, err
 }

@@ -8,6 +8,9 @@ import (
 	"shoal/cluster/admin"
 	"shoal/federation"
 	"shoal/federation/rest"
+	"shoal/firmware/machine"
+	"shoal/firmware/update/rollout"
+	"shoal/internal/api/appliance"
 	"shoal/internal/config"
 	"shoal/internal/media"
 	"shoal/internal/network/listen"
@@ -25,7 +28,7 @@ func (n *Node) mountAPI() (*rest.API, error) {
 		Version: n.opts.Version, Source: n.opts.SourceURL, PublicURL: n.cfg.PublicURL,
 		RTMPAddr: n.Addr("rtmp").(*net.TCPAddr).AddrPort().Addr(),
 		RTMPPort: int(n.port("rtmp")), Hosts: listen.Hosts, Declared: declared(n.cfg), Log: n.log,
-		CaptureDevices: n.captureDevices,
+		CaptureDevices: n.capture.Devices,
 		Full:           n.fullFor,
 		FloatingIP:     n.floating.Held,
 		Trims:          n.trims,
@@ -49,10 +52,13 @@ func (n *Node) mountAPI() (*rest.API, error) {
 		o.FirstAdmin = n.firstBoot
 	}
 	if n.updates != nil {
-		o.Updates = updatesAPI{n.updates}
+		o.Updates = rollout.API{Service: n.updates}
 	}
 	n.federation.ConfigureAPI(&o)
-	n.configureBoardAPI(&o)
+	board := machine.Machine{Helper: n.helper, Streams: n.runningStreams, OnClockSet: n.dates.ClockSet}
+	if o.Board = board; n.helper != nil {
+		o.BoardControl = board
+	}
 	api, err := rest.New(o)
 	if err != nil {
 		return nil, err
@@ -61,7 +67,9 @@ func (n *Node) mountAPI() (*rest.API, error) {
 	for _, prefix := range rest.Prefixes {
 		n.mux.Handle(prefix, api)
 	}
-	n.mountBoardAPI(api)
+	boards := machine.Forward(api, n.proxy, n.agent.ID(), n.agent.Knows)
+	n.mux.Handle(appliance.BoardPath, boards)
+	n.mux.Handle(appliance.BoardPath+"/", boards)
 	uploads := n.uploads.ForwardToOwner(api, n.proxy, n.agent.Knows)
 	for _, path := range []string{rest.ResumablePath, rest.MakingPath} {
 		n.mux.Handle(path, uploads)

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"shoal/ingest"
+	"shoal/ingest/fallback"
 	"shoal/ingest/ladder"
 	"shoal/ingest/normalize"
 	"shoal/internal/catalog/library"
@@ -42,7 +43,7 @@ func (n *Node) setUpBroadcasts(ctx context.Context) error {
 	rehearsals := register.Rehearsals{Register: reg, Catalog: n.offline}
 	o := broadcast.Options{
 		Config: n.cfg.Broadcast, Hub: n.hub, Claims: n.claims, Cut: cut,
-		Register: rehearsals, HasFallback: n.hasFallback, Absence: rehearsals.Absence,
+		Register: rehearsals, HasFallback: fallback.Configured(n.settings), Absence: rehearsals.Absence,
 		Recorder: replay.Recorder{
 			Store: n.store, Replicas: n.copies, Catalog: n.catalog, Metrics: recorded, Log: n.log,
 			NodeOffline: func() bool { _, offline := n.agent.MediaNodes(); return len(offline) > 0 },

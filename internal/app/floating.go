@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"shoal/cluster/floating"
+	"shoal/ingest/capture"
 	"shoal/ingest/pull"
 )
 
@@ -18,7 +19,7 @@ func (n *Node) setUpFloatingIP(ctx context.Context) (err error) {
 
 func (n *Node) runFloatingIP(ctx context.Context) error {
 	return n.floating.Run(ctx, floating.Node{
-		Listeners: n.tcpListeners, Lives: n.lives, Audience: n.audience, LocalSources: []string{pull.Name, "capture"},
+		Listeners: n.tcpListeners, Lives: n.lives, Audience: n.audience, LocalSources: []string{pull.Name, capture.Name},
 	})
 }
 

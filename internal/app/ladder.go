@@ -2,28 +2,13 @@ package app
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
-	"time"
-
-	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/cluster/members"
 	"shoal/federation/notices"
-	"shoal/federation/rest"
-	"shoal/federation/rest/shape"
 	"shoal/ingest/ladder"
 	"shoal/internal/live/broadcast"
-	"shoal/internal/live/jobs"
 	"shoal/internal/media"
-	"shoal/internal/sys/retry"
-)
-
-const (
-	ladderSetting = "ladder"
-	// overloadDelay is how long a rung stays dropped, so that players do not keep switching to it.
-	overloadDelay = 5 * time.Minute
 )
 
 // setUpLadder creates the ladder, which every session feeds, and this node's worker.
@@ -32,9 +17,6 @@ func (n *Node) setUpLadder() {
 	n.onClose(worker.Close)
 	n.agent.Handle(ladder.Service, worker.Serve)
 	n.ladder = ladder.New(ladder.Options{Worker: worker, Peers: n.transcodingPeers, Open: n.agent.Open})
-	n.metrics.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "shoal_ladder_rungs", Help: "Renditions that this node is transcoding.",
-	}, func() float64 { return float64(worker.Running()) }))
 }
 
 // transcodingPeers returns the other nodes of this site. A rung elsewhere would send the source
@@ -48,43 +30,6 @@ func (n *Node) transcodingPeers() (peers []string) {
 		}
 	}
 	return peers
-}
-
-// attachLadder lets a stream's owner add transcoded renditions. Each is a job of its own.
-func attachLadder(n *Node) error {
-	dropped := prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "shoal_ladder_overloads_total", Help: "Transcoded renditions that were dropped because they fell behind.",
-	})
-	n.metrics.MustRegister(dropped)
-	jobs.Register(n.jobs, jobs.Spec[shape.LadderSetting]{
-		Name: ladderSetting, OnIngestNode: true,
-		Split: func(s shape.LadderSetting) map[string]shape.LadderSetting {
-			rungs := map[string]shape.LadderSetting{}
-			for _, size := range s.Sizes {
-				rungs[fmt.Sprint(size, "p")] = shape.LadderSetting{Sizes: []int64{size}}
-			}
-			return rungs
-		},
-		Run: func(ctx context.Context, job *jobs.Job, s shape.LadderSetting) error {
-			if job.Status().Reason == "overloaded" {
-				_ = retry.Sleep(ctx, overloadDelay)
-			}
-			err := n.ladder.Run(ctx, job.Stream, int(s.Sizes[0]), job)
-			if errors.Is(err, ladder.ErrOverloaded) {
-				dropped.Inc()
-				n.notifyDroppedRung(ctx, job.Stream)
-			}
-			return withReason(err, map[string]error{"overloaded": ladder.ErrOverloaded, "no_worker": ladder.ErrNoWorker})
-		},
-	})
-	n.mountSetting(rest.Setting[shape.LadderSetting, shape.LadderSetting, shape.LadderSetting]{
-		Name: ladderSetting, Summary: "transcoded renditions",
-		Show: func(s shape.LadderSetting) shape.LadderSetting { return s },
-		Save: func(_ context.Context, _ rest.SettingRequest, in shape.LadderSetting, _ *shape.LadderSetting) (shape.LadderSetting, error) {
-			return shape.LadderSetting{Sizes: slices.Compact(slices.Sorted(slices.Values(in.Sizes)))}, nil
-		},
-	})
-	return nil
 }
 
 func (n *Node) notifyDroppedRung(ctx context.Context, stream media.LiveID) {

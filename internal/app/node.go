@@ -30,6 +30,7 @@ import (
 	"shoal/firmware/helper"
 	"shoal/firmware/update/rollout"
 	"shoal/ingest"
+	"shoal/ingest/capture"
 	"shoal/ingest/convert"
 	"shoal/ingest/ladder"
 	"shoal/internal/catalog"
@@ -164,6 +165,7 @@ type Node struct {
 	converter *convert.Converter // makes AAC of audio that players cannot decode
 	encoders  *ffmpeg.Encoders
 	ladder    *ladder.Ladder
+	capture   *capture.Service
 
 	updateTrial *rollout.Trial   // nil unless this is an appliance
 	updates     *rollout.Service // nil on a standalone node that is not an appliance

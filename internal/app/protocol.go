@@ -25,16 +25,13 @@ var protocols = []protocol{
 	// Outputs.
 	withoutSocket(attachHLS),
 	withoutSocket(attachWHEP),
-	withoutSocket(attachRestream),
+	withoutSocket(attachFeatures),
 	withoutSocket(attachTracker),
 	withoutSocket(attachMesh),
 	withoutSocket(attachEdge),
-	withoutSocket(attachFallback),
 	withoutSocket(attachDeadAir),
-	withoutSocket(attachTrim),
 	withoutSocket(attachAttendance),
 	withoutSocket(attachWebhooks),
-	withoutSocket(attachPlugins),
 	withoutSocket(attachSite),
 	withoutSocket(attachSearch),
 	listenHTTP,
@@ -44,14 +41,11 @@ var protocols = []protocol{
 	withoutSocket(closeBroadcastsOnStop),
 
 	// Sources.
-	withoutSocket(attachLadder),
-	withoutSocket(attachCapture),
 	listenRTMP,
 	listenIcecast,
 	listenSRT,
 	withoutSocket(attachWHIP),
 	listenRTSP,
-	withoutSocket(attachPull),
 }
 
 // withoutSocket makes a protocol that has no listener of its own.

@@ -1,13 +1,15 @@
 package app
 
 import (
-	"context"
 	"net/http"
-	"strconv"
 
 	"shoal/federation/cards"
-	"shoal/internal/catalog"
+	"shoal/firmware/machine"
+	"shoal/firmware/portal"
+	"shoal/internal/catalog/branding"
 	"shoal/internal/catalog/playlists"
+	"shoal/internal/catalog/plugins"
+	"shoal/internal/catalog/shortlinks"
 	"shoal/internal/network/nodes"
 	"shoal/internal/web"
 )
@@ -18,27 +20,39 @@ func attachSite(n *Node) error {
 	if err != nil {
 		return err
 	}
-	pages, err := web.New(known{n.catalog}, n.log)
+	content := web.Catalog{Catalog: n.catalog}
+	pages, err := web.New(content, n.log)
 	if err != nil {
 		return err
 	}
 	pages.AllowMediaFrom(places(n.board))
 	pages.AllowServers(n.board.URLsFor)
 	pages.AllowWebTransport(n.webTransportOrigin)
-	pages.AllowMediaOf(known{n.catalog}.mediaOf)
-	n.mountShortLinks(pages)
-	pages.AddStylesheets(n.themeStylesheets)
-	brand := n.mountBranding(pages)
-	n.federation.Icon = func(ctx context.Context) string {
-		if b := brand.Brand(ctx); b.Logo != nil {
-			return b.IconPath
+	pages.AllowMediaOf(content.MediaOf)
+	pages.AddStylesheets(func(r *http.Request) []string {
+		if !web.AllowsTheme(r.URL.Path) {
+			return nil
 		}
-		return ""
-	}
+		return n.plugins.Stylesheets(r.Context())
+	})
+	n.mux.Handle(plugins.FilePattern, http.HandlerFunc(n.plugins.ServeFile))
+
+	links := shortlinks.New(n.cluster, n.cluster)
+	n.mountSetting(shortlinks.Routes{Store: links})
+	n.mux.Handle(shortlinks.Pattern, links.Redirect(pages))
+
+	brand := branding.NewSource(n.catalog, n.siteConfig)
+	n.mountSetting(branding.LogoRoutes{Source: brand})
+	n.mountSetting(branding.AppearanceRoutes(n.catalog))
+	n.mux.Handle("GET "+branding.Prefix, brand)
+	pages.UseBrand(content.Brand(brand), api.Origin)
+	n.gallery.UseAccent(brand.Accent)
+	n.federation.Icon = brand.Icon
+
 	previews := cards.New(n.catalog, n.faces, api.Origin)
 	lists := playlists.New(n.cluster, n.cluster)
 	previews.DescribePlaylists(lists, n.catalog)
-	pages.ListPlaylistsWith(sharedVideos(lists))
+	pages.ListPlaylistsWith(lists.SharedVideos)
 	pages.DescribeWith(func(r *http.Request, kind web.Kind, ref string) string {
 		switch kind {
 		case web.Video:
@@ -57,48 +71,6 @@ func attachSite(n *Node) error {
 	return nil
 }
 
-// sharedVideos lists the videos of a playlist that is not private.
-func sharedVideos(lists *playlists.Playlists) func(context.Context, string, int, int) []string {
-	return func(ctx context.Context, ref string, start, count int) (videos []string) {
-		p, err := lists.Get(ctx, ref)
-		if err != nil || !p.SharedAs(ref) {
-			return nil
-		}
-		elements, _ := lists.Videos(ctx, p.ID, start, count) // the page reports errors itself
-		for _, e := range elements {
-			videos = append(videos, strconv.FormatInt(e.Video, 10))
-		}
-		return videos
-	}
-}
-
-// known implements web.Pages with the catalog.
-type known struct{ catalog *catalog.Catalog }
-
-// mediaOf returns the URLs from which a remote video may load media. They include the video's own
-// URL, because its playlist may not be known yet.
-func (k known) mediaOf(ctx context.Context, ref string) []string {
-	v, err := k.catalog.Video(ctx, ref)
-	if err != nil || v.Remote == nil {
-		return nil
-	}
-	return []string{v.Remote.URL, v.Remote.Playlist, v.Remote.File.URL}
-}
-
-// Exists implements web.Pages.
-func (k known) Exists(ctx context.Context, kind web.Kind, ref string) bool {
-	var err error
-	switch kind {
-	case web.Video:
-		_, err = k.catalog.Video(ctx, ref)
-	case web.Channel:
-		_, err = k.catalog.Channel(ctx, ref)
-	case web.Account:
-		_, err = k.catalog.Account(ctx, ref)
-	}
-	return err == nil
-}
-
 // places returns a function that lists the nodes' URLs, from which pages may load media.
 func places(board *nodes.Board) func() []string {
 	return func() []string {
@@ -110,4 +82,12 @@ func places(board *nodes.Board) func() []string {
 		}
 		return all
 	}
+}
+
+// captivePortal redirects the connectivity probes on an appliance's access point.
+func (n *Node) captivePortal(next http.Handler) http.Handler {
+	if n.helper == nil {
+		return next
+	}
+	return portal.Redirect(n.cfg.PublicURL, machine.PortalPage(n.catalog), next)
 }

@@ -12,3 +12,9 @@ type EndpointField struct {
 	Value  string `json:"value"`
 	Secret bool   `json:"secret" doc:"The value contains the stream key or a passphrase."`
 }
+
+// BackupServer is another node that accepts the same stream key.
+type BackupServer struct {
+	Name     string   `json:"name"`
+	RTMPURLs []string `json:"rtmpUrls" doc:"In order of preference; never empty."`
+}

@@ -246,3 +246,17 @@ func (p *Playlists) Having(ctx context.Context, account int64, videos ...int64) 
 	})
 	return all, err
 }
+
+// SharedVideos returns a page of the video IDs in a playlist that is not private. It returns none
+// after an error, which the playlist's page reports itself.
+func (p *Playlists) SharedVideos(ctx context.Context, ref string, start, count int) (videos []string) {
+	list, err := p.Get(ctx, ref)
+	if err != nil || !list.SharedAs(ref) {
+		return nil
+	}
+	elements, _ := p.Videos(ctx, list.ID, start, count)
+	for _, e := range elements {
+		videos = append(videos, strconv.FormatInt(e.Video, 10))
+	}
+	return videos
+}

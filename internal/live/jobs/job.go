@@ -59,6 +59,16 @@ func (f failure) Unwrap() error { return f.error }
 // Fail attaches a reason such as "unauthorized" to a job's error. The studio translates reasons.
 func Fail(reason string, err error) error { return failure{err, reason} }
 
+// WithReason gives a job's error the reason whose sentinel it wraps, if any.
+func WithReason(err error, reasons map[string]error) error {
+	for reason, sentinel := range reasons {
+		if errors.Is(err, sentinel) {
+			return Fail(reason, err)
+		}
+	}
+	return err
+}
+
 // Reason returns the reason of a job's error, or "" if it has none.
 func Reason(err error) string {
 	if errors.Is(err, fetch.ErrForbidden) {

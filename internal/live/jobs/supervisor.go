@@ -226,3 +226,10 @@ func (s *Supervisor) reconcile(ctx context.Context, wg *sync.WaitGroup, plans []
 	}
 	return len(plans)+len(s.jobs) > 0
 }
+
+// Removed reports whether a stream is known to have no setting of this name. A source that is
+// stopping then ends its broadcast, instead of leaving it open for the next attempt.
+func (s *Supervisor) Removed(stream media.LiveID, name string) bool {
+	value, err := streamconfig.Get[json.RawMessage](context.Background(), s.store, stream, name)
+	return value == nil && err == nil
+}

@@ -1,12 +1,10 @@
-package rest
+package webhooks
 
 import (
 	"errors"
 	"net/http"
 	"time"
 
-	"shoal/federation/rest/shape"
-	"shoal/federation/webhooks"
 	"shoal/internal/api"
 )
 
@@ -52,52 +50,55 @@ type webhookList struct {
 	Webhooks []webhookReply `json:"webhooks"`
 }
 
-func (a *API) webhookCalls() []api.Operation {
+// Operations implements api.Routes.
+func (s *Store) Operations() []api.Operation {
 	const one = "/webhooks/{webhook}"
 	return []api.Operation{
-		handle(api.Operation{ID: "listWebhooks", Method: "GET", Path: "/webhooks", Access: api.Admin, Summary: "List webhooks and their latest deliveries."}, a.listWebhooks),
-		handle(api.Operation{ID: "createWebhook", Method: "POST", Path: "/webhooks", Access: api.Admin, Summary: "Add a webhook."},
-			func(c *call, _ *None, b *newWebhook) (webhookSecret, error) {
-				id, secret, err := a.Webhooks.Create(c.Context(), b.Name, b.URL, b.Events, c.Origin.String())
-				c.AuditTarget, c.AuditText = "webhook "+id, b.Name
-				return webhookSecret{id, secret}, webhookMistake(err)
+		api.Handle(api.Operation{ID: "listWebhooks", Method: "GET", Path: "/webhooks", Access: api.Admin, Summary: "List webhooks and their latest deliveries."}, s.listWebhooks),
+		api.Handle(api.Operation{ID: "createWebhook", Method: "POST", Path: "/webhooks", Access: api.Admin, Summary: "Add a webhook."},
+			func(c *api.Call, _ *api.None, b *newWebhook) (webhookSecret, error) {
+				id, secret, err := s.Create(c.Context(), b.Name, b.URL, b.Events, c.Origin.String())
+				c.Audit("webhook "+id, b.Name)
+				return webhookSecret{id, secret}, asFieldError(err)
 			}),
-		handle(api.Operation{ID: "updateWebhook", Method: "PUT", Path: one, Access: api.Admin, Summary: "Change a webhook. Omitted fields keep their value."},
-			func(c *call, _ *None, b *webhookChange) (None, error) {
-				change := webhooks.Change{Name: b.Name, URL: b.URL, Enabled: b.Enabled}
+		api.Handle(api.Operation{ID: "updateWebhook", Method: "PUT", Path: one, Access: api.Admin, Summary: "Change a webhook. Omitted fields keep their value."},
+			func(c *api.Call, _ *api.None, b *webhookChange) (api.None, error) {
+				change := Change{Name: b.Name, URL: b.URL, Enabled: b.Enabled}
 				if b.Events != nil {
-					change.Events = notNil(*b.Events)
+					change.Events = append([]string{}, *b.Events...)
 				}
-				return None{}, webhookMistake(a.Webhooks.Update(c.Context(), c.webhookID(), change))
+				return api.None{}, asFieldError(s.Update(c.Context(), webhookID(c), change))
 			}),
-		handle(api.Operation{ID: "deleteWebhook", Method: "DELETE", Path: one, Access: api.Admin, Summary: "Delete a webhook."},
-			func(c *call, _, _ *None) (None, error) { return None{}, a.Webhooks.Delete(c.Context(), c.webhookID()) }),
-		handle(api.Operation{ID: "testWebhook", Method: "POST", Path: one + "/test", Access: api.Admin, Status: http.StatusAccepted, Summary: "Queue a webhook.test event."},
-			func(c *call, _, _ *None) (None, error) {
-				return None{}, a.Webhooks.SendTest(c.Context(), c.webhookID())
+		api.Handle(api.Operation{ID: "deleteWebhook", Method: "DELETE", Path: one, Access: api.Admin, Summary: "Delete a webhook."},
+			func(c *api.Call, _, _ *api.None) (api.None, error) {
+				return api.None{}, s.Delete(c.Context(), webhookID(c))
 			}),
-		handle(api.Operation{ID: "rotateWebhookSecret", Method: "POST", Path: one + "/secret", Access: api.Admin, Summary: "Replace a webhook's signing secret."},
-			func(c *call, _, _ *None) (webhookSecret, error) {
-				secret, err := a.Webhooks.RotateSecret(c.Context(), c.webhookID())
-				return webhookSecret{c.webhookID(), secret}, err
+		api.Handle(api.Operation{ID: "testWebhook", Method: "POST", Path: one + "/test", Access: api.Admin, Status: http.StatusAccepted, Summary: "Queue a webhook.test event."},
+			func(c *api.Call, _, _ *api.None) (api.None, error) {
+				return api.None{}, s.SendTest(c.Context(), webhookID(c))
+			}),
+		api.Handle(api.Operation{ID: "rotateWebhookSecret", Method: "POST", Path: one + "/secret", Access: api.Admin, Summary: "Replace a webhook's signing secret."},
+			func(c *api.Call, _, _ *api.None) (webhookSecret, error) {
+				secret, err := s.RotateSecret(c.Context(), webhookID(c))
+				return webhookSecret{webhookID(c), secret}, err
 			}),
 	}
 }
 
 // webhookID returns the ID in the path, and makes it the subject of the audit log entry.
-func (c *call) webhookID() string {
+func webhookID(c *api.Call) string {
 	c.AuditTarget = "webhook " + c.Request.PathValue("webhook")
 	return c.Request.PathValue("webhook")
 }
 
-func (a *API) listWebhooks(c *call, _, _ *None) (webhookList, error) {
-	all, err := a.Webhooks.List(c.Context())
+func (s *Store) listWebhooks(c *api.Call, _, _ *api.None) (webhookList, error) {
+	all, err := s.List(c.Context())
 	list := webhookList{Webhooks: []webhookReply{}}
 	for _, w := range all {
 		reply := webhookReply{w.ID, w.Name, w.Host, w.Events, w.Enabled, []webhookDelivery{}}
 		for _, d := range w.Deliveries {
 			reply.Deliveries = append(reply.Deliveries, webhookDelivery{
-				d.ID, d.Event, shape.Time(d.At), d.State, d.Attempts, shape.Time(d.Next), d.Status, d.Reason,
+				d.ID, d.Event, api.OptionalTime(d.At), d.State, d.Attempts, api.OptionalTime(d.Next), d.Status, d.Reason,
 			})
 		}
 		list.Webhooks = append(list.Webhooks, reply)
@@ -105,11 +106,11 @@ func (a *API) listWebhooks(c *call, _, _ *None) (webhookList, error) {
 	return list, err
 }
 
-func webhookMistake(err error) error {
+func asFieldError(err error) error {
 	switch {
-	case errors.Is(err, webhooks.ErrURL):
+	case errors.Is(err, ErrURL):
 		return api.Invalid("url", err.Error())
-	case errors.Is(err, webhooks.ErrEvents):
+	case errors.Is(err, ErrEvents):
 		return api.Invalid("events", err.Error())
 	}
 	return err

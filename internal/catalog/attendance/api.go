@@ -1,4 +1,4 @@
-package rest
+package attendance
 
 import (
 	"errors"
@@ -6,17 +6,15 @@ import (
 	"slices"
 	"time"
 
-	"shoal/federation/rest/shape"
 	"shoal/internal/api"
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/attendance"
 )
 
 // maxAudiencePoints bounds a reply. Longer broadcasts get a longer interval.
 const maxAudiencePoints = 720
 
-// AudienceHistory describes GET /api/v1/shoal/videos/{id}/audience.
-type AudienceHistory struct{ Recorder *attendance.Recorder }
+// Routes describes GET /api/v1/shoal/videos/{id}/audience.
+type Routes struct{ Recorder *Recorder }
 
 type audienceReply struct {
 	Start    *time.Time `json:"start" doc:"When the first interval starts. Null if no viewer was counted."`
@@ -27,16 +25,16 @@ type audienceReply struct {
 }
 
 // Operations implements api.Routes.
-func (h AudienceHistory) Operations() []api.Operation {
-	return []api.Operation{handle(api.Operation{
+func (h Routes) Operations() []api.Operation {
+	return []api.Operation{api.Handle(api.Operation{
 		ID: "getAudience", Method: "GET", Path: "/videos/{id}/audience", Subject: api.VideoSubject, Access: api.Owner,
 		Summary: "Get the audience of a replay's broadcast, or of a stream's latest one.",
 	}, h.get)}
 }
 
-func (h AudienceHistory) get(c *call, _, _ *None) (audienceReply, error) {
+func (h Routes) get(c *api.Call, _, _ *api.None) (audienceReply, error) {
 	reply := audienceReply{Interval: 60, Viewers: []int{}}
-	s, err := c.api.catalog.SessionOf(c.Context(), c.Video.UUID)
+	s, err := c.Server.Catalog.SessionOf(c.Context(), c.Video.UUID)
 	if err != nil && !errors.Is(err, catalog.ErrNotFound) {
 		return reply, err
 	}
@@ -54,12 +52,12 @@ func (h AudienceHistory) get(c *call, _, _ *None) (audienceReply, error) {
 	}
 	last = max(last, s.End.Unix()/60)
 	step := (last-first)/maxAudiencePoints + 1
-	reply.Start, reply.Interval = shape.Time(time.Unix(first*60, 0).UTC()), step*60
+	reply.Start, reply.Interval = api.OptionalTime(time.Unix(first*60, 0).UTC()), step*60
 	reply.Viewers = make([]int, (last-first)/step+1)
 	for _, minute := range minutes {
 		i, n := (minute-first)/step, counts[minute]
 		if reply.Viewers[i] = max(reply.Viewers[i], n); n > reply.Peak {
-			reply.Peak, reply.PeakAt = n, shape.Time(time.Unix(minute*60, 0).UTC())
+			reply.Peak, reply.PeakAt = n, api.OptionalTime(time.Unix(minute*60, 0).UTC())
 		}
 	}
 	return reply, nil

@@ -1,4 +1,4 @@
-package app
+package search
 
 import (
 	"errors"
@@ -15,8 +15,8 @@ func TestIndexLeavesRoomForRecordings(t *testing.T) {
 		{Total: 8 * gib, Reserve: gib, Free: 2 * gib}:       true,
 		{Reserve: gib, Err: errors.ErrUnsupported}:          true,
 	} {
-		if got := indexHasRoom(disk); got != want {
-			t.Errorf("indexHasRoom(%+v) = %v, want %v", disk, got, want)
+		if got := HasRoom(disk); got != want {
+			t.Errorf("HasRoom(%+v) = %v, want %v", disk, got, want)
 		}
 	}
 }

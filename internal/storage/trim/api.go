@@ -1,4 +1,4 @@
-package rest
+package trim
 
 import (
 	"errors"
@@ -9,18 +9,15 @@ import (
 	"time"
 
 	"shoal/internal/api"
-	"shoal/internal/catalog"
 	"shoal/internal/media"
-	"shoal/internal/media/captions"
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/recording"
 	"shoal/internal/storage/replica"
-	"shoal/internal/storage/trim"
 )
 
-// Trimming describes the routes under /api/v1/shoal/videos/{id}/trim.
-type Trimming struct {
-	Editor *trim.Editor
+// Routes describes the routes under /api/v1/shoal/videos/{id}/trim.
+type Routes struct {
+	Editor *Editor
 	Copies *replica.Manager
 }
 
@@ -41,14 +38,14 @@ type trimReply struct {
 }
 
 // Operations implements api.Routes.
-func (t Trimming) Operations() []api.Operation {
+func (t Routes) Operations() []api.Operation {
 	const path = "/videos/{id}/trim"
 	all := []api.Operation{
-		handle(api.Operation{ID: "getTrim", Method: "GET", Path: path, Summary: "Get the part of a recording that viewers see."}, t.get),
-		handle(api.Operation{ID: "putTrim", Method: "PUT", Path: path, Summary: "Trim a video. The original is kept: send 0 and 0 to restore it."}, t.put),
+		api.Handle(api.Operation{ID: "getTrim", Method: "GET", Path: path, Summary: "Get the part of a recording that viewers see."}, t.get),
+		api.Handle(api.Operation{ID: "putTrim", Method: "PUT", Path: path, Summary: "Trim a video. The original is kept: send 0 and 0 to restore it."}, t.put),
 		{
 			ID: "getOriginal", Method: "GET", Path: path + "/original.mp4", Summary: "Get the untrimmed recording.",
-			Status: http.StatusOK, AltStatus: http.StatusPartialContent, Reply: reflect.TypeFor[api.Raw](), ReplyType: api.TypeMP4, Run: run(t.original),
+			Status: http.StatusOK, AltStatus: http.StatusPartialContent, Reply: reflect.TypeFor[api.Raw](), ReplyType: api.TypeMP4, Run: t.original,
 		},
 	}
 	for i := range all {
@@ -58,7 +55,7 @@ func (t Trimming) Operations() []api.Operation {
 }
 
 // onHolder runs a call on a node that has the video's recording.
-func (t Trimming) onHolder(run func(*api.Call) error) func(*api.Call) error {
+func (t Routes) onHolder(run func(*api.Call) error) func(*api.Call) error {
 	return func(c *api.Call) error {
 		if len(c.Video.Recordings) != 1 {
 			return api.Errorf(http.StatusConflict, "Only a replay or a processed upload can be trimmed.")
@@ -75,7 +72,7 @@ func (t Trimming) onHolder(run func(*api.Call) error) func(*api.Call) error {
 	}
 }
 
-func (t Trimming) open(c *call) (*recording.Recording, error) {
+func (t Routes) open(c *api.Call) (*recording.Recording, error) {
 	rec, err := t.Copies.Open(c.Video.Recordings[0].Session)
 	if errors.Is(err, blob.ErrNotFound) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, replica.ErrUnreachable) {
 		return nil, recordingUnavailable()
@@ -87,7 +84,7 @@ func recordingUnavailable() error {
 	return api.Errorf(http.StatusServiceUnavailable, "The recording is still being copied, or is on a server that cannot be reached. Try again later.")
 }
 
-func (t Trimming) get(c *call, _, _ *None) (reply trimReply, err error) {
+func (t Routes) get(c *api.Call, _, _ *api.None) (reply trimReply, err error) {
 	rec, err := t.open(c)
 	if err != nil {
 		return reply, err
@@ -107,20 +104,20 @@ func (t Trimming) get(c *call, _, _ *None) (reply trimReply, err error) {
 		}
 	}
 	reply.Ends = append(reply.Ends, reply.Duration)
-	current, err := c.trimOf(&c.Video)
+	current, err := t.Editor.Store.Get(c.Context(), c.Video.Recordings[0].Session)
 	if reply.Start = current.Start.Milliseconds(); current.End > 0 {
 		reply.End = current.End.Milliseconds()
 	}
 	return reply, err
 }
 
-func (t Trimming) put(c *call, _ *None, b *trimChange) (trimReply, error) {
+func (t Routes) put(c *api.Call, _ *api.None, b *trimChange) (trimReply, error) {
 	rec, err := t.open(c)
 	if err != nil {
 		return trimReply{}, err
 	}
-	r := trim.Request{Start: time.Duration(b.Start) * time.Millisecond, End: time.Duration(b.End) * time.Millisecond, KeepThumbnail: b.KeepThumbnail}
-	if err := t.Editor.Set(c.Context(), &c.Video, rec, r); errors.Is(err, trim.ErrEmpty) {
+	r := Request{Start: time.Duration(b.Start) * time.Millisecond, End: time.Duration(b.End) * time.Millisecond, KeepThumbnail: b.KeepThumbnail}
+	if err := t.Editor.Set(c.Context(), &c.Video, rec, r); errors.Is(err, ErrEmpty) {
 		return trimReply{}, api.Invalid("start", "must be followed by a keyframe and a whole segment before the end")
 	} else if err != nil {
 		return trimReply{}, err
@@ -128,7 +125,7 @@ func (t Trimming) put(c *call, _ *None, b *trimChange) (trimReply, error) {
 	return t.get(c, nil, nil)
 }
 
-func (t Trimming) original(c *call) error {
+func (t Routes) original(c *api.Call) error {
 	rec, err := t.open(c)
 	if err != nil {
 		return err
@@ -143,29 +140,4 @@ func (t Trimming) original(c *call) error {
 	c.Writer.Header().Set("Cache-Control", "private, no-store")
 	http.ServeContent(c.Writer, c.Request, "", time.Time{}, content)
 	return nil
-}
-
-func (c *call) trimOf(v *catalog.Video) (trim.Trim, error) {
-	if c.api.Trims == nil || len(v.Recordings) == 0 {
-		return trim.Trim{}, nil
-	}
-	return c.api.Trims.Get(c.Context(), v.Recordings[0].Session)
-}
-
-// trimCaptions converts stored captions, which have the original's times, to those of the video.
-func (c *call) trimCaptions(v *catalog.Video, vtt []byte) ([]byte, error) {
-	t, err := c.trimOf(v)
-	if err != nil || t.Start+t.End == 0 {
-		return vtt, err
-	}
-	return captions.Shift(vtt, -t.Start, t.Length()), nil
-}
-
-// untrimCaptions is the inverse of trimCaptions, for a file that is being uploaded.
-func (c *call) untrimCaptions(vtt []byte) ([]byte, error) {
-	t, err := c.trimOf(&c.Video)
-	if err != nil || t.Start == 0 {
-		return vtt, err
-	}
-	return captions.Shift(vtt, t.Start, 0), nil
 }

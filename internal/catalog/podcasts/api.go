@@ -1,17 +1,17 @@
-package rest
+package podcasts
 
 import (
 	"errors"
 
 	"shoal/internal/api"
-	"shoal/internal/catalog/podcasts"
 )
 
-func (a *API) podcastCalls() []api.Operation {
+// Operations implements api.Routes.
+func (s *Store) Operations() []api.Operation {
 	const path = "/video-channels/{id}/podcast"
 	return []api.Operation{
-		handle(api.Operation{ID: "getPodcast", Method: "GET", Path: path, Subject: api.ChannelSubject, Access: api.Owner, Summary: "Get a channel's podcast settings."}, a.getPodcast),
-		handle(api.Operation{ID: "updatePodcast", Method: "PUT", Path: path, Subject: api.ChannelSubject, Access: api.Owner, Summary: "Set a channel's podcast settings."}, a.putPodcast),
+		api.Handle(api.Operation{ID: "getPodcast", Method: "GET", Path: path, Subject: api.ChannelSubject, Access: api.Owner, Summary: "Get a channel's podcast settings."}, s.getPodcast),
+		api.Handle(api.Operation{ID: "updatePodcast", Method: "PUT", Path: path, Subject: api.ChannelSubject, Access: api.Owner, Summary: "Set a channel's podcast settings."}, s.putPodcast),
 	}
 }
 
@@ -34,22 +34,22 @@ type podcastReply struct {
 	Categories []podcastCategory `json:"categories" doc:"The categories to choose from."`
 }
 
-func (a *API) getPodcast(c *call, _, _ *None) (podcastReply, error) {
-	s, err := a.Podcasts.Get(c.Context(), c.Channel.ID)
-	reply := podcastReply{Settings: podcastSettings(s)}
-	for _, category := range podcasts.Categories {
+func (s *Store) getPodcast(c *api.Call, _, _ *api.None) (podcastReply, error) {
+	settings, err := s.Get(c.Context(), c.Channel.ID)
+	reply := podcastReply{Settings: podcastSettings(settings)}
+	for _, category := range Categories {
 		reply.Categories = append(reply.Categories, podcastCategory{category.Name, append([]string{}, category.Subcategories...)})
 	}
 	return reply, err
 }
 
-func (a *API) putPodcast(c *call, _ *None, b *podcastChange) (None, error) {
-	err := a.Podcasts.Set(c.Context(), c.Channel.ID, podcasts.Settings(*b))
+func (s *Store) putPodcast(c *api.Call, _ *api.None, b *podcastChange) (api.None, error) {
+	err := s.Set(c.Context(), c.Channel.ID, Settings(*b))
 	switch {
-	case errors.Is(err, podcasts.ErrCategory):
+	case errors.Is(err, ErrCategory):
 		err = api.Invalid("category", `must be an Apple Podcasts category, such as "Music"`)
-	case errors.Is(err, podcasts.ErrSubcategory):
+	case errors.Is(err, ErrSubcategory):
 		err = api.Invalid("subcategory", "must be empty or belong to the category")
 	}
-	return None{}, err
+	return api.None{}, err
 }

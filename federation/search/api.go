@@ -1,0 +1,47 @@
+package search
+
+import (
+	"net/http"
+
+	"shoal/internal/api"
+	"shoal/internal/catalog"
+	"shoal/internal/network/httpd"
+	"shoal/internal/storage/blob"
+)
+
+// Operations returns the administrator's routes.
+func (s *Service) Operations() []api.Operation {
+	setting := api.SiteSetting[Settings, Settings, Settings]{Name: SettingName, Summary: "fediverse search settings", Save: s.Prepare}
+	return append(setting.Operations(),
+		api.Handle(api.Operation{
+			ID: "getSearchStatus", Method: "GET", Path: "/search/status", Access: api.Admin,
+			Summary: "Get the status of fediverse search and of each crawled instance.",
+		}, func(c *api.Call, _, _ *api.None) (Status, error) { return s.Status(c.Context()) }),
+		api.Handle(api.Operation{
+			ID: "refreshSearchIndex", Method: "POST", Path: "/search/refresh", Access: api.Admin,
+			Summary: "Crawl all instances of the search index again.",
+		}, func(c *api.Call, _, _ *api.None) (api.None, error) {
+			if err := s.Refresh(c.Context()); err != nil {
+				return api.None{}, api.Errorf(http.StatusConflict, "Cannot start a crawl: %v.", err)
+			}
+			return api.None{}, nil
+		}))
+}
+
+// SiteOf returns the argument of Service.Handler for an instance.
+func SiteOf(c *catalog.Catalog, originOf func(*http.Request) (string, error)) func(*http.Request) (Site, error) {
+	return func(r *http.Request) (Site, error) {
+		origin, err := originOf(r)
+		if err != nil {
+			return Site{}, &httpd.Error{Status: http.StatusBadRequest, Message: "Invalid Host header."}
+		}
+		settings, err := c.Settings(r.Context())
+		return Site{Name: settings.Name, Origin: origin}, err
+	}
+}
+
+// HasRoom stops the crawl twice as far from the reserve as the point where 24/7 broadcasts start
+// to delete their replays. Otherwise the index would grow at their expense, and then stop recordings.
+func HasRoom(d blob.Disk) bool {
+	return d.Err != nil || d.Free-d.Reserve >= min(2<<30, d.Total/10)
+}

@@ -1,0 +1,113 @@
+// Package machine implements the board routes of package appliance, mostly by calling the root helper.
+package machine
+
+import (
+	"context"
+	"errors"
+	"io"
+	"maps"
+	"net/http"
+	"os"
+	"slices"
+	"time"
+
+	"shoal/firmware/board"
+	"shoal/firmware/helper"
+	"shoal/internal/api/appliance"
+	"shoal/internal/api/schema"
+	"shoal/internal/network/forward"
+	"shoal/internal/network/httpd"
+)
+
+// reportTimeout is how long the node waits for the helper before it reads the sensors itself.
+const reportTimeout = 10 * time.Second
+
+// Machine implements appliance.BoardReporter and, if it has a Helper, appliance.BoardControl.
+type Machine struct {
+	Helper     *helper.Client // nil unless this is an appliance
+	Streams    func() int     // counts the streams that the node ingests or relays
+	OnClockSet func()
+}
+
+// Forward returns a handler that passes a board request to the cluster member that its "node"
+// parameter names, which authenticates it. Other requests go to local. proxy is nil on a standalone
+// node.
+func Forward(local http.Handler, proxy *forward.Proxy, self string, isMember func(context.Context, string) bool) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		node := r.URL.Query().Get("node")
+		if node == "" || node == self || proxy == nil || forward.IsForwarded(r) || !isMember(r.Context(), node) {
+			local.ServeHTTP(w, r)
+			return
+		}
+		if r.TLS != nil { // setting the clock can renew the session cookies, which must stay Secure
+			r = r.Clone(r.Context())
+			r.Header.Set("X-Forwarded-Proto", "https")
+		}
+		if err := proxy.Pass(w, r, node); err != nil {
+			w.Header().Set("Retry-After", "5")
+			httpd.WriteError(w, &httpd.Error{Status: http.StatusServiceUnavailable, Message: "The node is unreachable.", Cause: err})
+		}
+	})
+}
+
+// Status prefers the helper's report, which also shows whether the helper responds.
+func (m Machine) Status(ctx context.Context) appliance.Board {
+	var r board.Report
+	var helperError string
+	if m.Helper != nil {
+		ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+		defer cancel()
+		if err := m.Helper.Call(ctx, board.CallReport, nil, &r); err != nil {
+			helperError = err.Error()
+		}
+	}
+	if m.Helper == nil || helperError != "" {
+		r = board.Machine{Root: os.DirFS("/"), Synchronized: board.ClockSynchronized}.Report()
+	}
+	disks := []appliance.BoardDisk{}
+	for _, name := range slices.Sorted(maps.Keys(r.WrittenBytes)) {
+		disks = append(disks, appliance.BoardDisk{Name: name, Written: r.WrittenBytes[name]})
+	}
+	return appliance.Board{
+		HelperError: helperError, Model: r.Model, System: r.System, Image: r.Image, Kernel: r.Kernel,
+		Uptime: int64(r.Uptime / time.Second), Temperature: r.Celsius, Undervoltage: r.Undervoltage, Throttled: r.Throttled,
+		Disks: disks, Time: time.Now().UTC(), Synchronized: r.Synchronized, Streams: m.Streams(),
+	}
+}
+
+// Reboot restarts the board.
+func (m Machine) Reboot(ctx context.Context) error {
+	return m.Helper.Call(ctx, board.CallReboot, nil, nil)
+}
+
+// Shutdown powers the board off.
+func (m Machine) Shutdown(ctx context.Context) error {
+	return m.Helper.Call(ctx, board.CallShutdown, nil, nil)
+}
+
+// Logs returns the end of the system log.
+func (m Machine) Logs(ctx context.Context) ([]byte, error) {
+	logs, err := m.Helper.Stream(ctx, board.CallLogs, nil)
+	if err != nil {
+		return nil, err
+	}
+	defer logs.Close()
+	return io.ReadAll(io.LimitReader(logs, board.MaxLogBytes))
+}
+
+// SetClock sets the system clock.
+func (m Machine) SetClock(ctx context.Context, t time.Time) error {
+	err := m.Helper.Call(ctx, board.CallSetClock, t.UnixMilli(), nil)
+	if err == nil {
+		m.OnClockSet()
+	}
+	if e, ok := errors.AsType[*helper.Error](err); ok {
+		switch e.Code {
+		case helper.CodeInvalid:
+			return schema.FieldErrors{{Field: "unixMilli", Text: e.Message}}
+		case board.CodeSynchronized:
+			return appliance.ErrClockSynchronized
+		}
+	}
+	return err
+}

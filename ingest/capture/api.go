@@ -1,0 +1,157 @@
+package capture
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"io"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"shoal/ingest"
+	"shoal/ingest/limit"
+	"shoal/internal/api"
+	"shoal/internal/api/payload"
+	"shoal/internal/live/broadcast"
+	"shoal/internal/live/jobs"
+	"shoal/internal/sys/ffmpeg"
+)
+
+const (
+	// Name is the name of the per-stream setting and of the source protocol.
+	Name = "capture"
+	// DevicesService is the node-to-node service that replies with a payload.CaptureNode in JSON.
+	DevicesService = "devices"
+	devicesTimeout = 5 * time.Second
+)
+
+// Node is a member of the cluster that can have capture devices.
+type Node struct{ ID, Name string }
+
+// Service lets an administrator publish the sound card or camera of any node.
+type Service struct {
+	Capturer *Capturer
+	Limiter  *limit.Limiter
+	Jobs     *jobs.Supervisor
+
+	Self  string        // this node's ID
+	Nodes func() []Node // this node first
+	Open  func(ctx context.Context, node, service string) (net.Conn, error)
+}
+
+// Register adds the capture job and returns the setting's routes.
+func (c *Service) Register() api.Routes {
+	jobs.Register(c.Jobs, jobs.Spec[Setting]{Name: Name, Node: func(s Setting) string { return s.Node }, Run: c.run})
+	return api.Setting[payload.CaptureSetting, Setting, payload.CaptureSetting]{
+		Name: Name, Summary: "capture devices", AdminOnly: true, Save: c.save,
+		Show: func(s Setting) payload.CaptureSetting {
+			return payload.CaptureSetting{Node: s.Node, Audio: s.Audio, Video: s.Video, Height: int64(s.Height), FrameRate: int64(s.FrameRate)}
+		},
+	}
+}
+
+func (c *Service) run(ctx context.Context, job *jobs.Job, s Setting) error {
+	if job.Status().Reason == "not_connected" {
+		Wait(ctx, s) // notices a replug sooner than the retries would
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	var peer *limit.Peer
+	err := c.Capturer.Run(ctx, s, Target{
+		Open: func(ctx context.Context) (_ ingest.Session, err error) {
+			if peer, err = c.Limiter.Admit(netip.AddrPort{}, func() { cancel(ErrStalled) }); err != nil {
+				return nil, err
+			}
+			session, err := peer.Open(ctx, broadcast.Request{Key: job.Key, Encoder: "Shoal capture"})
+			if err != nil {
+				return nil, jobs.Fail("refused", err)
+			}
+			job.Running()
+			return session, nil
+		},
+		// Turning capture off ends the broadcast. A restart or a new setting continues it.
+		Departure: func() broadcast.Departure {
+			if c.Jobs.Removed(job.Stream, Name) {
+				return broadcast.Goodbye
+			}
+			return broadcast.Lost
+		},
+	})
+	if peer != nil {
+		peer.Release()
+	}
+	return jobs.WithReason(err, map[string]error{
+		"not_connected": ErrNotConnected, "ambiguous": ErrAmbiguous, "stalled": ErrStalled,
+		"no_ffmpeg": ffmpeg.ErrNotInstalled,
+	})
+}
+
+// save accepts devices that are not connected, so that a setting can be edited while they
+// are unplugged.
+func (c *Service) save(_ context.Context, _ api.SettingRequest, in payload.CaptureSetting, _ *Setting) (Setting, error) {
+	s := Setting{
+		Node: cmp.Or(in.Node, c.Self), Audio: in.Audio, Video: in.Video,
+		Height: int(cmp.Or(in.Height, 720)), FrameRate: int(cmp.Or(in.FrameRate, 30)),
+	}
+	switch {
+	case s.Audio == "" && s.Video == "":
+		return s, api.Invalid("audio", "or video must name a device")
+	case s.Height < 90:
+		return s, api.Invalid("height", "must be at least 90")
+	case !slices.ContainsFunc(c.Nodes(), func(m Node) bool { return m.ID == s.Node }):
+		return s, api.Invalid("node", "must be the ID of a node that carries media")
+	}
+	return s, nil
+}
+
+// Devices lists the devices of every node.
+func (c *Service) Devices(ctx context.Context) []payload.CaptureNode {
+	nodes := c.Nodes()
+	all := make([]payload.CaptureNode, len(nodes))
+	var wg sync.WaitGroup
+	for i, m := range nodes {
+		wg.Go(func() {
+			all[i] = c.devicesOf(ctx, m.ID)
+			all[i].ID, all[i].Name = m.ID, m.Name
+		})
+	}
+	wg.Wait()
+	return all
+}
+
+func (c *Service) devicesOf(ctx context.Context, node string) payload.CaptureNode {
+	if node == c.Self {
+		return localDevices()
+	}
+	ctx, cancel := context.WithTimeout(ctx, devicesTimeout)
+	defer cancel()
+	reply := payload.CaptureNode{Audio: []payload.CaptureDevice{}, Video: []payload.CaptureDevice{}, Denied: []string{}}
+	if conn, err := c.Open(ctx, node, DevicesService); err == nil {
+		defer func() { _ = conn.Close() }()
+		_ = conn.SetDeadline(time.Now().Add(devicesTimeout))
+		reply.Reachable = json.NewDecoder(io.LimitReader(conn, 1<<20)).Decode(&reply) == nil
+	}
+	return reply
+}
+
+// ServeDevices answers another node's request to DevicesService.
+func ServeDevices(_ string, conn net.Conn) {
+	defer func() { _ = conn.Close() }()
+	_ = conn.SetDeadline(time.Now().Add(devicesTimeout))
+	_ = json.NewEncoder(conn).Encode(localDevices())
+}
+
+func localDevices() payload.CaptureNode {
+	show := func(devices []Device) []payload.CaptureDevice {
+		shown := []payload.CaptureDevice{}
+		for _, d := range devices {
+			shown = append(shown, payload.CaptureDevice{ID: d.ID, Name: d.Name})
+		}
+		return shown
+	}
+	all := List()
+	return payload.CaptureNode{Reachable: true, Audio: show(all.Audio), Video: show(all.Video), Denied: append([]string{}, all.Denied...)}
+}

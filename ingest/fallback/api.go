@@ -1,0 +1,84 @@
+package fallback
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"shoal/internal/api"
+	"shoal/internal/catalog/streamconfig"
+	"shoal/internal/live/jobs"
+	"shoal/internal/media"
+)
+
+// SettingName is the name of the per-stream setting.
+const SettingName = "fallback"
+
+type choice struct {
+	Video          string `json:"video" rule:"line,max=100" doc:"UUID of an upload or replay. Set either this or playlist."`
+	Playlist       string `json:"playlist" rule:"line,max=100" doc:"UUID of a playlist."`
+	IncludePrivate bool   `json:"includePrivate" doc:"Also broadcast the selected videos that are not public. Only their owner can set this."`
+}
+
+// Options holds what the Players of a node share.
+type Options struct {
+	// Player has the fields that do not depend on the stream: Library, Publish, Fragments and Sandbox.
+	Player Player
+	Needed func(media.LiveID) bool
+	// Init returns the init segment of a stream's broadcast, or nil.
+	Init     func(media.LiveID) []byte
+	SetTitle func(id media.LiveID, title string)
+}
+
+// Register adds the job that plays a stream's fallback, and returns the setting's routes.
+func Register(s *jobs.Supervisor, o Options) api.Routes {
+	jobs.Register(s, jobs.Spec[Setting]{Name: SettingName, OnIngestNode: true, Run: o.run})
+	return api.Setting[choice, Setting, choice]{
+		Name: SettingName, Summary: "fallback", Save: o.Player.Library.save,
+		Show: func(s Setting) choice { return choice{s.Video, s.Playlist, s.Consent != nil} },
+	}
+}
+
+// Configured returns a function that reports whether a stream has a fallback.
+func Configured(settings *streamconfig.Store) func(media.LiveID) bool {
+	return func(id media.LiveID) bool {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		s, _ := streamconfig.Get[Setting](ctx, settings, id, SettingName)
+		return s != nil
+	}
+}
+
+func (o Options) run(ctx context.Context, job *jobs.Job, s Setting) error {
+	p := o.Player
+	p.Stream, p.Key, p.Setting, p.OnIdle = job.Stream, job.Key, s, job.Waiting
+	p.Needed = func() bool { return o.Needed(job.Stream) }
+	p.Init = func() []byte { return o.Init(job.Stream) }
+	p.OnPlay = func(title string) {
+		job.Running()
+		o.SetTitle(job.Stream, title)
+	}
+	return jobs.WithReason(p.Run(ctx), map[string]error{"nothing_to_play": ErrNothingToPlay})
+}
+
+func (l Library) save(ctx context.Context, r api.SettingRequest, in choice, _ *Setting) (Setting, error) {
+	field := "video"
+	if in.Playlist != "" {
+		field = "playlist"
+	}
+	if (in.Video == "") == (in.Playlist == "") {
+		return Setting{}, api.Invalid("video", "or playlist must be set, but not both")
+	}
+	s, err := l.Choose(ctx, r.Video, r.User.ID, in.Video, in.Playlist, in.IncludePrivate)
+	switch {
+	case errors.Is(err, ErrNotFound):
+		err = api.Invalid(field, "must be stored on this instance, and be public or belong to the stream's owner")
+	case errors.Is(err, ErrNothingToPlay):
+		err = api.Invalid(field, "has no videos that can be played")
+	case errors.Is(err, ErrConsent):
+		err = api.Invalid("includePrivate", "must be set to broadcast videos that are not public")
+	case errors.Is(err, ErrNotOwner):
+		err = api.Invalid("includePrivate", "can be set only by the owner of the videos")
+	}
+	return s, err
+}

@@ -1,0 +1,185 @@
+// Package appliance declares the routes that manage a board: its sensors, power, clock, network and
+// updates. Packages firmware/machine and firmware/update/rollout implement its interfaces.
+//
+// The routes cannot be in those packages, because rest.Options has to keep serving them.
+package appliance
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+
+	"shoal/internal/api"
+	"shoal/internal/api/schema"
+	"shoal/internal/catalog/auth"
+)
+
+// BoardPath is the root of the board endpoints. Their query parameter "node" selects a cluster
+// member. The API answers only for its own node, so the server must forward the other requests.
+const BoardPath = "/api/v1/shoal/appliance/board"
+
+// BoardReporter reports on the node's machine.
+type BoardReporter interface {
+	// Status fills in every field except Node, Appliance and Version.
+	Status(context.Context) Board
+}
+
+// BoardControl performs an appliance's root operations. Its methods return schema.FieldErrors for
+// invalid values, and ErrClockSynchronized where that applies. Admins see the text of other errors.
+type BoardControl interface {
+	Reboot(context.Context) error
+	Shutdown(context.Context) error
+	Logs(context.Context) ([]byte, error)
+	SetClock(context.Context, time.Time) error
+	Network(context.Context) (Network, error)
+	SetNetwork(context.Context, NetworkChange) (Network, error)
+}
+
+// ErrClockSynchronized reports that the clock cannot be set because a time server controls it.
+var ErrClockSynchronized = errors.New("clock is synchronized")
+
+const (
+	codeBoardFailed       = "board_failed"
+	codeBoardStreaming    = "board_streaming"
+	codeBoardUnsupported  = "board_unsupported"
+	codeClockSynchronized = "clock_synchronized"
+)
+
+type boardQuery struct {
+	Node string `json:"node" doc:"Node ID. Defaults to the node that receives the request."`
+}
+
+// BoardRoutes describes the routes under BoardPath.
+type BoardRoutes struct {
+	Node         func() string // returns this node's ID
+	Board        BoardReporter // may be nil
+	BoardControl BoardControl  // nil unless the node is an appliance
+}
+
+// Operations implements api.Routes.
+func (r BoardRoutes) Operations() []api.Operation {
+	op := func(id, method, path, summary string) api.Operation {
+		return api.Operation{ID: id, Method: method, Path: "/appliance/board" + path, Access: api.Admin, Summary: summary}
+	}
+	logs := op("getBoardLogs", "GET", "/logs", "Download the newest lines of the appliance's system log, at most 4 MiB.")
+	logs.ReplyType = api.TypeText
+	return []api.Operation{
+		api.Handle(op("getBoard", "GET", "", "Get the machine's sensors, clock and versions."), r.getBoard),
+		api.Handle(op("rebootBoard", "POST", "/reboot", "Reboot the appliance."), r.power(BoardControl.Reboot)),
+		api.Handle(op("shutDownBoard", "POST", "/shutdown", "Shut the appliance down."), r.power(BoardControl.Shutdown)),
+		api.Handle(logs, r.getBoardLogs),
+		api.Handle(op("setBoardClock", "PUT", "/clock", "Set the appliance's clock while it is not synchronized."), r.putBoardClock),
+		api.Handle(op("getBoardNetwork", "GET", "/network", "Get the appliance's network settings and state."), r.getBoardNetwork),
+		api.Handle(op("setBoardNetwork", "PUT", "/network", "Replace the appliance's network settings."), r.putBoardNetwork),
+	}
+}
+
+// checkBoardNode keeps a request for another node from acting on this one.
+func (r BoardRoutes) checkBoardNode(q *boardQuery) error {
+	if r.Board == nil || q.Node != "" && q.Node != r.Node() {
+		return api.Errorf(http.StatusNotFound, "Node not found")
+	}
+	return nil
+}
+
+// checkAppliance returns nil if the request may use r.BoardControl.
+func (r BoardRoutes) checkAppliance(q *boardQuery) error {
+	err := r.checkBoardNode(q)
+	if err == nil && r.BoardControl == nil {
+		return api.CodeErrorf(http.StatusConflict, codeBoardUnsupported, "This action requires the Shoal appliance image.")
+	}
+	return err
+}
+
+// boardError converts an error of BoardControl, which may be nil.
+func boardError(err error) error {
+	fields, invalid := errors.AsType[schema.FieldErrors](err)
+	switch {
+	case err == nil, errors.Is(err, context.Canceled):
+		return err
+	case invalid:
+		return api.InvalidFields(fields, "body")
+	case errors.Is(err, ErrClockSynchronized):
+		return api.CodeErrorf(http.StatusConflict, codeClockSynchronized, "The clock is synchronized with a time server and cannot be set manually.")
+	}
+	return api.CodeErrorf(http.StatusServiceUnavailable, codeBoardFailed, "The board could not complete the request: %v", err)
+}
+
+func (r BoardRoutes) getBoard(c *api.Call, q *boardQuery, _ *api.None) (Board, error) {
+	if err := r.checkBoardNode(q); err != nil {
+		return Board{}, err
+	}
+	b := r.Board.Status(c.Context())
+	b.Node, b.Appliance, b.Version = r.Node(), r.BoardControl != nil, c.Server.Version
+	return b, nil
+}
+
+func (r BoardRoutes) power(action func(BoardControl, context.Context) error) func(*api.Call, *boardQuery, *BoardPower) (api.None, error) {
+	return func(c *api.Call, q *boardQuery, b *BoardPower) (api.None, error) {
+		if err := r.checkAppliance(q); err != nil {
+			return api.None{}, err
+		}
+		if !b.Force && r.Board.Status(c.Context()).Streams > 0 {
+			return api.None{}, api.CodeErrorf(http.StatusConflict, codeBoardStreaming, "A live stream is running on this node. End it first, or set force.")
+		}
+		return api.None{}, boardError(action(r.BoardControl, c.Context()))
+	}
+}
+
+func (r BoardRoutes) getBoardLogs(c *api.Call, q *boardQuery, _ *api.None) (api.Raw, error) {
+	if err := r.checkAppliance(q); err != nil {
+		return api.Raw{}, err
+	}
+	text, err := r.BoardControl.Logs(c.Context())
+	if err != nil {
+		return api.Raw{}, boardError(err)
+	}
+	c.Writer.Header().Set("Content-Disposition", `attachment; filename="shoal-`+c.Now.UTC().Format("20060102-150405")+`.log"`)
+	c.Writer.Header().Set("X-Content-Type-Options", "nosniff")
+	return api.Raw{Data: text, Cache: "private, no-store"}, nil
+}
+
+func (r BoardRoutes) putBoardClock(c *api.Call, q *boardQuery, b *BoardClock) (api.None, error) {
+	if err := r.checkAppliance(q); err != nil {
+		return api.None{}, err
+	}
+	if err := r.BoardControl.SetClock(c.Context(), time.UnixMilli(b.UnixMilli)); err != nil {
+		return api.None{}, boardError(err)
+	}
+	renewExpiredSession(c)
+	return api.None{}, nil
+}
+
+// renewExpiredSession replaces a browser session that was valid when the request began and has
+// expired because the request moved the clock forward.
+func renewExpiredSession(c *api.Call) {
+	if c.Request.Header.Get("Authorization") != "" {
+		return
+	}
+	if _, err := c.Server.Auth.Check(c.Context(), auth.FromRequest(c.Request)); !errors.Is(err, auth.ErrToken) {
+		return
+	}
+	tokens, err := c.Server.Auth.Reissue(c.Context(), *c.User)
+	if err != nil { // the clock is set, and the admin can log in again
+		c.Server.Log.WarnContext(c.Context(), "failed to renew the session after setting the clock", "error", err)
+		return
+	}
+	auth.SetCookies(c.Writer, c.Request, tokens)
+}
+
+func (r BoardRoutes) getBoardNetwork(c *api.Call, q *boardQuery, _ *api.None) (Network, error) {
+	if err := r.checkAppliance(q); err != nil {
+		return Network{}, err
+	}
+	network, err := r.BoardControl.Network(c.Context())
+	return network, boardError(err)
+}
+
+func (r BoardRoutes) putBoardNetwork(c *api.Call, q *boardQuery, b *NetworkChange) (Network, error) {
+	if err := r.checkAppliance(q); err != nil {
+		return Network{}, err
+	}
+	network, err := r.BoardControl.SetNetwork(c.Context(), *b)
+	return network, boardError(err)
+}

@@ -1,0 +1,89 @@
+package shortlinks
+
+import (
+	"net/http"
+	"net/url"
+	"strings"
+
+	"shoal/internal/api"
+	"shoal/internal/catalog"
+	"shoal/internal/network/httpd"
+)
+
+// Pattern is the route of short links.
+const Pattern = "GET " + Prefix + "{name...}"
+
+// Routes describes the routes under /api/v1/shoal/videos/{id}/links.
+type Routes struct{ Store *Store }
+
+type newShortLink struct {
+	Name       string `json:"name" rule:"line,max=200" doc:"Empty for a random name, which cannot be guessed."`
+	AnyPrivacy bool   `json:"anyPrivacy" doc:"Let the name lead to the video even while it is not public."`
+}
+
+type shortLink struct {
+	Name   string `json:"name"`
+	Path   string `json:"path"`
+	Active bool   `json:"active" doc:"False while the video's privacy disables the link."`
+}
+
+type shortLinkList struct {
+	Links []shortLink `json:"links" doc:"Newest first."`
+}
+
+// Operations implements api.Routes.
+func (s Routes) Operations() []api.Operation {
+	const path = "/videos/{id}/links"
+	all := []api.Operation{
+		api.Handle(api.Operation{ID: "listShortLinks", Method: "GET", Path: path, Summary: "List a video's short links."}, s.list),
+		api.Handle(api.Operation{ID: "addShortLink", Method: "POST", Path: path, Summary: "Add a short link to a video."}, s.add),
+		api.Handle(api.Operation{ID: "deleteShortLink", Method: "DELETE", Path: path + "/{name}", Summary: "Remove a short link."}, s.remove),
+	}
+	for i := range all {
+		all[i].Subject, all[i].Access = api.VideoSubject, api.Owner
+	}
+	return all
+}
+
+func (s Routes) list(c *api.Call, _, _ *api.None) (shortLinkList, error) {
+	links, err := s.Store.List(c.Context(), c.Video.ID)
+	reply := shortLinkList{Links: []shortLink{}}
+	for _, l := range links {
+		reply.Links = append(reply.Links, shortLink{l.Name, Prefix + l.Name, l.Opens(c.Video.Privacy)})
+	}
+	return reply, err
+}
+
+func (s Routes) add(c *api.Call, _ *api.None, b *newShortLink) (shortLinkList, error) {
+	if c.Video.Remote != nil {
+		return shortLinkList{}, catalog.ErrElsewhere
+	}
+	if err := s.Store.Add(c.Context(), &c.Video, Link(*b)); err != nil {
+		return shortLinkList{}, err
+	}
+	return s.list(c, nil, nil)
+}
+
+func (s Routes) remove(c *api.Call, _, _ *api.None) (api.None, error) {
+	return api.None{}, s.Store.Remove(c.Context(), c.Video.ID, c.Request.PathValue("name"))
+}
+
+// Redirect returns the handler of Pattern. It passes unknown names to notFound.
+func (s *Store) Redirect(notFound http.Handler) http.Handler {
+	return httpd.HandlerFunc(func(w http.ResponseWriter, r *http.Request) error {
+		// A link at the end of a sentence often takes the punctuation along.
+		uuid, err := s.Resolve(r.Context(), strings.TrimRight(r.PathValue("name"), "/.,!)"))
+		if err != nil {
+			return err
+		}
+		if uuid == "" {
+			notFound.ServeHTTP(w, r)
+			return nil
+		}
+		// Browsers keep the fragment, which may hold an access key.
+		target := url.URL{Path: "/w/" + uuid, RawQuery: r.URL.RawQuery}
+		w.Header().Set("Cache-Control", "no-store")
+		http.Redirect(w, r, target.String(), http.StatusFound)
+		return nil
+	})
+}

@@ -1,0 +1,120 @@
+package deadair
+
+import (
+	"context"
+	"time"
+
+	"shoal/internal/api"
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/library"
+	"shoal/internal/catalog/streamconfig"
+	"shoal/internal/live"
+	"shoal/internal/live/broadcast"
+	"shoal/internal/media"
+)
+
+const (
+	settingName    = "deadair"
+	defaultSeconds = 30
+	minSeconds     = 5
+)
+
+type setting struct {
+	Seconds int64 `json:"seconds" rule:"min=0,max=3600" doc:"How long dead air must last to be reported, at least 5. 0 turns detection off."`
+	Always  bool  `json:"always" doc:"The stream should always be on the air, so having no broadcast is dead air too."`
+}
+
+// Routes are the routes of the per-stream setting.
+var Routes api.Routes = api.Setting[setting, setting, setting]{
+	Name: settingName, Summary: "dead air detection",
+	Save: func(_ context.Context, _ api.SettingRequest, in setting, _ *setting) (setting, error) {
+		if in.Seconds != 0 && in.Seconds < minSeconds {
+			return in, api.Invalid("seconds", "must be at least 5, or 0 to turn detection off")
+		}
+		return in, nil
+	},
+}
+
+// Selector selects the streams that a node checks for dead air. It is not safe for concurrent use.
+type Selector struct {
+	Lives    *broadcast.Lives
+	Hub      *live.Hub
+	Library  *library.Library
+	Settings *streamconfig.Store
+	Cluster  interface {
+		Index() uint64
+		Leads() bool
+	}
+	// AudioOnly reports whether a stream's broadcast is known to have no video.
+	AudioOnly func(media.LiveID) bool
+	// ImpliedBy names another setting that turns detection on by default.
+	ImpliedBy string
+
+	index   uint64 // of the state that configs was read from
+	configs map[media.LiveID]setting
+}
+
+// List returns this node's broadcasts that are audio-only or have a setting. The leader adds the
+// streams that should be on the air and have no broadcast anywhere.
+func (m *Selector) List(ctx context.Context) (all []Stream, err error) {
+	if err := m.refresh(ctx); err != nil {
+		return nil, err
+	}
+	for _, id := range m.Lives.LocalStreams() {
+		s, ok := m.configs[id]
+		if !ok && m.AudioOnly(id) {
+			s.Seconds = defaultSeconds
+		}
+		if s.Seconds > 0 {
+			all = append(all, Stream{
+				ID: id, After: time.Duration(s.Seconds) * time.Second, HasSource: m.Lives.HasSource(id), Window: m.audioWindow(id),
+			})
+		}
+	}
+	for id, s := range m.configs {
+		if !s.Always || s.Seconds == 0 || m.Lives.Local(id) || !m.Cluster.Leads() {
+			continue
+		}
+		if v, ok := m.Library.Video(string(id)); ok && v.State == catalog.WaitingForLive {
+			all = append(all, Stream{ID: id, After: time.Duration(s.Seconds) * time.Second})
+		}
+	}
+	return all, nil
+}
+
+func (m *Selector) refresh(ctx context.Context) error {
+	index := m.Cluster.Index()
+	if m.configs != nil && index == m.index {
+		return nil
+	}
+	entries, err := m.Settings.List(ctx, "")
+	if err != nil {
+		return err
+	}
+	configs := map[media.LiveID]setting{}
+	for _, e := range entries {
+		s := setting{Seconds: defaultSeconds}
+		_, known := configs[e.Stream]
+		if e.Name == settingName && e.Decode(&s) == nil || e.Name == m.ImpliedBy && !known {
+			configs[e.Stream] = s
+		}
+	}
+	m.index, m.configs = index, configs
+	return nil
+}
+
+// audioWindow returns the smallest rendition that has a stream's audio, or nil.
+func (m *Selector) audioWindow(id media.LiveID) *live.Window {
+	stream, ok := m.Hub.Stream(id)
+	if !ok {
+		return nil
+	}
+	init := stream.Info().Init
+	if init == nil || init.TrackOf(media.Main, media.Audio) == nil {
+		return nil
+	}
+	if _, ok := init.Rendition(media.AudioOnly); ok {
+		return stream.Window(media.AudioOnly)
+	}
+	return stream.Window(media.Main)
+}

@@ -1,0 +1,50 @@
+package web
+
+import (
+	"context"
+
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/branding"
+)
+
+// Catalog implements Pages with the catalog.
+type Catalog struct{ *catalog.Catalog }
+
+// MediaOf returns the URLs from which a remote video may load media. They include the video's own
+// URL, because its playlist may not be known yet.
+func (c Catalog) MediaOf(ctx context.Context, ref string) []string {
+	v, err := c.Video(ctx, ref)
+	if err != nil || v.Remote == nil {
+		return nil
+	}
+	return []string{v.Remote.URL, v.Remote.Playlist, v.Remote.File.URL}
+}
+
+// Exists implements Pages.
+func (c Catalog) Exists(ctx context.Context, kind Kind, ref string) bool {
+	var err error
+	switch kind {
+	case Video:
+		_, err = c.Video(ctx, ref)
+	case Channel:
+		_, err = c.Channel(ctx, ref)
+	case Account:
+		_, err = c.Account(ctx, ref)
+	}
+	return err == nil
+}
+
+// Brand returns the argument of Handler.UseBrand for a source.
+func (c Catalog) Brand(source *branding.Source) func(context.Context) Brand {
+	return func(ctx context.Context) Brand {
+		b := source.Brand(ctx)
+		out := Brand{Logo: b.LogoPath, Icon: b.IconPath, Stylesheet: b.StylePath, FrontPage: b.FrontPage(ctx, c.Catalog)}
+		if b.Custom || b.Tagline != "" {
+			out.Name, out.Tagline = b.Name, b.Tagline
+		}
+		if b.Logo != nil {
+			out.LogoWidth, out.LogoHeight, out.LogoPlate = b.Logo.Width, b.Logo.Height, b.Logo.Plate
+		}
+		return out
+	}
+}

@@ -1,0 +1,28 @@
+package edge
+
+import (
+	"context"
+
+	"shoal/internal/api"
+)
+
+// SettingName is the name of the instance-wide Setting.
+const SettingName = "edge"
+
+// Operations returns the routes of the setting and of the status.
+func (p *Proxy) Operations() []api.Operation {
+	setting := api.SiteSetting[Setting, Setting, Setting]{
+		Name: SettingName, Summary: "origins and budget of edge mode",
+		Save: func(_ context.Context, in Setting, _ *Setting) (Setting, error) {
+			s, invalid := in.Normalize(len(p.o.Fetch.Private) > 0)
+			if invalid != nil {
+				return s, invalid
+			}
+			return s, nil
+		},
+	}
+	return append(setting.Operations(), api.Handle(api.Operation{
+		ID: "getEdgeStatus", Method: "GET", Path: "/edge", Access: api.Admin,
+		Summary: "Get the traffic, problems and nginx lines of each edge origin.",
+	}, func(c *api.Call, _, _ *api.None) (Status, error) { return p.Status(c.Context(), c.Origin.String()) }))
+}
