@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"shoal/cluster/floating"
 	"shoal/federation/notices"
 	"shoal/federation/webhooks"
 	"shoal/ingest/capture"
@@ -26,6 +27,7 @@ func attachFeatures(n *Node) error {
 	n.mountSetting(restream.Register(n.jobs, n.hub, n.source.Capacity, n.metrics))
 	n.mountSetting(pull.Register(n.jobs, limiter(pull.Name), n.converter))
 	n.mountSetting(n.ladder.Register(n.jobs, n.metrics, n.notifyDroppedRung))
+	n.mountSetting(floating.API{Manager: n.floating, Board: n.board})
 	n.mountSetting(trim.Routes{Editor: &trim.Editor{Store: n.trims, Catalog: n.catalog, Thumbnails: n.gallery}, Copies: n.copies})
 	n.mountSetting(fallback.Register(n.jobs, fallback.Options{
 		Player: fallback.Player{

@@ -13,7 +13,6 @@ func (n *Node) setUpFloatingIP(ctx context.Context) (err error) {
 		return nil
 	}
 	n.floating, err = floating.NewManager(ctx, n.agent, n.siteConfig, n.cfg.Cluster.VirtualIP, n.cfg.Cluster.VirtualName, n.log)
-	floatingIP{n.floating, n}.mountAPI()
 	return err
 }
 
@@ -21,9 +20,4 @@ func (n *Node) runFloatingIP(ctx context.Context) error {
 	return n.floating.Run(ctx, floating.Node{
 		Listeners: n.tcpListeners, Lives: n.lives, Audience: n.audience, LocalSources: []string{pull.Name, capture.Name},
 	})
-}
-
-type floatingIP struct {
-	*floating.Manager
-	n *Node
 }

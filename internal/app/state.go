@@ -7,6 +7,7 @@ import (
 	"shoal/cluster"
 	"shoal/cluster/admin"
 	"shoal/cluster/agent"
+	"shoal/cluster/floating"
 	"shoal/cluster/session"
 	"shoal/federation/webhooks"
 	"shoal/internal/catalog"
@@ -66,6 +67,7 @@ func (n *Node) openState(ctx context.Context) (err error) {
 func (n *Node) admin() *admin.Service {
 	return &admin.Service{
 		Agent: n.agent, Data: n.cfg.Data, Version: n.opts.Version, Catalog: n.catalog, Auth: n.auth, Store: n.store,
-		Replicas: n.copies, Broadcasts: n.controller, Board: n.board, FloatingIP: n.floatingIPForCLI, Restart: n.requestRestart,
+		Replicas: n.copies, Broadcasts: n.controller, Board: n.board, Restart: n.requestRestart,
+		FloatingIP: floating.API{Manager: n.floating, Board: n.board}.ControlStatus,
 	}
 }

@@ -1,0 +1,102 @@
+package floating
+
+import (
+	"context"
+	"net/netip"
+	"strings"
+
+	"shoal/internal/api"
+	"shoal/internal/api/payload"
+	"shoal/internal/network/control"
+	"shoal/internal/network/listen"
+	"shoal/internal/network/nodes"
+)
+
+// API reports and changes the floating IP.
+type API struct {
+	*Manager // nil on a standalone node
+	Board    *nodes.Board
+}
+
+// Operations implements api.Routes. A standalone node has none.
+func (a API) Operations() []api.Operation {
+	if a.Manager == nil {
+		return nil
+	}
+	setting := api.SiteSetting[payload.FloatingIP, StoredSetting, payload.FloatingIP]{
+		Name: SettingName, Summary: "cluster's floating IP", Save: a.save,
+		Show: func(s StoredSetting) payload.FloatingIP {
+			return payload.FloatingIP{Address: s.Address.String(), Name: s.Name}
+		},
+	}
+	return append(setting.Operations(), api.Handle(api.Operation{
+		ID: "getFloatingIPStatus", Method: "GET", Path: "/cluster/floating-ip", Access: api.Admin,
+		Summary: "Get the node that holds the floating IP, and why others cannot.",
+	}, func(c *api.Call, _, _ *api.None) (payload.FloatingIPStatus, error) { return a.status(c.Context()) }))
+}
+
+func (a API) save(ctx context.Context, in payload.FloatingIP, old *StoredSetting) (s StoredSetting, err error) {
+	if a.FromConfig(old) {
+		return s, api.Invalid("address", "is set by cluster.virtual_ip on "+a.Board.NameOf(old.Node))
+	}
+	if s.Address, err = listen.ParseFloatingIP(in.Address); err != nil {
+		return s, api.Invalid("address", err.Error())
+	}
+	if s.Name, err = listen.ParseLocalName(in.Name); err != nil {
+		return s, api.Invalid("name", err.Error())
+	}
+	members, err := a.agent.Members(ctx)
+	for _, m := range members {
+		if strings.EqualFold(m.Name+".local", s.Name) {
+			return s, api.Invalid("name", "must differ from the name of every node")
+		}
+		for _, address := range m.Addresses {
+			if own, _ := netip.ParseAddrPort(address); own.Addr() == s.Address {
+				return s, api.Invalid("address", "is the address of the node "+m.Name)
+			}
+		}
+	}
+	return s, err
+}
+
+func (a API) status(ctx context.Context) (payload.FloatingIPStatus, error) {
+	reply, s := payload.FloatingIPStatus{Nodes: []payload.FloatingIPNode{}}, a.Status()
+	if !s.Address.IsValid() {
+		return reply, nil
+	}
+	reply.Address, reply.Name = s.Address.String(), s.Name
+	for _, w := range a.Board.Ways() {
+		p := s.Problem(w.Node)
+		reply.Nodes = append(reply.Nodes, payload.FloatingIPNode{
+			ID: w.Node, Name: a.Board.NameOf(w.Node), Holder: w.Node == s.Holder, Problem: p.Code, Detail: p.Detail,
+		})
+	}
+	stored, err := a.Stored(ctx)
+	if a.FromConfig(stored) {
+		reply.ConfiguredBy = a.Board.NameOf(stored.Node)
+	} else if a.Configured.Address.IsValid() {
+		reply.ConfiguredBy = a.Board.NameOf(a.agent.ID())
+	}
+	return reply, err
+}
+
+// ControlStatus returns the status for the CLI, or nil if the cluster has no floating IP.
+func (a API) ControlStatus(ctx context.Context) *control.FloatingIP {
+	if a.Manager == nil {
+		return nil
+	}
+	s, _ := a.status(ctx) // an error concerns only ConfiguredBy
+	if s.Address == "" {
+		return nil
+	}
+	out := &control.FloatingIP{Address: s.Address, Name: s.Name}
+	for _, node := range s.Nodes {
+		if node.Holder {
+			out.Holder = node.Name
+		}
+		if p := (Problem{Code: node.Problem, Detail: node.Detail}); p.Code != "" {
+			out.Problems = append(out.Problems, control.FloatingIPProblem{Node: node.Name, Code: p.Code, Text: p.Error()})
+		}
+	}
+	return out
+}
