@@ -20,7 +20,7 @@ func (n *Node) setUpJobs(context.Context) error {
 	return nil
 }
 
-// mountSetting adds a rest.Setting, rest.SiteSetting or rest.AdminCall to the REST API.
+// mountSetting adds a feature's routes to the REST API.
 func (n *Node) mountSetting(s rest.AnySetting) { n.apiSettings = append(n.apiSettings, s) }
 
 // advertise shows a protocol's addresses in the studio. listener is the name that was passed to
