@@ -8,6 +8,7 @@ import (
 	"math"
 	"time"
 
+	"shoal/internal/live/vitals"
 	"shoal/internal/media"
 )
 
@@ -39,6 +40,8 @@ type Packet struct {
 	Data []byte
 	// Arrival is when the packet's last byte was received.
 	Arrival time.Time
+	// Delay is how far the source's audio was ahead of this frame when its conversion finished.
+	Delay time.Duration
 }
 
 // Millis returns the decode time and the presentation offset in milliseconds, whichever clock the
@@ -70,4 +73,6 @@ type Announcement struct {
 	FrameRate                  float64 // frames per second
 	VideoBitrate, AudioBitrate int     // bit/s
 	Encoder                    string  // name and version, for the organizer
+	// AudioMismatch is set if the audio that arrives is unusable and not what was declared.
+	AudioMismatch vitals.Mismatch
 }

@@ -15,6 +15,7 @@ import (
 	"shoal/internal/live/broadcast/register"
 	"shoal/internal/live/broadcast/remote"
 	"shoal/internal/live/titles"
+	"shoal/internal/live/vitals"
 	"shoal/internal/media"
 	"shoal/internal/storage/gallery"
 	"shoal/internal/storage/replica"
@@ -159,6 +160,12 @@ type encoderSession struct {
 }
 
 var _ ingest.Rejecter = encoderSession{}
+
+// Announce passes on the encoder's metadata.
+func (s encoderSession) Announce(a ingest.Announcement) {
+	s.Normalizer.Announce(a)
+	s.Announced(vitals.Announcement{Video: a.Video, Audio: a.Audio, Mismatch: a.AudioMismatch})
+}
 
 // Packet passes on a packet, and then the frames that the ladder has finished.
 func (s encoderSession) Packet(p ingest.Packet) error {

@@ -28,6 +28,7 @@ type Feed struct {
 	request Request
 	session atomic.Pointer[Session]
 
+	announced  vitals.Announcement
 	rehearsing bool
 	nextPoll   time.Time
 	released   *succession // when Go live was first seen; nil before
@@ -87,6 +88,7 @@ func (f *Feed) goLiveIfReleased(rehearsal *Session, u *media.Unit) error {
 	rehearsal.Close(Goodbye)
 	f.session.Store(next)
 	f.rehearsing = false
+	f.Announced(f.announced)
 
 	// The broadcast's clock starts at u.
 	run, shift := rehearsal.run, time.Duration(0)
@@ -161,6 +163,14 @@ func (f *Feed) Resumed() bool { return f.session.Load().Resumed() }
 
 // Reject is Session.Reject.
 func (f *Feed) Reject(r vitals.Rejection) { f.session.Load().Reject(r) }
+
+// Announced records what the encoder says that it sends, for the stream's health.
+func (f *Feed) Announced(a vitals.Announcement) {
+	f.announced = a
+	if s := f.session.Load(); s.over() == nil {
+		s.actor.vitals.Announced(a)
+	}
+}
 
 // Unreadable is Session.Unreadable.
 func (f *Feed) Unreadable(k media.Kind) { f.session.Load().Unreadable(k) }

@@ -99,10 +99,16 @@ func (m *Monitor) lookTracks() {
 	badAudio := sound == 0 && m.end() < m.format.unreadableAudio
 	m.look(videoUnreadable, badVideo)
 	m.look(audioUnreadable, badAudio)
-	explained := badVideo || m.conditions[frameRateLow].active
+	announced := m.format.announced
+	radio := announced.Audio && !announced.Video
+	explained := badVideo || m.conditions[frameRateLow].active || radio && !r.open
 	m.look(noVideo, !explained && (!r.open || t.frames == 0 && t.audio > 0), expected)
 	quiet := r.open && (audio && t.frames+t.audio > 0 && t.silent >= 3*sound || !audio && t.frames > 0)
-	m.look(noAudio, quiet && !badAudio, truth(audio))
+	mismatch := announced.Mismatch.Format != ""
+	missing := announced.Audio && !audio && (quiet || radio && !r.open)
+	m.look(audioMismatch, mismatch, float64(announced.Mismatch.PayloadType))
+	m.look(audioMissing, missing && !badAudio && !mismatch, truth(video))
+	m.look(noAudio, quiet && !badAudio && !mismatch && !missing, truth(audio))
 	m.look(audioSilent, !quiet && t.audio > 0 && t.sound < int64(silentFrame*t.audio))
 }
 

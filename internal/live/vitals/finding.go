@@ -56,6 +56,8 @@ const (
 	VideoUnreadable     = "video_unreadable"     // none
 	AudioUnreadable     = "audio_unreadable"     // none
 	TrackMisaligned     = "track_misaligned"     // none
+	AudioMissing        = "audio_missing"        // video: 1 if there is video without the announced audio
+	AudioMismatch       = "audio_mismatch"       // type: the RTP payload type; Format is the announced codec
 )
 
 // Finding is a problem or observation to show to the stream's owner.
@@ -107,6 +109,8 @@ const (
 	videoUnreadable
 	audioUnreadable
 	trackMisaligned
+	audioMissing
+	audioMismatch
 	ruleCount
 )
 
@@ -150,6 +154,13 @@ var rules = [ruleCount]rule{
 	videoUnreadable:     {VideoUnreadable, 1, 3, nil, always(Error)},
 	audioUnreadable:     {AudioUnreadable, 1, 3, nil, always(Error)},
 	trackMisaligned:     {TrackMisaligned, 1, 3, nil, always(Warning)},
+	audioMissing: {AudioMissing, 1, 1, []string{"video"}, func(v [3]float64) Severity {
+		if v[0] == 0 {
+			return Error
+		}
+		return Warning
+	}},
+	audioMismatch: {AudioMismatch, 1, 1, []string{"type"}, always(Warning)},
 }
 
 // Codes lists all codes.

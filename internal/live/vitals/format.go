@@ -15,11 +15,34 @@ const (
 
 // format tracks properties of an encoder's output that players handle badly.
 type format struct {
+	announced Announcement
 	chroma    string
 	intervals [2]time.Duration // between the arrivals of the last three frames
 
 	// Each of these is the time until which the problem is reported.
 	openGOP, unreadableVideo, unreadableAudio, misaligned time.Duration
+}
+
+// Announcement is what an encoder says that it sends.
+type Announcement struct {
+	Video, Audio bool
+	Mismatch     Mismatch
+}
+
+// Mismatch describes audio that arrives in an unusable format other than the announced one. The zero
+// value means that there is none.
+type Mismatch struct {
+	Format      string // the announced codec
+	PayloadType int    // of the RTP packets
+}
+
+// Announced records the encoder's latest announcement.
+func (m *Monitor) Announced(a Announcement) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.connected {
+		m.format.announced = a
+	}
 }
 
 // Unreadable records that a frame was dropped because it is corrupt or lacks codec parameters.

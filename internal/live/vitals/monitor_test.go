@@ -3,6 +3,7 @@ package vitals
 import (
 	"math"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -222,3 +223,34 @@ func BenchmarkUnit(b *testing.B) {
 		n++
 	}
 }
+
+func TestAnnouncedAudioDoesNotArrive(t *testing.T) {
+	for name, tc := range map[string]struct {
+		announced Announcement
+		want      string // the start of the only finding's text
+	}{
+		"radio":            {Announcement{Audio: true}, "The encoder announced audio, but no audio is arriving."},
+		"video":            {Announcement{Video: true, Audio: true}, "The encoder announced audio, but no audio is arriving."},
+		"video alone":      {Announcement{Video: true}, "The stream has no audio."},
+		"other audio type": {Announcement{true, true, Mismatch{"G.711", 9}}, "The source announced G.711 audio, but sends RTP payload type 9,"},
+	} {
+		m := New()
+		m.Connected(day, 0)
+		m.Announced(tc.announced)
+		if tc.announced.Video {
+			m.Begin(media.Begin{Tracks: []media.Track{{ID: 1, Codec: plainVideo{}, Timescale: 25}}}, day)
+			for i := range 7 * 25 {
+				u := media.Unit{Track: 1, DTS: int64(i), PTS: int64(i), Key: i%25 == 0, Payload: []byte{1}}
+				m.Unit(&u, day.Add(time.Duration(i)*40*time.Millisecond))
+			}
+		}
+		if got := m.Report(day.Add(7 * time.Second)).Findings; len(got) != 1 || !strings.HasPrefix(Text(got[0]), tc.want) {
+			t.Errorf("%s: got %v, want %q", name, got, tc.want)
+		}
+	}
+}
+
+type plainVideo struct{ media.Codec }
+
+func (plainVideo) Kind() media.Kind { return media.Video }
+func (plainVideo) Name() string     { return "H.264" }

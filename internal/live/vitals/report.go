@@ -41,8 +41,11 @@ func (m *Monitor) Report(at time.Time) Report {
 	for i := range m.conditions {
 		if c := &m.conditions[i]; c.active {
 			f := c.finding(&rules[i], m.base)
-			if f.Code == PixelFormat {
+			switch f.Code {
+			case PixelFormat:
 				f.Format = m.format.chroma
+			case AudioMismatch:
+				f.Format = m.format.announced.Mismatch.Format
 			}
 			r.Findings = append(r.Findings, f)
 		}
