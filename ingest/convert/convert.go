@@ -79,6 +79,7 @@ type Stream struct {
 	codec    media.Codec // nil once it has been declared
 	clock    clock
 	position int64     // of the next output sample
+	latest   int64     // timestamp of the last input, at OutputRate
 	refused  time.Time // since when the input queue has been full
 	closed   bool
 
@@ -202,13 +203,13 @@ func (s *Stream) Write(p []byte) (int, error) {
 // clock. Lost packets become silence, so the output stays on that clock. WriteSamples never blocks,
 // because that would delay the source's video: it drops samples if ffmpeg is seconds behind.
 func (s *Stream) WriteSamples(pts int64, samples []byte) error {
-	return s.offer(func() []byte { return s.clock.align(pts, samples) })
+	return s.offer(pts, func() []byte { return s.clock.align(pts, samples) })
 }
 
 // WriteFrame is like WriteSamples for one compressed frame, which decodes to the given number of
 // samples per channel.
 func (s *Stream) WriteFrame(pts int64, samples int, frame []byte) error {
-	return s.offer(func() []byte {
+	return s.offer(pts, func() []byte {
 		if !s.clock.mark(pts, int64(samples)) {
 			return nil
 		}
@@ -217,10 +218,11 @@ func (s *Stream) WriteFrame(pts int64, samples int, frame []byte) error {
 }
 
 // offer queues the result of next for ffmpeg. It does not call next if the queue is full.
-func (s *Stream) offer(next func() []byte) error {
+func (s *Stream) offer(pts int64, next func() []byte) error {
 	if s.closed {
 		return io.ErrClosedPipe
 	}
+	s.latest = s.clock.toOutput(pts)
 	if len(s.input) < cap(s.input) {
 		s.refused = time.Time{}
 		if data := next(); len(data) > 0 {
@@ -243,10 +245,14 @@ func (s *Stream) Close() error {
 	defer s.cancel()
 	defer time.AfterFunc(flushTimeout, s.cancel).Stop()
 	close(s.input)
+	unused := s.codec != nil
+	if unused {
+		s.cancel() // do not wait for ffmpeg to start
+	}
 	for frame := range s.output {
 		s.emitFrame(frame)
 	}
-	if s.err != nil {
+	if s.err != nil && !unused {
 		return s.failure()
 	}
 	return nil
@@ -287,7 +293,7 @@ func (s *Stream) emitFrame(frame []byte) {
 func (s *Stream) send(p ingest.Packet, position int64) {
 	p.Kind, p.Arrival, p.Timescale = media.Audio, time.Now(), OutputRate
 	p.DTS = s.clock.timestamp(position)
-	p.PTS = p.DTS
+	p.PTS, p.Delay = p.DTS, media.Ticks(max(s.latest-p.DTS, 0), OutputRate)
 	s.emit(p)
 }
 

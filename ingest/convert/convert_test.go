@@ -236,3 +236,14 @@ func TestRestartsAreLimited(t *testing.T) {
 		t.Errorf("got %v after %v, want ffmpeg's error after paced restarts", err, took)
 	}
 }
+
+func TestDelay(t *testing.T) {
+	s, packets := start(t, Input{"mulaw", 8000, 1})
+	// Too few samples for a frame, so nothing is emitted before the second write.
+	if err := errors.Join(s.WriteSamples(0, make([]byte, 80)), s.WriteSamples(80_000, make([]byte, 8000)), s.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if first, last := (*packets)[1], (*packets)[len(*packets)-1]; first.Delay != 10*time.Second || last.Delay != 0 {
+		t.Errorf("the delays are %v and %v, want 10 s and 0", first.Delay, last.Delay)
+	}
+}

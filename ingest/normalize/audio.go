@@ -24,6 +24,8 @@ const (
 	driftFrames = 32
 	// lagWindow is the span of video, in ms, after which patience shrinks to the observed lag.
 	lagWindow = 10_000
+	// maxConversionDelay is how far conversion may put audio behind video, in ms.
+	maxConversionDelay = 3000
 )
 
 // audioTrack is the state of the audio track.
@@ -77,6 +79,11 @@ func (a *audioTrack) changes() bool { return !a.refused.IsZero() }
 // audioSample handles an audio frame while a run is open.
 func (n *Normalizer) audioSample(s sample) error {
 	a := &n.audio
+	// Such audio is on the video clock. Waiting for it would stall viewers, and hold would shift it.
+	if n.video.started && min(s.delay.Milliseconds(), n.video.time-s.time) > maxConversionDelay {
+		n.drop(media.Audio, DropCovered)
+		return nil
+	}
 	if n.run.audio != s.codec {
 		if a.refused.IsZero() {
 			a.refused = s.arrival

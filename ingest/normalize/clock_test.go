@@ -299,3 +299,26 @@ func TestSlow(t *testing.T) {
 		t.Errorf("the runs are %v", got)
 	}
 }
+
+// A starved converter emits audio late, with the right timestamps.
+func TestLateConversion(t *testing.T) {
+	const s = time.Second
+	c := clip
+	c.length = 40 * s
+	r, n := play(t, both, edit(c.packets(t), func(p *ingest.Packet) bool {
+		// Stopped from 4 s to 12 s, at half speed until 20 s, and then at once.
+		if due := at(p); p.Kind == media.Audio && due >= 4*s && due < 20*s {
+			p.Delay = min(12*s+2*(due-4*s), 20*s) - due
+			p.Arrival = p.Arrival.Add(p.Delay)
+		}
+		return true
+	}))
+	audio := r.runs[0].audio
+	seamless(t, audio)
+	if worst := apartBy(audio, 0, 1024./48, 48000, 0); len(r.runs) != 1 || worst > 11.5 || n.Stats().Shifts > 0 {
+		t.Errorf("audio is off by %.1f ms: %+v", worst, n.Stats())
+	}
+	if got := count(audio, func(u *media.Unit) bool { return u.DTS > 20*48000 && silent(u) }); got > 0 {
+		t.Errorf("got %d silent frames after the converter caught up", got)
+	}
+}

@@ -77,6 +77,7 @@ type sample struct {
 	recovery bool
 	payload  []byte
 	arrival  time.Time
+	delay    time.Duration // see ingest.Packet.Delay
 }
 
 func (s *sample) independent() bool { return s.key || s.recovery }
@@ -143,7 +144,7 @@ func (n *Normalizer) accessUnit(p ingest.Packet, t int64) error {
 	}
 	return n.sample(sample{
 		kind: p.Kind, codec: codec, time: t, offset: p.Offset, key: a.Key, recovery: a.Recovery,
-		samples: a.Samples, payload: a.Payload, arrival: p.Arrival,
+		samples: a.Samples, payload: a.Payload, arrival: p.Arrival, delay: p.Delay,
 	})
 }
 
