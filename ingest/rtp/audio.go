@@ -27,9 +27,36 @@ type audioDecoder struct {
 	track  *Track
 	decode audioSyntax
 	codec  media.Codec // the declared one
+
+	// In AAC, a packet without the marker bit is a fragment. Some cameras never set the bit, so such a
+	// packet waits for the next, whose timestamp shows whether the frame continues.
+	fragments bool
+	unmarked  arrival
+	pts       int64 // of unmarked
 }
 
-func (a *audioDecoder) write(p *rtp.Packet, pts int64, _ bool, at time.Time) error {
+func (a *audioDecoder) write(p *rtp.Packet, pts int64, lost bool, at time.Time) error {
+	if err := a.flush(pts != a.pts && !lost); err != nil {
+		return err
+	}
+	if a.fragments && !p.Marker {
+		a.unmarked, a.pts = arrival{p, at}, pts
+		return nil
+	}
+	return a.writeFrames(p, pts, at)
+}
+
+// flush decodes the packet that waits, if any.
+func (a *audioDecoder) flush(complete bool) error {
+	held := a.unmarked
+	if a.unmarked.packet = nil; held.packet == nil {
+		return nil
+	}
+	held.packet.Marker = complete
+	return a.writeFrames(held.packet, a.pts, held.at)
+}
+
+func (a *audioDecoder) writeFrames(p *rtp.Packet, pts int64, at time.Time) error {
 	frames, c, err := a.decode(p)
 	if _, fatal := errors.AsType[*ParametersError](err); fatal {
 		return err
@@ -56,6 +83,7 @@ func (a *audioDecoder) write(p *rtp.Packet, pts int64, _ bool, at time.Time) err
 
 func (a *audioDecoder) reordered() bool { return false }
 
+// close drops a packet that waits, because it may be a fragment.
 func (a *audioDecoder) close() {}
 
 func aacCodec(config *mpeg4audio.AudioSpecificConfig) (media.Codec, error) {
@@ -119,11 +147,12 @@ func newLATM(f *format.MPEG4AudioLATM) (audioSyntax, error) {
 // not consult the SDP's framing fields, because GStreamer fills them with stray bits.
 func splitLATM(data []byte) (frames [][]byte, err error) {
 	for len(data) > 0 {
-		rest := bytes.TrimLeft(data, "\xff")
-		if len(rest) == 0 {
+		n := slices.IndexFunc(data, func(b byte) bool { return b != 255 })
+		if n < 0 {
 			return nil, ErrMalformed
 		}
-		end := 1 + 255*(len(data)-len(rest)) + int(rest[0])
+		rest := data[n:]
+		end := 1 + 255*n + int(rest[0])
 		if end == 1 || end > len(rest) {
 			return nil, ErrMalformed
 		}

@@ -8,10 +8,11 @@ import (
 )
 
 const (
-	// A timestamp that is further ahead of the arrival time than maxForwardStep, or further back
-	// than maxBackwardStep, means that the sender reset its clock. B-frames get maxForwardStep both ways.
-	maxForwardStep  = 5 * time.Second
-	maxBackwardStep = 500 * time.Millisecond
+	// A step in the timestamps may be minJump plus twice the recent steps, but at most maxJump, before
+	// it is suspected to be a jump of the sender's clock.
+	minJump, maxJump = 500 * time.Millisecond, 5 * time.Second
+	// After a jump, a packet that is at most jumpJitter late follows at the usual interval.
+	jumpJitter = 150 * time.Millisecond
 
 	// transitWindow is how long the quickest packet of a track is remembered, at least.
 	transitWindow = 5 * time.Second
@@ -38,6 +39,8 @@ type clock struct {
 	stamp   uint32 // of the last packet
 	ticks   int64  // its media time
 	arrived time.Time
+	step    int64         // the last one forward, in ticks
+	stride  time.Duration // the longest recent step
 
 	// transit is the lowest arrival time minus media time, in the current and the previous window.
 	transit [2]time.Duration
@@ -56,11 +59,15 @@ type senderReport struct {
 }
 
 func newClock(rate int) clock {
-	return clock{rate: uint32(rate), transit: [2]time.Duration{unknown, unknown}}
+	return clock{rate: uint32(rate), stride: maxJump / 2, transit: [2]time.Duration{unknown, unknown}}
 }
 
-// unwrap returns the media time of a packet in ticks. After a reset it continues by arrival time.
-func (c *clock) unwrap(stamp uint32, at time.Time, reordered bool) int64 {
+// now returns the media time of the last packet.
+func (c *clock) now() time.Duration { return media.Ticks(c.ticks, c.rate) }
+
+// unwrap returns the media time of a packet in ticks. After a jump it continues by arrival time.
+// The session's time counts from origin.
+func (c *clock) unwrap(stamp uint32, at, origin time.Time, reordered bool) int64 {
 	if !c.started {
 		c.started, c.first, c.stamp, c.arrived = true, stamp, stamp, at
 		if c.report != nil {
@@ -68,12 +75,17 @@ func (c *clock) unwrap(stamp uint32, at time.Time, reordered bool) int64 {
 		}
 	}
 	step, elapsed := int64(int32(stamp-c.stamp)), max(at.Sub(c.arrived), 0)
-	back := maxBackwardStep
-	if reordered {
-		back = maxForwardStep
-	}
-	if d := media.Ticks(step, c.rate); d < -back || d > elapsed+maxForwardStep {
-		step, c.reported, c.start = max(toTicks(elapsed, c.rate), 1), false, nil
+	d, allowed := media.Ticks(step, c.rate), min(minJump+2*c.stride, maxJump)
+	// A sender that skips media to clear a backlog steps ahead too, but its packets are not early.
+	early := c.arrivalZero() != unknown && at.Sub(origin)-c.now()-d < c.arrivalZero()-minJump
+	switch {
+	case d < -allowed, d < -minJump && !reordered, d > elapsed+maxJump, d > elapsed+allowed && early:
+		c.reported, c.start = false, nil
+		if step = max(c.step, 1); elapsed > media.Ticks(step, c.rate)+jumpJitter {
+			step = toTicks(elapsed, c.rate)
+		}
+	case step > 0:
+		c.step, c.stride = step, max(d, c.stride-c.stride/8)
 	}
 	c.stamp, c.ticks, c.arrived = stamp, c.ticks+step, at
 	return c.ticks
@@ -104,7 +116,7 @@ func (c *clock) arrivalZero() time.Duration { return min(c.transit[0], c.transit
 
 // startZero is how long after the common start media time 0 was, while that is recent.
 func (c *clock) startZero() (time.Duration, bool) {
-	if c.start == nil || media.Ticks(c.ticks, c.rate) > startLifetime {
+	if c.start == nil || c.now() > startLifetime {
 		return 0, false
 	}
 	return media.Ticks(int64(int32(c.first-*c.start)), c.rate), true

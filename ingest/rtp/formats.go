@@ -2,7 +2,9 @@ package rtp
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/bluenviron/gortsplib/v4/pkg/description"
@@ -43,28 +45,41 @@ type Selection struct {
 	Format format.Format
 }
 
+// InvalidAAC is the encoding name that stands in for AAC whose parameters cannot be read.
+const InvalidAAC = "invalid-aac"
+
 // Select picks the first supported format of each of the given kinds. It skips everything else,
-// such as ONVIF metadata and back channels, but returns an *UnsupportedError rather than lose a
+// such as ONVIF metadata, but returns an *UnsupportedError or a *ParametersError rather than lose a
 // kind that the sender offers. The result is empty if the sender offers none of the kinds.
+//
+// A back channel is used only if it is the only track of its kind, because some cameras mark their
+// microphone as one.
 func Select(session *description.Session, kinds ...media.Kind) (selected []Selection, err error) {
-kinds:
 	for _, kind := range kinds {
-		var unsupported error
+		var regular, back []Selection
 		for _, m := range session.Medias {
-			if m.IsBackChannel || string(m.Type) != kind.String() {
-				continue
-			}
 			for _, f := range m.Formats {
-				if kindOf(f) == kind {
-					selected = append(selected, Selection{m, f})
-					continue kinds
-				} else if unsupported == nil {
-					unsupported = &UnsupportedError{kind, nameOf(f)}
+				switch {
+				case string(m.Type) != kind.String():
+				case m.IsBackChannel:
+					back = append(back, Selection{m, f})
+				default:
+					regular = append(regular, Selection{m, f})
 				}
 			}
 		}
-		if unsupported != nil {
-			return nil, unsupported
+		candidates := regular
+		if len(regular) == 0 {
+			candidates = back
+		}
+		switch i := slices.IndexFunc(candidates, func(s Selection) bool { return kindOf(s.Format) == kind }); {
+		case i >= 0:
+			selected = append(selected, candidates[i])
+		case len(regular) == 0:
+		case nameOf(regular[0].Format) == InvalidAAC:
+			return nil, &ParametersError{kind, errors.New("the AAC parameters in the SDP are missing or invalid")}
+		default:
+			return nil, &UnsupportedError{kind, nameOf(regular[0].Format)}
 		}
 	}
 	return selected, nil
@@ -86,7 +101,13 @@ func kindOf(f format.Format) media.Kind {
 }
 
 func nameOf(f format.Format) string {
-	if _, generic := f.(*format.Generic); !generic {
+	switch f.(type) {
+	case *format.MPEG4Audio, *format.MPEG4AudioLATM:
+		return "AAC"
+	case *format.G711:
+		return "G.711"
+	case *format.Generic:
+	default:
 		return f.Codec()
 	}
 	name, _, _ := strings.Cut(f.RTPMap(), "/")
@@ -101,6 +122,7 @@ var linearFormats = map[int]string{8: "u8", 16: "s16be", 24: "s24be"}
 func newDecoder(ctx context.Context, t *Track, f format.Format) (decoder, error) {
 	var video videoSyntax
 	var audio audioSyntax
+	var fragments bool
 	var err error
 	switch f := f.(type) {
 	case *format.H264:
@@ -111,8 +133,10 @@ func newDecoder(ctx context.Context, t *Track, f format.Format) (decoder, error)
 		video, err = newAV1(f)
 	case *format.MPEG4Audio:
 		audio, err = newAAC(f)
+		fragments = true
 	case *format.MPEG4AudioLATM:
 		audio, err = newLATM(f)
+		fragments = true
 	case *format.Opus:
 		audio, err = newOpus()
 	case *format.MPEG1Audio:
@@ -130,5 +154,5 @@ func newDecoder(ctx context.Context, t *Track, f format.Format) (decoder, error)
 	if video != nil {
 		return &videoDecoder{track: t, syntax: video}, err
 	}
-	return &audioDecoder{track: t, decode: audio}, err
+	return &audioDecoder{track: t, decode: audio, fragments: fragments}, err
 }

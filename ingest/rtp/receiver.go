@@ -16,6 +16,7 @@ import (
 
 	"shoal/ingest"
 	"shoal/ingest/convert"
+	"shoal/internal/live/vitals"
 	"shoal/internal/media"
 )
 
@@ -53,6 +54,7 @@ type Receiver struct {
 	// Tracks has one track for each format given to NewReceiver.
 	Tracks []*Track
 
+	ctx  context.Context
 	opts Options
 	sync synchronizer
 }
@@ -61,6 +63,8 @@ type Receiver struct {
 type Track struct {
 	receiver *Receiver
 	kind     media.Kind
+	format   format.Format
+	detector *detector // nil without TrustPackets
 	reorder  reorderer
 	decoder  decoder
 	clock    clock
@@ -86,18 +90,22 @@ type decoder interface {
 // NewReceiver announces the formats to sink. The context bounds audio conversion, so it must last
 // as long as the session. The caller must close the Receiver before it closes the session.
 func NewReceiver(ctx context.Context, sink Sink, formats []format.Format, opts Options) (*Receiver, error) {
-	r := &Receiver{opts: opts, sync: synchronizer{sink: sink}}
+	r := &Receiver{ctx: ctx, opts: opts, sync: synchronizer{sink: sink}}
 	for _, f := range formats {
-		if err := r.addTrack(ctx, f); err != nil {
+		if err := r.addTrack(f); err != nil {
 			r.Close()
 			return nil, err
 		}
 	}
-	sink.Announce(ingest.Announcement{Video: r.sync.video != nil, Audio: r.sync.audio != nil})
+	r.announce(vitals.Mismatch{})
 	return r, nil
 }
 
-func (r *Receiver) addTrack(ctx context.Context, f format.Format) (err error) {
+func (r *Receiver) announce(m vitals.Mismatch) {
+	r.sync.sink.Announce(ingest.Announcement{Video: r.sync.video != nil, Audio: r.sync.audio != nil, AudioMismatch: m})
+}
+
+func (r *Receiver) addTrack(f format.Format) error {
 	t := &Track{receiver: r, kind: kindOf(f), reorder: reorderer{delay: r.opts.ReorderDelay}}
 	slot := &r.sync.audio
 	if t.kind == media.Video {
@@ -106,15 +114,36 @@ func (r *Receiver) addTrack(ctx context.Context, f format.Format) (err error) {
 	if t.kind == 0 || *slot != nil || f.ClockRate() <= 0 {
 		return fmt.Errorf("unsupported or duplicate track %s", nameOf(f))
 	}
-	t.clock = newClock(f.ClockRate())
-	if t.decoder, err = newDecoder(ctx, t, f); err != nil {
+	if err := t.setFormat(f); err != nil {
+		return err
+	}
+	*slot, r.Tracks = t, append(r.Tracks, t)
+	return nil
+}
+
+// setFormat starts or replaces the track's decoder.
+func (t *Track) setFormat(f format.Format) error {
+	next, err := newDecoder(t.receiver.ctx, t, f)
+	if err != nil {
 		if _, ok := errors.AsType[*ParametersError](err); !ok {
 			err = &ParametersError{t.kind, err}
 		}
 		return err
 	}
-	*slot, r.Tracks = t, append(r.Tracks, t)
+	if t.decoder != nil {
+		t.decoder.close()
+		t.receiver.sync.discard(t.kind)
+	}
+	t.format, t.decoder, t.bad = f, next, 0
+	t.setRate(f.ClockRate())
 	return nil
+}
+
+// setRate changes the clock rate. The media time so far may be wrong, so the track is placed again.
+func (t *Track) setRate(rate int) {
+	if uint32(rate) != t.clock.rate {
+		t.clock, t.placed = newClock(rate), false
+	}
 }
 
 // Close sends the media that is still held and stops audio conversion.
@@ -127,8 +156,14 @@ func (r *Receiver) Close() {
 }
 
 // WriteRTP takes ownership of a packet that arrived at the given time. An error ends the session:
-// it is the sink's or the converter's, a *ParametersError, ErrFrameSize or ErrMalformed.
+// it is the sink's or the converter's, a *ParametersError, an *UnsupportedError, ErrFrameSize or
+// ErrMalformed.
 func (t *Track) WriteRTP(p *rtp.Packet, at time.Time) error {
+	if t.detector != nil {
+		if ok, err := t.admit(p, at); !ok || err != nil {
+			return err
+		}
+	}
 	t.reorder.push(arrival{p, at})
 	for _, t := range t.receiver.Tracks {
 		if err := t.drain(at); err != nil {
@@ -162,7 +197,12 @@ func (t *Track) drain(now time.Time) error {
 		if t.lost = t.lost || lost > 0; len(a.packet.Payload) == 0 {
 			continue // padding
 		}
-		pts := t.clock.unwrap(a.packet.Timestamp, a.at, t.decoder.reordered())
+		if t.detector != nil {
+			if err := t.detect(a); err != nil {
+				return err
+			}
+		}
+		pts := t.clock.unwrap(a.packet.Timestamp, a.at, t.receiver.sync.start, t.decoder.reordered())
 		if err := t.decoder.write(a.packet, pts, t.lost, a.at); err != nil {
 			return err
 		}

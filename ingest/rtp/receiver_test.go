@@ -341,8 +341,8 @@ func TestGStreamerLATM(t *testing.T) {
 			t.Fatal(err)
 		}
 		r, got := newTestReceiver(t, Options{}, session.Medias[0].Formats[0])
-		frame := bytes.Repeat([]byte{0xff}, 300)
-		err := r.Tracks[0].WriteRTP(packet(1, 0, true, slices.Concat([]byte{255, 45}, frame, []byte{1, 7})...), epoch)
+		frame := bytes.Repeat([]byte{0xff}, 400)
+		err := r.Tracks[0].WriteRTP(packet(1, 0, true, slices.Concat([]byte{255, 145}, frame, []byte{1, 7})...), epoch)
 		if a := got[media.Audio]; err != nil || len(a) != 2 || !bytes.Equal(a[0].Data, frame) || a[1].DTS-a[0].DTS != 1024 {
 			t.Errorf("config %s: got %d frames, %v", config, len(a), err)
 		}

@@ -11,11 +11,13 @@ import (
 const (
 	// The first frames are held until both tracks have started and have a sender report. Video gets
 	// longest, because a camera that is already running makes us wait for its next keyframe.
-	videoTimeout  = keyframeTimeout + time.Second
-	audioTimeout  = 1500 * time.Millisecond
-	reportTimeout = 300 * time.Millisecond
-	maxHeldBytes  = 4 << 20
-	maxHeld       = 2048
+	videoTimeout = keyframeTimeout + time.Second
+	audioTimeout = 1500 * time.Millisecond
+	// conversionTimeout replaces audioTimeout while audio arrives, because ffmpeg starts slowly on a busy board.
+	conversionTimeout = 5 * time.Second
+	reportTimeout     = 300 * time.Millisecond
+	maxHeldBytes      = 4 << 20
+	maxHeld           = 2048
 	// Held audio that arrived more than maxAudioLead before the first video frame is dropped.
 	maxAudioLead = time.Second
 	// Converted audio that is further behind is waited for, or silence would take its place.
@@ -59,12 +61,18 @@ func (s *synchronizer) send(t *Track, p ingest.Packet) error {
 	s.held, s.heldBytes = append(s.held, p), s.heldBytes+len(p.Data)
 	s.hasVideo = s.hasVideo || t == s.video && p.Codec == nil
 	if t == s.audio && p.Codec == nil {
-		s.hasAudio = media.Ticks(t.clock.ticks, t.clock.rate)-media.Ticks(p.DTS, p.Timescale) <= maxConversionLag
+		s.hasAudio = t.clock.now()-media.Ticks(p.DTS, p.Timescale) <= maxConversionLag
 	}
 	if p.Codec == nil && s.ready(p.Arrival) || s.heldBytes > maxHeldBytes || len(s.held) > maxHeld {
 		return s.release()
 	}
 	return nil
+}
+
+// discard drops the held packets of a track whose format has changed.
+func (s *synchronizer) discard(k media.Kind) {
+	s.held = slices.DeleteFunc(s.held, func(p ingest.Packet) bool { return p.Kind == k })
+	s.hasVideo, s.hasAudio = s.hasVideo && k != media.Video, s.hasAudio && k != media.Audio
 }
 
 func (s *synchronizer) ready(now time.Time) bool {
@@ -74,6 +82,9 @@ func (s *synchronizer) ready(now time.Time) bool {
 	waited, reported := now.Sub(s.start), s.video.clock.reported && s.audio.clock.reported
 	if !s.hasVideo {
 		return waited >= videoTimeout
+	}
+	if !s.hasAudio && s.audio.clock.arrivalZero() != unknown {
+		return waited >= conversionTimeout
 	}
 	return waited >= audioTimeout || s.hasAudio && (reported || waited >= reportTimeout)
 }

@@ -28,6 +28,8 @@ type videoSyntax interface {
 	decode(*rtp.Packet) ([][]byte, error)
 	// inspect classifies a unit that is not empty, and remembers it if it has codec parameters.
 	inspect(unit []byte) (picture, key bool)
+	// continues reports whether a picture's unit is a slice other than its first.
+	continues(unit []byte) bool
 	// parameters returns the codec and its reorder depth if inspect has seen new parameters.
 	parameters() (c media.Codec, depth int, err error)
 	// marshal joins units into an MP4 sample.
@@ -35,7 +37,8 @@ type videoSyntax interface {
 }
 
 // videoDecoder assembles frames. A frame ends at the marker bit or, because some cameras never set
-// it, when the timestamp changes.
+// it, when the timestamp changes. Others set it on every slice, so with Track.TrustPackets it ends
+// frames only once a whole keyframe has had no more than one.
 type videoDecoder struct {
 	track  *Track
 	syntax videoSyntax
@@ -46,7 +49,10 @@ type videoDecoder struct {
 	units                 [][]byte
 	size                  int
 	picture, key, damaged bool
+	marked                bool      // a marker has followed a slice with this timestamp
+	arrived               time.Time // of the last packet
 
+	keyed, sliced     bool // a keyframe has ended; a marker has come between two slices
 	declared, started bool
 	broken            time.Time // since when a keyframe has been awaited, or zero
 }
@@ -59,7 +65,8 @@ func (v *videoDecoder) write(p *rtp.Packet, pts int64, lost bool, at time.Time) 
 		}
 		v.damaged = lost // the missing packets may belong to either frame
 	}
-	v.pts = pts
+	v.marked = v.marked && pts == v.pts
+	v.pts, v.arrived = pts, at
 	// With the marker set, the library returns units at once and leaves the framing to us.
 	marker := p.Marker
 	p.Marker = true
@@ -73,15 +80,35 @@ func (v *videoDecoder) write(p *rtp.Packet, pts int64, lost bool, at time.Time) 
 		return ErrFrameSize
 	}
 	for _, u := range units {
-		if len(u) > 0 {
-			picture, key := v.syntax.inspect(u)
-			v.units, v.picture, v.key = append(v.units, u), v.picture || picture, v.key || key
+		if len(u) == 0 {
+			continue
+		}
+		if err := v.add(u, at); err != nil {
+			return err
 		}
 	}
 	// Some cameras also set the marker on parameter sets, which belong to the next picture.
-	if marker && (v.picture || v.damaged) {
+	v.marked = v.marked || marker && v.picture
+	trusted := v.track.detector == nil || v.keyed && !v.sliced
+	if marker && (v.picture && trusted || v.damaged) {
 		return v.endFrame(at)
 	}
+	return nil
+}
+
+// add appends a unit to the current frame.
+func (v *videoDecoder) add(u []byte, at time.Time) error {
+	picture, key := v.syntax.inspect(u)
+	if picture && v.marked && v.track.detector != nil {
+		if v.syntax.continues(u) {
+			v.sliced, v.damaged = true, v.damaged || !v.picture // the first slices are gone
+		} else if v.marked = false; v.picture { // two pictures with one timestamp
+			if err := v.endFrame(at); err != nil {
+				return err
+			}
+		}
+	}
+	v.units, v.picture, v.key = append(v.units, u), v.picture || picture, v.key || key
 	return nil
 }
 
@@ -107,9 +134,9 @@ func (v *videoDecoder) endFrame(at time.Time) error {
 	if v.dts.settling() {
 		v.track.clock.forgetArrivals() // a decode time that is too late would pass for the quickest frame
 	}
-	v.track.observe(dts, at)
+	v.track.observe(dts, v.arrived)
 	if v.key || at.Sub(v.broken) >= keyframeTimeout {
-		v.broken = time.Time{}
+		v.broken, v.keyed = time.Time{}, true
 	}
 	if !v.broken.IsZero() {
 		v.track.needKeyframe(at)
@@ -134,7 +161,11 @@ func (v *videoDecoder) declare(at time.Time) error {
 
 func (v *videoDecoder) reordered() bool { return v.dts.depth > 0 }
 
-func (v *videoDecoder) close() {}
+func (v *videoDecoder) close() {
+	if v.picture && v.marked {
+		_ = v.endFrame(v.arrived) // a later packet gets the session's error again
+	}
+}
 
 // lengthPrefixed joins NAL units into an MP4 sample.
 func lengthPrefixed(units [][]byte) []byte {

@@ -48,6 +48,22 @@ func incomplete[T any](result T, err, more error) (T, error) {
 	return result, err
 }
 
+// splitUnits splits NAL units at start codes. Some recorders fragment a piece of an Annex B stream as
+// if it were one unit.
+func splitUnits(units [][]byte) [][]byte {
+	startCode := []byte{0, 0, 1}
+	if !slices.ContainsFunc(units, func(u []byte) bool { return bytes.Contains(u, startCode) }) {
+		return units
+	}
+	var split [][]byte
+	for _, u := range units {
+		for piece := range bytes.SplitSeq(u, startCode) {
+			split = append(split, bytes.TrimRight(piece, "\x00"))
+		}
+	}
+	return split
+}
+
 type h264Syntax struct {
 	parameterSets
 	decoder *rtph264.Decoder
@@ -60,7 +76,7 @@ func newH264(f *format.H264) (videoSyntax, error) {
 
 func (s *h264Syntax) decode(p *rtp.Packet) ([][]byte, error) {
 	units, err := s.decoder.Decode(p)
-	return incomplete(units, err, rtph264.ErrMorePacketsNeeded)
+	return incomplete(splitUnits(units), err, rtph264.ErrMorePacketsNeeded)
 }
 
 func (s *h264Syntax) inspect(u []byte) (picture, key bool) {
@@ -75,6 +91,9 @@ func (s *h264Syntax) inspect(u []byte) (picture, key bool) {
 	}
 	return t >= h264.NALUTypeNonIDR && t <= h264.NALUTypeIDR, t == h264.NALUTypeIDR
 }
+
+// continues reports whether first_mb_in_slice is not 0.
+func (s *h264Syntax) continues(u []byte) bool { return len(u) > 1 && u[1] < 0x80 }
 
 func (s *h264Syntax) parameters() (media.Codec, int, error) {
 	if !s.take() {
@@ -101,8 +120,12 @@ func newH265(f *format.H265) (videoSyntax, error) {
 }
 
 func (s *h265Syntax) decode(p *rtp.Packet) ([][]byte, error) {
+	// RFC 7798 forbids a fragment that is both first and last, but cameras send them.
+	if b := p.Payload; len(b) > 3 && h265.NALUType(b[0]>>1) == h265.NALUType_FragmentationUnit && b[2] >= 0xc0 {
+		p.Payload = append([]byte{b[0]&1 | b[2]&0x3f<<1, b[1]}, b[3:]...)
+	}
 	units, err := s.decoder.Decode(p)
-	return incomplete(units, err, rtph265.ErrMorePacketsNeeded)
+	return incomplete(splitUnits(units), err, rtph265.ErrMorePacketsNeeded)
 }
 
 func (s *h265Syntax) inspect(u []byte) (picture, key bool) {
@@ -115,6 +138,9 @@ func (s *h265Syntax) inspect(u []byte) (picture, key bool) {
 	}
 	return t < h265.NALUType_VPS_NUT, t >= h265.NALUType_BLA_W_LP && t <= h265.NALUType_CRA_NUT
 }
+
+// continues reports whether first_slice_segment_in_pic_flag is 0.
+func (s *h265Syntax) continues(u []byte) bool { return len(u) > 2 && u[2] < 0x80 }
 
 func (s *h265Syntax) parameters() (media.Codec, int, error) {
 	if !s.take() {
@@ -152,6 +178,8 @@ func (s *av1Syntax) inspect(u []byte) (picture, key bool) {
 	}
 	return !key, key
 }
+
+func (s *av1Syntax) continues([]byte) bool { return false }
 
 func (s *av1Syntax) parameters() (media.Codec, int, error) {
 	if !s.take() {

@@ -1,0 +1,200 @@
+package rtp
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/bluenviron/gortsplib/v4/pkg/format"
+	"github.com/pion/rtp"
+
+	"shoal/internal/live/vitals"
+	"shoal/internal/media"
+)
+
+const (
+	// firstDynamicType is the lowest payload type that has no fixed meaning (RFC 3551, section 6).
+	firstDynamicType = 96
+	comfortNoiseType = 13
+	// typeTimeout is how long a payload type must be absent before another replaces it. Senders also
+	// mix in packets of other types, such as comfort noise and metadata.
+	typeTimeout = time.Second
+	// maxForeign is how many packets of unusable types may arrive in a row before that is reported.
+	maxForeign = 25
+
+	// A clock rate is corrected if it measures the same, within rateTolerance, in two windows in a row.
+	rateWindow    = 2 * time.Second
+	rateTolerance = 0.08
+	// minRateError is the factor by which the declared rate must be wrong. Arrival times cannot tell
+	// 44.1 from 48 kHz.
+	minRateError = 1.3
+)
+
+var commonRates = []int{8000, 11025, 16000, 22050, 32000, 44100, 48000, videoRate}
+
+// detector is a track's state for finding out what a sender really sends.
+type detector struct {
+	declared format.Format
+	offered  []format.Format
+
+	payloadType  uint8     // the one in use
+	matched      time.Time // when a packet last had it
+	declaredSeen bool
+	foreign      int    // packets ignored since then
+	ssrc         uint32 // of the last packet that was admitted
+	sequence     uint16
+
+	window       time.Time     // when the measurement of the clock rate started
+	audio, video time.Duration // the tracks' media times then
+	suspected    int           // the wrong rate of the previous window, or 0
+}
+
+// TrustPackets makes the track follow its packets where they contradict its format: in payload
+// type, video codec, audio clock rate or marker bits. Cameras need that. The argument is all formats
+// that the sender offers for the track. Call it before the first packet.
+func (t *Track) TrustPackets(offered []format.Format) {
+	t.detector = &detector{declared: t.format, offered: offered, payloadType: t.format.PayloadType()}
+}
+
+// admit reports whether a packet belongs to the track, and adapts the track to its payload type.
+func (t *Track) admit(p *rtp.Packet, at time.Time) (bool, error) {
+	d := t.detector
+	declared := p.PayloadType == d.declared.PayloadType()
+	if p.PayloadType != d.payloadType {
+		f := d.formatOf(p.PayloadType)
+		if f == nil || len(p.Payload) == 0 || !declared && at.Sub(d.matched) < typeTimeout {
+			// If it shares the track's sequence numbers, it stays as padding so that it leaves no gap.
+			shared := !d.matched.IsZero() && p.SSRC == d.ssrc && p.SequenceNumber == d.sequence+1
+			if p.Payload = nil; shared {
+				d.sequence++
+			}
+			return shared, t.ignored(p.PayloadType, at)
+		}
+		if err := t.setFormat(f); err != nil {
+			return false, err
+		}
+	}
+	if p.SSRC != d.ssrc { // a new source starts its sequence numbers anywhere
+		t.reorder = reorderer{delay: t.reorder.delay}
+	}
+	if d.foreign >= maxForeign && t.kind == media.Audio {
+		t.receiver.announce(vitals.Mismatch{})
+	}
+	d.payloadType, d.ssrc, d.sequence, d.matched, d.foreign = p.PayloadType, p.SSRC, p.SequenceNumber, at, 0
+	d.declaredSeen = d.declaredSeen || declared
+	return true, nil
+}
+
+// formatOf returns the format of a payload type, or nil if it is unknown or unsupported.
+func (d *detector) formatOf(payloadType uint8) format.Format {
+	kind := kindOf(d.declared)
+	if payloadType == d.declared.PayloadType() {
+		return d.declared
+	}
+	switch declared := d.declared.(type) {
+	case *format.G711: // cameras that name the wrong law still use the rate that they name
+		if payloadType == 0 || payloadType == 8 {
+			return &format.G711{MULaw: payloadType == 0, SampleRate: declared.SampleRate, ChannelCount: declared.ChannelCount}
+		}
+	case *format.LPCM:
+		if payloadType == 10 || payloadType == 11 {
+			return declared
+		}
+	}
+	f := staticFormats[payloadType]
+	if i := slices.IndexFunc(d.offered, func(f format.Format) bool { return f.PayloadType() == payloadType }); i >= 0 {
+		f = d.offered[i]
+	} else if min(payloadType, d.declared.PayloadType()) >= firstDynamicType && !d.declaredSeen {
+		f = d.declared // only the number is wrong
+	}
+	if kindOf(f) != kind {
+		return nil
+	}
+	return f
+}
+
+// staticFormats has the supported payload types of RFC 3551, table 4.
+var staticFormats = map[uint8]format.Format{
+	0:  &format.G711{MULaw: true, SampleRate: 8000, ChannelCount: 1},
+	8:  &format.G711{SampleRate: 8000, ChannelCount: 1},
+	10: &format.LPCM{BitDepth: 16, SampleRate: 44100, ChannelCount: 2},
+	11: &format.LPCM{BitDepth: 16, SampleRate: 44100, ChannelCount: 1},
+	14: &format.MPEG1Audio{},
+}
+
+// ignored reports a track that has only packets of an unusable type. Video continues without audio.
+func (t *Track) ignored(payloadType uint8, at time.Time) error {
+	d, r := t.detector, t.receiver
+	if at.Sub(d.matched) < typeTimeout || payloadType == comfortNoiseType {
+		return nil
+	}
+	switch d.foreign = min(d.foreign, maxForeign) + 1; {
+	case d.foreign != maxForeign:
+	case t.kind == media.Audio && r.sync.video != nil:
+		r.announce(vitals.Mismatch{Format: nameOf(d.declared), PayloadType: int(payloadType)})
+	case d.matched.IsZero():
+		return &UnsupportedError{t.kind, fmt.Sprintf("RTP payload type %d instead of %s", payloadType, nameOf(d.declared))}
+	}
+	return nil
+}
+
+// detect adapts the track to the video codec or audio clock rate of the next packet.
+func (t *Track) detect(a arrival) error {
+	if t.kind == media.Audio {
+		return t.measureRate(a.at)
+	}
+	p := a.packet.Payload
+	switch t.format.(type) {
+	case *format.H264:
+		// A video parameter set, an aggregation packet or a fragment of the base layer (RFC 7798).
+		if len(p) > 2 && p[1] == 1 && (p[0] == 0x40 || p[0] == 0x60 || p[0] == 0x62) {
+			return t.setFormat(&format.H265{})
+		}
+	case *format.H265:
+		// An SPS, an aggregation packet or a first fragment (RFC 6184). None is a usable H.265 header.
+		if kind := p[0] & 0x9f; len(p) > 2 && (kind == 7 || kind == 24 && p[1] == 0 || kind == 28 && p[1] >= 0x80) {
+			return t.setFormat(&format.H264{PacketizationMode: 1})
+		}
+	}
+	return nil
+}
+
+// measureRate compares the audio clock with the arrival times. A burst or a slow link changes those
+// too, so video must keep to them meanwhile.
+func (t *Track) measureRate(at time.Time) error {
+	d, video := t.detector, t.receiver.sync.video
+	elapsed := at.Sub(d.window)
+	if elapsed < rateWindow {
+		return nil
+	}
+	near := func(a, b float64) bool { return math.Abs(a/b-1) <= rateTolerance }
+	speed, steady := (t.clock.now()-d.audio).Seconds()/elapsed.Seconds(), true
+	if video != nil {
+		steady = near((video.clock.now() - d.video).Seconds(), elapsed.Seconds())
+		d.video = video.clock.now()
+	}
+	previous := d.suspected
+	d.window, d.audio, d.suspected = at, t.clock.now(), 0
+	if !steady || max(speed, 1/speed) < minRateError {
+		return nil
+	}
+	measured := speed * float64(t.clock.rate)
+	for _, rate := range commonRates {
+		if r := float64(rate); near(measured, r) && math.Abs(measured-r) < math.Abs(measured-float64(d.suspected)) {
+			d.suspected = rate
+		}
+	}
+	if d.suspected == 0 || d.suspected != previous {
+		return nil
+	}
+	d.window = time.Time{}
+	switch f := t.format.(type) { // the clock of PCM is its sample rate
+	case *format.G711:
+		return t.setFormat(&format.G711{MULaw: f.MULaw, SampleRate: previous, ChannelCount: f.ChannelCount})
+	case *format.LPCM:
+		return t.setFormat(&format.LPCM{BitDepth: f.BitDepth, SampleRate: previous, ChannelCount: f.ChannelCount})
+	}
+	t.setRate(previous)
+	return nil
+}
