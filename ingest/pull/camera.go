@@ -1,6 +1,7 @@
 package pull
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"crypto/tls"
@@ -9,6 +10,8 @@ import (
 	"errors"
 	"net"
 	"net/url"
+	"regexp"
+	"strconv"
 	"strings"
 	"time"
 
@@ -16,6 +19,8 @@ import (
 	"github.com/bluenviron/gortsplib/v4/pkg/base"
 	"github.com/bluenviron/gortsplib/v4/pkg/description"
 	"github.com/bluenviron/gortsplib/v4/pkg/headers"
+	"github.com/pion/rtcp"
+	"github.com/pion/rtp"
 
 	"shoal/ingest/rtsp"
 )
@@ -30,6 +35,11 @@ const (
 	maxSessionTimeout = 3600
 )
 
+var (
+	defaultPorts = map[string]string{"rtsp": "554", "rtsps": "322"}
+	interleaved  = regexp.MustCompile(`interleaved=\s*(\d{1,3})`)
+)
+
 type dialer interface {
 	DialContext(ctx context.Context, network, address string) (net.Conn, error)
 }
@@ -38,16 +48,39 @@ type dialer interface {
 type camera struct {
 	*gortsplib.Client
 	description *description.Session
-	conn        *rtsp.BatchConn
+	conn        *cameraConn
+	diversions  []func()
 	stopWatch   func() bool
 	abort       context.CancelFunc // closes conn
 
 	// Set by the client's goroutine during a request.
-	method   base.Method
+	scheme   string
+	request  *base.Request    // the last one
+	cseq     base.HeaderValue // the library's number for it
+	sent     int              // requests, including repeats
 	redirect string
 	sdpError error
 	digest   digest
 }
+
+// cameraConn is the library's view of the connection: decrypted, and read through an rtsp.Reader.
+type cameraConn struct {
+	net.Conn
+	batch *rtsp.BatchConn
+	in    *rtsp.Reader
+}
+
+func newCameraConn(conn net.Conn, u *url.URL, fingerprint string) *cameraConn {
+	c := &cameraConn{batch: &rtsp.BatchConn{Conn: conn}}
+	if c.Conn = c.batch; u.Scheme == "rtsps" {
+		c.Conn = tls.Client(c.batch, tlsConfig(u.Hostname(), fingerprint))
+	}
+	c.in = rtsp.NewReader(c.Conn)
+	c.in.Heartbeat = true
+	return c
+}
+
+func (c *cameraConn) Read(p []byte) (int, error) { return c.in.Read(p) }
 
 // connect tries each reading of the password.
 func connect(ctx context.Context, dialer dialer, s Setting) (*camera, error) {
@@ -85,12 +118,13 @@ func follow(ctx context.Context, dialer dialer, s Setting, password string) (*ca
 // describe returns a closed camera with its error, for the caller to look for a redirect.
 func describe(ctx context.Context, dialer dialer, u *url.URL, fingerprint string) (*camera, error) {
 	aborted, abort := context.WithCancel(context.Background())
-	c := &camera{digest: digest{user: u.User}, abort: abort}
+	c := &camera{scheme: u.Scheme, digest: digest{user: u.User}, abort: abort}
+	host := net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), defaultPorts[u.Scheme]))
 	c.Client = &gortsplib.Client{
-		Scheme: u.Scheme, Host: u.Host, UserAgent: "Shoal", ReadTimeout: cameraTimeout, WriteTimeout: cameraTimeout,
+		Scheme: "rtsp", // until it has connected, so that it leaves TLS to cameraConn
+		Host:   host, UserAgent: "Shoal", ReadTimeout: cameraTimeout, WriteTimeout: cameraTimeout,
 		// Over UDP, the camera could choose where our packets go, past the dialer's address check.
 		Transport: new(gortsplib.TransportTCP),
-		TLSConfig: tlsConfig(u.Hostname(), fingerprint),
 		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 			conn, err := dialer.DialContext(ctx, network, address)
 			if err != nil {
@@ -99,7 +133,7 @@ func describe(ctx context.Context, dialer dialer, u *url.URL, fingerprint string
 			// The library neither times out nor interrupts a TLS handshake.
 			_ = conn.SetReadDeadline(time.Now().Add(cameraTimeout))
 			context.AfterFunc(aborted, func() { _ = conn.Close() })
-			c.conn = &rtsp.BatchConn{Conn: conn}
+			c.conn = newCameraConn(conn, u, fingerprint)
 			return c.conn, nil
 		},
 		OnRequest: c.prepare, OnResponse: c.inspect,
@@ -123,17 +157,49 @@ func describe(ctx context.Context, dialer dialer, u *url.URL, fingerprint string
 
 // prepare sees each request before it is sent.
 func (c *camera) prepare(r *base.Request) {
-	c.method = r.Method
+	c.Scheme = c.scheme // the library uses SRTP only with rtsps
+	c.request, c.cseq = r, r.Header["CSeq"]
+	c.stamp(r)
+}
+
+// stamp numbers and authorizes a request.
+func (c *camera) stamp(r *base.Request) {
+	c.sent++
+	r.Header["CSeq"] = base.HeaderValue{strconv.Itoa(c.sent)}
 	c.digest.authorize(r)
+}
+
+// repeat sends the last request again. The library does that only for its first challenge, and
+// never reads the response to a keep-alive.
+func (c *camera) repeat() {
+	c.stamp(c.request)
+	data, _ := c.request.Marshal() // it has been sent before
+	_ = c.conn.SetWriteDeadline(time.Now().Add(cameraTimeout))
+	_, _ = c.conn.Write(data) // a failure shows as a missing response
 }
 
 // inspect sees each response before the library acts on it.
 func (c *camera) inspect(r *base.Response) {
 	_ = c.conn.SetReadDeadline(time.Time{}) // the handshake is over
-	c.digest.observe(r)
+	if c.request == nil {
+		return
+	}
+	number := r.Header["CSeq"]
+	current := len(number) != 1 || strings.TrimSpace(number[0]) == strconv.Itoa(c.sent)
+	if expired := c.digest.observe(r); expired || !current {
+		if expired {
+			c.repeat()
+		}
+		r.Header["CSeq"] = base.HeaderValue{"0"} // the library keeps waiting
+		return
+	}
+	r.Header["CSeq"] = c.cseq
+	if c.request.Method == base.Setup && r.StatusCode == base.StatusOK {
+		r.Header["Transport"] = repairTransport(c.request.Header["Transport"], r.Header["Transport"])
+	}
 	// Some cameras do not implement OPTIONS. The library would repeat it before every request, which
 	// fails during PLAY and panics once the connection has ended.
-	if c.method == base.Options && r.StatusCode == base.StatusNotFound {
+	if c.request.Method == base.Options && r.StatusCode == base.StatusNotFound {
 		r.StatusCode = base.StatusOK
 	}
 	var session headers.Session
@@ -150,6 +216,23 @@ func (c *camera) inspect(r *base.Response) {
 	}
 }
 
+// repairTransport reduces the Transport field of a response to what is used. A camera that names no
+// channels uses those of the request.
+func repairTransport(request, response base.HeaderValue) base.HeaderValue {
+	answer := strings.Join(response, ",")
+	channel := interleaved.FindStringSubmatch(answer)
+	switch {
+	case channel != nil:
+		n, _ := strconv.Atoi(channel[1])
+		return headers.Transport{
+			Protocol: headers.TransportProtocolTCP, Secure: strings.Contains(answer, "SAVP"), InterleavedIDs: &[2]int{n, n + 1},
+		}.Marshal()
+	case strings.Contains(answer, "port=") && !strings.Contains(answer, "/TCP"):
+		return base.HeaderValue{"RTP/AVP"} // UDP, which the library refuses
+	}
+	return request
+}
+
 // checkControls finds the control URLs on which the library would crash during SETUP.
 func checkControls(d *description.Session) error {
 	for _, m := range d.Medias {
@@ -158,6 +241,27 @@ func checkControls(d *description.Session) error {
 		}
 	}
 	return nil
+}
+
+// receive routes the packets of a track, given the response to its SETUP request. The callbacks run
+// on the goroutine that reads the connection.
+func (c *camera) receive(m *description.Media, setup *base.Response, onRTP func(*rtp.Packet), onRTCP func(rtcp.Packet)) {
+	var t headers.Transport
+	if t.Unmarshal(setup.Header["Transport"]) == nil && !t.Secure {
+		c.diversions = append(c.diversions, func() { c.conn.in.Divert(t.InterleavedIDs[0], onRTP, onRTCP) })
+		return
+	}
+	c.OnPacketRTCP(m, onRTCP) // only the library can decrypt SRTP
+	for _, f := range m.Formats {
+		c.OnPacketRTP(m, f, onRTP)
+	}
+}
+
+// startDiverting is called when all tracks are set up, so that no packet arrives before.
+func (c *camera) startDiverting() {
+	for _, divert := range c.diversions {
+		divert()
+	}
 }
 
 func (c *camera) close() {
@@ -182,6 +286,7 @@ func (e *certificateError) Error() string {
 // tlsConfig accepts the certificate with the given fingerprint or, without one, a valid certificate.
 func tlsConfig(host, fingerprint string) *tls.Config {
 	return &tls.Config{
+		ServerName:         host,
 		InsecureSkipVerify: true, // replaced by VerifyConnection
 		VerifyConnection: func(state tls.ConnectionState) error {
 			leaf, intermediates := state.PeerCertificates[0], x509.NewCertPool()

@@ -9,33 +9,52 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/bluenviron/gortsplib/v4/pkg/auth"
 	"github.com/bluenviron/gortsplib/v4/pkg/base"
 	"github.com/bluenviron/gortsplib/v4/pkg/headers"
 )
 
 var offersQOP = regexp.MustCompile(`(?i)\bqop="?(?:[^"]*,\s*)?auth\s*(?:[",]|$)`)
 
-// digest answers Digest challenges that have qop=auth (RFC 7616). The library always answers in the
-// older form of RFC 2069, which strict cameras refuse.
+// digest answers the camera's latest challenge. The library keeps to the first, and always answers in
+// the form of RFC 2069, which cameras that ask for qop=auth (RFC 7616) may refuse.
 type digest struct {
 	user      *url.Userinfo
 	challenge *headers.Authenticate // nil unless the camera asked for qop
 	count     int
+	plain     *auth.Sender // for any other challenge
+	accepted  bool         // the camera has accepted a request since its last challenge
 }
 
-func (d *digest) observe(r *base.Response) {
-	for _, value := range r.Header["WWW-Authenticate"] {
+// observe reports whether r refuses credentials that have worked, as it does when a nonce expires.
+func (d *digest) observe(r *base.Response) (expired bool) {
+	if r.StatusCode != base.StatusUnauthorized || d.user == nil {
+		d.accepted = d.plain != nil
+		return false
+	}
+	password, _ := d.user.Password()
+	plain := &auth.Sender{WWWAuth: r.Header["WWW-Authenticate"], User: d.user.Username(), Pass: password}
+	if plain.Initialize() != nil {
+		return false
+	}
+	expired = d.accepted
+	*d = digest{user: d.user, plain: plain}
+	for _, value := range plain.WWWAuth {
 		var h headers.Authenticate
 		if h.Unmarshal(base.HeaderValue{value}) == nil && h.Method == headers.AuthMethodDigest && offersQOP.MatchString(value) {
-			d.challenge, d.count = &h, 0
-			return // challenges are listed in order of preference
+			d.challenge = &h
+			break // challenges are listed in order of preference
 		}
 	}
+	return expired
 }
 
 func (d *digest) authorize(r *base.Request) {
 	c := d.challenge
-	if c == nil || d.user == nil {
+	if c == nil {
+		if d.plain != nil {
+			d.plain.AddAuthorization(r)
+		}
 		return
 	}
 	algorithm := "MD5"

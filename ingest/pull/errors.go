@@ -1,6 +1,7 @@
 package pull
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -45,6 +46,18 @@ func explain(err error) error {
 		return fail("protocol", "the camera does not offer RTSP over TCP (status 461)")
 	case status != 0:
 		return fail("protocol", fmt.Sprintf("the camera answered with status %d", status))
+	case is[liberrors.ErrClientServerRequestedUDP](err):
+		return fail("protocol", "the camera offers only UDP, but RTSP over TCP is required")
+	case is[liberrors.ErrClientAuthSetup](err):
+		return fail("protocol", "the camera asks for an authentication method other than Basic or Digest")
+	case is[liberrors.ErrClientContentTypeMissing](err), is[liberrors.ErrClientContentTypeUnsupported](err):
+		return fail("protocol", "the camera's response is not a session description (SDP)")
+	case is[liberrors.ErrClientTransportHeaderInterleavedIDsInUse](err):
+		return fail("protocol", "the camera assigns the same channel to video and audio")
+	case is[tls.RecordHeaderError](err):
+		return fail("protocol", "the camera does not use TLS on this port: try rtsp:// instead of rtsps://")
+	case errors.Is(err, rtsp.ErrHTTP):
+		return fail("protocol", "this port answers with HTTP instead of RTSP: use the camera's RTSP port, usually 554")
 	case errors.Is(err, errRedirect):
 		return jobs.Fail("protocol", errRedirect)
 	case errors.Is(err, rtsp.ErrSDP):
@@ -58,5 +71,10 @@ func explain(err error) error {
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
 		return fail("disconnected", "the camera closed the connection")
 	}
-	return fail("protocol", fmt.Sprintf("the camera's response is not valid RTSP (%T)", err))
+	return fail("protocol", "the camera's response is not valid RTSP")
+}
+
+func is[E error](err error) bool {
+	_, ok := errors.AsType[E](err)
+	return ok
 }

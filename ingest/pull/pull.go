@@ -38,9 +38,13 @@ type Puller struct {
 
 // Run pulls until ctx ends or the camera fails. Its error contains no secrets.
 func (p *Puller) Run(ctx context.Context, job *jobs.Job, s Setting) error {
+	return p.run(ctx, fetch.Dialer(job.Admin), job, s)
+}
+
+func (p *Puller) run(ctx context.Context, dialer dialer, job *jobs.Job, s Setting) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	c, err := connect(ctx, fetch.Dialer(job.Admin), s)
+	c, err := connect(ctx, dialer, s)
 	if err != nil {
 		return explain(err)
 	}
@@ -109,31 +113,40 @@ func (a *attempt) run(mute bool) (err error) {
 
 func (a *attempt) play() error {
 	c := a.camera
-	reports := make([]rtcp.Packet, len(a.tracks)) // that came before the first media
-	for i, t := range a.tracks {
-		if _, err := c.Setup(c.description.BaseURL, t.Media, 0, 0); err != nil {
+	offered := a.tracks
+	reports := make([]rtcp.Packet, len(offered)) // that came before the first media
+	a.tracks = nil
+	for _, t := range offered {
+		// A track that is marked as a back channel may really be one, and the camera then refuses it.
+		optional := t.Media.IsBackChannel && len(a.tracks) > 0
+		t.Media.IsBackChannel = false
+		response, err := c.Setup(c.description.BaseURL, t.Media, 0, 0)
+		if optional && statusOf(err) != 0 {
+			continue
+		} else if err != nil {
 			return err
 		}
-		// Over TCP, both callbacks run on the goroutine that reads the connection.
-		c.OnPacketRTCP(t.Media, func(p rtcp.Packet) {
-			if a.feed != nil {
-				a.feed.WriteRTCP(i, p)
-			} else if _, ok := p.(*rtcp.SenderReport); ok {
-				reports[i] = p
-			}
-		})
-		c.OnPacketRTP(t.Media, t.Format, func(p *pion.Packet) {
+		i := len(a.tracks)
+		a.tracks = append(a.tracks, t)
+		c.receive(t.Media, response, func(p *pion.Packet) {
 			// The broadcast starts with the first packet, so a camera without media never goes live.
 			a.once.Do(func() {
-				if err := a.open(reports); err != nil {
+				if err := a.open(reports[:len(a.tracks)]); err != nil {
 					a.stop(err)
 				}
 			})
 			if a.feed != nil {
 				a.feed.WriteRTP(i, p, time.Now())
 			}
+		}, func(p rtcp.Packet) {
+			if a.feed != nil {
+				a.feed.WriteRTCP(i, p)
+			} else if _, ok := p.(*rtcp.SenderReport); ok {
+				reports[i] = p
+			}
 		})
 	}
+	c.startDiverting()
 	response, err := c.Play(nil)
 	if err == nil {
 		_ = a.info.Unmarshal(response.Header["RTP-Info"]) // optional
@@ -171,7 +184,7 @@ func (a *attempt) open(reports []rtcp.Packet) (err error) {
 	for i, report := range reports {
 		a.feed.WriteRTCP(i, report)
 	}
-	a.camera.conn.StartBatching()
+	a.camera.conn.batch.StartBatching()
 	close(a.opened)
 	return nil
 }

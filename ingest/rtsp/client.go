@@ -1,6 +1,7 @@
 package rtsp
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"maps"
@@ -28,6 +29,7 @@ var (
 // client is a connection that publishes or plays one stream.
 type client struct {
 	BatchConn
+	in         *Reader
 	server     *Server
 	peer       *limit.Peer
 	remote     netip.AddrPort
@@ -45,7 +47,13 @@ type client struct {
 	player    *player
 }
 
-func (c *client) Read(p []byte) (int, error) {
+func (c *client) Read(p []byte) (int, error) { return c.in.Read(p) }
+
+type readerFunc func([]byte) (int, error)
+
+func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
+
+func (c *client) readLimited(p []byte) (int, error) {
 	n, err := c.BatchConn.Read(p)
 	if !c.authenticated.Load() {
 		if c.received += n; c.received > maxUnauthenticatedBytes {
@@ -87,6 +95,7 @@ func (handler) OnRequest(conn *gortsplib.ServerConn, r *base.Request) {
 		if r.Body, err = RepairSDP(r.Body); err != nil { // the library then answers 400
 			clientOf(conn).peer.Refuse("malformed", err)
 		}
+		r.Body = bytes.ReplaceAll(r.Body, []byte("a=sendonly\r\n"), nil) // a publisher has no back channel
 	case base.Teardown:
 		clientOf(conn).tornDown.Store(true)
 	}
@@ -97,6 +106,9 @@ func (handler) OnResponse(conn *gortsplib.ServerConn, r *base.Response) {
 	if header := clientOf(conn).playHeader.Swap(nil); header != nil {
 		delete(r.Header, "RTP-Info")
 		maps.Copy(r.Header, *header)
+	}
+	if p, _ := clientOf(conn).roles(); p != nil {
+		p.noteChannel(r)
 	}
 	r.Header["Server"] = base.HeaderValue{"Shoal"}
 }
@@ -177,5 +189,5 @@ func (handler) OnConnClose(r *gortsplib.ServerHandlerOnConnCloseCtx) {
 func (handler) OnPacketsLost(*gortsplib.ServerHandlerOnPacketsLostCtx)           {}
 func (handler) OnStreamWriteError(*gortsplib.ServerHandlerOnStreamWriteErrorCtx) {}
 func (handler) OnDecodeError(r *gortsplib.ServerHandlerOnDecodeErrorCtx) {
-	r.Session.UserData().(*client).server.opts.Limiter.Metrics.Dropped.WithLabelValues("malformed_packet").Inc()
+	r.Session.UserData().(*client).server.countMalformed()
 }

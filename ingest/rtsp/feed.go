@@ -44,6 +44,9 @@ func NewFeed(ctx context.Context, session *limit.Session, tracks []rtp.Selection
 		session.Close(broadcast.Expelled)
 		return nil, err
 	}
+	for i, t := range tracks {
+		receiver.Tracks[i].TrustPackets(t.Media.Formats)
+	}
 	return &Feed{session: session, receiver: receiver, failed: make(chan struct{})}, nil
 }
 

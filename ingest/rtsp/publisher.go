@@ -35,6 +35,10 @@ type publisher struct {
 	feed   *Feed
 	tracks []rtp.Selection
 	queue  chan datagram
+
+	// Used only while a request is handled.
+	pending  int         // the track of the last SETUP request, or -1
+	channels map[int]int // by track, for TCP
 }
 
 // announce opens the ingest session, or returns a refusal.
@@ -54,7 +58,7 @@ func (c *client) announce(r *gortsplib.ServerHandlerOnAnnounceCtx) *base.Respons
 	if err != nil {
 		return refuseKey(err)
 	}
-	p := &publisher{client: c, queue: make(chan datagram, udpQueue)}
+	p := &publisher{client: c, queue: make(chan datagram, udpQueue), pending: -1, channels: map[int]int{}}
 	if p.tracks, err = rtp.Select(r.Description, media.Video, media.Audio); err == nil && len(p.tracks) == 0 {
 		err = ErrNoTracks
 	}
@@ -129,25 +133,35 @@ func (p *publisher) stop() { time.AfterFunc(lingerDelay, p.client.disconnect) }
 
 // setUp routes a track's UDP packets, or returns a refusal.
 func (p *publisher) setUp(r *gortsplib.ServerHandlerOnSetupCtx) *base.Response {
+	target := r.Request.URL.String()
+	track := slices.IndexFunc(p.tracks, func(t rtp.Selection) bool { return controls(t.Media, target) })
+	p.pending = track
 	var transports headers.Transports
 	if r.Transport != gortsplib.TransportUDP || transports.Unmarshal(r.Request.Header["Transport"]) != nil {
 		return nil
 	}
-	target := r.Request.URL.String()
-	track := slices.IndexFunc(p.tracks, func(t rtp.Selection) bool { return controls(t.Media, target) })
 	chosen := slices.IndexFunc(transports, func(t headers.Transport) bool { return t.ClientPorts != nil && !t.Secure })
 	if track < 0 || chosen < 0 {
 		return nil
 	}
 	c := p.client
 	from := netip.AddrPortFrom(c.remote.Addr().Unmap(), uint16(transports[chosen].ClientPorts[0]))
-	if !c.server.udp.add(from, udpRoute{track, p.tracks[track].Format.PayloadType(), p.queue}) {
+	if !c.server.udp.add(from, udpRoute{track, p.queue}) {
 		return status(base.StatusUnsupportedTransport, "the UDP port is in use by another encoder")
 	}
 	if c.ctx.Err() != nil { // run may have removed the routes already
 		c.server.udp.remove(p.queue)
 	}
 	return nil
+}
+
+// noteChannel remembers the channel that a response to SETUP assigns.
+func (p *publisher) noteChannel(r *base.Response) {
+	var t headers.Transport
+	if p.pending >= 0 && t.Unmarshal(r.Header["Transport"]) == nil && t.InterleavedIDs != nil {
+		p.channels[p.pending] = t.InterleavedIDs[0]
+	}
+	p.pending = -1
 }
 
 // controls reports whether a SETUP request's URL names the media.
@@ -157,8 +171,13 @@ func controls(m *description.Media, target string) bool {
 
 func (p *publisher) record(s *gortsplib.ServerSession) {
 	for i, t := range p.tracks {
-		s.OnPacketRTP(t.Media, t.Format, func(packet *pion.Packet) { p.feed.WriteRTP(i, packet, time.Now()) })
-		s.OnPacketRTCP(t.Media, func(packet rtcp.Packet) { p.feed.WriteRTCP(i, packet) })
+		onRTP := func(packet *pion.Packet) { p.feed.WriteRTP(i, packet, time.Now()) }
+		onRTCP := func(packet rtcp.Packet) { p.feed.WriteRTCP(i, packet) }
+		if channel, ok := p.channels[i]; ok {
+			p.client.in.Divert(channel, onRTP, onRTCP)
+		}
+		s.OnPacketRTP(t.Media, t.Format, onRTP)
+		s.OnPacketRTCP(t.Media, onRTCP)
 	}
 	p.client.StartBatching()
 }

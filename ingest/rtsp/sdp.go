@@ -5,23 +5,33 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/bluenviron/gortsplib/v4/pkg/description"
 	"github.com/bluenviron/gortsplib/v4/pkg/sdp"
+	"github.com/bluenviron/mediacommon/v2/pkg/codecs/mpeg4audio"
 	psdp "github.com/pion/sdp/v3"
+
+	"shoal/ingest/rtp"
 )
 
 const (
 	maxSDPSize = 32 << 10
 	maxMedias  = 16
+	// spareType is the payload type of the formats that RepairSDP adds.
+	spareType = "127"
 )
+
+// staticClocks has the rates and channels of the static payload types for PCM (RFC 3551, table 4).
+var staticClocks = map[string]string{"0": "8000", "8": "8000", "10": "44100/2", "11": "44100"}
 
 // ErrSDP reports a session description that cannot be used.
 var ErrSDP = errors.New("invalid session description (SDP)")
 
 // RepairSDP returns a session description that gortsplib can read. The library rejects a whole
-// description because of one odd track, and it panics on some, in goroutines that we cannot guard.
+// description because of one odd line or track, and it panics on some, in goroutines that we cannot
+// guard.
 //
 // A track with invalid parameters loses them, which leaves it to the parameters in the stream. If
 // that is not enough, it becomes a track of an unknown codec.
@@ -34,51 +44,152 @@ func RepairSDP(text []byte) (repaired []byte, err error) {
 	if len(text) > maxSDPSize {
 		return nil, fmt.Errorf("%w: larger than 32 KiB", ErrSDP)
 	}
-	var s sdp.SessionDescription
-	if s.Unmarshal(text) != nil { // the library's errors quote URLs, which may contain secrets
-		return nil, ErrSDP
-	}
+	s := parseSDP(string(text))
 	if len(s.MediaDescriptions) > maxMedias {
 		return nil, fmt.Errorf("%w: more than %d tracks", ErrSDP, maxMedias)
 	}
+	// "sendonly" marks an ONVIF back channel, but a stream cannot consist of those alone.
+	mislabeled := !slices.ContainsFunc(s.MediaDescriptions, func(m *psdp.MediaDescription) bool {
+		_, back := m.Attribute("sendonly")
+		return !back && m.MediaName.Media != "application"
+	})
 	for _, m := range s.MediaDescriptions {
+		if mislabeled {
+			deleteAttribute(m, "sendonly")
+		}
 		if err := repairMedia(m); err != nil {
 			return nil, err
 		}
 	}
-	// Only control URLs matter at session level, and the rest may not survive a round trip.
-	clean := sdp.SessionDescription{SessionName: "-", Origin: psdp.Origin{
-		Username: "-", NetworkType: "IN", AddressType: "IP4", UnicastAddress: "127.0.0.1",
-	}}
-	clean.TimeDescriptions, clean.MediaDescriptions = make([]psdp.TimeDescription, 1), s.MediaDescriptions
-	clean.Attributes = slices.DeleteFunc(s.Attributes, func(a psdp.Attribute) bool { return a.Key != "control" && a.Key != "key-mgmt" })
-	if repaired, err = clean.Marshal(); err != nil {
+	if repaired, err = s.Marshal(); err != nil {
 		return nil, ErrSDP
 	}
 	var check sdp.SessionDescription
 	if check.Unmarshal(repaired) != nil || new(description.Session).Unmarshal(&check) != nil {
-		return nil, ErrSDP
+		return nil, ErrSDP // the library's errors quote URLs, which may contain secrets
 	}
 	return repaired, nil
 }
 
+// parseSDP reads only the lines that are used. Cameras get the others wrong in many ways.
+func parseSDP(text string) *sdp.SessionDescription {
+	s := &sdp.SessionDescription{SessionName: "-", TimeDescriptions: make([]psdp.TimeDescription, 1), Origin: psdp.Origin{
+		Username: "-", NetworkType: "IN", AddressType: "IP4", UnicastAddress: "127.0.0.1",
+	}}
+	var m *psdp.MediaDescription
+	for line := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == '\r' || r == '\n' }) {
+		switch kind, value, _ := strings.Cut(strings.TrimSpace(line), "="); kind {
+		case "m":
+			m = parseMediaLine(value)
+			s.MediaDescriptions = append(s.MediaDescriptions, m)
+		case "a":
+			key, value, _ := strings.Cut(value, ":")
+			a := psdp.NewAttribute(key, strings.TrimSpace(value))
+			if m != nil && slices.Contains([]string{"control", "key-mgmt", "rtpmap", "fmtp", "sendonly"}, key) {
+				m.Attributes = append(m.Attributes, a)
+			} else if m == nil && (key == "key-mgmt" || key == "control" && strings.HasPrefix(a.Value, "rtsp")) {
+				s.Attributes = append(s.Attributes, a)
+			}
+		}
+	}
+	return s
+}
+
+// parseMediaLine reads "video 0 RTP/AVP 96 97".
+func parseMediaLine(line string) *psdp.MediaDescription {
+	name, fields := psdp.MediaName{Media: "application", Protos: []string{"RTP", "AVP"}}, strings.Fields(line)
+	if len(fields) > 3 {
+		name.Formats = fields[3:]
+		if fields[0] == "video" || fields[0] == "audio" {
+			name.Media = fields[0]
+		}
+		if strings.HasSuffix(fields[2], "/SAVP") {
+			name.Protos[1] = "SAVP"
+		}
+	}
+	return &psdp.MediaDescription{MediaName: name}
+}
+
+func deleteAttribute(m *psdp.MediaDescription, key string) {
+	m.Attributes = slices.DeleteFunc(m.Attributes, func(a psdp.Attribute) bool { return a.Key == key })
+}
+
 func repairMedia(m *psdp.MediaDescription) error {
-	m.ConnectionInformation, m.Bandwidth = nil, nil
-	m.Attributes = slices.DeleteFunc(m.Attributes, func(a psdp.Attribute) bool { return a.Key == "mid" })
 	for _, a := range m.Attributes {
 		if _, err := url.Parse("rtsp://host/" + a.Value); a.Key == "control" && (err != nil || strings.Contains(a.Value, "#")) {
 			return fmt.Errorf("%w: invalid control URL", ErrSDP)
 		}
 	}
-	if !readable(m) {
-		m.Attributes = slices.DeleteFunc(m.Attributes, func(a psdp.Attribute) bool { return a.Key == "fmtp" })
+	placeholder := "unknown"
+	if len(m.MediaName.Formats) > 0 {
+		if name := repairFormat(m); name == "mpeg4-generic" || name == "mp4a-latm" {
+			placeholder = rtp.InvalidAAC
+		}
 	}
 	if !readable(m) {
-		m.MediaName.Formats = []string{"127"}
-		m.Attributes = slices.DeleteFunc(m.Attributes, func(a psdp.Attribute) bool { return a.Key != "control" && a.Key != "sendonly" })
-		m.WithValueAttribute("rtpmap", "127 unknown/90000")
+		deleteAttribute(m, "fmtp")
+	}
+	if !readable(m) {
+		m.MediaName.Formats = []string{spareType}
+		deleteAttribute(m, "rtpmap")
+		deleteAttribute(m, "key-mgmt")
+		m.WithValueAttribute("rtpmap", spareType+" "+placeholder+"/90000")
 	}
 	return nil
+}
+
+// repairFormat completes the first format of a track, and returns its encoding name in lower case.
+func repairFormat(m *psdp.MediaDescription) string {
+	payloadType := m.MediaName.Formats[0]
+	rtpmap, fmtp := formatAttribute(m, "rtpmap"), formatAttribute(m, "fmtp")
+	name, clock, _ := strings.Cut(strings.ToLower(rtpmap), "/")
+	set := func(key, value string) { // the library uses the first
+		m.Attributes = slices.Insert(m.Attributes, 0, psdp.NewAttribute(key, value))
+	}
+	switch usual, static := staticClocks[payloadType]; {
+	case static && clock != "" && strings.TrimSuffix(clock, "/1") != usual && !slices.Contains(m.MediaName.Formats, spareType):
+		// The library ignores the rate and channels of a static payload type.
+		m.MediaName.Formats = slices.Insert(m.MediaName.Formats, 0, spareType)
+		set("rtpmap", spareType+" "+rtpmap)
+	case name == "mpeg4-generic":
+		set("fmtp", payloadType+" "+aacDefaults(clock, fmtp)+fmtp)
+	}
+	return name
+}
+
+// formatAttribute returns the value of the first format's rtpmap or fmtp attribute. A dynamic format
+// without one adopts an attribute whose number belongs to no format.
+func formatAttribute(m *psdp.MediaDescription, key string) (found string) {
+	formats := m.MediaName.Formats
+	for _, a := range m.Attributes {
+		switch number, value, _ := strings.Cut(a.Value, " "); {
+		case a.Key != key:
+		case number == formats[0]:
+			return strings.TrimSpace(value)
+		case found == "" && !slices.Contains(formats, number):
+			found = strings.TrimSpace(value)
+		}
+	}
+	if n, _ := strconv.Atoi(formats[0]); n < 96 || found == "" {
+		return ""
+	}
+	m.WithValueAttribute(key, formats[0]+" "+found)
+	return found
+}
+
+// aacDefaults returns the parameters that fmtp lacks, for AAC-LC in the usual mode (RFC 3640, section
+// 3.3.6). The clock is RATE or RATE/CHANNELS.
+func aacDefaults(clock, fmtp string) (defaults string) {
+	if fmtp = strings.ToLower(fmtp); !strings.Contains(fmtp, "sizelength=") {
+		defaults = "sizelength=13;indexlength=3;indexdeltalength=3;"
+	}
+	rate, channels := 0, uint8(1)
+	_, _ = fmt.Sscanf(clock, "%d/%d", &rate, &channels) // the channels are optional
+	config, err := mpeg4audio.AudioSpecificConfig{Type: mpeg4audio.ObjectTypeAACLC, SampleRate: rate, ChannelConfig: channels}.Marshal()
+	if err == nil && rate > 0 && rate <= 48000 && channels <= 2 && !strings.Contains(fmtp, "config=") {
+		defaults += fmt.Sprintf("config=%x;", config)
+	}
+	return defaults
 }
 
 func readable(m *psdp.MediaDescription) (ok bool) {

@@ -2,10 +2,12 @@ package rtsp
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/bluenviron/gortsplib/v4/pkg/description"
+	"github.com/bluenviron/gortsplib/v4/pkg/format"
 	"github.com/bluenviron/gortsplib/v4/pkg/sdp"
 )
 
@@ -23,6 +25,9 @@ func codecsOf(text []byte) (string, error) {
 	var names []string
 	for _, m := range session.Medias {
 		names = append(names, m.Formats[0].Codec())
+		if f, ok := m.Formats[0].(*format.G711); ok && f.SampleRate != 8000 {
+			names[len(names)-1] += fmt.Sprint("/", f.SampleRate)
+		}
 	}
 	return strings.Join(names, " "), err
 }
@@ -35,6 +40,7 @@ func TestRepairSDP(t *testing.T) {
 		sdpVideo + "m=audio 0 RTP/AVP 98\r\n":                  "H264 Generic",
 		sdpVideo + "a=mid:1\r\nm=audio 0 RTP/AVP 0\r\n":        "H264 G711",
 		sdpVideo + sdpTwoLayers:                                "H264 Generic",
+		"m=audio 0 RTP/AVP 8\r\na=rtpmap:8 PCMA/16000\r\n":     "G711/16000",
 		sdpVideo + "a=control:%zz\r\n":                         "",
 		strings.Repeat(sdpVideo, 17):                           "",
 		"":                                                     "",

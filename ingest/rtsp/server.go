@@ -95,6 +95,10 @@ func (s *Server) Serve() error {
 // Stop disconnects all clients.
 func (s *Server) Stop() { s.cancel() }
 
+func (s *Server) countMalformed() {
+	s.opts.Limiter.Metrics.Dropped.WithLabelValues("malformed_packet").Inc()
+}
+
 // listener admits connections before the library sees them.
 type listener struct {
 	net.Listener
@@ -111,6 +115,8 @@ func (l listener) Accept() (net.Conn, error) {
 			continue
 		}
 		c := &client{BatchConn: BatchConn{Conn: conn}, server: l.server, remote: limit.AddrPort(conn.RemoteAddr())}
+		c.in = NewReader(readerFunc(c.readLimited))
+		c.in.OnMalformed = l.server.countMalformed
 		c.ctx, c.disconnect = context.WithCancel(l.server.ctx)
 		context.AfterFunc(c.ctx, func() { _ = conn.Close() })
 		if c.peer, err = l.server.opts.Limiter.Admit(c.remote, c.disconnect); err == nil {

@@ -146,6 +146,18 @@ func TestPublish(t *testing.T) {
 	}
 }
 
+func TestPublisherChangesSSRCAndPayloadType(t *testing.T) {
+	addr, s := startServer(t, limit.DefaultConfig())
+	e, err := publish(t, "rtsp://"+addr+"/live/key", gortsplib.TransportTCP, description.MediaTypeAudio, opus)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for n := range byte(2) {
+		_, _ = e.conn.Write([]byte{'$', 0, 0, 13, 0x80, 111, n, 0, 0, 0, 4 * n, 0, 0, 0, 0, n, 'a' + n})
+	}
+	s.expect(t, "a", "b")
+}
+
 func TestRefusals(t *testing.T) {
 	addr, s := startServer(t, limit.DefaultConfig())
 	for path, want := range map[string]liberrors.ErrClientBadStatusCode{

@@ -29,9 +29,8 @@ type datagram struct {
 }
 
 type udpRoute struct {
-	track       int
-	payloadType uint8
-	queue       chan datagram
+	track int
+	queue chan datagram
 }
 
 // udpRouter reads the RTP port in place of the library, which holds back 64 packets after each loss.
@@ -95,7 +94,7 @@ func (u *udpRouter) run() {
 			continue
 		}
 		p := new(pion.Packet)
-		if p.Unmarshal(bytes.Clone(buffer[:n])) != nil || p.PayloadType != r.payloadType {
+		if p.Unmarshal(bytes.Clone(buffer[:n])) != nil {
 			continue
 		}
 		select {

@@ -1,0 +1,150 @@
+package rtsp
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"io"
+	"slices"
+	"strconv"
+	"sync/atomic"
+
+	"github.com/pion/rtcp"
+	pion "github.com/pion/rtp"
+)
+
+const (
+	// frameHeaderSize covers '$', the channel and the length (RFC 2326, section 10.12).
+	frameHeaderSize = 4
+	// senderReportSize covers a sender report up to its RTP timestamp (RFC 3550, section 6.4.1).
+	senderReportSize = 20
+)
+
+// ErrHTTP reports a peer that answers with HTTP.
+var ErrHTTP = errors.New("the response is HTTP instead of RTSP")
+
+// messageStarts has the bytes by which the library recognizes a response or a request.
+var messageStarts = []string{"RT", "AN", "DE", "GE", "OP", "PA", "PL", "RE", "SE", "TE"}
+
+// Reader sits between an RTSP connection and gortsplib. It takes the media out of the connection,
+// because the library drops packets with a new SSRC or an undeclared payload type, and sender reports
+// that come with an invalid source description. It also repairs the lines of messages.
+type Reader struct {
+	// Heartbeat leaves an empty frame in place of each diverted one. The library's client would
+	// otherwise take the connection for silent.
+	Heartbeat bool
+	// OnMalformed is called for each diverted frame that is not RTP. It may be nil.
+	OnMalformed func()
+
+	in       *bufio.Reader
+	channels [256]atomic.Pointer[func([]byte)]
+
+	buffer, pending []byte // for the library
+	raw             int    // bytes to pass on after pending
+	started         bool
+	inHeader        bool
+	bodySize        int
+}
+
+// NewReader returns a Reader that passes everything on until Divert is called.
+func NewReader(r io.Reader) *Reader { return &Reader{in: bufio.NewReader(r)} }
+
+// Divert sends the RTP packets of a channel, and the sender reports of the next channel, to callbacks
+// that run during Read. It may be called from any goroutine.
+func (r *Reader) Divert(channel int, onRTP func(*pion.Packet), onRTCP func(rtcp.Packet)) {
+	r.channels[byte(channel)].Store(new(func(data []byte) {
+		if p := new(pion.Packet); p.Unmarshal(data) == nil {
+			onRTP(p)
+		} else if r.OnMalformed != nil {
+			r.OnMalformed()
+		}
+	}))
+	r.channels[byte(channel+1)].Store(new(func(data []byte) {
+		// A sender report comes first in a compound packet.
+		if len(data) >= senderReportSize && rtcp.PacketType(data[1]) == rtcp.TypeSenderReport {
+			onRTCP(&rtcp.SenderReport{NTPTime: binary.BigEndian.Uint64(data[8:]), RTPTime: binary.BigEndian.Uint32(data[16:])})
+		}
+	}))
+}
+
+func (r *Reader) Read(p []byte) (n int, err error) {
+	for len(r.pending) == 0 && r.raw == 0 {
+		if err := r.next(); err != nil {
+			return 0, err
+		}
+	}
+	if len(r.pending) > 0 {
+		n = copy(p, r.pending)
+		r.pending = r.pending[n:]
+		return n, nil
+	}
+	n, err = r.in.Read(p[:min(len(p), r.raw)])
+	r.raw -= n
+	return n, err
+}
+
+// next reads a frame or a line, or skips a byte that starts neither.
+func (r *Reader) next() error {
+	if r.inHeader {
+		return r.readLine()
+	}
+	head, err := r.in.Peek(frameHeaderSize)
+	if err != nil {
+		return err
+	}
+	first := !r.started
+	r.started = true
+	switch {
+	case head[0] == '$':
+		return r.readFrame(head[1], int(binary.BigEndian.Uint16(head[2:])))
+	case first && string(head) == "HTTP":
+		return ErrHTTP
+	case slices.Contains(messageStarts, string(head[:2])):
+		return r.readLine()
+	}
+	_, err = r.in.Discard(1)
+	return err
+}
+
+func (r *Reader) readFrame(channel byte, size int) error {
+	handle := r.channels[channel].Load()
+	if handle == nil {
+		r.raw = frameHeaderSize + size
+		return nil
+	}
+	frame := make([]byte, frameHeaderSize+size)
+	if _, err := io.ReadFull(r.in, frame); err != nil {
+		return err
+	}
+	(*handle)(frame[frameHeaderSize:])
+	if r.Heartbeat {
+		r.buffer = append(r.buffer[:0], '$', channel, 0, 0)
+		r.pending = r.buffer
+	}
+	return nil
+}
+
+func (r *Reader) readLine() error {
+	line, err := r.in.ReadSlice('\n')
+	if err != nil {
+		return err
+	}
+	line = bytes.TrimRight(line, " \r\n")
+	r.buffer = append(r.buffer[:0], line...)
+	switch name, value, _ := bytes.Cut(line, []byte(":")); {
+	case !r.inHeader:
+		r.inHeader, r.bodySize = true, 0
+		if len(line) == len("RTSP/1.0 200") && bytes.HasPrefix(line, []byte("RTSP/")) {
+			r.buffer = append(r.buffer, " -"...) // the library requires a reason phrase
+		}
+	case len(line) == 0:
+		r.inHeader, r.raw = false, r.bodySize
+	case bytes.EqualFold(name, []byte("Content-Length")):
+		size, _ := strconv.ParseUint(string(bytes.TrimSpace(value)), 10, 30) // the library refuses an invalid one
+		r.bodySize = int(size)
+	}
+	r.buffer = append(r.buffer, "\r\n"...)
+	r.pending = r.buffer
+	return nil
+}
