@@ -1,16 +1,19 @@
 package mpegts
 
 import (
+	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/ac3"
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/eac3"
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/mpeg1audio"
+	"github.com/bluenviron/mediacommon/v2/pkg/codecs/mpeg4audio"
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/opus"
-	"github.com/bluenviron/mediacommon/v2/pkg/formats/mpegts"
-	"github.com/bluenviron/mediacommon/v2/pkg/formats/mpegts/codecs"
+	"golang.org/x/time/rate"
 
 	"shoal/ingest"
 	"shoal/ingest/convert"
@@ -21,16 +24,19 @@ import (
 
 const (
 	opusRate = 48000
-	// maxAudioFrame is the longest ADTS frame. Other formats have shorter ones.
-	maxAudioFrame = 8191
+	// maxAudioFrame is the longest LOAS frame. Other formats have shorter ones.
+	maxAudioFrame = loasHeader + 8191
+	loasHeader    = 3
 	// maxUnreadable is how many PES payloads in a row may contain no usable frame.
 	maxUnreadable = 100
+	// Each conversion starts a process. After conversionBurst, one more is allowed per interval.
+	conversionBurst, conversionInterval = 5, 10 * time.Second
 )
 
 // frame describes an audio frame that has a header.
 type frame struct {
 	name                string
-	size, samples, rate int
+	size, samples, rate int // LATM has only a size
 }
 
 // ffmpegFormats names the demuxer for each codec that must be converted.
@@ -51,6 +57,8 @@ func parseFrame(data []byte) (frame, bool) {
 		}
 		size := int(data[3]&3)<<11 | int(data[4])<<3 | int(data[5]>>5)
 		return frame{"AAC", size, 1024, c.SampleRate()}, size > 0
+	case len(data) >= loasHeader && data[0] == 0x56 && data[1] >= 0xe0: // ISO/IEC 14496-3, section 1.7.2
+		return frame{name: "LATM", size: loasHeader + int(binary.BigEndian.Uint16(data[1:])&0x1fff)}, true
 	case mpeg.Unmarshal(data) == nil:
 		if mpeg.Layer == 2 {
 			return frame{"MP2", mpeg.FrameLen(), mpeg.SampleCount(), mpeg.SampleRate}, true
@@ -74,12 +82,34 @@ type audioTrack struct {
 	ctx       context.Context
 	converter *convert.Converter
 	out       *interleaver
+	stream    *stream // nil without audio
 
 	partial    []byte // the start of a frame that continues in the next payload
 	next       int64  // the time of that frame
 	unreadable int
-	format     frame // the name and rate of the frames so far
-	conversion *convert.Stream
+	latm       *mpeg4audio.StreamMuxConfig
+
+	codec       media.Codec // the declared one; nil during a conversion
+	input       convert.Input
+	conversion  *convert.Stream
+	conversions *rate.Limiter
+}
+
+func (a *audioTrack) use(s *stream) {
+	if s != a.stream {
+		a.stream, a.partial, a.latm, a.unreadable = s, nil, nil, 0
+	}
+}
+
+// write handles a payload of the track's stream, and keeps it.
+func (a *audioTrack) write(pts int64, data []byte) error {
+	if a.stream.lost {
+		a.stream.lost, a.partial = false, nil
+	}
+	if a.stream.kind == opusTrack {
+		return a.writeOpus(pts, data)
+	}
+	return a.writeFrames(pts, data)
 }
 
 // writeFrames handles a payload whose first whole frame has the time pts.
@@ -98,11 +128,10 @@ func (a *audioTrack) writeFrames(pts int64, data []byte) error {
 		if !ok || f.size > len(data) {
 			break
 		}
-		if err := a.write(f, data[:f.size:f.size]); err != nil {
+		if err := a.writeFrame(f, data[:f.size:f.size]); err != nil {
 			return err
 		}
-		data, a.unreadable = data[f.size:], 0
-		if a.next += int64(f.samples) * clockRate / int64(f.rate); carried {
+		if data = data[f.size:]; carried {
 			carried, a.next = false, pts
 		}
 	}
@@ -112,71 +141,111 @@ func (a *audioTrack) writeFrames(pts int64, data []byte) error {
 	return a.out.err
 }
 
-func (a *audioTrack) write(f frame, data []byte) error {
-	if f.samples == 0 {
+func (a *audioTrack) writeFrame(f frame, data []byte) (err error) {
+	c := a.codec
+	switch current, _ := c.(*codec.AAC); {
+	case f.name == "LATM":
+		return a.writeLATM(data[loasHeader:])
+	case f.samples == 0:
 		return nil
+	case f.name == "AAC":
+		c, err = codec.ADTSParameters(data, current)
+	case f.name == "MP3":
+		c, err = codec.NewMP3(data)
+	default:
+		return a.convert(f, data)
 	}
-	if f.name != a.format.name || f.rate != a.format.rate {
-		if err := a.begin(f, data); err != nil {
-			return &Error{vitals.Rejection{Code: vitals.RejectedAudioCodec, Format: f.name}, err}
-		}
+	if err != nil {
+		return &Error{vitals.Rejection{Code: vitals.RejectedAudioCodec, Format: f.name}, err}
 	}
-	if a.conversion == nil {
-		a.out.audio(ingest.Packet{Kind: media.Audio, Timescale: clockRate, DTS: a.next, PTS: a.next, Data: data})
-	} else if err := a.conversion.WriteFrame(a.next*int64(f.rate)/clockRate, f.samples, data); err != nil {
-		return reject(vitals.RejectedInternal, err)
-	}
+	a.send(c, data, int64(f.samples)*clockRate/int64(f.rate))
 	return nil
 }
 
-// begin declares the codec of a frame, or starts to convert it.
-func (a *audioTrack) begin(f frame, data []byte) (err error) {
-	if a.conversion != nil { // a stream that alternates would start a process for every frame
-		return errors.New("the format of converted audio changed")
+// writeLATM handles an AudioMuxElement. It skips a damaged one, and those before the first configuration.
+func (a *audioTrack) writeLATM(data []byte) error {
+	e := mpeg4audio.AudioMuxElement{MuxConfigPresent: true, StreamMuxConfig: a.latm}
+	if e.Unmarshal(data) != nil {
+		return nil
 	}
-	a.format = f
-	p := ingest.Packet{Kind: media.Audio, Timescale: clockRate, DTS: a.next, PTS: a.next}
-	switch f.name {
-	case "AAC":
-		p.Codec, err = codec.ADTSParameters(data, nil)
-	case "MP3":
-		p.Codec, err = codec.NewMP3(data)
-	default:
-		in := convert.Input{Format: ffmpegFormats[f.name], SampleRate: f.rate, Channels: 2}
-		a.out.converted = true
-		a.conversion, err = a.converter.Start(a.ctx, in, a.out.audio)
-		return err
-	}
-	if err == nil {
-		a.out.audio(p)
-	}
-	return err
-}
-
-// close emits the audio that is still being converted. It may be called more than once.
-func (a *audioTrack) close() {
-	if a.conversion != nil {
-		_ = a.conversion.Close() // the stream ends either way
-	}
-}
-
-func (d *demuxer) readOpus(track *mpegts.Track, c *codecs.Opus) error {
-	declared, err := codec.NewOpus(c.Desc.ChannelCount())
+	a.latm = e.StreamMuxConfig
+	config, err := a.latm.Programs[0].Layers[0].AudioSpecificConfig.Marshal()
 	if err != nil {
 		return reject(vitals.RejectedAudioConfig, err)
 	}
-	d.audioPID = track.PID
-	d.reader.OnDataOpus(track, func(pts int64, packets [][]byte) error {
-		pts = d.clock.Decode(pts)
-		if declared != nil {
-			d.out.audio(ingest.Packet{Kind: media.Audio, Timescale: clockRate, DTS: pts, PTS: pts, Codec: declared})
-			declared = nil
-		}
-		for _, data := range packets {
-			d.out.audio(ingest.Packet{Kind: media.Audio, Timescale: clockRate, DTS: pts, PTS: pts, Data: data})
-			pts += opus.PacketDuration2(data) * clockRate / opusRate
-		}
-		return d.out.err
-	})
+	c, err := codec.ParseAAC(config)
+	if err != nil {
+		return reject(vitals.RejectedAudioConfig, err)
+	}
+	for _, programs := range e.Payloads {
+		a.send(c, programs[0][0], c.FrameTicks(clockRate))
+	}
 	return nil
+}
+
+// writeOpus handles packets that each follow a control header with their size.
+func (a *audioTrack) writeOpus(pts int64, data []byte) error {
+	c, err := codec.NewOpus(a.stream.channels)
+	if err != nil {
+		return reject(vitals.RejectedAudioConfig, err)
+	}
+	for a.next = pts; len(data) > 2 && data[0] == 0x7f && data[1] >= 0xe0; {
+		n := slices.IndexFunc(data[2:], func(b byte) bool { return b != 255 })
+		if n < 0 {
+			break
+		}
+		flags, size := data[1], 255*n+int(data[2+n])
+		_, rest := cut(data[3+n:], 2*int(flags>>4&1+flags>>3&1)) // samples to trim at the start and the end
+		if flags&4 != 0 && len(rest) > 0 {
+			_, rest = cut(rest[1:], int(rest[0])) // an extension
+		}
+		if size == 0 || size > len(rest) {
+			break
+		}
+		a.send(c, rest[:size:size], opus.PacketDuration2(rest[:size])*clockRate/opusRate)
+		data = rest[size:]
+	}
+	return a.out.err
+}
+
+// send passes on a frame that needs no conversion, after its codec if that has changed.
+func (a *audioTrack) send(c media.Codec, data []byte, duration int64) {
+	p := ingest.Packet{Kind: media.Audio, Timescale: clockRate, DTS: a.next, PTS: a.next}
+	if a.codec == nil || a.codec.Name() != c.Name() || !bytes.Equal(a.codec.Config(), c.Config()) {
+		a.close()
+		p.Codec, a.out.maxLag = c, maxAudioLag
+		a.out.audio(p)
+	}
+	p.Codec, p.Data = nil, data
+	a.out.audio(p)
+	a.codec, a.next, a.unreadable = c, a.next+duration, 0
+}
+
+func (a *audioTrack) convert(f frame, data []byte) (err error) {
+	if in := (convert.Input{Format: ffmpegFormats[f.name], SampleRate: f.rate, Channels: 2}); a.conversion == nil || in != a.input {
+		if a.conversions == nil {
+			a.conversions = rate.NewLimiter(rate.Every(conversionInterval), conversionBurst)
+		}
+		if !a.conversions.Allow() {
+			return reject(vitals.RejectedTimestamps, errors.New("the audio format changes too often"))
+		}
+		a.close()
+		a.codec, a.input, a.out.maxLag = nil, in, maxStartLag
+		if a.conversion, err = a.converter.Start(a.ctx, in, a.out.audio); err != nil {
+			return &Error{vitals.Rejection{Code: vitals.RejectedAudioCodec, Format: f.name}, err}
+		}
+	}
+	if err := a.conversion.WriteFrame(a.next*int64(f.rate)/clockRate, f.samples, data); err != nil {
+		return reject(vitals.RejectedInternal, err)
+	}
+	a.next, a.unreadable = a.next+int64(f.samples)*clockRate/int64(f.rate), 0
+	return nil
+}
+
+// close emits the audio that is still being converted.
+func (a *audioTrack) close() {
+	if a.conversion != nil {
+		_ = a.conversion.Close() // at worst, the last frames are missing
+		a.conversion = nil
+	}
 }

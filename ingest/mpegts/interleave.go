@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"shoal/ingest"
+	"shoal/internal/media"
 )
 
 const (
@@ -12,9 +13,10 @@ const (
 	videoLead = 100
 	// maxAudioLag is how far audio may be behind before video stops waiting for it, in ms.
 	maxAudioLag = 1500
-	// maxConversionLag replaces it for converted audio, because ffmpeg starts slowly on a busy board.
-	maxConversionLag      = 10_000
-	maxHeld, maxHeldBytes = 1024, 16 << 20
+	// maxConversionLag replaces it for converted audio, and maxStartLag until that flows, because
+	// ffmpeg starts slowly on a busy board.
+	maxConversionLag, maxStartLag = 3000, 10_000
+	maxHeld, maxHeldBytes         = 1024, 16 << 20
 )
 
 // interleaver holds video back until audio has caught up. Muxers collect up to half a second of
@@ -23,12 +25,20 @@ type interleaver struct {
 	sink        Sink
 	err         error // the sink's first
 	expectAudio bool
-	converted   bool
+	maxLag      int64 // ms; 0 for maxAudioLag
+	declared    bool  // the last audio packet was a codec
+	flowing     bool  // video has been sent
 
 	held      []ingest.Packet
 	heldBytes int
 	started   bool
 	audioTime int64 // ms
+}
+
+// expect sets whether the program has audio.
+func (v *interleaver) expect(audio bool) {
+	v.started = v.started && v.expectAudio
+	v.expectAudio = audio
 }
 
 func (v *interleaver) video(p ingest.Packet) error {
@@ -37,8 +47,7 @@ func (v *interleaver) video(p ingest.Packet) error {
 		v.started, v.audioTime = true, t-videoLead-1
 	}
 	jumpedBack := len(v.held) > 0 && t < millis(v.held[len(v.held)-1])
-	lag := t - v.audioTime
-	stalled := lag > maxConversionLag || lag > maxAudioLag && !v.converted
+	stalled := t-v.audioTime > max(v.maxLag, maxAudioLag)
 	v.held, v.heldBytes = append(v.held, p), v.heldBytes+len(p.Data)
 	if !v.expectAudio || stalled || jumpedBack || len(v.held) > maxHeld || v.heldBytes > maxHeldBytes {
 		v.flush()
@@ -48,8 +57,15 @@ func (v *interleaver) video(p ingest.Packet) error {
 }
 
 func (v *interleaver) audio(p ingest.Packet) {
-	if p.Codec == nil {
-		v.started, v.audioTime = true, millis(p)
+	first := v.declared
+	if v.declared = p.Codec != nil; v.declared {
+		v.send(p)
+		return
+	}
+	v.started, v.audioTime, v.maxLag = true, millis(p), min(v.maxLag, maxConversionLag)
+	if first && v.flowing { // the session switches to a new audio codec at the next keyframe
+		defer v.release()
+	} else {
 		v.release()
 	}
 	v.send(p)
@@ -74,7 +90,7 @@ func (v *interleaver) flush() {
 
 func (v *interleaver) send(p ingest.Packet) {
 	if v.err == nil {
-		p.Arrival = time.Now()
+		p.Arrival, v.flowing = time.Now(), v.flowing || p.Kind == media.Video && p.Codec == nil
 		v.err = v.sink.Packet(p)
 	}
 }

@@ -1,17 +1,16 @@
 // Package mpegts turns an MPEG transport stream into ingest packets. It uses the first supported
-// video and audio track of the first program, and converts MP2, AC-3 and E-AC-3 to AAC.
+// video and audio track of one program, follows changes of its table, and converts MP2, AC-3 and
+// E-AC-3 to AAC.
 package mpegts
 
 import (
-	"bytes"
+	"bufio"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-
-	"github.com/bluenviron/mediacommon/v2/pkg/formats/mpegts"
-	"github.com/bluenviron/mediacommon/v2/pkg/formats/mpegts/codecs"
+	"slices"
 
 	"shoal/ingest"
 	"shoal/ingest/convert"
@@ -50,125 +49,145 @@ func Demux(ctx context.Context, r io.Reader, sink Sink, converter *convert.Conve
 			err = reject(vitals.RejectedMalformed, fmt.Errorf("parse MPEG-TS: %v", p))
 		}
 	}()
-	d := &demuxer{in: newPacketReader(r), out: interleaver{sink: sink}}
-	d.reader.R = d.in
+	return demultiplex(ctx, r, sink, converter)
+}
+
+func demultiplex(ctx context.Context, r io.Reader, sink Sink, converter *convert.Converter) (err error) {
+	d := &demuxer{tables: newTables(), out: interleaver{sink: sink}}
 	d.audio = audioTrack{ctx: ctx, converter: converter, out: &d.out}
 	defer d.audio.close()
-	for err = d.start(); err == nil; {
-		err = d.reader.Read()
-	}
-	// The last frame has no successor to end it. Without padding, it was probably cut off.
-	if v := d.video; v != nil && errors.Is(err, io.EOF) {
-		if s := d.in.stream(v.pid); s.padded {
-			err = cmp.Or(d.writeVideo(v.pid, s, s.pes), err)
+	for in := (packetReader{r: bufio.NewReader(r)}); err == nil; {
+		var p packet
+		if p, err = in.next(); err == nil {
+			err = d.route(p)
 		}
+	}
+	if errors.Is(err, io.EOF) {
+		err = d.endStreams(nil)
 	}
 	d.audio.close()
 	d.out.flush()
-	if errors.Is(err, io.EOF) {
-		return d.out.err
-	}
-	return err
+	return cmp.Or(err, d.out.err)
 }
 
 type demuxer struct {
-	in     *packetReader
-	reader mpegts.Reader
-	clock  mpegts.TimeDecoder // shared, so that the tracks have one origin
-	out    interleaver
-	audio  audioTrack
+	tables  *tables
+	program *program // a copy of the one in use; nil at first
+	settled bool     // the tables are complete
+	waiting []byte   // the packets that came while they were not
 
-	video    *videoTrack // nil without one
-	audioPID uint16      // 0 until there is an audio track
+	streams    map[uint16]*stream // the program's tracks that are or may be used
+	unfinished int                // bytes in them
+	clock      timeline           // shared, so that the tracks have one origin
+	out        interleaver
+	audio      audioTrack
+	video      videoTrack
 }
 
-// start reads until the tracks are known, and then passes on the video that came meanwhile.
-func (d *demuxer) start() error {
-	type frame struct {
-		pid uint16
-		pes []byte
-	}
-	var early []frame
-	size := 0
-	d.in.onVideo = func(pid uint16, _ *stream, pes []byte) error {
-		if size += max(len(pes), packetSize); size > maxUnfinished {
-			return reject(vitals.RejectedMalformed, errors.New("the program table is missing, or its audio track has no data"))
+func (d *demuxer) route(p packet) error {
+	switch pid := p.pid(); {
+	case d.tables.carries(pid):
+		_, payload := p.split()
+		d.tables.write(pid, p.starts(), payload)
+		return d.followTables()
+	case !d.settled:
+		if d.waiting = append(d.waiting, p...); len(d.waiting) > maxUnfinished {
+			return reject(vitals.RejectedMalformed, errors.New("the program table is missing"))
 		}
-		early = append(early, frame{pid, bytes.Clone(pes)})
-		return nil
+	case d.streams[pid] != nil:
+		return d.assemble(d.streams[pid], p)
 	}
-	if err := d.reader.Initialize(); err != nil {
-		return cmp.Or(d.in.err, reject(vitals.RejectedMalformed, fmt.Errorf("read the tracks: %w", err)))
-	}
-	err := d.selectTracks()
-	for i := 0; i < len(early) && err == nil; i++ {
-		err = d.writeVideo(early[i].pid, d.in.stream(early[i].pid), early[i].pes)
-	}
-	d.in.onVideo = d.writeVideo
-	return err
-}
-
-func (d *demuxer) selectTracks() error {
-	var videoErr, audioErr error
-	unknown := false
-	for _, track := range d.reader.Tracks() {
-		switch c := track.Codec.(type) {
-		case *codecs.H264, *codecs.H265:
-			if _, isH265 := c.(*codecs.H265); d.video == nil {
-				d.video = &videoTrack{pid: track.PID, h265: isH265}
-				d.in.stream(track.PID).video = true
-			}
-		case *codecs.MPEG1Video:
-			videoErr = unsupported(vitals.RejectedVideoCodec, "MPEG-2")
-		case *codecs.MPEG4Video:
-			videoErr = unsupported(vitals.RejectedVideoCodec, "MPEG-4 Part 2")
-		case *codecs.MPEG4Audio, *codecs.MPEG1Audio, *codecs.AC3, *codecs.EAC3:
-			if d.audioPID == 0 {
-				d.audioPID = track.PID
-				d.onPayload(track, d.audio.writeFrames)
-			}
-		case *codecs.Opus:
-			if d.audioPID == 0 {
-				audioErr = d.readOpus(track, c)
-			}
-		case *codecs.MPEG4AudioLATM:
-			audioErr = unsupported(vitals.RejectedAudioCodec, "AAC in LATM")
-		case *codecs.Unsupported:
-			unknown = true
-			d.onPayload(track, func(pts int64, data []byte) error { return d.probe(track.PID, pts, data) })
-		}
-	}
-	switch {
-	case videoErr != nil && d.video == nil:
-		return videoErr
-	case audioErr != nil && d.audioPID == 0:
-		return audioErr
-	case d.video == nil && d.audioPID == 0 && !unknown:
-		return reject(vitals.RejectedMalformed, errors.New("the program has no audio or video"))
-	}
-	d.out.expectAudio = d.audioPID != 0 || unknown
-	d.out.sink.Announce(ingest.Announcement{Video: d.video != nil, Audio: d.out.expectAudio})
 	return nil
 }
 
-// onPayload passes on a track's PES payloads unparsed, as the library does for MPEG-1 video. Its
-// audio callbacks drop frames that span two payloads, several AC-3 frames in one, and MP3 below 32 kHz.
-func (d *demuxer) onPayload(track *mpegts.Track, write func(pts int64, data []byte) error) {
-	d.reader.OnDataMPEG1Video(track, func(pts int64, data []byte) error { return write(d.clock.Decode(pts), data) })
+// followTables applies a change of the tables, and passes on the packets that waited for it.
+func (d *demuxer) followTables() (err error) {
+	var current uint16
+	if d.program != nil {
+		current = d.program.number
+	}
+	chosen := d.tables.choose(current)
+	if d.settled = chosen != nil; !d.settled {
+		return nil
+	}
+	if d.program == nil || !slices.Equal(chosen.tracks, d.program.tracks) {
+		err = d.selectTracks(chosen)
+	}
+	d.program = new(*chosen)
+	for p := range slices.Chunk(d.waiting, packetSize) {
+		if s := d.streams[packet(p).pid()]; s != nil && err == nil {
+			err = d.assemble(s, p)
+		}
+	}
+	d.waiting = nil
+	return err
 }
 
-// probe handles a track whose stream type the library does not know. MPEG-2 audio and DVB's AC-3
-// are recognized by their frames. Other audio is rejected rather than silently left out.
-func (d *demuxer) probe(pid uint16, pts int64, data []byte) error {
-	if _, ok := parseFrame(data); ok && d.audioPID == 0 {
-		d.audioPID = pid
+func (d *demuxer) selectTracks(p *program) error {
+	video, audio := p.find(h264Track, h265Track), p.find(framedTrack, opusTrack)
+	switch {
+	case len(p.tracks) == 0 && d.program == nil:
+		return reject(vitals.RejectedMalformed, errors.New("the program has no audio or video"))
+	case video.pid == 0 && p.find(mpeg2Track).pid != 0:
+		return unsupported(vitals.RejectedVideoCodec, "MPEG-2")
+	case video.pid == 0 && p.find(mpeg4Track).pid != 0:
+		return unsupported(vitals.RejectedVideoCodec, "MPEG-4 Part 2")
 	}
-	// Stream IDs are in ITU-T H.222.0, table 2-22.
-	switch id := d.in.stream(pid).id; {
-	case pid == d.audioPID:
-		return d.audio.writeFrames(pts, data)
-	case id&0xe0 == 0xc0 && d.audioPID == 0:
-		return unsupported(vitals.RejectedAudioCodec, "")
+	streams := map[uint16]*stream{}
+	for _, t := range p.tracks {
+		if t == video || t == audio || t.kind == unknownTrack && (video.pid == 0 || audio.pid == 0) {
+			if streams[t.pid] = d.streams[t.pid]; streams[t.pid] == nil || streams[t.pid].track != t {
+				streams[t.pid] = &stream{track: t}
+			}
+		}
+	}
+	if err := d.endStreams(streams); err != nil {
+		return err
+	}
+	d.streams = streams
+	d.video.use(streams[video.pid])
+	d.audio.use(streams[audio.pid])
+	d.announce()
+	return nil
+}
+
+// endStreams ends the streams that are not in keep. A last frame has no successor to end it.
+// Without padding, it was probably cut off.
+func (d *demuxer) endStreams(keep map[uint16]*stream) (err error) {
+	for pid, s := range d.streams {
+		if keep[pid] != s {
+			err = cmp.Or(err, d.finish(s, s.padded))
+		}
+	}
+	return err
+}
+
+func (d *demuxer) announce() {
+	d.out.expect(d.audio.stream != nil)
+	d.out.sink.Announce(ingest.Announcement{Video: d.video.stream != nil, Audio: d.audio.stream != nil})
+}
+
+// write handles the payload of a PES packet. The frames of an unknown track are inspected, and media
+// that cannot be used is rejected rather than silently left out.
+func (d *demuxer) write(s *stream, pts, dts int64, data []byte) error {
+	if s.kind == unknownTrack && s != d.audio.stream {
+		_, framed := parseFrame(data)
+		switch id := s.pes[3]; { // ITU-T H.222.0, table 2-22
+		case id&0xf0 == 0xe0 && d.video.stream == nil:
+			return unsupported(vitals.RejectedVideoCodec, "")
+		case framed && d.audio.stream == nil:
+			d.audio.use(s)
+			d.announce()
+		case id&0xe0 == 0xc0 && d.audio.stream == nil:
+			return unsupported(vitals.RejectedAudioCodec, "")
+		}
+	}
+	switch s {
+	case d.video.stream:
+		dts = d.clock.extend(dts)
+		return d.writeVideo(d.clock.extend(pts), dts, data)
+	case d.audio.stream:
+		return d.audio.write(d.clock.extend(pts), data)
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package mpegts
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"io"
 	"log/slog"
@@ -10,9 +11,7 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
-
-	"github.com/bluenviron/mediacommon/v2/pkg/formats/mpegts"
-	"github.com/bluenviron/mediacommon/v2/pkg/formats/mpegts/codecs"
+	"time"
 
 	"shoal/ingest"
 	"shoal/ingest/convert"
@@ -46,7 +45,16 @@ type result struct {
 	runs         []media.Begin
 	video, audio []media.Unit
 	silent       int
+	announced    ingest.Announcement
 }
+
+// session passes packets to a normalizer, and keeps the announcement.
+type session struct {
+	*normalize.Normalizer
+	result *result
+}
+
+func (s session) Announce(a ingest.Announcement) { s.result.announced = a; s.Normalizer.Announce(a) }
 
 func (r *result) Begin(b media.Begin) error { r.runs = append(r.runs, b); return nil }
 
@@ -59,10 +67,16 @@ func (r *result) Unit(u media.Unit) error {
 	return nil
 }
 
+// Packet lets each packet arrive when it is due, however fast the test runs.
+func (s session) Packet(p ingest.Packet) error {
+	p.Arrival = time.Unix(1e9, 0).Add(media.Ticks(p.DTS, p.Timescale))
+	return s.Normalizer.Packet(p)
+}
+
 func demux(t *testing.T, in io.Reader) (*result, error) {
 	r := &result{}
 	n := normalize.New(r, normalize.Config{})
-	err := Demux(t.Context(), in, n, converter)
+	err := Demux(t.Context(), in, session{n, r}, converter)
 	r.silent = int(n.Stats().Silent)
 	return r, err
 }
@@ -80,6 +94,8 @@ func TestCodecs(t *testing.T) {
 		{"MP2", x264 + "-c:a mp2", "H.264 AAC", 93},
 		{"AC-3 in DVB", "-vn -c:a ac3 -mpegts_flags system_b", "AAC", 93},
 		{"E-AC-3", "-vn -c:a eac3", "AAC", 93},
+		{"AAC in LATM", x264 + "-c:a aac -mpegts_flags latm", "H.264 AAC", 93},
+		{"radio before television", x264 + "-map 1 -map 0 -map 1 -c:a aac -program st=0 -program st=1:st=2", "H.264 AAC", 93},
 		{"no audio", x264 + "-an", "H.264", 0},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -105,11 +121,72 @@ func TestCodecs(t *testing.T) {
 	}
 }
 
+// editPackets returns a stream in which edit has changed each packet.
+func editPackets(stream []byte, edit func(packet)) []byte {
+	stream = slices.Clone(stream)
+	for p := range slices.Chunk(stream, packetSize) {
+		edit(p)
+	}
+	return stream
+}
+
+func TestTablesChange(t *testing.T) {
+	const (
+		h264  = "-c:v libx264 -preset ultrafast -g 25 "
+		h265  = "-c:v libx265 -preset ultrafast -x265-params log-level=none:pools=none:bframes=0 "
+		first = "-output_ts_offset 1 "
+		next  = "-output_ts_offset 3 "
+	)
+	usual, mp2 := encode(t, h264+first+"-c:a aac"), encode(t, h264+first+"-c:a mp2")
+	later, silent := encode(t, h264+next+"-c:a aac"), encode(t, h264+first+"-an")
+	for name, tc := range map[string]struct {
+		first, second []byte
+		runs, audio   int // audio is in frames of 21 ms
+	}{
+		"audio is added":    {silent, later, 2, 93},
+		"audio is removed":  {usual, encode(t, h264+next+"-an"), 1, 93},
+		"new PIDs":          {usual, encode(t, h264+next+"-c:a aac -mpegts_start_pid 481"), 1, 186},
+		"new program":       {usual, encode(t, h264+next+"-c:a aac -mpegts_start_pid 481 -mpegts_service_id 7 -mpegts_pmt_start_pid 99"), 1, 186},
+		"MP2, then AC-3":    {mp2, encode(t, h264+next+"-c:a ac3"), 1, 186},
+		"MP2, then AAC":     {mp2, later, 2, 140}, // other parameters apply from the next keyframe
+		"H.265, then H.264": {encode(t, h265+first+"-c:a aac"), later, 2, 186},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, err := demux(t, bytes.NewReader(slices.Concat(tc.first, tc.second)))
+			if audio := len(r.audio) - r.silent; err != nil || len(r.runs) != tc.runs || len(r.video) != 2*clipFrames || audio < tc.audio-4 {
+				t.Errorf("got %d runs, %d video frames, %d audio frames and error %v", len(r.runs), len(r.video), audio, err)
+			}
+		})
+	}
+	for name, tc := range map[string]struct {
+		edit  func(packet)
+		audio bool
+	}{
+		"listed audio never comes": {edit: func(p packet) {
+			if p.pid() == 0x101 {
+				p[1], p[2] = 0x1f, 0xff
+			}
+		}},
+		"H.264 listed as H.265": {audio: true, edit: func(p packet) {
+			if p.pid() == 0x1000 {
+				section := p[5 : 5+3+length(p[6:])-crcSize]
+				section[12] = 0x24
+				binary.BigEndian.PutUint32(p[5+len(section):], crc(section))
+			}
+		}},
+	} {
+		r, err := demux(t, bytes.NewReader(editPackets(usual, tc.edit)))
+		if err != nil || len(r.video) != clipFrames || len(r.audio) > 0 != tc.audio || !r.announced.Audio {
+			t.Errorf("%s: got %d video frames, %d audio frames, %+v and error %v", name, len(r.video), len(r.audio), r.announced, err)
+		}
+	}
+}
+
 func TestRejections(t *testing.T) {
 	clip := encode(t, x264+"-an")
 	endless := append(slices.Clone(clip), syncByte, 0x41, 0, 0x1f, 0, 0, 1, 0xe0)
 	endless = append(endless, make([]byte, packetSize-8)...)
-	for i := range maxUnfinished / packetSize {
+	for i := range maxUnfinished/(packetSize-4) + 1 {
 		endless = append(append(endless, syncByte, 1, 0, 0x10|byte(i&15)), make([]byte, packetSize-4)...)
 	}
 	for name, tc := range map[string]struct {
@@ -182,29 +259,19 @@ func TestAudioFrameSpansPayloads(t *testing.T) {
 }
 
 func FuzzDemux(f *testing.F) {
-	var seed bytes.Buffer
-	video, audio := &mpegts.Track{Codec: &codecs.H264{}}, &mpegts.Track{Codec: &codecs.MPEG1Audio{}}
-	w := mpegts.Writer{W: &seed, Tracks: []*mpegts.Track{video, audio}}
-	mp3 := append([]byte{0xff, 0xfb, 0x14, 0xc4}, make([]byte, 92)...)
-	if err := errors.Join(w.Initialize(), w.WriteH264(video, 0, 0, [][]byte{{0x65, 1}}), w.WriteMPEG1Audio(audio, 0, [][]byte{mp3, mp3})); err != nil {
-		f.Fatal(err)
-	}
-	f.Add(seed.Bytes())
+	f.Add(encode(f, x264+"-t 0.1 -c:a libopus"))
+	f.Add(encode(f, "-vn -t 0.1 -c:a aac -mpegts_flags latm"))
 	f.Setenv("PATH", "") // no input may start ffmpeg
 	f.Fuzz(func(t *testing.T, data []byte) {
+		readTracks(data) // few mutations get past the CRC
 		var got packets
-		// Demux would recover from a panic in packetReader.
-		r := newPacketReader(bytes.NewReader(data))
-		r.onVideo = func(_ uint16, _ *stream, pes []byte) error { splitPES(pes); return nil }
-		_, _ = io.Copy(io.Discard, r)
-		err := Demux(t.Context(), bytes.NewReader(data), &got, converter)
+		err := demultiplex(t.Context(), bytes.NewReader(data), &got, converter) // Demux would recover from a panic
 		if _, ok := errors.AsType[*Error](err); err != nil && !ok {
 			t.Fatalf("error without a finding: %v", err)
 		}
 	})
 }
 
-// FuzzAudio calls the frame splitter directly, because Demux recovers from panics.
 func FuzzAudio(f *testing.F) {
 	f.Add(adtsFrame[:9], slices.Concat(adtsFrame[9:], adtsFrame))
 	f.Add([]byte{0x0b, 0x77, 0, 0, 0, 0x40, 0, 0}, []byte{0x0b, 0x77, 0, 3, 0x34, 0x80, 0, 0})

@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
-	"io"
 
 	"shoal/internal/live/vitals"
 )
@@ -15,62 +14,31 @@ const (
 	syncByte   = 0x47
 	pidCount   = 0x2000
 	nullPID    = pidCount - 1
-	// maxUnfinished bounds the bytes of all PES packets and tables that have not ended.
+	// maxUnfinished bounds the bytes of all PES packets that have not ended, and those that wait for tables.
 	maxUnfinished = 4 << 20
-	// maxUnit bounds one that is not video. Those declare their length in 16 bits.
-	maxUnit = 128 << 10
 	// maxSkipped is how many bytes may pass without a packet before the input is rejected.
 	maxSkipped = 64 << 10
 	// pesPrefix is the start code, stream ID and length of a PES packet.
 	pesPrefix = 6
 )
 
-// packetReader hands the library one packet at a time, except padding and video. It assembles video
-// itself, because the library copies all of a frame again for each of its packets.
+// packetReader finds the packets in a byte stream.
 type packetReader struct {
 	r       *bufio.Reader
-	err     error // the first one returned
-	onVideo func(pid uint16, s *stream, pes []byte) error
-
-	streams    map[uint16]*stream
-	unfinished int
-	skipped    int // bytes since the last long run
-	run        int // consecutive packets
+	skipped int // bytes since the last long run
+	run     int // consecutive packets
 }
 
-// stream is the state of one packet identifier.
-type stream struct {
-	id         byte // of the last PES header
-	video      bool
-	counter    byte   // of the last packet
-	unfinished int    // bytes of packets since the current unit started; 0 between units
-	pes        []byte // of the current video frame
-	lost       bool   // a packet is missing; the track resets it
-	padded     bool   // the last packet has stuffing, as nearly all that end a frame do
-}
-
-func newPacketReader(r io.Reader) *packetReader {
-	return &packetReader{r: bufio.NewReader(r), streams: map[uint16]*stream{}}
-}
-
-func (r *packetReader) stream(pid uint16) *stream {
-	s := r.streams[pid]
-	if s == nil {
-		s = &stream{counter: 0xff}
-		r.streams[pid] = s
-	}
-	return s
-}
-
-// Read copies the next packet for the library into p, which must have room for it.
-func (r *packetReader) Read(p []byte) (int, error) {
-	for r.err == nil {
-		var packet []byte
-		if packet, r.err = r.r.Peek(packetSize); r.err != nil {
-			break
+// next returns the next packet that has a payload. It is valid until the next call.
+func (r *packetReader) next() (packet, error) {
+	for r.skipped <= maxSkipped {
+		p, err := r.r.Peek(packetSize)
+		if err != nil {
+			return nil, err
 		}
-		if packet[0] != syncByte {
-			r.skip()
+		if p[0] != syncByte {
+			_, _ = r.r.Discard(1)
+			r.run, r.skipped = 0, r.skipped+1
 			continue
 		}
 		_, _ = r.r.Discard(packetSize) // the bytes stay valid until the next Peek
@@ -79,88 +47,100 @@ func (r *packetReader) Read(p []byte) (int, error) {
 		} else {
 			r.skipped += packetSize
 		}
-		pid, corrupt, hasPayload := binary.BigEndian.Uint16(packet[1:])%pidCount, packet[1]&0x80 != 0, packet[3]&0x10 != 0
-		if pid != nullPID && !corrupt && hasPayload && r.route(pid, packet) {
-			return copy(p, packet), nil
+		if corrupt, hasPayload := p[1]&0x80 != 0, p[3]&0x10 != 0; packet(p).pid() != nullPID && !corrupt && hasPayload {
+			return p, nil
 		}
 	}
-	return 0, r.err
+	return nil, reject(vitals.RejectedMalformed, errors.New("the data is not MPEG-TS"))
 }
 
-func (r *packetReader) skip() {
-	_, _ = r.r.Discard(1)
-	r.run = 0
-	if r.skipped++; r.skipped > maxSkipped {
-		r.err = reject(vitals.RejectedMalformed, errors.New("the data is not MPEG-TS"))
+// packet is a transport packet (ITU-T H.222.0, section 2.4.3.2).
+type packet []byte
+
+func (p packet) pid() uint16 { return pidOf(p[1:]) }
+
+// starts reports whether a PES packet or a section starts in p.
+func (p packet) starts() bool { return p[1]&0x40 != 0 }
+
+// split returns the adaptation field, which is nil if there is none, and the payload.
+func (p packet) split() (adaptation, payload []byte) {
+	if p[3]&0x20 == 0 {
+		return nil, p[4:]
 	}
+	return cut(p[5:], int(p[4]))
 }
 
-// route handles a packet with a payload (ITU-T H.222.0, section 2.4.3.2), and reports whether the
-// library needs it.
-func (r *packetReader) route(pid uint16, packet []byte) bool {
-	s := r.stream(pid)
-	start, counter, payload := packet[1]&0x40 != 0, packet[3]&0x0f, packet[4:]
-	adapted := packet[3]&0x20 != 0
-	restarted := adapted && payload[0] > 0 && payload[1]&0x80 != 0 // the discontinuity indicator
-	if adapted {
-		payload = payload[min(1+int(payload[0]), len(payload)):]
+// hasStuffing reports whether an adaptation field is there to fill its packet.
+func hasStuffing(field []byte) bool {
+	if len(field) == 0 || field[0] == 0 {
+		return field != nil
 	}
-	if s.video && !restarted && counter != (s.counter+1)&0x0f {
+	const clockReferenceFlag, clockReferenceSize = 0x10, 6
+	return field[len(field)-1] == 0xff && (field[0]&clockReferenceFlag == 0 || len(field) > 1+clockReferenceSize)
+}
+
+// stream assembles the PES packets of one track.
+type stream struct {
+	track
+	counter byte   // of the last packet
+	begun   bool   // a packet has arrived
+	pes     []byte // empty between PES packets
+	lost    bool   // a packet is missing; the track resets it
+	padded  bool   // the last packet has stuffing, as nearly all that end a frame do
+}
+
+// assemble adds a packet to its stream.
+func (d *demuxer) assemble(s *stream, p packet) (err error) {
+	adaptation, payload := p.split()
+	counter := p[3] & 0x0f
+	restarted := len(adaptation) > 0 && adaptation[0]&0x80 != 0 // the discontinuity indicator
+	if s.begun && !restarted && counter != (s.counter+1)&0x0f {
 		if counter == s.counter && bytes.HasSuffix(s.pes, payload) {
-			return false // a packet may be sent twice
+			return nil // a packet may be sent twice
 		}
+		err = d.finish(s, s.padded && p.starts()) // a source that restarts resets its counters
 		s.lost = true
-		r.reset(s)
+	} else if p.starts() {
+		err = d.finish(s, true)
 	}
-	// The first packet of a frame may have an adaptation field only for its clock reference.
-	s.counter, s.padded = counter, adapted && (!start || packet[packetSize-len(payload)-1] == 0xff)
-	if start {
-		r.finish(pid, s)
-		if len(payload) > 3 && bytes.HasPrefix(payload, []byte{0, 0, 1}) {
-			s.id = payload[3]
-			s.video = s.video || s.id&0xf0 == 0xe0 // table 2-22
-		}
-	} else if s.unfinished == 0 {
-		return false // the start is missing
+	s.counter, s.begun, s.padded = counter, true, hasStuffing(adaptation)
+	if err != nil || len(s.pes) == 0 && !p.starts() {
+		return err
 	}
-	s.unfinished += packetSize
-	if r.unfinished += packetSize; r.unfinished > maxUnfinished || !s.video && s.unfinished > maxUnit {
-		r.err = reject(vitals.RejectedFrameSize, errors.New("a frame is too large"))
+	s.pes = append(s.pes, payload...)
+	if d.unfinished += len(payload); d.unfinished > maxUnfinished {
+		return reject(vitals.RejectedFrameSize, errors.New("a frame is too large"))
 	}
-	if !s.video {
-		return true
-	}
-	if s.pes = append(s.pes, payload...); len(s.pes) >= pesPrefix {
-		if size := int(binary.BigEndian.Uint16(s.pes[4:])); size > 0 && len(s.pes) >= pesPrefix+size {
-			r.finish(pid, s)
+	if len(s.pes) >= pesPrefix {
+		if size := pesPrefix + int(binary.BigEndian.Uint16(s.pes[4:])); size > pesPrefix && len(s.pes) >= size {
+			return d.finish(s, true)
 		}
 	}
-	return false
+	return nil
 }
 
-// finish ends a stream's current unit.
-func (r *packetReader) finish(pid uint16, s *stream) {
-	if len(s.pes) > 0 && r.err == nil {
-		r.err = r.onVideo(pid, s, s.pes)
+// finish ends a stream's current PES packet, and passes it on if it is whole.
+func (d *demuxer) finish(s *stream, whole bool) (err error) {
+	if pts, dts, payload, ok := splitPES(s.pes); ok && whole {
+		err = d.write(s, pts, dts, payload)
 	}
-	r.reset(s)
-}
-
-func (r *packetReader) reset(s *stream) {
-	r.unfinished -= s.unfinished
-	s.unfinished, s.pes = 0, s.pes[:0]
-	if len(r.streams) > maxReusedBuffers {
+	d.unfinished -= len(s.pes)
+	if s.pes = s.pes[:0]; s != d.video.stream { // only video is copied
 		s.pes = nil
 	}
+	return err
 }
-
-// maxReusedBuffers keeps a sender with many streams from making each hold a large buffer.
-const maxReusedBuffers = 16
 
 // splitPES returns the timestamps and payload of a PES packet (section 2.4.3.6).
 func splitPES(pes []byte) (pts, dts int64, payload []byte, ok bool) {
 	const fixed, stamp = pesPrefix + 3, 5
-	if len(pes) < fixed || len(pes) <= fixed+int(pes[8]) || pes[7]&0x80 == 0 || pes[8] < stamp {
+	if len(pes) < fixed || !bytes.HasPrefix(pes, []byte{0, 0, 1}) {
+		return 0, 0, nil, false
+	}
+	if size := int(binary.BigEndian.Uint16(pes[4:])); size > fixed && len(pes)-pesPrefix-size < packetSize {
+		pes, _ = cut(pes, pesPrefix+size) // some muxers fill the last packet's payload
+	}
+	if len(pes) <= fixed+int(pes[8]) || pes[7]&0x80 == 0 || pes[8] < stamp {
 		return 0, 0, nil, false
 	}
 	read := func(b []byte) int64 {
@@ -171,4 +151,18 @@ func splitPES(pes []byte) (pts, dts int64, payload []byte, ok bool) {
 		dts = read(pes[fixed+stamp:])
 	}
 	return pts, dts, pes[fixed+int(pes[8]):], true
+}
+
+// timeline extends 33-bit timestamps to 64 bits. It starts at 0.
+type timeline struct {
+	started   bool
+	last, now int64
+}
+
+func (t *timeline) extend(stamp int64) int64 {
+	if t.started {
+		t.now += (stamp - t.last) << 31 >> 31
+	}
+	t.started, t.last = true, stamp
+	return t.now
 }

@@ -2,6 +2,7 @@ package mpegts
 
 import (
 	"bytes"
+	"errors"
 
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h264"
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h265"
@@ -16,24 +17,35 @@ import (
 const keyframeTimeout = 10 * clockRate
 
 type videoTrack struct {
-	pid      uint16
+	stream   *stream // nil without video
 	h265     bool
-	declared bool
+	declared bool // the session has been told that the codec is H.265
 	broken   bool // frames are dropped until a keyframe
 	brokenAt int64
 }
 
-// writeVideo handles one frame. It does not keep pes.
-func (d *demuxer) writeVideo(pid uint16, s *stream, pes []byte) (err error) {
-	v := d.video
-	if v == nil { // rather than silently publish only the audio
-		return unsupported(vitals.RejectedVideoCodec, "")
+func (v *videoTrack) use(s *stream) {
+	if s != nil && s != v.stream {
+		v.h265, s.lost = s.kind == h265Track, v.stream != nil // another source needs a keyframe
 	}
-	pts, dts, data, ok := splitPES(pes)
-	if !ok || pid != v.pid {
-		return nil
+	v.stream = s
+}
+
+// detectCodec trusts a frame's first NAL unit, if it is a delimiter or a parameter set, over the table.
+func (v *videoTrack) detectCodec(data []byte) {
+	switch _, unit, _ := bytes.Cut(data, []byte{0, 0, 1}); {
+	case len(unit) < 2:
+	case unit[1] == 1 && (unit[0] == 0x46 || unit[0] == 0x40):
+		v.h265 = true
+	case unit[0] == 0x09, unit[0]&0x9f == 0x07:
+		v.h265 = false
 	}
-	dts, pts = d.clock.Decode(dts), d.clock.Decode(pts)
+}
+
+// writeVideo handles one frame. It does not keep data.
+func (d *demuxer) writeVideo(pts, dts int64, data []byte) (err error) {
+	v, s := &d.video, d.video.stream
+	v.detectCodec(data)
 	if s.lost {
 		s.lost, v.broken, v.brokenAt = false, true, dts
 	}
@@ -42,19 +54,31 @@ func (d *demuxer) writeVideo(pid uint16, s *stream, pes []byte) (err error) {
 		return nil
 	}
 	p := ingest.Packet{Kind: media.Video, Timescale: clockRate, DTS: dts, PTS: pts}
-	if v.h265 && !v.declared { // the session finds H.264 parameters, and later changes, itself
+	if v.h265 != v.declared { // the session assumes H.264, and finds changes within a codec itself
 		if !v.startsSequence(data) {
 			return nil
 		}
 		declaration := p
-		if declaration.Codec, err = codec.H265FromAccessUnit(bytes.Clone(data)); err != nil {
+		if declaration.Codec, err = v.parameters(bytes.Clone(data)); err != nil {
 			return reject(vitals.RejectedVideoConfig, err)
 		}
-		v.declared = true
+		v.declared = v.h265
+		d.out.flush() // the held frames have the old codec
 		d.out.send(declaration)
 	}
 	p.Data = bytes.Clone(data)
 	return d.out.video(p)
+}
+
+func (v *videoTrack) parameters(data []byte) (media.Codec, error) {
+	if v.h265 {
+		return codec.H265FromAccessUnit(data)
+	}
+	var framer codec.H264Framer
+	if c := framer.Parameters(framer.Reframe(data)); c != nil {
+		return c, nil
+	}
+	return nil, errors.New("invalid H.264 parameter sets")
 }
 
 // startsSequence reports whether an Annex B frame has an SPS. Encoders repeat it wherever decoding

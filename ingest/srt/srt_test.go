@@ -232,7 +232,7 @@ func TestRejections(t *testing.T) {
 func TestStreamKey(t *testing.T) {
 	for _, id := range []string{
 		"KEY", " KEY\n", "publish:KEY", "publish:live/KEY", "live/KEY", "#!::r=KEY,m=publish", "#!::m=publish, r=live/KEY,u=me",
-		"#!::r=KEY", "%23!::r%3DKEY%2Cm%3Dpublish",
+		"#!::r=KEY", "#!::bmd_uuid=0-1,bmd_name=Hall,u=KEY", "#!::u=me,r=KEY", "%23!::r%3DKEY%2Cm%3Dpublish",
 	} {
 		if key, err := streamKey(id); key != "KEY" || err != nil {
 			t.Errorf("%q: got %q, %v", id, key, err)

@@ -1,6 +1,7 @@
 package srt
 
 import (
+	"cmp"
 	"errors"
 	"net/url"
 	"strings"
@@ -14,7 +15,8 @@ var (
 )
 
 // streamKey extracts the key from a stream ID. It accepts KEY, publish:KEY and the access control
-// syntax #!::r=KEY,m=publish. The key may be prefixed with live/, as in an RTMP URL.
+// syntax #!::r=KEY,m=publish. Without r, the key may be in u, where Blackmagic encoders put it. It
+// may be prefixed with live/, as in an RTMP URL.
 func streamKey(id string) (string, error) {
 	if decoded, err := url.PathUnescape(id); err == nil { // some encoders do not decode their URL
 		id = decoded
@@ -23,14 +25,18 @@ func streamKey(id string) (string, error) {
 	mode, key := "publish", id
 	if fields, ok := strings.CutPrefix(id, "#!::"); ok {
 		key = ""
+		user := ""
 		for field := range strings.SplitSeq(fields, ",") {
 			switch name, value, _ := strings.Cut(field, "="); strings.TrimSpace(name) {
 			case "r":
 				key = value
+			case "u":
+				user = value
 			case "m":
 				mode = strings.TrimSpace(value)
 			}
 		}
+		key = cmp.Or(key, user)
 	} else if before, after, ok := strings.Cut(id, ":"); ok {
 		mode, key = before, after
 	}

@@ -1,0 +1,220 @@
+package mpegts
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+)
+
+const (
+	patPID             = 0
+	patTable, pmtTable = 0, 2
+	// A section has sectionHeader bytes before its entries, and a CRC after them.
+	sectionHeader, crcSize = 8, 4
+	// maxRepeats is how often the list of programs may be repeated while one of them is awaited. Some
+	// muxers list programs that they do not send.
+	maxRepeats = 10
+	// Further programs, and further tracks of a program, are ignored.
+	maxPrograms, maxTracks = 64, 32
+)
+
+// trackType is what a program's table says about a track.
+type trackType uint8
+
+const (
+	unknownTrack trackType = iota
+	h264Track
+	h265Track
+	mpeg2Track
+	mpeg4Track
+	framedTrack // audio whose frames have headers
+	opusTrack
+)
+
+// streamTypes follows ITU-T H.222.0, table 2-34, and ATSC A/52.
+var streamTypes = map[byte]trackType{
+	0x01: mpeg2Track, 0x02: mpeg2Track, 0x10: mpeg4Track, 0x1b: h264Track, 0x24: h265Track,
+	0x03: framedTrack, 0x04: framedTrack, 0x0f: framedTrack, 0x11: framedTrack, 0x81: framedTrack, 0x87: framedTrack,
+}
+
+type track struct {
+	pid      uint16
+	kind     trackType
+	channels int // of Opus
+}
+
+type program struct {
+	number, pid uint16 // pid carries its table
+	described   bool
+	tracks      []track
+}
+
+// find returns the first track of one of the types, or the zero track.
+func (p *program) find(kinds ...trackType) track {
+	if i := slices.IndexFunc(p.tracks, func(t track) bool { return slices.Contains(kinds, t.kind) }); i >= 0 {
+		return p.tracks[i]
+	}
+	return track{}
+}
+
+// tables follows the program association table and the program map tables (section 2.4.4). It
+// ignores version numbers, which a restarted source reuses.
+type tables struct {
+	programs []program
+	repeats  int
+	partial  map[uint16][]byte // by PID; has an entry for each one that carries a table
+}
+
+func newTables() *tables { return &tables{partial: map[uint16][]byte{patPID: nil}} }
+
+func (t *tables) carries(pid uint16) bool {
+	_, ok := t.partial[pid]
+	return ok
+}
+
+// write takes the payload of a packet. After a loss, the CRC discards the section.
+func (t *tables) write(pid uint16, start bool, payload []byte) {
+	if !start {
+		if len(t.partial[pid]) > 0 {
+			t.extend(pid, payload)
+		}
+	} else if len(payload) > 0 && int(payload[0]) < len(payload) {
+		next := 1 + int(payload[0]) // the pointer field
+		t.write(pid, false, payload[1:next])
+		t.partial[pid] = nil
+		t.extend(pid, payload[next:])
+	}
+}
+
+func (t *tables) extend(pid uint16, payload []byte) {
+	data := append(t.partial[pid], payload...)
+	for len(data) >= 3 && len(data) >= 3+length(data[1:]) {
+		size := 3 + length(data[1:])
+		t.read(pid, data[:size])
+		data = data[size:]
+	}
+	if len(data) > 0 && data[0] == 0xff { // stuffing
+		data = nil
+	}
+	t.partial[pid] = data
+}
+
+func (t *tables) read(pid uint16, section []byte) {
+	// Only the first section of a table that applies now.
+	if len(section) < sectionHeader+crcSize || section[5]&1 == 0 || section[6] != 0 || crc(section) != 0 {
+		return
+	}
+	entries := section[sectionHeader : len(section)-crcSize]
+	if pid == patPID && section[0] == patTable {
+		t.readPrograms(entries)
+	}
+	for i, p := range t.programs {
+		if section[0] == pmtTable && p.pid == pid && p.number == binary.BigEndian.Uint16(section[3:]) {
+			t.programs[i].described, t.programs[i].tracks = true, readTracks(entries)
+		}
+	}
+}
+
+func (t *tables) readPrograms(entries []byte) {
+	var programs []program
+	for ; len(entries) >= 4 && len(programs) < maxPrograms; entries = entries[4:] {
+		if number := binary.BigEndian.Uint16(entries); number != 0 { // 0 is the network table
+			programs = append(programs, program{number: number, pid: pidOf(entries[2:])})
+		}
+	}
+	if slices.EqualFunc(programs, t.programs, func(a, b program) bool { return a.number == b.number && a.pid == b.pid }) {
+		t.repeats = min(t.repeats+1, maxRepeats)
+		return
+	}
+	t.programs, t.repeats, t.partial = programs, 0, map[uint16][]byte{patPID: nil}
+	for _, p := range programs {
+		t.partial[p.pid] = nil
+	}
+}
+
+func readTracks(entries []byte) (tracks []track) {
+	if len(entries) < 4 {
+		return nil
+	}
+	_, entries = cut(entries[4:], length(entries[2:])) // the clock's PID and the program's descriptors
+	for len(entries) >= 5 && len(tracks) < maxTracks {
+		t := track{pid: pidOf(entries[1:]), kind: streamTypes[entries[0]]}
+		var descriptors []byte
+		if descriptors, entries = cut(entries[5:], length(entries[3:])); t.kind == unknownTrack {
+			t.describe(descriptors)
+		}
+		if t.pid != patPID {
+			tracks = append(tracks, t)
+		}
+	}
+	return tracks
+}
+
+// describe recognizes audio in a private stream (ETSI EN 300 468, annex D, and Opus in MPEG-TS).
+func (t *track) describe(descriptors []byte) {
+	const registration, ac3, eac3, extension, opusExtension = 0x05, 0x6a, 0x7a, 0x7f, 0x80
+	for len(descriptors) >= 2 {
+		tag := descriptors[0]
+		var data []byte
+		switch data, descriptors = cut(descriptors[2:], int(descriptors[1])); {
+		case tag == ac3, tag == eac3:
+			t.kind = framedTrack
+		case tag == registration && bytes.HasPrefix(data, []byte("Opus")):
+			t.kind = opusTrack
+		case tag == extension && len(data) >= 2 && data[0] == opusExtension:
+			if t.channels = int(data[1]); t.channels&0x7f == 0 { // dual mono
+				t.channels = 2
+			} else if t.channels == 0x81 && len(data) > 2 { // an explicit count follows
+				t.channels = int(data[2])
+			}
+		}
+	}
+}
+
+// choose returns the program to use, or nil while tables are missing. It prefers usable video to
+// other video, and that to audio. Among equals it keeps the current one, or takes the first.
+func (t *tables) choose(current uint16) (chosen *program) {
+	best := -1
+	for i := range t.programs {
+		p, rank := &t.programs[i], 0
+		switch {
+		case !p.described && t.repeats < maxRepeats:
+			return nil
+		case !p.described:
+			continue
+		case p.find(h264Track, h265Track).pid != 0:
+			rank = 3
+		case p.find(mpeg2Track, mpeg4Track).pid != 0:
+			rank = 2
+		case len(p.tracks) > 0:
+			rank = 1
+		}
+		if rank > best || rank == best && p.number == current {
+			chosen, best = p, rank
+		}
+	}
+	return chosen
+}
+
+func pidOf(b []byte) uint16 { return binary.BigEndian.Uint16(b) % pidCount }
+
+// length reads a 12-bit length field.
+func length(b []byte) int { return int(binary.BigEndian.Uint16(b) & 0xfff) }
+
+// cut splits data after at most n bytes.
+func cut(data []byte, n int) (head, rest []byte) {
+	n = min(n, len(data))
+	return data[:n:n], data[n:]
+}
+
+// crc is 0 for an intact section (annex A). Package hash/crc32 has only the reflected form.
+func crc(data []byte) uint32 {
+	sum := ^uint32(0)
+	for _, b := range data {
+		sum ^= uint32(b) << 24
+		for range 8 {
+			sum = sum<<1 ^ sum>>31*0x04c11db7
+		}
+	}
+	return sum
+}
