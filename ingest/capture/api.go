@@ -3,8 +3,6 @@ package capture
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"io"
 	"net"
 	"net/netip"
 	"slices"
@@ -17,6 +15,7 @@ import (
 	"shoal/internal/api/payload"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/jobs"
+	"shoal/internal/network/rpc"
 	"shoal/internal/sys/ffmpeg"
 )
 
@@ -25,8 +24,9 @@ const (
 	Name = "capture"
 	// DevicesService is the node-to-node service that replies with a payload.CaptureNode in JSON.
 	DevicesService = "devices"
-	devicesTimeout = 5 * time.Second
 )
+
+var devicesService = rpc.Service{Name: DevicesService, Timeout: 5 * time.Second, MaxSize: 1 << 20}
 
 // Node is a member of the cluster that can have capture devices.
 type Node struct{ ID, Name string }
@@ -126,22 +126,16 @@ func (c *Service) devicesOf(ctx context.Context, node string) payload.CaptureNod
 	if node == c.Self {
 		return localDevices()
 	}
-	ctx, cancel := context.WithTimeout(ctx, devicesTimeout)
-	defer cancel()
 	reply := payload.CaptureNode{Audio: []payload.CaptureDevice{}, Video: []payload.CaptureDevice{}, Denied: []string{}}
-	if conn, err := c.Open(ctx, node, DevicesService); err == nil {
-		defer func() { _ = conn.Close() }()
-		_ = conn.SetDeadline(time.Now().Add(devicesTimeout))
-		reply.Reachable = json.NewDecoder(io.LimitReader(conn, 1<<20)).Decode(&reply) == nil
-	}
+	reply.Reachable = devicesService.Call(ctx, c.Open, node, nil, &reply) == nil
 	return reply
 }
 
 // ServeDevices answers another node's request to DevicesService.
 func ServeDevices(_ string, conn net.Conn) {
-	defer func() { _ = conn.Close() }()
-	_ = conn.SetDeadline(time.Now().Add(devicesTimeout))
-	_ = json.NewEncoder(conn).Encode(localDevices())
+	c := devicesService.Attach(context.Background(), conn)
+	defer c.Close()
+	_ = c.Send(localDevices()) // the other node reports a missing reply
 }
 
 func localDevices() payload.CaptureNode {
