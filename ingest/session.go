@@ -11,8 +11,7 @@ import (
 // returns. The context ends then, or earlier on the publish timeout or at shutdown. Errors from
 // internal/live/broadcast are reported to the encoder, and all others appear as a generic failure.
 //
-// internal/app implements Open with the gate of internal/live/broadcast and a normalizer from
-// ingest/normalize.
+// Package ingest/pipeline implements Open.
 type Open func(ctx context.Context, r broadcast.Request) (Session, error)
 
 // Session receives an encoder's output. All methods except Done are called from the connection's

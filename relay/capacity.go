@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"shoal/internal/live"
-	"shoal/internal/live/capacity"
 	"shoal/internal/network/httpd"
 )
 
@@ -57,5 +56,5 @@ func BitRate(s *live.Stream) int64 {
 	if rate := s.Usage().MainBitRate; rate > 0 {
 		return rate
 	}
-	return capacity.DefaultBitRate
+	return live.DefaultBitRate
 }

@@ -42,15 +42,27 @@ func (a *Agent) MediaNodes() (online, offline []members.Node) {
 	return online, offline
 }
 
-// OnlinePeers returns the IDs of the other media nodes that are reachable.
-func (a *Agent) OnlinePeers() (ids []string) {
+// OnlineIDs returns the IDs of the media nodes that are reachable, including this one.
+func (a *Agent) OnlineIDs() (ids []string) {
 	online, _ := a.MediaNodes()
 	for _, n := range online {
-		if n.ID != a.id {
-			ids = append(ids, n.ID)
-		}
+		ids = append(ids, n.ID)
 	}
 	return ids
+}
+
+// OnlinePeers is like OnlineIDs, without this node.
+func (a *Agent) OnlinePeers() []string {
+	return slices.DeleteFunc(a.OnlineIDs(), func(id string) bool { return id == a.id })
+}
+
+// SitePeers is like OnlinePeers, but only lists the nodes of this node's site that are not draining.
+func (a *Agent) SitePeers() []string {
+	self, carries := a.MediaNode(a.id)
+	return slices.DeleteFunc(a.OnlinePeers(), func(id string) bool {
+		n, _ := a.MediaNode(id)
+		return !carries || n.Draining || n.Site != self.Site
+	})
 }
 
 // Available returns the IDs of the reachable nodes that accept new streams.

@@ -1,52 +1,58 @@
 package app
 
 import (
-	"net"
+	"net/http"
 	"time"
 
 	"shoal/cluster"
 	"shoal/cluster/admin"
 	"shoal/federation"
 	"shoal/federation/rest"
+	"shoal/federation/rest/shape"
 	"shoal/firmware/machine"
 	"shoal/firmware/update/rollout"
 	"shoal/internal/api/appliance"
-	"shoal/internal/config"
+	"shoal/internal/catalog"
 	"shoal/internal/media"
 	"shoal/internal/network/listen"
 	"shoal/internal/network/nodes"
 	"shoal/internal/storage/replica"
+	"shoal/relay"
+	"shoal/relay/moq"
+	"shoal/relay/vod"
+	"shoal/relay/whep"
 )
 
 // mountAPI builds the REST API and registers its routes.
-func (n *Node) mountAPI() (*rest.API, error) {
+func (n *features) mountAPI() (*rest.API, error) {
 	o := rest.Options{
-		Catalog: n.catalog, Auth: n.auth, Faces: n.faces, Audience: n.audience, Lives: n.controller,
-		Posters: n.gallery, Storage: storage{n.store, n.copies}, Uploads: n.uploads,
-		Downloads: federation.Downloads{Movies: replica.NewMovies(n.copies)},
-		Node:      nodeStatus{n.cluster, n.started}, Nodes: n.board, Ways: ways(n.board), Mesh: n.mesh,
-		Version: n.opts.Version, Source: n.opts.SourceURL, PublicURL: n.cfg.PublicURL,
-		RTMPAddr: n.Addr("rtmp").(*net.TCPAddr).AddrPort().Addr(),
-		RTMPPort: int(n.port("rtmp")), Hosts: listen.Hosts, Declared: declared(n.cfg), Log: n.log,
-		CaptureDevices: n.capture.Devices,
-		Full:           n.fullFor,
-		FloatingIP:     n.floating.Held,
-		Trims:          n.trims,
+		Version: n.opts.Version, Source: n.opts.SourceURL, PublicURL: n.cfg.PublicURL, Log: n.log,
 
-		Plugins: n.plugins, Webhooks: n.webhooks, Offline: n.offline, Isolated: n.cluster.Isolated,
+		Catalog: n.catalog, Auth: n.auth, Faces: n.avatars, Plugins: n.plugins, Webhooks: n.webhooks, Offline: n.offline,
+		Settings: n.settings, SiteConfig: n.siteConfig,
 
-		RTMPSPort: int(n.port("rtmps")),
-		WHEP:      n.whepEndpoint, MoQ: n.moqEndpoint, Delivery: n.clusterDelivery,
-		Settings: n.settings, SiteConfig: n.siteConfig, Jobs: n.jobs, Endpoints: func() []rest.Endpoint { return n.endpoints },
+		Posters: n.gallery, Storage: clusterStore{n.store, n.replicas}, Uploads: n.uploads, Trims: n.trims,
+		Downloads: federation.Downloads{Movies: replica.NewMovies(n.replicas)},
+
+		Node: nodeStatus{n.cluster, n.started}, Isolated: n.cluster.Isolated, Nodes: n.board, Ways: ways(n.board),
+		FloatingIP: n.floating.Held, Hosts: listen.Hosts,
+
+		Lives: n.controller, Jobs: n.jobs, CaptureDevices: n.capture.Devices,
+		RTMPAddr: n.addrPort("rtmp").Addr(), RTMPPort: int(n.port("rtmp")), RTMPSPort: int(n.port("rtmps")),
+		Endpoints: func() []rest.Endpoint { return n.endpoints },
+
+		Audience: n.audience, Full: n.fullFor, Mesh: n.mesh, WHEP: n.whepEndpoint, MoQ: n.moqEndpoint,
+		Delivery: func(id media.LiveID) nodes.Delivery { return n.board.Delivery(string(id), n.delivery(id)) },
 	}
 	for _, l := range n.cfg.Lives {
+		o.Declared = append(o.Declared, l.ID())
 		if l.Name == n.opts.DemoStream {
 			o.Encoders = []rest.Encoder{{Live: l.ID(), Key: string(l.Key)}}
 		}
 	}
 	if !n.agent.Standalone() {
 		o.Cluster = admin.API{Service: n.admin()}
-		o.Servers = &rest.Balancer{Board: n.board, Holders: n.copies.VideoHolders}
+		o.Servers = &rest.Balancer{Board: n.board, Holders: n.replicas.VideoHolders}
 	}
 	if n.firstBoot != nil {
 		o.FirstAdmin = n.firstBoot
@@ -63,7 +69,6 @@ func (n *Node) mountAPI() (*rest.API, error) {
 	if err != nil {
 		return nil, err
 	}
-	n.api = api
 	for _, prefix := range rest.Prefixes {
 		n.mux.Handle(prefix, api)
 	}
@@ -75,17 +80,16 @@ func (n *Node) mountAPI() (*rest.API, error) {
 		n.mux.Handle(path, uploads)
 		n.mux.Handle(path+"/{$}", uploads)
 	}
-	n.mountTorrents(api)
+	torrents := n.replays.Torrents(vod.TorrentOptions{
+		Origin: api.Origin,
+		Public: func(uuid string) bool {
+			v, ok := n.library.Video(uuid)
+			return ok && v.Privacy == catalog.Public
+		},
+	})
+	n.mux.Handle("GET "+vod.TorrentPrefix, torrents)
+	n.mux.Handle("GET "+vod.TorrentDownloadPrefix, torrents)
 	return api, nil
-}
-
-// declared returns the IDs of the streams in the configuration.
-func declared(cfg *config.Config) []media.LiveID {
-	all := make([]media.LiveID, len(cfg.Lives))
-	for i, l := range cfg.Lives {
-		all[i] = l.ID()
-	}
-	return all
 }
 
 // nodeStatus adapts cluster.Node to rest.Node.
@@ -115,4 +119,39 @@ func ways(board *nodes.Board) func() []rest.Way {
 		}
 		return all
 	}
+}
+
+// fullFor implements rest.Options.Full.
+func (n *outputs) fullFor(v *catalog.Video) bool {
+	if s := n.capacity.Status(); s.UplinkBudget == 0 {
+		return s.Full // spares opening the recording
+	}
+	if stream, ok := n.hub.Stream(v.LiveID()); ok && v.IsLive {
+		return !n.capacity.Fits(relay.BitRate(stream))
+	}
+	return !n.capacity.Fits(n.replays.BitRate(v.UUID))
+}
+
+// whepEndpoint implements rest.Options.WHEP.
+func (n *outputs) whepEndpoint(id media.LiveID) (path, unavailable string) {
+	if n.whep == nil {
+		return "", "disabled"
+	}
+	stream, _ := n.hub.Stream(id) // n.source would keep a stream from another node arriving
+	if reason := n.whep.Unavailable(stream); reason != "" {
+		return "", string(reason)
+	}
+	return whep.Prefix + string(id), ""
+}
+
+// moqEndpoint implements rest.Options.MoQ.
+func (n *outputs) moqEndpoint(r *http.Request, id media.LiveID, query string) *shape.MoQ {
+	if n.moq == nil || n.moq.Full() {
+		return nil
+	}
+	e := &shape.MoQ{URL: moq.Prefix + string(id) + query}
+	if n.webtransport != nil {
+		e.WebTransportURL, e.CertificateHash = n.webtransport.Origin(r)+e.URL, n.webtransport.Hash(r)
+	}
+	return e
 }

@@ -10,10 +10,10 @@ import (
 )
 
 // attachEdge sets up edge mode, which is idle until an administrator adds an origin.
-func attachEdge(n *Node) error {
+func (n *services) attachEdge() (*edge.Proxy, error) {
 	roots, err := n.cfg.Federation.Pool()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	private := n.cfg.Federation.Private
 	proxy := edge.NewProxy(edge.ProxyOptions{
@@ -22,12 +22,11 @@ func attachEdge(n *Node) error {
 		Cache:   n.edgeCache,
 		Cluster: edgeCluster{n.agent}, TotalsFile: filepath.Join(n.cfg.Data, "edge-totals.json"), Log: n.log,
 	})
-	n.edge = proxy
 	n.onClose(proxy.Close)
 	n.mux.Handle(edge.ProxyPrefix, proxy)
 	n.agent.Handle(edge.Service, proxy.ServePeer)
-	n.mountSetting(proxy)
-	return n.metrics.Register(proxy)
+	n.mount(proxy)
+	return proxy, n.metrics.Register(proxy)
 }
 
 // edgeCluster implements edge.Cluster.
@@ -35,13 +34,9 @@ type edgeCluster struct{ *agent.Agent }
 
 func (c edgeCluster) Self() string { return c.ID() }
 
-func (c edgeCluster) Online() (ids []string) {
+func (c edgeCluster) Online() []string {
 	if !c.Several() {
 		return nil
 	}
-	online, _ := c.MediaNodes()
-	for _, m := range online {
-		ids = append(ids, m.ID)
-	}
-	return ids
+	return c.OnlineIDs()
 }

@@ -2,7 +2,6 @@ package app
 
 import (
 	"context"
-	"time"
 
 	"shoal/federation"
 	"shoal/federation/mirrors"
@@ -13,12 +12,11 @@ import (
 	"shoal/relay/edge"
 )
 
-func (n *Node) setUpFederation(ctx context.Context) (err error) {
-	n.edgeCache = edge.NewCache(min(edge.MaxCacheSize, n.cfg.Limits.MemoryBytes()/4))
-	files := federation.Downloads{Movies: replica.NewMovies(n.copies)}
+func (n *services) newFederation(ctx context.Context) (_ *federation.Service, err error) {
+	files := federation.Downloads{Movies: replica.NewMovies(n.replicas)}
 	o := federation.Options{
 		BaseURL: n.cfg.Federated(), Version: n.opts.Version, Private: n.cfg.Federation.Private,
-		State: n.cluster, Catalog: n.catalog, Faces: n.faces, EarliestTime: n.agent.Now,
+		State: n.cluster, Catalog: n.catalog, Faces: n.avatars, EarliestTime: n.agent.Now,
 		Busy:    func() bool { return len(n.hub.Streams()) > 0 },
 		Viewers: n.watching, AddViews: n.audience.Add, NewEdge: n.newEdge, EdgePrefix: edge.Prefix,
 		FileSizes:      files.FileSizes,
@@ -27,35 +25,26 @@ func (n *Node) setUpFederation(ctx context.Context) (err error) {
 		Log:            n.log, Metrics: n.metrics,
 	}
 	if o.BaseURL == "" {
-		err = n.silent(ctx)
+		err = n.warnIfNotFederating(ctx)
 	} else {
 		o.Roots, err = n.cfg.Federation.Pool()
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if n.federation, err = federation.New(ctx, o); err != nil {
-		return err
-	}
-	n.onClose(n.federation.Close)
-	return nil
+	return federation.New(ctx, o)
 }
 
-func (n *Node) newEdge(client *fetch.Client, m *mirrors.Mirrors) (federation.Edge, error) {
+func (n *services) newEdge(client *fetch.Client, m *mirrors.Mirrors) (federation.Edge, error) {
 	return edge.New(edge.Options{Client: client, Cache: n.edgeCache, Metrics: n.metrics, Video: func(uuid string) (edge.Video, bool) {
 		v, ok := m.Carried(uuid)
 		return edge.Video{Playlist: v.Playlist, Live: v.Live, Since: v.Since.UnixMilli()}, ok
 	}})
 }
 
-// watching returns a stream's viewer count over all nodes and remote instances.
-func (n *Node) watching(live string) int {
-	return n.board.Watching(live, n.audience.Count(live, time.Now()))
-}
-
 // listedSegments returns the length of a running stream's classic playlist, pulling the stream from
 // another node if necessary. It returns false if this node cannot get the stream.
-func (n *Node) listedSegments(ctx context.Context, uuid string) (int, bool) {
+func (n *services) listedSegments(ctx context.Context, uuid string) (int, bool) {
 	if !n.agent.Standalone() && !n.agent.Carries() {
 		return 0, false
 	}

@@ -97,3 +97,13 @@ func onStop(name string, f func()) actor {
 		return nil
 	})
 }
+
+// onSlowStop is like onStop, but it is no failure if f outlasts the group's timeout.
+func onSlowStop(name string, f func()) actor {
+	stopped := make(chan struct{})
+	return actor{name, func() error { <-stopped; return nil }, func(context.Context) error {
+		close(stopped)
+		f()
+		return nil
+	}}
+}

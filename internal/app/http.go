@@ -2,9 +2,13 @@ package app
 
 import (
 	"context"
+	"crypto/tls"
 	"net/http"
 
+	"shoal/cluster/transport"
 	"shoal/federation/rest"
+	"shoal/firmware/machine"
+	"shoal/firmware/portal"
 	"shoal/internal/network/httpd"
 	"shoal/internal/network/listen"
 	"shoal/internal/sys/obs"
@@ -12,63 +16,93 @@ import (
 	"shoal/relay/hls"
 )
 
-// listenHTTP serves n.mux over HTTP and, if configured, HTTPS and HTTP/3.
-func listenHTTP(ctx context.Context, n *Node) (func() error, error) {
+// httpSockets holds the listeners of the HTTP server.
+type httpSockets struct {
+	plain  *listen.TCP
+	secure *listen.TCP          // nil if HTTPS is off
+	h3     *httpd.HTTP3Acceptor // nil if HTTP/3 is off
+	// quic is the socket of HTTP/3 on a standalone node. Otherwise the cluster's socket is shared.
+	quic *transport.Transport
+}
+
+func (n *core) listenHTTP(ctx context.Context) (s httpSockets, err error) {
 	listeners := 1
 	if n.cfg.HTTPS != "" {
 		listeners = 2
 	}
 	limit, idle := httpd.ConnectionLimits(n.cfg.Listen.MaxConnections, listeners, n.cfg.Limits.MemoryBytes(), n.log)
-	plain, err := n.listenTCP(ctx, "http", n.cfg.HTTP, limit)
-	if err != nil {
-		return nil, err
+	if s.plain, err = n.listenTCP(ctx, "http", n.cfg.HTTP, limit); err != nil {
+		return s, err
 	}
-	plain.EvictIdle(idle)
-	var secure *listen.TCP
+	s.plain.EvictIdle(idle)
 	if n.cfg.HTTPS != "" {
-		if secure, err = n.listenTCP(ctx, "https", n.cfg.HTTPS, limit); err != nil {
-			return nil, err
+		if s.secure, err = n.listenTCP(ctx, "https", n.cfg.HTTPS, limit); err != nil {
+			return s, err
 		}
-		secure.EvictIdle(idle)
+		s.secure.EvictIdle(idle)
 	}
-	h3, err := newHTTP3(ctx, n)
+	if n.cfg.HTTP3 {
+		s.h3 = httpd.NewHTTP3Acceptor(n.cfg.Listen.MaxConnections, n.listenMetrics)
+	}
+	if !n.cfg.HTTP3 || n.cfg.Cluster.Listen != "" {
+		return s, nil
+	}
+	udp, err := n.listenUDP(ctx, "http3", n.cfg.HTTPS)
 	if err != nil {
-		return nil, err
+		return s, err
 	}
-	return func() error {
-		n.mux.Handle("/healthz", http.HandlerFunc(n.health.HandleAlive))
-		n.mux.Handle("/readyz", http.HandlerFunc(n.health.HandleReady))
-		n.mux.Handle("/metrics", httpd.Private(n.cfg.Metrics.Allow, obs.MetricsHandler(n.metrics, n.log)))
-		if h3 != nil {
-			h3.attach(n)
-		}
-		server := httpd.New(httpd.Options{
-			Handler: n.handler(), Log: n.log, Metrics: n.metrics, Direct: n.hls, DirectPrefix: hls.Prefix,
-			MoreDirect: map[string]httpd.Direct{edge.ProxyPrefix: n.edge},
-			MaxBody:    rest.MaxBody, Long: rest.IsUpload, HTTP3Port: n.port("http3"), Proxies: n.cfg.Listen.Proxies,
-			Sent: &n.capacity.Sent,
-		})
-		shutdown := func(ctx context.Context) error {
-			n.hls.Close() // releases blocked playlist requests
-			return server.Shutdown(ctx)
-		}
-		n.serve(actor{"http", func() error { return server.Serve(plain) }, shutdown})
-		if secure != nil {
-			n.serve(actor{"https", func() error { return server.ServeTLS(secure, n.tls) }, shutdown})
-		}
-		if h3 != nil {
-			n.serve(untilCanceled("http3", func(ctx context.Context) error { return h3.Run(ctx, server, n.tls) }))
-		}
-		if n.acme != nil {
-			n.serve(untilCanceled("certificates", n.acme.Run))
-		}
-		return nil
-	}, nil
+	o := transport.Options{ID: "alone", Conn: udp, Credentials: transport.NoCredentials{}, Metrics: n.metrics}
+	s.offerHTTP3(&o)
+	s.quic, err = transport.New(o)
+	return s, err
+}
+
+// offerHTTP3 makes a transport accept HTTP/3 clients, if HTTP/3 is on.
+func (s httpSockets) offerHTTP3(o *transport.Options) {
+	if s.h3 != nil {
+		o.Public, o.ServePublic = &tls.Config{GetConfigForClient: s.h3.ConfigForClient}, s.h3.Serve
+	}
+}
+
+// serveHTTP serves n.mux over HTTP and, if configured, HTTPS and HTTP/3.
+func (n *outputs) serveHTTP() {
+	n.mux.Handle("/healthz", http.HandlerFunc(n.health.HandleAlive))
+	n.mux.Handle("/readyz", http.HandlerFunc(n.health.HandleReady))
+	n.mux.Handle("/metrics", httpd.Private(n.cfg.Metrics.Allow, obs.MetricsHandler(n.metrics, n.log)))
+	s := n.http
+	if s.quic != nil {
+		n.serve(untilCanceled("http3 socket", s.quic.Run))
+	} else if s.h3 != nil {
+		n.addrs["http3"] = n.agent.Addr()
+	}
+	server := httpd.New(httpd.Options{
+		Handler: n.handler(), Log: n.log, Metrics: n.metrics, Direct: n.hls, DirectPrefix: hls.Prefix,
+		MoreDirect: map[string]httpd.Direct{edge.ProxyPrefix: n.edge},
+		MaxBody:    rest.MaxBody, Long: rest.IsUpload, HTTP3Port: n.port("http3"), Proxies: n.cfg.Listen.Proxies,
+		Sent: &n.capacity.Sent,
+	})
+	shutdown := func(ctx context.Context) error {
+		n.hls.Close() // releases blocked playlist requests
+		return server.Shutdown(ctx)
+	}
+	n.serve(actor{"http", func() error { return server.Serve(s.plain) }, shutdown})
+	if s.secure != nil {
+		n.serve(actor{"https", func() error { return server.ServeTLS(s.secure, n.tls) }, shutdown})
+	}
+	if s.h3 != nil {
+		n.serve(untilCanceled("http3", func(ctx context.Context) error { return s.h3.Run(ctx, server, n.tls) }))
+	}
+	if n.acme != nil {
+		n.serve(untilCanceled("certificates", n.acme.Run))
+	}
 }
 
 // handler returns the handler for all HTTP requests, including those forwarded by other nodes.
-func (n *Node) handler() http.Handler {
-	h := n.captivePortal(&n.mux.handler)
+func (n *identity) handler() http.Handler {
+	var h http.Handler = &n.mux.handler
+	if n.helper != nil { // connectivity probes on an appliance's access point
+		h = portal.Redirect(n.cfg.PublicURL, machine.PortalPage(n.catalog), h)
+	}
 	if n.acme != nil {
 		return n.acme.Challenges(h)
 	}

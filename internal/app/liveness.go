@@ -22,7 +22,7 @@ func (n *Node) CheckLiveness(ctx context.Context) error {
 }
 
 // runningStreams counts the streams that this node ingests or relays.
-func (n *Node) runningStreams() (count int) {
+func (n *storage) runningStreams() (count int) {
 	for _, s := range n.hub.Streams() {
 		if !s.Info().Ended {
 			count++

@@ -20,7 +20,7 @@ type RecordingParts struct {
 }
 
 func (n *Node) RecordingParts() RecordingParts {
-	return RecordingParts{n.publish, n.lives, n.catalog, n.settings, n.store, n.copies}
+	return RecordingParts{n.publish, n.lives, n.catalog, n.settings, n.store, n.replicas}
 }
 
 // WakeRetention has the replay limits applied now.

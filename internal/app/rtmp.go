@@ -10,7 +10,7 @@ import (
 	"shoal/internal/network/listen"
 )
 
-func listenRTMP(ctx context.Context, n *Node) (func() error, error) {
+func listenRTMP(ctx context.Context, n *core) (attachFunc, error) {
 	// The RTMP server counts and limits connections itself, by address and by state.
 	l, err := n.listenTCP(ctx, "rtmp", n.cfg.RTMP, 2*n.cfg.Ingest.MaxConnections)
 	if err != nil {
@@ -22,7 +22,7 @@ func listenRTMP(ctx context.Context, n *Node) (func() error, error) {
 			return nil, err
 		}
 	}
-	return func() error {
+	return func(n *site) error {
 		server := rtmp.New(n.cfg.Ingest, n.publish, n.log, n.metrics)
 		server.Converter = n.converter
 		n.serve(actor{"rtmp", func() error { return server.Serve(l) }, server.Shutdown})
@@ -38,7 +38,7 @@ func listenRTMP(ctx context.Context, n *Node) (func() error, error) {
 }
 
 // rtmpAddresses returns where encoders reach this node.
-func (n *Node) rtmpAddresses() []string {
+func (n *core) rtmpAddresses() []string {
 	if n.cfg.Cluster.RTMP != "" {
 		return []string{n.cfg.Cluster.RTMP}
 	}

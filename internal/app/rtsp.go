@@ -8,7 +8,6 @@ import (
 	"github.com/bluenviron/gortsplib/v4/pkg/base"
 
 	"shoal/federation/rest"
-	"shoal/ingest/limit"
 	"shoal/ingest/rtsp"
 	"shoal/internal/media"
 	"shoal/internal/network/listen"
@@ -18,7 +17,7 @@ import (
 )
 
 // listenRTSP opens the RTSP port, and the UDP ports for RTP and RTCP next to it.
-func listenRTSP(ctx context.Context, n *Node) (func() error, error) {
+func listenRTSP(ctx context.Context, n *core) (attachFunc, error) {
 	if n.cfg.RTSP == "" {
 		return nil, nil
 	}
@@ -31,11 +30,11 @@ func listenRTSP(ctx context.Context, n *Node) (func() error, error) {
 		return nil, err
 	}
 	n.onClose(func() { _, _ = rtp.Close(), rtcp.Close() })
-	return func() error {
+	return func(n *site) error {
 		output := rtspout.New(n.cfg.RTSPPlayback, &n.source, lookup.Passwords{Library: n.library, Auth: n.auth}.Unlock, n.metrics)
 		server := rtsp.New(rtsp.Options{
 			Listener: l, RTP: rtp, RTCP: rtcp, Converter: n.converter,
-			Limiter: limit.New("rtsp", n.cfg.Ingest, n.publish, n.log, n.metrics),
+			Limiter: n.limiter("rtsp"),
 			Play: func(ctx context.Context, s *gortsplib.Server, r *base.Request, stream, query string, from netip.Addr) (rtsp.Playback, *base.Response) {
 				return output.Open(ctx, s, r, relay.Request{Stream: media.LiveID(stream), Query: query, From: from})
 			},

@@ -3,13 +3,18 @@ package app
 import (
 	"context"
 	"errors"
+	"net"
 	"sync/atomic"
 	"syscall"
 
+	"shoal/cluster/floating"
+	"shoal/ingest/capture"
+	"shoal/ingest/pull"
 	"shoal/internal/media"
 	"shoal/internal/network/control"
 	"shoal/internal/network/forward"
 	"shoal/internal/network/listen"
+	"shoal/internal/sys/obs"
 )
 
 // Run serves until ctx ends or a part fails, then stops the parts and closes the node. Protocols
@@ -32,16 +37,16 @@ func (n *Node) Run(ctx context.Context) error {
 		return cli.Close(ctx, n.cfg.Data)
 	}})
 	g.add(untilCanceled("restart", n.awaitRestart))
-	if !n.agent.Standalone() && !n.named {
-		g.add(untilCanceled("domain", n.followName))
+	if !n.agent.Standalone() && !n.ownDomain {
+		g.add(untilCanceled("domain", n.followDomain))
 	}
 	g.add(untilCanceled("stream ownership", func(ctx context.Context) error { return n.claims.Run(ctx, n.log) }))
 	g.add(untilCanceled("node status", func(ctx context.Context) error {
 		_ = n.board.Run(ctx) // returns only the context's error
 		return nil
 	}))
-	g.add(untilCanceled("recording replication", n.copies.Run))
-	g.add(untilCanceled("S3 archive", n.copies.RunArchive))
+	g.add(untilCanceled("recording replication", n.replicas.Run))
+	g.add(untilCanceled("S3 archive", n.replicas.RunArchive))
 	if !n.agent.Standalone() {
 		forwarded := forward.NewServer(n.handler(), n.log)
 		n.agent.Handle(forward.Service, forwarded.Handle)
@@ -60,13 +65,21 @@ func (n *Node) Run(ctx context.Context) error {
 	g.add(untilCanceled("thumbnails", n.gallery.Run))
 	g.add(untilCanceled("uploads", n.runUploads))
 	if n.floating != nil { // released after the servers have closed their connections
-		g.add(untilCanceled("floating IP", n.runFloatingIP))
+		local := floating.Node{Listeners: n.tcpListeners, Lives: n.lives, Audience: n.audience, LocalSources: []string{pull.Name, capture.Name}}
+		g.add(untilCanceled("floating IP", func(ctx context.Context) error { return n.floating.Run(ctx, local) }))
 	}
 	for _, server := range n.servers {
 		g.add(server)
 	}
 	g.add(untilCanceled("stream jobs", n.jobs.Run))
-	n.addUpdateActors(&g)
+	if n.updates != nil {
+		g.add(untilCanceled("updates", n.updates.Run))
+	}
+	if n.updateTrial != nil {
+		// Through the node's own listener, so that a version that cannot serve HTTP is not healthy.
+		healthy := func(ctx context.Context) error { return obs.ProbeReady(ctx, *n.Addr("http").(*net.TCPAddr)) }
+		g.add(task("update trial", func(ctx context.Context) { n.updateTrial.Run(ctx, healthy, n.agent.MigrateAlone) }))
+	}
 	g.add(n.announcer())
 	return g.run(ctx, stopTimeout)
 }
@@ -96,14 +109,6 @@ func (n *Node) announcer() actor {
 		n.log.Info("stopping")
 		return listen.RemoveAddresses(n.cfg.Data)
 	})
-}
-
-// requestRestart makes Run return ErrRestart.
-func (n *Node) requestRestart() {
-	select {
-	case n.restart <- struct{}{}:
-	default:
-	}
 }
 
 func (n *Node) awaitRestart(ctx context.Context) error {

@@ -19,7 +19,7 @@ type searchIndex struct {
 }
 
 // attachSearch sets up fediverse search and the search index. Neither needs federation to be on.
-func attachSearch(n *Node) error {
+func (n *site) attachSearch() error {
 	roots, err := n.cfg.Federation.Pool()
 	if err != nil {
 		return err
@@ -42,13 +42,13 @@ func attachSearch(n *Node) error {
 	for _, pattern := range search.Patterns {
 		n.mux.Handle(pattern, handler)
 	}
-	n.mountSetting(service)
+	n.mount(service)
 	n.serve(untilCanceled("search index", service.Run))
 	return nil
 }
 
 // searchNodes returns the members that can store the search index.
-func (n *Node) searchNodes(ctx context.Context) (nodes []search.Node, err error) {
+func (n *services) searchNodes(ctx context.Context) (nodes []search.Node, err error) {
 	all, err := n.agent.Members(ctx)
 	for _, m := range all {
 		if !m.Expected && m.Role != members.Witness {

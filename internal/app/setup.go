@@ -3,6 +3,8 @@ package app
 import (
 	"context"
 	"fmt"
+	"sync"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -11,11 +13,12 @@ import (
 	"shoal/federation/rest"
 	"shoal/internal/catalog"
 	"shoal/internal/config"
+	"shoal/internal/sys/retry"
 )
 
 // setUpState waits for the replicated state and creates what every instance needs. Without quorum,
 // it leaves the rest to finishSetup.
-func (n *Node) setUpState(ctx context.Context) (err error) {
+func (n *database) setUpState(ctx context.Context) (err error) {
 	ctx = cluster.WaitForDisk(ctx)
 	if n.setupPending, err = n.agent.AwaitState(ctx, n.createDefaults); !n.setupPending {
 		return err
@@ -25,7 +28,7 @@ func (n *Node) setUpState(ctx context.Context) (err error) {
 }
 
 // finishSetup commits the configured streams once a node that started without quorum has one.
-func (n *Node) finishSetup(ctx context.Context) {
+func (n *database) finishSetup(ctx context.Context) {
 	err := n.cluster.Ready(ctx)
 	if err == nil {
 		err = agent.RetryCommit(ctx, n.commitConfig)
@@ -36,7 +39,7 @@ func (n *Node) finishSetup(ctx context.Context) {
 }
 
 // createDefaults creates the root user and the configured streams.
-func (n *Node) createDefaults(ctx context.Context) error {
+func (n *database) createDefaults(ctx context.Context) error {
 	password, err := n.auth.Root(ctx, string(n.cfg.RootPassword))
 	if password != "" && n.opts.OnRootCreated != nil {
 		n.opts.OnRootCreated(n.Addr("http"), password)
@@ -52,7 +55,7 @@ func (n *Node) createDefaults(ctx context.Context) error {
 
 // commitConfig commits the configured streams. In a cluster it also creates the secrets that a
 // login and the studio need, because their first use may come without quorum.
-func (n *Node) commitConfig(ctx context.Context) error {
+func (n *database) commitConfig(ctx context.Context) error {
 	if err := provision(ctx, n.cfg, n.catalog, n.cluster); err != nil || !n.agent.Several() {
 		return err
 	}
@@ -63,7 +66,7 @@ func (n *Node) commitConfig(ctx context.Context) error {
 }
 
 // identify assigns UUIDs to the configured streams.
-func (n *Node) identify(ctx context.Context) error {
+func (n *database) identify(ctx context.Context) error {
 	namespace, err := n.catalog.Secret(ctx, "lives.namespace", uuid.NewString)
 	if err != nil {
 		return fmt.Errorf("assign UUIDs to configured streams: %w", err)
@@ -92,4 +95,26 @@ func provision(ctx context.Context, cfg *config.Config, cat *catalog.Catalog, c 
 		return fmt.Errorf("set up configured streams: %w", err)
 	}
 	return nil
+}
+
+// progressInterval is how often a slow start reports what it is waiting for.
+const progressInterval = 5 * time.Second
+
+// reportProgress runs a start-up step that may take long on a slow card, and reports its current
+// activity to the log and to Options.OnProgress until it returns.
+func (n *core) reportProgress(activity func() string, step func() error) error {
+	ctx, cancel := context.WithCancel(context.Background())
+	var reporter sync.WaitGroup
+	defer reporter.Wait()
+	defer cancel()
+	reporter.Go(func() {
+		for range retry.Every(ctx, progressInterval) {
+			current := activity()
+			n.log.Info("still starting", "activity", current, "elapsed", time.Since(n.started).Round(time.Second))
+			if n.opts.OnProgress != nil {
+				n.opts.OnProgress(current)
+			}
+		}
+	})
+	return step()
 }

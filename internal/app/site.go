@@ -4,8 +4,7 @@ import (
 	"net/http"
 
 	"shoal/federation/cards"
-	"shoal/firmware/machine"
-	"shoal/firmware/portal"
+	"shoal/federation/rest"
 	"shoal/internal/catalog/branding"
 	"shoal/internal/catalog/playlists"
 	"shoal/internal/catalog/plugins"
@@ -14,20 +13,28 @@ import (
 	"shoal/internal/web"
 )
 
-// attachSite serves the web pages, the REST API, link previews and the federation's routes.
-func attachSite(n *Node) error {
+// site is the last step, with all of a node's parts.
+type site struct {
+	*features
+	api *rest.API
+}
+
+// newSite serves the web pages, the REST API, link previews and the federation's routes.
+func newSite(n *features) (*site, error) {
 	api, err := n.mountAPI()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	content := web.Catalog{Catalog: n.catalog}
 	pages, err := web.New(content, n.log)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	pages.AllowMediaFrom(places(n.board))
 	pages.AllowServers(n.board.URLsFor)
-	pages.AllowWebTransport(n.webTransportOrigin)
+	if n.webtransport != nil {
+		pages.AllowWebTransport(n.webtransport.Origin)
+	}
 	pages.AllowMediaOf(content.MediaOf)
 	pages.AddStylesheets(func(r *http.Request) []string {
 		if !web.AllowsTheme(r.URL.Path) {
@@ -38,18 +45,18 @@ func attachSite(n *Node) error {
 	n.mux.Handle(plugins.FilePattern, http.HandlerFunc(n.plugins.ServeFile))
 
 	links := shortlinks.New(n.cluster, n.cluster)
-	n.mountSetting(shortlinks.Routes{Store: links})
+	n.mount(shortlinks.Routes{Store: links})
 	n.mux.Handle(shortlinks.Pattern, links.Redirect(pages))
 
 	brand := branding.NewSource(n.catalog, n.siteConfig)
-	n.mountSetting(branding.LogoRoutes{Source: brand})
-	n.mountSetting(branding.AppearanceRoutes(n.catalog))
+	n.mount(branding.LogoRoutes{Source: brand})
+	n.mount(branding.AppearanceRoutes(n.catalog))
 	n.mux.Handle("GET "+branding.Prefix, brand)
 	pages.UseBrand(content.Brand(brand), api.Origin)
 	n.gallery.UseAccent(brand.Accent)
 	n.federation.Icon = brand.Icon
 
-	previews := cards.New(n.catalog, n.faces, api.Origin)
+	previews := cards.New(n.catalog, n.avatars, api.Origin)
 	lists := playlists.New(n.cluster, n.cluster)
 	previews.DescribePlaylists(lists, n.catalog)
 	pages.ListPlaylistsWith(lists.SharedVideos)
@@ -66,9 +73,14 @@ func attachSite(n *Node) error {
 	})
 	n.mux.Handle(cards.OEmbed, previews)
 	n.mux.Handle("GET "+web.PlaylistFrames, pages)
-	n.mux.Handle("/", n.redirectToHTTPS(n.federation.Mount(&n.mux, api, n.redirectToWelcome(pages))))
+	var root http.Handler = pages
+	if n.firstBoot != nil {
+		root = n.firstBoot.RedirectToWelcome(pages)
+	}
+	n.mux.Handle("/", n.redirectToHTTPS(n.federation.Mount(&n.mux, api, root)))
 	n.serve(untilCanceled("federation", n.federation.Run))
-	return nil
+	s := &site{n, api}
+	return s, s.attachSearch()
 }
 
 // places returns a function that lists the nodes' URLs, from which pages may load media.
@@ -82,12 +94,4 @@ func places(board *nodes.Board) func() []string {
 		}
 		return all
 	}
-}
-
-// captivePortal redirects the connectivity probes on an appliance's access point.
-func (n *Node) captivePortal(next http.Handler) http.Handler {
-	if n.helper == nil {
-		return next
-	}
-	return portal.Redirect(n.cfg.PublicURL, machine.PortalPage(n.catalog), next)
 }

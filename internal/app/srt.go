@@ -4,11 +4,10 @@ import (
 	"context"
 
 	"shoal/federation/rest"
-	"shoal/ingest/limit"
 	"shoal/ingest/srt"
 )
 
-func listenSRT(ctx context.Context, n *Node) (func() error, error) {
+func listenSRT(ctx context.Context, n *core) (attachFunc, error) {
 	if n.cfg.SRT == "" {
 		return nil, nil
 	}
@@ -16,11 +15,11 @@ func listenSRT(ctx context.Context, n *Node) (func() error, error) {
 	if err != nil {
 		return nil, err
 	}
-	return func() error {
+	return func(n *site) error {
 		passphrase := string(n.cfg.SRTPassphrase)
 		server, err := srt.New(udp, srt.Options{
 			Passphrase: passphrase, Converter: n.converter, Log: n.log,
-			Limiter: limit.New("srt", n.cfg.Ingest, n.publish, n.log, n.metrics),
+			Limiter: n.limiter("srt"),
 		})
 		if err != nil {
 			return err

@@ -12,7 +12,7 @@ import (
 )
 
 // setUpTLS loads certificates from files, the instance's own certificate authority or ACME.
-func (n *Node) setUpTLS(context.Context) (err error) {
+func (n *identity) setUpTLS() (err error) {
 	c := n.cfg.TLS
 	if c.LocalCA {
 		n.mux.Handle("GET /ca.pem", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -24,7 +24,7 @@ func (n *Node) setUpTLS(context.Context) (err error) {
 	case n.cfg.HTTPS == "":
 		return nil
 	case !c.ACME:
-		n.tls, err = c.ServerTLSWithAliases(n.cfg.Data, n.shared, n.floating.Aliases, n.log)
+		n.tls, err = c.ServerTLSWithAliases(n.cfg.Data, n.sharedSecret, n.floating.Aliases, n.log)
 		return err
 	}
 	n.acme, err = acme.New(acme.Config{
@@ -41,7 +41,7 @@ func (n *Node) setUpTLS(context.Context) (err error) {
 }
 
 // redirectToHTTPS redirects plain HTTP requests for the public host once it has a certificate.
-func (n *Node) redirectToHTTPS(next http.Handler) http.Handler {
+func (n *identity) redirectToHTTPS(next http.Handler) http.Handler {
 	switch {
 	case n.acme != nil:
 		return httpd.Secure(n.cfg.PublicURL, n.acme.Has, next)
@@ -51,9 +51,9 @@ func (n *Node) redirectToHTTPS(next http.Handler) http.Handler {
 	return next
 }
 
-// shared returns the cluster-wide secret stored under name. If there is none, it stores made.
-func (n *Node) shared(name, made string) (string, error) {
+// sharedSecret returns the cluster-wide secret stored under name. If there is none, it stores generated.
+func (n *identity) sharedSecret(name, generated string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	return n.catalog.Secret(ctx, name, func() string { return made })
+	return n.catalog.Secret(ctx, name, func() string { return generated })
 }

@@ -18,9 +18,9 @@ import (
 	"shoal/segmenter/recorder"
 )
 
-// setUpUploads builds the part that receives files and turns them into videos.
-func (n *Node) setUpUploads(context.Context) (err error) {
-	n.uploads, err = uploads.New(uploads.Options{
+// newUploads builds the part that receives files and turns them into videos.
+func (n *services) newUploads() (*uploads.Uploads, error) {
+	return uploads.New(uploads.Options{
 		Folder: filepath.Join(n.cfg.Data, "uploads"), Self: n.agent.ID(), Catalog: n.catalog, Store: n.store, Sandbox: n.sandbox,
 		Film:   packageUpload(func() bool { _, ok := n.store.Free(); return ok }),
 		Alive:  n.agent.Alive,
@@ -38,20 +38,16 @@ func (n *Node) setUpUploads(context.Context) (err error) {
 		},
 		Cover: n.gallery.SetDefault,
 		Made: func(video string) {
-			n.copies.Wake()
+			n.replicas.Wake()
 			n.gallery.Want(video)
 		},
 		Now: time.Now, Log: n.log,
 	})
-	if err == nil {
-		n.agent.Handle(uploads.Service, n.uploads.Handle)
-	}
-	return err
 }
 
 // runUploads processes uploads once the state is current. After a power cut, the local state can lack
 // the video of a recent upload, whose file would then be removed as if the video had been deleted.
-func (n *Node) runUploads(ctx context.Context) error {
+func (n *services) runUploads(ctx context.Context) error {
 	if n.setupPending && agent.RetryCommit(ctx, n.cluster.Consistent) != nil {
 		<-ctx.Done()
 		return nil
@@ -59,8 +55,8 @@ func (n *Node) runUploads(ctx context.Context) error {
 	return n.uploads.Run(ctx)
 }
 
-// packageUpload returns a function that stores ffmpeg's output for an upload in the same format as a live
-// recording.
+// packageUpload returns a function that stores ffmpeg's output for an upload in the same format as
+// a live recording.
 func packageUpload(room func() bool) func(context.Context, io.Reader, string, func(time.Duration)) (recording.Summary, error) {
 	return func(ctx context.Context, r io.Reader, dir string, at func(time.Duration)) (recording.Summary, error) {
 		epoch := media.Epoch{N: 1}

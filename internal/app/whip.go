@@ -2,18 +2,17 @@ package app
 
 import (
 	"shoal/federation/rest"
-	"shoal/ingest/limit"
 	"shoal/ingest/whip"
 )
 
 // attachWHIP accepts encoders and browsers over WebRTC.
-func attachWHIP(n *Node) error {
+func attachWHIP(n *site) error {
 	if n.webrtc == nil {
 		return nil
 	}
 	server := whip.New(whip.Options{
 		Endpoint: n.webrtc, MaxBitRate: n.cfg.Ingest.MaxBitRate,
-		Limiter: limit.New("whip", n.cfg.Ingest, n.publish, n.log, n.metrics),
+		Limiter: n.limiter("whip"),
 	})
 	n.mux.Handle(whip.Path, server)
 	n.mux.Handle(whip.Path+"/", server)

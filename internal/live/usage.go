@@ -6,6 +6,9 @@ import (
 	"time"
 )
 
+// DefaultBitRate is assumed for a stream that has not completed a segment yet, in bit/s.
+const DefaultBitRate = 2_500_000
+
 // Usage describes the media that a stream holds in memory. The rates are 0 until the first segment
 // is complete.
 type Usage struct {

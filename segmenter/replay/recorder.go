@@ -9,6 +9,8 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
+	"slices"
+	"time"
 
 	"shoal/internal/catalog"
 	"shoal/internal/live"
@@ -160,6 +162,33 @@ func (r Recorder) local(session string) (*broadcast.Recorded, error) {
 		return nil, fmt.Errorf("recording in %s is unreadable; its files were kept", dir)
 	}
 	return s, nil
+}
+
+// LatestInit returns the init segment of a stream's broadcast, and whether it is known to have no
+// video. After a restart, only the recording can tell.
+func (r Recorder) LatestInit(lives *broadcast.Lives, id media.LiveID) (init []byte, audioOnly bool) {
+	s, ok := lives.Get(id)
+	if !ok {
+		return nil, false
+	}
+	if i := s.Info.Init; i != nil {
+		return i.Data[media.Main], i.TrackOf(media.Main, media.Video) == nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	c, _ := r.Catalog.Continuation(ctx, s.Session) // the current session is usually enough
+	for _, session := range []string{s.Session, c.Previous} {
+		rec, err := r.Store.Open(session)
+		if err != nil {
+			continue
+		}
+		for _, run := range slices.Backward(rec.Runs(media.Main)) {
+			if init, err := rec.Init(run); err == nil {
+				return init, !run.HasVideo
+			}
+		}
+	}
+	return nil, false
 }
 
 // recorded converts a summary. It returns nil for an empty recording.

@@ -4,10 +4,13 @@ import (
 	"shoal/internal/api"
 	"shoal/internal/api/appliance"
 	"shoal/internal/api/payload"
+	"shoal/internal/live/capacity"
 )
 
 // Aliases of types that are declared with their routes.
 type (
+	Capacity     = capacity.Report
+	Uplink       = capacity.Uplink
 	InvalidParam = api.InvalidParam
 	JobStatus    = api.JobStatus
 	Problem      = api.Problem

@@ -33,3 +33,13 @@ func (l *Lives) Shed(id media.LiveID) bool {
 	s.expel()
 	return true
 }
+
+// RecordingNodes returns the nodes that are recording a running broadcast.
+func (l *Lives) RecordingNodes(session string) []string {
+	for _, s := range l.Running() {
+		if s.Session == session {
+			return []string{s.Node, s.Shadow}
+		}
+	}
+	return nil
+}

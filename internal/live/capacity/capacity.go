@@ -20,8 +20,6 @@ import (
 
 const (
 	sampleInterval = time.Second
-	// DefaultBitRate is assumed for a stream that has not completed a segment yet, in bit/s.
-	DefaultBitRate = 2_500_000
 	// fullPercent of the budget in live objects and stacks leaves the collector, whose limit is 90%,
 	// just enough room to work.
 	fullPercent = 80

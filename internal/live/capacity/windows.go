@@ -28,7 +28,7 @@ type streams struct {
 	held    int64 // bytes of all streams
 }
 
-var assumedUsage = live.Usage{BitRate: DefaultBitRate, MainBitRate: DefaultBitRate}
+var assumedUsage = live.Usage{BitRate: live.DefaultBitRate, MainBitRate: live.DefaultBitRate}
 
 func (l *Limiter) streams() streams {
 	all := streams{running: map[media.LiveID]live.Usage{}}

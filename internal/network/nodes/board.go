@@ -96,12 +96,8 @@ type Options struct {
 	Disk func() (free, total int64, low bool)
 	// Full reports whether this node refuses new viewers. May be nil.
 	Full func() bool
-	// Held lists the streams in this node's memory. May be nil.
-	Held func() []Held
 	// Viewers returns this node's viewer count. May be nil.
 	Viewers func() int
-	// Told returns the viewer counts that remote instances have reported to this node. May be nil.
-	Told func() []Told
 
 	// Members lists the nodes of the cluster, this one among them. May be nil.
 	Members func(context.Context) ([]Member, error)
@@ -116,6 +112,11 @@ type Options struct {
 
 // Board tracks the status of all nodes. It is safe for concurrent use.
 type Board struct {
+	// Held, if set before Run, lists the streams in this node's memory.
+	Held func() []Held
+	// Told, likewise, returns the viewer counts that remote instances have reported to this node.
+	Told func() []Told
+
 	o     Options
 	gauge gauge
 	now   func() time.Time
@@ -184,14 +185,14 @@ func (b *Board) measure() Soft {
 		s.Disk.Free, s.Disk.Total, s.DiskLow = b.o.Disk()
 	}
 	s.Full = b.o.Full != nil && b.o.Full()
-	if b.o.Held != nil {
-		s.Held = b.o.Held()
+	if b.Held != nil {
+		s.Held = b.Held()
 	}
 	if b.o.Viewers != nil {
 		s.Viewers = b.o.Viewers()
 	}
-	if b.o.Told != nil {
-		s.Told = b.o.Told()
+	if b.Told != nil {
+		s.Told = b.Told()
 	}
 	return s
 }

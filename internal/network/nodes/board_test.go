@@ -81,12 +81,18 @@ func TestAlone(t *testing.T) {
 	}
 }
 
+// newBoard returns a board whose node ingests liveA.
+func newBoard(o Options) *Board {
+	b := New(o)
+	b.Held = func() []Held { return []Held{{Live: liveA, Owned: true, Viewers: 3}} }
+	return b
+}
+
 // three is a board of three nodes: this one and another for media, and a witness that is dead.
 func three(n *network) Options {
 	return Options{
 		Self: selfID, Version: "1.2.3", Started: time.Unix(1_780_000_000, 0), RTMPPort: 1935,
 		Disk:    func() (int64, int64, bool) { return 5 << 30, 9 << 30, true },
-		Held:    func() []Held { return []Held{{Live: liveA, Owned: true, Viewers: 3}} },
 		Viewers: func() int { return 4 },
 		Members: func(context.Context) ([]Member, error) {
 			return []Member{
@@ -109,7 +115,7 @@ func TestPicture(t *testing.T) {
 	n := newNetwork()
 	n.set(otherID, &Soft{Load: 0.5, Temperature: 40, Viewers: 9, Held: []Held{{Live: liveA, Followed: true, Viewers: 5, From: selfID}, {Live: liveB, Owned: true, Viewers: 2}}}, true)
 	n.set(thirdID, &Soft{Held: []Held{{Live: liveB, Followed: true, Viewers: 1000, From: otherID}}}, false)
-	b := New(three(n))
+	b := newBoard(three(n))
 	b.look(t.Context())
 	p, err := b.Picture(t.Context())
 	if err != nil || p.Self != selfID || p.Leader != otherID || p.Generation != 2 || len(p.Nodes) != 3 {
@@ -154,9 +160,8 @@ func TestWatching(t *testing.T) {
 	n := newNetwork()
 	n.set(otherID, &Soft{Held: []Held{{Live: liveA, Viewers: 5}}, Told: []Told{{liveA, 20, time.Time{}}, {theirs, 70, late}, {few, 2, time.Time{}}}}, true)
 	n.set(thirdID, &Soft{Held: []Held{{Live: liveA, Viewers: 1000}}, Told: []Told{{liveA, 1000, time.Time{}}}}, false)
-	o := three(n)
-	o.Told = func() []Told { return []Told{{liveA, 300, time.Time{}}, {theirs, 50, early}, {few, 1, time.Time{}}} }
-	b := New(o)
+	b := newBoard(three(n))
+	b.Told = func() []Told { return []Told{{liveA, 300, time.Time{}}, {theirs, 50, early}, {few, 1, time.Time{}}} }
 	if n := b.Watching(liveA, 3); n != 3 {
 		t.Errorf("%d watch before anybody has looked", n)
 	}
@@ -171,7 +176,7 @@ func TestWatching(t *testing.T) {
 func TestWays(t *testing.T) {
 	n := newNetwork()
 	n.set(otherID, &Soft{Load: 0.5}, true)
-	b := New(three(n))
+	b := newBoard(three(n))
 	b.look(t.Context())
 	want := []Way{
 		{Node: selfID, Self: true, RTMP: []string{"rtmp://hall.example:1935"}, Alive: true, Short: "0b8e52f0", Viewers: 4},
@@ -225,7 +230,7 @@ func TestRun(t *testing.T) {
 		}
 		var log bytes.Buffer
 		o.Log = slog.New(slog.NewTextHandler(&log, nil))
-		b := New(o)
+		b := newBoard(o)
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan error)
 		go func() { ended <- b.Run(ctx) }()
@@ -263,7 +268,7 @@ func TestRun(t *testing.T) {
 // TestStrained asks work that can wait to do so where there is too much, or where it is hot.
 func TestStrained(t *testing.T) {
 	t.Parallel()
-	b := New(three(&network{}))
+	b := newBoard(three(&network{}))
 	for _, tc := range []struct {
 		load, temperature float64
 		want              bool

@@ -85,8 +85,8 @@ func (c *Manager) Holders(sessions []string) []string {
 	found := map[string]holder{}
 	for _, session := range sessions {
 		copies := c.copiesOf(session)
-		if len(copies) == 0 && c.running != nil {
-			for i, node := range c.running(session) {
+		if len(copies) == 0 && c.Running != nil {
+			for i, node := range c.Running(session) {
 				copies = append(copies, Copy{Session: session, Node: node, Whole: i == 0})
 			}
 		}

@@ -83,8 +83,6 @@ type Options struct {
 	Network  Network
 	Passer   Passer   // if nil, requests are not proxied
 	Sections Sections // may be nil if nothing is trimmed
-	// Running, if set, lists the nodes that are recording a running broadcast, best first.
-	Running func(session string) []string
 	// Bucket, if set, stores a replica of every recording. Indexes is a cache directory for the
 	// indexes of recordings that are played from it. New empties that directory.
 	Bucket  Bucket
@@ -95,6 +93,9 @@ type Options struct {
 
 // Manager maintains this node's share of the replicas. It is safe for concurrent use.
 type Manager struct {
+	// Running, if set before first use, lists the nodes that are recording a running broadcast, best first.
+	Running func(session string) []string
+
 	self     string
 	cfg      Config
 	propose  state.Proposer
@@ -105,7 +106,6 @@ type Manager struct {
 	network  Network
 	passer   Passer
 	sections Sections
-	running  func(session string) []string
 	log      *slog.Logger
 	metrics  *metrics
 	now      func() time.Time
@@ -141,7 +141,7 @@ type pair struct{ session, node string }
 func New(o Options) (*Manager, error) {
 	c := &Manager{
 		self: o.Self, cfg: o.Config, propose: o.Proposer, facts: o.Facts, catalog: o.Catalog, store: o.Store, nodes: o.Nodes,
-		network: o.Network, passer: o.Passer, sections: o.Sections, running: o.Running, log: o.Log, now: time.Now, pace: newPace(o.Config.Rate),
+		network: o.Network, passer: o.Passer, sections: o.Sections, log: o.Log, now: time.Now, pace: newPace(o.Config.Rate),
 		wake: make(chan struct{}, 1), serving: make(chan struct{}, maxServed), asking: make(chan struct{}, maxAsked),
 		seen: map[string]time.Time{}, lacking: map[string]time.Time{}, looked: map[pair]time.Time{}, mended: map[string]bool{},
 		trouble: map[string]trouble{}, catches: map[string]bool{}, missing: map[picture]time.Time{},

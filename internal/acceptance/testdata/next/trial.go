@@ -34,13 +34,13 @@ func registerTrial(reg *state.Registry) {
 	}})
 }
 
-func attachTrial(n *Node) error {
+func attachTrial(n *site) error {
 	n.mux.Handle("/trial", n.trial())
 	return nil
 }
 
 // trial stores a note on POST and lists the notes, one per line, on GET.
-func (n *Node) trial() http.Handler {
+func (n *site) trial() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		err := n.answerTrial(w, r)
 		var no *state.Refusal
@@ -53,7 +53,7 @@ func (n *Node) trial() http.Handler {
 	})
 }
 
-func (n *Node) answerTrial(w http.ResponseWriter, r *http.Request) error {
+func (n *site) answerTrial(w http.ResponseWriter, r *http.Request) error {
 	if r.Method == http.MethodPost {
 		text, err := io.ReadAll(io.LimitReader(r.Body, 1<<10))
 		if err != nil {

@@ -11,13 +11,10 @@ import (
 // Without quorum, closing the broadcasts takes the whole timeout.
 func TestSlowBroadcastsDoNotFailTheStop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := &Node{closeBroadcasts: func() { time.Sleep(stopTimeout + time.Millisecond) }}
-		if err := closeBroadcastsOnStop(n); err != nil {
-			t.Fatal(err)
-		}
+		slow := onSlowStop("broadcasts", func() { time.Sleep(stopTimeout + time.Millisecond) })
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
-		g := group{log: slog.New(slog.DiscardHandler), actors: n.servers}
+		g := group{log: slog.New(slog.DiscardHandler), actors: []actor{slow}}
 		if err := g.run(ctx, stopTimeout); err != nil {
 			t.Error(err)
 		}

@@ -1,0 +1,80 @@
+// Package pipeline connects a source to its broadcast. Packets pass through the normalizer into the
+// broadcast, and on to the ladder, whose lower qualities return through the same normalizer.
+package pipeline
+
+import (
+	"context"
+
+	"shoal/ingest"
+	"shoal/ingest/ladder"
+	"shoal/ingest/normalize"
+	"shoal/internal/live/broadcast"
+	"shoal/internal/live/vitals"
+	"shoal/internal/media"
+)
+
+// New returns the entrance for all of a node's sources.
+func New(lives *broadcast.Lives, l *ladder.Ladder, m *normalize.Metrics) ingest.Open {
+	return func(ctx context.Context, r broadcast.Request) (ingest.Session, error) {
+		s, err := lives.Connect(ctx, r)
+		if err != nil {
+			return nil, err
+		}
+		cfg := normalize.Config{Metrics: m, FillGaps: true, Resumed: s.Resumed(), OnUnreadable: s.Unreadable}
+		tap := l.Tap(s.Live())
+		return session{s, normalize.New(tappedSink{s, tap}, cfg), tap}, nil
+	}
+}
+
+// session implements ingest.Session with a normalizer that feeds a broadcast.
+type session struct {
+	*broadcast.Feed
+	*normalize.Normalizer
+	tap *ladder.Tap
+}
+
+var _ ingest.Rejecter = session{}
+
+// Announce passes on the encoder's metadata.
+func (s session) Announce(a ingest.Announcement) {
+	s.Normalizer.Announce(a)
+	s.Announced(vitals.Announcement{Video: a.Video, Audio: a.Audio, Mismatch: a.AudioMismatch})
+}
+
+// Packet passes on a packet, and then the frames that the ladder has finished.
+func (s session) Packet(p ingest.Packet) error {
+	err := s.Normalizer.Packet(p)
+	s.tap.Drain(s.Normalizer.Packet)
+	return err
+}
+
+// Close ends the session. If the encoder may reconnect, it first pads the tracks to equal length.
+func (s session) Close(d broadcast.Departure) {
+	s.tap.Close(s.Normalizer.Packet)
+	if d != broadcast.Goodbye || s.StaysOpen() {
+		s.Feed.Flush(s.Normalizer.Flush)
+	}
+	s.Feed.Close(d)
+}
+
+// tappedSink passes a normalizer's output to its broadcast and then to the ladder.
+type tappedSink struct {
+	*broadcast.Feed
+	tap *ladder.Tap
+}
+
+func (s tappedSink) Begin(b media.Begin) error {
+	err := s.Feed.Begin(b)
+	if err == nil {
+		s.tap.Begin(b)
+	}
+	return err
+}
+
+func (s tappedSink) Unit(u media.Unit) error {
+	err := s.Feed.Unit(u)
+	if err == nil {
+		s.tap.Unit(u)
+	}
+	return err
+}

@@ -1,0 +1,113 @@
+package app
+
+import (
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/cluster/session"
+	"shoal/federation/rest"
+	"shoal/firmware/board"
+	"shoal/firmware/helper"
+	"shoal/internal/api"
+	"shoal/internal/config"
+	"shoal/internal/network/listen"
+	"shoal/internal/sys/clock"
+	"shoal/internal/sys/obs"
+)
+
+// core holds a node's configuration, and collects the routes, servers and cleanups of all steps.
+type core struct {
+	cfg     *config.Config
+	opts    Options
+	log     *slog.Logger
+	metrics *prometheus.Registry
+	health  *obs.Health
+	started time.Time
+	clock   *clock.Clock
+	restart chan struct{}
+	helper  *helper.Client // nil unless this is an appliance
+
+	mux           routes
+	apiRoutes     []api.Routes        // see mount
+	endpoints     []rest.Endpoint     // see advertise
+	addrs         map[string]net.Addr // by listener name
+	tcpListeners  map[string]*listen.TCP
+	listenMetrics *listen.Metrics
+	servers       []actor // in start order
+	closers       []func()
+}
+
+func newCore(cfg *config.Config, o Options) *core {
+	metrics := obs.NewRegistry(o.Version)
+	n := &core{
+		cfg: cfg, opts: o, log: o.Log, metrics: metrics, health: obs.NewHealth(), started: time.Now(),
+		clock: &clock.Clock{Wall: o.Now, Synchronized: board.ClockSynchronized}, restart: make(chan struct{}, 1),
+		addrs: map[string]net.Addr{}, tcpListeners: map[string]*listen.TCP{}, listenMetrics: listen.NewMetrics(metrics),
+	}
+	if socket := cfg.Appliance.Helper; socket != "" {
+		n.helper = helper.NewClient(socket)
+	}
+	return n
+}
+
+// lockData comes first, because another node may be using the directory.
+func (n *core) lockData() error {
+	if err := os.MkdirAll(n.cfg.Data, 0o700); err != nil {
+		return fmt.Errorf("create data directory: %w; choose another with --data", err)
+	}
+	unlock, err := session.Lock(n.cfg.Data)
+	if err != nil {
+		return err
+	}
+	n.onClose(unlock)
+	return listen.RemoveAddresses(n.cfg.Data)
+}
+
+// Addr returns the address of a listener such as "http" or "rtmp", or nil if it is off.
+func (n *core) Addr(name string) net.Addr { return n.addrs[name] }
+
+// Metrics returns the registry that /metrics serves.
+func (n *core) Metrics() *prometheus.Registry { return n.metrics }
+
+// Close releases the sockets and files of a node that is not running.
+func (n *core) Close() {
+	for _, f := range slices.Backward(n.closers) {
+		f()
+	}
+	n.closers = nil
+}
+
+// onClose registers a cleanup. Cleanups run in reverse order.
+func (n *core) onClose(f func()) { n.closers = append(n.closers, f) }
+
+// serve registers a server that runs for as long as the node does.
+func (n *core) serve(a actor) { n.servers = append(n.servers, a) }
+
+// mount adds a feature's routes to the REST API.
+func (n *core) mount(r api.Routes) { n.apiRoutes = append(n.apiRoutes, r) }
+
+// requestRestart makes Run return ErrRestart.
+func (n *core) requestRestart() {
+	select {
+	case n.restart <- struct{}{}:
+	default:
+	}
+}
+
+// routes is a ServeMux that remembers its patterns, so that a test can check that none disappears.
+type routes struct {
+	handler  http.ServeMux
+	patterns []string
+}
+
+func (r *routes) Handle(pattern string, h http.Handler) {
+	r.patterns = append(r.patterns, pattern)
+	r.handler.Handle(pattern, h)
+}

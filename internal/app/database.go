@@ -1,0 +1,112 @@
+package app
+
+import (
+	"context"
+	"path/filepath"
+
+	"shoal/cluster"
+	"shoal/cluster/agent"
+	"shoal/cluster/session"
+	"shoal/federation/notices"
+	"shoal/federation/webhooks"
+	"shoal/firmware/update/rollout"
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/avatars"
+	"shoal/internal/catalog/expiry"
+	"shoal/internal/catalog/offline"
+	"shoal/internal/catalog/plugins"
+	"shoal/internal/catalog/redate"
+	"shoal/internal/catalog/siteconfig"
+	"shoal/internal/catalog/streamconfig"
+	"shoal/internal/sys/clock"
+)
+
+// database holds the replicated state and the stores in it.
+type database struct {
+	*sockets
+	updateTrial  *rollout.Trial // nil unless this is an appliance
+	agent        *agent.Agent
+	cluster      *cluster.Node
+	catalog      *catalog.Catalog
+	offline      *offline.Store
+	auth         *auth.Auth
+	avatars      *avatars.Store
+	plugins      *plugins.Store
+	webhooks     *webhooks.Store
+	settings     *streamconfig.Store
+	siteConfig   *siteconfig.Store
+	claims       *session.Store
+	dates        *redate.Watcher
+	setupPending bool // the configured streams are not committed yet; see finishSetup
+}
+
+// openDatabase opens the replicated state and creates what every instance needs.
+func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
+	n, c := &database{sockets: s}, s.cfg.Cluster
+	o := agent.Options{
+		Data: n.cfg.Data, Listen: c.Listen, Timing: cluster.Timing(c.Timing), Registry: commands(n.opts.Version),
+		Name: c.Name, Site: c.Site, URL: c.URL, Advertise: c.Advertise, RTMP: n.rtmpAddresses,
+		ShareSocket: n.http.offerHTTP3, Log: n.log, Metrics: n.metrics, Now: n.clock.Now,
+	}
+	if n.helper != nil {
+		n.updateTrial = rollout.NewTrial(n.helper, n.log, n.metrics)
+		o.HoldVersions = n.updateTrial.Held
+	}
+	err = n.reportProgress(func() string { return "opening the database" }, func() (err error) {
+		n.agent, err = agent.Open(ctx, o)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	n.onClose(func() {
+		if err := n.agent.Close(); err != nil {
+			n.log.Error("failed to close cluster state", "error", err)
+		}
+	})
+	n.health.Ready("state", n.agent.CheckReady)
+
+	db := n.agent.Node()
+	n.cluster, n.catalog = db, catalog.New(db, db)
+	n.offline = offline.Open(n.catalog, filepath.Join(n.cfg.Data, "cluster", "offline.json"), n.log)
+	n.avatars, n.plugins, n.webhooks = avatars.New(db, db), plugins.New(db, db), webhooks.New(db, db)
+	n.settings, n.siteConfig = streamconfig.New(db, db), siteconfig.New(db, db)
+	n.auth = auth.New(n.offline, n.cfg.Auth, n.log, n.metrics)
+	n.auth.Clock(db.Now)
+	n.auth.CatchUpWith(db.CatchUp)
+	n.auth.BindMediaTokensWhen(func() bool { return db.Versions().Commands >= 7 }) // all nodes run 0.3.0 or later
+	if err := n.reportProgress(n.agent.StartActivity, func() error { return n.setUpState(ctx) }); err != nil {
+		return nil, err
+	}
+
+	claims := session.Options{Proposer: db, Reader: db, Self: n.agent.ID(), Log: n.log}
+	if !n.agent.Standalone() {
+		n.addrs["cluster"] = n.agent.Addr()
+		claims.Peers, claims.Certain, claims.Folder = n.agent, db.Consistent, filepath.Join(n.cfg.Data, "cluster")
+	}
+	n.claims = session.New(claims)
+	earliest := db.StoredTime()
+	if len(db.Servers()) > 1 { // the stored state may be empty or stale
+		earliest = db.Now()
+	}
+	n.dates = redate.New(db, n.clock, earliest, n.log)
+	return n, nil
+}
+
+// openAges opens a file of ages in the data directory. Data from before the file existed is trusted
+// up to its last change.
+func (n *database) openAges(name string) *clock.Ages {
+	return clock.OpenAges(filepath.Join(n.cfg.Data, name), n.clock, n.cluster.StoredTime())
+}
+
+// expireRecords deletes old notifications and moderation records until ctx ends.
+func (n *database) expireRecords(ctx context.Context) error {
+	job := expiry.Job{Proposer: n.cluster, Reader: n.cluster, Leads: n.cluster.Leads, Ages: n.openAges("record-ages.json"), Log: n.log}
+	return job.Run(ctx)
+}
+
+// notices returns the store of users' notifications.
+func (n *database) notices() *notices.Notices {
+	return notices.New(n.cluster, n.cluster, n.cluster.Now)
+}

@@ -1,0 +1,52 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"shoal/federation/rest"
+	"shoal/ingest/icecast"
+	"shoal/internal/catalog"
+	"shoal/internal/live/broadcast"
+	"shoal/internal/media"
+)
+
+// listenIcecast accepts Icecast sources, and listeners on the same port.
+func listenIcecast(ctx context.Context, n *core) (attachFunc, error) {
+	if n.cfg.Icecast == "" {
+		return nil, nil
+	}
+	l, err := n.listenTCP(ctx, "icecast", n.cfg.Icecast, n.cfg.Radio.MaxListeners+2*n.cfg.Ingest.MaxConnections)
+	if err != nil {
+		return nil, err
+	}
+	return func(n *site) error {
+		listeners := http.NotFoundHandler()
+		if n.radio != nil {
+			listeners = n.radio
+		}
+		server := icecast.New(icecast.Options{
+			Limiter: n.limiter("icecast"), MaxBitRate: n.cfg.Ingest.MaxBitRate,
+			Converter: n.converter, Lookup: n.streamOfKey, Listeners: listeners, Log: n.log,
+			SetTitle: func(id media.LiveID, title string) bool {
+				n.titles.Set(id, title)
+				return n.titles.Live(id)
+			},
+		})
+		n.advertise("icecast", "icecast",
+			rest.Field{Name: "host", Value: "{host}"}, rest.Field{Name: "port", Value: "{port}"}, rest.Field{Name: "mount", Value: "/live"},
+			rest.Field{Name: "user", Value: "source"}, rest.Field{Name: "password", Value: "{key}"},
+			rest.Field{Name: "url", Value: "icecast://source:{key}@{addr}/live"})
+		n.serve(untilCanceled("icecast", func(ctx context.Context) error { return server.Serve(ctx, l) }))
+		return nil
+	}, nil
+}
+
+func (n *database) streamOfKey(ctx context.Context, key string) (media.LiveID, error) {
+	v, err := n.catalog.LiveByKey(ctx, key)
+	if errors.Is(err, catalog.ErrNotFound) {
+		err = broadcast.ErrUnknownKey
+	}
+	return v.LiveID(), err
+}

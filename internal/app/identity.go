@@ -1,0 +1,77 @@
+package app
+
+import (
+	"context"
+	"crypto/tls"
+	"time"
+
+	"shoal/cluster/floating"
+	"shoal/federation/follows"
+	"shoal/internal/network/acme"
+	"shoal/internal/sys/retry"
+)
+
+// identity holds what clients know the node by: its domain, floating IP and certificates.
+type identity struct {
+	*database
+	ownDomain bool              // public_url is configured, not inherited from the cluster
+	floating  *floating.Manager // nil on a standalone node
+	tls       *tls.Config       // nil if HTTPS is off
+	acme      *acme.Manager     // nil unless certificates come from ACME
+}
+
+func newIdentity(ctx context.Context, db *database) (_ *identity, err error) {
+	n := &identity{database: db, ownDomain: db.cfg.PublicURL != ""}
+	if err := n.inheritDomain(ctx); err != nil {
+		return nil, err
+	}
+	if c := n.cfg.Cluster; !n.agent.Standalone() {
+		if n.floating, err = floating.NewManager(ctx, n.agent, n.siteConfig, c.VirtualIP, c.VirtualName, n.log); err != nil {
+			return nil, err
+		}
+	}
+	return n, n.setUpTLS()
+}
+
+// inheritDomain sets PublicURL from the cluster's stored domain if it is not configured. A node that
+// has always been standalone does not inherit the domain. Neither does a restored backup, which may
+// be a test copy and must not federate as the instance.
+func (n *identity) inheritDomain(ctx context.Context) error {
+	host, doubtful, err := follows.New(n.cluster, n.cluster).Domain(ctx)
+	inherits := !n.ownDomain && host != "" && !doubtful && (n.agent.Joined() || n.agent.Several())
+	if inherits || n.cfg.IsLegacyDomain(host) {
+		n.cfg.PublicURL = "https://" + host
+	}
+	return err
+}
+
+// warnIfNotFederating warns if the instance has federated before, but this node cannot although
+// federation is enabled.
+func (n *identity) warnIfNotFederating(ctx context.Context) error {
+	host, _, err := follows.New(n.cluster, n.cluster).Domain(ctx)
+	if host != "" && n.cfg.Federation.Enabled {
+		n.log.Warn("federation is off on this node although the instance has federated before; set public_url, and also federation.private if the domain is on a private network",
+			"name", host)
+	}
+	return err
+}
+
+// followDomain restarts a node that inherits its domain when the cluster's domain changes. It waits
+// until the node has no streams.
+func (n *storage) followDomain(ctx context.Context) error {
+	known := follows.New(n.cluster, n.cluster)
+	seen := uint64(0)
+	for range retry.Every(ctx, time.Second) {
+		now := n.cluster.Index()
+		if now == seen || len(n.hub.Streams()) > 0 {
+			continue
+		}
+		seen = now
+		host, doubtful, err := known.Domain(ctx)
+		if err == nil && host != "" && !doubtful && "https://"+host != n.cfg.PublicURL && n.agent.Several() {
+			n.log.Info("instance domain changed; restarting", "name", host)
+			return ErrRestart
+		}
+	}
+	return nil
+}

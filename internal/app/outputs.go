@@ -1,0 +1,174 @@
+package app
+
+import (
+	"cmp"
+	"math"
+	"net/http"
+	"time"
+
+	"shoal/federation/rest"
+	"shoal/internal/live/titles"
+	"shoal/internal/media"
+	"shoal/internal/network/nodes"
+	"shoal/relay/edge"
+	"shoal/relay/hls"
+	"shoal/relay/icecast"
+	"shoal/relay/lookup"
+	"shoal/relay/mesh"
+	"shoal/relay/moq"
+	"shoal/relay/vod"
+	"shoal/relay/webtransport"
+	"shoal/relay/whep"
+	"shoal/segmenter/cmaf"
+)
+
+// spareQUICConnections is room for WebTransport connections that are opening or closing.
+const spareQUICConnections = 64
+
+// outputs holds the servers that deliver media to viewers.
+type outputs struct {
+	*services
+	replays      *vod.Server
+	hls          *hls.Server
+	whep         *whep.Server // nil if WHEP is off
+	mesh         *mesh.Server
+	edge         *edge.Proxy
+	moq          *moq.Server          // nil if push playback is off
+	webtransport *webtransport.Server // nil if WebTransport is off
+	radio        *icecast.Server      // nil if /listen is off
+}
+
+func newOutputs(s *services) (_ *outputs, err error) {
+	n := &outputs{services: s}
+	if n.replays, n.hls, err = s.attachHLS(); err != nil {
+		return nil, err
+	}
+	if n.whep, err = s.attachWHEP(); err != nil {
+		return nil, err
+	}
+	if n.mesh, err = s.attachP2P(); err != nil {
+		return nil, err
+	}
+	if n.edge, err = s.attachEdge(); err != nil {
+		return nil, err
+	}
+	n.moq, n.webtransport = s.attachMoQ()
+	n.radio = s.attachRadio()
+	n.board.Held = n.heldStreams
+	return n, nil
+}
+
+// attachHLS serves live streams, replays and downloads.
+func (n *services) attachHLS() (*vod.Server, *hls.Server, error) {
+	recorded := lookup.Recordings{Self: n.agent.ID(), Library: n.library, Catalog: n.catalog, Lives: n.lives, Replicas: n.replicas}
+	replays, err := vod.New(recorded, n.source.Lives, n.source.Gate, n.log, n.metrics)
+	if err != nil {
+		return nil, nil, err
+	}
+	replays.PassOn(n.replicas)
+	server, err := hls.New(n.source.Lives, n.source.Gate, replays, n.cfg.HLS, n.metrics)
+	if err != nil {
+		return nil, nil, err
+	}
+	server.Steer(lookup.Pathways(n.board, n.cfg.PublicURL))
+	replays.Steer(lookup.Pathways(n.board, n.cfg.PublicURL))
+	server.Limit(n.source.Capacity)
+	replays.Limit(n.source.Capacity, min(n.cfg.Limits.MemoryBytes()/64, 64<<20))
+	n.mux.Handle(hls.Prefix, server)
+	n.mux.Handle(vod.DownloadPrefix, replays)
+	return replays, server, nil
+}
+
+// attachWHEP serves live streams over WebRTC.
+func (n *streams) attachWHEP() (*whep.Server, error) {
+	if n.webrtc == nil || n.cfg.WHEP.MaxConnections == 0 {
+		return nil, nil
+	}
+	server, err := whep.New(whep.Options{
+		Config: n.cfg.WHEP, Source: &n.source, Endpoint: n.webrtc, Sandbox: n.sandbox, Log: n.log, Metrics: n.metrics,
+	})
+	if err != nil {
+		return nil, err
+	}
+	n.mux.Handle(whep.Prefix, server)
+	n.serve(onStop("whep", server.Close))
+	return server, nil
+}
+
+// attachMoQ pushes live streams over WebSocket and, if configured, WebTransport.
+func (n *streams) attachMoQ() (*moq.Server, *webtransport.Server) {
+	if n.cfg.MoQ.MaxConnections == 0 {
+		return nil, nil
+	}
+	server := moq.New(moq.Options{Config: n.cfg.MoQ, Source: &n.source, InitSegment: cmaf.Init, Log: n.log, Metrics: n.metrics})
+	n.mux.Handle(moq.Prefix, server)
+	if n.webtransportUDP == nil {
+		return server, nil
+	}
+	limit := n.cfg.MoQ.MaxConnections + spareQUICConnections
+	o := webtransport.Options{Conn: n.webtransportUDP, Sessions: server, Places: n.listenMetrics.Places("webtransport", limit, limit)}
+	if !n.cfg.TLS.LocalCA { // Chromium's QUIC accepts only public certificate authorities
+		o.TLS = n.tls
+	}
+	quic := webtransport.New(o)
+	n.mux.Handle(webtransport.HashPattern, http.HandlerFunc(quic.ServeHash))
+	return server, quic
+}
+
+// attachRadio serves radio listeners, and receives track titles from other nodes.
+func (n *services) attachRadio() *icecast.Server {
+	n.agent.Handle(titles.Service, n.titles.Serve)
+	if n.cfg.Radio.MaxListeners == 0 {
+		return nil
+	}
+	stations := lookup.Stations{Library: n.library, Lives: n.lives, Viewers: n.watching}
+	server := icecast.New(icecast.Options{
+		Config: n.cfg.Radio, Source: &n.source, Titles: n.titles, Describe: stations.Describe, Public: stations.Public,
+		PlainPort: cmp.Or(n.port("icecast"), n.port("http")), Sandbox: n.sandbox, Log: n.log, Metrics: n.metrics,
+	})
+	n.mux.Handle(icecast.Prefix, server)
+	n.mux.Handle(icecast.StatusPath, server)
+	n.advertise("icecast", "", rest.Field{Name: "listen", Value: "{origin}" + icecast.Prefix + "{uuid}"})
+	return server
+}
+
+// servePush runs the outputs whose responses do not end by themselves. It follows serveHTTP, so that
+// they stop before the HTTP server waits for its requests.
+func (n *outputs) servePush() {
+	if n.webtransport != nil {
+		n.serve(untilCanceled("webtransport", n.webtransport.Run))
+	}
+	if n.moq != nil {
+		n.serve(onStop("moq", n.moq.Close))
+	}
+	n.serve(untilCanceled("titles", n.titles.Run))
+	if n.radio != nil {
+		n.serve(onStop("radio listeners", n.radio.Close))
+	}
+}
+
+// heldStreams lists the streams in this node's memory for the board.
+func (n *outputs) heldStreams() (all []nodes.Held) {
+	var following map[media.LiveID]string
+	if n.relay != nil {
+		following = n.relay.Following()
+	}
+	for _, s := range n.hub.Streams() {
+		if s.Info().Ended {
+			continue
+		}
+		from, follows := following[s.ID()]
+		all = append(all, nodes.Held{
+			Live: string(s.ID()), Owned: !follows, Followed: follows, From: from,
+			Viewers: n.audience.Count(string(s.ID()), time.Now()), Delivery: n.delivery(s.ID()),
+		})
+	}
+	return all
+}
+
+// delivery returns how this node's viewers receive a stream.
+func (n *outputs) delivery(id media.LiveID) nodes.Delivery {
+	d := n.audience.Delivery(string(id), time.Now())
+	d.SavedBitrate = int(min(n.mesh.SavedBitrate(id), math.MaxInt))
+	return d
+}

@@ -1,0 +1,67 @@
+package app
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"shoal/internal/catalog"
+	"shoal/internal/network/rendezvous"
+	"shoal/relay/mesh"
+	"shoal/tracker/socket"
+)
+
+// attachP2P serves the WebSocket tracker and the mesh, through which viewers share media as far as
+// the sharing setting allows.
+func (n *services) attachP2P() (*mesh.Server, error) {
+	modes := map[catalog.Sharing]socket.Mode{catalog.NeighboursShare: socket.Local, catalog.EverybodyShares: socket.On}
+	tracker, err := socket.New(socket.Options{
+		Self: n.agent.ID(), Mode: func() socket.Mode { return modes[n.sharing()] }, Home: n.trackerNode, Network: n.agent, Metrics: n.metrics,
+	})
+	if err != nil {
+		return nil, err
+	}
+	n.agent.Handle(socket.Service, tracker.Handle)
+	n.mux.Handle(socket.Path, tracker)
+	n.serve(untilCanceled("tracker", tracker.Run))
+
+	scopes := map[catalog.Sharing]mesh.Scope{catalog.NeighboursShare: mesh.SameNetwork, catalog.EverybodyShares: mesh.Everybody}
+	server := mesh.New(mesh.Options{
+		Source: &n.source, Scope: func() mesh.Scope { return scopes[n.sharing()] }, Busy: n.board.Strained,
+		STUN: n.webrtc.STUNURI, PartHoldBack: n.cfg.HLS.PartHoldBack, Metrics: n.metrics,
+	})
+	n.mux.Handle(mesh.Pattern, server)
+	n.serve(onStop("mesh", server.Close))
+	return server, nil
+}
+
+func (n *database) sharing() catalog.Sharing {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	s, err := n.catalog.Settings(ctx)
+	if err != nil {
+		return catalog.NobodyShares
+	}
+	return s.Sharing
+}
+
+// trackerNode returns the node that hosts the cluster's swarms.
+func (n *database) trackerNode() string {
+	if online := n.agent.OnlineIDs(); len(online) > 0 {
+		return rendezvous.Rank("tracker", online)[0]
+	}
+	return n.agent.ID()
+}
+
+// EnableSharing changes the instance's P2P sharing setting to all viewers.
+func (n *Node) EnableSharing(ctx context.Context) error {
+	settings, err := n.catalog.Settings(ctx)
+	if err == nil {
+		settings.Sharing = catalog.EverybodyShares
+		err = n.catalog.UpdateSettings(ctx, settings)
+	}
+	if err != nil {
+		return fmt.Errorf("enable P2P sharing: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,120 @@
+package app
+
+import (
+	"context"
+	"net"
+	"os"
+	"time"
+
+	"shoal/cluster/admin"
+	"shoal/cluster/agent"
+	"shoal/cluster/floating"
+	"shoal/cluster/transport"
+	"shoal/federation"
+	"shoal/firmware/board/metrics"
+	"shoal/firmware/firstboot"
+	"shoal/firmware/update/rollout"
+	"shoal/internal/media"
+	"shoal/internal/network/nodes"
+	"shoal/internal/storage/uploads"
+	"shoal/internal/sys/obs"
+	"shoal/relay/edge"
+)
+
+// services holds the parts that work beside the live path.
+type services struct {
+	*streams
+	board      *nodes.Board // all nodes' load and health
+	edgeCache  *edge.Cache  // of edge mode and mirrors
+	federation *federation.Service
+	uploads    *uploads.Uploads
+	updates    *rollout.Service   // nil on a standalone node that is not an appliance
+	firstBoot  *firstboot.Service // nil unless this is an appliance
+}
+
+func newServices(ctx context.Context, s *streams) (_ *services, err error) {
+	n := &services{streams: s, board: s.newBoard(), edgeCache: edge.NewCache(min(edge.MaxCacheSize, s.cfg.Limits.MemoryBytes()/4))}
+	if n.federation, err = n.newFederation(ctx); err != nil {
+		return nil, err
+	}
+	n.onClose(n.federation.Close)
+	n.board.Told = n.federation.RemoteViewers
+	if n.uploads, err = n.newUploads(); err != nil {
+		return nil, err
+	}
+	n.agent.Handle(uploads.Service, n.uploads.Handle)
+	// Any cluster node reports whether it is an appliance, and serves the update page for the others.
+	if n.helper != nil || !n.agent.Standalone() {
+		n.updates = n.newUpdates()
+		n.agent.Handle(rollout.PeerService, n.updates.Handle)
+	}
+	if n.helper != nil {
+		n.firstBoot = firstboot.New(firstboot.Options{
+			Helper: n.helper, Catalog: n.catalog, Auth: n.auth, Cluster: n.agent, IsJoinRefused: agent.IsJoinRefused,
+			Restart: n.requestRestart, Log: n.log,
+		})
+		n.health.Ready("setup", n.firstBoot.Ready)
+		n.serve(task("first boot", n.firstBoot.Run))
+	}
+	obs.Must(n.metrics).GaugeFunc("shoal_cluster_quorum", "1 if this node is in contact with a quorum.",
+		func() float64 { return obs.OneIf(n.cluster.Quorum()) })
+	return n, n.metrics.Register(metrics.Collector{Root: os.DirFS("/")})
+}
+
+func (n *streams) newBoard() *nodes.Board {
+	o := nodes.Options{
+		Version: n.opts.Version, Started: n.started, RTMPPort: n.port("rtmp"), HTTPPort: n.port("http"), HTTPSPort: n.port("https"),
+		Disk:    func() (free, total int64, low bool) { d := n.store.Disk(); return d.Free, d.Total, d.Low },
+		Full:    func() bool { return n.capacity.Status().Full },
+		Viewers: func() int { return n.audience.Total(time.Now()) },
+	}
+	if addr := n.addrPort("http").Addr().Unmap(); !addr.IsUnspecified() {
+		o.HTTPAddr = addr
+	}
+	if !n.agent.Standalone() {
+		o.Claim = func(live string) (owner, shadow string, ok bool) {
+			st, ok := n.lives.Get(media.LiveID(live))
+			return st.Node, st.Shadow, ok
+		}
+	}
+	return n.agent.NewBoard(o)
+}
+
+// watching returns a stream's viewer count over all nodes and remote instances.
+func (n *services) watching(live string) int {
+	return n.board.Watching(live, n.audience.Count(live, time.Now()))
+}
+
+// admin returns the operations of the command line and the admin pages.
+func (n *services) admin() *admin.Service {
+	return &admin.Service{
+		Agent: n.agent, Data: n.cfg.Data, Version: n.opts.Version, Catalog: n.catalog, Auth: n.auth, Store: n.store,
+		Replicas: n.replicas, Broadcasts: n.controller, Board: n.board, Restart: n.requestRestart,
+		FloatingIP: floating.API{Manager: n.floating, Board: n.board}.ControlStatus,
+	}
+}
+
+func (n *streams) newUpdates() *rollout.Service {
+	return rollout.New(rollout.Options{
+		Self: n.agent.ID(), Helper: n.helper, URL: n.cfg.Appliance.UpdateURL, State: n.cluster,
+		Members: n.rolloutMembers, Alive: n.agent.Alive,
+		Open: func(ctx context.Context, node string) (net.Conn, error) {
+			return n.agent.Open(ctx, node, rollout.PeerService)
+		},
+		ErrNoService: transport.ErrService,
+		Streaming:    func() bool { return len(n.lives.Running()) > 0 },
+		Log:          n.log, Metrics: n.metrics,
+	})
+}
+
+func (n *database) rolloutMembers(ctx context.Context) ([]rollout.Member, error) {
+	members, err := n.agent.Members(ctx)
+	if len(members) == 0 {
+		return []rollout.Member{{ID: n.agent.ID(), Name: n.agent.Name()}}, err
+	}
+	all := make([]rollout.Member, len(members))
+	for i, m := range members {
+		all[i] = rollout.Member{ID: m.ID, Name: m.Name}
+	}
+	return all, nil
+}

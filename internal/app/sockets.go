@@ -1,0 +1,124 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"shoal/internal/network/listen"
+	"shoal/internal/network/webrtc"
+)
+
+// maxICETCPConnections allows for clients that try several of the node's addresses at once.
+const maxICETCPConnections = 1024
+
+// sockets holds the listeners. They are opened before the data directory is read, so that a port in
+// use is reported at once.
+type sockets struct {
+	*core
+	webrtc          *webrtc.Endpoint // nil if WebRTC is off
+	http            httpSockets
+	webtransportUDP *net.UDPConn // nil if WebTransport is off
+	attach          []attachFunc // of the protocols that are on
+}
+
+func openSockets(ctx context.Context, c *core) (_ *sockets, err error) {
+	n := &sockets{core: c}
+	if n.webrtc, err = c.listenWebRTC(ctx); err != nil {
+		return nil, err
+	}
+	if n.http, err = c.listenHTTP(ctx); err != nil {
+		return nil, err
+	}
+	if n.webtransportUDP, err = c.listenWebTransport(ctx); err != nil {
+		return nil, err
+	}
+	for _, open := range protocols {
+		attach, err := open(ctx, c)
+		if err != nil {
+			return nil, err
+		}
+		if attach != nil {
+			n.attach = append(n.attach, attach)
+		}
+	}
+	return n, nil
+}
+
+// listenWebRTC opens the same port for UDP and TCP.
+func (n *core) listenWebRTC(ctx context.Context) (*webrtc.Endpoint, error) {
+	if n.cfg.WebRTC == "" {
+		return nil, nil
+	}
+	host, _, _ := net.SplitHostPort(n.cfg.WebRTC)
+	for attempt := 1; ; attempt++ {
+		udp, err := n.listenUDP(ctx, "webrtc", n.cfg.WebRTC)
+		if err != nil {
+			return nil, err
+		}
+		_, port, _ := net.SplitHostPort(udp.LocalAddr().String())
+		tcp, err := n.listenTCP(ctx, "webrtc", net.JoinHostPort(host, port), maxICETCPConnections)
+		if errors.Is(err, syscall.EADDRINUSE) && strings.HasSuffix(n.cfg.WebRTC, ":0") && attempt < 10 {
+			_ = udp.Close() // the kernel chose a port that is free only for UDP
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		endpoint := webrtc.New(udp, tcp, n.cfg.ICE, n.metrics)
+		n.onClose(func() { _ = endpoint.Close() })
+		return endpoint, nil
+	}
+}
+
+// listenWebTransport prefers the HTTP port's number for port 0, because other moq-lite players take
+// one URL for both.
+func (n *core) listenWebTransport(ctx context.Context) (*net.UDPConn, error) {
+	if n.cfg.WebTransport == "" || n.cfg.MoQ.MaxConnections == 0 {
+		return nil, nil
+	}
+	if host, port, _ := net.SplitHostPort(n.cfg.WebTransport); port == "0" {
+		if udp, err := n.listenUDP(ctx, "webtransport", net.JoinHostPort(host, strconv.Itoa(int(n.port("http"))))); err == nil {
+			return udp, nil
+		}
+	}
+	return n.listenUDP(ctx, "webtransport", n.cfg.WebTransport)
+}
+
+// listenTCP opens a listener with a connection limit and metrics. It appears in addresses.json
+// under name and is closed with the node.
+func (n *core) listenTCP(ctx context.Context, name, address string, limit int) (*listen.TCP, error) {
+	l, err := listen.ListenTCP(ctx, name, address, limit, n.listenMetrics)
+	if err != nil {
+		return nil, err
+	}
+	n.addrs[name], n.tcpListeners[name] = l.Addr(), l
+	n.onClose(func() { _ = l.Close() })
+	return l, nil
+}
+
+// listenUDP opens a socket that appears in addresses.json under name and is closed with the node.
+func (n *core) listenUDP(ctx context.Context, name, address string) (*net.UDPConn, error) {
+	c, err := listen.ListenUDP(ctx, name, address)
+	if err != nil {
+		return nil, err
+	}
+	n.addrs[name] = c.LocalAddr()
+	n.onClose(func() { _ = c.Close() })
+	return c, nil
+}
+
+// addrPort returns the address of a listener, or the zero value if it is off.
+func (n *core) addrPort(name string) netip.AddrPort {
+	if a, ok := n.addrs[name].(interface{ AddrPort() netip.AddrPort }); ok {
+		return a.AddrPort()
+	}
+	return netip.AddrPort{}
+}
+
+// port returns the port of a listener, or 0 if it is off.
+func (n *core) port(name string) uint16 { return n.addrPort(name).Port() }

@@ -1,0 +1,224 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"path/filepath"
+	"sync"
+
+	"shoal/cluster/agent"
+	"shoal/ingest"
+	"shoal/ingest/convert"
+	"shoal/ingest/fallback"
+	"shoal/ingest/ladder"
+	"shoal/ingest/normalize"
+	"shoal/ingest/pipeline"
+	"shoal/internal/catalog/library"
+	"shoal/internal/live/audience"
+	"shoal/internal/live/broadcast"
+	"shoal/internal/live/broadcast/register"
+	"shoal/internal/live/broadcast/remote"
+	"shoal/internal/live/capacity"
+	"shoal/internal/live/jobs"
+	"shoal/internal/live/titles"
+	"shoal/internal/media"
+	"shoal/internal/storage/replica"
+	"shoal/internal/storage/retention"
+	"shoal/internal/sys/ffmpeg"
+	"shoal/relay"
+	"shoal/relay/hls"
+	"shoal/relay/lookup"
+	"shoal/relay/peer"
+	"shoal/segmenter/cutter"
+	"shoal/segmenter/recorder"
+	"shoal/segmenter/replay"
+)
+
+// streams holds the live path between sources and outputs.
+type streams struct {
+	*storage
+	capacity        *capacity.Limiter
+	audience        *audience.Audience
+	titles          *titles.Store
+	library         *library.Library
+	recorder        replay.Recorder
+	relay           *peer.Relay // nil on a standalone node
+	lives           *broadcast.Lives
+	closeBroadcasts func() // idempotent
+	controller      *remote.Controller
+	jobs            *jobs.Supervisor
+	converter       *convert.Converter // makes AAC of audio that players cannot decode
+	encoders        *ffmpeg.Encoders
+	ladder          *ladder.Ladder
+	publish         ingest.Open  // where sources hand in a stream
+	source          relay.Source // where outputs find a stream and check access to it
+}
+
+// newStreams builds the live path, and recovers the broadcasts that were running when the node last
+// stopped.
+func newStreams(ctx context.Context, s *storage) (*streams, error) {
+	recorded, err := recorder.NewMetrics(s.metrics)
+	if err != nil {
+		return nil, err
+	}
+	n := &streams{
+		storage: s, audience: audience.New(audience.DefaultConfig(), s.metrics), library: library.New(s.catalog, s.auth, s.log),
+		converter: convert.New(s.sandbox), encoders: ffmpeg.NewEncoders(s.sandbox, s.log),
+		recorder: replay.Recorder{
+			Store: s.store, Replicas: s.replicas, Catalog: s.catalog, Metrics: recorded, Log: s.log,
+			NodeOffline: func() bool { _, offline := s.agent.MediaNodes(); return len(offline) > 0 },
+		},
+	}
+	n.buildBroadcasts()
+	n.source = relay.Source{
+		Lives: n.hub, Gate: lookup.Gate{Library: n.library},
+		Capacity: relay.Capacity{Reserve: n.capacity.AdmitViewer, Sent: &n.capacity.Sent},
+		OnViewer: func(r relay.Request) (leave func()) {
+			return n.audience.Join(string(r.Stream), audience.ParseTransport(r.Transport), r.From)
+		},
+	}
+	if !n.agent.Standalone() {
+		n.source.Lives = n.relay
+		// Other nodes may need both services to finish their own recovery.
+		n.agent.Handle(replica.Service, n.replicas.Handle)
+		n.agent.Handle(peer.Service, n.relay.Serve)
+	}
+	n.claims.Attend(n.lives)
+	if err := n.lives.Recover(ctx); err != nil {
+		return nil, err
+	}
+
+	worker := ladder.NewWorker(n.sandbox, n.encoders)
+	n.onClose(worker.Close)
+	n.agent.Handle(ladder.Service, worker.Serve)
+	// A rung at another site would send the source over the link that sites exist to spare.
+	n.ladder = ladder.New(ladder.Options{Worker: worker, Peers: n.agent.SitePeers, Open: n.agent.Open})
+	n.publish = pipeline.New(n.lives, n.ladder, normalize.NewMetrics(n.metrics))
+	n.controller = remote.New(n.lives, remote.Options{
+		Self: n.agent.ID(), Open: n.agent.Open, Draining: n.agent.RefusesEncoders, Peers: n.agent.OnlinePeers,
+		DrainRecordings: func(ctx context.Context) error { return n.replicas.Drain(ctx, nil) },
+	})
+	n.agent.Handle(remote.Service, n.controller.Serve)
+	n.jobs = jobs.New(n.settings, jobCluster{n.agent, n.lives}, n.log)
+	n.agent.Handle(jobs.Service, n.jobs.Serve)
+	return n, nil
+}
+
+// buildBroadcasts builds n.lives together with the limiter, the titles and the relay. It depends on
+// those three, and they call it back once they run.
+func (n *streams) buildBroadcasts() {
+	n.capacity = capacity.New(capacity.Options{
+		Memory: n.cfg.Limits.MemoryBytes(), Uplink: capacity.UplinkBudget(n.cfg.Limits.Uplink, n.siteConfig),
+		Shed: func(id media.LiveID) bool { return n.lives.Shed(id) },
+		Hub:  n.hub, Window: n.cfg.Live, Log: n.log, Metrics: n.metrics,
+	})
+	n.titles = titles.New(titles.Options{
+		Self: n.agent.ID(), Peers: n.agent.OnlinePeers, Open: n.agent.Open, Log: n.log,
+		Owner: func(id media.LiveID) (string, bool) {
+			s, ok := n.lives.Get(id)
+			return cmp.Or(s.Node, n.agent.ID()), ok && s.State.IsOpen()
+		},
+	})
+	reg := register.New(n.catalog, n.keeper.Discard)
+	reg.Now, reg.OnReplay = n.cluster.Now, n.gallery.Want
+	rehearsals := register.Rehearsals{Register: reg, Catalog: n.offline}
+	o := broadcast.Options{
+		Config: n.cfg.Broadcast, Hub: n.hub, Claims: n.claims, Recorder: n.recorder, Fits: n.capacity.AdmitStream,
+		Register: rehearsals, HasFallback: fallback.Configured(n.settings), Absence: rehearsals.Absence,
+		Cut: func(id media.LiveID, e media.Epoch, at media.Position, out broadcast.Output) broadcast.Cutter {
+			return cutter.New(id, e, at, out, cutter.DefaultConfig())
+		},
+		OnAir: func(s broadcast.Status) {
+			n.gallery.Want(string(s.ID))
+			n.titles.Begin(s.ID, s.Session)
+		},
+		Rollovers: &register.Rollovers{
+			Register: reg, Catalog: n.catalog, Length: replay.Length(n.settings),
+			OnReplay: func(video string) {
+				n.gallery.Want(video)
+				n.keeper.Wake()
+				n.replicas.Wake()
+			},
+		},
+		Log: n.log, Metrics: n.metrics,
+	}
+	if !n.agent.Standalone() {
+		n.relay = n.newRelay()
+		o.Cluster, o.Provisional, o.Draining = n.claims, true, n.agent.RefusesEncoders
+		o.Shadows, o.Held, o.Folder = n.relay, n.relay.Follows, filepath.Join(n.cfg.Data, "cluster")
+		o.OnUncommittedEnd = func(ctx context.Context, id media.LiveID, session string) {
+			if err := n.offline.BroadcastEnded(ctx, string(id), session); err != nil {
+				n.log.Warn("failed to return stream to rehearsal", "video", id, "error", err)
+			}
+		}
+	}
+	n.lives = broadcast.New(o)
+	n.replicas.Running, n.keeper.Uncommitted = n.lives.RecordingNodes, n.lives.Uncommitted
+	n.keeper.Watch(retention.Running{Catalog: n.catalog, Store: n.store, KeepsAll: replay.KeepsAll(n.settings, n.lives)})
+	n.closeBroadcasts = sync.OnceFunc(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
+		defer cancel()
+		n.lives.Close(ctx)
+	})
+	n.onClose(n.closeBroadcasts)
+}
+
+var _ hls.Follower = (*peer.Relay)(nil)
+
+// newRelay returns the relay that pulls streams from other nodes.
+func (n *streams) newRelay() *peer.Relay {
+	router := &peer.Router{
+		Self: n.agent.ID(), Index: n.cluster.Index,
+		Owners: func() map[media.LiveID]string {
+			owners := map[media.LiveID]string{}
+			for _, s := range n.lives.Running() {
+				if s.Node != "" {
+					owners[s.ID] = s.Node
+				}
+			}
+			return owners
+		},
+		Online: func() (all []peer.Node) {
+			online, _ := n.agent.MediaNodes()
+			for _, m := range online {
+				all = append(all, peer.Node{ID: m.ID, Site: m.Site})
+			}
+			return all
+		},
+	}
+	return peer.New(peer.Options{
+		Self: n.agent.ID(), Network: n.agent, Hub: n.hub, Source: router.Source, Others: router.Others,
+		WireVersion: func(node string) (int, bool) {
+			m, ok := n.agent.MediaNode(node)
+			return m.Wire[1], ok
+		},
+		Log: n.log, Metrics: n.metrics,
+	})
+}
+
+// jobCluster implements jobs.Cluster.
+type jobCluster struct {
+	*agent.Agent
+	lives *broadcast.Lives
+}
+
+func (c jobCluster) Self() string { return c.ID() }
+func (c jobCluster) Leads() bool  { return c.Node().Leads() }
+func (c jobCluster) Quorum() bool { return c.Node().Quorum() }
+
+func (c jobCluster) IngestNode(id media.LiveID) string {
+	if c.lives.Local(id) { // also in place of a failed node
+		return c.Self()
+	}
+	if s, ok := c.lives.Get(id); ok && s.State.IsOpen() {
+		return cmp.Or(s.Node, c.Self())
+	}
+	return ""
+}
+
+func (c jobCluster) NodeName(id string) string {
+	if m, _ := c.MediaNode(id); c.Several() {
+		return m.Name
+	}
+	return ""
+}

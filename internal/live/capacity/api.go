@@ -1,0 +1,66 @@
+package capacity
+
+import (
+	"context"
+	"net/http"
+
+	"shoal/internal/api"
+	"shoal/internal/catalog/siteconfig"
+)
+
+const uplinkSetting = "uplink"
+
+// Uplink is the uplink budget of each node that has none in its configuration.
+type Uplink struct {
+	BitRate int64 `json:"bitRate" rule:"required,min=100000,max=1000000000000" doc:"In bit/s."`
+}
+
+// Report describes one node's budgets and their use.
+type Report struct {
+	Node             string  `json:"node" doc:"The node's name; empty outside a cluster."`
+	Full             bool    `json:"full" doc:"Whether new viewers are refused."`
+	MemoryBudget     int64   `json:"memoryBudget" doc:"In bytes."`
+	MemoryUsed       int64   `json:"memoryUsed" doc:"In bytes."`
+	UplinkBudget     int64   `json:"uplinkBudget" doc:"In bit/s; 0 if there is none."`
+	UplinkUsed       int64   `json:"uplinkUsed" doc:"In bit/s, over the last 10 seconds."`
+	UplinkConfigured bool    `json:"uplinkConfigured" doc:"Whether the node's configuration overrides the instance's setting."`
+	Window           float64 `json:"window" doc:"The longest live window that the memory budget allows, in seconds."`
+}
+
+// UplinkBudget implements Options.Uplink. The instance's setting applies unless configured is positive.
+func UplinkBudget(configured int64, settings *siteconfig.Store) func(context.Context) int64 {
+	stored := siteconfig.Cached[Uplink](settings, uplinkSetting)
+	return func(ctx context.Context) int64 {
+		if configured > 0 {
+			return configured
+		}
+		if u, _ := stored(ctx); u != nil { // a failed read must not refuse viewers
+			return u.BitRate
+		}
+		return 0
+	}
+}
+
+// Routes serves the uplink setting and the status of a node's budgets.
+type Routes struct {
+	Limiter          *Limiter
+	NodeName         func() string // returns "" outside a cluster
+	UplinkConfigured bool
+}
+
+// Operations implements api.Routes.
+func (r Routes) Operations() []api.Operation {
+	return append(api.SiteSetting[Uplink, Uplink, Uplink]{
+		Name: uplinkSetting, Summary: "uplink budget of each node",
+		Save: func(_ context.Context, in Uplink, _ *Uplink) (Uplink, error) { return in, nil },
+	}.Operations(), api.AdminCall[api.None, Report]{
+		ID: "getCapacity", Method: "GET", Path: "/capacity", Summary: "Get this node's memory and uplink budgets and their use.",
+		Run: func(*http.Request, api.None) (Report, error) {
+			s := r.Limiter.Status()
+			return Report{
+				Node: r.NodeName(), Full: s.Full, Window: s.Window.Seconds(), MemoryBudget: s.MemoryBudget, MemoryUsed: s.MemoryUsed,
+				UplinkBudget: s.UplinkBudget, UplinkUsed: s.UplinkUsed, UplinkConfigured: r.UplinkConfigured,
+			}, nil
+		},
+	}.Operations()...)
+}

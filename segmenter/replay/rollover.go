@@ -1,0 +1,44 @@
+package replay
+
+import (
+	"context"
+	"time"
+
+	"shoal/internal/api"
+	"shoal/internal/catalog/streamconfig"
+	"shoal/internal/live/broadcast"
+	"shoal/internal/media"
+)
+
+const settingName = "rollover"
+
+type setting struct {
+	Minutes int64 `json:"minutes" rule:"min=0,max=1440" doc:"Length of each replay. 0 selects the default: 6 hours, or 24 for a one-time stream."`
+	KeepAll bool  `json:"keepAll" doc:"Pause recording when the disk is full, instead of deleting the oldest replays of a continuous broadcast."`
+}
+
+// Routes serves the setting that decides when a long recording rolls over into a replay.
+var Routes api.Routes = api.Setting[setting, setting, setting]{
+	Name: settingName, Summary: "replay length",
+	Save: func(_ context.Context, _ api.SettingRequest, in setting, _ *setting) (setting, error) { return in, nil },
+}
+
+// Length implements register.Rollovers.Length.
+func Length(settings *streamconfig.Store) func(context.Context, media.LiveID) (time.Duration, error) {
+	return func(ctx context.Context, id media.LiveID) (time.Duration, error) {
+		s, err := streamconfig.Get[setting](ctx, settings, id, settingName)
+		if s == nil {
+			return 0, err
+		}
+		return time.Duration(s.Minutes) * time.Minute, nil
+	}
+}
+
+// KeepsAll implements retention.Running.KeepsAll.
+func KeepsAll(settings *streamconfig.Store, lives *broadcast.Lives) func(context.Context, string) (bool, error) {
+	return func(ctx context.Context, id string) (bool, error) {
+		s, err := streamconfig.Get[setting](ctx, settings, media.LiveID(id), settingName)
+		// Replays are deleted on every node, so a backup node's full disk must not decide it.
+		return s != nil && s.KeepAll || !lives.Local(media.LiveID(id)), err
+	}
+}
