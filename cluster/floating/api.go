@@ -23,9 +23,9 @@ func (a API) Operations() []api.Operation {
 	if a.Manager == nil {
 		return nil
 	}
-	setting := api.SiteSetting[payload.FloatingIP, StoredSetting, payload.FloatingIP]{
-		Name: SettingName, Summary: "cluster's floating IP", Save: a.save,
-		Show: func(s StoredSetting) payload.FloatingIP {
+	setting := api.SiteSetting[payload.FloatingIP, storedSetting, payload.FloatingIP]{
+		Name: settingName, Summary: "cluster's floating IP", Save: a.save,
+		Show: func(s storedSetting) payload.FloatingIP {
 			return payload.FloatingIP{Address: s.Address.String(), Name: s.Name}
 		},
 	}
@@ -35,8 +35,8 @@ func (a API) Operations() []api.Operation {
 	}, func(c *api.Call, _, _ *api.None) (payload.FloatingIPStatus, error) { return a.status(c.Context()) }))
 }
 
-func (a API) save(ctx context.Context, in payload.FloatingIP, old *StoredSetting) (s StoredSetting, err error) {
-	if a.FromConfig(old) {
+func (a API) save(ctx context.Context, in payload.FloatingIP, old *storedSetting) (s storedSetting, err error) {
+	if a.fromConfig(old) {
 		return s, api.Invalid("address", "is set by cluster.virtual_ip on "+a.Board.NameOf(old.Node))
 	}
 	if s.Address, err = listen.ParseFloatingIP(in.Address); err != nil {
@@ -71,10 +71,10 @@ func (a API) status(ctx context.Context) (payload.FloatingIPStatus, error) {
 			ID: w.Node, Name: a.Board.NameOf(w.Node), Holder: w.Node == s.Holder, Problem: p.Code, Detail: p.Detail,
 		})
 	}
-	stored, err := a.Stored(ctx)
-	if a.FromConfig(stored) {
+	stored, err := a.stored(ctx)
+	if a.fromConfig(stored) {
 		reply.ConfiguredBy = a.Board.NameOf(stored.Node)
-	} else if a.Configured.Address.IsValid() {
+	} else if a.configured.Address.IsValid() {
 		reply.ConfiguredBy = a.Board.NameOf(a.agent.ID())
 	}
 	return reply, err

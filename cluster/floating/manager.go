@@ -19,16 +19,14 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// SettingName is the name of the instance-wide setting, whose value is a StoredSetting.
-const SettingName = "floating"
-
 const (
+	settingName    = "floating"
 	sampleInterval = 500 * time.Millisecond
 	syncInterval   = 2 * time.Second
 )
 
-// StoredSetting is the replicated setting.
-type StoredSetting struct {
+// storedSetting is the replicated setting.
+type storedSetting struct {
 	Setting
 	// Node is the node whose configuration file sets it, or "" if an administrator did.
 	Node string `json:"node,omitempty"`
@@ -37,14 +35,11 @@ type StoredSetting struct {
 // Manager runs a cluster node's Keeper with the replicated setting.
 type Manager struct {
 	*Keeper
-	// Configured is the setting in this node's configuration.
-	Configured Setting
-	// Stored returns the replicated setting, or nil if there is none.
-	Stored func(context.Context) (*StoredSetting, error)
-
-	agent    *agent.Agent
-	settings *siteconfig.Store
-	acquired chan struct{} // has a token once the node has taken the address
+	configured Setting // by this node's configuration
+	stored     func(context.Context) (*storedSetting, error)
+	agent      *agent.Agent
+	settings   *siteconfig.Store
+	acquired   chan struct{} // has a token once the node has taken the address
 	// The keeper reads a sample, because renewing the address must not wait for a lock or a disk.
 	sample atomic.Pointer[sample]
 }
@@ -66,10 +61,10 @@ type Node struct {
 // NewManager returns a Manager that receives the other nodes' reports. address and name come from
 // the node's validated configuration, and may be empty.
 func NewManager(ctx context.Context, a *agent.Agent, settings *siteconfig.Store, address, name string, log *slog.Logger) (*Manager, error) {
-	m := &Manager{Stored: siteconfig.Cached[StoredSetting](settings, SettingName), agent: a, settings: settings, acquired: make(chan struct{}, 1)}
+	m := &Manager{stored: siteconfig.Cached[storedSetting](settings, settingName), agent: a, settings: settings, acquired: make(chan struct{}, 1)}
 	if address != "" {
-		m.Configured.Address, _ = listen.ParseFloatingIP(address)
-		m.Configured.Name, _ = listen.ParseLocalName(name)
+		m.configured.Address, _ = listen.ParseFloatingIP(address)
+		m.configured.Name, _ = listen.ParseLocalName(name)
 	}
 	m.sample.Store(&sample{})
 	m.Keeper = New(Options{
@@ -86,15 +81,15 @@ func NewManager(ctx context.Context, a *agent.Agent, settings *siteconfig.Store,
 		},
 	})
 	a.Handle(Service, m.Serve)
-	stored, err := m.Stored(ctx)
+	stored, err := m.stored(ctx)
 	m.apply(stored)
 	return m, err
 }
 
 // apply prefers the replicated setting. The configuration stands in until it is replicated.
-func (m *Manager) apply(stored *StoredSetting) {
+func (m *Manager) apply(stored *storedSetting) {
 	if stored == nil || stored.Node == m.agent.ID() {
-		m.Set(m.Configured)
+		m.Set(m.configured)
 	} else {
 		m.Set(stored.Setting)
 	}
@@ -109,7 +104,7 @@ func (m *Manager) Run(ctx context.Context, n Node) error {
 			step()
 		}
 	}
-	wg.Go(func() { siteconfig.Watch(ctx, m.settings, SettingName, m.apply) })
+	wg.Go(func() { siteconfig.Watch(ctx, m.settings, settingName, m.apply) })
 	wg.Go(func() { repeat(sampleInterval, func() { m.measure(n) }) })
 	wg.Go(func() { repeat(syncInterval, func() { m.replicateConfig(ctx) }) })
 	wg.Go(func() { (&staleEncoders{m: m, node: n}).run(ctx) })
@@ -119,24 +114,24 @@ func (m *Manager) Run(ctx context.Context, n Node) error {
 // replicateConfig makes cluster.virtual_ip apply to all nodes, and withdraws it once the key is
 // removed. If several nodes set the key, the first one wins.
 func (m *Manager) replicateConfig(ctx context.Context) {
-	stored, err := m.Stored(ctx)
+	stored, err := m.stored(ctx)
 	if err != nil || !m.agent.Node().Quorum() {
 		return
 	}
-	want := StoredSetting{m.Configured, m.agent.ID()}
+	want := storedSetting{m.configured, m.agent.ID()}
 	switch mine := stored != nil && stored.Node == want.Node; {
 	case !want.Address.IsValid() && mine:
-		err = m.settings.Delete(ctx, SettingName)
-	case want.Address.IsValid() && (mine && *stored != want || !m.FromConfig(stored)):
-		err = m.settings.Set(ctx, SettingName, want)
+		err = m.settings.Delete(ctx, settingName)
+	case want.Address.IsValid() && (mine && *stored != want || !m.fromConfig(stored)):
+		err = m.settings.Set(ctx, settingName, want)
 	}
 	if err != nil { // also while a node has an older version
 		m.o.Log.Debug("failed to replicate cluster.virtual_ip; retrying", "error", err)
 	}
 }
 
-// FromConfig reports whether the setting belongs to the configuration of a current member.
-func (m *Manager) FromConfig(stored *StoredSetting) bool {
+// fromConfig reports whether the setting belongs to the configuration of a current member.
+func (m *Manager) fromConfig(stored *storedSetting) bool {
 	return stored != nil && (stored.Node == m.agent.ID() || m.agent.IsMember(stored.Node))
 }
 
