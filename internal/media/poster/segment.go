@@ -18,8 +18,9 @@ var ErrNoDecoder = errors.New("ffmpeg is not installed on this node")
 
 // Limits of ffmpeg.
 const (
-	// decodeTime is the timeout. A board needs about a second, mostly for start-up.
-	decodeTime = 15 * time.Second
+	// decodeTime is the timeout. A board needs about a second of CPU time, mostly for start-up, but
+	// ffmpeg has low priority and gets only a few percent of a busy core. limits bounds its CPU time.
+	decodeTime = 3 * time.Minute
 	// maxSegment limits the input in bytes. A 2.5 s segment exceeds it only above 100 Mbit/s.
 	maxSegment = 32 << 20
 	// maxSide limits the output's width and height in pixels.
@@ -55,8 +56,7 @@ func FromSegment(ctx context.Context, box *sandbox.Sandbox, init, segment []byte
 	return encode(frame(picture))
 }
 
-// limits are ffmpeg's resource limits. A 3840x2160 frame needs 64 to 96 MB. decodeTime expires
-// before the CPU limit unless ffmpeg uses several cores.
+// limits are ffmpeg's resource limits. A 3840x2160 frame needs 64 to 96 MB.
 var limits = sandbox.Limits{Memory: 256 << 20, Time: 20 * time.Second, Nice: 15}
 
 // scale is a filter that makes pixels square and fits the frame within maxSide.

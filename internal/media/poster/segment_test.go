@@ -18,7 +18,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	limits.Nice = 0 // at low priority, ffmpeg would starve and time out on a busy machine
+	limits.Nice = 0 // at low priority, ffmpeg would make the tests slow on a busy machine
 	m.Run()
 }
 
@@ -109,6 +109,21 @@ func TestFromSegmentEnds(t *testing.T) {
 	testenv.Within(t, "stopping the decoder", time.Since(began), 20*time.Second)
 	if len(turn) != 0 {
 		t.Error("it still has its turn")
+	}
+}
+
+// TestFromSegmentWaitsForCPU has a decoder that is as late as ffmpeg on a saturated machine.
+func TestFromSegmentWaitsForCPU(t *testing.T) {
+	testenv.SoakOnly(t)
+	dir := t.TempDir()
+	// The sandbox first probes the program with few arguments.
+	const script = "#!/bin/sh\n[ $# -gt 9 ] || exit 0\n/bin/sleep 20\nprintf 'P6\\n2 2\\n255\\nabcdefghijkl'\n"
+	if err := os.WriteFile(dir+"/ffmpeg", []byte(script), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", dir)
+	if _, err := FromSegment(t.Context(), box, nil, nil); err != nil {
+		t.Error(err)
 	}
 }
 
