@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,9 +19,8 @@ import (
 	"shoal/internal/testkit/node"
 )
 
-// The fixture was written by the released binary; see TestCompatGenerate. Never edit it.
+// Each release's binary wrote a fixture in testdata/compat; see TestCompatGenerate. Never edit one.
 const (
-	fixtureDir      = "testdata/compat/f75c5aa"
 	fixtureHost     = "shoal.test"
 	fixtureUser     = "streamer"
 	fixturePassword = "password-of-the-fixture" // of fixtureUser and of the protected stream
@@ -54,24 +54,27 @@ type fixtureNode struct {
 
 func TestCompatDataDirectory(t *testing.T) {
 	parallel(t, 5*time.Second)
-	dir, manifest := unpackFixture(t)
-	f := startFixture(t, "", filepath.Join(dir, "data"), manifest.IDs)
-	f.verify(manifest)
+	forEachRelease(t, func(t *testing.T, r release) {
+		dir, manifest := unpackFixture(t, r)
+		startFixture(t, "", filepath.Join(dir, "data"), manifest.IDs).verify(manifest)
+	})
 }
 
 func TestCompatBackup(t *testing.T) {
 	parallel(t, 5*time.Second)
-	dir, manifest := unpackFixture(t)
-	restored := node.Unborn(t)
-	if _, err := restored.Shoal(soon(t), "restore", filepath.Join(dir, "backup")); err != nil {
-		t.Fatal(err)
-	}
-	startFixture(t, "", restored.Data, manifest.IDs).verify(manifest)
+	forEachRelease(t, func(t *testing.T, r release) {
+		dir, manifest := unpackFixture(t, r)
+		restored := node.Unborn(t)
+		_, err := restored.Shoal(soon(t), "restore", filepath.Join(dir, "backup"))
+		fatalIf(t, err)
+		startFixture(t, "", restored.Data, manifest.IDs).verify(manifest)
+	})
 }
 
 // unpackFixture returns a temporary directory that holds "data" and "backup".
-func unpackFixture(t *testing.T) (dir string, manifest fixtureManifest) {
+func unpackFixture(t *testing.T, r release) (dir string, manifest fixtureManifest) {
 	t.Helper()
+	fixtureDir := filepath.Join("testdata", "compat", r.revision)
 	archive, err := zip.OpenReader(filepath.Join(fixtureDir, "files.zip"))
 	fatalIf(t, err)
 	defer archive.Close()
@@ -152,9 +155,9 @@ func (f *fixtureNode) request(method string, r fixtureRequest) (*http.Response, 
 	return res, body
 }
 
-// volatileFields matches values that are not stored data: login times, display text and the
-// machine's addresses.
-var volatileFields = regexp.MustCompile(`"(lastLoginDate|label|rtmpUrls)":("[^"]*"|\[("[^"]*",?)*\]|null)`)
+// volatileFields matches values that are not stored data: login times, display text, the
+// machine's addresses and the status of jobs.
+var volatileFields = regexp.MustCompile(`"(lastLoginDate|label|rtmpUrls|status)":("[^"]*"|\[("[^"]*",?|\{[^{}]*\},?)*\]|null)`)
 
 // fetch returns a response without the parts that differ between runs.
 func (f *fixtureNode) fetch(r fixtureRequest) fixtureResponse {
@@ -173,12 +176,12 @@ func (f *fixtureNode) fetch(r fixtureRequest) fixtureResponse {
 	return got
 }
 
-// filledFields matches the fields that the released binary always left empty for local videos.
+// filledFields matches the fields that the first release always left empty for local videos.
 var filledFields = regexp.MustCompile(`^body\.files$|\.torrent(Download)?Url$`)
 
 // jsonLosses lists the values of want that got lacks or has changed. Objects may gain fields.
 func jsonLosses(path string, want, got any) (losses []string) {
-	if filledFields.MatchString(path) {
+	if filledFields.MatchString(path) && slices.Contains([]string{"", "[]", "<nil>"}, fmt.Sprint(want)) {
 		return nil
 	}
 	switch want := want.(type) {

@@ -33,7 +33,7 @@ const fixtureMedia = "-f lavfi -i testsrc2=size=160x90:rate=10 -f lavfi -i sine=
 // TestCompatGenerate fills a node of a released revision, and saves its data directory, its backup
 // and its responses in testdata/compat/REVISION:
 //
-//	go test ./internal/acceptance -run TestCompatGenerate -fixture f75c5aa
+//	go test ./internal/acceptance -run TestCompatGenerate -fixture 9f09750f
 //
 // The recorded responses leave out what expires: tokens, notifications and daily quotas. The node
 // never forms a cluster, so it has no certificates.
@@ -46,11 +46,15 @@ func TestCompatGenerate(t *testing.T) {
 	f.addAccounts()
 	f.addVideos()
 	f.addInteractions()
+	requests := fixtureRequests()
+	if *fixtureRevision != firstRelease.revision {
+		requests = append(requests, f.addSecondRelease()...)
+	}
 	f.node.Stop()
 
 	// After a restart, the responses depend on stored data alone.
 	f = startFixture(t, binary, f.node.Data, f.ids)
-	manifest := f.manifest()
+	manifest := f.manifest(requests)
 	runCommand(t, binary, "backup", filepath.Join(dir, "backup"), "--recordings", "--data", f.node.Data)
 	f.node.Stop()
 
@@ -60,14 +64,6 @@ func TestCompatGenerate(t *testing.T) {
 	fatalIf(t, errors.Join(archive.AddFS(os.DirFS(dir)), archive.Close(), os.MkdirAll(out, 0o755)))
 	fatalIf(t, os.WriteFile(filepath.Join(out, "files.zip"), files.Bytes(), 0o644))
 	fatalIf(t, os.WriteFile(filepath.Join(out, "manifest.json"), manifest, 0o644))
-}
-
-// buildRevision builds a revision from git history, or the last release if revision is empty.
-func buildRevision(t *testing.T, revision string) string {
-	t.Helper()
-	binary := filepath.Join(t.TempDir(), "shoal")
-	runCommand(t, testenv.Path("internal/tools/baseline.sh"), binary, revision)
-	return binary
 }
 
 func runCommand(t *testing.T, name string, args ...string) []byte {
@@ -197,6 +193,46 @@ func (f *fixtureNode) addInteractions() {
 	f.call(fixtureUser, "POST /api/v1/video-playlists/{playlist}/videos", `{"videoId": "{replay}"}`)
 }
 
+// addSecondRelease stores what command sets 2 to 6 added, and returns the requests that read it
+// back. The webhook's event never occurs and the restream is paused, so the node connects to nothing.
+func (f *fixtureNode) addSecondRelease() (requests []fixtureRequest) {
+	read := func(user, path string) {
+		requests = append(requests, fixtureRequest{Path: "/api/v1/" + path, User: user})
+	}
+	store := func(user, route string, body any) {
+		method, path, _ := strings.Cut(route, " ")
+		f.call(user, method+" /api/v1/shoal/"+path, body)
+		read(user, "shoal/"+path)
+	}
+	f.create("event", "/api/v1/videos/live", `{"name": "Première", "channelId": {channel.id}, "privacy": 1,
+		"rehearsal": true, "absenceTimeout": 600, "schedules": [{"startAt": "2099-06-01T18:00:00Z"}]}`)
+	read(fixtureUser, "videos/live/{event}")
+
+	f.ids["trimmed"] = f.recordReplay("unlisted")
+	store(fixtureUser, "PUT videos/{trimmed}/trim", `{"start": 1000}`)
+	f.call(fixtureUser, "PUT /api/v1/videos/{trimmed}", `{"name": "Répétition", "privacy": 1}`)
+	read(fixtureUser, "videos/{trimmed}")
+	read("", "search/videos?search=repetition")
+
+	store("root", "POST videos/{upload}/links", `{"name": "tonight"}`)
+	store(fixtureUser, "PUT video-channels/concerts/podcast", `{"category": "Music", "audioOnly": true}`)
+	store(fixtureUser, "PUT lives/{internal}/rollover", `{"minutes": 60, "keepAll": true}`)
+	store(fixtureUser, "PUT lives/{internal}/deadair", `{"seconds": 45}`)
+	store(fixtureUser, "PUT lives/{event}/fallback", `{"playlist": "{playlist}"}`)
+	store("root", "PUT lives/{event}/restream", `{"targets": [{"url": "rtmp://relay.test/live", "key": "key", "paused": true}]}`)
+	store("root", "POST webhooks", `{"name": "Pager", "url": "https://pager.test/hook", "events": ["node.lost"]}`)
+	store("root", "PUT settings/appearance", `{"color": "#336699", "frontChannel": "concerts"}`)
+	store("root", "PUT settings/uplink", `{"bitRate": 500000000}`)
+	store("root", "PUT settings/logo", makes(f.T, "logo.png", nil, "-f lavfi -i color=navy:size=64x64 -frames:v 1"))
+
+	_, plugin := f.request(http.MethodGet, fixtureRequest{Path: "/plugins/annotations.zip"})
+	store("root", "POST plugins", plugin)
+	f.call("root", "PUT /api/v1/shoal/plugins/annotations/settings", `{"seconds": 7}`)
+	f.call(fixtureUser, "PUT /api/v1/shoal/videos/{upload}/plugins/annotations", `[{"time": 1, "text": "Encore"}]`)
+	read("", "shoal/videos/{upload}/plugins")
+	return requests
+}
+
 // fixtureRequests lists the requests that read back what the fixture stores.
 func fixtureRequests() (requests []fixtureRequest) {
 	add := func(user, accept, prefix, paths string) {
@@ -222,10 +258,9 @@ func fixtureRequests() (requests []fixtureRequest) {
 
 var fileLink = regexp.MustCompile(`/(static|lazy-static|download)/[^"?]+`)
 
-// manifest records the responses to fixtureRequests and the files they link to, one per line.
-func (f *fixtureNode) manifest() []byte {
+// manifest records the responses to the requests and the files they link to, one per line.
+func (f *fixtureNode) manifest(requests []fixtureRequest) []byte {
 	var lines []string
-	requests := fixtureRequests()
 	for i := 0; i < len(requests); i++ {
 		response := f.fetch(requests[i])
 		if response.Status != http.StatusOK && response.User+response.TokenFor != "" {

@@ -54,7 +54,7 @@ const (
 
 func TestCompatRoutes(t *testing.T) {
 	parallel(t, time.Second)
-	dir, manifest := unpackFixture(t)
+	dir, manifest := unpackFixture(t, firstRelease)
 	f := startFixture(t, "", filepath.Join(dir, "data"), manifest.IDs)
 	golden.Grows(t, "compat/rest.golden", f.restOperations())
 	golden.Grows(t, "compat/pages.golden", f.probeRoutes(http.MethodGet, "text/html", pageRoutes))

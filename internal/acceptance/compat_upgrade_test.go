@@ -9,15 +9,20 @@ import (
 	"shoal/internal/testkit/testenv"
 )
 
-// TestCompatRollingUpgrade upgrades a cluster of the last release node by node while an encoder
-// publishes and every node has a viewer and a writer. Playback must continue, no acknowledged write
-// may be lost, and the broadcast must leave one replay.
+// TestCompatRollingUpgrade upgrades a released cluster node by node while an encoder publishes and
+// every node has a viewer and a writer. Playback must continue, no acknowledged write may be lost,
+// and the broadcast must leave one replay.
 func TestCompatRollingUpgrade(t *testing.T) {
-	testenv.SoakOnly(t)
-	released := buildRevision(t, "")
-	// Node 0 leads at first and node 1 ingests, so each version gets to relay to the other.
-	t.Run("leader first", func(t *testing.T) { upgradeFromRelease(t, released, 0, 1, 2) })
-	t.Run("leader last", func(t *testing.T) { upgradeFromRelease(t, released, 2, 1, 0) })
+	parallel(t, testenv.Scale(35*time.Second, 3*time.Minute))
+	forEachRelease(t, func(t *testing.T, r release) {
+		released := r.binary(t)
+		// Node 0 leads at first and node 1 ingests, so each version gets to relay to the other.
+		t.Run("leader first", func(t *testing.T) { upgradeFromRelease(t, released, 0, 1, 2) })
+		t.Run("leader last", func(t *testing.T) {
+			testenv.SoakOnly(t)
+			upgradeFromRelease(t, released, 2, 1, 0)
+		})
+	})
 }
 
 func upgradeFromRelease(t *testing.T, released string, order ...int) {

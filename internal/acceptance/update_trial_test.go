@@ -10,7 +10,6 @@ import (
 
 	"shoal/internal/network/control"
 	"shoal/internal/testkit/node"
-	"shoal/internal/testkit/testenv"
 	"shoal/internal/testkit/updatetest"
 )
 
@@ -58,11 +57,15 @@ func awaitStatus(t *testing.T, n *node.Node, what string, done func(control.Stat
 	}))
 }
 
-// TestTrialKeepsReleasedData runs this version on trial with the last release's data. It must serve
-// that data and accept changes, and migrate only once the slot is marked good.
+// TestTrialKeepsReleasedData runs this version on trial with a release's data. It must serve that
+// data and accept changes, and migrate only once the slot is marked good.
 func TestTrialKeepsReleasedData(t *testing.T) {
-	parallel(t, 10*time.Second)
-	dir, manifest := unpackFixture(t)
+	parallel(t, 20*time.Second)
+	forEachRelease(t, testTrialKeepsData)
+}
+
+func testTrialKeepsData(t *testing.T, r release) {
+	dir, manifest := unpackFixture(t, r)
 	data, board := filepath.Join(dir, "data"), boardOnTrial(t)
 	released := storedSchema(t, data)
 
@@ -73,19 +76,22 @@ func TestTrialKeepsReleasedData(t *testing.T) {
 	if storedSchema(t, data) != released {
 		t.Fatal("the schema changed during the trial")
 	}
-	if testenv.Soak() { // roll back to the real release, which takes a while to build
-		old := startFixture(t, buildRevision(t, ""), data, manifest.IDs)
+	t.Run("rollback", func(t *testing.T) {
+		old := startFixture(t, r.binary(t), data, manifest.IDs)
 		old.recordReplay("public")
-		checkUpdatesBesideRelease(t, old.node)
+		if r == firstRelease {
+			checkUpdatesBesideRelease(t, old.node)
+		}
 		old.node.Stop()
-	}
+	})
 
 	n := startOnBoard(t, board, data)
 	commitTrial(board)
-	awaitStatus(t, n, "the data is migrated", func(s control.Status) bool { return s.Commands > 1 })
+	awaitStatus(t, n, "the data is migrated", func(s control.Status) bool { return s.Commands > r.commands })
 }
 
-// checkUpdatesBesideRelease joins an appliance to a node of the last release, and removes it again.
+// checkUpdatesBesideRelease joins an appliance to a node of the first release, which has no
+// rollouts, and removes it again.
 func checkUpdatesBesideRelease(t *testing.T, released *node.Node) {
 	signer := updatetest.NewSigner(t)
 	board, bundle := signer.NewBoard("pi", "1"), signer.Bundle("pi", "2", 20_000)
@@ -110,8 +116,12 @@ func checkUpdatesBesideRelease(t *testing.T, released *node.Node) {
 
 // TestTrialHoldsClusterMigration checks that a leader that is not on trial waits for a node that is.
 func TestTrialHoldsClusterMigration(t *testing.T) {
-	parallel(t, 10*time.Second)
-	dir, _ := unpackFixture(t)
+	parallel(t, 15*time.Second)
+	forEachRelease(t, testTrialHoldsMigration)
+}
+
+func testTrialHoldsMigration(t *testing.T, r release) {
+	dir, _ := unpackFixture(t, r)
 	leaderBoard, followerBoard := boardOnTrial(t), boardOnTrial(t)
 	followerBoard.StartHelper()
 	leader := startOnBoard(t, leaderBoard, filepath.Join(dir, "data"))
@@ -127,12 +137,12 @@ func TestTrialHoldsClusterMigration(t *testing.T) {
 		}
 		return 0
 	}
-	awaitStatus(t, leader, "the follower announces the old version", func(s control.Status) bool { return announced(s, follower) == 1 })
+	awaitStatus(t, leader, "the follower announces the old version", func(s control.Status) bool { return announced(s, follower) == r.commands })
 
 	commitTrial(leaderBoard)
 	awaitStatus(t, leader, "only the leader announces the new version", func(s control.Status) bool {
-		return announced(s, leader) > 1 && announced(s, follower) == 1 && s.Commands == 1
+		return announced(s, leader) > r.commands && announced(s, follower) == r.commands && s.Commands == r.commands
 	})
 	commitTrial(followerBoard)
-	awaitStatus(t, follower, "the data is migrated", func(s control.Status) bool { return s.Commands > 1 })
+	awaitStatus(t, follower, "the data is migrated", func(s control.Status) bool { return s.Commands > r.commands })
 }

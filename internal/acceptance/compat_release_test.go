@@ -1,0 +1,61 @@
+package acceptance
+
+import (
+	"errors"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"shoal/internal/testkit/testenv"
+)
+
+// A release is a published version that this one must be able to replace.
+type release struct {
+	revision string
+	commands int // its command set
+}
+
+var (
+	firstRelease = release{"f75c5aa", 1}
+	lastRelease  = release{"9f09750f", 6} // keep in step with internal/tools/baseline.sh
+	releases     = []release{firstRelease, lastRelease}
+)
+
+func forEachRelease(t *testing.T, test func(*testing.T, release)) {
+	for _, r := range releases {
+		t.Run(r.revision, func(t *testing.T) { test(t, r) })
+	}
+}
+
+// binary returns the release's program. To save minutes of compiling, make test runs only the last
+// release, built with this tree's dependencies, and skips the test if Git does not have it. The soak
+// suite runs every release with its own dependencies, and fails without the history.
+func (r release) binary(t *testing.T) string {
+	t.Helper()
+	if testenv.Soak() {
+		return buildRevision(t, r.revision)
+	}
+	if r != lastRelease {
+		testenv.SoakOnly(t)
+	}
+	const notInHistory = 3 // the script's exit status
+	binary := filepath.Join(t.TempDir(), "shoal")
+	out, err := exec.CommandContext(t.Context(), testenv.Path(baselineScript), "--quick", binary, r.revision).CombinedOutput()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == notInHistory {
+		t.Skipf("%s", out)
+	}
+	if err != nil {
+		t.Fatalf("build %s: %v\n%s", r.revision, err, out)
+	}
+	return binary
+}
+
+const baselineScript = "internal/tools/baseline.sh"
+
+// buildRevision builds a revision from Git history exactly as it was released.
+func buildRevision(t *testing.T, revision string) string {
+	t.Helper()
+	binary := filepath.Join(t.TempDir(), "shoal")
+	runCommand(t, testenv.Path(baselineScript), binary, revision)
+	return binary
+}
