@@ -18,6 +18,7 @@ BIOME := internal/tools/biome/node_modules/.bin/biome
 BUILD := internal/tools/build.sh
 DEPS := internal/tools/deps.sh
 PROGRESS := internal/tools/progress.sh
+RESUME := internal/tools/sections.sh
 GOFILES := find . \( -name node_modules -o -path ./build \) -prune -o -name '*.go' -print
 CORES = $(shell getconf _NPROCESSORS_ONLN)
 
@@ -38,7 +39,7 @@ help: ## list these targets
 # stage-TARGET makes TARGET and prints its duration. An earlier stage has made its prerequisites.
 stage-%:
 	@TIMEFORMAT='==> $* took %0R s (CPU: %0U s user, %0S s system)'; \
-		time $(MAKE) $(addprefix -o ,$(filter-out $*,deps test-binaries)) $*
+		time $(MAKE) $(addprefix -o ,$(filter-out $*,deps test-binaries test-cross)) $*
 
 # Building
 
@@ -111,8 +112,7 @@ check-release:
 # Testing
 
 # -count=1 bypasses the test cache. Linking is faster without debug information.
-GOTEST := TEST_BINARY="$(CURDIR)/build/test/shoal" TEST_CROSS_DIR="$(CURDIR)/build/test" \
-	go test -count=1 -vet=off -ldflags='-s -w'
+GOTEST := TEST_BINARY="$(CURDIR)/build/test/shoal" go test -count=1 -vet=off -ldflags='-s -w'
 
 # SQLite is C translated to Go. The race detector finds nothing in it and makes it four times slower.
 # The same goes for Argon2 and the image packages. Keep raceFlags in internal/testkit/node in step.
@@ -131,20 +131,39 @@ SEQUENTIAL := deploy firmware/board internal/app/doctor \
 NOT_RACED := internal/acceptance internal/web $(SEQUENTIAL)
 PACKAGES = $(if $(filter ./...,$(PKG)),$$(go list $(SLOWEST) ./... | grep -vxF $(NOT_RACED:%=-e shoal/%)),$(PKG))
 
-.PHONY: test test-stages test-binaries test-web test-go test-sequential test-browser test-acceptance
+.PHONY: test test-stages test-host test-others test-binaries test-cross test-baseline
+.PHONY: test-web test-go test-sequential test-browser test-acceptance
 test: stage-test-stages ## install the prerequisites, then run the linters and all tests
 
+# Each line runs two jobs, so that one fills the core that the other leaves idle.
 test-stages:
 	@$(MAKE) stage-deps
-	@$(MAKE) -j2 --output-sync=recurse stage-test-binaries stage-test-web
-	@$(MAKE) -j2 --output-sync=recurse stage-lint-go stage-lint-web
-	@$(MAKE) -j2 stage-test-browser stage-test-go stage-test-sequential
-	@$(MAKE) stage-test-acceptance
+	@$(MAKE) -j2 test-host test-others
+	@$(MAKE) -j2 stage-test-browser stage-test-go
+	@$(MAKE) -j2 stage-test-acceptance stage-test-sequential
+
+# The Go linters and the web UI's API types reuse what test-binaries has compiled.
+test-host:
+	@$(MAKE) stage-test-binaries
+	@$(MAKE) stage-lint-web
+	@$(MAKE) stage-lint-go
+
+test-others:
+	@$(MAKE) stage-test-web
+	@$(MAKE) stage-test-cross
+	@$(MAKE) stage-test-baseline
 
 test-binaries:
 	go build -ldflags='-s -w' -o build/test/shoal ./cmd/shoal
+
+test-cross:
 	VERSION=v0-test $(BUILD) arm64 build/test/shoal-linux-arm64
 	VERSION=v0-test $(BUILD) armv6 build/test/shoal-linux-armv6
+
+# This fills the cache from which the upgrade tests take the last release.
+test-baseline:
+	@internal/tools/baseline.sh --quick build/test/shoal-released || \
+		{ [ $$? -eq 3 ] && echo "WARNING: the tests that run the last release will be skipped"; }
 
 test-web: deps ## run the web UI's unit tests
 	cd internal/web && npm test
@@ -154,8 +173,8 @@ test-web: deps ## run the web UI's unit tests
 test-go: deps test-binaries ## run the Go package tests with the race detector (PKG=./relay/...)
 	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GOTEST) $(RACE) -shuffle=on -p $$(($(CORES) + 2)) -timeout 15m $(PACKAGES)
 
-test-sequential: deps test-binaries ## run the Go package tests that need no race detector
-	$(GOTEST) -shuffle=on -p 1 $(SEQUENTIAL:%=./%)
+test-sequential: deps test-binaries test-cross ## run the Go package tests that need no race detector
+	TEST_CROSS_DIR="$(CURDIR)/build/test" $(GOTEST) -shuffle=on -p 1 $(SEQUENTIAL:%=./%)
 
 # These tests exercise TypeScript, so they run without the race detector.
 test-browser: deps test-binaries ## run the web UI's tests in Chromium
@@ -164,25 +183,69 @@ test-browser: deps test-binaries ## run the web UI's tests in Chromium
 test-acceptance: deps test-binaries ## run the end-to-end tests with real servers and clients
 	$(GOTEST) -timeout 30m ./internal/acceptance
 
-.PHONY: soak fuzz
-soak: deps test-binaries ## run the long form of every test, with random seeds (PKG, ARGS="-run NAME")
-	@$(DEPS) soak
-	PATH="$$PATH:$(CURDIR)/build/tools/mediamtx/bin" TEST_SUITE=soak $(GOTEST) -p 1 -timeout 4h $(PKG) $(ARGS)
+# CONTRIBUTING.md describes the sections of the soak and bench suites.
+SOAK_SECTIONS := idle packages pages scenarios playback studio
+SOAK := PATH="$$PATH:$(CURDIR)/build/tools/mediamtx/bin" TEST_SUITE=soak $(GOTEST) -timeout 90m
+IDLE := ^Test(LongRun|Idle|IdleCluster|TakenOver)$$
+PLAYBACK := ^Test(MoQ|WHEP|Mesh|Firefox|Viewer|Painted|FirstViewer|ReplaySharing|Quality|CodecsInBrowsers|Seeking|AudioPlays|Plays)
+STUDIO := ^Test(Studio|Browser|GoLiveFromBrowser|Evening|Organizer|Upload|Playlist|OBS|FloatingIPWithOBS|FloatingIPPages|Files|Lives)
+SOAK_SLOWEST := ./internal/app ./cluster/session ./cluster ./cluster/fsm
+
+# $(call sections,SUITE,ALL) gives the targets of the sections that SECTIONS chooses.
+sections = $(if $(filter-out $2,$(SECTIONS)),$(error Unknown section "$(filter-out $2,$(SECTIONS))"; use $2),$(addprefix $1-,$(or $(SECTIONS),$2)))
+SOAK_TARGETS = $(call sections,soak,$(SOAK_SECTIONS))
+
+.PHONY: soak soak-sections $(SOAK_SECTIONS:%=soak-%) fuzz
+soak: deps deps-soak test-binaries ## run the long form of every test, or resume (SECTIONS, or PKG and ARGS="-run NAME")
+ifeq ($(PKG)$(ARGS),./...)
+	@# The idle section only waits, so it runs beside the others.
+	@printf '%s\n' '$(filter soak-idle,$(SOAK_TARGETS))' '$(filter-out soak-idle,$(SOAK_TARGETS))' | xargs -L1 -P2 $(RESUME)
+else
+	$(SOAK) -p 1 $(PKG) $(ARGS)
+endif
+
+soak-sections:
+	@printf '%s\n' $(SOAK_SECTIONS)
+
+soak-idle:
+	$(SOAK) ./internal/acceptance -run '$(IDLE)'
+
+soak-packages:
+	$(SOAK) -p $$(($(CORES) + 1)) $$(go list $(SOAK_SLOWEST) ./... | grep -vxF -e shoal/internal/acceptance -e shoal/internal/web)
+
+soak-pages:
+	$(SOAK) ./internal/web
+
+soak-scenarios:
+	$(SOAK) ./internal/acceptance -skip '$(IDLE)|$(PLAYBACK)|$(STUDIO)'
+
+soak-playback:
+	$(SOAK) ./internal/acceptance -run '$(PLAYBACK)'
+
+soak-studio:
+	$(SOAK) ./internal/acceptance -run '$(STUDIO)'
 
 fuzz: deps-go ## run each fuzz target in turn (FUZZTIME=10s, PKG)
 	@internal/tools/fuzz.sh $(FUZZTIME) $(PKG)
 
 # Benchmarks
 
-.PHONY: bench bench-compare bench-limits bench-delivery bench-go bench-figures
-bench: deps test-binaries ## run all bench-* targets; needs an otherwise idle machine
-	@$(MAKE) -j1 --keep-going stage-bench-compare stage-bench-limits stage-bench-delivery stage-bench-go stage-bench-figures
+BENCH_SECTIONS := compare limits acceptance delivery go figures
+
+.PHONY: bench $(BENCH_SECTIONS:%=bench-%)
+bench: deps test-binaries ## run the bench-* targets, or resume; needs an idle machine (SECTIONS="compare go")
+	@$(RESUME) $(call sections,bench,$(BENCH_SECTIONS))
 
 bench-compare: deps-bench ## compare this tree with the last release (BASELINE=revision, ROUNDS=5)
 	go run ./internal/bench -compare $(BASELINE:%=-baseline %) $(ROUNDS:%=-rounds %)
 
-bench-limits: deps test-binaries ## run the tests serially and enforce their time limits (PKG)
-	TEST_SUITE=bench $(GOTEST) -p 1 -parallel 1 -timeout 2h -skip '$(DELIVERY)' $(PKG)
+LIMITS = TEST_SUITE=bench $(GOTEST) -p 1 -parallel 1 -timeout 2h -skip '$(DELIVERY)'
+
+bench-limits: deps test-binaries ## run the package tests serially and enforce their time limits (PKG)
+	$(LIMITS) $(if $(filter ./...,$(PKG)),$$(go list ./... | grep -vxF shoal/internal/acceptance),$(PKG))
+
+bench-acceptance: deps test-binaries ## run the end-to-end tests serially and enforce their time limits
+	$(LIMITS) ./internal/acceptance
 
 # These tests report figures, which go test prints only with -v.
 DELIVERY := ^Test(WHEP(Painted|Cost)|MoQ(Painted|Fallback)|RadioCost|Hall(EncodersTogether|Password|IdleConnections|StreamsMemory|Uplink)|MeshBrowsers.*|Swarm|Simulation|CorruptedParts|FloatingIP(PowerCut|PowerLoss|TwoNodes)|NewAddresses|LadderLatency|ViewerFailover.*|ViewersSpread)$$
@@ -202,9 +265,10 @@ bench-figures: deps-bench ## measure the published figures in half an hour (ARGS
 lint: lint-go lint-web ## run all linters, and check the import rules and generated files
 	$(GOTEST) -skip TestBoardBinary ./internal/archtest ./internal/tools/notices
 
+# The analyzers spend a third of their time collecting garbage unless they may use more memory.
 lint-go: deps
-	go vet ./...
-	$(STATICCHECK) ./...
+	GOGC=400 GOMEMLIMIT=2GiB go vet ./...
+	GOGC=400 GOMEMLIMIT=3GiB $(STATICCHECK) ./...
 	@unformatted=$$($(GOFILES) | xargs $(GOFUMPT) -l); \
 		[ -z "$$unformatted" ] || { printf 'Run "make fmt" to format these files:\n%s\n' "$$unformatted"; exit 1; }
 

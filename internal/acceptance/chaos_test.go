@@ -22,7 +22,7 @@ const faultKinds = 6
 // deaf in one direction, on a bad line. They are written to by way of all, an encoder goes from one to the next when it is sent
 // away, and somebody watches on each. In the end all must be as if nothing had been.
 func TestFaultsChaos(t *testing.T) {
-	parallel(t, 50*time.Second)
+	parallel(t, testenv.Scale(50*time.Second, 9*time.Minute))
 	seed := testenv.Seed(t, 1)
 	n := testnet.New(t, seed)
 	a := spread(t, n, node.Options{Lives: []string{"stage"}, Replay: true}, n.Host(t, "n0"), n.Host(t, "n1"), n.Host(t, "n2"))

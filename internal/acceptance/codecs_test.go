@@ -164,6 +164,7 @@ func showsColorBars(data []byte) bool {
 
 func TestH265ChangesResolution(t *testing.T) {
 	testenv.SoakOnly(t)
+	parallel(t, 10*time.Second)
 	h := newHouse(t, node.Options{})
 	v, in := h.makes("Resized", nil)
 	out, err := exec.CommandContext(t.Context(), currentFFmpeg(t), strings.Fields("-v error -f lavfi -i testsrc=s=320x180:r=25:d=4 -f lavfi -i sine=d=4 "+
@@ -183,6 +184,7 @@ func TestH265ChangesResolution(t *testing.T) {
 
 func TestCodecsFederate(t *testing.T) {
 	testenv.SoakOnly(t)
+	parallel(t, 15*time.Second)
 	a, b := instances(t)
 	b.does(http.MethodPost, "/api/v1/server/following", map[string]any{"hosts": []string{a.host}}, nil)
 	v, in := a.makes("AV1 and MP3", nil)
@@ -200,6 +202,7 @@ func TestCodecsFederate(t *testing.T) {
 // TestEnhancedRTMP publishes to one node of a cluster and watches on another.
 func TestEnhancedRTMP(t *testing.T) {
 	testenv.SoakOnly(t)
+	parallel(t, time.Minute)
 	ffmpeg := currentFFmpeg(t)
 	c := several(t, 3, node.Options{Lives: []string{"stage"}})
 	n, edge := c.nodes[0], c.nodes[1]

@@ -19,6 +19,7 @@ import (
 // a standalone node, counts how many copies of the job are connected.
 func TestJobRunsOnOneNode(t *testing.T) {
 	testenv.SoakOnly(t)
+	parallel(t, time.Minute)
 	network := testnet.New(t, 1)
 	a := spread(t, network, node.Options{}, network.Host(t, "n0"), network.Host(t, "n1"), network.Host(t, "n2"))
 	host := network.Host(t, "camera")

@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+	"time"
 
 	"shoal/internal/testkit/gotosocial"
 	"shoal/internal/testkit/node"
@@ -25,6 +26,7 @@ type post struct {
 // TestMastodon has somebody on a server that is not ours follow a channel, hear that it is live, like that, say something and take it back.
 func TestMastodon(t *testing.T) {
 	testenv.SoakOnly(t)
+	parallel(t, time.Minute)
 	clip(t, "25")
 	cert, key, client := certificate(t)
 	a := newInstance(t, cert, key, client)

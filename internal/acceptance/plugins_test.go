@@ -63,6 +63,7 @@ func TestPluginReachesNewNodesAndBackups(t *testing.T) {
 // TestWebhooksInCluster kills the leader while a delivery waits for its retry.
 func TestWebhooksInCluster(t *testing.T) {
 	testenv.SoakOnly(t)
+	parallel(t, time.Minute)
 	var (
 		mu       sync.Mutex
 		verifier *standardwebhooks.Webhook

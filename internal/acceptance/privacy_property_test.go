@@ -27,7 +27,7 @@ import (
 // each step, anonymous clients try every route on every node (see mediaProbes and metadataProbes).
 // They must get what the model makes public, and nothing else.
 func TestPrivacyProperty(t *testing.T) {
-	parallel(t, 30*time.Second)
+	parallel(t, testenv.Scale(30*time.Second, 8*time.Minute))
 	r := newPrivacyRun(t, testenv.Seed(t, 1))
 	r.knownLeaks()
 	r.rehearse()

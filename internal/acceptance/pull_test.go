@@ -128,7 +128,6 @@ paths:
 
 // newCamera returns the URL of a MediaMTX that plays a pulseClip, and a function that starts it.
 func newCamera(t *testing.T, auth, encode string) (url string, powerOn func() *program) {
-	testenv.SoakOnly(t)
 	mediamtx := testenv.Program(t, "mediamtx")
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	fatalIf(t, err)
@@ -144,6 +143,8 @@ func newCamera(t *testing.T, auth, encode string) (url string, powerOn func() *p
 }
 
 func TestPullFromMediaMTX(t *testing.T) {
+	testenv.SoakOnly(t)
+	parallel(t, time.Minute)
 	for auth, encode := range map[string]string{
 		"basic":  "",
 		"digest": "-c:v libx265 -preset ultrafast -x265-params log-level=error -c:a pcm_mulaw -ar 8000",
@@ -175,6 +176,8 @@ func TestPullFromMediaMTX(t *testing.T) {
 
 // TestPullTakeover kills the node that pulls, while a player watches over RTSP on another node.
 func TestPullTakeover(t *testing.T) {
+	testenv.SoakOnly(t)
+	parallel(t, 40*time.Second)
 	url, powerOn := newCamera(t, "digest", "")
 	powerOn()
 	c, names := &cluster{t: t}, []string{"n0", "n1", "n2"}

@@ -13,7 +13,7 @@ import (
 // TestQueuedDeliveries kills the node that leads while it tells others of new lives: whoever leads next tells the rest, and nobody misses
 // anything. In the soak suite it is 50,000 deliveries.
 func TestQueuedDeliveries(t *testing.T) {
-	parallel(t, 10*time.Second)
+	parallel(t, testenv.Scale(10*time.Second, 5*time.Minute))
 	hosts, each, lives, within := 4, 5, 10, 2*time.Minute
 	if testenv.Soak() {
 		hosts, each, lives, within = 10, 50, 100, 20*time.Minute

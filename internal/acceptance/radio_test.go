@@ -250,6 +250,7 @@ func TestRadio(t *testing.T) {
 // TestRadioClients publishes with real radio software, and plays with mpv.
 func TestRadioClients(t *testing.T) {
 	testenv.SoakOnly(t)
+	parallel(t, 2*time.Minute)
 	write := func(name, content string) string {
 		path := filepath.Join(t.TempDir(), name)
 		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
@@ -347,6 +348,7 @@ func TestSourceIcecast(t *testing.T) {
 // TestRadioUnattended keeps a listener connected through the fallback and a rollover.
 func TestRadioUnattended(t *testing.T) {
 	testenv.SoakOnly(t)
+	parallel(t, time.Minute)
 	h := newHouse(t, radioOptions())
 	v, in := h.makes("Radio", map[string]any{"permanentLive": true})
 	h.setFallback(v.UUID) // 440 Hz in AAC

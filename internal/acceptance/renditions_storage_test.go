@@ -16,6 +16,7 @@ import (
 // TestRenditionsInBucket loses a node's recordings, and downloads every quality of a replay again.
 func TestRenditionsInBucket(t *testing.T) {
 	testenv.SoakOnly(t)
+	parallel(t, 20*time.Second)
 	server := s3.Start(t)
 	o := node.Options{Data: t.TempDir(), Args: []string{
 		"--s3.endpoint", server.URL(), "--s3.bucket", s3.Bucket, "--s3.region", s3.Region,

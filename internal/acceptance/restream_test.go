@@ -145,6 +145,7 @@ func TestRestream(t *testing.T) {
 // TestRestreamToMediaMTX covers RTMPS, authentication and a target that restarts.
 func TestRestreamToMediaMTX(t *testing.T) {
 	testenv.SoakOnly(t)
+	parallel(t, 30*time.Second)
 	cert, key, _ := certificate(t)
 	plain, secure, config := foreign.Free(t), foreign.Free(t), filepath.Join(t.TempDir(), "mediamtx.yml")
 	fatalIf(t, os.WriteFile(config, fmt.Appendf(nil, `{
@@ -190,6 +191,7 @@ paths: {all_others: {}}}`, plain, secure, cert, key), 0o600))
 // TestRestreamSlowTarget stalls one target, which must affect neither the source nor another target.
 func TestRestreamSlowTarget(t *testing.T) {
 	testenv.SoakOnly(t)
+	parallel(t, time.Minute)
 	stalledAddr, healthyAddr := foreign.Free(t), foreign.Free(t)
 	stalled, _ := listenWithFFmpeg(t, stalledAddr)
 	healthy, received := listenWithFFmpeg(t, healthyAddr)
@@ -210,6 +212,7 @@ func TestRestreamSlowTarget(t *testing.T) {
 // TestRestreamCodecs sends Enhanced RTMP to another stream, and to a server that needs H.264.
 func TestRestreamCodecs(t *testing.T) {
 	testenv.SoakOnly(t)
+	parallel(t, 20*time.Second)
 	for name, want := range map[string]string{"h265-opus": "hevc opus", "av1-mp3": "av1 mp3"} {
 		t.Run(name, func(t *testing.T) {
 			h := newHouse(t, node.Options{})

@@ -174,6 +174,7 @@ func TestRTSPPlayers(t *testing.T) {
 // TestRTSPOtherPlayers records with players that share no code with the server.
 func TestRTSPOtherPlayers(t *testing.T) {
 	testenv.SoakOnly(t)
+	parallel(t, 40*time.Second)
 	const (
 		ffmpeg = "ffmpeg -v error -nostdin -rtsp_transport tcp -i URL -t 8 -c:v mpeg4 -c:a pcm_s16le OUT"
 		h264   = "-c:v libx264 -preset ultrafast -x264-params bframes=3:b-adapt=0 -c:a aac"

@@ -79,6 +79,7 @@ func TestOBS(t *testing.T) {
 // TestLongRun follows one live for long, across the end of RTMP's 32-bit clock: the node's memory must not grow.
 func TestLongRun(t *testing.T) {
 	testenv.SoakOnly(t)
+	parallel(t, *longRun)
 	half := longRun.Milliseconds() / 2
 	n := node.Start(t, node.Options{Lives: []string{"stage"}})
 	s := &stage{t, n, "stage"}

@@ -206,6 +206,7 @@ func segmentsIn(dir string) (numbers []uint64) {
 // TestRolloverKill kills the node at different moments after the next recording appears.
 func TestRolloverKill(t *testing.T) {
 	testenv.SoakOnly(t)
+	parallel(t, 2*time.Minute)
 	h := newHouse(t, node.Options{})
 	v, _ := h.makes("Radio", map[string]any{"permanentLive": true})
 	h.does(http.MethodPut, "/api/v1/shoal/lives/"+v.UUID+"/rollover", map[string]any{"minutes": 1}, nil)
@@ -243,6 +244,7 @@ func TestRolloverKill(t *testing.T) {
 // TestUnattendedCluster rolls over with a backup node, then loses the ingest node.
 func TestUnattendedCluster(t *testing.T) {
 	testenv.SoakOnly(t)
+	parallel(t, time.Minute)
 	c := several(t, 3, node.Options{})
 	h := enter(t, c.nodes[0])
 	v, in := h.makes("Radio", map[string]any{"permanentLive": true})

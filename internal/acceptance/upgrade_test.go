@@ -48,7 +48,7 @@ type upgrading struct {
 // TestUpgrade has three nodes get the next version of the program, while an encoder sends, viewers watch and everybody writes: the
 // leader last, and in the soak suite in every order. What is new is not used before the last of them has it, and then it is, by itself.
 func TestUpgrade(t *testing.T) {
-	parallel(t, 40*time.Second)
+	parallel(t, testenv.Scale(40*time.Second, 4*time.Minute))
 	next := nextProgram(t)
 	orders := [][]int{{2, 1, 0}}
 	if testenv.Soak() {
