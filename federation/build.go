@@ -102,7 +102,7 @@ func (s *Service) buildInbound() {
 		Importer: s.intake, Stored: s.playlists.Get, Admits: s.moderation.Admits,
 	})
 	s.flows = flows.New(flows.Options{
-		At: s.at, Rules: s.rules, Actors: s.actors, Playlists: s.selections, Follows: wanted, Letters: outbox{s},
+		At: s.at, Rules: s.rules, Actors: s.actors, Playlists: s.selections, Follows: wanted, Letters: promptOutbox{outbox{s}},
 		Videos: s.intake, Remarks: s.discussion, Mirrors: s.mirrors, Views: s.views, Names: o.Catalog,
 		Reports: &moderation.Flags{At: s.at, Moderation: s.moderation, Facts: o.Catalog, Comments: spoken{s.remarks, s.at}},
 		Muted:   s.moderation.Muted, Policy: policy(o.Catalog), Now: time.Now, Log: o.Log,
@@ -112,7 +112,7 @@ func (s *Service) buildInbound() {
 		Admits: s.moderation.Admits, Now: o.State.Now, Log: o.Log,
 	})
 	s.inbox = inbox.New(inbox.Options{
-		Keys: s.actors, Taker: s.flows, Host: s.at.Host(), Muted: heard(s.moderation), Related: s.follows.Related,
+		Keys: s.actors, Taker: taker{s}, Host: s.at.Host(), Muted: heard(s.moderation), Related: s.follows.Related,
 		Now: time.Now, Log: o.Log, Metrics: o.Metrics,
 	})
 }
@@ -128,4 +128,24 @@ func (o outbox) Post(ctx context.Context, inbox, actor string, body []byte) erro
 		return nil
 	}
 	return o.s.delivery.Post(ctx, inbox, actor, body)
+}
+
+// promptOutbox is an outbox for follows and their answers. Someone is waiting for those, so it also
+// ends a failing host's pause.
+type promptOutbox struct{ outbox }
+
+func (o promptOutbox) Post(ctx context.Context, inbox, actor string, body []byte) error {
+	err := o.outbox.Post(ctx, inbox, actor, body)
+	if err == nil {
+		_ = o.s.delivery.Retry(ctx, activitypub.HostOf(inbox)) // the activity is queued in any case
+	}
+	return err
+}
+
+// taker processes authenticated activities, each of which shows that its sender is up.
+type taker struct{ s *Service }
+
+func (t taker) Take(ctx context.Context, bearer string, a *activitypub.Activity) error {
+	t.s.delivery.Contacted(ctx, activitypub.HostOf(bearer))
+	return t.s.flows.Take(ctx, bearer, a)
 }

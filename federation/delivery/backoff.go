@@ -19,6 +19,11 @@ type trouble struct {
 	since, next time.Time
 	error       string
 
+	// An extra attempt before next leaves failures and next unchanged.
+	requested bool      // Retry has asked for one
+	tried     time.Time // the latest attempt; zero after a change of leader
+	refusing  time.Time // the host has asked for no attempt before this
+
 	lost    bool // failing for longer than patience
 	changed bool // not yet committed
 }
@@ -26,6 +31,11 @@ type trouble struct {
 // fail records a failure and schedules the next attempt with exponential backoff, at least least
 // from now. random, from 0 to 1, adds jitter. It reports whether the subject has just become lost.
 func (t *trouble) fail(now time.Time, why string, least time.Duration, random float64) (lost bool) {
+	t.requested, t.tried, t.refusing = false, now, now.Add(least)
+	if t.paused(now) {
+		t.next, t.error, t.changed = now.Add(max(t.next.Sub(now), least)), why, true
+		return false
+	}
 	if t.failures == 0 {
 		t.since = now
 	} else if late := now.Sub(t.next); late > maxLateness && !t.lost {
@@ -43,6 +53,25 @@ func (t *trouble) fail(now time.Time, why string, least time.Duration, random fl
 	pause = min(pause+time.Duration(random*float64(pause)/4), lastPause)
 	t.next, t.error, t.changed = now.Add(max(pause, least)), why, true
 	return t.lost && !was
+}
+
+// paused reports whether an attempt at the given time is an extra one.
+func (t *trouble) paused(now time.Time) bool { return t.failures > 0 && tooEarly(now, t.next) }
+
+// due returns the time of the next attempt, extra or not. urgent reports that a running stream is
+// waiting to be announced.
+func (t *trouble) due(urgent bool) time.Time {
+	if t.requested {
+		return time.Time{}
+	}
+	soon := t.tried.Add(streamPause)
+	if soon.Before(t.refusing) {
+		soon = t.refusing
+	}
+	if urgent && !t.lost && soon.Before(t.next) {
+		return soon
+	}
+	return t.next
 }
 
 // tooEarly reports whether an attempt that is due at next must still wait. A time that is further

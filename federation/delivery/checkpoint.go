@@ -21,9 +21,13 @@ func (b *book) note(now time.Time) note {
 	n.Well, b.well = b.well, nil
 	rest := false
 	for _, h := range b.hosts {
-		rest = n.trouble(h.name, &h.trouble, now) || rest
+		urgent := false
 		for _, in := range h.inboxes {
-			rest = n.trouble(in.url, &in.trouble, now) || rest
+			urgent = urgent || b.missesStream(in)
+		}
+		rest = n.trouble(h.name, &h.trouble, urgent, now) || rest
+		for _, in := range h.inboxes {
+			rest = n.trouble(in.url, &in.trouble, b.missesStream(in), now) || rest
 			switch {
 			case !in.moved:
 			case len(n.Seen) >= most:
@@ -42,7 +46,7 @@ func (b *book) note(now time.Time) note {
 }
 
 // trouble adds t to the checkpoint if it has changed. It returns true if there is no room.
-func (n *note) trouble(subject string, t *trouble, now time.Time) (full bool) {
+func (n *note) trouble(subject string, t *trouble, urgent bool, now time.Time) (full bool) {
 	switch {
 	case !t.changed:
 		return false
@@ -52,7 +56,7 @@ func (n *note) trouble(subject string, t *trouble, now time.Time) (full bool) {
 		n.Well = append(n.Well, subject)
 	default:
 		n.Failing = append(n.Failing, failing{
-			subject, t.failures, now.Sub(t.since).Milliseconds(), max(t.next.Sub(now), 0).Milliseconds(), t.error,
+			subject, t.failures, now.Sub(t.since).Milliseconds(), max(t.due(urgent).Sub(now), 0).Milliseconds(), t.error,
 		})
 	}
 	t.changed = false
@@ -97,10 +101,8 @@ func (b *book) wrote(n *note, ok bool, now time.Time) {
 
 // again marks the failure record of a host or inbox as uncommitted, even if it was cleared.
 func (b *book) again(subject string) {
-	if h := b.hosts[subject]; h != nil {
-		h.trouble.changed = true
-	} else if in := b.inboxes[subject]; in != nil {
-		in.trouble.changed = true
+	if t := b.trouble(subject); t != nil {
+		t.changed = true
 	} else {
 		b.well = append(b.well, subject)
 	}

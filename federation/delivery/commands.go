@@ -45,6 +45,7 @@ func Register(reg *state.Registry) {
 		) STRICT, WITHOUT ROWID;`,
 	}})
 	reg.Add(post{}, note{})
+	reg.AddSince(7, retryHost{})
 }
 
 // post is the command that queues a letter.

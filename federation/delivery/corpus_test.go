@@ -15,7 +15,20 @@ var update = flag.Bool("update", false, "record what is not recorded yet")
 
 // TestCorpus replays what earlier versions have written. A script that is recorded and released is not changed: add another one.
 func TestCorpus(t *testing.T) {
-	fsmtest.Corpus(t, "testdata", *update, Register, fsmtest.Script{Name: "delivery-1", Run: script})
+	fsmtest.Corpus(t, "testdata", *update, Register, fsmtest.Script{Name: "delivery-1", Run: script}, fsmtest.Script{Name: "delivery-retry", Run: retryScript})
+}
+
+func retryScript(t *testing.T, s *fsmtest.State) {
+	var n note
+	for _, subject := range []string{"a.example", inboxOf("a.example"), "a.example.org", inboxOf("a.example.org")} {
+		n.Failing = append(n.Failing, failing{subject, 5, 600_000, 480_000, "no answer in time"})
+	}
+	for _, c := range []state.Command{n, retryHost{"a.example"}, retryHost{"b.example"}, retryHost{}} {
+		if _, err := s.Propose(t.Context(), c); err != nil {
+			t.Errorf("%s: %v", c.Kind(), err)
+		}
+		s.Advance(time.Minute)
+	}
 }
 
 func script(t *testing.T, s *fsmtest.State) {

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"time"
 
+	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/cluster/state"
@@ -87,8 +88,9 @@ type Options struct {
 
 // Delivery sends activities to remote instances. It is safe for concurrent use.
 type Delivery struct {
-	o       Options
-	metrics *metrics
+	o        Options
+	metrics  *metrics
+	contacts *lru.Cache[string, time.Time] // when Contacted last retried each host
 }
 
 // New returns a Delivery. Register must have been called on the registry behind o.Proposer.
@@ -100,7 +102,8 @@ func New(o Options) (*Delivery, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Delivery{o, m}, nil
+	contacts, _ := lru.New[string, time.Time](maxContacts) // the size is positive
+	return &Delivery{o, m, contacts}, nil
 }
 
 // Post queues a letter: an activity for a single inbox, signed by a local actor. It returns when

@@ -11,7 +11,8 @@
 //
 // Each host has at most one worker, so it receives activities in sequence and cannot delay other
 // hosts. An unreachable host is retried after 30 s, then with growing delays, and daily after a
-// week.
+// week. Extra attempts are made on request, and every two minutes while a running stream is waiting
+// to be announced.
 //
 // On the leader, Run starts a bounded number of host workers, one goroutine that commits progress
 // and several that send viewer counts, and waits for them. The package does not render activities

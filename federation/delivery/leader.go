@@ -3,7 +3,9 @@ package delivery
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -43,6 +45,8 @@ type leader struct {
 	failing bool
 	waiting bool // waiting for the clock to be set
 	wrote   time.Time
+
+	searched time.Time // when findStreams last ran
 
 	// pen allows one signature at a time. Each takes 6 ms of a board's core, and live streams need
 	// the other cores.
@@ -90,7 +94,7 @@ func (d *Delivery) lead(ctx context.Context) {
 
 // attend polls the state, queues the hosts that have work and updates the metrics.
 func (l *leader) attend(ctx context.Context) {
-	if err := l.look(ctx); err != nil != l.failing && ctx.Err() == nil {
+	if err := errors.Join(l.look(ctx), l.findStreams(ctx)); err != nil != l.failing && ctx.Err() == nil {
 		if l.failing = err != nil; l.failing {
 			l.o.Log.Warn("failed to read the delivery queue; retrying", "error", err)
 		}
@@ -123,14 +127,17 @@ func (l *leader) look(ctx context.Context) error {
 	var letters []letter
 	err := l.o.Facts.Read(ctx, func(q state.Querier) (err error) {
 		letters, err = readLetters(ctx, q, l.letter)
-		if err != nil || l.looked {
+		if err != nil {
 			return err
+		}
+		if l.looked {
+			return l.readRetries(ctx, q, now)
 		}
 		cursors, err := readCursors(ctx, q)
 		if err != nil {
 			return err
 		}
-		troubles, err := readTroubles(ctx, q)
+		troubles, err := readTroubles(ctx, q, math.MaxInt64)
 		if err == nil {
 			l.book.load(cursors, letters, troubles, now)
 		}

@@ -3,6 +3,7 @@ package delivery
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -34,7 +35,8 @@ func readCursors(ctx context.Context, q state.Querier) (all []cursor, err error)
 	return all, err
 }
 
-func readTroubles(ctx context.Context, q state.Querier) (map[string]trouble, error) {
+// readTroubles returns the failure records that are due by a time, in Unix milliseconds.
+func readTroubles(ctx context.Context, q state.Querier, due int64) (map[string]trouble, error) {
 	all := map[string]trouble{}
 	var subject string
 	var since, next int64
@@ -42,7 +44,7 @@ func readTroubles(ctx context.Context, q state.Querier) (map[string]trouble, err
 	err := each(ctx, q, func() {
 		t.since, t.next = time.UnixMilli(since), time.UnixMilli(next)
 		all[subject] = t
-	}, []any{&subject, &t.failures, &since, &next, &t.error}, `SELECT subject, failures, since, next, error FROM delivery_trouble ORDER BY subject`)
+	}, []any{&subject, &t.failures, &since, &next, &t.error}, `SELECT subject, failures, since, next, error FROM delivery_trouble WHERE next <= ? ORDER BY subject`, due)
 	return all, err
 }
 
@@ -101,7 +103,7 @@ func (d *Delivery) Health(ctx context.Context) ([]Inbox, error) {
 		for _, l := range letters {
 			at(l.inbox).Letters++
 		}
-		troubles, err = readTroubles(ctx, q)
+		troubles, err = readTroubles(ctx, q, math.MaxInt64)
 		return err
 	})
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 
 	"shoal/federation/activitypub"
 	"shoal/federation/follows"
+	"shoal/internal/catalog"
 )
 
 const (
@@ -27,8 +28,9 @@ type book struct {
 	hosts   map[string]*host
 	inboxes map[string]*inbox
 	turns   uint64
-	lines   [2][]*host // queues of hosts with work: healthy, then ailing
-	heard   time.Time  // time of the last response from any host
+	lines   [2][]*host     // queues of hosts with work: healthy, then ailing
+	heard   time.Time      // time of the last response from any host
+	streams []catalog.News // of the running streams that failing inboxes may have missed
 
 	// Progress that is not yet committed, in addition to inbox.moved and trouble.changed.
 	changed time.Time // time of the oldest uncommitted change, or zero
@@ -242,7 +244,7 @@ func (in *inbox) pending(last int64) bool { return len(in.letters) > 0 || in.new
 // while the first cursor of one of its inboxes is uncommitted, because a new leader would start
 // that inbox at a later position.
 func (b *book) due(h *host, now time.Time) *inbox {
-	if tooEarly(now, h.trouble.next) || tooEarly(now, h.rest) {
+	if tooEarly(now, h.rest) {
 		return nil
 	}
 	var first *inbox
@@ -250,7 +252,9 @@ func (b *book) due(h *host, now time.Time) *inbox {
 		if in.news && !in.known {
 			return nil
 		}
-		if in.pending(b.last) && !tooEarly(now, in.trouble.next) && (first == nil || in.turn < first.turn) {
+		urgent := b.missesStream(in)
+		waits := tooEarly(now, h.trouble.due(urgent)) || tooEarly(now, in.trouble.due(urgent))
+		if in.pending(b.last) && !waits && (first == nil || in.turn < first.turn) {
 			first = in
 		}
 	}
@@ -320,6 +324,7 @@ func (b *book) settle(h *host, i item, r result, now time.Time) (lost, over bool
 	if r.took >= slow && r.hearsay {
 		in.spared = now.Add(spare)
 	}
+	extra := in.trouble.paused(now)
 	switch r.fate {
 	case passed:
 		if r.answered {
@@ -329,13 +334,16 @@ func (b *book) settle(h *host, i item, r result, now time.Time) (lost, over bool
 		b.advance(in, i, r, now)
 	case gone:
 		b.clear(&h.trouble, now)
-		over = in.trouble.failures > 0 && in.trouble.error == r.error // the previous failure was a 410 too
+		over = !extra && in.trouble.failures > 0 && in.trouble.error == r.error // the previous failure was a 410 too
 		lost = in.trouble.fail(now, r.error, daily, b.random())
 		b.giveUp(in, now)
 	case refused:
 		b.clear(&h.trouble, now)
 		lost = in.trouble.fail(now, r.error, r.wait, b.random())
-		if in.refused[i.kind()]++; in.refused[i.kind()] >= stubborn {
+		if !extra {
+			in.refused[i.kind()]++
+		}
+		if in.refused[i.kind()] >= stubborn {
 			b.advance(in, i, r, now)
 			in.trouble.next = now // the next message may be accepted
 		}

@@ -49,13 +49,19 @@ func (l *leader) count(ctx context.Context) {
 	}
 }
 
-// countOnce sends the counts that are due. A count of zero is sent once, and only after a positive
-// count.
-func (l *leader) countOnce(ctx context.Context, told map[string]viewed) {
+// runningStreams lists the public streams that are live.
+func (l *leader) runningStreams(ctx context.Context) ([]catalog.Video, error) {
 	live := true
 	lives, _, err := l.o.Catalog.Videos(ctx, catalog.VideoFilter{
 		IsLive: &live, Privacies: []catalog.Privacy{catalog.Public}, Count: mostLives,
 	})
+	return lives, err
+}
+
+// countOnce sends the counts that are due. A count of zero is sent once, and only after a positive
+// count.
+func (l *leader) countOnce(ctx context.Context, told map[string]viewed) {
+	lives, err := l.runningStreams(ctx)
 	if err != nil {
 		return // retried at the next tick
 	}

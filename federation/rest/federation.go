@@ -31,6 +31,7 @@ func (a *API) followCalls() []api.Operation {
 func (a *API) federationCalls() []api.Operation {
 	return []api.Operation{
 		handle(api.Operation{ID: "getFederation", Method: "GET", Path: "/federation", Access: api.Admin, Summary: "Get the federation status and the list of unreachable inboxes."}, a.getFederation),
+		handle(api.Operation{ID: "retryDeliveries", Method: "POST", Path: "/federation/retry", Access: api.Admin, Summary: "Try the unreachable inboxes again now."}, a.postRetry),
 	}
 }
 
@@ -232,4 +233,11 @@ func (a *API) getFederation(c *call, _ *None, _ *None) (shape.Federation, error)
 		s.Inboxes = append(s.Inboxes, shape.Inbox{Host: i.Host, Failures: i.Failures, Since: shape.Time(i.Since), Next: shape.Time(i.Next), Error: i.Error})
 	}
 	return s, nil
+}
+
+func (a *API) postRetry(c *call, _ *None, _ *None) (None, error) {
+	if a.Deliveries == nil {
+		return None{}, errNotFederated
+	}
+	return None{}, a.Deliveries.Retry(c.Context(), "")
 }

@@ -67,6 +67,8 @@ func (f *fakeFlows) Reject(ctx context.Context, id int64) error {
 
 func (f *fakeFlows) Health(context.Context) ([]Inbox, error) { return f.inboxes, nil }
 
+func (f *fakeFlows) Retry(context.Context, string) error { return nil }
+
 func TestFollowing(t *testing.T) {
 	t.Parallel()
 	s := newStand(t)
@@ -155,6 +157,7 @@ func TestNotFederated(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, func(o *Options) { o.Follows, o.Flows, o.Deliveries = nil, nil, nil })
 	s.do("root", "GET", "/api/v1/shoal/federation", nil).want(200).is("on", false, "host", "", "inboxes.0", nil)
+	s.do("root", "POST", "/api/v1/shoal/federation/retry", nil).wantProblem(http.StatusConflict, "federation_disabled")
 	for _, list := range []string{"following", "followers"} {
 		s.do("", "GET", "/api/v1/server/"+list, nil).want(200).is("total", 0, "data.0", nil)
 		s.do("root", "DELETE", "/api/v1/server/"+list+"/peertube@a.example", nil).wantProblem(http.StatusConflict, "federation_disabled")

@@ -245,6 +245,8 @@ type Flows interface {
 type Deliveries interface {
 	// Health lists the inboxes.
 	Health(context.Context) ([]Inbox, error)
+	// Retry tries a failing host now, or all of them if host is empty.
+	Retry(ctx context.Context, host string) error
 }
 
 // Inbox is the delivery status of a remote inbox.

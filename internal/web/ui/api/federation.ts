@@ -42,6 +42,10 @@ export function getFederation(): Promise<Federation> {
   return call("GET", "/api/v1/shoal/federation");
 }
 
+export function retryDeliveries(): Promise<void> {
+  return call("POST", "/api/v1/shoal/federation/retry");
+}
+
 const server = "/api/v1/server";
 
 export interface FollowsQuery {

@@ -10,6 +10,7 @@ import {
   help,
   rejectFollower,
   removeFollower,
+  retryDeliveries,
   unfollow,
   type Follow,
   type FollowActor,
@@ -205,6 +206,9 @@ async function look(): Promise<void> {
     if (now.on) {
       refill(find("#host"), now.host, () => [copyField("federation.host", now.host)]);
       inboxes = new Map(now.inboxes.map((i) => [i.host, i]));
+      const retry = find("#retry-form");
+      if (inboxes.size === 0 && retry.contains(document.activeElement)) find("#followers-heading").focus();
+      retry.hidden = inboxes.size === 0;
       await Promise.all(lists.map((l) => l.look()));
     }
     showFailure(find("#failure"), undefined);
@@ -240,6 +244,8 @@ onSubmit(form, {
   },
   done: "federation.follow.done",
 });
+
+onSubmit(find<HTMLFormElement>("#retry-form"), { send: retryDeliveries, done: "federation.retrying" });
 
 const rules = find<HTMLFormElement>("#rules-form");
 void showFilled(rules, async () => {

@@ -1,0 +1,155 @@
+package delivery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"shoal/cluster/state"
+	"shoal/federation/activitypub"
+	"shoal/internal/catalog"
+)
+
+const (
+	// streamPause is the longest pause for an inbox that has yet to hear of a running stream.
+	streamPause = 2 * time.Minute
+	// streamsInterval is how often the leader looks for such streams while an inbox fails.
+	streamsInterval = 15 * time.Second
+	// contactInterval limits the retries that a host's own requests cause, on each node.
+	contactInterval = 30 * time.Second
+	maxContacts     = 1024
+	retryTimeout    = 2 * time.Second
+)
+
+// pausedAt selects the failure records of host ?1 and its inboxes that are not due at time ?2. An
+// empty host selects all.
+const pausedAt = `next > ?2 AND (?1 IN ('', subject)
+	OR subject > 'https://' || ?1 || '/' AND subject < 'https://' || ?1 || '0'
+	OR subject > 'http://' || ?1 || '/' AND subject < 'http://' || ?1 || '0')`
+
+// retryHost is the command that makes a host's failure records due. The leader notices that.
+type retryHost struct {
+	Host string `json:"host"`
+}
+
+func (retryHost) Kind() string { return "delivery.retry/1" }
+
+func (r retryHost) Apply(tx *state.Tx) (any, error) {
+	_, err := tx.Exec(`UPDATE delivery_trouble SET next = ?2 WHERE `+pausedAt, r.Host, tx.Now().UnixMilli())
+	return nil, err
+}
+
+// Retry has the leader try a failing host and its inboxes now, or all of them if host is empty. It
+// does nothing if none is paused, and returns state.ErrNotYet until all nodes are upgraded.
+func (d *Delivery) Retry(ctx context.Context, host string) error {
+	_, err := d.retry(ctx, host)
+	return err
+}
+
+func (d *Delivery) retry(ctx context.Context, host string) (paused bool, err error) {
+	err = d.o.Facts.Read(ctx, func(q state.Querier) error {
+		return q.QueryRowContext(ctx, `SELECT EXISTS (SELECT 1 FROM delivery_trouble WHERE `+pausedAt+`)`, host, d.o.Now().UnixMilli()).Scan(&paused)
+	})
+	if err != nil {
+		return false, fmt.Errorf("read delivery state: %w", err)
+	}
+	if paused {
+		_, err = d.o.Proposer.Propose(ctx, retryHost{host})
+	}
+	return paused, err
+}
+
+// Contacted is Retry for a host that has sent an authenticated request, and so is probably back. It
+// is rate-limited, because the host's inbox may fail all the same.
+func (d *Delivery) Contacted(ctx context.Context, host string) {
+	if at, ok := d.contacts.Get(host); ok && time.Since(at) < contactInterval {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, retryTimeout)
+	defer cancel()
+	paused, err := d.retry(ctx, host)
+	if paused {
+		d.contacts.Add(host, time.Now())
+	}
+	if err != nil && !errors.Is(err, state.ErrNotYet) {
+		d.o.Log.Debug("failed to request a delivery retry", "host", host, "error", err)
+	}
+}
+
+// readRetries passes the failure records that Retry has made due to the schedule.
+func (l *leader) readRetries(ctx context.Context, q state.Querier, now time.Time) error {
+	due, err := readTroubles(ctx, q, now.UnixMilli())
+	l.book.mu.Lock()
+	defer l.book.mu.Unlock()
+	for subject, stored := range due {
+		// A record with fewer failures, or from before the last attempt, is just out of date.
+		if t := l.book.trouble(subject); t != nil && t.failures == stored.failures && stored.next.After(t.tried) {
+			t.requested = true
+		}
+	}
+	return err
+}
+
+// trouble returns the failure record of a host or inbox, or nil. The caller must hold b.mu.
+func (b *book) trouble(subject string) *trouble {
+	if h := b.hosts[subject]; h != nil {
+		return &h.trouble
+	}
+	if in := b.inboxes[subject]; in != nil {
+		return &in.trouble
+	}
+	return nil
+}
+
+// findStreams tells the schedule which running streams the failing inboxes have yet to hear of.
+func (l *leader) findStreams(ctx context.Context) error {
+	if time.Since(l.searched) < streamsInterval {
+		return nil
+	}
+	l.searched = time.Now()
+	var waiting []catalog.News
+	if after, ok := l.book.oldestFailing(); ok {
+		lives, err := l.runningStreams(ctx)
+		for more := len(lives) > 0; more && err == nil; {
+			const page = 500
+			var news []catalog.News
+			news, err = l.o.Catalog.News(ctx, after, page)
+			for _, n := range news {
+				if after = n.Seq; slices.ContainsFunc(lives, func(v catalog.Video) bool { return v.UUID == n.Video }) {
+					waiting = append(waiting, n)
+				}
+			}
+			more = len(news) == page
+		}
+		if err != nil {
+			return fmt.Errorf("find unannounced streams: %w", err)
+		}
+	}
+	l.book.mu.Lock()
+	defer l.book.mu.Unlock()
+	l.book.streams = waiting
+	return nil
+}
+
+// oldestFailing returns the lowest cursor of the failing inboxes that are not lost, if there is one.
+func (b *book) oldestFailing() (seen int64, ok bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, in := range b.inboxes {
+		own, host := &in.trouble, &in.host.trouble
+		if in.news && own.failures+host.failures > 0 && !own.lost && !host.lost && (!ok || in.seen < seen) {
+			seen, ok = in.seen, true
+		}
+	}
+	return seen, ok
+}
+
+// missesStream reports whether an inbox has yet to hear of a running stream that it follows. The
+// caller must hold b.mu.
+func (b *book) missesStream(in *inbox) bool {
+	return slices.ContainsFunc(b.streams, func(n catalog.News) bool {
+		return in.news && in.seen < n.Seq && meant([]string{activitypub.InstanceName, n.Account, n.Channel}, in.follows)
+	})
+}
