@@ -37,8 +37,8 @@ func TestRetryUnreachableFollower(t *testing.T) {
 	by := s.far.Instance.Instance.ID
 	s.says(by, s.far.Follow(by, s.base+"/accounts/peertube", "1"), http.StatusNoContent)
 	p := browser.Shared(t).Open(t, browser.Look{Width: 360, Height: 800})
-	p.Goto(s.node.URL("/login?next=/admin/federation"))
-	p.Wait(patience, `document.querySelector("#login-form button")`)
+	p.Goto(s.node.URL("/login"))
+	p.Wait(patience, `document.querySelector("#login-form .outcome")`)
 	p.Click("#username")
 	p.Press("root")
 	p.Click("#password")
@@ -51,8 +51,8 @@ func TestRetryUnreachableFollower(t *testing.T) {
 		s.does(http.MethodPost, "/api/v1/server/following", map[string]any{"hosts": []string{s.far.Host()}}, nil)
 	})
 	retries("Retry now", func() {
-		p.Wait(patience, `location.pathname === "/admin/federation"`)
-		p.Reload()
+		p.Wait(patience, `location.pathname !== "/login"`)
+		p.Goto(s.node.URL("/admin/federation"))
 		p.Wait(patience, `document.querySelector("#retry-form button").checkVisibility()`)
 		p.Click("#retry-form button")
 		p.Wait(patience, fmt.Sprintf(`document.querySelector("#retry-form .outcome").textContent.startsWith(%q)`, "Retrying."))

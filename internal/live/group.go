@@ -93,10 +93,11 @@ func (g *Group) Merge(segments []*media.Segment) *media.Segment {
 	return media.Merge(segments)
 }
 
-// MergedSegment is a Group of one rendition.
+// MergedSegment is a Group of one rendition, or a filler.
 type MergedSegment struct {
 	Group
 	*media.Segment
+	Filler uint32 // position in the break after segment First, from 1; 0 unless it is a filler
 }
 
 // Kept returns all segments that are in memory, listed or not, oldest first.
@@ -112,20 +113,20 @@ func (w *Window) Kept() []*media.Segment {
 func (w *Window) Merged() []MergedSegment {
 	var all []MergedSegment
 	for i, g := range slices.Backward(w.Groups) {
-		if g.First > w.Last().Number || !w.Ended && (i == len(w.Groups)-1 || g.End() > w.Last().Number) {
+		if g.First > w.Last().Number || !w.Ended && !w.finished && (i == len(w.Groups)-1 || g.End() > w.Last().Number) {
 			continue
 		}
 		s := g.Merge(w.Kept())
 		if n := len(all) - 1; s == nil || n >= 0 && (all[n].Sequence != g.Sequence+1 || all[n].First != g.End()) {
 			break
 		}
-		all = append(all, MergedSegment{g, s})
+		all = append(all, MergedSegment{Group: g, Segment: s})
 	}
 	slices.Reverse(all)
 	return all
 }
 
-// Classic returns the merged segments that the classic playlist lists.
+// Classic returns the merged segments that the classic playlist lists, apart from breaks.
 func (w *Window) Classic() []MergedSegment {
 	all := w.Merged()
 	var after time.Duration
@@ -214,7 +215,8 @@ func (s *Stream) startGroup(segment *media.Segment) {
 		}
 		if maps.EqualFunc(previous.Init.Data, init.Data, bytes.Equal) {
 			g.InitEpoch, g.InitIndex = last.InitEpoch, last.InitIndex
-			g.Seamless = segment.Discontinuity && segment.Independent && IsSeamless(previous.Start+previous.Duration, segment.Start)
+			g.Seamless = segment.Discontinuity && segment.Independent && s.breaks.Fillers(previous.Number) == 0 &&
+				IsSeamless(previous.Start+previous.Duration, segment.Start)
 		}
 	}
 	if g.Seamless {

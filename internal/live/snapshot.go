@@ -178,9 +178,21 @@ func (s *Stream) seed(n *Snapshot) error {
 	if d > 0 && !n.continues(s.main.segment) {
 		s.endSegment()
 	}
+	s.endBreak(n.runs()...)
 	s.adopt(n, s.merging(n, d > 0))
 	s.tell(Event{Seed: s.snapshot()}, time.Now())
 	return nil
+}
+
+// runs returns the main rendition's inits, oldest first.
+func (n *Snapshot) runs() (all []*media.Init) {
+	for _, g := range n.Renditions[0].Segments {
+		all = append(all, g.Init)
+	}
+	if n.Init != nil {
+		all = append(all, n.Init)
+	}
+	return slices.Compact(all)
 }
 
 // further reports whether a snapshot of the same epoch is ahead of the stream.
@@ -265,6 +277,7 @@ func (s *Stream) adopt(n *Snapshot, m merge) {
 	if n.Ungrouped {
 		at.Omitted = s.at.Omitted
 	}
+	at.Omitted.Fillers = max(at.Omitted.Fillers, s.at.Omitted.Fillers)
 	if s.at.PartTarget != 0 {
 		at.PartTarget, at.AudioPartTarget = s.at.PartTarget, s.at.AudioPartTarget
 	}

@@ -66,6 +66,7 @@ type Stream struct {
 	readers []*Reader
 	viewers []*Viewer
 	order   frameOrder
+	breaks  breakState
 
 	retained []*atomic.Uint64 // see Retain
 
@@ -138,6 +139,8 @@ func (s *Stream) Position() media.Position {
 	defer s.mu.Unlock()
 	at := s.at
 	at.Segment = max(at.Segment, s.main.hold)
+	breaks := s.breaksAt(time.Now())
+	at.Omitted.Fillers = max(at.Omitted.Fillers, breaks.total())
 	return at
 }
 
@@ -148,6 +151,7 @@ func (s *Stream) Skip(at media.Position) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.close()
+	s.endBreak()
 	for _, r := range s.all {
 		r.forget()
 		r.fresh = false
@@ -183,6 +187,7 @@ func (s *Stream) begin(i *media.Init) error {
 		s.epoch, s.chunks = i.Epoch, 0
 	}
 	s.close()
+	s.endBreak(i)
 	if i.Segment < s.at.Segment {
 		if d == 0 {
 			return fmt.Errorf("init for segment %d when %d is next: %w", i.Segment, s.at.Segment, ErrOrder)
@@ -258,6 +263,7 @@ func (s *Stream) append(c *media.Chunk) error {
 	s.chunks++
 	s.order.observe(s.init, c)
 	s.updated = time.Now()
+	s.breaks.arrived(s.updated)
 	if s.main.open() && c.Segment != s.main.segment.Number {
 		s.endSegment()
 	}
@@ -301,6 +307,7 @@ func (s *Stream) End(e media.Epoch) {
 }
 
 func (s *Stream) end() {
+	s.endBreak()
 	s.ended, s.closed = true, true
 	for _, r := range s.all {
 		r.dirty = true

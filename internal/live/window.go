@@ -29,8 +29,9 @@ type Window struct {
 	// Groups cover the segments in memory, oldest first. The last one may still grow.
 	Groups []Group
 
-	kept    []*media.Segment // all segments in memory, ending with Segments
-	changed chan struct{}
+	kept     []*media.Segment // all segments in memory, ending with Segments
+	finished bool             // a break has ended the last group; see Breaks.Finish
+	changed  chan struct{}
 }
 
 // Changed returns a channel that is closed when there is a newer window.

@@ -35,9 +35,12 @@ type Position struct {
 type Omitted struct {
 	Segments        uint64 `json:"segments,omitempty"`        // merged into their predecessor
 	Discontinuities uint64 `json:"discontinuities,omitempty"` // across which the media continued
+	// Fillers counts what they have added instead; see Init.Fillers. Losing it makes the media
+	// sequence number go back.
+	Fillers uint64 `json:"fillers,omitempty"`
 }
 
 // Max returns the larger of each count.
 func (o Omitted) Max(p Omitted) Omitted {
-	return Omitted{max(o.Segments, p.Segments), max(o.Discontinuities, p.Discontinuities)}
+	return Omitted{max(o.Segments, p.Segments), max(o.Discontinuities, p.Discontinuities), max(o.Fillers, p.Fillers)}
 }

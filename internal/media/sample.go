@@ -41,6 +41,26 @@ func (c *Chunk) Samples() iter.Seq[Sample] {
 	}
 }
 
+// Chunks iterates over the chunks in a segment's bytes, without copying. Only their Track, DTS and
+// Data are set. It stops at the first malformed one.
+func Chunks(segment []byte) iter.Seq[*Chunk] {
+	return func(yield func(*Chunk) bool) {
+		for rest := segment; ; {
+			moof, mdat := childBox(rest, "moof"), childBox(rest, "mdat")
+			traf := childBox(moof, "traf")
+			tfhd, tfdt := fullBox(childBox(traf, "tfhd")), fullBox(childBox(traf, "tfdt"))
+			size := 8 + len(moof) + 8 + len(mdat)
+			c := Chunk{Track: tfhd.next(), DTS: int64(tfdt.next())<<32 | int64(tfdt.next())}
+			if tfhd.short || tfdt.short || mdat == nil || size > len(rest) {
+				return
+			}
+			if c.Data, rest = rest[:size], rest[size:]; !yield(&c) {
+				return
+			}
+		}
+	}
+}
+
 // childBox returns the content of the first box with the given name, or nil.
 func childBox(b []byte, name string) []byte {
 	for len(b) >= 8 {

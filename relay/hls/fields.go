@@ -107,6 +107,7 @@ var (
 
 	videoFields = newMediaFields("video/mp4")
 	audioFields = newMediaFields("audio/mp4")
+	tsFields    = newMediaFields("video/mp2t")
 
 	preflightFields = newFields(
 		"Access-Control-Allow-Methods", methods,

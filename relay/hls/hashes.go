@@ -21,6 +21,10 @@ const HashFile = "segments-sha256.json"
 // nodes. Players request the list again if an entry is missing.
 const hashFor = 2 * time.Second
 
+// RecentHashes is how far back a hash list covers fillers and rewound segments, at least. A player at
+// the live edge needs no older ones.
+const RecentHashes = time.Minute
+
 // hashes responds with the hashes of all segments in memory. That includes segments no longer
 // listed, because a lagging player may still be loading them.
 func (s *Server) hashes(ctx context.Context, t *target) Answer {
@@ -31,19 +35,22 @@ func (s *Server) hashes(ctx context.Context, t *target) Answer {
 	b := make([]byte, 0, 8<<10) // 30 s of both renditions take about 3 KB
 	b = append(b, '{')
 	var lacking []lack
+	deriving, cancel := context.WithTimeout(ctx, hashFor)
+	defer cancel()
 	for _, r := range stream.Renditions() {
 		w := AdmittedWindow(s.gate, stream, r)
 		if w == nil {
 			continue
 		}
 		lacking, b = appendMergedHashes(lacking, b, w)
+		b = s.appendDerivedHashes(deriving, b, stream, w)
 		for g := w.Last(); g != nil; g = w.Segment(g.Number - 1) {
 			if !g.Complete || g.Size == 0 {
 				continue
 			}
 			name := m3u8.Name{Sort: m3u8.SegmentFile, Rendition: r, Epoch: g.Init.Epoch, Number: g.Number}
 			if sum, ok := g.SHA256(); ok {
-				b = appendHash(b, name, &sum)
+				b = AppendHash(b, name, &sum)
 			} else if g.Number >= w.First().Number {
 				lacking = append(lacking, lack{g, name})
 			}
@@ -84,13 +91,13 @@ func (s *Server) lacking(ctx context.Context, b []byte, stream *live.Stream, all
 		}
 		sum := sha256.Sum256(data)
 		l.segment.Learn(sum)
-		b = appendHash(b, l.name, &sum)
+		b = AppendHash(b, l.name, &sum)
 	}
 	return b
 }
 
-// appendHash appends one member of the JSON object and a comma. Names need no escaping.
-func appendHash(b []byte, name m3u8.Name, sum *[sha256.Size]byte) []byte {
+// AppendHash appends one member of the JSON object and a comma. Names need no escaping.
+func AppendHash[N interface{ Append([]byte) []byte }](b []byte, name N, sum *[sha256.Size]byte) []byte {
 	b = append(name.Append(append(b, '"')), `":"`...)
 	return append(hex.AppendEncode(b, sum[:]), `",`...)
 }

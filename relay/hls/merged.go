@@ -58,7 +58,7 @@ func appendMergedHashes(lacking []lack, b []byte, w *live.Window) ([]lack, []byt
 		// The last group is included if it could be finished: another node may list it already.
 		name := m3u8.SegmentName(w.Rendition, g.Epoch, g.First, g.Count)
 		if sum, ok := m.SHA256(); ok {
-			b = appendHash(b, name, &sum)
+			b = AppendHash(b, name, &sum)
 		} else if i < len(w.Groups)-1 || w.Ended {
 			lacking = append(lacking, lack{m, name})
 		}

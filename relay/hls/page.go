@@ -22,8 +22,11 @@ const (
 	classicSheet
 	masterSheet        // main rendition only
 	classicMasterSheet // main rendition only
+	rewindMasterSheet  // the same, with m3u8.RewindQuery
 	sheets
 )
+
+func (sh sheet) isMaster() bool { return sh >= masterSheet }
 
 // page caches the playlists of one version of a rendition's window. Each is rendered on first
 // request. A page does not reference the window, whose media is a thousand times larger.
@@ -40,10 +43,14 @@ type page struct {
 type text struct {
 	data   []byte
 	length []string // Content-Length value
-	route  *route   // the pathways that a multivariant playlist lists
+	basis  basis
 }
 
-func newText(data []byte, r *route) *text { return &text{data, []string{decimal(int64(len(data)))}, r} }
+// basis is what a playlist depends on besides its window.
+type basis struct {
+	route  *route    // the pathways that a multivariant playlist lists
+	breaks [3]uint64 // of a classic playlist; see live.Breaks.Version
+}
 
 func encoding(gzip bool) int {
 	if gzip {
@@ -69,49 +76,57 @@ func (wr *writer) text(p *page, s *live.Stream, w *live.Window, sh sheet, gzip, 
 	if sh == noPartsDeltaSheet && !m3u8.CanSkip(w) {
 		sh = noPartsSheet
 	}
-	var r *route
-	if sh == masterSheet || sh == classicMasterSheet {
-		r = wr.steer.route(secure)
+	var b basis
+	var breaks live.Breaks
+	if sh.isMaster() {
+		b.route = wr.steer.route(secure)
+	} else if sh == classicSheet {
+		breaks = s.Breaks()
+		b.breaks = breaks.Version()
 	}
-	if t := p.texts[sh][encoding(gzip)].Load(); t != nil && t.route == r {
+	if t := p.texts[sh][encoding(gzip)].Load(); t != nil && t.basis == b {
 		return t
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	plain := p.write(sh, false, r, func() []byte {
+	plain := p.write(sh, false, b, func() []byte {
 		defer wr.metrics.timeRender(time.Now())
-		return wr.render(s, w, sh, r)
+		if sh == classicSheet {
+			text, _ := m3u8.AppendClassic(make([]byte, 0, roomFor(w, false)), w, breaks)
+			return text
+		}
+		return wr.render(s, w, sh, b.route)
 	})
 	if !gzip || len(plain.data) == 0 {
 		return plain
 	}
-	return p.write(sh, true, r, func() []byte {
+	return p.write(sh, true, b, func() []byte {
 		defer wr.metrics.timeCompress(time.Now())
 		return wr.gzip.Compress(plain.data)
 	})
 }
 
 // write returns a cached text, or creates it by calling data. The caller must hold p.mu.
-func (p *page) write(sh sheet, gzip bool, r *route, data func() []byte) *text {
+func (p *page) write(sh sheet, gzip bool, b basis, data func() []byte) *text {
 	slot := &p.texts[sh][encoding(gzip)]
 	t := slot.Load()
-	if t == nil || t.route != r {
-		t = newText(data(), r)
+	if t == nil || t.basis != b {
+		t = &text{data: data(), basis: b}
+		t.length = []string{decimal(int64(len(t.data)))}
 		slot.Store(t)
 	}
 	return t
 }
 
-// render renders a playlist. The result is empty if that playlist does not exist yet.
+// render renders any playlist but the classic one. The result is empty if it does not exist yet.
 func (wr *writer) render(s *live.Stream, w *live.Window, sh sheet, r *route) []byte {
-	switch sh {
-	case classicSheet:
-		text, _ := m3u8.AppendClassic(make([]byte, 0, roomFor(w, false)), w)
-		return text
-	case masterSheet, classicMasterSheet:
+	if sh.isMaster() {
 		return r.appendMaster(s.ID(), Variants(s, w, func(r media.RenditionID) string {
-			if sh == classicMasterSheet {
+			switch sh {
+			case classicMasterSheet:
 				return mediaPlaylist(r, true)
+			case rewindMasterSheet:
+				return mediaPlaylist(r, true) + "?" + m3u8.RewindQuery
 			}
 			rendition, ok := w.Last().Init.Rendition(r)
 			if !ok {

@@ -44,13 +44,16 @@ type target struct {
 	token     string // the viewer's access token; empty for a public stream
 
 	// For media files.
-	name   m3u8.Name
-	ranges string
+	name    m3u8.Name
+	derived m3u8.Derived // name, or a file derived from it
+	ranges  string
 
 	// For playlists.
 	sheet sheet
 	gzip  bool
 	directives
+
+	rewind bool // the query has m3u8.RewindQuery
 
 	// For multivariant playlists and steering manifests.
 	secure  bool
@@ -78,8 +81,8 @@ func understand(q *Request) (t target, refused *refusal) {
 		return t, noFile
 	}
 	t.live = id
-	if name, ok := m3u8.ParseName(file); ok {
-		t.name, t.rendition = name, name.Rendition
+	if name, ok := m3u8.ParseDerived(file); ok {
+		t.derived, t.name, t.rendition = name, name.Name, name.Rendition
 		t.kind = kinds[name.Sort]
 		if q.Method == http.MethodGet { // other methods ignore Range (RFC 9110, section 14.2)
 			t.ranges = q.Range
@@ -91,14 +94,17 @@ func understand(q *Request) (t target, refused *refusal) {
 		t.kind, t.sheet, t.rendition = masterKind, masterSheet, media.Main
 	case file == classicFile:
 		t.kind, t.sheet, t.rendition = masterKind, classicMasterSheet, media.Main
+		if m3u8.HasRewind(q.Query) {
+			t.sheet = rewindMasterSheet
+		}
 	case file == steeringFile:
 		t.kind, t.pathway = steeringKind, pathwayOf(q.Query)
 		return t, nil
 	case file == HashFile:
-		t.kind = hashesKind
+		t.kind, t.rewind = hashesKind, m3u8.HasRewind(q.Query)
 		return t, nil
 	case strings.HasPrefix(file, classicPrefix) && strings.HasSuffix(file, playlistEnd):
-		t.kind, t.sheet = classicKind, classicSheet
+		t.kind, t.sheet, t.rewind = classicKind, classicSheet, m3u8.HasRewind(q.Query)
 		t.rendition = media.RenditionID(file[len(classicPrefix) : len(file)-len(playlistEnd)])
 	case strings.HasSuffix(file, playlistEnd) && strings.IndexByte(file, '-') < 0 && file != pastFile:
 		t.kind, t.sheet = playlistKind, wholeSheet

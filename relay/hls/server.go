@@ -36,9 +36,10 @@ type Server struct {
 
 	capacity relay.Capacity
 
-	writer writer
-	rooms  rooms
-	held   atomic.Int64 // number of held requests
+	deriver *Deriver
+	writer  writer
+	rooms   rooms
+	held    atomic.Int64 // number of held requests
 
 	stopping context.Context // canceled by Close
 	stop     context.CancelFunc
@@ -51,7 +52,7 @@ type Server struct {
 // recordings, evicted segments and init segments, and streams that are not in the hub. It must
 // check access itself.
 func New(hub Hub, gate Gate, archive http.Handler, cfg Config, reg prometheus.Registerer) (*Server, error) {
-	s := &Server{cfg: cfg, hub: hub, gate: gate, archive: archive}
+	s := &Server{cfg: cfg, hub: hub, gate: gate, archive: archive, deriver: NewDeriver()}
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	s.rooms.all = map[media.LiveID]*room{}
 	var err error
@@ -105,8 +106,13 @@ func (s *Server) answer(ctx context.Context, q *Request) Answer {
 			return refused.answer(t.kind)
 		}
 	}
-	if t.kind == hashesKind {
+	switch {
+	case t.kind == hashesKind && t.rewind && s.archive != nil:
+		return away(noFile, &t)
+	case t.kind == hashesKind:
 		return s.hashes(ctx, &t)
+	case !t.derived.IsOriginal():
+		return s.derivedFile(ctx, &t)
 	}
 	a, r, changed := s.resolve(&t)
 	if changed == nil {
@@ -243,6 +249,9 @@ func (s *Server) playlist(t *target, r *room, stream *live.Stream, w *live.Windo
 	if len(text.data) == 0 {
 		// A playlist without parts waits for its first segment.
 		return nothingYet.answer(t.kind), !w.Ended
+	}
+	if t.rewind && s.archive != nil {
+		return away(noFile, t), false // the archive adds what has left memory
 	}
 	if t.token != "" {
 		return s.writer.private(t, text), false

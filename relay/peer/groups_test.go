@@ -60,6 +60,18 @@ func TestGroupsOnEveryNode(t *testing.T) {
 	check("-60x4.mp4")
 }
 
+func TestInitCarriesFillers(t *testing.T) {
+	f := &feed{t: t, epoch: one, size: 50, s: live.NewHub(live.DefaultConfig()).Open(id, media.Position{Segment: 1})}
+	f.run()
+	for _, fillers := range []uint64{0, 450} {
+		sent := *f.s.Info().Init
+		sent.Reason, sent.Fillers = "start", fillers
+		if got, err := readInit(id, appendInit(nil, &sent)); err != nil || got.Reason != "start" || got.Fillers != fillers {
+			t.Errorf("sent %d fillers, got %+v: %v", fillers, got, err)
+		}
+	}
+}
+
 // The first release sends a snapshot without groups.
 func TestGroupsFromOlderNode(t *testing.T) {
 	f := &feed{t: t, epoch: one, size: 50, forced: 3, s: live.NewHub(live.DefaultConfig()).Open(id, media.Position{Segment: 1})}

@@ -6,9 +6,12 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"shoal/internal/live"
+	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
 )
@@ -35,7 +38,7 @@ func appendInit(b []byte, i *media.Init) []byte {
 	b = binary.AppendUvarint(b, uint64(i.AudioPartTarget))
 	b = binary.AppendUvarint(b, i.Segment)
 	b = appendFlag(b, i.Discontinuity)
-	b = appendText(b, i.Reason[:min(len(i.Reason), 64)])
+	b = appendText(b, reasonWithFillers(i))
 	b = binary.AppendVarint(b, i.Date.UnixNano())
 	b = binary.AppendUvarint(b, uint64(i.Start))
 	b = binary.AppendUvarint(b, uint64(len(i.Tracks)))
@@ -43,6 +46,18 @@ func appendInit(b []byte, i *media.Init) []byte {
 		b = appendTrack(b, &i.Tracks[n])
 	}
 	return appendRenditionList(b, i)
+}
+
+// fillersMark separates an init's reason from its count of fillers. Older releases reject a longer
+// init, but pass its reason on unchanged.
+const fillersMark = " +"
+
+func reasonWithFillers(i *media.Init) string {
+	var count string
+	if i.Fillers > 0 {
+		count = fillersMark + strconv.FormatUint(i.Fillers, 10)
+	}
+	return i.Reason[:min(len(i.Reason), 64-len(count))] + count
 }
 
 func appendTrack(b []byte, t *media.Track) []byte {
@@ -71,6 +86,11 @@ func (r *reader) init(id media.LiveID) *media.Init {
 		PartTarget: r.duration(mostTarget), AudioPartTarget: r.duration(mostTarget), Segment: r.number(math.MaxInt64),
 		Discontinuity: r.flag(), Reason: r.text(64), Date: time.Unix(0, r.signed()).UTC(), Start: r.duration(mostTime),
 		Data: map[media.RenditionID][]byte{},
+	}
+	if reason, count, ok := strings.Cut(i.Reason, fillersMark); ok {
+		if n, ok := m3u8.ParseNumber(count, math.MaxInt64); ok && n > 0 {
+			i.Reason, i.Fillers = reason, n
+		}
 	}
 	for range r.count(mostTracks) {
 		i.Tracks = append(i.Tracks, r.track())

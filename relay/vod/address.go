@@ -3,6 +3,7 @@ package vod
 import (
 	"math"
 	"strings"
+	"time"
 
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
@@ -20,6 +21,8 @@ const (
 	pastFile    = "dvr.m3u8"
 	pastPrefix  = "dvr-"
 	masterWord  = "master"
+	// classicPrefix starts the names of classic playlists, which relay/hls passes on for rewinding.
+	classicPrefix = "classic-"
 	// steeringWord ends the names of steering manifests. relay/hls serves those of live streams.
 	steeringWord = "steering.json"
 )
@@ -59,6 +62,15 @@ func runFile(uuid string, run *recording.Run) string {
 	return uuid + "-" + run.Name[:at] + strings.TrimPrefix(run.Name[at:], initWord) + fileEnd
 }
 
+// retimedPrefix starts the names of segments that are files of their own and whose decode times are
+// shifted. Under their usual names, caches may hold the original bytes.
+func retimedPrefix(uuid string, shift time.Duration) string {
+	if shift == 0 {
+		return ""
+	}
+	return uuid + "-" + decimal(shift.Milliseconds()) + "ms-"
+}
+
 const initWord = "init"
 
 // address is a parsed request path whose resource has not been looked up yet.
@@ -66,10 +78,12 @@ type address struct {
 	kind      kind
 	uuid      string
 	rendition media.RenditionID
-	name      m3u8.Name // for segments and init segments
-	run       string    // for recorded files
-	height    int       // for single MP4 files
-	download  bool      // the path is under DownloadPrefix
+	name      m3u8.Derived  // for segments and init segments
+	shift     time.Duration // for segments of a retimed replay
+	run       string        // for recorded files
+	height    int           // for single MP4 files
+	download  bool          // the path is under DownloadPrefix
+	classic   bool          // a file of relay/hls, extended by the rewind window
 }
 
 // parse parses a path, and returns false if it names nothing. Only one spelling of each path is
@@ -93,7 +107,7 @@ func parse(path string) (a address, ok bool) {
 	if rest, ok := strings.CutPrefix(file, uuid); ok {
 		return a, a.own(rest)
 	}
-	if name, ok := m3u8.ParseName(file); ok {
+	if name, ok := m3u8.ParseDerived(file); ok {
 		a.name, a.rendition = name, name.Rendition
 		switch name.Sort {
 		case m3u8.SegmentFile, m3u8.MergedFile:
@@ -112,10 +126,15 @@ func parse(path string) (a address, ok bool) {
 	case pastSteeringFile:
 		a.kind = pastSteeringKind
 		return a, true
+	case hls.HashFile:
+		a.kind, a.classic = hashesKind, true
+		return a, true
 	}
 	r, ok := strings.CutPrefix(file, pastPrefix)
 	if !ok {
-		return a, false
+		if r, a.classic = strings.CutPrefix(file, classicPrefix); !a.classic {
+			return a, false
+		}
 	}
 	a.kind = pastKind
 	return a, a.playlist(r)
@@ -154,8 +173,9 @@ func (a *address) own(s string) bool {
 		a.kind = playlistKind
 		return a.playlist(s)
 	}
-	if s, ok = strings.CutSuffix(s, fileEnd); !ok {
-		return false
+	s, ok = strings.CutSuffix(s, fileEnd)
+	if !ok {
+		return a.retimed(s)
 	}
 	if n, ok := m3u8.ParseNumber(s, math.MaxUint16); ok {
 		a.kind, a.height = movieKind, int(n)
@@ -167,6 +187,18 @@ func (a *address) own(s string) bool {
 		return false
 	}
 	a.kind, a.run, a.rendition = fileKind, name.String(), name.Rendition
+	return true
+}
+
+// retimed parses the name of a retimed segment, after the video's UUID.
+func (a *address) retimed(s string) bool {
+	shift, file, _ := strings.Cut(s, "ms-")
+	millis, ok := m3u8.ParseNumber(shift, math.MaxInt64/uint64(time.Millisecond))
+	name, valid := m3u8.ParseDerived(file)
+	if !ok || millis == 0 || !valid || name.Filler > 0 || !name.TS && name.Sort != m3u8.MergedFile {
+		return false
+	}
+	a.kind, a.name, a.rendition, a.shift = segmentKind, name, name.Rendition, time.Duration(millis)*time.Millisecond
 	return true
 }
 

@@ -3,6 +3,7 @@ package vod
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
@@ -26,13 +27,16 @@ var addresses = map[string]address{
 	base + liveID + "-720-fragmented.mp4":            {kind: movieKind, height: 720},
 	base + liveID + "-0-fragmented.mp4":              {kind: movieKind},
 	DownloadPrefix + liveID + "-720-fragmented.mp4":  {kind: movieKind, height: 720, download: true},
-	base + "main-7-12.mp4": {kind: segmentKind, rendition: media.Main, name: m3u8.Name{
-		Sort: m3u8.SegmentFile, Rendition: media.Main, Epoch: media.Epoch{N: 7}, Number: 12,
-	}},
-	base + "audio-7-init1.mp4": {kind: initKind, rendition: media.AudioOnly, name: m3u8.Name{
+	base + "main-7-12.mp4":                           {kind: segmentKind, rendition: media.Main, name: m3u8.Derived{Name: segment12}},
+	base + liveID + "-1500ms-main-7-12.ts":           {kind: segmentKind, rendition: media.Main, name: m3u8.Derived{Name: segment12, TS: true}, shift: 1500 * time.Millisecond},
+	base + "classic-main.m3u8":                       {kind: pastKind, rendition: media.Main, classic: true},
+	base + "segments-sha256.json":                    {kind: hashesKind, classic: true},
+	base + "audio-7-init1.mp4": {kind: initKind, rendition: media.AudioOnly, name: m3u8.Derived{Name: m3u8.Name{
 		Sort: m3u8.InitFile, Rendition: media.AudioOnly, Epoch: media.Epoch{N: 7}, Number: 1,
-	}},
+	}}},
 }
+
+var segment12 = m3u8.SegmentName(media.Main, media.Epoch{N: 7}, 12, 1)
 
 var noAddresses = []string{
 	"", "/", hls.Prefix, hls.Prefix + liveID, base, base + "main.m3u8", base + "dvr-.m3u8", base + "dvr-a-b.m3u8", base + "dvr.m3u", base + "main-7-1.2.mp4",
@@ -65,6 +69,10 @@ func spell(a *address) string {
 	switch {
 	case a.download:
 		return DownloadPrefix + MovieFile(a.uuid, a.height)
+	case a.classic && a.kind == hashesKind:
+		return hls.Prefix + a.uuid + "/" + hls.HashFile
+	case a.classic:
+		return hls.Prefix + a.uuid + "/" + classicPrefix + string(a.rendition) + playlistEnd
 	case a.kind == masterKind:
 		return hls.Prefix + a.uuid + "/" + MasterFile(a.uuid)
 	case a.kind == playlistKind:
@@ -84,7 +92,7 @@ func spell(a *address) string {
 	case a.kind == pastKind:
 		return hls.Prefix + a.uuid + "/" + pastPlaylist(a.rendition)
 	}
-	return hls.Prefix + a.uuid + "/" + a.name.String()
+	return hls.Prefix + a.uuid + "/" + retimedPrefix(a.uuid, a.shift) + a.name.String()
 }
 
 func FuzzParse(f *testing.F) {

@@ -22,7 +22,7 @@ const (
 type title struct {
 	kind      kind
 	uuid      string
-	rendition string
+	rendition string // or the name of another variant of the text
 }
 
 // edition is the version of a playlist's content. When it changes, the playlist is rendered again.
@@ -32,6 +32,7 @@ type edition struct {
 	bytes    int64  // for replays, where a segment may be replaced by a better copy
 	ended    bool
 	first    [2]uint64 // of rewind playlists: see relay.FirstSegment
+	breaks   [3]uint64 // of classic playlists: see live.Breaks.Version
 }
 
 // shelf is an LRU cache of compressed playlists. It is safe for concurrent use.

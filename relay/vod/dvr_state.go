@@ -135,6 +135,7 @@ func (s *Server) past(v *visit, a *address) error {
 	of.first[0], of.first[1] = relay.FirstSegment(s.gate, stream.ID())
 	t, err := s.shelf.find(title{a.kind, a.uuid, string(a.rendition)}, of, func() ([]byte, error) {
 		p := s.look(stream, w, l)
+		p.MP4Only = true // as in the low-latency playlists, with which Shoal's player alternates
 		return m3u8.AppendPast(make([]byte, 0, 512+len(p.Segments)*120), p), nil
 	})
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"shoal/internal/live/m3u8"
+	"shoal/internal/live"
 	"shoal/internal/media"
 	"shoal/internal/network/httpd"
 	"shoal/internal/storage/recording"
@@ -37,7 +37,16 @@ func (s *Server) file(v *visit, a *address) error {
 		return err
 	}
 	for _, rec := range recs {
-		if run, ok := rec.Run(a.run); ok {
+		run, ok := rec.Run(a.run)
+		if !ok {
+			views, err := retimed(rec)
+			if err != nil {
+				return err
+			}
+			rec = views[0]
+			run, ok = rec.Run(a.run)
+		}
+		if ok {
 			return v.run(rec, run, "", 0, -1)
 		}
 	}
@@ -92,15 +101,28 @@ func (s *Server) segment(v *visit, a *address) error {
 			}
 			continue
 		}
-		if a.name.Sort == m3u8.MergedFile {
-			if m, ok := rec.FindMerged(a.name); ok && m.Size() > 0 && !m[0].Date.Before(from.since) {
-				return v.merged(rec, m, a.name.String())
+		if a.shift > 0 {
+			views, err := retimed(rec)
+			if err != nil {
+				return err
 			}
+			rec = views[0]
+		}
+		m, ok := rec.FindMerged(a.name.Name)
+		if !ok || m.Size() == 0 || rec.Shift(m[0].Run) != a.shift {
 			continue
 		}
-		if run, g, ok := rec.Find(a.rendition, a.name.Epoch, a.name.Number); ok && g.Size > 0 && !g.Date.Before(from.since) {
-			return v.run(rec, run, a.name.String(), g.Offset, g.Size)
+		// A filler is listed for longer than the segment before its break.
+		if m[0].Date.Add(time.Duration(a.name.Filler) * live.FillerDuration).Before(from.since) {
+			continue
 		}
+		if a.name.IsOriginal() {
+			return v.merged(rec, m, a.name.String())
+		}
+		if a.name.Filler == 0 || s.hasFiller(a) {
+			return s.derived(v, a, rec)
+		}
+		lacking = append(lacking, from.session) // the ingest node may know of the break
 	}
 	if len(sources) == 0 && !withheld {
 		// the stream is not in this node's memory

@@ -10,18 +10,21 @@ import (
 )
 
 // hashes responds with the SHA-256 of every segment of a replay. The format is PeerTube's for
-// byte-range playlists: a JSON object keyed by file name, then by inclusive byte range. The list is
-// streamed instead of cached, because it is long, compresses poorly and is requested once per
-// player.
+// byte-range playlists: a JSON object keyed by file name, then by inclusive byte range. An MPEG-TS
+// segment has just a hash. The list is streamed instead of cached, because it is long, compresses
+// poorly and is requested once per player.
 func (s *Server) hashes(v *visit, a *address) error {
 	_, recs, err := s.video(v, a)
 	if err != nil {
 		return err
 	}
+	if recs, err = retimed(recs...); err != nil {
+		return err
+	}
 	all := renditions(recs)
 	of := editionOf(recs, all...)
 	sum := crc32.ChecksumIEEE([]byte(of.sessions))
-	tag := fmt.Sprintf(`"merged-%x-%d-%d"`, sum, of.segments, of.bytes)
+	tag := fmt.Sprintf(`"retimed-%x-%d-%d"`, sum, of.segments, of.bytes)
 	h := v.w.Header()
 	h.Set("Cache-Control", again)
 	if v.token != "" {
@@ -65,7 +68,14 @@ func (s *Server) writeHashes(v *visit, uuid string, recs []*recorded) error {
 				if err := cmp.Or(err, v.r.Context().Err()); err != nil {
 					return err
 				}
-				file, offset := locate(uuid, m)
+				file, offset := locate(uuid, rec, m)
+				if m[0].Run.UsesTS() {
+					if _, err := fmt.Fprintf(out, `%s"%s%d.ts":"%x"`, closing, file, m[0].Number, sum[:]); err != nil {
+						return err
+					}
+					current, closing = "", ","
+					continue
+				}
 				separator := ","
 				if file != current {
 					separator = closing + `"` + file + `":{`

@@ -3,6 +3,7 @@ package vod
 import (
 	"errors"
 	"net/http"
+	"slices"
 	"time"
 
 	"shoal/internal/storage/recording"
@@ -37,6 +38,11 @@ type Live struct {
 	Back    time.Duration // rewind window; 0 if rewind is off
 	// Previous is the session that rolled over into Session, if any. Rewinding continues there.
 	Previous string
+}
+
+// sessions returns the recordings that rewinding reads, newest first.
+func (l *Live) sessions() []string {
+	return slices.DeleteFunc([]string{l.Session, l.Previous}, func(s string) bool { return s == "" })
 }
 
 // Elsewhere gives access to recordings on other nodes. It is called for every request, so it should

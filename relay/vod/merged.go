@@ -15,11 +15,14 @@ import (
 func spansRuns(m recording.Merged) bool { return m[0].Run.Name != m[len(m)-1].Run.Name }
 
 // locate returns the file and offset under which a replay lists a merged segment. A byte range cannot
-// span runs, so such a segment is a file of its own.
-func locate(uuid string, m recording.Merged) (file string, offset int64) {
+// span runs, so such a segment is a file of its own. For MPEG-TS, file is as in m3u8.File.
+func locate(uuid string, rec *recorded, m recording.Merged) (file string, offset int64) {
 	run := m[0].Run
-	if spansRuns(m) {
-		return m3u8.SegmentName(run.Rendition, run.Epoch, m[0].Number, uint32(len(m))).String(), 0
+	switch prefix := retimedPrefix(uuid, rec.Shift(run)); {
+	case run.UsesTS():
+		return prefix + m3u8.TSPrefix(run.Rendition, run.Epoch), 0
+	case spansRuns(m):
+		return prefix + m3u8.SegmentName(run.Rendition, run.Epoch, m[0].Number, uint32(len(m))).String(), 0
 	}
 	return runFile(uuid, run), m[0].Offset
 }
@@ -27,6 +30,10 @@ func locate(uuid string, m recording.Merged) (file string, offset int64) {
 // files lists a replay's segments, merged from keyframe to keyframe. A run whose index cannot be read
 // is left out, so that the rest can be played.
 func (s *Server) files(a *address, recs []*recorded) ([]m3u8.File, error) {
+	recs, err := retimed(recs...)
+	if err != nil {
+		return nil, err
+	}
 	var all []m3u8.File
 	var previous recording.Located
 	var previousInit []byte
@@ -49,7 +56,7 @@ func (s *Server) files(a *address, recs []*recorded) ([]m3u8.File, error) {
 				}
 			}
 			run := m[0].Run
-			uri, offset := locate(a.uuid, m)
+			uri, offset := locate(a.uuid, rec, m)
 			if len(all) == 0 || all[len(all)-1].URI != uri {
 				init, err := rec.Init(*run)
 				if err != nil && rec.Far() {
@@ -57,13 +64,13 @@ func (s *Server) files(a *address, recs []*recorded) ([]m3u8.File, error) {
 				}
 				all = append(all, m3u8.File{
 					URI: uri, InitURI: runFile(a.uuid, run), InitSize: run.InitSize,
-					SameInit: err == nil && bytes.Equal(init, previousInit), Continues: continues,
+					SameInit: err == nil && bytes.Equal(init, previousInit), Continues: continues, TS: run.UsesTS(),
 				})
 				previousInit = init
 			}
 			f := &all[len(all)-1]
 			f.Segments = append(f.Segments, m3u8.Span{
-				Offset: offset, Size: size, Duration: aligned.Timeline.Duration(), Date: first.Date,
+				Number: m[0].Number, Offset: offset, Size: size, Duration: aligned.Timeline.Duration(), Date: first.Date,
 				Discontinuity: !continues, Independent: first.Independent,
 			})
 			previous = last

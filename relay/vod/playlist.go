@@ -161,10 +161,13 @@ func variant(recs []*recorded, r media.RenditionID) (v m3u8.Variant, ok bool) {
 const mpegURL = "application/vnd.apple.mpegurl"
 
 // text responds with a playlist, adding the viewer's token if there is one.
-func (s *Server) text(v *visit, t *text) error {
+func (s *Server) text(v *visit, t *text) error { return v.text(t, mpegURL, again) }
+
+// text responds with a cached text. cache is its Cache-Control if the video is public.
+func (v *visit) text(t *text, contentType, cache string) error {
 	h := v.w.Header()
 	zip := hls.AcceptsGzip(strings.Join(v.r.Header["Accept-Encoding"], ","))
-	h.Set("Content-Type", mpegURL)
+	h.Set("Content-Type", contentType)
 	h.Set("Vary", "Accept-Encoding")
 	if zip {
 		h.Set("Content-Encoding", "gzip")
@@ -178,7 +181,7 @@ func (s *Server) text(v *visit, t *text) error {
 		if zip {
 			tag = `"` + t.tag + `-gzip"`
 		}
-		h.Set("Cache-Control", "no-cache")
+		h.Set("Cache-Control", cache)
 		h.Set("ETag", tag)
 		if matches(v.r.Header["If-None-Match"], tag) {
 			h.Del("Content-Type")
@@ -194,7 +197,11 @@ func (s *Server) text(v *visit, t *text) error {
 	}
 	v.w.WriteHeader(http.StatusOK)
 	if v.r.Method == http.MethodGet {
-		_ = t.send(v.w, v.token, zip) // fails if the viewer has left
+		token := v.token
+		if contentType != mpegURL {
+			token = ""
+		}
+		_ = t.send(v.w, token, zip) // fails if the viewer has left
 	}
 	return nil
 }

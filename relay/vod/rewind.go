@@ -9,6 +9,7 @@ import (
 	"shoal/internal/live"
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
+	"shoal/internal/media/repack"
 	"shoal/relay"
 )
 
@@ -74,13 +75,14 @@ func (s *Server) history(stream *live.Stream, r media.RenditionID, l Live, next 
 	for w != nil && w.Segment(b.oldest.Number-1) != nil {
 		b.take(*w.Segment(b.oldest.Number - 1))
 	}
-	rec, err := s.open(l.Session)
-	if err == nil {
-		err = b.read(rec, r)
-	}
-	if err == nil && l.Previous != "" && b.left > 0 {
-		if rec, err = s.open(l.Previous); err == nil {
+	var err error
+	for _, session := range l.sessions() {
+		var rec *recorded
+		if rec, err = s.open(session); err == nil {
 			err = b.read(rec, r)
+		}
+		if err != nil || b.left <= 0 {
+			break
 		}
 	}
 	// A recording error must not affect the live stream. A recording that does not exist has only
@@ -124,6 +126,11 @@ func (b *back) read(rec *recorded, r media.RenditionID) error {
 			return err
 		}
 		init := &media.Init{Epoch: run.Epoch, Index: run.Index, Data: map[media.RenditionID][]byte{r: data}}
+		if run.UsesTS() {
+			if init.Tracks, err = repack.Tracks(data); err != nil {
+				return err
+			}
+		}
 		for n := int(wanted); n > 0 && b.left > 0; n -= batch {
 			segments, err := rec.Segments(run, n-batch, n)
 			if err != nil {
@@ -133,10 +140,13 @@ func (b *back) read(rec *recorded, r media.RenditionID) error {
 				if g.Number < b.first {
 					return nil
 				}
-				b.take(media.Segment{
+				segment := media.Segment{
 					Number: g.Number, Init: init, Date: g.Date, Duration: g.Duration, Size: int(g.Size),
-					Discontinuity: g.Discontinuity, Independent: g.Independent, Complete: true,
-				})
+					Discontinuity: g.Discontinuity, Independent: g.Independent,
+				}
+				segment.Finish()
+				segment.Learn(g.SHA256)
+				b.take(segment)
 			}
 		}
 	}

@@ -30,14 +30,15 @@ type Server struct {
 
 	capacity relay.Capacity
 
-	shelf *shelf
-	pasts pasts
+	deriver *hls.Deriver
+	shelf   *shelf
+	pasts   pasts
 }
 
 // New returns a Server. If gate is nil, every video is public. New registers metrics on reg, and
 // fails if they are already registered.
 func New(library Library, hub hls.Hub, gate hls.Gate, log *slog.Logger, reg prometheus.Registerer) (*Server, error) {
-	s := &Server{library: library, hub: hub, gate: gate, away: alone{}, steer: hls.NewSteering(nil), log: log}
+	s := &Server{library: library, hub: hub, gate: gate, away: alone{}, steer: hls.NewSteering(nil), deriver: hls.NewDeriver(), log: log}
 	s.shelf = newShelf(func(began time.Time) { s.metrics.timeRender(began) })
 	s.pasts.all = map[media.LiveID]past{}
 	var err error
@@ -135,6 +136,9 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, a *address) error
 		return err
 	}
 	v := &visit{w: w, r: r, token: token}
+	if a.classic {
+		return s.classic(v, a)
+	}
 	switch a.kind {
 	case masterKind:
 		return s.master(v, a)
@@ -252,6 +256,20 @@ func (s *Server) open(session string) (*recorded, error) {
 		return nil, fmt.Errorf("open the recording of session %s: %w", session, err)
 	}
 	return &recorded{rec, session + rec.Version()}, nil
+}
+
+// retimed returns the recordings as HLS players get them. A trimmed one starts at time 0, because
+// programs that save a playlist keep its timestamps.
+func retimed(recs ...*recorded) ([]*recorded, error) {
+	all := make([]*recorded, len(recs))
+	for i, rec := range recs {
+		view, err := rec.Retimed()
+		if err != nil {
+			return nil, errors.Join(notNow, fmt.Errorf("session %s: %w", rec.session, err))
+		}
+		all[i] = &recorded{view, rec.session}
+	}
+	return all, nil
 }
 
 func decimal(n int64) string { return strconv.FormatInt(n, 10) }

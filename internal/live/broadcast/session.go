@@ -57,6 +57,7 @@ type Session struct {
 	meter    meter
 	extra    meter  // of the alternate video tracks together
 	segment  uint64 // number of the segment after the last chunk's
+	fillers  uint64 // listed by any node when the session started; see media.Init.Fillers
 	closed   bool
 	begun    bool
 	resumed  bool
@@ -217,6 +218,10 @@ type output struct{ *Session }
 func (o output) Begin(i *media.Init) error {
 	if o.resumed || i.Index > 0 {
 		reuseInit(i, o.stream.Info().Init)
+	}
+	i.Fillers = max(o.fillers, o.stream.Position().Omitted.Fillers)
+	if o.resumed && i.Index == 0 {
+		i.Fillers = max(i.Fillers, o.stream.FillersOnReturn())
 	}
 	return o.write(func() error { return o.stream.Begin(i) })
 }

@@ -1,11 +1,30 @@
 package m3u8
 
 import (
+	"strings"
 	"time"
 
 	"shoal/internal/live"
 	"shoal/internal/media"
 )
+
+// RewindQuery makes the classic playlists and the hash list cover the rewind window. Unlike a new
+// file name, a query also works on nodes of older releases, and on mirrors, which drop it.
+const RewindQuery = "rewind=1"
+
+// MaxRewind limits the window that RewindQuery covers, because every player that uses it loads the
+// whole playlist every two seconds.
+const MaxRewind = 2 * time.Hour
+
+// HasRewind reports whether a raw query contains RewindQuery.
+func HasRewind(query string) bool {
+	for pair := range strings.SplitSeq(query, "&") {
+		if pair == RewindQuery {
+			return true
+		}
+	}
+	return false
+}
 
 // Past is a live playlist without parts: the classic playlist, or the longer one for rewinding.
 type Past struct {
@@ -13,6 +32,7 @@ type Past struct {
 	// Segments are numbered consecutively. At least one is needed.
 	Segments []live.MergedSegment
 	Ended    bool // adds EXT-X-ENDLIST
+	MP4Only  bool // lists MP3 as it is stored, instead of as MPEG-TS
 }
 
 // AppendPast appends a media playlist without parts.
@@ -34,11 +54,15 @@ func AppendPast(dst []byte, p *Past) []byte {
 	dst = appendNumbers(dst, first.Sequence, first.DiscontinuitySequence, first.Discontinuity)
 	var init *media.Init
 	for _, s := range p.Segments {
-		dst = appendOpening(dst, p.Rendition, s.Segment, init, s.InitEpoch, s.InitIndex)
-		init = s.Init
-		dst = appendExtinf(dst, s.Duration)
-		dst = SegmentName(p.Rendition, s.Epoch, s.First, s.Count).Append(dst)
-		dst = append(dst, '\n')
+		name := ClassicName(p.Rendition, s)
+		if name.TS = name.TS && !p.MP4Only; name.TS {
+			dst = appendTSOpening(dst, name, s.Segment, init != nil)
+			init = nil
+		} else {
+			dst = appendOpening(dst, p.Rendition, s.Segment, init, s.InitEpoch, s.InitIndex)
+			init = s.Init
+		}
+		dst = append(name.Append(appendExtinf(dst, s.Duration)), '\n')
 	}
 	if p.Ended {
 		dst = append(dst, "#EXT-X-ENDLIST\n"...)

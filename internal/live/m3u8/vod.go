@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"strconv"
 	"time"
+
+	"shoal/internal/media"
 )
 
 // File is a recorded file: an init segment followed by segments, which are listed as byte ranges.
@@ -17,10 +19,14 @@ type File struct {
 	SameInit bool
 	// Continues reports that the media continues from the previous file without a break.
 	Continues bool
+	// TS reports that each segment is an MPEG-TS file of its own. URI is then the part of their
+	// names before the segment's number.
+	TS bool
 }
 
 // Span is a segment of a File.
 type Span struct {
+	Number       uint64
 	Offset, Size int64 // a Size of 0 is a gap
 	Duration     time.Duration
 	Date         time.Time // of its start
@@ -58,7 +64,7 @@ func AppendVOD(dst []byte, files []File, longest time.Duration) ([]byte, bool) {
 	if independent {
 		dst = append(dst, "#EXT-X-INDEPENDENT-SEGMENTS\n"...)
 	}
-	first := true
+	first, mapped := true, false
 	for i := range files {
 		f := &files[i]
 		for j := range f.Segments {
@@ -66,7 +72,13 @@ func AppendVOD(dst []byte, files []File, longest time.Duration) ([]byte, bool) {
 			if !first && (j == 0 && !f.Continues || s.Discontinuity) {
 				dst = append(dst, "#EXT-X-DISCONTINUITY\n"...)
 			}
-			if first || j == 0 && !f.SameInit {
+			if f.TS {
+				if j == 0 && mapped {
+					dst = appendTSMap(dst, f.appendTSName(nil, s))
+				}
+				mapped = false
+			} else if !mapped || j == 0 && !f.SameInit {
+				mapped = true
 				dst = append(dst, `#EXT-X-MAP:URI="`...)
 				dst = append(dst, cmp.Or(f.InitURI, f.URI)...)
 				dst = append(dst, `",BYTERANGE="`...)
@@ -90,11 +102,23 @@ func (f *File) appendSpan(dst []byte, s *Span) []byte {
 		size, offset = f.InitSize, 0
 	}
 	dst = appendExtinf(dst, s.Duration)
+	if f.TS {
+		return append(f.appendTSName(dst, s), '\n')
+	}
 	dst = append(dst, "#EXT-X-BYTERANGE:"...)
 	dst = appendRange(dst, size, offset)
 	dst = append(dst, '\n')
 	dst = append(dst, f.URI...)
 	return append(dst, '\n')
+}
+
+func (f *File) appendTSName(dst []byte, s *Span) []byte {
+	return append(strconv.AppendUint(append(dst, f.URI...), s.Number, 10), tsExtension...)
+}
+
+// TSPrefix returns the File.URI for a rendition's MPEG-TS segments in an epoch.
+func TSPrefix(r media.RenditionID, e media.Epoch) string {
+	return string(appendEpoch([]byte(r+"-"), e)) + "-"
 }
 
 func appendRange(dst []byte, size, offset int64) []byte {

@@ -47,7 +47,7 @@ var texts = []text{
 	{CodecH265, nil, "Some viewers cannot play H.265. On Windows and Linux, Chrome needs a hardware decoder for it. Edge on Windows also needs an extension. To reach everyone, set the encoder to H.264."},
 	{CodecAV1, nil, "Some viewers cannot play AV1. iPhones, iPads and Safari need a hardware decoder for it, which only recent models have. Older TVs lack one too. To reach everyone, set the encoder to H.264."},
 	{CodecOpus, nil, "Some viewers cannot play Opus. Safari, iPhones and iPads need at least Safari 17 or iOS 17. To reach everyone, set the encoder to AAC if it offers that."},
-	{CodecMP3, nil, "Some viewers cannot play MP3. It plays on this site in Chrome and Firefox, but may fail in Safari, and in Chrome on PeerTube sites. To reach everyone, set the encoder to AAC."},
+	{CodecMP3, nil, "Some viewers cannot play MP3. It plays on this site in Chrome and Firefox, but may fail in Safari and, with video, in Chrome on PeerTube sites. To reach everyone, set the encoder to AAC."},
 	{FrameRateLow, nil, "Video frames are {seconds} apart, which can delay or stall playback. Set the encoder to send at least 1 frame per second, even for a still image."},
 	{VideoUnreadable, nil, "Video is arriving, but it is corrupt or lacks its codec headers (such as SPS and PPS). Restart the encoder, and set it to repeat the headers with each keyframe."},
 	{TrackMisaligned, nil, "A lower quality is not offered, because its keyframes are not aligned with the main track's. Set the same fixed keyframe interval for all tracks."},

@@ -38,6 +38,7 @@ const (
 type fragment struct {
 	track       uint32
 	dts         int64
+	dtsOffset   int   // of dts in the moof, in bytes
 	duration    int64 // of all samples, in the track's timescale
 	payload     int64 // bytes of all samples
 	samples     int
@@ -87,7 +88,7 @@ func (f *fragment) read(b []byte) error {
 	if dts > math.MaxInt64/4 {
 		return errLayout
 	}
-	f.dts = int64(dts)
+	f.dts, f.dtsOffset = int64(dts), 32+len(tfhd)+12
 	return f.run(trun, len(b))
 }
 

@@ -11,22 +11,29 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"time"
 	"weak"
 
 	"golang.org/x/sync/singleflight"
+
+	"shoal/internal/media/repack"
 )
 
-// HashCache is the file in a recording's folder that caches the hashes of merged segments, which
-// cannot be derived from the index. It may be missing or damaged. Each record is a key, the hash,
-// and a CRC-32C of both. The key is the hash of the segments' hashes, so no record ever goes stale.
+// HashCache is the file in a recording's folder that caches the hashes of merged, retimed and
+// MPEG-TS segments, which cannot be derived from the index. It may be missing or damaged. Each record
+// is a key, the hash, and a CRC-32C of both. The key is the hash of the segments' hashes and of what
+// was done to them, so no record ever goes stale.
 const HashCache = "merged.sha256"
 
 const hashRecordSize = 2*sha256.Size + crc32.Size
 
 type digest = [sha256.Size]byte
 
-func (m Merged) key() digest {
+func (m Merged) key(shift time.Duration) digest {
 	var b []byte
+	if ts := m[0].Run.UsesTS(); ts || shift != 0 {
+		b = fmt.Appendf(b, "%t %d ", ts, shift)
+	}
 	for i := range m {
 		b = append(b, m[i].SHA256[:]...)
 	}
@@ -44,6 +51,16 @@ func cacheHash(dir string, key, sum digest) {
 	_, _ = f.Write(binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli)))
 }
 
+// shrinkHashCache drops the older half of a cache that has outgrown any rewind playlist. Such a
+// recording can run for months.
+func shrinkHashCache(dir string) {
+	const limit = 1 << 20 // bytes; half holds four hours of 2 s segments
+	path := filepath.Join(dir, HashCache)
+	if b, err := os.ReadFile(path); err == nil && len(b) > limit {
+		_ = os.WriteFile(path, b[len(b)-limit/2:], 0o640)
+	}
+}
+
 // parseHashCache returns the intact records, skipping any that were partly written.
 func parseHashCache(b []byte) map[digest]digest {
 	sums := map[digest]digest{}
@@ -58,35 +75,44 @@ func parseHashCache(b []byte) map[digest]digest {
 	return sums
 }
 
-// Hasher provides the hashes of a recording's merged segments. It is safe for concurrent use.
+// Hasher provides the hashes of a recording's segments as players receive them. It is safe for
+// concurrent use.
 type Hasher struct {
-	rec      *Recording
+	rec *Recording
+	*hashState
+}
+
+// hashState is shared by the concurrent Hashers of a recording and its views, and freed when unused.
+type hashState struct {
 	cached   func() map[digest]digest
 	computed sync.Map // digest to digest
 	flights  singleflight.Group
 }
 
-// Hasher returns the recording's Hasher. Concurrent callers share it, and it is freed when unused.
+// Hasher returns a Hasher for the recording.
 func (r *Recording) Hasher() *Hasher {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	h := r.hasher.Value()
-	if h == nil {
-		h = &Hasher{rec: r, cached: sync.OnceValue(func() map[digest]digest {
-			b, _ := os.ReadFile(filepath.Join(r.dir, HashCache))
+	whole := r.Whole()
+	whole.mu.Lock()
+	defer whole.mu.Unlock()
+	state := whole.hasher.Value()
+	if state == nil {
+		state = &hashState{cached: sync.OnceValue(func() map[digest]digest {
+			b, _ := os.ReadFile(filepath.Join(whole.dir, HashCache))
 			return parseHashCache(b)
 		})}
-		r.hasher = weak.Make(h)
+		whole.hasher = weak.Make(state)
 	}
-	return h
+	return &Hasher{r, state}
 }
 
-// Sum returns the SHA-256 of m. It reads the media if the hash is not cached.
+// Sum returns the SHA-256 of m, or of its MPEG-TS form if its run UsesTS. It reads the media if the
+// hash is not cached.
 func (h *Hasher) Sum(m Merged) ([sha256.Size]byte, error) {
-	if len(m) == 1 {
+	shift := h.rec.Shift(m[0].Run)
+	if len(m) == 1 && shift == 0 && !m[0].Run.UsesTS() {
 		return m[0].SHA256, nil
 	}
-	key := m.key()
+	key := m.key(shift)
 	if sum, ok := h.cached()[key]; ok {
 		return sum, nil
 	}
@@ -94,17 +120,28 @@ func (h *Hasher) Sum(m Merged) ([sha256.Size]byte, error) {
 		if sum, ok := h.computed.Load(key); ok {
 			return sum, nil
 		}
-		f, state := h.rec.OpenMerged(m), sha256.New()
+		f := h.rec.OpenMerged(m)
 		defer f.Close()
-		if _, err := io.Copy(state, io.NewSectionReader(f, 0, m.Size())); err != nil {
-			return digest{}, fmt.Errorf("hash segment %d of %s: %w", m[0].Number, m[0].Run.Name, err)
+		sum, err := hashOf(m[0].Run, io.NewSectionReader(f, 0, m.Size()))
+		if err != nil {
+			return sum, fmt.Errorf("hash segment %d of %s: %w", m[0].Number, m[0].Run.Name, err)
 		}
-		sum := digest(state.Sum(nil))
 		h.computed.Store(key, sum)
 		cacheHash(h.rec.dir, key, sum)
 		return sum, nil
 	})
 	return sum.(digest), err
+}
+
+// hashOf hashes media of a run in the form that players receive.
+func hashOf(run *Run, media io.Reader) (digest, error) {
+	if run.UsesTS() {
+		data, err := io.ReadAll(media)
+		return sha256.Sum256(repack.MPEGTS(data, run.Tracks[0].Timescale)), err
+	}
+	state := sha256.New()
+	_, err := io.Copy(state, media)
+	return digest(state.Sum(nil)), err
 }
 
 // runningHash fills the cache while a run is written, so that no viewer waits for it.
@@ -115,8 +152,14 @@ type runningHash struct {
 }
 
 // add is called for each segment that was recorded. It takes over own, the hash state of the
-// segment, and reads file only to merge the segment, whose bytes are then in the page cache.
+// segment, and reads file only to merge or convert the segment, whose bytes are then in the page cache.
 func (r *runningHash) add(s Located, own hash.Hash, file io.ReaderAt) {
+	if s.Run.UsesTS() && s.Size > 0 {
+		if sum, err := hashOf(s.Run, io.NewSectionReader(file, s.Offset, s.Size)); err == nil {
+			cacheHash(r.dir, Merged{s}.key(0), sum)
+		}
+		return
+	}
 	if !r.segments.accepts(&s) {
 		r.flush()
 		r.state = own
@@ -129,7 +172,7 @@ func (r *runningHash) add(s Located, own hash.Hash, file io.ReaderAt) {
 
 func (r *runningHash) flush() {
 	if len(r.segments) > 1 {
-		cacheHash(r.dir, r.segments.key(), digest(r.state.Sum(nil)))
+		cacheHash(r.dir, r.segments.key(0), digest(r.state.Sum(nil)))
 	}
 	r.segments = r.segments[:0]
 }

@@ -24,13 +24,15 @@ type Recording struct {
 
 	whole   *Recording // set for a section, whose runs never change
 	section Section
+	shift   time.Duration // see Shift
+	restart media.Epoch   // the first epoch without that shift; zero if there is none
 
 	mu      sync.Mutex
 	known   map[string]Run // cached headers, by name
 	runs    []Run          // in order
 	changed time.Time      // the directory's modification time when it was last listed
 	read    time.Time      // when it was last listed
-	hasher  weak.Pointer[Hasher]
+	hasher  weak.Pointer[hashState]
 }
 
 // Open opens the recording in dir, and fails if the directory cannot be read. It ignores files that

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
 )
 
@@ -115,6 +116,9 @@ func (r *Run) overhang(f *fragment) time.Duration {
 	}
 	return media.Ticks(int64(max(0, f.sample(f.samples-1).offset)), v.Timescale)
 }
+
+// UsesTS reports whether replays list the run's segments as MPEG-TS.
+func (r *Run) UsesTS() bool { return len(r.Tracks) == 1 && m3u8.UsesTS(r.Rendition, r.Codecs) }
 
 // track returns the first track of kind k, or nil.
 func (r *Run) track(k media.Kind) *Track {

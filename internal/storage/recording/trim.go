@@ -32,7 +32,7 @@ func Trim(dir string, id media.RenditionID, keep time.Duration) (int64, error) {
 				freed += info.Size()
 			}
 		}
-		_ = os.Remove(filepath.Join(dir, HashCache)) // only replays need it, and it would keep growing
+		shrinkHashCache(dir)
 		// Delete the index last, because media without an index would never be cleaned up.
 		if err := errors.Join(os.Remove(path+mediaExt), os.Remove(path+indexExt)); err != nil {
 			return freed, fmt.Errorf("trim recording: %w", err)

@@ -31,8 +31,8 @@ export class ReplaySwarm implements Peers {
   private readonly engine: HlsJsP2PEngine;
   private readonly peers = new Set<string>();
   private readonly timer: ReturnType<typeof setInterval>;
-  /** By file name and inclusive byte range. */
-  private hashes: Record<string, Record<string, string>> | undefined;
+  /** By file name and, unless the file is one segment, inclusive byte range. */
+  private hashes: Record<string, string | Record<string, string>> | undefined;
   private loadingHashes: Promise<void> | undefined;
   /** Segments whose download from the node had a wrong hash. */
   private readonly suspects = new Set<string>();
@@ -106,7 +106,8 @@ export class ReplaySwarm implements Peers {
   private async verify(url: string, range: ByteRange | undefined, data: ArrayBuffer): Promise<boolean> {
     // Plain-HTTP origins have no crypto.subtle.
     const sum = crypto.subtle ? await crypto.subtle.digest("SHA-256", data) : sha256(new Uint8Array(data));
-    return bytesToHex(new Uint8Array(sum)) === this.hashes?.[fileName(url)]?.[`${range?.start}-${range?.end}`];
+    const file = this.hashes?.[fileName(url)];
+    return bytesToHex(new Uint8Array(sum)) === (typeof file === "string" ? file : file?.[`${range?.start}-${range?.end}`]);
   }
 
   /** The library resumes a peer's unfinished transfer over HTTP, so a download can hold a peer's bytes. */

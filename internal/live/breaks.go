@@ -1,0 +1,251 @@
+package live
+
+import (
+	"cmp"
+	"slices"
+	"sort"
+	"time"
+
+	"shoal/internal/media"
+)
+
+// FillerDuration is the duration of a filler segment, which classic playlists list while the
+// encoder is away. Fillers are derived from the segment before the break when a player requests
+// them, so they are neither in the windows nor in the recording.
+const FillerDuration = TargetDuration
+
+const (
+	// shortestBreak is the shortest absence that gets fillers. A quicker reconnect fits in a
+	// player's buffer, and can continue without a discontinuity.
+	shortestBreak = 4 * time.Second
+	// listingDelay is how long the end of an interrupted run and each filler wait to be listed. By
+	// then, other nodes know of the interruption, or of the encoder's return.
+	listingDelay = time.Second
+	// fillersListed is how far back a classic playlist with fillers reaches, at least.
+	fillersListed = 30 * time.Second
+	// maxBreaks is how many breaks a stream remembers.
+	maxBreaks = 256
+)
+
+// Breaks is an immutable description of a stream's breaks at one moment. The zero value has none.
+type Breaks struct {
+	counts []fillerCount // in order; the first also applies to all earlier segments
+	final  uint64        // groups that end at or below this number cannot grow
+	refill uint64        // the first segment after the latest long break without fillers, or 0
+}
+
+// fillerCount is the number of fillers in a stream before a segment and those that follow it.
+type fillerCount struct{ first, total uint64 }
+
+// breakState tracks a stream's breaks. It is guarded by the stream's lock.
+type breakState struct {
+	Breaks
+	last           time.Time // arrival of the latest chunk
+	stall, resumed time.Time // arrivals of the chunks around the latest wait of over a second
+}
+
+// arrived notes the arrival of a chunk.
+func (b *breakState) arrived(now time.Time) {
+	if now.Sub(b.last) > time.Second {
+		b.stall, b.resumed = b.last, now
+	}
+	b.last = now
+}
+
+// absence returns how long the encoder has sent nothing. The padding that ends a run does not
+// count, because it arrives only once a lost connection has timed out.
+func (b *breakState) absence(now time.Time) time.Duration {
+	if b.last.Sub(b.resumed) < time.Second/2 {
+		return now.Sub(b.stall)
+	}
+	return now.Sub(b.last)
+}
+
+// Breaks returns the stream's breaks, including one in progress.
+func (s *Stream) Breaks() Breaks {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.breaksAt(time.Now())
+}
+
+func (s *Stream) breaksAt(now time.Time) Breaks {
+	b := s.breaks.Breaks
+	if !s.closed || s.ended || len(s.main.kept) == 0 {
+		return b
+	}
+	away := s.breaks.absence(now) - listingDelay
+	if away >= 0 {
+		b.final = s.at.Segment
+	}
+	if away >= shortestBreak && s.fillable() {
+		b.count(s.at.Segment, b.total()+uint64(away/FillerDuration))
+	}
+	return b
+}
+
+// FillersOnReturn returns media.Init.Fillers for an encoder that returns now.
+func (s *Stream) FillersOnReturn() uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	total := s.breaks.total()
+	if away := s.breaks.absence(time.Now()); !s.ended && away >= shortestBreak && s.fillable() && s.hasStill() {
+		total += uint64(away.Round(FillerDuration) / FillerDuration)
+	}
+	return total
+}
+
+// fillable reports whether fillers can follow the latest segment. They need a silent audio frame
+// and a recent H.264 keyframe.
+func (s *Stream) fillable() bool {
+	kept := s.main.kept
+	if len(kept) == 0 {
+		return false
+	}
+	init := kept[len(kept)-1].Init
+	video, audio := init.Track(media.Video), init.Track(media.Audio)
+	return (audio == nil || audio.Codec.Silence() != nil) && (video == nil || video.Codec.Name() == "H.264") &&
+		slices.ContainsFunc(kept[max(0, len(kept)-MaxGroup):], func(g *media.Segment) bool { return g.Independent && g.Init == init })
+}
+
+// hasStill reports whether this node has the bytes that fillers are made from. After a failover,
+// no other node may have them.
+func (s *Stream) hasStill() bool {
+	for _, g := range slices.Backward(s.main.kept) {
+		if g.Absent() || g.Independent {
+			return !g.Absent()
+		}
+	}
+	return false
+}
+
+// endBreak ends the break in progress, if any, before the stream moves on to the given runs. A node
+// that has listed more fillers than their inits count keeps its own number.
+func (s *Stream) endBreak(runs ...*media.Init) {
+	if s.alt != nil {
+		return // an alternate has its parent's breaks
+	}
+	now := time.Now()
+	b := s.breaksAt(now)
+	drained := len(s.groups) > 0 && !s.ended && s.breaks.absence(now) >= listedTargets*s.groups[len(s.groups)-1].Target
+	for _, i := range runs {
+		b.count(i.Segment, i.Fillers)
+		if drained && i.Segment == s.at.Segment && b.Fillers(i.Segment-1) == 0 {
+			b.refill = i.Segment
+		}
+	}
+	s.breaks = breakState{Breaks: b, last: now}
+	s.at.Omitted.Fillers = max(s.at.Omitted.Fillers, b.total())
+}
+
+// count raises the number of fillers before a segment.
+func (b *Breaks) count(first, total uint64) {
+	if len(b.counts) > 0 && total <= b.total() {
+		return
+	}
+	n := sort.Search(len(b.counts), func(i int) bool { return b.counts[i].first >= first })
+	b.counts = append(b.counts[max(0, n+1-maxBreaks):n:n], fillerCount{first, total})
+}
+
+func (b *Breaks) total() uint64 { return b.before(^uint64(0)) }
+
+// before returns the number of fillers in the stream before a segment.
+func (b *Breaks) before(number uint64) uint64 {
+	if len(b.counts) == 0 {
+		return 0
+	}
+	n := sort.Search(len(b.counts), func(i int) bool { return b.counts[i].first > number })
+	return b.counts[max(n-1, 0)].total
+}
+
+// Fillers returns the number of fillers that directly follow a segment.
+func (b *Breaks) Fillers(number uint64) uint64 { return b.before(number+1) - b.before(number) }
+
+// HasFiller reports whether filler n after a segment may be served. Another node may have listed a
+// few more than this one.
+func (b *Breaks) HasFiller(number uint64, n uint32) bool {
+	const ahead = 3
+	listed := b.Fillers(number)
+	return (listed > 0 || number+1 == b.final) && uint64(n) <= listed+ahead
+}
+
+// Version changes whenever the playlists of an unchanged window do.
+func (b *Breaks) Version() [3]uint64 { return [...]uint64{b.total(), b.final, b.refill} }
+
+// Finish returns w with its last group finished, if a break has ended that group.
+func (b *Breaks) Finish(w *Window) *Window {
+	last := w.Last()
+	if !last.Complete || last.Number+1 != b.final && b.Fillers(last.Number) == 0 {
+		return w
+	}
+	view := *w
+	view.finished = true
+	return &view
+}
+
+// Classic returns what the classic playlist of a window lists.
+func (b *Breaks) Classic(w *Window) []MergedSegment {
+	return b.Fill(b.Finish(w).Classic(), w.Ended, fillersListed)
+}
+
+// Fill inserts the fillers into a playlist's segments, renumbers them, and drops what the fillers
+// push beyond the given duration.
+//
+// After a long break without fillers, players have nothing buffered and would stall again after
+// each segment. Fill therefore withholds the new segments until they fill a buffer.
+func (b *Breaks) Fill(segments []MergedSegment, ended bool, reach time.Duration) []MergedSegment {
+	if !ended {
+		segments = b.withoutRefill(segments)
+	}
+	if b.total() == 0 {
+		return segments
+	}
+	var all []MergedSegment
+	var listed time.Duration
+	filled := false
+	add := func(m MergedSegment) bool {
+		filled = filled || m.Filler > 0
+		if filled && listed >= max(reach, listedTargets*m.Target) {
+			return false
+		}
+		all, listed = append(all, m), listed+m.Duration
+		return true
+	}
+	for _, m := range slices.Backward(segments) {
+		m.Sequence += b.before(m.First)
+		n := b.Fillers(m.End() - 1)
+		for n > 0 && add(m.filler(uint32(n))) {
+			n--
+		}
+		if n > 0 || !add(m) {
+			break
+		}
+	}
+	slices.Reverse(all)
+	return all
+}
+
+func (b *Breaks) withoutRefill(segments []MergedSegment) []MergedSegment {
+	i, found := slices.BinarySearchFunc(segments, b.refill, func(m MergedSegment, n uint64) int { return cmp.Compare(m.First, n) })
+	if !found || i == 0 || b.final > b.refill {
+		return segments
+	}
+	var length time.Duration
+	for _, m := range segments[i:] {
+		length += m.Duration
+	}
+	if length < listedTargets*segments[i].Target {
+		return segments[:i]
+	}
+	return segments
+}
+
+// filler returns filler n after m, counting from 1. Its Size is only an estimate.
+func (m MergedSegment) filler(n uint32) MergedSegment {
+	offset := m.Duration + time.Duration(n-1)*FillerDuration
+	m.Sequence, m.First, m.Count, m.Filler = m.Sequence+uint64(n), m.End()-1, 1, n
+	m.Segment = &media.Segment{
+		Number: m.First, Init: m.Init, DiscontinuitySequence: m.DiscontinuitySequence, Date: m.Date.Add(offset),
+		Start: m.Start + offset, Duration: FillerDuration, Complete: true, Independent: true, Size: m.Size,
+	}
+	return m
+}

@@ -1,0 +1,101 @@
+package m3u8
+
+import (
+	"math"
+	"strconv"
+	"strings"
+
+	"shoal/internal/live"
+	"shoal/internal/media"
+)
+
+const (
+	tsExtension = ".ts"
+	// tsHeaderSize is the size of the program tables that start an MPEG-TS segment, in bytes.
+	tsHeaderSize = 2 * 188
+)
+
+// UsesTS reports whether classic and replay playlists list media with these codecs as MPEG-TS. That is
+// the case for MP3 alone, which Chromium's Media Source Extensions reject in MP4.
+func UsesTS(r media.RenditionID, codecs string) bool {
+	return r == media.Main && codecs == "mp4a.40.34"
+}
+
+// Derived is the name of a file in a playlist without parts. It is a Name, or a file that is
+// derived from the segment with that Name:
+//
+//	main-7-123.ts      segment 123 as MPEG-TS
+//	main-7-123_4.mp4   the fourth filler of the break after segment 123
+type Derived struct {
+	Name
+	Filler uint32 // counts from 1; 0 for the segment itself
+	TS     bool
+}
+
+// ClassicName returns the name under which classic playlists list a segment.
+func ClassicName(r media.RenditionID, s live.MergedSegment) Derived {
+	ts := len(s.Init.Tracks) == 1 && UsesTS(r, s.Init.Tracks[0].Codec.RFC6381())
+	return Derived{SegmentName(r, s.Epoch, s.First, s.Count), s.Filler, ts}
+}
+
+// IsOriginal reports whether d is just its Name.
+func (d Derived) IsOriginal() bool { return d.Filler == 0 && !d.TS }
+
+// Append appends the name to dst.
+func (d Derived) Append(dst []byte) []byte {
+	dst = d.Name.Append(dst)
+	dst = dst[:len(dst)-len(extension)]
+	if d.Filler > 0 {
+		dst = strconv.AppendUint(append(dst, '_'), uint64(d.Filler), 10)
+	}
+	if d.TS {
+		return append(dst, tsExtension...)
+	}
+	return append(dst, extension...)
+}
+
+// String returns the file name.
+func (d Derived) String() string { return string(d.Append(nil)) }
+
+// ParseDerived is the inverse of Derived.Append, and accepts no other spelling.
+func ParseDerived(s string) (d Derived, ok bool) {
+	if d.Name, ok = ParseName(s); ok {
+		return d, true
+	}
+	if s, d.TS = strings.CutSuffix(s, tsExtension); !d.TS {
+		if s, ok = strings.CutSuffix(s, extension); !ok {
+			return Derived{}, false
+		}
+	}
+	// A node ID may contain underscores, so only one after the last dash starts a filler's number.
+	if at := strings.LastIndexByte(s, '_'); at > strings.LastIndexByte(s, '-') {
+		n, ok := ParseNumber(s[at+1:], math.MaxUint32)
+		if !ok || n == 0 {
+			return Derived{}, false
+		}
+		s, d.Filler = s[:at], uint32(n)
+	}
+	if d.Name, ok = ParseName(s + extension); !ok || d.Sort != SegmentFile {
+		return Derived{}, false
+	}
+	return d, true
+}
+
+// appendTSOpening is appendOpening for an MPEG-TS segment.
+func appendTSOpening(dst []byte, name Derived, s *media.Segment, afterMP4 bool) []byte {
+	if s.Discontinuity {
+		dst = append(dst, "#EXT-X-DISCONTINUITY\n"...)
+	}
+	if afterMP4 {
+		dst = appendTSMap(dst, name.Append(nil))
+	}
+	return appendDate(dst, s.Date)
+}
+
+// appendTSMap ends the effect of an earlier EXT-X-MAP before an MPEG-TS segment. The tag cannot be
+// cancelled, so this one refers to the segment's own program tables.
+func appendTSMap(dst, uri []byte) []byte {
+	dst = append(append(dst, `#EXT-X-MAP:URI="`...), uri...)
+	dst = appendRange(append(dst, `",BYTERANGE="`...), tsHeaderSize, 0)
+	return append(dst, "\"\n"...)
+}

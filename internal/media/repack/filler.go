@@ -1,0 +1,142 @@
+package repack
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4"
+	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4/seekablebuffer"
+
+	"shoal/internal/media"
+	"shoal/internal/media/codec"
+)
+
+// stillFrame is the duration of a repeated frame. A decoder holds back several frames, so one
+// keyframe per segment would stall it.
+const stillFrame = 100 * time.Millisecond
+
+// ErrNoKeyframe means that there is no frame to show during a break.
+var ErrNoKeyframe = errors.New("no keyframe precedes the break")
+
+// Filler builds segments that continue a rendition with a still and silence, under the same init
+// segment and on the same timeline. It is immutable.
+type Filler struct {
+	start  time.Duration
+	tracks []fillerTrack
+}
+
+type fillerTrack struct {
+	media.Track
+	keyframe, repeat []byte // repeat is nil if the frame cannot be repeated
+	end              int64  // of the real audio, in ticks
+}
+
+// NewFiller returns the filler that follows the segment last, which ends at the given time. key is a
+// segment that starts with a keyframe; it is ignored without video.
+func NewFiller(tracks []media.Track, key, last []byte, end time.Duration) (*Filler, error) {
+	f := &Filler{start: end}
+	for _, track := range tracks {
+		t := fillerTrack{Track: track, end: ticks(end, track.Timescale)}
+		if t.Kind() == media.Audio {
+			t.findAudioEnd(last)
+		} else if !t.findStill(key) {
+			return nil, ErrNoKeyframe
+		}
+		f.tracks = append(f.tracks, t)
+	}
+	return f, nil
+}
+
+func (t *fillerTrack) findStill(segment []byte) bool {
+	for chunk := range media.Chunks(segment) {
+		if chunk.Track != t.ID {
+			continue
+		}
+		for s := range chunk.Samples() {
+			t.keyframe = bytes.Clone(s.Payload) // without keeping the whole segment in memory
+			if c, ok := t.Codec.(*codec.H264); ok {
+				var r codec.H264Repeater
+				r.Observe(c, t.keyframe)
+				t.repeat = r.Frame()
+			}
+			return true
+		}
+	}
+	return false
+}
+
+// findAudioEnd moves t.end to the end of the last audio frame, if that is within a second.
+func (t *fillerTrack) findAudioEnd(segment []byte) {
+	var last media.Sample
+	for chunk := range media.Chunks(segment) {
+		if chunk.Track == t.ID {
+			for s := range chunk.Samples() {
+				last = s
+			}
+		}
+	}
+	access, err := t.Codec.Access(last.Payload)
+	end := last.DTS + t.Codec.FrameTicks(t.Timescale)
+	if access.Samples > 0 {
+		end = last.DTS + access.Samples
+	}
+	if err == nil && max(end-t.end, t.end-end) < int64(t.Timescale) {
+		t.end = end
+	}
+}
+
+// Segment returns filler segment n, counting from 1, of segments that have the given duration.
+func (f *Filler) Segment(n uint32, duration time.Duration) ([]byte, error) {
+	from := f.start + time.Duration(n-1)*duration
+	part := fmp4.Part{SequenceNumber: n}
+	for i := range f.tracks {
+		t := &f.tracks[i]
+		start, end := ticks(from, t.Timescale), ticks(from+duration, t.Timescale)
+		if t.Kind() == media.Video {
+			part.Tracks = append(part.Tracks, t.still(start, end))
+			continue
+		}
+		if n == 1 {
+			start = t.end
+		}
+		part.Tracks = append(part.Tracks, t.silence(start, end))
+	}
+	var out seekablebuffer.Buffer
+	if err := part.Marshal(&out); err != nil {
+		return nil, fmt.Errorf("write filler segment: %w", err)
+	}
+	return out.Bytes(), nil
+}
+
+func (t *fillerTrack) still(start, end int64) *fmp4.PartTrack {
+	out := &fmp4.PartTrack{ID: int(t.ID), BaseTime: uint64(start)}
+	step := max(ticks(stillFrame, t.Timescale), 1)
+	if t.repeat == nil {
+		step = end - start
+	}
+	for at, frame := start, t.keyframe; at < end; at, frame = at+step, t.repeat {
+		out.Samples = append(out.Samples, &fmp4.Sample{Duration: uint32(min(step, end-at)), IsNonSyncSample: at > start, Payload: frame})
+	}
+	return out
+}
+
+// silence returns the silent frames that start in the range [start, end). They continue the real
+// audio's frames without a gap.
+func (t *fillerTrack) silence(start, end int64) *fmp4.PartTrack {
+	step := max(t.Codec.FrameTicks(t.Timescale), 1)
+	start = t.end + (start-t.end+step-1)/step*step
+	out := &fmp4.PartTrack{ID: int(t.ID), BaseTime: uint64(start)}
+	frame := &fmp4.Sample{Duration: uint32(step), Payload: t.Codec.Silence()}
+	for at := start; at < end; at += step {
+		out.Samples = append(out.Samples, frame)
+	}
+	return out
+}
+
+// ticks converts a duration to the nearest tick, without overflowing after days.
+func ticks(d time.Duration, timescale uint32) int64 {
+	rate := int64(timescale)
+	return int64(d/time.Second)*rate + (int64(d%time.Second)*rate+int64(time.Second)/2)/int64(time.Second)
+}

@@ -1,0 +1,128 @@
+package repack
+
+import (
+	"encoding/binary"
+
+	"shoal/internal/media"
+)
+
+// Layout of the transport stream (ISO/IEC 13818-1).
+const (
+	packetSize = 188
+	patPID     = 0
+	pmtPID     = 0x1000
+	audioPID   = 0x100
+	clockRate  = 90000
+
+	// pesTarget is the payload size at which a PES packet ends, in bytes. Each one wastes half a
+	// transport packet on average.
+	pesTarget = 4 << 10
+)
+
+// MPEGTS converts a segment with one MP3 track to MPEG-TS. sampleRate is also the track's timescale.
+// The result starts with the program tables, in two packets.
+//
+// Continuity counters start at 0 in every segment, which each PID's first packet announces with
+// discontinuity_indicator. A segment therefore does not depend on the earlier ones.
+func MPEGTS(segment []byte, sampleRate uint32) []byte {
+	streamType := byte(0x03) // MPEG-1 audio
+	if sampleRate < 32000 {
+		streamType = 0x04
+	}
+	w := tsWriter{out: make([]byte, 0, len(segment)+len(segment)/8+4*packetSize)}
+	w.table(patPID, 0x00, 0, 1, 0xe0|pmtPID>>8, pmtPID&0xff)
+	w.table(pmtPID, 0x02, 0xe0|audioPID>>8, audioPID&0xff, 0xf0, 0, streamType, 0xe0|audioPID>>8, audioPID&0xff, 0xf0, 0)
+
+	var frames []byte
+	var start, next int64
+	flush := func() {
+		if len(frames) > 0 {
+			w.pes(uint64(ticks(media.Ticks(start, sampleRate), clockRate)), frames)
+			frames = frames[:0]
+		}
+	}
+	frameTicks := int64(1152)
+	if sampleRate < 32000 {
+		frameTicks = 576
+	}
+	for chunk := range media.Chunks(segment) {
+		for s := range chunk.Samples() {
+			if s.DTS != next || len(frames) >= pesTarget {
+				flush()
+			}
+			if len(frames) == 0 {
+				start = s.DTS
+			}
+			frames, next = append(frames, s.Payload...), s.DTS+frameTicks
+		}
+	}
+	flush()
+	return w.out
+}
+
+type tsWriter struct {
+	out     []byte
+	packets int // on audioPID
+}
+
+// Flags of the adaptation field (section 2.4.3.4).
+const (
+	discontinuityFlag = 0x80
+	randomAccessFlag  = 0x40
+	pcrFlag           = 0x10
+)
+
+// table writes a packet with one section for program 1 (section 2.4.4).
+func (w *tsWriter) table(pid uint16, tableID byte, body ...byte) {
+	section := append([]byte{tableID, 0xb0, byte(5 + len(body) + 4), 0, 1, 0xc1, 0, 0}, body...)
+	crc := ^uint32(0) // annex A; hash/crc32 has only the reflected form
+	for _, b := range section {
+		crc ^= uint32(b) << 24
+		for range 8 {
+			crc = crc<<1 ^ 0x04c11db7*(crc>>31)
+		}
+	}
+	const pointerField = 0
+	w.packet(pid, true, 0, []byte{discontinuityFlag}, binary.BigEndian.AppendUint32(append([]byte{pointerField}, section...), crc))
+}
+
+// pes writes a PES packet (section 2.4.3.6). Timestamps wrap at 33 bits.
+func (w *tsWriter) pes(pts uint64, frames []byte) {
+	length := 8 + len(frames)
+	payload := append([]byte{
+		0, 0, 1, 0xc0, byte(length >> 8), byte(length), 0x84, 0x80, 5,
+		0x21 | byte(pts>>29)&0x0e, byte(pts >> 22), byte(pts>>14) | 1, byte(pts >> 7), byte(pts<<1) | 1,
+	}, frames...)
+	adaptation := []byte{randomAccessFlag | pcrFlag, byte(pts >> 25), byte(pts >> 17), byte(pts >> 9), byte(pts >> 1), byte(pts<<7) | 0x7e, 0}
+	if w.packets == 0 {
+		adaptation[0] |= discontinuityFlag
+	}
+	for ; len(payload) > 0; adaptation = nil {
+		payload = w.packet(audioPID, adaptation != nil, w.packets, adaptation, payload)
+		w.packets++
+	}
+}
+
+// packet writes one transport packet, and returns the payload that did not fit.
+func (w *tsWriter) packet(pid uint16, start bool, counter int, adaptation, payload []byte) (rest []byte) {
+	if start {
+		pid |= 0x4000 // payload_unit_start_indicator
+	}
+	const headerSize, hasPayload, hasAdaptation = 4, 0x10, 0x20
+	w.out = append(w.out, 0x47, byte(pid>>8), byte(pid), hasPayload|byte(counter&0x0f))
+	room := packetSize - headerSize
+	if adaptation != nil || len(payload) < room {
+		w.out[len(w.out)-1] |= hasAdaptation
+		length := max(len(adaptation), room-1-len(payload))
+		if adaptation == nil && length > 0 {
+			adaptation = []byte{0} // no flags, only stuffing
+		}
+		w.out = append(append(w.out, byte(length)), adaptation...)
+		for range length - len(adaptation) {
+			w.out = append(w.out, 0xff)
+		}
+		room -= 1 + length
+	}
+	w.out = append(w.out, payload[:room]...)
+	return payload[room:]
+}

@@ -1,0 +1,164 @@
+package recording
+
+import (
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+	"time"
+
+	"shoal/internal/media"
+)
+
+// Retimed returns a view of a section whose media starts at decode time 0. It returns r itself if
+// the start of the recording is not trimmed. The view's indexes keep the recorded times, and its
+// changed runs get new names, because their bytes are cached by name.
+func (r *Recording) Retimed() (*Recording, error) {
+	if r.section.From == (Position{}) {
+		return r, nil
+	}
+	main := r.Runs(media.Main)
+	if len(main) == 0 {
+		return r, nil
+	}
+	start, err := r.earliest(main[0])
+	if err != nil {
+		return nil, fmt.Errorf("retime recording: %w", err)
+	}
+	if start < time.Millisecond {
+		return r, nil
+	}
+	view := &Recording{dir: r.dir, whole: r.whole, section: r.section, shift: start.Truncate(time.Millisecond)}
+	for _, run := range main {
+		if run.Epoch != main[0].Epoch && run.Start < view.shift {
+			view.restart = run.Epoch
+			break
+		}
+	}
+	files := retimedFiles{view, r, map[string]Run{}}
+	for _, run := range r.runs {
+		source := run
+		if view.Shift(&run) > 0 {
+			if run.cut == nil {
+				run.cut = &runCut{source: run, n: r.Len(run)}
+			}
+			run.Piece = 1<<31 | crc32.Checksum(fmt.Appendf(nil, "%s %d", run.Name, view.shift), castagnoli)
+			run.Name = run.name().String()
+		}
+		view.runs, files.sources[run.Name] = append(view.runs, run), source
+	}
+	view.far = files
+	return view, nil
+}
+
+// earliest returns the lowest decode time of a run.
+func (r *Recording) earliest(run Run) (time.Duration, error) {
+	if run.cut != nil && run.cut.skip > 0 {
+		return run.cut.earliest(r.dir, r.far, run.Name)
+	}
+	x, err := openIndex(r.dir, &run)
+	if err != nil {
+		return 0, err
+	}
+	defer x.close()
+	first, err := x.at(0)
+	return first.low, err
+}
+
+// Shift returns what a view from Retimed subtracts from a run's decode times, in whole
+// milliseconds. It is 0 from the epoch on in which the recorded clock started again.
+func (r *Recording) Shift(run *Run) time.Duration {
+	if r.restart != (media.Epoch{}) && run.Epoch.Compare(r.restart) >= 0 {
+		return 0
+	}
+	return r.shift
+}
+
+// retimedFiles opens the media of a view from Retimed.
+type retimedFiles struct {
+	view, section *Recording
+	sources       map[string]Run // the section's runs, by their names in the view
+}
+
+func (s retimedFiles) Open(name string) (Media, error) {
+	run := s.sources[name]
+	f, err := s.section.Media(run)
+	if err != nil || s.view.Shift(&run) == 0 {
+		return f, err
+	}
+	x, err := openIndex(s.section.dir, &run)
+	if err != nil {
+		_ = f.Close() // it was only opened
+		return nil, err
+	}
+	return &retimedFile{Media: f, index: x, scan: scanner{f: f}, shift: s.view.Shift(&run)}, nil
+}
+
+// retimedFile rewrites the decode time of each chunk as it is read. It is not safe for concurrent
+// use.
+type retimedFile struct {
+	Media
+	index *index
+	scan  scanner
+	shift time.Duration
+
+	from, to int64 // byte range of the current segment
+	times    []newTime
+}
+
+// newTime is the value of a tfdt box, and its offset in the file.
+type newTime struct {
+	at    int64
+	value [8]byte
+}
+
+func (f *retimedFile) Close() error {
+	f.index.close()
+	return f.Media.Close()
+}
+
+func (f *retimedFile) ReadAt(p []byte, offset int64) (int, error) {
+	n, readErr := f.Media.ReadAt(p, offset)
+	end := offset + int64(n)
+	for at := max(offset, f.index.run.InitSize); at < end; at = f.to {
+		if at < f.from || at >= f.to {
+			if err := f.enter(at); err != nil {
+				return 0, fmt.Errorf("retime %s: %w", f.index.run.Name, err)
+			}
+		}
+		for _, t := range f.times {
+			if t.at < end && t.at+int64(len(t.value)) > offset {
+				copy(p[max(0, t.at-offset):n], t.value[max(0, offset-t.at):])
+			}
+		}
+	}
+	return n, readErr
+}
+
+// enter makes the segment that contains an offset the current one.
+func (f *retimedFile) enter(at int64) error {
+	i, err := f.index.search(f.index.n, func(e *entry) bool { return e.end() > at })
+	if err != nil {
+		return err
+	}
+	e, err := f.index.at(i)
+	if err != nil {
+		return damage(err)
+	}
+	f.from, f.to, f.times = 0, 0, f.times[:0]
+	for at := e.Offset; at < e.end(); {
+		c, err := f.scan.chunk(at, e.end())
+		if err != nil {
+			return err
+		}
+		for _, track := range f.index.run.Tracks {
+			if track.ID == c.track {
+				t := newTime{at: at + int64(c.dtsOffset)}
+				binary.BigEndian.PutUint64(t.value[:], uint64(max(0, c.dts-scale(f.shift.Milliseconds(), 1000, track.Timescale))))
+				f.times = append(f.times, t)
+			}
+		}
+		at += c.size
+	}
+	f.from, f.to = e.Offset, e.end()
+	return nil
+}

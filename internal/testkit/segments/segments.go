@@ -1,0 +1,16 @@
+// Package segments gives the tests of other components the real segmenter, for when the layout of
+// its chunks matters.
+package segments
+
+import (
+	"shoal/internal/media"
+	"shoal/segmenter/cutter"
+)
+
+// Cutter turns access units into chunks.
+type Cutter = cutter.Cutter
+
+// NewCutter returns a Cutter with the default settings.
+func NewCutter(id media.LiveID, epoch media.Epoch, at media.Position, out cutter.Output) *Cutter {
+	return cutter.New(id, epoch, at, out, cutter.Config{})
+}

@@ -1,0 +1,80 @@
+package hls
+
+import (
+	"context"
+	"errors"
+
+	"shoal/internal/live"
+	"shoal/internal/live/m3u8"
+)
+
+// derivedFile responds with an MPEG-TS segment or a filler.
+func (s *Server) derivedFile(ctx context.Context, t *target) Answer {
+	stream, ok := s.hub.Stream(t.live)
+	if !ok {
+		return away(noLive, t)
+	}
+	w := AdmittedWindow(s.gate, stream, t.rendition)
+	if w == nil {
+		return away(notHere, t)
+	}
+	find, breaks := s.originals(ctx, stream, w), stream.Breaks()
+	// The cache may hold what the gate has since withheld.
+	if _, ok := find(t.name); !ok || t.derived.Filler > 0 && !breaks.HasFiller(t.name.Number, t.derived.Filler) {
+		return away(notHere, t)
+	}
+	data, err := s.deriver.File(string(t.live), t.derived, find)
+	switch {
+	case errors.Is(err, errNotFetched):
+		return away(notCome, t)
+	case err != nil:
+		return away(notHere, t)
+	case t.derived.TS:
+		return mediaAnswer(t, &tsFields, pieceBody(data))
+	}
+	return mediaAnswer(t, fieldsFor(w.Segment(t.name.Number).Init, w.Rendition), pieceBody(data))
+}
+
+var errNotFetched = errors.New("failed to fetch the segment from another node")
+
+// originals looks up segments in a window, and fetches those whose bytes are on another node.
+func (s *Server) originals(ctx context.Context, stream *live.Stream, w *live.Window) Originals {
+	return func(name m3u8.Name) (Original, bool) {
+		g := w.Segment(name.Number)
+		if g == nil || g.Init.Epoch != name.Epoch || !g.Complete || g.Size == 0 {
+			return Original{}, false
+		}
+		o := OriginalOf(w.Rendition, g)
+		if f, ok := s.hub.(Fetcher); ok && g.Absent() {
+			o.Read = func() ([]byte, error) {
+				// Other viewers may be waiting for the result, so this one's departure must not end it.
+				ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), HoldFor)
+				defer cancel()
+				defer context.AfterFunc(s.stopping, cancel)()
+				data, err := f.Fetch(ctx, stream.ID(), name)
+				if err != nil {
+					return nil, errNotFetched
+				}
+				return data, nil
+			}
+		}
+		return o, true
+	}
+}
+
+// appendDerivedHashes appends the hashes of a window's derived files, newest first, for as long as
+// ctx lasts. It includes the unlisted ones that a lagging player may still be loading.
+func (s *Server) appendDerivedHashes(ctx context.Context, b []byte, stream *live.Stream, w *live.Window) []byte {
+	breaks, find := stream.Breaks(), s.originals(ctx, stream, w)
+	all := breaks.Fill(breaks.Finish(w).Merged(), true, RecentHashes)
+	for i := len(all) - 1; i >= 0 && ctx.Err() == nil; i-- {
+		name := m3u8.ClassicName(w.Rendition, all[i])
+		if name.IsOriginal() {
+			continue
+		}
+		if sum, err := s.deriver.Sum(string(stream.ID()), name, find); err == nil {
+			b = AppendHash(b, name, &sum)
+		}
+	}
+	return b
+}

@@ -1,0 +1,172 @@
+package hls
+
+import (
+	"crypto/sha256"
+	"io/fs"
+	"sync"
+	"time"
+
+	lru "github.com/hashicorp/golang-lru/v2"
+	"github.com/hashicorp/golang-lru/v2/simplelru"
+	"golang.org/x/sync/singleflight"
+
+	"shoal/internal/live"
+	"shoal/internal/live/m3u8"
+	"shoal/internal/media"
+	"shoal/internal/media/repack"
+)
+
+// Limits of a Deriver's caches.
+const (
+	maxDerivedBytes = 4 << 20 // four minutes of MP3 at 128 kbit/s
+	maxDerivedFiles = 1024
+	maxDerivedSums  = 16 << 10 // about 4 MB, for nine hours of segments
+	maxFillers      = 8        // each holds a keyframe
+)
+
+// Original is a segment from which files can be derived.
+type Original struct {
+	Init        []byte
+	Independent bool
+	End         time.Duration // decode time
+	Read        func() ([]byte, error)
+}
+
+// Originals looks up a complete segment by its name.
+type Originals func(m3u8.Name) (Original, bool)
+
+// OriginalOf describes a segment of rendition r that is in memory.
+func OriginalOf(r media.RenditionID, s *media.Segment) Original {
+	return Original{s.Init.Data[r], s.Independent, s.Start + s.Duration, func() ([]byte, error) {
+		if s.Absent() {
+			return nil, fs.ErrNotExist
+		}
+		data := make([]byte, 0, s.Size)
+		for _, p := range s.Parts {
+			for _, c := range p.Chunks {
+				data = append(data, c.Data...)
+			}
+		}
+		return data, nil
+	}}
+}
+
+// Deriver builds MPEG-TS segments and fillers (see m3u8.Derived) on first request, and caches them
+// for all viewers. It does not check access. It is safe for concurrent use.
+type Deriver struct {
+	flights singleflight.Group
+	sums    *lru.Cache[string, [sha256.Size]byte]
+	fillers *lru.Cache[string, *repack.Filler]
+
+	mu    sync.Mutex
+	files *simplelru.LRU[string, []byte]
+	size  int // of files, in bytes
+}
+
+// NewDeriver returns a Deriver with empty caches.
+func NewDeriver() *Deriver {
+	d := &Deriver{}
+	// The constructors fail only if the size is not positive.
+	d.sums, _ = lru.New[string, [sha256.Size]byte](maxDerivedSums)
+	d.fillers, _ = lru.New[string, *repack.Filler](maxFillers)
+	d.files, _ = simplelru.NewLRU(maxDerivedFiles, func(_ string, data []byte) { d.size -= cap(data) })
+	return d
+}
+
+// File returns a derived file, which must not be modified. scope identifies the media within which
+// the name is unique. The error wraps fs.ErrNotExist if the file cannot be derived from find.
+func (d *Deriver) File(scope string, name m3u8.Derived, find Originals) ([]byte, error) {
+	key := scope + "/" + name.String()
+	data, err, _ := d.flights.Do(key, func() (any, error) {
+		d.mu.Lock()
+		data, ok := d.files.Get(key)
+		d.mu.Unlock()
+		if ok {
+			return data, nil
+		}
+		data, err := d.derive(scope, name, find)
+		if err == nil {
+			d.keep(key, data)
+		}
+		return data, err
+	})
+	return data.([]byte), err
+}
+
+// Sum returns the SHA-256 of what File returns.
+func (d *Deriver) Sum(scope string, name m3u8.Derived, find Originals) ([sha256.Size]byte, error) {
+	key := scope + "/" + name.String()
+	sum, ok := d.sums.Get(key)
+	if ok {
+		return sum, nil
+	}
+	data, err := d.File(scope, name, find)
+	if err == nil {
+		sum = sha256.Sum256(data)
+		d.sums.Add(key, sum)
+	}
+	return sum, err
+}
+
+func (d *Deriver) keep(key string, data []byte) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.files.Add(key, data)
+	for d.size += cap(data); d.size > maxDerivedBytes && d.files.Len() > 1; {
+		d.files.RemoveOldest()
+	}
+}
+
+func (d *Deriver) derive(scope string, name m3u8.Derived, find Originals) (data []byte, err error) {
+	original, ok := find(name.Name)
+	if !ok {
+		return nil, fs.ErrNotExist
+	}
+	tracks, err := repack.Tracks(original.Init)
+	if err != nil {
+		return nil, err
+	}
+	if name.TS != (len(tracks) == 1 && m3u8.UsesTS(name.Rendition, tracks[0].Codec.RFC6381())) {
+		return nil, fs.ErrNotExist
+	}
+	if name.Filler == 0 {
+		data, err = original.Read()
+	} else {
+		data, err = d.fill(scope, name, tracks, original, find)
+	}
+	if err != nil || !name.TS {
+		return data, err
+	}
+	return repack.MPEGTS(data, tracks[0].Timescale), nil
+}
+
+// fill returns a filler as fragmented MP4. last is the segment before the break.
+func (d *Deriver) fill(scope string, name m3u8.Derived, tracks []media.Track, last Original, find Originals) ([]byte, error) {
+	cacheKey := scope + "/" + name.Name.String()
+	if f, ok := d.fillers.Get(cacheKey); ok {
+		return f.Segment(name.Filler, live.FillerDuration)
+	}
+	key, ok := last, true
+	for earlier := name.Name; !key.Independent; {
+		earlier.Number--
+		if key, ok = find(earlier); !ok || name.Number-earlier.Number >= live.MaxGroup {
+			return nil, fs.ErrNotExist
+		}
+	}
+	keyData, err := key.Read()
+	if err != nil {
+		return nil, err
+	}
+	lastData := keyData
+	if !last.Independent {
+		if lastData, err = last.Read(); err != nil {
+			return nil, err
+		}
+	}
+	f, err := repack.NewFiller(tracks, keyData, lastData, last.End)
+	if err != nil {
+		return nil, err
+	}
+	d.fillers.Add(cacheKey, f)
+	return f.Segment(name.Filler, live.FillerDuration)
+}

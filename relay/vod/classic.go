@@ -1,0 +1,147 @@
+package vod
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"fmt"
+	"hash/crc32"
+	"strings"
+	"time"
+
+	"shoal/internal/live"
+	"shoal/internal/live/m3u8"
+	"shoal/internal/media"
+	"shoal/internal/storage/recording"
+	"shoal/relay"
+	"shoal/relay/hls"
+)
+
+// classicState is a running stream, as its classic playlists with m3u8.RewindQuery show it.
+type classicState struct {
+	Live
+	stream  *live.Stream
+	breaks  live.Breaks
+	windows []*live.Window // of the requested renditions that have a segment to list
+	edition edition
+}
+
+// classic responds with a classic playlist or hash list that covers the rewind window. Remote
+// instances play these, so without a recording it still lists what is in memory.
+func (s *Server) classic(v *visit, a *address) error {
+	if !m3u8.HasRewind(v.r.URL.RawQuery) {
+		return noAddress
+	}
+	if session := s.awayPast(a); session != "" && s.away.Pass(v.w, v.r, []string{session}) {
+		return errPassed
+	}
+	c, err := s.classicState(a)
+	if err != nil {
+		return err
+	}
+	if a.kind == hashesKind {
+		return s.classicHashes(v, a, c)
+	}
+	w := c.windows[0]
+	t, err := s.shelf.find(title{a.kind, a.uuid, classicPrefix + string(a.rendition)}, c.edition, func() ([]byte, error) {
+		p := m3u8.Past{Rendition: w.Rendition, Segments: s.listed(c, w, c.Back, w.Ended), Ended: w.Ended}
+		return m3u8.AppendPast(make([]byte, 0, 512+len(p.Segments)*120), &p), nil
+	})
+	if err != nil {
+		return err
+	}
+	return s.text(v, t)
+}
+
+func (s *Server) classicState(a *address) (*classicState, error) {
+	stream, ok := s.hub.Stream(media.LiveID(a.uuid))
+	if !ok {
+		return nil, noPast
+	}
+	c := &classicState{stream: stream, breaks: stream.Breaks()}
+	_, _, c.Live, _ = s.running(a, media.Main) // zero if the stream cannot be rewound
+	c.Back = min(max(c.Back, hls.RecentHashes/2), m3u8.MaxRewind)
+	c.edition = edition{sessions: c.Session, breaks: c.breaks.Version()}
+	c.edition.first[0], c.edition.first[1] = relay.FirstSegment(s.gate, stream.ID())
+	for _, r := range stream.Renditions() {
+		w := hls.AdmittedWindow(s.gate, stream, r)
+		if w == nil || w.Dropped || a.kind != hashesKind && r != a.rendition {
+			continue
+		}
+		w = c.breaks.Finish(w)
+		if merged := w.Merged(); len(merged) > 0 {
+			c.windows = append(c.windows, w)
+			c.edition.segments += merged[len(merged)-1].End()
+			c.edition.ended = c.edition.ended || w.Ended
+		}
+	}
+	if len(c.windows) == 0 {
+		return nil, nothingYet
+	}
+	return c, nil
+}
+
+// listed returns the segments and fillers of a window's last stretch of time. all includes those
+// that the playlist still withholds.
+func (s *Server) listed(c *classicState, w *live.Window, reach time.Duration, all bool) []live.MergedSegment {
+	l := c.Live
+	l.Back = reach
+	return c.breaks.Fill(s.look(c.stream, w, l).Segments, all, reach)
+}
+
+// classicHashes responds with the hashes for the playlists of classic.
+//
+// PeerTube's player reloads the list for every new segment, and the complete one can be larger than
+// the segment. A browser that revalidates an older version therefore gets only the recent hashes. If
+// it asks again while they are still current, it lacks one, and gets the complete list.
+func (s *Server) classicHashes(v *visit, a *address, c *classicState) error {
+	const recent, complete = "recent", "complete"
+	version := fmt.Sprintf("-%08x", crc32.ChecksumIEEE(fmt.Append(nil, c.edition)))
+	extent, reach := complete, c.Back+grown
+	if known := v.r.Header.Get("If-None-Match"); known != "" && !strings.Contains(known, version) {
+		extent, reach = recent, hls.RecentHashes
+	}
+	t, err := s.shelf.find(title{a.kind, a.uuid, extent}, c.edition, func() ([]byte, error) {
+		return s.appendClassicHashes(nil, c, reach), nil
+	})
+	if err != nil {
+		return err
+	}
+	return v.text(&text{t.zipped, t.length, extent + version}, "application/json", privateAgain)
+}
+
+// appendClassicHashes appends the list. It omits the hashes of media that cannot be read.
+func (s *Server) appendClassicHashes(b []byte, c *classicState, reach time.Duration) []byte {
+	var recs []*recorded
+	var hashers []*recording.Hasher
+	for _, session := range c.sessions() {
+		if rec, err := s.open(session); err == nil {
+			recs, hashers = append(recs, rec), append(hashers, rec.Hasher())
+		}
+	}
+	hash := func(w *live.Window, m live.MergedSegment, name m3u8.Derived) ([sha256.Size]byte, bool) {
+		switch {
+		case !name.IsOriginal():
+			sum, err := s.deriver.Sum(string(c.stream.ID()), name, originals(w, recs...))
+			return sum, err == nil
+		case m.Count == 1 || w.Segment(m.First) != nil:
+			return m.SHA256()
+		}
+		for i, rec := range recs {
+			if recorded, ok := rec.FindMerged(name.Name); ok {
+				sum, err := hashers[i].Sum(recorded)
+				return sum, err == nil
+			}
+		}
+		return [sha256.Size]byte{}, false
+	}
+	b = append(b, '{')
+	for _, w := range c.windows {
+		for _, m := range s.listed(c, w, reach, true) {
+			name := m3u8.ClassicName(w.Rendition, m)
+			if sum, ok := hash(w, m, name); ok {
+				b = hls.AppendHash(b, name, &sum)
+			}
+		}
+	}
+	return append(bytes.TrimSuffix(b, []byte(",")), '}')
+}

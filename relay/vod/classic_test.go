@@ -1,0 +1,323 @@
+package vod
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"shoal/internal/media"
+	"shoal/internal/media/codec"
+	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/segments"
+)
+
+// encoder feeds the real segmenter in real time, with the clip or with MP3 alone.
+type encoder struct {
+	*feed
+	radio  bool
+	cutter *segments.Cutter
+	sent   time.Duration // by earlier connections
+	now    time.Duration // within this connection
+	next   int           // unit
+}
+
+func (e *encoder) check(err error) {
+	e.t.Helper()
+	if err != nil {
+		e.t.Fatal(err)
+	}
+}
+
+// Begin and Append implement cutter.Output, as a broadcast's session does.
+func (e *encoder) Begin(i *media.Init) error {
+	i.Fillers = e.s.FillersOnReturn()
+	return e.s.Begin(i)
+}
+
+func (e *encoder) Append(c *media.Chunk) error { return e.s.Append(c) }
+
+var mp3Header = []byte{0xff, 0xfb, 0x14, 0x00} // 96 bytes a frame, at 48 kHz
+
+func (e *encoder) connect() {
+	h264, _ := codec.ParseH264(e.clip.avcC)
+	aac, _ := codec.ParseAAC([]byte{0x11, 0x90})
+	tracks := []media.Track{{ID: 1, Codec: h264, Timescale: 90000, Width: 320, Height: 180, FrameRate: rate}, {ID: 2, Codec: aac, Timescale: 48000}}
+	if e.radio {
+		tracks = tracks[1:]
+		tracks[0].Codec, _ = codec.NewMP3(mp3Header)
+	}
+	e.epoch.N, e.now, e.next = e.epoch.N+1, 0, 0
+	e.cutter = segments.NewCutter(liveID, e.epoch, e.s.Position(), e)
+	e.check(e.cutter.Begin(media.Begin{Tracks: tracks, NotBefore: e.sent}))
+}
+
+func (e *encoder) unit() (u media.Unit, at time.Duration) {
+	if e.radio {
+		dts := int64(e.next) * 1152
+		return media.Unit{Track: 2, DTS: dts, PTS: dts, Duration: 1152, Key: true, Payload: append(mp3Header, make([]byte, 92)...)}, media.Ticks(dts, 48000)
+	}
+	c := e.clip.chunks[e.next%len(e.clip.chunks)]
+	dts := c.DTS + int64(e.next/len(e.clip.chunks))*int64(clipTime/time.Second)*int64(c.Timescale)
+	key := c.Independent && (!e.longGOP || c.Track != 1 || c.DTS == 0)
+	payload := c.Data[binary.BigEndian.Uint32(c.Data)+8:]
+	return media.Unit{Track: c.Track, DTS: dts, PTS: dts, Duration: c.Duration, Key: key, Payload: payload}, media.Ticks(dts, c.Timescale)
+}
+
+// second lets a second pass, and sends its media if the encoder is connected.
+func (e *encoder) second() {
+	time.Sleep(time.Second)
+	if e.cutter == nil {
+		return
+	}
+	e.now += time.Second
+	for u, at := e.unit(); at < e.now; u, at = e.unit() {
+		u.Arrival, e.next = time.Now(), e.next+1
+		e.check(e.cutter.Unit(u))
+	}
+	e.record()
+}
+
+func (e *encoder) disconnect() {
+	e.check(e.cutter.Close())
+	e.s.Interrupt(e.epoch)
+	e.record()
+	e.cutter, e.sent = nil, e.sent+e.now
+}
+
+var listedFile = regexp.MustCompile(`(?m)^(?:#EXT-X-BYTERANGE:(\d+)@(\d+)\n)?([^#\n].*)$`)
+
+// verify loads a playlist's segments as PeerTube's player does, and returns their bytes. known
+// saves loading a segment twice.
+func verify(t *testing.T, h http.Handler, playlist, hashList string, known map[string][]byte) (all [][]byte) {
+	t.Helper()
+	var hashes map[string]any
+	if w := get(h, base+hashList); json.Unmarshal(w.Body.Bytes(), &hashes) != nil {
+		t.Fatalf("%s: %d %s", hashList, w.Code, w.Body)
+	}
+	for _, m := range listedFile.FindAllStringSubmatch(playlist, -1) {
+		want, header := hashes[m[3]], []string(nil)
+		if m[1] != "" {
+			var size, at int64
+			_, _ = fmt.Sscan(m[1]+" "+m[2], &size, &at)
+			span := fmt.Sprintf("%d-%d", at, at+size-1)
+			ranges, _ := want.(map[string]any)
+			want, header = ranges[span], []string{"Range", "bytes=" + span}
+		}
+		if known[m[0]] == nil {
+			known[m[0]] = get(h, base+m[3], header...).Body.Bytes()
+		}
+		if got := fmt.Sprintf("%x", sha256.Sum256(known[m[0]])); got != want {
+			t.Fatalf("%s: %s has the hash %s, want %v: %.80q", hashList, m[0], got, want, known[m[0]])
+		}
+		all = append(all, known[m[0]])
+	}
+	return all
+}
+
+// probe returns the start time and the number of frames of a file's first track. ffprobe must have
+// no complaint.
+func probe(t *testing.T, parts ...[]byte) (start float64, frames int) {
+	t.Helper()
+	cmd := exec.Command("ffprobe", "-v", "warning", "-count_frames", "-show_entries", "stream=start_time,nb_read_frames", "-of", "csv=p=0", "-")
+	cmd.Stdin = bytes.NewReader(bytes.Join(parts, nil))
+	var complaints strings.Builder
+	cmd.Stderr = &complaints
+	out, err := cmd.Output()
+	if _, scanErr := fmt.Sscanf(string(out), "%g,%d", &start, &frames); err != nil || scanErr != nil || complaints.Len() > 0 {
+		t.Errorf("ffprobe: %v: %s%s", err, out, &complaints)
+	}
+	return start, frames
+}
+
+// TestClassicThroughBreak follows the classic playlist and its rewind variant through a break that
+// later leaves memory.
+func TestClassicThroughBreak(t *testing.T) {
+	if _, err := theClip(); err != nil { // outside the bubble
+		t.Fatal(err)
+	}
+	for name, tt := range map[string]struct {
+		radio, longGOP bool
+		longestWait    int // for a new segment, in seconds
+		frames         int // in 24 s of media and 11 fillers
+	}{
+		"video":         {false, false, 4, 24*rate + 220},
+		"8 s keyframes": {false, true, 9, 24*rate + 220},
+		"MP3 radio":     {true, false, 4, 1917},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var untilReturn [][]byte
+			synctest.Test(t, func(t *testing.T) {
+				e := &encoder{feed: newFeed(t), radio: tt.radio}
+				e.longGOP = tt.longGOP
+				untilReturn = followBreak(t, e, tt.longestWait)
+			})
+			if _, frames := probe(t, untilReturn...); frames != tt.frames {
+				t.Errorf("%d frames until the encoder's return, want %d", frames, tt.frames)
+			}
+		})
+	}
+}
+
+// followBreak returns the media up to the end of the break.
+func followBreak(t *testing.T, e *encoder, longestWait int) [][]byte {
+	const back, rewind = 110, "?rewind=1"
+	front := newFront(t, e.feed, newServer(t, e.onAir(back*time.Second), e.hub, nil), nil)
+	known, listed := map[string][]byte{}, map[uint64]string{}
+	var end uint64
+	var untilReturn [][]byte
+	e.connect()
+	for now, waited := 1, 0; now <= 115; now++ {
+		switch e.second(); now {
+		case 24:
+			e.disconnect()
+		case 44:
+			e.connect()
+		}
+		if now < 10 {
+			continue
+		}
+		for _, query := range []string{"", rewind} {
+			text := get(front, base+"classic-main.m3u8"+query).Body.String()
+			l := read(t, text)
+			for n := l.first; n < l.end(); n++ {
+				if listed[n] != "" && listed[n] != l.at(n) {
+					t.Fatalf("at %d s%s, segment %d changed from %s to %s", now, query, n, listed[n], l.at(n))
+				}
+				listed[n] = l.at(n)
+			}
+			if l.end() < end || strings.Contains(text, ".ts\n") != e.radio || strings.Contains(text, ".mp4") == e.radio {
+				t.Fatalf("at %d s, after segment %d:\n%s", now, end, text)
+			}
+			if l.end() > end {
+				end, waited = l.end(), 0
+			}
+			if query == rewind && (l.seconds < float64(min(now-longestWait-1, back)) || l.seconds > back+8) {
+				t.Fatalf("at %d s, the rewind playlist covers %v s", now, l.seconds)
+			}
+			if now%10 == 0 {
+				all := verify(t, front, text, "segments-sha256.json"+query, known)
+				if query == rewind && now == 100 { // now from the recording
+					clear(known)
+					all = verify(t, front, text, "segments-sha256.json"+query, known)
+					untilReturn = all[:strings.Count(text[:strings.Index(text, "#EXT-X-DISCONTINUITY\n")], "#EXTINF")]
+				}
+			}
+		}
+		if waited++; waited > longestWait {
+			t.Fatalf("at %d s, the playlist has not advanced for %d s", now, waited)
+		}
+	}
+	if !e.radio {
+		untilReturn = append([][]byte{e.told["main-8-init0.mp4"]}, untilReturn...)
+		verify(t, front, get(front, base+"classic-audio.m3u8"+rewind).Body.String(), "segments-sha256.json"+rewind, known)
+	}
+	if text := get(front, base+"dvr-main.m3u8").Body.String(); strings.Contains(text, "_") || strings.Contains(text, ".ts") {
+		t.Errorf("Shoal's own rewind playlist has changed:\n%s", text)
+	}
+	for _, name := range []string{"main-8-2_1.mp4", "main-8-2_1.ts", "main-9-40_1.mp4", "main-9-40_1.ts", "main-9-999.ts"} {
+		if w := get(front, base+name); w.Code != http.StatusNotFound {
+			t.Errorf("%s: status %d", name, w.Code)
+		}
+	}
+	e.disconnect()
+	e.end()
+	replay := newServer(t, e.replay(), e.hub, nil)
+	text := get(replay, base+playlistFile(liveID, media.Main)).Body.String()
+	if l := read(t, text); l.seconds < 94.9 || l.seconds > 95.1 || strings.Contains(text, ".mp4") == e.radio {
+		t.Errorf("the replay lasts %v s, want 95:\n%s", l.seconds, text)
+	}
+	verify(t, replay, text, HashFile(liveID), known)
+	return untilReturn
+}
+
+func TestRewindHashesAreShortAtTheLiveEdge(t *testing.T) {
+	f := newFeed(t)
+	front := newFront(t, f, newServer(t, f.onAir(time.Hour), f.hub, nil), nil)
+	f.begin().seconds(101)
+	if text := get(front, base+"classic.m3u8?rewind=1").Body.String(); !strings.Contains(text, "\nclassic-main.m3u8?rewind=1\n") {
+		t.Errorf("multivariant playlist:\n%s", text)
+	}
+	tag := ""
+	for i, step := range []struct{ seconds, status, hashes int }{{0, 200, 50}, {2, 200, 30}, {2, 200, 30}, {0, 200, 52}, {0, 304, 0}} {
+		f.seconds(step.seconds)
+		w := get(front, base+"segments-sha256.json?rewind=1", "If-None-Match", tag)
+		if n := strings.Count(w.Body.String(), `"main-`); w.Code != step.status || n != step.hashes {
+			t.Errorf("request %d: status %d with %d hashes, want %v", i, w.Code, n, step)
+		}
+		tag = w.Header().Get("ETag")
+	}
+	guarded := newFront(t, f, newServer(t, f.onAir(time.Hour), f.hub, porter{}), porter{})
+	for _, file := range []string{"segments-sha256.json", "classic-main.m3u8"} {
+		if w := get(guarded, base+file+"?rewind=1"); w.Code != http.StatusForbidden {
+			t.Errorf("%s without a token: status %d", file, w.Code)
+		}
+		w := get(guarded, base+file+"?rewind=1&"+withGood)
+		if w.Code != http.StatusOK || strings.Contains(w.Body.String(), withGood) != strings.HasSuffix(file, ".m3u8") {
+			t.Errorf("%s with a token: status %d: %.300s", file, w.Code, w.Body)
+		}
+	}
+}
+
+// trimmedLibrary serves a section of every recording.
+type trimmedLibrary struct {
+	*library
+	section recording.Section
+}
+
+func (l trimmedLibrary) Open(session string) (*recording.Recording, error) {
+	rec, err := recording.Open(filepath.Join(l.dir, session))
+	if err != nil {
+		return nil, err
+	}
+	return rec.Section(l.section)
+}
+
+func TestTrimmedReplayStartsAtZero(t *testing.T) {
+	if _, err := theClip(); err != nil { // outside the bubble
+		t.Fatal(err)
+	}
+	for _, radio := range []bool{false, true} {
+		e := &encoder{feed: newFeed(t), radio: radio}
+		synctest.Test(t, func(*testing.T) {
+			for range 2 {
+				e.connect()
+				for range 16 {
+					e.second()
+				}
+				e.disconnect()
+			}
+			e.end()
+		})
+		known := map[string][]byte{} // like a cache, shared by all trims
+		for _, first := range []recording.Position{{Epoch: media.Epoch{N: 8}, Number: 3}, {Epoch: media.Epoch{N: 8}, Number: 6}, {Epoch: e.epoch, Number: 9}} {
+			s := newServer(t, trimmedLibrary{e.replay(), recording.Section{From: first, Modified: int64(first.Number)}}, e.hub, nil)
+			text := get(s, base+playlistFile(liveID, media.Main)).Body.String()
+			all := verify(t, s, text, HashFile(liveID), known)
+			if !radio {
+				all = append([][]byte{e.told["main-8-init0.mp4"]}, all...)
+				verify(t, s, get(s, base+playlistFile(liveID, media.AudioOnly)).Body.String(), HashFile(liveID), known)
+				var next int64 = -1
+				for chunk := range media.Chunks(bytes.Join(all[1:], nil)) {
+					if chunk.Track == 1 && next >= 0 && chunk.DTS != next {
+						t.Fatalf("from segment %d: a frame is at %d, want %d", first.Number, chunk.DTS, next)
+					} else if chunk.Track == 1 {
+						next = chunk.DTS + picture
+					}
+				}
+			}
+			if start, _ := probe(t, all...); start > 0.1 {
+				t.Errorf("radio %v, from segment %d: the media starts at %v s", radio, first.Number, start)
+			}
+		}
+	}
+}

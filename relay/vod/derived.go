@@ -1,0 +1,65 @@
+package vod
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"io/fs"
+
+	"shoal/internal/live"
+	"shoal/internal/live/m3u8"
+	"shoal/internal/media"
+	"shoal/relay/hls"
+)
+
+// derived responds with an MPEG-TS segment or a filler, made from a recorded segment.
+func (s *Server) derived(v *visit, a *address, rec *recorded) error {
+	scope := a.uuid + retimedPrefix("", a.shift)
+	data, err := s.deriver.File(scope, a.name, originals(nil, rec))
+	if errors.Is(err, fs.ErrNotExist) {
+		return noSegment
+	} else if err != nil {
+		return errors.Join(notNow, err)
+	}
+	kind := mediaType(a.rendition != media.AudioOnly)
+	if a.name.TS {
+		kind = "video/mp2t"
+	}
+	v.content(bytes.NewReader(data), information{kind: kind, cache: forever, private: privateWhile, tag: scope + "-" + a.name.String()})
+	return nil
+}
+
+// hasFiller reports whether a running stream has the filler that a names.
+func (s *Server) hasFiller(a *address) bool {
+	stream, ok := s.hub.Stream(media.LiveID(a.uuid))
+	if !ok {
+		return false
+	}
+	breaks := stream.Breaks()
+	return breaks.HasFiller(a.name.Number, a.name.Filler)
+}
+
+// originals looks up segments in a window, which may be nil, and then in recordings.
+func originals(w *live.Window, recs ...*recorded) hls.Originals {
+	return func(name m3u8.Name) (hls.Original, bool) {
+		if w != nil {
+			if g := w.Segment(name.Number); g != nil && g.Init.Epoch == name.Epoch && g.Complete && !g.Absent() {
+				return hls.OriginalOf(w.Rendition, g), true
+			}
+		}
+		for _, rec := range recs {
+			m, ok := rec.FindMerged(name)
+			if !ok {
+				continue
+			}
+			init, err := rec.Init(*m[0].Run)
+			return hls.Original{Init: init, Independent: m[0].Independent, End: m[0].Start + m[0].Duration, Read: func() ([]byte, error) {
+				f, data := rec.OpenMerged(m), make([]byte, m.Size())
+				defer f.Close()
+				_, err := io.ReadFull(io.NewSectionReader(f, 0, m.Size()), data)
+				return data, err
+			}}, err == nil
+		}
+		return hls.Original{}, false
+	}
+}
