@@ -36,6 +36,9 @@ func (b Builder) Video(f VideoFacts) (*Video, error) {
 	playable := f.HLS
 	if l := f.Live; l != nil {
 		v.IsLiveBroadcast, v.LiveSaveReplay, v.PermanentLive, v.LatencyMode = true, &l.SaveReplay, &l.Permanent, &l.Latency
+		if l.Rewind > 0 {
+			v.DVRWindow = Seconds(int64(l.Rewind / time.Second))
+		}
 		for _, t := range l.Schedules {
 			v.Schedules = append(v.Schedules, Schedule{moment(t)})
 		}

@@ -6,9 +6,9 @@ import "shoal/federation/ldsig"
 // of its object.
 var (
 	contextPlain = ldsig.Context()
-	contextActor = ldsig.Context("playlists", "support", "lemmy", "postingRestrictedToMods", "icons")
+	contextActor = ldsig.Context("playlists", "support", "lemmy", "postingRestrictedToMods", "icons", "toot", "discoverable", "indexable")
 	contextVideo = ldsig.Context("Hashtag", "category", "licence", "subtitleLanguage", "automaticallyGenerated", "sensitive", "language",
-		"identifier", "isLiveBroadcast", "liveSaveReplay", "permanentLive", "latencyMode", "Infohash", "tileWidth", "tileHeight",
+		"identifier", "isLiveBroadcast", "liveSaveReplay", "permanentLive", "latencyMode", "dvrWindow", "Infohash", "tileWidth", "tileHeight",
 		"tileDuration", "aspectRatio", "uuid", "originallyPublishedAt", "schedules", "startDate", "uploadDate", "embedUrl", "hasParts", "views", "state", "size", "fps",
 		"commentsEnabled", "canReply", "commentsPolicy", "downloadEnabled", "waitTranscoding", "support", "likes", "dislikes",
 		"shares", "comments", "PropertyValue", "value")

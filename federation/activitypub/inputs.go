@@ -68,6 +68,7 @@ type LiveFacts struct {
 	SaveReplay bool
 	Latency    int // LatencyDefault, LatencyHigh, LatencySmall
 	Schedules  []time.Time
+	Rewind     time.Duration // how far back the playlist reaches; 0 if viewers cannot rewind
 }
 
 // HLSFacts describes a video's HLS playlist and files.

@@ -57,6 +57,8 @@ type Actor struct {
 	Icon              []Image         `json:"icon,omitempty"`
 	Image             []Image         `json:"image,omitempty"`
 	RestrictedToMods  bool            `json:"postingRestrictedToMods,omitempty"` // for Lemmy
+	Discoverable      bool            `json:"discoverable,omitempty"`            // Mastodon may list and suggest the actor
+	Indexable         bool            `json:"indexable,omitempty"`               // Mastodon's search may find its public posts
 	AttributedTo      []Attribution   `json:"attributedTo,omitempty"`
 }
 

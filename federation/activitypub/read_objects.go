@@ -76,6 +76,7 @@ func (n node) actor() *Actor {
 		Name: n.text("name"), PublicKey: PublicKey{ID: key.text("id"), Owner: key.id("owner"), PEM: key.text("publicKeyPem")},
 		Published: n.time("published"), Summary: n.text("summary"), Support: n.text("support"), Icon: n.images("icon"),
 		Image: n.images("image"), RestrictedToMods: n.is("postingRestrictedToMods"), AttributedTo: n.attributions("attributedTo"),
+		Discoverable: n.is("discoverable"), Indexable: n.is("indexable"),
 	}
 	if shared := n.child("endpoints").id("sharedInbox"); shared != "" {
 		a.Endpoints = &Endpoints{SharedInbox: shared}
@@ -96,7 +97,7 @@ func (n node) video() *Video {
 		SubtitleLanguage: n.subtitles("subtitleLanguage"), Icon: n.images("icon"), Preview: n.storyboards("preview"),
 		URL: n.links("url"), Likes: n.id("likes"), Dislikes: n.id("dislikes"), Shares: n.id("shares"), Comments: n.id("comments"),
 		HasParts: n.id("hasParts"), EmbedURL: n.id("embedUrl"), Audience: n.id("audience"), AttributedTo: n.attributions("attributedTo"), IsLiveBroadcast: n.is("isLiveBroadcast"),
-		LiveSaveReplay: n.flag("liveSaveReplay"), PermanentLive: n.flag("permanentLive"),
+		LiveSaveReplay: n.flag("liveSaveReplay"), PermanentLive: n.flag("permanentLive"), DVRWindow: n.text("dvrWindow"),
 	}
 	if ratio := n.float("aspectRatio"); ratio != nil && *ratio > 0 {
 		v.AspectRatio = *ratio

@@ -87,6 +87,7 @@ type Video struct {
 	LiveSaveReplay *bool      `json:"liveSaveReplay"`
 	PermanentLive  *bool      `json:"permanentLive"`
 	LatencyMode    *int       `json:"latencyMode"`
+	DVRWindow      string     `json:"dvrWindow,omitempty"` // PTxS; since PeerTube 8.2
 	Schedules      []Schedule `json:"schedules,omitempty"`
 }
 

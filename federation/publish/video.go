@@ -9,6 +9,7 @@ import (
 	"shoal/federation/links"
 	"shoal/federation/rest/shape"
 	"shoal/internal/catalog"
+	"shoal/internal/live/m3u8"
 	"shoal/tracker/wire"
 )
 
@@ -33,7 +34,11 @@ func (p *Publisher) Video(ctx context.Context, v *catalog.Video) (*activitypub.V
 		},
 		HLS: p.media(v),
 	}
-	if err := p.share(ctx, v, &f); err != nil {
+	settings, err := p.facts.Settings(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := p.share(ctx, v, &settings, &f); err != nil {
 		return nil, err
 	}
 	if f.Published.IsZero() {
@@ -54,7 +59,7 @@ func (p *Publisher) Video(ctx context.Context, v *catalog.Video) (*activitypub.V
 	}
 	f.Captions = p.subtitles(v, captions)
 	if v.IsLive {
-		f.Live = &activitypub.LiveFacts{Phase: phase(v.State), Latency: activitypub.LatencyDefault}
+		f.Live = &activitypub.LiveFacts{Phase: phase(v.State), Latency: activitypub.LatencyDefault, Rewind: min(settings.Replays.DVR, m3u8.MaxRewind)}
 		if l := v.Live; l != nil {
 			f.Live.Permanent, f.Live.SaveReplay, f.Live.Latency = l.Permanent, l.SaveReplay, int(l.Latency)
 		}
@@ -69,13 +74,18 @@ func (p *Publisher) Video(ctx context.Context, v *catalog.Video) (*activitypub.V
 	return p.build.Video(f)
 }
 
-// share adds what players need for P2P and mirrors: the segment hashes, tracker and swarm IDs.
-func (p *Publisher) share(ctx context.Context, v *catalog.Video, f *activitypub.VideoFacts) error {
-	settings, err := p.facts.Settings(ctx)
-	if err != nil || f.HLS == nil {
-		return err
+// share adds what players need for rewinding, P2P and mirrors: the longer playlist, the segment
+// hashes, the tracker and the swarm IDs.
+func (p *Publisher) share(ctx context.Context, v *catalog.Video, settings *catalog.Settings, f *activitypub.VideoFacts) (err error) {
+	if f.HLS == nil {
+		return nil
 	}
-	f.Tracker = links.Shared(v, &settings)
+	var query string
+	if v.IsLive && settings.Replays.DVR > 0 {
+		query = "?" + m3u8.RewindQuery
+	}
+	f.HLS.Playlist += query
+	f.Tracker = links.Shared(v, settings)
 	hashed := f.Tracker
 	if !hashed && p.Copied != nil {
 		if hashed, err = p.Copied(ctx); err != nil {
@@ -83,7 +93,7 @@ func (p *Publisher) share(ctx context.Context, v *catalog.Video, f *activitypub.
 		}
 	}
 	if hashed {
-		f.HLS.Hashes = p.absolute(links.Hashes(v))
+		f.HLS.Hashes = p.absolute(links.Hashes(v)) + query
 	}
 	if f.Tracker {
 		for variant := range max(2, len(f.HLS.Files)) { // each resolution, and audio-only

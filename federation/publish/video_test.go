@@ -81,7 +81,7 @@ func TestShortLivedLive(t *testing.T) {
 	s.wants("waiting", v, seen{4, true, "PT0S", "", 0})
 
 	session := s.begin(v)
-	o := s.wants("on the air", s.now(v), seen{1, true, "PT0S", "classic.m3u8", 0})
+	o := s.wants("on the air", s.now(v), seen{1, true, "PT0S", "classic.m3u8?rewind=1", 0})
 	if !o.Published.Equal(session.Start) || o.Page() != base+"/w/"+catalog.ShortUUID(v.UUID) || !*o.LiveSaveReplay || *o.PermanentLive || *o.LatencyMode != 1 {
 		t.Errorf("on the air: %+v", o)
 	}
@@ -120,7 +120,7 @@ func TestPermanentLive(t *testing.T) {
 	names := map[string]bool{}
 	for range 2 {
 		session := s.begin(v)
-		if o := s.wants("on the air", s.now(v), seen{1, true, "PT0S", "classic.m3u8", 0}); !*o.PermanentLive || *o.LatencyMode != 3 {
+		if o := s.wants("on the air", s.now(v), seen{1, true, "PT0S", "classic.m3u8?rewind=1", 0}); !*o.PermanentLive || *o.LatencyMode != 3 {
 			t.Errorf("on the air: %+v", o)
 		}
 		replay := s.end(session)
@@ -134,6 +134,27 @@ func TestPermanentLive(t *testing.T) {
 	}
 	if len(names) != 2 {
 		t.Errorf("the replays' files are called %v: a name must be unique on other instances", names)
+	}
+}
+
+func TestRewindWindow(t *testing.T) {
+	t.Parallel()
+	s := newStand(t)
+	v := s.live(catalog.NewLive{})
+	s.begin(v)
+	for dvr, want := range map[time.Duration][2]string{
+		0:                {"", "classic.m3u8"},
+		30 * time.Minute: {"PT1800S", "classic.m3u8?rewind=1"},
+		5 * time.Hour:    {"PT7200S", "classic.m3u8?rewind=1"},
+	} {
+		settings, err := s.catalog.Settings(t.Context())
+		settings.Replays.DVR = dvr
+		if err != nil || s.catalog.UpdateSettings(t.Context(), settings) != nil {
+			t.Fatal("cannot change the settings:", err)
+		}
+		if o := s.wants("on the air", s.now(v), seen{1, true, "PT0S", want[1], 0}); o.DVRWindow != want[0] {
+			t.Errorf("rewinding %v: dvrWindow is %q, want %q", dvr, o.DVRWindow, want[0])
+		}
 	}
 }
 
@@ -180,7 +201,7 @@ func TestSharing(t *testing.T) {
 	s.Copied = nil
 	s.shares(catalog.EverybodyShares)
 	o := s.object(s.now(v))
-	if hashes, tracker := told(o); hashes != media+v.UUID+"/segments-sha256.json" || tracker != "ws"+strings.TrimPrefix(base, "http")+"/tracker/socket" {
+	if hashes, tracker := told(o); hashes != media+v.UUID+"/segments-sha256.json?rewind=1" || tracker != "ws"+strings.TrimPrefix(base, "http")+"/tracker/socket" {
 		t.Errorf("on the air: %q, %q", hashes, tracker)
 	}
 	if tags := o.HLS().Tag; tags[0].Type != "Infohash" || tags[0].Name != wire.SwarmOf(o.HLS().Href, 0).String() || tags[1].Name == tags[0].Name {
@@ -273,7 +294,7 @@ func TestVideoKeys(t *testing.T) {
 	always := strings.Fields(`@context to cc type id name duration uuid views sensitive waitTranscoding state commentsEnabled commentsPolicy
 		downloadEnabled published updated tag mediaType subtitleLanguage icon url likes dislikes shares comments hasParts attributedTo isLiveBroadcast
 		liveSaveReplay permanentLive latencyMode`)
-	sometimes := strings.Fields(`canReply originallyPublishedAt category licence language content support preview aspectRatio embedUrl audience`)
+	sometimes := strings.Fields(`canReply originallyPublishedAt category licence language content support preview aspectRatio embedUrl audience dvrWindow`)
 	v := s.live(catalog.NewLive{SaveReplay: true, Category: 3, Licence: 1, Language: "fr", Support: "Buy us a drink", Description: "Jazz"})
 	for _, v := range []*catalog.Video{v, s.end(s.begin(v))} {
 		o, err := s.Video(t.Context(), v)

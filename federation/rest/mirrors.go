@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -21,7 +22,43 @@ func (a *API) mirrorCalls() []api.Operation {
 func (a *API) helpCalls() []api.Operation {
 	return []api.Operation{
 		handle(api.Operation{ID: "updateRedundancy", Method: "PUT", Path: "/server/redundancy/{id}", Subject: followSubject, Access: api.Admin, Summary: "Enable or disable mirroring of a followed instance's live streams and newest videos."}, a.putRedundancy),
+		handle(api.Operation{ID: "getMirroredVideos", Method: "GET", Path: "/server/redundancy/videos", Access: api.Admin, Summary: "List the local videos that other instances mirror, or the remote ones that this instance mirrors."}, a.getMirroredVideos),
 	}
+}
+
+type mirroredQuery struct {
+	page
+	Target string `json:"target" rule:"required" enum:"my-videos,remote-videos"`
+	Sort   string `json:"sort" enum:"name,-name" default:"name"`
+}
+
+func (a *API) getMirroredVideos(c *call, q *mirroredQuery, _ *None) (shape.Page[shape.MirroredVideo], error) {
+	var all []mirrors.Mirrored
+	var err error
+	switch {
+	case a.Mirrors == nil:
+	case q.Target == "my-videos":
+		all, err = a.Mirrors.ListLocal(c.Context())
+	default:
+		all, err = a.Mirrors.ListRemote(c.Context())
+	}
+	if q.Sort == "-name" {
+		slices.Reverse(all)
+	}
+	return paged(&q.page, false, len(all), all[min(q.Start, len(all)):min(q.Start+q.Count, len(all))], c.mirroredVideo), err
+}
+
+func (c *call) mirroredVideo(v *mirrors.Mirrored) shape.MirroredVideo {
+	out := shape.MirroredVideo{ID: v.ID, UUID: v.UUID, Name: v.Name, URL: cmp.Or(v.URL, c.absolute("/videos/watch/"+v.UUID))}
+	out.Redundancies.Files = []shape.Mirror{}
+	for _, m := range v.Mirrors {
+		mirror := shape.Mirror{FileURL: m.Base, ExpiresOn: shape.Time(m.Expires)}
+		if v.URL != "" {
+			mirror.FileURL, mirror.Strategy = c.absolute("/static/redundancy/hls/"+v.UUID), shape.Text("manual")
+		}
+		out.Redundancies.StreamingPlaylists = append(out.Redundancies.StreamingPlaylists, mirror)
+	}
+	return out
 }
 
 func (a *API) putRedundancy(c *call, _ *None, b *shape.RedundancyChange) (None, error) {

@@ -31,6 +31,14 @@ func TestMirrors(t *testing.T) {
 	}
 	s.do("", "GET", "/api/v1/videos/"+v.UUID, nil).want(200).is("streamingPlaylists.0.redundancies.0.baseUrl", "https://far.example/copies/1", "streamingPlaylists.0.redundancies.1", nil,
 		"streamingPlaylists.0.segmentsSha256Url", "http://live.example:8080/static/streaming-playlists/hls/"+v.UUID+"/segments-sha256.json", "trackerUrls.0", nil)
+
+	const list = "/api/v1/server/redundancy/videos?count=100&sort=name&target=" // as peertube-cli asks
+	s.do("root", "GET", list+"my-videos", nil).want(200).is("total", 1, "data.0.uuid", v.UUID, "data.0.name", v.Name,
+		"data.0.redundancies.streamingPlaylists.0.fileUrl", "https://far.example/copies/1")
+	s.do("root", "GET", list+"my-videos&start=5", nil).want(200).is("total", 1, "data.0", nil)
+	s.do("root", "GET", list+"remote-videos", nil).want(200).is("total", 0)
+	s.do("root", "GET", list+"all", nil).wantMistake("target")
+	s.do("alice", "GET", list+"my-videos", nil).wantProblem(http.StatusForbidden, "")
 }
 
 // TestHelp has an admin help an instance that is followed.

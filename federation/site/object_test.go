@@ -177,13 +177,14 @@ func TestStrangePaths(t *testing.T) {
 	}
 }
 
-// TestActorKeys holds the names in an actor against those that PeerTube 6.3 sends.
+// TestActorKeys holds the names in an actor against those that PeerTube sends.
 func TestActorKeys(t *testing.T) {
 	t.Parallel()
 	s := newStand(t, base)
 	common := strings.Fields("@context endpoints followers following id inbox name outbox playlists preferredUsername publicKey type url")
 	for path, more := range map[string]string{
-		"/accounts/peertube": "", "/accounts/alice": "published", "/video-channels/alice_channel": "attributedTo postingRestrictedToMods published",
+		"/accounts/peertube": "", "/accounts/alice": "published discoverable indexable",
+		"/video-channels/alice_channel": "attributedTo postingRestrictedToMods published discoverable indexable",
 	} {
 		var doc map[string]json.RawMessage
 		if err := json.Unmarshal(s.get(path, "application/activity+json").Body.Bytes(), &doc); err != nil {

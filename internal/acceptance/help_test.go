@@ -3,6 +3,7 @@ package acceptance
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -98,6 +99,12 @@ func TestHelp(t *testing.T) {
 		return onAir(v) && len(v.StreamingPlaylists[0].Redundancies) > 0 && v.StreamingPlaylists[0].Redundancies[0].BaseURL == base
 	})
 	t.Logf("players were told of the help after %v", took.Round(time.Millisecond))
+	for target, i := range map[string]*instance{"my-videos": a, "remote-videos": b} {
+		var list json.RawMessage
+		if i.does(http.MethodGet, "/api/v1/server/redundancy/videos?target="+target, nil, &list); !strings.Contains(string(list), `"fileUrl":"`+base+`"`) {
+			t.Errorf("%s lacks the mirror %s: %s", target, base, list)
+		}
+	}
 	var page struct {
 		Playlist string `json:"classicUrl"`
 	}

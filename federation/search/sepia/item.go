@@ -42,6 +42,8 @@ type Thumbnail struct {
 	FileURL string `json:"fileUrl"`
 	Width   int    `json:"width"`
 	Height  int    `json:"height"`
+	// AspectRatio is a label such as "16:9", by which PeerTube's pages choose a thumbnail.
+	AspectRatio string `json:"aspectRatio"`
 }
 
 // Actor is an account or a channel.
@@ -231,7 +233,7 @@ func (l *Links) normalize(origin string, thumbnailPath *string, embedPath string
 	}
 	l.Thumbnails = []Thumbnail{}
 	if l.ThumbnailURL != "" {
-		l.Thumbnails = append(l.Thumbnails, Thumbnail{l.ThumbnailURL, 280, 157})
+		l.Thumbnails = append(l.Thumbnails, Thumbnail{l.ThumbnailURL, 280, 157, "16:9"})
 	}
 }
 

@@ -49,6 +49,9 @@ func TestParseCapturedReplies(t *testing.T) {
 		if v.ThumbnailPath == "" || v.ThumbnailURL != origin+v.ThumbnailPath || v.PreviewURL != origin+v.PreviewPath || v.EmbedURL != origin+v.EmbedPath {
 			t.Errorf("%s: links %+v", name, v.Links)
 		}
+		if data, _ := json.Marshal(v.Thumbnails); !strings.Contains(string(data), `"aspectRatio":"16:9"`) {
+			t.Errorf("%s: thumbnails %s", name, data)
+		}
 		if !strings.Contains(string(captured(t, name)), v.ShortUUID) || v.IsLocal {
 			t.Errorf("%s: short UUID %s, local %v", name, v.ShortUUID, v.IsLocal)
 		}
