@@ -95,7 +95,8 @@ function noAnswer(): never {
  * answer is therefore whether to ask again, not whether it worked.
  */
 async function renewed(): Promise<boolean> {
-  renewing ??= send("POST", renewal, {})
+  // The old tokens become invalid at once, so the new cookies must arrive even if the page is left.
+  renewing ??= send("POST", renewal, { keepalive: true })
     .then((answer) => {
       if (answer.status === 401 || answer.status === 403) renewable = false;
       return true;

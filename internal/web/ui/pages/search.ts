@@ -107,7 +107,7 @@ async function look(): Promise<void> {
     find("#channels").replaceChildren(
       ...channels.data.map((c) => {
         const host = c.isLocal === false && c.host ? `@${c.host}` : "";
-        const away = c.ownerAccount === null; // nothing of it is here yet: its page is there, but one can follow it
+        const away = !c.ownerAccount; // nothing of it is here yet: its page is there, but one can follow it
         const href = originOf(channels, c) ?? (away && c.url ? c.url : `/c/${encodeURIComponent(c.name + host)}`);
         const item = el("li", {}, el("a", { class: "button slim", href, rel: "noopener noreferrer" }, face({ ...c, avatar: pathOf(c.avatars) }), c.displayName + (host && ` · ${c.host}`)));
         if (away) {
