@@ -187,9 +187,9 @@ func TestBoardPage(t *testing.T) {
 
 func TestBoardPageWithoutAppliance(t *testing.T) {
 	t.Parallel()
-	n := startNode(t)
-	p := n.logIn(t, browser.Look{})
-	p.Goto(n.URL + "/admin/board")
+	s := sharedSite(t)
+	p := s.openAs(s.root, browser.Look{})
+	p.Goto(s.URL + "/admin/board")
 	p.Wait(soon, contains("#health", "Temperature"))
 	if got := browser.Eval[int](p, `[...document.querySelectorAll('#content :is(a, button, input, .notice)')].filter(e => e.checkVisibility()).length`); got > 0 {
 		t.Errorf("%d controls or notices are visible, want only sensors", got)

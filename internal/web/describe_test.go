@@ -1,6 +1,7 @@
 package web_test
 
 import (
+	"context"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -11,10 +12,15 @@ import (
 	"shoal/internal/web"
 )
 
+// allExist lets a handler run without a node.
+type allExist struct{}
+
+func (allExist) Exists(context.Context, web.Kind, string) bool { return true }
+
 // TestDescribed holds that pages about something say in their heads what that is, and can be kept all the same.
 func TestDescribed(t *testing.T) {
 	t.Parallel()
-	h, err := web.New(some(), slog.New(slog.DiscardHandler))
+	h, err := web.New(allExist{}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,24 +64,12 @@ func TestDescribed(t *testing.T) {
 // TestDescribedInBrowser holds that a browser takes such a page as it takes all others, data for search engines in it too.
 func TestDescribedInBrowser(t *testing.T) {
 	t.Parallel() // it mostly waits
-	w := some()
-	h, err := web.New(w, slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
-	h.DescribeWith(func(*http.Request, web.Kind, string) string {
-		return "<title>A · Island</title>\n<meta property=\"og:site_name\" content=\"Island\">\n<script type=\"application/ld+json\">{\"a\":\"b\"}</script>\n"
-	})
-	mux := http.NewServeMux()
-	mux.Handle("/", h)
-	mux.Handle("/api/", newAPI(w))
-	mux.HandleFunc("/lazy-static/", poster)
-	s := httptest.NewServer(mux)
-	t.Cleanup(s.Close)
-	p := browser.Shared(t).Open(t, browser.Look{})
-	p.Goto(s.URL + "/c/town")
-	p.Wait(soon, `document.title === "Town channel · Island"`)
-	for _, c := range p.Complaints() {
-		t.Errorf("the browser complains: %s", c)
-	}
+	c := sharedCommunity.get(t)
+	s := c.site(t)
+	p := s.open(browser.Look{})
+	p.Goto(s.URL + "/c/root_channel")
+	p.Wait(soon, `document.title === "Town channel · Harbour TV" && document.querySelector('#videos .card')`)
+	p.Goto(s.URL + "/w/" + c.replay)
+	p.Wait(soon, `document.querySelector('script[type="application/ld+json"]') && document.querySelector('#name').textContent`)
+	expectNoComplaints(t, p)
 }

@@ -8,9 +8,9 @@ import (
 
 func TestServerErrorsAreTranslated(t *testing.T) {
 	t.Parallel()
-	n := startNode(t)
-	p := n.logIn(t, browser.Look{Language: "fr"})
-	p.Goto(n.URL + "/my/mutes")
+	s := sharedSite(t)
+	p := s.openAs(s.root, browser.Look{Language: "fr"})
+	p.Goto(s.URL + "/my/mutes")
 	p.Wait(soon, `document.querySelector('#mute-form .outcome')`)
 	for _, tt := range []struct{ name, want string }{
 		{"not a name", "Le serveur a refusé la requête. Vérifiez votre saisie et réessayez."}, // no code

@@ -1,68 +1,12 @@
 package web_test
 
 import (
-	"fmt"
-	"image/jpeg"
-	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"shoal/internal/testkit/browser"
 )
-
-// faces are the pictures by which somebody is known, as our own interface names them and as PeerTube's does.
-type faces struct {
-	Avatar  string `json:"avatar,omitempty"`
-	Banner  string `json:"banner,omitempty"`
-	Avatars []face `json:"avatars"`
-	Banners []face `json:"banners"`
-}
-
-type face struct {
-	Path  string `json:"path"`
-	Width int    `json:"width"`
-}
-
-func (f *faces) set(kind, path string) {
-	one, all, width := &f.Avatar, &f.Avatars, 120
-	if kind == "banner" {
-		one, all, width = &f.Banner, &f.Banners, 1920
-	}
-	if *one, *all = path, nil; path != "" {
-		*all = []face{{path, width}}
-	}
-}
-
-// faceCalls change pictures, and tell what was wrong with the file.
-func (a *api) faceCalls() map[string]func(*call) {
-	calls := map[string]func(*call){}
-	add := func(path, kind string, of func(*call) *faces) {
-		calls["POST "+path+"/pick"] = a.mine(func(c *call) {
-			file, _, err := c.r.FormFile(kind + "file")
-			if err != nil {
-				c.refuse(http.StatusBadRequest, "", err.Error())
-				return
-			}
-			picture, err := jpeg.DecodeConfig(file)
-			if want := map[string]int{"avatar": 600, "banner": 317}[kind]; err != nil || picture.Height != want {
-				c.refuse(http.StatusBadRequest, "", fmt.Sprintf("%d x %d, %v", picture.Width, picture.Height, err))
-				return
-			}
-			of(c).set(kind, fmt.Sprintf("/lazy-static/%ss/%d.jpg", kind, a.number()))
-			c.answer(map[string]any{kind + "s": []any{}})
-		})
-		calls["DELETE "+path] = a.mine(func(c *call) { of(c).set(kind, ""); c.done() })
-	}
-	add("/api/v1/users/me/avatar", "avatar", func(c *call) *faces { return &c.me.faces })
-	for _, kind := range []string{"avatar", "banner"} {
-		add("/api/v1/video-channels/{name}/"+kind, kind, func(c *call) *faces {
-			_, ch := a.channel(c.r.PathValue("name"))
-			return &ch.faces
-		})
-		add("/api/v1/config/instance-"+kind, kind, func(*call) *faces { return &a.faces })
-	}
-	return calls
-}
 
 // pick chooses a file for a picture, as from the disk: the page itself draws it. "" is one that is no picture.
 func pick(p *browser.Page, field, colour string) {
@@ -85,9 +29,12 @@ func pick(p *browser.Page, field, colour string) {
 // TestFaces gives the account, its channel and the instance pictures, finds them where people look, and takes them away.
 func TestFaces(t *testing.T) {
 	t.Parallel() // it mostly waits
-	w := some()
-	s := newStand(t, w)
-	p := browser.Shared(t).Open(t, browser.Look{Width: 360, Height: max(800, *height), Phone: true})
+	s := ownSite(t)
+	s.root.put("/users/me", object{"displayName": "Harbour master"})
+	s.root.put("/video-channels/root_channel", object{"displayName": "Town channel"})
+	s.newReplay(s.root, "Regatta", 2*time.Second)
+	playlist := s.root.post("/video-playlists", object{"displayName": "Boats", "privacy": public, "videoChannelId": s.root.channelID})
+	p := s.openAs(s.root, browser.Look{Width: 360, Height: max(800, *height), Phone: true})
 	show := func(name string) {
 		t.Helper()
 		look(t, p, name)
@@ -95,10 +42,8 @@ func TestFaces(t *testing.T) {
 			t.Errorf("%s: %s", name, f)
 		}
 	}
-	logIn(t, p, s, "root", rootPassword)
-	p.Wait(soon, `document.querySelector('#user-menu span.face').dataset.letter === 'H'`)
-
 	p.Goto(s.URL + "/my/account")
+	p.Wait(soon, `document.querySelector('#user-menu span.face').dataset.letter === 'H'`)
 	p.Wait(soon, `document.querySelector('#picture .face-place span.face') && document.querySelector('#channels details')`)
 	form := "#picture form"
 	submit(p, form)
@@ -109,11 +54,7 @@ func TestFaces(t *testing.T) {
 	p.Wait(soon, outcome(form, "Unsupported image format. Choose a JPEG or PNG file.")+` && document.activeElement.id === 'account-picture'`)
 	pick(p, "#account-picture", "teal")
 	p.Wait(soon, outcome(form, "Preview. The image has not been uploaded yet.")+` && document.querySelector('#picture canvas.face').width === 600`)
-	w.locked(func() {
-		if a := w.user("root").Avatar; a != "" {
-			t.Errorf("sent before it was wanted: %s", a)
-		}
-	})
+	s.root.get("/shoal/session").expect(object{"account.avatar": nil})
 	show("face-preview")
 	submit(p, form)
 	p.Wait(soon, outcome(form, "Image updated.")+` && document.querySelector('#user-menu img.face').src.includes('/lazy-static/avatars/')`)
@@ -127,9 +68,11 @@ func TestFaces(t *testing.T) {
 		p.Wait(soon, outcome(of, "Image updated.")+` && document.querySelector('#channels summary img.face')`)
 	}
 	show("face-account")
-	p.Goto(s.URL + "/c/town")
+	p.Goto(s.URL + "/c/root_channel")
 	p.Wait(soon, `document.querySelector('#owner-banner img').complete && document.querySelector('#owner-face img').complete && document.querySelector('.card-channel img.face')`)
 	show("face-channel")
+	p.Goto(s.URL + "/w/p/" + playlist.text("videoPlaylist.uuid"))
+	p.Wait(soon, `document.querySelector('#whose img.face')`)
 	p.Goto(s.URL + "/search?search=town")
 	p.Wait(soon, `document.querySelector('#channels img.face')`)
 
@@ -158,7 +101,5 @@ func TestFaces(t *testing.T) {
 			t.Errorf("asked for %s", url)
 		}
 	}
-	if c := p.Complaints(); len(c) != 0 {
-		t.Errorf("the browser complains: %q", c)
-	}
+	expectNoComplaints(t, p)
 }

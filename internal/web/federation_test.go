@@ -2,46 +2,72 @@ package web_test
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/chromedp/chromedp/kb"
 
 	"shoal/internal/testkit/browser"
+	"shoal/internal/testkit/testenv"
+	"shoal/internal/testkit/tube"
 )
 
 func TestFederationPage(t *testing.T) {
 	t.Parallel() // it mostly waits
-	w := some()
-	s := newStand(t, w)
-	p := browser.Shared(t).Open(t, browser.Look{Width: 1280, Height: 900})
-	logIn(t, p, s, "root", rootPassword)
+	s := ownSite(t, federationFlags(t)...)
+	s.root.changeSettings(object{"follows.approve": true})
+	const instance = "/accounts/peertube"
+	lighthouse, island, social, spam := s.newRemoteInstance(), s.newRemoteInstance(), s.newRemoteInstance(), s.newRemoteInstance()
+	silent, closed := s.newRemoteInstance(), s.newRemoteInstance()
+	silent.followed()
+	closed.send(closed.Reject(closed.followed(), "1"))
+	island.send(island.Accept(island.followed(), "1"))
+	for _, inbox := range []string{"/inbox", instance + "/inbox"} {
+		island.Status(inbox, http.StatusInternalServerError)
+	}
+	for _, r := range []remoteInstance{lighthouse, island, spam} {
+		r.follow(r.actor(), instance)
+	}
+	social.follow(social.Account.ID, "/video-channels/root_channel")
+	s.root.await("/server/followers", "total", 4)
+	s.root.post("/server/followers/peertube@"+island.Host()+"/accept", nil)
+	s.root.post("/server/followers/peertube@"+spam.Host()+"/reject", nil)
+	alice := "alice@" + social.Host()
+	s.root.post("/server/followers/"+alice+"/accept", nil)
+	s.root.await("/shoal/federation", "inboxes.0.host", island.Host())
+
+	p := s.openAs(s.root, browser.Look{Width: 1280, Height: 900})
 	p.Goto(s.URL + "/admin/federation")
 	// rows are what a list says, a line a follow.
 	rows := func(list string) string {
 		return `[...document.querySelectorAll('#` + list + ` .row')].map((r) => [r.querySelector('.row-name').textContent, ...[...r.querySelectorAll('.facts > :not(:last-child)')].map((f) => f.textContent),
-			...[...r.querySelectorAll('button:not([hidden])')].map((b) => b.dataset.action)].join()).join('|')`
+			...[...r.querySelectorAll('button:not([hidden])')].map((b) => b.dataset.action)].join())`
 	}
-	wait := func(list, want string) {
+	// wait expects the rows in any order, except that pending ones come first.
+	wait := func(list string, want ...string) {
 		t.Helper()
-		p.Wait(soon, rows(list)+` === `+quote(want))
+		p.Wait(soon, rows(list)+`.sort().join('|') === `+quote(strings.Join(slices.Sorted(slices.Values(want)), "|")))
+		if strings.Contains(want[0], "Pending") {
+			p.Wait(soon, rows(list)+`[0] === `+quote(want[0]))
+		}
 	}
 	said := func(list, words string) {
 		t.Helper()
 		p.Wait(soon, `document.querySelector('#`+list+`-said').textContent === `+quote(words))
 	}
 	row := func(handle string) string { return `[data-handle="` + handle + `"]` }
-	const island, spam = "tube.island.example,Accepted,reject,remove", "spam.example,Rejected,accept,remove"
-	const ada = "ada@social.example,Accepted,Follows town,reject,remove"
-	const long, closed = "a-very-long-name-of-an-instance.somewhere-far-away.example,Pending,unfollow", "closed.example,Rejected,unfollow"
+	islandRow := island.Host() + ",Accepted,reject,remove"
+	silentRow, closedRow := silent.Host()+",Pending,unfollow", closed.Host()+",Rejected,unfollow"
 
-	wait("followers", "videos.lighthouse.example,Pending approval,accept,reject,remove|"+island+"|"+ada+"|"+spam)
-	wait("following", long+"|tube.island.example,Accepted,help,unfollow|"+closed)
-	if got := browser.Eval[string](p, `document.querySelector('#host code').textContent`); got != ourHost {
+	wait("followers", lighthouse.Host()+",Pending approval,accept,reject,remove", islandRow, alice+",Accepted,Follows root_channel,reject,remove", spam.Host()+",Rejected,accept,remove")
+	wait("following", silentRow, island.Host()+",Accepted,help,unfollow", closedRow)
+	if got := browser.Eval[string](p, `document.querySelector('#host code').textContent`); got != publicHost {
 		t.Errorf("others follow %q", got)
 	}
-	if got := browser.Eval[int](p, `[...document.querySelectorAll('.row .outcome')].filter((o) => o.checkVisibility() && /^Unreachable since .* \(12 attempts\): connection refused$/.test(o.textContent)).length`); got != 2 {
+	if got := browser.Eval[int](p, `[...document.querySelectorAll('.row .outcome')].filter((o) => o.checkVisibility() && /^Unreachable since .* \(\d+ attempts?\): ./.test(o.textContent)).length`); got != 2 {
 		t.Errorf("%d rows tell of the trouble", got)
 	}
 
@@ -50,53 +76,58 @@ func TestFederationPage(t *testing.T) {
 		p.Do(`document.querySelector('#rules-back').click()`)
 		submit(p, "#rules-form")
 		p.Wait(soon, outcome("#rules-form", "Saved."))
-		s.locked(func() {
-			if got := fmt.Sprint(w.settings["follows"]); got != "map[approve:true back:true]" {
-				t.Errorf("the rules are %s", got)
-			}
-		})
+		s.root.get("/shoal/settings").expect(object{"follows.approve": true, "follows.back": true})
 	})
 	t.Run("accepted by keys", func(t *testing.T) {
-		p.Do(`document.querySelector('` + row("peertube@videos.lighthouse.example") + ` [data-action=accept]').focus()`)
+		p.Do(`document.querySelector('` + row("peertube@"+lighthouse.Host()) + ` [data-action=accept]').focus()`)
 		p.Press(kb.Enter)
-		said("followers", "Accepted videos.lighthouse.example.")
-		p.Wait(soon, `document.activeElement.matches('`+row("peertube@videos.lighthouse.example")+` [data-action=reject]')`)
+		said("followers", "Accepted "+lighthouse.Host()+".")
+		p.Wait(soon, `document.activeElement.matches('`+row("peertube@"+lighthouse.Host())+` [data-action=reject]')`)
 	})
 	t.Run("rejected and removed", func(t *testing.T) {
-		p.Click(row("ada@social.example") + ` [data-action=reject]`)
+		p.Click(row(alice) + ` [data-action=reject]`)
 		p.Click("#confirm-yes")
-		said("followers", "Rejected ada@social.example.")
-		p.Click(row("peertube@spam.example") + ` [data-action=remove]`)
+		said("followers", "Rejected "+alice+".")
+		p.Click(row("peertube@"+spam.Host()) + ` [data-action=remove]`)
 		p.Click("#confirm-yes")
-		said("followers", "Removed spam.example.")
-		wait("followers", "videos.lighthouse.example,Accepted,reject,remove|"+island+"|ada@social.example,Rejected,Follows town,accept,remove")
+		said("followers", "Removed "+spam.Host()+".")
+		wait("followers", lighthouse.Host()+",Accepted,reject,remove", islandRow, alice+",Rejected,Follows root_channel,accept,remove")
 	})
 	t.Run("helped", func(t *testing.T) {
-		p.Do(`document.querySelector('#following ` + row("peertube@tube.island.example") + ` [data-action=help]').focus()`)
+		p.Do(`document.querySelector('#following ` + row("peertube@"+island.Host()) + ` [data-action=help]').focus()`)
 		p.Press(kb.Enter)
-		said("following", "Now mirroring live streams and the latest videos from tube.island.example.")
-		wait("following", long+"|tube.island.example,Accepted,Mirrored,leave,unfollow|"+closed)
+		said("following", "Now mirroring live streams and the latest videos from "+island.Host()+".")
+		wait("following", silentRow, island.Host()+",Accepted,Mirrored,leave,unfollow", closedRow)
 		p.Wait(soon, `document.activeElement.dataset.action === 'leave'`)
 		look(t, p, "federation-helped")
 		p.Press(kb.Enter)
-		said("following", "Stopped mirroring tube.island.example.")
+		said("following", "Stopped mirroring "+island.Host()+".")
 	})
 	t.Run("unfollowed", func(t *testing.T) {
-		p.Click(`#following ` + row("peertube@tube.island.example") + ` [data-action=unfollow]`)
+		p.Click(`#following ` + row("peertube@"+island.Host()) + ` [data-action=unfollow]`)
 		p.Click("#confirm-yes")
-		said("following", "Unfollowed tube.island.example.")
-		wait("following", long+"|"+closed)
+		said("following", "Unfollowed "+island.Host()+".")
+		wait("following", silentRow, closedRow)
 	})
 	t.Run("several are followed", func(t *testing.T) {
 		submit(p, "#follow-form")
 		p.Wait(soon, outcome("#follow-form", "This field is required."))
-		p.Do(fill("#follow-form", map[string]string{"hosts": "one.example, nowhere.invalid\n two.example\nelsewhere.invalid"}))
+		var hosts, broken []string
+		for range 4 {
+			hosts = append(hosts, s.newRemoteInstance().Host())
+		}
+		for range 2 {
+			other := httptest.NewTLSServer(http.NotFoundHandler())
+			defer other.Close()
+			broken = append(broken, other.Listener.Addr().String())
+		}
+		p.Do(fill("#follow-form", map[string]string{"hosts": hosts[0] + ", " + broken[0] + "\n " + hosts[1] + "\n" + broken[1]}))
 		submit(p, "#follow-form")
-		p.Wait(soon, outcome("#follow-form", "nowhere.invalid does not answer. elsewhere.invalid does not answer."))
-		p.Wait(soon, `document.querySelector('#follow-hosts').value === 'nowhere.invalid\nelsewhere.invalid' && document.querySelectorAll('#following .row').length === 4`)
-		p.Do(fill("#follow-form", map[string]string{"hosts": "three.example boats@four.example"}))
+		p.Wait(soon, contains("#follow-form .outcome", broken[0])+` && `+contains("#follow-form .outcome", broken[1]))
+		p.Wait(soon, `document.querySelector('#follow-hosts').value === `+quote(strings.Join(broken, "\n"))+` && document.querySelectorAll('#following .row').length === 4`)
+		p.Do(fill("#follow-form", map[string]string{"hosts": hosts[2] + " venue@" + hosts[3]}))
 		submit(p, "#follow-form")
-		p.Wait(soon, outcome("#follow-form", "Follow requests sent. Most instances respond within a minute.")+` && document.querySelector('#follow-hosts').value === '' && document.querySelector('[data-handle="boats@four.example"]')`)
+		p.Wait(soon, outcome("#follow-form", "Follow requests sent. Most instances respond within a minute.")+` && document.querySelector('#follow-hosts').value === '' && document.querySelector('`+row("venue@"+hosts[3])+`')`)
 	})
 	t.Run("copies elsewhere", func(t *testing.T) {
 		p.Wait(soon, `document.querySelector('#mirrors-accept').value === 'nobody' && !document.querySelector('#mirrors-hosts').checkVisibility()`)
@@ -106,35 +137,29 @@ func TestFederationPage(t *testing.T) {
 		p.Do(fill("#mirrors-form", map[string]string{"hosts": "one.example, two.example"}))
 		submit(p, "#mirrors-form")
 		p.Wait(soon, outcome("#mirrors-form", "Saved."))
-		s.locked(func() {
-			if got := fmt.Sprint(w.fediverse.mirrors); got != "{chosen [one.example two.example]}" {
-				t.Errorf("the rules are %s", got)
-			}
-		})
+		s.root.get("/shoal/federation/mirrors").expect(object{"accept": "chosen", "hosts": []string{"one.example", "two.example"}})
 	})
 	t.Run("many", func(t *testing.T) {
-		w.locked(func() {
-			for n := range 120 {
-				w.fediverse.follows = append(w.fediverse.follows, &follow{1000 + n, actorAt(fmt.Sprintf("i%d.example", n), "peertube"), actorAt(ourHost, "peertube"), "accepted", time.Now()})
-			}
-		})
+		// The page asks for 50 more rows at a time, and the API returns at most 100.
+		s.root.changeSettings(object{"follows.approve": false})
+		hosts := testenv.Scale(1, 2)
+		total := 3 + 50*hosts
+		tube.NewCrowd(s.t, hosts, 50).Follow(strings.TrimPrefix(s.base, "http://"), "https://"+publicHost+"/video-channels/root_channel")
+		s.root.await("/server/followers", "total", total)
 		p.Reload()
-		for _, shown := range []int{50, 100, 123} {
-			p.Wait(soon, fmt.Sprintf(`document.querySelectorAll('#followers .row').length === %d`, shown))
-			if shown < 123 {
+		for shown := 50; shown < total+50; shown += 50 {
+			p.Wait(soon, fmt.Sprintf(`document.querySelectorAll('#followers .row').length === %d`, min(shown, total)))
+			if shown < total {
 				p.Click("#followers-more")
 			}
 		}
 		p.Wait(soon, `document.querySelector('#followers-more').hidden`)
 	})
 	t.Run("off", func(t *testing.T) {
-		w.locked(func() { w.fediverse.off = true })
-		p.Reload()
+		alone := sharedSite(t)
+		alone.logIn(p, alone.root)
+		p.Goto(alone.URL + "/admin/federation")
 		p.Wait(soon, `document.querySelector('#off').checkVisibility() && !document.querySelector('#follow-form').checkVisibility()`)
 	})
-	for _, c := range p.Complaints() {
-		if !strings.Contains(c, "400 (Bad Request)") {
-			t.Errorf("the browser complains: %s", c)
-		}
-	}
+	expectNoComplaints(t, p, "400 (Bad Request)")
 }

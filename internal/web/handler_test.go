@@ -11,9 +11,9 @@ import (
 
 // allPages is one address of each page.
 var allPages = []string{
-	"/", "/about", "/search", "/no", "/w/" + liveUUID, "/videos/embed/" + liveUUID, "/c/town", "/a/root", "/login", "/setup",
+	"/", "/about", "/search", "/no", "/w/" + liveUUID, "/videos/embed/" + liveUUID, "/c/root_channel", "/a/root", "/login", "/setup",
 	"/search-index", "/admin/search",
-	"/studio", "/studio/" + liveUUID, "/my/videos", "/my/videos/" + replayUUID, "/my/upload", "/my/account",
+	"/studio", "/studio/" + liveUUID, "/my/videos", "/my/videos/" + otherUUID, "/my/upload", "/my/account",
 	"/admin/edge",
 	"/admin/users", "/admin/limits", "/admin/storage", "/admin/nodes", "/admin/federation", "/admin/instance",
 	"/admin/board", "/admin/updates", "/admin/plugins",
@@ -65,7 +65,7 @@ func body(t *testing.T, a *http.Response) string {
 }
 
 func TestRoutes(t *testing.T) {
-	s := newStand(t, some())
+	s := sharedServer.get(t)
 	for _, c := range []struct {
 		path   string
 		status int
@@ -76,7 +76,7 @@ func TestRoutes(t *testing.T) {
 		{"/about", 200, "text/html", "GNU Affero General Public License"},
 		{"/search?search=x", 200, "text/html", `id="search-form"`},
 		{"/w/" + liveUUID, 200, "text/html", `id="player"`},
-		{"/w/Harbour%20festival", 200, "text/html", `id="player"`},
+		{"/w/festival", 200, "text/html", `id="player"`},
 		{"/videos/embed/" + liveUUID + "?start=12s&autoplay=1&muted=1&x=y", 200, "text/html", `id="player"`},
 		{"/w/nobody", 404, "text/html", "Page not found"},
 		{"/w/", 404, "text/html", "Page not found"},
@@ -87,12 +87,12 @@ func TestRoutes(t *testing.T) {
 		{"/assets/..%2f..%2fweb.go", 404, "text/html", "Page not found"},
 		{"/assets/%2e%2e/en/home.html", 404, "text/html", "Page not found"},
 		{"/w/..%2f..%2fetc%2fpasswd", 404, "text/html", "Page not found"},
-		{"/w/" + replayUUID, 200, "text/html", `id="player"`},
-		{"/c/town", 200, "text/html", `id="owner"`},
+		{"/w/" + otherUUID, 200, "text/html", `id="player"`},
+		{"/c/root_channel", 200, "text/html", `id="owner"`},
 		{"/c/nobody", 404, "text/html", "Page not found"},
 		{"/c/root", 404, "text/html", "Page not found"},
 		{"/a/root", 200, "text/html", `id="owner"`},
-		{"/a/town", 404, "text/html", "Page not found"},
+		{"/a/root_channel", 404, "text/html", "Page not found"},
 		{"/login", 200, "text/html", `id="login-form"`},
 		{"/login?next=/studio", 200, "text/html", `id="login-form"`},
 		{"/setup", 200, "text/html", `id="setup-form"`},
@@ -100,7 +100,7 @@ func TestRoutes(t *testing.T) {
 		{"/studio/" + liveUUID, 200, "text/html", `id="encoder-fields"`},
 		{"/studio/nobody", 404, "text/html", "Page not found"},
 		{"/my/videos", 200, "text/html", `id="videos"`},
-		{"/my/videos/" + replayUUID, 200, "text/html", `id="video-form"`},
+		{"/my/videos/" + otherUUID, 200, "text/html", `id="video-form"`},
 		{"/my/upload", 200, "text/html", `id="upload-form"`},
 		{"/my/videos/nobody", 404, "text/html", "Page not found"},
 		{"/my/account", 200, "text/html", `id="password-form"`},
@@ -113,7 +113,7 @@ func TestRoutes(t *testing.T) {
 		{"/admin/nothing", 404, "text/html", "Page not found"},
 	} {
 		t.Run(c.path, func(t *testing.T) {
-			a := get(t, s.URL+c.path)
+			a := get(t, s.base+c.path)
 			if a.StatusCode != c.status {
 				t.Errorf("status %d, want %d", a.StatusCode, c.status)
 			}
@@ -141,21 +141,21 @@ func TestRoutes(t *testing.T) {
 }
 
 func TestPostIsRefused(t *testing.T) {
-	s := newStand(t, some())
+	s := sharedServer.get(t)
 	for _, path := range []string{"/", "/about", "/w/" + liveUUID, "/login", "/setup"} {
-		if a := do(t, http.MethodPost, s.URL+path); a.StatusCode != http.StatusNotFound && a.StatusCode != http.StatusMethodNotAllowed {
+		if a := do(t, http.MethodPost, s.base+path); a.StatusCode != http.StatusNotFound && a.StatusCode != http.StatusMethodNotAllowed {
 			t.Errorf("POST %s: status %d", path, a.StatusCode)
 		}
 	}
 }
 
 func TestLanguages(t *testing.T) {
-	s := newStand(t, some())
+	s := sharedServer.get(t)
 	for accept, lang := range map[string]string{
 		"": "en", "fr": "fr", "fr-CA,en;q=0.8": "fr", "ja,fr;q=0.5,en;q=0.4": "fr", "ja": "en", "en-GB,fr": "en", "fr;q=0,en": "en", "nonsense;;q=": "en",
 	} {
 		for path, status := range map[string]int{"/": 200, "/about": 200, "/w/" + liveUUID: 200, "/videos/embed/" + liveUUID: 200, "/no": 404} {
-			a := get(t, s.URL+path, "Accept-Language", accept)
+			a := get(t, s.base+path, "Accept-Language", accept)
 			if a.StatusCode != status || a.Header.Get("Content-Language") != lang {
 				t.Errorf("%s for %q: status %d, language %s, want %s", path, accept, a.StatusCode, a.Header.Get("Content-Language"), lang)
 			}
@@ -171,10 +171,11 @@ func TestLanguages(t *testing.T) {
 
 // TestAssets fetches all that the pages name, packed and plain.
 func TestAssets(t *testing.T) {
-	s := newStand(t, some())
+	s := sharedServer.get(t)
 	named := map[string]bool{}
 	for _, path := range allPages {
-		page := body(t, get(t, s.URL+path))
+		page := body(t, get(t, s.base+path))
+		page = strings.ReplaceAll(page, `<script type="application/ld+json">`, "") // data, which never runs
 		if strings.Contains(page, "data-t=\"\"") || regexp.MustCompile(`<script[^>]*>[^<]|\son\w+=|\sstyle=|<style`).MatchString(page) {
 			t.Errorf("%s has something inline, which its policy forbids", path)
 		}
@@ -183,9 +184,10 @@ func TestAssets(t *testing.T) {
 			case strings.HasPrefix(m[1], "/assets/"):
 				named[m[1]] = true
 			case strings.HasPrefix(m[1], "/feeds/"): // no page: federation/feeds has them
+			case strings.HasPrefix(m[1], s.base+"/"): // metadata, which federation/cards checks
 			case m[1] == "/search-index/opensearch.xml": // served by federation/search
 			case strings.HasPrefix(m[1], "#"), m[1] == "https://www.gnu.org/licenses/agpl-3.0.html":
-			case strings.HasPrefix(m[1], "/") && get(t, s.URL+m[1]).StatusCode == 200:
+			case strings.HasPrefix(m[1], "/") && get(t, s.base+m[1]).StatusCode == 200:
 			default:
 				t.Errorf("%s names %s", path, m[1])
 			}
@@ -196,7 +198,7 @@ func TestAssets(t *testing.T) {
 	}
 	script := 0
 	for path := range named {
-		a := get(t, s.URL+path)
+		a := get(t, s.base+path)
 		if a.StatusCode != 200 || a.Header.Get("Content-Encoding") != "gzip" || a.Header.Get("Cache-Control") != "public, max-age=31536000, immutable" {
 			t.Errorf("%s: status %d, %v", path, a.StatusCode, a.Header)
 		}
@@ -204,11 +206,11 @@ func TestAssets(t *testing.T) {
 			script += int(a.ContentLength)
 		}
 		packed := body(t, a)
-		plain := get(t, s.URL+path, "Accept-Encoding", "identity")
+		plain := get(t, s.base+path, "Accept-Encoding", "identity")
 		if plain.Header.Get("Content-Encoding") != "" || body(t, plain) != packed {
 			t.Errorf("%s is another file when it is not packed", path)
 		}
-		head := do(t, http.MethodHead, s.URL+path)
+		head := do(t, http.MethodHead, s.base+path)
 		if b, _ := io.ReadAll(head.Body); head.StatusCode != 200 || len(b) != 0 || head.ContentLength <= 0 {
 			t.Errorf("HEAD %s: status %d, %d bytes announced, %d sent", path, head.StatusCode, head.ContentLength, len(b))
 		}
@@ -220,11 +222,11 @@ func TestAssets(t *testing.T) {
 
 // TestWeight shows that hls.js is loaded where there is a player, and nowhere else, and that the rest stays small.
 func TestWeight(t *testing.T) {
-	s := newStand(t, some())
+	s := sharedServer.get(t)
 	for _, path := range allPages {
 		weight := 0
-		for _, m := range regexp.MustCompile(`(?:src|href)="(/assets/[^"]+\.js)"`).FindAllStringSubmatch(body(t, get(t, s.URL+path)), -1) {
-			weight += int(get(t, s.URL+m[1]).ContentLength)
+		for _, m := range regexp.MustCompile(`(?:src|href)="(/assets/[^"]+\.js)"`).FindAllStringSubmatch(body(t, get(t, s.base+path)), -1) {
+			weight += int(get(t, s.base+m[1]).ContentLength)
 		}
 		most := 35_000
 		if strings.HasPrefix(path, "/w/") || strings.HasPrefix(path, "/videos/embed/") {
@@ -238,44 +240,44 @@ func TestWeight(t *testing.T) {
 }
 
 func TestRevalidation(t *testing.T) {
-	s := newStand(t, some())
-	first := get(t, s.URL+"/")
+	s := sharedServer.get(t)
+	first := get(t, s.base+"/")
 	etag := first.Header.Get("ETag")
 	if etag == "" || first.Header.Get("Cache-Control") != "no-cache" {
 		t.Fatalf("headers %v", first.Header)
 	}
 	for match, status := range map[string]int{etag: 304, `"x", ` + etag: 304, "*": 304, `"x"`: 200, strings.TrimPrefix(etag, "W/"): 304} {
-		a := get(t, s.URL+"/", "If-None-Match", match)
+		a := get(t, s.base+"/", "If-None-Match", match)
 		if a.StatusCode != status {
 			t.Errorf("If-None-Match %s: status %d, want %d", match, a.StatusCode, status)
 		}
 	}
-	if a := get(t, s.URL+"/", "If-None-Match", etag, "Accept-Language", "fr"); a.StatusCode != 200 {
+	if a := get(t, s.base+"/", "If-None-Match", etag, "Accept-Language", "fr"); a.StatusCode != 200 {
 		t.Errorf("the French page has the English one's tag: status %d", a.StatusCode)
 	}
-	if a := get(t, s.URL+"/no", "If-None-Match", "*"); a.StatusCode != 404 {
+	if a := get(t, s.base+"/no", "If-None-Match", "*"); a.StatusCode != 404 {
 		t.Errorf("a page that is not there: status %d", a.StatusCode)
 	}
 }
 
 func TestRedirects(t *testing.T) {
-	s := newStand(t, some())
+	s := sharedServer.get(t)
 	for from, to := range map[string]string{
 		"/admin": "/admin/users", "/moderation": "/moderation/reports", "/my": "/my/videos",
 		"/remote-interaction?uri=acct:boats@tube.example":                "/search?search=boats%40tube.example",
 		"/remote-interaction?uri=https%3A%2F%2Ftube.example%2Fc%2Fboats": "/search?search=https%3A%2F%2Ftube.example%2Fc%2Fboats",
 	} {
-		if a := get(t, s.URL+from); a.StatusCode != http.StatusFound || a.Header.Get("Location") != to {
+		if a := get(t, s.base+from); a.StatusCode != http.StatusFound || a.Header.Get("Location") != to {
 			t.Errorf("%s: status %d, to %q", from, a.StatusCode, a.Header.Get("Location"))
 		}
 	}
 }
 
 func BenchmarkPage(b *testing.B) {
-	s := newStand(b, some())
+	s := sharedServer.get(b)
 	b.ReportAllocs()
 	for b.Loop() {
-		a, err := http.Get(s.URL + "/")
+		a, err := http.Get(s.base + "/")
 		if err != nil {
 			b.Fatal(err)
 		}

@@ -1,29 +1,24 @@
 package web_test
 
 import (
-	"slices"
-	"strings"
+	"net/http"
 	"testing"
+	"time"
 
 	"shoal/internal/testkit/browser"
 )
 
 func TestMyVideo(t *testing.T) {
 	t.Parallel() // it mostly waits
-	w := some()
-	s := newStand(t, w)
-	p := browser.Shared(t).Open(t, browser.Look{})
-	logIn(t, p, s, "root", rootPassword)
-	p.Goto(s.URL + "/my/videos/" + replayUUID)
-	p.Wait(soon, `document.querySelector('#video-name').value === 'Regatta, the final race' && document.querySelector('#download').pathname === '/download/regatta.mp4'`)
-	check := func(what string, ok func(*live) bool) {
-		t.Helper()
-		w.locked(func() {
-			if l := w.live(replayUUID); !ok(l) {
-				t.Errorf("%s: %+v", what, l)
-			}
-		})
-	}
+	s := sharedSite(t)
+	owner := s.newUser(roleUser)
+	replay := s.newReplay(owner, "Regatta, the final race", 2*time.Second)
+	owner.newStream("Town council", nil)
+	path := "/videos/" + replay
+	p := s.openAs(owner, browser.Look{})
+	p.Goto(s.URL + "/my" + path)
+	download := owner.get("/shoal/lives/" + replay).text("downloadUrl")
+	p.Wait(soon, `document.querySelector('#video-name').value === 'Regatta, the final race' && document.querySelector('#download').pathname === `+quote(download))
 
 	t.Run("edit", func(t *testing.T) {
 		p.Do(fill("#video-form", map[string]string{"name": "Regatta", "description": "Now with\n\nwind.", "tags": "sailing, sea, sailing ,", "privacy": "5"}))
@@ -33,13 +28,15 @@ func TestMyVideo(t *testing.T) {
 		p.Do(`document.querySelector('#video-download').click()`)
 		submit(p, "#video-form")
 		p.Wait(soon, outcome("#video-form", "Saved.")+` && document.querySelector('h1').textContent === 'Regatta'`)
-		check("edited", func(l *live) bool {
-			return l.Name == "Regatta" && l.Description == "Now with\n\nwind." && slices.Equal(l.tags, []string{"sailing", "sea"}) && !l.download && l.Privacy == protected && slices.Equal(l.passwords, []string{"ahoy"})
+		owner.get(path).expect(object{
+			"name": "Regatta", "description": "Now with\n\nwind.", "tags": []string{"sailing", "sea"}, "downloadEnabled": false, "privacy.id": protected,
 		})
 		p.Do(fill("#video-form", map[string]string{"name": "Regatta 2026"}))
 		submit(p, "#video-form")
 		p.Wait(soon, outcome("#video-form", "Saved.")+` && document.querySelector('h1').textContent === 'Regatta 2026'`)
-		check("the passwords stay", func(l *live) bool { return slices.Equal(l.passwords, []string{"ahoy"}) })
+		if !s.unlocks(replay, "ahoy") {
+			t.Error("the password was not kept")
+		}
 		p.Do(fill("#video-form", map[string]string{"tags": "a,b"}))
 		submit(p, "#video-form")
 		p.Wait(soon, outcome("#video-form", "Use up to five tags of 2 to 30 characters."))
@@ -58,35 +55,35 @@ func TestMyVideo(t *testing.T) {
 		}
 		give(`done(new Blob(['no picture'], { type: 'image/png' }))`)
 		p.Wait(soon, outcome("#poster-form", "Unsupported image format. Choose a JPEG or PNG file."))
+		before := browser.Eval[string](p, `document.querySelector('#poster img')?.src ?? ''`)
 		give(`{ const c = document.createElement('canvas'); c.width = 2400; c.height = 1350; c.getContext('2d').fillRect(0, 0, 99, 99); c.toBlob(done, 'image/png'); }`)
-		p.Wait(soon, outcome("#poster-form", "Thumbnail updated.")+` && document.querySelector('#poster img').src.endsWith('-4.jpg')`)
-		w.locked(func() {
-			if data := w.posters[replayUUID]; len(data) < 1000 || string(data[:3]) != "\xff\xd8\xff" {
-				t.Errorf("%d bytes that are no JPEG", len(data))
-			}
-		})
+		p.Wait(soon, outcome("#poster-form", "Thumbnail updated.")+` && (img => img.src !== `+quote(before)+` && img.naturalWidth > 0)(document.querySelector('#poster img'))`)
+		if kind := browser.Eval[string](p, `fetch(document.querySelector('#poster img').src).then((r) => r.headers.get('Content-Type'))`); kind != "image/jpeg" {
+			t.Errorf("the thumbnail is a %q", kind)
+		}
 	})
 	t.Run("delete", func(t *testing.T) {
 		p.Click("#delete")
 		p.Wait(soon, `document.querySelector('#confirm-text').textContent.includes('Regatta, the final race')`)
 		p.Click("#confirm-no")
-		check("not deleted", func(l *live) bool { return l != nil })
+		owner.get(path)
 		p.Wait(soon, `!document.querySelector('dialog.confirm')`)
 		p.Click("#delete")
 		arrives(t, p, s.URL+"/my/videos", func() { p.Click("#confirm-yes") })
-		p.Wait(soon, `document.querySelectorAll('#videos .row').length === 3`)
-		check("deleted", func(l *live) bool { return l == nil })
+		p.Wait(soon, `document.querySelectorAll('#videos .row').length === 1`)
+		if got := owner.status(http.MethodGet, path, nil); got != http.StatusNotFound {
+			t.Errorf("the deleted video has status %d", got)
+		}
 	})
 }
 
 func TestMyAccount(t *testing.T) {
 	t.Parallel() // it mostly waits
-	w := some()
-	s := newStand(t, w)
-	p := browser.Shared(t).Open(t, browser.Look{})
-	logIn(t, p, s, "root", rootPassword)
+	s := sharedSite(t)
+	me := s.newUser(roleUser)
+	p := s.openAs(me, browser.Look{})
 	p.Goto(s.URL + "/my/account")
-	p.Wait(soon, `document.querySelector('#account-display').value === 'Harbour master' && document.querySelectorAll('#channels li').length === 1`)
+	p.Wait(soon, `document.querySelector('#account-display').value === `+quote(me.name)+` && document.querySelectorAll('#channels li').length === 1`)
 
 	p.Do(fill("#profile-form", map[string]string{"displayName": "The harbour", "description": "Ahoy"}))
 	submit(p, "#profile-form")
@@ -95,31 +92,28 @@ func TestMyAccount(t *testing.T) {
 	p.Do(fill("#password-form", map[string]string{"current": "something else", "new": "a new password"}))
 	submit(p, "#password-form")
 	p.Wait(soon, outcome("#password-form", "Current password is incorrect."))
-	p.Do(fill("#password-form", map[string]string{"current": rootPassword}))
+	p.Do(fill("#password-form", map[string]string{"current": password}))
 	submit(p, "#password-form")
 	p.Wait(soon, outcome("#password-form", "Password changed."))
 
 	p.Do(`document.querySelector('#channel-add').open = true`)
-	p.Do(fill("#channel-form", map[string]string{"displayName": "Lighthouse Été"}))
-	p.Wait(soon, `document.querySelector('#channel-name').value === 'lighthouse_ete'`)
+	handle := me.name + "_ete"
+	p.Do(fill("#channel-form", map[string]string{"displayName": me.name + " Été"}))
+	p.Wait(soon, `document.querySelector('#channel-name').value === `+quote(handle))
 	submit(p, "#channel-form")
 	p.Wait(soon, outcome("#channel-form", "Channel created.")+` && document.querySelectorAll('#channels li').length === 2`)
-	p.Do(fill("#channel-form", map[string]string{"displayName": "Lighthouse été"}))
+	p.Do(fill("#channel-form", map[string]string{"displayName": me.name + " été"}))
 	submit(p, "#channel-form")
 	p.Wait(soon, outcome("#channel-form", "This username or handle is already taken."))
 
-	channel := `[data-channel=lighthouse_ete]`
+	channel := "[data-channel=" + handle + "]"
 	p.Do(`document.querySelector('` + channel + ` details').open = true`)
 	p.Do(fill(channel+" form", map[string]string{"description": "Light."}))
 	submit(p, channel+" form")
 	p.Wait(soon, outcome(channel+" form", "Saved."))
-	w.locked(func() {
-		u := w.user("root")
-		_, c := w.channel("lighthouse_ete")
-		if u.password != "a new password" || u.display != "The harbour" || u.about != "Ahoy" || c == nil || c.Description != "Light." {
-			t.Errorf("changed: %+v, %+v", u, c)
-		}
-	})
+	me = newSession(t, s.base, me.name, "a new password")
+	me.get("/shoal/session").expect(object{"account.displayName": "The harbour", "account.description": "Ahoy"})
+	me.get("/video-channels/" + handle).expect(object{"description": "Light."})
 	p.Click(channel + " .button.danger")
 	p.Click("#confirm-yes")
 	p.Wait(soon, `document.querySelectorAll('#channels li').length === 1`)
@@ -127,10 +121,8 @@ func TestMyAccount(t *testing.T) {
 
 func TestUsers(t *testing.T) {
 	t.Parallel() // it mostly waits
-	w := some()
-	s := newStand(t, w)
-	p := browser.Shared(t).Open(t, browser.Look{})
-	logIn(t, p, s, "root", rootPassword)
+	s := ownSite(t)
+	p := s.openAs(s.root, browser.Look{})
 	p.Goto(s.URL + "/admin/users")
 	p.Wait(soon, `document.querySelectorAll('#users li').length === 1 && document.querySelector('#user-role').options.length === 3`)
 	p.Do(fill("#user-form", map[string]string{"username": "Ada!", "password": "a first password", "quota": "2.5", "role": "1"}))
@@ -145,10 +137,8 @@ func TestUsers(t *testing.T) {
 	p.Do(fill(ada+" form", map[string]string{"role": "2", "quota": "10", "dailyQuota": "1", "password": "another password"}))
 	submit(p, ada+" form")
 	p.Wait(soon, outcome(ada+" form", "Saved."))
-	w.locked(func() {
-		if u := w.user("ada"); u.role != 2 || u.quota != 10_000_000_000 || u.daily != 1_000_000_000 || u.password != "another password" {
-			t.Errorf("changed: %+v", u)
-		}
+	newSession(t, s.base, "ada", "another password").get("/shoal/session").expect(object{
+		"role": roleUser, "quota": int64(10_000_000_000), "dailyQuota": 1_000_000_000,
 	})
 	press := func(words, then string) {
 		t.Helper()
@@ -172,10 +162,10 @@ func TestUsers(t *testing.T) {
 
 func TestAdministration(t *testing.T) {
 	t.Parallel() // it mostly waits
-	w := some()
-	s := newStand(t, w)
-	p := browser.Shared(t).Open(t, browser.Look{})
-	logIn(t, p, s, "root", rootPassword)
+	s := ownSite(t)
+	s.newReplay(s.root, "Regatta", 2*time.Second)
+	s.root.changeSettings(object{"name": "Harbour TV", "terms": "Be kind.", "replays.maxBytes": int64(50_000_000_000), "replays.maxAge": 30 * 86400})
+	p := s.openAs(s.root, browser.Look{})
 
 	t.Run("limits", func(t *testing.T) {
 		p.Goto(s.URL + "/admin/limits")
@@ -187,21 +177,15 @@ func TestAdministration(t *testing.T) {
 		p.Do(`document.querySelector('#replays-allowed').click(); document.querySelector('#sharing').value = 'on'`)
 		submit(p, "#limits-form")
 		p.Wait(soon, outcome("#limits-form", "Saved."))
-		w.locked(func() {
-			got := []any{}
-			for _, path := range []string{"live.maxLives", "live.maxUser", "live.maxDuration", "live.maxBitRate", "replays.allowed", "replays.maxBytes", "replays.maxAge", "replays.dvr", "users.quota", "users.dailyQuota"} {
-				part, name, _ := strings.Cut(path, ".")
-				got = append(got, w.settings[part].(map[string]any)[name])
-			}
-			got = append(got, w.settings["sharing"])
-			want := []any{-1.0, 2.0, 5400.0, 8e6, false, 50e9, 0.0, 600.0, 100e9, -1.0, "on"}
-			if !slices.Equal(got, want) {
-				t.Errorf("set: %v, want %v", got, want)
-			}
-			if w.settings["name"] != "Harbour TV" || w.settings["terms"] != "Be kind." {
-				t.Error("what is set elsewhere was lost")
-			}
+		s.root.get("/shoal/settings").expect(object{
+			"live.maxLives": -1, "live.maxUser": 2, "live.maxDuration": 5400, "live.maxBitRate": 8e6,
+			"replays.allowed": false, "replays.maxBytes": 50e9, "replays.maxAge": 0, "replays.dvr": 600,
+			"users.quota": 100e9, "users.dailyQuota": -1, "sharing": "on",
+			"name": "Harbour TV", "terms": "Be kind.", // set on another page
 		})
+		p.Goto(s.URL + "/about")
+		p.Wait(soon, visible("#sharing"))
+		auditPage(t, p, "about-sharing")
 	})
 	t.Run("instance", func(t *testing.T) {
 		p.Goto(s.URL + "/admin/instance")
@@ -209,12 +193,10 @@ func TestAdministration(t *testing.T) {
 		p.Do(fill("#instance-form", map[string]string{"name": "Pier TV", "terms": "Be kinder."}))
 		submit(p, "#instance-form")
 		p.Wait(soon, outcome("#instance-form", "Saved."))
-		w.locked(func() {
-			if w.settings["name"] != "Pier TV" || w.settings["terms"] != "Be kinder." || w.settings["live"].(map[string]any)["maxUser"] != 2.0 {
-				t.Errorf("set: %v", w.settings)
-			}
-			w.diskFull = true
-		})
+		s.root.get("/shoal/settings").expect(object{"name": "Pier TV", "terms": "Be kinder.", "live.maxUser": 2})
+		// The node shares this machine's disk, which a test must not fill.
+		s.rewrite("/api/v1/shoal/status", func(status object) { status["diskFull"] = true })
+		s.rewrite("/api/v1/shoal/storage", func(storage object) { storage["low"] = true })
 		p.Wait(soon, `!document.querySelector('#node-trouble').hidden`)
 	})
 	t.Run("storage", func(t *testing.T) {
@@ -222,11 +204,9 @@ func TestAdministration(t *testing.T) {
 		p.Wait(soon, `!document.querySelector('#low').hidden && document.querySelectorAll('#kept .row').length === 1`)
 		look(t, p, "storage-full")
 		p.Click("#kept .button.danger")
-		p.Wait(soon, `document.querySelector('#confirm-text').textContent.includes('2.4 GB')`)
+		p.Wait(soon, `/\d kB/.test(document.querySelector('#confirm-text').textContent)`)
 		p.Click("#confirm-yes")
 		p.Wait(soon, `document.querySelectorAll('#kept .row').length === 0 && document.querySelector('#kept-said').textContent.includes('Regatta') && !document.querySelector('#kept-none').hidden`)
 	})
-	if c := p.Complaints(); len(c) != 0 {
-		t.Errorf("the browser complains: %q", c)
-	}
+	expectNoComplaints(t, p)
 }

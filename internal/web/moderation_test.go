@@ -3,6 +3,7 @@ package web_test
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"shoal/internal/testkit/browser"
 )
@@ -10,15 +11,17 @@ import (
 // TestReport has a viewer report a replay, at the moment that is shown, and mute who made it.
 func TestReport(t *testing.T) {
 	t.Parallel() // it mostly waits
-	w := some()
-	s := newStand(t, w)
-	p := browser.Shared(t).Open(t, browser.Look{Width: 360, Height: 740, Phone: true})
-	p.Goto(s.URL + "/w/" + endedUUID)
+	s := sharedSite(t)
+	owner, viewer := s.newUser(roleUser), s.newUser(roleUser)
+	replay := s.newReplay(owner, "Regatta", 8*time.Second)
+	p := s.open(browser.Look{Width: 360, Height: 740, Phone: true})
+	p.Goto(s.URL + "/w/" + otherUUID)
 	p.Wait(soon, `document.querySelector('#report-button')`)
-	arrives(t, p, s.URL+"/login?next=%2Fw%2F"+endedUUID, func() { p.Click("#report-button") }) // nobody does so without a name
-	logIn(t, p, s, "root", rootPassword)
-	p.Goto(s.URL + "/w/" + replayUUID)
-	p.Wait(soon, `document.querySelector('#name').textContent`)
+	arrives(t, p, s.URL+"/login?next=%2Fw%2F"+otherUUID, func() { p.Click("#report-button") }) // nobody does so without a name
+	s.logIn(p, viewer)
+	p.Goto(s.URL + "/w/" + replay)
+	p.Wait(soon, video+`.currentTime > 0`)
+	p.Do(video + `.pause(); ` + video + `.currentTime = 3.5`)
 	p.Click("#report-button")
 	p.Wait(soon, `document.querySelector('#report[open]')`)
 	look(t, p, "report")
@@ -33,15 +36,10 @@ func TestReport(t *testing.T) {
 	p.Wait(soon, outcome("#report-form", "Report sent. You can track it under My account > My reports."))
 	p.Click("#report-mute")
 	p.Wait(soon, `document.querySelector('#report-form').textContent.includes('Account muted.')`)
-	w.locked(func() {
-		got := quote(w.moderated.said)
-		if want := `[{"predefinedReasons":["rights"],"reason":"The music is ours","video":{"id":4,"startAt":0}}]`; got != want {
-			t.Errorf("sent %s; want %s", got, want)
-		}
-		if n := len(w.moderated.blocks["users/me/accounts"]); n != 2 {
-			t.Errorf("%d accounts are muted", n)
-		}
+	viewer.get("/users/me/abuses").expect(object{
+		"total": 1, "data.0.predefinedReasons": []string{"rights"}, "data.0.reason": "The music is ours", "data.0.video.uuid": replay, "data.0.video.startAt": 3,
 	})
+	viewer.get("/users/me/blocklist/accounts").expect(object{"total": 1, "data.0.blockedAccount.name": owner.name})
 	p.Do(`document.querySelector('#report .close').click()`)
 	p.Wait(soon, `!document.querySelector('#report')`)
 }
@@ -49,11 +47,10 @@ func TestReport(t *testing.T) {
 // TestModerators has a moderator, who is no admin, go through what there is to judge.
 func TestModerators(t *testing.T) {
 	t.Parallel() // it mostly waits
-	w := some()
-	w.users = append(w.users, &user{id: 3, name: "mod", display: "Moderator", password: rootPassword, role: 1, quota: -1, daily: -1, channels: []*channel{}})
-	s := newStand(t, w)
-	p := browser.Shared(t).Open(t, browser.Look{})
-	logIn(t, p, s, "mod", rootPassword)
+	c := newCommunity(t)
+	s := c.site(t)
+	mod := newSession(t, s.base, "mod", password)
+	p := s.openAs(mod, browser.Look{})
 	press := func(in, words string) {
 		t.Helper()
 		p.Do(`[...document.querySelectorAll('` + in + ` button')].find((b) => b.textContent === ` + quote(words) + `).click()`)
@@ -61,32 +58,32 @@ func TestModerators(t *testing.T) {
 	p.Goto(s.URL + "/moderation/reports")
 	p.Wait(soon, `document.querySelectorAll('#reports > li').length === 2 && document.querySelector('.tabs .admin-only').hidden && !document.querySelector('.tabs .moderator-only').hidden`)
 	p.Do(`for (const d of document.querySelectorAll('#reports details')) d.open = true`)
-	const first, second = `[data-report="1"]`, `[data-report="2"]`
+	first, second := fmt.Sprintf(`[data-report="%d"]`, c.videoReport), fmt.Sprintf(`[data-report="%d"]`, c.accountReport)
 	p.Do(fill(first+" form", map[string]string{"note": "He is right"}))
 	submit(p, first+" form")
 	p.Wait(soon, outcome(first+" form", "Saved."))
 	p.Do(fill(first+" .more form", map[string]string{"message": "Thank you"}))
 	submit(p, first+" .more form")
-	p.Wait(soon, `document.querySelector('`+first+` .more .row').textContent.includes('Thank you')`)
-	press(second, "Forward to boats-and-more-boats.example")
+	p.Wait(soon, contains(first+" .more .rows", "Thank you"))
+	press(second, "Forward to "+c.remoteHost)
 	p.Wait(soon, `document.querySelector('`+second+` dl').textContent.includes('Forwarded')`)
 	p.Do(fill(first+" .more form", map[string]string{"message": "One more thing"}))
 	press(second, "Block and remove content")
 	p.Click("#confirm-yes")
-	p.Wait(soon, `document.querySelectorAll('#reports > li').length === 1 && document.querySelector('#reports-said').textContent === 'Accepted: Very cheap boats'`)
+	p.Wait(soon, `document.querySelectorAll('#reports > li').length === 1 && document.querySelector('#reports-said').textContent === 'Accepted: alice'`)
 	if !browser.Eval[bool](p, `document.querySelector('`+first+` .more [name=message]').value === 'One more thing' && document.activeElement.matches('`+first+` summary')`) {
 		t.Error("what was typed on the other report is gone, or the focus is lost")
 	}
 	press(first, "Reject")
 	p.Wait(soon, `!document.querySelector('#reports-none').hidden`)
 	arrives(t, p, s.URL+"/moderation/reports?all=on", func() { p.Do(`document.querySelector('#reports-all').click()`) })
-	p.Wait(soon, `document.querySelectorAll('#reports > li').length === 2`)
+	p.Wait(soon, `document.querySelectorAll('#reports > li').length === 3`)
 
 	p.Goto(s.URL + "/moderation/blocks")
 	p.Wait(soon, `document.querySelectorAll('#servers li').length === 1 && document.querySelectorAll('#waiting li').length === 1 && document.querySelector('#hosts-form').hidden`)
 	p.Do(fill("#block-form", map[string]string{"name": "eve@tube.example", "reason": "Spam"}))
 	submit(p, "#block-form")
-	p.Wait(soon, `document.querySelectorAll('#accounts li').length === 2`)
+	p.Wait(soon, `document.querySelectorAll('#accounts li').length === 3`) // with the one whose content was removed
 	press("#servers", "Unblock")
 	p.Wait(soon, `!document.querySelector('#servers-none').hidden && document.activeElement.id === 'servers-heading'`)
 	press("#waiting", "Approve")
@@ -96,17 +93,18 @@ func TestModerators(t *testing.T) {
 	p.Wait(soon, `document.querySelector('[data-name=carol]') && document.querySelector('#rules-form').hidden`)
 	press("[data-name=carol]", "Accept")
 	p.Wait(soon, `document.querySelector('[data-name=carol] .badge').textContent === 'Accepted'`)
-	w.locked(func() {
-		for n := range 120 {
-			w.moderated.blocks["users/me/servers"] = append(w.moderated.blocks["users/me/servers"], block(fmt.Sprintf("i%d.example", n), ""))
-		}
-	})
+	mod.post("/users/me/blocklist/accounts", object{"accountName": "ada"})
+	for n := range 100 { // one page of the API
+		mod.post("/users/me/blocklist/servers", object{"host": fmt.Sprintf("i%d.example", n)})
+	}
 	p.Goto(s.URL + "/my/mutes")
 	p.Wait(soon, `document.querySelectorAll('#accounts li').length === 1`)
 	p.Do(fill("#mute-form", map[string]string{"name": "tube.example"}))
 	submit(p, "#mute-form")
-	p.Wait(soon, `document.querySelectorAll('#servers li').length === 121`)
+	p.Wait(soon, `document.querySelectorAll('#servers li').length === 101`)
 
+	s.publish(stream{liveUUID, festivalKey})
+	s.addViewers(liveUUID, 12)
 	p.Goto(s.URL + "/studio/" + liveUUID)
 	p.Wait(soon, `document.querySelector('#viewers').textContent === '12 viewers' && document.querySelector('#settings').checkVisibility() && !document.querySelector('#encoder').checkVisibility()`)
 }
@@ -114,11 +112,8 @@ func TestModerators(t *testing.T) {
 // TestRegister has an admin open the registration, and somebody come in.
 func TestRegister(t *testing.T) {
 	t.Parallel() // it mostly waits
-	w := some()
-	s := newStand(t, w)
-	b := browser.Shared(t)
-	admin := b.Open(t, browser.Look{})
-	logIn(t, admin, s, "root", rootPassword)
+	s := ownSite(t)
+	admin := s.openAs(s.root, browser.Look{})
 	set := func(how string) {
 		t.Helper()
 		admin.Goto(s.URL + "/moderation/registrations")
@@ -127,7 +122,7 @@ func TestRegister(t *testing.T) {
 		submit(admin, "#rules-form")
 		admin.Wait(soon, outcome("#rules-form", "Saved."))
 	}
-	p := b.Open(t, browser.Look{Width: 360, Height: 740, Phone: true})
+	p := s.open(browser.Look{Width: 360, Height: 740, Phone: true})
 	p.Goto(s.URL + "/register")
 	p.Wait(soon, `!document.querySelector('#register-closed').hidden && document.querySelector('#register-form').hidden`)
 	set("approval")

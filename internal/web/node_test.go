@@ -1,10 +1,8 @@
 package web_test
 
 import (
-	"context"
 	"os"
 	"path/filepath"
-	"sync"
 	"testing"
 	"time"
 
@@ -30,34 +28,18 @@ func startNode(t *testing.T) node {
 	return node{apptest.Start(t, apptest.Config(t, "--config", file, "--moq.max-connections", "0"))}
 }
 
-// logIn opens a page as root, on the studio.
+// logIn opens a tab in which root is logged in.
 func (n node) logIn(t *testing.T, look browser.Look) *browser.Page {
 	t.Helper()
 	p := browser.Shared(t).Open(t, look)
-	p.Goto(n.URL + "/login")
-	p.Do(fill("#login-form", map[string]string{"username": "root", "password": apptest.RootPassword}))
-	submit(p, "#login-form")
-	p.Wait(soon, `location.pathname !== '/login'`)
-	p.Goto(n.URL + "/studio")
-	p.Wait(soon, `document.querySelector('#live-replay').value`)
+	logInAt(p, n.URL, "root")
 	return p
 }
 
 // publish sends packets until the test ends or stop is called.
 func (n node) publish(t *testing.T, key string, pub encoder.Publisher) (stop func()) {
 	t.Helper()
-	pub.URL = "rtmp://" + n.Addr("rtmp").String() + "/live/" + key
-	ctx, cancel := context.WithCancel(t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- pub.Run(ctx) }()
-	stop = sync.OnceFunc(func() {
-		cancel()
-		if err := <-ended; err != nil {
-			t.Errorf("publish: %v", err)
-		}
-	})
-	t.Cleanup(stop)
-	return stop
+	return publishTo(t, n.Addr("rtmp").String(), key, pub)
 }
 
 // TestNode leaves the page open while an encoder comes, is lost, comes back with other pictures, and says goodbye.

@@ -2,26 +2,57 @@ package web_test
 
 import (
 	"fmt"
+	"maps"
+	"net/http"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/chromedp/chromedp/kb"
 
 	"shoal/internal/testkit/browser"
+	process "shoal/internal/testkit/node"
 )
 
 // card is a selector of a node's card.
 func card(id string) string { return `[data-node="` + id + `"]` }
 
-// figure is what a node's card says under a heading.
-func figure(p *browser.Page, id, words string) string {
-	return browser.Eval[string](p, `[...document.querySelectorAll('`+card(id)+` dl > div')].find((d) => d.firstChild.textContent === `+quote(words)+`)?.lastChild.textContent ?? ''`)
+// figure is the text that a node's card has under a heading.
+func figure(id, words string) string {
+	return `[...document.querySelectorAll('` + card(id) + ` dl > div')].find((d) => d.firstChild.textContent === ` + quote(words) + `).lastChild.textContent`
 }
 
-// buttons are those that a node's card offers.
-func buttons(p *browser.Page, id string) string {
-	return browser.Eval[string](p, `[...document.querySelectorAll('`+card(id)+` button')].filter((b) => !b.hidden).map((b) => b.textContent).join()`)
+// texts joins the texts of the elements that match a selector.
+func texts(selector string) string {
+	return `[...document.querySelectorAll('` + selector + `')].map((e) => e.textContent).join()`
+}
+
+// member is a node of a cluster, which browsers reach through its proxy.
+type member struct {
+	*process.Node
+	proxy *proxy
+	id    string
+}
+
+// startMember starts a node, and joins it to first's cluster unless first is nil.
+func startMember(t *testing.T, name, role string, first *member) *member {
+	t.Helper()
+	m := &member{}
+	var address atomic.Value
+	address.Store("")
+	m.proxy = newProxy(t, func() string { return address.Load().(string) })
+	m.Node = startProcess(t, []string{"PATH="}, "--cluster.name", name, "--cluster.site", "harbour", "--cluster.timing", "wifi", "--cluster.url", m.proxy.URL)
+	if first != nil {
+		m.Joins(t.Context(), first.Node, role)
+	}
+	address.Store(m.URL(""))
+	status, err := m.ClusterStatus(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.id = status.Node
+	return m
 }
 
 func nodesSay(words string) string {
@@ -30,62 +61,89 @@ func nodesSay(words string) string {
 
 func TestNodesPage(t *testing.T) {
 	t.Parallel() // it mostly waits
-	w := some()
-	s := newStand(t, w)
-	p := browser.Shared(t).Open(t, browser.Look{Width: 1280, Height: 900})
-	logIn(t, p, s, "root", rootPassword)
+	hall := startMember(t, "hall", "", nil)
+	s := setUpServer(t, hall.URL(""), hall.RTMP).site(t)
+	live := s.root.newStream("Harbour festival", nil)
+	stage, attic := startMember(t, "stage", "media", hall), startMember(t, "attic", "media", hall)
+	p := s.openAs(s.root, browser.Look{Width: 1280, Height: 900})
 	p.Goto(s.URL + "/admin/nodes")
-	p.Wait(soon, `document.querySelectorAll('#nodes .node-card').length === 4`)
+	action := func(m *member, name string) string { return card(m.id) + ` [data-action=` + name + `]` }
+	// state returns what the API says about a node.
+	state := func(m *member) (n reply) {
+		for _, n = range s.root.get("/shoal/nodes").list("nodes") {
+			if n.text("id") == m.id {
+				return n
+			}
+		}
+		t.Fatalf("node %s is not listed", m.id)
+		return n
+	}
+
+	t.Run("promoted", func(t *testing.T) {
+		p.Wait(soon, `document.querySelectorAll('#nodes .node-card').length === 3`)
+		// A node that has just joined may be refused. After 30 s the cluster promotes it by itself,
+		// which hides the button.
+		eventually(t, func() string {
+			p.Do(`document.querySelector('#nodes-said').textContent = ''; document.querySelector('` + action(stage, "promote") + `').click()`)
+			p.Click("#confirm-yes")
+			p.Wait(soon, `document.querySelector('#nodes-said').textContent`)
+			if browser.Eval[bool](p, nodesSay("Promoting stage to voter.")) {
+				return ""
+			}
+			return browser.Eval[string](p, `document.querySelector('#nodes-said').textContent`)
+		})
+		p.Wait(soon, `document.querySelector('`+action(stage, "promote")+`').hidden && document.querySelector('`+action(attic, "promote")+`').hidden`)
+	})
+
+	office := startMember(t, "office", "witness", hall)
+	stop := s.publish(live)
+	// This machine has no temperature sensor, and its load is unknown. Only old nodes have no name.
+	setLoad := func(cpu float64) {
+		s.rewrite("/api/v1/shoal/nodes", func(all object) {
+			for _, n := range all["nodes"].([]any) {
+				switch n := n.(object); {
+				case n["id"] == stage.id && n["load"] != nil:
+					maps.Copy(n["load"].(object), object{"cpu": cpu, "temperature": 61.4, "memoryFree": 2.9e9, "memoryTotal": 4.1e9, "diskFree": 9.1e9, "diskTotal": 62e9, "diskLow": true})
+				case n["id"] == office.id && n["load"] != nil:
+					n["name"], n["load"].(object)["temperature"] = "", nil
+				}
+			}
+		})
+	}
+	setLoad(0.87)
+	p.Reload()
 
 	t.Run("at a glance", func(t *testing.T) {
-		if got := browser.Eval[string](p, `[...document.querySelectorAll('.node-name')].map((h) => h.textContent).join()`); got != "hall,attic,Node 2da074b2,stage" {
-			t.Errorf("the nodes are %s", got)
+		p.Wait(soon, texts(".node-name")+` === `+quote("hall,attic,Node "+office.id[:8]+",stage"))
+		for m, want := range map[*member]string{hall: "Online,Media,Voter,This node", stage: "Online,Media,Voter", attic: "Online,Media,Voter", office: "Online,Witness,Standby"} {
+			p.Wait(soon, texts(card(m.id)+" .badge")+`.replace(',Leader', '') === `+quote(want))
 		}
-		for id, want := range map[string]string{
-			hallID: "Online,Media,Voter,This node", stageID: "Online,Media,Voter,Leader", officeID: "Online,Witness,Standby", atticID: "Unreachable,Media,Voter,Draining",
-		} {
-			if got := browser.Eval[string](p, `[...document.querySelectorAll('`+card(id)+` .badge')].map((b) => b.textContent).join()`); got != want {
-				t.Errorf("%s is %s; want %s", id, got, want)
+		eventually(t, func() string {
+			if badges := browser.Eval[string](p, texts(card(s.root.get("/shoal/nodes").text("leader"))+" .badge")); !strings.Contains(badges, "Leader") {
+				return "the leader's badges are " + badges
 			}
-		}
+			return ""
+		})
 		for words, want := range map[string]string{
-			"Load": "87%", "Temperature": "61 °C", "Free memory": "2.9 GB of 4.1 GB", "Free disk space": "9.1 GB of 62.0 GB", "Viewers": "34", "Streams": "1 ingested, 2 relayed",
-			"Version": "0.2.0", "Site": "harbour", "Address": "https://stage.harbour.example",
+			"Load": "87%", "Temperature": "61 °C", "Free memory": "2.9 GB of 4.1 GB", "Free disk space": "9.1 GB of 62.0 GB", "Viewers": "0",
+			"Version": state(stage).text("version"), "Site": "harbour", "Address": stage.proxy.URL,
 		} {
-			if got := figure(p, stageID, words); got != want {
-				t.Errorf("%s: %q; want %q", words, got, want)
-			}
+			p.Wait(soon, figure(stage.id, words)+` === `+quote(want))
 		}
-		since := time.Since(started)
-		near := func(d time.Duration) string { return fmt.Sprintf("%d min", int((since + d).Minutes())) }
-		if got := figure(p, stageID, "Uptime"); got != near(-30*time.Second) && got != near(0) && got != near(30*time.Second) {
-			t.Errorf("running for %q, it was started %v ago", got, since)
+		p.Wait(soon, figure(hall.id, "Streams")+` === '1 ingested, 0 relayed' && /^\d+ (sec|min)$/.test(`+figure(stage.id, "Uptime")+`)`)
+		p.Wait(soon, figure(office.id, "Temperature")+` === '–'`)
+		for m, want := range map[*member]string{hall: "Drain", stage: "Drain,Remove", office: "Promote,Remove"} {
+			p.Wait(soon, texts(card(m.id)+" button:not([hidden])")+` === `+quote(want))
 		}
-		if got := figure(p, officeID, "Temperature"); got != "–" {
-			t.Errorf("without a sensor: %q", got)
-		}
-		for id, want := range map[string]string{hallID: "Drain", stageID: "Drain,Remove", officeID: "Promote,Remove", atticID: "Return to service,Remove"} {
-			if got := buttons(p, id); got != want {
-				t.Errorf("%s offers %q; want %q", id, got, want)
-			}
-		}
-		if got := browser.Eval[string](p, `document.querySelector('#links [data-link="`+stageID+`"]').innerText.replace(/\s+/g, ' ')`); !strings.Contains(got, "stage Online") || !strings.Contains(got, "1.2 ms") || !strings.Contains(got, "3.3 Mbit/s") || !strings.Contains(got, "15 kbit/s") {
-			t.Errorf("the link: %s", got)
-		}
-		if got := browser.Eval[string](p, `[...document.querySelectorAll('#where .facts')].map((f) => [...f.children].map((c) => c.textContent).join()).join('|')`); got != "Ingest node: hall,Backup: stage,46 viewers|No encoder,No backup node,0 viewers" {
-			t.Errorf("the lives: %s", got)
-		}
-		if got := browser.Eval[string](p, `[...document.querySelectorAll('#where .holders li')].map((h) => h.textContent).join('|')`); got != "hall: 12 viewers|attic (via stage): 0 viewers|stage (via hall): 34 viewers" {
-			t.Errorf("who relays what: %s", got)
-		}
+		p.Wait(soon, `/^stage Online .* [\d.,]+ ms .* [\d.]+ [kM]?bit\/s .* [\d.]+ [kM]?bit\/s$/.test(document.querySelector('#links [data-link="`+stage.id+`"]').innerText.replace(/\s+/g, ' '))`)
+		p.Wait(soon, `/^Ingest node: hall,Backup: (stage|attic),0 viewers$/.test(`+texts("#where .facts > *")+`)`)
+		p.Wait(soon, `/^hall: 0 viewers,(stage|attic) \(via hall\): 0 viewers/.test(`+texts("#where .holders li")+`)`)
 	})
 	t.Run("refreshed without losing the focus", func(t *testing.T) {
-		p.Do(`document.querySelector('` + card(stageID) + ` [data-action=drain]').focus()`)
-		w.locked(func() { w.cluster.nodes[0].Load.CPU, w.cluster.noQuorum = 0.11, true })
-		p.Wait(soon, `document.querySelector('`+card(stageID)+` dd').textContent === '11%' && !document.querySelector('#no-quorum').hidden`)
-		w.locked(func() { w.cluster.noQuorum = false })
-		p.Wait(soon, `document.querySelector('#no-quorum').hidden`)
-		if !browser.Eval[bool](p, `document.activeElement.matches('`+card(stageID)+` [data-action=drain]')`) {
+		p.Do(`document.querySelector('` + action(stage, "drain") + `').focus()`)
+		setLoad(0.11)
+		p.Wait(soon, figure(stage.id, "Load")+` === '11%'`)
+		if !browser.Eval[bool](p, `document.activeElement.matches('`+action(stage, "drain")+`')`) {
 			t.Error("the focus is lost")
 		}
 	})
@@ -94,46 +152,30 @@ func TestNodesPage(t *testing.T) {
 		p.Wait(soon, `document.querySelector('#confirm-heading').textContent === 'Drain stage?'`)
 		p.Press(kb.Enter) // Cancel has the focus
 		p.Wait(soon, `!document.querySelector('dialog.confirm') && document.activeElement.matches('[data-action=drain]')`)
-		w.locked(func() {
-			if w.cluster.nodes[0].Draining {
-				t.Error("it was drained without a yes")
-			}
-		})
+		state(stage).expect(object{"draining": false})
 		p.Press(kb.Enter)
 		p.Press(kb.Tab)
 		p.Press(kb.Enter)
-		p.Wait(soon, nodesSay("Draining stage.")+` && document.activeElement.matches('`+card(stageID)+` [data-action=undrain]')`)
+		p.Wait(soon, nodesSay("Draining stage.")+` && document.activeElement.matches('`+action(stage, "undrain")+`')`)
+		p.Wait(soon, contains(card(stage.id)+" .node-badges", "Draining")+` && `+texts(card(stage.id)+" button:not([hidden])")+` === 'Return to service,Remove'`)
 		p.Press(kb.Enter)
-		p.Wait(soon, nodesSay("stage is back in service.")+` && document.activeElement.matches('`+card(stageID)+` [data-action=drain]')`)
-	})
-	t.Run("promoted", func(t *testing.T) {
-		p.Click(card(officeID) + ` [data-action=promote]`)
-		p.Click("#confirm-yes")
-		p.Wait(soon, nodesSay("Promoting Node 2da074b2 to voter.")+` && document.querySelector('`+card(officeID)+` [data-action=promote]').hidden`)
+		p.Wait(soon, nodesSay("stage is back in service.")+` && document.activeElement.matches('`+action(stage, "drain")+`')`)
 	})
 	t.Run("refused", func(t *testing.T) {
-		w.locked(func() { w.cluster.refuse = "It is the last one." })
-		p.Click(card(atticID) + ` [data-action=remove]`)
+		p.Click(action(office, "promote"))
 		p.Click("#confirm-yes")
-		p.Wait(soon, nodesSay("Request failed: It is the last one."))
-		w.locked(func() { w.cluster.refuse = "" })
-	})
-	t.Run("removed", func(t *testing.T) {
-		p.Click(card(atticID) + ` [data-action=remove]`)
-		p.Click("#confirm-yes")
-		p.Wait(soon, nodesSay("Removed attic.")+` && document.querySelectorAll('#nodes .node-card').length === 3 && document.activeElement.id === 'nodes-heading'`)
+		p.Wait(soon, contains("#nodes-said.bad", "4 voters"))
 	})
 	t.Run("a token", func(t *testing.T) {
+		older := s.root.post("/shoal/cluster/tokens", object{"role": "media", "ttl": 3600}).text("id")
 		p.Do(fill("#token-form", map[string]string{"uses": "65"}))
 		submit(p, "#token-form")
 		p.Wait(soon, outcome("#token-form", "The value must be at most 64."))
 		p.Do(fill("#token-form", map[string]string{"role": "witness", "ttl": "86400", "uses": "3"}))
 		submit(p, "#token-form")
-		p.Wait(soon, outcome("#token-form", "Token created. Copy it now: it will not be shown again.")+` && document.querySelectorAll('#token-list .row').length === 2`)
-		p.Wait(soon, `document.querySelector('.token-code').naturalWidth === 40 && document.querySelector('.token-code').getAttribute('aria-label') === 'QR code of the join token'`)
-		if got := browser.Eval[string](p, `document.querySelector('[data-token=NNSWC5DB] .facts').innerText`); !strings.HasPrefix(got, "Witness") || !strings.Contains(got, "3 uses left") {
-			t.Errorf("the token is %q", got)
-		}
+		p.Wait(soon, outcome("#token-form", "Token created. Copy it now: it will not be shown again.")+` && document.querySelector('[data-token="`+older+`"]')`)
+		p.Wait(soon, `document.querySelector('.token-code').naturalWidth > 0 && document.querySelector('.token-code').getAttribute('aria-label') === 'QR code of the join token'`)
+		p.Wait(soon, `[...document.querySelectorAll('#token-list .facts')].some((f) => f.innerText.startsWith('Witness') && f.innerText.includes('3 uses left'))`)
 		for _, f := range browser.Eval[[]string](p, audit) {
 			t.Error(f)
 		}
@@ -142,21 +184,73 @@ func TestNodesPage(t *testing.T) {
 		p.Do(`Object.defineProperty(navigator, 'clipboard', { value: undefined })`)
 		p.Click("#token .copy button")
 		p.Wait(soon, `window.copied?.startsWith('SHOAL1-') && window.copied === document.querySelector('#token code').textContent`)
-		p.Click("[data-token=MFRGGZDF] button")
+		p.Click(`[data-token="` + older + `"] button`)
 		p.Click("#confirm-yes")
-		p.Wait(soon, `document.querySelectorAll('#token-list .row').length === 1 && document.querySelector('#tokens-said').textContent === 'Token revoked.'`)
+		p.Wait(soon, `!document.querySelector('[data-token="`+older+`"]') && document.querySelector('#tokens-said').textContent === 'Token revoked.'`)
+	})
+	t.Run("on a phone", func(t *testing.T) {
+		phone := s.openAs(s.root, browser.Look{Width: 320, Height: max(640, *height), Phone: true, Dark: true, Language: "fr"})
+		phone.Goto(s.URL + "/admin/nodes")
+		phone.Wait(soon, `document.querySelectorAll('#nodes .node-card').length === 4 && document.querySelector('#where .row') && document.querySelector('#links .row') && document.querySelector('#token-list .row')`)
+		auditPage(t, phone, "nodes-phone")
+		phone.Goto("about:blank")
+	})
+	t.Run("a viewer moves to another node", func(t *testing.T) {
+		viewer := browser.Shared(t).Open(t, browser.Look{Width: 480, Height: 400})
+		viewer.Goto(stage.proxy.URL + "/w/" + live.uuid)
+		viewer.Wait(soon, playing)
+		advances(t, viewer, 1)
+		// origin is the node that the player last asked for media.
+		origin := func() *member {
+			for _, url := range slices.Backward(viewer.Requests()) {
+				for _, m := range []*member{hall, stage, attic} {
+					if strings.HasPrefix(url, m.proxy.URL+mediaPath) {
+						return m
+					}
+				}
+			}
+			return nil
+		}
+		first := origin()
+		first.proxy.intercept("/", func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
+		defer first.proxy.restore()
+		advances(t, viewer, 5) // far more than it has buffered
+		if origin() == first {
+			t.Error("it plays without having asked another node")
+		}
+		viewer.Wait(soon, playing)
+	})
+	stop()
+	t.Run("unreachable and removed", func(t *testing.T) {
+		attic.Kill()
+		p.Wait(soon, texts(card(attic.id)+" .badge")+`.startsWith('Unreachable,Media')`)
+		auditPage(t, p, "nodes-unreachable")
+		p.Click(action(attic, "remove"))
+		p.Click("#confirm-yes")
+		p.Wait(soon, nodesSay("Removed attic.")+` && document.querySelectorAll('#nodes .node-card').length === 3 && document.activeElement.id === 'nodes-heading'`)
+	})
+	t.Run("no quorum", func(t *testing.T) {
+		eventually(t, func() string {
+			for _, m := range []*member{hall, stage, office} {
+				if state(m).text("vote") != "voter" {
+					return fmt.Sprint("promote: status ", s.root.status(http.MethodPost, "/shoal/nodes/"+m.id+"/promote", nil))
+				}
+			}
+			return ""
+		})
+		p.Wait(soon, `document.querySelector('#no-quorum').hidden`)
+		stage.Kill()
+		office.Kill()
+		p.Wait(soon, `!document.querySelector('#no-quorum').hidden`)
 	})
 	t.Run("alone", func(t *testing.T) {
-		w.locked(func() {
-			w.cluster = cluster{alone: true, nodes: []*clusterNode{{ID: hallID, Role: "media", Vote: "voter", Leader: true, Alive: true, Version: "0.2.0"}}, tokens: []clusterToken{}}
-		})
-		p.Reload()
+		alone := sharedSite(t)
+		alone.logIn(p, alone.root)
+		p.Goto(alone.URL + "/admin/nodes")
 		p.Wait(soon, `!document.querySelector('#add-alone').hidden && !document.querySelector('#links-none').hidden && document.querySelectorAll('.node-card').length === 1`)
 		if browser.Eval[bool](p, `document.querySelector('#token-form').checkVisibility()`) {
 			t.Error("a node that takes no others makes tokens")
 		}
 	})
-	if c := p.Complaints(); len(c) != 1 || !strings.Contains(c[0], "409") {
-		t.Errorf("the browser complains: %q", c)
-	}
+	expectNoComplaints(t, p, "/promote", "503 (Service Unavailable)")
 }

@@ -5,10 +5,13 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"shoal/internal/app"
+	"shoal/internal/app/apptest"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/testenv"
 )
@@ -85,14 +88,6 @@ const audit = `(() => {
 	return found;
 })()`
 
-// logIn logs in by the page, and waits until that has led elsewhere.
-func logIn(t *testing.T, p *browser.Page, s *stand, name, password string) {
-	t.Helper()
-	p.Goto(s.URL + "/login")
-	p.Do(fill("#login-form", map[string]string{"username": name, "password": password}))
-	arrives(t, p, s.URL+"/studio", func() { submit(p, "#login-form") })
-}
-
 // arrives does what leads to another page, and waits until that is there: it has asked for something.
 func arrives(t *testing.T, p *browser.Page, url string, do func()) {
 	t.Helper()
@@ -105,19 +100,6 @@ func arrives(t *testing.T, p *browser.Page, url string, do func()) {
 		}
 		if time.Now().After(deadline) {
 			t.Fatalf("it does not lead to %s; asked for: %q; complaints: %q", url, asked, p.Complaints())
-		}
-	}
-}
-
-// eventually waits for a condition on the fake node's state, which is locked during each call.
-func (w *world) eventually(t *testing.T, what string, condition func() bool) {
-	t.Helper()
-	for deadline, ok := time.Now().Add(soon), false; ; time.Sleep(20 * time.Millisecond) {
-		if w.locked(func() { ok = condition() }); ok {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
 		}
 	}
 }
@@ -144,62 +126,56 @@ func outcome(form, words string) string {
 
 type seen struct{ name, path, ready string }
 
-var seenByAll = []seen{
-	{"home", "/", `document.querySelector('#encoder .qr') && document.querySelector('#later .card') && document.querySelector('#replays .card')`},
-	{"live", "/w/" + liveUUID, `document.querySelector('.player[data-phase=playing].pictured') && document.querySelector('#description a')`},
-	{"waiting", "/w/" + otherUUID, `document.querySelector('.player[data-phase=waiting]')`},
-	{"ended", "/w/" + endedUUID, `document.querySelector('.player[data-phase=ended]')`},
-	{"embed", "/videos/embed/" + liveUUID, `document.querySelector('.begin:not([hidden])')`},
-	{"channel", "/c/town", `document.querySelectorAll('#videos .card').length === 2`},
-	{"account", "/a/root", `document.querySelectorAll('#owner-channels a').length === 1`},
-	{"playlist", "/w/p/" + boatsUUID, `document.querySelectorAll('#videos .row').length === 3`},
-	{"about", "/about", `!document.querySelector('#version').hidden && !document.querySelector('#terms').hidden && !document.querySelector('#sharing').hidden`},
-	{"login", "/login", `document.querySelector('.reveal')`},
-	{"welcome", "/welcome", `document.activeElement.id === 'password'`},
-	{"register", "/register", `!document.querySelector('#register-closed').hidden`},
-	{"notfound", "/no/such/page", `document.querySelector('#language').value`},
+func publicPages(c *community) []seen {
+	return []seen{
+		{"home", "/", `document.querySelector('#encoder .qr') && document.querySelector('#later .card') && document.querySelector('#replays .card')`},
+		{"live", "/w/" + liveUUID, `document.querySelector('.player[data-phase=playing].pictured') && document.querySelector('#description a')`},
+		{"waiting", "/w/" + otherUUID, `document.querySelector('.player[data-phase=waiting]')`},
+		{"ended", "/w/" + c.ended, `document.querySelector('.player[data-phase=ended]')`},
+		{"embed", "/videos/embed/" + liveUUID, `document.querySelector('.begin:not([hidden])')`},
+		{"channel", "/c/root_channel", `document.querySelectorAll('#videos .card').length === 2`},
+		{"account", "/a/root", `document.querySelectorAll('#owner-channels a').length === 1`},
+		{"playlist", "/w/p/" + c.playlist, `document.querySelectorAll('#videos .row').length === 3`},
+		{"about", "/about", `!document.querySelector('#version').hidden && !document.querySelector('#terms').hidden`},
+		{"login", "/login", `document.querySelector('.reveal')`},
+		{"welcome", "/welcome", `document.activeElement.id === 'password'`},
+		{"register", "/register", `!document.querySelector('#register-closed').hidden`},
+		{"notfound", "/no/such/page", `document.querySelector('#language').value`},
+	}
 }
 
-var seenByRoot = []seen{
-	{"setup", "/setup", `!document.querySelector('#setup-again').hidden`},
-	{"studio", "/studio", `document.querySelectorAll('#lives .row').length === 3`},
-	{"desk", "/studio/" + liveUUID, `document.querySelector('.player[data-phase=playing]') && document.querySelectorAll('.finding').length === 2 && document.querySelector('#code .qr') && document.querySelector('.chart-line').getAttribute('d')`},
-	{"desk-waiting", "/studio/" + otherUUID, `document.querySelector('#code .qr') && !document.querySelector('#declared').hidden`},
-	{"upload", "/my/upload", `document.querySelector('#upload-privacy').value`},
-	{"my-videos", "/my/videos", `document.querySelectorAll('#videos .row').length === 4`},
-	{"my-video", "/my/videos/" + replayUUID, `document.querySelector('#video-name').value && document.querySelector('#poster img').complete`},
-	{"playlists", "/my/playlists", `document.querySelector('#playlists .row')`},
-	{"my-playlist", "/w/p/" + boatsUUID, `!document.querySelector('#change').hidden`},
-	{"my-account", "/my/account", `document.querySelector('#channels details')`},
-	{"notifications", "/my/notifications", `document.querySelectorAll('#notifications li').length === 17 && !document.querySelector('#told').hidden`},
-	{"users", "/admin/users", `document.querySelectorAll('#users details').length === 2`},
-	{"limits", "/admin/limits", `document.querySelector('#max-lives').value === '20'`},
-	{"storage", "/admin/storage", `document.querySelector('#kept .row')`},
-	{"nodes", "/admin/nodes", `document.querySelectorAll('#nodes .node-card').length === 4 && document.querySelector('#where .row') && document.querySelector('#links .row') && document.querySelector('#token-list .row')`},
-	{"federation", "/admin/federation", `document.querySelectorAll('#followers .row').length === 4 && document.querySelectorAll('#following .row').length === 3`},
-	{"reports", "/moderation/reports", `document.querySelectorAll('#reports > li').length === 2`},
-	{"blocks", "/moderation/blocks", `document.querySelectorAll('#servers li, #accounts li, #waiting li').length === 3`},
-	{"registrations", "/moderation/registrations", `document.querySelector('#registrations li') && document.querySelector('#rules-registration').value`},
-	{"log", "/moderation/log", `document.querySelectorAll('#log li').length === 2`},
-	{"my-reports", "/my/reports", `document.querySelectorAll('#reports > li').length === 2`},
-	{"mutes", "/my/mutes", `document.querySelector('#accounts li')`},
-	{"subscriptions", "/my/subscriptions", `document.querySelectorAll('#channels .row').length === 2 && document.querySelector('#news .card')`},
-	{"instance", "/admin/instance", `document.querySelector('#node dd') && document.querySelector('#instance-name').value`},
+func rootPages(c *community) []seen {
+	return []seen{
+		{"setup", "/setup", `!document.querySelector('#setup-again').hidden`},
+		{"studio", "/studio", `document.querySelectorAll('#lives .row').length === 3`},
+		{"desk", "/studio/" + liveUUID, `document.querySelector('.player[data-phase=playing]') && document.querySelector('.finding[data-code=keyframe_distance]') && document.querySelector('.finding[data-code=b_frames]') && document.querySelector('#code .qr') && document.querySelector('.chart-line').getAttribute('d')`},
+		{"desk-waiting", "/studio/" + otherUUID, `document.querySelector('#code .qr') && !document.querySelector('#declared').hidden`},
+		{"upload", "/my/upload", `document.querySelector('#upload-privacy').value`},
+		{"my-videos", "/my/videos", `document.querySelectorAll('#videos .row').length === 4`},
+		{"my-video", "/my/videos/" + c.replay, `document.querySelector('#video-name').value && document.querySelector('#poster img').complete`},
+		{"playlists", "/my/playlists", `document.querySelector('#playlists .row')`},
+		{"my-playlist", "/w/p/" + c.playlist, `!document.querySelector('#change').hidden`},
+		{"my-account", "/my/account", `document.querySelector('#channels details')`},
+		{"notifications", "/my/notifications", `document.querySelectorAll('#notifications li').length >= ` + strconv.Itoa(len(notificationTypes)) + ` && !document.querySelector('#told').hidden`},
+		{"users", "/admin/users", `document.querySelectorAll('#users details').length >= 4`},
+		{"limits", "/admin/limits", `document.querySelector('#max-lives').value === '20'`},
+		{"storage", "/admin/storage", `document.querySelector('#kept .row')`},
+		{"nodes", "/admin/nodes", `document.querySelector('#nodes .node-card')`}, // TestNodesPage has a cluster
+		{"federation", "/admin/federation", `document.querySelectorAll('#followers .row').length === 3 && document.querySelector('#following .row')`},
+		{"reports", "/moderation/reports", `document.querySelectorAll('#reports > li').length === 2`},
+		{"blocks", "/moderation/blocks", `document.querySelectorAll('#servers li, #accounts li, #waiting li').length === 3`},
+		{"registrations", "/moderation/registrations", `document.querySelector('#registrations li') && document.querySelector('#rules-registration').value`},
+		{"log", "/moderation/log", `document.querySelectorAll('#log li').length >= 2`},
+		{"my-reports", "/my/reports", `document.querySelectorAll('#reports > li').length === 1`},
+		{"mutes", "/my/mutes", `document.querySelector('#accounts li')`},
+		{"subscriptions", "/my/subscriptions", `document.querySelectorAll('#channels .row').length === 2 && document.querySelector('#news .card')`},
+		{"instance", "/admin/instance", `document.querySelector('#node dd') && document.querySelector('#instance-name').value`},
+	}
 }
 
 func TestPages(t *testing.T) {
 	t.Parallel() // it mostly waits
-	w := some()
-	w.users = append(w.users, &user{id: 2, name: "ada", role: 2, quota: 50_000_000_000, daily: -1, blocked: true, channels: []*channel{{ID: 9, named: named{"ada_channel", "Ada"}}}})
-	w.live(liveUUID).findings = []finding{
-		{"keyframe_distance", "warning", started, map[string]float64{"seconds": 8}, "Keyframes come every 8 s."},
-		{"b_frames", "info", started, map[string]float64{"seconds": 0.24}, "B-frames."},
-	}
-	w.subscribed.channels = []string{"boats@tube.example", "town"}
-	w.someNoticed()
-	s := newStand(t, w)
-	s.publish(t)
-	b := browser.Shared(t)
+	community := sharedCommunity.get(t)
 	looks := []struct {
 		name string
 		look browser.Look
@@ -220,7 +196,17 @@ func TestPages(t *testing.T) {
 		t.Run(l.name, func(t *testing.T) {
 			t.Parallel()
 			l.look.Height = max(l.look.Height, *height)
-			p := b.Open(t, l.look)
+			s := community.site(t)
+			// Only a new appliance can be claimed.
+			s.intercept("/api/v1/shoal/appliance/claim", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
+			// A newer node may log actions that this UI has no text for.
+			s.rewrite("/api/v1/shoal/moderation/log", func(log object) { log["data"].([]any)[0].(object)["deed"] = "aNewCall" })
+			// Uploads are processed at the lowest priority, so a real failure could take minutes.
+			s.rewrite("/api/v1/users/me/notifications", func(list object) {
+				failure := object{"video": object{"uuid": community.replay, "name": "Regatta", "state": object{"id": 7}}}
+				list["data"] = append(list["data"].([]any), object{"id": 0, "type": 8, "createdAt": time.Now(), "videoImport": failure})
+			})
+			p := s.open(l.look)
 			walk := func(pages []seen) {
 				for _, c := range pages {
 					p.Goto(s.URL + c.path)
@@ -237,9 +223,9 @@ func TestPages(t *testing.T) {
 					}
 				}
 			}
-			walk(seenByAll)
-			logIn(t, p, s, "root", rootPassword)
-			walk(seenByRoot)
+			walk(publicPages(community))
+			s.logIn(p, s.root)
+			walk(rootPages(community))
 			p.Click("#user-menu")
 			look(t, p, "menu-"+l.name)
 			for _, f := range browser.Eval[[]string](p, audit) {
@@ -250,27 +236,23 @@ func TestPages(t *testing.T) {
 					t.Errorf("something was asked elsewhere: %s", r)
 				}
 			}
-			for _, c := range p.Complaints() {
-				if !strings.HasSuffix(c, "404 (Not Found) "+s.URL+"/no/such/page") {
-					t.Errorf("the browser complains: %s", c)
-				}
-			}
+			expectNoComplaints(t, p, "404 (Not Found) "+s.URL+"/no/such/page")
 		})
 	}
 }
 
 func TestHomePage(t *testing.T) {
 	t.Parallel() // it mostly waits
-	s := newStand(t, some())
-	b := browser.Shared(t)
-	p := b.Open(t, browser.Look{})
+	s := startServer(t, app.Options{DemoStream: "festival"}).site(t)
+	stop := s.publish(stream{liveUUID, festivalKey})
+	p := s.open(browser.Look{})
 	p.Goto(s.URL)
-	p.Wait(soon, `document.querySelectorAll('#live .card').length === 1 && document.querySelectorAll('#later .card').length === 2`)
+	p.Wait(soon, `document.querySelectorAll('#live .card').length === 1 && document.querySelectorAll('#later .card').length === 1`)
 	p.Wait(soon, `document.querySelectorAll('#encoder .qr').length === 1`)
-	if got := browser.Eval[string](p, `document.querySelector('#encoder .qr').getAttribute('aria-label')`); !strings.Contains(got, "//192.168.1.20:") || !strings.HasSuffix(got, "/w/"+liveUUID) {
+	if got := browser.Eval[string](p, `document.querySelector('#encoder .qr').getAttribute('aria-label')`); !strings.Contains(got, "//"+s.lanHost()+":") || !strings.HasSuffix(got, "/w/"+liveUUID) {
 		t.Errorf("the code of a page opened as localhost says %q", got)
 	}
-	if got := browser.Eval[string](p, `[...document.querySelectorAll('#encoder code')].map(c => c.textContent).join('|')`); !strings.HasPrefix(got, "rtmp://127.0.0.1/live|festival-7Kq2|ffmpeg ") {
+	if got := browser.Eval[string](p, `[...document.querySelectorAll('#encoder code')].map(c => c.textContent).join('|')`); !strings.HasPrefix(got, "rtmp://"+s.rtmp+"/live|festival-7Kq2|ffmpeg ") {
 		t.Errorf("encoder's address %q", got)
 	}
 
@@ -283,12 +265,12 @@ func TestHomePage(t *testing.T) {
 	})
 	t.Run("changes by itself", func(t *testing.T) {
 		p.Do(`document.querySelector('#live .card').focus()`)
-		s.change(liveUUID, func(l *live) { l.Bitrate, l.Viewers = 910_000, 13 })
+		s.addViewers(liveUUID, 13)
 		p.Wait(soon, `document.activeElement.matches('#live .card') && document.activeElement.textContent.includes('13 viewers')`)
-		s.set(otherUUID, "live")
+		stopOther := s.publish(stream{otherUUID, councilKey})
 		p.Wait(soon, `document.querySelectorAll('#live .card').length === 2`)
-		s.set(liveUUID, "ended")
-		s.set(otherUUID, "ended")
+		stop()
+		stopOther()
 		p.Wait(soon, `document.querySelector('#live').hidden && !document.querySelector('#none').hidden && document.querySelectorAll('#later .card').length === 2`)
 	})
 	t.Run("another language", func(t *testing.T) {
@@ -315,10 +297,9 @@ func TestHomePage(t *testing.T) {
 		p.Wait(soon, `document.documentElement.lang === 'fr' && !`+notice)
 	})
 	t.Run("nothing declared", func(t *testing.T) {
-		w := empty()
-		w.setUp = true
-		bare := newStand(t, w)
-		p := b.Open(t, browser.Look{Width: 360, Height: 640, Phone: true})
+		n := apptest.Start(t, apptest.Config(t))
+		bare := setUpServer(t, n.URL, "").site(t)
+		p := bare.open(browser.Look{Width: 360, Height: 640, Phone: true})
 		p.Goto(bare.URL)
 		p.Wait(soon, `document.querySelector('#none-text').textContent.includes('configuration')`)
 		look(t, p, "home-empty")
@@ -333,14 +314,14 @@ func TestHomePage(t *testing.T) {
 
 func TestSharing(t *testing.T) {
 	t.Parallel()
-	s := newStand(t, some())
-	p := browser.Shared(t).Open(t, browser.Look{Width: 360, Height: 740, Phone: true})
-	p.Goto(s.URL + "/w/Harbour%20festival")
+	s := sharedSite(t)
+	p := s.open(browser.Look{Width: 360, Height: 740, Phone: true})
+	p.Goto(s.URL + "/w/festival")
 	p.Wait(soon, `document.querySelector('#name').textContent === 'Harbour festival' && document.title.startsWith('Harbour festival')`)
 	p.Click("#share-button")
 	p.Wait(soon, `document.querySelector('#share[open] .qr')`)
 	look(t, p, "share")
-	if got := browser.Eval[string](p, `document.querySelector('#share-code code').textContent`); !strings.Contains(got, "//192.168.1.20:") || !strings.HasSuffix(got, "/w/"+liveUUID) {
+	if got := browser.Eval[string](p, `document.querySelector('#share-code code').textContent`); !strings.Contains(got, "//"+s.lanHost()+":") || !strings.HasSuffix(got, "/w/"+liveUUID) {
 		t.Errorf("shared address %q", got)
 	}
 	for _, f := range browser.Eval[[]string](p, audit) {
@@ -353,8 +334,9 @@ func TestSharing(t *testing.T) {
 // TestStrangers shows what a page of another origin can do with ours.
 func TestStrangers(t *testing.T) {
 	t.Parallel()
-	s := newStand(t, some())
-	s.publish(t)
+	s := sharedSite(t)
+	live := s.newUser(roleUser).newStream("Harbour festival", nil)
+	s.publish(live)
 	stranger := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/html")
 		_, _ = w.Write([]byte("<!doctype html><title>another origin</title>"))
@@ -369,20 +351,20 @@ func TestStrangers(t *testing.T) {
 	framed := func(path string) string {
 		return `new Promise(r => { const f = document.createElement('iframe'); f.src = ` + quote(s.URL+path) + `; f.onload = () => r(f); document.body.append(f); })`
 	}
-	p.Do(framed("/w/" + liveUUID))
+	p.Do(framed("/w/" + live.uuid))
 	for deadline := time.Now().Add(soon); !strings.Contains(strings.Join(p.Complaints(), "\n"), "frame-ancestors"); {
 		if time.Now().After(deadline) {
 			t.Fatalf("the watch page lets itself be framed: %q", p.Complaints())
 		}
 		time.Sleep(20 * time.Millisecond)
 	}
-	if n := s.media.requests(); n != 0 {
+	if n := s.count(mediaPath); n != 0 {
 		t.Errorf("the watch page plays in a stranger's frame: %d requests", n)
 	}
-	p.Do(framed("/videos/embed/" + liveUUID + "?autoplay=1&muted=1&start=3"))
-	for deadline := time.Now().Add(soon); s.media.requests() < 3; {
+	p.Do(framed("/videos/embed/" + live.uuid + "?autoplay=1&muted=1&start=3"))
+	for deadline := time.Now().Add(soon); s.count(mediaPath) < 3; {
 		if time.Now().After(deadline) {
-			t.Fatalf("the embedded player does not play: %d requests", s.media.requests())
+			t.Fatalf("the embedded player does not play: %d requests", s.count(mediaPath))
 		}
 		time.Sleep(20 * time.Millisecond)
 	}

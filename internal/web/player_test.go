@@ -2,11 +2,13 @@ package web_test
 
 import (
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp/kb"
 
+	"shoal/internal/live/encoder"
 	"shoal/internal/testkit/browser"
 )
 
@@ -29,10 +31,11 @@ func advances(t *testing.T, p *browser.Page, seconds float64) {
 
 func TestPlayer(t *testing.T) {
 	t.Parallel() // it mostly waits
-	s := newStand(t, some())
-	s.publish(t)
-	p := browser.Shared(t).Open(t, browser.Look{})
-	p.Goto(s.URL + "/w/" + liveUUID)
+	s := sharedSite(t)
+	live := s.newUser(roleUser).newStream("Harbour festival", nil)
+	s.publish(live)
+	p := s.open(browser.Look{})
+	p.Goto(s.URL + "/w/" + live.uuid)
 	p.Wait(soon, playing)
 	advances(t, p, 0.5)
 	paused := video + `.paused`
@@ -89,7 +92,7 @@ func TestPlayer(t *testing.T) {
 		p.Click(`.control[aria-controls=player-panel]`)
 		p.Wait(soon, `[...document.querySelectorAll('.panel dt')].length >= 9 && document.querySelector('.delay-line').getAttribute('points')`)
 		figures := browser.Eval[map[string]string](p, `Object.fromEntries([...document.querySelectorAll('.panel dl > div')].map(d => [d.firstChild.textContent, d.lastChild.textContent]))`)
-		for name, like := range map[string]string{"Latency": " s", "Buffer": " s", "Stalls": "", "Dropped frames": " of ", "Speed": "×", "Resolution": "640 × 360", "Bitrate": "Mbit/s", "Codecs": "H.264 · AAC", "Playback mode": "HLS"} {
+		for name, like := range map[string]string{"Latency": " s", "Buffer": " s", "Stalls": "", "Dropped frames": " of ", "Speed": "×", "Resolution": "640 × 360", "Bitrate": "bit/s", "Codecs": "H.264 · AAC", "Playback mode": "HLS"} {
 			if !strings.Contains(figures[name], like) || figures[name] == "" {
 				t.Errorf("%s: %q, want something like %q", name, figures[name], like)
 			}
@@ -110,62 +113,53 @@ func TestPlayer(t *testing.T) {
 		p.Wait(soon, playing+` && `+video+`.videoWidth === 640`)
 		advances(t, p, 0.5)
 	})
-	if c := p.Complaints(); len(c) != 0 {
-		t.Errorf("the browser complains: %q", c)
-	}
+	expectNoComplaints(t, p)
 }
 
 // TestPlayerOutlives goes through the life of a live with one page left open.
 func TestPlayerOutlives(t *testing.T) {
 	t.Parallel() // it mostly waits
-	s := newStand(t, some())
-	s.set(liveUUID, "waiting")
-	p := browser.Shared(t).Open(t, browser.Look{})
-	p.Goto(s.URL + "/w/" + liveUUID)
+	s := sharedSite(t)
+	owner := s.newUser(roleUser)
+	live := owner.newStream("Harbour festival", object{"permanentLive": true})
+	p := s.open(browser.Look{})
+	p.Goto(s.URL + "/w/" + live.uuid)
 	p.Wait(soon, status("This stream has not started yet"))
 
-	stop := s.publish(t)
-	s.set(liveUUID, "live")
+	unreliable := encoder.Publisher{Source: clip.get(t).Loop(), Rude: true}
+	stop := s.publishWith(live, unreliable)
 	p.Wait(soon, playing)
 	advances(t, p, 1)
 
 	t.Run("interrupted", func(t *testing.T) {
-		dir := s.media.dir
-		s.set(liveUUID, "interrupted")
-		s.media.set(dir, true)
+		stop()
 		p.Wait(soon, status("Stream interrupted"))
 		look(t, p, "interrupted")
 		if !browser.Eval[bool](p, `document.querySelector('.player').classList.contains('pictured') || `+video+`.seeking`) {
 			t.Error("the last picture is gone")
 		}
-		s.media.set(dir, false)
-		s.set(liveUUID, "live")
+		stop = s.publish(live)
 		p.Wait(soon, playing)
 		advances(t, p, 1)
 	})
 	t.Run("the node is away", func(t *testing.T) {
-		dir := s.media.dir
-		p.Do(`window.trueFetch = fetch; window.fetch = () => Promise.reject(new Error('away'))`)
-		s.media.set(dir, true)
+		s.fail("/", http.StatusBadGateway)
 		p.Wait(soon, status("Cannot reach the server"))
-		p.Do(`window.fetch = trueFetch`)
-		s.media.set(dir, false)
+		s.restore()
 		p.Wait(soon, playing)
 		advances(t, p, 1)
 	})
 	t.Run("ended and begun again", func(t *testing.T) {
 		stop()
-		s.set(liveUUID, "ended")
 		p.Wait(soon, status("This stream has ended"))
 		look(t, p, "ended")
-		s.publish(t)
-		s.set(liveUUID, "live")
+		stop = s.publishWith(live, unreliable)
 		p.Wait(soon, playing)
 		advances(t, p, 1)
 	})
 	t.Run("taken away", func(t *testing.T) {
-		s.locked(func() { s.lives = nil })
-		s.media.set("", true)
+		stop()
+		owner.call(http.MethodDelete, "/videos/"+live.uuid, nil)
 		p.Wait(soon, status("This stream is no longer available"))
 	})
 }
@@ -173,10 +167,11 @@ func TestPlayerOutlives(t *testing.T) {
 // TestSilentStart shows that a browser that lets no sound begin by itself shows the picture, and a way to the sound.
 func TestSilentStart(t *testing.T) {
 	t.Parallel() // it mostly waits
-	s := newStand(t, some())
-	s.publish(t)
+	s := sharedSite(t)
+	live := s.newUser(roleUser).newStream("Harbour festival", nil)
+	s.publish(live)
 	p := browser.Start(t, "autoplay-policy=user-gesture-required").Open(t, browser.Look{Width: 360, Height: 640, Phone: true})
-	p.Goto(s.URL + "/w/" + liveUUID)
+	p.Goto(s.URL + "/w/" + live.uuid)
 	p.Wait(soon, playing+` && `+video+`.muted && document.querySelector('.sound-on:not([hidden])')`)
 	look(t, p, "silent")
 	p.Do(`document.querySelector('.control[aria-controls=player-panel]').click()`)
@@ -193,15 +188,16 @@ func TestSilentStart(t *testing.T) {
 // TestEmbeddedPlayer waits for the viewer, as PeerTube's does.
 func TestEmbeddedPlayer(t *testing.T) {
 	t.Parallel() // it mostly waits
-	s := newStand(t, some())
-	s.publish(t)
-	p := browser.Shared(t).Open(t, browser.Look{Width: 480, Height: 270})
-	p.Goto(s.URL + "/videos/embed/" + liveUUID + "?start=10&warningTitle=0&controls=1")
+	s := sharedSite(t)
+	live := s.newUser(roleUser).newStream("Harbour festival", nil)
+	s.publish(live)
+	p := s.open(browser.Look{Width: 480, Height: 270})
+	p.Goto(s.URL + "/videos/embed/" + live.uuid + "?start=10&warningTitle=0&controls=1")
 	p.Wait(soon, `document.querySelector('.begin:not([hidden])') && `+video+`.paused`)
 	p.Click(".begin")
 	p.Wait(soon, playing)
 	p.Press(kb.ArrowDown)
 	p.Wait(soon, video+`.volume < 1`)
-	p.Goto(s.URL + "/videos/embed/" + liveUUID + "?autoplay=true&muted=1")
+	p.Goto(s.URL + "/videos/embed/" + live.uuid + "?autoplay=true&muted=1")
 	p.Wait(soon, playing+` && `+video+`.muted`)
 }

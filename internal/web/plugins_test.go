@@ -7,11 +7,10 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"shoal/internal/app/apptest"
 	"shoal/internal/testkit/browser"
@@ -53,11 +52,7 @@ func (n node) protectedReplay(t *testing.T, p *browser.Page) string {
 		const { video } = await call('videos/live', { method: 'POST', body, headers: { 'Content-Type': 'application/json' } });
 		return { uuid: video.uuid, key: (await call('videos/live/' + video.uuid)).streamKey };
 	})()`)
-	out, err := exec.CommandContext(t.Context(), "ffmpeg", "-v", "error", "-readrate", "12", "-i", filepath.Join(sharedClip(t), "clip.mp4"),
-		"-t", "24", "-c", "copy", "-f", "flv", "rtmp://"+n.Addr("rtmp").String()+"/live/"+stream.Key).CombinedOutput()
-	if err != nil {
-		t.Fatalf("publish: %v: %s", err, out)
-	}
+	sendAtOnce(t, n.Addr("rtmp").String(), stream.Key, 24*time.Second)
 	p.Do(`setInterval(async () => { window.recorded = (await (await fetch('/api/v1/shoal/lives/` + stream.UUID + `')).json()).vodUrl; }, 200)`)
 	p.Wait(soon, `window.recorded`)
 	return stream.UUID

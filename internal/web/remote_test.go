@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"time"
 
 	"shoal/internal/testkit/browser"
 )
@@ -15,10 +16,8 @@ const remote = "node_modules/@peertube/embed-api/build/player.min.js"
 // TestRemote steers the player from a page of another site.
 func TestRemote(t *testing.T) {
 	t.Parallel() // it mostly waits
-	s := newStand(t, some())
-	r := newReel(t)
-	r.screen(s, liveUUID)
-	r.becomesReplay(s, liveUUID)
+	s := sharedSite(t)
+	replay := s.newReplay(s.newUser(roleUser), "Regatta", time.Minute)
 	around := http.NewServeMux()
 	around.HandleFunc("GET /remote.js", func(w http.ResponseWriter, q *http.Request) { http.ServeFile(w, q, remote) })
 	around.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
@@ -30,12 +29,12 @@ for (const name of ["play", "pause", "playbackStatusUpdate", "playbackStatusChan
 	player.addEventListener(name, (value) => { said[name] = value ?? true; });
 player.ready.then(() => { said.ready = true; });
 const ask = (name, value) => { said[name] = undefined; player[name](value).then((v) => { said[name] = v ?? true; }, (e) => { said[name] = String(e); }); };
-</script>`, s.URL, liveUUID)
+</script>`, s.URL, replay)
 	})
-	site := httptest.NewServer(around)
-	t.Cleanup(site.Close)
+	other := httptest.NewServer(around)
+	t.Cleanup(other.Close)
 	p := browser.Shared(t).Open(t, browser.Look{})
-	p.Goto(site.URL)
+	p.Goto(other.URL)
 	p.Wait(soon, `said.ready`)
 	answers := func(name, value, want string) {
 		t.Helper()
@@ -58,7 +57,5 @@ const ask = (name, value) => { said[name] = undefined; player[name](value).then(
 	answers("pause", "undefined", `v === true`)
 	p.Wait(soon, `said.playbackStatusChange === "paused" && said.pause`)
 	answers("getImageDataUrl", "undefined", `v.includes("method_not_found")`) // the page around may not see what the viewer may
-	if c := p.Complaints(); len(c) != 0 {
-		t.Errorf("the browser complains: %q", c)
-	}
+	expectNoComplaints(t, p)
 }

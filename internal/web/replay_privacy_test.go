@@ -19,6 +19,7 @@ func TestReplayPrivacy(t *testing.T) {
 	)
 	n := startNode(t)
 	p := n.logIn(t, browser.Look{Width: 360, Height: max(740, *height), Phone: true})
+	p.Goto(n.URL + "/studio")
 	save := func(values map[string]string) {
 		t.Helper()
 		p.Do(fill("#settings-form", values))

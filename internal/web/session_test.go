@@ -1,21 +1,35 @@
 package web_test
 
 import (
+	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp/kb"
 
+	"shoal/internal/app"
+	"shoal/internal/app/apptest"
 	"shoal/internal/testkit/browser"
 )
 
 func TestLogIn(t *testing.T) {
-	t.Parallel() // it mostly waits
-	w := some()
-	s := newStand(t, w)
-	b := browser.Shared(t)
-	p := b.Open(t, browser.Look{})
+	t.Parallel()          // it mostly waits
+	var skew atomic.Int64 // of the node's clock
+	s := startServer(t, app.Options{Now: func() time.Time { return time.Now().Add(time.Duration(skew.Load())) }}).site(t)
+	s.root.put("/users/me", object{"displayName": "Harbour master"})
+	p := s.open(browser.Look{})
+	var cookie atomic.Value // the last that the browser sent
+	watchCookies := func() {
+		s.intercept("/api/", func(w http.ResponseWriter, r *http.Request) {
+			if c := r.Header.Get("Cookie"); c != "" {
+				cookie.Store(c)
+			}
+			s.node.ServeHTTP(w, r)
+		})
+	}
 
 	t.Run("a page for who is logged in leads to the log-in and back", func(t *testing.T) {
 		arrives(t, p, s.URL+"/login?next=%2Fmy%2Fvideos%3Fsearch%3Dharbour", func() { p.Goto(s.URL + "/my/videos?search=harbour") })
@@ -26,11 +40,12 @@ func TestLogIn(t *testing.T) {
 		submit(p, "#login-form")
 		p.Wait(soon, outcome("#login-form", "Incorrect username or password."))
 		look(t, p, "login-wrong")
-		s.locked(func() { s.fail["/api/v1/shoal/session"] = http.StatusTooManyRequests })
+		s.fail("/api/v1/shoal/session", http.StatusTooManyRequests)
 		submit(p, "#login-form")
 		p.Wait(soon, outcome("#login-form", "Too many attempts. Try again in 7 s."))
-		s.locked(func() { clear(s.fail) })
-		p.Do(fill("#login-form", map[string]string{"password": rootPassword}))
+		s.restore()
+		watchCookies()
+		p.Do(fill("#login-form", map[string]string{"password": password}))
 		arrives(t, p, s.URL+"/my/videos?search=harbour", func() { submit(p, "#login-form") })
 		p.Wait(soon, `document.querySelectorAll('#videos .row').length === 1 && document.querySelector('#search').value === 'harbour'`)
 	})
@@ -47,54 +62,66 @@ func TestLogIn(t *testing.T) {
 		if c := browser.Eval[string](p, `document.cookie`); c != "" {
 			t.Errorf("document.cookie is %q", c)
 		}
-		for _, secret := range []string{rootPassword, "a3", "r3"} {
-			if kept := browser.Eval[string](p, `JSON.stringify([Object.entries(localStorage), Object.entries(sessionStorage)])`); strings.Contains(kept, `"`+secret) {
+		cookies, err := http.ParseCookie(cookie.Load().(string))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, secret := range []string{password, cookies[0].Value} {
+			if kept := browser.Eval[string](p, `JSON.stringify([Object.entries(localStorage), Object.entries(sessionStorage)])`); strings.Contains(kept, secret) {
 				t.Errorf("the browser keeps %s", kept)
 			}
 		}
 	})
 	t.Run("a log-in that has run out is renewed", func(t *testing.T) {
-		s.locked(func() { clear(s.access) })
+		p.Goto("about:blank") // so that only one page renews it
+		skew.Add(int64(25 * time.Hour))
+		before := s.count("/session/refresh")
 		p.Goto(s.URL + "/studio")
-		p.Wait(soon, `document.querySelectorAll('#lives .row').length === 3`)
+		p.Wait(soon, `document.querySelectorAll('#lives .row').length === 2`)
+		if s.count("/session/refresh") == before {
+			t.Error("the access token did not expire")
+		}
 	})
 	t.Run("one that cannot be renewed ends at the log-in", func(t *testing.T) {
-		s.locked(func() { clear(s.access); clear(s.refresh) })
+		p.Goto("about:blank")
+		skew.Add(int64(15 * 24 * time.Hour))
 		arrives(t, p, s.URL+"/login?next=%2Fmy%2Faccount", func() { p.Goto(s.URL + "/my/account") })
 		p.Wait(soon, `document.querySelector('#log-in') && !localStorage.getItem('shoal.session')`)
 	})
 	t.Run("log out", func(t *testing.T) {
-		logIn(t, p, s, "root", rootPassword)
+		s.logIn(p, s.root)
+		p.Goto(s.URL + "/studio")
+		p.Wait(soon, `document.querySelector('#lives .row')`)
+		session := client{t, s.base, cookie.Load().(string)}
+		session.get("/shoal/session")
 		p.Click("#user-menu")
 		arrives(t, p, s.URL+"/", func() { p.Click("#log-out") })
 		p.Wait(soon, `document.querySelector('#log-in')`)
-		s.locked(func() {
-			if len(w.access)+len(w.refresh) > 0 {
-				t.Error("the node still knows the log-in")
-			}
-		})
+		if got := session.status(http.MethodGet, "/shoal/session", nil); got != http.StatusUnauthorized {
+			t.Errorf("the node still knows the log-in: status %d", got)
+		}
 	})
 	t.Run("nobody is led elsewhere", func(t *testing.T) {
 		p.Goto(s.URL + "/login?next=//evil.example/")
 		p.Wait(soon, `document.querySelector('.reveal')`)
-		p.Do(fill("#login-form", map[string]string{"username": "root", "password": rootPassword}))
+		p.Do(fill("#login-form", map[string]string{"username": "root", "password": password}))
 		arrives(t, p, s.URL+"/studio", func() { submit(p, "#login-form") })
 	})
 	t.Run("what is only for admins", func(t *testing.T) {
-		s.locked(func() { s.user("root").role = 2 })
+		s.root = newSession(t, s.base, "root", password) // the old session has expired
+		s.logIn(p, s.newUser(roleUser))
 		p.Goto(s.URL + "/admin/users")
 		p.Wait(soon, `!document.querySelector('#forbidden').hidden && document.querySelector('#content').hidden`)
 		p.Goto(s.URL + "/studio")
 		p.Wait(soon, `document.querySelector('.admin-only').hidden && !document.querySelector('#content').hidden`)
-		s.locked(func() { s.user("root").role = 0 })
 	})
 	t.Run("keys alone", func(t *testing.T) {
-		anon := b.Open(t, browser.Look{})
+		anon := browser.Shared(t).Open(t, browser.Look{})
 		anon.Goto(s.URL + "/login")
 		anon.Wait(soon, `document.activeElement.id === 'username'`)
 		anon.Press("root")
 		anon.Press(kb.Tab)
-		anon.Press(rootPassword)
+		anon.Press(password)
 		arrives(t, anon, s.URL+"/studio", func() { anon.Press(kb.Enter) })
 	})
 }
@@ -102,9 +129,10 @@ func TestLogIn(t *testing.T) {
 // TestFailures shows that a page that cannot be shown says why, and tries again when it is told to.
 func TestFailures(t *testing.T) {
 	t.Parallel() // it mostly waits
-	s := newStand(t, some())
-	p := browser.Shared(t).Open(t, browser.Look{Width: 360, Height: 740, Phone: true})
-	logIn(t, p, s, "root", rootPassword)
+	s := sharedSite(t)
+	admin := s.newUser(roleAdmin)
+	admin.newStream("Harbour festival", nil)
+	p := s.openAs(admin, browser.Look{Width: 360, Height: 740, Phone: true})
 	says := func(words string) string {
 		return `!document.querySelector('#failure').hidden && document.querySelector('#failure p').textContent === ` + quote(words)
 	}
@@ -117,14 +145,14 @@ func TestFailures(t *testing.T) {
 		{http.StatusTooManyRequests, "Too many attempts. Try again in 7 s."},
 		{http.StatusInternalServerError, "Server error. Try again. If the problem persists, ask an administrator to check the log."},
 	} {
-		s.locked(func() { s.fail["/api/v1/users/me/videos"] = c.status })
+		s.fail("/api/v1/users/me/videos", c.status)
 		p.Goto(s.URL + "/my/videos")
 		p.Wait(soon, says(c.words))
 	}
 	look(t, p, "failure")
-	s.locked(func() { clear(s.fail) })
+	s.restore()
 	p.Click("#failure button")
-	p.Wait(soon, `document.querySelector('#failure').hidden && document.querySelectorAll('#videos .row').length === 4`)
+	p.Wait(soon, `document.querySelector('#failure').hidden && document.querySelectorAll('#videos .row').length === 1`)
 
 	p.Do(`window.trueFetch = fetch; window.fetch = () => Promise.reject(new TypeError('away'))`)
 	p.Do(`document.querySelector('#language').value = 'fr'; document.querySelector('#language').dispatchEvent(new Event('change'))`)
@@ -135,9 +163,10 @@ func TestFailures(t *testing.T) {
 
 	// Settings that are not known cannot be written over.
 	const rules, mirrors = "#rules-form", "#mirrors-form"
-	s.locked(func() {
-		s.fail["/api/v1/shoal/settings"], s.fail["/api/v1/shoal/federation/mirrors"] = http.StatusInternalServerError, http.StatusBadGateway
-	})
+	s = sharedCommunity.get(t).site(t)
+	s.logIn(p, s.root)
+	s.fail("/api/v1/shoal/settings", http.StatusInternalServerError)
+	s.fail("/api/v1/shoal/federation/mirrors", http.StatusBadGateway)
 	p.Goto(s.URL + "/admin/federation")
 	p.Wait(soon, `document.querySelectorAll('.sheet > .notice:not([hidden])').length === 2 && document.querySelector('#follow-form').checkVisibility()`)
 	for _, form := range []string{rules, mirrors} {
@@ -145,7 +174,7 @@ func TestFailures(t *testing.T) {
 			t.Errorf("%s can be sent without what is set", form)
 		}
 	}
-	s.locked(func() { clear(s.fail) })
+	s.restore()
 	p.Do(`for (const b of document.querySelectorAll('.sheet > .notice button')) b.click()`)
 	p.Wait(soon, `document.querySelector('`+rules+`').checkVisibility() && document.querySelector('#rules-approve').checked && document.querySelector('`+mirrors+`').checkVisibility()`)
 }
@@ -153,20 +182,19 @@ func TestFailures(t *testing.T) {
 // TestSetUp goes through the first start of a node.
 func TestSetUp(t *testing.T) {
 	t.Parallel() // it mostly waits
-	w := empty()
-	w.user("root").mustChange = true
-	w.user("root").display = "root"
-	w.name = "Shoal"
-	w.short = ""
-	s := newStand(t, w)
-	p := browser.Shared(t).Open(t, browser.Look{Width: 360, Height: 740, Phone: true})
+	cfg := apptest.Config(t)
+	cfg.RootPassword = ""
+	var generated string
+	n := apptest.StartWithOptions(t, cfg, app.Options{OnRootCreated: func(_ net.Addr, password string) { generated = password }})
+	s := server{base: n.URL}.site(t)
+	p := s.open(browser.Look{Width: 360, Height: 740, Phone: true})
 	p.Goto(s.URL + "/")
 	p.Wait(soon, `document.querySelector('#none-text').textContent.startsWith('This instance has not been set up yet.')`)
 	look(t, p, "home-new")
 	arrives(t, p, s.URL+"/login?next=/setup", func() { p.Click("#none-do") })
 	p.Wait(soon, `!document.querySelector('#login-first').hidden`)
 	look(t, p, "login-first")
-	p.Do(fill("#login-form", map[string]string{"username": "root", "password": rootPassword}))
+	p.Do(fill("#login-form", map[string]string{"username": "root", "password": generated}))
 	arrives(t, p, s.URL+"/setup", func() { submit(p, "#login-form") })
 	p.Wait(soon, `!document.querySelector('#content').hidden && document.querySelector('#instance-name').value === 'Shoal'`)
 	look(t, p, "setup")
@@ -183,18 +211,10 @@ func TestSetUp(t *testing.T) {
 	p.Do(`document.querySelector('#setup-replays').click()`)
 	arrives(t, p, s.URL+"/studio", func() { submit(p, "#setup-form") })
 	p.Wait(soon, `!document.querySelector('#lives-none').hidden`)
-	w.locked(func() {
-		root := w.user("root")
-		if !w.setUp || w.name != "Pier TV" || w.short != "The pier, live" || root.password != "a password of my own" || root.mustChange {
-			t.Errorf("set up: %v, %q, %q, password %q", w.setUp, w.name, w.short, root.password)
-		}
-		if c := root.channels[len(root.channels)-1]; c.Name != "fete_du_port" || c.DisplayName != "Fête du port" {
-			t.Errorf("the channel is %+v", c)
-		}
-		if w.settings["replays"].(map[string]any)["allowed"] != false {
-			t.Error("replays are allowed")
-		}
-	})
+	root := newSession(t, s.base, "root", "a password of my own")
+	root.get("/shoal/session").expect(object{"mustChange": false})
+	root.get("/shoal/settings").expect(object{"setUp": true, "name": "Pier TV", "short": "The pier, live", "replays.allowed": false})
+	root.get("/video-channels/fete_du_port").expect(object{"displayName": "Fête du port", "ownerAccount.name": "root"})
 	p.Goto(s.URL + "/")
-	p.Wait(soon, `document.querySelector('#node-name').textContent === 'Pier TV' && document.querySelector('#none-do').pathname === '/studio'`)
+	p.Wait(soon, `document.querySelector('.hero h1').textContent === 'Pier TV' && document.querySelector('#none-do').pathname === '/studio'`)
 }

@@ -1,26 +1,60 @@
 package web_test
 
 import (
+	"iter"
+	"path"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"shoal/internal/live/encoder"
 	"shoal/internal/testkit/browser"
 )
+
+// withoutKeyframes replaces keyframes with the previous frame while on is set.
+func withoutKeyframes(source iter.Seq[encoder.Packet], on *atomic.Bool) iter.Seq[encoder.Packet] {
+	return func(yield func(encoder.Packet) bool) {
+		var previous []byte
+		for p := range source {
+			switch {
+			case p.Key() && on.Load():
+				p.Data = previous
+			case p.Type == encoder.Video && p.Frame():
+				previous = p.Data
+			}
+			if !yield(p) {
+				return
+			}
+		}
+	}
+}
+
+// announced is true once the studio has announced a text that matches a regular expression.
+func announced(pattern string) string { return `announcements.some((a) => ` + pattern + `.test(a))` }
+
+const recordAnnouncements = `{
+	const place = document.querySelector('#announce');
+	window.announcements = [];
+	new MutationObserver(() => announcements.push(place.textContent)).observe(place, { childList: true, characterData: true, subtree: true });
+}`
 
 // TestStudio makes a live, looks at its key, puts it on the air and ends it.
 func TestStudio(t *testing.T) {
 	t.Parallel() // it mostly waits
-	w := some()
-	s := newStand(t, w)
-	b := browser.Shared(t)
-	p := b.Open(t, browser.Look{})
-	logIn(t, p, s, "root", rootPassword)
-	p.Wait(soon, `document.querySelectorAll('#lives .row').length === 3 && document.querySelector('#live-channel-row').hidden`)
+	// Without ffmpeg, the node leaves it to the studio to capture a thumbnail.
+	n := startProcess(t, []string{"PATH="})
+	s := setUpServer(t, n.URL(""), n.RTMP).site(t)
+	festival := s.root.newStream("Harbour festival", nil)
+	p := s.openAs(s.root, browser.Look{})
+	p.Goto(s.URL + "/studio")
+	p.Wait(soon, `document.querySelectorAll('#lives .row').length === 1 && document.querySelector('#live-channel-row').hidden`)
+	var uuid, streamKey string
+	setting := func() reply { return s.root.get("/videos/live/" + uuid) }
 
 	t.Run("changes by itself", func(t *testing.T) {
-		p.Do(`document.querySelector('#lives [data-uuid="` + liveUUID + `"] .row-name').focus()`)
-		s.change(liveUUID, func(l *live) { l.Name, l.Viewers = "Harbour festival, the second day", 13 })
+		p.Do(`document.querySelector('#lives [data-uuid="` + festival.uuid + `"] .row-name').focus()`)
+		s.root.put("/videos/"+festival.uuid, object{"name": "Harbour festival, the second day"})
 		p.Wait(soon, `document.activeElement.textContent === 'Harbour festival, the second day'`)
 	})
 	t.Run("create", func(t *testing.T) {
@@ -32,30 +66,31 @@ func TestStudio(t *testing.T) {
 		submit(p, "#create-form")
 		p.Wait(soon, outcome("#create-form", "This field is required.")+` && document.activeElement.id === 'live-passwords'`)
 		p.Do(fill("#create-form", map[string]string{"passwords": "open sesame\nsecond one", "replayPrivacy": "2"}))
-		p.Do(`document.querySelector('#live-permanent').click(); document.querySelector('#live-newest').click()`)
-		arrives(t, p, s.URL+"/studio/00000000-0000-4000-8000-000000000004", func() { submit(p, "#create-form") })
-		w.locked(func() {
-			l := w.live("Evening on the pier")
-			if l == nil || !l.Permanent || !l.save || l.takeover != 1 || l.replayPrivacy != 2 || l.Privacy != protected || strings.Join(l.passwords, "|") != "open sesame|second one" {
-				t.Errorf("made: %+v", l)
-			}
-		})
+		p.Do(`document.querySelector('#live-permanent').click(); document.querySelector('#live-newest').click(); document.querySelector('[name=rehearsal]:checked').click()`)
+		submit(p, "#create-form")
+		p.Wait(soon, `location.pathname.startsWith('/studio/')`)
+		uuid = path.Base(browser.Eval[string](p, `location.pathname`))
+		streamKey = setting().text("streamKey")
+		setting().expect(object{"permanentLive": true, "saveReplay": true, "shoal.takeover": 1, "replaySettings.privacy": 2})
+		s.root.get("/videos/" + uuid).expect(object{"name": "Evening on the pier", "privacy.id": protected})
+		if !s.unlocks(uuid, "open sesame") || !s.unlocks(uuid, "second one") {
+			t.Error("a password was not saved")
+		}
 	})
-	const uuid = "00000000-0000-4000-8000-000000000004"
 	key := `document.querySelector('#stream-key')`
 	t.Run("the key is hidden until it is asked for", func(t *testing.T) {
 		p.Wait(soon, `document.querySelector('#state').dataset.state === 'waiting' && `+key)
-		if body := browser.Eval[string](p, `document.body.innerText`); strings.Contains(body, "key-of-4") {
+		if body := browser.Eval[string](p, `document.body.innerText`); strings.Contains(body, streamKey) {
 			t.Error("the key is on the screen")
 		}
 		p.Do(`document.addEventListener('copy', () => window.copied = String(document.activeElement.value ?? getSelection()))`)
 		p.Do(`Object.defineProperty(navigator, 'clipboard', { value: undefined })`) // as on a page without https
 		p.Click(".key-field .copy button")
-		p.Wait(soon, `window.copied === 'key-of-4'`)
+		p.Wait(soon, `window.copied === `+quote(streamKey))
 		p.Click("#show-key")
-		p.Wait(soon, key+`.textContent === 'key-of-4'`)
+		p.Wait(soon, key+`.textContent === `+quote(streamKey))
 		p.Click("#show-key")
-		p.Wait(soon, key+`.textContent !== 'key-of-4'`)
+		p.Wait(soon, key+`.textContent !== `+quote(streamKey))
 	})
 	t.Run("another key", func(t *testing.T) {
 		p.Click("#rotate")
@@ -67,30 +102,25 @@ func TestStudio(t *testing.T) {
 		p.Click("#confirm-yes")
 		p.Wait(soon, `document.querySelector('#rotated').textContent === 'Stream key reset.'`)
 		p.Click("#show-key")
-		p.Wait(soon, key+`.textContent === 'key-of-5'`)
+		old := streamKey
+		if streamKey = setting().text("streamKey"); streamKey == old {
+			t.Error("the key has not changed")
+		}
+		p.Wait(soon, key+`.textContent === `+quote(streamKey))
 	})
 	t.Run("settings", func(t *testing.T) {
 		p.Do(`document.querySelector('#live-refuse').click()`)
 		submit(p, "#settings-form")
 		p.Wait(soon, outcome("#settings-form", "Saved."))
-		w.locked(func() {
-			if l := w.live(uuid); l.takeover != 0 || !l.Permanent {
-				t.Errorf("set: %+v", l)
-			}
-		})
+		setting().expect(object{"shoal.takeover": 0, "permanentLive": true})
 	})
-	s.publish(t)
+	p.Do(recordAnnouncements)
+	var noKeyframes atomic.Bool
+	stop := s.publishWith(stream{uuid, streamKey}, encoder.Publisher{Source: withoutKeyframes(clip.get(t).Loop(), &noKeyframes), Rude: true})
 	t.Run("on the air", func(t *testing.T) {
-		now := time.Now()
-		s.change(uuid, func(l *live) {
-			l.State, l.StartedAt, l.Viewers = onAir, &now, 3
-			l.LowLatencyURL, l.ClassicURL = "/hls/main.m3u8", "/hls/main.m3u8"
-			l.Width, l.Height, l.VideoCodec, l.AudioCodec = 640, 360, "H.264", "AAC"
-			l.Poster = "/lazy-static/previews/" + uuid + "-0.jpg"
-			l.recording = recording{On: true, Bytes: 12_345_678, Seconds: 83}
-		})
-		p.Wait(soon, `document.querySelector('#state').dataset.state === 'live' && document.querySelector('#announce').textContent === 'Live'`)
-		p.Wait(soon, `document.querySelector('#viewers').textContent === '3 viewers' && document.querySelector('#recording-state').textContent === 'Recording: 1 min 23 sec, 12.3 MB'`)
+		s.addViewers(uuid, 3)
+		p.Wait(soon, `document.querySelector('#state').dataset.state === 'live' && `+announced(`/^Live$/`))
+		p.Wait(soon, `document.querySelector('#viewers').textContent === '3 viewers' && /^Recording: .*\d sec, [\d.]+ [kM]B$/.test(document.querySelector('#recording-state').textContent)`)
 		p.Wait(soon, playing+` && `+video+`.muted`)
 		p.Wait(soon, `document.querySelector('.chart-line').getAttribute('d').startsWith('M') && /^Bitrate over the last two minutes: currently \d+ kbit\/s, minimum/.test(document.querySelector('.chart').getAttribute('aria-label'))`)
 		p.Wait(soon, `document.querySelector('#health-none').textContent.startsWith('The stream is healthy')`)
@@ -99,43 +129,45 @@ func TestStudio(t *testing.T) {
 		}
 	})
 	t.Run("a picture of it becomes its poster, once", func(t *testing.T) {
-		poster := func() (data []byte) {
-			w.locked(func() { data = w.posters[uuid] })
-			return data
-		}
+		const upload = "/poster?auto=1"
 		p.Wait(soon, video+`.played.end(`+video+`.played.length - 1) - `+video+`.played.start(0) > 11`) // two capture intervals
-		if len(poster()) != 0 {
+		if s.count(upload) != 0 {
 			t.Error("a frame of a password-protected stream was uploaded")
 		}
-		s.change(uuid, func(l *live) { l.Privacy = public })
-		for deadline := time.Now().Add(soon); len(poster()) == 0; time.Sleep(20 * time.Millisecond) {
-			if time.Now().After(deadline) {
-				t.Fatal("no poster was sent")
+		s.root.put("/videos/"+uuid, object{"privacy": public})
+		var poster string
+		eventually(t, func() string {
+			if poster = s.root.get("/shoal/lives/" + uuid).text("poster"); strings.HasSuffix(poster, "-0.jpg") {
+				return "no poster was saved"
 			}
-		}
-		if data := poster(); len(data) < 2000 || string(data[:3]) != "\xff\xd8\xff" {
-			t.Errorf("%d bytes that are no JPEG", len(data))
+			return ""
+		})
+		if data := body(t, get(t, s.base+poster)); len(data) < 2000 || !strings.HasPrefix(data, "\xff\xd8\xff") || s.count(upload) != 1 {
+			t.Errorf("%d uploads resulted in %d bytes that should be a JPEG", s.count(upload), len(data))
 		}
 	})
 	t.Run("what is wrong, with the cure", func(t *testing.T) {
-		s.change(uuid, func(l *live) {
-			l.findings = []finding{
-				{"no_keyframe", "error", time.Now(), map[string]float64{"seconds": 6.5}, "x"},
-				{"from_the_future", "warning", time.Now(), nil, "What a later node may find, with its cure."},
-			}
-			l.recording.Error = "write segment 12: no space left on device"
+		noKeyframes.Store(true)
+		p.Wait(soon, `/^No keyframe for [\d.]+ s$/.test(document.querySelector('.finding[data-code=no_keyframe] h3').textContent)`)
+		p.Wait(soon, announced(`/^No keyframe for/`)+` && document.querySelector('#health-none').hidden`)
+		// Only a newer node has findings that this UI does not know, and a test must not fill the disk.
+		s.rewrite("/api/v1/shoal/studio/"+uuid, func(studio object) {
+			studio["findings"] = append(studio["findings"].([]any), object{
+				"code": "from_the_future", "severity": "warning", "since": time.Now(), "text": "What a later node may find, with its cure.",
+			})
+			studio["recording"].(object)["error"] = "write segment 12: no space left on device"
 		})
-		p.Wait(soon, `document.querySelector('.finding[data-code=no_keyframe] h3').textContent === 'No keyframe for 6.5 s'`)
 		p.Wait(soon, `document.querySelector('.finding[data-code=from_the_future] h3').textContent === 'What a later node may find, with its cure.'`)
-		p.Wait(soon, `document.querySelector('#announce').textContent === 'No keyframe for 6.5 s' && document.querySelector('#health-none').hidden`)
 		p.Wait(soon, `document.querySelector('#recording-error').textContent.startsWith('Recording stopped because the disk is full.')`)
 		look(t, p, "desk-troubles")
 		p.Do(`{ const s = document.querySelector('#language'); s.value = 'fr'; s.dispatchEvent(new Event('change')); }`)
-		p.Wait(soon, `document.querySelector('.finding[data-code=no_keyframe] h3').textContent === 'Pas d’image clé depuis 6,5 s'`)
+		p.Wait(soon, `/^Pas d’image clé depuis \d+(,\d)?\ss$/.test(document.querySelector('.finding[data-code=no_keyframe] h3').textContent)`)
 		p.Do(`{ const s = document.querySelector('#language'); s.value = 'en'; s.dispatchEvent(new Event('change')); }`)
 		for _, f := range browser.Eval[[]string](p, audit) {
 			t.Error(f)
 		}
+		s.restore()
+		noKeyframes.Store(false)
 	})
 	t.Run("the node is away for a moment", func(t *testing.T) {
 		p.Do(`window.trueFetch = fetch; window.fetch = () => Promise.reject(new TypeError('away'))`)
@@ -144,33 +176,32 @@ func TestStudio(t *testing.T) {
 		p.Wait(soon, `document.querySelector('#lost').hidden`)
 	})
 	t.Run("interrupted", func(t *testing.T) {
-		s.change(uuid, func(l *live) { l.State, l.findings, l.recording.Error = interrupted, nil, "" })
-		p.Wait(soon, `document.querySelector('#announce').textContent === 'Interrupted' && document.querySelector('#health-none').textContent.startsWith('The encoder disconnected.')`)
+		stop()
+		p.Wait(soon, announced(`/^Interrupted$/`)+` && document.querySelector('#health-none').textContent.startsWith('The encoder disconnected.')`)
 	})
 	t.Run("end", func(t *testing.T) {
 		p.Click("#end")
 		p.Wait(soon, `document.querySelector('#confirm-text').textContent.endsWith('you can go live again at any time.')`)
 		p.Click("#confirm-yes")
 		p.Wait(soon, `document.querySelector('#state').dataset.state === 'ended' && document.querySelector('#end').hidden`)
-		s.change(uuid, func(l *live) { l.NextRef = replayUUID })
-		p.Wait(soon, `!document.querySelector('#next').hidden && document.querySelector('#next a').pathname === '/w/`+replayUUID+`'`)
+		replay := s.root.await("/shoal/lives/"+uuid, "nextRef", anyValue{}).text("nextRef")
+		p.Wait(soon, `!document.querySelector('#next').hidden && document.querySelector('#next a').pathname === '/w/`+replay+`'`)
 	})
-	if c := p.Complaints(); len(c) != 0 {
-		t.Errorf("the browser complains: %q", c)
-	}
+	expectNoComplaints(t, p)
 }
 
 // TestStudioOfReplay shows that the desk of a short-lived live ends as the way to its replay.
 func TestStudioOfReplay(t *testing.T) {
 	t.Parallel() // it mostly waits
-	s := newStand(t, some())
-	s.publish(t)
-	p := browser.Shared(t).Open(t, browser.Look{})
-	logIn(t, p, s, "root", rootPassword)
-	p.Goto(s.URL + "/studio/" + liveUUID)
+	s := sharedSite(t)
+	owner := s.newUser(roleUser)
+	live := owner.newStream("Harbour festival", object{"saveReplay": true})
+	stop := s.publishWith(live, encoder.Publisher{Source: headStart(clip.get(t).Loop(), 3*time.Second)})
+	p := s.openAs(owner, browser.Look{})
+	p.Goto(s.URL + "/studio/" + live.uuid)
 	p.Wait(soon, `document.querySelector('#state').dataset.state === 'live'`)
-	s.change(liveUUID, func(l *live) { l.State, l.IsLive, l.VODURL, l.Duration = replay, false, "/hls/vod.m3u8", 60 })
-	p.Wait(soon, `document.querySelector('#state').dataset.state === 'replay' && document.querySelector('#next a').pathname === '/w/`+liveUUID+`' && document.querySelector('#encoder').hidden`)
+	stop()
+	p.Wait(soon, `document.querySelector('#state').dataset.state === 'replay' && document.querySelector('#next a').pathname === '/w/`+live.uuid+`' && document.querySelector('#encoder').hidden`)
 	look(t, p, "desk-replay")
-	arrives(t, p, s.URL+"/my/videos/"+liveUUID, func() { p.Goto(s.URL + "/studio/" + liveUUID) })
+	arrives(t, p, s.URL+"/my/videos/"+live.uuid, func() { p.Goto(s.URL + "/studio/" + live.uuid) })
 }

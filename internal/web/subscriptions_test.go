@@ -1,8 +1,8 @@
 package web_test
 
 import (
-	"slices"
-	"strings"
+	"fmt"
+	"net/url"
 	"testing"
 
 	"shoal/internal/testkit/browser"
@@ -11,79 +11,76 @@ import (
 // TestSubscribe follows channels by the buttons on their pages, and sees what is new in them.
 func TestSubscribe(t *testing.T) {
 	t.Parallel() // it mostly waits
-	w := some()
-	withTube(w, "https://media.example")
-	s := newStand(t, w)
-	p := browser.Shared(t).Open(t, browser.Look{Width: 1280, Height: max(900, *height)})
+	c := sharedCommunity.get(t)
+	s := c.site(t)
+	me, owner := s.newUser(roleUser), s.newUser(roleUser)
+	s.newUser(roleUser).post("/users/me/subscriptions", object{"uri": owner.channel})
+	venue := "venue@" + c.remoteHost
+	p := s.open(browser.Look{Width: 1280, Height: max(900, *height)})
 	says := func(words string) string {
 		return `document.querySelector('#subscribe')?.textContent === ` + quote(words)
 	}
-	wants := func(want ...string) {
+	subscribed := func(channel string, want bool) {
 		t.Helper()
-		w.locked(func() {
-			if !slices.Equal(w.subscribed.channels, want) {
-				t.Errorf("root follows %q; want %q", w.subscribed.channels, want)
-			}
-		})
+		if got := me.get("/users/me/subscriptions/exist?uris=" + channel).value.(object)[channel]; got != want {
+			t.Errorf("subscribed to %s: %v, want %v", channel, got, want)
+		}
 	}
 
 	// Who is not logged in learns how to follow from where they are.
-	p.Goto(s.URL + "/c/town")
-	p.Wait(soon, says("Subscribe")+` && document.querySelector('#followers').textContent === '3 subscribers'`)
+	p.Goto(s.URL + "/c/" + owner.channel)
+	p.Wait(soon, says("Subscribe")+` && document.querySelector('#followers').textContent === '1 subscriber'`)
 	p.Click("#subscribe")
-	p.Wait(soon, `document.querySelector('#subscribe-how[open] code').textContent === 'town@harbour.example'`)
+	p.Wait(soon, `document.querySelector('#subscribe-how[open] code').textContent === `+quote(owner.channel+"@"+publicHost))
 	for _, f := range browser.Eval[[]string](p, audit) {
 		t.Error(f)
 	}
 	look(t, p, "subscribe-how")
-	if got := browser.Eval[string](p, `document.querySelector('#subscribe-how a').getAttribute('href')`); got != "/login?next=%2Fc%2Ftown" {
+	if got := browser.Eval[string](p, `document.querySelector('#subscribe-how a').getAttribute('href')`); got != "/login?next=%2Fc%2F"+owner.channel {
 		t.Errorf("the way to log in is %s", got)
 	}
 	p.Click("#subscribe-how .close")
 	p.Wait(soon, `!document.querySelector('#subscribe-how')`)
-	p.Goto(s.URL + "/w/" + tubeUUID)
+	p.Goto(s.URL + "/w/" + c.remoteVideo)
 	p.Wait(soon, says("Subscribe"))
 	p.Click("#subscribe")
-	p.Wait(soon, `document.querySelector('#subscribe-how[open] code').textContent === 'boats@tube.example'`)
+	p.Wait(soon, `document.querySelector('#subscribe-how[open] code').textContent === `+quote(venue))
 
-	logIn(t, p, s, "root", rootPassword)
+	s.logIn(p, me)
 	p.Goto(s.URL + "/my/subscriptions")
 	p.Wait(soon, `!document.querySelector('#news-none').hidden`)
 	for _, at := range []struct{ page, said, follows string }{
-		{"/a/root", "Subscribed to Harbour master. New videos will appear under Subscriptions.", "town"},
-		{"/w/" + tubeLiveUUID, "Subscribed to Boats. New videos will appear under Subscriptions.", "boats@tube.example"},
+		{"/a/" + owner.name, "Subscribed to " + owner.name + ". New videos will appear under Subscriptions.", owner.channel},
+		{"/w/" + c.remoteLive, "Subscribed to venue. New videos will appear under Subscriptions.", venue},
 	} {
 		p.Goto(s.URL + at.page)
 		p.Wait(soon, says("Subscribe"))
 		p.Click("#subscribe")
 		p.Wait(soon, says("Unsubscribe")+` && document.querySelector('.subscribe .outcome').textContent === `+quote(at.said))
-		w.locked(func() {
-			if !slices.Contains(w.subscribed.channels, at.follows) {
-				t.Errorf("%s: root follows %q", at.page, w.subscribed.channels)
-			}
-		})
+		subscribed(at.follows, true)
 	}
 	look(t, p, "subscribed-watch")
-	p.Goto(s.URL + "/c/town")
+	p.Goto(s.URL + "/c/" + owner.channel)
 	p.Wait(soon, says("Unsubscribe"))
 	look(t, p, "subscribed-channel")
 	p.Click("#subscribe")
 	p.Wait(soon, says("Subscribe"))
-	wants("boats@tube.example")
+	subscribed(owner.channel, false)
+	subscribed(venue, true)
 }
 
 // TestSubscriptionsPage follows and leaves channels by name, and has a feed.
 func TestSubscriptionsPage(t *testing.T) {
 	t.Parallel() // it mostly waits
-	w := some()
-	withTube(w, "https://media.example")
-	w.subscribed.channels = []string{"town"}
-	s := newStand(t, w)
-	p := browser.Shared(t).Open(t, browser.Look{Width: 360, Height: max(740, *height), Phone: true})
-	logIn(t, p, s, "root", rootPassword)
+	c := sharedCommunity.get(t)
+	s := c.site(t)
+	me := s.newUser(roleUser)
+	me.post("/users/me/subscriptions", object{"uri": "root_channel"})
+	venue := "venue@" + c.remoteHost
+	p := s.openAs(me, browser.Look{Width: 360, Height: max(740, *height), Phone: true})
 	p.Goto(s.URL + "/my/subscriptions")
 	news := func(n string) string { return `document.querySelectorAll('#news .card').length === ` + n }
-	p.Wait(soon, news("2")+` && document.querySelector('#channels a').getAttribute('href') === '/c/town'`)
+	p.Wait(soon, news("2")+` && document.querySelector('#channels a').getAttribute('href') === '/c/root_channel'`)
 	add := func(name, says string) {
 		t.Helper()
 		p.Do(fill("#subscribe-form", map[string]string{"uri": name}))
@@ -93,24 +90,28 @@ func TestSubscriptionsPage(t *testing.T) {
 	add("", "This field is required.")
 	add("nobody", "Channel not found. Check the handle or URL.")
 	add("cheap@spam.example", "That instance is blocked here.")
-	add(" boats@tube.example ", "Subscribed.")
-	p.Wait(soon, news("4")+` && document.querySelector('[data-handle="boats@tube.example"] .badge').textContent === 'Pending'`)
+	add(" "+venue+" ", "Subscribed.")
+	p.Wait(soon, news("4"))
+	silent := "venue@" + s.newRemoteInstance().Host() // it never accepts
+	add(silent, "Subscribed.")
+	p.Wait(soon, `document.querySelector('[data-handle="`+silent+`"] .badge').textContent === 'Pending'`)
 	p.Click("#feed-details summary")
-	address := func(token string) string {
-		return `document.querySelector('#feed code')?.textContent === ` + quote(s.URL+"/feeds/subscriptions.xml?accountId=1&token="+token)
+	address := func() string {
+		account, token := me.get("/accounts/"+me.name).number("id"), me.get("/users/me/scoped-tokens").text("feedToken")
+		return fmt.Sprintf("%s/feeds/subscriptions.xml?accountId=%d&token=%s", s.URL, account, url.QueryEscape(token))
 	}
-	p.Wait(soon, address("token0"))
+	const feed = `document.querySelector('#feed code')?.textContent`
+	p.Wait(soon, feed)
+	first := address()
+	p.Wait(soon, feed+` === `+quote(first))
 	p.Click("#feed-renew button")
-	p.Wait(soon, address("token1")+` && document.querySelector('#feed-renew .outcome').textContent !== ''`)
+	p.Wait(soon, feed+` !== `+quote(first)+` && document.querySelector('#feed-renew .outcome').textContent !== ''`)
+	p.Wait(soon, feed+` === `+quote(address()))
 	look(t, p, "subscriptions-phone")
 	for _, f := range browser.Eval[[]string](p, audit) {
 		t.Error(f)
 	}
-	p.Click(`[data-handle="town"] button`)
-	p.Wait(soon, news("2")+` && document.querySelectorAll('#channels .row').length === 1 && document.activeElement.id === 'channels-heading'`)
-	for _, c := range p.Complaints() {
-		if !strings.Contains(c, "/users/me/subscriptions") { // what was refused
-			t.Errorf("the browser complains: %s", c)
-		}
-	}
+	p.Click(`[data-handle="root_channel"] button`)
+	p.Wait(soon, news("2")+` && document.querySelectorAll('#channels .row').length === 2 && document.activeElement.id === 'channels-heading'`)
+	expectNoComplaints(t, p, "/users/me/subscriptions") // what was refused
 }

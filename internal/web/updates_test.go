@@ -105,8 +105,8 @@ func TestUpdatesPage(t *testing.T) {
 
 func TestUpdatesPageWithoutAppliance(t *testing.T) {
 	t.Parallel()
-	n := startNode(t)
-	p := n.logIn(t, browser.Look{})
-	p.Goto(n.URL + "/admin/updates")
+	s := sharedSite(t)
+	p := s.openAs(s.root, browser.Look{})
+	p.Goto(s.URL + "/admin/updates")
 	p.Wait(soon, visible("#none")+` && !`+visible("#bundle-form")+` && !`+visible(`.tabs a[href="/admin/updates"]`))
 }

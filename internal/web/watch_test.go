@@ -1,11 +1,18 @@
 package web_test
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
+	"io"
+	"net/http"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"shoal/internal/live/encoder"
 	"shoal/internal/testkit/browser"
 )
 
@@ -21,20 +28,34 @@ func seek(p *browser.Page, to string) {
 	p.Do(`{ const s = ` + seekLine + `; s.value = String(` + to + `); s.dispatchEvent(new Event('input', { bubbles: true })); s.dispatchEvent(new Event('change', { bubbles: true })); }`)
 }
 
+// playLongStream opens a stream that has been running for a minute. stop ends it.
+func playLongStream(s *site, look browser.Look) (p *browser.Page, live stream, stop func()) {
+	s.t.Helper()
+	live = s.newUser(roleUser).newStream("Harbour festival", object{"saveReplay": true, "description": "0:10 Boats\n0:40 Fish"})
+	stop = s.publishWith(live, encoder.Publisher{Source: headStart(clip.get(s.t).Loop(), time.Minute)})
+	eventually(s.t, func() string {
+		if n := s.root.get("/shoal/studio/" + live.uuid).number("recording.seconds"); n < 58 {
+			return fmt.Sprintf("only %d s are recorded", n)
+		}
+		return ""
+	})
+	p = s.open(look)
+	// The page compares the start time with its clock, which must agree with the head start.
+	p.OnEveryPage(`{ const now = Date.now; Date.now = () => now() + 60_000; }`)
+	p.Goto(s.URL + "/w/" + live.uuid)
+	return p, live, stop
+}
+
 // TestBackInTime goes back in a live, to now, and over to the replay when it ends.
 func TestBackInTime(t *testing.T) {
 	t.Parallel() // it mostly waits
 	if testing.Short() {
 		t.Skip("takes as long as it shows")
 	}
-	w := some()
-	s := newStand(t, w)
-	r := newReel(t)
-	r.screen(s, liveUUID)
-	p := browser.Shared(t).Open(t, browser.Look{})
-	p.Goto(s.URL + "/w/" + liveUUID)
+	s := sharedSite(t)
+	p, _, stop := playLongStream(s, browser.Look{})
 	p.Wait(soon, playing+` && !document.querySelector('.seek').hidden && Number(`+seekLine+`.max) >= 55`)
-	if n := r.requests("dvr.m3u8"); n != 0 {
+	if n := s.count("/dvr"); n != 0 {
 		t.Errorf("the recording is asked for by who watches the live: %d times", n)
 	}
 
@@ -43,7 +64,7 @@ func TestBackInTime(t *testing.T) {
 		p.Wait(soon, `/^−0:(39|4\d)$/.test(`+seekWords+`)`)
 		p.Wait(soon, playing+` && document.querySelector('.edge:not(.at)')`)
 		advances(t, p, 1)
-		if n := r.requests("dvr.m3u8"); n == 0 {
+		if n := s.count("/dvr"); n == 0 {
 			t.Error("the recording is not asked for")
 		}
 		if said := browser.Eval[string](p, seekLine+`.getAttribute('aria-valuetext')`); !strings.Contains(said, "4") || !strings.Contains(said, "behind live, ") {
@@ -73,9 +94,9 @@ func TestBackInTime(t *testing.T) {
 	t.Run("to now", func(t *testing.T) {
 		p.Click(".edge")
 		p.Wait(soon, playing+` && document.querySelector('.edge.at')`)
-		before := r.requests("dvr.m3u8")
+		before := s.count("/dvr")
 		advances(t, p, 3)
-		if n := r.requests("dvr.m3u8"); n != before {
+		if n := s.count("/dvr"); n != before {
 			t.Errorf("the recording is still asked for: %d times more", n-before)
 		}
 	})
@@ -84,10 +105,11 @@ func TestBackInTime(t *testing.T) {
 		p.Wait(soon, playing+` && document.querySelector('.edge:not(.at)')`)
 		advances(t, p, 1)
 		at := browser.Eval[float64](p, seekLine+`.valueAsNumber`)
-		r.becomesReplay(s, liveUUID)
+		stopped := time.Now()
+		stop()
 		p.Wait(soon, `document.querySelector('.player.replaying') && document.querySelector('#badge').textContent === 'Replay' && `+playing)
 		now := browser.Eval[float64](p, video+`.currentTime`)
-		if now < at-12 || now > at+25 {
+		if now < at-12 || now > at+12+time.Since(stopped).Seconds() {
 			t.Errorf("it goes on at %.1f s, and was at %.1f s", now, at)
 		}
 		advances(t, p, 1)
@@ -97,23 +119,19 @@ func TestBackInTime(t *testing.T) {
 // TestReplayAfterLive shows that the page of a live becomes that of its replay by itself.
 func TestReplayAfterLive(t *testing.T) {
 	t.Parallel() // it mostly waits
-	s := newStand(t, some())
-	s.change(liveUUID, func(l *live) { l.Description = "0:10 Boats\n0:40 Fish" })
-	r := newReel(t)
-	r.screen(s, liveUUID)
-	p := browser.Shared(t).Open(t, browser.Look{Width: 360, Height: 740, Phone: true})
-	p.Goto(s.URL + "/w/" + liveUUID)
+	s := sharedSite(t)
+	p, live, stop := playLongStream(s, browser.Look{Width: 360, Height: 740, Phone: true})
 	p.Wait(soon, playing)
 	advances(t, p, 1)
 	if browser.Eval[bool](p, `document.querySelector('#download') !== null`) {
 		t.Error("a live can be downloaded")
 	}
 
-	r.becomesReplay(s, liveUUID)
+	stop()
 	p.Wait(soon, `document.querySelector('.player[data-phase=offered]') && document.querySelector('.begin:not([hidden])') && document.querySelector('#download')`)
 	p.Wait(soon, status("This stream has ended"))
 	look(t, p, "offered")
-	if n := r.requests("vod.m3u8"); n != 0 {
+	if n := s.count(s.root.get("/shoal/lives/" + live.uuid).text("vodUrl")); n != 0 {
 		t.Error("the replay is loaded before anybody wants it")
 	}
 	p.Click(".begin")
@@ -121,7 +139,7 @@ func TestReplayAfterLive(t *testing.T) {
 	advances(t, p, 0.5)
 
 	t.Run("seek", func(t *testing.T) {
-		p.Wait(soon, `/^0:0\d \/ 1:\d\d$/.test(`+seekWords+`)`)
+		p.Wait(soon, `/^0:0\d \/ [1-9]:\d\d$/.test(`+seekWords+`)`)
 		seek(p, "50")
 		p.Wait(soon, playing+` && `+video+`.currentTime >= 50 && /^0:5\d \/ /.test(`+seekWords+`)`)
 		p.Do(`document.activeElement.blur()`)
@@ -150,24 +168,26 @@ func TestReplayAfterLive(t *testing.T) {
 	for _, f := range browser.Eval[[]string](p, audit) {
 		t.Error(f)
 	}
-	if c := p.Complaints(); len(c) != 0 {
-		t.Errorf("the browser complains: %q", c)
-	}
+	expectNoComplaints(t, p)
 }
 
 func TestReplayOfPermanentLive(t *testing.T) {
 	t.Parallel() // it mostly waits
-	s := newStand(t, some())
-	s.change(otherUUID, func(l *live) { l.State, l.NextRef = ended, replayUUID })
-	p := browser.Shared(t).Open(t, browser.Look{})
-	p.Goto(s.URL + "/w/" + otherUUID)
-	p.Wait(soon, `!document.querySelector('#next').hidden && document.querySelector('#next-link').pathname === '/w/`+replayUUID+`'`)
+	s := sharedSite(t)
+	live := s.newUser(roleUser).newStream("Town council", object{"permanentLive": true, "saveReplay": true})
+	sendAtOnce(t, s.rtmp, live.key, 3*time.Second)
+	sessions := s.root.await("/videos/live/"+live.uuid+"/sessions", "data.0.replayVideo.uuid", anyValue{})
+	p := s.open(browser.Look{})
+	p.Goto(s.URL + "/w/" + live.uuid)
+	p.Wait(soon, `!document.querySelector('#next').hidden && document.querySelector('#next-link').pathname === `+quote("/w/"+sessions.text("data.0.replayVideo.uuid")))
 
-	// The page never says both that the stream has ended and that it has not started.
-	s.change(otherUUID, func(l *live) { l.State = waiting })
+	// The page never says both that the stream has ended and that it has not started. A node reports
+	// these two states only after a restart has made it forget the broadcast.
+	status := "/api/v1/shoal/lives/" + live.uuid
+	s.rewrite(status, func(l object) { l["state"] = "waiting" })
 	p.Reload()
 	p.Wait(soon, `/not started/.test(document.body.innerText) && /Watch the replay/.test(document.body.innerText) && !/ended/i.test(document.body.innerText)`)
-	s.change(otherUUID, func(l *live) { l.State, l.StartedAt = ended, nil })
+	s.rewrite(status, func(l object) { l["startedAt"] = nil })
 	p.Reload()
 	p.Wait(soon, `/Ended/.test(document.body.innerText) && !/not started/i.test(document.body.innerText)`)
 }
@@ -178,60 +198,76 @@ func TestAudience(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes as long as it shows")
 	}
-	s := newStand(t, some())
-	s.publish(t)
-	b := browser.Shared(t)
-	p := b.Open(t, browser.Look{})
-	told := func() (names []string) {
-		s.locked(func() { names = append(names, s.views[liveUUID]...) })
+	s := sharedSite(t)
+	live := s.newUser(roleUser).newStream("Harbour festival", nil)
+	s.publish(live)
+	p := s.open(browser.Look{})
+	var mu sync.Mutex
+	var sessions []string
+	s.intercept("/api/v1/videos/"+live.uuid+"/views", func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		var view struct{ SessionID string }
+		if json.Unmarshal(body, &view) == nil {
+			mu.Lock()
+			sessions = append(sessions, view.SessionID)
+			mu.Unlock()
+		}
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		s.node.ServeHTTP(w, r)
+	})
+	await := func(n int) (names []string) {
+		eventually(t, func() string {
+			mu.Lock()
+			defer mu.Unlock()
+			if names = slices.Clone(sessions); len(names) < n {
+				return fmt.Sprintf("%d views were reported, want %d", len(names), n)
+			}
+			return ""
+		})
 		return names
 	}
-	await := func(n int) []string {
-		for deadline := time.Now().Add(soon); len(told()) < n; time.Sleep(20 * time.Millisecond) {
-			if time.Now().After(deadline) {
-				t.Fatalf("the node was told %d times, not %d", len(told()), n)
-			}
-		}
-		return told()
-	}
-	p.Goto(s.URL + "/w/" + liveUUID)
+	p.Goto(s.URL + "/w/" + live.uuid)
 	p.Wait(soon, playing)
 	names := await(2)
 	if names[0] != names[1] || len(names[0]) < 16 {
 		t.Errorf("the page is called %q", names)
 	}
+	s.anonymous.await("/shoal/lives/"+live.uuid, "viewers", 1)
 	p.Reload()
-	if names = await(3); names[2] == names[0] {
-		t.Error("a page has the same name when it is loaded again")
-	}
-	quiet := b.Open(t, browser.Look{Width: 480, Height: 270})
-	before := len(told())
+	eventually(t, func() string {
+		if all := await(3); all[len(all)-1] == names[0] {
+			return "a page has the same name when it is loaded again"
+		}
+		return ""
+	})
 	p.Goto(s.URL + "/about")
-	quiet.Goto(s.URL + "/videos/embed/" + liveUUID)
+	other := sharedSite(t) // its proxy sees only this page's requests
+	quiet := other.open(browser.Look{Width: 480, Height: 270})
+	quiet.Goto(other.URL + "/videos/embed/" + live.uuid)
 	quiet.Wait(soon, `document.querySelector('.begin:not([hidden])')`)
-	if n := len(told()); n > before {
-		t.Errorf("a player that nobody has begun counts as a viewer: %d", n-before)
+	if n := other.count("/views"); n > 0 {
+		t.Errorf("a player that nobody has begun counts as a viewer: %d", n)
 	}
 }
 
 // TestGate shows what is not for everybody to those it is for.
 func TestGate(t *testing.T) {
 	t.Parallel() // it mostly waits
-	w := some()
-	s := newStand(t, w)
-	s.publish(t)
+	s := sharedSite(t)
+	owner := s.newUser(roleUser)
+	live := owner.newStream("Harbour festival", object{"privacy": protected, "videoPasswords": []string{"open sesame"}})
+	s.publish(live)
 	b := browser.Shared(t)
 
 	t.Run("password", func(t *testing.T) {
-		s.change(liveUUID, func(l *live) { l.Privacy, l.passwords = protected, []string{"open sesame"} })
 		p := b.Open(t, browser.Look{Width: 360, Height: 740, Phone: true})
-		p.Goto(s.URL + "/w/" + liveUUID)
+		p.Goto(s.URL + "/w/" + live.uuid)
 		p.Wait(soon, `document.querySelector('#gate-form') && document.querySelector('#player').hidden`)
 		look(t, p, "gate")
 		for _, f := range browser.Eval[[]string](p, audit) {
 			t.Error(f)
 		}
-		if n := s.media.requests(); n != 0 {
+		if n := s.count(mediaPath); n != 0 {
 			t.Errorf("media is asked for: %d times", n)
 		}
 		submit(p, "#gate-form")
@@ -243,27 +279,27 @@ func TestGate(t *testing.T) {
 		submit(p, "#gate-form")
 		p.Wait(soon, playing+` && document.querySelector('#gate').hidden && document.querySelector('#name').textContent === 'Harbour festival'`)
 		for _, r := range p.Requests() {
-			if strings.Contains(r, ".m3u8") && !strings.Contains(r, "main.m3u8?videoFileToken=opened") {
+			if strings.Contains(r, ".m3u8") && !strings.Contains(r, "videoFileToken=") {
 				t.Errorf("without the token: %s", r)
 			}
 		}
 		p.Reload()
 		p.Wait(soon, playing)
 		embed := b.Open(t, browser.Look{Width: 480, Height: 400})
-		embed.Goto(s.URL + "/videos/embed/" + liveUUID)
+		embed.Goto(s.URL + "/videos/embed/" + live.uuid)
 		embed.Wait(soon, `document.querySelector('#gate-form')`)
 	})
 	t.Run("internal", func(t *testing.T) {
-		s.change(liveUUID, func(l *live) { l.Privacy = internal })
+		owner.put("/videos/"+live.uuid, object{"privacy": internal})
 		p := b.Open(t, browser.Look{})
-		p.Goto(s.URL + "/w/" + liveUUID)
+		p.Goto(s.URL + "/w/" + live.uuid)
 		p.Wait(soon, `document.querySelector('#gate-login')`)
-		p.Do(`{ const f = document.createElement('iframe'); f.src = '/videos/embed/` + liveUUID + `'; document.body.append(f); }`)
-		p.Wait(soon, `(a => a.getAttribute('href') === '/w/`+liveUUID+`' && a.target === '_blank')(document.querySelector('iframe').contentDocument.querySelector('#gate-login'))`)
-		arrives(t, p, s.URL+"/login?next=%2Fw%2F"+liveUUID, func() { p.Click("#gate-login") })
+		p.Do(`{ const f = document.createElement('iframe'); f.src = '/videos/embed/` + live.uuid + `'; document.body.append(f); }`)
+		p.Wait(soon, `(a => a.getAttribute('href') === '/w/`+live.uuid+`' && a.target === '_blank')(document.querySelector('iframe').contentDocument.querySelector('#gate-login'))`)
+		arrives(t, p, s.URL+"/login?next=%2Fw%2F"+live.uuid, func() { p.Click("#gate-login") })
 		p.Wait(soon, `document.querySelector('.reveal')`)
-		p.Do(fill("#login-form", map[string]string{"username": "root", "password": rootPassword}))
-		arrives(t, p, s.URL+"/w/"+liveUUID, func() { submit(p, "#login-form") })
+		p.Do(fill("#login-form", map[string]string{"username": "root", "password": password}))
+		arrives(t, p, s.URL+"/w/"+live.uuid, func() { submit(p, "#login-form") })
 		p.Wait(soon, playing)
 	})
 }

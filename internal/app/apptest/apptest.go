@@ -45,8 +45,14 @@ func Start(tb testing.TB, cfg *config.Config) *Node {
 // StartWithClock is like Start, but the node reads the wall clock from now.
 func StartWithClock(tb testing.TB, cfg *config.Config, now func() time.Time) *Node {
 	tb.Helper()
-	log := slog.New(slog.NewTextHandler(tb.Output(), nil))
-	node, err := app.New(tb.Context(), cfg, app.Options{Version: "test", Log: log, Now: now})
+	return StartWithOptions(tb, cfg, app.Options{Now: now})
+}
+
+// StartWithOptions is like Start, but takes the node's options. It sets their Version and Log.
+func StartWithOptions(tb testing.TB, cfg *config.Config, o app.Options) *Node {
+	tb.Helper()
+	o.Version, o.Log = "test", slog.New(slog.NewTextHandler(tb.Output(), nil))
+	node, err := app.New(tb.Context(), cfg, o)
 	if err != nil {
 		tb.Fatal(err)
 	}
