@@ -240,5 +240,5 @@ func (c *call) foreignFile(k avatars.Kind, whose, number string) (api.Raw, error
 	if foreignFace(at, url) != c.Request.URL.Path {
 		cache = "public, max-age=60"
 	}
-	return api.Raw{data, cache, kind}, nil
+	return api.Raw{Data: data, Cache: cache, Type: kind}, nil
 }

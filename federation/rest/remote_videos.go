@@ -82,7 +82,7 @@ func (a *API) pictureElsewhere(c *call, v *catalog.Video, preview bool, cache st
 	}
 	if a.Assets != nil {
 		if data, kind, err := a.Assets.Picture(c.Context(), url); err == nil {
-			return api.Raw{data, cache, kind}, nil
+			return api.Raw{Data: data, Cache: cache, Type: kind}, nil
 		}
 	}
 	data, err := a.Posters.Get(v, 0, preview)
