@@ -107,7 +107,9 @@ export class ReplaySwarm implements Peers {
     // Plain-HTTP origins have no crypto.subtle.
     const sum = crypto.subtle ? await crypto.subtle.digest("SHA-256", data) : sha256(new Uint8Array(data));
     const file = this.hashes?.[fileName(url)];
-    return bytesToHex(new Uint8Array(sum)) === (typeof file === "string" ? file : file?.[`${range?.start}-${range?.end}`]);
+    return (
+      bytesToHex(new Uint8Array(sum)) === (typeof file === "string" ? file : file?.[`${range?.start}-${range?.end}`])
+    );
   }
 
   /** The library resumes a peer's unfinished transfer over HTTP, so a download can hold a peer's bytes. */
