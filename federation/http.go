@@ -78,6 +78,8 @@ func (s *Service) Mount(mux Mux, api *rest.API, pages http.Handler) http.Handler
 // deliveries adapts the delivery status of remote inboxes to the REST API.
 type deliveries struct{ *delivery.Delivery }
 
+var _ rest.DeliveryRetrier = deliveries{}
+
 // Health implements rest.Deliveries.
 func (d deliveries) Health(ctx context.Context) ([]rest.Inbox, error) {
 	all, err := d.Delivery.Health(ctx)

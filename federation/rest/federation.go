@@ -236,8 +236,9 @@ func (a *API) getFederation(c *call, _ *None, _ *None) (shape.Federation, error)
 }
 
 func (a *API) postRetry(c *call, _ *None, _ *None) (None, error) {
-	if a.Deliveries == nil {
+	retrier, ok := a.Deliveries.(DeliveryRetrier)
+	if !ok {
 		return None{}, errNotFederated
 	}
-	return None{}, a.Deliveries.Retry(c.Context(), "")
+	return None{}, retrier.Retry(c.Context(), "")
 }

@@ -245,6 +245,10 @@ type Flows interface {
 type Deliveries interface {
 	// Health lists the inboxes.
 	Health(context.Context) ([]Inbox, error)
+}
+
+// DeliveryRetrier is implemented by Deliveries that can retry on request.
+type DeliveryRetrier interface {
 	// Retry tries a failing host now, or all of them if host is empty.
 	Retry(ctx context.Context, host string) error
 }
