@@ -8,9 +8,6 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"unicode/utf8"
-
-	"golang.org/x/text/encoding/charmap"
 
 	"shoal/ingest/limit"
 	"shoal/internal/media"
@@ -80,23 +77,9 @@ func parseTitle(form string) (title string, ok bool) {
 		})
 	}
 	_, hasSong := values["song"]
-	title = cmp.Or(values["song"], joinTitle(values["artist"], values["title"]))
-	return decodeCharset(title, values["charset"]), values["mode"] == "updinfo" && (hasSong || title != "")
-}
-
-var notAlphanumeric = regexp.MustCompile(`[^[:alnum:]]`)
-
-// decodeCharset is like decodeText, but uses the named 8-bit character set instead of Latin-1. Valid
-// UTF-8 always wins, because clients often declare one encoding and send another.
-func decodeCharset(s, charset string) string {
-	bare := func(name string) string { return notAlphanumeric.ReplaceAllString(name, "") }
-	for _, e := range charmap.All {
-		m, ok := e.(*charmap.Charmap)
-		if ok && m != charmap.ISO8859_1 && !utf8.ValidString(s) && strings.EqualFold(bare(m.String()), bare(charset)) {
-			s, _ = m.NewDecoder().String(s) // every byte has a mapping
-		}
-	}
-	return decodeText(s)
+	text := func(name string) string { return decodeCharset(values[name], values["charset"]) }
+	title = cmp.Or(text("song"), joinTitle(text("artist"), text("title")))
+	return title, values["mode"] == "updinfo" && (hasSong || title != "")
 }
 
 func joinTitle(artist, title string) string {
@@ -104,14 +87,4 @@ func joinTitle(artist, title string) string {
 		return artist + title
 	}
 	return artist + " - " + title
-}
-
-// decodeText reads s as UTF-8 if it is valid, and otherwise as Latin-1, Icecast's default, with the
-// extensions of Windows.
-func decodeText(s string) string {
-	if utf8.ValidString(s) {
-		return s
-	}
-	decoded, _ := charmap.Windows1252.NewDecoder().String(s) // every byte has a mapping
-	return decoded
 }

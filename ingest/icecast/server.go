@@ -38,7 +38,7 @@ type Options struct {
 	Converter  *convert.Converter
 	// Lookup returns the stream that a key belongs to, or broadcast.ErrUnknownKey.
 	Lookup func(ctx context.Context, key string) (media.LiveID, error)
-	// SetTitle changes a stream's title, and reports whether the stream is live.
+	// SetTitle changes a stream's title, and reports whether the stream is live or in rehearsal.
 	SetTitle func(id media.LiveID, title string) bool
 	// Listeners answers all other requests. It may hijack the connection.
 	Listeners http.Handler

@@ -31,7 +31,7 @@ func listenIcecast(ctx context.Context, n *core) (attachFunc, error) {
 			Converter: n.converter, Lookup: n.streamOfKey, Listeners: listeners, Log: n.log,
 			SetTitle: func(id media.LiveID, title string) bool {
 				n.titles.Set(id, title)
-				return n.titles.Live(id)
+				return n.titles.Accepts(id)
 			},
 		})
 		n.advertise("icecast", "icecast",

@@ -130,7 +130,7 @@ func (n *streams) buildBroadcasts() {
 		},
 		OnAir: func(s broadcast.Status) {
 			n.gallery.Want(string(s.ID))
-			n.titles.Begin(s.ID, s.Session)
+			n.titles.Begin(s.ID, s.Session, s.FromRehearsal)
 		},
 		Rollovers: &register.Rollovers{
 			Register: reg, Catalog: n.catalog, Length: replay.Length(n.settings),

@@ -21,7 +21,7 @@ import (
 
 // Where a Server is mounted.
 const (
-	// Prefix is followed by a stream's UUID and optionally by .mp3, .m3u, .pls or .json.
+	// Prefix is followed by a stream's UUID and optionally by .mp3, .aac, .m3u, .pls or .json.
 	Prefix     = "/listen/"
 	StatusPath = "/status-json.xsl"
 )
@@ -50,7 +50,9 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) serveStream(w http.ResponseWriter, r *http.Request) error {
-	name, extension, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, Prefix), ".")
+	// Players and directories append "/;" or "/;stream.mp3", which makes SHOUTcast servers send audio.
+	file, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, Prefix), ";")
+	name, extension, _ := strings.Cut(strings.TrimSuffix(file, "/"), ".")
 	id, err := media.ParseLiveID(name)
 	if err != nil {
 		return &httpd.Error{Status: http.StatusNotFound, Message: "not found; listen at " + Prefix + " followed by the stream's UUID"}
@@ -65,7 +67,7 @@ func (s *Server) serveStream(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	switch extension {
-	case "", "mp3":
+	case "", "mp3", "aac": // receivers go by Content-Type, so MP3 is not converted for ".aac"
 		return s.serveAudio(w, r, request, extension == "mp3")
 	case "m3u":
 		w.Header().Set("Content-Type", "audio/x-mpegurl")
@@ -78,14 +80,14 @@ func (s *Server) serveStream(w http.ResponseWriter, r *http.Request) error {
 	case "json":
 		s.serveTitles(w, r, id)
 	default:
-		return &httpd.Error{Status: http.StatusNotFound, Message: "unknown format; use .mp3, .m3u, .pls or .json"}
+		return &httpd.Error{Status: http.StatusNotFound, Message: "unknown format; use .mp3, .aac, .m3u, .pls or .json"}
 	}
 	return nil
 }
 
 func (s *Server) serveTitles(w http.ResponseWriter, r *http.Request, id media.LiveID) {
 	current, recent := s.opts.Titles.Get(id)
-	if !s.opts.Titles.Live(id) {
+	if !s.opts.Titles.OnAir(id) {
 		current, recent = "", nil // the stream's privacy may have changed since
 	}
 	plain := listenURL(r, id)

@@ -336,7 +336,7 @@ func TestAccess(t *testing.T) {
 		if _, last := anonymous.span(t); last != public || !anonymous.closed.Load() || owner.closed.Load() {
 			t.Errorf("an anonymous listener got frame %d; the last public one is %d", last, public)
 		}
-		for _, extension := range []string{"", ".mp3", ".m3u", ".pls", ".json"} {
+		for _, extension := range []string{"", "/;", ".aac", ".mp3", ".m3u", ".pls", ".json"} {
 			s.expect(streamURL+extension, http.StatusForbidden, "not public")
 		}
 		s.expect(streamURL+".m3u?x=1&"+token, http.StatusOK, streamURL+"?"+token+"\r\n")
@@ -369,6 +369,18 @@ func TestCodecChangeWithoutFFmpeg(t *testing.T) {
 		if _, last := s.listen(streamURL).span(t); last+10 < s.frames {
 			t.Errorf("got frame %d of %d after the source returned to MP3", last, s.frames)
 		}
+	})
+}
+
+func TestURLVariants(t *testing.T) {
+	withStation(t, DefaultConfig(), func(s *station) {
+		s.send(aac, time.Second)
+		for _, suffix := range []string{".aac", "/", "/;", ";", "/;stream.mp3", ".aac/;"} {
+			if got := s.listen(streamURL + suffix).Header.Get("Content-Type"); got != "audio/aac" {
+				t.Errorf("%s: got %s", suffix, got)
+			}
+		}
+		s.expect(streamURL+"/other", http.StatusNotFound, "UUID")
 	})
 }
 

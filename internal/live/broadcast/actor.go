@@ -192,8 +192,8 @@ func (a *actor) publish(ctx context.Context, d *Live, r Request) (*Session, erro
 	a.endLater()
 	a.lives.Log.Info("encoder connected", "live", d.Name, "epoch", epoch.String(), "protocol", r.Protocol, "encoder", r.Encoder,
 		"rehearsal", d.RehearsalOf != "")
-	if a.lives.OnAir != nil && d.RehearsalOf == "" {
-		a.lives.OnAir(Status{Live: a.live, State: Running, Since: a.since, Session: a.broadcast, Started: a.started})
+	if a.lives.OnAir != nil {
+		a.lives.OnAir(Status{Live: a.live, State: Running, Since: a.since, Session: a.broadcast, Started: a.started, FromRehearsal: r.previous != nil})
 	}
 	return s, nil
 }

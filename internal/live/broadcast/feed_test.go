@@ -39,7 +39,11 @@ type rehearsal struct {
 func newRehearsal(t *testing.T) *rehearsal {
 	r := &rehearsal{fixture: newFixture(t)}
 	r.register = &rehearsingBook{book: r.book}
-	r.lives.Register, r.lives.OnAir = r.register, func(Status) { r.onAir++ }
+	r.lives.Register, r.lives.OnAir = r.register, func(s Status) {
+		if s.FromRehearsal {
+			r.onAir++
+		}
+	}
 	var err error
 	if r.feed, err = r.lives.Connect(t.Context(), Request{Key: "secret"}); err != nil {
 		t.Fatal(err)

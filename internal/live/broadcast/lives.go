@@ -33,7 +33,8 @@ type Options struct {
 	Absence func(context.Context, media.LiveID) (time.Duration, error)
 	// Rollovers splits long recordings into replays. May be nil.
 	Rollovers Rollovers
-	// OnAir is called when a broadcast begins or resumes, before its first chunk; it must not block. May be nil.
+	// OnAir is called when a broadcast or rehearsal begins or resumes, before its first chunk. It must
+	// not block. May be nil.
 	OnAir func(Status)
 
 	// Cluster is nil on a standalone node.

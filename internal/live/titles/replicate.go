@@ -71,10 +71,11 @@ func (s *Store) distribute(ctx context.Context, updates []update) {
 	defer sending.Wait()
 	for _, u := range updates {
 		if u.Title != nil {
-			owner, live := s.opts.Owner(u.Stream)
-			if !live {
+			stream, owner, ok := s.target(u.Stream)
+			if !ok {
 				continue
 			}
+			u.Stream = stream
 			if owner != s.opts.Self {
 				sending.Go(func() { s.send(ctx, owner, u) })
 				continue

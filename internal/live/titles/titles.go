@@ -14,6 +14,7 @@ import (
 	"time"
 	"unicode"
 
+	"shoal/internal/catalog"
 	"shoal/internal/media"
 )
 
@@ -66,8 +67,9 @@ func New(o Options) *Store {
 }
 
 // Begin clears the current title when an encoder connects to this node. For a new broadcast, which
-// may be more public than the last, it also clears the recent titles. It does not block.
-func (s *Store) Begin(id media.LiveID, broadcast string) {
+// may be more public than the last, it also clears the recent titles. An encoder that continues from
+// its rehearsal keeps its current title, but not the earlier ones. Begin does not block.
+func (s *Store) Begin(id media.LiveID, broadcast string, fromRehearsal bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	h := s.streams[id]
@@ -75,11 +77,15 @@ func (s *Store) Begin(id media.LiveID, broadcast string) {
 		h.Broadcast, h.Recent = broadcast, nil
 	}
 	h.Current = ""
+	if fromRehearsal {
+		h = h.playing(s.streams[catalog.RehearsalID(id)].Current)
+	}
 	s.streams[id] = h.next()
 	s.enqueue(update{Stream: id})
 }
 
-// Set changes the current title of a live stream on any node; "" clears it. It does not block.
+// Set changes the current title of a live stream on any node, or of its rehearsal; "" clears it.
+// It does not block.
 func (s *Store) Set(id media.LiveID, text string) {
 	text = clean(text)
 	s.mu.Lock()
@@ -108,13 +114,17 @@ func (s *Store) enqueue(u update) {
 func (s *Store) apply(id media.LiveID, text string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	h := s.streams[id]
+	s.streams[id] = s.streams[id].playing(text).next()
+}
+
+// playing returns h with text as its current title.
+func (h history) playing(text string) history {
 	h.Current = text
 	// Sources repeat the title when they reconnect, and some do so every few seconds.
 	if text != "" && (len(h.Recent) == 0 || h.Recent[0].Text != text) {
 		h.Recent = append([]Title{{text, time.Now().UTC()}}, h.Recent[:min(len(h.Recent), maxRecent-1)]...)
 	}
-	s.streams[id] = h.next()
+	return h
 }
 
 // next raises the version. Using the clock keeps it ahead after this node restarts.
@@ -132,9 +142,25 @@ func clean(text string) string {
 	return strings.TrimSpace(string(runes[:min(len(runes), MaxLength)]))
 }
 
-// Live reports whether a stream is live. The titles of one that has ended stay in the store for up
+// OnAir reports whether a stream is live. The titles of one that has ended stay in the store for up
 // to 20 s, and must not be shown.
-func (s *Store) Live(id media.LiveID) bool {
+func (s *Store) OnAir(id media.LiveID) bool {
 	_, live := s.opts.Owner(id)
 	return live
+}
+
+// Accepts reports whether Set has an effect: the stream is live or in rehearsal.
+func (s *Store) Accepts(id media.LiveID) bool {
+	_, _, ok := s.target(id)
+	return ok
+}
+
+// target returns the stream that receives the titles sent for id, and its ingest node. A rehearsal
+// is a private stream of its own, so its titles stay private.
+func (s *Store) target(id media.LiveID) (stream media.LiveID, owner string, ok bool) {
+	if owner, ok = s.opts.Owner(id); !ok {
+		id = catalog.RehearsalID(id)
+		owner, ok = s.opts.Owner(id)
+	}
+	return id, owner, ok
 }

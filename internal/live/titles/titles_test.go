@@ -12,15 +12,17 @@ import (
 	"testing/synctest"
 	"time"
 
+	"shoal/internal/catalog"
 	"shoal/internal/media"
 )
 
-const stream = media.LiveID("stream")
+const stream = media.LiveID("0b7e3f0c-5d0a-4c57-9a53-0d6d1c2f7a11")
 
 // pair is two nodes, of which "a" ingests the stream.
 type pair struct {
 	a, b       *Store
 	ended, cut atomic.Bool
+	rehearsing atomic.Bool
 }
 
 func newPair(t *testing.T) *pair {
@@ -28,7 +30,9 @@ func newPair(t *testing.T) *pair {
 	start := func(self, peer string, other **Store) *Store {
 		return New(Options{
 			Self: self, Log: slog.New(slog.DiscardHandler), Peers: func() []string { return []string{peer} },
-			Owner: func(media.LiveID) (string, bool) { return "a", !p.ended.Load() },
+			Owner: func(id media.LiveID) (string, bool) {
+				return "a", !p.ended.Load() && p.rehearsing.Load() == (id != stream)
+			},
 			Open: func(context.Context, string, string) (net.Conn, error) {
 				if p.cut.Load() {
 					return nil, errors.New("unreachable")
@@ -64,19 +68,19 @@ func (p *pair) expect(t *testing.T, want string) {
 func TestAllNodesAgree(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPair(t)
-		p.a.Begin(stream, "first")
+		p.a.Begin(stream, "first", false)
 		p.a.Set(stream, " One\r\n\x00two\xff ")
 		p.expect(t, "One two|One two")
 		p.b.Set(stream, "Three")
 		p.expect(t, "Three|Three|One two")
 
-		p.a.Begin(stream, "first") // a reconnect
+		p.a.Begin(stream, "first", false) // a reconnect
 		p.expect(t, "|Three|One two")
 		p.a.Set(stream, "Three")
 		p.expect(t, "Three|Three|One two")
 
 		p.cut.Store(true)
-		p.a.Begin(stream, "second")
+		p.a.Begin(stream, "second", false)
 		synctest.Wait()
 		p.cut.Store(false)
 		time.Sleep(resendInterval)
@@ -89,6 +93,40 @@ func TestAllNodesAgree(t *testing.T) {
 		time.Sleep(2 * resendInterval)
 		p.expect(t, "")
 	})
+}
+
+func TestRehearsal(t *testing.T) {
+	for _, c := range []struct {
+		name                   string
+		reconnects, sameSource bool
+		want                   string
+	}{
+		{"Go live", false, true, "Two|Two"},
+		{"another source goes live", false, false, ""},
+		{"the source reconnects in rehearsal", true, true, ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				p := newPair(t)
+				p.rehearsing.Store(true)
+				p.a.Begin(catalog.RehearsalID(stream), "rehearsal", false)
+				p.a.Set(stream, "One")
+				synctest.Wait()
+				p.b.Set(stream, "Two")
+				time.Sleep(3 * resendInterval)
+				p.expect(t, "")
+				if !p.b.Accepts(stream) || p.b.OnAir(stream) {
+					t.Error("a stream in rehearsal must accept titles without being on the air")
+				}
+				if c.reconnects {
+					p.a.Begin(catalog.RehearsalID(stream), "rehearsal", false)
+				}
+				p.rehearsing.Store(false)
+				p.a.Begin(stream, "first", c.sameSource)
+				p.expect(t, c.want)
+			})
+		})
+	}
 }
 
 func TestBounds(t *testing.T) {

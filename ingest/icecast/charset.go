@@ -1,0 +1,72 @@
+package icecast
+
+import (
+	"cmp"
+	"regexp"
+	"strings"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding/htmlindex"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+)
+
+var (
+	notAlphanumeric = regexp.MustCompile(`[^[:alnum:]]`)
+	codePagePrefix  = regexp.MustCompile(`^(ibmcodepage|windowscodepage|windows|win|ibm|cp|ms)(\d+)$`)
+
+	// multibyteAliases maps the results of bareCharset to names that htmlindex knows.
+	multibyteAliases = map[string]string{
+		"cp932": "shift_jis", "shiftjis": "shift_jis", "eucjp": "euc-jp", "iso2022jp": "iso-2022-jp",
+		"cp936": "gbk", "euccn": "gbk", "cp949": "euc-kr", "euckr": "euc-kr", "uhc": "euc-kr", "cp950": "big5",
+	}
+)
+
+// bareCharset removes the differences between the spellings of a name: "Windows-1251" is "cp1251".
+func bareCharset(name string) string {
+	return codePagePrefix.ReplaceAllString(strings.ToLower(notAlphanumeric.ReplaceAllString(name, "")), "cp$2")
+}
+
+// lookUpCharset returns the character set with a name, or nil. Icecast passes the name to iconv, so
+// clients use more spellings than browsers do.
+func lookUpCharset(name string) encoding.Encoding {
+	bare := bareCharset(name)
+	for _, label := range []string{name, cmp.Or(multibyteAliases[bare], bare)} {
+		if e, err := htmlindex.Get(label); err == nil {
+			return e
+		}
+	}
+	for _, e := range charmap.All {
+		if m, ok := e.(*charmap.Charmap); ok && bareCharset(m.String()) == bare {
+			return e
+		}
+	}
+	return nil
+}
+
+// decodeCharset is like decodeText, but uses the named character set instead of Latin-1. Valid UTF-8
+// wins, because clients often declare one encoding and send another. ISO-2022-JP and UTF-16 can look
+// like UTF-8, but then contain escapes or zero bytes.
+func decodeCharset(s, charset string) string {
+	if utf8.ValidString(s) && !strings.ContainsAny(s, "\x1b\x00") {
+		return s
+	}
+	if e := lookUpCharset(charset); e != nil && e != unicode.UTF8 && e != encoding.Replacement {
+		if decoded, _, err := transform.String(unicode.BOMOverride(e.NewDecoder()), s); err == nil {
+			s = decoded
+		}
+	}
+	return decodeText(s)
+}
+
+// decodeText reads s as UTF-8 if it is valid, and otherwise as Latin-1, Icecast's default, with the
+// extensions of Windows.
+func decodeText(s string) string {
+	if utf8.ValidString(s) {
+		return s
+	}
+	decoded, _ := charmap.Windows1252.NewDecoder().String(s) // every byte has a mapping
+	return decoded
+}
