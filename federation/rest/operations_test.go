@@ -160,7 +160,11 @@ func testWrongQueries(t *testing.T, s *stand) {
 		s.do("root", "GET", path+"?start=-1&count=x", nil).wantMistake("start")
 		s.do("root", "GET", path+"?start=1&start=2", nil).wantMistake("start")
 		s.do("root", "GET", path+"?a=%zz", nil).wantProblem(http.StatusBadRequest, "")
-		s.do("root", "GET", path+"?unknown=1&start=1&count=2", nil).want(http.StatusOK)
+		valid := "?unknown=1&start=1&count=2"
+		if o.ID == "getMirroredVideos" {
+			valid += "&target=my-videos"
+		}
+		s.do("root", "GET", path+valid, nil).want(http.StatusOK)
 	}
 }
 
