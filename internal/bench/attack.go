@@ -47,7 +47,7 @@ func (b *bench) attack(ctx context.Context) error {
 		if m.connections.Load() == 0 {
 			return errors.New("no attacker reached the node")
 		}
-		return b.addAll(
+		return b.report.add(
 			figure{"attack", "growth of RssAnon", mb(storm.server.AnonPeak - calm.server.AnonPeak), "MB", 16, with},
 			figure{
 				"attack", "added viewer latency, max", storm.frame.Max - calm.frame.Max, "ms", 100,

@@ -53,12 +53,7 @@ func (c *trio) comeBack(ctx context.Context) error {
 		return err
 	}
 	began, others := time.Now(), c.b.others()
-	n, err := c.fresh(ctx, 0, []string{"--log.level", "debug"}, func(string) error { return nil })
-	if err != nil {
-		return err
-	}
-	c.nodes = append(c.nodes, n)
-	if err := c.join(ctx, n, "media"); err != nil {
+	if err := c.add(ctx, spec{args: []string{"--log.level", "debug"}}, "media"); err != nil {
 		return err
 	}
 	joined := time.Since(began)
@@ -69,7 +64,7 @@ func (c *trio) comeBack(ctx context.Context) error {
 	if err := c.vote(ctx); err != nil {
 		return err
 	}
-	return c.b.addAll(
+	return c.b.report.add(
 		figure{
 			"shelf", "recovery time of a wiped node", joined.Seconds(), "s", 10,
 			fmt.Sprintf("%d videos; from exec until the node has replicated the state and is listening; other programs %.0f %%", c.b.opt.shelf, 100*foreign),
@@ -84,15 +79,11 @@ func (c *trio) snapshot(ctx context.Context) error {
 		return err
 	}
 	n := c.nodes[i]
-	c0 := &client{base: "http://" + n.http}
+	c0 := n.client()
 	if err := c0.logIn(ctx); err != nil {
 		return err
 	}
-	var list struct {
-		Data []struct {
-			UUID string `json:"uuid"`
-		} `json:"data"`
-	}
+	var list videoPage
 	if err := c0.call(ctx, http.MethodGet, "/api/v1/videos?count=20", nil, &list); err != nil {
 		return err
 	}
@@ -137,7 +128,7 @@ func (c *trio) snapshot(ctx context.Context) error {
 	}
 	changes := slices.Concat(all[:]...)
 	during, otherwise := pauses(changes, taken[0])
-	return c.b.addAll(
+	return c.b.report.add(
 		figure{
 			"shelf", "write pause during a snapshot, max", during.Seconds() * 1000, "ms", 100,
 			fmt.Sprintf("%d videos, %d writers at the leader made %d changes over HTTP; other programs %.0f %%", c.b.opt.shelf, writers, len(changes), 100*foreign),

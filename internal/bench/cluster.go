@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"shoal/internal/bench/proc"
 	"shoal/internal/network/control"
 )
 
@@ -48,21 +47,11 @@ func (b *bench) together(ctx context.Context, s shape, f func(*trio) error) (err
 			}
 		}
 	}()
-	if s.prepare == nil {
-		s.prepare = func(string) error { return nil }
-	}
-	first, err := c.fresh(ctx, s.lives, s.args, s.prepare)
-	if err != nil {
+	if err := c.add(ctx, spec{lives: s.lives, prepare: s.prepare, args: s.args}, ""); err != nil {
 		return err
 	}
-	c.nodes = append(c.nodes, first)
 	for _, role := range s.others {
-		n, err := c.fresh(ctx, 0, s.args, func(string) error { return nil })
-		if err != nil {
-			return err
-		}
-		c.nodes = append(c.nodes, n)
-		if err := c.join(ctx, n, role); err != nil {
+		if err := c.add(ctx, spec{args: s.args}, role); err != nil {
 			return err
 		}
 	}
@@ -72,15 +61,19 @@ func (b *bench) together(ctx context.Context, s shape, f func(*trio) error) (err
 	return f(c)
 }
 
-// fresh starts a node that has not joined the cluster yet.
-func (c *trio) fresh(ctx context.Context, lives int, args []string, prepare func(string) error) (*node, error) {
-	n, err := c.b.newNode(lives, true, prepare)
+// add starts a node. Any but the first joins the cluster in the given role.
+func (c *trio) add(ctx context.Context, s spec, role string) error {
+	s.replay, s.unpinned = true, !c.pinned
+	s.args = append([]string{"--cluster.name", fmt.Sprint("n", len(c.nodes))}, s.args...)
+	n, err := c.b.launch(ctx, s)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	n.pinned = c.pinned
-	n.args = append([]string{"--cluster.name", fmt.Sprint("n", len(c.nodes))}, args...)
-	return n, c.b.boot(ctx, n)
+	c.nodes = append(c.nodes, n)
+	if len(c.nodes) == 1 {
+		return nil
+	}
+	return c.join(ctx, n, role)
 }
 
 // control returns a client for the node's control socket.
@@ -102,7 +95,7 @@ func (c *trio) join(ctx context.Context, n *node, role string) error {
 // vote promotes all nodes to voters. Two are promoted together, because a cluster of two voters is
 // rejected.
 func (c *trio) vote(ctx context.Context) error {
-	return c.await(ctx, "all nodes are voters", func(ctx context.Context) error {
+	return await(ctx, time.Minute, "all nodes are voters", func(ctx context.Context) error {
 		s, err := c.nodes[0].control().Status(ctx, false)
 		if err != nil {
 			return err
@@ -122,9 +115,9 @@ func (c *trio) vote(ctx context.Context) error {
 	})
 }
 
-// await polls holds until it returns nil, for at most a minute.
-func (c *trio) await(ctx context.Context, what string, holds func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+// await polls holds until it returns nil, for at most limit.
+func await(ctx context.Context, limit time.Duration, what string, holds func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for {
 		last := holds(ctx)
@@ -139,7 +132,7 @@ func (c *trio) await(ctx context.Context, what string, holds func(context.Contex
 
 // leader returns the index of the leader in c.nodes.
 func (c *trio) leader(ctx context.Context) (at int, err error) {
-	err = c.await(ctx, "a leader is elected", func(ctx context.Context) error {
+	err = await(ctx, time.Minute, "a leader is elected", func(ctx context.Context) error {
 		for i, n := range c.nodes {
 			if s, err := n.control().Status(ctx, false); err == nil && s.Leader == s.Node {
 				at = i
@@ -153,7 +146,7 @@ func (c *trio) leader(ctx context.Context) (at int, err error) {
 
 // equal waits until all nodes have the same state.
 func (c *trio) equal(ctx context.Context) error {
-	return c.await(ctx, "the states are equal", func(ctx context.Context) error {
+	return await(ctx, time.Minute, "the states are equal", func(ctx context.Context) error {
 		var all []control.Status
 		// compare indexes first, because hashing reads the whole state
 		for _, hash := range []bool{false, true} {
@@ -190,7 +183,7 @@ func same(all []control.Status) error {
 func (c *trio) people(ctx context.Context) ([]*client, error) {
 	var all []*client
 	for _, n := range c.nodes {
-		p := &client{base: "http://" + n.http}
+		p := n.client()
 		if err := p.logIn(ctx); err != nil {
 			return nil, err
 		}
@@ -202,24 +195,6 @@ func (c *trio) people(ctx context.Context) ([]*client, error) {
 // rename makes a small write, which a majority has stored when it returns.
 func (c *client) rename(ctx context.Context, name string) error {
 	return c.call(ctx, http.MethodPut, "/api/v1/users/me", map[string]any{"displayName": name}, nil)
-}
-
-// written returns the bytes that each node has written to storage.
-func (c *trio) written() (all []int64, err error) {
-	for _, n := range c.nodes {
-		w, err := proc.ReadWritten(n.pid)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, w)
-	}
-	return all, nil
-}
-
-// entries returns the applied index, which approximates the number of log entries.
-func (c *trio) entries(ctx context.Context) (int64, error) {
-	s, err := c.nodes[0].control().Status(ctx, false)
-	return int64(s.Applied), err
 }
 
 // term returns the Raft term, which counts elections. A busy machine can cause spurious ones.

@@ -52,7 +52,7 @@ func (b *bench) edge(ctx context.Context) error {
 	var idle proc.Usage
 	var copies float64
 	err = b.together(ctx, shape{others: []string{"media", "media"}, pinned: true}, func(c *trio) error {
-		return b.nginxWith(ctx, func(_, addr string) (string, error) {
+		return b.nginx(ctx, func(_, addr string) (string, error) {
 			lines, err := c.addOrigin(ctx, "http://"+addr)
 			return fmt.Sprintf(edgeOriginConf, addr, root, log, lines), err
 		}, func(origin string, _ int) error {
@@ -67,7 +67,7 @@ func (b *bench) edge(ctx context.Context) error {
 			if copies, err = originCopies(root, log); err != nil {
 				return err
 			}
-			return b.nginxWith(ctx, func(dir, addr string) (string, error) {
+			return b.nginx(ctx, func(dir, addr string) (string, error) {
 				return fmt.Sprintf(proxyCacheConf, dir, addr, origin), nil
 			}, func(addr string, pid int) (err error) {
 				// Once their viewers have left, the nodes are idle for the rest of the run.
@@ -84,7 +84,7 @@ func (b *bench) edge(ctx context.Context) error {
 	}
 	marginal := ours
 	marginal.CPU -= time.Duration(idle.Cores() * float64(ours.Wall))
-	return b.addAll(
+	return b.report.add(
 		figure{"edge", "copies of each segment sent by the origin", copies, "times", 1.1, fmt.Sprintf("%d viewers on three nodes", b.or(500))},
 		figure{"edge", "CPU per GB, three nodes together", ours.perGB(), "s", 0, ours.String()},
 		figure{"edge", "CPU per GB, nginx proxy cache", theirs.perGB(), "s", 0, theirs.String()},
@@ -114,15 +114,14 @@ func (b *bench) writeHLS(ctx context.Context, dir string) (stop func(), err erro
 		cancel()
 		_ = cmd.Wait() // killed
 	}
-	for deadline := time.Now().Add(patience); ; {
-		if _, err = os.Stat(playlist); err == nil {
-			return stop, nil
-		}
-		if time.Now().After(deadline) || rest(ctx, 50*time.Millisecond) != nil {
-			stop()
-			return nil, fmt.Errorf("wait for ffmpeg: %w", err)
-		}
+	if err := await(ctx, patience, "ffmpeg has written a playlist", func(context.Context) error {
+		_, err := os.Stat(playlist)
+		return err
+	}); err != nil {
+		stop()
+		return nil, err
 	}
+	return stop, nil
 }
 
 // addOrigin allows an origin on all nodes, and returns the nginx lines for it.

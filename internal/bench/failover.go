@@ -41,7 +41,7 @@ func (b *bench) lost(ctx context.Context) error {
 			took = append(took, ms/1000)
 		}
 		with := fmt.Sprintf("%d rounds of SIGKILL, over HTTP through a surviving node", losses)
-		if err := b.addAll(
+		if err := b.report.add(
 			figure{"lost", "leader killed to next write acknowledged, p50", quantile(took, 0.5), "s", 1.5, with},
 			figure{"lost", "leader killed to next write acknowledged, max", slices.Max(took), "s", 3, each("rounds", took)}); err != nil {
 			return err
@@ -54,7 +54,7 @@ func (b *bench) lost(ctx context.Context) error {
 			}
 			stalls = append(stalls, all...)
 		}
-		return b.addAll(figure{
+		return b.report.add(figure{
 			"lost", "ingest node killed: media gap on other nodes, max", slices.Max(stalls), "s", 4,
 			fmt.Sprintf("encoder reconnects to another node after %v, keyframes every 2 s; %s", backAfter, each("viewers on 2 nodes; the killed node is the leader in every other round", stalls)),
 		})
@@ -82,7 +82,7 @@ func (c *trio) loseLeader(ctx context.Context, people []*client, round int) (flo
 		return 0, err
 	}
 	name := fmt.Sprintf("root, round %d", round)
-	if err := c.await(ctx, "a write is accepted", func(ctx context.Context) error { return left.rename(ctx, name) }); err != nil {
+	if err := await(ctx, time.Minute, "a write is accepted", func(ctx context.Context) error { return left.rename(ctx, name) }); err != nil {
 		return 0, err
 	}
 	took := time.Since(began)

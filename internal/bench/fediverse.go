@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"slices"
 	"strconv"
@@ -15,7 +14,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"shoal/cluster"
-	"shoal/cluster/state"
 	"shoal/federation/activitypub"
 	"shoal/internal/bench/proc"
 	"shoal/internal/catalog"
@@ -31,47 +29,30 @@ const (
 )
 
 // fediverse measures a node with many remote videos and many followers.
-func (b *bench) fediverse(ctx context.Context) (err error) {
+func (b *bench) fediverse(ctx context.Context) error {
 	p, err := newPeers(b.dir, b.opt.peers)
 	if err != nil {
 		return err
 	}
 	defer p.stop()
-	n, err := b.newNode(1+tries, false, func(data string) error { return b.discover(ctx, data) })
-	if err != nil {
-		return err
+	s := spec{
+		lives:   1 + tries,
+		prepare: func(data string) error { return withState(ctx, data, b.discover, catalog.Register) },
+		args:    []string{"--public-url", "https://" + home, "--federation.private", "127.0.0.0/8", "--federation.roots", p.cert},
 	}
-	n.pinned, n.args = true, []string{"--public-url", "https://" + home, "--federation.private", "127.0.0.0/8", "--federation.roots", p.cert}
-	if err := b.boot(ctx, n); err != nil {
-		return err
-	}
-	defer func() {
-		if err != nil && ctx.Err() == nil {
-			err = errors.Join(err, n.logs())
+	return b.withNode(ctx, s, func(n *node) error {
+		for _, part := range []func(context.Context, *node, *peers) error{b.search, b.tell, b.verify, b.deliver} {
+			if err := part(ctx, n, p); err != nil {
+				return err
+			}
 		}
-		err = errors.Join(err, n.stop())
-	}()
-	for _, part := range []func(context.Context, *node, *peers) error{b.search, b.tell, b.verify, b.deliver} {
-		if err := part(ctx, n, p); err != nil {
-			return err
-		}
-	}
-	return nil
+		return nil
+	})
 }
 
-// discover stores remote videos in a node's data directory.
-func (b *bench) discover(ctx context.Context, data string) error {
+// discover stores remote videos in a node's state.
+func (b *bench) discover(ctx context.Context, n *cluster.Node) error {
 	began := time.Now()
-	reg := state.NewRegistry()
-	catalog.Register(reg)
-	n, err := cluster.Open(cluster.Config{Data: data}, reg, slog.New(slog.DiscardHandler), nil)
-	if err != nil {
-		return err
-	}
-	defer n.Close() //nolint:errcheck // what was acknowledged is on disk
-	if err := n.Ready(ctx); err != nil {
-		return err
-	}
 	cat := catalog.New(n, n)
 	all := make([]catalog.Video, b.opt.shelf)
 	for i := range all {
@@ -116,10 +97,8 @@ func foreign(i int) catalog.Video {
 
 // search measures keyword searches.
 func (b *bench) search(ctx context.Context, n *node, _ *peers) error {
-	c := &client{base: "http://" + n.http}
-	var found struct {
-		Total int `json:"total"`
-	}
+	c := n.client()
+	var found videoPage
 	if err := c.call(ctx, http.MethodGet, "/api/v1/videos?isLocal=false", nil, &found); err != nil {
 		return err
 	}
@@ -138,7 +117,7 @@ func (b *bench) search(ctx context.Context, n *node, _ *peers) error {
 		return err
 	}
 	with := fmt.Sprintf("%d remote videos", b.opt.shelf)
-	return b.addAll(
+	return b.report.add(
 		figure{"fediverse", "search, p95", quantile(took, 0.95), "ms", 50, with + fmt.Sprintf(", over HTTP; median %s ms", number(quantile(took, 0.5)))},
 		figure{"fediverse", "RssAnon", anon, "MB", 120, with + ", after the searches"})
 }
@@ -179,7 +158,7 @@ func (b *bench) tell(ctx context.Context, n *node, p *peers) error {
 		}
 	}
 	// A start is announced once four segments of 2 s are listed.
-	return b.addAll(median("start", starts, 10_000), median("end", ends, 1000))
+	return b.report.add(median("start", starts, 10_000), median("end", ends, 1000))
 }
 
 // verify measures the CPU cost of receiving signed activities.
@@ -210,7 +189,7 @@ func (b *bench) verify(ctx context.Context, n *node, p *peers) error {
 	if err != nil {
 		return err
 	}
-	return b.addAll(figure{
+	return b.report.add(figure{
 		"fediverse", "CPU per 1,000 verified activities", u.CPU.Seconds() / verified * 1000, "s", 5,
 		fmt.Sprintf("%d instances; %.0f per second, node %.0f %% of a core", len(p.hosts), verified/u.Wall.Seconds(), 100*u.Cores()),
 	})
@@ -228,7 +207,7 @@ func (b *bench) deliver(ctx context.Context, n *node, p *peers) (err error) {
 	if err != nil {
 		return err
 	}
-	c := &client{base: "http://" + n.http}
+	c := n.client()
 	if err := c.logIn(ctx); err != nil {
 		return err
 	}
@@ -260,7 +239,7 @@ func (b *bench) deliver(ctx context.Context, n *node, p *peers) (err error) {
 		return err
 	}
 	took := time.Since(began)
-	return b.addAll(
+	return b.report.add(
 		figure{
 			"fediverse", "time to deliver all new streams to all followers", took.Seconds(), "s", 300,
 			fmt.Sprintf("%d deliveries to %d hosts; node %.0f %% of a core, other programs %.0f %%", lives*len(p.hosts), len(p.hosts), 100*storm.server.Cores(), 100*storm.server.Foreign),

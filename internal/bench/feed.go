@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -54,4 +55,25 @@ func (f *feed) stop() error {
 		return fmt.Errorf("publisher stopped early")
 	}
 	return f.err
+}
+
+// publishAll publishes streams, spread over nodes. sent returns the bytes of all of them so far.
+func publishAll(ctx context.Context, nodes []*node, lives []live, clip *encoder.Clip) (sent func() int64, stop func() error) {
+	var feeds []*feed
+	for i, l := range lives {
+		feeds = append(feeds, publish(ctx, nodes[i%len(nodes)], l, clip))
+		_ = rest(ctx, 50*time.Millisecond) // stagger the keyframes
+	}
+	sent = func() (sum int64) {
+		for _, f := range feeds {
+			sum += f.bytes.Load()
+		}
+		return sum
+	}
+	return sent, func() (err error) {
+		for _, f := range feeds {
+			err = errors.Join(err, f.stop())
+		}
+		return err
+	}
 }

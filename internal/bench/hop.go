@@ -55,7 +55,7 @@ func (c *trio) follow(ctx context.Context) (err error) {
 		return errors.New("no part was received from two nodes")
 	}
 	with := fmt.Sprintf("%d complete 210 ms parts fetched over HTTP from two relay nodes; other programs %.0f %%", len(later), 100*foreign)
-	return b.addAll(
+	return b.report.add(
 		figure{"hop", "added relay latency, p50", quantile(later, 0.5), "ms", 10, with},
 		figure{"hop", "added relay latency, p99", quantile(later, 0.99), "ms", 60, fmt.Sprintf("max %.1f ms", slices.Max(later))})
 }
@@ -75,26 +75,10 @@ func (c *trio) changes(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	var feeds []*feed
-	defer func() {
-		for _, f := range feeds {
-			err = errors.Join(err, f.stop())
-		}
-	}()
-	for i, l := range c.nodes[0].lives[1:] {
-		feeds = append(feeds, publish(ctx, c.nodes[i%len(c.nodes)], l, clip))
-		if err := rest(ctx, between); err != nil { // stagger the keyframes
-			return err
-		}
-	}
+	sent, stop := publishAll(ctx, c.nodes, c.nodes[0].lives[1:], clip)
+	defer func() { err = errors.Join(err, stop()) }()
 	if err := rest(ctx, settle); err != nil {
 		return err
-	}
-	sent := func() (sum int64) {
-		for _, f := range feeds {
-			sum += f.bytes.Load()
-		}
-		return sum
 	}
 	before, began := sent(), time.Now()
 	took, foreign, err := c.change(ctx, people)
@@ -104,7 +88,7 @@ func (c *trio) changes(ctx context.Context) (err error) {
 	mbit := float64(sent()-before) * 8 / 1e6 / time.Since(began).Seconds()
 	with := fmt.Sprintf("%d writes spread over all nodes; %d streams, %.1f Mbit/s in total, each recorded on two nodes; other programs %.0f %%",
 		len(took), inflows, mbit, 100*foreign)
-	return b.addAll(
+	return b.report.add(
 		figure{"hop", "HTTP write latency during ingest, p50", quantile(took, 0.5), "ms", 15, with},
 		figure{"hop", "HTTP write latency during ingest, p95", quantile(took, 0.95), "ms", 0, fmt.Sprintf("without ingest: p50 %s ms, p95 %s ms",
 			number(quantile(calm, 0.5)), number(quantile(calm, 0.95)))})

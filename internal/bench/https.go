@@ -34,23 +34,19 @@ const (
 func (b *bench) https(ctx context.Context) error {
 	viewers := b.or(200)
 	pemFile := filepath.Join(b.dir, "https.pem")
-	client, err := writeCertificate(pemFile)
+	client, err := writeCertificate(pemFile, net.IP{127, 0, 0, 1})
 	if err != nil {
 		return fmt.Errorf("create certificate: %w", err)
 	}
-	n, err := b.newNode(1, false, func(string) error { return nil })
+	n, err := b.launch(ctx, spec{lives: 1, args: []string{"--https", "127.0.0.1:0", "--tls.cert", pemFile, "--tls.key", pemFile}})
 	if err != nil {
-		return err
-	}
-	n.pinned, n.args = true, []string{"--https", "127.0.0.1:0", "--tls.cert", pemFile, "--tls.key", pemFile}
-	if err := b.boot(ctx, n); err != nil {
 		return err
 	}
 	ours, err := b.watchHTTPS(ctx, n, n.lives[0].playlist(), client, viewers)
 	if err := errors.Join(err, n.stop()); err != nil {
 		return err
 	}
-	if err := b.addAll(ours.httpsFigures("node", viewers)...); err != nil {
+	if err := b.report.add(ours.httpsFigures("node", viewers)...); err != nil {
 		return err
 	}
 	if _, err := exec.LookPath("mediamtx"); err != nil {
@@ -65,7 +61,7 @@ func (b *bench) https(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("measure MediaMTX: %w", err)
 	}
-	if err := b.addAll(theirs.httpsFigures("MediaMTX", viewers)...); err != nil {
+	if err := b.report.add(theirs.httpsFigures("MediaMTX", viewers)...); err != nil {
 		return err
 	}
 	for _, s := range []*seen{ours, theirs} {
@@ -73,7 +69,7 @@ func (b *bench) https(ctx context.Context) error {
 			return fmt.Errorf("cannot compare a saturated or failing run; lower -viewers: %s", s.note())
 		}
 	}
-	return b.addAll(figure{
+	return b.report.add(figure{
 		"https", "CPU ratio of node to MediaMTX", ours.server.Cores() / theirs.server.Cores(), "times", 1.0 / 3,
 		"HTTP/2; same stream, certificate and viewers, one run",
 	})
@@ -128,15 +124,15 @@ func (b *bench) watchHTTPS(ctx context.Context, n *node, playlist string, client
 	return s, nil
 }
 
-// writeCertificate writes a self-signed certificate for 127.0.0.1 and its key to one PEM file, and
+// writeCertificate writes a self-signed certificate for ips and its key to one PEM file, and
 // returns a client configuration that trusts it.
-func writeCertificate(path string) (*tls.Config, error) {
+func writeCertificate(path string, ips ...net.IP) (*tls.Config, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, err
 	}
 	template := &x509.Certificate{
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour), IPAddresses: []net.IP{{127, 0, 0, 1}},
+		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour), IPAddresses: ips,
 	}
 	cert, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"net/http"
 	"path/filepath"
@@ -12,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"shoal/internal/bench/proc"
 )
 
 // idle measures the disk writes and network traffic of three idle nodes.
@@ -20,19 +21,7 @@ func (b *bench) idle(ctx context.Context) error {
 		if err := c.quiet(ctx); err != nil {
 			return err
 		}
-		before, err := c.written()
-		if err != nil {
-			return err
-		}
-		files, err := c.changed()
-		if err != nil {
-			return err
-		}
-		said, err := c.said(ctx)
-		if err != nil {
-			return err
-		}
-		terms, err := c.term(ctx)
+		before, err := c.activity(ctx)
 		if err != nil {
 			return err
 		}
@@ -42,32 +31,20 @@ func (b *bench) idle(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		spoken, err := c.said(ctx)
+		after, err := c.activity(ctx)
 		if err != nil {
 			return err
 		}
-		rate := (spoken - said) / time.Since(began).Seconds() / 1000
-		after, err := c.written()
-		if err != nil {
-			return err
-		}
-		newest, err := c.changed()
-		if err != nil {
-			return err
-		}
-		now, err := c.term(ctx)
-		if err != nil {
-			return err
-		}
+		rate := (after.sent - before.sent) / time.Since(began).Seconds() / 1000
 		with := fmt.Sprintf("in %v; no file changed", b.opt.idle)
-		if newest.After(files) {
-			with = fmt.Sprintf("in %v; a file changed after %v", b.opt.idle, newest.Sub(began).Round(time.Millisecond))
+		if after.changed.After(before.changed) {
+			with = fmt.Sprintf("in %v; a file changed after %v", b.opt.idle, after.changed.Sub(began).Round(time.Millisecond))
 		}
-		if now != terms {
-			with += fmt.Sprintf("; %d new Raft terms", now-terms)
+		if after.term != before.term {
+			with += fmt.Sprintf("; %d new Raft terms", after.term-before.term)
 		}
-		return b.addAll(
-			figure{"idle", "disk writes of three idle nodes", float64(sum(after) - sum(before)), "B", none, with},
+		return b.report.add(
+			figure{"idle", "disk writes of three idle nodes", float64(after.written - before.written), "B", none, with},
 			figure{"idle", "total traffic of three idle nodes", rate, "KB/s", 20, fmt.Sprintf("UDP payload, over %v; other programs %.0f %%", b.opt.idle, 100*foreign)})
 	})
 }
@@ -96,13 +73,6 @@ func (c *trio) quiet(ctx context.Context) error {
 	return nil
 }
 
-func sum(values []int64) (all int64) {
-	for _, v := range values {
-		all += v
-	}
-	return all
-}
-
 // changed returns the latest modification time of any node's files.
 func (c *trio) changed() (newest time.Time, err error) {
 	for _, n := range c.nodes {
@@ -120,34 +90,34 @@ func (c *trio) changed() (newest time.Time, err error) {
 	return newest, err
 }
 
-// said returns the total bytes that the nodes have sent to each other.
-func (c *trio) said(ctx context.Context) (all float64, err error) {
+// activity is what all nodes have done since they started.
+type activity struct {
+	written int64   // bytes, to storage
+	sent    float64 // bytes, to each other
+	changed time.Time
+	term    int64
+}
+
+func (c *trio) activity(ctx context.Context) (a activity, err error) {
 	for _, n := range c.nodes {
-		v, err := n.metric(ctx, "shoal_transport_peer_sent_bytes_total")
-		if err != nil {
-			return 0, err
+		written, diskErr := proc.ReadWritten(n.pid)
+		sent, netErr := n.metric(ctx, "shoal_transport_peer_sent_bytes_total")
+		if err := errors.Join(diskErr, netErr); err != nil {
+			return a, err
 		}
-		all += v
+		a.written += written
+		a.sent += sent
 	}
-	return all, nil
+	if a.changed, err = c.changed(); err == nil {
+		a.term, err = c.term(ctx)
+	}
+	return a, err
 }
 
 // metric is the sum of a metric's samples.
 func (n *node) metric(ctx context.Context, name string) (float64, error) {
-	q, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.http+"/metrics", nil)
-	if err != nil {
-		return 0, err
-	}
-	res, err := http.DefaultClient.Do(q)
-	if err != nil {
-		return 0, err
-	}
-	defer res.Body.Close()
-	text, err := io.ReadAll(res.Body)
-	if err == nil && res.StatusCode != http.StatusOK {
-		err = fmt.Errorf("status %d", res.StatusCode)
-	}
-	if err != nil {
+	var text []byte
+	if err := n.client().call(ctx, http.MethodGet, "/metrics", nil, &text); err != nil {
 		return 0, fmt.Errorf("read metrics: %w", err)
 	}
 	return sample(string(text), name)

@@ -88,16 +88,12 @@ func (p ingestProtocol) compare(b *bench, ctx context.Context) (err error) {
 			"both segment for LL-HLS and record; same streams, at the same time",
 		})
 	}
-	return b.addAll(figures...)
+	return b.report.add(figures...)
 }
 
 func (p ingestProtocol) startNode(ctx context.Context, b *bench) (*ingestServer, error) {
-	n, err := b.newNode(b.opt.streams, false, func(string) error { return nil })
+	n, err := b.launch(ctx, spec{lives: b.opt.streams, args: []string{"--" + p.listener, "127.0.0.1:0"}})
 	if err != nil {
-		return nil, err
-	}
-	n.pinned, n.args = true, []string{"--" + p.listener, "127.0.0.1:0"}
-	if err := b.boot(ctx, n); err != nil {
 		return nil, err
 	}
 	var addrs map[string]any
@@ -112,7 +108,7 @@ func (p ingestProtocol) startMediaMTX(ctx context.Context, b *bench, lives []liv
 	if err != nil {
 		return nil, err
 	}
-	s := &ingestServer{name: job.name, node: &node{log: filepath.Join(dir, "log"), lives: lives, done: make(chan struct{})}}
+	s := &ingestServer{name: job.name, node: &node{log: filepath.Join(dir, "log"), lives: lives}}
 	if job.hls {
 		s.playlist = func(l live) string { return "/live/" + key(l) + "/index.m3u8" }
 	}
@@ -130,21 +126,7 @@ func (p ingestProtocol) startMediaMTX(ctx context.Context, b *bench, lives []liv
 	}
 	settings += fmt.Sprintf("logLevel: warn\nhlsAddress: %s\nhlsAlwaysRemux: %v\npaths:\n  all_others:\n", s.http, job.hls)
 	settings += fmt.Sprintf("    record: %v\n    recordPath: %q\n", job.record, filepath.Join(dir, "%path/%Y-%m-%d_%H-%M-%S-%f"))
-	conf := filepath.Join(dir, "mediamtx.yml")
-	if err := os.WriteFile(conf, []byte(settings), 0o600); err != nil {
-		return nil, fmt.Errorf("write MediaMTX's configuration: %w", err)
-	}
-	ctx, s.cancel = context.WithCancel(ctx)
-	if err := s.exec(b.server(ctx, "mediamtx", conf), b); err != nil {
-		s.cancel()
-		return nil, err
-	}
-	for deadline := time.Now().Add(patience); !dial(s.http); {
-		if rest(ctx, 5*time.Millisecond) != nil || time.Now().After(deadline) {
-			return nil, errors.Join(errors.New("MediaMTX is not listening"), s.stop(), s.logs())
-		}
-	}
-	return s, nil
+	return s, b.startServer(ctx, s.node, []string{"mediamtx"}, filepath.Join(dir, "mediamtx.yml"), settings, s.http)
 }
 
 // measure fills in each server's usage. It fails if a publisher stops or a stream has no playlist.

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 )
 
@@ -27,25 +28,31 @@ paths:
 
 // startMediaMTX runs MediaMTX on the servers' CPU, with a PEM file that holds a certificate and its key.
 func (b *bench) startMediaMTX(ctx context.Context, pemFile string) (*node, error) {
-	n := &node{log: filepath.Join(b.dir, "mediamtx.log"), lives: []live{{name: "mediamtx"}}, done: make(chan struct{})}
+	n := &node{log: filepath.Join(b.dir, "mediamtx.log"), lives: []live{{name: "mediamtx"}}}
 	if err := freeAddresses(&n.rtmp, &n.https); err != nil {
 		return nil, err
 	}
-	conf := filepath.Join(b.dir, "mediamtx.yml")
-	if err := os.WriteFile(conf, fmt.Appendf(nil, mediaMTXConf, n.rtmp, n.https, pemFile), 0o600); err != nil {
-		return nil, fmt.Errorf("write MediaMTX's configuration: %w", err)
+	config := fmt.Sprintf(mediaMTXConf, n.rtmp, n.https, pemFile)
+	return n, b.startServer(ctx, n, []string{"mediamtx"}, filepath.Join(b.dir, "mediamtx.yml"), config, n.rtmp, n.https)
+}
+
+// startServer writes config to file, runs command with that file as its last argument on the
+// servers' CPU, and waits until addrs accept connections.
+func (b *bench) startServer(ctx context.Context, n *node, command []string, file, config string, addrs ...string) error {
+	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
+		return fmt.Errorf("write the configuration of %s: %w", command[0], err)
 	}
 	ctx, n.cancel = context.WithCancel(ctx)
-	if err := n.exec(b.server(ctx, "mediamtx", conf), b); err != nil {
+	if err := n.exec(b.server(ctx, command[0], append(command[1:], file)...), b); err != nil {
 		n.cancel()
-		return nil, err
+		return err
 	}
-	for deadline := time.Now().Add(patience); !dial(n.rtmp) || !dial(n.https); {
+	for deadline := time.Now().Add(patience); slices.ContainsFunc(addrs, func(addr string) bool { return !dial(addr) }); {
 		if rest(ctx, 5*time.Millisecond) != nil || time.Now().After(deadline) {
-			return nil, errors.Join(errors.New("MediaMTX is not listening"), n.stop(), n.logs())
+			return errors.Join(fmt.Errorf("%s is not listening", command[0]), n.stop(), n.logs())
 		}
 	}
-	return n, nil
+	return nil
 }
 
 // freeAddresses finds distinct loopback ports that are free now.

@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"sync"
-	"syscall"
 	"time"
 
 	"shoal/internal/bench/viewer"
@@ -39,60 +37,31 @@ http {
 }
 `
 
-// nginx runs f while nginx serves a folder.
-func (b *bench) nginx(ctx context.Context, root string, f func(addr string, pid int) error) error {
-	return b.nginxWith(ctx, func(_, addr string) (string, error) {
-		return fmt.Sprintf("server { listen %s; root %s; }", addr, root), nil
-	}, f)
-}
-
-// nginxWith runs f while nginx runs with the directives that servers returns for its http block.
-func (b *bench) nginxWith(ctx context.Context, servers func(dir, addr string) (string, error), f func(addr string, pid int) error) error {
+// nginx runs f while nginx runs with the directives that servers returns for its http block.
+func (b *bench) nginx(ctx context.Context, servers func(dir, addr string) (string, error), f func(addr string, pid int) error) error {
 	dir, err := os.MkdirTemp(b.dir, "nginx-")
 	if err != nil {
 		return fmt.Errorf("create nginx directory: %w", err)
 	}
 	// nginx cannot inherit a socket, so find a port that is free now.
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return fmt.Errorf("find a port for nginx: %w", err)
+	n := &node{log: filepath.Join(dir, "error.log")}
+	if err := freeAddresses(&n.http); err != nil {
+		return err
 	}
-	addr := l.Addr().String()
-	_ = l.Close()
 	user := ""
 	if os.Getuid() == 0 {
 		user = "user root;" // the default worker user cannot read the directory
 	}
-	directives, err := servers(dir, addr)
+	directives, err := servers(dir, n.http)
 	if err != nil {
 		return err
 	}
-	conf := filepath.Join(dir, "nginx.conf")
-	if err := os.WriteFile(conf, fmt.Appendf(nil, nginxConf, dir, directives, user), 0o600); err != nil {
-		return fmt.Errorf("write nginx's configuration: %w", err)
+	config := fmt.Sprintf(nginxConf, dir, directives, user)
+	if err := b.startServer(ctx, n, []string{"nginx", "-e", n.log, "-c"}, filepath.Join(dir, "nginx.conf"), config, n.http); err != nil {
+		return err
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	cmd := b.server(ctx, "nginx", "-c", conf, "-e", filepath.Join(dir, "error.log"))
-	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
-	cmd.WaitDelay = patience
-	if err := cmd.Start(); err != nil {
-		cancel()
-		return fmt.Errorf("start nginx: %w", err)
-	}
-	defer func() {
-		cancel()
-		_ = cmd.Wait() // it was just canceled
-	}()
-	for deadline := time.Now().Add(patience); !dial(addr); {
-		if time.Now().After(deadline) {
-			text, _ := os.ReadFile(filepath.Join(dir, "error.log"))
-			return fmt.Errorf("nginx is not listening: %s", text)
-		}
-		if err := rest(ctx, 5*time.Millisecond); err != nil {
-			return err
-		}
-	}
-	return f(addr, cmd.Process.Pid)
+	defer n.stop() //nolint:errcheck // its exit status does not affect the measurement
+	return f(n.http, n.pid)
 }
 
 // replay measures nginx serving a tape, with the same bytes, client count and request rate as the
@@ -105,7 +74,10 @@ func (b *bench) replay(ctx context.Context, t *tape, clients int, ours *seen) (s
 	perTurn := float64(t.n) / float64(len(t.turns))
 	rate := float64(ours.counts.Requests.Load()) / ours.server.Wall.Seconds() / float64(clients)
 	every := time.Duration(perTurn / rate * float64(time.Second))
-	err = b.nginx(ctx, t.dir, func(addr string, pid int) error {
+	static := func(_, addr string) (string, error) {
+		return fmt.Sprintf("server { listen %s; root %s; }", addr, t.dir), nil
+	}
+	err = b.nginx(ctx, static, func(addr string, pid int) error {
 		s = &seen{counts: &viewer.Counters{}}
 		working, end := context.WithCancel(ctx)
 		var wg sync.WaitGroup

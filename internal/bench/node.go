@@ -63,34 +63,28 @@ func key(l live) string { return "bench-stream-key-" + l.name }
 // patience is the timeout for a node to start or stop.
 const patience = 20 * time.Second
 
-// launch starts a node with the given number of streams, and waits until it listens.
-func (b *bench) launch(ctx context.Context, lives int) (*node, error) {
-	return b.launchOn(ctx, lives, func(string) error { return nil })
+// spec describes a node to start.
+type spec struct {
+	lives    int
+	replay   bool                    // save the streams as replays
+	prepare  func(data string) error // fills the data directory; nil for an empty one
+	args     []string                // more flags of "shoal serve"
+	unpinned bool                    // do not confine it to the servers' CPU
 }
 
-// launchOn is like launch, but first calls prepare on the data directory.
-func (b *bench) launchOn(ctx context.Context, lives int, prepare func(data string) error) (*node, error) {
-	n, err := b.newNode(lives, false, prepare)
-	if err != nil {
-		return nil, err
-	}
-	n.pinned = true
-	return n, b.boot(ctx, n)
-}
-
-// newNode creates a node's directory and a configuration with the given number of streams.
-func (b *bench) newNode(lives int, replay bool, prepare func(data string) error) (*node, error) {
+// launch starts a node in a new directory, and waits until it listens.
+func (b *bench) launch(ctx context.Context, s spec) (*node, error) {
 	dir, err := os.MkdirTemp(b.dir, "node-")
 	if err != nil {
 		return nil, fmt.Errorf("create node directory: %w", err)
 	}
-	n := &node{dir: dir, data: filepath.Join(dir, "data"), log: filepath.Join(dir, "log")}
+	n := &node{dir: dir, data: filepath.Join(dir, "data"), log: filepath.Join(dir, "log"), args: s.args, pinned: !s.unpinned}
 	var config strings.Builder
 	config.WriteString("lives:\n")
-	for i := range lives {
+	for i := range s.lives {
 		l := live{fmt.Sprintf("bench-%d", i), uuid.NewString()}
 		n.lives = append(n.lives, l)
-		fmt.Fprintf(&config, "  - {name: %s, key: %s, uuid: %s, replay: %v}\n", l.name, key(l), l.id, replay)
+		fmt.Fprintf(&config, "  - {name: %s, key: %s, uuid: %s, replay: %v}\n", l.name, key(l), l.id, s.replay)
 	}
 	if err := os.WriteFile(n.config(), []byte(config.String()), 0o600); err != nil {
 		return nil, fmt.Errorf("write a node's configuration: %w", err)
@@ -98,10 +92,12 @@ func (b *bench) newNode(lives int, replay bool, prepare func(data string) error)
 	if err := os.Mkdir(n.data, 0o700); err != nil {
 		return nil, fmt.Errorf("create data directory: %w", err)
 	}
-	if err := prepare(n.data); err != nil {
-		return nil, fmt.Errorf("prepare a node: %w", err)
+	if s.prepare != nil {
+		if err := s.prepare(n.data); err != nil {
+			return nil, fmt.Errorf("prepare a node: %w", err)
+		}
 	}
-	return n, nil
+	return n, b.boot(ctx, n)
 }
 
 func (n *node) config() string { return filepath.Join(n.dir, "shoal.yaml") }
@@ -117,7 +113,6 @@ func (b *bench) boot(ctx context.Context, n *node) error {
 	}
 	args = append(args, n.args...)
 	ctx, n.cancel = context.WithCancel(ctx)
-	n.done = make(chan struct{})
 	cmd := b.anywhere(ctx, b.bin, args...)
 	if n.pinned {
 		cmd = b.server(ctx, b.bin, args...)
@@ -151,7 +146,7 @@ func (n *node) exec(cmd *exec.Cmd, b *bench) error {
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("start %s: %w", cmd.Path, err)
 	}
-	n.pid, n.killed = cmd.Process.Pid, false
+	n.pid, n.killed, n.done = cmd.Process.Pid, false, make(chan struct{})
 	go func() {
 		defer close(n.done)
 		n.err = cmd.Wait()
@@ -240,9 +235,14 @@ func (n *node) memoryMB() (anon, rss float64, err error) {
 
 func mb(bytes int64) float64 { return float64(bytes) / 1e6 }
 
-// with runs f with a fresh node and ends the node.
-func (b *bench) with(ctx context.Context, lives int, f func(*node) error) (err error) {
-	n, err := b.launch(ctx, lives)
+// with is withNode for a node that needs nothing but streams.
+func (b *bench) with(ctx context.Context, lives int, f func(*node) error) error {
+	return b.withNode(ctx, spec{lives: lives}, f)
+}
+
+// withNode runs f with a fresh node and ends the node.
+func (b *bench) withNode(ctx context.Context, s spec, f func(*node) error) (err error) {
+	n, err := b.launch(ctx, s)
 	if err != nil {
 		return err
 	}

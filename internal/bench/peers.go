@@ -2,21 +2,15 @@ package main
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/rsa"
 	"crypto/tls"
-	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
 	"log"
-	"math/big"
 	"net"
 	"net/http"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -63,6 +57,7 @@ func newPeers(dir string, count int) (*peers, error) {
 		return nil, err
 	}
 	var all []net.Listener
+	var ips []net.IP
 	port := "0"
 	for i := range count {
 		l, err := net.Listen("tcp", fmt.Sprintf("127.1.%d.%d:%s", i/250, 1+i%250, port))
@@ -74,8 +69,12 @@ func newPeers(dir string, count int) (*peers, error) {
 		}
 		_, port, _ = net.SplitHostPort(l.Addr().String())
 		all, p.hosts = append(all, l), append(p.hosts, l.Addr().String())
+		ips = append(ips, l.Addr().(*net.TCPAddr).IP)
 	}
-	cert, err := p.certify(all)
+	if _, err := writeCertificate(p.cert, ips...); err != nil {
+		return nil, err
+	}
+	cert, err := tls.LoadX509KeyPair(p.cert, p.cert)
 	if err != nil {
 		return nil, err
 	}
@@ -86,27 +85,6 @@ func newPeers(dir string, count int) (*peers, error) {
 		p.serving.Go(func() { _ = p.server.ServeTLS(l, "", "") })
 	}
 	return p, nil
-}
-
-// certify creates one certificate for all peers and saves it for the node to trust.
-func (p *peers) certify(all []net.Listener) (tls.Certificate, error) {
-	template := &x509.Certificate{
-		SerialNumber: big.NewInt(1), NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour), IsCA: true, BasicConstraintsValid: true,
-		KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
-	}
-	for _, l := range all {
-		template.IPAddresses = append(template.IPAddresses, l.Addr().(*net.TCPAddr).IP)
-	}
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	err = os.WriteFile(p.cert, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o600)
-	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, err
 }
 
 // stop shuts the peers down.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"shoal/internal/bench/proc"
 	"shoal/internal/live/encoder"
 )
 
@@ -44,7 +45,7 @@ func (b *bench) facts(ctx context.Context) error {
 		if now != terms {
 			with += fmt.Sprintf("; %d new Raft terms", now-terms)
 		}
-		return b.addAll(
+		return b.report.add(
 			figure{"facts", "log and state writes for a 24-hour stream", l.perDay(b.opt.onAir) / 1e6, "MB", 8, with},
 			figure{"facts", "log and state writes per entry", l.perEntry() / 1000, "KB", 0, "mean of sequential entries"})
 	})
@@ -81,27 +82,19 @@ func (l life) perDay(onAir time.Duration) float64 {
 
 // observe starts, runs and ends a stream, and measures each phase.
 func (c *trio) observe(ctx context.Context, clip *encoder.Clip) (l life, err error) {
-	look := func() (at cost, err error) {
-		w, err := c.written()
-		if err != nil {
-			return at, err
-		}
-		at.bytes = w[len(w)-1]
-		at.entries, err = c.entries(ctx)
-		return at, err
-	}
 	var at cost
 	phase := func(d time.Duration) (cost, error) {
 		if err := rest(ctx, d); err != nil {
 			return cost{}, err
 		}
-		now, err := look()
-		if err != nil {
+		written, diskErr := proc.ReadWritten(c.nodes[len(c.nodes)-1].pid)
+		s, err := c.nodes[0].control().Status(ctx, false)
+		if err := errors.Join(diskErr, err); err != nil {
 			return cost{}, err
 		}
 		was := at
-		at = now
-		return cost{now.entries - was.entries, now.bytes - was.bytes}, nil
+		at = cost{int64(s.Applied), written} // the applied index approximates the number of entries
+		return cost{at.entries - was.entries, at.bytes - was.bytes}, nil
 	}
 	if err := c.quiet(ctx); err != nil {
 		return l, err

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -53,29 +54,24 @@ type report struct {
 	others   float64 // peak fraction of a core that other programs used in any measurement
 }
 
-// add records a figure and appends it to the JSON file at once, so that an interrupted run keeps
+// add records figures and appends them to the JSON file at once, so that an interrupted run keeps
 // its results.
-func (r *report) add(f figure) error {
-	r.figures = append(r.figures, f)
+func (r *report) add(figures ...figure) error {
+	r.figures = append(r.figures, figures...)
 	if r.jsonFile == "" {
 		return nil
-	}
-	line, err := json.Marshal(struct {
-		figure
-		Verdict string `json:"verdict,omitempty"`
-	}{f, f.verdict()})
-	if err != nil {
-		return fmt.Errorf("write a figure: %w", err)
 	}
 	file, err := os.OpenFile(r.jsonFile, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
 	if err != nil {
 		return fmt.Errorf("write a figure: %w", err)
 	}
-	_, err = file.Write(append(line, '\n'))
-	if closed := file.Close(); err == nil {
-		err = closed
+	for _, f := range figures {
+		err = cmp.Or(err, json.NewEncoder(file).Encode(struct {
+			figure
+			Verdict string `json:"verdict,omitempty"`
+		}{f, f.verdict()}))
 	}
-	if err != nil {
+	if err := cmp.Or(err, file.Close()); err != nil {
 		return fmt.Errorf("write a figure: %w", err)
 	}
 	return nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"net/http"
 	"net/url"
@@ -17,7 +16,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"shoal/cluster"
-	"shoal/cluster/state"
 	"shoal/federation/search"
 	"shoal/internal/catalog/siteconfig"
 )
@@ -54,14 +52,10 @@ func (b *bench) searchIndex(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	n, err := b.newNode(1, false, func(data string) error {
+	n, err := b.launch(ctx, spec{lives: 1, prepare: func(data string) error {
 		return errors.Join(enableIndex(ctx, data, hosts), os.Symlink(dir, filepath.Join(data, "search")))
-	})
+	}})
 	if err != nil {
-		return err
-	}
-	n.pinned = true
-	if err := b.boot(ctx, n); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, n.stop()) }()
@@ -102,7 +96,7 @@ func (b *bench) searchIndex(ctx context.Context) (err error) {
 		return err
 	}
 	size := fmt.Sprintf("%d videos", b.opt.indexed)
-	return b.addAll(append(figures,
+	return b.report.add(append(figures,
 		figure{"search", "p95, all queries", quantile(all, 0.95), "ms", 100, fmt.Sprintf("%s, over HTTP; slowest %s ms", size, number(all[len(all)-1]))},
 		figure{"search", "p95 of the node's CPU time", quantile(cpu, 0.95), "ms", 0, "median " + number(quantile(cpu, 0.5)) + " ms"},
 		figure{"search", "RssAnon", peak, "MB", 150, size + ", highest after each class of queries"},
@@ -118,30 +112,19 @@ func (n *node) cpuTime() time.Duration {
 
 // enableIndex stores the settings before the node starts, because a node without them deletes its index.
 func enableIndex(ctx context.Context, data string, hosts []string) error {
-	reg := state.NewRegistry()
-	siteconfig.Register(reg)
-	n, err := cluster.Open(cluster.Config{Data: data}, reg, slog.New(slog.DiscardHandler), nil)
-	if err != nil {
-		return err
-	}
-	if err = n.Ready(ctx); err == nil {
-		settings := search.Settings{Mode: search.ModeIndex, Instances: strings.Join(hosts, "\n"), IntervalHours: 24}
-		err = siteconfig.New(n, n).Set(ctx, search.SettingName, settings)
-	}
-	return errors.Join(err, n.Close())
+	settings := search.Settings{Mode: search.ModeIndex, Instances: strings.Join(hosts, "\n"), IntervalHours: 24}
+	return withState(ctx, data, func(ctx context.Context, n *cluster.Node) error {
+		return siteconfig.New(n, n).Set(ctx, search.SettingName, settings)
+	}, siteconfig.Register)
 }
 
 // waitForIndex waits until the node has opened the index, and checks that all videos are in it.
 func waitForIndex(ctx context.Context, c *client, want int) error {
 	var list struct{ Data []search.Listing }
-	for deadline := time.Now().Add(30 * time.Second); ; {
-		err := c.call(ctx, http.MethodGet, "/api/v1/instances/hosts", nil, &list)
-		if err == nil {
-			break
-		}
-		if time.Now().After(deadline) || rest(ctx, 100*time.Millisecond) != nil {
-			return err
-		}
+	if err := await(ctx, 30*time.Second, "the index is open", func(ctx context.Context) error {
+		return c.call(ctx, http.MethodGet, "/api/v1/instances/hosts", nil, &list)
+	}); err != nil {
+		return err
 	}
 	videos := 0
 	for _, in := range list.Data {

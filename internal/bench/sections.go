@@ -19,15 +19,6 @@ func median(values []float64) float64 {
 	return values[len(values)/2]
 }
 
-func (b *bench) addAll(figures ...figure) error {
-	for _, f := range figures {
-		if err := b.report.add(f); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // medianStartup returns the time from exec until a new node listens, in milliseconds.
 func (b *bench) medianStartup(ctx context.Context) (float64, error) {
 	var listening []float64
@@ -49,7 +40,7 @@ func (b *bench) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	err = b.addAll(figure{"start", "start-up time", startup, "ms", 300, fmt.Sprintf("median of %d", tries)})
+	err = b.report.add(figure{"start", "start-up time", startup, "ms", 300, fmt.Sprintf("median of %d", tries)})
 	if err != nil {
 		return err
 	}
@@ -61,7 +52,7 @@ func (b *bench) start(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		return b.addAll(
+		return b.report.add(
 			figure{"start", "RssAnon, idle", anon, "MB", 25, "5 s after start-up"},
 			figure{"start", "RSS, idle", rss, "MB", 0, "including the mapped binary"})
 	})
@@ -84,7 +75,7 @@ func (b *bench) first(ctx context.Context) error {
 		return err
 	}
 	middle := median(took)
-	return b.addAll(figure{
+	return b.report.add(figure{
 		"first", "first keyframe sent to first part listed", middle, "ms", 400,
 		fmt.Sprintf("median of %d, worst %.0f ms; polled every 5 ms", tries, took[len(took)-1]),
 	})
@@ -108,7 +99,7 @@ func (b *bench) delay(ctx context.Context) error {
 	viewers := b.or(50)
 	return b.withAudience(ctx, viewers, nil, func(s *seen) error {
 		with := fmt.Sprintf("%d viewers, %s", viewers, s.note())
-		return b.addAll(
+		return b.report.add(
 			figure{"delay", "frame sent to part received, p50", s.frame.P50, "ms", 130, with},
 			figure{"delay", "frame sent to part received, p95", s.frame.P95, "ms", 250, fmt.Sprintf("%d frames sampled", s.frame.N)},
 			figure{"delay", "frame sent to part received, p99", s.frame.P99, "ms", 0, fmt.Sprintf("max %.0f ms", s.frame.Max)},
@@ -125,7 +116,7 @@ func (s *seen) stalls() string {
 func (b *bench) cost(ctx context.Context) error {
 	viewers := b.or(200)
 	return b.withAudience(ctx, viewers, nil, func(s *seen) error {
-		return b.addAll(
+		return b.report.add(
 			figure{"cost", "CPU per 1,000 requests", s.perThousand(), "s", 0.08, fmt.Sprintf("%d viewers, %s", viewers, s.note())},
 			figure{"cost", "frame sent to part received, p95", s.frame.P95, "ms", 0, s.stalls()})
 	})
@@ -151,7 +142,7 @@ func (b *bench) static(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return b.addAll(
+	return b.report.add(
 		figure{"static", "CPU per 1,000 requests, node", ours.perThousand(), "s", 0, fmt.Sprintf("%d viewers, %s", viewers, ours.note())},
 		figure{"static", "CPU per 1,000 requests, nginx", theirs.perThousand(), "s", 0, fmt.Sprintf("%d clients, %s", viewers, theirs.note())},
 		figure{"static", "ratio of node to nginx", ours.perThousand() / theirs.perThousand(), "times", 1.5, "same bytes, clients and request rate, one run"})
@@ -161,7 +152,7 @@ func (b *bench) static(ctx context.Context) error {
 func (b *bench) crowded(ctx context.Context) error {
 	return b.withAudience(ctx, b.opt.crowd, nil, func(s *seen) error {
 		with := fmt.Sprintf("%d viewers of %.1f Mbit/s, %s", b.opt.crowd, b.clipMbit(), s.note())
-		return b.addAll(
+		return b.report.add(
 			figure{"crowd", "frame sent to part received, p95", s.frame.P95, "ms", 350, with},
 			figure{"crowd", "frame sent to part received, p50", s.frame.P50, "ms", 0, s.stalls()},
 			figure{"crowd", "peak RssAnon", mb(s.server.AnonPeak), "MB", 0, ""})
@@ -183,26 +174,10 @@ func (b *bench) inputs(ctx context.Context) error {
 		return err
 	}
 	return b.with(ctx, publishers, func(n *node) (err error) {
-		var feeds []*feed
-		defer func() {
-			for _, f := range feeds {
-				err = errors.Join(err, f.stop())
-			}
-		}()
-		for _, l := range n.lives {
-			feeds = append(feeds, publish(ctx, n, l, clip))
-			if err := rest(ctx, 50*time.Millisecond); err != nil { // stagger the keyframes
-				return err
-			}
-		}
+		sent, stop := publishAll(ctx, []*node{n}, n.lives, clip)
+		defer func() { err = errors.Join(err, stop()) }()
 		if err := rest(ctx, pictured); err != nil {
 			return err
-		}
-		sent := func() (sum int64) {
-			for _, f := range feeds {
-				sum += f.bytes.Load()
-			}
-			return sum
 		}
 		before := sent()
 		server, load, err := b.window(ctx, n.pid, &viewer.Counters{})
@@ -210,7 +185,7 @@ func (b *bench) inputs(ctx context.Context) error {
 			return err
 		}
 		mbit := float64(sent()-before) * 8 / 1e6 / server.Wall.Seconds()
-		return b.addAll(
+		return b.report.add(
 			figure{
 				"inputs", "CPU per 2.5 Mbit/s input", 100 * server.Cores() / mbit * 2.5, "% of a core", 0.5,
 				fmt.Sprintf("%d streams, %.1f Mbit/s in total, load generator %.0f %%, other programs %.0f %%", publishers, mbit, 100*load.Cores(), 100*server.Foreign),
@@ -237,7 +212,7 @@ func (b *bench) memory(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		return b.addAll(
+		return b.report.add(
 			figure{"memory", "RssAnon, one stream", anon, "MB", 40, fmt.Sprintf("after %v; peak %.1f MB, mean %.1f MB", fullWindow, mb(u.AnonPeak), mb(u.AnonMean))},
 			figure{"memory", "RSS, one stream", rss, "MB", 0, "including the mapped binary"})
 	})

@@ -36,15 +36,25 @@ const (
 
 // state measures a node with many videos.
 func (b *bench) state(ctx context.Context) error {
-	n, err := b.launchOn(ctx, 1, func(data string) error { return b.shelve(ctx, data) })
+	s := spec{lives: 1, prepare: func(data string) error { return b.shelve(ctx, data) }}
+	return b.withNode(ctx, s, func(n *node) error { return b.question(ctx, n) })
+}
+
+// withState opens the state in a stopped node's data directory for f, with the given packages.
+func withState(ctx context.Context, data string, f func(context.Context, *cluster.Node) error, packages ...func(*state.Registry)) error {
+	reg := state.NewRegistry()
+	for _, register := range packages {
+		register(reg)
+	}
+	n, err := cluster.Open(cluster.Config{Data: data}, reg, slog.New(slog.DiscardHandler), nil)
 	if err != nil {
 		return err
 	}
-	err = b.question(ctx, n)
-	if stopped := n.stop(); err == nil {
-		err = stopped
+	defer n.Close() //nolint:errcheck // what was acknowledged is on disk
+	if err := n.Ready(ctx); err != nil {
+		return err
 	}
-	return err
+	return f(ctx, n)
 }
 
 // shelve copies a catalog of videos, generated once per run, to a node's data directory.
@@ -55,7 +65,7 @@ func (b *bench) shelve(ctx context.Context, data string) error {
 		if err != nil {
 			return err
 		}
-		if err := b.fill(ctx, half); err != nil {
+		if err := withState(ctx, half, b.fill, catalog.Register, session.Register); err != nil {
 			return err
 		}
 		if err := os.Rename(half, made); err != nil {
@@ -66,19 +76,8 @@ func (b *bench) shelve(ctx context.Context, data string) error {
 }
 
 // fill creates the videos the normal way, as streams that end with a replay.
-func (b *bench) fill(ctx context.Context, data string) error {
+func (b *bench) fill(ctx context.Context, n *cluster.Node) error {
 	began := time.Now()
-	reg := state.NewRegistry()
-	catalog.Register(reg)
-	session.Register(reg)
-	n, err := cluster.Open(cluster.Config{Data: data}, reg, slog.New(slog.DiscardHandler), nil)
-	if err != nil {
-		return err
-	}
-	defer n.Close() //nolint:errcheck // what was acknowledged is on disk
-	if err := n.Ready(ctx); err != nil {
-		return err
-	}
 	cat := catalog.New(n, n)
 	au := auth.New(cat, auth.DefaultConfig(), slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	if _, err := au.Root(ctx, rootPassword); err != nil {
@@ -126,16 +125,11 @@ func put(ctx context.Context, cat *catalog.Catalog, channel int64, i int) error 
 
 // question measures reads and writes through the node's API.
 func (b *bench) question(ctx context.Context, n *node) error {
-	c := &client{base: "http://" + n.http}
+	c := n.client()
 	if err := c.logIn(ctx); err != nil {
 		return err
 	}
-	var list struct {
-		Total int `json:"total"`
-		Data  []struct {
-			UUID string `json:"uuid"`
-		} `json:"data"`
-	}
+	var list videoPage
 	if err := c.call(ctx, http.MethodGet, "/api/v1/videos?count=20", nil, &list); err != nil {
 		return err
 	}
@@ -163,7 +157,7 @@ func (b *bench) question(ctx context.Context, n *node) error {
 		return err
 	}
 	with := fmt.Sprintf("%d videos", b.opt.shelf)
-	return b.addAll(
+	return b.report.add(
 		figure{"state", "list of 20, first page, median", median(first), "ms", 10, with + ", over HTTP"},
 		figure{"state", "list of 20, 200 different pages, median", median(far), "ms", 10, "offsets from 0 to 20,000"},
 		figure{"state", "write acknowledged, median", median(write), "ms", 15, "over HTTP, on disk"},
@@ -187,6 +181,14 @@ func timed(do func(i int) error) ([]float64, error) {
 // client is a client of a node's API.
 type client struct{ base, token string }
 
+func (n *node) client() *client { return &client{base: "http://" + n.http} }
+
+// videoPage is the part of a list of videos that the sections need.
+type videoPage struct {
+	Total int
+	Data  []struct{ UUID string }
+}
+
 func (c *client) logIn(ctx context.Context) error {
 	var app struct {
 		ID     string `json:"client_id"`
@@ -206,6 +208,7 @@ func (c *client) logIn(ctx context.Context) error {
 	return err
 }
 
+// call sends a request. It decodes the response into reply as JSON, unless reply is a *[]byte.
 func (c *client) call(ctx context.Context, method, path string, body, reply any) error {
 	var content io.Reader
 	kind := "application/json"
@@ -240,6 +243,10 @@ func (c *client) call(ctx context.Context, method, path string, body, reply any)
 	case res.StatusCode > 299:
 		return fmt.Errorf("%s %s: status %d: %s", method, path, res.StatusCode, text)
 	case reply == nil:
+		return nil
+	}
+	if raw, ok := reply.(*[]byte); ok {
+		*raw = text
 		return nil
 	}
 	return json.Unmarshal(text, reply)

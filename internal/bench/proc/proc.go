@@ -73,13 +73,19 @@ func parseWritten(io []byte) (int64, error) {
 	return 0, errors.New("the kernel does not report write_bytes")
 }
 
-// cpu is the user and system time of a process and all its threads, 0 if it has ended.
-func cpu(pid int) time.Duration {
+// ReadCPU returns the user and system time of a process and all its threads.
+func ReadCPU(pid int) (time.Duration, error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
-		return 0
+		return 0, fmt.Errorf("read the CPU time of process %d: %w", pid, err)
 	}
-	return parseCPU(b)
+	return parseCPU(b), nil
+}
+
+// cpu is like ReadCPU, but returns 0 if the process has ended.
+func cpu(pid int) time.Duration {
+	d, _ := ReadCPU(pid)
+	return d
 }
 
 func parseCPU(stat []byte) time.Duration {
