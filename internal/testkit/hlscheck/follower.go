@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -316,7 +317,7 @@ func (f *follower) reports(p *playlist) {
 	count := map[string]int{}
 	for _, r := range p.reports {
 		count[r.uri]++
-		if r.uri == f.file || !contains(f.others, r.uri) {
+		if r.uri == f.file || !slices.Contains(f.others, r.uri) {
 			f.fault(ruleReport, r.uri, "it is not another rendition of the live")
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -70,7 +71,7 @@ func parseAttributes(s string, quoted, plain []string) (attributes, error) {
 		if isQuoted {
 			value, list = strings.TrimSuffix(inner, `"`), quoted
 		}
-		if !contains(list, name) {
+		if !slices.Contains(list, name) {
 			return nil, fmt.Errorf("unexpected attribute %s=%s", name, raw)
 		}
 		if _, twice := a[name]; twice {
@@ -80,15 +81,6 @@ func parseAttributes(s string, quoted, plain []string) (attributes, error) {
 		s = rest
 	}
 	return a, nil
-}
-
-func contains(list []string, s string) bool {
-	for _, l := range list {
-		if l == s {
-			return true
-		}
-	}
-	return false
 }
 
 func (a attributes) need(names ...string) error {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -22,12 +23,7 @@ type variant struct {
 }
 
 func (v *variant) video() bool {
-	for _, c := range v.codecs {
-		if !strings.HasPrefix(c, "mp4a.") && c != "opus" {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(v.codecs, func(c string) bool { return !strings.HasPrefix(c, "mp4a.") && c != "opus" })
 }
 
 var (

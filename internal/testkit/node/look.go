@@ -19,12 +19,9 @@ import (
 	"github.com/prometheus/common/model"
 
 	"shoal/federation/rest/shape"
+	"shoal/internal/bench/proc"
 	"shoal/internal/sys/retry"
 )
-
-// clockTick is the unit of times in /proc: USER_HZ, which is 100 on every architecture that Go runs
-// Linux on.
-const clockTick = time.Second / 100
 
 // Live is the web UI API's view of a stream or replay.
 type Live = shape.Live
@@ -124,17 +121,11 @@ func (n *Node) Metric(ctx context.Context, name string, labels ...string) (float
 
 // Memory is the node's anonymous memory (RssAnon) in bytes.
 func (n *Node) Memory() (int64, error) {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.cmd.Process.Pid))
-	if err != nil {
-		return 0, err
+	m, err := proc.ReadMemory(n.PID())
+	if err == nil && m.RSS == 0 {
+		err = errors.New("the node has exited")
 	}
-	for line := range strings.Lines(string(text)) {
-		if rest, ok := strings.CutPrefix(line, "RssAnon:"); ok {
-			kb, err := strconv.ParseInt(strings.TrimSpace(strings.TrimSuffix(strings.TrimSpace(rest), "kB")), 10, 64)
-			return kb << 10, err
-		}
-	}
-	return 0, fmt.Errorf("/proc tells no RssAnon of the node: %s", text)
+	return m.Anon, err
 }
 
 // Goroutines returns the node's goroutine count.
@@ -144,42 +135,10 @@ func (n *Node) Goroutines(ctx context.Context) (int, error) {
 }
 
 // CPU is the processor time that the node has taken so far.
-func (n *Node) CPU() (time.Duration, error) {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", n.cmd.Process.Pid))
-	if err != nil {
-		return 0, err
-	}
-	// The name of the command may have spaces; it ends at the last parenthesis. utime and stime are
-	// fields 14 and 15.
-	_, rest, _ := strings.Cut(string(text), ") ")
-	f := strings.Fields(rest)
-	if len(f) < 13 {
-		return 0, fmt.Errorf("/proc tells too little of the node: %s", text)
-	}
-	var ticks int64
-	for _, s := range f[11:13] {
-		t, err := strconv.ParseInt(s, 10, 64)
-		if err != nil {
-			return 0, err
-		}
-		ticks += t
-	}
-	return time.Duration(ticks) * clockTick, nil
-}
+func (n *Node) CPU() (time.Duration, error) { return proc.ReadCPU(n.PID()) }
 
 // Written returns how many bytes the node has written to storage.
-func (n *Node) Written() (int64, error) {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", n.cmd.Process.Pid))
-	if err != nil {
-		return 0, err
-	}
-	for line := range strings.Lines(string(text)) {
-		if rest, ok := strings.CutPrefix(line, "write_bytes: "); ok {
-			return strconv.ParseInt(strings.TrimSpace(rest), 10, 64)
-		}
-	}
-	return 0, fmt.Errorf("/proc does not tell what the node has written: %s", text)
-}
+func (n *Node) Written() (int64, error) { return proc.ReadWritten(n.PID()) }
 
 // Hold suspends the node's child processes.
 func (n *Node) Hold() error {
