@@ -65,12 +65,10 @@ func (a *API) getMyAbuses(c *call, q *abusesQuery, _ *None) (shape.Page[shape.Ab
 // abuses returns a page of reports. full includes the fields for moderators.
 func (c *call) abuses(q *abusesQuery, f moderation.ReportFilter, full bool) (shape.Page[shape.Abuse], error) {
 	all, total, err := c.api.Moderator.Moderation.Reports(c.Context(), f)
-	reply := paged(&q.page, false, total, all, func(r *moderation.Report) shape.Abuse {
-		s, e := c.abuse(r, full)
-		err = errors.Join(err, e)
-		return s
-	})
-	return reply, err
+	if err != nil {
+		return shape.Page[shape.Abuse]{}, err
+	}
+	return tryPaged(&q.page, total, all, func(r *moderation.Report) (shape.Abuse, error) { return c.abuse(r, full) })
 }
 
 // abuse converts a report, including its subject if that still exists.
@@ -175,12 +173,7 @@ func (a *API) postAbuse(c *call, _ *None, b *shape.NewAbuse) (reply shape.Create
 			return reply, api.Errorf(http.StatusNotFound, "Video not found")
 		}
 		r.About = moderation.Video(&v)
-		if b.Video.StartAt != nil {
-			r.Start = *b.Video.StartAt
-		}
-		if b.Video.EndAt != nil {
-			r.Until = *b.Video.EndAt
-		}
+		r.Start, r.Until = or(b.Video.StartAt, -1), or(b.Video.EndAt, -1)
 	case b.Comment != nil && b.Video == nil && b.Account == nil:
 		if err := c.mayReport(b.Comment.ID); err != nil {
 			return reply, err
@@ -223,13 +216,10 @@ func (c *call) mayReport(comment int64) error {
 }
 
 func (a *API) putAbuse(c *call, _ *None, b *shape.AbuseChange) (None, error) {
-	var s *moderation.State
 	if b.State != nil {
-		state := moderation.State(*b.State)
-		s = &state
 		c.Audit("", strings.ToLower(shape.Moderated[*b.State])+": "+c.report.About.Title)
 	}
-	_, err := a.Moderator.Moderation.Judge(c.Context(), c.report.ID, s, b.ModerationComment)
+	_, err := a.Moderator.Moderation.Judge(c.Context(), c.report.ID, enum[moderation.State](b.State), b.ModerationComment)
 	return None{}, err
 }
 

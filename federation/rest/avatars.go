@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
-	"net/http"
 	"regexp"
 	"strconv"
 	"time"
@@ -182,7 +181,6 @@ var (
 
 // faceFile returns the handler that serves avatars or banners.
 func (a *API) faceFile(k avatars.Kind) func(*call, *None, *None) (api.Raw, error) {
-	nothing := api.Errorf(http.StatusNotFound, "Image not found")
 	return func(c *call, _ *None, _ *None) (api.Raw, error) {
 		name := c.Request.PathValue("file")
 		if m := foreignName.FindStringSubmatch(name); m != nil {
@@ -190,15 +188,15 @@ func (a *API) faceFile(k avatars.Kind) func(*call, *None, *None) (api.Raw, error
 		}
 		m := faceName.FindStringSubmatch(name)
 		if m == nil {
-			return api.Raw{}, nothing
+			return api.Raw{}, errNoImage
 		}
 		width, err := strconv.Atoi(m[2])
 		if err != nil {
-			return api.Raw{}, nothing
+			return api.Raw{}, errNoImage
 		}
 		data, err := a.Faces.File(c.Context(), m[1], k, width)
 		if errors.Is(err, avatars.ErrNotFound) {
-			return api.Raw{}, nothing
+			return api.Raw{}, errNoImage
 		}
 		return api.Raw{Data: data, Cache: forEver}, err
 	}
@@ -209,10 +207,9 @@ const forEver = "public, max-age=31536000, immutable"
 
 // foreignFile serves the current avatar or banner of a remote account or channel.
 func (c *call) foreignFile(k avatars.Kind, whose, number string) (api.Raw, error) {
-	nothing := api.Errorf(http.StatusNotFound, "Image not found")
 	id, err := strconv.ParseInt(number, 10, 64)
 	if err != nil || c.api.Assets == nil {
-		return api.Raw{}, nothing
+		return api.Raw{}, errNoImage
 	}
 	at, url := avatars.Slot{Whose: avatars.Account, Owner: id, Kind: k}, ""
 	if whose == "channel" {
@@ -230,11 +227,11 @@ func (c *call) foreignFile(k avatars.Kind, whose, number string) (api.Raw, error
 		}
 	}
 	if err != nil {
-		return api.Raw{}, api.NotFound(err, nothing.Detail)
+		return api.Raw{}, api.NotFound(err, errNoImage.Detail)
 	}
 	data, kind, err := c.api.Assets.Picture(c.Context(), url)
 	if err != nil {
-		return api.Raw{}, nothing
+		return api.Raw{}, errNoImage
 	}
 	cache := forEver
 	if foreignFace(at, url) != c.Request.URL.Path {

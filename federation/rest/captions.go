@@ -38,11 +38,10 @@ func (a *API) captionFileCalls() []api.Operation {
 	}
 }
 
-func (a *API) getCaptions(c *call, _ *None, _ *None) (shape.Page[shape.Caption], error) {
-	page := shape.Page[shape.Caption]{Data: []shape.Caption{}}
+func (a *API) getCaptions(c *call, _ *None, _ *None) (reply shape.Page[shape.Caption], err error) {
 	all, err := a.catalog.Captions(c.Context(), c.Video.UUID)
 	if err != nil {
-		return page, err
+		return reply, err
 	}
 	if r := c.Video.Remote; r != nil {
 		for _, p := range r.Captions {
@@ -50,16 +49,10 @@ func (a *API) getCaptions(c *call, _ *None, _ *None) (shape.Page[shape.Caption],
 		}
 	}
 	query, err := c.tokenQuery(&c.Video)
-	if err != nil {
-		return page, err
-	}
-	for _, p := range all {
+	return paged(&page{Count: 1}, false, len(all), all, func(p *catalog.Caption) shape.Caption {
 		path := links.Caption(&c.Video, p.Language) + query
-		page.Data = append(page.Data, shape.Caption{Language: shape.Spoken(p.Language), Path: path, FileURL: c.absolute(path), UpdatedAt: p.Updated})
-	}
-	total := len(page.Data)
-	page.Total = &total
-	return page, nil
+		return shape.Caption{Language: shape.Spoken(p.Language), Path: path, FileURL: c.absolute(path), UpdatedAt: p.Updated}
+	}), err
 }
 
 func (a *API) putCaption(c *call) error {
@@ -87,10 +80,7 @@ func (a *API) putCaption(c *call) error {
 	if err := a.catalog.PutCaption(c.Context(), c.Video.UUID, c.Request.PathValue("language"), packed); err != nil {
 		return err
 	}
-	if err := c.audit(); err != nil {
-		return err
-	}
-	return c.Respond(None{})
+	return c.Finish(None{})
 }
 
 // captionText reads the uploaded caption file from a multipart form or the raw body.
@@ -127,15 +117,9 @@ func (a *API) getCaptionFile(c *call, _ *None, _ *None) (api.Raw, error) {
 	if m == nil {
 		return api.Raw{}, none
 	}
-	v, err := a.catalog.Video(c.Context(), m[1])
+	v, err := c.videoOfFile(m[1], none)
 	if err != nil {
-		return api.Raw{}, api.NotFound(err, none.Detail)
-	}
-	switch ok, err := c.mayHavePicture(&v); { // captions have the same access rules as thumbnails
-	case err != nil:
 		return api.Raw{}, err
-	case !ok:
-		return api.Raw{}, none
 	}
 	if v.Remote != nil && a.Assets != nil {
 		text, err := a.Assets.Caption(c.Context(), v.Remote.CaptionURL(m[2]))
@@ -145,11 +129,8 @@ func (a *API) getCaptionFile(c *call, _ *None, _ *None) (api.Raw, error) {
 		return api.Raw{Data: text, Cache: "public, no-cache"}, nil
 	}
 	packed, err := a.catalog.Caption(c.Context(), v.UUID, m[2])
-	if errors.Is(err, catalog.ErrNotFound) {
-		return api.Raw{}, none
-	}
 	if err != nil {
-		return api.Raw{}, err
+		return api.Raw{}, api.NotFound(err, none.Detail)
 	}
 	text, err := captions.Unpack(packed)
 	if err == nil {

@@ -44,13 +44,10 @@ func (c *call) listChannels(q *channelsQuery, account string, whose catalog.Whos
 	}
 	f.Start, f.Count = q.cut()
 	channels, total, err := c.api.catalog.Channels(c.Context(), f)
-	if err != nil {
-		return shape.Page[shape.Channel]{}, err
+	if err == nil {
+		err = c.countFollowers(channels...)
 	}
-	if err := c.countFollowers(channels...); err != nil {
-		return shape.Page[shape.Channel]{}, err
-	}
-	return paged(&q.page, false, total, channels, c.channelOf), nil
+	return paged(&q.page, false, total, channels, c.channelOf), err
 }
 
 func (a *API) postChannel(c *call, _ *None, b *shape.NewChannel) (reply shape.CreatedChannel, err error) {

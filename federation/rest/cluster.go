@@ -3,7 +3,6 @@ package rest
 import (
 	"context"
 	"encoding/base64"
-	"errors"
 	"fmt"
 	"math"
 	"net/http"
@@ -56,12 +55,12 @@ const (
 func (a *API) clusterCalls() []api.Operation {
 	return []api.Operation{
 		handle(api.Operation{ID: "listNodes", Method: "GET", Path: "/nodes", Access: api.Admin, Summary: "Get the cluster's nodes, their connections and the streams they serve."}, a.getNodes),
-		handle(api.Operation{ID: "promoteNode", Method: "POST", Path: "/nodes/{id}/promote", Subject: nodeSubject, Access: api.Admin, Summary: "Promote a node to voter."}, a.postPromote),
-		handle(api.Operation{ID: "drainNode", Method: "POST", Path: "/nodes/{id}/drain", Subject: nodeSubject, Access: api.Admin, Summary: "Drain a node, moving its encoders, viewers and recordings to other nodes."}, a.postDrain),
-		handle(api.Operation{ID: "undrainNode", Method: "POST", Path: "/nodes/{id}/undrain", Subject: nodeSubject, Access: api.Admin, Summary: "Return a drained node to service."}, a.postUndrain),
-		handle(api.Operation{ID: "removeNode", Method: "DELETE", Path: "/nodes/{id}", Subject: nodeSubject, Access: api.Admin, Summary: "Permanently remove a node from the cluster."}, a.deleteNode),
+		handle(api.Operation{ID: "promoteNode", Method: "POST", Path: "/nodes/{id}/promote", Subject: nodeSubject, Access: api.Admin, Summary: "Promote a node to voter."}, manage(Cluster.Promote)),
+		handle(api.Operation{ID: "drainNode", Method: "POST", Path: "/nodes/{id}/drain", Subject: nodeSubject, Access: api.Admin, Summary: "Drain a node, moving its encoders, viewers and recordings to other nodes."}, manage(drain(true))),
+		handle(api.Operation{ID: "undrainNode", Method: "POST", Path: "/nodes/{id}/undrain", Subject: nodeSubject, Access: api.Admin, Summary: "Return a drained node to service."}, manage(drain(false))),
+		handle(api.Operation{ID: "removeNode", Method: "DELETE", Path: "/nodes/{id}", Subject: nodeSubject, Access: api.Admin, Summary: "Permanently remove a node from the cluster."}, manage(a.removeNode)),
 		handle(api.Operation{ID: "createJoinToken", Method: "POST", Path: "/cluster/tokens", Access: api.Admin, Summary: "Create a cluster join token."}, a.postJoinToken),
-		handle(api.Operation{ID: "revokeJoinToken", Method: "DELETE", Path: "/cluster/tokens/{id}", Subject: tokenSubject, Access: api.Admin, Summary: "Revoke a join token."}, a.deleteJoinToken),
+		handle(api.Operation{ID: "revokeJoinToken", Method: "DELETE", Path: "/cluster/tokens/{id}", Subject: tokenSubject, Access: api.Admin, Summary: "Revoke a join token."}, manage(Cluster.RevokeToken)),
 	}
 }
 
@@ -157,11 +156,8 @@ func (c *call) nodeLive(l *nodes.Live) (shape.NodeLive, error) {
 		}
 	}
 	v, err := c.api.catalog.Video(c.Context(), l.ID)
-	if errors.Is(err, catalog.ErrNotFound) {
-		return s, nil // deleted, or not yet replicated to this node
-	}
 	s.Name = v.Name
-	return s, err
+	return s, catalog.IgnoreNotFound(err) // deleted, or not yet replicated to this node
 }
 
 func tokenOf(t *JoinToken) shape.JoinToken {
@@ -188,37 +184,28 @@ func (a *API) postJoinToken(c *call, _ *None, b *shape.NewJoinToken) (shape.Crea
 	}, nil
 }
 
-func (a *API) deleteJoinToken(c *call, _ *None, _ *None) (None, error) {
-	return a.manage(c, func(cl Cluster, id string) error { return cl.RevokeToken(c.Context(), id) })
-}
+// nodeAction is a change to the cluster that concerns one node or token.
+type nodeAction func(cl Cluster, ctx context.Context, id string) error
 
-func (a *API) postPromote(c *call, _ *None, _ *None) (None, error) {
-	return a.manage(c, func(cl Cluster, id string) error { return cl.Promote(c.Context(), id) })
-}
-
-func (a *API) postDrain(c *call, _ *None, _ *None) (None, error) {
-	return a.manage(c, func(cl Cluster, id string) error { return cl.Drain(c.Context(), id, true) })
-}
-
-func (a *API) postUndrain(c *call, _ *None, _ *None) (None, error) {
-	return a.manage(c, func(cl Cluster, id string) error { return cl.Drain(c.Context(), id, false) })
-}
-
-func (a *API) deleteNode(c *call, _ *None, _ *None) (None, error) {
-	return a.manage(c, func(cl Cluster, id string) error {
-		if id == a.Node.Status().Node {
-			return api.CodeErrorf(http.StatusConflict, codeRemoveOwnNode, "A node cannot remove itself. Remove it from another node's admin page.")
+// manage returns a handler that calls do with the ID in the path.
+func manage(do nodeAction) func(*call, *None, *None) (None, error) {
+	return func(c *call, _, _ *None) (None, error) {
+		if c.api.Cluster == nil {
+			return None{}, errAlone
 		}
-		return cl.Remove(c.Context(), id)
-	})
+		return None{}, do(c.api.Cluster, c.Context(), c.Request.PathValue("id"))
+	}
 }
 
-// manage calls do with the node or token ID in the path.
-func (a *API) manage(c *call, do func(Cluster, string) error) (None, error) {
-	if a.Cluster == nil {
-		return None{}, errAlone
+func drain(on bool) nodeAction {
+	return func(cl Cluster, ctx context.Context, id string) error { return cl.Drain(ctx, id, on) }
+}
+
+func (a *API) removeNode(cl Cluster, ctx context.Context, id string) error {
+	if id == a.nodeID() {
+		return api.CodeErrorf(http.StatusConflict, codeRemoveOwnNode, "A node cannot remove itself. Remove it from another node's admin page.")
 	}
-	return None{}, do(a.Cluster, c.Request.PathValue("id"))
+	return cl.Remove(ctx, id)
 }
 
 // Way holds the addresses of a media node that is not draining.

@@ -67,10 +67,10 @@ func (c *call) newLive(b *shape.NewLive, settings *catalog.Settings) (n catalog.
 	}
 	n = catalog.NewLive{
 		ChannelID: b.ChannelID, Name: b.Name, Description: b.Description.Value, Support: b.Support.Value, Category: b.Category.Value,
-		Licence: b.Licence.Value, Language: b.Language.Value, Tags: b.Tags.Value, NSFW: is(b.NSFW),
+		Licence: b.Licence.Value, Language: b.Language.Value, Tags: b.Tags.Value, NSFW: or(b.NSFW, false),
 		Privacy: catalog.Privacy(or(b.Privacy, int64(catalog.Public))), Comments: commentsOf(&b.VideoText),
-		NoDownload: b.DownloadEnabled != nil && !*b.DownloadEnabled,
-		Permanent:  is(b.PermanentLive), SaveReplay: is(b.SaveReplay),
+		NoDownload: !or(b.DownloadEnabled, true),
+		Permanent:  or(b.PermanentLive, false), SaveReplay: or(b.SaveReplay, false),
 		Latency: catalog.Latency(or(b.LatencyMode, 0)), Takeover: catalog.Takeover(or(b.Takeover, 0)),
 	}
 	if n.ReplayPrivacy, err = replayPrivacy(&b.LiveChange, n.Privacy); err != nil {
@@ -79,14 +79,8 @@ func (c *call) newLive(b *shape.NewLive, settings *catalog.Settings) (n catalog.
 	if n.SaveReplay && !settings.Replays.Allowed {
 		return n, api.CodeErrorf(http.StatusForbidden, codeReplaysOff, "Replays are disabled on this instance.")
 	}
-	change := catalog.VideoChange{Privacy: &n.Privacy}
-	if err := c.passwords(&change, b.VideoPasswords, catalog.Public); err != nil {
-		return n, err
-	}
-	if change.PasswordHashes != nil {
-		n.PasswordHashes = *change.PasswordHashes
-	}
-	return n, nil
+	n.PasswordHashes, err = c.hashPasswords(b.VideoPasswords, catalog.Public, n.Privacy)
+	return n, err
 }
 
 // replayPrivacy returns the requested privacy of the replay, or 0 if the request sets none.
@@ -119,15 +113,20 @@ func (c *call) endBeforeLoosening(next *catalog.Privacy) error {
 	return c.api.Lives.EndInterrupted(c.Context(), v.LiveID())
 }
 
-// is reports whether b is set and true.
-func is(b *bool) bool { return b != nil && *b }
-
-// or returns *n, or otherwise if n is nil.
-func or(n *int64, otherwise int64) int64 {
-	if n == nil {
+// or returns *p, or otherwise if p is nil.
+func or[T any](p *T, otherwise T) T {
+	if p == nil {
 		return otherwise
 	}
-	return *n
+	return *p
+}
+
+// enum converts an optional number of a request to the type of its constants.
+func enum[T ~int](n *int64) *T {
+	if n == nil {
+		return nil
+	}
+	return new(T(*n))
 }
 
 func (a *API) getLive(c *call, _ *None, _ *None) (shape.LiveVideo, error) {
@@ -196,7 +195,7 @@ func (a *API) putLive(c *call, _ *None, b *shape.LiveChange) (None, error) {
 	if err != nil {
 		return None{}, err
 	}
-	if is(b.SaveReplay) && !settings.Replays.Allowed {
+	if or(b.SaveReplay, false) && !settings.Replays.Allowed {
 		return None{}, api.CodeErrorf(http.StatusForbidden, codeReplaysOff, "Replays are disabled on this instance.")
 	}
 	change := catalog.LiveChange{SaveReplay: b.SaveReplay, Permanent: b.PermanentLive}
@@ -204,17 +203,10 @@ func (a *API) putLive(c *call, _ *None, b *shape.LiveChange) (None, error) {
 	if err != nil {
 		return None{}, err
 	}
-	if p != 0 || is(b.ReplayFollowsStream) {
+	if p != 0 || or(b.ReplayFollowsStream, false) {
 		change.ReplayPrivacy = &p
 	}
-	if b.LatencyMode != nil {
-		l := catalog.Latency(*b.LatencyMode)
-		change.Latency = &l
-	}
-	if b.Takeover != nil {
-		t := catalog.Takeover(*b.Takeover)
-		change.Takeover = &t
-	}
+	change.Latency, change.Takeover = enum[catalog.Latency](b.LatencyMode), enum[catalog.Takeover](b.Takeover)
 	if change.Event, err = c.putEventChange(b); err != nil {
 		return None{}, err
 	}
@@ -261,14 +253,10 @@ func (c *call) replayOf(s *catalog.Session) (*shape.VideoID, error) {
 		return nil, nil
 	}
 	v, err := c.api.catalog.Video(c.Context(), s.Replay)
-	if errors.Is(err, catalog.ErrNotFound) {
-		return nil, nil
-	}
 	if err != nil {
-		return nil, err
+		return nil, catalog.IgnoreNotFound(err)
 	}
-	id := videoID(&v)
-	return &id, nil
+	return new(videoID(&v)), nil
 }
 
 // sessionError is PeerTube's LiveVideoError.FFMPEG_ERROR, the closest match for any failed
@@ -285,8 +273,7 @@ func sessionOf(s *catalog.Session, replay *shape.VideoID) shape.LiveSession {
 		l.ReplaySettings = &shape.ReplaySettings{Privacy: int64(s.ReplayPrivacy)}
 	}
 	if s.Error != "" {
-		code := int64(sessionError)
-		l.Error = &code
+		l.Error = new(int64(sessionError))
 	}
 	return l
 }

@@ -100,13 +100,10 @@ func (a *API) getMyVideos(c *call, q *myVideosQuery, _ *None) (shape.Page[shape.
 		f.Channel = ch.Name
 	}
 	videos, total, err := a.catalog.Videos(c.Context(), f)
-	if err != nil {
-		return shape.Page[shape.Video]{}, err
+	if err == nil {
+		err = c.count(videos)
 	}
-	if err := c.count(videos); err != nil {
-		return shape.Page[shape.Video]{}, err
-	}
-	return paged(&q.page, q.SkipCount, total, videos, c.managed), nil
+	return paged(&q.page, q.SkipCount, total, videos, c.managed), err
 }
 
 func (a *API) getMyQuota(c *call, _ *None, _ *None) (shape.QuotaUsed, error) {

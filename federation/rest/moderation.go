@@ -44,8 +44,8 @@ func (a *API) moderationCalls() []api.Operation {
 		handle(api.Operation{ID: "getModerationRules", Method: "GET", Path: "/moderation/rules", Access: api.Moderator, Summary: "Get the registration and instance approval policies."}, a.getRules),
 		handle(api.Operation{ID: "setModerationRules", Method: "PUT", Path: "/moderation/rules", Access: api.Admin, Summary: "Set the registration and instance approval policies."}, a.putRules),
 		handle(api.Operation{ID: "listWaitingHosts", Method: "GET", Path: "/moderation/hosts", Access: api.Moderator, Summary: "List the instances awaiting approval."}, a.getWaiting),
-		handle(api.Operation{ID: "acceptHost", Method: "POST", Path: "/moderation/hosts/{id}/accept", Subject: hostSubject, Access: api.Moderator, Summary: "Approve an instance and show its videos."}, a.acceptHost),
-		handle(api.Operation{ID: "rejectHost", Method: "POST", Path: "/moderation/hosts/{id}/reject", Subject: hostSubject, Access: api.Moderator, Summary: "Reject an instance and keep its videos hidden."}, a.rejectHost),
+		handle(api.Operation{ID: "acceptHost", Method: "POST", Path: "/moderation/hosts/{id}/accept", Subject: hostSubject, Access: api.Moderator, Summary: "Approve an instance and show its videos."}, judgeHost(moderation.Accepted)),
+		handle(api.Operation{ID: "rejectHost", Method: "POST", Path: "/moderation/hosts/{id}/reject", Subject: hostSubject, Access: api.Moderator, Summary: "Reject an instance and keep its videos hidden."}, judgeHost(moderation.Rejected)),
 		handle(api.Operation{ID: "listDeeds", Method: "GET", Path: "/moderation/log", Access: api.Moderator, Summary: "List the entries of the read-only audit log."}, a.getDeeds),
 	}
 }
@@ -257,29 +257,19 @@ func (a *API) getWaiting(c *call, _ *None, _ *None) (shape.Page[shape.WaitingHos
 	}), err
 }
 
-func (a *API) acceptHost(c *call, _ *None, _ *None) (None, error) {
-	return c.judgeHost(moderation.Accepted)
-}
-
-func (a *API) rejectHost(c *call, _ *None, _ *None) (None, error) {
-	return c.judgeHost(moderation.Rejected)
-}
-
-func (c *call) judgeHost(s moderation.State) (None, error) {
-	if c.api.Moderator.Office == nil {
-		return None{}, errNotFederated
-	}
-	host := strings.ToLower(c.Request.PathValue("id"))
-	all, err := c.api.Moderator.Moderation.Hosts(c.Context(), 0)
-	if err != nil {
-		return None{}, err
-	}
-	for _, h := range all {
-		if h.Host == host {
-			return None{}, c.api.Moderator.Office.Admit(c.Context(), host, s)
+func judgeHost(s moderation.State) func(*call, *None, *None) (None, error) {
+	return func(c *call, _, _ *None) (None, error) {
+		m := c.api.Moderator
+		if m.Office == nil {
+			return None{}, errNotFederated
 		}
+		host := strings.ToLower(c.Request.PathValue("id"))
+		all, err := m.Moderation.Hosts(c.Context(), 0)
+		if err != nil || !slices.ContainsFunc(all, func(h moderation.Host) bool { return h.Host == host }) {
+			return None{}, cmp.Or[error](err, moderation.ErrNotFound)
+		}
+		return None{}, m.Office.Admit(c.Context(), host, s)
 	}
-	return None{}, moderation.ErrNotFound
 }
 
 // deedsQuery is the query for listing the audit log.

@@ -2,7 +2,6 @@ package rest
 
 import (
 	"cmp"
-	"errors"
 	"slices"
 
 	"shoal/federation/links"
@@ -104,11 +103,8 @@ func btoi(b bool) int {
 // addLive appends a stream to all if it exists and may be listed for the caller.
 func (a *API) addLive(c *call, all *shape.Lives, id string, status *broadcast.Status, known bool) error {
 	v, err := a.catalog.Video(c.Context(), id)
-	if errors.Is(err, catalog.ErrNotFound) {
-		return nil // deleted in the meantime
-	}
 	if err != nil {
-		return err
+		return catalog.IgnoreNotFound(err) // deleted in the meantime
 	}
 	// A remote instance can give its video the ID of a rehearsal.
 	if status.RehearsalOf != "" || !c.CanList(&v) || slices.Contains(c.without.Accounts, v.Channel.Account.Name) {
@@ -150,21 +146,13 @@ func (a *API) getShown(c *call, q *shownQuery, _ *None) (shape.Live, error) {
 func (c *call) lastReplay(live *catalog.Video) (string, error) {
 	s, err := c.api.catalog.SessionOf(c.Context(), live.UUID)
 	if err != nil || s.Replay == "" {
-		return "", orNothing(err)
+		return "", catalog.IgnoreNotFound(err)
 	}
 	v, err := c.api.catalog.Video(c.Context(), s.Replay)
 	if err != nil || !c.CanList(&v) && !c.CanManage(&v) {
-		return "", orNothing(err)
+		return "", catalog.IgnoreNotFound(err)
 	}
 	return v.UUID, nil
-}
-
-// orNothing returns nil for catalog.ErrNotFound, and err otherwise.
-func orNothing(err error) error {
-	if errors.Is(err, catalog.ErrNotFound) {
-		return nil
-	}
-	return err
 }
 
 func (a *API) postUnlock(c *call, _ *None, b *shape.Unlock) (shape.Token, error) {

@@ -42,8 +42,7 @@ func (c *call) told() notices.Reader {
 func (a *API) getNotifications(c *call, q *notificationsQuery, _ *None) (reply shape.Page[shape.Notification], err error) {
 	f := notices.Filter{Old: !strings.HasPrefix(q.Sort, "-"), Start: q.Start, Count: q.Count}
 	if q.Unread != nil {
-		read := !*q.Unread
-		f.Read = &read
+		f.Read = new(!*q.Unread)
 	}
 	for _, t := range q.TypeOneOf {
 		f.Kinds = append(f.Kinds, notices.Kind(t))
@@ -52,11 +51,7 @@ func (a *API) getNotifications(c *call, q *notificationsQuery, _ *None) (reply s
 	if err != nil {
 		return reply, err
 	}
-	return paged(&q.page, false, total, all, func(n *notices.Notice) shape.Notification {
-		s, e := c.notification(n)
-		err = errors.Join(err, e)
-		return s
-	}), err
+	return tryPaged(&q.page, total, all, c.notification)
 }
 
 func (a *API) postRead(c *call, _ *None, b *shape.ReadNotifications) (None, error) {
@@ -72,7 +67,7 @@ func (c *call) notification(n *notices.Notice) (s shape.Notification, err error)
 	s = shape.Notification{ID: n.ID, Type: int64(n.Kind), Read: n.Read, CreatedAt: n.At, UpdatedAt: n.At}
 	var v *shape.NoticedVideo
 	if n.Video != "" && n.Kind != notices.Removed {
-		if v, err = c.noticedVideo(n.Video); err != nil || v == nil {
+		if v, err = c.noticedVideo(n.Video, false); err != nil || v == nil {
 			return s, err
 		}
 	}
@@ -102,30 +97,20 @@ func (c *call) notification(n *notices.Notice) (s shape.Notification, err error)
 	return s, err
 }
 
-// noticedVideo returns a video's summary, or nil if it is deleted or hidden from the caller.
-func (c *call) noticedVideo(ref string) (*shape.NoticedVideo, error) {
+// noticedVideo returns a video's summary, or nil if it is deleted or hidden from the caller. The
+// rule is stricter for a reported video, whose ID the reporter may have guessed.
+func (c *call) noticedVideo(ref string, reported bool) (*shape.NoticedVideo, error) {
 	v, err := c.api.catalog.Video(c.Context(), ref)
-	if errors.Is(err, catalog.ErrNotFound) || err == nil && auth.CanWatch(*c.User, &v) == auth.Closed {
+	switch {
+	case err != nil:
+		return nil, catalog.IgnoreNotFound(err)
+	case reported && !auth.CanModerate(*c.User) && !c.CanList(&v), !reported && auth.CanWatch(*c.User, &v) == auth.Closed:
 		return nil, nil
 	}
-	return c.noticed(&v), err
-}
-
-// reportedVideo is a stricter noticedVideo for a reported video, whose ID the reporter may have
-// guessed.
-func (c *call) reportedVideo(ref string) (*shape.NoticedVideo, error) {
-	v, err := c.api.catalog.Video(c.Context(), ref)
-	if errors.Is(err, catalog.ErrNotFound) || err == nil && !auth.CanModerate(*c.User) && !c.CanList(&v) {
-		return nil, nil
-	}
-	return c.noticed(&v), err
-}
-
-func (c *call) noticed(v *catalog.Video) *shape.NoticedVideo {
-	channel := c.channelOf(&v.Channel).Actor
 	return &shape.NoticedVideo{
-		ID: v.ID, UUID: v.UUID, ShortUUID: catalog.ShortUUID(v.UUID), Name: v.Name, State: shape.Named(shape.States, int64(v.State)), Channel: &channel,
-	}
+		ID: v.ID, UUID: v.UUID, ShortUUID: catalog.ShortUUID(v.UUID), Name: v.Name,
+		State: shape.Named(shape.States, int64(v.State)), Channel: new(c.channelOf(&v.Channel).Actor),
+	}, nil
 }
 
 func (c *call) noticedComment(n *notices.Notice, v *shape.NoticedVideo) (*shape.NoticedComment, error) {
@@ -146,14 +131,14 @@ func (c *call) noticedAbuse(id int64) (*shape.NoticedAbuse, error) {
 	s := &shape.NoticedAbuse{ID: r.ID, State: int64(r.State)}
 	switch r.About.Kind {
 	case moderation.OfVideo:
-		s.Video, err = c.reportedVideo(r.About.Ref)
+		s.Video, err = c.noticedVideo(r.About.Ref, true)
 	case moderation.OfComment:
 		number, _ := strconv.ParseInt(r.About.Ref, 10, 64) // Ref was formatted from a number
 		said, e := c.api.Remarks.Comment(c.Context(), number)
 		if errors.Is(e, comments.ErrNotFound) {
 			return s, nil
 		}
-		v, err := c.reportedVideo(r.About.Video)
+		v, err := c.noticedVideo(r.About.Video, true)
 		if v != nil {
 			s.Comment = &shape.NoticedAbuseComment{ThreadID: said.Thread, Video: *v}
 		}

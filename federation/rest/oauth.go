@@ -24,13 +24,8 @@ func (a *API) oauthCalls() []api.Operation {
 	}
 }
 
-// oauthClient returns the OAuth client that all programs share, as in PeerTube. Its credentials are
-// public.
-func (a *API) oauthClient(c *call) (shape.OAuthClient, error) {
-	return OAuthClient(c.Context(), a.catalog)
-}
-
-// OAuthClient returns the instance's client credentials, and creates them on first use.
+// OAuthClient returns the instance's client credentials, and creates them on first use. As in
+// PeerTube, all programs share them, and they are public.
 func OAuthClient(ctx context.Context, cat *catalog.Catalog) (s shape.OAuthClient, err error) {
 	if s.ClientID, err = cat.Secret(ctx, "oauth.id", clientWord); err != nil {
 		return s, err
@@ -47,7 +42,7 @@ func clientWord() string {
 }
 
 func (a *API) getOAuthClient(c *call, _ *None, _ *None) (shape.OAuthClient, error) {
-	return a.oauthClient(c)
+	return OAuthClient(c.Context(), a.catalog)
 }
 
 // postToken issues tokens like PeerTube's server/core/lib/auth/oauth.ts (RFC 6749, sections 4.3, 5
@@ -56,7 +51,7 @@ func (a *API) postToken(c *call, _ *None, b *shape.TokenGrant) (shape.OAuthToken
 	if b.ClientID == "" || b.ClientSecret == "" {
 		return shape.OAuthToken{}, api.CodeErrorf(http.StatusBadRequest, codeInvalidClient, "Invalid client: cannot retrieve client credentials")
 	}
-	known, err := a.oauthClient(c)
+	known, err := OAuthClient(c.Context(), a.catalog)
 	if err != nil {
 		return shape.OAuthToken{}, err
 	}

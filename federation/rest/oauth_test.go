@@ -17,7 +17,7 @@ import (
 // grant asks for tokens as PeerTube's clients do.
 func (s *stand) grant(change url.Values) answer {
 	s.t.Helper()
-	client, err := s.api.oauthClient(&call{Call: &api.Call{Request: s.request()}})
+	client, err := OAuthClient(s.t.Context(), s.api.catalog)
 	if err != nil {
 		s.t.Fatal(err)
 	}

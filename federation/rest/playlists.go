@@ -83,21 +83,14 @@ func (c *call) findPlaylist(ref string) error {
 func (c *call) listPlaylists(q *playlistsQuery, f playlists.Filter) (shape.Page[shape.Playlist], error) {
 	f.Search, f.Sort = q.Search, q.Sort
 	if q.Type != 0 {
-		later := q.Type == 2
-		f.Later = &later
+		f.Later = new(q.Type == 2)
 	}
 	f.Start, f.Count = q.cut()
 	all, total, err := c.api.Playlists.List(c.Context(), f)
 	if err != nil {
 		return shape.Page[shape.Playlist]{}, err
 	}
-	shown := make([]shape.Playlist, len(all))
-	for i := range all {
-		if shown[i], err = c.playlistOf(&all[i]); err != nil {
-			return shape.Page[shape.Playlist]{}, err
-		}
-	}
-	return paged(&q.page, false, total, shown, func(p *shape.Playlist) shape.Playlist { return *p }), nil
+	return tryPaged(&q.page, total, all, c.playlistOf)
 }
 
 func (a *API) getPlaylists(c *call, q *playlistsQuery, _ *None) (shape.Page[shape.Playlist], error) {
@@ -138,8 +131,7 @@ func (c *call) playlistOf(p *playlists.Playlist) (s shape.Playlist, err error) {
 		if err != nil {
 			return s, err
 		}
-		actor := c.channelActor(&ch)
-		s.VideoChannel = &actor
+		s.VideoChannel = new(c.channelActor(&ch))
 	}
 	if v, err := c.api.catalog.Video(c.Context(), strconv.FormatInt(p.First, 10)); err == nil && auth.CanWatch(c.Caller(), &v) == auth.Open {
 		path := links.Picture(&v, false)
@@ -154,9 +146,7 @@ func (a *API) postPlaylist(c *call, _ *None, b *newPlaylist) (reply shape.Create
 		return reply, err
 	}
 	n := playlists.Playlist{Account: c.User.Account.ID, Name: b.DisplayName, Description: b.Description, Privacy: catalog.Privacy(b.Privacy)}
-	if b.ChannelID != nil {
-		n.Channel = *b.ChannelID
-	}
+	n.Channel = or(b.ChannelID, 0)
 	p, err := a.Playlists.Create(c.Context(), n)
 	reply.VideoPlaylist.ID, reply.VideoPlaylist.UUID, reply.VideoPlaylist.ShortUUID = p.ID, p.UUID, catalog.ShortUUID(p.UUID)
 	return reply, err
@@ -164,10 +154,7 @@ func (a *API) postPlaylist(c *call, _ *None, b *newPlaylist) (reply shape.Create
 
 func (a *API) putPlaylist(c *call, _ *None, b *playlistChange) (None, error) {
 	change := playlists.Change{Name: b.DisplayName, Description: b.Description.Pointer(), Channel: b.ChannelID.Pointer()}
-	if b.Privacy != nil {
-		privacy := catalog.Privacy(*b.Privacy)
-		change.Privacy = &privacy
-	}
+	change.Privacy = enum[catalog.Privacy](b.Privacy)
 	return None{}, a.Playlists.Change(c.Context(), c.playlist.ID, change)
 }
 

@@ -87,13 +87,10 @@ func (c *call) free(name string) error {
 	if errors.Is(err, catalog.ErrNotFound) {
 		_, err = c.api.catalog.Channel(c.Context(), name)
 	}
-	switch {
-	case err == nil:
+	if err == nil {
 		return catalog.ErrNameTaken
-	case errors.Is(err, catalog.ErrNotFound):
-		return nil
 	}
-	return err
+	return catalog.IgnoreNotFound(err)
 }
 
 // unused rejects the name of a deleted account or channel.

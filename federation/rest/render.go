@@ -30,8 +30,7 @@ func (c *call) accountOf(a *catalog.Account) shape.Account {
 func (c *call) channelOf(ch *catalog.Channel) shape.Channel {
 	var owner *shape.Account
 	if ch.Account.ID != 0 { // 0 for a stub from stranger
-		account := c.accountOf(&ch.Account)
-		owner = &account
+		owner = new(c.accountOf(&ch.Account))
 	}
 	return shape.Channel{
 		Actor:        c.channelActor(ch),
@@ -114,8 +113,7 @@ func (c *call) videoBase(v *catalog.Video) shape.VideoBase {
 		b.Privacy = shape.Named(shape.Privacies, int64(catalog.Public))
 	}
 	if v.Aspect != 0 {
-		ratio := float64(v.Aspect) / 10000
-		b.AspectRatio = &ratio
+		b.AspectRatio = new(float64(v.Aspect) / 10000)
 	}
 	return b
 }
@@ -210,8 +208,7 @@ func (c *call) share(v *catalog.Video, d *shape.VideoDetails) error {
 		d.TrackerURLs = append(d.TrackerURLs, "ws"+strings.TrimPrefix(c.absolute(links.Tracker), "http"))
 	}
 	if shared || len(d.StreamingPlaylists[0].Redundancies) > 0 {
-		hashes := c.absolute(links.Hashes(v))
-		d.StreamingPlaylists[0].SegmentsSha256URL = &hashes
+		d.StreamingPlaylists[0].SegmentsSha256URL = new(c.absolute(links.Hashes(v)))
 	}
 	return nil
 }

@@ -69,17 +69,10 @@ func (a *API) searchVideos(c *call, q *searchQuery, _ *None) (shape.Page[shape.V
 			// a stream requested by UUID is found even while it is offline
 			f.States = []catalog.VideoState{catalog.Published, catalog.WaitingForLive, catalog.LiveEnded}
 		}
-		f.Published = catalog.Span{From: instant(q.StartDate), Until: instant(q.EndDate)}
-		f.Original = catalog.Span{From: instant(q.OriginalStart), Until: instant(q.OriginalEnd)}
+		f.Published = catalog.Span{From: or(q.StartDate, time.Time{}), Until: or(q.EndDate, time.Time{})}
+		f.Original = catalog.Span{From: or(q.OriginalStart, time.Time{}), Until: or(q.OriginalEnd, time.Time{})}
 		f.MinDuration, f.MaxDuration = time.Duration(q.DurationMin)*time.Second, time.Duration(q.DurationMax)*time.Second
 	})
-}
-
-func instant(t *time.Time) time.Time {
-	if t == nil {
-		return time.Time{}
-	}
-	return *t
 }
 
 // isAddress reports whether a search term is an http(s) URL.

@@ -8,7 +8,6 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"errors"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -155,11 +154,10 @@ func (a *API) searchImageCalls() []api.Operation {
 }
 
 func (a *API) getSearchImage(c *call, _, _ *None) (api.Raw, error) {
-	notFound := api.Errorf(http.StatusNotFound, "Image not found")
 	file := c.Request.PathValue("file")
 	signed, err := base64.RawURLEncoding.DecodeString(file)
 	if indexURL, _ := c.searchIndexURL(); indexURL == "" || err != nil || len(signed) <= imageMACSize {
-		return api.Raw{}, notFound
+		return api.Raw{}, errNoImage
 	}
 	key, err := c.imageSigner()
 	if err != nil {
@@ -167,11 +165,11 @@ func (a *API) getSearchImage(c *call, _, _ *None) (api.Raw, error) {
 	}
 	url := string(signed[imageMACSize:])
 	if !hmac.Equal([]byte(key.path(url)), []byte(searchImagePath+file)) {
-		return api.Raw{}, notFound
+		return api.Raw{}, errNoImage
 	}
 	data, contentType, err := a.SearchIndex.Picture(c.Context(), url)
 	if err != nil {
-		return api.Raw{}, notFound
+		return api.Raw{}, errNoImage
 	}
 	return api.Raw{Data: data, Type: contentType, Cache: "public, max-age=86400"}, nil
 }

@@ -19,19 +19,13 @@ func (a *API) searchPlaylists(c *call, q *playlistsQuery, _ *None) (page shape.P
 	if !isAddress(q.Search) {
 		return c.listPlaylists(q, playlists.Filter{})
 	}
-	var found []shape.Playlist
-	switch p, err := c.playlistByURL(q.Search); {
-	case err == nil:
-		shown, err := c.playlistOf(&p)
-		if err != nil {
-			return page, err
-		}
-		found = append(found, shown)
-	case !errors.Is(err, playlists.ErrNotFound):
+	var found []playlists.Playlist
+	if p, err := c.playlistByURL(q.Search); err == nil {
+		found = append(found, p)
+	} else if !errors.Is(err, playlists.ErrNotFound) {
 		return page, err
 	}
-	start := min(q.Start, len(found))
-	return paged(&q.page, false, len(found), found[start:], func(p *shape.Playlist) shape.Playlist { return *p }), nil
+	return tryPaged(&q.page, len(found), found[min(q.Start, len(found)):], c.playlistOf)
 }
 
 // playlistByURL returns a public playlist, or playlists.ErrNotFound. For a logged-in user, it first

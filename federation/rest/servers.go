@@ -36,11 +36,7 @@ func (a *API) postServer(c *call, _ *None, b *shape.ServerRequest) (shape.Server
 	if a.Servers == nil {
 		return shape.ServerChoice{}, nil
 	}
-	current := ""
-	if b.Current != nil {
-		current = *b.Current
-	}
-	return shape.ServerChoice{Node: a.Servers.Assign(&c.Video, b.Reachable, current)}, nil
+	return shape.ServerChoice{Node: a.Servers.Assign(&c.Video, b.Reachable, or(b.Current, ""))}, nil
 }
 
 // self returns this node's short ID, or "" outside a cluster.

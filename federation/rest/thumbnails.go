@@ -34,17 +34,21 @@ func (c *call) posterLink(v *catalog.Video, preview bool) string {
 	return path
 }
 
-// mayHavePicture reports whether the caller may see a video's thumbnail.
-func (c *call) mayHavePicture(v *catalog.Video) (bool, error) {
-	if !auth.NeedsToken(v) || auth.CanWatch(c.Caller(), v) == auth.Open {
-		return true, nil
+// videoOfFile returns the video whose thumbnail or captions are requested. If the caller may not
+// see them, it returns missing, so as not to reveal that the video exists.
+func (c *call) videoOfFile(uuid string, missing *api.Error) (catalog.Video, error) {
+	v, err := c.api.catalog.Video(c.Context(), uuid)
+	if err == nil && auth.NeedsToken(&v) && auth.CanWatch(c.Caller(), &v) != auth.Open {
+		err = c.api.auth.CheckMediaToken(c.Context(), &v, c.RequestToken())
+		if errors.Is(err, auth.ErrMediaToken) {
+			return v, missing
+		}
+		return v, err
 	}
-	err := c.api.auth.CheckMediaToken(c.Context(), v, c.RequestToken())
-	if errors.Is(err, auth.ErrMediaToken) {
-		return false, nil
-	}
-	return err == nil, err
+	return v, api.NotFound(err, missing.Detail)
 }
+
+var errNoImage = api.Errorf(http.StatusNotFound, "Image not found")
 
 var pictureName = regexp.MustCompile(`^([0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12})-(\d{1,18})\.jpg$`)
 
@@ -53,25 +57,19 @@ func (a *API) picture(preview bool) func(*call, *None, *None) (api.Raw, error) {
 	return func(c *call, _ *None, _ *None) (api.Raw, error) {
 		m := pictureName.FindStringSubmatch(c.Request.PathValue("file"))
 		if m == nil {
-			return api.Raw{}, api.Errorf(http.StatusNotFound, "Image not found")
+			return api.Raw{}, errNoImage
 		}
-		v, err := a.catalog.Video(c.Context(), m[1])
+		v, err := c.videoOfFile(m[1], errNoImage)
 		if err != nil {
-			return api.Raw{}, api.NotFound(err, "Image not found")
-		}
-		switch ok, err := c.mayHavePicture(&v); {
-		case err != nil:
 			return api.Raw{}, err
-		case !ok: // do not reveal that the video exists
-			return api.Raw{}, api.Errorf(http.StatusNotFound, "Image not found")
 		}
 		version, err := strconv.ParseInt(m[2], 10, 64)
 		if err != nil {
-			return api.Raw{}, api.Errorf(http.StatusNotFound, "Image not found")
+			return api.Raw{}, errNoImage
 		}
 		// For an outdated or not yet replicated version, serve the current one with a short cache
 		// lifetime.
-		cache := "public, max-age=31536000, immutable"
+		cache := forEver
 		if version != v.Poster || version == 0 {
 			version, cache = v.Poster, "public, max-age=60"
 		}

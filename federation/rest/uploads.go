@@ -136,18 +136,12 @@ func (c *call) newUpload(b *shape.NewUpload) (n catalog.NewUpload, err error) {
 	}
 	n = catalog.NewUpload{
 		ChannelID: b.ChannelID, Name: b.Name, Description: b.Description.Value, Support: b.Support.Value, Category: b.Category.Value,
-		Licence: b.Licence.Value, Language: b.Language.Value, Tags: b.Tags.Value, NSFW: is(b.NSFW),
+		Licence: b.Licence.Value, Language: b.Language.Value, Tags: b.Tags.Value, NSFW: or(b.NSFW, false),
 		Privacy: catalog.Privacy(or(b.Privacy, int64(catalog.Public))), Comments: commentsOf(&b.VideoText),
-		NoDownload: b.DownloadEnabled != nil && !*b.DownloadEnabled, Original: b.OriginallyAt.Value,
+		NoDownload: !or(b.DownloadEnabled, true), Original: b.OriginallyAt.Value,
 	}
-	change := catalog.VideoChange{Privacy: &n.Privacy}
-	if err := c.passwords(&change, b.VideoPasswords, catalog.Public); err != nil {
-		return n, err
-	}
-	if change.PasswordHashes != nil {
-		n.PasswordHashes = *change.PasswordHashes
-	}
-	return n, nil
+	n.PasswordHashes, err = c.hashPasswords(b.VideoPasswords, catalog.Public, n.Privacy)
+	return n, err
 }
 
 // uploadID returns the upload's ID from the query, without the node suffix.

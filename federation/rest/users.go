@@ -34,10 +34,7 @@ func (a *API) getUsers(c *call, q *usersQuery, _ *None) (shape.Page[shape.User],
 	f := catalog.UserFilter{Search: q.Search, Blocked: q.Blocked, Sort: q.Sort}
 	f.Start, f.Count = q.cut()
 	users, total, err := a.catalog.Users(c.Context(), f)
-	if err != nil {
-		return shape.Page[shape.User]{}, err
-	}
-	return paged(&q.page, false, total, users, c.userOf), nil
+	return paged(&q.page, false, total, users, c.userOf), err
 }
 
 // userOf converts a user, without channels.
@@ -83,10 +80,7 @@ func (a *API) getUser(c *call, _ *None, _ *None) (shape.User, error) {
 }
 
 func (a *API) postUser(c *call, _ *None, b *shape.NewUser) (reply shape.CreatedUser, err error) {
-	role := catalog.Ordinary
-	if b.Role != nil {
-		role = catalog.Role(*b.Role)
-	}
+	role := or(enum[catalog.Role](b.Role), catalog.Ordinary)
 	if !auth.CanGrant(*c.User, role) {
 		return reply, api.CodeErrorf(http.StatusForbidden, api.CodeAdminRequired, "Only administrators can create moderators and administrators.")
 	}
@@ -95,13 +89,8 @@ func (a *API) postUser(c *call, _ *None, b *shape.NewUser) (reply shape.CreatedU
 		return reply, err
 	}
 	n := catalog.NewUser{
-		Name: b.Username, Email: b.Email, Role: role, Quota: settings.Users.Quota, DailyQuota: settings.Users.DailyQuota, MustChange: true,
-	}
-	if b.VideoQuota != nil {
-		n.Quota = *b.VideoQuota
-	}
-	if b.VideoQuotaDaily != nil {
-		n.DailyQuota = *b.VideoQuotaDaily
+		Name: b.Username, Email: b.Email, Role: role, MustChange: true,
+		Quota: or(b.VideoQuota, settings.Users.Quota), DailyQuota: or(b.VideoQuotaDaily, settings.Users.DailyQuota),
 	}
 	if n.PasswordHash, err = a.auth.Hash(c.Context(), b.Password); err != nil {
 		return reply, err

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"errors"
 	"net/http"
 	"strings"
 
@@ -72,8 +73,7 @@ func (c *call) filter(q *videosQuery) (f catalog.VideoFilter, empty bool, err er
 	}
 	f.Start, f.Count = q.cut()
 	if q.NSFW != "both" {
-		only := q.NSFW == "true"
-		f.NSFW = &only
+		f.NSFW = new(q.NSFW == "true")
 	}
 	if (q.Include != 0 || len(q.PrivacyOneOf) > 0) && !auth.CanModerate(c.Caller()) {
 		return f, false, api.Errorf(http.StatusUnauthorized, "You are not allowed to see all videos.")
@@ -141,4 +141,15 @@ func (c *call) listVideos(q *videosQuery, narrow func(*catalog.VideoFilter)) (sh
 		err = c.addSchedules(list.Data, videos)
 	}
 	return list, err
+}
+
+// tryPaged is like paged, for a conversion that can fail.
+func tryPaged[T, S any](p *page, total int, list []T, each func(*T) (S, error)) (shape.Page[S], error) {
+	var failed error
+	piece := paged(p, false, total, list, func(item *T) S {
+		s, err := each(item)
+		failed = errors.Join(failed, err)
+		return s
+	})
+	return piece, failed
 }

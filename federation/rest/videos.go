@@ -86,8 +86,12 @@ func (a *API) putVideo(c *call, _ *None, b *shape.VideoChange) (None, error) {
 		}
 		change.ChannelID = b.ChannelID
 	}
-	if err := c.passwords(&change, b.VideoPasswords, c.Video.Privacy); err != nil {
+	hashes, err := c.hashPasswords(b.VideoPasswords, c.Video.Privacy, or(change.Privacy, c.Video.Privacy))
+	if err != nil {
 		return None{}, err
+	}
+	if hashes != nil {
+		change.PasswordHashes = &hashes
 	}
 	if err := c.poster(&change, &b.VideoText, c.Video.UUID); err != nil {
 		return None{}, err
@@ -95,7 +99,7 @@ func (a *API) putVideo(c *call, _ *None, b *shape.VideoChange) (None, error) {
 	if err := c.endBeforeLoosening(change.Privacy); err != nil {
 		return None{}, err
 	}
-	_, err := a.catalog.UpdateVideo(c.Context(), c.Video.UUID, change)
+	_, err = a.catalog.UpdateVideo(c.Context(), c.Video.UUID, change)
 	return None{}, err
 }
 
@@ -105,10 +109,7 @@ func videoChange(t *shape.VideoText) catalog.VideoChange {
 		Description: t.Description.Pointer(), Support: t.Support.Pointer(), Category: t.Category.Pointer(), Licence: t.Licence.Pointer(),
 		Language: t.Language.Pointer(), Tags: t.Tags.Pointer(), NSFW: t.NSFW, Download: t.DownloadEnabled, Original: t.OriginallyAt.Pointer(),
 	}
-	if t.Privacy != nil {
-		p := catalog.Privacy(*t.Privacy)
-		ch.Privacy = &p
-	}
+	ch.Privacy = enum[catalog.Privacy](t.Privacy)
 	if policy := commentsOf(t); policy != 0 {
 		ch.Comments = &policy
 	}
@@ -158,33 +159,24 @@ func (c *call) channelNamed(id int64) (catalog.Channel, error) {
 	return ch, err
 }
 
-// passwords hashes the given passwords into change if the video is or becomes password protected. A
-// video that becomes protected needs at least one.
-func (c *call) passwords(change *catalog.VideoChange, given *[]string, was catalog.Privacy) error {
-	becomes := was
-	if change.Privacy != nil {
-		becomes = *change.Privacy
-	}
+// hashPasswords hashes the given passwords if a video is or becomes password protected, and returns
+// nil if there is nothing to change. A video that becomes protected needs at least one.
+func (c *call) hashPasswords(given *[]string, was, becomes catalog.Privacy) ([]string, error) {
 	if becomes != catalog.Protected {
-		return nil
+		return nil, nil
 	}
 	if given == nil || len(*given) == 0 {
 		if was != catalog.Protected {
-			return api.Invalid("videoPasswords", "is required for a password-protected video (privacy 5)")
+			return nil, api.Invalid("videoPasswords", "is required for a password-protected video (privacy 5)")
 		}
-		return nil
+		return nil, nil
 	}
 	done, err := c.api.passwords.Acquire(c.Context(), c.User.ID)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer done()
-	hashes, err := c.api.auth.HashAll(c.Context(), *given)
-	if err != nil {
-		return err
-	}
-	change.PasswordHashes = &hashes
-	return nil
+	return c.api.auth.HashAll(c.Context(), *given)
 }
 
 // deletePatience is the timeout of a deletion, including ending the broadcast.
@@ -244,10 +236,7 @@ func (a *API) postView(c *call, _ *None, b *shape.View) (None, error) {
 	if b.Transport != nil {
 		s.Transport = audience.ParseTransport(*b.Transport)
 	}
-	s.Counted = b.Counted != nil && *b.Counted
-	if b.SessionID != nil {
-		s.Session = *b.SessionID
-	}
+	s.Counted, s.Session = or(b.Counted, false), or(b.SessionID, "")
 	switch {
 	case c.Video.Remote == nil:
 		a.audience.Watch(s, c.Now)

@@ -66,12 +66,12 @@ func (r BoardRoutes) Operations() []api.Operation {
 	logs.ReplyType = api.TypeText
 	return []api.Operation{
 		api.Handle(op("getBoard", "GET", "", "Get the machine's sensors, clock and versions."), r.getBoard),
-		api.Handle(op("rebootBoard", "POST", "/reboot", "Reboot the appliance."), r.power(BoardControl.Reboot)),
-		api.Handle(op("shutDownBoard", "POST", "/shutdown", "Shut the appliance down."), r.power(BoardControl.Shutdown)),
-		api.Handle(logs, r.getBoardLogs),
-		api.Handle(op("setBoardClock", "PUT", "/clock", "Set the appliance's clock while it is not synchronized."), r.putBoardClock),
-		api.Handle(op("getBoardNetwork", "GET", "/network", "Get the appliance's network settings and state."), r.getBoardNetwork),
-		api.Handle(op("setBoardNetwork", "PUT", "/network", "Replace the appliance's network settings."), r.putBoardNetwork),
+		api.Handle(op("rebootBoard", "POST", "/reboot", "Reboot the appliance."), applianceOnly(r, r.power(BoardControl.Reboot))),
+		api.Handle(op("shutDownBoard", "POST", "/shutdown", "Shut the appliance down."), applianceOnly(r, r.power(BoardControl.Shutdown))),
+		api.Handle(logs, applianceOnly(r, r.getBoardLogs)),
+		api.Handle(op("setBoardClock", "PUT", "/clock", "Set the appliance's clock while it is not synchronized."), applianceOnly(r, r.putBoardClock)),
+		api.Handle(op("getBoardNetwork", "GET", "/network", "Get the appliance's network settings and state."), applianceOnly(r, r.getBoardNetwork)),
+		api.Handle(op("setBoardNetwork", "PUT", "/network", "Replace the appliance's network settings."), applianceOnly(r, r.putBoardNetwork)),
 	}
 }
 
@@ -83,13 +83,17 @@ func (r BoardRoutes) checkBoardNode(q *boardQuery) error {
 	return nil
 }
 
-// checkAppliance returns nil if the request may use r.BoardControl.
-func (r BoardRoutes) checkAppliance(q *boardQuery) error {
-	err := r.checkBoardNode(q)
-	if err == nil && r.BoardControl == nil {
-		return api.CodeErrorf(http.StatusConflict, codeBoardUnsupported, "This action requires the Shoal appliance image.")
+// applianceOnly returns a handler that calls f if the request may use r.BoardControl.
+func applianceOnly[B, R any](r BoardRoutes, f func(*api.Call, *B) (R, error)) func(*api.Call, *boardQuery, *B) (R, error) {
+	return func(c *api.Call, q *boardQuery, b *B) (reply R, err error) {
+		if err := r.checkBoardNode(q); err != nil {
+			return reply, err
+		}
+		if r.BoardControl == nil {
+			return reply, api.CodeErrorf(http.StatusConflict, codeBoardUnsupported, "This action requires the Shoal appliance image.")
+		}
+		return f(c, b)
 	}
-	return err
 }
 
 // boardError converts an error of BoardControl, which may be nil.
@@ -115,11 +119,8 @@ func (r BoardRoutes) getBoard(c *api.Call, q *boardQuery, _ *api.None) (Board, e
 	return b, nil
 }
 
-func (r BoardRoutes) power(action func(BoardControl, context.Context) error) func(*api.Call, *boardQuery, *BoardPower) (api.None, error) {
-	return func(c *api.Call, q *boardQuery, b *BoardPower) (api.None, error) {
-		if err := r.checkAppliance(q); err != nil {
-			return api.None{}, err
-		}
+func (r BoardRoutes) power(action func(BoardControl, context.Context) error) func(*api.Call, *BoardPower) (api.None, error) {
+	return func(c *api.Call, b *BoardPower) (api.None, error) {
 		if !b.Force && r.Board.Status(c.Context()).Streams > 0 {
 			return api.None{}, api.CodeErrorf(http.StatusConflict, codeBoardStreaming, "A live stream is running on this node. End it first, or set force.")
 		}
@@ -127,10 +128,7 @@ func (r BoardRoutes) power(action func(BoardControl, context.Context) error) fun
 	}
 }
 
-func (r BoardRoutes) getBoardLogs(c *api.Call, q *boardQuery, _ *api.None) (api.Raw, error) {
-	if err := r.checkAppliance(q); err != nil {
-		return api.Raw{}, err
-	}
+func (r BoardRoutes) getBoardLogs(c *api.Call, _ *api.None) (api.Raw, error) {
 	text, err := r.BoardControl.Logs(c.Context())
 	if err != nil {
 		return api.Raw{}, boardError(err)
@@ -140,10 +138,7 @@ func (r BoardRoutes) getBoardLogs(c *api.Call, q *boardQuery, _ *api.None) (api.
 	return api.Raw{Data: text, Cache: "private, no-store"}, nil
 }
 
-func (r BoardRoutes) putBoardClock(c *api.Call, q *boardQuery, b *BoardClock) (api.None, error) {
-	if err := r.checkAppliance(q); err != nil {
-		return api.None{}, err
-	}
+func (r BoardRoutes) putBoardClock(c *api.Call, b *BoardClock) (api.None, error) {
 	if err := r.BoardControl.SetClock(c.Context(), time.UnixMilli(b.UnixMilli)); err != nil {
 		return api.None{}, boardError(err)
 	}
@@ -168,18 +163,12 @@ func renewExpiredSession(c *api.Call) {
 	auth.SetCookies(c.Writer, c.Request, tokens)
 }
 
-func (r BoardRoutes) getBoardNetwork(c *api.Call, q *boardQuery, _ *api.None) (Network, error) {
-	if err := r.checkAppliance(q); err != nil {
-		return Network{}, err
-	}
+func (r BoardRoutes) getBoardNetwork(c *api.Call, _ *api.None) (Network, error) {
 	network, err := r.BoardControl.Network(c.Context())
 	return network, boardError(err)
 }
 
-func (r BoardRoutes) putBoardNetwork(c *api.Call, q *boardQuery, b *NetworkChange) (Network, error) {
-	if err := r.checkAppliance(q); err != nil {
-		return Network{}, err
-	}
+func (r BoardRoutes) putBoardNetwork(c *api.Call, b *NetworkChange) (Network, error) {
 	network, err := r.BoardControl.SetNetwork(c.Context(), *b)
 	return network, boardError(err)
 }
