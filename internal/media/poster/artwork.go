@@ -1,10 +1,7 @@
 package poster
 
 import (
-	"bytes"
-	"fmt"
 	"image"
-	"image/jpeg"
 	"io"
 
 	"golang.org/x/image/draw"
@@ -20,22 +17,14 @@ const maxArtworkBytes = 300_000
 // Artwork returns the middle of a JPEG or PNG image as a square JPEG. Its limits and errors are those
 // of FromImage.
 func Artwork(r io.Reader) ([]byte, error) {
-	b, err := readAll(r)
-	if err != nil {
-		return nil, err
-	}
-	turn <- struct{}{}
-	defer func() { <-turn }()
-	src, err := decode(b)
-	if err != nil {
-		return nil, fmt.Errorf("read image: %w", err)
-	}
-	dst := image.NewRGBA(image.Rect(0, 0, ArtworkSize, ArtworkSize))
-	draw.Draw(dst, dst.Bounds(), image.White, image.Point{}, draw.Src)
-	side := float64(min(src.Bounds().Dx(), src.Bounds().Dy()))
-	// The exact scalers need over 100 MB of scratch memory for a photo at this size.
-	draw.ApproxBiLinear.Scale(dst, dst.Bounds(), src, centred(src.Bounds(), side, side), draw.Over, nil)
-	return encodeArtwork(dst)
+	return withImage(r, func(src image.Image) ([]byte, error) {
+		dst := image.NewRGBA(image.Rect(0, 0, ArtworkSize, ArtworkSize))
+		draw.Draw(dst, dst.Bounds(), image.White, image.Point{}, draw.Src)
+		side := float64(min(src.Bounds().Dx(), src.Bounds().Dy()))
+		// The exact scalers need over 100 MB of scratch memory for a photo at this size.
+		draw.ApproxBiLinear.Scale(dst, dst.Bounds(), src, centred(src.Bounds(), side, side), draw.Over, nil)
+		return encodeWithin(dst, maxArtworkBytes)
+	})
 }
 
 // ArtworkCard draws artwork that shows a name, or its initials if the font lacks its script.
@@ -66,19 +55,5 @@ func ArtworkCard(name string) ([]byte, error) {
 	for i, line := range lines {
 		write(dst, face, ink, (ArtworkSize-font.MeasureString(face, line).Ceil())/2, top+i*height, line)
 	}
-	return encodeArtwork(dst)
-}
-
-func encodeArtwork(i image.Image) ([]byte, error) {
-	var out bytes.Buffer
-	for _, q := range qualities {
-		out.Reset()
-		if err := jpeg.Encode(&out, i, &jpeg.Options{Quality: q}); err != nil {
-			return nil, fmt.Errorf("encode artwork: %w", err)
-		}
-		if out.Len() <= maxArtworkBytes {
-			break
-		}
-	}
-	return out.Bytes(), nil
+	return encodeWithin(dst, maxArtworkBytes)
 }

@@ -24,23 +24,15 @@ var qualities = []int{quality, 60, 40, 20, 5, 1}
 // most logos are designed for. Each result is derived from the previous one, so the largest must
 // come first. Formats, limits and errors are those of FromImage.
 func Fill(r io.Reader, fits ...Fit) ([][]byte, error) {
-	b, err := readAll(r)
-	if err != nil {
-		return nil, err
-	}
-	turn <- struct{}{}
-	defer func() { <-turn }()
-	src, err := decode(b)
-	if err != nil {
-		return nil, fmt.Errorf("read image: %w", err)
-	}
-	all := make([][]byte, len(fits))
-	for i, f := range fits {
-		if all[i], src, err = f.fill(src); err != nil {
-			return nil, err
+	return withImage(r, func(src image.Image) (all [][]byte, err error) {
+		all = make([][]byte, len(fits))
+		for i, f := range fits {
+			if all[i], src, err = f.fill(src); err != nil {
+				return nil, err
+			}
 		}
-	}
-	return all, nil
+		return all, nil
+	})
 }
 
 func (f Fit) fill(src image.Image) (file []byte, made image.Image, err error) {
@@ -49,15 +41,21 @@ func (f Fit) fill(src image.Image) (file []byte, made image.Image, err error) {
 	w, h := float64(src.Bounds().Dx()), float64(src.Bounds().Dy())
 	scale := min(w/float64(f.Width), h/float64(f.Height))
 	draw.BiLinear.Scale(to, to.Bounds(), src, centred(src.Bounds(), float64(f.Width)*scale, float64(f.Height)*scale), draw.Over, nil)
+	file, err = encodeWithin(to, f.Most)
+	return file, to, err
+}
+
+// encodeWithin returns a JPEG of the best quality that needs at most limit bytes.
+func encodeWithin(i image.Image, limit int) ([]byte, error) {
 	var out bytes.Buffer
 	for _, q := range qualities {
 		out.Reset()
-		if err := jpeg.Encode(&out, to, &jpeg.Options{Quality: q}); err != nil {
-			return nil, nil, fmt.Errorf("encode image: %w", err)
+		if err := jpeg.Encode(&out, i, &jpeg.Options{Quality: q}); err != nil {
+			return nil, fmt.Errorf("encode image: %w", err)
 		}
-		if out.Len() <= f.Most {
+		if out.Len() <= limit {
 			break
 		}
 	}
-	return out.Bytes(), to, nil
+	return out.Bytes(), nil
 }

@@ -38,29 +38,27 @@ var (
 // and drops all metadata, such as location, time and camera. An error wraps ErrFormat or ErrSize if
 // the image is rejected, and otherwise comes from r.
 func FromImage(r io.Reader) (Set, error) {
-	b, err := readAll(r)
+	return withImage(r, func(src image.Image) (Set, error) {
+		return encode(frame(src))
+	})
+}
+
+// withImage decodes an image file of at most MaxBytes and calls f, both within one turn.
+func withImage[T any](r io.Reader, f func(image.Image) (T, error)) (none T, err error) {
+	b, err := io.ReadAll(io.LimitReader(r, MaxBytes+1))
 	if err != nil {
-		return Set{}, err
+		return none, fmt.Errorf("read image: %w", err)
+	}
+	if len(b) > MaxBytes {
+		return none, fmt.Errorf("read image: more than %d bytes: %w", MaxBytes, ErrSize)
 	}
 	turn <- struct{}{}
 	defer func() { <-turn }()
 	src, err := decode(b)
 	if err != nil {
-		return Set{}, fmt.Errorf("read image: %w", err)
+		return none, fmt.Errorf("read image: %w", err)
 	}
-	return encode(frame(src))
-}
-
-// readAll reads an image file of at most MaxBytes.
-func readAll(r io.Reader) ([]byte, error) {
-	b, err := io.ReadAll(io.LimitReader(r, MaxBytes+1))
-	if err != nil {
-		return nil, fmt.Errorf("read image: %w", err)
-	}
-	if len(b) > MaxBytes {
-		return nil, fmt.Errorf("read image: more than %d bytes: %w", MaxBytes, ErrSize)
-	}
-	return b, nil
+	return f(src)
 }
 
 // decode checks an image's dimensions and then decodes it.

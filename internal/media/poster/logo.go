@@ -23,24 +23,16 @@ const maxLogoBytes = 96 << 10
 // ReadLogo decodes an image, crops its transparent margins and scales it down. Unlike Fill, it
 // keeps the shape and the transparency. Its limits and errors are those of FromImage.
 func ReadLogo(r io.Reader) (*image.NRGBA, error) {
-	b, err := readAll(r)
-	if err != nil {
-		return nil, err
-	}
-	turn <- struct{}{}
-	defer func() { <-turn }()
-	src, err := decode(b)
-	if err != nil {
-		return nil, fmt.Errorf("read image: %w", err)
-	}
-	from := visibleBounds(src)
-	if from.Empty() {
-		return nil, fmt.Errorf("%w (it is entirely transparent)", ErrFormat)
-	}
-	scale := min(1, logoWidth/float64(from.Dx()), logoHeight/float64(from.Dy()))
-	dst := image.NewNRGBA(image.Rect(0, 0, max(1, int(float64(from.Dx())*scale+0.5)), max(1, int(float64(from.Dy())*scale+0.5))))
-	draw.BiLinear.Scale(dst, dst.Rect, src, from, draw.Src, nil)
-	return dst, nil
+	return withImage(r, func(src image.Image) (*image.NRGBA, error) {
+		from := visibleBounds(src)
+		if from.Empty() {
+			return nil, fmt.Errorf("%w (it is entirely transparent)", ErrFormat)
+		}
+		scale := min(1, logoWidth/float64(from.Dx()), logoHeight/float64(from.Dy()))
+		dst := image.NewNRGBA(image.Rect(0, 0, max(1, int(float64(from.Dx())*scale+0.5)), max(1, int(float64(from.Dy())*scale+0.5))))
+		draw.BiLinear.Scale(dst, dst.Rect, src, from, draw.Src, nil)
+		return dst, nil
+	})
 }
 
 func visibleBounds(src image.Image) (visible image.Rectangle) {
