@@ -243,7 +243,7 @@ func TestData(t *testing.T) {
 		false: {"", "/home/a/.local/share/shoal", "/data/shoal"},
 	}[os.Geteuid() == 0]
 	for i, environ := range [][]string{{"XDG_DATA_HOME=relative"}, {"HOME=/home/a"}, {"HOME=/home/a", "XDG_DATA_HOME=/data"}} {
-		if got := defaultData(environ); got != want[i] {
+		if got := defaultData(parseEnv(environ)); got != want[i] {
 			t.Errorf("%v: %q, want %q", environ, got, want[i])
 		}
 	}

@@ -30,10 +30,8 @@ const (
 // returns the non-flag arguments as rest. The error is ErrHelp, Mistakes or a file error, and c is
 // then nil.
 func Load(args, environ []string) (c *Config, rest []string, err error) {
-	r := &reader{origins: origins{}}
-	for _, e := range environ {
-		r.home = after(e, "HOME=", r.home)
-	}
+	env := parseEnv(environ)
+	r := &reader{origins: origins{}, home: env["HOME"]}
 	c = Default()
 	c.origins = r.origins
 	byFlag, byEnv := map[string]key{}, map[string]key{}
@@ -45,7 +43,6 @@ func Load(args, environ []string) (c *Config, rest []string, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	env := shoalEnv(environ)
 	file, named := env[configEnv]
 	for _, f := range flags {
 		if f.name == configFlag {
@@ -70,7 +67,7 @@ func Load(args, environ []string) (c *Config, rest []string, err error) {
 		}
 	}
 	if c.Data == "" {
-		c.Data = defaultData(environ)
+		c.Data = defaultData(env)
 	}
 	r.mistakes = append(r.mistakes, c.check(r.mistakes)...)
 	if len(r.mistakes) > 0 {
@@ -86,15 +83,11 @@ func Load(args, environ []string) (c *Config, rest []string, err error) {
 
 // defaultData returns the default data directory: a system directory for root, and the user's data
 // directory otherwise.
-func defaultData(environ []string) string {
+func defaultData(env map[string]string) string {
 	if os.Geteuid() == 0 {
 		return "/var/lib/shoal"
 	}
-	var home, xdg string
-	for _, e := range environ {
-		home = after(e, "HOME=", home)
-		xdg = after(e, "XDG_DATA_HOME=", xdg)
-	}
+	home, xdg := env["HOME"], env["XDG_DATA_HOME"]
 	switch {
 	case filepath.IsAbs(xdg): // others are to be ignored (XDG Base Directory Specification)
 		return filepath.Join(xdg, "shoal")
@@ -102,13 +95,6 @@ func defaultData(environ []string) string {
 		return filepath.Join(home, ".local", "share", "shoal")
 	}
 	return ""
-}
-
-func after(s, prefix, otherwise string) string {
-	if v, ok := strings.CutPrefix(s, prefix); ok {
-		return v
-	}
-	return otherwise
 }
 
 // argument is a flag with its value.
@@ -150,11 +136,11 @@ func (r *reader) parseArgs(args []string, known map[string]key) (flags []argumen
 	return flags, rest, nil
 }
 
-// shoalEnv returns the variables that start with SHOAL_.
-func shoalEnv(environ []string) map[string]string {
+// parseEnv returns the variables by name.
+func parseEnv(environ []string) map[string]string {
 	env := map[string]string{}
 	for _, e := range environ {
-		if name, value, ok := strings.Cut(e, "="); ok && strings.HasPrefix(name, "SHOAL_") {
+		if name, value, ok := strings.Cut(e, "="); ok {
 			env[name] = value
 		}
 	}
@@ -166,7 +152,7 @@ func (r *reader) applyEnv(env map[string]string, known map[string]key) {
 		switch k, ok := known[name]; {
 		case ok:
 			r.setText(k, env[name], name)
-		case name != configEnv:
+		case name != configEnv && strings.HasPrefix(name, "SHOAL_"):
 			r.mistake("", "", "unknown environment variable %s%s", cut(name), didYouMean(name, sorted(known, configEnv)))
 		}
 	}
