@@ -44,20 +44,13 @@ func demo(ctx context.Context, c *call) error {
 	defer os.RemoveAll(scratch)
 	cfg.Data = scratch
 	host, _, _ := net.SplitHostPort(cfg.HTTP)
-	if !cfg.IsSet("rtsp") {
-		cfg.RTSP = net.JoinHostPort(host, "0")
+	listeners := map[string]*string{
+		"rtsp": &cfg.RTSP, "webtransport": &cfg.WebTransport, "icecast": &cfg.Icecast, "srt": &cfg.SRT, "webrtc": &cfg.WebRTC,
 	}
-	if !cfg.IsSet("webtransport") {
-		cfg.WebTransport = net.JoinHostPort(host, "0")
-	}
-	if !cfg.IsSet("icecast") {
-		cfg.Icecast = net.JoinHostPort(host, "0")
-	}
-	if !cfg.IsSet("srt") {
-		cfg.SRT = net.JoinHostPort(host, "0")
-	}
-	if !cfg.IsSet("webrtc") {
-		cfg.WebRTC = net.JoinHostPort(host, "0")
+	for key, address := range listeners {
+		if !cfg.IsSet(key) {
+			*address = net.JoinHostPort(host, "0")
+		}
 	}
 	keys := map[string]string{}
 	for _, name := range []string{demoLive, ownLive} {
