@@ -1,6 +1,7 @@
 // HlsSource plays through hls.js: every browser with MediaSource or ManagedMediaSource.
 import Hls, { ErrorTypes, Events, type HlsConfig, type LoadPolicy, type TrackSet } from "hls.js/light";
 import { BackBuffer } from "./backbuffer.ts";
+import { playUntilChange } from "./boundary.ts";
 import { keepBufferedCurrent } from "./buffered.ts";
 import { onUnsupportedCodec, supportMp3 } from "./codecs.ts";
 import { ensureEnding } from "./ending.ts";
@@ -130,7 +131,9 @@ export class HlsSource implements Source {
       mesh?.loaded?.(payload.byteLength);
       if (frag.sn !== "initSegment" && frag.type !== "audio") this.listener.loaded(payload.byteLength, part ? part.duration : frag.duration);
     });
-    this.hls.on(Events.BUFFER_CODECS, (_, set) => this.compare(set as TrackSet));
+    const differs = (set: TrackSet) => this.differs(set);
+    if (mode.kind === "replay") playUntilChange(this.hls, video, differs, (time) => listener.changed(time));
+    else this.hls.on(Events.BUFFER_CODECS, (_, set) => differs(set as TrackSet) && listener.changed());
     this.hls.on(Events.LEVEL_LOADED, (_, { details }) => {
       // A segment is as long as the keyframe interval, and may need more than the usual time.
       const policy = this.hls.config.fragLoadPolicy.default;
@@ -193,12 +196,13 @@ export class HlsSource implements Source {
     this.mesh?.close();
   }
 
-  private compare(set: TrackSet): void {
+  private differs(set: TrackSet): boolean {
     const all = [set.video, set.audio, set.audiovideo].filter((t) => t !== undefined);
-    if (!all[0]) return;
+    if (!all[0]) return false;
     const [before, now] = [this.tracks.get(all[0].id), parseCodecs(all.map((t) => t.codec ?? t.levelCodec ?? "").join(","))];
-    if (before && needsNewPlayer(before, now)) this.listener.changed();
-    else this.tracks.set(all[0].id, now);
+    if (before && needsNewPlayer(before, now)) return true;
+    this.tracks.set(all[0].id, now);
+    return false;
   }
 }
 

@@ -465,7 +465,7 @@ export class Player implements PlayerContext {
   private listenerOf(current: () => boolean): SourceListener {
     return {
       trouble: (trouble, detail) => current() && this.trouble(trouble, detail),
-      changed: () => current() && this.reopen(),
+      changed: (start) => current() && (start === undefined ? this.reopen() : this.open({ kind: "replay", start })),
       qualities: () => current() && this.changed(),
       failed: (reason) => current() && this.fallBack(reason),
       unsupported: () => current() && this.finish("unsupported"),

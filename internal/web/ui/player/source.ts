@@ -13,8 +13,8 @@ export interface Position {
 export interface SourceListener {
   /** Nothing more will be loaded unless something is done. */
   trouble(trouble: Trouble, detail: string): void;
-  /** What follows cannot be played in this source (a track came or went). */
-  changed(): void;
+  /** What follows cannot be played in this source (a track came or went). A replay continues at start, in s. */
+  changed(start?: number): void;
   /** This transport does not work here, and the next one should be tried. */
   failed(reason: string): void;
   /** The browser cannot decode the stream, whatever the transport. */
