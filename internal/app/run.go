@@ -14,6 +14,7 @@ import (
 	"shoal/internal/network/control"
 	"shoal/internal/network/forward"
 	"shoal/internal/network/listen"
+	"shoal/internal/storage/trim"
 	"shoal/internal/sys/obs"
 )
 
@@ -63,6 +64,8 @@ func (n *Node) Run(ctx context.Context) error {
 	g.add(untilCanceled("expiry", n.expireRecords))
 	g.add(untilCanceled("retention", n.keeper.Run))
 	g.add(untilCanceled("thumbnails", n.gallery.Run))
+	splitter := &trim.Splitter{Editor: &trim.Editor{Store: n.trims, Catalog: n.catalog, Thumbnails: n.gallery}, Files: n.store, Replicas: n.replicas, Log: n.log}
+	g.add(untilCanceled("replay splitting", splitter.Run))
 	g.add(untilCanceled("uploads", n.runUploads))
 	if n.floating != nil { // released after the servers have closed their connections
 		local := floating.Node{Listeners: n.tcpListeners, Lives: n.lives, Audience: n.audience, LocalSources: []string{pull.Name, capture.Name}}

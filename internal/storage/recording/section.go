@@ -21,15 +21,17 @@ func (p Position) compare(o Position) int {
 	return cmp.Or(p.Epoch.Compare(o.Epoch), cmp.Compare(p.Number, o.Number))
 }
 
-// Section selects consecutive segments of a recording. The zero value selects all of them.
+// Section selects segments of a recording. The zero value selects all of them.
 type Section struct {
 	From Position `json:"from,omitzero"` // the first segment; zero for the beginning
 	To   Position `json:"to,omitzero"`   // the segment after the last; zero for the end
+	// Format, if set, leaves out the runs with other codecs.
+	Format Format `json:"format,omitzero"`
 	// Modified is when the section was chosen, in Unix milliseconds. It differs for each choice.
 	Modified int64 `json:"modified,omitempty"`
 }
 
-// Contains reports whether the section includes a segment.
+// Contains reports whether a segment lies between From and To.
 func (s Section) Contains(p Position) bool {
 	return s.From.compare(p) <= 0 && (s.To == Position{} || p.compare(s.To) < 0)
 }
@@ -61,8 +63,12 @@ func (r *Recording) Section(s Section) (*Recording, error) {
 	}
 	view := &Recording{dir: r.dir, far: r.far, whole: r, section: s}
 	files := sectionFiles{whole: r, cuts: map[string]*runCut{}}
+	main := r.Runs(media.Main)
 	for _, id := range r.Renditions() {
 		for _, run := range r.Runs(id) {
+			if !s.Format.selects(&run, main) {
+				continue
+			}
 			run, ok, err := r.cutRun(run, s)
 			if errors.Is(err, ErrDamaged) {
 				continue // the rest can be played

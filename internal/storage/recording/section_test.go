@@ -32,7 +32,7 @@ func testSections(t *testing.T, rec *Recording, takes [][]*media.Segment) {
 	files := map[string][]byte{}
 	for from := range all {
 		for to := from + 1; to <= len(all); to++ {
-			view, err := rec.Section(Section{points[from].Position, points[to].Position, 1})
+			view, err := rec.Section(Section{From: points[from].Position, To: points[to].Position, Modified: 1})
 			if err != nil {
 				t.Fatal(err)
 			}

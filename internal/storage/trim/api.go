@@ -76,8 +76,14 @@ func (t Routes) open(c *api.Call) (*recording.Recording, error) {
 	rec, err := t.Copies.Open(c.Video.Recordings[0].Session)
 	if errors.Is(err, blob.ErrNotFound) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, replica.ErrUnreachable) {
 		return nil, recordingUnavailable()
+	} else if err != nil {
+		return nil, err
 	}
-	return rec, err
+	current, err := t.Editor.Store.Get(c.Context(), c.Video.Recordings[0].Session)
+	if err != nil {
+		return nil, err
+	}
+	return current.original(rec)
 }
 
 func recordingUnavailable() error {

@@ -9,10 +9,11 @@ import (
 	"shoal/internal/catalog"
 )
 
-// Register adds the table and the command. The catalog must be registered first.
+// Register adds the table and the commands. The catalog must be registered first.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "trim", Steps: []string{tables}})
 	reg.AddSince(6, set{})
+	reg.AddSince(7, split{})
 }
 
 // A row stays when its trim is removed, so that the video's modification time never goes back. The

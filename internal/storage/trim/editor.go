@@ -49,6 +49,9 @@ func (e *Editor) Set(ctx context.Context, v *catalog.Video, rec *recording.Recor
 	if err != nil {
 		return err
 	}
+	if rec, err = old.original(rec); err != nil {
+		return err
+	}
 	points, recorded, err := rec.CutPoints()
 	if err != nil {
 		return fmt.Errorf("read cut points: %w", err)
@@ -57,6 +60,7 @@ func (e *Editor) Set(ctx context.Context, v *catalog.Video, rec *recording.Recor
 	if err != nil {
 		return err
 	}
+	next.Section.Format = old.Section.Format
 	view, err := rec.Section(next.Section)
 	if err != nil {
 		return err

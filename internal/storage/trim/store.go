@@ -3,6 +3,8 @@
 // A trim is a row in the replicated state. Every node applies it when it opens the recording for a
 // viewer (see recording.Section), so it covers replicas, the bucket and restored backups alike, and
 // can be changed or removed at any time.
+//
+// The same row limits a replay whose codec changes to one format (see Splitter).
 package trim
 
 import (
@@ -34,10 +36,16 @@ type Trim struct {
 // Length returns End - Start, or 0 if the end is not trimmed.
 func (t Trim) Length() time.Duration { return max(t.End-t.Start, 0) }
 
+// original returns what the owner can choose from: all of rec, except for formats that were split off.
+func (t Trim) original(rec *recording.Recording) (*recording.Recording, error) {
+	return rec.Section(recording.Section{Format: t.Section.Format})
+}
+
 // Store reads and changes trims. It is safe for concurrent use.
 type Store struct {
 	proposer state.Proposer
 	reader   state.Reader
+	opened   chan string // sessions that were recently looked up, for the Splitter
 
 	mu       sync.Mutex
 	index    uint64 // of the state that sections was read from
@@ -46,7 +54,7 @@ type Store struct {
 
 // NewStore returns a Store for the replicated state.
 func NewStore(p state.Proposer, r state.Reader) *Store {
-	return &Store{proposer: p, reader: state.TableReader(r, "trim"), sections: map[string]recording.Section{}}
+	return &Store{proposer: p, reader: state.TableReader(r, "trim"), opened: make(chan string, 16), sections: map[string]recording.Section{}}
 }
 
 // Get returns the trim of a session's recording.
@@ -73,6 +81,10 @@ func (s *Store) Section(session string) (recording.Section, error) {
 	s.mu.Unlock()
 	if ok {
 		return section, nil
+	}
+	select {
+	case s.opened <- session:
+	default:
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()

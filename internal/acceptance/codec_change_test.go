@@ -1,0 +1,136 @@
+package acceptance
+
+import (
+	"fmt"
+	"math"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"shoal/internal/live/encoder"
+	"shoal/internal/testkit/browser"
+	"shoal/internal/testkit/node"
+)
+
+// handOver sends each clip over a new connection, without pacing, and then ends the broadcast.
+func (h *house) handOver(name string, clips ...*encoder.Clip) video {
+	h.Helper()
+	v, in := h.makes(name, map[string]any{"absenceTimeout": 600})
+	for _, clip := range clips {
+		packets := func(yield func(encoder.Packet) bool) {
+			for p := range clip.Once() {
+				if p.Due = 0; !yield(p) {
+					return
+				}
+			}
+		}
+		fatalIf(h.T, (&encoder.Publisher{URL: in.address(), Source: packets}).Run(soon(h.T)))
+		h.awaitStudio(v.UUID, "interrupted", "")
+	}
+	h.does(http.MethodPost, "/api/v1/shoal/studio/"+v.UUID+"/end", nil, nil)
+	v, _ = h.becomes(v.UUID, "a replay", replayed)
+	return v
+}
+
+// awaitVideoNamed returns the public video with a name.
+func (h *house) awaitVideoNamed(name string) (found video) {
+	h.Helper()
+	h.until(name+" is listed", func() bool {
+		var list struct{ Data []video }
+		h.does(http.MethodGet, "/api/v1/videos?count=100", nil, &list)
+		for _, v := range list.Data {
+			if v.Name == name {
+				found = h.video(v.UUID)
+			}
+		}
+		return found.UUID != ""
+	})
+	return found
+}
+
+// checkAudioLasts decodes a replay's playlist and download with ffmpeg.
+func (h *house) checkAudioLasts(v video, seconds float64) {
+	h.Helper()
+	for _, url := range []string{v.StreamingPlaylists[0].PlaylistURL, v.StreamingPlaylists[0].Files[0].Download} {
+		samples := h.mediaTool("ffmpeg", "-i "+url+" -ac 1 -ar 8000 -f s8", "-")
+		if got := float64(len(samples)) / 8000; math.Abs(got-seconds) > 0.5 {
+			h.Errorf("%s: %s has %.2f s of audio, want %v", v.Name, url, got, seconds)
+		}
+	}
+}
+
+// playToEnd plays the page's video, which must last at least the given time.
+func playToEnd(t *testing.T, p *browser.Page, url string, seconds float64) {
+	t.Helper()
+	defer func() {
+		if t.Failed() {
+			t.Log(url, browser.Eval[string](p, `(v => String([v.currentTime, v.duration, v.readyState, v.paused, v.error?.message]))(document.querySelector('video'))`))
+		}
+	}()
+	p.Goto(url)
+	p.Wait(patience, fmt.Sprintf(`(v => { if (v) v.playbackRate = 4; return v?.ended && !v.error && v.currentTime > %v })(document.querySelector('video'))`, seconds-0.5))
+}
+
+func TestCodecChange(t *testing.T) {
+	parallelHeavy(t, 15*time.Second)
+	h := newHouse(t, node.Options{})
+	h264, av1, h265 := h.tinyClip(""), enhancedClip(t, "av1-mp3"), enhancedClip(t, "h265-opus") // 2, 4 and 4 s
+	aac, mp3, opus := h264.Only(encoder.Audio), av1.Only(encoder.Audio), h265.Only(encoder.Audio)
+	radio := h.handOver("Radio", aac, mp3, opus, mp3)
+	h.handOver("Video", h264, av1, h264, h265, h264)
+	lateAudio := h.handOver("Late audio", h264.Only(encoder.Video), h264)
+
+	p := browser.Shared(t).Open(t, smallWindow)
+	for _, want := range []struct {
+		name    string
+		seconds float64
+	}{{"Radio (AAC)", 2}, {"Radio (Opus)", 4}, {"Radio", 8}, {"Video (AV1, MP3)", 4}, {"Video (H.265, Opus)", 4}, {"Video", 6}} {
+		v := h.awaitVideoNamed(want.name)
+		h.checkAudioLasts(v, want.seconds)
+		if !strings.Contains(want.name, " (") { // these two have gaps where the others were
+			playToEnd(t, p, h.node.URL("/w/"+v.UUID), want.seconds)
+		}
+	}
+	playToEnd(t, p, h.node.URL("/w/"+lateAudio.UUID), 4)
+	p.Goto("about:blank")
+
+	// Undoing a trim does not bring the other formats back.
+	var trim struct{ End float64 }
+	for _, end := range []int{5000, 0} {
+		h.does(http.MethodPut, "/api/v1/shoal/videos/"+radio.UUID+"/trim", map[string]any{"start": 0, "end": end}, &trim)
+	}
+	if v := h.video(radio.UUID); math.Abs(trim.End-8000) > 500 || v.Duration != 8 {
+		t.Errorf("the original lasts %v ms, and the video %d s; want 8 s", trim.End, v.Duration)
+	}
+}
+
+// TestCodecChangeInOldReplay upgrades a node with a replay that was recorded and trimmed before.
+func TestCodecChangeInOldReplay(t *testing.T) {
+	parallel(t, 5*time.Second)
+	o := node.Options{Binary: lastRelease.binary(t), Data: t.TempDir()}
+	h := newHouse(t, o)
+	aac, mp3 := h.tinyClip("").Only(encoder.Audio), enhancedClip(t, "av1-mp3").Only(encoder.Audio)
+	v := h.handOver("Show", aac, mp3, aac, mp3, mp3)
+	path := "/api/v1/shoal/videos/" + v.UUID + "/trim"
+	h.does(http.MethodPut, path, map[string]any{"start": 3500, "end": 15000}, nil) // 4 to 14 s
+	h.node.Stop()
+
+	o.Binary = ""
+	h = newHouse(t, o)
+	var own struct{ Data []video }
+	h.until("the replay is split", func() bool {
+		h.does(http.MethodGet, "/api/v1/users/me/videos", nil, &own)
+		return len(own.Data) == 2
+	})
+	const private = 3
+	if part := own.Data[slices.IndexFunc(own.Data, func(o video) bool { return o.UUID != v.UUID })]; part.Name != "Show (AAC)" || part.Privacy.ID != private || part.Duration != 4 {
+		t.Errorf("the part includes trimmed audio, so it must be private; got %+v", part)
+	}
+	var trim struct{ Start, End float64 }
+	if h.does(http.MethodGet, path, nil, &trim); math.Abs(trim.Start-2000) > 500 || math.Abs(trim.End-10000) > 500 {
+		t.Errorf("the trim is %+v, want 2 to 10 s of the MP3", trim)
+	}
+	h.checkAudioLasts(h.video(v.UUID), 8)
+}

@@ -1,0 +1,87 @@
+package recording
+
+import (
+	"slices"
+	"strings"
+
+	"shoal/internal/media"
+)
+
+// Format names the video and audio codecs of media that a player can play as one file, such as
+// "avc1" and "mp4a.40.2". Resolution, video profile and sample rate may change within it. A missing
+// track has the name "".
+type Format struct {
+	Video string `json:"video,omitempty"`
+	Audio string `json:"audio,omitempty"`
+}
+
+var codecNames = map[string]string{
+	"avc1": "H.264", "hvc1": "H.265", "av01": "AV1",
+	"mp4a.40.2": "AAC", "mp4a.40.5": "HE-AAC", "mp4a.40.29": "HE-AAC v2", "mp4a.40.34": "MP3", "opus": "Opus",
+}
+
+// String returns the codecs' common names, such as "H.264, AAC".
+func (f Format) String() string {
+	var names []string
+	for _, codec := range []string{f.Video, f.Audio} {
+		if name, ok := codecNames[codec]; ok {
+			names = append(names, name)
+		} else if codec != "" {
+			names = append(names, codec)
+		}
+	}
+	return strings.Join(names, ", ")
+}
+
+func (r *Run) format() (f Format) {
+	for codec := range strings.SplitSeq(r.Codecs, ",") {
+		if family, _, _ := strings.Cut(codec, "."); family == "mp4a" || family == "opus" {
+			f.Audio = codec
+		} else {
+			f.Video = family
+		}
+	}
+	return f
+}
+
+// includes reports whether f has the codec of every track that o has.
+func (f Format) includes(o Format) bool {
+	return (o.Video == "" || o.Video == f.Video) && (o.Audio == "" || o.Audio == f.Audio)
+}
+
+// Formats returns the formats of the main rendition in order of appearance. There is more than one
+// only if a codec changes: a run that lacks a track belongs to the formats that have its other one.
+func (r *Recording) Formats() (all []Format) {
+	for _, run := range r.Runs(media.Main) {
+		f := run.format()
+		if slices.ContainsFunc(all, func(o Format) bool { return o.includes(f) }) || r.Len(run) == 0 {
+			continue
+		}
+		i := slices.IndexFunc(all, func(o Format) bool {
+			return (f.Video == "" || o.Video == "" || f.Video == o.Video) && (f.Audio == "" || o.Audio == "" || f.Audio == o.Audio)
+		})
+		if i < 0 {
+			all = append(all, f)
+		} else {
+			all[i] = Format{max(all[i].Video, f.Video), max(all[i].Audio, f.Audio)} // equal, or one is empty
+		}
+	}
+	return all
+}
+
+// selects reports whether a section with this format includes a run. A run of another rendition
+// follows the main run during which it starts.
+func (f Format) selects(run *Run, main []Run) bool {
+	if f == (Format{}) {
+		return true
+	}
+	if run.Rendition != media.Main {
+		start := Position{run.Epoch, run.First}
+		for i := range main {
+			if i == 0 || (Position{main[i].Epoch, main[i].First}).compare(start) <= 0 {
+				run = &main[i]
+			}
+		}
+	}
+	return f.includes(run.format())
+}

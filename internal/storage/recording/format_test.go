@@ -1,0 +1,62 @@
+package recording
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"testing"
+
+	"shoal/internal/media"
+)
+
+func TestFormats(t *testing.T) {
+	const heAAC = "2b118800"
+	takes := []take{
+		{avcC: avcC180},
+		{avcC: avcC180, aac: aac48},
+		{avcC: avcC180, aac: heAAC},
+		{avcC: avcC360, aac: aac44},
+	}
+	for i := range takes {
+		takes[i].epoch, takes[i].first, takes[i].segments = uint64(i+1), uint64(2*i+1), 2
+	}
+	rec, segments := record(t, takes...)
+	for _, s := range segments[1:] {
+		s[0].Init.Alternates = []media.Rendition{{ID: "180p", Tracks: []uint32{1, 2}}}
+		s[0].Init.Data["180p"] = s[0].Init.Data[media.Main]
+		write(t, rec.Dir(), "180p", s)
+	}
+	formats := rec.Formats()
+	if got := fmt.Sprintf("%q", formats); got != `["H.264, AAC" "H.264, HE-AAC"]` {
+		t.Fatalf("got formats %s", got)
+	}
+	for i, want := range []map[media.RenditionID][]uint64{
+		{media.Main: {1, 2, 4}, "180p": {2, 4}},
+		{media.Main: {1, 3}, "180p": {3}},
+	} {
+		view, err := rec.Section(Section{Format: formats[i]})
+		if err != nil {
+			t.Fatal(err)
+		}
+		dir := tempDir(t)
+		if err := view.CopyTo(t.Context(), dir); err != nil {
+			t.Fatal(err)
+		}
+		copied, err := Open(dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for id, epochs := range want {
+			var got []uint64
+			for _, run := range copied.Runs(id) {
+				got = append(got, run.Epoch.N)
+				if !bytes.Equal(read(t, dir, run.Name+mediaExt), read(t, rec.Dir(), run.Name+mediaExt)) {
+					t.Errorf("%s was changed", run.Name)
+				}
+			}
+			if !slices.Equal(got, epochs) || copied.Duration(id) != view.Duration(id) {
+				t.Errorf("%s of %v has epochs %v and lasts %v, want %v and %v", id, formats[i], got, copied.Duration(id), epochs, view.Duration(id))
+			}
+		}
+	}
+}

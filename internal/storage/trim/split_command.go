@@ -1,0 +1,68 @@
+package trim
+
+import (
+	"database/sql"
+	"errors"
+	"time"
+
+	"shoal/cluster/state"
+	"shoal/internal/catalog"
+)
+
+var errTrimChanged = &state.Refusal{Code: "constraint", Text: "The video was trimmed while it was being split."}
+
+// split limits a replay to one format, and creates a video for each of the others.
+type split struct {
+	Trim set `json:"trim"`
+	// Modified is that of the section that the split is based on.
+	Modified int64  `json:"modified"`
+	Kept     tracks `json:"kept"`
+	Parts    []part `json:"parts"`
+	Private  bool   `json:"private,omitempty"` // applies to the parts
+}
+
+type part struct {
+	Video    string        `json:"video"`
+	Session  string        `json:"session"`
+	Label    string        `json:"label"`
+	Duration time.Duration `json:"duration"`
+	Bytes    int64         `json:"bytes"`
+	Tracks   tracks        `json:"tracks"`
+}
+
+type tracks struct {
+	Width  int  `json:"width,omitempty"`
+	Height int  `json:"height,omitempty"`
+	Rate   int  `json:"rate,omitempty"`
+	Video  bool `json:"video,omitempty"`
+	Audio  bool `json:"audio,omitempty"`
+}
+
+func (t tracks) recording(session string) catalog.Recording {
+	return catalog.Recording{Session: session, Width: t.Width, Height: t.Height, Rate: t.Rate, HasVideo: t.Video, HasAudio: t.Audio}
+}
+
+func (split) Kind() string { return "trim.split/1" }
+
+func (c split) Apply(tx *state.Tx) (any, error) {
+	if err := tx.RequireTable("trim"); err != nil {
+		return nil, err
+	}
+	var modified int64
+	if err := tx.QueryRow(`SELECT modified FROM trim WHERE session = ?`, c.Trim.Session).Scan(&modified); err != nil && !errors.Is(err, sql.ErrNoRows) {
+		return nil, err
+	}
+	if modified != c.Modified {
+		return nil, errTrimChanged
+	}
+	var parts []catalog.ReplayPart
+	for _, p := range c.Parts {
+		r := p.Tracks.recording(p.Session)
+		r.Duration, r.Bytes = p.Duration, p.Bytes
+		parts = append(parts, catalog.ReplayPart{Video: p.Video, Label: p.Label, Private: c.Private, Recording: r})
+	}
+	if err := catalog.SplitReplay(tx, c.Kept.recording(c.Trim.Session), parts); err != nil {
+		return nil, err
+	}
+	return c.Trim.Apply(tx)
+}
