@@ -48,10 +48,10 @@ type Options struct {
 	OnLoss func(packets int)
 }
 
-// Receiver handles at most one video and one audio track. Its methods and those of its tracks must
-// not be called concurrently.
+// Receiver handles at most one audio track and one video track, which may have simulcast layers. Its
+// methods and those of its tracks must not be called concurrently.
 type Receiver struct {
-	// Tracks has one track for each format given to NewReceiver.
+	// Tracks has one track for each format given to NewReceiver, and then those of AddLayer.
 	Tracks []*Track
 
 	ctx  context.Context
@@ -65,6 +65,7 @@ type Track struct {
 	kind     media.Kind
 	format   format.Format
 	detector *detector // nil without TrustPackets
+	layer    *layer    // nil without simulcast
 	reorder  reorderer
 	decoder  decoder
 	clock    clock

@@ -32,6 +32,9 @@ type synchronizer struct {
 	sink         Sink
 	video, audio *Track // nil if absent
 
+	layers    []*layer  // empty without simulcast; video is one of them
+	lastFrame time.Time // the latest arrival on any layer
+
 	start, window time.Time
 
 	released  bool
@@ -52,9 +55,18 @@ func (s *synchronizer) observe(t *Track, dts int64, at time.Time) {
 		}
 	}
 	t.clock.observe(dts, at.Sub(s.start))
+	if t.layer != nil {
+		s.observeLayer(t.layer, at)
+	}
 }
 
 func (s *synchronizer) send(t *Track, p ingest.Packet) error {
+	if t.layer != nil {
+		p.Track = t.layer.number
+		if err := s.selectLayer(t.layer, p); err != nil {
+			return err
+		}
+	}
 	if s.released {
 		return s.emit(t, p)
 	}
@@ -76,6 +88,9 @@ func (s *synchronizer) discard(k media.Kind) {
 }
 
 func (s *synchronizer) ready(now time.Time) bool {
+	if slices.ContainsFunc(s.layers, (*layer).awaited) && now.Sub(s.start) < videoTimeout {
+		return false
+	}
 	if s.video == nil || s.audio == nil {
 		return true
 	}
@@ -90,11 +105,14 @@ func (s *synchronizer) ready(now time.Time) bool {
 }
 
 // release sends the held packets. Parameters and the first video frame go first, so that the
-// broadcast starts at that frame and with both tracks.
+// broadcast starts at that frame and with both tracks. The other layers follow at once, because a
+// rendition may be ahead of the main one but not far behind.
 func (s *synchronizer) release() error {
-	var parameters, keyframe, rest []ingest.Packet
+	var parameters, keyframe, layers, rest []ingest.Packet
 	for _, p := range s.held {
 		switch {
+		case p.Kind == media.Video && s.trackOf(p) != s.video:
+			layers = append(layers, p)
 		case p.Codec != nil && !slices.ContainsFunc(parameters, func(q ingest.Packet) bool { return q.Kind == p.Kind }):
 			parameters = append(parameters, p)
 		case p.Kind == media.Video && keyframe == nil:
@@ -105,16 +123,23 @@ func (s *synchronizer) release() error {
 		}
 	}
 	s.released, s.held = true, nil
-	for _, p := range slices.Concat(parameters, keyframe, s.interleave(rest)) {
-		t := s.audio
-		if p.Kind == media.Video {
-			t = s.video
-		}
-		if err := s.emit(t, p); err != nil {
+	for _, p := range slices.Concat(parameters, keyframe, layers, s.interleave(rest)) {
+		if err := s.emit(s.trackOf(p), p); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// trackOf returns the track of a held packet.
+func (s *synchronizer) trackOf(p ingest.Packet) *Track {
+	switch {
+	case p.Track > 0:
+		return s.layers[p.Track-1].track
+	case p.Kind == media.Video:
+		return s.video
+	}
+	return s.audio
 }
 
 // interleave merges the tracks' packets by decode time. GStreamer starts with a burst in which one
@@ -144,14 +169,20 @@ func (s *synchronizer) emit(t *Track, p ingest.Packet) error {
 	}
 	offset := toTicks(t.offset, p.Timescale)
 	p.DTS, p.PTS = p.DTS+offset, p.PTS+offset
+	if t.layer != nil {
+		return s.emitLayer(t.layer, p)
+	}
 	return s.sink.Packet(p)
 }
 
-// place sets a track's offset for the frame with the given decode time.
+// place sets a track's offset for the frame with the given decode time. Video follows audio, and
+// the other layers follow the main one.
 func (s *synchronizer) place(t *Track, dts time.Duration) {
-	other := s.video
+	other, measure := s.video, skew
 	if t == s.video {
 		other = s.audio
+	} else if t.layer != nil {
+		measure = layerSkew
 	}
 	first, step := !t.placed, max(dts-t.lastDTS, 0)/slewDivisor
 	t.placed, t.lastDTS = true, dts
@@ -161,13 +192,13 @@ func (s *synchronizer) place(t *Track, dts time.Duration) {
 		}
 		return
 	}
-	d, precision, ok := skew(&t.clock, &other.clock)
+	d, precision, ok := measure(&t.clock, &other.clock)
 	switch miss := other.offset + d - t.offset; {
 	case first && !ok:
 		t.offset = t.clock.arrivalZero()
 	case first:
 		t.offset += miss
-	case ok && t == s.video && miss.Abs() > precision:
+	case ok && t.kind == media.Video && miss.Abs() > precision:
 		t.offset += min(max(miss, -step), step)
 	}
 }

@@ -43,6 +43,7 @@ type videoDecoder struct {
 	track  *Track
 	syntax videoSyntax
 	dts    dtsExtractor
+	codec  media.Codec // the latest usable parameters
 
 	// The current frame.
 	pts                   int64
@@ -52,9 +53,9 @@ type videoDecoder struct {
 	marked                bool      // a marker has followed a slice with this timestamp
 	arrived               time.Time // of the last packet
 
-	keyed, sliced     bool // a keyframe has ended; a marker has come between two slices
-	declared, started bool
-	broken            time.Time // since when a keyframe has been awaited, or zero
+	keyed, sliced bool // a keyframe has ended; a marker has come between two slices
+	started       bool
+	broken        time.Time // since when a keyframe has been awaited, or zero
 }
 
 func (v *videoDecoder) write(p *rtp.Packet, pts int64, lost bool, at time.Time) error {
@@ -152,10 +153,13 @@ func (v *videoDecoder) declare(at time.Time) error {
 		return &ParametersError{media.Video, err}
 	}
 	v.dts.depth = max(v.dts.depth, depth)
-	if c == nil || v.declared {
+	if c == nil {
 		return nil
 	}
-	v.declared = true
+	first := v.codec == nil
+	if v.codec = c; !first || v.track.layer != nil { // see emitLayer
+		return nil
+	}
 	return v.track.send(ingest.Packet{Codec: c, Timescale: videoRate, DTS: v.pts, PTS: v.pts, Arrival: at})
 }
 

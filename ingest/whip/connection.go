@@ -36,6 +36,9 @@ func newConnection(endpoint *webrtc.Endpoint, tracks []offeredTrack) (*pion.Peer
 		errs = append(errs, codecs.RegisterCodec(t.codec, t.kind),
 			codecs.RegisterHeaderExtension(pion.RTPHeaderExtensionCapability{URI: sdp.TransportCCURI}, t.kind),
 			codecs.RegisterHeaderExtension(pion.RTPHeaderExtensionCapability{URI: sdp.SDESMidURI}, t.kind))
+		if t.rids != nil {
+			errs = append(errs, codecs.RegisterHeaderExtension(pion.RTPHeaderExtensionCapability{URI: sdp.SDESRTPStreamIDURI}, t.kind))
+		}
 	}
 	logs := &logging.DefaultLoggerFactory{Writer: io.Discard, DefaultLogLevel: logging.LogLevelDisabled}
 	interceptors := &interceptor.Registry{}

@@ -1,6 +1,7 @@
 package whip
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
@@ -19,6 +20,8 @@ const (
 	// Chromium otherwise starts at 300 kbit/s, and changes the resolution several times as it ramps up.
 	videoPreferences = "x-google-start-bitrate=1500"
 	maxCodecName     = 32
+	// maxLayers is the main rendition and as many others as a session accepts.
+	maxLayers = 6
 )
 
 // offer is a valid offer with one codec chosen for each track.
@@ -32,6 +35,7 @@ type offeredTrack struct {
 	kind   pion.RTPCodecType
 	codec  pion.RTPCodecParameters
 	format format.Format
+	rids   []string // one for each simulcast layer; nil without simulcast
 }
 
 // parseOffer checks the constraints of RFC 9725, section 4.4.
@@ -50,15 +54,46 @@ func parseOffer(body []byte) (*offer, error) {
 		if slices.ContainsFunc(m.Attributes, func(a sdp.Attribute) bool { return a.Key == "recvonly" || a.Key == "inactive" }) {
 			return nil, refuse(http.StatusUnprocessableEntity, "every track of the offer must be sendonly or sendrecv")
 		}
-		// A client whose simulcast is not accepted sends its first layer.
-		m.Attributes = slices.DeleteFunc(m.Attributes, func(a sdp.Attribute) bool { return a.Key == "simulcast" || a.Key == "rid" })
+		rids, err := acceptSimulcast(kind, m)
+		if err != nil {
+			return nil, err
+		}
 		if track, rejection := chooseCodec(kind, m); rejection != nil {
 			o.unsupported = rejection
 		} else {
+			track.rids = rids
 			o.tracks = append(o.tracks, track)
 		}
 	}
 	return o, nil
+}
+
+// acceptSimulcast returns the IDs of a track's layers (RFC 8853), and edits the description so that
+// pion answers with exactly those. It accepts all or none: OBS gives up if one is missing.
+func acceptSimulcast(kind pion.RTPCodecType, m *sdp.MediaDescription) (rids []string, err error) {
+	labeled := false // packets say which layer they belong to
+	for _, a := range m.Attributes {
+		fields := strings.Split(a.Value, " ")
+		switch {
+		case len(fields) < 2:
+		case a.Key == "extmap" && fields[1] == sdp.SDESRTPStreamIDURI:
+			labeled = true
+		case a.Key == "rid" && fields[1] == "send":
+			if fields[0] == "" || slices.Contains(rids, fields[0]) {
+				return nil, refuse(http.StatusBadRequest, "every simulcast layer must have its own rid")
+			}
+			if rids = append(rids, fields[0]); len(rids) > maxLayers {
+				return nil, refuse(http.StatusUnprocessableEntity, fmt.Sprintf("the offer may have at most %d simulcast layers", maxLayers))
+			}
+		}
+	}
+	if _, offered := m.Attribute("simulcast"); !offered || !labeled || len(rids) == 0 || kind != pion.RTPCodecTypeVideo {
+		// A client whose simulcast is not accepted sends its first layer.
+		m.Attributes = slices.DeleteFunc(m.Attributes, func(a sdp.Attribute) bool { return a.Key == "simulcast" || a.Key == "rid" })
+		return nil, nil
+	}
+	m.WithValueAttribute("msid", "whip video") // pion ignores the layers of a track without one
+	return rids, nil
 }
 
 // chooseCodec returns the first supported codec in the client's order of preference.

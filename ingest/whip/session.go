@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/bluenviron/gortsplib/v4/pkg/format"
+	"github.com/pion/interceptor"
 	"github.com/pion/rtcp"
 	pionrtp "github.com/pion/rtp"
 	pion "github.com/pion/webrtc/v4"
@@ -50,7 +51,12 @@ type session struct {
 	stream   *limit.Session
 	pc       *pion.PeerConnection
 	receiver *rtp.Receiver
-	tracks   map[pion.RTPCodecType]*track
+	tracks   map[trackID]*track
+}
+
+type trackID struct {
+	kind pion.RTPCodecType
+	rid  string // of a simulcast layer
 }
 
 type track struct {
@@ -61,14 +67,14 @@ type track struct {
 
 // input is an RTP packet or a sender report.
 type input struct {
-	kind   pion.RTPCodecType
+	track  trackID
 	packet *pionrtp.Packet
 	report *rtcp.SenderReport
 	at     time.Time
 }
 
 func newSession(s *Server, id string) *session {
-	p := &session{server: s, id: id, deleted: make(chan struct{}), closed: make(chan struct{}), tracks: map[pion.RTPCodecType]*track{}}
+	p := &session{server: s, id: id, deleted: make(chan struct{}), closed: make(chan struct{}), tracks: map[trackID]*track{}}
 	p.ctx, p.cancel = context.WithCancelCause(s.ctx)
 	p.delete = sync.OnceFunc(func() {
 		close(p.deleted)
@@ -102,7 +108,9 @@ func (p *session) negotiate(ctx context.Context, o *offer) (answer []byte, err e
 		return nil, err
 	}
 	for i, t := range o.tracks {
-		p.tracks[t.kind] = &track{Track: p.receiver.Tracks[i]}
+		if err := p.addTrack(t, p.receiver.Tracks[i]); err != nil {
+			return nil, err
+		}
 	}
 	if p.pc, err = newConnection(p.server.opts.Endpoint, o.tracks); err != nil {
 		return nil, err
@@ -123,11 +131,31 @@ func (p *session) negotiate(ctx context.Context, o *offer) (answer []byte, err e
 	return addPreferences(answer)
 }
 
+// addTrack registers an offered track, or each of its layers.
+func (p *session) addTrack(t offeredTrack, first *rtp.Track) error {
+	if t.rids == nil {
+		p.tracks[trackID{kind: t.kind}] = &track{Track: first}
+		return nil
+	}
+	p.tracks[trackID{t.kind, t.rids[0]}] = &track{Track: first}
+	for _, rid := range t.rids[1:] {
+		layer, err := p.receiver.AddLayer()
+		if err != nil {
+			return err
+		}
+		p.tracks[trackID{t.kind, rid}] = &track{Track: layer}
+	}
+	return nil
+}
+
 // read forwards a track's packets and sender reports until the connection closes.
 func (p *session) read(remote *pion.TrackRemote, receiver *pion.RTPReceiver) {
-	kind := remote.Kind()
+	id, readRTCP := trackID{remote.Kind(), remote.RID()}, receiver.ReadRTCP
+	if id.rid != "" {
+		readRTCP = func() ([]rtcp.Packet, interceptor.Attributes, error) { return receiver.ReadSimulcastRTCP(id.rid) }
+	}
 	forward := func(in input) {
-		in.kind, in.at = kind, time.Now()
+		in.track, in.at = id, time.Now()
 		select {
 		case p.input <- in:
 		case <-p.ctx.Done():
@@ -137,7 +165,7 @@ func (p *session) read(remote *pion.TrackRemote, receiver *pion.RTPReceiver) {
 	defer reports.Wait()
 	reports.Go(func() {
 		for failures := 0; failures < maxReadFailures; {
-			packets, _, err := receiver.ReadRTCP()
+			packets, _, err := readRTCP()
 			if failures++; err == nil {
 				failures = 0
 			}
@@ -210,7 +238,7 @@ func (p *session) write(in input) (err error) {
 			err = fmt.Errorf("%w: %v", rtp.ErrMalformed, v)
 		}
 	}()
-	t := p.tracks[in.kind]
+	t := p.tracks[in.track]
 	switch {
 	case t == nil:
 		return nil
@@ -228,14 +256,18 @@ func (p *session) write(in input) (err error) {
 	return t.WriteRTP(in.packet, in.at)
 }
 
-// requestKeyframe also repeats the bit rate limit, which senders apply on top of their own estimate.
+// requestKeyframe asks all layers at once, because renditions need aligned keyframes. It also repeats
+// the bit rate limit, which senders apply on top of their own estimate.
 func (p *session) requestKeyframe() {
-	if video := p.tracks[pion.RTPCodecTypeVideo]; video != nil && video.seen {
-		_ = p.pc.WriteRTCP([]rtcp.Packet{ // a lost request is repeated
-			&rtcp.ReceiverReport{}, // a compound packet must start with a report
-			&rtcp.PictureLossIndication{MediaSSRC: video.ssrc},
-			&rtcp.ReceiverEstimatedMaximumBitrate{Bitrate: bitRateShare * float32(p.server.opts.MaxBitRate), SSRCs: []uint32{video.ssrc}},
-		})
+	packets := []rtcp.Packet{&rtcp.ReceiverReport{}} // a compound packet must start with a report
+	bitRate := &rtcp.ReceiverEstimatedMaximumBitrate{Bitrate: bitRateShare * float32(p.server.opts.MaxBitRate)}
+	for id, t := range p.tracks {
+		if id.kind == pion.RTPCodecTypeVideo && t.seen {
+			packets, bitRate.SSRCs = append(packets, &rtcp.PictureLossIndication{MediaSSRC: t.ssrc}), append(bitRate.SSRCs, t.ssrc)
+		}
+	}
+	if len(bitRate.SSRCs) > 0 {
+		_ = p.pc.WriteRTCP(append(packets, bitRate)) // a lost request is repeated
 	}
 }
 

@@ -11,8 +11,9 @@ import (
 )
 
 func TestPanicEndsOnlyTheSession(t *testing.T) {
-	p := &session{tracks: map[pion.RTPCodecType]*track{pion.RTPCodecTypeVideo: {}}} // a nil Track panics
-	if err := p.write(input{kind: pion.RTPCodecTypeVideo, packet: &pionrtp.Packet{}}); !errors.Is(err, rtp.ErrMalformed) {
+	video := trackID{kind: pion.RTPCodecTypeVideo}
+	p := &session{tracks: map[trackID]*track{video: {}}} // a nil Track panics
+	if err := p.write(input{track: video, packet: &pionrtp.Packet{}}); !errors.Is(err, rtp.ErrMalformed) {
 		t.Errorf("got %v, want ErrMalformed", err)
 	}
 }

@@ -52,9 +52,10 @@ type recorder struct {
 	closed    chan broadcast.Departure
 	rejection vitals.Rejection
 
-	mu     sync.Mutex
-	widths []int // of each run
-	frames int
+	mu         sync.Mutex
+	widths     []int // of each run
+	frames     int
+	alternates map[uint32]int // widths by track
 }
 
 func (r *recorder) Done() <-chan struct{}       { return r.done }
@@ -62,6 +63,8 @@ func (r *recorder) Close(d broadcast.Departure) { r.closed <- d }
 func (r *recorder) Reject(v vitals.Rejection)   { r.rejection = v }
 
 func (r *recorder) Begin(b media.Begin) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	r.widths = append(r.widths, b.Tracks[0].Codec.(*codec.H264).Width())
 	return nil
 }
@@ -93,7 +96,7 @@ func newFixture(t *testing.T) *fixture {
 		} else if r.Key != "key" {
 			return nil, broadcast.ErrUnknownKey
 		}
-		s := &recorder{done: make(chan struct{}), closed: make(chan broadcast.Departure, 1)}
+		s := &recorder{done: make(chan struct{}), closed: make(chan broadcast.Departure, 1), alternates: map[uint32]int{}}
 		s.Normalizer = normalize.New(s, normalize.Config{})
 		f.sessions <- s
 		return s, nil
@@ -191,37 +194,50 @@ func packetize(t *testing.T, sizes ...string) (packets []*rtp.Packet) {
 	return packets
 }
 
-// connect returns a connected sender whose packets carry transport-wide sequence numbers.
-func (f *fixture) connect() (pc *pion.PeerConnection, track *pion.TrackLocalStaticRTP, feedback <-chan rtcp.Packet, location string) {
-	check := func(err error) {
-		if f.Helper(); err != nil {
-			f.Fatal(err)
-		}
+func (f *fixture) check(err error) {
+	if f.Helper(); err != nil {
+		f.Fatal(err)
 	}
+}
+
+func (f *fixture) newClient(engine *pion.MediaEngine, interceptors *interceptor.Registry) *pion.PeerConnection {
 	var settings pion.SettingEngine
 	settings.SetIPFilter(net.IP.IsLoopback)
 	settings.SetIncludeLoopbackCandidate(true)
 	settings.SetICEMulticastDNSMode(ice.MulticastDNSModeDisabled)
-	engine, interceptors := &pion.MediaEngine{}, &interceptor.Registry{}
-	check(errors.Join(engine.RegisterDefaultCodecs(), pion.ConfigureTWCCHeaderExtensionSender(engine, interceptors)))
-	engine.RegisterFeedback(pion.RTCPFeedback{Type: pion.TypeRTCPFBTransportCC}, pion.RTPCodecTypeVideo)
 	pc, err := pion.NewAPI(pion.WithSettingEngine(settings), pion.WithMediaEngine(engine), pion.WithInterceptorRegistry(interceptors)).NewPeerConnection(pion.Configuration{})
-	check(err)
+	f.check(err)
 	f.Cleanup(func() { _ = pc.Close() })
-	track, err = pion.NewTrackLocalStaticRTP(pion.RTPCodecCapability{MimeType: pion.MimeTypeH264}, "video", "test")
-	check(err)
-	sender, err := pc.AddTrack(track)
-	check(err)
+	return pc
+}
+
+// negotiate posts the client's offer as edit returns it, and waits for the connection.
+func (f *fixture) negotiate(pc *pion.PeerConnection, edit func(offer string) string) (location string) {
 	offer, err := pc.CreateOffer(nil)
-	check(errors.Join(err, pc.SetLocalDescription(offer)))
-	w := f.post(offer.SDP, http.StatusCreated)
-	check(pc.SetRemoteDescription(pion.SessionDescription{Type: pion.SDPTypeAnswer, SDP: w.Body.String()}))
+	f.check(errors.Join(err, pc.SetLocalDescription(offer)))
+	w := f.post(edit(offer.SDP), http.StatusCreated)
+	f.check(pc.SetRemoteDescription(pion.SessionDescription{Type: pion.SDPTypeAnswer, SDP: w.Body.String()}))
+	location = w.Header().Get("Location")
 	f.await("the connection", func() bool {
 		f.server.mu.Lock()
-		p := f.server.sessions[strings.TrimPrefix(w.Header().Get("Location"), Path+"/")]
+		p := f.server.sessions[strings.TrimPrefix(location, Path+"/")]
 		f.server.mu.Unlock()
 		return pc.ConnectionState() == pion.PeerConnectionStateConnected && p.pc.ConnectionState() == pion.PeerConnectionStateConnected
 	})
+	return location
+}
+
+// connect returns a connected sender whose packets carry transport-wide sequence numbers.
+func (f *fixture) connect() (pc *pion.PeerConnection, track *pion.TrackLocalStaticRTP, feedback <-chan rtcp.Packet, location string) {
+	engine, interceptors := &pion.MediaEngine{}, &interceptor.Registry{}
+	f.check(errors.Join(engine.RegisterDefaultCodecs(), pion.ConfigureTWCCHeaderExtensionSender(engine, interceptors)))
+	engine.RegisterFeedback(pion.RTCPFeedback{Type: pion.TypeRTCPFBTransportCC}, pion.RTPCodecTypeVideo)
+	pc = f.newClient(engine, interceptors)
+	track, err := pion.NewTrackLocalStaticRTP(pion.RTPCodecCapability{MimeType: pion.MimeTypeH264}, "video", "test")
+	f.check(err)
+	sender, err := pc.AddTrack(track)
+	f.check(err)
+	location = f.negotiate(pc, func(offer string) string { return offer })
 	received := make(chan rtcp.Packet, 4096)
 	go func() {
 		for {
@@ -234,7 +250,7 @@ func (f *fixture) connect() (pc *pion.PeerConnection, track *pion.TrackLocalStat
 			}
 		}
 	}()
-	return pc, track, received, w.Header().Get("Location")
+	return pc, track, received, location
 }
 
 func (f *fixture) await(what string, done func() bool) {
@@ -300,6 +316,7 @@ func TestClientName(t *testing.T) {
 
 func FuzzOffer(f *testing.F) {
 	f.Add([]byte(testOffer))
+	f.Add([]byte(obsOffer(testCredentials, "0", "1")))
 	f.Fuzz(func(t *testing.T, body []byte) {
 		o, err := parseOffer(body)
 		if err == nil && (len(o.tracks) > 2 || len(o.tracks) == 0 && o.unsupported == nil) {

@@ -1,0 +1,156 @@
+package rtp
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"time"
+
+	"shoal/ingest"
+	"shoal/internal/media"
+)
+
+const (
+	// A layer counts as paused once the others have continued without it for pauseTimeout. A gap in
+	// all layers, such as a still screen causes, counts as at most maxSharedGap.
+	pauseTimeout = 1500 * time.Millisecond
+	maxSharedGap = 500 * time.Millisecond
+	// returnDelay is how long a layer must be back before it replaces a smaller main layer. Each
+	// change interrupts viewers, and a browser on a weak link keeps retrying its largest layer.
+	returnDelay = 10 * time.Second
+
+	undeclared = -1
+)
+
+// layer is one of several encodings of the same video (RFC 8853). The best layer that is being sent
+// is the synchronizer's video track, and the others are additional tracks.
+type layer struct {
+	track    *Track
+	video    *videoDecoder
+	number   int // its ingest.Packet.Track while it is not the main layer
+	declared int // the ingest.Packet.Track that has its parameters, or undeclared
+
+	firstSize int           // of its first usable frame, or 0
+	absent    time.Duration // how long the others have continued since its last frame
+	steady    time.Time     // when returnDelay ends
+}
+
+// AddLayer adds a simulcast layer with the format of the video track, which becomes a layer too.
+// Their order does not matter. Call it before the first packet, and not with TrustPackets.
+func (r *Receiver) AddLayer() (*Track, error) {
+	s := &r.sync
+	if s.video == nil {
+		return nil, errors.New("simulcast needs a video track")
+	}
+	t := &Track{receiver: r, kind: media.Video, reorder: reorderer{delay: r.opts.ReorderDelay}}
+	if err := t.setFormat(s.video.format); err != nil {
+		return nil, err
+	}
+	for _, t := range []*Track{s.video, t} {
+		if video, ok := t.decoder.(*videoDecoder); ok && t.layer == nil {
+			t.layer = &layer{track: t, video: video, number: len(s.layers) + 1, declared: undeclared}
+			s.layers = append(s.layers, t.layer)
+		}
+	}
+	r.Tracks = append(r.Tracks, t)
+	return t, nil
+}
+
+func (l *layer) paused() bool { return l.absent >= pauseTimeout }
+
+// awaited reports whether the layer's size is unknown, although it may be about to start.
+func (l *layer) awaited() bool { return l.firstSize == 0 && !l.paused() }
+
+func (l *layer) pixels() int {
+	if c, ok := l.video.codec.(interface {
+		DisplayWidth() int
+		Height() int
+	}); ok {
+		return c.DisplayWidth() * c.Height()
+	}
+	return 0
+}
+
+// observeLayer records the arrival of a frame, even of one that a loss has made undecodable.
+func (s *synchronizer) observeLayer(l *layer, at time.Time) {
+	if l.paused() && l.firstSize > 0 {
+		l.steady = at.Add(returnDelay)
+	}
+	if at.After(s.lastFrame) {
+		for _, other := range s.layers {
+			if !s.lastFrame.IsZero() {
+				other.absent += min(at.Sub(s.lastFrame), maxSharedGap)
+			}
+		}
+		s.lastFrame = at
+	}
+	l.absent = 0
+}
+
+// bestLayer returns the layer that should be the main one. Of two with the same dimensions, the one
+// with the larger first frame is taken to have the higher bit rate.
+func (s *synchronizer) bestLayer(at time.Time) *layer {
+	rank := func(l *layer) int {
+		switch {
+		case l.firstSize == 0 || l.paused():
+			return 0
+		case at.Before(l.steady) && l.track != s.video:
+			return 1
+		}
+		return 2
+	}
+	return slices.MaxFunc(s.layers, func(a, b *layer) int {
+		return cmp.Or(rank(a)-rank(b), cmp.Compare(a.pixels(), b.pixels()), a.firstSize-b.firstSize)
+	})
+}
+
+// selectLayer is called before each usable frame. It makes the frame's layer the main one if that is
+// due, and ends the additional tracks that no longer get frames.
+func (s *synchronizer) selectLayer(l *layer, p ingest.Packet) error {
+	l.firstSize = cmp.Or(l.firstSize, len(p.Data))
+	switch best := s.bestLayer(p.Arrival); {
+	case !s.released:
+		s.video = best.track
+	case l != best || l.track == s.video:
+	case l.video.key:
+		s.place(l.track, media.Ticks(p.DTS, p.Timescale)) // a new layer continues the old one's timeline
+		s.video.layer.declared, s.video = undeclared, l.track
+	default:
+		l.track.needKeyframe(p.Arrival)
+	}
+	for _, l := range s.layers {
+		if l.declared == l.number && (l.paused() || l.track == s.video) {
+			l.declared = undeclared
+			if err := s.sink.Packet(ingest.Packet{Kind: media.Video, Track: l.number, End: true, Arrival: p.Arrival}); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// emitLayer sends a frame on the layer's current track, after its parameters if the track lacks them.
+func (s *synchronizer) emitLayer(l *layer, p ingest.Packet) error {
+	if l.track == s.video {
+		p.Track = 0
+	}
+	if l.declared != p.Track && l.video.codec != nil {
+		l.declared = p.Track
+		parameters := p
+		parameters.Codec, parameters.Data = l.video.codec, nil
+		if err := s.sink.Packet(parameters); err != nil {
+			return err
+		}
+	}
+	return s.sink.Packet(p)
+}
+
+// layerSkew is skew for two layers. Browsers start each layer's timestamps at random. OBS gives all
+// layers the same ones, and its sender reports are less exact than that.
+func layerSkew(a, b *clock) (d, precision time.Duration, ok bool) {
+	d, precision, ok = skew(a, b)
+	if same := media.Ticks(b.ticks+int64(int32(a.stamp-b.stamp))-a.ticks, videoRate); ok && (same-d).Abs() <= maxReportError {
+		return same, 0, true
+	}
+	return d, precision, ok
+}
