@@ -8,7 +8,7 @@ type Load = () => Promise<{ default: MakePanel }>;
 // The keys are the IDs of sections in live.html.
 const groups: Record<string, Load[]> = {
   sources: [() => import("./browser.ts"), () => import("./pull.ts"), () => import("./capture.ts")],
-  outputs: [() => import("./ladder.ts"), () => import("./restream.ts")],
+  outputs: [() => import("./obs.ts"), () => import("./ladder.ts"), () => import("./restream.ts")],
   unattended: [() => import("./fallback.ts"), () => import("./deadair.ts"), () => import("./rollover.ts")],
 };
 
