@@ -90,6 +90,8 @@ func inspect(path string) (contents, error) {
 	} else if err != nil {
 		return contents{}, fmt.Errorf("lock raft log: %w", err)
 	}
+	// Closing is not enough: a child process shares the lock between its fork and its exec.
+	defer unix.Flock(int(f.Fd()), unix.LOCK_UN)
 	i, err := f.Stat()
 	if err != nil {
 		return contents{}, fmt.Errorf("open raft log: %w", err)

@@ -2,6 +2,7 @@ package session
 
 import (
 	"errors"
+	"os/exec"
 	"testing"
 )
 
@@ -20,4 +21,29 @@ func TestLock(t *testing.T) {
 		t.Fatal(err)
 	}
 	again()
+}
+
+func TestUnlockWhileStartingProcesses(t *testing.T) {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		for range 30 {
+			if err := exec.Command("true").Run(); err != nil {
+				t.Error(err)
+			}
+		}
+	}()
+	defer func() { <-done }()
+	for dir := t.TempDir(); ; {
+		unlock, err := Lock(dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		unlock()
+		select {
+		case <-done:
+			return
+		default:
+		}
+	}
 }
