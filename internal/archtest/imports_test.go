@@ -70,6 +70,8 @@ func objection(from, to string, inTest bool) string {
 		return "parts do not import each other: declare the interface that you need, internal/app hands it in"
 	case inTest && under(to, "cluster/fsm"):
 		return "" // a state without a log, for the tests of whoever has facts to keep
+	case inTest && from == "internal/web" && (to == "federation/activitypub" || to == "federation/actors/actorstest"):
+		return "" // the page tests play a remote instance
 	case part(to) != "" && under(from, "internal") && from != "internal/config":
 		return "internal packages do not import parts: what both need is a noun and lives in internal"
 	case part(from) != "" && (under(to, "internal/web") || under(to, "internal/config")):
