@@ -87,6 +87,11 @@ func TestPeerTubeClients(t *testing.T) {
 		t.Error("the uploaded thumbnail is not used")
 	}
 
+	_, table := runClient(t, cli, "redundancy", "list-remote-redundancies", "--url", h.node.URL(""), "--username", "root", "--password", node.RootPassword)
+	if !strings.Contains(table, "by instances") {
+		t.Errorf("list of mirrors:\n%s", table)
+	}
+
 	// yt-dlp's PeerTube extractor only connects to port 443.
 	proxy := connectProxy(t, https)
 	for _, tc := range []struct{ url, proxy, extractor string }{
