@@ -6,10 +6,12 @@ package links
 
 import (
 	"regexp"
+	"slices"
 	"strconv"
 
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/avatars"
+	"shoal/internal/live/m3u8"
 )
 
 // Path prefixes. The lazy-static paths and image sizes are PeerTube's.
@@ -48,6 +50,18 @@ func Playlist(v *catalog.Video) string {
 		return Live(v)
 	case !v.IsLive && len(v.Recordings) > 0:
 		return Media + v.UUID + "/" + v.UUID + "-master.m3u8"
+	}
+	return ""
+}
+
+// FederatedQuery returns the query, with its "?", that remote instances get with Playlist and Hashes.
+// It is empty for a replay with video, which has no MPEG-TS segments.
+func FederatedQuery(v *catalog.Video) string {
+	switch {
+	case v.IsLive:
+		return "?" + m3u8.RewindQuery
+	case !slices.ContainsFunc(v.Recordings, func(r catalog.Recording) bool { return r.HasVideo || r.Height > 0 }):
+		return "?" + m3u8.MirrorQuery
 	}
 	return ""
 }

@@ -74,16 +74,13 @@ func (p *Publisher) Video(ctx context.Context, v *catalog.Video) (*activitypub.V
 	return p.build.Video(f)
 }
 
-// share adds what players need for rewinding, P2P and mirrors: the longer playlist, the segment
+// share adds what players need for rewinding, P2P and mirrors: the playlist's query, the segment
 // hashes, the tracker and the swarm IDs.
 func (p *Publisher) share(ctx context.Context, v *catalog.Video, settings *catalog.Settings, f *activitypub.VideoFacts) (err error) {
 	if f.HLS == nil {
 		return nil
 	}
-	var query string
-	if v.IsLive && settings.Replays.DVR > 0 {
-		query = "?" + m3u8.RewindQuery
-	}
+	query := links.FederatedQuery(v)
 	f.HLS.Playlist += query
 	f.Tracker = links.Shared(v, settings)
 	hashed := f.Tracker

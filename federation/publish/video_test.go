@@ -137,13 +137,25 @@ func TestPermanentLive(t *testing.T) {
 	}
 }
 
+func TestAudioReplayIsAnnouncedForMirrors(t *testing.T) {
+	t.Parallel()
+	s := newStand(t)
+	s.shares(catalog.EverybodyShares)
+	v := s.now(s.end(s.begin(s.live(catalog.NewLive{SaveReplay: true}))))
+	v.Recordings = []catalog.Recording{{Duration: time.Hour, Bytes: 1 << 20, HasAudio: true}}
+	o := s.wants("the replay", v, seen{1, false, "PT3600S", v.UUID + "-master.m3u8?mirror=.m3u8", 1})
+	if !slices.ContainsFunc(o.HLS().Tag, func(l activitypub.Link) bool { return strings.HasSuffix(l.Href, "-sha256.json?mirror=.m3u8") }) {
+		t.Errorf("no matching hash list in %+v", o.HLS().Tag)
+	}
+}
+
 func TestRewindWindow(t *testing.T) {
 	t.Parallel()
 	s := newStand(t)
 	v := s.live(catalog.NewLive{})
 	s.begin(v)
 	for dvr, want := range map[time.Duration][2]string{
-		0:                {"", "classic.m3u8"},
+		0:                {"", "classic.m3u8?rewind=1"},
 		30 * time.Minute: {"PT1800S", "classic.m3u8?rewind=1"},
 		5 * time.Hour:    {"PT7200S", "classic.m3u8?rewind=1"},
 	} {

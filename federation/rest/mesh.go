@@ -38,7 +38,7 @@ func (c *call) swarmOffer() *shape.Swarm {
 		return nil
 	}
 	return &shape.Swarm{
-		ID: c.absolute(links.Playlist(v)), TrackerURL: links.Tracker, HashesURL: links.Hashes(v),
+		ID: c.absolute(links.Playlist(v)) + links.FederatedQuery(v), TrackerURL: links.Tracker, HashesURL: links.Hashes(v),
 		STUN: c.api.Mesh.STUN(c.Request), Preferred: preferred,
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"shoal/internal/live/encoder"
+	"shoal/internal/live/m3u8"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/judges"
 	"shoal/internal/testkit/node"
@@ -77,7 +78,7 @@ func TestStockHLSJS(t *testing.T) {
 
 	for uuid := range clips {
 		at := h.node.URL("/static/streaming-playlists/hls/" + uuid + "/")
-		h.until("the break is filled", func() bool { return strings.Contains(string(h.fetches(soon(t), at+"classic-main.m3u8")), "_") })
+		h.until("the break is filled", func() bool { return strings.Contains(string(h.fetches(soon(t), at+"classic-main.m3u8?rewind=1")), "_") })
 		p.Do(fmt.Sprintf(`play(%q)`, at+"classic.m3u8?rewind=1"))
 	}
 	await(`p.played.some((f) => f.relurl.includes("_"))`)
@@ -89,7 +90,7 @@ func TestStockHLSJS(t *testing.T) {
 		h.does(http.MethodPost, "/api/v1/shoal/studio/"+uuid+"/end", nil, nil)
 		v, _ := h.becomes(uuid, "a replay", replayed)
 		h.does(http.MethodPut, "/api/v1/shoal/videos/"+uuid+"/trim", map[string]any{"start": 5500, "end": 11000}, nil)
-		p.Do(fmt.Sprintf(`play(%q)`, v.StreamingPlaylists[0].PlaylistURL))
+		p.Do(fmt.Sprintf(`play(%q)`, v.StreamingPlaylists[0].PlaylistURL+"?"+m3u8.MirrorQuery))
 	}
 	await(`p.video.ended && p.video.duration > 2 && p.video.duration < 6`)
 }

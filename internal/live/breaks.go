@@ -9,20 +9,18 @@ import (
 	"shoal/internal/media"
 )
 
-// FillerDuration is the duration of a filler segment, which classic playlists list while the
-// encoder is away. Fillers are derived from the segment before the break when a player requests
-// them, so they are neither in the windows nor in the recording.
+// FillerDuration is the duration of a filler segment, which the playlists for remote instances list
+// while the encoder is away. Fillers are derived from the segment before the break when a player
+// requests them, so they are neither in the windows nor in the recording.
 const FillerDuration = TargetDuration
 
 const (
 	// shortestBreak is the shortest absence that gets fillers. A quicker reconnect fits in a
-	// player's buffer, and can continue without a discontinuity.
+	// player's buffer.
 	shortestBreak = 4 * time.Second
 	// listingDelay is how long the end of an interrupted run and each filler wait to be listed. By
 	// then, other nodes know of the interruption, or of the encoder's return.
 	listingDelay = time.Second
-	// fillersListed is how far back a classic playlist with fillers reaches, at least.
-	fillersListed = 30 * time.Second
 	// maxBreaks is how many breaks a stream remembers.
 	maxBreaks = 256
 )
@@ -180,11 +178,6 @@ func (b *Breaks) Finish(w *Window) *Window {
 	view := *w
 	view.finished = true
 	return &view
-}
-
-// Classic returns what the classic playlist of a window lists.
-func (b *Breaks) Classic(w *Window) []MergedSegment {
-	return b.Fill(b.Finish(w).Classic(), w.Ended, fillersListed)
 }
 
 // Fill inserts the fillers into a playlist's segments, renumbers them, and drops what the fillers

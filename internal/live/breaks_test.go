@@ -75,14 +75,14 @@ func (e *pacedEncoder) leave(away time.Duration) {
 	time.Sleep(away)
 }
 
-// wantEnd checks the end of every stream's classic playlist. Entries are written as
+// wantEnd checks the end of every stream's filled playlist. Entries are written as
 // SEQUENCE:SEGMENT or SEQUENCE:SEGMENT_FILLER, after a bar for a discontinuity.
 func (e *pacedEncoder) wantEnd(want string) {
 	e.t.Helper()
 	for i, s := range e.streams {
 		var got string
-		breaks := s.Breaks()
-		for _, m := range breaks.Classic(s.Window(media.Main)) {
+		breaks, w := s.Breaks(), s.Window(media.Main)
+		for _, m := range breaks.Fill(breaks.Finish(w).Merged(), w.Ended, 30*time.Second) {
 			if m.Discontinuity {
 				got += " |"
 			}
@@ -90,8 +90,8 @@ func (e *pacedEncoder) wantEnd(want string) {
 				got += fmt.Sprint("_", m.Filler)
 			}
 		}
-		if !strings.HasSuffix(got, " "+want) || strings.Count(got, ":") > 16 {
-			e.t.Errorf("stream %d lists%s; want at most 16 entries that end in %s", i, got, want)
+		if !strings.HasSuffix(got, " "+want) || strings.Contains(got, "_") && strings.Count(got, ":") > 16 {
+			e.t.Errorf("stream %d lists%s; want it to end in %s, with at most 16 entries if it has fillers", i, got, want)
 		}
 	}
 }
@@ -101,13 +101,13 @@ func TestBreaks(t *testing.T) {
 		codec string
 		run   func(*pacedEncoder)
 	}{
-		"a quick reconnect is seamless": {"H.264", func(e *pacedEncoder) {
+		"a quick reconnect is not filled": {"H.264", func(e *pacedEncoder) {
 			e.leave(3 * time.Second)
 			e.wantEnd("9:9 10:10")
 			e.connect(e.streams[0].FillersOnReturn())
 			e.wantEnd("9:9 10:10")
 			e.send(3)
-			e.wantEnd("10:10 11:11")
+			e.wantEnd("10:10 | 11:11")
 		}},
 		"a long break is filled": {"H.264", func(e *pacedEncoder) {
 			e.leave(5 * time.Second)
@@ -150,7 +150,7 @@ func TestBreaks(t *testing.T) {
 			e.send(8)
 			e.wantEnd("9:9 10:10")
 			e.send(1)
-			e.wantEnd("10:10 11:11 12:12 13:13 14:14")
+			e.wantEnd("10:10 | 11:11 12:12 13:13 14:14")
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {

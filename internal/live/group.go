@@ -126,7 +126,7 @@ func (w *Window) Merged() []MergedSegment {
 	return all
 }
 
-// Classic returns the merged segments that the classic playlist lists, apart from breaks.
+// Classic returns the merged segments that the classic playlist lists.
 func (w *Window) Classic() []MergedSegment {
 	all := w.Merged()
 	var after time.Duration
@@ -215,8 +215,7 @@ func (s *Stream) startGroup(segment *media.Segment) {
 		}
 		if maps.EqualFunc(previous.Init.Data, init.Data, bytes.Equal) {
 			g.InitEpoch, g.InitIndex = last.InitEpoch, last.InitIndex
-			g.Seamless = segment.Discontinuity && segment.Independent && s.breaks.Fillers(previous.Number) == 0 &&
-				IsSeamless(previous.Start+previous.Duration, segment.Start)
+			g.Seamless = segment.Discontinuity && segment.Independent && IsSeamless(previous.Start+previous.Duration, segment.Start)
 		}
 	}
 	if g.Seamless {

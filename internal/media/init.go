@@ -36,7 +36,7 @@ type Init struct {
 	Discontinuity bool
 	// Reason explains the Init in logs and the studio: "start", "resolution", "clock", ...
 	Reason string
-	// Fillers is the number of filler segments that the stream's classic playlists have listed
+	// Fillers is the number of filler segments that the stream's playlists have listed
 	// before this run, in all its breaks.
 	Fillers uint64
 	// Date is the wall-clock time of Start, from the arrival of the first unit, and the base of

@@ -200,6 +200,21 @@ func TestCrowd(t *testing.T) {
 	})
 }
 
+func TestNamesOfFederatedPlaylists(t *testing.T) {
+	bubble(t, func(t *testing.T, w *world) {
+		w.lists(film, "main-7-1.ts")
+		if rec := w.get(film, "main-7-1.ts.mp4", ""); rec.Code != http.StatusOK || w.counts()["main-7-1.ts"] != 1 {
+			t.Errorf("status %d after requests for %v", rec.Code, w.counts())
+		}
+		w.lists(concert, "main-7-1.mp4")
+		began := time.Now()
+		w.refuses(http.StatusNotFound, concert, "main-7-1_1.mp4")
+		if took := time.Since(began); took > 0 {
+			t.Errorf("a filler was refused after %v", took)
+		}
+	})
+}
+
 // TestWaits has players ask for what is not there yet.
 func TestWaits(t *testing.T) {
 	bubble(t, func(t *testing.T, w *world) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"shoal/internal/live/m3u8"
 	"shoal/internal/network/httpd"
 )
 
@@ -75,6 +76,12 @@ func (e *Edge) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (e *Edge) serve(w http.ResponseWriter, r *http.Request) *failure {
 	uuid, name, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, Prefix), "/")
 	if !plain.MatchString(name) {
+		return errNotFound
+	}
+	// Mirrors follow a Shoal origin's playlists without their query, so PeerTube's players know other
+	// names. Fillers are never listed here, and a player must not wait for that.
+	name = m3u8.TrimMirrorSuffix(name)
+	if d, ok := m3u8.ParseDerived(name); ok && d.Filler > 0 {
 		return errNotFound
 	}
 	v, f := e.video(uuid)

@@ -62,11 +62,10 @@ func (s *Server) originals(ctx context.Context, stream *live.Stream, w *live.Win
 	}
 }
 
-// appendDerivedHashes appends the hashes of a window's derived files, newest first, for as long as
+// appendDerivedHashes appends the hashes of a window's MPEG-TS segments, newest first, for as long as
 // ctx lasts. It includes the unlisted ones that a lagging player may still be loading.
 func (s *Server) appendDerivedHashes(ctx context.Context, b []byte, stream *live.Stream, w *live.Window) []byte {
-	breaks, find := stream.Breaks(), s.originals(ctx, stream, w)
-	all := breaks.Fill(breaks.Finish(w).Merged(), true, RecentHashes)
+	all, find := w.Merged(), s.originals(ctx, stream, w)
 	for i := len(all) - 1; i >= 0 && ctx.Err() == nil; i-- {
 		name := m3u8.ClassicName(w.Rendition, all[i])
 		if name.IsOriginal() {

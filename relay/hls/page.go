@@ -43,14 +43,10 @@ type page struct {
 type text struct {
 	data   []byte
 	length []string // Content-Length value
-	basis  basis
+	route  *route   // the pathways that a multivariant playlist lists
 }
 
-// basis is what a playlist depends on besides its window.
-type basis struct {
-	route  *route    // the pathways that a multivariant playlist lists
-	breaks [3]uint64 // of a classic playlist; see live.Breaks.Version
-}
+func newText(data []byte, r *route) *text { return &text{data, []string{decimal(int64(len(data)))}, r} }
 
 func encoding(gzip bool) int {
 	if gzip {
@@ -76,50 +72,45 @@ func (wr *writer) text(p *page, s *live.Stream, w *live.Window, sh sheet, gzip, 
 	if sh == noPartsDeltaSheet && !m3u8.CanSkip(w) {
 		sh = noPartsSheet
 	}
-	var b basis
-	var breaks live.Breaks
+	var r *route
 	if sh.isMaster() {
-		b.route = wr.steer.route(secure)
-	} else if sh == classicSheet {
-		breaks = s.Breaks()
-		b.breaks = breaks.Version()
+		r = wr.steer.route(secure)
 	}
-	if t := p.texts[sh][encoding(gzip)].Load(); t != nil && t.basis == b {
+	if t := p.texts[sh][encoding(gzip)].Load(); t != nil && t.route == r {
 		return t
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	plain := p.write(sh, false, b, func() []byte {
+	plain := p.write(sh, false, r, func() []byte {
 		defer wr.metrics.timeRender(time.Now())
-		if sh == classicSheet {
-			text, _ := m3u8.AppendClassic(make([]byte, 0, roomFor(w, false)), w, breaks)
-			return text
-		}
-		return wr.render(s, w, sh, b.route)
+		return wr.render(s, w, sh, r)
 	})
 	if !gzip || len(plain.data) == 0 {
 		return plain
 	}
-	return p.write(sh, true, b, func() []byte {
+	return p.write(sh, true, r, func() []byte {
 		defer wr.metrics.timeCompress(time.Now())
 		return wr.gzip.Compress(plain.data)
 	})
 }
 
 // write returns a cached text, or creates it by calling data. The caller must hold p.mu.
-func (p *page) write(sh sheet, gzip bool, b basis, data func() []byte) *text {
+func (p *page) write(sh sheet, gzip bool, r *route, data func() []byte) *text {
 	slot := &p.texts[sh][encoding(gzip)]
 	t := slot.Load()
-	if t == nil || t.basis != b {
-		t = &text{data: data(), basis: b}
-		t.length = []string{decimal(int64(len(t.data)))}
+	if t == nil || t.route != r {
+		t = newText(data(), r)
 		slot.Store(t)
 	}
 	return t
 }
 
-// render renders any playlist but the classic one. The result is empty if it does not exist yet.
+// render renders a playlist. The result is empty if that playlist does not exist yet.
 func (wr *writer) render(s *live.Stream, w *live.Window, sh sheet, r *route) []byte {
+	if sh == classicSheet {
+		text, _ := m3u8.AppendClassic(make([]byte, 0, roomFor(w, false)), w)
+		return text
+	}
 	if sh.isMaster() {
 		return r.appendMaster(s.ID(), Variants(s, w, func(r media.RenditionID) string {
 			switch sh {

@@ -87,7 +87,7 @@ type address struct {
 }
 
 // parse parses a path, and returns false if it names nothing. Only one spelling of each path is
-// accepted, so that caches store each file once.
+// accepted, apart from m3u8.MirrorSuffix, so that caches store each file once.
 func parse(path string) (a address, ok bool) {
 	if file, ok := strings.CutPrefix(path, DownloadPrefix); ok {
 		if len(file) < uuidLength || !a.video(file[:uuidLength]) {
@@ -104,6 +104,7 @@ func parse(path string) (a address, ok bool) {
 	if !ok || !a.video(uuid) {
 		return a, false
 	}
+	file = m3u8.TrimMirrorSuffix(file)
 	if rest, ok := strings.CutPrefix(file, uuid); ok {
 		return a, a.own(rest)
 	}

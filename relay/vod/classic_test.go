@@ -15,6 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
 	"shoal/internal/storage/recording"
@@ -140,7 +141,7 @@ func probe(t *testing.T, parts ...[]byte) (start float64, frames int) {
 }
 
 // TestClassicThroughBreak follows the classic playlist and its rewind variant through a break that
-// later leaves memory.
+// later leaves memory. Only the variant fills the break, because VLC 3 stops at a discontinuity.
 func TestClassicThroughBreak(t *testing.T) {
 	if _, err := theClip(); err != nil { // outside the bubble
 		t.Fatal(err)
@@ -172,7 +173,7 @@ func TestClassicThroughBreak(t *testing.T) {
 func followBreak(t *testing.T, e *encoder, longestWait int) [][]byte {
 	const back, rewind = 110, "?rewind=1"
 	front := newFront(t, e.feed, newServer(t, e.onAir(back*time.Second), e.hub, nil), nil)
-	known, listed := map[string][]byte{}, map[uint64]string{}
+	known, listings := map[string][]byte{}, map[string]map[uint64]string{"": {}, rewind: {}}
 	var end uint64
 	var untilReturn [][]byte
 	e.connect()
@@ -186,7 +187,7 @@ func followBreak(t *testing.T, e *encoder, longestWait int) [][]byte {
 		if now < 10 {
 			continue
 		}
-		for _, query := range []string{"", rewind} {
+		for query, listed := range listings {
 			text := get(front, base+"classic-main.m3u8"+query).Body.String()
 			l := read(t, text)
 			for n := l.first; n < l.end(); n++ {
@@ -195,10 +196,13 @@ func followBreak(t *testing.T, e *encoder, longestWait int) [][]byte {
 				}
 				listed[n] = l.at(n)
 			}
-			if l.end() < end || strings.Contains(text, ".ts\n") != e.radio || strings.Contains(text, ".mp4") == e.radio {
-				t.Fatalf("at %d s, after segment %d:\n%s", now, end, text)
+			if listed[l.end()] != "" || strings.Contains(text, ".ts\n") != e.radio || strings.Contains(text, ".mp4") == e.radio {
+				t.Fatalf("at %d s%s, the playlist has shrunk or has the wrong format:\n%s", now, query, text)
 			}
-			if l.end() > end {
+			if query == "" && (strings.Contains(text, "#EXT-X-DISCONTINUITY\n") || strings.Contains(text, "_")) {
+				t.Fatalf("at %d s, the plain playlist shows the break:\n%s", now, text)
+			}
+			if query == rewind && l.end() > end {
 				end, waited = l.end(), 0
 			}
 			if query == rewind && (l.seconds < float64(min(now-longestWait-1, back)) || l.seconds > back+8) {
@@ -238,6 +242,65 @@ func followBreak(t *testing.T, e *encoder, longestWait int) [][]byte {
 	}
 	verify(t, replay, text, HashFile(liveID), known)
 	return untilReturn
+}
+
+func TestBreakIsFilledWithoutRewindWindow(t *testing.T) {
+	if _, err := theClip(); err != nil { // outside the bubble
+		t.Fatal(err)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		e := &encoder{feed: newFeed(t)}
+		front := newFront(t, e.feed, newServer(t, e.onAir(0), e.hub, nil), nil)
+		e.connect()
+		for now := 1; now <= 20; now++ {
+			if e.second(); now == 10 {
+				e.disconnect()
+			}
+		}
+		text := get(front, base+"classic-main.m3u8?rewind=1").Body.String()
+		if !strings.HasSuffix(text, "_4.mp4\n") {
+			t.Errorf("want four fillers:\n%s", text)
+		}
+		verify(t, front, text, "segments-sha256.json?rewind=1", map[string][]byte{})
+	})
+}
+
+// TestMirrorOfMP3Replay copies a replay by PeerTube's rule, which follows only the lines that end in
+// ".m3u8" or ".mp4". The announced size is at least that of the recording.
+func TestMirrorOfMP3Replay(t *testing.T) {
+	if _, err := theClip(); err != nil { // outside the bubble
+		t.Fatal(err)
+	}
+	e := &encoder{feed: newFeed(t), radio: true}
+	synctest.Test(t, func(*testing.T) {
+		e.connect()
+		for range 12 {
+			e.second()
+		}
+		e.disconnect()
+		e.end()
+	})
+	const query = "?" + m3u8.MirrorQuery
+	copied := regexp.MustCompile(`(?m)^.*\.(m3u8|mp4)$`)
+	for first, frames := range map[uint64]int{0: 500, 4: 248} {
+		section := recording.Section{From: recording.Position{Epoch: e.epoch, Number: first}}
+		s := newServer(t, trimmedLibrary{e.replay(), section}, e.hub, nil)
+		plain := get(s, base+playlistFile(liveID, media.Main)).Body.String()
+		lists := copied.FindAllString(get(s, base+MasterFile(liveID)+query).Body.String(), -1)
+		if len(lists) != 1 || strings.Contains(plain, ".mp4") {
+			t.Fatalf("the mirror follows %q, and other programs get:\n%s", lists, plain)
+		}
+		text := get(s, base+lists[0]).Body.String()
+		all := verify(t, s, text, HashFile(liveID)+query, map[string][]byte{})
+		if _, got := probe(t, all...); got != frames || len(copied.FindAllString(text, -1)) != len(all) {
+			t.Errorf("%d frames, want %d and every segment copied:\n%s", got, frames, text)
+		}
+		rec, err := e.replay().Open(session)
+		e.check(err)
+		if size, stored := len(bytes.Join(all, nil)), rec.Extent(media.Main).Bytes; int64(size) > stored {
+			t.Errorf("the mirror has %d bytes, and the recording %d", size, stored)
+		}
+	}
 }
 
 func TestRewindHashesAreShortAtTheLiveEdge(t *testing.T) {

@@ -53,7 +53,7 @@ func (s *Server) hashes(v *visit, a *address) error {
 func (s *Server) writeHashes(v *visit, uuid string, recs []*recorded) error {
 	out := bufio.NewWriterSize(v.w, sendBuffer)
 	_ = out.WriteByte('{') // Flush reports any error
-	current, closing := "", ""
+	current, closing, suffix := "", "", v.tsSuffix()
 	for _, rec := range recs {
 		hasher := rec.Hasher()
 		for _, r := range rec.Renditions() {
@@ -70,7 +70,7 @@ func (s *Server) writeHashes(v *visit, uuid string, recs []*recorded) error {
 				}
 				file, offset := locate(uuid, rec, m)
 				if m[0].Run.UsesTS() {
-					if _, err := fmt.Fprintf(out, `%s"%s%d.ts":"%x"`, closing, file, m[0].Number, sum[:]); err != nil {
+					if _, err := fmt.Fprintf(out, `%s"%s%d.ts%s":"%x"`, closing, file, m[0].Number, suffix, sum[:]); err != nil {
 						return err
 					}
 					current, closing = "", ","

@@ -25,7 +25,8 @@ func (s *Server) playlist(v *visit, a *address) error {
 		}
 		sources = append(sources, media.Main)
 	}
-	t, err := s.shelf.find(title{a.kind, a.uuid, string(a.rendition)}, editionOf(recs, sources...), func() ([]byte, error) {
+	suffix := v.tsSuffix()
+	t, err := s.shelf.find(title{a.kind, a.uuid, string(a.rendition) + suffix}, editionOf(recs, sources...), func() ([]byte, error) {
 		if len(recs) < len(video.Recordings) {
 			s.log.Warn("some of the video's recordings are missing; serving the rest", "video", a.uuid, "missing", len(video.Recordings)-len(recs))
 		}
@@ -33,12 +34,23 @@ func (s *Server) playlist(v *visit, a *address) error {
 		if err != nil {
 			return nil, err
 		}
+		for i := range files {
+			files[i].Suffix = suffix
+		}
 		return vodText(files, longestSegment(recs, a.rendition))
 	})
 	if err != nil {
 		return err
 	}
 	return s.text(v, t)
+}
+
+// tsSuffix returns what follows the names of a replay's MPEG-TS segments. Private videos have no mirrors.
+func (v *visit) tsSuffix() string {
+	if v.token == "" && m3u8.HasMirror(v.r.URL.RawQuery) {
+		return m3u8.MirrorSuffix
+	}
+	return ""
 }
 
 // editionOf returns the current version of the given renditions in recs.
@@ -89,6 +101,9 @@ func (s *Server) master(v *visit, a *address) error {
 	for _, r := range renditions(recs) {
 		if one, ok := variant(recs, r); ok && worthListing(recs, r) {
 			one.URI = playlistFile(a.uuid, r)
+			if v.tsSuffix() != "" {
+				one.URI += "?" + m3u8.MirrorQuery
+			}
 			variants = append(variants, one)
 		}
 	}

@@ -8,8 +8,9 @@ import (
 	"shoal/internal/media"
 )
 
-// RewindQuery makes the classic playlists and the hash list cover the rewind window. Unlike a new
-// file name, a query also works on nodes of older releases, and on mirrors, which drop it.
+// RewindQuery makes the classic playlists and the hash list cover the rewind window, and fill
+// breaks. Unlike a new file name, a query also works on nodes of older releases, and on mirrors,
+// which drop it.
 const RewindQuery = "rewind=1"
 
 // MaxRewind limits the window that RewindQuery covers, because every player that uses it loads the
@@ -17,9 +18,11 @@ const RewindQuery = "rewind=1"
 const MaxRewind = 2 * time.Hour
 
 // HasRewind reports whether a raw query contains RewindQuery.
-func HasRewind(query string) bool {
+func HasRewind(query string) bool { return hasPair(query, RewindQuery) }
+
+func hasPair(query, want string) bool {
 	for pair := range strings.SplitSeq(query, "&") {
-		if pair == RewindQuery {
+		if pair == want {
 			return true
 		}
 	}

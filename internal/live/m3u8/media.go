@@ -145,8 +145,10 @@ func (m *Media) append(dst []byte, skip int) []byte {
 //
 // A segment is listed only once the next has a part. PeerTube's players look up its hash, possibly
 // on another node, which must have it by then.
-func AppendClassic(dst []byte, w *live.Window, breaks live.Breaks) ([]byte, bool) {
-	segments := breaks.Classic(w)
+//
+// The playlist has no fillers, because they end in a discontinuity, at which VLC 3 stops.
+func AppendClassic(dst []byte, w *live.Window) ([]byte, bool) {
+	segments := w.Classic()
 	if len(segments) == 0 {
 		return dst, false
 	}

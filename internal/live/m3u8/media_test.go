@@ -91,7 +91,7 @@ func TestMedia(t *testing.T) {
 			} else if len(delta) > 0 || exists(name+"-delta") {
 				t.Errorf("no delta update, but %q", delta)
 			}
-			if classic, ok := AppendClassic(nil, w, live.Breaks{}); ok {
+			if classic, ok := AppendClassic(nil, w); ok {
 				golden(t, name+"-classic", classic)
 			} else if len(classic) > 0 || exists(name+"-classic") {
 				t.Errorf("no classic playlist, but %q", classic)
@@ -216,5 +216,5 @@ func BenchmarkMedia(b *testing.B) {
 	}
 	run("whole", func() []byte { return AppendMedia(dst, m) })
 	run("delta", func() []byte { d, _ := AppendDelta(dst, m); return d })
-	run("classic", func() []byte { d, _ := AppendClassic(dst, m.Window, live.Breaks{}); return d })
+	run("classic", func() []byte { d, _ := AppendClassic(dst, m.Window); return d })
 }

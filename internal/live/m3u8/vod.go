@@ -3,6 +3,7 @@ package m3u8
 import (
 	"cmp"
 	"strconv"
+	"strings"
 	"time"
 
 	"shoal/internal/media"
@@ -20,8 +21,29 @@ type File struct {
 	// Continues reports that the media continues from the previous file without a break.
 	Continues bool
 	// TS reports that each segment is an MPEG-TS file of its own. URI is then the part of their
-	// names before the segment's number.
-	TS bool
+	// names before the segment's number, and Suffix follows their extension.
+	TS     bool
+	Suffix string
+}
+
+// PeerTube mirrors only the URIs that end in ".m3u8" or ".mp4", and its players probe a segment's
+// content. ffmpeg, however, refuses MPEG-TS with the extension of MP4, so that name is opt-in.
+const (
+	// MirrorQuery makes a replay's playlists and hash list add MirrorSuffix to the names of MPEG-TS
+	// segments. Its value keeps the ending of a playlist's URI.
+	MirrorQuery  = "mirror=.m3u8"
+	MirrorSuffix = extension
+)
+
+// HasMirror reports whether a raw query contains MirrorQuery.
+func HasMirror(query string) bool { return hasPair(query, MirrorQuery) }
+
+// TrimMirrorSuffix returns a file name or path without the suffix that MirrorQuery adds.
+func TrimMirrorSuffix(name string) string {
+	if strings.HasSuffix(name, tsExtension+MirrorSuffix) {
+		return name[:len(name)-len(MirrorSuffix)]
+	}
+	return name
 }
 
 // Span is a segment of a File.
@@ -113,7 +135,8 @@ func (f *File) appendSpan(dst []byte, s *Span) []byte {
 }
 
 func (f *File) appendTSName(dst []byte, s *Span) []byte {
-	return append(strconv.AppendUint(append(dst, f.URI...), s.Number, 10), tsExtension...)
+	dst = strconv.AppendUint(append(dst, f.URI...), s.Number, 10)
+	return append(append(dst, tsExtension...), f.Suffix...)
 }
 
 // TSPrefix returns the File.URI for a rendition's MPEG-TS segments in an epoch.

@@ -134,10 +134,10 @@ func (c *checker) names(s *segment) {
 		c.fault(ruleNames, at(s), "%q has the init %q of a later epoch", s.uri, s.init)
 	}
 	if s.complete() {
-		n, ok := m3u8.ParseDerived(s.uri)
-		want := m3u8.Derived{Name: m3u8.SegmentName(c.rendition, epoch, s.number, 1)}
-		if c.classic { // it has numbers of its own, and fillers
-			want.Name, want.Filler = m3u8.SegmentName(c.rendition, epoch, n.Number, n.Part), n.Filler
+		n, ok := m3u8.ParseName(s.uri)
+		want := m3u8.Name{Sort: m3u8.SegmentFile, Rendition: c.rendition, Epoch: epoch, Number: s.number}
+		if c.classic { // it has numbers of its own
+			want = m3u8.SegmentName(c.rendition, epoch, max(n.Number, s.number), n.Part)
 		}
 		if !ok || n != want {
 			c.fault(ruleNames, at(s), "it is %q, not %q", s.uri, want)
@@ -158,23 +158,14 @@ func (s *segment) epoch() media.Epoch {
 	if uri == "" && len(s.parts) > 0 {
 		uri = s.parts[0].uri
 	}
-	n, _ := m3u8.ParseDerived(uri)
+	n, _ := m3u8.ParseName(uri)
 	return n.Epoch
-}
-
-func (s *segment) isFiller() bool {
-	n, _ := m3u8.ParseDerived(s.uri)
-	return n.Filler > 0
 }
 
 // succession checks two segments that follow each other.
 func (c *checker) succession(a, b *segment) {
 	end := a.date.Add(a.length())
 	switch {
-	case c.classic && a.isFiller(): // a break is measured by arrival times, and rounded
-		if !b.disc && !b.isFiller() {
-			c.fault(ruleDiscontinue, at(b), "a break ends without a discontinuity")
-		}
 	case b.disc && b.date.Before(end.Add(-time.Second)):
 		// After a discontinuity, dates may overlap by less than a second (the draft, section
 		// 6.2.1).
