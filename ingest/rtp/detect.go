@@ -29,6 +29,8 @@ const (
 	// minRateError is the factor by which the declared rate must be wrong. Arrival times cannot tell
 	// 44.1 from 48 kHz.
 	minRateError = 1.3
+	// minAverage is how long a track without video is measured before any window counts.
+	minAverage = 6 * time.Second
 )
 
 var commonRates = []int{8000, 11025, 16000, 22050, 32000, 44100, 48000, videoRate}
@@ -48,7 +50,35 @@ type detector struct {
 	window       time.Time     // when the measurement of the clock rate started
 	audio, video time.Duration // the tracks' media times then
 	suspected    int           // the wrong rate of the previous window, or 0
+	average      average       // used without video
 }
+
+// average measures a clock since it started at its current rate. It leaves out the first window, in
+// which servers send their buffer.
+type average struct {
+	rate  uint32
+	since time.Time
+	from  time.Duration // media time then
+	right bool          // the clock has kept to real time, so any later error is the network's
+}
+
+// confirms is called after each window, and reports whether the clock has always had that speed.
+func (a *average) confirms(c *clock, at time.Time, speed float64) bool {
+	switch {
+	case a.rate != c.rate:
+		*a = average{rate: c.rate}
+		return false
+	case a.since.IsZero():
+		a.since, a.from = at, c.now()
+		return false
+	}
+	elapsed := at.Sub(a.since)
+	overall := (c.now() - a.from).Seconds() / elapsed.Seconds()
+	a.right = a.right || near(overall, 1)
+	return !a.right && elapsed >= minAverage && near(overall, speed)
+}
+
+func near(a, b float64) bool { return math.Abs(a/b-1) <= rateTolerance }
 
 // TrustPackets makes the track follow its packets where they contradict its format: in payload
 // type, video codec, audio clock rate or marker bits. Cameras need that. The argument is all formats
@@ -161,16 +191,17 @@ func (t *Track) detect(a arrival) error {
 }
 
 // measureRate compares the audio clock with the arrival times. A burst or a slow link changes those
-// too, so video must keep to them meanwhile.
+// too, so video must keep to them meanwhile. Without video, the rate must have been wrong all along.
 func (t *Track) measureRate(at time.Time) error {
 	d, video := t.detector, t.receiver.sync.video
 	elapsed := at.Sub(d.window)
 	if elapsed < rateWindow {
 		return nil
 	}
-	near := func(a, b float64) bool { return math.Abs(a/b-1) <= rateTolerance }
-	speed, steady := (t.clock.now()-d.audio).Seconds()/elapsed.Seconds(), true
-	if video != nil {
+	speed, steady := (t.clock.now()-d.audio).Seconds()/elapsed.Seconds(), false
+	if video == nil {
+		steady = d.average.confirms(&t.clock, at, speed)
+	} else {
 		steady = near((video.clock.now() - d.video).Seconds(), elapsed.Seconds())
 		d.video = video.clock.now()
 	}
