@@ -61,6 +61,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g.add(untilCanceled("view counts", func(ctx context.Context) error { return n.audience.Run(ctx, n.catalog, n.log) }))
 	g.add(untilCanceled("capacity", n.capacity.Run))
 	g.add(untilCanceled("clock", n.dates.Run))
+	g.add(untilCanceled("segment hashes", func(ctx context.Context) error { return n.trims.PrepareHashes(ctx, n.store, n.log) }))
 	g.add(untilCanceled("expiry", n.expireRecords))
 	g.add(untilCanceled("retention", n.keeper.Run))
 	g.add(untilCanceled("thumbnails", n.gallery.Run))

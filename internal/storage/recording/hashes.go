@@ -8,8 +8,10 @@ import (
 	"hash"
 	"hash/crc32"
 	"io"
+	"iter"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 	"weak"
@@ -47,8 +49,12 @@ func cacheHash(dir string, key, sum digest) {
 		return
 	}
 	defer f.Close()
+	_, _ = f.Write(hashRecord(key, sum))
+}
+
+func hashRecord(key, sum digest) []byte {
 	b := append(key[:], sum[:]...)
-	_, _ = f.Write(binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli)))
+	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
 // shrinkHashCache drops the older half of a cache that has outgrown any rewind playlist. Such a
@@ -181,13 +187,67 @@ func (r *runningHash) flush() {
 // contents. It skips what cannot be read.
 func (r *Recording) FillHashCache(ctx context.Context) []byte {
 	h := r.Hasher()
-	for _, id := range r.Renditions() {
-		for m, err := range r.Merged(id) {
-			if err == nil && ctx.Err() == nil {
-				_, _ = h.Sum(m)
-			}
+	for m := range r.allMerged() {
+		if ctx.Err() == nil {
+			_, _ = h.Sum(m)
 		}
 	}
 	b, _ := os.ReadFile(filepath.Join(r.dir, HashCache))
 	return b
+}
+
+// PrepareHashes caches the hashes of a section that the recorder could not: those of a trimmed start,
+// and of MP3 that an older release recorded. It first drops those of earlier trims. It rests as long
+// as it reads, to leave the disk to live streams, and skips media that cannot be read.
+func (r *Recording) PrepareHashes(ctx context.Context) error {
+	view, err := r.Retimed()
+	if err != nil || view.shift == 0 && !slices.ContainsFunc(view.runs, func(run Run) bool { return run.UsesTS() }) {
+		return err
+	}
+	path := filepath.Join(r.dir, HashCache)
+	b, _ := os.ReadFile(path)
+	unused, kept := parseHashCache(b), b[:0]
+	for _, rec := range []*Recording{r.Whole(), view} {
+		for m := range rec.allMerged() {
+			key := m.key(rec.Shift(m[0].Run))
+			if sum, ok := unused[key]; ok {
+				kept = append(kept, hashRecord(key, sum)...)
+				delete(unused, key)
+			}
+		}
+	}
+	if len(unused) > 0 {
+		if err := os.WriteFile(path, kept, 0o640); err != nil {
+			return fmt.Errorf("prune segment hashes: %w", err)
+		}
+	}
+	// A shared state could still list hashes that were dropped, so viewers get a new one from here on.
+	whole := r.Whole()
+	whole.mu.Lock()
+	whole.hasher = weak.Pointer[hashState]{}
+	whole.mu.Unlock()
+	h := view.Hasher()
+	for m := range view.allMerged() {
+		began := time.Now()
+		_, _ = h.Sum(m)
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(time.Since(began)):
+		}
+	}
+	return nil
+}
+
+// allMerged returns the merged segments of all renditions, without those whose index cannot be read.
+func (r *Recording) allMerged() iter.Seq[Merged] {
+	return func(yield func(Merged) bool) {
+		for _, id := range r.Renditions() {
+			for m, err := range r.Merged(id) {
+				if err == nil && !yield(m) {
+					return
+				}
+			}
+		}
+	}
 }

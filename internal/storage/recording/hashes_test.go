@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"shoal/internal/media"
 )
 
 func TestShrinkHashCacheKeepsTheNewest(t *testing.T) {
@@ -17,6 +19,33 @@ func TestShrinkHashCacheKeepsTheNewest(t *testing.T) {
 	shrinkHashCache(dir)
 	if b, err := os.ReadFile(path); err != nil || len(b) != 1<<19 || parseHashCache(b)[key] != sum {
 		t.Errorf("%d bytes are left, want 512 KiB with the last record: %v", len(b), err)
+	}
+}
+
+func TestPrepareHashesKeepsOnlyTheCurrentTrim(t *testing.T) {
+	const segments = 6
+	rec, _ := record(t, take{epoch: 1, avcC: avcC180, aac: aac48, first: 1, segments: segments})
+	for _, first := range []int{2, 4, 4} {
+		section, err := rec.Section(Section{From: Position{media.Epoch{N: 1}, uint64(first)}})
+		if err == nil {
+			err = section.PrepareHashes(t.Context())
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		view, err := section.Retimed()
+		if err != nil {
+			t.Fatal(err)
+		}
+		b, _ := os.ReadFile(filepath.Join(rec.Dir(), HashCache))
+		if want := segments + 1 - first; len(b) != want*hashRecordSize {
+			t.Errorf("from segment %d: %d records, want %d", first, len(b)/hashRecordSize, want)
+		}
+		for m := range view.allMerged() {
+			if _, ok := parseHashCache(b)[m.key(view.shift)]; !ok {
+				t.Errorf("from segment %d: segment %d is not cached", first, m[0].Number)
+			}
+		}
 	}
 }
 

@@ -1,0 +1,115 @@
+package trim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"shoal/cluster/state"
+	"shoal/internal/storage/blob"
+	"shoal/internal/storage/recording"
+)
+
+// hashInterval is how soon after a trim its segments are hashed.
+const hashInterval = 2 * time.Second
+
+// Files is implemented by blob.Store.
+type Files interface {
+	Sessions() ([]string, error)
+	Recording(session string) (dir string, err error)
+	Open(session string) (*recording.Recording, error)
+}
+
+// hashed identifies what was hashed of a recording. It is zero for one that was never trimmed.
+type hashed struct {
+	modified int64 // of the trim
+	size     int64 // of the replica, which can be completed later
+}
+
+// PrepareHashes hashes the segments of this node's replays, one replay at a time, until ctx ends.
+// Trimming the start changes every segment, and PeerTube's player waits for all their hashes.
+func (s *Store) PrepareHashes(ctx context.Context, files Files, log *slog.Logger) error {
+	done := map[string]hashed{}
+	tick := time.NewTicker(hashInterval)
+	defer tick.Stop()
+	for scanned := uint64(0); ; {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+		}
+		if index := s.reader.Index(); index != scanned {
+			scanned = index
+			if err := s.hashChanged(ctx, files, done); err != nil && ctx.Err() == nil {
+				log.Warn("failed to prepare segment hashes; the first viewer will wait for them", "error", err)
+			}
+		}
+	}
+}
+
+// hashChanged hashes the recordings that differ from their entry in done. It does not retry failures.
+func (s *Store) hashChanged(ctx context.Context, files Files, done map[string]hashed) error {
+	local, err := files.Sessions()
+	if err != nil {
+		return err
+	}
+	modified, err := s.modified(ctx)
+	if err != nil {
+		return fmt.Errorf("list trims: %w", err)
+	}
+	var failures error
+	for _, session := range local {
+		now := hashed{modified: modified[session]}
+		if dir, err := files.Recording(session); err == nil && now.modified != 0 {
+			now.size, _ = recording.Size(dir) // hash reports what cannot be read
+		}
+		if old, ok := done[session]; ok && old == now || ctx.Err() != nil {
+			continue
+		}
+		done[session] = now
+		if err := s.hash(ctx, files, session); err != nil {
+			failures = errors.Join(failures, fmt.Errorf("recording %s: %w", session, err))
+		}
+	}
+	return failures
+}
+
+func (s *Store) hash(ctx context.Context, files Files, session string) error {
+	t, err := s.Get(ctx, session)
+	if err != nil {
+		return err
+	}
+	rec, err := files.Open(session)
+	if errors.Is(err, blob.ErrNotFound) {
+		return nil // deleted meanwhile
+	} else if err != nil {
+		return err
+	}
+	if rec, err = rec.Section(t.Section); err != nil {
+		return err
+	}
+	return rec.PrepareHashes(ctx)
+}
+
+// modified returns Section.Modified for every session that has a trim.
+func (s *Store) modified(ctx context.Context) (map[string]int64, error) {
+	all := map[string]int64{}
+	return all, s.reader.Read(ctx, func(q state.Querier) error {
+		rows, err := q.QueryContext(ctx, `SELECT session, modified FROM trim`)
+		if err != nil {
+			return err
+		}
+		defer rows.Close()
+		for rows.Next() {
+			var session string
+			var at int64
+			if err := rows.Scan(&session, &at); err != nil {
+				return err
+			}
+			all[session] = at
+		}
+		return rows.Err()
+	})
+}
