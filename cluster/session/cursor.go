@@ -98,7 +98,7 @@ func parseAnswer(line []byte) (answer, error) {
 		return answer{}, fmt.Errorf("%w: %w", errMessage, err)
 	}
 	if a.Silent < 0 || a.Silent > int64(24*time.Hour/time.Millisecond) || a.At.PartTarget < 0 || a.At.AudioPartTarget < 0 ||
-		a.N > highest || max(a.Omitted.Segments, a.Omitted.Discontinuities, a.Omitted.Fillers) > highest || a.At.Segment > highest || a.At.Discontinuities > highest || (a.P == 0) != (a.By == "") {
+		a.N > highest || max(a.Omitted.Segments, a.Omitted.Discontinuities, a.Omitted.Fillers) > highest || a.Omitted.Away < 0 || a.At.Segment > highest || a.At.Discontinuities > highest || (a.P == 0) != (a.By == "") {
 		return answer{}, fmt.Errorf("%w: out of range", errMessage)
 	}
 	return a, nil

@@ -75,21 +75,46 @@ func (s *Stream) breaksAt(now time.Time) Breaks {
 	if away >= 0 {
 		b.final = s.at.Segment
 	}
-	if away >= shortestBreak && s.fillable() {
-		b.count(s.at.Segment, b.total()+uint64(away/FillerDuration))
+	if n := fillersListedAfter(s.away(now)); n > 0 {
+		b.count(s.at.Segment, b.total()+n)
 	}
 	return b
+}
+
+// away returns media.Omitted.Away.
+func (s *Stream) away(now time.Time) time.Duration {
+	if !s.closed || s.ended || !s.fillable() {
+		return 0
+	}
+	return s.breaks.absence(now)
+}
+
+// fillersListedAfter returns how many fillers a node lists for a break of the given length so far.
+func fillersListedAfter(away time.Duration) uint64 {
+	if away -= listingDelay; away < shortestBreak {
+		return 0
+	}
+	return uint64(away / FillerDuration)
+}
+
+// FillersSince returns a count of fillers that no node has exceeded, some time after their
+// positions were collected. It is for an ingest node that has not seen the break itself.
+func FillersSince(o media.Omitted, elapsed time.Duration) uint64 {
+	if o.Away == 0 {
+		return o.Fillers
+	}
+	return o.Fillers + fillersListedAfter(o.Away+elapsed+listingDelay/2) - fillersListedAfter(o.Away)
 }
 
 // FillersOnReturn returns media.Init.Fillers for an encoder that returns now.
 func (s *Stream) FillersOnReturn() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	total := s.breaks.total()
-	if away := s.breaks.absence(time.Now()); !s.ended && away >= shortestBreak && s.fillable() && s.hasStill() {
-		total += uint64(away.Round(FillerDuration) / FillerDuration)
+	total, now := s.breaks.total(), time.Now()
+	if away := s.breaks.absence(now); !s.ended && away >= shortestBreak && s.fillable() && s.hasStill() {
+		return total + uint64(away.Round(FillerDuration)/FillerDuration)
 	}
-	return total
+	return total + fillersListedAfter(s.away(now)+listingDelay/2) // as other nodes may have by now
 }
 
 // fillable reports whether fillers can follow the latest segment. They need a silent audio frame
@@ -101,7 +126,7 @@ func (s *Stream) fillable() bool {
 	}
 	init := kept[len(kept)-1].Init
 	video, audio := init.Track(media.Video), init.Track(media.Audio)
-	return (audio == nil || audio.Codec.Silence() != nil) && (video == nil || video.Codec.Name() == "H.264") &&
+	return init.CountsFillers && (audio == nil || audio.Codec.Silence() != nil) && (video == nil || video.Codec.Name() == "H.264") &&
 		slices.ContainsFunc(kept[max(0, len(kept)-MaxGroup):], func(g *media.Segment) bool { return g.Independent && g.Init == init })
 }
 

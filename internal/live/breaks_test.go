@@ -26,6 +26,7 @@ type pacedEncoder struct {
 	epoch   media.Epoch
 	seq     uint64
 	dts     int64
+	old     bool // the ingest node runs a release without fillers
 }
 
 func newPacedEncoder(t *testing.T, codec string) *pacedEncoder {
@@ -51,6 +52,7 @@ func (e *pacedEncoder) connect(fillers uint64) {
 		Start: time.Duration(e.dts) * time.Second, Data: map[media.RenditionID][]byte{media.Main: {1}},
 		Tracks: []media.Track{{ID: 1, Timescale: 1, Codec: namedVideo{name: e.codec}}},
 	}
+	init.CountsFillers = !e.old
 	e.each(func(s *Stream) error { return s.Begin(init) })
 }
 
@@ -159,6 +161,48 @@ func TestBreaks(t *testing.T) {
 				e.connect(0)
 				e.send(20)
 				tt.run(e)
+			})
+		})
+	}
+}
+
+func TestNodesAgreeOnFillers(t *testing.T) {
+	for name, tt := range map[string]struct {
+		old   bool
+		count func(ingest *Stream, claimed media.Omitted) uint64
+		want  string
+	}{
+		"the ingest node has an older release": {true, func(*Stream, media.Omitted) uint64 { return 0 }, "14:14"},
+		"the ingest node has no still": {false, func(s *Stream, _ media.Omitted) uint64 {
+			for _, g := range s.main.kept {
+				g.Parts = []*media.Part{{Size: 1}}
+			}
+			if s.hasStill() {
+				t.Error("the stream still has its bytes")
+			}
+			return max(s.Position().Omitted.Fillers, s.FillersOnReturn())
+		}, "19:14"},
+		"the ingest node has not seen the break": {false, func(_ *Stream, o media.Omitted) uint64 { return FillersSince(o, 3900*time.Millisecond) }, "19:14"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				e := newPacedEncoder(t, "H.264")
+				e.old = tt.old
+				e.connect(0)
+				e.send(20)
+				e.leave(7 * time.Second)
+				claimed := e.streams[1].Position().Omitted
+				time.Sleep(3900 * time.Millisecond)
+				count := tt.count(e.streams[0], claimed)
+				time.Sleep(200 * time.Millisecond) // the relay lists another filler before the init arrives
+				e.connect(count)
+				e.send(9)
+				late := newPacedStream()
+				if err := late.Seed(e.streams[0].Snapshot()); err != nil {
+					t.Fatal(err)
+				}
+				e.streams = append(e.streams, late)
+				e.wantEnd(tt.want)
 			})
 		})
 	}

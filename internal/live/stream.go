@@ -139,8 +139,9 @@ func (s *Stream) Position() media.Position {
 	defer s.mu.Unlock()
 	at := s.at
 	at.Segment = max(at.Segment, s.main.hold)
-	breaks := s.breaksAt(time.Now())
-	at.Omitted.Fillers = max(at.Omitted.Fillers, breaks.total())
+	now := time.Now()
+	breaks := s.breaksAt(now)
+	at.Omitted.Fillers, at.Omitted.Away = max(at.Omitted.Fillers, breaks.total()), s.away(now)
 	return at
 }
 

@@ -38,9 +38,11 @@ type Omitted struct {
 	// Fillers counts what they have added instead; see Init.Fillers. Losing it makes the media
 	// sequence number go back.
 	Fillers uint64 `json:"fillers,omitempty"`
+	// Away is how long the encoder has been away, during a break that gets fillers.
+	Away time.Duration `json:"away,omitempty"`
 }
 
 // Max returns the larger of each count.
 func (o Omitted) Max(p Omitted) Omitted {
-	return Omitted{max(o.Segments, p.Segments), max(o.Discontinuities, p.Discontinuities), max(o.Fillers, p.Fillers)}
+	return Omitted{max(o.Segments, p.Segments), max(o.Discontinuities, p.Discontinuities), max(o.Fillers, p.Fillers), max(o.Away, p.Away)}
 }

@@ -39,6 +39,9 @@ type Init struct {
 	// Fillers is the number of filler segments that the stream's playlists have listed
 	// before this run, in all its breaks.
 	Fillers uint64
+	// CountsFillers is false if an older release cut the run. No fillers may follow it then, because
+	// nothing would make the nodes agree on their number.
+	CountsFillers bool
 	// Date is the wall-clock time of Start, from the arrival of the first unit, and the base of
 	// EXT-X-PROGRAM-DATE-TIME.
 	Date time.Time

@@ -63,10 +63,10 @@ func TestGroupsOnEveryNode(t *testing.T) {
 func TestInitCarriesFillers(t *testing.T) {
 	f := &feed{t: t, epoch: one, size: 50, s: live.NewHub(live.DefaultConfig()).Open(id, media.Position{Segment: 1})}
 	f.run()
-	for _, fillers := range []uint64{0, 450} {
+	for n, fillers := range []uint64{0, 0, 450} {
 		sent := *f.s.Info().Init
-		sent.Reason, sent.Fillers = "start", fillers
-		if got, err := readInit(id, appendInit(nil, &sent)); err != nil || got.Reason != "start" || got.Fillers != fillers {
+		sent.Reason, sent.Fillers, sent.CountsFillers = "start", fillers, n > 0
+		if got, err := readInit(id, appendInit(nil, &sent)); err != nil || got.Reason != "start" || got.Fillers != fillers || got.CountsFillers != sent.CountsFillers {
 			t.Errorf("sent %d fillers, got %+v: %v", fillers, got, err)
 		}
 	}

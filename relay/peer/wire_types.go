@@ -54,7 +54,7 @@ const fillersMark = " +"
 
 func reasonWithFillers(i *media.Init) string {
 	var count string
-	if i.Fillers > 0 {
+	if i.CountsFillers {
 		count = fillersMark + strconv.FormatUint(i.Fillers, 10)
 	}
 	return i.Reason[:min(len(i.Reason), 64-len(count))] + count
@@ -88,8 +88,8 @@ func (r *reader) init(id media.LiveID) *media.Init {
 		Data: map[media.RenditionID][]byte{},
 	}
 	if reason, count, ok := strings.Cut(i.Reason, fillersMark); ok {
-		if n, ok := m3u8.ParseNumber(count, math.MaxInt64); ok && n > 0 {
-			i.Reason, i.Fillers = reason, n
+		if n, ok := m3u8.ParseNumber(count, math.MaxInt64); ok {
+			i.Reason, i.Fillers, i.CountsFillers = reason, n, true
 		}
 	}
 	for range r.count(mostTracks) {

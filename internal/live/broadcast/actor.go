@@ -172,7 +172,7 @@ func (a *actor) publish(ctx context.Context, d *Live, r Request) (*Session, erro
 		from = a.dropPreviousBroadcast(ctx, stream, from)
 	}
 	s := newSession(a, stream, epoch, r, d.Limits)
-	s.resumed, s.fillers = !open.created && from.Discontinuity, at.Omitted.Fillers
+	s.resumed, s.omitted, s.claimed = !open.created && from.Discontinuity, at.Omitted, now
 	s.cutter = a.lives.Cut(a.id, epoch, from, output{s})
 	a.record(ctx, &open, stream)
 

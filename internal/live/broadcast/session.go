@@ -55,9 +55,10 @@ type Session struct {
 	request  Request // without the key
 	key      string
 	meter    meter
-	extra    meter  // of the alternate video tracks together
-	segment  uint64 // number of the segment after the last chunk's
-	fillers  uint64 // listed by any node when the session started; see media.Init.Fillers
+	extra    meter         // of the alternate video tracks together
+	segment  uint64        // number of the segment after the last chunk's
+	omitted  media.Omitted // of all nodes, collected after claimed
+	claimed  time.Time
 	closed   bool
 	begun    bool
 	resumed  bool
@@ -219,10 +220,15 @@ func (o output) Begin(i *media.Init) error {
 	if o.resumed || i.Index > 0 {
 		reuseInit(i, o.stream.Info().Init)
 	}
-	i.Fillers = max(o.fillers, o.stream.Position().Omitted.Fillers)
+	own := o.stream.Position().Omitted
+	i.Fillers, i.CountsFillers = max(o.omitted.Fillers, own.Fillers), true
 	if o.resumed && i.Index == 0 {
 		i.Fillers = max(i.Fillers, o.stream.FillersOnReturn())
+		if own.Away == 0 {
+			i.Fillers = max(i.Fillers, live.FillersSince(o.omitted, time.Since(o.claimed)))
+		}
 	}
+	o.omitted.Away = 0 // the break is over, also for later epochs of this session
 	return o.write(func() error { return o.stream.Begin(i) })
 }
 
