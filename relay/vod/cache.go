@@ -95,6 +95,17 @@ func (s *shelf) find(t title, of edition, write func() ([]byte, error)) (*text, 
 	return b.text, nil
 }
 
+// cached returns a playlist, or nil unless this edition is cached.
+func (s *shelf) cached(t title, of edition) *text {
+	b := s.book(t)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.of != of {
+		return nil
+	}
+	return b.text
+}
+
 func (s *shelf) newText(plain []byte) *text {
 	return &text{
 		zipped: s.zip.Compress(plain), length: len(plain),

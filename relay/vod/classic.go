@@ -23,6 +23,7 @@ type classicState struct {
 	breaks  live.Breaks
 	windows []*live.Window // of the requested renditions that have a segment to list
 	edition edition
+	away    string // the session, if another node records it
 }
 
 // classic responds with a classic playlist or hash list that covers the rewind window. Remote
@@ -31,18 +32,20 @@ func (s *Server) classic(v *visit, a *address) error {
 	if !m3u8.HasRewind(v.r.URL.RawQuery) {
 		return noAddress
 	}
-	if session := s.awayPast(a); session != "" && s.away.Pass(v.w, v.r, []string{session}) {
-		return errPassed
-	}
+	away := s.awayPast(a)
 	c, err := s.classicState(a)
 	if err != nil {
+		if away != "" && s.away.Pass(v.w, v.r, []string{away}) {
+			return errPassed
+		}
 		return err
 	}
+	c.away = away
 	if a.kind == hashesKind {
 		return s.classicHashes(v, a, c)
 	}
 	w := c.windows[0]
-	t, err := s.shelf.find(title{a.kind, a.uuid, classicPrefix + string(a.rendition)}, c.edition, func() ([]byte, error) {
+	t, err := s.classicText(v, c, title{a.kind, a.uuid, classicPrefix + string(a.rendition)}, "", func() ([]byte, error) {
 		p := m3u8.Past{Rendition: w.Rendition, Segments: s.listed(c, w, c.Back, w.Ended), Ended: w.Ended}
 		return m3u8.AppendPast(make([]byte, 0, 512+len(p.Segments)*120), &p), nil
 	})
@@ -96,11 +99,11 @@ func (s *Server) listed(c *classicState, w *live.Window, reach time.Duration, al
 func (s *Server) classicHashes(v *visit, a *address, c *classicState) error {
 	const recent, complete = "recent", "complete"
 	version := fmt.Sprintf("-%08x", crc32.ChecksumIEEE(fmt.Append(nil, c.edition)))
-	extent, reach := complete, c.Back+grown
+	extent, reach, older := complete, c.Back+grown, ""
 	if known := v.r.Header.Get("If-None-Match"); known != "" && !strings.Contains(known, version) {
-		extent, reach = recent, hls.RecentHashes
+		extent, reach, older = recent, hls.RecentHashes, `"older"`
 	}
-	t, err := s.shelf.find(title{a.kind, a.uuid, extent}, c.edition, func() ([]byte, error) {
+	t, err := s.classicText(v, c, title{a.kind, a.uuid, extent}, older, func() ([]byte, error) {
 		return s.appendClassicHashes(nil, c, reach), nil
 	})
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
+	"io/fs"
 	"net/http"
 	"os/exec"
 	"path/filepath"
@@ -20,6 +21,7 @@ import (
 	"shoal/internal/media/codec"
 	"shoal/internal/storage/recording"
 	"shoal/internal/testkit/segments"
+	"shoal/relay/hls"
 )
 
 // encoder feeds the real segmenter in real time, with the clip or with MP3 alone.
@@ -41,7 +43,7 @@ func (e *encoder) check(err error) {
 
 // Begin and Append implement cutter.Output, as a broadcast's session does.
 func (e *encoder) Begin(i *media.Init) error {
-	i.Fillers = e.s.FillersOnReturn()
+	i.Fillers, i.CountsFillers = e.s.FillersOnReturn(), true
 	return e.s.Begin(i)
 }
 
@@ -380,6 +382,54 @@ func TestTrimmedReplayStartsAtZero(t *testing.T) {
 			}
 			if start, _ := probe(t, all...); start > 0.1 {
 				t.Errorf("radio %v, from segment %d: the media starts at %v s", radio, first.Number, start)
+			}
+		}
+	}
+}
+
+// withoutRecordings is the library of a node that relays a stream.
+type withoutRecordings struct{ Library }
+
+func (withoutRecordings) Open(string) (*recording.Recording, error) { return nil, fs.ErrNotExist }
+
+func TestRewindIsFetchedOncePerSegment(t *testing.T) {
+	for _, private := range []bool{false, true} {
+		f := newFeed(t)
+		var gate hls.Gate
+		query := "?rewind=1"
+		if private {
+			gate, query = porter{}, query+"&"+withGood
+		}
+		recorder := newServer(t, f.onAir(time.Hour), f.hub, gate)
+		s, other := newServer(t, withoutRecordings{f.onAir(time.Hour)}, f.hub, gate), &elsewhere{says: recorder.ServeHTTP}
+		s.PassOn(other)
+		f.begin().seconds(69)
+		for range 2 {
+			f.seconds(2)
+			for _, q := range []struct{ file, known string }{{"classic-main.m3u8", ""}, {hls.HashFile, ""}, {hls.HashFile, `"older"`}} {
+				other.asked = nil
+				want := get(recorder, base+q.file+query, "If-None-Match", q.known).Body.String()
+				for range 3 {
+					if w := get(s, base+q.file+query, "If-None-Match", q.known); w.Code != http.StatusOK || w.Body.String() != want {
+						t.Fatalf("%v: status %d: %.300s\nwant %.300s", q, w.Code, w.Body, want)
+					}
+				}
+				if w := get(s, base+q.file+"?rewind=1"); private && w.Code != http.StatusForbidden {
+					t.Errorf("%v without a token: status %d", q, w.Code)
+				}
+				if len(other.asked) != 1 {
+					t.Errorf("%v was fetched %d times", q, len(other.asked))
+				}
+			}
+		}
+		for name, says := range map[string]http.HandlerFunc{
+			"refusal":   http.NotFound,
+			"lost node": func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
+		} {
+			other.says = says
+			f.seconds(2)
+			if w := get(s, base+"classic-main.m3u8"+query); !strings.Contains(w.Body.String(), "#EXTINF") {
+				t.Errorf("after a %s, the segments in memory are not listed: status %d", name, w.Code)
 			}
 		}
 	}

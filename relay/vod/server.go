@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/singleflight"
 
 	"shoal/internal/media"
 	"shoal/internal/network/httpd"
@@ -33,6 +34,7 @@ type Server struct {
 	deriver *hls.Deriver
 	shelf   *shelf
 	pasts   pasts
+	fetches singleflight.Group // see classicText
 }
 
 // New returns a Server. If gate is nil, every video is public. New registers metrics on reg, and
