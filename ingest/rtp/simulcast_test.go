@@ -157,3 +157,36 @@ func TestSimulcast(t *testing.T) {
 		})
 	}
 }
+
+// FuzzLayers sends packets to three layers. Each has five bytes before its payload: length, sequence
+// step, timestamp step and marker, layer, and arrival step.
+func FuzzLayers(f *testing.F) {
+	var seed []byte
+	for n := range byte(30) {
+		seed = append(seed, 2+n%3, 1, 3, n, 5, 0x65, 0x88)
+		seed = append(seed, make([]byte, n%3)...)
+	}
+	f.Add(seed)
+	f.Fuzz(func(t *testing.T, data []byte) {
+		r, _ := newTestReceiver(t, Options{ReorderDelay: 50 * time.Millisecond}, testH264())
+		defer r.Close()
+		layers := [3]*Track{r.Tracks[0]}
+		for n := 1; n < len(layers); n++ {
+			var err error
+			if layers[n], err = r.AddLayer(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		var seq [len(layers)]int
+		var stamp [len(layers)]uint32
+		for at := epoch; len(data) >= 5 && len(data) >= 5+int(data[0]); {
+			n, end := int(data[3])%len(layers), 5+int(data[0])
+			seq[n], stamp[n] = seq[n]+int(int8(data[1])), stamp[n]+uint32(int8(data[2])>>1)*3000
+			at = at.Add(time.Duration(data[4]) * 10 * time.Millisecond)
+			if layers[n].WriteRTP(packet(seq[n], stamp[n], data[2]&1 != 0, data[5:end:end]...), at) != nil {
+				return
+			}
+			data = data[end:]
+		}
+	})
+}
