@@ -261,8 +261,9 @@ func TestAudioFrameSpansPayloads(t *testing.T) {
 func FuzzDemux(f *testing.F) {
 	f.Add(encode(f, x264+"-t 0.1 -c:a libopus"))
 	f.Add(encode(f, "-vn -t 0.1 -c:a aac -mpegts_flags latm"))
-	f.Setenv("PATH", "") // no input may start ffmpeg
 	f.Fuzz(func(t *testing.T, data []byte) {
+		// No input may start ffmpeg, but the fuzzing workers need it for the seeds.
+		t.Setenv("PATH", "")
 		readTracks(data) // few mutations get past the CRC
 		var got packets
 		err := demultiplex(t.Context(), bytes.NewReader(data), &got, converter) // Demux would recover from a panic
