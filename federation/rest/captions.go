@@ -153,6 +153,9 @@ func (c *call) trimOf(v *catalog.Video) (trim.Trim, error) {
 // trimCaptions converts stored captions, which have the original's times, to those of the video.
 func (c *call) trimCaptions(v *catalog.Video, vtt []byte) ([]byte, error) {
 	t, err := c.trimOf(v)
+	if len(t.Gaps) > 0 {
+		vtt = captions.Remap(vtt, t.Gaps.Skip)
+	}
 	if err != nil || t.Start+t.End == 0 {
 		return vtt, err
 	}
@@ -162,8 +165,8 @@ func (c *call) trimCaptions(v *catalog.Video, vtt []byte) ([]byte, error) {
 // untrimCaptions is the inverse of trimCaptions, for a file that is being uploaded.
 func (c *call) untrimCaptions(vtt []byte) ([]byte, error) {
 	t, err := c.trimOf(&c.Video)
-	if err != nil || t.Start == 0 {
+	if err != nil || t.Start == 0 && len(t.Gaps) == 0 {
 		return vtt, err
 	}
-	return captions.Shift(vtt, t.Start, 0), nil
+	return captions.Remap(captions.Shift(vtt, t.Start, 0), t.Gaps.Restore), nil
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -89,6 +90,10 @@ func TestCodecChange(t *testing.T) {
 	}{{"Radio (AAC)", 2}, {"Radio (Opus)", 4}, {"Radio", 8}, {"Video (AV1, MP3)", 4}, {"Video (H.265, Opus)", 4}, {"Video", 6}} {
 		v := h.awaitVideoNamed(want.name)
 		h.checkAudioLasts(v, want.seconds)
+		out := h.mediaTool("ffprobe", "-show_entries format=start_time -of csv=p=0", v.StreamingPlaylists[0].PlaylistURL)
+		if start, err := strconv.ParseFloat(strings.TrimSpace(string(out)), 64); err != nil || start > 1.5 {
+			h.Errorf("the playlist of %s starts at %s s", v.Name, out)
+		}
 		if !strings.Contains(want.name, " (") { // these two have gaps where the others were
 			playToEnd(t, p, h.node.URL("/w/"+v.UUID), want.seconds)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"shoal/cluster/floating"
 	"shoal/ingest/capture"
+	"shoal/ingest/fallback"
 	"shoal/ingest/pull"
 	"shoal/internal/media"
 	"shoal/internal/network/control"
@@ -65,7 +66,10 @@ func (n *Node) Run(ctx context.Context) error {
 	g.add(untilCanceled("expiry", n.expireRecords))
 	g.add(untilCanceled("retention", n.keeper.Run))
 	g.add(untilCanceled("thumbnails", n.gallery.Run))
-	splitter := &trim.Splitter{Editor: &trim.Editor{Store: n.trims, Catalog: n.catalog, Thumbnails: n.gallery}, Files: n.store, Replicas: n.replicas, Log: n.log}
+	splitter := &trim.Splitter{
+		Editor: &trim.Editor{Store: n.trims, Catalog: n.catalog, Thumbnails: n.gallery},
+		Files:  n.store, Replicas: n.replicas, Log: n.log, HasFallback: fallback.Configured(n.settings),
+	}
 	g.add(untilCanceled("replay splitting", splitter.Run))
 	g.add(untilCanceled("uploads", n.runUploads))
 	if n.floating != nil { // released after the servers have closed their connections

@@ -14,6 +14,9 @@ const (
 	AudioOnly RenditionID = "audio" // the audio track alone, over the same chunks
 )
 
+// ReasonFallback is the Reason of every Init of a stream's fallback.
+const ReasonFallback = "fallback"
+
 // Init describes a run of chunks that share a decoder configuration. One starts each epoch and
 // follows each discontinuity, and it applies to all chunks until the next Init.
 type Init struct {

@@ -217,6 +217,9 @@ type output struct{ *Session }
 
 // Begin implements Output.
 func (o output) Begin(i *media.Init) error {
+	if o.request.Fallback {
+		i.Reason = media.ReasonFallback
+	}
 	if o.resumed || i.Index > 0 {
 		reuseInit(i, o.stream.Info().Init)
 	}

@@ -12,14 +12,20 @@ func Shift(vtt []byte, offset, end time.Duration) []byte {
 	if end == 0 {
 		end = maxTime
 	}
+	return Remap(vtt, func(t time.Duration) time.Duration { return min(max(t+offset, 0), end) })
+}
+
+// Remap converts the times of a file from Convert with f, which must never decrease. It drops the
+// cues that are left without a duration.
+func Remap(vtt []byte, f func(time.Duration) time.Duration) []byte {
 	out := bytes.NewBufferString("WEBVTT\n")
 	for block := range strings.SplitSeq(string(vtt), "\n\n") {
 		header, text, _ := strings.Cut(strings.Trim(block, "\n"), "\n")
 		c := parseTiming(header)
-		if c == nil || c.end+offset <= 0 || c.start+offset >= end {
+		if c == nil || f(c.start) >= f(c.end) {
 			continue
 		}
-		fields := append([]string{stamp(max(c.start+offset, 0)), "-->", stamp(min(c.end+offset, end))}, c.settings...)
+		fields := append([]string{stamp(f(c.start)), "-->", stamp(f(c.end))}, c.settings...)
 		out.WriteString("\n" + strings.Join(fields, " ") + "\n" + text + "\n")
 	}
 	return out.Bytes()

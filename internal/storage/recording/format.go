@@ -3,6 +3,7 @@ package recording
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"shoal/internal/media"
 )
@@ -67,6 +68,17 @@ func (r *Recording) Formats() (all []Format) {
 		}
 	}
 	return all
+}
+
+// SourceDuration returns the duration of the main rendition without the stream's fallback, and
+// without the runs that belong to the format except, which may be zero.
+func (r *Recording) SourceDuration(except Format) (d time.Duration) {
+	for _, run := range r.Runs(media.Main) {
+		if !run.Fallback && !except.includes(run.format()) {
+			d += r.length(run)
+		}
+	}
+	return d
 }
 
 // selects reports whether a section with this format includes a run. A run of another rendition

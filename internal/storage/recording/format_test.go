@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"shoal/internal/media"
 )
@@ -58,5 +59,21 @@ func TestFormats(t *testing.T) {
 				t.Errorf("%s of %v has epochs %v and lasts %v, want %v and %v", id, formats[i], got, copied.Duration(id), epochs, view.Duration(id))
 			}
 		}
+	}
+}
+
+func TestFormatIsRetimed(t *testing.T) {
+	rec, _ := record(t,
+		take{epoch: 1, aac: aac48, first: 1, segments: 1},
+		take{epoch: 2, aac: "2b118800", first: 2, segments: 1, start: time.Minute})
+	view, err := rec.Section(Section{Format: rec.Formats()[1]})
+	if err == nil {
+		view, err = view.Retimed()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := view.Shift(&view.Runs(media.Main)[0]); got != time.Minute {
+		t.Errorf("decode times are shifted by %v, want 1m", got)
 	}
 }

@@ -10,10 +10,10 @@ import (
 )
 
 // Retimed returns a view of a section whose media starts at decode time 0. It returns r itself if
-// the start of the recording is not trimmed. The view's indexes keep the recorded times, and its
-// changed runs get new names, because their bytes are cached by name.
+// the section has neither a start nor a format. The view's indexes keep the recorded times, and
+// its changed runs get new names, because their bytes are cached by name.
 func (r *Recording) Retimed() (*Recording, error) {
-	if r.section.From == (Position{}) {
+	if r.section.From == (Position{}) && r.section.Format == (Format{}) {
 		return r, nil
 	}
 	main := r.Runs(media.Main)

@@ -24,6 +24,8 @@ type Run struct {
 	First uint64 `json:"first"`
 	// Discontinuity is set if the first segment does not continue the previous run.
 	Discontinuity bool `json:"discontinuity"`
+	// Fallback is set if the stream played its fallback. Older releases did not record this.
+	Fallback bool `json:"fallback,omitempty"`
 	// Date is the wall-clock time that corresponds to Start, a decode time on the epoch's clock.
 	Date  time.Time     `json:"date"`
 	Start time.Duration `json:"start"` // in ns
@@ -72,6 +74,7 @@ func RunOf(r media.RenditionID, s *media.Segment) Run {
 	run := Run{
 		Rendition: r, Epoch: s.Init.Epoch, Index: s.Init.Index, First: s.Number, Discontinuity: s.Discontinuity,
 		Date: s.Init.Date, Start: s.Init.Start, InitSize: int64(len(s.Init.Data[r])), Codecs: s.Init.Codecs(r),
+		Fallback: s.Init.Reason == media.ReasonFallback,
 	}
 	for i := range s.Init.Tracks {
 		t := &s.Init.Tracks[i]

@@ -3,6 +3,7 @@ package trim
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -60,6 +61,31 @@ func shiftChapters(description string, offset, length, recorded time.Duration) s
 		}
 	}
 	return strings.TrimRight(strings.Join(lines, ""), "\r\n")
+}
+
+// remapChapters converts the times of a description's chapters with f, which must never decrease,
+// and removes the chapters that are left without a duration. Like shiftChapters, it leaves times
+// alone that cannot be positions in the recording.
+func remapChapters(description string, f func(time.Duration) time.Duration, recorded time.Duration) string {
+	lines := strings.SplitAfter(description, "\n")
+	next := f(recorded).Round(time.Second)
+	for i, line := range slices.Backward(lines) {
+		at, rest, ok := parseTimestamp(line)
+		if !ok {
+			continue
+		}
+		if at >= recorded {
+			return description
+		}
+		moved := f(at).Round(time.Second)
+		if moved == next {
+			lines[i] = ""
+		} else if moved != at {
+			lines[i] = formatTimestamp(moved) + rest
+		}
+		next = moved
+	}
+	return strings.Join(lines, "")
 }
 
 func formatTimestamp(d time.Duration) string {

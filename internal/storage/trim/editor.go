@@ -2,7 +2,6 @@ package trim
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -65,17 +64,11 @@ func (e *Editor) Set(ctx context.Context, v *catalog.Video, rec *recording.Recor
 	if err != nil {
 		return err
 	}
-	section, err := json.Marshal(next.Section)
-	if err != nil {
-		return fmt.Errorf("encode section: %w", err)
-	}
 	c := set{
-		Session: session, Section: string(section), Start: next.Start, End: next.End, Duration: view.Summary().Duration,
-		OldDescription: v.Description, BaseDescription: old.description, BaseStart: old.descriptionStart,
+		Session: session, Section: encodeSection(next.Section, old.Gaps), Start: next.Start, End: next.End,
+		Duration: view.Summary().Duration, OldDescription: v.Description,
 	}
-	if shiftChapters(old.description, old.descriptionStart-old.Start, v.Duration, recorded) != v.Description {
-		c.BaseDescription, c.BaseStart = v.Description, old.Start // edited since the last trim
-	}
+	c.BaseDescription, c.BaseStart = old.baseDescription(v, recorded)
 	c.NewDescription = shiftChapters(c.BaseDescription, c.BaseStart-next.Start, c.Duration, recorded)
 	removes := next.Start > old.Start || next.End > 0 && (old.End == 0 || next.End < old.End)
 	var running string

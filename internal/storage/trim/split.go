@@ -2,54 +2,75 @@ package trim
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/google/uuid"
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
+	"shoal/internal/media"
 	"shoal/internal/storage/recording"
 )
 
 var errNoRoom = errors.New("not enough free disk space")
 
-// planSplit returns a command without parts, and the formats that become parts. The replay keeps
-// the format that its viewers see most of.
-func planSplit(rec *recording.Recording, session string, old Trim) (c split, others []recording.Format, err error) {
-	var kept recording.Format
-	var longest recording.Summary
-	section, formats := old.Section, rec.Formats()
-	for _, section.Format = range formats {
+// chooseFormat returns the format in which viewers see most of the source. A fallback only breaks
+// ties. If the recording may contain a fallback that is not marked, the first format is chosen,
+// because a fallback never starts a broadcast.
+func chooseFormat(rec *recording.Recording, section recording.Section, unmarked bool) (kept recording.Format, longest recording.Summary, err error) {
+	var most time.Duration
+	for _, section.Format = range rec.Formats() {
 		view, err := rec.Section(section)
+		if err != nil {
+			return kept, longest, err
+		}
+		source, sum := view.SourceDuration(recording.Format{}), view.Summary()
+		if source > most || source == most && sum.Duration > longest.Duration {
+			if kept, longest, most = section.Format, sum, source; unmarked {
+				break
+			}
+		}
+	}
+	return kept, longest, nil
+}
+
+// planSplit returns a command without parts, and the formats that become parts. A format that only
+// the fallback has is left out. hasFallback reports whether the stream has a fallback now.
+func planSplit(v *catalog.Video, rec *recording.Recording, old Trim, hasFallback bool) (c split, others []recording.Format, err error) {
+	unmarked := hasFallback && !slices.ContainsFunc(rec.Runs(media.Main), func(r recording.Run) bool { return r.Fallback })
+	kept, longest, err := chooseFormat(rec, old.Section, unmarked)
+	if err != nil {
+		return c, nil, err
+	}
+	for _, f := range rec.Formats() {
+		view, err := rec.Section(recording.Section{Format: f})
 		if err != nil {
 			return c, nil, err
 		}
-		if sum := view.Summary(); sum.Duration > longest.Duration {
-			kept, longest = section.Format, sum
+		if view.SourceDuration(kept) > 0 {
+			others = append(others, f)
 		}
 	}
 	all, err := rec.Section(recording.Section{Format: kept})
 	if err != nil {
 		return c, nil, err
 	}
+	whole, recorded, wholeErr := rec.CutPoints()
+	points, length, err := all.CutPoints()
+	if err = errors.Join(wholeErr, err); err != nil {
+		return c, nil, fmt.Errorf("read cut points: %w", err)
+	}
+	section, gaps, trimmed := old.Section, findGaps(whole, points, recorded, length), old.Start+old.End > 0
 	section.Format, section.Modified = kept, 0
-	encoded, err := json.Marshal(section)
-	if err != nil {
-		return c, nil, fmt.Errorf("encode section: %w", err)
-	}
 	c = split{
-		Trim:     set{Session: session, Section: string(encoded), Duration: longest.Duration, BaseDescription: old.description, BaseStart: old.descriptionStart},
+		Trim:     set{Session: v.Recordings[0].Session, Section: encodeSection(section, gaps), Duration: longest.Duration, OldDescription: v.Description},
 		Modified: old.Section.Modified, Kept: tracksOf(longest),
-		Private: old.Start+old.End > 0, // the parts are not trimmed
+		Private: trimmed || unmarked, // the parts are not trimmed, and may be the fallback
 	}
-	if c.Private { // the same segments, at their times without the other formats
-		points, _, err := all.CutPoints()
-		if err != nil {
-			return c, nil, fmt.Errorf("read cut points: %w", err)
-		}
+	if trimmed { // the same segments, at their times without the other formats
 		inside := func(p recording.CutPoint) bool { return section.Contains(p.Position) }
 		first := max(slices.IndexFunc(points, inside), 0)
 		if first > 0 {
@@ -59,7 +80,11 @@ func planSplit(rec *recording.Recording, session string, old Trim) (c split, oth
 			c.Trim.End = points[first+n].Time
 		}
 	}
-	return c, slices.DeleteFunc(formats, func(f recording.Format) bool { return f == kept }), nil
+	base, start := old.baseDescription(v, recorded)
+	c.Trim.BaseStart = gaps.Skip(start)
+	c.Trim.BaseDescription = remapChapters(base, func(t time.Duration) time.Duration { return gaps.Skip(start+t) - c.Trim.BaseStart }, recorded)
+	c.Trim.NewDescription = shiftChapters(c.Trim.BaseDescription, c.Trim.BaseStart-c.Trim.Start, c.Trim.Duration, length)
+	return c, others, nil
 }
 
 func tracksOf(s recording.Summary) tracks {
@@ -70,7 +95,7 @@ func tracksOf(s recording.Summary) tracks {
 // nodes may do so at once. The first command wins, and the other nodes remove their copies.
 func (s *Splitter) commit(ctx context.Context, v *catalog.Video, rec *recording.Recording, c split, formats []recording.Format) (err error) {
 	for _, f := range formats {
-		c.Parts = append(c.Parts, part{Video: uuid.NewString(), Session: uuid.NewString(), Label: f.String()})
+		c.Parts = append(c.Parts, part{Video: uuid.NewString(), Session: uuid.NewString(), Label: f.String(), Section: encodeSection(recording.Section{Format: f}, nil)})
 		if err = s.copy(ctx, rec, f, &c.Parts[len(c.Parts)-1]); err != nil {
 			break
 		}

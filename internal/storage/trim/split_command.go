@@ -28,6 +28,8 @@ type part struct {
 	Duration time.Duration `json:"duration"`
 	Bytes    int64         `json:"bytes"`
 	Tracks   tracks        `json:"tracks"`
+	// Section names the part's format, so that it is served retimed.
+	Section string `json:"section,omitempty"`
 }
 
 type tracks struct {
@@ -63,6 +65,14 @@ func (c split) Apply(tx *state.Tx) (any, error) {
 	}
 	if err := catalog.SplitReplay(tx, c.Kept.recording(c.Trim.Session), parts); err != nil {
 		return nil, err
+	}
+	for _, p := range c.Parts {
+		if p.Section == "" {
+			continue
+		}
+		if _, err := (set{Session: p.Session, Section: p.Section, Duration: p.Duration}).Apply(tx); err != nil {
+			return nil, err
+		}
 	}
 	return c.Trim.Apply(tx)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
+	"shoal/internal/media"
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/recording"
 )
@@ -38,6 +39,8 @@ type Splitter struct {
 	Files    *blob.Store
 	Replicas Replicas
 	Log      *slog.Logger
+	// HasFallback reports whether a stream has a fallback.
+	HasFallback func(media.LiveID) bool
 }
 
 // postponed is a check that has failed.
@@ -121,7 +124,11 @@ func (s *Splitter) split(ctx context.Context, session string, old Trim) error {
 	if _, err := s.proposer.Propose(ctx, split{}); !errors.Is(err, catalog.ErrNotFound) {
 		return fmt.Errorf("cluster is not ready: %w", err)
 	}
-	c, others, err := planSplit(rec, session, old)
+	broadcast, err := s.Catalog.Session(ctx, session)
+	if err != nil && !errors.Is(err, catalog.ErrNotFound) { // the stream may have been deleted
+		return err
+	}
+	c, others, err := planSplit(&v, rec, old, err == nil && s.HasFallback(media.LiveID(broadcast.Video)))
 	if err != nil {
 		return err
 	}

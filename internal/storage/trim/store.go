@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"shoal/cluster/state"
+	"shoal/internal/catalog"
 	"shoal/internal/storage/recording"
 )
 
@@ -26,11 +27,31 @@ const (
 type Trim struct {
 	Section    recording.Section
 	Start, End time.Duration // in the recording; End is 0 if the end is not trimmed
+	Gaps       Gaps          // where other formats were; Start and End do not count them
 
 	// The description as its owner last wrote it, and Start at that time. Chapters that were trimmed
 	// away are restored from it.
 	description      string
 	descriptionStart time.Duration
+}
+
+// storedSection is the JSON in the section column.
+type storedSection struct {
+	recording.Section
+	Gaps Gaps `json:"gaps,omitempty"`
+}
+
+func encodeSection(s recording.Section, gaps Gaps) string {
+	b, _ := json.Marshal(storedSection{s, gaps}) // strings and integers cannot fail
+	return string(b)
+}
+
+// baseDescription returns the description as its owner last wrote it, and Start at that time.
+func (t Trim) baseDescription(v *catalog.Video, recorded time.Duration) (string, time.Duration) {
+	if shiftChapters(t.description, t.descriptionStart-t.Start, v.Duration, recorded) != v.Description {
+		return v.Description, t.Start // edited since the last trim
+	}
+	return t.description, t.descriptionStart
 }
 
 // Length returns End - Start, or 0 if the end is not trimmed.
@@ -66,7 +87,10 @@ func (s *Store) Get(ctx context.Context, session string) (t Trim, err error) {
 		if err != nil {
 			return err
 		}
-		return json.Unmarshal(section, &t.Section)
+		stored := storedSection{Section: t.Section}
+		err = json.Unmarshal(section, &stored)
+		t.Section, t.Gaps = stored.Section, stored.Gaps
+		return err
 	})
 	return t, state.RowError(err, "trim", nil)
 }

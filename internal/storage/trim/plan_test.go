@@ -1,0 +1,89 @@
+package trim
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4"
+	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4/seekablebuffer"
+
+	"shoal/internal/catalog"
+	"shoal/internal/media"
+	"shoal/internal/media/codec"
+	"shoal/internal/storage/recording"
+)
+
+// oneSample is a chunk of track 2 with one byte that lasts 96000 ticks, in the segmenter's layout.
+const oneSample = "\x00\x00\x00\x64moof\x00\x00\x00\x10mfhd\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x4ctraf" +
+	"\x00\x00\x00\x18tfhd\x00\x02\x00\x28\x00\x00\x00\x02\x00\x01\x77\x00\x02\x00\x00\x00" +
+	"\x00\x00\x00\x14tfdt\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00" +
+	"\x00\x00\x00\x18trun\x01\x00\x02\x01\x00\x00\x00\x01\x00\x00\x00\x6c\x00\x00\x00\x01" +
+	"\x00\x00\x00\x09mdat\x00"
+
+// record writes a run of 2 s for each letter: o for Opus, a for AAC, and f for an AAC fallback.
+func record(t *testing.T, runs string) *recording.Recording {
+	t.Helper()
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	aac, err := codec.ParseAAC([]byte{0x11, 0x90})
+	check(err)
+	opus, err := codec.NewOpus(2)
+	check(err)
+	dir := t.TempDir()
+	for n, kind := range runs {
+		track := media.Track{ID: 2, Codec: aac, Timescale: 48000, Channels: 2}
+		if kind == 'o' {
+			track.Codec = opus
+		}
+		var header seekablebuffer.Buffer
+		check((&fmp4.Init{Tracks: []*fmp4.InitTrack{{ID: 2, TimeScale: 48000, Codec: track.Codec.SampleEntry()}}}).Marshal(&header))
+		init := &media.Init{
+			Epoch: media.Epoch{N: uint64(n + 1)}, Segment: uint64(n), Date: time.Now(), Tracks: []media.Track{track},
+			Data: map[media.RenditionID][]byte{media.Main: bytes.Clone(header.Bytes())},
+		}
+		if kind == 'f' {
+			init.Reason = media.ReasonFallback
+		}
+		chunk := &media.Chunk{Track: 2, Duration: 96000, Timescale: 48000, Independent: true, Data: []byte(oneSample)}
+		p := &media.Part{Segment: init.Segment, Duration: 2 * time.Second, Size: len(chunk.Data), Chunks: []*media.Chunk{chunk}}
+		s := &media.Segment{
+			Number: init.Segment, Init: init, Date: init.Date, Discontinuity: true, Complete: true, Independent: true,
+			Duration: p.Duration, Size: p.Size, Parts: []*media.Part{p},
+		}
+		w, err := recording.Create(dir, recording.RunOf(media.Main, s), init.Data[media.Main])
+		check(err)
+		w.Part(p)
+		check(w.End(s))
+		check(w.Close())
+	}
+	rec, err := recording.Open(dir)
+	check(err)
+	return rec
+}
+
+func TestPlanSplit(t *testing.T) {
+	const chapters = "0:00 One\n0:04 Two"
+	for _, tt := range []struct {
+		runs        string
+		hasFallback bool
+		want        string // the replay's duration and description, the parts, and whether they are private
+	}{
+		{"oaa", false, `4s "0:00 One\n0:02 Two" [Opus] false`},
+		{"off", true, `2s "0:00 One" [] false`},
+		{"ffo", false, `2s "0:00 Two" [] false`},
+		{"ooaff", true, `4s "0:00 One" [AAC] false`},
+		{"oaa", true, `2s "0:00 One" [AAC] true`}, // an older release did not mark the fallback
+	} {
+		v := &catalog.Video{Description: chapters, Recordings: []catalog.Recording{{Session: "s"}}}
+		c, parts, err := planSplit(v, record(t, tt.runs), Trim{}, tt.hasFallback)
+		if got := fmt.Sprintf("%v %q %v %t", c.Trim.Duration, c.Trim.NewDescription, parts, c.Private); err != nil || got != tt.want {
+			t.Errorf("%s, %t: got %s (%v), want %s", tt.runs, tt.hasFallback, got, err, tt.want)
+		}
+	}
+}
