@@ -211,10 +211,10 @@ func followBreak(t *testing.T, e *encoder, longestWait int) [][]byte {
 				t.Fatalf("at %d s, the rewind playlist covers %v s", now, l.seconds)
 			}
 			if now%10 == 0 {
-				all := verify(t, front, text, "segments-sha256.json"+query, known)
+				verify(t, front, text, "segments-sha256.json"+query, known)
 				if query == rewind && now == 100 { // now from the recording
 					clear(known)
-					all = verify(t, front, text, "segments-sha256.json"+query, known)
+					all := verify(t, front, text, "segments-sha256.json"+query, known)
 					untilReturn = all[:strings.Count(text[:strings.Index(text, "#EXT-X-DISCONTINUITY\n")], "#EXTINF")]
 				}
 			}
