@@ -100,7 +100,8 @@ func (s *site) publishWith(live stream, pub encoder.Publisher) (stop func()) {
 	return stop
 }
 
-// sendAtOnce sends a whole broadcast of the shared clip as fast as possible.
+// sendAtOnce sends a whole broadcast of the shared clip as fast as possible. It must be shorter than
+// the node's one-minute window, or its start can leave memory before the recorder has seen it.
 func sendAtOnce(t testing.TB, rtmp, key string, length time.Duration) {
 	t.Helper()
 	source := headStart(encoder.Until(length)(clip.get(t).Loop()), length)

@@ -17,13 +17,13 @@ const remote = "node_modules/@peertube/embed-api/build/player.min.js"
 func TestRemote(t *testing.T) {
 	t.Parallel() // it mostly waits
 	s := sharedSite(t)
-	replay := s.newReplay(s.newUser(roleUser), "Regatta", time.Minute)
+	replay := s.newReplay(s.newUser(roleUser), "Regatta", 50*time.Second)
 	around := http.NewServeMux()
 	around.HandleFunc("GET /remote.js", func(w http.ResponseWriter, q *http.Request) { http.ServeFile(w, q, remote) })
 	around.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/html")
 		fmt.Fprintf(w, `<!doctype html><title>Around</title><link rel="icon" href="data:,">
-<iframe width="480" height="270" allow="autoplay" src="%s/videos/embed/%s?api=1&amp;start=20&amp;stop=1m30s"></iframe><script src="/remote.js"></script><script>
+<iframe width="480" height="270" allow="autoplay" src="%s/videos/embed/%s?api=1&amp;start=10&amp;stop=1m30s"></iframe><script src="/remote.js"></script><script>
 const player = new PeerTubePlayer(document.querySelector("iframe")), said = {};
 for (const name of ["play", "pause", "playbackStatusUpdate", "playbackStatusChange", "resolutionUpdate", "volumeChange"])
 	player.addEventListener(name, (value) => { said[name] = value ?? true; });
@@ -46,14 +46,14 @@ const ask = (name, value) => { said[name] = undefined; player[name](value).then(
 	p.Wait(soon, `said.volumeChange === 0.5`)
 	answers("getVolume", "undefined", `v === 0.5`)
 	answers("play", "undefined", `v === true`)
-	p.Wait(soon, `said.playbackStatusChange === "playing" && said.playbackStatusUpdate.position > 20 && said.playbackStatusUpdate.position < 40`)
-	p.Wait(soon, `said.playbackStatusUpdate.duration >= 59 && said.resolutionUpdate[0].height === 360`)
+	p.Wait(soon, `said.playbackStatusChange === "playing" && said.playbackStatusUpdate.position > 10 && said.playbackStatusUpdate.position < 30`)
+	p.Wait(soon, `said.playbackStatusUpdate.duration >= 49 && said.resolutionUpdate[0].height === 360`)
 	answers("getResolutions", "undefined", `v[0].label === "360p" && v[0].active`)
 	answers("setPlaybackRate", "2", `v === true`)
 	answers("getPlaybackRate", "undefined", `v === 2`)
 	answers("setPlaybackRate", "17", `v.includes("runtime_error")`)
-	answers("seek", "50", `v === true`)
-	answers("getCurrentTime", "undefined", `v >= 50`)
+	answers("seek", "30", `v === true`)
+	answers("getCurrentTime", "undefined", `v >= 30`)
 	answers("pause", "undefined", `v === true`)
 	p.Wait(soon, `said.playbackStatusChange === "paused" && said.pause`)
 	answers("getImageDataUrl", "undefined", `v.includes("method_not_found")`) // the page around may not see what the viewer may
