@@ -18,6 +18,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
+	"shoal/internal/media"
 	"shoal/internal/media/repack"
 )
 
@@ -201,7 +202,7 @@ func (r *Recording) FillHashCache(ctx context.Context) []byte {
 // as it reads, to leave the disk to live streams, and skips media that cannot be read.
 func (r *Recording) PrepareHashes(ctx context.Context) error {
 	view, err := r.Retimed()
-	if err != nil || view.shift == 0 && !slices.ContainsFunc(view.runs, func(run Run) bool { return run.UsesTS() }) {
+	if err != nil || view.shift == 0 && !slices.ContainsFunc(view.Runs(media.Main), func(run Run) bool { return run.UsesTS() }) {
 		return err
 	}
 	path := filepath.Join(r.dir, HashCache)
