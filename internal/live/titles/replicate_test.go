@@ -8,7 +8,7 @@ import (
 
 // The messages are those of release 9f09750f.
 func TestWireFormat(t *testing.T) {
-	const text = `{"stream":"stream","history":{"broadcast":"b","version":7,"current":"A \u0026 B",` +
+	const text = `{"stream":"` + string(stream) + `","history":{"broadcast":"b","version":7,"current":"A \u0026 B",` +
 		`"recent":[{"text":"A \u0026 B","at":"1970-01-01T00:00:01Z"}]}}` + "\n"
 	s := New(Options{Open: rpctest.Peer(t, "titles", text, "")})
 	rpctest.Ask(t, s.Serve, text, "")
