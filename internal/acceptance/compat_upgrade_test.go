@@ -32,7 +32,8 @@ func upgradeFromRelease(t *testing.T, released string, order ...int) {
 	before := c.status(0)
 	u := &upgrading{trial: c.tried("stage"), next: node.Binary(t), on: 1}
 	_, u.stop = u.sends(u.on)
-	for i := range c.nodes {
+	for i, n := range c.nodes {
+		n.AllowDroppedRequests()
 		u.watch(i)
 	}
 	u.goesOn()

@@ -55,6 +55,8 @@ type Node struct {
 	ended chan struct{} // closed when the process has ended
 	err   error         // result of Wait; valid once ended is closed
 	over  bool          // the exit has been handled
+
+	mayDropRequests bool
 }
 
 // Start runs a node until the test ends, and waits until it listens.
@@ -173,6 +175,10 @@ func (n *Node) Signal(s os.Signal) {
 	}
 }
 
+// AllowDroppedRequests makes Stop accept a failure to finish HTTP requests in time. It is for
+// released binaries, which cannot be fixed.
+func (n *Node) AllowDroppedRequests() { n.mayDropRequests = true }
+
 // Stop sends SIGTERM and checks that the node exits within stopLimit, with status 0, and removes
 // its addresses file. It returns how long that took.
 func (n *Node) Stop() time.Duration {
@@ -188,7 +194,7 @@ func (n *Node) Stop() time.Duration {
 		n.tb.Fatalf("the node did not end within %v of SIGTERM\n%s", stopLimit, n.log)
 	}
 	took := time.Since(began)
-	if n.err != nil {
+	if n.err != nil && !(n.mayDropRequests && strings.Contains(n.Log(), "shoal: stop http: wait for HTTP requests")) {
 		n.tb.Errorf("the node ended with %v\n%s", n.err, n.log)
 	}
 	if _, err := os.Stat(filepath.Join(n.Data, listen.AddressesFile)); !os.IsNotExist(err) {
