@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"sync"
-	"time"
 
 	"shoal/internal/live"
 	"shoal/internal/live/m3u8"
@@ -78,14 +77,6 @@ type alternateFollower struct {
 	ctx    context.Context
 	tasks  *sync.WaitGroup
 	active sync.Map // of media.RenditionID
-	gaps   sync.Map // of time.Time, by media.RenditionID
-}
-
-// excuseGap reports whether a parent's alternate has had no other recent gap. Alternates do not
-// resume, so an honest parent leaves one whenever it reconnects.
-func (a *alternateFollower) excuseGap(id media.RenditionID) bool {
-	last, ok := a.gaps.Swap(id, time.Now())
-	return !ok || time.Since(last.(time.Time)) > gapInterval
 }
 
 // start follows the alternates that are not being followed yet. After a failure, the source's next
@@ -113,7 +104,7 @@ func (a *alternateFollower) receive(parent *live.Stream, id media.RenditionID) e
 	}
 	defer func() { _ = conn.Close() }()
 	defer context.AfterFunc(a.ctx, func() { _ = conn.Close() })()
-	defer a.follow.useParents(a.ctx, conn, alternateFrame, request, func() bool { return a.excuseGap(id) })()
+	defer a.follow.useParents(a.ctx, conn, id, alternateFrame, request)()
 	feed := feeder{followedStream: a.follow}
 	var s *live.Stream
 	defer func() {

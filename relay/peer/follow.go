@@ -32,6 +32,7 @@ type followedStream struct {
 	source    string   // current or attempted upstream node
 	hops      []string // nodes that the stream passes through; nil while disconnected
 	waiting   []string // nodes waiting for the stream to arrive here
+	faults    map[media.RenditionID]parentFaults
 
 	// Owned by the run goroutine.
 	stream         *live.Stream // nil until media first arrives
@@ -49,7 +50,10 @@ var (
 )
 
 func newFollowedStream(r *Relay, id media.LiveID) *followedStream {
-	return &followedStream{relay: r, id: id, ready: make(chan struct{}), done: make(chan struct{}), fetchSlots: newPrioritySemaphore(maxConcurrentFetches)}
+	return &followedStream{
+		relay: r, id: id, ready: make(chan struct{}), done: make(chan struct{}),
+		fetchSlots: newPrioritySemaphore(maxConcurrentFetches), faults: map[media.RenditionID]parentFaults{},
+	}
 }
 
 // run follows the stream until it is no longer requested or has ended.

@@ -30,7 +30,7 @@ type family struct {
 }
 
 func (f *family) Parent(media.LiveID) (Parent, bool) {
-	return Parent{"parent", testParentTimeout}, f.failed() == nil && !f.unassigned.Load()
+	return Parent{ID: "parent", Timeout: testParentTimeout}, f.failed() == nil && !f.unassigned.Load()
 }
 
 func (f *family) Failed(_ string, reason error) {
@@ -123,17 +123,18 @@ func TestParentSuppliesChunks(t *testing.T) {
 	tamper := func(change func([]byte)) func(*family) { return func(f *family) { f.tamper.Store(&change) } }
 	for name, tt := range map[string]struct {
 		fault  func(*family)
+		maxLag time.Duration
 		blamed bool
 	}{
-		"is unassigned": {func(f *family) { f.unassigned.Store(true) }, false},
-		"stops":         {func(f *family) { f.kill("parent") }, true},
-		"falls silent":  {func(f *family) { f.silence("parent") }, true},
-		"is slow":       {tamper(func(b []byte) { time.Sleep(time.Duration(len(b)) * 6 * time.Microsecond) }), true},
+		"is unassigned": {func(f *family) { f.unassigned.Store(true) }, 0, false},
+		"stops":         {func(f *family) { f.kill("parent") }, 0, true},
+		"falls silent":  {func(f *family) { f.silence("parent") }, Parent{}.maxSilence(), true},
+		"is slow":       {tamper(func(b []byte) { time.Sleep(time.Duration(len(b)) * 6 * time.Microsecond) }), testParentTimeout, true},
 		"lies": {tamper(func(b []byte) {
 			if len(b) > 5000 {
 				b[len(b)/2]++
 			}
-		}), true},
+		}), 0, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -145,13 +146,33 @@ func TestParentSuppliesChunks(t *testing.T) {
 				}
 				tt.fault(f)
 				lag, _ := f.play(3 * time.Second)
-				if lag > testParentTimeout+2*digestInterval || (f.failed() != nil) != tt.blamed {
+				f.checkMedia()
+				later, _ := f.play(trialLength)
+				if lag = max(lag, later); lag > tt.maxLag+2*digestInterval || (f.failed() != nil) != tt.blamed {
 					t.Errorf("%v behind, failure %v", lag, f.failed())
 				}
-				f.checkMedia()
 			})
 		})
 	}
+}
+
+func TestParentIsForgivenRareFaults(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFamily(t)
+		defer f.close()
+		for faults := 0; faults <= maxFaults; faults++ {
+			f.play(time.Second)
+			if _, share := f.play(time.Second); share > 0.01 || f.failed() != nil {
+				t.Fatalf("after %d faults: %.1f%% from the source, failure %v", faults, 100*share, f.failed())
+			}
+			once := sync.OnceFunc(func() { time.Sleep(time.Second) })
+			f.tamper.Store(new(func([]byte) { once() }))
+			f.play(time.Second)
+		}
+		if f.failed() == nil {
+			t.Error("a parent that keeps failing is not reported")
+		}
+	})
 }
 
 func TestParentSuppliesAlternates(t *testing.T) {
@@ -197,7 +218,7 @@ func TestParentWithoutTheStreamIsReported(t *testing.T) {
 }
 
 func TestParentCannotFillMemory(t *testing.T) {
-	feed, junk := &parentFeed{changed: make(chan struct{}, 1)}, make([]byte, maxUnverified/3)
+	feed, junk := newParentFeed(Parent{}), make([]byte, maxUnverified/3)
 	if err := errors.Join(feed.add(chunkFrame, junk), feed.add(snapshotFrame, junk)); err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"slices"
 	"sync"
 	"time"
@@ -20,6 +21,9 @@ const (
 	openTimeout = time.Second
 	// readTimeout is the read timeout, a little over three heartbeats. Any byte received resets it.
 	readTimeout = 900 * time.Millisecond
+	// pauseGrace is waited once more after a parent's time is up. If it was this machine that
+	// paused, the data is already in its socket.
+	pauseGrace = 50 * time.Millisecond
 	// ackInterval is the interval between acknowledgements.
 	ackInterval = 50 * time.Millisecond
 )
@@ -31,7 +35,8 @@ type upstreamConn struct {
 	w        *writer
 	received uint64 // total frame bytes received
 	acked    time.Time
-	offload  *offload // if set, it reads and acknowledges
+	timeout  time.Duration // if set, the connection is to a parent, and this replaces readTimeout
+	offload  *offload      // if set, it reads and acknowledges
 }
 
 func (c *upstreamConn) next() (kind byte, body []byte, err error) {
@@ -47,9 +52,19 @@ func (c *upstreamConn) read() (kind byte, body []byte, err error) {
 	return kind, body, err
 }
 
-// Read reads from the connection, and fails if nothing arrives within readTimeout.
+// Read reads from the connection, and fails if nothing arrives in time.
 func (c *upstreamConn) Read(p []byte) (int, error) {
-	if err := c.SetReadDeadline(time.Now().Add(readTimeout)); err != nil {
+	if c.timeout == 0 {
+		return c.readWithin(readTimeout, p)
+	}
+	if n, err := c.readWithin(c.timeout, p); n > 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
+		return n, err
+	}
+	return c.readWithin(pauseGrace, p)
+}
+
+func (c *upstreamConn) readWithin(timeout time.Duration, p []byte) (int, error) {
+	if err := c.SetReadDeadline(time.Now().Add(timeout)); err != nil {
 		return 0, err
 	}
 	return c.Conn.Read(p)
@@ -136,7 +151,7 @@ func (f *followedStream) relayFrom(source string) (received bool, err error) {
 	if err == nil {
 		f.setUpstream(source, hops)
 		wg.Go(func() { f.backfill(ctx) })
-		defer f.useParents(ctx, conn, liveFrame, (&streamRequest{live: f.id, path: path}).append, nil)()
+		defer f.useParents(ctx, conn, media.Main, liveFrame, (&streamRequest{live: f.id, path: path}).append)()
 		received, err = f.receiveFrames(conn, source, q.from, &alternateFollower{follow: f, source: source, ctx: ctx, tasks: &wg})
 	}
 	if cause := context.Cause(ctx); cause != nil && !errors.Is(cause, context.Canceled) {

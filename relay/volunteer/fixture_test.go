@@ -50,6 +50,8 @@ type instance struct {
 	hub               *live.Hub
 	nodes             []*testNode
 	private, unlisted atomic.Bool
+	video             atomic.Bool // parts have frames of realistic sizes, instead of partData
+	published         sync.Map    // of time.Time, by the sequence number that follows a part
 }
 
 type testNode struct {
@@ -153,26 +155,43 @@ func (in *instance) publish() {
 	s, epoch := in.hub.Open(streamID, media.Position{}), media.Epoch{N: 1}
 	check(in.t, s.Begin(&media.Init{
 		Live: streamID, Epoch: epoch, PartTarget: 210 * time.Millisecond, Date: time.Now(),
-		Tracks: []media.Track{{ID: 1, Codec: aac, Timescale: 5}}, Data: map[media.RenditionID][]byte{media.Main: []byte("init")},
+		Tracks: []media.Track{{ID: 1, Codec: aac, Timescale: 25}}, Data: map[media.RenditionID][]byte{media.Main: []byte("init")},
 	}))
-	var n uint64
-	next := func() {
+	var seq, frame uint64
+	next := func(frames uint64, data []byte) {
+		part, end := frame/5, frame+frames
 		err := s.Append(&media.Chunk{
-			Live: streamID, Epoch: epoch, Seq: n, Segment: n / 10, Part: uint32(n % 10), Track: 1, DTS: int64(n), Timescale: 5, Duration: 1,
-			Independent: true, EndsPart: true, EndsSegment: n%10 == 9, Data: partData,
+			Live: streamID, Epoch: epoch, Seq: seq, Segment: part / 10, Part: uint32(part % 10), Track: 1, DTS: int64(frame), Timescale: 25,
+			Duration: int64(frames), Independent: frames > 1 || frame%50 == 0, EndsPart: end%5 == 0, EndsSegment: end%50 == 0, Data: data,
 		})
-		if n++; err != nil {
+		if err != nil {
 			in.t.Error(err)
+		}
+		if seq, frame = seq+1, end; end%5 == 0 {
+			in.published.Store(seq, time.Now())
 		}
 	}
 	for range 15 {
-		next()
+		next(5, partData)
 	}
 	background(in.t, func(ctx context.Context) {
-		for range retry.Every(ctx, partLength) {
-			next()
+		for ctx.Err() == nil {
+			if frame%5 != 0 || in.video.Load() {
+				time.Sleep(partLength / 5)
+				next(1, make([]byte, frameSize(frame)))
+			} else if retry.Sleep(ctx, partLength) == nil {
+				next(5, partData)
+			}
 		}
 	})
+}
+
+// frameSize returns the bytes in a frame of a stream of 1.1 Mbit/s, with a keyframe every 2 s.
+func frameSize(frame uint64) int {
+	if frame%50 == 0 {
+		return 45_000
+	}
+	return 4700
 }
 
 func (in *instance) start(n *testNode) {

@@ -2,6 +2,7 @@ package volunteer
 
 import (
 	"context"
+	"math/rand/v2"
 	"net"
 	"sync"
 	"testing"
@@ -18,6 +19,7 @@ type internet struct {
 
 	mu    sync.Mutex
 	hosts map[string]*host // by address
+	loss  float64          // share of the packets
 }
 
 type host struct {
@@ -25,7 +27,8 @@ type host struct {
 	contacted map[string]bool
 	behindNAT bool // it receives only from the addresses that it has contacted
 	down      bool
-	sent      int // bytes
+	busyUntil time.Time // it receives nothing before then, like a process that gets no CPU
+	sent      int       // bytes
 }
 
 func newInternet(t *testing.T) *internet {
@@ -39,7 +42,11 @@ func (n *internet) socket(t *testing.T) net.PacketConn {
 	n.mu.Lock()
 	address := &net.UDPAddr{IP: net.IPv4(192, 0, 2, byte(len(n.hosts)+1)), Port: 4433}
 	n.mu.Unlock()
-	conn := n.NewEndpoint(address, simnet.NodeBiDiLinkSettings{Latency: linkDelay})
+	conn := n.NewEndpoint(address, simnet.NodeBiDiLinkSettings{LatencyFunc: func(simnet.Packet) time.Duration {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		return max(linkDelay, time.Until(n.hosts[address.String()].busyUntil))
+	}})
 	t.Cleanup(func() { _ = conn.Close() })
 	return conn
 }
@@ -62,7 +69,7 @@ func (n *internet) SendPacket(p simnet.Packet) error {
 	from, to := n.hosts[p.From.String()], n.hosts[p.To.String()]
 	from.contacted[p.To.String()] = true
 	from.sent += len(p.Data) + 28 // with the IP and UDP headers
-	arrives := to != nil && !from.down && !to.down && (!to.behindNAT || to.contacted[p.From.String()])
+	arrives := to != nil && !from.down && !to.down && (!to.behindNAT || to.contacted[p.From.String()]) && rand.Float64() >= n.loss
 	n.mu.Unlock()
 	if arrives {
 		to.RecvPacket(p)

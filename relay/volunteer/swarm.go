@@ -3,13 +3,10 @@ package volunteer
 import (
 	"context"
 	"errors"
-	"io"
 	"net"
 	"time"
 
-	"github.com/pion/ice/v4"
 	"github.com/pion/interceptor"
-	"github.com/pion/logging"
 	"github.com/pion/webrtc/v4"
 
 	"shoal/internal/live"
@@ -29,13 +26,7 @@ const (
 )
 
 func newWebRTC() *webrtc.API {
-	var s webrtc.SettingEngine
-	// pion's messages contain viewers' addresses, which must not be logged.
-	s.LoggerFactory = &logging.DefaultLoggerFactory{Writer: io.Discard, DefaultLogLevel: logging.LogLevelDisabled}
-	s.SetICEMulticastDNSMode(ice.MulticastDNSModeDisabled)
-	s.SetNetworkTypes([]webrtc.NetworkType{webrtc.NetworkTypeUDP4, webrtc.NetworkTypeUDP6})
-	s.SetDTLSRetransmissionInterval(200 * time.Millisecond)
-	return webrtc.NewAPI(webrtc.WithSettingEngine(s), webrtc.WithMediaEngine(&webrtc.MediaEngine{}), webrtc.WithInterceptorRegistry(&interceptor.Registry{}))
+	return webrtc.NewAPI(webrtc.WithSettingEngine(meshpeer.RelaySettings()), webrtc.WithMediaEngine(&webrtc.MediaEngine{}), webrtc.WithInterceptorRegistry(&interceptor.Registry{}))
 }
 
 // acceptSwarms joins the swarms that a node opens streams for, until its connection ends.

@@ -21,8 +21,8 @@ const (
 	// failureMemory is how long a failed parent is avoided, and reported to the node.
 	failureMemory = 2 * time.Minute
 	// A chunk may arrive parentTimeout plus levelTimeout for each level of depth after its digest. The
-	// relay just below a failure thus repairs it before its own children give up on it.
-	parentTimeout = 200 * time.Millisecond
+	// relay just below a slow one thus turns to the node before its own children do.
+	parentTimeout = 600 * time.Millisecond
 	levelTimeout  = 200 * time.Millisecond
 )
 
@@ -41,8 +41,11 @@ func (p *parents) Parent(id media.LiveID) (peer.Parent, bool) {
 	if s.Parent == nil {
 		return peer.Parent{}, false
 	}
-	_, connected := p.conn(s.Parent.ID)
-	return peer.Parent{ID: s.Parent.ID, Timeout: parentTimeout + time.Duration(s.Depth)*levelTimeout}, connected
+	conn, connected := p.conn(s.Parent.ID)
+	if !connected {
+		return peer.Parent{}, false
+	}
+	return peer.Parent{ID: s.Parent.ID, Timeout: parentTimeout + time.Duration(s.Depth)*levelTimeout, RTT: conn.ConnectionStats().SmoothedRTT}, true
 }
 
 // Failed implements peer.Parents.

@@ -2,9 +2,12 @@ package peer
 
 import (
 	"context"
+	"io"
 	"net"
 	"time"
 
+	"github.com/pion/ice/v4"
+	"github.com/pion/logging"
 	"github.com/pion/webrtc/v4"
 
 	"shoal/internal/network/rpc"
@@ -22,6 +25,20 @@ type RelayOptions struct {
 	// WebRTC and Intercept are as in Options.
 	WebRTC    *webrtc.API
 	Intercept func(scheduler.Host) scheduler.Host
+}
+
+// RelaySettings returns the settings for a relay's peer connections.
+func RelaySettings() (s webrtc.SettingEngine) {
+	// pion's messages contain viewers' addresses, which must not be logged.
+	s.LoggerFactory = &logging.DefaultLoggerFactory{Writer: io.Discard, DefaultLogLevel: logging.LogLevelDisabled}
+	s.SetICEMulticastDNSMode(ice.MulticastDNSModeDisabled)
+	s.SetNetworkTypes([]webrtc.NetworkType{webrtc.NetworkTypeUDP4, webrtc.NetworkTypeUDP6})
+	s.SetDTLSRetransmissionInterval(200 * time.Millisecond)
+	// By default, a lost packet can delay a part by a second, and 1% loss shrinks the window below
+	// what a stream needs. A relay answers congestion by offering fewer slots.
+	s.SetSCTPRTOMin(300 * time.Millisecond)
+	s.SetSCTPMinCwnd(20 << 10)
+	return s
 }
 
 // RunRelay is like Run for a relay. It closes conn, whose other end is in mesh.Server.ServeRelay.

@@ -17,8 +17,8 @@ const (
 	// rootSlots leaves about one copy of a stream for the digests that the other relays get.
 	rootSlots = 3
 	// A relay stops feeding others while maxComplaints of them report it and none of its children is
-	// content. It stops taking from others while it reports maxComplaints itself, because the fault is
-	// then likely its own.
+	// content. The reports of a relay that makes maxComplaints itself do not count, because the fault
+	// is then likely its own. That relay still gets parents: the node feeds it until one works.
 	maxComplaints = 3
 )
 
@@ -40,7 +40,7 @@ func (c *candidate) reports(other string) bool { return slices.Contains(c.report
 func (c *candidate) canFeed(child *candidate) bool {
 	a, b := c.address.Addr(), child.address.Addr()
 	sameScope := a.Is4() == b.Is4() && a.IsPrivate() == b.IsPrivate() && a.IsLoopback() == b.IsLoopback()
-	return sameScope && len(child.report.Failed) < maxComplaints && !child.reports(c.id)
+	return sameScope && !child.reports(c.id)
 }
 
 // position is a relay's place in a stream's tree.
@@ -85,7 +85,9 @@ func planTree(stream media.LiveID, all []candidate, before map[string]position) 
 			index[c.id] = len(relays)
 			relays, members = append(relays, c), append(members, fanout.Member{Slots: c.report.Places[i].Slots})
 			for _, id := range c.report.Failed {
-				complaints[id]++
+				if len(c.report.Failed) < maxComplaints {
+					complaints[id]++
+				}
 			}
 		}
 	}

@@ -99,11 +99,27 @@ func TestComplaints(t *testing.T) {
 	}
 }
 
+func TestComplaintsDoNotLoadTheNode(t *testing.T) {
+	all := newCandidates(30, fanout.MaxChildren)
+	plan := trees{}.next(streams, all)
+	for range 2 * maxComplaints {
+		for _, c := range all[20:] {
+			if parent := plan[stream][c.id].parent; parent != nil {
+				c.report.Failed = append(c.report.Failed, parent.ID)
+			}
+		}
+		plan = plan.next(streams, all)
+		if direct := fedByNode(t, plan, all); len(direct) > rootSlots {
+			t.Fatalf("the node feeds %v", direct)
+		}
+	}
+}
+
 func TestRelaysThatCannotHaveAParent(t *testing.T) {
 	all := newCandidates(10, fanout.MaxChildren)
 	all[7].address = netip.MustParseAddrPort("192.168.1.7:4000")
 	all[8].address = netip.MustParseAddrPort("[2001:db8::8]:4000")
-	all[9].report.Failed = []string{"x", "y", "z"}
+	all[9].report.Failed = []string{"r0", "r1", "r2", "r3", "r4", "r5", "r6"}
 	direct := fedByNode(t, trees{}.next(streams, all), all)
 	if !slices.Equal(direct[len(direct)-3:], []string{"r7", "r8", "r9"}) {
 		t.Errorf("the node feeds %v", direct)

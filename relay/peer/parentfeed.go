@@ -1,0 +1,186 @@
+package peer
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	// trialLength is how long a parent has to deliver a chunk within half of its timeout.
+	trialLength = 10 * time.Second
+	// maxPending limits the source's chunks that are remembered until the parent sends them too.
+	maxPending = 512
+	// maxUnverified limits the bytes from a parent that have not matched a digest. A quarter of the
+	// matched bytes is forgiven, for snapshots and heartbeats.
+	maxUnverified = 12 << 20
+	frameOverhead = 64 // bytes that each frame counts in addition to its body
+)
+
+// Reasons to stop relying on a parent.
+var (
+	errParentSlow  = errors.New("no chunk was both right and in time")
+	errParentLate  = errors.New("the chunk that the cluster announced did not arrive in time")
+	errParentWrong = errors.New("a chunk differs from what the cluster announced")
+	errParentFlood = errors.New("too much data that the cluster did not announce")
+)
+
+// parentFeed matches a parent's chunks with the source's chunks and digests, whichever come first.
+type parentFeed struct {
+	id      string
+	maxLag  time.Duration // behind the source, to pass the trial
+	changed chan struct{} // capacity 1
+
+	mu         sync.Mutex
+	chunks     []unverifiedChunk // from the parent
+	pending    []pendingChunk    // from the source
+	unverified int
+	trialStart time.Time // when the first chunk came from the source
+	proven     bool      // the parent is in step with the source
+	err        error
+}
+
+type unverifiedChunk struct {
+	sum  digest
+	body []byte
+}
+
+type pendingChunk struct {
+	sum digest
+	at  time.Time
+}
+
+func newParentFeed(p Parent) *parentFeed {
+	return &parentFeed{id: p.ID, maxLag: p.Timeout / 2, changed: make(chan struct{}, 1)}
+}
+
+// isProven reports whether the parent has passed its trial. p may be nil.
+func (p *parentFeed) isProven() bool {
+	if p == nil {
+		return false
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.proven
+}
+
+// collect reads from the parent until that fails.
+func (p *parentFeed) collect(ctx context.Context, conn *upstreamConn) error {
+	defer func() { _ = conn.Close() }()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	for {
+		kind, body, err := conn.read()
+		switch {
+		case err != nil:
+			return err
+		case kind == notFoundFrame:
+			return errNotFound
+		}
+		if err := errors.Join(p.add(kind, body), conn.sendAck()); err != nil {
+			return err
+		}
+	}
+}
+
+// add accepts a frame from the parent.
+func (p *parentFeed) add(kind byte, body []byte) error {
+	sum := digestOf(nil, body)
+	defer p.notify()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.unverified += len(body) + frameOverhead; p.unverified > maxUnverified {
+		return errParentFlood
+	}
+	if kind != chunkFrame {
+		return p.err
+	}
+	p.chunks = append(p.chunks, unverifiedChunk{sum, body})
+	if i := slices.IndexFunc(p.pending, func(c pendingChunk) bool { return c.sum == sum }); i >= 0 {
+		p.proven = p.proven || p.err == nil && time.Since(p.pending[i].at) <= p.maxLag
+		p.pending = p.pending[i+1:]
+		p.remove(sum)
+	}
+	return p.err
+}
+
+// compare notes a chunk that the source has sent in full.
+func (p *parentFeed) compare(sum digest, at time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.trialStart.IsZero() {
+		p.trialStart = at
+	}
+	switch {
+	case p.err != nil:
+	case p.remove(sum) != nil:
+		p.proven, p.pending = true, nil
+	case !p.proven && at.Sub(p.trialStart) > trialLength:
+		p.err = errParentSlow
+	default:
+		p.pending = append(p.pending[max(0, len(p.pending)-maxPending):], pendingChunk{sum, at})
+	}
+}
+
+// remove returns the body of the parent's chunk with a digest, or nil. It discards that chunk and
+// the ones before it. The caller must hold p.mu.
+func (p *parentFeed) remove(sum digest) []byte {
+	i := slices.IndexFunc(p.chunks, func(c unverifiedChunk) bool { return c.sum == sum })
+	if i < 0 {
+		return nil
+	}
+	body := p.chunks[i].body
+	p.chunks = slices.Delete(p.chunks, 0, i+1)
+	size := len(body) + frameOverhead
+	p.unverified = max(0, p.unverified-size-size/4)
+	return body
+}
+
+func (p *parentFeed) fail(err error) {
+	defer p.notify()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.err = err
+}
+
+func (p *parentFeed) notify() {
+	select {
+	case p.changed <- struct{}{}:
+	default:
+	}
+}
+
+// await returns the body of the chunk with a digest.
+func (p *parentFeed) await(ctx context.Context, sum digest, deadline time.Time) ([]byte, error) {
+	late := time.NewTimer(time.Until(deadline))
+	defer late.Stop()
+	for extended := false; ; {
+		if body, err := p.take(sum); body != nil || err != nil {
+			return body, err
+		}
+		select {
+		case <-p.changed:
+		case <-late.C:
+			if extended {
+				return nil, errParentLate
+			}
+			extended = true
+			late.Reset(pauseGrace)
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
+
+func (p *parentFeed) take(sum digest) ([]byte, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if body := p.remove(sum); body != nil {
+		return body, nil
+	}
+	if len(p.chunks) > 0 { // a proven parent's next chunk must be this one
+		return nil, errParentWrong
+	}
+	return nil, p.err
+}
