@@ -3,6 +3,7 @@ package scheduler
 import (
 	"math/rand/v2"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"testing"
@@ -66,7 +67,7 @@ func (n *network) pathDelay(m *machine, size int) (total time.Duration) {
 func (n *network) joinRelay(m *machine) *simPeer {
 	p := &simPeer{network: n, id: wire.PeerID(len(n.peers) + 1), relay: m, delay: m.delay}
 	p.uplink = (m.uplink - int64(m.children)*copyRate*8) / swarmsPerRelay
-	p.scheduler = New(p)
+	p.scheduler = *New(p)
 	p.scheduler.AllowUpload(true)
 	n.peers = append(n.peers, p)
 	n.planner.Join(p.id, "")
@@ -126,6 +127,7 @@ func TestSimulatedAudience(t *testing.T) {
 	} else if testenv.Soak() {
 		viewers, length, maxShare = viewersPerNode, time.Minute, 2
 	}
+	defer debug.SetGCPercent(debug.SetGCPercent(400))
 	seed := testenv.Seed(t, 1)
 	random := rand.New(rand.NewPCG(seed, 1))
 	newMachines := func(count int, uplinks ...int64) (all []*machine) {

@@ -22,36 +22,46 @@ type link struct {
 	strikes   int
 	wasted    int
 	buffered  int
-	transfers map[uint32]*transfer
+	transfers []transfer // oldest part first
 }
 
 // transfer is the state of one part on one link. Fragments from different links are never mixed,
 // so a wrong hash identifies the culprit.
 type transfer struct {
-	size         int
-	fragments    [][]byte
+	seq          uint32
 	complete     bool // all fragments have arrived
 	pullSent     bool // a Pull was sent
 	pullReceived bool // a Pull was received
 	sent         bool
-	sentAt       time.Duration
 	sampled      bool // counted in the upload measurement
+	sentAt       time.Duration
+	size         int
+	fragments    [][]byte
 }
 
+// transfer returns a part's state, which is valid until the link gets or loses another.
 func (l *link) transfer(seq uint32) *transfer {
-	t := l.transfers[seq]
-	if t == nil {
-		t = &transfer{}
-		l.transfers[seq] = t
+	i := len(l.transfers)
+	for ; i > 0 && int32(l.transfers[i-1].seq-seq) >= 0; i-- {
+		if l.transfers[i-1].seq == seq {
+			return &l.transfers[i-1]
+		}
 	}
-	return t
+	l.transfers = slices.Insert(l.transfers, i, transfer{seq: seq})
+	return &l.transfers[i]
 }
 
-func (l *link) dropTransfer(seq uint32) {
-	if t := l.transfers[seq]; t != nil && t.fragments != nil {
-		l.buffered -= t.size
-	}
-	delete(l.transfers, seq)
+// keepTransfers forgets the transfers of all other parts.
+func (l *link) keepTransfers(keep func(seq uint32) bool) {
+	l.transfers = slices.DeleteFunc(l.transfers, func(t transfer) bool {
+		if keep(t.seq) {
+			return false
+		}
+		if t.fragments != nil {
+			l.buffered -= t.size
+		}
+		return true
+	})
 }
 
 // Opened records that a link can carry frames.
@@ -86,10 +96,10 @@ func (s *Scheduler) Receive(now time.Duration, from wire.PeerID, message []byte)
 
 // handle reports whether the frame was useful. Each part allows only a few useful frames.
 func (s *Scheduler) handle(now time.Duration, l *link, f wire.Frame) bool {
-	p := s.part(f.Seq)
-	if p == nil && f.Seq-s.next >= maxEarly {
+	if !s.accepts(f.Seq) {
 		return false
 	}
+	p := s.part(f.Seq)
 	switch t := l.transfer(f.Seq); f.Kind {
 	case wire.Data:
 		if !l.assemble(t, f) {
@@ -100,6 +110,8 @@ func (s *Scheduler) handle(now time.Duration, l *link, f wire.Frame) bool {
 		}
 		if p != nil {
 			s.verify(now, l, p)
+		} else {
+			s.early = max(s.early, f.Seq-s.next+1)
 		}
 	case wire.Ack:
 		return s.upload.sample(now, t)
@@ -139,8 +151,8 @@ func (l *link) assemble(t *transfer, f wire.Frame) bool {
 
 // verify checks a part against the node's hash once all its fragments have arrived on a link.
 func (s *Scheduler) verify(now time.Duration, l *link, p *part) {
-	t := l.transfers[p.Seq]
-	if t == nil || !t.complete {
+	t := l.transfer(p.Seq)
+	if !t.complete {
 		return
 	}
 	data := slices.Concat(t.fragments...)
@@ -178,15 +190,15 @@ func (s *Scheduler) drop(l *link, reason wire.Reason) {
 
 func (s *Scheduler) remove(l *link) {
 	l.open = false
-	s.links = slices.DeleteFunc(s.links, func(other *link) bool { return other == l })
+	if i := slices.Index(s.links, l); i >= 0 {
+		s.links, s.linkIDs = slices.Delete(s.links, i, i+1), slices.Delete(s.linkIDs, i, i+1)
+	}
 	s.host.Disconnect(l.id)
 }
 
 func (s *Scheduler) link(id wire.PeerID) *link {
-	for _, l := range s.links {
-		if l.id == id {
-			return l
-		}
+	if i := slices.Index(s.linkIDs, id); i >= 0 {
+		return s.links[i]
 	}
 	return nil
 }

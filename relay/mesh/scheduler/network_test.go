@@ -2,7 +2,6 @@ package scheduler
 
 import (
 	"bytes"
-	"container/heap"
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
@@ -38,20 +37,37 @@ const (
 )
 
 type event struct {
-	at  time.Duration
-	run func()
+	at   time.Duration
+	peer *simPeer // if set, the event is void once this peer has left
+	run  func()
 }
 
+// events is a binary heap. container/heap would allocate for each event.
 type events []event
 
-func (e events) Len() int           { return len(e) }
-func (e events) Less(i, j int) bool { return e[i].at < e[j].at }
-func (e events) Swap(i, j int)      { e[i], e[j] = e[j], e[i] }
-func (e *events) Push(x any)        { *e = append(*e, x.(event)) }
-func (e *events) Pop() any {
-	last := (*e)[len(*e)-1]
-	*e = (*e)[:len(*e)-1]
-	return last
+func (q *events) push(e event) {
+	*q = append(*q, e)
+	h, i := *q, len(*q)-1
+	for ; i > 0 && h[(i-1)/2].at > e.at; i = (i - 1) / 2 {
+		h[i] = h[(i-1)/2]
+	}
+	h[i] = e
+}
+
+func (q *events) pop() event {
+	h := *q
+	first, last, i := h[0], h[len(h)-1], 0
+	for child := 1; child < len(h)-1; i, child = child, 2*child+1 {
+		if h[child+1].at < h[child].at {
+			child++
+		}
+		if h[child].at >= last.at {
+			break
+		}
+		h[i] = h[child]
+	}
+	h[i], *q = last, h[:len(h)-1]
+	return first
 }
 
 type network struct {
@@ -101,7 +117,7 @@ func jsonSize(u wire.Update) int {
 	return len(data)
 }
 
-func (n *network) after(d time.Duration, run func()) { heap.Push(&n.events, event{n.now + d, run}) }
+func (n *network) after(d time.Duration, run func()) { n.events.push(event{n.now + d, nil, run}) }
 
 func (n *network) every(d time.Duration, run func()) {
 	n.after(d, func() {
@@ -112,9 +128,10 @@ func (n *network) every(d time.Duration, run func()) {
 
 func (n *network) run(d time.Duration) {
 	for end := n.now + d; n.events[0].at <= end; {
-		e := heap.Pop(&n.events).(event)
-		n.now = e.at
-		e.run()
+		e := n.events.pop()
+		if n.now = e.at; e.peer == nil || !e.peer.gone {
+			e.run()
+		}
 	}
 }
 
@@ -126,11 +143,11 @@ func (n *network) publish() {
 	}
 	data := fmt.Appendf(nil, "%0*d", size, seq)
 	n.parts = append(n.parts, data)
-	part := wire.Part{Seq: uint32(seq), Name: fmt.Sprintf("main-1-%d.%d.mp4", seq/10, seq%10), Hash: wire.Hash(data)}
-	size = jsonSize(wire.Update{Parts: []wire.Part{part}}) + patchSize
+	part := &wire.Part{Seq: uint32(seq), Name: fmt.Sprintf("main-1-%d.%d.mp4", seq/10, seq%10), Hash: wire.Hash(data)}
+	size = jsonSize(wire.Update{Parts: []wire.Part{*part}}) + patchSize
 	for _, p := range n.peers {
 		if !p.gone {
-			p.fromNode(size, func() { p.scheduler.Announce(n.now, part) })
+			p.fromNode(size, func() { p.scheduler.Announce(n.now, *part) })
 		}
 	}
 }
@@ -148,28 +165,27 @@ func (n *network) transit(size int, oneWay time.Duration) (int64, time.Duration)
 type simPeer struct {
 	*network
 	id         wire.PeerID
+	gone       bool
+	relay      *machine // nil for a viewer
+	playAt     time.Duration
+	playhead   int
+	buffer     [8]uint64 // one bit for each part of the longest simulation
 	behavior   behavior
-	scheduler  *Scheduler
 	delay      time.Duration // one way, to the node; between peers it is the sum
 	uplink     int64         // bit/s
 	uplinkFree time.Duration
 	socketFree time.Duration
-	gone       bool
-	relay      *machine // nil for a viewer
-
-	buffer   map[int]bool
-	playhead int
-	playAt   time.Duration
+	scheduler  Scheduler
 }
 
 func (n *network) join(b behavior) {
 	uplinks := []int64{1e6, 5e6, 10e6, 20e6, 50e6}
 	p := &simPeer{
-		network: n, id: wire.PeerID(len(n.peers) + 1), behavior: b, buffer: map[int]bool{}, playhead: len(n.parts),
+		network: n, id: wire.PeerID(len(n.peers) + 1), behavior: b, playhead: len(n.parts),
 		delay: time.Duration(5+n.random.IntN(26)) * time.Millisecond, uplink: uplinks[n.random.IntN(len(uplinks))],
 	}
 	p.playAt = time.Duration(p.playhead+1)*partDuration + p.delay + PlayoutDelay
-	p.scheduler = New(p)
+	p.scheduler = *New(p)
 	p.scheduler.AllowUpload(b != downloadOnly)
 	n.peers = append(n.peers, p)
 	n.planner.Join(p.id, "")
@@ -187,25 +203,18 @@ func (p *simPeer) play() {
 	if p.now < p.playAt {
 		return
 	}
-	if !p.buffer[p.playhead] {
+	if p.buffer[p.playhead/64]>>(p.playhead%64)&1 == 0 {
 		p.playAt += TickInterval
 		p.stalled += TickInterval
 		return
 	}
-	delete(p.buffer, p.playhead)
 	p.playedBytes += int64(len(p.parts[p.playhead])) * scale
 	p.latencies = append(p.latencies, p.playAt-time.Duration(p.playhead)*partDuration)
 	p.playhead++
 	p.playAt += partDuration
 }
 
-func (p *simPeer) later(d time.Duration, run func()) {
-	p.after(d, func() {
-		if !p.gone {
-			run()
-		}
-	})
-}
+func (p *simPeer) later(d time.Duration, run func()) { p.events.push(event{p.now + d, p, run}) }
 
 func (p *simPeer) fromNode(size int, run func()) {
 	sent, delay := p.transit(size, p.delay)
@@ -258,9 +267,7 @@ func (p *simPeer) Fetch(part wire.Part) {
 }
 
 func (p *simPeer) Deliver(part wire.Part, data []byte, _ wire.PeerID) {
-	if p.relay == nil {
-		p.buffer[int(part.Seq)] = true
-	}
+	p.buffer[part.Seq/64] |= 1 << (part.Seq % 64)
 	if !bytes.Equal(data, p.parts[part.Seq]) {
 		p.corrupt++
 	}

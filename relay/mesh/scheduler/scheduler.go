@@ -6,6 +6,7 @@
 package scheduler
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -30,6 +31,8 @@ const (
 	retention      = 4 * time.Second
 	connectTimeout = 8 * time.Second
 	reportInterval = 2 * time.Second
+
+	never time.Duration = math.MaxInt64
 )
 
 // Host performs a Scheduler's I/O. Its methods must not call the Scheduler.
@@ -48,15 +51,19 @@ type Host interface {
 // Scheduler is one peer's state. Times are measured from its creation. It is not safe for
 // concurrent use.
 type Scheduler struct {
+	dueAt    time.Duration // no part's timer expires before then
+	reportAt time.Duration
+	parts    []part // consecutive, oldest first
+	settled  int    // leading parts whose only remaining timer is retention
+	next     uint32 // sequence number of the next announcement
+	early    uint32 // upcoming announcements that a push may have overtaken
 	host     Host
-	route    wire.Route
 	links    []*link
-	parts    []*part // consecutive, oldest first
-	next     uint32  // sequence number of the next announcement
+	linkIDs  []wire.PeerID // of links; a relay searches hundreds for each frame
+	route    wire.Route
 	banned   map[wire.PeerID]wire.Reason
 	upload   upload
 	received int
-	reportAt time.Duration
 }
 
 // part is an LL-HLS part that the node has announced, with the state of its download.
@@ -101,7 +108,7 @@ func (s *Scheduler) SetRoute(now time.Duration, route wire.Route) {
 		if reason, banned := s.banned[id]; banned {
 			s.host.Request(wire.Request{Drop: &wire.Drop{Peer: id, Reason: reason}})
 		} else if s.link(id) == nil {
-			s.links = append(s.links, &link{id: id, created: now, transfers: map[uint32]*transfer{}})
+			s.links, s.linkIDs = append(s.links, &link{id: id, created: now}), append(s.linkIDs, id)
 			s.host.Connect(id)
 		}
 	}
@@ -109,7 +116,8 @@ func (s *Scheduler) SetRoute(now time.Duration, route wire.Route) {
 
 // Announce records the node's next part.
 func (s *Scheduler) Announce(now time.Duration, announced wire.Part) {
-	p := &part{Part: announced, announced: now, fetchAt: now}
+	s.parts, s.next = append(s.parts, part{Part: announced, announced: now, fetchAt: now}), announced.Seq+1
+	p := &s.parts[len(s.parts)-1]
 	position := s.position(p)
 	if position.Parent != 0 && slices.ContainsFunc(s.links, func(l *link) bool { return l.open }) {
 		p.fetchAt += fetchDelay + time.Duration(position.Depth)*hopDelay
@@ -117,11 +125,14 @@ func (s *Scheduler) Announce(now time.Duration, announced wire.Part) {
 	if l := s.link(position.Parent); l != nil && l.open {
 		p.parent = l
 	}
-	s.parts, s.next = append(s.parts, p), p.Seq+1
-	for _, l := range slices.Clone(s.links) {
-		s.verify(now, l, p) // a push can overtake its announcement
+	if s.early > 0 {
+		s.early--
+		for _, l := range slices.Clone(s.links) {
+			s.verify(now, l, p)
+		}
 	}
 	s.repair(now, p)
+	s.dueAt = min(s.dueAt, p.dueAt())
 }
 
 // Hurry fetches a missing part from the node now, because playback is about to need it.
@@ -141,29 +152,55 @@ func (s *Scheduler) Fetched(now time.Duration, seq uint32, data []byte) {
 
 // Tick runs the timers.
 func (s *Scheduler) Tick(now time.Duration) {
-	for len(s.parts) > 0 && now-s.parts[0].announced >= retention {
-		for _, l := range s.links {
-			l.dropTransfer(s.parts[0].Seq)
-		}
-		s.parts = slices.Delete(s.parts, 0, 1)
-	}
-	for _, p := range s.parts {
-		s.checkParent(now, p)
-		s.repair(now, p)
+	if now >= s.dueAt {
+		s.checkParts(now)
 	}
 	if now >= s.reportAt {
 		s.report(now)
 	}
 }
 
+func (s *Scheduler) checkParts(now time.Duration) {
+	for len(s.parts) > 0 && now-s.parts[0].announced >= retention {
+		s.parts[0] = part{}
+		s.parts, s.settled = s.parts[1:], max(s.settled-1, 0)
+	}
+	if len(s.parts) == 0 {
+		return
+	}
+	s.dueAt = s.parts[0].announced + retention
+	for i := s.settled; i < len(s.parts); i++ {
+		p := &s.parts[i]
+		s.checkParent(now, p)
+		s.repair(now, p)
+		if due := p.dueAt(); due != never {
+			s.dueAt = min(s.dueAt, due)
+		} else if i == s.settled {
+			s.settled++
+		}
+	}
+}
+
+// dueAt returns when repair or checkParent may next have something to do.
+func (p *part) dueAt() time.Duration {
+	switch {
+	case p.data == nil && !p.fetching:
+		return p.fetchAt - pullLead
+	case p.parent != nil:
+		return p.fetchAt + pushGrace
+	}
+	return never
+}
+
 func (s *Scheduler) report(now time.Duration) {
 	for _, l := range slices.Clone(s.links) {
 		l.wasted = 0
+		l.keepTransfers(s.accepts)
 		if !l.open && now-l.created >= connectTimeout {
 			s.drop(l, wire.Unreachable)
 		}
-		for _, t := range l.transfers {
-			if now-t.sentAt > ackTimeout {
+		for i := range l.transfers {
+			if t := &l.transfers[i]; now-t.sentAt > ackTimeout {
 				s.upload.sample(now, t)
 			}
 		}
@@ -232,5 +269,8 @@ func (s *Scheduler) part(seq uint32) *part {
 	if len(s.parts) == 0 || seq-s.parts[0].Seq >= uint32(len(s.parts)) {
 		return nil
 	}
-	return s.parts[seq-s.parts[0].Seq]
+	return &s.parts[seq-s.parts[0].Seq]
 }
+
+// accepts reports whether a part is retained, or will be announced soon.
+func (s *Scheduler) accepts(seq uint32) bool { return s.part(seq) != nil || seq-s.next < maxEarly }
