@@ -88,6 +88,9 @@ func TestVenueAddsServers(t *testing.T) {
 	shoal(board, "promote", "n1")
 	c.await(soon(t), "the servers see three voters", func() error {
 		s, err := c.nodes[server].ClusterStatus(soon(t))
+		if err == nil && len(s.Nodes) < len(hosts) {
+			return fmt.Errorf("the server knows only %+v", s.Nodes)
+		}
 		for _, m := range s.Nodes {
 			if !m.Voter || !m.Alive {
 				shoal(board, "promote", m.Name)

@@ -64,7 +64,8 @@ func (v *venue) awaitMedia() {
 	}
 }
 
-// awaitGateway waits until the venue feeds one node, and that node all others. It returns that node.
+// awaitGateway waits until the venue feeds one node, and the public nodes each other. It returns the
+// one with the most followers. Links that connected late can measure slower, and then the tree is a chain.
 func (v *venue) awaitGateway() (gateway int) {
 	v.t.Helper()
 	ctx := v.within(20 * time.Second)
@@ -76,12 +77,16 @@ func (v *venue) awaitGateway() (gateway int) {
 				return err
 			}
 		}
-		for gateway = range v.viewers {
-			if followers[0] == 1 && int(followers[gateway]) == len(v.viewers)-1 {
-				return nil
+		var most, total float64
+		for i := range v.viewers {
+			if total += followers[i]; followers[i] > most {
+				gateway, most = i, followers[i]
 			}
 		}
-		return fmt.Errorf("followers by node: %v", followers)
+		if followers[0] != 1 || int(total) != len(v.viewers)-1 {
+			return fmt.Errorf("followers by node: %v", followers)
+		}
+		return nil
 	})
 	return gateway
 }
