@@ -14,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/pion/ice/v4"
 	"github.com/pion/webrtc/v4"
 
 	"shoal/internal/live/encoder"
@@ -79,7 +78,7 @@ func (s *relaySite) watch() {
 	}
 	for _, p := range s.pages {
 		p.Click(".control.stats")
-		p.Wait(unhurried, statistic("Received from peers")+" >= 30")
+		p.Wait(patience, statistic("Received from peers")+" >= 30")
 		p.Click(".control.stats")
 	}
 }
@@ -176,9 +175,8 @@ func (s *relaySite) startLiar(lying *atomic.Bool) {
 	media, err := s.relayHost.ListenUDP(0)
 	fatalIf(t, err)
 	mux := webrtc.NewICEUDPMux(nil, media)
-	var settings webrtc.SettingEngine
+	settings := meshpeer.RelaySettings()
 	settings.SetICEUDPMux(mux)
-	settings.SetICEMulticastDNSMode(ice.MulticastDNSModeDisabled)
 	web := s.relayHost.HTTP()
 	o := meshpeer.RelayOptions{
 		WebRTC: webrtc.NewAPI(webrtc.WithSettingEngine(settings)), Slots: func() int { return wire.MaxRelaySlots },
