@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/cluster/state"
 	"shoal/internal/api"
 	"shoal/internal/live/broadcast"
 )
@@ -21,6 +22,19 @@ func TestCreateUserWithChannel(t *testing.T) {
 	create("alice").wantProblem(http.StatusConflict, "name_taken")
 	id := int(create("choir").want(200).at("user.id").(float64))
 	s.do("mod", "GET", fmt.Sprintf("/api/v1/users/%d", id), nil).want(200).is("videoChannels.0.name", "choir", "videoChannels.1", nil)
+}
+
+func TestCreateUserDuringUpgrade(t *testing.T) {
+	t.Parallel()
+	s := newStand(t)
+	s.state.refuse = func(c state.Command) error {
+		if c.Kind() == "catalog.user.create/2" {
+			return state.ErrNotYet
+		}
+		return nil
+	}
+	created := s.do("mod", "POST", "/api/v1/users", map[string]any{"username": "carol", "password": "secret horse", "channelName": "choir"}).want(200)
+	s.do("mod", "GET", fmt.Sprint("/api/v1/users/", created.at("user.id")), nil).want(200).is("videoChannels.0.name", "carol_channel")
 }
 
 func TestUsers(t *testing.T) {
