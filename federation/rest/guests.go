@@ -80,6 +80,13 @@ func (c *call) addressForGuests() netip.Addr {
 	return first
 }
 
+// usesLoopbackListener reports whether the request names a port that other devices cannot reach.
+func (c *call) usesLoopbackListener() bool {
+	port := portOf(api.Origin{Scheme: c.Origin.Scheme, Host: c.Request.Host})
+	closed := func(l netip.AddrPort) bool { return l.Addr().IsLoopback() && l.Port() == port }
+	return closed(c.api.listeners.HTTP) || closed(c.api.listeners.HTTPS)
+}
+
 // secureOrigin returns where the caller can open the pages over HTTPS, or "".
 func (c *call) secureOrigin() string {
 	if l := c.api.listeners; l.LocalCA && l.HTTPS.IsValid() {

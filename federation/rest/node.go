@@ -43,7 +43,7 @@ func (a *API) getNode(c *call, _ *None, _ *None) (shape.Node, error) {
 	if o := c.guestOrigin(); o != c.Origin {
 		n.ShareOrigin = o.String()
 	}
-	if a.Hosts != nil && fromLoopback(c.Request) {
+	if a.Hosts != nil && fromLoopback(c.Request) && !c.usesLoopbackListener() {
 		n.Hosts = a.Hosts()
 	}
 	return n, nil

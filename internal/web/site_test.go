@@ -10,6 +10,7 @@ import (
 
 	"shoal/internal/app"
 	"shoal/internal/app/apptest"
+	"shoal/internal/network/listen"
 	"shoal/internal/testkit/browser"
 	process "shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -143,10 +144,11 @@ func logInAt(p *browser.Page, origin, name string) {
 // lanHost returns the address that a page opened on loopback gives to other devices.
 func (s *site) lanHost() string {
 	s.t.Helper()
-	host, ok := s.anonymous.get("/shoal/node").at("hosts.0").(string)
-	if !ok {
+	hosts := listen.Hosts()
+	if len(hosts) == 0 {
 		testenv.Missing(s.t, "this machine has no address but loopback")
 	}
+	host := hosts[0]
 	if strings.Contains(host, ":") {
 		return "[" + host + "]"
 	}

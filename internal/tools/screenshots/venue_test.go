@@ -1,6 +1,8 @@
 package screenshots
 
 import (
+	"net/http/httptest"
+	"net/http/httputil"
 	"testing"
 	"time"
 
@@ -26,8 +28,14 @@ func TestVenue(t *testing.T) {
 	p.await("/s/concert")
 	studio := browser.Eval[string](p.Page, "location.href")
 	p.click("Printable poster")
+	p.await("Other devices cannot open") // the node listens only on loopback
+	// Behind a proxy, guests' links name the machine's own address.
+	proxy := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
+		r.Out.URL.Scheme, r.Out.URL.Host = "http", s.node.HTTP
+	}})
+	t.Cleanup(proxy.Close)
+	p.Goto(proxy.URL + browser.Eval[string](p.Page, "location.pathname"))
 	p.await("Scan to watch")
-	// Guests' links name the machine's own address, whichever one the page was opened at.
 	host := browser.Eval[string](p.Page, `document.querySelector(".poster-sheet").innerText.match(/http:..([^/]+)/)[1]`)
 	s.shown = [][2]string{{host, "192.168.0.10"}}
 	p.shoot("venue-poster", ".poster-sheet")

@@ -19,19 +19,22 @@ async function show(): Promise<void> {
   nameTab(live.name);
   find("#poster-name").textContent = live.name;
   find("#poster-name").classList.toggle("long", live.name.length > 50);
-  find("#poster-channel").textContent = live.channel?.displayName ?? "";
   find("#poster-time").textContent = live.scheduledAt
     ? new Date(live.scheduledAt).toLocaleString(language(), { dateStyle: "full", timeStyle: "short" })
     : "";
   find("#poster-code").replaceChildren(qrCode(url + fragment));
   find("#poster-url").textContent = url;
-  find("#poster-long").hidden = !path.startsWith("/w/");
+  find("#poster-long").hidden = !path.startsWith("/w/") || origin === undefined;
   find("#poster-local").hidden = origin !== undefined;
+  for (const id of ["#print", "#wifi", ".poster-sheet"]) find(id).hidden = origin === undefined;
   find("#poster-access").hidden = fragment === "";
   say(find("#poster-scan"), live.privacy === privacy.protected && !fragment ? "poster.scan.password" : "poster.scan");
   const own = document.querySelector(".brand.own");
   find("#poster-brand").replaceChildren(...(own?.cloneNode(true).childNodes ?? []));
   find("#poster-brand").classList.toggle("wordmark", own?.classList.contains("wordmark") === true);
+  // Setup names the first channel after the site.
+  const channel = live.channel?.displayName ?? "";
+  find("#poster-channel").textContent = channel === own?.textContent?.trim() ? "" : channel;
   find("#content").hidden = false;
 }
 
