@@ -56,6 +56,13 @@ func (r *Routes) download(c *api.Call) error {
 	if err := c.ReadQuery(&q); err != nil {
 		return err
 	}
+	if !q.Check {
+		// A backup matters most when the disk is full or the quorum lost, so it does not need the entry.
+		c.Audit("backup", "")
+		if err := c.WriteAudit(); err != nil {
+			c.Server.Log.WarnContext(c.Context(), "failed to record a backup in the audit log", "error", err)
+		}
+	}
 	w := &attachment{call: c, check: q.Check}
 	switch err := r.Write(c.Context(), w, q.Recordings); {
 	case err == nil:

@@ -52,9 +52,10 @@ func (a *API) moderationOperations() []api.Operation {
 }
 
 // audit writes the audit log entry for a moderator's or admin's action. Changes to their own content
-// are not logged.
+// are not logged, and reads only if their handler has named a target.
 func (c *call) audit() error {
-	if c.Request.Method == http.MethodGet || c.Request.Method == http.MethodHead || c.User == nil || c.api.Moderator.Moderation == nil {
+	reads := c.Request.Method == http.MethodGet || c.Request.Method == http.MethodHead
+	if reads && c.AuditTarget == "" || c.User == nil || c.api.Moderator.Moderation == nil {
 		return nil
 	}
 	switch c.Op.Access {

@@ -114,6 +114,10 @@ func TestRestoreDuringSetup(t *testing.T) {
 	var backup []byte
 	old.must("GET", "/backup?check=true", "", nil)
 	old.must("GET", "/backup?recordings=true", "", &backup)
+	var entries []byte
+	if old.must("GET", "/moderation/log", "", &entries); strings.Count(string(entries), "downloadBackup") != 1 {
+		t.Errorf("want one download in the audit log, got %s", entries)
+	}
 	c := logInAsRoot(t, fresh)
 	for code, err := range map[string]error{
 		"restore_not_new": old.call("PUT", "/backup", string(backup), nil),
