@@ -57,7 +57,6 @@ type Problem struct {
 	Name    string `json:"name" doc:"The name of the stream or node."`
 	Check   string `json:"check,omitempty" doc:"The name of the doctor's check."`
 	Detail  string `json:"detail,omitempty" doc:"In English."`
-	Advice  string `json:"advice,omitempty" doc:"In English."`
 	// Seconds is an age and not a time, because the nodes' clocks may be wrong.
 	Seconds int64 `json:"seconds" doc:"How long the problem has lasted. 0 for a check."`
 }

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"net"
 	"os"
+	"strings"
 	"time"
 
 	"shoal/internal/app/alerts"
@@ -78,18 +79,22 @@ func Run(ctx context.Context, w io.Writer, cfg *config.Config) error {
 	return ctx.Err()
 }
 
-// Findings returns the warnings and failures of a running node, for Admin's overview. It leaves out
-// what the node monitors by itself, and tests the disk's speed only if thorough is set.
+// Findings returns a problem for each check that a running node does not pass, for Admin's overview.
+// It leaves out what the node monitors by itself, and the advice, which assumes a shell. It tests the
+// disk's speed only if thorough is set.
 func Findings(ctx context.Context, cfg *config.Config, thorough bool) (problems []alerts.Problem) {
 	c := newChecker(cfg)
 	c.inNode, c.spareDisk = true, !thorough
 	c.all(ctx, func(name string, results ...result) {
+		var messages []string
+		failed := false
 		for _, r := range results {
-			if (r.level == levelWarning || r.level == levelFailure) && name != "node" && name != "power" {
-				problems = append(problems, alerts.Problem{
-					Kind: alerts.Check, Check: name, Warning: r.level == levelWarning, Detail: r.message, Advice: r.advice,
-				})
+			if r.level == levelWarning || r.level == levelFailure {
+				messages, failed = append(messages, r.message), failed || r.level == levelFailure
 			}
+		}
+		if len(messages) > 0 && name != "node" && name != "power" {
+			problems = append(problems, alerts.Problem{Kind: alerts.Check, Check: name, Warning: !failed, Detail: strings.Join(messages, "\n")})
 		}
 	})
 	return problems

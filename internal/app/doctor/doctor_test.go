@@ -73,6 +73,9 @@ func TestRun(t *testing.T) {
 	other.HTTPS, other.TLS.Cert = "127.0.0.1:0", filepath.Join(other.Data, "missing.pem")
 	found := map[string]bool{}
 	for _, p := range Findings(t.Context(), other, true) {
+		if found[p.Check] {
+			t.Errorf("two findings for %s", p.Check)
+		}
 		found[p.Check] = true
 	}
 	if !found["certificate"] || found["ports"] || found["disk"] {

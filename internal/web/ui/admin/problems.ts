@@ -20,6 +20,7 @@ const topicOf = (p: Problem) => p.check?.toLowerCase().split(" ")[0] ?? p.kind;
 function pageOf(p: Problem): string | undefined {
   const studio = path`/studio/${p.subject}`;
   const board = `/admin/board${query({ node: p.subject })}`;
+  const network = `/admin/network${query({ node: p.subject })}`;
   const pages: Record<string, string> = {
     dead_air: studio,
     source_lost: studio,
@@ -30,12 +31,18 @@ function pageOf(p: Problem): string | undefined {
     disk_full: "/admin/storage",
     node_full: "/admin/delivery",
     email_failed: "/admin/alerts",
+    dns: network,
+    certificate: network,
     node_error: board,
     undervoltage: board,
     clock: board,
     temperature: board,
   };
   return pages[topicOf(p)];
+}
+
+function technicalDetails(text: string): HTMLElement {
+  return el("details", { class: "hint" }, words("summary", "overview.details"), el("p", { lang: "en" }, text));
 }
 
 function item(p: Problem): HTMLElement {
@@ -55,8 +62,8 @@ function item(p: Problem): HTMLElement {
       "div",
       {},
       el("h3", {}, words("span", p.warning ? "overview.warning" : "overview.failure", undefined, "unseen"), " ", name),
-      known(advice) ? words("p", advice) : p.advice && el("p", { lang: "en" }, p.advice),
-      p.detail && el("p", { class: "hint", lang: "en" }, p.detail),
+      known(advice) && words("p", advice),
+      p.detail && technicalDetails(p.detail),
       el("p", { class: "hint age" }),
     ),
   );
