@@ -16,6 +16,7 @@ type (
 	}
 	revocationState struct {
 		Pending   bool     `json:"pending" doc:"Whether the node is still working on it, possibly after a restart."`
+		Problem   string   `json:"problem,omitempty" doc:"Why the last attempt failed, in English. The node keeps trying."`
 		Removed   []string `json:"removed" doc:"Names of the removed nodes."`
 		Kept      []string `json:"kept" doc:"Names of the nodes that get new credentials."`
 		Checklist []string `json:"checklist" doc:"What the administrator must change elsewhere, such as passwords or restream."`
@@ -49,7 +50,9 @@ func (r *Revoker) get(*api.Call, *api.None, *api.None) (revocationReply, error) 
 	if r.last == nil {
 		return revocationReply{}, nil
 	}
-	return replyOf(r.last.Result), nil
+	reply := replyOf(r.last.Result)
+	reply.Revocation.Problem = r.problem
+	return reply, nil
 }
 
 func (r *Revoker) post(c *api.Call, _ *api.None, b *revokeRequest) (revocationReply, error) {

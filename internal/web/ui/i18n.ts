@@ -282,7 +282,7 @@ export function bytes(n: number): string {
     unit++;
   }
   const digits = unit > 1 && n < 99.5 ? 1 : 0;
-  return new Intl.NumberFormat(current, { style: "unit", unit: units[unit], maximumFractionDigits: digits, minimumFractionDigits: digits }).format(n);
+  return new Intl.NumberFormat(current, { style: "unit", unit: units[unit], unitDisplay: unit === 0 ? "long" : "short", maximumFractionDigits: digits, minimumFractionDigits: digits }).format(n);
 }
 
 /** A bit rate. */

@@ -6,7 +6,7 @@ import { openDialog } from "../dialog.ts";
 import { el, find, refill } from "../dom.ts";
 import { goLogIn } from "../failure.ts";
 import { field, onSubmit } from "../form.ts";
-import { type Key, known, say } from "../i18n.ts";
+import { hush, type Key, known, say } from "../i18n.ts";
 import "../words/revoke.ts";
 
 export function revokeButton(id: string, name: () => string): HTMLButtonElement {
@@ -34,6 +34,7 @@ function ask(nodes: string[], name: string): void {
   force.hidden = true;
   const send = words("button", removes ? "revoke.send" : "revoke.all", {}, "button danger");
   send.type = "submit";
+  const progress = outcome();
   const form = el(
     "form",
     { class: "form" },
@@ -41,14 +42,17 @@ function ask(nodes: string[], name: string): void {
     checkbox("keys", "revoke.keepKeys"),
     force,
     el("div", { class: "form-actions" }, send),
+    progress,
   );
   onSubmit(form, {
     send: async () => {
+      say(progress, "revoke.pending");
       const { revocation } = await revokeNodes({
         nodes,
         force: field(form, "force").checked,
         keepStreamKeys: field(form, "keys").checked,
       }).catch((e) => {
+        hush(progress);
         if (e instanceof Failure && e.code === "nodes_offline") force.hidden = false;
         throw e;
       });
@@ -85,6 +89,8 @@ function show(r: Revocation | null): void {
     const end = r.pending
       ? words("p", "revoke.pending.hint", {}, "hint")
       : el("div", { class: "form-actions" }, dismiss, said);
-    return [heading, nodes, words("h3", "revoke.checklist"), list, end];
+    const reason = el("span", { lang: "en" }, r.problem);
+    const problem = el("p", { class: "notice", hidden: !r.problem }, words("span", "revoke.problem"), " ", reason);
+    return [heading, problem, nodes, words("h3", "revoke.checklist"), list, end];
   });
 }

@@ -17,7 +17,7 @@ const every = 5000; // ms
 
 await startMyPage(isAdmin);
 whileSeen(every, showStatus);
-whileSeen(every, mountRelays(find("#content")));
+whileSeen(every, mountRelays(find("#secrets")));
 const said = find("#nodes-said");
 let known: Nodes | undefined;
 

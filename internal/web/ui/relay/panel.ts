@@ -49,8 +49,8 @@ function relayRow({ id, name }: InvitedRelay, revoke: () => void): Kept<InvitedR
   };
 }
 
-/** Appends the section to a page, and returns a function that refreshes it. */
-export function mountRelays(page: HTMLElement): () => Promise<void> {
+/** Inserts the section before another one, and returns a function that refreshes it. */
+export function mountRelays(next: HTMLElement): () => Promise<void> {
   const heading = worded("h2", "relays.heading", { id: "relays-heading", tabindex: "-1" });
   const obstacle = el("p", { id: "relays-obstacle", hidden: true });
   const failure = el("div", { class: "notice", role: "alert", hidden: true });
@@ -65,7 +65,7 @@ export function mountRelays(page: HTMLElement): () => Promise<void> {
   const outcome = el("p", { class: "outcome", role: "status" });
   const list = el("ul", { id: "relays-list", class: "rows" });
   const parts = [heading, worded("p", "relays.hint", { class: "hint" }), obstacle, failure, form, invitation];
-  page.append(el("section", { id: "relays", class: "sheet", "aria-labelledby": heading.id }, ...parts, outcome, list));
+  next.before(el("section", { id: "relays", class: "sheet", "aria-labelledby": heading.id }, ...parts, outcome, list));
 
   const show = keyed<InvitedRelay>(
     list,
