@@ -41,6 +41,20 @@ func (p adminTab) enter(selector, text string) {
 	p.Press(text)
 }
 
+// rejects submits a value and waits for a message beside its field.
+func (p adminTab) rejects(selector, value, message string) {
+	p.t.Helper()
+	p.enter(selector, value)
+	p.Do(fmt.Sprintf(`document.querySelector(%q).form.requestSubmit()`, selector))
+	p.sees(".form-row:has("+selector+"[aria-invalid]) .outcome", message)
+}
+
+func (p adminTab) choose(selector, value string) {
+	p.t.Helper()
+	p.sees(selector, "")
+	p.Do(fmt.Sprintf(`Object.assign(document.querySelector(%q), { value: %q }).dispatchEvent(new Event("change", { bubbles: true }))`, selector, value))
+}
+
 func (p adminTab) logIn() {
 	p.t.Helper()
 	p.enter("#username", "root")
@@ -56,7 +70,10 @@ func (p adminTab) keep(name string) {
 		if browser.Eval[bool](p.Page, `document.documentElement.scrollWidth > document.documentElement.clientWidth`) {
 			p.t.Errorf("%s scrolls sideways at %d px", name, look.Width)
 		}
-		look.Height = browser.Eval[int](p.Page, `document.documentElement.scrollHeight`)
+		if *keep == "" {
+			continue
+		}
+		look.Height = browser.Eval[int](p.Page, `document.querySelector("dialog[open]") ? innerHeight : document.documentElement.scrollHeight`)
 		for _, scheme := range []string{"dark", "light"} {
 			look.Dark = scheme == "dark"
 			p.Emulate(look)
@@ -66,33 +83,55 @@ func (p adminTab) keep(name string) {
 	p.Emulate(laptopWindow)
 }
 
-// TestBrowserOnly sets up three new nodes on a LAN without editing a file or running a command.
-func TestBrowserOnly(t *testing.T) {
+// venueLAN is a network with an organizer's browser, on which new nodes can be started.
+type venueLAN struct {
+	*testnet.LAN
+	t        *testing.T
+	client   *testnet.Host
+	chromium *browser.Browser
+}
+
+func newVenueLAN(t *testing.T) venueLAN {
 	testenv.SoakOnly(t)
 	parallelHeavy(t, time.Minute)
 	lan := testnet.NewLAN(t)
 	client := lan.Host("client")
-	// The organizer accepts the certificate warning.
-	chromium := browser.StartIn(t, client.Namespace(), browser.WithoutMDNS, "no-proxy-server", "ignore-certificate-errors",
-		"use-fake-ui-for-media-stream", "use-fake-device-for-media-stream=fps=5", "mute-audio")
-	open := func(origin, path string) adminTab {
-		p := adminTab{chromium.Open(t, laptopWindow), t}
-		p.Goto(origin + path)
-		p.logIn()
-		return p
-	}
-	startNode := func(name string) (origin string) {
-		host := lan.Host(name)
-		o := node.Options{HTTP: host.HTTP(), Args: []string{"--cluster.name", name, "--http", ":8080", "--rtmp", ":1935", "--cluster.listen", ":4433"}}
-		var n *node.Node
-		if err := host.Do(func() { n = node.Start(t, o) }); err != nil || n == nil {
-			t.Fatalf("start %s: %v", name, err)
-		}
-		return "http://" + host.Addr.String() + ":8080"
-	}
+	// The organizer accepts the certificate warning. The domain leads to the first node.
+	return venueLAN{lan, t, client, browser.StartIn(t, client.Namespace(), browser.WithoutMDNS, "no-proxy-server", "ignore-certificate-errors",
+		"host-resolver-rules=MAP live.example.org 10.98.0.2",
+		"use-fake-ui-for-media-stream", "use-fake-device-for-media-stream=fps=5", "mute-audio")}
+}
 
-	first := startNode("first")
-	p := open(first, "/setup")
+// open logs in as root in a tab with cookies of its own.
+func (v venueLAN) open(origin, path string) adminTab {
+	p := adminTab{v.chromium.Open(v.t, laptopWindow), v.t}
+	p.Goto(origin + path)
+	p.logIn()
+	return p
+}
+
+// lanNode is a new node at its usual ports.
+type lanNode struct {
+	*node.Node
+	host   *testnet.Host
+	origin string
+}
+
+func (v venueLAN) startNode(name string, flags ...string) lanNode {
+	host := v.Host(name)
+	n := lanNode{host: host, origin: "http://" + host.Addr.String() + ":8080"}
+	o := node.Options{HTTP: host.HTTP(), Args: append(flags, "--cluster.name", name, "--http", ":8080", "--rtmp", ":1935", "--cluster.listen", ":4433")}
+	if err := host.Do(func() { n.Node = node.Start(v.t, o) }); err != nil || n.Node == nil {
+		v.t.Fatalf("start %s: %v", name, err)
+	}
+	return n
+}
+
+// TestBrowserOnly sets up three new nodes on a LAN without editing a file or running a command.
+func TestBrowserOnly(t *testing.T) {
+	v := newVenueLAN(t)
+	first := v.startNode("first").origin
+	p := v.open(first, "/setup")
 	p.enter("#instance-name", "Old Mill")
 	p.Wait(patience, `document.querySelector("#channel-name").value === "old_mill"`)
 	p.keep("setup")
@@ -102,7 +141,7 @@ func TestBrowserOnly(t *testing.T) {
 	if !strings.HasPrefix(watch, first+"/w/") {
 		t.Fatalf("the QR code leads to %s, want plain HTTP at %s", watch, first)
 	}
-	guest := browser.StartIn(t, client.Namespace(), "no-proxy-server").Open(t, smallWindow)
+	guest := browser.StartIn(t, v.client.Namespace(), "no-proxy-server").Open(t, smallWindow)
 	guest.Goto(watch)
 	guest.Wait(restartPatience, `document.querySelector("video")?.currentTime > 0`)
 	guest.Goto("about:blank")
@@ -111,12 +150,19 @@ func TestBrowserOnly(t *testing.T) {
 	p.sees("#summary", "")
 	printPoster(p, first, watch)
 
-	second := open(startNode("second"), "/setup")
+	second := v.open(v.startNode("second").origin, "/setup")
 	second.press("#purpose-join")
 	second.sees("#join-instances a", "Old Mill")
+	second.keep("join")
 	p.Goto(browser.Eval[string](second.Page, `document.querySelector("#join-instances a").href`))
+	p.sees("#confirm-heading", "Add this node?")
+	p.keep("join-approve")
 	p.press("#confirm-yes")
 	second.sees("#join-done", "")
+	second.keep("joined")
+	p.sees("#two-nodes", "no automatic failover")
+	p.sees("#nodes", "10.98.0.3")
+	p.keep("two-nodes")
 
 	turnOnSRTAndFederation(p, first)
 
@@ -127,8 +173,8 @@ func TestBrowserOnly(t *testing.T) {
 	p.keep("backup")
 	backup := browser.Eval[string](p.Page, `fetch("/api/v1/shoal/backup?recordings=true").then((r) => r.blob()).then((blob) =>
 		new Promise((done) => Object.assign(new FileReader(), { onload: (e) => done(e.target.result.split(",")[1]) }).readAsDataURL(blob)))`)
-	third := startNode("third")
-	restoreOnSetupPage(open(third, "/setup"), backup)
+	third := v.startNode("third").origin
+	restoreOnSetupPage(v.open(third, "/setup"), backup)
 	guest.Goto(strings.Replace(watch, first, third, 1))
 	guest.Wait(restartPatience, `document.querySelector("#name").textContent === "Spring concert" && document.querySelector("video").currentTime > 0`)
 }
@@ -157,6 +203,9 @@ func printPoster(p adminTab, origin, watch string) {
 	p.enter("#wifi-name", "Mill guests")
 	p.enter("#wifi-password", "flour and water")
 	p.sees("#poster-wifi:has(.qr)", "flour and water")
+	if text := browser.Eval[string](p.Page, `document.querySelector(".poster-sheet").innerText`); strings.Count(text, "Old Mill") != 1 {
+		p.t.Errorf("the poster should name the site once:\n%s", text)
+	}
 	p.keep("poster")
 }
 

@@ -1,0 +1,190 @@
+package acceptance
+
+import (
+	"context"
+	"crypto/x509"
+	"encoding/json"
+	"encoding/pem"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"testing"
+	"time"
+
+	"shoal/internal/live/encoder"
+	"shoal/internal/sys/retry"
+	"shoal/internal/testkit/browser"
+	"shoal/internal/testkit/foreign"
+)
+
+const applyNetwork = "#network-form [type=submit]"
+
+// openNetworkSettings first completes the setup, to which a new node's login leads.
+func (v venueLAN) openNetworkSettings(origin string) adminTab {
+	p := v.open(origin, "/setup")
+	p.enter("#instance-name", "Old Mill\r")
+	p.Wait(patience, `location.pathname === "/studio"`)
+	p.Goto(origin + "/admin/network")
+	return p
+}
+
+// TestBrowserHTTPS turns HTTPS on and off again, and changes a protocol during a stream.
+func TestBrowserHTTPS(t *testing.T) {
+	v := newVenueLAN(t)
+	n := v.startNode("first", "--rtsp=")
+	p := v.openNetworkSettings(n.origin)
+	p.sees("#protocol-rtsp-state", "Locked by")
+	p.keep("network-new")
+	boot := func() string {
+		return browser.Eval[string](p.Page, `fetch("/api/v1/shoal/boot").then((r) => r.text())`)
+	}
+	before := boot()
+	p.press("#protocol-rtmps")
+	p.rejects("#protocol-rtmps-port", "1936", "HTTPS must be on")
+	p.press("#protocol-rtmps")
+	p.choose("#https-mode", "public")
+	p.rejects("#public-url", "192.168.0.10", "public domain name")
+	p.enter("#public-url", "live.example.org")
+	p.rejects("#https-email", "nobody", "")
+	p.keep("network-bad-email")
+	p.Reload()
+	p.choose("#https-mode", "local")
+	p.rejects("#https-port", "0", "1")
+	p.rejects("#https-port", "1935", "already in use")
+	if boot() != before {
+		t.Error("a rejected value restarted the node")
+	}
+
+	p.enter("#https-port", "8443\r")
+	p.sees("#network-form .outcome", "Saved")
+	p.sees("#https-state", "Listening")
+	p.keep("https-local")
+
+	// A browser that has seen only HTTPS has a secure cookie, which HTTP cannot replace.
+	p = v.open("https://"+n.host.Addr.String()+":8443", "/admin/network")
+	p.choose("#https-mode", "off")
+	p.press(applyNetwork)
+	p.sees("#network-continue", n.origin)
+	p.keep("https-leaving")
+	p.press("#network-continue")
+	p.logIn()
+	p.sees("#https-mode", "")
+	p.Wait(patience, `location.protocol === "http:" && document.querySelector("#https-mode").value === "off" && document.querySelector("#network-progress").hidden`)
+
+	p.Goto(n.origin + "/studio")
+	p.press("#live-rehearsal")
+	p.enter("#live-name", "Spring concert\r")
+	p.Wait(patience, `location.pathname.startsWith("/studio/")`)
+	key := browser.Eval[string](p.Page, `fetch("/api/v1/videos/live/" + location.pathname.split("/")[2]).then((r) => r.json()).then((l) => l.streamKey)`)
+	p.Goto(n.origin + "/admin/overview")
+	clip, err := encoder.Demo()
+	if err != nil {
+		t.Fatal(err)
+	}
+	ended := make(chan error, 1)
+	go func() {
+		publisher := encoder.Publisher{URL: "rtmp://" + n.host.Addr.String() + "/live/" + key, Source: clip.Loop()}
+		ended <- v.client.Do(func() { _ = publisher.Run(t.Context()) }) // the restart disconnects it
+	}()
+	p.sees("#streams", "Spring concert")
+	p.keep("overview-live")
+	p.Goto(n.origin + "/admin/network")
+	before = boot()
+	p.press("#protocol-srt")
+	p.press(applyNetwork)
+	p.sees("#confirm-heading", "Interrupt the live streams?")
+	p.keep("interrupt")
+	p.press("#confirm-no")
+	p.sees("#network-form .outcome", "would interrupt")
+	if boot() != before || len(ended) > 0 {
+		t.Error("the stream was interrupted although the administrator declined")
+	}
+	p.press(applyNetwork)
+	p.press("#confirm-yes")
+	p.sees("#protocol-srt-state", "Listening")
+}
+
+// TestBrowserLockout redirects the administrator's pages to a closed port, and waits for the undo.
+func TestBrowserLockout(t *testing.T) {
+	v := newVenueLAN(t)
+	v.startNode("first")
+	p := v.openNetworkSettings("http://live.example.org:8080")
+	p.choose("#https-mode", "local")
+	p.enter("#public-url", "live.example.org\r")
+	p.sees("#network-continue", "https://live.example.org")
+	p.keep("locked-out")
+	p.Wait(3*time.Minute+restartPatience, `document.querySelector("#network-undone").checkVisibility()`)
+	p.Wait(patience, `document.querySelector("#public-url").value === "" && document.querySelector("#https-mode").value === "off"`)
+	p.keep("undone")
+	p.press("#network-undone button")
+	p.Wait(patience, `document.querySelector("#network-undone").hidden`)
+}
+
+// TestBrowserCertificate gets a certificate from Pebble, which is slow to answer.
+func TestBrowserCertificate(t *testing.T) {
+	v := newVenueLAN(t)
+	pebble, roots := pebbleCommand(t)
+	n := v.startNode("first", "--tls.acme-directory", "https://127.0.0.1:14000/dir", "--tls.acme-roots", roots)
+	if err := n.host.Start(pebble); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _, _ = pebble.Process.Kill(), pebble.Wait() })
+	p := v.openNetworkSettings("http://live.example.org:8080")
+	p.choose("#https-mode", "public")
+	eventuallyListens(t, n, "127.0.0.1:14000")
+	if err := pebble.Process.Signal(syscall.SIGSTOP); err != nil {
+		t.Fatal(err)
+	}
+	p.enter("#public-url", "live.example.org:8443\r")
+	p.sees("#network-progress", "Waiting for the certificate")
+	p.keep("certificate-waiting")
+	if err := pebble.Process.Signal(syscall.SIGCONT); err != nil {
+		t.Fatal(err)
+	}
+	p.sees("#network-continue", "https://live.example.org:8443")
+	p.keep("certificate-issued")
+	p.press("#network-continue")
+	p.Wait(restartPatience, `location.protocol === "https:" && document.querySelector("#network-progress").hidden`)
+	p.sees("#https-state", "Listening")
+	p.keep("https-public")
+	p.Goto("https://live.example.org:8443/admin/overview")
+	p.sees("[data-problem=dns]", "DNS record") // only the browser knows the domain
+	p.keep("overview-findings")
+}
+
+func eventuallyListens(t *testing.T, n lanNode, address string) {
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	for range retry.Poll(ctx, 100*time.Millisecond) {
+		if conn, err := n.host.Dial(ctx, "tcp", address); err == nil {
+			conn.Close()
+			return
+		}
+	}
+	t.Fatalf("nothing listens on %s", address)
+}
+
+// pebbleCommand prepares an ACME server on port 14000 that validates nothing. It also returns the
+// file with that server's own certificate.
+func pebbleCommand(t *testing.T) (cmd *exec.Cmd, roots string) {
+	write := func(content []byte) string {
+		path := filepath.Join(t.TempDir(), "file")
+		if err := os.WriteFile(path, content, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return path
+	}
+	donor := httptest.NewTLSServer(nil) // of a certificate for 127.0.0.1
+	donor.Close()
+	key, _ := x509.MarshalPKCS8PrivateKey(donor.TLS.Certificates[0].PrivateKey)
+	roots = write(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: donor.Certificate().Raw}))
+	config, _ := json.Marshal(map[string]any{"pebble": map[string]any{
+		"listenAddress": "127.0.0.1:14000", "certificate": roots, "privateKey": write(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})),
+		"profiles": map[string]any{"default": map[string]any{"validityPeriod": 7776000}},
+	}})
+	cmd = exec.Command(foreign.Tool(t, "pebble@v2.10.0"), "-config", write(config))
+	cmd.Env = append(os.Environ(), "PEBBLE_VA_ALWAYS_VALID=1", "PEBBLE_VA_NOSLEEP=1", "PEBBLE_WFE_NONCEREJECT=0")
+	return cmd, roots
+}
