@@ -36,6 +36,7 @@ export interface Asking {
   keepalive?: boolean;
   /** Do not try to renew the log-in: the call is about the log-in itself. */
   bare?: boolean;
+  credentials?: RequestCredentials;
 }
 
 const patience = 8000;
@@ -66,10 +67,10 @@ export async function call<T>(method: string, path: string, asking: Asking = {})
   }
 }
 
-async function send(method: string, path: string, { json, body, headers = {}, patience: limit = patience, keepalive = false }: Asking): Promise<Response> {
+async function send(method: string, path: string, { json, body, headers = {}, patience: limit = patience, keepalive = false, credentials = "same-origin" }: Asking): Promise<Response> {
   const stop = new AbortController();
   const timer = setTimeout(() => stop.abort(), limit);
-  const init: RequestInit = { method, signal: stop.signal, cache: "no-store", headers, keepalive };
+  const init: RequestInit = { method, signal: stop.signal, cache: "no-store", headers, keepalive, credentials };
   if (json !== undefined) {
     init.body = JSON.stringify(json);
     init.headers = { ...headers, "Content-Type": "application/json" };

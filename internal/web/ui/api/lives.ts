@@ -131,8 +131,8 @@ export async function getLives(): Promise<Live[]> {
  * @param token of unlock, for a live behind a password
  * @param origin of another node to ask
  */
-export function getLive(ref: string, token?: string, preview?: true, origin = ""): Promise<Live> {
-  return call<Live>("GET", origin + path`/api/v1/shoal/lives/${ref}` + query({ videoFileToken: token, preview }), { bare: !!origin });
+export function getLive(ref: string, token?: string, preview?: true, origin = "", credentials: RequestCredentials = "same-origin"): Promise<Live> {
+  return call<Live>("GET", origin + path`/api/v1/shoal/lives/${ref}` + query({ videoFileToken: token, preview }), { bare: !!origin || credentials === "omit", credentials });
 }
 
 export interface Unlocked {

@@ -10,8 +10,12 @@ export interface ServerList {
 }
 
 /** Returns undefined for a node of an older release, which serves media but lacks this route. */
-export async function getServers(origin: string, signal: AbortSignal): Promise<ServerList | undefined> {
-  const response = await fetch(`${origin}/api/v1/shoal/servers`, { signal, cache: "no-store" });
+export async function getServers(
+  origin: string,
+  signal: AbortSignal,
+  credentials: RequestCredentials = "same-origin",
+): Promise<ServerList | undefined> {
+  const response = await fetch(`${origin}/api/v1/shoal/servers`, { signal, cache: "no-store", credentials });
   if (response.status === 404) return undefined;
   if (!response.ok) throw new Error(`HTTP ${response.status}`);
   return response.json();

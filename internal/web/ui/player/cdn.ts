@@ -70,7 +70,6 @@ export function cdnLoader(Http: HlsConfig["loader"], cdn: string): HlsConfig["lo
           onError: useNode,
           onTimeout: useNode,
           onAbort: (_, __, xhr) => callbacks.onAbort?.(stats, context, xhr),
-          onProgress: (_, __, data, xhr) => callbacks.onProgress?.(stats, context, data, xhr),
         },
       );
     }

@@ -56,7 +56,6 @@ export function failoverLoader(Http: HlsConfig["loader"], servers: Servers): Hls
         },
         onTimeout: (_, __, xhr) => finish(() => callbacks.onTimeout(stats, context, xhr)),
         onAbort: (_, __, xhr) => finish(() => callbacks.onAbort?.(stats, context, xhr)),
-        onProgress: (_, __, data, xhr) => callbacks.onProgress?.(stats, context, data, xhr),
       });
     }
 

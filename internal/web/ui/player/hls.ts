@@ -1,5 +1,5 @@
 // HlsSource plays through hls.js: every browser with MediaSource or ManagedMediaSource.
-import Hls, { ErrorDetails, ErrorTypes, Events, type HlsConfig, type LoadPolicy, type TrackSet } from "hls.js/light";
+import Hls, { ErrorDetails, ErrorTypes, Events, FetchLoader, type HlsConfig, type LoadPolicy, type TrackSet } from "hls.js/light";
 import { BackBuffer } from "./backbuffer.ts";
 import { playUntilChange } from "./boundary.ts";
 import { keepBufferedCurrent } from "./buffered.ts";
@@ -111,11 +111,14 @@ export class HlsSource implements Source {
     wrapLoader = (loader: HlsConfig["loader"]) => loader,
   ) {
     const failover = servers.clustered;
-    const plain = mode.kind === "live" ? paddingLoader(Hls.DefaultConfig.loader, () => listener.changed()) : Hls.DefaultConfig.loader;
+    // XMLHttpRequest always sends cookies to the page's origin.
+    const Http = servers.credentials === "omit" ? FetchLoader : Hls.DefaultConfig.loader;
+    const fetchSetup: HlsConfig["fetchSetup"] = ({ url }, init) => new Request(url, { ...init, credentials: servers.credentials });
+    const plain = mode.kind === "live" ? paddingLoader(Http, () => listener.changed()) : Http;
     const http = wrapLoader(plain);
     const loader = failover ? failoverLoader(http, servers) : http;
     this.movable = failover && (!mesh || !!mesh.movable);
-    this.hls = new HlsSource.build(Object.assign({}, configOf(mode), withoutText, { loader }, mesh?.config));
+    this.hls = new HlsSource.build(Object.assign({}, configOf(mode), withoutText, { loader, fetchSetup }, mesh?.config));
     mesh?.attach?.(this.hls);
     this.qualities = new Levels(this.hls, video, wish, () => listener.qualities());
     this.hls.on(Events.ERROR, (_, e) => {

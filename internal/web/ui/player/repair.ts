@@ -125,7 +125,8 @@ export class Repair {
       this.unansweredAt = now();
       player.selector.forgetSince(this.progressAt); // the outage was to blame, not a firewall or a slow link
     }
-    if (source && !(source.movable && player.played)) {
+    const blocked = !moving && servers.credentials === "omit"; // only a new source uses the spare connection
+    if (source && (blocked || !(source.movable && player.played))) {
       source.suspend();
       this.pending = "rebuild";
       if (source.realtime) source.realtime.flowing = false;

@@ -11,10 +11,10 @@ async function cluster(t: TestContext, home: string, network: Record<string, Beh
   t.mock.method(performance, "now", () => Date.now());
   const requests: string[] = [];
   const state = { reachable: [] as string[], moves: 0 };
-  t.mock.method(globalThis, "fetch", async (input: string, { signal, body }: RequestInit) => {
+  t.mock.method(globalThis, "fetch", async (input: string, { signal, body, credentials }: RequestInit) => {
     const url = new URL(input, home);
     requests.push(url.href);
-    const server = network[url.origin] ?? "down";
+    const server = network[`${url.origin} ${credentials}`] ?? network[url.origin] ?? "down";
     if (server === "down") throw new TypeError("connection refused");
     await new Promise((resolve, reject) => {
       signal?.addEventListener("abort", reject);
@@ -153,6 +153,23 @@ test("a lone node is tested again as soon as a test has timed out", async (t) =>
   await run(new Promise((resolve) => setTimeout(resolve, 300)));
   assert.equal(state.moves, 1);
   await run(status);
+});
+
+test("after an outage, an HTTPS page avoids its blocked connection for a while", async (t) => {
+  const network: Record<string, Behaviour> = { "https://a": { node: "" } };
+  const { servers, run, requests, state } = await cluster(t, "https://a", network);
+  network["https://a"] = "silent";
+  const status = servers.getLive("v", undefined).catch(() => undefined);
+  await run(new Promise((resolve) => setTimeout(resolve, 3000)));
+  network["https://a omit"] = { node: "" };
+  await run(new Promise((resolve) => setTimeout(resolve, 1000)));
+  assert.equal(state.moves, 1);
+  await run(servers.getLive("v", undefined));
+  assert.equal(requests.at(-1), "https://a/api/v1/shoal/lives/v?videoFileToken=secret");
+  await run(status);
+  assert.deepEqual([state.moves, servers.credentials], [1, "omit"]);
+  t.mock.timers.tick(30_000);
+  assert.equal(servers.credentials, "same-origin");
 });
 
 test("a slow lone node has had no outage", async (t) => {

@@ -24,6 +24,8 @@ const watchdogInterval = 100;
 const rebalanceInterval = 25_000;
 /** After this many checks without any reply, open connections are presumed dead. A lone node needs only one. */
 const outageChecks = 2;
+/** How long the spare connection is used. The usual one has recovered or been closed by then. */
+const spareDuration = 30_000;
 
 const sleep = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms));
 
@@ -31,6 +33,8 @@ interface Reply {
   origin: string;
   node: string;
   full: boolean;
+  /** What the request was sent with, if that was not the current choice. */
+  credentials?: RequestCredentials;
 }
 
 export class Servers {
@@ -57,6 +61,7 @@ export class Servers {
   private checkedAt = -Infinity;
   private checking: Promise<void> | undefined;
   private failedChecks = 0;
+  private spareUntil = -Infinity;
 
   constructor(home: string) {
     this.origin = this.home = home;
@@ -67,7 +72,16 @@ export class Servers {
     return this.node !== "" && !this.remoteVideo;
   }
 
+  /**
+   * "omit" for a while after an outage. Requests to an HTTPS origin share one HTTP/2 connection, which TCP's
+   * backoff keeps silent for about as long again as the outage lasted. Requests without cookies get a spare one.
+   */
+  get credentials(): RequestCredentials {
+    return performance.now() < this.spareUntil ? "omit" : "same-origin";
+  }
+
   nextVideo(): void {
+    this.spareUntil = -Infinity; // there is no token for it yet
     this.token = undefined;
     this.assigned = false;
   }
@@ -96,19 +110,21 @@ export class Servers {
   /** Requests a video's details from the current node. */
   async getLive(ref: string, token: string | undefined, preview?: true): Promise<Live> {
     const { origin } = this;
+    const credentials = preview ? "same-origin" : this.credentials;
+    const cookies = origin === this.home && credentials !== "omit";
     const began = performance.now();
     const watchdog = setInterval(
       () => performance.now() - began >= silenceTimeout && void this.test(),
       watchdogInterval,
     );
     try {
-      const live = await getLive(ref, origin === this.home ? token : (token ?? this.token), preview, this.prefix);
+      const live = await getLive(ref, cookies ? token : (token ?? this.token), preview, this.prefix, credentials);
       if (!this.node && performance.now() - began > probeTimeout) this.failedChecks = 0; // it is slow, not down
       return this.received(live, origin);
     } catch (e) {
       if (!(e instanceof Failure)) throw e;
       if (e.status === 0 || e.status >= 500) await this.test(this.node !== "");
-      if (origin === this.home || ![401, 403, 404].includes(e.status)) throw e;
+      if (cookies || ![401, 403, 404].includes(e.status)) throw e;
       // The token has expired or was revoked, and only the page's node knows the viewer's login.
       this.token = undefined;
       const live = await getLive(ref, token).catch((refusal) => {
@@ -207,6 +223,14 @@ export class Servers {
     const own = usable(origin);
     const ownFailed = new Promise<void>((resolve) => own.catch(() => resolve()));
     const again = sleep(secondProbe).then(() => (this.failedChecks > 0 && !stop.signal.aborted ? usable(origin) : own));
+    const otherConnection = async (delay: number): Promise<Reply> => {
+      await sleep(delay);
+      const credentials = this.credentials === "omit" ? "same-origin" : "omit";
+      return { ...(await this.probe(origin, stop.signal, credentials)), credentials };
+    };
+    const blocked = this.failedChecks > 0 && !newcomer && origin === this.home && origin.startsWith("https:");
+    // A proxy may refuse requests without cookies.
+    const spare = blocked ? [0, secondProbe].map((delay) => otherConnection(delay).catch(() => own)) : [];
     const origins = [...new Set([...this.known.values(), this.home])].filter((url) => url !== origin);
     const others = shuffled(this.pinned ? [] : origins).map(async (url, i) => {
       await Promise.race([ownFailed, sleep(headStart)]);
@@ -218,17 +242,18 @@ export class Servers {
       await Promise.race([ownFailed, sleep(Math.max(minGrace, performance.now() - began))]);
       return reply;
     });
-    const winner = await Promise.any([Promise.race([own, again]), ...others]).catch(() => undefined);
+    const winner = await Promise.any([Promise.race([own, again, ...spare]), ...others]).catch(() => undefined);
     clearTimeout(timer);
     stop.abort();
     if (!winner && !newcomer) this.failedChecks++;
     if (!winner || origin !== this.origin) return;
+    if (winner.credentials) this.spareUntil = winner.credentials === "omit" ? performance.now() + spareDuration : 0;
     this.failedOver ||= !newcomer && winner.node !== this.node;
     this.move(winner);
   }
 
-  private async probe(origin: string, signal: AbortSignal): Promise<Reply> {
-    const list = await getServers(origin, signal);
+  private async probe(origin: string, signal: AbortSignal, credentials = this.credentials): Promise<Reply> {
+    const list = await getServers(origin, signal, credentials);
     const expected = [...this.known].find(([, url]) => url === origin)?.[0];
     // On another network, the same private address can belong to an unrelated server.
     const recognized = list ? this.known.has(list.node) : this.otherVersions.has(expected ?? "");

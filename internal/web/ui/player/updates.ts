@@ -97,7 +97,7 @@ export class Updates extends Poller<Live> {
 
   private onLive(live: Live): void {
     const { player } = this;
-    if (player.phase === "buffering") player.adapt();
+    if (player.phase === "buffering" && player.repair.pending !== "rebuild") player.adapt();
     const { source, opening, mode, phase, repair } = player;
     if (!(source || opening) || mode.kind === "replay" || (source?.way === "mesh" && !live.mesh)) {
       player.open({ kind: "live" });
