@@ -14,7 +14,7 @@ export interface Connection {
 const headStart = 300;
 let patience = 500;
 
-const sleep = (ms: number) => new Promise<undefined>((resolve) => setTimeout(resolve, ms));
+export const sleep = (ms: number) => new Promise<undefined>((resolve) => setTimeout(resolve, ms));
 
 // @moq/qmux needs this method, which Safari has only since 17.4.
 if (!("withResolvers" in Promise)) {
@@ -64,7 +64,8 @@ function openWebTransport({ webTransportUrl, certificateHash }: Endpoint): WebTr
 }
 
 function openWebSocket({ url }: Endpoint): WebTransport {
-  const config = { maxData: 8n << 20n, maxStreamDataUni: 4n << 20n }; // the defaults throttle distant viewers
+  // The default windows throttle distant viewers, and an idle timeout would make each of them send keep-alives.
+  const config = { maxData: 8n << 20n, maxStreamDataUni: 4n << 20n, maxIdleTimeout: 0n };
   return new Session(sessionUrl(url), { protocols: [`qmux-01.${protocol}`], config });
 }
 

@@ -18,6 +18,8 @@ export interface Sink {
 }
 
 export class Renditions implements Qualities {
+  /** Bytes of video received so far. */
+  received = 0;
   private readonly ladder = new Ladder(firstHold);
   private chosen: number;
   private current: Track;
@@ -79,6 +81,7 @@ export class Renditions implements Qualities {
     let started = false;
     this.unsubscribe = this.subscriber.subscribe(track.name, {
       received: (bytes) => {
+        this.received += bytes;
         const throughput = lag.received(bytes, this.now());
         if (throughput !== undefined) this.check(throughput);
       },

@@ -4,7 +4,7 @@ import { addSourceBuffer } from "../player/mp3.ts";
 import type { Position, QualityWish, Source, SourceListener } from "../player/source.ts";
 import { TrackBuffer } from "./buffer.ts";
 import { parseCatalog, type Section, type Track } from "./catalog.ts";
-import { type Connection, connect, type Endpoint } from "./connect.ts";
+import { type Connection, connect, type Endpoint, sleep } from "./connect.ts";
 import { Renditions } from "./renditions.ts";
 import { catalogTrack, type Frame, Subscriber } from "./subscriber.ts";
 import { interval, Watchdog } from "./watchdog.ts";
@@ -25,6 +25,8 @@ const pauseTimeout = 10;
 const chunkInterval = 0.1;
 /** Latency is corrected when it is this far from its target, in s. */
 const tolerance = 0.03;
+/** A ping that takes this much longer than the round trip is waiting behind a backlog. In s. */
+const queueing = 0.1;
 /** How many appends the live edge is estimated from. */
 const edgeHistory = 60;
 
@@ -41,6 +43,7 @@ export class PushSource implements Source {
   private tracks = "";
   private bytes = 0;
   private pausedFor = 0;
+  private idleFor = 0;
   private roundTrip = 0;
   /** How much longer than chunkInterval a crowded server holds frames back, in s. */
   private batching = 0;
@@ -124,6 +127,7 @@ export class PushSource implements Source {
     const { session, way } = await connect(this.options.endpoint, this.suspended.signal);
     this.way = way;
     const subscriber = new Subscriber(session, (media) => this.watchdog.received(media));
+    this.video.addEventListener("waiting", () => this.onWaiting(subscriber), { signal: this.suspended.signal });
     subscriber.subscribe(catalogTrack, {
       frame: (frame) => {
         try {
@@ -210,6 +214,21 @@ export class PushSource implements Source {
     }
   }
 
+  /**
+   * Lowers the quality if a stall is the link's fault, and not the encoder's. TCP may deliver nothing for a second
+   * after the bandwidth has dropped, and all that the server sends meanwhile must arrive before the new track.
+   */
+  private async onWaiting(subscriber: Subscriber): Promise<void> {
+    const { video, qualities } = this;
+    if (!qualities || qualities.heights.length < 2 || video.seeking || video.played.length === 0) return;
+    const [before, wait] = [qualities.received, this.roundTrip + queueing];
+    const reply = subscriber.ping().catch(() => 0);
+    // The second timer lets a page that was busy read its reply first.
+    const timeout = sleep(wait * 800).then(() => sleep(wait * 200));
+    if ((await Promise.race([reply, timeout])) !== undefined || this.suspended.signal.aborted) return;
+    qualities.check((8 * (qualities.received - before)) / wait);
+  }
+
   private schedule(subscriber: Subscriber, count: number): void {
     clearTimeout(this.timer);
     this.timer = setTimeout(() => this.poll(subscriber, count), interval * 1000);
@@ -217,8 +236,9 @@ export class PushSource implements Source {
 
   private poll(subscriber: Subscriber, count: number): void {
     const { paused, currentTime } = this.video;
-    // Without media, only pings show that the connection is alive.
-    if (count < 4 || count % 16 === 0 || this.bytes === 0) void this.ping(subscriber);
+    // The first pings measure the round trip. Without media, later ones show that the connection is alive.
+    this.idleFor = this.bytes === 0 ? this.idleFor + interval : 0;
+    if (count < 4 || this.idleFor > interval) void this.ping(subscriber);
     if (count > 0) this.listener.loaded(this.bytes, interval);
     this.qualities?.check();
     const failure = this.watchdog.check(!paused && currentTime === this.playhead);

@@ -8,16 +8,20 @@ import type { Qualities, QualityWish } from "./source.ts";
 /** A stall is the connection's fault only if the buffer is this short and the playlist has more media. In s. */
 const emptyBuffer = 0.25;
 const availableAhead = 0.5;
+/** A part is abandoned if the buffer is empty and it has taken this many times its duration. */
+const overdue = 1.5;
+const overdueInterval = 50; // ms
 
 const now = () => performance.now() / 1000;
 
 export class Levels implements Qualities {
   private readonly ladder = new Ladder();
   private chosen: number;
+  private buffered = { level: -1, overlaps: false };
 
   constructor(
     private readonly hls: Hls,
-    video: HTMLVideoElement,
+    private readonly video: HTMLVideoElement,
     wish: QualityWish,
     changed: () => void,
   ) {
@@ -49,6 +53,11 @@ export class Levels implements Qualities {
       );
       this.steer();
     });
+    hls.on(Events.BUFFER_APPENDED, (_, { frag, part }) => {
+      if (part && frag.type === "main") this.showNewLevel(frag.level, part);
+    });
+    const timer = setInterval(() => this.checkPart(), overdueInterval);
+    hls.on(Events.DESTROYING, () => clearInterval(timer));
     const stalled = () => {
       const details = hls.latestLevelDetails;
       if (!details || video.seeking || video.played.length === 0 || details.edge - video.currentTime < availableAhead)
@@ -80,12 +89,36 @@ export class Levels implements Qualities {
     return this.hls.lowLatencyMode && !!this.hls.latestLevelDetails?.partTarget;
   }
 
-  private steer(): void {
+  /** A new level starts at a keyframe behind the playhead. Without a seek, video would freeze until the next one. */
+  private showNewLevel(level: number, { start, end }: { start: number; end: number }): void {
+    const { video, buffered } = this;
+    if (level !== buffered.level) buffered.overlaps = buffered.level >= 0 && start < video.currentTime;
+    buffered.level = level;
+    if (!buffered.overlaps || end < video.currentTime + emptyBuffer) return;
+    buffered.overlaps = false;
+    video.currentTime += 0;
+  }
+
+  /** Steps down without waiting for a part that arrives too slowly. No reply at all is an outage instead. */
+  private checkPart(): void {
+    const { hls, video } = this;
+    const { frag } = hls.inFlightFragments.main;
+    const { stats, context } = frag?.loader ?? {};
+    if (!stats?.loading.first || stats.loading.end || !context?.part || frag?.level !== hls.loadLevel) return;
+    const elapsed = now() - stats.loading.start / 1000;
+    if (elapsed < overdue * context.part.duration || video.played.length === 0) return;
+    if ((hls.mainForwardBufferInfo?.len ?? 0) <= emptyBuffer) this.steer((8 * stats.loaded) / elapsed);
+  }
+
+  private steer(throughput?: number): void {
     const { hls, chosenLevel } = this;
     if (!this.lowLatency || this.heights.length < 2 || hls.loadLevel < 0) return;
     const rates = hls.levels.map((l) => l.averageBitrate);
-    const level = chosenLevel >= 0 ? chosenLevel : this.ladder.next(rates, hls.loadLevel, now());
+    const level = chosenLevel >= 0 ? chosenLevel : this.ladder.next(rates, hls.loadLevel, now(), throughput);
     if (level === hls.manualLevel) return;
     hls.loadLevel = level;
+    // hls.js would first load all of the segment's parts that it knows of.
+    const { frag } = hls.inFlightFragments.main;
+    if (frag && frag.level > level) frag.abortRequests();
   }
 }
