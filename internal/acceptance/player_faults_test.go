@@ -1,6 +1,7 @@
 package acceptance
 
 import (
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -20,6 +21,9 @@ const watchFreezes = `{
 	window.freezes = [], window.messages = [];
 	const began = since;
 	console.info = (...words) => messages.push([Date.now() - began, 'ms:', ...words].join(' '));
+	for (const type of ['emptied', 'waiting', 'seeking', 'playing', 'resize']) {
+		video.addEventListener(type, () => console.info(type, 'at', video.currentTime.toFixed(2)));
+	}
 	setInterval(() => {
 		const now = Date.now(), total = video.getVideoPlaybackQuality().totalVideoFrames;
 		if (total === frames || total === 0) return;
@@ -39,7 +43,9 @@ func TestViewerNetworkFaults(t *testing.T) {
 	network := testnet.New(t, testenv.Seed(t, 1))
 	server, viewer := network.Host(t, "node"), network.Host(t, "viewer")
 	good := testnet.Rule{Delay: 10 * time.Millisecond}
-	o := moqOptions("--http", server.Addr.String()+":8080")
+	// WebTransport needs an HTTPS page, and a port that the viewer can reach.
+	plain, secure := server.Addr.String()+":8080", server.Addr.String()+":8443"
+	o := moqOptions("--http", plain, "--https", secure, "--webtransport", secure, "--tls.local-ca", "--tls.hosts", server.Addr.String())
 	o.HTTP = server.HTTP()
 	var n *node.Node
 	if err := server.Do(func() { n = node.Start(t, o) }); err != nil || n == nil {
@@ -50,32 +56,46 @@ func TestViewerNetworkFaults(t *testing.T) {
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
 	running.Go(func() { _ = server.Do(func() { _ = publisher.Run(t.Context()) }) }) // a failure stops playback
-	b := browser.StartIn(t, viewer.Namespace(), "no-proxy-server")
+	b := browser.StartIn(t, viewer.Namespace(), "no-proxy-server", "ignore-certificate-errors")
+	time.Sleep(2 * time.Second) // just after its start, Chromium may abort requests with ERR_NETWORK_CHANGED
 
-	for transport, name := range map[string]string{"websocket": "WebSocket", "hls": "HLS"} {
+	for _, tc := range []struct{ transport, scheme, host string }{
+		{"WebTransport", "https", secure},
+		{"WebSocket", "http", plain},
+		{"WebSocket", "https", secure}, // all requests share one HTTP/2 connection, which an outage blocks
+		{"HLS", "http", plain},
+		{"HLS", "https", secure},
+	} {
+		name, over := tc.transport, tc.transport+" and "+tc.scheme
+		url := tc.scheme + "://" + tc.host + "/videos/embed/stage?autoplay=1&transport=" + strings.ToLower(name)
 		open := func(t *testing.T) *browser.Page {
 			network.All(good)
 			p := b.Open(t, smallWindow)
-			openOver(t, p, n.URL("/videos/embed/stage?autoplay=1&transport="+transport), name)
+			openOver(t, p, url, name)
 			chooseQuality(p, 360) // a busy machine may have caused a step down already
 			showsHeight(p, "=== 360")
 			chooseQuality(p, 0)
+			awaitProgress(p, 3) // the player corrects its latency more freely in its first seconds
 			p.Do(watchFreezes)
 			t.Cleanup(func() { t.Log(browser.Eval[string](p, `messages.join('\n')`)) })
 			return p
 		}
-		t.Run("outage over "+transport, func(t *testing.T) {
+		t.Run("outage over "+over, func(t *testing.T) {
 			p := open(t)
 			network.Isolate(viewer)
 			time.Sleep(5 * time.Second)
 			network.Heal()
 			healed := time.Now()
+			p.Do(`console.info('the network is back')`)
 			p.Wait(patience, `freezes.some(f => f.to - f.from > 3000)`)
 			awaitFrames(p, 3*rate)
 			freezes := browser.Eval[[]freeze](p, `freezes`)
 			testenv.Within(t, "resuming after the outage", time.UnixMilli(freezes[len(freezes)-1].To).Sub(healed), 1500*time.Millisecond)
+			if testenv.Bench() && !browser.Eval[bool](p, playsOver(name)+` && document.querySelector('video').videoHeight === 360`) {
+				t.Errorf("want the main quality over %s again", name)
+			}
 		})
-		t.Run("slow link over "+transport, func(t *testing.T) {
+		t.Run("slow link over "+over, func(t *testing.T) {
 			p := open(t)
 			network.All(testnet.Rule{Delay: good.Delay, Rate: 600_000})
 			showsHeight(p, "=== 90")

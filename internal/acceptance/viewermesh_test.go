@@ -13,6 +13,7 @@ import (
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/browser/paint"
 	testnet "shoal/internal/testkit/net"
+	"shoal/internal/testkit/testenv"
 )
 
 // meshSite is a stream with sharing on, served from a plain-HTTP origin that is not localhost.
@@ -82,6 +83,20 @@ func TestMeshTwoTabs(t *testing.T) {
 	for _, c := range second.Complaints() {
 		t.Errorf("page error: %s", c)
 	}
+}
+
+// TestMeshRootPush plays as the only viewer, who is the root of every tree.
+func TestMeshRootPush(t *testing.T) {
+	testenv.SoakOnly(t)
+	p := newMeshSite(t, paint.Clip(t, 4*time.Second, 10, 20)).watch(smallWindow)
+	p.Click(".control.stats")
+	p.Do(`{
+		const restart = () => window.requestedAt = document.querySelector('video').currentTime;
+		restart();
+		new PerformanceObserver(list => list.getEntries().some(e => /\.(mp4|m3u8)/.test(e.name)) && restart()).observe({type: 'resource'});
+	}`)
+	// This is twice what the player buffers, so the media has come through the WebSocket.
+	p.Wait(unhurried, `document.querySelector('video').currentTime > requestedAt + 6 && `+statistic("Connected peers")+" === 0")
 }
 
 // probeMesh joins a swarm, whose first message holds the playlist.
