@@ -5,6 +5,7 @@ package federation
 import (
 	"context"
 	"crypto/x509"
+	"image/color"
 	"log/slog"
 	"net/http"
 	"net/netip"
@@ -103,6 +104,8 @@ type Options struct {
 type Service struct {
 	// Icon returns the path of the instance's logo for feeds, or "". It may be set before Mount.
 	Icon func(context.Context) string
+	// Accent returns the colour of generated podcast artwork, or false. It may be set before Mount.
+	Accent func() (color.RGBA, bool)
 
 	o             Options
 	comments      *comments.Store

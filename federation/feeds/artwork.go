@@ -29,7 +29,11 @@ func (h *Handler) artworkOf(ctx context.Context, c *catalog.Channel) (path strin
 	avatar = all[avatars.Slot{OwnerType: avatars.Channel, Owner: c.ID, Kind: avatars.Avatar}]
 	version := avatar.Name
 	if version == "" {
-		sum := sha256.Sum256([]byte(c.DisplayName))
+		shown := []byte(c.DisplayName)
+		if accent, ok := h.Accent(); ok {
+			shown = append(shown, 0, accent.R, accent.G, accent.B)
+		}
+		sum := sha256.Sum256(shown)
 		version = hex.EncodeToString(sum[:8])
 	}
 	return fmt.Sprintf("%s%d-%s.jpg", artworkPrefix, c.ID, version), avatar, err
@@ -81,6 +85,9 @@ func (h *Handler) serveArtwork(w http.ResponseWriter, r *http.Request) error {
 // renderArtwork enlarges an avatar that was uploaded before avatars were stored in this size.
 func (h *Handler) renderArtwork(ctx context.Context, c *catalog.Channel, avatar avatars.Image) ([]byte, error) {
 	if avatar.Name == "" || h.FaceFile == nil {
+		if accent, ok := h.Accent(); ok {
+			return poster.ArtworkCardIn(accent, c.DisplayName)
+		}
 		return poster.ArtworkCard(c.DisplayName)
 	}
 	body, err := h.FaceFile(ctx, avatar.Name, avatars.Avatar, poster.ArtworkSize)

@@ -3,6 +3,7 @@ package feeds
 import (
 	"context"
 	"errors"
+	"image/color"
 	"net/http"
 	"path"
 	"strings"
@@ -53,6 +54,8 @@ type Options struct {
 	Faces func(ctx context.Context) (map[avatars.Slot]avatars.Image, error)
 	// Icon returns the path of the instance's logo, or "". It may be nil.
 	Icon func(context.Context) string
+	// Accent returns the colour of generated artwork, or false for the default. It may be nil.
+	Accent func() (color.RGBA, bool)
 	// Mutes returns the accounts and hosts that a user mutes.
 	Mutes func(ctx context.Context, user int64) (catalog.Muted, error)
 	// Origin returns the instance's origin as the client sees it, such as
@@ -84,6 +87,9 @@ type Handler struct {
 func New(o Options) *Handler {
 	if o.Sizes == nil {
 		o.Sizes = func(v *catalog.Video) (main, audio int64) { return o.Size(v), 0 }
+	}
+	if o.Accent == nil {
+		o.Accent = func() (color.RGBA, bool) { return color.RGBA{}, false }
 	}
 	if o.Podcast == nil {
 		o.Podcast = func(context.Context, int64) (podcasts.Settings, error) { return podcasts.Default, nil }

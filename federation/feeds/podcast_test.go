@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"html"
 	"image"
+	"image/color"
 	"image/jpeg"
 	"image/png"
 	"net/http"
@@ -81,6 +82,26 @@ func TestDescriptionStaysText(t *testing.T) {
 		got := s.podcast().text("description")
 		if strings.Contains(got, "<") || html.UnescapeString(got) != text || strings.HasPrefix(text, "Rock") && got != text {
 			t.Errorf("description of %q = %q", text, got)
+		}
+	}
+}
+
+func TestArtworkInBrandColor(t *testing.T) {
+	t.Parallel()
+	s := newStand(t)
+	plain, _, _ := s.feeds.artworkOf(t.Context(), &s.channel)
+	s.feeds.Accent = func() (color.RGBA, bool) { return color.RGBA{0xff, 0x90, 0x90, 0xff}, true }
+	branded := s.get(plain).Header().Get("Location")
+	if branded == "" {
+		t.Fatal("the URL is unchanged, so directories would keep the old artwork")
+	}
+	img, err := jpeg.Decode(s.get(branded).Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, y := range []int{0, img.Bounds().Dy() - 1} { // the background and the stripe
+		if r, g, _, _ := img.At(0, y).RGBA(); r <= g {
+			t.Errorf("row %d is %v, want a shade of red", y, img.At(0, y))
 		}
 	}
 }

@@ -56,7 +56,7 @@ func newSite(n *features) (*site, error) {
 	n.mux.Handle("GET "+branding.Prefix, brand)
 	pages.UseBrand(content.Brand(brand), api.Origin)
 	n.gallery.UseAccent(brand.Accent)
-	n.federation.Icon = brand.Icon
+	n.federation.Icon, n.federation.Accent = brand.Icon, brand.Accent
 
 	previews := cards.New(n.catalog, n.avatars, api.Origin)
 	lists := playlists.New(n.cluster, n.cluster)

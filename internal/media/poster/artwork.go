@@ -2,6 +2,7 @@ package poster
 
 import (
 	"image"
+	"image/color"
 	"io"
 
 	"golang.org/x/image/draw"
@@ -28,7 +29,10 @@ func Artwork(r io.Reader) ([]byte, error) {
 }
 
 // ArtworkCard draws artwork that shows a name, or its initials if the font lacks its script.
-func ArtworkCard(name string) ([]byte, error) {
+func ArtworkCard(name string) ([]byte, error) { return ArtworkCardIn(accent, name) }
+
+// ArtworkCardIn is like ArtworkCard with another accent colour, as for CardIn.
+func ArtworkCardIn(accent color.RGBA, name string) ([]byte, error) {
 	const points, maxLines, inset = 150, 6, 120
 	fonts, err := loadFonts()
 	if err != nil {
@@ -37,9 +41,7 @@ func ArtworkCard(name string) ([]byte, error) {
 	renderLock <- struct{}{}
 	defer func() { <-renderLock }()
 	dst := image.NewRGBA(image.Rect(0, 0, ArtworkSize, ArtworkSize))
-	for y := range ArtworkSize {
-		draw.Draw(dst, image.Rect(0, y, ArtworkSize, y+1), image.NewUniform(mixColors(colorRaised, colorBackground, float64(y)/ArtworkSize)), image.Point{}, draw.Src)
-	}
+	drawGradient(dst, accent)
 	draw.Draw(dst, image.Rect(0, ArtworkSize-inset/2, ArtworkSize, ArtworkSize), image.NewUniform(accent), image.Point{}, draw.Src)
 	text, whole := fonts.filterSupported(name)
 	if !whole {

@@ -69,16 +69,22 @@ type card struct {
 	image  *image.RGBA
 }
 
+// drawGradient fills dst with a dark gradient that suits the accent colour tint.
+func drawGradient(dst *image.RGBA, tint color.RGBA) {
+	top, bottom := colorRaised, colorBackground
+	if tint != accent { // a branded site
+		top, bottom = mixColors(color.RGBA{0x20, 0x20, 0x20, 0xff}, tint, 0.12), mixColors(color.RGBA{}, tint, 0.1)
+	}
+	size := dst.Bounds().Size()
+	for y := range size.Y {
+		shade := mixColors(top, bottom, float64(y)/float64(size.Y))
+		draw.Draw(dst, image.Rect(0, y, size.X, y+1), image.NewUniform(shade), image.Point{}, draw.Src)
+	}
+}
+
 // drawBackground draws a pattern derived from seed, so that cards look different.
 func (c *card) drawBackground(seed string) {
-	top, bottom := colorRaised, colorBackground
-	if c.accent != accent { // a branded site
-		top, bottom = mixColors(color.RGBA{0x20, 0x20, 0x20, 0xff}, c.accent, 0.12), mixColors(color.RGBA{}, c.accent, 0.1)
-	}
-	for y := range PreviewHeight {
-		shade := mixColors(top, bottom, float64(y)/PreviewHeight)
-		draw.Draw(c.image, image.Rect(0, y, PreviewWidth, y+1), image.NewUniform(shade), image.Point{}, draw.Src)
-	}
+	drawGradient(c.image, c.accent)
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(seed)) // never fails
 	n := h.Sum64()
