@@ -67,7 +67,8 @@ func (s *probeResult) taggedName(kind string) string {
 	}
 	name := string(tags.Title)
 	if artist := string(cmp.Or(tags.Artist, tags.AlbumArtist)); artist != "" && name != "" {
-		name = artist + " - " + name
+		// ffprobe joins the repeated tags of FLAC and Ogg files with semicolons.
+		name = strings.ReplaceAll(strings.ReplaceAll(artist, "; ", ";"), ";", ", ") + " - " + name
 	}
 	units := utf16.Encode([]rune(name))
 	if len(units) < minName || strings.ContainsRune(name, utf8.RuneError) {

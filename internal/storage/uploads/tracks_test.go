@@ -71,6 +71,7 @@ func TestTracks(t *testing.T) {
 func TestTaggedName(t *testing.T) {
 	for tags, want := range map[string]string{
 		`"ARTIST": " Nina  ", "TITLE": "Feeling\r\nGood"`:       "Nina - Feeling Good",
+		`"ARTIST": "Nina;Ray; Ella", "TITLE": "A;B"`:            "Nina, Ray, Ella - A;B",
 		`"album_artist": "Nina", "title": "=1+1"`:               "Nina - =1+1",
 		`"artist": "Unknown Artist", "title": "Track 01"`:       "",
 		`"title": "E\u0301te\u0301"`:                            "Été",
