@@ -174,6 +174,14 @@ func (p tab) awaitPlayback() {
 	p.Wait(timeout, fmt.Sprint(playing, " > 3 + ", browser.Eval[float64](p.Page, `document.querySelector("#player video").currentTime`)))
 }
 
+// awaitLevel presses a key, which a browser requires for Web Audio, and waits for the studio's meter.
+func (p tab) awaitLevel() {
+	p.t.Helper()
+	p.Wait(timeout, `document.querySelector("#level-meter")`)
+	p.Press("x")
+	p.Wait(timeout, `Number(document.querySelector("#level-meter").ariaValueNow ?? -60) > -60`)
+}
+
 // streamKey reveals and returns the key in the studio.
 func (p tab) streamKey() string {
 	return browser.Eval[string](p.Page, `{

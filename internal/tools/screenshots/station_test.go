@@ -92,6 +92,7 @@ func TestStation(t *testing.T) {
 	p.click("Source")
 	p.await("High Tide")
 	p.await("Icecast mountpoint")
+	p.awaitLevel()
 	p.shoot("station-studio", "")
 
 	source.Kill()

@@ -50,6 +50,7 @@ func TestVenue(t *testing.T) {
 	encoder := s.ffmpeg(encode...)
 	p.await("You are rehearsing")
 	p.awaitPlayback()
+	p.awaitLevel()
 	p.shoot("venue-rehearsal", "")
 	phone.await("Add to calendar")
 
@@ -58,6 +59,7 @@ func TestVenue(t *testing.T) {
 	p.Reload()
 	p.await("Live for")
 	p.awaitPlayback()
+	p.awaitLevel()
 	p.shoot("studio", "")
 
 	p.click("Break")
