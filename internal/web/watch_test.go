@@ -94,7 +94,7 @@ func TestBackInTime(t *testing.T) {
 	})
 	t.Run("to now", func(t *testing.T) {
 		p.Click(".edge")
-		p.Wait(soon, playing+` && document.querySelector('.edge.at')`)
+		p.Wait(soon, playing+` && document.querySelector('.edge.at') && `+seekWords+` === ''`)
 		before := s.count("/dvr")
 		advances(t, p, 3)
 		if n := s.count("/dvr"); n != before {

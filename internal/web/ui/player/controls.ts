@@ -146,7 +146,7 @@ export class Controls {
 
   private showEdge(): void {
     const { player } = this;
-    const on = !player.replaying && (player.phase === "playing" || player.phase === "buffering");
+    const on = !player.replaying && !(player.video.paused && player.video.played.length === 0) && (player.phase === "playing" || player.phase === "buffering");
     this.edge.hidden = !on;
     if (!on) return;
     const { paused } = player.video;

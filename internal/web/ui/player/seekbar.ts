@@ -34,8 +34,8 @@ export class SeekBar {
   private draw(place: Place): void {
     const { input } = this;
     input.max = String(Math.floor(place.length));
-    // The edge is the end of the bar, though a second or two lie between.
-    const at = place.live && (place.length - place.at <= atEdge || this.player.rewind.isLive()) ? place.length : place.at;
+    // Only a viewer who has rewound is shown a distance. For the others, Play returns to the edge.
+    const at = place.live && (place.length - place.at <= atEdge || !this.player.rewind.held) ? place.length : place.at;
     input.value = String(Math.floor(at));
     this.write({ ...place, at });
   }
@@ -44,7 +44,7 @@ export class SeekBar {
     const { input } = this;
     input.style.setProperty("--part", `${place.length > 0 ? (100 * place.at) / place.length : 0}%`);
     const behind = place.length - place.at;
-    const words = place.live ? (behind < 1 ? t("player.atEdge") : `−${figures(behind)}`) : `${figures(place.at)} / ${figures(place.length)}`;
+    const words = place.live ? (behind < 1 ? "" : `−${figures(behind)}`) : `${figures(place.at)} / ${figures(place.length)}`;
     if (this.figures.textContent !== words) this.figures.textContent = words;
     input.setAttribute("aria-valuetext", this.spoken(place, behind));
     if (place.live && behind >= 1) this.clock.textContent = clock(new Date(Date.now() - behind * 1000));
