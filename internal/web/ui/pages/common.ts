@@ -19,15 +19,16 @@ export function startPage(): void {
   const choice = document.querySelector<HTMLSelectElement>("#language");
   if (!choice) return; // an embedded player has none
   // A narrow screen has room for "FR" only.
-  const short = matchMedia("(max-width: 26rem)").matches;
-  choice.replaceChildren(...[...languages].map(([code, { name }]) => el("option", { value: code, lang: code }, short ? code.toUpperCase() : name)));
+  const narrow = matchMedia("(max-width: 26rem)");
   const notice = el("span", { id: "translation-notice" });
   document.querySelector("footer.bottom")?.append(notice);
   const show = () => {
+    choice.replaceChildren(...[...languages].map(([code, { name }]) => el("option", { value: code, lang: code }, narrow.matches ? code.toUpperCase() : name)));
     choice.value = language();
     notice.textContent = languages.get(language())?.notice ?? "";
   };
   show();
+  narrow.addEventListener("change", show); // a phone was turned
   document.addEventListener("shoal:language", show);
   choice.addEventListener("change", () => void chooseLanguage(choice.value).then(show));
   find("#language-choice").hidden = false;
