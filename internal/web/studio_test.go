@@ -197,6 +197,7 @@ func TestStudio(t *testing.T) {
 	t.Run("interrupted", func(t *testing.T) {
 		stop()
 		p.Wait(soon, announced(`/^The encoder has stopped/`)+` && document.querySelector('#event').dataset.tone === 'error'`)
+		p.Wait(soon, contains("#state", "Interrupted"))
 	})
 	t.Run("end", func(t *testing.T) {
 		p.Click("#end")

@@ -29,10 +29,12 @@ export class Header {
 
   show(s: Studio, page: PageState): void {
     const { live, state } = s;
-    const name = live.onBreak ? "break" : s.rehearsalRunning && !isOpen(s) ? "rehearsal" : state;
+    // Viewers may see a break while the source is lost, but the studio must tell the two apart.
+    const name = s.paused && state === "interrupted" ? "break" : s.rehearsalRunning && !isOpen(s) ? "rehearsal" : state;
     this.showTitle(live, name);
     const since = find("#since");
-    if (s.session && isOpen(s)) say(since, "live.running", { time: figures(s.session.seconds) });
+    if (s.session && state === "live") say(since, "live.running", { time: figures(s.session.seconds) });
+    else if (s.session && isOpen(s)) say(since, "card.since", { time: time(new Date(s.session.start)) });
     else if (live.scheduledAt) say(since, "card.starts", { time: time(new Date(live.scheduledAt)) });
     else if (s.since && name === "ended") say(since, "card.ended", { time: time(new Date(s.since)) });
     else hush(since);

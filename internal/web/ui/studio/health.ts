@@ -41,7 +41,7 @@ export class Health {
       last,
     );
     this.frames.root.hidden = radio;
-    find("#charts").hidden = samples.length === 0;
+    find("#charts").hidden = samples.length === 0 || !!s.fallback; // only encoders are measured
 
     const figures = sending ? figuresOf(s).filter(([, value]) => value !== "") : [];
     refill(find("#figures"), figures, () =>
@@ -63,9 +63,9 @@ export class Health {
   }
 }
 
-function figuresOf({ live, delivery, encoder, protocol, frameRate, keyInterval }: Studio): [Key, string][] {
+function figuresOf({ live, delivery, encoder, protocol, fallback, frameRate, keyInterval }: Studio): [Key, string][] {
   const source: [Key, string][] = [
-    ["live.figure.encoder", [encoder, protocol].filter(Boolean).join(" · ")],
+    ["live.figure.encoder", fallback ? "" : [encoder, protocol].filter(Boolean).join(" · ")],
     ["live.figure.picture", live.width > 0 ? `${live.width} × ${live.height}` : ""],
     ["live.figure.frames", frameRate > 0 ? fps(frameRate, frameRate % 1 > 0.05 ? 2 : 0) : ""],
     ["live.figure.keys", keyInterval > 0 ? `${number(keyInterval, 1)} s` : ""],

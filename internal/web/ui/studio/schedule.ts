@@ -110,6 +110,10 @@ const make: MakePanel = async (context) => {
       slots: slots.map((slot) => slot.read()),
       includePrivate: includePrivate.checked,
     }),
+    status: ({ status }) => {
+      // The job also waits while a presenter is on the air.
+      if (status[0]?.state === "waiting") say(find(".badge", element), "panel.fallback.standby");
+    },
   });
   find(".feature-body", element).append(start);
   element.addEventListener("toggle", async () => {

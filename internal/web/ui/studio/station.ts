@@ -4,6 +4,7 @@ import type { Reply, SettingOf } from "../api/types.ts";
 import { copyField } from "../clipboard.ts";
 import { el, refill } from "../dom.ts";
 import { say } from "../i18n.ts";
+import { addressFor } from "../share.ts";
 import "../words/station.ts";
 import { type Context, type MakePanel, row, settingPanel, text } from "./panel.ts";
 
@@ -31,6 +32,8 @@ const make: MakePanel = async (context) => {
     text("option", "panel.station.mp3", { value: "mp3" }),
     text("option", "panel.station.aac", { value: "aac" }),
   );
+  // Listeners may be unable to use this page's address, or to trust its certificate.
+  const base = (await addressFor(context.uuid)) ?? location.href;
   const addresses = el("div", { class: "fields" });
   const panel = settingPanel<SettingOf<"getStationSetting">>(context, {
     name: "station",
@@ -46,7 +49,7 @@ const make: MakePanel = async (context) => {
       codec.value = value?.codec ?? "mp3";
       addresses.hidden = name.value === "";
       refill(addresses, name.value, () => [
-        copyField("panel.station.url", new URL(`/listen/${name.value}`, location.href).href),
+        copyField("panel.station.url", new URL(`/listen/${name.value}`, base).href),
       ]);
     },
     read: () => ({ name: name.value, codec: codec.value }),

@@ -65,7 +65,7 @@ function showRecording(s: Studio): void {
   const seconds = kept ? diskSeconds(s) : undefined;
   const left = find("#disk-left");
   // Rounded, so that the figure does not flicker with the bit rate.
-  const unit = seconds !== undefined && seconds > 36_000 ? 3600 : 60;
+  const unit = [86_400, 3600].find((length) => (seconds ?? 0) > 5 * length) ?? 60;
   left.textContent = seconds === undefined ? unknown : span(Math.floor(seconds / unit) * unit);
   left.classList.toggle("alarming", seconds !== undefined && seconds < shortDisk);
 
