@@ -49,7 +49,7 @@ func TestMaking(t *testing.T) {
 	passes("making-failed")
 	simulate(processing, object{"stage": "working", "percent": 25, "secondsLeft": 90})
 	p.Click("#making-again")
-	p.Wait(soon, `document.querySelector('#making-said').textContent === 'Processing the video…' && document.querySelector('#making-bar').value === 25
+	p.Wait(soon, `document.querySelector('#making-said').textContent === 'Processing…' && document.querySelector('#making-bar').value === 25
 		&& document.querySelector('#making-more').textContent === '25% done, about 1 min 30 sec left' && document.querySelector('#making-again').hidden`)
 	passes("making")
 	if n := s.count("POST " + transcoding); n != 1 {

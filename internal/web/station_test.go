@@ -25,13 +25,15 @@ func TestStationPanels(t *testing.T) {
 	p.Do(`{
 		const files = new DataTransfer();
 		files.items.add(new File(['These are notes about the music, and no music.'.repeat(99)], 'notes.mp3'));
+		files.items.add(new File([], 'empty.mp3'));
 		files.items.add(new File([` + bytesInJS(movie) + `], 'high_tide.mp4'));
 		document.querySelector('#upload-file').files = files.files;
 	}`)
 	p.Do(fill("#upload-form", map[string]string{"playlist": "Mornings"}))
 	auditPage(t, p, "station-upload-form")
 	submit(p, "#upload-form")
-	p.Wait(soon, visible("#batch-done")+` && `+contains("#batch-status", "Uploaded: 1 of 2.")+` && `+contains("#batch-files", "Unsupported file format"))
+	p.Wait(soon, visible("#batch-done")+` && `+contains("#batch-status", "Uploaded: 1 of 3.")+` && `+contains("#batch-files", "damaged or in an unsupported format"))
+	p.Wait(soon, contains("#batch-files", "The file is empty."))
 	auditPage(t, p, "station-upload")
 	me.get("/users/me/videos?isLive=false").expect(object{"total": 1, "data.0.name": "high tide"})
 	me.post("/video-playlists", object{"displayName": "Empty", "privacy": 3})

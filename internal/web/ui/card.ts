@@ -28,7 +28,7 @@ function card({ uuid, href }: Shown): Kept<Shown> {
       refill(seen, [poster, state, duration, live.onBreak], () => [picture(live), badge(live)]);
       refill(text, [name, state, startedAt, live.scheduledAt, live.channel, host, viewers, views, quality(live)?.textContent, language()], () => {
         const go = el("span", { class: "button strong card-go", "aria-hidden": "true" }, icon("play"), el("span"));
-        say(find("span", go), "card.watch");
+        say(find("span", go), live.audioCodec && !live.videoCodec ? "card.listen" : "card.watch");
         return [el("span", { class: "card-name" }, name), channel(live), facts(live), go].filter((n) => n !== undefined);
       });
     },

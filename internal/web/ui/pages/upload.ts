@@ -30,6 +30,7 @@ const loadBatch = () => import("../upload/batch.ts");
 const isBatch = () => music.checked || chosenFiles().length > 1;
 
 function showFields(): void {
+  say(find("h1"), music.checked ? "upload.heading.music" : "upload.heading");
   find("#upload-music-row").hidden = !music.checked && !chosenFiles().some((file) => file.type.startsWith("audio/"));
   find("#upload-name-row").hidden = isBatch();
   find("#upload-playlist-row").hidden = !isBatch();
@@ -51,6 +52,7 @@ onSubmit(form, {
   send: async () => {
     const [file] = chosenFiles();
     if (!file) throw new Mistake(input, "form.missing");
+    if (file.size === 0 && !isBatch()) throw new Mistake(input, "upload.empty");
     const passwords = who.typed();
     const about: VideoChange = {
       name: named.value.trim(),

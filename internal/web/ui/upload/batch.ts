@@ -42,6 +42,7 @@ class Row {
 
   async send(details: UploadDetails, stop: AbortSignal): Promise<void> {
     const { file } = this;
+    if (file.size === 0) return this.fail({ key: "upload.empty" });
     let transfer: Transfer | undefined;
     while (!transfer && !stop.aborted) {
       try {
