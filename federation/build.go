@@ -31,10 +31,8 @@ func (s *Service) buildIdentity(ctx context.Context) (err error) {
 	if s.addrs, err = activitypub.NewAddresses(o.BaseURL); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, setDomainTimeout)
-	defer cancel()
 	// Other errors mean that there is no quorum, which must not keep the node from starting.
-	if err := s.follows.Settle(ctx, s.addrs.Host()); errors.Is(err, follows.ErrDomain) {
+	if err := s.recordDomain(ctx, o.OnTrial); errors.Is(err, follows.ErrDomain) {
 		s.suspendedReason = err.Error()
 		o.Log.Error("federation is suspended", "error", err)
 	}
@@ -47,6 +45,27 @@ func (s *Service) buildIdentity(ctx context.Context) (err error) {
 		Sign: func(r *http.Request) error { return s.publisher.Sign(r, nil, s.addrs.Instance()) },
 	})
 	return nil
+}
+
+func (s *Service) recordDomain(ctx context.Context, onTrial bool) error {
+	ctx, cancel := context.WithTimeout(ctx, setDomainTimeout)
+	defer cancel()
+	if onTrial {
+		if can, err := s.follows.CanChangeDomain(ctx); can || err != nil {
+			return err
+		}
+	}
+	return s.follows.Settle(ctx, s.addrs.Host())
+}
+
+// ConfirmDomain records a domain that was on trial. If that fails, the next start does it.
+func (s *Service) ConfirmDomain(ctx context.Context) {
+	if !s.enabled() || !s.o.OnTrial || s.Suspended() {
+		return
+	}
+	if err := s.recordDomain(ctx, false); err != nil {
+		s.o.Log.Warn("failed to record the instance's domain", "error", err)
+	}
 }
 
 // buildOutbound builds the parts that send activities and serve mirrored videos.

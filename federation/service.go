@@ -64,6 +64,9 @@ type Options struct {
 	// BaseURL is the instance's public https URL. If it is empty, the Service contacts no remote
 	// instance and provides only local comments, subscriptions, playlists and moderation.
 	BaseURL string
+	// OnTrial means that BaseURL may still be undone. Other nodes adopt the recorded domain, so a new
+	// one is then recorded only by ConfirmDomain.
+	OnTrial bool
 	Version string
 	Roots   *x509.CertPool // nil for the system's roots
 	Private []netip.Prefix // private networks in which remote instances may be contacted

@@ -19,6 +19,15 @@ func (f *Follows) Domain(ctx context.Context) (host string, doubtful bool, err e
 	return host, doubtful, err
 }
 
+// CanChangeDomain reports whether Settle would accept any host, because no follow exists.
+func (f *Follows) CanChangeDomain(ctx context.Context) (can bool, err error) {
+	err = f.reader.Read(ctx, func(q state.Querier) (err error) {
+		can, err = state.Value[bool](ctx, q, "follows", `SELECT NOT EXISTS (SELECT 1 FROM follow)`)
+		return err
+	})
+	return can, err
+}
+
 // Doubt marks the recorded host name as unconfirmed until the next Settle. The state may be a copy
 // of another instance that still uses the name.
 func (f *Follows) Doubt(ctx context.Context) error {

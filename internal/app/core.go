@@ -41,6 +41,7 @@ type core struct {
 	endpoints     []rest.Endpoint     // see advertise
 	addrs         map[string]net.Addr // by listener name
 	previousPorts map[string]uint16   // see reopen
+	urlOnTrial    bool                // the public URL is undone unless an administrator confirms it
 	tcpListeners  map[string]*listen.TCP
 	listenMetrics *listen.Metrics
 	servers       []actor // in start order

@@ -15,7 +15,7 @@ import (
 func (n *services) newFederation(ctx context.Context) (_ *federation.Service, err error) {
 	files := federation.Downloads{Movies: replica.NewMovies(n.replicas)}
 	o := federation.Options{
-		BaseURL: n.cfg.FederationURL(), Version: n.opts.Version, Private: n.cfg.Federation.Private,
+		BaseURL: n.cfg.FederationURL(), OnTrial: n.urlOnTrial, Version: n.opts.Version, Private: n.cfg.Federation.Private,
 		State: n.cluster, Catalog: n.catalog, Faces: n.avatars, EarliestTime: n.agent.Now,
 		Busy:    func() bool { return len(n.hub.Streams()) > 0 },
 		Viewers: n.viewerCount, AddViews: n.audience.Add, NewEdge: n.newEdge, EdgePrefix: edge.Prefix,

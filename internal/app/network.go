@@ -13,7 +13,7 @@ import (
 func (n *site) attachNetworkSettings(store *netconfig.Store) {
 	node := netconfig.Node{
 		ID: n.agent.ID(), Boot: n.boot, Config: n.cfg, Port: n.port, Streams: n.runningStreams, Restart: n.requestRestart,
-		Suspended: n.federation.Suspended(),
+		Suspended: n.federation.Suspended(), Confirmed: n.federation.ConfirmDomain,
 		Domain: func(ctx context.Context) (string, error) {
 			host, _, err := follows.New(n.cluster, n.cluster).Domain(ctx)
 			return host, err

@@ -91,8 +91,8 @@ func TestNetworkSettings(t *testing.T) {
 	}
 	c.must("POST", "/network/confirm", "", nil)
 	c.restart("PUT", "/network", `{"publicUrl":"https://live.example"}`)
-	if s := c.network(); s.Federation.Status != "active" || s.Federation.Domain != "live.example" {
-		t.Fatalf("with a public URL: %+v", s.Federation)
+	if s := c.network(); s.Federation.Status != "active" || s.Federation.Domain != "" {
+		t.Fatalf("with an unconfirmed public URL: %+v", s.Federation)
 	}
 
 	n.Stop() // without a confirmation

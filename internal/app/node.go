@@ -67,7 +67,7 @@ func New(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 	settings, ports := netconfig.Open(cfg, o.Log), takePorts(cfg.Data)
 	for {
 		core := newCore(settings.Config(), o)
-		core.previousPorts = maps.Clone(ports)
+		core.previousPorts, core.urlOnTrial = maps.Clone(ports), settings.URLOnTrial()
 		site, err := build(ctx, core, settings)
 		if err == nil {
 			core.closers = slices.Insert(core.closers, 0, unlock)

@@ -85,7 +85,7 @@ func (n *streams) newBoard() *nodes.Board {
 	if !n.agent.Standalone() {
 		o.Claim = func(live string) (owner, shadow string, ok bool) {
 			st, ok := n.lives.Get(media.LiveID(live))
-			return st.Node, st.Shadow, ok
+			return st.Node, st.Shadow, ok && n.agent.Several() // a node that is alone claims nothing
 		}
 	}
 	return n.agent.NewBoard(o)

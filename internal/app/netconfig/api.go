@@ -85,7 +85,13 @@ func (s *Service) Operations() []api.Operation {
 				return r, err
 			}),
 		api.Handle(op("confirmNetworkSettings", "POST", "/confirm", "Keep the network settings with which the node runs."),
-			func(*api.Call, *nodeQuery, *api.None) (api.None, error) { return api.None{}, s.Confirm() }),
+			func(c *api.Call, _ *nodeQuery, _ *api.None) (api.None, error) {
+				err := s.Confirm()
+				if err == nil {
+					s.node.Confirmed(context.WithoutCancel(c.Context()))
+				}
+				return api.None{}, err
+			}),
 		api.Handle(op("checkPublicUrl", "GET", "/check", "Check from the node whether the public URL leads to this instance."),
 			func(c *api.Call, _ *nodeQuery, _ *api.None) (Reachability, error) { return s.CheckURL(c.Context()) }),
 	}

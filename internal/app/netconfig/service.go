@@ -32,6 +32,8 @@ type Node struct {
 	Domain func(context.Context) (string, error)
 	// Suspended means that followers know the instance by another domain.
 	Suspended bool
+	// Confirmed is called after an administrator has confirmed the settings.
+	Confirmed func(context.Context)
 	// ClientID returns the instance's public OAuth client ID, which tells it from other servers.
 	ClientID func(context.Context) (string, error)
 }

@@ -159,3 +159,8 @@ func (s *Store) undo(cause error) {
 		s.saved = f
 	}
 }
+
+// URLOnTrial reports whether the public URL has changed and awaits its confirmation.
+func (s *Store) URLOnTrial() bool {
+	return s.trial != nil && s.trial.PublicURL != s.saved.Settings.PublicURL
+}

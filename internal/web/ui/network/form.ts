@@ -34,6 +34,7 @@ export class NetworkForm {
   private readonly email: HTMLInputElement;
   private readonly federation: HTMLInputElement;
   private readonly rows = new Map<string, ReturnType<typeof protocolRow>>();
+  private activeMode = "";
 
   constructor(form: HTMLFormElement) {
     this.url = field(form, "publicUrl");
@@ -54,6 +55,7 @@ export class NetworkForm {
     const mode = this.mode.value as NetworkSettings["https"]["mode"];
     find("#https-port-row").hidden = mode === "off";
     find("#https-email-row").hidden = mode !== "public";
+    find("#https-state").hidden = mode !== this.activeMode;
     say(find("#https-hint"), `network.mode.${mode}`);
   }
 
@@ -61,7 +63,7 @@ export class NetworkForm {
   fill({ publicUrl, https, federation, protocols }: NetworkSettings): void {
     this.url.value = publicUrl.value;
     this.url.disabled = publicUrl.lockedBy !== "";
-    this.mode.value = https.mode;
+    this.mode.value = this.activeMode = https.mode;
     this.port.value = https.port ? String(https.port) : "";
     this.email.value = https.email;
     this.mode.disabled = this.port.disabled = this.email.disabled = https.lockedBy !== "";
@@ -80,7 +82,7 @@ export class NetworkForm {
   showStates({ publicUrl, https, federation, protocols }: NetworkSettings, check?: Reachability): void {
     showState(find("#public-url-state"), [publicUrl, check], () => urlState(publicUrl, check));
     showState(find("#https-state"), https, () => httpsState(https));
-    showState(find("#federation-state"), federation, () => federationState(federation));
+    showState(find("#federation-state"), [federation, check], () => federationState(federation, check));
     for (const p of protocols) showState(this.row(p).state, p, () => protocolState(p));
   }
 

@@ -39,10 +39,13 @@ export function urlState({ value, active, lockedBy }: NetworkSettings["publicUrl
   ];
 }
 
-export function federationState({ status, domain, lockedBy }: NetworkSettings["federation"]): Line {
+export function federationState(federation: NetworkSettings["federation"], check?: Reachability): Line {
+  const { status, domain, lockedBy } = federation;
+  const unreachable = check !== undefined && check.result !== "ok";
   const url = `https://${domain}`;
   return [
-    status === "active" && badge("network.federation.active", "good"),
+    status === "active" && badge("network.federation.active", unreachable ? "warn" : "good"),
+    status === "active" && unreachable && words("span", "network.federation.unreachable"),
     (status === "needsDomain" || status === "suspended") && badge("network.federation.inactive", "warn"),
     status === "needsDomain" && domain === "" && words("span", "network.federation.needs"),
     (status === "suspended" || (status === "needsDomain" && domain !== "")) &&

@@ -50,6 +50,7 @@ function show(settings: NetworkSettings): void {
 
 function showUndone({ undone }: NetworkSettings): void {
   const notice = find("#network-undone");
+  const isNew = undone && notice.hidden;
   notice.hidden = !undone;
   refill(notice, undone ?? null, () => {
     if (!undone) return [];
@@ -62,12 +63,15 @@ function showUndone({ undone }: NetworkSettings): void {
     const detail = el("p", { class: "hint", lang: "en", hidden: !undone.detail }, undone.detail);
     return [words("p", `network.undone.${undone.reason}`), detail, dismiss, result];
   });
+  if (isNew) notice.scrollIntoView({ block: "nearest" });
 }
 
 function showProgress(...content: HTMLElement[]): void {
   const texts = content.map((part) => part.textContent);
+  const isNew = progress.hidden || progress.textContent !== texts.join("");
   refill(progress, texts, () => content);
   progress.hidden = false;
+  if (isNew) progress.scrollIntoView({ block: "nearest" });
 }
 
 /** Asks the admin to open this page at another origin, which confirms the change. */
@@ -91,7 +95,7 @@ async function refresh(): Promise<void> {
 
 onSubmit(element, {
   send: async () => {
-    if (!filled) return;
+    if (!filled) return undefined;
     const change = form.change(filled);
     const origin = originAfter(change, filled);
     const onRestart = () => showProgress(words("p", "network.restarting"), ...(origin ? continueAt(origin) : []));
@@ -100,6 +104,7 @@ onSubmit(element, {
       const settings = await applyNetwork(change, { node, onRestart });
       if (!settings) throw new Failure(409, "", "restart_interrupts", 0); // the admin has declined
       show(settings);
+      return settings.confirmWithin === 0 ? "form.saved" : undefined;
     } catch (e) {
       progress.hidden = true;
       throw e;
@@ -107,7 +112,6 @@ onSubmit(element, {
       applying = false;
     }
   },
-  done: "form.saved",
   explain: ({ code }) => {
     if (code === "undone_failed") return { key: "network.undone.failed" };
     return code === "undone_unconfirmed" ? { key: "network.undone.unconfirmed" } : undefined;
