@@ -64,6 +64,7 @@ func (n *Node) readIndex(ctx context.Context) (response, error) {
 		n.committedTerm.Store(term)
 	}
 	commit := n.raft.CommitIndex()
+	defer n.pacer.hurry()() // VerifyLeader waits for a round of heartbeats
 	if err := n.awaitFuture(ctx, func(time.Duration) raft.Future { return n.raft.VerifyLeader() }); err != nil {
 		return response{}, unavailable(err)
 	}

@@ -82,7 +82,11 @@ func (g *guardedLog) StoreLog(l *raft.Log) error { return g.StoreLogs([]*raft.Lo
 // re-elects itself. A leader with other voters does not wait for disk space, because they may have
 // some.
 func (g *guardedLog) StoreLogs(logs []*raft.Log) error {
-	return g.recordFailure(g.retryWhileFull(func() error { return g.Store.StoreLogs(logs) }), false)
+	err := g.recordFailure(g.retryWhileFull(func() error { return g.Store.StoreLogs(logs) }), false)
+	if err == nil && len(logs) > 0 {
+		g.n.pacer.stored(logs[len(logs)-1].Index)
+	}
+	return err
 }
 
 // GetLog implements raft.LogStore. A missing entry is not a permanent error.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"math"
 	"net"
 	"sync"
 	"time"
@@ -37,9 +38,9 @@ const (
 )
 
 // timeouts holds Raft's timeouts for each Timing. The lease, for which a leader stays in office
-// without hearing from a majority, is half of a follower's heartbeat timeout.
+// without hearing from a majority, must be at least twice the time between heartbeats (see pacer).
 var timeouts = map[Timing]struct{ heartbeat, lease time.Duration }{
-	LAN:  {500 * time.Millisecond, 250 * time.Millisecond},
+	LAN:  {500 * time.Millisecond, 500 * time.Millisecond},
 	WiFi: {time.Second, 500 * time.Millisecond},
 	WAN:  {3 * time.Second, 1500 * time.Millisecond},
 }
@@ -51,17 +52,19 @@ const rpcTimeout = 5 * time.Second
 // Raft instance, which has no API for starting an election at once.
 type raftTransport struct {
 	*raft.NetworkTransport
-	rpcs chan raft.RPC
-	stop chan struct{}
-	done chan struct{}
+	pacer      *pacer
+	heartbeats sync.Map // from raft.ServerID to the time.Time of its latest heartbeat
+	rpcs       chan raft.RPC
+	stop       chan struct{}
+	done       chan struct{}
 }
 
-func newRaftTransport(layer raft.StreamLayer, log *slog.Logger) *raftTransport {
+func newRaftTransport(layer raft.StreamLayer, pacer *pacer, log *slog.Logger) *raftTransport {
 	w := &raftTransport{
 		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			Stream: layer, MaxPool: 3, Timeout: rpcTimeout, Logger: raftLogger(log),
 		}),
-		rpcs: make(chan raft.RPC), stop: make(chan struct{}), done: make(chan struct{}),
+		pacer: pacer, rpcs: make(chan raft.RPC), stop: make(chan struct{}), done: make(chan struct{}),
 	}
 	go w.forward()
 	return w
@@ -86,6 +89,17 @@ func (t *raftTransport) forward() {
 
 // Consumer implements raft.Transport.
 func (t *raftTransport) Consumer() <-chan raft.RPC { return t.rpcs }
+
+// AppendEntries implements raft.Transport. It delays heartbeats until the pacer's next beat.
+func (t *raftTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	if len(req.Entries) == 0 && req.PrevLogEntry == 0 && req.LeaderCommitIndex == 0 {
+		if previous, ok := t.heartbeats.Load(id); ok {
+			t.pacer.wait(previous.(time.Time), beatInterval, math.MaxUint64)
+		}
+		t.heartbeats.Store(id, time.Now())
+	}
+	return t.NetworkTransport.AppendEntries(id, to, req, resp)
+}
 
 // TimeoutNow implements raft.Transport.
 func (t *raftTransport) TimeoutNow(id raft.ServerID, to raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
@@ -128,7 +142,7 @@ func (t *raftTransport) AppendEntriesPipeline(id raft.ServerID, to raft.ServerAd
 	if err != nil {
 		return nil, err
 	}
-	return newPipeline(p), nil
+	return newPipeline(p, t.pacer), nil
 }
 
 // pipeline wraps a Raft pipeline so that its consumer learns when it is closed. Raft normally
@@ -136,6 +150,7 @@ func (t *raftTransport) AppendEntriesPipeline(id raft.ServerID, to raft.ServerAd
 // then never stop, and Raft could not shut down.
 type pipeline struct {
 	raft.AppendPipeline
+	pacer     *pacer
 	responses chan raft.AppendFuture // buffered for the final closedPipelineFuture
 	end       func()
 	ended     chan struct{}
@@ -148,17 +163,13 @@ type pipeline struct {
 // idleRequest is all that an AppendEntries request without entries conveys.
 type idleRequest struct{ term, lastIndex, commitIndex uint64 }
 
-// idleRepeatInterval is how often an unchanged request without entries is repeated, which finds
-// the pipeline to a restarted follower broken.
-const idleRepeatInterval = 500 * time.Millisecond
-
 // AppendEntries implements raft.AppendPipeline. Raft repeats its commit index about 13 times a
 // second, which would be half of an idle cluster's traffic. Dropping a repetition is as safe as
 // losing it, and failures are detected by heartbeats, which do not use the pipeline.
 func (p *pipeline) AppendEntries(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	if len(req.Entries) == 0 {
 		request := idleRequest{req.Term, req.PrevLogEntry, req.LeaderCommitIndex}
-		if request == p.idle && time.Since(p.idleAt) < idleRepeatInterval {
+		if request == p.idle && !p.awaitRepetition() {
 			return nil, nil //nolint:nilnil // Raft takes futures only from Consumer
 		}
 		p.idle, p.idleAt = request, time.Now()
@@ -166,8 +177,17 @@ func (p *pipeline) AppendEntries(req *raft.AppendEntriesRequest, resp *raft.Appe
 	return p.AppendPipeline.AppendEntries(req, resp)
 }
 
-func newPipeline(inner raft.AppendPipeline) *pipeline {
-	p := &pipeline{AppendPipeline: inner, responses: make(chan raft.AppendFuture, 1), ended: make(chan struct{})}
+// awaitRepetition reports whether p.idle is due to be repeated. If the whole log is committed, only
+// a new entry can change the request, so it blocks Raft's sending goroutine until either happens.
+func (p *pipeline) awaitRepetition() bool {
+	if p.idle.commitIndex < p.idle.lastIndex {
+		return time.Since(p.idleAt) >= idleRepeatInterval
+	}
+	return p.pacer.wait(p.idleAt, idleRepeatInterval, p.idle.lastIndex) || time.Since(p.idleAt) >= idleRepeatInterval
+}
+
+func newPipeline(inner raft.AppendPipeline, pacer *pacer) *pipeline {
+	p := &pipeline{AppendPipeline: inner, pacer: pacer, responses: make(chan raft.AppendFuture, 1), ended: make(chan struct{})}
 	p.end = sync.OnceFunc(func() { close(p.ended) })
 	go p.forward()
 	return p

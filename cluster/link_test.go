@@ -27,7 +27,7 @@ func TestAPipelineThatEnds(t *testing.T) {
 	for unread := range 4 {
 		synctest.Test(t, func(t *testing.T) {
 			l := &line{answers: make(chan raft.AppendFuture, 8)}
-			p := newPipeline(l)
+			p := newPipeline(l, newPacer())
 			for n := range 5 {
 				l.answers <- numbered{n: n}
 				if a := <-p.Consumer(); a != (numbered{n: n}) {

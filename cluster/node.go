@@ -73,6 +73,7 @@ type Node struct {
 	pending      *pendingProposals
 	requestSlots chan struct{}  // semaphore for requests from other nodes
 	transport    *raftTransport // nil without a link
+	pacer        *pacer
 	observers    sync.WaitGroup
 	changedMu    sync.Mutex
 	changed      chan struct{} // closed at the next change of leader
@@ -134,7 +135,7 @@ func open(cfg Config, reg *state.Registry, log *slog.Logger, metrics prometheus.
 		link: cfg.Link, timing: cmp.Or(cfg.Timing, LAN), joined: cfg.Joined, promote: cfg.Promote,
 		copyRate: cmp.Or(cfg.CopyRate, DefaultCopyRate), openedAt: time.Now(), holdVersions: cfg.HoldVersions, reachable: cfg.Reachable,
 		pending: newPendingProposals(), requestSlots: make(chan struct{}, maxPeerRequests), changed: make(chan struct{}),
-		logFailed: make(chan struct{}), stop: make(chan struct{}),
+		pacer: newPacer(), logFailed: make(chan struct{}), stop: make(chan struct{}),
 	}
 	if err := os.Mkdir(n.dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil, fmt.Errorf("open cluster: %w", err)
@@ -339,6 +340,7 @@ func (n *Node) Close() error {
 		case <-time.After(wait):
 		}
 	}
+	n.pacer.hurry() // for good, so that Raft's goroutines can end
 	n.handOverLeadership()
 	close(n.stop)
 	defer n.outgoingCache.close()

@@ -29,7 +29,7 @@ func (n *Node) start(configure func(*raft.Config)) (err error) {
 		transport = memory
 	} else {
 		n.link.Restore() // a previous Node may have severed it
-		n.transport = newRaftTransport(n.link.RaftLayer(), n.log)
+		n.transport = newRaftTransport(n.link.RaftLayer(), n.pacer, n.log)
 		transport = n.transport
 		defer func() {
 			if err != nil {

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/quic-go/quic-go"
+
+	"shoal/internal/sys/retry"
 )
 
 var (
@@ -199,8 +201,7 @@ func (l *link) readControl() error {
 // sendHeartbeats sends a heartbeat every 500 ms while the link is active, and the soft state
 // instead when that has changed.
 func (l *link) sendHeartbeats() {
-	ticker := time.NewTicker(heartbeatInterval)
-	defer ticker.Stop()
+	tick := retry.Tick(heartbeatInterval)
 	var sentVersion uint64
 	for {
 		if l.t.generation() != l.generation {
@@ -221,7 +222,7 @@ func (l *link) sendHeartbeats() {
 			}
 		}
 		select {
-		case <-ticker.C:
+		case <-tick:
 		case <-l.conn.Context().Done():
 			return
 		}

@@ -1,0 +1,67 @@
+package cluster
+
+import (
+	"sync"
+	"time"
+
+	"shoal/internal/sys/retry"
+)
+
+const (
+	// beatInterval is the time between heartbeats to a follower, unless Raft's own is longer.
+	beatInterval = retry.Grid
+	// idleRepeatInterval is how often an unchanged request without entries is repeated, which finds
+	// a broken pipeline to a restarted follower.
+	idleRepeatInterval = 2 * beatInterval
+)
+
+// pacer delays the routine requests of a leader until the next multiple of beatInterval, so that
+// they all share one wake-up. On a LAN, Raft would otherwise wake up about 27 times a second for
+// each follower, which would be most of an idle node's CPU time. A delay is as safe as a slow
+// network.
+type pacer struct {
+	mu        sync.Mutex
+	changed   chan struct{} // closed and replaced when hurried or lastIndex changes
+	hurried   int           // nothing is delayed while this is positive
+	lastIndex uint64        // of the entry that the log stored last
+}
+
+func newPacer() *pacer { return &pacer{changed: make(chan struct{})} }
+
+// hurry stops delaying requests until resume is called.
+func (p *pacer) hurry() (resume func()) {
+	p.update(func() { p.hurried++ })
+	return func() { p.update(func() { p.hurried-- }) }
+}
+
+// stored reports that the log now ends at index.
+func (p *pacer) stored(index uint64) { p.update(func() { p.lastIndex = index }) }
+
+func (p *pacer) update(change func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	change()
+	close(p.changed)
+	p.changed = make(chan struct{})
+}
+
+// wait blocks until the last beat that is at most interval after previous, and returns true. It
+// returns false as soon as the pacer is hurried or the log has an entry after index.
+func (p *pacer) wait(previous time.Time, interval time.Duration, index uint64) bool {
+	early := previous.Sub(previous.Truncate(beatInterval))
+	beat := time.NewTimer(interval - early - time.Since(previous))
+	defer beat.Stop()
+	for {
+		p.mu.Lock()
+		changed, released := p.changed, p.hurried > 0 || p.lastIndex > index
+		p.mu.Unlock()
+		if released {
+			return false
+		}
+		select {
+		case <-beat.C:
+			return true
+		case <-changed:
+		}
+	}
+}
