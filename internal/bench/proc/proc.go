@@ -4,7 +4,6 @@
 package proc
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -14,6 +13,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // tick is the unit of CPU times in /proc: USER_HZ, which is 100 on every Linux that Go runs on.
@@ -75,29 +76,19 @@ func parseWritten(io []byte) (int64, error) {
 
 // ReadCPU returns the user and system time of a process and all its threads.
 func ReadCPU(pid int) (time.Duration, error) {
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
+	// This is the clock that clock_getcpuclockid(3) returns. /proc counts only whole ticks.
+	const schedClock = 2
+	var t unix.Timespec
+	if err := unix.ClockGettime(int32(^pid<<3|schedClock), &t); err != nil {
 		return 0, fmt.Errorf("read the CPU time of process %d: %w", pid, err)
 	}
-	return parseCPU(b), nil
+	return time.Duration(t.Nano()), nil
 }
 
 // cpuOrZero is like ReadCPU, but returns 0 if the process has ended.
 func cpuOrZero(pid int) time.Duration {
 	d, _ := ReadCPU(pid)
 	return d
-}
-
-func parseCPU(stat []byte) time.Duration {
-	// The name in parentheses may contain anything. utime and stime are the 12th and 13th fields
-	// after it.
-	f := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
-	if len(f) < 13 {
-		return 0
-	}
-	user, _ := strconv.ParseInt(string(f[11]), 10, 64)
-	system, _ := strconv.ParseInt(string(f[12]), 10, 64)
-	return time.Duration(user+system) * tick
 }
 
 // processTree returns pid and its descendants, omitting the subtrees of except.

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"go.uber.org/goleak"
 )
 
@@ -19,16 +21,19 @@ func TestParse(t *testing.T) {
 	if got, want := parseMemory([]byte(status)), (Memory{RSS: 12345 << 10, Anon: 6789 << 10}); got != want {
 		t.Errorf("memory %+v, want %+v", got, want)
 	}
-	stat := "42 (a) b (c) S 1 42 42 0 -1 4194560 100 0 0 0 150 250 0 0 20 0 5 0 1000 0 0"
-	if got := parseCPU([]byte(stat)); got != 4*time.Second {
-		t.Errorf("CPU %v, want 4 s", got)
-	}
-	if got := parseCPU([]byte("42 (x) S 1")); got != 0 {
-		t.Errorf("CPU of a short line %v, want 0", got)
-	}
 	machine := "cpu  100 20 30 4000 500 6 7 800 9 10\ncpu0 1 1 1 1\n"
 	if got := parseBusy([]byte(machine)); got != 1630*time.Millisecond {
 		t.Errorf("machine %v, want 1.63 s", got)
+	}
+}
+
+func TestReadCPU(t *testing.T) {
+	var before, after unix.Timespec
+	first := unix.ClockGettime(unix.CLOCK_PROCESS_CPUTIME_ID, &before)
+	got, err := ReadCPU(os.Getpid())
+	err = errors.Join(first, err, unix.ClockGettime(unix.CLOCK_PROCESS_CPUTIME_ID, &after))
+	if err != nil || int64(got) < before.Nano() || int64(got) > after.Nano() {
+		t.Errorf("CPU time %d with error %v, want %d to %d", got, err, before.Nano(), after.Nano())
 	}
 }
 

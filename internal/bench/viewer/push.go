@@ -21,12 +21,8 @@ import (
 	"shoal/internal/live/encoder/stamp"
 )
 
-const (
-	// pingInterval is how often Shoal's player measures the round-trip time with a request.
-	pingInterval = 4 * time.Second
-	// maxPause is the longest time without media that does not count as a stall.
-	maxPause = 400 * time.Millisecond
-)
+// maxPause is the longest time without media that does not count as a stall.
+const maxPause = 400 * time.Millisecond
 
 var mainTrack = regexp.MustCompile(`"main":"([^"]+)"`)
 
@@ -77,8 +73,6 @@ func (p *Push) subscribe(ctx context.Context, send sendFunc, catalog <-chan []by
 		body := fmt.Sprintf("%c\x09live.hang%c%s\x00\x01\x00\x00\x00", id, len(name), name)
 		return send(fmt.Appendf(nil, "\x02%c%s", len(body), body), false)
 	}
-	ping := time.NewTicker(pingInterval)
-	defer ping.Stop()
 	err := track(0, "catalog.json")
 	for err == nil {
 		select {
@@ -86,8 +80,8 @@ func (p *Push) subscribe(ctx context.Context, send sendFunc, catalog <-chan []by
 			for i, match := range mainTrack.FindAllSubmatch(text, -1) {
 				err = errors.Join(err, track(1+i, string(match[1])))
 			}
-		case <-ping.C:
-			err = send([]byte("\x06\x17\x09live.hang\x0ccatalog.json"), true)
+			// The player measures the round-trip time at the start, and later only during an outage.
+			err = errors.Join(err, send([]byte("\x06\x17\x09live.hang\x0ccatalog.json"), true))
 		case <-ctx.Done():
 			err = ctx.Err()
 		}
