@@ -7,6 +7,7 @@ import (
 
 	"shoal/cluster/members"
 	"shoal/cluster/transport"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -162,8 +163,7 @@ func (a *Agent) updatePeers(ctx context.Context) {
 
 // trackMembers watches the membership, announces this node's record and renews its certificate.
 func (a *Agent) trackMembers(ctx context.Context) error {
-	t := time.NewTicker(membershipPollInterval)
-	defer t.Stop()
+	tick := retry.Tick(membershipPollInterval)
 	var lastIndex uint64
 	var lastAnnounce, lastCheck time.Time
 	addresses := a.addresses()
@@ -200,7 +200,7 @@ func (a *Agent) trackMembers(ctx context.Context) error {
 			}
 		}
 		select {
-		case <-t.C:
+		case <-tick:
 		case <-a.node.Changed():
 		case <-ctx.Done():
 			return nil

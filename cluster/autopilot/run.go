@@ -4,6 +4,8 @@ import (
 	"context"
 	"log/slog"
 	"time"
+
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -52,8 +54,7 @@ func New(c Cluster, replaceAfter time.Duration, log *slog.Logger) *Pilot {
 // Run adjusts the cluster until ctx ends. It is idle while the node is not the leader.
 func (p *Pilot) Run(ctx context.Context) error {
 	var checked uint64
-	t := time.NewTicker(stepInterval)
-	defer t.Stop()
+	tick := retry.Tick(stepInterval)
 	for {
 		changed := p.cluster.Changed()
 		if !p.cluster.Leads() {
@@ -67,7 +68,7 @@ func (p *Pilot) Run(ctx context.Context) error {
 		}
 		checked = p.step(ctx, checked)
 		select {
-		case <-t.C:
+		case <-tick:
 		case <-changed:
 		case <-ctx.Done():
 			return nil

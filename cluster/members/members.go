@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"reflect"
+	"slices"
+	"sync/atomic"
 	"time"
 
 	"shoal/cluster/state"
@@ -71,13 +73,31 @@ type Authority struct {
 type Members struct {
 	proposer state.Proposer
 	reader   state.Reader
+	nodes    atomic.Pointer[nodeList]
 }
 
 // New returns a Members. The registry behind p must include the commands of Register.
-func New(p state.Proposer, r state.Reader) *Members { return &Members{p, r} }
+func New(p state.Proposer, r state.Reader) *Members { return &Members{proposer: p, reader: r} }
 
 // Nodes returns the members, sorted by ID. There are none until the cluster is founded.
 func (m *Members) Nodes(ctx context.Context) (all []Node, err error) {
+	index := m.reader.Index() // before the read, which then sees at least this index
+	if cached := m.nodes.Load(); cached != nil && cached.index == index {
+		return slices.Clone(cached.all), nil
+	}
+	if all, err = m.readNodes(ctx); err == nil {
+		m.nodes.Store(&nodeList{index, slices.Clone(all)})
+	}
+	return all, err
+}
+
+// nodeList holds the members as of a log index. Several loops read them every second.
+type nodeList struct {
+	index uint64
+	all   []Node
+}
+
+func (m *Members) readNodes(ctx context.Context) ([]Node, error) {
 	return state.Get(ctx, m.reader, func(q state.Querier) ([]Node, error) {
 		return state.List(ctx, q, "nodes", func(r state.Row) (n Node, err error) {
 			var text string

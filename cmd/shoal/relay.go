@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"runtime/debug"
 	"strconv"
 
 	"shoal/firmware/board/watchdog"
@@ -56,8 +55,7 @@ func relay(ctx context.Context, c *invocation) error {
 }
 
 func runRelay(ctx context.Context, c *invocation, o app.RelayOptions, wd *watchdog.Watchdog) error {
-	debug.SetGCPercent(gcPercent)
-	c.cfg.Limits.LimitRuntime()
+	tuneRuntime(c.cfg)
 	o.Version = version
 	r, err := app.NewRelay(ctx, c.cfg, o)
 	if err != nil {

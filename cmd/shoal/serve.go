@@ -24,10 +24,16 @@ import (
 // mark, and a board has less memory to spare than CPU.
 const gcPercent = 50
 
-// newNode builds the one node of this process.
-func newNode(ctx context.Context, cfg *config.Config, o app.Options) (*app.Node, error) {
+// tuneRuntime prepares the process for running a node or a relay.
+func tuneRuntime(cfg *config.Config) {
 	debug.SetGCPercent(gcPercent)
 	cfg.Limits.LimitRuntime()
+	relaxTimers()
+}
+
+// newNode builds the one node of this process.
+func newNode(ctx context.Context, cfg *config.Config, o app.Options) (*app.Node, error) {
+	tuneRuntime(cfg)
 	o.Version, o.SourceURL, o.Doctor = version, sourceURL, doctor.Findings
 	cfg.Appliance.UpdateURL = cmp.Or(cfg.Appliance.UpdateURL, updateURL)
 	return app.New(ctx, cfg, o)

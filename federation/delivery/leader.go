@@ -13,6 +13,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/federation/activitypub"
 	"shoal/federation/follows"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -72,8 +73,7 @@ func (d *Delivery) lead(ctx context.Context) {
 	defer l.tasks.Wait()
 	defer cancel()
 	l.tasks.Go(func() { l.runViewerCounts(ctx) })
-	tick := time.NewTicker(pollInterval)
-	defer tick.Stop()
+	tick := retry.Tick(pollInterval)
 	for ticked := true; ; {
 		changed := d.o.Leader.Changed()
 		if ctx.Err() != nil || !d.o.Leader.Leads() {
@@ -86,7 +86,7 @@ func (d *Delivery) lead(ctx context.Context) {
 		l.startWorkers(ctx)
 		ticked = false
 		select {
-		case <-tick.C:
+		case <-tick:
 			ticked = true
 		case <-l.wake:
 		case <-changed:

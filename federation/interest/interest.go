@@ -10,6 +10,7 @@ import (
 	"shoal/federation/follows"
 	"shoal/internal/catalog/subscriptions"
 	"shoal/internal/network/fetch"
+	"shoal/internal/sys/retry"
 )
 
 // Subscriptions lists the remote channels that local users subscribe to.
@@ -105,8 +106,7 @@ type leader struct {
 
 func (i *Interest) lead(ctx context.Context) {
 	l := &leader{Interest: i, lastResend: map[int64]time.Time{}, backoffs: map[string]backoff{}}
-	tick := time.NewTicker(pollInterval)
-	defer tick.Stop()
+	tick := retry.Tick(pollInterval)
 	var lastIndex uint64
 	var next time.Time // when to reconcile even without a change
 	var notBefore time.Time
@@ -129,7 +129,7 @@ func (i *Interest) lead(ctx context.Context) {
 			next, notBefore = i.o.Now().Add(minBackoff), time.Now().Add(planningDutyDivisor*cost)
 		}
 		select {
-		case <-tick.C:
+		case <-tick:
 		case <-changed:
 		case <-ctx.Done():
 		}

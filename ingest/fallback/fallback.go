@@ -26,7 +26,7 @@ import (
 // Protocol is the broadcast.Request.Protocol of a fallback session.
 const Protocol = "fallback"
 
-const pollInterval = 200 * time.Millisecond
+const pollInterval = retry.Grid
 
 // ErrNothingToPlay means that the chosen videos are deleted, unreadable or no longer allowed.
 var ErrNothingToPlay = errors.New("none of the fallback's videos can be played")

@@ -17,6 +17,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/sys/clock"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -70,13 +71,12 @@ func (w *Watcher) ClockSet() {
 
 // Run watches until ctx ends.
 func (w *Watcher) Run(ctx context.Context) error {
-	ticker := time.NewTicker(pollInterval)
-	defer ticker.Stop()
+	tick := retry.Tick(pollInterval)
 	w.leading = w.cluster.Leads() && w.cluster.Consistent(ctx) == nil
 	for {
 		w.check(ctx)
 		select {
-		case <-ticker.C:
+		case <-tick:
 		case <-w.clockSet:
 			w.rewindUntil = time.Now().Add(rewindWindow)
 		case <-ctx.Done():

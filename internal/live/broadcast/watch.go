@@ -52,6 +52,7 @@ func (l *Lives) Run(ctx context.Context) error {
 type watcher struct {
 	*Lives
 	index             uint64
+	emptyIndex        uint64 // the latest index at which no broadcast was open, or 0
 	lastCheck         time.Time
 	lastCommitAttempt time.Time // the last attempt to commit the journal
 	failing           bool
@@ -134,9 +135,15 @@ func (a *actor) fence(ctx context.Context, c Cluster) {
 // checkAll checks all open broadcasts. due is false if a change of the state triggered it instead
 // of the timer.
 func (w *watcher) checkAll(ctx context.Context, c Cluster, actors []*actor, due bool) error {
-	broadcasts, err := w.Register.ListOpen(ctx)
-	if err != nil {
-		return err
+	var broadcasts []Open
+	if w.emptyIndex == 0 || w.emptyIndex != w.index {
+		var err error
+		if broadcasts, err = w.Register.ListOpen(ctx); err != nil {
+			return err
+		}
+		if len(broadcasts) == 0 {
+			w.emptyIndex = w.index
+		}
 	}
 	open := map[string]bool{}
 	shadowed := map[media.LiveID]bool{}

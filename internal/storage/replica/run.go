@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -54,8 +55,7 @@ type passInputs struct {
 
 // Run reconciles this node's replicas until ctx ends.
 func (c *Manager) Run(ctx context.Context) error {
-	tick := time.NewTicker(pollInterval)
-	defer tick.Stop()
+	tick := retry.Tick(pollInterval)
 	for {
 		more, err := c.reconcile(ctx)
 		if ctx.Err() != nil {
@@ -72,7 +72,7 @@ func (c *Manager) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-c.wake:
-		case <-tick.C:
+		case <-tick:
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/recording"
+	"shoal/internal/sys/retry"
 )
 
 // hashInterval is how soon after a trim its segments are hashed.
@@ -33,13 +34,12 @@ type hashedVersion struct {
 // Trimming the start changes every segment, and PeerTube's player waits for all their hashes.
 func (s *Store) PrepareHashes(ctx context.Context, files Files, log *slog.Logger) error {
 	done := map[string]hashedVersion{}
-	tick := time.NewTicker(hashInterval)
-	defer tick.Stop()
+	tick := retry.Tick(hashInterval)
 	for scanned := uint64(0); ; {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-tick.C:
+		case <-tick:
 		}
 		if index := s.reader.Index(); index != scanned {
 			scanned = index

@@ -12,6 +12,7 @@ import (
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/recording"
 	"shoal/internal/storage/replica"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -55,8 +56,7 @@ type failedCheck struct {
 // Run splits replays until ctx ends.
 func (s *Splitter) Run(ctx context.Context) error {
 	s.checked, s.failed = map[string]checkedVersion{}, map[string]failedCheck{}
-	tick := time.NewTicker(scanInterval)
-	defer tick.Stop()
+	tick := retry.Tick(scanInterval)
 	for scanned := uint64(0); ; {
 		select {
 		case <-ctx.Done():
@@ -64,7 +64,7 @@ func (s *Splitter) Run(ctx context.Context) error {
 		case session := <-s.opened:
 			s.check(ctx, session)
 			continue
-		case <-tick.C:
+		case <-tick:
 		}
 		for session := range s.failed {
 			s.check(ctx, session)

@@ -18,8 +18,21 @@ func Sleep(ctx context.Context, d time.Duration) error {
 	return ctx.Err()
 }
 
-// Every runs a loop once per interval until ctx ends, starting after one interval. Like a
-// time.Ticker, it skips the turns that a slow iteration misses.
+// Grid is the common step of periodic work. Waking an idle process costs more than most polls do, so
+// loops whose intervals are multiples of Grid run at the same moments.
+const Grid = 250 * time.Millisecond
+
+// Tick is like time.Tick, but if interval is a multiple of Grid, it delays the ticks by less than
+// Grid so that they fall on multiples of Grid on the wall clock.
+func Tick(interval time.Duration) <-chan time.Time {
+	ticker, now := time.NewTicker(interval), time.Now()
+	if past := now.Sub(now.Truncate(Grid)); past > 0 && interval%Grid == 0 {
+		time.AfterFunc(Grid-past, func() { ticker.Reset(interval) })
+	}
+	return ticker.C
+}
+
+// Every runs a loop at each Tick until ctx ends. It skips the turns that a slow iteration misses.
 func Every(ctx context.Context, interval time.Duration) iter.Seq[struct{}] {
 	return ticks(ctx, interval, false)
 }
@@ -31,11 +44,10 @@ func Poll(ctx context.Context, interval time.Duration) iter.Seq[struct{}] {
 
 func ticks(ctx context.Context, interval time.Duration, atOnce bool) iter.Seq[struct{}] {
 	return func(yield func(struct{}) bool) {
-		ticker := time.NewTicker(interval)
-		defer ticker.Stop()
+		tick := Tick(interval)
 		for more := !atOnce || yield(struct{}{}); more; more = ctx.Err() == nil && yield(struct{}{}) {
 			select {
-			case <-ticker.C:
+			case <-tick:
 			case <-ctx.Done():
 			}
 		}

@@ -33,6 +33,19 @@ func TestLoops(t *testing.T) {
 	}
 }
 
+func TestTicksShareGrid(t *testing.T) {
+	for interval, want := range map[time.Duration]time.Duration{time.Second: time.Second + Grid, Grid / 2: Grid/2 + time.Millisecond} {
+		synctest.Test(t, func(t *testing.T) {
+			start := time.Now() // on the grid
+			time.Sleep(time.Millisecond)
+			tick := Tick(interval)
+			if first, second := (<-tick).Sub(start), (<-tick).Sub(start); first != want || second != want+interval {
+				t.Errorf("every %v: ticks at %v and %v, want the first at %v", interval, first, second, want)
+			}
+		})
+	}
+}
+
 func TestBackoff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
