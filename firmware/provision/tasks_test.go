@@ -70,13 +70,14 @@ func serveTasks(t *testing.T, b *board) *helper.Client {
 
 func TestRelayTask(t *testing.T) {
 	invitation := "SHOALRELAY1-" + strings.Repeat("A7", 50)
+	invited := "relay_invitation: " + invitation + "\n"
 	for text, want := range map[string]*RelayTask{
-		"relay_invitation: " + invitation + "\nrelay_upload_limit: 2.5 Mbit/s": {Invitation: invitation, UploadLimit: 2_500_000},
-		"relay_upload_limit: 20":                                         {UploadLimit: 20_000_000},
-		"relay_invitation: none":                                         {Stop: true},
-		"relay_upload_limit: 0":                                          nil,
-		"relay_invitation: " + testToken:                                 nil,
-		"relay_invitation: " + invitation + "\njoin_token: " + testToken: nil,
+		invited + "relay_upload_limit: 2.5 Mbit/s": {Invitation: invitation, UploadLimit: 2_500_000},
+		"relay_upload_limit: 20":                   {UploadLimit: 20_000_000},
+		"relay_invitation: none":                   {Stop: true},
+		"relay_upload_limit: 0":                    nil,
+		"relay_invitation: " + testToken:           nil,
+		invited + "join_token: " + testToken:       nil,
 	} {
 		b := newBoard(t)
 		b.write(setupPath, text)
