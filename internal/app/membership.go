@@ -11,40 +11,19 @@ import (
 	"shoal/ingest/pull"
 	"shoal/internal/app/alerts"
 	"shoal/internal/catalog/siteconfig"
-	"shoal/internal/catalog/subscriptions"
 	"shoal/relay/restream"
 	"shoal/relay/volunteer/pool"
 )
 
 // attachMembership lets admins join, add and revoke nodes from the browser.
 func (n *services) attachMembership() error {
-	n.revoker = &admin.Revoker{
-		Agent: n.agent, Data: n.cfg.Data, ReplaceSecrets: n.replaceSecrets, Uses: n.usesSecret, Restart: n.requestRestart, Log: n.log,
-	}
-	n.revoker.Forget = n.admin().Forget
+	n.revoker = &admin.Revoker{Agent: n.agent, Data: n.cfg.Data, Uses: n.usesSecret, Restart: n.requestRestart, Log: n.log}
+	n.revoker.Forget, n.revoker.ReplaceSecrets = n.admin().Forget, n.admin().ReplaceSecrets
 	n.mount(n.revoker)
 	n.serve(untilCanceled("revocation", n.revoker.Run))
 	n.mount(admin.JoinRoutes{Service: n.admin()})
 	n.agent.AnnounceSite(n.announcedSite)
 	return n.revoker.Load()
-}
-
-// replaceSecrets implements admin.Revoker.ReplaceSecrets.
-func (n *database) replaceSecrets(ctx context.Context, keepStreamKeys bool) error {
-	// The namespace gives configured streams their UUIDs, and the OAuth client is public. Sessions end
-	// first, so that a stolen one cannot read the new keys.
-	if err := n.catalog.ResetSecrets(ctx, "lives.namespace", "oauth.id", "oauth.secret"); err != nil {
-		return err
-	}
-	if !keepStreamKeys {
-		if err := n.catalog.RotateAllKeys(ctx); err != nil {
-			return err
-		}
-	}
-	if err := subscriptions.New(n.cluster, n.cluster).RenewFeeds(ctx); err != nil {
-		return err
-	}
-	return n.auth.CreateSecrets(ctx)
 }
 
 // usesSecret implements admin.Revoker.Uses. If it cannot tell, it returns true.

@@ -31,7 +31,6 @@ func (n *site) attachNetworkSettings(store *netconfig.Store) {
 	}
 	n.network = netconfig.NewService(store, node)
 	n.mount(n.network)
-	n.mount(bootRoutes(n.boot))
 	routes := machine.Forward(n.api, n.proxy, n.agent.ID(), n.agent.Knows)
 	n.mux.Handle(netconfig.Path, routes)
 	n.mux.Handle(netconfig.Path+"/", routes)

@@ -21,6 +21,7 @@ import (
 	"shoal/internal/app/alerts"
 	"shoal/internal/app/netconfig"
 	"shoal/internal/config"
+	"shoal/internal/network/listen"
 )
 
 // stopTimeout is how long each part has to stop gracefully.
@@ -64,7 +65,7 @@ func New(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 		unlock()
 		return nil, err
 	}
-	settings, ports := netconfig.Open(cfg, o.Log), takePorts(cfg.Data)
+	settings, ports := netconfig.Open(cfg, o.Log), listen.TakePorts(cfg.Data)
 	for {
 		core := newCore(settings.Config(), o)
 		core.previousPorts, core.urlOnTrial = maps.Clone(ports), settings.URLOnTrial()

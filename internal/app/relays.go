@@ -1,9 +1,7 @@
 package app
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"slices"
 
 	setupfile "shoal/firmware/provision"
@@ -99,11 +97,5 @@ func (r relayTaskStore) Apply(ctx context.Context, task setupfile.RelayTask) err
 	if task.Stop {
 		return r.store.Save(ctx, nil)
 	}
-	old, _ := r.store.Load() // the task replaces damaged settings
-	old = cmp.Or(old, &volunteer.RelaySettings{UploadLimit: volunteer.DefaultUploadLimit})
-	next := volunteer.RelaySettings{Invitation: cmp.Or(task.Invitation, old.Invitation), UploadLimit: cmp.Or(task.UploadLimit, old.UploadLimit)}
-	if next.Invitation == "" {
-		return errors.New("this board is not a relay; set relay_invitation too")
-	}
-	return r.store.Save(ctx, &next)
+	return r.store.Update(ctx, volunteer.RelaySettings{Invitation: task.Invitation, UploadLimit: task.UploadLimit})
 }

@@ -2,15 +2,10 @@ package app
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"net"
-	"net/http"
-	"os"
-	"path/filepath"
 	"strconv"
 
-	"shoal/internal/api"
+	"shoal/internal/network/listen"
 )
 
 // A node applies a change to what it is built from by restarting in place:
@@ -20,9 +15,6 @@ import (
 //  2. Run stops the node in order and returns ErrRestart. Its caller calls New again, which
 //     completes the change. So does any later start, if the power fails in between.
 //  3. The page waits until GET /api/v1/shoal/boot changes; see ui/api/restart.ts.
-
-// portsFile passes the listeners' ports from a node that restarts to its successor.
-const portsFile = "restart-ports.json"
 
 // requestRestart makes Run return ErrRestart.
 func (n *core) requestRestart() {
@@ -43,23 +35,9 @@ func (n *core) awaitRestart(ctx context.Context) error {
 
 // savePorts lets the next start reopen the same ports where the configuration says port 0.
 func (n *core) savePorts() {
-	ports := map[string]uint16{}
-	for name := range n.addrs {
-		ports[name] = n.port(name)
-	}
-	text, err := json.Marshal(ports)
-	if err = errors.Join(err, os.WriteFile(filepath.Join(n.cfg.Data, portsFile), text, 0o600)); err != nil {
+	if err := listen.SavePorts(n.cfg.Data, n.addrs); err != nil {
 		n.log.Warn("failed to save the ports for the restart", "error", err)
 	}
-}
-
-// takePorts returns the ports from before a restart, or none after any other start.
-func takePorts(data string) (ports map[string]uint16) {
-	path := filepath.Join(data, portsFile)
-	if text, err := os.ReadFile(path); err == nil {
-		_, _ = json.Unmarshal(text, &ports), os.Remove(path) // they are only a preference
-	}
-	return ports
 }
 
 // listenError is the failure to open a named listener.
@@ -84,19 +62,4 @@ func reopen[T any](n *core, name, address string, open func(address string) (T, 
 		err = listenError{name, err}
 	}
 	return socket, err
-}
-
-type bootReply struct {
-	ID string `json:"id"`
-}
-
-// bootRoutes serves the ID of the node's current run.
-type bootRoutes string
-
-// Operations implements api.Routes.
-func (id bootRoutes) Operations() []api.Operation {
-	return []api.Operation{api.Handle(api.Operation{
-		ID: "getBoot", Method: http.MethodGet, Path: "/boot", SkipAuth: true, Cache: "no-store",
-		Summary: "Get an ID that changes when the node restarts.",
-	}, func(*api.Call, *api.None, *api.None) (bootReply, error) { return bootReply{string(id)}, nil })}
 }

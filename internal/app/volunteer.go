@@ -54,7 +54,7 @@ func NewRelay(ctx context.Context, cfg *config.Config, o RelayOptions) (_ *Relay
 			return nil, err
 		}
 		n.onClose(unlock)
-		n.previousPorts = takePorts(cfg.Data)
+		n.previousPorts = listen.TakePorts(cfg.Data)
 		store = &volunteer.Store{Dir: cfg.Data, Restart: n.requestRestart}
 	}
 	udp, err := n.listenUDP(ctx, "relay", ":0")

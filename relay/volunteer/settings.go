@@ -1,6 +1,7 @@
 package volunteer
 
 import (
+	"cmp"
 	"context"
 	"crypto/subtle"
 	"encoding/json"
@@ -91,6 +92,17 @@ func (s *Store) Save(ctx context.Context, settings *RelaySettings) error {
 	}
 	data, _ := json.Marshal(settings) // it holds a string and an integer
 	return atomicfile.Write(s.path(), data, 0o600)
+}
+
+// Update applies the settings from an appliance's setup file. A zero field keeps its stored value.
+func (s *Store) Update(ctx context.Context, change RelaySettings) error {
+	old, _ := s.Load() // the change replaces damaged settings
+	old = cmp.Or(old, &RelaySettings{UploadLimit: DefaultUploadLimit})
+	next := RelaySettings{Invitation: cmp.Or(change.Invitation, old.Invitation), UploadLimit: cmp.Or(change.UploadLimit, old.UploadLimit)}
+	if next.Invitation == "" {
+		return errors.New("this board is not a relay; set relay_invitation too")
+	}
+	return s.Save(ctx, &next)
 }
 
 // Operations implements api.Routes for a node.

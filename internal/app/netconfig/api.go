@@ -71,6 +71,11 @@ type changeReply struct {
 	Restarts bool `json:"restarts" doc:"False if the request changed nothing."`
 }
 
+// bootReply identifies the node's current run.
+type bootReply struct {
+	ID string `json:"id"`
+}
+
 // Operations implements api.Routes.
 func (s *Service) Operations() []api.Operation {
 	op := func(id, method, path, summary string) api.Operation {
@@ -94,6 +99,10 @@ func (s *Service) Operations() []api.Operation {
 			}),
 		api.Handle(op("checkPublicUrl", "GET", "/check", "Check from the node whether the public URL leads to this instance."),
 			func(c *api.Call, _ *nodeQuery, _ *api.None) (Reachability, error) { return s.CheckURL(c.Context()) }),
+		api.Handle(api.Operation{
+			ID: "getBoot", Method: "GET", Path: "/boot", SkipAuth: true, Cache: "no-store",
+			Summary: "Get an ID that changes when the node restarts.",
+		}, func(*api.Call, *api.None, *api.None) (bootReply, error) { return bootReply{s.node.Boot}, nil }),
 	}
 }
 

@@ -1,0 +1,90 @@
+package alerts
+
+import (
+	"context"
+	"os"
+	"slices"
+
+	"shoal/cluster/agent"
+	"shoal/firmware/board"
+	"shoal/internal/catalog/library"
+	"shoal/internal/live/broadcast"
+	"shoal/internal/live/capacity"
+	"shoal/internal/live/deadair"
+	"shoal/internal/media"
+	"shoal/internal/storage/blob"
+)
+
+// lowDiskBytes is the space above the reserve at which a disk is nearly full: three hours at
+// 2 Mbit/s. On a small disk, the threshold is a tenth of its size instead.
+const lowDiskBytes = 2_700_000_000
+
+// Detector finds problems in the parts of a running node. All fields are required.
+type Detector struct {
+	Agent    *agent.Agent
+	Lives    *broadcast.Lives
+	DeadAir  *deadair.Monitor
+	Library  *library.Library
+	Store    *blob.Store
+	Capacity *capacity.Limiter
+}
+
+// Detect returns what is wrong now with the node's streams, its machine and its cluster.
+func (d Detector) Detect(ctx context.Context) []Problem {
+	return slices.Concat(d.streamProblems(), d.machineProblems(), d.clusterProblems(ctx))
+}
+
+func (d Detector) streamProblems() (all []Problem) {
+	add := func(kind Kind, id media.LiveID) {
+		if v, ok := d.Library.Video(string(id)); ok && !d.Lives.Paused(id) {
+			all = append(all, Problem{Kind: kind, Subject: v.UUID, Name: v.Name})
+		}
+	}
+	for _, id := range d.Lives.LostSources() {
+		add(SourceLost, id)
+	}
+	for id, reason := range d.DeadAir.Active() {
+		if reason == deadair.NoSource {
+			add(SourceLost, id)
+		} else {
+			add(DeadAir, id)
+		}
+	}
+	return all
+}
+
+func (d Detector) machineProblems() (all []Problem) {
+	status := d.Agent.Node().Status()
+	switch disk := d.Store.Disk(); {
+	case disk.Low || status.DiskFull:
+		all = append(all, Problem{Kind: DiskFull})
+	case disk.Err == nil && disk.Free-disk.Reserve < min(lowDiskBytes, disk.Total/10):
+		all = append(all, Problem{Kind: DiskLow, Warning: true})
+	}
+	if status.Err != nil {
+		all = append(all, Problem{Kind: NodeError, Detail: status.Err.Error()})
+	}
+	if low := board.Undervoltage(os.DirFS("/")); low != nil && *low {
+		all = append(all, Problem{Kind: Undervoltage})
+	}
+	if d.Capacity.Status().Full {
+		all = append(all, Problem{Kind: NodeFull, Warning: true})
+	}
+	return all
+}
+
+func (d Detector) clusterProblems(ctx context.Context) (all []Problem) {
+	if !d.Agent.Several() { // a single node has no peers or quorum to lose
+		return nil
+	}
+	members, _ := d.Agent.Members(ctx) // machineProblems reports a failed database
+	for _, m := range members {
+		if !m.Expected && !d.Agent.Alive(m.ID) {
+			all = append(all, Problem{Kind: NodeLost, Subject: m.ID, Name: m.Name})
+		}
+	}
+	if !d.Agent.Node().Quorum() {
+		all = append(all, Problem{Kind: NoQuorum, Name: d.Agent.Name()})
+	}
+	return all
+}
