@@ -12,6 +12,7 @@ import (
 	"shoal/firmware/provision"
 )
 
+// thisSystem returns a provision.System that acts on the real machine.
 func thisSystem(log *slog.Logger) *provision.System {
 	return &provision.System{Root: "/", Run: helper.Run, Interfaces: provision.ListInterfaces, StartDNS: portal.StartDNS, Log: log}
 }

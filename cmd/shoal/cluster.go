@@ -14,7 +14,8 @@ import (
 	"shoal/internal/network/control"
 )
 
-// onNode calls do for the node named in the arguments, and then prints done.
+// onNode calls do with the ID of the node that the argument names, and then prints the message
+// done.
 func (c *invocation) onNode(ctx context.Context, do func(context.Context, string) error, done string) error {
 	if len(c.args) != 1 {
 		return fmt.Errorf("%w: expected one node name or ID prefix; \"shoal cluster status\" lists them", errUsage)

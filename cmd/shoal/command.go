@@ -47,7 +47,7 @@ type option struct {
 // options holds the values of a command's own flags by name. It excludes configuration flags.
 type options map[string]string
 
-// invocation is one invocation of a command.
+// invocation holds the parsed input and the output streams of one run of a command.
 type invocation struct {
 	cfg    *config.Config
 	node   *control.Client
@@ -108,7 +108,7 @@ func (c *command) execute(ctx context.Context, args, environ []string, stdout, s
 	return 0
 }
 
-// parse fills in the flags, arguments and configuration of a call.
+// parse fills in the flags, arguments and configuration of an invocation.
 func (c *command) parse(call *invocation, args, environ []string) (err error) {
 	if c.config == noConfig {
 		if slices.ContainsFunc(args, isHelp) {

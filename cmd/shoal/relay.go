@@ -54,6 +54,7 @@ func relay(ctx context.Context, c *invocation) error {
 	return runRelay(ctx, c, app.RelayOptions{Settings: settings, Log: log}, wd)
 }
 
+// runRelay builds a relay and runs it until ctx ends or it must restart.
 func runRelay(ctx context.Context, c *invocation, o app.RelayOptions, wd *watchdog.Watchdog) error {
 	tuneRuntime(c.cfg)
 	o.Version = version

@@ -62,7 +62,7 @@ func serve(ctx context.Context, c *invocation) error {
 	wd := watchdog.Start(log)
 	defer wd.Stop()
 	if settings, err := (&volunteer.Store{Dir: cfg.Data}).Load(); err != nil {
-		log.Error("ignoring damaged relay settings; starting as a node", "error", err) // whose pages can replace them
+		log.Error("ignoring damaged relay settings; starting as a node", "error", err) // its admin pages can replace them
 	} else if settings != nil {
 		return restartOn(log, runRelay(ctx, c, app.RelayOptions{Settings: *settings, Stored: true, Log: log}, wd))
 	}

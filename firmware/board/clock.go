@@ -32,7 +32,8 @@ const (
 // systemd-timesyncd can do the same, but it writes its file after every NTP reply, which wears the
 // card. Its file therefore stays in RAM.
 type Clock struct {
-	// File stores the last known time as its modification time, which a power cut cannot tear.
+	// File stores the last known time as its modification time, which a power cut cannot leave half
+	// written.
 	File         string
 	Run          helper.Runner
 	Synchronized func() *bool // normally ClockSynchronized

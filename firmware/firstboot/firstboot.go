@@ -30,7 +30,8 @@ const (
 
 // Cluster is the node's membership of a cluster. agent.Agent implements it.
 type Cluster interface {
-	// Joined reports whether the node has joined another's cluster, and Several whether it has peers.
+	// Joined reports whether the node has joined a cluster that another node created, and Several
+	// whether its cluster has more than one node.
 	Joined() bool
 	Several() bool
 	// Issued reports whether a join token is for the node's own cluster.
@@ -48,7 +49,7 @@ type Options struct {
 	IsJoinRefused func(error) bool
 	// Restart restarts the node, which completes a join.
 	Restart func()
-	// Relay is provision.TaskRunner.Relay.
+	// Relay stores the card's settings for running as a volunteer's relay. It may be nil.
 	Relay provision.RelayStore
 	Log   *slog.Logger
 }
@@ -102,7 +103,7 @@ func (s *Service) Ready(context.Context) error {
 	return nil
 }
 
-// SetAdminPassword implements provision.Node.
+// SetAdminPassword sets root's password to the one from the card. It implements provision.Node.
 func (s *Service) SetAdminPassword(ctx context.Context, password string) error {
 	_, err := s.o.Auth.ResetPassword(ctx, rootUser, password)
 	if err == nil || errors.Is(err, catalog.ErrNotFound) {
@@ -112,7 +113,8 @@ func (s *Service) SetAdminPassword(ctx context.Context, password string) error {
 	return fmt.Errorf("%w (%w)", err, provision.ErrRetry)
 }
 
-// Join implements provision.Node.
+// Join joins the cluster that issued the card's token, unless the node has its own data or another
+// cluster. It implements provision.Node.
 func (s *Service) Join(ctx context.Context, token string, addresses []string) error {
 	own, err := s.o.Cluster.Issued(token)
 	if err != nil {
@@ -140,13 +142,14 @@ func (s *Service) Join(ctx context.Context, token string, addresses []string) er
 
 func (s *Service) inCluster() bool { return s.o.Cluster.Joined() || s.o.Cluster.Several() }
 
-// IsLocal implements rest.FirstAdmin.
+// IsLocal reports whether a request came directly from the local network.
 func (s *Service) IsLocal(r *http.Request) bool {
 	own, _ := net.InterfaceAddrs() // without them, only private addresses are accepted
 	return provision.IsLocalRequest(r, own)
 }
 
-// Unclaimed implements rest.FirstAdmin.
+// Unclaimed returns nil if a visitor may still choose root's password, and auth.ErrClaimed if not.
+// It waits briefly to learn whether the card sets one.
 func (s *Service) Unclaimed(ctx context.Context) error {
 	if err := s.neverUsed(ctx); err != nil {
 		return err
@@ -182,7 +185,7 @@ func (s *Service) neverUsed(ctx context.Context) error {
 	return nil
 }
 
-// Claim implements rest.FirstAdmin.
+// Claim sets root's first password. Only the first call succeeds.
 func (s *Service) Claim(ctx context.Context, password string) error {
 	select {
 	case s.claiming <- struct{}{}:

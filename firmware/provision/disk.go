@@ -66,7 +66,8 @@ func (s *System) MountDisk(ctx context.Context, wait time.Duration) error {
 	return err
 }
 
-// usbDisks lists the USB disks that have a medium and are not in use, as the boot disk is.
+// usbDisks lists the USB disks that have a medium and are not mounted, which excludes the boot
+// disk.
 func (s *System) usbDisks(ctx context.Context) ([]blockDevice, error) {
 	out, err := s.command(ctx, "lsblk", "--json", "--bytes", "--tree", "--output", "PATH,TRAN,SIZE,LABEL,MOUNTPOINT")
 	if err != nil {
@@ -94,6 +95,7 @@ func (s *System) awaitDevices(ctx context.Context, wait time.Duration, choose fu
 	}
 }
 
+// findDisk returns the path of the one USB disk or partition that has diskLabel.
 func (s *System) findDisk(ctx context.Context, wait time.Duration) (string, error) {
 	found, err := s.awaitDevices(ctx, wait, func(d blockDevice) []blockDevice {
 		return slices.DeleteFunc(append(d.Partitions, d), func(d blockDevice) bool { return d.Label != diskLabel })
@@ -107,6 +109,8 @@ func (s *System) findDisk(ctx context.Context, wait time.Duration) (string, erro
 	return found[0].Path, nil
 }
 
+// formatDisk erases and formats the USB disk, and returns its path. It fails unless there is
+// exactly one.
 func (s *System) formatDisk(ctx context.Context, wait time.Duration) (string, error) {
 	disks, err := s.awaitDevices(ctx, wait, func(d blockDevice) []blockDevice { return []blockDevice{d} })
 	if len(disks) == 1 && retry.Sleep(ctx, diskSettleDelay) == nil {
@@ -130,6 +134,8 @@ func (s *System) formatDisk(ctx context.Context, wait time.Duration) (string, er
 	return device, nil
 }
 
+// mountDisk checks the device's file system, moves the card's recordings to it, and mounts its
+// recordings directory over the node's.
 func (s *System) mountDisk(ctx context.Context, device string) (err error) {
 	// e2fsck exits with 1 or 2 after it has repaired the file system.
 	if _, err := s.Run(ctx, "e2fsck", "-p", device); err != nil {
@@ -203,6 +209,8 @@ func (s *System) moveRecordings(ctx context.Context, from, to string) error {
 	return nil
 }
 
+// copyRecording copies a recording through a staging directory, so that to appears only when it is
+// complete. It never overwrites a different recording of the same name.
 func (s *System) copyRecording(ctx context.Context, from, to string) error {
 	if _, err := os.Lstat(to); err == nil {
 		if _, err := s.Run(ctx, "diff", "-rq", "--no-dereference", from, to); err == nil {

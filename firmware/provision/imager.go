@@ -88,7 +88,8 @@ func (s *System) applyImagerFiles(st *state) error {
 	return errors.Join(append(errs, s.markImagerErased(st))...)
 }
 
-// markImagerErased lets the next files take effect even if they are identical to the last ones.
+// markImagerErased forgets the checksum of the erased files, so that the next ones take effect even
+// if they are identical.
 func (s *System) markImagerErased(st *state) error {
 	if st.UnerasedImager == "" {
 		return nil
@@ -97,8 +98,9 @@ func (s *System) markImagerErased(st *state) error {
 	return s.saveState(*st)
 }
 
-// apply checks the settings as those of a setup file. An invalid one does not hold up the others,
-// because the user cannot be expected to edit Imager's files.
+// apply validates the settings as it would those of a setup file, and returns st with the valid
+// ones. An invalid one does not block the others, because the user cannot be expected to edit
+// Imager's files.
 func (in imagerSettings) apply(st state) (_ state, applied []entry, mistakes []mistake) {
 	try := func(entries ...entry) {
 		if len(entries) == 0 || entries[0].value == "" {

@@ -1,6 +1,7 @@
 // Package provision sets up an appliance: it reads the setup file on the card at each boot and
 // manages the network, SSH and the recordings disk. Most of it runs as root in shoal-helper. The
-// node uses its types and serves the one-time setup page. docs/appliance.md is the manual.
+// node uses its types and serves the one-time setup page. "The card" means the boot partition of
+// the SD card, which users can edit on any computer. docs/appliance.md is the manual.
 package provision
 
 import (

@@ -81,6 +81,8 @@ func (r *radio) step(ctx context.Context, n Network, revision int, all []Interfa
 	return state, nil
 }
 
+// updateFallback opens the access point once the board has been offline too long. It closes it
+// again when there is a network or a Wi-Fi retry is due, unless a client is connected.
 func (r *radio) updateFallback(ctx context.Context, n Network, online bool) {
 	now := time.Now()
 	switch {

@@ -24,6 +24,7 @@ type RelayStore interface {
 	Apply(context.Context, RelayTask) error
 }
 
+// setRelay stores the value of relay_invitation or relay_upload_limit in the relay task.
 func (s *setup) setRelay(key, value string) error {
 	var task RelayTask
 	if s.Tasks.Relay != nil {

@@ -157,6 +157,7 @@ func (s *Service) stopDNS() {
 	}
 }
 
+// applyHost applies the host name and the wired configuration, if they have changed.
 func (s *Service) applyHost(ctx context.Context) error {
 	if s.applied == s.revision {
 		return nil
@@ -201,6 +202,7 @@ func (s *Service) storeNetwork(n Network) error {
 	return nil
 }
 
+// setNetwork validates and stores a change, and keeps the old settings for confirmOrRevert.
 func (s *Service) setNetwork(c NetworkChange) (NetworkStatus, error) {
 	n, old := c.Network, s.state.Network
 	if c.KeepWiFiPassword && n.WiFi.Name != "" {

@@ -55,7 +55,8 @@ func applyEntries(old state, entries []entry) (setup, []mistake) {
 			mistakes = append(mistakes, mistake{lines["factory_reset"], "factory_reset must be yes or no"})
 		}
 	}
-	// A value that is about to be replaced takes the values that depend on it along.
+	// Replacing a value also clears the values that depend on it, and a new list replaces the old
+	// one.
 	if v := values["wifi_name"]; v != nil && v[0] != s.Network.WiFi.Name {
 		s.Network.WiFi.Password = ""
 	}

@@ -76,7 +76,8 @@ func (s *System) applySetupFile(old state) (setup, error) {
 	return current, errors.Join(mistakes, s.markCleared(&current.state))
 }
 
-// markCleared lets the next setup file take effect even if it is identical to the last one.
+// markCleared forgets the checksum of the last setup file once its values are erased, so that the
+// next file takes effect even if it is identical.
 func (s *System) markCleared(st *state) error {
 	if st.Uncleared == "" {
 		return nil
@@ -111,6 +112,7 @@ func (f *setupFile) plan(old state) (setup, []entry, error) {
 	return partial, entries, errors.New(report.String())
 }
 
+// noteApplied lists the applied settings in the card's log, without the values of secrets.
 func (s *System) noteApplied(name string, entries []entry) {
 	var settings []string
 	for _, e := range entries {

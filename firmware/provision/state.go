@@ -17,9 +17,10 @@ type state struct {
 	Tasks   Tasks    `json:"tasks"`
 	// Resetting is set from the request for a factory reset until the old data is gone.
 	Resetting bool `json:"resetting,omitempty"`
-	// ResetSlot is the slot that completed a factory reset while on trial, until that trial ends.
-	// The previous release cannot open the data that this one creates from nothing. So Resetting
-	// stays set in the file, and after a rollback the previous release repeats the reset.
+	// ResetSlot names the system slot that completed a factory reset while its update could still
+	// be rolled back (see package update). The previous release cannot open the data that this one
+	// then creates. So Resetting stays set in the file until the update is committed, and after a
+	// rollback the previous release repeats the reset.
 	ResetSlot string `json:"resetSlot,omitempty"`
 	// Uncleared is the checksum of a setup file that has been applied but still holds its values,
 	// after a power cut or on a write-protected card. That file is not applied again.
@@ -28,7 +29,8 @@ type state struct {
 	UnerasedImager string `json:"unerasedImager,omitempty"`
 }
 
-// loadState returns the defaults if there is no state, and also with an error.
+// loadState reads the stored state. If the file is missing or unreadable, it returns the defaults,
+// in the second case together with an error.
 func (s *System) loadState() (state, error) {
 	var st state
 	data, err := os.ReadFile(s.path(stateFile))

@@ -45,6 +45,7 @@ func (s *System) path(parts ...string) string {
 	return filepath.Join(s.Root, filepath.Join(parts...))
 }
 
+// command runs a program with commandTimeout.
 func (s *System) command(ctx context.Context, name string, args ...string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()

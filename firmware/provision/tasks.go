@@ -109,7 +109,8 @@ func (r TaskRunner) Run(ctx context.Context, tasks Tasks) (joined bool) {
 	return tasks.JoinToken != "" && r.run(ctx, taskJoin, func() error { return r.Node.Join(ctx, tasks.JoinToken, tasks.JoinAddresses) })
 }
 
-// run reports whether the task succeeded.
+// run calls do until it succeeds or fails permanently, and sends the result to the helper. It
+// reports whether the task succeeded.
 func (r TaskRunner) run(ctx context.Context, task string, do func() error) bool {
 	backoff := retry.Backoff{Min: 2 * retryUnit, Max: 64 * retryUnit}
 	for attempt := 1; ctx.Err() == nil; attempt++ {
@@ -130,6 +131,7 @@ func (r TaskRunner) run(ctx context.Context, task string, do func() error) bool 
 	return false
 }
 
+// call calls the helper, and retries until it answers or ctx ends.
 func (r TaskRunner) call(ctx context.Context, name string, in, out any) {
 	const quietAttempts = 30
 	for attempt := 1; ctx.Err() == nil; attempt++ {

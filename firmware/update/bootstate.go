@@ -40,6 +40,7 @@ func parseBootState(sector []byte) bootState {
 	return strings.Split(string(text), "\x00")
 }
 
+// sector encodes the state with its checksum.
 func (s bootState) sector() []byte {
 	sector := make([]byte, sectorSize)
 	copy(sector[4:], strings.Join(s, "\x00"))
@@ -47,6 +48,7 @@ func (s bootState) sector() []byte {
 	return sector
 }
 
+// left returns the number of boot attempts that a slot has left. goodSlot marks a committed slot.
 func (s bootState) left(slot string) string { return lookup(s, "BOOT_"+slot+"_LEFT") }
 
 // next returns the slot that the next boot tries first, or "" if there is none.
@@ -66,7 +68,8 @@ func otherSlot(slot string) string {
 	return "A"
 }
 
-// newBootState returns a state that tries first, and then the other slot.
+// newBootState returns a state that boots the slot first before the other one. firstLeft and
+// otherLeft are their remaining boot attempts.
 func (in *Installer) newBootState(first, firstLeft, otherLeft string) bootState {
 	other := otherSlot(first)
 	s := bootState{"BOOT_ORDER=" + first + " " + other, "BOOT_" + first + "_LEFT=" + firstLeft, "BOOT_" + other + "_LEFT=" + otherLeft}

@@ -37,6 +37,7 @@ func (in *Installer) check(r checkRequest) error {
 	return in.checkFile(r)
 }
 
+// checkFile checks a bundle's first bytes and size, and that the disk has room for it.
 func (in *Installer) checkFile(r checkRequest) error {
 	if r.Size < int64(len(magic)) || string(r.Head) != magic {
 		return Errorf(CodeNotBundle, "This file is not an update bundle. Choose the .raucb file, not the card image.")
@@ -59,7 +60,8 @@ func (in *Installer) checkFile(r checkRequest) error {
 	return nil
 }
 
-// reserve takes the bundle file for the caller, who must call release.
+// reserve gives the caller exclusive use of the bundle file, and returns the bundle in it, or nil.
+// The caller must call release.
 func (in *Installer) reserve() (stored *Bundle, err error) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -88,6 +90,8 @@ func (in *Installer) discard() error {
 	return err
 }
 
+// receive answers callReceive. It stores and verifies the bundle in r, and writes its description
+// to w.
 func (in *Installer) receive(ctx context.Context, r io.Reader, w io.Writer) error {
 	var size int64
 	if err := binary.Read(r, binary.BigEndian, &size); err != nil {
@@ -137,6 +141,7 @@ func (in *Installer) store(ctx context.Context, size int64, r io.Reader) (*Bundl
 	return &b, nil
 }
 
+// export answers callExport. It copies the stored bundle to w if r holds its checksum.
 func (in *Installer) export(_ context.Context, r io.Reader, w io.Writer) error {
 	sum, err := io.ReadAll(io.LimitReader(r, 2*sha256.Size))
 	if err != nil {

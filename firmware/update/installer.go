@@ -134,6 +134,7 @@ func (in *Installer) statusLocked() Status {
 	return s
 }
 
+// startInstall records a new attempt and queues its installation for Run.
 func (in *Installer) startInstall(r installRequest) error {
 	if r.ID == "" || len(r.ID) > 64 {
 		return Errorf(helper.CodeInvalid, "the attempt's ID must have 1 to 64 bytes")
@@ -226,6 +227,7 @@ func (in *Installer) reboot(ctx context.Context) {
 	}
 }
 
+// cancel marks the installed slot bad, so that it never boots.
 func (in *Installer) cancel(ctx context.Context) {
 	if err := in.mark(ctx, "mark-bad", "other"); err != nil {
 		in.enter(Failed, Errorf(CodeInstallFailed, "The update could not be canceled and will start at the next boot: %v", err))

@@ -68,7 +68,8 @@ func (in *Installer) load() {
 	}
 }
 
-// recover compares the last attempt with the slot that is running.
+// recover determines the state of the last attempt after a reboot or a restart of the helper, from
+// its record and the slot that is running.
 func (in *Installer) recover() {
 	var r record
 	if in.last != nil {

@@ -19,7 +19,7 @@ type gate struct {
 	problem      string    // why the gate has not opened
 }
 
-// report takes a report and reports whether the slot can be committed.
+// report records the node's health and reports whether the slot can be committed.
 func (g *gate) report(h Health, now time.Time) bool {
 	const maxProblem = 500
 	switch {

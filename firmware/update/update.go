@@ -1,5 +1,8 @@
-// Package update installs signed RAUC bundles in the appliance's inactive slot, and commits or rolls
-// back the slot after it has booted.
+// Package update installs signed system images (RAUC bundles) on the appliance.
+//
+// The card has two root partitions, slots A and B. A bundle is written to the one that is not
+// running. That slot then boots on trial: it is committed once the node has stayed healthy for a
+// while, and otherwise the board rolls back to the previous slot.
 //
 // Installer runs as root in shoal-helper, and the node calls it through Client. During a rollout the
 // two sides, and different nodes, run different versions, so the JSON types may only gain fields.

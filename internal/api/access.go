@@ -68,7 +68,7 @@ func (c *Call) userLostAccess() bool {
 	return errors.Is(err, catalog.ErrNotFound) || err == nil && (u.Blocked || u.Role != c.User.Role)
 }
 
-// Caller returns the caller, or auth.Anonymous for an anonymous one.
+// Caller returns the logged-in user, or auth.Anonymous if there is none.
 func (c *Call) Caller() catalog.User {
 	if c.User == nil {
 		return auth.Anonymous
@@ -102,7 +102,8 @@ func (c *Call) CanHoldKey(v *catalog.Video) bool { return auth.CanHoldKey(c.Call
 // HeaderVideoPassword is the header in which PeerTube's clients send a video's password.
 const HeaderVideoPassword = "X-Peertube-Video-Password"
 
-// VideoAccess returns the caller's access to a video that was requested by ref.
+// VideoAccess returns the caller's access to a video. ref is the ID, UUID or alias by which the
+// request named it.
 func (c *Call) VideoAccess(v *catalog.Video, ref string) auth.Access {
 	if v.Privacy == catalog.Unlisted && isNumericID(ref) && !c.CanManage(v) {
 		return auth.Closed // numeric IDs can be guessed

@@ -63,7 +63,7 @@ func (c *Call) readBody(b any) (done func(), err error) {
 	if c.Op.Images {
 		limit += 2 * MaxImage
 	}
-	// The server has its own limit. This one also counts the parts that are discarded.
+	// Unlike the limits on single fields, this one also counts the form parts that are discarded.
 	c.Request.Body = http.MaxBytesReader(c.Writer, c.Request.Body, limit+FormOverhead)
 	images := c.Op.Images && contentType != TypeJSON
 	if images {
@@ -87,7 +87,8 @@ func (c *Call) readBody(b any) (done func(), err error) {
 	return done, nil
 }
 
-// ImageTimeout is the timeout for reading a body that holds an image slot: 8 MB at 8 Mbit/s.
+// ImageTimeout limits the time to read a body with images, during which the request holds one of
+// Server.Images' slots. It allows for 8 MB at 8 Mbit/s.
 const ImageTimeout = 8 * time.Second
 
 func (c *Call) setReadDeadline(at time.Time) {
@@ -100,6 +101,8 @@ func (c *Call) UnsupportedType() error {
 	return Errorf(http.StatusUnsupportedMediaType, "Content-Type must be %s.", strings.Join(c.Op.BodyTypes, " or "))
 }
 
+// decodeBody reads the body as an image, JSON or a form, according to contentType, and validates it
+// into b.
 func (c *Call) decodeBody(contentType, boundary string, b any) error {
 	if image, ok := b.(*ImageBody); ok {
 		if !slices.Contains(imageTypes, contentType) {

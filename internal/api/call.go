@@ -92,7 +92,8 @@ func (c *Call) Finish(reply any) error {
 	return c.Respond(reply)
 }
 
-// Respond writes a reply.
+// Respond writes a reply: no body for None, the bytes of a Raw, and JSON for any other type. Only
+// anonymous GET and HEAD requests get JSON that may be cached.
 func (c *Call) Respond(reply any) error {
 	switch v := reply.(type) {
 	case None:
@@ -125,8 +126,8 @@ func (c *Call) dependsOnSecret() bool {
 	return c.Op.Subject == VideoSubject && auth.NeedsToken(&c.Video) || c.Op.Subject == LiveSubject
 }
 
-// send writes a body with the content type kind, or by default the operation's. A cacheable
-// response gets an ETag, which makes revalidation cheap.
+// send writes a body with the given Cache-Control value. An empty contentType means the
+// operation's. A cacheable response gets an ETag, which makes revalidation cheap.
 func (c *Call) send(body []byte, cache, contentType string) error {
 	h := c.Writer.Header()
 	h.Set("Content-Type", cmp.Or(contentType, c.Op.ReplyType))

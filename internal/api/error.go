@@ -79,7 +79,8 @@ type FieldError = schema.FieldError
 // and must not repeat secrets.
 func Invalid(field, text string) error { return &FieldError{Field: field, Text: text} }
 
-// ErrorMap translates the codes of a *state.Refusal.
+// ErrorMap assigns an HTTP status and an API error code to each code of a *state.Refusal, the error
+// with which the replicated state rejects a command.
 type ErrorMap struct {
 	Statuses map[string]int    // the default is 400
 	Codes    map[string]string // the default is the refusal's code

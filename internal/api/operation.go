@@ -55,19 +55,21 @@ type Operation struct {
 	Path    string // ServeMux pattern
 	Summary string
 	Access  Access
-	Subject *Subject // nil if the path names none
+	Subject *Subject // the resource that {id} names in Path; nil for none
 	// CORS allows cross-origin requests. They carry no session, because the cookies are SameSite.
 	CORS bool
 	// Native marks Shoal's own endpoints, which accept only JSON bodies and reject unknown fields.
 	Native bool
-	// Inline keeps the schemas of its types out of the document's shared components.
+	// Inline writes the operation's schemas in place in the OpenAPI document, instead of as shared
+	// components.
 	Inline bool
 	// SkipAuth skips authentication, so that an invalid token cannot prevent logging in or out.
 	SkipAuth bool
 	// SkipVideoCheck means that the handler checks access to the video itself, because the password is in
 	// the body.
 	SkipVideoCheck bool
-	// Images means that the body may contain images. Few such bodies are read concurrently.
+	// Images means that the body may contain images. Server.Images limits how many such bodies are
+	// read at once.
 	Images bool
 	// Cache is the Cache-Control value for anonymous callers. The default is no-cache.
 	Cache string

@@ -52,7 +52,7 @@ type Server struct {
 
 	publicOrigin Origin // zero to use each request's Host
 	operations   []Operation
-	mux          *http.ServeMux // all routes except those in lives
+	mux          *http.ServeMux // all routes except those of livesMux
 	livesMux     *http.ServeMux // routes below livesPrefix
 }
 

@@ -13,9 +13,10 @@ import (
 	"shoal/internal/network/fetch"
 )
 
-// Setting describes GET, PUT and DELETE /api/v1/shoal/lives/{id}/NAME, which the stream's owner and
-// administrators may call. In is the request body, Stored is what streamconfig keeps, and Out is
-// what replies show. In and Out are structs with the tags of package schema.
+// Setting is a per-stream setting. It declares GET, PUT and DELETE /api/v1/shoal/lives/{id}/NAME,
+// which the stream's owner and administrators may call. In is the request body, Stored is what
+// streamconfig keeps, and Out is what replies show. In and Out are structs with the tags of package
+// schema.
 type Setting[In, Stored, Out any] struct {
 	Name      string
 	Summary   string // completes "Get a stream's ...", for the OpenAPI document
@@ -46,6 +47,7 @@ func redactSetting[Stored, Out any](f func(Stored) Out, value Stored) *Out {
 	return new(f(value))
 }
 
+// settingReply is the reply to GET and PUT: the setting and the state of its background jobs.
 type settingReply[Out any] struct {
 	Value  *Out        `json:"value" doc:"Null if the setting is off. Secrets are omitted."`
 	Status []JobStatus `json:"status"`
@@ -84,6 +86,8 @@ func (c *Call) CheckConfigure() error {
 	return nil
 }
 
+// load checks the caller's permission and returns the stored value, or nil. byAdmin reports whether
+// it was saved with an administrator's privileges.
 func (s Setting[In, Stored, Out]) load(c *Call) (stored *Stored, byAdmin bool, err error) {
 	if err := c.CheckConfigure(); err != nil {
 		return nil, false, err

@@ -8,8 +8,9 @@ import (
 	"shoal/internal/catalog/siteconfig"
 )
 
-// SiteSetting describes GET, PUT and DELETE /api/v1/shoal/settings/NAME, which only administrators
-// may call. Its types are like those of Setting, and siteconfig keeps the value under Name.
+// SiteSetting is an instance-wide setting. It declares GET, PUT and DELETE
+// /api/v1/shoal/settings/NAME, which only administrators may call. Its types are like those of
+// Setting, and siteconfig keeps the value under Name.
 type SiteSetting[In, Stored, Out any] struct {
 	Name    string
 	Summary string // completes "Get the ...", for the OpenAPI document

@@ -16,7 +16,7 @@ type Subject struct {
 	Load func(c *Call, id string) error
 }
 
-// The subjects in the catalog.
+// Subjects for the resources in the catalog.
 var (
 	VideoSubject   = &Subject{"Video ID, UUID, short UUID or alias.", func(c *Call, id string) error { return c.loadVideo(id, false) }}
 	LiveSubject    = &Subject{"Live stream ID, UUID, short UUID or alias.", func(c *Call, id string) error { return c.loadVideo(id, true) }}

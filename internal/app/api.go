@@ -123,10 +123,10 @@ func ingestRoutes(board *nodes.Board) func() []rest.Way {
 	}
 }
 
-// fullFor implements rest.Options.Full.
+// fullFor reports whether the node lacks the capacity for one more viewer of v.
 func (n *outputs) fullFor(v *catalog.Video) bool {
 	if s := n.capacity.Status(); s.UplinkBudget == 0 {
-		return s.Full // spares opening the recording
+		return s.Full // without an uplink limit, the video's bit rate is not needed
 	}
 	if stream, ok := n.hub.Stream(v.LiveID()); ok && v.IsLive {
 		return !n.capacity.Fits(relay.BitRate(stream))
@@ -134,12 +134,12 @@ func (n *outputs) fullFor(v *catalog.Video) bool {
 	return !n.capacity.Fits(n.replays.BitRate(v.UUID))
 }
 
-// whepEndpoint implements rest.Options.WHEP.
+// whepEndpoint returns the path for playing a stream over WebRTC, or else why that is unavailable.
 func (n *outputs) whepEndpoint(id media.LiveID) (path, unavailable string) {
 	if n.whep == nil {
 		return "", "disabled"
 	}
-	stream, _ := n.hub.Stream(id) // n.source would keep a stream from another node arriving
+	stream, _ := n.hub.Stream(id) // unlike n.source, does not pull the stream from another node
 	if reason := n.whep.Unavailable(stream); reason != "" {
 		return "", string(reason)
 	}
@@ -149,7 +149,7 @@ func (n *outputs) whepEndpoint(id media.LiveID) (path, unavailable string) {
 	return whep.Prefix + string(id), ""
 }
 
-// moqEndpoint implements rest.Options.MoQ.
+// moqEndpoint returns the URLs for push playback (Media over QUIC), or nil if it is off or full.
 func (n *outputs) moqEndpoint(r *http.Request, id media.LiveID, query string) *shape.MoQ {
 	if n.moq == nil || n.moq.Full() {
 		return nil

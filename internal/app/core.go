@@ -33,7 +33,7 @@ type core struct {
 	started time.Time
 	boot    string // identifies this run
 	clock   *clock.Clock
-	restart chan struct{}
+	restart chan struct{}  // see requestRestart
 	helper  *helper.Client // nil unless this is an appliance
 
 	mux           routes
@@ -61,7 +61,8 @@ func newCore(cfg *config.Config, o Options) *core {
 	return n
 }
 
-// lockData comes first, because another node may be using the directory.
+// lockData creates and locks the data directory, and removes a stale addresses.json. It must
+// precede any other use of the directory, because another node may be running in it.
 func lockData(data string) (unlock func(), err error) {
 	if err := os.MkdirAll(data, 0o700); err != nil {
 		return nil, fmt.Errorf("create data directory: %w; choose another with --data", err)

@@ -26,11 +26,11 @@ import (
 // database holds the replicated state and the stores in it.
 type database struct {
 	*sockets
-	updateTrial  *rollout.Trial // nil unless this is an appliance
+	updateTrial  *rollout.Trial // delays migrations until an update is confirmed; nil unless this is an appliance
 	agent        *agent.Agent
 	cluster      *cluster.Node
 	catalog      *catalog.Catalog
-	offline      *offline.Store
+	offline      *offline.Store // the catalog, with the changes made without quorum
 	auth         *auth.Auth
 	avatars      *avatars.Store
 	plugins      *plugins.Store
@@ -38,9 +38,9 @@ type database struct {
 	settings     *streamconfig.Store
 	siteConfig   *siteconfig.Store
 	stations     *stations.Store
-	claims       *session.Store
-	dates        *redate.Watcher
-	setupPending bool // the configured streams are not committed yet; see finishSetup
+	claims       *session.Store  // which node ingests each stream
+	dates        *redate.Watcher // corrects stored dates after the clock jumps
+	setupPending bool            // the configured streams are not committed yet; see finishSetup
 }
 
 // openDatabase opens the replicated state and creates what every instance needs.
@@ -97,8 +97,9 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 	return n, nil
 }
 
-// openAges opens a file of ages in the data directory. Data from before the file existed is trusted
-// up to its last change.
+// openAges opens a file in the data directory that tracks how old items are, independently of the
+// wall clock. If the file is new, existing items count as aged up to the last change of the
+// replicated state.
 func (n *database) openAges(name string) *clock.Ages {
 	return clock.OpenAges(filepath.Join(n.cfg.Data, name), n.clock, n.cluster.StoredTime())
 }

@@ -9,7 +9,8 @@ import (
 	"shoal/relay/edge"
 )
 
-// attachEdge sets up edge mode, which is idle until an administrator adds an origin.
+// attachEdge sets up edge mode, in which the node is a caching proxy for other instances' streams.
+// It is idle until an administrator adds an origin.
 func (n *services) attachEdge() (*edge.Proxy, error) {
 	roots, err := n.cfg.Federation.Pool()
 	if err != nil {

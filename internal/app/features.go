@@ -63,6 +63,7 @@ func (n *services) nameInCluster() string {
 	return n.board.NameOf(n.agent.ID())
 }
 
+// notifyDroppedRung notifies a stream's owner that a transcoded rendition was stopped.
 func (n *database) notifyDroppedRung(ctx context.Context, stream media.LiveID) {
 	if err := n.notices().AboutStream(ctx, string(stream), notices.RungDropped); err != nil && ctx.Err() == nil {
 		n.log.Warn("failed to notify the owner of a dropped rendition", "stream", stream, "error", err)
@@ -82,6 +83,7 @@ func (n *database) captureNodes() (nodes []capture.Node) {
 	return nodes
 }
 
+// attachDeadAir reports streams that are silent or have no source, by notification and webhook.
 func (n *streams) attachDeadAir() *deadair.Monitor {
 	selector := &deadair.Selector{
 		Lives: n.lives, Hub: n.hub, Library: n.library, Settings: n.settings, Cluster: n.cluster, ImpliedBy: fallback.SettingName,
@@ -109,6 +111,7 @@ func (n *services) attachAttendance() {
 	n.serve(untilCanceled("audience history", recorder.Run))
 }
 
+// webhookNodes lists the nodes whose outages webhooks report. It is empty for a single node.
 func (n *database) webhookNodes(ctx context.Context) (nodes []webhooks.Node, err error) {
 	if !n.agent.Several() {
 		return nil, nil

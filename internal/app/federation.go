@@ -37,6 +37,7 @@ func (n *services) newFederation(ctx context.Context) (_ *federation.Service, er
 	return federation.New(ctx, o)
 }
 
+// newEdge returns the cache that serves the remote videos that this instance mirrors.
 func (n *services) newEdge(client *fetch.Client, m *mirrors.Mirrors) (federation.Edge, error) {
 	return edge.New(edge.Options{Client: client, Cache: n.edgeCache, Metrics: n.metrics, Video: func(uuid string) (edge.Video, bool) {
 		v, ok := m.Carried(uuid)
@@ -44,8 +45,9 @@ func (n *services) newEdge(client *fetch.Client, m *mirrors.Mirrors) (federation
 	}})
 }
 
-// listedSegments returns the length of a running stream's classic playlist, pulling the stream from
-// another node if necessary. It returns false if this node cannot get the stream.
+// listedSegments returns the number of segments in a running stream's plain (not low-latency) HLS
+// playlist, pulling the stream from another node if necessary. It returns false if this node cannot
+// get the stream.
 func (n *services) listedSegments(ctx context.Context, uuid string) (int, bool) {
 	if !n.agent.Standalone() && !n.agent.Carries() {
 		return 0, false

@@ -26,7 +26,8 @@ func (n *services) attachMembership() error {
 	return n.revoker.Load()
 }
 
-// usesSecret implements admin.Revoker.Uses. If it cannot tell, it returns true.
+// usesSecret reports whether the instance stores the kind of secret that an item of the revocation
+// checklist names. If it cannot tell, it returns true.
 func (n *database) usesSecret(ctx context.Context, item string) bool {
 	hasSetting := func(name string) bool {
 		all, err := n.settings.List(ctx, name)
@@ -61,7 +62,8 @@ func (n *database) usesSecret(ctx context.Context, item string) bool {
 	return true
 }
 
-// announcedSite describes the instance to new nodes, unless this node is new itself.
+// announcedSite returns the name and port that mDNS announces to nodes that could join. It is empty
+// if this node has not been set up itself.
 func (n *database) announcedSite() discover.Site {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()

@@ -6,6 +6,7 @@
 //	core, sockets, database, identity, storage, streams, services, outputs, features, site
 //
 // A function can therefore reach only the parts built up to the step passed as its argument.
+// Functions named attachX build a feature and register its routes and background work.
 package app
 
 import (
@@ -66,6 +67,7 @@ func New(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 		return nil, err
 	}
 	settings, ports := netconfig.Open(cfg, o.Log), listen.TakePorts(cfg.Data)
+	// If the network settings keep the node from starting, try again without the faulty ones.
 	for {
 		core := newCore(settings.Config(), o)
 		core.previousPorts, core.urlOnTrial = maps.Clone(ports), settings.URLOnTrial()
@@ -82,6 +84,7 @@ func New(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 	}
 }
 
+// build runs the steps after core in order. If it fails, the caller must close core.
 func build(ctx context.Context, core *core, settings *netconfig.Store) (*site, error) {
 	sockets, err := openSockets(ctx, core)
 	if err != nil {

@@ -153,7 +153,7 @@ func (n *outputs) servePush() {
 	}
 }
 
-// heldStreams lists the streams in this node's memory for the board.
+// heldStreams lists the streams in this node's memory, for the status that it reports to its peers.
 func (n *outputs) heldStreams() (all []nodes.HeldStream) {
 	var following map[media.LiveID]string
 	if n.relay != nil {

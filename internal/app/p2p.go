@@ -35,6 +35,7 @@ func (n *services) attachP2P() (*mesh.Server, error) {
 	return server, nil
 }
 
+// sharing returns the instance's P2P sharing setting, or SharingOff if it cannot be read.
 func (n *database) sharing() catalog.Sharing {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()

@@ -40,7 +40,7 @@ func closeBroadcastsOnStop(n *site) error {
 	return nil
 }
 
-// limiter wraps the entrance for sources with a protocol's connection limits and metrics.
+// limiter returns n.publish wrapped in a protocol's connection limits and metrics.
 func (n *streams) limiter(protocol string) *limit.Limiter {
 	return limit.New(protocol, n.cfg.Ingest, n.publish, n.log, n.metrics)
 }

@@ -35,6 +35,7 @@ func (n *services) attachRelays(swarms *mesh.Server) {
 	}
 }
 
+// nodesForRelays lists the online media nodes that relays can connect to, this one first.
 func (n *database) nodesForRelays() (all []link.Peer) {
 	if n.agent.Carries() {
 		self := link.Peer{ID: n.agent.ID(), Addresses: n.cfg.Cluster.Advertise}
@@ -71,6 +72,7 @@ func (n *streams) streamsForRelays() (all []link.Stream) {
 	return all
 }
 
+// relayObstacle returns a code for what prevents the use of relays, or "" if nothing does.
 func (n *database) relayObstacle() string {
 	switch {
 	case n.agent.Standalone():
@@ -83,6 +85,7 @@ func (n *database) relayObstacle() string {
 	return ""
 }
 
+// relayStore returns the store of the settings that turn this node into a relay.
 func (n *database) relayStore() *volunteer.Store {
 	return &volunteer.Store{Dir: n.cfg.Data, Restart: n.requestRestart, Unused: func(ctx context.Context) (bool, error) {
 		untouched, err := n.catalog.IsPristine(ctx)

@@ -8,7 +8,7 @@ import (
 	"shoal/internal/network/listen"
 )
 
-// A node applies a change to what it is built from by restarting in place:
+// Some changes, such as network settings or a join, need a newly built node, and so a restart:
 //
 //  1. The feature prepares the change in the data directory, and calls requestRestart. A request
 //     that does so still gets its reply.

@@ -99,7 +99,8 @@ func (n *Node) Run(ctx context.Context) error {
 	return err
 }
 
-// announcer marks the node ready and keeps addresses.json for as long as the node accepts clients.
+// announcer returns the actor that marks the node ready and writes addresses.json. It removes the
+// file when the node stops accepting clients.
 func (n *Node) announcer() actor {
 	var ready atomic.Bool
 	n.health.Ready("listeners", func(context.Context) error {

@@ -21,7 +21,7 @@ import (
 	"shoal/relay/edge"
 )
 
-// services holds the parts that work beside the live path.
+// services holds the parts outside the live media path.
 type services struct {
 	*streams
 	edgeCache  *edge.Cache // of edge mode and mirrors
@@ -64,6 +64,7 @@ func newServices(ctx context.Context, s *streams) (_ *services, err error) {
 	return n, n.metrics.Register(metrics.Collector{Root: os.DirFS("/")})
 }
 
+// newBoard returns the table of all nodes' statuses, which also samples this node's.
 func (n *streams) newBoard() *nodes.Board {
 	o := nodes.Options{
 		Version: n.opts.Version, Started: n.started, RTMPPort: n.port("rtmp"), HTTPPort: n.port("http"), HTTPSPort: n.port("https"),

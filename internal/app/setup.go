@@ -23,7 +23,8 @@ func (n *database) setUpState(ctx context.Context) (err error) {
 	if n.setupPending, err = n.agent.AwaitState(ctx, n.createDefaults); !n.setupPending {
 		return err
 	}
-	// A node that was stopped while it received its first copy may still lack the namespace.
+	// A node that was stopped while it received its first copy of the state may still lack the
+	// namespace from which stream UUIDs are derived.
 	return agent.RetryCommit(ctx, n.assignStreamIDs)
 }
 

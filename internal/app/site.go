@@ -14,7 +14,8 @@ import (
 	"shoal/internal/web"
 )
 
-// site is the last step, with all of a node's parts.
+// site is the last step. It adds the REST API and the web pages, and so holds all of a node's
+// parts.
 type site struct {
 	*features
 	api     *rest.API

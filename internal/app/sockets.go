@@ -75,8 +75,8 @@ func (n *core) listenWebRTC(ctx context.Context) (*webrtc.Endpoint, error) {
 	}
 }
 
-// listenWebTransport prefers the HTTP port's number for port 0, because other moq-lite players take
-// one URL for both.
+// listenWebTransport opens the WebTransport socket. For port 0, it first tries the HTTP port's
+// number, because third-party moq-lite players use one URL for both.
 func (n *core) listenWebTransport(ctx context.Context) (*net.UDPConn, error) {
 	if n.cfg.WebTransport == "" || n.cfg.MoQ.MaxConnections == 0 {
 		return nil, nil

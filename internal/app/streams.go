@@ -53,7 +53,7 @@ type streams struct {
 	converter       *convert.Converter // makes AAC of audio that players cannot decode
 	encoders        *ffmpeg.Encoders
 	ladder          *ladder.Ladder
-	publish         ingest.Open  // where sources hand in a stream
+	publish         ingest.Open  // called by a source to start publishing
 	source          relay.Source // where outputs find a stream and check access to it
 }
 
@@ -95,7 +95,8 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 	worker := ladder.NewWorker(n.sandbox, n.encoders)
 	n.onClose(worker.Close)
 	n.agent.Handle(ladder.Service, worker.Serve)
-	// A rung at another site would send the source over the link that sites exist to spare.
+	// Only nodes at this site transcode, so that the source does not cross a slow link between
+	// sites.
 	n.ladder = ladder.New(ladder.Options{Worker: worker, Peers: n.agent.SitePeers, Open: n.agent.Open})
 	n.publish = pipeline.New(n.lives, n.ladder, normalize.NewMetrics(n.metrics))
 	n.controller = remote.New(n.lives, remote.Options{
@@ -182,7 +183,7 @@ var _ hls.Follower = (*peer.Relay)(nil)
 
 // newRelay returns the relay that pulls streams from other nodes.
 func (n *streams) newRelay() *peer.Relay {
-	var shadows map[media.LiveID]string // as of the last call to Owners, and under the same lock
+	var shadows map[media.LiveID]string // standby nodes; set by Owners, and read under the same router lock
 	router := &peer.Router{
 		Self: n.agent.ID(), Index: n.cluster.Index, Topology: n.board.Topology,
 		Shadow: func(id media.LiveID) string { return shadows[id] },

@@ -106,7 +106,8 @@ func (n *Relay) serveHTTP(ctx context.Context, relay *volunteer.Relay, store *vo
 	return nil
 }
 
-// localOnly keeps the Internet away from a relay's HTTP server, whose traffic has no upload limit.
+// localOnly rejects requests from outside the local network, because a relay's upload limit does
+// not apply to its HTTP server.
 func localOnly(h http.Handler) http.Handler {
 	return httpd.HandlerFunc(func(w http.ResponseWriter, r *http.Request) error {
 		if !setupfile.IsLocalRequest(r, nil) {
@@ -119,7 +120,8 @@ func localOnly(h http.Handler) http.Handler {
 	})
 }
 
-// attachStored does for a relay what an installed node does for its machine.
+// attachStored adds what a relay run by "shoal serve" shares with a node: addresses.json, restarts
+// and, on an appliance, the setup file and the health check after an update.
 func (n *Relay) attachStored(store *volunteer.Store) {
 	n.serve(untilCanceled("addresses", func(ctx context.Context) error {
 		if err := listen.WriteAddresses(n.cfg.Data, n.addrs); err != nil {

@@ -114,7 +114,7 @@ func (b *bench) measureOtherCPU() (stop func() float64) {
 	}
 }
 
-// viewerCount returns the -viewers flag if it is set, and usual otherwise.
+// viewerCount returns the -viewers flag if it is set, and fallback otherwise.
 func (b *bench) viewerCount(fallback int) int {
 	if b.opt.viewers > 0 {
 		return b.opt.viewers

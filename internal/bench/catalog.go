@@ -35,7 +35,7 @@ func (b *bench) largeCatalog(ctx context.Context) error {
 	})
 }
 
-// measureRejoin wipes a node and lets it join again.
+// measureRejoin wipes a node and measures how long it takes to join again and catch up.
 func (c *testCluster) measureRejoin(ctx context.Context) error {
 	if err := c.awaitSameState(ctx); err != nil {
 		return err

@@ -36,8 +36,8 @@ func (c comparison) ratios() []float64 {
 	return ratios
 }
 
-// verdict reports a regression only if every round agrees on the direction, because other load on
-// the machine can distort single rounds.
+// verdict returns "ok", "regression" or "inconclusive". It reports a regression only if every round
+// agrees on the direction, because other load on the machine can distort single rounds.
 func (c comparison) verdict() string {
 	switch ratios := c.ratios(); {
 	case median(ratios) <= maxRatio:

@@ -144,6 +144,7 @@ func (c *testCluster) addOrigin(ctx context.Context, url string) (lines string, 
 	return status.Origins[0].Nginx, nil
 }
 
+// edgeResult holds the servers' resource usage and the bytes that their viewers received.
 type edgeResult struct {
 	proc.Usage
 	bytes int64

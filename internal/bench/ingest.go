@@ -38,13 +38,14 @@ type ingestServer struct {
 	usage    proc.Usage
 }
 
-// mediaMTXJob is what MediaMTX does with the streams.
+// mediaMTXJob is one configuration of MediaMTX: whether it segments the streams and records them.
 type mediaMTXJob struct {
 	name        string
 	hls, record bool
 }
 
-// The first job is the node's: it always segments for LL-HLS, and records so that viewers can rewind.
+// The first job matches the node's work: the node always segments for LL-HLS, and records so that
+// viewers can rewind.
 var mediaMTXJobs = []mediaMTXJob{{"MediaMTX", true, true}, {"MediaMTX without recording", true, false}, {"MediaMTX without recording or HLS", false, false}}
 
 // compare publishes the same streams with ffmpeg to all servers at the same time, so that other load

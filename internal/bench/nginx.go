@@ -43,7 +43,7 @@ func (b *bench) withNginx(ctx context.Context, servers func(dir, addr string) (s
 	if err != nil {
 		return fmt.Errorf("create nginx directory: %w", err)
 	}
-	// withNginx cannot inherit a socket, so find a port that is free now.
+	// nginx cannot inherit a socket, so find a port that is free now.
 	n := &node{log: filepath.Join(dir, "error.log")}
 	if err := freeAddresses(&n.http); err != nil {
 		return err

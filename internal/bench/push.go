@@ -86,6 +86,8 @@ func (b *bench) push(ctx context.Context) (err error) {
 	return errors.Join(failures...)
 }
 
+// measureCase measures one way to connect with r.viewers viewers, for several rounds, and reports
+// the medians.
 func (r *pushRun) measureCase(ctx context.Context, c pushCase) (err error) {
 	if r.clip = r.bench.clip; r.viewers > fullRateViewers {
 		if r.clip, err = r.loadClip(ctx, viewerVideoKbps*fullRateViewers/r.viewers); err != nil {
@@ -164,6 +166,8 @@ type pushPeer struct {
 	measure func(context.Context) (*observation, error) // nil if there is no peer
 }
 
+// peer returns the server to compare a case with: an earlier release for WebTransport, and MediaMTX
+// for small WebSocket audiences. It returns the zero pushPeer if there is none.
 func (r *pushRun) peer(ctx context.Context, c pushCase) (pushPeer, error) {
 	if c.floor == "" {
 		if r.opt.bin != "" { // it may not be of this repository
@@ -204,7 +208,8 @@ func (r *pushRun) delivered(s *observation) float64 {
 	return float64(s.counts.Bytes.Load()-s.counts.PlaylistBytes.Load()) * 8 / 1e6 / s.server.Wall.Seconds() / float64(r.viewers) / bitRateMbit(r.clip)
 }
 
-// measureNode also returns the node's usage with the stream but without viewers.
+// measureNode measures a new node with the run's viewers. idle is its usage with the stream but
+// without viewers.
 func (r *pushRun) measureNode(ctx context.Context, c pushCase) (s *observation, idle proc.Usage, err error) {
 	args := []string{
 		"--https", "127.0.0.1:0", "--tls.cert", r.pemFile, "--tls.key", r.pemFile, "--webtransport", "127.0.0.1:0",
@@ -232,6 +237,7 @@ func (r *pushRun) measureNode(ctx context.Context, c pushCase) (s *observation, 
 	return s, idle, err
 }
 
+// measureFloor measures the minimal server (see floorCommand) with the run's viewers.
 func (r *pushRun) measureFloor(ctx context.Context, c pushCase) (*observation, error) {
 	config := floorConfig{Bytes: int(bitRateMbit(r.clip) * 1e6 / 8 * floorInterval.Seconds())}
 	if c.floor == "tls" {

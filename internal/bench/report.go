@@ -16,8 +16,7 @@ type figure struct {
 	Name    string  `json:"name"`
 	Value   float64 `json:"value"`
 	Unit    string  `json:"unit"`
-	// Promise is the target, as an upper limit; 0 means no target. The name is that of its JSON
-	// key.
+	// Promise is the target, as an upper limit; 0 means no target.
 	Promise float64 `json:"promise,omitempty"`
 	Note    string  `json:"note,omitempty"`
 }

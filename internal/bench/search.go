@@ -23,6 +23,7 @@ import (
 // searchesPerClass is how many different queries of each class are timed.
 const searchesPerClass = 60
 
+// queryClass is a kind of search whose latency is reported separately.
 type queryClass struct {
 	name  string
 	query func(*corpus) string
@@ -103,7 +104,8 @@ func (b *bench) searchIndex(ctx context.Context) (err error) {
 		figure{"search", "index file", mb(file.Size()), "MB", 0, size})...)
 }
 
-// cpuTime reads the clock that clock_getcpuclockid(3) names for the node. It is 0 if the node has ended.
+// cpuTime returns the node's CPU time so far, or 0 if it has ended. The clock ID is computed as in
+// clock_getcpuclockid(3).
 func (n *node) cpuTime() time.Duration {
 	var t unix.Timespec
 	_ = unix.ClockGettime(int32(^n.pid<<3|2), &t)

@@ -14,6 +14,7 @@ import (
 // repetitions is how many times a short measurement is repeated to find its median.
 const repetitions = 5
 
+// median sorts values in place and returns the middle one.
 func median(values []float64) float64 {
 	slices.Sort(values)
 	return values[len(values)/2]

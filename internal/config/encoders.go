@@ -8,6 +8,7 @@ import (
 // libsrt accepts passphrases of these lengths, in bytes.
 const minSRTPassphrase, maxSRTPassphrase = 10, 79
 
+// reportFunc records a validation error for a key.
 type reportFunc = func(key, format string, args ...any)
 
 func (c *Config) checkRTMPS(report reportFunc) {

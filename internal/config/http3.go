@@ -7,7 +7,6 @@ import (
 	"strconv"
 )
 
-// firstUnprivilegedPort is the first unprivileged port.
 const firstUnprivilegedPort = 1024
 
 // http3Warnings lists reasons why browsers may not use HTTP/3 although it is enabled.

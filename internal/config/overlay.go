@@ -8,12 +8,13 @@ import (
 	"strings"
 )
 
-// installerComment and a value end the lines in which the installer turns a protocol on. It is a
-// comment rather than a key, so that earlier releases read the file in the same way.
+// installerComment, followed by a value, ends each line of the configuration file in which the
+// installer turns a protocol on. The key counts as the installer's while it still has that value.
+// The marker is a comment rather than a key, so that earlier releases can read the file.
 const installerComment = "# Admin can change this while it is "
 
-// sampleKeys is a number of keys that every release's sample file exceeds, and a file written from
-// scratch does not.
+// sampleKeys is the number of keys from which a file counts as a copy of the sample file. Every
+// release's sample sets more, and a file written from scratch sets fewer.
 const sampleKeys = 40
 
 // LockedBy returns the flag, environment variable or file line that decides a key, or "" if With may
@@ -41,6 +42,7 @@ func (c *Config) Installed(path string) string {
 	return ""
 }
 
+// inFile reports whether the file set a key, whose origin then has the form "name:line".
 func (c *Config) inFile(path string) bool { return strings.Contains(c.origins[path], ":") }
 
 func (c *Config) isSampleCopy() bool {
@@ -68,8 +70,8 @@ func (r *loader) noteInstalled(path, comment string) {
 	}
 }
 
-// With returns a copy of c in which the keys that are not locked have the given values, written as
-// for a flag. The error is Problems.
+// With returns a copy of c with the given values, which are in flag syntax. It skips locked keys
+// (see LockedBy), and records source as the origin of the others. The error is Problems.
 func (c *Config) With(values map[string]string, source string) (*Config, error) {
 	out := *c
 	out.origins = origins{}

@@ -18,7 +18,7 @@ type Brand struct {
 	Logo, Icon, Stylesheet string
 
 	LogoWidth, LogoHeight int
-	LogoPlate             string // "light", "dark" or ""
+	LogoPlate             string // background behind the logo: "light", "dark" or "" for none
 
 	// FrontPage is the path that / redirects to. The list of streams is always at /streams.
 	FrontPage string
@@ -91,6 +91,7 @@ func htmlLine(format string, values ...string) string {
 	return fmt.Sprintf(format, escaped...) + "\n"
 }
 
+// apply returns a built page with the customization.
 func (c *customization) apply(page []byte) []byte {
 	replace := func(part *regexp.Regexp, with string) { page = part.ReplaceAllLiteral(page, []byte(with)) }
 	if c.Name != "" {

@@ -34,7 +34,7 @@ func (c Catalog) Exists(ctx context.Context, kind Kind, ref string) bool {
 	return err == nil
 }
 
-// Brand returns the argument of Handler.UseBrand for a source.
+// Brand returns a function for Handler.UseBrand that reads the instance's branding from source.
 func (c Catalog) Brand(source *branding.Source) func(context.Context) Brand {
 	return func(ctx context.Context) Brand {
 		b := source.Brand(ctx)

@@ -49,7 +49,8 @@ func (h *Handler) AllowMediaOf(urls func(ctx context.Context, ref string) []stri
 // unless that is "". It must be called before the first request.
 func (h *Handler) AllowWebTransport(origin func(*http.Request) string) { h.webTransport = origin }
 
-// policy returns the current Content-Security-Policy, extended with the origins of more.
+// policy returns the Content-Security-Policy for a request. It also allows media from the origins
+// of the URLs in more.
 func (h *Handler) policy(r *http.Request, more []string) string {
 	webTransport := ""
 	if h.webTransport != nil {

@@ -9,8 +9,8 @@ import (
 // Playlist is the kind of a playlist's page and embed.
 const Playlist Kind = "playlist"
 
-// playlistBlock is how many entries one embed page may load remote media for. It must equal block
-// in ui/embed/sequence.ts.
+// playlistBlock is the number of consecutive playlist entries whose remote media one embed page's
+// Content-Security-Policy allows. It must equal block in ui/embed/sequence.ts.
 const playlistBlock = 100
 
 // ListPlaylistsWith sets the function that returns references to some videos of a playlist,

@@ -28,12 +28,13 @@ func AllowsTheme(path string) bool {
 	return !slices.Contains([]string{"admin", "login", "setup", "welcome"}, section)
 }
 
-// pluginFile is a response of the plugin host.
+// pluginFile is a generated file under /plugins/. policy is its Content-Security-Policy, or "".
 type pluginFile struct {
 	contentType, policy string
 	content             []byte
 }
 
+// mountPlugins serves the plugin runtime and the bundled plugin. Each file is built on first use.
 func (h *Handler) mountPlugins() {
 	for name, build := range map[string]func() (pluginFile, error){
 		"frame": buildFrame, "host.css": buildHostStyle, "annotations.zip": buildAnnotations,

@@ -89,6 +89,7 @@ func updateError(e *helper.Error) *appliance.UpdateError {
 	return &appliance.UpdateError{Code: "update_helper_failed", Message: "The update failed: " + e.Message}
 }
 
+// updateRefusal converts a *helper.Error to the *state.Refusal that the API shows to the admin.
 func updateRefusal(err error) error {
 	if e, ok := errors.AsType[*helper.Error](err); ok {
 		known := updateError(e)

@@ -56,6 +56,8 @@ func (d *driver) run(ctx context.Context) {
 	}
 }
 
+// poll reloads the plan and advances this node's step if it is its turn. Otherwise it fails the
+// rollout if the current node has been unreachable for lostTimeout.
 func (d *driver) poll(ctx context.Context) error {
 	if index := d.o.State.Index(); index != d.index {
 		plan, err := d.load(ctx)
@@ -157,7 +159,8 @@ func (d *driver) copyBundle(ctx context.Context) error {
 	return fmt.Errorf("copy bundle: %w", err)
 }
 
-// whenClear calls act unless the rollout must wait or has just been changed.
+// whenClear calls act, with callTimeout, unless a node is offline, a stream is live and the rollout
+// is not forced, or the plan has changed since it was read.
 func (d *driver) whenClear(ctx context.Context, act func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()

@@ -191,6 +191,7 @@ func (s *Service) Discard(ctx context.Context, node string) error {
 	return err
 }
 
+// changeBundle sends a request that changes a node's stored bundle, unless a rollout is running.
 func (s *Service) changeBundle(ctx context.Context, node string, q request, body io.Reader) (response, error) {
 	switch plan, err := s.load(ctx); {
 	case err != nil:
@@ -231,6 +232,7 @@ func (s *Service) Start(ctx context.Context, r Request) error {
 	return s.store(ctx, plan)
 }
 
+// newPlan returns a plan with a step for each node, or an error if a rollout cannot start now.
 func newPlan(nodes []Node, r Request) (Plan, error) {
 	p := Plan{ID: rand.Text(), State: Running, Force: r.Force, Started: time.Now()}
 	for _, n := range nodes {

@@ -60,6 +60,7 @@ func (t *Trial) Run(ctx context.Context, healthy, migrate func(context.Context) 
 	}
 }
 
+// report sends the node's health to the helper, or releases the migrations if the trial has ended.
 func (t *Trial) report(ctx context.Context, instance string, healthy func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*callTimeout)
 	defer cancel()

@@ -84,7 +84,8 @@ func (r BoardRoutes) checkBoardNode(q *boardQuery) error {
 	return nil
 }
 
-// applianceOnly returns a handler that calls f if the request may use r.BoardControl.
+// applianceOnly returns a handler that calls f only if the request is for this node and this node
+// is an appliance.
 func applianceOnly[B, R any](r BoardRoutes, f func(*api.Call, *B) (R, error)) func(*api.Call, *boardQuery, *B) (R, error) {
 	return func(c *api.Call, q *boardQuery, b *B) (reply R, err error) {
 		if err := r.checkBoardNode(q); err != nil {
@@ -120,6 +121,8 @@ func (r BoardRoutes) getBoard(c *api.Call, q *boardQuery, _ *api.None) (Board, e
 	return b, nil
 }
 
+// power returns the handler for a reboot or shutdown. Unless the request sets force, it refuses
+// while a stream is running on the node.
 func (r BoardRoutes) power(action func(BoardControl, context.Context) error) func(*api.Call, *BoardPower) (api.None, error) {
 	return func(c *api.Call, b *BoardPower) (api.None, error) {
 		if !b.Force && r.Board.Status(c.Context()).Streams > 0 {

@@ -16,8 +16,9 @@ const (
 	BundlePath = "/api/v1/shoal" + updatesPath + "/bundle"
 )
 
-// Updater installs updates on appliances. An empty node ID means this node. A *state.Refusal carries
-// the cause of a failure.
+// Updater installs updates on appliances. A bundle is a signed system image, and a rollout installs
+// one on the nodes, one at a time. An empty node ID means this node. A *state.Refusal carries the
+// cause of a failure.
 type Updater interface {
 	Overview(context.Context) (Updates, error)
 	Upload(ctx context.Context, node string, size int64, body io.Reader) (UpdateBundle, error)

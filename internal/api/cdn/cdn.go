@@ -22,16 +22,17 @@ const Prefix = "/cdn/"
 
 const settingName = "cdn"
 
-// Setting names the proxy.
+// Setting is the instance-wide setting that holds the proxy's URL.
 type Setting struct {
 	URL string `json:"url" rule:"required,max=300" doc:"The proxy's origin, such as https://cdn.example.org."`
 }
 
-// Routes serves the setting.
+// Routes are the API routes that read and change the Setting.
 var Routes api.Routes = api.SiteSetting[Setting, Setting, Setting]{
 	Name: settingName, Summary: "caching proxy or CDN for public HLS", Save: save,
 }
 
+// save validates the proxy's URL and returns it in canonical form.
 func save(_ context.Context, in Setting, _ *Setting) (Setting, error) {
 	text := strings.TrimSuffix(strings.TrimSpace(in.URL), "/")
 	u, err := url.Parse(text)
@@ -43,7 +44,7 @@ func save(_ context.Context, in Setting, _ *Setting) (Setting, error) {
 	return Setting{strings.ToLower(text)}, nil
 }
 
-// CDN reads the setting. It is safe for concurrent use.
+// CDN serves the configured proxy and decides which viewers use it. It is safe for concurrent use.
 type CDN struct {
 	setting func(context.Context) (*Setting, error)
 }

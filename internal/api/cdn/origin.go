@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// checkPath answers 204, so that the admin page can test the way through the proxy.
+// checkPath answers 204, so that the admin page can test that requests pass through the proxy.
 const checkPath = Prefix + "check"
 
 // Cache-Control values for the proxy.

@@ -135,6 +135,7 @@ func nodeOf(n *nodes.Node) NodeState {
 	return s
 }
 
+// nodeLive converts a stream for the reply, and adds its title from the catalog.
 func nodeLive(c *api.Call, l *nodes.Live) (NodeLive, error) {
 	s := NodeLive{UUID: l.ID, Owner: l.Owner, Shadow: l.Shadow, Followers: []string{}, Viewers: l.Viewers, Holders: []NodeHolder{}}
 	for _, h := range l.Holders {

@@ -64,7 +64,7 @@ func ServerOperations(a Assigner) []api.Operation {
 // maxServers bounds the nodes that one player probes.
 const maxServers = 8
 
-// Balancer implements Assigner.
+// Balancer implements Assigner with the nodes' reported load and viewer counts.
 type Balancer struct {
 	Board *nodes.Board
 	// Holders lists the nodes that store all recordings of a video.
@@ -102,6 +102,8 @@ func (b *Balancer) Assign(v *catalog.Video, reachable []string, current string) 
 	return b.assign(v, reachable, current, false)
 }
 
+// assign is like Assign. If sharing is set, the viewer shares the stream peer to peer and is kept
+// on a node with other such viewers.
 func (b *Balancer) assign(v *catalog.Video, reachable []string, current string, sharing bool) string {
 	a := nodes.Assignment{Holders: b.Holders(v)}
 	if sharing && v.IsLive {

@@ -1,6 +1,6 @@
-// Package payload holds the request and reply types of capture, the ladder and the floating IP. They
-// are shared because federation/rest/shape has released aliases of them. A new feature declares its
-// types in its own package.
+// Package payload holds the request and reply types of capture devices, transcoding (the ladder)
+// and the floating IP. They are shared because federation/rest/shape has released aliases of them.
+// A new feature declares its types in its own package.
 package payload
 
 // CaptureNodes lists the capture devices of every node.

@@ -41,6 +41,8 @@ func Decode(tree any, dst any, mode Mode) error {
 	return nil
 }
 
+// decoder copies a parsed tree into a Go value and collects the validation errors. Its methods take
+// the field's path for error messages, the tree value in and the destination out.
 type decoder struct {
 	Mode
 	errs FieldErrors
@@ -95,6 +97,8 @@ func (d *decoder) defaultValue(f *field) any {
 	return json.Number(f.defaultText)
 }
 
+// field decodes one struct field, handling absent and null values. exists reports whether the input
+// has the field's key.
 func (d *decoder) field(path string, in any, exists bool, out reflect.Value, f *field) {
 	if d.Form && in == "null" {
 		in = nil

@@ -166,7 +166,7 @@ func (b *formNode) child(step string) *formNode {
 	return c
 }
 
-// value returns the branch's value, or false if a name is used for both a value and a group.
+// value returns the node's value, or false if a name is used for both a value and a group.
 func (b *formNode) value() (any, bool) {
 	if len(b.children) == 0 {
 		if len(b.values) == 1 {

@@ -34,6 +34,7 @@ type problemList struct {
 	Email    bool      `json:"email" doc:"Alerts by email are on."`
 }
 
+// list returns a handler that sends q to all nodes and replies with their problems.
 func (m *Monitor) list(q query) func(*api.Call, *api.None, *api.None) (problemList, error) {
 	return func(c *api.Call, _, _ *api.None) (problemList, error) {
 		r := m.collect(c.Context(), q)
@@ -47,6 +48,8 @@ type emailTestResult struct {
 	Field string `json:"field" doc:"The setting that probably caused the error, or empty."`
 }
 
+// test sends a test email with settings that are not saved yet. A failure to send is part of the
+// reply, not an error.
 func (m *Monitor) test(c *api.Call, _ *api.None, in *Setting) (emailTestResult, error) {
 	ctx := c.Context()
 	old, err := m.o.Setting(ctx)

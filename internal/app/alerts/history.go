@@ -35,7 +35,8 @@ func loadHistory(file string) *history {
 	return h
 }
 
-// ages returns the seconds since each problem was sent, and forgets those that no longer matter.
+// ages returns the seconds since each problem was sent, and forgets those sent longer ago than
+// reminderInterval.
 func (h *history) ages() map[string]int64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -47,7 +48,7 @@ func (h *history) ages() map[string]int64 {
 	return ages
 }
 
-// adopt merges another node's ages.
+// adopt merges the result of ages on another node, keeping the later time for each problem.
 func (h *history) adopt(ages map[string]int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -101,6 +101,7 @@ func (m *mailer) send(ctx context.Context, s *Setting, msg message) error {
 	return failure
 }
 
+// converse runs the SMTP dialog on conn. It returns nil if all recipients were accepted.
 func (m *mailer) converse(conn net.Conn, s *Setting, msg message) *sendError {
 	c, err := m.greet(conn, s)
 	if err != nil {

@@ -63,6 +63,7 @@ type Monitor struct {
 	failedFor *Setting  // the setting that it failed with
 }
 
+// sighting is a problem with the times at which it was first and last detected.
 type sighting struct {
 	Problem
 	first, last time.Time
@@ -85,7 +86,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 	return nil
 }
 
-// named makes p a problem of this node, unless it has a name.
+// named sets p's subject and name to this node's, unless p has either.
 func (m *Monitor) named(p Problem) Problem {
 	if p.Name == "" && p.Subject == "" {
 		p.Subject, p.Name = m.o.Self, m.o.Name()
@@ -93,6 +94,7 @@ func (m *Monitor) named(p Problem) Problem {
 	return p
 }
 
+// detect updates the active problems, and drops those not seen for their policy's hold time.
 func (m *Monitor) detect(ctx context.Context) {
 	found, now := m.o.Detect(ctx), time.Now()
 	for i, p := range found {
@@ -137,7 +139,7 @@ type query struct {
 	Recheck  bool `json:"recheck,omitempty"`  // refresh them now, thoroughly
 }
 
-// report is what one node knows.
+// report is one node's reply to a query: its problems and the alerts that it knows were sent.
 type report struct {
 	Problems []Problem        `json:"problems"`
 	Checking bool             `json:"checking,omitempty"` // the doctor is running
@@ -149,6 +151,7 @@ func (r report) cannotSend() bool {
 	return slices.ContainsFunc(r.Problems, func(p Problem) bool { return p.Kind == EmailFailed && !p.Warning })
 }
 
+// report returns this node's problems, and starts the doctor if q requires it.
 func (m *Monitor) report(q query) report {
 	r := report{Problems: []Problem{}, Sent: m.history.ages()}
 	add := func(s sighting) {
@@ -178,7 +181,8 @@ func (m *Monitor) Handle(_ string, c net.Conn) {
 	rpc.Serve(peerService, c, func(q query) any { return m.report(q) })
 }
 
-// ask returns a node's report, and notes what it has sent. A node of an earlier release has none.
+// ask returns a node's report, and merges its history of sent alerts. ok is false if the node does
+// not answer, as those of earlier releases do not.
 func (m *Monitor) ask(ctx context.Context, node string, q query) (r report, ok bool) {
 	if peerService.Call(ctx, m.o.Open, node, q, &r) != nil {
 		return report{}, false

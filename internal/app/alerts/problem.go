@@ -30,6 +30,7 @@ const (
 	Check        Kind = "check" // a finding of shoal doctor
 )
 
+// policy sets whether and when a kind of problem is sent by email, and how long it is listed.
 type policy struct {
 	email bool
 	delay time.Duration // how long the problem must last to be sent
@@ -61,6 +62,7 @@ type Problem struct {
 	Seconds int64 `json:"seconds" doc:"How long the problem has lasted. 0 for a check."`
 }
 
+// key identifies a problem across nodes and over time.
 func (p Problem) key() string { return string(p.Kind) + "/" + p.Subject + "/" + p.Check }
 
 func (p Problem) age() time.Duration { return time.Duration(p.Seconds) * time.Second }

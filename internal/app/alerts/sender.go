@@ -19,6 +19,7 @@ const (
 	maxRetryDelay = 15 * time.Minute
 )
 
+// runSender emails the cluster's due problems whenever this node is the sender, until ctx ends.
 func (m *Monitor) runSender(ctx context.Context) {
 	var (
 		notBefore time.Time
@@ -37,7 +38,8 @@ func (m *Monitor) runSender(ctx context.Context) {
 			continue
 		}
 		due := m.due(m.collect(ctx, query{}).Problems, setting)
-		// Problems with one cause, such as a lost node and lost quorum, get an interval to gather.
+		// Wait one more interval, so that problems with one cause, such as a lost node and lost
+		// quorum, share an email.
 		if len(due) == 0 || !waited || time.Now().Before(notBefore) {
 			waited = len(due) > 0
 			continue
@@ -104,8 +106,8 @@ func (m *Monitor) sendAlert(ctx context.Context, s *Setting, problems []Problem)
 	return delivered
 }
 
-// clearFailure forgets a failed email, and reports so, if the setting has changed since or the
-// failure is a day old.
+// clearFailure forgets a failed email if the setting has changed since or the failure is a day old.
+// It reports whether it did.
 func (m *Monitor) clearFailure(current *Setting) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -84,6 +84,7 @@ func (c Capacity) Run(ctx context.Context, w io.Writer) error {
 	return conclude(w, best, last, budget)
 }
 
+// measure samples the node's CPU and memory use and the viewers' playback for c.Step.
 func (c Capacity) measure(ctx context.Context, pid, viewers int, counters *viewer.Counters) step {
 	sampler := proc.Start(pid)
 	counters.On()

@@ -71,8 +71,8 @@ func (c *checker) servedCertificate(ctx context.Context, host string) result {
 	return r
 }
 
-// validity checks a certificate's names and dates. Renewal is overdue in the last tenth of its
-// lifetime.
+// validity checks a certificate's names and dates. It warns in the last tenth of the lifetime, when
+// renewal is overdue.
 func (c *checker) validity(name string, cert *x509.Certificate, hosts ...string) result {
 	for _, host := range hosts {
 		if err := cert.VerifyHostname(host); err != nil {

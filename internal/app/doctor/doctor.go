@@ -38,6 +38,7 @@ func report(l level, format string, args ...any) result {
 	return result{level: l, message: fmt.Sprintf(format, args...)}
 }
 
+// fix returns r with advice on how to correct it.
 func (r result) fix(format string, args ...any) result {
 	r.advice = fmt.Sprintf(format, args...)
 	return r
@@ -52,7 +53,7 @@ type checker struct {
 	root     fs.FS // for /proc and /sys
 	resolver *net.Resolver
 	now      time.Time
-	running  bool              // set by node
+	running  bool              // a node is running in the data directory
 	addrs    map[string]string // the running node's listeners, by name
 
 	floating *control.FloatingIP // of the running node; may be nil
@@ -141,7 +142,8 @@ func (c *checker) config() []result {
 	return append(results, c.oldLimits()...)
 }
 
-// oldLimits reports the limits of release 9f09750f's sample configuration, which upgrades keep.
+// oldLimits warns about low viewer limits that come from release 9f09750f's sample configuration.
+// An upgrade keeps that file.
 func (c *checker) oldLimits() (results []result) {
 	check := func(key string, value, old int, transport string) {
 		if value == old && c.cfg.File() != "" {
@@ -154,6 +156,7 @@ func (c *checker) oldLimits() (results []result) {
 	return results
 }
 
+// node checks whether a node is running and healthy, and records its state for later checks.
 func (c *checker) node(ctx context.Context) result {
 	ctx, cancel := context.WithTimeout(ctx, networkTimeout)
 	defer cancel()

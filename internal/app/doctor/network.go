@@ -29,6 +29,7 @@ func readAddresses(data string) (addrs map[string]string, err error) {
 // listener is a socket that the configuration asks for.
 type listener struct{ key, network, address string }
 
+// ports checks that each configured port is free, or is held by the running node.
 func (c *checker) ports() (results []result) {
 	all := []listener{
 		{"http", "tcp", c.cfg.HTTP},

@@ -74,7 +74,7 @@ func (s *Service) lockedBy(key string) string {
 	return cmp.Or(s.node.Fixed, base.LockedBy(key))
 }
 
-// merge returns the current settings with a change.
+// merge returns the current settings with c applied. It fails if c changes a locked key.
 func (s *Service) merge(c Change) (next settings, err error) {
 	next = s.store.wanted()
 	requireUnlocked := func(field, key string) {
@@ -118,7 +118,7 @@ func (s *Service) merge(c Change) (next settings, err error) {
 	return next, err
 }
 
-// check finds what would keep the node from starting with the settings.
+// check returns an error if the node could not start with the settings.
 func (s *Service) check(next settings) error {
 	base := s.store.base
 	cfg, err := settings{PublicURL: next.PublicURL}.apply(base)

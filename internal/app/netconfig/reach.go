@@ -61,6 +61,7 @@ func (s *Service) CheckURL(ctx context.Context) (Reachability, error) {
 	return Reachability{Result: "ok"}, nil
 }
 
+// classify returns the Reachability.Result for a failed request.
 func classify(err error) string {
 	if _, ok := errors.AsType[*net.DNSError](err); ok {
 		return "dns"

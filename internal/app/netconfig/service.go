@@ -41,9 +41,9 @@ type Node struct {
 // Service changes the settings of a running node. It is safe for concurrent use.
 type Service struct {
 	node     Node
-	deadline time.Time // for a confirmation
+	deadline time.Time // for confirming the change on trial
 
-	turn       chan struct{} // held while the fields below are used, which may include disk writes
+	turn       chan struct{} // locks the fields below; not a mutex, because it is held during disk writes
 	store      *Store
 	restarting bool
 }
@@ -58,8 +58,9 @@ func (s *Service) lock() (unlock func()) {
 	return func() { <-s.turn }
 }
 
-// Run settles a change on trial, and returns when it has or ctx ends. It keeps a change that cannot
-// lock anyone out, and undoes another unless it is confirmed in time.
+// Run decides the outcome of a change on trial, and returns once it has or ctx ends. A change that
+// leaves the web address alone cannot lock anyone out, so it is kept at once. Any other is undone
+// unless it is confirmed in time.
 func (s *Service) Run(ctx context.Context) {
 	for range retry.Poll(ctx, time.Second) {
 		if s.settle() {
@@ -68,6 +69,7 @@ func (s *Service) Run(ctx context.Context) {
 	}
 }
 
+// settle keeps or undoes the change on trial. It returns false if the decision must wait.
 func (s *Service) settle() (done bool) {
 	defer s.lock()()
 	t := s.store.trial
@@ -90,6 +92,7 @@ func (s *Service) needsConfirmation() bool {
 	return s.store.trial != nil && !s.store.trial.sameWebAddress(s.store.saved.Settings)
 }
 
+// keep stores this run's settings as the confirmed ones.
 func (s *Service) keep() error {
 	if err := s.store.save(file{Settings: s.store.wanted()}); err != nil {
 		return err

@@ -3,7 +3,9 @@
 //
 // They belong to one node, and are needed before its database is open, so they are kept in a file
 // in the data directory. Earlier releases ignore that file. The settings only fill in configuration
-// keys that no flag, variable or file has locked, and a node applies them by restarting.
+// keys that no flag, variable or file has locked, and a node applies them by restarting. A change
+// is on trial at first: it is undone unless the node starts with it and, if the web address
+// changed, an administrator confirms it.
 package netconfig
 
 import (
@@ -76,7 +78,8 @@ func (s settings) sameWebAddress(o settings) bool {
 // portOff is stored for a protocol that the installer turned on and an administrator off.
 const portOff = -1
 
-// withInstalled converts stored settings by adding the protocols that the installer turned on.
+// withInstalled converts the stored form of settings to the effective one, by adding the protocols
+// that the installer turned on in the configuration file.
 func (s settings) withInstalled(base *config.Config) settings {
 	s = s.clone()
 	for _, l := range protocols {

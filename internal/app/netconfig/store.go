@@ -36,6 +36,7 @@ func (f file) convert(to func(settings, *config.Config) settings, base *config.C
 	return f
 }
 
+// trial is a changed set of settings that has not been confirmed yet.
 type trial struct {
 	settings
 	// Interrupt means that the administrator agreed to interrupt live streams.
@@ -82,7 +83,8 @@ func Saved(base *config.Config) *config.Config {
 	return cfg
 }
 
-// read returns the installation's initial settings if the file is missing, and with an error.
+// read returns the stored settings. If the file is missing or unreadable, it returns the
+// installation's initial settings, in the second case together with an error.
 func read(base *config.Config) (f file, err error) {
 	text, err := os.ReadFile(filepath.Join(base.Data, fileName))
 	if err == nil {
@@ -129,9 +131,9 @@ func (s *Store) Config() *config.Config {
 	return cfg
 }
 
-// Recover is called when a start fails, with the listener at fault if that is known. It reports
-// whether Config now returns something else to try. It leaves out a listener of the kept settings
-// until the next start, and for any other cause undoes a change on trial.
+// Recover is called when a start fails. key names the listener at fault, or is "". If that listener
+// belongs to the confirmed settings, Recover leaves it out until the next start. Otherwise it
+// undoes the change on trial, if any. It reports whether Config now returns something else to try.
 func (s *Store) Recover(key string, cause error) bool {
 	port, kept := s.saved.Settings.Ports[key]
 	switch {
@@ -145,11 +147,13 @@ func (s *Store) Recover(key string, cause error) bool {
 	return true
 }
 
+// fail leaves a setting out of this run.
 func (s *Store) fail(key string, cause error) {
 	s.log.Error("starting without a network setting", "key", key, "error", cause)
 	s.failed[key] = cause.Error()
 }
 
+// undo abandons the change on trial and records the cause for the admin page.
 func (s *Store) undo(cause error) {
 	s.log.Error("network change undone", "error", cause)
 	s.trial = nil

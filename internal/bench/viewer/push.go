@@ -26,7 +26,8 @@ const maxPause = 400 * time.Millisecond
 
 var mainTrack = regexp.MustCompile(`"main":"([^"]+)"`)
 
-// Push is a viewer who is sent a stream without requesting each part. It does not parse the media.
+// Push is a viewer of push playback, in which the server sends a stream without a request for each
+// part. It does not parse the media.
 type Push struct {
 	// URL is a moq-lite endpoint: ws or wss for WebSocket, https for WebTransport. With tcp or tls,
 	// the viewer only reads from the address.

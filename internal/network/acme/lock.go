@@ -36,6 +36,7 @@ type locker struct {
 	held map[string]*heldLock
 }
 
+// heldLock is a lock that this node holds or is acquiring, with the goroutine that renews it.
 type heldLock struct {
 	owner   string
 	stop    context.CancelFunc
@@ -48,6 +49,7 @@ func newLocker(p state.Proposer, r state.Reader) *locker {
 	return l
 }
 
+// lockLossKey is the context key of the cancel function from cancelOnLockLoss.
 type lockLossKey struct{}
 
 // cancelOnLockLoss returns a context that ends with errLockLost if a lock acquired with it expires.

@@ -35,6 +35,7 @@ func activityOf(c net.Conn) activity {
 
 type activityKey struct{}
 
+// connContext gives a connection's requests access to its activity and its batchConn.
 func connContext(ctx context.Context, c net.Conn) context.Context {
 	return context.WithValue(withBatchConn(ctx, c), activityKey{}, activityOf(c))
 }

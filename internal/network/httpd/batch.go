@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// batchSize bounds the bytes that a connection holds back. It fits a part of a 2.5 Mbit/s
-	// stream.
+	// batchSize bounds the bytes that a connection holds back. It fits one LL-HLS part of a 2.5
+	// Mbit/s stream.
 	batchSize = 64 << 10
 	// batchTimeout bounds how long they are held if the rest of a response does not follow, as when
 	// an HTTP/2 stream is reset or runs out of flow-control credit.
@@ -49,6 +49,7 @@ type batchConn struct {
 	err      error // the first failed flush
 }
 
+// batchKey is the context key of a request's *batchConn.
 type batchKey struct{}
 
 // withBatchConn makes the batchConn below a TLS connection available to its requests.

@@ -10,9 +10,10 @@ import (
 )
 
 const (
-	// tailSize is the end of a body that is left in net/http's 4 KiB buffer, so that HTTP/2 sends
-	// it in the frame that ends the stream. It exceeds a part's header, frame and record overhead,
-	// so that frame is also the one that completes the batch.
+	// tailSize is how many bytes at the end of a body stay in net/http's 4 KiB buffer, so that
+	// HTTP/2 sends them in the frame that ends the stream. It is more than the header, frame and
+	// TLS overhead of an LL-HLS part. A batchConn therefore reaches its expected byte count only
+	// with that last frame, and sends the whole response in one write.
 	tailSize = 4000
 	// maxBufferedBodies bounds the buffers that stalled readers can hold. Further bodies are
 	// written piece by piece.

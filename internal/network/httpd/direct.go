@@ -8,10 +8,10 @@ import (
 // Direct is a fast path for the most frequent requests, live playlists and parts. It bypasses
 // net/http, whose overhead roughly equals the kernel's cost for such a request.
 //
-// A Server's fast path reads each request head, and passes a plain GET or HEAD under
-// Options.DirectPrefix to the Direct. For any other request, or anything unusual in the head, it
-// permanently hands the connection to net/http along with all bytes read. The fast path thus never
-// answers a request that it does not fully understand.
+// A Server's fast path reads each request head (the request line and header fields), and passes a
+// plain GET or HEAD under Options.DirectPrefix to the Direct. For any other request, or anything
+// unusual in the head, it permanently hands the connection to net/http along with all bytes read.
+// The fast path thus never answers a request that it does not fully understand.
 type Direct interface {
 	// AnswerDirect writes the response to r. It runs in the connection's goroutine and may block,
 	// but only briefly, because it is not notified if the client disconnects. If it returns false,

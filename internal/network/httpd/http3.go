@@ -46,7 +46,7 @@ func RefuseQUIC(conn *quic.Conn) {
 	_ = conn.CloseWithError(quic.ApplicationErrorCode(http3.ErrCodeExcessiveLoad), "")
 }
 
-// http3Server is a Server's HTTP/3 state.
+// http3Server serves a Server's HTTP/3 connections and drains them at shutdown.
 type http3Server struct {
 	handler  http.Handler
 	stopping context.Context // carries the channel that Stopping returns

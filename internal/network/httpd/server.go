@@ -59,7 +59,7 @@ type Options struct {
 	// without TLS. The Handler must answer them too: over TLS, and whenever a request is not plain.
 	Direct       Direct
 	DirectPrefix string
-	// MoreDirect adds others to Direct, by prefix. The prefixes must not overlap.
+	// MoreDirect holds further handlers like Direct, by path prefix. The prefixes must not overlap.
 	MoreDirect map[string]Direct
 
 	// Sent, if set, counts the bytes of response bodies while they are written.

@@ -38,8 +38,8 @@ var (
 	caExpiry    = caNotBefore.AddDate(20, 0, 0)
 )
 
-// Shared returns the cluster-wide value stored under name. If there is none, it stores and returns
-// created.
+// Shared stores a secret for the whole cluster. It returns the value stored under name or, if there
+// is none, stores and returns created.
 type Shared func(name, created string) (string, error)
 
 // localCA is the local certificate authority (CA), shared by all nodes of an instance, which
@@ -114,8 +114,8 @@ func (a *localCA) isReplaced(ca *x509.Certificate) bool {
 // isUsable reports whether leaf covers all wanted names and is in the first half of its lifetime.
 func (a *localCA) isUsable(leaf *x509.Certificate, wanted altNames) bool {
 	half := leaf.NotBefore.Add(leaf.NotAfter.Sub(leaf.NotBefore) / 2)
-	// A clock that was never set cannot tell that the certificate was issued under one that was
-	// ahead.
+	// A certificate that is not valid yet was issued while the clock was ahead. That can be judged
+	// only if the clock is set now.
 	premature := a.now().After(caNotBefore) && a.now().Before(leaf.NotBefore)
 	return wanted.coveredBy(leaf) && a.clampedNow().Before(half) && !premature
 }

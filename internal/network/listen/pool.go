@@ -43,7 +43,8 @@ type client struct {
 	index   int // in byIdle
 }
 
-// add registers c, and reports whether there is room. The caller must close the victim, if any.
+// add registers c, and reports whether there is room. victim is the idle connection that was
+// evicted for it, or nil. The caller must close it.
 func (p *pool) add(c *conn, from net.Addr) (victim *conn, ok bool) {
 	tcp, _ := from.(*net.TCPAddr)
 	network := Network(tcp.AddrPort().Addr(), SiteBits)
@@ -77,6 +78,7 @@ func (p *pool) add(c *conn, from net.Addr) (victim *conn, ok bool) {
 	return victim, true
 }
 
+// reserveAdmits reports whether a client, nil if it is new, may connect beyond the limit.
 func (p *pool) reserveAdmits(owner *client) bool {
 	return p.open < p.limit+p.limit/reserveDivisor && (owner == nil || owner.conns.Len() < lightClientConns)
 }

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/net/ipv6"
 )
 
-// maxReplyRoutes bounds each generation of a ReplyConn's table.
+// maxReplyRoutes limits the peers in each of a ReplyConn's two tables.
 const maxReplyRoutes = 4096
 
 // ReplyConn is a UDP socket that sends to each peer from the address that the peer last contacted.
@@ -24,7 +24,8 @@ type ReplyConn struct {
 	oob [128]byte
 
 	mu sync.RWMutex
-	// Packet information by peer. A full table becomes the previous one, so silent peers expire.
+	// The control message (IP_PKTINFO) that selects the source address, by peer. When current is
+	// full, it replaces previous, so silent peers expire.
 	current, previous map[netip.AddrPort][]byte
 }
 

@@ -45,8 +45,9 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	}
 }
 
-// TCP is a listener with a limit. Its connections have TCP_NODELAY (a part must leave when it is
-// written), keep-alive probes, and a limit on how long sent bytes may stay unacknowledged.
+// TCP is a listener with a limit. Its connections have TCP_NODELAY (so that an LL-HLS part is sent
+// as soon as it is written), keep-alive probes, and a limit on how long sent bytes may stay
+// unacknowledged.
 type TCP struct {
 	inner net.Listener
 	pool  pool

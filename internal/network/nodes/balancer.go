@@ -21,9 +21,10 @@ const (
 	// average, so if all left at once, all would come back.
 	shedOneIn = 4
 
-	// swarmSize is how many viewers of a stream a node gets before the next node starts a swarm. A
-	// swarm costs at least one copy of the stream, which at this size is 2% of its traffic. It is
-	// also few enough for any node, even if none of them uploads.
+	// A swarm is the viewers on one node who share a stream peer to peer. swarmSize is how many a
+	// node gets before the next node starts a swarm. Each swarm takes at least one copy of the
+	// stream from its node, which at this size is 2% of what its viewers receive. Any node can also
+	// serve that many alone, if none of them uploads.
 	swarmSize = 50
 )
 
@@ -69,6 +70,7 @@ func (b *Balancer) Assign(a Assignment) string {
 	}
 	leastLoad := slices.MinFunc(routes, func(x, y Route) int { return cmp.Compare(x.Load, y.Load) }).Load
 	overloaded := func(route Route) bool { return route.Load >= overloadedAt && route.Load >= leastLoad+loadMargin }
+	// penalty has one bit for each drawback, with the most serious as the highest.
 	penalty := func(route Route) (p int) {
 		for _, bad := range []bool{route.Full, route.Draining, overloaded(route), !slices.Contains(a.Holders, route.Node), route.Site != a.Site} {
 			if p *= 2; bad {

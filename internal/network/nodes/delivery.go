@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Delivery describes the viewers of a stream who do not use plain HLS.
+// Delivery counts a stream's viewers by protocol, except those who use plain HLS.
 type Delivery struct {
 	WHEP, Mesh   int // viewers
 	SavedBitrate int // bit/s that viewers receive from each other
@@ -28,7 +28,8 @@ func (b *Board) Delivery(video string, local Delivery) Delivery {
 	return local.plus((*b.remoteViewers.Load())[video].delivery)
 }
 
-// fields returns the figures that a field of the soft state carries. Released fields cannot grow.
+// fields returns the counts that an encoded SoftState carries under a field number. They are spread
+// over two fields, because a released field's entries cannot grow.
 func (d *Delivery) fields(field uint64) []*int {
 	if field == fieldPlayers {
 		return []*int{&d.Icecast, &d.RTSP}
@@ -55,6 +56,7 @@ func (f *encoder) deliveries(field uint64, all []HeldStream, room int) {
 	}
 }
 
+// deliveries decodes a field written by encoder.deliveries into the streams' Delivery counts.
 func (r *decoder) deliveries(field uint64, all []HeldStream) {
 	next := func() int { return int(r.number(math.MaxInt32)) }
 	for len(r.b) > 0 && !r.failed {

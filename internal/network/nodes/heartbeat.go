@@ -71,7 +71,8 @@ type HeldStream struct {
 	Delivery Delivery
 }
 
-// Told is a video's viewer count on remote instances, as reported to this node.
+// Told is a remote viewer count: the number of a video's viewers that remote instances have
+// reported to this node.
 type Told struct {
 	Video   string // its UUID, in the canonical form
 	Viewers int

@@ -18,7 +18,8 @@ const (
 	maxBitRate   = 1 << 40
 )
 
-// Connectivity is what a node reports about its links, so that all nodes can plan the same trees.
+// Connectivity is what a node reports about its links, so that all nodes compute the same trees for
+// relaying streams.
 type Connectivity struct {
 	Uplink    int64 // budget in bit/s; 0 if there is none
 	Ingest    int64 // sum of the peak bit rates of the streams that it ingests
@@ -97,9 +98,9 @@ func (b *Board) sampleConnectivity() *Connectivity {
 	return c
 }
 
-// behindNAT reports whether a node that announces some addresses, and whose packets come from
-// another, is on a private network that does not include the node with the addresses own. A node
-// that announces a host name or a public IPv4 address is not.
+// behindNAT reports whether a peer is on a private network that this node is not on. announced are
+// the addresses that the peer announces, from is the source of its packets, and own are this node's
+// addresses. It returns false for a peer that announces a host name or a public IPv4 address.
 func behindNAT(announced []string, from string, own []string) bool {
 	remote, err := netip.ParseAddrPort(from)
 	if err != nil {

@@ -53,7 +53,8 @@ func scopeOfHost(host string) scope {
 	return publicScope
 }
 
-// Viewer is what a request shows about the addresses that its sender can use and may learn.
+// Viewer describes where on the network the sender of a request is. That determines which node
+// addresses it can reach and may be given.
 type Viewer struct {
 	scope   scope
 	proxied bool

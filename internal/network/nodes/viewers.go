@@ -5,6 +5,7 @@ import "time"
 // viewerCounts holds the latest counts of viewers that this node does not serve, by video UUID.
 type viewerCounts map[string]remoteCount
 
+// remoteCount holds one video's viewer counts from other nodes and remote instances.
 type remoteCount struct {
 	viewers     int       // on other nodes and remote instances
 	originTotal int       // total reported by the video's origin instance
@@ -36,6 +37,7 @@ func (b *Board) sumViewers() {
 	b.remoteViewers.Store(&t)
 }
 
+// add sums a count without an expiry time. Of the origin's totals, it keeps the newest.
 func (c viewerCounts) add(count Told) {
 	e := c[count.Video]
 	switch {

@@ -172,6 +172,7 @@ func (c *Conn) Write(p []byte) (int, error) {
 	return c.stream.Write(p)
 }
 
+// extend restarts the timeout of a streaming service.
 func (c *Conn) extend(setDeadline func(time.Time) error) {
 	if c.service.Streaming {
 		_ = setDeadline(time.Now().Add(c.service.Timeout))

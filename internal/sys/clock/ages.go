@@ -37,6 +37,7 @@ type Ages struct {
 	interval     time.Duration
 }
 
+// age is one item's entry in the file.
 type age struct {
 	Elapsed time.Duration `json:"elapsed"`
 	// Existed is a Unix time at which the item is known to have existed, or 0.
@@ -44,7 +45,7 @@ type age struct {
 }
 
 // OpenAges reads the ages that are stored at path. If there is no such file yet, the first Update
-// trusts the dates of what already exists, and counts their time up to trusted.
+// trusts the items' creation dates, and gives each the age that it had at the time trusted.
 func OpenAges(path string, c *Clock, trusted time.Time) *Ages {
 	now := time.Now()
 	a := &Ages{path: path, clock: c, trustedUntil: trusted, countedAt: now, saved: now, interval: firstSaveInterval}

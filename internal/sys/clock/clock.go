@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	// Tolerance is the largest change of a clock that does not count as a step.
+	// Tolerance is the largest change of a clock that does not count as a step, or jump.
 	Tolerance = time.Minute
 	// ConfirmAfter is how long a synchronized clock must run without a step before it is trusted.
 	ConfirmAfter = time.Hour
@@ -67,7 +67,7 @@ type Reading struct {
 // Read reads a wall clock.
 func Read(now func() time.Time) Reading { return Reading{now().Round(0), time.Now()} }
 
-// At returns what r's clock shows at the moment of another reading, if it has not been stepped.
+// At returns the wall time that r predicts for the moment of another reading, assuming no step.
 func (r Reading) At(other Reading) time.Time { return r.Wall.Add(other.takenAt.Sub(r.takenAt)) }
 
 // StepSince returns how far r is ahead of what another reading predicts, or 0 within Tolerance.

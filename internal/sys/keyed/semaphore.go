@@ -38,7 +38,7 @@ func (s *Semaphore[K]) Acquire(ctx context.Context, key K) (release func(), _ er
 	}
 }
 
-// join returns nil if key's queue is full.
+// join counts the caller in key's queue and returns the queue, or nil if it is full.
 func (s *Semaphore[K]) join(key K) *queue {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -81,6 +81,7 @@ func (l launcher) exec(args []string) error {
 	return os.NewSyscallError("exec", syscall.Exec(cmd.Path, cmd.Args, os.Environ()))
 }
 
+// dropPrivileges changes from root to nobody with the given groups, and drops all capabilities.
 func dropPrivileges(groups []int) error {
 	if os.Geteuid() == 0 {
 		if err := errors.Join(syscall.Setgroups(groups), syscall.Setgid(nobody), syscall.Setuid(nobody)); err != nil {

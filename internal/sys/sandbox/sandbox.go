@@ -58,7 +58,7 @@ const (
 	all          = iota
 )
 
-// names are for the log.
+// names holds the name of each protection, in bit order, for the log.
 var names = [all]string{"user isolation", "network namespace", "Landlock", "seccomp filter", "resource limits at startup", "mount namespace"}
 
 func (p protection) String() string {

@@ -162,7 +162,9 @@ func setRlimits(pid int, l Limits) {
 func seconds(d time.Duration) uint64 { return uint64((d + time.Second - 1) / time.Second) }
 
 // Pause suspends the program until Resume. It keeps its memory.
-func (p *Process) Pause() error  { return p.signal(unix.SIGSTOP) }
+func (p *Process) Pause() error { return p.signal(unix.SIGSTOP) }
+
+// Resume continues a paused program.
 func (p *Process) Resume() error { return p.signal(unix.SIGCONT) }
 
 func (p *Process) signal(s os.Signal) error {

@@ -84,7 +84,8 @@ func startFirefox(tb testing.TB, preferences []string) *websocket.Conn {
 
 type object = map[string]any
 
-// firefox drives a tab over WebDriver BiDi, one command at a time. WebKit uses it too.
+// firefox drives a tab over WebDriver BiDi, one command at a time. It serves both Firefox and
+// WebKit.
 type firefox struct {
 	page *Page
 	conn interface {
@@ -116,6 +117,7 @@ func (f *firefox) call(method string, params object, result any) error {
 	}
 }
 
+// must is like call, but fails the test on an error.
 func (f *firefox) must(method string, params object, result any) {
 	f.page.tb.Helper()
 	if err := f.call(method, params, result); err != nil {

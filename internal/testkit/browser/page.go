@@ -179,6 +179,8 @@ const playbackState = `[...document.querySelectorAll('video')].map((v) => ' ' + 
 	readyState: v.readyState, error: v.error?.message, hidden: document.hidden,
 })).join()`
 
+// await polls a JavaScript condition inside the page. failure is "" if it became true within limit,
+// and otherwise describes the page's state.
 func (p *Page) await(limit time.Duration, condition string) (failure string, err error) {
 	return evaluate[string](p, `new Promise((done) => {
 		const until = performance.now() + `+Milliseconds(max(limit, 0))+`;
@@ -258,6 +260,7 @@ func (p *Page) Requests() []string {
 	return slices.Clone(p.requests)
 }
 
+// heard records the errors and requests among Chromium's DevTools events.
 func (p *Page) heard(event any) {
 	switch e := event.(type) {
 	case *runtime.EventExceptionThrown:

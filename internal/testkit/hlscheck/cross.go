@@ -189,6 +189,7 @@ func (f *follower) lastInit() *initSegment {
 	return f.taker.inits[f.now.last().init]
 }
 
+// variantIsTrue checks one variant's BANDWIDTH, CODECS and RESOLUTION against its media.
 func (w *watch) variantIsTrue(v *variant, f *follower) {
 	for _, r := range f.taker.spans {
 		// Skip short segments, where a single keyframe looks like a peak. The 0.1% margin covers

@@ -60,7 +60,7 @@ func Follow(ctx context.Context, master string, opts Options) (*Report, error) {
 	return r, err
 }
 
-// watch is the state of one call to Follow.
+// watch holds the state of one call to Follow.
 type watch struct {
 	opts   *Options
 	rec    *recorder

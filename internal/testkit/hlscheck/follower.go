@@ -101,6 +101,8 @@ func (f *follower) run(ctx context.Context, deadline time.Time) error {
 	return err
 }
 
+// reload reloads the playlist part by part, and sends each version to the fetching goroutine. It
+// also requests the preload hints, on goroutines that hinting tracks.
 func (f *follower) reload(ctx context.Context, deadline time.Time, versions chan<- version, hinting *sync.WaitGroup) error {
 	p, res, err := f.load(ctx, "", false)
 	if err != nil {
@@ -207,6 +209,7 @@ func (f *follower) breathe(ctx context.Context) {
 	_ = retry.Sleep(ctx, 50*time.Millisecond)
 }
 
+// pause checks a blocking reload that timed out with status 503.
 func (f *follower) pause(res *response) {
 	f.stats.Pauses++
 	// A busy machine cannot make an answer early, so a large tolerance applies only to lateness.
@@ -220,7 +223,7 @@ func (f *follower) pause(res *response) {
 }
 
 // load fetches the playlist and merges any delta update. The playlist is nil unless the status is
-// 200.
+// 200. named is set for a blocking reload.
 func (f *follower) load(ctx context.Context, query string, named bool) (*playlist, *response, error) {
 	zip := f.requests%3 != 0
 	res, err := f.client.get(ctx, f.url+query, zip)

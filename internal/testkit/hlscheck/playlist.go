@@ -40,12 +40,14 @@ type segment struct {
 	parts    []part
 }
 
+// part is an EXT-X-PART.
 type part struct {
 	uri         string
 	duration    time.Duration
 	independent bool
 }
 
+// report is an EXT-X-RENDITION-REPORT.
 type report struct {
 	uri     string
 	segment uint64

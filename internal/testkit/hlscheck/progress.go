@@ -36,7 +36,7 @@ func (c *checker) progress(a, b *playlist) {
 	}
 }
 
-// kept checks a segment that both versions list.
+// kept checks that a segment is unchanged from one version (s) to the next (t, in playlist b).
 func (c *checker) kept(s, t *segment, b *playlist) {
 	switch {
 	case s.discSeq != t.discSeq || s.disc != t.disc:

@@ -102,6 +102,7 @@ func newRecorder() *recorder {
 	return &recorder{seen: map[[2]string]bool{}, n: map[string]int{}}
 }
 
+// fault records a violation of rule, unless one was already recorded at the same location.
 func (r *recorder) fault(rule, where, format string, args ...any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -77,6 +77,7 @@ func (c *checker) whole(p *playlist) {
 	}
 }
 
+// control checks the EXT-X-SERVER-CONTROL tag of a low-latency playlist.
 func (c *checker) control(p *playlist) {
 	switch {
 	case !p.lowLatency || p.partTarget == 0:
@@ -93,6 +94,7 @@ func (c *checker) control(p *playlist) {
 	}
 }
 
+// segment checks the names and durations of a segment and its parts.
 func (c *checker) segment(p *playlist, s *segment) {
 	if !s.complete() && c.classic {
 		c.fault(ruleClassic, at(s), "it is not complete")

@@ -20,7 +20,7 @@ type taker struct {
 	pauses  bool   // see Options.Pauses
 	inits   map[string]*initSegment
 
-	// Progress.
+	// The position in the stream, and what has been fetched of the current segment.
 	started bool
 	segment uint64 // the segment that the next part belongs to
 	part    int

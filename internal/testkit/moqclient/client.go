@@ -127,7 +127,7 @@ func (c *Client) record(stream uint64, data []byte) {
 	c.streams[stream] = append(c.streams[stream], data...)
 }
 
-// number returns 0 at the end of the input.
+// number reads a QUIC variable-length integer. It returns 0 at the end of the input.
 func number(r io.ByteReader) uint64 {
 	n, _ := quicvarint.Read(r)
 	return n

@@ -23,10 +23,10 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// Live is the web UI API's view of a stream or replay.
+// Live is a stream or replay as /api/v1/shoal/lives returns it.
 type Live = shape.Live
 
-// State is a stream's state in that API.
+// State is the value of Live.State.
 type State = string
 
 // Stream states.

@@ -148,6 +148,7 @@ func (n *Node) configure(names []string, replay bool) string {
 	return path
 }
 
+// awaitAddresses waits for the node's addresses file and returns its addresses by listener name.
 func (n *Node) awaitAddresses(began time.Time) map[string]string {
 	n.tb.Helper()
 	look := time.NewTicker(2 * time.Millisecond)

@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// StartRelay is like Start for "shoal relay". Of the methods, those that need no account or stream work.
+// StartRelay is like Start, but runs "shoal relay". The Node's methods that need an account or a
+// stream do not work.
 func StartRelay(tb testing.TB, invitation string, o Options) *Node {
 	tb.Helper()
 	o.invitation = invitation

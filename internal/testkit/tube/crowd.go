@@ -29,7 +29,7 @@ type fan struct {
 	of *actorstest.Instance
 }
 
-// NewCrowd starts hosts instances with each accounts apiece.
+// NewCrowd starts the given number of instances, each with the given number of accounts.
 func NewCrowd(tb testing.TB, hosts, each int) *Crowd {
 	tb.Helper()
 	c := &Crowd{tb: tb, quota: -1, got: map[string]map[string]int{}}

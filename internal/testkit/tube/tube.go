@@ -50,7 +50,8 @@ type Heard struct {
 	Video *activitypub.Video // the video that it concerns, as of that time, or nil
 }
 
-// Copy returns the CacheFile for video that the activity creates or undoes, or nil.
+// Copy returns the CacheFile (a mirror announcement) for video that the activity creates or undoes,
+// or nil.
 func (h Heard) Copy(video string) *activitypub.CacheFile {
 	object := h.Object.Object
 	if undone, ok := object.(*activitypub.Activity); ok {
@@ -276,6 +277,7 @@ func (t *Tube) work(h Heard) {
 // signed lists the headers that PeerTube signs and requires to be signed.
 var signed = []string{"(request-target)", "host", "date", "digest"}
 
+// hear verifies an inbox request's signatures as PeerTube does, and decodes its activity.
 func (t *Tube) hear(r *http.Request) (h Heard, _ error) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {

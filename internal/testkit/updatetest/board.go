@@ -87,7 +87,7 @@ func (b *Board) Boot() {
 	b.StartHelper()
 }
 
-// BootWithoutHelper is Boot for a slot that does not get as far as the helper.
+// BootWithoutHelper is like Boot, but simulates a system that fails before the helper starts.
 func (b *Board) BootWithoutHelper() {
 	b.tb.Helper()
 	b.powerOff()
@@ -101,8 +101,8 @@ func (b *Board) BootWithoutHelper() {
 		fmt.Appendf(nil, "ID=debian\nIMAGE_ID=shoal-%s\nIMAGE_VERSION=%q\n", b.name, b.versions[b.booted]))
 }
 
-// StartHelper starts or restarts the helper without a reboot, and waits until it responds or
-// has left the slot.
+// StartHelper starts or restarts the helper without a reboot, and waits until it responds or has
+// requested a reboot into the other slot.
 func (b *Board) StartHelper() {
 	b.tb.Helper()
 	b.StopHelper()
@@ -186,6 +186,8 @@ func (b *Board) intercept(ctx context.Context, command string) error {
 	return b.Intercept(ctx, command)
 }
 
+// run is the helper's command runner. It runs "rauc info" for real and simulates the other
+// commands.
 func (b *Board) run(ctx context.Context, name string, args ...string) ([]byte, error) {
 	if name == "rauc" && args[0] == "info" {
 		return helper.Run(ctx, name, append(args, "--keyring", b.keyring)...)
