@@ -109,7 +109,7 @@ func parseChunks(init *initSegment, data []byte) ([]chunk, error) {
 		}
 		mdat, err := mp4.DecodeBox(uint64(len(data)-r.Len()), r)
 		if err != nil {
-			return nil, fmt.Errorf("behind the %s at %d: %w", moof.Type(), from, err)
+			return nil, fmt.Errorf("after the %s at %d: %w", moof.Type(), from, err)
 		}
 		if moof.Type() != "moof" || mdat.Type() != "mdat" {
 			return nil, fmt.Errorf("%s and %s at %d, not moof and mdat", moof.Type(), mdat.Type(), from)

@@ -269,7 +269,7 @@ func (f *follower) merged(p *playlist) (*playlist, error) {
 func (f *follower) delta(ctx context.Context, query string, p *playlist) {
 	res, err := f.client.get(ctx, f.url+query, true)
 	if err != nil || res.status != http.StatusOK {
-		f.fault(ruleDelta, query, "the whole playlist cannot be had: %v", err)
+		f.fault(ruleDelta, query, "cannot fetch the full playlist: %v", err)
 		return
 	}
 	whole, err := parsePlaylist(string(res.body))
@@ -321,7 +321,7 @@ func (f *follower) reports(p *playlist) {
 	for _, r := range p.reports {
 		count[r.uri]++
 		if r.uri == f.file || !slices.Contains(f.others, r.uri) {
-			f.fault(ruleReport, r.uri, "it is not another rendition of the live")
+			f.fault(ruleReport, r.uri, "it is not another rendition of the stream")
 		}
 	}
 	for _, o := range f.others {

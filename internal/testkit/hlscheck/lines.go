@@ -75,7 +75,7 @@ func parseAttributes(s string, quoted, plain []string) (attributes, error) {
 			return nil, fmt.Errorf("unexpected attribute %s=%s", name, raw)
 		}
 		if _, twice := a[name]; twice {
-			return nil, fmt.Errorf("attribute %s stands twice", name)
+			return nil, fmt.Errorf("duplicate attribute %s", name)
 		}
 		a[name] = value
 		s = rest
@@ -107,7 +107,7 @@ var decimalNumber = regexp.MustCompile(`^([0-9]{1,9})(?:\.([0-9]{1,9}))?$`)
 func parseSeconds(s string) (time.Duration, error) {
 	m := decimalNumber.FindStringSubmatch(s)
 	if m == nil {
-		return 0, fmt.Errorf("%q is no number of seconds", s)
+		return 0, fmt.Errorf("%q is not a number of seconds", s)
 	}
 	whole, _ := strconv.ParseInt(m[1], 10, 64)
 	nanos, _ := strconv.ParseInt((m[2] + "000000000")[:9], 10, 64)
@@ -117,7 +117,7 @@ func parseSeconds(s string) (time.Duration, error) {
 func parseInteger(s string) (uint64, error) {
 	n, err := strconv.ParseUint(s, 10, 64)
 	if err != nil || strings.HasPrefix(s, "+") {
-		return 0, fmt.Errorf("%q is no decimal integer", s)
+		return 0, fmt.Errorf("%q is not a decimal integer", s)
 	}
 	return n, nil
 }

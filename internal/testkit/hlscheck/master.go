@@ -50,7 +50,7 @@ func parseMaster(text string) ([]variant, error) {
 			next.listed, next.uri = l, strings.TrimSuffix(l, withoutParts)
 			all, next = append(all, *next), nil
 		case next != nil:
-			return nil, fail(errors.New("stands between EXT-X-STREAM-INF and its URI"))
+			return nil, fail(errors.New("appears between EXT-X-STREAM-INF and its URI"))
 		case tag == "#EXT-X-VERSION" && n == 0:
 			if _, err := strconv.ParseUint(value, 10, 8); err != nil {
 				return nil, fail(err)

@@ -126,11 +126,11 @@ func (r *reader) line(l string) error {
 	case "#EXT-X-VERSION", "#EXT-X-TARGETDURATION", "#EXT-X-SERVER-CONTROL", "#EXT-X-PART-INF", "#EXT-X-MEDIA-SEQUENCE",
 		"#EXT-X-DISCONTINUITY-SEQUENCE", "#EXT-X-SKIP":
 		if r.once[tag] {
-			return errors.New("the tag stands twice")
+			return errors.New("duplicate tag")
 		}
 		r.once[tag] = true
 		if r.begun || len(r.p.segments) > 0 || r.p.skipped > 0 {
-			return errors.New("the tag stands behind segments")
+			return errors.New("the tag follows a segment")
 		}
 		return r.header(tag, value)
 	case "#EXT-X-PRELOAD-HINT", "#EXT-X-RENDITION-REPORT", "#EXT-X-ENDLIST":
@@ -202,12 +202,12 @@ func (r *reader) control(value string) error {
 func (r *reader) media(tag, value string) (err error) {
 	s := &r.open
 	if len(s.parts) > 0 && tag != "#EXT-X-PART" && tag != "#EXTINF" {
-		return errors.New("the tag stands behind a part of its segment")
+		return errors.New("the tag follows a part of its segment")
 	}
 	switch tag {
 	case "#EXT-X-DISCONTINUITY":
 		if s.disc {
-			return errors.New("the tag stands twice")
+			return errors.New("duplicate tag")
 		}
 		s.disc = true
 	case "#EXT-X-MAP":
@@ -224,7 +224,7 @@ func (r *reader) media(tag, value string) (err error) {
 		r.currentMap = a["URI"]
 	case "#EXT-X-PROGRAM-DATE-TIME":
 		if !s.date.IsZero() {
-			return errors.New("the tag stands twice")
+			return errors.New("duplicate tag")
 		}
 		s.date, err = time.Parse("2006-01-02T15:04:05.000Z", value)
 	case "#EXT-X-GAP":
@@ -234,7 +234,7 @@ func (r *reader) media(tag, value string) (err error) {
 		return r.part(value)
 	case "#EXTINF":
 		if r.hasExtinf {
-			return errors.New("the tag stands twice")
+			return errors.New("duplicate tag")
 		}
 		duration, ok := strings.CutSuffix(value, ",")
 		if !ok {
@@ -257,7 +257,7 @@ func (r *reader) part(value string) error {
 		return err
 	}
 	if r.hasExtinf {
-		return errors.New("a part behind its segment's EXTINF")
+		return errors.New("a part follows its segment's EXTINF")
 	}
 	p := part{uri: a["URI"]}
 	if p.duration, err = parseSeconds(a["DURATION"]); err != nil {
@@ -309,7 +309,7 @@ func (r *reader) trailer(tag, value string) error {
 			return err
 		}
 		if a["TYPE"] != "PART" || a["URI"] == "" || p.hint != "" {
-			return errors.New("not one hint of a part")
+			return errors.New("expected a single hint of type PART")
 		}
 		p.hint = a["URI"]
 	case "#EXT-X-RENDITION-REPORT":
@@ -341,9 +341,9 @@ func (r *reader) finish() (*playlist, error) {
 	p := r.p
 	switch {
 	case r.hasExtinf:
-		return nil, errors.New("ends behind EXTINF")
+		return nil, errors.New("ends after EXTINF")
 	case r.begun && len(r.open.parts) == 0:
-		return nil, errors.New("ends with tags of no segment")
+		return nil, errors.New("ends with tags that belong to no segment")
 	case r.begun:
 		r.close()
 	}

@@ -208,7 +208,7 @@ func (c *checker) listedParts(p *playlist) {
 func (c *checker) hint(p *playlist) {
 	if p.ended {
 		if p.hint != "" {
-			c.fault(ruleHint, "", "%q behind the end", p.hint)
+			c.fault(ruleHint, "", "%q after the end", p.hint)
 		}
 		return
 	}

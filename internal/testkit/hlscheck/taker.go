@@ -65,7 +65,7 @@ func (t *taker) take(ctx context.Context, v version) {
 			t.reset(s.number)
 		}
 		if s.number > t.segment {
-			t.checker.fault(ruleFetch, at(s), "its parts came and went unseen after segment %d", t.segment)
+			t.checker.fault(ruleFetch, at(s), "its parts were never seen after segment %d", t.segment)
 			t.reset(s.number)
 		}
 		if !t.begun {
@@ -165,7 +165,7 @@ func (t *taker) hint(v version) {
 		return
 	}
 	if h.err == nil && h.res.answered.Sub(v.at) > t.client.tolerance {
-		t.checker.fault(ruleHint, h.uri, "answered %v after it was known what came", h.res.answered.Sub(v.at))
+		t.checker.fault(ruleHint, h.uri, "answered %v after the next part was listed", h.res.answered.Sub(v.at))
 	}
 }
 
@@ -209,7 +209,7 @@ func (t *taker) take1(ctx context.Context, v version, s *segment, n int) {
 func (t *taker) media(init *initSegment, chunks []chunk, s *segment, n int, target time.Duration) {
 	where, q := atPart(s, n), &s.parts[n]
 	if !ordered(chunks) {
-		t.checker.fault(ruleOrder, where, "chunks do not stand by start time, audio first")
+		t.checker.fault(ruleOrder, where, "chunks are not sorted by start time, audio first")
 	}
 	var video, audio, videoEnd, audioEnd time.Duration
 	key, independent := false, false
@@ -271,7 +271,7 @@ func (t *taker) end(ctx context.Context, s *segment, p *playlist) {
 	}
 	t.stats.Segments++
 	if !bytes.Equal(res.body, t.bytes) {
-		t.checker.fault(ruleSegmentBytes, at(s), "%d bytes, its parts have %d, or others", len(res.body), len(t.bytes))
+		t.checker.fault(ruleSegmentBytes, at(s), "its %d bytes differ from the %d bytes of its parts", len(res.body), len(t.bytes))
 	}
 	if t.stats.Segments == 1 {
 		t.ranges(ctx, s.uri, res.body)

@@ -29,7 +29,7 @@ func FFProbe(ctx context.Context, url string) (streams []Stream, complaint strin
 		Streams []Stream `json:"streams"`
 	}
 	if err := json.Unmarshal([]byte(out), &found); err != nil {
-		return nil, complaint, fmt.Errorf("read what ffprobe says of %s: %w", url, err)
+		return nil, complaint, fmt.Errorf("parse ffprobe's output for %s: %w", url, err)
 	}
 	return found.Streams, complaint, nil
 }
@@ -90,7 +90,7 @@ func Duration(ctx context.Context, url string) (d time.Duration, complaint strin
 	}
 	s, err := strconv.ParseFloat(strings.TrimSpace(out), 64)
 	if err != nil {
-		return 0, complaint, fmt.Errorf("read what ffprobe says of %s: %w", url, err)
+		return 0, complaint, fmt.Errorf("parse ffprobe's output for %s: %w", url, err)
 	}
 	return time.Duration(s * float64(time.Second)), complaint, nil
 }

@@ -119,7 +119,7 @@ func routeAll(index uint32) error {
 	case err != nil:
 		return err
 	case n < 20 || order.Uint16(answer[4:]) != unix.NLMSG_ERROR:
-		return errors.New("the kernel's answer is none")
+		return errors.New("unexpected netlink reply")
 	}
 	if no := int32(order.Uint32(answer[16:])); no != 0 {
 		return unix.Errno(-no)

@@ -60,7 +60,7 @@ func (n *Node) again(began time.Time) {
 		}
 		time.Sleep(5 * time.Millisecond) // the addresses file is still the old one
 	}
-	n.tb.Fatalf("the node did not start anew\n%s", n.log)
+	n.tb.Fatalf("the node did not restart\n%s", n.log)
 }
 
 // Await polls holds until it returns nil or ctx ends.

@@ -67,12 +67,12 @@ func (d *Disk) watch() {
 		err = c.Start()
 	}
 	if err != nil {
-		d.tb.Fatalf("guard the disk: %v", err)
+		d.tb.Fatalf("start the disk's cleanup script: %v", err)
 	}
 	d.tb.Cleanup(func() {
 		_ = in.Close()
 		if err := c.Wait(); err != nil {
-			d.tb.Errorf("the disk at %s could not be taken away: %v", d.root, err)
+			d.tb.Errorf("unmount the disk at %s: %v", d.root, err)
 		}
 	})
 }
@@ -122,7 +122,7 @@ func (d *Disk) Fill() {
 		}
 	}
 	if free := d.free(); free > 64<<10 {
-		d.tb.Fatalf("%d bytes of the disk are free yet", free)
+		d.tb.Fatalf("%d bytes of the disk are still free", free)
 	}
 }
 
@@ -137,7 +137,7 @@ func (d *Disk) Relieve() {
 func (d *Disk) free() int64 {
 	var s unix.Statfs_t
 	if err := unix.Statfs(d.root, &s); err != nil {
-		d.tb.Fatalf("look at the disk: %v", err)
+		d.tb.Fatalf("read the disk's free space: %v", err)
 	}
 	return int64(s.Bavail) * int64(s.Bsize)
 }

@@ -78,11 +78,11 @@ func Refused(tb testing.TB, o Options) (said string) {
 	select {
 	case <-n.ended:
 	case <-time.After(startLimit):
-		tb.Fatalf("the node runs\n%s", n.log)
+		tb.Fatalf("the node is still running\n%s", n.log)
 	}
 	n.over = true
 	if n.err == nil {
-		tb.Errorf("the node ended as if all were well\n%s", n.log)
+		tb.Errorf("the node exited successfully\n%s", n.log)
 	}
 	n.noPanics()
 	return n.Log()
@@ -166,7 +166,7 @@ func (n *Node) awaitAddresses(began time.Time) map[string]string {
 		select {
 		case <-look.C:
 		case <-n.ended:
-			n.tb.Fatalf("the node ended when it should start: %v\n%s", n.err, n.log)
+			n.tb.Fatalf("the node exited during start-up: %v\n%s", n.err, n.log)
 		case <-late:
 			n.tb.Fatalf("the node did not listen within %v\n%s", startLimit, n.log)
 		}
@@ -239,7 +239,7 @@ func (n *Node) noPanics() {
 	text := n.log.String()
 	for _, sign := range []string{"panic", "DATA RACE", "fatal error"} {
 		if strings.Contains(text, sign) {
-			n.tb.Errorf("the node's log speaks of a %s\n%s", sign, text)
+			n.tb.Errorf("the node's log contains a %s\n%s", sign, text)
 			return
 		}
 	}

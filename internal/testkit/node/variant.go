@@ -19,7 +19,7 @@ func Instead(old, by string) Edit {
 	return func(tb testing.TB, source string) string {
 		tb.Helper()
 		if n := strings.Count(source, old); n != 1 {
-			tb.Fatalf("%q is in the source %d times, not once: the variant of the program needs another place to be made at", old, n)
+			tb.Fatalf("%q occurs %d times in the source, not once; update the edit", old, n)
 		}
 		return strings.Replace(source, old, by, 1)
 	}

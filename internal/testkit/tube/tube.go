@@ -286,10 +286,10 @@ func (t *Tube) hear(r *http.Request) (h Heard, _ error) {
 	v := httpsig.Verifier{Keys: t, Now: time.Now, Host: t.Host()}
 	signer, err := v.Verify(r.Context(), r, body)
 	if err != nil {
-		return h, fmt.Errorf("what came to %s is not signed as it must be: %w", r.URL.Path, err)
+		return h, fmt.Errorf("invalid signature on a request to %s: %w", r.URL.Path, err)
 	}
 	if s, err := httpsig.ParseHeader(r.Header.Get("Signature")); err != nil || s.Algorithm != "rsa-sha256" || !slices.Equal(s.Names, signed) {
-		return h, fmt.Errorf("PeerTube signs otherwise: %s", r.Header.Get("Signature"))
+		return h, fmt.Errorf("the signature's algorithm or headers differ from PeerTube's: %s", r.Header.Get("Signature"))
 	}
 	a, err := activitypub.DecodeActivity(body)
 	if err != nil {
@@ -311,7 +311,7 @@ func (t *Tube) hear(r *http.Request) (h Heard, _ error) {
 			err = doc.Verify(key, 0)
 		}
 		if err != nil {
-			return h, fmt.Errorf("others would not take this %s from here: %w: %s", a.Type, err, body)
+			return h, fmt.Errorf("followers would reject this %s if it were forwarded: %w: %s", a.Type, err, body)
 		}
 	}
 	return Heard{Activity: a, Inbox: r.URL.Path, At: time.Now()}, nil
@@ -340,7 +340,7 @@ func (t *Tube) does(ctx context.Context, a *activitypub.Activity, inbox string) 
 		}
 		o, err := t.get(ctx, a.Object.ID())
 		if err != nil {
-			return nil, fmt.Errorf("what is announced must be there: %w", err)
+			return nil, fmt.Errorf("fetch the announced object: %w", err)
 		}
 		v, ok := o.(*activitypub.Video)
 		if !ok {
@@ -392,7 +392,7 @@ func (t *Tube) video(ctx context.Context, v *activitypub.Video) error {
 	for _, p := range v.Icon {
 		got, err := t.client.Do(ctx, fetch.Request{URL: p.URL, Timeout: patience})
 		if err != nil || p.MediaType != activitypub.MediaJPEG || !bytes.HasPrefix(got.Body, []byte(jpeg)) {
-			return fmt.Errorf("%s is no JPEG: %w", p.URL, err)
+			return fmt.Errorf("%s is not a JPEG: %w", p.URL, err)
 		}
 	}
 	t.mu.Lock()
@@ -448,7 +448,7 @@ func (t *Tube) get(ctx context.Context, id string) (activitypub.Object, error) {
 		return nil, fmt.Errorf("get %s: %w", id, err)
 	}
 	if kind := got.Header.Get("Content-Type"); kind != activitypub.MediaActivity {
-		return nil, fmt.Errorf("%s is given out as %s", id, kind)
+		return nil, fmt.Errorf("%s is served as %s", id, kind)
 	}
 	o, err := activitypub.Decode(got.Body)
 	if err == nil && o.ObjectID() != id {

@@ -41,7 +41,7 @@ func Clip(tb testing.TB, length time.Duration, rate, keyframeDistance int, optio
 	tb.Helper()
 	frames := int(length.Seconds() * float64(rate))
 	if frames >= Most {
-		tb.Fatalf("a clip has at most %d pictures, not %d", Most-1, frames)
+		tb.Fatalf("a clip has at most %d frames, not %d", Most-1, frames)
 	}
 	cmd := exec.CommandContext(tb.Context(), testenv.Program(tb, "ffmpeg"), "-v", "error",
 		"-f", "rawvideo", "-pix_fmt", "gray", "-s", fmt.Sprintf("%dx%d", width, height), "-r", strconv.Itoa(rate), "-i", "-",
