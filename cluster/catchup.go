@@ -23,7 +23,8 @@ func (n *Node) CatchUp(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
 	c := &n.catchUps
-	// A round that is already running may have started before the change that the caller needs.
+	// A round is one call to Consistent. One that is already running may have started before the
+	// change that the caller needs, so the caller waits for the next round too.
 	for range 2 {
 		c.mu.Lock()
 		done := c.running

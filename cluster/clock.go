@@ -24,7 +24,8 @@ func (c *stateClock) now(system, state time.Time) time.Time {
 	if s == nil || !s.state.Equal(state) {
 		next := &clockSample{state, time.Now()}
 		if s != nil && state.After(s.state) {
-			// Noticing a change late must not slow the time down.
+			// If this change was seen late, date the sample to when it was due, so that the
+			// extrapolated time does not fall behind.
 			if due := s.at.Add(state.Sub(s.state)); due.Before(next.at) && next.at.Sub(due) < clock.Tolerance {
 				next.at = due
 			}

@@ -18,8 +18,8 @@ const (
 	// ballastFile occupies ballastSize bytes, which nothing else on the disk can take.
 	ballastFile = "ballast"
 	ballastSize = 8 << 20
-	// headroom is the free space that shrinking the ballast restores. The rest stays allocated, in
-	// case the program that filled the disk is still writing.
+	// headroom is how many bytes a full disk gets back from the ballast at a time. The rest stays
+	// allocated, in case the program that filled the disk is still writing.
 	headroom = 2 << 20
 	// minEssentialSpace is what an essential command needs, ballast included.
 	minEssentialSpace = 512 << 10
@@ -68,7 +68,8 @@ func (n *Node) requireSpace(need, extra int64) error {
 	return err
 }
 
-// openBallast makes room for the files that a node writes when it starts.
+// openBallast reads the ballast's size. On a full disk it shrinks the ballast, to make room for the
+// files that a node writes when it starts.
 func (n *Node) openBallast() {
 	if info, err := os.Stat(filepath.Join(n.dir, ballastFile)); err == nil {
 		n.ballast.size.Store(info.Size())

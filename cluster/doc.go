@@ -38,10 +38,11 @@
 // # Full disks
 //
 // While less than Config.Reserve is free, only essential commands (state.Registry.MarkEssential)
-// are accepted. If other files take the rest too, the node shrinks its ballast file, so that it can
-// still start and write. When that is used up, the log and the database retry at least once a
-// second, and no restart is needed. Other writers, such as the recorder, should stop well before
-// that. A leader with a full disk transfers leadership to a voter that has space.
+// are accepted. If other files take the rest too, the node shrinks its ballast file, which only
+// holds disk space for this case, so that it can still start and write. When that is used up, the
+// log and the database retry at least once a second, and no restart is needed. Other writers, such
+// as the recorder, should stop well before that. A leader with a full disk transfers leadership to
+// a voter that has space.
 //
 // # Write failures
 //

@@ -32,9 +32,9 @@ type guardedLog struct {
 	canDefer func() bool
 }
 
-// recordFailure records a permanent log error and returns it. If panics is set, Raft would panic on
-// the error, so while Raft is running recordFailure ends the calling goroutine instead. Otherwise a
-// full disk does not count as permanent.
+// recordFailure records err as the log's permanent error and returns it. panics says that Raft
+// would panic on the error. In that case, once Raft is running, recordFailure ends the calling
+// goroutine instead of returning. Without panics, a full disk is not recorded as permanent.
 func (g *guardedLog) recordFailure(err error, panics bool) error {
 	if err == nil || !panics && logstore.IsFull(err) {
 		return err

@@ -160,7 +160,7 @@ type pipeline struct {
 	idleAt time.Time
 }
 
-// idleRequest is all that an AppendEntries request without entries conveys.
+// idleRequest holds the meaningful fields of an AppendEntries request that has no entries.
 type idleRequest struct{ term, lastIndex, commitIndex uint64 }
 
 // AppendEntries implements raft.AppendPipeline. Raft repeats its commit index about 13 times a

@@ -157,8 +157,9 @@ func open(cfg Config, reg *state.Registry, log *slog.Logger, metrics prometheus.
 	return n, nil
 }
 
-// excusesWrite reports whether a slow write to the log or the state is no sign of a failing disk.
-// All nodes migrate at once, so disconnecting during a migration would only cost the leader.
+// excusesWrite reports whether a slow write to target ("log" or "state") is expected, because the
+// disk is full or a migration is running. All nodes migrate at once, so disconnecting during a
+// migration would only leave the cluster without a leader.
 func (n *Node) excusesWrite(target string) bool {
 	return n.logFull.Load() || n.stateFull.Load() || target == "state" && n.machine.Migrating()
 }

@@ -104,9 +104,9 @@ func (n *Node) Raise(ctx context.Context, others ...state.Versions) error {
 // modify the result.
 func (n *Node) Versions() state.Versions { return n.machine.Versions() }
 
-// Can returns the highest versions that this node supports. While Config.HoldVersions reports true,
-// they are limited to the active versions, except for an empty state, which is unusable until it is
-// migrated.
+// Can returns the highest command-set and schema versions that this node supports. While
+// Config.HoldVersions reports true, they are limited to the active versions, except for an empty
+// state, which is unusable until it is migrated.
 func (n *Node) Can() state.Versions {
 	supported, active := n.reg.Versions(), n.Versions()
 	if n.holdVersions != nil && n.holdVersions() && len(active.Schemas) > 0 {
@@ -126,7 +126,7 @@ func (n *Node) awaitLeader(ctx context.Context) error {
 		if n.Leader() != "" {
 			return nil
 		}
-		// the configuration can change without the leader
+		// Poll too, because Raft's configuration can change while the leader does not.
 		t := time.NewTimer(100 * time.Millisecond)
 		select {
 		case <-changed:

@@ -149,7 +149,7 @@ type outgoingReader struct {
 	limiter *rate.Limiter // one token per byte
 }
 
-// maxBurst is how much lost time a delayed transfer may make up at full speed.
+// maxBurst is the rate limiter's burst size, as the time that it takes to send that many bytes.
 const maxBurst = 250 * time.Millisecond
 
 func newOutgoingReader(f *os.File, bytesPerSecond int64) *outgoingReader {
@@ -220,6 +220,7 @@ func (s snapshotStore) adoptIncoming() error {
 	return s.dropIncoming()
 }
 
+// dropIncoming deletes the received copy and its record in the stable store.
 func (s snapshotStore) dropIncoming() error {
 	if err := s.n.store.Set(incomingKey, nil); err != nil {
 		return fmt.Errorf("save snapshot: %w", err)

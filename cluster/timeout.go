@@ -20,6 +20,7 @@ const (
 
 var errDiskStalled = errors.New("disk is not responding")
 
+// waitForDiskKey is the context key that WaitForDisk sets.
 type waitForDiskKey struct{}
 
 // WaitForDisk returns a context under which the only voter's proposals wait for its disk without
@@ -72,8 +73,8 @@ func (n *Node) withStallTimeout(ctx context.Context, request func(context.Contex
 	return err
 }
 
-// awaitFailure returns the reason to give up a request that began quorumGrace ago, or nil when ctx
-// ends.
+// awaitFailure waits until a request should be abandoned, and returns the reason. It returns nil if
+// ctx ends first. It is called quorumGrace after the request began.
 func (n *Node) awaitFailure(ctx context.Context) error {
 	advanced, writes := time.Now().Add(-quorumGrace), n.watchdog.finished.Load()
 	ticker := time.NewTicker(stallPollInterval)

@@ -20,7 +20,8 @@ import (
 	"shoal/internal/storage/replica"
 )
 
-// Service implements control.Node. All fields are required.
+// Service performs the operations for the command line, as the control.Node behind its socket. All
+// fields are required.
 type Service struct {
 	*agent.Agent
 	Data       string // the data directory
@@ -69,7 +70,8 @@ func (s *Service) Remove(ctx context.Context, id string) error {
 	return s.Forget(ctx, id, remaining)
 }
 
-// Forget releases the recordings and streams of a removed node.
+// Forget releases the recordings of the removed node id, and turns the streams from its
+// configuration file into ordinary ones. remaining lists the nodes that are still members.
 func (s *Service) Forget(ctx context.Context, id string, remaining []string) error {
 	return errors.Join(s.Replicas.Forget(ctx, id), s.Catalog.UndeclareOrphans(ctx, remaining))
 }

@@ -62,6 +62,7 @@ func (s *Service) remoteRecordings(ctx context.Context) ([]backup.Remote, error)
 	return all, err
 }
 
+// videoLister is the part of the catalog that lists videos.
 type videoLister interface {
 	Videos(ctx context.Context, f catalog.VideoFilter) ([]catalog.Video, int, error)
 }
@@ -106,6 +107,7 @@ func thumbnails(ctx context.Context, videos videoLister, store thumbnailStore) i
 	}
 }
 
+// thumbnail returns the backup entry for one size of a video's current thumbnail.
 func thumbnail(store thumbnailStore, v *catalog.Video, size blob.PosterSize) backup.Picture {
 	uuid, version := v.UUID, v.Poster
 	return backup.Picture{

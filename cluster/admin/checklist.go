@@ -6,7 +6,8 @@ import (
 	"shoal/internal/network/control"
 )
 
-// The items of the checklist that apply only to some instances; see Revoker.Uses.
+// Names of the items in the checklist after a revocation that apply only to some instances; see
+// Revoker.Uses.
 const (
 	ItemRelays     = "relays"
 	ItemPresenters = "presenters"

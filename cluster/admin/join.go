@@ -131,6 +131,8 @@ func (r JoinRoutes) postNode(c *api.Call, _ *api.None, b *addRequest) (api.None,
 	return api.None{}, joinError(r.Add(c.Context(), control.Add{Code: b.Code, Address: address, Role: b.Role}))
 }
 
+// parseAddress validates an optional node address and adds the default port. It returns "" for
+// none.
 func parseAddress(text *string) (string, error) {
 	if text == nil || *text == "" {
 		return "", nil
@@ -142,7 +144,7 @@ func parseAddress(text *string) (string, error) {
 	return address, nil
 }
 
-// joinError gives an error the code by which the pages translate it.
+// joinError adds an API error code to err, so that the web UI can translate it.
 func joinError(err error) error {
 	switch {
 	case errors.Is(err, agent.ErrStandalone):

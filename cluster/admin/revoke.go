@@ -51,8 +51,8 @@ type Revoker struct {
 
 // revocation is the content of revocationFile. Its exported fields are immutable once stored.
 type revocation struct {
-	Keep           []string        `json:"keep"`
-	Drop           []string        `json:"drop"` // in the order of Result.Removed
+	Keep           []string        `json:"keep"` // IDs of the nodes that get new credentials
+	Drop           []string        `json:"drop"` // IDs of the nodes to remove, in the order of Result.Removed
 	KeepStreamKeys bool            `json:"keepStreamKeys"`
 	Result         control.Revoked `json:"result"`
 
@@ -210,8 +210,10 @@ func (r *Revoker) Run(ctx context.Context) error {
 	}
 }
 
+// attempt runs the steps of job that have not succeeded yet, and then records it as finished.
 func (r *Revoker) attempt(ctx context.Context, job *revocation) error {
-	// The CA comes first, because the log carries the other secrets to whoever passes for a member.
+	// Replace the CA first. Until then a stolen certificate could still receive the log, and with
+	// it the other new secrets.
 	steps := []func() error{func() error { return r.Agent.Rotate(ctx, job.Keep, job.Drop) }}
 	// Streams in a removed node's configuration become ordinary ones, whose keys can then be replaced.
 	for _, id := range job.Drop {

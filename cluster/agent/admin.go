@@ -102,6 +102,7 @@ func (a *Agent) PromoteAlone() error {
 	return a.requestPromotion()
 }
 
+// requestPromotion creates the file that makes the next Open force a promotion.
 func (a *Agent) requestPromotion() error {
 	if err := atomicfile.Write(filepath.Join(a.o.Data, promoteFile), nil, 0o600); err != nil {
 		return fmt.Errorf("prepare forced promotion: %w", err)

@@ -66,7 +66,7 @@ type Agent struct {
 	node            *cluster.Node
 	members         *members.Members
 	memberCache     atomic.Pointer[[]members.Node]
-	staleGeneration atomic.Uint64 // the generation in which this node was left behind
+	staleGeneration atomic.Uint64 // a peer's newer generation, which excludes this node; 0 if none
 	pairing         atomic.Pointer[pairing]
 	joining         atomic.Bool // a join is being staged, or waits for the next Open
 	site            atomic.Pointer[func() discover.Site]

@@ -6,8 +6,8 @@ import (
 	"shoal/internal/network/nodes"
 )
 
-// NewBoard returns the view of all nodes' load and health. It fills in the options that describe
-// the cluster.
+// NewBoard returns a nodes.Board, the table of all nodes' load and health. It fills in the options
+// that describe the cluster.
 func (a *Agent) NewBoard(o nodes.Options) *nodes.Board {
 	o.Self, o.Name, o.URL, o.Quorum, o.Log = a.id, a.Name(), a.o.URL, a.quorum, a.log
 	if !a.Standalone() {
@@ -16,6 +16,7 @@ func (a *Agent) NewBoard(o nodes.Options) *nodes.Board {
 	return nodes.New(o)
 }
 
+// quorum implements nodes.Options.Quorum.
 func (a *Agent) quorum() nodes.Quorum {
 	n := a.node
 	q := nodes.Quorum{Leader: n.Leader(), Reached: n.Quorum(), Generation: n.Generation(), Commands: n.Versions().Commands}
@@ -25,6 +26,7 @@ func (a *Agent) quorum() nodes.Quorum {
 	return q
 }
 
+// boardMembers implements nodes.Options.Members.
 func (a *Agent) boardMembers(ctx context.Context) ([]nodes.Member, error) {
 	all, err := a.Members(ctx)
 	if err != nil {
@@ -40,6 +42,7 @@ func (a *Agent) boardMembers(ctx context.Context) ([]nodes.Member, error) {
 	return out, nil
 }
 
+// boardLinks implements nodes.Options.Links.
 func (a *Agent) boardLinks() []nodes.Link {
 	var all []nodes.Link
 	for _, s := range a.network.Status() {

@@ -125,7 +125,7 @@ func (a *Agent) stageJoin(t ca.Token, request func(*ecdsa.PrivateKey, join.Self)
 // Joined reports whether this node has joined a cluster that another node founded.
 func (a *Agent) Joined() bool { return a.Credentials().Joined }
 
-// Issued reports whether a join token is for this node's cluster.
+// Issued reports whether this node's cluster issued a join token.
 func (a *Agent) Issued(token string) (bool, error) {
 	t, err := ca.ParseToken(token)
 	if err != nil {
@@ -188,6 +188,7 @@ func requestJoin(ctx context.Context, t ca.Token, addresses []string, discovered
 	return join.Credentials{}, unreachableError(fmt.Errorf("no cluster node responded: %w", errors.Join(all...)))
 }
 
+// requestJoinAt presents the token to the node at address, from a temporary socket.
 func requestJoinAt(ctx context.Context, t ca.Token, address string, key *ecdsa.PrivateKey, self join.Self) (join.Credentials, error) {
 	pc, err := net.ListenPacket("udp", ":0")
 	if err != nil {

@@ -57,8 +57,8 @@ func (a *Agent) OnlinePeers() []string {
 	return slices.DeleteFunc(a.OnlineIDs(), func(id string) bool { return id == a.id })
 }
 
-// SitePeers is like OnlinePeers, but only lists the nodes of this node's site that are not
-// draining.
+// SitePeers is like OnlinePeers, but only lists the nodes of this node's site (its local network)
+// that are not draining.
 func (a *Agent) SitePeers() []string {
 	self, isMedia := a.MediaNode(a.id)
 	return slices.DeleteFunc(a.OnlinePeers(), func(id string) bool {

@@ -9,7 +9,8 @@ import (
 	"shoal/cluster/discover"
 )
 
-// Nearby is an instance that has announced itself on the local network. Anyone can do so.
+// Nearby is an instance that has announced itself on the local network. Announcements are not
+// authenticated.
 type Nearby struct {
 	Name string
 	URL  string // of one of its nodes

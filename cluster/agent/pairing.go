@@ -42,13 +42,14 @@ type pairing struct {
 	code    join.Code
 	cert    *tls.Certificate
 	expires time.Time
-	check   func(context.Context) error
-	joined  func()
+	check   func(context.Context) error // returns an error if the node must not join now
+	joined  func()                      // called after a successful join
 }
 
 // AwaitPairing lets a member of another cluster add this node, and returns the code that the member
-// needs. A code that is still valid is kept. check can refuse the join, now and when the member
-// dials. As after Join, the node becomes a member at the next Open, which joined must bring about.
+// needs. A code that is still valid is kept. check is called now and again when the member dials,
+// and can refuse the join. As after Join, the node becomes a member only at the next Open, so
+// joined must restart it.
 func (a *Agent) AwaitPairing(ctx context.Context, check func(context.Context) error, joined func()) (control.Pairing, error) {
 	if err := a.checkCanJoin(ctx); err != nil {
 		return control.Pairing{}, err
@@ -68,6 +69,7 @@ func (a *Agent) AwaitPairing(ctx context.Context, check func(context.Context) er
 	return control.Pairing{Code: p.code.String(), Expires: p.expires, Addresses: a.addresses()}, nil
 }
 
+// currentPairing returns the pairing offer, or nil if there is none or it has expired.
 func (a *Agent) currentPairing() *pairing {
 	if p := a.pairing.Load(); p != nil && time.Now().Before(p.expires) {
 		return p
@@ -83,7 +85,8 @@ func (a *Agent) pairingCertificate() *tls.Certificate {
 	return nil
 }
 
-// servePairing joins the cluster of a member that has dialed this node, if it knows the code.
+// servePairing joins the cluster of a member that has dialed this node, if that member knows the
+// code.
 func (a *Agent) servePairing(c transport.JoinConn) {
 	offer := a.currentPairing()
 	if offer == nil {
@@ -117,11 +120,12 @@ func (a *Agent) servePairing(c transport.JoinConn) {
 	offer.joined()
 }
 
+// prepend puts address in front of all, unless it is empty or already listed.
 func prepend(address string, all []string) []string {
 	if address == "" || slices.Contains(all, address) {
 		return all
 	}
-	return append([]string{address}, all[:min(len(all), 15)]...) // a record holds 16
+	return append([]string{address}, all[:min(len(all), 15)]...) // a member record holds at most 16
 }
 
 // Add dials a node that has called AwaitPairing, and admits it to this node's cluster. Without an
@@ -197,7 +201,8 @@ func WithPort(address string) (string, error) {
 	return net.JoinHostPort(host, port), nil
 }
 
-// Refusal returns the *state.Refusal that another node reported as text, or else err.
+// Refusal converts another node's rejection, which arrives as text, back to the *state.Refusal with
+// that text. It returns any other error unchanged.
 func Refusal(err error) error {
 	if refused, ok := errors.AsType[*join.RefusedError](err); ok {
 		for _, known := range []*state.Refusal{

@@ -63,7 +63,8 @@ func addressHints(found []discover.Found, cluster string, subnets []net.Addr) ma
 }
 
 // onLink reports whether an address is in one of the subnets. Members do not advertise link-local
-// addresses, so connections over them would stay limited.
+// addresses, so those are excluded: a connection over one would keep the transport's lower limits
+// for non-members.
 func onLink(address string, subnets []net.Addr) bool {
 	at, err := netip.ParseAddrPort(address)
 	return err == nil && !at.Addr().IsLoopback() && at.Addr().Zone() == "" && slices.ContainsFunc(subnets, func(a net.Addr) bool {
@@ -87,7 +88,8 @@ func (a *Agent) IsMember(id string) bool {
 	return slices.ContainsFunc(a.cachedMembers(), func(n members.Node) bool { return n.ID == id })
 }
 
-// Rejected reports whether the other nodes have continued without this one.
+// Rejected reports whether the other nodes refuse this one, because it was removed or belongs to an
+// older generation.
 func (a *Agent) Rejected() bool {
 	return a.staleGeneration.Load() != 0 || len(a.Reachable()) == 0 && slices.ContainsFunc(a.network.Status(), func(p transport.PeerStatus) bool {
 		return errors.Is(p.Err, transport.ErrNotMember) || errors.Is(p.Err, transport.ErrOldGeneration)

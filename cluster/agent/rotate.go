@@ -26,7 +26,8 @@ const (
 var ErrMustRestart = errors.New("the node must restart as the only voter")
 
 // PlanRotation splits the members into those that can get credentials from a new CA and those that
-// must leave with the stolen ones. It fails if others must leave and force is not set.
+// must leave with the stolen ones. Unless force is set, it fails if a node that was not stolen must
+// leave.
 func (a *Agent) PlanRotation(ctx context.Context, stolen []string, force bool) (keep, drop []members.Node, err error) {
 	all, err := a.Members(ctx)
 	if err != nil {
@@ -98,9 +99,10 @@ func (a *Agent) isMajority(ids []string) bool {
 	return margin > 0
 }
 
-// Rotate removes the members in drop, and replaces the CA and the join tokens. When it has succeeded,
-// only the members in keep can read or change the replicated state, whichever old secrets others have.
-// After any error or crash the kept members still form a cluster, and Rotate can be called again.
+// Rotate removes the members in drop, and replaces the CA and the join tokens. When it has
+// succeeded, only the members in keep can read or change the replicated state, even if an attacker
+// has the old secrets. After any error or crash the kept members still form a cluster, and Rotate
+// can be called again.
 func (a *Agent) Rotate(ctx context.Context, keep, drop []string) error {
 	all, err := a.Members(ctx)
 	if err != nil || len(all) == 0 { // without members there is no CA
@@ -193,7 +195,7 @@ func (a *Agent) catchUp(ctx context.Context) error {
 }
 
 // followAuthority switches to the CA in the replicated state if that has been replaced, and closes
-// the connections that only the old one vouches for.
+// the connections that were authenticated only by the old CA.
 func (a *Agent) followAuthority(ctx context.Context) error {
 	authority, ok, err := a.members.Authority(ctx)
 	if err != nil || !ok {

@@ -20,7 +20,8 @@ const (
 )
 
 // AwaitState waits for the replicated state and then calls setUp. A cluster member that has a copy
-// of the state does not wait for quorum: it returns deferred, and the caller completes its set-up later.
+// of the state does not wait for quorum: AwaitState then returns true, and the caller must complete
+// its set-up later.
 func (a *Agent) AwaitState(ctx context.Context, setUp func(context.Context) error) (deferred bool, err error) {
 	waiting, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -81,7 +82,8 @@ func (a *Agent) StartActivity() string {
 	return "waiting for the other nodes"
 }
 
-// RetryCommit repeats step for as long as the cluster cannot commit it.
+// RetryCommit repeats step while it fails with a temporary error (see state.IsTemporary), until ctx
+// ends or the node is removed.
 func RetryCommit(ctx context.Context, step func(context.Context) error) error {
 	for {
 		err := step(ctx)

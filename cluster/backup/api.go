@@ -81,10 +81,11 @@ func (r *Routes) download(c *api.Call) error {
 	}
 }
 
-// attachment starts the response at the first write, so that an earlier error can still be sent.
+// attachment is the io.Writer for a backup download. It sends the headers at the first write, so
+// that an earlier error can still be sent as an error response.
 type attachment struct {
 	call    *api.Call
-	check   bool // fail with errChecked instead
+	check   bool // only test that the backup begins: the first write fails with errChecked
 	started bool
 }
 
@@ -131,6 +132,7 @@ func (r *Routes) restore(c *api.Call) error {
 	return c.Respond(api.None{}) // the audit log is about to be replaced
 }
 
+// restoreError converts an error of Prepare to an API error.
 func restoreError(err error) error {
 	switch {
 	case errors.Is(err, ErrNotBackup), errors.Is(err, ErrDamaged), errors.Is(err, fsm.ErrDamaged):

@@ -192,6 +192,7 @@ func Check(ctx context.Context, r io.Reader) (Summary, error) {
 	return readBackup(ctx, r, func(section) (io.WriteCloser, error) { return discard{}, nil })
 }
 
+// discard is an io.WriteCloser that drops its input.
 type discard struct{}
 
 func (discard) Write(p []byte) (int, error) { return len(p), nil }

@@ -13,14 +13,14 @@ import (
 // Directories of a restore into a node that is running.
 const (
 	unpackingDir = "restore-unpacking" // in the data directory
-	preparedDir  = "restore-prepared"  // the same, once it is complete
+	preparedDir  = "restore-prepared"  // unpackingDir is renamed to this once it is complete
 	// preparedMediaDir is within the recordings directory, which may be on another disk.
 	preparedMediaDir = ".restore"
 )
 
-// Prepare restores a backup beside the state of the running node in t.Data, for Complete to put in
-// its place. commit is called last, and may still refuse. The errors are as for Restore, and leave
-// nothing behind. t.Recordings must not be empty.
+// Prepare unpacks a backup into a subdirectory of t.Data while the node is running. Complete later
+// moves it into place. commit is called last, and can cancel the restore by returning an error. The
+// errors are as for Restore, and leave nothing behind. t.Recordings must not be empty.
 func Prepare(ctx context.Context, from io.Reader, t Target, commit func() error) (err error) {
 	data := t.Data
 	t.Data, t.mediaDir = filepath.Join(data, unpackingDir), filepath.Join(data, t.Recordings, preparedMediaDir)

@@ -128,6 +128,7 @@ type unpacker struct {
 	secret                               secretBuffer
 }
 
+// open returns the destination for a section's data.
 func (u *unpacker) open(s section) (io.WriteCloser, error) {
 	var path string
 	switch s.What {

@@ -75,6 +75,8 @@ func findInterface(addr netip.Addr) (*net.Interface, error) {
 	return found, nil
 }
 
+// isLocalAddr reports whether a is one of the machine's own addresses, rather than a floating IP.
+// It returns true if that cannot be determined.
 func isLocalAddr(a net.Addr) bool {
 	own, err := listen.OwnAddrs()
 	return err != nil || slices.ContainsFunc(own, func(o net.Addr) bool { return o.String() == a.String() })

@@ -11,7 +11,7 @@ type report struct {
 	Address netip.Addr `json:"address"`
 	// Holder is the node that holds the address, as far as the sender knows.
 	Holder   string  `json:"holder,omitempty"`
-	Eligible bool    `json:"eligible,omitempty"`
+	Eligible bool    `json:"eligible,omitempty"` // the sender is able to hold the address
 	Problem  Problem `json:"problem,omitzero"`
 	Activity
 }
@@ -30,7 +30,8 @@ type Activity struct {
 // reports holds the reports of all reachable nodes, including this one, by node ID.
 type reports map[string]report
 
-// best returns the highest ranked node that matches, or "".
+// best returns the highest ranked node that matches, or "". Nodes are ranked by number of streams,
+// then health, then having viewers, and finally by lowest ID.
 func (all reports) best(match func(id string, r report) bool) (best string) {
 	for id, r := range all {
 		b := all[best]

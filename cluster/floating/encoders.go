@@ -14,7 +14,8 @@ const (
 	// encodersSetting lists the holder's encoders. It is replicated, so that the next holder
 	// knows them even after a power cut of all nodes.
 	encodersSetting = "floating-encoders"
-	// resetAttempts covers lost packets, and encoders that miss the first ARP announcement.
+	// resetAttempts is how many times a reset is sent, because packets can be lost and an encoder
+	// can miss the first ARP announcement.
 	resetAttempts = 6
 )
 
@@ -35,6 +36,7 @@ type encoderResetter struct {
 	remaining map[encoderConn]int
 }
 
+// run calls step periodically while this node holds the address, until ctx ends.
 func (s *encoderResetter) run(ctx context.Context) {
 	s.stored = siteconfig.Cached[[]encoderConn](s.m.settings, encodersSetting)
 	for tick := time.Tick(sampleInterval); ; {
@@ -116,6 +118,7 @@ func (s *encoderResetter) listeners(protocol string) (names []string) {
 	return names
 }
 
+// reset resets c on each listener of its protocol.
 func (s *encoderResetter) reset(addr netip.Addr, c encoderConn) {
 	for _, name := range s.listeners(c.Protocol) {
 		if err := s.node.Listeners[name].ResetStale(addr, c.Remote); err != nil {

@@ -14,7 +14,7 @@ const Service = "floating-ip"
 
 const (
 	reportInterval = time.Second
-	// reportLifetime covers a node that is connected but has stopped reporting.
+	// reportLifetime is how long a report counts. A node can stay connected but stop reporting.
 	reportLifetime = 5 * time.Second
 	sendTimeout    = 100 * time.Millisecond // opening a stream needs no round trip
 	maxMessageSize = 4 << 10
@@ -70,7 +70,8 @@ func (k *Keeper) peerReports(addr netip.Addr) reports {
 	return all
 }
 
-// send ignores errors: the next report follows soon, and an older node has no such service.
+// send sends r to all peers, if it has changed or reportInterval has passed. It ignores errors: the
+// next report follows soon, and an older node has no such service.
 func (k *Keeper) send(ctx context.Context, r report) {
 	if r == k.sent && time.Since(k.sentAt) < reportInterval {
 		return

@@ -21,7 +21,7 @@ const (
 	maxRequestSize = 256
 )
 
-// request is one line of JSON. The reply is a Problem.
+// request is a node's request to the helper, sent as one line of JSON. The reply is a Problem.
 type request struct {
 	Op   operation  `json:"op"`
 	Addr netip.Addr `json:"addr"`

@@ -67,7 +67,7 @@ type election struct {
 	current       Setting
 	holding       bool
 	problem       Problem   // of the last attempt or probe
-	attemptAfter  time.Time // no attempt to take the address before
+	attemptAfter  time.Time // earliest time of the next attempt to take the address
 	probeAfter    time.Time
 	announceUntil time.Time
 	peers         reports // of the previous step
@@ -206,9 +206,10 @@ func (k *Keeper) acquire() {
 	}
 }
 
-// checkConflicts looks for conflicts, and wins back clients that used another holder during a
-// partition. It is silent while another holder exists: an announcement would disconnect that one's
-// encoders. Probes find such a holder before the transport has reconnected.
+// checkConflicts probes for another device with the address. If there is none, it repeats the
+// announcement for a while, so that clients that used another holder during a partition return. It
+// sends nothing while another node holds the address, because an announcement would disconnect that
+// node's encoders. A probe finds such a holder before the transport has reconnected.
 func (k *Keeper) checkConflicts(all reports) {
 	now, contested := time.Now(), all.contested(k.o.Self)
 	for id := range all {
@@ -250,6 +251,8 @@ func (k *Keeper) withdraw(ctx context.Context) {
 	k.election = election{}
 }
 
+// startResponder starts answering mDNS queries for the address's name on iface, unless it does so
+// already.
 func (k *Keeper) startResponder(iface *net.Interface) {
 	if k.responderIndex == iface.Index {
 		return

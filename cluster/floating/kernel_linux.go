@@ -18,6 +18,7 @@ type kernelDevice struct {
 	renewed time.Time
 }
 
+// privileged reports whether the process has the capabilities that kernelDevice needs.
 func privileged() bool {
 	const required = 1<<unix.CAP_NET_ADMIN | 1<<unix.CAP_NET_RAW
 	var sets [2]unix.CapUserData
@@ -48,11 +49,13 @@ func (k *kernelDevice) do(op operation, addr netip.Addr) error {
 	return fmt.Errorf("operation %q is not possible", op)
 }
 
-// holds is false after a pause in which the address expired and another node may have taken it.
+// holds reports whether addr is still assigned to iface. It is false after a pause in which the
+// address expired and another node may have taken it.
 func (k *kernelDevice) holds(iface *net.Interface, addr netip.Addr) bool {
 	return k.iface != nil && k.iface.Index == iface.Index && k.addr == addr && time.Since(k.renewed) < addressLifetime
 }
 
+// hold renews addr, or else probes for it, adds it to iface and announces it.
 func (k *kernelDevice) hold(iface *net.Interface, addr netip.Addr) error {
 	renewal := k.holds(iface, addr)
 	if !renewal {

@@ -114,8 +114,8 @@ func (m *Manager) Run(ctx context.Context, n Node) error {
 	return m.Keeper.Run(ctx)
 }
 
-// replicateConfig makes cluster.virtual_ip apply to all nodes, and withdraws it once the key is
-// removed. If several nodes set the key, the first one wins.
+// replicateConfig makes this node's cluster.virtual_ip apply to all nodes, and deletes the setting
+// once the key is removed. If several nodes set the key, the first one wins.
 func (m *Manager) replicateConfig(ctx context.Context) {
 	stored, err := m.stored(ctx)
 	if err != nil || !m.agent.Node().Quorum() {
@@ -138,6 +138,7 @@ func (m *Manager) fromConfig(stored *storedSetting) bool {
 	return stored != nil && (stored.Node == m.agent.ID() || m.agent.IsMember(stored.Node))
 }
 
+// sampleNode stores the node's current activity and problem for the Keeper.
 func (m *Manager) sampleNode(n Node) {
 	if !m.Setting().Address.IsValid() {
 		return
@@ -182,7 +183,8 @@ func (m *Manager) Held() netip.Addr {
 	return netip.Addr{}
 }
 
-// Aliases returns what the local CA's certificates must cover before a takeover. m may be nil.
+// Aliases returns the floating IP and its name. The node's HTTPS certificate from the local CA must
+// cover them even before it holds the address. m may be nil.
 func (m *Manager) Aliases() []string {
 	if m != nil {
 		if s := m.Setting(); s.Address.IsValid() {

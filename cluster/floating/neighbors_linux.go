@@ -23,10 +23,10 @@ const (
 
 // neighborConn speaks ARP or NDP about one address on one interface.
 type neighborConn interface {
-	solicit() error
+	solicit() error // asks which machine has the address
 	// owner returns the MAC address from the next packet that claims the address.
 	owner() (net.HardwareAddr, error)
-	announce() error
+	announce() error // tells the neighbors that this machine has it
 	SetReadDeadline(time.Time) error
 	Close() error
 }
@@ -75,6 +75,7 @@ func probe(iface *net.Interface, addr netip.Addr) error {
 	return nil
 }
 
+// announce makes the neighbors on iface update their ARP or NDP caches for addr.
 func announce(iface *net.Interface, addr netip.Addr) error {
 	c, err := openNeighborConn(iface, addr)
 	if err != nil {
@@ -84,6 +85,7 @@ func announce(iface *net.Interface, addr netip.Addr) error {
 	return c.announce()
 }
 
+// arpConn is the neighborConn for IPv4.
 type arpConn struct {
 	*arp.Client
 	addr netip.Addr
@@ -97,7 +99,8 @@ func (c arpConn) send(op arp.Operation, sender netip.Addr, target net.HardwareAd
 	return c.WriteTo(p, ethernet.Broadcast)
 }
 
-// solicit has no sender address, so that it changes no cache (RFC 5227, section 2.1.1).
+// solicit sends an ARP probe. It has no sender address, so that it changes no cache (RFC 5227,
+// section 2.1.1).
 func (c arpConn) solicit() error {
 	return c.send(arp.OperationRequest, netip.IPv4Unspecified(), make(net.HardwareAddr, 6))
 }
@@ -121,6 +124,7 @@ func (c arpConn) announce() error {
 		c.send(arp.OperationReply, c.addr, c.HardwareAddr()))
 }
 
+// ndpConn is the neighborConn for IPv6.
 type ndpConn struct {
 	*ndp.Conn
 	mac  net.HardwareAddr

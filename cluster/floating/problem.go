@@ -46,6 +46,7 @@ func (p Problem) Error() string {
 	return p.Detail
 }
 
+// problemOf converts an error to a Problem, and nil to the zero Problem.
 func problemOf(err error) Problem {
 	if p, ok := errors.AsType[Problem](err); ok || err == nil {
 		return p

@@ -31,10 +31,10 @@ type Result struct {
 
 // entry is a decoded log entry.
 type entry struct {
-	position int // index into the results
-	index    uint64
+	position int    // of the entry within the batch and its results
+	index    uint64 // in the Raft log
 	command  state.Command
-	time     time.Time // the proposer's
+	time     time.Time // the proposer's clock
 	err      error     // from decoding
 }
 
@@ -157,11 +157,11 @@ type batch struct {
 	w  *writer
 	tx *sql.Tx
 
-	layout layout // before the transaction
+	layout layout // the writer's layout before the transaction, for a rollback
 	position
 	checkpoints []checkpoint // one per applied entry
-	stopped     error        // caused by the entry after the last checkpoint
-	committing  bool
+	stopped     error        // why the entry after the last checkpoint stops the machine
+	committing  bool         // Commit has been called
 }
 
 // run applies the entries and commits.
@@ -185,6 +185,7 @@ func (b *batch) run(entries []entry, results []any) (err error) {
 	if len(b.checkpoints) == 0 {
 		return nil
 	}
+	// The column sum holds the checksum of all rows, and seal the checksum of this row.
 	if _, err := b.tx.Exec(`UPDATE meta SET applied = ?, time = ?, sum = ?, seal = ?`, int64(b.applied), b.time, b.sum.bytes(), b.checksum()); err != nil {
 		return fmt.Errorf("write applied index: %w", err)
 	}

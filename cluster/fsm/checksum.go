@@ -47,7 +47,8 @@ func parseSum(b []byte) (s stateSum, err error) {
 	return s, nil
 }
 
-// checkpoint summarizes the state after a log entry.
+// checkpoint summarizes the state after a log entry, and is stored in the meta table. It is
+// unrelated to SQLite's WAL checkpoints.
 type checkpoint struct {
 	applied uint64 // index of the last applied command
 	time    int64  // the cluster's clock, Unix milliseconds
@@ -61,7 +62,7 @@ func (c checkpoint) hash() string {
 	return hex.EncodeToString(h[:])
 }
 
-// checksum returns the checksum that protects the stored checkpoint.
+// checksum returns the checksum of the checkpoint itself, which is stored in the column meta.seal.
 func (c checkpoint) checksum() []byte {
 	b := binary.BigEndian.AppendUint64([]byte("shoal seal 1\n"), c.applied)
 	b = binary.BigEndian.AppendUint64(b, uint64(c.time))

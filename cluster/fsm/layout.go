@@ -9,8 +9,9 @@ import (
 	"shoal/cluster/state"
 )
 
-// metaTable holds the machine's metadata in one row, which is protected by checkpoint.checksum
-// instead of the stateSum.
+// metaTable holds the current checkpoint in one row. sum is the stateSum, which does not cover this
+// table. seal is the row's own checksum (see checkpoint.checksum). synced is written only to force
+// a sync of the WAL (see Machine.sync).
 const metaTable = `CREATE TABLE meta (id INTEGER PRIMARY KEY CHECK (id = 1), applied INTEGER NOT NULL, time INTEGER NOT NULL,
 	sum BLOB NOT NULL, seal BLOB NOT NULL, synced INTEGER NOT NULL) STRICT`
 
@@ -35,8 +36,8 @@ type layout map[string]*table
 // table is a table that the checksum covers.
 type table struct {
 	name    string
-	columns []int // SQLite's column numbers, excluding generated columns
-	query   string
+	columns []int  // SQLite's column numbers, excluding generated columns
+	query   string // selects those columns from all rows
 }
 
 // readLayout reads the layout from the database's schema.

@@ -61,7 +61,8 @@ type Machine struct {
 	err       error // why the machine stopped; set before failed is closed
 }
 
-// position is the state's position and versions. It is immutable once published.
+// position describes the state after a log entry: its checkpoint and its active versions. It is
+// immutable once it is stored in Machine.current.
 type position struct {
 	checkpoint
 	versions state.Versions // active versions; the map is never modified
@@ -104,7 +105,8 @@ func Open(path string, reg *state.Registry, o Options) (*Machine, error) {
 // minutes.
 func (m *Machine) Migrating() bool { return m.migrating.Load() }
 
-// connect opens the connections to a verified or missing database, and loads its position.
+// connect opens the connections to a verified or missing database, and loads its checkpoint and
+// versions.
 func (m *Machine) connect() error {
 	w, err := openWriter(m.path)
 	if err != nil {
@@ -161,7 +163,7 @@ func (m *Machine) create() error {
 	return atomicfile.Sync(filepath.Dir(m.path))
 }
 
-// load reads the database's position and versions, and resets the writer to match.
+// load reads the database's checkpoint and versions, and resets the writer to match.
 func (m *Machine) load() (*position, error) {
 	ctx := context.Background()
 	p, err := readCheckpoint(ctx, m.w.conn)

@@ -194,7 +194,7 @@ func (w *writer) authorize(action sqlite.AuthorizerActionCode, arg1, arg2, _, _ 
 	case sqlite.AuthFunction:
 		deny = slices.Contains(nondeterministicFuncs, arg2)
 	case sqlite.AuthCreateIndex, sqlite.AuthCreateTable, sqlite.AuthCreateTrigger, sqlite.AuthCreateView, sqlite.AuthCreateVTable, sqlite.AuthDropIndex,
-		// part of CREATE INDEX
+		// AuthReindex is part of CREATE INDEX.
 		sqlite.AuthDropTable, sqlite.AuthDropTrigger, sqlite.AuthDropView, sqlite.AuthDropVTable, sqlite.AuthAlterTable, sqlite.AuthReindex,
 		sqlite.AuthCreateTempIndex, sqlite.AuthCreateTempTable, sqlite.AuthCreateTempTrigger, sqlite.AuthCreateTempView,
 		sqlite.AuthDropTempIndex, sqlite.AuthDropTempTable, sqlite.AuthDropTempTrigger, sqlite.AuthDropTempView:

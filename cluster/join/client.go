@@ -44,7 +44,7 @@ func Verify(t ca.Token) func(raw [][]byte) error {
 }
 
 // Ask presents a token to a member and returns the node's new credentials. The connection must have
-// passed Verify, and key must come from Apply.
+// passed Verify, and key must come from the function Apply.
 //
 // Ask returns a *RefusedError if the node is rejected. After any other error it may have been
 // admitted. Repeating the request with the same token, key and ID, at any member, admits it as the

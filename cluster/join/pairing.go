@@ -56,7 +56,7 @@ const (
 	nodeSide   = "node"
 )
 
-// proof shows that one side of this connection knows the code.
+// proof returns the HMAC with which one side of this connection shows that it knows the code.
 func (c Code) proof(conn Conn, side string) ([]byte, error) {
 	binding, err := conn.Export(exporterLabel, bindingSize)
 	if err != nil {

@@ -10,7 +10,8 @@ import (
 	"shoal/cluster/members"
 )
 
-// Rotation is a new CA that has not been committed yet.
+// Rotation is a replacement of the cluster's CA that is in progress. BeginRotation creates the new
+// CA, Prepare gives each member credentials from it, and Commit makes it the cluster's.
 type Rotation struct {
 	server   *Server
 	issuer   *ca.Authority
@@ -53,6 +54,7 @@ func (s *Server) BeginRotation(ctx context.Context, self string, ids []string) (
 	return r, s.setSuccessor(ctx, next)
 }
 
+// issue returns a node's credentials from the new CA.
 func (r *Rotation) issue(csr []byte, node string) (successor, error) {
 	leaf, err := r.issuer.Issue(csr, node, r.server.store.issueTime())
 	return successor{r.issuer.Certificate.Raw, leaf, r.secret, r.replaces}, err
@@ -108,6 +110,7 @@ func (s *Server) ServeRotation(c net.Conn, catchUp func(context.Context) error) 
 	_ = send(c, outcome)
 }
 
+// receiveSuccessor requests and stores this node's credentials from the new CA.
 func (s *Server) receiveSuccessor(ctx context.Context, c net.Conn) error {
 	creds, _ := s.store.Have()
 	csr, err := ca.RequestFor(creds.Key)

@@ -42,9 +42,9 @@ func NewServer(m *members.Members, s *Store, generation func() uint64, log *slog
 // errNoState means that the node has joined a cluster but has not received its state yet.
 var errNoState = &RefusedError{"The node has just joined a cluster and is still synchronizing. Try again in a moment, or use another node."}
 
-// Found creates a cluster with this node as its member: a CA and the node's own credentials. It
-// does nothing if the node is already in a cluster. After an unknown outcome it can be called
-// again, and founds the same cluster.
+// Found founds a cluster with this node as its only member. It creates a CA and the node's own
+// credentials. It does nothing if the node is already in a cluster. After an unknown outcome it can
+// be called again, and founds the same cluster.
 func (s *Server) Found(ctx context.Context, self members.Node) error {
 	select {
 	case s.foundLock <- struct{}{}:
@@ -162,6 +162,8 @@ var errInvalidRequest = &RefusedError{"The certificate request is invalid."}
 
 var errTooManyFailures = &RefusedError{"Too many invalid tokens from this address. Wait a minute and try again."}
 
+// admit reads and verifies a join request, adds the node to the members and returns its
+// credentials.
 func (s *Server) admit(ctx context.Context, c Conn) (*response, error) {
 	from := listen.Network(listen.HostOf(c.RemoteAddr()), listen.MachineBits)
 	if !s.failures.allow(from, time.Now()) {

@@ -38,7 +38,8 @@ type Credentials struct {
 	Generation uint64    `json:"generation"`
 	Now        time.Time `json:"now"` // the cluster's time when they were issued
 	Peers      []Peer    `json:"peers,omitempty"`
-	// Address is where the member that added this node reached it, unless that is one of its own.
+	// Address is where the member that added this node reached it, unless that is one of this
+	// node's own addresses.
 	Address string `json:"address,omitempty"`
 	// Sealed is the encrypted CA key, on the founding node only. It is the only copy until the key
 	// has been committed.
@@ -232,9 +233,9 @@ func (s *Store) Roots() *x509.CertPool {
 	return s.roots
 }
 
-// Now implements transport.Credentials: the clock, but no earlier than the program or the node's
-// certificate. It ignores other nodes' clocks, so that one that is far ahead cannot make every node
-// reject all certificates.
+// Now implements transport.Credentials. It returns the system time, but no earlier than minTime or
+// the start of the node's certificate. It ignores other nodes' clocks, so that one that is far
+// ahead cannot make every node reject all certificates.
 func (s *Store) Now() time.Time {
 	now := s.now()
 	if now.Before(minTime) {

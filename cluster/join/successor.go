@@ -45,8 +45,9 @@ func (c *Credentials) succeed(authority []byte) bool {
 	return true
 }
 
-// Switch makes the CA that the node has been prepared for its only one, and reports whether that
-// changed its CA. The change takes effect even if it cannot be stored; another call tries again.
+// Switch completes a replacement of the CA. If the node has stored credentials from authority (a
+// DER certificate), it starts using only those, and reports whether its CA changed. The change
+// takes effect even if it cannot be written to disk; another call retries the write.
 func (s *Store) Switch(authority []byte) (changed bool, err error) {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
@@ -78,8 +79,8 @@ func (s *Store) activate(c Credentials) error {
 }
 
 // setSuccessor stores credentials from a new CA, and starts trusting and presenting them beside the
-// current ones. It overwrites an earlier successor only when the state, which committed returns, shows
-// that the node cannot need that any more.
+// current ones. committed returns the CA in the replicated state. An earlier successor is
+// overwritten only if that CA shows that the successor can no longer be needed.
 func (s *Store) setSuccessor(next successor, committed func() (members.Authority, error)) error {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()

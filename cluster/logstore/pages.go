@@ -58,7 +58,7 @@ func repairMeta(b []byte) (meta, bool) {
 	return meta{}, false
 }
 
-// tree reads pages and tracks which are in use.
+// tree reads the pages of a bbolt file's B+tree and tracks which are in use.
 type tree struct {
 	r    io.ReaderAt
 	meta meta

@@ -47,7 +47,7 @@ func (n *Node) info() nodeInfo {
 	return nodeInfo{n.Name, n.Addresses, n.Site, n.URL, n.RTMP, n.Version, n.Wire, n.Command, n.Schemas}
 }
 
-// Can returns the highest versions that the node supports.
+// Can returns the highest command-set and schema versions that the node supports.
 func (n *Node) Can() state.Versions {
 	v := n.info().supported()
 	v.Program = n.Version
@@ -66,7 +66,7 @@ type Token struct {
 type Authority struct {
 	Cluster     string // the cluster's ID
 	Certificate []byte // DER
-	Sealed      []byte
+	Sealed      []byte // the encrypted private key; see ca.Authority.Seal
 }
 
 // Members reads and changes the cluster's membership. It is safe for concurrent use.
@@ -122,7 +122,7 @@ func (m *Members) Authority(ctx context.Context) (a Authority, ok bool, err erro
 	return a, err == nil, state.RowError(err, "cluster CA", nil)
 }
 
-// Found creates a cluster with self as its only member. It returns ErrFounded if there already is
+// Found founds a cluster with self as its only member. It returns ErrFounded if there already is
 // one.
 func (m *Members) Found(ctx context.Context, a Authority, self Node) error {
 	_, err := m.proposer.Propose(ctx, foundCluster{a.Cluster, a.Certificate, a.Sealed, self.ID, self.info()})

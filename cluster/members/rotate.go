@@ -39,7 +39,8 @@ func (r replaceAuthority) Apply(tx *state.Tx) (any, error) {
 }
 
 // ReplaceAuthority stores a CA and revokes all join tokens. It returns ErrRotated unless old is the
-// stored Authority.Sealed and members lists every member, because any other would be locked out.
+// stored Authority.Sealed and members lists every member, because an unlisted member would be
+// locked out.
 func (m *Members) ReplaceAuthority(ctx context.Context, old, certificate, sealed []byte, members []string) error {
 	_, err := m.proposer.Propose(ctx, replaceAuthority{old, certificate, sealed, members})
 	return err

@@ -30,9 +30,9 @@ func (s *Store) Claim(ctx context.Context, live media.LiveID) (media.Epoch, medi
 	return s.Take(ctx, live, broadcast.Terms{})
 }
 
-// Take is like Claim, but only claims the stream under the conditions in t. It first asks the other
-// nodes for the stream's position. A single node queries no peers and waits for as long as ctx
-// allows. Take implements broadcast.Cluster.
+// Take is like Claim, but claims the stream only if the conditions in t hold. It first asks the
+// other nodes for the stream's position. A single node queries no peers and waits for as long as
+// ctx allows. Take implements broadcast.Cluster.
 func (s *Store) Take(ctx context.Context, live media.LiveID, t broadcast.Terms) (media.Epoch, media.Position, error) {
 	nonce := uuid.NewString()
 	if s.Alone() && t.Last == nil {
@@ -40,8 +40,8 @@ func (s *Store) Take(ctx context.Context, live media.LiveID, t broadcast.Terms) 
 		s.mu.Lock()
 		if h := s.held[live]; h != nil {
 			own := newMark("", h.epoch.N, h.at)
-			// A provisional epoch may have used numbers above the reservation. Its position is
-			// included but is not exact, because other nodes may have got further.
+			// A provisional epoch (P > 0) may have used numbers above the reservation. Its position
+			// is included but is not exact, because other nodes may have got further.
 			c.Cursor, c.Exact = &own, h.epoch.P == 0
 		}
 		s.mu.Unlock()
@@ -68,7 +68,7 @@ func (s *Store) Take(ctx context.Context, live media.LiveID, t broadcast.Terms) 
 }
 
 // prepareClaim builds a claim from what this node and its peers know about a stream. It also
-// returns their Position.Omitted, which is not part of the claim.
+// returns the Omitted field of the peers' position, which is not part of the claim.
 func (s *Store) prepareClaim(ctx context.Context, live media.LiveID, t broadcast.Terms) (claimCommand, media.Omitted, error) {
 	r, err := s.cachedClaim(ctx, live)
 	if err != nil {

@@ -34,12 +34,12 @@ func Register(reg *state.Registry) {
 	reg.Add(legacyClaim{}, reserveCommand{}, legacyRelease{}, claimCommand{}, releaseCommand{}, setShadow{})
 }
 
-// streamMark is a stream's position within an epoch, as encoded in the log.
+// streamMark, or "mark", is a stream's epoch and its position in that epoch, as encoded in the log.
 type streamMark struct {
 	Live            media.LiveID `json:"live"`
 	Epoch           uint64       `json:"epoch"`
 	Segment         uint64       `json:"segment"` // the next media sequence number
-	Listed          bool         `json:"listed"`  // earlier segments have been listed
+	Listed          bool         `json:"listed"`  // earlier segments exist, so the next one is a discontinuity
 	Discontinuities uint64       `json:"discontinuities"`
 	PartTarget      int64        `json:"part_target"` // nanoseconds
 	AudioPartTarget int64        `json:"audio_part_target"`

@@ -45,8 +45,8 @@ type Peers interface {
 	Handle(service string, f func(node string, c net.Conn))
 }
 
-// Local reports this node's view of a stream; broadcast.Lives implements it. It must be safe for
-// concurrent use.
+// Local reports the state of the streams on this node; broadcast.Lives implements it. It must be
+// safe for concurrent use.
 type Local interface {
 	// Seen returns the stream's latest epoch and the position at which it would continue, or false
 	// if this node does not have the stream.
@@ -64,15 +64,15 @@ type query struct {
 
 // response is a node's reply to a query.
 type response struct {
-	Seen    bool          `json:"seen,omitempty"` // the epoch and position below are valid
-	N       uint64        `json:"n,omitempty"`
-	P       uint32        `json:"p,omitempty"`
-	By      string        `json:"by,omitempty"` // the node that made a provisional epoch
+	Seen    bool          `json:"seen,omitempty"` // the node has the stream: N, P, By, At and Omitted are valid
+	N       uint64        `json:"n,omitempty"`    // media.Epoch.N
+	P       uint32        `json:"p,omitempty"`    // media.Epoch.P
+	By      string        `json:"by,omitempty"`   // the node that made a provisional epoch
 	At      streamMark    `json:"at"`
-	Omitted media.Omitted `json:"omitted,omitzero"` // the rest of the position
-	Feeding bool          `json:"feeding,omitempty"`
-	Silent  int64         `json:"silent,omitempty"` // milliseconds
-	Hears   bool          `json:"hears,omitempty"`  // the queried node is reachable
+	Omitted media.Omitted `json:"omitted,omitzero"`  // the rest of the position
+	Feeding bool          `json:"feeding,omitempty"` // the node has an encoder for the stream
+	Silent  int64         `json:"silent,omitempty"`  // milliseconds since that encoder last sent media
+	Hears   bool          `json:"hears,omitempty"`   // the queried node is reachable
 }
 
 func (r *response) epoch() media.Epoch { return media.Epoch{N: r.N, P: r.P, Node: r.By} }

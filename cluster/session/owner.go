@@ -120,8 +120,8 @@ func (s *Store) chooseShadow(live media.LiveID, r *claimRow) string {
 	return rendezvous.Rank(string(live), nodes)[0]
 }
 
-// Tend replaces the shadow of a stream that this node owns, if the shadow is missing, draining or
-// has been unreachable for shadowGrace.
+// Tend replaces the shadow (the backup node) of a stream that this node owns, if the shadow is
+// missing, draining or has been unreachable for shadowGrace.
 func (s *Store) Tend(ctx context.Context, live media.LiveID) error {
 	r, err := s.cachedClaim(ctx, live)
 	if err != nil || r.owner != s.self {

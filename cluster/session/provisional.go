@@ -112,6 +112,7 @@ func (s *Store) Settle(ctx context.Context, live media.LiveID, veto func([]broad
 	}
 }
 
+// settle makes one attempt for Settle.
 func (s *Store) settle(ctx context.Context, live media.LiveID, veto func([]broadcast.Encoder) error) (media.Epoch, media.Position, error) {
 	s.mu.Lock()
 	var h heldClaim
@@ -146,8 +147,8 @@ func (s *Store) settle(ctx context.Context, live media.LiveID, veto func([]broad
 		c.Last = &r.Epoch
 	} else {
 		c.Cursor.Epoch = h.epoch.N // Cursor is set, because this node holds the stream
-		// A node other than the owner that has the whole committed epoch may be behind that epoch's
-		// reservation.
+		// Only the owner's position is exact here. Any other node may be behind the committed
+		// epoch's reservation.
 		c.Exact = peers.sawEpoch(r.owner, h.epoch.N)
 	}
 	return s.proposeClaim(ctx, c)
@@ -209,7 +210,7 @@ func (s *Store) reserveLocally(marks []streamMark) error {
 // the first unreserved sequence number.
 type provisionalRecord struct {
 	streamMark
-	P uint32 `json:"p"`
+	P uint32 `json:"p"` // media.Epoch.P
 }
 
 // provisionalFile stores provisional claims, which cannot be committed, in a local file. It is safe

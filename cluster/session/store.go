@@ -103,8 +103,8 @@ func New(o Options) *Store {
 	return s
 }
 
-// Attend sets the source of this node's view of its streams. It must be called before encoders are
-// accepted.
+// Attend registers l, which the Store asks for the positions and encoders of this node's streams.
+// It must be called before encoders are accepted.
 func (s *Store) Attend(l Local) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

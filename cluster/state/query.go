@@ -18,8 +18,8 @@ func Column[T any](r Row) (v T, err error) {
 	return v, err
 }
 
-// Get runs f on a consistent view of the state. It returns the zero value with an error, and if r
-// does not call f (see TableReader).
+// Get runs f on a consistent view of the state and returns its result. The value is zero if there
+// is an error, or if r does not call f (see TableReader).
 func Get[T any](ctx context.Context, r Reader, f func(Querier) (T, error)) (T, error) {
 	return Find(ctx, r, nil, f)
 }
@@ -37,8 +37,8 @@ func Find[T any](ctx context.Context, r Reader, missing error, f func(Querier) (
 	return v, missing
 }
 
-// Each runs a query and calls row for each of its rows. Errors name the data with what, such as
-// "comments".
+// Each runs a query and calls row for each of its rows. what names the data in error messages, for
+// example "comments".
 func Each(ctx context.Context, q Querier, what string, row func(Row) error, query string, args ...any) error {
 	rows, err := q.QueryContext(ctx, query, args...)
 	if err == nil {
@@ -87,7 +87,8 @@ func Value[T any](ctx context.Context, q Querier, what, query string, args ...an
 	return v, err
 }
 
-// RowError translates the error of scanning a single row, as One does.
+// RowError translates the error of scanning a single row: sql.ErrNoRows becomes missing, and other
+// errors are wrapped as in Each.
 func RowError(err error, what string, missing error) error {
 	switch {
 	case errors.Is(err, sql.ErrNoRows):

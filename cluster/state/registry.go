@@ -104,7 +104,7 @@ func (r *Registry) AddSchema(s Schema) {
 	r.schemas = append(r.schemas, s)
 }
 
-// AddGuard registers a guard.
+// AddGuard registers a check that runs before the active versions are raised.
 func (r *Registry) AddGuard(g Guard) { r.guards = append(r.guards, g) }
 
 // Guards lists the guards in the order of their registration.

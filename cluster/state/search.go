@@ -9,8 +9,8 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// plainLetters spells out the letters that Unicode does not decompose, and protects the Cyrillic й,
-// which is a letter of its own, from losing its breve.
+// plainLetters maps the letters that Unicode does not decompose to ASCII. It also recomposes the
+// Cyrillic й, which is a letter of its own and must keep its breve.
 var plainLetters = strings.NewReplacer(
 	"æ", "ae", "œ", "oe", "ø", "o", "ł", "l", "ı", "i", "đ", "d", "ð", "d", "þ", "th", "ħ", "h", "ŧ", "t", "ŋ", "n",
 	"и\u0306", "й",

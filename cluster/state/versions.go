@@ -62,9 +62,9 @@ var ErrNotYet = &Refusal{
 	Text: "This action requires a newer version of Shoal on every node. Upgrade all nodes; \"shoal cluster status\" lists their versions.",
 }
 
-// Newest proposes the first of several forms of a command whose command set is active. The forms go
-// from newest to oldest, and the last must always be active. A program can thus use a new command
-// and still work with older nodes.
+// Newest proposes alternative versions of a command in turn, until one does not fail with
+// ErrNotYet. They must be ordered from newest to oldest, and the last must always be active. A
+// program can thus use a new command and still work with older nodes.
 func Newest(ctx context.Context, p Proposer, versions ...Command) (v any, err error) {
 	for _, c := range versions {
 		if v, err = p.Propose(ctx, c); !errors.Is(err, ErrNotYet) {

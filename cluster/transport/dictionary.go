@@ -36,6 +36,7 @@ type dictionary struct {
 	first [256][]uint8 // indexes of the words that start with each byte, longest first
 }
 
+// newDictionary returns the dictionary for the nodes with the IDs a and b, in either order.
 func newDictionary(a, b string) *dictionary {
 	w := &dictionary{}
 	for _, word := range append([]string{min(a, b), max(a, b)}, fieldNames...) {

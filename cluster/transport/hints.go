@@ -6,11 +6,13 @@ import (
 	"shoal/internal/network/listen"
 )
 
-// maxHints leaves room among maxAddrs for a peer's recorded addresses.
+// maxHints limits the addresses from Suggest, so that a peer's recorded addresses are still among
+// the maxAddrs that are dialed.
 const maxHints = maxAddrs / 2
 
-// Suggest gives unauthenticated addresses, such as from mDNS, at which an unreachable peer may be.
-// They are dialed before its recorded ones, but do not get the limits of a member's address.
+// Suggest sets hints for an unreachable peer: unauthenticated addresses, such as from mDNS, at
+// which it may be. They are dialed before its recorded ones, but do not get the limits of a
+// member's address.
 func (t *Transport) Suggest(node string, addresses []string) {
 	p := t.peer(node)
 	if p == nil {

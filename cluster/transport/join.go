@@ -116,6 +116,7 @@ func DialPair(ctx context.Context, pc net.PacketConn, addr string) (JoinConn, er
 	return c, err
 }
 
+// dialNonMember dials a join or pairing connection, which has no client certificate.
 func dialNonMember(ctx context.Context, pc net.PacketConn, addr, alpn string, verify func(rawCerts [][]byte) error) (JoinConn, error) {
 	conf := &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: []string{alpn},
@@ -145,6 +146,7 @@ func dialNonMember(ctx context.Context, pc net.PacketConn, addr, alpn string, ve
 	return nil, fmt.Errorf("connect to node at %s: %w", addr, errors.Join(failures...))
 }
 
+// dialJoin dials one resolved address and opens the connection's only stream.
 func dialJoin(ctx context.Context, transport *quic.Transport, addr net.Addr, conf *tls.Config) (JoinConn, error) {
 	conn, err := transport.Dial(ctx, addr, conf, &quic.Config{
 		HandshakeIdleTimeout: dialTimeout, MaxIdleTimeout: joinTimeout, MaxIncomingStreams: -1, MaxIncomingUniStreams: -1,

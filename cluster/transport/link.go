@@ -51,7 +51,8 @@ func newLink(t *Transport, p *peer, k linkKind, conn *quic.Conn, dialed bool) *l
 	}
 }
 
-// exchangeHellos exchanges hellos. The dialer sends first.
+// exchangeHellos opens the control stream, on which both sides send and check a hello frame. The
+// dialer sends first.
 func (l *link) exchangeHellos(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
 	defer cancel()
@@ -264,6 +265,7 @@ func (l *link) serve(c *stream) {
 	f(l.peer.id, c)
 }
 
+// open opens a stream to the peer.
 func (l *link) open(ctx context.Context) (*stream, error) {
 	s, err := l.conn.OpenStreamSync(ctx)
 	if err != nil {
@@ -275,8 +277,8 @@ func (l *link) open(ctx context.Context) (*stream, error) {
 	return newStream(l, s), nil
 }
 
-// usable reports whether the link is usable, which for a peer link requires a recent heartbeat. The
-// caller must hold peer.mu.
+// usable reports whether the link can carry new streams. A link of kindPeer needs a recent
+// heartbeat for that. The caller must hold peer.mu.
 func (l *link) usable(now time.Time) bool {
 	return l.kind == kindRaft || now.Sub(l.lastHeartbeat) < deadAfter
 }

@@ -13,8 +13,8 @@ import (
 type linkKind int
 
 const (
-	kindPeer linkKind = iota
-	kindRaft
+	kindPeer linkKind = iota // heartbeats and service streams
+	kindRaft                 // Raft's streams
 	numLinkKinds
 )
 
@@ -70,6 +70,8 @@ func (p *peer) wakeDialers() {
 	}
 }
 
+// setAddresses sets the peer's recorded addresses, and reports whether they replaced different
+// ones.
 func (p *peer) setAddresses(addresses []string) (replaced bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -52,6 +52,7 @@ func (t *Transport) currentLayer() *Layer {
 	return layer
 }
 
+// raftOpen reports whether Raft connections are currently allowed.
 func (t *Transport) raftOpen() bool { return t.currentLayer() != nil }
 
 // offerToRaft waits for Raft to accept an incoming stream, and closes the stream if Raft is

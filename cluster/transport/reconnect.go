@@ -10,8 +10,8 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// maintain maintains the connection of kind k, and dials it with backoff whenever it is missing and
-// this side should dial.
+// maintain dials the connection of kind k, with backoff, whenever it is missing and this side
+// should dial.
 func (p *peer) maintain(ctx context.Context, k linkKind) {
 	if k == kindPeer && !p.preferred(true) && !p.pause(ctx, k, dialHeadStart, false) {
 		return
@@ -125,6 +125,7 @@ func (p *peer) attempt(ctx context.Context, k linkKind, targets []string) (*link
 	return p.dial(ctx, k, targets)
 }
 
+// fail records, counts and logs a failed attempt to dial.
 func (p *peer) fail(err error) {
 	if errors.Is(err, errAlreadyConnected) {
 		return

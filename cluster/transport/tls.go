@@ -150,7 +150,8 @@ func (t *Transport) verifyPeer(cs tls.ConnectionState) (string, error) {
 	return "", fmt.Errorf("verify peer certificate: %w", failure)
 }
 
-// Reverify closes the connections that Credentials.Roots no longer vouches for.
+// Reverify closes the connections whose certificates are not signed by the current
+// Credentials.Roots.
 func (t *Transport) Reverify() {
 	t.mu.Lock()
 	peers := t.sortedPeers()

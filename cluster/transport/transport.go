@@ -22,7 +22,7 @@ import (
 // Transport manages a node's connections to the rest of its cluster. It is safe for concurrent use.
 type Transport struct {
 	o                        Options
-	instance                 uint64
+	instance                 uint64 // see hello.instance
 	quic                     *quic.Transport
 	acceptConfig, dialConfig *quic.Config
 	guestConfig              *quic.Config // for addresses that are not a member's
@@ -286,8 +286,9 @@ func (t *Transport) reportNewerGeneration(generation uint64) {
 	}
 }
 
-// SetSoft sets the soft state that peers receive with the next heartbeat. It is sent again only
-// when it changes. A value longer than MaxSoft is logged and ignored. The caller may reuse b.
+// SetSoft sets this node's soft state, the status that peers receive with the next heartbeat. It is
+// sent again only when it changes. A value longer than MaxSoft is logged and ignored. The caller
+// may reuse b.
 func (t *Transport) SetSoft(b []byte) {
 	if len(b) > MaxSoft {
 		t.o.Log.Error("node status is too large to send; peers keep the previous status", "bytes", len(b), "most", MaxSoft)
@@ -308,8 +309,9 @@ func (t *Transport) SetSoft(b []byte) {
 	}
 }
 
-// Soft returns a peer's soft state and the time of its last heartbeat. The state is nil if the node
-// is not a peer or has sent none, and is kept when the peer dies. The caller must not modify b.
+// Soft returns a peer's soft state (see SetSoft) and the time of its last heartbeat. The state is
+// nil if the node is not a peer or has sent none, and is kept when the peer dies. The caller must
+// not modify b.
 func (t *Transport) Soft(node string) (b []byte, at time.Time) {
 	if p := t.peer(node); p != nil {
 		return p.softState()

@@ -14,7 +14,7 @@ import (
 )
 
 // baseDB is a database that contains only the schemas. Creating the tables of dozens of packages
-// takes longer than most tests, so each test starts from a copy. The zero base has no database.
+// takes longer than most tests, so each test starts from a copy. The zero value has no database.
 type baseDB struct {
 	database []byte
 	entries  [][]byte // the log that produced the database
