@@ -8,11 +8,12 @@ type Disk struct {
 	Err         error // why the space is unknown; recording continues in that case
 }
 
-// maxHeadroom is the free space kept above the disk's reserve: several minutes of any stream.
+// maxHeadroom is the most free space that is kept above the disk's reserve for running broadcasts.
+// It holds several minutes of any stream.
 const maxHeadroom = 1 << 30
 
 // Spare returns the free space beyond the reserve and the headroom for running broadcasts. If it is
-// negative, continuous broadcasts start to replace their oldest replays.
+// negative, broadcasts that run around the clock start to delete their oldest replays.
 func (d Disk) Spare() int64 { return d.Free - d.Reserve - min(maxHeadroom, d.Total/20) }
 
 // Disk returns the disk's current space. The result is cached for a second.

@@ -4,6 +4,7 @@
 //	recordings/<session>/    see internal/storage/recording
 //	posters/<video>/<version>-thumbnail.jpg and -preview.jpg
 //
-// Paths are built only from validated UUIDs and numbers. The package does not parse recordings or
-// know which video they belong to, and deletes a recording only when asked.
+// A session is one recorded broadcast or upload, named by its UUID. Paths are built only from
+// validated UUIDs and numbers. The package does not parse recordings or know which video they
+// belong to, and deletes a recording only when asked.
 package blob

@@ -32,9 +32,9 @@ func (s *Store) Create(session string, write func(dir string) error) error {
 	return errors.Join(atomicfile.Sync(s.recordings), s.MarkFinished(session))
 }
 
-// StagingDir returns the staging directory for a recording's missing pieces, whether or not it
-// exists. It survives a restart, so that transfers can resume. StagingDir returns ErrName if
-// session is not a UUID.
+// StagingDir returns the directory that receives a recording's missing segments from other nodes,
+// whether or not it exists. It survives a restart, so that transfers can resume. StagingDir returns
+// ErrName if session is not a UUID.
 func (s *Store) StagingDir(session string) (string, error) {
 	if err := checkUUID(session); err != nil {
 		return "", err
@@ -78,7 +78,7 @@ func (s *Store) InProgress() ([]string, error) {
 // VideosWithPosters lists the videos that have local thumbnails.
 func (s *Store) VideosWithPosters() ([]string, error) { return listIDs(s.posters, "") }
 
-// listIDs lists the UUIDs that follow prefix in directory names.
+// listIDs lists the UUIDs that follow prefix in the names of the recordings' directories.
 func (s *Store) listIDs(prefix string) ([]string, error) { return listIDs(s.recordings, prefix) }
 
 func listIDs(dir, prefix string) ([]string, error) {

@@ -144,6 +144,7 @@ func (g *Gallery) capture(ctx context.Context, uuid string) (done bool) {
 	return true
 }
 
+// generate makes a frame of a stream or replay its thumbnail, unless the video has one.
 func (g *Gallery) generate(ctx context.Context, uuid string) error {
 	v, err := g.catalog.Video(ctx, uuid)
 	if err != nil || v.Poster != 0 {
@@ -282,6 +283,7 @@ func (g *Gallery) Put(uuid string, img io.Reader) (version int64, err error) {
 	return g.put(uuid, markUploaded(set))
 }
 
+// put stores both sizes of a thumbnail under a new version, which it returns.
 func (g *Gallery) put(uuid string, set poster.Set) (version int64, err error) {
 	version = time.Now().UnixMilli() // URLs are cached forever, so a version is never reused
 	err = errors.Join(
@@ -318,6 +320,7 @@ func (g *Gallery) Get(v *catalog.Video, version int64, preview bool) ([]byte, er
 	return set.Miniature, nil
 }
 
+// titleCard returns the placeholder thumbnail that shows a video's name and channel.
 func (g *Gallery) titleCard(name, channel string) (poster.Set, error) {
 	key, render := name+"\x00"+channel, poster.Card
 	if accent, ok := g.accent(); ok {

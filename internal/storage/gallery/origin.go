@@ -11,12 +11,14 @@ import (
 	"shoal/internal/storage/blob"
 )
 
-// uploadMark is a JPEG comment that ends the thumbnails which users chose. Because it is in the
-// file, it reaches every replica.
+// uploadMark is a JPEG comment that is put at the end of each thumbnail that a user chose. Because
+// it is in the file, it reaches every replica.
 const uploadMark = "\xff\xfe\x00\x0auploaded" + endOfImage
 
+// endOfImage is JPEG's EOI marker.
 const endOfImage = "\xff\xd9"
 
+// markUploaded adds uploadMark to the smaller image of set.
 func markUploaded(set poster.Set) poster.Set {
 	set.Miniature = slices.Concat(bytes.TrimSuffix(set.Miniature, []byte(endOfImage)), []byte(uploadMark))
 	return set

@@ -82,7 +82,8 @@ type hostGuard struct {
 	host string
 }
 
-// awsDomain is the domain within which the library switches to regional host names.
+// awsDomain is Amazon S3's domain. Within it, the client library switches to regional host names,
+// which hostGuard must allow.
 const awsDomain = ".amazonaws.com"
 
 // RoundTrip implements http.RoundTripper.
@@ -115,6 +116,7 @@ func newRequest(ctx context.Context) *request {
 // recordProgress records progress and restarts the stall timer.
 func (r *request) recordProgress() { r.stall.Reset(stallTimeout) }
 
+// end releases the request's timer and context.
 func (r *request) end() {
 	r.stall.Stop()
 	r.cancel(nil)

@@ -125,8 +125,8 @@ func (p *upload) body(at, size int64) io.Reader {
 	return &uploadBody{put: p, from: io.NewSectionReader(p.source, at, size)}
 }
 
-// uploadBody is a paced request body. It is deliberately not seekable, or the library would retry
-// on its own.
+// uploadBody is a rate-limited request body. It is deliberately not seekable, or the library would
+// retry on its own.
 type uploadBody struct {
 	put  *upload
 	from *io.SectionReader

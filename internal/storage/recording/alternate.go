@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// An alternate can be downloaded if it lacks at most maxMissing, or maxMissingPercent of the
-	// main rendition if that is more.
+	// An alternate (see IsAlternate) can be downloaded if it lacks at most maxMissing, or
+	// maxMissingPercent of the main rendition if that is more.
 	maxMissing        = 5 * time.Second
 	maxMissingPercent = 2
 
@@ -62,9 +62,10 @@ func (r *Recording) Qualities() (all []Quality) {
 // Aligned pairs the main rendition's segments from one keyframe to the next with the matching
 // segments of another rendition.
 type Aligned struct {
-	// Timeline decides the position, duration and discontinuities.
+	// Timeline holds the main rendition's segments, which determine the position, duration and
+	// discontinuities.
 	Timeline Merged
-	// Own is the rendition's media for it, or nil if it has none.
+	// Own holds the requested rendition's segments for the same period, or nil if it has none.
 	Own Merged
 }
 
@@ -100,12 +101,13 @@ func (r *Recording) Aligned(id media.RenditionID) iter.Seq2[Aligned, error] {
 	}
 }
 
+// compareStart orders merged segments by epoch and first segment number.
 func compareStart(a, b Merged) int {
 	return cmp.Or(a[0].Run.Epoch.Compare(b[0].Run.Epoch), cmp.Compare(a[0].Number, b[0].Number))
 }
 
-// UnbrokenFrom returns the number of the oldest segment from which a rendition has no hole, and
-// false if it has no run.
+// UnbrokenFrom returns the oldest segment number from which a rendition is recorded without a
+// missing segment. It returns false if the rendition has no runs.
 func (r *Recording) UnbrokenFrom(id media.RenditionID) (first uint64, ok bool) {
 	for _, run := range slices.Backward(r.Runs(id)) {
 		if ok && run.First+uint64(r.Len(run)) < first {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 )
 
+// boxHeader is the length of a box's size and type fields.
 const boxHeader = 8
 
 // box is an MP4 box in memory (ISO/IEC 14496-12, section 4.2).

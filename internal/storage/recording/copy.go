@@ -9,8 +9,9 @@ import (
 // copyStep is how many bytes CopyTo copies between calls of check.
 const copyStep = 1 << 20
 
-// CopyTo writes the runs of r, none of which may be cut by a section, into a new recording in dir.
-// It verifies the media, and skips runs with a corrupt index. It stops if check fails.
+// CopyTo writes the runs of r into a new recording in dir. If r is a section, it must consist of
+// whole runs. It verifies the media, and skips runs with a corrupt index. It calls check after each
+// megabyte, and stops if that returns an error.
 func (r *Recording) CopyTo(dir string, check func() error) error {
 	runs, _, err := r.Listings()
 	if err != nil {

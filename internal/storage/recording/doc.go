@@ -8,6 +8,10 @@
 // indexed media always exists. Nothing else is needed to read a recording, and it can be read while
 // it grows.
 //
+// A Section selects part of a recording, for a trimmed video. A Listing is a run's index without
+// its media, and a Piece is a range of segments to copy from another replica. The "download" is the
+// single file that MP4 generates.
+//
 // Files are treated as untrusted input, so inconsistent contents cause errors. Package
 // segmenter/recorder decides what is recorded, and internal/storage/blob deletes recordings.
 package recording

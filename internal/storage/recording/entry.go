@@ -36,8 +36,8 @@ func (t tally) plus(o tally) tally {
 //
 //	0    8 each  Number, Offset, Size, Start, Duration, Date (Unix nanoseconds), minDTS, maxEnd
 //	64   8 each  earlier segments: payload, samples
-//	80   4 each  earlier segments: chunks, keys, filled
-//	92   4 each  this segment: payload, samples, Chunks, keys
+//	80   4 each  earlier segments: chunks, keyframes, nonGaps
+//	92   4 each  this segment: payload, samples, chunks, keyframes
 //	108  4 each  peak, flags, 0, 0
 //	124  32      SHA-256 of the segment's bytes
 //	156  4       CRC-32C of the above and the entry's position, which detects a misplaced block
@@ -57,6 +57,7 @@ const (
 	maxSamples = 16 << 10
 )
 
+// end returns the offset after the segment in the media file.
 func (e *entry) end() int64 { return e.Offset + e.Size }
 
 // total returns the run's tally up to and including this segment.

@@ -5,9 +5,9 @@ import (
 	"fmt"
 )
 
-// Fingerprint identifies the download's bytes among the replicas of one rendition, without reading
-// them. It does not depend on how a replica has split consecutive segments into runs, unless the
-// bytes do.
+// Fingerprint returns a hash that identifies the download's bytes, without reading them. Replicas
+// of a rendition that produce the same bytes have the same fingerprint, even if they split their
+// segments into runs differently.
 func (m *MP4) Fingerprint() string {
 	h := sha256.New()
 	h.Write(m.head)

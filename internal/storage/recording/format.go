@@ -52,7 +52,8 @@ func (f Format) includes(o Format) bool {
 }
 
 // Formats returns the formats of the main rendition in order of appearance. There is more than one
-// only if a codec changes: a run that lacks a track belongs to the formats that have its other one.
+// only if a codec changes. A run with only audio or only video belongs to every format with the
+// same codec for that track.
 func (r *Recording) Formats() (all []Format) {
 	for _, run := range r.Runs(media.Main) {
 		f := run.format()
@@ -71,8 +72,9 @@ func (r *Recording) Formats() (all []Format) {
 	return all
 }
 
-// SourceDuration returns the duration of the main rendition without the stream's fallback, and
-// without the runs that belong to the format except, which may be zero.
+// SourceDuration returns the duration of the main rendition without the stream's fallback (the
+// video that plays while the source is away), and without the runs that belong to the format
+// except, which may be zero.
 func (r *Recording) SourceDuration(except Format) (d time.Duration) {
 	for _, run := range r.Runs(media.Main) {
 		if run.Feed != FeedFallback && !except.includes(run.format()) {
@@ -82,8 +84,8 @@ func (r *Recording) SourceDuration(except Format) (d time.Duration) {
 	return d
 }
 
-// selects reports whether a section with this format includes a run. A run of another rendition
-// follows the main run during which it starts.
+// selects reports whether a section with this format includes a run. A run of another rendition is
+// included if the main run during which it starts is.
 func (f Format) selects(run *Run, main []Run) bool {
 	if f == (Format{}) {
 		return true

@@ -23,15 +23,17 @@ import (
 )
 
 // HashCache is the file in a recording's folder that caches the hashes of merged, retimed and
-// MPEG-TS segments, which cannot be derived from the index. It may be missing or damaged. Each record
-// is a key, the hash, and a CRC-32C of both. The key is the hash of the segments' hashes and of what
-// was done to them, so no record ever goes stale.
+// MPEG-TS segments, which cannot be derived from the index. It may be missing or damaged. Each
+// record is a key, the hash, and a CRC-32C of both. The key is a hash of the stored segments'
+// hashes and of how they are transformed (see Merged.key), so no record ever goes stale.
 const HashCache = "merged.sha256"
 
 const hashRecordSize = 2*sha256.Size + crc32.Size
 
 type digest = [sha256.Size]byte
 
+// key returns the HashCache key of m as it is served: with decode times moved back by shift, and as
+// MPEG-TS if its run uses that.
 func (m Merged) key(shift time.Duration) digest {
 	var b []byte
 	if ts := m[0].Run.UsesTS(); ts || shift != 0 {
@@ -53,6 +55,7 @@ func cacheHash(dir string, key, sum digest) {
 	_, _ = f.Write(hashRecord(key, sum))
 }
 
+// hashRecord encodes a record of HashCache.
 func hashRecord(key, sum digest) []byte {
 	b := append(key[:], sum[:]...)
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
@@ -158,8 +161,9 @@ type runningHash struct {
 	state    hash.Hash // of segments
 }
 
-// add is called for each segment that was recorded. It takes over hash, the hash state of the
-// segment, and reads file only to merge or convert the segment, whose bytes are then in the page cache.
+// add is called for each segment that was recorded. hash is the segment's hash state, which add
+// keeps and continues. add reads file only to merge or convert the segment, whose bytes are then in
+// the page cache.
 func (r *runningHash) add(s Located, hash hash.Hash, file io.ReaderAt) {
 	if s.Run.UsesTS() && s.Size > 0 {
 		if sum, err := hashOf(s.Run, io.NewSectionReader(file, s.Offset, s.Size)); err == nil {
@@ -177,6 +181,7 @@ func (r *runningHash) add(s Located, hash hash.Hash, file io.ReaderAt) {
 	r.segments = append(r.segments, s)
 }
 
+// flush caches the hash of the segments collected so far, if there are several, and starts over.
 func (r *runningHash) flush() {
 	if len(r.segments) > 1 {
 		cacheHash(r.dir, r.segments.key(0), digest(r.state.Sum(nil)))
@@ -197,10 +202,10 @@ func (r *Recording) FillHashCache(ctx context.Context) []byte {
 	return b
 }
 
-// PrepareHashes caches the hashes of a section that the recorder could not: those of a trimmed
-// start, and of MP3 that an older release recorded. It first drops those of earlier trims. After
-// each segment it sleeps for as long as hashing took, to leave the disk to live streams, and skips
-// media that cannot be read.
+// PrepareHashes caches the hashes of a section that the recorder could not have cached: those of
+// segments that are retimed because the start was trimmed, and those of MP3 that an older release
+// recorded. It first drops the hashes for earlier trims. After each segment it sleeps for as long
+// as hashing took, to leave the disk to live streams, and skips media that cannot be read.
 func (r *Recording) PrepareHashes(ctx context.Context) error {
 	view, err := r.Retimed()
 	if err != nil || view.shift == 0 && !slices.ContainsFunc(view.Runs(media.Main), func(run Run) bool { return run.UsesTS() }) {

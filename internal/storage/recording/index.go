@@ -89,6 +89,7 @@ func (x *index) offset(i int) int64 {
 	return headerSize + int64(i)*entrySize
 }
 
+// parse decodes b as entry i.
 func (x *index) parse(b []byte, i int) (entry, error) {
 	if x.run.cut != nil {
 		return x.run.cut.parse(b, i)

@@ -50,7 +50,8 @@ func (m Merged) Duration() (d time.Duration) {
 	return d
 }
 
-// accepts reports whether s belongs to the keyframe that m starts with.
+// accepts reports whether s can be appended to m: it follows directly and has no keyframe at its
+// start, and m has room.
 func (m Merged) accepts(s *Located) bool {
 	return m.hasRoom() && !s.Independent && s.Size > 0 && s.Follows(&m[len(m)-1])
 }
@@ -122,7 +123,7 @@ func (r *Recording) OpenMerged(m Merged) Media { return &mergedReader{rec: r, se
 type mergedReader struct {
 	rec      *Recording
 	segments Merged
-	run      string // that file belongs to; empty if none is open
+	run      string // name of the run that file belongs to; empty if none is open
 	file     Media
 }
 

@@ -95,6 +95,7 @@ type runPrefix struct {
 	n int
 }
 
+// end returns the media sequence number after the prefix.
 func (r *runPrefix) end() uint64 { return r.Run.First + uint64(r.n) }
 
 // bytes returns the size of the run's media from position from onward.

@@ -160,6 +160,7 @@ func parseTrak(b box) (t trackInit, err error) {
 	return t, nil
 }
 
+// trexOf returns a track's trex box.
 func trexOf(mvex box, id uint32) ([]byte, error) {
 	all, err := parseBoxes(mvex.body())
 	if err != nil {
@@ -277,6 +278,7 @@ func parameterSets(entry []byte) ([]byte, error) {
 	return paramSets, nil
 }
 
+// h265ParameterSets is like parameterSets for the child boxes of an hvc1 sample entry.
 func h265ParameterSets(children []byte) (paramSets []byte, err error) {
 	hvcC, err := findBox(children, "hvcC")
 	if err != nil {

@@ -28,7 +28,7 @@ type MP4 struct {
 	modified time.Time
 }
 
-// downloadPiece is a run within a download.
+// downloadPiece is a run and its place within a download. It is unrelated to Piece.
 type downloadPiece struct {
 	run       Run
 	n         int // number of segments

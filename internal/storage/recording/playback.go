@@ -15,7 +15,7 @@ type Fragment struct {
 	Init, Data []byte
 }
 
-// Selected returns the listings of a recording whose runs have the section's format.
+// Selected returns those of a recording's listings whose runs have the section's format.
 func (s Section) Selected(all []Listing) []Listing {
 	var main []Run
 	for i := range all {

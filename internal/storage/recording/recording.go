@@ -116,6 +116,7 @@ func compareRuns(a, b Run) int {
 	return cmp.Or(n.Compare(o), cmp.Compare(a.First, b.First), cmp.Compare(a.Piece, b.Piece))
 }
 
+// headerOf reads the description of a run from its index file.
 func headerOf(dir string, n Name) (Run, error) {
 	f, err := os.Open(filepath.Join(dir, n.String()+indexExt))
 	if err != nil {

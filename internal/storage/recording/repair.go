@@ -80,6 +80,7 @@ func hasIndex(files []fs.DirEntry, stem string) bool {
 	return false
 }
 
+// repairRun repairs one run, or removes it if it has no complete chunks.
 func repairRun(dir string, n Name, report *Report) error {
 	path := filepath.Join(dir, n.String())
 	index, err := os.OpenFile(path+indexExt, os.O_RDWR, 0)
@@ -254,6 +255,7 @@ type recoveredSegment struct {
 	independent     bool
 }
 
+// full reports whether the segment must end before chunk c.
 func (o *recoveredSegment) full(c *trackChunk) bool {
 	if o.e.counts.chunks >= maxChunks || o.e.counts.samples+int64(c.samples) > maxSamples {
 		return true
@@ -265,6 +267,7 @@ func (o *recoveredSegment) full(c *trackChunk) bool {
 	return length >= cutAfter && c.independent || length >= cutBefore
 }
 
+// addChunk appends a chunk, which is at offset at in the media file.
 func (o *recoveredSegment) addChunk(c *trackChunk, at int64) {
 	if o.e.counts.chunks == 0 {
 		o.e.Offset, o.e.minDTS, o.e.maxEnd = at, c.start, c.start+c.length
@@ -283,6 +286,7 @@ func (o *recoveredSegment) addChunk(c *trackChunk, at int64) {
 	o.e.Size += c.size
 }
 
+// entry returns the segment's index entry. first is set for the first segment of the run.
 func (o *recoveredSegment) entry(run *Run, number uint64, first bool) entry {
 	e := o.e
 	length := o.duration

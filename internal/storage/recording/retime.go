@@ -65,7 +65,8 @@ func (r *Recording) minDTS(run Run) (time.Duration, error) {
 }
 
 // Shift returns what a view from Retimed subtracts from a run's decode times, in whole
-// milliseconds. It is 0 from the epoch on in which the recorded clock started again.
+// milliseconds. If the recorded clock restarted in some epoch, the shift is 0 for that epoch and
+// all later ones.
 func (r *Recording) Shift(run *Run) time.Duration {
 	if r.unshiftedFrom != (media.Epoch{}) && run.Epoch.Compare(r.unshiftedFrom) >= 0 {
 		return 0

@@ -24,13 +24,15 @@ type Run struct {
 	Rendition media.RenditionID `json:"rendition"`
 	Epoch     media.Epoch       `json:"epoch"`
 	Index     uint32            `json:"init"` // number of the init segment within its epoch
-	// distinguishes runs with the same init segment; see Name
+	// Piece distinguishes runs with the same init segment; see Name.
 	Piece uint32 `json:"piece"`
 	// First is the media sequence number of the first segment.
 	First uint64 `json:"first"`
 	// Discontinuity is set if the first segment does not continue the previous run.
 	Discontinuity bool `json:"discontinuity"`
-	// Feed is FeedSource or FeedFallback. It is empty if an older release cut or copied the run.
+	// Feed says whether the media came from the stream's source (FeedSource) or from the fallback
+	// that plays in its absence (FeedFallback). It is empty if an older release segmented or copied
+	// the run.
 	Feed string `json:"feed,omitempty"`
 	// Date is the wall-clock time that corresponds to Start, a decode time on the epoch's clock.
 	Date  time.Time     `json:"date"`
@@ -119,9 +121,9 @@ func (r *Run) deriveFields() {
 	r.HasAudio = r.track(media.Audio) != nil
 }
 
-// overhang returns how far a chunk's presentation extends the run beyond the chunk's decode time. A
-// download starts the next run after that. Only H.265 counts: H.264 runs end with repeated frames
-// that cover the difference, and other codecs have no composition offsets.
+// overhang returns how much later a chunk's last frame is presented than it is decoded, which
+// extends the run. A download starts the next run after that. Only H.265 counts: H.264 runs end
+// with repeated frames that cover the difference, and other codecs have no composition offsets.
 func (r *Run) overhang(f *fragment) time.Duration {
 	v := r.track(media.Video)
 	if v == nil || f.track != v.ID || !strings.Contains(r.Codecs, "hvc1") {

@@ -36,7 +36,8 @@ func (s Section) Contains(p Position) bool {
 	return s.From.compare(p) <= 0 && (s.To == Position{} || p.compare(s.To) < 0)
 }
 
-// span returns the half-open range of a run's n segments that the section includes.
+// span returns the positions [from, to) of those among a run's n segments that the section
+// includes.
 func (s Section) span(run *Run, n int) (from, to int) {
 	before := func(p Position) int {
 		switch c := run.Epoch.Compare(p.Epoch); {
@@ -108,7 +109,7 @@ func (r *Recording) cutRun(run Run, s Section) (_ Run, ok bool, err error) {
 	}
 	c.size = last.end() - c.first.Offset
 	run.cut, run.First = c, c.first.Number
-	// Recorded pieces are segment numbers, which stay far below 2^31.
+	// Setting the top bit avoids the piece numbers of recorded runs, which stay far below 2^31.
 	run.Piece = 1<<31 | crc32.Checksum(fmt.Appendf(nil, "%s %d %d", run.Name, from, to), castagnoli)
 	run.Name = run.name().String()
 	return run, true, nil

@@ -8,11 +8,12 @@ import (
 	"shoal/internal/media"
 )
 
-// runCut maps a run of a section to the part of the recorded run that it consists of.
+// runCut describes a run that a section includes only in part: the range of the recorded run's
+// segments that remains.
 type runCut struct {
-	source  Run
-	skip, n int   // segments before the part, and in it
-	first   entry // as recorded
+	source  Run   // the recorded run
+	skip, n int   // number of segments before the range, and in it
+	first   entry // of the range, as recorded
 	size    int64 // of the n segments, in bytes
 }
 

@@ -28,6 +28,7 @@ const (
 	sidxReference  = 12
 )
 
+// size returns the length of the box in bytes.
 func (s *sidx) size() int64 { return sidxHeaderSize + int64(s.references)*sidxReference }
 
 // planSidx groups the segments into about limit references or fewer, assigns each piece its range,

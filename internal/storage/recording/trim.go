@@ -10,9 +10,10 @@ import (
 	"shoal/internal/media"
 )
 
-// Trim removes the runs of a rendition that are followed by more than keep of media, for recordings
-// that are only kept for rewinding. It returns how many bytes that freed. It does not compare the dates
-// of different runs, because the clock may have been stepped between them.
+// Trim deletes a rendition's oldest runs, as long as the remaining ones last longer than keep. It
+// is for recordings that exist only for rewinding (DVR), and returns the number of bytes freed. It
+// does not compare the dates of different runs, because the clock may have been stepped between
+// them.
 func Trim(dir string, id media.RenditionID, keep time.Duration) (int64, error) {
 	r, err := Open(dir)
 	if err != nil {

@@ -35,7 +35,7 @@ type Writer struct {
 	batch    [][]byte  // chunks that have not been written yet
 	buffered int64     // total size of batch
 
-	merged runningHash
+	merged runningHash // hashes each group of segments between keyframes
 }
 
 // Create starts a run in dir, which it creates if necessary, and writes the init segment. If there

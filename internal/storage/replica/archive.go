@@ -60,8 +60,8 @@ var errBackingOff = errors.New("S3 bucket temporarily unavailable")
 // not fit.
 const thumbnailQueueSize = 256
 
-// archive holds the bucket and its state. It is safe for concurrent use, except for the fields that
-// RunArchive owns.
+// archive holds the S3 bucket and this node's state for uploading to it and reading from it. It is
+// safe for concurrent use, except for the fields that RunArchive owns.
 type archive struct {
 	bucket         Bucket
 	indexDir       string // cache directory for indexes
@@ -76,16 +76,16 @@ type archive struct {
 	cancel         context.CancelFunc
 
 	// These belong to RunArchive.
-	checked           bool
+	checked           bool            // Bucket.Check has succeeded
 	lastAudit         time.Time       // zero while another node maintains the bucket
 	deletedUpTo       int64           // deletions are done up to this time, in Unix milliseconds
 	cleared           map[string]bool // deletions that were already processed at deletedUpTo
-	sweptIndex        uint64          // the state's index at the last sweep
+	sweptIndex        uint64          // the state's index when deletions were last applied
 	lastPass          passInputs
 	retries           map[string]retryState
 	pendingThumbnails map[thumbnail]bool
 	rejected          map[string]time.Time  // when the bucket last failed to store a recording, by session
-	uploaded          map[string]runOutline // media of recordings that have no manifest yet, by object name
+	uploaded          map[string]runOutline // runs uploaded before their manifest, by object name
 	versionsWarning   sync.Once
 
 	mu      sync.Mutex

@@ -83,7 +83,7 @@ type bucketRecording struct {
 	session  string
 	at       time.Time     // Replica.At of the replica that was opened
 	ready    chan struct{} // closed once the fields below are set
-	failed   time.Time
+	failed   time.Time     // when opening failed; zero if it did not
 	err      error
 	manifest *manifest
 	rec      *recording.Recording

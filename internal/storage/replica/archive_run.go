@@ -246,6 +246,8 @@ func (c *Manager) dueUploads(ctx context.Context, nodes []string) (sessions []st
 	}
 }
 
+// shouldUpload reports whether a recording meets the conditions of dueUploads. nodes lists the
+// eligible nodes.
 func (c *Manager) shouldUpload(session string, replicas []Replica, nodes []string) bool {
 	var complete []string
 	var newest, archived Replica

@@ -16,9 +16,9 @@ const backfillTimeout = time.Hour
 // errNoLocalData means that the local recording has no segments to prepend to yet.
 var errNoLocalData = errors.New("no local data for the recording yet")
 
-// Catch completes the start of a running recording that this node joined late. before is the
-// segment at which it joined. It fetches the earlier segments from node, which is recording too,
-// and stores them as separate runs without changing existing files. After a failure it can be
+// Catch backfills the start of a running recording that this node joined late. before is the number
+// of the segment at which it joined. It fetches the earlier segments from node, which is recording
+// too, and stores them as separate runs without changing existing files. After a failure it can be
 // called again, and resumes the transfer.
 func (c *Manager) Catch(ctx context.Context, session, node string, before uint64) error {
 	release, ok := c.reserveBackfill(session)

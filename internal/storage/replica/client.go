@@ -15,12 +15,12 @@ import (
 // openTimeout is the timeout for opening a stream.
 const openTimeout = 5 * time.Second
 
-// peer is a client stream to another node. It is not safe for concurrent use.
+// peer is a client's connection to another node's Service. It is not safe for concurrent use.
 type peer struct {
 	node   string
 	conn   net.Conn
 	reader *bufio.Reader
-	stop   func() bool
+	stop   func() bool // stops closing conn when the context ends
 	buf    []byte
 }
 
@@ -51,6 +51,7 @@ func (p *peer) request(r request, limit int64, consume func([]byte) error) error
 	return nil
 }
 
+// exchange is request without the node's name in errors.
 func (p *peer) exchange(r request, limit int64, consume func([]byte) error) error {
 	if err := p.conn.SetDeadline(time.Now().Add(stallTimeout)); err != nil {
 		return err

@@ -14,7 +14,7 @@ var ErrIncomplete = errors.New("other nodes may have more of the recording")
 
 // OpenComplete is like Open, for a caller that derives new recordings from the result. It returns
 // ErrIncomplete while the recording is Truncated, and while any node is offline, because that node
-// may have recorded a stretch that it never registered. On a witness it returns blob.ErrNotFound.
+// may have recorded segments that it never registered. On a witness it returns blob.ErrNotFound.
 func (c *Manager) OpenComplete(ctx context.Context, session string) (*recording.Recording, error) {
 	if _, err := c.allPeers(ctx); err != nil {
 		return nil, err

@@ -51,7 +51,8 @@ func (c *Manager) Drain(ctx context.Context, progress func(Remaining)) error {
 	return fmt.Errorf("drain: %d recordings and %d thumbnails are not yet replicated: %w", remaining.Recordings, remaining.Thumbnails, ctx.Err())
 }
 
-// countRemaining counts the recordings and thumbnails that are not yet stored elsewhere.
+// countRemaining counts the recordings and thumbnails that are not yet stored elsewhere. safe and
+// offered remember, across calls, those that are.
 func (c *Manager) countRemaining(ctx context.Context, safe map[string]bool, offered map[thumbnail]bool) (remaining Remaining, err error) {
 	members, err := c.nodes(ctx)
 	if err != nil {

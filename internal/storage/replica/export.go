@@ -13,7 +13,8 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// Export is a finished recording that is missing or incomplete on this node.
+// Export is a finished recording that a backup must fetch from another holder, because it is
+// missing or incomplete on this node.
 type Export struct {
 	Session string
 	Files   []File
@@ -39,7 +40,8 @@ func (e *OfflineError) Error() string {
 }
 
 // Exports finds a source for each finished recording that this node cannot supply in full. It
-// returns an *OfflineError if any has none in reach. Recordings that exist nowhere are logged.
+// returns an *OfflineError if any of them has no reachable source. Recordings that exist nowhere
+// are logged.
 func (c *Manager) Exports(ctx context.Context) ([]Export, error) {
 	members, err := c.members(ctx)
 	if err != nil {
@@ -127,6 +129,8 @@ func (c *Manager) possibleHolders(session string, members []Node) (ids []string)
 	return ids
 }
 
+// openHolder connects to a holder and lists its runs of a recording. The caller must close the
+// source.
 func (c *Manager) openHolder(ctx context.Context, holder, session string) (source, []recording.Listing, error) {
 	if holder != Archive && !c.network.Alive(holder) {
 		return nil, nil, errors.New("node is offline")
@@ -143,6 +147,7 @@ func (c *Manager) openHolder(ctx context.Context, holder, session string) (sourc
 	return src, runs, nil
 }
 
+// filesOf returns the names and sizes of the runs' media and index files.
 func filesOf(session string, runs []recording.Listing) (files []File) {
 	for i := range runs {
 		index, _ := runs[i].Append(nil) // Fetch reports the error

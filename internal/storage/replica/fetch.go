@@ -34,7 +34,7 @@ type holderRuns struct {
 // syncReplica compares the local replica with others, fetches the missing segments and registers
 // the replica. It queries the holders in s.from, best first. For actionSync, it also queries all
 // other reachable media nodes, which may have unregistered replicas. It returns errIncomplete if
-// its slice ends first.
+// fetchTimeSlice runs out first.
 func (c *Manager) syncReplica(ctx context.Context, v *planInput, s *step) error {
 	if err := c.repairOnce(v.session); err != nil {
 		return err
@@ -196,7 +196,7 @@ func (c *Manager) fetchPiece(ctx context.Context, p source, session, dir, stagin
 			break
 		}
 		offset, n := piece.Source(pw.At())
-		// Request about a second's worth at a time, so that the slice ends on time at any rate.
+		// Request about a second's worth at a time, so that fetchTimeSlice is kept at any rate.
 		n = min(n, maxRead, max(maxBlock, c.cfg.Rate))
 		err = p.media(session, piece.From, offset, n, func(b []byte) error {
 			c.metrics.received.Add(float64(len(b)))

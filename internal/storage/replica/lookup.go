@@ -193,6 +193,7 @@ func (c *Manager) summaries(ctx context.Context, session string, nodes []string)
 	return all
 }
 
+// summary asks one node what it has of a recording.
 func (c *Manager) summary(ctx context.Context, node, session string) (recording.Summary, error) {
 	p, err := c.dial(ctx, node)
 	if err != nil {

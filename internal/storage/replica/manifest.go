@@ -55,6 +55,7 @@ func parseManifest(session string, b []byte) (*manifest, error) {
 	return &m, nil
 }
 
+// blocks returns the number of blocks in the media file.
 func (r *manifestRun) blocks() int64 { return (r.Bytes + blockSize - 1) / blockSize }
 
 // check verifies the checksum of block i.

@@ -46,9 +46,9 @@ type retryState struct {
 
 // passInputs holds the inputs of a pass, so that the next one can be skipped if they are unchanged.
 type passInputs struct {
-	index uint64
-	nodes string
-	local string
+	index uint64 // of the replicated state
+	nodes string // the members and their liveness, as text
+	local string // the local recordings' sessions, as text
 	at    time.Time
 	idle  bool // the pass found nothing to do, now or soon
 }
@@ -77,8 +77,8 @@ func (c *Manager) Run(ctx context.Context) error {
 	}
 }
 
-// reconcile checks all recordings and takes the necessary steps, but stops when a fetch uses up its
-// slice. more reports whether another pass should follow at once.
+// reconcile checks all recordings and takes the necessary steps, but stops when a fetch has run for
+// fetchTimeSlice. more reports whether another pass should follow at once.
 func (c *Manager) reconcile(ctx context.Context) (more bool, err error) {
 	index := c.state.Index()
 	members, err := c.members(ctx)
@@ -162,7 +162,7 @@ func (c *Manager) applyDeletions(ctx context.Context) error {
 	return nil
 }
 
-// plannedStep is a step and the view from which it was planned.
+// plannedStep is a step and the input from which it was planned.
 type plannedStep struct {
 	planInput
 	step
@@ -253,6 +253,8 @@ func (c *Manager) separateBucket(all []Replica) (nodes []Replica, bucket *Replic
 	return nodes, bucket
 }
 
+// comparedAt returns, by node, the Replica.At of each replica when it was last compared with the
+// local one.
 func (c *Manager) comparedAt(replicas []Replica) map[string]time.Time {
 	var at map[string]time.Time
 	for i := range replicas {
@@ -332,8 +334,8 @@ func (c *Manager) removeStale(ctx context.Context, registered []string) error {
 	return nil
 }
 
-// runSteps takes the steps, ordered by action, urgency and size. It returns early when a fetch uses
-// up its slice.
+// runSteps takes the steps, ordered by action, urgency and size. It returns early when a fetch has
+// run for fetchTimeSlice.
 func (c *Manager) runSteps(ctx context.Context, steps []plannedStep) (more bool, err error) {
 	slices.SortStableFunc(steps, func(a, b plannedStep) int {
 		return cmp.Or(cmp.Compare(a.action, b.action), cmp.Compare(b.missing, a.missing), cmp.Compare(a.bytes, b.bytes))

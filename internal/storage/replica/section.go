@@ -2,7 +2,8 @@ package replica
 
 import "shoal/internal/storage/recording"
 
-// Sections returns the part of a session's recording that viewers may see.
+// Sections is a function that returns the part of a session's recording that viewers may see, after
+// any trim.
 type Sections func(session string) (recording.Section, error)
 
 func (c *Manager) section(session string) (recording.Section, error) {

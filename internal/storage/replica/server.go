@@ -54,6 +54,7 @@ func (c *Manager) serve(conn net.Conn, r *request) error {
 	return c.respond(conn, bytes.NewReader(b), int64(len(b)), err)
 }
 
+// respond sends size bytes of body, or the error code for err if that is not nil.
 func (c *Manager) respond(conn net.Conn, body io.Reader, size int64, err error) error {
 	a := responseHeader{Size: size}
 	switch {

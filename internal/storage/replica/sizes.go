@@ -23,6 +23,8 @@ type FileSizes struct {
 	MP3 bool `json:"mp3,omitempty"`
 }
 
+// cachedSizes is the result of a remote lookup, with the replicas and section for which it is
+// valid.
 type cachedSizes struct {
 	FileSizes
 	replicas []Replica // these change when the recording does
@@ -65,6 +67,7 @@ func (m *Movies) Sizes(session string) FileSizes {
 	return cached.FileSizes
 }
 
+// remoteSizes gets the sizes from another node or the bucket.
 func (m *Movies) remoteSizes(session string, section recording.Section) FileSizes {
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
@@ -90,6 +93,7 @@ func (m *Movies) remoteSizes(session string, section recording.Section) FileSize
 	return FileSizes{}
 }
 
+// bucketSizes computes the sizes from the bucket's indexes, at most once per bucketSizeInterval.
 func (m *Movies) bucketSizes(ctx context.Context, session string) FileSizes {
 	if !m.bucketReads.Allow() {
 		return FileSizes{}
@@ -110,6 +114,7 @@ func (m *Movies) bucketSizes(ctx context.Context, session string) FileSizes {
 	}
 }
 
+// queryNode sends one request to a node and decodes the JSON response.
 func queryNode[T any](ctx context.Context, c *Manager, node string, r request) (zero T, err error) {
 	p, err := c.dial(ctx, node)
 	if err != nil {
@@ -119,6 +124,7 @@ func queryNode[T any](ctx context.Context, c *Manager, node string, r request) (
 	return requestJSON[T](p, r, maxResponse)
 }
 
+// fileSizes computes the sizes of an open recording.
 func fileSizes(rec *recording.Recording) FileSizes {
 	main, err := downloadSize(rec)
 	if err != nil {

@@ -147,6 +147,7 @@ func (c *Manager) fetchReplayThumbnail(ctx context.Context, session string) {
 	}
 }
 
+// shouldFetchThumbnail reports whether no fetch of p has failed within missingTTL.
 func (c *Manager) shouldFetchThumbnail(p thumbnail) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -154,6 +155,7 @@ func (c *Manager) shouldFetchThumbnail(p thumbnail) bool {
 	return !ok || c.now().Sub(at) >= missingTTL
 }
 
+// fetchThumbnail copies a thumbnail from another node or the bucket, and reports whether it did.
 func (c *Manager) fetchThumbnail(ctx context.Context, p thumbnail) bool {
 	if _, ok := c.store.Free(); !ok {
 		return false

@@ -83,6 +83,7 @@ func (c *Manager) lacksSegments(ctx context.Context, session string, actual reco
 	return false, failed
 }
 
+// lacksSegmentsOf reports whether node has segments that the local replica lacks.
 func (c *Manager) lacksSegmentsOf(ctx context.Context, session, node string) (bool, error) {
 	local, err := c.listings(session)
 	if err != nil {

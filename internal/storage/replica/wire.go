@@ -18,7 +18,7 @@ import (
 // of Size bytes in blocks. Each block has a length and a CRC-32C (32 bits each, big-endian) and
 // then its bytes. A stream carries requests sequentially.
 const (
-	requestOutline        = "outline" // a session's runs, as JSON
+	requestOutline        = "outline" // a runOutline for each of a session's runs, as JSON
 	requestIndex          = "index"   // a run's Listing
 	requestBytes          = "bytes"   // Size bytes of a run's media file, from Offset
 	requestSummary        = "summary" // a session's Summary, as JSON; works while it grows
@@ -46,6 +46,7 @@ const (
 	stallTimeout = 20 * time.Second // timeout for progress within a request or response
 )
 
+// request is a request to another node. Its type determines which fields are used.
 type request struct {
 	Type       string `json:"ask"`
 	Session    string `json:"session,omitempty"`
@@ -101,6 +102,7 @@ type runOutline struct {
 	Sum      uint32 `json:"sum"` // checksum of the index
 }
 
+// outlineOf returns the outline of each run.
 func outlineOf(all []recording.Listing) []runOutline {
 	out := make([]runOutline, len(all))
 	for i := range all {

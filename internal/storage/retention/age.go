@@ -8,7 +8,8 @@ import (
 	"shoal/internal/sys/clock"
 )
 
-// idleMeasureInterval is how often ages are updated while there is no age limit, for when one is set.
+// idleMeasureInterval is how often ages are updated while there is no age limit, so that they are
+// known if one is set later.
 const idleMeasureInterval = time.Hour
 
 // Clock holds an Enforcer's sources of time.
@@ -42,7 +43,8 @@ func (e *Enforcer) replayAges(ctx context.Context) (map[string]time.Duration, er
 	return ages, nil
 }
 
-// warnUnsaved only logs, because a full disk must not keep old replays from being deleted.
+// warnUnsaved logs a failure to save the ages. It is not returned, because a full disk must not
+// keep old replays from being deleted.
 func (e *Enforcer) warnUnsaved(err error) {
 	if err != nil {
 		e.log.Warn("failed to save the age of replays; they may be kept longer", "error", err)

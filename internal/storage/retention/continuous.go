@@ -9,8 +9,8 @@ import (
 	"shoal/internal/storage/blob"
 )
 
-// continuousAfter is how long a broadcast must last before its replays may be deleted for disk
-// space. Those of a long event are never deleted that way.
+// continuousAfter is how long a broadcast must last to count as continuous. Only the replays of
+// continuous broadcasts are deleted for disk space, never those of a long event.
 const continuousAfter = 24 * time.Hour
 
 // Running gives an Enforcer access to the broadcasts that are being recorded.
@@ -43,8 +43,8 @@ func (e *Enforcer) Wake() {
 }
 
 // reservedBytes returns how much of the size limit the running recordings need. One that follows a
-// rollover is expected to grow a little larger than the previous one, so that room is made in
-// advance.
+// rollover, at which a long broadcast starts a new replay, is expected to grow a little larger than
+// the previous one, so that room is made in advance.
 func (e *Enforcer) reservedBytes(ctx context.Context, limits catalog.ReplayLimits) (bytes int64, err error) {
 	if e.running == nil {
 		return 0, nil
@@ -88,6 +88,7 @@ func (e *Enforcer) FreeDisk(ctx context.Context, now time.Time) error {
 	return nil
 }
 
+// freeDiskOf is like FreeDisk for one stream.
 func (e *Enforcer) freeDiskOf(ctx context.Context, stream string, now time.Time) error {
 	if keep, err := e.running.KeepsAll(ctx, stream); err != nil || keep {
 		return err

@@ -42,7 +42,7 @@ type Store interface {
 	Orphans(isKnown func(session string) bool) ([]blob.Orphan, error)
 }
 
-// Enforcer enforces the limits.
+// Enforcer deletes replays that exceed the age limit or the size limit, and unused recordings.
 type Enforcer struct {
 	// Uncommitted, if set before Run, reports whether a broadcast is waiting for quorum.
 	Uncommitted func(session string) bool

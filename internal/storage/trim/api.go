@@ -72,6 +72,7 @@ func (t Routes) proxyToHolder(run func(*api.Call) error) func(*api.Call) error {
 	}
 }
 
+// open returns the untrimmed recording of the call's video.
 func (t Routes) open(c *api.Call) (*recording.Recording, error) {
 	rec, err := t.Replicas.Open(c.Video.Recordings[0].Session)
 	if errors.Is(err, blob.ErrNotFound) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, replica.ErrUnreachable) {

@@ -13,6 +13,7 @@ import (
 // watch page links to a position.
 var timestampLine = regexp.MustCompile(`^(?:(\d{1,2}):)?(\d{1,2}):(\d{2})[ \t]+\S`)
 
+// parseTimestamp splits a chapter's line into its time and the text after it.
 func parseTimestamp(line string) (at time.Duration, rest string, ok bool) {
 	m := timestampLine.FindStringSubmatch(line)
 	if m == nil {
@@ -26,8 +27,9 @@ func parseTimestamp(line string) (at time.Duration, rest string, ok bool) {
 }
 
 // shiftChapters moves a description's chapters by offset, and removes those that then end before 0
-// or start at or after length. It leaves times that cannot be positions in a recording of the given
-// duration alone, such as a programme that starts at 19:30.
+// or start at or after length. If any time is beyond recorded, the recording's duration, the
+// description is returned unchanged: its times are then not chapters, but perhaps a programme that
+// starts at 19:30.
 func shiftChapters(description string, offset, length, recorded time.Duration) string {
 	lines := strings.SplitAfter(description, "\n")
 	count := 0
@@ -64,8 +66,8 @@ func shiftChapters(description string, offset, length, recorded time.Duration) s
 }
 
 // remapChapters converts the times of a description's chapters with f, which must never decrease,
-// and removes the chapters that are left without a duration. Like shiftChapters, it leaves times
-// alone that cannot be positions in the recording.
+// and removes the chapters that are left without a duration. Like shiftChapters, it changes nothing
+// if any time is beyond recorded.
 func remapChapters(description string, f func(time.Duration) time.Duration, recorded time.Duration) string {
 	lines := strings.SplitAfter(description, "\n")
 	next := f(recorded).Round(time.Second)

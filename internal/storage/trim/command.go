@@ -16,8 +16,9 @@ func Register(reg *state.Registry) {
 	reg.AddSince(7, splitReplay{})
 }
 
-// A row stays when its trim is removed, so that the video's modification time never goes back. The
-// trigger keeps a trimmed video's duration when the catalog learns of a longer replica.
+// tables is the schema. A row stays when its trim is removed, so that the video's modification time
+// never goes back. The trigger keeps a trimmed video's duration when the catalog learns of a longer
+// replica.
 const tables = `
 CREATE TABLE trim (
 	session TEXT PRIMARY KEY REFERENCES recording ON DELETE CASCADE,
@@ -44,13 +45,15 @@ type setTrim struct {
 	End      time.Duration `json:"end"`
 	Duration time.Duration `json:"duration"`
 
-	// The description becomes NewDescription, unless it is no longer OldDescription.
+	// The video's description becomes NewDescription, unless it is no longer OldDescription.
+	// BaseDescription and BaseStart are stored for Trim.baseDescription.
 	OldDescription  string        `json:"oldDescription"`
 	NewDescription  string        `json:"newDescription"`
 	BaseDescription string        `json:"baseDescription"`
 	BaseStart       time.Duration `json:"baseStart"`
 
-	// DropThumbnails are the thumbnails that may show removed frames: versions by video ID.
+	// DropThumbnails are the thumbnails that may show removed frames, as pairs of video ID and
+	// version.
 	DropThumbnails [][2]int64 `json:"dropThumbnails,omitempty"`
 }
 

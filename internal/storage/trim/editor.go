@@ -11,7 +11,7 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// snapTolerance is how far a time may miss a cut point and still mean it.
+// snapTolerance is how far a requested time may be from a cut point and still select it.
 const snapTolerance = 100 * time.Millisecond
 
 // ErrEmpty is returned for a range without a keyframe and a whole segment.
@@ -85,9 +85,9 @@ func (e *Editor) Set(ctx context.Context, v *catalog.Video, rec *recording.Recor
 	return nil
 }
 
-// staleThumbnails returns the video's thumbnail unless it is to be kept, and that of its permanent
-// stream if it was captured during the broadcast. running is that stream's UUID if it loses its
-// thumbnail while it is live.
+// staleThumbnails lists the thumbnails that a trim must drop, as pairs of video ID and version: the
+// video's own unless it is to be kept, and that of its permanent stream if that was captured during
+// the broadcast. running is that stream's UUID if it loses its thumbnail while it is live.
 func (e *Editor) staleThumbnails(ctx context.Context, v *catalog.Video, keep *bool) (all [][2]int64, running string) {
 	if keep == nil && !e.Thumbnails.IsUploaded(v) || keep != nil && !*keep {
 		all = append(all, [2]int64{v.ID, v.Poster})

@@ -6,16 +6,18 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// Gap is a period of a recording that a split has taken out of its replay.
+// Gap is a period of a recording that is left out of a replay because it has another format (see
+// Splitter).
 type Gap struct {
 	Start  time.Duration `json:"start"` // in the whole recording
 	Length time.Duration `json:"length"`
 }
 
-// Gaps are in order and do not overlap.
+// Gaps lists a replay's gaps, which are in order and do not overlap.
 type Gaps []Gap
 
-// findGaps compares the cut points and duration of a recording with those of one of its formats.
+// findGaps returns the periods of a recording that one of its formats lacks. whole and wholeEnd are
+// the recording's cut points and duration, and kept and keptEnd those of the format.
 func findGaps(whole, kept []recording.CutPoint, wholeEnd, keptEnd time.Duration) (gaps Gaps) {
 	var removed time.Duration
 	add := func(before, after time.Duration) {

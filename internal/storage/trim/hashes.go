@@ -77,6 +77,7 @@ func (s *Store) hashChanged(ctx context.Context, files Files, done map[string]ha
 	return failures
 }
 
+// hash caches the segment hashes of one recording as it is trimmed now.
 func (s *Store) hash(ctx context.Context, files Files, session string) error {
 	t, err := s.Get(ctx, session)
 	if err != nil {

@@ -12,9 +12,10 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// chooseFormat returns the format in which viewers see most of the source. A fallback only breaks
-// ties. If the recording may contain a fallback that is not marked, the first format that may be
-// the source is chosen, because a fallback never starts a broadcast.
+// chooseFormat returns the format that the original replay keeps, and its summary. That is the
+// format with the most media from the stream's source; media from its fallback only breaks ties.
+// unmarked means that some runs do not say which of the two they are. The first format that may be
+// the source is then chosen, because a fallback never starts a broadcast.
 func chooseFormat(rec *recording.Recording, section recording.Section, unmarked bool) (kept recording.Format, longest recording.Summary, err error) {
 	var maxDuration time.Duration
 	for _, section.Format = range rec.Formats() {
@@ -46,8 +47,8 @@ func (l timeline) convertChapters(description string, start, recorded time.Durat
 	return remapChapters(description, func(t time.Duration) time.Duration { return l.gaps.Skip(start+t) - moved }, recorded), moved
 }
 
-// planSplit returns a command whose parts have not been copied yet. A format that only the fallback
-// has is left out.
+// planSplit returns the command that splits a replay by format. The parts that it lists have not
+// been copied yet. A format that only the fallback has is left out.
 func planSplit(v *catalog.Video, rec *recording.Recording, old Trim) (c splitReplay, err error) {
 	unmarked := slices.ContainsFunc(rec.Runs(media.Main), func(r recording.Run) bool { return r.Feed == "" })
 	kept, longest, err := chooseFormat(rec, old.Section, unmarked)

@@ -15,11 +15,11 @@ var errTrimChanged = &state.Refusal{Code: "constraint", Text: "The video was tri
 // splitReplay limits a replay to one format, and creates a video for each of the others.
 type splitReplay struct {
 	Trim setTrim `json:"trim"`
-	// Modified is that of the section that the split is based on.
+	// Modified is the Section.Modified of the trim that the split is based on.
 	Modified int64        `json:"modified"`
 	Kept     trackInfo    `json:"kept"`
 	Parts    []replayPart `json:"parts"`
-	Private  bool         `json:"private,omitempty"` // applies to the parts
+	Private  bool         `json:"private,omitempty"` // make the parts private
 }
 
 // replayPart is a new video that a split creates from one format of the replay.
@@ -30,7 +30,8 @@ type replayPart struct {
 	Duration time.Duration `json:"duration"`
 	Bytes    int64         `json:"bytes"`
 	Tracks   trackInfo     `json:"tracks"`
-	// Section names the part's format, so that it is served retimed, and its gaps and origin.
+	// Section is the part's encoded storedSection, with its format, gaps and origin. Naming the
+	// format makes its media start at time 0 (see recording.Recording.Retimed).
 	Section     string `json:"section,omitempty"`
 	Description string `json:"description,omitempty"` // with the part's chapters
 

@@ -90,6 +90,8 @@ func (s *Splitter) scan(ctx context.Context) {
 	}
 }
 
+// check splits a recording if it has changed and needs that, or restores it if it is a lost part.
+// After a failure it backs off.
 func (s *Splitter) check(ctx context.Context, session string) {
 	if time.Now().Before(s.failed[session].until) {
 		return
@@ -118,7 +120,7 @@ func (s *Splitter) check(ctx context.Context, session string) {
 	}
 }
 
-// split does nothing unless viewers would meet a codec change in a session's recording.
+// split splits a session's replay by format, if the part that viewers see has a codec change.
 func (s *Splitter) split(ctx context.Context, session string, old Trim) error {
 	v, err := s.Catalog.VideoOfRecording(ctx, session)
 	if err != nil || len(v.Recordings) != 1 || old.Section.Format != (recording.Format{}) {
@@ -132,7 +134,7 @@ func (s *Splitter) split(ctx context.Context, session string, old Trim) error {
 	if err != nil || len(visible.Formats()) < 2 {
 		return err
 	}
-	// Runs that arrived after the split would be hidden, and in no part.
+	// Runs that arrived after the split would belong to no video, so the replica must be complete.
 	if rec, err = s.Replicas.OpenComplete(ctx, session); err != nil {
 		return err
 	}

@@ -59,7 +59,7 @@ func (t Trim) baseDescription(v *catalog.Video, recorded time.Duration) (string,
 // Length returns End - Start, or 0 if the end is not trimmed.
 func (t Trim) Length() time.Duration { return max(t.End-t.Start, 0) }
 
-// original returns what the owner can choose from: all of rec, except for formats that were split off.
+// original returns the untrimmed video: all of rec, except for formats that were split off.
 func (t Trim) original(rec *recording.Recording) (*recording.Recording, error) {
 	return rec.Section(recording.Section{Format: t.Section.Format})
 }

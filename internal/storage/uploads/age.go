@@ -6,14 +6,15 @@ import (
 	"time"
 )
 
-// agesFile holds how long unfinished and failed uploads have been waiting. Their dates cannot tell
-// after a restart, because the clock may have been wrong.
+// agesFile holds how long unfinished and failed uploads have been waiting. Their timestamps are
+// unreliable after a restart, because the clock may have been wrong.
 const agesFile = ".ages"
 
-// ageKey changes whenever the wait starts again. The caller holds mu.
+// ageKey returns the file's key in agesFile. The key changes when data arrives or the file is
+// complete, which resets the age. The caller must hold Uploads.mu.
 func (f *file) ageKey() string { return fmt.Sprintf("%s/%d/%t", f.Video.UUID, f.received, f.Whole) }
 
-// restoreAge continues the wait of a file that an earlier process left.
+// restoreAge recomputes a file's timestamps from its stored age after a restart.
 func (u *Uploads) restoreAge(f *file) {
 	switch since := u.Now().Add(-u.ages.Age(f.ageKey())); {
 	case !f.Failed.IsZero():

@@ -37,6 +37,7 @@ func (s *probeResult) interleaveArgs(audio *probedStream) []string {
 	return []string{"-max_interleave_delta", "0"}
 }
 
+// parseRatio parses ffprobe's "30000/1001". It returns 0 for anything else.
 func parseRatio(text string) float64 {
 	var num, den int64
 	if _, err := fmt.Sscanf(text, "%d/%d", &num, &den); err != nil || den == 0 {

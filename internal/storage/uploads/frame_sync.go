@@ -65,6 +65,7 @@ func allFrames(b []byte, frameSize func([]byte) int) bool {
 	return frames >= minFrames
 }
 
+// tsPacketSize returns the size of the MPEG-TS packet that starts b, or 0 if there is none.
 func tsPacketSize(b []byte) int {
 	if b[0] != 0x47 {
 		return 0
@@ -72,7 +73,8 @@ func tsPacketSize(b []byte) int {
 	return 188
 }
 
-// mp3FrameSize follows ISO/IEC 11172-3 and 13818-3, section 2.4.2.3.
+// mp3FrameSize returns the size of the MP3 frame that starts b, or 0 if there is none. See ISO/IEC
+// 11172-3 and 13818-3, section 2.4.2.3.
 func mp3FrameSize(b []byte) int {
 	if !isMP3(b) {
 		return 0

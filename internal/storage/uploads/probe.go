@@ -56,7 +56,8 @@ type probeResult struct {
 
 	asMP3        bool // store an audio file as MP3
 	transcodeAll bool // transcode all streams
-	// for uneven media, the time until which the last frame is repeated; otherwise 0
+	// end is 0 unless a conversion has failed with an UnevenError. The last frame is then repeated
+	// until this time.
 	end time.Duration
 }
 

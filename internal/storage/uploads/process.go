@@ -235,8 +235,8 @@ func (u *Uploads) process(ctx context.Context, f *file, l lane) error {
 	return nil
 }
 
-// probeOrConvert probes a file, or converts it and stores the result in meta.Film. A file that has
-// failed or was deleted is cleaned up, and leaves meta.Film nil.
+// probeOrConvert probes a file, or converts it and stores the finished recording in meta.Film. A
+// file that has failed or was deleted is cleaned up, and leaves meta.Film nil.
 func (u *Uploads) probeOrConvert(ctx context.Context, f *file, l lane, meta *Metadata) (err error) {
 	jobCtx, done := u.cancelOnDelete(ctx, meta.Video.UUID)
 	var summary recording.Summary

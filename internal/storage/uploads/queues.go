@@ -79,6 +79,7 @@ var (
 // stallTimeout is how long ffmpeg may run without producing output.
 const stallTimeout = 10 * time.Minute
 
+// add makes j, whose process has just started, the first job.
 func (s *scheduler) add(j *job, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -90,6 +91,7 @@ func (s *scheduler) add(j *job, now time.Time) {
 	}
 }
 
+// remove removes a finished job and resumes the next.
 func (s *scheduler) remove(j *job, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -199,6 +199,7 @@ func (u *Uploads) takeOverLost(ctx context.Context) error {
 	return nil
 }
 
+// takeOver is like takeOverLost for one replica.
 func (u *Uploads) takeOver(ctx context.Context, f *file) error {
 	meta, lost := f.Metadata, u.isNodeLost(f.Of)
 	v, err := u.Catalog.Video(ctx, meta.Video.UUID)

@@ -105,7 +105,7 @@ type Uploads struct {
 	wake             chan struct{}
 	unreachableSince map[string]time.Time // since when each node has been unreachable; owned by Run
 	scheduler        scheduler
-	ages             *clock.Ages // of Run's goroutine
+	ages             *clock.Ages // owned by Run
 
 	mu         sync.Mutex
 	files      map[string]*file // by the video's UUID
