@@ -161,7 +161,8 @@ func (s *Stream) RelayAlternate(id media.RenditionID, n *Snapshot) (*Stream, err
 	return c, s.attach(c)
 }
 
-// Release makes a relayed alternate end with its parent.
+// Release tells an alternate from RelayAlternate that the other node no longer feeds it. From then
+// on, it is interrupted or ended together with its parent.
 func (s *Stream) Release() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -169,6 +170,7 @@ func (s *Stream) Release() {
 	s.alt.parent.finishChildren()
 }
 
+// child returns the alternate with the given ID, even if it was dropped, or nil.
 func (s *Stream) child(id media.RenditionID) *Stream {
 	for _, c := range s.children {
 		if c.alt.id == id {
@@ -218,6 +220,7 @@ func (s *Stream) attach(c *Stream) error {
 	return nil
 }
 
+// alternateWindow returns the latest window of s, which must be an alternate, or nil.
 func (s *Stream) alternateWindow() *Window {
 	if r := s.findRendition(s.alt.id); r != nil {
 		return r.window
@@ -225,6 +228,7 @@ func (s *Stream) alternateWindow() *Window {
 	return nil
 }
 
+// starting reports whether s, which must be an alternate, has just been added and has no media yet.
 func (s *Stream) starting() bool {
 	return !s.alt.dropped && s.alternateWindow() == nil && time.Since(s.alt.created) < alternateStartTimeout
 }

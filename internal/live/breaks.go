@@ -30,10 +30,11 @@ const (
 type Breaks struct {
 	counts []fillerCount // in order; the first also applies to all earlier segments
 	final  uint64        // groups that end at or below this number cannot grow
-	refill uint64        // the first segment after the latest long break without fillers, or 0
+	refill uint64        // the first segment after the latest long break without fillers, or 0; see Fill
 }
 
-// fillerCount is the number of fillers in a stream before a segment and those that follow it.
+// fillerCount records that the stream has a total of that many fillers before the segment numbered
+// first. It applies to later segments too, up to the next fillerCount.
 type fillerCount struct{ first, total uint64 }
 
 // breakState tracks a stream's breaks. It is guarded by the stream's lock.
@@ -67,6 +68,7 @@ func (s *Stream) Breaks() Breaks {
 	return s.breaksAt(time.Now())
 }
 
+// breaksAt is like Breaks at the given time. The caller must hold s.mu.
 func (s *Stream) breaksAt(now time.Time) Breaks {
 	b := s.breaks.Breaks
 	if !s.runClosed || s.ended || len(s.main.retained) == 0 {
@@ -99,8 +101,9 @@ func fillersListedAfter(away time.Duration) uint64 {
 	return uint64(away / FillerDuration)
 }
 
-// FillersSince returns a count of fillers that no node has exceeded, some time after their
-// positions were collected. It is for an ingest node that has not seen the break itself.
+// FillersSince returns an upper bound on the fillers that any node has listed, given the counts o
+// that were collected from the nodes and the time elapsed since. It is for an ingest node that has
+// not seen the break itself.
 func FillersSince(o media.Omitted, elapsed time.Duration) uint64 {
 	if o.Away == 0 {
 		return o.Fillers
@@ -144,8 +147,9 @@ func (s *Stream) hasFillerKeyframe() bool {
 	return false
 }
 
-// endBreak ends the break in progress, if any, before the stream moves on to the given runs. A node
-// that has listed more fillers than their inits count keeps its own number.
+// endBreak ends the break in progress, if any, before the stream moves on to the runs that the
+// given inits start. If this node has listed more fillers than those inits count, it keeps its own
+// number.
 func (s *Stream) endBreak(runs ...*media.Init) {
 	if s.alt != nil {
 		return // an alternate has its parent's breaks
@@ -163,7 +167,8 @@ func (s *Stream) endBreak(runs ...*media.Init) {
 	s.position.Omitted.Fillers = max(s.position.Omitted.Fillers, b.totalFillers())
 }
 
-// raiseFillerCount raises the number of fillers before a segment.
+// raiseFillerCount records that total fillers precede the segment numbered first, unless at least
+// that many are recorded already.
 func (b *Breaks) raiseFillerCount(first, total uint64) {
 	if len(b.counts) > 0 && total <= b.totalFillers() {
 		return
@@ -196,7 +201,8 @@ func (b *Breaks) HasFiller(number uint64, n uint32) bool {
 	return (listed > 0 || number+1 == b.final) && uint64(n) <= listed+ahead
 }
 
-// Version changes whenever the playlists of an unchanged window do.
+// Version returns a cache key for b. It changes whenever the same window would produce different
+// playlists.
 func (b *Breaks) Version() [3]uint64 { return [...]uint64{b.totalFillers(), b.final, b.refill} }
 
 // Finish returns w with its last group finished, if a break has ended that group.

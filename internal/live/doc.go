@@ -1,12 +1,14 @@
 // Package live holds the recent media of live streams in memory and distributes it to readers. A
 // Hub contains Streams, and a Stream has a Window for each rendition.
 //
-// One writer, a cutter or a relay from another node, feeds a Stream with init segments and chunks.
-// The Stream assembles them into parts and segments, and after each change publishes a new
+// One writer, the segmenter or a relay from another node, feeds a Stream with init segments and
+// chunks. The Stream assembles them into parts and segments, and after each change publishes a new
 // immutable Window, which any number of readers may hold. The writer never waits for a reader.
 //
 // A run is the media from one init (media.Init) to the next. An epoch numbers each claim of the
-// stream by an ingest node. A "classic" playlist is one without low-latency parts.
+// stream by an ingest node. A "classic" playlist is one without low-latency parts. An alternate is
+// an additional video quality, such as 360p. A break is a period in which the encoder is
+// disconnected, and a filler is a generated segment that some playlists list during it.
 //
 // The package starts no goroutines and does not parse chunks. The chunks' numbers determine where
 // segments and the main rendition's parts end. For playlists, see internal/live/m3u8 and relay/hls.

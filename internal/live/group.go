@@ -11,7 +11,7 @@ import (
 
 const (
 	// MaxGroup is the most segments in a Group: about 21 s, which covers x264's default keyframe
-	// interval down to 12 fps. Any further segments before the next keyframe stand alone.
+	// interval down to 12 fps. Each further segment before the next keyframe is a group of its own.
 	MaxGroup = 9
 
 	// A group is listed for listedTargets target durations, and kept in memory for keptTargets.
@@ -46,11 +46,12 @@ func IsSeamless(end, start time.Duration) bool {
 	return start > end-time.Millisecond && start < end+50*time.Millisecond
 }
 
-// IsExtensible reports whether a group that starts with s waits for the next keyframe. find returns
-// an earlier segment by its number, or nil.
+// IsExtensible reports whether a group that starts with s may grow until the next keyframe. find
+// returns an earlier segment by its number, or nil.
 //
-// It does not wait if the encoder has a short, fixed keyframe interval. A late keyframe then means
-// that video has paused, and players, which buffer only a few seconds, must keep getting the audio.
+// A group does not grow if the encoder has a short, fixed keyframe interval. A late keyframe then
+// means that video has paused, and players, which buffer only a few seconds, must keep getting the
+// audio.
 func IsExtensible(s *media.Segment, find func(uint64) *media.Segment) bool {
 	const regular, tolerance = 3, 50 * time.Millisecond
 	next := s
@@ -197,6 +198,7 @@ func (s *Stream) addToGroup(segment *media.Segment) {
 	}
 }
 
+// startGroup appends a new group that starts with segment.
 func (s *Stream) startGroup(segment *media.Segment) {
 	init := segment.Init
 	g := Group{
@@ -226,7 +228,8 @@ func (s *Stream) startGroup(segment *media.Segment) {
 }
 
 // adoptGroups takes over a snapshot's groups, after its segments, and keeps older groups that are
-// still valid. A snapshot from the first release has none, and regroup then derives them.
+// still valid. A snapshot from a node that runs Shoal's first release has none, and regroup then
+// derives them.
 func (s *Stream) adoptGroups(n *Snapshot) {
 	own := slices.DeleteFunc(slices.Clone(s.groups), func(g Group) bool {
 		last := s.main.segmentByNumber(g.End() - 1)

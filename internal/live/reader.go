@@ -122,6 +122,7 @@ func (r *Reader) fail(err error) {
 	r.end(err)
 }
 
+// end is like fail. The caller must hold r.mu.
 func (r *Reader) end(err error) {
 	if r.err == nil {
 		r.err = err

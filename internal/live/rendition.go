@@ -172,6 +172,7 @@ func (r *rendition) isVideo(c *media.Chunk) bool {
 	return v != nil && v.ID == c.Track
 }
 
+// sortRank orders audio before video among chunks with the same start time.
 func (r *rendition) sortRank(c *media.Chunk) int {
 	if r.isVideo(c) {
 		return 1
@@ -242,6 +243,7 @@ func (r *rendition) endAlignedSegment(main *media.Segment) {
 	r.awaitingSegment, r.dirty = false, true
 }
 
+// retain appends a complete segment and updates the peak bit rate.
 func (r *rendition) retain(s *media.Segment) {
 	r.retained = append(r.retained, s)
 	r.size += s.Size

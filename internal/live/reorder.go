@@ -10,6 +10,7 @@ type frameOrder struct {
 	reordered bool
 }
 
+// observe examines the frames of a chunk. A new init resets the result.
 func (o *frameOrder) observe(init *media.Init, c *media.Chunk) {
 	if v := init.Track(media.Video); v == nil || v.ID != c.Track {
 		return

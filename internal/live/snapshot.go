@@ -23,8 +23,8 @@ type Snapshot struct {
 	Ended       bool
 	Renditions  []RenditionSnapshot // the main one first
 	Groups      []Group
-	// Ungrouped reports that the source, of the first release, knows neither Groups nor
-	// Position.Omitted.
+	// Ungrouped reports that the snapshot comes from a node that runs Shoal's first release, which
+	// sends neither Groups nor Position.Omitted.
 	Ungrouped bool
 }
 
@@ -32,11 +32,11 @@ type Snapshot struct {
 type RenditionSnapshot struct {
 	ID            media.RenditionID
 	PartTarget    time.Duration
-	Fed           bool   // the current init includes the rendition
-	Fresh         bool   // no segment has started since the current init
-	Discontinuity uint64 // discontinuity sequence number of the current init
-	End           time.Duration
-	First         uint64 // number of the first listed segment
+	Fed           bool          // the current init includes the rendition
+	Fresh         bool          // no segment has started since the current init
+	Discontinuity uint64        // discontinuity sequence number of the current init
+	End           time.Duration // end of the last closed part under the current init
+	First         uint64        // number of the first listed segment
 	// Segments holds all segments in memory, with consecutive numbers. Only the last can be
 	// incomplete, and it may then have no parts without being a gap.
 	Segments []*media.Segment
@@ -44,7 +44,7 @@ type RenditionSnapshot struct {
 	// Inputs of the bit rates: the peak in bit/s, and the total size and duration of the media.
 	Peak      int
 	Bytes     int64
-	Listening time.Duration // the total duration
+	Listening time.Duration // total duration of the media counted in Bytes
 }
 
 // Cursor is a position in a stream: an epoch, an init and the number of the next chunk within the
@@ -229,6 +229,8 @@ type mergePlan struct {
 	shift    uint64 // added to its discontinuity sequence numbers, so that they never decrease
 }
 
+// planMerge computes the mergePlan for a snapshot. newer is set if its epoch is higher than the
+// stream's.
 func (s *Stream) planMerge(n *Snapshot, newer bool) mergePlan {
 	m := mergePlan{listFrom: max(n.Hold, s.main.listFrom)}
 	var last *media.Segment
@@ -476,6 +478,7 @@ func (s *Stream) knownInits() initSet {
 	return all
 }
 
+// intern returns the init in the set that has the epoch and index of i, or else i.
 func (all initSet) intern(i *media.Init) *media.Init {
 	for _, o := range all {
 		if i != nil && o.Epoch == i.Epoch && o.Index == i.Index {

@@ -71,7 +71,7 @@ type Stream struct {
 	pins []*atomic.Uint64 // see Retain
 
 	children []*Stream           // the alternates
-	names    []media.RenditionID // of all and children, in order of appearance
+	names    []media.RenditionID // of renditions and children, in order of appearance
 }
 
 func newStream(id media.LiveID, cfg Config, at media.Position) *Stream {

@@ -39,6 +39,7 @@ func (s *Stream) Usage() Usage {
 	return u
 }
 
+// usage returns the bytes in memory and their bit rate in bit/s.
 func (r *rendition) usage() (size, bitRate int64) {
 	var length time.Duration
 	var measured int64
@@ -67,8 +68,8 @@ func (s *Stream) Retain(from *atomic.Uint64) (release func()) {
 	}
 }
 
-// Shrink drops all but the last complete segment, and those retained, of a stream that has no source.
-// Usage then measures the next source's rate from the start.
+// Shrink frees the memory of a stream that has no source. It keeps only the last complete segment
+// and those protected by Retain. Usage then measures the next source's rate from the start.
 func (s *Stream) Shrink() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

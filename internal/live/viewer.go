@@ -168,6 +168,7 @@ func (v *Viewer) Close() {
 	v.push(nil, Event{Ended: true}, time.Time{})
 }
 
+// push applies a stream event to the viewer. init is the stream's current init.
 func (v *Viewer) push(init *media.Init, e Event, now time.Time) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -188,6 +189,8 @@ func (v *Viewer) push(init *media.Init, e Event, now time.Time) {
 	}
 }
 
+// enqueue queues an item. If the viewer has fallen behind, it drops the queue and everything up to
+// the next keyframe.
 func (v *Viewer) enqueue(item Item, now time.Time) {
 	size := len(item.Chunk.Data)
 	if len(v.queue) > 0 && (v.bytes+size > v.opts.MaxBytes || now.Sub(v.queue[0].at) > v.opts.MaxLag) {

@@ -16,7 +16,7 @@ import (
 // Audience.Address.
 type Address uint64
 
-// Sign is a viewer heartbeat, which a player sends every HeartbeatInterval.
+// Sign is a viewer heartbeat (a sign of life), which a player sends every HeartbeatInterval.
 type Sign struct {
 	Video    string        // UUID; the caller has checked that the video exists
 	Duration time.Duration // of the video; 0 for a live stream

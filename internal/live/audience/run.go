@@ -18,7 +18,7 @@ type ViewStore interface {
 	AddViews(ctx context.Context, views map[string]int64) error
 }
 
-// Run stores new views in b once a minute, and a last time when ctx ends. Views that could not be
+// Run adds new views to store once a minute, and a last time when ctx ends. Views that could not be
 // stored are retried.
 func (a *Audience) Run(ctx context.Context, store ViewStore, log *slog.Logger) error {
 	tick := time.NewTicker(flushInterval)

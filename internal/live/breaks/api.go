@@ -14,13 +14,15 @@ import (
 	"shoal/internal/live/broadcast"
 )
 
-// settingName and the JSON of stored are also read by catalog.Catalog.Event.
+// settingName and the JSON encoding of the type stored are also read by catalog.Catalog.Event.
 const settingName = "break"
 
+// notice is the setting as the API accepts and returns it.
 type notice struct {
 	Message string `json:"message" rule:"line,max=200" doc:"Shown to viewers. May be empty."`
 }
 
+// stored is the setting in the replicated state. Session is the UUID of the paused broadcast.
 type stored struct {
 	Session string `json:"session"`
 	Message string `json:"message"`

@@ -54,7 +54,7 @@ type actor struct {
 	recording  Recording     // nil if not recording
 	runLimiter windowLimiter // counts runs across sessions, so that reconnecting does not reset it
 	timer      *time.Timer   // for the grace period, the duration limit or endedRetention
-	supply     supply        // media delivered by the sessions that have ended
+	supply     supply        // media delivered by the sessions that have ended; see Lives.Deficit
 	stopped    bool          // the node is shutting down
 	dropped    bool          // the actor was removed from Lives and must not be used
 	lost       bool          // the last source disappeared without a clean stop
@@ -416,6 +416,7 @@ func (a *actor) disconnectEncoder() {
 	}
 }
 
+// stop cancels the actor's timer and disconnects its encoder, at shutdown.
 func (a *actor) stop() {
 	a.mu.Lock()
 	a.stopped = true

@@ -13,9 +13,9 @@ type AlternateCutter interface {
 	Misaligned(track uint32) bool
 }
 
-// Alternate accepts a frame of an additional video track. These tracks share a separate budget
-// equal to the stream's bit rate limit. A track that exceeds it is withdrawn, and the session
-// continues.
+// Alternate accepts a frame of an alternate, an additional video track with a lower quality. These
+// tracks share a separate budget equal to the stream's bit rate limit. A track that exceeds it is
+// withdrawn, and the session continues.
 func (s *Session) Alternate(t *media.Track, u media.Unit) {
 	c, ok := s.cutter.(AlternateCutter)
 	switch {
@@ -56,5 +56,5 @@ func (o output) DropAlternate(id media.RenditionID, e media.Epoch) {
 	o.stream.DropAlternate(id, e)
 }
 
-// Live returns the stream that the session publishes to.
+// Live returns the ID of the stream that the session publishes to.
 func (s *Session) Live() media.LiveID { return s.actor.id }

@@ -8,7 +8,8 @@ import (
 	"shoal/internal/media"
 )
 
-// absencePollInterval is how soon a change of the setting applies to a break in progress.
+// absencePollInterval is how often a broadcast without an encoder rereads its break timeout, so
+// that a change applies to a break in progress.
 const absencePollInterval = 5 * time.Second
 
 // resumeTimeout is the least time that an encoder has to return to the air after a pause.
@@ -29,13 +30,15 @@ func (l *Lives) isPaused(session string) bool {
 	return all != nil && slices.Contains(*all, session)
 }
 
-// isPaused does no I/O. The caller must not hold a.mu.
+// isPaused reports whether the owner has paused the actor's broadcast. It does no I/O. The caller
+// must not hold a.mu.
 func (a *actor) isPaused() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.lives.isPaused(a.broadcast)
 }
 
+// breakTimeout calls Options.BreakTimeout, if it is set.
 func (l *Lives) breakTimeout(id media.LiveID) (time.Duration, error) {
 	if l.BreakTimeout == nil {
 		return 0, nil

@@ -10,7 +10,8 @@ import (
 // keyframeWait is how long a session waits for a keyframe before it switches epochs at any frame.
 const keyframeWait = 10 * time.Second
 
-// epochSwitch is a pending switch to a new epoch, which the encoder does not notice.
+// epochSwitch is a pending switch to a new epoch, such as from a provisional claim to the committed
+// one. It happens at the next keyframe, and the encoder does not notice it.
 type epochSwitch struct {
 	epoch media.Epoch
 	at    media.Position
@@ -81,6 +82,7 @@ func (s *Session) shiftTimestamps(u *media.Unit) bool {
 	return u.DTS >= 0
 }
 
+// track returns the current run's track with the given ID, or nil.
 func (s *Session) track(id uint32) *media.Track {
 	for i := range s.run.Tracks {
 		if s.run.Tracks[i].ID == id {

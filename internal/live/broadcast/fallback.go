@@ -17,8 +17,8 @@ const (
 	presenterStallTimeout = 3 * time.Second
 	// fallbackGrace is the least time that a fallback has to start after the source has left.
 	fallbackGrace = 10 * time.Second
-	// fallbackSilence is how long a fallback appears to have been silent to other nodes, so that
-	// their encoders replace it at once.
+	// fallbackSilence is the silence that is reported to other nodes for a fallback. It is long, so
+	// that an encoder on another node replaces the fallback at once.
 	fallbackSilence = time.Hour
 )
 
@@ -70,6 +70,7 @@ func (l *Lives) NeedsFallback(id media.LiveID) bool {
 
 func (s *Session) hasSentMedia() bool { return s.lastUnit.Load() != 0 }
 
+// stalled reports whether the source has sent nothing for so long that it counts as absent.
 func (s *Session) stalled() bool {
 	switch {
 	case !s.hasSentMedia():
@@ -97,8 +98,8 @@ func (a *actor) admitFallback(ctx context.Context) error {
 	return nil
 }
 
-// claimForFallback is claim for a session that must never displace an encoder on another node.
-// Without quorum, only the node that already owns the stream may play the fallback.
+// claimForFallback is like claim, for a fallback, which must never displace an encoder on another
+// node. Without quorum, only the node that already owns the stream may play the fallback.
 func (a *actor) claimForFallback(ctx context.Context, c Cluster) (media.Epoch, media.Position, error) {
 	a.mu.Lock()
 	last, standingIn, owner := a.epoch, a.standingIn, a.owner

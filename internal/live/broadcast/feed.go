@@ -32,12 +32,12 @@ type Feed struct {
 
 	announced   vitals.Announcement
 	rehearsing  bool
-	onBreak     bool // the rehearsal stands in for a paused broadcast
+	onBreak     bool // the encoder feeds the rehearsal because the broadcast is paused
 	nextPoll    time.Time
 	pendingMove *epochSwitch // when Go live or a pause was first seen; nil if there is none
 }
 
-// Connect is like Publish, and lets a rehearsal continue as a broadcast.
+// Connect is like Publish, but returns a Feed, which can move between a stream and its rehearsal.
 func (l *Lives) Connect(ctx context.Context, r Request) (*Feed, error) {
 	s, err := l.Publish(ctx, r)
 	if err != nil {
@@ -158,34 +158,36 @@ func (a *actor) checkReleased(ctx context.Context, d *Live, key string) error {
 	return err
 }
 
-// Live returns the stream that the feed belongs to, also during its rehearsal.
+// Live returns the ID of the stream that the encoder's key belongs to. During a rehearsal, that is
+// not the ID of the rehearsal.
 func (f *Feed) Live() media.LiveID { return f.stream }
 
-// Begin is Session.Begin.
+// Begin calls Session.Begin on the current session.
 func (f *Feed) Begin(b media.Begin) error { return f.session.Load().Begin(b) }
 
-// Alternate is Session.Alternate.
+// Alternate calls Session.Alternate on the current session.
 func (f *Feed) Alternate(t *media.Track, u media.Unit) { f.session.Load().Alternate(t, u) }
 
-// EndAlternate is Session.EndAlternate.
+// EndAlternate calls Session.EndAlternate on the current session.
 func (f *Feed) EndAlternate(track uint32) { f.session.Load().EndAlternate(track) }
 
-// Flush is Session.Flush.
+// Flush calls Session.Flush on the current session.
 func (f *Feed) Flush(flush func() error) { f.session.Load().Flush(flush) }
 
-// Close is Session.Close.
+// Close closes the current session.
 func (f *Feed) Close(d Departure) { f.session.Load().Close(d) }
 
-// Done is Session.Done. The channel stays the same across Go live.
+// Done returns a channel that is closed when the server disconnects the encoder. The channel stays
+// the same across Go live.
 func (f *Feed) Done() <-chan struct{} { return f.session.Load().Done() }
 
-// Name is Session.Name.
+// Name returns the stream's name, for logs.
 func (f *Feed) Name() string { return f.session.Load().Name() }
 
-// Resumed is Session.Resumed.
+// Resumed reports whether the current session continues an earlier one's broadcast.
 func (f *Feed) Resumed() bool { return f.session.Load().Resumed() }
 
-// Reject is Session.Reject.
+// Reject calls Session.Reject on the current session.
 func (f *Feed) Reject(r vitals.Rejection) { f.session.Load().Reject(r) }
 
 // Announced records what the encoder says that it sends, for the stream's health.
@@ -196,7 +198,7 @@ func (f *Feed) Announced(a vitals.Announcement) {
 	}
 }
 
-// Unreadable is Session.Unreadable.
+// Unreadable calls Session.Unreadable on the current session.
 func (f *Feed) Unreadable(k media.Kind) { f.session.Load().Unreadable(k) }
 
 // StaysOpen reports whether the broadcast stays open after a clean stop, for a fallback or a break.

@@ -6,11 +6,12 @@ import (
 	"shoal/internal/media"
 )
 
-// maxDeficit is the longest pause that is worth making up for. Radio listeners get silence in place
-// of a longer one, which refills their buffers.
+// maxDeficit is the longest pause between two sources that the fallback makes up for. Radio
+// listeners get silence in place of a longer one, which refills their buffers.
 const maxDeficit = 4 * time.Second
 
-// supply measures how much media has arrived, and when.
+// supply measures how much media a source has delivered, and over what period, on the first track
+// that it sent.
 type supply struct {
 	track       uint32
 	first, last time.Time // zero before any media
@@ -27,7 +28,8 @@ func (s *supply) add(c *media.Chunk) {
 	}
 }
 
-// extend adds the next session's supply.
+// extend adds the media of the next session. After a pause of maxDeficit or more, the count starts
+// again.
 func (s *supply) extend(next supply) {
 	switch {
 	case next.first.IsZero():
@@ -41,9 +43,9 @@ func (s *supply) extend(next supply) {
 	s.length = min(max(s.length, elapsed-maxDeficit), elapsed+maxDeficit)
 }
 
-// Deficit returns how much less media than time a stream's earlier sessions have supplied. Each
-// hand-over takes a little out of a radio receiver's buffer, which would run dry after a few shows
-// unless the fallback sent that much ahead.
+// Deficit returns how far the media from a stream's earlier sessions has fallen behind real time.
+// Each change of source loses a little, which shrinks a radio receiver's buffer. The fallback sends
+// that much ahead of time, or the buffer would be empty after a few shows.
 func (l *Lives) Deficit(id media.LiveID) time.Duration {
 	a := l.findActor(id)
 	if a == nil {
@@ -58,7 +60,7 @@ func (l *Lives) Deficit(id media.LiveID) time.Duration {
 }
 
 // SetProgram names the scheduled program that a stream's fallback is playing, or "" for none.
-// planned is false if the fallback only stands in for a source or a program that is missing.
+// planned is false if the fallback only replaces a source or a program that is missing.
 func (l *Lives) SetProgram(id media.LiveID, name string, planned bool) {
 	a := l.findActor(id)
 	if a == nil {

@@ -87,6 +87,7 @@ func (j *journal) drop(session string) error {
 	})
 }
 
+// change replaces the entries with the result of f, on disk first and then in memory.
 func (j *journal) change(f func([]journalEntry) []journalEntry) error {
 	j.writeMu.Lock()
 	defer j.writeMu.Unlock()

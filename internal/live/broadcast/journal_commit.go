@@ -178,7 +178,7 @@ func (l *Lives) EndPending(id media.LiveID) bool {
 	return ok
 }
 
-// pendingEnd returns the latest such broadcast.
+// pendingEnd returns a stream's latest broadcast that has ended here and waits to be committed.
 func (l *Lives) pendingEnd(id media.LiveID) (last journalEntry, ok bool) {
 	for _, p := range l.journal.listEnded(id) {
 		if p.Into == "" {

@@ -49,8 +49,8 @@ type Options struct {
 	OnUncommittedEnd func(ctx context.Context, id media.LiveID, session string)
 	// Draining reports whether the node is draining and rejects new encoders. May be nil.
 	Draining func() bool
-	// HasMemory reports whether the node has memory for a new broadcast, or one that was shed. May
-	// be nil.
+	// HasMemory reports whether the node has memory for a new broadcast, or one that Shed has
+	// interrupted. May be nil.
 	HasMemory func(media.LiveID) bool
 	// CanFill reports whether every node knows of fillers (see live.FillerDuration). Until then breaks
 	// get none, because nodes would number the segments after them differently. Nil means yes.

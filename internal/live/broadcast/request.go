@@ -3,7 +3,12 @@
 // broadcast. It reaches other components through interfaces and never touches media bytes.
 //
 // The register (see Register) is the persistent record of streams and broadcasts. A shadow is the
-// backup node that receives and records a stream in case its ingest node fails.
+// backup node that receives and records a stream in case its ingest node fails. A fallback is
+// stored video that plays while a stream has no encoder. A rehearsal is a private stream that
+// carries an encoder's media before the owner chooses Go live.
+//
+// The type Session is one encoder's connection. In fields and parameters of type string, a session
+// is the UUID of a broadcast, as in the catalog. Identifiers call a stream a "live".
 //
 // Each stream has an actor, which holds its state, from its first encoder until some time after the
 // broadcast ends. After a restart, a broadcast that was left open also gets one. When a broadcast
@@ -12,9 +17,9 @@
 // In a cluster, the node with the latest claim owns the stream. Run watches the claims. It
 // disconnects an encoder whose stream another node has claimed, and shadows the streams that are
 // assigned to this node. If an owner is lost, the shadow (or else the reachable node with the
-// lowest ID) waits for the encoder, and ends the broadcast if it does not return. Handing over,
-// settling and reopening a stream and completing a recording each run on their own goroutine. Close
-// waits for all goroutines.
+// lowest ID) waits for the encoder, and ends the broadcast if it does not return. Handing a stream
+// over, committing a provisional claim, reopening a broadcast and completing a recording each run
+// on their own goroutine. Close waits for all goroutines.
 //
 // A broadcast that starts or ends without quorum is journaled in a file until this process or a
 // later one can commit it. If the stream was live on another node at the same time, or is by then,
@@ -34,7 +39,8 @@ type Request struct {
 	Encoder  string         // the encoder's self-reported name, if any
 	// MaxBitRate is the limit that the protocol's server enforces, in bit/s, or 0.
 	MaxBitRate int64
-	// Fallback only continues a broadcast that has lost its source, and yields to any encoder.
+	// Fallback is set if the source is the stream's fallback. It may only continue a broadcast that
+	// has lost its source, and any encoder replaces it.
 	Fallback bool
 
 	previous *Session // the same encoder's rehearsal or paused broadcast, which the new session continues

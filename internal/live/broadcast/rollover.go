@@ -15,7 +15,8 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// A rollover splits the recording at a keyframe that is still in memory:
+// A rollover ends one replay of a long broadcast and starts the next. It splits the recording at a
+// keyframe that is still in memory:
 //
 //  1. A second recording starts at that segment, under NextSession.
 //  2. Once it has written the segment, the first is finished and truncated there.
@@ -64,7 +65,7 @@ type Truncater interface {
 // NextSession returns the UUID of the session that a session rolls over into. It is derived, so that
 // an unfinished rollover can be found after a crash.
 func NextSession(session string) string {
-	const version = 4 // the only one that recordings are named by
+	const version = 4 // recordings are named only by version 4 UUIDs
 	return uuid.NewHash(sha256.New(), uuid.NameSpaceURL, []byte("shoal:rollover:"+session), version).String()
 }
 
@@ -82,7 +83,8 @@ func (r *splitRecording) Finish(ctx context.Context) (*Recorded, error) {
 	return whole, errors.Join(finishErr, err)
 }
 
-// checkRollover is called for every new segment and does not block.
+// checkRollover runs rollOverIfDue in the background, unless it is running already. It is called
+// for every new segment.
 func (a *actor) checkRollover() {
 	if a.lives.Rollovers == nil || !a.rolling.CompareAndSwap(false, true) {
 		return
@@ -99,6 +101,8 @@ func (a *actor) checkRollover() {
 	})
 }
 
+// rollOverIfDue starts a rollover if the policy requires one, or retries the commit of a pending
+// one.
 func (a *actor) rollOverIfDue(ctx context.Context) error {
 	a.mu.Lock()
 	r, stream := a.recording, a.stream
@@ -230,7 +234,8 @@ func (a *actor) commitRollover(ctx context.Context, r *splitRecording) error {
 	return nil
 }
 
-// uncommittedRollover returns the recording if it is waiting to become that of o.
+// uncommittedRollover returns the actor's recording if it has a pending rollover into o, and
+// otherwise nil.
 func (a *actor) uncommittedRollover(o *Open) *splitRecording {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -260,8 +265,8 @@ func (a *actor) adoptRollover(ctx context.Context) {
 	}
 }
 
-// endShadowed finishes a backup node's recording before it starts that of o, and returns the segment
-// to start at. After a rollover it cuts where the ingest node did.
+// endShadowed finishes a shadow's previous recording, and returns the segment at which to start
+// recording o. After a rollover, it cuts where the ingest node did.
 func (l *Lives) endShadowed(ctx context.Context, f *shadowState, o *Open, stream *live.Stream) (from uint64) {
 	r, ok := f.recording.(Truncater)
 	if !ok || f.session != o.Previous || f.stream != stream {

@@ -56,17 +56,17 @@ type Session struct {
 	key              string
 	presenter        string // the presenter who logged in with key, if any
 	program          string // see Lives.SetProgram; guarded by the actor's mutex
-	planned          bool   // likewise
+	planned          bool   // see Lives.SetProgram; guarded by the actor's mutex
 	supply           supply
 	bitRateLimiter   windowLimiter
 	alternateLimiter windowLimiter // of the alternate video tracks together
 	nextSegment      uint64        // number of the segment after the last chunk's
 	omitted          media.Omitted // the counts that the claim collected from all nodes
 	claimedAt        time.Time     // when the claim began
-	closed           bool
-	begun            bool
-	resumed          bool
-	flushing         bool
+	closed           bool          // Close has been called
+	begun            bool          // Begin has been called
+	resumed          bool          // see Resumed
+	flushing         bool          // Flush is running
 	paused           bool          // the encoder has moved to the rehearsal for a break
 	run              media.Begin   // the current run
 	shift            time.Duration // subtracted from timestamps if the cutter started in mid-run
@@ -75,7 +75,7 @@ type Session struct {
 	lastUnit      atomic.Int64 // when the last unit came, in nanoseconds after openedAt
 	openedAt      time.Time
 	expelOnce     *sync.Once
-	done          chan struct{}
+	done          chan struct{} // see Done
 	ended         chan struct{} // closed when the session has ended
 
 	writeMu sync.Mutex // held while the session adds to the stream
@@ -173,6 +173,7 @@ func (s *Session) Close(d Departure) {
 	close(s.ended)
 }
 
+// closedErr returns ErrExpelled if the server has ended the session.
 func (s *Session) closedErr() error {
 	select {
 	case <-s.done:
@@ -193,10 +194,12 @@ func (s *Session) wait(ctx context.Context, d time.Duration) {
 	}
 }
 
+// silence returns the time since the last unit, or since the session opened if there was none.
 func (s *Session) silence() time.Duration {
 	return time.Since(s.openedAt) - time.Duration(s.lastUnit.Load())
 }
 
+// disconnect closes Done, which tells the protocol's server to drop the encoder.
 func (s *Session) disconnect() { s.expelOnce.Do(func() { close(s.done) }) }
 
 // evict expels the encoder and gives it up to d to flush its last media. Anything later is dropped,

@@ -110,7 +110,7 @@ func (a *actor) hasSession() bool {
 	return a.session != nil
 }
 
-// fence releases the stream if another node has claimed it.
+// fence gives the stream up if another node has claimed it with a higher epoch.
 func (a *actor) fence(ctx context.Context, c Cluster) {
 	o, err := c.Owner(ctx, a.id)
 	if err != nil {
@@ -118,8 +118,8 @@ func (a *actor) fence(ctx context.Context, c Cluster) {
 	}
 	a.mu.Lock()
 	newer := o.Node != c.Self() && o.Node != "" && o.Epoch.Compare(a.epoch) > 0
-	// The claimant may have lost its encoder, while other nodes drop the provisional epoch of this
-	// one. Settle at once to find out.
+	// Other nodes now drop this node's provisional epoch, but the claimant may have lost its
+	// encoder. Try to commit the claim at once, which decides who keeps the stream.
 	unsettled := newer && a.epoch.P > 0 && a.session != nil
 	repair := unsettled && !a.busy && !a.stopped
 	a.busy = a.busy || repair
@@ -237,7 +237,8 @@ func responsibleFor(c Cluster, o Owner) string {
 	return ""
 }
 
-// isStandingIn reports whether the actor is standing in for a lost owner and has no encoder.
+// isStandingIn reports whether the actor holds the broadcast open for an unreachable owner, and has
+// no encoder.
 func (a *actor) isStandingIn() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -345,6 +346,7 @@ func (a *actor) repair(ctx context.Context, c Cluster) {
 	}
 }
 
+// reconcileEpoch commits the claim if it is provisional.
 func (a *actor) reconcileEpoch(ctx context.Context, c Cluster) error {
 	a.mu.Lock()
 	provisional := a.epoch.P > 0

@@ -20,8 +20,8 @@ import (
 
 const (
 	sampleInterval = time.Second
-	// fullPercent of the budget in live objects and stacks leaves the collector, whose limit is 90%,
-	// just enough room to work.
+	// The node is full when the live heap and stacks reach fullPercent of the memory budget. That
+	// leaves the garbage collector, whose limit is 90%, just enough room to work.
 	fullPercent = 80
 )
 
@@ -64,7 +64,7 @@ type Limiter struct {
 
 	mu         sync.Mutex
 	status     Status
-	maxBitRate int64 // bit rate among the live streams
+	maxBitRate int64 // highest bit rate among the live streams
 	uplink     rateMeter
 	cpu        cpuBudget
 	starting   map[media.LiveID]time.Time // admitted streams, which may not be in the hub yet
@@ -94,6 +94,7 @@ func (l *Limiter) Run(ctx context.Context) error {
 	return nil
 }
 
+// sample measures the node's usage, and then sheds streams and adjusts the windows to fit.
 func (l *Limiter) sample(ctx context.Context) {
 	used, uplink, streams := l.o.InUse(), l.o.Uplink(ctx), l.measureHub()
 	l.shed(streams)
@@ -159,6 +160,7 @@ func (l *Limiter) exhaustedBudget(bitRate int64) string {
 	return ""
 }
 
+// refuse counts a refused viewer or stream, and logs it at most once a minute.
 func (l *Limiter) refuse(resource, budget string) {
 	l.refused.WithLabelValues(resource, budget).Inc()
 	l.warning.Do(func() {

@@ -9,17 +9,20 @@ import (
 )
 
 // WHEP and WebTransport cost several times the CPU of a WebSocket viewer. Their share cannot be
-// measured apart, so the load of the whole process stands in for it. Loads are fractions of all cores.
+// measured separately, so the load of the whole process is used instead. Loads are fractions of all
+// cores.
 const (
-	// spareLoad is the load up to which players that have a cheaper transport may use these.
+	// spareLoad is the load up to which these transports are offered to players that could use a
+	// cheaper one.
 	spareLoad = 0.25
-	// spareSessions per core, and at least twice that, are admitted at any load, which something else
-	// must then be causing.
+	// spareSessions per core, counting at least two cores, are admitted at any load. So few
+	// sessions cannot be the cause of a high load.
 	spareSessions = 2
 	// rampSessions per core are admitted per sample on an idle node, and fewer as the load rises. A
-	// crowd would otherwise be in before its cost showed.
+	// burst of viewers would otherwise be admitted before the load reflected it.
 	rampSessions = 4
-	// A client without an alternative is refused only from this load and this many sessions.
+	// A client without an alternative is refused only if both the load and the number of sessions
+	// reach these limits.
 	overload, overloadSessions = 0.75, 32
 )
 
@@ -39,12 +42,14 @@ func newCPUBudget() cpuBudget {
 	return cpuBudget{cores: cores, room: rampSessions * cores}
 }
 
+// processCPU returns the CPU time that the process has used.
 func processCPU() time.Duration {
 	var u syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // fails only for invalid arguments
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
+// sample updates the load from the process's total CPU time, and resets the room for new sessions.
 func (b *cpuBudget) sample(used time.Duration, now time.Time) {
 	if !b.sampledAt.IsZero() && now.After(b.sampledAt) {
 		load := float64(used-b.used) / float64(now.Sub(b.sampledAt)) / float64(b.cores)
@@ -54,6 +59,7 @@ func (b *cpuBudget) sample(used time.Duration, now time.Time) {
 	b.room = int(math.Ceil(float64(rampSessions*b.cores) * (1 - b.load/spareLoad)))
 }
 
+// spare reports whether there is room for an optional session.
 func (b *cpuBudget) spare() bool { return b.room > 0 || b.sessions < spareSessions*max(2, b.cores) }
 
 // HasSpareCPU reports whether players should be offered WHEP and WebTransport.

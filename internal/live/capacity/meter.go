@@ -2,7 +2,8 @@ package capacity
 
 import "time"
 
-// meterSamples spans several segments, because players fetch each in a burst.
+// meterSamples is the number of samples that are averaged. They span several segments, because
+// players fetch each in a burst.
 const meterSamples = 10
 
 // rateMeter measures the outgoing bit rate over the last meterSamples samples.
@@ -21,6 +22,7 @@ type sample struct {
 	at    time.Time
 }
 
+// sample updates the rate from the total number of bytes sent.
 func (m *rateMeter) sample(bytes int64, now time.Time) {
 	if m.samples[0].at.IsZero() {
 		for i := range m.samples {

@@ -63,6 +63,7 @@ func (l *Limiter) shed(all hubUsage) {
 	}
 }
 
+// shedOne disconnects a stream's encoder for lack of memory, and reports whether it did.
 func (l *Limiter) shedOne(id media.LiveID, u live.Usage) bool {
 	s, ok := l.o.Hub.Stream(id)
 	if !ok {

@@ -28,6 +28,7 @@ type hubUsage struct {
 	bytes   int64 // bytes of all streams
 }
 
+// assumedUsage is used for a stream whose bit rate has not been measured yet.
 var assumedUsage = live.Usage{BitRate: live.DefaultBitRate, MainBitRate: live.DefaultBitRate}
 
 func (l *Limiter) measureHub() hubUsage {
@@ -56,6 +57,7 @@ func (l *Limiter) totalSize(all hubUsage, window time.Duration) int64 {
 	return total
 }
 
+// streamSize is like totalSize for one stream. A window of 0 means the shortest possible.
 func (l *Limiter) streamSize(u live.Usage, window time.Duration) int64 {
 	cfg := l.o.Window
 	untilByteLimit := float64(cfg.Bytes) * 8 / float64(u.MainBitRate)
@@ -63,7 +65,8 @@ func (l *Limiter) streamSize(u live.Usage, window time.Duration) int64 {
 	return int64(float64(u.BitRate) / 8 * (seconds + live.TargetDuration.Seconds())) // and the open segment
 }
 
-// fitWindow returns the longest window at which the streams fit in their share, or the floor.
+// fitWindow returns the longest window at which the streams fit in windowsPercent of the budget,
+// but at least Config.Floor.
 func (l *Limiter) fitWindow(all hubUsage) time.Duration {
 	cfg := l.o.Window
 	cut := sort.Search(int((cfg.Window-cfg.Floor)/time.Second), func(seconds int) bool {
@@ -87,6 +90,7 @@ func (l *Limiter) AdmitStream(id media.LiveID) bool {
 	return ok
 }
 
+// reserveStream reports whether a new stream fits, and if so counts it until it is in the hub.
 func (l *Limiter) reserveStream(id media.LiveID, all hubUsage) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -82,6 +82,7 @@ func (m *Selector) List(ctx context.Context) (all []Stream, err error) {
 	return all, nil
 }
 
+// refresh rereads the streams' settings if the replicated state has changed.
 func (m *Selector) refresh(ctx context.Context) error {
 	index := m.Cluster.Index()
 	if m.configs != nil && index == m.index {

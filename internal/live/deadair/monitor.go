@@ -71,6 +71,7 @@ type Monitor struct {
 	reasons atomic.Pointer[map[media.LiveID]Reason]
 }
 
+// streamState is what a Monitor remembers about a stream between checks.
 type streamState struct {
 	absentSince time.Time // zero while there is a source
 	silentSince time.Time // zero unless the last sample was silent
@@ -218,6 +219,7 @@ func newestSegments(w *live.Window, span time.Duration) (segments []*media.Segme
 	return segments
 }
 
+// report logs a change in a stream's dead air and notifies the owner, retrying after a failure.
 func (m *Monitor) report(ctx context.Context, id media.LiveID, st *streamState, reason Reason) {
 	now := time.Now()
 	switch {

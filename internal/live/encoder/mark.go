@@ -8,7 +8,7 @@ import (
 	"shoal/internal/live/encoder/stamp"
 )
 
-// marker inserts numbered send-time marks into the frames of one run.
+// marker inserts numbered send-time marks into the frames of one Publisher.Run.
 type marker struct {
 	lengthSize int // size of a NAL unit's length prefix, from the avcC
 	seq        map[Type]uint32

@@ -49,6 +49,7 @@ type Status struct {
 	Error  string    `json:"error"`
 }
 
+// failure is an error with a reason; see Fail.
 type failure struct {
 	error
 	reason string
@@ -59,7 +60,8 @@ func (f failure) Unwrap() error { return f.error }
 // Fail attaches a reason such as "unauthorized" to a job's error. The studio translates reasons.
 func Fail(reason string, err error) error { return failure{err, reason} }
 
-// WithReason gives a job's error the reason whose sentinel it wraps, if any.
+// WithReason is like Fail, and uses the key in reasons whose error err wraps. If there is none, it
+// returns err.
 func WithReason(err error, reasons map[string]error) error {
 	for reason, sentinel := range reasons {
 		if errors.Is(err, sentinel) {

@@ -20,6 +20,7 @@ const (
 	quorumTimeout = 10 * time.Second
 )
 
+// placement says on which node a job runs; see Spec.
 type placement int
 
 const (
@@ -39,6 +40,7 @@ func (s *Supervisor) nodeOf(p plan) string {
 	return p.Node
 }
 
+// reassignment moves a setting's jobs to the node to.
 type reassignment struct {
 	streamconfig.Entry
 	to string
@@ -74,6 +76,7 @@ func (s *Supervisor) reassignments(plans []plan) (moves []reassignment) {
 	return moves
 }
 
+// assign proposes the reassignments through Raft.
 func (s *Supervisor) assign(ctx context.Context, moves []reassignment) {
 	// The pause lets the result reach the plans, so that an assignment is proposed only once.
 	pause := 2 * reconcileInterval

@@ -60,7 +60,7 @@ type Supervisor struct {
 
 	// Used only by Run's goroutine.
 	lastQuorum  time.Time
-	unavailable map[string]time.Time // by node: when the leader first missed it
+	unavailable map[string]time.Time // by node: since when the leader has seen it unavailable
 
 	mu    sync.Mutex
 	plans []plan
@@ -72,7 +72,7 @@ type jobID struct {
 	name, part string
 }
 
-// plan is a decoded setting.
+// plan is a decoded setting: the jobs that it requires and where they run.
 type plan struct {
 	streamconfig.Entry
 	placement placement
@@ -80,6 +80,7 @@ type plan struct {
 	parts     map[string]part
 }
 
+// part is one job of a plan; see Spec.Split.
 type part struct {
 	version string
 	run     func(context.Context, *Job) error

@@ -21,8 +21,8 @@ func UsesTS(r media.RenditionID, codecs string) bool {
 	return r == media.Main && codecs == "mp4a.40.34"
 }
 
-// Derived is the name of a file in a playlist without parts. It is a Name, or a file that is
-// generated from the segment with that Name:
+// Derived is the name of a file in a playlist without parts. The file is either the one that Name
+// identifies, or is generated from that segment:
 //
 //	main-7-123.ts      segment 123 as MPEG-TS
 //	main-7-123_4.mp4   the fourth filler of the break after segment 123
@@ -38,7 +38,7 @@ func ClassicName(r media.RenditionID, s live.MergedSegment) Derived {
 	return Derived{SegmentName(r, s.Epoch, s.First, s.Count), s.Filler, ts}
 }
 
-// IsOriginal reports whether d is just its Name.
+// IsOriginal reports whether d names a stored file rather than a generated one.
 func (d Derived) IsOriginal() bool { return d.Filler == 0 && !d.TS }
 
 // Append appends the name to dst.

@@ -32,7 +32,7 @@ const (
 	streamInf        = "#EXT-X-STREAM-INF:"
 )
 
-// append appends the variant's entry, for the pathway on if that has an ID.
+// append appends the variant's entry, on the given pathway if that has an ID.
 func (v *Variant) append(dst []byte, pathway *Pathway) []byte {
 	dst = append(append(dst, streamInf...), "BANDWIDTH="...)
 	// Never write zero, because some players divide by the bandwidth.

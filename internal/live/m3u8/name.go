@@ -28,7 +28,7 @@ type Sort uint8
 //	main-7-123x4.mp4        segments 123 to 126
 //	main-7.2.node-123.mp4   segment 123 of a provisional epoch
 type Name struct {
-	Sort      Sort
+	Sort      Sort              // the kind of file
 	Rendition media.RenditionID // letters and digits
 	Epoch     media.Epoch
 	Number    uint64 // media sequence number, or an init's index in the epoch

@@ -26,8 +26,9 @@ type File struct {
 	Suffix string
 }
 
-// PeerTube mirrors only the URIs that end in ".m3u8" or ".mp4", and its players probe a segment's
-// content. ffmpeg, however, refuses MPEG-TS with the extension of MP4, so the suffix is opt-in.
+// PeerTube's mirroring copies only the URIs that end in ".m3u8" or ".mp4", and its players probe a
+// segment's content. ffmpeg, however, refuses MPEG-TS with the extension of MP4, so the suffix is
+// opt-in.
 const (
 	// MirrorQuery makes a replay's playlists and hash list add MirrorSuffix to the names of MPEG-TS
 	// segments. Its value makes a playlist's URI still end in ".m3u8".
@@ -46,7 +47,7 @@ func TrimMirrorSuffix(name string) string {
 	return name
 }
 
-// Span is a segment of a File.
+// Span describes one segment of a File: its byte range and its timing.
 type Span struct {
 	Number       uint64
 	Offset, Size int64 // a Size of 0 is a gap
@@ -59,7 +60,7 @@ type Span struct {
 
 // AppendVOD appends the media playlist of a finished recording, with its files in order. It skips
 // files without segments. If no segment has media, it appends nothing and returns false. The target
-// duration covers at least longest, so that renditions can share one.
+// duration is at least longest, so that all renditions can have the same one.
 func AppendVOD(dst []byte, files []File, longest time.Duration) ([]byte, bool) {
 	// EXT-X-MAP needs version 6 and EXT-X-GAP version 8 (Apple, "About the EXT-X-VERSION tag").
 	// Players reject versions that they do not know, so declare the lowest possible (the draft,

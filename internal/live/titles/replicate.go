@@ -66,6 +66,8 @@ func (s *Store) sweep() (updates []update) {
 	return updates
 }
 
+// distribute sends each new title to its stream's ingest node. If that is this node, it applies the
+// title and sends the stream's history to all peers.
 func (s *Store) distribute(ctx context.Context, updates []update) {
 	var sending sync.WaitGroup
 	defer sending.Wait()

@@ -6,7 +6,7 @@ const (
 	// limitSpan is the number of seconds over which the bit rate is compared with the limit, as in
 	// ingest.
 	limitSpan = 10
-	// A rate of earlyExcess times the limit is judged after only earlySpan seconds, so that the
+	// A rate of earlyExcess times the limit is reported after only earlySpan seconds, so that the
 	// warning appears before the encoder is disconnected.
 	earlySpan, earlyExcess = 2, 1.5
 	// The usual bit rate is the median of the last usualSpan seconds, and needs at least

@@ -26,7 +26,7 @@ func (s Severity) rank() int {
 	return 2
 }
 
-// The codes of findings. Each comment lists the keys in Finding.Values.
+// The codes of findings. The comment beside or above each code lists its keys in Finding.Values.
 const (
 	NoKeyframe        = "no_keyframe"         // seconds: longest time since a keyframe
 	KeyframeDistance  = "keyframe_distance"   // seconds: between keyframes
@@ -75,7 +75,7 @@ type rule struct {
 	// raiseAfter is the number of consecutive seconds for which the condition must hold, and
 	// clearAfter the number for which it must not. Many conditions already cover several seconds.
 	raiseAfter, clearAfter int
-	values                 []string
+	values                 []string // names of the finding's values, in order
 	severity               func(values [3]float64) Severity
 }
 

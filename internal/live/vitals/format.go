@@ -70,6 +70,7 @@ func (m *Monitor) Misaligned(at time.Time) {
 	}
 }
 
+// observeFormat tracks a video frame's arrival interval and detects open GOPs.
 func (m *Monitor) observeFormat(u *media.Unit) {
 	f, r := &m.format, &m.run
 	if m.timing.started {

@@ -30,7 +30,7 @@ type frameTiming struct {
 	medianInterval uint32      // 0 if not yet known
 
 	sinceKeyframe        int64 // media time since the last keyframe, in ticks
-	longest              int64 // the maximum of since in the open second
+	longest              int64 // the maximum of sinceKeyframe in the open second
 	hasKeyframe          bool  // the run has had a keyframe, so the next interval is valid
 	started              bool  // a frame has arrived since the encoder connected
 	keyframeIntervals    [6]keyframeInterval

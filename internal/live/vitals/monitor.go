@@ -44,7 +44,8 @@ type Monitor struct {
 	run         run
 }
 
-// run is the state of the run that a media.Begin started.
+// run is the state of the current run: the frames since the last media.Begin, which have the same
+// tracks and continuous timestamps.
 type run struct {
 	startSecond int64         // the second in which it started
 	at          time.Duration // when its first unit arrived

@@ -34,8 +34,8 @@ type Catalog interface {
 
 // Shows knows which recordings belong to scheduled shows.
 type Shows interface {
-	// Recording reports whether a stream is recording a show, and whether the recording is over because
-	// a show has started or ended.
+	// Recording reports whether a stream is recording a show. over means that the recording must
+	// roll over now, because a show has started or ended.
 	Recording(context.Context, media.LiveID) (show, over bool, err error)
 	// ReplayName returns the name of a session's replay, or "" for the default.
 	ReplayName(ctx context.Context, session string) string
@@ -43,7 +43,8 @@ type Shows interface {
 
 // Register implements broadcast.Register. It is safe for concurrent use.
 type Register struct {
-	// Now, if set before first use, returns the cluster's time, in which broadcasts are dated.
+	// Now, if set before first use, returns the cluster's time, which is used for the dates of
+	// broadcasts.
 	Now func() time.Time
 	// OnReplay, if set before first use, receives the UUID of the replay that End creates.
 	OnReplay func(video string)

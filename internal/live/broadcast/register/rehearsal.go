@@ -27,6 +27,7 @@ type Rehearsals struct {
 	Catalog RehearsalCatalog
 }
 
+// rehearsalOf returns the settings of a stream's rehearsal.
 func rehearsalOf(l broadcast.Live) broadcast.Live {
 	l.RehearsalOf, l.ID = l.ID, catalog.RehearsalID(l.ID)
 	l.Permanent, l.Record, l.Keep = true, false, 0

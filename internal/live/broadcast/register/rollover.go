@@ -10,14 +10,15 @@ import (
 	"shoal/internal/media"
 )
 
-// Default replay lengths. The last part of a one-off stream takes over its link, so it is split
-// only when it is clearly not a single event.
+// Default lengths of a replay, for permanent and one-off streams. Only the last replay of a one-off
+// stream keeps the stream's URL, so such a stream is split only when it is clearly not a single
+// event.
 const (
 	DefaultRollover       = 6 * time.Hour
 	DefaultOneOffRollover = 24 * time.Hour
 )
 
-// maxShowLength is longer than a show can be, even with a change of the clocks.
+// maxShowLength is longer than a show can be, even with a change to or from daylight saving time.
 const maxShowLength = 48 * time.Hour
 
 // RolloverCatalog is what Rollovers needs in addition to Catalog.
@@ -111,8 +112,8 @@ func (r *Rollovers) RollOver(ctx context.Context, l *broadcast.Live, s *broadcas
 	return r.Register.completeRollover(ctx, toOpen(&next, *l, &settings))
 }
 
-// completeRollover completes o if it follows a rollover. Its start becomes that of the whole
-// broadcast, which the duration limit applies to.
+// completeRollover fills in o.Previous and o.Segment if o follows a rollover. Its start then
+// becomes that of the whole broadcast, which the duration limit applies to.
 func (r *Register) completeRollover(ctx context.Context, o broadcast.Open) (broadcast.Open, error) {
 	k, err := r.catalog.Continuation(ctx, o.Session)
 	if err != nil {

@@ -23,8 +23,8 @@ func (r *Register) clusterTime(t time.Time) time.Time {
 	return date
 }
 
-// monotonicTime is the inverse of date. Its result has a monotonic reading, so a later step of the
-// wall clock does not change how long a broadcast has lasted.
+// monotonicTime is the inverse of clusterTime. Its result has a monotonic reading, so a later step
+// of the wall clock does not change how long a broadcast has lasted.
 func (r *Register) monotonicTime(date time.Time) time.Time {
 	if r.Now == nil {
 		return date

@@ -16,7 +16,8 @@ const (
 	breakTimeout = 300 * time.Millisecond
 )
 
-// breakCache holds the latest answer for each broadcast.
+// breakCache caches, by broadcast UUID, whether the ingest node reports the broadcast as
+// interrupted.
 type breakCache struct {
 	mu      sync.Mutex
 	entries map[string]breakEntry
@@ -27,8 +28,8 @@ type breakEntry struct {
 	interrupted func() bool
 }
 
-// Interrupted reports whether a broadcast is waiting for its encoder. Without recent media, a node
-// cannot tell that about another node's broadcast, so it asks.
+// Interrupted reports whether a broadcast is waiting for its encoder. For another node's broadcast
+// without recent media, it asks that node.
 func (ctl *Controller) Interrupted(s *broadcast.Status) bool {
 	if s.State != broadcast.Running || s.Node == "" || s.Node == ctl.o.Self || time.Since(s.Info.Updated) < breakCacheTime {
 		return s.State == broadcast.Interrupted

@@ -20,7 +20,7 @@ const (
 	healthTimeout = 1500 * time.Millisecond
 )
 
-// Five minutes of samples take 40 KB.
+// healthService sends health requests. The five minutes of samples in a reply take 40 KB.
 var healthService = rpc.Service{Name: Service, Timeout: healthTimeout, MaxSize: 256 << 10}
 
 // health is the part of a broadcast.Status that only the ingest node knows.

@@ -75,7 +75,8 @@ func (ctl *Controller) End(ctx context.Context, id media.LiveID) error {
 }
 
 // EndInterrupted ends a stream's broadcast unless its encoder is connected, which only the ingest
-// node knows for certain. A fallback is no encoder. It returns nil if there is nothing to end.
+// node knows for certain. A fallback does not count as an encoder. It returns nil if there is
+// nothing to end.
 func (ctl *Controller) EndInterrupted(ctx context.Context, id media.LiveID) error {
 	if s, _ := ctl.Get(id); s.Node != "" && s.Node != ctl.o.Self {
 		if ctl.forwardIfRemote(ctx, "end-interrupted", id, broadcast.ErrElsewhere{Node: s.Node}) == nil {
