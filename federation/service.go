@@ -1,5 +1,11 @@
 // Package federation assembles and runs the packages below it, which make an instance a
 // PeerTube-compatible member of the fediverse.
+//
+// Exported names in those packages are released API and keep some older terms. Facts is the catalog
+// or the replicated state. At is the instance's URL scheme (activitypub.Addresses). Faces are
+// avatars and banners, and Remarks are comments and ratings. A Letter is an activity queued for one
+// inbox, and a Teller builds the activities that announce a change. Elsewhere means on a remote
+// instance.
 package federation
 
 import (
@@ -73,7 +79,7 @@ type Options struct {
 
 	State   State
 	Catalog *catalog.Catalog
-	Faces   *avatars.Store
+	Faces   *avatars.Store // avatars and banners
 
 	// EarliestTime returns a lower bound for the true time. Nothing is signed while the system
 	// clock is far behind it.
@@ -86,13 +92,14 @@ type Options struct {
 	Viewers func(video string) int
 	// AddViews records views that a remote instance reported.
 	AddViews func(video string, n int64)
-	// FileSizes is publish.Publisher.FileSizes.
+	// FileSizes returns the sizes in bytes of a video's download and of its audio-only download, or
+	// 0 if unknown.
 	FileSizes func(*catalog.Video) (main, audio int64)
-	// Qualities is publish.Publisher.Qualities.
+	// Qualities lists the downloads of a video's lower qualities.
 	Qualities func(*catalog.Video) []links.Quality
-	// IsMP3 is publish.Publisher.IsMP3.
+	// IsMP3 reports whether a video's audio is MP3.
 	IsMP3 func(*catalog.Video) bool
-	// NotEpisodes is feeds.Options.NotEpisodes.
+	// NotEpisodes returns the IDs of the videos to leave out of a channel's podcast feed.
 	NotEpisodes func(ctx context.Context, channel int64) ([]int64, error)
 
 	// NewEdge creates the server for mirrored videos, which is mounted at EdgePrefix.
@@ -103,7 +110,8 @@ type Options struct {
 	Metrics prometheus.Registerer
 }
 
-// Service is an instance's federation.
+// Service connects an instance to the fediverse, and holds the stores for comments, subscriptions,
+// playlists and moderation.
 type Service struct {
 	// Icon returns the path of the instance's logo for feeds, or "". It may be set before Mount.
 	Icon func(context.Context) string
@@ -133,10 +141,10 @@ type Service struct {
 	delivery        *delivery.Delivery
 	mirrorAnnouncer *mirrors.Herald
 	views           *views.Views
-	intake          *intake.Intake
-	selections      *selections.Selections
-	flows           *flows.Flows
-	interest        *interest.Interest
+	intake          *intake.Intake         // imports remote videos
+	selections      *selections.Selections // imports remote playlists
+	flows           *flows.Flows           // handles incoming activities
+	interest        *interest.Interest     // follows the channels that users subscribe to
 	inbox           *inbox.Inbox
 	edge            Edge
 }

@@ -135,14 +135,16 @@ func (a *Activity) ViewForm() ViewForm {
 	return ViewCounter
 }
 
-// Together makes a View represent n of the sender's views or viewers. PeerTube, and the instances
-// it forwards the View to, count it as one: they read a Counter only if its type is WatchAction.
+// Together sets the weight of a View to n of the sender's views or viewers, and returns a.
+// PeerTube, and the instances it forwards the View to, count it as one: they read a Counter only if
+// its type is WatchAction.
 func (a *Activity) Together(n int64) *Activity {
 	a.Result = &Counter{Type: typeCounter, InteractionType: interactionView, Count: n}
 	return a
 }
 
-// Stands returns the number of views or viewers that a View other than a ViewCounter represents.
+// Stands returns the weight of a View other than a ViewCounter: the number of views or viewers that
+// it represents (see Together).
 func (a *Activity) Stands() int64 {
 	if a.Result == nil || a.Result.InteractionType != interactionView {
 		return 1

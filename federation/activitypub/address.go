@@ -144,7 +144,8 @@ func LikeID(account, id string) string { return account + "#likes/" + id }
 // DislikeID returns the ID of an account's Dislike.
 func DislikeID(account, id string) string { return account + "#dislikes/" + id }
 
-// ViewID returns the ID of an instance's View. id identifies the video and viewer the view.
+// ViewID returns the ID of an instance's View. id identifies the video, and viewer distinguishes
+// its views.
 func ViewID(instance, id, viewer string) string {
 	return instance + "/views/videos/" + id + "/" + viewer
 }

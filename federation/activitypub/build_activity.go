@@ -28,7 +28,7 @@ func (b Builder) answerFollow(kind, id string, follow *Activity) *Activity {
 	return &Activity{Context: contextPlain, Type: kind, ID: id, Actor: follow.Object.ID(), Object: Whole(embedded)}
 }
 
-// Undo builds the reversal of a local activity. It embeds done and has the same audience.
+// Undo builds the reversal of a local activity. It embeds undone and has the same audience.
 func (b Builder) Undo(undone *Activity) *Activity {
 	embedded := *undone
 	embedded.Context = nil
@@ -47,8 +47,8 @@ func (b Builder) Announce(actor, videoUUID, id string, followers ...string) *Act
 }
 
 // Create builds the Create of a local *Video, *Note, *CacheFile, *WatchAction or *Playlist. It is
-// addressed to the object's audience and to more. For a CacheFile, which has no audience, pass the
-// followers of the video's account.
+// addressed to the object's audience and to extraTo. For a CacheFile, which has no audience, pass
+// the followers of the video's account.
 func (b Builder) Create(actor string, o Object, more ...string) (*Activity, error) {
 	a, err := b.wrap(TypeCreate, CreateID(o.ObjectID()), actor, o)
 	if err == nil && len(more) > 0 {
@@ -125,8 +125,9 @@ func (b Builder) rating(kind, id, account, video, owner string) *Activity {
 	}
 }
 
-// ViewCount builds a View that adds one view. id is the video's local ID and viewer identifies the
-// view. to is the owner of a remote video, or Public and the followers for a local one.
+// ViewCount builds a View that adds one view. id is the video's local ID, and viewer is a string
+// that makes the activity's ID unique. to is the owner of a remote video, or Public and the
+// followers for a local one.
 func (b Builder) ViewCount(video, id, viewer string, to ...string) *Activity {
 	return &Activity{
 		Context: contextView, To: append([]string{}, to...), Cc: []string{}, ID: ViewID(b.At.Instance(), id, viewer), Type: TypeView,

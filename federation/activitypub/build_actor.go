@@ -41,7 +41,7 @@ func withImageType(in []Image) []Image {
 	return out
 }
 
-// Collection builds a collection of total items. If pages is set, it links to "?page=1".
+// Collection builds a collection of total items. If hasPages is set, it links to "?page=1".
 func (b Builder) Collection(id string, total int64, pages bool) *Collection {
 	c := &Collection{Context: contextPlain, ID: id, Type: TypeCollection, TotalItems: &total}
 	if pages {

@@ -53,7 +53,7 @@ func (r Rules) validURL(s string) bool {
 	return r.validHost(u.Hostname())
 }
 
-// validTrackerURL is like url but also accepts ws(s), for trackers.
+// validTrackerURL is like validURL but also accepts ws(s), for trackers.
 func (r Rules) validTrackerURL(s string) bool {
 	if rest, ok := strings.CutPrefix(s, "ws"); ok {
 		s = "http" + rest
@@ -61,7 +61,7 @@ func (r Rules) validTrackerURL(s string) bool {
 	return r.validURL(s)
 }
 
-// labelPattern matches one label of a host name, and domain matches a top-level domain.
+// labelPattern matches one label of a host name, and tldPattern matches a top-level domain.
 var (
 	labelPattern = regexp.MustCompile(`^[\p{L}\p{N}_]([\p{L}\p{N}_-]{0,61}[\p{L}\p{N}_])?$`)
 	tldPattern   = regexp.MustCompile(`^(\p{L}{2,}|xn--[a-zA-Z0-9-]{2,})$`)
@@ -83,7 +83,7 @@ func (r Rules) validHost(s string) bool {
 	return r.Local || len(labels) > 1 && tldPattern.MatchString(labels[len(labels)-1])
 }
 
-// validOptionalURL is like url but also accepts "".
+// validOptionalURL is like validURL but also accepts "".
 func (r Rules) validOptionalURL(s string) bool { return s == "" || r.validURL(s) }
 
 // charCount counts as PeerTube's validators do (validator.js, isLength): an emoji is one

@@ -10,7 +10,7 @@ const (
 	maxContent   = 10_000
 	maxTags      = 5
 	maxSubtitles = 30
-	lastState    = 11
+	lastState    = 11 // the highest of PeerTube's video states
 )
 
 // Video validates a video. Unless host is "", it is a URL on the host that the video must belong

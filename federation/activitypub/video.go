@@ -78,12 +78,12 @@ type Video struct {
 	Shares                string          `json:"shares,omitempty"`
 	Comments              string          `json:"comments,omitempty"`
 	HasParts              string          `json:"hasParts,omitempty"`
-	// since PeerTube 8, which offers no embed without it
+	// PeerTube 8 offers no embed code for a video without EmbedURL.
 	EmbedURL        string        `json:"embedUrl,omitempty"`
 	AttributedTo    []Attribution `json:"attributedTo"`
 	Audience        string        `json:"audience,omitempty"` // the channel (FEP-1b12)
 	IsLiveBroadcast bool          `json:"isLiveBroadcast"`
-	// null unless live, like the next two
+	// The next three fields are null unless the video is a live stream.
 	LiveSaveReplay *bool      `json:"liveSaveReplay"`
 	PermanentLive  *bool      `json:"permanentLive"`
 	LatencyMode    *int       `json:"latencyMode"`

@@ -37,7 +37,7 @@ type Options struct {
 	Client *fetch.Client
 	// Sign signs object fetches as the instance actor. If it is nil, they are unsigned.
 	Sign  func(*http.Request) error
-	At    activitypub.Addresses // this instance's
+	At    activitypub.Addresses // this instance's URLs
 	Rules activitypub.Rules
 	Now   func() time.Time
 	// Plain uses http instead of https for discovery by host name. It is for test networks; see

@@ -47,7 +47,7 @@ var ErrNone = errors.New("remote file unavailable")
 type fileClass struct {
 	accept   string
 	ttl      time.Duration                                       // cache lifetime; 0 for unlimited
-	validate func(body []byte) (data []byte, contentType string) // kind is "" for the wrong type
+	validate func(body []byte) (data []byte, contentType string) // contentType is "" for the wrong type
 }
 
 var (
@@ -96,7 +96,7 @@ type cachedFile struct {
 	done        chan struct{} // closed when the other fields are set
 	data        []byte
 	contentType string
-	expires     time.Time // expiry; zero for never
+	expires     time.Time // zero for never
 }
 
 // New returns an Assets with an empty cache.
@@ -164,8 +164,8 @@ func (a *Assets) get(ctx context.Context, key cacheKey) (data []byte, contentTyp
 	return c.data, c.contentType, nil
 }
 
-// findOrAdd returns the cache entry for n, creating it if needed. If isFetcher is true, the caller
-// must fetch it.
+// findOrAdd returns the cache entry for key, creating it if needed. If isFetcher is true, the
+// caller must fetch it.
 func (a *Assets) findOrAdd(key cacheKey) (c *cachedFile, isFetcher bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -181,6 +181,7 @@ func (a *Assets) findOrAdd(key cacheKey) (c *cachedFile, isFetcher bool) {
 	return c, true
 }
 
+// fetch downloads and validates a file, stores the result in c and evicts old entries.
 func (a *Assets) fetch(ctx context.Context, c *cachedFile) {
 	data, contentType, ttl := []byte(nil), "", busyTTL
 	if release, ok := a.acquire(c.url); ok {

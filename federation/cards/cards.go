@@ -123,8 +123,8 @@ func (c *Cards) addAvatar(ctx context.Context, h *head, slot avatars.Slot) {
 	}
 }
 
-// newHead writes the elements common to all pages. If text is empty, the description is the owner's
-// name, owner.
+// newHead writes the elements common to all pages. If text is empty, the description names the
+// owner and the instance.
 func (c *Cards) newHead(r *http.Request, name, text, owner string) (*head, bool) {
 	origin, err := c.origin(r)
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 type head struct {
 	strings.Builder
 	origin      string // the instance's origin
-	description string // the description
+	description string // as written to the meta elements
 }
 
 func (h *head) title(text string) {

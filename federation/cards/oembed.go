@@ -141,13 +141,13 @@ func (c *Cards) buildOEmbed(r *http.Request, origin, ref string) (*oEmbed, error
 	s, err := c.catalog.Settings(r.Context())
 	return &oEmbed{
 		Type: "video", Version: "1.0", Width: playerWidth, Height: playerHeight, Title: v.Name,
-		HTML:   origin + links.Embed(&v), // fit wraps it in an iframe
+		HTML:   origin + links.Embed(&v), // scaleToFit wraps it in an iframe
 		Author: v.Channel.DisplayName, AuthorURL: origin + "/c/" + url.PathEscape(v.Channel.Name), Provider: s.Name, ProviderURL: origin,
 		Thumbnail: origin + links.Picture(&v, true), ThumbnailWidth: 850, ThumbnailHeight: 480, CacheAge: 600,
 	}, err
 }
 
-// fit scales the player to the limits, keeping its aspect ratio, and builds the iframe. As oEmbed
+// scaleToFit scales the player to the limits, keeping its aspect ratio, and builds the iframe. As oEmbed
 // requires, it omits a thumbnail that exceeds them.
 func (e *oEmbed) fit(maxWidth, maxHeight int) {
 	if maxWidth != 0 && maxWidth < e.Width {

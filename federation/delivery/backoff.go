@@ -29,9 +29,9 @@ type failureState struct {
 	dirty bool // not yet committed
 }
 
-// fail records a failure and schedules the next attempt with exponential backoff, at least minimum
-// from now. random, from 0 to 1, adds jitter. It reports whether the host or inbox has just become
-// lost.
+// recordFailure records a failure and schedules the next attempt with exponential backoff, at least
+// minimum from now. random, from 0 to 1, adds jitter. It reports whether the host or inbox has just
+// become lost.
 func (t *failureState) fail(now time.Time, reason string, minimum time.Duration, random float64) (lost bool) {
 	t.retryRequested, t.lastAttempt, t.retryAfter = false, now, now.Add(minimum)
 	if t.isExtraAttempt(now) {
@@ -62,8 +62,8 @@ func (t *failureState) isExtraAttempt(now time.Time) bool {
 	return t.failures > 0 && tooEarly(now, t.next)
 }
 
-// due returns the time of the next attempt, extra or not. urgent reports that a running stream is
-// waiting to be announced.
+// nextAttempt returns the time of the next attempt, extra or not. urgent reports that a running
+// stream is waiting to be announced.
 func (t *failureState) due(urgent bool) time.Time {
 	if t.retryRequested {
 		return time.Time{}

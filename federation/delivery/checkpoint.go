@@ -63,8 +63,8 @@ func (cp *checkpoint) addFailure(subject string, t *failureState, urgent bool, n
 	return false
 }
 
-// finishCheckpoint records whether n was committed. If ok is false, the contents of n are included
-// in a later checkpoint.
+// finishCheckpoint records whether cp was committed. If ok is false, its contents are included in a
+// later checkpoint.
 func (s *scheduler) finishCheckpoint(cp *checkpoint, ok bool, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -43,9 +43,10 @@ type Follows interface {
 	Forget(ctx context.Context, remoteActor string) error
 }
 
-// Teller builds activities. Tell returns the messages, if any, that an inbox at the given cursor
-// gets for a change log entry, built from the current state. The result may depend on cursor only
-// through whether n.Since is after it. Tell may be slow. publish.Publisher implements it.
+// Teller builds the activities that announce a change. Tell returns the messages, if any, that an
+// inbox at the given cursor gets for a change log entry, built from the current state. The result
+// may depend on cursor only through whether n.Since is after it. Tell may be slow.
+// publish.Publisher implements it.
 type Teller interface {
 	Tell(ctx context.Context, n catalog.News, cursor int64) ([]publish.Message, error)
 }
@@ -58,7 +59,7 @@ type Client interface {
 // Options configures a Delivery.
 type Options struct {
 	Proposer state.Proposer
-	Facts    state.Reader
+	Facts    state.Reader // the replicated state
 	Leader   Leader
 	Catalog  Catalog
 	Follows  Follows
@@ -78,7 +79,7 @@ type Options struct {
 	Hosts int
 
 	// Viewers, if not nil, counts a stream's current viewers on all nodes. The count is sent to
-	// followers, in activities whose URLs come from At.
+	// followers, in activities whose URLs come from At, this instance's URL scheme.
 	Viewers func(video string) int
 	At      activitypub.Addresses
 

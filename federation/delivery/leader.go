@@ -52,8 +52,8 @@ type leader struct {
 
 	streamsCheckedAt time.Time // when findStreams last ran
 
-	// signLock allows one signature at a time. Each takes 6 ms of a board's core, and live streams
-	// need the other cores.
+	// signLock allows one signature at a time. Each takes 6 ms of CPU time on a Raspberry Pi-class
+	// board, and live streams need the other cores.
 	signLock     chan struct{}
 	renderFailed atomic.Bool // the last message failed to render
 

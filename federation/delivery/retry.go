@@ -44,12 +44,13 @@ func (r retryHost) Apply(tx *state.Tx) (any, error) {
 }
 
 // Retry asks the leader to try a failing host and its inboxes now, or all of them if host is empty.
-// It does nothing if none is paused, and returns state.ErrNotYet until all nodes are upgraded.
+// It does nothing if none is in backoff, and returns state.ErrNotYet until all nodes are upgraded.
 func (d *Delivery) Retry(ctx context.Context, host string) error {
 	_, err := d.retry(ctx, host)
 	return err
 }
 
+// retry is like Retry, and also reports whether the host or one of its inboxes was in backoff.
 func (d *Delivery) retry(ctx context.Context, host string) (paused bool, err error) {
 	err = d.o.Facts.Read(ctx, func(q state.Querier) error {
 		return q.QueryRowContext(ctx, `SELECT EXISTS (SELECT 1 FROM delivery_trouble WHERE `+pausedCondition+`)`, host, d.o.Now().UnixMilli()).Scan(&paused)
@@ -63,8 +64,8 @@ func (d *Delivery) retry(ctx context.Context, host string) (paused bool, err err
 	return paused, err
 }
 
-// Contacted is Retry for a host that has sent an authenticated request, and so is probably back. It
-// is rate-limited, because the host's inbox may fail all the same.
+// Contacted calls Retry for a host that has sent an authenticated request, and so is probably
+// reachable again. It is rate-limited, because the host's inbox may still fail.
 func (d *Delivery) Contacted(ctx context.Context, host string) {
 	if at, ok := d.contacts.Get(host); ok && time.Since(at) < contactInterval {
 		return
@@ -86,7 +87,8 @@ func (l *leader) readRetries(ctx context.Context, q state.Querier, now time.Time
 	l.scheduler.mu.Lock()
 	defer l.scheduler.mu.Unlock()
 	for subject, stored := range due {
-		// A record with fewer failures, or from before the last attempt, is just out of date.
+		// A stored record that has a different failure count, or was due before the last attempt,
+		// is an outdated checkpoint and not a request.
 		if t := l.scheduler.failureOf(subject); t != nil && t.failures == stored.failures && stored.next.After(t.lastAttempt) {
 			t.retryRequested = true
 		}

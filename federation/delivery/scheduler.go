@@ -28,17 +28,17 @@ type scheduler struct {
 	logPosition    int64 // latest position in the change log
 	hosts          map[string]*host
 	inboxes        map[string]*inbox
-	turns          uint64
+	turns          uint64         // counts the items handed out; see inbox.lastTurn
 	queues         [2][]*host     // queues of hosts with work: healthy, then unhealthy
 	lastResponse   time.Time      // time of the last response from any host
-	runningStreams []catalog.News // of the running streams that failing inboxes may have missed
+	runningStreams []catalog.News // entries of running streams that failing inboxes may have missed
 
 	// Progress that is not yet committed, in addition to inbox.dirty and failureState.dirty.
 	dirtySince         time.Time // time of the oldest uncommitted change, or zero
 	uncommittedInboxes int       // number of inboxes whose first cursor is not committed
 	removedInboxes     []string
-	finishedDirect     []int64 // IDs of finished direct activities
-	recovered          []string
+	finishedDirect     []int64  // IDs of finished direct activities
+	recovered          []string // hosts and inboxes whose failure records must be deleted
 }
 
 // host is a remote host with one or more inboxes.
@@ -49,8 +49,8 @@ type host struct {
 	pausedUntil time.Time    // paused until then because of a local problem
 	slow        bool         // its last response was slow
 	queued      bool
-	busy        bool
-	queueIndex  int // index in scheduler.queues of the queue it was taken from
+	busy        bool // a worker is delivering to it
+	queueIndex  int  // index in scheduler.queues of the queue it was taken from
 }
 
 // unhealthy reports whether the host is slow or failing, so that a request may tie up a worker.
@@ -61,14 +61,14 @@ type inbox struct {
 	url        string
 	host       *host
 	follows    []string // names of the local actors that it follows
-	subscribed bool
-	seen       int64
+	subscribed bool     // it receives public changes
+	seen       int64    // its cursor: the last change log entry that it has received
 	// caughtUpAt is the value of seen when the inbox was last fully caught up. The inbox may have
 	// missed later entries, because a subject moves to the end of the log when it changes.
 	caughtUpAt         int64
-	committed          bool // a cursor is committed, though it may be stale
-	dirty              bool // the cursor needs to be committed
-	direct             []int64
+	committed          bool    // a cursor is committed, though it may be stale
+	dirty              bool    // the cursor needs to be committed
+	direct             []int64 // IDs of its queued direct activities
 	failure            failureState
 	refusals           [2]int    // refusals of the next change log entry and direct activity
 	skipForwardedUntil time.Time // receives no forwarded activities until then
@@ -232,6 +232,7 @@ func (s *scheduler) enqueueIfDue(h *host, now time.Time) {
 	s.queues[i] = append(s.queues[i], h)
 }
 
+// queueFor returns the index in scheduler.queues for h.
 func queueFor(h *host) int {
 	if h.unhealthy() {
 		return 1
@@ -239,6 +240,7 @@ func queueFor(h *host) int {
 	return 0
 }
 
+// pending reports whether the inbox has anything to receive. last is the end of the change log.
 func (in *inbox) pending(last int64) bool {
 	return len(in.direct) > 0 || in.subscribed && in.seen < last
 }
@@ -265,7 +267,7 @@ func (s *scheduler) dueInbox(h *host, now time.Time) *inbox {
 }
 
 // acquireHost dequeues a host and marks it busy, or returns nil. Healthy hosts come first, and
-// unhealthy ones are taken only if more is true.
+// unhealthy ones are taken only if allowUnhealthy is true.
 func (s *scheduler) acquireHost(allowUnhealthy bool) (h *host, unhealthy bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

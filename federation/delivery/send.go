@@ -181,7 +181,7 @@ func (l *leader) send(ctx context.Context, inbox string, m publish.Message) resu
 
 // yieldCPU pauses after a signature, the main cost of a message, to leave CPU time for this node's
 // live streams. On one core, 10,000 messages then take three minutes instead of 24 s and delay
-// frames by 4 ms instead of 130 ms (bench, section fediverse).
+// frames by 4 ms instead of 130 ms (measured by the fediverse benchmark).
 func (l *leader) yieldCPU(ctx context.Context, elapsed time.Duration) {
 	if l.o.Busy == nil || !l.o.Busy() {
 		return

@@ -30,7 +30,7 @@ const (
 type countedStream struct {
 	id      int64
 	channel string
-	follows []string
+	follows []string  // local actors whose followers get the count
 	sentAt  time.Time // when the count was last sent
 }
 

@@ -50,8 +50,9 @@ func (d *Discussion) buildCreate(ctx context.Context, v *catalog.Video, c *comme
 	return d.build.Create(n.AttributedTo, n)
 }
 
-// Tell renders a change log entry about a comment, and delegates all others to Options.Teller. A
-// comment that the inbox already knows is sent again, because it has changed.
+// Tell builds the activities for a change log entry about a comment (see delivery.Teller), and
+// delegates all other entries to Options.Teller. A comment that the inbox already knows is sent
+// again, because it has changed.
 func (d *Discussion) Tell(ctx context.Context, n catalog.News, cursor int64) ([]publish.Message, error) {
 	uuid, id, ok := comments.ParseChangeKey(n.Video)
 	if !ok {

@@ -38,7 +38,7 @@ type Teller interface {
 
 // Options configures a Discussion.
 type Options struct {
-	At      activitypub.Addresses
+	At      activitypub.Addresses // this instance's URLs
 	Rules   activitypub.Rules
 	Remarks *comments.Store
 	Videos  Videos

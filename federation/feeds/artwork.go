@@ -16,8 +16,9 @@ import (
 	"shoal/internal/media/poster"
 )
 
-// artworkPrefix is followed by CHANNELID-VERSION.jpg. Directories fetch artwork again only when its URL
-// changes, so the version is derived from what it shows.
+// artworkPrefix is the path of podcast artwork, followed by CHANNELID-VERSION.jpg. Podcast
+// directories fetch artwork again only when its URL changes, so the version is derived from the
+// avatar or name that it shows.
 const artworkPrefix = Pattern + "podcast/artwork/"
 
 // artworkCacheSize is how many rendered images are kept, of at most 300 kB each.
@@ -82,7 +83,8 @@ func (h *Handler) serveArtwork(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// renderArtwork enlarges an avatar that was uploaded before avatars were stored in this size.
+// renderArtwork returns a channel's podcast artwork: its avatar or, without one, a card with its
+// name. An avatar that predates the stored artwork size is enlarged.
 func (h *Handler) renderArtwork(ctx context.Context, c *catalog.Channel, avatar avatars.Image) ([]byte, error) {
 	if avatar.Name == "" || h.FaceFile == nil {
 		if accent, ok := h.Accent(); ok {

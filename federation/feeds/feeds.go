@@ -61,7 +61,7 @@ type Options struct {
 	// Origin returns the instance's origin as the client sees it, such as
 	// "https://live.example.org".
 	Origin func(*http.Request) (string, error)
-	// FaceFile reads a picture of the given width. If it is nil, artwork shows the channel's name.
+	// FaceFile reads an avatar at the given width. If it is nil, artwork shows the channel's name.
 	FaceFile func(ctx context.Context, name string, kind avatars.Kind, width int) ([]byte, error)
 	// Podcast returns a channel's podcast settings. If it is nil, the defaults apply.
 	Podcast func(ctx context.Context, channel int64) (podcasts.Settings, error)

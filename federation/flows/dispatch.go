@@ -76,7 +76,7 @@ func (f *Flows) Take(ctx context.Context, sender string, a *activitypub.Activity
 	return nil
 }
 
-// unlessBlocked calls do unless the actor or its host is blocked. A blocked actor's Follow is
+// unlessBlocked calls handler unless the actor or its host is blocked. A blocked actor's Follow is
 // rejected.
 func (f *Flows) unlessBlocked(ctx context.Context, a *activitypub.Activity, handler func(*Flows, context.Context, *activitypub.Activity) error) error {
 	blocked, err := f.isBlocked(ctx, a)
@@ -282,7 +282,7 @@ func (f *Flows) handleUpdateActor(ctx context.Context, a *activitypub.Activity) 
 	return f.o.Videos.Renamed(ctx, actor)
 }
 
-// handleFlag handles a Flag.
+// handleFlag passes an abuse report to Reports.
 func (f *Flows) handleFlag(ctx context.Context, a *activitypub.Activity) error {
 	if f.o.Reports == nil {
 		return nil

@@ -18,11 +18,13 @@ type Actors interface {
 	Get(ctx context.Context, id string, refresh bool) (*activitypub.Actor, error)
 	Instance(ctx context.Context, host string) (*activitypub.Actor, error)
 	Finger(ctx context.Context, handle string) (*activitypub.Actor, error)
+	// Changed invalidates a cached actor.
 	Changed(id string)
+	// Told caches an actor document that the actor itself has sent.
 	Told(now *activitypub.Actor) error
 }
 
-// Follows stores follow relationships. *follows.Follows implements it.
+// Follows stores follow relationships. *follows.Follows implements it and documents the methods.
 type Follows interface {
 	Followed(ctx context.Context, remote follows.Actor, local, activity string, s follows.State) (follows.Follow, error)
 	Unfollowed(ctx context.Context, remote, local, activity string) error
@@ -43,9 +45,9 @@ type Letters interface {
 	Post(ctx context.Context, inbox, actor string, body []byte) error
 }
 
-// Videos handles activities about remote videos. *intake.Intake implements it. An error is
-// permanent, and the sender is not asked to retry, if it wraps activitypub.ErrRefused, is a
-// *state.Refusal or is not fetch.Temporary.
+// Videos handles activities about remote videos. *intake.Intake implements it and documents the
+// methods. An error is permanent, and the sender is not asked to retry, if it wraps
+// activitypub.ErrRefused, is a *state.Refusal or is not fetch.Temporary.
 type Videos interface {
 	Announced(ctx context.Context, actor *activitypub.Actor, video string) error
 	Updated(ctx context.Context, signer string, v *activitypub.Video) error
@@ -59,12 +61,15 @@ type Videos interface {
 // Playlists handles activities about remote playlists. *selections.Selections implements it. Errors
 // are as for Videos.
 type Playlists interface {
+	// Told stores a playlist that actor has created or updated.
 	Told(ctx context.Context, actor string, p *activitypub.Playlist) error
+	// Gone removes the playlist with the given ID, which actor has deleted.
 	Gone(ctx context.Context, actor, id string) error
 }
 
 // Views handles View activities. *views.Views implements it. Errors are as for Videos.
 type Views interface {
+	// Heard counts the views or viewers in a View that sender has delivered.
 	Heard(ctx context.Context, sender string, a *activitypub.Activity) error
 }
 
@@ -87,7 +92,7 @@ type Policy struct {
 
 // Options configures a Flows.
 type Options struct {
-	At    activitypub.Addresses // this instance's
+	At    activitypub.Addresses // this instance's URLs
 	Rules activitypub.Rules     // Local also allows following hosts on private networks
 
 	Actors    Actors

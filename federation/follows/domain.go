@@ -46,9 +46,9 @@ func (markDomainUnconfirmed) Apply(tx *state.Tx) (any, error) {
 	return n > 0, err
 }
 
-// Settle records the host, including any port, by which remote instances know this one. They keep
-// its URLs forever, so Settle returns ErrDomain with an explanation if another host is recorded and
-// any follow exists.
+// Settle records the instance's domain: the host, including any port, by which remote instances
+// know this one. They keep its URLs forever, so Settle returns ErrDomain with an explanation if
+// another host is recorded and any follow exists.
 func (f *Follows) Settle(ctx context.Context, host string) error {
 	same := false
 	if err := f.reader.Read(ctx, func(q state.Querier) (err error) {

@@ -99,8 +99,9 @@ func (p putFollower) Apply(tx *state.Tx) (any, error) {
 	return putFollowerResult{Follow: created}, err
 }
 
-// checkLimits returns ErrFull if the follower exceeds a limit. A host may hold at most as many
-// slots as remain free, per local actor and in total, so a few hosts cannot take them all.
+// checkLimits returns ErrFull if the follower exceeds a limit. A host may have at most as many
+// followers as there is still room for, both per local actor and in total, so a few hosts cannot
+// use up a limit.
 func (p putFollower) checkLimits(tx *state.Tx) error {
 	full, err := count(tx, `SELECT (SELECT count(*) FROM follow WHERE ours = 0 AND host = ?1) >= min(?2, ?5 - (SELECT count(*) FROM follow WHERE ours = 0)) OR
 		(SELECT count(*) FROM follow WHERE ours = 0 AND host = ?1 AND local = ?3) >= ?4 - (SELECT count(*) FROM follow WHERE ours = 0 AND local = ?3)`,

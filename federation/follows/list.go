@@ -68,6 +68,7 @@ func (f *Follows) list(ctx context.Context, filter Filter, direction int) (all [
 	return all, total, err
 }
 
+// where returns the filter's SQL WHERE clause and its arguments.
 func (filter *Filter) where(direction int) (where string, args []any) {
 	conditions, args := []string{"ours = ?"}, []any{direction}
 	add := func(wanted bool, condition string, arg any) {
@@ -179,7 +180,7 @@ func (f *Follows) Actors(ctx context.Context, host string) (ids []string, all bo
 // Receiver is a remote inbox that serves one or more followers.
 type Receiver struct {
 	Inbox  string   // the shared inbox, if there is one
-	Host   string   // the inbox's
+	Host   string   // host of the inbox
 	Locals []string // names of the local actors that its followers follow
 }
 

@@ -14,7 +14,7 @@ const (
 	maxNames         = 32
 	maxKeyID         = 2000 // PeerTube's limit on IDs
 	maxSignatureSize = 8192 / 8
-	maxSeconds       = 1 << 40 // created, expires: far beyond any clock, far below overflow
+	maxSeconds       = 1 << 40 // bounds created and expires; far in the future, but cannot overflow
 )
 
 // Header is a Signature header, draft-cavage-http-signatures-12 section 2.1.

@@ -85,7 +85,7 @@ func isCommentOrRating(a *activitypub.Activity) bool {
 	return false
 }
 
-// unlessDuplicate calls do unless the activity is a duplicate: either the signed request is a
+// unlessDuplicate calls process unless the activity is a duplicate: either the signed request is a
 // replay, or the body equals the actor's last recent activity about the same object.
 func (in *Inbox) unlessDuplicate(signature, subjectKey uint64, body []byte, do func() error) (repeated bool, _ error) {
 	now, hash := in.o.Now(), maphash.Bytes(in.seed, body)

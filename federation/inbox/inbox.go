@@ -71,6 +71,7 @@ type Inbox struct {
 	o    Options
 	seed maphash.Seed // for the keys of all tables
 
+	// Rate limits, concurrency limits and queues. limits.go explains each.
 	requestLimiter, keyRateByAddress, keyRateBySite, keyRateByHost, followLimiter, commentLimiter *keyed.Limiter[uint64]
 	bodySlots, keyFetches                                                                         slotTable
 	keyLocks, hostSlots, subjectLocks                                                             keyed.Semaphore[uint64]
@@ -101,7 +102,8 @@ func New(o Options) *Inbox {
 // responds with 4xx to an invalid or unauthenticated one, and with 429 or 503 if the sender should
 // retry.
 func (in *Inbox) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	// PeerTube reuses connections that we have closed as idle, and does not retry what it sent on them.
+	// Disable keep-alive. PeerTube may send on a connection that this server has closed as idle,
+	// and does not retry that activity.
 	if r.ProtoMajor == 1 {
 		w.Header().Set("Connection", "close")
 	}
@@ -125,6 +127,7 @@ const (
 	outcomeDeferred  = "later"
 )
 
+// refuse returns the metric outcome and the HTTP error for a rejected activity.
 func refuse(status int, message string, cause error) (string, error) {
 	outcome := outcomeRefused
 	if status == http.StatusServiceUnavailable || status == http.StatusTooManyRequests {
@@ -133,6 +136,7 @@ func refuse(status int, message string, cause error) (string, error) {
 	return outcome, &httpd.Error{Status: status, Message: message, Cause: cause}
 }
 
+// handle reads, authenticates and processes one request. outcome is its label in the metrics.
 func (in *Inbox) handle(r *http.Request) (outcome string, _ error) {
 	address := in.addressKey(r)
 	if !in.requestLimiter.Allow(address, in.o.Now()) {

@@ -17,7 +17,7 @@ const (
 	writeBufferSize = 500
 )
 
-// writeBuffer is a write buffer that holds the latest uncommitted version of each remote video.
+// writeBuffer holds the latest uncommitted version of each remote video.
 type writeBuffer struct {
 	mu      sync.Mutex
 	waiting map[string]*catalog.Video // by ActivityPub ID; nil means delete
@@ -32,6 +32,7 @@ func newWriteBuffer() *writeBuffer {
 	return &writeBuffer{waiting: map[string]*catalog.Video{}, added: make(chan struct{}, 1), drained: make(chan struct{}, 1)}
 }
 
+// signal sends on c without blocking.
 func signal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
@@ -82,7 +83,7 @@ func (b *writeBuffer) latest(id string) (v *catalog.Video, known bool) {
 	return v, known
 }
 
-// beginWrite starts a write and returns the buffered changes. The caller must call done.
+// beginWrite starts a write and returns the buffered changes. The caller must call endWrite.
 func (b *writeBuffer) beginWrite() (videos []catalog.Video, deleted []string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

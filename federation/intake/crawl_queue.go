@@ -26,7 +26,7 @@ type crawlQueue struct {
 	mu      sync.Mutex
 	waiting []*activitypub.Actor
 	busy    map[string]bool      // hosts
-	debts   map[string]time.Time // rate limit by actor ID: each crawl adds crawlCooldown
+	debts   map[string]time.Time // by actor ID; see next
 
 	added chan struct{} // signaled when there may be work
 }
@@ -52,6 +52,9 @@ func (q *crawlQueue) add(actor *activitypub.Actor) error {
 
 // next dequeues the first actor that may be crawled. If there is none, wait is the time until one
 // is due, or 0 if the caller should wait for q.added.
+//
+// The rate limit is a leaky bucket. Each crawl moves the actor's entry in drainedAt crawlCooldown
+// further into the future, and a crawl must wait while that time is too far ahead.
 func (q *crawlQueue) next(now time.Time) (actor *activitypub.Actor, wait time.Duration) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

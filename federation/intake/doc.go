@@ -1,6 +1,5 @@
 // Package intake imports the videos of followed actors. It fetches and validates them, stores them
-// in the catalog, and applies updates and deletions. It also tracks the viewer counts of remote
-// live streams, in memory only.
+// in the catalog, and applies updates and deletions.
 //
 // Run starts these goroutines and waits for them: one that commits changes at most every 2 s, two
 // that crawl newly followed actors, one that crawls all followed actors daily, and one that

@@ -318,7 +318,8 @@ func belongsTo(v *catalog.Video, actors ...string) bool {
 	return v != nil && (slices.Contains(actors, v.Channel.URL) || slices.Contains(actors, v.Channel.Account.URL))
 }
 
-// Look records that a video is being viewed, and queues a background refresh if it is stale.
+// Look must be called when a video is viewed. It queues a background refresh if the video is remote
+// and stale.
 func (i *Intake) Look(v *catalog.Video) {
 	if v.Remote == nil {
 		return
@@ -332,7 +333,7 @@ func (i *Intake) Look(v *catalog.Video) {
 	}
 }
 
-// queueRefresh queues a refresh of a video unless one was requested within pause.
+// queueRefresh queues a refresh of a video unless one was requested within minInterval.
 func (i *Intake) queueRefresh(url string, minInterval time.Duration) {
 	if !i.allowRefresh(url, i.o.Now(), minInterval) {
 		return

@@ -20,8 +20,8 @@ const (
 	maxBlankNodes = 1024 // blank nodes (nodes without an ID)
 
 	// maxAmbiguous limits the indistinguishable blank nodes that are adjacent to other such nodes,
-	// for which URDNA2015 tries all permutations. In a tree, where each such group has a twin, 12
-	// nodes cost at most 5! permutations.
+	// for which URDNA2015 tries all permutations. Blank nodes form trees here, so such nodes come
+	// in at least two identical groups, and 12 of them cost at most 5! = 120 permutations.
 	maxAmbiguous = 12
 )
 

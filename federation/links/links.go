@@ -21,7 +21,7 @@ const (
 	Thumbnails = "/lazy-static/thumbnails/"                  // 280 x 157
 	Previews   = "/lazy-static/previews/"                    // 850 x 480
 	Captions   = "/lazy-static/video-captions/"              // WebVTT
-	// of accounts, channels and the instance
+	// Images of accounts, channels and the instance.
 	Avatars = "/lazy-static/avatars/"
 	Banners = "/lazy-static/banners/"
 )
@@ -54,8 +54,9 @@ func Playlist(v *catalog.Video) string {
 	return ""
 }
 
-// FederatedQuery returns the query, with its "?", that remote instances get with Playlist and Hashes.
-// It is empty for a replay with video, which has no MPEG-TS segments.
+// FederatedQuery returns the query string, including the "?", to append to the Playlist and Hashes
+// URLs that are sent to remote instances: m3u8.RewindQuery for a stream, and m3u8.MirrorQuery for
+// an audio-only replay, whose segments may be MPEG-TS. It is empty for a replay with video.
 func FederatedQuery(v *catalog.Video) string {
 	switch {
 	case v.IsLive:
@@ -95,6 +96,7 @@ func Live(v *catalog.Video) string { return Media + v.UUID + "/classic.m3u8" }
 // requires.
 func FileName(v *catalog.Video) string { return fileStem(v) + "-fragmented.mp4" }
 
+// fileStem returns the start of a replay's file names: its UUID and its height in pixels.
 func fileStem(v *catalog.Video) string {
 	height := 0
 	for _, r := range v.Recordings {
@@ -103,7 +105,8 @@ func fileStem(v *catalog.Video) string {
 	return v.UUID + "-" + strconv.Itoa(height)
 }
 
-// ShownBytes estimates how much of a recording its video shows, which is less if it is trimmed.
+// ShownBytes estimates the size in bytes of the part of recording r that v plays. It is less than
+// r.Bytes if the replay is trimmed.
 func ShownBytes(v *catalog.Video, r catalog.Recording) int64 {
 	if v.Duration <= 0 || v.Duration >= r.Duration {
 		return r.Bytes
@@ -133,16 +136,17 @@ func (q Quality) Of(v *catalog.Video) *catalog.Video {
 	return &c
 }
 
-// AudioFile is the path of a replay's audio as one file.
+// AudioFile returns the path of a replay's audio as one file.
 func AudioFile(v *catalog.Video) string { return Media + v.UUID + "/" + v.UUID + "-0-fragmented.mp4" }
 
-// Episode is AudioFile with the extension that podcast apps require of audio.
+// Episode returns the path of the same file as AudioFile, with the .m4a extension that podcast apps
+// require.
 func Episode(v *catalog.Video) string { return Media + v.UUID + "/" + v.UUID + "-audio.m4a" }
 
-// Torrent is the path of the torrent for File.
+// Torrent returns the path of the torrent for File.
 func Torrent(v *catalog.Video) string { return "/lazy-static/torrents/" + fileStem(v) + "-hls.torrent" }
 
-// TorrentDownload is the path of the same torrent as an attachment.
+// TorrentDownload returns the path of the same torrent as an attachment.
 func TorrentDownload(v *catalog.Video) string {
 	return "/download/torrents/" + fileStem(v) + "-hls.torrent"
 }

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// offerLifetime is the lifetime of an offer, in case this instance disappears. renewInterval is
-	// the interval at which it is resent.
+	// An offer tells a video's origin that this instance mirrors it. It expires after
+	// offerLifetime, in case this instance disappears, and is resent every renewInterval.
 	offerLifetime, renewInterval = 48 * time.Hour, 24 * time.Hour
 	// pollInterval is the interval for polling the state, and retryDelay is the retry delay after
 	// an error.
@@ -142,7 +142,7 @@ func (m *Mirrors) commitOffers(ctx context.Context, w writeOffers) error {
 	return err
 }
 
-// sendOffer sends the Create or Update of an offer to the video's origin, or its Undo if on is
+// sendOffer sends the Create or Update of an offer to the video's origin, or its Undo if active is
 // false.
 func (h *Herald) sendOffer(ctx context.Context, o offer, active bool) error {
 	key, err := h.Key(ctx)

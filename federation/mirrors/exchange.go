@@ -35,7 +35,8 @@ type Options struct {
 	Actors  Actors
 	Teller  Teller
 	Log     *slog.Logger
-	// Publisher is a *publish.Publisher.
+	// Publisher builds the messages that make remote instances discard an outdated mirror.
+	// *publish.Publisher implements it.
 	Publisher interface {
 		DropCopies(ctx context.Context, video string) ([]publish.Message, error)
 	}
@@ -155,7 +156,7 @@ func (x *Exchange) Tell(ctx context.Context, n catalog.News, cursor int64) ([]pu
 	if !ok {
 		return x.o.Teller.Tell(ctx, n, cursor)
 	}
-	if slot == 0 { // not a slot; see mp3ResetSQL
+	if slot == 0 { // a request to reset remote mirrors; see mp3ResetSQL
 		return x.o.Publisher.DropCopies(ctx, video)
 	}
 	body, host, err := x.storedActivity(ctx, video, slot)

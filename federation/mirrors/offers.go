@@ -161,7 +161,7 @@ func (w writeOffers) Apply(tx *state.Tx) (any, error) {
 // mirrorCache caches the mirrored videos, which are looked up on every media request.
 type mirrorCache struct {
 	mu     sync.RWMutex
-	index  uint64 // state index at which video was read
+	index  uint64 // state index at which byUUID was read
 	valid  bool
 	byUUID map[string]Carried
 }

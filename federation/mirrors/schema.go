@@ -104,10 +104,14 @@ CREATE TRIGGER mirror_helped_blocked AFTER INSERT ON moderation_block WHEN NEW.o
 END;
 `
 
-// mp3ResetSQL is schema version 3. It runs once every node lists MP3 replays as MPEG-TS, and
-// adds a change log entry for Options.Publisher for each public replay without video that has a
-// mirror. Mirrors that were not accepted are unknown, so it also adds one for the newest 100. More
-// would delay the announcements of live streams.
+// mp3ResetSQL is schema version 3, a one-time migration. Earlier releases listed MP3 replays as
+// MP4, so remote mirrors of them must be downloaded again. The step runs once every node lists them
+// as MPEG-TS.
+//
+// It adds a change log entry with slot 0, which Exchange.Tell passes to Options.Publisher, for each
+// public audio-only replay that has a mirror. Mirrors that were not accepted are unknown, so it
+// also adds one for the newest 100 such replays. More would delay the announcements of live
+// streams.
 const mp3ResetSQL = `
 INSERT INTO news (video, seq, first, since, gone, account, channel)
 	SELECT uuid || '` + subjectSeparator + `0', n, n, n, 0, account, channel FROM (

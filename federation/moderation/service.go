@@ -177,7 +177,7 @@ func (o *Office) Admit(ctx context.Context, host string, s State) error {
 	return err
 }
 
-// Pass forwards a report to the instance of its subject. It is signed by the local account by,
+// Pass forwards a report to the instance of its subject. It is signed by the local account signer,
 // which should be a moderator's, so the reporter stays anonymous. Pass may return ErrOurs or
 // ErrNotFound.
 func (o *Office) Pass(ctx context.Context, id int64, signer string) error {

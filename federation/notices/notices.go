@@ -52,7 +52,7 @@ type Notice struct {
 	Kind Kind
 	Read bool
 	At   time.Time
-	Who  string // cause: name or name@host; "" for the instance and its moderators
+	Who  string // who caused it: name or name@host; "" for the instance and its moderators
 	// Ref is the ID of the comment, follow, report, request, user, video or audit log entry.
 	Ref   int64
 	State int    // state of that row, as defined by its package

@@ -188,6 +188,7 @@ const (
 	nameChars = `'abcdefghijklmnopqrstuvwxyz0123456789_-'`
 )
 
+// sql returns the CREATE TRIGGER statement.
 func (e triggerSpec) sql() string {
 	user, at, from, order := `NULL`, e.at, ``, ``
 	if e.recipients != `` {

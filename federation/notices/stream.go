@@ -12,7 +12,7 @@ const (
 	NoSource Kind = 101 // dead air: the stream has no source
 	Silence  Kind = 102 // dead air: its source sends silence
 
-	RungDropped Kind = 103 // transcoding could not keep up
+	RungDropped Kind = 103 // a lower quality was dropped because transcoding could not keep up
 )
 
 // streamInterval is the minimum time between two notifications of one kind about a stream. A Raft

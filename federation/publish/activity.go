@@ -7,8 +7,8 @@ import (
 	"shoal/internal/catalog"
 )
 
-// Announce builds the share of a public video by the instance or the video's channel. by is that
-// actor's name, which is also the last segment of the share's stable ID. Announce returns
+// Announce builds the share of a public video by the instance or the video's channel. actorName is
+// that actor's name, which is also the last segment of the share's stable ID. Announce returns
 // catalog.ErrNotFound if that actor does not share the video.
 func (p *Publisher) Announce(v *catalog.Video, by string) (*activitypub.Activity, error) {
 	var actor string

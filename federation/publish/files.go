@@ -6,8 +6,8 @@ import (
 	"shoal/internal/catalog"
 )
 
-// mirrorLimitPercent limits PeerTube's download of a video that it mirrors. PeerTube aborts once it
-// has received this percentage of the total size of the video's listed files.
+// mirrorLimitPercent is PeerTube's limit on the download of a video that it mirrors, as a
+// percentage of the total size of the video's listed files.
 const mirrorLimitPercent = 105
 
 // files lists a replay's downloads: the main file, other resolutions and, if there is one, the audio-only file.

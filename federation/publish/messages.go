@@ -122,9 +122,9 @@ func (p *Publisher) deleteActor(n *catalog.News) ([]Message, error) {
 }
 
 // replacesStream reports whether v is a recent replay with the same ID as its stream. Like
-// PeerTube, Shoal announces it again, so that instances that missed the stream find it. The others
-// see the same share. This stops after a day, or every edit or view would put an old replay in new
-// followers' timelines.
+// PeerTube, Shoal announces it again, so that instances that missed the stream find it. Instances
+// that saw the stream get the same share again, which has no effect. This stops after a day, or
+// every edit or view would put an old replay in new followers' timelines.
 func (p *Publisher) replacesStream(ctx context.Context, v *catalog.Video) (bool, error) {
 	if v.IsLive || p.now().Sub(v.Published) > v.Duration+24*time.Hour {
 		return false, nil
@@ -146,6 +146,7 @@ type messageBatch struct {
 	err      error
 }
 
+// add encodes a for the followers of the named local actors. err is any error from building a.
 func (b *messageBatch) add(a *activitypub.Activity, err error, locals ...string) {
 	if b.err != nil {
 		return

@@ -17,7 +17,8 @@ func (p *Publisher) DropCopies(ctx context.Context, uuid string) ([]Message, err
 	if err != nil || v.Privacy != catalog.Public || p.IsMP3 == nil || !p.IsMP3(&v) {
 		return nil, catalog.IgnoreNotFound(err)
 	}
-	// Shoal's mirrors need no reset, and ignore an Update that is older than their version.
+	// Backdate the first Update. Shoal instances need no reset, and ignore an Update that is older
+	// than the version that they have.
 	bare := v
 	bare.Recordings, bare.Updated = nil, v.Created.Add(-time.Second)
 	batch := messageBatch{p: p, ctx: ctx}

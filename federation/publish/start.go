@@ -15,7 +15,8 @@ const (
 	startSegments = 4
 	// startTimeout bounds the wait, which also delays later activities.
 	startTimeout = time.Minute
-	// startEstimate is the wait on a node that cannot see the stream, such as a witness.
+	// startEstimate is the wait on a node that cannot see the stream, such as a witness, which
+	// handles no media.
 	startEstimate = 10 * time.Second
 )
 

@@ -62,7 +62,7 @@ func (a *API) getMyAbuses(c *call, q *abusesQuery, _ *None) (shape.Page[shape.Ab
 	return c.listAbuses(q, f, false)
 }
 
-// listAbuses returns a page of reports. full includes the fields for moderators.
+// listAbuses returns a page of reports. asModerator includes the fields that only moderators see.
 func (c *call) listAbuses(q *abusesQuery, f moderation.ReportFilter, full bool) (shape.Page[shape.Abuse], error) {
 	all, total, err := c.api.Moderator.Moderation.Reports(c.Context(), f)
 	if err != nil {

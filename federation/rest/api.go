@@ -103,6 +103,7 @@ func (a *API) clusterStatus(ctx context.Context) (nodes.Picture, error) {
 	}, nil
 }
 
+// jobStatus returns the status of the background work that a stream's named setting causes.
 func (a *API) jobStatus(ctx context.Context, stream media.LiveID, name string) (all []api.JobStatus) {
 	for _, j := range a.Jobs.Status(ctx, stream, name) {
 		all = append(all, api.JobStatus{

@@ -60,6 +60,8 @@ func (a *API) avatarFileOperations() []api.Operation {
 	}
 }
 
+// pickAvatar returns the handler that uploads an avatar to the slot that slotOf selects. PeerTube's
+// API calls an upload a "pick".
 func pickAvatar(slotOf func(*call) avatars.Slot) func(*call, *None, *avatarBody) (shape.Avatars, error) {
 	return func(c *call, _ *None, b *avatarBody) (shape.Avatars, error) {
 		all, err := c.putImage(slotOf(c), b.File, "avatarfile")

@@ -42,8 +42,8 @@ func (c *call) mutes() (catalog.Muted, error) {
 	return catalog.Muted{Accounts: accounts, Hosts: hosts}, err
 }
 
-// blockOwner returns the owner of the blocks in question: the caller if own is set, or else the
-// instance.
+// blockOwner returns the owner of the blocks in question: the caller for a personal mute, or else
+// the instance.
 func (c *call) blockOwner(own bool) int64 {
 	if own {
 		return c.User.ID
@@ -51,7 +51,9 @@ func (c *call) blockOwner(own bool) int64 {
 	return moderation.Instance
 }
 
-// listBlocks returns a page of blocks, passing each block to convert.
+// listBlocks returns a page of the caller's mutes if personal is set, or else of the instance's
+// blocks. It lists blocked hosts if hosts is set, or else accounts. convert receives each block and
+// the account that set it.
 func listBlocks[S any](c *call, q *blocksQuery, own, hosts bool, convert func(*moderation.Block, *shape.Account, shape.BlockExtra) (S, error)) (shape.Page[S], error) {
 	f := moderation.BlockFilter{Owner: c.blockOwner(own), Hosts: hosts, Search: q.Search}
 	f.Start, f.Count = q.bounds()
@@ -118,7 +120,7 @@ func (a *API) postServerBlock(own bool) func(*call, *None, *shape.NewServerBlock
 	}
 }
 
-// block adds an instance-wide block or, if own is set, a mute for the caller.
+// block adds an instance-wide block or, if personal is set, a mute for the caller.
 func (c *call) block(b moderation.Block, own bool) (None, error) {
 	c.Audit(blockTarget(&b), b.Reason)
 	b.Owner, b.Setter = c.blockOwner(own), c.User.Name
@@ -141,6 +143,8 @@ func blockTarget(b *moderation.Block) string {
 	return "account " + b.Account
 }
 
+// deleteBlock returns the handler that removes a personal mute or an instance-wide block, of a host
+// or an account.
 func (a *API) deleteBlock(own, host bool) func(*call, *None, *None) (None, error) {
 	return func(c *call, _ *None, _ *None) (None, error) {
 		b := moderation.Block{Owner: c.blockOwner(own)}

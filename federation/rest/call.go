@@ -27,10 +27,11 @@ type call struct {
 	// tallies holds the comment and rating counts of the videos in the reply; see loadTallies.
 	tallies map[string]comments.Tally
 	// followers holds the follower counts of the channels in the reply, by name; see
-	// countFollowers.
+	// loadFollowerCounts.
 	followers map[string]int
 }
 
+// callOf returns the call that New attaches to each request.
 func callOf(c *api.Call) *call { return c.State.(*call) }
 
 // handle is api.Handle for a handler that takes a call.

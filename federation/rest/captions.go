@@ -109,6 +109,7 @@ func (a *API) deleteCaption(c *call, _ *None, _ *None) (None, error) {
 	return None{}, api.NotFound(a.catalog.DropCaption(c.Context(), c.Video.UUID, c.Request.PathValue("language")), "Video caption not found")
 }
 
+// captionName matches a caption file's name, and captures the video's UUID and the language.
 var captionName = regexp.MustCompile(`^([0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12})-([a-zA-Z0-9-]{1,10})\.vtt$`)
 
 func (a *API) getCaptionFile(c *call, _ *None, _ *None) (api.Raw, error) {
@@ -143,6 +144,7 @@ func (a *API) getCaptionFile(c *call, _ *None, _ *None) (api.Raw, error) {
 	return api.Raw{Data: text, Cache: cache}, err
 }
 
+// trimOf returns the parts that the owner has cut from a replay, or the zero Trim.
 func (c *call) trimOf(v *catalog.Video) (trim.Trim, error) {
 	if c.api.Trims == nil || len(v.Recordings) == 0 {
 		return trim.Trim{}, nil

@@ -62,7 +62,7 @@ func (a *API) commentOperations() []api.Operation {
 // author returns the caller as the author of a comment or rating.
 func (c *call) author() comments.Author { return comments.Author{Name: c.User.Account.Name} }
 
-// commentViewer returns the caller as a viewer of c.video's comments.
+// commentViewer returns the caller as a viewer of c.Video's comments.
 func (c *call) commentViewer() comments.Viewer {
 	v := comments.Viewer{Moderates: c.CanManage(&c.Video)}
 	if c.User != nil {
@@ -306,7 +306,8 @@ func (c *call) listComments(q *commentsQuery, owner string) (shape.Page[shape.Co
 	all, total, err := c.api.Remarks.List(c.Context(), f)
 	return paged(&q.page, false, total, all, func(l *comments.Listed) shape.Comment {
 		s := c.commentOf(&l.Comment, &catalog.Video{ID: l.VideoID, UUID: l.Video})
-		// only moderators and the videos' owner get this list
+		// Only moderators and the videos' owner get this list, so they may delete any comment in
+		// it.
 		s.MayDelete, s.MayApprove = true, !l.Elsewhere
 		s.CommentOnVideo = &shape.VideoName{ID: l.VideoID, UUID: l.Video, Name: l.VideoName}
 		return s

@@ -58,7 +58,7 @@ func (c *call) expandTemplate(template string, listener netip.AddrPort) string {
 	if addr, ok := c.preferredFloatingIP(); ok && (!listener.IsValid() || listener.Addr().IsUnspecified()) {
 		host = addr.String()
 	}
-	// An IP address other than its own does not reach a loopback listener.
+	// A loopback listener is reachable only at its own IP address.
 	if _, err := netip.ParseAddr(host); err == nil && listener.Addr().Unmap().IsLoopback() {
 		host = listener.Addr().Unmap().String()
 	}

@@ -14,7 +14,7 @@ import (
 
 const codeAlreadyLive = "already_live"
 
-// releaseTimeout bounds how long End waits for the stream to return to rehearsal.
+// releaseTimeout bounds how long postEnd waits for the stream to return to rehearsal.
 const releaseTimeout = 3 * time.Second
 
 func (a *API) eventOperations() []api.Operation {
@@ -49,8 +49,8 @@ func (c *call) setReleased(ctx context.Context, released bool) error {
 	return c.api.Offline.SetReleased(ctx, &c.Video, c.Caller().ID, released)
 }
 
-// onAir reports whether a stream has an open broadcast. Without quorum, this node knows of a start
-// or an end before the catalog does.
+// onAir reports whether a stream has an open broadcast. It prefers this node's own status, because
+// without quorum the catalog does not learn of a start or an end.
 func (c *call) onAir(v *catalog.Video) bool {
 	if s, known := c.api.Lives.Get(v.LiveID()); known && s.State != broadcast.Waiting {
 		return s.State != broadcast.Ended
@@ -126,6 +126,8 @@ func (c *call) schedules(v *catalog.Video) ([]shape.LiveSchedule, error) {
 	return all, err
 }
 
+// eventSettings returns a stream's rehearsal and break settings, including changes made without
+// quorum.
 func (c *call) eventSettings(v *catalog.Video) (shape.EventSettings, error) {
 	e, err := c.api.Offline.Event(c.Context(), v.UUID)
 	return shape.EventSettings{Rehearsal: e.Rehearsal, Rehearsing: e.Rehearsing(), AbsenceTimeout: seconds(e.Absence), Paused: e.Paused}, err
@@ -158,7 +160,8 @@ func (c *call) addEventStatus(l *shape.Live, v *catalog.Video, s *broadcast.Stat
 }
 
 // rehearsalStatus returns the status of a stream's rehearsal, if that is more recent than any
-// broadcast.
+// broadcast. enabled says whether the stream is set to rehearse; if not, other nodes are not asked
+// about a rehearsal that this one does not know.
 func (c *call) rehearsalStatus(v *catalog.Video, enabled bool) (broadcast.Status, bool) {
 	id := catalog.RehearsalID(v.LiveID())
 	if _, known := c.api.Lives.Get(id); !known && !enabled || !c.mayRehearse(v) {
@@ -172,8 +175,8 @@ func (c *call) rehearsalStatus(v *catalog.Video, enabled bool) (broadcast.Status
 	return s, s.State == broadcast.Running || last.Started.IsZero() || s.Since.After(last.Since)
 }
 
-// addRehearsalHealth adds the health of a rehearsal's encoder. The stream's state stays what
-// viewers see.
+// addRehearsalHealth adds the health of a rehearsal's encoder. It leaves the stream's state as
+// viewers see it.
 func (c *call) addRehearsalHealth(s *shape.Studio) error {
 	status, ok := c.rehearsalStatus(&c.Video, s.Rehearsal || s.Paused)
 	if !ok {
@@ -199,6 +202,7 @@ func (c *call) addRehearsalHealth(s *shape.Studio) error {
 	return err
 }
 
+// shownQuery is the query for a stream's playback details.
 type shownQuery struct {
 	Preview bool `json:"preview" default:"false" doc:"Return the running rehearsal, if there is one and the user can manage the stream."`
 }

@@ -167,7 +167,7 @@ func (a *API) deleteFollowing(c *call, _ *None, _ *None) (None, error) {
 	return None{}, err
 }
 
-// forEachFollow calls do for each follow by the remote actor that the path names.
+// forEachFollow calls action for each follow by the remote actor that the path names.
 func (a *API) forEachFollow(c *call, do func(*follows.Follow) error) (None, error) {
 	if a.Flows == nil {
 		return None{}, api.ErrNotFederated

@@ -24,14 +24,15 @@ type Listeners struct {
 // before the first request.
 func (a *API) UseListeners(l Listeners) { a.listeners = l }
 
-// guestOrigin returns the origin for links and QR codes. A guest's phone trusts no private
-// certificate and may not resolve a local name, so those become plain HTTP and an IP address.
+// guestOrigin returns the origin for the links and QR codes that viewers ("guests") open on their
+// own devices. Their phones do not trust a private certificate authority and may not resolve a
+// local host name, so such an origin is replaced with plain HTTP and an IP address.
 func (c *call) guestOrigin() api.Origin {
 	o, l := c.shareOrigin(), c.api.listeners
 	name := o.Hostname()
 	ip, _ := netip.ParseAddr(name)
 	localName := !ip.IsValid() && listen.IsLocalName(name) && !isLoopback(name)
-	// What a proxy in front of the node offers is unknown.
+	// Only the node's own HTTPS port is judged, because the certificate of a proxy is unknown.
 	untrusted := o.Scheme == "https" && portOf(o) == l.HTTPS.Port() && (l.LocalCA || localName || ip.IsPrivate())
 	if !untrusted && !(localName && o.Scheme == "http") || !l.HTTP.IsValid() || c.Request.Header.Get("X-Forwarded-For") != "" {
 		return o
@@ -42,15 +43,15 @@ func (c *call) guestOrigin() api.Origin {
 		}
 		name = ip.String()
 	}
-	port := portOf(o) // it may be forwarded to another
+	port := portOf(o) // keep the request's port, which may be forwarded to the listener's
 	if untrusted {
 		port = l.HTTP.Port()
 	}
 	return origin("http", name, port)
 }
 
-// addressForGuests returns the IP address at which the caller's network reaches the node. It returns
-// none to a caller outside that network.
+// addressForGuests returns the IP address at which the caller's network reaches the node. It
+// returns the zero Addr to a caller outside that network.
 func (c *call) addressForGuests() netip.Addr {
 	var local netip.Addr
 	if a, ok := c.Context().Value(http.LocalAddrContextKey).(interface{ AddrPort() netip.AddrPort }); ok {
@@ -107,7 +108,7 @@ func portOf(o api.Origin) uint16 {
 	return defaultPorts[o.Scheme]
 }
 
-// origin leaves out the scheme's default port.
+// newOrigin builds an origin, omitting the scheme's default port.
 func origin(scheme, host string, port uint16) api.Origin {
 	hostPort := net.JoinHostPort(host, strconv.Itoa(int(port)))
 	return api.Origin{Scheme: scheme, Host: strings.TrimSuffix(hostPort, ":"+strconv.Itoa(int(defaultPorts[scheme])))}

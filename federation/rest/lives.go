@@ -48,7 +48,8 @@ func (a *API) postLive(c *call, _ *None, b *shape.NewLive) (shape.CreatedVideo, 
 	n.Original, n.Poster = b.OriginallyAt.Pointer(), change.Poster
 	v, err := a.catalog.CreateLive(c.Context(), n)
 	if err != nil && v.UUID != "" {
-		// Without its settings, the stream would broadcast a rehearsal.
+		// The stream was created without its event settings, and would broadcast what should be a
+		// rehearsal. Delete it.
 		return shape.CreatedVideo{}, errors.Join(err, a.endAndDelete(context.WithoutCancel(c.Context()), &v))
 	} else if err != nil {
 		a.removeFiles(catalog.Removed{Videos: []string{n.UUID}})
@@ -98,13 +99,14 @@ func replayPrivacy(b *shape.LiveChange, ofLive catalog.Privacy) (catalog.Privacy
 	return p, nil
 }
 
+// replayStatus describes how the privacy of a stream's next replay relates to the stream's.
 func replayStatus(v *catalog.Video) shape.ReplayStatus {
 	return shape.ReplayStatus{ReplayFollowsStream: !v.Live.ReplayExplicit, ReplayMorePublic: v.ReplayMorePublic()}
 }
 
-// endBeforeLoosening ends the broadcast of a permanent stream whose encoder has disconnected, if
-// next is more public than the stream. The owner considers that broadcast over, but until its end
-// is committed, its media and its replay would take on the new privacy.
+// endInterruptedIfMorePublic ends the broadcast of a permanent stream whose encoder has
+// disconnected, if next is more public than the stream. The owner considers that broadcast over,
+// but until its end is committed, its media and its replay would take on the new privacy.
 func (c *call) endBeforeLoosening(next *catalog.Privacy) error {
 	v := &c.Video
 	if next == nil || v.Live == nil || !v.Live.Permanent || !next.MorePublicThan(v.Privacy) {
@@ -171,8 +173,8 @@ const maxRTMPURLs = 8
 func (c *call) rtmpURLs() []string {
 	names := []string{c.Origin.Hostname()}
 	if bound := c.api.RTMPAddr.Unmap(); bound.IsValid() && !bound.IsUnspecified() {
-		// The requested host may reach the listener through NAT or a proxy, but an IP address
-		// other than its own does not reach a loopback listener.
+		// The requested host may reach the listener through NAT or a proxy, but a loopback listener
+		// is reachable only at its own IP address.
 		if _, err := netip.ParseAddr(names[0]); err == nil && bound.IsLoopback() {
 			names = nil
 		}

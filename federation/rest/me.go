@@ -50,7 +50,7 @@ func (a *API) putMe(c *call, _ *None, b *shape.MeChange) (None, error) {
 	return None{}, err
 }
 
-// unauthorized converts a wrong password to the 401 that PeerTube's clients expect.
+// wrongPasswordAs401 converts a wrong password to the 401 that PeerTube's clients expect.
 func unauthorized(err error) error {
 	if errors.Is(err, auth.ErrInvalidCredentials) {
 		return api.CodeErrorf(http.StatusUnauthorized, codeInvalidGrant, "Current password is incorrect.")

@@ -17,8 +17,8 @@ type Mesh interface {
 	STUN(r *http.Request) string
 }
 
-// meshOffer tells the caller how to join the viewer mesh of c.Video. It returns nil if the caller
-// cannot join.
+// meshOffer returns the details for joining the viewer mesh of c.Video. It returns nil if the
+// caller cannot join.
 func (c *call) meshOffer() *shape.Mesh {
 	if c.api.Mesh == nil || !c.Video.IsLive || c.Video.Remote != nil {
 		return nil

@@ -84,7 +84,8 @@ func (c *call) audit() error {
 	return nil
 }
 
-// describeSubject describes the resource in the path for the audit log.
+// describeSubject returns the audit log's target for the resource in the path, such as "video
+// UUID", and its title, if it has one.
 func (c *call) describeSubject() (about, text string) {
 	switch c.Op.Subject {
 	case nil:
@@ -227,8 +228,8 @@ func (a *API) putRules(c *call, _ *None, b *shape.ModerationRules) (None, error)
 	return None{}, m.SetRules(c.Context(), moderation.Rules{Registration: moderation.Registration(b.Registration), MostUsers: b.MostUsers, NewHosts: b.NewHosts})
 }
 
-// acceptFollowedHosts accepts the instances that are followed already: they are not new. Rejected
-// ones stay rejected.
+// acceptFollowedHosts accepts the instances that are already followed, so that turning on the
+// review of new instances does not hide their videos. Rejected ones stay rejected.
 func (c *call) acceptFollowedHosts() error {
 	if c.api.Follows == nil {
 		return nil
@@ -260,6 +261,7 @@ func (a *API) getWaitingHosts(c *call, _ *None, _ *None) (shape.Page[shape.Waiti
 	}), err
 }
 
+// decideHost returns the handler that accepts or rejects an instance that is awaiting review.
 func decideHost(s moderation.State) func(*call, *None, *None) (None, error) {
 	return func(c *call, _, _ *None) (None, error) {
 		m := c.api.Moderator

@@ -39,9 +39,9 @@ type Options struct {
 	Auth    *auth.Auth
 	// Full reports whether this node would refuse a new viewer of a video. May be nil.
 	Full     func(*catalog.Video) bool
-	Audience *audience.Audience
-	Lives    Lives
-	Posters  Posters
+	Audience *audience.Audience // viewer counts
+	Lives    Lives              // running broadcasts
+	Posters  Posters            // thumbnails
 	Storage  Storage
 	// Remarks stores comments and ratings, and Faces stores avatars and banners.
 	Remarks   Remarks
@@ -99,8 +99,9 @@ type Options struct {
 	// standalone node.
 	Nodes   Nodes
 	Cluster Cluster
-	// Ways returns the addresses of the media nodes that are not draining, and none on a standalone
-	// node. May be nil.
+	// Ways returns the addresses at which encoders and viewers reach the cluster's nodes. It omits
+	// nodes that handle no media or are draining, and returns none on a standalone node. May be
+	// nil.
 	Ways func() []Way
 	// Servers assigns viewers to the cluster's nodes. May be nil.
 	Servers Servers

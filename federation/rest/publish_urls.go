@@ -58,8 +58,8 @@ func (c *call) withFloatingIP(urls []string) []string {
 	return slices.Insert(urls, at, "rtmp://"+net.JoinHostPort(addr.String(), strconv.Itoa(c.api.RTMPPort))+"/live")
 }
 
-// reachableRTMP returns a node's RTMP URLs. A loopback URL names the client's own machine,
-// so it is listed only if the client came over loopback too.
+// reachableRTMP returns a node's RTMP URLs. A loopback URL names the client's own machine, so it is
+// listed only if the client also connected over loopback.
 func (c *call) reachableRTMP(w Way) (urls []string) {
 	for _, text := range w.RTMP {
 		if u, err := url.Parse(text); err == nil && (!isLoopback(u.Hostname()) || isLoopback(c.Origin.Hostname())) {

@@ -11,7 +11,7 @@ import (
 	"shoal/internal/live/broadcast"
 )
 
-// refreshIfStale reports that c.video is being viewed, so that a stale remote video is refreshed.
+// refreshIfStale reports that c.Video is being viewed, so that a stale remote video is refreshed.
 func (c *call) refreshIfStale() {
 	if c.Video.Remote != nil && c.api.Elsewhere != nil {
 		c.api.Elsewhere.Look(&c.Video)

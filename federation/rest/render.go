@@ -62,8 +62,8 @@ func (c *call) channelActor(ch *catalog.Channel) shape.Actor {
 	return s
 }
 
-// actor returns the fields common to accounts and channels. url is set only for a remote actor,
-// whose name includes its host.
+// actor returns the fields common to accounts and channels. path is the URL prefix of a local
+// actor. url is set only for a remote actor, whose name includes its host.
 func (c *call) actor(id int64, name, display, url, path string) shape.Actor {
 	a := shape.Actor{ID: id, Name: name, DisplayName: display, URL: c.Origin.String() + path + name, Host: c.Origin.Host}
 	if url != "" {

@@ -35,8 +35,8 @@ func (c *call) renderLive(v *catalog.Video) (shape.Live, error) {
 	return c.renderLiveWithStatus(v, &status, known)
 }
 
-// renderLiveWithStatus is like show for a local video whose broadcast status the caller already
-// has. known is false if the stream has not been live recently.
+// renderLiveWithStatus is like renderLive, for a local video whose broadcast status the caller
+// already has. known is false if the stream has not been live recently.
 func (c *call) renderLiveWithStatus(v *catalog.Video, s *broadcast.Status, known bool) (shape.Live, error) {
 	l := shape.Live{
 		UUID: v.UUID, ShortUUID: catalog.ShortUUID(v.UUID), Alias: v.Alias, Name: v.Name, Description: v.Description,
@@ -107,6 +107,7 @@ func (c *call) addBroadcastDetails(l *shape.Live, s *broadcast.Status, playlistD
 	return nil
 }
 
+// addReplayDetails adds the URLs and format of a replay or upload. query holds any media token.
 func (c *call) addReplayDetails(l *shape.Live, v *catalog.Video, query string) {
 	l.StartedAt = shape.Time(v.Published)
 	if len(v.Recordings) == 0 {
@@ -146,7 +147,7 @@ func (c *call) tokenQuery(v *catalog.Video) (string, error) {
 	return asQuery(token), nil
 }
 
-// asQuery returns the query string for a media token.
+// tokenQueryString returns the query string for a media token.
 func asQuery(token string) string { return "?" + m3u8.TokenKey + "=" + url.QueryEscape(token) }
 
 // stateOf returns the value of shape.Live.State.

@@ -116,6 +116,7 @@ func lastPathSegment(path string) string {
 	return path[strings.LastIndexByte(path, '/')+1:]
 }
 
+// orNilUUID turns catalog.ErrNotFound into nilUUID, so that the search has no results.
 func orNilUUID(uuid string, err error) (string, error) {
 	if errors.Is(err, catalog.ErrNotFound) {
 		return nilUUID, nil

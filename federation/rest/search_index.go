@@ -34,6 +34,7 @@ const (
 
 var errNoSearchIndex = errors.New("no search index")
 
+// searchTarget is the query parameter that selects local or fediverse search.
 type searchTarget struct {
 	SearchTarget string `json:"searchTarget" enum:",local,search-index" doc:"search-index searches the fediverse, and falls back to local results if the index is off or unavailable."`
 }
@@ -53,7 +54,8 @@ type playlistSearchQuery struct {
 }
 
 // searchIndexOrLocal returns results from the search index if the caller asked for them and the
-// index answers, and otherwise the results of local. A URL or a handle is always resolved locally.
+// index answers, and otherwise the results of the function local. A URL or a handle is always
+// resolved locally.
 func searchIndexOrLocal[T any](c *call, target searchTarget, kind sepia.Kind, q sepia.Query,
 	convert func(imageSigner, sepia.Item) T, local func() (shape.Page[T], error),
 ) (shape.Page[T], error) {
@@ -73,7 +75,8 @@ func searchIndexOrLocal[T any](c *call, target searchTarget, kind sepia.Kind, q 
 	return page, nil
 }
 
-// searchIndex returns the valid results that neither the instance nor the caller has blocked.
+// searchIndex queries the search index, and returns the valid results that neither the instance nor
+// the caller has blocked. signer builds the proxy paths of their images.
 func (c *call) searchIndex(kind sepia.Kind, q *sepia.Query) (sign imageSigner, items []sepia.Item, total int, err error) {
 	indexURL, err := c.searchIndexURL()
 	if err != nil || indexURL == "" {
@@ -108,6 +111,7 @@ func (c *call) searchIndex(kind sepia.Kind, q *sepia.Query) (sign imageSigner, i
 	return sign, items, page.Total - (len(page.Data) - len(items)), err
 }
 
+// searchIndexURL returns the URL of the search index, or "" if fediverse search is off.
 func (c *call) searchIndexURL() (string, error) {
 	if c.api.SearchIndex == nil {
 		return "", nil
@@ -134,7 +138,7 @@ func (c *call) imageSigner() (imageSigner, error) {
 	return imageSigner(key), err
 }
 
-// path returns where this node serves a remote image, or "" for no image.
+// path returns the signed path at which this node proxies a remote image, or "" for no image.
 func (key imageSigner) path(url string) string {
 	if url == "" {
 		return ""

@@ -112,13 +112,13 @@ func (c *call) setPassword(password string) error {
 	return err
 }
 
-// unsynchronizedTime returns the clock of an appliance that has no time server if the caller is an
-// admin, and nil otherwise.
+// unsynchronizedTime returns the system time of an appliance whose clock is not synchronized with a
+// time server. It returns nil if the clock is synchronized or the caller is not an admin.
 func (c *call) unsynchronizedTime() *time.Time {
 	if c.api.BoardControl == nil || !auth.CanAdminister(c.Caller()) {
 		return nil
 	}
-	// Every admin page waits for this, so a stuck helper must not hold it up.
+	// Every admin page waits for this, so an unresponsive shoal-helper process must not block it.
 	ctx, cancel := context.WithTimeout(c.Context(), 3*time.Second)
 	defer cancel()
 	b := c.api.Board.Status(ctx)

@@ -108,8 +108,8 @@ func findingOf(f vitals.Finding) shape.Finding {
 }
 
 func (a *API) postEnd(c *call, _ *None, _ *None) (None, error) {
-	// First, so that an encoder that reconnects at once is in rehearsal. A failure must not keep
-	// the broadcast running.
+	// Return to rehearsal before ending the broadcast, so that an encoder that reconnects at once
+	// does not go live. A failure must not keep the broadcast running.
 	ctx, cancel := context.WithTimeout(c.Context(), releaseTimeout)
 	defer cancel()
 	if err := c.setReleased(ctx, false); err != nil {

@@ -61,7 +61,7 @@ func (a *API) getSubscriptions(c *call, q *subscriptionsQuery, _ *None) (shape.P
 	return paged(&q.page, false, total, shown, func(s *shape.Subscription) shape.Subscription { return *s }), err
 }
 
-// channelsFollowed returns the channels of subscriptions, with stubs for remote ones that are not
+// subscribedChannels returns the channels of subscriptions, with stubs for remote ones that are not
 // in the catalog.
 func (c *call) channelsFollowed(all ...subscriptions.Subscription) ([]catalog.Channel, error) {
 	names := make([]string, len(all))
@@ -241,9 +241,9 @@ func (a *API) postFeedToken(c *call, _ *None, _ *None) (shape.ScopedTokens, erro
 	return shape.ScopedTokens{FeedToken: token}, err
 }
 
-// countFollowers loads the follower counts of local channels, as local subscribers plus remote
-// followers. Remote channels get none: their totals are unknown, and local subscriptions are
-// private.
+// loadFollowerCounts sets c.followers to the follower counts of local channels, as local
+// subscribers plus remote followers. Remote channels get none: their totals are unknown, and local
+// subscriptions are private.
 func (c *call) countFollowers(channels ...catalog.Channel) error {
 	var names []string
 	for i := range channels {

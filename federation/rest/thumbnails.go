@@ -24,8 +24,9 @@ func (a *API) thumbnailOperations() []api.Operation {
 	}
 }
 
-// posterLink returns the path of a video's thumbnail or preview for the caller. These need a token
-// whenever the media does, so a caller admitted by a token or password gets the token appended.
+// thumbnailPath returns the path of a video's thumbnail or preview for the caller. These need a
+// token whenever the media does, so a caller admitted by a token or password gets the token
+// appended.
 func (c *call) posterLink(v *catalog.Video, preview bool) string {
 	path := links.Picture(v, preview)
 	if c.Grant.Token != "" && v.UUID == c.Video.UUID {
@@ -35,7 +36,7 @@ func (c *call) posterLink(v *catalog.Video, preview bool) string {
 }
 
 // videoOfFile returns the video whose thumbnail or captions are requested. If the caller may not
-// see them, it returns missing, so as not to reveal that the video exists.
+// see them, it returns notFound, so as not to reveal that the video exists.
 func (c *call) videoOfFile(uuid string, missing *api.Error) (catalog.Video, error) {
 	v, err := c.api.catalog.Video(c.Context(), uuid)
 	if err == nil && auth.NeedsToken(&v) && auth.CanWatch(c.Caller(), &v) != auth.Open {
@@ -50,6 +51,7 @@ func (c *call) videoOfFile(uuid string, missing *api.Error) (catalog.Video, erro
 
 var errNoImage = api.Errorf(http.StatusNotFound, "Image not found")
 
+// thumbnailName matches a thumbnail's file name, and captures the video's UUID and the version.
 var thumbnailName = regexp.MustCompile(`^([0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12})-(\d{1,18})\.jpg$`)
 
 // thumbnailHandler returns the handler that serves thumbnails or previews.
@@ -113,7 +115,7 @@ type frameStore interface {
 }
 
 // storeThumbnail stores a video's thumbnail. field is its name in the body, or "" if it is the
-// whole body.
+// whole body. captured is true for a frame that was captured automatically.
 func (c *call) storeThumbnail(video string, img []byte, field string, captured bool) (version int64, err error) {
 	put := c.api.Posters.Put
 	if frames, ok := c.api.Posters.(frameStore); ok && captured {

@@ -29,7 +29,8 @@ const (
 	ResumablePath       = "/api/v1/videos/upload-resumable"
 	UploadKey           = uploads.IDParam
 	multipartUploadPath = "/api/v1/videos/upload"
-	// MakingPath reports the processing status of an upload, whose file is on one node.
+	// MakingPath is the route for an upload's processing status, which only the node that has the
+	// file can answer.
 	MakingPath = "/api/v1/videos/{id}/transcoding"
 )
 
@@ -245,7 +246,8 @@ func (a *API) postMultipartUpload(c *call) error {
 	if size < 0 {
 		return api.Errorf(http.StatusLengthRequired, "Set the Content-Length header or use a resumable upload.")
 	}
-	// Beginning first makes the limit on concurrent uploads also bound the thumbnails in memory.
+	// Begin the upload before reading the form, so that the limit on concurrent uploads also bounds
+	// the thumbnails in memory.
 	id, err := a.Uploads.Begin(c.Context(), c.User.ID, size, catalog.NewUpload{})
 	if err != nil {
 		return uploadError(err)
@@ -308,8 +310,8 @@ func (a *API) postMultipartUpload(c *call) error {
 	return c.completeUpload(id, &video)
 }
 
-// completeWithThumbnail stores the image first, so that an invalid one leaves no video behind. An
-// upload's ID is the UUID of its video.
+// completeWithThumbnail is like completeUpload, with a thumbnail. It stores the image first, so
+// that an invalid one leaves no video behind. An upload's ID is the UUID of its video.
 func (c *call) completeWithThumbnail(id string, n *catalog.NewUpload, image []byte) error {
 	release, err := c.api.server.Images.Acquire(c.Context(), c.User.ID)
 	if err != nil {

@@ -21,7 +21,9 @@ type page struct {
 // as its default of 15.
 func (p *page) bounds() (start, count int) { return p.Start, max(p.Count, 1) }
 
-// paged builds a page from list, passing each item to convert.
+// pageReply builds the reply to a list request, passing each item to convert. list is the page's
+// items and total the number of all matches, which is omitted if skipCount is set. A query with
+// count=0 gets only the total.
 func paged[T, S any](p *page, skipCount bool, total int, list []T, convert func(*T) S) shape.Page[S] {
 	result := shape.Page[S]{Data: make([]S, 0, len(list))}
 	if !skipCount {
@@ -144,7 +146,7 @@ func (c *call) listVideos(q *videosQuery, narrow func(*catalog.VideoFilter)) (sh
 	return list, err
 }
 
-// tryPaged is like paged, for a conversion that can fail.
+// tryPageReply is like pageReply, for a conversion that can fail.
 func tryPaged[T, S any](p *page, total int, list []T, convert func(*T) (S, error)) (shape.Page[S], error) {
 	var failed error
 	result := paged(p, false, total, list, func(item *T) S {

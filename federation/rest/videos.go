@@ -223,6 +223,7 @@ func (a *API) postVideoToken(c *call, _ *None, b *shape.TokenRequest) (shape.Vid
 	return shape.VideoToken{Files: t}, err
 }
 
+// tokenReply issues a media token for c.Video to the caller.
 func (c *call) tokenReply() (shape.Token, error) {
 	token, expires, err := c.MediaToken(&c.Video)
 	return shape.Token{Token: token, Expires: expires}, err

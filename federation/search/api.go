@@ -28,7 +28,8 @@ func (s *Service) Operations() []api.Operation {
 		}))
 }
 
-// SiteOf returns the argument of Service.Handler for an instance.
+// SiteOf returns the function that Service.Handler needs to find this instance's name and the
+// origin of a request.
 func SiteOf(c *catalog.Catalog, originOf func(*http.Request) (string, error)) func(*http.Request) (Site, error) {
 	return func(r *http.Request) (Site, error) {
 		origin, err := originOf(r)
@@ -40,9 +41,9 @@ func SiteOf(c *catalog.Catalog, originOf func(*http.Request) (string, error)) fu
 	}
 }
 
-// HasRoom reports whether the index may grow. It requires twice the free space above the reserve at
-// which 24/7 broadcasts start to delete their replays. Otherwise the index would grow at their
-// expense, and then stop recordings.
+// HasRoom reports whether the index may grow. It requires 2 GiB of free space above the disk's
+// reserve, or a tenth of a small disk. That is twice the level at which 24/7 broadcasts start to
+// delete their replays, so the index neither displaces replays nor stops recordings.
 func HasRoom(d blob.Disk) bool {
 	return d.Err != nil || d.Free-d.Reserve >= min(2<<30, d.Total/10)
 }

@@ -16,8 +16,9 @@ import (
 	"shoal/internal/network/httpd"
 )
 
-// Prefix is the path of the index. Other instances use their index's URL as a prefix of the usual
-// API paths, which on this host already search the instance itself.
+// Prefix is the path under which the index is served. Other instances append the usual API paths,
+// such as /api/v1/search/videos, to an index's URL. The index needs a prefix because at the root
+// those paths search this instance's own videos.
 const Prefix = "/search-index"
 
 // Patterns are where Handler is to be mounted. Prefix itself is a web page.
@@ -26,7 +27,7 @@ var Patterns = []string{Prefix + "/api/", Prefix + "/opensearch.xml"}
 // maxBody leaves room for the block lists that PeerTube sends with each search.
 const maxBody = 256 << 10
 
-// Site identifies the instance to a client.
+// Site is this instance's name and its origin (scheme://host) as a client sees it.
 type Site struct{ Name, Origin string }
 
 type handler struct {

@@ -22,7 +22,8 @@ import (
 )
 
 const (
-	// maxInstances limits the typed list and the downloaded list separately.
+	// maxInstances limits each of the two lists: the one entered in the settings and the one that
+	// is downloaded.
 	maxInstances = 5000
 	maxListBytes = 4 << 20
 	maxListPages = 100
@@ -57,9 +58,9 @@ func parseWebURL(text string) (*url.URL, error) {
 	return u, nil
 }
 
-// parseList returns scheme://host by host. Entries are separated by spaces, commas or semicolons,
-// and may be quoted. The error names the first invalid entry; the valid ones are still returned.
-// It stops once it has more than maxInstances, which callers refuse.
+// parseList parses a list of instances into a map from host to scheme://host. Entries are separated
+// by spaces, commas or semicolons, and may be quoted. The error names the first invalid entry; the
+// valid ones are still returned. It stops once it has more than maxInstances, which callers refuse.
 func parseList(text string) (origins map[string]string, err error) {
 	origins = map[string]string{}
 	separator := func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(",;\"'\ufeff\u200b", r) }

@@ -36,13 +36,14 @@ type localIndex struct {
 	crawler  *crawl.Crawler
 	list     atomic.Pointer[downloadedList]
 	lastPlan atomic.Pointer[cachedPlan]
-	corrupt  atomic.Bool
+	corrupt  atomic.Bool // the file is damaged, and Service.reconcile will delete it
 
-	checkList  chan struct{}
-	reloadList atomic.Bool
+	checkList  chan struct{} // wakes runListUpdater
+	reloadList atomic.Bool   // download the list even if it is not due
 	stop       func()
 }
 
+// startLocal opens the index and starts its crawler and list updater.
 func startLocal(ctx context.Context, s *Service) (_ *localIndex, err error) {
 	l := &localIndex{service: s, checkList: make(chan struct{}, 1)}
 	if l.index, err = index.Open(ctx, s.o.Dir); err != nil {
@@ -100,6 +101,7 @@ func (l *localIndex) noteCorruption(err error) error {
 	return err
 }
 
+// runListUpdater calls updateList after each wake, until ctx ends.
 func (l *localIndex) runListUpdater(ctx context.Context) {
 	for {
 		select {

@@ -22,7 +22,8 @@ var peerService = rpc.Service{Name: PeerService, Timeout: searchTimeout, MaxSize
 
 var errBusy = errors.New("the search index is busy")
 
-// request asks for a search if it has a query, and otherwise for the status.
+// request asks for a search if it has a query, for a new crawl if Refresh is set, and otherwise for
+// the status.
 type request struct {
 	Kind    sepia.Kind
 	Query   *sepia.Query
@@ -84,6 +85,7 @@ func (s *Service) ServePeer(_ string, conn net.Conn) {
 	})
 }
 
+// handle runs a request on this node's index.
 func (s *Service) handle(ctx context.Context, req request) (r reply, err error) {
 	defer s.requests.Add(-1)
 	switch local := s.local.Load(); {

@@ -57,7 +57,7 @@ type Options struct {
 	// HasRoom reports whether the disk has room for the index to grow.
 	HasRoom func() bool
 
-	Self string
+	Self string // this node's ID
 	// Nodes returns the nodes that can store the index. It is empty on a standalone node.
 	Nodes func(context.Context) ([]Node, error)
 	// Open connects to PeerService on another node.
@@ -75,6 +75,7 @@ type Service struct {
 	failure  atomic.Pointer[failure]    // why the local index or the last remote search failed
 }
 
+// failure is the latest error, for the Admin page.
 type failure struct {
 	text string
 	at   time.Time

@@ -30,7 +30,8 @@ type Settings struct {
 	Node          string `json:"node" rule:"line,max=100" doc:"The node that stores the index. If empty, the current one is kept or one is chosen."`
 }
 
-// FieldError is an invalid field of Settings. Its text continues the field's name.
+// FieldError is an invalid field of Settings. Its text is written to follow the field's name, as in
+// "must be an https:// URL".
 type FieldError = api.FieldError
 
 // Normalize trims the URLs and returns a *FieldError if a field is invalid.

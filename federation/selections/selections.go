@@ -1,5 +1,6 @@
-// Package selections imports remote playlists. It fetches a playlist only if its account has videos
-// in the catalog, and keeps only the entries whose videos are in the catalog too.
+// Package selections imports remote playlists ("selection" is an older name for a playlist). It
+// fetches a playlist only if its account has videos in the catalog, and keeps only the entries
+// whose videos are in the catalog too.
 //
 // Run fetches one playlist at a time, some time after its activity arrives, because the origin
 // sends an activity for every video that is added. Only Find fetches videos. A host is never
@@ -57,14 +58,15 @@ type Shelf interface {
 
 // Options configures a Selections.
 type Options struct {
-	At     activitypub.Addresses // this instance's
+	At     activitypub.Addresses // this instance's URLs
 	Rules  activitypub.Rules
 	World  World
 	Videos Videos
 	Shelf  Shelf
 	Log    *slog.Logger
 
-	// Find and Backfill also need the following.
+	// Only Find and Backfill use the following fields. Stored returns a stored playlist, and Admits
+	// reports whether content from a host and from the given accounts is allowed.
 	Importer Importer
 	Stored   func(ctx context.Context, uuid string) (playlists.Playlist, error)
 	Admits   func(ctx context.Context, host string, accounts ...string) (bool, error)
@@ -101,8 +103,8 @@ func New(o Options) *Selections {
 	}
 }
 
-// Told queues a playlist that the account by has created or updated. The caller must have validated
-// it with Rules.
+// Told queues a playlist that actor, an account, has created or updated. The caller must have
+// validated it with Rules.
 func (s *Selections) Told(ctx context.Context, actor string, p *activitypub.Playlist) error {
 	if !activitypub.SameHost(actor, p.ID) {
 		return nil

@@ -40,6 +40,7 @@ type viewerKey struct {
 	idHash uint64 // hash of the View's ID
 }
 
+// entry is a reported number of viewers, which is valid until it expires.
 type entry struct {
 	viewers int
 	expires time.Time
@@ -49,8 +50,9 @@ func newRemoteCounts() remoteCounts {
 	return remoteCounts{seed: maphash.MakeSeed(), hosts: map[string]map[viewerKey]entry{}, totals: map[string]entry{}, views: map[string]int64{}}
 }
 
-// putViewers records n viewers that a host reports under name, replacing any earlier report with
-// that name. New entries are dropped while the table is full. Told frees expired ones every second.
+// putViewers records n viewers that a host reports in the View activity viewID, replacing any
+// earlier report with that ID. New entries are dropped while the table is full. Told frees expired
+// ones every second.
 func (c *remoteCounts) putViewers(host, video, viewID string, n int64, until, now time.Time) {
 	key := viewerKey{video, maphash.String(c.seed, viewID)}
 	c.mu.Lock()

@@ -34,7 +34,7 @@ type Client interface {
 
 // Options configures a Views.
 type Options struct {
-	At     activitypub.Addresses // this instance's
+	At     activitypub.Addresses // this instance's URLs
 	Videos Videos
 	Actors Actors
 	Client Client

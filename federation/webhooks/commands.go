@@ -10,7 +10,7 @@ import (
 // Raft commands enforce these limits, so changing one requires a new command.
 const (
 	maxWebhooks     = 10
-	deadAirInterval = time.Minute // the least time between two equal dead air events
+	deadAirInterval = time.Minute // identical dead air events within it are dropped
 )
 
 // ErrLimit refuses another webhook.
@@ -126,7 +126,8 @@ func (c setNodeState) Apply(tx *state.Tx) (any, error) {
 	return nil, execChange(tx, nil, `INSERT OR IGNORE INTO webhook_lost_node (id) VALUES (?)`, c.ID)
 }
 
-// attempt records the result of a request. Repeating it has no effect.
+// attempt is the command that records the result of one attempt to deliver an event. Repeating it
+// has no effect.
 type attempt struct {
 	Delivery int64  `json:"delivery"`
 	Number   int    `json:"number"`

@@ -34,6 +34,8 @@ func (w *nodeWatcher) load(ctx context.Context) (err error) {
 	return err
 }
 
+// check records the nodes that have been offline for lostTimeout as lost, and clears the record of
+// those that are back or have left the cluster.
 func (w *nodeWatcher) check(ctx context.Context, now time.Time) (err error) {
 	var nodes []Node
 	if w.subscribed {

@@ -29,8 +29,9 @@ var retryDelays = []time.Duration{
 	5 * time.Second, 30 * time.Second, 2 * time.Minute, 10 * time.Minute, 30 * time.Minute, 2 * time.Hour, 6 * time.Hour, 12 * time.Hour,
 }
 
-// newClient allows private addresses, because only administrators configure webhooks. It follows no
-// redirects, which would drop the body or hand it to another host.
+// newClient returns the client for deliveries. It allows private addresses, because only
+// administrators configure webhooks. It follows no redirects, which would drop the body or hand it
+// to another host.
 func newClient() *http.Client {
 	return &http.Client{
 		Timeout:       requestTimeout,
@@ -47,6 +48,7 @@ type message struct {
 	webhook, url, secret, origin string
 }
 
+// messageQuery selects the next pending delivery of each webhook.
 const messageQuery = `SELECT d.id, d.at, d.next_at, d.version, d.attempts, d.event, d.data, w.id, w.url, w.secret, w.origin
 	FROM webhook w JOIN webhook_delivery d ON d.id =
 		(SELECT id FROM webhook_delivery WHERE webhook = w.id AND state = 'pending' ORDER BY next_at, id LIMIT 1)`
@@ -92,7 +94,8 @@ func (m message) request(ctx context.Context, publicURL string, now time.Time) (
 	return r, nil
 }
 
-// messageID includes the event's content, because row IDs repeat after a backup is restored.
+// messageID returns the value of the Webhook-Id header. It hashes the event's content as well as
+// the row ID, because row IDs repeat after a backup is restored.
 func (m message) messageID() string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d %d %s %s", m.webhook, m.id, m.version, m.event, m.data))
 	return fmt.Sprintf("msg_%x", sum[:16])
@@ -118,7 +121,8 @@ func (m message) result(res *http.Response, err error, now time.Time) attempt {
 	return a
 }
 
-// failureReason classifies an error, whose own text contains the URL.
+// failureReason returns a one-word category for an error. The error's own text is not used because
+// it contains the URL, which may be secret.
 func failureReason(err error) string {
 	if _, ok := errors.AsType[*net.DNSError](err); ok {
 		return "dns"

@@ -72,11 +72,14 @@ func triggerSQL(name, on, statement string) string {
 	return fmt.Sprintf("CREATE TRIGGER webhook_of_%s %s BEGIN\n\t%s;\nEND;\n", name, on, statement)
 }
 
-// onAirSQL excludes privacy 9, which marks the videos of remote instances.
+// onAirSQL returns the condition that a video row is a local stream that is live now. Privacy 9
+// marks the videos of remote instances.
 func onAirSQL(row string) string {
 	return fmt.Sprintf(`%[1]s.is_live AND %[1]s.state = 1 AND %[1]s.privacy <> 9`, row)
 }
 
+// videoDataSQL returns an expression for the JSON payload about a video row. more adds arguments to
+// json_object, and starts with a comma.
 func videoDataSQL(row, more string) string {
 	return fmt.Sprintf(`json_object('uuid', %[1]s.uuid, 'name', %[1]s.name, 'url', '/w/' || %[1]s.uuid,
 		'channel', (SELECT name FROM channel WHERE id = %[1]s.channel_id),
@@ -84,6 +87,7 @@ func videoDataSQL(row, more string) string {
 		row, more)
 }
 
+// lastDeliveryID is an expression for the highest delivery ID used so far, including deleted rows.
 const lastDeliveryID = `coalesce((SELECT last FROM counter WHERE series = 'webhook_delivery'), 0)`
 
 // enqueueSQL returns a statement that adds a delivery for each webhook w that subscribes to an

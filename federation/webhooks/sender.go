@@ -36,8 +36,8 @@ type Sender struct {
 	now    func() time.Time
 }
 
-// Run works until ctx ends. Each webhook has at most one request in flight, so a slow receiver
-// delays only its own events.
+// Run delivers events until ctx ends. Each webhook has at most one request in flight, so a slow
+// receiver delays only its own events.
 func (s *Sender) Run(ctx context.Context) error {
 	if s.client == nil {
 		s.client, s.now = newClient(), time.Now
@@ -82,7 +82,8 @@ func (s *Sender) Run(ctx context.Context) error {
 	return nil
 }
 
-// due also accepts a retry that is further away than any delay, which means the clock was set back.
+// due reports whether it is time to send m. A retry that is further away than the longest delay is
+// also due, because the clock must have been set back.
 func (s *Sender) due(m message) bool {
 	wait := time.UnixMilli(m.next).Sub(s.now())
 	return wait <= 0 || wait > retryDelays[len(retryDelays)-1]
@@ -100,6 +101,7 @@ func (s *Sender) drain(ctx context.Context, webhook string) {
 	}
 }
 
+// send makes one attempt to deliver m and records the result.
 func (s *Sender) send(ctx context.Context, m message) {
 	m.at = cmp.Or(m.at, s.now().UnixMilli())
 	var res *http.Response
@@ -120,7 +122,8 @@ func (s *Sender) send(ctx context.Context, m message) {
 	s.record(ctx, a)
 }
 
-// record retries until the result is stored, so that a full disk does not repeat the request.
+// record stores the result of an attempt. It retries until it succeeds, so that a full disk does
+// not cause the request to be sent again.
 func (s *Sender) record(ctx context.Context, a attempt) {
 	for {
 		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)

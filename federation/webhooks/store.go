@@ -25,7 +25,7 @@ import (
 const (
 	StreamStarted = "stream.started"
 	StreamEnded   = "stream.ended"
-	DeadAir       = "stream.dead_air"
+	DeadAir       = "stream.dead_air" // a radio station has no source or is silent
 	ReplayReady   = "replay.ready"
 	ReportCreated = "report.created"
 	NodeLost      = "node.lost"
@@ -183,6 +183,7 @@ func scanString(r state.Row) (s string, err error) {
 	return s, err
 }
 
+// hasSubscriber reports whether any enabled webhook subscribes to an event.
 func (s *Store) subscribed(ctx context.Context, event string) (bool, error) {
 	lists, err := query(ctx, s, scanString, `SELECT events FROM webhook WHERE enabled`)
 	return slices.Contains(strings.Fields(strings.Join(lists, " ")), event), err
@@ -218,6 +219,8 @@ func cleanURL(text string) (string, error) {
 	return u.String(), nil
 }
 
+// joinEvents validates events and returns their stored form: in the order of Events, separated by
+// spaces.
 func joinEvents(events []string) (string, error) {
 	if len(events) == 0 || slices.ContainsFunc(events, func(e string) bool { return !slices.Contains(Events, e) }) {
 		return "", ErrEvents

@@ -8,7 +8,7 @@ type memo[K comparable, V any] struct {
 	limit  int
 	values sync.Map // from K to memoValue[V]
 
-	mu    sync.Mutex // for put
+	mu    sync.Mutex // serializes put, and guards index and count
 	index uint64
 	count int
 }

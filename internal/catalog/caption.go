@@ -28,9 +28,9 @@ type Caption struct {
 	Updated  time.Time
 }
 
-// captionTrack returns the code under which a video's captions in a language are stored. Earlier
-// releases stored codes as typed, so a video may have both fr and FR: an exact match comes first,
-// then another spelling. New tracks get the canonical code.
+// captionTrack returns the language code under which a video's captions are stored. Earlier
+// releases stored codes as typed, so a video may have both fr and FR. An exact match is preferred
+// to another spelling. If the video has neither, the result is the canonical code.
 func (c *Catalog) captionTrack(ctx context.Context, uuid, code string) (string, error) {
 	tracks, err := c.Captions(ctx, uuid)
 	canonical := canonicalLanguage(code)

@@ -46,7 +46,7 @@ func New(p state.Proposer, r state.Reader) *Catalog {
 // for as long as it is unchanged.
 func (c *Catalog) Index() uint64 { return c.reader.Index() }
 
-// readCached is like read, but caches the result under key until the state changes.
+// readCached is like state.Get, but caches the result under key until the state changes.
 func readCached[K comparable, T any](ctx context.Context, c *Catalog, m *memo[K, T], key K, f func(state.Querier) (T, error)) (T, error) {
 	index := c.reader.Index() // first, so the read sees this index or a later one
 	if v, ok := m.get(index, key); ok {
@@ -98,7 +98,7 @@ func orderBy(sort, fallback string, columns map[string]string, unique string) (s
 	return " ORDER BY " + column + direction + ", " + unique + direction, nil
 }
 
-// list runs a query and scans all its rows.
+// list runs a query and scans all its rows. what names the rows in error messages.
 func list[T any](ctx context.Context, q state.Querier, what string, scan func(scanner) (T, error), query string, args ...any) ([]T, error) {
 	all, err := state.List(ctx, q, what, scan, query, args...)
 	if err == nil && all == nil {

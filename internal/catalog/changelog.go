@@ -55,9 +55,10 @@ const (
 	NEW.category, NEW.licence, NEW.language, NEW.comments, NEW.download, NEW.aspect, NEW.poster, NEW.name, NEW.tags, NEW.support, NEW.description`
 )
 
-// viewsTables is schema version 9. It announces a recorded video's view count whenever its leading
-// digit or its length changes, about fifty times on the way to a million. That also makes remote
-// instances recount its ratings. A live stream's views are announced when it ends.
+// viewsTables is schema version 9. It logs a change to a recorded video whenever the leading digit
+// or the number of digits of its view count changes, about fifty times on the way to a million. The
+// resulting Update also makes remote instances recount the video's ratings. A live stream's views
+// are announced when it ends.
 const viewsTables = `
 CREATE TRIGGER news_viewed AFTER UPDATE OF views ON video WHEN NEW.privacy = 1 AND NOT NEW.is_live
 	AND (length(OLD.views), substr(OLD.views, 1, 1)) <> (length(NEW.views), substr(NEW.views, 1, 1)) BEGIN

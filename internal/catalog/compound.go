@@ -7,15 +7,16 @@ import (
 	"shoal/cluster/state"
 )
 
-// A compound applies several older commands in one transaction, so that a request cannot be
-// applied in part.
+// A compound is a command that applies several older commands, its steps, in one transaction, so
+// that a request cannot be applied in part.
 type compound interface {
 	state.Command
 	steps() []state.Command // the first returns a Video
 }
 
-// proposeCompound returns the video as the last step left it. While the cluster has older nodes, it
-// proposes the steps one by one. If a later one fails then, it returns both a video and an error.
+// proposeCompound proposes a compound and returns the video as its last step left it. While the
+// cluster has older nodes, it proposes the steps one by one. If a later one fails then, it returns
+// both a video and an error.
 func (c *Catalog) proposeCompound(ctx context.Context, all compound) (Video, error) {
 	if len(all.steps()) > 1 {
 		if v, err := state.Do[Video](ctx, c.proposer, all); !errors.Is(err, state.ErrNotYet) {
@@ -29,6 +30,8 @@ func applyCompound(tx *state.Tx, all compound) (any, error) {
 	return runSteps(all, func(step state.Command) (any, error) { return step.Apply(tx) })
 }
 
+// runSteps calls run for each step until one fails, and returns the last Video that a step
+// produced.
 func runSteps(all compound, run func(state.Command) (any, error)) (v Video, err error) {
 	for _, step := range all.steps() {
 		result, err := run(step)

@@ -21,9 +21,10 @@ CREATE TABLE broadcast_end (
 ) STRICT;
 `
 
-// deletedReplayTrigger is schema version 14. It withholds a stream's last broadcast when its replay
-// is deleted. No video has an access count of -1, so this acts like a change of privacy without
-// revoking any token.
+// deletedReplayTrigger is schema version 14. When the replay of a stream's last broadcast is
+// deleted, it stops that broadcast's buffered media from being served (see Cutoff). It records a
+// Video.Access of -1, which no video has, so Cutoff sees a change of privacy although no media
+// token is revoked.
 const deletedReplayTrigger = `
 CREATE TRIGGER last_replay_deleted AFTER UPDATE OF replay ON session WHEN OLD.replay <> '' AND NEW.replay = '' BEGIN
 	UPDATE broadcast_end SET access = -1 WHERE video_id = NEW.video_id
@@ -42,8 +43,8 @@ type Cutoff struct {
 }
 
 // FirstSegment returns the lowest media sequence numbers that a stream may serve from memory and
-// from its recordings. Earlier segments have rolled over into a replay that no longer shows them to
-// the stream's viewers.
+// from its recordings. Earlier segments belong to a replay that an earlier part of the broadcast
+// became (see RollOver), and that the stream's viewers may no longer watch.
 func (c Cutoff) FirstSegment() (buffered, recorded uint64) { return c.buffered, c.recorded }
 
 // Allows reports whether media of an epoch may be served. ended is true if this node has seen the
@@ -126,7 +127,9 @@ func recentReplays(ctx context.Context, q state.Querier, stream *Video) ([]repla
 		r.restricted = privacy != 0 && stream.Privacy.MorePublicThan(privacy) || otherPasswords
 		return r, err
 	}
-	// Unlike a rollover, an end may have produced no replay; see deletedReplayTrigger.
+	// An empty replay column proves a deletion only for a session that rolled over, because the
+	// last session of a broadcast may have produced no replay. deletedReplayTrigger covers that
+	// session.
 	return list(ctx, q, "recent replays", scan, `SELECT coalesce(k.segment, 0), s.save_replay AND s.replay = '' AND k.segment IS NOT NULL,
 			`+trimmed+`, coalesce(r.privacy, 0), coalesce(r.access, 0) > 0
 		FROM session s LEFT JOIN session_continuation k ON k.previous = s.uuid
@@ -136,11 +139,12 @@ func recentReplays(ctx context.Context, q state.Querier, stream *Video) ([]repla
 
 // broadcastEnd is a row of broadcast_end.
 type broadcastEnd struct {
-	access         int64
-	last, previous media.Epoch
+	access         int64       // Video.Access when the last broadcast ended
+	last, previous media.Epoch // final epochs of the last two broadcasts
 }
 
-// lastBroadcastEnd returns ErrNotFound if the row or the table does not exist.
+// lastBroadcastEnd reads a stream's broadcastEnd. It returns ErrNotFound if the row or the table
+// does not exist.
 func lastBroadcastEnd(ctx context.Context, q state.Querier, video int64) (broadcastEnd, error) {
 	if ok, err := state.HasTable(ctx, q, "broadcast_end"); err != nil || !ok {
 		return broadcastEnd{}, refuseIf(!ok, ErrNotFound, err)
@@ -153,7 +157,7 @@ func lastBroadcastEnd(ctx context.Context, q state.Querier, video int64) (broadc
 		`SELECT access, last_n, last_p, previous_n, previous_p FROM broadcast_end WHERE video_id = ?`, video)
 }
 
-// endSessionV2 is endSession, and records the broadcast's last epoch.
+// endSessionV2 is like endSession, and also records the broadcast's last epoch.
 type endSessionV2 struct {
 	endSession
 	Epoch       uint64 `json:"epoch"`

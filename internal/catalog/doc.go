@@ -5,6 +5,11 @@
 // The catalog holds no media (see internal/storage/blob) and checks no passwords (see
 // internal/catalog/auth). Callers are responsible for authorization.
 //
-// In method and table names, "elsewhere" means on a remote instance, and "news" is the change log
-// from which remote instances are notified (see News).
+// A "live" is a live stream, and a "session" is one of its broadcasts. In method and table names,
+// "elsewhere" means on a remote instance, and "news" is the change log from which remote instances
+// are notified (see News).
+//
+// Each unexported type with Kind and Apply methods is a Raft command (see state.Command), and the
+// Catalog method next to it validates the input and proposes it. A schema version is applied only
+// once every node supports it, so queries must allow for a newer table being missing.
 package catalog

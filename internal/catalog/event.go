@@ -9,7 +9,7 @@ import (
 	"shoal/cluster/state"
 )
 
-// Bounds of an Event.
+// Limits on the length of Event.Schedules and on Event.Absence.
 const (
 	MaxSchedules = 100
 	MaxAbsence   = 24 * time.Hour
@@ -25,9 +25,12 @@ func RegisterEvents(reg *state.Registry) {
 	reg.AddSince(6, updateEvent{}, beginRehearsal{}, endRehearsal{})
 }
 
-// The triggers return a stream to rehearsal in the transaction that ends its broadcast. A rollover
-// fires both, which changes nothing. A stream that is set up to run unattended stays released,
-// because nobody would press Go live after an outage.
+// eventTables stores each stream's Event and its open rehearsal.
+//
+// The triggers set Event.Released when a session begins and clear it when one ends, which returns
+// the stream to rehearsal. A rollover fires both, which changes nothing. A stream that runs
+// unattended, such as a pulled camera, stays released, because nobody would press Go live after an
+// outage.
 const eventTables = `
 CREATE TABLE live_event (
 	video_id INTEGER PRIMARY KEY REFERENCES live ON DELETE CASCADE,
@@ -61,8 +64,8 @@ CREATE TRIGGER schedule_over AFTER UPDATE OF is_live ON video WHEN OLD.is_live A
 END;
 `
 
-// Event says how a stream's broadcasts start and end. With the zero value, they start and end with
-// the encoder.
+// Event holds the settings that control how a stream's broadcasts start and end: rehearsal, breaks
+// and announced start times. With the zero value, broadcasts start and end with the encoder.
 type Event struct {
 	// Rehearsal keeps the encoder's media private until the stream is released.
 	Rehearsal bool
@@ -98,11 +101,12 @@ func (e Event) NextStart(now time.Time) time.Time {
 	return time.Time{}
 }
 
-// nextStartSQL is NextStart for the video v of a list query. Its argument is in Unix milliseconds.
+// nextStartSQL is the SQL form of NextStart, for the video v of a list query. Its format argument
+// is the time, in Unix milliseconds, up to which start times are ignored.
 const nextStartSQL = `(SELECT min(start_at) FROM live_schedule WHERE video_id = v.id
 	AND start_at > max(%d, (SELECT coalesce(max(end_at), 0) FROM session WHERE video_id = v.id)))`
 
-// Event returns a stream's settings, or the zero value for any other video.
+// Event returns a stream's Event, or the zero value for any other video.
 func (c *Catalog) Event(ctx context.Context, uuid string) (Event, error) {
 	return readCached(ctx, c, &c.events, uuid, func(q state.Querier) (e Event, err error) {
 		if ok, err := hasEvents(ctx, q); err != nil || !ok {
@@ -189,7 +193,8 @@ func (c *Catalog) UpdateEvent(ctx context.Context, uuid string, e EventChange) e
 	return err
 }
 
-// command validates e and returns its command, which is nil if e is.
+// command validates e and returns the command that applies it to a stream. It returns nil if e is
+// nil.
 func (e *EventChange) command(uuid string) (*updateEvent, error) {
 	if e == nil {
 		return nil, nil
@@ -285,7 +290,7 @@ func (c *Catalog) putRemoteSchedules(ctx context.Context, videos []Video) error 
 		starts = slices.CompactFunc(starts, same)
 		starts = starts[:min(len(starts), MaxSchedules)]
 
-		// The URL identifies it, because a remote instance could claim a local stream's UUID.
+		// Look the video up by URL, because a remote instance could claim a local stream's UUID.
 		stored, err := c.VideoElsewhere(ctx, videos[i].Remote.URL)
 		var old Event
 		if err == nil {

@@ -108,7 +108,8 @@ var (
 	}
 )
 
-// Values of the kind column of the tally table (see tables).
+// Values of the kind column of the tally table, which counts videos overall, per account and per
+// channel (see tables).
 const (
 	tallyAll     = 0
 	tallyAccount = 1
@@ -118,9 +119,9 @@ const (
 // scope is the set of videos that a list draws from: all videos, or those of one account, one
 // channel or several channels.
 type scope struct {
-	kind       int
-	id         int64
-	channelIDs []int64 // channel IDs; nil to use id
+	kind       int     // tallyAll, tallyAccount or tallyChannel
+	id         int64   // of the account or channel
+	channelIDs []int64 // for several channels; nil to use id
 }
 
 // condition returns the scope's SQL condition, and the index that orders it by publication date.
@@ -137,8 +138,8 @@ func (s scope) condition() (sql, index string) {
 	return "", "video_published"
 }
 
-// class is a value of the video.class column, which packs a video's privacy, state, is_live and
-// nsfw (see tables), with the number of such videos in the scope.
+// class is a group of videos with the same privacy, state, is_live and nsfw. id is their value of
+// the video.class column (see tables), and n is the number of such videos in the scope.
 type class struct {
 	id, n int64
 }

@@ -44,7 +44,7 @@ type NewLive struct {
 
 	Event    *EventChange
 	Original *time.Time // as in VideoChange
-	Poster   *int64     // likewise
+	Poster   *int64     // as in VideoChange
 }
 
 // LiveChange is an update to a stream's live settings. Nil fields are left unchanged.

@@ -35,9 +35,9 @@ func (v *Video) ReplayMorePublic() bool {
 // stream's thumbnail outlives the broadcast and becomes visible if the stream is made public later.
 func (v *Video) AllowsFrameCapture() bool { return !v.IsLive || v.Privacy == Public }
 
-// tightenReplay returns the command that restricts v's pending replay when v's privacy changes to
-// next, and whether one is needed. The new setting is never more public than the owner's choice,
-// whatever privacy the stream gets later.
+// tightenReplay returns the command that restricts the privacy of v's next replay when v's own
+// privacy changes to next, and reports whether one is needed. The new setting is never more public
+// than the owner's choice, whatever privacy the stream gets later.
 func tightenReplay(v *Video, next Privacy) (updateLive, bool) {
 	l := v.Live
 	if l == nil || !l.ReplayExplicit || !v.Privacy.MorePublicThan(next) || !l.ReplayPrivacy.MorePublicThan(next) {
@@ -53,7 +53,8 @@ func tightenReplay(v *Video, next Privacy) (updateLive, bool) {
 	return updateLive{UUID: v.UUID, ReplayPrivacy: &setting}, true
 }
 
-// updateVideoV2 is updateVideo, and tightens a stream's pending replay in the same transaction.
+// updateVideoV2 is like updateVideo, and also restricts the privacy of a stream's next replay (see
+// tightenReplay) in the same transaction.
 type updateVideoV2 struct{ updateVideo }
 
 func (updateVideoV2) Kind() string { return "catalog.video.update/2" }

@@ -103,6 +103,8 @@ func (r release) Apply(tx *state.Tx) (any, error) {
 	return nil, err
 }
 
+// declaredByOtherNodes returns the SQL condition that a stream is declared by a node that is not in
+// nodes. It has one placeholder for each of them.
 func declaredByOtherNodes(nodes []string) string {
 	return `declared <> '' AND declared NOT IN (` + placeholders(len(nodes)) + `)`
 }

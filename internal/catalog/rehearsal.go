@@ -11,8 +11,9 @@ import (
 	"shoal/internal/media"
 )
 
-// RehearsalID returns the ID under which a stream's rehearsal is carried. Rehearsed media never
-// has the stream's own ID, so no output, cache or recording of the stream can contain it.
+// RehearsalID returns the stream ID for a stream's rehearsal, which is the encoder's media before
+// the owner presses Go live. That media never has the stream's own ID, so no output, cache or
+// recording of the stream can contain it.
 //
 // The function is its own inverse: given a rehearsal's ID, it returns the stream's.
 func RehearsalID(id media.LiveID) media.LiveID {
@@ -20,7 +21,7 @@ func RehearsalID(id media.LiveID) media.LiveID {
 	if err != nil {
 		return ""
 	}
-	for i := range 6 { // the version and variant come later
+	for i := range 6 { // leaves the UUID's version and variant bits intact
 		u[i] ^= 0xff
 	}
 	return media.LiveID(u.String())

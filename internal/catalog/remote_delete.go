@@ -136,6 +136,7 @@ func (c *Catalog) ForgetActorElsewhere(ctx context.Context, url string, except .
 	return c.prune(ctx, pruneRemote{Actor: url, Most: deleteBatchSize, But: except})
 }
 
+// prune proposes f until it matches no more videos, and returns how many were deleted.
 func (c *Catalog) prune(ctx context.Context, f pruneRemote) (n int, err error) {
 	for {
 		remaining, err := state.Get(ctx, c.reader, func(q state.Querier) ([]int64, error) {

@@ -16,8 +16,8 @@ CREATE TABLE elsewhere_found (
 
 const (
 	searchedStep = 7
-	// maxSearchedVideos limits those videos across all hosts, because anyone who can search can add
-	// more. The most recently added are kept.
+	// maxSearchedVideos limits the videos stored because of a search, across all hosts, because
+	// anyone who can search can add more. The most recently added are kept.
 	maxSearchedVideos = 2000
 )
 

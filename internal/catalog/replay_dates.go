@@ -7,7 +7,7 @@ import (
 	"shoal/cluster/state"
 )
 
-// ReplayDate says when a replay was made.
+// ReplayDate holds the times at which a replay was recorded and published.
 type ReplayDate struct {
 	Video     string // UUID
 	Recorded  time.Time

@@ -8,11 +8,13 @@ import (
 	"shoal/cluster/state"
 )
 
-// rolloverTables is schema version 12. A broadcast whose recording rolls over is a chain of sessions,
-// each with its own replay. Every session but the first has a row here.
+// rolloverTables is schema version 12. A long broadcast "rolls over": its recording so far becomes
+// a replay, and a new session continues it. The broadcast is thus a chain of sessions, each with
+// its own replay. Every session but the first has a row here.
 //
-// Only the first session is announced with a post. The triggers remember those posts for deletion,
-// because the older ones look at the last 20 sessions, which may all be continuations.
+// Only the first session is announced with a post. The triggers record those posts for deletion,
+// because the triggers of deletedActorTables record only the last 20 sessions, which may all be
+// continuations.
 const rolloverTables = `
 CREATE TABLE session_continuation (
 	session TEXT PRIMARY KEY REFERENCES session (uuid) ON DELETE CASCADE,
@@ -26,6 +28,7 @@ CREATE INDEX session_continuation_first ON session_continuation (first);
 CREATE TRIGGER continued_broadcast_hidden BEFORE UPDATE OF privacy ON video WHEN OLD.privacy = 1 AND NEW.privacy <> 1` + withdrawFirstSessions + `
 CREATE TRIGGER continued_broadcast_gone BEFORE DELETE ON video WHEN OLD.privacy = 1` + withdrawFirstSessions
 
+// withdrawFirstSessions is like withdrawBroadcasts, but skips sessions that continue another one.
 const withdrawFirstSessions = ` BEGIN
 	INSERT INTO withdrawn_broadcast SELECT OLD.uuid, uuid FROM session
 		WHERE video_id = OLD.id AND uuid NOT IN (SELECT session FROM session_continuation)
@@ -84,7 +87,7 @@ type Rollover struct {
 	Recording     Recording // of Session
 	Error         string    // why a part of the recording is missing
 	ReplayName    string    // as in EndSession
-	NoReplay      bool      // for Next, whatever the stream says
+	NoReplay      bool      // Next saves no replay, whatever the stream's setting
 }
 
 // rollOver ends a session and begins the next, and leaves the stream as it is.
@@ -189,8 +192,8 @@ func (r rollOver) begin(tx *state.Tx, v *Video, previous *Session) error {
 	return err
 }
 
-// RolledSessions lists the sessions of a stream that rolled over and still have their replay, oldest
-// first. It includes only broadcasts that lasted at least minLength, or have by now.
+// RolledSessions lists the sessions of a stream that rolled over and still have their replay,
+// oldest first. It omits broadcasts shorter than minLength; a running one is measured up to now.
 func (c *Catalog) RolledSessions(ctx context.Context, stream string, minLength time.Duration, now time.Time) ([]Session, error) {
 	return state.Get(ctx, c.reader, func(q state.Querier) ([]Session, error) {
 		if ok, err := hasContinuations(ctx, q); err != nil || !ok {
@@ -206,6 +209,7 @@ func (c *Catalog) RolledSessions(ctx context.Context, stream string, minLength t
 	})
 }
 
-// MaxReplayBytes returns the size at which a recording rolls over early, or 0 if there is none. It is
-// a quarter of the storage limit, so that deleting the oldest replay leaves most of the archive.
+// MaxReplayBytes returns the size at which a recording rolls over early, or 0 if there is none. It
+// is a quarter of the storage limit, so that deleting the oldest replay leaves most of the
+// recordings.
 func (l ReplayLimits) MaxReplayBytes() int64 { return max(l.MaxBytes/4, 0) }

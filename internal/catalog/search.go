@@ -11,8 +11,9 @@ import (
 
 // textTables is schema version 5, which extends the search index to tags and descriptions. Only the
 // start of a description is indexed, because the rest of a long one is usually credits, links and
-// terms, and every node stores the index. The whose column lets a local search skip the many remote
-// videos. The index is contentless, since the video table has the text.
+// terms, and every node stores the index. The column named "whose" marks a video as local or
+// remote, which lets a local search skip the many remote videos. The index is contentless, since
+// the video table has the text.
 var textTables = `
 DROP TRIGGER video_read;
 DROP TRIGGER video_forgotten;
@@ -38,8 +39,9 @@ func indexedColumns(row string) string {
 	return fmt.Sprintf(`%[1]s.id, %[1]s.name, %[1]s.tags, substr(%[1]s.description, 1, 500), CASE %[1]s.privacy WHEN 9 THEN 'others' ELSE 'ours' END`, row)
 }
 
-// foldedTextTables rebuilds the index from folded text. Rows are deleted by ID, so the index stays
-// consistent even if a later Unicode version folds their text differently.
+// foldedTextTables is schema version 11. It rebuilds the index from text whose case and accents are
+// folded (see state.SearchFold). Rows are deleted by ID, so the index stays consistent even if a
+// later Unicode version folds their text differently.
 const foldedTextTables = `
 DROP TRIGGER video_read;
 DROP TRIGGER video_forgotten;
@@ -60,6 +62,7 @@ END;
 ` + indexFoldedText + ` ORDER BY id;
 `
 
+// indexFoldedText inserts videos into the search index. A WHERE or ORDER BY clause follows it.
 const indexFoldedText = `INSERT INTO video_text (rowid, name, tags, description, whose)
 	SELECT id, search_fold(name), search_fold(tags), search_fold(substr(description, 1, 500)), CASE privacy WHEN 9 THEN 'others' ELSE 'ours' END FROM video`
 

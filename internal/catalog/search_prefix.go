@@ -7,7 +7,8 @@ import (
 	"shoal/cluster/state"
 )
 
-// termTables is a view of the words in video_text. It stores nothing.
+// termTables is schema version 13. It adds a view of the words in the search index, which stores
+// nothing.
 const termTables = `CREATE VIRTUAL TABLE video_term USING fts5vocab (video_text, instance);`
 
 // maxCompletions bounds the words that replace a prefix. Each costs a lookup, and slows every

@@ -32,14 +32,14 @@ func (s createSecret) Apply(tx *state.Tx) (any, error) {
 	return secret(context.Background(), tx, s.Name)
 }
 
-// resetSecrets ends all sessions and deletes the instance's secrets, except those named in Keep.
+// resetSecrets ends all logins and deletes the instance's secrets, except those named in Keep.
 type resetSecrets struct {
 	Keep []string `json:"keep"`
 }
 
 func (resetSecrets) Kind() string { return "catalog.secret.reset/1" }
 
-// ResetSecrets ends all sessions and deletes the instance's secrets, except those named in keep.
+// ResetSecrets ends all logins and deletes the instance's secrets, except those named in keep.
 // Secret creates new ones when they are next needed.
 func (c *Catalog) ResetSecrets(ctx context.Context, keep ...string) error {
 	_, err := c.proposer.Propose(ctx, resetSecrets{keep})

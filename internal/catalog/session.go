@@ -36,7 +36,8 @@ type EndSession struct {
 	Empty bool
 }
 
-// storedQuotaError is written to the replicated state by a released command, so it must not change.
+// storedQuotaError is the Session.Error of a broadcast that has no replay because the quota is used
+// up. A released command writes it to the replicated state, so it must not change.
 const storedQuotaError = "The quota is used up: delete replays that are not needed, switch replays off, or ask an admin for more."
 
 // ErrorMessage returns s.Error as it is shown to users.

@@ -11,7 +11,7 @@ import (
 type ReplayPart struct {
 	Video     string // UUID of the new video
 	Label     string // appended to the replay's name
-	Private   bool   // instead of the replay's privacy
+	Private   bool   // make the new video Private instead of copying the replay's privacy
 	Recording Recording
 }
 
@@ -24,10 +24,12 @@ func videoOfRecording(ctx context.Context, q state.Querier, session string) (Vid
 	return videoBy(ctx, q, `v.id = (SELECT video_id FROM recording WHERE session = ?)`, session)
 }
 
-// SplitReplay creates a video for each part, with the details, passwords and age of the replay that
-// uses kept.Session, and stores kept's dimensions and tracks for that replay. The parts' sizes are
-// deducted from it, so that a split never makes a storage limit delete anything. SplitReplay is
-// called by a Raft command, so its effect must not change once it is released.
+// SplitReplay splits a replay. kept describes the recording that stays in it, and each part becomes
+// a new video with the replay's details, passwords and age. The replay gets kept's dimensions and
+// tracks. The parts' sizes are deducted from its size, so that a split never makes a storage limit
+// delete anything.
+//
+// SplitReplay is called by a Raft command, so its effect must not change once it is released.
 func SplitReplay(tx *state.Tx, kept Recording, parts []ReplayPart) error {
 	replay, err := videoOfRecording(context.Background(), tx, kept.Session)
 	if err != nil {
@@ -48,6 +50,8 @@ func SplitReplay(tx *state.Tx, kept Recording, parts []ReplayPart) error {
 	return err
 }
 
+// create inserts the part's video and recording. session identifies the recording of the replay
+// that it is split from.
 func (p *ReplayPart) create(tx *state.Tx, replay Video, session string) error {
 	v, r, suffix := replay, &p.Recording, " ("+p.Label+")"
 	v.ID, v.UUID, v.Alias, v.Views, v.Access, v.Poster = 0, p.Video, "", 0, 0, 0

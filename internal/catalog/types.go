@@ -38,8 +38,8 @@ type Locality int
 
 // The values of Locality.
 const (
-	LocalOnly  Locality = iota // local only
-	RemoteOnly                 // remote only
+	LocalOnly  Locality = iota // the default
+	RemoteOnly                 // videos and channels of other instances
 	All
 )
 
@@ -203,7 +203,8 @@ type Remote struct {
 	// Found means that the video is stored because of a search, not a follow. Of the read methods,
 	// only VideoElsewhere sets it.
 	Found bool
-	// Schedules are a stream's start times, for PutElsewhere. Catalog.Event reads them.
+	// Schedules are a stream's start times, as input to PutElsewhere. Read methods leave them
+	// empty; use Catalog.Event.
 	Schedules []time.Time `json:"-"`
 }
 

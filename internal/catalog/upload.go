@@ -84,7 +84,7 @@ type NewUpload struct {
 	Original       time.Time
 	Poster         *int64 `json:"-"` // as in VideoChange
 
-	// These are for the node that processes the file.
+	// These options are for the node that processes the file. The catalog does not store them.
 	NameFromTags bool `json:",omitempty"` // the file's artist and title replace Name
 	AsMP3        bool `json:",omitempty"` // an audio file is stored as MP3 instead of AAC
 }

@@ -322,8 +322,9 @@ func (d deleteUser) Apply(tx *state.Tx) (any, error) {
 	return removed, err
 }
 
-// listRemoved lists the videos and recordings that deleting an account or channel would remove. It
-// returns ErrLiveRunning or ErrDeclared if one of its streams cannot be deleted.
+// listRemoved lists the videos and recordings that deleting an account or channel would remove.
+// column is "account_id" or "channel_id". It returns ErrLiveRunning or ErrDeclared if one of its
+// streams cannot be deleted.
 func listRemoved(tx *state.Tx, column string, id int64) (removed Removed, err error) {
 	var running, declared bool
 	if err := tx.QueryRow(`SELECT

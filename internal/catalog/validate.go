@@ -123,8 +123,8 @@ func (c *checker) line(what string, text *string, minimum, limit int) {
 // text does not need them.
 func isBidiControl(r rune) bool { return r >= 0x202A && r <= 0x202E || r >= 0x2066 && r <= 0x2069 }
 
-// characters rejects invalid UTF-8, and control characters other than those in allowed. They cannot
-// be displayed, and other machines and the state's own checks would alter them.
+// characters rejects invalid UTF-8, and control characters other than those in allowed. Such
+// characters cannot be displayed, and would not survive encoding and federation unchanged.
 func (c *checker) characters(what, text, allowed string) {
 	if !utf8.ValidString(text) {
 		c.fail("The %s is not valid UTF-8: type it again.", what)

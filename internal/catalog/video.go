@@ -25,7 +25,7 @@ type VideoChange struct {
 	Comments    *int
 	Download    *bool
 	ChannelID   *int64
-	Original    *time.Time // the zero time for none
+	Original    *time.Time // original publication date; the zero time for none
 	Aspect      *int64
 	Poster      *int64
 	// PasswordHashes replace the video's passwords. They are kept only while the privacy is Protected.

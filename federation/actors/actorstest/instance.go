@@ -92,7 +92,7 @@ func (i *Instance) Give(url string, doc any) {
 	i.Document(strings.TrimPrefix(url, i.URL), activitypub.MediaActivity, doc)
 }
 
-// Document serves doc at path with the content type kind.
+// Document serves doc at path with the given content type.
 func (i *Instance) Document(path, contentType string, doc any) {
 	i.Handle(path, func(w http.ResponseWriter, _ *http.Request) { write(w, contentType, doc) })
 }

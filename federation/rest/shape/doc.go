@@ -2,4 +2,8 @@
 // PeerTube 6.3 field for field, and Shoal's own are served under /api/v1/shoal/. Package
 // internal/api/schema uses the struct tags to validate requests and to generate the OpenAPI
 // document.
+//
+// A type whose name ends in Extra holds Shoal's additions to a PeerTube type, under the JSON key
+// "shoal". A type whose name starts with Noticed is the part of a notification that describes its
+// subject.
 package shape

@@ -43,7 +43,8 @@ type Video struct {
 	VideoBase
 	Account Actor `json:"account"`
 	Channel Actor `json:"channel"`
-	// In results of a search index, whose videos are not embedded from this instance.
+	// EmbedURL is set only in the results of a search index, whose videos are embedded from other
+	// instances.
 	EmbedURL string `json:"embedUrl,omitempty" format:"uri"`
 	// These three are set only in lists for users who can manage the video.
 	State          *Constant `json:"state,omitempty"`

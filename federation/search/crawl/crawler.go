@@ -34,7 +34,8 @@ type Client interface {
 type Plan struct {
 	Origins  map[string]string // scheme://host by host
 	Interval time.Duration     // from the end of a pass to the start of the next
-	// Partial means that more instances may follow, so others are hidden but not deleted.
+	// Partial means that Origins may be incomplete, because the list of instances has not been
+	// downloaded. Indexed instances that are not in Origins are then hidden but not deleted.
 	Partial bool
 }
 
@@ -43,7 +44,7 @@ type Options struct {
 	Index  *index.Index
 	Client Client
 	Plan   func(context.Context) (*Plan, error)
-	// HasRoom reports whether the disk has room. Without it, the crawler only deletes.
+	// HasRoom reports whether the disk has room. While it has none, the crawler only deletes.
 	HasRoom func() bool
 	Log     *slog.Logger
 }
@@ -168,6 +169,7 @@ func (c *Crawler) Run(ctx context.Context) error {
 	}
 }
 
+// addInstances creates an index entry and a task for each instance that is new in the plan.
 func (c *Crawler) addInstances(ctx context.Context, plan *Plan) error {
 	var missing []string
 	c.mu.Lock()
@@ -223,6 +225,7 @@ func (c *Crawler) claim(plan *Plan, hasRoom bool) (claimed []task, wait time.Dur
 	return claimed, wait
 }
 
+// dueAt returns the time of the task's next step. An idle instance is due when its next pass is.
 func (t *task) dueAt(interval time.Duration) time.Time {
 	if next := t.Finished.Add(interval); !t.Running && !t.requested && t.hasAllDetails && next.After(t.NotBefore) {
 		return next

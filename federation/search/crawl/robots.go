@@ -18,6 +18,7 @@ var robotsLine = regexp.MustCompile(`(?i)^(?:user-agent\s*:\s*([^\s#]+)|((?:dis)
 // applies: it rejects a whole file for one invalid line, contrary to RFC 9309, section 2.3.1.5, and
 // its memory grows with the number of agents times the number of rules.
 func parseRobots(body []byte) *robotstxt.Group {
+	// own collects the rules for Agent, and general those for "*".
 	var own, general strings.Builder
 	var named, inOwn, inGeneral, inRules bool
 	text := strings.TrimPrefix(string(body), "\ufeff")

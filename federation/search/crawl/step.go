@@ -19,7 +19,8 @@ import (
 const Agent = "ShoalSearch"
 
 const (
-	// requestInterval is a fifth of the rate that PeerTube allows by default: 50 requests in 10 s.
+	// requestInterval is the minimum time between requests to an instance. It uses a fifth of
+	// PeerTube's default rate limit, which is 50 requests in 10 s.
 	requestInterval = time.Second
 	maxCrawlDelay   = time.Hour
 	requestTimeout  = 30 * time.Second
@@ -79,6 +80,7 @@ func (c *Crawler) step(ctx context.Context, s *site) (err error) {
 	return c.o.Index.SaveProgress(ctx, s.Instance)
 }
 
+// delay returns the time to wait between requests, which robots.txt can increase.
 func (s *site) delay() time.Duration {
 	if s.robots == nil {
 		return requestInterval
@@ -90,6 +92,8 @@ func (s *site) succeeded() {
 	s.Failures, s.FailingSince, s.Error, s.Throttled = 0, time.Time{}, "", false
 }
 
+// backOff records a failure and schedules a retry with exponential backoff. It deletes the items of
+// an instance that has failed for maxFailureAge.
 func (c *Crawler) backOff(ctx context.Context, s *site, cause error) error {
 	now := time.Now()
 	if s.Failures == 0 {
@@ -133,6 +137,7 @@ func (c *Crawler) readRobots(ctx context.Context, s *site) error {
 	return nil
 }
 
+// get fetches a path from an instance, or returns errDisallowed if robots.txt forbids it.
 func (c *Crawler) get(ctx context.Context, s *site, path string) ([]byte, error) {
 	if !s.robots.Test(path) {
 		return nil, errDisallowed
@@ -146,7 +151,8 @@ func (c *Crawler) get(ctx context.Context, s *site, path string) ([]byte, error)
 	return res.Body, nil
 }
 
-// fetchPage returns an empty page for a list that the instance does not offer to this crawler.
+// fetchPage fetches the next page of the current list. It returns an empty page if robots.txt
+// forbids the list, or if the instance has no list of channels or playlists.
 func (c *Crawler) fetchPage(ctx context.Context, s *site) (page sepia.Page, err error) {
 	body, err := c.get(ctx, s, fmt.Sprintf("/api/v1/%s?%s&start=%d&count=%d", s.Kind, listQueries[s.Kind], s.Start, pageSize))
 	if s.Kind == sepia.Videos {
@@ -200,8 +206,8 @@ func (c *Crawler) readPage(ctx context.Context, s *site) error {
 	return nil
 }
 
-// store skips invalid items, and those of other instances, which PeerTube includes in its lists
-// of channels and playlists.
+// store adds a page's items to the index. It skips invalid items, and those of other instances,
+// which PeerTube includes in its lists of channels and playlists.
 func (c *Crawler) store(ctx context.Context, s *site, items []json.RawMessage) error {
 	var entries []index.Entry
 	for _, data := range items {
@@ -211,7 +217,7 @@ func (c *Crawler) store(ctx context.Context, s *site, items []json.RawMessage) e
 		}
 		e := index.Entry{Item: item}
 		if v, ok := item.(*sepia.Video); ok {
-			if time.Until(v.PublishedAt) > 24*time.Hour { // it would stay the newest
+			if time.Until(v.PublishedAt) > 24*time.Hour { // a future date would keep it first among the newest
 				continue
 			}
 			if e.Incomplete, err = c.keepDetails(ctx, s, v); err != nil {
@@ -223,7 +229,8 @@ func (c *Crawler) store(ctx context.Context, s *site, items []json.RawMessage) e
 	return c.o.Index.Put(ctx, s.ID, s.Kind, s.Pass, entries)
 }
 
-// keepDetails copies what lists omit from the stored video, and reports whether it must be fetched.
+// keepDetails copies the tags and the full description, which lists omit, from the stored video to
+// v. It reports whether they must be fetched because they are missing or outdated.
 func (c *Crawler) keepDetails(ctx context.Context, s *site, v *sepia.Video) (incomplete bool, err error) {
 	old, incomplete, err := c.o.Index.Video(ctx, s.ID, v.UUID)
 	if old == nil {

@@ -86,12 +86,14 @@ func (f *filter) addVideoFilters(q *sepia.Query) {
 	}
 }
 
+// require adds the condition that an item has one of the terms. With no terms it does nothing.
 func (f *filter) require(oneOf ...string) {
 	if len(oneOf) > 0 {
 		f.required = append(f.required, oneOf)
 	}
 }
 
+// requireFlag requires the term if set is true, and excludes it otherwise.
 func (f *filter) flag(term string, set bool) {
 	if set {
 		f.require(term)
@@ -100,7 +102,8 @@ func (f *filter) flag(term string, set bool) {
 	}
 }
 
-// between narrows a range by its buckets, and checks the exact value in the rows that remain.
+// requireRange limits a column to the range from minimum to limit, inclusive. The facets of the
+// buckets that cover the range narrow the search first, and SQL checks the exact value.
 func (f *filter) between(column string, minimum, limit, firstBucket, lastBucket int64) {
 	buckets := []int64{firstBucket}
 	for b := firstBucket + 1; b <= lastBucket; b++ {

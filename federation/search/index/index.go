@@ -25,8 +25,12 @@ const Version = 2
 // Readers is the number of searches that run at once.
 const Readers = 3
 
-// Ranking reads only item, whose rows are small. A repeated crawl of an unchanged item writes only source.
-// popular repeats the rows of text that have at least popularBucket views, with shorter posting lists.
+// schema creates the tables. An item (a video, channel or playlist) has a row in each of these:
+// document holds its JSON; item holds the few columns that ranking reads; source holds its crawl
+// state, and is the only row written when a crawl finds it unchanged; text holds its search terms.
+//
+// popular repeats the rows of text whose viewsBucket is at least popularBucket. Its posting lists
+// (the IDs that match each term) are much shorter. total counts the items per instance and kind.
 const schema = `
 CREATE TABLE meta (name TEXT PRIMARY KEY, value TEXT NOT NULL);
 CREATE TABLE instance (id INTEGER PRIMARY KEY, host TEXT NOT NULL UNIQUE, progress TEXT NOT NULL);
@@ -42,6 +46,7 @@ CREATE VIRTUAL TABLE text USING ` + fullText + `;
 CREATE VIRTUAL TABLE popular USING ` + fullText + `;
 `
 
+// fullText defines an FTS5 table that stores only which rows contain each term.
 const fullText = `fts5 (terms, content = '', contentless_delete = 1, detail = none, tokenize = "ascii tokenchars '_'")`
 
 // An item's ID consists of its kind, its age, its instance and a sequence number, from the highest

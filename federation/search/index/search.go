@@ -18,7 +18,8 @@ import (
 const (
 	// MaxResults is the largest total, and the end of the last page.
 	MaxResults = 1000
-	// extraCandidates is the size of each group that is ranked beside the newest matches.
+	// extraCandidates is how many title matches, and how many most viewed matches, are ranked in
+	// addition to the newest matches. See collect.
 	extraCandidates = 300
 	// popularBucket is the lowest viewsBucket that counts as popular: 256 views.
 	popularBucket = 4
@@ -27,6 +28,7 @@ const (
 // ErrSort is returned for an unknown sort field.
 var ErrSort = errors.New("sort must be match, name, displayName, duration, createdAt, publishedAt, originallyPublishedAt, views or likes, with - for descending order")
 
+// candidate is a matching item that takes part in the ranking.
 type candidate struct {
 	id, document int64
 	record
@@ -40,7 +42,7 @@ func byName(a, b *candidate) int {
 }
 func byViews(a, b *candidate) int { return cmp.Compare(a.views, b.views) }
 
-// sorts are in ascending order.
+// sorts maps each sort field to a comparison for ascending order.
 var sorts = map[string]comparison{
 	"match":                 func(a, b *candidate) int { return cmp.Compare(a.score, b.score) },
 	"publishedAt":           func(a, b *candidate) int { return cmp.Compare(b.id, a.id) },
@@ -150,7 +152,8 @@ func (s *search) addMostViewed(terms []string, lowest int64, limit int) error {
 	return nil
 }
 
-// add makes candidates of the newest or oldest matches in a full-text table, and returns how many it found.
+// addCandidates adds the newest or oldest matches in a full-text table, and returns how many it
+// found.
 func (s *search) add(table string, terms []string, limit int, oldest bool) (n int, err error) {
 	order := "ASC"
 	if oldest {

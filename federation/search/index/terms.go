@@ -13,13 +13,14 @@ import (
 	"shoal/federation/search/sepia"
 )
 
-// The full-text table has three types of term: words, words of the title with this prefix, and
-// facets, which encode attributes such as the language. Separate title terms have much shorter
-// posting lists than a column filter would read.
+// titlePrefix marks the words of a title. The full-text table has three types of term: words, title
+// words with this prefix, and facets, which encode attributes such as the language. Looking up a
+// title term reads far fewer rows than filtering by a title column would.
 const titlePrefix = "_"
 
-// splitWords splits text into folded words without a plural s. Scripts without spaces yield
-// overlapping pairs of characters; with singles, each of their characters is also a word.
+// splitWords splits text into words, folded by state.SearchFold and without a plural s. Scripts
+// without spaces, such as Chinese, yield overlapping pairs of characters. If singles is true, each
+// of their characters is also a word.
 func splitWords(text string, singles bool) []string {
 	var all []string
 	separator := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsNumber(r) && !unicode.IsMark(r) }
@@ -66,12 +67,14 @@ func hash(text string) uint64 {
 	return h.Sum64()
 }
 
-// facet returns the term of an attribute. As terms, filters are intersected with the words inside
-// the full-text index, before the number of candidates is limited.
+// facet returns the search term that stands for an attribute with a value, such as language=en.
+// Because filters are terms, the full-text index applies them before it limits the number of
+// candidates.
 func facet(name, value string) string {
 	return "__" + strconv.FormatUint(hash(name+"="+state.SearchFold(value)), 36)
 }
 
+// numberFacet is like facet for a numeric value.
 func numberFacet(name string, n int64) string {
 	return "__" + name + "_" + strconv.FormatUint(uint64(n), 10)
 }
@@ -89,6 +92,7 @@ func viewsBucket(views int64) int64 {
 	return int64(min(bits.Len64(uint64(views)>>1)/2, maxViewsBucket))
 }
 
+// durationBucket groups durations by powers of two.
 func durationBucket(seconds int64) int64 {
 	return int64(min(bits.Len64(uint64(seconds)), maxDurationBucket))
 }
@@ -104,6 +108,7 @@ type record struct {
 	terms                  string
 }
 
+// newRecord extracts an item's ranking columns and search terms.
 func newRecord(instance int64, kind sepia.Kind, item sepia.Item) record {
 	var r record
 	var text []string

@@ -35,6 +35,7 @@ type batch struct {
 	err        error
 }
 
+// update runs f in a batch, and then writes the batch's search terms and the change in item count.
 func (x *Index) update(ctx context.Context, instance int64, kind sepia.Kind, f func(*batch)) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -78,7 +79,7 @@ func (b *batch) exec(query string, args ...any) (id int64) {
 	return id
 }
 
-// row scans a query's first row and reports whether there is one.
+// scanRow scans a query's first row and reports whether there is one.
 func (b *batch) row(query string, args []any, dst ...any) bool {
 	s := b.prepare(query)
 	if b.err != nil {
@@ -118,6 +119,8 @@ func (b *batch) deleteTerms(item int64) {
 	delete(b.records, item)
 }
 
+// put adds or updates an item, and rewrites only the rows whose content has changed. It skips an
+// item that cannot be stored.
 func (b *batch) put(e Entry, pass int64) {
 	data, err := json.Marshal(e.Item)
 	if err != nil { // a date outside the years 0 to 9999
@@ -216,7 +219,8 @@ func (x *Index) NextIncomplete(ctx context.Context, instance int64) (*sepia.Vide
 	return v, err
 }
 
-// video uses the writer's connection, so that crawling never takes one away from searches.
+// queryVideo returns the video that where selects, or nil. It uses the writer's connection, so that
+// crawling never takes one away from searches.
 func (x *Index) video(ctx context.Context, where string, args ...any) (v *sepia.Video, incomplete bool, err error) {
 	err = each(ctx, x.writer, func(rows *sql.Rows) error {
 		var data []byte

@@ -16,7 +16,8 @@ import (
 
 const (
 	sampleInterval = 2 * time.Second
-	// saveInterval spares SD cards. It is also how much is lost if every node loses power.
+	// saveInterval is long to limit writes to SD cards. It is also how much history is lost if
+	// every node loses power.
 	saveInterval = 10 * time.Minute
 	retryDelay   = 30 * time.Second
 	saveTimeout  = 2 * time.Second
@@ -24,7 +25,7 @@ const (
 	maxAge = 24 * time.Hour
 )
 
-// Options are the collaborators of a Recorder.
+// Options holds the dependencies of a Recorder.
 type Options struct {
 	Proposer state.Proposer
 	Reader   state.Reader
@@ -34,13 +35,13 @@ type Options struct {
 	Viewers func(video string) int
 	// Leads reports whether this node is the leader.
 	Leads func() bool
-	// Now returns the time in which broadcasts are dated. It defaults to time.Now.
+	// Now returns the cluster's time, which also dates broadcasts. It defaults to time.Now.
 	Now func() time.Time
 	Log *slog.Logger
 }
 
 // Recorder samples the audience of running broadcasts. Every node keeps the counts in memory until
-// they are saved, and only the leader saves them, so a failed node takes none with it.
+// they are saved, and only the leader saves them, so no counts are lost when one node fails.
 type Recorder struct {
 	o     Options
 	index uint64 // of the state that open was read from
@@ -50,9 +51,10 @@ type Recorder struct {
 	unsaved map[string]*batch // by session
 }
 
+// batch holds the unsaved counts of one broadcast.
 type batch struct {
 	counts Counts
-	due    time.Time
+	due    time.Time // of the next attempt to save
 	ended  bool
 }
 
@@ -93,6 +95,8 @@ func (r *Recorder) pending(session string) Counts {
 	return nil
 }
 
+// sample records the current viewers of every running broadcast. It makes the counts of a broadcast
+// that has ended due at once.
 func (r *Recorder) sample(ctx context.Context, now time.Time) {
 	if index := r.o.Reader.Index(); index != r.index {
 		if open, err := r.o.Sessions(ctx); err == nil { // otherwise the next sample tries again
@@ -122,6 +126,7 @@ func (r *Recorder) sample(ctx context.Context, now time.Time) {
 	}
 }
 
+// flush saves the batches that are due, and drops the counts that are saved or older than maxAge.
 func (r *Recorder) flush(ctx context.Context, now time.Time) {
 	r.mu.Lock()
 	batches := maps.Clone(r.unsaved)
@@ -144,7 +149,8 @@ func (r *Recorder) flush(ctx context.Context, now time.Time) {
 	}
 }
 
-// save returns the last minute that is in the replicated state. The leader first proposes counts.
+// save proposes counts if this node is the leader, and otherwise checks which of them the leader
+// has saved. It returns the last minute that is in the replicated state.
 func (r *Recorder) save(ctx context.Context, session string, counts Counts) (through int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, saveTimeout)
 	defer cancel()
@@ -152,7 +158,7 @@ func (r *Recorder) save(ctx context.Context, session string, counts Counts) (thr
 	if !r.o.Leads() {
 		saved, err := load(ctx, r.o.Reader, session, minutes[0])
 		for minute, viewers := range saved {
-			if viewers >= counts[minute] { // the leader may have saved it before its end
+			if viewers >= counts[minute] { // if lower, it was saved before the minute was over
 				through = max(through, minute)
 			}
 		}

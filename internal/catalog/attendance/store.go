@@ -15,8 +15,9 @@ func Register(reg *state.Registry) {
 	reg.AddSince(6, save{})
 }
 
-// A session's rows last as long as its recording or, without one, as the session. A replay outlives
-// the session row when its permanent stream is deleted, so there is no foreign key.
+// tables is schema version 1. A broadcast's rows are deleted with its recording or, if it has none,
+// with its session. A replay outlives the session row when its permanent stream is deleted, so
+// there is no foreign key.
 const tables = `
 CREATE TABLE attendance (
 	session TEXT NOT NULL,
@@ -37,6 +38,7 @@ type Counts map[int64]int
 
 func minuteOf(t time.Time) int64 { return t.Unix() / 60 }
 
+// load returns a broadcast's saved counts, starting at the minute from.
 func load(ctx context.Context, r state.Reader, session string, from int64) (Counts, error) {
 	counts := Counts{}
 	err := state.TableReader(r, "attendance").Read(ctx, func(q state.Querier) error {
@@ -51,7 +53,8 @@ func load(ctx context.Context, r state.Reader, session string, from int64) (Coun
 	return counts, err
 }
 
-// save merges counts by their maximum, so any node may repeat it.
+// save is the command that stores counts. It keeps the higher value for each minute, so it is safe
+// to repeat.
 type save struct {
 	Session string     `json:"session"`
 	Counts  [][2]int64 `json:"counts"` // minute and viewers

@@ -42,7 +42,7 @@ type Auth struct {
 	hasher    *hasher
 	dummySalt []byte // salt for the dummy hash of an unknown user
 	logins    *throttle
-	unlocks   *throttle
+	unlocks   *throttle // of video passwords
 	sessions  sessionCache
 	mediaKey  atomic.Pointer[cachedSecret] // signs media tokens
 	metrics   metrics

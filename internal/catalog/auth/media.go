@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// mediaExpiryStep is what a token's expiry is rounded up to, so that a page that polls keeps
-	// its URLs.
+	// A token's expiry is rounded up to a multiple of mediaExpiryStep, so that a page that polls
+	// gets the same media URLs each time.
 	mediaExpiryStep = 5 * time.Minute
 	maxMediaTTL     = 7 * 24 * time.Hour
 	// A token is its expiry in Unix seconds, optionally a user ID, and the first half of an
@@ -68,7 +68,7 @@ func (a *Auth) issueMediaToken(ctx context.Context, v *catalog.Video, user int64
 }
 
 // CheckMediaToken returns nil if a token opens a video's media, ErrMediaToken if it does not, or an
-// error from the catalog. It answers from memory until the state changes.
+// error from the catalog. Its lookups are cached until the state changes.
 func (a *Auth) CheckMediaToken(ctx context.Context, v *catalog.Video, token string) error {
 	t, ok := parseMediaToken(token)
 	if !ok {

@@ -11,8 +11,9 @@ const (
 	accessCookie  = "shoal_access"
 	refreshCookie = "shoal_refresh"
 	// plainSuffix names the copies of both cookies that are set over plain HTTP. A node on a local
-	// network serves HTTP and HTTPS on one host. After a login over HTTPS, a browser neither sends the
-	// Secure cookies over HTTP nor lets HTTP replace them, so no login there would work.
+	// network serves HTTP and HTTPS on one host. After a login over HTTPS, a browser neither sends
+	// the Secure cookies over HTTP nor lets HTTP replace them, so without the copies, logging in
+	// over HTTP would fail.
 	plainSuffix = "_http"
 	// refreshPath is the only path that the refresh cookie is sent to.
 	refreshPath = "/api/v1/shoal/session"

@@ -32,7 +32,7 @@ var (
 	// addressBackoff applies to one address across all names. A whole venue may share that address.
 	addressBackoff = backoffPolicy{free: 20, decay: time.Minute}
 	// siteBackoff applies to all the addresses that one ISP customer may have, across all names.
-	// With IPv6 that is 65,536 networks, each with its own allowance.
+	// With IPv6 that is 65,536 networks, each of which would otherwise get its own allowance.
 	siteBackoff = backoffPolicy{free: 100, decay: time.Minute}
 )
 
@@ -45,7 +45,8 @@ const (
 	maxEntries = 8192
 )
 
-// policy holds the allowances of a throttle.
+// policy holds a throttle's backoff for each way of grouping failures (see pairBackoff and the
+// variables that follow it).
 type policy struct {
 	pair, underAttack, address, site backoffPolicy
 	attackThreshold                  float64
@@ -113,7 +114,7 @@ func newThrottle(p policy) *throttle {
 // attempts are all counted. The caller must report any outcome other than failure.
 type attempt struct {
 	throttle                  *throttle
-	pair, address, site, name uint64
+	pair, address, site, name uint64 // keys in the throttle's tables
 }
 
 // begin starts an attempt, or returns how long the client must wait first.

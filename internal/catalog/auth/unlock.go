@@ -59,7 +59,8 @@ func (a *Auth) AccessKey(ctx context.Context, v *catalog.Video) (string, error) 
 	return a.accessKey(ctx, hashes)
 }
 
-// accessKey signs the hashes, which get a new salt whenever a password is set.
+// accessKey derives the key from a video's password hashes. They get a new salt whenever a password
+// is set, so the key changes too.
 func (a *Auth) accessKey(ctx context.Context, hashes []string) (string, error) {
 	if len(hashes) == 0 {
 		return "", nil

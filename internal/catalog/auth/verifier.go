@@ -40,14 +40,15 @@ func (vs *verifiers) get(hashes []string) *verifier {
 	return v
 }
 
-// verifier checks one video's passwords for a crowd. Argon2 takes 0.2 s on a Raspberry Pi, so each
-// correct password is hashed once and then recognized by an HMAC that exists only in memory. Once
-// all of them are known, wrong passwords need no hashing either.
+// verifier checks one video's passwords for many viewers at once. Argon2 takes 0.2 s on a Raspberry
+// Pi, so each correct password is hashed once and then recognized by an HMAC that exists only in
+// memory. Once all of them are known, wrong passwords need no hashing either.
 type verifier struct {
-	key       []byte
-	passwords int
+	key       []byte // for the HMACs
+	passwords int    // number of distinct passwords
 	// A throttle counts an attempt as failed until it ends. These semaphores keep few attempts open
-	// at a time, so that 300 simultaneous correct passwords do not look like guessing.
+	// at a time, so that 300 simultaneous correct passwords do not look like guessing. hashing
+	// admits the attempts that need Argon2, and cached those that do not.
 	hashing, deciding chan struct{}
 
 	mu              sync.Mutex
@@ -55,8 +56,9 @@ type verifier struct {
 	verifiedChanged chan struct{}   // closed and replaced when verified grows
 }
 
-// check waits for its turn and returns the result of attempt. It passes attempt a function that
-// reports whether the password is correct, and that calls hash only if the cache cannot tell.
+// check waits for a free slot, calls attempt and returns its result. attempt receives a function
+// that reports whether the password is correct. That function uses the cache if it can, and
+// otherwise calls verifySlowly.
 func (v *verifier) check(ctx context.Context, password string, attempt func(verify func() (bool, error)) error, hash func() (bool, error)) error {
 	mac := hmac.New(sha256.New, v.key)
 	mac.Write([]byte(password))
@@ -88,6 +90,8 @@ func (v *verifier) check(ctx context.Context, password string, attempt func(veri
 	}
 }
 
+// lookup reports whether the password with an HMAC is correct. known is false if only hashing can
+// tell. changed is closed when another password has been verified.
 func (v *verifier) lookup(digest string) (correct, known bool, changed <-chan struct{}) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

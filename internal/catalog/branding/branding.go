@@ -21,7 +21,7 @@ import (
 	"shoal/internal/catalog/siteconfig"
 )
 
-// Prefix is the path of the files.
+// Prefix is the URL path under which the logo, icon and style sheet are served.
 const Prefix = "/brand/"
 
 // The names of the settings in siteconfig.
@@ -96,6 +96,7 @@ func Tagline(s catalog.Settings) string {
 	return s.Short
 }
 
+// withFiles returns a copy of b with its logo, icon and style sheet generated and their paths set.
 func (b Brand) withFiles() *Brand {
 	b.files = map[string][]byte{}
 	add := func(name, ext string, content []byte) string {
@@ -127,7 +128,7 @@ func (b Brand) withFiles() *Brand {
 	return &b
 }
 
-// monogram draws the first letter of a name.
+// monogram returns an SVG icon that shows the first letter or digit of a name.
 func monogram(name string, background color.RGBA) []byte {
 	var initial string
 	for _, r := range name {

@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// The least contrast of text and of controls with their background (WCAG 2.2, 1.4.3 and 1.4.11).
+// The minimum contrast ratios of text and of controls against their background (WCAG 2.2, 1.4.3 and
+// 1.4.11).
 const (
 	textContrast    = 4.5
 	controlContrast = 3
@@ -61,7 +62,8 @@ func textOn(background color.RGBA) color.RGBA {
 	return black
 }
 
-// withContrast mixes just enough black or white into c to give it a contrast with the background.
+// withContrast mixes just enough black or white into c to reach the minimum contrast ratio against
+// the background.
 func withContrast(c, background color.RGBA, minimum float64) color.RGBA {
 	target := textOn(background)
 	for part := range 100 {

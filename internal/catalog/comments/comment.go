@@ -56,7 +56,8 @@ func (r *Store) Put(ctx context.Context, n NewComment) (Comment, error) {
 	return state.Do[Comment](ctx, r.proposer, c)
 }
 
-// putComment inserts a comment, or updates a remote one.
+// putComment inserts a comment, or updates a remote one. Who is the author's key (see Author.key),
+// and Letter is NewComment.Activity.
 type putComment struct {
 	Video   string `json:"video"`
 	ReplyTo int64  `json:"replyTo,omitempty"`

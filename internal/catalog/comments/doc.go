@@ -7,5 +7,8 @@
 // comment that is not forwarded. This package's tables must therefore be registered after the
 // catalog's.
 //
+// In table, command and field names, a "remark" is a comment, and a "letter" is a remote activity
+// that is kept for forwarding.
+//
 // The package does no network I/O. Callers are responsible for authorization.
 package comments

@@ -86,7 +86,7 @@ type Filter struct {
 	Search      string // substring of the text, the author's name or the video's name
 	Author      string // substring of the author's name or display name
 	Title       string // substring of the video's name
-	OldestFirst bool   // oldest first
+	OldestFirst bool   // the default is newest first
 	Start       int
 	Count       int // 1 to 100; 0 for 15
 }
@@ -178,6 +178,7 @@ func (r *Store) Letter(ctx context.Context, id int64) (body []byte, err error) {
 	return body, err
 }
 
+// columns are scanned by scanComment, which also expects the two reply counts.
 const columns = `r.id, r.video, r.thread, r.reply_to, r.state, r.name, CASE r.host WHEN '' THEN '' ELSE r.who END,
 	coalesce((SELECT o.display FROM account o WHERE r.host = '' AND o.name = r.name), r.display), coalesce(r.url, ''), r.approval, r.created, r.updated, r.text,
 	coalesce((SELECT o.id FROM account o WHERE r.host = '' AND o.name = r.name), 0)`
@@ -190,6 +191,7 @@ const replyCountColumns = `, CASE r.thread WHEN r.id THEN (SELECT count(*) FROM 
 // scanner is a row to scan.
 type scanner = state.Row
 
+// scanComment scans columns and the reply counts, followed by any extra columns.
 func scan(s scanner, extra ...any) (c Comment, err error) {
 	var created, updated int64
 	err = s.Scan(append([]any{
@@ -200,10 +202,13 @@ func scan(s scanner, extra ...any) (c Comment, err error) {
 	return c, err
 }
 
+// commentBy is like queryComment, for use in commands.
 func commentBy(tx *state.Tx, where string, args ...any) (Comment, error) {
 	return commentOf(context.Background(), tx, where, args...)
 }
 
+// queryComment returns the comment that matches an SQL condition, without its reply counts, or
+// ErrNotFound.
 func commentOf(ctx context.Context, q state.Querier, where string, args ...any) (Comment, error) {
 	return state.One(ctx, q, "comment", ErrNotFound, func(s scanner) (Comment, error) { return scan(s) }, `SELECT `+columns+`, 0, 0 FROM remark r WHERE `+where, args...)
 }

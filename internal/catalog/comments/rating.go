@@ -65,8 +65,8 @@ func (p putRating) Apply(tx *state.Tx) (any, error) {
 	if err != nil || previous.Value == p.Value {
 		return Change{previous, previous}, err
 	}
-	// Consume the undo record, because PeerTube reuses one activity ID for an actor's ratings of a
-	// video.
+	// If the rating was undone before it arrived, ignore it. Delete the undo record too, because
+	// PeerTube reuses one activity ID for an actor's ratings of a video.
 	if p.Activity != "" {
 		undone, err := tx.Exec(`DELETE FROM remark_undone WHERE what = ? AND who = ? AND at >= ?`, p.Activity, p.Who, oldestRetraction(tx))
 		if err != nil || undone > 0 {

@@ -1,5 +1,6 @@
 // Package expiry deletes old notifications, unanswered registration requests and moderation log
-// entries. It goes by their measured age, so that a wrong clock deletes nothing early.
+// entries. It uses their measured age (see clock.Ages) instead of their dates, so that a wrong
+// clock deletes nothing early.
 package expiry
 
 import (
@@ -23,8 +24,8 @@ const (
 
 // table describes rows that expire. Their IDs only grow.
 type table struct {
-	name, date string
-	filter     string // a part of the remove command, so it must not change
+	name, date string // of the table, and of its timestamp column
+	filter     string // SQL condition; the remove command uses it, so it must not change
 	maxAge     time.Duration
 }
 
@@ -62,7 +63,7 @@ type Job struct {
 	Log      *slog.Logger
 }
 
-// Run works until ctx ends.
+// Run deletes expired rows periodically until ctx ends.
 func (j *Job) Run(ctx context.Context) error {
 	for range retry.Poll(ctx, interval) {
 		if err := j.expire(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, state.ErrNotYet) {
@@ -75,7 +76,8 @@ func (j *Job) Run(ctx context.Context) error {
 	return nil
 }
 
-// group is a table's rows of one day, which expire together with the last of them.
+// group holds the rows of one table that were written on one day. They expire together, when the
+// newest does.
 type group struct {
 	table
 	lastID int64

@@ -1,4 +1,4 @@
-// Package library answers the questions that precede every media request: whether the video exists,
+// Package library provides the lookups that every media request needs: whether the video exists,
 // whether it is public or the request's token grants access, and which recordings it consists of.
 //
 // Results are cached until the replicated state changes. The package never learns a viewer's

@@ -84,6 +84,8 @@ func (s *Store) Revoke(ctx context.Context, accessHash string) error {
 	return nil
 }
 
+// commitLogin commits a login or logout. It ends the login instead if the user's credential is no
+// longer valid.
 func (s *Store) commitLogin(ctx context.Context, l login) error {
 	if l.LoggedOut {
 		return s.Catalog.Revoke(ctx, l.Token.AccessHash)

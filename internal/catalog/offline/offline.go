@@ -1,8 +1,9 @@
-// Package offline lets an organizer log in and go live on a node that has no quorum.
+// Package offline lets an organizer log in and go live on a node that has no Raft quorum, for
+// example because it is cut off from the other nodes.
 //
 // A Store keeps those changes in a file, applies them on top of the catalog, and commits them when
-// quorum returns. Each change records the state that it relied on. A change is ignored once
-// the node learns that the majority has changed that state.
+// quorum returns. Each change records the state that it relied on. A change is ignored once the
+// node learns that the rest of the cluster has changed that state.
 package offline
 
 import (
@@ -27,7 +28,8 @@ import (
 
 const commitInterval = 500 * time.Millisecond
 
-// Store is a catalog whose logins and Go live also work without quorum. It is safe for concurrent use.
+// Store wraps a catalog so that logging in, logging out and pressing Go live also work without
+// quorum. It is safe for concurrent use.
 type Store struct {
 	*catalog.Catalog
 	path string
@@ -108,7 +110,8 @@ type Cluster interface {
 	Consistent(context.Context) error
 }
 
-// Run calls Commit whenever there are changes and the node has quorum, until ctx ends.
+// Run calls Commit whenever there are changes and the node has quorum, until ctx ends. It passes
+// endPending to Commit.
 func (s *Store) Run(ctx context.Context, c Cluster, ending func(video string) bool) error {
 	for range retry.Every(ctx, commitInterval) {
 		if !s.Pending() || !c.Quorum() {
@@ -126,8 +129,8 @@ func (s *Store) Run(ctx context.Context, c Cluster, ending func(video string) bo
 }
 
 // Commit proposes the pending changes that are still valid and drops the others. The catalog must
-// have caught up with the leader. Streams are skipped while ending reports that the end of a
-// broadcast is uncommitted, because that end would undo a later Go live.
+// have caught up with the leader. A stream is skipped while endPending reports that the end of one
+// of its broadcasts is uncommitted, because that end would undo a later Go live.
 func (s *Store) Commit(ctx context.Context, ending func(video string) bool) error {
 	pending := s.pending.Load()
 	for _, l := range pending.Logins {

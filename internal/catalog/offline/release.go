@@ -18,7 +18,7 @@ type release struct {
 	By     credential `json:"by"`
 	Access int64      `json:"access"`
 	// Ended lists the last committed broadcast and those that have ended here since. Any other
-	// broadcast ran on the majority's side and makes this change obsolete.
+	// broadcast ran on the nodes that had quorum, and makes this change obsolete.
 	Ended []string `json:"ended"`
 }
 
@@ -45,7 +45,8 @@ func (s *Store) Event(ctx context.Context, uuid string) (catalog.Event, error) {
 	return e, err
 }
 
-// applies reports whether r changes e, and what it relied on still holds.
+// applies reports whether r should override e.Released: no other broadcast has run since and, for
+// Go live, the user and the stream's privacy and passwords are unchanged.
 func (s *Store) applies(ctx context.Context, r release, e catalog.Event) (bool, error) {
 	if r.Released == nil || !e.Rehearsal || !slices.Contains(r.Ended, e.LastBroadcast) {
 		return false, nil
@@ -86,7 +87,7 @@ func (s *Store) SetReleased(ctx context.Context, v *catalog.Video, user int64, r
 }
 
 // BroadcastEnded returns a stream to rehearsal after a broadcast whose end could not be committed,
-// as the catalog does for one whose end is.
+// as the catalog does when an end is committed.
 func (s *Store) BroadcastEnded(ctx context.Context, video, session string) error {
 	e, err := s.Catalog.Event(ctx, video)
 	if err != nil || !e.Rehearsal {
@@ -101,6 +102,8 @@ func (s *Store) BroadcastEnded(ctx context.Context, video, session string) error
 	return nil
 }
 
+// updateRelease applies change to a stream's pending release. It starts a new one if there is none
+// or it is obsolete.
 func (s *Store) updateRelease(video string, e catalog.Event, change func(*release)) {
 	s.update(func(c *changes) {
 		r := release{Video: video, Ended: []string{e.LastBroadcast}}
@@ -115,6 +118,7 @@ func (s *Store) updateRelease(video string, e catalog.Event, change func(*releas
 	})
 }
 
+// commitRelease commits r, or logs that it no longer applies.
 func (s *Store) commitRelease(ctx context.Context, r release) error {
 	e, err := s.Catalog.Event(ctx, r.Video)
 	if err != nil || r.Released == nil || *r.Released == e.Released {

@@ -167,6 +167,7 @@ func (a add) Apply(tx *state.Tx) (any, error) {
 	return id, touch(tx, a.Playlist)
 }
 
+// touch sets a playlist's update time.
 func touch(tx *state.Tx, playlist int64) error {
 	_, err := tx.Exec(`UPDATE playlist SET updated = ? WHERE id = ?`, tx.Now().UnixMilli(), playlist)
 	return err

@@ -26,13 +26,14 @@ type Playlist struct {
 	Privacy     catalog.Privacy // Public, Unlisted, Private or RemotePublic
 	Created     time.Time
 	Updated     time.Time
-	Videos      int
+	Videos      int    // number of elements
 	First       int64  // ID of the first video; 0 for none
 	URL         string // ActivityPub ID, if remote
 }
 
-// SharedAs reports whether anyone who requests the playlist by ref may see it. An unlisted
-// playlist is not shared by its number, which can be guessed.
+// SharedAs reports whether anyone may see the playlist when requesting it by ref, which is its
+// numeric ID, UUID or short UUID. An unlisted playlist is not visible by its numeric ID, which can
+// be guessed.
 func (p *Playlist) SharedAs(ref string) bool {
 	_, err := strconv.ParseInt(ref, 10, 64)
 	return p.Privacy != catalog.Private && (p.Privacy != catalog.Unlisted || err != nil)
@@ -247,8 +248,8 @@ func (p *Playlists) Occurrences(ctx context.Context, account int64, videos ...in
 	return all, err
 }
 
-// SharedVideos returns a page of the video IDs in a playlist that is not private. It returns none
-// after an error, which the playlist's page reports itself.
+// SharedVideos returns a page of the video IDs in a playlist that anyone may see (see SharedAs). It
+// returns nil on any error, which it leaves to the playlist's web page to report.
 func (p *Playlists) SharedVideos(ctx context.Context, ref string, start, count int) (videos []string) {
 	list, err := p.Get(ctx, ref)
 	if err != nil || !list.SharedAs(ref) {

@@ -124,6 +124,8 @@ func (u *unpacker) readTar(r io.Reader) error {
 
 var errUnpackedSize = refuse(ErrTooLarge, "The archive unpacks to more than %d MiB.", maxUnpackedSize>>20)
 
+// add checks an entry against the limits and stores it. It skips hidden files and anything but
+// regular files.
 func (u *unpacker) add(rawName string, mode fs.FileMode, r io.Reader) error {
 	if u.entries++; u.entries > maxEntries {
 		return refuse(ErrTooLarge, "The archive has more than %d entries. Leave out folders such as node_modules and .git.", maxEntries)
@@ -146,7 +148,8 @@ func (u *unpacker) add(rawName string, mode fs.FileMode, r io.Reader) error {
 	return nil
 }
 
-// cleanPath accepts the backslashes of Windows tools and the decomposed accents of macOS.
+// cleanPath normalizes a path in an archive. It accepts the backslashes of Windows tools and the
+// decomposed accents of macOS.
 func cleanPath(name string) string {
 	return norm.NFC.String(path.Clean(strings.TrimLeft(strings.ReplaceAll(name, `\`, "/"), "/")))
 }

@@ -18,6 +18,7 @@ var (
 	ErrLimit      = &state.Refusal{Code: "plugin_limit", Text: "You can install at most 16 plugins and themes. Remove one first."}
 )
 
+// refuse returns an error with kind's code and its own text.
 func refuse(kind *state.Refusal, format string, args ...any) error {
 	return &state.Refusal{Code: kind.Code, Text: fmt.Sprintf(format, args...)}
 }

@@ -79,6 +79,8 @@ func findManifest(files map[string][]byte) (string, error) {
 	return "", ErrNoManifest
 }
 
+// collect copies the manifest's module, or its theme and assets, from the folder root into p.Files,
+// and validates them.
 func (p *Package) collect(files map[string][]byte, root string) error {
 	entry := &p.Manifest.Module
 	if p.Manifest.Theme != "" {

@@ -30,6 +30,7 @@ type Store struct {
 	cached   atomic.Pointer[snapshot]
 }
 
+// snapshot caches the list of plugins at one index of the replicated state.
 type snapshot struct {
 	index   uint64
 	plugins []Plugin
@@ -53,8 +54,8 @@ func (p *Plugin) URL() string {
 	return (&url.URL{Path: "/plugins/" + p.Name + "/" + p.Revision + "/" + cmp.Or(p.Module, p.Theme)}).EscapedPath()
 }
 
-// List returns the plugins by name. It is cheap enough for every page view. The caller must not
-// modify the result.
+// List returns the plugins, sorted by name. It is cheap enough for every page view. The caller must
+// not modify the result.
 func (s *Store) List(ctx context.Context) ([]Plugin, error) {
 	index := s.reader.Index()
 	if c := s.cached.Load(); c != nil && c.index == index {

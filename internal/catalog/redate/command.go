@@ -12,8 +12,8 @@ import (
 // Register adds the package's command.
 func Register(reg *state.Registry) { reg.AddSince(7, shift{}) }
 
-// shift adds By to the dates between From and To, and to the start of every running broadcast.
-// Times are Unix milliseconds.
+// shift is the command that corrects dates after a clock step. It adds By to the dates between From
+// and To, and to the start of every running broadcast. Times are Unix milliseconds.
 type shift struct {
 	From int64 `json:"from"`
 	To   int64 `json:"to"`

@@ -1,4 +1,5 @@
-// Package redate corrects the replicated state's dates when the clock is stepped.
+// Package redate corrects the replicated state's dates when the system clock is stepped, as happens
+// when a board without a clock battery first reaches a time server.
 //
 // The monotonic clock shows exactly how long ago this process saw something happen. After a step,
 // the leader therefore shifts the timestamps written since the process started by the size of the
@@ -24,7 +25,7 @@ const (
 	pollInterval = 2 * time.Second
 	// rewindWindow is how long after the clock was set back the cluster's time may follow it.
 	rewindWindow = time.Minute
-	maxPending   = 16
+	maxPending   = 16 // shifts that wait to be committed
 )
 
 // Cluster is the replicated state.
@@ -35,19 +36,20 @@ type Cluster interface {
 	Consistent(context.Context) error
 }
 
-// Watcher watches for steps of the cluster's time.
+// Watcher detects steps of the cluster's time, which dates Raft commands. On the leader, it
+// proposes the corrections.
 type Watcher struct {
 	cluster  Cluster
 	clock    *clock.Clock
 	log      *slog.Logger
 	clockSet chan struct{}
 
-	last, lastSystem clock.Reading
-	earliest         clock.Reading // a step back to before this is not followed unconfirmed
+	last, lastSystem clock.Reading // the cluster's time and the system clock at the last check
+	earliest         clock.Reading // known to have passed; a step back to before it needs confirmation
 	unconfirmedSince time.Time     // the first unconfirmed date; zero while the cluster's time is confirmed
-	rewindUntil      time.Time
-	leading          bool    // and has caught up with the log
-	pending          []shift // steps that are not committed yet
+	rewindUntil      time.Time     // until then, the cluster's time may follow an unconfirmed clock back
+	leading          bool          // this node is the leader and has caught up with the log
+	pending          []shift       // steps that are not committed yet
 }
 
 // New returns a Watcher of the dates that are written from now on. earliest is a time that is known
@@ -85,6 +87,8 @@ func (w *Watcher) Run(ctx context.Context) error {
 	}
 }
 
+// check looks for a step since the last call and proposes the pending shifts. If the system clock
+// is behind the cluster's time and can be trusted, it moves the cluster's time back.
 func (w *Watcher) check(ctx context.Context) {
 	// A new leader's time also jumps while it applies the log, which is not a clock step.
 	wasLeading := w.leading

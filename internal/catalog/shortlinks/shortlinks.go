@@ -14,10 +14,11 @@ import (
 	"shoal/internal/catalog"
 )
 
-// Prefix is the path that a link's name follows.
+// Prefix is the URL path of short links. A link's name follows it.
 const Prefix = "/s/"
 
-// maxLinks is how many links a video can have. Printed links must outlive a change of name.
+// maxLinks is how many links a video can have. It is more than one, so that a printed link keeps
+// working after the owner picks a new name.
 const maxLinks = 5
 
 // Errors of Store.Add.

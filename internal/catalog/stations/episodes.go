@@ -25,8 +25,8 @@ func (s *Store) Episode(ctx context.Context, session string) (name string, ok bo
 	return names[0], true, err
 }
 
-// BetweenShows returns the IDs of a channel's replays of the time between shows. It omits those that
-// no longer have their default name, which is how an owner makes one an episode.
+// BetweenShows returns the IDs of a channel's replays that were recorded between scheduled shows.
+// It omits those that the owner has renamed, because renaming one makes it an episode.
 func (s *Store) BetweenShows(ctx context.Context, channel int64) ([]int64, error) {
 	return state.Get(ctx, state.TableReader(s.reader, "episode"), func(q state.Querier) ([]int64, error) {
 		return state.List(ctx, q, "replays between shows", state.Column[int64], `SELECT v.id

@@ -9,7 +9,7 @@ import (
 	"shoal/internal/media"
 )
 
-// Errors of Store.CheckName. Their texts continue the word "name".
+// Errors of Store.CheckName. Their texts are shown after the field name "name".
 var (
 	ErrName      = errors.New("must consist of letters (a-z), digits, '-', '_', '.' and '/', and must not be a UUID or start with admin/ or listen/")
 	ErrNameTaken = errors.New("is used by another station")
@@ -30,7 +30,8 @@ func SplitMount(mount string) (name, audio, document string) {
 	return strings.TrimSuffix(mount, m[0]), strings.ToLower(m[1]), strings.ToLower(m[2])
 }
 
-// CheckName returns the name that a stream gets for a mount point that its owner has entered.
+// CheckName validates the Icecast mount point that a stream's owner has entered, and returns the
+// station name in it. It can return ErrName or ErrNameTaken.
 func (s *Store) CheckName(ctx context.Context, id media.LiveID, mount string) (string, error) {
 	if mount = strings.TrimSpace(mount); mount == "" {
 		return "", nil
@@ -46,7 +47,7 @@ func (s *Store) CheckName(ctx context.Context, id media.LiveID, mount string) (s
 	return name, err
 }
 
-// Named returns the stream that has a name, in any letter case, or "".
+// Named returns the ID of the station with the given name, ignoring case, or "" if there is none.
 func (s *Store) Named(ctx context.Context, name string) (media.LiveID, error) {
 	all, err := s.load(ctx)
 	return all.names[strings.ToLower(name)], err

@@ -14,7 +14,7 @@ import (
 // keep the database busy while its client is slow.
 const pageSize = 1000
 
-// What can feed a station.
+// The values of Play.Source.
 const (
 	SourcePresenter = "presenter"
 	SourceEncoder   = "encoder" // one that uses the stream key
@@ -52,7 +52,8 @@ func (s *Store) Recent(ctx context.Context, id media.LiveID, n int) ([]Play, err
 	return plays, err
 }
 
-// Plays yields the entries from the time from and before to, oldest first. An error ends the sequence.
+// Plays yields a stream's log entries in the time range [from, to), oldest first. An error ends the
+// sequence.
 func (s *Store) Plays(ctx context.Context, id media.LiveID, from, to time.Time) iter.Seq2[Play, error] {
 	return func(yield func(Play, error) bool) {
 		for after := int64(0); ; {

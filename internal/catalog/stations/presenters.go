@@ -15,7 +15,7 @@ import (
 
 const maxPresenters = 200
 
-// Errors of Store.AddPresenter. Their texts continue the word "name".
+// Errors of Store.AddPresenter. Their texts are shown after the field name "name".
 var (
 	ErrPresenterExists = errors.New("is used by another presenter")
 	ErrPresenterLimit  = errors.New("cannot be added, because a station can have at most 200 presenters")
@@ -33,12 +33,14 @@ func (p Presenter) ID() string {
 	return hex.EncodeToString(sum[:8])
 }
 
+// login is what a presenter's password resolves to.
 type login struct {
 	Presenter
 	key string // the stream's
 }
 
-// Login returns the presenter who has a password and the key of their stream, or empty strings.
+// Login looks up a presenter by password, and returns their name and their stream's key. Both are
+// empty if the password is unknown.
 func (s *Store) Login(ctx context.Context, password string) (name, key string, err error) {
 	all, err := s.load(ctx)
 	l, ok := all.logins[Presenter{Password: password}.ID()]

@@ -17,7 +17,7 @@ const (
 	week = 7 * day
 )
 
-// Schedule is a week of slots that repeats, by the clock of a time zone.
+// Schedule is a station's weekly program. Its slots are in the local time of TimeZone.
 type Schedule struct {
 	TimeZone string `json:"timeZone"`
 	Slots    []Slot `json:"slots"`
@@ -25,7 +25,8 @@ type Schedule struct {
 	Consent *Consent `json:"consent,omitempty"`
 }
 
-// Consent is fallback.Consent, for all playlists of a schedule.
+// Consent records the privacy settings under which the owner agreed to broadcast non-public videos.
+// It mirrors Consent in ingest/fallback, and covers all playlists of a schedule.
 type Consent struct {
 	Videos map[string]catalog.Privacy `json:"videos"`
 	Stream catalog.Privacy            `json:"stream"`
@@ -67,7 +68,7 @@ func (a *Airing) EpisodeName() string {
 type SlotError struct {
 	Index int
 	Field string
-	Text  string // continues the field's name
+	Text  string // shown after the field's name, such as "must be a time"
 }
 
 func (e *SlotError) Error() string { return fmt.Sprintf("slot %d: %s %s", e.Index, e.Field, e.Text) }
@@ -133,8 +134,8 @@ func (s *Slot) period() (start, length time.Duration) {
 	return start, end - start
 }
 
-// At returns what is scheduled at t, or nil. Nothing is scheduled by a clock that was never set.
-// s may be nil.
+// At returns what is scheduled at t, or nil. It also returns nil if t comes from a clock that was
+// never set. s may be nil.
 func (s *Schedule) At(t time.Time) *Airing {
 	if all := s.Between(t, t); len(all) > 0 {
 		return &all[0]
@@ -152,7 +153,8 @@ func (s *Schedule) Between(from, to time.Time) (all []Airing) {
 		year, month, d := t.In(zone).Date()
 		return time.Date(year, month, d, 0, 0, 0, 0, time.UTC)
 	}
-	// The hour that repeats can belong to the day before a slot's start.
+	// Look one day further in both directions. A slot can span midnight, and when daylight saving
+	// time ends, the repeated hour can belong to the day before a slot's start.
 	for midnight, last := date(from).Add(-day), date(to).Add(day); !midnight.After(last); midnight = midnight.Add(day) {
 		weekday := (int(midnight.Weekday())+6)%7 + 1
 		for i := range s.Slots {
@@ -170,9 +172,10 @@ func (s *Schedule) Between(from, to time.Time) (all []Airing) {
 	return all
 }
 
-// firstReached returns the first moment at which a zone's clock shows wall, which is given as UTC, or
-// a later time. A time that is skipped thus becomes the moment of the change, and one that repeats
-// its first occurrence. Unlike time.Date, that keeps slots in order and adjacent ones adjacent.
+// firstReached converts a local time, passed in wall as if it were UTC, to the first instant at
+// which the zone's clock shows that time or a later one. A time that daylight saving skips thus
+// becomes the instant of the change, and a time that repeats becomes its first occurrence. Unlike
+// time.Date, this keeps slots in order and leaves no gap between adjacent ones.
 func firstReached(wall time.Time, zone *time.Location) time.Time {
 	for t := wall.Add(-day).In(zone); ; {
 		_, offset := t.Zone()

@@ -78,7 +78,7 @@ func (s *Store) Get(ctx context.Context, id media.LiveID) (Stream, error) {
 	return all.streams[id], err
 }
 
-// load never returns nil.
+// load returns the current snapshot, which is cached. The result is not nil, even with an error.
 func (s *Store) load(ctx context.Context) (*snapshot, error) {
 	index := s.reader.Index()
 	s.mu.Lock()

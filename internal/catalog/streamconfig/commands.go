@@ -23,6 +23,7 @@ CREATE TABLE stream_config (
 	PRIMARY KEY (video_id, name)
 ) STRICT, WITHOUT ROWID;`
 
+// liveID is a subquery for the video ID of the stream whose UUID is ?1.
 const liveID = `(SELECT l.video_id FROM live l JOIN video v ON v.id = l.video_id WHERE v.uuid = ?1)`
 
 // set stores a setting, or deletes it if Value is empty.
